@@ -27,9 +27,10 @@ var imports = map[string][]string{
 	"internal/loop":       {"internal/message"},
 	"internal/policy":     {"internal/message"},
 	"internal/store":      {"internal/message", "internal/rungroup"},
+	"internal/wire/loose": {"internal/message", "openwire", "openwire/primitive"},
 	"internal/wire": {
 		"internal/message", "internal/loop", "internal/transport", "internal/rungroup", "openwire",
-		"openwire/primitive",
+		"openwire/primitive", "internal/wire/loose",
 	},
 	"internal/network":  {"internal/message"},
 	"internal/tidy":     {},

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"hopwire/internal/message"
+	"hopwire/internal/wire/loose"
 	"hopwire/openwire"
 )
 
@@ -9,6 +10,7 @@ import (
 // between goroutines.
 type Decoder struct {
 	d       *openwire.Decoder
+	short   *loose.Decoder // nil where the format has no short way
 	version int
 
 	msg      openwire.Message
@@ -20,7 +22,11 @@ type Decoder struct {
 
 // NewDecoder makes a decoder for what the hellos agreed on.
 func NewDecoder(f openwire.Format) *Decoder {
-	return &Decoder{d: openwire.NewDecoder(f), version: f.Version}
+	d := &Decoder{d: openwire.NewDecoder(f), version: f.Version}
+	if loose.Speaks(f) {
+		d.short = new(loose.Decoder)
+	}
+	return d
 }
 
 // Decode turns a frame without its size prefix into a command that owns its memory: it may keep
@@ -33,17 +39,13 @@ func (d *Decoder) decode(frame []byte, of *acks) (message.Command, error) {
 	if len(frame) > 0 {
 		switch t := frame[0]; {
 		case t >= openwire.TypeMessage && t <= openwire.TypeBlobMessage:
-			if err := d.d.DecodeMessage(frame, &d.msg); err != nil {
-				return nil, err
-			}
-			m := d.messageIn(&d.msg)
-			own(m, len(frame) > openwire.LargeFrame)
-			return m, nil
+			return d.message(frame)
 		case t == openwire.TypeMessageAck:
-			if err := d.d.DecodeAck(frame, &d.ack); err != nil {
-				return nil, err
+			return d.acknowledgement(frame, of.next())
+		case t == openwire.TypeResponse && d.short != nil:
+			if r := new(message.Response); d.short.Response(frame, r) {
+				return r, nil
 			}
-			return d.ackIn(&d.ack, of.next()), nil
 		}
 	}
 	x, err := d.d.Decode(frame)
@@ -51,6 +53,31 @@ func (d *Decoder) decode(frame []byte, of *acks) (message.Command, error) {
 		return nil, err
 	}
 	return d.decoded(x), nil
+}
+
+func (d *Decoder) message(frame []byte) (message.Command, error) {
+	m := new(message.Message)
+	if d.short == nil || !d.short.Message(frame, m) {
+		if err := d.d.DecodeMessage(frame, &d.msg); err != nil {
+			return nil, err
+		}
+		d.messageIn(&d.msg, m)
+		d.msg.Content, d.msg.MarshalledProperties = nil, nil // or an idle connection keeps the frame
+	}
+	if len(frame) <= openwire.LargeFrame { // a larger one has memory of its own
+		own(m)
+	}
+	return m, nil
+}
+
+func (d *Decoder) acknowledgement(frame []byte, a *message.MessageAck) (message.Command, error) {
+	if d.short != nil && d.short.Ack(frame, a) {
+		return a, nil
+	}
+	if err := d.d.DecodeAck(frame, &d.ack); err != nil {
+		return nil, err
+	}
+	return d.ackIn(&d.ack, a), nil
 }
 
 func headIn(b *openwire.BaseCommand) message.Header {
@@ -91,7 +118,7 @@ func nestedIn(d *Decoder, x openwire.DataStructure) message.Command {
 func (d *Decoder) decoded(x openwire.DataStructure) message.Command {
 	switch x := x.(type) {
 	case *openwire.Message:
-		return d.messageIn(x)
+		return d.messageIn(x, new(message.Message))
 	case *openwire.MessageAck:
 		return d.ackIn(x, new(message.MessageAck))
 	case *openwire.MessageDispatch:
@@ -101,7 +128,7 @@ func (d *Decoder) decoded(x openwire.DataStructure) message.Command {
 			RedeliveryCounter: x.RedeliveryCounter,
 		}
 		if x.Message != nil {
-			c.Message = d.messageIn(x.Message)
+			c.Message = d.messageIn(x.Message, new(message.Message))
 		}
 		return c
 	case *openwire.MessagePull:
@@ -356,5 +383,5 @@ func (d *Decoder) head(begin []byte) *message.Message {
 		return nil
 	}
 	d.msg.Content, d.msg.MarshalledProperties, d.msg.DataStructure = nil, nil, nil
-	return d.messageIn(&d.msg)
+	return d.messageIn(&d.msg, new(message.Message))
 }

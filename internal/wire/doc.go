@@ -9,6 +9,7 @@
 // right-sized piece) and none on its way out. Message.Empty keeps what a message.Message cannot
 // say by itself (strings that are empty and not null, ids of nulls), so that every message leaves
 // as it came, byte for byte. Names are cut at "?", as ActiveMQ does; a consumer's options are kept.
+// What is usual goes by package loose, and is in no structure of package openwire on its way.
 //
 // # The session
 //

@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/transport"
+	"hopwire/internal/wire/loose"
 	"hopwire/openwire"
 )
 
@@ -12,12 +13,19 @@ import (
 // between goroutines.
 type Encoder struct {
 	e     *openwire.Encoder
+	short *loose.Encoder // nil where the format has no short way
 	s     scratch
 	apart func(at int, b []byte) // may be nil
 }
 
 // NewEncoder makes an encoder for what the hellos agreed on.
-func NewEncoder(f openwire.Format) *Encoder { return &Encoder{e: openwire.NewEncoder(f)} }
+func NewEncoder(f openwire.Format) *Encoder {
+	e := &Encoder{e: openwire.NewEncoder(f)}
+	if loose.Speaks(f) {
+		e.short = &loose.Encoder{MaxFrameBytes: f.MaxFrameSize, MaxFieldBytes: transport.ApartBytes - 1}
+	}
+	return e
+}
 
 // SetApart has bodies that are long enough written from where they are: apart is told where in what
 // Append and AppendDelivery give they belong.
@@ -39,6 +47,11 @@ func (e *Encoder) append(dst []byte, x openwire.DataStructure) ([]byte, error) {
 // *openwire.FrameTooBigError, dst is unchanged and the encoder stays usable.
 func (e *Encoder) Append(dst []byte, c message.Command) ([]byte, error) {
 	if m, ok := c.(*message.Message); ok {
+		if e.short != nil {
+			if b, ok := e.short.Message(dst, m); ok {
+				return b, nil
+			}
+		}
 		return e.append(dst, e.s.message(m))
 	}
 	x := encoded(c)
@@ -53,6 +66,11 @@ func (e *Encoder) Append(dst []byte, c message.Command) ([]byte, error) {
 func (e *Encoder) AppendDelivery(dst []byte, to message.ConsumerID, from message.Destination,
 	m *message.Message, redelivery int32, outTime int64,
 ) ([]byte, error) {
+	if e.short != nil && m != nil {
+		if b, ok := e.short.Dispatch(dst, to, from, m, redelivery, outTime); ok {
+			return b, nil
+		}
+	}
 	s := &e.s
 	s.dispatch = openwire.MessageDispatch{
 		ConsumerID:        consumerTo(&s.consumer, to, true),

@@ -18,9 +18,9 @@ const (
 	nullsTarget                               // targetConsumerId
 )
 
-// messageIn makes the house's message of a decoded one. Content and properties are shared with x.
-func (d *Decoder) messageIn(x *openwire.Message) *message.Message {
-	m := &message.Message{
+// messageIn makes m the house's form of x, with which it shares content and properties.
+func (d *Decoder) messageIn(x *openwire.Message, m *message.Message) *message.Message {
+	*m = message.Message{
 		Header:              headIn(&x.BaseCommand),
 		ID:                  messageIDIn(x.MessageID),
 		Producer:            producerIn(x.ProducerID),
@@ -103,12 +103,8 @@ func nulls(x *openwire.Message) (bits uint16) {
 	return bits
 }
 
-// own copies content and properties of a message out of the read buffer, into one piece. A large
-// frame has memory of its own that the message may keep.
-func own(m *message.Message, large bool) {
-	if large {
-		return
-	}
+// own copies content and properties of a message out of the read buffer, into one piece.
+func own(m *message.Message) {
 	n, p := len(m.Content), len(m.Properties)
 	if n+p == 0 {
 		if m.Content != nil {
@@ -119,8 +115,9 @@ func own(m *message.Message, large bool) {
 		}
 		return
 	}
+	content := m.Content
 	both := make([]byte, n+p)
-	copy(both, m.Content)
+	copy(both, content) // right behind make, of a plain variable: so that part is not cleared first
 	copy(both[n:], m.Properties)
 	if m.Content != nil {
 		m.Content = both[:n:n]

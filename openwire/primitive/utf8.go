@@ -1,6 +1,7 @@
 package primitive
 
 import (
+	"encoding/binary"
 	"errors"
 	"unicode/utf8"
 )
@@ -9,6 +10,13 @@ var errUTF8 = errors.New("malformed modified UTF-8")
 
 // ASCII reports whether every byte of s is in 1..7F, so that its modified UTF-8 form is s itself.
 func ASCII(s string) bool {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	for ; len(s) >= 8; s = s[8:] {
+		// One less than a NUL has the high bit, too.
+		if w := binary.LittleEndian.Uint64([]byte(s[:8])); (w|(w-ones))&highs != 0 {
+			return false
+		}
+	}
 	for i := 0; i < len(s); i++ {
 		if s[i]-1 >= 0x7f {
 			return false
