@@ -13,8 +13,8 @@ import (
 // tell the scheduler each time that they might. In a process that was at rest this wakes its
 // monitor thread, which then looks around for a while: half of what a lone message costs.
 //
-// A busy process needs its monitor. So reads that do not wait for data are not all bare, nor are
-// the writer's writes, and package loop shows that it is busy by itself.
+// A busy process needs its monitor. So reads that do not wait for data are not all bare, and
+// package loop shows that it is busy by itself.
 type direct struct {
 	raw syscall.RawConn // nil when this is no TCP socket
 
@@ -31,9 +31,9 @@ type direct struct {
 
 const (
 	// hotReads is how many reads in a row may be bare without one having to wait.
-	hotReads = 4
+	hotReads = 16
 	// bareBytes bounds what a bare call moves: nothing stops the goroutine meanwhile.
-	bareBytes = 64 << 10
+	bareBytes = 256 << 10
 )
 
 func (d *direct) init(c net.Conn) {

@@ -159,7 +159,7 @@ func (w *Writer) writeAll(b []byte, pieces []piece) error {
 }
 
 func (w *Writer) write(b []byte) error {
-	if len(b) == 0 {
+	if b = b[w.conn.writeNow(b):]; len(b) == 0 {
 		return nil
 	}
 	return w.conn.writePatiently(b, &w.armed)

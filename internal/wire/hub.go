@@ -38,10 +38,18 @@ const calmSessions = 2
 
 func (h *Hub) flush() {
 	calm := len(h.dirty) <= calmSessions && h.loop.Calm()
-	for i, s := range h.dirty {
-		h.dirty[i] = nil
-		s.handOver(calm)
+	// A message goes on before its sender is answered: a write takes as long as the rest of its stay.
+	for _, s := range h.dirty {
+		if s.fresh[messages] > 0 {
+			s.handOver(calm)
+		}
 	}
+	for _, s := range h.dirty {
+		if s.dirty {
+			s.handOver(calm)
+		}
+	}
+	clear(h.dirty)
 	h.dirty = h.dirty[:0]
 }
 

@@ -86,13 +86,24 @@ const pingID = 1
 // Room reports whether more messages should be sent now. When not, that is so until half of the
 // budget is free; then the functions given to OnRoom are called.
 func (s *Session) Room() bool {
-	if !s.full.Load() {
-		if s.unsent[messages].Load() < MessageBudget {
-			return true
-		}
-		s.full.Store(true)
+	if !s.full.Load() && s.waits(messages) < MessageBudget {
+		return true
 	}
+	s.account()
+	s.full.Store(true)
 	return s.drained() // the writer may have made room between the looks
+}
+
+// waits gives the bytes of a load that are not sent.
+func (s *Session) waits(of load) int64 { return s.unsent[of].Load() + s.fresh[of] }
+
+// account lets the writer's count know of what the turn has added: once for many items, since the
+// two work on different processors.
+func (s *Session) account() {
+	for of, n := range s.fresh {
+		s.unsent[of].Add(n)
+	}
+	s.fresh = [2]int64{}
 }
 
 // drained ends a time without room. It may be called on any goroutine.
@@ -168,21 +179,25 @@ func (s *Session) put(it item) {
 	if s.closed || s.finished {
 		return
 	}
-	if err := s.admits(it); err != nil {
+	if err := s.admits(&it); err != nil {
 		s.closed = true
 		s.fail(err)
 		return
 	}
-	s.out = append(s.out, it)
+	if s.out == nil {
+		s.out = newItems()
+	}
+	s.out.all = append(s.out.all, it)
 	s.cfg.Hub.mark(s)
 }
 
 // admits counts an item that is to wait; an error is the limit that the peer is over.
-func (s *Session) admits(it item) error {
-	n := s.unsent[it.load].Add(int64(it.size))
+func (s *Session) admits(it *item) error {
+	s.fresh[it.load] += int64(it.size)
+	n := s.waits(it.load)
 	switch {
 	case !s.trusted.Load():
-		if n := s.unsent[answers].Load() + s.unsent[messages].Load(); n > StrangerLimit {
+		if n := s.waits(answers) + s.waits(messages); n > StrangerLimit {
 			return message.Errorf(message.Limit, "%w, and %d bytes wait for the peer, which does not"+
 				" read", ErrNoLogin, n)
 		}
@@ -228,17 +243,12 @@ func (s *Session) Close(why string) {
 // little and the socket takes it.
 func (s *Session) handOver(calm bool) {
 	s.dirty = false
+	s.account()
 	s.mu.Lock()
-	if len(s.waiting) == 0 {
-		s.waiting, s.out = s.out, s.waiting[:0]
-	} else {
-		s.waiting = append(s.waiting, s.out...)
-		clear(s.out)
-		s.out = s.out[:0]
-	}
+	s.waiting, s.out = s.waiting.join(s.out), nil
 	s.closing = s.closed || s.finished
 	s.mu.Unlock()
-	if calm && !s.closing && s.unsent[answers].Load()+s.unsent[messages].Load() <= calmBytes {
+	if calm && !s.closing && s.waits(answers)+s.waits(messages) <= calmBytes {
 		s.writer.Flush()
 	} else {
 		s.writer.Wake()
@@ -247,9 +257,6 @@ func (s *Session) handOver(calm bool) {
 
 // calmBytes is how much may wait for the loop to encode and write it itself.
 const calmBytes = 16 << 10
-
-// itemsKept is how many items' memory is kept by an idle session.
-const itemsKept = 64
 
 // write is the writer: its hello, then what waits, then the end.
 func (s *Session) write(first []byte) {
@@ -287,15 +294,17 @@ func (s *Session) writerEnded() {
 // fill encodes what waits, for the writer.
 func (s *Session) fill(b []byte, limit int) ([]byte, bool, error) {
 	s.wallMS, s.apart = time.Now().UnixMilli(), 0
+	var encoded [2]int64
+	defer s.sent(&encoded)
 	for len(b)+s.apart < limit {
-		if s.next == len(s.current) {
+		if s.current == nil {
 			var more bool
 			var err error
 			if b, more, err = s.take(b); !more {
 				return b, false, err
 			}
 		}
-		it := &s.current[s.next]
+		it := &s.current.all[s.next]
 		s.next++
 		var err error
 		// A delivery counts before it is encoded: one that does not count cannot get out.
@@ -304,13 +313,24 @@ func (s *Session) fill(b []byte, limit int) ([]byte, bool, error) {
 				s.leaveOut(*it, err)
 			}
 		}
-		s.unsent[it.load].Add(-int64(it.size))
-		if s.full.Load() {
-			s.drained()
+		encoded[it.load] += int64(it.size)
+		it.msg, it.cmd = nil, nil
+		if s.next == len(s.current.all) {
+			s.current.release()
+			s.current = nil
 		}
-		*it = item{}
 	}
 	return b, true, nil
+}
+
+// sent counts out what waited, by load.
+func (s *Session) sent(bytes *[2]int64) {
+	for of, n := range bytes {
+		s.unsent[of].Add(-n)
+	}
+	if s.full.Load() {
+		s.drained()
+	}
 }
 
 // take gets the next items, and what is due besides.
@@ -319,7 +339,7 @@ func (s *Session) take(b []byte) ([]byte, bool, error) {
 	defer s.mu.Unlock()
 	if s.alive && s.enc != nil {
 		s.alive = false
-		if len(s.waiting) == 0 && len(b) == 0 && !s.closing {
+		if s.waiting == nil && len(b) == 0 && !s.closing {
 			// It has no strings: encoding cannot fail.
 			b, _ = s.enc.Append(b, &message.KeepAliveInfo{})
 		}
@@ -327,17 +347,13 @@ func (s *Session) take(b []byte) ([]byte, bool, error) {
 	if s.enc == nil && !s.closing {
 		return b, false, nil
 	}
-	if len(s.waiting) == 0 || s.enc == nil {
-		if cap(s.current) > itemsKept {
-			s.current = nil
-		}
-		s.current, s.next = s.current[:0], 0
+	if s.waiting == nil || s.enc == nil {
 		if s.closing {
 			return b, false, errFlushed
 		}
 		return b, false, nil
 	}
-	s.waiting, s.current, s.next = s.current[:0], s.waiting, 0
+	s.waiting, s.current, s.next = nil, s.waiting, 0
 	return b, true, nil
 }
 

@@ -39,9 +39,6 @@ const (
 	// alone is how many bytes of a large frame the loop looks at before more is read: it may hold the
 	// peer then.
 	alone = 1 << 20
-	// calmCommands is how many commands a batch may have for the reader to run them itself. A
-	// peer that sends more at a time gains more by being read meanwhile.
-	calmCommands = 4
 	// batchKept is how many commands a batch's memory is kept for.
 	batchKept = 1024
 )
@@ -84,12 +81,13 @@ type Session struct {
 	// Of the loop:
 	dirty    bool // is in the hub's list
 	closed   bool
-	finished bool // nothing more is given to send
-	out      []item
+	finished bool     // nothing more is given to send
+	out      *items   // of this turn; like the other lists nil when it has none
+	fresh    [2]int64 // bytes of out that are not in unsent yet, by load
 	onRoom   []func() // told when there is room again
 
 	mu      sync.Mutex
-	waiting []item // handed over, not taken by the writer
+	waiting *items // handed over, not taken by the writer
 	closing bool   // nothing more will be handed over
 	ending  bool   // it was closed, and the hub waits for the writer
 	through bool   // the writer has ended
@@ -97,7 +95,7 @@ type Session struct {
 	cause   error  // the first reason of the end
 
 	// Of the writer, or of the loop while it writes (transport.Writer sees to that):
-	current []item
+	current *items
 	next    int
 	enc     *Encoder // nil before the hellos agreed: nothing is sent until then
 	wallMS  int64
@@ -367,11 +365,7 @@ func (s *Session) post(d *Decoder, b *batch, frames [][]byte, guarded bool) erro
 		s.free <- b
 		return err
 	}
-	hand := s.cfg.Hub.loop.Post
-	if len(b.cmds) <= calmCommands {
-		hand = s.cfg.Hub.loop.Do
-	}
-	if !hand(b.run) {
+	if !s.cfg.Hub.loop.Do(b.run) {
 		b.giveBack()
 		return errLoopGone
 	}
