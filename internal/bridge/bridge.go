@@ -63,6 +63,7 @@ type Bridge struct {
 
 	table    *table
 	pending  map[int32]pending
+	path     struct{ in, out []message.BrokerID } // of the last forward; the next may share it
 	parked   parking
 	unfit    unfit
 	dirty    []*demand // with settlements that wait for a flush

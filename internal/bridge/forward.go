@@ -71,7 +71,10 @@ func (d *demand) Closed(reason string) {
 // producer, in no transaction.
 func (b *Bridge) outgoing(x network.Delivery) *message.Message {
 	m := x.Message.Clone()
-	m.BrokerPath = message.AppendPath(m.BrokerPath, b.self.ID)
+	if p := &b.path; p.out == nil || !slices.Equal(p.in, m.BrokerPath) {
+		p.in, p.out = m.BrokerPath, message.AppendPath(m.BrokerPath, b.self.ID)
+	}
+	m.BrokerPath = b.path.out
 	m.Producer = b.producer()
 	if !x.Ref.Destination.IsZero() {
 		m.Destination = x.Ref.Destination
@@ -196,6 +199,9 @@ func (b *Bridge) flush() {
 		for how, refs := range ended {
 			if len(refs) > 0 {
 				b.home.local.Settle(d.id, refs, network.Settlement(how))
+			}
+			if d.settles[how] == nil && d.inFlight > 0 { // more will come
+				d.settles[how] = refs[:0]
 			}
 		}
 	}

@@ -135,6 +135,7 @@ type Broker struct {
 	opt Options
 
 	steps, transactedSteps []step
+	spare                  *arrival // all zero, or nil: see admit
 
 	journal  journal
 	spool    spool

@@ -77,6 +77,7 @@ type Connection struct {
 
 	network bool // a peer broker's bridge
 	peer    network.Peer
+	sendsAs *network.Peer // peer as it was at the last send; arrivals share it
 	// connector is what the peer calls its networkConnector; "" when it does not say.
 	connector string
 	duplex    func(info *message.BrokerInfo)

@@ -78,8 +78,12 @@ func NextSequence(st interface {
 	return int64(n), err
 }
 
-// sequenceBlock is how many sequences a header reserves ahead.
-const sequenceBlock = 1000
+// A header reserves as many sequences ahead as its destination took since the start, within these
+// bounds: each block costs a sync, also where no message is persistent.
+const (
+	sequenceBlock     = 1000
+	sequenceBlockMost = 1 << 20
+)
 
 // destination is one queue or topic with all that belongs to it: what it has in common stands here,
 // the rest with those who work on it.
@@ -363,7 +367,7 @@ func (d *destination) reserve(b *Broker) {
 
 func (d *destination) reserveTo(b *Broker, seq uint64) {
 	if b.opt.Persistent && !d.name.IsTemp() && seq >= d.reserved {
-		d.reserved = seq + sequenceBlock
+		d.reserved = seq + uint64(min(max(sequenceBlock, d.counts.Enqueued), sequenceBlockMost))
 		b.journal.touch(d)
 	}
 }

@@ -20,7 +20,9 @@ const markBlock = 1000
 
 // Receive implements bridge.Local.
 func (b *Broker) Receive(m *message.Message, from network.Peer, done func(error)) {
-	b.run(&arrival{b: b, m: m, wire: m.Destination, peer: &from, done: done})
+	a := b.arrive(m)
+	a.peer, a.done = &from, done
+	b.admit(a)
 }
 
 // stores reports whether messages of the destination can be in the store.
@@ -57,7 +59,9 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	peer := a.peer.ID
 	if !a.m.Persistent || !b.opt.Persistent || !d.stores() {
 		d.receipts.Remember(peer, a.key)
-		d.receipts.LetIn(a.key, b.sequence+1)
+		if d.name.IsTopic() {
+			d.receipts.LetIn(a.key, b.sequence+1)
+		}
 	} else {
 		n := d.receipts.Claim(peer, a.key)
 		b.journal.add(store.Op{Kind: store.PutReceipt, Dest: d.id, Peer: peer,

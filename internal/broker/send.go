@@ -108,14 +108,17 @@ func (b *Broker) run(a *arrival) {
 
 // send takes a message from a client or a peer's bridge.
 func (c *Connection) send(m *message.Message) {
-	a := &arrival{b: c.b, m: m, wire: m.Destination, conn: c, header: m.Header}
+	a := c.b.arrive(m)
+	a.conn, a.header = c, m.Header
 	if c.last == nil || c.last.info.ID != m.Producer {
 		c.last = c.producers[m.Producer]
 	}
 	a.producer = c.last
 	if c.network {
-		peer := c.peer
-		a.peer = &peer
+		if c.sendsAs == nil || *c.sendsAs != c.peer {
+			c.sendsAs = new(c.peer)
+		}
+		a.peer = c.sendsAs
 	}
 	if !c.opened {
 		a.refuse(message.Errorf(message.IllegalState,
@@ -136,7 +139,26 @@ func (c *Connection) send(m *message.Message) {
 		c.sendIn(a)
 		return
 	}
-	c.b.run(a)
+	c.b.admit(a)
+}
+
+// arrive begins an arrival.
+func (b *Broker) arrive(m *message.Message) *arrival {
+	a := b.spare
+	if b.spare = nil; a == nil {
+		a = new(arrival)
+	}
+	a.b, a.m, a.wire = b, m, m.Destination
+	return a
+}
+
+// admit runs a new arrival that is in no transaction. Nobody keeps one that came to its last step
+// and was answered at once: its memory is for the next.
+func (b *Broker) admit(a *arrival) {
+	if b.run(a); a.answered && a.step == len(b.steps)-1 {
+		*a = arrival{}
+		b.spare = a
+	}
 }
 
 // testNames refuses what cannot be sent to: bad names, and temporary destinations that are gone;

@@ -75,13 +75,16 @@ func (m *Message) SetRare(r Rare) {
 	m.Rare = nil
 	if !r.OriginalTransaction.IsZero() || r.Cluster != nil ||
 		r.TargetConsumer != (ConsumerID{}) || r.Blob != nil {
-		m.Rare = &r
+		m.Rare = new(r) // not &r, which would be made for all
 	}
 }
 
 // BeginsIn notes the transaction that the message is sent in as the one that it was sent in first,
 // if it was in none before.
 func (m *Message) BeginsIn(t TransactionID) {
+	if t.IsZero() {
+		return
+	}
 	if r := m.Few(); r.OriginalTransaction.IsZero() {
 		r.OriginalTransaction = t
 		m.SetRare(r)

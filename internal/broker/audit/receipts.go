@@ -19,7 +19,9 @@ const (
 type Receipts struct {
 	known map[message.ReceiptKey]*receipt
 	peers map[message.BrokerID]*log
-	first uint64 // of a peer that the store knew nothing of
+	first uint64     // of a peer that the store knew nothing of
+	last  *log       // that was asked for
+	free  []*receipt // pruned, to be used again
 }
 
 type receipt struct {
@@ -34,6 +36,7 @@ type receipt struct {
 // log is one peer's receipts. What the store keeps and what is only in memory have numbers of their
 // own: a number that was in the store is never given again, also when nothing is left there.
 type log struct {
+	peer           message.BrokerID
 	stored, memory series
 	limit          int // of each
 }
@@ -62,11 +65,15 @@ func (r *Receipts) From(n uint64) { r.first = n }
 // of gives the receipts of a peer; one that the store knew nothing of begins with number 1,
 // or with From.
 func (r *Receipts) of(peer message.BrokerID) *log {
+	if r.last != nil && r.last.peer == peer {
+		return r.last
+	}
 	l := r.peers[peer]
 	if l == nil {
-		l = &log{stored: series{first: r.first, next: r.first}, limit: 1}
+		l = &log{peer: peer, stored: series{first: r.first, next: r.first}, limit: 1}
 		r.peers[peer] = l
 	}
+	r.last = l
 	return l
 }
 
@@ -126,7 +133,14 @@ func (r *Receipts) add(l *series, key message.ReceiptKey, s State) (n uint64) {
 	n = l.next
 	l.next++
 	l.keys = append(l.keys, key)
-	r.known[key] = &receipt{of: l, n: n, state: s}
+	var e *receipt
+	if end := len(r.free) - 1; end >= 0 {
+		e, r.free = r.free[end], r.free[:end]
+	} else {
+		e = new(receipt)
+	}
+	*e = receipt{of: l, n: n, state: s}
+	r.known[key] = e
 	return n
 }
 
@@ -224,6 +238,7 @@ func (r *Receipts) prune(l *series, below uint64) (uint64, bool) {
 				break // its batch is on the way: not yet
 			}
 			delete(r.known, key)
+			r.free = append(r.free, e)
 		}
 		l.start++
 		l.first++

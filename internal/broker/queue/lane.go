@@ -30,6 +30,10 @@ func (l *lane) find(key uint64) int {
 	if last := len(e) - 1; e[last].key < key {
 		return len(e)
 	}
+	// Mostly no key is missing.
+	if i := key - e[l.start].key; i < uint64(len(e)-l.start) && e[l.start+int(i)].key == key {
+		return l.start + int(i)
+	}
 	return l.start + sort.Search(len(e)-l.start, func(i int) bool {
 		return e[l.start+i].key >= key
 	})
