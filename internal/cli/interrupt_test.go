@@ -17,6 +17,10 @@ import (
 	"hopwire/test/wait"
 )
 
+// endless keeps a producer going however slow the test is: a signal that finds no command ends all
+// tests.
+const endless = "--messageCount=1000000"
+
 // A command that Ctrl-C ends says in one line what it had done.
 func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
@@ -31,13 +35,13 @@ func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 		{
 			func() bool { return b.Queue("Q").Size > 5 },
 			`^hopwire: interrupted; the broker confirmed \d+ messages to queue://Q\n$`,
-			[]string{"producer", at, "--parallelThreads", "2", "--sleep", "5", "Q"},
+			[]string{"producer", at, "--parallelThreads", "2", "--sleep", "5", endless, "Q"},
 		},
 		{
 			func() bool { return b.Queue("T").Size > 5 },
 			`^hopwire: interrupted; the broker confirmed \d*[02468] messages to queue://T` +
 				`(; 1 more was sent in a transaction that was rolled back: it does not come in)?\n$`,
-			[]string{"producer", at, "--transactionBatchSize", "2", "--sleep", "5", "T"},
+			[]string{"producer", at, "--transactionBatchSize", "2", "--sleep", "5", endless, "T"},
 		},
 		{ // the rest of the batch never comes
 			func() bool { // and the send, which nothing shows, had a second
@@ -53,7 +57,7 @@ func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 		{
 			func() bool { return b.Queue("FULL").Dequeued > 5 },
 			`^hopwire: interrupted; received \d+ messages from queue://FULL, of which \d+ are ack\w+\n$`,
-			[]string{"consumer", at, "--sleep", "5", "FULL"},
+			[]string{"consumer", at, "--sleep", "5", "--wait", "0", "FULL"},
 		},
 		{
 			func() bool { return b.Queue("NONE").Consumers > 0 },
@@ -93,7 +97,7 @@ func TestAProducerThatIsInterruptedTellsWhatWasNotAnswered(t *testing.T) {
 	}{
 		{"Q", `[1-9]\d* more w\w+ sent and not answered: \w+ may come in`,
 			func(q broker.Stats) bool { return q.Size > 0 }, 3,
-			[]string{"--sleep", "5"}},
+			[]string{"--sleep", "5", endless}},
 		{"T", `2 more were committed and not answered: they may come in`,
 			func(q broker.Stats) bool { return q.Producers > 0 }, 2,
 			[]string{"--sleep", "2000", "--transactionBatchSize", "2", "--messageCount", "2"}},

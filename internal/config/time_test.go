@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -39,12 +40,21 @@ func TestNoFileIsReadForLong(t *testing.T) {
 			`><property name="properties"><list>` + many(50_000, `<ref bean="c%d"/>`) +
 			`</list></property></bean><broker/></beans>`,
 	} {
-		begun := time.Now()
+		begun := processorTime(t)
 		_, _ = Parse("f.xml", []byte(text), Options{})
-		if took := time.Since(begun); took > 8*time.Second {
+		if took := processorTime(t) - begun; took > 8*time.Second {
 			t.Errorf("%s take %v", name, took)
 		}
 	}
+}
+
+// processorTime is what the process has used: unlike the clock it does not tell what else runs.
+func processorTime(t *testing.T) time.Duration {
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(u.Utime.Nano())
 }
 
 // many repeats a text, each with its number.
