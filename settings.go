@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/config"
 	"hopwire/internal/loop"
+	"hopwire/internal/machine"
 	"hopwire/internal/message"
 	"hopwire/internal/security"
 	"hopwire/internal/store/disk"
@@ -23,7 +24,7 @@ import (
 )
 
 // Memory that messages may take when the configuration gives a share of the Java heap or nothing:
-// ActiveMQ's usual heap of 1 GiB stands for it, within a quarter of the machine's memory.
+// ActiveMQ's usual heap of 1 GiB stands for it, within a quarter of the memory there is.
 const (
 	nominalHeapBytes = 1 << 30
 	memoryShare      = 4
@@ -164,29 +165,10 @@ func tooMany(c *config.Broker, limit uint64) string {
 }
 
 func nominalHeap() int64 {
-	if m := machineMemory(); m > 0 {
+	if m := machine.Available().Bytes; m > 0 {
 		return min(nominalHeapBytes, m/memoryShare)
 	}
 	return nominalHeapBytes
-}
-
-// machineMemory is the memory of the machine in bytes, 0 when it cannot be told.
-func machineMemory() int64 {
-	text, err := os.ReadFile("/proc/meminfo")
-	if err != nil {
-		return 0
-	}
-	for line := range strings.Lines(string(text)) {
-		f := strings.Fields(line)
-		if len(f) >= 2 && f[0] == "MemTotal:" {
-			kib, err := strconv.ParseInt(f[1], 10, 64)
-			if err != nil {
-				return 0
-			}
-			return kib << 10
-		}
-	}
-	return 0
 }
 
 // storeLimit is how many bytes the store may take, 0 for any number.

@@ -1,13 +1,19 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"slices"
 	"time"
 
 	"hopwire"
+	"hopwire/internal/machine"
+	"hopwire/internal/plural"
 )
 
 const (
@@ -18,6 +24,9 @@ const (
 	trimBytes = 64 << 20
 	// cushionBytes is what may lie as garbage in a small heap: see cushion.
 	cushionBytes = 64 << 20
+	// heapPercent of the memory there is may be Go's; the rest is for the program itself, sockets
+	// and what is on its way to the disk.
+	heapPercent = 80
 )
 
 // cushion counts as memory in use for the garbage collector alone. Nobody touches it, so there is
@@ -33,27 +42,53 @@ func cushion() []byte {
 	return c
 }
 
-// boundHeap has garbage collected more often where the heap would else grow to twice of what the
-// brokers' limits allow, if all have one. What the environment says of GOMEMLIMIT counts instead.
-func boundHeap(setups []*hopwire.Setup) {
-	if os.Getenv("GOMEMLIMIT") != "" {
-		return
-	}
-	sum := int64(0)
-	for _, s := range setups {
-		n := s.MemoryBytes()
-		if n == 0 {
-			return
+// heapLimit is near what size garbage is collected more often, where the heap would else grow to
+// twice of what is in use: what the brokers' limits allow, if all have one, within the memory there
+// is. It comes with its reason; 0 is no limit.
+func heapLimit(brokers []int64, m machine.Memory) (bytes int64, why string) {
+	if !slices.Contains(brokers, 0) {
+		for _, n := range brokers {
+			bytes += n
 		}
-		sum += n
 	}
-	debug.SetMemoryLimit(sum + cushionBytes)
+	most := m.Bytes / 100 * heapPercent
+	if most == 0 || bytes > 0 && bytes <= most {
+		return bytes, "by memoryUsage"
+	}
+	whose := "machine"
+	if m.Cgroup {
+		whose = "cgroup"
+	}
+	return most, fmt.Sprintf("%d %% of the %s's %s", heapPercent, whose, plural.Bytes(m.Bytes))
+}
+
+// tune sets Go's memory limit, unless the environment does, and tells in one line what the runtime
+// works with. Processors are the runtime's own choice, which follows a cgroup's quota.
+func tune(setups []*hopwire.Setup, cushion []byte) string {
+	var brokers []int64
+	for _, s := range setups {
+		brokers = append(brokers, s.MemoryBytes())
+	}
+	limit := "off"
+	if given := os.Getenv("GOMEMLIMIT"); given != "" {
+		limit = given
+	} else if n, why := heapLimit(brokers, machine.Available()); n > 0 {
+		debug.SetMemoryLimit(n + int64(len(cushion)))
+		limit = plural.Bytes(n) + " (" + why + ")"
+	}
+	garbage := cmp.Or(os.Getenv("GOGC"), "100")
+	if cushion != nil {
+		garbage += " and " + plural.Bytes(int64(len(cushion)))
+	}
+	return fmt.Sprintf("  runtime   GOMAXPROCS %d, GOMEMLIMIT %s, GOGC %s", runtime.GOMAXPROCS(0),
+		limit, garbage)
 }
 
 // trim gives memory back to the system when much was allocated and nothing is any more. Without it
 // what large messages took stays resident for minutes: nobody collects garbage while nothing is
-// allocated.
+// allocated. It begins with what reading the command line and the files left.
 func trim(ctx context.Context) error {
+	debug.FreeOSMemory()
 	tick := time.NewTicker(trimLook)
 	defer tick.Stop()
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}

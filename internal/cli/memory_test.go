@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"hopwire/internal/machine"
 )
 
 func TestMemoryIsGivenBackOnceItIsCalmAfterMuchWasAllocated(t *testing.T) {
@@ -82,4 +84,24 @@ func residentBytes(t *testing.T) int64 {
 		t.Fatal(err)
 	}
 	return pages * int64(os.Getpagesize())
+}
+
+func TestTheHeapStaysWithinTheLimitsAndTheMemoryThereIs(t *testing.T) {
+	box, host := machine.Memory{Bytes: 1000, Cgroup: true}, machine.Memory{Bytes: 1000}
+	for _, c := range []struct {
+		brokers []int64
+		memory  machine.Memory
+		want    int64
+		why     string
+	}{
+		{[]int64{300, 400}, box, 700, "by memoryUsage"},
+		{[]int64{500, 400}, box, 800, "80 % of the cgroup's 1000 B"},
+		{[]int64{300, 0}, host, 800, "80 % of the machine's 1000 B"},
+		{[]int64{300}, machine.Memory{}, 300, "by memoryUsage"},
+		{[]int64{0}, machine.Memory{}, 0, "by memoryUsage"},
+	} {
+		if got, why := heapLimit(c.brokers, c.memory); got != c.want || why != c.why {
+			t.Errorf("%+v: %d, %s", c, got, why)
+		}
+	}
 }

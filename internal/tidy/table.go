@@ -19,6 +19,7 @@ var imports = map[string][]string{
 		"openwire", "openwire/...", "internal/address", "internal/transport", "internal/rungroup",
 	},
 
+	"internal/machine":    {},
 	"internal/message":    {"openwire/primitive"},
 	"internal/address":    {},
 	"internal/rungroup":   {},

@@ -24,8 +24,8 @@ var brokerElements = []*Element{
 	}},
 	{Name: "memoryUsage", Doc: "a memory limit", Attributes: append([]Attribute{
 		attr("percentOfJvmHeap", Percent, "", Honoured, "limit as a part of 1 GiB, "+
-			"ActiveMQ's usual heap, or of a quarter of the machine's memory if that is less: write a "+
-			"limit for more; 0 is no limit"),
+			"ActiveMQ's usual heap, or of a quarter of the machine's or cgroup's memory if that is "+
+			"less: write a limit for more; 0 is no limit"),
 	}, usageAttributes("1 gb")...)},
 	{Name: "storeUsage", Doc: "a store limit", Attributes: diskUsage("100 gb")},
 	{Name: "tempUsage", Doc: "a spool limit", Attributes: diskUsage("50 gb")},
