@@ -85,7 +85,7 @@ func (q *Queue) lookAgain(s *Slot, now time.Duration, slice *Slice) (waits bool)
 			continue
 		}
 		slice.look(1)
-		q.offer(s, c, now)
+		q.offer(s, c, q.verdict(s, c, now))
 		if q.unknown {
 			s.lookAgain(p)
 		}
@@ -94,8 +94,7 @@ func (q *Queue) lookAgain(s *Slot, now time.Duration, slice *Slice) (waits bool)
 }
 
 // offer gives the copy to the slot if its verdict says so.
-func (q *Queue) offer(s *Slot, c *Copy, now time.Duration) bool {
-	v := q.verdict(s, c, now)
+func (q *Queue) offer(s *Slot, c *Copy, v message.Verdict) bool {
 	if v.Outcome != message.Deliver {
 		q.refused(s, c, v)
 		return false

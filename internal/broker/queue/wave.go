@@ -1,6 +1,10 @@
 package queue
 
-import "time"
+import (
+	"time"
+
+	"hopwire/internal/message"
+)
 
 // run is the wave that is under way. Invariant: its members have looked at everything of its lane
 // below at; where a member joined behind that, its own position says so.
@@ -119,10 +123,19 @@ func (q *Queue) waitAt(key uint64) bool {
 // their order, until one takes it.
 func (q *Queue) offerRing(c *Copy, now time.Duration, slice *Slice) {
 	q.fewest(c)
-	looks := 0
+	looks, grouped := 0, c.Message.GroupID != ""
 	for ; looks < len(q.ready); looks++ {
 		s := q.ready[looks]
-		if s.wave && s.pos[c.lane] <= c.key && (q.offer(s, c, now) || q.unknown) {
+		if !s.wave || s.pos[c.lane] > c.key {
+			continue
+		}
+		var v message.Verdict
+		if grouped {
+			v = q.verdict(s, c, now)
+		} else if v = s.Sub.Verdict(c, now); v.Outcome == message.Refuse && v.Wake == message.WakeNever {
+			continue // as most selectors say of most copies; nothing is to be remembered
+		}
+		if q.offer(s, c, v) || q.unknown {
 			break
 		}
 	}
