@@ -50,31 +50,12 @@ func NewEncoder(f Format) *Encoder {
 // object cache is as before, so the connection stays usable: an *EncodeError, or a
 // *FrameTooBigError when the frame is over the format's MaxFrameSize.
 func (e *Encoder) Append(dst []byte, x DataStructure) ([]byte, error) {
-	out, _, err := e.append(dst, x, 0)
-	return out, err
-}
-
-// Cut is a byte field that belongs into a frame at a place and was not copied there.
-type Cut struct {
-	At    int // in the slice that AppendApart gave, ascending: so much of it comes before
-	Bytes []byte
-}
-
-// AppendApart is Append, but byte fields of length from and more are left out: the frame is what
-// was appended with the cuts put in. They hold until the next call.
-func (e *Encoder) AppendApart(dst []byte, x DataStructure, from int) ([]byte, []Cut, error) {
-	return e.append(dst, x, max(from, 1))
-}
-
-func (e *Encoder) append(dst []byte, x DataStructure, apart int) ([]byte, []Cut, error) {
-	clear(e.cuts)
-	e.apart, e.cuts = apart, e.cuts[:0]
 	s, ok := x.(structure)
 	if !ok || s.isNil() {
-		return dst, nil, &EncodeError{Reason: fmt.Sprintf("%T is no structure of this package", x)}
+		return dst, &EncodeError{Reason: fmt.Sprintf("%T is no structure of this package", x)}
 	}
 	if _, null := x.(*NullCommand); null {
-		return append(dst, 0, 0, 0, 1, TypeNull), nil, nil
+		return append(dst, 0, 0, 0, 1, TypeNull), nil
 	}
 	start := len(dst)
 	e.begin(dst, s.TypeID())
@@ -86,9 +67,27 @@ func (e *Encoder) append(dst []byte, x DataStructure, apart int) ([]byte, []Cut,
 	e.buf, e.err = nil, nil
 	if err != nil {
 		e.sent.rollback()
+		return dst, err
+	}
+	return buf, nil
+}
+
+// Cut is a byte field that belongs into a frame at a place and was not copied there.
+type Cut struct {
+	At    int // in the slice that AppendApart gave, ascending: so much of it comes before
+	Bytes []byte
+}
+
+// AppendApart is Append, but byte fields of length from and more are left out: the frame is what
+// was appended with the cuts put in.
+func (e *Encoder) AppendApart(dst []byte, x DataStructure, from int) ([]byte, []Cut, error) {
+	e.apart = max(from, 1)
+	dst, err := e.Append(dst, x)
+	cuts := e.cuts
+	if e.apart, e.cuts = 0, nil; err != nil {
 		return dst, nil, err
 	}
-	return buf, e.cuts, nil
+	return dst, cuts, nil
 }
 
 func (e *Encoder) begin(dst []byte, t byte) {

@@ -40,6 +40,7 @@ func (e *Encoder) append(dst []byte, x openwire.DataStructure) ([]byte, error) {
 	for _, c := range cuts {
 		e.apart(c.At, c.Bytes)
 	}
+	e.s.msg.Content, e.s.msg.MarshalledProperties = nil, nil // or a large body stays for good
 	return dst, err
 }
 
