@@ -61,6 +61,14 @@ type running struct {
 // Start writes the configuration of a broker, starts it and waits until it greets.
 func Start(t testing.TB, k Kind, o Options) *Broker {
 	t.Helper()
+	b := New(t, k, o)
+	b.Restart()
+	return b
+}
+
+// New writes the configuration of a broker that does not run yet.
+func New(t testing.TB, k Kind, o Options) *Broker {
+	t.Helper()
 	if o.Name == "" {
 		o.Name = "broker"
 	}
@@ -75,7 +83,6 @@ func Start(t testing.TB, k Kind, o Options) *Broker {
 			t.Logf("%s %s, the end of its log:\n%s", b.kind, b.name, b.Log(4<<10))
 		}
 	})
-	b.Restart()
 	return b
 }
 
@@ -163,6 +170,14 @@ func (b *Broker) signal(s syscall.Signal) {
 // until it greets.
 func (b *Broker) Restart() {
 	b.t.Helper()
+	b.Launch()
+	wait.For(b.t, startTime, fmt.Sprintf("greeted by %s %s", b.kind, b.name), b.greets)
+}
+
+// Launch is Restart without the wait for a greeting. It returns the moment before the process was
+// made.
+func (b *Broker) Launch() time.Time {
+	b.t.Helper()
 	b.Stop()
 	var cmd *exec.Cmd
 	switch b.kind {
@@ -182,10 +197,11 @@ func (b *Broker) Restart() {
 	}
 	defer out.Close()
 	cmd.Stdout, cmd.Stderr = out, out
+	began := time.Now()
 	if b.run, err = launch(cmd); err != nil {
 		b.t.Fatalf("%s %s: %v", b.kind, b.name, err)
 	}
-	wait.For(b.t, startTime, fmt.Sprintf("greeted by %s %s", b.kind, b.name), b.greets)
+	return began
 }
 
 // launch starts a command that dies with this process. The kernel ties that to the starting thread,

@@ -50,10 +50,15 @@ func Command(t testing.TB, args ...string) *exec.Cmd {
 	return exec.Command(binary, args...)
 }
 
-// The hopwire binary is built at most once in this process, with heavy assertions or without.
+// The hopwire binary is built at most once in this process, with heavy assertions or as
+// `make build` does.
 var (
-	buildTested = sync.OnceValues(func() (string, error) { return build("test", "invariants") })
-	buildPlain  = sync.OnceValues(func() (string, error) { return build("bench", "") })
+	buildTested = sync.OnceValues(func() (string, error) {
+		return build("test", "-tags=invariants")
+	})
+	buildPlain = sync.OnceValues(func() (string, error) {
+		return build("bench", "-trimpath", "CGO_ENABLED=0")
+	})
 )
 
 // Has reports whether this tree can make brokers of a kind.
@@ -71,7 +76,7 @@ func Has(k Kind) bool {
 
 // build makes a binary in the tree's folder bin. It is moved into place, so that test processes
 // beside this one may do the same.
-func build(name, tags string) (string, error) {
+func build(name, flag string, env ...string) (string, error) {
 	root, err := moduleRoot()
 	if err != nil {
 		return "", err
@@ -81,8 +86,8 @@ func build(name, tags string) (string, error) {
 	}
 	binary := filepath.Join(root, "bin", "hopwire-"+name)
 	fresh := fmt.Sprintf("%s-%d", binary, os.Getpid())
-	cmd := exec.Command("go", "build", "-tags", tags, "-o", fresh, "./cmd/hopwire")
-	cmd.Dir = root
+	cmd := exec.Command("go", "build", flag, "-o", fresh, "./cmd/hopwire")
+	cmd.Dir, cmd.Env = root, append(os.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/hopwire: %w\n%s", err, out)
 	}
