@@ -1,7 +1,10 @@
 # CONTRIBUTING.md says what each rung of the test ladder is for.
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
 core   = $(shell go list ./... | grep -v /test/)
-bench  = -benchtime 1x -count $(or $(ROUNDS),1) -timeout 60m
+
+# $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
+measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
+	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
 .PHONY: build test race lint fmt vuln sim interop unittests bench bench-backlog soak deps
 
@@ -37,15 +40,11 @@ unittests:
 	go test -count 1 -v -timeout 0 ./test/interop/unittests
 
 bench:
-	mkdir -p out
-	go test -run '^$$' -bench 'Core|Hop' $(bench) ./test/bench | tee out/bench.txt
-	$(cache)/bin/benchstat -col /broker -filter '.unit:(brokerµs/msg OR msg/s OR p50-µs)' out/bench.txt
+	@$(call measure,Targets,-rows '$(ROWS)' -backlog $(or $(BACKLOG),100000))
 
 bench-backlog:
-	mkdir -p out
-	go test -run '^$$' -bench Backlog $(bench) ./test/bench | tee out/backlog.txt
-	$(cache)/bin/benchstat -col /broker out/backlog.txt
-	BACKLOG=1000000 go test -count 1 -v -run Backlog -timeout 20m ./test/hostile
+	@$(call measure,Targets,-rows backlog -backlog $(or $(BACKLOG),1000000))
+	BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile
 
 soak:
 	HOPWIRE_SOAK=1 HOPWIRE_SOAK_TIME=$(or $(TIME),30m) go test -count 1 -timeout 0 ./...

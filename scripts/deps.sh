@@ -1,7 +1,7 @@
 #!/bin/bash
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
-# conformance tests, golangci-lint, govulncheck with its database, benchstat. Run as root on Debian;
+# conformance tests, golangci-lint, govulncheck with its database, benchstat, strace. Run as root on Debian;
 # a second run finds everything there and takes a second. What is not a Debian package goes to $HOPWIRE_CACHE (default ~/.cache/hopwire).
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -23,6 +23,7 @@ packages() {
   [ -f /usr/share/activemq/bin/activemq.jar ] || need+=(activemq)
   command -v javac >/dev/null || need+=(default-jdk-headless)
   command -v mvn >/dev/null || need+=(maven)
+  command -v strace >/dev/null || need+=(strace)
   [ ${#need[@]} -eq 0 ] && return
   if [ "$(id -u)" != 0 ]; then
     say "missing packages: ${need[*]}; run as root, or: apt-get install ${need[*]}" >&2

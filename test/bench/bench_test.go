@@ -2,216 +2,99 @@ package bench
 
 import (
 	"flag"
+	"fmt"
+	"io"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/need"
 )
 
 var (
-	warm    = flag.Duration("warm", time.Second, "how long a case runs before it is measured")
-	measure = flag.Duration("measure", 2*time.Second, "how long a case is measured")
-	count   = flag.Int("count-backlog", 200_000, "messages of a backlog")
+	outFlag     = flag.String("out", "", "the file for the table; without it nothing is measured")
+	rowsFlag    = flag.String("rows", "", "numbers of rows and names of groups, with commas")
+	roundsFlag  = flag.Int("rounds", 1, "how often each case is measured")
+	measureFlag = flag.Duration("measure", time.Second, "how long a load is measured")
+	backlogFlag = flag.Int("backlog", 100_000, "messages of a backlog")
 )
 
-// workload is one case; its options lack addresses, a destination and processes.
-type workload struct {
-	name  string
-	topic bool
-	load.Options
-}
-
-var core = []workload{
-	{"np-queue-1-1", false, load.Options{InFlight: 5000}},
-	{"pers-async-1-1", false, load.Options{InFlight: 5000, Persistent: true}},
-	{"pers-sync-1-1", false, load.Options{Persistent: true, Window: 1}},
-	{"pers-window100-1-1", false, load.Options{Persistent: true, Window: 100, InFlight: 5000}},
-	{"np-topic-1-10", true, load.Options{Consumers: 10, InFlight: 500}},
-	{"np-rate2000", false, load.Options{Rate: 2000}},
-}
-
-var hop = []workload{
-	{"np-rate1000", false, load.Options{Rate: 1000}},
-	{"np-max", false, load.Options{InFlight: 5000}},
-	{"pers-max", false, load.Options{InFlight: 5000, Persistent: true}},
-	{"np-topic-max", true, load.Options{InFlight: 500}},
-}
-
-// limited is the policy of the shipped configuration.
-const limited = `<policyEntry topic="&gt;"><pendingMessageLimitStrategy>` +
-	`<constantPendingMessageLimitStrategy limit="1000"/></pendingMessageLimitStrategy></policyEntry>`
-
-// side is one kind of broker under load: where messages go in and where they come out.
-type side struct {
-	kind    broker.Kind
-	in, out *broker.Broker
-}
-
-// BenchmarkCore is one broker.
-func BenchmarkCore(b *testing.B) {
-	var sides []side
-	for _, k := range kinds() {
-		one := broker.Start(b, k, options("one"))
-		sides = append(sides, side{k, one, one})
+// measuring is the lab that the flags ask for.
+func measuring(t *testing.T) *lab {
+	t.Helper()
+	if *outFlag == "" {
+		t.Skip("a measurement; make bench and its like run it")
 	}
-	compare(b, sides, core)
-}
-
-// BenchmarkHop is two brokers, the first with a bridge to the second.
-func BenchmarkHop(b *testing.B) {
-	var sides []side
-	for _, k := range kinds() {
-		far := broker.Start(b, k, options("far"))
-		o := options("near")
-		o.Connectors = []broker.Connector{{Name: "hop", URI: broker.Static(far)}}
-		sides = append(sides, side{k, broker.Start(b, k, o), far})
+	if *roundsFlag < 1 || *measureFlag <= 0 || *backlogFlag < 1 {
+		t.Fatal("ROUNDS, MEASURE and BACKLOG have to be above 0")
 	}
-	compare(b, sides, hop)
-}
-
-func kinds() []broker.Kind {
-	all := []broker.Kind{broker.ActiveMQ}
-	if broker.Has(broker.Hopwire) {
-		all = append(all, broker.Hopwire)
-	}
-	return all
-}
-
-func options(name string) broker.Options {
-	return broker.Options{Name: name, Persistent: true, Bench: true, Policy: limited}
-}
-
-// compare runs each workload on every side in turn, after a run that warms them up: the first
-// seconds of a fresh JVM cost two to three times the CPU.
-func compare(b *testing.B, sides []side, workloads []workload) {
-	b.Helper()
-	for _, s := range sides {
-		for _, w := range workloads {
-			if _, err := load.Run(b.Context(), s.options(w, *warm)); err != nil {
-				b.Fatalf("%s, warming up %s: %v", s.kind, w.name, err)
-			}
-		}
-	}
-	for _, w := range workloads {
-		for _, s := range sides {
-			b.Run("case="+w.name+"/broker="+s.kind.String(), func(b *testing.B) {
-				for range b.N {
-					r, err := load.Run(b.Context(), s.options(w, *measure))
-					if err != nil {
-						b.Fatal(err)
-					}
-					report(b, r)
-				}
-			})
-		}
-	}
-}
-
-func (s side) options(w workload, measured time.Duration) load.Options {
-	o := w.Options
-	o.ProducerAddr, o.ConsumerAddr = s.in.Addr(), s.out.Addr()
-	o.Dest = "queue://bench." + w.name
-	if w.topic {
-		o.Dest = strings.Replace(o.Dest, "queue", "topic", 1)
-	}
-	o.Warm, o.Measure = *warm, measured
-	o.PIDs = []int{s.in.PID()}
-	if s.in != s.out {
-		o.PIDs = append(o.PIDs, s.out.PID())
-	}
-	return o
-}
-
-func report(b *testing.B, r load.Result) {
-	b.Helper()
-	var cpu time.Duration
-	for _, each := range r.BrokerCPU {
-		cpu += each
-	}
-	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(r.Received, "msg/s")
-	b.ReportMetric(micros(cpu), "brokerµs/msg")
-	b.ReportMetric(micros(r.ClientCPU), "clientµs/msg")
-	b.ReportMetric(micros(r.P50), "p50-µs")
-	b.ReportMetric(micros(r.P99), "p99-µs")
-}
-
-func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
-
-// BenchmarkBacklog fills a queue, stops and restarts the broker with it, and drains it.
-func BenchmarkBacklog(b *testing.B) {
-	for _, k := range kinds() {
-		b.Run("broker="+k.String(), func(b *testing.B) {
-			one := broker.Start(b, k, options("one"))
-			for range b.N {
-				backlog(b, one)
-			}
-		})
-	}
-}
-
-func backlog(b *testing.B, one *broker.Broker) {
-	b.Helper()
-	o := load.Options{
-		ProducerAddr: one.Addr(), Dest: "queue://bench.backlog", Persistent: true,
-		Warm: *warm, Measure: *measure, PIDs: []int{one.PID()},
-	}
-	filled, err := load.Fill(b.Context(), o, *count)
+	file, err := os.Create(*outFlag)
 	if err != nil {
-		b.Fatal(err)
-	}
-	b.ReportMetric(float64(*count)/filled.Seconds(), "fill-msg/s")
-	b.ReportMetric(float64(load.Memory(one.PID()))/(1<<20), "filled-MiB")
-
-	other := o
-	other.Dest, other.Persistent, other.InFlight = "queue://bench.other", false, 5000
-	r, err := load.Run(b.Context(), other)
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.ReportMetric(r.Received, "other-msg/s")
-
-	start := time.Now()
-	one.Stop()
-	b.ReportMetric(float64(time.Since(start).Milliseconds()), "stop-ms")
-	start = time.Now()
-	one.Restart()
-	b.ReportMetric(float64(time.Since(start).Milliseconds()), "restart-ms")
-
-	first, last, err := load.Drain(b.Context(), o, *count)
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.ReportMetric(float64(first.Milliseconds()), "first-ms")
-	b.ReportMetric(float64(*count)/last.Seconds(), "drain-msg/s")
-	b.ReportMetric(0, "ns/op")
-}
-
-func TestALoadMovesMessagesAndCountsThem(t *testing.T) {
-	one := broker.Start(t, broker.ActiveMQ, broker.Options{Persistent: true})
-	s := side{broker.ActiveMQ, one, one}
-	for _, w := range core {
-		o := s.options(w, 300*time.Millisecond)
-		o.Warm = 100 * time.Millisecond
-		r, err := load.Run(t.Context(), o)
-		if err != nil {
-			t.Fatalf("%s: %v", w.name, err)
-		}
-		if r.Received < 10 || r.P50 <= 0 || r.P99 < r.P50 || r.Max < r.P99 {
-			t.Errorf("%s: %+v", w.name, r)
-		}
-	}
-	o := load.Options{ProducerAddr: one.Addr(), Dest: "queue://filled", Persistent: true}
-	if _, err := load.Fill(t.Context(), o, 1000); err != nil {
 		t.Fatal(err)
 	}
-	if got := one.Queue("filled"); got.Size != 1000 {
-		t.Errorf("filled with 1000: %+v", got)
+	t.Cleanup(func() { file.Close() })
+	p := plan{rounds: *roundsFlag, measure: *measureFlag, backlog: *backlogFlag, shrink: 1}
+	return newLab(t, p, file, os.Stdout)
+}
+
+func TestMeasureTargets(t *testing.T) {
+	l := measuring(t)
+	chosen, err := choose(*rowsFlag)
+	l.check(err)
+	l.table(chosen, broker.ActiveMQ, broker.Hopwire)
+}
+
+// brief is enough to see that something can be measured.
+var brief = plan{rounds: 1, measure: 5 * time.Millisecond, backlog: 500, shrink: 100, tested: true}
+
+func TestEveryRowCanBeMeasured(t *testing.T) {
+	t.Parallel()
+	need.ActiveMQ(t)
+	var out strings.Builder
+	l := newLab(t, brief, &out, io.Discard)
+	l.table(groups, broker.Hopwire, broker.Hopwire)
+	for n := 1; n <= 22; n++ {
+		if strings.Count(out.String(), fmt.Sprintf("\n| %d |", n)) != 1 {
+			t.Fatalf("row %d is not there once:\n%s", n, &out)
+		}
 	}
-	if _, _, err := load.Drain(t.Context(), o, 1000); err != nil {
-		t.Fatal(err)
+}
+
+func TestRowsAreChosenByNumberAndByGroup(t *testing.T) {
+	chosen, err := choose("15,mixed,1")
+	var got []int
+	for _, g := range chosen {
+		for _, r := range g.rows {
+			got = append(got, r.number)
+		}
 	}
-	one.WaitDrained("filled", 1000, 10*time.Second)
+	if err != nil || fmt.Sprint(got) != "[1 15 21 22]" {
+		t.Errorf("%v, %v", got, err)
+	}
+	if _, err := choose("1,23"); err == nil {
+		t.Error("there is a row 23")
+	}
+}
+
+func TestMediansAreJudgedByTheirTargets(t *testing.T) {
+	var out strings.Builder
+	r := row{1, "a", nil, []line{{cpu, times(5), times(10)}, {rate, none, times(3)},
+		{rss, most(30), most(15)}, {p50Hop, most(40), none}}}
+	theirs := samples{{cpu: 10, rate: 30, rss: 120, p50Hop: 50},
+		{cpu: 30, rate: 30, rss: 120, p50Hop: 50}}
+	var ours samples
+	for _, us := range []float64{90, 1, 4} {
+		ours = append(ours, figures{cpu: us, rate: 120, rss: 30, p50Hop: -2})
+	}
+	newLab(t, brief, &out, io.Discard).printRow(r, theirs, ours)
+	const want = `| 1 | a | CPU | 20.0 µs | 4.00 µs | ×5.00 | ×5 met | ×10 **missed** |
+|  |  | rate | 30.0 k/s | 120 k/s | ×4.00 |  | ×3 met |
+|  |  | RSS | 120 MB | 30.0 MB | ×4.00 | ≤ 30 MB met | ≤ 15 MB **missed** |
+|  |  | p50 added | 50.0 µs | -2.00 µs |  | ≤ 40 µs unclear |  |
+`
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", &out, want)
+	}
 }

@@ -2,118 +2,82 @@ package load
 
 import (
 	"bufio"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
 	"os"
-	"strings"
+	"slices"
 	"sync/atomic"
-	"time"
-
-	"hopwire/openwire"
 )
 
-// conn is one client connection.
+const (
+	readBytes = 128 << 10
+	maxFrame  = 100 << 20
+	prefetch  = 1000 // messages that a subscription may have unacknowledged
+)
+
+// client is the protocol of one connection. What it writes waits in its conn until that is flushed.
+type client interface {
+	greet() error              // opens the connection and waits for the answer
+	announce() error           // makes it a producer, and waits likewise
+	subscribe() error          // makes it a consumer, and asks for a confirmation
+	send(body []byte) error    // writes a message
+	request(body []byte) error // writes a message, and asks for a confirmation
+	confirmation() error       // waits for the next one
+	receive() ([]byte, error)  // waits for a body, valid until the next, and acknowledges it
+}
+
+// conn is a socket with buffers.
 type conn struct {
-	names
+	name   string // unique on this machine
 	socket net.Conn
 	in     *bufio.Reader
-	frame  []byte // of the last read
+	out    []byte // not yet written
+	large  []byte // holds what does not fit into in
+	idle   func() // is called when all that was read is used up
 }
 
 var connections atomic.Int64
 
-func dial(addr, dest string) (*conn, error) {
-	socket, err := net.DialTimeout("tcp", addr, 10*time.Second)
-	if err != nil {
-		return nil, err
-	}
-	c := &conn{socket: socket, in: bufio.NewReaderSize(socket, 64<<10)}
-	c.names = newNames(fmt.Sprintf("ID:load-%d-%d", os.Getpid(), connections.Add(1)),
-		destination(dest))
-	if err := c.greet(); err != nil {
-		socket.Close()
-		return nil, fmt.Errorf("%s: %w", addr, err)
-	}
-	return c, nil
+func newConn(socket net.Conn) *conn {
+	c := &conn{socket: socket, idle: func() {},
+		name: fmt.Sprintf("load-%d-%d", os.Getpid(), connections.Add(1))}
+	c.in = bufio.NewReaderSize(c, readBytes)
+	return c
 }
 
-// destination reads queue://NAME or topic://NAME.
-func destination(text string) *openwire.Destination {
-	if topic, ok := strings.CutPrefix(text, "topic://"); ok {
-		return &openwire.Destination{Type: openwire.TypeTopic, PhysicalName: topic}
+// Read fills c.in. It flushes first, so that nobody waits for the answer to what was not sent.
+func (c *conn) Read(b []byte) (int, error) {
+	if err := c.flush(); err != nil {
+		return 0, err
 	}
-	return &openwire.Destination{Type: openwire.TypeQueue,
-		PhysicalName: strings.TrimPrefix(text, "queue://")}
+	c.idle()
+	return c.socket.Read(b)
 }
 
-// maxFrame is the largest frame that is read, in bytes.
-const maxFrame = 100 << 20
-
-// greet exchanges hellos, before which neither side may send anything else, and opens a connection
-// and a session.
-func (c *conn) greet() error {
-	first, err := hello()
-	if err != nil {
-		return err
+func (c *conn) flush() error {
+	if len(c.out) == 0 {
+		return nil
 	}
-	if _, err := c.socket.Write(first); err != nil {
-		return err
-	}
-	f, err := c.read()
-	if err != nil {
-		return err
-	}
-	if len(f) == 0 || f[0] != openwire.TypeWireFormatInfo {
-		return fmt.Errorf("the broker began with %.20q, not with a hello", f)
-	}
-	return c.ask(c.open())
+	_, err := c.socket.Write(c.out)
+	c.out = c.out[:0]
+	return err
 }
 
-// ask sends what has one answer and waits for it.
-func (c *conn) ask(frames []byte, err error) error {
-	if err != nil {
-		return err
-	}
-	if _, err := c.socket.Write(frames); err != nil {
-		return err
-	}
-	return c.answer()
-}
-
-// answer waits for the next response; other commands in between are dropped.
-func (c *conn) answer() error {
-	for {
-		f, err := c.read()
-		if err != nil {
-			return err
-		}
-		switch f[0] {
-		case openwire.TypeResponse, openwire.TypeIntegerResponse:
-			return nil
-		case openwire.TypeExceptionResponse, openwire.TypeConnectionError:
-			return fmt.Errorf("the broker answered with an exception: %.200q", f)
-		}
-	}
-}
-
-// read returns the next frame without its length; it is valid until the next read.
-func (c *conn) read() ([]byte, error) {
-	head, err := c.in.Peek(4)
-	if err != nil {
-		return nil, err
-	}
-	n := int(binary.BigEndian.Uint32(head))
+// next returns the next n bytes; they are valid until the next read.
+func (c *conn) next(n int) ([]byte, error) {
 	if n < 1 || n > maxFrame {
 		return nil, fmt.Errorf("a frame of %d bytes", n)
 	}
-	if _, err := c.in.Discard(4); err != nil {
+	if n > readBytes {
+		c.large = slices.Grow(c.large[:0], n)[:n]
+		_, err := io.ReadFull(c.in, c.large)
+		return c.large, err
+	}
+	b, err := c.in.Peek(n)
+	if err != nil {
 		return nil, err
 	}
-	if cap(c.frame) < n {
-		c.frame = make([]byte, 2*n)
-	}
-	_, err = io.ReadFull(c.in, c.frame[:n])
-	return c.frame[:n], err
+	_, err = c.in.Discard(n)
+	return b, err
 }

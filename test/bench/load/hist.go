@@ -1,49 +1,43 @@
 package load
 
 import (
+	"math"
 	"math/bits"
 	"time"
 )
 
-// hist is a histogram of microseconds with 16 steps for each power of two, so that a quantile is at
-// most a sixteenth off.
+const (
+	exactBits = 10                   // so many leading bits of a number of microseconds are kept
+	octave    = 1 << (exactBits - 1) // steps for each power of two
+)
+
+// hist is a histogram of microseconds: exact below 1,024, and at most 0.2 % off above.
 type hist struct {
-	steps [64 * 16]int64
+	steps [(32 - exactBits + 2) * octave]int64
 	n     int64
-	most  int64
 }
 
 func (h *hist) add(d time.Duration) {
-	us := max(0, d.Microseconds())
-	i := int(us)
-	if us >= 16 {
-		e := bits.Len64(uint64(us)) - 1
-		i = (e-3)*16 + int(us>>(e-4)&15)
-	}
-	h.steps[i]++
+	us := uint32(min(max(0, d.Microseconds()), math.MaxUint32))
+	shift := max(0, bits.Len32(us)-exactBits)
+	h.steps[shift*octave+int(us>>shift)]++
 	h.n++
-	h.most = max(h.most, us)
 }
 
 func (h *hist) merge(o *hist) {
-	for i, n := range o.steps {
+	for i, n := range &o.steps {
 		h.steps[i] += n
 	}
 	h.n += o.n
-	h.most = max(h.most, o.most)
 }
 
 // quantile is the duration that a share q of all does not exceed; 0 of an empty histogram.
 func (h *hist) quantile(q float64) time.Duration {
 	want, seen := int64(q*float64(h.n)+0.999), int64(0)
-	for i, n := range h.steps {
-		if seen += n; h.n > 0 && seen >= want {
-			us := int64(i)
-			if i >= 16 {
-				e := i/16 + 3
-				us = 1<<e + int64(i%16)<<(e-4)
-			}
-			return time.Duration(us) * time.Microsecond
+	for i, n := range &h.steps {
+		if seen += n; seen >= want {
+			shift := max(0, i/octave-1)
+			return time.Duration(i-shift*octave) << shift * time.Microsecond
 		}
 	}
 	return 0

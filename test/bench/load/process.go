@@ -1,37 +1,48 @@
 package load
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// clockTick is the unit of the kernel's CPU accounting, fixed at a hundredth of a second.
-const clockTick = 10 * time.Millisecond
-
-// CPU is the user and system time a process has used so far, from /proc; 0 if it is gone.
-func CPU(pid int) time.Duration {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0
-	}
-	// The name in parentheses may hold anything; user and system time are 12th and 13th after it.
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	if len(fields) < 13 {
-		return 0
-	}
-	total := 0
-	for _, field := range fields[11:13] {
-		n, err := strconv.Atoi(field)
-		if err != nil {
-			return 0
+// CPU is the user and system time that some processes have used so far; one that is gone counts 0.
+// It is read from their CPU clocks, as /proc counts in hundredths of a second.
+func CPU(pids ...int) (used time.Duration) {
+	for _, pid := range pids {
+		clock := int32(^pid<<3 | 2) // what clock_getcpuclockid(3) gives on Linux
+		var ts unix.Timespec
+		if unix.ClockGettime(clock, &ts) == nil {
+			used += time.Duration(ts.Nano())
 		}
-		total += n
 	}
-	return time.Duration(total) * clockTick
+	return used
+}
+
+// Settle waits, at most for a while, until some processes use less than a tenth of a core: until
+// they have done what they put off, as compacting, collecting and compiling.
+func Settle(most time.Duration, pids ...int) {
+	const look = 20 * time.Millisecond
+	for end := time.Now().Add(most); time.Now().Before(end); {
+		before := CPU(pids...)
+		napUntil(time.Now().Add(look))
+		if CPU(pids...)-before < look/10 {
+			return
+		}
+	}
+}
+
+// napUntil blocks the thread: the timers of an idle Go program are a millisecond coarse, which
+// would be most of what is measured.
+func napUntil(t time.Time) {
+	for d := time.Until(t); d > 0; d = time.Until(t) {
+		ts := unix.NsecToTimespec(d.Nanoseconds())
+		_ = unix.Nanosleep(&ts, nil) // a signal may cut it short
+	}
 }
 
 // Memory is the resident memory of a process in bytes, from /proc; 0 if it is gone.

@@ -1,0 +1,123 @@
+package bench
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+// quantity is something measured.
+type quantity struct{ name, unit string }
+
+// perSecond is the unit of rates, the only quantities of which more is better.
+const perSecond = "k/s"
+
+var (
+	cpu       = quantity{"CPU", "µs"}
+	rate      = quantity{"rate", perSecond}
+	clientCPU = quantity{"client CPU", "µs"}
+	jit       = quantity{"JIT", "%"}
+	p50       = quantity{"p50", "µs"}
+	p99       = quantity{"p99", "µs"}
+	p50Direct = quantity{"p50, no hop", "µs"}
+	p50Hop    = quantity{"p50 added", "µs"}
+	startTime = quantity{"time", "ms"}
+	rss       = quantity{"RSS", "MB"}
+	rssEach   = quantity{"RSS each", "kB"}
+	cpuEach   = quantity{"CPU each", "µs"}
+	fillCPU   = quantity{"fill, CPU", "µs"}
+	fillRate  = quantity{"fill, rate", perSecond}
+	restart   = quantity{"restart", "ms"}
+	drainCPU  = quantity{"drain, CPU", "µs"}
+	drainRate = quantity{"drain, rate", perSecond}
+	rateIn    = quantity{"rate in", perSecond}
+	rateOut   = quantity{"rate out", perSecond}
+)
+
+func (q quantity) show(v float64) string { return digits(v) + " " + q.unit }
+
+// ratio is how many times better ours is.
+func (q quantity) ratio(theirs, ours float64) float64 {
+	if q.unit == perSecond {
+		return ours / theirs
+	}
+	return theirs / ours
+}
+
+// digits writes a number with about three of them.
+func digits(v float64) string {
+	switch {
+	case math.Abs(v) < 10:
+		return fmt.Sprintf("%.2f", v)
+	case math.Abs(v) < 100:
+		return fmt.Sprintf("%.1f", v)
+	}
+	return fmt.Sprintf("%.0f", v)
+}
+
+// thousands writes 1,000.
+func thousands(n int) string {
+	if n < 1000 {
+		return fmt.Sprint(n)
+	}
+	return fmt.Sprintf("%s,%03d", thousands(n/1000), n%1000)
+}
+
+func micros(d time.Duration) float64 { return d.Seconds() * 1e6 }
+func millis(d time.Duration) float64 { return d.Seconds() * 1e3 }
+
+// figures are what one trial measured.
+type figures map[quantity]float64
+
+func (f figures) String() string {
+	var parts []string
+	for q, v := range f {
+		parts = append(parts, q.name+" "+q.show(v))
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, "; ")
+}
+
+// samples are the figures of all rounds.
+type samples []figures
+
+func (s samples) median(q quantity) float64 {
+	var all []float64
+	for _, f := range s {
+		v, ok := f[q]
+		if !ok {
+			panic("the trial does not measure " + q.name)
+		}
+		all = append(all, v)
+	}
+	slices.Sort(all)
+	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+}
+
+// target is a ratio to reach, or a figure not to exceed, or neither.
+type target struct{ times, most float64 }
+
+var none target
+
+func times(n float64) target { return target{times: n} }
+func most(n float64) target  { return target{most: n} }
+
+// judge says what the target is and whether it is met. A cost that is not above 0 is a difference
+// lost in noise, and meets nothing.
+func (t target) judge(q quantity, theirs, ours float64) string {
+	text, met := fmt.Sprintf("≤ %g %s", t.most, q.unit), ours <= t.most
+	if t.times > 0 {
+		text, met = fmt.Sprintf("×%g", t.times), q.ratio(theirs, ours) >= t.times
+	}
+	switch {
+	case t == none:
+		return ""
+	case ours <= 0:
+		return text + " unclear"
+	case met:
+		return text + " met"
+	}
+	return text + " **missed**"
+}

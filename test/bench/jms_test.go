@@ -1,0 +1,66 @@
+package bench
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"hopwire/test/bench/load"
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
+)
+
+// jmsClient is a JVM with java/Transacted.java. It serves all brokers, and so stays warm.
+type jmsClient struct {
+	cmd    *exec.Cmd
+	orders io.Writer
+	counts *bufio.Reader
+	stderr strings.Builder
+}
+
+func (l *lab) startJMS() *jmsClient {
+	c := &jmsClient{cmd: exec.CommandContext(l.t.Context(), "java", "-Xmx512m", "-XX:+UseSerialGC",
+		"-cp", filepath.Join(need.ActiveMQ(l.t), "lib", "*"), "java/Transacted.java")}
+	orders, err := c.cmd.StdinPipe()
+	l.check(err)
+	counts, err := c.cmd.StdoutPipe()
+	l.check(err)
+	c.orders, c.counts, c.cmd.Stderr = orders, bufio.NewReader(counts), &c.stderr
+	l.check(c.cmd.Start())
+	l.pids = append(l.pids, c.cmd.Process.Pid)
+	l.t.Cleanup(func() {
+		_ = c.cmd.Wait() // the end of the test has killed it
+		if l.t.Failed() {
+			l.t.Logf("the JMS client said:\n%s", &c.stderr)
+		}
+	})
+	return c
+}
+
+// transacted is the real JMS client at both ends, and so tight encoding with a cache.
+func transacted(l *lab, k broker.Kind) figures {
+	if l.jms == nil {
+		l.jms = l.startJMS()
+	}
+	c, b := l.jms, l.chain(k)[0]
+	defer context.AfterFunc(l.step(), func() { _ = c.cmd.Cancel() })() // the next count fails then
+	count := func() (n float64) {
+		_, err := fmt.Fscanln(c.counts, &n)
+		l.check(err)
+		return n
+	}
+	l.settle(l.pids...)
+	fmt.Fprintln(c.orders, b.URL(), l.name(), l.measure.Milliseconds()/4, l.measure.Milliseconds())
+	before := count()
+	began, used, own := time.Now(), load.CPU(b.PID()), load.CPU(c.cmd.Process.Pid)
+	n := count() - before
+	f := figures{rate: n / millis(time.Since(began)), cpu: micros(load.CPU(b.PID())-used) / n,
+		clientCPU: micros(load.CPU(c.cmd.Process.Pid)-own) / n}
+	count()
+	return f
+}

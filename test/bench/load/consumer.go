@@ -1,0 +1,43 @@
+package load
+
+import "sync/atomic"
+
+// A consumer writes its acknowledgements when it has so many bytes of them, or has to wait.
+const ackBytes = 4 << 10
+
+// consumer receives from a lane.
+type consumer struct {
+	*conn
+	client
+	lane      *lane
+	number    int // in its lane
+	uncounted int // messages that the lane has not been told of
+	latency   hist
+}
+
+// consume counts and acknowledges until the connection ends, and returns how it did.
+func (c *consumer) consume(measuring *atomic.Bool) error {
+	c.idle = c.count
+	for {
+		body, err := c.receive()
+		if err != nil {
+			return err
+		}
+		c.uncounted++
+		if measuring.Load() && len(body) >= stampBytes {
+			c.latency.add(age(body))
+		}
+		if len(c.out) >= ackBytes {
+			if err := c.flush(); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (c *consumer) count() {
+	if c.uncounted > 0 {
+		c.lane.received(c.number, c.uncounted)
+		c.uncounted = 0
+	}
+}

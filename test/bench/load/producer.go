@@ -1,0 +1,106 @@
+package load
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+const (
+	flushBytes = 16 << 10 // a producer writes when it has so many, or has to wait
+	takeEach   = 16       // messages that a producer asks its lane for at a time
+)
+
+// producer sends into a lane. It reads its confirmations itself, so that nothing stands between one
+// of them and the next message.
+type producer struct {
+	*conn
+	client
+	lane   *lane
+	bodies *bodies
+	open   int       // unconfirmed sends
+	due    time.Time // of the last message, if there is a Rate
+}
+
+// stream sends until it is stopped.
+func (p *producer) stream(stopped *atomic.Bool) error {
+	p.due = time.Now()
+	for !stopped.Load() {
+		n := p.lane.take(takeEach)
+		if n == 0 {
+			if err := p.flush(); err != nil {
+				return err
+			}
+			p.lane.awaitRoom()
+		}
+		if err := p.produce(n); err != nil {
+			return err
+		}
+	}
+	return p.finish()
+}
+
+// fill sends n messages. The last is confirmed, so that all before it have arrived.
+func (p *producer) fill(n int) error {
+	p.due = time.Now()
+	if err := p.produce(n - 1); err != nil {
+		return err
+	}
+	p.open++
+	if err := p.request(p.bodies.next(p.turn())); err != nil {
+		return err
+	}
+	return p.finish()
+}
+
+func (p *producer) produce(n int) error {
+	for range n {
+		if err := p.put(p.bodies.next(p.turn())); err != nil {
+			return err
+		}
+		if len(p.out) >= flushBytes || p.lane.o.Rate > 0 {
+			if err := p.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// turn waits until the next message is due and returns its stamp: the scheduled time, so that a
+// broker that stalls cannot hide it by keeping the producer from sending.
+func (p *producer) turn() time.Time {
+	if p.lane.o.Rate == 0 {
+		return time.Now()
+	}
+	p.due = p.due.Add(time.Duration(float64(time.Second) / p.lane.o.Rate))
+	napUntil(p.due)
+	return p.due
+}
+
+// put writes a message, and waits until the window has room for another.
+func (p *producer) put(body []byte) error {
+	if p.lane.o.Window == 0 {
+		return p.send(body)
+	}
+	p.open++
+	if err := p.request(body); err != nil {
+		return err
+	}
+	return p.confirmAllBut(p.lane.o.Window - 1)
+}
+
+func (p *producer) confirmAllBut(n int) error {
+	for ; p.open > n; p.open-- {
+		if err := p.confirmation(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *producer) finish() error {
+	if err := p.flush(); err != nil {
+		return err
+	}
+	return p.confirmAllBut(0)
+}

@@ -1,0 +1,138 @@
+package load
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// run is a load under way. Its context ends with the first error of a client, and that closes its
+// sockets and lanes.
+type run struct {
+	lanes     []*lane
+	consumers []*consumer
+	stopped   atomic.Bool // producers are to end
+	measuring atomic.Bool
+	producing sync.WaitGroup
+	consuming sync.WaitGroup
+	fail      context.CancelCauseFunc
+}
+
+// within gives a run to a function, and ends it afterwards.
+func within(ctx context.Context, o Options, do func(context.Context, *run) error) error {
+	if err := o.Validate(); err != nil {
+		return err
+	}
+	o = o.withDefaults()
+	r := &run{}
+	ctx, r.fail = context.WithCancelCause(ctx)
+	for i := range o.Lanes {
+		own := o
+		own.Dest = numbered(o.Dest, i, o.Lanes)
+		r.lanes = append(r.lanes, newLane(own))
+		context.AfterFunc(ctx, r.lanes[i].close)
+	}
+	r.check(do(ctx, r))
+	err := context.Cause(ctx)
+	r.stopped.Store(true)
+	r.fail(nil)
+	r.producing.Wait()
+	r.consuming.Wait()
+	if err != nil {
+		return fmt.Errorf("%s after %d deliveries: %w", o.Dest, r.deliveries(), err)
+	}
+	return nil
+}
+
+func (r *run) check(err error) {
+	if err != nil {
+		r.fail(err)
+	}
+}
+
+func (r *run) deliveries() (all int) {
+	for _, l := range r.lanes {
+		all += l.deliveries()
+	}
+	return all
+}
+
+// dial opens a connection that ends with the context.
+func dial(ctx context.Context, addr string, o Options) (*conn, client, error) {
+	socket, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	context.AfterFunc(ctx, func() { socket.Close() })
+	c := newConn(socket)
+	speaker := newOpenWire(c, o)
+	return c, speaker, speaker.greet()
+}
+
+func newProducer(ctx context.Context, l *lane) (*producer, error) {
+	c, speaker, err := dial(ctx, l.o.ProducerAddr, l.o)
+	if err != nil {
+		return nil, err
+	}
+	p := &producer{conn: c, client: speaker, lane: l, bodies: newBodies(l.o.Size)}
+	return p, p.announce()
+}
+
+func newConsumer(ctx context.Context, l *lane, number int) (*consumer, error) {
+	c, speaker, err := dial(ctx, l.o.ConsumerAddr, l.o)
+	if err != nil {
+		return nil, err
+	}
+	return &consumer{conn: c, client: speaker, lane: l, number: number}, speaker.subscribe()
+}
+
+// subscribe opens the consumers of all lanes, one after another. The lanes have to be empty.
+func (r *run) subscribe(ctx context.Context) error {
+	for _, l := range r.lanes {
+		for i := range l.o.Consumers {
+			c, err := newConsumer(ctx, l, i)
+			if err != nil {
+				return err
+			}
+			if err := c.confirmation(); err != nil {
+				return err
+			}
+			r.consume(c)
+		}
+	}
+	return nil
+}
+
+func (r *run) consume(c *consumer) {
+	r.consumers = append(r.consumers, c)
+	r.consuming.Go(func() { r.check(c.consume(&r.measuring)) })
+}
+
+// produce opens the producers of all lanes, and then starts them.
+func (r *run) produce(ctx context.Context) error {
+	var all []*producer
+	for _, l := range r.lanes {
+		for range l.o.Producers {
+			p, err := newProducer(ctx, l)
+			if err != nil {
+				return err
+			}
+			all = append(all, p)
+		}
+	}
+	for _, p := range all {
+		r.producing.Go(func() { r.check(p.stream(&r.stopped)) })
+	}
+	return nil
+}
+
+// pause waits, unless the load fails or is called off.
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

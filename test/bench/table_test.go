@@ -1,0 +1,145 @@
+package bench
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/test/interop/broker"
+)
+
+// jvmWarmUp is how many times a load's time the unread round of a group takes for a JVM, however
+// few of its rows are chosen.
+const jvmWarmUp = 10
+
+// choose gives the rows that a list of numbers and names of groups asks for; all if it is empty.
+func choose(list string) (chosen []group, err error) {
+	if list == "" {
+		return groups, nil
+	}
+	words := strings.Split(list, ",")
+	var names, numbers []string
+	for _, g := range groups {
+		part := group{name: g.name, fresh: g.fresh}
+		names = append(names, g.name)
+		for _, r := range g.rows {
+			number := fmt.Sprint(r.number)
+			numbers = append(numbers, number)
+			if slices.Contains(words, g.name) || slices.Contains(words, number) {
+				part.rows = append(part.rows, r)
+			}
+		}
+		if len(part.rows) > 0 {
+			chosen = append(chosen, part)
+		}
+	}
+	for _, word := range words {
+		if !slices.Contains(names, word) && !slices.Contains(numbers, word) {
+			return nil, fmt.Errorf("no row %q; there are 1 to %d, and the groups %s", word,
+				len(numbers), strings.Join(names, ", "))
+		}
+	}
+	return chosen, nil
+}
+
+// distinct is the first row of each trial.
+func (g group) distinct() (rows []row) {
+	for _, r := range g.rows {
+		if !slices.ContainsFunc(rows, func(o row) bool { return o.trial == r.trial }) {
+			rows = append(rows, r)
+		}
+	}
+	return rows
+}
+
+// side is a trial on one kind of broker.
+type side struct {
+	trial *trial
+	kind  broker.Kind
+}
+
+// table measures some groups on two kinds of broker, and prints their rows.
+func (l *lab) table(chosen []group, theirs, ours broker.Kind) {
+	l.heading()
+	kinds := slices.Compact([]broker.Kind{theirs, ours})
+	all := map[side]samples{}
+	var rows []row
+	for _, g := range chosen {
+		began := time.Now()
+		if !g.fresh && theirs.Real() {
+			l.warm(g.distinct(), kinds)
+		}
+		l.play(g, kinds, all)
+		rows = append(rows, g.rows...)
+		fmt.Fprintf(l.log, "group %s took %v\n\n", g.name, time.Since(began).Round(time.Second))
+	}
+	slices.SortFunc(rows, func(a, b row) int { return a.number - b.number })
+	l.columns("#", "case", "measure", l.title(theirs), l.title(ours), "ratio", "must", "goal")
+	for _, r := range rows {
+		l.printRow(r, all[side{r.trial, theirs}], all[side{r.trial, ours}])
+	}
+	fmt.Fprintln(l.out)
+	l.printCold(rows, theirs, all)
+	for _, k := range kinds {
+		l.checkSyncs(k)
+	}
+}
+
+// warm plays the unread round.
+func (l *lab) warm(rows []row, kinds []broker.Kind) {
+	for _, r := range rows {
+		for _, k := range kinds {
+			d := l.measure / 4
+			if k.Real() || r.trial == beside {
+				d = jvmWarmUp * l.measure / time.Duration(len(rows))
+			}
+			if r.trial == beside {
+				d /= 3 // it is three loads, each with a JVM
+			}
+			l.unread(d, func() { (*r.trial)(l, k) })
+		}
+	}
+}
+
+func (l *lab) play(g group, kinds []broker.Kind, all map[side]samples) {
+	for round := range l.rounds {
+		for _, r := range g.distinct() {
+			for _, k := range kinds {
+				var f figures
+				if k.Real() && !g.fresh {
+					f = l.watchJIT(*r.trial, k)
+				} else {
+					f = (*r.trial)(l, k)
+				}
+				s := side{r.trial, k}
+				all[s] = append(all[s], f)
+				fmt.Fprintf(l.log, "round %d, row %2d, %-8s  %v\n", round+1, r.number, k, f)
+			}
+		}
+	}
+}
+
+// title is the name of a kind of broker; a real one has its version in its log.
+func (l *lab) title(k broker.Kind) string {
+	if !k.Real() {
+		return "Hopwire"
+	}
+	return regexp.MustCompile(`ActiveMQ \d[\d.]+`).FindString(l.chain(k)[0].Log(1 << 30))
+}
+
+func (l *lab) printRow(r row, theirs, ours samples) {
+	number := fmt.Sprint(r.number)
+	title := strings.ReplaceAll(r.title, "{backlog}", thousands(l.backlog))
+	for _, each := range r.lines {
+		q := each.quantity
+		a, b, ratio := theirs.median(q), ours.median(q), ""
+		if a > 0 && b > 0 {
+			ratio = "×" + digits(q.ratio(a, b))
+		}
+		l.cells(number, title, q.name, q.show(a), q.show(b), ratio,
+			each.must.judge(q, a, b), each.goal.judge(q, a, b))
+		number, title = "", ""
+	}
+}

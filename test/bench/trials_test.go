@@ -1,0 +1,123 @@
+package bench
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/test/bench/load"
+	"hopwire/test/interop/broker"
+)
+
+// trial is one measurement on one kind of broker.
+type trial func(*lab, broker.Kind) figures
+
+// The loads. InFlight is as much as keeps a broker busy, and too little to make it page or drop.
+var (
+	transient   = load.Options{InFlight: 5000}
+	small       = load.Options{InFlight: 5000, Size: 100}
+	large       = load.Options{InFlight: 200, Size: 64 << 10}
+	crowd       = load.Options{InFlight: 5000, Producers: 10, Consumers: 10}
+	fanOut      = load.Options{InFlight: 1000, Consumers: 10, Dest: "topic://"}
+	persistent  = load.Options{InFlight: 5000, Persistent: true}
+	synced      = load.Options{InFlight: 5000, Persistent: true, Window: 1}
+	syncedCrowd = load.Options{InFlight: 5000, Persistent: true, Window: 1,
+		Producers: 10, Consumers: 10}
+	windowed = load.Options{InFlight: 5000, Persistent: true, Window: 100}
+	steady   = load.Options{Rate: 1000}
+)
+
+// over is a load over some bridges.
+func over(bridges int, o load.Options) trial {
+	return func(l *lab, k broker.Kind) figures {
+		return l.run(o, l.chain(slices.Repeat([]broker.Kind{k}, bridges+1)...)...)
+	}
+}
+
+// alone is a load on one broker.
+func alone(o load.Options) trial { return over(0, o) }
+
+// hopLatency is half of what two bridges add.
+func hopLatency(l *lab, k broker.Kind) figures {
+	near, far := alone(steady)(l, k)[p50], over(2, steady)(l, k)[p50]
+	return figures{p50Direct: near, p50Hop: (far - near) / 2}
+}
+
+// mixed is a bridge in from a real ActiveMQ, and one out to it.
+func mixed(l *lab, k broker.Kind) figures {
+	in := l.run(persistent, l.chain(broker.ActiveMQ, k)...)[rate]
+	if k == broker.ActiveMQ {
+		return figures{rateIn: in, rateOut: in}
+	}
+	return figures{rateIn: in, rateOut: l.run(persistent, l.chain(k, broker.ActiveMQ)...)[rate]}
+}
+
+// idle is a broker that starts and is left alone.
+func idle(l *lab, k broker.Kind) figures {
+	b, took := l.fresh(k)
+	defer discard(b)
+	<-time.After(l.measure / 2)
+	return figures{startTime: millis(took), rss: float64(load.Memory(b.PID())) / 1e6}
+}
+
+// meter begins to watch a broker. Its result tells what each of n things has cost since then, with
+// the work that the broker put off.
+func (l *lab) meter(b *broker.Broker) func(n int) figures {
+	l.settle(b.PID())
+	used, held := load.CPU(b.PID()), load.Memory(b.PID())
+	return func(n int) figures {
+		grown := load.Memory(b.PID()) - held
+		l.settle(b.PID())
+		return figures{cpuEach: micros(load.CPU(b.PID())-used) / float64(n),
+			rssEach: float64(grown) / 1e3 / float64(n)}
+	}
+}
+
+func connections(l *lab, k broker.Kind) (f figures) {
+	b, _ := l.fresh(k)
+	defer discard(b)
+	n, cost := 1000/l.shrink, l.meter(b)
+	l.check(load.Hold(l.step(), l.aim(load.Options{Lanes: n}, b), func() { f = cost(n) }))
+	return f
+}
+
+// queues makes each by one small message that is not persistent.
+func queues(l *lab, k broker.Kind) figures {
+	b, _ := l.fresh(k)
+	defer discard(b)
+	n, cost := 10_000/l.shrink, l.meter(b)
+	l.fill(l.aim(load.Options{Queues: n, Size: 100}, b), n)
+	return cost(n)
+}
+
+// backlog fills a queue, stops and starts its broker, and drains it.
+func backlog(l *lab, k broker.Kind) figures {
+	b, _ := l.fresh(k)
+	defer discard(b)
+	o, n, f := l.aim(persistent, b), l.backlog, figures{}
+	warmUp := min(n, 30_000)
+	l.fill(o, warmUp)
+	l.drain(o, warmUp)
+
+	o = l.aim(persistent, b)
+	cost := l.meter(b)
+	f[fillRate] = float64(n) / millis(l.fill(o, n))
+	f[rss] = float64(load.Memory(b.PID())) / 1e6
+	f[fillCPU] = cost(n)[cpuEach]
+	f[restart] = millis(l.start(b))
+	cost = l.meter(b)
+	f[drainRate] = float64(n) / millis(l.drain(o, n))
+	f[drainCPU] = cost(n)[cpuEach]
+	return f
+}
+
+func (l *lab) fill(o load.Options, n int) time.Duration {
+	took, err := load.Fill(l.step(), o, n)
+	l.check(err)
+	return took
+}
+
+func (l *lab) drain(o load.Options, n int) time.Duration {
+	_, took, err := load.Drain(l.step(), o, n)
+	l.check(err)
+	return took
+}
