@@ -95,6 +95,7 @@ final class Consumer {
     }
 
     private void reply(Message m) throws JMSException {
+        Temporaries.awaitKnown(connection, m.getJMSReplyTo());
         MessageProducer p = session.createProducer(m.getJMSReplyTo());
         Line answer = new Line(0, "reply").put("corr", m.getJMSMessageID());
         p.send(Messages.make(session, answer.put("body", "reply to " + m.getJMSMessageID()), 0));

@@ -217,6 +217,7 @@ public final class Driver {
     private void send(Line c, Line reply) throws JMSException {
         Lane lane = lane(c.get("session"));
         Destination to = Messages.destination(c.get("dest"));
+        Temporaries.awaitKnown(connection(lane.connection), to);
         String key = c.yes("anonymous") ? "" : c.get("dest");
         MessageProducer p = lane.producers.get(key);
         if (p == null) {
@@ -247,6 +248,7 @@ public final class Driver {
     private void request(Line c) throws JMSException {
         Session s = lane(c.get("session")).session;
         Queue answers = s.createTemporaryQueue();
+        Temporaries.made(connection(lane(c.get("session")).connection), answers);
         MessageConsumer in = s.createConsumer(answers);
         MessageProducer out = s.createProducer(Messages.destination(c.get("dest")));
         try {
@@ -270,6 +272,7 @@ public final class Driver {
                 Messages.describe(new Line(c.seq, "msg"), m).send();
             }
         } finally {
+            Temporaries.deleted(answers);
             out.close();
             in.close();
             ((javax.jms.TemporaryQueue) answers).delete();
@@ -289,6 +292,7 @@ public final class Driver {
     private void temporary(Line c, Line reply) throws JMSException {
         Session s = lane(c.get("session")).session;
         Destination d = c.yes("topic") ? s.createTemporaryTopic() : s.createTemporaryQueue();
+        Temporaries.made(connection(lane(c.get("session")).connection), d);
         reply.put("dest", d);
     }
 
@@ -301,6 +305,7 @@ public final class Driver {
         ActiveMQConnection connection = (ActiveMQConnection) connection(c);
         if (d instanceof ActiveMQTempDestination) {
             connection.deleteTempDestination((ActiveMQTempDestination) d);
+            Temporaries.deleted(d);
         } else {
             connection.destroyDestination(d);
         }
@@ -319,6 +324,7 @@ public final class Driver {
                 }
                 return gone;
             });
+            Temporaries.closed(connection);
             connection.close();
         } else if (lane != null) {
             lane.session.close();
