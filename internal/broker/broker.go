@@ -176,6 +176,8 @@ type Broker struct {
 	xa    branches
 	begun uint64 // transactions ever
 
+	overflows []*overflow // whose commits are under way
+
 	subscriptions map[subscriptionKey]*subscription
 	durables      durables
 

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"slices"
 
 	"hopwire/internal/broker/queue"
@@ -79,6 +80,9 @@ func (tx *transaction) enact(sends []*arrival, done func()) {
 	}
 	acked := tx.takeAcked()
 	tx.branch.end(b)
+	if tx.overflow != nil {
+		done = tx.overflow.commit(cmp.Or(tx.by, tx.conn), done)
+	}
 	b.journal.whenDurable(func() {
 		b.journal.whenDurableOf(known, func() {
 			tx.committed(copies, acked, rest)

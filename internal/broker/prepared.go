@@ -33,14 +33,8 @@ func (tx *transaction) conclude(commit bool, done func(error)) {
 		tx.revoke(over)
 		return
 	}
-	var sends []*arrival
 	x.reading = true
-	tx.readSends(1, func(page []store.Stored) {
-		for _, s := range page {
-			sends = append(sends, &arrival{b: tx.b, m: s.Message.Clone(), wire: s.Message.Destination,
-				again: x.comesAgain(s.Message)})
-		}
-	}, func(err error) {
+	tx.readBack(func(sends []*arrival, err error) {
 		x.reading = false
 		if err != nil {
 			x.state = branchPrepared
@@ -50,6 +44,22 @@ func (tx *transaction) conclude(commit bool, done func(error)) {
 		}
 		tx.enact(slices.Concat(sends, tx.sends), over)
 	})
+}
+
+// readBack gives what is stored of the sends of a branch.
+func (tx *transaction) readBack(done func([]*arrival, error)) {
+	var sends []*arrival
+	tx.readSends(1, func(page []store.Stored) {
+		for _, s := range page {
+			sends = append(sends, &arrival{b: tx.b, m: s.Message.Clone(), wire: s.Message.Destination,
+				again: tx.branch.comesAgain(s.Message)})
+		}
+	}, func(err error) { done(sends, err) })
+}
+
+// sendsLeft is how many messages are there when a prepared branch commits.
+func (tx *transaction) sendsLeft() int64 {
+	return tx.branch.stored + tx.overflow.len() + int64(len(tx.sends)) - tx.branch.lost
 }
 
 // Decide commits or rolls back a prepared branch that its transaction manager left behind; xid is
@@ -98,7 +108,7 @@ func (tx *transaction) holding() string {
 		lost = fmt.Sprintf(", and can only be rolled back, as %d that it sent are lost", tx.branch.lost)
 	}
 	return fmt.Sprintf("holds %d sent and %d acknowledged messages%s",
-		tx.branch.stored-tx.branch.lost+int64(len(tx.sends)), tx.branch.acked, lost)
+		tx.sendsLeft(), tx.branch.acked, lost)
 }
 
 // TransactionStatus is one prepared XA branch at one moment.
@@ -114,7 +124,7 @@ type TransactionStatus struct {
 func (b *Broker) transactions() (out []TransactionStatus) {
 	for _, tx := range b.xa.prepared {
 		out = append(out, TransactionStatus{ID: tx.id.String(), Since: tx.age(),
-			Sends: tx.branch.stored - tx.branch.lost + int64(len(tx.sends)), Lost: tx.branch.lost,
+			Sends: tx.sendsLeft(), Lost: tx.branch.lost,
 			Acks: tx.branch.acked})
 	}
 	return out
@@ -169,9 +179,13 @@ func (tx *transaction) readSends(from store.Seq, take func([]store.Stored), thro
 
 // unreadable tells of a place on the disk that gives nothing of what the branch sent.
 func (tx *transaction) unreadable(s *store.Stored) error {
-	err := message.Errorf(message.Corrupt, "%s stays prepared: what it sent cannot be read at %s;"+
-		" stop the broker, run hopwire repair FILE, which copies what can be read, and commit then: %w",
-		tx.id, sequences(uint64(s.Seq), uint64(s.To)), s.Damage)
+	state, then := "stays prepared", "commit"
+	if !tx.id.XA {
+		state, then = "is a piece of a committed transaction, and waits", "start"
+	}
+	err := message.Errorf(message.Corrupt, "%s %s: what it sent cannot be read at %s;"+
+		" stop the broker, run hopwire repair FILE, which copies what can be read, and %s then: %w",
+		tx.id, state, sequences(uint64(s.Seq), uint64(s.To)), then, s.Damage)
 	tx.b.counts.Reasons[message.Unreadable]++
 	tx.b.tell(Event{Kind: StoreTrouble, Reason: message.Unreadable, Count: 1, Text: err.Error()})
 	return err
@@ -182,7 +196,7 @@ func (tx *transaction) unreadable(s *store.Stored) error {
 func (tx *transaction) incomplete() error {
 	err := message.Errorf(message.Corrupt, "%s stays prepared: of the messages that it sent, a repair"+
 		" of the store lost %d, and %d are left; roll it back, with its transaction manager or by"+
-		" hopwire transactions", tx.id, tx.branch.lost, tx.branch.stored-tx.branch.lost)
+		" hopwire transactions", tx.id, tx.branch.lost, tx.sendsLeft())
 	tx.b.counts.Reasons[message.Unreadable]++
 	tx.b.tell(Event{Kind: StoreTrouble, Reason: message.Unreadable, Count: 1, Text: err.Error()})
 	return err
@@ -249,12 +263,10 @@ func (b *Broker) restoreBranches(headers []store.Header) {
 	var found []*transaction
 	for i := range headers {
 		h := &headers[i]
-		if h.Prepared == nil {
+		if h.Prepared == nil || overflowOf(h) != 0 {
 			continue
 		}
-		tx := b.newTransaction(nil, h.Prepared.ID)
-		tx.branch = &branch{state: branchPrepared, dest: h.ID, stored: h.Count,
-			lost: h.Prepared.Lost, since: h.Prepared.Time}
+		tx := b.storedBranch(h)
 		for _, r := range h.Prepared.Acks {
 			d := b.byID(r.Dest)
 			if d != nil && d.queue != nil && d.queue.Withhold(uint64(r.Seq)) {
@@ -264,6 +276,7 @@ func (b *Broker) restoreBranches(headers []store.Header) {
 		tx.branch.acked = len(tx.branch.refs)
 		found = append(found, tx)
 	}
+	b.restoreOverflows(headers, found)
 	slices.SortStableFunc(found, func(x, y *transaction) int {
 		return cmp.Compare(x.branch.since, y.branch.since)
 	})
@@ -276,4 +289,12 @@ func (b *Broker) restoreBranches(headers []store.Header) {
 	if b.opt.Recovered != KeepRecovered {
 		b.env.Soon(b.imposeAll)
 	}
+}
+
+// storedBranch makes a prepared branch of its header.
+func (b *Broker) storedBranch(h *store.Header) *transaction {
+	tx := b.newTransaction(nil, h.Prepared.ID)
+	tx.branch = &branch{state: branchPrepared, dest: h.ID, stored: h.Count,
+		lost: h.Prepared.Lost, since: h.Prepared.Time}
+	return tx
 }

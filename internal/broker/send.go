@@ -22,6 +22,7 @@ type arrival struct {
 	header   message.Header
 	producer *producer
 	again    bool          // without conn: it may be sent again (numbers.go)
+	resent   bool          // without conn: its client has failed over
 	peer     *network.Peer // set when it came over a bridge
 	done     func(error)   // a bridge's answer
 
@@ -231,7 +232,7 @@ func (b *Broker) testReceipt(a *arrival) outcome {
 // used.
 // What one that failed over sends again is recognised whatever the policy says.
 func (b *Broker) knownOfClient(d *destination, a *arrival, was bool) bool {
-	again := a.conn != nil && a.conn.info.FailoverReconnect
+	again := a.resent || a.conn != nil && a.conn.info.FailoverReconnect
 	if was && (again || d.policy.EnableAudit && d.name.IsQueue()) {
 		return true
 	}

@@ -52,6 +52,9 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 	d := b.wireDestination(a.wire)
 	b.tellFull(d, a)
 	k := b.class(d, a)
+	if k&ahead != 0 {
+		return b.awaitDisk(d, a, k)
+	}
 	reason := b.lacks(d, k)
 	if reason == "" {
 		// Behind those of its producer, and those that wait for the same room.
@@ -80,13 +83,39 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 	return parkedHere
 }
 
+// awaitDisk is awaitSpace for what is written ahead. The first of a transaction that goes on takes
+// those behind it along.
+func (b *Broker) awaitDisk(d *destination, a *arrival, k class) outcome {
+	if b.lacksAhead(d) == "" && !a.tx.waitsForSpace() {
+		return a.overdraw(message.StoreFull)
+	}
+	if b.mayNotWait(d, a, message.MemoryFull) {
+		return b.turnDown(d, a, message.MemoryFull, noSpace(d, a, message.MemoryFull, "reached"))
+	}
+	a.tx.beginOverflow() // or a smaller one would pass it
+	b.park(d, a, k, message.MemoryFull)
+	return parkedHere
+}
+
+func (tx *transaction) waitsForSpace() bool {
+	return slices.ContainsFunc(tx.parked, func(p *arrival) bool {
+		return p.wait != nil && p.wait.dest != nil
+	})
+}
+
 // overdraw lets a send in without room, since its transaction must not wait for what others may
-// wait for it to give back; up to a limit.
+// wait for it to give back; up to a limit, which is the store's for what is written ahead.
 func (a *arrival) overdraw(reason message.Reason) outcome {
-	if a.tx.bytes+a.m.Size() <= transactionBytes {
+	d := a.b.wireDestination(a.wire)
+	if a.goesAhead(d) {
+		if !a.b.storeLacks(d) {
+			return proceed
+		}
+		reason = message.StoreFull
+	} else if a.tx.bytes+a.m.Size() <= transactionBytes {
 		return proceed
 	}
-	return a.b.turnDown(a.b.wireDestination(a.wire), a, reason, message.Errorf(message.Limit,
+	return a.b.turnDown(d, a, reason, message.Errorf(message.Limit,
 		"the sends of transaction %s take more than %d bytes while there is no room (%s): commit"+
 			" smaller ones", a.tx.id, transactionBytes, reason))
 }
@@ -111,7 +140,8 @@ type class uint8
 const (
 	stored     class = 1 // goes to the store
 	transacted class = 2 // in a transaction that is open
-	classes          = 4
+	ahead      class = 4 // instead of transacted: in its overflow
+	classes          = 6
 )
 
 func (b *Broker) class(d *destination, a *arrival) class {
@@ -119,7 +149,11 @@ func (b *Broker) class(d *destination, a *arrival) class {
 	if b.isStored(d, a.m) {
 		k = stored
 	}
-	if a.tx != nil {
+	switch {
+	case a.tx == nil:
+	case a.goesAhead(d):
+		k |= ahead
+	default:
 		k |= transacted
 	}
 	return k
@@ -127,6 +161,9 @@ func (b *Broker) class(d *destination, a *arrival) class {
 
 // lacks tells what room the sends of a class lack.
 func (b *Broker) lacks(d *destination, k class) message.Reason {
+	if k&ahead != 0 {
+		return b.lacksAhead(d)
+	}
 	if k&stored != 0 {
 		if b.storeLacks(d) {
 			return message.StoreFull
@@ -155,6 +192,15 @@ func (b *Broker) lacks(d *destination, k class) message.Reason {
 		return message.TempFull
 	}
 	return message.MemoryFull
+}
+
+// lacksAhead is lacks for what is written ahead, which waits for a slow disk and for nothing else:
+// what fills the store may be its own transaction.
+func (b *Broker) lacksAhead(d *destination) message.Reason {
+	if b.journal.undurable > undurableMax && !b.storeLacks(d) {
+		return message.MemoryFull
+	}
+	return ""
 }
 
 // memoryLacks reports whether the destination's limit is reached, or the broker's: that one alone

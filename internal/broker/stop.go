@@ -144,6 +144,9 @@ func (c *Connection) finish() {
 	}
 	c.finished = true
 	c.dropParked()
+	for _, o := range c.b.overflows {
+		o.answerEarly()
+	}
 	for tx := range c.branches {
 		if tx.by == c {
 			tx.then = nil // it waits for what others sent

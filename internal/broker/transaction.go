@@ -16,7 +16,7 @@ const (
 	maxTransactions = 4096
 	// transactionBytes is how much the sends of one may take when memory or the store is full. The
 	// first send of a transaction waits for room; one that holds room already must not wait for
-	// more, since others may wait for what it holds.
+	// more, since others may wait for what it holds. Beyond it, what is stored is written ahead.
 	transactionBytes = 8 << 20
 )
 
@@ -41,6 +41,7 @@ type transaction struct {
 	// then is the commit or prepare, waiting for parked sends; with an error it is not to be.
 	then       func(error)
 	committing bool
+	overflow   *overflow // what was sent behind sends
 }
 
 func notStarted(id message.TransactionID) error {
@@ -128,7 +129,8 @@ func (c *Connection) sendIn(a *arrival) {
 		c.sendLate(tx, a)
 		return
 	}
-	if most := c.b.opt.MaxUncommitted; most > 0 && len(tx.sends)+len(tx.parked) >= most {
+	if most := c.b.opt.MaxUncommitted; most > 0 &&
+		len(tx.sends)+len(tx.parked)+int(tx.overflow.len()) >= most {
 		if tx.isOf(c) {
 			tx.by = c
 			tx.rollback()
@@ -176,8 +178,12 @@ func (tx *transaction) take(a *arrival) {
 	a.charged = a.b.wireDestination(a.wire)
 	a.charged.usage.Add(a.m.Size())
 	a.b.openBytes += a.m.Size()
-	tx.sends = append(tx.sends, a)
-	tx.bytes += a.m.Size()
+	if a.goesAhead(a.charged) {
+		tx.takeAhead(a)
+	} else {
+		tx.sends = append(tx.sends, a)
+		tx.bytes += a.m.Size()
+	}
 	a.answer(nil)
 }
 
@@ -205,16 +211,19 @@ func (tx *transaction) without(a *arrival, err error, spoils bool) {
 
 // goOn commits when that was asked for and no send waits any more.
 func (tx *transaction) goOn() {
-	if then := tx.then; then != nil && len(tx.parked) == 0 && !tx.taking {
+	if then := tx.then; then != nil && len(tx.parked) == 0 && !tx.taking && !tx.overflow.writes() {
 		tx.then = nil
 		then(nil)
 	}
 }
 
-// wait lets f run when no send waits for space any more, and reports whether that is later. With an
-// error, f hears that the transaction ended before.
+// wait lets f run when no send waits for space, or is being written ahead, and reports whether that
+// is later. With an error, f hears that the transaction ended before.
 func (tx *transaction) wait(f func(error)) bool {
-	if len(tx.parked) == 0 || tx.broken != nil {
+	if tx.broken != nil {
+		return false
+	}
+	if tx.writeAhead(); len(tx.parked) == 0 && !tx.overflow.writes() {
 		return false
 	}
 	tx.then = f
@@ -299,6 +308,7 @@ func (tx *transaction) undo() {
 		}
 	}
 	tx.release()
+	tx.overflow.drop()
 	then := tx.then
 	tx.sends, tx.acks, tx.parked, tx.then = nil, nil, nil, nil
 	if then != nil && !tx.b.stopping() { // else the client asks the next broker

@@ -362,6 +362,9 @@ func (tx *transaction) prepare(done func(vote int32, err error)) {
 	}
 	x.dest, x.stored = b.nextDest, int64(len(keep))
 	b.nextDest++
+	if tx.overflow != nil {
+		x.dest = tx.overflow.id
+	}
 	x.unit = b.journal.apart(func() {
 		b.journal.putBranch(x, &store.Prepared{ID: tx.id, Time: x.since, Acks: refs}, keep)
 		b.journal.whenDurable(func() {

@@ -41,7 +41,7 @@ func (c *Connection) ackLate(tx *transaction) error {
 // knowSends has a branch that is prepared know what it sent, if that is not too much.
 func (bs *branches) knowSends(tx *transaction) {
 	n := len(tx.sends)
-	if n > resentMost || bs.known+n > resentOverall {
+	if tx.overflow != nil || n > resentMost || bs.known+n > resentOverall {
 		return
 	}
 	bs.known += n
