@@ -12,17 +12,19 @@ import (
 // Names of the destinations that the statistics plugin answers, and of the properties that
 // requests may carry (ActiveMQ's StatisticsBrokerPlugin).
 const (
-	statisticsBroker      = "ActiveMQ.Statistics.Broker"
-	statisticsDestination = "ActiveMQ.Statistics.Destination"
-	statisticsReset       = "ActiveMQ.Statistics.Broker.Reset"
-	statisticsEnd         = "ActiveMQ.Statistics.Destination.List.End.With.Null"
+	statisticsBroker       = "ActiveMQ.Statistics.Broker"
+	statisticsDestination  = "ActiveMQ.Statistics.Destination"
+	statisticsSubscription = "ActiveMQ.Statistics.Subscription"
+	statisticsReset        = "ActiveMQ.Statistics.Broker.Reset"
+	statisticsEnd          = "ActiveMQ.Statistics.Destination.List.End.With.Null"
 )
 
 // isRequest reports whether a message is for the statistics plugin.
 func (b *Broker) isRequest(d *destination, m *message.Message) bool {
 	return b.opt.Statistics && !m.ReplyTo.IsZero() &&
 		(strings.HasPrefix(d.name.Name, statisticsBroker) ||
-			strings.HasPrefix(d.name.Name, statisticsDestination+"."))
+			strings.HasPrefix(d.name.Name, statisticsDestination) ||
+			strings.HasPrefix(d.name.Name, statisticsSubscription))
 }
 
 // answerStatistics answers a request to the statistics plugin and reports whether it was one.
@@ -38,7 +40,9 @@ func (b *Broker) answerStatistics(d *destination, m *message.Message) bool {
 				Connections: b.counts.Connections}
 		}
 		b.sendStatistics(m, b.brokerStatistics())
-	case strings.HasPrefix(name, statisticsDestination+"."):
+	case strings.HasPrefix(name, statisticsSubscription):
+		b.subscriptionsStatistics(m)
+	default:
 		b.destinationsStatistics(d, m)
 	}
 	b.dropRequest(d)
@@ -55,7 +59,8 @@ func (b *Broker) dropRequest(d *destination) {
 
 // destinationsStatistics answers with one map per destination that the rest of the name matches.
 func (b *Broker) destinationsStatistics(d *destination, m *message.Message) {
-	pattern := strings.TrimPrefix(d.name.Name, statisticsDestination+".")
+	// The dot may be left out, as with ActiveMQ.
+	pattern := strings.TrimPrefix(strings.TrimPrefix(d.name.Name, statisticsDestination), ".")
 	_, end := m.Property(statisticsEnd)
 	if cut, ok := strings.CutSuffix(pattern, "."+statisticsEnd); ok {
 		pattern, end = cut, true
@@ -162,6 +167,9 @@ func (b *Broker) brokerStatistics() []message.Property {
 		{Name: "consumerCount", Value: consumers},
 		{Name: "producerCount", Value: producers},
 		{Name: "openwire", Value: b.opt.URL},
+		{Name: "stomp", Value: ""},
+		{Name: "ssl", Value: ""},
+		{Name: "stomp+ssl", Value: ""},
 		{Name: "vm", Value: "vm://" + b.opt.Name},
 		{Name: "dataDirectory", Value: b.opt.DataDirectory},
 	}
@@ -182,8 +190,13 @@ func (b *Broker) destinationStatistics(d *destination) []message.Property {
 		size, inflight = d.queue.Len(), int64(d.queue.OutCount())
 		cached = d.queue.Resident()
 	}
+	limit := d.usage.Limit()
+	if limit == 0 {
+		limit = b.memory.Limit()
+	}
 	m := []message.Property{
 		{Name: "brokerName", Value: b.opt.Name},
+		{Name: "brokerId", Value: string(b.opt.ID)},
 		{Name: "destinationName", Value: d.name.String()},
 		{Name: "size", Value: size},
 		{Name: "enqueueCount", Value: d.counts.Enqueued},
@@ -195,11 +208,51 @@ func (b *Broker) destinationStatistics(d *destination) []message.Property {
 		{Name: "averageMessageSize", Value: average(d.counts.Bytes, d.counts.Enqueued)},
 		{Name: "memoryPercentUsage", Value: int32(d.usage.Percent())},
 		{Name: "memoryUsage", Value: d.usage.Used()},
-		{Name: "memoryLimit", Value: d.usage.Limit()},
+		{Name: "memoryLimit", Value: limit},
 		{Name: "consumerCount", Value: int64(len(d.consumers) + len(d.nets))},
 		{Name: "producerCount", Value: int64(d.producerCount)},
 	}
 	return append(m, noTimes...)
+}
+
+// subscriptionsStatistics answers with one map per consumer of queues or topics, as ActiveMQ does
+// where it has JMX: neither durable ones nor those of temporary destinations are told of.
+func (b *Broker) subscriptionsStatistics(request *message.Message) {
+	request = &message.Message{ReplyTo: request.ReplyTo} // these answers have no correlation id
+	for _, c := range b.connOrder {
+		for _, s := range c.order {
+			if s.durable == nil && !s.members[0].IsTemp() {
+				b.sendStatistics(request, s.statistics())
+			}
+		}
+	}
+}
+
+func (s *consumer) statistics() []message.Property {
+	out, waits := int64(s.inFlight+s.delivered), int64(s.backlog.len())
+	out += int64(s.window.Len())
+	var selector any
+	if s.info.Selector != "" {
+		selector = s.info.Selector
+	}
+	return []message.Property{
+		{Name: "brokerName", Value: s.b.opt.Name},
+		{Name: "brokerId", Value: string(s.b.opt.ID)},
+		{Name: "destinationName", Value: s.info.Destination.Name},
+		{Name: "clientId", Value: s.conn.clientID},
+		{Name: "connectionId", Value: string(s.conn.id)},
+		{Name: "sessionId", Value: s.info.ID.Session},
+		{Name: "selector", Value: selector},
+		{Name: "enqueueCounter", Value: s.counts.dispatched + waits},
+		{Name: "dequeueCounter", Value: s.counts.acked},
+		{Name: "dispatchedCounter", Value: s.counts.dispatched},
+		{Name: "dispatchedQueueSize", Value: out},
+		{Name: "prefetchSize", Value: int32(s.window.Prefetch())},
+		{Name: "maximumPendingMessageLimit", Value: s.info.MaximumPendingMessageLimit},
+		{Name: "exclusive", Value: s.info.Exclusive},
+		{Name: "retroactive", Value: s.info.Retroactive},
+		{Name: "slowConsumer", Value: s.slow},
+	}
 }
 
 func average(sum, n int64) int64 {

@@ -33,6 +33,7 @@ type scenario struct {
 var alone = map[string]bool{
 	"destinations and connections are advised of": true,
 	"the last image of the master is kept":        true,
+	"statistics tell of subscriptions":            true,
 	"browsers":                                    true,
 	"patterns of consumers":                       true,
 }
@@ -87,6 +88,9 @@ func TestAJMSProgramSeesWhatItSeesOfActiveMQ(t *testing.T) {
 		if k != broker.ActiveMQ6 || need.Soaks() {
 			all = slices.Concat(all, nameScenarios, flowScenarios, endScenarios, spanScenarios,
 				topicSpanScenarios, retroactiveScenarios, pendingScenarios)
+		}
+		if k != broker.ActiveMQ6 { // which tells more
+			all = append(all, statisticsScenarios...)
 		}
 		playAll(t, b, play, all)
 	})

@@ -1,0 +1,58 @@
+package interop
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"hopwire/test/interop/jms"
+)
+
+// statisticsScenarios ask the statistics plugin.
+var statisticsScenarios = []scenario{
+	{"statistics have the names and types of ActiveMQ", func(p *program) {
+		p.send(p.queue(""), 1)
+		for _, of := range []string{"Broker", "Destination." + p.name, "Destination" + p.name} {
+			for _, m := range p.statistics(of) {
+				p.say("%s, correlation id %q", of, m.CorrelationID)
+				for _, name := range slices.Sorted(maps.Keys(m.Map)) {
+					kind, _, _ := strings.Cut(m.Map[name], ":")
+					p.say("  %s %s", name, kind)
+				}
+			}
+		}
+	}},
+	{"statistics tell of subscriptions", func(p *program) {
+		conn := p.as("r")
+		s := conn.Session(jms.Client)
+		q := s.Consumer(jms.ConsumerOptions{Dest: p.queue(".q?consumer.exclusive=true"), Pull: true,
+			Selector: "JMSPriority > 1"})
+		p.pull(s, p.topic(".t?consumer.prefetchSize=2"))
+		conn.Session(jms.Auto).Consumer(p.durable(p.topic(".durable")))
+		p.send(p.queue(".q"), 1)
+		p.one(q)
+		must(p.t, q.Ack())
+		conn.Send(p.queue(".q"), 2, "m{}") // behind the acknowledgement
+		q.Receive(2, patience)
+		p.send(p.topic(".t"), 3)
+		for _, m := range p.statistics("Subscription") {
+			if !strings.HasPrefix(m.Entry("destinationName"), p.name) {
+				continue
+			}
+			p.say("correlation id %q", m.CorrelationID)
+			for _, name := range slices.Sorted(maps.Keys(m.Map)) {
+				value := m.Map[name]
+				if strings.HasPrefix(name, "broker") || name == "connectionId" {
+					value, _, _ = strings.Cut(value, ":")
+				}
+				p.say("  %s %s", name, value)
+			}
+		}
+	}},
+}
+
+func (p *program) statistics(of string) []jms.Msg {
+	p.t.Helper()
+	return p.conn.Ask(jms.SendOptions{Dest: "queue://ActiveMQ.Statistics." + of, Kind: "none",
+		CorrelationID: "asked"}, patience)
+}
