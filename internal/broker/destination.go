@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/recall"
 	"hopwire/internal/broker/usage"
@@ -105,6 +106,7 @@ type destination struct {
 	topicLog
 	retention
 	recorded
+	buried  *audit.Producers // of a topic: what expired before a consumer and is a dead letter
 	spooled spoolRecords
 	history
 	parkingLot

@@ -3,6 +3,7 @@ package broker
 import (
 	"math"
 
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -96,9 +97,35 @@ func (s *consumer) shedExpired() {
 // expires ends a message whose time was over before the limit's was. It is told of as expired, not
 // as discarded, as with ActiveMQ.
 func (s *consumer) expires(it backlogItem) {
-	if s.b.expiredInBacklog(it) {
-		s.b.adviseExpired(it.dest, it.m)
+	s.b.buryExpired(it, expiredCause(it.m))
+	s.b.adviseExpired(it.dest, it.m)
+}
+
+// buryExpired ends a topic's message that expired while it waited for a client. It is one dead
+// letter, however many consumers it waited for, as far back as the topic's audit reaches.
+func (b *Broker) buryExpired(it backlogItem, cause string) {
+	d := it.dest
+	target, ok := message.Destination{}, d != nil && !d.gone
+	if ok {
+		target, ok = b.graveOf(d, it.m, true)
 	}
+	if !ok {
+		b.expiredInBacklog(it)
+		return
+	}
+	b.counts.Expired++
+	d.counts.Expired++
+	if d.buried == nil {
+		d.buried = audit.NewProducers(d.policy.MaxProducersToAudit, d.policy.MaxAuditDepth)
+	}
+	if was, _ := d.buried.Seen(it.m.ID, false); !was {
+		// Apart: a commit that made room for it is not to wait for room in the store.
+		b.journal.apart(func() { b.bury(nil, d, it.m, target, cause) })
+	}
+}
+
+func (s *consumer) discardCause() string {
+	return "java.lang.Throwable: TopicSubDiscard. ID:" + s.info.ID.String()
 }
 
 // evicted takes out what goes first: at least one message.
@@ -178,7 +205,7 @@ func (s *consumer) discard(it backlogItem) {
 	b.tellDiscarded(it.dest, s, it.m)
 	if target, ok := b.graveOf(it.dest, it.m, false); ok {
 		defer b.journal.leave(b.journal.enter())
-		b.bury(nil, it.dest, it.m, target, "java.lang.Throwable: TopicSubDiscard. ID:"+s.info.ID.String())
+		b.bury(nil, it.dest, it.m, target, s.discardCause())
 	}
 }
 

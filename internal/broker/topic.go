@@ -97,9 +97,10 @@ func (s *consumer) deliver(d *destination, name message.Destination, m *message.
 // drainBacklog delivers what there is room for now.
 func (s *consumer) drainBacklog() {
 	for s.backlog.ready() > 0 && s.topicRoom() {
-		if it := s.backlog.pop(); !s.b.expiredInBacklog(it) {
+		if it := s.backlog.pop(); !it.m.Expired(s.b.env.Wall()) {
 			s.deliver(it.dest, it.name, it.m)
 		} else {
+			s.b.buryExpired(it, s.discardCause())
 			s.b.tellDiscarded(it.dest, s, it.m)
 		}
 	}

@@ -136,6 +136,19 @@ var pendingScenarios = []scenario{
 		s.Send(jms.SendOptions{Dest: dest, N: 2, Body: "new{}"})
 		p.rest("slow", c)
 	}},
+	{"what expires before slow consumers is one dead letter", func(p *program) {
+		dest := p.kept("three", "")
+		one, s := p.slow(dest)
+		two, _ := p.slow(dest)
+		s.Send(jms.SendOptions{Dest: dest, N: 2, Body: "m{}"})
+		s.Send(jms.SendOptions{Dest: dest, Body: "over", TTL: time.Second})
+		s.Send(jms.SendOptions{Dest: dest, Body: "not stored", TTL: time.Second, NonPersistent: true})
+		s.Send(jms.SendOptions{Dest: dest, Body: "lasts"})
+		p.pause(1100 * time.Millisecond)
+		p.bodies("one", one.Receive(3, patience))
+		p.bodies("two", two.Receive(3, patience))
+		p.buried(dest)
+	}},
 	{"a durable subscription keeps all", func(p *program) {
 		dest := p.kept("three", "")
 		conn := p.as("r")
