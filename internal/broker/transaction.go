@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/window"
@@ -289,7 +290,7 @@ func (tx *transaction) rollback() {
 // undo is a rollback of a transaction that commands find still.
 func (tx *transaction) undo() {
 	for _, s := range tx.acks {
-		if s.ended || tx.branch != nil && s.conn != tx.by {
+		if s.ended || tx.branch != nil && !tx.isHeardBy(s.conn) {
 			s.giveBackOf(tx)
 		} else {
 			s.window.Rollback(tx.id, letGo)
@@ -315,6 +316,24 @@ func (tx *transaction) undo() {
 		then(notStarted(tx.id))
 	}
 	tx.b.relieve()
+}
+
+// isHeardBy reports whether the client of a connection knows of the rollback of a branch. The JMS
+// client tells it to all connections of its process, over whichever it was asked for.
+func (tx *transaction) isHeardBy(c *Connection) bool {
+	by := tx.by
+	return c == by || by != nil && by == tx.branch.asker && !by.closed &&
+		process(c.id) != "" && process(c.id) == process(by.id)
+}
+
+// process gives what the connection ids of one JMS client have in common, the port and time of
+// "prefix-port-time-factory:number"; of any other id nothing.
+func process(id message.ConnectionID) string {
+	parts := strings.Split(string(id), "-")
+	if len(parts) < 4 {
+		return ""
+	}
+	return strings.Join(parts[len(parts)-3:len(parts)-1], "-")
 }
 
 // hold marks a copy as acknowledged in the transaction. Of a topic's message there is none.

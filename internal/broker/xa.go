@@ -68,6 +68,7 @@ type branch struct {
 	again   map[message.ConnectionID]bool // whose clients may send it again; nil is not known
 	parties map[*Connection]bool          // that began, joined or prepared it
 	givers  map[message.ConnectionID]bool // others of which it has sends or acknowledgements
+	asker   *Connection                   // that sent the last prepare, commit or rollback
 	commit  bool                          // it is ending so
 	reading bool                          // and what it sent is being read
 }
@@ -126,7 +127,7 @@ func (c *Connection) takePart(tx *transaction) {
 // ends notes that the connection ends the branch, or prepares it: it waits for the answer.
 func (c *Connection) ends(tx *transaction) {
 	c.takePart(tx)
-	tx.by = c
+	tx.by, tx.branch.asker = c, c
 }
 
 // concludes reports whether the connection waits for the outcome of a branch that is being read.

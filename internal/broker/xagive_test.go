@@ -190,3 +190,30 @@ func TestASubscriptionThatEndsCountsWhatABranchKeepsOfIt(t *testing.T) {
 		h.over("its subscription is gone")
 	}
 }
+
+func TestARollbackOfAConsumersOwnProcessGivesNothingBack(t *testing.T) {
+	const own = "ID:a-host-4001-1700-1:1"
+	for _, x := range []struct {
+		manager string
+		asks    bool
+		got     string
+	}{
+		{"ID:a-host-4001-1700-3:2", true, "1"},
+		{"ID:a-host-4001-1700-3:2", false, "1 1*"},
+		{"ID:a-host-4002-1700-1:1", true, "1 1*"},
+	} {
+		h := open(t, nil, nil)
+		c, m := h.connect(own, "c", "", nil), h.connect(x.manager, "m", "", nil)
+		id := c.consume(own, queueQ)
+		c.produce(own, queueQ, 1)
+		m.walk(xid(1), begin, "ok")
+		c.ack(id, queueQ, c.got[0], message.StandardAck, xid(1))
+		if x.asks {
+			m.walk(xid(1), rollback, "ok")
+		}
+		m.Gone()
+		if h.turn(); numbers(c) != x.got {
+			t.Errorf("%+v: the consumer gets %s", x, numbers(c))
+		}
+	}
+}

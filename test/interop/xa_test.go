@@ -141,6 +141,21 @@ var xaScenarios = []scenario{
 		m.all("3", jms.XAEnd, jms.XAPrepare, jms.XACommit)
 		p.got("left", p.conn.Browse(p.queue(""), ""))
 	}},
+	{"an XA rollback over another connection delivers again once", func(p *program) {
+		p.send(p.queue(""), 2)
+		m, other := p.manager(""), p.manager("")
+		c := p.pull(m.Session, p.queue(""))
+		other.do(jms.XAStart, "1")
+		m.do(jms.XAJoin, "1")
+		p.got("first", c.Receive(2, patience))
+		m.do(jms.XAEnd, "1")
+		other.all("1", jms.XAEnd, jms.XARollback)
+		m.do(jms.XAStart, "2")
+		p.got("again", c.Receive(2, patience))
+		p.none("more", c)
+		m.all("2", jms.XAEnd, jms.XAPrepare, jms.XACommit)
+		p.got("left", p.conn.Browse(p.queue(""), ""))
+	}},
 	{"a prepared branch outlives its connection", func(p *program) {
 		p.send(p.queue(".in"), 3)
 		m, other := p.manager("?jms.prefetchPolicy.all=1"), p.manager("")
