@@ -123,13 +123,16 @@ func (p *Spool) errForeign(what string) error {
 }
 
 // remove removes the folder and what a spool makes in it, the mark last. A folder that is a mount
-// of its own stays.
+// of its own stays, and so does a link to one: somebody put the spool there.
 func (p *Spool) remove() error {
 	fs, dir := p.fs(), p.opts.Dir
 	for _, name := range []string{files.DB, files.LockName, markName} {
 		if err := fs.RemoveAll(fs.PathJoin(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
+	}
+	if info, err := os.Lstat(dir); err == nil && info.Mode()&os.ModeSymlink != 0 {
+		return nil
 	}
 	err := fs.Remove(dir)
 	if err == nil {
