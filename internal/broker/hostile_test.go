@@ -54,7 +54,8 @@ func (s stranger) name() message.Destination {
 			"a,topic://b", "topic://,a", "one:1", "two:1", "ID:x:1", "a,topic://ActiveMQ.Advisory.X",
 			"ActiveMQ.Advisory.>", "ActiveMQ.Advisory.Consumer.Queue.a", "ActiveMQ.DLQ",
 			"ActiveMQ.Advisory.MessageDLQd.>", "ActiveMQ.Statistics.Broker",
-			"ActiveMQ.Statistics.Destination.>", strings.Repeat("n", 5000))}
+			"ActiveMQ.Statistics.Destination.>", "ActiveMQ.Statistics.Subscription",
+			strings.Repeat("n", 5000))}
 }
 
 func (s stranger) connection() message.ConnectionID {
@@ -106,6 +107,16 @@ func (s stranger) path() []message.BrokerID {
 		Draw(s.t, "path")
 }
 
+func (s stranger) message() *message.Message {
+	return &message.Message{ID: s.id(), Producer: s.producer(), Destination: s.name(),
+		Persistent: s.yes("persistent"), Transaction: s.transaction(), BrokerPath: s.path(),
+		Expiration: one[int64](s, "expiration", 0, 0, 1, 1<<62),
+		ReplyTo:    s.name(), RedeliveryCounter: int32(s.small()), Priority: uint8(s.small()),
+		GroupID:       one[string](s, "group", "", "", "g"),
+		GroupSequence: one[int32](s, "in group", 0, 1, 2, -1, -1<<31, 1<<31-1),
+		Content:       make([]byte, s.below(3001, "size"))}
+}
+
 func (s stranger) command(got []message.MessageID) message.Command {
 	switch s.below(25, "command") {
 	case 0:
@@ -122,14 +133,11 @@ func (s stranger) command(got []message.MessageID) message.Command {
 	case 4, 5, 6:
 		return &message.ConsumerInfo{ID: s.consumer(), Destination: s.name(),
 			Browser: s.rarely(), NoLocal: s.rarely(), Retroactive: s.rarely(),
+			Exclusive: s.rarely(), SubscriptionName: one[string](s, "durable", "", "", "", "s"),
 			PrefetchSize: one[int32](s, "prefetch", 10, 1, 0, -1),
 			Selector:     one[string](s, "selector", "", "", "JMSPriority > 3", "(")}
 	case 7, 8, 9, 10:
-		return &message.Message{ID: s.id(), Producer: s.producer(), Destination: s.name(),
-			Persistent: s.yes("persistent"), Transaction: s.transaction(), BrokerPath: s.path(),
-			Expiration: one[int64](s, "expiration", 0, 0, 1, 1<<62),
-			ReplyTo:    s.name(), RedeliveryCounter: int32(s.small()), Priority: uint8(s.small()),
-			Content: make([]byte, s.below(3001, "size"))}
+		return s.message()
 	case 11, 12, 13:
 		a := &message.MessageAck{Consumer: s.consumer(), Destination: s.name(),
 			Type:        message.AckType(rapid.IntRange(-1, 8).Draw(s.t, "ack")),
@@ -169,6 +177,9 @@ func (s stranger) command(got []message.MessageID) message.Command {
 				Key: message.Receipt(m, s.name(), s.path(), "ID:b")})
 		}
 		return &message.ControlCommand{Command: one(s, "words", talk.Encode(), "hopwire/", "")}
+	case 24:
+		return &message.RemoveSubscriptionInfo{Connection: s.connection(),
+			ClientID: string(s.connection()), SubscriptionName: "s"}
 	}
 	return &message.KeepAliveInfo{}
 }

@@ -174,10 +174,10 @@ var retroactiveScenarios = []scenario{
 	}},
 	{"what is recovered is not expired", func(p *program) {
 		dest := p.kept("always", "")
-		p.session(jms.Auto).Send(jms.SendOptions{Dest: dest, Body: "short", TTL: 400 * time.Millisecond})
+		p.session(jms.Auto).Send(jms.SendOptions{Dest: dest, Body: "short", TTL: 2 * time.Second})
 		p.send(dest, 1)
 		p.got("at once", p.conn.Consumer(dest).Wait(2, patience))
-		p.conn.Consumer(p.topic(".other")).Silent(600 * time.Millisecond)
+		p.conn.Consumer(p.topic(".other")).Silent(2100 * time.Millisecond)
 		p.heard("later", p.conn.Consumer(dest))
 	}},
 	{"what is recovered was committed", func(p *program) {
