@@ -56,6 +56,9 @@ func brokerOptions(c *config.Broker, id message.BrokerID, url string) broker.Opt
 		Predeclared:       c.Destinations,
 		Composites:        composites(c),
 
+		MakeTempsOnSend: c.MakeTempsOnSend,
+		GuardTemps:      c.GuardTemps,
+
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,
 

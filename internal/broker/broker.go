@@ -39,6 +39,11 @@ type Options struct {
 	Spool          SpoolStorage
 	TempLimitBytes int64
 
+	MakeTempsOnSend bool // allowTempAutoCreationOnSend
+	// GuardTemps lets only its own connection consume from a temporary destination, unless its policy
+	// has allowTempDestinationStealing, as with ActiveMQ 6.
+	GuardTemps bool
+
 	RejectDurableConsumers bool // rejectDurableConsumers
 	// OfflineDurableTimeout removes durable subscriptions whose consumer is away that long
 	// (offlineDurableSubscriberTimeout), looked for every OfflineDurableCheck

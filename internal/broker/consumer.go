@@ -108,6 +108,10 @@ func (c *Connection) newConsumer(info *message.ConsumerInfo) (*consumer, error) 
 		if err := c.b.mayMake(c, m); err != nil {
 			return nil, err
 		}
+		if c.steals(m) {
+			return nil, message.Errorf(message.InvalidDestination, "%s is another connection's, and"+
+				" its policy has no allowTempDestinationStealing", m)
+		}
 		named = append(named, m)
 	}
 	for _, m := range named { // all or none
@@ -180,7 +184,7 @@ func (s *consumer) begin() {
 func (s *consumer) matches(d message.Destination) bool {
 	for _, m := range s.members {
 		if m.IsPattern() && !m.IsAdvisory() && policy.Matches(m, d) {
-			return s.conn.rights.mayGet(d)
+			return s.conn.rights.mayGet(d) && !s.conn.steals(d)
 		}
 	}
 	return false

@@ -38,6 +38,7 @@ func (c *Connection) addProducer(info *message.ProducerInfo) error {
 		}
 	}
 	if to := info.Destination; !to.IsZero() && !to.IsComposite() && !to.IsAdvisory() {
+		c.makeTemps(to)
 		d, err := c.b.reach(c, to)
 		switch {
 		case err == nil:

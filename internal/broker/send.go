@@ -146,6 +146,7 @@ func (b *Broker) testNames(a *arrival) outcome {
 	if b.find(a.m.Destination) != nil {
 		return proceed
 	}
+	a.conn.makeTemps(a.m.Destination)
 	if err := b.maySend(a.m.Destination); err != nil {
 		if b.awaitTemp(a) {
 			return parkedHere

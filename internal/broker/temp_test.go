@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hopwire/internal/message"
+	"hopwire/internal/policy"
 	"hopwire/internal/store"
 )
 
@@ -55,5 +56,48 @@ func TestStoredTemporaryDestinationsAreDropped(t *testing.T) {
 	h = open(t, h.disk, nil)
 	if d := h.b.destination(queueNamed("q")); d.id <= 7 {
 		t.Errorf("its number %d is given again", d.id)
+	}
+}
+
+func TestASendMakesATemporaryDestinationWhereThatIsAllowed(t *testing.T) {
+	h := open(t, nil, func(o *Options) { o.MakeTempsOnSend = true })
+	claimed := message.Destination{Kind: message.TempQueue, Name: "ID:o:1"}
+	left := message.Destination{Kind: message.TempQueue, Name: "ID:o:2"}
+	g := h.connect("g", "g", "", nil)
+	if e := g.produce("g", claimed, 1); e != nil {
+		t.Fatal(e)
+	}
+	if e := g.do(&message.ProducerInfo{Destination: left,
+		ID: message.ProducerID{Connection: "g", Session: 1, Value: 2}}); e != nil {
+		t.Fatal(e)
+	}
+	owner := h.connect("ID:o", "o", "", nil)
+	owner.do(&message.DestinationInfo{Connection: "ID:o", Destination: claimed})
+	g.Gone()
+	if owner.consume("ID:o", claimed); len(owner.got) != 1 || h.b.find(left) != nil {
+		t.Errorf("its owner got %d; what nobody claimed is %v", len(owner.got), h.b.find(left))
+	}
+}
+
+func TestWhoMayConsumeFromATemporaryDestinationOfAnother(t *testing.T) {
+	temp := message.Destination{Kind: message.TempQueue, Name: "ID:o:1"}
+	for _, c := range []struct{ guard, allow, may bool }{
+		{false, false, true}, {true, false, false}, {true, true, true},
+	} {
+		for _, name := range []string{temp.Name, ">"} {
+			h := open(t, nil, func(o *Options) { o.GuardTemps = c.guard })
+			owner, g := h.connect("ID:o", "o", "", nil), h.connect("g", "g", "", nil)
+			owner.do(&message.DestinationInfo{Connection: "ID:o", Destination: temp})
+			d := h.b.find(temp)
+			d.policy = policy.NewEntry()
+			d.policy.AllowTempDestinationStealing = c.allow
+			g.produce("g", temp, 1)
+			e := g.do(&message.ConsumerInfo{ID: message.ConsumerID{Connection: "g", Session: 1},
+				Destination: message.Destination{Kind: temp.Kind, Name: name}, PrefetchSize: 1})
+			if (len(g.got) == 1) != c.may || (e == nil) != (c.may || name == ">") {
+				t.Errorf("%+v, %s: %d came, %v", c, name, len(g.got), e)
+			}
+			owner.consume("ID:o", temp)
+		}
 	}
 }

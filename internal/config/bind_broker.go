@@ -22,6 +22,8 @@ func (b *builder) broker(n *bean) *Broker {
 		OfflineDurableCheck:        n.millis("offlineDurableSubscriberTaskSchedule"),
 		RejectDurableConsumers:     n.bool("rejectDurableConsumers"),
 		MaxUncommitted:             n.int("maxUncommittedCount"),
+		MakeTempsOnSend:            n.bool("allowTempAutoCreationOnSend"),
+		GuardTemps:                 b.compat >= 6,
 		CommitWithoutFailed:        !n.bool("rollbackOnlyOnAsyncException"),
 		PurgePeriod:                max(0, n.millis("schedulePeriodForDestinationPurge")),
 		PurgeMost:                  n.int("maxPurgedDestinationsPerSweep"),

@@ -147,6 +147,8 @@ type Broker struct {
 	RejectDurableConsumers bool
 	MaxUncommitted         int // sends of a transaction; 0: any number
 	CommitWithoutFailed    bool
+	MakeTempsOnSend        bool // allowTempAutoCreationOnSend
+	GuardTemps             bool // temporary destinations are not stolen: compatibility level 6
 
 	PurgePeriod time.Duration // schedulePeriodForDestinationPurge; 0 is never
 	PurgeMost   int           // maxPurgedDestinationsPerSweep; 0: any number

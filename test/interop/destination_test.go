@@ -154,6 +154,19 @@ var destinationScenarios = []scenario{
 	}},
 }
 
+// madeBySend is for a broker with allowTempAutoCreationOnSend.
+var madeBySend = scenario{"a send makes a temporary queue again", func(p *program) {
+	const deaf = "jms.watchTopicAdvisories=false" // else the clients refuse by themselves
+	owner, out := p.with(deaf), p.with(deaf).Session(jms.Auto)
+	s := owner.Session(jms.Auto)
+	temp, err := s.Temporary(false)
+	must(p.t, err)
+	must(p.t, owner.Destroy(temp))
+	_, err = out.TrySend(jms.SendOptions{Dest: temp, Body: "m"})
+	p.failed("send", err)
+	p.got("its owner", p.pull(s, temp).Receive(1, patience))
+}}
+
 // unsent says what becomes of a send to a temporary destination that is no more. Its producer's
 // client may hear of that a little later.
 func (p *program) unsent(what string, s *jms.Session, temp string) {

@@ -190,8 +190,8 @@ var refusalScenarios = []scenario{
 func TestAJMSProgramIsRefusedRoomAsByActiveMQ(t *testing.T) {
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		b := broker.Start(t, k, broker.Options{Persistent: true, Policy: narrowPolicies,
-			Usage: `sendFailIfNoSpace="true"`})
-		playAll(t, b, play, refusalScenarios)
+			Usage: `sendFailIfNoSpace="true"`, Attributes: `allowTempAutoCreationOnSend="true"`})
+		playAll(t, b, play, append([]scenario{madeBySend}, refusalScenarios...))
 	})
 }
 

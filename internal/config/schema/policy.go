@@ -250,7 +250,8 @@ var policyAttributes = []Attribute{
 	attr("useTopicSubscriptionInflightStats", Bool, "true", Tolerated, ""),
 	attr("advancedNetworkStatisticsEnabled", Bool, "false", Tolerated, "").since(600),
 	attr("advancedMessageStatisticsEnabled", Bool, "false", Tolerated, "").since(600),
-	attr("allowTempDestinationStealing", Bool, "false", Later, "").since(518),
+	attr("allowTempDestinationStealing", Bool, "false", Honoured,
+		"others may consume from a temporary destination; with --compat=5 they always may").since(518),
 }
 
 var policyProperties = []Property{
