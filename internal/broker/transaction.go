@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/window"
@@ -16,7 +17,7 @@ const (
 	maxTransactions = 4096
 	// transactionBytes is how much the sends of one may take when memory or the store is full. The
 	// first send of a transaction waits for room; one that holds room already must not wait for
-	// more, since others may wait for what it holds.
+	// more, since others may wait for what it holds. Beyond it, what is stored is written ahead.
 	transactionBytes = 8 << 20
 )
 
@@ -41,6 +42,7 @@ type transaction struct {
 	// then is the commit or prepare, waiting for parked sends; with an error it is not to be.
 	then       func(error)
 	committing bool
+	overflow   *overflow // what was sent behind sends
 }
 
 func notStarted(id message.TransactionID) error {
@@ -128,7 +130,8 @@ func (c *Connection) sendIn(a *arrival) {
 		c.sendLate(tx, a)
 		return
 	}
-	if most := c.b.opt.MaxUncommitted; most > 0 && len(tx.sends)+len(tx.parked) >= most {
+	if most := c.b.opt.MaxUncommitted; most > 0 &&
+		len(tx.sends)+len(tx.parked)+int(tx.overflow.len()) >= most {
 		if tx.isOf(c) {
 			tx.by = c
 			tx.rollback()
@@ -176,8 +179,12 @@ func (tx *transaction) take(a *arrival) {
 	a.charged = a.b.wireDestination(a.wire)
 	a.charged.usage.Add(a.m.Size())
 	a.b.openBytes += a.m.Size()
-	tx.sends = append(tx.sends, a)
-	tx.bytes += a.m.Size()
+	if a.goesAhead(a.charged) {
+		tx.takeAhead(a)
+	} else {
+		tx.sends = append(tx.sends, a)
+		tx.bytes += a.m.Size()
+	}
 	a.answer(nil)
 }
 
@@ -205,16 +212,19 @@ func (tx *transaction) without(a *arrival, err error, spoils bool) {
 
 // goOn commits when that was asked for and no send waits any more.
 func (tx *transaction) goOn() {
-	if then := tx.then; then != nil && len(tx.parked) == 0 && !tx.taking {
+	if then := tx.then; then != nil && len(tx.parked) == 0 && !tx.taking && !tx.overflow.writes() {
 		tx.then = nil
 		then(nil)
 	}
 }
 
-// wait lets f run when no send waits for space any more, and reports whether that is later. With an
-// error, f hears that the transaction ended before.
+// wait lets f run when no send waits for space, or is being written ahead, and reports whether that
+// is later. With an error, f hears that the transaction ended before.
 func (tx *transaction) wait(f func(error)) bool {
-	if len(tx.parked) == 0 || tx.broken != nil {
+	if tx.broken != nil {
+		return false
+	}
+	if tx.writeAhead(); len(tx.parked) == 0 && !tx.overflow.writes() {
 		return false
 	}
 	tx.then = f
@@ -280,7 +290,7 @@ func (tx *transaction) rollback() {
 // undo is a rollback of a transaction that commands find still.
 func (tx *transaction) undo() {
 	for _, s := range tx.acks {
-		if s.ended || tx.branch != nil && s.conn != tx.by {
+		if s.ended || tx.branch != nil && !tx.isHeardBy(s.conn) {
 			s.giveBackOf(tx)
 		} else {
 			s.window.Rollback(tx.id, letGo)
@@ -299,12 +309,31 @@ func (tx *transaction) undo() {
 		}
 	}
 	tx.release()
+	tx.overflow.drop()
 	then := tx.then
 	tx.sends, tx.acks, tx.parked, tx.then = nil, nil, nil, nil
 	if then != nil && !tx.b.stopping() { // else the client asks the next broker
 		then(notStarted(tx.id))
 	}
 	tx.b.relieve()
+}
+
+// isHeardBy reports whether the client of a connection knows of the rollback of a branch. The JMS
+// client tells it to all connections of its process, over whichever it was asked for.
+func (tx *transaction) isHeardBy(c *Connection) bool {
+	by := tx.by
+	return c == by || by != nil && by == tx.branch.asker && !by.closed &&
+		process(c.id) != "" && process(c.id) == process(by.id)
+}
+
+// process gives what the connection ids of one JMS client have in common, the port and time of
+// "prefix-port-time-factory:number"; of any other id nothing.
+func process(id message.ConnectionID) string {
+	parts := strings.Split(string(id), "-")
+	if len(parts) < 4 {
+		return ""
+	}
+	return strings.Join(parts[len(parts)-3:len(parts)-1], "-")
 }
 
 // hold marks a copy as acknowledged in the transaction. Of a topic's message there is none.
