@@ -26,6 +26,9 @@ type jmsClient struct {
 func (l *lab) startJMS() *jmsClient {
 	c := &jmsClient{cmd: exec.CommandContext(l.t.Context(), "java", "-Xmx512m", "-XX:+UseSerialGC",
 		"-cp", filepath.Join(need.ActiveMQ(l.t), "lib", "*"), "java/Transacted.java")}
+	if l.tested {
+		c.cmd.Env = append(c.cmd.Environ(), "JDK_JAVA_OPTIONS=-XX:TieredStopAtLevel=1")
+	}
 	orders, err := c.cmd.StdinPipe()
 	l.check(err)
 	counts, err := c.cmd.StdoutPipe()

@@ -21,46 +21,44 @@ type line struct {
 	must, goal target
 }
 
-func of(t trial) *trial { return &t }
-
 // The trials of more than one row.
-var oneByOne, started, beside = of(alone(synced)), of(idle), of(mixed)
+var oneByOne, started, beside = new(alone(synced)), new(idle), new(mixed)
 
 var groups = []group{
 	{name: "transient", rows: []row{
-		{1, "queue, non-persistent, 1-1", of(alone(transient)),
+		{1, "queue, non-persistent, 1-1", new(alone(transient)),
 			[]line{{cpu, times(5), times(10)}, {rate, none, times(5)}}},
-		{2, "queue, non-persistent, 1-1, 100 bytes", of(alone(small)),
+		{2, "queue, non-persistent, 1-1, 100 bytes", new(alone(small)),
 			[]line{{cpu, times(5), times(8)}, {rate, none, none}}},
-		{3, "queue, non-persistent, 1-1, 64 KiB", of(alone(large)),
+		{3, "queue, non-persistent, 1-1, 64 KiB", new(alone(large)),
 			[]line{{cpu, times(2), times(3)}, {rate, none, none}}},
-		{4, "queue, non-persistent, 10-10", of(alone(crowd)),
+		{4, "queue, non-persistent, 10-10", new(alone(crowd)),
 			[]line{{cpu, times(4), times(6)}, {rate, none, times(4)}}},
-		{5, "topic, non-persistent, 1-10, per delivery", of(alone(fanOut)),
+		{5, "topic, non-persistent, 1-10, per delivery", new(alone(fanOut)),
 			[]line{{cpu, times(5), times(10)}, {rate, none, times(8)}}},
 	}},
 	{name: "persistent", rows: []row{
-		{6, "queue, persistent, async, 1-1", of(alone(persistent)),
+		{6, "queue, persistent, async, 1-1", new(alone(persistent)),
 			[]line{{cpu, times(8), times(15)}, {rate, times(4), times(8)}}},
 		{7, "persistent, sync, 1-1", oneByOne,
 			[]line{{cpu, none, times(2.3)}, {rate, times(1.2), times(1.8)}}},
-		{8, "persistent, sync, 10-10", of(alone(syncedCrowd)),
+		{8, "persistent, sync, 10-10", new(alone(syncedCrowd)),
 			[]line{{cpu, none, times(2)}, {rate, times(1.2), times(1.8)}}},
-		{9, "persistent, window of 100 unconfirmed, 1-1", of(alone(windowed)),
+		{9, "persistent, window of 100 unconfirmed, 1-1", new(alone(windowed)),
 			[]line{{cpu, none, times(30)}, {rate, times(10), times(30)}}},
-		{10, "JMS client, transacted by 100", of(transacted),
+		{10, "JMS client, transacted by 100", new(transacted),
 			[]line{{cpu, times(6), times(10)}, {rate, none, none}}},
 		{15, "persistent, sync, 1-1, from send to receipt", oneByOne,
 			[]line{{p50, most(100), most(70)}}},
 	}},
 	{name: "network", rows: []row{
-		{11, "one bridge, persistent", of(over(1, persistent)),
+		{11, "one bridge, persistent", new(over(1, persistent)),
 			[]line{{cpu, times(12), times(25)}, {rate, times(12), times(25)}}},
-		{12, "two bridges, persistent", of(over(2, persistent)),
+		{12, "two bridges, persistent", new(over(2, persistent)),
 			[]line{{cpu, none, none}, {rate, times(10), times(20)}}},
-		{13, "one bridge, non-persistent", of(over(1, transient)),
+		{13, "one bridge, non-persistent", new(over(1, transient)),
 			[]line{{cpu, times(5), times(9)}, {rate, none, times(6)}}},
-		{14, "latency of a hop, the mean of two, 1,000/s", of(hopLatency),
+		{14, "latency of a hop, the mean of two, 1,000/s", new(hopLatency),
 			[]line{{p50Hop, most(40), most(25)}, {p50Direct, none, none}}},
 	}},
 	{name: "mixed", rows: []row{
@@ -74,13 +72,13 @@ var groups = []group{
 			[]line{{startTime, most(100), most(20)}}},
 		{17, "idle", started,
 			[]line{{rss, most(30), most(15)}}},
-		{18, "1,000 connections, each with a consumer on its own queue", of(connections),
+		{18, "1,000 connections, each with a consumer on its own queue", new(connections),
 			[]line{{rssEach, most(60), most(25)}, {cpuEach, most(800), most(300)}}},
-		{19, "10,000 queues, each with a message of 100 bytes", of(queues),
+		{19, "10,000 queues, each with a message of 100 bytes", new(queues),
 			[]line{{rssEach, most(8), most(2)}, {cpuEach, none, most(20)}}},
 	}},
 	{name: "backlog", fresh: true, rows: []row{
-		{20, "backlog of {backlog} (targets are for 1,000,000)", of(backlog), []line{
+		{20, "backlog of {backlog} (targets are for 1,000,000)", new(backlog), []line{
 			{fillCPU, times(8), none}, {fillRate, none, times(8)},
 			{rss, most(400), most(150)}, {restart, most(1000), most(300)},
 			{drainCPU, times(6), none}, {drainRate, none, times(8)}}},

@@ -9,7 +9,7 @@ import (
 )
 
 // trial is one measurement on one kind of broker.
-type trial func(*lab, broker.Kind) figures
+type trial = func(*lab, broker.Kind) figures
 
 // The loads. InFlight is as much as keeps a broker busy, and too little to make it page or drop.
 var (

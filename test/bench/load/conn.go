@@ -2,6 +2,7 @@ package load
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -25,6 +26,18 @@ type client interface {
 	request(body []byte) error // writes a message, and asks for a confirmation
 	confirmation() error       // waits for the next one
 	receive() ([]byte, error)  // waits for a body, valid until the next, and acknowledges it
+}
+
+func newClient(c *conn, o Options) client {
+	switch o.Protocol {
+	case STOMP:
+		return newSTOMP(c, o)
+	case NATS:
+		return newNATS(c, o)
+	case MQTT:
+		return newMQTT(c, o)
+	}
+	return newOpenWire(c, o)
 }
 
 // conn is a socket with buffers.
@@ -80,4 +93,15 @@ func (c *conn) next(n int) ([]byte, error) {
 	}
 	_, err = c.in.Discard(n)
 	return b, err
+}
+
+// line returns the next line without its end; it is valid until the next read.
+func (c *conn) line() ([]byte, error) {
+	b, err := c.in.ReadSlice('\n')
+	return bytes.TrimRight(b, "\r\n"), err
+}
+
+// wrap writes some bytes between two texts.
+func (c *conn) wrap(before string, b []byte, after string) {
+	c.out = append(append(append(c.out, before...), b...), after...)
 }

@@ -69,21 +69,57 @@ func TestOptionsThatCannotBeRunAreRefused(t *testing.T) {
 	}
 }
 
-func TestADispatchThatEndsEarlyIsAnError(t *testing.T) {
-	c := newOpenWire(&conn{name: "c"}, Options{Dest: "queue://q", Queues: 12}.withDefaults())
-	c.message.Content = []byte("body")
-	frame, err := c.encoder.Append(nil, &openwire.MessageDispatch{
-		ConsumerID: c.consumerID(11), Destination: c.dests[11], Message: &c.message})
+func encoded(t *testing.T, command openwire.DataStructure) []byte {
+	t.Helper()
+	f, err := openwire.NewEncoder(format).Append(nil, command)
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole := frame[4:]
-	n, err := c.dispatched(whole)
-	if err != nil || n != 11 || string(c.received.Content) != "body" {
-		t.Fatalf("subscription %d, body %q, %v", n, c.received.Content, err)
+	return f
+}
+
+func example() *openwire.MessageDispatch {
+	producer := &openwire.ProducerId{ConnectionID: "ID:p", SessionID: 1, Value: 2}
+	q := &openwire.Destination{Type: openwire.TypeQueue, PhysicalName: "q"}
+	return &openwire.MessageDispatch{Destination: q,
+		ConsumerID: &openwire.ConsumerId{ConnectionID: "ID:consumer", SessionID: 3, Value: 4},
+		Message: &openwire.Message{Type: openwire.TypeBytesMessage, ProducerID: producer,
+			MessageID:   &openwire.MessageId{ProducerID: producer, ProducerSequenceID: 7},
+			Destination: q, OriginalDestination: q, GroupID: "g", Content: []byte("the body")}}
+}
+
+func TestAStencilWritesWhatTheCodecDoes(t *testing.T) {
+	for _, size := range []int{8, 0xfe, 70_000} {
+		m := example().Message
+		s, err := newStencil(*m, size)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.CommandID, m.ResponseRequired, m.Content = 9, size > 8, make([]byte, size)
+		got, want := s.append([]byte{1}, m.BaseCommand, 7, m.Content)[1:], encoded(t, m)
+		if !bytes.Equal(got, want) {
+			t.Errorf("%d bytes:\ngot  %.200x\nwant %.200x", size, got, want)
+		}
 	}
-	for cut := range len(whole) - 1 {
-		if _, err := c.dispatched(whole[:cut]); err == nil {
+}
+
+func TestADispatchIsAcknowledgedAsByTheCodec(t *testing.T) {
+	sent, d := example(), dispatch{}
+	if err := d.read(encoded(t, sent)[4:]); err != nil || string(d.body) != "the body" {
+		t.Fatalf("%q, %v", d.body, err)
+	}
+	want := encoded(t, &openwire.MessageAck{BaseCommand: openwire.BaseCommand{CommandID: 9},
+		Destination: sent.Destination, ConsumerID: sent.ConsumerID, AckType: openwire.AckStandard,
+		FirstMessageID: sent.Message.MessageID, LastMessageID: sent.Message.MessageID, MessageCount: 1})
+	if got := d.acknowledge([]byte{1}, 9)[1:]; !bytes.Equal(got, want) {
+		t.Errorf("\ngot  %x\nwant %x", got, want)
+	}
+}
+
+func TestADispatchThatEndsEarlyIsAnError(t *testing.T) {
+	whole := encoded(t, example())[4:]
+	for cut := range bytes.Index(whole, []byte("body")) + len("body") {
+		if err := new(dispatch).read(whole[:cut]); err == nil {
 			t.Fatalf("%d of %d bytes were taken for whole", cut, len(whole))
 		}
 	}

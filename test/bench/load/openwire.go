@@ -18,18 +18,14 @@ type openWire struct {
 	o        Options
 	id       string // of the connection
 	dests    []*openwire.Destination
-	keys     [][]byte // the properties for each of Options.Keys
-	commands int32
 	encoder  *openwire.Encoder
-	decoder  *openwire.Decoder
-	message  openwire.Message    // that a producer sends, again and again
-	ack      openwire.MessageAck // that a consumer sends
-	received openwire.Message
+	stencils []stencil // that a producer uses in turn
+	commands int32
+	messages int
 }
 
 func newOpenWire(socket *conn, o Options) *openWire {
-	c := &openWire{conn: socket, o: o, id: "ID:" + socket.name,
-		encoder: openwire.NewEncoder(format), decoder: openwire.NewDecoder(format)}
+	c := &openWire{conn: socket, o: o, id: "ID:" + socket.name, encoder: openwire.NewEncoder(format)}
 	for i := range o.Queues {
 		d := &openwire.Destination{Type: openwire.TypeQueue,
 			PhysicalName: numbered(o.name(), i, o.Queues)}
@@ -38,12 +34,6 @@ func newOpenWire(socket *conn, o Options) *openWire {
 		}
 		c.dests = append(c.dests, d)
 	}
-	producer := &openwire.ProducerId{ConnectionID: c.id, SessionID: 1, Value: 1}
-	c.message = openwire.Message{Type: openwire.TypeBytesMessage, ProducerID: producer,
-		MessageID: &openwire.MessageId{ProducerID: producer}, Persistent: o.Persistent, Priority: 4,
-		Timestamp: time.Now().UnixMilli()}
-	c.ack = openwire.MessageAck{ConsumerID: c.consumerID(0), AckType: openwire.AckStandard,
-		MessageCount: 1}
 	return c
 }
 
@@ -118,15 +108,23 @@ func (c *openWire) greet() error {
 }
 
 func (c *openWire) announce() error {
-	for k := range c.o.Keys {
-		raw, err := primitive.AppendMap(nil, primitive.Map{{Key: "k", Value: int32(k)}})
+	id := &openwire.ProducerId{ConnectionID: c.id, SessionID: 1, Value: 1}
+	for i := range max(c.o.Queues, c.o.Keys) {
+		m := openwire.Message{Type: openwire.TypeBytesMessage, ProducerID: id, Priority: 4,
+			Destination: c.dests[i%len(c.dests)], Persistent: c.o.Persistent,
+			Timestamp: time.Now().UnixMilli()}
+		if c.o.Keys > 0 {
+			if err := m.SetProperties(primitive.Map{{Key: "k", Value: int32(i)}}); err != nil {
+				return err
+			}
+		}
+		s, err := newStencil(m, c.o.Size)
 		if err != nil {
 			return err
 		}
-		c.keys = append(c.keys, raw)
+		c.stencils = append(c.stencils, s)
 	}
-	info := &openwire.ProducerInfo{BaseCommand: c.question(), ProducerID: c.message.ProducerID,
-		DispatchAsync: true}
+	info := &openwire.ProducerInfo{BaseCommand: c.question(), ProducerID: id, DispatchAsync: true}
 	if len(c.dests) == 1 {
 		info.Destination = c.dests[0]
 	}
@@ -153,14 +151,9 @@ func (c *openWire) send(body []byte) error    { return c.publish(c.command(), bo
 func (c *openWire) request(body []byte) error { return c.publish(c.question(), body) }
 
 func (c *openWire) publish(head openwire.BaseCommand, body []byte) error {
-	m := &c.message
-	m.MessageID.ProducerSequenceID++
-	n := int(m.MessageID.ProducerSequenceID)
-	m.BaseCommand, m.Content, m.Destination = head, body, c.dests[n%len(c.dests)]
-	if len(c.keys) > 0 {
-		m.MarshalledProperties = c.keys[n%len(c.keys)]
-	}
-	return c.write(m)
+	c.messages++
+	c.out = c.stencils[c.messages%len(c.stencils)].append(c.out, head, c.messages, body)
+	return nil
 }
 
 func (c *openWire) confirmation() error {
@@ -173,25 +166,10 @@ func (c *openWire) receive() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.ack.ConsumerID.Value, err = c.dispatched(f); err != nil {
+	var d dispatch
+	if err := d.read(f); err != nil {
 		return nil, err
 	}
-	m := &c.received
-	c.ack.BaseCommand, c.ack.Destination = c.command(), m.Destination
-	c.ack.FirstMessageID, c.ack.LastMessageID = m.MessageID, m.MessageID
-	return m.Content, c.write(&c.ack)
-}
-
-// dispatched decodes the message of a MessageDispatch into c.received. What stands before the
-// message has the same length in each, and is not decoded.
-func (c *openWire) dispatched(f []byte) (subscription int64, err error) {
-	// Bytes of: type, id and flag; presence and type; presence and length; numbers.
-	const command, object, text, long, redeliveries = 6, 2, 3, 8, 4
-	value := command + object + text + len(c.id) + long
-	present := value + long + object + text + len(c.dests[0].PhysicalName)
-	if len(f) <= present+redeliveries || f[present] == 0 {
-		return 0, fmt.Errorf("a dispatch of %d bytes has no message", len(f))
-	}
-	err = c.decoder.DecodeMessage(f[present+1:len(f)-redeliveries], &c.received)
-	return int64(binary.BigEndian.Uint64(f[value:])), err
+	c.out = d.acknowledge(c.out, c.command().CommandID)
+	return d.body, nil
 }

@@ -8,20 +8,33 @@ import (
 	"time"
 )
 
+// Protocol is what the clients of a load speak.
+type Protocol int
+
+// The protocols. Of all but OpenWire there is only what a comparison with other brokers needs.
+const (
+	OpenWire Protocol = iota
+	STOMP
+	NATS
+	MQTT
+)
+
 // Options describe a load.
 type Options struct {
-	ProducerAddr string // host:port
-	ConsumerAddr string // ProducerAddr by default
-	Dest         string // with its scheme, queue:// or topic://
-	Producers    int    // connections, 1 by default
-	Consumers    int    // connections, 1 by default
-	Size         int    // of a body in bytes, 1024 by default, at least 8
+	Protocol     Protocol // OpenWire by default
+	ProducerAddr string   // host:port
+	ConsumerAddr string   // ProducerAddr by default
+	Dest         string   // with its scheme, queue:// or topic://
+	Producers    int      // connections, 1 by default
+	Consumers    int      // connections, 1 by default
+	Size         int      // of a body in bytes, 1024 by default, at least 8
 	Persistent   bool
 	Window       int     // confirmed sends, so many open at most; 0 asks for no confirmation
 	Rate         float64 // messages a second of each producer; 0 as fast as it goes
 	InFlight     int     // at most so many sent and not yet received; 0 for no limit
 	Lanes        int     // all of the above so many times, each with a Dest of its own; 1 by default
 
+	// Of OpenWire alone:
 	Queues    int // each client uses so many destinations in turn, 1 by default
 	Keys      int // message n has the property k = n mod Keys; 0 for no property
 	Selectors int // each consumer subscribes with k = 0, k = 1 and so on; 0 for no selector

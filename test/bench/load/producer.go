@@ -1,6 +1,8 @@
 package load
 
 import (
+	"bytes"
+	"io"
 	"sync/atomic"
 	"time"
 )
@@ -37,6 +39,17 @@ func (p *producer) stream(stopped *atomic.Bool) error {
 		}
 	}
 	return p.finish()
+}
+
+// refusal listens beside a stream that asks for no confirmation, and so would not hear of an error.
+func (p *producer) refusal() error {
+	unread, err := p.in.Peek(p.in.Buffered())
+	if err != nil {
+		return err
+	}
+	ear := newConn(p.socket)
+	ear.in.Reset(io.MultiReader(bytes.NewReader(unread), p.socket))
+	return newClient(ear, p.lane.o).confirmation()
 }
 
 // fill sends n messages. The last is confirmed, so that all before it have arrived.

@@ -17,7 +17,7 @@ type run struct {
 	stopped   atomic.Bool // producers are to end
 	measuring atomic.Bool
 	producing sync.WaitGroup
-	consuming sync.WaitGroup
+	reading   sync.WaitGroup
 	fail      context.CancelCauseFunc
 }
 
@@ -40,7 +40,7 @@ func within(ctx context.Context, o Options, do func(context.Context, *run) error
 	r.stopped.Store(true)
 	r.fail(nil)
 	r.producing.Wait()
-	r.consuming.Wait()
+	r.reading.Wait()
 	if err != nil {
 		return fmt.Errorf("%s after %d deliveries: %w", o.Dest, r.deliveries(), err)
 	}
@@ -68,7 +68,7 @@ func dial(ctx context.Context, addr string, o Options) (*conn, client, error) {
 	}
 	context.AfterFunc(ctx, func() { socket.Close() })
 	c := newConn(socket)
-	speaker := newOpenWire(c, o)
+	speaker := newClient(c, o)
 	return c, speaker, speaker.greet()
 }
 
@@ -108,7 +108,7 @@ func (r *run) subscribe(ctx context.Context) error {
 
 func (r *run) consume(c *consumer) {
 	r.consumers = append(r.consumers, c)
-	r.consuming.Go(func() { r.check(c.consume(&r.measuring)) })
+	r.reading.Go(func() { r.check(c.consume(&r.measuring)) })
 }
 
 // produce opens the producers of all lanes, and then starts them.
@@ -124,6 +124,9 @@ func (r *run) produce(ctx context.Context) error {
 		}
 	}
 	for _, p := range all {
+		if p.lane.o.Window == 0 {
+			r.reading.Go(func() { r.check(p.refusal()) })
+		}
 		r.producing.Go(func() { r.check(p.stream(&r.stopped)) })
 	}
 	return nil

@@ -1,0 +1,134 @@
+package load
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+
+	"hopwire/openwire"
+)
+
+// The three frames of each message are copied together here, and not taken through the codec, which
+// would double what a load costs.
+
+// stencil is an encoded message, without its body.
+type stencil struct {
+	head, tail []byte
+	sequence   int // where in head that of its id is
+}
+
+func newStencil(m openwire.Message, size int) (stencil, error) {
+	mark := bytes.Repeat([]byte{0xfe}, size) // no text has this byte
+	m.Content = mark
+	m.MessageID = &openwire.MessageId{ProducerID: m.ProducerID,
+		ProducerSequenceID: int64(binary.BigEndian.Uint64(mark))}
+	f, err := openwire.NewEncoder(format).Append(nil, &m)
+	if err != nil {
+		return stencil{}, err
+	}
+	body := bytes.LastIndex(f, mark)
+	return stencil{f[:body], f[body+size:], bytes.Index(f, mark[:8])}, nil
+}
+
+func (s *stencil) append(b []byte, head openwire.BaseCommand, sequence int, body []byte) []byte {
+	const commandID, responseRequired = 5, 9 // behind length and type
+	at := len(b)
+	b = append(append(append(b, s.head...), body...), s.tail...)
+	binary.BigEndian.PutUint32(b[at+commandID:], uint32(head.CommandID))
+	if head.ResponseRequired {
+		b[at+responseRequired] = 1
+	}
+	binary.BigEndian.PutUint64(b[at+s.sequence:], uint64(sequence))
+	return b
+}
+
+// dispatch is parts of a MessageDispatch, as they are encoded.
+type dispatch struct{ consumer, dest, id, body []byte }
+
+// read takes a frame apart, up to the body. Its message has to be of no transaction.
+func (d *dispatch) read(f []byte) error {
+	const command = 1 + 4 + 1 // type, id, whether a response is required
+	c := cursor{frame: f, at: command}
+	d.consumer, d.dest = c.named(16), c.named(0)
+	sound := c.present()
+	c.at += command
+	c.named(16)                   // producer
+	c.named(0)                    // destination
+	sound = sound && !c.present() // transaction
+	c.named(0)                    // original destination
+	id := c.at
+	c.named(0)  // its text
+	c.named(16) // its producer
+	c.at += 16  // its sequences
+	d.id = c.since(id)
+	sound = sound && !c.present() // original transaction
+	c.text()                      // group
+	c.at += 4                     // its sequence
+	c.text()                      // correlation
+	c.at += 1 + 8 + 1             // persistent, expiration, priority
+	c.named(0)                    // reply to
+	c.at += 8                     // timestamp
+	c.text()                      // type
+	sound = sound && c.present()
+	size := c.number(4)
+	c.at += size
+	if d.body = c.since(c.at - size); !sound || d.body == nil {
+		return fmt.Errorf("a dispatch without a message of a load: %.200q", f)
+	}
+	return nil
+}
+
+// acknowledge appends the standard MessageAck of this one message.
+func (d *dispatch) acknowledge(b []byte, commandID int32) []byte {
+	const no = 0
+	at := len(b)
+	b = append(b, 0, 0, 0, 0, openwire.TypeMessageAck)
+	b = binary.BigEndian.AppendUint32(b, uint32(commandID))
+	b = append(append(b, no), d.dest...)     // no response
+	b = append(append(b, no), d.consumer...) // no transaction
+	b = append(append(append(b, openwire.AckStandard), d.id...), d.id...)
+	b = append(binary.BigEndian.AppendUint32(b, 1), no) // no cause
+	binary.BigEndian.PutUint32(b[at:], uint32(len(b)-at-4))
+	return b
+}
+
+// cursor passes over fields in loose encoding. Beyond the end it finds nothing.
+type cursor struct {
+	frame []byte
+	at    int
+}
+
+func (c *cursor) since(from int) []byte {
+	if c.at > len(c.frame) {
+		return nil
+	}
+	return c.frame[from:c.at]
+}
+
+func (c *cursor) number(size int) (n int) {
+	c.at += size
+	for _, b := range c.since(c.at - size) {
+		n = n<<8 | int(b)
+	}
+	return n
+}
+
+func (c *cursor) present() bool { return c.number(1) != 0 }
+
+func (c *cursor) text() {
+	if c.present() {
+		size := c.number(2)
+		c.at += size
+	}
+}
+
+// named passes an object that is a text and some more bytes, and returns it.
+func (c *cursor) named(more int) []byte {
+	from := c.at
+	if c.present() {
+		c.at++ // its type
+		c.text()
+		c.at += more
+	}
+	return c.since(from)
+}

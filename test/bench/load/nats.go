@@ -1,0 +1,110 @@
+package load
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+)
+
+// nats is a client of NATS: of its core, or for persistent messages of a JetStream work queue. The
+// name of its connection is the subject on which it gets answers.
+type nats struct {
+	*conn
+	o               Options
+	plain, answered string // the heads of a PUB
+	reply           []byte // where the last message is to be acknowledged
+}
+
+func newNATS(c *conn, o Options) *nats {
+	return &nats{conn: c, o: o, plain: fmt.Sprintf("PUB %s %d\r\n", o.name(), o.Size),
+		answered: fmt.Sprintf("PUB %s %s %d\r\n", o.name(), c.name, o.Size)}
+}
+
+// message returns the body of the next "MSG subject sid [reply] size".
+func (c *nats) message() ([]byte, error) {
+	space := []byte(" ")
+	for {
+		line, err := c.line()
+		if err != nil {
+			return nil, err
+		}
+		switch verb, rest, _ := bytes.Cut(line, space); string(verb) {
+		case "PING":
+			c.wrap("PONG", nil, "\r\n")
+		case "-ERR":
+			return nil, fmt.Errorf("the broker answered with an error: %.200q", rest)
+		case "MSG":
+			_, rest, _ = bytes.Cut(rest, space)
+			_, rest, _ = bytes.Cut(rest, space)
+			last := bytes.LastIndexByte(rest, ' ')
+			c.reply = append(c.reply[:0], rest[:max(0, last)]...)
+			size, err := strconv.Atoi(string(rest[last+1:]))
+			if err != nil {
+				return nil, err
+			}
+			return c.next(size) // the end of its line is an empty line to the next call
+		}
+	}
+}
+
+// call writes a request. One to c.name is its own answer, and so confirms all before it.
+func (c *nats) call(subject, json string) {
+	c.out = fmt.Appendf(c.out, "PUB %s %s %d\r\n%s\r\n", subject, c.name, len(json), json)
+}
+
+func (c *nats) greet() error {
+	c.out = fmt.Appendf(c.out, "CONNECT {\"verbose\":false}\r\nSUB %s 1\r\n", c.name)
+	if c.o.Persistent {
+		c.call("$JS.API.STREAM.CREATE."+c.o.name(),
+			fmt.Sprintf(`{"name":%q,"retention":"workqueue","storage":"file"}`, c.o.name()))
+	} else {
+		c.call(c.name, "{}")
+	}
+	return c.confirmation()
+}
+
+func (c *nats) announce() error { return nil }
+
+func (c *nats) subscribe() error {
+	name, group := c.o.name(), "all"
+	if c.o.topic() {
+		group = ""
+	}
+	if !c.o.Persistent {
+		c.out = fmt.Appendf(c.out, "SUB %s %s 2\r\n", name, group)
+		c.call(c.name, "{}")
+		return nil
+	}
+	c.out = fmt.Appendf(c.out, "SUB out.%s all 2\r\n", name)
+	c.call("$JS.API.CONSUMER.DURABLE.CREATE."+name+".all", fmt.Sprintf(
+		`{"stream_name":%q,"config":{"durable_name":"all","deliver_subject":"out.%s",`+
+			`"deliver_group":"all","ack_policy":"explicit","max_ack_pending":%d}}`,
+		name, name, prefetch*c.o.Consumers))
+	return nil
+}
+
+func (c *nats) send(body []byte) error {
+	c.wrap(c.plain, body, "\r\n")
+	return nil
+}
+
+func (c *nats) request(body []byte) error {
+	c.wrap(c.answered, body, "\r\n")
+	return nil
+}
+
+func (c *nats) confirmation() error {
+	body, err := c.message()
+	if bytes.Contains(body, []byte(`"error"`)) {
+		return fmt.Errorf("the broker answered with an error: %.200s", body)
+	}
+	return err
+}
+
+func (c *nats) receive() ([]byte, error) {
+	body, err := c.message()
+	if len(c.reply) > 0 {
+		c.wrap("PUB ", c.reply, " 0\r\n\r\n")
+	}
+	return body, err
+}
