@@ -66,6 +66,8 @@ linters:
       scope: declarations
     govet:
       enable: [nilness, unusedwrite]
+    misspell:
+      ignore-rules: [mosquitto]
     revive:
       rules:
         - name: blank-imports

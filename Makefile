@@ -1,12 +1,13 @@
 # CONTRIBUTING.md says what each rung of the test ladder is for.
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
 core   = $(shell go list ./... | grep -v /test/)
+micro  = ./openwire $(addprefix ./internal/,wire broker broker/queue broker/window store/disk store/mem bridge)
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build test race lint fmt vuln sim interop unittests bench bench-backlog soak deps
+.PHONY: build test race lint fmt vuln sim interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -45,6 +46,19 @@ bench:
 bench-backlog:
 	@$(call measure,Targets,-rows backlog -backlog $(or $(BACKLOG),1000000))
 	BACKLOG=$(or $(BACKLOG),1000000) go test -count 1 -v -run Backlog -timeout 20m ./test/hostile
+
+bench-scaling:
+	@$(call measure,Scaling)
+
+bench-peers:
+	@$(call measure,Peers)
+
+# BASE names a copy of an earlier out/bench-micro.txt to compare with.
+bench-micro:
+	@mkdir -p out
+	go test -p 1 -timeout 0 -run '^$$' -bench '$(or $(BENCH),.)' -benchmem -benchtime $(or $(MEASURE),200ms) \
+		-count $(or $(ROUNDS),6) $(or $(PACKAGES),$(micro)) >out/$@.txt || { cat out/$@.txt; exit 1; }
+	$(cache)/bin/benchstat $(BASE) out/$@.txt
 
 soak:
 	HOPWIRE_SOAK=1 HOPWIRE_SOAK_TIME=$(or $(TIME),30m) go test -count 1 -timeout 0 ./...

@@ -41,13 +41,16 @@ func (l *lab) syncs(o load.Options) (int, error) {
 // checkSyncs prints how often a broker syncs. One that confirms without is not fit to be compared.
 func (l *lab) checkSyncs(k broker.Kind) {
 	n, err := l.syncs(l.aim(synced, l.chain(k)...))
-	if err != nil {
-		fmt.Fprintf(l.out, "* Skipped, whether %s syncs: %v.\n", k, err)
-		return
-	}
-	fmt.Fprintf(l.out, "* %s: %d fsync or fdatasync for %d confirmed sends without a consumer.\n",
-		k, n, syncedSends)
-	if n < syncedSends {
+	fmt.Fprintf(l.out, "* %s: %s\n", l.title(k), tellSyncs(n, err))
+	if err == nil && n < syncedSends {
 		l.t.Errorf("%s confirms sends that it has not synced", k)
 	}
+}
+
+func tellSyncs(n int, err error) string {
+	if err != nil {
+		return fmt.Sprintf("Counting its syncs is skipped: %v.", err)
+	}
+	return fmt.Sprintf("%d fsync or fdatasync for %d confirmed sends without a consumer.",
+		n, syncedSends)
 }
