@@ -3,6 +3,7 @@ package disk
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -83,7 +84,8 @@ func (s *Store) Apply(batches []*store.Batch) error {
 			s.opts.Dir, s.space.Free(), s.space.Needs(), size)
 	}
 	a := &s.apply
-	b := s.db.NewBatchWithSize(batchSize(batches))
+	b := s.db.NewBatchWithSize(s.batchSize(batches),
+		pebble.WithMaxRetainedSizeBytes(s.keptBatchBytes()))
 	a.b, a.work = b, map[store.DestID]*work{}
 	a.order, a.put, a.swept, a.format = a.order[:0], a.put[:0], a.swept[:0], formatFirst
 	a.cuts = a.cuts[:0]
@@ -137,14 +139,24 @@ func (s *Store) durably() *pebble.WriteOptions {
 }
 
 // batchSize is about the size of the pebble batch, so that large messages are not copied again and
-// again while it grows.
-func batchSize(batches []*store.Batch) int {
-	size := int64(0)
+// again while it grows. One whose memory is kept is rounded up, so that the next ones fit.
+func (s *Store) batchSize(batches []*store.Batch) int {
+	size := int64(opSize) // pebble needs room for its header, in an empty one too
 	for _, b := range batches {
-		size += b.Bytes + b.Bytes>>opShare + int64(len(b.Ops))*opSize
+		for i := range b.Ops {
+			size += opSize
+			if m := b.Ops[i].Message; m != nil {
+				size += int64(len(m.Properties) + len(m.Content))
+			}
+		}
 	}
-	return int(min(size, mostBatch))
+	size = min(size+size>>opShare, mostBatch)
+	return max(int(size), min(1<<bits.Len64(uint64(size)), s.keptBatchBytes()))
 }
+
+// keptBatchBytes is the largest batch whose memory serves the next: pebble keeps a larger one as a
+// memtable of its own.
+func (s *Store) keptBatchBytes() int { return int(s.opts.MemTableBytes / 2) }
 
 // opSize is about what the keys and small values of an operation take; a part of 2^opShare of the
 // bytes is room for the keys of pieces. mostBatch is the largest batch that memory is made for at
