@@ -92,6 +92,7 @@ func (s *Store) Apply(batches []*store.Batch) error {
 	a.removed = 0
 	err := a.add(batches)
 	if err == nil {
+		s.bulk.judge()
 		s.space.Wrote(int64(b.Len()))
 		s.applying.Store(true)
 		err = s.inWriter(func() error {
@@ -321,6 +322,7 @@ func (a *applier) putMessage(op *store.Op) {
 	case size > a.s.opts.PieceBytes:
 		where = flagPieces
 		a.putPieces(w, op, size)
+		a.s.bulk.add(shelf{kindPiece, op.Dest}, size)
 	case size > a.s.opts.InlineBytes:
 		where = flagBodyApart
 		w.d.bodies.add(op.Seq)
@@ -328,6 +330,7 @@ func (a *applier) putMessage(op *store.Op) {
 		seqKey(body.Key[:0], kindBody, op.Dest, op.Seq)
 		copy(body.Value[copy(body.Value, m.Properties):], m.Content)
 		_ = body.Finish()
+		a.s.bulk.add(shelf{kindBody, op.Dest}, size)
 	default:
 		inline = size
 	}
@@ -340,6 +343,7 @@ func (a *applier) putMessage(op *store.Op) {
 		copy(rec.Value[n:], m.Content)
 	}
 	_ = rec.Finish()
+	a.s.bulk.add(shelf{kindMessage, op.Dest}, len(a.value)+inline)
 	if w.role != log && w.role != prepared && !op.Lasts {
 		a.putExpiration(op, m.Expiration)
 	}

@@ -32,6 +32,7 @@ type Store struct {
 	watch    *rungroup.Group    // those that watch space and tidy
 	still    context.CancelFunc // ends them
 	tidier   tidier
+	bulk     bulk
 	apply    applier     // belongs to Apply, as format does
 	applying atomic.Bool // a batch is being written, or was when the store failed
 
@@ -97,6 +98,7 @@ func (s *Store) open(ctx context.Context, fs vfs.FS) error {
 		return err
 	}
 	s.opts.fit(fs)
+	s.bulk.windowBytes = s.opts.MemTableBytes
 	s.space = patient.NewSpace(fs, s.opts.space(s.fail))
 	s.fs = patient.New(fs, s.space, patient.NewSuspects(s.space.Halted(), s.damaged), s.opts.Volatile)
 	opened := context.AfterFunc(ctx, s.space.Halt)

@@ -44,6 +44,9 @@
 // are never reused, so no key is written again after its removal; with -tags invariants each put is
 // checked.
 //
+// Tables end at the borders of a backlog that grows fast, so that it is seldom written again
+// (bulk.go).
+//
 // # Topics
 //
 // A page of a subscription goes through its references and, beside them, with an iterator through

@@ -43,6 +43,7 @@ func (s *Store) pebbleOptions(fs patient.FS) *pebble.Options {
 		o.MemTableStopWritesThreshold = volatileMemTables
 	}
 	o.Experimental.CompactionScheduler = s.schedule
+	o.Experimental.SpanPolicyFunc = s.bulk.tableEnd
 	o.Local.ReadaheadConfig = objstorageprovider.NewReadaheadConfig()
 	o.Local.ReadaheadConfig.Set(objstorageprovider.FadviseSequential,
 		objstorageprovider.SysReadahead)
@@ -57,6 +58,7 @@ func (s *Store) pebbleOptions(fs patient.FS) *pebble.Options {
 
 func (s *Store) listener() *pebble.EventListener {
 	return &pebble.EventListener{
+		FlushEnd: s.bulk.flushed,
 		BackgroundError: func(err error) {
 			switch {
 			case errors.Is(err, pebble.ErrClosed) || errors.Is(err, patient.ErrNoSpare):
