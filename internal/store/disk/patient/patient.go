@@ -118,6 +118,9 @@ func (fs FS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if strings.HasSuffix(name, ".sst") {
+		return gather(f), nil
+	}
 	return fs.Known.Opened(fs, name, f)
 }
 
