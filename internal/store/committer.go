@@ -35,8 +35,10 @@ type Committer struct {
 	post  func(func()) bool
 	run   *rungroup.Group
 
+	// Each who waits has a condition of its own, so that a commit wakes nobody else.
+	toCommit, toRead, toClose sync.Cond
+
 	mu       sync.Mutex
-	changed  sync.Cond // any of the fields below
 	started  bool
 	running  int   // goroutines
 	closing  bool  // nothing more is taken
@@ -65,7 +67,7 @@ type read struct {
 func NewCommitter(s Store, post func(func()) bool) *Committer {
 	c := &Committer{store: s, post: post,
 		run: rungroup.New(context.Background())} // Close ends it
-	c.changed.L = &c.mu
+	c.toCommit.L, c.toRead.L, c.toClose.L = &c.mu, &c.mu, &c.mu
 	return c
 }
 
@@ -88,7 +90,7 @@ func (c *Committer) hand(w commit) bool {
 	c.start()
 	c.handed++
 	c.commits = append(c.commits, w)
-	c.changed.Broadcast()
+	c.toCommit.Signal()
 	return true
 }
 
@@ -119,13 +121,13 @@ func (c *Committer) Close(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closing = true
-	c.changed.Broadcast()
+	c.wakeAll()
 	for c.running > 0 && ctx.Err() == nil {
-		c.changed.Wait()
+		c.toClose.Wait()
 	}
 	if !c.stopped {
 		c.stopped = true
-		c.changed.Broadcast()
+		c.wakeAll()
 	}
 	if n := c.handed - c.applied; n > 0 {
 		cause := c.fatal
@@ -141,7 +143,14 @@ func (c *Committer) Close(ctx context.Context) error {
 func (c *Committer) wake() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.changed.Broadcast()
+	c.wakeAll()
+}
+
+// wakeAll is wake when c.mu is held.
+func (c *Committer) wakeAll() {
+	c.toCommit.Signal()
+	c.toRead.Signal()
+	c.toClose.Broadcast()
 }
 
 func errClosed() error { return message.Errorf(message.Unavailable, "store: the broker stops") }
@@ -171,7 +180,7 @@ func (c *Committer) handRead(r read) bool {
 	c.start()
 	r.after = c.handed
 	c.reads = append(c.reads, r)
-	c.changed.Broadcast()
+	c.toRead.Signal()
 	return true
 }
 
@@ -192,7 +201,7 @@ func (c *Committer) begin(name string, f func()) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.running--
-		c.changed.Broadcast()
+		c.wakeAll()
 		return nil
 	})
 }
@@ -229,7 +238,7 @@ func (c *Committer) take() []commit {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for (len(c.commits) == 0 && !c.closing || c.refusing) && !c.stopped {
-		c.changed.Wait()
+		c.toCommit.Wait()
 	}
 	if c.stopped {
 		return nil
@@ -280,6 +289,7 @@ func (c *Committer) refuse(work []commit, err error) {
 		c.mu.Lock()
 		work = append(slices.Clip(work), c.commits...)
 		c.commits, c.refusing = nil, false
+		c.toCommit.Signal()
 		c.settle(len(work))
 		c.mu.Unlock()
 		for _, w := range work {
@@ -295,7 +305,9 @@ func (c *Committer) refuse(work []commit, err error) {
 // settle takes answered commits off the books; c.mu is held.
 func (c *Committer) settle(n int) {
 	c.applied += uint64(n)
-	c.changed.Broadcast()
+	if len(c.reads) > 0 {
+		c.toRead.Signal()
+	}
 }
 
 // answer posts the answers to applied commits and lets the reads behind them go.
@@ -314,7 +326,7 @@ func (c *Committer) fail(err error) {
 	c.mu.Lock()
 	c.fatal = err
 	c.commits = nil
-	c.changed.Broadcast()
+	c.wakeAll()
 	c.mu.Unlock()
 	if c.OnFatal != nil {
 		c.post(func() { c.OnFatal(err) })
@@ -345,11 +357,13 @@ func (c *Committer) nextRead() (read, error) {
 		if c.closing {
 			return read{}, nil
 		}
-		c.changed.Wait()
+		c.toRead.Wait()
 	}
 	r := c.reads[0]
-	c.reads[0] = read{}
-	c.reads = c.reads[1:]
+	defer func() { // while it waits it is among them, for settle
+		c.reads[0] = read{}
+		c.reads = c.reads[1:]
+	}()
 	for c.applied < r.after {
 		if c.fatal != nil {
 			return r, message.Errorf(message.Unavailable, "store: it failed before: %w", c.fatal)
@@ -357,7 +371,7 @@ func (c *Committer) nextRead() (read, error) {
 		if c.stopped {
 			return r, errClosed()
 		}
-		c.changed.Wait()
+		c.toRead.Wait()
 	}
 	return r, nil
 }
