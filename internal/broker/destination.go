@@ -408,13 +408,17 @@ func (h *queueHost) ReadPage(_ *queue.Queue, from, to uint64) {
 	})
 }
 
+// readCopies lets a page of usual messages end by its bytes: each costs a commit with its sync, and
+// iterators.
+const readCopies = 512
+
 // readStored reads a page of stored copies and tells up to which sequence it is complete; no
 // progress means that it could not be read. It is read when the turn's batch was handed over, so
 // that it shows nothing that this turn removed. Of a queue that is gone meanwhile nothing is left.
 func (h *queueHost) readStored(from, to uint64, done func(c []*queue.Copy, complete uint64)) {
 	h.b.journal.whenHandedOver(func() {
 		h.b.journal.storage.Page(store.PageRequest{Dest: h.dest.id, From: store.Seq(from),
-			To: store.Seq(to), Count: queue.PageCopies, Bytes: queue.PageBytes},
+			To: store.Seq(to), Count: readCopies, Bytes: queue.PageBytes},
 			func(page []store.Stored, err error) {
 				switch {
 				case h.dest.gone: // nothing is left of it

@@ -161,10 +161,10 @@ func TestWhatIsBehindAFailedReadIsNotKnownToBeTheOldest(t *testing.T) {
 // What comes into memory while the oldest of the store is looked for is not that.
 func TestTheOldestOfTheStoreIsNotWhatWasReadMeanwhile(t *testing.T) {
 	q := queueNamed("q")
-	h := openAt(t, time.Hour, filled(t, q, 900).disk, nil)
+	h := openAt(t, time.Hour, filled(t, q, 3*readCopies).disk, nil)
 	g := h.connect("g", "g", "", nil)
 	g.Handle(&message.ConsumerInfo{ID: message.ConsumerID{Connection: "g", Session: 1, Value: 1},
-		Destination: q, PrefetchSize: 250})
+		Destination: q, PrefetchSize: readCopies + 50})
 	for len(g.got) == 0 {
 		h.step()
 	}
@@ -177,7 +177,7 @@ func TestTheOldestOfTheStoreIsNotWhatWasReadMeanwhile(t *testing.T) {
 	h.turn()
 	o := x.StoredOldest
 	if has := h.b.find(q).queue.StoredOnly(); has >= had || o.Unknown ||
-		o.ID.Sequence != 900-has+1 {
+		o.ID.Sequence != 3*readCopies-has+1 {
 		t.Errorf("of %d in the store before, and %d now, the oldest is %+v", had, has, o)
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // PageCopies and PageBytes bound one page: what a queue with a ready subscription may hold in
-// memory whatever the limits say.
+// memory whatever the limits say. A host may read more copies at once, but no more bytes.
 const (
 	PageCopies = 200
 	PageBytes  = 1 << 20

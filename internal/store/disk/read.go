@@ -242,6 +242,9 @@ func (p *pager) read() (out []store.Stored, err error) {
 		if err != nil {
 			return nil, err
 		}
+		if out == nil {
+			out = make([]store.Stored, 0, p.expected(size))
+		}
 		out = append(out, st)
 		from = st.Next()
 		if p.r.Count > 0 && len(out) >= p.r.Count || p.r.Bytes > 0 && size >= p.r.Bytes ||
@@ -255,6 +258,21 @@ func (p *pager) read() (out []store.Stored, err error) {
 		}
 	}
 }
+
+// expected is how many messages the page has if all are as large as its first.
+func (p *pager) expected(size int64) int64 {
+	if size == 0 {
+		return 1
+	}
+	n := min(p.r.Bytes/size+1, int64(min(p.r.To-p.r.From, expectedMost)))
+	if p.r.Count > 0 {
+		return min(n, int64(p.r.Count))
+	}
+	return n
+}
+
+// expectedMost is for how many messages memory is made before they are read.
+const expectedMost = 1024
 
 // take reads what the iterator of messages is at.
 func (p *pager) take(st *store.Stored) error {
