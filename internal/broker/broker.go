@@ -30,7 +30,8 @@ type Options struct {
 
 	MemoryLimitBytes int64 // memoryUsage; 0 is none
 	// ResidentBytes is how much memory messages take before durable ones are kept in the store
-	// alone, if that is less than the memory limit's share; 0 leaves it to the limit.
+	// alone, if that is less than the memory limit's share; 0 leaves it to the limit. Queues
+	// without consumers keep a part of it (idleParts).
 	ResidentBytes   int64
 	StoreLimitBytes int64 // storeUsage; 0 is none
 	// Spool is where messages of queues go that are not persistent while memory is short, up to

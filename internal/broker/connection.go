@@ -93,6 +93,7 @@ type Connection struct {
 
 	parkedBytes int64 // of sends that wait for space
 	held        bool  // nothing is read
+	intake      intake
 
 	active time.Duration // when it was last heard of; monotonic
 

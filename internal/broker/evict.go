@@ -17,9 +17,16 @@ type eviction struct {
 	// find much that it looks at and little that may leave. waits: that time is waited for.
 	soonest time.Duration
 	waits   bool
+	// Queues without consumers are looked at whenever memory has grown by idleStep, 0 for never,
+	// above low, the least that it was since the last look.
+	idleStep, low int64
 }
 
 const evictRest = 10
+
+// idleParts: of the resident bytes, queues without consumers keep a 16th, or a page each. Their
+// copies would wait long, and each byte of them lets another lie as garbage.
+const idleParts = 16
 
 // newEviction bounds what messages take in memory by the memory limit's share and by the resident
 // bytes, whichever is less; 0 is none.
@@ -28,7 +35,7 @@ func newEviction(limitBytes, residentBytes int64) eviction {
 	if target == 0 || residentBytes > 0 && residentBytes < target {
 		target = residentBytes
 	}
-	return eviction{target: target, next: target}
+	return eviction{target: target, next: target, idleStep: residentBytes / idleParts}
 }
 
 // evictAgain makes the next pass begin at once when sends wait for memory: copies became durable,
@@ -49,6 +56,22 @@ func (b *Broker) evictAgain() {
 	e.next = e.target
 }
 
+// evictIdle has backlogs that nobody consumes leave memory before that is short.
+func (b *Broker) evictIdle() {
+	e := &b.eviction
+	e.low = min(e.low, b.memory.Used())
+	if e.idleStep == 0 || b.memory.Used() < e.low+e.idleStep || b.memory.Used() >= e.target {
+		return
+	}
+	share := max(queue.PageBytes, e.idleStep/int64(max(1, len(b.order))))
+	for _, d := range b.order {
+		if q := d.queue; q != nil && len(q.Slots()) == 0 && q.ResidentBytes() > share {
+			b.freed(d, q.Evict(share, queue.PageBytes))
+		}
+	}
+	e.low = b.memory.Used()
+}
+
 // evict gives memory back when it is short. A pass that frees too little, since most of what is in
 // memory has no record in the store, is not repeated before memory has grown again.
 func (b *Broker) evict() {
@@ -56,6 +79,7 @@ func (b *Broker) evict() {
 	if e.target == 0 {
 		return
 	}
+	b.evictIdle()
 	if b.memory.Used() < e.target {
 		e.next = e.target
 		return

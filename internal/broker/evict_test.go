@@ -51,3 +51,16 @@ func TestASendThatWaitsBrakesNobody(t *testing.T) {
 		}
 	})
 }
+
+func TestABacklogWithoutConsumersLeavesMemoryBeforeThatIsShort(t *testing.T) {
+	const resident = 64 << 20
+	h := quick(t, func(o *Options) { o.ResidentBytes = resident })
+	g := h.connect("g", "g", "", nil)
+	for n := range int64(32) {
+		g.Handle(g.big("g", queueNamed("q"), n+1, 1<<20, true))
+		h.turn()
+	}
+	if q := h.b.find(queueNamed("q")).queue; q.Len() != 32 || q.ResidentBytes() > resident/8 {
+		t.Errorf("of %d copies %d bytes are in memory", q.Len(), q.ResidentBytes())
+	}
+}

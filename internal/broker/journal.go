@@ -51,6 +51,8 @@ type journal struct {
 	// undurable is the size of the messages handed over or collected and not durable.
 	undurable int64
 	failed    error
+	answers   int64 // of the store to batches
+	intake    intake
 }
 
 // recorded is what the store has of a destination, durably or in a batch.
@@ -342,6 +344,7 @@ func (j *journal) flush() {
 	j.busy = true
 	j.storage.Commit(&store.Batch{Ops: j.ops, Bytes: bytes}, func(err error) {
 		j.busy = false
+		j.answers++
 		clear(j.ops)
 		if j.ops = j.ops[:0]; cap(j.ops) > poolMost {
 			j.ops = nil

@@ -58,6 +58,7 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 		if behind := d.behind(a); behind != nil {
 			k = behind.wait.class
 		} else if d.parkedOf[k] == 0 {
+			b.takeIn(d, a, k)
 			return proceed
 		}
 		reason = d.lack[k]
@@ -209,8 +210,11 @@ type Holder interface {
 // read from it. One that may make room is read, as what its sends wait for may be that; unless they
 // wait for a disk that takes what is on its way, which needs no help. A peer's is always read.
 func (c *Connection) congested() bool {
-	if c.closed || c.network || c.parkedBytes < congestedBytes {
+	if c.closed || c.network {
 		return false
+	}
+	if c.parkedBytes < congestedBytes {
+		return c.outruns()
 	}
 	if j := &c.b.journal; j.undurable > undurableMax && j.held.empty() {
 		return true

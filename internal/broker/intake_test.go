@@ -1,0 +1,43 @@
+package broker
+
+import (
+	"testing"
+	"time"
+)
+
+func TestWhoOutrunsTheDiskIsNotReadUntilTheStoreAnswers(t *testing.T) {
+	for name, c := range map[string]struct {
+		options              func(*Options)
+		consumed, full, held bool
+	}{
+		"a backlog":         {held: true},
+		"a full disk":       {full: true, held: true},
+		"a consumer":        {consumed: true},
+		"sendFailIfNoSpace": {options: func(o *Options) { o.SendFailIfNoSpace = true }},
+		"a timeout":         {options: func(o *Options) { o.SendFailIfNoSpaceAfter = time.Second }},
+	} {
+		h, q := open(t, nil, c.options), queueNamed("q")
+		g, modest := h.connect("g", "g", "", nil), h.connect("m", "m", "", nil)
+		if c.consumed {
+			modest.consume("m", q)
+		}
+		g.produce("g", q, 1)
+		small := modest.big("m", q, 1, 100, true)
+		first, large := g.big("g", q, 2, 100, true), g.big("g", q, 3, intakeBytes, true)
+		g.Handle(first)
+		h.b.EndTurn()
+		g.Handle(large)
+		modest.Handle(small)
+		h.b.EndTurn()
+		if g.held != c.held || modest.held || h.b.parkedBytes > 0 {
+			t.Errorf("%s: who floods is held: %v, another: %v; %d bytes are parked", name, g.held,
+				modest.held, h.b.parkedBytes)
+		}
+		if c.full {
+			h.disk.SetCapacity(1, 1000)
+		}
+		if h.turn(); g.held {
+			t.Errorf("%s: it is held when the store has answered", name)
+		}
+	}
+}
