@@ -3,6 +3,7 @@ package disk
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -83,13 +84,15 @@ func (s *Store) Apply(batches []*store.Batch) error {
 			s.opts.Dir, s.space.Free(), s.space.Needs(), size)
 	}
 	a := &s.apply
-	b := s.db.NewBatchWithSize(batchSize(batches))
+	b := s.db.NewBatchWithSize(s.batchSize(batches),
+		pebble.WithMaxRetainedSizeBytes(s.keptBatchBytes()))
 	a.b, a.work = b, map[store.DestID]*work{}
 	a.order, a.put, a.swept, a.format = a.order[:0], a.put[:0], a.swept[:0], formatFirst
 	a.cuts = a.cuts[:0]
 	a.removed = 0
 	err := a.add(batches)
 	if err == nil {
+		s.bulk.judge()
 		s.space.Wrote(int64(b.Len()))
 		s.applying.Store(true)
 		err = s.inWriter(func() error {
@@ -137,14 +140,24 @@ func (s *Store) durably() *pebble.WriteOptions {
 }
 
 // batchSize is about the size of the pebble batch, so that large messages are not copied again and
-// again while it grows.
-func batchSize(batches []*store.Batch) int {
-	size := int64(0)
+// again while it grows. One whose memory is kept is rounded up, so that the next ones fit.
+func (s *Store) batchSize(batches []*store.Batch) int {
+	size := int64(opSize) // pebble needs room for its header, in an empty one too
 	for _, b := range batches {
-		size += b.Bytes + b.Bytes>>opShare + int64(len(b.Ops))*opSize
+		for i := range b.Ops {
+			size += opSize
+			if m := b.Ops[i].Message; m != nil {
+				size += int64(len(m.Properties) + len(m.Content))
+			}
+		}
 	}
-	return int(min(size, mostBatch))
+	size = min(size+size>>opShare, mostBatch)
+	return max(int(size), min(1<<bits.Len64(uint64(size)), s.keptBatchBytes()))
 }
+
+// keptBatchBytes is the largest batch whose memory serves the next: pebble keeps a larger one as a
+// memtable of its own.
+func (s *Store) keptBatchBytes() int { return int(s.opts.MemTableBytes / 2) }
 
 // opSize is about what the keys and small values of an operation take; a part of 2^opShare of the
 // bytes is room for the keys of pieces. mostBatch is the largest batch that memory is made for at
@@ -309,6 +322,7 @@ func (a *applier) putMessage(op *store.Op) {
 	case size > a.s.opts.PieceBytes:
 		where = flagPieces
 		a.putPieces(w, op, size)
+		a.s.bulk.add(shelf{kindPiece, op.Dest}, size)
 	case size > a.s.opts.InlineBytes:
 		where = flagBodyApart
 		w.d.bodies.add(op.Seq)
@@ -316,6 +330,7 @@ func (a *applier) putMessage(op *store.Op) {
 		seqKey(body.Key[:0], kindBody, op.Dest, op.Seq)
 		copy(body.Value[copy(body.Value, m.Properties):], m.Content)
 		_ = body.Finish()
+		a.s.bulk.add(shelf{kindBody, op.Dest}, size)
 	default:
 		inline = size
 	}
@@ -328,6 +343,7 @@ func (a *applier) putMessage(op *store.Op) {
 		copy(rec.Value[n:], m.Content)
 	}
 	_ = rec.Finish()
+	a.s.bulk.add(shelf{kindMessage, op.Dest}, len(a.value)+inline)
 	if w.role != log && w.role != prepared && !op.Lasts {
 		a.putExpiration(op, m.Expiration)
 	}
