@@ -138,6 +138,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	o.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return b.home.EndOthers(from, links)
 	}
+	o.Dispatched = func() { b.hub.Flush() }
 	o.PeerSeen = func(peer message.BrokerID) { b.home.Seen(peer) }
 	var storage broker.Storage = b.committer
 	if b.spool != nil {

@@ -50,6 +50,7 @@ func brokerOptions(c *config.Broker, id message.BrokerID, url string) broker.Opt
 		Statistics:        c.Statistics,
 		Policies:          &c.Policy,
 		MemoryLimitBytes:  limit(c.Usage.Memory, nominalHeap()),
+		AckLinger:         broker.UsualAckLinger,
 		ResidentBytes:     residentBytes,
 		StoreLimitBytes:   storeLimit(c),
 		TempLimitBytes:    tempLimit(c),

@@ -34,6 +34,9 @@ type Options struct {
 	// without consumers keep a part of it (idleParts).
 	ResidentBytes   int64
 	StoreLimitBytes int64 // storeUsage; 0 is none
+	// AckLinger is how long acknowledgements that ask for no answer may wait to share a sync with
+	// other changes; 0 is not at all. What a crash loses of them is delivered again, marked.
+	AckLinger time.Duration
 	// Spool is where messages of queues go that are not persistent while memory is short, up to
 	// TempLimitBytes (tempUsage; 0 is no limit); nil keeps them in memory. With a Spool the Storage
 	// reads what is spooled beside what is stored (store.Overlay).
@@ -85,6 +88,9 @@ type Options struct {
 	PeersSeen map[message.BrokerID]int64
 
 	Observe func(Event) // told of what happens; nil nobody
+	// Dispatched is called at a turn's end before the store is woken, which takes a while: who writes
+	// what was delivered may do so ahead of that. It may be nil.
+	Dispatched func()
 	// PeerSeen is told when a peer's bridge was let in; nil nobody.
 	PeerSeen func(message.BrokerID)
 	// PeerAsks is told of all connections that a peer has here, when it asks about copies in doubt;
@@ -263,6 +269,9 @@ func (b *Broker) EndTurn() {
 	b.beat = b.env.Mono()
 	b.unpark()
 	b.dispatch()
+	if b.opt.Dispatched != nil {
+		b.opt.Dispatched()
+	}
 	b.goOnStopping()
 	b.journal.flush()
 	b.evict()

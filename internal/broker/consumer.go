@@ -365,6 +365,7 @@ func (s *consumer) end(last int64) {
 	}
 	s.b.advisories.drop(s)
 	s.giveBack(last)
+	s.b.journal.hurry() // no more of its acknowledgements come
 	for _, cs := range s.slots {
 		cs.dest.stir()
 		drop(&cs.dest.consumers, s)

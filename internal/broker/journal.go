@@ -44,6 +44,7 @@ type journal struct {
 	touched   []*destination
 	looks     []*destination // logs whose heads may rise in the next batch
 
+	linger  linger
 	busy    bool
 	ops     []store.Op // of the batch on its way
 	drained func()     // runs when all is durable that there is room for
@@ -332,6 +333,10 @@ func (j *journal) flush() {
 		}
 		return
 	}
+	if j.lingers() {
+		return
+	}
+	j.linger.until = j.b.env.Mono() + j.b.opt.AckLinger
 	floors := j.floors()
 	j.raiseLogs()
 	p, touched, reads := j.now, j.touched, j.reads

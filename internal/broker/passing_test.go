@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hopwire/internal/message"
+	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
 )
 
@@ -84,5 +85,21 @@ func BenchmarkPassing(b *testing.B) {
 				pass()
 			}
 		})
+	}
+}
+
+func TestADeliveryMayBeWrittenBeforeTheStoreIsWoken(t *testing.T) {
+	h := open(t, nil, nil)
+	g := h.connect("g", "g", "", nil)
+	g.consume("g", queueQ)
+	m, written, commits := g.mail("g", queueQ, 1), 0, 0
+	h.b.opt.Dispatched = func() { written = len(g.got) }
+	h.committing = func(*store.Batch) {
+		if commits++; written != 1 {
+			t.Errorf("%d deliveries were written before batch %d", written, commits)
+		}
+	}
+	if g.do(m); commits == 0 {
+		t.Error("nothing was stored")
 	}
 }

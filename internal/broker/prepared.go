@@ -241,19 +241,29 @@ func (x *branch) settleStored(b *Broker) {
 }
 
 // revoke rolls a prepared branch back. What was acknowledged before the broker's start waits again,
-// with the redelivery count raised; all else is as of an open transaction.
+// with the redelivery count raised; all else is as of an open transaction. Nobody gets any of it
+// before the rollback is durable: after a crash the branch would have a copy that is at a peer, and
+// about what is withheld no peer is asked.
 func (tx *transaction) revoke(over func()) {
 	x, b := tx.branch, tx.b
 	b.journal.apart(func() {
 		for _, r := range x.refs {
-			if d := b.byID(r.Dest); d != nil && d.queue.Release(uint64(r.Seq)) {
+			if d := b.byID(r.Dest); d != nil && d.queue.Withholds(uint64(r.Seq)) {
 				b.journal.add(store.Op{Kind: store.SetRedelivery, Dest: r.Dest, Seq: r.Seq,
 					Count: r.Redelivery + 1})
 			}
 		}
 		x.drop(b)
-		tx.undo()
-		b.journal.whenDurable(over)
+		b.journal.whenDurable(func() {
+			for _, r := range x.refs {
+				if d := b.byID(r.Dest); d != nil {
+					d.queue.Release(uint64(r.Seq))
+				}
+			}
+			tx.undo()
+			b.journal.hurry()
+			over()
+		})
 	})
 }
 

@@ -17,10 +17,18 @@ var kept = []struct {
 	{1103, "replay to and fro does not use up the TTL (P1)", nil},
 	{2555, "of what a peer lost at a restart that a second link heard of late, clients are told (P3)",
 		hopping},
+	{5, "what a prepared branch acknowledged stays until its rollback is durable (P3)",
+		slowAndBreaking},
 }
 
 // hopping has links that go both ways and break, and consumers that move.
 func hopping(p *Plan) { p.Volatile, p.Cuts, p.Duplex, p.Hop = false, true, true, true }
+
+// slowAndBreaking has brokers of ours alone, whose disks are behind when they crash.
+func slowAndBreaking(p *Plan) {
+	p.ActiveMQ, p.Ahead, p.Volatile, p.Resend, p.Twin, p.Consumers = -1, false, false, false, false, 5
+	p.Crashes, p.SlowDisks, p.Cuts, p.Clogs, p.Detect = true, true, true, true, 0
+}
 
 // forked makes copies of one message that do not know of each other: a broker that cannot be asked,
 // in a mesh whose links break.

@@ -198,8 +198,8 @@ func (n *Node) Start() {
 		Name: n.cfg.Name, ID: n.ID(), URL: "sim://" + n.cfg.Name,
 		Persistent: !n.cfg.Volatile, Advisories: !n.cfg.NoAdvisories, Policies: n.cfg.Policies,
 		MemoryLimitBytes: n.cfg.MemoryLimit, StoreLimitBytes: n.cfg.StoreLimit,
-		PurgePeriod: n.cfg.PurgePeriod,
-		NextDest:    next, NextSequence: sequence, DoubtPatience: patience,
+		PurgePeriod: n.cfg.PurgePeriod, AckLinger: broker.UsualAckLinger,
+		NextDest: next, NextSequence: sequence, DoubtPatience: patience,
 		PeersSeen: seen, Observe: l.observe,
 		Authenticator: n,
 		PeerAsks: func(from network.Asker, links []message.ConnectionID) int {
@@ -211,7 +211,9 @@ func (n *Node) Start() {
 	l.core = broker.New(clock, disk, headers, options)
 	l.env.end = func() {
 		l.core.EndTurn()
-		l.storage.idle()
+		if !l.core.Lingers() {
+			l.storage.idle()
+		}
 	}
 	l.home = bridge.NewHome(bridge.Config{Local: local(l.core), Env: clock, Dialer: l,
 		Observe: l.observeBridge, Selectors: parseSelector})

@@ -26,7 +26,7 @@ type Hub struct {
 // be one before this.
 func NewHub(l *loop.Loop) *Hub {
 	h := &Hub{loop: l, run: rand.Int64N(math.MaxInt64) + 1}
-	l.OnTurn(h.flush)
+	l.OnTurn(h.Flush)
 	return h
 }
 
@@ -36,7 +36,11 @@ func (h *Hub) Loop() *loop.Loop { return h.loop }
 // calmSessions is how many sessions the loop writes for itself at the end of a turn.
 const calmSessions = 2
 
-func (h *Hub) flush() {
+// Flush hands over what the sessions were given, as the end of each turn does.
+func (h *Hub) Flush() {
+	if len(h.dirty) == 0 {
+		return
+	}
 	calm := len(h.dirty) <= calmSessions && h.loop.Calm()
 	// A message goes on before its sender is answered: a write takes as long as the rest of its stay.
 	for _, s := range h.dirty {

@@ -49,3 +49,6 @@ func (q *Queue) Release(seq uint64) bool {
 	q.wake()
 	return true
 }
+
+// Withholds reports whether a stored copy is withheld.
+func (q *Queue) Withholds(seq uint64) bool { return q.withheld.seqs.has(seq) }
