@@ -71,7 +71,8 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	parser, err := kong.New(&g,
 		kong.Name("hopwire"),
 		kong.Description("A message broker for networks of brokers. It speaks OpenWire, links"+
-			" with ActiveMQ Classic in either direction, and reads its activemq.xml."),
+			" with ActiveMQ Classic in either direction, and reads its activemq.xml.\n\n"+
+			"Exit codes: 0 done, 1 failed, 2 usage or file error, 3 unavailable (port, lock, peer)."),
 		kong.Writers(told, errOut),
 		kong.Help(told.help),
 		kong.Exit(func(c int) { exited, code = true, c }),
@@ -107,7 +108,11 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	}
 	if err != nil {
 		err = inOurWords(err, args[0])
-		terminal.Fprintf(errOut, "hopwire: %v; see hopwire help%s\n", err, verb(parser, args[0]))
+		see := "; see"
+		if strings.HasSuffix(err.Error(), "?") {
+			see = " See"
+		}
+		terminal.Fprintf(errOut, "hopwire: %v%s hopwire help%s\n", err, see, verb(parser, args[0]))
 		return exitUsage
 	}
 	ctx, cancel := interruptible()

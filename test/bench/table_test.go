@@ -75,6 +75,7 @@ func (l *lab) table(chosen []group, theirs, ours broker.Kind) {
 		rows = append(rows, g.rows...)
 		fmt.Fprintf(l.log, "group %s took %v\n\n", g.name, time.Since(began).Round(time.Second))
 	}
+	fmt.Fprintln(l.log, "last, the brokers' versions are read and their syncs counted")
 	slices.SortFunc(rows, func(a, b row) int { return a.number - b.number })
 	l.columns("#", "case", "measure", l.title(theirs), l.title(ours), "ratio", "must", "goal")
 	for _, r := range rows {

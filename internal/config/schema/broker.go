@@ -111,7 +111,7 @@ var brokerAttributes = []Attribute{
 	attr("offlineDurableSubscriberTaskSchedule", Millis, "300000", Honoured,
 		"how often that is looked at").from(1),
 	attr("rejectDurableConsumers", Bool, "false", Honoured, "refuse durable subscriptions"),
-	attr("schedulerSupport", Bool, "false", Astray, "delayed and repeated delivery"),
+	attr("schedulerSupport", Bool, "false", Astray, "scheduled messages are delivered at once"),
 	attr("schedulerDirectory", Text, "", Later, ""),
 	attr("schedulerDirectoryFile", Text, "", Later, ""),
 	attr("maxSchedulerRepeatAllowed", Int, "1000", Later, "most repetitions"),

@@ -200,7 +200,7 @@ var policyAttributes = []Attribute{
 		"wait before the first dispatch").intFrom(0),
 	attr("consumersBeforeDispatchStarts", Int, "0", Honoured, "or for so many consumers").from(0),
 	attr("allConsumersExclusiveByDefault", Bool, "false", Honoured, "every consumer is exclusive"),
-	attr("prioritizedMessages", Bool, "false", Later, "order by priority"),
+	attr("prioritizedMessages", Bool, "false", Later, "messages keep their order of arrival"),
 	attr("messageGroupMapFactory", Object, "", Refused, "use messageGroupMapFactoryType"),
 	attr("messageGroupMapFactoryType", Text, "cached", Honoured,
 		"cached?cacheSize=, bucket?bucketCount=&cacheSize=, simple"),
