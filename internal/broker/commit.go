@@ -83,11 +83,9 @@ func (tx *transaction) enact(sends []*arrival, done func()) {
 	if tx.overflow != nil {
 		done = tx.overflow.commit(cmp.Or(tx.by, tx.conn), done)
 	}
-	b.journal.whenDurable(func() {
-		b.journal.whenDurableOf(known, func() {
-			tx.committed(copies, acked, rest)
-			done()
-		})
+	b.journal.whenDurableWith(known, func() {
+		tx.committed(copies, acked, rest)
+		done()
 	})
 }
 

@@ -23,7 +23,7 @@ type unit struct {
 	behind    []*unit  // it is durable no earlier than these, which ended copies that it put
 	place     place
 	loose     bool // of loose changes alone
-	named     bool // in behind of others, by a branch, or left over in held: it is not used again
+	named     bool // in behind of others, by a branch or a wait, or left in held: not used again
 }
 
 // place is where a unit is.

@@ -22,14 +22,19 @@ func (j *journal) whenAllDurable(f func()) {
 }
 
 // whenDurable is whenAllDurable for who depends on the open unit and on headers alone.
-func (j *journal) whenDurable(f func()) {
-	if !j.collects() && !j.busy {
+func (j *journal) whenDurable(f func()) { j.whenDurableWith(nil, f) }
+
+// whenDurableWith is whenDurable and whenDurableOf in one wait. One within the other would wait for
+// a second batch, behind those who came later.
+func (j *journal) whenDurableWith(of []store.DestID, f func()) {
+	if !j.collects() && !j.busy && !j.hold.has(of) {
 		f()
 		return
 	}
-	w := wait{f: f}
-	if j.open != nil && len(j.open.ops) > 0 {
-		w.unit = j.open
+	w := wait{f: f, of: of}
+	if u := j.open; u != nil && len(u.ops) > 0 {
+		w.unit = u
+		u.named = u.named || len(of) > 0 // the wait may outlast it
 	}
 	j.now.waits = append(j.now.waits, w)
 }
