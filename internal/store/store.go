@@ -59,6 +59,10 @@ type Prepared struct {
 	Time int64 // when it was prepared; ms since the epoch
 	Acks []AckRef
 	Lost int64 // messages of what it sent that a repair could not read: it is not to be committed
+	// Ahead is how many more messages it sent. They are in pieces: branches whose ids are no xids.
+	Ahead int64
+	// Resent says of a commit in pieces that its client had failed over.
+	Resent bool
 }
 
 // AckRef names a stored message of a queue, or a reference, that a prepared branch acknowledged,

@@ -298,6 +298,8 @@ func (a *applier) putHeader(h *store.Header) error {
 	w.header, w.head, w.reserved = true, h.Head, h.Reserved
 	a.s.tidier.live.Add(w.d.weigh(h))
 	switch {
+	case h.Prepared != nil && !h.Prepared.ID.XA:
+		a.needs(formatSixth)
 	case w.role == prepared:
 		a.needs(formatThird)
 	case w.role == subscription || h.DeliveredBelow > 0:

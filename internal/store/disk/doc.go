@@ -7,7 +7,8 @@
 // or until the first header says what
 // clients may have had, which is soon: when the first stored message is delivered. From then on it
 // is 2, from the first prepared branch on 3, from the first number of a producer on 4 (with the
-// first persistent send of a client over failover), and from the first body in pieces on 5. A
+// first persistent send of a client over failover), from the first body in pieces on 5, and from
+// the first piece of a large transaction, which is a branch without an xid, on 6. A
 // program that knows no such records says that the folder is a newer program's.
 // "ballast" takes a quarter of the reserve, to be given back when the disk is full. "db" is
 // pebble's, but for "known" in it, which says how far its manifest and logs are durable, and sums

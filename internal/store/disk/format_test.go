@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -110,6 +111,10 @@ func TestAnOlderProgramReadsAFolderOrIsToldThatItIsNewer(t *testing.T) {
 		{"numbers of a producer", append(head(message.Queue, same), store.Op{Kind: store.PutNumber,
 			Dest: 1, Count: 64, ID: &message.MessageID{Sequence: 5}}), errNewerFolder},
 		{"prepared branch", head(0, func(h *store.Header) {
+			h.Destination.Name, h.Reserved = "", 1
+			h.Prepared = &store.Prepared{ID: message.TransactionID{XA: true}}
+		}), errNewerFolder},
+		{"piece of a transaction", head(0, func(h *store.Header) {
 			h.Destination.Name, h.Reserved, h.Prepared = "", 1, &store.Prepared{}
 		}), errNewerFolder},
 	} {
@@ -123,6 +128,7 @@ func TestAnOlderProgramReadsAFolderOrIsToldThatItIsNewer(t *testing.T) {
 		}
 		if s.format == 3 != (c.name == "prepared branch") ||
 			s.format == 4 != (c.name == "numbers of a producer") ||
+			s.format == 6 != (c.name == "piece of a transaction") ||
 			s.format == 5 != (c.name == "body in pieces") {
 			t.Errorf("%s: the folder has format %d", c.name, s.format)
 		}
@@ -170,5 +176,14 @@ func TestAFolderOfFormatOneIsRead(t *testing.T) {
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestTheFormatOfABranchKeepsWhatIsKnownOfItsPieces(t *testing.T) {
+	for _, want := range []store.Prepared{{}, {Ahead: 7}, {Resent: true}, {Lost: 2, Ahead: 3}} {
+		h, err := decodePrepared(1, appendPrepared(nil, &store.Header{Prepared: &want}))
+		if err != nil || !reflect.DeepEqual(*h.Prepared, want) {
+			t.Errorf("%+v is read as %+v, %v", want, h.Prepared, err)
+		}
 	}
 }

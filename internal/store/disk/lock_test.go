@@ -179,7 +179,7 @@ func TestAFolderOfSomethingElseIsNotTaken(t *testing.T) {
 
 func TestTheFormatOfTheFolderIsHeeded(t *testing.T) {
 	for _, c := range []struct{ content, want string }{
-		{"hopwire store 6\n", "it has format 6, this program knows up to 5: use the newer program"},
+		{"hopwire store 7\n", "it has format 7, this program knows up to 6: use the newer program"},
 		{"KahaDB", `the file format says "KahaDB", which is no format of a store: run hopwire repair` +
 			` FILE, which makes it anew`},
 	} {

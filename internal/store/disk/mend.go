@@ -288,7 +288,11 @@ func (r *repair) mendDest(h store.Header) error {
 		if err := r.dropAcks(&d.Header); err != nil {
 			return err
 		}
-		if d.Header.Prepared.Lost = d.Lost; d.Lost > 0 {
+		if d.Header.Prepared.Lost = d.Lost; d.Lost > 0 && !h.Prepared.ID.XA {
+			r.told.Others = append(r.told.Others, fmt.Sprintf("%s is a piece of a large one, of which"+
+				" messages are lost: %d; a commit lacks them, a prepared one can only be rolled back",
+				nameOf(&h), d.Lost))
+		} else if d.Lost > 0 {
 			r.told.Others = append(r.told.Others, fmt.Sprintf("%s cannot be committed any more, as messages"+
 				" that it sent are lost: %d; roll it back", nameOf(&h), d.Lost))
 		}

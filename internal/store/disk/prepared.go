@@ -10,7 +10,8 @@ import (
 // The header record of a prepared branch is preparedVersion, its id, Time, Count, Bytes, and the
 // number of acknowledged messages with, for each, its destination, sequence, expiration, size and
 // redelivery count. Head is 1, and Reserved Count+1. One of destination 0, which there is not, has
-// as its sequence how many of the Count messages a repair lost.
+// as its sequence how many of the Count messages a repair lost, as its size Ahead, and a redelivery
+// count of 1 for Resent.
 func appendPrepared(b []byte, h *store.Header) []byte {
 	p := h.Prepared
 	b = appendTransaction(append(b, preparedVersion), p.ID)
@@ -18,8 +19,12 @@ func appendPrepared(b []byte, h *store.Header) []byte {
 	b = binary.AppendUvarint(b, uint64(h.Count))
 	b = binary.AppendVarint(b, h.Bytes)
 	acks := p.Acks
-	if p.Lost > 0 {
-		acks = append(slices.Clip(acks), store.AckRef{Seq: store.Seq(p.Lost)})
+	more := store.AckRef{Seq: store.Seq(p.Lost), Size: p.Ahead}
+	if p.Resent {
+		more.Redelivery = 1
+	}
+	if more != (store.AckRef{}) {
+		acks = append(slices.Clip(acks), more)
 	}
 	b = binary.AppendUvarint(b, uint64(len(acks)))
 	for _, a := range acks {
@@ -41,7 +46,7 @@ func decodePrepared(id store.DestID, rec []byte) (store.Header, error) {
 		a := store.AckRef{Dest: store.DestID(r.uvarint()), Seq: store.Seq(r.uvarint()),
 			Expiration: r.varint(), Size: r.varint(), Redelivery: r.int32()}
 		if a.Dest == 0 {
-			p.Lost = int64(a.Seq)
+			p.Lost, p.Ahead, p.Resent = int64(a.Seq), a.Size, a.Redelivery == 1
 			continue
 		}
 		p.Acks = append(p.Acks, a)
