@@ -183,7 +183,8 @@ type Broker struct {
 	xa    branches
 	begun uint64 // transactions ever
 
-	overflows []*overflow // whose commits are under way
+	unstoredBytes int64       // the sum of those of all overflows
+	overflows     []*overflow // whose commits are under way
 
 	subscriptions map[subscriptionKey]*subscription
 	durables      durables

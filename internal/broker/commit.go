@@ -33,7 +33,7 @@ func (tx *transaction) commit(done func(error)) {
 		return
 	}
 	tx.forget()
-	tx.enact(tx.sends, func() { done(nil) })
+	tx.enact(tx.sends, func() { done(tx.partial()) })
 }
 
 // enact makes sends and the transaction's acknowledgements durable in one batch; they take effect

@@ -378,6 +378,7 @@ func (e *explainer) oldestParked(a *arrival) Oldest {
 
 func (e *explainer) finish() {
 	e.parked()
+	e.pieces()
 	e.loads()
 	e.listeners(e.named.listeners())
 }

@@ -26,13 +26,18 @@ type overflow struct {
 	bytes   int64        // of next
 	pieces  []*transaction
 	writing int // pieces that are not durable
-	dropped bool
+
+	unstoredBytes int64                        // of sends that the commit leaves in memory
+	logged        map[message.Destination]bool // topics that stored what was sent to them
 
 	seal    *transaction
-	sealed  bool        // durably
-	damaged bool        // a piece could not be read: it stays, with the seal, for a repair
-	by      *Connection // that asked for the commit; nil is no client
-	done    func()      // answers the commit; nil when it has
+	sealed  bool         // durably
+	damaged bool         // a piece could not be read: it stays, with the seal, for a repair
+	missing int64        // messages that the commit could not read
+	resent  bool         // its client has failed over, and may have committed the same before
+	waited  *destination // for whose memory it was last told to wait
+	by      *Connection  // that asked for the commit; nil is no client
+	done    func()       // answers the commit; nil when it has
 }
 
 const (
@@ -54,7 +59,7 @@ func (a *arrival) goesAhead(d *destination) bool {
 // beginOverflow has all sends go ahead from here on.
 func (tx *transaction) beginOverflow() {
 	if tx.overflow == nil {
-		tx.overflow = &overflow{b: tx.b, id: tx.b.nextDest}
+		tx.overflow = &overflow{b: tx.b, id: tx.b.nextDest, logged: map[message.Destination]bool{}}
 		tx.b.nextDest++
 	}
 }
@@ -65,9 +70,20 @@ func (tx *transaction) takeAhead(a *arrival) {
 	o := tx.overflow
 	o.next = append(o.next, a)
 	o.count++
+	if d := a.charged; !o.b.isStored(d, a.m) {
+		o.expect(a.m.Size())
+	} else if d.queue == nil {
+		o.logged[d.name] = true
+	}
 	if o.bytes += a.m.Size(); o.bytes >= pieceBytes {
 		tx.writeAhead()
 	}
+}
+
+// expect counts bytes in or out that the commit brings into memory without waiting.
+func (o *overflow) expect(bytes int64) {
+	o.unstoredBytes += bytes
+	o.b.unstoredBytes += bytes
 }
 
 // writeAhead makes a piece of what the overflow has in memory.
@@ -79,14 +95,12 @@ func (tx *transaction) writeAhead() {
 	j.apart(func() {
 		p := o.put(int64(len(o.pieces)+1), o.next)
 		o.pieces = append(o.pieces, p)
+		p.branch.unit = j.open
 		o.writing++
 		j.onItsWay(j.open, o.bytes)
 		j.whenDurable(func() {
-			p.branch.state = branchPrepared
+			p.branch.state, p.branch.unit = branchPrepared, nil
 			o.writing--
-			if o.dropped {
-				p.branch.drop(o.b)
-			}
 			tx.goOn()
 		})
 	})
@@ -101,7 +115,8 @@ func (o *overflow) put(n int64, sends []*arrival) *transaction {
 	p.branch = &branch{state: branchPreparing, dest: b.nextDest, stored: int64(len(sends))}
 	b.nextDest++
 	p.branch.awaitSends(sends)
-	b.journal.putBranch(p.branch, &store.Prepared{ID: p.id, Time: b.env.Wall()}, sends)
+	b.journal.putBranch(p.branch, &store.Prepared{ID: p.id, Time: b.env.Wall(), Resent: o.resent},
+		sends)
 	return p
 }
 
@@ -125,99 +140,21 @@ func (o *overflow) len() int64 {
 func (o *overflow) writes() bool { return o != nil && o.writing > 0 }
 
 // drop ends the overflow of a transaction that is rolled back. A piece that is on its way is
-// dropped when it is there.
+// dropped behind that, which cancels it if it comes back for lack of room.
 func (o *overflow) drop() {
 	if o == nil {
 		return
 	}
 	o.release()
 	for _, p := range o.pieces {
-		if p.branch.isPrepared() {
+		if u := p.branch.unit; u != nil && u.place != handedOver {
+			o.b.journal.withdraw(u)
+		} else {
 			p.branch.drop(o.b)
 		}
 	}
-	o.pieces, o.dropped = nil, true
-}
-
-// commit puts the seal into the open unit, and gives what is to run when that is durable. done runs
-// behind the last piece, so that what the client sends next passes none.
-func (o *overflow) commit(by *Connection, done func()) func() {
-	o.seal, o.by, o.done = o.put(0, nil), by, done
-	o.b.overflows = append(o.b.overflows, o)
-	return func() {
-		o.sealed = true
-		o.goOn()
-	}
-}
-
-// goOn takes the next piece to its destinations.
-func (o *overflow) goOn() {
-	b := o.b
-	switch {
-	case len(o.pieces) == 0:
-		if !o.damaged {
-			o.seal.branch.drop(b)
-		}
-		drop(&b.overflows, o)
-		o.answer()
-	case b.stopping():
-		o.answerEarly()
-	default:
-		p := o.pieces[0]
-		o.pieces = o.pieces[1:]
-		p.readBack(func(sends []*arrival, err error) {
-			if err != nil { // it was told
-				o.damaged = true
-				o.goOn()
-				return
-			}
-			o.deliver(p, sends)
-		})
-	}
-}
-
-// deliver lets a piece take effect when there is memory for those of its messages that stay there.
-func (o *overflow) deliver(p *transaction, sends []*arrival) {
-	b := o.b
-	if b.stopping() {
-		o.answerEarly()
-		return
-	}
-	if p.branch.again == nil { // of before the start, which ended all that is not persistent
-		sends = slices.DeleteFunc(sends, func(a *arrival) bool { return !a.m.Persistent })
-	}
-	if slices.ContainsFunc(sends, b.lacksMemory) {
-		b.spool.again()
-		b.eviction.next = b.eviction.target
-		b.env.After(retryFirst, func() { o.deliver(p, sends) })
-		return
-	}
-	for _, a := range sends {
-		a.resent = o.by != nil && o.by.info.FailoverReconnect
-	}
-	p.enact(sends, o.goOn)
-}
-
-// lacksMemory reports whether a message would wait for memory if it were sent now.
-func (b *Broker) lacksMemory(a *arrival) bool {
-	d := b.find(firstOf(a.wire))
-	return d != nil && d.usage.Used() > 0 && (d.queue == nil || !b.isStored(d, a.m)) &&
-		b.lacks(d, 0) != ""
-}
-
-// answerEarly answers a commit whose pieces a stop leaves to the next start, as soon as its client
-// can send nothing more.
-func (o *overflow) answerEarly() {
-	if o.sealed && (o.by == nil || o.by.finished || o.by.closed) {
-		o.answer()
-	}
-}
-
-func (o *overflow) answer() {
-	if done := o.done; done != nil {
-		o.done = nil
-		done()
-	}
+	o.pieces = nil
+	o.expect(-o.unstoredBytes)
 }
 
 // overflowOf gives the id of the overflow that a header is a piece or the seal of; 0 is none.
@@ -245,10 +182,9 @@ func (b *Broker) storedOverflows(headers []store.Header) (all []*overflow) {
 			byID[id], all = o, append(all, o)
 		}
 		if p := b.storedBranch(h); p.id.Value == 0 {
-			o.seal, o.sealed = p, true
+			o.seal, o.sealed, o.resent = p, true, h.Prepared.Resent
 		} else {
 			o.pieces = append(o.pieces, p)
-			o.count += h.Count
 		}
 	}
 	return all
@@ -260,11 +196,12 @@ func (b *Broker) restoreOverflows(headers []store.Header, prepared []*transactio
 		i := slices.IndexFunc(prepared, func(tx *transaction) bool { return tx.branch.dest == o.id })
 		switch {
 		case o.sealed:
+			b.overflows = append(b.overflows, o)
 			b.env.Soon(o.goOn)
-		case i >= 0:
-			prepared[i].overflow = o
+		case i >= 0 && prepared[i].overflow != nil:
+			prepared[i].overflow.pieces = o.pieces
 			for _, p := range o.pieces {
-				prepared[i].branch.lost += p.branch.lost
+				prepared[i].branch.lost -= p.sendsLeft()
 			}
 		default:
 			o.drop()

@@ -85,6 +85,9 @@ func (h *house) tookEffect(sent int) bool {
 	if err := h.balance(); err != nil || h.b.openBytes != 0 || len(h.b.overflows) != 0 {
 		h.t.Errorf("%v; %d bytes are open, %d overflows", err, h.b.openBytes, len(h.b.overflows))
 	}
+	if h.b.unstoredBytes != 0 {
+		h.t.Errorf("%d bytes are still expected in memory", h.b.unstoredBytes)
+	}
 	return taken
 }
 
@@ -208,8 +211,7 @@ func TestALargeCommitGoesOnWhenTheDiskHasRoomAgain(t *testing.T) {
 func TestALargeCommitKeepsThePaceOfASlowSubscriber(t *testing.T) {
 	eachLarge(t, func(t *testing.T, begin func() large) {
 		l, topic := begin(), topicNamed("t")
-		c, id := l.h.connect("c", "c", "", nil), message.ConsumerID{Connection: "c", Session: 1}
-		c.do(&message.ConsumerInfo{ID: id, Destination: topic, PrefetchSize: 1})
+		c, id := l.h.slowBesideDurable(topic)
 		l.pour(topic, 1, largeCount)
 		n := l.askCommit()
 		l.h.turn()

@@ -42,6 +42,8 @@ type parkingLot struct {
 	lack       [classes]message.Reason         // lack[k] != "" iff parkedOf[k] > 0: at the last look
 	waiting    map[message.ProducerID]*waiting // of parked
 	mixed      bool                            // the lines of waiting are to be made anew
+	pieces     int                             // of large commits, that wait for memory
+	piecesLack message.Reason                  // at the last look
 	peersBytes int64                           // of peers' sends in parked that wait as stored ones
 }
 

@@ -26,7 +26,8 @@ func (tx *transaction) conclude(commit bool, done func(error)) {
 	over := func() {
 		tx.forget()
 		tx.sends, tx.acks = nil, nil
-		done(nil)
+		x.partial = tx.partial()
+		done(x.partial)
 		x.goOn()
 	}
 	if !commit {
@@ -41,6 +42,9 @@ func (tx *transaction) conclude(commit bool, done func(error)) {
 			done(err)
 			x.goOn()
 			return
+		}
+		if tx.overflow != nil {
+			tx.overflow.missing += x.stored - int64(len(sends))
 		}
 		tx.enact(slices.Concat(sends, tx.sends), over)
 	})
@@ -296,5 +300,9 @@ func (b *Broker) storedBranch(h *store.Header) *transaction {
 	tx := b.newTransaction(nil, h.Prepared.ID)
 	tx.branch = &branch{state: branchPrepared, dest: h.ID, stored: h.Count,
 		lost: h.Prepared.Lost, since: h.Prepared.Time}
+	if n := h.Prepared.Ahead; n > 0 {
+		tx.overflow = &overflow{b: b, id: h.ID, count: n}
+		tx.branch.lost += n // until their pieces are found
+	}
 	return tx
 }

@@ -105,20 +105,46 @@ func (tx *transaction) waitsForSpace() bool {
 }
 
 // overdraw lets a send in without room, since its transaction must not wait for what others may
-// wait for it to give back; up to a limit, which is the store's for what is written ahead.
+// wait for it to give back; up to a limit, which is commitLacks for what is written ahead.
 func (a *arrival) overdraw(reason message.Reason) outcome {
 	d := a.b.wireDestination(a.wire)
 	if a.goesAhead(d) {
-		if !a.b.storeLacks(d) {
+		if reason = a.commitLacks(d); reason == "" {
 			return proceed
 		}
-		reason = message.StoreFull
 	} else if a.tx.bytes+a.m.Size() <= transactionBytes {
 		return proceed
 	}
 	return a.b.turnDown(d, a, reason, message.Errorf(message.Limit,
 		"the sends of transaction %s take more than %d bytes while there is no room (%s): commit"+
 			" smaller ones", a.tx.id, transactionBytes, reason))
+}
+
+// commitLacks tells what room the commit would lack with one more send written ahead: once it is
+// sealed it cannot be refused.
+func (a *arrival) commitLacks(d *destination) message.Reason {
+	b, tx, size := a.b, a.tx, a.m.Size()
+	unwritten, unstored := tx.bytes+size, size
+	if o := tx.overflow; o != nil {
+		unwritten += o.bytes
+		unstored += o.unstoredBytes
+	}
+	twice := max(pieceBytes, size) // what is written again before its first record goes
+	if tx.branch != nil {
+		twice = max(twice, tx.bytes)
+	}
+	if b.storeLacks(d) || b.diskLacks(unwritten+twice) {
+		return message.StoreFull
+	}
+	if b.isStored(d, a.m) || unstored <= transactionBytes {
+		return ""
+	}
+	all, own := b.memory.Limit(), d.usage.Limit()
+	if all > 0 && b.memory.Used()+b.unstoredBytes >= all ||
+		own > 0 && d.policy.Memory.ProducerFlowControl && d.usage.Used()+unstored > own {
+		return message.MemoryFull
+	}
+	return ""
 }
 
 // turnDown refuses a send that there is no room for, or that may not wait for some: counted at its
@@ -213,12 +239,15 @@ func (b *Broker) memoryLacks(d *destination) bool {
 	return d.usage.Full()
 }
 
-func (b *Broker) storeLacks(d *destination) bool {
+func (b *Broker) storeLacks(d *destination) bool { return b.diskLacks(0) || b.overStoreLimit(d) }
+
+// diskLacks reports whether the store's disk is full, or would be with so many bytes more.
+func (b *Broker) diskLacks(more int64) bool {
 	space := b.journal.storage.Space()
 	// What is on its way is as good as written, to a log and to its place: a batch of puts that the
 	// store refuses for lack of room is held.
-	tight := space.FreeBytes >= 0 && space.FreeBytes-2*b.journal.undurable < space.ReserveBytes
-	return space.Full || b.overStoreLimit(d) || tight
+	tight := space.FreeBytes >= 0 && space.FreeBytes-2*(b.journal.undurable+more) < space.ReserveBytes
+	return space.Full || tight
 }
 
 // overStoreLimit reports whether the store takes what the destination may have of storeUsage, with

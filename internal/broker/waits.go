@@ -60,6 +60,9 @@ func (d *destination) shutOut(out []message.Reason) []message.Reason {
 	if d.loads.sends > 0 {
 		out = append(out, message.ReceiptsUnread)
 	}
+	if d.pieces > 0 {
+		out = append(out, d.piecesLack)
+	}
 	for k, n := range d.parkedOf {
 		if n > 0 && !slices.Contains(out, d.lack[k]) {
 			out = append(out, d.lack[k])
@@ -71,7 +74,7 @@ func (d *destination) shutOut(out []message.Reason) []message.Reason {
 // idles reports whether nothing is in a queue, or waits to come in.
 func (d *destination) idles() bool {
 	return (d.queue == nil || d.queue.Len()+d.queue.Withheld() == 0 &&
-		d.queue.Damage().Places == 0) && d.loads.sends+d.parkedCount() == 0
+		d.queue.Damage().Places == 0) && d.loads.sends+d.parkedCount()+d.pieces == 0
 }
 
 // nowLacks notes what a class that waits lacks, and tells of each thing once: it may go to and fro.

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,10 +12,11 @@ import (
 	"hopwire/internal/store"
 )
 
-// Error codes of javax.transaction.xa.XAException. With a positive one the branch was rolled back.
+// Error codes of javax.transaction.xa.XAException. From 100 on the branch was rolled back.
 const (
 	xaRollback  = 100 // XA_RBROLLBACK
 	xaTransient = 107 // XA_RBTRANSIENT
+	xaMixed     = 5   // XA_HEURMIX
 	xaFailed    = -3  // XAER_RMERR
 	xaUnknown   = -4  // XAER_NOTA
 	xaInvalid   = -5  // XAER_INVAL
@@ -69,6 +71,7 @@ type branch struct {
 	parties map[*Connection]bool          // that began, joined or prepared it
 	givers  map[message.ConnectionID]bool // others of which it has sends or acknowledgements
 	asker   *Connection                   // that sent the last prepare, commit or rollback
+	partial error                         // of a commit that took effect in part
 	commit  bool                          // it is ending so
 	reading bool                          // and what it sent is being read
 }
@@ -182,8 +185,8 @@ func (c *Connection) decide(tx *transaction, cmd *message.TransactionInfo) {
 	done := func(err error) { c.answer(cmd, err) }
 	told := func(err error) {
 		switch {
-		case err == nil:
-			done(nil)
+		case err == nil, tx.branch.partial != nil:
+			done(err)
 		case message.KindOf(err) == message.Corrupt:
 			done(xaError(xaFailed, "%s", err))
 		default: // the broker stops, and the client asks the next one
@@ -307,7 +310,7 @@ func (x *branch) goOn() {
 		switch {
 		case l.conn.closed:
 		case x.state == branchEnding && (commits && x.commit || rolls && !x.commit):
-			l.conn.answer(l.cmd, nil)
+			l.conn.answer(l.cmd, x.partial)
 		case l.conn.finished:
 		default:
 			l.conn.transactXA(l.cmd)
@@ -318,6 +321,7 @@ func (x *branch) goOn() {
 // prepare votes on a branch: what it sent and acknowledged is made durable in one batch, and waits
 // for the outcome. It waits for sends that wait for space.
 func (tx *transaction) prepare(done func(vote int32, err error)) {
+	tx.branch.voted = func(err error) { done(voteCommit, err) }
 	if tx.wait(func(err error) {
 		if err != nil {
 			done(0, err)
@@ -338,7 +342,7 @@ func (tx *transaction) prepare(done func(vote int32, err error)) {
 		return
 	}
 	x, b := tx.branch, tx.b
-	x.since, x.voted = b.env.Wall(), func(err error) { done(voteCommit, err) }
+	x.since = b.env.Wall()
 	refs, unwritten := tx.ackRefs()
 	var keep []*arrival
 	for _, a := range tx.sends {
@@ -367,7 +371,8 @@ func (tx *transaction) prepare(done func(vote int32, err error)) {
 		x.dest = tx.overflow.id
 	}
 	x.unit = b.journal.apart(func() {
-		b.journal.putBranch(x, &store.Prepared{ID: tx.id, Time: x.since, Acks: refs}, keep)
+		b.journal.putBranch(x, &store.Prepared{ID: tx.id, Time: x.since, Acks: refs,
+			Ahead: tx.overflow.len()}, keep)
 		b.journal.whenDurable(func() {
 			if x.state == branchPreparing {
 				tx.voteCommit()
@@ -439,7 +444,7 @@ func (tx *transaction) voteCommit() {
 // vote would have to wait for it.
 func (tx *transaction) noRoom() {
 	x := tx.branch
-	x.state = branchEnding
+	x.state, tx.then = branchEnding, nil
 	tx.rollback()
 	tx.b.counts.Reasons[message.StoreFull]++
 	x.voted(xaError(xaTransient, "%s is rolled back: the store has no room for what it sent; consume"+
@@ -450,6 +455,16 @@ func (tx *transaction) noRoom() {
 // refused rolls back the branches whose prepares the store has no room for, or that depend on what
 // it has no room for.
 func (bs *branches) refused() {
+	var writing []*transaction // whose prepares wait for their pieces
+	for _, tx := range bs.branches {
+		if tx.then != nil && tx.branch.voted != nil && tx.overflow.writes() {
+			writing = append(writing, tx)
+		}
+	}
+	slices.SortFunc(writing, func(x, y *transaction) int { return cmp.Compare(x.number, y.number) })
+	for _, tx := range writing {
+		tx.noRoom()
+	}
 	for _, tx := range append([]*transaction(nil), bs.preparing...) {
 		if _, unwritten := tx.ackRefs(); unwritten || tx.branch.stored > 0 {
 			tx.b.journal.withdraw(tx.branch.unit)

@@ -1,0 +1,155 @@
+package broker
+
+import (
+	"slices"
+
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+)
+
+// commit puts the seal into the open unit, and gives what is to run when that is durable. done runs
+// behind the last piece, so that what the client sends next passes none.
+func (o *overflow) commit(by *Connection, done func()) func() {
+	o.resent = by != nil && by.info.FailoverReconnect
+	o.seal, o.by, o.done = o.put(0, nil), by, done
+	o.b.overflows = append(o.b.overflows, o)
+	return func() {
+		o.sealed = true
+		o.goOn()
+	}
+}
+
+// goOn takes the next piece to its destinations.
+func (o *overflow) goOn() {
+	b := o.b
+	switch {
+	case len(o.pieces) == 0:
+		if !o.damaged {
+			o.seal.branch.drop(b)
+		}
+		drop(&b.overflows, o)
+		o.expect(-o.unstoredBytes)
+		o.answer()
+	case b.stopping():
+		o.answerEarly()
+	default:
+		p := o.pieces[0]
+		o.pieces = o.pieces[1:]
+		p.readBack(func(sends []*arrival, err error) {
+			switch {
+			case err == nil:
+				o.missing += p.branch.stored - int64(len(sends))
+				o.deliver(p, sends)
+			case message.KindOf(err) == message.Corrupt: // it was told
+				o.damaged = true
+				o.missing += p.branch.stored
+				o.goOn()
+			default: // the broker stops
+				o.answerEarly()
+			}
+		})
+	}
+}
+
+// deliver lets a piece take effect, when it is known what its destinations had before, and slow
+// consumers have left memory for it.
+func (o *overflow) deliver(p *transaction, sends []*arrival) {
+	b := o.b
+	if b.stopping() {
+		o.answerEarly()
+		return
+	}
+	restored := p.branch.again == nil
+	again := func() { o.deliver(p, sends) }
+	for _, a := range sends {
+		a.resent = o.resent
+		d := b.find(firstOf(a.wire))
+		if d == nil {
+			continue
+		}
+		if restored && !b.haveReceipts(d, again) {
+			return
+		}
+		if reason := o.lacks(d, a.m); reason != "" {
+			o.awaitMemory(d, reason, again)
+			return
+		}
+	}
+	if restored {
+		sends = slices.DeleteFunc(sends, b.endedByRestart)
+	}
+	p.enact(sends, o.goOn)
+}
+
+// endedByRestart drops a send of before the broker's start that is not persistent.
+func (b *Broker) endedByRestart(a *arrival) bool {
+	if !a.m.Persistent {
+		a.giveUp()
+	}
+	return !a.m.Persistent
+}
+
+// lacks tells what a message waits for. Only one that a topic stores does, for consumers that are
+// not durable: all else leaves memory, or was bounded when it was sent.
+func (o *overflow) lacks(d *destination, m *message.Message) message.Reason {
+	unbounded := o.b.isStored(d, m) || m.Persistent && o.logged[d.name]
+	if d.queue != nil || d.usage.Used() == 0 || !unbounded {
+		return ""
+	}
+	return o.b.lacks(d, 0)
+}
+
+// awaitMemory has a piece tried again in a while, and shows at the topic that it waits.
+func (o *overflow) awaitMemory(d *destination, reason message.Reason, again func()) {
+	b := o.b
+	if o.waited != d {
+		o.waited = d
+		b.countDropped(d, reason, 1)
+		b.tell(Event{Kind: SendParked, Reason: reason, Dest: d.name, Text: "the commit of a large" +
+			" transaction, with all that it sent later to any destination, until slow consumers" +
+			" acknowledge or close"})
+	}
+	b.spool.again()
+	b.eviction.next = b.eviction.target
+	d.pieces++
+	d.piecesLack = reason
+	b.env.After(retryFirst, func() {
+		d.pieces--
+		again()
+	})
+}
+
+// pieces counts the large commits that wait.
+func (e *explainer) pieces() {
+	if d := e.named; d.pieces > 0 && e.id == nil {
+		e.row(d.piecesLack, "commits of large transactions that wait").Count += int64(d.pieces)
+	}
+}
+
+// answerEarly answers a commit whose pieces a stop leaves to the next start, as soon as its client
+// can send nothing more.
+func (o *overflow) answerEarly() {
+	if o.sealed && (o.by == nil || o.by.finished || o.by.closed) {
+		o.answer()
+	}
+}
+
+func (o *overflow) answer() {
+	if done := o.done; done != nil {
+		o.done = nil
+		done()
+	}
+}
+
+// partial is the error of a commit that took effect without some of its messages; else nil.
+func (tx *transaction) partial() error {
+	if tx.overflow == nil || tx.overflow.missing == 0 {
+		return nil
+	}
+	err := message.Errorf(message.Corrupt, "%s is committed in part: %s could not be read from the"+
+		" store; the broker's log says what to do", tx.id, plural.Of(tx.overflow.missing, "message"))
+	if tx.id.XA {
+		return xaError(xaMixed, "%s", err)
+	}
+	return err
+}
