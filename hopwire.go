@@ -17,6 +17,7 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/config"
 	"hopwire/internal/loop"
+	"hopwire/internal/machine"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
@@ -276,6 +277,7 @@ func (s *Setup) openStore(ctx context.Context, c *config.Broker,
 	st, err := disk.Open(slave.ctx, disk.Options{Dir: s.Folder(),
 		LimitBytes: storeLimit(c), NoWait: s.options.NoWait, OnWait: slave.wait, OnFatal: fatal,
 		MaxOpenFiles: s.tableFiles(),
+		Shrink:       machine.Available().Shrink(),
 		OnFull:       slave.full,
 		OnRoom:       func() { s.options.Log.Warn("the store has room again") },
 		OnWarning:    func(line string) { s.options.Log.Warn(line) },

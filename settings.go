@@ -49,9 +49,10 @@ func brokerOptions(c *config.Broker, id message.BrokerID, url string) broker.Opt
 		Advisories:        c.AdvisorySupport,
 		Statistics:        c.Statistics,
 		Policies:          &c.Policy,
-		MemoryLimitBytes:  limit(c.Usage.Memory, nominalHeap()),
+		MemoryLimitBytes:  memoryLimit(c.Usage.Memory, nominalHeap()),
+		Shrink:            machine.Available().Shrink(),
 		AckLinger:         broker.UsualAckLinger,
-		ResidentBytes:     residentBytes,
+		ResidentBytes:     residentBytes >> machine.Available().Shrink(),
 		StoreLimitBytes:   storeLimit(c),
 		TempLimitBytes:    tempLimit(c),
 		SendFailIfNoSpace: c.Usage.FailIfNoSpace,
@@ -97,12 +98,12 @@ func composites(c *config.Broker) (out []broker.Composite) {
 }
 
 // frameMemory is what large frames may take while they are read: a share of the memory limit.
-func frameMemory(memoryLimit int64) int64 { return cmp.Or(memoryLimit, nominalHeap()) / frameShare }
+func frameMemory(limitBytes int64) int64 { return cmp.Or(limitBytes, nominalHeap()) / frameShare }
 
 // MemoryBytes is about what the broker takes of memory at its limits, garbage not counted:
 // memoryUsage, frames that are read, and restBytes. It is 0 when memoryUsage has no limit.
 func (s *Setup) MemoryBytes() int64 {
-	n := limit(s.config.Broker().Usage.Memory, nominalHeap())
+	n := memoryLimit(s.config.Broker().Usage.Memory, nominalHeap())
 	if n == 0 {
 		return 0
 	}
@@ -209,7 +210,8 @@ type Limits struct {
 // Limits are those that the broker will have, as systemUsage says.
 func (s *Setup) Limits() Limits {
 	c := s.config.Broker()
-	l := Limits{MemoryBytes: limit(c.Usage.Memory, nominalHeap()), OfHeap: c.Usage.Memory.Percent,
+	l := Limits{MemoryBytes: memoryLimit(c.Usage.Memory, nominalHeap()),
+		OfHeap: c.Usage.Memory.Percent,
 		Stored: !c.Persistence.Memory}
 	if l.OfHeap > 0 {
 		l.HeapBytes = nominalHeap()
@@ -228,6 +230,14 @@ func less(n, limit int64) int64 {
 		return n
 	}
 	return 0
+}
+
+// memoryLimit is memoryUsage in bytes. The default gives way where there is little memory.
+func memoryLimit(l config.Limit, heap int64) int64 {
+	if l.Default {
+		return min(l.Bytes, heap)
+	}
+	return limit(l, heap)
 }
 
 func limit(l config.Limit, whole int64) int64 {

@@ -326,3 +326,16 @@ func TestStoresOfAProcessShareTheOpenFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheDefaultMemoryLimitGivesWayToASmallMachine(t *testing.T) {
+	for text, want := range map[string]int64{"": 64 << 20, `limit="1 gb"`: 1 << 30} {
+		file, err := config.Parse("f.xml", []byte(`<broker><systemUsage><systemUsage><memoryUsage>`+
+			`<memoryUsage `+text+`/></memoryUsage></systemUsage></systemUsage></broker>`), config.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := memoryLimit(file.Broker().Usage.Memory, 64<<20); got != want {
+			t.Errorf("%q: %d, want %d", text, got, want)
+		}
+	}
+}

@@ -34,6 +34,9 @@ type Options struct {
 	// without consumers keep a part of it (idleParts).
 	ResidentBytes   int64
 	StoreLimitBytes int64 // storeUsage; 0 is none
+	// Shrink is how often the bounds are halved of what is on its way to the store, and of what
+	// waits of one connection before it is not read on.
+	Shrink uint
 	// AckLinger is how long acknowledgements that ask for no answer may wait to share a sync with
 	// other changes; 0 is not at all. What a crash loses of them is delivered again, marked.
 	AckLinger time.Duration

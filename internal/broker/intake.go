@@ -42,6 +42,6 @@ func (b *Broker) takeIn(d *destination, a *arrival, k class) {
 // outruns reports whether the connection is to wait for the batch that is on its way.
 func (c *Connection) outruns() bool {
 	j := &c.b.journal
-	return j.busy && j.intake.since(j.answers) >= intakeBytes &&
+	return j.busy && j.intake.since(j.answers) >= intakeBytes>>c.b.opt.Shrink &&
 		c.intake.since(j.answers) >= intakeEachBytes
 }

@@ -41,3 +41,15 @@ func TestWhoOutrunsTheDiskIsNotReadUntilTheStoreAnswers(t *testing.T) {
 		}
 	}
 }
+
+func TestWithLittleMemoryAClientIsHeldSooner(t *testing.T) {
+	for shrink, want := range map[uint]bool{0: false, 3: true} {
+		h := open(t, nil, func(o *Options) { o.Shrink = shrink })
+		g := h.connect("g", "g", "", nil)
+		g.parkedBytes, h.b.journal.undurable = congestedBytes/4, undurableMax/4
+		if g.congested() != want || h.b.journal.isBehind() != want {
+			t.Errorf("halved %d times: held %t, behind %t", shrink, g.congested(), h.b.journal.isBehind())
+		}
+		g.parkedBytes, h.b.journal.undurable = 0, 0
+	}
+}

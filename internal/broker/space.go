@@ -22,6 +22,9 @@ const (
 	undurableMax = 64 << 20
 )
 
+// isBehind reports whether so much is on its way to the store that sends wait.
+func (j *journal) isBehind() bool { return j.undurable > undurableMax>>j.b.opt.Shrink }
+
 // storeLook is how often the store is asked for room while sends wait for it: the disk tells nobody
 // when it has some again.
 const storeLook = time.Second
@@ -196,7 +199,7 @@ func (b *Broker) lacks(d *destination, k class) message.Reason {
 			return message.StoreFull
 		}
 		// Stored copies leave memory when they are durable; only what is on its way counts.
-		if b.journal.undurable > undurableMax {
+		if b.journal.isBehind() {
 			return message.MemoryFull
 		}
 	}
@@ -224,7 +227,7 @@ func (b *Broker) lacks(d *destination, k class) message.Reason {
 // lacksAhead is lacks for what is written ahead, which waits for a slow disk and for nothing else:
 // what fills the store may be its own transaction.
 func (b *Broker) lacksAhead(d *destination) message.Reason {
-	if b.journal.undurable > undurableMax && !b.storeLacks(d) {
+	if b.journal.isBehind() && !b.storeLacks(d) {
 		return message.MemoryFull
 	}
 	return ""
@@ -288,10 +291,10 @@ func (c *Connection) congested() bool {
 	if c.closed || c.network {
 		return false
 	}
-	if c.parkedBytes < congestedBytes {
+	if c.parkedBytes < congestedBytes>>c.b.opt.Shrink {
 		return c.outruns()
 	}
-	if j := &c.b.journal; j.undurable > undurableMax && j.held.empty() {
+	if j := &c.b.journal; j.isBehind() && j.held.empty() {
 		return true
 	}
 	return !c.mayMakeRoom()

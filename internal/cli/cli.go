@@ -108,11 +108,7 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	}
 	if err != nil {
 		err = inOurWords(err, args[0])
-		see := "; see"
-		if strings.HasSuffix(err.Error(), "?") {
-			see = " See"
-		}
-		terminal.Fprintf(errOut, "hopwire: %v%s hopwire help%s\n", err, see, verb(parser, args[0]))
+		terminal.Fprintf(errOut, "hopwire: %v%s hopwire help%s\n", err, see(err), verb(parser, args[0]))
 		return exitUsage
 	}
 	ctx, cancel := interruptible()
@@ -351,4 +347,12 @@ type versionCommand struct{}
 func (versionCommand) Run(s *streams) error {
 	_, err := terminal.Fprintln(s.out, hopwire.About())
 	return err
+}
+
+// see goes on behind an error, which may be a question.
+func see(err error) string {
+	if strings.HasSuffix(err.Error(), "?") {
+		return " See"
+	}
+	return "; see"
 }

@@ -228,7 +228,7 @@ func (b *builder) usage(n *bean) Usage {
 			b.problem(l.at(percent), "<%s> has both limit and %s", name, percent)
 		}
 		if !l.has(percent) {
-			return Limit{Bytes: l.size("limit")}
+			return Limit{Bytes: l.size("limit"), Default: !l.has("limit")}
 		}
 		out := Limit{Percent: l.int(percent)}
 		if out.Percent > 0 && percent == "percentLimit" {

@@ -193,6 +193,7 @@ type Limit struct {
 	Bytes   int64
 	Percent int   // 0: Bytes counts
 	Total   int64 // 0: all there is of the resource
+	Default bool  // the file says nothing
 }
 
 // Usage is systemUsage.

@@ -3,9 +3,10 @@ package config
 import (
 	"fmt"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"hopwire/test/wait"
 )
 
 // A file of one line, or with very many mistakes, is read in about the time that others take.
@@ -40,21 +41,12 @@ func TestNoFileIsReadForLong(t *testing.T) {
 			`><property name="properties"><list>` + many(50_000, `<ref bean="c%d"/>`) +
 			`</list></property></bean><broker/></beans>`,
 	} {
-		begun := processorTime(t)
+		begun := wait.CPU()
 		_, _ = Parse("f.xml", []byte(text), Options{})
-		if took := processorTime(t) - begun; took > 8*time.Second {
+		if took := wait.CPU() - begun; took > 8*time.Second {
 			t.Errorf("%s take %v", name, took)
 		}
 	}
-}
-
-// processorTime is what the process has used: unlike the clock it does not tell what else runs.
-func processorTime(t *testing.T) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano())
 }
 
 // many repeats a text, each with its number.

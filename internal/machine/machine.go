@@ -35,3 +35,17 @@ func known(p memlimit.Provider) int64 {
 	}
 	return int64(n)
 }
+
+// Buffers have their full sizes from roomyBytes on, and are halved shrinkMost times at most.
+const (
+	roomyBytes = 2 << 30
+	shrinkMost = 4
+)
+
+// Shrink is how often the sizes of buffers are to be halved so that they fit, from 0 to 4.
+func (m Memory) Shrink() (times uint) {
+	for m.Bytes > 0 && m.Bytes<<times < roomyBytes && times < shrinkMost {
+		times++
+	}
+	return times
+}

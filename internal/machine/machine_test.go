@@ -23,3 +23,11 @@ func TestACgroupCountsWhereItHasLessThanTheMachine(t *testing.T) {
 		}
 	}
 }
+
+func TestBuffersShrinkWithTheMemory(t *testing.T) {
+	for mib, want := range map[int64]uint{0: 0, 2048: 0, 1024: 1, 256: 3, 128: 4, 1: 4} {
+		if got := (Memory{Bytes: mib << 20}).Shrink(); got != want {
+			t.Errorf("%d MiB: halved %d times, want %d", mib, got, want)
+		}
+	}
+}

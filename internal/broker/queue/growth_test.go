@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire/internal/message"
+	"hopwire/test/wait"
 )
 
 // growthMost is what none of these may take: ten times what each takes on a slow machine, and less
@@ -46,8 +47,8 @@ func (s *shelf) drain(t *testing.T, sub Subscriber, n int) (pages uint64) {
 	t.Helper()
 	slot, before := s.q.Attach(sub, Traits{}), s.q.pages
 	defer s.q.Detach(slot)
-	for at := time.Now(); n > 0; {
-		if time.Since(at) > growthMost {
+	for at := wait.CPU(); n > 0; {
+		if wait.CPU()-at > growthMost {
 			t.Fatalf("%d are left after %v and %d pages", n, growthMost, s.q.pages-before)
 		}
 		s.h.woken = false
@@ -127,9 +128,9 @@ func TestWhatLeavesLeavesTogether(t *testing.T) {
 			s.q.Committed(c)
 		}
 	}
-	at := time.Now()
+	at := wait.CPU()
 	freed := s.q.Evict(0, PageBytes)
-	if took := time.Since(at); took > growthMost || freed != n/2*s.m.Size() {
+	if took := wait.CPU() - at; took > growthMost || freed != n/2*s.m.Size() {
 		t.Errorf("%d bytes leave in %v", freed, took)
 	}
 	if err := s.q.Check(); err != nil {
@@ -148,9 +149,9 @@ func TestManyArePlacedBeforeALongTail(t *testing.T) {
 	for range tail {
 		s.q.Add(s.m, 0)
 	}
-	at := time.Now()
+	at := wait.CPU()
 	s.q.PlaceAll(sent)
-	if took := time.Since(at); took > growthMost || s.q.Pending() != n+tail {
+	if took := wait.CPU() - at; took > growthMost || s.q.Pending() != n+tail {
 		t.Errorf("%d wait after %v", s.q.Pending(), took)
 	}
 	if err := s.q.Check(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hopwire/internal/message"
+	"hopwire/test/wait"
 )
 
 var queueA = message.Destination{Kind: message.Queue, Name: "a"}
@@ -372,9 +373,9 @@ func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 		for i := range messages {
 			messages[i] = &message.Message{ID: id(i)}
 		}
-		at := time.Now()
+		at := wait.CPU()
 		f(New[int](many, true), messages)
-		if took := time.Since(at); took > 2*time.Second {
+		if took := wait.CPU() - at; took > 2*time.Second {
 			t.Errorf("%s: %v", name, took)
 		}
 	}

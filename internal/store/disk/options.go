@@ -58,6 +58,9 @@ type Options struct {
 	PieceBytes    int           // still larger ones get one for each so many bytes; default 192 KiB
 	Poll          time.Duration // how often space, and a lock, is looked at; default 500 ms
 
+	// Shrink is how often the defaults of MemTableBytes and CacheBytes are halved, 4 at most.
+	Shrink uint
+
 	// FS is where files are, nil for the operating system's. Tests put their own here; the
 	// folder's lock is then the one of FS.
 	FS vfs.FS
@@ -71,21 +74,21 @@ const (
 
 // fit makes the default memtable smaller on a small file system: its logs are on it.
 func (o *Options) fit(fs vfs.FS) {
-	if o.MemTableBytes != defaultMemTable {
+	if o.MemTableBytes != defaultMemTable>>o.Shrink {
 		return
 	}
 	if usage, err := fs.GetDiskUsage(o.Dir); err == nil {
-		part := int64(min(usage.TotalBytes/64, defaultMemTable))
+		part := int64(min(usage.TotalBytes/64, defaultMemTable>>o.Shrink))
 		o.MemTableBytes = max(1<<20, part)
 	}
 }
 
 func (o Options) withDefaults() Options {
 	if o.MemTableBytes == 0 {
-		o.MemTableBytes = defaultMemTable
+		o.MemTableBytes = defaultMemTable >> o.Shrink
 	}
 	if o.CacheBytes == 0 {
-		o.CacheBytes = 32 << 20
+		o.CacheBytes = 32 << 20 >> o.Shrink
 	}
 	if o.InlineBytes == 0 {
 		o.InlineBytes = 4096

@@ -79,7 +79,7 @@ func (s *Store) listener() *pebble.EventListener {
 			if s.opts.Volatile {
 				return // its tables in memory are small, and who writes to it waits for it
 			}
-			s.warn("writes wait for the disk to catch up: " + i.Reason)
+			s.seldom("writes wait for the disk to catch up", saying(i.Reason))
 		},
 	}
 }
