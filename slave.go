@@ -40,15 +40,15 @@ func newSlave(ctx context.Context, s *Setup) *slave {
 
 // wait begins the wait; line names the folder and who holds it.
 func (x *slave) wait(line string) {
+	x.note(line, true) // first: who reads the line may ask at once
 	x.log.Info("waiting as slave", "folder", x.setup.Folder(), "what", line)
 	x.setup.options.OnWait(line)
-	x.note(line, true)
 }
 
 // full notes that the disk is full, on any goroutine: a store that is being opened waits.
 func (x *slave) full(line string) {
-	x.log.Error(line)
 	x.note(line, false)
+	x.log.Error(line)
 }
 
 // note notes what is waited for, unless the wait is over, and answers from now on.

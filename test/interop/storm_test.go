@@ -70,6 +70,8 @@ func TestN066ACleanRestartOfEitherSideNeitherLosesNorDoubles(t *testing.T) {
 	s.cross("Q.RECEIVER", 2000, 0, func() { s.midst(); s.b.Restart() })
 }
 
+// startStorm begins with a link that is cut: a bridge of ActiveMQ that is cut while it starts may
+// keep its own client id from itself for good.
 func startStorm(t *testing.T, p pair, w way) *storm {
 	t.Helper()
 	seed := rand.Uint64()
@@ -79,12 +81,14 @@ func startStorm(t *testing.T, p pair, w way) *storm {
 		s.data, s.answers = proxy.Down, proxy.Up
 		s.a = broker.Start(t, p.a, broker.Options{Name: "a", Persistent: true})
 		s.link = proxy.Start(t, s.a.Addr())
+		s.link.Cut()
 		s.b = broker.Start(t, p.b, broker.Options{Name: "b", Persistent: true,
 			Connectors: s.connector(w)})
 		return s
 	}
 	s.b = broker.Start(t, p.b, broker.Options{Name: "b", Persistent: true})
 	s.link = proxy.Start(t, s.b.Addr())
+	s.link.Cut()
 	s.a = broker.Start(t, p.a, broker.Options{Name: "a", Persistent: true,
 		Connectors: s.connector(w)})
 	return s

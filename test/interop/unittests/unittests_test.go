@@ -121,7 +121,9 @@ func attempt(t *testing.T, k broker.Kind, classpath, class string, methods ...st
 ) {
 	t.Helper()
 	// As a stock configuration: a store, advisories, no policies.
-	b := broker.Start(t, k, broker.Options{Name: "localhost", Persistent: true})
+	// The program that users have: with heavy assertions some of these loads take minutes.
+	b := broker.Start(t, k, broker.Options{Name: "localhost", Persistent: true,
+		Bench: k == broker.Hopwire})
 	ctx, cancel := context.WithTimeout(t.Context(), perClass)
 	defer cancel()
 	folder := t.TempDir()
