@@ -24,8 +24,7 @@ import (
 type statusCommand struct {
 	brokerFlag
 	statusView
-	JSON  bool     `help:"Print everything as one JSON array, for programs."`
-	Names []string `arg:"" optional:"" name:"broker" help:"The same as --broker."`
+	JSON bool `help:"Print everything as one JSON array, for programs."`
 }
 
 // statusView is what is shown of a status, and how.
@@ -60,7 +59,6 @@ const showsAll = "hopwire status --all"
 
 // Run prints how brokers stand.
 func (c *statusCommand) Run(ctx context.Context, s *streams) error {
-	c.Broker = append(c.Broker, c.Names...)
 	them, missing, err := c.find(ctx)
 	if err != nil && c.JSON {
 		return errors.Join(printJSON(s.out, nil), err)

@@ -151,7 +151,7 @@ func TestTwoFilesRunInOneProcessAndCanBeAskedAndStopped(t *testing.T) {
 			regexp.MustCompile(`bridge +link +-> b .* RUNNING`).Match(out)
 	})
 	d.produce(portA, 3, "ORDERS")
-	d.run(0, `(?s)^broker a .*queue://ORDERS +3 `, "status", "a")
+	d.run(0, `(?s)^broker a .*queue://ORDERS +3 `, "status", "-b", "a")
 	d.run(0, `ORDERS: 3 messages(?s).*3  NO_DEMAND|ORDERS: 3 messages(?s).*3  NO_CONSUMER`,
 		"explain", "ORDERS")
 	d.run(1, "NOTHING", "explain", "NOTHING")
