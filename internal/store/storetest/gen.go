@@ -160,7 +160,8 @@ func (k *maker) prepare(b *store.Batch) {
 		ID: message.TransactionID{XA: true, FormatID: k.r.Int32(), Global: "g\x00", Branch: "b"}}}
 	k.nextID++
 	for range k.r.IntN(3) {
-		h.Prepared.Acks = append(h.Prepared.Acks, store.AckRef{Dest: store.DestID(k.r.IntN(1000)),
+		dest := store.DestID(1 + k.r.IntN(1000)) // there is no destination 0
+		h.Prepared.Acks = append(h.Prepared.Acks, store.AckRef{Dest: dest,
 			Seq: store.Seq(k.r.Uint32()), Expiration: k.r.Int64N(10), Size: k.r.Int64N(3000),
 			Redelivery: k.r.Int32N(5)})
 	}
