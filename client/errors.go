@@ -55,6 +55,13 @@ func (e *BrokerError) Error() string {
 	return "broker: no such destination: " + e.Message
 }
 
+// Is finds ErrRolledBack in a broker's own word for it. ActiveMQ refuses even a local commit with
+// an XAException, whose text ends with its code: 100 is XA_RBROLLBACK.
+func (e *BrokerError) Is(target error) bool {
+	return target == ErrRolledBack && (strings.HasSuffix(e.Message, "xaErrorCode:100") ||
+		strings.HasSuffix(e.Class, ".TransactionRolledBackException"))
+}
+
 func brokerError(t *openwire.Throwable) error {
 	if t == nil {
 		return &BrokerError{Class: "java.lang.Exception", Message: "unexplained exception"}

@@ -163,3 +163,15 @@ func TestAnOptionThatHasNoEffectIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestABrokersRollbackIsErrRolledBack(t *testing.T) {
+	for answer, want := range map[BrokerError]bool{
+		{"javax.transaction.xa.XAException", "COMMIT FAILED: rollback only xaErrorCode:100"}: true,
+		{"jakarta.jms.TransactionRolledBackException", "Transaction rolled back"}:            true,
+		{"javax.transaction.xa.XAException", "POST COMMIT FAILED xaErrorCode:-3"}:            false,
+	} {
+		if got := errors.Is(&answer, ErrRolledBack); got != want || errors.Is(&answer, ErrClosed) {
+			t.Errorf("%v: rolled back is %t, want %t", answer, got, want)
+		}
+	}
+}

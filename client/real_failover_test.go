@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/openwire/primitive"
 	"hopwire/test/interop/broker"
 	"hopwire/test/proxy"
+	until "hopwire/test/wait"
 )
 
 // TestFailoverAgainstRealBrokers loses connections to a real broker, and the broker itself.
@@ -24,13 +26,13 @@ func playFailover(t *testing.T, kind broker.Kind) {
 	const options = ")?initialReconnectDelay=5&maxReconnectDelay=100"
 	broken := "failover:(" + link.URL() + options
 	t.Run("nothing is lost or seen twice", func(t *testing.T) {
-		exactlyOnce(t, link, broken)
+		exactlyOnce(t, broken, func() { interrupt(t, b, link, "ONCE") })
 	})
 	t.Run("transactions hold or fail as a whole", func(t *testing.T) {
-		transactions(t, link, broken)
+		transactions(t, broken, func() { interrupt(t, b, link, "FROM") })
 	})
 	t.Run("temporary queues and requests come back", func(t *testing.T) {
-		requestsAfterBreak(t, link, broken)
+		requestsAfterBreak(t, broken, func() { interrupt(t, b, link, "ASK") })
 	})
 	t.Run("a broker that crashed is found again", func(t *testing.T) {
 		s := session(t, open(t, "failover:("+b.URL()+options), AutoAck)
@@ -46,7 +48,25 @@ func playFailover(t *testing.T, kind broker.Kind) {
 	})
 }
 
-func exactlyOnce(t *testing.T, link *proxy.Proxy, uri string) {
+// interrupt ends the connections over a link. ActiveMQ is given time to forget the queue's
+// consumer: what it does when that comes again meanwhile depends on its threads.
+func interrupt(t *testing.T, b *broker.Broker, link *proxy.Proxy, queue string) {
+	if !b.Kind().Real() {
+		link.Break()
+		return
+	}
+	link.Cut()
+	r := must[*Requester](t)(open(t, b.URL()).Requester(bound(t)))
+	statistics := Queue("ActiveMQ.Statistics.Destination." + queue)
+	until.For(t, within, "without consumers", func() (string, bool) {
+		answer := must[*Message](t)(r.Do(bound(t), statistics, NewText("")))
+		count, _ := must[any](t)(answer.Body()).(primitive.Map).Get("consumerCount")
+		return fmt.Sprint(count), count == int64(0)
+	})
+	link.Heal()
+}
+
+func exactlyOnce(t *testing.T, uri string, interrupt func()) {
 	const count = 400
 	k := consumer(t, session(t, open(t, uri), AutoAck), Queue("ONCE"), WithPrefetchSize(50))
 	p := producer(t, session(t, open(t, uri), AutoAck), Queue("ONCE"), Window(20))
@@ -71,7 +91,7 @@ func exactlyOnce(t *testing.T, link *proxy.Proxy, uri string) {
 				t.Errorf("message %s came %d times", text, seen[text])
 			}
 			if i%60 == 30 {
-				link.Break()
+				interrupt()
 			}
 		}
 	})
@@ -84,7 +104,7 @@ func exactlyOnce(t *testing.T, link *proxy.Proxy, uri string) {
 }
 
 // transactions moves messages from one queue to another while connections break.
-func transactions(t *testing.T, link *proxy.Proxy, uri string) {
+func transactions(t *testing.T, uri string, interrupt func()) {
 	const count = 60
 	direct := session(t, open(t, uri), AutoAck)
 	p := producer(t, direct, Queue("FROM"))
@@ -108,7 +128,7 @@ func transactions(t *testing.T, link *proxy.Proxy, uri string) {
 			send(t, to, must[string](t)(m.Text()))
 		}
 		if batch%4 == 1 {
-			link.Break()
+			interrupt()
 		}
 		err := s.Commit(bound(t))
 		if err != nil && !errors.Is(err, ErrInDoubt) && !errors.Is(err, ErrRolledBack) {
@@ -127,7 +147,7 @@ func transactions(t *testing.T, link *proxy.Proxy, uri string) {
 	none(t, out, 100*time.Millisecond)
 }
 
-func requestsAfterBreak(t *testing.T, link *proxy.Proxy, uri string) {
+func requestsAfterBreak(t *testing.T, uri string, interrupt func()) {
 	server := session(t, open(t, uri), AutoAck)
 	answers := producer(t, server, nil)
 	_, err := server.Consume(bound(t), Queue("ASK"), func(ctx context.Context, m *Message) error {
@@ -144,6 +164,6 @@ func requestsAfterBreak(t *testing.T, link *proxy.Proxy, uri string) {
 		if text, _ := m.Text(); text != "x!" {
 			t.Fatalf("the reply is %s", text)
 		}
-		link.Break()
+		interrupt()
 	}
 }

@@ -63,9 +63,9 @@ func (s *Session) beginLocked() error {
 
 // Commit makes the broker accept what the session sent and take away what it received since the
 // last Commit or Rollback. ErrInDoubt: the answer was lost. ErrRolledBack: after a failover the
-// messages received did not all come again, or the broker ended a consumer that had received some
-// as slow; nothing of the transaction holds. Another error means that the broker refused; the
-// messages received are delivered again.
+// messages received did not all come again, the broker ended a consumer that had received some
+// as slow, or a send or acknowledgement failed there; nothing of the transaction holds. Another
+// error means that the broker refused; the messages received are delivered again.
 func (s *Session) Commit(ctx context.Context) error {
 	if s.mode != Transacted {
 		return fmt.Errorf("commit: the session's mode is %v", s.mode)
