@@ -17,7 +17,7 @@ test:
 	go test -timeout 20m ./test/interop ./test/hostile ./... # those mostly wait: the rest runs beside
 
 race:
-	go test -race -tags invariants -short -shuffle on -timeout 10m $(core)
+	GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 10m $(core)
 
 lint:
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }

@@ -109,6 +109,7 @@ func twins(t *testing.T, content byte) (dir string, tables [2]string, ids [2]sto
 // and has the length that the list says. A repair puts the ones in their places, and leaves the
 // other out.
 func TestATableIsNotTakenForAnother(t *testing.T) {
+	notShort(t)
 	swap := func(a, b string) error {
 		return errors.Join(os.Rename(a, a+".t"), os.Rename(b, a), os.Rename(a+".t", b))
 	}

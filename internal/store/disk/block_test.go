@@ -169,6 +169,7 @@ func puts(id store.DestID, from, to store.Seq, step store.Seq, change func(*mess
 // Of a queue of small messages those in damaged blocks are not read, and only they; with natural
 // holes, at the begin and at the end. What a read cannot give is there when the table is whole.
 func TestADamagedBlockOfSmallMessagesTakesNoOthers(t *testing.T) {
+	notShort(t)
 	const to = 2001
 	for _, c := range []struct {
 		name   string
@@ -217,6 +218,7 @@ func TestADamagedBlockOfSmallMessagesTakesNoOthers(t *testing.T) {
 // A body that is larger than a piece shares no block with another, whatever is left for its last
 // piece.
 func TestADamagedBlockOfALargeBodyTakesThatAlone(t *testing.T) {
+	notShort(t)
 	for _, size := range []int{196_700, 200_000} {
 		for _, place := range []int{50, 335, 400} {
 			f := newFolder(t)
@@ -324,6 +326,7 @@ func TestDamageAmongReceiptsTakesNoOthers(t *testing.T) {
 
 // A number is put where those before it cannot be read, too: the store goes on.
 func TestANumberGoesWhereThoseBeforeItCannotBeRead(t *testing.T) {
+	notShort(t)
 	f := newFolder(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	const producers = 10_000

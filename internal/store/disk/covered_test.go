@@ -64,6 +64,7 @@ func left(head, count store.Seq, n int) store.Op {
 // whatever order the messages went, near the limit and without one, and when a compaction stays
 // that has all tables. It comes to rest then, and more can be written.
 func TestAnEmptiedStoreBesideDamageTakesLittle(t *testing.T) {
+	notShort(t)
 	const count = 20_000
 	for _, c := range []struct {
 		name  string

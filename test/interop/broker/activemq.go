@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -50,12 +52,34 @@ func (b *Broker) activemq6() *exec.Cmd {
 
 // java is ActiveMQ's own main class with what both lines are given.
 func (b *Broker) java(more ...string) *exec.Cmd {
-	jvm := []string{"-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"} // quick to start
-	if b.o.Bench {
-		jvm = []string{"-Xms64m", "-Xmx1g"}
+	jvm := []string{"-Xms64m", "-Xmx1g"}
+	if !b.o.Bench { // quick to start
+		jvm = []string{"-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+			"-XX:+IgnoreUnrecognizedVMOptions", b.classes()}
 	}
 	jvm = append(jvm, "-Djava.util.logging.config.file=/dev/null",
 		"-Dactivemq.base="+b.dir, "-Djava.io.tmpdir="+b.dir)
 	return exec.Command("java", append(append(jvm, more...), "org.apache.activemq.console.Main",
 		"start", "xbean:file:"+filepath.Join(b.dir, "activemq.xml"))...)
+}
+
+// classes is the option by which a JVM finds its classes parsed and verified, which nearly halves
+// a start. A broker that is started for this alone leaves them in the cache. A JVM that cannot use
+// them, as after an update, starts without.
+func (b *Broker) classes() string {
+	b.t.Helper()
+	if b.dump != "" {
+		return "-XX:ArchiveClassesAtExit=" + b.dump
+	}
+	archive := filepath.Join(need.Cache(), b.kind.String()+".jsa")
+	if _, err := os.Stat(archive); err != nil {
+		first := New(b.t, b.kind, Options{Persistent: true})
+		first.dump = fmt.Sprintf("%s.%d", archive, first.port)
+		first.Restart()
+		first.Stop()
+		if err := os.Rename(first.dump, archive); err != nil {
+			b.t.Logf("%s starts without an archive of its classes: %v", b.kind, err)
+		}
+	}
+	return "-XX:SharedArchiveFile=" + archive
 }

@@ -49,6 +49,7 @@ type Broker struct {
 	port int
 	dir  string
 	run  *running
+	dump string // the file to which its JVM writes its classes when it ends
 }
 
 // running is one process of a broker.
