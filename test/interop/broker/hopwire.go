@@ -11,9 +11,6 @@ import (
 	"testing"
 )
 
-// errNoCommand says that this tree has no hopwire command.
-var errNoCommand = errors.New("this tree has no cmd/hopwire")
-
 // hopwire is the command of this tree's own broker.
 func (b *Broker) hopwire() *exec.Cmd {
 	b.t.Helper()
@@ -22,9 +19,6 @@ func (b *Broker) hopwire() *exec.Cmd {
 		builder = buildPlain
 	}
 	binary, err := builder()
-	if errors.Is(err, errNoCommand) {
-		b.t.Skip(err)
-	}
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -41,9 +35,6 @@ func (b *Broker) hopwire() *exec.Cmd {
 func Command(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
 	binary, err := buildTested()
-	if errors.Is(err, errNoCommand) {
-		t.Skip(err)
-	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,28 +52,12 @@ var (
 	})
 )
 
-// Has reports whether this tree can make brokers of a kind.
-func Has(k Kind) bool {
-	if k != Hopwire {
-		return true
-	}
-	root, err := moduleRoot()
-	if err != nil {
-		return false
-	}
-	_, err = os.Stat(filepath.Join(root, "cmd", "hopwire"))
-	return err == nil
-}
-
 // build makes a binary in the tree's folder bin. It is moved into place, so that test processes
 // beside this one may do the same.
 func build(name, flag string, env ...string) (string, error) {
 	root, err := moduleRoot()
 	if err != nil {
 		return "", err
-	}
-	if !Has(Hopwire) {
-		return "", errNoCommand
 	}
 	binary := filepath.Join(root, "bin", "hopwire-"+name)
 	fresh := fmt.Sprintf("%s-%d", binary, os.Getpid())
