@@ -207,7 +207,7 @@ func loginCure(e *client.BrokerError, user string) string {
 	case !strings.Contains(e.Class, "Security"):
 		return ""
 	case user == "":
-		return "; give --user and --password"
+		return " (give --user and --password)"
 	}
-	return "; see --user and --password"
+	return " (see --user and --password)"
 }

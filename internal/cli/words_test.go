@@ -100,8 +100,8 @@ func TestEveryReasonHasWordsAndIsInTheDocs(t *testing.T) {
 
 func TestARefusedLoginNamesItsOptions(t *testing.T) {
 	for _, c := range []struct{ class, user, want string }{
-		{"java.lang.SecurityException", "", "; give --user and --password"},
-		{"java.lang.SecurityException", "u", "; see --user and --password"},
+		{"java.lang.SecurityException", "", " (give --user and --password)"},
+		{"java.lang.SecurityException", "u", " (see --user and --password)"},
 		{"javax.jms.InvalidClientIDException", "", ""},
 	} {
 		if got := loginCure(&client.BrokerError{Class: c.class}, c.user); got != c.want {
