@@ -133,7 +133,8 @@ func TestACrashLeavesALargeTransactionWholeOrNot(t *testing.T) {
 	})
 }
 
-func TestALargeCommitAtAStopIsDoneIfItIsAnswered(t *testing.T) {
+// eachStep runs f for each moment of a large commit: so many steps after command n asked for it.
+func eachStep(t *testing.T, f func(t *testing.T, l large, n int32, steps int)) {
 	eachLarge(t, func(t *testing.T, begin func() large) {
 		for steps, more := 0, true; more; steps++ {
 			l := begin()
@@ -141,11 +142,17 @@ func TestALargeCommitAtAStopIsDoneIfItIsAnswered(t *testing.T) {
 			for range steps {
 				more = l.h.step()
 			}
-			l.h.stop()
-			done := open(t, l.h.disk.CrashClone(0), limited).tookEffect(largeCount)
-			if got := l.outcome(n, nil); done != (got == "ok") {
-				t.Errorf("after %d steps: answered with %s, done: %v", steps, got, done)
-			}
+			f(t, l, n, steps)
+		}
+	})
+}
+
+func TestALargeCommitAtAStopIsDoneIfItIsAnswered(t *testing.T) {
+	eachStep(t, func(t *testing.T, l large, n int32, steps int) {
+		l.h.stop()
+		done := open(t, l.h.disk.CrashClone(0), limited).tookEffect(largeCount)
+		if got := l.outcome(n, nil); done != (got == "ok") {
+			t.Errorf("after %d steps: answered with %s, done: %v", steps, got, done)
 		}
 	})
 }
@@ -191,19 +198,12 @@ func TestALargeTransactionThatFailsLeavesNothing(t *testing.T) {
 }
 
 func TestALargeCommitGoesOnWhenTheDiskHasRoomAgain(t *testing.T) {
-	eachLarge(t, func(t *testing.T, begin func() large) {
-		for steps, more := 0, true; more; steps++ {
-			l := begin()
-			n := l.askCommit()
-			for range steps {
-				more = l.h.step()
-			}
-			l.h.disk.SetCapacity(1, 1000)
-			l.h.turn()
-			l.h.disk.SetCapacity(0, 0)
-			if l.h.pass(time.Minute); !l.h.tookEffect(largeCount) || l.outcome(n, nil) != "ok" {
-				t.Errorf("full after %d steps: answered with %s", steps, l.outcome(n, nil))
-			}
+	eachStep(t, func(t *testing.T, l large, n int32, steps int) {
+		l.h.disk.SetCapacity(1, 1000)
+		l.h.turn()
+		l.h.disk.SetCapacity(0, 0)
+		if l.h.pass(time.Minute); !l.h.tookEffect(largeCount) || l.outcome(n, nil) != "ok" {
+			t.Errorf("full after %d steps: answered with %s", steps, l.outcome(n, nil))
 		}
 	})
 }
