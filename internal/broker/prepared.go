@@ -37,14 +37,15 @@ func (tx *transaction) conclude(commit bool, done func(error)) {
 	x.reading = true
 	tx.readBack(func(sends []*arrival, err error) {
 		x.reading = false
+		if err == nil && int64(len(sends)) < x.stored {
+			x.lost = x.stored - int64(len(sends))
+			err = tx.incomplete()
+		}
 		if err != nil {
 			x.state = branchPrepared
 			done(err)
 			x.goOn()
 			return
-		}
-		if tx.overflow != nil {
-			tx.overflow.missing += x.stored - int64(len(sends))
 		}
 		tx.enact(slices.Concat(sends, tx.sends), over)
 	})
@@ -120,7 +121,7 @@ type TransactionStatus struct {
 	ID    string
 	Since time.Duration // since it was prepared
 	Sends int64         // messages that are there when it commits
-	Lost  int64         // others that a repair lost: it can only be rolled back
+	Lost  int64         // others, which are lost: it can only be rolled back
 	Acks  int           // messages that it acknowledged: nobody gets them before it is rolled back
 }
 
@@ -171,7 +172,7 @@ func (tx *transaction) readSends(from store.Seq, take func([]store.Stored), thro
 					n := int64(s.Next() - s.Seq) // there are no holes
 					b.counts.Reasons[message.Unreadable] += n
 					b.tell(Event{Kind: StoreTrouble, Reason: message.Unreadable, Count: n,
-						Text: plural.Of(n, "message") + " of " + tx.id.String() + " left out: " +
+						Text: plural.Of(n, "message") + " of " + tx.id.String() + " cannot be read: " +
 							s.Damage.Error()})
 				}
 				return s.Message == nil
@@ -195,11 +196,11 @@ func (tx *transaction) unreadable(s *store.Stored) error {
 	return err
 }
 
-// incomplete refuses the commit of a branch of which a repair could not read all that it sent: half
-// of what was to happen at once is no outcome.
+// incomplete refuses the commit of a branch of which a repair, or the commit, could not read all
+// that it sent: half of what was to happen at once is no outcome.
 func (tx *transaction) incomplete() error {
-	err := message.Errorf(message.Corrupt, "%s stays prepared: of the messages that it sent, a repair"+
-		" of the store lost %d, and %d are left; roll it back, with its transaction manager or by"+
+	err := message.Errorf(message.Corrupt, "%s stays prepared: of the messages that it sent,"+
+		" the store lost %d, and %d are left; roll it back, with its transaction manager or by"+
 		" hopwire transactions", tx.id, tx.branch.lost, tx.sendsLeft())
 	tx.b.counts.Reasons[message.Unreadable]++
 	tx.b.tell(Event{Kind: StoreTrouble, Reason: message.Unreadable, Count: 1, Text: err.Error()})

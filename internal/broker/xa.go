@@ -61,7 +61,7 @@ type branch struct {
 	voted   func(error)                   // hears of it
 	dest    store.DestID                  // that keeps what was sent; 0 when nothing is stored
 	stored  int64                         // messages in it, with those that are
-	lost    int64                         // to a repair
+	lost    int64                         // to a repair, or make no sense
 	since   int64                         // when it was prepared; Wall
 	acked   int                           // acknowledgements
 	refs    []store.AckRef                // those of before the broker's start

@@ -203,7 +203,7 @@ func TestRecoveredBranchesEndAsTheStrategySays(t *testing.T) {
 	}
 }
 
-func TestADamagedSendOfABranchIsLeftOut(t *testing.T) {
+func TestABranchWithASendThatMakesNoSenseIsNotCommitted(t *testing.T) {
 	h, _ := branched(t)
 	h = h.again()
 	h.bad = map[store.Seq]bool{2: true}
@@ -215,13 +215,17 @@ func TestADamagedSendOfABranchIsLeftOut(t *testing.T) {
 	n := m.number
 	h.pass(2 * time.Second)
 	h.bad = nil
-	if got := m.outcome(n, nil); got != "ok" || h.b.counts.Reasons[message.Unreadable] != 1 {
-		t.Errorf("the commit is answered with %s, counted %v", got, h.b.counts.Reasons)
+	if got := m.outcome(n, nil); got != "-3" || h.b.counts.Reasons[message.Unreadable] == 0 {
+		t.Fatalf("the commit is answered with %s, counted %v", got, h.b.counts.Reasons)
 	}
-	if got := h.seen(); got != "3; 11; 22 13" {
+	if all := h.b.transactions(); len(all) != 1 || all[0].Lost != 1 || all[0].Sends != 2 {
+		t.Errorf("prepared: %+v", all)
+	}
+	m.walk(xid(1), commit2, "-3", rollback, "ok")
+	if got := h.counted(); got != "1* 2* 3*; ; 21* 22*" {
 		t.Errorf("clients get %s", got)
 	}
-	h.over("it is committed")
+	h.over("it is rolled back")
 }
 
 // Where the disk gives nothing of what a branch sent, its commit would lose what a repair may find.

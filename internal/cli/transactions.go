@@ -100,7 +100,7 @@ func spelling(xid string) string {
 func transaction(x *manage.Transaction) string {
 	lost := ""
 	if x.Lost > 0 {
-		lost = fmt.Sprintf("; a repair lost %d that it sent: it can only be rolled back", x.Lost)
+		lost = fmt.Sprintf("; the store lost %d that it sent: it can only be rolled back", x.Lost)
 	}
 	return fmt.Sprintf("%s for %s: %s sent, %s acknowledged%s", x.ID, age(x.SinceMs),
 		plural.Of(x.Sends, "message"), plural.Of(x.Acks, "message"), lost)

@@ -16,7 +16,7 @@ func TestStatusTellsPreparedTransactions(t *testing.T) {
 		{ID: "XID:[77,globalId=01,branchId=03]", SinceMs: 90_000, Sends: 2, Lost: 3}}})
 	for _, want := range []string{"  prepared XID:[77,globalId=01,branchId=02] for 1m30s: 2 messages" +
 		" sent, 1 message acknowledged\n", "  prepared XID:[77,globalId=01,branchId=03] for 1m30s:" +
-		" 2 messages sent, 0 messages acknowledged; a repair lost 3 that it sent: it can only be" +
+		" 2 messages sent, 0 messages acknowledged; the store lost 3 that it sent: it can only be" +
 		" rolled back\n"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("status says\n%s\nwant in it\n%s", out, want)
