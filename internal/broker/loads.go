@@ -24,6 +24,7 @@ type loads struct {
 type waiter struct {
 	send *arrival // nil: a question
 	run  func()
+	quit func() // runs instead when a read fails while the broker stops; nil waits on
 }
 
 func (l waiter) waits() bool { return l.send == nil || l.send.wait != nil }
@@ -50,6 +51,17 @@ func (b *Broker) haveReceipts(d *destination, f func()) bool {
 	}
 	b.load(d, waiter{run: f})
 	return false
+}
+
+// haveNumbers is haveReceipts for the destinations of sends that are read back, and may come again.
+func (b *Broker) haveNumbers(sends []*arrival, l waiter) bool {
+	for _, a := range sends {
+		if d := b.find(firstOf(a.wire)); d != nil && a.comesAgain() && !b.hasReceipts(d) {
+			b.load(d, l)
+			return false
+		}
+	}
+	return true
 }
 
 // load has something wait.
@@ -146,6 +158,15 @@ func (b *Broker) unreadReceipts(d *destination, err error) {
 	b.trouble(d, message.ReceiptsUnread, 1, "the receipts of peers and producers could not be read: "+
 		err.Error())
 	b.env.After(time.Second, func() { b.readReceipts(d) })
+	if !b.stopping() {
+		return
+	}
+	d.loads.list = slices.DeleteFunc(d.loads.list, func(l waiter) bool {
+		if l.quit != nil {
+			b.env.Soon(l.quit)
+		}
+		return l.quit != nil
+	})
 }
 
 // loads counts the sends that wait for receipts.

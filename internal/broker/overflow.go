@@ -34,7 +34,6 @@ type overflow struct {
 	sealed  bool         // durably
 	damaged bool         // a piece could not be read: it stays, with the seal, for a repair
 	missing int64        // messages that the commit could not read
-	resent  bool         // its client has failed over, and may have committed the same before
 	waited  *destination // for whose memory it was last told to wait
 	by      *Connection  // that asked for the commit; nil is no client
 	done    func()       // answers the commit; nil when it has
@@ -115,8 +114,7 @@ func (o *overflow) put(n int64, sends []*arrival) *transaction {
 	p.branch = &branch{state: branchPreparing, dest: b.nextDest, stored: int64(len(sends))}
 	b.nextDest++
 	p.branch.awaitSends(sends)
-	b.journal.putBranch(p.branch, &store.Prepared{ID: p.id, Time: b.env.Wall(), Resent: o.resent},
-		sends)
+	b.journal.putBranch(p.branch, &store.Prepared{ID: p.id, Time: b.env.Wall()}, sends)
 	return p
 }
 
@@ -182,7 +180,7 @@ func (b *Broker) storedOverflows(headers []store.Header) (all []*overflow) {
 			byID[id], all = o, append(all, o)
 		}
 		if p := b.storedBranch(h); p.id.Value == 0 {
-			o.seal, o.sealed, o.resent = p, true, h.Prepared.Resent
+			o.seal, o.sealed = p, true
 		} else {
 			o.pieces = append(o.pieces, p)
 		}

@@ -34,21 +34,38 @@ func (tx *transaction) conclude(commit bool, done func(error)) {
 		tx.revoke(over)
 		return
 	}
+	stays := func(err error) {
+		x.state = branchPrepared
+		done(err)
+		x.goOn()
+	}
 	x.reading = true
 	tx.readBack(func(sends []*arrival, err error) {
 		x.reading = false
-		if err == nil && int64(len(sends)) < x.stored {
+		switch {
+		case err != nil:
+			stays(err)
+		case int64(len(sends)) < x.stored:
 			x.lost = x.stored - int64(len(sends))
-			err = tx.incomplete()
+			stays(tx.incomplete())
+		default:
+			tx.enactRead(sends, over, stays)
 		}
-		if err != nil {
-			x.state = branchPrepared
-			done(err)
-			x.goOn()
-			return
-		}
-		tx.enact(slices.Concat(sends, tx.sends), over)
 	})
+}
+
+// enactRead commits a branch that is read back, when it is known what its destinations had before.
+func (tx *transaction) enactRead(sends []*arrival, over func(), stays func(error)) {
+	x, b := tx.branch, tx.b
+	again := func() { tx.enactRead(sends, over, stays) }
+	quit := func() {
+		x.reading = false
+		stays(message.Errorf(message.Unavailable, "the broker stops, and %s stays prepared", tx.id))
+	}
+	if x.reading = !b.haveNumbers(sends, waiter{run: again, quit: quit}); x.reading {
+		return
+	}
+	tx.enact(slices.Concat(sends, tx.sends), over)
 }
 
 // readBack gives what is stored of the sends of a branch.
@@ -57,7 +74,7 @@ func (tx *transaction) readBack(done func([]*arrival, error)) {
 	tx.readSends(1, func(page []store.Stored) {
 		for _, s := range page {
 			sends = append(sends, &arrival{b: tx.b, m: s.Message.Clone(), wire: s.Message.Destination,
-				again: tx.branch.comesAgain(s.Message)})
+				again: tx.branch.comesAgain(s.Message), resent: tx.branch.resent})
 		}
 	}, func(err error) { done(sends, err) })
 }
@@ -310,7 +327,7 @@ func (b *Broker) restoreBranches(headers []store.Header) {
 func (b *Broker) storedBranch(h *store.Header) *transaction {
 	tx := b.newTransaction(nil, h.Prepared.ID)
 	tx.branch = &branch{state: branchPrepared, dest: h.ID, stored: h.Count,
-		lost: h.Prepared.Lost, since: h.Prepared.Time}
+		lost: h.Prepared.Lost, since: h.Prepared.Time, resent: h.Prepared.Resent}
 	if n := h.Prepared.Ahead; n > 0 {
 		tx.overflow = &overflow{b: b, id: h.ID, count: n}
 		tx.branch.lost += n // until their pieces are found

@@ -10,7 +10,6 @@ import (
 // commit puts the seal into the open unit, and gives what is to run when that is durable. done runs
 // behind the last piece, so that what the client sends next passes none.
 func (o *overflow) commit(by *Connection, done func()) func() {
-	o.resent = by != nil && by.info.FailoverReconnect
 	o.seal, o.by, o.done = o.put(0, nil), by, done
 	o.b.overflows = append(o.b.overflows, o)
 	return func() {
@@ -59,23 +58,21 @@ func (o *overflow) deliver(p *transaction, sends []*arrival) {
 		o.answerEarly()
 		return
 	}
-	restored := p.branch.again == nil
 	again := func() { o.deliver(p, sends) }
+	if !b.haveNumbers(sends, waiter{run: again}) {
+		return
+	}
 	for _, a := range sends {
-		a.resent = o.resent
 		d := b.find(firstOf(a.wire))
 		if d == nil {
 			continue
-		}
-		if restored && !b.haveReceipts(d, again) {
-			return
 		}
 		if reason := o.lacks(d, a.m); reason != "" {
 			o.awaitMemory(d, reason, again)
 			return
 		}
 	}
-	if restored {
+	if restored := p.branch.again == nil; restored {
 		sends = slices.DeleteFunc(sends, b.endedByRestart)
 	}
 	p.enact(sends, o.goOn)

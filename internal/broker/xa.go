@@ -72,6 +72,7 @@ type branch struct {
 	givers  map[message.ConnectionID]bool // others of which it has sends or acknowledgements
 	asker   *Connection                   // that sent the last prepare, commit or rollback
 	partial error                         // of a commit that took effect in part
+	resent  bool                          // by a client that failed over, and may have committed it
 	commit  bool                          // it is ending so
 	reading bool                          // and what it sent is being read
 }
@@ -383,6 +384,7 @@ func (tx *transaction) prepare(done func(vote int32, err error)) {
 
 // putBranch stores a branch with what was sent in it.
 func (j *journal) putBranch(x *branch, p *store.Prepared, sends []*arrival) {
+	p.Resent = x.resent
 	h := &store.Header{ID: x.dest, Prepared: p, Head: 1, Reserved: store.Seq(len(sends) + 1),
 		Count: int64(len(sends))}
 	for i, a := range sends {

@@ -60,6 +60,7 @@ func (x *branch) sent(id message.MessageID) bool { return x.known == nil || x.kn
 func (x *branch) awaitSends(sends []*arrival) {
 	x.again = map[message.ConnectionID]bool{}
 	for _, a := range sends {
+		x.resent = x.resent || a.conn.info.FailoverReconnect
 		if a.conn.failsOver() {
 			x.again[a.m.ID.Producer.Connection] = true
 		}

@@ -149,7 +149,7 @@ type Transaction struct {
 	ID      string `json:"id"`
 	SinceMs int64  `json:"sinceMs"` // since it was prepared
 	Sends   int64  `json:"sends"`   // messages that are there when it commits
-	Lost    int64  `json:"lost"`    // others that a repair lost: it can only be rolled back
+	Lost    int64  `json:"lost"`    // others that the store lost: it can only be rolled back
 	Acks    int    `json:"acks"`    // messages that it keeps from others until it rolls back
 }
 

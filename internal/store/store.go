@@ -61,7 +61,7 @@ type Prepared struct {
 	Lost int64 // messages of what it sent that a repair could not read: it is not to be committed
 	// Ahead is how many more messages it sent. They are in pieces: branches whose ids are no xids.
 	Ahead int64
-	// Resent says of a commit in pieces that its client had failed over.
+	// Resent says that a client that had failed over sent some of its messages.
 	Resent bool
 }
 
