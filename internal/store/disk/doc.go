@@ -71,8 +71,8 @@
 // raising a mark, with a range tombstone every 256.
 //
 // Dropping a destination is six range tombstones, eight from format 5 on, but for one that keeps
-// less than 64 messages of a prepared branch: branches come and go, and each read goes through all
-// range tombstones of the memtable. Its expirations lie elsewhere: they are found
+// less than 64 messages and 1 MiB of a prepared branch: branches come and go, and each read goes
+// through all range tombstones of the memtable. Its expirations lie elsewhere: they are found
 // when their time comes, not reported, and removed by the next Apply.
 //
 // What is remembered in memory of a destination (dest) does not grow with its backlog: where its

@@ -24,6 +24,7 @@ const (
 
 // pebbleOptions are the rules of the package comment as pebble knows them.
 func (s *Store) pebbleOptions(fs patient.FS) *pebble.Options {
+	fs.LogBytes = 2 * s.opts.MemTableBytes
 	o := &pebble.Options{
 		DisableWAL:                  s.opts.Volatile,
 		FS:                          fs,

@@ -57,13 +57,17 @@ func decodePrepared(id store.DestID, rec []byte) (store.Header, error) {
 	return h, nil
 }
 
-// dropPrepared removes a branch: few messages one by one, as each read goes through all range
-// tombstones of the memtable.
-func (a *applier) dropPrepared(w *work) error {
+// fewBytes is the size of a branch from which on its room is worth a range tombstone, which frees
+// tables without a compaction.
+const fewBytes = 1 << 20
+
+// dropPrepared removes a branch of so many bytes: few small messages one by one, as each read goes
+// through all range tombstones of the memtable.
+func (a *applier) dropPrepared(w *work, bytes int64) error {
 	if err := a.load(w.id, w.d); err != nil {
 		return err
 	}
-	if w.reserved <= fewSize {
+	if w.reserved <= fewSize && bytes < fewBytes {
 		for seq := store.Seq(1); seq < w.reserved; seq++ {
 			if err := a.removeOne(w, seq); err != nil {
 				return err

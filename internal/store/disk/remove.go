@@ -214,9 +214,10 @@ func (a *applier) drop(id store.DestID) error {
 	w.dropped, w.header, w.deleted = true, false, nil
 	a.removed += max(1, w.d.bytes)
 	a.s.tidier.live.Add(-w.d.bytes)
+	bytes := w.d.bytes
 	w.d.bytes = 0
 	if w.role == prepared {
-		return a.dropPrepared(w)
+		return a.dropPrepared(w, bytes)
 	}
 	kinds := []byte{kindMessage, kindBody, kindFacts, kindReceipt, kindMark, kindNumbers}
 	if a.mayHavePieces() {

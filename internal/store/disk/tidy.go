@@ -2,7 +2,10 @@ package disk
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
+
+	"hopwire/internal/store/disk/patient"
 )
 
 // tidyParts is the part of what a store takes that must be garbage before it is tidied: a fourth.
@@ -55,9 +58,9 @@ func (s *Store) garbage() int64 {
 	return int64(g.PointDeletionsBytesEstimate + g.RangeDeletionsBytesEstimate)
 }
 
-// tidyWhenAsked makes deleted messages free their room when the limit is near. Pebble does that
-// while it writes, and when the limit is reached nothing is written: an empty store would stay
-// full. Beside damage it does so without a limit, too.
+// tidyWhenAsked makes deleted messages free their room when the limit, or the end of the disk, is
+// near. Pebble does that while it writes, and when the limit is reached nothing is written: an
+// empty store would stay full. Beside damage it does so without a limit, too.
 func (s *Store) tidyWhenAsked(ctx context.Context) error {
 	for {
 		select {
@@ -118,7 +121,7 @@ func (s *Store) compactAll(ctx context.Context) {
 	s.fs.Suspects.WhenStays(stop)
 	defer s.fs.Suspects.WhenStays(nil)
 	err := s.db.Compact(waiting, []byte{0}, []byte{0xff}, false)
-	if err != nil && waiting.Err() == nil && !s.hasFailed() {
+	if err != nil && waiting.Err() == nil && !s.hasFailed() && !errors.Is(err, patient.ErrNoSpare) {
 		s.warn("the room of deleted messages is not free yet: " + err.Error())
 	}
 }

@@ -34,6 +34,7 @@ type FS struct {
 	p        patience
 	Suspects *Suspects
 	Known    *files.Known // nil where nothing is noted
+	LogBytes int64        // a larger log is not written over; 0 is no limit
 	volatile bool         // nothing is synced
 }
 
@@ -130,8 +131,13 @@ func (fs FS) OpenReadWrite(name string, c vfs.DiskWriteCategory,
 	return fs.file(func() (vfs.File, error) { return fs.FS.OpenReadWrite(name, c, opts...) })
 }
 
-// ReuseForWrite implements vfs.FS.
+// ReuseForWrite implements vfs.FS. A log that a large batch blew up is replaced: it would keep its
+// room for ever, and have as much kept free.
 func (fs FS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if info, err := fs.Stat(old); err == nil && fs.LogBytes > 0 && info.Size() > fs.LogBytes &&
+		fs.Remove(old) == nil {
+		return fs.Create(name, c)
+	}
 	renamed := false // by an earlier try, which then could not open it
 	fs.Known.Gone(old)
 	f, err := fs.file(func() (vfs.File, error) {

@@ -39,6 +39,9 @@ type Space struct {
 	// so as much must stay free.
 	logs atomic.Int64
 	tidy chan struct{} // it is to be looked whether garbage can make room
+	// wanted is the room that the last put needed, if it was refused; else 0.
+	wanted  atomic.Int64
+	refused atomic.Bool // a put, since the last look
 
 	mu      sync.Mutex
 	ballast int64 // bytes of the ballast file, 0 when there is none
@@ -101,7 +104,13 @@ func Full(free, limit int64) bool { return free >= 0 && free < limit }
 
 // Refuses reports whether a put of so many bytes is refused now.
 func (s *Space) Refuses(size int64) bool {
-	return Full(s.look(), s.reserve/2+s.logs.Load()+2*size)
+	if Full(s.look(), s.reserve/2+s.logs.Load()+2*size) {
+		s.wanted.Store(2 * size)
+		s.refused.Store(true)
+		return true
+	}
+	s.wanted.Store(0)
+	return false
 }
 
 // spare implements patience.
@@ -117,6 +126,8 @@ func (s *Space) Watch(used, logs func() int64, flush func(), damaged func() bool
 		s.logs.Store(logs())
 		free, need := s.look(), s.Needs()
 		switch {
+		case s.refused.Swap(false) && !s.opts.Volatile:
+			flush() // which also comes to the logs that wait to be written over
 		case free > 2*need:
 			s.load()
 		case Full(free, need) && need > s.reserve+s.reserve/8:
@@ -136,10 +147,11 @@ func (s *Space) Watch(used, logs func() int64, flush func(), damaged func() bool
 	}
 }
 
-// Tight reports whether the limit is near.
+// Tight reports whether the limit is near, or the end of the disk.
 func (s *Space) Tight() bool {
-	limit := s.opts.LimitBytes
-	return limit > 0 && s.used.Load() > limit/4*3
+	used, limit := s.used.Load(), s.opts.LimitBytes
+	return limit > 0 && used > limit/4*3 ||
+		!s.opts.Volatile && Full(s.Free(), 2*s.Needs()+s.wanted.Load())
 }
 
 // load makes the ballast, a quarter of the reserve, when it is not there. To fail is no harm.

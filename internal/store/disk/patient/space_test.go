@@ -1,0 +1,53 @@
+package patient
+
+import (
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// leaving is a disk with so many bytes free.
+type leaving struct {
+	vfs.FS
+	free uint64
+}
+
+func (l leaving) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: l.free}, nil
+}
+
+func TestRoomIsMadeWhenTheDiskLacksIt(t *testing.T) {
+	for _, c := range []struct {
+		free           uint64
+		put            int64
+		tight, flushes bool
+	}{{1000, 10, false, false}, {150, 10, true, false}, {1000, 600, true, true}} {
+		s := NewSpace(leaving{vfs.NewMem(), c.free}, Options{ReserveBytes: 100, Poll: time.Hour})
+		s.Refuses(c.put)
+		s.Halt() // so it looks once
+		flushed, none := false, func() int64 { return 0 }
+		s.Watch(none, none, func() { flushed = true }, func() bool { return false })
+		if s.Tight() != c.tight || flushed != c.flushes {
+			t.Errorf("%+v: tight %v, flushed %v", c, s.Tight(), flushed)
+		}
+	}
+}
+
+func TestALogThatIsTooLargeIsNotWrittenOver(t *testing.T) {
+	for size, want := range map[int]int64{100: 100, 101: 0} {
+		fs := Hasty(vfs.NewMem(), func(err error) { t.Fatal(err) })
+		fs.LogBytes = 100
+		f, _ := fs.Create("000001.log", vfs.WriteCategoryUnspecified)
+		_, _ = f.Write(make([]byte, size))
+		_ = f.Close()
+		f, err := fs.ReuseForWrite("000001.log", "000002.log", vfs.WriteCategoryUnspecified)
+		if err != nil {
+			t.Fatal(err)
+		}
+		names, _ := fs.List("")
+		if info, _ := f.Stat(); info.Size() != want || len(names) != 1 {
+			t.Errorf("of %d bytes %d are left, in %v", size, info.Size(), names)
+		}
+	}
+}
