@@ -193,6 +193,7 @@ type Broker struct {
 	begun uint64 // transactions ever
 
 	unstoredBytes int64       // the sum of those of all overflows
+	copiesBytes   int64       // likewise
 	overflows     []*overflow // whose commits are under way
 
 	subscriptions map[subscriptionKey]*subscription

@@ -18,18 +18,24 @@ type committing struct {
 
 // commit lets an open transaction take effect. It waits for sends that wait for space.
 func (tx *transaction) commit(done func(error)) {
-	if tx.wait(func(err error) {
+	again := func(err error) {
 		if err != nil {
 			done(err)
 			return
 		}
 		tx.commit(done)
-	}) {
+	}
+	if tx.wait(again) {
 		return
 	}
 	if tx.broken != nil {
 		tx.rollback()
 		done(tx.spoiled())
+		return
+	}
+	if tx.b.crowds(tx.sends) {
+		tx.then = again
+		tx.b.journal.whenAllDurable(tx.goOn)
 		return
 	}
 	tx.forget()

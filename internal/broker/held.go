@@ -112,7 +112,7 @@ func (j *journal) hasRoom() {
 		j.hold.wait = 0
 		j.b.tell(Event{Kind: StoreTrouble, Reason: message.StoreFull,
 			Text: "the store has room again: what waited is written"})
-	case j.drained == nil && !j.storage.Space().Full:
+	case j.drained == nil && !j.b.diskLacks(0):
 		j.hold.due = true
 	}
 }

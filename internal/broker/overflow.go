@@ -28,6 +28,8 @@ type overflow struct {
 	writing int // pieces that are not durable
 
 	unstoredBytes int64                        // of sends that the commit leaves in memory
+	copiesBytes   int64                        // that the commit adds for members of composites
+	records       int64                        // the most that one send becomes
 	logged        map[message.Destination]bool // topics that stored what was sent to them
 
 	seal    *transaction
@@ -60,6 +62,9 @@ func (tx *transaction) beginOverflow() {
 	if tx.overflow == nil {
 		tx.overflow = &overflow{b: tx.b, id: tx.b.nextDest, logged: map[message.Destination]bool{}}
 		tx.b.nextDest++
+		for _, a := range tx.sends {
+			tx.overflow.expectCopies(a)
+		}
 	}
 }
 
@@ -69,6 +74,7 @@ func (tx *transaction) takeAhead(a *arrival) {
 	o := tx.overflow
 	o.next = append(o.next, a)
 	o.count++
+	o.expectCopies(a)
 	if d := a.charged; !o.b.isStored(d, a.m) {
 		o.expect(a.m.Size())
 	} else if d.queue == nil {
@@ -152,7 +158,7 @@ func (o *overflow) drop() {
 		}
 	}
 	o.pieces = nil
-	o.expect(-o.unstoredBytes)
+	o.expectNothing()
 }
 
 // overflowOf gives the id of the overflow that a header is a piece or the seal of; 0 is none.

@@ -65,6 +65,16 @@ func (tx *transaction) enactRead(sends []*arrival, over func(), stays func(error
 	if x.reading = !b.haveNumbers(sends, waiter{run: again, quit: quit}); x.reading {
 		return
 	}
+	if b.crowds(sends) {
+		b.journal.whenAllDurable(func() {
+			if b.stopping() { // which does not wait for room, so that nobody might hear of the commit
+				quit()
+				return
+			}
+			again()
+		})
+		return
+	}
 	tx.enact(slices.Concat(sends, tx.sends), over)
 }
 

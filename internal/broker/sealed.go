@@ -27,7 +27,7 @@ func (o *overflow) goOn() {
 			o.seal.branch.drop(b)
 		}
 		drop(&b.overflows, o)
-		o.expect(-o.unstoredBytes)
+		o.expectNothing()
 		o.answer()
 	case b.stopping():
 		o.answerEarly()
@@ -71,6 +71,10 @@ func (o *overflow) deliver(p *transaction, sends []*arrival) {
 			o.awaitMemory(d, reason, again)
 			return
 		}
+	}
+	if b.crowds(sends) {
+		b.journal.whenAllDurable(again)
+		return
 	}
 	if restored := p.branch.again == nil; restored {
 		sends = slices.DeleteFunc(sends, b.endedByRestart)

@@ -126,17 +126,11 @@ func (a *arrival) overdraw(reason message.Reason) outcome {
 // commitLacks tells what room the commit would lack with one more send written ahead: once it is
 // sealed it cannot be refused.
 func (a *arrival) commitLacks(d *destination) message.Reason {
-	b, tx, size := a.b, a.tx, a.m.Size()
-	unwritten, unstored := tx.bytes+size, size
-	if o := tx.overflow; o != nil {
-		unwritten += o.bytes
+	b, unstored := a.b, a.m.Size()
+	if o := a.tx.overflow; o != nil {
 		unstored += o.unstoredBytes
 	}
-	twice := max(pieceBytes, size) // what is written again before its first record goes
-	if tx.branch != nil {
-		twice = max(twice, tx.bytes)
-	}
-	if b.storeLacks(d) || b.diskLacks(unwritten+twice) {
+	if b.storeLacks(d) || b.diskLacks(a.commitBytes()) {
 		return message.StoreFull
 	}
 	if b.isStored(d, a.m) || unstored <= transactionBytes {
