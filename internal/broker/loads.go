@@ -14,6 +14,7 @@ import (
 // would be in memory without waiting, too.
 type loads struct {
 	reading bool // in Broker.reading
+	failed  bool // a read did
 	list    []waiter
 	sends   int      // that wait
 	left    int      // entries of list that do not wait any more
@@ -101,6 +102,14 @@ func (b *Broker) awaitReceipts(d *destination, a *arrival) outcome {
 	return parkedHere
 }
 
+// awaitsRead reports whether a send of the connection waits for a read that has not failed.
+func (c *Connection) awaitsRead() bool {
+	own := func(l waiter) bool { return l.send != nil && l.send.conn == c && l.waits() }
+	return slices.ContainsFunc(c.b.reading, func(d *destination) bool {
+		return !d.loads.failed && slices.ContainsFunc(d.loads.list, own)
+	})
+}
+
 func (b *Broker) endLoad(a *arrival) {
 	a.wait.load.loads.sends--
 	b.countLoad(a, -1)
@@ -158,6 +167,7 @@ func (b *Broker) unreadReceipts(d *destination, err error) {
 	b.trouble(d, message.ReceiptsUnread, 1, "the receipts of peers and producers could not be read: "+
 		err.Error())
 	b.env.After(time.Second, func() { b.readReceipts(d) })
+	d.loads.failed = true
 	if !b.stopping() {
 		return
 	}

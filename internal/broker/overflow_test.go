@@ -259,3 +259,20 @@ func TestALargeTransactionThatFailoverRepeatsIsThereOnce(t *testing.T) {
 		t.Errorf("%d of 3 came from the topic", len(c.got))
 	}
 }
+
+// Read on, it would be refused for what takes a moment; held for ever, it could not acknowledge.
+func TestALargeTransactionIsHeldWhileNumbersAreReadUnlessThatFails(t *testing.T) {
+	for _, failures := range []int{0, 1000} {
+		h := open(t, nil, nil)
+		g := h.tolerant("g", false)
+		l := large{g, g.begin("g", 1)}
+		g.sendTx(l.tx, queueNamed("other"), 1)
+		if l.pour(queueQ, 1, largeCount); !l.held {
+			t.Error("it is read on")
+		}
+		h.broken = failures
+		if h.turn(); l.held {
+			t.Errorf("with %d failures it stays held", failures)
+		}
+	}
+}

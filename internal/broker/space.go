@@ -280,7 +280,8 @@ type Holder interface {
 
 // congested reports whether so much of the connection's waits for space that nothing more should be
 // read from it. One that may make room is read, as what its sends wait for may be that; unless they
-// wait for a disk that takes what is on its way, which needs no help. A peer's is always read.
+// wait for a disk that takes what is on its way, or for a read, which need no help. A peer's is
+// always read.
 func (c *Connection) congested() bool {
 	if c.closed || c.network {
 		return false
@@ -288,7 +289,7 @@ func (c *Connection) congested() bool {
 	if c.parkedBytes < congestedBytes>>c.b.opt.Shrink {
 		return c.outruns()
 	}
-	if j := &c.b.journal; j.isBehind() && j.held.empty() {
+	if j := &c.b.journal; j.isBehind() && j.held.empty() || c.awaitsRead() {
 		return true
 	}
 	return !c.mayMakeRoom()
