@@ -29,6 +29,12 @@ func TestCandidatesDifferNowhere(t *testing.T) {
 		t.Run(strings.TrimPrefix(c.name, "org.apache.activemq."), func(t *testing.T) {
 			classpath := compile(t, sources, ours, c)
 			a := c.try(t, broker.ActiveMQ, classpath)
+			for _, r := range a {
+				if !r.fits() {
+					t.Logf("on ActiveMQ %s %s (%d connections, %d brokers)%.200s",
+						r.name, r.word, r.dialled, r.started, r.text)
+				}
+			}
 			if !slices.ContainsFunc(a, result.fits) {
 				t.Log("nothing that needs a connection alone passes on ActiveMQ")
 				return

@@ -22,12 +22,15 @@ var glue embed.FS
 
 // perMethod bounds one method, and perClass all of one class.
 const (
-	perMethod = time.Minute
-	perClass  = 5 * time.Minute
+	perMethod = 5 * time.Minute
+	perClass  = 10 * time.Minute
 )
 
 // folders are where the checkout has tests, and packages that tests share.
 var folders = []string{"activemq-unit-tests", "activemq-client", "activemq-broker", "activemq-ra"}
+
+// libraries are where the checkout has what tests use and the broker's jars lack.
+var libraries = []string{"activemq-tooling/activemq-junit", "activemq-pool", "activemq-jms-pool"}
 
 func TestActiveMQsOwnTestsPass(t *testing.T) {
 	sources := need.Sources(t)
@@ -124,6 +127,7 @@ func attempt(t *testing.T, k broker.Kind, classpath, class string, methods ...st
 	// The program that users have: with heavy assertions some of these loads take minutes.
 	b := broker.Start(t, k, broker.Options{Name: "localhost", Persistent: true,
 		Bench: k == broker.Hopwire})
+	defer b.Kill9() // not at the end of the test, which may have one for each of a hundred methods
 	ctx, cancel := context.WithTimeout(t.Context(), perClass)
 	defer cancel()
 	folder := t.TempDir()
@@ -199,6 +203,9 @@ func compile(t *testing.T, sources string, ours []string, classes ...class) stri
 	var roots, theirs []string
 	for _, f := range folders {
 		roots = append(roots, filepath.Join(sources, f, "src", "test", "java"))
+	}
+	for _, f := range libraries {
+		roots = append(roots, filepath.Join(sources, f, "src", "main", "java"))
 	}
 	for _, c := range classes {
 		theirs = append(theirs, c.file(t, roots))

@@ -11,6 +11,7 @@ import java.util.Map;
 import org.apache.activemq.Service;
 import org.apache.activemq.broker.jmx.ManagementContext;
 import org.apache.activemq.broker.region.policy.PolicyMap;
+import org.apache.activemq.command.ActiveMQDestination;
 import org.apache.activemq.store.PersistenceAdapter;
 import org.apache.activemq.transport.TransportServer;
 import org.apache.activemq.usage.SystemUsage;
@@ -204,6 +205,8 @@ public class BrokerService implements Service {
   public void setSchedulerSupport(boolean ignored) {}
 
   public void setDestinationPolicy(PolicyMap ignored) {}
+
+  public void setDestinations(ActiveMQDestination[] ignored) {}
 
   public void setSystemUsage(SystemUsage ignored) {}
 
