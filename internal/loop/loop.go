@@ -34,6 +34,7 @@ type Loop struct {
 	timers timerHeap
 	order  uint64 // number of timers made: equal times run in the order of their making
 	onTurn []func()
+	putOff int           // calls of Soon since the end of the turn began
 	mono   time.Duration // the clocks as they were last looked at
 	wall   int64
 	rnd    *rand.Rand
@@ -69,8 +70,9 @@ func (l *Loop) Post(f func()) bool {
 }
 
 // Do is Post by a goroutine that has time: when nothing runs or waits, f and what is posted
-// meanwhile run before Do returns, for one turn, on the caller's goroutine. That saves waking
-// another. It must not be called on the loop, nor with a lock held that an event takes.
+// meanwhile run before Do returns, on the caller's goroutine: for one turn, and another if its end
+// puts something off. That saves waking a goroutine. It must not be called on the loop, nor with a
+// lock held that an event takes.
 func (l *Loop) Do(f func()) bool {
 	l.mu.Lock()
 	if l.busy || l.next < len(l.ready) || len(l.posted) > 0 {
@@ -81,6 +83,9 @@ func (l *Loop) Do(f func()) bool {
 	l.mu.Unlock()
 	l.ready, l.next = append(l.ready[:0], f), 0
 	l.turn()
+	if l.putOff > 0 {
+		l.turn()
+	}
 	l.mu.Lock()
 	l.busy = false
 	// What is left is for Run: the caller has work of its own.
@@ -191,18 +196,19 @@ func (l *Loop) turn() bool {
 	if n == 0 {
 		return false
 	}
+	l.putOff = 0
 	for _, f := range l.onTurn {
 		f()
 	}
 	return true
 }
 
-// Calm reports, at the end of a turn, whether nothing waits behind it: who has a little more to do
-// may as well do it at once.
+// Calm reports, at the end of a turn, whether nothing waits behind it but what its end has put
+// off: who has a little more to do may as well do it at once.
 func (l *Loop) Calm() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.next == len(l.ready) && len(l.posted) == 0
+	return l.next == len(l.ready) && len(l.posted) == l.putOff
 }
 
 // take gives the next event: a due timer first, then what was posted.
@@ -255,7 +261,10 @@ func (l *Loop) Look() time.Duration {
 func (l *Loop) Rand() uint64 { return l.rnd.Uint64() }
 
 // Soon implements Env.
-func (l *Loop) Soon(f func()) { l.Post(f) }
+func (l *Loop) Soon(f func()) {
+	l.putOff++
+	l.Post(f)
+}
 
 // After implements Env.
 func (l *Loop) After(d time.Duration, f func()) Timer {

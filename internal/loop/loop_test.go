@@ -221,6 +221,24 @@ func TestALoopIsCalmWhenNothingWaitsBehindATurn(t *testing.T) {
 	})
 }
 
+func TestWhatTheEndOfATurnPutsOffWakesNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := run(t)
+		synctest.Wait()
+		var calm []bool
+		l.OnTurn(func() {
+			if len(calm) == 0 {
+				l.Soon(func() {})
+			}
+			calm = append(calm, l.Calm())
+		})
+		l.Do(func() {})
+		if want := []bool{true, true}; !slices.Equal(calm, want) {
+			t.Errorf("the turns within Do were calm: %v, want %v", calm, want)
+		}
+	})
+}
+
 func TestALoopDoesNotEndWithinATurnOfDo(t *testing.T) {
 	for _, more := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
