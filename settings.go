@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
-	"strings"
 	"time"
 
 	"hopwire/internal/bridge"
@@ -57,7 +56,7 @@ func brokerOptions(c *config.Broker, id message.BrokerID, url string) broker.Opt
 		TempLimitBytes:    tempLimit(c),
 		SendFailIfNoSpace: c.Usage.FailIfNoSpace,
 		Predeclared:       c.Destinations,
-		Composites:        composites(c),
+		Virtual:           c.Virtual,
 
 		MakeTempsOnSend: c.MakeTempsOnSend,
 		GuardTemps:      c.GuardTemps,
@@ -82,19 +81,6 @@ func brokerOptions(c *config.Broker, id message.BrokerID, url string) broker.Opt
 		o.SendFailIfNoSpaceAfter = c.Usage.FailAfter
 	}
 	return o
-}
-
-// composites are the core's of a configuration.
-func composites(c *config.Broker) (out []broker.Composite) {
-	for _, v := range c.Composites {
-		var targets []string
-		for _, t := range v.Targets {
-			targets = append(targets, t.String())
-		}
-		out = append(out, broker.Composite{Name: v.Destination,
-			Targets: cmp.Or(strings.Join(targets, ", "), "other destinations")})
-	}
-	return out
 }
 
 // frameMemory is what large frames may take while they are read: a share of the memory limit.

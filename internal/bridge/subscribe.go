@@ -97,7 +97,8 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	d.window = min(rampStart, int(b.opts.PrefetchSize))
 	d.state, d.since, d.wider = active, now, false
 	s := &network.Subscription{Info: info, Peer: b.peer.ID, Filter: d, Sink: d, Selectors: d.told,
-		Hopwire: b.hello.HopwireLevel > 0, Ahead: b.opts.ForwardAhead, Renewed: d.renewed, As: b.as}
+		Hopwire: b.hello.HopwireLevel > 0, Ahead: b.opts.ForwardAhead, Renewed: d.renewed, As: b.as,
+		Static: d.isStatic()}
 	if b.accepted {
 		s.Patience = b.opts.InDoubtTimeout
 	}

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/usage"
+	"hopwire/internal/broker/virtual"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -80,9 +81,8 @@ type Options struct {
 	Recovered RecoveredStrategy
 
 	Predeclared []message.Destination // <destinations>
-	// Composites are the compositeQueues and compositeTopics of the file, which are not honoured.
-	Composites []Composite
-	NextDest   store.DestID // what NextDest read from the store; default 0
+	Virtual     policy.Virtual        // destinationInterceptors; none by default
+	NextDest    store.DestID          // what NextDest read from the store; default 0
 	// NextSequence is what NextSequence read from the store; default 0.
 	NextSequence int64
 	// DoubtPatience is what DoubtPatience read from the store; default none.
@@ -178,7 +178,7 @@ type Broker struct {
 	replies     replies
 	awaited     awaited
 	denials     denials
-	unsupported unsupported
+	virtual     *virtual.Table
 	parked      []*destination // those with parked sends
 	reading     []*destination // those whose receipts are being read
 	held        []*Connection  // those that are not read
@@ -224,6 +224,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 		eviction:    newEviction(o.MemoryLimitBytes, o.ResidentBytes),
 		memory:      usage.New(nil, o.MemoryLimitBytes),
 		dests:       named{all: map[message.Destination]*destination{}},
+		virtual:     virtual.New(o.Virtual),
 		orphans:     map[message.Destination][]*consumer{},
 		nextDest:    max(1, o.NextDest),
 		sequence:    o.NextSequence,

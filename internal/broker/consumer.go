@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/window"
 	"hopwire/internal/message"
-	"hopwire/internal/policy"
 	"hopwire/internal/selector"
 )
 
@@ -102,7 +101,8 @@ func (c *Connection) newConsumer(info *message.ConsumerInfo) (*consumer, error) 
 	var named []message.Destination
 	for _, m := range s.members {
 		s.mixed = s.mixed || m.IsTopic() != s.members[0].IsTopic()
-		if m.IsPattern() || m.IsAdvisory() || len(s.members) > 1 && !c.rights.mayName(m) {
+		makes := !m.IsPattern() || !info.Browser && c.b.isWildQueue(m)
+		if !makes || m.IsAdvisory() || len(s.members) > 1 && !c.rights.mayName(m) {
 			continue
 		}
 		if err := c.b.mayMake(c, m); err != nil {
@@ -183,7 +183,7 @@ func (s *consumer) begin() {
 // from that. Advisory topics are no destinations in this sense.
 func (s *consumer) matches(d message.Destination) bool {
 	for _, m := range s.members {
-		if m.IsPattern() && !m.IsAdvisory() && policy.Matches(m, d) {
+		if m.IsPattern() && !m.IsAdvisory() && s.b.takes(m, d) {
 			return s.conn.rights.mayGet(d) && !s.conn.steals(d)
 		}
 	}

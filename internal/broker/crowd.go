@@ -1,7 +1,5 @@
 package broker
 
-import "hopwire/internal/message"
-
 // What the store has no room for is tried again as a whole, and nobody can consume what a commit
 // holds. So commits that fit one by one must not meet in a batch that never fits: on a disk that is
 // nearly full they take turns.
@@ -24,8 +22,8 @@ func (a *arrival) records() (n int64) {
 	if !a.m.Persistent || !b.opt.Persistent {
 		return 0
 	}
-	for _, name := range a.wire.Split() {
-		if d := b.find(name); d == nil && name.Kind == message.Queue || d != nil && b.isStored(d, a.m) {
+	for _, name := range b.places(a.wire) {
+		if b.storesAt(name) {
 			n++
 		}
 	}

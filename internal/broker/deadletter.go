@@ -42,24 +42,31 @@ func (b *Broker) graveOf(d *destination, m *message.Message, expired bool,
 }
 
 // bury puts a copy of a dead message into its grave.
-func (b *Broker) bury(a *arrival, d *destination, m *message.Message, target message.Destination,
+func (b *Broker) bury(a *arrival, d *destination, m *message.Message, grave message.Destination,
 	cause string) {
 	var until int64
 	if x := d.policy.DeadLetter.Expiration; x > 0 {
 		until = b.env.Wall() + x.Milliseconds()
 	}
-	dead, err := deadCopy(d.source(m), m, target, cause, until)
+	dead, err := deadCopy(d.source(m), m, grave, cause, until)
 	if err != nil {
 		b.drop(d, message.FrameTooBig, m)
 		return
 	}
-	t := b.destination(target)
+	t := b.destination(grave)
 	b.counts.DeadLetters++
 	b.tell(Event{Kind: MessageDead, Dest: d.name, Text: m.ID.String() + ": " + cause, Count: 1})
 	b.sequence++
 	dead.BrokerSequence = b.sequence
 	lost := t.name.IsTopic() && t.nobodyTakes()
-	b.put(t, dead, a)
+	if t.fanOut == nil {
+		b.put(t, dead, a)
+	} else {
+		b.resolve(dead, func(to target) {
+			lost = lost && to.dest == t
+			b.put(to.dest, to.m, a)
+		})
+	}
 	if lost {
 		b.dropMany(t, message.NoConsumer, m.ID.String()+": a dead letter of "+d.name.String()+
 			", and the topic has no subscriber", 1)

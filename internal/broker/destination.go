@@ -95,7 +95,7 @@ type destination struct {
 	usage  *usage.Usage
 	gone   bool
 
-	composite *Composite // that the file has of the name
+	fanOut *fanOut // of a virtual destination
 
 	queue     *queue.Queue  // queues
 	sub       *subscription // whose queue this is
@@ -177,8 +177,9 @@ func testMember(d message.Destination) error {
 // named are the destinations by their names. What comes and goes asks for the same one again and
 // again, several times for each message, so the one that was found last is looked at first.
 type named struct {
-	all  map[message.Destination]*destination
-	last *destination
+	all     map[message.Destination]*destination
+	last    *destination
+	changes uint64 // of all
 }
 
 func (n *named) find(name message.Destination) *destination {
@@ -192,11 +193,15 @@ func (n *named) find(name message.Destination) *destination {
 	return d
 }
 
-func (n *named) add(d *destination) { n.all[d.name] = d }
+func (n *named) add(d *destination) {
+	n.all[d.name] = d
+	n.changes++
+}
 
 func (n *named) remove(d *destination) {
 	delete(n.all, d.name)
 	n.last = nil
+	n.changes++
 }
 
 // find gives a destination that exists.
@@ -224,10 +229,6 @@ func (b *Broker) add(name message.Destination, path []message.BrokerID) *destina
 	if name.IsTemp() {
 		b.announced(name)
 	}
-	if isVirtual(name) {
-		b.tell(Event{Kind: NotAsMeant, Dest: name, Text: "virtual topics are not supported:" +
-			" messages to " + name.String() + " reach its subscribers and no Consumer.* queue"})
-	}
 	return d
 }
 
@@ -238,8 +239,7 @@ func (b *Broker) make(name message.Destination, id store.DestID) *destination {
 		d.makeQueue(b, b.firstSeq)
 	}
 	b.dests.add(d)
-	b.unsupported.joined(name, 1)
-	d.composite = b.compositeOf(name)
+	b.joinVirtual(d)
 	b.order = append(b.order, d)
 	if name.IsTopic() && recall.Keeps(d.policy.Recovery) {
 		d.memory = recall.New(d.policy.Recovery)

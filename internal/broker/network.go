@@ -92,8 +92,11 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 		switch {
 		case m.IsAdvisory():
 		case m.IsPattern():
+			if !s.Static && b.isWildQueue(m) && n.rights.allowMaking(m) == nil {
+				b.destination(m)
+			}
 			for _, d := range append([]*destination(nil), b.order...) {
-				if d.sub == nil && policy.Matches(m, d.name) && n.rights.mayGet(d.name) {
+				if d.sub == nil && n.matches(m, d.name) {
 					n.attach(d)
 				}
 			}
@@ -134,6 +137,12 @@ func (n *netSub) mayBe() error {
 	return nil
 }
 
+// matches reports whether a pattern of the subscription takes a destination that it may read.
+func (n *netSub) matches(pattern, name message.Destination) bool {
+	return (n.sub.Static && policy.Matches(pattern, name) || n.b.takes(pattern, name)) &&
+		n.rights.mayGet(name)
+}
+
 func (n *netSub) attach(d *destination) {
 	if slices.Contains(d.nets, n) {
 		return
@@ -154,8 +163,7 @@ func (n *netSub) attach(d *destination) {
 func (b *Broker) joinNetworks(d *destination) {
 	for _, n := range b.networks.order {
 		for _, m := range n.members {
-			if m == d.name || m.IsPattern() && !m.IsAdvisory() && policy.Matches(m, d.name) &&
-				n.rights.mayGet(d.name) {
+			if m == d.name || m.IsPattern() && !m.IsAdvisory() && n.matches(m, d.name) {
 				n.attach(d)
 				break
 			}

@@ -238,17 +238,18 @@ func (b *Broker) park(d *destination, a *arrival, k class, reason message.Reason
 		a.conn.pace()
 	}
 	after, how := b.opt.SendFailIfNoSpaceAfter, "Wait Timeout"
-	if d.policy.Memory.SendFailIfNoSpaceAfter >= 0 {
-		after = d.policy.Memory.SendFailIfNoSpaceAfter
+	at, _ := b.tightest(d, k)
+	if at.policy.Memory.SendFailIfNoSpaceAfter >= 0 {
+		after = at.policy.Memory.SendFailIfNoSpaceAfter
 	}
-	if b.failsForSpace(d) {
+	if b.failsForSpace(at) {
 		after, how = spoolWait, "reached"
 	}
 	if after > 0 && a.peer == nil {
 		a.wait.timer = b.env.After(after, func() {
 			reason := a.reason()
 			if d.unpark(a) {
-				b.turnDown(d, a, reason, noSpace(d, a, reason, how))
+				b.turnDown(d, a, reason, noSpace(at, a, reason, how))
 			}
 		})
 	}

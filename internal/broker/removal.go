@@ -98,7 +98,7 @@ func (b *Broker) take(d *destination, force bool, r message.Reason, why string) 
 		b.firstSeq = max(b.firstSeq, d.queue.NextSeq())
 	}
 	b.dests.remove(d)
-	b.unsupported.joined(d.name, -1)
+	b.leaveVirtual(d)
 	b.networks.pageLoaded(d)
 	b.endBrowses(d)
 	b.adviseDestination(d, message.RemoveDestination)

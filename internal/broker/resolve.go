@@ -1,6 +1,9 @@
 package broker
 
-import "hopwire/internal/message"
+import (
+	"hopwire/internal/broker/virtual"
+	"hopwire/internal/message"
+)
 
 // target is one copy's destination after names were resolved.
 type target struct {
@@ -8,8 +11,7 @@ type target struct {
 	m    *message.Message
 }
 
-// resolve calls f for each destination that a message goes to: the members of a composite get
-// copies that name the composite as their original destination.
+// resolve calls f for each destination that a message goes to.
 func (b *Broker) resolve(m *message.Message, f func(target)) {
 	if m.Destination.IsAdvisory() {
 		b.counts.Reasons[message.AdvisoryTopic]++
@@ -17,34 +19,56 @@ func (b *Broker) resolve(m *message.Message, f func(target)) {
 			Text: m.ID.String() + ": advisory topics carry what the broker tells alone", Count: 1})
 		return
 	}
-	if !m.Destination.IsComposite() {
-		if b.mayReach(m.Destination) != nil {
-			b.unreachable(m.Destination, m)
+	if !m.Destination.IsComposite() && b.mayReach(m.Destination) == nil {
+		if d := b.destination(m.Destination); d.fanOut == nil {
+			f(target{d, m})
 			return
 		}
-		f(target{b.destination(m.Destination), m})
-		return
 	}
-	var targets []target // all are there before the first gets something
-	for i, name := range m.Destination.Split() {
-		if b.mayReach(name) != nil {
-			b.unreachable(name, m)
-			continue
-		}
-		c := m.Clone()
+	copies := b.copiesOf(m)
+	targets := make([]target, len(copies)) // all are there before the first gets something
+	for i, c := range copies {
+		own := m.Clone()
 		if i > 0 { // a consumer says by it how far it came, and may get several copies
 			b.sequence++
-			c.BrokerSequence = b.sequence
+			own.BrokerSequence = b.sequence
 		}
-		c.Destination = name
-		if c.OriginalDestination.IsZero() {
-			c.OriginalDestination = m.Destination
-		}
-		targets = append(targets, target{b.destination(name), c})
+		own.Destination, own.OriginalDestination = c.To, c.Original
+		targets[i] = target{b.destination(c.To), own}
 	}
 	for _, t := range targets {
 		f(t)
 	}
+}
+
+// copiesOf tells where a message stays. The members of a composite name get copies that have it as
+// their original destination; those that are virtual pass theirs on.
+func (b *Broker) copiesOf(m *message.Message) (copies []virtual.Copy) {
+	original := m.OriginalDestination
+	if original.IsZero() && m.Destination.IsComposite() {
+		original = m.Destination
+	}
+	var forwards *destination
+	for _, name := range m.Destination.Split() {
+		if b.mayReach(name) != nil {
+			b.unreachable(name, m)
+			continue
+		}
+		if d := b.destination(name); d.fanOut != nil {
+			d.stir() // it is in use, though nothing may stay
+			forwards = d
+		}
+		copies = append(copies, virtual.Copy{To: name, Original: original})
+	}
+	if forwards == nil {
+		return copies
+	}
+	copies = b.virtual.Resolve(m, copies, func(c virtual.Copy) bool { return b.feeds(c, m) })
+	if len(copies) == 0 {
+		b.dropMany(forwards, message.SelectorNoMatch, m.ID.String()+": no target of forwardTo takes"+
+			" it; sendWhenNotMatched would keep it", 1)
+	}
+	return copies
 }
 
 // unreachable drops a message to a temporary destination that was there when the send was taken.

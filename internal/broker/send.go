@@ -277,7 +277,7 @@ func (b *Broker) needsNoRoom(d *destination, a *arrival) bool {
 // keepersOf gives the destinations of which the store has some when it has what was sent to a name:
 // the copy, a number or a receipt.
 func (b *Broker) keepersOf(wire message.Destination) (of []store.DestID) {
-	for _, name := range wire.Split() {
+	for _, name := range append(b.places(wire), firstOf(wire)) {
 		if d := b.find(name); d != nil {
 			of = append(of, d.id)
 		}
@@ -335,7 +335,9 @@ func (b *Broker) deliverSend(a *arrival) outcome {
 	before := b.journal.puts
 	first := true
 	b.resolve(a.m, func(t target) {
-		b.notDone(t.dest, t.m, a, first)
+		if first {
+			b.countScheduled(t.dest, a)
+		}
 		b.put(t.dest, t.m, a)
 		first = false
 	})
@@ -382,7 +384,7 @@ func (b *Broker) enqueued(d *destination, c *queue.Copy, a *arrival) {
 	d.counts.Enqueued++
 	d.counts.Bytes += size
 	b.counts.Enqueued++
-	if b.isStored(d, c.Message) {
+	if c.Message.Persistent && b.opt.Persistent && d.stores() {
 		b.journal.put(d, c)
 		if a != nil {
 			a.unsafe++

@@ -31,7 +31,7 @@ const storeLook = time.Second
 
 // isStored reports whether a message to the destination goes to the store.
 func (b *Broker) isStored(d *destination, m *message.Message) bool {
-	return m.Persistent && b.opt.Persistent && (d.stores() || len(d.shares) > 0)
+	return m.Persistent && b.opt.Persistent && (d.stores() || len(d.shares) > 0 || b.fansToStore(d))
 }
 
 // receiptTells reports whether the receipt of an arrival is durable when what came with it is: one
@@ -58,7 +58,7 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 	if k&ahead != 0 {
 		return b.awaitDisk(d, a, k)
 	}
-	reason := b.lacks(d, k)
+	at, reason := b.tightest(d, k)
 	if reason == "" {
 		// Behind those of its producer, and those that wait for the same room.
 		if behind := d.behind(a); behind != nil {
@@ -72,9 +72,9 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 	if b.needsNoRoom(d, a) {
 		return proceed
 	}
-	soon := reason == message.MemoryFull && b.spool.makesRoom(d)
-	if a.peer == nil && b.failsForSpace(d) && !soon {
-		return b.turnDown(d, a, reason, noSpace(d, a, reason, "reached"))
+	soon := reason == message.MemoryFull && b.spool.makesRoom(at)
+	if a.peer == nil && b.failsForSpace(at) && !soon {
+		return b.turnDown(d, a, reason, noSpace(at, a, reason, "reached"))
 	}
 	if a.tx != nil && a.tx.bytes > 0 {
 		return a.overdraw(reason)
@@ -185,6 +185,12 @@ func (b *Broker) class(d *destination, a *arrival) class {
 
 // lacks tells what room the sends of a class lack.
 func (b *Broker) lacks(d *destination, k class) message.Reason {
+	_, reason := b.tightest(d, k)
+	return reason
+}
+
+// lacksAt is lacks for what stays at the destination.
+func (b *Broker) lacksAt(d *destination, k class) message.Reason {
 	if k&ahead != 0 {
 		return b.lacksAhead(d)
 	}

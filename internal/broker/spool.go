@@ -182,7 +182,8 @@ func (s *spool) again() {
 		return
 	}
 	s.next = 0
-	for _, d := range s.b.parked {
+	for _, at := range s.b.parked {
+		d, _ := s.b.tightest(at, 0)
 		d.spooled.next = 0
 		s.added(d)
 	}

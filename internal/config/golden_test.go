@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"hopwire/internal/policy"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -52,6 +54,10 @@ func dump(b *strings.Builder, indent, name string, v, def reflect.Value, own def
 	switch x := v.Interface().(type) {
 	case Pos:
 		return
+	case policy.Virtual:
+		if reflect.DeepEqual(x, def.Interface()) {
+			return
+		}
 	case NetworkDestination:
 		fmt.Fprintf(b, "%s%s: %s%s\n", indent, name, x.Destination, dumpOptions(x.Options))
 		return

@@ -65,7 +65,6 @@ const (
 	Inactive             Reason = "INACTIVE"
 	SlowConsumer         Reason = "SLOW_CONSUMER"
 	AdvisoryTopic        Reason = "ADVISORY_TOPIC"
-	NotVirtual           Reason = "NOT_VIRTUAL"
 	NotScheduled         Reason = "NOT_SCHEDULED"
 	PendingLimit         Reason = "PENDING_LIMIT"
 )

@@ -23,6 +23,8 @@ type Subscription struct {
 	Hopwire bool
 	// As is the user of the home broker whose rights bound what it gets; nil has them all.
 	As *message.Principal
+	// Static says that it is there by the configuration, and not for consumers.
+	Static bool
 	// Ahead takes persistent copies before they are durable (forwardAhead).
 	Ahead bool
 	// Renewed says that it takes the place of one that its consumers had: they were given already

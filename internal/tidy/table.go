@@ -76,7 +76,7 @@ var imports = map[string][]string{
 
 	"internal/config": {
 		"internal/policy", "internal/message", "internal/properties", "internal/address",
-		"internal/config/...",
+		"internal/selector", "internal/config/...",
 	},
 	"internal/config/...": {"internal/policy", "internal/message", "internal/config/..."},
 	"internal/manage": {

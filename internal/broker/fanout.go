@@ -1,0 +1,199 @@
+package broker
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/broker/virtual"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+)
+
+// A send to a virtual destination is that destination's: it has the receipt and the producer's
+// number, and there the send waits for the room that any of its copies lacks. The copies are made
+// in one unit (resolve.go).
+
+// fanOut is where the messages of a virtual destination may go.
+type fanOut struct {
+	copies []virtual.Copy
+	at     uint64 // named.changes when they were found
+}
+
+// joinVirtual lets a new destination take its part in the virtual ones.
+func (b *Broker) joinVirtual(d *destination) {
+	b.virtual.Add(d.name)
+	if b.virtual.Forwards(d.name) {
+		d.fanOut = &fanOut{}
+	}
+}
+
+// leaveVirtual is for a destination that goes. Its mirrors go with it, unless they are subscribed
+// to; those of a temporary queue also from under consumers of patterns.
+func (b *Broker) leaveVirtual(d *destination) {
+	b.virtual.Remove(d.name)
+	for _, name := range b.virtual.Mirrors(d.name) {
+		b.env.Soon(func() { // somebody may be walking the destinations
+			if t := b.find(name); t != nil && len(t.shares)+t.parkedCount() == 0 &&
+				b.find(d.name) == nil {
+				_ = b.removeDestination(t, d.name.IsTemp()) // one that is in use stays
+			}
+		})
+	}
+}
+
+// reachOf gives where a virtual destination's messages may stay, whatever selectors say.
+func (b *Broker) reachOf(d *destination) []virtual.Copy {
+	if f := d.fanOut; f.at != b.dests.changes {
+		f.copies, f.at = b.virtual.Reach(d.name), b.dests.changes
+	}
+	return d.fanOut.copies
+}
+
+// places gives the names under which something that is sent to a name on the wire may stay.
+func (b *Broker) places(wire message.Destination) (names []message.Destination) {
+	for _, name := range wire.Split() {
+		var copies []virtual.Copy
+		switch d := b.find(name); {
+		case d == nil:
+			copies = b.virtual.Reach(name)
+		case d.fanOut != nil:
+			copies = b.reachOf(d)
+		default:
+			names = append(names, name)
+		}
+		for _, c := range copies {
+			names = append(names, c.To)
+		}
+	}
+	return names
+}
+
+// storesAt reports whether a persistent message that stays under a name goes to the store.
+func (b *Broker) storesAt(name message.Destination) bool {
+	if name.Kind != message.Topic {
+		return name.Kind == message.Queue
+	}
+	d := b.find(name)
+	return d != nil && len(d.shares) > 0
+}
+
+// fansToStore reports whether a destination is virtual, and a copy may go to the store.
+func (b *Broker) fansToStore(d *destination) bool {
+	return d.fanOut != nil &&
+		slices.ContainsFunc(b.reachOf(d), func(c virtual.Copy) bool { return b.storesAt(c.To) })
+}
+
+// tightest tells what room the sends of a class lack, and where.
+func (b *Broker) tightest(d *destination, k class) (*destination, message.Reason) {
+	if d.fanOut == nil || k > stored { // a transaction's sends are charged where they were sent
+		if reason := b.lacksAt(d, k); d.fanOut == nil || reason != "" {
+			return d, reason
+		}
+	}
+	for _, c := range b.reachOf(d) {
+		to := b.find(c.To)
+		switch {
+		case to == nil:
+			to = d // for the limits of the whole broker
+		case to.queue == nil && to.nobodyTakes(), b.sheds(c.By, to, k) != "":
+			continue
+		}
+		if reason := b.lacksAt(to, k); reason != "" {
+			return to, reason
+		}
+	}
+	return d, ""
+}
+
+// sheds tells why a virtual topic leaves out a queue that is at a limit; "" if it does not. It does
+// not for what ends by itself: a disk that is behind, memory that is being spooled.
+func (b *Broker) sheds(by *policy.VirtualTopic, q *destination, k class) message.Reason {
+	if by == nil || !by.DropOnResourceLimit || !b.failsForSpace(q) {
+		return ""
+	}
+	reason := b.lacksAt(q, k&stored)
+	if reason == message.MemoryFull && (k&stored != 0 || b.spool.makesRoom(q)) {
+		return ""
+	}
+	return reason
+}
+
+// feeds reports whether a queue of a virtual topic gets its copy, and counts it if not.
+func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
+	q, k := b.find(c.To), class(0)
+	if c.By.SelectorAware && !q.selects(m) {
+		b.countDropped(q, message.SelectorNoMatch, 1)
+		return false
+	}
+	if b.isStored(q, m) {
+		k = stored
+	}
+	if reason := b.sheds(c.By, q, k); reason != "" {
+		b.dropMany(q, reason, m.ID.String()+": a virtual topic has dropOnResourceLimit", 1)
+		return false
+	}
+	return true
+}
+
+// selects reports whether a consumer of the queue, here or behind a bridge, wants a message.
+func (d *destination) selects(m *message.Message) bool {
+	if slices.ContainsFunc(d.consumers, func(s *consumer) bool {
+		return s.verdict(m, 0).Outcome == message.Deliver
+	}) {
+		return true
+	}
+	return slices.ContainsFunc(d.nets, func(n *netSub) bool {
+		c, now := m.Clone(), n.b.env.Mono()
+		c.Destination = d.name
+		return n.verdict(d, c, 0, now, now).Reason != message.SelectorNoMatch
+	})
+}
+
+// isWildQueue reports whether a name is a pattern that is itself a queue of virtual topics, as
+// Consumer.A.VirtualTopic.> is. Its consumer makes it.
+func (b *Broker) isWildQueue(name message.Destination) bool {
+	return name.IsPattern() && b.virtual.Feeder(name) != nil
+}
+
+// takes reports whether a consumer's pattern takes a destination. A wild queue is for those alone
+// who name it: others have their own copies of its messages.
+func (b *Broker) takes(pattern, name message.Destination) bool {
+	return pattern == name || policy.Matches(pattern, name) && !b.isWildQueue(name)
+}
+
+// remarkMost is how many destinations a remark names.
+const remarkMost = 10
+
+// remarkOn is what an explanation says about a destination as a whole; "" for nothing.
+func (b *Broker) remarkOn(d *destination) string {
+	var says []string
+	if f := b.virtual.Feeder(d.name); f != nil && f.SelectorAware {
+		says = append(says, "a virtual topic feeds it what a consumer takes at that moment"+
+			" (selectorAware)")
+	} else if f != nil {
+		says = append(says, "a virtual topic feeds it")
+	}
+	if d.fanOut == nil {
+		return strings.Join(says, "; ")
+	}
+	var others []string
+	for _, c := range b.reachOf(d) {
+		if c.To != d.name {
+			others = append(others, c.To.String())
+		}
+	}
+	switch n := len(others); {
+	case n == 0:
+		others = []string{"nowhere else: a virtual topic feeds only queues that exist"}
+	case n > remarkMost:
+		others = append(others[:remarkMost], "and "+strconv.Itoa(n-remarkMost)+" more")
+	}
+	says = append(says, "it is virtual, and its messages may go to "+strings.Join(others, ", "))
+	for k := range class(classes) {
+		if at, reason := b.tightest(d, k); d.parkedOf[k] > 0 && at != d {
+			says = append(says, "sends wait for "+at.name.String()+" ("+string(reason)+")")
+		}
+	}
+	return strings.Join(says, "; ")
+}

@@ -1,0 +1,139 @@
+package broker
+
+import (
+	"strings"
+	"testing"
+
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+var (
+	virtualT = topicNamed("VirtualTopic.T")
+	groupA   = queueNamed("Consumer.A.VirtualTopic.T")
+	groupB   = queueNamed("Consumer.B.VirtualTopic.T")
+)
+
+// fanning has groupA and groupB, which virtualT feeds, and queueQ, which forwards to that.
+func fanning(o *Options) {
+	o.Predeclared = []message.Destination{groupA, groupB}
+	o.Virtual = policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()},
+		Composites: []policy.Composite{
+			{Name: queueQ, ForwardOnly: true, ForwardTo: []policy.Forward{{To: virtualT}}}}}
+}
+
+func TestAllCopiesOrNoneOutliveACrashAndAResendAddsWhatIsMissing(t *testing.T) {
+	for _, to := range []message.Destination{virtualT, queueQ} {
+		h := open(t, nil, fanning)
+		g := h.tolerant("g", false)
+		sent := g.hand(g.mail("g", to, 1))
+		for more := true; more; more = h.step() {
+			after := open(t, h.disk.CrashClone(0), fanning)
+			a, b := len(after.stored(groupA)), len(after.stored(groupB))
+			if a != b || g.answered(sent) && a != 1 {
+				t.Errorf("%s: %d and %d copies; answered: %t", to, a, b, g.answered(sent))
+			}
+			after.tolerant("g", true).produce("g", to, 1)
+			after.has(groupA, 1)
+			after.has(groupB, 1)
+		}
+		if !g.answered(sent) {
+			t.Errorf("%s: the send is not answered", to)
+		}
+	}
+}
+
+func TestACompositeQueueKnowsWhatAPeerForwardedBefore(t *testing.T) {
+	h := open(t, nil, fanning)
+	for range 2 {
+		if h.receive(network.Peer{ID: "ID:p", Hopwire: true}, 1, true) != 1 {
+			t.Error("it is not answered")
+		}
+		h.has(groupA, 1)
+		h.has(queueQ, 0)
+		h = open(t, h.disk.CrashClone(0), fanning)
+	}
+}
+
+func TestASendToAVirtualTopicWaitsForTheStore(t *testing.T) {
+	h := open(t, nil, fanning)
+	g := h.connect("g", "g", "", nil)
+	h.disk.SetCapacity(1, 1000)
+	sent := g.hand(g.mail("g", virtualT, 1))
+	if h.turn(); g.answered(sent) || h.b.find(virtualT).parkedCount() != 1 {
+		t.Fatal("it does not wait")
+	}
+	h.disk.SetCapacity(1<<30, 1000)
+	h.pass(storeLook)
+	h.has(groupB, 1)
+}
+
+func TestAFullQueueHoldsFailsOrMissesASend(t *testing.T) {
+	for _, c := range []struct {
+		fails, drops bool
+		a, b         int64 // messages when A was purged
+	}{{false, false, 1, 1}, {false, true, 1, 1}, {true, false, 0, 0}, {true, true, 0, 1}} {
+		h := open(t, nil, func(o *Options) {
+			fanning(o)
+			e := policy.NewEntry()
+			e.Memory.LimitBytes, e.Memory.SendFailIfNoSpace = 10_000, &c.fails
+			o.Policies, o.Virtual.Topics[0].DropOnResourceLimit = &policy.Map{Default: e}, c.drops
+		})
+		g := h.connect("g", "g", "", nil)
+		g.do(g.big("g", groupA, 1, 20_000, false))
+		sent := g.hand(g.big("g", virtualT, 2, 10, false))
+		h.turn()
+		waits := strings.Contains(h.explain(virtualT).Remark, "sends wait for "+groupA.String())
+		if g.answered(sent) != c.fails || waits == c.fails {
+			t.Errorf("%+v: answered %t, explained as waiting %t", c, g.answered(sent), waits)
+		}
+		h.purge(groupA)
+		a, b := h.b.find(groupA).queue.Len(), h.b.find(groupB).queue.Len()
+		if refused := g.answer(sent).Exception != nil; a != c.a || b != c.b || refused != (b == 0) {
+			t.Errorf("%+v: %d and %d messages, refused %t", c, a, b, refused)
+		}
+		if n := h.b.find(groupA).reasons[message.MemoryFull]; n != c.b-c.a {
+			t.Errorf("%+v: %d are counted as missed", c, n)
+		}
+	}
+}
+
+func TestAWildQueueOutlivesARestartAndIsForWhoNamesIt(t *testing.T) {
+	wild := queueNamed("Consumer.W.VirtualTopic.>")
+	h := open(t, nil, fanning)
+	h.connect("w", "w", "", nil).consume("w", wild)
+	h = open(t, h.disk.CrashClone(0), fanning)
+	all := h.connect("all", "all", "", nil)
+	all.consume("all", queueNamed(">"))
+	all.produce("all", virtualT, 1)
+	w := h.connect("w", "w", "", nil)
+	if w.consume("w", wild); len(w.got) != 1 || len(all.got) != 2 {
+		t.Errorf("its consumer has %d, that of all queues %d; want 1 and 2", len(w.got), len(all.got))
+	}
+}
+
+func TestDeadLettersAreForwardedToo(t *testing.T) {
+	h := open(t, nil, func(o *Options) {
+		fanning(o)
+		o.Virtual.Composites[0].Name = queueNamed("ActiveMQ.DLQ")
+	})
+	g := h.connect("g", "g", "", nil)
+	id := g.consume("g", queueQ)
+	g.produce("g", queueQ, 1)
+	g.ack(id, queueQ, g.got[0], message.PoisonAck, message.TransactionID{})
+	h.has(groupA, 1)
+	if n := h.b.counts.Reasons[message.NoConsumer]; n > 0 {
+		t.Errorf("%d are counted as lost", n)
+	}
+}
+
+func TestAMirrorGoesWithItsQueue(t *testing.T) {
+	h := open(t, nil, func(o *Options) { o.Virtual.Mirrors = []policy.Mirror{{Prefix: "M."}} })
+	g, mirror := h.connect("g", "g", "", nil), topicNamed("M."+queueQ.Name)
+	g.produce("g", queueQ, 1)
+	was := h.b.find(mirror) != nil
+	if g.remove(queueQ); !was || h.b.find(mirror) != nil {
+		t.Errorf("it was there: %t; it is there: %t", was, h.b.find(mirror) != nil)
+	}
+}

@@ -1,0 +1,100 @@
+// Package virtual works out where the copies of a message go by virtual topics, composite
+// destinations and mirrored queues. It knows names alone: the broker tells it which queues there
+// are, and makes the copies.
+package virtual
+
+import (
+	"slices"
+
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/selector"
+)
+
+// Table is the rules of one broker, and the queues that its virtual topics feed.
+type Table struct {
+	topics   []*topicRule
+	named    map[message.Destination][]*composite
+	patterns []*composite
+	mirrors  []policy.Mirror
+}
+
+type composite struct {
+	policy.Composite
+	selectors []*selector.Selector // one for each of ForwardTo
+}
+
+// New makes a table that knows no queue. The selectors of the rules must be valid.
+func New(rules policy.Virtual) *Table {
+	t := &Table{named: map[message.Destination][]*composite{}, mirrors: rules.Mirrors}
+	for _, r := range rules.Topics {
+		t.topics = append(t.topics, newTopicRule(r))
+	}
+	for _, r := range rules.Composites {
+		c := &composite{Composite: r}
+		for _, f := range r.ForwardTo {
+			s, err := selector.Parse(f.Selector)
+			if err != nil {
+				panic("virtual: " + err.Error())
+			}
+			c.selectors = append(c.selectors, s)
+		}
+		if r.Name.IsPattern() || r.Name.IsComposite() {
+			t.patterns = append(t.patterns, c)
+		} else {
+			t.named[r.Name] = append(t.named[r.Name], c)
+		}
+	}
+	return t
+}
+
+// Add notes a destination that was made.
+func (t *Table) Add(name message.Destination) {
+	for _, r := range t.topics {
+		r.add(name)
+	}
+}
+
+// Remove notes a destination that is gone.
+func (t *Table) Remove(name message.Destination) {
+	for _, r := range t.topics {
+		r.remove(name)
+	}
+}
+
+// Forwards reports whether a rule is about what is sent to a name.
+func (t *Table) Forwards(name message.Destination) bool {
+	return len(t.composites(name))+len(t.Mirrors(name)) > 0 ||
+		slices.ContainsFunc(t.topics, func(r *topicRule) bool { return r.covers(name) })
+}
+
+// Feeder gives the first rule by which a queue of that name gets copies, nil for none. The name may
+// be a pattern, as Consumer.A.VirtualTopic.> is: that is one queue for many topics.
+func (t *Table) Feeder(queue message.Destination) *policy.VirtualTopic {
+	for _, r := range t.topics {
+		if _, ok := r.topicOf(queue); ok {
+			return &r.VirtualTopic
+		}
+	}
+	return nil
+}
+
+// Mirrors gives the topics that mirror a destination.
+func (t *Table) Mirrors(name message.Destination) (topics []message.Destination) {
+	for _, m := range t.mirrors {
+		if name.IsQueue() && (m.Temps || !name.IsTemp()) {
+			topics = append(topics, topic(m.Prefix+name.Name+m.Postfix))
+		}
+	}
+	return topics
+}
+
+func (t *Table) composites(name message.Destination) []*composite {
+	all := slices.Clip(t.named[name])
+	for _, c := range t.patterns {
+		if policy.Matches(c.Name, name) {
+			all = append(all, c)
+		}
+	}
+	return all
+}

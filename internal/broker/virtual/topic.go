@@ -1,0 +1,112 @@
+package virtual
+
+import (
+	"slices"
+	"strings"
+
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+)
+
+// topicRule is a virtual topic with its queues.
+type topicRule struct {
+	policy.VirtualTopic
+	before, after []string                         // the elements of Prefix and Postfix
+	queues        map[string][]message.Destination // by topicOf, in the order of their making
+}
+
+// anyTopic is topicOf for queues whose names are patterns.
+const anyTopic = ""
+
+func newTopicRule(r policy.VirtualTopic) *topicRule {
+	return &topicRule{VirtualTopic: r, queues: map[string][]message.Destination{},
+		before: strings.Split(r.Prefix, "."), after: strings.Split(r.Postfix, ".")}
+}
+
+func topic(name string) message.Destination {
+	return message.Destination{Kind: message.Topic, Name: name}
+}
+
+func (r *topicRule) covers(name message.Destination) bool {
+	return policy.Matches(topic(r.Name), name)
+}
+
+// around is the pattern of the queues of a topic.
+func (r *topicRule) around(topic string) message.Destination {
+	return message.Destination{Kind: message.Queue, Name: r.Prefix + topic + r.Postfix}
+}
+
+// topicOf gives the name of the topic that feeds a queue.
+func (r *topicRule) topicOf(queue message.Destination) (name string, ok bool) {
+	if queue.Kind != message.Queue {
+		return "", false
+	}
+	rest, ok := r.cutPrefix(queue.Name)
+	if !ok {
+		return "", false
+	}
+	name, ok = r.cutPostfix(rest)
+	if !queue.IsPattern() {
+		return name, ok && name != anyTopic && r.covers(topic(name))
+	}
+	if !ok && strings.HasSuffix(rest, ">") { // which stands for the postfix, too
+		name, ok = rest, true
+	}
+	return anyTopic, ok && policy.Overlap(topic(r.Name), topic(name))
+}
+
+func (r *topicRule) cutPrefix(name string) (string, bool) {
+	last := len(r.before) - 1
+	for _, want := range r.before[:last] {
+		element, rest, ok := strings.Cut(name, ".")
+		if !ok || want != "*" && want != element {
+			return "", false
+		}
+		name = rest
+	}
+	return strings.CutPrefix(name, r.before[last])
+}
+
+func (r *topicRule) cutPostfix(name string) (string, bool) {
+	for _, want := range slices.Backward(r.after[1:]) {
+		dot := strings.LastIndexByte(name, '.')
+		if dot < 0 || want != "*" && want != name[dot+1:] {
+			return "", false
+		}
+		name = name[:dot]
+	}
+	return strings.CutSuffix(name, r.after[0])
+}
+
+func (r *topicRule) add(queue message.Destination) {
+	if of, ok := r.topicOf(queue); ok {
+		r.queues[of] = append(r.queues[of], queue)
+	}
+}
+
+func (r *topicRule) remove(queue message.Destination) {
+	of, ok := r.topicOf(queue)
+	if !ok {
+		return
+	}
+	r.queues[of] = slices.DeleteFunc(r.queues[of], func(q message.Destination) bool {
+		return q == queue
+	})
+	if len(r.queues[of]) == 0 {
+		delete(r.queues, of)
+	}
+}
+
+// fed gives the queues of a topic.
+func (r *topicRule) fed(topic string) []message.Destination {
+	all := slices.Clip(r.queues[topic])
+	if wild := r.queues[anyTopic]; len(wild) > 0 {
+		pattern := r.around(topic)
+		for _, q := range wild {
+			if policy.Overlap(q, pattern) {
+				all = append(all, q)
+			}
+		}
+	}
+	return all
+}
