@@ -41,6 +41,9 @@ var alone = map[string]bool{
 // better tells of the scenarios in which a real ActiveMQ should not be followed what Hopwire does
 // instead; they have a transcript for each.
 var better = map[string]string{
+	"two virtual topics match one name": "the topic's own subscriber gets a message once",
+	"a virtual topic is sent to in transactions": "" +
+		"a queue that is there at the commit gets its copy, as a subscriber does",
 	"a client acknowledges all queues of its session": "" +
 		"what the application saw is told as redelivered, of whichever queue",
 	"a transaction of several queues": "" +
@@ -110,7 +113,7 @@ func playAll(t *testing.T, b *broker.Broker, play func(*program, scenario), all 
 	run := func(s scenario) {
 		for _, v := range versions {
 			t.Run(v.String()+"/"+s.name, func(t *testing.T) {
-				name := v.String() + "." + strings.ReplaceAll(s.name, " ", "-")
+				name := runName(v, s.name)
 				play(&program{t: t, d: jms.Start(t, v), b: b.For(t), name: name}, s)
 			})
 		}
@@ -136,6 +139,11 @@ func playAll(t *testing.T, b *broker.Broker, play func(*program, scenario), all 
 			run(s)
 		}
 	}
+}
+
+// runName is what the destinations of one run of a scenario are named after.
+func runName(v jms.Version, name string) string {
+	return v.String() + "." + strings.ReplaceAll(name, " ", "-")
 }
 
 func play(p *program, s scenario) {

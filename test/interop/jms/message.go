@@ -10,6 +10,7 @@ import (
 type Msg struct {
 	ID            string
 	Dest          string // with its scheme, as in queue://Q
+	Original      string // the destination it was sent to, if the broker moved it and tells so
 	Kind          string // text, bytes, map, stream, object or none
 	Body          string // of text, bytes and object messages
 	Redelivered   bool
@@ -57,6 +58,7 @@ func message(l line) Msg {
 	slices.Sort(keys)
 	m := Msg{
 		ID: l.pairs["id"], Dest: l.pairs["dest"], Kind: l.pairs["kind"], Body: l.pairs["body"],
+		Original:    l.pairs["original"],
 		Redelivered: l.pairs["redelivered"] == "true", Priority: int(l.number("priority")),
 		Persistent: l.pairs["persistent"] == "true", Expires: l.number("expires"),
 		Timestamp: l.number("timestamp"), CorrelationID: l.pairs["corr"], Type: l.pairs["type"],

@@ -92,6 +92,10 @@ final class Messages {
             String name = (String) e.nextElement();
             to.put("prop." + name, show(m.getObjectProperty(name)));
         }
+        Destination original = ((org.apache.activemq.command.Message) m).getOriginalDestination();
+        if (original != null) {
+            to.put("original", original);
+        }
         DataStructure data = ((org.apache.activemq.command.Message) m).getDataStructure();
         if (data != null) {
             to.put("data", data.getClass().getSimpleName());
