@@ -14,6 +14,7 @@ import (
 type member struct {
 	id       message.ConsumerID
 	static   bool
+	named    bool     // it wrote the demand's destination just so
 	network  bool     // itself a bridge's subscription
 	texts    []string // of its selectors; "" alone takes anything
 	clientID string   // of a durable
@@ -97,6 +98,11 @@ type demand struct {
 // two brokers that list a queue of each other, replay would send what nobody consumes to and fro.
 func (d *demand) consumed() bool {
 	return slices.ContainsFunc(d.members, func(m member) bool { return !m.static })
+}
+
+// Named implements network.Namer.
+func (d *demand) Named() bool {
+	return slices.ContainsFunc(d.members, func(m member) bool { return m.named })
 }
 
 func (d *demand) isStatic() bool { return len(d.members) > 0 && d.members[0].static }

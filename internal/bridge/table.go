@@ -128,7 +128,10 @@ func (t *table) enter(c *message.ConsumerInfo, s network.Selectors, d message.De
 	}
 	into.recalls = into.recalls || c.Retroactive && !into.state.subscribed() && !into.renewed
 	texts, parsed := t.texts(c, s, &into.wants)
-	into.join(t.member(c, texts, d), parsed)
+	m := t.member(c, texts, d)
+	m.named = slices.Contains(c.Destination.Split(), d)
+	into.wider = into.wider || m.named && d.IsPattern() && !into.Named()
+	into.join(m, parsed)
 	t.where[c.ID] = append(t.where[c.ID], into)
 }
 

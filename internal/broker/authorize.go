@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hopwire/internal/message"
+	"hopwire/internal/policy"
 )
 
 // Right is what a user may be given to a destination.
@@ -78,7 +79,7 @@ func (r *rights) may(right Right, d message.Destination) bool {
 			clear(r.known)
 		}
 		k.asked |= bit
-		if !r.stranger && r.b.opt.Authorizer.May(&r.user, right, d) {
+		if !r.stranger && r.given(right, d) {
 			k.given |= bit
 		}
 		if len(d.Name) <= rightsName {
@@ -86,6 +87,18 @@ func (r *rights) may(right Right, d message.Destination) bool {
 		}
 	}
 	return k.given&bit != 0
+}
+
+// given asks the authorizer. A wild queue has the messages of all names that it stands for, so it
+// takes the right to all of them.
+func (r *rights) given(right Right, d message.Destination) bool {
+	names := []message.Destination{d}
+	if r.b.isWildQueue(d) {
+		names = policy.Extremes(d)
+	}
+	return !slices.ContainsFunc(names, func(name message.Destination) bool {
+		return !r.b.opt.Authorizer.May(&r.user, right, name)
+	})
 }
 
 // allow refuses an act on a destination unless it may be done to each of its members.

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"slices"
+
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 )
@@ -36,9 +38,18 @@ func (b *Broker) graveOf(d *destination, m *message.Message, expired bool,
 	}
 	target = strategy.Target(source, durable)
 	return target, !target.IsZero() && target != source && testName(target) == nil &&
-		!b.wasDead(d, source, target, m) &&
+		!b.goesRound(m, source, target) && !b.wasDead(d, source, target, m) &&
 		(m.Persistent || strategy.ProcessNonPersistent) &&
 		(!expired || strategy.ProcessExpired)
+}
+
+// goesRound reports whether a dead letter died where its virtual grave would put it again.
+func (b *Broker) goesRound(m *message.Message, source, grave message.Destination) bool {
+	if !b.virtual.Forwards(grave) {
+		return false
+	}
+	_, dead := m.Property("dlqDeliveryFailureCause")
+	return dead && slices.Contains(b.places(grave), source)
 }
 
 // bury puts a copy of a dead message into its grave.
@@ -58,14 +69,16 @@ func (b *Broker) bury(a *arrival, d *destination, m *message.Message, grave mess
 	b.tell(Event{Kind: MessageDead, Dest: d.name, Text: m.ID.String() + ": " + cause, Count: 1})
 	b.sequence++
 	dead.BrokerSequence = b.sequence
-	lost := t.name.IsTopic() && t.nobodyTakes()
-	if t.fanOut == nil {
-		b.put(t, dead, a)
-	} else {
-		b.resolve(dead, func(to target) {
-			lost = lost && to.dest == t
-			b.put(to.dest, to.m, a)
-		})
+	targets := []target{{t, dead}}
+	if t.fanOut != nil {
+		targets = nil
+		b.resolve(dead, func(to target) { targets = append(targets, to) })
+	}
+	lost := len(targets) > 0 // else resolve has counted it
+	for _, to := range targets {
+		lost = lost && to.dest.name.IsTopic() && to.dest.nobodyTakes()
+		to.m.OriginalDestination = dead.OriginalDestination // where it died tells it from its likes
+		b.put(to.dest, to.m, a)
 	}
 	if lost {
 		b.dropMany(t, message.NoConsumer, m.ID.String()+": a dead letter of "+d.name.String()+

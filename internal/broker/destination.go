@@ -177,9 +177,8 @@ func testMember(d message.Destination) error {
 // named are the destinations by their names. What comes and goes asks for the same one again and
 // again, several times for each message, so the one that was found last is looked at first.
 type named struct {
-	all     map[message.Destination]*destination
-	last    *destination
-	changes uint64 // of all
+	all  map[message.Destination]*destination
+	last *destination
 }
 
 func (n *named) find(name message.Destination) *destination {
@@ -193,15 +192,11 @@ func (n *named) find(name message.Destination) *destination {
 	return d
 }
 
-func (n *named) add(d *destination) {
-	n.all[d.name] = d
-	n.changes++
-}
+func (n *named) add(d *destination) { n.all[d.name] = d }
 
 func (n *named) remove(d *destination) {
 	delete(n.all, d.name)
 	n.last = nil
-	n.changes++
 }
 
 // find gives a destination that exists.

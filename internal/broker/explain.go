@@ -313,9 +313,11 @@ func (e *explainer) releases(r message.Reason, who string) string {
 	case r == message.NoConsumer && e.d.sub != nil:
 		return "its subscriber, or the end of the subscription"
 	case r == message.MemoryFull:
-		return e.b.memoryReleases(e.named)
+		at, _ := e.b.tightest(e.named, 0)
+		return e.b.memoryReleases(at)
 	case r == message.StoreFull:
-		return e.b.storeReleases(e.named)
+		at, _ := e.b.tightest(e.named, stored)
+		return e.b.storeReleases(at)
 	case r == message.TempFull:
 		return e.b.tempReleases()
 	}

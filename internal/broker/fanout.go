@@ -4,9 +4,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 	"hopwire/internal/policy"
 )
 
@@ -17,7 +19,7 @@ import (
 // fanOut is where the messages of a virtual destination may go.
 type fanOut struct {
 	copies []virtual.Copy
-	at     uint64 // named.changes when they were found
+	at     uint64 // the Version of the table that gave them
 }
 
 // joinVirtual lets a new destination take its part in the virtual ones.
@@ -28,24 +30,30 @@ func (b *Broker) joinVirtual(d *destination) {
 	}
 }
 
-// leaveVirtual is for a destination that goes. Its mirrors go with it, unless they are subscribed
-// to; those of a temporary queue also from under consumers of patterns.
+// leaveVirtual is for a destination that goes.
 func (b *Broker) leaveVirtual(d *destination) {
 	b.virtual.Remove(d.name)
 	for _, name := range b.virtual.Mirrors(d.name) {
-		b.env.Soon(func() { // somebody may be walking the destinations
-			if t := b.find(name); t != nil && len(t.shares)+t.parkedCount() == 0 &&
-				b.find(d.name) == nil {
-				_ = b.removeDestination(t, d.name.IsTemp()) // one that is in use stays
-			}
-		})
+		b.env.Soon(func() { b.removeMirror(name, d.name) }) // somebody may walk the destinations
+	}
+}
+
+// removeMirror removes the topic that mirrored a queue that is gone, unless it is subscribed to;
+// that of a temporary queue also from under consumers that are not durable.
+func (b *Broker) removeMirror(name, queue message.Destination) {
+	switch t := b.find(name); {
+	case t == nil || len(t.shares) > 0 || b.find(queue) != nil || b.stopping():
+	case t.commits > 0 || t.parkedCount() > 0 || t.usage.Used() > 0 && t.memory == nil:
+		b.env.After(time.Second, func() { b.removeMirror(name, queue) })
+	default:
+		_ = b.removeDestination(t, queue.IsTemp()) // one that is in use stays
 	}
 }
 
 // reachOf gives where a virtual destination's messages may stay, whatever selectors say.
 func (b *Broker) reachOf(d *destination) []virtual.Copy {
-	if f := d.fanOut; f.at != b.dests.changes {
-		f.copies, f.at = b.virtual.Reach(d.name), b.dests.changes
+	if f := d.fanOut; f.at != b.virtual.Version() {
+		f.copies, f.at = b.virtual.Reach(d.name), b.virtual.Version()
 	}
 	return d.fanOut.copies
 }
@@ -86,8 +94,11 @@ func (b *Broker) fansToStore(d *destination) bool {
 
 // tightest tells what room the sends of a class lack, and where.
 func (b *Broker) tightest(d *destination, k class) (*destination, message.Reason) {
-	if d.fanOut == nil || k > stored { // a transaction's sends are charged where they were sent
-		if reason := b.lacksAt(d, k); d.fanOut == nil || reason != "" {
+	if d.fanOut == nil {
+		return d, b.lacksAt(d, k)
+	}
+	if k&(transacted|ahead) != 0 { // these are charged where they were sent
+		if reason := b.lacksAt(d, k); reason != "" {
 			return d, reason
 		}
 	}
@@ -146,7 +157,8 @@ func (d *destination) selects(m *message.Message) bool {
 	return slices.ContainsFunc(d.nets, func(n *netSub) bool {
 		c, now := m.Clone(), n.b.env.Mono()
 		c.Destination = d.name
-		return n.verdict(d, c, 0, now, now).Reason != message.SelectorNoMatch
+		v := n.verdict(d, c, 0, now, now)
+		return v.Outcome == message.Deliver || v.Wake != message.WakeNever
 	})
 }
 
@@ -154,6 +166,15 @@ func (d *destination) selects(m *message.Message) bool {
 // Consumer.A.VirtualTopic.> is. Its consumer makes it.
 func (b *Broker) isWildQueue(name message.Destination) bool {
 	return name.IsPattern() && b.virtual.Feeder(name) != nil
+}
+
+// makeWildQueue does that for consumers behind a bridge.
+func (n *netSub) makeWildQueue() {
+	name := n.sub.Info.Destination
+	if s, ok := n.sub.Sink.(network.Namer); ok && n.b.isWildQueue(name) && s.Named() &&
+		n.rights.allowMaking(name) == nil {
+		n.b.destination(name)
+	}
 }
 
 // takes reports whether a consumer's pattern takes a destination. A wild queue is for those alone

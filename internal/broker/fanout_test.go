@@ -128,6 +128,54 @@ func TestDeadLettersAreForwardedToo(t *testing.T) {
 	}
 }
 
+func TestADeadLetterDoesNotGoRoundAVirtualGrave(t *testing.T) {
+	h := open(t, nil, func(o *Options) {
+		fanning(o)
+		o.Virtual.Composites[0].Name = queueNamed("ActiveMQ.DLQ")
+	})
+	g := h.connect("g", "g", "", nil)
+	id := g.consume("g", groupA)
+	g.produce("g", groupA, 1)
+	for i := range 2 {
+		g.ack(id, groupA, g.got[i], message.PoisonAck, message.TransactionID{})
+	}
+	h.has(groupA, 0)
+	h.has(groupB, 1)
+	if from := h.stored(groupB)[0].Message.OriginalDestination; from != groupA {
+		t.Errorf("it is said to have died in %s", from)
+	}
+}
+
+// only gives all rights to what overlaps a pattern, as a consumer's pattern is judged.
+type only string
+
+func (only) Groups(Right, message.Destination) []string { return nil }
+func (o only) May(_ *message.Principal, _ Right, d message.Destination) bool {
+	return policy.Overlap(queueNamed(string(o)), d)
+}
+
+func TestAWildQueueTakesTheRightToAllThatItStandsFor(t *testing.T) {
+	const group = "Consumer.A.VirtualTopic."
+	for _, c := range []struct {
+		right, consumed string
+		may             bool
+	}{
+		{"Public", "*", false}, {"*", ">", false}, {"*.>", ">", false},
+		{"*", "*", true}, {">", "*.X", true}, {">", ">", true},
+	} {
+		h := open(t, nil, func(o *Options) {
+			fanning(o)
+			o.Authenticator, o.Authorizer = anyone{}, only(group+c.right)
+		})
+		e := h.connect("g", "g", "u", nil).do(&message.ConsumerInfo{
+			ID:          message.ConsumerID{Connection: "g", Session: 1},
+			Destination: queueNamed(group + c.consumed)})
+		if (e == nil) != c.may {
+			t.Errorf("%+v: answered with %v", c, e)
+		}
+	}
+}
+
 func TestAMirrorGoesWithItsQueue(t *testing.T) {
 	h := open(t, nil, func(o *Options) { o.Virtual.Mirrors = []policy.Mirror{{Prefix: "M."}} })
 	g, mirror := h.connect("g", "g", "", nil), topicNamed("M."+queueQ.Name)

@@ -92,9 +92,7 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 		switch {
 		case m.IsAdvisory():
 		case m.IsPattern():
-			if !s.Static && b.isWildQueue(m) && n.rights.allowMaking(m) == nil {
-				b.destination(m)
-			}
+			n.makeWildQueue()
 			for _, d := range append([]*destination(nil), b.order...) {
 				if d.sub == nil && n.matches(m, d.name) {
 					n.attach(d)
@@ -174,6 +172,7 @@ func (b *Broker) joinNetworks(d *destination) {
 // Wake implements bridge.Local.
 func (b *Broker) Wake(id message.ConsumerID) {
 	if n := b.networks.subs[id]; n != nil {
+		n.makeWildQueue()
 		for _, cs := range n.slots {
 			cs.slot.Rescan()
 		}

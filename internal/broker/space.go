@@ -53,12 +53,12 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 		return proceed
 	}
 	d := b.wireDestination(a.wire)
-	b.tellFull(d, a)
 	k := b.class(d, a)
+	at, reason := b.tightest(d, k)
+	b.tellFull(at, a)
 	if k&ahead != 0 {
 		return b.awaitDisk(d, a, k)
 	}
-	at, reason := b.tightest(d, k)
 	if reason == "" {
 		// Behind those of its producer, and those that wait for the same room.
 		if behind := d.behind(a); behind != nil {

@@ -182,10 +182,10 @@ func (s *spool) again() {
 		return
 	}
 	s.next = 0
-	for _, at := range s.b.parked {
-		d, _ := s.b.tightest(at, 0)
-		d.spooled.next = 0
-		s.added(d)
+	for _, d := range s.b.parked {
+		at, _ := s.b.tightest(d, 0)
+		at.spooled.next = 0
+		s.added(at)
 	}
 }
 

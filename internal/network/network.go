@@ -71,6 +71,13 @@ type Closer interface {
 	Closed(reason string)
 }
 
+// Namer is what a Sink has, too, when it knows its consumers.
+type Namer interface {
+	// Named reports whether one of them named the subscription's very destination, which may else be
+	// what a connector's lists say, or leave of a pattern. It is woken when that begins.
+	Named() bool
+}
+
 // Remarker is what a Sink has, too, when it can tell more about a reason for which copies
 // wait for it, or are out to it: a sentence for an operator, "" for nothing. p is what the
 // destination's policy says.

@@ -74,6 +74,24 @@ func Covers(wide, narrow message.Destination) bool {
 		covers(strings.Split(wide.Name, "."), strings.Split(narrow.Name, "."))
 }
 
+// Extremes gives a short and a long name that a pattern takes, such that whatever pattern of a file
+// takes both covers it: for each wildcard they have what no XML text can.
+func Extremes(pattern message.Destination) []message.Destination {
+	const unnamed, deep = "\x00", 256
+	elems, more := strings.Split(pattern.Name, "."), 0
+	for len(elems) > 0 && elems[len(elems)-1] == ">" {
+		elems, more = elems[:len(elems)-1], deep
+	}
+	for i, e := range elems {
+		if e == "*" {
+			elems[i] = unnamed
+		}
+	}
+	short := strings.Join(elems, ".")
+	return []message.Destination{{Kind: pattern.Kind, Name: short},
+		{Kind: pattern.Kind, Name: short + strings.Repeat("."+unnamed, more)}}
+}
+
 // isRest is endsIn for elements.
 func isRest(elems []string) bool {
 	return len(elems) > 0 && !slices.ContainsFunc(elems, func(e string) bool { return e != ">" })

@@ -199,6 +199,7 @@ func (n *Node) Start() {
 		Persistent: !n.cfg.Volatile, Advisories: !n.cfg.NoAdvisories, Policies: n.cfg.Policies,
 		MemoryLimitBytes: n.cfg.MemoryLimit, StoreLimitBytes: n.cfg.StoreLimit,
 		PurgePeriod: n.cfg.PurgePeriod, AckLinger: broker.UsualAckLinger,
+		Virtual:  policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}},
 		NextDest: next, NextSequence: sequence, DoubtPatience: patience,
 		PeersSeen: seen, Observe: l.observe,
 		Authenticator: n,

@@ -62,6 +62,15 @@ func (t *Table) Remove(name message.Destination) {
 	}
 }
 
+// Version is above 0, and changes whenever what Reach gives may.
+func (t *Table) Version() uint64 {
+	n := uint64(1)
+	for _, r := range t.topics {
+		n += r.changes
+	}
+	return n
+}
+
 // Forwards reports whether a rule is about what is sent to a name.
 func (t *Table) Forwards(name message.Destination) bool {
 	return len(t.composites(name))+len(t.Mirrors(name)) > 0 ||

@@ -13,6 +13,7 @@ type topicRule struct {
 	policy.VirtualTopic
 	before, after []string                         // the elements of Prefix and Postfix
 	queues        map[string][]message.Destination // by topicOf, in the order of their making
+	changes       uint64                           // of queues
 }
 
 // anyTopic is topicOf for queues whose names are patterns.
@@ -27,8 +28,10 @@ func topic(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
+// covers reports whether a topic is virtual by the rule. One with a wildcard in its name is not:
+// its messages would pass for those of topics that their sender has no right to.
 func (r *topicRule) covers(name message.Destination) bool {
-	return policy.Matches(topic(r.Name), name)
+	return policy.Matches(topic(r.Name), name) && !name.IsPattern()
 }
 
 // around is the pattern of the queues of a topic.
@@ -81,6 +84,7 @@ func (r *topicRule) cutPostfix(name string) (string, bool) {
 func (r *topicRule) add(queue message.Destination) {
 	if of, ok := r.topicOf(queue); ok {
 		r.queues[of] = append(r.queues[of], queue)
+		r.changes++
 	}
 }
 
@@ -89,6 +93,7 @@ func (r *topicRule) remove(queue message.Destination) {
 	if !ok {
 		return
 	}
+	r.changes++
 	r.queues[of] = slices.DeleteFunc(r.queues[of], func(q message.Destination) bool {
 		return q == queue
 	})

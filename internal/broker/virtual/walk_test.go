@@ -44,6 +44,9 @@ func TestAVirtualTopicFeedsTheQueuesThatAreNamedAfterIt(t *testing.T) {
 		if got := send(table, "#V.x"); got != strings.TrimSpace(c.fed+" #V.x") {
 			t.Errorf("%+v: it comes to %s", c, got)
 		}
+		if got := send(table, "#V.*"); got != "#V.*" {
+			t.Errorf("%+v: what is sent to a pattern comes to %s", c, got)
+		}
 		for _, q := range queues {
 			table.Remove(name(q))
 		}
