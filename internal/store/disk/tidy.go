@@ -30,6 +30,24 @@ type tidier struct {
 	pause int   // looks that one waits which pebble does not ask for, as the last freed little
 
 	beside besides
+	misfit misfit
+}
+
+// misfit is the last compaction, if the disk had no room for it.
+type misfit struct {
+	pause      int   // looks that the next one waits; 0 when it had room
+	live, free int64 // bytes before it
+}
+
+// again gives the misfit that follows.
+func (m misfit) again(live, free int64) misfit {
+	return misfit{min(2*max(m.pause, tidyLooks), 32*tidyLooks), live, free}
+}
+
+// bars reports whether it is too early for another: each fills the disk while it lasts. Much less
+// to write, or much more room, ends the wait.
+func (m misfit) bars(looks int, live, free int64) bool {
+	return looks < m.pause && live >= m.live-m.live/tidyParts && free <= 2*m.free
 }
 
 // judge looks at what came of the last flush: messages that came and went since the one before are
@@ -95,7 +113,8 @@ func (s *Store) tidyUp(ctx context.Context) {
 	if s.fs.Suspects.Some() {
 		sure, garbage = false, 0 // a compaction of all would stay there
 	}
-	if sure || garbage-t.left > used/tidyParts {
+	worth := sure || garbage-t.left > used/tidyParts
+	if worth && !t.misfit.bars(t.since, t.live.Load(), s.space.Free()) {
 		s.compactAll(ctx)
 		t.left, t.since = s.garbage(), 0
 		if t.pause = min(2*t.pause+tidyLooks, 64*tidyLooks); s.usedBytes() < used/10*9 {
@@ -120,8 +139,17 @@ func (s *Store) compactAll(ctx context.Context) {
 	defer stop()
 	s.fs.Suspects.WhenStays(stop)
 	defer s.fs.Suspects.WhenStays(nil)
+	t := &s.tidier
+	next := t.misfit.again(t.live.Load(), s.space.Free())
 	err := s.db.Compact(waiting, []byte{0}, []byte{0xff}, false)
-	if err != nil && waiting.Err() == nil && !s.hasFailed() && !errors.Is(err, patient.ErrNoSpare) {
+	if errors.Is(err, patient.ErrNoSpare) {
+		t.misfit = next
+		s.seldom("the room of deleted messages is not free yet",
+			saying(patient.ErrNoSpare.Error()+"; consume messages or free the disk"))
+		return
+	}
+	t.misfit = misfit{}
+	if err != nil && waiting.Err() == nil && !s.hasFailed() {
 		s.warn("the room of deleted messages is not free yet: " + err.Error())
 	}
 }

@@ -166,3 +166,24 @@ func fill(b []byte, seed byte) {
 		b[i] = byte(x)
 	}
 }
+
+func TestACompactionWithoutRoomWaitsLongerEachTimeOrForAChange(t *testing.T) {
+	once := misfit{}.again(100, 10)
+	for _, c := range []struct {
+		last       misfit
+		looks      int
+		live, free int64
+		want       bool
+	}{
+		{misfit{}, 0, 100, 0, false},
+		{once, tidyLooks, 100, 10, true},
+		{once, 2 * tidyLooks, 100, 10, false},
+		{once.again(100, 10), 2 * tidyLooks, 100, 10, true},
+		{once, 1, 70, 10, false},
+		{once, 1, 100, 30, false},
+	} {
+		if got := c.last.bars(c.looks, c.live, c.free); got != c.want {
+			t.Errorf("%+v: barred is %v", c, got)
+		}
+	}
+}

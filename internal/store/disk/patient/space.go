@@ -41,7 +41,8 @@ type Space struct {
 	tidy chan struct{} // it is to be looked whether garbage can make room
 	// wanted is the room that the last put needed, if it was refused; else 0.
 	wanted  atomic.Int64
-	refused atomic.Bool // a put, since the last look
+	refused atomic.Bool  // a put, since the last look
+	lacked  atomic.Int64 // looks that wanted a flush, since a put was taken
 
 	mu      sync.Mutex
 	ballast int64 // bytes of the ballast file, 0 when there is none
@@ -110,6 +111,7 @@ func (s *Space) Refuses(size int64) bool {
 		return true
 	}
 	s.wanted.Store(0)
+	s.lacked.Store(0)
 	return false
 }
 
@@ -127,11 +129,13 @@ func (s *Space) Watch(used, logs func() int64, flush func(), damaged func() bool
 		free, need := s.look(), s.Needs()
 		switch {
 		case s.refused.Swap(false) && !s.opts.Volatile:
-			flush() // which also comes to the logs that wait to be written over
+			s.ration(flush)
 		case free > 2*need:
 			s.load()
 		case Full(free, need) && need > s.reserve+s.reserve/8:
-			flush()
+			s.ration(flush)
+		case Full(free, need) && !s.opts.Volatile && !Full(free, s.reserve/4):
+			s.ration(flush) // nobody puts to a full store, and a log that is not in use may be large
 		}
 		if s.Tight() || damaged() {
 			select {
@@ -144,6 +148,17 @@ func (s *Space) Watch(used, logs func() int64, flush func(), damaged func() bool
 		case <-s.stop:
 			return
 		}
+	}
+}
+
+// logsRound is how many flushes come to every log that waits to be written over.
+const logsRound = 6
+
+// ration flushes for one round of the logs, and then after waits that double: each flush lays a
+// table over the others, a full disk compacts none, and too many stop removals, too.
+func (s *Space) ration(flush func()) {
+	if n := s.lacked.Add(1); n <= logsRound || n&(n-1) == 0 {
+		flush()
 	}
 }
 

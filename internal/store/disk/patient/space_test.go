@@ -51,3 +51,31 @@ func TestALogThatIsTooLargeIsNotWrittenOver(t *testing.T) {
 		}
 	}
 }
+
+// Each flush lays a table over the others, and a full disk compacts none.
+func TestFlushesThatMakeNoRoomBecomeRare(t *testing.T) {
+	for name, c := range map[string]struct {
+		free      uint64
+		put, logs int64
+	}{"refused": {1000, 600, 0}, "large logs": {140, 0, 50}, "old logs": {90, 0, 0}} {
+		s := NewSpace(leaving{vfs.NewMem(), c.free}, Options{ReserveBytes: 100, Poll: time.Hour})
+		s.Halt()
+		logs := func() int64 { return c.logs }
+		flushesIn := func(looks int) (n int) {
+			for range looks {
+				if c.put > 0 {
+					s.Refuses(c.put)
+				}
+				s.Watch(logs, logs, func() { n++ }, func() bool { return false })
+			}
+			return n
+		}
+		if n := flushesIn(1000); n > 15 {
+			t.Errorf("%s: %d flushes", name, n)
+		}
+		s.Refuses(1)
+		if n := flushesIn(6); n != 6 {
+			t.Errorf("%s: %d of 6 flushes after a put was taken", name, n)
+		}
+	}
+}
