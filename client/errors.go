@@ -23,6 +23,9 @@ var (
 	ErrInDoubt = errors.New("commit in doubt")
 	// ErrRolledBack is a commit that could not be, and was rolled back.
 	ErrRolledBack = errors.New("transaction rolled back")
+	// ErrCommittedInPart is a commit that took place, but without some of the messages sent, which
+	// the broker could not read from its store. To repeat it would send the others twice.
+	ErrCommittedInPart = errors.New("transaction committed in part")
 	// ErrOwnHandler is a call by a handler that would wait for that handler: let it return first,
 	// or make the call on another goroutine.
 	ErrOwnHandler = errors.New("called by a handler that it would wait for")
@@ -55,9 +58,13 @@ func (e *BrokerError) Error() string {
 	return "broker: no such destination: " + e.Message
 }
 
-// Is finds ErrRolledBack in a broker's own word for it. ActiveMQ refuses even a local commit with
-// an XAException, whose text ends with its code: 100 is XA_RBROLLBACK.
+// Is finds ErrRolledBack and ErrCommittedInPart in a broker's own words for them. ActiveMQ refuses
+// even a local commit with an XAException, whose text ends with its code: 100 is XA_RBROLLBACK.
 func (e *BrokerError) Is(target error) bool {
+	if target == ErrCommittedInPart {
+		id, _, found := strings.Cut(e.Message, " is committed in part: ")
+		return found && strings.HasPrefix(id, "TX:")
+	}
 	return target == ErrRolledBack && (strings.HasSuffix(e.Message, "xaErrorCode:100") ||
 		strings.HasSuffix(e.Class, ".TransactionRolledBackException"))
 }

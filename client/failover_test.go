@@ -376,3 +376,30 @@ func waitPending(t *testing.T, c *Conn, n int) {
 		}
 	}
 }
+
+func TestWhatACommitInPartAcknowledgedDoesNotComeAgain(t *testing.T) {
+	b := newScript(t)
+	c, p := b.dialed(b.failover(""))
+	s := session(t, c, Transacted)
+	expect[*openwire.SessionInfo](p)
+	k, info := p.consume(s)
+	p.deliver(info, 1, 2)
+	must[*Message](t)(k.Receive(bound(t)))
+	err := during(t, func() error { return s.Commit(bound(t)) }, func() {
+		for {
+			x, is := p.read().(*openwire.TransactionInfo)
+			if is && x.Type == openwire.TransactionCommitOnePhase {
+				p.write(&openwire.ExceptionResponse{CorrelationID: x.CommandID,
+					Exception: &openwire.Throwable{Class: "javax.jms.JMSException",
+						Message: "TX:c:1 is committed in part: 1 message could not be read"}})
+				return
+			}
+		}
+	})
+	if !errors.Is(err, ErrCommittedInPart) || errors.Is(err, ErrRolledBack) {
+		t.Errorf("commit gives %v", err)
+	}
+	if m := must[*Message](t)(k.Receive(bound(t))); m.Redelivered() {
+		t.Error("what was acknowledged came again")
+	}
+}

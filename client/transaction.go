@@ -64,8 +64,9 @@ func (s *Session) beginLocked() error {
 // Commit makes the broker accept what the session sent and take away what it received since the
 // last Commit or Rollback. ErrInDoubt: the answer was lost. ErrRolledBack: after a failover the
 // messages received did not all come again, the broker ended a consumer that had received some
-// as slow, or a send or acknowledgement failed there; nothing of the transaction holds. Another
-// error means that the broker refused; the messages received are delivered again.
+// as slow, or a send or acknowledgement failed there; nothing of the transaction holds.
+// ErrCommittedInPart: it holds, but for some of what was sent. Another error means that the broker
+// refused; the messages received are delivered again.
 func (s *Session) Commit(ctx context.Context) error {
 	if s.mode != Transacted {
 		return fmt.Errorf("commit: the session's mode is %v", s.mode)
@@ -134,7 +135,7 @@ func (s *Session) commitLocked(ds []*delivery, results chan<- error) error {
 		}
 		var refused *BrokerError
 		switch {
-		case err == nil:
+		case err == nil, errors.Is(err, ErrCommittedInPart):
 			for _, d := range ds {
 				d.consumer.rememberLocked(d)
 			}

@@ -156,12 +156,13 @@ func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
 }
 
 // What was rolled back cannot come in; a commit whose answer was lost may have taken place.
-func TestOnlyACommitThatWasNotAnsweredMayHold(t *testing.T) {
+func TestOnlyACommitThatWasNotRefusedMayHold(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want bool
 	}{
 		{&client.BrokerError{Message: "no"}, false},
+		{&client.BrokerError{Message: "TX:c:1 is committed in part: x"}, true},
 		{fmt.Errorf("%w: x", client.ErrRolledBack), false},
 		{context.Canceled, false},
 		{fmt.Errorf("%w: %w", client.ErrInDoubt, context.Canceled), true},

@@ -371,6 +371,9 @@ func (r *refusals) soon() error {
 
 // mayHold reports whether a transaction whose commit failed may have been committed all the same.
 func mayHold(err error) bool {
+	if errors.Is(err, client.ErrCommittedInPart) {
+		return true
+	}
 	_, refused := errors.AsType[*client.BrokerError](err)
 	// A commit that was given up before it was sent is no ErrInDoubt.
 	given := errors.Is(err, context.Canceled) && !errors.Is(err, client.ErrInDoubt)
