@@ -193,8 +193,10 @@ type Broker struct {
 	begun uint64 // transactions ever
 
 	unstoredBytes int64       // the sum of those of all overflows
-	copiesBytes   int64       // likewise
+	claimedBytes  int64       // the sum of lastingBytes of all claims
 	overflows     []*overflow // whose commits are under way
+	turns         []turn      // in the order in which they came
+	turning       bool        // the first of them is let go on
 
 	subscriptions map[subscriptionKey]*subscription
 	durables      durables

@@ -16,7 +16,8 @@ type committing struct {
 	copy *queue.Copy
 }
 
-// commit lets an open transaction take effect. It waits for sends that wait for space.
+// commit lets an open transaction take effect. It waits for sends that are parked or being written
+// ahead, and for its turn.
 func (tx *transaction) commit(done func(error)) {
 	again := func(err error) {
 		if err != nil {
@@ -33,9 +34,8 @@ func (tx *transaction) commit(done func(error)) {
 		done(tx.spoiled())
 		return
 	}
-	if tx.b.crowds(tx.sends) {
+	if tx.awaitsTurn(tx.sends, tx.goOn) {
 		tx.then = again
-		tx.b.journal.whenAllDurable(tx.goOn)
 		return
 	}
 	tx.forget()
@@ -95,8 +95,10 @@ func (tx *transaction) enact(sends []*arrival, done func()) {
 	})
 }
 
-// release gives back what the sends are charged; when they are enqueued their copies are.
+// release gives back what the sends are charged and claim; when they are enqueued their copies
+// count.
 func (tx *transaction) release() {
+	tx.b.setClaim(&tx.claim, claim{})
 	for _, a := range tx.sends {
 		a.release()
 	}

@@ -1,19 +1,66 @@
 package broker
 
+import (
+	"slices"
+
+	"hopwire/internal/message"
+)
+
 // What the store has no room for is tried again as a whole, and nobody can consume what a commit
 // holds. So commits that fit one by one must not meet in a batch that never fits: on a disk that is
 // nearly full they take turns.
 
-// crowds reports whether the commit of sends has to wait until what is on its way is durable.
-func (b *Broker) crowds(sends []*arrival) bool {
-	if b.journal.undurable < pieceBytes {
-		return false
+// turn is a commit, or a piece of one, that waits until what is on its way is durable. Sends that
+// are stored wait behind it, or it might never be.
+type turn struct {
+	tx    *transaction
+	bytes int64 // that it stores
+	run   func()
+}
+
+// awaitsTurn reports whether the commit of sends has to wait; again runs when it need not any more.
+func (tx *transaction) awaitsTurn(sends []*arrival, again func()) bool {
+	b := tx.b
+	if i := slices.IndexFunc(b.turns, tx.owns); i >= 0 {
+		b.turns[i].run = again
+		return i > 0 || !b.turning
 	}
 	var bytes int64
 	for _, a := range sends {
 		bytes += a.records() * a.m.Size()
 	}
-	return bytes > 0 && b.diskLacks(bytes)
+	if bytes == 0 || len(b.turns) == 0 && !b.crowds(bytes) {
+		return false
+	}
+	if len(b.turns) == 0 {
+		b.tell(Event{Kind: SendParked, Reason: message.StoreFull, Text: "the disk is nearly full:" +
+			" commits take turns, and sends wait behind them; consume messages or free the disk"})
+	}
+	b.counts.Reasons[message.StoreFull]++
+	b.turns = append(b.turns, turn{tx, bytes, again})
+	return true
+}
+
+func (tx *transaction) owns(t turn) bool { return t.tx == tx }
+
+func (tx *transaction) leaveTurns() { tx.b.turns = slices.DeleteFunc(tx.b.turns, tx.owns) }
+
+// takeTurns lets the commits go on, in their order, that nothing is in the way of any more.
+func (b *Broker) takeTurns() {
+	b.turning = true
+	for len(b.turns) > 0 && !b.crowds(b.turns[0].bytes) {
+		t := b.turns[0]
+		t.run()
+		t.tx.leaveTurns()
+	}
+	b.turning = false
+}
+
+// crowds reports whether so many bytes must not join what is on its way. A batch that is smaller
+// than a piece is left to the store's reserve.
+func (b *Broker) crowds(bytes int64) bool {
+	way := b.journal.undurable
+	return way > 0 && way+bytes >= pieceBytes && b.diskLacks(bytes)
 }
 
 // records is how often a send is stored: once for each member of a composite that stores it.
@@ -28,37 +75,4 @@ func (a *arrival) records() (n int64) {
 		}
 	}
 	return n
-}
-
-// commitBytes is what diskLacks is asked for with one more send written ahead.
-func (a *arrival) commitBytes() int64 {
-	b, tx, size := a.b, a.tx, a.m.Size()
-	unwritten, records := tx.bytes, max(1, a.records())
-	if o := tx.overflow; o != nil {
-		unwritten += o.bytes
-		records = max(records, o.records)
-	}
-	twice := max(pieceBytes, size) // what is written again before its first record goes
-	if tx.branch != nil {
-		twice = max(twice, tx.bytes)
-	}
-	// What comes in other batches is not in a log at the same time, and so takes half the room.
-	others := b.openBytes - unwritten + b.copiesBytes
-	return records*(unwritten+size+twice) + others/2
-}
-
-// expectCopies counts what the commit stores of a send beyond the one record that it has before.
-func (o *overflow) expectCopies(a *arrival) {
-	n := a.records()
-	bytes := max(0, n-1) * a.m.Size()
-	o.records = max(o.records, n)
-	o.copiesBytes += bytes
-	o.b.copiesBytes += bytes
-}
-
-// expectNothing gives back the room that was kept for the commit.
-func (o *overflow) expectNothing() {
-	o.expect(-o.unstoredBytes)
-	o.b.copiesBytes -= o.copiesBytes
-	o.copiesBytes = 0
 }

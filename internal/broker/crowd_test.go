@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -62,8 +63,8 @@ func (h *house) commitAtOnce(all []large) {
 			h.t.Errorf("%s is answered with %s", l.tx, got)
 		}
 	}
-	if h.b.copiesBytes != 0 {
-		h.t.Errorf("%d bytes are still expected on the disk", h.b.copiesBytes)
+	if h.b.claimedBytes != 0 {
+		h.t.Errorf("%d bytes are still expected on the disk", h.b.claimedBytes)
 	}
 }
 
@@ -77,6 +78,7 @@ func TestWhatTransactionsWereLetSendHasRoomToCommit(t *testing.T) {
 		"large ones": {6, "q", 100},
 		"composite":  {1, "q,r,s", 400},
 		"composites": {2, "q,r", 200},
+		"wide":       {1, wide(20).Name, 28},
 	} {
 		for _, xa := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, " ", xa), func(t *testing.T) {
@@ -124,4 +126,75 @@ func TestABatchThatIsTooLargeIsNotTriedWithoutPause(t *testing.T) {
 	if h.pass(retryMost); l.outcome(l.number, nil) != "ok" {
 		t.Errorf("with room it is answered with %s", l.outcome(l.number, nil))
 	}
+}
+
+// wide is a composite of so many queues.
+func wide(members int) message.Destination {
+	name := "q"
+	for i := 1; i < members; i++ {
+		name += fmt.Sprint(",q", i)
+	}
+	return queueNamed(name)
+}
+
+// sender has an open transaction with so many sends of largeBody.
+func (h *house) sender(id string, d message.Destination, sends int64) large {
+	g := h.connect(id, id, "", nil)
+	l := large{g, g.begin(id, 1)}
+	for n := range sends {
+		m := l.mail(id, d, n+1)
+		m.Content, m.Transaction = largeBody, l.tx
+		l.do(m)
+	}
+	return l
+}
+
+func TestCommitsThatFitOneByOneDoNotMeet(t *testing.T) {
+	h := open(t, nil, nil)
+	all := []large{h.sender("a", queueQ, 15), h.sender("b", queueQ, 31)}
+	h.smallDisk(21 << 20)
+	h.commitAtOnce(all)
+}
+
+func TestNothingThatIsStoredPassesACommitThatWaitsItsTurn(t *testing.T) {
+	h := open(t, nil, nil)
+	all := []large{h.sender("a", queueQ, 30), h.sender("b", queueQ, 30), h.sender("c", queueQ, 1)}
+	p := h.connect("p", "p", "", nil)
+	plain := p.mail("p", queueQ, 1)
+	h.smallDisk(26 << 20)
+	for _, l := range all {
+		l.askCommit()
+	}
+	p.hand(plain)
+	if n := h.b.find(queueQ).stored; n != 30 {
+		t.Errorf("%d are on their way, want the 30 of the first", n)
+	}
+	if !slices.ContainsFunc(h.events, func(e Event) bool {
+		return e.Kind == SendParked && e.Dest.IsZero() && e.Reason == message.StoreFull
+	}) {
+		t.Error("the wait is not told")
+	}
+	if h.turn(); h.b.find(queueQ).stored != 62 {
+		t.Errorf("%d of 62 are there", h.b.find(queueQ).stored)
+	}
+}
+
+func TestOneWideSendDoesNotMakeAllOthersWide(t *testing.T) {
+	h := open(t, nil, nil)
+	h.smallDisk(128 << 20)
+	l := h.sender("g", wide(50), 1)
+	l.pour(queueQ, 2, largeCount)
+	h.commitAtOnce([]large{l})
+}
+
+func TestWhatIsNotStoredClaimsNoRoomOnTheDisk(t *testing.T) {
+	h := open(t, nil, nil)
+	h.smallDisk(80 << 20)
+	h.sender("t", message.Destination{Kind: message.Topic, Name: "t"}, 200)
+	l := h.sender("g", queueQ, 0)
+	for n := range int64(largeCount) {
+		l.pour(queueQ, n+1, n+1)
+		h.turn()
+	}
+	h.commitAtOnce([]large{l})
 }

@@ -16,7 +16,7 @@ const (
 	DestinationInactive // nobody used it for so long that it was removed
 	MessageDropped      // Reason says why, Text names the message
 	MessageDead         // to a dead letter queue
-	SendParked          // the first send that waits for space on a destination
+	SendParked          // the first send that waits for space on a destination, or commit for its turn
 	SendRefused         // Reason says why
 	StoreTrouble        // the store refuses or fails
 	DuplicateKnown      // a resend was recognised

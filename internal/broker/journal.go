@@ -427,6 +427,7 @@ func (j *journal) committed(p *part) {
 	for _, w := range p.waits {
 		w.f()
 	}
+	j.b.takeTurns()
 	j.b.evictAgain()
 	j.b.relieve()
 }

@@ -90,7 +90,6 @@ func (b *Broker) awaitReceipts(d *destination, a *arrival) outcome {
 	}
 	if a.conn != nil {
 		a.conn.parkedBytes += a.wait.size
-		a.conn.pace()
 	}
 	b.load(d, waiter{send: a, run: func() {
 		b.endLoad(a)
@@ -99,6 +98,9 @@ func (b *Broker) awaitReceipts(d *destination, a *arrival) outcome {
 		}
 		b.run(a)
 	}})
+	if a.conn != nil {
+		a.conn.pace() // which looks for it in the list
+	}
 	return parkedHere
 }
 

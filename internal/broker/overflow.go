@@ -24,12 +24,12 @@ type overflow struct {
 	count   int64        // of all its sends
 	next    []*arrival   // that go into the next piece
 	bytes   int64        // of next
+	claim   claim        // of next
 	pieces  []*transaction
 	writing int // pieces that are not durable
 
 	unstoredBytes int64                        // of sends that the commit leaves in memory
-	copiesBytes   int64                        // that the commit adds for members of composites
-	records       int64                        // the most that one send becomes
+	passingBytes  int64                        // the most of the claims of its pieces
 	logged        map[message.Destination]bool // topics that stored what was sent to them
 
 	seal    *transaction
@@ -62,9 +62,6 @@ func (tx *transaction) beginOverflow() {
 	if tx.overflow == nil {
 		tx.overflow = &overflow{b: tx.b, id: tx.b.nextDest, logged: map[message.Destination]bool{}}
 		tx.b.nextDest++
-		for _, a := range tx.sends {
-			tx.overflow.expectCopies(a)
-		}
 	}
 }
 
@@ -74,7 +71,7 @@ func (tx *transaction) takeAhead(a *arrival) {
 	o := tx.overflow
 	o.next = append(o.next, a)
 	o.count++
-	o.expectCopies(a)
+	o.b.setClaim(&o.claim, o.claim.with(a))
 	if d := a.charged; !o.b.isStored(d, a.m) {
 		o.expect(a.m.Size())
 	} else if d.queue == nil {
@@ -100,6 +97,8 @@ func (tx *transaction) writeAhead() {
 	j.apart(func() {
 		p := o.put(int64(len(o.pieces)+1), o.next)
 		o.pieces = append(o.pieces, p)
+		o.b.setClaim(&p.claim, o.claim.asWritten())
+		o.passingBytes = max(o.passingBytes, p.claim.passingBytes())
 		p.branch.unit = j.open
 		o.writing++
 		j.onItsWay(j.open, o.bytes)
@@ -130,6 +129,7 @@ func (o *overflow) release() {
 		a.release()
 	}
 	o.next, o.bytes = nil, 0
+	o.b.setClaim(&o.claim, claim{})
 }
 
 // len is how many sends it has taken.
@@ -151,6 +151,7 @@ func (o *overflow) drop() {
 	}
 	o.release()
 	for _, p := range o.pieces {
+		p.release()
 		if u := p.branch.unit; u != nil && u.place != handedOver {
 			o.b.journal.withdraw(u)
 		} else {
@@ -158,7 +159,7 @@ func (o *overflow) drop() {
 		}
 	}
 	o.pieces = nil
-	o.expectNothing()
+	o.expect(-o.unstoredBytes)
 }
 
 // overflowOf gives the id of the overflow that a header is a piece or the seal of; 0 is none.

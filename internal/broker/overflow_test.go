@@ -85,8 +85,9 @@ func (h *house) tookEffect(sent int) bool {
 	if err := h.balance(); err != nil || h.b.openBytes != 0 || len(h.b.overflows) != 0 {
 		h.t.Errorf("%v; %d bytes are open, %d overflows", err, h.b.openBytes, len(h.b.overflows))
 	}
-	if h.b.unstoredBytes != 0 {
-		h.t.Errorf("%d bytes are still expected in memory", h.b.unstoredBytes)
+	if h.b.unstoredBytes != 0 || h.b.claimedBytes != 0 {
+		h.t.Errorf("%d bytes are still expected in memory, %d on the disk", h.b.unstoredBytes,
+			h.b.claimedBytes)
 	}
 	return taken
 }
@@ -274,5 +275,16 @@ func TestALargeTransactionIsHeldWhileNumbersAreReadUnlessThatFails(t *testing.T)
 		if h.turn(); l.held {
 			t.Errorf("with %d failures it stays held", failures)
 		}
+	}
+}
+
+func TestTheFirstSendThatWaitsForNumbersMayHoldItsClient(t *testing.T) {
+	g := open(t, nil, nil).tolerant("g", false)
+	tx := g.begin("g", 1)
+	g.sendTx(tx, queueNamed("other"), 1)
+	m := g.mail("g", queueQ, 2)
+	m.Content, m.Transaction = make([]byte, congestedBytes), tx
+	if g.Handle(m); !g.held {
+		t.Error("it is read on")
 	}
 }

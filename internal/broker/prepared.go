@@ -39,9 +39,9 @@ func (tx *transaction) conclude(commit bool, done func(error)) {
 		done(err)
 		x.goOn()
 	}
-	x.reading = true
+	x.loading = true
 	tx.readBack(func(sends []*arrival, err error) {
-		x.reading = false
+		x.loading = false
 		switch {
 		case err != nil:
 			stays(err)
@@ -59,23 +59,23 @@ func (tx *transaction) enactRead(sends []*arrival, over func(), stays func(error
 	x, b := tx.branch, tx.b
 	again := func() { tx.enactRead(sends, over, stays) }
 	quit := func() {
-		x.reading = false
+		x.loading = false
 		stays(message.Errorf(message.Unavailable, "the broker stops, and %s stays prepared", tx.id))
 	}
-	if x.reading = !b.haveNumbers(sends, waiter{run: again, quit: quit}); x.reading {
+	x.loading = !b.haveNumbers(sends, waiter{run: again, quit: quit})
+	if x.loading {
 		return
 	}
-	if b.crowds(sends) {
-		b.journal.whenAllDurable(func() {
-			if b.stopping() { // which does not wait for room, so that nobody might hear of the commit
-				quit()
-				return
-			}
-			again()
-		})
-		return
+	inTurn := func() {
+		if b.stopping() { // which does not wait for room, so that nobody might hear of the commit
+			quit()
+			return
+		}
+		again()
 	}
-	tx.enact(slices.Concat(sends, tx.sends), over)
+	if !tx.awaitsTurn(sends, inTurn) {
+		tx.enact(slices.Concat(sends, tx.sends), over)
+	}
 }
 
 // readBack gives what is stored of the sends of a branch.
@@ -108,20 +108,21 @@ func (b *Broker) Decide(xid string, commit bool, by string, done func(error)) {
 	}
 }
 
-// impose decides about a branch without its transaction manager.
+// impose decides about a branch without its transaction manager, and tells it unless it is refused.
 func (b *Broker) impose(tx *transaction, commit bool, by string, done func(error)) {
-	if commit && tx.branch.lost > 0 {
-		done(tx.incomplete())
-		return
-	}
 	how := "rolled back"
 	if commit {
 		how = "committed"
 	}
-	b.tell(Event{Kind: BranchImposed, Count: 1, By: by, Text: tx.id.String() + " is " + how +
-		" without its transaction manager; it " + tx.holding()})
+	imposed := Event{Kind: BranchImposed, Count: 1, By: by, Text: tx.id.String() + " is " + how +
+		" without its transaction manager; it " + tx.holding()}
 	tx.by = nil
-	tx.conclude(commit, done)
+	tx.conclude(commit, func(err error) {
+		if err == nil || tx.branch.partial != nil {
+			b.tell(imposed)
+		}
+		done(err)
+	})
 }
 
 // imposeAll decides about all branches that were prepared before the broker's start.

@@ -27,7 +27,7 @@ func (o *overflow) goOn() {
 			o.seal.branch.drop(b)
 		}
 		drop(&b.overflows, o)
-		o.expectNothing()
+		o.expect(-o.unstoredBytes)
 		o.answer()
 	case b.stopping():
 		o.answerEarly()
@@ -40,6 +40,7 @@ func (o *overflow) goOn() {
 				o.missing += p.branch.stored - int64(len(sends))
 				o.deliver(p, sends)
 			case message.KindOf(err) == message.Corrupt: // it was told
+				p.release()
 				o.damaged = true
 				o.missing += p.branch.stored
 				o.goOn()
@@ -72,8 +73,7 @@ func (o *overflow) deliver(p *transaction, sends []*arrival) {
 			return
 		}
 	}
-	if b.crowds(sends) {
-		b.journal.whenAllDurable(again)
+	if p.awaitsTurn(sends, again) {
 		return
 	}
 	if restored := p.branch.again == nil; restored {
@@ -143,6 +143,7 @@ func (o *overflow) answer() {
 }
 
 // partial is the error of a commit that took effect without some of its messages; else nil.
+// Package client knows it by its first words.
 func (tx *transaction) partial() error {
 	if tx.overflow == nil || tx.overflow.missing == 0 {
 		return nil

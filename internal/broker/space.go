@@ -127,10 +127,12 @@ func (a *arrival) overdraw(reason message.Reason) outcome {
 // sealed it cannot be refused.
 func (a *arrival) commitLacks(d *destination) message.Reason {
 	b, unstored := a.b, a.m.Size()
+	var next claim
 	if o := a.tx.overflow; o != nil {
+		next = o.claim
 		unstored += o.unstoredBytes
 	}
-	if b.storeLacks(d) || b.diskLacks(a.commitBytes()) {
+	if b.storeLacks(d) || a.overclaims(next) {
 		return message.StoreFull
 	}
 	if b.isStored(d, a.m) || unstored <= transactionBytes {
@@ -195,7 +197,7 @@ func (b *Broker) lacksAt(d *destination, k class) message.Reason {
 		return b.lacksAhead(d)
 	}
 	if k&stored != 0 {
-		if b.storeLacks(d) {
+		if b.storeLacks(d) || len(b.turns) > 0 {
 			return message.StoreFull
 		}
 		// Stored copies leave memory when they are durable; only what is on its way counts.

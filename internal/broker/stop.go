@@ -149,7 +149,7 @@ func (c *Connection) finish() {
 	}
 	for tx := range c.branches {
 		if tx.by == c {
-			tx.then = nil // it waits for what others sent
+			tx.then = nil // it waits for what others sent, for its pieces or for its turn
 		}
 	}
 	for _, tx := range c.openTransactions() {

@@ -32,6 +32,7 @@ type transaction struct {
 	branch *branch
 	sends  []*arrival
 	bytes  int64      // of sends
+	claim  claim      // of sends, also when they have left memory
 	parked []*arrival // sends that wait for space
 	taking bool       // keep is at those that waited: nothing goes on before it is through
 	acks   []*consumer
@@ -39,7 +40,8 @@ type transaction struct {
 	begun  begun
 	// broken is the first error of a send nobody waited for; the transaction can only roll back.
 	broken error
-	// then is the commit or prepare, waiting for parked sends; with an error it is not to be.
+	// then is the commit or prepare, waiting for parked sends, for pieces or for its turn; with an
+	// error it is not to be.
 	then       func(error)
 	committing bool
 	overflow   *overflow // what was sent behind sends
@@ -149,6 +151,9 @@ func (c *Connection) sendIn(a *arrival) {
 // keep is the last step of a send in a transaction until that commits. What else of the transaction
 // waits for space need not wait any longer.
 func (b *Broker) keep(a *arrival) outcome {
+	if a.testCopies() != proceed {
+		return finished
+	}
 	tx := a.tx
 	tx.take(a)
 	waiting := tx.parked
@@ -163,7 +168,7 @@ func (b *Broker) keep(a *arrival) outcome {
 		}
 		reason := p.reason()
 		p.wait.dest.unpark(p)
-		if p.overdraw(reason) == proceed {
+		if p.overdraw(reason) == proceed && p.testCopies() == proceed {
 			tx.take(p)
 		}
 	}
@@ -184,6 +189,7 @@ func (tx *transaction) take(a *arrival) {
 	} else {
 		tx.sends = append(tx.sends, a)
 		tx.bytes += a.m.Size()
+		a.b.setClaim(&tx.claim, tx.claim.with(a))
 	}
 	a.answer(nil)
 }
@@ -210,7 +216,7 @@ func (tx *transaction) without(a *arrival, err error, spoils bool) {
 	tx.goOn()
 }
 
-// goOn commits when that was asked for and no send waits any more.
+// goOn tries the commit or prepare that waits again, when no send is parked or being written ahead.
 func (tx *transaction) goOn() {
 	if then := tx.then; then != nil && len(tx.parked) == 0 && !tx.taking && !tx.overflow.writes() {
 		tx.then = nil
@@ -309,6 +315,7 @@ func (tx *transaction) undo() {
 		}
 	}
 	tx.release()
+	tx.leaveTurns()
 	tx.overflow.drop()
 	then := tx.then
 	tx.sends, tx.acks, tx.parked, tx.then = nil, nil, nil, nil

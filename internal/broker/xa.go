@@ -60,8 +60,8 @@ type branch struct {
 	unit    *unit                         // of the prepare, while it is on its way
 	voted   func(error)                   // hears of it
 	dest    store.DestID                  // that keeps what was sent; 0 when nothing is stored
-	stored  int64                         // messages in it, with those that are
-	lost    int64                         // to a repair, or make no sense
+	stored  int64                         // messages in it, the lost ones included
+	lost    int64                         // to a repair; or undecodable, which is not stored
 	since   int64                         // when it was prepared; Wall
 	acked   int                           // acknowledgements
 	refs    []store.AckRef                // those of before the broker's start
@@ -74,7 +74,7 @@ type branch struct {
 	partial error                         // of a commit that took effect in part
 	resent  bool                          // by a client that failed over, and may have committed it
 	commit  bool                          // it is ending so
-	reading bool                          // and what it sent is being read
+	loading bool                          // and waits for a read: of its sends, or of numbers
 }
 
 type branchState uint8
@@ -137,7 +137,7 @@ func (c *Connection) ends(tx *transaction) {
 // concludes reports whether the connection waits for the outcome of a branch that is being read.
 func (c *Connection) concludes() bool {
 	for tx := range c.branches {
-		if tx.branch.reading && (tx.by == c || tx.branch.defersOf(c)) {
+		if tx.branch.loading && (tx.by == c || tx.branch.defersOf(c)) {
 			return true
 		}
 	}
@@ -437,6 +437,7 @@ func (tx *transaction) voteCommit() {
 		}
 	}
 	tx.sends = rest
+	b.setClaim(&tx.claim, tx.claim.asWritten())
 	b.relieve()
 	x.voted(nil)
 	x.goOn()
