@@ -13,7 +13,8 @@
 //   - the prefix "convert_string_expressions:" makes comparisons of numbers with strings convert;
 //   - functions REGEX, INLIST, MAKELIST, SPLIT and REPLACE extend JMS; their patterns are RE2, so
 //     back-references and look-around are refused when the selector is read. What they and + make
-//     is limited (MaxMadeBytes, MaxMatches), as are patterns that a message brings.
+//     is limited (MaxMadeBytes, MaxMatches), as are patterns that a message brings;
+//   - XPATH 'x' tests the XML in a Body, within the limits of package xpath; XQUERY 'x' is False.
 //
 // Header identifiers (JMSDestination, JMSReplyTo, JMSType, JMSDeliveryMode, JMSPriority,
 // JMSMessageID, JMSTimestamp, JMSCorrelationID, JMSExpiration, JMSRedelivered, JMSXDeliveryCount,

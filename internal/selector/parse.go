@@ -24,13 +24,13 @@ type parser struct {
 	tok      token
 	depth    int
 	convert  bool // numbers and strings compare after conversion
-	xpath    XPath
+	body     bool // a clause reads the body
 	ids      []string
 	warnings []string
 }
 
-func newParser(text string, xpath XPath) *parser {
-	p := &parser{text: text, xpath: xpath}
+func newParser(text string) *parser {
+	p := &parser{text: text}
 	body := text
 	if rest, ok := strings.CutPrefix(body, convertPrefix); ok {
 		p.convert, body = true, rest

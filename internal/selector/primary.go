@@ -1,6 +1,12 @@
 package selector
 
-import "math/big"
+import (
+	"errors"
+	"fmt"
+	"math/big"
+
+	"hopwire/internal/selector/xpath"
+)
 
 // unary parses the unary operators, which bind tighter than any binary one, and primaries.
 func (p *parser) unary() (node, error) {
@@ -63,14 +69,16 @@ func (p *parser) query(op token) (node, error) {
 		p.warnings = append(p.warnings, "XQUERY is never true: no broker evaluates it")
 		return &literal{false}, nil
 	}
-	if p.xpath == nil {
-		return nil, p.fail(op.pos, "XPATH is not supported: select on a property instead")
+	compiled, err := xpath.Compile(expr)
+	if errors.Is(err, xpath.ErrMalformed) { // which ActiveMQ accepts
+		p.warnings = append(p.warnings, fmt.Sprintf("XPATH %.*q is never true: %v", maxQuoted, expr, err))
+		return &literal{false}, nil
 	}
-	test, err := p.xpath(expr)
 	if err != nil {
-		return nil, p.fail(op.end, "XPATH: %v", err)
+		return nil, p.fail(op.pos, "XPATH: %v", err)
 	}
-	return &xpathTest{test}, nil
+	p.body = true
+	return &xpathTest{expr: compiled}, nil
 }
 
 // primary parses a literal, an identifier, a function call or a parenthesised expression.

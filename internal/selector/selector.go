@@ -56,9 +56,6 @@ type Fields interface {
 	Field(name string) any
 }
 
-// XPath compiles the expression of an XPATH clause into a test of a message's body.
-type XPath func(expr string) (func(m Fields) (bool, error), error)
-
 // Selector is a parsed selector, safe for concurrent use.
 type Selector struct {
 	text     string
@@ -88,13 +85,8 @@ func (e *SyntaxError) Error() string {
 }
 
 // Parse reads a selector. An empty or blank text is no selector: it returns nil and no error
-// (JMS 1.1, 3.8.1.1). Every error is a *SyntaxError. XPATH clauses are refused; see ParseXPath.
+// (JMS 1.1, 3.8.1.1). Every error is a *SyntaxError.
 func Parse(text string) (*Selector, error) {
-	return ParseXPath(text, nil)
-}
-
-// ParseXPath is Parse for callers that can evaluate XPATH clauses over a message's body.
-func ParseXPath(text string, xpath XPath) (*Selector, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
@@ -102,10 +94,13 @@ func ParseXPath(text string, xpath XPath) (*Selector, error) {
 		return nil, &SyntaxError{Text: text, Pos: MaxTextBytes + 1,
 			Msg: fmt.Sprintf("longer than %d bytes", MaxTextBytes)}
 	}
-	p := newParser(text, xpath)
+	p := newParser(text)
 	root, err := p.selector()
 	if err != nil {
 		return nil, err
+	}
+	if p.body {
+		root = &opening{root}
 	}
 	slices.Sort(p.ids)
 	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings}, nil

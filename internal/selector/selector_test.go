@@ -82,8 +82,6 @@ var divergences = map[string]string{
 	"REGEX('(', s)": "invalid",
 	// Conversion works on either side.
 	"convert_string_expressions:t = 'true'": "true",
-	// XPATH needs a caller that can evaluate it.
-	"XPATH 'x'": "invalid",
 }
 
 func outcome(text string, m Fields) string {
@@ -187,8 +185,8 @@ func TestErrorsNamePositionAndRemedy(t *testing.T) {
 			`in "s > 'a'"`},
 		{"regex('a', b)", `invalid selector at position 1: no function "regex": did you mean REGEX?, ` +
 			`in "regex('a', b)"`},
-		{"XPATH '//a'", `invalid selector at position 1: XPATH is not supported: select on a property ` +
-			`instead, in "XPATH '//a'"`},
+		{"XPATH 'id(1)'", `invalid selector at position 1: XPATH: "id" is not supported, ` +
+			`in "XPATH 'id(1)'"`},
 		{"convert_string_expressions:i ==1", `invalid selector at position 30: no operator "==": ` +
 			`equality is "=", in "convert_string_expressions:i ==1"`},
 	}
@@ -268,19 +266,6 @@ func TestIdentifiersListEachNameOnce(t *testing.T) {
 	}
 	if !s.Reads("JMSXUserID") || s.Reads("REGEX") {
 		t.Error("Reads disagrees with Identifiers")
-	}
-}
-
-func TestXPathIsAskedOfTheCaller(t *testing.T) {
-	compile := func(expr string) (func(Fields) (bool, error), error) {
-		return func(m Fields) (bool, error) { return m.Field("body") == expr, nil }, nil
-	}
-	s, err := ParseXPath("XPATH '//a' OR i = 1", compile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !s.Matches(fields{"body": "//a"}) || s.Matches(fields{"body": "//b", "i": int32(2)}) {
-		t.Error("the result is not that of the caller's test")
 	}
 }
 

@@ -225,14 +225,6 @@ func (n *like) eval(m Fields) (any, error) {
 	return (ok && matchLike(n.pattern, s)) != n.negate, nil
 }
 
-type xpathTest struct {
-	test func(Fields) (bool, error)
-}
-
-func (*xpathTest) isBoolean() bool { return true }
-
-func (n *xpathTest) eval(m Fields) (any, error) { return n.test(m) }
-
 // negative is the unary minus; a value that is not a number becomes Unknown.
 type negative struct{ arg node }
 

@@ -24,7 +24,7 @@ var imports = map[string][]string{
 	"internal/address":    {},
 	"internal/rungroup":   {},
 	"internal/properties": {},
-	"internal/selector":   {"internal/message"},
+	"internal/selector":   {"internal/message", "internal/selector/xpath"},
 	"internal/loop":       {"internal/message"},
 	"internal/policy":     {"internal/message"},
 	"internal/store":      {"internal/message", "internal/rungroup"},
@@ -37,6 +37,8 @@ var imports = map[string][]string{
 	"internal/tidy":     {},
 	"internal/plural":   {},
 	"internal/terminal": {},
+
+	"internal/selector/xpath": {},
 
 	"internal/broker/...": {
 		"internal/message", "internal/selector", "internal/policy", "internal/loop",

@@ -53,6 +53,7 @@ var better = map[string]string{
 	"a composite is sent to several topics of one consumer": "all come",
 	"composites have parts that are not there": "" +
 		"a send to no destination at all is refused, and not lost without a word",
+	"XPATH reads bytes messages":         "as texts; ActiveMQ selects none",
 	"a temporary destination is deleted": "only its own connection may do so",
 	"a slow consumer of a queue is aborted": "" +
 		"one that is full while more waits is slow; ActiveMQ finds topics' alone",

@@ -1,0 +1,230 @@
+package xpath
+
+import (
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/antchfx/xpath"
+)
+
+// none is the index of a child or sibling that is not there: the root is neither.
+const none = 0
+
+type node struct {
+	kind                                xpath.NodeType
+	prefix, local, namespace, value     string
+	parent, first, last, previous, next int32
+	from, to                            int // value = all text[from:to], but for attributes
+}
+
+// Document is a tree with the steps spent on it. It is for one goroutine.
+type Document struct {
+	nodes        []node // in document order: the root first, attributes right behind their element
+	steps        int64
+	longestBytes int64 // of the texts handed out
+}
+
+// builder makes the tree, and checks the rules of XML that encoding/xml leaves to its caller.
+type builder struct {
+	nodes      []node
+	text       []byte
+	at         int32               // the open element
+	namespaces map[string][]string // by prefix, the innermost last
+	declared   [][]string          // the prefixes that each open element binds
+}
+
+// Read reads a document from characters, so an encoding that it declares says nothing.
+func Read(text string) (*Document, error) {
+	b := builder{nodes: make([]node, 1, 16), namespaces: map[string][]string{
+		"": {""}, "xml": {"http://www.w3.org/XML/1998/namespace"},
+	}}
+	d := xml.NewDecoder(strings.NewReader(text))
+	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
+	for {
+		from := d.InputOffset()
+		t, err := d.RawToken()
+		if errors.Is(err, io.EOF) {
+			return b.finish()
+		}
+		if err != nil {
+			return nil, malformed(err)
+		}
+		if err := b.token(t, text[from:d.InputOffset()], from); err != nil {
+			return nil, err
+		}
+		if err := room(len(b.nodes)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func room(nodes int) error {
+	if nodes > maxNodes {
+		return fmt.Errorf("the document has more than %d nodes", maxNodes)
+	}
+	return nil
+}
+
+func (b *builder) token(t xml.Token, raw string, offset int64) error {
+	switch t := t.(type) {
+	case xml.StartElement:
+		if err := room(len(b.nodes) + len(t.Attr)); err != nil {
+			return err
+		}
+		return b.open(normalized(t, raw))
+	case xml.EndElement:
+		return b.close(t.Name)
+	case xml.CharData:
+		if b.at != 0 {
+			b.characters(t)
+		} else if strings.Trim(raw, " \t\r\n") != "" {
+			return malformed("text outside the element")
+		}
+	case xml.ProcInst:
+		if offset > 0 && strings.EqualFold(t.Target, "xml") {
+			return malformed("a declaration that is not first")
+		}
+	case xml.Directive:
+		return malformed("a DOCTYPE")
+	}
+	return nil
+}
+
+var blanks = strings.NewReplacer("\r\n", " ", "\r", " ", "\n", " ", "\t", " ")
+
+// normalized makes blanks of line ends and tabs in attributes, but not of references to them
+// (XML 1.0, 3.3.3). Only the raw tag tells the two apart.
+func normalized(t xml.StartElement, raw string) xml.StartElement {
+	if !slices.ContainsFunc(t.Attr, func(a xml.Attr) bool {
+		return strings.ContainsAny(a.Value, "\n\t")
+	}) {
+		return t
+	}
+	again, err := xml.NewDecoder(strings.NewReader(blanks.Replace(raw))).RawToken()
+	if start, ok := again.(xml.StartElement); ok && err == nil {
+		return start
+	}
+	return t
+}
+
+// child adds a last child to the open element.
+func (b *builder) child(n node) int32 {
+	i, parent := int32(len(b.nodes)), &b.nodes[b.at]
+	n.parent, n.previous, n.from = b.at, parent.last, len(b.text)
+	if parent.last == none {
+		parent.first = i
+	} else {
+		b.nodes[parent.last].next = i
+	}
+	parent.last = i
+	b.nodes = append(b.nodes, n)
+	return i
+}
+
+func (b *builder) characters(text []byte) {
+	if len(text) == 0 {
+		return
+	}
+	last := b.nodes[b.at].last
+	if b.nodes[last].kind != xpath.TextNode {
+		last = b.child(node{kind: xpath.TextNode})
+	}
+	b.text = append(b.text, text...)
+	b.nodes[last].to = len(b.text)
+}
+
+func (b *builder) open(t xml.StartElement) error {
+	if b.at == 0 && len(b.nodes) > 1 {
+		return malformed("a second element at the top")
+	}
+	if len(b.declared) == maxDepth {
+		return fmt.Errorf("the document is nested more than %d deep", maxDepth)
+	}
+	attributes, err := b.declare(t.Attr)
+	if err != nil {
+		return err
+	}
+	n, err := b.named(xpath.ElementNode, t.Name)
+	if err != nil {
+		return err
+	}
+	b.at = b.child(n)
+	for _, a := range attributes {
+		if n, err = b.named(xpath.AttributeNode, a.Name); err != nil {
+			return err
+		}
+		n.parent, n.value = b.at, a.Value
+		b.nodes = append(b.nodes, n)
+	}
+	return nil
+}
+
+// declare binds the namespaces among an element's attributes and returns the others.
+func (b *builder) declare(all []xml.Attr) ([]xml.Attr, error) {
+	var prefixes []string
+	others, seen := all[:0], map[xml.Name]bool{}
+	for _, a := range all {
+		if seen[a.Name] {
+			return nil, malformed("an attribute twice")
+		}
+		seen[a.Name] = true
+		prefix := a.Name.Local
+		if a.Name == (xml.Name{Local: "xmlns"}) {
+			prefix = ""
+		} else if a.Name.Space != "xmlns" {
+			others = append(others, a)
+			continue
+		}
+		prefixes = append(prefixes, prefix)
+		b.namespaces[prefix] = append(b.namespaces[prefix], a.Value)
+	}
+	b.declared = append(b.declared, prefixes)
+	return others, nil
+}
+
+func (b *builder) named(kind xpath.NodeType, name xml.Name) (node, error) {
+	n := node{kind: kind, prefix: name.Space, local: name.Local}
+	bound := b.namespaces[n.prefix]
+	if len(bound) == 0 {
+		return n, malformed("a prefix that is not bound")
+	}
+	if kind == xpath.ElementNode || n.prefix != "" {
+		n.namespace = bound[len(bound)-1]
+	}
+	if max(len(n.prefix), len(n.local), len(n.namespace)) > maxNameBytes {
+		return n, fmt.Errorf("the document has a name of more than %d bytes", maxNameBytes)
+	}
+	return n, nil
+}
+
+func (b *builder) close(name xml.Name) error {
+	n := &b.nodes[b.at]
+	if b.at == 0 || name != (xml.Name{Space: n.prefix, Local: n.local}) {
+		return malformed("the end of an element that is not open")
+	}
+	last := len(b.declared) - 1
+	for _, prefix := range b.declared[last] {
+		bound := b.namespaces[prefix]
+		b.namespaces[prefix] = bound[:len(bound)-1]
+	}
+	n.to, b.at, b.declared = len(b.text), n.parent, b.declared[:last]
+	return nil
+}
+
+func (b *builder) finish() (*Document, error) {
+	if b.at != 0 || len(b.nodes) == 1 {
+		return nil, malformed("no whole element")
+	}
+	text := string(b.text)
+	b.nodes[0].to = len(text)
+	for i := range b.nodes {
+		if n := &b.nodes[i]; n.kind != xpath.AttributeNode {
+			n.value = text[n.from:n.to]
+		}
+	}
+	return &Document{nodes: b.nodes}, nil
+}
