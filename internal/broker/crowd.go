@@ -63,11 +63,14 @@ func (b *Broker) crowds(bytes int64) bool {
 	return way > 0 && way+bytes >= pieceBytes && b.diskLacks(bytes)
 }
 
-// records is how often a send is stored: once for each member of a composite that stores it.
+// records is how often a send is stored: once for each of its places that stores it.
 func (a *arrival) records() (n int64) {
 	b := a.b
 	if !a.m.Persistent || !b.opt.Persistent {
 		return 0
+	}
+	if d := b.find(a.wire); d != nil && d.fanOut == nil && d.stores() {
+		return 1 // the usual one, without a list
 	}
 	for _, name := range b.places(a.wire) {
 		if b.storesAt(name) {

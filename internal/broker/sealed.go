@@ -68,8 +68,8 @@ func (o *overflow) deliver(p *transaction, sends []*arrival) {
 		if d == nil {
 			continue
 		}
-		if reason := o.lacks(d, a.m); reason != "" {
-			o.awaitMemory(d, reason, again)
+		if at, reason := o.lacks(d, a.m); reason != "" {
+			o.awaitMemory(at, reason, again)
 			return
 		}
 	}
@@ -90,14 +90,21 @@ func (b *Broker) endedByRestart(a *arrival) bool {
 	return !a.m.Persistent
 }
 
-// lacks tells what a message waits for. Only one that a topic stores does, for consumers that are
-// not durable: all else leaves memory, or was bounded when it was sent.
-func (o *overflow) lacks(d *destination, m *message.Message) message.Reason {
-	unbounded := o.b.isStored(d, m) || m.Persistent && o.logged[d.name]
-	if d.queue != nil || d.usage.Used() == 0 || !unbounded {
-		return ""
+// lacks tells what a message waits for, and where. Only a stored one does, at a topic, for
+// consumers that are not durable: all else leaves memory, or was bounded when it was sent.
+func (o *overflow) lacks(d *destination, m *message.Message) (*destination, message.Reason) {
+	b := o.b
+	if unbounded := b.isStored(d, m) || m.Persistent && o.logged[d.name]; !unbounded {
+		return nil, ""
 	}
-	return o.b.lacks(d, 0)
+	for _, name := range b.places(d.name) {
+		if t := b.find(name); t != nil && t.queue == nil && t.usage.Used() > 0 {
+			if reason := b.lacksAt(t, 0); reason != "" {
+				return t, reason
+			}
+		}
+	}
+	return nil, ""
 }
 
 // awaitMemory has a piece tried again in a while, and shows at the topic that it waits.
