@@ -153,7 +153,7 @@ func (n *netSub) attach(d *destination) {
 		return
 	}
 	slot := d.queue.Attach(n, queue.Traits{Priority: int(n.sub.Info.Priority), Network: true,
-		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire})
+		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire, Route: n.sub.Info.ID.Connection})
 	n.slots = append(n.slots, consumerSlot{d, slot})
 }
 

@@ -18,9 +18,55 @@ type Claimer interface {
 // claimBytes is how much one slot may claim: what is claimed is in memory.
 const claimBytes = 4 << 20
 
+// route is what the slots of one bridge share. Their claims are one line, so that copies cross in
+// order, whichever slot's turn each was.
+type route struct {
+	queue   *Queue
+	claims  []claim // not durable or not below the mark yet, or behind such a one
+	mark    uint64  // with Traits.Mark, stored copies at or above it are not taken
+	raising uint64  // a mark above the copies below it was asked for
+}
+
+type claim struct {
+	slot *Slot
+	copy *Copy
+}
+
+// routeOf gives the route of a new slot; nil for a client's.
+func (q *Queue) routeOf(t Traits) *route {
+	if !t.Network {
+		return nil
+	}
+	for _, s := range q.slots {
+		if s.Network && t.Route != "" && s.Route == t.Route {
+			return s.route
+		}
+	}
+	return &route{queue: q}
+}
+
+// SetMark raises the sequence below which stored copies may be taken.
+func (s *Slot) SetMark(seq uint64) {
+	if r := s.route; seq > r.mark {
+		r.mark = seq
+		if len(r.claims) > 0 {
+			r.queue.wake()
+		}
+	}
+}
+
+// held reports whether the queue's own rules keep a copy from a network subscription: a persistent
+// one crosses when it is durable and below the mark.
+func (s *Slot) held(c *Copy) bool {
+	if !s.Network || !c.Stored || s.Ahead {
+		return false
+	}
+	return !c.Durable || s.Mark && c.Seq >= s.route.mark
+}
+
 // claim keeps a copy for the slot until it is durable and below the mark.
 func (q *Queue) claim(s *Slot, c *Copy) bool {
-	s.claims = append(s.claims, c)
+	s.route.claims = append(s.route.claims, claim{s, c})
 	s.claimed += c.Message.Size()
 	if c.Durable {
 		q.wake()
@@ -31,83 +77,83 @@ func (q *Queue) claim(s *Slot, c *Copy) bool {
 // sated reports whether the slot claims no more before what it has is delivered.
 func (s *Slot) sated() bool { return s.claimed >= claimBytes }
 
-// deliverClaims hands the claimed copies over that are durable and marked, each slot's in order.
+// deliverClaims hands the claimed copies over that are durable and marked, each route's in order.
 func (q *Queue) deliverClaims(now time.Duration) {
 	for i := 0; i < len(q.slots); i++ {
-		if s := q.slots[i]; len(s.claims) > 0 {
-			q.deliverClaimsOf(s, now)
+		if s := q.slots[i]; s.claimed > 0 {
+			q.deliverClaimsOf(s.route, now)
 		}
 	}
 }
 
-func (q *Queue) deliverClaimsOf(s *Slot, now time.Duration) {
-	gate, left := false, false // left: a claim made room
-	defer func() {
-		if left {
+func (q *Queue) deliverClaimsOf(r *route, now time.Duration) {
+	var open *Slot // its gate need not be asked
+	for len(r.claims) > 0 && !r.waits() {
+		s, c := r.unclaim()
+		if c.Owner != any(s) || q.expired(c) {
 			s.Ready()
-		}
-	}()
-	for len(s.claims) > 0 {
-		c := s.claims[0]
-		if c.Owner != any(s) {
-			q.unclaim(s)
-			left = true
 			continue
 		}
-		if s.held(c) {
-			if c.Durable && s.raising <= c.Seq {
-				s.raising = c.Seq + 1
-				q.host.RaiseMark(s, c.Seq)
-			}
-			if s.held(c) {
-				return
-			}
-		}
-		q.unclaim(s)
-		if q.expired(c) {
-			left = true
-			continue
-		}
-		if !gate {
+		if open != s {
 			if v := q.gate(s, now); v.Outcome != message.Deliver {
 				q.Place(c)
-				q.Unclaim(s)
+				r.giveBack(s)
 				q.blockSlot(s, v)
-				left = false
 				return
 			}
-			gate = true
+			open = s
 		}
 		if v := q.verdict(s, c, now); v.Outcome != message.Deliver {
 			q.placeBut(c, s)
 			q.refused(s, c, v)
-			left = true
+		} else if !s.Sub.Take(c) {
+			open = nil
+			q.removeReady(s)
 			continue
 		}
-		// A claim that was taken makes room for another, unless the subscription wants no more.
-		if gate = s.Sub.Take(c); !gate {
-			q.removeReady(s)
-		}
-		left = gate
+		s.Ready() // the claim has made room for another
 	}
 }
 
-// unclaim takes the first copy off the slot's claims.
-func (q *Queue) unclaim(s *Slot) {
-	c := s.claims[0]
-	s.claims[0] = nil
-	s.claims = s.claims[1:]
+// waits reports whether the first claim cannot go yet, and asks for the mark that it needs.
+func (r *route) waits() bool {
+	s, c := r.claims[0].slot, r.claims[0].copy
+	if c.Owner != any(s) || !s.held(c) {
+		return false
+	}
+	if c.Durable && r.raising <= c.Seq {
+		r.raising = c.Seq + 1
+		r.queue.host.RaiseMark(s, c.Seq)
+	}
+	return s.held(c)
+}
+
+// unclaim takes the first claim off the line.
+func (r *route) unclaim() (*Slot, *Copy) {
+	s, c := r.claims[0].slot, r.claims[0].copy
+	r.claims[0] = claim{}
+	r.claims = r.claims[1:]
 	s.claimed -= c.Message.Size()
 	s.Sub.(Claimer).Unclaim(c)
+	return s, c
 }
 
 // Unclaim gives back everything the slot has claimed.
 func (q *Queue) Unclaim(s *Slot) {
-	for len(s.claims) > 0 {
-		c := s.claims[0]
-		q.unclaim(s)
+	if s.claimed > 0 {
+		s.route.giveBack(s)
+	}
+}
+
+// giveBack ends all claims since one slot cannot have its own: the others would pass them.
+func (r *route) giveBack(cause *Slot) {
+	for len(r.claims) > 0 {
+		s, c := r.unclaim()
 		if c.Owner == any(s) {
-			q.Place(c)
+			r.queue.Place(c)
+		}
+		if s != cause {
+			s.Ready()
 		}
 	}
 }

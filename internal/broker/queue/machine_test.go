@@ -57,6 +57,7 @@ func (k kinds) sub(t *rapid.T) (*testSub, Traits) {
 			room:     rapid.IntRange(0, 5).Draw(t, "room"),
 		}, Traits{Priority: rapid.IntRange(-1, 1).Draw(t, "priority"),
 			Network: rapid.Bool().Draw(t, "network"), Mark: rapid.Bool().Draw(t, "mark"),
+			Route: rapid.SampledFrom([]message.ConnectionID{"", "r"}).Draw(t, "route"),
 			Exclusive: Exclusive{On: rapid.IntRange(0, 2).Draw(t, "wants") == 0 && k.alone,
 				Priority: rapid.SampledFrom([]int{0, 1, takesOver}).Draw(t, "right")}}
 }

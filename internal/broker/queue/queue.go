@@ -336,7 +336,7 @@ func (q *Queue) HasReady() bool { return len(q.ready) > 0 }
 // Attach adds a subscription; the older of equals is served first.
 func (q *Queue) Attach(sub Subscriber, t Traits) *Slot {
 	q.turns++
-	s := &Slot{Traits: t, Sub: sub, queue: q, turn: q.turns,
+	s := &Slot{Traits: t, Sub: sub, queue: q, turn: q.turns, route: q.routeOf(t),
 		consumers: [laneCount]uint64{noKey, noKey}}
 	q.slots = append(q.slots, s)
 	q.own(s)

@@ -26,6 +26,8 @@ type Traits struct {
 	Ahead     bool // a network subscription that takes copies before they are durable
 	Mark      bool // may only take stored copies below a mark (Slot.Mark)
 	Exclusive Exclusive
+	// Route is the same for the network subscriptions of one bridge; "" is one of its own.
+	Route message.ConnectionID
 }
 
 // Slot is one subscription's place in one queue.
@@ -39,12 +41,10 @@ type Slot struct {
 	wave  bool   // it is a member of the wave that is under way
 	block message.Verdict
 	gate  loop.Timer
-	mark  uint64 // Mark: stored copies at or above it are not taken
 
-	groups  int     // message groups that it has
-	claims  []*Copy // taken for the slot, not durable or not below the mark yet
-	claimed int64   // bytes of claims
-	raising uint64  // a mark above the copies below it was asked for
+	groups  int    // message groups that it has
+	route   *route // of a network subscription
+	claimed int64  // bytes of its claims there
 
 	pos       [laneCount]uint64 // see position, looked and lookFrom
 	consumers [laneCount]uint64 // lowest key refused until the consumers change; none = noKey
@@ -97,16 +97,6 @@ func (s *Slot) Rescan() {
 	s.queue.wake()
 }
 
-// SetMark raises the sequence below which stored copies may be taken.
-func (s *Slot) SetMark(seq uint64) {
-	if seq > s.mark {
-		s.mark = seq
-		if len(s.claims) > 0 && s.queue != nil {
-			s.queue.wake()
-		}
-	}
-}
-
 // lookAgain puts a place on the slot's list of places to look at again, in order.
 func (s *Slot) lookAgain(p place) {
 	i := len(s.again)
@@ -125,13 +115,4 @@ func (s *Slot) lookAgain(p place) {
 func (s *Slot) hasAgain(p place) bool {
 	i := sort.Search(len(s.again), func(i int) bool { return !s.again[i].before(p) })
 	return i < len(s.again) && s.again[i] == p
-}
-
-// held reports whether the queue's own rules keep a copy from a network subscription: a persistent
-// one crosses when it is durable and below the mark.
-func (s *Slot) held(c *Copy) bool {
-	if !s.Network || !c.Stored || s.Ahead {
-		return false
-	}
-	return !c.Durable || s.Mark && c.Seq >= s.mark
 }
