@@ -75,3 +75,22 @@ func (a *arrival) testCopies() outcome {
 		"the copies of what transaction %s sends take %s, for which the disk has no room (%s): commit"+
 			" smaller ones", tx.id, plural.Bytes(bytes), message.StoreFull))
 }
+
+// copiesMost is what the records of one send may take: they are one batch, which is in memory.
+const copiesMost = 1 << 30
+
+// testWidth refuses a send whose copies would not fit into an empty store. Their batch would be
+// held for ever, and all sends behind it.
+func (a *arrival) testWidth() error {
+	most := int64(copiesMost) >> a.b.opt.Shrink
+	if space := a.b.journal.storage.Space(); space.FreeBytes >= 0 {
+		room := (space.FreeBytes + space.UsedBytes - space.ReserveBytes) / 2 // for the log, too
+		most = min(most, max(room, transactionBytes))
+	}
+	if n := a.records(); n > 1 && n*a.m.Size() > most {
+		return message.Errorf(message.Limit, "its %d copies take %s, and the store takes %s at once"+
+			" (%s): send smaller messages, or to a topic with durable subscriptions, which stores one",
+			n, plural.Bytes(n*a.m.Size()), plural.Bytes(most), message.StoreFull)
+	}
+	return nil
+}

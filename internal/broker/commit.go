@@ -60,7 +60,7 @@ func (tx *transaction) enact(sends []*arrival, done func()) {
 		}
 		b.stamp(a)
 		before := b.journal.puts
-		b.resolve(a.m, func(t target) {
+		b.resolve(a.m, a.before, func(t target) {
 			if b.late(t.dest, t.m, nil) {
 				return
 			}

@@ -72,7 +72,7 @@ func (b *Broker) bury(a *arrival, d *destination, m *message.Message, grave mess
 	targets := []target{{t, dead}}
 	if t.fanOut != nil {
 		targets = nil
-		b.resolve(dead, func(to target) { targets = append(targets, to) })
+		b.resolve(dead, b.nextDest, func(to target) { targets = append(targets, to) })
 	}
 	lost := len(targets) > 0 // else resolve has counted it
 	for _, to := range targets {

@@ -1,12 +1,14 @@
 package broker
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/policy"
+	"hopwire/internal/store"
 )
 
 var (
@@ -67,6 +69,57 @@ func TestASendToAVirtualTopicWaitsForTheStore(t *testing.T) {
 	h.disk.SetCapacity(1<<30, 1000)
 	h.pass(storeLook)
 	h.has(groupB, 1)
+}
+
+// populous has 100 groups more.
+func populous(o *Options) {
+	fanning(o)
+	for i := range 100 {
+		o.Predeclared = append(o.Predeclared, queueNamed(fmt.Sprint("Consumer.", i, ".", virtualT.Name)))
+	}
+}
+
+func TestASendWhoseCopiesCanNeverFitIsRefusedAndHoldsNobody(t *testing.T) {
+	h := open(t, nil, populous)
+	h.smallDisk(100 << 20)
+	g := h.connect("g", "g", "", nil)
+	e := g.do(g.big("g", virtualT, 1, 1<<20, true))
+	if e == nil || !strings.Contains(e.Message, "102 copies") {
+		t.Errorf("answered with %v", e)
+	}
+	g.produce("g", virtualT, 2)
+	h.has(groupA, 1)
+}
+
+func TestTheBatchesOfACommitAreBoundedByItsCopies(t *testing.T) {
+	h := open(t, nil, populous)
+	var most int64
+	h.unchecked, h.committing = true, func(b *store.Batch) { most = max(most, b.Bytes) }
+	g := h.connect("g", "g", "", nil)
+	tx := g.begin("g", 1)
+	for n := range int64(30) {
+		m := g.big("g", virtualT, n+1, 10_000, true)
+		m.Transaction = tx
+		g.do(m)
+	}
+	if e := g.finish(tx, message.CommitOnePhase); e != nil || most > transactionBytes+2<<20 {
+		t.Errorf("answered with %v; the largest batch has %d bytes", e, most)
+	}
+	h.has(groupA, 30)
+}
+
+func TestABranchFeedsTheQueuesOfItsTimeAfterARestart(t *testing.T) {
+	h := open(t, nil, fanning)
+	g, late := h.connect("g", "g", "", nil), queueNamed("Consumer.L.VirtualTopic.T")
+	g.walk(xid(1), begin, "ok")
+	g.sendTx(xid(1), virtualT, 1)
+	g.step(xid(1), prepare)
+	h = open(t, h.disk.CrashClone(0), fanning)
+	g = h.connect("g", "g", "", nil)
+	g.consume("g", late)
+	g.walk(xid(1), message.CommitTwoPhase, "ok")
+	h.has(groupB, 1)
+	h.has(late, 0)
 }
 
 func TestAFullQueueHoldsFailsOrMissesASend(t *testing.T) {

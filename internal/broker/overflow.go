@@ -42,7 +42,7 @@ type overflow struct {
 }
 
 const (
-	// pieceBytes of messages are written, and read back, at once.
+	// pieceBytes of messages, with all their copies, are written and read back at once.
 	pieceBytes = 4 << 20
 	// piecePrefix and the id of the overflow are the connection in the ids of pieces. Their values
 	// count from 1; that of the seal is 0.
@@ -53,8 +53,8 @@ const (
 // message that is stored anyway, and takes all behind it, which keeps their order.
 func (a *arrival) goesAhead(d *destination) bool {
 	tx := a.tx
-	return tx.overflow != nil ||
-		tx.bytes > 0 && tx.bytes+a.m.Size() > transactionBytes && a.b.isStored(d, a.m)
+	return tx.overflow != nil || tx.bytes > 0 && a.b.isStored(d, a.m) &&
+		max(tx.bytes, tx.claim.storedBytes)+a.m.Size() > transactionBytes
 }
 
 // beginOverflow has all sends go ahead from here on.
@@ -77,7 +77,7 @@ func (tx *transaction) takeAhead(a *arrival) {
 	} else if d.queue == nil {
 		o.logged[d.name] = true
 	}
-	if o.bytes += a.m.Size(); o.bytes >= pieceBytes {
+	if o.bytes += a.m.Size(); max(o.bytes, o.claim.storedBytes) >= pieceBytes {
 		tx.writeAhead()
 	}
 }

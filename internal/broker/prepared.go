@@ -84,7 +84,7 @@ func (tx *transaction) readBack(done func([]*arrival, error)) {
 	tx.readSends(1, func(page []store.Stored) {
 		for _, s := range page {
 			sends = append(sends, &arrival{b: tx.b, m: s.Message.Clone(), wire: s.Message.Destination,
-				again: tx.branch.comesAgain(s.Message), resent: tx.branch.resent})
+				again: tx.branch.comesAgain(s.Message), resent: tx.branch.resent, before: tx.branch.dest})
 		}
 	}, func(err error) { done(sends, err) })
 }

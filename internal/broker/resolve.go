@@ -3,6 +3,7 @@ package broker
 import (
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/message"
+	"hopwire/internal/store"
 )
 
 // target is one copy's destination after names were resolved.
@@ -11,8 +12,9 @@ type target struct {
 	m    *message.Message
 }
 
-// resolve calls f for each destination that a message goes to.
-func (b *Broker) resolve(m *message.Message, f func(target)) {
+// resolve calls f for each destination that a message goes to. Virtual topics feed the queues that
+// were made before a number was given.
+func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)) {
 	if m.Destination.IsAdvisory() {
 		b.counts.Reasons[message.AdvisoryTopic]++
 		b.tell(Event{Kind: MessageDropped, Reason: message.AdvisoryTopic, Dest: m.Destination,
@@ -25,7 +27,7 @@ func (b *Broker) resolve(m *message.Message, f func(target)) {
 			return
 		}
 	}
-	copies := b.copiesOf(m)
+	copies := b.copiesOf(m, before)
 	targets := make([]target, len(copies)) // all are there before the first gets something
 	for i, c := range copies {
 		own := m.Clone()
@@ -43,7 +45,7 @@ func (b *Broker) resolve(m *message.Message, f func(target)) {
 
 // copiesOf tells where a message stays. The members of a composite name get copies that have it as
 // their original destination; those that are virtual pass theirs on.
-func (b *Broker) copiesOf(m *message.Message) (copies []virtual.Copy) {
+func (b *Broker) copiesOf(m *message.Message, before store.DestID) (copies []virtual.Copy) {
 	original := m.OriginalDestination
 	if original.IsZero() && m.Destination.IsComposite() {
 		original = m.Destination
@@ -63,7 +65,9 @@ func (b *Broker) copiesOf(m *message.Message) (copies []virtual.Copy) {
 	if forwards == nil {
 		return copies
 	}
-	copies = b.virtual.Resolve(m, copies, func(c virtual.Copy) bool { return b.feeds(c, m) })
+	copies = b.virtual.Resolve(m, copies, func(c virtual.Copy) bool {
+		return b.find(c.To).id < before && b.feeds(c, m)
+	})
 	if len(copies) == 0 {
 		b.dropMany(forwards, message.SelectorNoMatch, m.ID.String()+": no target of forwardTo takes"+
 			" it; sendWhenNotMatched would keep it", 1)

@@ -35,6 +35,7 @@ type arrival struct {
 	wait     *parking
 	tx       *transaction // it waits for its commit
 	part     bool         // of who had a part in tx when it came
+	before   store.DestID // in a transaction: the destinations below it were there when it was sent
 	charged  *destination // whose usage it is in meanwhile
 }
 
@@ -334,7 +335,7 @@ func (b *Broker) stamp(a *arrival) outcome {
 func (b *Broker) deliverSend(a *arrival) outcome {
 	before := b.journal.puts
 	first := true
-	b.resolve(a.m, func(t target) {
+	b.resolve(a.m, b.nextDest, func(t target) {
 		if first {
 			b.countScheduled(t.dest, a)
 		}

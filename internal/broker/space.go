@@ -53,6 +53,11 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 		return proceed
 	}
 	d := b.wireDestination(a.wire)
+	if d.fanOut != nil || d.name != a.wire {
+		if err := a.testWidth(); err != nil {
+			return b.turnDown(d, a, message.StoreFull, err)
+		}
+	}
 	k := b.class(d, a)
 	at, reason := b.tightest(d, k)
 	b.tellFull(at, a)

@@ -182,6 +182,7 @@ func (tx *transaction) take(a *arrival) {
 	a.m.BeginsIn(a.m.Transaction)
 	tx.has(a.conn)
 	a.charged = a.b.wireDestination(a.wire)
+	a.before = a.b.nextDest
 	a.charged.usage.Add(a.m.Size())
 	a.b.openBytes += a.m.Size()
 	if a.goesAhead(a.charged) {

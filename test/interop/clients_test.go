@@ -42,8 +42,6 @@ var alone = map[string]bool{
 // instead; they have a transcript for each.
 var better = map[string]string{
 	"two virtual topics match one name": "the topic's own subscriber gets a message once",
-	"a virtual topic is sent to in transactions": "" +
-		"a queue that is there at the commit gets its copy, as a subscriber does",
 	"a client acknowledges all queues of its session": "" +
 		"what the application saw is told as redelivered, of whichever queue",
 	"a transaction of several queues": "" +

@@ -60,6 +60,9 @@ type work struct {
 	numbered []message.ProducerID                    // whose numbers changed
 }
 
+// batchMost keeps a batch well below the 4 GiB at which pebble panics.
+const batchMost int64 = 3 << 30
+
 // Apply implements store.Store.
 func (s *Store) Apply(batches []*store.Batch) error {
 	if err := s.begin(); err != nil {
@@ -71,6 +74,10 @@ func (s *Store) Apply(batches []*store.Batch) error {
 	size, puts := int64(0), slices.ContainsFunc(batches, (*store.Batch).Puts)
 	for _, b := range batches {
 		size += b.Bytes
+	}
+	if size > batchMost {
+		return message.Errorf(message.Limit, "store %s: one batch has %d bytes of messages and may have"+
+			" %d; a restart takes it back", s.opts.Dir, size, batchMost)
 	}
 	if puts && s.opts.Volatile {
 		if err := s.inWriter(func() error { return s.keepPace(size) }); err != nil {
