@@ -95,7 +95,8 @@ type destination struct {
 	usage  *usage.Usage
 	gone   bool
 
-	fanOut *fanOut // of a virtual destination
+	fanOut   *fanOut // of a virtual destination
+	fedTwice bool    // it was told (tellFedTwice)
 
 	queue     *queue.Queue  // queues
 	sub       *subscription // whose queue this is

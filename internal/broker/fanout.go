@@ -144,7 +144,20 @@ func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
 		b.dropMany(q, reason, m.ID.String()+": a virtual topic has dropOnResourceLimit", 1)
 		return false
 	}
+	b.tellFedTwice(q, m)
 	return true
+}
+
+// tellFedTwice warns, once, when a peer forwards both a virtual topic and its queue.
+func (b *Broker) tellFedTwice(q *destination, m *message.Message) {
+	path := m.BrokerPath
+	if q.fedTwice || len(path) == 0 || q.receipts == nil || !q.receipts.Of(path[len(path)-1]) {
+		return
+	}
+	q.fedTwice = true
+	b.tell(Event{Kind: NotAsMeant, Dest: q.name, Text: "a peer forwards both this queue and " +
+		m.Destination.String() + ", which feeds it here, so messages may come twice: exclude one from" +
+		` the bridge, or say local="true" in the virtualTopic`})
 }
 
 // selects reports whether a consumer of the queue, here or behind a bridge, wants a message.
@@ -206,11 +219,12 @@ func (b *Broker) remarkOn(d *destination) string {
 	}
 	switch n := len(others); {
 	case n == 0:
-		others = []string{"nowhere else: a virtual topic feeds only queues that exist"}
+		others = []string{"no queue yet: a virtual topic feeds those that exist"}
 	case n > remarkMost:
 		others = append(others[:remarkMost], "and "+strconv.Itoa(n-remarkMost)+" more")
 	}
-	says = append(says, "it is virtual, and its messages may go to "+strings.Join(others, ", "))
+	says = append(says, "by the rules for virtual destinations, copies of its messages may go to "+
+		strings.Join(others, ", "))
 	for k := range class(classes) {
 		if at, reason := b.tightest(d, k); d.parkedOf[k] > 0 && at != d {
 			says = append(says, "sends wait for "+at.name.String()+" ("+string(reason)+")")

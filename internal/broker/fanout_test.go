@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,18 @@ func TestACompositeQueueKnowsWhatAPeerForwardedBefore(t *testing.T) {
 		h.has(groupA, 1)
 		h.has(queueQ, 0)
 		h = open(t, h.disk.CrashClone(0), fanning)
+	}
+}
+
+func TestAPeerThatForwardsTopicAndQueueIsWarnedOfOnce(t *testing.T) {
+	h := open(t, nil, fanning)
+	g := h.connect("x", "x", "", peerNamed("x", "10"))
+	for i, to := range []message.Destination{virtualT, groupA, virtualT, virtualT} {
+		g.produce("x", to, int64(i+1), g.peer.ID)
+	}
+	told := slices.DeleteFunc(h.events, func(e Event) bool { return e.Kind != NotAsMeant })
+	if len(told) != 1 || told[0].Dest != groupA {
+		t.Errorf("told %+v", told)
 	}
 }
 

@@ -153,7 +153,7 @@ func ofDestination(ctx context.Context, s *streams, which brokerFlag, force forc
 	them, text, err := which.having(ctx, name.String(), destinationsOf,
 		func(st *manage.Status) string { return has(st, name.String()) })
 	if err != nil && name.IsPattern() {
-		return fmt.Errorf("%w; a pattern is the name of one here, not of all that fit it", err)
+		return fmt.Errorf("%w; this command takes wildcards literally: name one destination", err)
 	}
 	if err != nil {
 		return err

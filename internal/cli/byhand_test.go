@@ -26,7 +26,7 @@ func TestAQueueIsPurgedAndDeletedByHand(t *testing.T) {
 	expect(t, exitDone, `sent 1`, "producer", at, "--messageCount", "1", "topic://NEWS")
 	expect(t, exitFailed, `is a topic, which keeps no messages .* hopwire remove-durable`, "purge",
 		"topic://NEWS", "-f")
-	expect(t, exitFailed, `has queue://ORDERS.> .* a pattern is the name of one here`, "purge",
+	expect(t, exitFailed, `has queue://ORDERS.> .* takes wildcards literally`, "purge",
 		"ORDERS.>")
 	sendTo(t, a.URL(), "WW.>")
 	expect(t, exitDone, `^broker a: queue://WW.>: 1 message dropped\n$`, "purge", "WW.>", "-f")

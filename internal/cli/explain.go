@@ -225,7 +225,7 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 	}
 	if strings.HasPrefix(d.Name, "topic://") && d.Size == 0 {
 		terminal.Fprintf(out, "  a topic keeps messages for durable subscriptions alone, and has none"+
-			" for them now; who is not there when a message comes does not get it\n")
+			" for them now; another subscriber gets what comes while it is there\n")
 	}
 	most := listMost
 	if c.All {

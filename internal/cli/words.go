@@ -32,8 +32,8 @@ var words = kong.Vars{
 	"explainDest": "A queue, or topic://NAME, which tells of its durable subscriptions, or" +
 		" temp-queue://NAME; a pattern (A.* or A.>) or list (A,B) explains those that have messages.",
 
-	"purgeDest": "A queue, or topic://NAME: of it what its durable subscriptions keep and cannot be" +
-		" read.",
+	"purgeDest": "One queue, also if its name has wildcards; or topic://NAME, of which damaged" +
+		" messages alone are dropped.",
 
 	"startFile": "Configuration files, one broker each; xbean:FILE, as for ActiveMQ, is FILE.",
 	"startCompat": "Whose defaults hold: 5 for ActiveMQ up to 5.17, 6 for 5.18 and later. 0, if" +
