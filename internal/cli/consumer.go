@@ -156,7 +156,7 @@ func (c *consumerCommand) receive(ctx context.Context, conn *client.Conn, from *
 	defer func() {
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
 		defer cancel()
-		err = errors.Join(err, session.Close(leaving))
+		err = besides(err, session.Close(leaving))
 	}()
 	var options []client.ConsumerOption
 	if c.Durable {

@@ -9,12 +9,13 @@ import (
 	"testing"
 
 	"hopwire/test/interop/broker"
+	"hopwire/test/wait"
 )
 
 // play runs a command line and gives what it printed and its exit code.
 func play(t *testing.T, args ...string) (string, int) {
 	t.Helper()
-	var out strings.Builder
+	var out wait.Output
 	code := Main(args, strings.NewReader(""), &out, &out)
 	return out.String(), code
 }

@@ -290,13 +290,21 @@ func (c *producerCommand) send(ctx context.Context, conn *client.Conn, to *clien
 	}
 	long, cancel := lingering(ctx)
 	defer cancel()
-	err = errors.Join(err, producer.Close(long))
+	err = besides(err, producer.Close(long))
 	select {
 	case no := <-refused:
-		err = errors.Join(no, err)
+		err = besides(no, err)
 	default:
 	}
 	return taken.Load(), err
+}
+
+// besides joins two errors, unless both tell of the one connection that was lost.
+func besides(first, second error) error {
+	if errors.Is(first, client.ErrUnavailable) && errors.Is(second, client.ErrUnavailable) {
+		return first
+	}
+	return errors.Join(first, second)
 }
 
 // sendBatches sends in transactions. A send that the broker refuses ends it, and is why: what a
