@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"hopwire/internal/message"
@@ -22,6 +24,7 @@ const claimBytes = 4 << 20
 // order, whichever slot's turn each was.
 type route struct {
 	queue   *Queue
+	shared  bool    // it has, or had, several slots
 	claims  []claim // not durable or not below the mark yet, or behind such a one
 	mark    uint64  // with Traits.Mark, stored copies at or above it are not taken
 	raising uint64  // a mark above the copies below it was asked for
@@ -39,6 +42,7 @@ func (q *Queue) routeOf(t Traits) *route {
 	}
 	for _, s := range q.slots {
 		if s.Network && t.Route != "" && s.Route == t.Route {
+			s.route.shared = true
 			return s.route
 		}
 	}
@@ -106,6 +110,9 @@ func (q *Queue) deliverClaimsOf(r *route, now time.Duration) {
 		if v := q.verdict(s, c, now); v.Outcome != message.Deliver {
 			q.placeBut(c, s)
 			q.refused(s, c, v)
+			if r.shared { // another may take it
+				r.giveBack(s)
+			}
 		} else if !s.Sub.Take(c) {
 			open = nil
 			q.removeReady(s)
@@ -147,13 +154,16 @@ func (q *Queue) Unclaim(s *Slot) {
 
 // giveBack ends all claims since one slot cannot have its own: the others would pass them.
 func (r *route) giveBack(cause *Slot) {
+	var back []*Copy
 	for len(r.claims) > 0 {
 		s, c := r.unclaim()
 		if c.Owner == any(s) {
-			r.queue.Place(c)
+			back = append(back, c)
 		}
 		if s != cause {
 			s.Ready()
 		}
 	}
+	slices.SortFunc(back, func(a, b *Copy) int { return cmp.Compare(a.Seq, b.Seq) })
+	r.queue.PlaceAll(back)
 }

@@ -21,11 +21,7 @@ func (q *Queue) PlaceAll(copies []*Copy) {
 	}
 	q.placeAll(wait)
 	for _, s := range q.slots {
-		for _, c := range wait {
-			if s.position(main) > c.key {
-				s.lookAgain(place{main, c.key})
-			}
-		}
+		s.lookAgainAt(wait)
 	}
 	q.wake()
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"slices"
 	"sort"
 	"time"
 
@@ -109,6 +110,29 @@ func (s *Slot) lookAgain(p place) {
 	s.again = append(s.again, place{})
 	copy(s.again[i+1:], s.again[i:])
 	s.again[i] = p
+}
+
+// lookAgainAt is lookAgain for those of many copies of the main lane, in their order, that the slot
+// has looked beyond.
+func (s *Slot) lookAgainAt(copies []*Copy) {
+	if len(copies) == 0 {
+		return
+	}
+	first := place{main, copies[0].key}
+	i := sort.Search(len(s.again), func(i int) bool { return !s.again[i].before(first) })
+	later := slices.Clone(s.again[i:])
+	s.again = s.again[:i]
+	for _, c := range copies {
+		if c.key >= s.position(main) {
+			break
+		}
+		p := place{main, c.key}
+		for len(later) > 0 && !p.before(later[0]) {
+			s.again, later = append(s.again, later[0]), later[1:]
+		}
+		s.lookAgain(p) // at the end
+	}
+	s.again = append(s.again, later...)
 }
 
 // hasAgain reports whether a place is on the slot's list.
