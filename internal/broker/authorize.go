@@ -94,7 +94,7 @@ func (r *rights) may(right Right, d message.Destination) bool {
 func (r *rights) given(right Right, d message.Destination) bool {
 	names := []message.Destination{d}
 	if r.b.isWildQueue(d) {
-		names = policy.Extremes(d)
+		names = policy.Strangers(d)
 	}
 	return !slices.ContainsFunc(names, func(name message.Destination) bool {
 		return !r.b.opt.Authorizer.May(&r.user, right, name)

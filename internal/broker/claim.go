@@ -68,29 +68,36 @@ func (a *arrival) testCopies() outcome {
 	}
 	tx, d := a.tx, a.b.wireDestination(a.wire)
 	bytes := tx.claim.with(a).storedBytes
-	if a.goesAhead(d) || bytes <= transactionBytes || !a.overclaims(tx.claim) {
+	if a.goesAhead(d) || bytes <= transactionBytes ||
+		bytes <= a.b.batchMost() && !a.overclaims(tx.claim) {
 		return proceed
 	}
 	return a.b.turnDown(d, a, message.StoreFull, message.Errorf(message.Limit,
-		"the copies of what transaction %s sends take %s, for which the disk has no room (%s): commit"+
+		"the copies of what transaction %s sends take %s, which the store cannot take (%s): commit"+
 			" smaller ones", tx.id, plural.Bytes(bytes), message.StoreFull))
 }
 
-// copiesMost is what the records of one send may take: they are one batch, which is in memory.
-const copiesMost = 1 << 30
+// batchMost is what the records of one send, or of commits together, may take: a batch is in
+// memory.
+func (b *Broker) batchMost() int64 { return 1 << 30 >> b.opt.Shrink }
 
 // testWidth refuses a send whose copies would not fit into an empty store. Their batch would be
 // held for ever, and all sends behind it.
 func (a *arrival) testWidth() error {
-	most := int64(copiesMost) >> a.b.opt.Shrink
+	most := a.b.batchMost()
 	if space := a.b.journal.storage.Space(); space.FreeBytes >= 0 {
 		room := (space.FreeBytes + space.UsedBytes - space.ReserveBytes) / 2 // for the log, too
 		most = min(most, max(room, transactionBytes))
 	}
-	if n := a.records(); n > 1 && n*a.m.Size() > most {
-		return message.Errorf(message.Limit, "its %d copies take %s, and the store takes %s at once"+
-			" (%s): send smaller messages, or to a topic with durable subscriptions, which stores one",
-			n, plural.Bytes(n*a.m.Size()), plural.Bytes(most), message.StoreFull)
+	n := a.records()
+	if n <= 1 || n*a.m.Size() <= most {
+		return nil
 	}
-	return nil
+	err := message.Errorf(message.Limit, "its %d copies take %s, and the store takes %s at once"+
+		" (%s): send smaller messages, or to a topic with durable subscriptions, which stores one",
+		n, plural.Bytes(n*a.m.Size()), plural.Bytes(most), message.StoreFull)
+	if a.peer != nil && a.peer.Hopwire { // which keeps this one back, and goes on with others
+		return &message.Throwable{Class: message.FrameTooBig.Class(), Message: err.Error()}
+	}
+	return err
 }

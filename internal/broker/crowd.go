@@ -33,8 +33,8 @@ func (tx *transaction) awaitsTurn(sends []*arrival, again func()) bool {
 		return false
 	}
 	if len(b.turns) == 0 {
-		b.tell(Event{Kind: SendParked, Reason: message.StoreFull, Text: "the disk is nearly full:" +
-			" commits take turns, and sends wait behind them; consume messages or free the disk"})
+		b.tell(Event{Kind: SendParked, Reason: message.StoreFull, Text: "commits are too large to" +
+			" be written together: they take turns, and sends wait behind them; is the disk nearly full?"})
 	}
 	b.counts.Reasons[message.StoreFull]++
 	b.turns = append(b.turns, turn{tx, bytes, again})
@@ -60,7 +60,7 @@ func (b *Broker) takeTurns() {
 // than a piece is left to the store's reserve.
 func (b *Broker) crowds(bytes int64) bool {
 	way := b.journal.undurable
-	return way > 0 && way+bytes >= pieceBytes && b.diskLacks(bytes)
+	return way > 0 && way+bytes >= pieceBytes && (way+bytes > b.batchMost() || b.diskLacks(bytes))
 }
 
 // records is how often a send is stored: once for each of its places that stores it.

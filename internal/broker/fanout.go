@@ -118,13 +118,19 @@ func (b *Broker) tightest(d *destination, k class) (*destination, message.Reason
 }
 
 // sheds tells why a virtual topic leaves out a queue that is at a limit; "" if it does not. It does
-// not for what ends by itself: a disk that is behind, memory that is being spooled.
+// not for what ends by itself: a slow disk, commits that take turns, memory that is being spooled.
 func (b *Broker) sheds(by *policy.VirtualTopic, q *destination, k class) message.Reason {
 	if by == nil || !by.DropOnResourceLimit || !b.failsForSpace(q) {
 		return ""
 	}
-	reason := b.lacksAt(q, k&stored)
-	if reason == message.MemoryFull && (k&stored != 0 || b.spool.makesRoom(q)) {
+	if k&stored != 0 {
+		if b.storeLacks(q) {
+			return message.StoreFull
+		}
+		return ""
+	}
+	reason := b.lacksAt(q, 0)
+	if reason == message.MemoryFull && b.spool.makesRoom(q) {
 		return ""
 	}
 	return reason

@@ -100,6 +100,12 @@ func TestASendWhoseCopiesCanNeverFitIsRefusedAndHoldsNobody(t *testing.T) {
 	if e == nil || !strings.Contains(e.Message, "102 copies") {
 		t.Errorf("answered with %v", e)
 	}
+	var told error
+	h.b.Receive(g.big("g", queueQ, 3, 1<<20, true), network.Peer{ID: "ID:p", Hopwire: true},
+		func(err error) { told = err })
+	if h.turn(); told == nil || message.Exception(told).Class != message.FrameTooBig.Class() {
+		t.Errorf("a peer is told %v", told)
+	}
 	g.produce("g", virtualT, 2)
 	h.has(groupA, 1)
 }
@@ -119,6 +125,30 @@ func TestTheBatchesOfACommitAreBoundedByItsCopies(t *testing.T) {
 		t.Errorf("answered with %v; the largest batch has %d bytes", e, most)
 	}
 	h.has(groupA, 30)
+}
+
+func TestCommitsThatAreTooLargeTogetherTakeTurnsAndShedNothing(t *testing.T) {
+	h := open(t, nil, func(o *Options) {
+		populous(o)
+		o.Shrink, o.SendFailIfNoSpace, o.Virtual.Topics[0].DropOnResourceLimit = 7, true, true
+	})
+	var most int64
+	h.unchecked, h.committing = true, func(b *store.Batch) { most = max(most, b.Bytes) }
+	var all []large
+	for _, id := range []string{"f", "g", "h"} {
+		g := h.connect(id, id, "", nil)
+		m := g.big(id, virtualT, 1, 60_000, true)
+		m.Transaction = g.begin(id, 1)
+		all = append(all, large{g, m.Transaction})
+		g.do(m)
+	}
+	for _, l := range all {
+		l.hand(&message.TransactionInfo{Connection: l.id, ID: l.tx, Type: message.CommitOnePhase})
+	}
+	if h.turn(); most > h.b.batchMost() {
+		t.Errorf("a batch has %d bytes", most)
+	}
+	h.has(groupA, 3)
 }
 
 func TestABranchFeedsTheQueuesOfItsTimeAfterARestart(t *testing.T) {
@@ -227,6 +257,7 @@ func TestAWildQueueTakesTheRightToAllThatItStandsFor(t *testing.T) {
 		may             bool
 	}{
 		{"Public", "*", false}, {"*", ">", false}, {"*.>", ">", false},
+		{"X," + group + "X.*.*.>", "X.>", false},
 		{"*", "*", true}, {">", "*.X", true}, {">", ">", true},
 	} {
 		h := open(t, nil, func(o *Options) {

@@ -74,10 +74,10 @@ func Covers(wide, narrow message.Destination) bool {
 		covers(strings.Split(wide.Name, "."), strings.Split(narrow.Name, "."))
 }
 
-// Extremes gives a short and a long name that a pattern takes, such that whatever pattern of a file
-// takes both covers it: for each wildcard they have what no XML text can.
-func Extremes(pattern message.Destination) []message.Destination {
-	const unnamed, deep = "\x00", 256
+// Strangers gives names that a pattern takes, one of each length, such that patterns of a file that
+// take them all cover it: for each wildcard they have what no XML text can.
+func Strangers(pattern message.Destination) []message.Destination {
+	const unnamed, deep = "\x00", 64
 	elems, more := strings.Split(pattern.Name, "."), 0
 	for len(elems) > 0 && elems[len(elems)-1] == ">" {
 		elems, more = elems[:len(elems)-1], deep
@@ -87,9 +87,13 @@ func Extremes(pattern message.Destination) []message.Destination {
 			elems[i] = unnamed
 		}
 	}
-	short := strings.Join(elems, ".")
-	return []message.Destination{{Kind: pattern.Kind, Name: short},
-		{Kind: pattern.Kind, Name: short + strings.Repeat("."+unnamed, more)}}
+	pattern.Name = strings.Join(elems, ".")
+	all := []message.Destination{pattern}
+	for range more {
+		pattern.Name += "." + unnamed
+		all = append(all, pattern)
+	}
+	return all
 }
 
 // isRest is endsIn for elements.
