@@ -19,9 +19,9 @@ import (
 
 // browseCommand is hopwire browse.
 type browseCommand struct {
-	Args     []string `arg:"" optional:"" name:"dest" help:"${browseDest}"`
-	Dest     []string `name:"destination" sep:"none" placeholder:"DEST" help:"${browseSame}"`
-	URL      string   `name:"amqurl" aliases:"brokerUrl" default:"${brokerURL}" help:"${browseURL}"`
+	Args     []string `arg:"" optional:"" name:"dest" help:"@browseDest"`
+	Dest     []string `name:"destination" sep:"none" placeholder:"DEST" help:"@browseSame"`
+	URL      string   `name:"amqurl" aliases:"brokerUrl" default:"${brokerURL}" help:"@browseURL"`
 	User     string   `placeholder:"NAME" help:"User name."`
 	Password string   `placeholder:"WORD" help:"Password."`
 	Select   []string `name:"msgsel" sep:"none" help:"Selector; NAME='a*b?' is a pattern."`

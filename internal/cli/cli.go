@@ -77,7 +77,8 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		kong.Help(told.help),
 		kong.Exit(func(c int) { exited, code = true, c }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
-		words,
+		vars,
+		kong.PostBuild(spellOut),
 	)
 	if err != nil {
 		terminal.Fprintln(errOut, "hopwire:", err)

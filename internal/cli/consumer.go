@@ -20,16 +20,16 @@ type consumerCommand struct {
 	dialFlags
 	oneDestination
 	Selector    string `placeholder:"SELECTOR" help:"JMS selector of the messages to take."`
-	Count       *int64 `name:"messageCount" placeholder:"N" help:"${consumerCount}"`
+	Count       *int64 `name:"messageCount" placeholder:"N" help:"@consumerCount"`
 	Sleep       millis `name:"sleep" placeholder:"MS" help:"Milliseconds after each message."`
-	AckMode     string `name:"ackMode" default:"AUTO_ACKNOWLEDGE" help:"${consumerAckMode}"`
+	AckMode     string `name:"ackMode" default:"AUTO_ACKNOWLEDGE" help:"@consumerAckMode"`
 	Transacted  yesNo  `help:"As --ackMode SESSION_TRANSACTED."`
 	BatchSize   int64  `name:"batchSize" default:"10" help:"Messages of a commit or ack."`
-	Durable     yesNo  `help:"${consumerDurable}"`
-	ClientID    string `name:"clientId" placeholder:"NAME" help:"${consumerClientID}"`
+	Durable     yesNo  `help:"@consumerDurable"`
+	ClientID    string `name:"clientId" placeholder:"NAME" help:"@consumerClientID"`
 	Threads     int    `name:"parallelThreads" default:"1" help:"Receivers at a time."`
 	BytesAsText yesNo  `name:"bytesAsText" help:"Show byte messages as text."`
-	Wait        span   `default:"3s" help:"${consumerWait}"`
+	Wait        span   `default:"3s" help:"@consumerWait"`
 
 	made atomic.Bool // a consumer, and with it the queue
 }

@@ -21,7 +21,7 @@ import (
 // explainCommand is hopwire explain.
 type explainCommand struct {
 	brokerFlag
-	Queue   string `arg:"" name:"destination" help:"${explainDest}"`
+	Queue   string `arg:"" name:"destination" help:"@explainDest"`
 	Message string `short:"m" help:"Only this message." placeholder:"ID"`
 	All     bool   `short:"a" help:"Every subscription and destination, however many there are."`
 }

@@ -90,14 +90,14 @@ func isNumber(word string) bool {
 
 // dialFlags are the options of commands that connect as a client.
 type dialFlags struct {
-	BrokerURL string `name:"brokerUrl" aliases:"amqurl" default:"${brokerURL}" help:"${anyBrokerURL}"`
+	BrokerURL string `name:"brokerUrl" aliases:"amqurl" default:"${brokerURL}" help:"@anyBrokerURL"`
 	User      string `name:"user" placeholder:"NAME" help:"User name."`
 	Password  string `name:"password" placeholder:"WORD" help:"Password."`
 }
 
 // oneDestination is where a command sends to or takes from: an option or an argument.
 type oneDestination struct {
-	Option *string `name:"destination" placeholder:"DEST" help:"${anyDest}"`
+	Option *string `name:"destination" placeholder:"DEST" help:"@anyDest"`
 	Arg    *string `arg:"" optional:"" name:"dest" help:"The same as --destination."`
 }
 

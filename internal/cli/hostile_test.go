@@ -111,7 +111,7 @@ func TestNoNameOfOthersReachesTheTerminalAsItIs(t *testing.T) {
 		what := strings.Join(args[:1], "")
 		quiet(t, what, out)
 	}
-	parser, err := kong.New(&grammar{}, words)
+	parser, err := kong.New(&grammar{}, vars)
 	if err != nil {
 		t.Fatal(err)
 	}

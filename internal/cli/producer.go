@@ -45,17 +45,17 @@ func pause(ctx context.Context, d time.Duration) error {
 type producerCommand struct {
 	dialFlags
 	oneDestination
-	Persistent yesNo   `default:"true" help:"${producerPersistent}"`
+	Persistent yesNo   `default:"true" help:"@producerPersistent"`
 	Count      int     `name:"messageCount" default:"1000" help:"Messages of each thread."`
-	Sleep      millis  `name:"sleep" placeholder:"MS" help:"${producerSleep}"`
-	Batch      int     `name:"transactionBatchSize" placeholder:"N" help:"${producerBatch}"`
+	Sleep      millis  `name:"sleep" placeholder:"MS" help:"@producerSleep"`
+	Batch      int     `name:"transactionBatchSize" placeholder:"N" help:"@producerBatch"`
 	Threads    int     `name:"parallelThreads" default:"1" help:"Senders at the same time."`
-	TTL        millis  `name:"msgTTL" placeholder:"MS" help:"${producerTTL}"`
-	Size       int     `name:"messageSize" placeholder:"BYTES" help:"${producerSize}"`
-	TextSize   int     `name:"textMessageSize" placeholder:"CHARS" help:"${producerTextSize}"`
+	TTL        millis  `name:"msgTTL" placeholder:"MS" help:"@producerTTL"`
+	Size       int     `name:"messageSize" placeholder:"BYTES" help:"@producerSize"`
+	TextSize   int     `name:"textMessageSize" placeholder:"CHARS" help:"@producerTextSize"`
 	Text       *string `name:"message" placeholder:"TEXT" help:"Send this text."`
-	PayloadURL string  `name:"payloadUrl" placeholder:"URL" help:"${producerPayloadURL}"`
-	GroupID    string  `name:"msgGroupID" placeholder:"NAME" help:"${producerGroupID}"`
+	PayloadURL string  `name:"payloadUrl" placeholder:"URL" help:"@producerPayloadURL"`
+	GroupID    string  `name:"msgGroupID" placeholder:"NAME" help:"@producerGroupID"`
 	Priority   int     `name:"messagePriority" default:"4" help:"Priority, 0 to 9."`
 	Undated    yesNo   `name:"disableMessageTimestamp" help:"Leave timestamps to the broker."`
 

@@ -14,10 +14,10 @@ import (
 
 // repairCommand is hopwire repair.
 type repairCommand struct {
-	Files []string `arg:"" name:"file" help:"${startFile}"`
+	Files []string `arg:"" name:"file" help:"@startFile"`
 
-	Compat int               `help:"${startCompat}" enum:"0,5,6" default:"0"`
-	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"${startDefine}"`
+	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
+	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
 }
 
 // Help is what the help of the command ends with.

@@ -15,8 +15,8 @@ import (
 
 // brokerFlag picks running brokers.
 type brokerFlag struct {
-	Broker []string `short:"b" sep:"none" help:"${brokerFlag}" placeholder:"NAME"`
-	PID    int      `name:"pid" help:"${pidFlag}" placeholder:"PID"`
+	Broker []string `short:"b" sep:"none" help:"@brokerFlag" placeholder:"NAME"`
+	PID    int      `name:"pid" help:"@pidFlag" placeholder:"PID"`
 }
 
 // asked is a running broker that a command asks.

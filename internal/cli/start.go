@@ -24,10 +24,10 @@ import (
 
 // startCommand is hopwire start.
 type startCommand struct {
-	Files []string `arg:"" name:"file" help:"${startFile}"`
+	Files []string `arg:"" name:"file" help:"@startFile"`
 
-	Compat int               `help:"${startCompat}" enum:"0,5,6" default:"0"`
-	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"${startDefine}"`
+	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
+	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
 
 	Check                bool   `help:"Read the files, tell what they do here, and end."`
 	NoWait               bool   `help:"Exit when a data folder is in use; do not wait as slave."`

@@ -29,8 +29,8 @@ type statusCommand struct {
 
 // statusView is what is shown of a status, and how.
 type statusView struct {
-	All  bool   `short:"a" help:"${statusAll}"`
-	Sort string `help:"${statusSort}" enum:"pending,name" default:"pending"`
+	All  bool   `short:"a" help:"@statusAll"`
+	Sort string `help:"@statusSort" enum:"pending,name" default:"pending"`
 }
 
 // How many entries of a list status shows when not all are asked for.

@@ -13,11 +13,24 @@ import (
 	"hopwire/internal/plural"
 )
 
-// words are the longer texts of the help, and what else its tags name.
-var words = kong.Vars{
-	"version":   hopwire.About(),
-	"brokerURL": "tcp://localhost:61616",
+// vars are what tags name as ${name}.
+var vars = kong.Vars{"version": hopwire.About(), "brokerURL": "tcp://localhost:61616"}
 
+// spellOut gives flags and arguments the words that their help tags name.
+func spellOut(k *kong.Kong) error {
+	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
+		if v, ok := node.(*kong.Value); ok && strings.HasPrefix(v.Help, "@") {
+			if v.Help = words[v.Help[1:]]; v.Help == "" {
+				return fmt.Errorf("there are no words for %s", v.Name)
+			}
+		}
+		return next(nil)
+	})
+}
+
+// words are the longer texts of the help, which tags name as @name. As vars each would be parsed
+// for each flag, a third of the time of a start.
+var words = map[string]string{
 	"anyBrokerURL": "The broker: tcp://host:port or failover:(tcp://...). Also --amqurl.",
 	"anyDest": "Where to or from: queue://NAME, topic://NAME, or the name of a queue;" +
 		" queue://TEST if left out.",
