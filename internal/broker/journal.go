@@ -308,7 +308,7 @@ func (j *journal) touch(d *destination) {
 func (j *journal) collects() bool {
 	p := &j.now
 	return len(p.units)+len(p.meta)+len(j.touched) > 0 || len(p.drops) > p.idle ||
-		j.drained != nil && len(p.drops) > 0
+		j.drained != nil && (len(p.drops) > 0 || len(j.looks) > 0 && j.held.logs == 0)
 }
 
 // flush hands the collecting part over, unless a batch is on its way.
