@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
+	"hopwire/internal/settings"
 )
 
 // lenient gives every right.
@@ -19,10 +20,10 @@ func (lenient) Groups(broker.Right, message.Destination) []string { return nil }
 // Without authentication nobody is known, and a bridge has as few rights as a client.
 func TestABridgeIsBoundWithoutAuthenticationToo(t *testing.T) {
 	n := &config.Network{UserName: "net"}
-	if p := localUser(n, broker.Options{}); p != nil {
+	if p := settings.LocalUser(n, broker.Options{}); p != nil {
 		t.Errorf("without authorization it is %+v", p)
 	}
-	if p := localUser(n, broker.Options{Authorizer: lenient{}}); p == nil || p.User != "" {
+	if p := settings.LocalUser(n, broker.Options{Authorizer: lenient{}}); p == nil || p.User != "" {
 		t.Errorf("with authorization alone it is %+v", p)
 	}
 }

@@ -148,7 +148,7 @@ func TestFieldsOfHonouredSettingsAreRead(t *testing.T) {
 				config.SimpleAuth{}, config.User{}, config.Transport{}, config.Network{}, config.Link{},
 				config.Peer{}, config.BackOff{},
 			},
-			[]string{"./*"},
+			[]string{"./*", "internal/settings/*"},
 			[]string{"internal/config/*"},
 		},
 		{

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"hopwire/internal/loop"
 	"hopwire/internal/machine"
 	"hopwire/internal/message"
+	"hopwire/internal/settings"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/mem"
@@ -113,7 +115,7 @@ func newSetup(c *config.Config, o Options) (*Setup, error) {
 		}
 		return nil, append(lines, "("+strings.Join(overrides(r), " ")+" starts anyway)")
 	}
-	if err := check(c.Broker(), c.Compat); err != nil {
+	if err := settings.Check(c.Broker(), c.Compat); err != nil {
 		return nil, err
 	}
 	return &Setup{config: c, options: o.withDefaults()}, nil
@@ -275,7 +277,7 @@ func (s *Setup) openStore(ctx context.Context, c *config.Broker,
 	}
 	slave := newSlave(ctx, s)
 	st, err := disk.Open(slave.ctx, disk.Options{Dir: s.Folder(),
-		LimitBytes: storeLimit(c), NoWait: s.options.NoWait, OnWait: slave.wait, OnFatal: fatal,
+		LimitBytes: settings.StoreLimit(c), NoWait: s.options.NoWait, OnWait: slave.wait, OnFatal: fatal,
 		MaxOpenFiles: s.tableFiles(),
 		Shrink:       machine.Available().Shrink(),
 		OnFull:       slave.full,
@@ -368,3 +370,13 @@ func (b *Broker) Wait() error {
 
 // pid is told by the management model.
 var pid = os.Getpid()
+
+// newBrokerID makes an id in ActiveMQ's form, ID:host-port-time-seq; it is kept in the store.
+func newBrokerID(name string, now time.Time) message.BrokerID {
+	host, err := os.Hostname()
+	if err != nil || host == "" {
+		host = "localhost"
+	}
+	return message.BrokerID("ID:" + host + "-" + name + "-" +
+		strconv.FormatInt(now.UnixMilli(), 10) + "-0:1")
+}

@@ -19,6 +19,7 @@ import (
 	"hopwire/internal/network"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/selector"
+	"hopwire/internal/settings"
 	"hopwire/internal/store"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire"
@@ -133,7 +134,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.committer.OnFatal = fatal
 	events := newEventLog(b.log, b.loop)
 	b.events = events
-	o := brokerOptions(b.config, id, b.url())
+	o := settings.Broker(b.config, id, b.url())
 	o.Observe = events.core
 	o.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return b.home.EndOthers(from, links)
@@ -158,11 +159,11 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		return err
 	}
 	if a := b.config.Auth; a != nil {
-		if o.Authenticator, err = authenticator(a); err != nil {
+		if o.Authenticator, err = settings.Authenticator(a); err != nil {
 			return err
 		}
 	}
-	o.Authorizer = authorizer(b.config.Authorization)
+	o.Authorizer = settings.Authorizer(b.config.Authorization)
 	b.group = rungroup.New(context.Background())
 	b.loops = rungroup.New(context.Background())
 	b.controls = rungroup.New(context.Background())
@@ -196,15 +197,15 @@ func (s demandSelector) Matches(m *message.Message) bool {
 // makeConnectors makes a bridge for each peer of each networkConnector.
 func (b *Broker) makeConnectors(o broker.Options) error {
 	for _, n := range b.config.Networks {
-		as := localUser(n, o)
+		as := settings.LocalUser(n, o)
 		for _, l := range n.Links {
-			c := connector{config: n, options: connectorOptions(n, l, b.compat),
+			c := connector{config: n, options: settings.Connector(n, l, b.compat),
 				addresses: map[string]string{}}
 			for _, p := range l.Peers {
 				c.addresses[p.URI.Text()] = p.URI.String()
 			}
 			c.options.As = as
-			c.options.URIs = inTurn(l, c.options.URIs)
+			c.options.URIs = settings.InTurn(l, c.options.URIs)
 			var err error
 			if c.Connector, err = b.home.Connector(c.options); err != nil {
 				return fmt.Errorf("%s: networkConnector %s: %w", n.Pos, n.Name, err)

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/settings"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire"
@@ -50,7 +51,7 @@ func bridgeOptions(t *testing.T, attributes, content string) bridge.Options {
 		t.Fatalf("%s: %v", attributes, err)
 	}
 	n := s.config.Broker().Networks[0]
-	return connectorOptions(n, n.Links[0], s.config.Compat)
+	return settings.Connector(n, n.Links[0], s.config.Compat)
 }
 
 // other is a value that is valid and not the default.
@@ -178,7 +179,7 @@ func TestAShuffledListKeepsItsAddresses(t *testing.T) {
 			}
 			l.Peers = append(l.Peers, config.Peer{URI: u})
 		}
-		uris := inTurn(l, []string{"tcp://a:1", "tcp://b:1", "tcp://c:1"})
+		uris := settings.InTurn(l, []string{"tcp://a:1", "tcp://b:1", "tcp://c:1"})
 		first[uris[0]] = true
 		if slices.Sort(uris); strings.Join(uris, " ") != "tcp://a:1 tcp://b:1 tcp://c:1" {
 			t.Fatalf("the list became %q", uris)
@@ -187,7 +188,7 @@ func TestAShuffledListKeepsItsAddresses(t *testing.T) {
 	if len(first) != 3 { // by chance once in 10^17 runs
 		t.Errorf("first was only ever one of %v", first)
 	}
-	if got := inTurn(config.Link{}, []string{"b", "a", "c"}); strings.Join(got, "") != "bac" {
+	if got := settings.InTurn(config.Link{}, []string{"b", "a", "c"}); strings.Join(got, "") != "bac" {
 		t.Errorf("randomize=false: %q", got)
 	}
 }
@@ -241,8 +242,8 @@ func TestAUsageOfNothingIsNoLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 			b := s.config.Broker()
-			is := map[string]int64{"storeUsage": storeLimit(b),
-				"memoryUsage": brokerOptions(b, "", "").MemoryLimitBytes}[name]
+			is := map[string]int64{"storeUsage": settings.StoreLimit(b),
+				"memoryUsage": settings.Broker(b, "", "").MemoryLimitBytes}[name]
 			if is != 0 || name == "memoryUsage" && s.MemoryBytes() != 0 {
 				t.Errorf("%s on <%s> is a limit of %d bytes, and of %d of memory", attribute, name, is,
 					s.MemoryBytes())
@@ -268,13 +269,13 @@ func TestAPercentageOfTheStoreIsOfItsDiskUnlessTotalSaysOfWhat(t *testing.T) {
 		{``, `percentLimit="50"`, size / 100 * 50},
 		{``, `percentLimit="50" total="10 mb"`, 10 << 20 / 100 * 50},
 		{``, `limit="7 mb"`, 7 << 20},
-		{`persistent="false"`, `percentLimit="50"`, fallbackDiskBytes / 100 * 50},
+		{`persistent="false"`, `percentLimit="50"`, 50 * (100 << 30 / 100)},
 	} {
 		s, err := load(t, `dataDirectory="`+folder+`" `+c.broker, usage(c.usage))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := storeLimit(s.config.Broker()); got != c.want {
+		if got := settings.StoreLimit(s.config.Broker()); got != c.want {
 			t.Errorf("%s %s: %d bytes, not %d", c.broker, c.usage, got, c.want)
 		}
 	}
@@ -334,7 +335,7 @@ func TestOnlyTheDefaultMemoryLimitGivesWayToASmallMachine(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := memoryLimit(file.Broker().Usage.Memory, 64<<20); got != want {
+		if got := settings.MemoryLimit(file.Broker().Usage.Memory, 64<<20); got != want {
 			t.Errorf("%q: %d, want %d", text, got, want)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"hopwire/internal/config"
+	"hopwire/internal/settings"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 )
@@ -24,7 +25,7 @@ func (s *Setup) openSpool(c *config.Broker, fatal func(error)) *spool {
 	log := s.options.Log
 	p := disk.NewSpool(disk.Options{
 		Dir:        absolute(c.Persistence.Spool(c.Name)),
-		LimitBytes: tempLimit(c), OnFatal: fatal, MaxOpenFiles: s.tableFiles(),
+		LimitBytes: settings.TempLimit(c), OnFatal: fatal, MaxOpenFiles: s.tableFiles(),
 		OnFull:    func(line string) { log.Error(line) },
 		OnRoom:    func() { log.Warn("the spool has room again") },
 		OnWarning: func(line string) { log.Warn(line) },

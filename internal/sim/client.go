@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/broker"
@@ -15,6 +16,8 @@ import (
 type Client struct {
 	w    *World
 	name string
+	// User and Password are what it logs in with.
+	User, Password string
 
 	node  *Node // whom it is connected to, nil for none
 	end   *end
@@ -103,6 +106,7 @@ func (c *Client) open(n *Node, again bool) {
 	n.life.accept(s.ends[1], broker.Remote{Connector: "openwire"}, 0)
 	c.w.trace("%s: connects to %s", c.name, n.cfg.Name)
 	c.send(&message.ConnectionInfo{ID: c.id, ClientID: c.clientID(),
+		UserName: c.user(), Password: c.Password,
 		FaultTolerant: c.failover, FailoverReconnect: again})
 	c.send(&message.SessionInfo{ID: message.SessionID{Connection: c.id, Value: 1}})
 	c.send(&message.ProducerInfo{ID: c.producer()})
@@ -112,6 +116,13 @@ func (c *Client) open(n *Node, again bool) {
 func (c *Client) Steady() *Client {
 	c.steady = true
 	return c
+}
+
+func (c *Client) user() string {
+	if c.User == "" && c.w.opt.Trusted {
+		return trustedUser
+	}
+	return c.User
 }
 
 func (c *Client) clientID() string {
@@ -170,7 +181,7 @@ func (c *Client) receive(cmd message.Command) {
 		f(nil)
 	case *message.ConnectionError:
 		c.Refusals = append(c.Refusals, cmd.Exception.Error())
-		if c.node.stopping {
+		if c.node.stopping || strings.Contains(cmd.Exception.Class, "ResourceAllocation") {
 			return
 		}
 		c.w.note("%s: %s reports %s: %s", c.name, c.node.cfg.Name, cmd.Exception.Class,
@@ -351,9 +362,7 @@ func (c *Client) Rollback() {
 		return
 	}
 	c.tx = nil
-	for _, f := range tx.sends {
-		f.Refused = true
-	}
+	tx.undone()
 	if m := c.w.manager; m != nil {
 		delete(m.busy, tx.id)
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math"
+	"math/rand/v2"
 	"time"
 
 	"hopwire/internal/message"
@@ -11,7 +12,7 @@ import (
 
 // Disk is a broker's disk: what a crash leaves of it is there at the next start.
 type Disk struct {
-	w      *World
+	rnd    *rand.Rand
 	store  *mem.Store
 	slow   time.Duration // is added to each operation
 	spoilt int           // percentage of reads that fail
@@ -19,11 +20,11 @@ type Disk struct {
 	frees bool
 }
 
-func newDisk(w *World) *Disk { return &Disk{w: w, store: mem.NewUnsynced()} }
+func newDisk(rnd *rand.Rand) *Disk { return &Disk{rnd: rnd, store: mem.NewUnsynced()} }
 
 // crash loses what was not synced, but for a prefix by luck.
 func (d *Disk) crash() {
-	keep := d.w.rnd.IntN(d.store.Unsynced() + 1)
+	keep := d.rnd.IntN(d.store.Unsynced() + 1)
 	d.store = d.store.CrashClone(keep)
 }
 
@@ -51,7 +52,7 @@ const never = math.MaxInt
 
 func (s *storage) delay() time.Duration {
 	w := s.env.w
-	return w.opt.DiskDelay + w.within(w.opt.DiskJitter) + s.disk.slow
+	return w.opt.DiskDelay + within(s.disk.rnd, w.opt.DiskJitter) + s.disk.slow
 }
 
 func (s *storage) do(f func()) {
@@ -168,7 +169,7 @@ func read[T any](s *storage, do func() (T, error), done func(T, error)) {
 	s.do(func() {
 		s.later(s.delay(), func() {
 			v, err := do()
-			if d := s.disk; d.spoilt > 0 && d.w.rnd.IntN(100) < d.spoilt {
+			if d := s.disk; d.spoilt > 0 && d.rnd.IntN(100) < d.spoilt {
 				var none T
 				v, err = none, message.Errorf(message.Unavailable, "the disk cannot be read")
 			}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math/rand/v2"
+	"strconv"
 	"time"
 
 	"hopwire/internal/loop"
@@ -25,8 +26,8 @@ type env struct {
 }
 
 func newEnv(n *Node) *env {
-	return &env{w: n.w, node: n, start: n.w.now - n.w.within(time.Hour),
-		rnd: rand.New(rand.NewPCG(n.w.rnd.Uint64(), 1))}
+	rnd := n.w.chance(n.cfg.Name + " life " + strconv.Itoa(n.lives))
+	return &env{w: n.w, node: n, start: n.w.now - within(rnd, time.Hour), rnd: rnd}
 }
 
 // Wall implements loop.Env.

@@ -19,11 +19,17 @@ type Fate struct {
 	Sent       time.Duration
 	Confirmed  bool
 	Refused    bool // the producer was told no, or rolled back
-	Undone     bool // its branch was rolled back, for which nobody may get it
+	Undone     bool // its transaction was rolled back, for which nobody may get it
 	Deliveries []*Delivery
 	Finals     int  // consumed for good
 	Resent     bool // by its producer
 	Released   bool // given free from doubt without an answer
+	Expires    bool
+	Visited    []*Node // the brokers that it, or a copy, came to
+	// Origin is the fate of what was sent: this one, unless a broker made it a copy for another
+	// destination. A copy has ID, Dest, Deliveries and Finals alone.
+	Origin *Fate
+	Copies []*Fate
 }
 
 // Delivery is one message at one application.
@@ -32,6 +38,7 @@ type Delivery struct {
 	Node       *Node
 	Client     string
 	Consumer   message.ConsumerID
+	Durable    string // the name of its subscription
 	At         time.Duration
 	Redelivery int32
 	Path       []message.BrokerID
@@ -53,12 +60,43 @@ type fateKey struct {
 type Ledger struct {
 	w         *World
 	fates     map[fateKey]*Fate
+	sends     map[message.MessageID]*Fate
 	Order     []*Fate
+	reached   int
+	onCross   []func(Crossing)
 	onDeliver []func(*Delivery)
 	onFinal   []func(*Delivery)
 }
 
-func newLedger(w *World) *Ledger { return &Ledger{w: w, fates: map[fateKey]*Fate{}} }
+func newLedger(w *World) *Ledger {
+	return &Ledger{w: w, fates: map[fateKey]*Fate{}, sends: map[message.MessageID]*Fate{}}
+}
+
+// Crossing is a message as it comes from one broker to another.
+type Crossing struct {
+	From, To *Node
+	Message  *message.Message
+	Fate     *Fate
+}
+
+// OnCross adds f to what hears of each crossing of a message that an application sent.
+func (l *Ledger) OnCross(f func(Crossing)) { l.onCross = append(l.onCross, f) }
+
+func (l *Ledger) crossed(from, to *Node, m *message.Message) {
+	fate := l.sends[m.ID]
+	if fate == nil {
+		return
+	}
+	if !slices.Contains(fate.Visited, to) {
+		fate.Visited = append(fate.Visited, to)
+	}
+	for _, f := range l.onCross {
+		f(Crossing{from, to, m, fate})
+	}
+}
+
+// Reached is how many messages and copies have come to an application.
+func (l *Ledger) Reached() int { return l.reached }
 
 // OnDeliver adds f to what hears of each delivery, before the application acknowledges it.
 func (l *Ledger) OnDeliver(f func(*Delivery)) { l.onDeliver = append(l.onDeliver, f) }
@@ -67,7 +105,9 @@ func (l *Ledger) OnDeliver(f func(*Delivery)) { l.onDeliver = append(l.onDeliver
 func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 
 func (l *Ledger) sent(m *message.Message, n *Node) *Fate {
-	f := &Fate{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now}
+	f := &Fate{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
+		Expires: m.Expiration != 0, Visited: []*Node{n}}
+	f.Origin, l.sends[m.ID] = f, f
 	l.fates[fateKey{m.ID, m.Destination}] = f
 	l.Order = append(l.Order, f)
 	return f
@@ -82,10 +122,17 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 	f := l.fates[key]
 	if f == nil {
 		f = &Fate{ID: m.ID, Dest: d.Destination}
-		l.fates[key] = f
+		f.Origin, l.fates[key] = f, f
+		if sent := l.sends[m.ID]; sent != nil {
+			f.Origin, sent.Copies = sent, append(sent.Copies, f)
+		}
+	}
+	if f.Deliveries == nil {
+		l.reached++
 	}
 	x := &Delivery{Fate: f, Node: s.c.node, Client: s.c.name, Consumer: s.id, At: l.w.now,
-		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone()}
+		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
+		Durable: s.wants.Durable}
 	f.Deliveries = append(f.Deliveries, x)
 	if l.w.opt.Trace != nil {
 		l.w.trace("%s: gets %s %s redelivery=%d path=%v", s.c.name, d.Destination, m.ID,
@@ -113,34 +160,23 @@ func (l *Ledger) final(d *Delivery) {
 }
 
 // told reads what a broker tells of itself.
-func (l *Ledger) told(at *life, e broker.Event) {
+func (l *Ledger) told(e broker.Event) {
 	if e.Kind != broker.DoubtReleased {
 		return
 	}
-	for _, f := range slices.Backward(l.Order) {
-		if f.Dest == e.Dest && len(e.Text) > 0 && cutWord(e.Text) == f.ID.String() {
-			f.Released = true
-		}
+	id, _, _ := strings.Cut(e.Text, " ")
+	if f := l.sends[message.ParseMessageID(id)]; f != nil {
+		f.Released = true
 	}
-}
-
-func cutWord(s string) string {
-	for i := range s {
-		if s[i] == ' ' {
-			return s[:i]
-		}
-	}
-	return s
 }
 
 func (f *Fate) String() string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "%s to %s at %s (sent %.3f, confirmed=%v, finals=%d, released=%v)", f.ID,
-		f.Dest, nodeName(f.At), f.Sent.Seconds(), f.Confirmed, f.Finals, f.Released)
+	fmt.Fprintf(&s, "%s to %s, sent on %s at %.3fs", f.ID, f.Dest, nodeName(f.Origin.At),
+		f.Origin.Sent.Seconds())
 	for _, d := range f.Deliveries {
-		fmt.Fprintf(&s, "\n    %.6f %s at %s redelivery=%d acked=%v handled=%v final=%v path=%v",
-			d.At.Seconds(), d.Client, nodeName(d.Node), d.Redelivery, d.Acked, d.Handled, d.Final,
-			d.Path)
+		fmt.Fprintf(&s, "\n    %.3fs %s on %s got it by %v, redelivery=%d consumed=%v",
+			d.At.Seconds(), d.Client, nodeName(d.Node), d.Path, d.Redelivery, d.Final)
 	}
 	return s.String()
 }

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
+	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/policy"
@@ -28,6 +29,14 @@ type NodeConfig struct {
 	PurgePeriod  time.Duration // of sweeps for unused destinations; 0 none
 	Rights       Rights        // nil lets everybody do everything
 	Plant        *Plant        // a fault planted in it; nil is none
+	// File is its configuration, if it has one. That stands for NoAdvisories, Volatile, Policies,
+	// the limits and PurgePeriod.
+	File *config.Config
+	// Hosts are names, or name:port, that lead to it beside those of its file.
+	Hosts []string
+	// Forgets and AckLag are habits of an ActiveMQ broker: see foreign.go.
+	Forgets bool
+	AckLag  time.Duration
 }
 
 // Node is one broker of the world, whether it runs or not.
@@ -42,7 +51,9 @@ type Node struct {
 	life       *life // nil while it is down
 	lives      int
 	stopping   bool
-	locked     bool // lets no bridge in
+	locked     bool                      // lets no bridge in
+	options    broker.Options            // that are the same at each start
+	acksAt     map[fateKey]time.Duration // with AckLag: when it acknowledges what it forwarded
 }
 
 // life is a broker from its start to its end.
@@ -59,8 +70,10 @@ type life struct {
 
 // Broker makes a broker and starts it.
 func (w *World) Broker(cfg NodeConfig) *Node {
-	n := &Node{w: w, cfg: cfg, disk: newDisk(w)}
+	n := &Node{w: w, cfg: cfg, disk: newDisk(w.chance(cfg.Name + " disk"))}
 	w.nodes = append(w.nodes, n)
+	n.options, n.connectors = cfg.options(n.ID()), cfg.connectors()
+	n.acksAt = map[fateKey]time.Duration{}
 	n.Start()
 	return n
 }
@@ -152,9 +165,12 @@ func (n *Node) Lock(on bool) {
 }
 
 // Authenticate implements broker.Authenticator.
-func (n *Node) Authenticate(user, _ string) (message.Principal, error) {
+func (n *Node) Authenticate(user, password string) (message.Principal, error) {
 	if n.locked && user == bridgeUser {
 		return message.Principal{}, message.Errorf(message.Denied, "bridges are not let in")
+	}
+	if users := n.options.Authenticator; users != nil && user != trustedUser {
+		return users.Authenticate(user, password)
 	}
 	return message.Principal{User: user}, nil
 }
@@ -194,19 +210,14 @@ func (n *Node) Start() {
 	if p := n.cfg.Plant; p != nil && p.Headers != nil {
 		headers = p.Headers(headers)
 	}
-	options := broker.Options{
-		Name: n.cfg.Name, ID: n.ID(), URL: "sim://" + n.cfg.Name,
-		Persistent: !n.cfg.Volatile, Advisories: !n.cfg.NoAdvisories, Policies: n.cfg.Policies,
-		MemoryLimitBytes: n.cfg.MemoryLimit, StoreLimitBytes: n.cfg.StoreLimit,
-		PurgePeriod: n.cfg.PurgePeriod, AckLinger: broker.UsualAckLinger,
-		Virtual:  policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}},
-		NextDest: next, NextSequence: sequence, DoubtPatience: patience,
-		PeersSeen: seen, Observe: l.observe,
-		Authenticator: n,
-		PeerAsks: func(from network.Asker, links []message.ConnectionID) int {
-			return l.home.EndOthers(from, links)
-		},
+	options := n.options
+	options.NextDest, options.NextSequence, options.DoubtPatience = next, sequence, patience
+	options.PeersSeen, options.Observe = seen, l.observe
+	options.Authenticator = n
+	options.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
+		return l.home.EndOthers(from, links)
 	}
+	options.PeerSeen = func(peer message.BrokerID) { l.home.Seen(peer) }
 	n.cfg.Rights.apply(&options)
 	disk = n.spoolOver(disk, l, &options)
 	l.core = broker.New(clock, disk, headers, options)
@@ -231,7 +242,7 @@ func (n *Node) spoolOver(under broker.Storage, l *life, o *broker.Options) broke
 	if !n.cfg.Spool {
 		return under
 	}
-	n.spool = &Disk{w: n.w, store: mem.New(), slow: n.disk.slow, spoilt: n.disk.spoilt}
+	n.spool = &Disk{rnd: n.disk.rnd, store: mem.New(), slow: n.disk.slow, spoilt: n.disk.spoilt}
 	overlay := store.NewOverlay(under, &storage{env: l.env, disk: n.spool})
 	o.Spool = overlay.Spool()
 	return overlay
@@ -254,7 +265,7 @@ func (n *Node) Connect(o bridge.Options) {
 }
 
 func (l *life) connector(o bridge.Options) {
-	o.As = l.node.cfg.Rights.user(&o)
+	o.As = l.node.user(&o)
 	c, err := l.home.Connector(o)
 	if err != nil {
 		panic(fmt.Sprintf("sim: connector %s of %s: %v", o.Name, l.node.cfg.Name, err))
@@ -326,7 +337,7 @@ func (l *life) down(done func()) {
 
 func (l *life) observe(e broker.Event) {
 	w := l.node.w
-	w.ledger.told(l, e)
+	w.ledger.told(e)
 	if w.opt.Trace != nil {
 		w.trace("%s: event %d %s %s %s", l.node.cfg.Name, e.Kind, e.Reason, e.Dest, e.Text)
 	}

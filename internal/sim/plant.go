@@ -29,6 +29,9 @@ type Life struct {
 // around puts the fault around the core's surroundings; a nil Plant puts nothing there.
 func (p *Plant) around(l *life) (broker.Storage, func(*broker.Broker) bridge.Local, loop.Env) {
 	var store broker.Storage = l.storage
+	if l.node.cfg.Forgets {
+		store = forgetful{store}
+	}
 	local := func(b *broker.Broker) bridge.Local { return b }
 	var clock loop.Env = l.env
 	if p == nil {

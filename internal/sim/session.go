@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"hopwire/internal/bridge"
@@ -39,12 +38,10 @@ func (l *link) Close(string) {
 	}
 }
 
-func hostOf(uri string) string { return strings.TrimPrefix(uri, "sim://") }
-
 // Dial implements bridge.Dialer: "sim://name" calls the broker of that name.
 func (l *life) Dial(uri string, up func(bridge.Link, bridge.Hello), receive func(message.Command),
 	down func(error)) func() {
-	w, host := l.node.w, hostOf(uri)
+	w, host := l.node.w, l.node.w.hostOf(uri)
 	over := false
 	fail := func(err error) {
 		if !over {
@@ -57,7 +54,7 @@ func (l *life) Dial(uri string, up func(bridge.Link, bridge.Hello), receive func
 		switch {
 		case over || l.env.dead:
 		case c.refuses() != nil:
-			w.After(w.within(dialPatience), func() { fail(errors.New("no answer")) })
+			w.After(within(c.rnd, dialPatience), func() { fail(errors.New("no answer")) })
 		case peer == nil || peer.life == nil:
 			fail(fmt.Errorf("%s: connection refused", uri))
 		default:

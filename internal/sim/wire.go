@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 // cable is what is between two brokers, or a client and a broker: all their sockets fail together.
 type cable struct {
 	w       *World
+	rnd     *rand.Rand
 	a, b    string
 	sockets []*socket
 	cut     bool
@@ -91,7 +93,7 @@ func (w *World) cable(a, b string) *cable {
 			return c
 		}
 	}
-	c := &cable{w: w, a: a, b: b}
+	c := &cable{w: w, a: a, b: b, rnd: w.chance(min(a, b) + "-" + max(a, b))}
 	w.cables = append(w.cables, c)
 	return c
 }
@@ -127,7 +129,7 @@ func (e *end) send(cmd message.Command) {
 
 func (e *end) put(p packet) {
 	w := e.socket.cable.w
-	at := max(e.last, w.now+w.opt.Latency+w.within(w.opt.Jitter))
+	at := max(e.last, w.now+w.opt.Latency+within(e.socket.cable.rnd, w.opt.Jitter))
 	e.last = at
 	w.After(at-w.now, func() { e.socket.cable.arrive(p) })
 }
@@ -163,6 +165,11 @@ func (c *cable) deliver(p packet) {
 	}
 	if c.w.tap != nil {
 		c.w.tap(p.from.name, to.name, p.cmd)
+	}
+	if m, ok := p.cmd.(*message.Message); ok && p.from.env != nil && !m.Destination.IsAdvisory() &&
+		!c.w.cross(p.from.env.node, to.env.node, m) {
+		to.send(&message.Response{Correlation: m.CommandID})
+		return
 	}
 	if to.env == nil {
 		to.recv(p.cmd)
@@ -234,7 +241,7 @@ func (s *socket) sever(detect time.Duration) {
 			continue
 		}
 		e.severed = true
-		w.After(w.within(detect), func() { e.hangUp(errors.New("connection reset")) })
+		w.After(within(s.cable.rnd, detect), func() { e.hangUp(errors.New("connection reset")) })
 	}
 }
 
@@ -246,6 +253,20 @@ func (w *World) Cut(a, b string, detect time.Duration) {
 	w.trace("cut %s-%s, noticed within %v", a, b, detect)
 	for _, s := range slices.Clone(c.sockets) {
 		s.sever(detect)
+	}
+}
+
+// Mute breaks one direction of the cable between two brokers until Heal. The other works until its
+// sides notice, within detect.
+func (w *World) Mute(from, to string, detect time.Duration) {
+	c := w.cable(from, to)
+	c.cut = true
+	w.trace("mute %s->%s, noticed within %v", from, to, detect)
+	for _, s := range c.sockets {
+		for _, e := range s.ends {
+			e.severed = e.severed || e.name == from
+			w.After(within(c.rnd, detect), func() { e.hangUp(errors.New("no sign of life")) })
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package sim
 import (
 	"container/heap"
 	"fmt"
+	"hash/fnv"
 	"math/rand/v2"
 	"time"
 )
@@ -22,6 +23,7 @@ type Options struct {
 	DiskJitter time.Duration // up to this much is added; default none
 	TurnEvents int           // a turn ends after so many events; default 1000
 	Flying     int           // messages on their way from one end that want no more; 0 is no bound
+	Trusted    bool          // applications without a user are let in, and have all rights
 	// Trace gets one line for each thing that happens; nil is none.
 	Trace func(line string)
 }
@@ -42,6 +44,7 @@ func (o Options) withDefaults() Options {
 // World is brokers, clients and what is between them, under one clock. It runs on one goroutine.
 type World struct {
 	opt    Options
+	seed   uint64
 	rnd    *rand.Rand
 	now    time.Duration
 	order  uint64
@@ -59,13 +62,16 @@ type World struct {
 
 // New makes an empty world.
 func New(seed uint64, o Options) *World {
-	w := &World{opt: o.withDefaults(), rnd: rand.New(rand.NewPCG(seed, 0x5ee_d0f_a11))}
+	w := &World{opt: o.withDefaults(), seed: seed, rnd: rand.New(rand.NewPCG(seed, 0x5ee_d0f_a11))}
 	w.ledger = newLedger(w)
 	return w
 }
 
 // Now is the time since the world began.
 func (w *World) Now() time.Duration { return w.now }
+
+// Wall is the true time of day, in ms since 1970.
+func (w *World) Wall() int64 { return epoch + w.now.Milliseconds() }
 
 // Rand is the world's source of chance.
 func (w *World) Rand() *rand.Rand { return w.rnd }
@@ -92,11 +98,21 @@ func (w *World) trace(format string, args ...any) {
 }
 
 // within gives a random time up to d.
-func (w *World) within(d time.Duration) time.Duration {
+func (w *World) within(d time.Duration) time.Duration { return within(w.rnd, d) }
+
+// chance gives a part of the world a source of its own, so that what it draws stays the same when
+// other parts are left out of a story.
+func (w *World) chance(part string) *rand.Rand {
+	h := fnv.New64a()
+	h.Write([]byte(part))
+	return rand.New(rand.NewPCG(w.seed, h.Sum64()))
+}
+
+func within(r *rand.Rand, d time.Duration) time.Duration {
 	if d <= 0 {
 		return 0
 	}
-	return time.Duration(w.rnd.Int64N(int64(d) + 1))
+	return time.Duration(r.Int64N(int64(d) + 1))
 }
 
 // event is something that will happen.

@@ -81,6 +81,11 @@ var imports = map[string][]string{
 		"internal/selector", "internal/config/...",
 	},
 	"internal/config/...": {"internal/policy", "internal/message", "internal/config/..."},
+	"internal/settings": {
+		"internal/config", "internal/broker", "internal/bridge", "internal/machine", "internal/message",
+		"internal/policy", "internal/security", "internal/store/disk", "internal/transport",
+		"internal/wire",
+	},
 	"internal/manage": {
 		"internal/broker", "internal/bridge", "internal/message",
 	},
@@ -93,6 +98,7 @@ var imports = map[string][]string{
 	"internal/cli":     {everything},
 	"internal/cli/...": {everything},
 	"internal/sim":     {everything},
+	"internal/sim/...": {everything},
 	"cmd/hopwire":      {"internal/cli"},
 	"test":             {everything},
 	"test/...":         {everything},
@@ -100,7 +106,7 @@ var imports = map[string][]string{
 
 // refused takes back single edges that imports allows by everything.
 var refused = map[string][]string{
-	".": {"internal/cli", "internal/sim"},
+	".": {"internal/cli", "internal/sim", "internal/sim/..."},
 }
 
 // loopNames is what the state machines below internal/broker may use of internal/loop: the way to

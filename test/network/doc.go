@@ -12,6 +12,8 @@
 //
 // # The language
 //
+// Package internal/sim/script plays it, and says how a verb is added.
+//
 // A block is some commands, a line of four dashes, and what they print. Blocks are separated by an
 // empty line; "#" begins a comment. Most commands print nothing. Messages are named m0, m1 … in
 // the order in which the script sends them; "m0-m8/2" is m0 m2 m4 m6 m8. Destinations are queues
@@ -28,32 +30,50 @@
 //	    nobody uses for that time, with gcNetworks those that bridges alone consume; with rights a
 //	    user named there may read, write and administer no more than they say (a connector's users
 //	    are its userName at home and its remoteUserName at the peer)
+//	broker a [compat=6] [rejectDurableConsumers=true] [policy.maxPageSize=10] …
+//	  <destinationInterceptors>…
+//	    any other option is an attribute of <broker>, with "policy." of the policyEntry for all
+//	    destinations; lines below that begin with < stand inside <broker>, where tcp://b:61616 leads
+//	    to broker b; a setting that is not honoured is a mistake
 //	link a->b [name=nc] [conduit=false] [decrease=true] [dynamic=(x,y)] [static=(x)] …
 //	    a connector on a; the options are the attributes of networkConnector, some have short names
 //	link a=b …
 //	    a duplex connector on a
 //	grant b net:w:SECRET.>
 //	    one right more, from the broker's next start
-//	crash a · restart a · stop a · start a
-//	    crash loses what the disk had not synced; restart is crash and start
-//	disk a full · disk a free · disk a slow=50ms
+//	crash a [noticed=30s] · restart a · stop a · start a
+//	    crash loses what the disk had not synced; with noticed also what was on its way; restart is
+//	    crash and start
+//	clock a ahead=-1h · lock a · unlock a
+//	    sets its time of day; a locked broker refuses the user "bridge"
+//	disk a full · disk a free · disk a slow=50ms · disk a unreadable=30 (percent of reads)
 //	cut a-b [noticed=30s] · heal a-b · clog a->b · stall a->b [for=1s]
 //	    cut loses what is on its way, and each side notices within the time (at once without one);
 //	    clog holds back one direction until heal; stall the connection that a made to b, for a while
+//	reset a-b [noticed=30s] · linger a->b [for=1s]
+//	    reset is cut and heal at once; with linger a gives its connections up, and what it sent
+//	    arrives that much later
 //
 // Applications:
 //
 //	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [ack=client|manual|individual]
-//	    [durable=name] [batch=10] [work=20ms] [max=5] [reply]
+//	    [durable=name] [batch=10] [work=20ms] [max=5] [reply] [user=u] [password=p]
 //	    a consumer with a connection of its own; with max the application stops after so many
 //	    messages and keeps what it was sent beyond that until it is closed; with reply it answers
 //	    requests
 //	ask a q.requests as CA [n=3] [volatile]
 //	    sends requests; what got tells of the application are the answers, which have names, too
-//	close CB1 · kill CB1 · ack CB1 [n=5]
-//	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red]
+//	close CB1 · kill CB1 [noticed=5s] · ack CB1 [n=5]
+//	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100]
+//	    [priority=9] [group=g] [groupSeq=-1] [expires=5s] [commit|rollback] [as P1] [failover]
+//	    [user=u] [password=p]
 //	    sends persistent messages, type is their JMSType, and waits for no confirmation before the
 //	    next; what is not known as an option becomes a property
+//
+// Promises:
+//
+//	promises        from here on checkers watch: nothing stuck, lost, twice or in circles
+//	settle [at=b]   ends faults and consumers, has everything consumed, and prints the verdict
 //
 // Time and questions:
 //

@@ -1,4 +1,4 @@
-package network
+package script
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/sim"
 )
 
-func (s *script) got(l line) error {
+func (s *Script) got(l line) error {
 	for _, name := range l.words() {
 		x, err := s.consumer(name)
 		if err != nil {
@@ -29,7 +29,7 @@ func (s *script) got(l line) error {
 }
 
 // each calls f for the applications named, all in the order of their names when none is.
-func (s *script) each(l line, f func(name string, x *client)) error {
+func (s *Script) each(l line, f func(name string, x *client)) error {
 	names := l.words()
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(s.clients))
@@ -44,7 +44,7 @@ func (s *script) each(l line, f func(name string, x *client)) error {
 	return nil
 }
 
-func (s *script) count(l line) error {
+func (s *Script) count(l line) error {
 	return s.each(l, func(name string, x *client) {
 		different := map[message.MessageID]bool{}
 		for _, r := range x.got {
@@ -54,7 +54,7 @@ func (s *script) count(l line) error {
 	})
 }
 
-func (s *script) redelivered(l line) error {
+func (s *Script) redelivered(l line) error {
 	return s.each(l, func(name string, x *client) {
 		var ids []message.MessageID
 		for _, r := range x.got {
@@ -68,7 +68,7 @@ func (s *script) redelivered(l line) error {
 }
 
 // unique counts what all applications together got.
-func (s *script) unique(line) error {
+func (s *Script) unique(line) error {
 	different, total := map[message.MessageID]bool{}, 0
 	for _, x := range s.clients {
 		for _, r := range x.got {
@@ -81,7 +81,7 @@ func (s *script) unique(line) error {
 }
 
 // longest tells the most brokers that a message came through.
-func (s *script) longest(line) error {
+func (s *Script) longest(line) error {
 	most := 0
 	for _, x := range s.clients {
 		for _, r := range x.got {
@@ -92,7 +92,7 @@ func (s *script) longest(line) error {
 	return nil
 }
 
-func (s *script) ordered(l line) error {
+func (s *Script) ordered(l line) error {
 	return s.each(l, func(name string, x *client) {
 		for i := 1; i < len(x.got); i++ {
 			if s.numbers[x.got[i].id] < s.numbers[x.got[i-1].id] {
@@ -106,11 +106,8 @@ func (s *script) ordered(l line) error {
 }
 
 // rate tells the most messages that an application got in any window of a length.
-func (s *script) rate(l line) error {
-	per, err := duration(l.option("per", ""), time.Second)
-	if err != nil {
-		return err
-	}
+func (s *Script) rate(l line) error {
+	per := l.time("per", time.Second)
 	return s.each(l, func(name string, x *client) {
 		most, from := 0, 0
 		for i, r := range x.got {
@@ -123,16 +120,16 @@ func (s *script) rate(l line) error {
 	})
 }
 
-func (s *script) state(l line) error {
+func (s *Script) state(l line) error {
 	n, err := s.node(l.word(0))
 	if err != nil {
 		return err
 	}
+	want := destination(l.word(1))
 	if !n.Up() {
 		s.printf("%s is down", n.Name())
 		return nil
 	}
-	want := destination(l.word(1))
 	st := n.Core().Status()
 	for _, d := range st.Destinations {
 		if d.Name != want {
@@ -148,8 +145,8 @@ func (s *script) state(l line) error {
 }
 
 // browse shows what a browser sees beside the size.
-func (s *script) browse(l line) error {
-	n, err := s.node(l.word(0))
+func (s *Script) browse(l line) error {
+	n, err := s.running(l.word(0))
 	if err != nil {
 		return err
 	}
@@ -177,8 +174,8 @@ func (s *script) browse(l line) error {
 	return nil
 }
 
-func (s *script) explain(l line) error {
-	n, err := s.node(l.word(0))
+func (s *Script) explain(l line) error {
+	n, err := s.running(l.word(0))
 	if err != nil {
 		return err
 	}
@@ -230,7 +227,7 @@ func said(c *bridge.Connector, d message.Destination, why message.Reason) string
 func short(who string) string { return strings.ReplaceAll(who, "ID:", "") }
 
 // spooled tells how many messages the spool of a broker ever got.
-func (s *script) spooled(l line) error {
+func (s *Script) spooled(l line) error {
 	n, err := s.node(l.word(0))
 	if err != nil {
 		return err
@@ -239,14 +236,14 @@ func (s *script) spooled(l line) error {
 	return nil
 }
 
-func (s *script) links(line) error {
+func (s *Script) links(line) error {
 	for _, n := range s.w.Nodes() {
 		s.linksOf(n)
 	}
 	return nil
 }
 
-func (s *script) linksOf(n *sim.Node) {
+func (s *Script) linksOf(n *sim.Node) {
 	if !n.Up() {
 		return
 	}
@@ -268,11 +265,12 @@ func (s *script) linksOf(n *sim.Node) {
 	}
 }
 
-func (s *script) capturedBetween(l line) error {
+func (s *Script) capturedBetween(l line) error {
 	from, to, _ := strings.Cut(l.word(0), "->")
+	only := l.word(1)
 	for _, c := range s.captured {
 		kind := strings.TrimPrefix(fmt.Sprintf("%T", c.cmd), "*message.")
-		if c.from != from || c.to != to || l.word(1) != "" && kind != l.word(1) {
+		if c.from != from || c.to != to || only != "" && kind != only {
 			continue
 		}
 		s.printf("%s%s", kind, s.details(c.cmd))
@@ -280,7 +278,7 @@ func (s *script) capturedBetween(l line) error {
 	return nil
 }
 
-func (s *script) details(cmd any) string {
+func (s *Script) details(cmd any) string {
 	switch c := cmd.(type) {
 	case *message.ConsumerInfo:
 		return fmt.Sprintf(" %s prefetch=%d", c.Destination, c.PrefetchSize)

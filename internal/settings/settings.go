@@ -1,0 +1,227 @@
+// Package settings turns what a configuration file says into the options of the core and of its
+// bridges. A running broker and a simulated one get theirs from here.
+package settings
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/broker"
+	"hopwire/internal/config"
+	"hopwire/internal/machine"
+	"hopwire/internal/message"
+	"hopwire/internal/security"
+	"hopwire/internal/store/disk"
+	"hopwire/internal/transport"
+	"hopwire/internal/wire"
+)
+
+// Memory that messages may take when the configuration gives a share of the Java heap or nothing:
+// ActiveMQ's usual heap of 1 GiB stands for it, within a quarter of the memory there is.
+const (
+	NominalHeapBytes  = 1 << 30
+	memoryShare       = 4
+	fallbackDiskBytes = 100 << 30
+	// residentBytes is what messages take before durable ones that wait are in the store alone: a
+	// page is read back faster than it is consumed.
+	residentBytes = 64 << 20
+)
+
+// Broker gives the core's options for a broker of a configuration.
+func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
+	o := broker.Options{
+		Name:              c.Name,
+		ID:                id,
+		URL:               url,
+		DataDirectory:     c.Persistence.Directory,
+		Persistent:        !c.Persistence.Memory,
+		Advisories:        c.AdvisorySupport,
+		Statistics:        c.Statistics,
+		Policies:          &c.Policy,
+		MemoryLimitBytes:  MemoryLimit(c.Usage.Memory, NominalHeap()),
+		Shrink:            machine.Available().Shrink(),
+		AckLinger:         broker.UsualAckLinger,
+		ResidentBytes:     residentBytes >> machine.Available().Shrink(),
+		StoreLimitBytes:   StoreLimit(c),
+		TempLimitBytes:    TempLimit(c),
+		SendFailIfNoSpace: c.Usage.FailIfNoSpace,
+		Predeclared:       c.Destinations,
+		Virtual:           c.Virtual,
+
+		MakeTempsOnSend: c.MakeTempsOnSend,
+		GuardTemps:      c.GuardTemps,
+
+		MaxUncommitted:      c.MaxUncommitted,
+		CommitWithoutFailed: c.CommitWithoutFailed,
+
+		RejectDurableConsumers: c.RejectDurableConsumers,
+		OfflineDurableTimeout:  c.OfflineDurableTimeout,
+		OfflineDurableCheck:    c.OfflineDurableCheck,
+
+		PurgePeriod: c.PurgePeriod,
+		PurgeMost:   c.PurgeMost,
+	}
+	switch c.Persistence.PurgeRecoveredXA {
+	case "COMMIT":
+		o.Recovered = broker.CommitRecovered
+	case "ROLLBACK":
+		o.Recovered = broker.RollbackRecovered
+	}
+	if c.Usage.FailAfter > 0 {
+		o.SendFailIfNoSpaceAfter = c.Usage.FailAfter
+	}
+	return o
+}
+
+// NominalHeap is what stands for the Java heap on this machine, in bytes.
+func NominalHeap() int64 {
+	if m := machine.Available().Bytes; m > 0 {
+		return min(NominalHeapBytes, m/memoryShare)
+	}
+	return NominalHeapBytes
+}
+
+// StoreLimit is how many bytes the store may take, 0 for any number.
+func StoreLimit(c *config.Broker) int64 {
+	l := c.Usage.Store
+	if l.Percent == 0 || l.Total > 0 || c.Persistence.Memory {
+		return limit(l, fallbackDiskBytes)
+	}
+	return limit(l, cmp.Or(disk.Capacity(c.Persistence.Directory), fallbackDiskBytes))
+}
+
+// TempLimit is how many bytes the spool may take of its disk, 0 for any number.
+func TempLimit(c *config.Broker) int64 {
+	l := c.Usage.Temp
+	if l.Percent == 0 || l.Total > 0 || c.Persistence.Memory {
+		return limit(l, fallbackDiskBytes)
+	}
+	return limit(l, cmp.Or(disk.Capacity(c.Persistence.SpoolDirectory), fallbackDiskBytes))
+}
+
+// MemoryLimit is memoryUsage in bytes. The default gives way where there is little memory.
+func MemoryLimit(l config.Limit, heap int64) int64 {
+	if l.Default {
+		return min(l.Bytes, heap)
+	}
+	return limit(l, heap)
+}
+
+func limit(l config.Limit, whole int64) int64 {
+	if l.Percent > 0 {
+		return cmp.Or(l.Total, whole) / 100 * int64(l.Percent)
+	}
+	return l.Bytes
+}
+
+// Connector gives the options of one bridge of a networkConnector. A connector with several
+// peers makes a bridge for each; they share the name, as ActiveMQ's do.
+func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
+	o := bridge.DefaultOptions(compat)
+	o.Name = n.Name
+	for _, p := range link.Peers {
+		o.URIs = append(o.URIs, p.URI.Text())
+	}
+	o.Duplex, o.StaticBridge, o.DynamicOnly = n.Duplex, n.StaticBridge, n.DynamicOnly
+	o.ConduitSubscriptions = n.ConduitSubscriptions
+	o.ConduitNetworkQueueSubscriptions = n.ConduitNetworkQueueSubscriptions
+	o.DynamicallyIncluded = destinations(n.Dynamic)
+	o.StaticallyIncluded = destinations(n.Static)
+	o.Excluded = destinations(n.Excluded)
+	o.DestinationFilter = n.DestinationFilter
+	o.BridgeTempDestinations = n.BridgeTempDestinations
+	o.DecreaseNetworkConsumerPriority = n.DecreaseConsumerPriority
+	o.ConsumerPriorityBase = int8(n.ConsumerPriorityBase)
+	o.ConsumerTTL, o.MessageTTL = int32(n.ConsumerTTL), int32(n.MessageTTL)
+	o.PrefetchSize = int32(n.Prefetch)
+	o.AdvisoryPrefetchSize = int32(n.AdvisoryPrefetch)
+	o.AdvisoryAckPercentage = n.AdvisoryAckPct
+	o.AlwaysSyncSend = n.AlwaysSyncSend
+	o.SuppressDuplicateQueueSubscriptions = n.SuppressDuplicateQueues
+	o.SuppressDuplicateTopicSubscriptions = n.SuppressDuplicateTopics
+	o.UserName, o.Password = n.UserName, n.Password
+	o.RemoteUserName, o.RemotePassword = n.RemoteUserName, n.RemotePassword
+	if n.ClientIDToken != "" {
+		o.ClientIDToken = n.ClientIDToken
+	}
+	o.InitialReconnectDelay = n.BackOff.Initial
+	o.MaxReconnectDelay = n.BackOff.Max
+	o.UseExponentialBackOff = n.BackOff.Exponential
+	o.MinConnectTime = n.BackOff.MinConnectTime
+	o.AdvisoryForFailedForward = n.AdvisoryForFailed
+	o.InDoubtTimeout = n.InDoubtTimeout
+	if n.InDoubtTimeout < 0 {
+		o.InDoubtTimeout = bridge.NeverTimeout
+	}
+	o.ForwardAhead = n.ForwardAhead
+	return o
+}
+
+// InTurn gives the order in which a link's addresses are tried.
+func InTurn(l config.Link, uris []string) []string {
+	if l.Randomize {
+		rand.Shuffle(len(uris), func(i, j int) { uris[i], uris[j] = uris[j], uris[i] })
+	}
+	return uris
+}
+
+// Check reports what a broker of this configuration could not be started with, a line each: what
+// the parts of the house refuse is a mistake of the file.
+func Check(c *config.Broker, compat int) error {
+	var errs []error
+	for _, t := range c.Transports {
+		if err := checkURI(t.URI); err != nil {
+			errs = append(errs, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err))
+		}
+	}
+	for _, n := range c.Networks {
+		for _, l := range n.Links {
+			o := Connector(n, l, compat)
+			if err := o.Validate(); err != nil {
+				errs = append(errs, fmt.Errorf("%s: %w", n.Pos, err))
+			}
+			for _, p := range l.Peers {
+				if err := checkURI(p.URI); err != nil {
+					errs = append(errs, fmt.Errorf("%s: networkConnector %s: %w", n.Pos, n.Name, err))
+				}
+			}
+		}
+	}
+	if c.Auth != nil {
+		if _, err := Authenticator(c.Auth); err != nil {
+			errs = append(errs, fmt.Errorf("%s: simpleAuthenticationPlugin: %w", c.Pos, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func checkURI(u *config.URI) error {
+	t, err := transport.ParseURI(u.Text())
+	if err != nil {
+		return err
+	}
+	o, err := transport.ParseOptions(t)
+	if err != nil {
+		return err
+	}
+	_, err = wire.OfferOf(o.WireFormat)
+	return err
+}
+
+// Authenticator is the broker's for a simpleAuthenticationPlugin.
+func Authenticator(a *config.SimpleAuth) (broker.Authenticator, error) {
+	o := security.SimpleOptions{AnonymousAccessAllowed: a.Anonymous,
+		AnonymousUser: a.AnonymousUser, AnonymousGroup: a.AnonymousGroup}
+	for _, u := range a.Users {
+		o.Users = append(o.Users, security.User{Name: u.Name, Password: u.Password,
+			Groups: u.Groups})
+	}
+	return security.NewSimple(o)
+}
+
+func destinations(list []config.NetworkDestination) []message.Destination {
+	return config.Patterns(list)
+}

@@ -1,0 +1,144 @@
+package check
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"hopwire/internal/message"
+	"hopwire/internal/sim"
+)
+
+// awake asks brokers at rest whether each waiting message has a reason and a wake-up.
+type awake struct{ watcher }
+
+func (c awake) look() {
+	for _, n := range c.w.Nodes() {
+		if !n.Idle() {
+			continue
+		}
+		if err := n.Core().Check(); err != nil {
+			c.violate(Stuck, "%v", err)
+		}
+	}
+}
+
+// proper tells what the world noted: refused acknowledgements, batches that make no sense.
+type proper struct{ watcher }
+
+func (c proper) look() {
+	if notes := c.w.Notes(); len(notes) > 0 {
+		c.violate(Misbehave, "%s", notes[0])
+	}
+}
+
+// genuine sees that what is delivered was sent.
+type genuine struct{ watcher }
+
+func (c genuine) delivered(d *sim.Delivery) {
+	switch f := d.Fate; {
+	case f.Origin.At == nil && !f.Dest.IsAdvisory():
+		c.violate(Invented, "nobody sent %s", f)
+	case f.Origin.Undone:
+		c.violate(Invented, "delivered although it was rolled back: %s", f)
+	}
+}
+
+// once sees that nothing comes again when it was consumed.
+type once struct{ watcher }
+
+func (c once) delivered(d *sim.Delivery) {
+	if !d.Stale {
+		c.consumed(d)
+	}
+}
+
+func (c once) consumed(d *sim.Delivery) {
+	if slices.ContainsFunc(d.Fate.Deliveries, func(o *sim.Delivery) bool {
+		return o.Final && rivals(o, d)
+	}) && single(d) {
+		c.violate(Twice, "%s", d.Fate)
+	}
+}
+
+// rivals reports whether two deliveries of a message are from one queue or subscription.
+func rivals(a, b *sim.Delivery) bool {
+	return a != b && (a.Fate.Dest.IsQueue() || a.Consumer == b.Consumer ||
+		a.Durable != "" && sinkOf(a) == sinkOf(b))
+}
+
+// single reports whether a message is promised to come once: it was at Hopwire brokers alone, none
+// gave up asking about it, and none ended that knew of it in memory only.
+func single(d *sim.Delivery) bool {
+	f := d.Fate.Origin
+	stored := f.Persistent && (d.Fate.Dest.IsQueue() || d.Durable != "")
+	return !f.Released && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
+		return n.Foreign() || n.Ended() && (!stored || !n.Stores() || forwardsAhead(n))
+	})
+}
+
+// forwardsAhead reports whether a bridge of a broker may send what is not durable yet: one of its
+// own, or its half of a duplex one.
+func forwardsAhead(n *sim.Node) bool {
+	return slices.ContainsFunc(n.World().Links(), func(l sim.Link) bool {
+		return l.Options.ForwardAhead && (l.From == n || l.To == n && l.Options.Duplex)
+	})
+}
+
+// marked sees that an application is told of a message that one may have seen before. A producer
+// that sends again makes a new message, as far as a restarted broker knows; and what an application
+// still had of a connection that was gone was given to it before.
+type marked struct{ watcher }
+
+func (c marked) delivered(d *sim.Delivery) {
+	f := d.Fate
+	if d.Redelivery > 0 || d.Stale || !f.Origin.Persistent || f.Origin.Resent {
+		return
+	}
+	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool { return rivals(o, d) }) &&
+		single(d) {
+		c.violate(Unmarked, "%s", f)
+	}
+}
+
+// straight sees that a message comes back to a broker by replay alone, and ever more slowly.
+type straight struct{ watcher }
+
+// replayStep is what the delay between returns doubles from, up to a minute.
+const replayStep = 20 * time.Millisecond
+
+func (c straight) crossed(x sim.Crossing) {
+	returns := message.Visits(x.Message.BrokerPath, x.To.ID())
+	if returns == 0 {
+		return
+	}
+	age := c.w.Now() - x.Fate.Sent
+	most := 2 + int(math.Log2(1+float64(age/replayStep))) + int(age/time.Minute)
+	if !x.From.Policy(x.Message.Destination).Bridge.ReplayWhenNoConsumers || returns > most {
+		c.violate(Circling, "back at %s by %v: %s", x.To.Name(), x.Message.BrokerPath, x.Fate)
+	}
+}
+
+// ordered sees that the messages of a producer come to a consumer as they were sent.
+type ordered struct {
+	watcher
+	last map[stream]int64
+}
+
+type stream struct {
+	consumer message.ConsumerID
+	producer message.ProducerID
+	dest     message.Destination
+}
+
+func (c ordered) delivered(d *sim.Delivery) {
+	if c.settling || d.Redelivery > 0 {
+		return
+	}
+	f := d.Fate
+	k := stream{d.Consumer, f.ID.Producer, f.Dest}
+	if f.ID.Sequence < c.last[k] {
+		c.violate(Disorder, "after number %d came %s", c.last[k], f)
+	}
+	c.last[k] = max(c.last[k], f.ID.Sequence)
+}

@@ -1,0 +1,140 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/broker"
+	"hopwire/internal/config"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/settings"
+)
+
+// options are those of the broker's core, as far as they are the same at each start.
+func (c *NodeConfig) options(id message.BrokerID) broker.Options {
+	url := "sim://" + c.Name
+	if c.File == nil {
+		return broker.Options{Name: c.Name, ID: id, URL: url,
+			Persistent: !c.Volatile, Advisories: !c.NoAdvisories, Policies: c.Policies,
+			MemoryLimitBytes: c.MemoryLimit, StoreLimitBytes: c.StoreLimit,
+			PurgePeriod: c.PurgePeriod, AckLinger: broker.UsualAckLinger,
+			Virtual: policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}}
+	}
+	b := c.File.Broker()
+	o := settings.Broker(b, id, url)
+	// A run does not depend on the memory of the machine that plays it.
+	o.ResidentBytes, o.Shrink = o.ResidentBytes<<o.Shrink, 0
+	o.MemoryLimitBytes = settings.MemoryLimit(b.Usage.Memory, settings.NominalHeapBytes)
+	if b.Authorization != nil {
+		o.Authorizer = trusting{settings.Authorizer(b.Authorization)}
+	}
+	if b.Auth != nil {
+		var err error
+		if o.Authenticator, err = settings.Authenticator(b.Auth); err != nil {
+			panic(err) // settings.Check tells
+		}
+	}
+	return o
+}
+
+// connectors are the bridges that the broker's file starts.
+func (c *NodeConfig) connectors() (all []bridge.Options) {
+	if c.File == nil {
+		return nil
+	}
+	for _, n := range c.File.Broker().Networks {
+		for _, l := range n.Links {
+			if n.AutoStart {
+				all = append(all, settings.Connector(n, l, c.File.Compat))
+			}
+		}
+	}
+	return all
+}
+
+// Compat is the broker's compatibility level.
+func (n *Node) Compat() int {
+	if n.cfg.File == nil {
+		return config.DefaultCompat
+	}
+	return n.cfg.File.Compat
+}
+
+// user gives who a connector's bridges are at home.
+func (n *Node) user(o *bridge.Options) *message.Principal {
+	if n.cfg.File == nil || n.cfg.File.Broker().Authorization == nil {
+		return n.cfg.Rights.user(o)
+	}
+	return settings.LocalUser(&config.Network{UserName: o.UserName, Password: o.Password},
+		n.options)
+}
+
+// trustedUser is who applications are with Options.Trusted. No file can have the name.
+const trustedUser = "\x00trusted"
+
+// trusting gives trustedUser all rights.
+type trusting struct{ broker.Authorizer }
+
+// May implements broker.Authorizer.
+func (t trusting) May(p *message.Principal, right broker.Right, d message.Destination) bool {
+	return p.User == trustedUser || t.Authorizer.May(p, right, d)
+}
+
+// hostOf gives the name of the broker that an address leads to, "" for none: the one that it fits
+// better than all others.
+func (w *World) hostOf(uri string) string {
+	if name, ok := strings.CutPrefix(uri, "sim://"); ok {
+		return name
+	}
+	u, err := config.ParseURI(uri)
+	if err != nil {
+		return ""
+	}
+	name, best := "", unfit
+	for _, n := range w.nodes {
+		switch f := n.cfg.fit(u); {
+		case f > best:
+			name, best = n.cfg.Name, f
+		case f == best:
+			name = ""
+		}
+	}
+	return name
+}
+
+// How well an address fits a broker.
+const (
+	unfit     = iota
+	byPort    // of this machine
+	byName    // the host is called as the broker
+	byAddress // that it listens on
+	byHosts
+)
+
+func (c *NodeConfig) fit(u *config.URI) int {
+	if slices.Contains(c.Hosts, u.Host) || slices.Contains(c.Hosts, u.Host+":"+u.Port) {
+		return byHosts
+	}
+	var listeners []*config.Transport
+	if c.File != nil {
+		listeners = c.File.Broker().Transports
+	}
+	port := false
+	for _, t := range listeners {
+		if t.URI.Port == u.Port && t.URI.Host == u.Host {
+			return byAddress
+		}
+		port = port || t.URI.Port == u.Port
+	}
+	label, _, _ := strings.Cut(u.Host, ".")
+	named := strings.EqualFold(label, c.Name) || strings.EqualFold(u.Host, c.Name)
+	switch {
+	case named && (port || listeners == nil):
+		return byName
+	case port && (label == "localhost" || label == "127" || u.Host == "::1" || u.Host == "0.0.0.0"):
+		return byPort
+	}
+	return unfit
+}

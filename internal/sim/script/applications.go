@@ -1,0 +1,219 @@
+package script
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"hopwire/internal/message"
+	"hopwire/internal/sim"
+	"hopwire/openwire/primitive"
+)
+
+// ask sends requests whose answers come to a temporary queue of the application.
+func (s *Script) ask(l line) error {
+	n, err := s.node(l.word(0))
+	if err != nil {
+		return err
+	}
+	count := l.number("n", 1)
+	x := &client{c: s.w.Client(l.as())}
+	s.clients[l.as()] = x
+	if !x.c.Connect(n) {
+		return fmt.Errorf("broker %s is down", l.word(0))
+	}
+	temp := x.c.Temp()
+	x.s = x.c.Consume(sim.Wants{From: temp, Handle: func(m *message.Message) {
+		x.got = append(x.got, receipt{m.ID, s.w.Now(), m.RedeliveryCounter > 0, len(m.BrokerPath)})
+	}})
+	mail := sim.Mail{To: destination(l.word(1)), ReplyTo: temp, Volatile: l.has("volatile")}
+	s.sendNext(x.c, mail, count, 0)
+	return nil
+}
+
+// reply answers a request as an application does that waits for the confirmation.
+func (s *Script) reply(x *client, m *message.Message) {
+	id := x.c.Send(sim.Mail{To: m.ReplyTo}, func(err error) {
+		if err != nil {
+			x.refused++
+		}
+	})
+	s.numbers[id] = len(s.numbers)
+}
+
+var ackModes = map[string]sim.AckMode{"auto": sim.Auto, "client": sim.ClientAck,
+	"individual": sim.Individual, "manual": sim.Manual, "transacted": sim.Transacted}
+
+func destination(text string) message.Destination {
+	d, _ := message.ParseDestination(text, message.Queue)
+	return d
+}
+
+func (s *Script) sub(l line) error {
+	n, err := s.node(l.word(0))
+	if err != nil {
+		return err
+	}
+	name := l.as()
+	prefetch := l.number("prefetch", 1000)
+	batch := l.number("batch", 1)
+	most := l.number("max", 0)
+	work := l.time("work", 0)
+	x := s.clients[name]
+	if x == nil {
+		x = &client{c: s.w.Client(name)}
+		s.clients[name] = x
+	}
+	logIn(x.c, l)
+	if l.option("durable", "") != "" {
+		x.c.Steady()
+	}
+	if x.leave(); !l.has("stays") && !x.c.Connect(n) {
+		return fmt.Errorf("broker %s is down", l.word(0))
+	}
+	count, replies := 0, l.has("reply")
+	mode, known := ackModes[l.option("ack", "auto")]
+	if !known {
+		return errors.New("ack is one of auto, client, individual, manual and transacted")
+	}
+	wants := sim.Wants{From: destination(l.word(1)), Prefetch: prefetch, Work: work,
+		Selector: l.option("selector", ""), Mode: mode, Batch: batch,
+		Durable: l.option("durable", "")}
+	wants.Handle = func(m *message.Message) {
+		count++
+		if most == 0 || count <= most {
+			x.got = append(x.got, receipt{m.ID, s.w.Now(), m.RedeliveryCounter > 0,
+				len(m.BrokerPath)})
+		}
+		if replies && !m.ReplyTo.IsZero() {
+			s.reply(x, m)
+		}
+		if count == most {
+			s.w.After(0, x.s.Stall)
+		}
+	}
+	if x.at, x.wants = n, wants; l.has("stays") {
+		s.stay(x)
+	} else {
+		x.s = x.c.Consume(wants)
+	}
+	return nil
+}
+
+func (s *Script) consumer(name string) (*client, error) {
+	if x := s.clients[name]; x != nil {
+		return x, nil
+	}
+	return nil, fmt.Errorf("no application %q", name)
+}
+
+func (s *Script) close(l line) error {
+	for _, name := range l.words() {
+		x, err := s.consumer(name)
+		if err != nil {
+			return err
+		}
+		x.leave()
+		x.c.Close()
+	}
+	return nil
+}
+
+func (s *Script) kill(l line) error {
+	x, err := s.consumer(l.word(0))
+	if err == nil {
+		x.leave()
+		x.c.Crash(l.time("noticed", 0))
+	}
+	return err
+}
+
+func (s *Script) ack(l line) error {
+	x, err := s.consumer(l.word(0))
+	if err != nil {
+		return err
+	}
+	n := l.number("n", 1000000)
+	x.s.Ack(n)
+	return nil
+}
+
+func logIn(c *sim.Client, l line) {
+	c.User, c.Password = l.option("user", ""), l.option("password", "")
+}
+
+func (s *Script) send(l line) error {
+	n, err := s.node(l.word(0))
+	if err != nil {
+		return err
+	}
+	c := s.producer(l, n)
+	count, every := l.number("n", 1), l.time("every", 0)
+	mail, err := s.mailOf(l)
+	if err != nil {
+		return err
+	}
+	commits, rollsBack := l.has("commit"), l.has("rollback")
+	if commits || rollsBack {
+		c.Begin()
+	}
+	s.sendNext(c, mail, count, every)
+	switch {
+	case commits:
+		c.Commit(func(error) {})
+	case rollsBack:
+		c.Rollback()
+	}
+	return nil
+}
+
+// producer gives the application that a line sends by, connected if the broker is up.
+func (s *Script) producer(l line, n *sim.Node) *sim.Client {
+	name := cmp.Or(l.as(), "P"+n.Name())
+	c := s.sender[name]
+	if c == nil {
+		c = s.w.Client(name)
+		s.sender[name] = c
+	}
+	logIn(c, l)
+	switch failover := l.has("failover"); {
+	case c.Node() == n:
+	case failover:
+		c.Reconnect(n)
+	default:
+		c.Connect(n)
+	}
+	return c
+}
+
+// mailOf reads what a line sends. The options that nobody has read by then are properties.
+func (s *Script) mailOf(l line) (mail sim.Mail, err error) {
+	mail = sim.Mail{To: destination(l.word(1)), Volatile: l.has("volatile"),
+		Type: l.option("type", ""), Priority: uint8(l.number("priority", 0)),
+		Group: l.option("group", ""), Number: int32(l.number("groupSeq", 0))}
+	if size := l.number("body", 0); size > 0 {
+		mail.Body = make([]byte, size)
+	}
+	if life := l.time("expires", 0); life > 0 {
+		mail.Expiration = s.w.Wall() + life.Milliseconds()
+	}
+	var props primitive.Map
+	for _, a := range l.rest() {
+		props.Set(a.name, a.value)
+	}
+	if len(props) > 0 {
+		mail.Properties, err = primitive.AppendMap(nil, props)
+	}
+	return mail, err
+}
+
+func (s *Script) sendNext(c *sim.Client, m sim.Mail, left int, every time.Duration) {
+	for ; left > 0; left-- {
+		s.numbers[c.Send(m, func(error) {})] = len(s.numbers)
+		if every > 0 && left > 1 {
+			s.w.After(every, func() { s.sendNext(c, m, left-1, every) })
+			return
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package script
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/sim"
+)
+
+func (s *Script) node(name string) (*sim.Node, error) {
+	if n := s.w.Node(name); n != nil {
+		return n, nil
+	}
+	return nil, fmt.Errorf("no broker %q", name)
+}
+
+// running gives a broker that is up.
+func (s *Script) running(name string) (*sim.Node, error) {
+	n, err := s.node(name)
+	if err == nil && !n.Up() {
+		return nil, fmt.Errorf("broker %s is down", name)
+	}
+	return n, err
+}
+
+func (s *Script) broker(l line) error {
+	c := sim.NodeConfig{Name: l.word(0), ActiveMQ: l.has("activemq"), Spool: l.has("spool"),
+		Forgets: l.has("forgets"), AckLag: l.time("ackLag", 0), Plant: s.opt.Plant,
+		Hosts: strings.Split(l.option("hosts", ""), ",")}
+	if c.Name == "" || s.w.Node(c.Name) != nil {
+		return errors.New("it needs a name of its own")
+	}
+	var err error
+	if c.Rights, err = rightsOf(l.option("rights", "")); err != nil {
+		return err
+	}
+	if c.File, err = s.fileOf(l); err != nil {
+		return err
+	}
+	s.rights[c.Name] = c.Rights
+	s.w.Broker(c)
+	return nil
+}
+
+// rightsOf reads (user:letters:pattern,...); a user without letters may do nothing else.
+func rightsOf(text string) (sim.Rights, error) {
+	if text == "" {
+		return nil, nil
+	}
+	rights := sim.Rights{}
+	for one := range strings.SplitSeq(text, ",") {
+		if err := give(rights, strings.TrimSpace(one)); err != nil {
+			return nil, err
+		}
+	}
+	return rights, nil
+}
+
+func give(rights sim.Rights, text string) error {
+	f := strings.SplitN(text, ":", 3)
+	if len(f) != 3 {
+		return fmt.Errorf("write user:rwa:pattern, not %q", text)
+	}
+	rights[f[0]] = append(rights[f[0]], sim.Grant{Letters: f[1], To: destination(f[2])})
+	return nil
+}
+
+// grant gives a user more rights at a broker, which knows of them from its next start.
+func (s *Script) grant(l line) error {
+	rights := s.rights[l.word(0)]
+	if rights == nil {
+		return fmt.Errorf("broker %q has no rights", l.word(0))
+	}
+	return give(rights, l.word(1))
+}
+
+// shortNames are the attributes of networkConnector that scripts need often.
+var shortNames = map[string]string{
+	"conduit": "conduitSubscriptions", "decrease": "decreaseNetworkConsumerPriority",
+	"dynamic": "dynamicallyIncludedDestinations", "static": "staticallyIncludedDestinations",
+	"excluded": "excludedDestinations", "ttl": "networkTTL", "prefetch": "prefetchSize",
+	"temps": "bridgeTempDestinations", "filter": "destinationFilter",
+}
+
+func (s *Script) link(l line) error {
+	options := l.rest()
+	from, to, oneWay := strings.Cut(l.word(0), "->")
+	if !oneWay {
+		if len(options) == 0 {
+			return errors.New("write link a->b or link a=b")
+		}
+		from, to, options = options[0].name, options[0].value, options[1:] // a=b reads as an option
+	}
+	n, err := s.node(from)
+	if err != nil {
+		return err
+	}
+	o := bridge.DefaultOptions(n.Compat())
+	o.Duplex, o.URIs = !oneWay, []string{"sim://" + to}
+	for _, a := range options {
+		switch known, err := o.Set(cmp.Or(shortNames[a.name], a.name), a.value); {
+		case err != nil:
+			return err
+		case !known:
+			return fmt.Errorf("%s is no attribute of a networkConnector", a.name)
+		}
+	}
+	if err := o.Validate(); err != nil {
+		return err
+	}
+	n.Connect(o)
+	return nil
+}

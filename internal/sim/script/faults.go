@@ -1,0 +1,107 @@
+package script
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"hopwire/internal/sim"
+)
+
+// at does something to the broker that a line names.
+func (s *Script) at(l line, f func(*sim.Node)) error {
+	n, err := s.node(l.word(0))
+	if err == nil {
+		f(n)
+	}
+	return err
+}
+
+// between does something to the two brokers of a-b or a->b, whose names may have dashes, too.
+func (s *Script) between(l line, f func(a, b string)) error {
+	pair := l.word(0)
+	for _, n := range s.w.Nodes() {
+		other, ok := strings.CutPrefix(pair, n.Name()+"-")
+		if other = strings.TrimPrefix(other, ">"); ok && s.w.Node(other) != nil {
+			f(n.Name(), other)
+			return nil
+		}
+	}
+	return fmt.Errorf("%q are not two brokers", pair)
+}
+
+func (s *Script) crash(l line) error {
+	noticed := l.time("noticed", -1)
+	return s.at(l, func(n *sim.Node) { n.Crash(noticed >= 0, noticed) })
+}
+
+func (s *Script) start(l line) error { return s.at(l, (*sim.Node).Start) }
+
+func (s *Script) restart(l line) error {
+	if err := s.crash(l); err != nil {
+		return err
+	}
+	return s.start(l)
+}
+
+func (s *Script) stop(l line) error {
+	pause := l.time("for", -1)
+	return s.at(l, func(n *sim.Node) {
+		if n.Stopping() {
+			return
+		}
+		n.Stop(func() {
+			if pause >= 0 {
+				s.w.After(pause, n.Start)
+			}
+		})
+	})
+}
+
+func (s *Script) lock(l line) error { return s.at(l, func(n *sim.Node) { n.Lock(true) }) }
+
+func (s *Script) unlock(l line) error { return s.at(l, func(n *sim.Node) { n.Lock(false) }) }
+
+func (s *Script) clock(l line) error {
+	return s.at(l, func(n *sim.Node) { n.Skew(l.time("ahead", 0)) })
+}
+
+func (s *Script) disk(l line) error {
+	return s.at(l, func(n *sim.Node) {
+		n.Slow(l.time("slow", 0))
+		n.Spoil(l.number("unreadable", 0))
+		switch room := l.number("room", 0); {
+		case room > 0:
+			n.Room(int64(room))
+		case l.has("full"):
+			n.Capacity(1, 1<<20)
+		case l.has("free"):
+			n.Capacity(0, 0)
+			n.SpoolCapacity(0, 0)
+		}
+	})
+}
+
+func (s *Script) cut(l line) error {
+	return s.between(l, func(a, b string) { s.w.Cut(a, b, l.time("noticed", 0)) })
+}
+
+func (s *Script) mute(l line) error {
+	return s.between(l, func(a, b string) { s.w.Mute(a, b, l.time("noticed", 30*time.Second)) })
+}
+
+func (s *Script) reset(l line) error {
+	return s.between(l, func(a, b string) { s.w.Reset(a, b, l.time("noticed", 0)) })
+}
+
+func (s *Script) heal(l line) error { return s.between(l, s.w.Heal) }
+
+func (s *Script) clog(l line) error { return s.between(l, s.w.Clog) }
+
+func (s *Script) stall(l line) error {
+	return s.between(l, func(a, b string) { s.w.Stall(a, b, l.time("for", time.Second)) })
+}
+
+func (s *Script) linger(l line) error {
+	return s.between(l, func(a, b string) { s.w.Linger(a, b, l.time("for", time.Second)) })
+}
