@@ -440,7 +440,7 @@ func (b *Bridge) end(err error) {
 	}
 	doubted := b.abandon()
 	b.flush()
-	for _, d := range b.table.demands {
+	for _, d := range b.table.ordered() {
 		if d.state.subscribed() && d != b.closing {
 			b.unsubscribe(d)
 		}
@@ -457,7 +457,9 @@ func (b *Bridge) end(err error) {
 		reason = err.Error()
 	}
 	b.link.Close(reason)
-	b.home.reconsider()
+	if b.closing != nil {
+		b.home.reconsider(b.closing.dest)
+	}
 	b.onEnd(err)
 	for _, done := range b.stopped {
 		done()

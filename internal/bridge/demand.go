@@ -64,6 +64,10 @@ type settlements [network.Poisoned + 1][]message.CopyRef
 
 // demand is one network subscription at home and the remote consumers behind it.
 type demand struct {
+	roster
+	place  int    // in table.demands
+	number uint64 // of its making, in its table
+
 	bridge   *Bridge
 	id       message.ConsumerID
 	dest     message.Destination
@@ -71,9 +75,8 @@ type demand struct {
 	durable  bool
 	state    demandState
 	since    time.Duration // when it was subscribed
-	members  []member
-	wants    wants.Set // the members' selectors
-	wider    bool      // members came that take more than those before
+	wants    wants.Set     // the members' selectors
+	wider    bool          // members came that take more than those before
 	priority int8
 	path     []message.BrokerID // that the subscription has, without the peer
 	inFlight int
@@ -102,31 +105,13 @@ func (d *demand) consumed() bool {
 
 // Named implements network.Namer.
 func (d *demand) Named() bool {
-	return slices.ContainsFunc(d.members, func(m member) bool { return m.named })
+	return d.named > 0
 }
 
 func (d *demand) isStatic() bool { return len(d.members) > 0 && d.members[0].static }
 
 // onlyNetworks reports whether all members are bridges' subscriptions.
-func (d *demand) onlyNetworks() bool {
-	for i := range d.members {
-		if !d.members[i].network {
-			return false
-		}
-	}
-	return true
-}
-
-// nearest is the member with the shortest path, the first of equals.
-func (d *demand) nearest() *member {
-	best := &d.members[0]
-	for i := range d.members {
-		if len(d.members[i].path) < len(best.path) {
-			best = &d.members[i]
-		}
-	}
-	return best
-}
+func (d *demand) onlyNetworks() bool { return d.networks == len(d.members) }
 
 // strayed reports whether the path of an open subscription is no longer that of a nearest member.
 // A path nobody has is how demand outlives its consumers: in a ring, brokers that fold would hold
@@ -135,15 +120,7 @@ func (d *demand) strayed() bool {
 	if d.state != active || len(d.members) == 0 {
 		return false
 	}
-	if len(d.nearest().path) < len(d.path) {
-		return true
-	}
-	for i := range d.members {
-		if slices.Equal(d.members[i].path, d.path) {
-			return false
-		}
-	}
-	return true
+	return len(d.shortest()) < len(d.path) || d.wayOf(d.path) < 0
 }
 
 var (

@@ -187,10 +187,10 @@ func (d *demand) unwanted(c network.Candidate, m *message.Message, topic bool) m
 	}
 	t := d.bridge.table
 	dest := d.concrete(m)
-	if t.owner(d, dest, c.Arrived()) != d {
+	if !t.carries(d, dest, c.Arrived()) {
 		return message.DuplicateMessage
 	}
-	for _, x := range t.demands {
+	for x := range t.sharing(dest) {
 		if policy.Matches(x.dest, dest) && x.wants.Take(m) {
 			return ""
 		}

@@ -36,7 +36,7 @@ type Home struct {
 	connectors []*Connector
 	seeds      int
 	absences   absences
-	again      bool // suppressed demand is to be looked at again
+	again      []message.Destination // whose suppressed demand is to be looked at again
 }
 
 // NewHome makes the bridges' side of a broker.
@@ -128,10 +128,8 @@ func (h *Home) served(d *demand, origins []message.ConsumerID, priority int8) bo
 			if x == d || x.state != active || x.priority < priority {
 				continue
 			}
-			for i := range x.members {
-				if meet(x.members[i].origins, origins) {
-					return true
-				}
+			if slices.ContainsFunc(origins, x.standsFor) {
+				return true
 			}
 		}
 	}
@@ -150,25 +148,21 @@ func (h *Home) outdone(d *demand) {
 	}
 }
 
-func meet(a, b []message.ConsumerID) bool {
-	for _, x := range a {
-		if slices.Contains(b, x) {
-			return true
-		}
-	}
-	return false
-}
-
-// reconsider looks at suppressed demand again, after what suppressed it may have gone.
-func (h *Home) reconsider() {
-	if h.again {
+// reconsider looks at suppressed demand for a destination again, after what suppressed it may have
+// gone.
+func (h *Home) reconsider(dest message.Destination) {
+	if h.again = append(h.again, dest); len(h.again) > 1 {
 		return
 	}
-	h.again = true
 	h.env.Soon(func() {
-		h.again = false
+		again := slices.Compact(h.again)
+		h.again = nil
 		for _, b := range slices.Clone(h.bridges) {
-			b.openWaiting()
+			for _, dest := range again {
+				for _, d := range slices.Clone(b.table.by[dest]) {
+					b.open(d)
+				}
+			}
 		}
 	})
 }

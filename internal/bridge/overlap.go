@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"iter"
 	"slices"
 	"time"
 
@@ -8,54 +9,69 @@ import (
 	"hopwire/internal/policy"
 )
 
+// sharing gives the demands that have a name in common with a topic, or with a pattern of topics.
+func (t *table) sharing(topic message.Destination) iter.Seq[*demand] {
+	lists := [2][]*demand{t.by[topic], t.patterns}
+	if topic.IsPattern() {
+		lists = [2][]*demand{t.demands}
+	}
+	return func(yield func(*demand) bool) {
+		for _, list := range lists {
+			for _, x := range list {
+				if (x.dest == topic || policy.Overlap(x.dest, topic)) && !yield(x) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // markOverlaps finds topic demands that share names: each message crosses once, whoever wants it.
 func (t *table) markOverlaps(n *demand) {
 	if !n.dest.IsTopic() {
 		return
 	}
-	others := t.demands
 	if n.dest.IsPattern() {
 		t.patterns = append(t.patterns, n)
-	} else {
-		others = slices.Concat(t.by[n.dest], t.patterns) // nothing else can share its name
 	}
-	for _, x := range others {
-		if x != n && meets(x, n) {
+	for x := range t.sharing(n.dest) {
+		if x != n {
 			x.overlaps, n.overlaps = true, true
 		}
 	}
 }
 
-// unmarkOverlaps notes that a demand is out of the table.
+// unmarkOverlaps notes that a demand is out of the table. A pattern stays marked: to be sure that
+// it is alone would take a look at all.
 func (t *table) unmarkOverlaps(d *demand) {
-	t.patterns = slices.DeleteFunc(t.patterns, func(x *demand) bool { return x == d })
+	if d.dest.IsPattern() {
+		t.patterns = slices.DeleteFunc(t.patterns, func(x *demand) bool { return x == d })
+	}
 	if !d.overlaps {
 		return
 	}
-	for _, x := range t.demands {
-		if x.overlaps && meets(x, d) {
-			x.overlaps = slices.ContainsFunc(t.demands, func(y *demand) bool {
-				return x != y && meets(x, y)
-			})
-		}
+	for x := range t.sharing(d.dest) {
+		x.overlaps = x.dest.IsPattern() || t.shared(x)
 	}
 }
 
-// meets reports whether a name is in both demands' destinations.
-func meets(a, b *demand) bool {
-	return a.dest == b.dest || (a.dest.IsPattern() || b.dest.IsPattern()) &&
-		policy.Overlap(a.dest, b.dest)
-}
-
-// owner is the demand that carries a topic message that came at arrived and that asking has a
-// copy of: a durable one before others, then the older.
-func (t *table) owner(asking *demand, dest message.Destination, arrived time.Duration) *demand {
-	var best *demand
-	for _, d := range t.demands {
-		has := d == asking || d.state == active && d.since < arrived && policy.Matches(d.dest, dest)
-		if has && (best == nil || d.durable && !best.durable) {
-			best = d
+func (t *table) shared(d *demand) bool {
+	for x := range t.sharing(d.dest) {
+		if x != d {
+			return true
 		}
 	}
-	return best
+	return false
+}
+
+// carries reports whether asking is the demand that carries a topic message that came at arrived,
+// of those that have a copy of it: a durable one before others, then the older.
+func (t *table) carries(asking *demand, dest message.Destination, arrived time.Duration) bool {
+	for d := range t.sharing(dest) {
+		before := d.durable && !asking.durable || d.durable == asking.durable && d.number < asking.number
+		if before && d.state == active && d.since < arrived && policy.Matches(d.dest, dest) {
+			return false
+		}
+	}
+	return true
 }

@@ -68,7 +68,7 @@ func (d *demand) join(m member, parsed map[string]Selector) {
 			d.wider = true
 		}
 	}
-	d.members = append(d.members, m)
+	d.seat(m)
 }
 
 // reselect gives a bridge's subscription at the peer other selectors. It gives the demands that it
@@ -76,21 +76,19 @@ func (d *demand) join(m member, parsed map[string]Selector) {
 func (t *table) reselect(c *message.ConsumerInfo, s network.Selectors) []*demand {
 	in := t.where[c.ID]
 	for _, d := range in {
-		for i := range d.members {
-			m := &d.members[i]
-			if m.id != c.ID || m.static || !m.network {
-				continue
-			}
-			texts, parsed := t.texts(c, s, &d.wants)
-			for _, text := range texts {
-				d.wider = d.wants.Join(text, parsed[text], m.path) || d.wider
-			}
-			for _, text := range m.texts {
-				d.wants.Part(text, m.path)
-			}
-			m.texts = texts
-			t.touched = append(t.touched, d)
+		m := d.seated(c.ID)
+		if !m.network {
+			continue
 		}
+		texts, parsed := t.texts(c, s, &d.wants)
+		for _, text := range texts {
+			d.wider = d.wants.Join(text, parsed[text], m.path) || d.wider
+		}
+		for _, text := range m.texts {
+			d.wants.Part(text, m.path)
+		}
+		m.texts = texts
+		t.touched = append(t.touched, d)
 	}
 	return in
 }
@@ -99,8 +97,8 @@ func (t *table) reselect(c *message.ConsumerInfo, s network.Selectors) []*demand
 // what nobody takes does not stay anywhere. Nor has a bridge's subscription that is folded with
 // others any: in a ring, brokers that fold would tell each other a selector for ever.
 func (d *demand) selectors() network.Selectors {
-	if d.dest.IsTopic() || len(d.members) > 1 &&
-		slices.ContainsFunc(d.members, func(m member) bool { return m.network }) {
+	if d.dest.IsTopic() || len(d.members) > 1 && d.networks > 0 ||
+		d.wants.Len() > network.MaxSelectors {
 		return ""
 	}
 	return network.JoinSelectors(d.wants.Texts())

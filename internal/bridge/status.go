@@ -169,7 +169,7 @@ func (b *Bridge) fill(s *Status) {
 	s.Accepted, s.InFlight, s.InDoubt = b.accepted, len(b.pending), b.doubts.open()
 	s.Unseen, s.Silent = b.unseen, b.silence(b.home.env.Mono())
 	s.Parked = b.parked.rows()
-	for _, d := range b.table.demands {
+	for _, d := range b.table.ordered() {
 		s.Demands = append(s.Demands, d.row())
 	}
 }

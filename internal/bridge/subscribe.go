@@ -22,11 +22,11 @@ func (b *Bridge) demanded(empty []*demand, id message.ConsumerID) {
 			b.widened(d)
 		}
 	}
-	b.tellChanges()
 	if len(empty) > 0 {
 		b.removed(empty)
 		return
 	}
+	b.tellChanges()
 	b.straighten(b.table.where[id])
 }
 
@@ -39,8 +39,7 @@ func (b *Bridge) straighten(demands []*demand) {
 		if !d.strayed() || d.durable {
 			continue
 		}
-		b.table.renew(d)
-		b.openWaiting()
+		b.open(b.table.renew(d))
 		b.drain(d)
 	}
 }
@@ -51,8 +50,10 @@ func (b *Bridge) removed(empty []*demand) {
 		b.drain(d)
 	}
 	b.straighten(b.table.touched)
+	for _, d := range b.table.touched {
+		b.home.reconsider(d.dest)
+	}
 	b.tellChanges()
-	b.home.reconsider()
 }
 
 // openWaiting subscribes to all demand that waits, in the order it came.
@@ -60,7 +61,7 @@ func (b *Bridge) openWaiting() {
 	if b.phase != running || b.stopping {
 		return
 	}
-	for _, d := range slices.Clone(b.table.demands) {
+	for _, d := range b.table.ordered() {
 		b.open(d)
 	}
 }
@@ -83,7 +84,7 @@ func (b *Bridge) open(d *demand) {
 
 func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	d.bridge = b
-	if b.home.redundant(d, b.opts.priority(len(d.nearest().path)+1), false) {
+	if b.home.redundant(d, b.opts.priority(len(d.shortest())+1), false) {
 		if d.state != suppressed {
 			b.count.pass(message.DuplicateMessage) // of a subscription; no message is one
 		}
@@ -93,7 +94,7 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	b.consumers++
 	d.id = message.ConsumerID{Connection: b.local, Session: 1, Value: b.consumers}
 	info := b.table.subscription(d, d.id, b.localClientID(), b.self.Name)
-	d.priority, d.path, d.told = info.Priority, d.nearest().path, d.selectors()
+	d.priority, d.path, d.told = info.Priority, d.shortest(), d.selectors()
 	d.window = min(rampStart, int(b.opts.PrefetchSize))
 	d.state, d.since, d.wider = active, now, false
 	s := &network.Subscription{Info: info, Peer: b.peer.ID, Filter: d, Sink: d, Selectors: d.told,
@@ -217,7 +218,7 @@ func (b *Bridge) unsubscribe(d *demand) {
 	d.stopDrain()
 	d.state = gone
 	b.home.local.Unsubscribe(d.id)
-	b.home.reconsider()
+	b.home.reconsider(d.dest)
 }
 
 // forget takes a demand out of the table.

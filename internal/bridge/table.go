@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"slices"
 
 	"hopwire/internal/bridge/wants"
@@ -9,26 +10,29 @@ import (
 )
 
 // table is the demand of one peer: which remote consumers there are and which subscriptions they
-// come to. It decides; Bridge acts.
+// come to. It decides; Bridge acts. A change looks at the demands of its destination and at the
+// patterns of topics, never at all; only that of such a pattern itself does.
 type table struct {
-	opts      *Options
-	rules     rules
-	self      message.BrokerID
-	peer      message.BrokerID
-	selectors func(text string) (Selector, error)
-	demands   []*demand // in order of their making
-	touched   []*demand // whose members changed since Bridge looked
-	where     map[message.ConsumerID][]*demand
-	by        map[message.Destination][]*demand
-	patterns  []*demand // of topics
-	refusals  refusals  // what consumerTTL keeps away
+	opts        *Options
+	rules       rules
+	self        message.BrokerID
+	peer        message.BrokerID
+	selectors   func(text string) (Selector, error)
+	demands     []*demand // in no order; see ordered
+	made        uint64    // how many there ever were
+	touched     []*demand // whose members changed since Bridge looked
+	where       map[message.ConsumerID][]*demand
+	by          map[message.Destination][]*demand // in order of their making
+	subscribers map[refusedKey]message.ConsumerID // the member that each durable subscription is
+	patterns    []*demand                         // of topics
+	refusals    refusals                          // what consumerTTL keeps away
 }
 
 func newTable(o *Options, self, peer message.BrokerID,
 	selectors func(string) (Selector, error)) *table {
 	return &table{opts: o, rules: newRules(o), self: self, peer: peer, selectors: selectors,
 		where: map[message.ConsumerID][]*demand{}, by: map[message.Destination][]*demand{},
-		refusals: newRefusals()}
+		subscribers: map[refusedKey]message.ConsumerID{}, refusals: newRefusals()}
 }
 
 // admit tells why a remote consumer makes no demand here; "" when it does, as far as its path
@@ -84,9 +88,13 @@ func (t *table) replaced(c *message.ConsumerInfo) (empty []*demand) {
 	if c.SubscriptionName == "" {
 		return nil
 	}
-	return t.removeIf(t.demands, func(m member) bool {
-		return m.durable == c.SubscriptionName && m.clientID == c.ClientID && m.id != c.ID
-	})
+	if t.subscribers[keyOf(c)] != c.ID {
+		empty = t.removeDurable(c.ClientID, c.SubscriptionName)
+	}
+	if len(t.where[c.ID]) > 0 {
+		t.subscribers[keyOf(c)] = c.ID
+	}
+	return empty
 }
 
 // addDirect enters a consumer that the peer opened on the link itself: lists and paths do not
@@ -120,6 +128,9 @@ func (t *table) enter(c *message.ConsumerInfo, s network.Selectors, d message.De
 	alone := !t.folds(c, d)
 	durable := d.Kind == message.Topic && c.SubscriptionName != ""
 	into := t.joinable(d, alone, durable)
+	if into != nil && into.seated(c.ID) != nil {
+		return // its composite names the destination twice
+	}
 	if into == nil {
 		into = &demand{dest: d, alone: alone, durable: durable}
 		t.enlist(into)
@@ -137,9 +148,18 @@ func (t *table) enter(c *message.ConsumerInfo, s network.Selectors, d message.De
 
 // enlist makes a demand part of the table.
 func (t *table) enlist(n *demand) {
+	t.made++
+	n.place, n.number = len(t.demands), t.made
 	t.demands = append(t.demands, n)
 	t.by[n.dest] = append(t.by[n.dest], n)
 	t.markOverlaps(n)
+}
+
+// ordered gives all demands in the order of their making.
+func (t *table) ordered() []*demand {
+	return slices.SortedFunc(slices.Values(t.demands), func(a, b *demand) int {
+		return cmp.Compare(a.number, b.number)
+	})
 }
 
 // joinable finds the demand that a consumer of d joins: one that is about to end only if there is
@@ -173,35 +193,34 @@ func (t *table) folds(c *message.ConsumerInfo, d message.Destination) bool {
 // A durable stays until its subscription is removed. Unknown ids are ignored.
 func (t *table) remove(id message.ConsumerID) (empty []*demand) {
 	t.refusals.remove(refusedKey{id: id})
-	return t.removeIf(t.where[id], func(m member) bool {
-		return m.id == id && m.durable == "" && !m.static
-	})
+	return t.removeIf(id, func(m *member) bool { return m.durable == "" })
 }
 
 // removeDurable takes a durable subscription of the peer out.
 func (t *table) removeDurable(clientID, name string) (empty []*demand) {
-	t.refusals.remove(refusedKey{clientID: clientID, durable: name})
-	return t.removeIf(t.demands, func(m member) bool {
+	key := refusedKey{clientID: clientID, durable: name}
+	id := t.subscribers[key]
+	delete(t.subscribers, key)
+	t.refusals.remove(key)
+	return t.removeIf(id, func(m *member) bool {
 		return m.durable == name && m.clientID == clientID && name != ""
 	})
 }
 
-func (t *table) removeIf(in []*demand, out func(member) bool) (empty []*demand) {
-	for _, d := range slices.Clone(in) {
-		before := len(d.members)
-		for _, m := range d.members {
-			if out(m) {
-				t.forget(m.id, d)
-				for _, text := range m.texts {
-					d.wants.Part(text, m.path)
-				}
-			}
+// removeIf takes a consumer out of those of its demands in which it is such a member.
+func (t *table) removeIf(id message.ConsumerID, out func(*member) bool) (empty []*demand) {
+	for _, d := range t.where[id] {
+		m := d.seated(id)
+		if !out(m) {
+			continue
 		}
-		d.members = slices.DeleteFunc(d.members, out)
-		if len(d.members) < before {
-			t.touched = append(t.touched, d)
+		for _, text := range m.texts {
+			d.wants.Part(text, m.path)
 		}
-		if len(d.members) == 0 && before > 0 {
+		d.unseat(id)
+		t.forget(id, d)
+		t.touched = append(t.touched, d)
+		if len(d.members) == 0 {
 			empty = append(empty, d)
 		}
 	}
@@ -222,7 +241,11 @@ func (t *table) drop(d *demand) {
 	for _, m := range d.members {
 		t.forget(m.id, d)
 	}
-	t.demands = slices.DeleteFunc(t.demands, func(x *demand) bool { return x == d })
+	if last := len(t.demands) - 1; d.place <= last && t.demands[d.place] == d {
+		t.demands[last].place = d.place
+		t.demands[d.place] = t.demands[last]
+		t.demands = slices.Delete(t.demands, last, last+1)
+	}
 	t.by[d.dest] = slices.DeleteFunc(t.by[d.dest], func(x *demand) bool { return x == d })
 	if len(t.by[d.dest]) == 0 {
 		delete(t.by, d.dest)
@@ -232,9 +255,9 @@ func (t *table) drop(d *demand) {
 
 // renew moves the members of a demand to a new one that takes its place.
 func (t *table) renew(d *demand) *demand {
-	n := &demand{dest: d.dest, alone: d.alone, durable: d.durable, members: d.members,
+	n := &demand{dest: d.dest, alone: d.alone, durable: d.durable, roster: d.roster,
 		wants: d.wants, renewed: true}
-	d.members, d.wants = nil, wants.Set{}
+	d.roster, d.wants = roster{}, wants.Set{}
 	for _, m := range n.members {
 		for i, x := range t.where[m.id] {
 			if x == d {

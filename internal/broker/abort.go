@@ -55,7 +55,7 @@ func (b *Broker) abortSlow(e *policy.Entry) {
 	if e.SlowConsumer.IgnoreNetworkConsumers {
 		return
 	}
-	for _, n := range slices.Clone(b.networks.order) {
+	for _, n := range b.networks.all() {
 		if d, why := n.overdue(e); why != "" && b.networks.subs[n.sub.Info.ID] == n {
 			why = fmt.Sprintf("%s (slowConsumerStrategy, ignoreNetworkConsumers=false)", why)
 			b.countAborted(d, ofBridge+b.peerText(n.sub.Peer)+" is closed: "+why)

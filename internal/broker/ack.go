@@ -212,7 +212,7 @@ func (b *Broker) settle(d *destination, c *queue.Copy) {
 	}
 }
 
-func appendOnce(list []*consumer, s *consumer) []*consumer {
+func appendOnce[T comparable](list []T, s T) []T {
 	if slices.Contains(list, s) {
 		return list
 	}

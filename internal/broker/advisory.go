@@ -96,15 +96,7 @@ func (b *Broker) heard() bool {
 		return false
 	}
 	a := &b.advisories
-	if len(a.exact) > 0 || len(a.wild) > 0 || len(a.peers) > 0 {
-		return true
-	}
-	for _, n := range b.networks.order {
-		if n.sub.Info.Destination.IsAdvisory() {
-			return true
-		}
-	}
-	return false
+	return len(a.exact) > 0 || len(a.wild) > 0 || len(a.peers) > 0 || len(b.networks.listening) > 0
 }
 
 // advise publishes an advisory to whoever listens.

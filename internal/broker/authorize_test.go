@@ -415,7 +415,7 @@ func TestABridgeIsBoundByItsUsersRights(t *testing.T) {
 		return h.b.Subscribe(&network.Subscription{As: net, Peer: "ID:p",
 			Filter: takeAll{}, Sink: takeAll{}, Info: &message.ConsumerInfo{
 				Destination: d, PrefetchSize: 10, NetworkSubscription: true,
-				ID: message.ConsumerID{Connection: "n", Value: int64(len(h.b.networks.order))}}})
+				ID: message.ConsumerID{Connection: "n", Value: int64(len(h.b.networks.subs))}}})
 	}
 	refused := func(err error, text string) {
 		t.Helper()

@@ -116,8 +116,8 @@ func (n *netSub) lose(name message.Destination, count int64) {
 // advisory gives the network subscriptions that listen to an advisory topic: a duplex peer's.
 func (n *networks) advisory(topic message.Destination) []*netSub {
 	var out []*netSub
-	for _, s := range n.order {
-		if s.sub.Info.Destination.IsAdvisory() && s.hears(topic) {
+	for _, s := range n.listening {
+		if s.hears(topic) {
 			out = append(out, s)
 		}
 	}

@@ -12,8 +12,7 @@ import (
 
 // networks is what the broker knows of its bridges: their subscriptions and the peers.
 type networks struct {
-	subs  map[message.ConsumerID]*netSub
-	order []*netSub
+	netIndex
 	peers []network.Event                        // bridges that are up, in the order of their start
 	names map[message.BrokerID]string            // of peers that were linked, some
 	came  map[message.ConnectionID]time.Duration // when each of peers came, by its link; monotonic
@@ -30,7 +29,7 @@ type networks struct {
 }
 
 func (n *networks) init() {
-	n.subs = map[message.ConsumerID]*netSub{}
+	n.netIndex = newNetIndex()
 	n.loads = map[*destination][]func(){}
 	n.pages = map[message.BrokerID]pageEnd{}
 	n.actors = map[actor]*rights{}
@@ -59,6 +58,7 @@ type netSub struct {
 	sub     *network.Subscription
 	members []message.Destination
 	rights  *rights
+	number  uint64 // of its making
 
 	slots    []consumerSlot
 	topics   []*destination
@@ -86,8 +86,7 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 		return err
 	}
 	n.backlog.mayBeSpooled(n.members)
-	b.networks.subs[s.Info.ID] = n
-	b.networks.order = append(b.networks.order, n)
+	b.networks.enter(n)
 	for _, m := range n.members {
 		switch {
 		case m.IsAdvisory():
@@ -159,7 +158,7 @@ func (n *netSub) attach(d *destination) {
 
 // joinNetworks attaches the network subscriptions that name a new destination or a pattern of it.
 func (b *Broker) joinNetworks(d *destination) {
-	for _, n := range b.networks.order {
+	for _, n := range b.networks.mayTake(d.name) {
 		for _, m := range n.members {
 			if m == d.name || m.IsPattern() && !m.IsAdvisory() && n.matches(m, d.name) {
 				n.attach(d)
@@ -199,8 +198,7 @@ func (b *Broker) Unsubscribe(id message.ConsumerID) {
 	if n == nil {
 		return
 	}
-	delete(b.networks.subs, id)
-	drop(&b.networks.order, n)
+	b.networks.leave(n)
 	for _, cs := range n.slots {
 		n.giveBack(cs.dest)
 		cs.dest.stir()
@@ -463,7 +461,7 @@ func bridgeProps(e network.Event) []message.Property {
 
 // existing tells a new listener of the bridges and their subscriptions.
 func (n *networks) existing(b *Broker, tell func(string, message.Command, ...message.Property)) {
-	for _, s := range n.order {
+	for _, s := range n.all() {
 		b.tellSubscription(tell, s.sub.Info, s.sub.Selectors.Properties()...)
 	}
 	for _, p := range n.peers {

@@ -53,9 +53,9 @@ func (b *Broker) DoubtPatience(peer message.BrokerID) time.Duration {
 // is marked for are left out.
 func (b *Broker) keepPatience(s *network.Subscription) {
 	known, told := b.networks.patience, s.Patience
-	for _, n := range b.networks.order {
-		if n.sub.Peer == s.Peer {
-			told = network.LongerPatience(told, n.sub.Patience)
+	for p := range b.networks.patient {
+		if p.peer == s.Peer {
+			told = network.LongerPatience(told, p.time)
 		}
 	}
 	if s.Patience == 0 || !s.Hopwire || known[s.Peer] == told {

@@ -29,6 +29,7 @@ func Judged(s Selector) bool {
 // choice is one selector, which all members that have it share.
 type choice struct {
 	text     string
+	place    int                  // in Set.list
 	selector Selector             // nil takes anything
 	here     int                  // members on the peer itself
 	paths    [][]message.BrokerID // of members on brokers further away
@@ -55,12 +56,14 @@ func (c *choice) open(m *message.Message) bool {
 	})
 }
 
-// Set is the selectors of a demand's members, in the order in which they came. The text "" is that
-// of a member that takes anything.
+// Set is the selectors of a demand's members. The text "" is that of a member that takes anything.
 type Set struct {
 	list []*choice
 	by   map[string]*choice
 }
+
+// Len is the number of different selectors.
+func (s *Set) Len() int { return len(s.list) }
 
 // Has reports whether a member has the selector, which then need not be parsed.
 func (s *Set) Has(text string) bool { return s.by[text] != nil }
@@ -70,7 +73,7 @@ func (s *Set) Has(text string) bool { return s.by[text] != nil }
 func (s *Set) Join(text string, parsed Selector, path []message.BrokerID) (wider bool) {
 	c := s.by[text]
 	if c == nil {
-		c = &choice{text: text, selector: parsed}
+		c = &choice{text: text, selector: parsed, place: len(s.list)}
 		if s.by == nil {
 			s.by = map[string]*choice{}
 		}
@@ -100,7 +103,10 @@ func (s *Set) Part(text string, path []message.BrokerID) {
 	}
 	if c.here == 0 && len(c.paths) == 0 {
 		delete(s.by, text)
-		s.list = slices.DeleteFunc(s.list, func(o *choice) bool { return o == c })
+		last := len(s.list) - 1
+		s.list[last].place = c.place
+		s.list[c.place] = s.list[last]
+		s.list = slices.Delete(s.list, last, last+1)
 	}
 }
 
