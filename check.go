@@ -66,6 +66,13 @@ func (s *Setup) Bridges() []Bridge {
 	var out []manage.Bridge
 	c := s.config.Broker()
 	for _, n := range c.Networks {
+		if n.Agent != nil {
+			b := manage.Bridge{Name: n.Name, URI: n.URI.String(), State: manage.Discovering}
+			if !n.AutoStart {
+				b.State = bridge.Stopped.String()
+			}
+			out = append(out, b)
+		}
 		for _, l := range n.Links {
 			b := manage.Bridge{Name: n.Name, URI: l.Peers[0].URI.String(), Addresses: len(l.Peers)}
 			if !n.AutoStart {
@@ -197,8 +204,8 @@ func unserved(c *config.Broker) (lines []string) {
 			" peers' addresses, static:(tcp://host:port)", u.Pos, cmp.Or(u.Name, u.URI), u.Why))
 	}
 	for _, t := range opened(c) {
-		if t.DiscoveryURI != "" {
-			lines = append(lines, fmt.Sprintf("%s: connector %s is not announced: discoveryUri is not"+
+		if t.DiscoveryURI != "" && t.Announce == nil {
+			lines = append(lines, fmt.Sprintf("%s: connector %s is not announced: only multicast is"+
 				" supported; brokers that look for it there do not find it, give them its address",
 				t.Pos, t.Name))
 		}

@@ -305,6 +305,7 @@ var bridgeWords = map[bridge.EventKind]struct {
 	bridge.Dropped:           {slog.LevelDebug, "bridge's peer said what is of no use"},
 	bridge.DemandNotDurable:  {slog.LevelWarn, "durable subscriber behind a bridge"},
 	bridge.AdvisoriesAborted: {slog.LevelWarn, "slow consumer aborted by the peer"},
+	bridge.Skewed:            {slog.LevelWarn, "clocks differ"},
 	bridge.Mirrored:          {slog.LevelWarn, "two bridges mirror each other"},
 	bridge.SameName:          {slog.LevelWarn, "two brokers have one name"},
 }

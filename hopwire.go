@@ -53,6 +53,7 @@ type Options struct {
 	IgnoreSecurity       bool // start although settings that restrict access are not honoured
 	IgnoreUnknownPlugins bool // start without plugins of unknown classes
 	StrictListeners      bool // refuse to listen beyond this machine without authentication
+	AllowNewConnectors   bool // hopwire connector add is obeyed; Broker.AddConnector always is
 
 	// Position is the place of the broker among those of its process, which a status tells.
 	Position int

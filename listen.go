@@ -18,12 +18,14 @@ type listener struct {
 }
 
 // address is where the port is reached, as the file says it, with the port that was taken for 0.
-func (l *listener) address() string {
+func (l *listener) address() string { return addressOf(l.config.URI, l.port()) }
+
+func (l *listener) port() string {
 	_, port, err := net.SplitHostPort(l.Addr())
 	if err != nil {
-		port = l.config.URI.Port
+		return l.config.URI.Port
 	}
-	return addressOf(l.config.URI, port)
+	return port
 }
 
 // addressOf is where a connector is reached, without options.

@@ -63,6 +63,9 @@ type (
 // have.
 const NotHonoured = manage.NotHonoured
 
+// Discovering is the State of the Bridge that stands for a connector which looks for its peers.
+const Discovering = manage.Discovering
+
 // managed is a broker as its control socket asks it.
 type managed struct{ b *Broker }
 

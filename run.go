@@ -1,11 +1,11 @@
 package hopwire
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"hopwire/internal/bridge"
@@ -33,25 +33,15 @@ type edges struct {
 	hub        *wire.Hub
 	listeners  []listener
 	inside     *transport.Inside // for this process
-	connectors []connector
+	networks   []*networkConnector
+	connectors []*connector // their bridges
+	localUser  func(*config.Network) *message.Principal
 	control    *control.Server
 	stopping   chan string // why
 	events     *eventLog   // on the loop, and when that has ended
-}
 
-// connector is one bridge of a networkConnector.
-type connector struct {
-	*bridge.Connector
-	config    *config.Network
-	options   bridge.Options
-	addresses map[string]string // by URI, without its options
-}
-
-// Status is the bridge's, with an address that shows no options.
-func (c *connector) Status() bridge.Status {
-	s := c.Connector.Status()
-	s.URI = cmp.Or(c.addresses[s.URI], s.URI)
-	return s
+	withdraw    func()       // ends the announcements of the ports; nil before they are open
+	unannounced atomic.Int64 // how often these began to fail
 }
 
 // Start starts the broker: Open and StartBridges.
@@ -183,7 +173,8 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 			return demandSelector{sel}, nil
 		},
 	})
-	return b.makeConnectors(o)
+	b.localUser = func(n *config.Network) *message.Principal { return settings.LocalUser(n, o) }
+	return b.makeConnectors()
 }
 
 // demandSelector is a selector as bridges ask it: about a message as it is sent.
@@ -192,28 +183,6 @@ type demandSelector struct{ *selector.Selector }
 // Matches implements bridge.Selector.
 func (s demandSelector) Matches(m *message.Message) bool {
 	return s.Selector.Matches(message.View{Message: m})
-}
-
-// makeConnectors makes a bridge for each peer of each networkConnector.
-func (b *Broker) makeConnectors(o broker.Options) error {
-	for _, n := range b.config.Networks {
-		as := settings.LocalUser(n, o)
-		for _, l := range n.Links {
-			c := connector{config: n, options: settings.Connector(n, l, b.compat),
-				addresses: map[string]string{}}
-			for _, p := range l.Peers {
-				c.addresses[p.URI.Text()] = p.URI.String()
-			}
-			c.options.As = as
-			c.options.URIs = settings.InTurn(l, c.options.URIs)
-			var err error
-			if c.Connector, err = b.home.Connector(c.options); err != nil {
-				return fmt.Errorf("%s: networkConnector %s: %w", n.Pos, n.Name, err)
-			}
-			b.connectors = append(b.connectors, c)
-		}
-	}
-	return nil
 }
 
 // open starts the loop, the control socket and the ports.
@@ -226,6 +195,7 @@ func (b *Broker) open() error {
 	if err != nil {
 		return err
 	}
+	b.publish()
 	b.openControl()
 	for _, l := range b.listeners {
 		l.Start()
@@ -257,12 +227,8 @@ func (b *Broker) StartBridges() {
 		for _, p := range b.core.DoubtedPeers() {
 			b.home.WatchDoubts(p, b.core.DoubtPatience(p))
 		}
-		for _, c := range b.connectors {
-			if c.config.AutoStart {
-				c.Start()
-			} else {
-				c.Stop(nil)
-			}
+		for _, n := range b.networks {
+			b.autoStart(n)
 		}
 		b.log.Info("ready")
 	})
@@ -302,8 +268,8 @@ func (b *Broker) Bridges() []Bridge {
 
 // bridges runs on the loop.
 func (b *Broker) bridges() []manage.Bridge {
-	var out []manage.Bridge
-	for _, c := range b.connectors {
+	out := b.searches()
+	for _, c := range b.needed() {
 		out = append(out, manage.FromBridge(c.Status(), b.loop.Mono()))
 	}
 	out = append(out, unservedBridges(b.config)...)
@@ -410,7 +376,7 @@ func (b *Broker) wayless(name message.Destination) []string {
 // ways tells why each bridge takes nothing from a destination, for those that do not; it runs on
 // the loop.
 func (b *Broker) ways(name message.Destination) []manage.ExplanationOfWay {
-	var out []manage.ExplanationOfWay
+	out := b.unfound()
 	add := func(which string, r message.Reason, said string, st bridge.Status) {
 		w := manage.ExplanationOfWay{Bridge: which, Reason: string(r)}
 		switch r {
@@ -426,7 +392,7 @@ func (b *Broker) ways(name message.Destination) []manage.ExplanationOfWay {
 		}
 		out = append(out, w)
 	}
-	for _, c := range b.connectors {
+	for _, c := range b.needed() {
 		s := c.Status()
 		add(s.Name+" to "+s.URI, c.Explain(name), c.Said(name), s)
 	}

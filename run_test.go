@@ -169,19 +169,19 @@ func TestAnAddressIsShownAsTheFileSaysItWithTheRealPort(t *testing.T) {
 func TestAConnectorThatNeverConnectsIsAWarningAndABridgeThatIsNotHonoured(t *testing.T) {
 	var log strings.Builder
 	b := run(t, `persistent="false"`, `<transportConnectors>
-		<transportConnector name="told" uri="tcp://127.0.0.1:0" discoveryUri="multicast://default"/>
+		<transportConnector name="told" uri="tcp://127.0.0.1:0" discoveryUri="zeroconf://default"/>
 	</transportConnectors>
 	<networkConnectors>
-		<networkConnector name="group" uri="multicast://default"/>
+		<networkConnector name="group" uri="zeroconf://default"/>
 		<ldapNetworkConnector name="folk"/>
 		<multicastNetworkConnector/>
 	</networkConnectors>`, Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
 	bridges := b.Bridges() // answered behind all that the start logs
 	for _, want := range []string{
-		`:7:\d+: network connector group never connects: discovery by multicast is not supported`,
+		`:7:\d+: network connector group never connects: discovery by zeroconf is not supported`,
 		`:8:\d+: network connector folk never connects`,
 		`:9:\d+: network connector multicastNetworkConnector never connects`,
-		`:4:\d+: connector told is not announced: discoveryUri is not supported`,
+		`:4:\d+: connector told is not announced: only multicast is supported`,
 	} {
 		if !regexp.MustCompile(`level=WARN msg="[^\n]*` + want).MatchString(log.String()) {
 			t.Errorf("no warning %s in\n%s", want, log.String())
@@ -191,7 +191,7 @@ func TestAConnectorThatNeverConnectsIsAWarningAndABridgeThatIsNotHonoured(t *tes
 	for _, n := range bridges {
 		names = append(names, n.Name+" "+n.State+" "+n.Error)
 	}
-	want := "group NOT_HONOURED line 7: discovery by multicast is not supported"
+	want := "group NOT_HONOURED line 7: discovery by zeroconf is not supported"
 	if len(names) != 3 || names[0] != want {
 		t.Errorf("the bridges are %q, the first should be %q", names, want)
 	}

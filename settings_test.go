@@ -109,6 +109,9 @@ func TestWhatIsHonouredOnANetworkConnectorReachesTheBridge(t *testing.T) {
 		}
 	}
 	for _, a := range schema.OptionsAt("static").Attributes {
+		if a.Name == "discovered.*" {
+			a.Name, a.Type = "discovered.soTimeout", schema.Millis
+		}
 		attributes := fmt.Sprintf(`%s?%s=%s"`, uri, a.Name, other(&a))
 		if honoured := a.Status == schema.Honoured; same(attributes, "") == honoured {
 			t.Errorf("%s of static: is called %s, but that it is set changes the bridge: %t", a.Name,

@@ -126,6 +126,11 @@ func (x *slave) Decide(context.Context, string, bool) error {
 	return message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
 }
 
+// Steer implements manage.Subject.
+func (x *slave) Steer(context.Context, string, string) ([]string, error) {
+	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+}
+
 // Purge implements manage.Subject.
 func (x *slave) Purge(context.Context, string) (*manage.Purged, error) {
 	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())

@@ -20,6 +20,9 @@ const failedTime = 2 * time.Second
 // takes that for its end. After a failure of the store or the spool nothing else is waited for.
 func (b *Broker) end(cause error) {
 	b.ending.Store(true)
+	if b.withdraw != nil {
+		b.withdraw()
+	}
 	for _, l := range b.listeners {
 		l.Close()
 	}
@@ -62,24 +65,21 @@ func within(most time.Duration, phase func(context.Context) error) error {
 	return phase(ctx)
 }
 
+// stopper is a bridge, made here or by a peer.
+type stopper interface{ Stop(done func()) }
+
 // endBridges ends the bridges when their peers have answered.
 func (b *Broker) endBridges(ctx context.Context) error {
 	return b.onLoop(ctx, "not all peers have answered", func(done func()) {
-		waiting := 1
-		one := func() {
-			if waiting--; waiting == 0 {
-				done()
-			}
-		}
+		b.core.LeaveCluster()
+		var all []stopper
 		for _, c := range b.connectors {
-			waiting++
-			c.Stop(one)
+			all = append(all, c)
 		}
 		for _, a := range b.home.Accepted() {
-			waiting++
-			a.Stop(one)
+			all = append(all, a)
 		}
-		one()
+		together(all, stopper.Stop, done)
 	})
 }
 

@@ -42,6 +42,8 @@ func (c *Conn) dispatch(l *link, cmd openwire.DataStructure) error {
 		}
 	case *openwire.ConsumerControl:
 		c.controlLocked(x)
+	case *openwire.ConnectionControl:
+		c.steered(l, x)
 	case *openwire.BrokerInfo:
 		c.broker = x
 	}

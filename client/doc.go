@@ -26,6 +26,11 @@
 // returns ErrInDoubt: it may have taken place. A transaction whose received messages
 // did not come again is rolled back with ErrRolledBack.
 //
+// Brokers with updateClusterClients name others, which are tried beside those of the address. When
+// one asks its client to move (rebalanceClusterClients), the connection is replaced in the same
+// way, at a moment when it has no unanswered request, open transaction, browser or temporary
+// destination. updateURIsSupported=false turns both off.
+//
 // # Redelivery and lost links
 //
 // Redelivery.Maximum is compared with what the broker counts, as ActiveMQ's JMS client does: not

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -23,14 +22,10 @@ func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 	if !again && f.startupAttempts >= 0 {
 		limit = f.startupAttempts
 	}
-	order := slices.Clone(c.target.endpoints)
 	delay := f.initialDelay
 	var last error
 	for attempt := 1; ; attempt++ {
-		if f.randomize {
-			rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-		}
-		for _, e := range order {
+		for _, e := range c.round() {
 			l, err := c.connect(ctx, e, again)
 			if err == nil {
 				return l, nil
@@ -122,6 +117,9 @@ func lost(l *link, err error) error {
 // read handles what comes until the link ends.
 func (c *Conn) read(l *link) error {
 	for {
+		if c.cluster.moveTo != nil && c.part(l) {
+			return errMoved
+		}
 		cmd, err := l.next()
 		if err != nil {
 			return err

@@ -167,6 +167,8 @@ func (c *Conn) introduce(l *link, again bool) error {
 		case *openwire.ConnectionError:
 			return brokerError(x.Exception)
 		case *openwire.KeepAliveInfo, *openwire.WireFormatInfo:
+		case *openwire.ConnectionControl:
+			c.steered(l, x)
 		case *openwire.BrokerInfo:
 			c.mu.Lock()
 			c.broker = x

@@ -35,6 +35,8 @@ type failover struct {
 	timeout         time.Duration // how long calls wait for a connection; 0 or less is no limit
 	multiplier      float64
 	exponential     bool
+	updates         bool // brokers may name others
+	redirects       bool // a broker may say where to connect
 }
 
 // target is what a URI says.
@@ -66,6 +68,7 @@ func (t *target) parseFailover(rest string) error {
 	t.failover = &failover{
 		initialDelay: 10 * time.Millisecond, maxDelay: 30 * time.Second, maxAttempts: -1,
 		startupAttempts: -1, randomize: true, multiplier: 2, exponential: true,
+		updates: true, redirects: true,
 	}
 	list, tail, err := address.Members(rest)
 	if err != nil {
@@ -85,6 +88,8 @@ func (t *target) parseFailover(rest string) error {
 	options["timeout"] = milliseconds(&f.timeout)
 	options["backOffMultiplier"] = decimal(&f.multiplier)
 	options["useExponentialBackOff"] = truth(&f.exponential)
+	options["updateURIsSupported"] = truth(&f.updates)
+	options["reconnectSupported"] = truth(&f.redirects)
 	if err := apply(query, options); err != nil {
 		return err
 	}

@@ -59,6 +59,9 @@ func (b *Bridge) dispatched(c *message.MessageDispatch) {
 func (b *Bridge) advised(m *message.Message) {
 	b.prove()
 	b.count.advisory++
+	if b.hello.HopwireLevel == 0 {
+		b.clock.glimpse(b, m.BrokerInTime)
+	}
 	if strings.HasPrefix(m.Destination.Name, consumerAdvisory) {
 		b.demandSeen()
 	}

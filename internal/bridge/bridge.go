@@ -60,6 +60,7 @@ type Bridge struct {
 	count    *counters
 	onEnd    func(err error)
 	onPhase  func()
+	spare    message.Reason // why it ended as needless
 
 	table    *table
 	pending  map[int32]pending
@@ -79,6 +80,7 @@ type Bridge struct {
 	probe                  probe
 	unseen                 string // why demand may be unseen; "" when the signal works
 	ping                   ping
+	clock                  clock
 	doubts                 asking
 	wait                   loop.Timer // bounds the phase
 	ticker                 loop.Timer
@@ -244,9 +246,7 @@ func (b *Bridge) introduced(info *message.BrokerInfo) {
 		return
 	}
 	b.meet(*info)
-	if info.ID == b.self.ID {
-		b.count.add(message.SelfConnect)
-		b.end(selfConnect(b.opts.Name, b.hello.Remote))
+	if b.needless() {
 		return
 	}
 	if info.Name == b.self.Name {
@@ -282,6 +282,7 @@ func (b *Bridge) name(remote int) {
 // setUp opens connection, session, producer and advisory consumer at the peer, all at once and
 // without asking answers, then turns to copies in doubt.
 func (b *Bridge) setUp() {
+	b.clock.glimpse(b, b.hello.Clock)
 	user, password := b.opts.remoteLogin()
 	b.send(&message.ConnectionInfo{ID: b.remote, ClientID: b.clientID("outbound"),
 		UserName: user, Password: password, ClientMaster: true})
@@ -379,6 +380,7 @@ func (b *Bridge) onTick() {
 	b.ping.send(b)
 	now := b.home.env.Mono()
 	b.denial.askAgain(b, now)
+	b.clock.ask(b, now)
 	if b.unseen != "" && !b.denial.on && b.phase == running &&
 		b.probe.timer == nil && now >= b.probe.again {
 		b.startProbe()

@@ -25,7 +25,8 @@ type Connector struct {
 	next    time.Duration
 	try     int // number of the dial; what comes from older ones is ignored
 	began   time.Duration
-	lone    bool             // the peer is this broker
+	spare   message.Reason   // why its last link was needless; "" when it was not
+	retired func()           // not nil: it is removed when its link ends, and this is called
 	last    message.BrokerID // whom the last link led to
 	again   bool             // started while stopping: starts when that is done
 	cancel  func()
@@ -53,7 +54,7 @@ func (h *Home) Connector(o Options) (*Connector, error) {
 // need not wait longer.
 func (h *Home) Seen(peer message.BrokerID) {
 	for _, c := range h.connectors {
-		if c.state == Backoff && c.last == peer && !c.lone {
+		if c.state == Backoff && c.last == peer && c.spare == "" {
 			c.dial()
 		}
 	}
@@ -130,7 +131,9 @@ func (c *Connector) enterWith(s State, why string) {
 			e.Text = c.bridge.blindSpots()
 		}
 	}
-	c.home.observe(e)
+	if !c.Needless() {
+		c.home.observe(e)
+	}
 }
 
 func (c *Connector) dial() {
@@ -180,6 +183,7 @@ func (c *Connector) receive(try int, cmd message.Command) {
 
 // followed turns a link's phase into the connector's state.
 func (c *Connector) followed(b *Bridge) {
+	c.spare = ""
 	switch {
 	case c.state == Stopping:
 	case b.phase == resolving:
@@ -207,7 +211,7 @@ func (c *Connector) lost(try int, err error) {
 		c.bridge.end(err)
 		return
 	}
-	c.lone = false
+	c.spare = ""
 	c.failed(err, false)
 }
 
@@ -216,7 +220,9 @@ func (c *Connector) ended(try int, b *Bridge, err error) {
 	if try != c.try {
 		return
 	}
-	c.lone = b.peer.ID != "" && b.peer.ID == b.self.ID
+	if c.spare = b.spare; b.ticker != nil { // it was set up
+		c.home.relieve(b)
+	}
 	if b.peer.ID != "" {
 		c.last = b.peer.ID
 	}
@@ -231,10 +237,10 @@ func (c *Connector) ended(try int, b *Bridge, err error) {
 		return
 	}
 	lived := c.home.env.Mono()-c.began >= c.opts.MinConnectTime
-	c.failed(err, lived && !c.lone)
+	c.failed(err, lived && c.spare == "")
 }
 
-// failed plans the next dial: the next URI at once, and after a round of all a wait that doubles
+// failed plans the next dial: the next URI at once, and after a round of all a wait that grows
 // with each failure. A link that lived long enough begins anew with the first URI and wait.
 func (c *Connector) failed(err error, lived bool) {
 	c.try++
@@ -257,6 +263,9 @@ func (c *Connector) failed(err error, lived bool) {
 		c.dial()
 	})
 	c.enterWith(Backoff, err.Error())
+	if c.retired != nil {
+		c.Remove(c.retired)
+	}
 }
 
 // trouble is why no link runs: what befell each of the addresses last. A broker that refuses is
@@ -272,22 +281,29 @@ func (c *Connector) trouble() string {
 }
 
 // backOff gives the next wait: up to a quarter shorter by chance, so that the bridges of a
-// network do not come all at once. A connector that found its own broker waits the longest.
+// network do not come all at once. A connector whose link was needless waits the longest.
 func (c *Connector) backOff() time.Duration {
 	c.attempt++
 	switch {
-	case c.lone:
+	case c.spare != "":
 		c.delay = c.opts.MaxReconnectDelay
 	case c.delay == 0:
 		c.delay = c.opts.InitialReconnectDelay
 	case c.opts.UseExponentialBackOff:
-		c.delay = min(2*c.delay, c.opts.MaxReconnectDelay)
+		c.delay = c.longer()
 	}
 	quarter := uint64(c.delay / 4)
 	if quarter == 0 {
 		return c.delay
 	}
 	return c.delay - time.Duration(c.home.env.Rand()%quarter)
+}
+
+func (c *Connector) longer() time.Duration {
+	if d := float64(c.delay) * c.opts.BackOffMultiplier; d < float64(c.opts.MaxReconnectDelay) {
+		return time.Duration(d)
+	}
+	return c.opts.MaxReconnectDelay
 }
 
 func selfConnect(name, remote string) error {
@@ -319,8 +335,8 @@ func (c *Connector) Explain(d message.Destination) message.Reason {
 	if why := r.refuses(d); why != "" {
 		return why
 	}
-	if c.lone {
-		return message.SelfConnect
+	if c.spare != "" {
+		return c.spare
 	}
 	return message.BridgeDown
 }

@@ -99,6 +99,9 @@ func (b *Bridge) talk(text string) {
 		b.useless(message.NotTarget)
 		return
 	}
+	if b.clock.talk(b, text) {
+		return
+	}
 	t, err := network.ParseTalk(text)
 	if err != nil {
 		b.fail(message.Protocol, "%w", err)

@@ -83,6 +83,10 @@ func (b *Bridge) outgoing(x network.Delivery) *message.Message {
 	m.Transaction = message.TransactionID{}
 	m.RedeliveryCounter = x.Redelivery
 	m.BrokerOutTime = b.home.env.Wall()
+	b.opts.adjust(m, b.clock.aheadMs)
+	if b.opts.UseCompression {
+		b.home.compressor.Compress(m)
+	}
 	return m
 }
 

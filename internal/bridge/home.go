@@ -35,6 +35,7 @@ type Home struct {
 	// connectors are all that were made, in the order of their making.
 	connectors []*Connector
 	seeds      int
+	compressor message.Compressor
 	absences   absences
 	again      []message.Destination // whose suppressed demand is to be looked at again
 }

@@ -15,6 +15,8 @@ type Options struct {
 	Name string
 	// URIs lead to one peer and are tried in turn.
 	URIs []string
+	// Discovered says that an agent found the address, and nobody wrote it.
+	Discovered bool
 	// Duplex makes the connection carry the reverse direction, too. Default false.
 	Duplex bool
 	// StaticBridge asks for no advisories: only the static list. Default false.
@@ -53,6 +55,10 @@ type Options struct {
 	AdvisoryAckPercentage int
 	// AlwaysSyncSend asks an answer for non-persistent messages, too. Default true.
 	AlwaysSyncSend bool
+	// UseCompression compresses the bodies that cross. Default false.
+	UseCompression bool
+	// AdjustExpiration says when expirations are put on the peer's clock. Default AdjustLater.
+	AdjustExpiration string
 	// SuppressDuplicateQueueSubscriptions drops demand whose origin consumer another bridge of
 	// this broker serves. Default false.
 	SuppressDuplicateQueueSubscriptions bool
@@ -79,8 +85,10 @@ type Options struct {
 	InitialReconnectDelay time.Duration
 	// MaxReconnectDelay bounds the wait. Default 30 s.
 	MaxReconnectDelay time.Duration
-	// UseExponentialBackOff doubles the wait at each failure. Default true.
+	// UseExponentialBackOff lengthens the wait at each failure. Default true.
 	UseExponentialBackOff bool
+	// BackOffMultiplier is the factor of that. Default 2, at least 1.
+	BackOffMultiplier float64
 	// MinConnectTime is how long a bridge must live to count as success. Default 5 s.
 	MinConnectTime time.Duration
 }
@@ -104,12 +112,14 @@ func DefaultOptions(compat int) Options {
 		PrefetchSize:                        1000,
 		AdvisoryAckPercentage:               75,
 		AlwaysSyncSend:                      true,
+		AdjustExpiration:                    AdjustLater,
 		SuppressDuplicateTopicSubscriptions: true,
 		ClientIDToken:                       "_",
 		InDoubtTimeout:                      inDoubtDefault,
 		InitialReconnectDelay:               time.Second,
 		MaxReconnectDelay:                   30 * time.Second,
 		UseExponentialBackOff:               true,
+		BackOffMultiplier:                   2,
 		MinConnectTime:                      5 * time.Second,
 	}
 }
@@ -136,6 +146,8 @@ func (o *Options) Validate() error {
 		return bad("inDoubtTimeout", "must be a time, or -1 for ever")
 	case o.InitialReconnectDelay <= 0:
 		return bad("initialReconnectDelay", "must be more than 0")
+	case o.BackOffMultiplier < 1:
+		return bad("backOffMultiplier", "must be at least 1")
 	case o.MaxReconnectDelay < o.InitialReconnectDelay:
 		return bad("maxReconnectDelay", "must not be below initialReconnectDelay")
 	}

@@ -66,6 +66,9 @@ func (b *Bridge) prove() {
 func (p *probe) saw(b *Bridge, m *message.Message) {
 	c, ok := m.Data.(*message.ConnectionInfo)
 	if ok && c.ID == b.remote && !b.denial.on {
+		if b.hello.HopwireLevel == 0 {
+			b.clock.read(b, m.BrokerInTime, b.began)
+		}
 		b.demandSeen()
 	}
 }

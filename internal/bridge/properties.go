@@ -72,6 +72,8 @@ func (o *Options) field(name string) any {
 		return &o.AdvisoryPrefetchSize
 	case "advisoryAckPercentage":
 		return &o.AdvisoryAckPercentage
+	case "useCompression":
+		return &o.UseCompression
 	case "alwaysSyncSend":
 		return &o.AlwaysSyncSend
 	case "suppressDuplicateQueueSubscriptions":
@@ -89,6 +91,8 @@ func (o *Options) field(name string) any {
 // ownField gives the place of attributes that do not travel, and of Hopwire's own.
 func (o *Options) ownField(name string) any {
 	switch name {
+	case "adjustExpiration":
+		return &o.AdjustExpiration
 	case "userName":
 		return &o.UserName
 	case "password":
@@ -169,7 +173,7 @@ var travels = []string{"name", "duplex", "staticBridge", "dynamicOnly", "conduit
 	"staticallyIncludedDestinations", "excludedDestinations", "destinationFilter",
 	"bridgeTempDestinations", "decreaseNetworkConsumerPriority", "consumerPriorityBase",
 	"consumerTTL", "messageTTL", "prefetchSize", "advisoryPrefetchSize",
-	"advisoryAckPercentage", "alwaysSyncSend",
+	"advisoryAckPercentage", "alwaysSyncSend", "useCompression", "adjustExpiration",
 	"suppressDuplicateQueueSubscriptions", "suppressDuplicateTopicSubscriptions",
 	"advisoryForFailedForward", "clientIdToken", "forwardAhead"}
 

@@ -50,6 +50,7 @@ const (
 	Dropped                            // Reason: a command of the peer was of no use
 	DemandNotDurable                   // Destination, Text: forwarded to a durable only while linked
 	AdvisoriesAborted                  // Reason, Text: the peer closed the consumer of advisories
+	Skewed                             // Text: the peer's clock differs
 	Mirrored                           // Text: the peer bridges to this broker as well
 	SameName                           // Text: another broker has this one's name
 )
@@ -147,6 +148,8 @@ type Status struct {
 	Passed    []Count // what the peer told that this link has no use for, as is usual
 	Demands   []DemandRow
 	Parked    []Parked
+
+	ClockAheadMs int64 // of the peer; 0 within a second, or when it is not known
 }
 
 func (d *demand) row() DemandRow {
@@ -169,6 +172,7 @@ func (b *Bridge) fill(s *Status) {
 	s.Accepted, s.InFlight, s.InDoubt = b.accepted, len(b.pending), b.doubts.open()
 	s.Unseen, s.Silent = b.unseen, b.silence(b.home.env.Mono())
 	s.Parked = b.parked.rows()
+	s.ClockAheadMs = b.clock.aheadMs
 	for _, d := range b.table.ordered() {
 		s.Demands = append(s.Demands, d.row())
 	}
@@ -221,7 +225,7 @@ func (d *demand) Remark(r message.Reason, p network.Replay, now time.Duration) s
 
 // explain gives the reason why messages of d have no way over this link; "" when they have one.
 func (b *Bridge) explain(d message.Destination) message.Reason {
-	for _, x := range b.table.demands {
+	for _, x := range b.table.ordered() {
 		if x.state == active && policy.Covers(x.dest, d) {
 			if k := b.parked[d]; k != nil {
 				return k.reason
@@ -229,7 +233,7 @@ func (b *Bridge) explain(d message.Destination) message.Reason {
 			return b.waitsFor(x)
 		}
 	}
-	for _, x := range b.table.demands {
+	for _, x := range b.table.ordered() {
 		if x.state == refused && x.refusal.reason == message.AccessDenied && policy.Covers(x.dest, d) {
 			return message.AccessDenied
 		}

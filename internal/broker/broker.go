@@ -76,6 +76,9 @@ type Options struct {
 	// refused (rollbackOnlyOnAsyncException=false); by default it can only roll back.
 	CommitWithoutFailed bool
 
+	// TimeStamping is the timeStampingBrokerPlugin; by default there is none.
+	TimeStamping *policy.TimeStamping
+
 	// Recovered is what becomes of XA branches that were prepared before the broker's start
 	// (purgeRecoveredXATransactionStrategy); by default they wait.
 	Recovered RecoveredStrategy
@@ -173,6 +176,7 @@ type Broker struct {
 	connOrder   []*Connection
 	away        []awayBridge // in the order of their going
 	clientIDs   map[string]*Connection
+	clusters    clusters
 	advisories  advisories
 	networks    networks
 	replies     replies

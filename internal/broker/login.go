@@ -29,7 +29,7 @@ func (c *Connection) open(info *message.ConnectionInfo) {
 		c.out.Respond(info.CommandID)
 	}
 	if info.Manageable {
-		c.out.Send(&message.ConnectionControl{FaultTolerant: info.FaultTolerant})
+		c.out.Send(c.welcome())
 	}
 	c.b.tell(Event{Kind: ConnectionOpened, Text: c.remote.Address + " as " + c.clientID})
 	c.since = c.b.env.Mono()

@@ -444,6 +444,7 @@ func (b *Broker) Advise(e network.Event) {
 	}
 	b.networks.peers = kept
 	b.mirrorLink(e)
+	b.clusterLink(e)
 	info := e.Peer
 	b.advise("NetworkBridge", &info, bridgeProps(e)...)
 }

@@ -22,6 +22,7 @@ const markBlock = 1000
 func (b *Broker) Receive(m *message.Message, from network.Peer, done func(error)) {
 	a := b.arrive(m)
 	a.peer, a.done = &from, done
+	b.onOurClock(a)
 	b.admit(a)
 }
 

@@ -12,6 +12,8 @@ type producer struct {
 	conn *Connection
 	dest *destination // whose producer count it is in
 	left bool         // its client closed it
+
+	behind bool // its clock was warned of
 }
 
 func (c *Connection) addProducer(info *message.ProducerInfo) error {

@@ -132,6 +132,7 @@ func (c *Connection) send(m *message.Message) {
 			"Cannot send: producer %s had not been registered", m.Producer))
 		return
 	}
+	c.b.onOurClock(a)
 	if !m.Transaction.IsZero() {
 		if c.network {
 			a.refuse(message.Errorf(message.Protocol,
@@ -374,7 +375,7 @@ func (b *Broker) late(d *destination, m *message.Message, a *arrival) bool {
 		return false
 	}
 	b.countExpired(d, m)
-	b.deadLetterOf(a, d, m, expiredCause(m), true)
+	b.deadLetterOf(a, d, m, b.lateCause(m), true)
 	return true
 }
 

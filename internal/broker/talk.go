@@ -12,6 +12,10 @@ func (c *Connection) talk(cmd *message.ControlCommand) {
 	if !c.network || !c.peer.Hopwire || !c.opened || !network.IsTalk(cmd.Command) {
 		return
 	}
+	if cmd.Command == network.AskTime {
+		c.out.Send(&message.ControlCommand{Command: network.TellTime(c.b.env.Wall())})
+		return
+	}
 	t, err := network.ParseTalk(cmd.Command)
 	if err != nil {
 		c.b.tell(Event{Kind: PeerWarning, Of: string(c.peer.ID), Text: c.peer.Name + ": " + err.Error()})

@@ -39,6 +39,8 @@ type grammar struct {
 	Explain explainCommand `cmd:"" help:"Tell why a queue's messages are where they are."`
 	Stop    stopCommand    `cmd:"" help:"Stop running brokers."`
 
+	Connector connectorCommand `cmd:"" help:"Start, stop, add or remove a network connector."`
+
 	Purge         purgeCommand         `cmd:"" help:"Drop what waits in a queue."`
 	Delete        deleteCommand        `cmd:"" help:"Delete a queue or topic that nobody uses."`
 	RemoveDurable removeDurableCommand `cmd:"" help:"End a durable subscription."`

@@ -34,6 +34,7 @@ type startCommand struct {
 	IgnoreSecurity       bool   `help:"Start although access is restricted less than written."`
 	IgnoreUnknownPlugins bool   `help:"Start without plugins of unknown classes."`
 	StrictListeners      bool   `help:"Refuse to be open to the network without authentication."`
+	AllowNewConnectors   bool   `help:"Obey hopwire connector add."`
 	LogLevel             string `help:"One of ${enum}." enum:"debug,info,warn,error" default:"info"`
 }
 
@@ -55,8 +56,8 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 	options := hopwire.Options{
 		Compat: c.Compat, Defines: c.Define, NoWait: c.NoWait,
 		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins,
-		StrictListeners: c.StrictListeners,
-		Log:             log,
+		StrictListeners: c.StrictListeners, AllowNewConnectors: c.AllowNewConnectors,
+		Log: log,
 	}
 	var setups []*hopwire.Setup
 	for i, f := range c.Files {

@@ -169,13 +169,13 @@ func TestACheckShowsWhatStartWouldOpen(t *testing.T) {
 	text := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName="m"
 		dataDirectory=%q deleteAllMessagesOnStartup="true"><transportConnectors>
 		<transportConnector name="x" uri="tcp://0.0.0.0:61699?maximumConnections=9"/>
-		<transportConnector name="any" uri="nio://127.0.0.1:0" discoveryUri="multicast://default"/>
+		<transportConnector name="any" uri="nio://127.0.0.1:0" discoveryUri="zeroconf://default"/>
 		<transportConnector name="shut" uri="tcp://127.0.0.1:7" autoStart="false"/>
 		</transportConnectors><networkConnectors>
 		<networkConnector name="north" uri="static:(tcp://a:1?wireFormat.version=9,tcp://b:2)"/>
 		<networkConnector name="pair" uri="masterslave:(tcp://c:3,tcp://d:4)"/>
 		<networkConnector name="still" uri="static:(tcp://e:5)" autoStart="false"/>
-		<networkConnector name="group" uri="multicast://default"/>
+		<networkConnector name="group" uri="zeroconf://default"/>
 		</networkConnectors></broker>`, filepath.Join(dir, "data"))
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -189,7 +189,7 @@ func TestACheckShowsWhatStartWouldOpen(t *testing.T) {
   bridge    north to tcp://b:2
   bridge    pair to tcp://c:3, of 2 addresses
   bridge    still to tcp://e:5: STOPPED
-  bridge    group to multicast://default: NOT_HONOURED
+  bridge    group to zeroconf://default: NOT_HONOURED
   compat    [^\n]*
 `, "start", "--check", file)
 	for _, warning := range []string{

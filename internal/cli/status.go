@@ -358,7 +358,9 @@ func bridgeNote(b *manage.Bridge, all bool) string {
 		return "never connects; " + b.Error
 	}
 	counts := []string{fmt.Sprintf("forwarded %d", b.Forwarded)}
-	if b.Duplex || b.Accepted {
+	if b.State == manage.Discovering {
+		counts[0] = plural.Of(b.Found, "other broker") + " found"
+	} else if b.Duplex || b.Accepted {
 		counts = append(counts, fmt.Sprintf("received %d", b.Received))
 	}
 	if b.InFlight > 0 {
@@ -379,6 +381,9 @@ func bridgeNote(b *manage.Bridge, all bool) string {
 	}
 	if b.State == bridge.Gone.String() {
 		notes = append(notes, "for "+age(b.SinceMs)+", without a word")
+	}
+	if b.ClockAheadMs != 0 {
+		notes = append(notes, bridge.SkewText(b.ClockAheadMs))
 	}
 	if b.Unseen != "" {
 		notes = append(notes, b.Unseen)

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/address"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/message"
+	"hopwire/internal/policy"
 )
 
 // broker binds <broker>.
@@ -221,6 +222,11 @@ func (b *builder) plugins(n *bean, out *Broker) {
 		switch p.el.Name {
 		case "statisticsBrokerPlugin":
 			out.Statistics = true
+		case "timeStampingBrokerPlugin":
+			out.TimeStamping = &policy.TimeStamping{
+				ZeroExpirationOverride: p.millis("zeroExpirationOverride"),
+				Ceiling:                p.millis("ttlCeiling"), FutureOnly: p.bool("futureOnly"),
+				ProcessNetworkMessages: p.bool("processNetworkMessages")}
 		case "simpleAuthenticationPlugin":
 			if out.Auth != nil {
 				b.problem(p.pos, "a second <simpleAuthenticationPlugin>")

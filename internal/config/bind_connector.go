@@ -75,6 +75,7 @@ func (b *builder) transport(n *bean) *Transport {
 		b.notice(n.at("autoStart"), Warning, "connector %s is not opened: autoStart is false", t.Name)
 	}
 	t.LinkStealing = t.LinkStealing || options["server"].bool("allowLinkStealing")
+	b.publicity(n, t)
 	return t
 }
 
@@ -110,7 +111,7 @@ func (b *builder) networks(n *bean, out *Broker) {
 		if net == nil {
 			continue
 		}
-		if net.Links == nil {
+		if net.Links == nil && net.Agent == nil {
 			out.Unserved = append(out.Unserved, Unserved{Pos: net.Pos, Name: net.Name,
 				URI: net.URI.String(), Why: "discovery by " + net.URI.Scheme + " is not supported"})
 			continue
@@ -129,18 +130,18 @@ func (b *builder) networks(n *bean, out *Broker) {
 }
 
 // namesake says what becomes of a second connector of a name. Client ids and duplex halves are made
-// of it: at one peer each ends the other's link, again and again.
+// of it: only one of them can have a link to a peer.
 func (b *builder) namesake(first, second *Network) {
 	for _, p := range first.peers() {
 		if slices.Contains(second.peers(), p) {
 			b.problem(second.Pos, "two network connectors called %s (line %d has the first) lead to %s, "+
-				"where each would end the other's link; give them different names", second.Name,
+				"where only one can have a link; give them different names", second.Name,
 				first.Pos.Line, p)
 			return
 		}
 	}
 	b.notice(second.Pos, Warning, "two network connectors are called %s (line %d has the first): "+
-		"should both lead to one broker, each ends the other's link; give them different names",
+		"should both lead to one broker, only one has a link; give them different names",
 		second.Name, first.Pos.Line)
 }
 
@@ -180,6 +181,8 @@ func (b *builder) network(n *bean) *Network {
 		AdvisoryPrefetch:                 n.int("advisoryPrefetchSize"),
 		AdvisoryAckPct:                   n.int("advisoryAckPercentage"),
 		AlwaysSyncSend:                   n.bool("alwaysSyncSend"),
+		UseCompression:                   n.bool("useCompression"),
+		AdjustExpiration:                 strings.ToLower(n.text("adjustExpiration")),
 		SuppressDuplicateQueues:          n.bool("suppressDuplicateQueueSubscriptions"),
 		SuppressDuplicateTopics:          n.bool("suppressDuplicateTopicSubscriptions"),
 		AdvisoryForFailed:                n.bool("advisoryForFailedForward"),
@@ -189,8 +192,8 @@ func (b *builder) network(n *bean) *Network {
 		ForwardAhead:                     n.bool("forwardAhead"),
 	}
 	if !out.AutoStart {
-		b.notice(n.at("autoStart"), Warning, "network connector %s stays stopped: autoStart is false, "+
-			"and there is no command yet that starts it", out.Name)
+		b.notice(n.at("autoStart"), Warning, "network connector %s stays stopped: autoStart is false; "+
+			"hopwire connector start starts it", out.Name)
 	}
 	if n.has("remoteUserName") || n.has("remotePassword") {
 		out.RemoteUserName, out.RemotePassword = out.UserName, out.Password
@@ -279,6 +282,7 @@ func (b *builder) links(n *bean, c *Network) bool {
 		b.notice(at, Warning, "the user in the uri of network connector %s is not used; write userName"+
 			" and password", c.Name)
 	}
+	u.handDown(u.behind("discovered.*"))
 	switch {
 	case u.Scheme == "static" || u.Scheme == "simple":
 		for _, m := range u.Members {
@@ -295,26 +299,22 @@ func (b *builder) links(n *bean, c *Network) bool {
 			b.problem(at, "masterslave: needs two or more addresses; for one write static:(%s)",
 				memberNames(u))
 		}
-		options := b.options(u, at, "failover")["failover"]
-		c.Links = []Link{{Peers: b.peers(u, at)}}
-		if options.has("randomize") {
-			c.Links[0].Randomize = options.bool("randomize")
-		}
-		c.BackOff = b.backOff(b.defaultOptions("static", at))
-	case u.Scheme == "failover" || schema.SchemeNamed(u.Scheme) != nil && u.Scheme != "multicast":
+		options := b.options(u, at, "masterslave")["masterslave"]
+		c.Links = []Link{{Peers: b.peers(u, at), Randomize: options.bool("randomize")}}
+		c.BackOff = b.backOff(options)
+	case u.Scheme == "multicast" || u.Scheme == "dns":
+		b.agent(c, at)
+	case u.Scheme == "failover" || schema.SchemeNamed(u.Scheme) != nil:
 		b.notice(at, Warning, "uri on <networkConnector>: %s is no discovery agent and read as "+
 			"static:(%s)", u, u)
 		c.Links = []Link{b.link(u, at)}
 		c.BackOff = b.backOff(b.defaultOptions("static", at))
-	case u.Scheme == "multicast":
-		b.options(u, at, "multicast")
-		fallthrough
 	case slices.Contains([]string{"zeroconf", "ldap", "discovery", "fanout"}, u.Scheme):
 		b.notice(at, NotHonoured, "network connector %s is not started: %s is not supported", c.Name,
 			u.Scheme)
 	default:
 		b.problem(at, "unknown discovery agent %s%s", u.Scheme, b.suggest(u.Scheme,
-			[]string{"static", "masterslave", "multicast", "failover", "simple"}))
+			[]string{"static", "masterslave", "multicast", "dns", "failover", "simple"}))
 		return false
 	}
 	return true
@@ -343,6 +343,7 @@ func (b *builder) backOff(n *bean) BackOff {
 		Initial:        n.millis("initialReconnectDelay"),
 		Max:            n.millis("maxReconnectDelay"),
 		Exponential:    n.bool("useExponentialBackOff"),
+		Multiplier:     n.float("backOffMultiplier"),
 		MinConnectTime: n.millis("minConnectTime"),
 	}
 	if !n.has("maxReconnectDelay") {
@@ -372,6 +373,7 @@ func (b *builder) link(u *URI, at Pos) Link {
 }
 
 func (b *builder) peers(u *URI, at Pos) []Peer {
+	u.handDown(u.behind("nested.*"))
 	var out []Peer
 	for _, m := range u.Members {
 		out = append(out, b.peer(m, at)...)

@@ -230,6 +230,9 @@ func (b *builder) value(a *schema.Attribute, value string, at Pos, what string) 
 // child takes in a child element: a property, a simple setting, or an element out of its property.
 func (b *builder) child(to *bean, c *node) {
 	el := to.el
+	if b.springMap(to, c) {
+		return
+	}
 	if c.name == "property" && el.Property("property") == nil {
 		b.springProperty(to, c)
 		return

@@ -162,6 +162,9 @@ type Broker struct {
 	Unserved     []Unserved  // network connectors that never connect
 	Auth         *SimpleAuth // nil: everybody may connect
 	Statistics   bool        // statisticsBrokerPlugin
+
+	TimeStamping *policy.TimeStamping // timeStampingBrokerPlugin; nil without
+
 	// Authorization is the authorizationPlugin; nil: everybody may do everything.
 	Authorization *Authorization
 }

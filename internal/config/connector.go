@@ -3,6 +3,7 @@ package config
 import (
 	"time"
 
+	"hopwire/internal/discovery"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -16,7 +17,11 @@ type Transport struct {
 	MaxProducers, MaxConsumers int
 
 	AutoStart    bool   // false: the port stays closed
-	DiscoveryURI string // nobody is told of the port there
+	DiscoveryURI string // as written
+
+	Announce  *discovery.Multicast // where the port is told of; nil: nowhere
+	Published discovery.Published
+	Cluster   *policy.Cluster // nil without updateClusterClients
 }
 
 // Network is one networkConnector. Fields are named after its attributes, see package schema.
@@ -28,6 +33,9 @@ type Network struct {
 	// whole of masterslave:(...).
 	Links   []Link
 	BackOff BackOff
+	// Agent finds the peers of a connector without Links; Discovered are options for their URIs.
+	Agent      discovery.Agent
+	Discovered []Option
 
 	UserName, Password string // for the local broker, and the remote one without others
 	// RemoteUserName and RemotePassword are what the remote broker gets, if the file has one of them.
@@ -52,6 +60,8 @@ type Network struct {
 	AdvisoryPrefetch int // never 0: Prefetch when the file says so
 	AdvisoryAckPct   int
 	AlwaysSyncSend   bool
+	UseCompression   bool
+	AdjustExpiration string // later, always or never
 
 	SuppressDuplicateQueues bool
 	SuppressDuplicateTopics bool
@@ -61,6 +71,12 @@ type Network struct {
 
 	InDoubtTimeout time.Duration // -1 ms: for ever
 	ForwardAhead   bool
+}
+
+// LinkTo is the bridge to an address that the Agent found.
+func (n *Network) LinkTo(u URI) Link {
+	u.Options = n.Discovered
+	return Link{Peers: []Peer{{URI: &u}}}
 }
 
 // Unserved is a network connector of a kind that is not honoured.
@@ -84,6 +100,7 @@ type Peer struct{ URI *URI }
 type BackOff struct {
 	Initial, Max   time.Duration
 	Exponential    bool
+	Multiplier     float64
 	MinConnectTime time.Duration // a shorter life counts as a failure
 }
 

@@ -53,7 +53,7 @@ func TestConnectorsOfOneNameToOneAddressAreRefused(t *testing.T) {
 	named := strings.Replace(b, " uri", ` name="x" uri`, 1)
 	_, err := connectors(t, a, other, b)
 	want := "f.xml:4:1: two network connectors called NC (line 2 has the first) lead to b:1, where " +
-		"each would end the other's link; give them different names"
+		"only one can have a link; give them different names"
 	if fmt.Sprint(err) != want {
 		t.Errorf("%v\nwant %s", err, want)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -46,6 +47,10 @@ func dump(b *strings.Builder, indent, name string, v, def reflect.Value, own def
 			fmt.Fprintf(b, "%s%s: %s%s\n", indent, name, u, dumpOptions(u.Options))
 			return
 		}
+		if r, ok := reflect.TypeAssert[*regexp.Regexp](v); ok {
+			fmt.Fprintf(b, "%s%s: %s\n", indent, name, r)
+			return
+		}
 		v, def = v.Elem(), reflect.Zero(v.Type().Elem())
 	}
 	if d, ok := own[v.Type()]; ok {
@@ -80,6 +85,10 @@ func dump(b *strings.Builder, indent, name string, v, def reflect.Value, own def
 		for i := range v.Len() {
 			dump(b, indent, fmt.Sprintf("%s[%d]", name, i), v.Index(i), reflect.Zero(v.Type().Elem()),
 				own)
+		}
+	case reflect.Map, reflect.Interface:
+		if !v.IsNil() {
+			fmt.Fprintf(b, "%s%s: %+v\n", indent, name, v)
 		}
 	case reflect.String:
 		if !v.Equal(def) {

@@ -19,6 +19,14 @@ func AskedBy(ctx context.Context) string {
 	return who
 }
 
+// What Subject.Steer does to a network connector.
+const (
+	StartConnector  = "start"
+	StopConnector   = "stop"
+	AddConnector    = "add"
+	RemoveConnector = "remove"
+)
+
 // Purged is what became of a queue that was purged, and what stays as somebody has it.
 type Purged struct {
 	Dropped    int64 `json:"dropped"`

@@ -24,6 +24,9 @@ type Subject interface {
 	// Decide commits or rolls back a prepared transaction without its transaction manager. An error
 	// of kind NotFound says that there is none of that id.
 	Decide(ctx context.Context, xid string, commit bool) error
+	// Steer does something to the network connectors of a name, or adds the one of an XML element,
+	// and gives the notices about that.
+	Steer(ctx context.Context, action, what string) ([]string, error)
 	// Purge drops what waits in a queue and nobody has, durably.
 	Purge(ctx context.Context, queue string) (*Purged, error)
 	// Remove deletes a destination that nobody uses, durably. An error of kind IllegalState says who
@@ -179,6 +182,10 @@ type Bridge struct {
 	Reasons   List[ReasonCount] `json:"reasons"`
 	// Passed is what the peer told that the bridge has no use for, by why: its usual life.
 	Passed List[ReasonCount] `json:"passed"`
+	// ClockAheadMs is how far the peer's clock is ahead, from a second on; behind is negative.
+	ClockAheadMs int64 `json:"clockAheadMs,omitempty"`
+	// Found is how many other brokers a connector that is Discovering has bridges for.
+	Found int `json:"found,omitempty"`
 }
 
 // Incoming is a bridge of a peer that leads here and not back.
@@ -196,6 +203,9 @@ type Incoming struct {
 
 // NotHonoured is the state of a network connector of a kind that Hopwire does not have.
 const NotHonoured = "NOT_HONOURED"
+
+// Discovering is the state of a network connector that looks for its peers.
+const Discovering = "DISCOVERING"
 
 // Demand is one network subscription of a bridge.
 type Demand struct {
@@ -331,7 +341,7 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 		Error: b.Error, Unseen: b.Unseen, SinceMs: (now - b.Since).Milliseconds(), Attempt: b.Attempt,
 		Peer: b.Peer.Name, PeerID: string(b.Peer.ID), Hopwire: b.Hopwire, Duplex: b.Duplex,
 		Accepted: b.Accepted, InFlight: b.InFlight, InDoubt: b.InDoubt, Forwarded: b.Forwarded,
-		Received: b.Received, SilentMs: b.Silent.Milliseconds()}
+		Received: b.Received, SilentMs: b.Silent.Milliseconds(), ClockAheadMs: b.ClockAheadMs}
 	if b.State == bridge.Backoff {
 		out.NextTryMs = max(b.NextTry-now, 0).Milliseconds()
 	}

@@ -65,6 +65,12 @@ var reasonTexts = map[Reason]reasonText{
 	},
 	SelfConnect: {"a bridge leads back here", ""},
 	SameName:    {"two brokers of the network have one name", ""},
+	SamePeer:    {"a connector of the same name has a link to that broker", "the end of that link"},
+	DiscoveryFailed: {
+		"brokers cannot be looked for, or this one cannot be announced", "",
+	},
+	ClockSkew:        {"the clock of a peer or a producer is not this broker's", ""},
+	DiscoveryRefused: {"an announcement or a discovered address is not taken", ""},
 	LinkFull: {
 		"the client or peer does not read what waits for it",
 		"the client or peer, when it reads what waits for it",

@@ -40,6 +40,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		Persistent:        !c.Persistence.Memory,
 		Advisories:        c.AdvisorySupport,
 		Statistics:        c.Statistics,
+		TimeStamping:      c.TimeStamping,
 		Policies:          &c.Policy,
 		MemoryLimitBytes:  MemoryLimit(c.Usage.Memory, NominalHeap()),
 		Shrink:            machine.Available().Shrink(),
@@ -140,6 +141,7 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	o.AdvisoryPrefetchSize = int32(n.AdvisoryPrefetch)
 	o.AdvisoryAckPercentage = n.AdvisoryAckPct
 	o.AlwaysSyncSend = n.AlwaysSyncSend
+	o.UseCompression, o.AdjustExpiration = n.UseCompression, n.AdjustExpiration
 	o.SuppressDuplicateQueueSubscriptions = n.SuppressDuplicateQueues
 	o.SuppressDuplicateTopicSubscriptions = n.SuppressDuplicateTopics
 	o.UserName, o.Password = n.UserName, n.Password
@@ -150,6 +152,8 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	o.InitialReconnectDelay = n.BackOff.Initial
 	o.MaxReconnectDelay = n.BackOff.Max
 	o.UseExponentialBackOff = n.BackOff.Exponential
+	o.BackOffMultiplier = n.BackOff.Multiplier
+	o.Discovered = n.Agent != nil
 	o.MinConnectTime = n.BackOff.MinConnectTime
 	o.AdvisoryForFailedForward = n.AdvisoryForFailed
 	o.InDoubtTimeout = n.InDoubtTimeout
@@ -178,7 +182,11 @@ func Check(c *config.Broker, compat int) error {
 		}
 	}
 	for _, n := range c.Networks {
-		for _, l := range n.Links {
+		links := n.Links
+		if n.Agent != nil { // whatever it finds
+			links = []config.Link{n.LinkTo(config.URI{Scheme: "tcp", Host: "peer"})}
+		}
+		for _, l := range links {
 			o := Connector(n, l, compat)
 			if err := o.Validate(); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %w", n.Pos, err))

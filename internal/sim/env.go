@@ -102,3 +102,14 @@ func (e *env) turn() {
 	}
 	e.schedule()
 }
+
+// clockOf is the time that a peer tells in its hello. Brokers whose clocks agree tell none, and so
+// do not ask each other again and again in hours of simulated rest.
+func (n *Node) clockOf(name string) int64 {
+	for _, peer := range n.w.Nodes() {
+		if peer.cfg.Name == name && peer.skew != n.skew {
+			return epoch + (n.w.now + peer.skew).Milliseconds()
+		}
+	}
+	return 0
+}

@@ -86,7 +86,7 @@ func (l *life) call(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	lk := &link{end: e, ended: func() { l.lose(e); down(errors.New("closed here")) }}
 	l.env.post(func() {
 		up(lk, bridge.Hello{Remote: peer.cfg.Name, Version: 12, HopwireLevel: level,
-			HopwireRun: peer.life.run()})
+			HopwireRun: peer.life.run(), Clock: l.node.clockOf(peer.cfg.Name)})
 	})
 	peer.life.accept(s.ends[1], broker.Remote{HopwireLevel: level}, l.run())
 }
@@ -184,7 +184,8 @@ func (s *session) duplex(info *message.BrokerInfo) {
 		s.conn.Gone()
 	}}
 	a, err := s.life.home.Accept(lk, bridge.Hello{Remote: info.Name, Version: 12,
-		HopwireLevel: s.level, HopwireRun: s.run, As: s.conn.Principal()}, info)
+		HopwireLevel: s.level, HopwireRun: s.run, As: s.conn.Principal(),
+		Clock: s.life.node.clockOf(info.Name)}, info)
 	if err != nil {
 		s.life.node.w.note("%s: duplex from %s: %v", s.life.node.cfg.Name, info.Name, err)
 		lk.Close(err.Error())

@@ -22,6 +22,7 @@ var imports = map[string][]string{
 	"internal/machine":    {},
 	"internal/message":    {"openwire/primitive"},
 	"internal/address":    {},
+	"internal/discovery":  {"internal/address"},
 	"internal/rungroup":   {},
 	"internal/properties": {},
 	"internal/selector":   {"internal/message", "internal/selector/xpath"},
@@ -78,7 +79,7 @@ var imports = map[string][]string{
 
 	"internal/config": {
 		"internal/policy", "internal/message", "internal/properties", "internal/address",
-		"internal/selector", "internal/config/...",
+		"internal/selector", "internal/config/...", "internal/discovery",
 	},
 	"internal/config/...": {"internal/policy", "internal/message", "internal/config/..."},
 	"internal/settings": {

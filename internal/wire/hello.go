@@ -16,10 +16,12 @@ import (
 // Level is the HopwireLink level that this code speaks.
 const Level = 1
 
-// Properties of the hello by which Hopwire brokers know each other, and that one was started anew.
+// Properties of the hello by which Hopwire brokers know each other, that one was started anew, and
+// its time.
 const (
 	levelOption = "HopwireLink"
 	runOption   = "HopwireRun"
+	clockOption = "HopwireClock"
 )
 
 // DefaultMaxFrameSize is the largest frame taken when the connector says nothing, in bytes: what
@@ -46,9 +48,10 @@ func DefaultOffer() Offer {
 	return Offer{Version: openwire.MaxVersion, Options: o, FrameLimit: DefaultMaxFrameSize}
 }
 
-// as gives the offer of a broker that was started and has a number since.
+// as gives the offer of a broker that was started and has a number since, for a hello now.
 func (o Offer) as(run int64) Offer {
-	o.Options.Extra = append(slices.Clip(o.Options.Extra), primitive.Entry{Key: runOption, Value: run})
+	o.Options.Extra = append(slices.Clip(o.Options.Extra), primitive.Entry{Key: runOption, Value: run},
+		primitive.Entry{Key: clockOption, Value: time.Now().UnixMilli()})
 	return o
 }
 
@@ -146,6 +149,7 @@ type Peer struct {
 	Version      int                   // what it offered
 	HopwireLevel int                   // the lower of both levels; 0 when it is no Hopwire broker
 	HopwireRun   int64                 // another after each start; 0 when it does not tell
+	HopwireClock int64                 // ms since the epoch; likewise
 }
 
 // MaxFrame is the largest frame that the peer takes, in bytes; 0 is no limit.
@@ -180,8 +184,11 @@ func (o *Offer) agree(ours *openwire.WireFormatInfo, frame []byte, remote string
 				p.HopwireLevel = int(min(n, Level))
 			}
 		case int64:
-			if e.Key == runOption {
+			switch e.Key {
+			case runOption:
 				p.HopwireRun = n
+			case clockOption:
+				p.HopwireClock = n
 			}
 		}
 	}

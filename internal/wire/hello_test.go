@@ -68,7 +68,7 @@ func TestHopwireBrokersKnowEachOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	p, err := agree(t, o, frame[4:])
-	if err != nil || p.HopwireLevel != Level || p.HopwireRun != 77 ||
+	if err != nil || p.HopwireLevel != Level || p.HopwireRun != 77 || p.HopwireClock == 0 ||
 		p.MaxFrame() != DefaultMaxFrameSize {
 		t.Errorf("%+v, %v", p, err)
 	}

@@ -1,10 +1,12 @@
 package schema
 
+import "slices"
+
 // networkElements are the network connectors.
 var networkElements = []*Element{
 	{Name: "networkConnector", Doc: "forwards messages to other brokers",
 		Attributes: append([]Attribute{
-			attr("uri", Text, "", Honoured, "static:(...), masterslave:(...) or a discovery agent"),
+			attr("uri", Text, "", Honoured, "static:(...), masterslave:(...), multicast:// or dns://"),
 			attr("discoveryURI", Text, "", Honoured, "the same"),
 			attr("discoveryAgent", Object, "", Refused, "write the URI into the file"),
 		}, connectorAttributes...), Properties: connectorProperties},
@@ -28,12 +30,12 @@ var connectorProperties = []Property{
 var connectorAttributes = []Attribute{
 	attr("name", Text, "NC", Honoured, "part of client ids and durable names"),
 	attr("localUri", Text, "", Tolerated, "a bridge is always inside its broker"),
-	attr("brokerName", Text, "", Tolerated, ""),
-	attr("brokerURL", Text, "", Tolerated, ""),
+	attr("brokerName", Text, "", Tolerated, "the broker's own is used"),
+	attr("brokerURL", Text, "", Tolerated, "the broker's published address is used"),
 	attr("userName", Text, "", Honoured, "at the peer, unless remoteUserName is set"),
-	attr("password", Text, "", Honoured, ""),
+	attr("password", Text, "", Honoured, "of userName"),
 	attr("remoteUserName", Text, "", Honoured, "for the remote broker, instead"),
-	attr("remotePassword", Text, "", Honoured, ""),
+	attr("remotePassword", Text, "", Honoured, "of remoteUserName"),
 	attr("duplex", Bool, "false", Honoured, "forward both ways over one connection"),
 	attr("staticBridge", Bool, "false", Honoured, "only staticallyIncludedDestinations"),
 	attr("dynamicOnly", Bool, "false", Tolerated, "revive a durable only for its subscriber"),
@@ -60,27 +62,29 @@ var connectorAttributes = []Attribute{
 	attr("suppressDuplicateQueueSubscriptions", Bool, "false", Honoured,
 		"one way to a consumer in a ring"),
 	attr("suppressDuplicateTopicSubscriptions", Bool, "true", Honoured, "the same for topics"),
-	attr("useCompression", Bool, "false", Later, "compress bodies"),
+	attr("useCompression", Bool, "false", Honoured, "compress bodies up to 1 MiB, where it saves"),
 	attr("checkDuplicateMessagesOnDuplex", Bool, "false", Tolerated,
 		"drop what arrives twice; receipts do it anyway"),
 	attr("advisoryForFailedForward", Bool, "false", Honoured,
 		"tell of messages that can never cross"),
-	attr("useBrokerNamesAsIdSeed", Bool, "true", Tolerated, "").since(518),
-	attr("useBrokerNameAsIdSees", Bool, "true", Tolerated, ""),
+	attr("useBrokerNamesAsIdSeed", Bool, "true", Tolerated, "ids always have them").since(518),
+	attr("useBrokerNameAsIdSees", Bool, "true", Tolerated, "the same, as 5.17 spells it"),
 	attr("gcDestinationViews", Bool, "true", Tolerated, "views cost nothing"),
-	attr("gcSweepTime", Millis, "60000", Tolerated, ""),
+	attr("gcSweepTime", Millis, "60000", Tolerated, "there are no views to sweep"),
 	attr("clientIdToken", Text, "_", Honoured, "separator in client ids"),
-	attr("autoStart", Bool, "true", Honoured, "false: it stays stopped").since(518),
+	attr("autoStart", Bool, "true", Honoured, "false: it waits to be started by hand").since(518),
 	attr("inDoubtTimeout", Patience, "300000", Honoured, "Hopwire's own: how long a copy that a "+
 		"peer did not answer for waits for it; never, or -1: for ever"),
 	attr("forwardAhead", Bool, "false", Honoured, "Hopwire's own: forward persistent messages "+
 		"before they are on the disk here"),
-	attr("objectName", Text, "", Tolerated, ""),
-	attr("connectorURI", Text, "", Tolerated, ""),
-	attr("sslContext", Object, "", Later, ""),
+	attr("adjustExpiration", Text, "later", Honoured, "Hopwire's own: put expirations on the "+
+		"peer's clock: if that is later, always or never").oneOf("later", "always", "never"),
+	attr("objectName", Text, "", Tolerated, "there is no JMX"),
+	attr("connectorURI", Text, "", Tolerated, "there is no JMX"),
+	attr("sslContext", Object, "", Later, "there is no TLS"),
 	attr("bridgeFactory", Object, "", Later, "Java code"),
 	attr("connectionFilter", Object, "", Later, "Java code"),
-	attr("brokerService", Object, "", Tolerated, ""),
+	attr("brokerService", Object, "", Tolerated, "it is the broker around the connector"),
 }
 
 // agentOptions are the options behind the list of a static or masterslave URI.
@@ -88,11 +92,43 @@ var agentOptions = []Attribute{
 	attr("initialReconnectDelay", Millis, "1000", Honoured, "wait after a failure").from(1),
 	attr("maxReconnectDelay", Millis, "30000", Honoured,
 		"most wait; at least initialReconnectDelay").from(1),
-	attr("useExponentialBackOff", Bool, "true", Honoured, "twice as long each time"),
-	attr("backOffMultiplier", Float, "2", Later, "by this factor"),
-	attr("maxReconnectAttempts", Int, "0", Later, "then give up; 0 never"),
+	attr("useExponentialBackOff", Bool, "true", Honoured, "longer each time"),
+	attr("backOffMultiplier", Float, "2", Honoured, "by this factor, at least 1"),
+	attr("maxReconnectAttempts", Int, "0", Later, "a bridge never gives up: messages would be stuck"),
 	attr("minConnectTime", Millis, "5000", Honoured, "a shorter life counts as a failure").from(0),
 	attr("group", Text, "", Tolerated, ""),
+	attr("discovered.*", Text, "", Honoured, "options for the address of every peer"),
+}
+
+var masterSlaveOptions = merged(agentOptions, []Attribute{
+	attr("randomize", Bool, "false", Honoured, "the order is by chance, made once at start"),
+}, failoverOptions)
+
+var multicastOptions = merged([]Attribute{
+	attr("group", Text, "default", Honoured, "brokers find those of the same group"),
+	attr("keepAliveInterval", Millis, "500", Honoured,
+		"between announcements; a broker that misses ten is forgotten").intFrom(10),
+	attr("timeToLive", Int, "1", Honoured, "of datagrams; 1 stays in the subnet").within(0, 255),
+	attr("loopBackMode", Bool, "false", Honoured, "true: this machine does not hear what it sends"),
+	attr("networkInterface", Text, "", Honoured, "to send on, by name; else as the routes say"),
+	attr("interface", Text, "", Honoured, "the same, by its address"),
+	attr("joinNetworkInterface", Text, "", Honoured, "to listen on; else the one to send on"),
+	attr("initialReconnectDelay", Millis, "5000", Honoured, "wait after a failure").from(1),
+	attr("useExponentialBackOff", Bool, "false", Honoured, "longer each time"),
+}, agentOptions)
+
+var dnsOptions = merged([]Attribute{
+	attr("refreshInterval", Millis, "5000", Honoured, "between questions to the DNS").intFrom(10),
+}, agentOptions)
+
+// merged gives the rows of several tables; of those with one name the first.
+func merged(tables ...[]Attribute) (out []Attribute) {
+	for _, a := range slices.Concat(tables...) {
+		if !slices.ContainsFunc(out, func(x Attribute) bool { return x.Name == a.Name }) {
+			out = append(out, a)
+		}
+	}
+	return out
 }
 
 // failoverOptions are the options behind the list of a failover or masterslave URI.
@@ -108,13 +144,13 @@ var failoverOptions = []Attribute{
 	attr("timeout", Millis, "-1", Tolerated, ""),
 	attr("backup", Bool, "false", Tolerated, ""),
 	attr("backupPoolSize", Int, "1", Tolerated, ""),
-	attr("priorityBackup", Bool, "false", Later, "go back to the first"),
+	attr("priorityBackup", Bool, "false", Later, "a link that works is kept"),
 	attr("priorityURIs", Text, "", Later, ""),
 	attr("trackMessages", Bool, "false", Tolerated, ""),
 	attr("maxCacheSize", Size, "131072", Tolerated, ""),
-	attr("updateURIsSupported", Bool, "true", Later, "follow the peer's cluster updates"),
+	attr("updateURIsSupported", Bool, "true", Later, "a bridge stays with its own addresses"),
 	attr("rebalanceUpdateURIs", Bool, "true", Tolerated, ""),
 	attr("updateURIsURL", Text, "", Later, ""),
 	attr("warnAfterReconnectAttempts", Int, "10", Tolerated, ""),
-	attr("nested.*", Text, "", Later, "options for every member"),
+	attr("nested.*", Text, "", Honoured, "options for every member"),
 }

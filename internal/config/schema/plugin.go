@@ -16,12 +16,10 @@ var pluginNames = []string{"simpleAuthenticationPlugin", "jaasAuthenticationPlug
 	"runtimeConfigurationPlugin", "partitionBrokerPlugin"}
 
 var timeStampingAttributes = []Attribute{
-	attr("zeroExpirationOverride", Millis, "0", Astray,
-		"messages without an expiration never expire here, and wait for ever"),
-	attr("ttlCeiling", Millis, "0", Astray,
-		"messages expire when their producer says, however late that is"),
-	attr("futureOnly", Bool, "false", Later, ""),
-	attr("processNetworkMessages", Bool, "false", Later, ""),
+	attr("zeroExpirationOverride", Millis, "0", Honoured, "time to live of those without; 0 none"),
+	attr("ttlCeiling", Millis, "0", Honoured, "the longest time to live; 0 any"),
+	attr("futureOnly", Bool, "false", Honoured, "no expiration is made earlier"),
+	attr("processNetworkMessages", Bool, "false", Honoured, "also those that have crossed a bridge"),
 }
 
 const forcesMode = "sets the delivery mode; here the producer's holds: what is not persistent" +
@@ -77,7 +75,7 @@ var pluginElements = []*Element{
 		Doc: "users by certificate"},
 	{Name: "jaasDualAuthenticationPlugin", Status: Restricts, Open: true,
 		Doc: "users by JAAS or certificate"},
-	{Name: "timeStampingBrokerPlugin", Status: Later, Doc: "the broker's clock",
+	{Name: "timeStampingBrokerPlugin", Doc: "puts messages on the broker's clock",
 		Attributes: timeStampingAttributes},
 	{Name: "loggingBrokerPlugin", Status: Later, Open: true, Doc: "logs what happens"},
 	{Name: "discardingDLQBrokerPlugin", Status: Astray, Open: true,

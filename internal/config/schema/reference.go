@@ -86,10 +86,7 @@ func referenceOf(b *strings.Builder, title string, e *Element) {
 		b.WriteString("\n| attribute | type | default | status | meaning |\n|---|---|---|---|---|\n")
 	}
 	for _, a := range e.Attributes {
-		def := a.Default
-		if a.Default6 != "" {
-			def += "; " + a.Default6 + " at level 6"
-		}
+		def := a.defaults()
 		doc := a.Doc
 		if len(a.Choices) > 0 {
 			doc = strings.TrimSpace(doc + " (" + strings.Join(a.Choices, ", ") + ")")
@@ -110,6 +107,13 @@ func referenceOf(b *strings.Builder, title string, e *Element) {
 		}
 		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", p.Name, holds, max(p.Status, e.Status), cell(p.Doc))
 	}
+}
+
+func (a *Attribute) defaults() string {
+	if a.Default6 != "" {
+		return a.Default + "; " + a.Default6 + " at level 6"
+	}
+	return a.Default
 }
 
 func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }

@@ -104,7 +104,7 @@ func Elements() []*Element { return sortedElements }
 func ElementNamed(name string) *Element { return elementByName[name] }
 
 // URIOptions returns the options of transport URIs by where they stand: "server", "client" and
-// the prefixes "transport.", "wireFormat.", "auto.", "static", "failover" and "multicast". The
+// the prefixes "transport.", "wireFormat.", "auto.", and the schemes of network connectors. The
 // result must not be changed.
 func URIOptions() []*Element { return uriOptions }
 

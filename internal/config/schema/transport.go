@@ -10,20 +10,20 @@ var transportElements = []*Element{
 	{Name: "transportConnector", Doc: "accepts clients and brokers", Attributes: []Attribute{
 		attr("uri", Text, "", Honoured, "scheme, address and options"),
 		attr("name", Text, "", Honoured, "the URI without"),
-		attr("discoveryUri", Text, "", Later, "announce the connector"),
+		attr("discoveryUri", Text, "", Honoured, "multicast://...: where it is announced"),
 		attr("discoveryAgent", Object, "", Later, ""),
-		attr("enableStatusMonitor", Bool, "false", Tolerated, ""),
+		attr("enableStatusMonitor", Bool, "false", Tolerated, "soWriteTimeout ends who is blocked"),
 		attr("disableAsyncDispatch", Bool, "false", Tolerated, ""),
-		attr("updateClusterClients", Bool, "false", Later, "tell clients of brokers that come"),
-		attr("rebalanceClusterClients", Bool, "false", Later, "and make them move"),
-		attr("updateClusterClientsOnRemove", Bool, "false", Later, "of brokers that go, too"),
-		attr("updateClusterFilter", Text, "", Later, "patterns of broker names, by comma"),
+		attr("updateClusterClients", Bool, "false", Honoured, "tell clients of brokers that come"),
+		attr("rebalanceClusterClients", Bool, "false", Honoured, "and make them move"),
+		attr("updateClusterClientsOnRemove", Bool, "false", Honoured, "of brokers that go, too"),
+		attr("updateClusterFilter", Text, "", Honoured, "patterns of broker names, by comma"),
 		attr("allowLinkStealing", Bool, "false", Honoured,
 			"a client may connect again; its old connection ends, if its user is the same"),
 		attr("auditNetworkProducers", Bool, "false", Tolerated,
 			"an audit per producer; receipts do more"),
-		attr("maximumProducersAllowedPerConnection", Int, "2147483647", Later, ""),
-		attr("maximumConsumersAllowedPerConnection", Int, "2147483647", Later, ""),
+		attr("maximumProducersAllowedPerConnection", Int, "2147483647", Later, "there is no limit"),
+		attr("maximumConsumersAllowedPerConnection", Int, "2147483647", Later, "there is no limit"),
 		attr("warnOnRemoteClose", Bool, "false", Tolerated, ""),
 		attr("displayStackTrace", Bool, "false", Tolerated, ""),
 		attr("autoStart", Bool, "true", Honoured, "false: the port is not opened").since(600),
@@ -34,18 +34,18 @@ var transportElements = []*Element{
 		attr("brokerService", Object, "", Tolerated, ""),
 		attr("server", Object, "", Later, ""),
 	}, Properties: []Property{
-		one("publishedAddressPolicy", Later, "which address clients are told",
+		one("publishedAddressPolicy", Honoured, "which address clients are told",
 			"publishedAddressPolicy"),
 		one("messageAuthorizationPolicy", Restricts, "decides for each message"),
 		one("taskRunnerFactory", Tolerated, "", "taskRunnerFactory"),
 	}},
-	{Name: "publishedAddressPolicy", Status: Later, Doc: "which address clients are told",
+	{Name: "publishedAddressPolicy", Doc: "which address clients are told",
 		Attributes: []Attribute{
 			attr("publishedHostStrategy", Text, "DEFAULT", Honoured, "what the host is").
 				oneOf("DEFAULT", "IPADDRESS", "HOSTNAME", "FQDN"),
 			attr("clusterClientUriQuery", Text, "", Honoured, "options behind the address"),
-			attr("portMapping", Text, "", Later, ""),
-			attr("hostMapping", Text, "", Later, ""),
+			attr("portMapping", Text, "", Honoured, "ports to tell instead: a map, or from=to,from=to"),
+			attr("hostMapping", Text, "", Honoured, "the same for hosts"),
 		}},
 }
 
@@ -242,24 +242,10 @@ var uriOptions = []*Element{
 		attr("maxConnectionThreadPoolSize", Int, "2147483647", Tolerated, ""),
 	}},
 	{Name: "static", Doc: "of static:(...)", Attributes: agentOptions},
-	{Name: "failover", Doc: "of failover:(...) and masterslave:(...)", Attributes: failoverOptions},
-	{Name: "multicast", Status: Later, Doc: "of multicast://", Attributes: append([]Attribute{
-		attr("keepAliveInterval", Millis, "500", Later, ""),
-		attr("timeToLive", Int, "1", Later, ""),
-		attr("loopBackMode", Bool, "false", Later, ""),
-		attr("discovered.*", Text, "", Later, ""),
-	}, allLater(agentOptions)...)},
-}
-
-// allLater gives attributes as they are where nothing of their element is honoured.
-func allLater(list []Attribute) []Attribute {
-	out := slices.Clone(list)
-	for i := range out {
-		if out[i].Status == Honoured {
-			out[i].Status = Later
-		}
-	}
-	return out
+	{Name: "masterslave", Doc: "of masterslave:(...)", Attributes: masterSlaveOptions},
+	{Name: "failover", Doc: "of failover:(...)", Attributes: failoverOptions},
+	{Name: "multicast", Doc: "of multicast://", Attributes: multicastOptions},
+	{Name: "dns", Doc: "of dns://, which is Hopwire's own", Attributes: dnsOptions},
 }
 
 // OptionsAt returns the options that stand at a place, which must be one that URIOptions names.

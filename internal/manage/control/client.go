@@ -236,6 +236,16 @@ func (c *Client) Decide(ctx context.Context, xid string, commit bool) error {
 	return err
 }
 
+// Steer starts, stops, adds or removes a network connector.
+func (c *Client) Steer(ctx context.Context, action, what string) ([]string, error) {
+	q := url.Values{"action": {action}, "what": {what}}
+	notices, err := call[[]string](ctx, c, http.MethodPost, "/connector?"+q.Encode())
+	if err != nil {
+		return nil, err
+	}
+	return *notices, nil
+}
+
 // Purge drops what waits in a queue and nobody has. It takes as long as that takes.
 func (c *Client) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
 	q := url.Values{"queue": {queue}}
@@ -267,6 +277,9 @@ func call[T any](ctx context.Context, c *Client, method, path string) (*T, error
 		return nil, err
 	}
 	resp, err := c.http.Do(r)
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		e.URL, _, _ = strings.Cut(e.URL, "?") // a connector may have a password
+	}
 	if err != nil {
 		return nil, message.Errorf(message.Unavailable, "broker %s does not answer: %w", c.Name, err)
 	}

@@ -325,3 +325,5 @@ func TestWhatIsDoneByHandIsAskedAndAnswered(t *testing.T) {
 		t.Errorf("removed %+v, %v", r, err)
 	}
 }
+
+func (*subject) Steer(context.Context, string, string) ([]string, error) { return nil, nil }

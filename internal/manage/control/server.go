@@ -104,6 +104,11 @@ func handler(subject manage.Subject) http.Handler {
 		err := subject.Decide(r.Context(), q.Get("xid"), q.Get("outcome") == commits)
 		reply(w, struct{}{}, err)
 	})
+	mux.HandleFunc("POST /connector", func(w http.ResponseWriter, r *http.Request) {
+		q := r.URL.Query()
+		notices, err := subject.Steer(r.Context(), q.Get("action"), q.Get("what"))
+		reply(w, notices, err)
+	})
 	mux.HandleFunc("POST /purge", func(w http.ResponseWriter, r *http.Request) {
 		x, err := subject.Purge(r.Context(), r.URL.Query().Get("queue"))
 		reply(w, x, err)

@@ -10,6 +10,7 @@ type Options struct {
 	Name       string      // brokerName, "broker" by default
 	Port       int         // of the OpenWire listener; a free one by default
 	Transport  string      // more of the listener's URI, as "maximumConnections=5&wireFormat.x=y"
+	Listener   string      // more attributes of <transportConnector>
 	Persistent bool        // KahaDB in the data folder; in memory by default
 	Connectors []Connector // network connectors
 	Attributes string      // more attributes of <broker>, as `advisorySupport="false"`
@@ -82,8 +83,8 @@ func (o Options) render(port int, data string) string {
 	if o.Transport != "" {
 		uri += "?" + o.Transport
 	}
-	fmt.Fprintf(&b, "<transportConnectors><transportConnector name=\"openwire\" uri=\"%s\"/>"+
-		"</transportConnectors>\n%s</broker></beans>\n", escape(uri), o.Elements)
+	fmt.Fprintf(&b, "<transportConnectors><transportConnector name=\"openwire\" uri=\"%s\" %s/>"+
+		"</transportConnectors>\n%s</broker></beans>\n", escape(uri), o.Listener, o.Elements)
 	return b.String()
 }
 

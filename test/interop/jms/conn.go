@@ -153,6 +153,15 @@ func (c *Conn) Start() error { return c.do("start") }
 // Stop pauses delivery.
 func (c *Conn) Stop() error { return c.do("stop") }
 
+// BrokerName is the name of the broker that the connection reached last, or why that is not known.
+func (c *Conn) BrokerName() string {
+	reply, _, err := c.p.call("broker", pairs{"on": c.id}, 0)
+	if err != nil {
+		return err.Error()
+	}
+	return reply.pairs["name"]
+}
+
 func (c *Conn) do(verb string) error {
 	_, _, err := c.p.call(verb, pairs{"on": c.id}, 0)
 	return err

@@ -102,6 +102,9 @@ public final class Driver {
     private void perform(Line c, Line reply) throws JMSException, XAException {
         switch (c.word) {
             case "connect": connect(c); break;
+            case "broker":
+                reply.put("name", ((ActiveMQConnection) connection(c)).getBrokerName());
+                break;
             case "start": connection(c).start(); break;
             case "stop": connection(c).stop(); break;
             case "session": session(c); break;

@@ -1,0 +1,42 @@
+package client
+
+import (
+	"testing"
+
+	"hopwire/openwire"
+)
+
+func TestN241AClientGoesWhereItsBrokerSendsIt(t *testing.T) {
+	b := newScript(t)
+	c, p := b.dialed(b.failover(""))
+	p.write(&openwire.ConnectionControl{ReconnectTo: b.uri()})
+	p.goodbye()
+	p = b.accept()
+	if info := p.welcome(true); *info.ConnectionID != *c.id {
+		t.Errorf("it comes back as %v", info.ConnectionID)
+	}
+	p.produce(c, AutoAck)
+}
+
+func TestAClientMovesWhenItsSendIsAnswered(t *testing.T) {
+	a, b := newScript(t), newScript(t)
+	c, p := a.dialed(a.failover(""))
+	_, q := p.produce(c, AutoAck)
+	ok(t, during(t, func() error { return q.Send(bound(t), NewText("x")) }, func() {
+		sent := expect[*openwire.Message](p)
+		p.write(&openwire.ConnectionControl{RebalanceConnection: true,
+			ConnectedBrokers: "ssl://h:1,?," + b.uri() + "?x=y," + a.uri()})
+		p.answer(sent)
+	}))
+	p.goodbye()
+	b.accept().welcome(true)
+}
+
+func TestAClientMayIgnoreItsBrokersWishes(t *testing.T) {
+	a := newScript(t)
+	c, p := a.dialed(a.failover("&updateURIsSupported=false&reconnectSupported=false"))
+	p.write(&openwire.ConnectionControl{RebalanceConnection: true, ConnectedBrokers: "tcp://h:1",
+		ReconnectTo: "tcp://h:1"})
+	p.produce(c, AutoAck)
+	p.produce(c, AutoAck)
+}

@@ -1,0 +1,80 @@
+package bridge
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+const tenMinutes = 600_000
+
+// moved forwards a message that expires, and tells by how much its times were moved.
+func (w *world) moved() int64 {
+	w.t.Helper()
+	m := text("Q", 1)
+	m.Timestamp, m.Expiration = w.env.Wall(), w.env.Wall()+60_000
+	w.link.take()
+	w.deliver("queue://Q", 1, m)
+	out := w.link.take()[0].(*message.Message)
+	if out.Expiration-out.Timestamp != 60_000 {
+		w.t.Errorf("it lives from %d to %d", out.Timestamp, out.Expiration)
+	}
+	return out.Expiration - m.Expiration
+}
+
+func TestB035ExpirationsMoveWithThePeersClock(t *testing.T) {
+	for _, c := range []struct {
+		adjust             string
+		hello, answer      int64         // by how much the peer is ahead at each
+		late               time.Duration // the answer is on its way
+		first, shown, then int64
+	}{
+		{AdjustLater, tenMinutes, tenMinutes, 0, tenMinutes, tenMinutes, tenMinutes},
+		{AdjustLater, tenMinutes, tenMinutes, time.Minute, tenMinutes, tenMinutes, tenMinutes},
+		{AdjustLater, tenMinutes, 0, 0, tenMinutes, 0, 0},
+		{AdjustLater, -tenMinutes, -tenMinutes, 0, 0, -tenMinutes, 0},
+		{AdjustAlways, -tenMinutes, -tenMinutes, 0, 0, -tenMinutes, -tenMinutes},
+		{AdjustNever, tenMinutes, tenMinutes, 0, 0, tenMinutes, 0},
+		{AdjustAlways, 0, 0, time.Minute, 0, 0, 0},
+		{AdjustAlways, 999, -999, 0, 0, 0, 0},
+		{AdjustAlways, math.MaxInt64 / 2, math.MinInt64, 0, 0, 0, 0},
+	} {
+		w := newWorld(t, func(o *Options) { o.AdjustExpiration = c.adjust })
+		w.connect(Hello{HopwireLevel: 1, Clock: w.env.Wall() + c.hello})
+		w.consume(1, "Q")
+		first := w.moved()
+		w.env.advance(tick)
+		answer := network.TellTime(w.env.Wall() + c.answer)
+		w.env.advance(c.late)
+		w.dial.receive(&message.ControlCommand{Command: answer})
+		shown, then := w.c.Status().ClockAheadMs, w.moved()
+		if first != c.first || shown != c.shown || then != c.then {
+			t.Errorf("%+v: first %d, shown %d, then %d", c, first, shown, then)
+		}
+	}
+}
+
+func TestTheClockOfActiveMQIsReadOffItsAdvisories(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	b := w.c.bridge
+	for _, c := range []struct {
+		to          message.ConsumerID
+		data        message.Command
+		ahead, want int64
+	}{
+		{b.probe.id, &message.ConnectionInfo{ID: b.remote}, -tenMinutes, -tenMinutes},
+		{b.advisories.id, consumer(1, "Q"), tenMinutes, tenMinutes},
+		{b.advisories.id, consumer(2, "Q"), -tenMinutes, 0}, // it may have waited there
+	} {
+		m := advisoryMessage("Consumer.Queue.Q", c.data)
+		m.BrokerInTime = w.env.Wall() + c.ahead
+		w.dial.receive(&message.MessageDispatch{Consumer: c.to, Message: m})
+		if got := w.c.Status().ClockAheadMs; got != c.want {
+			t.Errorf("%T at %d: ahead by %d, want %d", c.data, c.ahead, got, c.want)
+		}
+	}
+}

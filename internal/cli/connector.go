@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/terminal"
+)
+
+// elementBytes bounds the text of a connector that is added.
+const elementBytes = 256 << 10
+
+// connectorCommand is hopwire connector.
+type connectorCommand struct {
+	brokerFlag
+	Action string `arg:"" enum:"start,stop,add,remove" help:"start, stop, add or remove."`
+
+	Name string `arg:"" help:"Its name; to add, a file with one <networkConnector>, or - for stdin."`
+}
+
+// Run starts, stops, adds or removes a network connector of one broker.
+func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
+	them, err := c.ask(ctx)
+	if err != nil {
+		return err
+	}
+	if them = running(them); len(them) != 1 {
+		return usageError{fmt.Sprintf("%d brokers are running (%s); say which with --broker NAME or"+
+			" --pid PID", len(them), names(them))}
+	}
+	a, what, which := them[0], c.Name, "network connector "+c.Name
+	if a.err != nil {
+		return a.err
+	}
+	if c.Action == manage.AddConnector {
+		which = "the network connector"
+		if what, err = c.element(s.in); err != nil {
+			return usageError{err.Error()}
+		}
+	}
+	notices, err := a.Steer(ctx, c.Action, what)
+	if err != nil {
+		return err
+	}
+	for _, line := range notices {
+		terminal.Fprintln(s.out, line)
+	}
+	how := map[string]string{manage.StartConnector: "started", manage.StopConnector: "stopped",
+		manage.AddConnector: "added", manage.RemoveConnector: "removed"}
+	terminal.Fprintf(s.out, "broker %s: %s is %s; after a restart the broker's file holds again\n",
+		a.Name, which, how[c.Action])
+	return nil
+}
+
+// element reads the connector that is to be added.
+func (c *connectorCommand) element(in io.Reader) (string, error) {
+	if c.Name != "-" {
+		f, err := os.Open(c.Name)
+		if err != nil {
+			return "", err
+		}
+		defer f.Close()
+		in = f
+	}
+	text, err := io.ReadAll(io.LimitReader(in, elementBytes+1))
+	if len(text) > elementBytes {
+		return "", fmt.Errorf("%s is larger than %d bytes", c.Name, elementBytes)
+	}
+	return string(text), err
+}

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"hopwire"
+	"hopwire/test/need"
+)
+
+func TestN202ConnectorsAreSteeredByHandAndAddedOnlyWhereAllowed(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	for _, name := range []string{"open", "shut"} {
+		s, err := hopwire.Parse(name, `<broker xmlns="http://activemq.apache.org/schema/core"
+			persistent="false" brokerName="`+name+`"/>`,
+			hopwire.Options{AllowNewConnectors: name == "open", Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, err := s.Start(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = b.Wait() })
+	}
+	file := filepath.Join(t.TempDir(), "nc.xml")
+	text := `<networkConnector name="nc" uri="dns://localhost:1?maxReconnectAttempts=3"/>`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exitUsage, `say which with --broker`, "connector", "add", file)
+	expect(t, exitFailed, `--allow-new-connectors`, "connector", "add", file, "-b", "shut")
+	expect(t, exitDone, `never gives up.*\n.* is added`, "connector", "add", file, "-b", "open")
+	expect(t, exitDone, `nc is stopped`, "connector", "stop", "nc", "-b", "open")
+	expect(t, exitDone, `STOPPED`, "status")
+	expect(t, exitDone, `nc is started`, "connector", "start", "nc", "-b", "open")
+	expect(t, exitDone, `DISCOVERING.* found`, "status")
+	expect(t, exitDone, `nc is removed`, "connector", "remove", "nc", "-b", "open")
+	expect(t, exitFailed, `has no network connector nc`, "connector", "stop", "nc", "-b", "open")
+}

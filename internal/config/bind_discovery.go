@@ -1,0 +1,177 @@
+package config
+
+import (
+	"cmp"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/discovery"
+	"hopwire/internal/policy"
+)
+
+// What multicast://default stands for, and the port of a broker.
+const (
+	defaultGroupHost = "239.255.2.3"
+	defaultGroupPort = "6155"
+	defaultPeerPort  = "61616"
+)
+
+// agent binds a connector's multicast:// or dns://.
+func (b *builder) agent(c *Network, at Pos) {
+	u := c.URI
+	options := b.options(u, at, u.Scheme)[u.Scheme]
+	c.BackOff = b.backOff(options)
+	found := &URI{Scheme: u.Scheme, Host: u.Host, Port: u.Port, Options: u.behind("discovered.*")}
+	b.options(found, at, "client", "wireFormat.")
+	c.Discovered = found.Options
+	if u.Scheme == "multicast" {
+		c.Agent = b.multicast(u, options)
+		return
+	}
+	d := discovery.DNS{Name: u.Host, Port: u.Port, Interval: options.millis("refreshInterval")}
+	if !strings.HasPrefix(d.Name, "_") {
+		d.Port = cmp.Or(d.Port, defaultPeerPort)
+	}
+	if d.Name == "" || d.Port == "0" {
+		b.problem(at, "dns: is written dns://name:port, or dns://_service._tcp.name")
+	}
+	c.Agent = d
+}
+
+func (b *builder) multicast(u *URI, n *bean) discovery.Multicast {
+	host := u.Host
+	if host == "default" {
+		host = defaultGroupHost
+	}
+	if ip := net.ParseIP(host); host == "" || u.Port == "0" || ip != nil && !ip.To4().IsMulticast() {
+		b.problem(n.pos, "%s is no multicast address of IPv4; write multicast://default, or one like"+
+			" multicast://%s:%s", u, defaultGroupHost, defaultGroupPort)
+	}
+	if n.text("group") == "" {
+		b.problem(n.pos, "option group of %s is empty", u)
+	}
+	return discovery.Multicast{
+		Address:    net.JoinHostPort(host, cmp.Or(u.Port, defaultGroupPort)),
+		Group:      n.text("group"),
+		Interval:   n.millis("keepAliveInterval"),
+		TimeToLive: n.int("timeToLive"),
+		NoLoopback: n.bool("loopBackMode"),
+		SendOn:     cmp.Or(n.text("networkInterface"), n.text("interface")),
+		JoinOn:     n.text("joinNetworkInterface"),
+	}
+}
+
+// behind gives the options that "prefix.*" stands for, without the prefix.
+func (u *URI) behind(pattern string) (out []Option) {
+	for _, o := range u.Options {
+		if name, ok := strings.CutPrefix(o.Name, strings.TrimSuffix(pattern, "*")); ok {
+			out = append(out, Option{Name: name, Value: o.Value})
+		}
+	}
+	return out
+}
+
+// handDown gives options to each address in a list that does not have them itself.
+func (u *URI) handDown(options []Option) {
+	for _, m := range u.Members {
+		if m.Members != nil {
+			m.handDown(options)
+			continue
+		}
+		for _, o := range options {
+			if !slices.ContainsFunc(m.Options, func(own Option) bool { return own.Name == o.Name }) {
+				m.Options = append(m.Options, o)
+			}
+		}
+	}
+}
+
+// publicity binds how a transport connector is made known, and makes other brokers known.
+func (b *builder) publicity(n *bean, t *Transport) {
+	t.Cluster = b.cluster(n)
+	if p := n.one("publishedAddressPolicy"); p != nil {
+		t.Published = b.published(p)
+	}
+	if t.DiscoveryURI == "" {
+		return
+	}
+	at := n.at("discoveryUri")
+	switch u, err := ParseURI(t.DiscoveryURI); {
+	case err != nil:
+		b.problem(at, "discoveryUri on <transportConnector>: %v", err)
+	case u.Scheme == "multicast":
+		t.Announce = new(b.multicast(u, b.options(u, at, u.Scheme)[u.Scheme]))
+	default:
+		b.notice(at, NotHonoured, "connector %s is not announced: %s is not supported", t.Name, u.Scheme)
+	}
+}
+
+func (b *builder) cluster(n *bean) *policy.Cluster {
+	c := &policy.Cluster{Rebalance: n.bool("rebalanceClusterClients"),
+		OnRemove: n.bool("updateClusterClientsOnRemove")}
+	for text := range strings.SplitSeq(n.text("updateClusterFilter"), ",") {
+		if text = strings.TrimSpace(text); text == "" {
+			continue
+		}
+		r, err := regexp.Compile("^(?:" + text + ")$")
+		if err != nil {
+			b.problem(n.at("updateClusterFilter"), "updateClusterFilter: %q: %v; it takes regular"+
+				" expressions without look-around, as east-.*", text, err)
+		}
+		c.Filter = append(c.Filter, r)
+	}
+	if n.bool("updateClusterClients") {
+		return c
+	}
+	if c.Rebalance || c.OnRemove || c.Filter != nil {
+		b.notice(n.pos, Warning, `clients are told of no brokers without updateClusterClients="true"`)
+	}
+	return nil
+}
+
+func (b *builder) published(n *bean) discovery.Published {
+	isPort := func(text string) bool {
+		port, err := strconv.ParseUint(text, 10, 16)
+		return err == nil && port > 0
+	}
+	return discovery.Published{
+		Strategy: strings.ToUpper(n.text("publishedHostStrategy")),
+		Query:    n.text("clusterClientUriQuery"),
+		Hosts:    b.mapping(n, "hostMapping", func(text string) bool { return text != "" }),
+		Ports:    b.mapping(n, "portMapping", isPort),
+	}
+}
+
+// mapping reads hostMapping or portMapping: from=to,from=to.
+func (b *builder) mapping(n *bean, name string, valid func(string) bool) map[string]string {
+	if n.text(name) == "" {
+		return nil
+	}
+	out := map[string]string{}
+	for pair := range strings.SplitSeq(n.text(name), ",") {
+		from, to, _ := strings.Cut(pair, "=")
+		from, to = strings.TrimSpace(from), strings.TrimSpace(to)
+		if !valid(from) || !valid(to) {
+			b.problem(n.at(name), "%s: %q is not %s=%[3]s", name, pair, strings.TrimSuffix(name, "Mapping"))
+		}
+		out[from] = to
+	}
+	return out
+}
+
+// springMap takes in a mapping that is written as a map of Spring's, and reports whether c is one.
+func (b *builder) springMap(to *bean, c *node) bool {
+	name := cmp.Or(c.get("name"), c.name)
+	if !strings.HasSuffix(name, "Mapping") || to.el.Attribute(name) == nil || len(c.children) == 0 {
+		return false
+	}
+	var pairs []string
+	for _, e := range cmp.Or(c.child("map"), c).children {
+		pairs = append(pairs, e.get("key")+"="+e.get("value"))
+	}
+	b.attribute(to, name, strings.Join(pairs, ","), c.pos)
+	return true
+}

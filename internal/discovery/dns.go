@@ -1,0 +1,72 @@
+package discovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// lookupTime bounds one question to the DNS.
+const lookupTime = 10 * time.Second
+
+// DNS finds brokers behind one name, as that of a headless service of Kubernetes.
+type DNS struct {
+	Name     string
+	Port     string        // of each A and AAAA record; "" asks for SRV records, which have their own
+	Interval time.Duration // between two questions; more than 0
+	Resolver *net.Resolver // nil is the system's
+}
+
+// Watch implements Agent. A name that does not exist has no brokers; while the DNS fails, those of
+// its last answer stay.
+func (d DNS) Watch(ctx context.Context, tell func(View)) {
+	var v View
+	tell = changes(tell)
+	every(ctx, d.Interval, func() {
+		peers, err := d.lookup(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if len(peers) > MaxPeers {
+			v.refuse(fmt.Sprintf("%s has %d addresses; the first %d are taken", d.Name, len(peers),
+				MaxPeers))
+			peers = peers[:MaxPeers]
+		}
+		switch e, ok := errors.AsType[*net.DNSError](err); {
+		case err == nil:
+			v.Peers, v.Trouble = peers, ""
+		case ok && e.IsNotFound:
+			v.Peers, v.Trouble = nil, "the DNS has no record of "+d.Name
+		default:
+			v.Trouble = err.Error()
+		}
+		tell(v)
+	})
+}
+
+func (d DNS) lookup(ctx context.Context) (peers []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	if d.Port == "" {
+		var records []*net.SRV
+		_, records, err = d.Resolver.LookupSRV(ctx, "", "", d.Name)
+		for _, r := range records {
+			if host := strings.TrimSuffix(r.Target, "."); host != "" { // "." says: no such service
+				peers = append(peers, "tcp://"+net.JoinHostPort(host, strconv.Itoa(int(r.Port))))
+			}
+		}
+	} else {
+		var hosts []string
+		hosts, err = d.Resolver.LookupHost(ctx, d.Name)
+		for _, host := range hosts {
+			peers = append(peers, "tcp://"+net.JoinHostPort(host, d.Port))
+		}
+	}
+	slices.Sort(peers)
+	return slices.Compact(peers), err
+}

@@ -1,0 +1,151 @@
+package discovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/net/ipv4"
+)
+
+const (
+	missedMost    = 10 // announcements of a broker before it is forgotten, as in ActiveMQ
+	datagramBytes = 8192
+)
+
+// Multicast is a group of brokers that announce themselves as ActiveMQ's do.
+type Multicast struct {
+	Address    string        // host:port, of IPv4
+	Group      string        // the name that its brokers share
+	Interval   time.Duration // between two announcements; more than 0
+	TimeToLive int           // of datagrams: 1 stays in the subnet
+	NoLoopback bool          // this machine does not hear what it sends
+	// SendOn and JoinOn are network interfaces, by name or by an address. One stands for both;
+	// without any the system's routes choose.
+	SendOn, JoinOn string
+}
+
+// Watch implements Agent. It tells at most once in an Interval, however many datagrams come.
+func (m Multicast) Watch(ctx context.Context, tell func(View)) {
+	r := &roster{group: m.Group, heard: map[string]time.Time{}}
+	tell = changes(tell)
+	every(ctx, m.Interval, func() {
+		if err := m.listen(ctx, r, tell); ctx.Err() == nil {
+			r.view.Trouble = err.Error()
+			tell(r.view)
+		}
+	})
+}
+
+// listen reads the group until that fails or the context ends.
+func (m Multicast) listen(ctx context.Context, r *roster, tell func(View)) error {
+	group, on, err := m.resolve(cmp.Or(m.JoinOn, m.SendOn))
+	if err != nil {
+		return err
+	}
+	socket, err := net.ListenMulticastUDP("udp4", on, group)
+	if err != nil {
+		return err
+	}
+	defer socket.Close()
+	defer context.AfterFunc(ctx, func() { socket.Close() })()
+	conn := ipv4.NewPacketConn(socket)
+	_ = conn.SetControlMessage(ipv4.FlagDst, true) // a system without it tells no destinations
+	r.view.Trouble = ""
+	buf := make([]byte, datagramBytes)
+	for {
+		began := time.Now()
+		err := conn.SetReadDeadline(began.Add(m.Interval))
+		for err == nil {
+			err = receive(conn, group.IP, buf, r)
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
+		}
+		tell(r.since(began.Add(-missedMost * m.Interval)))
+	}
+}
+
+// receive reads one datagram. The port gets those of other groups' addresses, too, and those that
+// are sent to this machine alone, from however far.
+func receive(conn *ipv4.PacketConn, group net.IP, buf []byte, r *roster) error {
+	n, about, from, err := conn.ReadFrom(buf)
+	switch {
+	case err != nil:
+	case about == nil || about.Dst.Equal(group):
+		r.hear(string(buf[:n]), from, time.Now())
+	case !about.Dst.IsMulticast():
+		r.view.refuse(fmt.Sprintf("a datagram from %v was not sent to the group", from))
+	}
+	return err
+}
+
+// Announce says in each Interval that a broker is at uri, and at the context's end that it is not
+// any more. failed is called when sending begins to fail.
+func (m Multicast) Announce(ctx context.Context, uri string, failed func(error)) {
+	var last error
+	every(ctx, m.Interval, func() {
+		err := m.send(datagram(m.Group, alive, uri))
+		if err != nil && last == nil {
+			failed(err)
+		}
+		last = err
+	})
+	_ = m.send(datagram(m.Group, dead, uri)) // silence says the same, a little later
+}
+
+// send uses a socket of its own each time, and so follows interfaces that come and go.
+func (m Multicast) send(data []byte) error {
+	group, on, err := m.resolve(cmp.Or(m.SendOn, m.JoinOn))
+	if err != nil {
+		return err
+	}
+	socket, err := net.ListenUDP("udp4", nil)
+	if err != nil {
+		return err
+	}
+	defer socket.Close()
+	conn := ipv4.NewPacketConn(socket)
+	if on != nil {
+		err = conn.SetMulticastInterface(on)
+	}
+	err = cmp.Or(err, conn.SetMulticastTTL(m.TimeToLive), conn.SetMulticastLoopback(!m.NoLoopback))
+	if err == nil {
+		_, err = socket.WriteTo(data, group)
+	}
+	return err
+}
+
+// resolve gives the group's address, and the interface of a name or address; nil for "".
+func (m Multicast) resolve(name string) (*net.UDPAddr, *net.Interface, error) {
+	group, err := net.ResolveUDPAddr("udp4", m.Address)
+	if err != nil || name == "" {
+		return group, nil, err
+	}
+	all, err := net.Interfaces()
+	if err != nil {
+		return nil, nil, err
+	}
+	if i := slices.IndexFunc(all, func(x net.Interface) bool { return x.Name == name }); i >= 0 {
+		return group, &all[i], nil
+	}
+	if ip, err := net.ResolveIPAddr("ip4", name); err == nil {
+		if i := slices.IndexFunc(all, func(x net.Interface) bool { return has(x, ip.IP) }); i >= 0 {
+			return group, &all[i], nil
+		}
+	}
+	return nil, nil, fmt.Errorf("this machine has no network interface %s", name)
+}
+
+func has(x net.Interface, ip net.IP) bool {
+	own, err := x.Addrs()
+	return err == nil && slices.ContainsFunc(own, func(a net.Addr) bool {
+		n, ok := a.(*net.IPNet)
+		return ok && n.IP.Equal(ip)
+	})
+}

@@ -1,0 +1,161 @@
+package interop
+
+import (
+	"fmt"
+	"html"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"hopwire/client"
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+const balancing = `updateClusterClients="true" rebalanceClusterClients="true"` +
+	` updateClusterClientsOnRemove="true"`
+
+// onePair plays a scenario with one mixture, and in long runs with all.
+func onePair(t *testing.T, usual pair, play func(t *testing.T, p pair)) {
+	t.Helper()
+	eachPair(t, func(t *testing.T, p pair) {
+		if p != usual {
+			need.Soak(t)
+		}
+		play(t, p)
+	})
+}
+
+func TestN134N210BrokersAndClientsFindEachOtherByMulticast(t *testing.T) {
+	onePair(t, pair{broker.Hopwire, broker.ActiveMQ}, func(t *testing.T, p pair) {
+		uri := need.MulticastURI(t)
+		o := broker.Options{Name: "a", Listener: `discoveryUri="` + uri + `"`,
+			Connectors: []broker.Connector{{Name: "lan", URI: uri}}}
+		a := broker.Start(t, p.a, o)
+		d := jms.Start(t, jms.V5)
+		found := d.Connect("discovery:(" + html.UnescapeString(uri) + ")")
+		o.Name = "b"
+		atB := d.Connect(broker.Start(t, p.b, o).URL())
+		found.Send("queue://THERE", 10, "{}")
+		atB.Send("queue://BACK", 10, "{}")
+		there := atB.Consumer("queue://THERE")
+		there.Wait(10, patience)
+		d.Connect(a.URL()).Consumer("queue://BACK").Wait(10, patience)
+		a.Stop()
+		found.Send("queue://THERE", 1, "last")
+		there.Wait(11, patience)
+	})
+}
+
+// located is a client of Java or Go.
+type located interface{ BrokerName() string }
+
+// spreadOver waits until each of the brokers has its share of the clients, or 70 % of that.
+func spreadOver(t *testing.T, clients []located, brokers ...string) {
+	t.Helper()
+	wait.For(t, 3*patience, fmt.Sprint("clients at ", brokers), func() (string, bool) {
+		at := map[string]int{}
+		for _, c := range clients {
+			at[c.BrokerName()]++
+		}
+		even := len(at) == len(brokers)
+		for _, name := range brokers {
+			even = even && at[name]*100 >= 70*len(clients)/len(brokers)
+		}
+		return fmt.Sprint(at), even
+	})
+}
+
+func TestN211N212N220FailoverClientsFollowTheCluster(t *testing.T) {
+	need.Soak(t)
+	eachPair(t, func(t *testing.T, p pair) {
+		a := broker.Start(t, p.a, broker.Options{Name: "a", Listener: balancing,
+			Transport: "maximumConnections=99"})
+		d, uri := jms.Start(t, jms.V5), "failover:("+a.URL()+")?randomize=false"
+		var all []located
+		for range 20 {
+			all = append(all, d.Connect(uri))
+		}
+		for range 10 {
+			c, err := client.Dial(t.Context(), uri)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = c.Close(t.Context()) })
+			all = append(all, c)
+		}
+		broker.Start(t, p.b, broker.Options{Name: "b", Listener: balancing,
+			Connectors: []broker.Connector{{Name: "ba", Attributes: `duplex="true"`,
+				URI: broker.Static(a) + "?useExponentialBackOff=false"}}})
+		spreadOver(t, all[:20], "a", "b")
+		spreadOver(t, all[20:], "a", "b")
+		a.Stop()
+		spreadOver(t, all, "b")
+		a.Restart()
+		spreadOver(t, all, "a", "b")
+	})
+}
+
+// informing starts two linked Hopwire brokers that tell their clients of each other.
+func informing(t *testing.T) (a, b *broker.Broker) {
+	const updates = `updateClusterClients="true"`
+	b = broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Listener: updates})
+	a = broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Listener: updates,
+		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b), Attributes: `duplex="true"`}}})
+	wait.For(t, patience, "the bridge", func() (string, bool) { return a.Log(5), a.LogHas("RUNNING") })
+	return a, b
+}
+
+func TestN219AClientLearnsOfASecondBrokerFromTheFirstOrFromAFile(t *testing.T) {
+	a, b := informing(t)
+	file := filepath.Join(t.TempDir(), "brokers")
+	write := func(list string) {
+		if err := os.WriteFile(file, []byte(list), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(a.URL())
+	d := jms.Start(t, jms.V5)
+	conns := []*jms.Conn{d.Connect("failover:(" + a.URL() + ")"),
+		d.Connect("failover:()?updateURIsURL=file://" + file)}
+	write(a.URL() + "," + b.URL())
+	a.Stop()
+	for _, c := range conns {
+		c.Send("queue://Q", 1, "m")
+	}
+	conns[0].Consumer("queue://Q").Wait(2, patience)
+}
+
+func TestN218ClientsGoBackToTheBrokerTheyPrefer(t *testing.T) {
+	need.Soak(t)
+	a, b := informing(t)
+	d := jms.Start(t, jms.V5)
+	var all []located
+	for range 5 {
+		all = append(all, d.Connect("failover:("+a.URL()+","+b.URL()+")?randomize=false"+
+			"&priorityBackup=true&initialReconnectDelay=200&useExponentialBackOff=false"))
+	}
+	for range 3 {
+		a.Stop()
+		spreadOver(t, all, "b")
+		a.Restart()
+		spreadOver(t, all, "a")
+	}
+}
+
+func TestN221AFanoutClientSendsToAllBrokers(t *testing.T) {
+	need.Soak(t)
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
+	d := jms.Start(t, jms.V5)
+	c := d.Connect("fanout:(" + broker.Static(a, b) + ")?fanOutQueues=true")
+	c.Send("queue://Q", 1, "first")
+	b.Stop()
+	b.Restart()
+	c.Send("queue://Q", 1, "second")
+	for _, x := range []*broker.Broker{a, b} {
+		d.Connect(x.URL()).Consumer("queue://Q").Wait(2, patience)
+	}
+}

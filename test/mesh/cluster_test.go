@@ -1,0 +1,104 @@
+package mesh
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+const balancing = `updateClusterClients="true" rebalanceClusterClients="true"
+	updateClusterClientsOnRemove="true"`
+
+// cluster plans brokers each of which has a bridge to all others.
+func cluster(t *testing.T, names ...string) (nodes []*node) {
+	for _, name := range names {
+		nodes = append(nodes, plan(t, name))
+	}
+	for i, n := range nodes {
+		n.listener = balancing
+		n.link(static(slices.Concat(nodes[:i], nodes[i+1:])...))
+	}
+	return nodes
+}
+
+func clients(t *testing.T, n int, known ...*node) (apps []*app) {
+	for range n {
+		apps = append(apps, dial(t, "failover:"+list(known...)+"?randomize=false&maxReconnectDelay=50"))
+	}
+	return apps
+}
+
+// spread waits until the clients are at these brokers, all of them and no others.
+func spread(t *testing.T, apps []*app, nodes ...*node) {
+	t.Helper()
+	want := map[string]bool{}
+	for _, n := range nodes {
+		want[n.url] = true
+	}
+	until(t, fmt.Sprint(want), func() string {
+		got := map[string]bool{}
+		for _, a := range apps {
+			got["tcp://"+a.Addr()] = true
+		}
+		return fmt.Sprint(got)
+	})
+}
+
+func TestN211N212ClientsSpreadToANewBrokerAndSurviveTheirOwn(t *testing.T) {
+	a, b := plan(t, "a"), plan(t, "b")
+	a.listener, b.listener = balancing, balancing
+	apps := clients(t, 10, a.start())
+	b.link(static(a), `duplex="true"`).start()
+	spread(t, apps, a, b)
+	a.stop()
+	spread(t, apps, b)
+}
+
+func TestN213N214ClientsFollowThreeBrokersThatLeaveAndRejoin(t *testing.T) {
+	for _, i := range []int{2, 0} {
+		nodes := cluster(t, "a", "b", "c")
+		for _, n := range nodes {
+			n.start()
+		}
+		apps := clients(t, 30, nodes[:2]...)
+		spread(t, apps, nodes...)
+		nodes[i].stop()
+		spread(t, apps, slices.Concat(nodes[:i], nodes[i+1:])...)
+		nodes[i].start()
+		spread(t, apps, nodes...)
+	}
+}
+
+func TestN220N046ClientsReturnToARestartedBrokerAndDrainIt(t *testing.T) {
+	nodes := cluster(t, "a", "b")
+	a, b := nodes[0], nodes[1].start()
+	a.data = t.TempDir()
+	first := dial(t, a.start().url)
+	first.consume("queue://Q")
+	dial(t, b.url).send("queue://Q", 50)
+	until(t, "50", func() string { return fmt.Sprint(b.destination("queue://Q").Forwarded) })
+	ok(t, first.Close(bound(t)))
+	apps := clients(t, 30, a, b)
+	spread(t, apps, a, b)
+	a.stop()
+	spread(t, apps, b)
+	for _, x := range apps {
+		x.consume("queue://Q")
+	}
+	spread(t, apps, a.start(), b)
+	until(t, "50", func() string { return fmt.Sprint(a.destination("queue://Q").InFlight) })
+}
+
+func TestN217N210AClientKeepsItsOwnListBesideTheBrokers(t *testing.T) {
+	a, b := plan(t, "a"), plan(t, "b")
+	a.listener = balancing
+	publisher := clients(t, 1, a.start(), b)[0]
+	b.start()
+	for _, n := range []*node{a, b} {
+		publisher.send("queue://Q", 1)
+		if d := n.destination("queue://Q"); d.Enqueued != 1 {
+			t.Errorf("%s has %+v", n.name, d)
+		}
+		n.stop()
+	}
+}

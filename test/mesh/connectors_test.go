@@ -1,0 +1,194 @@
+package mesh
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+
+	"hopwire/test/proxy"
+	"hopwire/test/wait"
+)
+
+func TestN141N142AStoppedConnectorHoldsMessages(t *testing.T) {
+	b := plan(t, "b").start()
+	a := plan(t, "a").link(static(b), `autoStart="false"`).start()
+	take := dial(t, b.url).consume("queue://Q")
+	for range 2 {
+		a.shows("STOPPED")
+		dial(t, a.url).send("queue://Q", 1)
+		if d := a.destination("queue://Q"); d.Size != 1 || d.Networks != 0 {
+			t.Errorf("while it is stopped: %+v", d)
+		}
+		ok(t, a.StartConnector(t.Context(), "NC"))
+		take(1)
+		a.shows("b")
+		ok(t, a.StopConnector(t.Context(), "NC"))
+	}
+}
+
+func TestN143N318ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
+	b, c := plan(t, "b").start(), plan(t, "c").start()
+	a := plan(t, "a").link(static(c)).start()
+	for _, name := range []string{"NC1", "NC2"} {
+		_, err := a.AddConnector(t.Context(), element(static(b), `name="`+name+`"`))
+		ok(t, err)
+		crosses(t, a.url, b.url)
+		ok(t, a.RemoveConnector(t.Context(), name))
+		a.shows("c")
+		if a.StartConnector(t.Context(), name) == nil {
+			t.Errorf("%s is still known", name)
+		}
+	}
+	if n := strings.Count(c.log.String(), "bridge came"); n != 1 {
+		t.Errorf("the other connector has connected %d times", n)
+	}
+}
+
+func TestN202WhatCannotBeAddedIsRefusedWithItsReason(t *testing.T) {
+	a := plan(t, "a").link(static(plan(t, "b"))).start()
+	for text, want := range map[string]string{
+		element("static:(tcp://h:1)"):          "has a network connector NC already",
+		element("static:(vm://a)"):             "vm is not supported",
+		element("http://h:1/registry"):         "http is not supported",
+		element("zeroconf://g"):                "zeroconf is not supported",
+		element("dns://h?backOffMultiplier=0"): "backOffMultiplier must be at least 1",
+		"":                                     "the text has 0",
+
+		element(strings.Repeat("static:(", 6) + "tcp://h:1))))))"): "more than 5 deep",
+	} {
+		if _, err := a.AddConnector(t.Context(), text); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %s", text, err, want)
+		}
+	}
+	a.shows("down")
+}
+
+func TestN124N125N127OneBridgeFollowsWhicheverAddressAnswers(t *testing.T) {
+	for _, form := range []string{"static:(failover:%s?maxReconnectAttempts=0)", "masterslave:%s"} {
+		x, y := plan(t, "Pair"), plan(t, "Pair")
+		x.data = t.TempDir()
+		y.data = x.data
+		b := plan(t, "b").link(fmt.Sprintf(form, list(x, y)) + quickly).start()
+		for _, master := range []*node{x, x, y, x, y} {
+			crosses(t, b.url, master.start().url)
+			if all := b.Bridges(); len(all) != 1 || all[0].URI != master.url {
+				t.Errorf("%s: the bridges to %s are %+v", form, master.url, all)
+			}
+			master.stop()
+		}
+	}
+}
+
+func TestN081N256TheLongestTimeoutAndAColonInANameDoNoHarm(t *testing.T) {
+	b := plan(t, "BrokerB").start()
+	a := plan(t, "BrokerA:Colon").link("static:(" + b.url + "?connectionTimeout=2147483647)").start()
+	crosses(t, a.url, b.url)
+}
+
+func TestN085ADuplexBridgeIsShownOnceOverRestarts(t *testing.T) {
+	b := plan(t, "b").start()
+	a := plan(t, "a").link(static(b), `duplex="true"`).start()
+	for _, n := range []*node{a, b, a, b, a, b} {
+		crosses(t, a.url, b.url)
+		crosses(t, b.url, a.url)
+		a.shows("b")
+		b.shows("a")
+		if n.stop(); n == b {
+			a.shows("down")
+		}
+		n.start()
+	}
+}
+
+func TestN148AConnectorToItsOwnBrokerRests(t *testing.T) {
+	a := plan(t, "a")
+	a.link(static(a) + "&amp;maxReconnectDelay=3600000").start().logs("SELF_CONNECT")
+	if s := a.status(); s.Bridges[0].NextTryMs < 1_800_000 || len(s.Incoming) > 0 {
+		t.Errorf("bridges %+v, incoming %+v", s.Bridges, s.Incoming)
+	}
+}
+
+func TestN149N163ABridgeThroughAForwarderComesBack200Times(t *testing.T) {
+	b := plan(t, "b").start()
+	link := proxy.Start(t, strings.TrimPrefix(b.url, "tcp://"))
+	a := plan(t, "a").link("static:(nio://" + link.Addr() +
+		")?initialReconnectDelay=1&amp;maxReconnectDelay=1").start()
+	take, sender := dial(t, b.url).consume("queue://Q"), dial(t, a.url)
+	before := runtime.NumGoroutine()
+	for range 200 {
+		sender.send("queue://Q", 1)
+		take(1)
+		link.Break()
+	}
+	a.demanded("queue://Q", 1)
+	noMoreThan(t, before+20)
+	if d := b.destination("queue://Q"); d.Enqueued != 200 || link.Connections() < 200 {
+		t.Errorf("over %d connections came %+v", link.Connections(), d)
+	}
+}
+
+func noMoreThan(t *testing.T, goroutines int) {
+	t.Helper()
+	wait.For(t, patience, fmt.Sprint(goroutines, " goroutines"), func() (string, bool) {
+		return fmt.Sprint(runtime.NumGoroutine()), runtime.NumGoroutine() <= goroutines
+	})
+}
+
+func TestN222PeersThatCannotBeResolvedLeaveNothingBehind(t *testing.T) {
+	a := plan(t, "a").link("static:(tcp://x..invalid:1,tcp://y..invalid:1)?initialReconnectDelay=1"+
+		"&amp;useExponentialBackOff=false", `duplex="true"`).start()
+	before := runtime.NumGoroutine()
+	until(t, "100", func() string { return fmt.Sprint(min(100, a.Bridges()[0].Attempt)) })
+	noMoreThan(t, before+10)
+}
+
+func TestN250N251PeersComeInAnyOrderAndNoneWaitsForOneThatHangs(t *testing.T) {
+	a, b, c := plan(t, "a"), plan(t, "b"), plan(t, "c")
+	hanging := proxy.Start(t, strings.TrimPrefix(plan(t, "d").start().url, "tcp://"))
+	hanging.Stall(proxy.Up | proxy.Down)
+	for i := range 7 {
+		a.link("static:("+hanging.URL()+")", fmt.Sprintf(`name="n%d"`, i))
+	}
+	a.link(strings.Replace(static(b, c), "tcp", "nio", 1)).start()
+	crosses(t, a.url, c.start().url)
+	crosses(t, a.url, b.start().url)
+	a.shows(strings.Fields("b c" + strings.Repeat(" down", 7))...)
+}
+
+func TestN151N136N191ABridgeHasAUserAtEachEnd(t *testing.T) {
+	a, b := plan(t, "a"), plan(t, "b")
+	as := func(n *node) string { return n.url + "?jms.password=p&jms.userName=" + n.name }
+	for _, n := range []*node{a, b} {
+		n.elements = `<plugins><simpleAuthenticationPlugin><users><authenticationUser username="` +
+			n.name + `" password="p" groups="g"/></users></simpleAuthenticationPlugin></plugins>`
+	}
+	const users = `userName="a" password="p" remoteUserName="b"`
+	a.link(static(b.start()), users, `remotePassword="wrong"`).start()
+	a.logs("see remoteUserName and remotePassword")
+	if x := a.Bridges()[0]; len(x.Reasons) == 0 {
+		t.Errorf("nothing is counted: %+v", x)
+	}
+	a.stop()
+	a.networks = element(static(b), users, `remotePassword="p"`)
+	if user, has := crosses(t, as(a.start()), as(b)).Property("JMSXUserID"); has {
+		t.Errorf("the message is of %v", user)
+	}
+	if x := a.Bridges()[0]; len(x.Reasons) > 0 {
+		t.Errorf("something is counted: %+v", x)
+	}
+}
+
+func TestN077AProgramSeesABridgeStartForwardAndStop(t *testing.T) {
+	b := plan(t, "b").start()
+	a := plan(t, "a").link(static(b)).start()
+	crosses(t, a.url, b.url)
+	until(t, "1", func() string { return fmt.Sprint(a.Bridges()[0].Forwarded) })
+	ok(t, a.StopConnector(t.Context(), "NC"))
+	a.stop()
+	for _, state := range []string{"state=RUNNING", "state=STOPPED"} {
+		if strings.Count(a.log.String(), state) != 1 {
+			t.Errorf("%s is not once in\n%s", state, a.log.String())
+		}
+	}
+}

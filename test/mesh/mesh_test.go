@@ -1,0 +1,218 @@
+package mesh
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"hopwire"
+	"hopwire/client"
+	"hopwire/test/wait"
+)
+
+const (
+	patience = time.Minute
+	quickly  = "?initialReconnectDelay=20&amp;useExponentialBackOff=false"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// node is a broker that keeps its port over restarts.
+type node struct {
+	*hopwire.Broker
+	t         *testing.T
+	name, url string
+	listener  string // attributes of its transportConnector
+	policy    string // elements of that
+	networks  string // networkConnector elements
+	elements  string // others of the broker
+	data      string // its data folder; "" keeps nothing
+	log       wait.Output
+}
+
+// lastPort is below those of other tests and of the system, which might take one that is planned.
+var lastPort = 10_000 + os.Getpid()%20*300
+
+func plan(t *testing.T, name string) *node {
+	for lastPort++; lastPort < 20_000; lastPort++ {
+		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", lastPort)); err == nil {
+			l.Close()
+			return &node{t: t, name: name, url: "tcp://" + l.Addr().String()}
+		}
+	}
+	t.Fatal("no free port")
+	return nil
+}
+
+func ok(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func bound(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func list(nodes ...*node) string {
+	var urls []string
+	for _, n := range nodes {
+		urls = append(urls, n.url)
+	}
+	return "(" + strings.Join(urls, ",") + ")"
+}
+
+func static(nodes ...*node) string { return "static:" + list(nodes...) + quickly }
+
+func element(uri string, attributes ...string) string {
+	return `<networkConnector uri="` + uri + `" ` + strings.Join(attributes, " ") + `/>`
+}
+
+func (n *node) link(uri string, attributes ...string) *node {
+	n.networks += element(uri, attributes...)
+	return n
+}
+
+func (n *node) start() *node {
+	n.t.Helper()
+	store := `persistent="false"`
+	if n.data != "" {
+		store = `dataDirectory="` + n.data + `"`
+	}
+	s, err := hopwire.Parse(n.name, fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core"
+		brokerName="%s" %s><networkConnectors>%s</networkConnectors>%s<transportConnectors>
+		<transportConnector uri="%s?maximumConnections=999" %s>%s</transportConnector>
+		</transportConnectors></broker>`, n.name, store, n.networks, n.elements, n.url, n.listener,
+		n.policy), hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
+	ok(n.t, err)
+	n.Broker, err = s.Start(n.t.Context())
+	ok(n.t, err)
+	n.t.Cleanup(n.stop)
+	return n
+}
+
+func (n *node) stop() {
+	n.Stop()
+	ok(n.t, n.Wait())
+}
+
+func until(t *testing.T, want string, look func() string) {
+	t.Helper()
+	wait.For(t, patience, want, func() (string, bool) { got := look(); return got, got == want })
+}
+
+// shows waits until the bridges are these: the peer's name of one that runs, the state of another,
+// "down" for all states between two links.
+func (n *node) shows(want ...string) {
+	n.t.Helper()
+	until(n.t, fmt.Sprint(slices.Sorted(slices.Values(want))), func() string {
+		var got []string
+		for _, b := range n.Bridges() {
+			switch b.State {
+			case "RUNNING":
+				got = append(got, b.Peer)
+			case "STOPPED", "AWAY", hopwire.Discovering:
+				got = append(got, b.State)
+			default:
+				got = append(got, "down")
+			}
+		}
+		slices.Sort(got)
+		return fmt.Sprint(got)
+	})
+}
+
+func (n *node) logs(words string) {
+	n.t.Helper()
+	wait.For(n.t, patience, words, func() (string, bool) {
+		return n.log.String(), strings.Contains(n.log.String(), words)
+	})
+}
+
+func (n *node) status() *hopwire.Status {
+	s, err := n.Status(n.t.Context())
+	ok(n.t, err)
+	return s
+}
+
+func (n *node) destination(name string) hopwire.Destination {
+	for _, d := range n.status().Destinations {
+		if d.Name == name {
+			return d
+		}
+	}
+	return hopwire.Destination{}
+}
+
+func (n *node) demanded(name string, bridges int) {
+	n.t.Helper()
+	until(n.t, fmt.Sprint(bridges), func() string { return fmt.Sprint(n.destination(name).Networks) })
+}
+
+// app is an application with one session.
+type app struct {
+	*client.Conn
+	t       *testing.T
+	session *client.Session
+}
+
+func dial(t *testing.T, uri string) *app {
+	t.Helper()
+	c, err := client.Dial(bound(t), uri)
+	ok(t, err)
+	t.Cleanup(func() { _ = c.Close(t.Context()) }) // that has ended, and cuts it
+	s, err := c.Session(bound(t), client.AutoAck)
+	ok(t, err)
+	return &app{c, t, s}
+}
+
+func (a *app) send(to string, n int) {
+	a.t.Helper()
+	d, err := client.ParseDestination(to)
+	ok(a.t, err)
+	p, err := a.session.Producer(bound(a.t), d)
+	ok(a.t, err)
+	for i := range n {
+		ok(a.t, p.Send(bound(a.t), client.NewText(fmt.Sprint(i))))
+	}
+}
+
+// consume opens a consumer; take waits for n messages and gives the last.
+func (a *app) consume(from string) (take func(n int) *client.Message) {
+	a.t.Helper()
+	d, err := client.ParseDestination(from)
+	ok(a.t, err)
+	k, err := a.session.Consumer(bound(a.t), d)
+	ok(a.t, err)
+	return func(n int) (m *client.Message) {
+		a.t.Helper()
+		for range n {
+			m, err = k.Receive(bound(a.t))
+			ok(a.t, err)
+		}
+		return m
+	}
+}
+
+// crosses sends a message at one address and waits for it at another.
+func crosses(t *testing.T, from, to string) *client.Message {
+	t.Helper()
+	queue := fmt.Sprint("queue://q", time.Now().UnixNano())
+	x, y := dial(t, from), dial(t, to)
+	x.send(queue, 1)
+	m := y.consume(queue)(1)
+	ok(t, x.Close(bound(t)))
+	ok(t, y.Close(bound(t)))
+	return m
+}
