@@ -225,7 +225,7 @@ func (d *demand) Remark(r message.Reason, p network.Replay, now time.Duration) s
 
 // explain gives the reason why messages of d have no way over this link; "" when they have one.
 func (b *Bridge) explain(d message.Destination) message.Reason {
-	for _, x := range b.table.ordered() {
+	for _, x := range b.table.demands {
 		if x.state == active && policy.Covers(x.dest, d) {
 			if k := b.parked[d]; k != nil {
 				return k.reason
@@ -233,7 +233,7 @@ func (b *Bridge) explain(d message.Destination) message.Reason {
 			return b.waitsFor(x)
 		}
 	}
-	for _, x := range b.table.ordered() {
+	for _, x := range b.table.demands {
 		if x.state == refused && x.refusal.reason == message.AccessDenied && policy.Covers(x.dest, d) {
 			return message.AccessDenied
 		}
