@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/broker"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 // outcome is what the core answers to something that is done by hand.
@@ -82,6 +83,21 @@ func (b *Broker) RemoveDurable(ctx context.Context, clientID, name string) (*Rem
 		return nil, err
 	}
 	return manage.FromRemoved(r), nil
+}
+
+// AdoptDurable has a running bridge forward what an orphaned durable subscription of another bridge
+// keeps; that ends when it is empty. peer names the broker that it is for, "" the same as before.
+func (b *Broker) AdoptDurable(ctx context.Context, clientID, name, peer string) (*Adopted, error) {
+	return byHand(ctx, b, func(by string, done func(*Adopted, error)) {
+		p, err := b.home.Adopt(network.DurableKey{ClientID: clientID, Name: name}, peer)
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		b.core.Adopted(&p, by, func() {
+			done(&Adopted{Size: p.Size, Connector: p.Connector, Peer: p.PeerName}, nil)
+		})
+	})
 }
 
 // nameOf reads the name of a destination, which has no options: who gives some means more.

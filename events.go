@@ -303,7 +303,7 @@ var bridgeWords = map[bridge.EventKind]struct {
 	bridge.DoubtsResolved:    {slog.LevelInfo, "copies in doubt resolved"},
 	bridge.DoubtsReleased:    {slog.LevelWarn, "copies in doubt released"},
 	bridge.Dropped:           {slog.LevelDebug, "bridge's peer said what is of no use"},
-	bridge.DemandNotDurable:  {slog.LevelWarn, "durable subscriber behind a bridge"},
+	bridge.ProxyOrphaned:     {slog.LevelWarn, "durable subscription of a bridge is orphaned"},
 	bridge.AdvisoriesAborted: {slog.LevelWarn, "slow consumer aborted by the peer"},
 	bridge.Skewed:            {slog.LevelWarn, "clocks differ"},
 	bridge.Mirrored:          {slog.LevelWarn, "two bridges mirror each other"},

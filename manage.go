@@ -55,6 +55,8 @@ type (
 
 	// Purged is what became of a queue that was purged: Broker.Purge.
 	Purged = manage.Purged
+	// Adopted is who forwards an orphan: Broker.AdoptDurable.
+	Adopted = manage.Adopted
 	// Removed is what went with what was removed: Broker.Remove, Broker.RemoveDurable.
 	Removed = manage.Removed
 )
@@ -93,6 +95,11 @@ func (m managed) Purge(ctx context.Context, queue string) (*Purged, error) {
 // Remove implements manage.Subject.
 func (m managed) Remove(ctx context.Context, destination string) (*Removed, error) {
 	return m.b.Remove(ctx, destination)
+}
+
+// AdoptDurable implements manage.Subject.
+func (m managed) AdoptDurable(ctx context.Context, clientID, name, peer string) (*Adopted, error) {
+	return m.b.AdoptDurable(ctx, clientID, name, peer)
 }
 
 // RemoveDurable implements manage.Subject.

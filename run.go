@@ -145,6 +145,9 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	if o.NextSequence, err = broker.NextSequence(st); err != nil {
 		return err
 	}
+	if o.ProxyTerms, err = broker.ProxyTerms(st, headers); err != nil {
+		return err
+	}
 	if o.PeersSeen, err = broker.PeersSeen(st); err != nil {
 		return err
 	}
@@ -294,9 +297,11 @@ func (b *Broker) Status(ctx context.Context) (*Status, error) {
 	}
 	var core broker.Status
 	var f wire.Frames
+	var orphans []bridge.Orphan
 	wayless := map[int][]string{}
 	if !b.loop.Call(ctx, func() {
 		core, f, s.Bridges = b.core.Status(), b.hub.Frames(), b.bridges()
+		orphans = b.home.Orphans()
 		for i := range core.Destinations {
 			if d := &core.Destinations[i]; slices.Contains(d.Waits, message.NoConsumer) {
 				wayless[i] = b.wayless(d.Name)
@@ -309,6 +314,7 @@ func (b *Broker) Status(ctx context.Context) (*Status, error) {
 		return nil, b.errEnded()
 	}
 	s.FromBroker(core, b.edgeReasons(f))
+	s.MarkOrphans(orphans)
 	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
 	for i, waits := range wayless {
 		s.Destinations[i].Waits = append(s.Destinations[i].Waits, waits...)

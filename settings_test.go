@@ -81,8 +81,6 @@ func TestWhatIsHonouredOnANetworkConnectorReachesTheBridge(t *testing.T) {
 	elsewhere := map[string]string{
 		"uri":       "it is where the bridge leads",
 		"autoStart": "TestWhatDoesNotStartByItselfStaysClosedAndStopped",
-		// Told to the peer of a duplex bridge; neither side acts on it.
-		"dynamicOnly": "tolerated",
 	}
 	base := bridgeOptions(t, uri+`"`, "")
 	same := func(attributes, content string) bool {

@@ -141,6 +141,11 @@ func (x *slave) Remove(context.Context, string) (*manage.Removed, error) {
 	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
 }
 
+// AdoptDurable implements manage.Subject.
+func (x *slave) AdoptDurable(context.Context, string, string, string) (*manage.Adopted, error) {
+	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+}
+
 // RemoveDurable implements manage.Subject.
 func (x *slave) RemoveDurable(context.Context, string, string) (*manage.Removed, error) {
 	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())

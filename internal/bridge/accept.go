@@ -60,6 +60,9 @@ func (h *Home) Accept(l Link, hello Hello, info *message.BrokerInfo) (*Acceptor,
 	b.meet(*info)
 	b.name(3)
 	b.setUp()
+	if info.Subscribers != nil {
+		b.Receive(info.Subscribers)
+	}
 	return a, nil
 }
 

@@ -62,7 +62,8 @@ func (b *Bridge) advised(m *message.Message) {
 	if b.hello.HopwireLevel == 0 {
 		b.clock.glimpse(b, m.BrokerInTime)
 	}
-	if strings.HasPrefix(m.Destination.Name, consumerAdvisory) {
+	_, last := m.Data.(*message.BrokerSubscriptionInfo) // it comes whatever the bridge may read
+	if !last && strings.HasPrefix(m.Destination.Name, consumerAdvisory) {
 		b.demandSeen()
 	}
 	switch c := m.Data.(type) {
@@ -73,7 +74,9 @@ func (b *Bridge) advised(m *message.Message) {
 			b.removed(b.table.remove(id))
 		}
 	case *message.RemoveSubscriptionInfo:
-		b.removed(b.table.removeDurable(c.ClientID, c.SubscriptionName))
+		b.unsubscribed(network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName})
+	case *message.BrokerSubscriptionInfo:
+		b.allTold()
 	case *message.DestinationInfo:
 		b.temp(c)
 	default:
@@ -87,6 +90,10 @@ func (b *Bridge) advised(m *message.Message) {
 // consumerSeen takes a consumer of the peer, or what has changed behind a bridge's subscription
 // there.
 func (b *Bridge) consumerSeen(c *message.ConsumerInfo, s network.Selectors) {
+	if c.SubscriptionName != "" {
+		b.subscriberSeen(c)
+		return
+	}
 	if b.hello.HopwireLevel > 0 && c.NetworkSubscription && len(b.table.where[c.ID]) > 0 {
 		b.reselected(c, s)
 		return

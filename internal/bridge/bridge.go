@@ -67,6 +67,7 @@ type Bridge struct {
 	path     struct{ in, out []message.BrokerID } // of the last forward; the next may share it
 	parked   parking
 	unfit    unfit
+	proxies  proxies
 	dirty    []*demand // with settlements that wait for a flush
 	flushing bool
 	heard    time.Duration // the last answer, or the first copy after a time without any
@@ -176,6 +177,8 @@ func (b *Bridge) receive(c message.Command) {
 		b.aborted(c)
 	case *message.Message:
 		b.arrived(c)
+	case *message.BrokerSubscriptionInfo:
+		b.listed(c)
 	case *message.Oversized:
 		b.oversized(c)
 	case *message.ConnectionInfo:
@@ -294,6 +297,8 @@ func (b *Bridge) setUp() {
 	}
 	b.table.addStatic()
 	b.home.bridges = append(b.home.bridges, b)
+	b.findProxies()
+	b.offerSubscribers()
 	b.home.local.Advise(network.Event{Peer: b.peer, Link: b.local, Started: true,
 		CreatedByDuplex: b.accepted,
 		Duplex:          b.accepted || b.opts.Duplex,
@@ -378,6 +383,7 @@ func (b *Bridge) onTick() {
 	b.ticker = b.home.env.After(tick, b.onTick)
 	b.advisories.idle(b)
 	b.ping.send(b)
+	b.endEmptied()
 	now := b.home.env.Mono()
 	b.denial.askAgain(b, now)
 	b.clock.ask(b, now)

@@ -89,7 +89,7 @@ type demand struct {
 
 	settles    settlements // ended, not yet told the home broker
 	dirty      bool
-	warned     bool    // that a durable subscriber gets nothing while the link is down
+	proxy      *proxy  // of a durable one, once that is there
 	refusal    refusal // of the last that asked, in state refused
 	taking     bool    // the peer took a message: from then on not each has to ask for an answer
 	rates      rates

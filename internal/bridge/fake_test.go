@@ -82,6 +82,7 @@ func (e *fakeEnv) live() int {
 
 // fakeHome is a home broker that writes down what it is told.
 type fakeHome struct {
+	noDurables
 	info   message.BrokerInfo
 	subs   map[message.ConsumerID]*network.Subscription
 	log    []string

@@ -32,6 +32,8 @@ func (d *demand) Gate(now time.Duration) message.Verdict {
 	switch {
 	case d.state != active && (!d.state.ending() || !d.dest.IsTopic()): // what waited goes out
 		return gateClosed(message.NoDemand)
+	case d.state != active && d.durable:
+		return gateClosed(message.NoDemand)
 	case d.bridge.stopping:
 		return gateClosed(message.BridgeDown)
 	case d.window < int(d.bridge.opts.PrefetchSize) && d.inFlight >= d.window:
@@ -57,6 +59,9 @@ func (d *demand) Took(dest message.Destination, p network.Replay, now time.Durat
 
 // Verdict implements network.Filter: one copy.
 func (d *demand) Verdict(c network.Candidate) message.Verdict {
+	if d.durable {
+		return d.keptVerdict(c)
+	}
 	m := c.Message()
 	dest, topic := d.concrete(m), d.dest.IsTopic()
 	if topic && d.state != active {
@@ -80,10 +85,7 @@ func (d *demand) Verdict(c network.Candidate) message.Verdict {
 	if r := d.unwanted(c, m, topic); r != "" {
 		return never(r, topic)
 	}
-	if limit := d.bridge.hello.MaxFrame; limit > 0 && m.Size()+frameMargin > limit {
-		return never(message.FrameTooBig, topic)
-	}
-	if r := d.bridge.unfit[m.ID]; r != "" {
+	if r := d.bridge.misfit(m); r != "" {
 		return never(r, topic)
 	}
 	if visits > 0 {
@@ -101,6 +103,14 @@ func (d *demand) Verdict(c network.Candidate) message.Verdict {
 		return message.Verdict{} // a topic's copies cannot wait for a rate window
 	}
 	return d.rates.verdict(dest, c.Now())
+}
+
+// misfit tells why the link cannot carry a message, "" when it can.
+func (b *Bridge) misfit(m *message.Message) message.Reason {
+	if limit := b.hello.MaxFrame; limit > 0 && m.Size()+frameMargin > limit {
+		return message.FrameTooBig
+	}
+	return b.unfit[m.ID]
 }
 
 // concrete is the destination of a copy: a message may be shared by copies in several, so only a

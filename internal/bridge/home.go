@@ -37,7 +37,10 @@ type Home struct {
 	seeds      int
 	compressor message.Compressor
 	absences   absences
-	again      []message.Destination // whose suppressed demand is to be looked at again
+
+	orphanWatch loop.Timer
+
+	again []message.Destination // whose suppressed demand is to be looked at again
 }
 
 // NewHome makes the bridges' side of a broker.
@@ -48,6 +51,7 @@ func NewHome(c Config) *Home {
 		h.observe = func(Event) {}
 	}
 	h.absences = absences{home: h, peers: map[message.BrokerID]*absence{}}
+	h.watchOrphans(orphanWait)
 	return h
 }
 
@@ -109,7 +113,7 @@ func (h *Home) leave(b *Bridge) {
 // redundant reports whether all consumers behind d are served by other demand, of any bridge, that
 // has at least the priority given; more than it when above is set.
 func (h *Home) redundant(d *demand, priority int8, above bool) bool {
-	if !d.bridge.opts.suppresses(d.dest) || len(d.members) == 0 {
+	if !d.bridge.opts.suppresses(d.dest) || len(d.members) == 0 || d.proxy != nil {
 		return false
 	}
 	if above {
@@ -126,7 +130,7 @@ func (h *Home) redundant(d *demand, priority int8, above bool) bool {
 func (h *Home) served(d *demand, origins []message.ConsumerID, priority int8) bool {
 	for _, b := range h.bridges {
 		for _, x := range b.table.by[d.dest] {
-			if x == d || x.state != active || x.priority < priority {
+			if x == d || x.state != active || x.priority < priority || d.durable && !x.durable {
 				continue
 			}
 			if slices.ContainsFunc(origins, x.standsFor) {

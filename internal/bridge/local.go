@@ -8,6 +8,7 @@ import (
 // Local is a bridge's home broker as the bridge sees it. All methods are called on the broker's
 // loop and return at once; what takes time answers through a function, on the loop.
 type Local interface {
+	Durables
 	// Info introduces the home broker: id, name, URL.
 	Info() message.BrokerInfo
 	// Subscribe opens a network subscription. Deliveries go to s.Sink until Unsubscribe.

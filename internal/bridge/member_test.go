@@ -2,7 +2,6 @@ package bridge
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -38,28 +37,6 @@ func TestReconnectingDurableSubscriberTakesItsOwnPlace(t *testing.T) {
 	w.advise("Consumer.Topic.x", &message.RemoveSubscriptionInfo{ClientID: "other",
 		SubscriptionName: "sub"})
 	w.demands()
-}
-
-func TestDurableDemandWarnsOnceThatItIsNot(t *testing.T) {
-	w := newWorld(t, nil)
-	w.connect(Hello{})
-	for n := range int64(3) {
-		c := consumer(n, "topic://T")
-		c.SubscriptionName, c.ClientID = "sub", "client"
-		w.advise("Consumer.Topic.T", c)
-	}
-	w.consume(9, "topic://T")
-	warned := 0
-	for _, e := range w.events {
-		if e.Kind == DemandNotDurable && e.Reason == message.NotDurable && e.Text != "" {
-			warned++
-		}
-	}
-	s := w.c.Status()
-	if warned != 1 || !slices.Contains(s.Counts, Count{message.NotDurable, 1}) ||
-		s.Demands[0].State != "active (not durable)" || s.Demands[1].State != "active" {
-		t.Errorf("%d warnings, counts %v, demands %+v", warned, s.Counts, s.Demands)
-	}
 }
 
 func TestPeerCannotTakeStaticDemandOut(t *testing.T) {

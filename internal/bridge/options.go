@@ -21,8 +21,15 @@ type Options struct {
 	Duplex bool
 	// StaticBridge asks for no advisories: only the static list. Default false.
 	StaticBridge bool
-	// DynamicOnly is tolerated; stored durables are never revived before their subscriber is back.
+	// DynamicOnly forwards to durable subscribers only once one of them has connected. Default false.
 	DynamicOnly bool
+	// DurableDestinations, unless it is empty, makes DynamicOnly hold for all other topics.
+	DurableDestinations []message.Destination
+	// ForceDurable are those of both lists of includes whose every demand is durable.
+	ForceDurable []message.Destination
+	// SyncDurableSubs compares durable subscribers with an ActiveMQ peer at a link's start, as is
+	// always done with a Hopwire peer, and ends proxies of topics that are not carried. Default false.
+	SyncDurableSubs bool
 	// ConduitSubscriptions folds the remote consumers of a queue into one subscription. Topics
 	// are always folded. Default true.
 	ConduitSubscriptions bool

@@ -65,10 +65,10 @@ func (t *table) shared(d *demand) bool {
 }
 
 // carries reports whether asking is the demand that carries a topic message that came at arrived,
-// of those that have a copy of it: a durable one before others, then the older.
+// of those that have a copy of it: the older. What a proxy keeps is offered to none of them.
 func (t *table) carries(asking *demand, dest message.Destination, arrived time.Duration) bool {
 	for d := range t.sharing(dest) {
-		before := d.durable && !asking.durable || d.durable == asking.durable && d.number < asking.number
+		before := !d.durable && d.number < asking.number
 		if before && d.state == active && d.since < arrived && policy.Matches(d.dest, dest) {
 			return false
 		}

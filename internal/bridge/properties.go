@@ -15,6 +15,9 @@ import (
 // both TTLs, so a later messageTTL or consumerTTL wins. It reports whether it knows the name.
 func (o *Options) Set(name, value string) (known bool, err error) {
 	if p := o.field(name); p != nil {
+		if strings.HasSuffix(name, "IncludedDestinations") {
+			o.ForceDurable = append(o.ForceDurable, forcedIn(value)...)
+		}
 		return true, assign(name, value, p)
 	}
 	switch name {
@@ -44,6 +47,8 @@ func (o *Options) field(name string) any {
 		return &o.StaticBridge
 	case "dynamicOnly":
 		return &o.DynamicOnly
+	case "syncDurableSubs":
+		return &o.SyncDurableSubs
 	case "conduitSubscriptions":
 		return &o.ConduitSubscriptions
 	case "conduitNetworkQueueSubscriptions":
@@ -93,6 +98,8 @@ func (o *Options) ownField(name string) any {
 	switch name {
 	case "adjustExpiration":
 		return &o.AdjustExpiration
+	case "durableDestinations":
+		return &o.DurableDestinations
 	case "userName":
 		return &o.UserName
 	case "password":
@@ -157,10 +164,27 @@ func parseList(text string) []message.Destination {
 	return out
 }
 
-func listText(list []message.Destination) string {
+// forced is the option of an included topic that makes its demand durable.
+const forced = "forceDurable=true"
+
+// forcedIn gives the members of a list that have that option.
+func forcedIn(list string) (out []message.Destination) {
+	for part := range strings.SplitSeq(list, ",") {
+		if _, options, _ := strings.Cut(part, "?"); strings.Contains(options, forced) {
+			out = append(out, parseList(part)...)
+		}
+	}
+	return out
+}
+
+func (o *Options) listText(list []message.Destination) string {
 	var parts []string
 	for _, d := range list {
-		parts = append(parts, d.String())
+		text := d.String()
+		if slices.Contains(o.ForceDurable, d) {
+			text += "?" + forced
+		}
+		parts = append(parts, text)
 	}
 	return "[" + strings.Join(parts, ", ") + "]"
 }
@@ -175,13 +199,13 @@ var travels = []string{"name", "duplex", "staticBridge", "dynamicOnly", "conduit
 	"consumerTTL", "messageTTL", "prefetchSize", "advisoryPrefetchSize",
 	"advisoryAckPercentage", "alwaysSyncSend", "useCompression", "adjustExpiration",
 	"suppressDuplicateQueueSubscriptions", "suppressDuplicateTopicSubscriptions",
-	"advisoryForFailedForward", "clientIdToken", "forwardAhead"}
+	"advisoryForFailedForward", "clientIdToken", "forwardAhead", "syncDurableSubs"}
 
 // properties is the text of BrokerInfo.networkProperties: a Java properties file.
 func (o *Options) properties(self message.BrokerInfo) string {
 	values := map[string]string{"brokerName": self.Name, "brokerURL": self.URL}
 	for _, name := range travels {
-		values[name] = valueText(o.field(name))
+		values[name] = o.valueText(o.field(name))
 	}
 	for _, name := range []string{"dynamicallyIncludedDestinations",
 		"staticallyIncludedDestinations", "excludedDestinations"} {
@@ -198,7 +222,7 @@ func (o *Options) properties(self message.BrokerInfo) string {
 	return properties.Encode(values)
 }
 
-func valueText(p any) string {
+func (o *Options) valueText(p any) string {
 	switch p := p.(type) {
 	case *string:
 		return *p
@@ -211,7 +235,7 @@ func valueText(p any) string {
 	case *int:
 		return strconv.Itoa(*p)
 	case *[]message.Destination:
-		return listText(*p)
+		return o.listText(*p)
 	}
 	return ""
 }

@@ -22,6 +22,7 @@ func TestPropertiesOfARealBroker(t *testing.T) {
 	want.SuppressDuplicateQueueSubscriptions, want.ConsumerPriorityBase = true, -7
 	want.DestinationFilter = "ActiveMQ.Advisory.Consumer.Topic.NET.>"
 	want.DynamicallyIncluded = []message.Destination{topic("NET.>"), queue("x")}
+	want.SyncDurableSubs, want.ForceDurable = true, want.DynamicallyIncluded[1:]
 	if !reflect.DeepEqual(o, want) {
 		t.Errorf("got  %+v\nwant %+v", o, want)
 	}

@@ -24,6 +24,9 @@ func (t *table) member(c *message.ConsumerInfo, texts []string,
 	if d.Kind == message.Topic && c.SubscriptionName != "" {
 		m.clientID, m.durable = c.ClientID, c.SubscriptionName
 	}
+	if c.ID.Connection == network.Offline {
+		m.origins = nil // each broker has such ids
+	}
 	return m
 }
 
@@ -125,6 +128,9 @@ func (b *Bridge) tellChanges() {
 	touched := b.table.touched
 	b.table.touched = nil
 	for _, d := range touched {
+		if d.proxy != nil {
+			b.tendSoon(d)
+		}
 		if d.telling || d.dest.IsTopic() {
 			continue
 		}

@@ -48,7 +48,7 @@ const (
 	DoubtsResolved                     // Count known, Text
 	DoubtsReleased                     // Count copies nobody told about in time
 	Dropped                            // Reason: a command of the peer was of no use
-	DemandNotDurable                   // Destination, Text: forwarded to a durable only while linked
+	ProxyOrphaned                      // Destination, Count, Text: no bridge forwards what it keeps
 	AdvisoriesAborted                  // Reason, Text: the peer closed the consumer of advisories
 	Skewed                             // Text: the peer's clock differs
 	Mirrored                           // Text: the peer bridges to this broker as well
@@ -112,7 +112,7 @@ func rows(by map[message.Reason]int64) []Count {
 type DemandRow struct {
 	ID          message.ConsumerID
 	Destination message.Destination
-	State       string // waiting, refused, active, draining, suppressed; "(not durable)" behind it
+	State       string // waiting, refused, active, draining, suppressed; "(durable)" behind it
 	Members     int
 	Static      bool
 	Durable     bool
@@ -155,7 +155,7 @@ type Status struct {
 func (d *demand) row() DemandRow {
 	state := demandStates[d.state]
 	if d.durable {
-		state += " (not durable)"
+		state += " (durable)"
 	}
 	r := DemandRow{ID: d.id, Destination: d.dest, State: state, Members: len(d.members),
 		Durable: d.durable, InFlight: d.inFlight, Taken: d.taken, Reason: d.refusal.reason,

@@ -68,7 +68,7 @@ func (b *Bridge) openWaiting() {
 
 // open subscribes to one demand that has no subscription, when it may.
 func (b *Bridge) open(d *demand) {
-	if b.phase != running || b.stopping {
+	if b.phase != running || b.stopping || d.durable && b.dormant(d) {
 		return
 	}
 	now := b.home.env.Mono()
@@ -93,13 +93,16 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	}
 	b.consumers++
 	d.id = message.ConsumerID{Connection: b.local, Session: 1, Value: b.consumers}
-	info := b.table.subscription(d, d.id, b.localClientID(), b.self.Name)
+	info := b.table.subscription(d, d.id, b.localClientID())
 	d.priority, d.path, d.told = info.Priority, d.shortest(), d.selectors()
 	d.window = min(rampStart, int(b.opts.PrefetchSize))
 	d.state, d.since, d.wider = active, now, false
 	s := &network.Subscription{Info: info, Peer: b.peer.ID, Filter: d, Sink: d, Selectors: d.told,
 		Hopwire: b.hello.HopwireLevel > 0, Ahead: b.opts.ForwardAhead, Renewed: d.renewed, As: b.as,
 		Static: d.isStatic()}
+	if d.durable {
+		b.asProxy(d, s)
+	}
 	if b.accepted {
 		s.Patience = b.opts.InDoubtTimeout
 	}
@@ -110,12 +113,8 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	}
 	d.refusal, d.recalls = refusal{}, false
 	b.event(Event{Kind: DemandOpened, Destination: d.dest})
-	if d.durable && !d.warned {
-		d.warned = true
-		b.count.add(message.NotDurable)
-		b.event(Event{Kind: DemandNotDurable, Destination: d.dest, Reason: message.NotDurable,
-			Text: "a durable subscriber at the peer gets what is published here while the bridge " +
-				"is linked, and nothing of what is published meanwhile"})
+	if d.overlaps {
+		b.rouse(d)
 	}
 	b.home.outdone(d)
 }
@@ -134,6 +133,9 @@ func (b *Bridge) demandRefused(d message.Destination, err error) message.Reason 
 // drain ends demand that nobody wants any more, a subscription after the answers that are
 // outstanding.
 func (b *Bridge) drain(d *demand) {
+	if d.proxy != nil && b.lingers(d) {
+		return
+	}
 	switch d.state {
 	case waiting, suppressed, refused:
 		b.forget(d)
@@ -225,5 +227,8 @@ func (b *Bridge) unsubscribe(d *demand) {
 func (b *Bridge) forget(d *demand) {
 	d.state = gone
 	b.table.drop(d)
+	if d.proxy != nil {
+		b.home.local.EndProxy(d.proxy.key, "no subscriber is left behind "+b.peer.Name)
+	}
 	b.event(Event{Kind: DemandClosed, Destination: d.dest})
 }

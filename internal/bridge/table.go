@@ -116,7 +116,7 @@ func (t *table) addStatic() {
 		if t.rules.excluded.Covers(d) {
 			continue
 		}
-		n := &demand{dest: d}
+		n := &demand{dest: d, durable: t.opts.forces(d)}
 		n.join(member{id: message.ConsumerID{Session: -1, Value: int64(i)}, static: true,
 			texts: []string{""}}, nil)
 		t.enlist(n)
@@ -126,7 +126,7 @@ func (t *table) addStatic() {
 // enter puts one consumer on one destination into a demand.
 func (t *table) enter(c *message.ConsumerInfo, s network.Selectors, d message.Destination) {
 	alone := !t.folds(c, d)
-	durable := d.Kind == message.Topic && c.SubscriptionName != ""
+	durable := d.Kind == message.Topic && c.SubscriptionName != "" || t.opts.forces(d)
 	into := t.joinable(d, alone, durable)
 	if into != nil && into.seated(c.ID) != nil {
 		return // its composite names the destination twice
@@ -272,7 +272,7 @@ func (t *table) renew(d *demand) *demand {
 // subscription is the consumer that stands for the demand at the home broker: it has the path of
 // the nearest of its members.
 func (t *table) subscription(d *demand, id message.ConsumerID,
-	clientID, home string) *message.ConsumerInfo {
+	clientID string) *message.ConsumerInfo {
 	near := d.nearest()
 	path := message.AppendPath(near.path, t.peer)
 	info := &message.ConsumerInfo{
@@ -291,9 +291,6 @@ func (t *table) subscription(d *demand, id message.ConsumerID,
 	}
 	if m := &d.members[0]; d.alone && !m.network {
 		info.Selector = m.texts[0]
-	}
-	if d.durable {
-		info.SubscriptionName = "NC-DS_" + home + "_" + d.dest.Name
 	}
 	return info
 }

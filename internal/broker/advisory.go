@@ -285,6 +285,9 @@ func (a *advisories) replay(s *consumer) {
 	b.existing(tell)
 	if s.ofHopwire() {
 		b.absent(tell)
+		if m := b.allTold(s.members); m != nil {
+			s.publish(nil, m.Destination, m)
+		}
 	}
 }
 

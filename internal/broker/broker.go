@@ -90,6 +90,8 @@ type Options struct {
 	NextSequence int64
 	// DoubtPatience is what DoubtPatience read from the store; default none.
 	DoubtPatience map[message.BrokerID]time.Duration
+	// ProxyTerms is what ProxyTerms read from the store; default none.
+	ProxyTerms map[store.DestID]network.Terms
 	// PeersSeen is what PeersSeen read from the store: the day since the epoch; default none.
 	PeersSeen map[message.BrokerID]int64
 

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 	"hopwire/internal/plural"
 )
 
@@ -80,9 +81,9 @@ func (b *Broker) RemoveSubscription(clientID, name, by string, done func(Removed
 		done(Removed{}, message.Errorf(message.NotFound, "broker %s has no durable subscription %s of"+
 			" client %s", b.opt.Name, name, clientID))
 		return
-	case s.active != nil:
+	case s.inUse():
 		done(Removed{}, message.Errorf(message.IllegalState, "durable subscription %s is in use: its"+
-			" consumer is connected from %s", s, s.active.conn.remote.Address))
+			" consumer is connected from %s", s, s.user()))
 		return
 	}
 	out := Removed{Dropped: s.dest.queue.Len() + s.dest.queue.Withheld(),
@@ -94,6 +95,15 @@ func (b *Broker) RemoveSubscription(clientID, name, by string, done func(Removed
 		b.tell(Event{Kind: ByHand, Reason: message.Unsubscribed, Dest: s.dest.name, By: by,
 			Count: out.Dropped, Text: "durable subscription " + s.String() + " removed" + out.text()})
 		done(out, nil)
+	})
+}
+
+// Adopted tells that an orphaned proxy was given to a bridge by hand, when that is durable.
+func (b *Broker) Adopted(p *network.Proxy, by string, done func()) {
+	b.journal.whenDurable(func() {
+		b.tell(Event{Kind: ByHand, Reason: message.Orphaned, Dest: p.Topic, By: by, Count: p.Size,
+			Text: "durable subscription " + p.String() + " adopted by connector " + p.Connector})
+		done()
 	})
 }
 

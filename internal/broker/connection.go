@@ -83,6 +83,8 @@ type Connection struct {
 	duplex    func(info *message.BrokerInfo)
 	mirror    *message.BrokerInfo // a duplex peer's introduction
 	barred    error               // why it may not log in
+	// subscribers are the durable ones that a peer has told of, until that is answered.
+	subscribers *message.BrokerSubscriptionInfo
 
 	received int64         // messages of a peer's bridge
 	since    time.Duration // when it was let in; monotonic
@@ -213,7 +215,8 @@ func (c *Connection) handleInfo(cmd message.Command) {
 	case *message.BrokerInfo:
 		err = c.introduce(cmd)
 	case *message.BrokerSubscriptionInfo:
-		// Durable subscriptions of a peer: none can match ours.
+		c.subscribers = cmd
+		c.syncDurables()
 	case *message.ControlCommand:
 		c.talk(cmd)
 	case *message.KeepAliveInfo:

@@ -28,6 +28,19 @@ func (b *Broker) deadLetterOf(a *arrival, d *destination, m *message.Message, ca
 	b.drop(d, reason, m)
 }
 
+// buryDuplicate makes a dead letter of what came to a queue a second time, if its policy wants that
+// (sendDuplicateFromStoreToDLQ). To a topic several routes bring duplicates as a matter of course.
+func (b *Broker) buryDuplicate(d *destination, m *message.Message) {
+	if !d.policy.SendDuplicateFromStoreToDLQ || d.queue == nil {
+		return
+	}
+	if grave, ok := b.graveOf(d, m, false); ok {
+		m = m.Clone()
+		m.BrokerInTime = b.env.Wall()
+		b.bury(nil, d, m, grave, "java.lang.Throwable: duplicate from store for "+d.name.String())
+	}
+}
+
 // graveOf gives where the destination's strategy puts a message that is dead, if anywhere.
 func (b *Broker) graveOf(d *destination, m *message.Message, expired bool,
 ) (target message.Destination, ok bool) {

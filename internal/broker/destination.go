@@ -37,6 +37,9 @@ func DropAll(headers []store.Header, next store.DestID) []store.Op {
 	var ops []store.Op
 	for _, h := range headers {
 		ops = append(ops, store.Op{Kind: store.DropDestination, Dest: h.ID})
+		if isProxy(&h) {
+			ops = append(ops, store.Op{Kind: store.PutMeta, Name: metaProxy(h.ID)})
+		}
 		next = max(next, h.ID+1)
 	}
 	return append(ops, putNextDest(next))

@@ -37,6 +37,22 @@ type subscription struct {
 
 	active *consumer
 	since  time.Duration // when it became active, or was left; monotonic
+
+	proxy
+}
+
+// inUse reports whether the subscription has a consumer, or a bridge that forwards it.
+func (s *subscription) inUse() bool { return s.active != nil || s.link != nil }
+
+// user tells where its consumer is, "" when it has none.
+func (s *subscription) user() string {
+	switch {
+	case s.active != nil:
+		return s.active.conn.remote.Address
+	case s.link != nil:
+		return who(s.link)
+	}
+	return ""
 }
 
 // durables are the durable subscriptions: all in the order of their making, and by what they name,
@@ -116,6 +132,9 @@ func (s *subscription) refuses(m *message.Message) message.Reason {
 	if !s.reader.may(Read, m.Destination) { // one of those that a pattern takes
 		return message.AccessDenied
 	}
+	if s.terms.Peer != "" {
+		return s.bars(m)
+	}
 	return ""
 }
 
@@ -146,12 +165,12 @@ func (c *Connection) mayBeDurable(info *message.ConsumerInfo) error {
 
 // mayBeTaken refuses a second consumer, and names the first.
 func (s *subscription) mayBeTaken() error {
-	if s.active == nil {
+	if !s.inUse() {
 		return nil
 	}
 	return message.Errorf(message.NotFound, "Durable consumer is in use for client: %s and "+
 		"subscriptionName: %s; it is connected from %s since %v", s.key.clientID, s.key.name,
-		s.active.conn.remote.Address, (s.b.env.Mono() - s.since).Round(time.Second))
+		s.user(), (s.b.env.Mono() - s.since).Round(time.Second))
 }
 
 // subscribe gives the durable subscription of a consumer: the one there is, when it is of the same
@@ -172,6 +191,7 @@ func (s *consumer) subscribe() (d *subscription, isNew bool) {
 		d.selector = s.selector
 		b.journal.touch(d.dest)
 	}
+	s.info.ClientID = key.clientID // bridges know it by that, and not every client says it
 	d.reader = s.conn.rights
 	d.active, d.since = s, b.env.Mono()
 	return d, isNew
@@ -219,7 +239,7 @@ func (b *Broker) restoreSubscription(h *store.Header) *destination {
 		b.tell(Event{Kind: ConsumerWarning, Dest: h.Destination, Text: "durable subscription " +
 			s.String() + " has a selector that cannot be read, and keeps everything: " + err.Error()})
 	}
-	s.selector = sel
+	s.selector, s.terms = sel, b.opt.ProxyTerms[h.ID]
 	return s.dest
 }
 
@@ -265,6 +285,9 @@ func (s *subscription) end() {
 	b, d := s.b, s.dest
 	b.journal.add(store.Op{Kind: store.DropDestination, Dest: d.id})
 	b.journal.keepNextDest()
+	if s.terms.Peer != "" {
+		b.journal.add(store.Op{Kind: store.PutMeta, Name: metaProxy(d.id)})
+	}
 	b.spool.drop(d)
 	b.memory.Add(-d.usage.Used())
 	d.gone = true
@@ -282,7 +305,7 @@ func (s *subscription) end() {
 func (d *destination) unsubscribeAll() error {
 	for _, h := range d.shares {
 		s := h.sub
-		if s.active != nil {
+		if s.inUse() {
 			return message.Errorf(message.IllegalState,
 				"Destination still has an active subscription: %s (durable subscription %s)", d.name, s)
 		}
@@ -304,7 +327,7 @@ func (d *destination) unsubscribeAll() error {
 
 // left tells that the consumer of the subscription is gone.
 func (s *subscription) left() {
-	s.active, s.since = nil, s.b.env.Mono()
+	s.active, s.link, s.since = nil, nil, s.b.env.Mono()
 }
 
 // watchOffline removes, now and then, subscriptions whose consumer stays away.
@@ -318,7 +341,7 @@ func (b *Broker) watchOffline() {
 			return
 		}
 		for _, s := range slices.Clone(b.durables.list) {
-			if s.active != nil || b.env.Mono()-s.since < limit {
+			if s.inUse() || b.env.Mono()-s.since < limit {
 				continue
 			}
 			s.remove(message.OfflineTimeout, "is removed: its consumer is away for "+
@@ -349,7 +372,7 @@ func (c *Connection) endSubscription(name string) error {
 			"No durable subscription exists for clientID: %s and subscriptionName: %s",
 			c.clientID, name)
 	}
-	if s.active != nil {
+	if s.inUse() {
 		return message.Errorf(message.NotFound, "Durable consumer is in use")
 	}
 	s.remove(message.Unsubscribed, "is removed by its client")
@@ -358,7 +381,7 @@ func (c *Connection) endSubscription(name string) error {
 }
 
 // String names the subscription for people.
-func (s *subscription) String() string { return s.key.name + " of client " + s.key.clientID }
+func (s *subscription) String() string { return s.durableKey().String() }
 
 // source is the destination that a message of d's queue was sent to.
 func (d *destination) source(m *message.Message) message.Destination {
@@ -377,23 +400,4 @@ func (s *consumer) home(name message.Destination, c *queue.Copy) *destination {
 		return d
 	}
 	return nil
-}
-
-// absent tells a Hopwire peer's bridge of durable subscriptions whose consumers are away: what they
-// subscribe to is wanted here all the same. ActiveMQ does not tell of them so.
-func (b *Broker) absent(tell func(string, message.Command, ...message.Property)) {
-	for _, s := range b.durables.list {
-		if s.active != nil {
-			continue
-		}
-		b.tellSubscription(tell, &message.ConsumerInfo{
-			ID:               message.ConsumerID{Connection: "OFFLINE", Value: int64(s.dest.id)},
-			Destination:      s.dest.name,
-			ClientID:         s.key.clientID,
-			SubscriptionName: s.key.name,
-			Selector:         s.text,
-			NoLocal:          s.noLocal,
-			PrefetchSize:     100,
-		})
-	}
 }

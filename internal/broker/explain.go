@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -160,7 +161,7 @@ func (e *explainer) through() {
 	e.spooled += e.d.queue.SpooledOnly()
 	if n := e.d.queue.StoredOnly() - e.d.queue.Damage().Count; n > 0 && e.id == nil {
 		if len(e.d.queue.Slots()) == 0 {
-			row := e.row(message.NoConsumer, e.nobody())
+			row := e.row(e.unserved(), e.nobody())
 			row.Count += n
 			row.Oldest.add(e.oldestStored())
 		} else {
@@ -169,6 +170,16 @@ func (e *explainer) through() {
 		}
 	}
 	e.begin()
+}
+
+// unserved is why copies wait that nobody is there for.
+func (e *explainer) unserved() message.Reason {
+	s := e.d.sub
+	if s == nil || s.terms.Peer == "" || slices.ContainsFunc(e.b.networks.peers,
+		func(p network.Event) bool { return p.Peer.ID == s.terms.Peer }) {
+		return message.NoConsumer
+	}
+	return message.BridgeDown
 }
 
 // nobody names who should consume: the durable subscription, "" for a queue.
@@ -209,7 +220,7 @@ func (e *explainer) look(c *queue.Copy) {
 		return
 	}
 	if len(e.d.queue.Slots()) == 0 {
-		e.add(message.NoConsumer, e.nobody(), c)
+		e.add(e.unserved(), e.nobody(), c)
 		return
 	}
 	e.d.queue.Refusals(c, func(s *queue.Slot, v message.Verdict) {

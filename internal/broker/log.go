@@ -35,6 +35,7 @@ type logPut struct {
 func (b *Broker) retain(d *destination, m *message.Message, a *arrival,
 	add func(*destination, *message.Message, uint64) *queue.Copy) {
 	var log *logPut
+	var carriers map[message.BrokerID]*subscription
 	seq := uint64(0)
 	for _, h := range d.shares {
 		s := h.sub
@@ -42,7 +43,16 @@ func (b *Broker) retain(d *destination, m *message.Message, a *arrival,
 			s.dest.reasons[why]++
 			continue
 		}
-		if s.active == nil && (!m.Persistent || !b.opt.Persistent) && s.dest.usage.Full() {
+		if peer := s.terms.Peer; peer != "" {
+			if carriers == nil {
+				carriers = b.carriers(d, m)
+			}
+			if carriers[peer] != s {
+				s.dest.reasons[message.DuplicateMessage]++
+				continue
+			}
+		}
+		if !s.inUse() && (!m.Persistent || !b.opt.Persistent) && s.dest.usage.Full() {
 			b.drop(s.dest, message.MemoryFull, m) // nobody may ever come for it
 			continue
 		}

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"strings"
 	"time"
 
 	"hopwire/internal/message"
@@ -38,6 +39,7 @@ func (c *Connection) open(info *message.ConnectionInfo) {
 	if c.network && c.b.opt.PeerSeen != nil {
 		c.b.opt.PeerSeen(c.peer.ID)
 	}
+	c.syncDurables()
 	if c.mirror != nil && c.duplex != nil {
 		c.duplex(c.mirror)
 	}
@@ -190,6 +192,7 @@ func (c *Connection) introduce(info *message.BrokerInfo) error {
 	c.network = true
 	c.peer = network.Peer{ID: info.ID, Name: info.Name, Hopwire: c.remote.HopwireLevel > 0}
 	c.peer.Prefetch, c.peer.PerConsumer = windowsOf(info.NetworkProperties)
+	c.peer.Forces = strings.Contains(info.NetworkProperties, "forceDurable")
 	c.connector = connectorOf(info.NetworkProperties)
 	if info.Duplex {
 		c.mirror = info

@@ -182,3 +182,31 @@ func (b *Broker) endMirror(d *destination) error {
 	}
 	return b.removeTemp(d)
 }
+
+// Temp implements bridge.Local.
+func (b *Broker) Temp(from network.Peer, info *message.DestinationInfo) error {
+	peer := from.ID
+	if !info.Destination.IsTemp() {
+		return message.Errorf(message.InvalidDestination, "%s is no temporary destination",
+			info.Destination)
+	}
+	d := b.find(info.Destination)
+	if info.Op == message.RemoveDestination {
+		if d != nil && d.ownerPeer == peer {
+			return b.endMirror(d)
+		}
+		b.giveUpReplies(info.Destination)
+		return nil
+	}
+	if d == nil || d.ownerPeer != peer {
+		if err := b.networks.rightsOf(b, from.As, peer).allow(making, info.Destination); err != nil {
+			return err
+		}
+	}
+	path := info.BrokerPath
+	if len(path) == 0 || path[len(path)-1] != peer {
+		path = message.AppendPath(path, peer)
+	}
+	b.mirror(info.Destination, path)
+	return nil
+}

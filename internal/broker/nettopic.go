@@ -164,5 +164,8 @@ func (n *netSub) replay() {
 	b.existing(tell)
 	if n.sub.Hopwire {
 		b.absent(tell)
+		if m := b.allTold(n.members); m != nil {
+			n.publishAdvisory(m)
+		}
 	}
 }

@@ -26,12 +26,14 @@ type networks struct {
 
 	mirrored map[message.BrokerID]*mirrored
 	actors   map[actor]*rights
+	carriers map[message.BrokerID]*subscription // what Broker.carriers gave last
 }
 
 func (n *networks) init() {
 	n.netIndex = newNetIndex()
 	n.loads = map[*destination][]func(){}
 	n.pages = map[message.BrokerID]pageEnd{}
+	n.carriers = map[message.BrokerID]*subscription{}
 	n.actors = map[actor]*rights{}
 	n.names = map[message.BrokerID]string{}
 	n.came = map[message.ConnectionID]time.Duration{}
@@ -58,7 +60,8 @@ type netSub struct {
 	sub     *network.Subscription
 	members []message.Destination
 	rights  *rights
-	number  uint64 // of its making
+	number  uint64        // of its making
+	proxy   *subscription // that it forwards; nil for most
 
 	slots    []consumerSlot
 	topics   []*destination
@@ -86,6 +89,11 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 		return err
 	}
 	n.backlog.mayBeSpooled(n.members)
+	if s.Proxy != nil {
+		if err := n.takeProxy(); err != nil {
+			return err
+		}
+	}
 	b.networks.enter(n)
 	for _, m := range n.members {
 		switch {
@@ -186,9 +194,14 @@ func (b *Broker) SetSelectors(id message.ConsumerID, s network.Selectors) {
 		return
 	}
 	n.sub.Selectors = s
+	b.adviseAnew(n)
+}
+
+// adviseAnew tells the bridges of Hopwire peers of a network subscription that has changed.
+func (b *Broker) adviseAnew(n *netSub) {
 	if !n.sub.Info.Destination.IsAdvisory() && b.heard() {
 		b.adviseTo(true, "Consumer."+family(n.sub.Info.Destination), n.sub.Info,
-			append(b.consumerCountProperty(n.sub.Info.Destination), s.Properties()...))
+			append(b.consumerCountProperty(n.sub.Info.Destination), n.sub.Selectors.Properties()...))
 	}
 }
 
@@ -208,6 +221,9 @@ func (b *Broker) Unsubscribe(id message.ConsumerID) {
 	for _, d := range n.topics {
 		d.stir()
 		drop(&d.nets, n)
+	}
+	if n.proxy != nil {
+		n.proxy.left()
 	}
 	n.loseTopics()
 	n.slots, n.topics = nil, nil
@@ -236,7 +252,10 @@ func (n *netSub) orphan(d *destination) {
 	drop(&n.topics, d)
 }
 
-func (n *netSub) room() bool { return n.inFlight < int(n.sub.Info.PrefetchSize) && !n.full }
+func (n *netSub) room() bool {
+	return n.inFlight < int(n.sub.Info.PrefetchSize) && !n.full &&
+		(n.proxy == nil || n.proxy.unsynced < unsyncedMost)
+}
 
 // open reports whether a topic message may go out now.
 func (n *netSub) open() bool {
@@ -255,6 +274,12 @@ func (n *netSub) Gate(now time.Duration) message.Verdict {
 
 // Verdict implements queue.Subscriber.
 func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
+	if n.proxy != nil {
+		if v := n.keptVerdict(c, now); v.Outcome == message.Refuse {
+			return v
+		}
+		return message.Verdict{} // Take ends what is discarded
+	}
 	var d *destination
 	if len(n.slots) == 1 {
 		d = n.slots[0].dest
@@ -275,6 +300,10 @@ func (n *netSub) verdict(d *destination, m *message.Message, redelivery int32,
 func (n *netSub) Take(c *queue.Copy) bool {
 	n.b.see(n.sub.Peer)
 	c.Owner = n
+	if n.proxy != nil {
+		n.takeKept(c)
+		return n.room()
+	}
 	d := n.b.find(c.Message.Destination)
 	n.carries()
 	d.counts.Dispatched++
@@ -312,6 +341,10 @@ func (b *Broker) Settle(id message.ConsumerID, refs []message.CopyRef, how netwo
 	}
 	n.settled = b.beat
 	for _, r := range refs {
+		if n.proxy != nil {
+			n.settleKept(r, how)
+			continue
+		}
 		if r.Destination.IsTopic() {
 			n.settleTopic(r.Destination, how)
 			continue
@@ -375,7 +408,7 @@ func (b *Broker) settleForward(n *netSub, d *destination, c *queue.Copy, how net
 // receipts are read for it first.
 func (b *Broker) forwarded(d *destination, c *queue.Copy, to message.BrokerID) {
 	m := c.Message
-	if len(m.BrokerPath) == 0 {
+	if len(m.BrokerPath) == 0 || d.sub != nil {
 		return
 	}
 	remember := func() {
@@ -390,34 +423,6 @@ func (b *Broker) forwarded(d *destination, c *queue.Copy, to message.BrokerID) {
 	if !d.loads.reading {
 		b.haveReceipts(d, func() {})
 	}
-}
-
-// Temp implements bridge.Local.
-func (b *Broker) Temp(from network.Peer, info *message.DestinationInfo) error {
-	peer := from.ID
-	if !info.Destination.IsTemp() {
-		return message.Errorf(message.InvalidDestination, "%s is no temporary destination",
-			info.Destination)
-	}
-	d := b.find(info.Destination)
-	if info.Op == message.RemoveDestination {
-		if d != nil && d.ownerPeer == peer {
-			return b.endMirror(d)
-		}
-		b.giveUpReplies(info.Destination)
-		return nil
-	}
-	if d == nil || d.ownerPeer != peer {
-		if err := b.networks.rightsOf(b, from.As, peer).allow(making, info.Destination); err != nil {
-			return err
-		}
-	}
-	path := info.BrokerPath
-	if len(path) == 0 || path[len(path)-1] != peer {
-		path = message.AppendPath(path, peer)
-	}
-	b.mirror(info.Destination, path)
-	return nil
 }
 
 // Advise implements bridge.Local.

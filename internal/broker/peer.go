@@ -49,6 +49,7 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	if known := b.knownOfPeer(d, a); known != audit.Unknown {
 		if !b.offerAgain(d, a) {
 			b.duplicate(d, a)
+			b.buryDuplicate(d, a.m)
 		}
 		if known == audit.Durable && b.receiptTells(d, a) {
 			a.answer(nil)
@@ -58,11 +59,8 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 		return finished
 	}
 	peer := a.peer.ID
-	if !a.m.Persistent || !b.opt.Persistent || !d.stores() {
+	if !b.isStored(d, a.m) {
 		d.receipts.Remember(peer, a.key)
-		if d.name.IsTopic() {
-			d.receipts.LetIn(a.key, b.sequence+1)
-		}
 	} else {
 		n := d.receipts.Claim(peer, a.key)
 		b.journal.add(store.Op{Kind: store.PutReceipt, Dest: d.id, Peer: peer,
@@ -74,6 +72,10 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 			a.keyed = false
 			a.settle()
 		})
+	}
+	if d.name.IsTopic() {
+		d.receipts.LetIn(a.key, b.sequence+1)
+		b.raiseForDetours(d, a)
 	}
 	if below, ok := d.receipts.Prune(peer); ok {
 		b.dropReceipts(d, peer, below)

@@ -62,6 +62,27 @@ func receiptLimit(d *destination, peer *network.Peer) int {
 	return min(receiptsMost, max(receiptsKept, 2*min(peer.Prefetch, prefetchMost)*windows))
 }
 
+// raiseForDetours has more receipts kept of a topic with durable subscriptions where there may be
+// several routes: a proxy on one that is cut brings later all that came by another meanwhile. Such
+// topics and the peers share receiptsMost.
+func (b *Broker) raiseForDetours(d *destination, a *arrival) {
+	if len(d.shares) == 0 || !a.m.Persistent {
+		return
+	}
+	peers := len(b.networks.seen)
+	if b.networks.seen[nobody] != nil {
+		peers--
+	}
+	if peers < 2 && len(a.m.BrokerPath) < 2 {
+		return
+	}
+	topics := len(b.durables.naming)
+	if len(b.durables.patterns) > 0 {
+		topics = len(b.topics)
+	}
+	d.receipts.Raise(a.peer.ID, receiptsMost/(topics*max(2, peers)))
+}
+
 // readReceipts reads the receipts of a destination, until it can.
 func (b *Broker) readReceipts(d *destination) {
 	b.journal.whenHandedOver(func() {
@@ -143,7 +164,7 @@ func (r *restoring) step() bool {
 }
 
 func (b *Broker) dropReceipts(d *destination, peer message.BrokerID, below uint64) {
-	if b.opt.Persistent && d.stores() {
+	if b.opt.Persistent && !d.name.IsTemp() {
 		b.journal.add(store.Op{Kind: store.DropReceipts, Dest: d.id, Peer: peer,
 			Receipt: store.Receipt{N: below}})
 	}

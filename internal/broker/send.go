@@ -246,6 +246,7 @@ func (b *Broker) testReceipt(a *arrival) outcome {
 	}
 	if b.knownOfClient(d, a, b.seen(d, a)) {
 		b.duplicate(d, a)
+		b.buryDuplicate(d, a.m)
 		// The first copy may not be durable yet.
 		b.journal.whenDurableOf(b.keepersOf(a.wire), func() { a.answer(nil) })
 		return finished

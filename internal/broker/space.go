@@ -35,8 +35,8 @@ func (b *Broker) isStored(d *destination, m *message.Message) bool {
 }
 
 // receiptTells reports whether the receipt of an arrival is durable when what came with it is: one
-// in memory, as a topic has, tells nothing of what durable subscriptions and other members of a
-// composite have in the store.
+// in memory, as a topic may have, tells nothing of what durable subscriptions and other members of
+// a composite have in the store.
 func (b *Broker) receiptTells(d *destination, a *arrival) bool {
 	if d.stores() {
 		return true

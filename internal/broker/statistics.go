@@ -131,7 +131,7 @@ func (b *Broker) brokerStatistics() []message.Property {
 	var size, bytes, inflight, producers, consumers, cached int64
 	for d := range b.named() {
 		producers += int64(d.producerCount)
-		consumers += int64(len(d.consumers) + len(d.nets))
+		consumers += int64(len(d.consumers) + d.bridges())
 		bytes += d.counts.Bytes
 		if d.queue != nil {
 			size += d.queue.Len()
@@ -209,7 +209,7 @@ func (b *Broker) destinationStatistics(d *destination) []message.Property {
 		{Name: "memoryPercentUsage", Value: int32(d.usage.Percent())},
 		{Name: "memoryUsage", Value: d.usage.Used()},
 		{Name: "memoryLimit", Value: limit},
-		{Name: "consumerCount", Value: int64(len(d.consumers) + len(d.nets))},
+		{Name: "consumerCount", Value: int64(len(d.consumers) + d.bridges())},
 		{Name: "producerCount", Value: int64(d.producerCount)},
 	}
 	return append(m, noTimes...)

@@ -48,6 +48,7 @@ type SubscriptionStatus struct {
 	Selector    string
 	NoLocal     bool
 	Consumer    string        // the address of its consumer; "" when it is away
+	Peer        string        // of a proxy: the name of the broker that it keeps messages for
 	Since       time.Duration // since when the consumer is there, or away; ago
 	Size        int64         // messages: waiting and in flight
 	InFlight    int
@@ -101,19 +102,15 @@ func (b *Broker) Status() Status {
 }
 
 func (s *subscription) status() SubscriptionStatus {
-	out := SubscriptionStatus{ClientID: s.key.clientID, Name: s.key.name,
+	return SubscriptionStatus{ClientID: s.key.clientID, Name: s.key.name,
 		Destination: s.dest.name, Selector: s.text, NoLocal: s.noLocal,
 		Since: s.b.env.Mono() - s.since, Size: s.dest.queue.Len(),
 		InFlight: s.dest.queue.OutCount(), Counts: s.dest.counts,
-		Reasons: copyReasons(s.dest.reasons)}
-	if s.active != nil {
-		out.Consumer = s.active.conn.remote.Address
-	}
-	return out
+		Reasons: copyReasons(s.dest.reasons), Consumer: s.user(), Peer: s.terms.PeerName}
 }
 
 func (d *destination) status() DestinationStatus {
-	s := DestinationStatus{Name: d.name, Consumers: len(d.consumers), Networks: len(d.nets),
+	s := DestinationStatus{Name: d.name, Consumers: len(d.consumers), Networks: d.bridges(),
 		Producers: d.producerCount, Parked: d.parkedCount() + d.loads.sends + d.pieces,
 		Counts:  d.counts,
 		Reasons: copyReasons(d.reasons)}

@@ -14,8 +14,12 @@ func (b *Broker) publish(d *destination, m *message.Message) {
 			taken = s.publish(d, d.name, m) || taken
 		}
 	}
-	for _, n := range d.nets {
-		n.publish(d, m)
+	if len(d.shares) > 0 && len(d.nets) > 0 {
+		b.publishBeside(d, m)
+	} else {
+		for _, n := range d.nets {
+			n.publish(d, m)
+		}
 	}
 	b.tellDelivered(d, m, taken)
 }

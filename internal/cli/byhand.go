@@ -107,33 +107,66 @@ func dropped(r *manage.Removed) string {
 	return text
 }
 
-// removeDurableCommand is hopwire remove-durable.
-type removeDurableCommand struct {
+// oneDurable names a durable subscription.
+type oneDurable struct {
 	brokerFlag
-	forceFlag
 	ClientID string `arg:"" name:"clientID" help:"The client id of the subscriber."`
 	Name     string `arg:"" name:"name" help:"The name of its subscription."`
 }
 
-// Run ends a durable subscription.
-func (c *removeDurableCommand) Run(ctx context.Context, s *streams) error {
+func (c *oneDurable) what() string { return "durable subscription " + c.Name + " of " + c.ClientID }
+
+// find gives the brokers that have it, and a text that names them.
+func (c *oneDurable) find(ctx context.Context) ([]*asked, string, error) {
 	if c.ClientID == "" || c.Name == "" {
-		return usageError{"the client id or the name is empty; hopwire status lists both as NAME of ID"}
+		return nil, "", usageError{
+			"the client id or the name is empty; hopwire status lists both as NAME of ID"}
 	}
-	key := c.Name + " of " + c.ClientID
-	them, text, err := c.having(ctx, "durable subscription "+key, subscriptionsOf,
-		func(st *manage.Status) string {
-			for i := range st.Subscriptions {
-				if x := &st.Subscriptions[i]; x.Name == c.Name && x.ClientID == c.ClientID {
-					return fmt.Sprintf("%s, %s", x.Destination, plural.Of(x.Size, "message"))
-				}
+	return c.having(ctx, c.what(), subscriptionsOf, func(st *manage.Status) string {
+		for i := range st.Subscriptions {
+			if x := &st.Subscriptions[i]; x.Name == c.Name && x.ClientID == c.ClientID {
+				return fmt.Sprintf("%s, %s", x.Destination, plural.Of(x.Size, "message"))
 			}
-			return ""
-		})
+		}
+		return ""
+	})
+}
+
+// adoptDurableCommand is hopwire adopt-durable.
+type adoptDurableCommand struct {
+	oneDurable
+	Peer string `placeholder:"NAME" help:"The broker that it is for, if that has another name now."`
+}
+
+// Run gives an orphan to a bridge.
+func (c *adoptDurableCommand) Run(ctx context.Context, s *streams) error {
+	them, _, err := c.find(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.sure(ctx, s, "end durable subscription "+key+" of "+text); err != nil {
+	return doEach(ctx, s, them, func(ctx context.Context, a *asked) (string, error) {
+		x, err := a.AdoptDurable(ctx, c.ClientID, c.Name, c.Peer)
+		if err != nil {
+			return "", err
+		}
+		return fmt.Sprintf("connector %s forwards %s to %s; then %s ends", x.Connector,
+			plural.Of(x.Size, "message"), x.Peer, c.what()), nil
+	})
+}
+
+// removeDurableCommand is hopwire remove-durable.
+type removeDurableCommand struct {
+	oneDurable
+	forceFlag
+}
+
+// Run ends a durable subscription.
+func (c *removeDurableCommand) Run(ctx context.Context, s *streams) error {
+	them, text, err := c.find(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.sure(ctx, s, "end "+c.what()+" of "+text); err != nil {
 		return err
 	}
 	return doEach(ctx, s, them, func(ctx context.Context, a *asked) (string, error) {
@@ -141,7 +174,7 @@ func (c *removeDurableCommand) Run(ctx context.Context, s *streams) error {
 		if err != nil {
 			return "", err
 		}
-		return "durable subscription " + key + " is removed" + dropped(r), nil
+		return c.what() + " is removed" + dropped(r), nil
 	})
 }
 

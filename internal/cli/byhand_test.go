@@ -1,16 +1,20 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"hopwire/client"
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 func TestAQueueIsPurgedAndDeletedByHand(t *testing.T) {
@@ -181,4 +185,41 @@ func TestSomebodyAtATerminalIsAsked(t *testing.T) {
 	if isSeen(null) || isSeen(strings.NewReader("")) {
 		t.Error("nobody sits before what is no terminal")
 	}
+}
+
+func TestN029AnOrphanIsListedAndAdoptedByHand(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,
+		Connectors: []broker.Connector{{Name: "old", URI: broker.Static(b)}}})
+	shows := func(text string) {
+		t.Helper()
+		wait.For(t, time.Minute, text, func() (string, bool) {
+			var out strings.Builder
+			Main([]string{"status"}, nil, &out, &out)
+			return out.String(), strings.Contains(out.String(), text)
+		})
+	}
+	expect(t, exitDone, `received 0`, "consumer", "--brokerUrl="+b.URL(), "topic://T", "--durable",
+		"--clientId", "me", "--wait", "10ms")
+	shows("0 messages; forwarded to b")
+	b.Stop()
+	expect(t, exitDone, `sent 5`, "producer", "--brokerUrl="+a.URL(), "--messageCount=5", "topic://T")
+	adopt := []string{"adopt-durable", "old_b_inbound_a", "NC-DS_a_T"}
+	expect(t, exitFailed, `is no orphan`, adopt...)
+	a.Kill9()
+	file := filepath.Join(a.Dir(), "activemq.xml")
+	xml, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file, bytes.Replace(xml, []byte(`"old"`), []byte(`"new"`), 1), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.Restart()
+	a.Restart()
+	shows("5 messages; ORPHANED: there is no connector old any more")
+	shows("0 messages; forwarded to b")
+	expect(t, exitDone, `^broker a: connector new forwards 5 messages to b;`, adopt...)
+	shows("of me on topic://T: 5 messages")
 }

@@ -44,6 +44,7 @@ type grammar struct {
 	Purge         purgeCommand         `cmd:"" help:"Drop what waits in a queue."`
 	Delete        deleteCommand        `cmd:"" help:"Delete a queue or topic that nobody uses."`
 	RemoveDurable removeDurableCommand `cmd:"" help:"End a durable subscription."`
+	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward what a former bridge has kept."`
 
 	Repair repairCommand `cmd:"" help:"Rebuild a stopped broker's store from what can be read."`
 
@@ -186,6 +187,7 @@ var tooMuch = regexp.MustCompile(`^unexpected argument (.*)$`)
 var asking = map[string]string{
 	"status": "no argument", "transactions": "no argument", "explain": "one destination",
 	"purge": "one destination", "delete": "one destination",
+	"adopt-durable":  "a client id and a name",
 	"remove-durable": "a client id and a name",
 }
 

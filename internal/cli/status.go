@@ -324,9 +324,15 @@ func subscription(s *manage.Subscription) string {
 	if s.InFlight > 0 {
 		text += fmt.Sprintf(", %d in flight", s.InFlight)
 	}
-	if s.Consumer != "" {
+	switch {
+	case s.Orphaned != "":
+		text += "; ORPHANED: " + s.Orphaned + " (hopwire adopt-durable, or remove-durable)"
+	case s.Peer != "":
+		text += "; " + mark(s.Consumer == "", "not ") + "forwarded to " + s.Peer + " for " +
+			age(s.SinceMs)
+	case s.Consumer != "":
 		text += "; consumer at " + s.Consumer + " for " + age(s.SinceMs)
-	} else {
+	default:
 		text += "; away for " + age(s.SinceMs)
 	}
 	if s.Selector != "" {

@@ -167,6 +167,8 @@ func (b *builder) network(n *bean) *Network {
 		Duplex:                           n.bool("duplex"),
 		StaticBridge:                     n.bool("staticBridge"),
 		DynamicOnly:                      n.bool("dynamicOnly"),
+		SyncDurableSubs:                  n.bool("syncDurableSubs"),
+		Durable:                          b.destinations(n, "durableDestinations"),
 		ConduitSubscriptions:             n.bool("conduitSubscriptions"),
 		ConduitNetworkQueueSubscriptions: n.bool("conduitNetworkQueueSubscriptions"),
 		Dynamic:                          b.destinations(n, "dynamicallyIncludedDestinations"),
@@ -250,10 +252,8 @@ func (b *builder) destinations(n *bean, property string) []NetworkDestination {
 			case err != nil:
 				b.problem(d.at("physicalName"), "forceDurable of %s: %q is neither true nor false",
 					dest.Destination, o.Value)
-			case durable:
-				b.notice(d.at("physicalName"), NotHonoured, "forceDurable of %s: bridges have no durable"+
-					" subscriptions; what is published while the bridge is down is not forwarded",
-					dest.Destination)
+			default:
+				dest.ForceDurable = durable
 			}
 		}
 		out = append(out, dest)

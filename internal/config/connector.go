@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/discovery"
@@ -44,6 +45,8 @@ type Network struct {
 	Duplex                           bool
 	StaticBridge                     bool
 	DynamicOnly                      bool
+	SyncDurableSubs                  bool
+	Durable                          []NetworkDestination // durableDestinations
 	ConduitSubscriptions             bool
 	ConduitNetworkQueueSubscriptions bool
 	Dynamic                          []NetworkDestination // dynamicallyIncludedDestinations
@@ -107,7 +110,18 @@ type BackOff struct {
 // NetworkDestination is a member of a connector's list.
 type NetworkDestination struct {
 	message.Destination
-	Options []Option // behind "?" in the name
+	Options      []Option // behind "?" in the name
+	ForceDurable bool
+}
+
+// Forced gives the included topics whose every demand is durable.
+func (n *Network) Forced() (out policy.List) {
+	for _, d := range slices.Concat(n.Dynamic, n.Static) {
+		if d.ForceDurable {
+			out = append(out, d.Split()...)
+		}
+	}
+	return out
 }
 
 // Patterns returns a list without options, for matching.

@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 
+	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
 )
 
@@ -52,4 +53,23 @@ func FromPurged(p broker.Purged) *Purged {
 // FromRemoved gives what the core tells of a removal its outer form.
 func FromRemoved(r broker.Removed) *Removed {
 	return &Removed{Dropped: r.Dropped, InDoubt: r.InDoubt, Remark: r.Remark}
+}
+
+// Adopted is who forwards an orphaned durable subscription of a bridge from now on.
+type Adopted struct {
+	Size      int64  `json:"size"` // messages that it keeps
+	Connector string `json:"connector"`
+	Peer      string `json:"peer"`
+}
+
+// MarkOrphans says of the subscriptions that are orphans why they are.
+func (s *Status) MarkOrphans(orphans []bridge.Orphan) {
+	why := map[[2]string]string{}
+	for i := range orphans {
+		why[[2]string{orphans[i].ClientID, orphans[i].Name}] = orphans[i].Why
+	}
+	for i := range s.Subscriptions {
+		x := &s.Subscriptions[i]
+		x.Orphaned = why[[2]string{x.ClientID, x.Name}]
+	}
 }

@@ -34,6 +34,8 @@ type Subject interface {
 	Remove(ctx context.Context, destination string) (*Removed, error)
 	// RemoveDurable ends a durable subscription whose consumer is away, durably.
 	RemoveDurable(ctx context.Context, clientID, name string) (*Removed, error)
+	// AdoptDurable has a bridge to a peer forward an orphan; "" is the peer that it was for.
+	AdoptDurable(ctx context.Context, clientID, name, peer string) (*Adopted, error)
 	// Stop begins a clean stop.
 	Stop()
 }
@@ -140,6 +142,8 @@ type Subscription struct {
 	NoLocal     bool              `json:"noLocal,omitempty"`
 	Consumer    string            `json:"consumer,omitempty"` // its address; "" when it is away
 	SinceMs     int64             `json:"sinceMs"`            // there, or away
+	Peer        string            `json:"peer,omitempty"`     // that a bridge keeps it for
+	Orphaned    string            `json:"orphaned,omitempty"` // why no bridge forwards it
 	Size        int64             `json:"size"`
 	InFlight    int               `json:"inFlight"`
 	Enqueued    int64             `json:"enqueued"`
@@ -317,7 +321,7 @@ func (s *Status) FromBroker(b broker.Status, others map[message.Reason]int64) {
 	}
 	for _, x := range b.Subscriptions {
 		s.Subscriptions = append(s.Subscriptions, Subscription{ClientID: x.ClientID, Name: x.Name,
-			Destination: x.Destination.String(), Selector: x.Selector, NoLocal: x.NoLocal,
+			Destination: x.Destination.String(), Selector: x.Selector, NoLocal: x.NoLocal, Peer: x.Peer,
 			Consumer: x.Consumer, SinceMs: x.Since.Milliseconds(), Size: x.Size,
 			InFlight: x.InFlight, Enqueued: x.Counts.Enqueued, Dequeued: x.Counts.Dequeued,
 			Reasons: reasons(x.Reasons)})

@@ -260,6 +260,8 @@ type BrokerInfo struct {
 	UploadURL         string
 	ConnectionID      int64
 	Peers             []*BrokerInfo
+	// Subscribers is what a duplex peer sent between this and its login; it is no part of the frame.
+	Subscribers *BrokerSubscriptionInfo
 }
 
 // BrokerSubscriptionInfo tells a peer the durable subscriptions (OpenWire 92, version 12).

@@ -52,7 +52,7 @@ const (
 	DiscoveryRefused     Reason = "DISCOVERY_REFUSED"
 	NoConsumer           Reason = "NO_CONSUMER"
 	InFlight             Reason = "IN_FLIGHT"
-	NotDurable           Reason = "NOT_DURABLE"
+	Orphaned             Reason = "ORPHANED"
 	NotEncodable         Reason = "NOT_ENCODABLE"
 	LoginRefused         Reason = "LOGIN_REFUSED"
 	LinkStolen           Reason = "LINK_STOLEN"

@@ -92,7 +92,7 @@ var reasonTexts = map[Reason]reasonText{
 	DuplicateMessage: {"here before", ""},
 	Poisoned:         {"given up by a consumer", ""},
 	DuplexMirror:     {"two bridges carry the same direction", ""},
-	NotDurable:       {"not durable at a peer", ""},
+	Orphaned:         {"kept for a bridge that is no more", "hopwire adopt-durable"},
 	LoginRefused:     {"a connection was refused", ""},
 	LinkStolen:       {"another connection of their client id ended theirs", ""},
 	AccessDenied: {

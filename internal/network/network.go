@@ -23,6 +23,8 @@ type Subscription struct {
 	Hopwire bool
 	// As is the user of the home broker whose rights bound what it gets; nil has them all.
 	As *message.Principal
+	// Proxy makes it the consumer of the proxy that Info names, on these terms; nil for others.
+	Proxy *Terms
 	// Static says that it is there by the configuration, and not for consumers.
 	Static bool
 	// Ahead takes persistent copies before they are durable (forwardAhead).
@@ -170,6 +172,8 @@ type Peer struct {
 	Prefetch int
 	// PerConsumer says that it may have so many on their way for each consumer of ours.
 	PerConsumer bool
+	// Forces says that it has proxies for consumers that are not durable, too (forceDurable).
+	Forces bool
 	// As is the user of the receiving broker whose rights bound what it may send; nil has them all.
 	As *message.Principal
 }

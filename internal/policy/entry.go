@@ -36,8 +36,8 @@ type Entry struct {
 	MaxQueueAuditDepth int
 	// MaxAuditDepth is the same for topic subscriptions; default 10000, 2048 without entry.
 	MaxAuditDepth int
-	// SendDuplicateFromStoreToDLQ dead-letters duplicates found when paging from the store instead
-	// of dropping them; default false, live.
+	// SendDuplicateFromStoreToDLQ makes a dead letter of what comes to a queue a second time, which
+	// is only counted otherwise. Default false.
 	SendDuplicateFromStoreToDLQ bool
 	// PersistJMSRedelivered makes what clients may have had before a kill come as redelivered;
 	// default false, and done in any case.

@@ -127,6 +127,8 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 		o.URIs = append(o.URIs, p.URI.Text())
 	}
 	o.Duplex, o.StaticBridge, o.DynamicOnly = n.Duplex, n.StaticBridge, n.DynamicOnly
+	o.SyncDurableSubs, o.ForceDurable = n.SyncDurableSubs, n.Forced()
+	o.DurableDestinations = config.Patterns(n.Durable)
 	o.ConduitSubscriptions = n.ConduitSubscriptions
 	o.ConduitNetworkQueueSubscriptions = n.ConduitNetworkQueueSubscriptions
 	o.DynamicallyIncluded = destinations(n.Dynamic)

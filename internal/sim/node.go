@@ -213,6 +213,9 @@ func (n *Node) Start() {
 	options := n.options
 	options.NextDest, options.NextSequence, options.DoubtPatience = next, sequence, patience
 	options.PeersSeen, options.Observe = seen, l.observe
+	if options.ProxyTerms, err = broker.ProxyTerms(n.disk.store, headers); err != nil {
+		panic(err)
+	}
 	options.Authenticator = n
 	options.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return l.home.EndOthers(from, links)

@@ -199,7 +199,7 @@ func (s *session) duplex(info *message.BrokerInfo) {
 func (s *session) receive(cmd message.Command) {
 	if s.acceptor != nil {
 		switch c := cmd.(type) {
-		case *message.Response:
+		case *message.Response, *message.BrokerSubscriptionInfo:
 			s.acceptor.Receive(c)
 			return
 		case *message.Message:

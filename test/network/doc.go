@@ -75,6 +75,14 @@
 //	promises        from here on checkers watch: nothing stuck, lost, twice or in circles
 //	settle [at=b]   ends faults and consumers, has everything consumed, and prints the verdict
 //
+// Durable subscriptions:
+//
+//	unsubscribe b as CB1 durable=name
+//	durables a [memory]   those of a broker, and its orphans
+//	proxies [topic://T]   how many each broker has for its bridges
+//	unlink a              it starts without its connectors from now on; link gives it others
+//	adopt a CLIENT NAME [peer=b] · drop a CLIENT NAME   as hopwire adopt-durable and remove-durable
+//
 // Time and questions:
 //
 //	run 3s

@@ -258,6 +258,13 @@ func (c *Client) Remove(ctx context.Context, destination string) (*manage.Remove
 	return call[manage.Removed](ctx, c, http.MethodPost, "/remove?"+q.Encode())
 }
 
+// AdoptDurable has a bridge forward an orphaned durable subscription.
+func (c *Client) AdoptDurable(ctx context.Context, clientID, name, peer string,
+) (*manage.Adopted, error) {
+	q := url.Values{"client": {clientID}, "name": {name}, "peer": {peer}}
+	return call[manage.Adopted](ctx, c, http.MethodPost, "/adopt-durable?"+q.Encode())
+}
+
 // RemoveDurable ends a durable subscription whose consumer is away.
 func (c *Client) RemoveDurable(ctx context.Context, clientID, name string,
 ) (*manage.Removed, error) {

@@ -60,6 +60,10 @@ func (s *subject) Remove(_ context.Context, d string) (*manage.Removed, error) {
 	return &manage.Removed{Dropped: 8}, nil
 }
 
+func (s *subject) AdoptDurable(_ context.Context, _, _, peer string) (*manage.Adopted, error) {
+	return &manage.Adopted{Peer: peer}, nil
+}
+
 func (s *subject) RemoveDurable(_ context.Context, client, name string) (*manage.Removed, error) {
 	return &manage.Removed{Remark: client + " " + name}, nil
 }
@@ -320,6 +324,9 @@ func TestWhatIsDoneByHandIsAskedAndAnswered(t *testing.T) {
 	}
 	if _, err := c.Remove(t.Context(), "q"); message.KindOf(err) != message.IllegalState {
 		t.Error(err)
+	}
+	if a, err := c.AdoptDurable(t.Context(), "c", "s", "p&1"); err != nil || a.Peer != "p&1" {
+		t.Errorf("adopt: %+v, %v", a, err)
 	}
 	if r, err := c.RemoveDurable(t.Context(), "c=1", "s&2"); err != nil || r.Remark != "c=1 s&2" {
 		t.Errorf("removed %+v, %v", r, err)

@@ -117,6 +117,11 @@ func handler(subject manage.Subject) http.Handler {
 		x, err := subject.Remove(r.Context(), r.URL.Query().Get("destination"))
 		reply(w, x, err)
 	})
+	mux.HandleFunc("POST /adopt-durable", func(w http.ResponseWriter, r *http.Request) {
+		q := r.URL.Query()
+		x, err := subject.AdoptDurable(r.Context(), q.Get("client"), q.Get("name"), q.Get("peer"))
+		reply(w, x, err)
+	})
 	mux.HandleFunc("POST /remove-durable", func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		x, err := subject.RemoveDurable(r.Context(), q.Get("client"), q.Get("name"))

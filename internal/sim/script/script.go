@@ -20,6 +20,7 @@ import (
 // verbs are the words of the language, by the alphabet.
 var verbs = map[string]func(*Script, line) error{
 	"ack":         (*Script).ack,
+	"adopt":       (*Script).orphan,
 	"ask":         (*Script).ask,
 	"broker":      (*Script).broker,
 	"browse":      (*Script).browse,
@@ -31,6 +32,8 @@ var verbs = map[string]func(*Script, line) error{
 	"crash":       (*Script).crash,
 	"cut":         (*Script).cut,
 	"disk":        (*Script).disk,
+	"drop":        (*Script).orphan,
+	"durables":    (*Script).durables,
 	"explain":     (*Script).explain,
 	"got":         (*Script).got,
 	"grant":       (*Script).grant,
@@ -44,6 +47,7 @@ var verbs = map[string]func(*Script, line) error{
 	"mute":        (*Script).mute,
 	"ordered":     (*Script).ordered,
 	"promises":    (*Script).promises,
+	"proxies":     (*Script).proxies,
 	"rate":        (*Script).rate,
 	"redelivered": (*Script).redelivered,
 	"reset":       (*Script).reset,
@@ -58,7 +62,9 @@ var verbs = map[string]func(*Script, line) error{
 	"stop":        (*Script).stop,
 	"sub":         (*Script).sub,
 	"unique":      (*Script).unique,
+	"unlink":      (*Script).unlink,
 	"unlock":      (*Script).unlock,
+	"unsubscribe": (*Script).unsubscribe,
 	"world":       (*Script).world,
 }
 

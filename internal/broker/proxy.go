@@ -1,0 +1,265 @@
+package broker
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"time"
+
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+	"hopwire/internal/store"
+)
+
+// A proxy is a durable subscription whose consumer is a bridge. Its copies are for one peer alone,
+// so none is ever in doubt: what was not answered is sent again, and the peer's receipts know it.
+
+// After a crash a proxy sends again its window, and what was answered and is in the store still.
+// The peer's receipts must reach that far (receiptsKept), so the latter is bounded by unsyncedMost;
+// it is counted off in steps.
+const (
+	unsyncedStep = 256
+	unsyncedMost = 3 * unsyncedStep
+)
+
+// proxy is what a durable subscription has beside when it is a bridge's.
+type proxy struct {
+	terms    network.Terms
+	link     *netSub // nil while there is none
+	unsynced int     // copies that the peer took and whose end may not be durable
+}
+
+// metaProxy is the name under which the store keeps the terms of a proxy, as JSON.
+func metaProxy(id store.DestID) string { return "proxy." + strconv.FormatUint(uint64(id), 10) }
+
+func isProxy(h *store.Header) bool {
+	return h.Subscription != nil && network.DurableKey{Name: h.Subscription.Name}.IsProxy()
+}
+
+// ProxyTerms reads from a store what Options.ProxyTerms wants.
+func ProxyTerms(st interface {
+	Meta(name string) ([]byte, error)
+}, headers []store.Header) (map[store.DestID]network.Terms, error) {
+	all := map[store.DestID]network.Terms{}
+	for i := range headers {
+		if !isProxy(&headers[i]) {
+			continue
+		}
+		id := headers[i].ID
+		text, err := st.Meta(metaProxy(id))
+		if err != nil {
+			return nil, err
+		}
+		// Without terms a proxy keeps everything, until its next link gives it new ones.
+		if t := (network.Terms{}); json.Unmarshal(text, &t) == nil {
+			all[id] = t
+		}
+	}
+	return all, nil
+}
+
+func (s *subscription) durableKey() network.DurableKey {
+	return network.DurableKey{ClientID: s.key.clientID, Name: s.key.name}
+}
+
+func (s *subscription) asProxy() network.Proxy {
+	return network.Proxy{DurableKey: s.durableKey(), Terms: s.terms, Topic: s.dest.name,
+		Size: s.dest.queue.Len(), Linked: s.link != nil}
+}
+
+// Proxies implements bridge.Durables.
+func (b *Broker) Proxies() (all []network.Proxy) {
+	for _, s := range b.durables.list {
+		if s.durableKey().IsProxy() {
+			all = append(all, s.asProxy())
+		}
+	}
+	return all
+}
+
+// Proxy implements bridge.Durables.
+func (b *Broker) Proxy(k network.DurableKey) (network.Proxy, bool) {
+	if s := b.subscriptions[subscriptionKey{k.ClientID, k.Name}]; s != nil {
+		return s.asProxy(), true
+	}
+	return network.Proxy{}, false
+}
+
+// SetTerms implements bridge.Durables.
+func (b *Broker) SetTerms(k network.DurableKey, t network.Terms) {
+	s := b.subscriptions[subscriptionKey{k.ClientID, k.Name}]
+	if s == nil {
+		return
+	}
+	moved := !slices.Equal(s.terms.Path, t.Path)
+	s.setTerms(&t)
+	if n := s.link; n != nil && moved {
+		info := *n.sub.Info // advisories on their way have the old one
+		info.BrokerPath, info.NetworkConsumerPath = message.AppendPath(t.Path, t.Peer), nil
+		n.sub.Info = &info
+		b.adviseAnew(n)
+	}
+}
+
+func (s *subscription) setTerms(t *network.Terms) {
+	was, _ := json.Marshal(&s.terms) // texts and numbers: it cannot fail
+	text, _ := json.Marshal(t)
+	if s.terms = *t; !slices.Equal(was, text) {
+		s.b.journal.add(store.Op{Kind: store.PutMeta, Name: metaProxy(s.dest.id), Value: text})
+	}
+}
+
+// EndProxy implements bridge.Durables.
+func (b *Broker) EndProxy(k network.DurableKey, why string) {
+	if s := b.subscriptions[subscriptionKey{k.ClientID, k.Name}]; s != nil && !s.inUse() {
+		s.remove(message.Unsubscribed, "is removed: "+why)
+		b.adviseUnsubscribed(s)
+		b.relieve()
+	}
+}
+
+// takeProxy makes the network subscription the consumer of its proxy, which is made if need be.
+func (n *netSub) takeProxy() error {
+	b, info := n.b, n.sub.Info
+	key := subscriptionKey{info.ClientID, info.SubscriptionName}
+	s := b.subscriptions[key]
+	switch {
+	case s == nil:
+		if !info.Destination.IsPattern() {
+			b.destination(info.Destination)
+		}
+		s = b.newSubscription(key, info.Destination, store.Subscription{}, b.nextDest)
+		b.nextDest++
+		b.journal.touch(s.dest)
+		if info.Retroactive || s.dest.policy.AlwaysRetroactive {
+			s.recall(false)
+		}
+	case s.inUse():
+		return s.mayBeTaken()
+	case s.dest.name != info.Destination:
+		return message.Errorf(message.IllegalState, "durable subscription %s is of %s; hopwire"+
+			" remove-durable makes way for the bridge's", s, s.dest.name)
+	}
+	s.setTerms(n.sub.Proxy)
+	s.link, s.reader, s.since = n, n.rights, b.env.Mono()
+	n.proxy, n.members = s, nil // topics reach it through the proxy alone
+	slot := s.dest.queue.Attach(n, queue.Traits{Network: true, Ahead: n.sub.Ahead})
+	n.slots = append(n.slots, consumerSlot{s.dest, slot})
+	return nil
+}
+
+// bars tells why a message is not for the peer of a proxy, "" when it is.
+func (p *proxy) bars(m *message.Message) message.Reason {
+	switch t := &p.terms; {
+	case t.Closed:
+		return message.NoDemand
+	case message.Visited(m.BrokerPath, t.Peer):
+		return message.AlreadyVisited
+	case t.MessageTTL > -1 && message.Brokers(m.BrokerPath) >= int(t.MessageTTL):
+		return message.TTLMessage
+	}
+	for _, name := range p.terms.Excluded {
+		if policy.Matches(message.Destination{Kind: message.Topic, Name: name}, m.Destination) {
+			return message.Excluded
+		}
+	}
+	return ""
+}
+
+// carriers finds for each peer the one proxy that keeps a topic's message for it: the peer gives
+// what comes to all its subscribers. Of one bridge that is the oldest, so that the order holds; of
+// several bridges one that is linked, else the youngest. The result holds until the next call.
+func (b *Broker) carriers(d *destination, m *message.Message) map[message.BrokerID]*subscription {
+	of := b.networks.carriers
+	clear(of)
+	for _, h := range d.shares {
+		s := h.sub
+		if s.terms.Peer == "" || s.refuses(m) != "" {
+			continue
+		}
+		if best := of[s.terms.Peer]; best == nil ||
+			best.key.clientID != s.key.clientID && (s.link != nil || best.link == nil) {
+			of[s.terms.Peer] = s
+		}
+	}
+	return of
+}
+
+// publishBeside offers a message to a topic's network subscriptions, but for those whose peer gets
+// it from a proxy.
+func (b *Broker) publishBeside(d *destination, m *message.Message) {
+	carriers := b.carriers(d, m)
+	rest := slices.DeleteFunc(slices.Clone(d.nets), func(n *netSub) bool {
+		s := carriers[n.sub.Peer]
+		return s != nil && (s.link != nil || s.key.clientID == n.sub.Info.ClientID)
+	})
+	for _, n := range rest {
+		n.publish(d, m)
+	}
+}
+
+// bridges is the number of bridges' subscriptions that take from a destination now.
+func (d *destination) bridges() int {
+	n := len(d.nets)
+	for _, h := range d.shares {
+		if h.sub.link != nil {
+			n++
+		}
+	}
+	return n
+}
+
+// keptVerdict judges a copy of the proxy. It may have been kept under other terms and rights.
+func (n *netSub) keptVerdict(c *queue.Copy, now time.Duration) message.Verdict {
+	if !n.rights.may(Read, c.Message.Destination) {
+		return message.Verdict{Outcome: message.Discard, Reason: message.AccessDenied}
+	}
+	return n.verdict(n.proxy.dest, c.Message, c.Told(), c.Arrived, now)
+}
+
+// takeKept forwards a copy of the proxy, or ends one that can never cross.
+func (n *netSub) takeKept(c *queue.Copy) {
+	b, d, m := n.b, n.proxy.dest, c.Message
+	if v := n.keptVerdict(c, b.env.Mono()); v.Outcome == message.Discard {
+		d.reasons[v.Reason]++
+		b.consume(d, c)
+		b.relieve()
+		return
+	}
+	topic := b.destination(m.Destination)
+	n.carries()
+	topic.counts.Dispatched++
+	b.counts.Dispatched++
+	n.sub.Filter.Took(topic.name, network.Replay{}, b.env.Mono())
+	n.full = !n.sub.Sink.Deliver(network.Delivery{Consumer: n.sub.Info.ID, Topic: true,
+		Ref: message.CopyRef{Destination: topic.name, Seq: c.Seq}, Message: m, Redelivery: c.Told()})
+	b.tellDispatched(topic, n.sub.Info.ID, m)
+}
+
+// settleKept ends a delivery of the proxy.
+func (n *netSub) settleKept(r message.CopyRef, how network.Settlement) {
+	b, s := n.b, n.proxy
+	c := s.dest.queue.Outstanding(r.Seq)
+	if c == nil || c.Owner != any(n) {
+		return
+	}
+	n.inFlight--
+	stored := c.Stored
+	b.settleForward(n, s.dest, c, how)
+	if how != network.Acked {
+		return
+	}
+	b.destination(r.Destination).counts.Forwarded++
+	if !stored {
+		return
+	}
+	if s.unsynced++; s.unsynced%unsyncedStep == 0 {
+		b.journal.whenDurable(func() {
+			if s.unsynced -= unsyncedStep; s.link != nil {
+				s.link.ready()
+			}
+		})
+	}
+}

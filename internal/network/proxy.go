@@ -1,0 +1,55 @@
+package network
+
+import (
+	"strings"
+
+	"hopwire/internal/message"
+)
+
+// ProxyPrefix begins the name of every proxy: NC-DS_BROKER_TOPIC, as with ActiveMQ.
+const ProxyPrefix = "NC-DS_"
+
+// Offline is the connection of the consumer that stands for a durable subscription whose own is
+// away, as ActiveMQ names it.
+const Offline message.ConnectionID = "OFFLINE"
+
+// DurableKey names a durable subscription.
+type DurableKey struct {
+	ClientID string `json:"clientId"`
+	Name     string `json:"name"`
+}
+
+// IsProxy reports whether the subscription has the name of a proxy.
+func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, ProxyPrefix) }
+
+// String names the subscription for people.
+func (k DurableKey) String() string { return k.Name + " of client " + k.ClientID }
+
+// Proxy is a durable subscription that a bridge has at home for the durable subscribers of a topic
+// behind its peer. It keeps their messages while there is no link.
+type Proxy struct {
+	DurableKey
+	Terms
+	Topic  message.Destination
+	Size   int64 // messages, waiting and on their way
+	Linked bool  // a bridge forwards it now
+}
+
+// Terms are what a proxy has to know while there is no link; the store keeps them. They are zero
+// where a client made the subscription under a proxy's name, until a bridge takes it.
+type Terms struct {
+	Connector string           `json:"connector"`
+	Accepted  bool             `json:"accepted,omitempty"` // the connector is the peer's, and duplex
+	Peer      message.BrokerID `json:"peer"`
+	PeerName  string           `json:"peerName"`
+	// Path is the way from the nearest subscriber to the peer, without that.
+	Path       []message.BrokerID `json:"path,omitempty"`
+	MessageTTL int32              `json:"messageTTL"`
+	Excluded   []string           `json:"excluded,omitempty"` // topics and patterns of them
+	// Subscribers are those at a peer that does not tell of all of them at each link.
+	Subscribers []DurableKey `json:"subscribers,omitempty"`
+	// Closed says that it takes nothing new, and ends when it is empty.
+	Closed bool `json:"closed,omitempty"`
+	// Heir is the client id of the bridge that adopted it.
+	Heir string `json:"heir,omitempty"`
+}

@@ -1,0 +1,92 @@
+package script
+
+import (
+	"fmt"
+	"strings"
+
+	"hopwire/internal/broker"
+	"hopwire/internal/network"
+	"hopwire/internal/sim"
+)
+
+// unsubscribe has an application leave, and end its durable subscription at a broker.
+func (s *Script) unsubscribe(l line) error {
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	x, err := s.consumer(l.as())
+	if err == nil {
+		x.c.Unsubscribe(n, l.option("durable", ""))
+	}
+	return err
+}
+
+// unlink takes all connectors out of a broker's configuration.
+func (s *Script) unlink(l line) error { return s.at(l, (*sim.Node).Unlink) }
+
+// proxies tells how many each running broker has, of one topic if that is named.
+func (s *Script) proxies(l line) error {
+	var counts []string
+	topic := l.word(0)
+	for _, n := range s.w.Nodes() {
+		if !n.Up() {
+			continue
+		}
+		count := 0
+		for _, p := range n.Core().Proxies() {
+			if topic == "" || p.Topic == destination(topic) {
+				count++
+			}
+		}
+		counts = append(counts, fmt.Sprint(n.Name(), "=", count))
+	}
+	s.printf("%s: %s", strings.TrimSpace("proxies "+topic), strings.Join(counts, " "))
+	return nil
+}
+
+// durables lists the durable subscriptions of a broker, and what it has in memory.
+func (s *Script) durables(l line) error {
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	st := n.Core().Status()
+	for _, x := range st.Subscriptions {
+		state := "in use"
+		if x.Consumer == "" {
+			state = "away"
+		}
+		s.printf("%s: %s of %s keeps %d, %s", n.Name(), x.Name, x.ClientID, x.Size, state)
+	}
+	for _, o := range n.Home().Orphans() {
+		s.printf("%s: orphan of %s: %s", n.Name(), o.ClientID, o.Why)
+	}
+	if l.has("memory") {
+		s.printf("%s: %d bytes in memory", n.Name(), st.MemoryBytes)
+	}
+	return nil
+}
+
+// orphan adopts or drops one, as an operator does.
+func (s *Script) orphan(l line) error {
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	tell := func(_ broker.Removed, err error) {
+		if err != nil {
+			s.printf("refused: %v", err)
+		}
+	}
+	k, peer := network.DurableKey{ClientID: l.word(1), Name: l.word(2)}, l.option("peer", "")
+	n.Operate(func() {
+		if l.cmd == "drop" {
+			n.Core().RemoveSubscription(k.ClientID, k.Name, "", tell)
+			return
+		}
+		_, err := n.Home().Adopt(k, peer)
+		tell(broker.Removed{}, err)
+	})
+	return nil
+}

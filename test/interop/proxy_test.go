@@ -1,0 +1,142 @@
+package interop
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/need"
+	"hopwire/test/proxy"
+	"hopwire/test/wait"
+)
+
+// eachMixedWay plays with Hopwire and a real broker in both roles: the publishers' broker a has the
+// connector, or the subscribers' broker b has a duplex one. Long runs alone play all.
+func eachMixedWay(t *testing.T, usual string, o broker.Connector,
+	play func(t *testing.T, a, b *broker.Broker, link *proxy.Proxy)) {
+	for _, p := range pairs[2:] {
+		for _, way := range []string{"one-way", "duplex", "duplex back"} {
+			name := p.String() + " " + way
+			t.Run(name, func(t *testing.T) {
+				if name != usual {
+					need.Soak(t)
+				}
+				kinds, names, c := []broker.Kind{p.a, p.b}, []string{"a", "b"}, o
+				if way != "one-way" {
+					c.Attributes += ` duplex="true"`
+				}
+				caller := 0
+				if way == "duplex back" {
+					caller = 1
+				}
+				var both [2]*broker.Broker
+				both[1-caller] = broker.Start(t, kinds[1-caller],
+					broker.Options{Name: names[1-caller], Persistent: true})
+				link := proxy.Start(t, both[1-caller].Addr())
+				c.Name, c.URI = "nc", "static:("+link.URL()+")?useExponentialBackOff=false"
+				both[caller] = broker.Start(t, kinds[caller], broker.Options{Name: names[caller],
+					Persistent: true, Connectors: []broker.Connector{c}})
+				play(t, both[0], both[1], link)
+			})
+		}
+	}
+}
+
+func subscriberAt(t *testing.T, d *jms.Driver, b *broker.Broker) *jms.Session {
+	t.Helper()
+	conn, err := d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "till"})
+	must(t, err)
+	return conn.Session(jms.Auto)
+}
+
+func durableOf(s *jms.Session, topic string) *jms.Consumer {
+	return s.Consumer(jms.ConsumerOptions{Dest: "topic://" + topic, Durable: topic})
+}
+
+func waitSubscribed(t *testing.T, b *broker.Broker, topic string, n int) {
+	t.Helper()
+	wait.For(t, patience, fmt.Sprint(n, " subscriptions of ", topic), func() (string, bool) {
+		s := b.Topic(topic)
+		return fmt.Sprintf("%+v", s), s.Consumers == n
+	})
+}
+
+func TestN157WhatIsPublishedDuringACutReachesADurableSubscriberAfterAKill(t *testing.T) {
+	eachMixedWay(t, "hopwire to activemq one-way", broker.Connector{},
+		func(t *testing.T, a, b *broker.Broker, link *proxy.Proxy) {
+			d := jms.Start(t, jms.V5)
+			s := subscriberAt(t, d, b)
+			c := durableOf(s, "T")
+			waitSubscribed(t, a, "T", 1)
+			must(t, c.Close())
+			link.Cut()
+			d.Connect(a.URL()).Send("topic://T", 3, "m{}")
+			a.Kill9()
+			a.Restart()
+			link.Heal()
+			wait.For(t, patience, "all at b while the subscriber is away", func() (string, bool) {
+				s := b.Topic("T")
+				return fmt.Sprintf("%+v", s), s.Enqueued >= 3
+			})
+			c = durableOf(s, "T")
+			d.Connect(a.URL()).Send("topic://T", 1, "last")
+			want := []string{"m0", "m1", "m2", "last"}
+			if got := jms.Bodies(c.Wait(4, patience)); !slices.Equal(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+			must(t, c.Close())
+			must(t, s.Unsubscribe("T"))
+			waitSubscribed(t, a, "T", 0)
+		})
+}
+
+func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
+	eachMixedWay(t, "activemq to hopwire duplex", broker.Connector{
+		Attributes: `syncDurableSubs="true"`,
+		Elements: `<dynamicallyIncludedDestinations><topic physicalName="T.&gt;"/>` +
+			`<topic physicalName="F?forceDurable=true"/></dynamicallyIncludedDestinations>`,
+	}, func(t *testing.T, a, b *broker.Broker, link *proxy.Proxy) {
+		d := jms.Start(t, jms.V5)
+		s := subscriberAt(t, d, b)
+		old, plain := durableOf(s, "T.old"), s.Consumer(jms.ConsumerOptions{Dest: "topic://F"})
+		waitSubscribed(t, a, "T.old", 1)
+		waitSubscribed(t, a, "F", 1)
+		link.Cut()
+		must(t, old.Close())
+		must(t, s.Unsubscribe("T.old"))
+		must(t, durableOf(s, "T.new").Close())
+		publisher := d.Connect(a.URL())
+		publisher.Send("topic://F", 3, "m{}")
+		link.Heal()
+		plain.Wait(3, patience)
+		waitSubscribed(t, a, "T.new", 1)
+		waitSubscribed(t, a, "T.old", 0)
+		publisher.Send("topic://T.new", 1, "m")
+		durableOf(s, "T.new").Wait(1, patience)
+	})
+}
+
+func TestN089AProxyForAProxyOfActiveMQEndsWithIt(t *testing.T) {
+	need.Soak(t)
+	for _, k := range []broker.Kind{broker.ActiveMQ, broker.ActiveMQ6} {
+		t.Run(k.String(), func(t *testing.T) {
+			to := func(name string, peer *broker.Broker) broker.Options {
+				return broker.Options{Name: name, Persistent: true, Connectors: []broker.Connector{
+					{Name: "of_" + name, URI: broker.Static(peer), Attributes: `networkTTL="3"`}}}
+			}
+			c := broker.Start(t, broker.Hopwire, broker.Options{Name: "c"})
+			a := broker.Start(t, broker.Hopwire, to("a", broker.Start(t, k, to("b", c))))
+			d := jms.Start(t, jms.V5)
+			s := subscriberAt(t, d, c)
+			far := durableOf(s, "T")
+			waitSubscribed(t, a, "T", 1)
+			d.Connect(a.URL()).Send("topic://T", 3, "m{}")
+			far.Wait(3, patience)
+			must(t, far.Close())
+			must(t, s.Unsubscribe("T"))
+			waitSubscribed(t, a, "T", 0)
+		})
+	}
+}

@@ -1,0 +1,74 @@
+package network
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"hopwire/internal/sim/script"
+)
+
+// story is a script that is too long to be read, and is written by a test.
+type story struct{ strings.Builder }
+
+func (s *story) add(format string, args ...any) {
+	fmt.Fprintf(s, strings.ReplaceAll(format, "; ", "\n")+"\n", args...)
+}
+
+func (s *story) prints(t *testing.T, want string) {
+	t.Helper()
+	if got, err := script.New(script.Options{}).Play(s.String()); err != nil || got != want {
+		t.Fatalf("%.4000s----\n%s%v\nwant\n%s", s, got, err, want)
+	}
+}
+
+func TestN115AThousandSubscribersOfAHundredTopicsAreSynced(t *testing.T) {
+	for _, kind := range []string{"", "activemq"} {
+		var s story
+		s.add("broker a; broker b %s; link a=b syncDurableSubs=true dynamic=(topic://T.>)", kind)
+		for i := range 1000 {
+			s.add("sub b topic://T.%d as C%d durable=s", i/10, i)
+		}
+		s.add("run 2s; proxies; crash a")
+		for i := range 100 {
+			s.add("unsubscribe b as C%d durable=s", i)
+		}
+		s.add("run 2s; restart b; start a; run 2s; proxies; proxies topic://T.9")
+		s.prints(t, "proxies: a=100 b=0\nproxies: a=90 b=0\nproxies topic://T.9: a=0 b=0\n")
+	}
+}
+
+func TestDurableSubscribersGetEachMessageOnceWhateverIsCutOrKilled(t *testing.T) {
+	const rounds, each = 12, 20
+	all := fmt.Sprintf(" got %d, %[1]d different\n", rounds*each)
+	for seed := range uint64(20) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		var s story
+		s.add("broker a; broker b; broker c; broker d")
+		links := []string{"ab", "bc", "cd", "da", "ac"}[:3+r.IntN(3)] // a line, a ring, a mesh
+		for _, l := range links {
+			s.add([]string{"link %c=%c name=%s ttl=-1",
+				"link %c->%c name=%s ttl=-1; link %[2]c->%[1]c name=%[3]s ttl=-1"}[r.IntN(2)], l[0], l[1], l)
+		}
+		const subscribe = "sub b topic://T.> as B durable=s; sub d topic://T.x as D durable=s; " +
+			"sub c topic://T.x as C durable=s; run 2s"
+		s.add(subscribe + "; close B C D")
+		for range rounds {
+			at, l := r.IntN(4), links[r.IntN(len(links))]
+			s.add("send %c topic://T.x n=%d every=1ms; run %dms", 'a'+at, each, r.IntN(each))
+			s.add([]string{"cut %c-%c noticed=1s", "clog %c->%c", "clog %[2]c->%[1]c", "heal %c-%c",
+				"reset %c-%c"}[r.IntN(5)], l[0], l[1])
+			s.add("restart %c; run %dms", 'a'+(at+1+r.IntN(3))%4, 500+r.IntN(5000))
+		}
+		for _, l := range links {
+			s.add("heal %c-%c", l[0], l[1])
+		}
+		s.add("run 90s; " + subscribe + "; count")
+		for _, at := range "bcd" {
+			s.add("unsubscribe %c as %c durable=s", at, at-'a'+'A')
+		}
+		s.add("run 10s; proxies")
+		s.prints(t, "B"+all+"C"+all+"D"+all+"proxies: a=0 b=0 c=0 d=0\n")
+	}
+}
