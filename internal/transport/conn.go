@@ -72,6 +72,19 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// restBytes may gather during a Rest without waking the process; a socket's buffer has more.
+const restBytes = 32 << 10
+
+// Rest is for the reader: it lets what comes gather for a time.
+func (c *Conn) Rest(d time.Duration) {
+	if !c.direct.able() { // no wake-up of the process to save
+		return
+	}
+	c.direct.wakeAt(restBytes)
+	time.Sleep(d)
+	c.direct.wakeAt(1)
+}
+
 // Write implements net.Conn.
 func (c *Conn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)

@@ -116,3 +116,12 @@ func bare(call, fd uintptr, p []byte) (int, syscall.Errno) {
 		}
 	}
 }
+
+// wakeAt sets how many bytes have to be there before the socket wakes anybody.
+func (d *direct) wakeAt(bytes int) {
+	if d.able() {
+		_ = d.raw.Control(func(fd uintptr) { // a dead socket shows at the next read
+			_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVLOWAT, bytes)
+		})
+	}
+}

@@ -14,3 +14,5 @@ func (*direct) able() bool { return false }
 func (*direct) read(c net.Conn, p []byte) (int, error) { return c.Read(p) }
 
 func (*direct) write([]byte) int { return 0 }
+
+func (d *direct) wakeAt(int) {}

@@ -101,6 +101,8 @@ type Session struct {
 	wallMS  int64
 	apart   int // bytes of what fill gives that are not in its answer
 
+	trickle ackTrickle // of the reader
+
 	writer  *transport.Writer
 	unsent  [2]atomic.Int64 // bytes that wait, by load
 	written atomic.Uint64   // deliveries that are or were encoded; isCut ends it
@@ -365,6 +367,7 @@ func (s *Session) post(d *Decoder, b *batch, frames [][]byte, guarded bool) erro
 		s.free <- b
 		return err
 	}
+	rest := s.trickle.saw(b.cmds, s.written.Load())
 	if !s.cfg.Hub.loop.Do(b.run) {
 		b.giveBack()
 		return errLoopGone
@@ -374,6 +377,9 @@ func (s *Session) post(d *Decoder, b *batch, frames [][]byte, guarded bool) erro
 		case <-s.looked:
 		case <-s.gone:
 		}
+	}
+	if rest {
+		s.conn.Rest(trickleRest)
 	}
 	return err
 }
