@@ -2,12 +2,12 @@ package broker
 
 import "time"
 
-// UsualAckLinger bounds the syncs that a trickle of acknowledgements causes to 200 a second.
+// UsualAckLinger bounds the syncs that a trickle of unanswered commands causes to 200 a second.
 const UsualAckLinger = 5 * time.Millisecond
 
-// linger keeps a stream of acknowledgements from keeping the disk busy: a batch of nothing else,
-// for which nobody waits, is handed over no sooner than Options.AckLinger after the one before. So
-// they go with the next put, which does not wait behind a sync of theirs.
+// linger keeps a stream of acknowledgements and asynchronous sends from keeping the disk busy: a
+// small batch for which nobody waits is handed over no sooner than Options.AckLinger after the one
+// before. So it goes with the next change that is answered, which does not wait behind its sync.
 type linger struct {
 	until time.Duration // monotonic
 	timed bool          // a turn will end then, or earlier
@@ -16,6 +16,9 @@ type linger struct {
 // lingerMost changes are worth a sync. It is well below receiptsKept: a peer has to know the
 // forwards whose ends a crash loses.
 const lingerMost = 256
+
+// lingerBytes of messages are worth one, too.
+const lingerBytes = 256 << 10
 
 // lingers reports whether what was collected waits for more, and sees to the end of that.
 func (j *journal) lingers() bool {
@@ -30,9 +33,16 @@ func (j *journal) lingers() bool {
 }
 
 func (j *journal) mayLinger() bool {
-	units := j.now.units
-	return len(units) == 1 && units[0].loose && len(units[0].ops) < lingerMost && !j.awaited() &&
-		j.b.env.Mono() < j.linger.until
+	if j.b.env.Mono() >= j.linger.until || j.awaited() || j.undurable > lingerBytes {
+		return false
+	}
+	changes := 0
+	for _, u := range j.now.units {
+		if changes += len(u.ops); changes >= lingerMost || !u.loose && !u.unasked {
+			return false
+		}
+	}
+	return changes > 0
 }
 
 // awaited reports whether anybody waits for the next batch, or for the room that it may make.
@@ -41,8 +51,19 @@ func (j *journal) awaited() bool {
 		!j.held.empty()
 }
 
+// stores notes that the open unit has the copies of an arrival: it may linger if that gets no answer
+// and is in no producer's window.
+func (j *journal) stores(a *arrival) {
+	if a.tx == nil && a.producer != nil && a.producer.info.WindowSize == 0 &&
+		!a.header.ResponseRequired && j.open != nil {
+		j.open.unasked = true
+	} else {
+		j.hurry()
+	}
+}
+
 // hurry has the next batch go at once, whatever is in it.
 func (j *journal) hurry() { j.linger.until = 0 }
 
-// Lingers reports, after a turn's end, whether acknowledgements were kept for a later batch.
+// Lingers reports, after a turn's end, whether changes were kept for a later batch.
 func (b *Broker) Lingers() bool { return b.journal.mayLinger() }

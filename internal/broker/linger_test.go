@@ -18,6 +18,13 @@ func TestAcknowledgementsLingerUntilThereIsAReasonToSync(t *testing.T) {
 			h.turn()
 		}
 	}
+	sendUnasked := func(bytes int) {
+		p := message.ProducerID{Connection: g.cid("g"), Session: 1, Value: 1}
+		g.do(&message.ProducerInfo{ID: p})
+		g.Handle(&message.Message{Producer: p, Destination: queueNamed("other"), Persistent: true,
+			ID: message.MessageID{Producer: p, Sequence: 1}, Content: make([]byte, bytes)})
+		h.turn()
+	}
 	for _, c := range []struct {
 		reason string
 		then   func()
@@ -25,7 +32,9 @@ func TestAcknowledgementsLingerUntilThereIsAReasonToSync(t *testing.T) {
 	}{
 		{"none: only the first, which came after a calm", func() {}, 1},
 		{"their time is over", func() { h.pass(UsualAckLinger) }, 3},
-		{"a put", func() { g.produce("g", queueNamed("other"), sent+1) }, 3},
+		{"none: a put that wants no answer", func() { sendUnasked(1) }, 1},
+		{"a large one", func() { sendUnasked(lingerBytes) }, 3},
+		{"a put that wants one", func() { g.produce("g", queueNamed("other"), sent+1) }, 3},
 		{"their consumer closes", func() { g.do(&message.RemoveInfo{Object: id}) }, 3},
 		{"they are many", func() { unasked(3, sent) }, 1 + lingerMost},
 		{"one wants an answer", func() {

@@ -326,6 +326,7 @@ func (n *netSub) carries() {
 
 // Claim implements queue.Claimer.
 func (n *netSub) Claim(*queue.Copy) bool {
+	n.b.journal.hurry() // the copy crosses when it is durable
 	n.carries()
 	return n.room()
 }

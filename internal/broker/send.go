@@ -346,6 +346,7 @@ func (b *Broker) deliverSend(a *arrival) outcome {
 	})
 	if b.journal.puts > before {
 		b.keepNumber(a)
+		b.journal.stores(a)
 	}
 	a.settle()
 	return finished

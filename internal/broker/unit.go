@@ -23,6 +23,7 @@ type unit struct {
 	behind    []*unit  // it is durable no earlier than these, which ended copies that it put
 	place     place
 	loose     bool // of loose changes alone
+	unasked   bool // of a send whose end nobody is told of
 	named     bool // in behind of others, by a branch or a wait, or left in held: not used again
 }
 
