@@ -136,19 +136,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		overlay := b.spool.over(b.committer, b.loop.Post, fatal)
 		storage, o.Spool = overlay, overlay.Spool()
 	}
-	if o.NextDest, err = broker.NextDest(st); err != nil {
-		return err
-	}
-	if o.DoubtPatience, err = broker.DoubtPatience(st); err != nil {
-		return err
-	}
-	if o.NextSequence, err = broker.NextSequence(st); err != nil {
-		return err
-	}
-	if o.ProxyTerms, err = broker.ProxyTerms(st, headers); err != nil {
-		return err
-	}
-	if o.PeersSeen, err = broker.PeersSeen(st); err != nil {
+	if err := o.ReadFacts(st, headers); err != nil {
 		return err
 	}
 	if a := b.config.Auth; a != nil {

@@ -66,7 +66,7 @@ func (b *Bridge) advised(m *message.Message) {
 	if !last && strings.HasPrefix(m.Destination.Name, consumerAdvisory) {
 		b.demandSeen()
 	}
-	switch c := m.Data.(type) {
+	switch c := b.subjectOf(m).(type) {
 	case *message.ConsumerInfo:
 		b.consumerSeen(c, b.selectorsIn(m))
 	case *message.RemoveInfo:

@@ -1,7 +1,6 @@
 package bridge
 
 import (
-	"strings"
 	"time"
 
 	"hopwire/internal/message"
@@ -208,17 +207,10 @@ func (d *demand) unwanted(c network.Candidate, m *message.Message, topic bool) m
 	return message.SelectorNoMatch
 }
 
-// interpreted reports whether bridges act on the advisories of a topic themselves.
-func interpreted(d message.Destination) bool {
-	return strings.HasPrefix(d.Name, consumerAdvisory) ||
-		strings.HasPrefix(d.Name, message.AdvisoryPrefix+"VirtualDestination.Consumer.") ||
-		d.Name == tempQueueTopic || d.Name == tempTopicTopic
-}
-
 // refusesAdvisory tests the command inside an advisory: what bridges interpret goes to a peer's
 // bridge only, and consumers obey TTL and path.
 func (d *demand) refusesAdvisory(m *message.Message) message.Reason {
-	if interpreted(d.concrete(m)) && d.onlyNetworks() {
+	if network.Interpreted(d.concrete(m)) && (d.onlyNetworks() || !d.consumed()) {
 		return message.NotTarget
 	}
 	c, ok := m.Data.(*message.ConsumerInfo)

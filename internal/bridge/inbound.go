@@ -10,10 +10,11 @@ import (
 func (b *Bridge) arrived(m *message.Message) {
 	if m.Destination.IsAdvisory() && m.Data != nil {
 		if m.Destination.Name == connectionTopic {
-			b.probe.saw(b, m)
-			return
+			if b.probe.saw(b, m); !b.table.rules.static.Matches(m.Destination) {
+				return
+			}
 		}
-		if interpreted(m.Destination) {
+		if network.Interpreted(m.Destination) {
 			b.advised(m)
 			return
 		}

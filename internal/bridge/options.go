@@ -45,6 +45,8 @@ type Options struct {
 	DestinationFilter string
 	// BridgeTempDestinations takes the peer's temporary destinations along. Default true.
 	BridgeTempDestinations bool
+	// UseVirtualDestSubs hears of consumers behind the virtual destinations of DynamicallyIncluded.
+	UseVirtualDestSubs bool
 	// DecreaseNetworkConsumerPriority lowers demand below local consumers. Default false up to
 	// compatibility level 5, true from 6.
 	DecreaseNetworkConsumerPriority bool
@@ -194,9 +196,9 @@ func (o *Options) priority(hops int) int8 {
 }
 
 const (
-	consumerAdvisory = message.AdvisoryPrefix + "Consumer."
-	tempQueueTopic   = message.AdvisoryPrefix + "TempQueue"
-	tempTopicTopic   = message.AdvisoryPrefix + "TempTopic"
+	consumerAdvisory = network.ConsumerAdvisory
+	tempQueueTopic   = network.TempQueueAdvisory
+	tempTopicTopic   = network.TempTopicAdvisory
 	connectionTopic  = message.AdvisoryPrefix + "Connection"
 )
 
@@ -209,6 +211,9 @@ func (o *Options) advisoryTopic() message.Destination {
 		for _, d := range o.DynamicallyIncluded {
 			if !d.IsTemp() {
 				parts = append(parts, consumerAdvisory+d.Kind.String()+"."+d.Name)
+			}
+			if !d.IsTemp() && o.UseVirtualDestSubs {
+				parts = append(parts, network.VirtualAdvisory+d.Kind.String()+"."+d.Name)
 			}
 		}
 		text = strings.Join(parts, ",")

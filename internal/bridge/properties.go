@@ -61,6 +61,8 @@ func (o *Options) field(name string) any {
 		return &o.Excluded
 	case "destinationFilter":
 		return &o.DestinationFilter
+	case "useVirtualDestSubs":
+		return &o.UseVirtualDestSubs
 	case "bridgeTempDestinations":
 		return &o.BridgeTempDestinations
 	case "decreaseNetworkConsumerPriority":
@@ -198,6 +200,7 @@ var travels = []string{"name", "duplex", "staticBridge", "dynamicOnly", "conduit
 	"bridgeTempDestinations", "decreaseNetworkConsumerPriority", "consumerPriorityBase",
 	"consumerTTL", "messageTTL", "prefetchSize", "advisoryPrefetchSize",
 	"advisoryAckPercentage", "alwaysSyncSend", "useCompression", "adjustExpiration",
+	"useVirtualDestSubs",
 	"suppressDuplicateQueueSubscriptions", "suppressDuplicateTopicSubscriptions",
 	"advisoryForFailedForward", "clientIdToken", "forwardAhead", "syncDurableSubs"}
 

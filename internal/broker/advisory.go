@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 	"hopwire/internal/policy"
 )
 
@@ -63,7 +64,7 @@ func (b *Broker) listeners(topic message.Destination) []*consumer {
 			out = appendOnce(slices.Clip(out), w.sub)
 		}
 	}
-	if wideDemand(topic) {
+	if wideDemand(topic) || replyDemand(topic) {
 		for _, s := range a.peers {
 			if s.hears(topic) {
 				out = appendOnce(slices.Clip(out), s)
@@ -77,13 +78,22 @@ func (b *Broker) listeners(topic message.Destination) []*consumer {
 // told of it when any name is in both its filter and the pattern; ActiveMQ compares the topic's
 // name, so that a consumer of "wc.>" is not seen by a bridge that includes "wc.foo".
 func wideDemand(topic message.Destination) bool {
-	return topic.IsPattern() && strings.HasPrefix(topic.Name, message.AdvisoryPrefix+"Consumer.")
+	return topic.IsPattern() && network.TellsDemand(topic)
+}
+
+// replyDemand reports whether an advisory topic may tell of a consumer of a temporary destination.
+// A Hopwire peer that takes these along is told of it, whatever else it includes; with ActiveMQ
+// replies do not cross a connector that has dynamicallyIncludedDestinations.
+func replyDemand(topic message.Destination) bool {
+	return strings.HasPrefix(topic.Name, network.ConsumerAdvisory+"Queue.ID:") ||
+		strings.HasPrefix(topic.Name, network.ConsumerAdvisory+"Topic.ID:")
 }
 
 // hearsOf reports whether one name that a subscription listens to is told of an advisory.
 func hearsOf(m, topic message.Destination, hopwire bool) bool {
 	return m == topic || m.IsPattern() && policy.Matches(m, topic) ||
-		hopwire && wideDemand(topic) && policy.Overlap(m, topic)
+		hopwire && wideDemand(topic) && policy.Overlap(m, topic) ||
+		hopwire && m.Name == network.TempQueueAdvisory && replyDemand(topic)
 }
 
 func advisoryTopic(name string) message.Destination {
@@ -96,7 +106,8 @@ func (b *Broker) heard() bool {
 		return false
 	}
 	a := &b.advisories
-	return len(a.exact) > 0 || len(a.wild) > 0 || len(a.peers) > 0 || len(b.networks.listening) > 0
+	return len(a.exact) > 0 || len(a.wild) > 0 || len(a.peers) > 0 || len(b.networks.listening) > 0 ||
+		b.virtual.ForwardsAdvisories()
 }
 
 // advise publishes an advisory to whoever listens.
@@ -105,6 +116,7 @@ func (b *Broker) advise(name string, data message.Command, props ...message.Prop
 		return
 	}
 	b.adviseTo(false, name, data, props)
+	b.forwardAdvisory(name, data, props)
 }
 
 // adviseTo publishes an advisory to whoever listens, or to the bridges of Hopwire peers only.
@@ -171,6 +183,7 @@ func (b *Broker) adviseDestination(d *destination, op message.DestinationOp) {
 		return
 	}
 	b.advise(d.name.Kind.String(), d.info(op))
+	b.tellVirtualQueue(b.advise, d, op == message.RemoveDestination)
 }
 
 // info tells of a destination, and of a mirror by way of whom its owner is reached.
@@ -209,12 +222,17 @@ func (b *Broker) adviseSubscription(info *message.ConsumerInfo, gone bool,
 	if info.Destination.IsAdvisory() || !b.heard() {
 		return
 	}
-	var data message.Command = info
-	if gone {
-		data = &message.RemoveInfo{Object: info.ID, LastDelivered: message.LastDeliveredUnset}
-	}
-	b.advise("Consumer."+family(info.Destination), data,
+	b.tellShadows(b.advise, info, gone)
+	b.advise("Consumer."+family(info.Destination), comesOrGoes(info, gone),
 		append(b.consumerCountProperty(info.Destination), props...)...)
+}
+
+// comesOrGoes is what an advisory about a consumer carries.
+func comesOrGoes(info *message.ConsumerInfo, gone bool) message.Command {
+	if gone {
+		return &message.RemoveInfo{Object: info.ID, LastDelivered: message.LastDeliveredUnset}
+	}
+	return info
 }
 
 func (b *Broker) consumerCountProperty(name message.Destination) []message.Property {
@@ -253,11 +271,12 @@ func (b *Broker) adviseMessage(kind string, d *destination, m *message.Message,
 // policy wants it (includeBodyForAdvisory).
 func (b *Broker) adviseOf(name string, d *destination, m *message.Message,
 	props []message.Property) {
-	if m.Destination.IsAdvisory() || !b.heard() {
+	if m.Destination.IsAdvisory() || m.OriginalDestination.IsAdvisory() || !b.heard() {
 		return
 	}
 	topic := advisoryTopic(name)
-	if len(b.listeners(topic)) == 0 && len(b.networks.advisory(topic)) == 0 {
+	if len(b.listeners(topic)) == 0 && len(b.networks.advisory(topic)) == 0 &&
+		!b.virtual.ForwardsAdvisory(topic) {
 		return
 	}
 	told := m.Clone()
@@ -313,6 +332,7 @@ func (b *Broker) existing(tell func(string, message.Command, ...message.Property
 	}
 	for d := range b.named() {
 		tell(d.name.Kind.String(), d.info(message.AddDestination))
+		b.tellVirtualQueue(tell, d, false)
 	}
 	for _, c := range b.connOrder {
 		for _, p := range sortedProducers(c.producers) {
@@ -331,6 +351,7 @@ func (b *Broker) existing(tell func(string, message.Command, ...message.Property
 func (b *Broker) tellSubscription(tell func(string, message.Command, ...message.Property),
 	info *message.ConsumerInfo, props ...message.Property) {
 	if !info.Destination.IsAdvisory() {
+		b.tellShadows(tell, info, false)
 		tell("Consumer."+family(info.Destination), info,
 			append(b.consumerCountProperty(info.Destination), props...)...)
 	}
@@ -338,6 +359,7 @@ func (b *Broker) tellSubscription(tell func(string, message.Command, ...message.
 
 // adviseUnsubscribed tells that a durable subscription is no more.
 func (b *Broker) adviseUnsubscribed(s *subscription) {
+	b.adviseShadowsUnsubscribed(s)
 	b.advise("Consumer."+family(s.dest.name), &message.RemoveSubscriptionInfo{
 		ClientID: s.key.clientID, SubscriptionName: s.key.name},
 		b.consumerCountProperty(s.dest.name)...)

@@ -71,7 +71,8 @@ type Options struct {
 	Authenticator Authenticator // nil lets everybody in
 	Authorizer    Authorizer    // nil lets everybody do everything
 
-	MaxUncommitted int // maxUncommittedCount: sends of one transaction; 0 is any number
+	PopulateUserID bool // populateJMSXUserID: messages name the user who sent them
+	MaxUncommitted int  // maxUncommittedCount: sends of one transaction; 0 is any number
 	// CommitWithoutFailed lets a transaction commit without sends that asked for no answer and were
 	// refused (rollbackOnlyOnAsyncException=false); by default it can only roll back.
 	CommitWithoutFailed bool
@@ -88,6 +89,8 @@ type Options struct {
 	NextDest    store.DestID          // what NextDest read from the store; default 0
 	// NextSequence is what NextSequence read from the store; default 0.
 	NextSequence int64
+	// CachedSelectors is what ReadFacts read from the store; default none.
+	CachedSelectors virtual.Cache
 	// DoubtPatience is what DoubtPatience read from the store; default none.
 	DoubtPatience map[message.BrokerID]time.Duration
 	// ProxyTerms is what ProxyTerms read from the store; default none.
@@ -185,6 +188,7 @@ type Broker struct {
 	awaited     awaited
 	denials     denials
 	virtual     *virtual.Table
+	selectors   selectorCache
 	parked      []*destination // those with parked sends
 	reading     []*destination // those whose receipts are being read
 	held        []*Connection  // those that are not read
@@ -265,6 +269,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	for _, d := range o.Predeclared {
 		b.destination(d)
 	}
+	b.restoreSelectors()
 	b.scheduleExpiry()
 	b.watchOffline()
 	b.watchInactive()

@@ -175,6 +175,7 @@ func (s *consumer) begin() {
 		d := s.durable.dest
 		s.slots = []consumerSlot{{d, d.queue.Attach(s, queue.Traits{Priority: s.priority(d)})}}
 	}
+	s.b.cacheSelectors(s.info, "")
 	s.b.adviseConsumer(s, false)
 	s.b.advisories.replay(s)
 }
@@ -379,6 +380,7 @@ func (s *consumer) end(last int64) {
 	if s.durable != nil {
 		s.durable.left()
 	}
+	s.b.uncacheSelectors(s.info)
 	s.b.adviseConsumer(s, true)
 	s.b.relieve()
 }

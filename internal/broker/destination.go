@@ -21,15 +21,15 @@ import (
 const metaNextDest = "nextDest"
 
 // NextDest reads from a store what Options.NextDest wants, 0 when there is nothing.
-func NextDest(st interface {
-	Meta(name string) ([]byte, error)
-}) (store.DestID, error) {
+func NextDest(st Facts) (store.DestID, error) {
 	n, err := number(st, metaNextDest)
 	return store.DestID(n), err
 }
 
 // Metas are the names of the small facts that brokers keep in their stores.
-func Metas() []string { return []string{metaNextDest, metaNextSequence, metaPeers, metaPatience} }
+func Metas() []string {
+	return []string{metaNextDest, metaNextSequence, metaPeers, metaPatience, metaSelectors}
+}
 
 // DropAll gives the changes that empty a store; next is its NextDest. What the store still has of
 // these destinations names none that is made later: their numbers are not given again.
@@ -50,9 +50,7 @@ func putNextDest(n store.DestID) store.Op {
 		Value: strconv.AppendUint(nil, uint64(n), 10)}
 }
 
-func number(st interface {
-	Meta(name string) ([]byte, error)
-}, name string) (uint64, error) {
+func number(st Facts, name string) (uint64, error) {
 	text, err := st.Meta(name)
 	if err != nil || text == nil {
 		return 0, err
@@ -72,9 +70,7 @@ const (
 )
 
 // NextSequence reads from a store what Options.NextSequence wants, 0 when there is nothing.
-func NextSequence(st interface {
-	Meta(name string) ([]byte, error)
-}) (int64, error) {
+func NextSequence(st Facts) (int64, error) {
 	n, err := number(st, metaNextSequence)
 	if err == nil && n > math.MaxInt64 {
 		err = message.Errorf(message.Corrupt, "the store's %s is %d", metaNextSequence, n)

@@ -72,6 +72,11 @@ func (b *Broker) subscribers(to network.Peer, r *rights) *message.BrokerSubscrip
 	for _, s := range b.durables.list {
 		if s.terms.Peer == "" || s.terms.PeerName != to.Name { // its id is new with each start
 			add(s.consumerInfo())
+			for _, shadow := range b.shadows(s.consumerInfo()) {
+				if shadow.SubscriptionName != "" {
+					add(shadow)
+				}
+			}
 		}
 	}
 	if to.Forces {

@@ -33,6 +33,7 @@ func (b *Broker) joinVirtual(d *destination) {
 // leaveVirtual is for a destination that goes.
 func (b *Broker) leaveVirtual(d *destination) {
 	b.virtual.Remove(d.name)
+	b.forgetSelectors(d.name)
 	for _, name := range b.virtual.Mirrors(d.name) {
 		b.env.Soon(func() { b.removeMirror(name, d.name) }) // somebody may walk the destinations
 	}
@@ -139,7 +140,7 @@ func (b *Broker) sheds(by *policy.VirtualTopic, q *destination, k class) message
 // feeds reports whether a queue of a virtual topic gets its copy, and counts it if not.
 func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
 	q, k := b.find(c.To), class(0)
-	if c.By.SelectorAware && !q.selects(m) {
+	if c.By.SelectorAware && !q.selects(m) && !b.selectors.Takes(c.To.Name, m) {
 		b.countDropped(q, message.SelectorNoMatch, 1)
 		return false
 	}
@@ -152,6 +153,31 @@ func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
 	}
 	b.tellFedTwice(q, m)
 	return true
+}
+
+// forwardAdvisory gives an advisory to the targets of a composite topic that names it. Nobody can
+// wait for room, so a target that has none goes without.
+func (b *Broker) forwardAdvisory(name string, data message.Command, props []message.Property) {
+	if !b.virtual.ForwardsAdvisories() || !b.virtual.ForwardsAdvisory(advisoryTopic(name)) {
+		return
+	}
+	m := b.advisory(advisoryTopic(name), data, props)
+	b.env.Soon(func() { // what it tells of is not finished
+		sent := []virtual.Copy{{To: m.Destination}}
+		for _, c := range b.virtual.Resolve(m, sent, func(c virtual.Copy) bool { return b.feeds(c, m) }) {
+			if c.To.IsAdvisory() || b.stopping() {
+				continue
+			}
+			d, own := b.destination(c.To), m.Clone()
+			b.sequence++
+			own.Destination, own.OriginalDestination, own.BrokerSequence = c.To, m.Destination, b.sequence
+			if reason := b.lacksAt(d, 0); reason != "" {
+				b.drop(d, reason, own)
+			} else {
+				b.put(d, own, nil)
+			}
+		}
+	})
 }
 
 // tellFedTwice warns, once, when a peer forwards both a virtual topic and its queue.
@@ -202,15 +228,21 @@ func (b *Broker) takes(pattern, name message.Destination) bool {
 	return pattern == name || policy.Matches(pattern, name) && !b.isWildQueue(name)
 }
 
-// remarkMost is how many destinations a remark names.
-const remarkMost = 10
+// fewOf shortens a list for a remark.
+func fewOf(all []string) []string {
+	const most = 10
+	if len(all) <= most {
+		return all
+	}
+	return append(all[:most], "and "+strconv.Itoa(len(all)-most)+" more")
+}
 
 // remarkOn is what an explanation says about a destination as a whole; "" for nothing.
 func (b *Broker) remarkOn(d *destination) string {
 	var says []string
 	if f := b.virtual.Feeder(d.name); f != nil && f.SelectorAware {
 		says = append(says, "a virtual topic feeds it what a consumer takes at that moment"+
-			" (selectorAware)")
+			" (selectorAware)"+b.selectors.remarkOn(d.name.Name))
 	} else if f != nil {
 		says = append(says, "a virtual topic feeds it")
 	}
@@ -223,14 +255,11 @@ func (b *Broker) remarkOn(d *destination) string {
 			others = append(others, c.To.String())
 		}
 	}
-	switch n := len(others); {
-	case n == 0:
+	if len(others) == 0 {
 		others = []string{"no queue yet: a virtual topic feeds those that exist"}
-	case n > remarkMost:
-		others = append(others[:remarkMost], "and "+strconv.Itoa(n-remarkMost)+" more")
 	}
 	says = append(says, "by the rules for virtual destinations, copies of its messages may go to "+
-		strings.Join(others, ", "))
+		strings.Join(fewOf(others), ", "))
 	for k := range class(classes) {
 		if at, reason := b.tightest(d, k); d.parkedOf[k] > 0 && at != d {
 			says = append(says, "sends wait for "+at.name.String()+" ("+string(reason)+")")

@@ -28,6 +28,7 @@ type idleness struct {
 	// Whose receipts the store has of it, if forwarded is set; while none are in memory.
 	forwarders []message.BrokerID
 	forwarded  bool
+	madeOnSend bool // a temporary destination that nobody has announced, and nobody will remove
 }
 
 // stir notes that somebody comes to the destination, or leaves it.
@@ -172,7 +173,8 @@ func (s *sweep) over(d *destination) bool {
 
 // uses reports whether anybody uses a destination, or it has anything that would be lost with it.
 func (b *Broker) uses(d *destination) bool {
-	if d.gone || d.sub != nil || d.name.IsTemp() || d.producerCount+d.browsers+len(d.pulls) > 0 ||
+	if d.gone || d.sub != nil || d.name.IsTemp() && !d.madeOnSend ||
+		d.producerCount+d.browsers+len(d.pulls) > 0 ||
 		len(d.shares) > 0 || d.stored > 0 || d.memory != nil && d.memory.Bytes() > 0 {
 		return true
 	}

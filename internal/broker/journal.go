@@ -112,7 +112,7 @@ func (j *journal) current(loose bool) *unit {
 		return j.now.units[n-1]
 	}
 	u := j.freeUnits.get()
-	u.loose, u.unasked = loose, false
+	u.loose = loose
 	return u
 }
 

@@ -137,7 +137,7 @@ func (b *Broker) demanded(name message.Destination, peer message.BrokerID) *dest
 
 // vouch notes by way of whom a temporary destination's owner is reached, if it is not here.
 func (d *destination) vouch(path []message.BrokerID) {
-	d.ownerPath, d.ownerPeer, d.unsure = path, "", false
+	d.ownerPath, d.ownerPeer, d.unsure, d.madeOnSend = path, "", false, false
 	if len(path) > 0 {
 		d.ownerPeer = path[len(path)-1]
 	}
@@ -155,7 +155,7 @@ func (c *Connection) own(d *destination) {
 	case d.unsure:
 		d.vouch(nil)
 	}
-	d.owner = c
+	d.owner, d.madeOnSend = c, false
 	c.temps = append(c.temps, d)
 	if d.ownerPeer != "" { // whose peers think that it is there
 		c.b.adviseDestination(d, message.AddDestination)

@@ -111,6 +111,7 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 			n.attach(b.destination(m))
 		}
 	}
+	b.cacheSelectors(s.Info, s.Selectors)
 	b.adviseSubscription(s.Info, false, s.Selectors.Properties()...)
 	if s.Info.Destination.IsAdvisory() {
 		n.replay()
@@ -193,6 +194,10 @@ func (b *Broker) SetSelectors(id message.ConsumerID, s network.Selectors) {
 	if n == nil || n.sub.Selectors == s {
 		return
 	}
+	if n.sub.Selectors == "" {
+		b.uncacheSelectors(n.sub.Info)
+	}
+	b.cacheSelectors(n.sub.Info, s)
 	n.sub.Selectors = s
 	b.adviseAnew(n)
 }
@@ -227,6 +232,7 @@ func (b *Broker) Unsubscribe(id message.ConsumerID) {
 	}
 	n.loseTopics()
 	n.slots, n.topics = nil, nil
+	b.uncacheSelectors(n.sub.Info)
 	b.adviseSubscription(n.sub.Info, true)
 	b.relieve()
 }

@@ -19,9 +19,7 @@ import (
 const metaPatience = "inDoubtTimeout"
 
 // DoubtPatience reads from a store what Options.DoubtPatience wants.
-func DoubtPatience(st interface {
-	Meta(name string) ([]byte, error)
-}) (map[message.BrokerID]time.Duration, error) {
+func DoubtPatience(st Facts) (map[message.BrokerID]time.Duration, error) {
 	text, err := st.Meta(metaPatience)
 	if err != nil {
 		return nil, err

@@ -23,6 +23,9 @@ func (b *Broker) Receive(m *message.Message, from network.Peer, done func(error)
 	a := b.arrive(m)
 	a.peer, a.done = &from, done
 	b.onOurClock(a)
+	if b.opt.PopulateUserID && m.UserID == "" && from.As != nil {
+		m.UserID = from.As.User
+	}
 	b.admit(a)
 }
 

@@ -54,7 +54,7 @@ func (b *Broker) take(d *destination, force bool, r message.Reason, why string) 
 	if d.gone {
 		return nil
 	}
-	if !force && (len(d.consumers) > 0 || len(d.nets) > 0 || len(d.shares) > 0) {
+	if !force && (len(d.consumers) > 0 || len(d.nets) > 0 && !d.name.IsTemp() || len(d.shares) > 0) {
 		return message.Errorf(message.IllegalState,
 			"Destination still has an active subscription: %s", d.name)
 	}

@@ -33,9 +33,7 @@ type sighting struct {
 }
 
 // PeersSeen reads from a store what Options.PeersSeen wants, nil when there is nothing.
-func PeersSeen(st interface {
-	Meta(name string) ([]byte, error)
-}) (map[message.BrokerID]int64, error) {
+func PeersSeen(st Facts) (map[message.BrokerID]int64, error) {
 	text, err := st.Meta(metaPeers)
 	if err != nil || text == nil {
 		return nil, err

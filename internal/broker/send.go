@@ -133,6 +133,9 @@ func (c *Connection) send(m *message.Message) {
 		return
 	}
 	c.b.onOurClock(a)
+	if c.b.opt.PopulateUserID && (!c.network || m.UserID == "") {
+		m.UserID = c.principal.User
+	}
 	if !m.Transaction.IsZero() {
 		if c.network {
 			a.refuse(message.Errorf(message.Protocol,
@@ -171,6 +174,7 @@ func (b *Broker) testNames(a *arrival) outcome {
 		return proceed
 	}
 	a.conn.makeTemps(a.m.Destination)
+	b.relayTemp(a)
 	if err := b.maySend(a.m.Destination); err != nil {
 		if b.awaitTemp(a) {
 			return parkedHere
@@ -335,6 +339,12 @@ func (b *Broker) stamp(a *arrival) outcome {
 
 // deliverSend resolves the names and puts a copy everywhere, in one batch.
 func (b *Broker) deliverSend(a *arrival) outcome {
+	if topic := a.wire; a.peer != nil && topic.IsAdvisory() && !topic.IsComposite() &&
+		!topic.IsPattern() && !network.Interpreted(topic) {
+		b.spread(topic, b.listeners(topic), b.networks.advisory(topic), a.m)
+		a.settle()
+		return finished
+	}
 	before := b.journal.puts
 	first := true
 	b.resolve(a.m, b.nextDest, func(t target) {

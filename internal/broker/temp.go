@@ -4,16 +4,38 @@ import "hopwire/internal/message"
 
 // makeTemps makes the temporary destinations that a connection sends to and that are not there, if
 // the broker allows that. They are the sender's until the connection in their names announces them.
-// One that a bridge is about to tell of is waited for instead.
+// One that a bridge is about to tell of is waited for instead, unless a static list takes it.
 func (c *Connection) makeTemps(to message.Destination) {
 	if c == nil || !c.b.opt.MakeTempsOnSend || c.closed || testName(to) != nil {
 		return
 	}
 	for _, name := range to.Split() {
-		if name.IsTemp() && c.b.find(name) == nil && c.b.expects(name) == 0 &&
+		if name.IsTemp() && c.b.find(name) == nil && (c.b.expects(name) == 0 || c.b.listed(name)) &&
 			c.rights.allow(writing, name) == nil && c.rights.allow(making, name) == nil {
-			c.own(c.b.destination(name))
+			d := c.b.destination(name)
+			c.own(d)
+			d.madeOnSend = name.TempOwner() != c.id
 		}
+	}
+}
+
+// listed reports whether the static list of a bridge takes a name.
+func (b *Broker) listed(name message.Destination) bool {
+	for _, n := range b.networks.mayTake(name) {
+		if n.sub.Static && n.matches(n.sub.Info.Destination, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// relayTemp is makeTemps for a reply that comes in over a bridge of ours, and leaves by a static
+// list.
+func (b *Broker) relayTemp(a *arrival) {
+	if a.conn == nil && a.peer != nil && b.opt.MakeTempsOnSend && a.wire.IsTemp() &&
+		!a.wire.IsComposite() && testName(a.wire) == nil && b.listed(a.wire) &&
+		b.networks.rightsOf(b, a.peer.As, a.peer.ID).allow(making, a.wire) == nil {
+		b.demanded(a.wire, a.peer.ID).madeOnSend = true
 	}
 }
 

@@ -138,13 +138,13 @@ func TestACheckTellsWhatAFileDoesAndStartsNothing(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "m.xml")
 	text := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName="m"
-		dataDirectory=%q useVirtualDestSubs="true"><transportConnectors>
+		dataDirectory=%q schedulerDirectory="s"><transportConnectors>
 		<transportConnector name="x" uri="tcp://%s"/></transportConnectors></broker>`,
 		filepath.Join(dir, "data"), taken.Addr())
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, 0, `^broker m  .*^  compat .*^  ignored   .*m.xml:2:[0-9]*: useVirtualDestSubs`,
+	expect(t, 0, `^broker m  .*^  compat .*^  ignored   .*m.xml:2:[0-9]*: schedulerDirectory`,
 		"start", "--check", file)
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("a check left %v, %v", left, err)

@@ -22,6 +22,7 @@ func (b *builder) broker(n *bean) *Broker {
 		OfflineDurableTimeout:      n.millis("offlineDurableSubscriberTimeout"),
 		OfflineDurableCheck:        n.millis("offlineDurableSubscriberTaskSchedule"),
 		RejectDurableConsumers:     n.bool("rejectDurableConsumers"),
+		PopulateUserID:             n.bool("populateJMSXUserID"),
 		MaxUncommitted:             n.int("maxUncommittedCount"),
 		MakeTempsOnSend:            n.bool("allowTempAutoCreationOnSend"),
 		GuardTemps:                 b.compat >= 6,

@@ -175,6 +175,7 @@ func (b *builder) network(n *bean) *Network {
 		Static:                           b.destinations(n, "staticallyIncludedDestinations"),
 		Excluded:                         b.destinations(n, "excludedDestinations"),
 		DestinationFilter:                n.text("destinationFilter"),
+		UseVirtualDestSubs:               n.bool("useVirtualDestSubs"),
 		BridgeTempDestinations:           n.bool("bridgeTempDestinations"),
 		DecreaseConsumerPriority:         n.bool("decreaseNetworkConsumerPriority"),
 		ConsumerPriorityBase:             n.int("consumerPriorityBase"),
@@ -214,6 +215,7 @@ func (b *builder) network(n *bean) *Network {
 		out.AdvisoryPrefetch = out.Prefetch
 	}
 	b.checkNetwork(n, out)
+	b.checkVirtualDemand(n, out)
 	if !b.links(n, out) {
 		return nil
 	}

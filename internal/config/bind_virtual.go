@@ -34,7 +34,27 @@ func (b *builder) virtual(broker *bean) (v policy.Virtual) {
 	if len(declared) == 0 && broker.bool("useMirroredQueues") {
 		v.Mirrors = append(v.Mirrors, policy.Mirror{Prefix: policy.MirrorPrefix, Temps: temps})
 	}
+	v.DemandOnCreation = broker.bool("useVirtualDestSubsOnCreation")
+	v.Demand = broker.bool("useVirtualDestSubs")
+	if v.DemandOnCreation && !v.Demand {
+		b.notice(broker.at("useVirtualDestSubsOnCreation"), Warning,
+			`useVirtualDestSubsOnCreation has no effect: say useVirtualDestSubs="true", too`)
+	}
+	for _, p := range broker.many("plugins") {
+		if p.el.Name == "virtualSelectorCacheBrokerPlugin" {
+			v.Cache = &policy.SelectorCache{Single: p.bool("singleSelectorPerDestination"),
+				IgnoreWildcards: p.bool("ignoreWildcardSelectors")}
+		}
+	}
 	return v
+}
+
+// checkVirtualDemand warns of a connector that is to hear of virtual demand and asks for none.
+func (b *builder) checkVirtualDemand(n *bean, c *Network) {
+	if c.UseVirtualDestSubs && (len(c.Dynamic) == 0 || c.DestinationFilter != "") {
+		b.notice(n.at("useVirtualDestSubs"), Warning, "useVirtualDestSubs has no effect: name the "+
+			"virtual destinations in dynamicallyIncludedDestinations, and set no destinationFilter")
+	}
 }
 
 func virtualTopic(n *bean) policy.VirtualTopic {

@@ -145,7 +145,8 @@ type Broker struct {
 	OfflineDurableTimeout  time.Duration // negative: never
 	OfflineDurableCheck    time.Duration
 	RejectDurableConsumers bool
-	MaxUncommitted         int // sends of a transaction; 0: any number
+	PopulateUserID         bool // populateJMSXUserID
+	MaxUncommitted         int  // sends of a transaction; 0: any number
 	CommitWithoutFailed    bool
 	MakeTempsOnSend        bool // allowTempAutoCreationOnSend
 	GuardTemps             bool // temporary destinations are not stolen: compatibility level 6

@@ -54,6 +54,7 @@ type Network struct {
 	Excluded                         []NetworkDestination
 	DestinationFilter                string
 	BridgeTempDestinations           bool
+	UseVirtualDestSubs               bool
 
 	DecreaseConsumerPriority bool
 	ConsumerPriorityBase     int

@@ -7,6 +7,18 @@ type Virtual struct {
 	Topics     []VirtualTopic
 	Composites []Composite
 	Mirrors    []Mirror
+
+	// Demand has peers told of a target's consumer as of one of the virtual destination
+	// (useVirtualDestSubs), and DemandOnCreation then of a target that is a queue itself.
+	Demand, DemandOnCreation bool
+
+	Cache *SelectorCache // nil for none
+}
+
+// SelectorCache is the virtualSelectorCacheBrokerPlugin.
+type SelectorCache struct {
+	Single          bool // a queue's latest selector replaces the one before
+	IgnoreWildcards bool // selectors with a wildcard of LIKE are not cached
 }
 
 // VirtualTopic is a virtualTopic: what is sent to topic T is copied to each queue that exists and

@@ -3,6 +3,7 @@ package selector
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -25,6 +26,7 @@ type parser struct {
 	depth    int
 	convert  bool // numbers and strings compare after conversion
 	body     bool // a clause reads the body
+	wild     bool // a pattern of LIKE has a wildcard
 	ids      []string
 	warnings []string
 }
@@ -294,7 +296,9 @@ func (p *parser) like(left node, negate bool) (node, error) {
 		}
 		escape = runes[0]
 	}
-	return &like{arg: left, pattern: compileLike(pattern, escape), negate: negate}, nil
+	elems := compileLike(pattern, escape)
+	p.wild = p.wild || slices.Contains(elems, likeAny) || slices.Contains(elems, likeOne)
+	return &like{arg: left, pattern: elems, negate: negate}, nil
 }
 
 // between makes "a BETWEEN x AND y" two comparisons; negated they are "a < x OR a > y", which on

@@ -62,6 +62,7 @@ type Selector struct {
 	root     node
 	ids      []string
 	warnings []string
+	wild     bool
 }
 
 // SyntaxError says why and where a selector's text is not one. Fronts answer it as the JMS
@@ -103,7 +104,8 @@ func Parse(text string) (*Selector, error) {
 		root = &opening{root}
 	}
 	slices.Sort(p.ids)
-	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings}, nil
+	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings,
+		wild: p.wild}, nil
 }
 
 // Matches reports whether m is selected. A nil selector selects everything.
@@ -173,3 +175,6 @@ func (s *Selector) Warnings() []string {
 	}
 	return slices.Clone(s.warnings)
 }
+
+// HasWildcards reports whether a pattern of LIKE has a % or _ that is not escaped.
+func (s *Selector) HasWildcards() bool { return s != nil && s.wild }

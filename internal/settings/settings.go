@@ -55,6 +55,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		MakeTempsOnSend: c.MakeTempsOnSend,
 		GuardTemps:      c.GuardTemps,
 
+		PopulateUserID:      c.PopulateUserID,
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,
 
@@ -135,6 +136,7 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	o.StaticallyIncluded = destinations(n.Static)
 	o.Excluded = destinations(n.Excluded)
 	o.DestinationFilter = n.DestinationFilter
+	o.UseVirtualDestSubs = n.UseVirtualDestSubs
 	o.BridgeTempDestinations = n.BridgeTempDestinations
 	o.DecreaseNetworkConsumerPriority = n.DecreaseConsumerPriority
 	o.ConsumerPriorityBase = int8(n.ConsumerPriorityBase)

@@ -132,14 +132,6 @@ func (c *Client) clientID() string {
 	return fmt.Sprintf("%s-%d", c.name, c.conns)
 }
 
-// Temp makes a temporary queue of the client's connection.
-func (c *Client) Temp() message.Destination {
-	c.numbers++
-	d := message.Destination{Kind: message.TempQueue, Name: fmt.Sprintf("%s:%d", c.id, c.numbers)}
-	c.send(&message.DestinationInfo{Connection: c.id, Destination: d, Op: message.AddDestination})
-	return d
-}
-
 func (c *Client) producer() message.ProducerID {
 	return message.ProducerID{Connection: c.id, Session: 1, Value: 1}
 }

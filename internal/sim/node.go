@@ -189,33 +189,16 @@ func (n *Node) Start() {
 	if err != nil {
 		panic(err)
 	}
-	next, err := broker.NextDest(n.disk.store)
-	if err != nil {
-		panic(err)
-	}
-	sequence, err := broker.NextSequence(n.disk.store)
-	if err != nil {
-		panic(err)
-	}
-	patience, err := broker.DoubtPatience(n.disk.store)
-	if err != nil {
-		panic(err)
-	}
-	seen, err := broker.PeersSeen(n.disk.store)
-	if err != nil {
-		panic(err)
-	}
 	n.w.trace("%s: starts, %d stored destinations", n.cfg.Name, len(headers))
 	disk, local, clock := n.cfg.Plant.around(l)
 	if p := n.cfg.Plant; p != nil && p.Headers != nil {
 		headers = p.Headers(headers)
 	}
 	options := n.options
-	options.NextDest, options.NextSequence, options.DoubtPatience = next, sequence, patience
-	options.PeersSeen, options.Observe = seen, l.observe
-	if options.ProxyTerms, err = broker.ProxyTerms(n.disk.store, headers); err != nil {
+	if err := options.ReadFacts(n.disk.store, headers); err != nil {
 		panic(err)
 	}
+	options.Observe = l.observe
 	options.Authenticator = n
 	options.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return l.home.EndOthers(from, links)

@@ -37,7 +37,13 @@ func linked(t *testing.T, p pair, w way, o broker.Options,
 	o.Compat = p.compat()
 	oa, ob := o, o
 	oa.Name, ob.Name = "a", "b"
-	link := broker.Connector{Name: "link", Attributes: attributes}
+	return joined(t, p, w, oa, ob, broker.Connector{Name: "link", Attributes: attributes})
+}
+
+// joined is linked for brokers that differ, and any connector.
+func joined(t *testing.T, p pair, w way, oa, ob broker.Options,
+	link broker.Connector) (a, b *broker.Broker) {
+	t.Helper()
 	if w == duplexA || w == duplexB {
 		link.Attributes += ` duplex="true"`
 	}

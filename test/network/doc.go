@@ -39,6 +39,8 @@
 //	    a connector on a; the options are the attributes of networkConnector, some have short names
 //	link a=b …
 //	    a duplex connector on a
+//	reconfigure a …
+//	    restarts a broker with other settings, written as for broker; its connectors stay
 //	grant b net:w:SECRET.>
 //	    one right more, from the broker's next start
 //	crash a [noticed=30s] · restart a · stop a · start a
@@ -63,6 +65,11 @@
 //	    requests
 //	ask a q.requests as CA [n=3] [volatile]
 //	    sends requests; what got tells of the application are the answers, which have names, too
+//	converse a q.requests as CA [n=3] [topic] [wait=1s]
+//	    asks one after the other, each time with a new temporary queue or topic, which it removes
+//	watch a topic://ActiveMQ.Advisory.Queue as W [show=(property,…)]
+//	    prints each message when it comes
+//	make a q.orders · delete a q.orders
 //	close CB1 · kill CB1 [noticed=5s] · ack CB1 [n=5]
 //	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100]
 //	    [priority=9] [group=g] [groupSeq=-1] [expires=5s] [commit|rollback] [as P1] [failover]
@@ -93,6 +100,7 @@
 //	browse a q.orders
 //	explain a q.orders
 //	links           all connectors and what they carried
+//	temps · holds   of each broker: its temporary destinations; whether messages take memory
 //	spooled a       how many messages went to its spool
 //	captured a->b [ConsumerInfo]   commands that crossed since the link began
 package network

@@ -14,9 +14,12 @@ import (
 // Table is the rules of one broker, and the queues that its virtual topics feed.
 type Table struct {
 	topics   []*topicRule
+	all      []*composite
 	named    map[message.Destination][]*composite
 	patterns []*composite
 	mirrors  []policy.Mirror
+
+	advisories policy.List // the names of composites that are advisory topics
 }
 
 type composite struct {
@@ -38,6 +41,10 @@ func New(rules policy.Virtual) *Table {
 				panic("virtual: " + err.Error())
 			}
 			c.selectors = append(c.selectors, s)
+		}
+		t.all = append(t.all, c)
+		if r.Name.IsAdvisory() {
+			t.advisories = append(t.advisories, r.Name)
 		}
 		if r.Name.IsPattern() || r.Name.IsComposite() {
 			t.patterns = append(t.patterns, c)
@@ -75,6 +82,14 @@ func (t *Table) Version() uint64 {
 func (t *Table) Forwards(name message.Destination) bool {
 	return len(t.composites(name))+len(t.Mirrors(name)) > 0 ||
 		slices.ContainsFunc(t.topics, func(r *topicRule) bool { return r.covers(name) })
+}
+
+// ForwardsAdvisories reports whether a composite topic names advisory topics.
+func (t *Table) ForwardsAdvisories() bool { return len(t.advisories) > 0 }
+
+// ForwardsAdvisory reports whether one names this one.
+func (t *Table) ForwardsAdvisory(name message.Destination) bool {
+	return t.advisories.Matches(name)
 }
 
 // Feeder gives the first rule by which a queue of that name gets copies, nil for none. The name may

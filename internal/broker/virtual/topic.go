@@ -41,21 +41,34 @@ func (r *topicRule) around(topic string) message.Destination {
 
 // topicOf gives the name of the topic that feeds a queue.
 func (r *topicRule) topicOf(queue message.Destination) (name string, ok bool) {
+	from, ok := r.source(queue)
+	if queue.IsPattern() {
+		return anyTopic, ok
+	}
+	return from.Name, ok
+}
+
+// source gives the topic that feeds a queue; a pattern may have a pattern.
+func (r *topicRule) source(queue message.Destination) (from message.Destination, ok bool) {
 	if queue.Kind != message.Queue {
-		return "", false
+		return from, false
 	}
 	rest, ok := r.cutPrefix(queue.Name)
 	if !ok {
-		return "", false
+		return from, false
 	}
-	name, ok = r.cutPostfix(rest)
+	name, ok := r.cutPostfix(rest)
 	if !queue.IsPattern() {
-		return name, ok && name != anyTopic && r.covers(topic(name))
+		return topic(name), ok && name != anyTopic && r.covers(topic(name))
 	}
 	if !ok && strings.HasSuffix(rest, ">") { // which stands for the postfix, too
 		name, ok = rest, true
 	}
-	return anyTopic, ok && policy.Overlap(topic(r.Name), topic(name))
+	from, narrowed := policy.Intersect(topic(r.Name), topic(name))
+	if !narrowed {
+		from = topic(name)
+	}
+	return from, ok && policy.Overlap(topic(r.Name), topic(name))
 }
 
 func (r *topicRule) cutPrefix(name string) (string, bool) {

@@ -34,7 +34,8 @@ func parse(text string) ([]line, error) {
 		transcript = t == "----" || transcript && t != ""
 		switch last := len(lines) - 1; {
 		case transcript || t == "" || t[0] == '#':
-		case t[0] == '<' && last >= 0 && lines[last].cmd == "broker":
+		case t[0] == '<' && last >= 0 &&
+			(lines[last].cmd == "broker" || lines[last].cmd == "reconfigure"):
 			lines[last].xml += "\n" + t
 		default:
 			cmd, rest, _ := strings.Cut(t, " ")

@@ -77,6 +77,9 @@ func (o Options) render(port int, data string) string {
 	}
 	fmt.Fprintf(&b, "<plugins>%s<statisticsBrokerPlugin/></plugins>\n", o.Plugins)
 	fmt.Fprintf(&b, "<systemUsage><systemUsage %s>", o.Usage)
+	if o.Bench { // as ActiveMQ's own file says; its default is as large as the whole heap
+		b.WriteString(`<memoryUsage><memoryUsage percentOfJvmHeap="70"/></memoryUsage>`)
+	}
 	b.WriteString("<storeUsage><storeUsage limit=\"50 gb\"/></storeUsage>" +
 		"<tempUsage><tempUsage limit=\"10 gb\"/></tempUsage></systemUsage></systemUsage>\n")
 	uri := fmt.Sprintf("tcp://127.0.0.1:%d", port)

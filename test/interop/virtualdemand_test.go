@@ -1,0 +1,67 @@
+package interop
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+func TestN021ConsumersBehindVirtualDestinationsAreDemand(t *testing.T) {
+	mostPairs(t, func(t *testing.T, p pair) {
+		for _, w := range []way{oneWay, duplexB} {
+			t.Run(w.String(), func(t *testing.T) {
+				if p.a == p.b || w != oneWay {
+					need.Soak(t)
+				}
+				virtualDemand(t, p, w)
+			})
+		}
+	})
+}
+
+func virtualDemand(t *testing.T, p pair, w way) {
+	oa, ob := broker.Options{Name: "a"}, broker.Options{Name: "b",
+		Attributes: `useVirtualDestSubs="true" useVirtualDestSubsOnCreation="true"`,
+		Elements: `<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>
+			<virtualTopic name="VirtualTopic.>"/>
+			<compositeTopic name="T"><forwardTo><topic physicalName="U"/></forwardTo></compositeTopic>
+			</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`}
+	a, b := joined(t, p, w, oa, ob, broker.Connector{Name: "link",
+		Attributes: `useVirtualDestSubs="true"`,
+		Elements: `<dynamicallyIncludedDestinations><topic physicalName="T"/>
+			<topic physicalName="VirtualTopic.>"/></dynamicallyIncludedDestinations>`})
+	demand := func(topic string, some bool) {
+		t.Helper()
+		wait.For(t, patience, "demand for "+topic, func() (string, bool) {
+			s := a.Topic(topic)
+			return fmt.Sprintf("%+v", s), s.Consumers > 0 == some
+		})
+	}
+	gets := func(c *jms.Consumer, want ...string) {
+		t.Helper()
+		if got := jms.Bodies(c.Wait(len(want), patience)); !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+	d := jms.Start(t, jms.V5)
+	onA, onB := d.Connect(a.URL()), d.Connect(b.URL())
+
+	const group = "Consumer.G.VirtualTopic.V"
+	onB.Send("queue://"+group, 1, "made")
+	demand("VirtualTopic.V", true)
+	onA.Send("topic://VirtualTopic.V", 2, "v{}")
+	gets(onB.Consumer("queue://"+group), "made", "v0", "v1")
+	b.WaitDrained(group, 3, patience)
+
+	c := onB.Consumer("topic://U")
+	demand("T", true)
+	onA.Send("topic://T", 2, "t{}")
+	gets(c, "t0", "t1")
+	must(t, c.Close())
+	demand("T", false)
+}
