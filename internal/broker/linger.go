@@ -51,8 +51,8 @@ func (j *journal) awaited() bool {
 		!j.held.empty()
 }
 
-// stores notes that the open unit has the copies of an arrival: it may linger if that gets no answer
-// and is in no producer's window.
+// stores notes that the open unit has the copies of an arrival: it may linger if that gets no
+// answer and is in no producer's window.
 func (j *journal) stores(a *arrival) {
 	if a.tx == nil && a.producer != nil && a.producer.info.WindowSize == 0 &&
 		!a.header.ResponseRequired && j.open != nil {

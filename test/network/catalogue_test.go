@@ -19,7 +19,7 @@ const (
 
 What networks of ActiveMQ are said and tested to do, by its documents, articles and tests, and how
 each is tried here. Files in ` + "`test/network`" + ` are scripts with their transcripts, played by
-real brokers in simulated time; the others are Go tests, some of them in ` + "`make soak`" + ` alone.
+real brokers in simulated time; the others are Go tests, some in ` + "`make soak`" + ` alone.
 *Seen* is what a running ActiveMQ did; *from source* is read in its code or tests, and was not run.
 
 Of %d scenarios %d hold, %d differ on purpose, %d need what comes later, and %d are open.

@@ -1,0 +1,44 @@
+package interop
+
+import (
+	"testing"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/need"
+	"hopwire/test/proxy"
+)
+
+// TestAWeekOfReconnectsNeitherLosesNorDoubles breaks a link as often as one a minute does in a
+// week, each time when the first of some persistent messages has come through.
+func TestAWeekOfReconnectsNeitherLosesNorDoubles(t *testing.T) {
+	need.Soak(t)
+	const cuts, each, queue = 10_000, 5, "Q.WEEK"
+	eachPair(t, func(t *testing.T, p pair) {
+		if p.a.Real() && p.b.Real() {
+			t.Skip("what two real brokers do to each other is not ours to promise")
+		}
+		b := broker.Start(t, p.b, broker.Options{Name: "b", Persistent: true})
+		link := proxy.Start(t, b.Addr())
+		a := broker.Start(t, p.a, broker.Options{Name: "a", Persistent: true,
+			Connectors: []broker.Connector{{Name: "ab", URI: "static:(" + link.URL() +
+				")?initialReconnectDelay=10&maxReconnectDelay=10&useExponentialBackOff=false"}}})
+		d := jms.Start(t, jms.V5)
+		c := d.Connect(b.URL()).Consumer("queue://" + queue)
+		out := d.Connect(a.URL()).Session(jms.Transacted)
+		for i := range cuts {
+			out.Send(jms.SendOptions{Dest: "queue://" + queue, From: i * each, N: each, Body: "{} x"})
+			must(t, out.Commit())
+			jms.WaitTotal(t, i*each+1, patience, c)
+			link.Break()
+		}
+		c.Wait(cuts*each, patience)
+		a.WaitQueue(queue, patience, "empty", empty)
+		b.WaitQueue(queue, patience, "empty", empty)
+		lost, twice := tally(t, cuts*each, c)
+		t.Logf("%d connections, %d dead letters", link.Connections(), b.Queue("ActiveMQ.DLQ").Size)
+		if len(lost)+len(twice) > 0 {
+			t.Errorf("%d lost %v, %d twice %v", len(lost), few(lost), len(twice), few(twice))
+		}
+	})
+}
