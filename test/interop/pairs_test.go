@@ -43,7 +43,7 @@ func (p pair) compat() int {
 }
 
 // pairs are the mixtures that every network scenario is played with. The one of two real brokers
-// shows that the scenario and the harness are true.
+// shows that the scenario and the harness are true, in long runs: no code of Hopwire is in it.
 var pairs = []pair{
 	{broker.ActiveMQ, broker.ActiveMQ},
 	{broker.Hopwire, broker.Hopwire},
@@ -57,7 +57,12 @@ var pairs = []pair{
 func eachPair(t *testing.T, play func(t *testing.T, p pair)) {
 	t.Helper()
 	for _, p := range pairs {
-		t.Run(p.String(), func(t *testing.T) { play(t, p) })
+		t.Run(p.String(), func(t *testing.T) {
+			if p.a.Real() && p.b.Real() {
+				need.Soak(t)
+			}
+			play(t, p)
+		})
 	}
 }
 
