@@ -9,4 +9,7 @@
 //
 // Nothing is dropped in silence: a mistake is a Problem and the file is refused, everything else
 // that does not do what it says is a Notice.
+//
+// It has more than 4,000 lines as each element of the file has its binding, and these share the
+// builder and its beans, which are of no use to others.
 package config
