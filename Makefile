@@ -7,7 +7,7 @@ micro  = ./openwire $(addprefix ./internal/,wire broker broker/queue broker/wind
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build test race lint fmt vuln sim interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
+.PHONY: build test race lint fmt vuln sim mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -30,8 +30,12 @@ fmt:
 vuln:
 	scripts/vuln.sh
 
+# SEEDS is a number or a range: 20000, 20001-40000.
 sim:
-	go test -count 1 -timeout 15m ./internal/sim/... ./test/network/...
+	HOPWIRE_SEEDS=$(SEEDS) go test -count 1 -timeout 0 ./internal/sim/... ./test/network/...
+
+mutants:
+	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 ./test/mutants
 
 interop:
 	go test -count 1 -timeout 20m ./test/interop/...

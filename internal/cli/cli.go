@@ -48,6 +48,8 @@ type grammar struct {
 
 	Repair repairCommand `cmd:"" help:"Rebuild a stopped broker's store from what can be read."`
 
+	Sim simCommand `cmd:"" help:"Try a network under simulated faults, or play a script."`
+
 	Transactions transactionsCommand `cmd:"" help:"Show or end prepared XA transactions."`
 
 	Producer producerCommand `cmd:"" help:"Send messages to a broker, Hopwire or ActiveMQ."`

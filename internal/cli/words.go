@@ -38,6 +38,12 @@ var words = map[string]string{
 	"brokerFlag": "Only the broker of this name; may be given several times.",
 	"pidFlag":    "Only brokers of this process, which hopwire status shows.",
 
+	"simFile": "Scripts to play, or with --topology the files of brokers. Without any, networks" +
+		" are drawn, too.",
+	"simQueue":    "The queues that applications use; those that the files name if left out.",
+	"simHost":     "Which broker a host, or host:port, of a connector is, where files do not tell.",
+	"simStranded": "Let it pass that messages stay behind when a consumer moves.",
+
 	"statusAll": "Show all there is: also empty and temporary destinations, and long lists whole.",
 	"statusSort": "Order of destinations and durable subscriptions: pending puts what is stuck, and" +
 		" most, first.",

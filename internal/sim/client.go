@@ -173,6 +173,11 @@ func (c *Client) receive(cmd message.Command) {
 		f(nil)
 	case *message.ConnectionError:
 		c.Refusals = append(c.Refusals, cmd.Exception.Error())
+		if c.steady && c.onDown != nil && strings.Contains(cmd.Exception.Class, "InvalidClientID") {
+			c.end.close() // its last connection is not known to be over yet
+			c.lost(nil)
+			return
+		}
 		if c.node.stopping || strings.Contains(cmd.Exception.Class, "ResourceAllocation") {
 			return
 		}

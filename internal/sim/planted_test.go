@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"strings"
-	"testing"
 	"time"
 
 	"hopwire/internal/bridge"
@@ -258,56 +256,49 @@ func takeAway(b *broker.Broker, d message.Destination, id message.MessageID) {
 	g.conn.Gone()
 }
 
-// planted are the faults, with what the plan must have so that they matter, and the promise whose
-// checker finds them.
-var planted = []struct {
-	name    string
-	promise string
-	plant   *Plant
-	plan    func(*Plan)
-	rare    bool // shown by one of some hundred seeds
-}{
-	{"timers get lost", "P1", &Plant{Clock: func(_ *Life, e loop.Env) loop.Env {
+// Planted are faults between the core and its world, by what they do.
+var Planted = map[string]*Plant{
+	"timers get lost": &Plant{Clock: func(_ *Life, e loop.Env) loop.Env {
 		return lossyEnv{e}
-	}}, func(p *Plan) { p.Replay, p.Delay = true, 500*time.Millisecond }, true},
-	{"a bridge's wake gets lost", "P1", localPlant(func(_ *Life, f *faultyLocal) {
+	}},
+	"a bridge's wake gets lost": localPlant(func(_ *Life, f *faultyLocal) {
 		f.wake = func(message.ConsumerID) {}
-	}), func(p *Plan) { p.Prefetch, p.Selector = 1000, true }, false},
-	{"copies in doubt are never listed", "P1", localPlant(func(_ *Life, f *faultyLocal) {
+	}),
+	"copies in doubt are never listed": localPlant(func(_ *Life, f *faultyLocal) {
 		f.inDoubt = func(done func([]network.Doubt)) { done(nil) }
-	}), func(p *Plan) { p.Cuts, p.InDoubt = true, bridge.NeverTimeout }, false},
-	{"all copies in doubt count as taken", "P2", localPlant(func(_ *Life, f *faultyLocal) {
+	}),
+	"all copies in doubt count as taken": localPlant(func(_ *Life, f *faultyLocal) {
 		f.resolve = func(p message.BrokerID, refs []message.CopyRef, _ network.Resolution) {
 			f.Broker.Resolve(p, refs, network.WasTaken)
 		}
-	}), func(p *Plan) { p.Cuts = true }, false},
-	{"a peer is answered before the message is stored", "P2", localPlant(
+	}),
+	"a peer is answered before the message is stored": localPlant(
 		func(_ *Life, f *faultyLocal) {
 			f.receive = func(m *message.Message, from network.Peer, done func(error)) {
 				f.Broker.Receive(m, from, func(error) {})
 				done(nil)
 			}
-		}), func(p *Plan) { p.Duplex, p.Crashes, p.SlowDisks = true, true, true }, false},
-	{"the disk lies about its sync", "P2", commitPlant(
+		}),
+	"the disk lies about its sync": commitPlant(
 		func(s broker.Storage, b *store.Batch, done func(error)) {
 			s.Commit(b, func(error) {})
 			done(nil)
-		}), func(p *Plan) { p.Crashes, p.SlowDisks = true, true }, false},
-	{"copies in doubt are offered to others", "P3", localPlant(func(_ *Life, f *faultyLocal) {
+		}),
+	"copies in doubt are offered to others": localPlant(func(_ *Life, f *faultyLocal) {
 		f.settle = func(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
 			if how == network.Doubted {
 				how = network.Returned
 			}
 			f.Broker.Settle(id, refs, how)
 		}
-	}), func(p *Plan) { p.Cuts, p.Hop = true, true }, false},
-	{"nothing asked about is known", "P3", localPlant(func(_ *Life, f *faultyLocal) {
+	}),
+	"nothing asked about is known": localPlant(func(_ *Life, f *faultyLocal) {
 		f.known = func(_ message.BrokerID, keys []network.DoubtKey, done func([]bool, bool)) bool {
 			done(make([]bool, len(keys)), false)
 			return true
 		}
-	}), func(p *Plan) { p.Cuts, p.Duplex, p.Hop = true, true, true }, false},
-	{"receipts are forgotten at a restart", "P3", &Plant{
+	}),
+	"receipts are forgotten at a restart": &Plant{
 		Store: func(_ *Life, s broker.Storage) broker.Storage {
 			return faultyStorage{Storage: s, receipts: func(d store.DestID,
 				done func(store.Receipts, error)) {
@@ -318,16 +309,13 @@ var planted = []struct {
 					done(r, err)
 				})
 			}}
-		}}, func(p *Plan) { p.Crashes, p.Cuts, p.Hop = true, true, true }, false},
-	{"a cancelled put takes its receipt along", "P3", commitPlant(
+		}},
+	"a cancelled put takes its receipt along": commitPlant(
 		func(s broker.Storage, b *store.Batch, done func(error)) {
 			dropOfCancelled(b, store.PutReceipt)
 			s.Commit(b, done)
-		}), func(p *Plan) {
-		p.Crashes, p.SlowDisks, p.Cuts, p.Clogs, p.Detect = true, true, true, true, 0
-		p.Resend, p.Twin, p.Consumers = false, false, 5
-	}, true},
-	{"numbers of producers are forgotten at a restart", "P3", &Plant{
+		}),
+	"numbers of producers are forgotten at a restart": &Plant{
 		Store: func(_ *Life, s broker.Storage) broker.Storage {
 			return faultyStorage{Storage: s, receipts: func(d store.DestID,
 				done func(store.Receipts, error)) {
@@ -336,10 +324,9 @@ var planted = []struct {
 					done(r, err)
 				})
 			}}
-		}}, func(p *Plan) { p.Crashes, p.SlowDisks, p.Resend = true, true, true }, false},
-	{"acknowledgements by message id come late", "P2", localPlant(lateAcks),
-		func(p *Plan) { p.Replay, p.Hop, p.Delay = true, true, 0 }, false},
-	{"every third arrival is late", "P7", localPlant(func(l *Life, f *faultyLocal) {
+		}},
+	"acknowledgements by message id come late": localPlant(lateAcks),
+	"every third arrival is late": localPlant(func(l *Life, f *faultyLocal) {
 		n := 0
 		f.receive = func(m *message.Message, from network.Peer, done func(error)) {
 			if n++; n%3 != 0 {
@@ -350,83 +337,38 @@ var planted = []struct {
 				l.Post(func() { f.Broker.Receive(m, from, done) })
 			})
 		}
-	}), func(p *Plan) {
-		*p = Plan{Seed: p.Seed, Topology: "line", Brokers: 2, Duplex: true, ActiveMQ: -1,
-			TTL: 1, Prefetch: 1000, InDoubt: bridge.NeverTimeout, Queues: 1, Producers: 2,
-			Messages: 60, Consumers: 1, Length: 10 * time.Second, Cuts: true, TurnEvents: 50}
-	}, false},
-	{"a bridge does not look at the path", "P4", localPlant(func(_ *Life, f *faultyLocal) {
+	}),
+	"a bridge does not look at the path": localPlant(func(_ *Life, f *faultyLocal) {
 		f.subscribe = func(s *network.Subscription) error {
 			wrapped := *s
 			wrapped.Filter = blind{s.Filter}
 			return f.Broker.Subscribe(&wrapped)
 		}
-	}), func(p *Plan) { p.Replay, p.Hop = false, true }, false},
-	{"nobody remembers after a kill what clients got", "P3", &Plant{
+	}),
+	"nobody remembers after a kill what clients got": &Plant{
 		Headers: func(h []store.Header) []store.Header {
 			for i := range h {
 				h[i].DeliveredBelow = 0
 			}
 			return h
-		}}, func(p *Plan) { p.Crashes, p.Resend = true, false }, false},
-	{"a peer hides that it was killed", "P3", ofOneRun(localPlant(func(_ *Life, f *faultyLocal) {
+		}},
+	"a peer hides that it was killed": ofOneRun(localPlant(func(_ *Life, f *faultyLocal) {
 		f.known = func(peer message.BrokerID, keys []network.DoubtKey, done func([]bool, bool)) bool {
 			f.Broker.Known(network.Asker{Peer: peer, Ours: true}, nil, keys,
 				func(known []bool, _ bool) { done(known, false) })
 			return true
 		}
-	})), func(p *Plan) {
-		p.Crashes, p.SlowDisks, p.Duplex, p.Resend = true, true, true, false
-		p.Locks, p.Static = false, false
-	}, true},
-	{"sequences are used again after a crash", "P", &Plant{
+	})),
+	"sequences are used again after a crash": &Plant{
 		Headers: func(h []store.Header) []store.Header {
 			for i := range h {
 				h[i].Reserved = h[i].Head
 			}
 			return h
-		}}, func(p *Plan) { p.Crashes = true }, false},
+		}},
 }
 
 func ofOneRun(p *Plant) *Plant {
 	p.OneRun = true
 	return p
-}
-
-// TestCheckersFindPlantedFaults plants one fault at a time and plays seeds until its checker
-// speaks.
-func TestCheckersFindPlantedFaults(t *testing.T) {
-	for _, f := range planted {
-		if f.rare && (raced || testing.Short()) {
-			continue
-		}
-		t.Run(strings.ReplaceAll(f.name, " ", "-"), func(t *testing.T) {
-			t.Parallel()
-			for seed := uint64(1); seed <= plantedSeeds; seed++ {
-				p := Draw(seed)
-				p.ActiveMQ, p.Ahead, p.Volatile = -1, false, false
-				f.plan(&p)
-				v := firstOf(Run(p, nil, f.plant).Violations, f.promise)
-				if v == "" {
-					continue
-				}
-				t.Logf("seed %d: %.150s", seed, v)
-				for _, v := range Run(p, nil, nil).Violations {
-					t.Errorf("seed %d without the fault: %s", seed, v)
-				}
-				return
-			}
-			t.Errorf("%d seeds do not show it (%s)", plantedSeeds, f.promise)
-		})
-	}
-}
-
-// firstOf gives the first violation of a promise, "" for none.
-func firstOf(violations []string, promise string) string {
-	for _, v := range violations {
-		if strings.HasPrefix(v, promise) {
-			return v
-		}
-	}
-	return ""
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -45,22 +44,6 @@ func sizeOf(n *Node) int64 {
 		}
 	}
 	return 0
-}
-
-func TestWorldIsTheSameForTheSameSeed(t *testing.T) {
-	for seed := uint64(1); seed <= 20; seed++ {
-		var a, b []string
-		Run(Draw(seed), func(l string) { a = append(a, l) }, nil)
-		Run(Draw(seed), func(l string) { b = append(b, l) }, nil)
-		if !slices.Equal(a, b) {
-			for i := range a {
-				if i >= len(b) || a[i] != b[i] {
-					t.Fatalf("seed %d differs at line %d:\n%s\n%s", seed, i, a[i], b[min(i, len(b)-1)])
-				}
-			}
-			t.Fatalf("seed %d: %d lines and %d", seed, len(a), len(b))
-		}
-	}
 }
 
 func TestCommitKeepsWhatItAcknowledgedWhenTheConsumerCloses(t *testing.T) {

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"os"
 	"runtime"
 	"strconv"
@@ -20,42 +19,10 @@ func seedsOf(t *testing.T) uint64 {
 		}
 		return n
 	}
-	if testing.Short() || raced {
+	if Few() {
 		return 100
 	}
 	return 2000
-}
-
-// TestPromisesHoldForEverySeed plays seeds and holds each to the promises. HOPWIRE_SEED=n plays one
-// and prints everything that happens.
-func TestPromisesHoldForEverySeed(t *testing.T) {
-	if s := os.Getenv("HOPWIRE_SEED"); s != "" {
-		seed, err := strconv.ParseUint(s, 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		report(t, Run(Draw(seed), func(line string) { fmt.Println(line) }, nil))
-		return
-	}
-	seeds := seedsOf(t)
-	began := time.Now()
-	var failed, messages, resends, spooled atomic.Int64
-	sweep(1, seeds, func(seed uint64) {
-		out := Run(Draw(seed), nil, nil)
-		messages.Add(int64(out.Messages))
-		resends.Add(int64(out.Resends))
-		spooled.Add(out.Spooled)
-		if len(out.Violations) > 0 && failed.Add(1) <= 20 {
-			report(t, out)
-		}
-	})
-	spent := time.Since(began)
-	if spooled.Load() == 0 {
-		t.Error("nothing was ever spooled")
-	}
-	t.Logf("%d seeds, %d failed, %d messages, %d redeliveries, %d spooled, %.1f ms per seed and core",
-		seeds, failed.Load(), messages.Load(), resends.Load(), spooled.Load(),
-		float64(spent.Milliseconds())*float64(runtime.GOMAXPROCS(0))/float64(seeds))
 }
 
 // sweep calls f for the seeds from first on, on all processors.
@@ -73,14 +40,10 @@ func sweep(first, count uint64, f func(seed uint64)) {
 	all.Wait()
 }
 
-func report(t *testing.T, out *Outcome) {
-	t.Helper()
-	for i, v := range out.Violations {
-		if i == 0 {
-			t.Errorf("%s", out.Plan.String())
-		}
-		if i < 2 {
-			t.Errorf("  HOPWIRE_SEED=%d %s", out.Plan.Seed, v)
-		}
-	}
-}
+func nameOf(i int) string { return string(rune('a' + i)) }
+
+// Few reports whether a test plays few seeds.
+func Few() bool { return testing.Short() || raced }
+
+// within gives a random time up to d.
+func (w *World) within(d time.Duration) time.Duration { return within(w.rnd, d) }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"container/heap"
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
@@ -97,9 +96,6 @@ func (w *World) trace(format string, args ...any) {
 	}
 }
 
-// within gives a random time up to d.
-func (w *World) within(d time.Duration) time.Duration { return within(w.rnd, d) }
-
 // chance gives a part of the world a source of its own, so that what it draws stays the same when
 // other parts are left out of a story.
 func (w *World) chance(part string) *rand.Rand {
@@ -125,7 +121,7 @@ type event struct {
 // After lets f happen d from now.
 func (w *World) After(d time.Duration, f func()) {
 	w.order++
-	heap.Push(&w.events, event{w.now + max(0, d), w.order, f})
+	w.events.push(event{w.now + max(0, d), w.order, f})
 }
 
 // Run lets the world go on for d.
@@ -138,7 +134,7 @@ func (w *World) Run(d time.Duration) {
 }
 
 func (w *World) step() {
-	e := heap.Pop(&w.events).(event)
+	e := w.events.pop()
 	if e.at > w.now {
 		w.now, w.stall = e.at, 0
 	}
@@ -161,21 +157,35 @@ func (w *World) Node(name string) *Node {
 // Nodes gives all brokers in the order of their making.
 func (w *World) Nodes() []*Node { return w.nodes }
 
+// eventHeap has the next event first. By container/heap, which boxes each event and swaps them step
+// by step, it took an eighth of a run.
 type eventHeap []event
 
-func (h eventHeap) Len() int { return len(h) }
-func (h eventHeap) Less(i, j int) bool {
-	if h[i].at != h[j].at {
-		return h[i].at < h[j].at
-	}
-	return h[i].order < h[j].order
+func (e *event) before(o *event) bool { return e.at < o.at || e.at == o.at && e.order < o.order }
+
+func (h *eventHeap) push(e event) {
+	*h = append(*h, e)
+	h.rise(len(*h)-1, e)
 }
-func (h eventHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *eventHeap) Push(x any)   { *h = append(*h, x.(event)) }
-func (h *eventHeap) Pop() any {
-	old := *h
-	e := old[len(old)-1]
-	old[len(old)-1] = event{}
-	*h = old[:len(old)-1]
-	return e
+
+// rise puts an event into the hole at i, or above it.
+func (h eventHeap) rise(i int, e event) {
+	for ; i > 0 && e.before(&h[(i-1)/2]); i = (i - 1) / 2 {
+		h[i] = h[(i-1)/2]
+	}
+	h[i] = e
+}
+
+func (h *eventHeap) pop() event {
+	all := *h
+	first, last, hole := all[0], len(all)-1, 0
+	for child := 1; child < last; child = 2*hole + 1 {
+		if child+1 < last && all[child+1].before(&all[child]) {
+			child++
+		}
+		all[hole], hole = all[child], child
+	}
+	all.rise(hole, all[last])
+	all[last], *h = event{}, all[:last]
+	return first
 }

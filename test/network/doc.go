@@ -81,6 +81,21 @@
 //
 //	promises        from here on checkers watch: nothing stuck, lost, twice or in circles
 //	settle [at=b]   ends faults and consumers, has everything consumed, and prints the verdict
+//	promises [ordered] [kept=(topic://T)] · settle at=b [all] [connected]
+//	    promise more: the order of each producer; that a durable subscription, or a queue behind a
+//	    virtual destination, which had a message from a broker before misses none from there; that
+//	    nothing is stranded away from b; that a way leads to b from every broker
+//
+// What drawn stories (docs/simulation.md) use beside all that:
+//
+//	world [seed=7] [jitter=20ms] [diskJitter=5ms] [turn=3] [flying=40] [xa] [trusted]
+//	    comes first: how much later commands and writes may be, the events of a turn, the messages
+//	    that fill a connection; transactions have two phases; applications have all rights
+//	broker a file=(conf/activemq.xml) [hosts=(10.0.0.7)] · broker a activemq [forgets] [ackLag=5ms]
+//	    forgets loses its receipts at a start; what comes back within ackLag is deleted
+//	mute a->b [noticed=30s] · stop a for=2s · disk a room=10000
+//	    cuts one direction until heal; starts again by itself; leaves so many bytes
+//	sub b q.orders as CB1 stays     connects again whenever it has to
 //
 // Durable subscriptions:
 //

@@ -1,0 +1,231 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"time"
+
+	"hopwire/internal/config"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+	"hopwire/internal/rungroup"
+	"hopwire/internal/settings"
+	"hopwire/internal/sim/check"
+	"hopwire/internal/sim/script"
+	"hopwire/internal/sim/swarm"
+	"hopwire/internal/terminal"
+)
+
+// simCommand is hopwire sim.
+type simCommand struct {
+	Files []string `arg:"" optional:"" name:"file" help:"@simFile"`
+
+	Topology bool   `help:"The files are the activemq.xml of a network's brokers."`
+	Seeds    uint64 `help:"How many stories are drawn and played." default:"1000"`
+	From     uint64 `help:"The first seed." default:"1"`
+	Story    bool   `help:"Print the story of the first seed as a script, and play nothing."`
+	Trace    bool   `help:"Print everything that happens in a script."`
+
+	Queue         []string          `placeholder:"NAME" help:"@simQueue"`
+	Host          map[string]string `mapsep:"none" placeholder:"HOST=BROKER" help:"@simHost"`
+	AllowStranded bool              `help:"@simStranded"`
+
+	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
+	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
+
+	read map[string]*config.Config // by path; complete before seeds are played side by side
+}
+
+var errBroken = errors.New("a promise is broken")
+
+// Run plays scripts, or stories that it draws.
+func (c *simCommand) Run(ctx context.Context, s *streams) error {
+	if text := c.mistake(); text != "" {
+		return usageError{text}
+	}
+	c.read = map[string]*config.Config{}
+	// The simulation does not look up from a story, which in a dense network may take long.
+	done := make(chan error, 1)
+	rungroup.New(context.Background()).Go("simulation", func(context.Context) error {
+		if c.scripts() {
+			done <- c.replay(s.out)
+		} else {
+			done <- c.draw(ctx, s.out)
+		}
+		return nil
+	})
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(time.Second):
+		return ctx.Err()
+	}
+}
+
+func (c *simCommand) scripts() bool { return len(c.Files) > 0 && !c.Topology }
+
+func (c *simCommand) mistake() string {
+	switch {
+	case c.Topology && len(c.Files) == 0:
+		return "--topology needs the activemq.xml of each broker"
+	case c.scripts() && strings.HasSuffix(c.Files[0], ".xml"):
+		return c.Files[0] + " is no script; --topology takes the files of brokers"
+	case !c.Topology && (len(c.Queue)+len(c.Host) > 0 || c.AllowStranded):
+		return "--queue, --host and --allow-stranded are about the files of --topology"
+	case c.Trace && !c.scripts(), c.Story && c.scripts():
+		return "--trace is for scripts, and --story makes one of a seed"
+	case c.Seeds == 0 || c.Seeds > math.MaxInt32 || c.From > math.MaxInt32:
+		return "--seeds is at least 1; it and --from are at most " + strconv.Itoa(math.MaxInt32)
+	}
+	for _, q := range c.Queue {
+		if !swarm.Usable(q) {
+			return fmt.Sprintf("--queue %q: give the plain name of one queue", q)
+		}
+	}
+	return ""
+}
+
+// load reads a broker's file, once.
+func (c *simCommand) load(path string) (*config.Config, error) {
+	if file := c.read[path]; file != nil {
+		return file, nil
+	}
+	file, err := config.Load(path, config.Options{Compat: c.Compat, Defines: c.Define})
+	if err != nil {
+		return nil, err
+	}
+	c.read[path] = file
+	return file, settings.Check(file.Broker(), file.Compat)
+}
+
+func (c *simCommand) replay(out io.Writer) (verdict error) {
+	o := script.Options{Load: c.load, Capture: true}
+	if c.Trace {
+		o.Trace = func(line string) { terminal.Fprintln(out, terminal.Body(line, "")) }
+	}
+	for _, file := range c.Files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return fileError{err}
+		}
+		played := swarm.Play(swarm.Story{string(text)}, o)
+		printLines(out, played.Printed)
+		if played.Mistake != nil {
+			return fileError{fmt.Errorf("%s: %w", file, played.Mistake)}
+		}
+		if len(played.Violations) > 0 {
+			verdict = errBroken
+		}
+	}
+	return verdict
+}
+
+func printLines(out io.Writer, text string) {
+	for line := range strings.Lines(text) {
+		terminal.Fprintln(out, strings.TrimSuffix(line, "\n"))
+	}
+}
+
+func (c *simCommand) draw(ctx context.Context, out io.Writer) (err error) {
+	search := swarm.Search{First: c.From, Seeds: c.Seeds, Options: script.Options{Load: c.load}}
+	if c.Topology {
+		if search.Given, err = swarm.NewTopology(c.Files, c.Host, search.Options); err != nil {
+			return fileError{err}
+		}
+		if search.Given.Strands = c.AllowStranded; len(c.Queue) > 0 {
+			search.Given.Queues = c.Queue
+		}
+		if len(search.Given.Queues) == 0 {
+			return usageError{"the files name no plain queue; --queue NAME says which is used"}
+		}
+	}
+	if c.Story {
+		printLines(out, search.Story(c.From).String())
+		return nil
+	}
+	if c.Topology {
+		if err := c.tellNetwork(out, search.Given); err != nil {
+			return err
+		}
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(swarm.GCPercent))
+	began := time.Now()
+	r := search.Run(ctx)
+	terminal.Fprintf(out, "%s from seed %d on: %s, %v of simulated time, in %v\n",
+		plural.Of(r.Played, "story"), c.From, plural.Of(r.Messages, "message"),
+		r.Time.Round(time.Second), time.Since(began).Round(time.Second/10))
+	for _, f := range r.Findings {
+		tellFinding(out, f)
+	}
+	switch {
+	case r.Mistake != nil:
+		return r.Mistake
+	case len(r.Findings) > 0:
+		return errBroken
+	case ctx.Err() == nil:
+		terminal.Fprintln(out, "the promises hold: nothing stuck, lost, twice or in circles")
+	}
+	return ctx.Err()
+}
+
+// tellNetwork tells what is simulated of the files, and what is not.
+func (c *simCommand) tellNetwork(out io.Writer, t *swarm.Topology) error {
+	for _, file := range c.Files {
+		terminal.Fprintf(out, "broker %s: %s\n", c.read[file].Broker().Name, file)
+		for _, n := range c.read[file].Notices {
+			terminal.Fprintf(out, "  %s\n", n.String())
+		}
+	}
+	linked := len(c.Files) == 1
+	for _, l := range t.World.Links() {
+		address, _, _ := strings.Cut(l.URI, "?")
+		to := "none of these brokers; it stays down"
+		if l.To != nil {
+			to, linked = l.To.Name(), true
+		}
+		terminal.Fprintf(out, "connector %s of %s: %s is %s\n", l.Options.Name, l.From.Name(),
+			address, to)
+	}
+	if !linked {
+		return usageError{"no connector leads to one of these brokers; --host HOST=BROKER says" +
+			" which has an address"}
+	}
+	for _, q := range t.Queues {
+		if gaps := t.Gaps(q); len(gaps) > 0 {
+			terminal.Fprintf(out, "queue %s: no way %s\n", q, strings.Join(gaps, "; "))
+		} else {
+			terminal.Fprintf(out, "queue %s: a way from each broker to each\n", q)
+		}
+	}
+	return nil
+}
+
+// strandedCures say what to change, by the reason for which messages stay.
+var strandedCures = map[message.Reason]string{
+	message.ReplayOff:  "replayWhenNoConsumers lets messages go back",
+	message.TTLMessage: "a higher networkTTL lets messages go on",
+}
+
+func tellFinding(out io.Writer, f swarm.Finding) {
+	terminal.Fprintf(out, "\n# %s in %s; seed %d, shrunk (hopwire sim FILE plays it):\n", f.Kind,
+		plural.Of(f.Count, "story"), f.Seed)
+	printLines(out, f.Story.String()+"----\n"+f.Printed)
+	if f.Kind == check.Stranded {
+		terminal.Fprintf(out, "\n# The configuration does this: %s.\n"+
+			"# If consumers never move, --allow-stranded lets it pass.\n", cmp.Or(strandedCures[f.Reason],
+			"messages can go where no connector takes them on"))
+	}
+}

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// simulate runs hopwire sim, and holds it to an exit code and to parts of what it says.
+func simulate(t *testing.T, args string, code int, says ...string) string {
+	t.Helper()
+	var out, errOut strings.Builder
+	got := Main(strings.Fields("sim "+args), nil, &out, &errOut)
+	all := out.String() + errOut.String()
+	lacks := func(s string) bool { return !strings.Contains(all, s) }
+	if got != code || slices.ContainsFunc(says, lacks) {
+		t.Fatalf("sim %s: want exit %d and %q, got %d:\n%s", args, code, says, got, all)
+	}
+	return out.String()
+}
+
+func simFile(t *testing.T, name, text string) string {
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// simPair gives the files of a shop with a duplex connector to a host, and of a hub.
+func simPair(t *testing.T, host string) string {
+	const listens = `<transportConnectors><transportConnector uri="tcp://0.0.0.0:61616"/>
+		</transportConnectors></broker>`
+	return simFile(t, "shop.xml", `<broker brokerName="shop"><networkConnectors>
+		<networkConnector name="up" duplex="true" uri="static:(tcp://`+host+`:61616)">
+		<excludedDestinations><queue physicalName="local.>"/></excludedDestinations>
+		</networkConnector></networkConnectors>`+listens) + " " +
+		simFile(t, "hub.xml", `<broker brokerName="hub">`+listens)
+}
+
+func TestSimTellsAStoryThatStrandsMessagesAndPlaysItAgain(t *testing.T) {
+	files := simPair(t, "hub.example.org")
+	out := simulate(t, "--seeds 60 --topology "+files, exitFailed, "# stranded in", "REPLAY_OFF",
+		"queue any: a way from each", "queue local.any: no way from hub to shop; from shop to hub")
+	story := out[strings.Index(out, "# stranded"):]
+	if t.Log(out); strings.Count(story, "\n") > 25 {
+		t.Error("the story is not short")
+	}
+	simulate(t, simFile(t, "story.txt", story), exitFailed, "stranded at", "REPLAY_OFF")
+	simulate(t, "--seeds 10 --allow-stranded --topology "+files, exitDone, "the promises hold")
+}
+
+func TestSimFindsNothingInTheExamples(t *testing.T) {
+	simulate(t, "--seeds 10 --topology ../../examples/pair/a.xml ../../examples/pair/b.xml", exitDone,
+		"61626 is b", "10 stories", "the promises hold")
+	simulate(t, "--seeds 3 --topology ../../examples/rights/hub.xml", exitDone, "a way from each")
+}
+
+func TestSimAsksWhoHasAnAddress(t *testing.T) {
+	files := simPair(t, "10.0.0.7")
+	simulate(t, "--topology "+files, exitUsage, "none of these brokers", "--host")
+	simulate(t, "--host 10.0.0.7=hut --topology "+files, exitUsage, "no file has a broker called hut")
+	simulate(t, "--seeds 1 --allow-stranded --host 10.0.0.7=hub --topology "+files, exitDone, "is hub")
+}
+
+func TestSimPrintsASeedAsAScript(t *testing.T) {
+	story := simFile(t, "7.txt", simulate(t, "--from 7 --story", exitDone, "world seed=7"))
+	simulate(t, "--trace "+story, exitDone, "a: starts", "the promises hold")
+}
+
+func TestSimNamesWhatIsWrongInAScript(t *testing.T) {
+	for line, says := range map[string]string{
+		"jump a":                   "line 2: jump: no such command",
+		"broker b replya":          "replya means nothing here",
+		"broker b nonsense=1":      "nonsense",
+		"send a Q n=many":          `n: "many" is no number`,
+		"sub a Q as C selector=(x": "is not closed",
+		"cut a-b":                  "not two brokers",
+		"link a->b prefetch=0":     "prefetchSize",
+		"settle":                   "comes first",
+	} {
+		simulate(t, simFile(t, "wrong.txt", "broker a\n"+line), exitUsage, says)
+	}
+}

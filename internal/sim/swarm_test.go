@@ -1,0 +1,150 @@
+package sim_test
+
+import (
+	"fmt"
+	"os"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/internal/sim"
+	"hopwire/internal/sim/check"
+	"hopwire/internal/sim/script"
+	"hopwire/internal/sim/swarm"
+)
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(swarm.GCPercent)
+	m.Run()
+}
+
+// seeds gives those to play: HOPWIRE_SEEDS=n the first n, HOPWIRE_SEEDS=a-b those from a to b.
+func seeds(t *testing.T) (first, count uint64) {
+	switch text := os.Getenv("HOPWIRE_SEEDS"); {
+	case text != "":
+		if !strings.Contains(text, "-") {
+			text = "1-" + text
+		}
+		var last uint64
+		if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil || last < first {
+			t.Fatal("HOPWIRE_SEEDS is a number, or a range such as 5000-5999")
+		}
+		return first, last - first + 1
+	case os.Getenv("HOPWIRE_SOAK") != "":
+		return 1, 100_000
+	case sim.Few():
+		return 1, 100
+	}
+	return 1, 2000
+}
+
+func TestPromisesHoldForEverySeed(t *testing.T) {
+	var s swarm.Search
+	s.First, s.Seeds = seeds(t)
+	r := s.Run(t.Context())
+	t.Logf("%d seeds, %d messages, %d spooled, %v simulated", r.Played, r.Messages, r.Spooled, r.Time)
+	for _, f := range r.Findings {
+		t.Errorf("%s in %d stories; seed %d, shrunk:\n%s----\n%s", f.Kind, f.Count, f.Seed, f.Story,
+			f.Printed)
+	}
+	if r.Mistake != nil {
+		t.Error(r.Mistake)
+	}
+	if r.Played >= 1000 && r.Spooled == 0 {
+		t.Error("nothing was ever spooled")
+	}
+}
+
+func TestAStoryIsTheSameWhenItIsPrintedAndPlayedAgain(t *testing.T) {
+	trace := func(s swarm.Story) (lines []string) {
+		swarm.Play(s, script.Options{Trace: func(l string) { lines = append(lines, l) }})
+		return append(lines, "the end")
+	}
+	for seed := uint64(1); seed <= 20; seed++ {
+		a, b := trace(swarm.Draw(seed).Story()), trace(swarm.Story{swarm.Draw(seed).Story().String()})
+		for i := range a {
+			if a[i] != b[i] {
+				t.Fatalf("seed %d differs at line %d:\n%s\n%s", seed, i, a[i], b[i])
+			}
+		}
+	}
+}
+
+const (
+	breaking = swarm.Cuts | swarm.Mutes | swarm.Hop
+	crashing = swarm.Crashes | swarm.SlowDisks
+)
+
+// shown says of each planted fault which checker finds it, and what a story needs for that.
+var shown = map[string]struct {
+	as check.Kind
+	by swarm.Feature
+}{
+	"timers get lost":                                 {check.Stuck, swarm.Throttled},
+	"a bridge's wake gets lost":                       {check.Stuck, swarm.Selectors | swarm.Hop},
+	"copies in doubt are never listed":                {check.Stuck, breaking},
+	"all copies in doubt count as taken":              {check.Lost, breaking},
+	"a peer is answered before the message is stored": {check.Lost, crashing | swarm.Duplex},
+	"the disk lies about its sync":                    {check.Lost, crashing},
+	"copies in doubt are offered to others":           {check.Twice, breaking},
+	"nothing asked about is known":                    {check.Twice, breaking | swarm.Duplex},
+	"receipts are forgotten at a restart":             {check.Twice, breaking | crashing},
+	"a cancelled put takes its receipt along":         {check.Twice, breaking | crashing},
+	"numbers of producers are forgotten at a restart": {check.Twice, crashing | swarm.Resend},
+	"acknowledgements by message id come late":        {check.Lost, swarm.Replay | swarm.Hop},
+	"every third arrival is late":                     {check.Disorder, swarm.Duplex},
+	"a bridge does not look at the path":              {check.Circling, swarm.Hop},
+	"nobody remembers after a kill what clients got":  {check.Unmarked, crashing},
+	"a peer hides that it was killed":                 {check.Unmarked, crashing | swarm.Duplex},
+	"sequences are used again after a crash":          {check.Misbehave, crashing},
+}
+
+// hideSeeds is how many seeds a planted fault may hide for: many times what it does.
+const hideSeeds = 5000
+
+// find plays small stories until one shows a planted fault.
+func find(t *testing.T, name string) (swarm.Story, check.Violation) {
+	for seed := uint64(1); seed <= hideSeeds; seed++ {
+		p := swarm.Draw(seed)
+		p.Features, p.Brokers, p.Queues, p.Length = shown[name].by, 2, 1, 5*time.Second
+		for _, v := range swarm.Play(p.Story(), script.Options{Plant: sim.Planted[name]}).Violations {
+			if v.Kind == shown[name].as {
+				t.Logf("seed %d: %.100s", seed, v)
+				return p.Story(), v
+			}
+		}
+	}
+	t.Fatalf("%d seeds do not show it as %s", hideSeeds, shown[name].as)
+	return nil, check.Violation{}
+}
+
+func TestCheckersFindPlantedFaults(t *testing.T) {
+	for name := range sim.Planted {
+		if sim.Few() && shown[name].by != breaking { // those show soonest
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			story, _ := find(t, name)
+			if found := swarm.Play(story, script.Options{}).Violations; len(found) > 0 {
+				t.Errorf("without the fault: %s", found[0])
+			}
+		})
+	}
+}
+
+func TestAFailureShrinksToAShortScriptThatShowsIt(t *testing.T) {
+	const fault = "all copies in doubt count as taken"
+	long, v := find(t, fault)
+	faulty := script.Options{Plant: sim.Planted[fault]}
+	short := swarm.Shrink(t.Context(), long, v, faulty)
+	if t.Logf("of %d commands:\n%s", len(long), short); len(short) > 20 {
+		t.Errorf("%d commands are left", len(short))
+	}
+	for want, o := range map[string]script.Options{"lost at": faulty, "the promises hold": {}} {
+		if got, err := script.New(o).Play(short.String()); err != nil || !strings.HasPrefix(got, want) {
+			t.Errorf("it prints %q, %v; want %q", got, err, want)
+		}
+	}
+}
