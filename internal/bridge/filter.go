@@ -131,7 +131,7 @@ func never(r message.Reason, topic bool) message.Verdict {
 
 // routeless is the loop and TTL test: the reason why the message can never cross, "" when it can.
 // Replay, of queues only, ignores the TTL, which counts brokers and not visits: a message that
-// replay sent to and fro has been at no more brokers than one that came straight.
+// replay brought back has the hops left that it had when it was here first.
 func (d *demand) routeless(c network.Candidate, m *message.Message, topic bool,
 	visits int) message.Reason {
 	switch ttl := d.bridge.opts.MessageTTL; {
@@ -139,7 +139,7 @@ func (d *demand) routeless(c network.Candidate, m *message.Message, topic bool,
 		return message.AlreadyVisited
 	case visits > 0 && (!c.Replay().WhenNoConsumers || !d.consumed()):
 		return message.ReplayOff
-	case visits == 0 && ttl > -1 && message.Brokers(m.BrokerPath) >= int(ttl):
+	case visits == 0 && ttl > -1 && message.Hops(m.BrokerPath, d.bridge.self.ID) >= int(ttl):
 		return message.TTLMessage
 	}
 	return ""

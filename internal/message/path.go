@@ -1,6 +1,7 @@
 package message
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -45,6 +46,14 @@ func Brokers(path []BrokerID) int {
 		}
 	}
 	return n
+}
+
+// Hops counts the brokers that a message had been at when it first came to the one where it is.
+func Hops(path []BrokerID, here BrokerID) int {
+	if i := slices.Index(path, here); i >= 0 {
+		path = path[:i]
+	}
+	return Brokers(path)
 }
 
 // AppendPath gives path with id behind it, never writing into path's array.
