@@ -42,7 +42,7 @@ func simPair(t *testing.T, host string) string {
 
 func TestSimTellsAStoryThatStrandsMessagesAndPlaysItAgain(t *testing.T) {
 	files := simPair(t, "hub.example.org")
-	out := simulate(t, "--seeds 60 --topology "+files, exitFailed, "# stranded in", "REPLAY_OFF",
+	out := simulate(t, "--seeds 120 --topology "+files, exitFailed, "# stranded in", "REPLAY_OFF",
 		"queue any: a way from each", "queue local.any: no way from hub to shop; from shop to hub")
 	story := out[strings.Index(out, "# stranded"):]
 	if t.Log(out); strings.Count(story, "\n") > 25 {

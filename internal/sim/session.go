@@ -84,9 +84,10 @@ func (l *life) call(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	}
 	l.ends = append(l.ends, e)
 	lk := &link{end: e, ended: func() { l.lose(e); down(errors.New("closed here")) }}
+	run := peer.life.run() // it may be gone when the hello is read
 	l.env.post(func() {
 		up(lk, bridge.Hello{Remote: peer.cfg.Name, Version: 12, HopwireLevel: level,
-			HopwireRun: peer.life.run(), Clock: l.node.clockOf(peer.cfg.Name)})
+			HopwireRun: run, Clock: l.node.clockOf(peer.cfg.Name)})
 	})
 	peer.life.accept(s.ends[1], broker.Remote{HopwireLevel: level}, l.run())
 }
