@@ -84,6 +84,17 @@ func (s *Setup) Bridges() []Bridge {
 	return append(out, unservedBridges(c)...)
 }
 
+// Routing names the network connectors without a TTL. Toward Hopwire peers these reach consumers at
+// any distance, where ActiveMQ's reach the neighbour.
+func (s *Setup) Routing() (names []string) {
+	for _, n := range s.config.Broker().Networks {
+		if n.Routed && !n.StaticBridge {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
 // Meets tells where the brokers of two setups would listen on one port, or where one broker would
 // twice, which is what a setup is asked of itself; "" when none do.
 func (s *Setup) Meets(o *Setup) string {

@@ -68,7 +68,7 @@ func (b *Bridge) advised(m *message.Message) {
 	}
 	switch c := b.subjectOf(m).(type) {
 	case *message.ConsumerInfo:
-		b.consumerSeen(c, b.selectorsIn(m))
+		b.consumerSeen(c, b.behindOf(m))
 	case *message.RemoveInfo:
 		if id, ok := c.Object.(message.ConsumerID); ok {
 			b.removed(b.table.remove(id))
@@ -89,10 +89,17 @@ func (b *Bridge) advised(m *message.Message) {
 
 // consumerSeen takes a consumer of the peer, or what has changed behind a bridge's subscription
 // there.
-func (b *Bridge) consumerSeen(c *message.ConsumerInfo, s network.Selectors) {
-	if c.SubscriptionName != "" {
-		b.subscriberSeen(c)
+func (b *Bridge) consumerSeen(c *message.ConsumerInfo, s network.Behind) {
+	if known := b.table.where[c.ID]; len(known) > 0 && known[0].far() && !s.Routed {
+		b.removed(b.table.remove(c.ID))
 		return
+	}
+	if c.SubscriptionName != "" {
+		if !b.table.isRoute(c, s) {
+			b.subscriberSeen(c)
+			return
+		}
+		c = b.notDurable(c)
 	}
 	if b.hello.HopwireLevel > 0 && c.NetworkSubscription && len(b.table.where[c.ID]) > 0 {
 		b.reselected(c, s)
@@ -105,14 +112,12 @@ func (b *Bridge) consumerSeen(c *message.ConsumerInfo, s network.Selectors) {
 	b.demanded(empty, c.ID)
 }
 
-// selectorsIn reads from an advisory of a Hopwire peer what a subscription stands for.
-func (b *Bridge) selectorsIn(m *message.Message) network.Selectors {
+// behindOf reads from an advisory of a Hopwire peer what a subscription stands for.
+func (b *Bridge) behindOf(m *message.Message) network.Behind {
 	if b.hello.HopwireLevel == 0 {
-		return ""
+		return network.Behind{}
 	}
-	v, _ := m.Property(network.SelectorsProperty)
-	s, _ := v.(string)
-	return network.Selectors(s)
+	return network.BehindOf(m)
 }
 
 // blindSpots names what a bridge that asks for the advisories of named destinations cannot see
@@ -129,6 +134,9 @@ func (b *Bridge) blindSpots() string {
 // temp takes the peer's temporary destinations along, under the tests that consumers pass.
 func (b *Bridge) temp(c *message.DestinationInfo) {
 	ttl := b.opts.ConsumerTTL
+	if b.table.routed && c.Op == message.RemoveDestination {
+		ttl = -1 // it goes as far as routes have made mirrors
+	}
 	if c.Destination.IsTemp() && c.Op == message.AddDestination &&
 		message.Visited(c.BrokerPath, b.self.ID) {
 		// What the peer has by way of us it does not have itself, whatever it said before.

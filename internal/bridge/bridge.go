@@ -95,6 +95,7 @@ func newBridge(h *Home, o *Options, l Link, hello Hello, count *counters) *Bridg
 		began: h.env.Mono()}
 	l.OnRoom(b.roomy)
 	b.table = newTable(o, b.self.ID, "", h.selectors)
+	b.table.routed = o.routes() && hello.HopwireLevel > 0
 	b.onEnd, b.onPhase = func(error) {}, func() {}
 	return b
 }
@@ -452,6 +453,7 @@ func (b *Bridge) end(err error) {
 		if d.state.subscribed() && d != b.closing {
 			b.unsubscribe(d)
 		}
+		d.withdraw()
 	}
 	if doubted || b.doubts.unfinished() {
 		b.home.absences.left(b, doubted)

@@ -128,7 +128,7 @@ func (c *Connector) enterWith(s State, why string) {
 		case Degraded:
 			e.Text, e.Reason = c.bridge.unseen, message.DemandUnseen
 		case Running:
-			e.Text = c.bridge.blindSpots()
+			e.Text = c.bridge.blindSpots() + c.bridge.routingNote()
 		}
 	}
 	if !c.Needless() {

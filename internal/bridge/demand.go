@@ -17,6 +17,7 @@ type member struct {
 	named    bool     // it wrote the demand's destination just so
 	network  bool     // itself a bridge's subscription
 	texts    []string // of its selectors; "" alone takes anything
+	others   int      // consumers behind it, beside the first
 	clientID string   // of a durable
 	durable  string   // subscription name
 	path     []message.BrokerID
@@ -71,7 +72,9 @@ type demand struct {
 	bridge   *Bridge
 	id       message.ConsumerID
 	dest     message.Destination
-	alone    bool // never folded
+	origin   message.BrokerID // where the members lead to, if they are routes of the peer
+	route    *route           // that it is offered to; nil on a link that does not route
+	alone    bool             // never folded
 	durable  bool
 	state    demandState
 	since    time.Duration // when it was subscribed
@@ -80,12 +83,13 @@ type demand struct {
 	priority int8
 	path     []message.BrokerID // that the subscription has, without the peer
 	inFlight int
-	window   int               // copies it may have in flight now; grows to the prefetch
-	overlaps bool              // a topic demand that shares names with another
-	recalls  bool              // a retroactive consumer is behind it, and it was never subscribed
-	renewed  bool              // it takes the place of one that was subscribed
-	told     network.Selectors // what Hopwire peers of the home broker know of the members
-	telling  bool              // they are about to be told anew
+	window   int            // copies it may have in flight now; grows to the prefetch
+	overlaps bool           // a topic demand that shares names with another
+	recalls  bool           // a retroactive consumer is behind it, and it was never subscribed
+	renewed  bool           // it takes the place of one that was subscribed
+	told     network.Behind // what Hopwire peers of the home broker know of the members
+	telling  bool           // they are about to be told anew
+	counting bool           // they are about to be told its number
 
 	settles    settlements // ended, not yet told the home broker
 	dirty      bool

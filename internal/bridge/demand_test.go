@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 func (w *world) demands(want ...string) {
@@ -102,7 +103,7 @@ func TestAdmissionOfRemoteConsumers(t *testing.T) {
 		o.ConsumerTTL = c.ttl
 		info := consumer(1, "Q")
 		c.edit(info)
-		if got := newTable(&o, "ID:netA", netB, nil).admit(info); got != c.want {
+		if got := newTable(&o, "ID:netA", netB, nil).admit(info, network.Behind{}); got != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
@@ -445,9 +446,9 @@ func TestDemandIsThatOfTheConsumersThereAre(t *testing.T) {
 				next++
 				c := consumer(next, rapid.SampledFrom(names).Draw(t, "destination"))
 				c.NetworkSubscription = rapid.Bool().Draw(t, "network")
-				tab.add(c, "")
+				tab.add(c, network.Behind{})
 				if rapid.Bool().Draw(t, "told twice") {
-					tab.add(c, "")
+					tab.add(c, network.Behind{})
 				}
 				model[next] = c
 			},

@@ -127,8 +127,11 @@ func (h *fakeHome) Subscribe(s *network.Subscription) error {
 
 func (h *fakeHome) Ready(id message.ConsumerID) { h.note("ready %v", h.name(id)) }
 
-func (h *fakeHome) SetSelectors(id message.ConsumerID, s network.Selectors) {
-	h.note("selectors %v %s", h.name(id), strings.ReplaceAll(string(s), "\n", " "))
+func (h *fakeHome) Describe(id message.ConsumerID, b network.Behind) {
+	if h.subs[id].Selectors != b.Selectors {
+		h.note("selectors %v %s", h.name(id), strings.ReplaceAll(string(b.Selectors), "\n", " "))
+	}
+	h.subs[id].Behind = b
 }
 
 func (h *fakeHome) Wake(id message.ConsumerID) { h.note("wake %v", h.name(id)) }

@@ -81,6 +81,12 @@ func (d *demand) Verdict(c network.Candidate) message.Verdict {
 	if r := d.routeless(c, m, topic, visits); r != "" {
 		return never(r, topic)
 	}
+	if topic && d.overlaps && !d.bridge.table.carries(d, dest, c.Arrived()) {
+		if d.addresses() {
+			return never("", true) // routes share links as a rule
+		}
+		return never(message.DuplicateMessage, true)
+	}
 	if r := d.unwanted(c, m, topic); r != "" {
 		return never(r, topic)
 	}
@@ -137,8 +143,9 @@ func (d *demand) routeless(c network.Candidate, m *message.Message, topic bool,
 	switch ttl := d.bridge.opts.MessageTTL; {
 	case visits > 0 && topic:
 		return message.AlreadyVisited
-	case visits > 0 && (!c.Replay().WhenNoConsumers || !d.consumed()):
+	case visits > 0 && !c.Underway() && (!c.Replay().WhenNoConsumers || !d.consumed()):
 		return message.ReplayOff
+	case d.told.Routed, d.addresses():
 	case visits == 0 && ttl > -1 && message.Hops(m.BrokerPath, d.bridge.self.ID) >= int(ttl):
 		return message.TTLMessage
 	}
@@ -148,7 +155,9 @@ func (d *demand) routeless(c network.Candidate, m *message.Message, topic bool,
 // replay decides whether a message may go back now to a broker where it was.
 func (d *demand) replay(c network.Candidate, visits int) message.Verdict {
 	p := c.Replay()
-	if c.LocalConsumer(p.SelectorAware) {
+	if c.Underway() {
+		p.Delay = 0
+	} else if c.LocalConsumer(p.SelectorAware) {
 		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
 			Reason: message.LocalConsumerPresent}
 	}
@@ -191,14 +200,14 @@ func (b *Bridge) returns(arrived, now time.Duration) time.Duration {
 
 // unwanted reports why no remote consumer behind the demand takes the message.
 func (d *demand) unwanted(c network.Candidate, m *message.Message, topic bool) message.Reason {
+	if d.addresses() {
+		return d.unaddressed(m, c.Arrived())
+	}
 	if !topic || !d.overlaps {
-		return d.wants.Refuse(m, topic || c.Replay().WhenNoConsumers)
+		return d.wants.Refuse(m, topic || c.Underway() || c.Replay().WhenNoConsumers)
 	}
 	t := d.bridge.table
 	dest := d.concrete(m)
-	if !t.carries(d, dest, c.Arrived()) {
-		return message.DuplicateMessage
-	}
 	for x := range t.sharing(dest) {
 		if policy.Matches(x.dest, dest) && x.wants.Take(m) {
 			return ""

@@ -22,6 +22,7 @@ func (c candidate) Message() *message.Message { return c.m }
 func (c candidate) Redelivery() int32         { return 0 }
 func (c candidate) Arrived() time.Duration    { return c.arrived }
 func (c candidate) Now() time.Duration        { return c.now }
+func (c candidate) Underway() bool            { return false }
 func (c candidate) Wall() int64               { return 0 }
 func (c candidate) Replay() network.Replay    { return c.replay }
 func (c candidate) LocalConsumer(matching bool) bool {

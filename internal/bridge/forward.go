@@ -23,6 +23,7 @@ func (d *demand) Deliver(x network.Delivery) (more bool) {
 		return false
 	}
 	m := b.outgoing(x)
+	d.label(m)
 	// By the destination: any client may call its message an advisory (JMSType).
 	ask := !m.Destination.IsAdvisory() && (m.Persistent || b.opts.AlwaysSyncSend || !b.proven ||
 		!d.taking && !d.dest.IsPattern())

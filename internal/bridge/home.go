@@ -34,6 +34,7 @@ type Home struct {
 	away      []*Away // by Since, the first first
 	// connectors are all that were made, in the order of their making.
 	connectors []*Connector
+	routes     map[routeKey]*route
 	seeds      int
 	compressor message.Compressor
 	absences   absences
@@ -46,7 +47,7 @@ type Home struct {
 // NewHome makes the bridges' side of a broker.
 func NewHome(c Config) *Home {
 	h := &Home{local: c.Local, env: c.Env, dialer: c.Dialer, observe: c.Observe,
-		selectors: c.Selectors}
+		selectors: c.Selectors, routes: map[routeKey]*route{}}
 	if h.observe == nil {
 		h.observe = func(Event) {}
 	}
@@ -130,7 +131,7 @@ func (h *Home) redundant(d *demand, priority int8, above bool) bool {
 func (h *Home) served(d *demand, origins []message.ConsumerID, priority int8) bool {
 	for _, b := range h.bridges {
 		for _, x := range b.table.by[d.dest] {
-			if x == d || x.state != active || x.priority < priority || d.durable && !x.durable {
+			if x == d || x.state != active || x.priority < priority || !x.mayServe(d) {
 				continue
 			}
 			if slices.ContainsFunc(origins, x.standsFor) {
@@ -139,6 +140,12 @@ func (h *Home) served(d *demand, origins []message.ConsumerID, priority int8) bo
 		}
 	}
 	return false
+}
+
+// mayServe reports whether the demand can make another redundant. Among ways to a far broker its
+// route chooses the peer: what is left is to choose among links to that peer.
+func (d *demand) mayServe(x *demand) bool {
+	return (d.durable || !x.durable) && d.origin == x.origin && (!d.far() || d.rank() == x.rank())
 }
 
 // outdone suppresses demand that d, just opened, makes redundant.

@@ -18,9 +18,9 @@ type Local interface {
 	Wake(id message.ConsumerID)
 	// Ready tells that a subscription takes more deliveries, after its sink wanted no more.
 	Ready(id message.ConsumerID)
-	// SetSelectors tells what the consumers behind a network subscription select now. Bridges of
-	// Hopwire peers are told of it.
-	SetSelectors(id message.ConsumerID, s network.Selectors)
+	// Describe tells that the consumers behind a network subscription changed. Bridges of Hopwire
+	// peers are told of it.
+	Describe(id message.ConsumerID, behind network.Behind)
 	// Unsubscribe closes a network subscription. Copies delivered and not settled go back to
 	// their places, their redelivery count as it was; settle what must not before.
 	Unsubscribe(id message.ConsumerID)

@@ -13,6 +13,7 @@ type roster struct {
 	seats    map[message.ConsumerID]int // members[seats[id]].id == id; a static one has none
 	behind   map[message.ConsumerID]int // how many members stand for a consumer further away
 	ways     []way                      // the members' paths, each once
+	others   int                        // the sum of the members' others
 	named    int                        // members that are named
 	networks int                        // members that are bridges' subscriptions
 }
@@ -47,6 +48,7 @@ func (r *roster) unseat(id message.ConsumerID) {
 
 // tally counts a member in (1) or out (-1).
 func (r *roster) tally(m *member, by int) {
+	r.others += by * m.others
 	if m.named {
 		r.named += by
 	}

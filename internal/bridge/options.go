@@ -56,6 +56,12 @@ type Options struct {
 	ConsumerTTL int32
 	// MessageTTL is the number of brokers a message may cross; -1 no limit. Default 1.
 	MessageTTL int32
+	// Routed says that no TTL was given: toward a Hopwire peer, demand and messages then go any
+	// distance, by routes. It has no effect unless both TTLs are 1. Default true.
+	Routed bool
+	// WeighConsumers gives a folded subscription a turn for each consumer behind it
+	// (conduitWeight="consumers"). Default false.
+	WeighConsumers bool
 	// PrefetchSize is the window of each demand, in messages. Default 1000, at least 1.
 	PrefetchSize int32
 	// AdvisoryPrefetchSize is the window of the advisory consumer; 0 is PrefetchSize.
@@ -118,6 +124,7 @@ func DefaultOptions(compat int) Options {
 		ConsumerPriorityBase:                -5,
 		ConsumerTTL:                         1,
 		MessageTTL:                          1,
+		Routed:                              true,
 		PrefetchSize:                        1000,
 		AdvisoryAckPercentage:               75,
 		AlwaysSyncSend:                      true,
@@ -173,6 +180,11 @@ func (o *Options) lists() []message.Destination {
 	all = append(all, o.DynamicallyIncluded...)
 	all = append(all, o.StaticallyIncluded...)
 	return append(all, o.Excluded...)
+}
+
+// routes reports whether links to Hopwire peers route.
+func (o *Options) routes() bool {
+	return o.Routed && o.ConsumerTTL == 1 && o.MessageTTL == 1 && !o.StaticBridge
 }
 
 // suppresses reports whether demand another bridge serves is dropped for this kind.

@@ -14,6 +14,9 @@ import (
 // Set gives an attribute its value, by its name in activemq.xml. Times are ms; networkTTL sets
 // both TTLs, so a later messageTTL or consumerTTL wins. It reports whether it knows the name.
 func (o *Options) Set(name, value string) (known bool, err error) {
+	if name == "networkTTL" || name == "consumerTTL" || name == "messageTTL" {
+		o.Routed = false
+	}
 	if p := o.field(name); p != nil {
 		if strings.HasSuffix(name, "IncludedDestinations") {
 			o.ForceDurable = append(o.ForceDurable, forcedIn(value)...)
@@ -26,6 +29,12 @@ func (o *Options) Set(name, value string) (known bool, err error) {
 			o.ConsumerTTL = o.MessageTTL
 		}
 		return true, err
+	case "conduitWeight":
+		if value != "one" && value != "consumers" {
+			return true, message.Errorf(message.Protocol, "%s=%q: write one or consumers", name, value)
+		}
+		o.WeighConsumers = value == "consumers"
+		return true, nil
 	case "inDoubtTimeout":
 		if v := strings.TrimSpace(value); v == "never" || v == "-1" {
 			o.InDoubtTimeout = NeverTimeout
@@ -204,6 +213,9 @@ var travels = []string{"name", "duplex", "staticBridge", "dynamicOnly", "conduit
 	"suppressDuplicateQueueSubscriptions", "suppressDuplicateTopicSubscriptions",
 	"advisoryForFailedForward", "clientIdToken", "forwardAhead", "syncDurableSubs"}
 
+// routedProperty tells a Hopwire peer that the TTLs beside it are for those who know no routes.
+const routedProperty = "hopwireRouted"
+
 // properties is the text of BrokerInfo.networkProperties: a Java properties file.
 func (o *Options) properties(self message.BrokerInfo) string {
 	values := map[string]string{"brokerName": self.Name, "brokerURL": self.URL}
@@ -221,6 +233,12 @@ func (o *Options) properties(self message.BrokerInfo) string {
 	values["inDoubtTimeout"] = "never"
 	if o.InDoubtTimeout != NeverTimeout {
 		values["inDoubtTimeout"] = strconv.FormatInt(o.InDoubtTimeout.Milliseconds(), 10)
+	}
+	if o.Routed {
+		values[routedProperty] = "true"
+	}
+	if o.WeighConsumers {
+		values["conduitWeight"] = "consumers"
 	}
 	return properties.Encode(values)
 }
@@ -254,6 +272,7 @@ func optionsOf(text string) Options {
 			o = before
 		}
 	}
+	o.Routed = values[routedProperty] == "true"
 	o.UserName, o.Password, o.RemoteUserName, o.RemotePassword = "", "", "", ""
 	return o
 }

@@ -19,6 +19,7 @@ func TestPropertiesOfARealBroker(t *testing.T) {
 		"advisoryAckPercentage=what\nname=ncsync\nbrokerName=netE\n")
 	want := DefaultOptions(5)
 	want.Name, want.ConsumerTTL, want.MessageTTL, want.PrefetchSize = "ncsync", 2, -1, 500
+	want.Routed = false
 	want.SuppressDuplicateQueueSubscriptions, want.ConsumerPriorityBase = true, -7
 	want.DestinationFilter = "ActiveMQ.Advisory.Consumer.Topic.NET.>"
 	want.DynamicallyIncluded = []message.Destination{topic("NET.>"), queue("x")}

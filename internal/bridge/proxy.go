@@ -79,7 +79,7 @@ func (b *Bridge) findProxies() {
 
 // remember has the link's demand for the topic of a proxy stand for those who were behind that.
 func (b *Bridge) remember(p *network.Proxy) *demand {
-	d := b.table.joinable(p.Topic, false, true)
+	d := b.table.joinable(routeKey{dest: p.Topic}, false, true)
 	if d == nil {
 		d = &demand{dest: p.Topic, durable: true}
 		b.table.enlist(d)
@@ -140,7 +140,8 @@ func (b *Bridge) terms(d *demand) network.Terms {
 		return *t
 	}
 	t := network.Terms{Connector: b.opts.Name, Accepted: b.accepted, Peer: b.peer.ID,
-		PeerName: b.peer.Name, Path: d.path, MessageTTL: b.opts.MessageTTL, Closed: d.proxy.closed}
+		PeerName: b.peer.Name, Path: d.path, MessageTTL: b.opts.MessageTTL, Closed: d.proxy.closed,
+		Routed: b.table.routed}
 	for _, x := range b.table.rules.excluded {
 		if policy.Overlap(x, d.dest) {
 			t.Excluded = append(t.Excluded, x.Name)

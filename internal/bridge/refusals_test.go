@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 func farConsumer(n int64, dest message.Destination,
@@ -25,19 +26,19 @@ func TestRefusedDemandIsRemembered(t *testing.T) {
 		}
 	}
 	want("at first", 0)
-	tb.add(farConsumer(1, q, "y", "x"), "")
+	tb.add(farConsumer(1, q, "y", "x"), network.Behind{})
 	want("one over two brokers", 3)
-	tb.add(farConsumer(2, all, "x"), "")
+	tb.add(farConsumer(2, all, "x"), network.Behind{})
 	want("a nearer pattern", 2)
-	tb.add(farConsumer(3, q, "me"), "")
+	tb.add(farConsumer(3, q, "me"), network.Behind{})
 	tb.remove(message.ConsumerID{Connection: "far", Session: 1, Value: 2})
 	want("the pattern is gone", 3)
-	tb.add(farConsumer(1, q), "")
+	tb.add(farConsumer(1, q), network.Behind{})
 	want("it came nearer and is let by", 0)
 
 	d := farConsumer(4, q, "x")
 	d.ClientID, d.SubscriptionName = "c", "s"
-	tb.add(d, "")
+	tb.add(d, network.Behind{})
 	tb.remove(d.ID)
 	want("a durable subscription whose consumer went", 2)
 	tb.removeDurable("c", "s")
@@ -53,7 +54,7 @@ func TestRefusedDemandIsBounded(t *testing.T) {
 	tb := newTable(&o, "me", "peer", nil)
 	q := message.Destination{Kind: message.Queue, Name: "q"}
 	for i := range int64(refusalsKept + 10) {
-		tb.add(farConsumer(i, q, "x"), "")
+		tb.add(farConsumer(i, q, "x"), network.Behind{})
 	}
 	if n, m := len(tb.refusals.of), len(tb.refusals.at[q]); n != refusalsKept || m != n {
 		t.Errorf("%d and %d are kept, want %d", n, m, refusalsKept)

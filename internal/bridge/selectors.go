@@ -16,6 +16,10 @@ type Selector = wants.Selector
 // consumers that come and go fast are told of together, in some 1 MB a second.
 const tellStep = time.Microsecond
 
+// countDelay is how long a change waits that is only of the number of consumers: each is told to
+// all brokers of the network.
+const countDelay = 100 * time.Millisecond
+
 // member makes the member of a remote consumer that has the selectors.
 func (t *table) member(c *message.ConsumerInfo, texts []string,
 	d message.Destination) member {
@@ -76,21 +80,23 @@ func (d *demand) join(m member, parsed map[string]Selector) {
 
 // reselect gives a bridge's subscription at the peer other selectors. It gives the demands that it
 // is behind.
-func (t *table) reselect(c *message.ConsumerInfo, s network.Selectors) []*demand {
+func (t *table) reselect(c *message.ConsumerInfo, s network.Behind) []*demand {
 	in := t.where[c.ID]
 	for _, d := range in {
 		m := d.seated(c.ID)
 		if !m.network {
 			continue
 		}
-		texts, parsed := t.texts(c, s, &d.wants)
+		texts, parsed := t.texts(c, s.Selectors, &d.wants)
 		for _, text := range texts {
 			d.wider = d.wants.Join(text, parsed[text], m.path) || d.wider
 		}
 		for _, text := range m.texts {
 			d.wants.Part(text, m.path)
 		}
-		m.texts = texts
+		d.tally(m, -1)
+		m.texts, m.others = texts, s.Others
+		d.tally(m, 1)
 		t.touched = append(t.touched, d)
 	}
 	return in
@@ -100,15 +106,37 @@ func (t *table) reselect(c *message.ConsumerInfo, s network.Selectors) []*demand
 // what nobody takes does not stay anywhere. Nor has a bridge's subscription that is folded with
 // others any: in a ring, brokers that fold would tell each other a selector for ever.
 func (d *demand) selectors() network.Selectors {
-	if d.dest.IsTopic() || len(d.members) > 1 && d.networks > 0 ||
-		d.wants.Len() > network.MaxSelectors {
+	if d.dest.IsTopic() || d.foldsBridges() || d.wants.Len() > network.MaxSelectors {
 		return ""
 	}
 	return network.JoinSelectors(d.wants.Texts())
 }
 
+// foldsBridges reports whether a bridge's subscription is folded with members that lead elsewhere.
+func (d *demand) foldsBridges() bool { return len(d.members) > 1 && d.networks > 0 && !d.far() }
+
+// description is what stands behind a demand that has members.
+func (d *demand) description() network.Behind {
+	b := network.Behind{Selectors: d.selectors(), Routed: d.routable()}
+	if d.dest.IsTopic() {
+		return b
+	}
+	if b.Others = max(0, len(d.seats)-1); !d.foldsBridges() { // in a ring it would count itself
+		b.Others += d.others
+	}
+	b.Others = min(b.Others, network.MaxConsumers-1)
+	return b
+}
+
+// weighted reports whether the demand has a turn for each of its consumers. Those of a far broker
+// are folded whatever conduitSubscriptions says.
+func (d *demand) weighted() bool {
+	o := d.bridge.opts
+	return o.WeighConsumers || d.far() && !o.ConduitSubscriptions
+}
+
 // reselected takes what a bridge's subscription at the peer, known already, stands for now.
-func (b *Bridge) reselected(c *message.ConsumerInfo, s network.Selectors) {
+func (b *Bridge) reselected(c *message.ConsumerInfo, s network.Behind) {
 	for _, d := range b.table.reselect(c, s) {
 		b.widened(d)
 	}
@@ -131,7 +159,7 @@ func (b *Bridge) tellChanges() {
 		if d.proxy != nil {
 			b.tendSoon(d)
 		}
-		if d.telling || d.dest.IsTopic() {
+		if d.telling {
 			continue
 		}
 		d.telling = true
@@ -139,7 +167,7 @@ func (b *Bridge) tellChanges() {
 			d.telling = false
 			b.tell(d)
 		}
-		if wait := tellStep * time.Duration(len(d.told)); wait < time.Millisecond {
+		if wait := tellStep * time.Duration(len(d.told.Selectors)); wait < time.Millisecond {
 			b.home.env.Soon(tell)
 		} else {
 			b.home.env.After(wait, tell)
@@ -151,8 +179,33 @@ func (b *Bridge) tell(d *demand) {
 	if b.phase == over || d.state != active || len(d.members) == 0 {
 		return
 	}
-	if s := d.selectors(); s != d.told {
-		d.told = s
-		b.home.local.SetSelectors(d.id, s)
+	now := d.description()
+	if now.Others != d.told.Others && !d.weighted() {
+		now.Others = d.told.Others
+		b.countLater(d)
 	}
+	changed := now.Routed != d.told.Routed
+	b.describe(d, now)
+	if changed {
+		d.route.review()
+	}
+}
+
+func (b *Bridge) countLater(d *demand) {
+	if d.counting {
+		return
+	}
+	d.counting = true
+	b.home.env.After(countDelay, func() {
+		if d.counting = false; b.phase != over && d.state == active {
+			now := d.told
+			now.Others = d.description().Others
+			b.describe(d, now)
+		}
+	})
+}
+
+func (b *Bridge) describe(d *demand, now network.Behind) {
+	d.told = now
+	b.home.local.Describe(d.id, now)
 }

@@ -124,7 +124,7 @@ func TestManySelectorsAreToldTogether(t *testing.T) {
 		}
 	}
 	d := w.c.bridge.table.demands[0]
-	if texts, err := d.told.Split(); len(texts) != many || err != nil || told > many/10 {
+	if texts, err := d.told.Selectors.Split(); len(texts) != many || err != nil || told > many/10 {
 		t.Errorf("told %d times, in the end of %d selectors, %v", told, len(texts), err)
 	}
 }

@@ -51,6 +51,7 @@ const (
 	ProxyOrphaned                      // Destination, Count, Text: no bridge forwards what it keeps
 	AdvisoriesAborted                  // Reason, Text: the peer closed the consumer of advisories
 	Skewed                             // Text: the peer's clock differs
+	DemandNotDurable                   // Destination, Text: nothing is kept for a far subscriber
 	Mirrored                           // Text: the peer bridges to this broker as well
 	SameName                           // Text: another broker has this one's name
 )
@@ -114,6 +115,8 @@ type DemandRow struct {
 	Destination message.Destination
 	State       string // waiting, refused, active, draining, suppressed; "(durable)" behind it
 	Members     int
+	Distance    int  // links to the nearest of them; 0 without any
+	Priority    int8 // of its subscription, while it has one
 	Static      bool
 	Durable     bool
 	InFlight    int
@@ -160,6 +163,12 @@ func (d *demand) row() DemandRow {
 	r := DemandRow{ID: d.id, Destination: d.dest, State: state, Members: len(d.members),
 		Durable: d.durable, InFlight: d.inFlight, Taken: d.taken, Reason: d.refusal.reason,
 		Failed: d.refusal.text}
+	if len(d.members) > 0 {
+		r.Distance = len(d.shortest()) + 1
+	}
+	if d.state.subscribed() {
+		r.Priority = d.priority
+	}
 	for _, m := range d.members {
 		r.Static = r.Static || m.static
 	}
@@ -246,6 +255,11 @@ func (b *Bridge) explain(d message.Destination) message.Reason {
 	}
 	if b.phase != running {
 		return message.BridgeDown
+	}
+	for _, x := range b.table.demands {
+		if x.far() && x.state == suppressed && policy.Covers(x.dest, d) {
+			return x.passedOver()
+		}
 	}
 	if b.table.refusals.nearest(d) > 0 {
 		return message.TTLConsumer

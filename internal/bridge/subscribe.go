@@ -84,6 +84,13 @@ func (b *Bridge) open(d *demand) {
 
 func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	d.bridge = b
+	if !b.home.offer(d) {
+		if d.state != suppressed {
+			b.count.pass(d.passedOver())
+		}
+		d.state, d.refusal = suppressed, refusal{}
+		return
+	}
 	if b.home.redundant(d, b.opts.priority(len(d.shortest())+1), false) {
 		if d.state != suppressed {
 			b.count.pass(message.DuplicateMessage) // of a subscription; no message is one
@@ -94,12 +101,15 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	b.consumers++
 	d.id = message.ConsumerID{Connection: b.local, Session: 1, Value: b.consumers}
 	info := b.table.subscription(d, d.id, b.localClientID())
-	d.priority, d.path, d.told = info.Priority, d.shortest(), d.selectors()
+	d.priority, d.path, d.told = info.Priority, d.shortest(), d.description()
 	d.window = min(rampStart, int(b.opts.PrefetchSize))
 	d.state, d.since, d.wider = active, now, false
-	s := &network.Subscription{Info: info, Peer: b.peer.ID, Filter: d, Sink: d, Selectors: d.told,
+	s := &network.Subscription{Info: info, Peer: b.peer.ID, Filter: d, Sink: d, Behind: d.told,
 		Hopwire: b.hello.HopwireLevel > 0, Ahead: b.opts.ForwardAhead, Renewed: d.renewed, As: b.as,
-		Static: d.isStatic()}
+		Static: d.isStatic(), Weighted: d.weighted()}
+	if d.addresses() {
+		s.Addresser = d
+	}
 	if d.durable {
 		b.asProxy(d, s)
 	}
@@ -116,6 +126,7 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	if d.overlaps {
 		b.rouse(d)
 	}
+	d.route.review()
 	b.home.outdone(d)
 }
 
@@ -147,6 +158,7 @@ func (b *Bridge) drain(d *demand) {
 // windUp ends a subscription after the answers that are outstanding; how is draining or yielding.
 func (b *Bridge) windUp(d *demand, how demandState) {
 	d.state = how
+	defer b.retire(d)
 	if d.inFlight == 0 {
 		b.drained(d)
 		return
@@ -158,6 +170,15 @@ func (b *Bridge) windUp(d *demand, how demandState) {
 		d.drainTimer = nil
 		b.giveUp(d)
 	})
+}
+
+// retire tells that a demand is no route any more, however long its answers take.
+func (b *Bridge) retire(d *demand) {
+	if now := d.told; now.Routed && d.state.ending() {
+		now.Routed = false
+		b.describe(d, now)
+	}
+	d.route.review()
 }
 
 // giveUp takes back the copies a draining demand waits for.
@@ -207,6 +228,7 @@ func (b *Bridge) revive(d *demand) {
 	d.stopDrain()
 	d.state = active
 	b.home.local.Wake(d.id)
+	b.table.touched = append(b.table.touched, d)
 }
 
 func (d *demand) stopDrain() {
@@ -230,5 +252,6 @@ func (b *Bridge) forget(d *demand) {
 	if d.proxy != nil {
 		b.home.local.EndProxy(d.proxy.key, "no subscriber is left behind "+b.peer.Name)
 	}
+	d.withdraw()
 	b.event(Event{Kind: DemandClosed, Destination: d.dest})
 }

@@ -25,7 +25,7 @@ func (b *Bridge) subscriberSeen(c *message.ConsumerInfo) {
 	} else {
 		c = b.byItsBridge(c)
 	}
-	empty, why := b.table.add(c, "")
+	empty, why := b.table.add(c, network.Behind{})
 	if why != "" {
 		b.count.pass(why)
 	}
@@ -112,7 +112,7 @@ func (b *Bridge) listed(list *message.BrokerSubscriptionInfo) {
 		switch {
 		case c == nil, c.SubscriptionName == "" && !b.opts.forces(c.Destination):
 		case !strings.HasPrefix(c.SubscriptionName, network.ProxyPrefix):
-			b.consumerSeen(c, "")
+			b.consumerSeen(c, network.Behind{})
 		case !strings.Contains(c.ClientID, t+b.self.Name+t+"inbound"+t): // else it is for us
 			far := *c
 			if far.NetworkSubscription = true; len(far.BrokerPath) == 0 {

@@ -17,6 +17,7 @@ type table struct {
 	rules       rules
 	self        message.BrokerID
 	peer        message.BrokerID
+	routed      bool // the link routes: see route.go
 	selectors   func(text string) (Selector, error)
 	demands     []*demand // in no order; see ordered
 	made        uint64    // how many there ever were
@@ -37,10 +38,12 @@ func newTable(o *Options, self, peer message.BrokerID,
 
 // admit tells why a remote consumer makes no demand here; "" when it does, as far as its path
 // and kind go.
-func (t *table) admit(c *message.ConsumerInfo) message.Reason {
+func (t *table) admit(c *message.ConsumerInfo, s network.Behind) message.Reason {
 	switch {
 	case c.Browser:
 		return message.NotTarget
+	case t.isRoute(c, s):
+		return t.admitRoute(c.BrokerPath)
 	case len(c.BrokerPath) > 0 && t.opts.ConsumerTTL > -1 &&
 		len(c.BrokerPath) >= int(t.opts.ConsumerTTL):
 		return message.TTLConsumer
@@ -50,12 +53,18 @@ func (t *table) admit(c *message.ConsumerInfo) message.Reason {
 	return ""
 }
 
+// isRoute reports whether a consumer of the peer is a route of its that goes on over this link.
+func (t *table) isRoute(c *message.ConsumerInfo, s network.Behind) bool {
+	return t.routed && s.Routed && c.NetworkSubscription && len(c.BrokerPath) > 0 &&
+		!c.Destination.IsAdvisory()
+}
+
 // add enters a remote consumer. It gives the reason when that makes no demand at all. A consumer
 // that is known already changes nothing. A durable subscriber that is back under a new id takes its
 // own place; empty are the demands that it is not behind any more.
 func (t *table) add(c *message.ConsumerInfo,
-	s network.Selectors) (empty []*demand, why message.Reason) {
-	if why = t.admit(c); why != "" {
+	s network.Behind) (empty []*demand, why message.Reason) {
+	if why = t.admit(c, s); why != "" {
 		if why == message.TTLConsumer {
 			t.tooFar(c)
 		}
@@ -104,7 +113,7 @@ func (t *table) addDirect(c *message.ConsumerInfo) (empty []*demand) {
 		return nil
 	}
 	for _, part := range c.Destination.Split() {
-		t.enter(c, "", part)
+		t.enter(c, network.Behind{}, part)
 	}
 	return t.replaced(c)
 }
@@ -124,22 +133,27 @@ func (t *table) addStatic() {
 }
 
 // enter puts one consumer on one destination into a demand.
-func (t *table) enter(c *message.ConsumerInfo, s network.Selectors, d message.Destination) {
+func (t *table) enter(c *message.ConsumerInfo, s network.Behind, d message.Destination) {
 	alone := !t.folds(c, d)
 	durable := d.Kind == message.Topic && c.SubscriptionName != "" || t.opts.forces(d)
-	into := t.joinable(d, alone, durable)
+	var origin message.BrokerID
+	if t.isRoute(c, s) {
+		origin, alone, durable = c.BrokerPath[0], false, false
+	}
+	into := t.joinable(routeKey{d, origin}, alone, durable)
 	if into != nil && into.seated(c.ID) != nil {
 		return // its composite names the destination twice
 	}
 	if into == nil {
-		into = &demand{dest: d, alone: alone, durable: durable}
+		into = &demand{dest: d, origin: origin, alone: alone, durable: durable}
 		t.enlist(into)
 	} else {
 		t.touched = append(t.touched, into)
 	}
 	into.recalls = into.recalls || c.Retroactive && !into.state.subscribed() && !into.renewed
-	texts, parsed := t.texts(c, s, &into.wants)
+	texts, parsed := t.texts(c, s.Selectors, &into.wants)
 	m := t.member(c, texts, d)
+	m.others = s.Others
 	m.named = slices.Contains(c.Destination.Split(), d)
 	into.wider = into.wider || m.named && d.IsPattern() && !into.Named()
 	into.join(m, parsed)
@@ -162,12 +176,12 @@ func (t *table) ordered() []*demand {
 	})
 }
 
-// joinable finds the demand that a consumer of d joins: one that is about to end only if there is
+// joinable finds the demand that a consumer joins: one that is about to end only if there is
 // no other.
-func (t *table) joinable(d message.Destination, alone, durable bool) (found *demand) {
-	for _, old := range t.by[d] {
+func (t *table) joinable(to routeKey, alone, durable bool) (found *demand) {
+	for _, old := range t.by[to.dest] {
 		fits := !alone || old.isStatic() && t.opts.ConduitSubscriptions
-		if !fits || old.alone || old.durable != durable {
+		if !fits || old.alone || old.durable != durable || old.origin != to.origin {
 			continue
 		}
 		if !old.state.ending() {
@@ -256,7 +270,7 @@ func (t *table) drop(d *demand) {
 // renew moves the members of a demand to a new one that takes its place.
 func (t *table) renew(d *demand) *demand {
 	n := &demand{dest: d.dest, alone: d.alone, durable: d.durable, roster: d.roster,
-		wants: d.wants, renewed: true}
+		origin: d.origin, wants: d.wants, renewed: true}
 	d.roster, d.wants = roster{}, wants.Set{}
 	for _, m := range n.members {
 		for i, x := range t.where[m.id] {

@@ -15,6 +15,7 @@ type candidate struct {
 	redelivery int32
 	arrived    time.Duration
 	now        time.Duration
+	underway   bool
 }
 
 // Message implements network.Candidate.
@@ -31,6 +32,9 @@ func (k *candidate) Now() time.Duration { return k.now }
 
 // Wall implements network.Candidate.
 func (k *candidate) Wall() int64 { return k.b.env.Wall() }
+
+// Underway implements network.Candidate.
+func (k *candidate) Underway() bool { return k.underway }
 
 // Replay implements network.Candidate.
 func (k *candidate) Replay() network.Replay { return replayOf(k.dest.policy) }

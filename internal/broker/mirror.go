@@ -21,6 +21,7 @@ type ownership struct {
 	ownerPeer message.BrokerID
 	ownerPath []message.BrokerID
 	unsure    bool // a mirror: all links to ownerPeer ended since it announced the destination
+	routed    bool // a mirror: a route led to its consumer since the sweep before the last
 }
 
 // mirrored is a peer whose temporary destinations are mirrored here. A peer tells of their removal
@@ -98,6 +99,9 @@ func (b *Broker) sweepMirrors(peer message.BrokerID, o *mirrored) {
 		case d.ownerPeer != peer || !d.unsure:
 		case len(d.nets) > 0 || len(d.consumers) > 0:
 			b.timeMirrors(peer, o)
+		case d.routed: // another route may be about to open
+			d.routed = false
+			b.timeMirrors(peer, o)
 		default:
 			_ = b.removeFor(d, true, reason, "replies: "+why) // forced: nothing can forbid it
 		}
@@ -133,6 +137,23 @@ func (b *Broker) demanded(name message.Destination, peer message.BrokerID) *dest
 		return d
 	}
 	return b.add(name, []message.BrokerID{peer})
+}
+
+// demandedBy gives the temporary destination that a network subscription is for. One that is beyond
+// the neighbours is not announced over links that route: its mirror follows the route to its
+// consumer, and nobody is ever sure of it.
+func (b *Broker) demandedBy(name message.Destination, s *network.Subscription) *destination {
+	d, path, o := b.find(name), s.Info.BrokerPath, b.networks.mirrored[s.Peer]
+	if !s.Routed || len(path) == 1 || o == nil || d != nil && !d.unsure {
+		return b.demanded(name, s.Peer)
+	}
+	if d == nil {
+		d = b.add(name, path)
+	}
+	d.vouch(path)
+	d.unsure, d.routed = true, true
+	b.timeMirrors(s.Peer, o)
+	return d
 }
 
 // vouch notes by way of whom a temporary destination's owner is reached, if it is not here.

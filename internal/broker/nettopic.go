@@ -18,9 +18,12 @@ func (n *netSub) publish(d *destination, m *message.Message) {
 func (n *netSub) publishOf(d *destination, m *message.Message, arrived time.Duration) {
 	v := n.verdict(d, m, m.RedeliveryCounter, arrived, n.b.env.Mono())
 	if v.Outcome != message.Deliver {
-		d.reasons[v.Reason]++
+		if v.Reason != "" { // else it crosses, with another subscription
+			d.reasons[v.Reason]++
+		}
 		return
 	}
+	m = n.address(d, m, arrived)
 	if n.backlog.len() == 0 && n.open() {
 		n.deliver(d.name, m)
 		return

@@ -106,13 +106,13 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 				}
 			}
 		case m.IsTemp():
-			n.attach(b.demanded(m, s.Peer))
+			n.attach(b.demandedBy(m, s))
 		default:
 			n.attach(b.destination(m))
 		}
 	}
 	b.cacheSelectors(s.Info, s.Selectors)
-	b.adviseSubscription(s.Info, false, s.Selectors.Properties()...)
+	b.adviseSubscription(s.Info, false, s.Properties()...)
 	if s.Info.Destination.IsAdvisory() {
 		n.replay()
 	}
@@ -162,6 +162,7 @@ func (n *netSub) attach(d *destination) {
 	}
 	slot := d.queue.Attach(n, queue.Traits{Priority: int(n.sub.Info.Priority), Network: true,
 		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire, Route: n.sub.Info.ID.Connection})
+	slot.Weigh(n.weight())
 	n.slots = append(n.slots, consumerSlot{d, slot})
 }
 
@@ -185,28 +186,6 @@ func (b *Broker) Wake(id message.ConsumerID) {
 			cs.slot.Rescan()
 		}
 		n.drainBacklog()
-	}
-}
-
-// SetSelectors implements bridge.Local.
-func (b *Broker) SetSelectors(id message.ConsumerID, s network.Selectors) {
-	n := b.networks.subs[id]
-	if n == nil || n.sub.Selectors == s {
-		return
-	}
-	if n.sub.Selectors == "" {
-		b.uncacheSelectors(n.sub.Info)
-	}
-	b.cacheSelectors(n.sub.Info, s)
-	n.sub.Selectors = s
-	b.adviseAnew(n)
-}
-
-// adviseAnew tells the bridges of Hopwire peers of a network subscription that has changed.
-func (b *Broker) adviseAnew(n *netSub) {
-	if !n.sub.Info.Destination.IsAdvisory() && b.heard() {
-		b.adviseTo(true, "Consumer."+family(n.sub.Info.Destination), n.sub.Info,
-			append(b.consumerCountProperty(n.sub.Info.Destination), n.sub.Selectors.Properties()...))
 	}
 }
 
@@ -291,6 +270,9 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 		d = n.slots[0].dest
 	} else {
 		d = n.b.find(c.Message.Destination)
+	}
+	if n.sub.Routed && len(c.Message.BrokerPath) > 0 {
+		return n.steer(d, c, now)
 	}
 	return n.verdict(d, c.Message, c.Told(), c.Arrived, now)
 }
@@ -475,7 +457,7 @@ func bridgeProps(e network.Event) []message.Property {
 // existing tells a new listener of the bridges and their subscriptions.
 func (n *networks) existing(b *Broker, tell func(string, message.Command, ...message.Property)) {
 	for _, s := range n.all() {
-		b.tellSubscription(tell, s.sub.Info, s.sub.Selectors.Properties()...)
+		b.tellSubscription(tell, s.sub.Info, s.sub.Properties()...)
 	}
 	for _, p := range n.peers {
 		info := p.Peer

@@ -54,6 +54,7 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 			b.duplicate(d, a)
 			b.buryDuplicate(d, a.m)
 		}
+		b.relayAgain(d, a.m)
 		if known == audit.Durable && b.receiptTells(d, a) {
 			a.answer(nil)
 		} else {

@@ -99,7 +99,7 @@ func (b *Broker) SetTerms(k network.DurableKey, t network.Terms) {
 		info := *n.sub.Info // advisories on their way have the old one
 		info.BrokerPath, info.NetworkConsumerPath = message.AppendPath(t.Path, t.Peer), nil
 		n.sub.Info = &info
-		b.adviseAnew(n)
+		b.adviseBehind(n.sub.Info, n.sub.Behind)
 	}
 }
 
@@ -157,6 +157,10 @@ func (p *proxy) bars(m *message.Message) message.Reason {
 		return message.NoDemand
 	case message.Visited(m.BrokerPath, t.Peer):
 		return message.AlreadyVisited
+	case t.Routed:
+		if len(m.BrokerPath) > 0 && !slices.Contains(network.Targets(m), t.Peer) {
+			return message.OtherRoute
+		}
 	case t.MessageTTL > -1 && message.Brokers(m.BrokerPath) >= int(t.MessageTTL):
 		return message.TTLMessage
 	}
@@ -229,6 +233,7 @@ func (n *netSub) takeKept(c *queue.Copy) {
 		return
 	}
 	topic := b.destination(m.Destination)
+	m = n.address(topic, m, c.Arrived)
 	n.carries()
 	topic.counts.Dispatched++
 	b.counts.Dispatched++

@@ -352,6 +352,10 @@ func describe(setup *hopwire.Setup, b ways) terminal.Text {
 		}
 		terminal.Fprintln(&t)
 	}
+	if names := setup.Routing(); len(names) > 0 {
+		terminal.Fprintf(&t, "  routing   %s: any distance among Hopwire brokers; networkTTL=\"1\""+
+			" keeps ActiveMQ's one hop\n", strings.Join(names, ", "))
+	}
 	return terminal.Text(t.String()) + remarks(setup)
 }
 

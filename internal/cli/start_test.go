@@ -190,6 +190,7 @@ func TestACheckShowsWhatStartWouldOpen(t *testing.T) {
   bridge    pair to tcp://c:3, of 2 addresses
   bridge    still to tcp://e:5: STOPPED
   bridge    group to zeroconf://default: NOT_HONOURED
+  routing   north, pair, still[^\n]*networkTTL="1" keeps ActiveMQ's one hop
   compat    [^\n]*
 `, "start", "--check", file)
 	for _, warning := range []string{

@@ -58,7 +58,9 @@ type Network struct {
 
 	DecreaseConsumerPriority bool
 	ConsumerPriorityBase     int
-	ConsumerTTL, MessageTTL  int // hops; -1: any number
+	ConsumerTTL, MessageTTL  int  // hops; -1: any number
+	Routed                   bool // none of the TTLs is given
+	WeighConsumers           bool // conduitWeight="consumers"
 
 	Prefetch         int
 	AdvisoryPrefetch int // never 0: Prefetch when the file says so

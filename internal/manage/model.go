@@ -216,6 +216,7 @@ type Demand struct {
 	Destination string `json:"destination"`
 	State       string `json:"state"`
 	Members     int    `json:"members"`
+	Distance    int    `json:"distance"` // links to the nearest of them
 	InFlight    int    `json:"inFlight"`
 	Taken       int64  `json:"taken"`
 	Reason      string `json:"reason,omitempty"` // why this broker refused it
@@ -352,7 +353,7 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 	for _, d := range b.Demands {
 		out.Demands = append(out.Demands, Demand{Destination: d.Destination.String(),
 			State: d.State, Members: d.Members, InFlight: d.InFlight, Taken: d.Taken,
-			Reason: string(d.Reason), Error: d.Failed})
+			Distance: d.Distance, Reason: string(d.Reason), Error: d.Failed})
 	}
 	for _, p := range b.Parked {
 		out.Parked = append(out.Parked, Parked{Destination: p.Destination.String(),

@@ -31,6 +31,13 @@ var reasonTexts = map[Reason]reasonText{
 		"they were at that peer before",
 		"nothing: the peer is in the message's broker path",
 	},
+	NotDurable: {"nothing is kept here for a durable subscriber beyond the neighbours", ""},
+	OtherRoute: {
+		"they go another way, or to another broker",
+		"room on their route, or its end",
+	},
+	Rerouting: {"a route ended, and a longer one is about to open", "time (a quarter of a second)"},
+	BadPath:   {"a peer told of a route that cannot be", ""},
 	ReplayOff: {
 		"they were at that peer, or on the way there, before",
 		"replayWhenNoConsumers, or a consumer here",

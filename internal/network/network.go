@@ -16,8 +16,12 @@ type Subscription struct {
 	Peer   message.BrokerID      // where the deliveries go
 	Filter Filter                // asked for every copy, before the window is charged
 	Sink   Sink
-	// Selectors tells Hopwire peers what the consumers behind this one select.
-	Selectors Selectors
+	// Behind tells Hopwire peers of the consumers behind this one.
+	Behind
+	// Addresser is set for a topic on a link that routes.
+	Addresser Addresser
+	// Weighted gives it as many turns in a queue as there are consumers behind it.
+	Weighted bool
 	// Hopwire says that the peer is a Hopwire broker. It can be asked about copies after a crash: the
 	// broker keeps a durable mark above every sequence it delivers here.
 	Hopwire bool
@@ -123,6 +127,9 @@ type Candidate interface {
 	// LocalConsumer reports whether a consumer that is neither a network subscription nor a
 	// browser is on this destination; with matching only one whose selector takes the message.
 	LocalConsumer(matching bool) bool
+	// Underway reports whether the copy is on its way to the consumers of another broker, so that it
+	// may go back where its route does.
+	Underway() bool
 	// Replay is what the destination's policy says about replay and rates.
 	Replay() Replay
 }

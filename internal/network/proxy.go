@@ -48,6 +48,8 @@ type Terms struct {
 	Excluded   []string           `json:"excluded,omitempty"` // topics and patterns of them
 	// Subscribers are those at a peer that does not tell of all of them at each link.
 	Subscribers []DurableKey `json:"subscribers,omitempty"`
+	// Routed says that the targets of a message decide, and not MessageTTL.
+	Routed bool `json:"routed,omitempty"`
 	// Closed says that it takes nothing new, and ends when it is empty.
 	Closed bool `json:"closed,omitempty"`
 	// Heir is the client id of the bridge that adopted it.

@@ -116,6 +116,7 @@
 //	explain a q.orders
 //	links           all connectors and what they carried
 //	temps · holds   of each broker: its temporary destinations; whether messages take memory
+//	demand a q.orders   the ways to its consumers that the bridges of a know
 //	spooled a       how many messages went to its spool
 //	captured a->b [ConsumerInfo]   commands that crossed since the link began
 package network

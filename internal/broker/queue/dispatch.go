@@ -107,7 +107,9 @@ func (q *Queue) offer(s *Slot, c *Copy, v message.Verdict) bool {
 	q.Hold(c, s)
 	q.turns++
 	q.removeReady(s)
-	s.turn = q.turns
+	if s.got++; s.got >= s.weight {
+		s.turn, s.got = q.turns, 0
+	}
 	more := s.held(c) && q.claim(s, c) || !s.held(c) && s.Sub.Take(c)
 	switch {
 	case s.queue == nil || s.ready: // it ended, or was told meanwhile that there is room

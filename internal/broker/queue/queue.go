@@ -370,6 +370,13 @@ func (q *Queue) Detach(s *Slot) {
 	q.wake()
 }
 
+// Reconsider tells that what stands behind a subscription changed, which counts as a change of the
+// consumers.
+func (q *Queue) Reconsider() {
+	q.consumersChanged(nil)
+	q.wake()
+}
+
 // consumersChanged makes all other slots look again at what they refused because of the consumers.
 func (q *Queue) consumersChanged(cause *Slot) {
 	for _, s := range q.slots {

@@ -37,11 +37,13 @@ type Slot struct {
 	Sub   Subscriber
 	queue *Queue
 
-	turn  uint64 // among slots of one priority the lowest turn is served first
-	ready bool   // in queue.ready
-	wave  bool   // it is a member of the wave that is under way
-	block message.Verdict
-	gate  loop.Timer
+	turn   uint64 // among slots of one priority the lowest turn is served first
+	weight int    // copies that it gets in one turn; 0 is 1
+	got    int    // of them, in this turn
+	ready  bool   // in queue.ready
+	wave   bool   // it is a member of the wave that is under way
+	block  message.Verdict
+	gate   loop.Timer
 
 	groups  int    // message groups that it has
 	route   *route // of a network subscription
@@ -82,6 +84,9 @@ func (s *Slot) Ready() {
 	s.queue.insertReady(s)
 	s.queue.wake()
 }
+
+// Weigh sets how many copies in a row the subscription gets when it is its turn.
+func (s *Slot) Weigh(copies int) { s.weight = copies }
 
 // Rescan makes the subscription look at every pending copy again: its rules changed.
 func (s *Slot) Rescan() {

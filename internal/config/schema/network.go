@@ -44,6 +44,8 @@ var connectorAttributes = []Attribute{
 	attr("conduitSubscriptions", Bool, "true", Honoured, "one subscription for all consumers"),
 	attr("conduitNetworkQueueSubscriptions", Bool, "false", Honoured,
 		"also for those that are bridges"),
+	attr("conduitWeight", Text, "one", Honoured, "Hopwire's own: consumers gives that "+
+		"subscription a turn for each consumer behind it").oneOf("one", "consumers"),
 	attr("destinationFilter", Text, "", Honoured, "which advisories are asked for"),
 	attr("syncDurableSubs", Bool, "false", Honoured,
 		"compare durable subscribers with an ActiveMQ peer at each link"),
@@ -53,7 +55,8 @@ var connectorAttributes = []Attribute{
 	attr("decreaseNetworkConsumerPriority", Bool, "false", Honoured,
 		"local consumers first, then near brokers").six("true"),
 	attr("consumerPriorityBase", Int, "-5", Honoured, "that lower priority").within(-128, 127),
-	attr("networkTTL", Int, "1", Honoured, "hops of subscriptions and messages; -1 any").from(-1),
+	attr("networkTTL", Int, "1", Honoured, "hops of subscriptions and messages; -1 any; with no "+
+		"TTL given, Hopwire brokers route over any distance among themselves").from(-1),
 	attr("consumerTTL", Int, "1", Honoured, "hops of subscriptions; -1 any").from(-1),
 	attr("messageTTL", Int, "1", Honoured, "hops of messages; -1 any").from(-1),
 	attr("prefetchSize", Int, "1000", Honoured, "window of each subscription").from(1),

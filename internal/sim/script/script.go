@@ -33,6 +33,7 @@ var verbs = map[string]func(*Script, line) error{
 	"crash":       (*Script).crash,
 	"cut":         (*Script).cut,
 	"delete":      (*Script).delete,
+	"demand":      (*Script).demand,
 	"disk":        (*Script).disk,
 	"drop":        (*Script).orphan,
 	"durables":    (*Script).durables,

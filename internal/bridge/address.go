@@ -1,0 +1,91 @@
+package bridge
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// addresses reports whether the demand's messages are those of a topic on a link that routes.
+func (d *demand) addresses() bool {
+	return d.bridge.table.routed && d.dest.IsTopic() && !d.dest.IsAdvisory()
+}
+
+// meant reports whether a topic's message is for the broker that the demand leads to. The broker
+// where it is published decides that, for all; the others hand it on to its targets alone, so that
+// no broker gets it by two ways.
+func (d *demand) meant(m *message.Message, topic message.Destination) bool {
+	if len(m.BrokerPath) > 0 {
+		return slices.Contains(network.Targets(m), d.target())
+	}
+	return !d.far() || !d.bridge.home.feeds(d.origin, topic)
+}
+
+// feeds reports whether a neighbour gets a topic's messages over a link of its own, by demand that
+// is not compared with routes: of a static list, of another pattern, or with a TTL.
+func (h *Home) feeds(peer message.BrokerID, topic message.Destination) bool {
+	for _, b := range h.bridges {
+		if b.peer.ID != peer || b.table.rules.refuses(topic) != "" {
+			continue
+		}
+		for x := range b.table.sharing(topic) {
+			if x.state == active && !x.far() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// unaddressed is why a topic's message is for nobody behind the link; "" when it is for somebody.
+func (d *demand) unaddressed(m *message.Message, arrived time.Duration) message.Reason {
+	topic, why := d.concrete(m), message.OtherRoute
+	if !d.overlaps {
+		if !d.meant(m, topic) {
+			return why
+		}
+		return d.wants.Refuse(m, true)
+	}
+	for x := range d.bridge.table.sharing(topic) {
+		if d.speaksFor(x, topic, arrived) && x.meant(m, topic) {
+			if x.wants.Take(m) {
+				return ""
+			}
+			why = message.SelectorNoMatch
+		}
+	}
+	return why
+}
+
+// speaksFor reports whether the demand, which carries a message, does so for x, too.
+func (d *demand) speaksFor(x *demand, topic message.Destination, arrived time.Duration) bool {
+	return x == d || x.state == active && x.since <= arrived && policy.Matches(x.dest, topic)
+}
+
+// Targets implements network.Addresser. The peer itself needs no naming: a message that goes no
+// further is on the wire what it is without routing.
+func (d *demand) Targets(m *message.Message, arrived time.Duration) (to []message.BrokerID) {
+	if topic := d.concrete(m); d.far() || d.overlaps {
+		for x := range d.bridge.table.sharing(topic) {
+			if x.far() && d.speaksFor(x, topic, arrived) && x.meant(m, topic) &&
+				!slices.Contains(to, x.origin) {
+				to = append(to, x.origin)
+			}
+		}
+	}
+	return to
+}
+
+// label gives a message that goes out its target, unless the home broker did.
+func (d *demand) label(m *message.Message) {
+	switch {
+	case d.addresses():
+	case d.far():
+		network.SetTargets(m, d.path[:1:1])
+	default:
+		network.SetTargets(m, nil)
+	}
+}

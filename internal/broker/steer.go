@@ -1,0 +1,143 @@
+package broker
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Describe implements bridge.Local.
+func (b *Broker) Describe(id message.ConsumerID, behind network.Behind) {
+	n := b.networks.subs[id]
+	if n == nil {
+		return
+	}
+	was := n.sub.Behind
+	if behind.Selectors != was.Selectors {
+		if was.Selectors == "" {
+			b.uncacheSelectors(n.sub.Info)
+		}
+		b.cacheSelectors(n.sub.Info, behind.Selectors)
+	}
+	n.sub.Behind = behind
+	for _, cs := range n.slots {
+		cs.slot.Weigh(n.weight())
+		if behind.Routed && !was.Routed {
+			cs.slot.Rescan()
+		}
+		if behind.Routed || was.Routed {
+			cs.dest.queue.Reconsider() // others may have left copies to it
+		}
+	}
+	if behind != was {
+		b.adviseBehind(n.sub.Info, behind)
+	}
+}
+
+// adviseBehind tells the bridges of Hopwire peers what is behind a subscription by now.
+func (b *Broker) adviseBehind(info *message.ConsumerInfo, behind network.Behind) {
+	if !info.Destination.IsAdvisory() && b.heard() {
+		b.adviseTo(true, "Consumer."+family(info.Destination), info,
+			append(b.consumerCountProperty(info.Destination), behind.Properties()...))
+	}
+}
+
+// weight is how many copies the subscription gets in its turn.
+func (n *netSub) weight() int {
+	if n.sub.Weighted {
+		return 1 + n.sub.Others
+	}
+	return 1
+}
+
+// origin is the broker to whose consumers the subscription is a route; "" when it is no route.
+func (n *netSub) origin() message.BrokerID {
+	if !n.sub.Routed {
+		return ""
+	}
+	return n.sub.Info.BrokerPath[0]
+}
+
+// steer is the verdict of a route on a copy that came from a peer. One that is under way keeps to
+// the route to its target, which gets shorter with each hop. One that has arrived, or whose target
+// cannot be reached, sets out anew only if no consumer here takes it.
+func (n *netSub) steer(d *destination, c *queue.Copy, now time.Duration) message.Verdict {
+	to, k := network.Targets(c.Message), n.b.candidateOf(d, c, now)
+	k.underway = len(to) > 0
+	v := n.sub.Filter.Verdict(k)
+	switch {
+	case final(v), k.underway && to[0] == n.origin():
+	case k.underway && k.hasRoute(to[0]):
+		return untilConsumersChange(message.OtherRoute)
+	case k.LocalConsumer(true):
+		return untilConsumersChange(message.LocalConsumerPresent)
+	}
+	return v
+}
+
+// candidateOf gives a queue's copy as filters see it, until the next is asked for.
+func (b *Broker) candidateOf(d *destination, c *queue.Copy, now time.Duration) *candidate {
+	b.networks.cand = candidate{b: b, dest: d, m: c.Message, redelivery: c.Told(),
+		arrived: c.Arrived, now: now}
+	return &b.networks.cand
+}
+
+// hasRoute reports whether a route to a broker takes the copy, now or later.
+func (k *candidate) hasRoute(to message.BrokerID) bool {
+	for _, n := range k.dest.nets {
+		if n.sub.Routed && n.origin() == to && !final(n.sub.Filter.Verdict(k)) {
+			return true
+		}
+	}
+	return false
+}
+
+// final reports whether a verdict is a refusal that does not end by itself.
+func final(v message.Verdict) bool {
+	return v.Outcome != message.Deliver && v.Wake == message.WakeNever
+}
+
+func untilConsumersChange(r message.Reason) message.Verdict {
+	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers, Reason: r}
+}
+
+// relayAgain sends a topic's message that was here before on to its targets: while routes change,
+// two copies that are for different brokers may meet.
+func (b *Broker) relayAgain(d *destination, m *message.Message) {
+	if !d.name.IsTopic() || len(network.Targets(m)) == 0 {
+		return
+	}
+	for _, n := range d.nets {
+		if n.sub.Addresser != nil {
+			n.publish(d, m)
+		}
+	}
+}
+
+// address gives a topic's message the targets that it has over the subscription's link. None is at
+// or behind a broker for which a proxy of another link keeps it: that would get it twice, with any
+// number of messages between.
+func (n *netSub) address(d *destination, m *message.Message,
+	arrived time.Duration) *message.Message {
+	if n.sub.Addresser == nil {
+		return m
+	}
+	to := n.sub.Addresser.Targets(m, arrived)
+	if len(to) > 0 && len(d.shares) > 0 {
+		carriers := n.b.carriers(d, m)
+		kept := func(id message.BrokerID) bool { return id != n.sub.Peer && carriers[id] != nil }
+		for _, x := range d.nets {
+			if x.sub.Peer == n.sub.Peer && slices.ContainsFunc(x.sub.Info.BrokerPath, kept) {
+				drop(&to, x.origin())
+			}
+		}
+	}
+	if len(to) > 0 || m.Rare != nil {
+		m = m.Clone()
+		network.SetTargets(m, to)
+	}
+	return m
+}

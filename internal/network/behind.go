@@ -1,0 +1,50 @@
+package network
+
+import "hopwire/internal/message"
+
+// Properties of a consumer advisory that tell of Behind, beside SelectorsProperty.
+const (
+	consumersProperty = "hopwireConsumers"
+	routedProperty    = "hopwireRouted"
+)
+
+// MaxConsumers is the most consumers that one subscription is believed to stand for.
+const MaxConsumers = 10_000
+
+// Behind is what stands behind a subscription, as Hopwire peers are told with its advisory. The
+// zero value is one consumer that takes anything, and is what all other brokers tell.
+type Behind struct {
+	Selectors Selectors
+	// Others is the number of consumers beside the first.
+	Others int
+	// Routed says that the subscription is its broker's route to the consumers of one broker, the
+	// first of its path, and takes messages for them from any distance.
+	Routed bool
+}
+
+// Properties are what an advisory tells of it.
+func (b Behind) Properties() []message.Property {
+	props := b.Selectors.Properties()
+	if b.Others > 0 {
+		props = append(props, message.Property{Name: consumersProperty, Value: int32(b.Others + 1)})
+	}
+	if b.Routed {
+		props = append(props, message.Property{Name: routedProperty, Value: true})
+	}
+	return props
+}
+
+// BehindOf reads an advisory. What makes no sense counts as not told.
+func BehindOf(advisory *message.Message) Behind {
+	return Behind{
+		Selectors: Selectors(property[string](advisory, SelectorsProperty)),
+		Others:    min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,
+		Routed:    property[bool](advisory, routedProperty),
+	}
+}
+
+func property[T any](m *message.Message, name string) T {
+	v, _ := m.Property(name)
+	t, _ := v.(T)
+	return t
+}

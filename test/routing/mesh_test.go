@@ -1,0 +1,209 @@
+package routing
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/broker"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/sim"
+)
+
+var (
+	seeds = flag.Uint64("seeds", 42, "how many meshes each test tries")
+	first = flag.Uint64("first", 1, "the first seed")
+	trace = flag.Bool("story", false, "tell all that happens")
+
+	queue = message.Destination{Kind: message.Queue, Name: "Q"}
+	topic = message.Destination{Kind: message.Topic, Name: "T.x"}
+)
+
+// shape says whether brokers i < j of n are linked.
+type shape struct {
+	name   string
+	linked func(i, j, n int, rnd *rand.Rand) bool
+}
+
+var (
+	full   = shape{"full", func(_, _, _ int, _ *rand.Rand) bool { return true }}
+	shapes = []shape{
+		{"line", func(i, j, _ int, _ *rand.Rand) bool { return j == i+1 }},
+		{"ring", func(i, j, n int, _ *rand.Rand) bool { return j == i+1 || j-i == n-1 }},
+		{"star", func(i, _, _ int, _ *rand.Rand) bool { return i == 0 }},
+		{"grid", func(i, j, _ int, _ *rand.Rand) bool { return j == i+3 || j == i+1 && j%3 > 0 }},
+		{"random", func(i, j, _ int, r *rand.Rand) bool { return i == j/2 || r.IntN(4) == 0 }},
+		full,
+	}
+)
+
+// mesh is brokers with links in both directions, none of which has a TTL.
+type mesh struct {
+	*sim.World
+	t       *testing.T
+	edges   [][2]*sim.Node
+	clients int
+}
+
+// eachMesh plays on a mesh for each seed; all its destinations follow the policy.
+func eachMesh(t *testing.T, p *policy.Entry, play func(*mesh)) {
+	for seed := *first; seed < *first+*seeds; seed++ {
+		s := shapes[seed%uint64(len(shapes))]
+		t.Run(fmt.Sprint(s.name, seed), func(t *testing.T) {
+			m := newMesh(t, seed, s, 3+int(seed%7), p)
+			play(m)
+			for _, note := range m.Notes() {
+				t.Error(note)
+			}
+		})
+	}
+}
+
+func newMesh(t *testing.T, seed uint64, s shape, n int, p *policy.Entry) *mesh {
+	o := sim.Options{Jitter: 8 * time.Millisecond, DiskJitter: 4 * time.Millisecond}
+	if *trace {
+		o.Trace = func(line string) { t.Log(line) }
+	}
+	m := &mesh{World: sim.New(seed, o), t: t}
+	for j, id := range m.Rand().Perm(n) {
+		b := m.Broker(sim.NodeConfig{Name: fmt.Sprint("b", id), Policies: &policy.Map{Default: p}})
+		for i, a := range m.Nodes()[:j] {
+			if s.linked(i, j, n, m.Rand()) {
+				m.link(a, b)
+			}
+		}
+	}
+	m.Run(5 * time.Second)
+	return m
+}
+
+func (m *mesh) link(a, b *sim.Node) {
+	m.edges = append(m.edges, [2]*sim.Node{a, b})
+	o := bridge.DefaultOptions(5 + m.Rand().IntN(2))
+	o.Duplex, o.WeighConsumers = m.Rand().IntN(2) == 0, m.Rand().IntN(3) == 0
+	o.ConduitSubscriptions = m.Rand().IntN(4) > 0
+	o.SuppressDuplicateQueueSubscriptions = m.Rand().IntN(3) == 0
+	o.PrefetchSize, o.AdvisoryPrefetchSize = pick(m, []int32{2, 1000}), 1000
+	o.MaxReconnectDelay = 2 * time.Second
+	connect(a, b, o)
+	if !o.Duplex {
+		connect(b, a, o)
+	}
+}
+
+func connect(from, to *sim.Node, o bridge.Options) {
+	o.Name, o.URIs = from.Name()+to.Name(), []string{"sim://" + to.Name()}
+	from.Connect(o)
+}
+
+func pick[T any](m *mesh, of []T) T { return of[m.Rand().IntN(len(of))] }
+
+// some gives from one to most different brokers.
+func (m *mesh) some(most int) (nodes []*sim.Node) {
+	for _, i := range m.Rand().Perm(len(m.Nodes()))[:1+m.Rand().IntN(min(most, len(m.Nodes())))] {
+		nodes = append(nodes, m.Nodes()[i])
+	}
+	return nodes
+}
+
+func (m *mesh) client(at *sim.Node) *sim.Client {
+	m.clients++
+	c := m.Client(fmt.Sprint("c", m.clients))
+	c.Connect(at)
+	return c
+}
+
+// sendAtAll sends the mails at each broker that is up.
+func (m *mesh) sendAtAll(mails ...sim.Mail) {
+	for _, n := range m.Nodes() {
+		if n.Up() {
+			m.send(n, mails)
+		}
+	}
+}
+
+// distances gives the number of links to each broker that can be reached from one.
+func (m *mesh) distances(from *sim.Node) map[*sim.Node]int {
+	far := map[*sim.Node]int{from: 0}
+	for next := []*sim.Node{from}; len(next) > 0; next = next[1:] {
+		for _, e := range m.edges {
+			i := slices.Index(e[:], next[0])
+			if i < 0 {
+				continue
+			}
+			if _, seen := far[e[1-i]]; !seen && e[1-i].Up() {
+				far[e[1-i]] = far[next[0]] + 1
+				next = append(next, e[1-i])
+			}
+		}
+	}
+	return far
+}
+
+// shake cuts links and kills brokers other than the spared, with work in between, and mends all.
+func (m *mesh) shake(spared []*sim.Node, work func()) {
+	for range 8 {
+		work()
+		m.Run(time.Duration(m.Rand().IntN(40)) * time.Millisecond)
+		noticed := pick(m, []time.Duration{0, time.Second})
+		switch e := pick(m, m.edges); m.Rand().IntN(4) {
+		case 0:
+			m.Cut(e[0].Name(), e[1].Name(), noticed)
+		case 1:
+			m.Clog(e[0].Name(), e[1].Name())
+		case 2:
+			if n := pick(m, e[:]); !slices.Contains(spared, n) {
+				n.Crash(noticed > 0, noticed)
+			}
+		default:
+			m.mend()
+		}
+		m.Run(time.Duration(m.Rand().IntN(1500)) * time.Millisecond)
+	}
+	m.mend()
+	m.Run(70 * time.Second)
+}
+
+func (m *mesh) mend() {
+	for _, e := range m.edges {
+		m.Heal(e[0].Name(), e[1].Name())
+		e[0].Start()
+		e[1].Start()
+	}
+}
+
+func status(n *sim.Node, name message.Destination) (s broker.DestinationStatus) {
+	for _, d := range n.Core().Status().Destinations {
+		if d.Name == name {
+			s = d
+		}
+	}
+	return s
+}
+
+// wantNoDemand fails if anything is left of consumers that are gone.
+func (m *mesh) wantNoDemand() {
+	for _, n := range m.Nodes() {
+		for _, c := range n.Connectors() {
+			for _, d := range c.Status().Demands {
+				if !d.Destination.IsAdvisory() {
+					m.t.Errorf("%s still has demand: %+v", n.Name(), d)
+				}
+			}
+		}
+	}
+}
+
+// wantShortest fails if a message came by a longer way than there is.
+func (m *mesh) wantShortest(f *sim.Fate) {
+	for _, d := range f.Deliveries {
+		if want := m.distances(f.At)[d.Node]; len(d.Path) != want {
+			m.t.Errorf("%v came to %s by %v, which is %d links away", f.ID, d.Node.Name(), d.Path, want)
+		}
+	}
+}
