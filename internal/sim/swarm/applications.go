@@ -22,6 +22,9 @@ func (t *teller) applications() {
 	if t.has(Composites) {
 		t.fanOut("B", "BOTH", "X", "Y")
 	}
+	if t.has(VirtualDemand) {
+		t.fanOut("F", "topic://FEED", "Z")
+	}
 	if t.has(Durables) {
 		t.durables()
 	}
@@ -56,7 +59,7 @@ func (t *teller) fanOut(prefix, target string, queues ...string) {
 // durables draws durable subscribers, each of which comes and goes at one broker.
 func (t *teller) durables() {
 	const topic = "topic://T"
-	t.targets = append(t.targets, topic)
+	t.targets, t.kept = append(t.targets, topic), append(t.kept, topic)
 	for i := range 1 + t.IntN(2) {
 		name := "D" + strconv.Itoa(i)
 		sub := fmt.Sprintf("sub %s %s as %s durable=s stays", t.anyBroker(), topic, name)

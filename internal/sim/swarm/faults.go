@@ -2,6 +2,7 @@ package swarm
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,15 +19,19 @@ func (t *teller) faults() {
 		return
 	}
 	for range 2 + t.IntN(10+len(t.brokers)) {
-		at := t.within(t.Length)
+		at, name := t.within(t.Length), t.anyBroker()
 		if t.some(70) {
-			at = pick(t.dice, t.steps...).at + t.within(t.millis(8, 20, 150))
+			s := pick(t.dice, t.steps...)
+			at = s.at + t.within(t.millis(5, 20, 150))
+			if where := strings.Fields(s.command)[1]; t.some(50) && slices.Contains(t.brokers, where) {
+				name = where
+			}
 		}
 		over := at + t.within(t.millis(100, 4000, 4000))
 		if kind := pick(t.dice, kinds...); kind < Crashes {
 			t.linkFault(kind, at, over)
 		} else {
-			t.brokerFault(kind, at, over)
+			t.brokerFault(kind, name, at, over)
 		}
 	}
 }
@@ -48,12 +53,18 @@ func (t *teller) linkFault(kind Feature, at, over time.Duration) {
 	t.at(over, "heal %s-%s", a, b)
 }
 
-func (t *teller) brokerFault(kind Feature, at, over time.Duration) {
-	name := t.anyBroker()
+func (t *teller) brokerFault(kind Feature, name string, at, over time.Duration) {
 	switch kind {
 	case Crashes:
 		t.at(at, "crash %s%s", name, when(t.some(50), "noticed=%v", t.Noticed))
 		t.at(over, "start %s", name)
+	case PileUps:
+		t.at(max(0, at-t.within(time.Second/2)), "disk %s slow=6s", name)
+		t.resetAll(name, at, 0)
+		if over += time.Second; t.some(60) {
+			t.at(over, "restart %s", name)
+		}
+		t.at(over, "disk %s slow=0s", name)
 	case Stops:
 		t.at(at, "stop %s for=%v", name, over-at)
 	case FullDisks:
@@ -69,11 +80,16 @@ func (t *teller) brokerFault(kind Feature, at, over time.Duration) {
 		t.at(at, "clock %s ahead=%v", name, t.within(2*time.Hour)-time.Hour)
 	case Locks:
 		t.at(at, "lock %s", name)
-		for _, p := range t.pairs {
-			if slices.Contains(p[:], name) {
-				t.at(at, "reset %s-%s noticed=%v", p[0], p[1], t.Noticed)
-			}
-		}
+		t.resetAll(name, at, t.Noticed)
 		t.at(over, "unlock %s", name)
+	}
+}
+
+// resetAll breaks the connections of a broker to its peers.
+func (t *teller) resetAll(name string, at, noticed time.Duration) {
+	for _, p := range t.pairs {
+		if slices.Contains(p[:], name) {
+			t.at(at, "reset %s-%s noticed=%v", p[0], p[1], noticed)
+		}
 	}
 }

@@ -21,14 +21,14 @@ func (t *teller) network() {
 	}
 	t.targets = slices.Clone(t.queues)
 	t.shape()
-	foreign, options := t.anyBroker(), t.brokerOptions()
+	foreign, fed, options := t.anyBroker(), t.anyBroker(), t.brokerOptions()
 	for _, name := range t.brokers {
 		if t.has(Mixed) {
 			options = t.brokerOptions()
 		}
 		t.say("broker %s%s%s%s", name, options,
 			when(t.has(ActiveMQ) && name == foreign, "activemq forgets ackLag=%v", t.millis(5, 300)),
-			t.virtual())
+			t.virtual(name == fed))
 	}
 	ttl := t.ttl()
 	options = t.linkOptions(ttl)
@@ -107,14 +107,25 @@ func (t *teller) brokerOptions() string {
 }
 
 // virtual gives the virtual destinations of a broker, where the usual ones do not do.
-func (t *teller) virtual() string {
-	if !t.has(Composites) {
+func (t *teller) virtual(fed bool) string {
+	var options, rules string
+	if t.has(Composites) {
+		rules = `
+    <compositeQueue name="BOTH"><forwardTo><queue physicalName="X"/><queue physicalName="Y"/>
+    </forwardTo></compositeQueue>`
+	}
+	if t.has(VirtualDemand) && fed {
+		options = ` useVirtualDestSubs=true useVirtualDestSubsOnCreation=true
+  <destinations><queue physicalName="Z"/></destinations>`
+		rules += `
+    <compositeTopic name="FEED"><forwardTo><queue physicalName="Z"/></forwardTo></compositeTopic>`
+	}
+	if rules == "" {
 		return ""
 	}
-	return `
+	return options + `
   <destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>
-    <virtualTopic name="VirtualTopic.>"/><compositeQueue name="BOTH">
-    <forwardTo><queue physicalName="X"/><queue physicalName="Y"/></forwardTo></compositeQueue>
+    <virtualTopic name="VirtualTopic.>"/>` + rules + `
   </virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`
 }
 
@@ -128,6 +139,9 @@ func (t *teller) linkOptions(ttl int) string {
 		when(t.some(30), "conduit=false") + when(t.some(40), "decrease=true") +
 		when(t.has(Ahead), "forwardAhead=true") + when(t.has(Locks), "remoteUserName=bridge") +
 		when(t.has(Suppress), "suppressDuplicateQueueSubscriptions=true") +
+		when(t.has(Durables) && t.some(20), "dynamicOnly=true") +
+		when(t.has(VirtualDemand), "useVirtualDestSubs=true"+
+			" dynamic=(>,topic://NEWS,topic://T,topic://FEED?forceDurable=true)") +
 		when(t.has(Static), "static=(%s)", strings.Join(t.queues, ","))
 }
 

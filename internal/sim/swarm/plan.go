@@ -33,6 +33,7 @@ const (
 	Durables
 	VirtualTopics
 	Composites
+	VirtualDemand // one broker has a composite topic, whose queue is demand at the others
 	Selectors
 	Volatile // some messages are not persistent
 	Groups
@@ -48,6 +49,7 @@ const (
 	Lingers
 	Clogs
 	Crashes
+	PileUps // a disk hangs, links break and come back, and then its broker crashes
 	Stops
 	FullDisks
 	SlowDisks
@@ -65,7 +67,7 @@ func (f Feature) percent() int {
 		return 50
 	case Mixed, Selectors, Transactions, Resend, Kills, Clogs, SlowDisks, Lingers, Mutes, Tight:
 		return 30
-	case Twins, Static, Ahead, Throttled, ActiveMQ, Topics, Composites:
+	case Twins, Static, Ahead, Throttled, ActiveMQ, Topics, Composites, VirtualDemand:
 		return 10
 	}
 	return 20
@@ -73,7 +75,7 @@ func (f Feature) percent() int {
 
 // disorderly is what may change the order in which a consumer gets the messages of a producer.
 const disorderly = Twins | Replay | Static | Impatient | ActiveMQ | Volatile | Transactions |
-	Resend | Hop | Crashes | Stops | VirtualTopics | Composites
+	Resend | Hop | Crashes | PileUps | Stops | VirtualTopics | Composites | VirtualDemand
 
 // Plan is what a story is made of.
 type Plan struct {
@@ -124,14 +126,14 @@ func (p *Plan) reconcile() {
 	for _, x := range []struct{ with, not Feature }{
 		{Selectors, Groups}, // the owner of a group may not want its next message
 		// A destination that is made anew knows no producer, and had no copies meanwhile.
-		{Resend | VirtualTopics, Sweeps},
+		{Resend | VirtualTopics | VirtualDemand, Sweeps},
 	} {
 		if p.has(x.with) {
 			p.Features &^= x.not
 		}
 	}
 	if p.Given != nil {
-		p.Features &^= Locks | Topics | Durables | VirtualTopics | Composites
+		p.Features &^= Locks | Topics | Durables | VirtualTopics | Composites | VirtualDemand
 	}
 }
 

@@ -29,7 +29,7 @@ type teller struct {
 	ending  string      // what the network promises of the end
 }
 
-// step is a command, when and where it happens.
+// step is a command, and when it happens.
 type step struct {
 	at      time.Duration
 	command string
