@@ -168,7 +168,24 @@ func (n *netSub) replay() {
 	if n.sub.Hopwire {
 		b.absent(tell)
 		if m := b.allTold(n.members); m != nil {
-			n.publishAdvisory(m)
+			b.env.Soon(func() { n.tellLast(m) })
 		}
+	}
+}
+
+// toldRetry is how often it is looked whether a link's advisories are out.
+const toldRetry = 100 * time.Millisecond
+
+// tellLast sends an advisory behind all that wait for the peer. A duplex link has a subscription
+// for each included destination, and they begin in one event.
+func (n *netSub) tellLast(m *message.Message) {
+	switch all := &n.b.networks; {
+	case all.subs[n.sub.Info.ID] != n:
+	case slices.ContainsFunc(all.listening, func(o *netSub) bool {
+		return o.backlog.len() > 0 && o.sub.Info.ID.Connection == n.sub.Info.ID.Connection
+	}):
+		n.b.env.After(toldRetry, func() { n.tellLast(m) })
+	default:
+		n.publishAdvisory(m)
 	}
 }
