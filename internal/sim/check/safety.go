@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/bridge"
 	"hopwire/internal/message"
 	"hopwire/internal/sim"
 )
@@ -73,17 +74,21 @@ func single(d *sim.Delivery) bool {
 	f := d.Fate.Origin
 	stored := f.Persistent && (d.Fate.Dest.IsQueue() || d.Durable != "")
 	return !f.Released && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
-		return n.Foreign() || n.Ended() && (!stored || !n.Stores() || forwardsAhead(n))
+		return n.Foreign() || n.Ended() && (!stored || !n.Stores() || anyBridge(n, forwardsAhead))
 	})
 }
 
-// forwardsAhead reports whether a bridge of a broker may send what is not durable yet: one of its
+// anyBridge reports whether something is true of a bridge that forwards from a broker: one of its
 // own, or its half of a duplex one.
-func forwardsAhead(n *sim.Node) bool {
+func anyBridge(n *sim.Node, is func(*bridge.Options) bool) bool {
 	return slices.ContainsFunc(n.World().Links(), func(l sim.Link) bool {
-		return l.Options.ForwardAhead && (l.From == n || l.To == n && l.Options.Duplex)
+		return is(l.Options) && (l.From == n || l.To == n && l.Options.Duplex)
 	})
 }
+
+func forwardsAhead(o *bridge.Options) bool { return o.ForwardAhead }
+
+func routes(o *bridge.Options) bool { return o.Routed }
 
 // marked sees that an application is told of a message that one may have seen before. A producer
 // that sends again makes a new message, as far as a restarted broker knows; and what an application
@@ -101,7 +106,8 @@ func (c marked) delivered(d *sim.Delivery) {
 	}
 }
 
-// straight sees that a message comes back to a broker by replay alone, and ever more slowly.
+// straight sees that a message comes back to a broker by replay or a new route alone, and ever more
+// slowly.
 type straight struct{ watcher }
 
 // replayStep is what the delay between returns doubles from, up to a minute.
@@ -114,7 +120,8 @@ func (c straight) crossed(x sim.Crossing) {
 	}
 	age := c.w.Now() - x.Fate.Sent
 	most := 2 + int(math.Log2(1+float64(age/replayStep))) + int(age/time.Minute)
-	if !x.From.Policy(x.Message.Destination).Bridge.ReplayWhenNoConsumers || returns > most {
+	replays := x.From.Policy(x.Message.Destination).Bridge.ReplayWhenNoConsumers
+	if !replays && !anyBridge(x.From, routes) || returns > most {
 		c.violate(Circling, "back at %s by %v: %s", x.To.Name(), x.Message.BrokerPath, x.Fate)
 	}
 }

@@ -2,6 +2,7 @@ package swarm
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -28,12 +29,17 @@ func (t *teller) applications() {
 	if t.has(Durables) {
 		t.durables()
 	}
+	if t.has(Routed) && t.Brokers > 2 { // a topic is kept for neighbours alone
+		t.kept = slices.DeleteFunc(t.kept, func(d string) bool {
+			return d == "topic://T" || d == "topic://FEED"
+		})
+	}
 	var homes []string
 	for i := range t.Producers {
 		homes = append(homes, t.anyBroker())
 		t.producer("P"+strconv.Itoa(i), homes[i])
 	}
-	if t.kept == nil {
+	if len(t.kept) == 0 {
 		return
 	}
 	// A first message shows which subscriptions each producer reaches.

@@ -30,18 +30,31 @@ func (t *teller) network() {
 			when(t.has(ActiveMQ) && name == foreign, "activemq forgets ackLag=%v", t.millis(5, 300)),
 			t.virtual(name == fed))
 	}
-	ttl := t.ttl()
-	options = t.linkOptions(ttl)
+	t.links()
+}
+
+// links draws the connectors, and notes what they promise. Routes end at ActiveMQ, and where some
+// connectors have a TTL all the same.
+func (t *teller) links() {
+	ttl, partly := t.ttl(), t.has(Mixed) && t.some(30)
+	draw := func() string {
+		return when(!t.has(Routed) || partly && t.some(50), "ttl=%d", ttl) + t.linkOptions()
+	}
+	options := draw()
 	for _, pair := range t.pairs {
 		if t.has(Mixed) {
-			options = t.linkOptions(ttl)
+			options = draw()
 		}
 		t.link(pair[0], pair[1], options)
 		if t.has(Twins) {
 			t.link(pair[0], pair[1], "2"+options)
 		}
 	}
-	if ttl >= t.Brokers-1 && !t.has(Static) {
+	connected := ttl >= t.Brokers-1
+	if t.has(Routed) {
+		connected = !partly && !t.has(ActiveMQ)
+	}
+	if connected && !t.has(Static) {
 		t.ending = " connected" + when(t.has(Replay), "all")
 	}
 }
@@ -129,14 +142,15 @@ func (t *teller) virtual(fed bool) string {
   </virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`
 }
 
-func (t *teller) linkOptions(ttl int) string {
+func (t *teller) linkOptions() string {
 	inDoubt := "never"
 	if t.has(Impatient) {
 		inDoubt = pick(t.dice, "2000", "5000", "30000")
 	}
-	return fmt.Sprintf(" ttl=%d prefetch=%d inDoubtTimeout=%s", ttl, pick(t.dice, 1, 3, 20, 1000),
+	return fmt.Sprintf(" prefetch=%d inDoubtTimeout=%s", pick(t.dice, 1, 3, 20, 1000),
 		inDoubt) + when(t.some(80), "advisoryPrefetchSize=1000") +
 		when(t.some(30), "conduit=false") + when(t.some(40), "decrease=true") +
+		when(t.some(15), "conduitWeight=consumers") +
 		when(t.has(Ahead), "forwardAhead=true") + when(t.has(Locks), "remoteUserName=bridge") +
 		when(t.has(Suppress), "suppressDuplicateQueueSubscriptions=true") +
 		when(t.has(Durables) && t.some(20), "dynamicOnly=true") +

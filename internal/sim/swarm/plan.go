@@ -18,6 +18,7 @@ const (
 	Duplex    Feature = 1 << iota
 	Twins             // two connectors between each pair
 	Mixed             // each connector and broker draws its own options
+	Routed            // connectors have no TTL
 	Replay            // replayWhenNoConsumers
 	Static            // connectors list the queues
 	Suppress          // suppressDuplicateQueueSubscriptions
@@ -65,7 +66,8 @@ func (f Feature) percent() int {
 	switch f {
 	case Replay, Hop, Spool, Branches, Cuts, Crashes, Duplex:
 		return 50
-	case Mixed, Selectors, Transactions, Resend, Kills, Clogs, SlowDisks, Lingers, Mutes, Tight:
+	case Mixed, Selectors, Transactions, Resend, Kills, Clogs, SlowDisks, Lingers, Mutes, Tight,
+		Routed:
 		return 30
 	case Twins, Static, Ahead, Throttled, ActiveMQ, Topics, Composites, VirtualDemand:
 		return 10

@@ -52,7 +52,7 @@ func (p Plan) Story() Story {
 	t.faults()
 	ordered := p.Given == nil && !p.has(disorderly) && p.Consumers == 1 && t.tree()
 	t.say("promises%s%s", when(ordered, "ordered"),
-		when(t.kept != nil, "kept=(%s)", strings.Join(t.kept, ",")))
+		when(len(t.kept) > 0, "kept=(%s)", strings.Join(t.kept, ",")))
 	slices.SortStableFunc(t.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 	now := time.Duration(0)
 	for _, s := range t.steps {
