@@ -50,7 +50,7 @@ func (h *Home) orphaned(p *network.Proxy) string {
 		}
 		return ""
 	}
-	if p.Accepted {
+	if p.Unlisted {
 		i := slices.IndexFunc(h.bridges, func(b *Bridge) bool { return b.mayInherit(p, "") })
 		if i < 0 {
 			return ""
@@ -135,8 +135,8 @@ func (b *Bridge) subscribeAnyway(d *demand) {
 
 // inherit makes the demand that empties another bridge's proxy.
 func (b *Bridge) inherit(p *network.Proxy) *demand {
-	p.Terms = network.Terms{Connector: b.opts.Name, Accepted: b.accepted, Peer: b.peer.ID,
-		PeerName: b.peer.Name, Path: p.Path, Closed: true, Heir: b.localClientID()}
+	p.Terms = b.linkTerms(p.Path)
+	p.Closed, p.Heir = true, b.localClientID()
 	d := &demand{dest: p.Topic, durable: true, alone: true,
 		proxy: &proxy{key: p.DurableKey, adopted: &p.Terms}}
 	b.table.enlist(d)

@@ -135,13 +135,17 @@ func (b *Bridge) asProxy(d *demand, s *network.Subscription) {
 	s.Proxy = new(b.terms(d))
 }
 
+func (b *Bridge) linkTerms(path []message.BrokerID) network.Terms {
+	return network.Terms{Connector: b.opts.Name, Unlisted: b.accepted || b.opts.Discovered,
+		Peer: b.peer.ID, PeerName: b.peer.Name, Path: path, MessageTTL: b.opts.MessageTTL}
+}
+
 func (b *Bridge) terms(d *demand) network.Terms {
 	if t := d.proxy.adopted; t != nil {
 		return *t
 	}
-	t := network.Terms{Connector: b.opts.Name, Accepted: b.accepted, Peer: b.peer.ID,
-		PeerName: b.peer.Name, Path: d.path, MessageTTL: b.opts.MessageTTL, Closed: d.proxy.closed,
-		Routed: b.table.routed}
+	t := b.linkTerms(d.path)
+	t.Closed, t.Routed = d.proxy.closed, b.table.routed
 	for _, x := range b.table.rules.excluded {
 		if policy.Overlap(x, d.dest) {
 			t.Excluded = append(t.Excluded, x.Name)

@@ -38,10 +38,11 @@ type Proxy struct {
 // Terms are what a proxy has to know while there is no link; the store keeps them. They are zero
 // where a client made the subscription under a proxy's name, until a bridge takes it.
 type Terms struct {
-	Connector string           `json:"connector"`
-	Accepted  bool             `json:"accepted,omitempty"` // the connector is the peer's, and duplex
-	Peer      message.BrokerID `json:"peer"`
-	PeerName  string           `json:"peerName"`
+	Connector string `json:"connector"`
+	// Unlisted says that no connector here names the peer: it called, or was discovered.
+	Unlisted bool             `json:"unlisted,omitempty"`
+	Peer     message.BrokerID `json:"peer"`
+	PeerName string           `json:"peerName"`
 	// Path is the way from the nearest subscriber to the peer, without that.
 	Path       []message.BrokerID `json:"path,omitempty"`
 	MessageTTL int32              `json:"messageTTL"`
