@@ -6,19 +6,28 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/message"
 	"hopwire/internal/sim/script"
 )
 
 // story is a script that is too long to be read, and is written by a test.
-type story struct{ strings.Builder }
+type story struct {
+	strings.Builder
+	played *script.Script
+}
 
 func (s *story) add(format string, args ...any) {
 	fmt.Fprintf(s, strings.ReplaceAll(format, "; ", "\n")+"\n", args...)
 }
 
+// prints plays what was added since the last time.
 func (s *story) prints(t *testing.T, want string) {
 	t.Helper()
-	if got, err := script.New(script.Options{}).Play(s.String()); err != nil || got != want {
+	if s.played == nil {
+		s.played = script.New(script.Options{})
+	}
+	defer s.Reset()
+	if got, err := s.played.Play(s.String()); err != nil || got != want {
 		t.Fatalf("%.4000s----\n%s%v\nwant\n%s", s, got, err, want)
 	}
 }
@@ -70,5 +79,40 @@ func TestDurableSubscribersGetEachMessageOnceWhateverIsCutOrKilled(t *testing.T)
 		}
 		s.add("run 10s; proxies")
 		s.prints(t, "B"+all+"C"+all+"D"+all+"proxies: a=0 b=0 c=0 d=0\n")
+	}
+}
+
+func TestN160AConnectorThatIsStoppedAndStartedForwardsAgain(t *testing.T) {
+	var s story
+	s.add("broker a; broker b; link a->b; sub b Q as C; sub b topic://T as D durable=s; run 2s")
+	const send = "run 1s; send a Q; send a topic://T; run 1s; got C D"
+	s.add(send)
+	s.prints(t, "C got 1: m0\nD got 1: m1\n")
+	a := s.played.World().Node("a")
+	a.Operate(func() { a.Connectors()[0].Stop(nil) })
+	s.add(send)
+	s.prints(t, "C got 1: m0\nD got 1: m1\n")
+	a.Operate(a.Connectors()[0].Start)
+	s.add(send)
+	s.prints(t, "C got 3: m0-m4/2\nD got 3: m1-m5/2\n")
+}
+
+func TestN223ALoginThatIsRefusedIsOneFailureWhateverTheNumberOfProxies(t *testing.T) {
+	var s story
+	s.add("broker a; broker b; link a->b name=F1")
+	for i := range 50 {
+		topics := make([]string, 100)
+		for j := range topics {
+			topics[j] = fmt.Sprint("T", i, ".", j)
+		}
+		s.add("sub b topic://%s as C%d durable=s", strings.Join(topics, ","), i)
+	}
+	s.add("run 2s; crash a; run 1s; sub b topic://X as F1_a_outbound durable=s; run 1s")
+	s.add("start a; run 500ms; proxies")
+	s.prints(t, "proxies: a=5000 b=0\n")
+	st := s.played.World().Node("a").Connectors()[0].Status()
+	if len(st.Counts) != 1 || st.Counts[0].Reason != message.BridgeDown || st.Counts[0].N != 1 ||
+		!strings.Contains(st.Error, "already connected") {
+		t.Errorf("counts %v after %q", st.Counts, st.Error)
 	}
 }
