@@ -1,0 +1,214 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"hopwire/client"
+	"hopwire/internal/cli/drain"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+	"hopwire/internal/policy"
+	"hopwire/internal/terminal"
+)
+
+// drainCommand is hopwire drain.
+type drainCommand struct {
+	From       string   `arg:"" name:"url" help:"The old broker: tcp://host:port."`
+	Queues     []string `arg:"" optional:"" name:"queue" help:"Queues or patterns; all by default."`
+	To         string   `default:"${brokerURL}" help:"The Hopwire broker that gets the messages."`
+	User       string   `placeholder:"NAME" help:"User name at the old broker."`
+	Password   string   `placeholder:"WORD" help:"Its password."`
+	ToUser     string   `placeholder:"NAME" help:"User name at the new broker, if it is another."`
+	ToPassword string   `placeholder:"WORD" help:"Its password."`
+	Check      bool     `help:"Move nothing; tell what is there."`
+
+	Wait time.Duration `default:"10s" help:"How long to wait for messages that others have."`
+}
+
+// drainPatience bounds a question to the old broker that it may not know.
+const drainPatience = 30 * time.Second
+
+// Run moves the messages of queues, and tells what else the old broker has.
+func (c *drainCommand) Run(ctx context.Context, s *streams) error {
+	if c.Wait <= 0 {
+		return usageError{"--wait must be more than 0"}
+	}
+	conn, leave, err := dial(ctx, c.From, c.User, c.Password, "", s.err)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	queues, err := c.queues(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if c.ToUser == "" {
+		c.ToUser, c.ToPassword = c.User, c.Password
+	}
+	d, err := drain.Open(ctx, drain.Login{URL: c.From, User: c.User, Password: c.Password},
+		drain.Login{URL: c.To, User: c.ToUser, Password: c.ToPassword})
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	left := 0
+	if c.Check {
+		err = checkQueues(ctx, s, d, queues)
+	} else {
+		left, err = c.moveAll(ctx, s, d, queues)
+	}
+	if err != nil {
+		return err
+	}
+	tellRest(ctx, s, d, conn)
+	if left > 0 {
+		return fmt.Errorf("%s not emptied; the same command goes on", plural.Of(left, "queue"))
+	}
+	return ctx.Err()
+}
+
+// queues gives those of the old broker that are meant, by the alphabet.
+func (c *drainCommand) queues(ctx context.Context, conn *client.Conn) (policy.List, error) {
+	var meant, found policy.List
+	for _, text := range c.Queues {
+		name, err := oneNamed(text)
+		if err != nil {
+			return nil, err
+		}
+		if name.Kind != message.Queue {
+			return nil, usageError{text + " is no queue; only queues are drained"}
+		}
+		meant = append(meant, name)
+	}
+	there, err := queuesOf(ctx, conn)
+	switch {
+	case err != nil:
+		return nil, err
+	case !there.known && (meant == nil || slices.ContainsFunc(meant, message.Destination.IsPattern)):
+		return nil, usageError{"the old broker does not list its queues (its advisories are off, or" +
+			" this user may not read them); name each"}
+	case !there.known:
+		return meant, nil
+	}
+	for _, name := range meant {
+		if there.lacks(client.Queue(name.Name)) {
+			return nil, fmt.Errorf("the old broker has no %s%s", name, nearest(name.Name, there.names))
+		}
+	}
+	for _, name := range slices.Sorted(slices.Values(there.names)) {
+		if q := (message.Destination{Kind: message.Queue, Name: name}); meant == nil || meant.Covers(q) {
+			found = append(found, q)
+		}
+	}
+	return found, nil
+}
+
+func checkQueues(ctx context.Context, s *streams, d *drain.Drain, queues policy.List) error {
+	for _, q := range queues {
+		some, err := d.Holds(ctx, q)
+		if err != nil {
+			return fmt.Errorf("%s: %w", q, err)
+		}
+		terminal.Fprintf(s.out, "%s has %smessages\n", q, mark(!some, "no "))
+	}
+	return nil
+}
+
+// moveAll gives how many of the queues are not empty afterwards.
+func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, queues policy.List,
+) (left int, err error) {
+	total := 0
+	for _, q := range queues {
+		n, told := 0, time.Now()
+		err := d.Move(ctx, q, c.Wait, func(more int) {
+			if n += more; time.Since(told) >= unanswered {
+				told = time.Now()
+				terminal.Fprintf(s.err, "%s: %d so far\n", q, n)
+			}
+		})
+		total += n
+		_, refused := errors.AsType[*drain.RefusedError](err)
+		sofar := "moved " + plural.Of(total, "message") + "; the same command goes on"
+		switch {
+		case ctx.Err() != nil:
+			return left, interruptedError{sofar}
+		case refused, errors.Is(err, drain.ErrHeld):
+			left++
+			terminal.Fprintf(s.out, "%s: %d moved; %v\n", q, n, err)
+		case err != nil:
+			return left, fmt.Errorf("%s: %w; %s", q, err, sofar)
+		default:
+			terminal.Fprintf(s.out, "%s: %d moved\n", q, n)
+		}
+	}
+	from, to := d.Names()
+	terminal.Fprintf(s.out, "moved %s of %s from %s to %s\n", plural.Of(total, "message"),
+		plural.Of(len(queues), "queue"), from, to)
+	return left, nil
+}
+
+// tellRest lists what a drain does not move.
+func tellRest(ctx context.Context, s *streams, d *drain.Drain, conn *client.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, drainPatience)
+	defer cancel()
+	tell := func(what string, n int, err error) {
+		if err != nil {
+			terminal.Fprintf(s.out, "%s that stay: not known: %v\n", what, err)
+			return
+		}
+		terminal.Fprintf(s.out, "%s that stay: %d\n", what, n)
+	}
+	prepared, err := d.Prepared(ctx)
+	tell("prepared transactions", len(prepared), err)
+	for _, id := range prepared {
+		terminal.Fprintf(s.out, "  %s\n", id)
+	}
+	n, err := scheduledAt(ctx, conn)
+	tell("scheduled messages", n, err)
+	durables, err := d.Durables(ctx)
+	tell("durable subscriptions", len(durables), err)
+	var lines []string
+	for _, x := range durables {
+		lines = append(lines, fmt.Sprintf("%s of %s on %s%s", x.SubscriptionName, x.ClientID,
+			x.Destination, mark(x.Selector != "", "; selector "+x.Selector)))
+	}
+	for _, line := range slices.Sorted(slices.Values(lines)) {
+		terminal.Fprintf(s.out, "  %s\n", line)
+	}
+}
+
+// scheduledAt counts the jobs of ActiveMQ's scheduler. That sends a copy of each before it takes
+// the next message of the connection, which here marks the end; without a scheduler none come.
+func scheduledAt(ctx context.Context, conn *client.Conn) (int, error) {
+	session, err := conn.Session(ctx, client.DupsOKAck)
+	if err != nil {
+		return 0, err
+	}
+	ask, end := client.NewEmpty(), client.NewEmpty()
+	end.Type = conn.ClientID()
+	if ask.ReplyTo, err = conn.TempTopic(ctx); err != nil {
+		return 0, err
+	}
+	jobs, err := session.Consumer(ctx, ask.ReplyTo)
+	if err != nil {
+		return 0, err
+	}
+	p, err := session.Producer(ctx, nil)
+	if err != nil {
+		return 0, err
+	}
+	if err := errors.Join(ask.SetProperty("AMQ_SCHEDULER_ACTION", "BROWSE"),
+		p.Send(ctx, ask, client.To(client.Topic("ActiveMQ.Scheduler.Management"))),
+		p.Send(ctx, end, client.To(ask.ReplyTo))); err != nil {
+		return 0, err
+	}
+	for n := 0; ; n++ {
+		if m, err := jobs.Receive(ctx); err != nil || m.Type == end.Type {
+			return n, err
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package interop
+
+import (
+	"regexp"
+	"testing"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/proxy"
+)
+
+// furnish leaves at a broker what a drain does not move.
+func furnish(t *testing.T, d *jms.Driver, old *broker.Broker) {
+	must(t, durableOf(subscriberAt(t, d, old), "prices").Close())
+	xa, err := d.Dial(jms.ConnectOptions{URL: old.URL(), XA: true})
+	must(t, err)
+	s := xa.Session(jms.XA)
+	for _, op := range []jms.XAOp{jms.XAStart, jms.XAEnd, jms.XAPrepare} {
+		_, err := s.Branch(op, "x")
+		if must(t, err); op == jms.XAStart {
+			s.Send(jms.SendOptions{Dest: "queue://empty"})
+		}
+	}
+	if old.Kind().Real() {
+		d.Connect(old.URL()).Put(jms.SendOptions{Dest: "queue://empty", N: 2,
+			Props: map[string]string{"AMQ_SCHEDULED_DELAY": "long:3600000"}})
+	}
+}
+
+func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testing.T) {
+	mostKinds(t, func(t *testing.T, k broker.Kind) {
+		o, scheduled := broker.Options{Name: "old", Persistent: true}, "0"
+		if k.Real() {
+			o.Attributes, scheduled = `schedulerSupport="true"`, "2"
+		}
+		old := broker.Start(t, k, o)
+		fresh := broker.Start(t, broker.Hopwire, broker.Options{Name: "new", Persistent: true})
+		drain := func(code int, want string, args ...string) {
+			t.Helper()
+			cmd := broker.Command(t, append([]string{"drain", old.URL()}, args...)...)
+			out, _ := cmd.CombinedOutput()
+			if cmd.ProcessState.ExitCode() != code || !regexp.MustCompile(want).Match(out) {
+				t.Fatalf("%v: %v, want %d and %s:\n%s", args, cmd.ProcessState, code, want, out)
+			}
+		}
+		d := jms.Start(t, jms.V5)
+		furnish(t, d, old)
+		conn := d.Connect(old.URL())
+		s := conn.Session(jms.Transacted)
+		ids := s.Send(jms.SendOptions{Dest: "queue://A,B", N: 300, Body: "m{}"})
+		must(t, s.Commit())
+		conn.Send("queue://held", 1, "m")
+		holder := conn.Session(jms.Individual).Consumer(jms.ConsumerOptions{Dest: "queue://held",
+			Pull: true})
+		holder.Receive(1, patience)
+
+		to := "--to=" + fresh.URL()
+		drain(1, `both addresses lead to broker old`, "--to", old.URL())
+		drain(0, `queue://A has messages\n(?s:.*)queue://empty has no messages\n`, to, "--check")
+		drain(1, `queue://held: 0 moved; messages stay`, to, "--wait=1ms", "held")
+		must(t, holder.Close())
+		link := proxy.Start(t, fresh.Addr())
+		link.CutAfterBytes(proxy.Down, 2000) // amid the answers
+		drain(3, `queue://A: .*the same command goes on`, "--to", link.URL())
+		fresh.Kill9()
+		fresh.Restart()
+		drain(0, `queue://B: 300 moved\nqueue://empty: 0 moved\nqueue://held: 1 moved\n.*\n`+
+			`prepared transactions that stay: 1\n.*\nscheduled messages that stay: `+scheduled+
+			`\ndurable subscriptions that stay: 1\n  prices of till on topic://prices\n$`, to)
+
+		if was, is := old.Queue("A").Size, fresh.Queue("A").Size; was != 0 || is != len(ids) {
+			t.Errorf("the old broker has %d, the new one %d of %d", was, is, len(ids))
+		}
+		for i, m := range d.Connect(fresh.URL()).Consumer("queue://A").Wait(len(ids), patience) {
+			if m.ID != ids[i] {
+				t.Fatalf("message %d is %s, want %s", i, m.ID, ids[i])
+			}
+		}
+	})
+}
