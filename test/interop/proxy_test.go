@@ -107,6 +107,8 @@ func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
 		must(t, old.Close())
 		must(t, s.Unsubscribe("T.old"))
 		must(t, durableOf(s, "T.new").Close())
+		a.Stop() // a connector of ActiveMQ looks after the proxies that were there at its start
+		a.Restart()
 		publisher := d.Connect(a.URL())
 		publisher.Send("topic://F", 3, "m{}")
 		link.Heal()
