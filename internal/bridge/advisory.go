@@ -101,7 +101,8 @@ func (b *Bridge) consumerSeen(c *message.ConsumerInfo, s network.Behind) {
 		}
 		c = b.notDurable(c)
 	}
-	if b.hello.HopwireLevel > 0 && c.NetworkSubscription && len(b.table.where[c.ID]) > 0 {
+	changes := c.NetworkSubscription || s.Groups != network.Buckets{}
+	if b.hello.HopwireLevel > 0 && changes && len(b.table.where[c.ID]) > 0 {
 		b.reselected(c, s)
 		return
 	}

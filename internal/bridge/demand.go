@@ -14,12 +14,13 @@ import (
 type member struct {
 	id       message.ConsumerID
 	static   bool
-	named    bool     // it wrote the demand's destination just so
-	network  bool     // itself a bridge's subscription
-	texts    []string // of its selectors; "" alone takes anything
-	others   int      // consumers behind it, beside the first
-	clientID string   // of a durable
-	durable  string   // subscription name
+	named    bool            // it wrote the demand's destination just so
+	network  bool            // itself a bridge's subscription
+	texts    []string        // of its selectors; "" alone takes anything
+	groups   network.Buckets // in which it, or one behind it, owns message groups
+	others   int             // consumers behind it, beside the first
+	clientID string          // of a durable
+	durable  string          // subscription name
 	path     []message.BrokerID
 	origins  []message.ConsumerID // it and the consumers behind it, for duplicate suppression
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 // roster is the members of a demand, with what is asked about them at each change: one comes or
@@ -14,6 +15,7 @@ type roster struct {
 	behind   map[message.ConsumerID]int // how many members stand for a consumer further away
 	ways     []way                      // the members' paths, each once
 	others   int                        // the sum of the members' others
+	grouped  int                        // members that own message groups
 	named    int                        // members that are named
 	networks int                        // members that are bridges' subscriptions
 }
@@ -49,6 +51,9 @@ func (r *roster) unseat(id message.ConsumerID) {
 // tally counts a member in (1) or out (-1).
 func (r *roster) tally(m *member, by int) {
 	r.others += by * m.others
+	if m.groups != (network.Buckets{}) {
+		r.grouped += by
+	}
 	if m.named {
 		r.named += by
 	}

@@ -84,7 +84,7 @@ func (t *table) reselect(c *message.ConsumerInfo, s network.Behind) []*demand {
 	in := t.where[c.ID]
 	for _, d := range in {
 		m := d.seated(c.ID)
-		if !m.network {
+		if !m.network && d.dest.IsTopic() {
 			continue
 		}
 		texts, parsed := t.texts(c, s.Selectors, &d.wants)
@@ -95,7 +95,7 @@ func (t *table) reselect(c *message.ConsumerInfo, s network.Behind) []*demand {
 			d.wants.Part(text, m.path)
 		}
 		d.tally(m, -1)
-		m.texts, m.others = texts, s.Others
+		m.texts, m.others, m.groups = texts, s.Others, s.Groups
 		d.tally(m, 1)
 		t.touched = append(t.touched, d)
 	}
@@ -120,6 +120,11 @@ func (d *demand) description() network.Behind {
 	b := network.Behind{Selectors: d.selectors(), Routed: d.routable()}
 	if d.dest.IsTopic() {
 		return b
+	}
+	if b.Routed && d.grouped > 0 {
+		for i := range d.members {
+			b.Groups.Join(d.members[i].groups)
+		}
 	}
 	if b.Others = max(0, len(d.seats)-1); !d.foldsBridges() { // in a ring it would count itself
 		b.Others += d.others

@@ -153,7 +153,7 @@ func (t *table) enter(c *message.ConsumerInfo, s network.Behind, d message.Desti
 	into.recalls = into.recalls || c.Retroactive && !into.state.subscribed() && !into.renewed
 	texts, parsed := t.texts(c, s.Selectors, &into.wants)
 	m := t.member(c, texts, d)
-	m.others = s.Others
+	m.others, m.groups = s.Others, s.Groups
 	m.named = slices.Contains(c.Destination.Split(), d)
 	into.wider = into.wider || m.named && d.IsPattern() && !into.Named()
 	into.join(m, parsed)

@@ -342,7 +342,7 @@ func (b *Broker) existing(tell func(string, message.Command, ...message.Property
 			}
 		}
 		for _, s := range c.order {
-			b.tellSubscription(tell, s.info)
+			b.tellSubscription(tell, s.info, network.Behind{Groups: s.buckets}.Properties()...)
 		}
 	}
 	b.networks.existing(b, tell)

@@ -255,7 +255,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.durables.naming = map[message.Destination][]*subscription{}
 	b.xa.branches = map[message.TransactionID]*transaction{}
 	b.advisories.exact = map[string][]*consumer{}
-	b.networks.init()
+	b.networks.init(env.Mono())
 	maps.Copy(b.networks.patience, o.DoubtPatience)
 	b.recallPeers()
 	b.replies.init()

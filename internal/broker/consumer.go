@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/window"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 	"hopwire/internal/selector"
 )
 
@@ -36,6 +37,7 @@ type consumer struct {
 	recalled  *audit.Producers // what it was given of topics' memories
 	browse    *browse
 	pull      *pull
+	buckets   network.Buckets // in which it got message groups that have one owner over the network
 	ended     bool
 	slow      bool          // has no room while more waits; see slows
 	slowSince time.Duration // monotonic
@@ -261,12 +263,15 @@ func (s *consumer) Gate(time.Duration) message.Verdict {
 func (s *consumer) linked() bool { return s.window.Prefetch() == 0 || s.conn.out.Room() }
 
 // Verdict implements queue.Subscriber.
-func (s *consumer) Verdict(c *queue.Copy, _ time.Duration) message.Verdict {
+func (s *consumer) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 	if s.durable != nil { // it keeps what it wants
 		if !s.conn.rights.may(Read, c.Message.Destination) {
 			return message.Refused(message.AccessDenied) // kept when its user was not known
 		}
 		return message.Verdict{}
+	}
+	if c.Message.GroupID != "" {
+		return s.groupVerdict(c, now)
 	}
 	return s.verdict(c.Message, c.Told())
 }
@@ -297,6 +302,9 @@ func (s *consumer) Take(c *queue.Copy) bool {
 	}
 	s.dispatched(d)
 	m := c.Message
+	if m.GroupID != "" && d.leasesGroups() {
+		s.holdGroup(m.GroupID)
+	}
 	if c.GroupFirst {
 		m = m.Clone()
 		m.GroupFirst = true

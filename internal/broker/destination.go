@@ -101,6 +101,7 @@ type destination struct {
 	sub       *subscription // whose queue this is
 	host      *queueHost
 	consumers []*consumer // clients' consumers, in the order of their making
+	leases    []*lease    // of message groups
 	nets      []*netSub   // bridges' subscriptions
 	pulls     []*pull     // those that wait for the end of a dispatch
 	slowLook  slowLook
@@ -257,6 +258,7 @@ func (d *destination) makeQueue(b *Broker, first uint64) {
 	d.host = &queueHost{b: b, dest: d}
 	d.queue = queue.New(d.name, b.env, d.host, first)
 	d.queue.Follow(d.policy)
+	b.awaitGroups(d)
 	d.host.queue = d.queue
 }
 

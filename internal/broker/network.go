@@ -13,6 +13,7 @@ import (
 // networks is what the broker knows of its bridges: their subscriptions and the peers.
 type networks struct {
 	netIndex
+	began time.Duration                          // the broker's start; monotonic
 	peers []network.Event                        // bridges that are up, in the order of their start
 	names map[message.BrokerID]string            // of peers that were linked, some
 	came  map[message.ConnectionID]time.Duration // when each of peers came, by its link; monotonic
@@ -29,7 +30,8 @@ type networks struct {
 	carriers map[message.BrokerID]*subscription // what Broker.carriers gave last
 }
 
-func (n *networks) init() {
+func (n *networks) init(now time.Duration) {
+	n.began = now
 	n.netIndex = newNetIndex()
 	n.loads = map[*destination][]func(){}
 	n.pages = map[message.BrokerID]pageEnd{}
@@ -162,7 +164,7 @@ func (n *netSub) attach(d *destination) {
 	}
 	slot := d.queue.Attach(n, queue.Traits{Priority: int(n.sub.Info.Priority), Network: true,
 		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire, Route: n.sub.Info.ID.Connection})
-	slot.Weigh(n.weight())
+	n.fit(consumerSlot{d, slot})
 	n.slots = append(n.slots, consumerSlot{d, slot})
 }
 
@@ -196,6 +198,7 @@ func (b *Broker) Unsubscribe(id message.ConsumerID) {
 		return
 	}
 	b.networks.leave(n)
+	n.leaseGroups()
 	for _, cs := range n.slots {
 		n.giveBack(cs.dest)
 		cs.dest.stir()
@@ -270,6 +273,11 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 		d = n.slots[0].dest
 	} else {
 		d = n.b.find(c.Message.Destination)
+	}
+	if c.Message.GroupID != "" && d.leasesGroups() {
+		if v, decided := n.groupVerdict(d, c, now); decided {
+			return v
+		}
 	}
 	if n.sub.Routed && len(c.Message.BrokerPath) > 0 {
 		return n.steer(d, c, now)

@@ -22,9 +22,13 @@ func (b *Broker) Describe(id message.ConsumerID, behind network.Behind) {
 		}
 		b.cacheSelectors(n.sub.Info, behind.Selectors)
 	}
+	both := was.Groups
+	if both.Join(behind.Groups); !behind.Routed || both != behind.Groups {
+		n.leaseGroups()
+	}
 	n.sub.Behind = behind
 	for _, cs := range n.slots {
-		cs.slot.Weigh(n.weight())
+		n.fit(cs)
 		if behind.Routed && !was.Routed {
 			cs.slot.Rescan()
 		}
@@ -45,12 +49,12 @@ func (b *Broker) adviseBehind(info *message.ConsumerInfo, behind network.Behind)
 	}
 }
 
-// weight is how many copies the subscription gets in its turn.
-func (n *netSub) weight() int {
+// fit tells a queue what follows from the consumers behind the subscription.
+func (n *netSub) fit(cs consumerSlot) {
+	cs.slot.Ungrouped = n.sub.Routed && cs.dest.leasesGroups()
 	if n.sub.Weighted {
-		return 1 + n.sub.Others
+		cs.slot.Weigh(1 + n.sub.Others)
 	}
-	return 1
 }
 
 // origin is the broker to whose consumers the subscription is a route; "" when it is no route.

@@ -16,6 +16,7 @@ const (
 	AlreadyVisited       Reason = "ALREADY_VISITED"
 	OtherRoute           Reason = "OTHER_ROUTE"
 	NotDurable           Reason = "NOT_DURABLE"
+	GroupElsewhere       Reason = "GROUP_ELSEWHERE"
 	Rerouting            Reason = "REROUTING"
 	BadPath              Reason = "BAD_PATH"
 	ReplayOff            Reason = "REPLAY_OFF"

@@ -32,6 +32,10 @@ var reasonTexts = map[Reason]reasonText{
 		"nothing: the peer is in the message's broker path",
 	},
 	NotDurable: {"nothing is kept here for a durable subscriber beyond the neighbours", ""},
+	GroupElsewhere: {
+		"their group belongs to another broker, or may",
+		"room on the route to it, its owner's end, or time (networkGroupLease)",
+	},
 	OtherRoute: {
 		"they go another way, or to another broker",
 		"room on their route, or its end",

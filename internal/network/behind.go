@@ -6,6 +6,7 @@ import "hopwire/internal/message"
 const (
 	consumersProperty = "hopwireConsumers"
 	routedProperty    = "hopwireRouted"
+	groupsProperty    = "hopwireGroups"
 )
 
 // MaxConsumers is the most consumers that one subscription is believed to stand for.
@@ -20,6 +21,8 @@ type Behind struct {
 	// Routed says that the subscription is its broker's route to the consumers of one broker, the
 	// first of its path, and takes messages for them from any distance.
 	Routed bool
+	// Groups are the buckets in which the consumers own message groups (networkGroupLease).
+	Groups Buckets
 }
 
 // Properties are what an advisory tells of it.
@@ -31,12 +34,18 @@ func (b Behind) Properties() []message.Property {
 	if b.Routed {
 		props = append(props, message.Property{Name: routedProperty, Value: true})
 	}
+	if b.Groups != (Buckets{}) {
+		props = append(props, message.Property{Name: groupsProperty, Value: b.Groups[:]})
+	}
 	return props
 }
 
 // BehindOf reads an advisory. What makes no sense counts as not told.
 func BehindOf(advisory *message.Message) Behind {
+	var groups Buckets
+	copy(groups[:], property[[]byte](advisory, groupsProperty))
 	return Behind{
+		Groups:    groups,
 		Selectors: Selectors(property[string](advisory, SelectorsProperty)),
 		Others:    min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,
 		Routed:    property[bool](advisory, routedProperty),

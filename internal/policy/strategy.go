@@ -330,6 +330,9 @@ type Groups struct {
 	Kind      GroupsKind
 	CacheSize int // groups (GroupsCached, default 1024) or buckets remembered (GroupsBucket, 64)
 	Buckets   int // GroupsBucket: bucketCount; default 1024
+	// NetworkLease gives each group one owner over the network, and is how long that keeps it
+	// without a route to it; default 0: each broker chooses by itself.
+	NetworkLease time.Duration
 }
 
 // NewGroups returns a map of a kind with its defaults.

@@ -118,7 +118,7 @@ func (q *Queue) verdict(s *Slot, c *Copy, now time.Duration) message.Verdict {
 // since the other gets nothing meanwhile.
 func (q *Queue) grouped(s *Slot, c *Copy) message.Verdict {
 	m := c.Message
-	if m.GroupID == "" || m.GroupSequence == 1 {
+	if m.GroupID == "" || m.GroupSequence == 1 || s.Ungrouped {
 		return message.Verdict{}
 	}
 	o := q.groups.owner(m.GroupID)
@@ -146,7 +146,7 @@ func (q *Queue) passOn(s *Slot, c *Copy) {
 // joinGroup notes that the slot takes the copy: it has the group now, or no longer.
 func (q *Queue) joinGroup(s *Slot, c *Copy) {
 	m := c.Message
-	if m.GroupID == "" {
+	if m.GroupID == "" || s.Ungrouped {
 		return
 	}
 	o := q.groups.owner(m.GroupID)
@@ -188,7 +188,7 @@ func (q *Queue) fewest(c *Copy) {
 		if s.Priority != q.ready[0].Priority {
 			break
 		}
-		if s.groups < q.ready[best].groups {
+		if !s.Ungrouped && (q.ready[best].Ungrouped || s.groups < q.ready[best].groups) {
 			best = i
 		}
 	}

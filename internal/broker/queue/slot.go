@@ -36,6 +36,8 @@ type Slot struct {
 	Traits
 	Sub   Subscriber
 	queue *Queue
+	// Ungrouped says that its own verdicts decide which message groups it gets: it owns none.
+	Ungrouped bool
 
 	turn   uint64 // among slots of one priority the lowest turn is served first
 	weight int    // copies that it gets in one turn; 0 is 1

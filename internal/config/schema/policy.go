@@ -196,6 +196,8 @@ var policyAttributes = []Attribute{
 	attr("optimizedDispatch", Bool, "false", Tolerated, "dispatch on the sender's turn"),
 	attr("strictOrderDispatch", Bool, "false", Later, "never rotate consumers"),
 	attr("useConsumerPriority", Bool, "true", Honoured, "higher priorities first"),
+	attr("networkGroupLease", Millis, "0", Honoured, "Hopwire's own: a message group has one "+
+		"owner over the network, which keeps it so long when it cannot be reached; 0 off").from(0),
 	attr("timeBeforeDispatchStarts", Millis, "0", Honoured,
 		"wait before the first dispatch").intFrom(0),
 	attr("consumersBeforeDispatchStarts", Int, "0", Honoured, "or for so many consumers").from(0),
