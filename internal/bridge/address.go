@@ -1,6 +1,8 @@
 package bridge
 
 import (
+	"cmp"
+	"iter"
 	"slices"
 	"time"
 
@@ -40,16 +42,70 @@ func (h *Home) feeds(peer message.BrokerID, topic message.Destination) bool {
 	return false
 }
 
+// pair tells each link to a peer that routes which others there are.
+func (h *Home) pair(peer message.BrokerID) {
+	links := slices.DeleteFunc(slices.Clone(h.bridges), func(b *Bridge) bool {
+		return b.peer.ID != peer || !b.table.routed
+	})
+	for _, b := range links {
+		b.abreast = links
+	}
+}
+
+// accompanied reports whether other demand may lead to the same peer with the same message.
+func (d *demand) accompanied() bool { return d.overlaps || len(d.bridge.abreast) > 1 }
+
+// companions gives the demands for a topic of all links that route it to the peer. One copy crosses
+// for them all.
+func (b *Bridge) companions(topic message.Destination) iter.Seq[*demand] {
+	return func(yield func(*demand) bool) {
+		for _, link := range b.abreast {
+			if link != b && link.table.rules.refuses(topic) != "" {
+				continue
+			}
+			for x := range link.table.sharing(topic) {
+				if !yield(x) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// leads reports whether the demand carries a message for its companions: it is the one that has
+// been open longest. A pattern of another link is not relied on where rights may narrow it.
+func (d *demand) leads(topic message.Destination, arrived time.Duration) bool {
+	for x := range d.bridge.companions(topic) {
+		if x.state != active || x.durable || x.since >= arrived || !policy.Matches(x.dest, topic) ||
+			x.dest.IsPattern() && x.bridge.homeUser() != d.bridge.homeUser() {
+			continue
+		}
+		if cmp.Or(cmp.Compare(x.since, d.since), cmp.Compare(x.bridge.local, d.bridge.local),
+			cmp.Compare(x.number, d.number)) < 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// homeUser is whose rights the link has at home.
+func (b *Bridge) homeUser() string {
+	if b.as == nil {
+		return ""
+	}
+	return b.as.User
+}
+
 // unaddressed is why a topic's message is for nobody behind the link; "" when it is for somebody.
 func (d *demand) unaddressed(m *message.Message, arrived time.Duration) message.Reason {
 	topic, why := d.concrete(m), message.OtherRoute
-	if !d.overlaps {
+	if !d.accompanied() {
 		if !d.meant(m, topic) {
 			return why
 		}
 		return d.wants.Refuse(m, true)
 	}
-	for x := range d.bridge.table.sharing(topic) {
+	for x := range d.bridge.companions(topic) {
 		if d.speaksFor(x, topic, arrived) && x.meant(m, topic) {
 			if x.wants.Take(m) {
 				return ""
@@ -68,8 +124,8 @@ func (d *demand) speaksFor(x *demand, topic message.Destination, arrived time.Du
 // Targets implements network.Addresser. The peer itself needs no naming: a message that goes no
 // further is on the wire what it is without routing.
 func (d *demand) Targets(m *message.Message, arrived time.Duration) (to []message.BrokerID) {
-	if topic := d.concrete(m); d.far() || d.overlaps {
-		for x := range d.bridge.table.sharing(topic) {
+	if topic := d.concrete(m); d.far() || d.accompanied() {
+		for x := range d.bridge.companions(topic) {
 			if x.far() && d.speaksFor(x, topic, arrived) && x.meant(m, topic) &&
 				!slices.Contains(to, x.origin) {
 				to = append(to, x.origin)

@@ -108,7 +108,7 @@ func (b *Bridge) consumerSeen(c *message.ConsumerInfo, s network.Behind) {
 	}
 	empty, why := b.table.add(c, s)
 	if why != "" {
-		b.count.pass(why)
+		b.notDemand(c, why)
 	}
 	b.demanded(empty, c.ID)
 }

@@ -63,6 +63,7 @@ type Bridge struct {
 	spare    message.Reason // why it ended as needless
 
 	table    *table
+	abreast  []*Bridge // the links to the peer that route, if this is one
 	pending  map[int32]pending
 	path     struct{ in, out []message.BrokerID } // of the last forward; the next may share it
 	parked   parking
@@ -142,6 +143,8 @@ func (b *Bridge) Receive(c message.Command) {
 	if info, ok := c.(*message.BrokerInfo); ok {
 		if b.phase == awaitingInfo {
 			b.introduced(info)
+		} else {
+			b.reintroduced(info)
 		}
 		return
 	}
@@ -298,6 +301,7 @@ func (b *Bridge) setUp() {
 	}
 	b.table.addStatic()
 	b.home.bridges = append(b.home.bridges, b)
+	b.home.pair(b.peer.ID)
 	b.findProxies()
 	b.offerSubscribers()
 	b.home.local.Advise(network.Event{Peer: b.peer, Link: b.local, Started: true,

@@ -81,11 +81,8 @@ func (d *demand) Verdict(c network.Candidate) message.Verdict {
 	if r := d.routeless(c, m, topic, visits); r != "" {
 		return never(r, topic)
 	}
-	if topic && d.overlaps && !d.bridge.table.carries(d, dest, c.Arrived()) {
-		if d.addresses() {
-			return never("", true) // routes share links as a rule
-		}
-		return never(message.DuplicateMessage, true)
+	if topic && d.addresses() && d.accompanied() && !d.leads(dest, c.Arrived()) {
+		return never("", true) // routes share links as a rule
 	}
 	if r := d.unwanted(c, m, topic); r != "" {
 		return never(r, topic)
@@ -208,6 +205,9 @@ func (d *demand) unwanted(c network.Candidate, m *message.Message, topic bool) m
 	}
 	t := d.bridge.table
 	dest := d.concrete(m)
+	if !t.carries(d, dest, c.Arrived()) {
+		return message.DuplicateMessage
+	}
 	for x := range t.sharing(dest) {
 		if policy.Matches(x.dest, dest) && x.wants.Take(m) {
 			return ""

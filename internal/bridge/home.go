@@ -106,6 +106,7 @@ func (h *Home) leave(b *Bridge) {
 	for i, x := range h.bridges {
 		if x == b {
 			h.bridges = append(h.bridges[:i:i], h.bridges[i+1:]...)
+			h.pair(b.peer.ID)
 			return
 		}
 	}

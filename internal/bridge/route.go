@@ -167,7 +167,7 @@ func (t *table) admitRoute(path []message.BrokerID) message.Reason {
 		return message.AlreadyVisited
 	case len(path) >= maxDistance, message.Brokers(path) < len(path), message.Visited(path, t.peer),
 		slices.Contains(path, ""):
-		return message.BadPath
+		return message.Implausible
 	}
 	return ""
 }

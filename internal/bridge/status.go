@@ -52,6 +52,7 @@ const (
 	AdvisoriesAborted                  // Reason, Text: the peer closed the consumer of advisories
 	Skewed                             // Text: the peer's clock differs
 	DemandNotDurable                   // Destination, Text: nothing is kept for a far subscriber
+	Disbelieved                        // Reason, Text: the peer said what cannot be
 	Mirrored                           // Text: the peer bridges to this broker as well
 	SameName                           // Text: another broker has this one's name
 )

@@ -27,7 +27,7 @@ func (b *Bridge) subscriberSeen(c *message.ConsumerInfo) {
 	}
 	empty, why := b.table.add(c, network.Behind{})
 	if why != "" {
-		b.count.pass(why)
+		b.notDemand(c, why)
 	}
 	left = slices.DeleteFunc(left, func(d *demand) bool { return len(d.members) > 0 })
 	key := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}

@@ -42,6 +42,8 @@ func (t *table) admit(c *message.ConsumerInfo, s network.Behind) message.Reason 
 	switch {
 	case c.Browser:
 		return message.NotTarget
+	case c.Destination.IsAdvisory(): // no broker tells of these
+		return message.Implausible
 	case t.isRoute(c, s):
 		return t.admitRoute(c.BrokerPath)
 	case len(c.BrokerPath) > 0 && t.opts.ConsumerTTL > -1 &&
@@ -55,8 +57,7 @@ func (t *table) admit(c *message.ConsumerInfo, s network.Behind) message.Reason 
 
 // isRoute reports whether a consumer of the peer is a route of its that goes on over this link.
 func (t *table) isRoute(c *message.ConsumerInfo, s network.Behind) bool {
-	return t.routed && s.Routed && c.NetworkSubscription && len(c.BrokerPath) > 0 &&
-		!c.Destination.IsAdvisory()
+	return t.routed && s.Routed && c.NetworkSubscription && len(c.BrokerPath) > 0
 }
 
 // add enters a remote consumer. It gives the reason when that makes no demand at all. A consumer

@@ -18,7 +18,7 @@ const (
 	NotDurable           Reason = "NOT_DURABLE"
 	GroupElsewhere       Reason = "GROUP_ELSEWHERE"
 	Rerouting            Reason = "REROUTING"
-	BadPath              Reason = "BAD_PATH"
+	Implausible          Reason = "IMPLAUSIBLE"
 	ReplayOff            Reason = "REPLAY_OFF"
 	ReplayDelay          Reason = "REPLAY_DELAY"
 	LocalConsumerPresent Reason = "LOCAL_CONSUMER_PRESENT"

@@ -40,8 +40,8 @@ var reasonTexts = map[Reason]reasonText{
 		"they go another way, or to another broker",
 		"room on their route, or its end",
 	},
-	Rerouting: {"a route ended, and a longer one is about to open", "time (a quarter of a second)"},
-	BadPath:   {"a peer told of a route that cannot be", ""},
+	Rerouting:   {"a route ended, and a longer one is about to open", "time (a quarter of a second)"},
+	Implausible: {"a peer said what cannot be", ""},
 	ReplayOff: {
 		"they were at that peer, or on the way there, before",
 		"replayWhenNoConsumers, or a consumer here",

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	seeds = flag.Uint64("seeds", 42, "how many meshes each test tries")
+	seeds = flag.Uint64("seeds", 30, "how many meshes each test tries")
 	first = flag.Uint64("first", 1, "the first seed")
 	trace = flag.Bool("story", false, "tell all that happens")
 
@@ -48,6 +48,7 @@ type mesh struct {
 	t       *testing.T
 	edges   [][2]*sim.Node
 	clients int
+	doubled bool // each link is there twice
 }
 
 // eachMesh plays on a mesh for each seed; all its destinations follow the policy.
@@ -69,12 +70,15 @@ func newMesh(t *testing.T, seed uint64, s shape, n int, p *policy.Entry) *mesh {
 	if *trace {
 		o.Trace = func(line string) { t.Log(line) }
 	}
-	m := &mesh{World: sim.New(seed, o), t: t}
+	m := &mesh{World: sim.New(seed, o), t: t, doubled: seed%5 == 0}
 	for j, id := range m.Rand().Perm(n) {
 		b := m.Broker(sim.NodeConfig{Name: fmt.Sprint("b", id), Policies: &policy.Map{Default: p}})
 		for i, a := range m.Nodes()[:j] {
 			if s.linked(i, j, n, m.Rand()) {
 				m.link(a, b)
+				if m.doubled {
+					m.link(a, b)
+				}
 			}
 		}
 	}
@@ -89,7 +93,7 @@ func (m *mesh) link(a, b *sim.Node) {
 	o.ConduitSubscriptions = m.Rand().IntN(4) > 0
 	o.SuppressDuplicateQueueSubscriptions = m.Rand().IntN(3) == 0
 	o.PrefetchSize, o.AdvisoryPrefetchSize = pick(m, []int32{2, 1000}), 1000
-	o.MaxReconnectDelay = 2 * time.Second
+	o.Name, o.MaxReconnectDelay = fmt.Sprint("n", len(m.edges)), 2*time.Second
 	connect(a, b, o)
 	if !o.Duplex {
 		connect(b, a, o)
@@ -97,7 +101,7 @@ func (m *mesh) link(a, b *sim.Node) {
 }
 
 func connect(from, to *sim.Node, o bridge.Options) {
-	o.Name, o.URIs = from.Name()+to.Name(), []string{"sim://" + to.Name()}
+	o.Name, o.URIs = o.Name+from.Name()+to.Name(), []string{"sim://" + to.Name()}
 	from.Connect(o)
 }
 

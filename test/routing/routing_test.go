@@ -58,7 +58,8 @@ func TestQueuesDeliverEachMessageOnceThroughCrashesAndCuts(t *testing.T) {
 		}
 		m.wantEachOnce()
 		for _, n := range m.Nodes() {
-			if s := status(n, queue); s.Networks+s.Consumers != len(homes) {
+			if s := status(n, queue); s.Networks+s.Consumers != len(homes) &&
+				(!m.doubled || s.Networks > 2*len(homes)) {
 				m.t.Errorf("%s has %d routes and %d consumers for %d brokers that consume", n.Name(),
 					s.Networks, s.Consumers, len(homes))
 			}
@@ -111,7 +112,8 @@ func TestTopicsReachEachBrokerByOneWay(t *testing.T) {
 	}
 	eachMesh(t, policy.NewEntry(), func(m *mesh) {
 		homes := append(m.some(9), m.some(2)...)
-		clients := m.consumeAt(homes, topic, message.Destination{Kind: message.Topic, Name: "T.>"})
+		names := []message.Destination{topic, {Kind: message.Topic, Name: "T.>"}}
+		clients := m.consumeAt(homes, names...)
 		got := map[arrival]bool{}
 		note := func(a arrival) {
 			if got[a] {
@@ -132,6 +134,47 @@ func TestTopicsReachEachBrokerByOneWay(t *testing.T) {
 			}
 		}
 		m.closeAll(clients)
+	})
+}
+
+func TestDurableSubscribersMissNothingOfNeighboursAndGetNothingTwice(t *testing.T) {
+	eachMesh(t, policy.NewEntry(), func(m *mesh) {
+		homes := m.some(4)
+		for _, n := range homes {
+			c := m.Client("at " + n.Name()).Steady()
+			c.Connect(n)
+			c.Consume(sim.Wants{From: topic, Durable: "s"})
+		}
+		m.Run(time.Second)
+		m.shake(homes, func() { m.sendAtAll(mails(topic, 2)...) })
+		calm := m.calm(topic)
+		for _, f := range m.Ledger().Order {
+			got, far := map[*sim.Node]int{}, m.distances(f.At)
+			for _, d := range f.Deliveries {
+				got[d.Node]++
+			}
+			for _, n := range homes {
+				if due := f.Confirmed && far[n] <= 1 || slices.Contains(calm, f); got[n] > 1 ||
+					due && got[n] == 0 {
+					m.t.Errorf("%v of %s came to %s %d times", f.ID, f.At.Name(), n.Name(), got[n])
+				}
+			}
+		}
+	})
+}
+
+func TestSelectorsLeadMessagesThroughCrashesAndCuts(t *testing.T) {
+	eachMesh(t, policy.NewEntry(), func(m *mesh) {
+		var homes []*sim.Node
+		var list []sim.Mail
+		for _, color := range []string{"red", "red", "green", "blue"} {
+			n := pick(m, m.Nodes())
+			m.client(n).Consume(sim.Wants{Selector: "JMSType='" + color + "'",
+				From: pick(m, []message.Destination{queue, {Kind: message.Queue, Name: "*"}})})
+			homes, list = append(homes, n), append(list, sim.Mail{To: queue, Type: color})
+		}
+		m.shake(homes, func() { m.sendAtAll(list...) })
+		m.wantEachOnce()
 	})
 }
 
