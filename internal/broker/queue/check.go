@@ -123,8 +123,8 @@ func (q *Queue) checkPair(s *Slot, c *Copy, now time.Duration) error {
 // waitsBefore reports whether the slot waits for a page before it looks at the place: at its
 // position, or at the first place that it looks at again. Who is woken by the page looks on.
 func (q *Queue) waitsBefore(s *Slot, p place) bool {
-	if s.hasAgain(p) {
-		return q.gaps.has(s.again[0].key)
+	if waits := q.awaitsPage(s); waits || s.hasAgain(p) {
+		return waits
 	}
 	at := s.position(main)
 	return p.lane == main && at < p.key && q.gaps.has(at)

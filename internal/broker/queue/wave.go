@@ -86,12 +86,17 @@ func (q *Queue) join(l int8) bool {
 	q.endWave()
 	q.run = run{lane: l, at: noKey}
 	for _, s := range q.ready {
-		q.run.at = min(q.run.at, s.pos[l])
+		if s.wave = !q.awaitsPage(s); s.wave {
+			q.run.at = min(q.run.at, s.pos[l])
+		}
 	}
-	for _, s := range q.ready {
-		s.wave = true
-	}
-	return len(q.ready) > 0
+	return q.run.at != noKey
+}
+
+// awaitsPage reports whether the next copy that a slot is to look at again has left memory. It
+// takes no other meanwhile, which would overtake that.
+func (q *Queue) awaitsPage(s *Slot) bool {
+	return len(s.again) > 0 && s.again[0].lane == main && q.gaps.has(s.again[0].key)
 }
 
 func (q *Queue) endWave() {
