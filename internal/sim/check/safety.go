@@ -72,6 +72,9 @@ func rivals(a, b *sim.Delivery) bool {
 // gave up asking about it, and none ended that knew of it in memory only.
 func single(d *sim.Delivery) bool {
 	f := d.Fate.Origin
+	if f.Expires && d.Fate != f {
+		return false // a dead letter queue gets it from each place where a copy expires
+	}
 	stored := f.Persistent && (d.Fate.Dest.IsQueue() || d.Durable != "")
 	return !f.Released && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
 		return n.Foreign() || n.Ended() && (!stored || !n.Stores() || anyBridge(n, forwardsAhead))

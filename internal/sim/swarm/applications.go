@@ -10,12 +10,19 @@ import (
 // applications draws who sends and who consumes.
 func (t *teller) applications() {
 	for i := range t.Consumers {
-		t.consumer("C"+strconv.Itoa(i), pick(t.dice, t.queues...))
+		from := pick(t.dice, t.queues...)
+		if t.has(Wildcards) {
+			from = pick(t.dice, from, "Q.>", "Q.0,Q.1")
+		}
+		t.consumer("C"+strconv.Itoa(i), from)
 	}
 	if t.has(Topics) {
 		t.targets = append(t.targets, "topic://NEWS")
 		t.consumer("N0", "topic://NEWS")
-		t.consumer("N1", "topic://NEWS")
+		t.consumer("N1", pick(t.dice, "topic://NEWS", "topic://T"))
+		if t.has(Wildcards) {
+			t.consumer("N2", "topic://*")
+		}
 	}
 	if t.has(VirtualTopics) {
 		t.fanOut("V", "topic://VirtualTopic.V", "Consumer.A.VirtualTopic.V", "Consumer.B.VirtualTopic.V")
@@ -29,7 +36,7 @@ func (t *teller) applications() {
 	if t.has(Durables) {
 		t.durables()
 	}
-	if t.has(Routed) && t.Brokers > 2 { // a topic is kept for neighbours alone
+	if t.has(Routed) && t.Brokers > 2 && t.Shape != "mesh" { // a topic is kept for neighbours alone
 		t.kept = slices.DeleteFunc(t.kept, func(d string) bool {
 			return d == "topic://T" || d == "topic://FEED"
 		})
@@ -127,6 +134,7 @@ func (t *teller) producer(name, home string) {
 func (t *teller) mail() string {
 	return when(t.has(Resend), "failover") + when(t.has(Volatile) && t.some(40), "volatile") +
 		when(t.has(Selectors), "color=%s", pick(t.dice, "red", "blue")) +
+		when(t.has(Expiry) && t.some(40), "expires=%v", t.millis(10, 300, 4000)) +
 		when(t.some(10), "type=Advisory") + // a word like any other, to clients
 		when(t.has(Groups) && t.some(75), "group=g%d groupSeq=%d", t.IntN(3),
 			pick(t.dice, 0, 0, 0, 1, -1)) +

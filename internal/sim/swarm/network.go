@@ -17,7 +17,7 @@ func (t *teller) network() {
 		t.brokers = append(t.brokers, string(rune('a'+i)))
 	}
 	for i := range t.Queues {
-		t.queues = append(t.queues, "Q"+strconv.Itoa(i))
+		t.queues = append(t.queues, "Q."+strconv.Itoa(i))
 	}
 	t.targets = slices.Clone(t.queues)
 	t.shape()

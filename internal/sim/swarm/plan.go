@@ -35,6 +35,8 @@ const (
 	VirtualTopics
 	Composites
 	VirtualDemand // one broker has a composite topic, whose queue is demand at the others
+	Wildcards     // some consumers take from several destinations
+	Expiry
 	Selectors
 	Volatile // some messages are not persistent
 	Groups
@@ -69,7 +71,7 @@ func (f Feature) percent() int {
 	case Mixed, Selectors, Transactions, Resend, Kills, Clogs, SlowDisks, Lingers, Mutes, Tight,
 		Routed:
 		return 30
-	case Twins, Static, Ahead, Throttled, ActiveMQ, Topics, Composites, VirtualDemand:
+	case Twins, Static, Ahead, Throttled, ActiveMQ, Composites, VirtualDemand, Expiry:
 		return 10
 	}
 	return 20
@@ -135,7 +137,7 @@ func (p *Plan) reconcile() {
 		}
 	}
 	if p.Given != nil {
-		p.Features &^= Locks | Topics | Durables | VirtualTopics | Composites | VirtualDemand
+		p.Features &^= Locks | Wildcards | Topics | Durables | VirtualTopics | Composites | VirtualDemand
 	}
 }
 
