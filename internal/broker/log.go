@@ -34,10 +34,16 @@ type logPut struct {
 // add: now waiting, or out until a transaction commits.
 func (b *Broker) retain(d *destination, m *message.Message, a *arrival,
 	add func(*destination, *message.Message, uint64) *queue.Copy) {
+	b.retainFor(d.shares, d, m, a, add)
+}
+
+// retainFor is retain for some of the subscriptions.
+func (b *Broker) retainFor(shares []*share, d *destination, m *message.Message, a *arrival,
+	add func(*destination, *message.Message, uint64) *queue.Copy) {
 	var log *logPut
 	var carriers map[message.BrokerID]*subscription
 	seq := uint64(0)
-	for _, h := range d.shares {
+	for _, h := range shares {
 		s := h.sub
 		if why := s.refuses(m); why != "" {
 			s.dest.reasons[why]++

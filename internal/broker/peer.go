@@ -55,6 +55,7 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 			b.buryDuplicate(d, a.m)
 		}
 		b.relayAgain(d, a.m)
+		b.goFurther(d, a)
 		if known == audit.Durable && b.receiptTells(d, a) {
 			a.answer(nil)
 		} else {
@@ -79,6 +80,7 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	}
 	if d.name.IsTopic() {
 		d.receipts.LetIn(a.key, b.sequence+1)
+		d.receipts.Came(peer, a.key, len(a.m.BrokerPath))
 		b.raiseForDetours(d, a)
 	}
 	if below, ok := d.receipts.Prune(peer); ok {

@@ -2,7 +2,11 @@
 // durably, and the running numbers of local producers, kept durably of those that would send again.
 package audit
 
-import "hopwire/internal/message"
+import (
+	"math"
+
+	"hopwire/internal/message"
+)
 
 // State is what a receipt table knows of an arrival.
 type State uint8
@@ -28,6 +32,7 @@ type receipt struct {
 	of    *series
 	n     uint64
 	state State
+	hops  int32            // the fewest by which a topic's message came; 0 after a start
 	gone  message.BrokerID // where our copy was forwarded to; "" while it is here or consumed
 	been  int              // how often our copy had been there before
 	let   int64            // the broker sequence with which it was let in last; of topics
@@ -175,6 +180,27 @@ func (r *Receipts) LastIn(key message.ReceiptKey) int64 {
 		return e.let
 	}
 	return 0
+}
+
+// anyHops stands for a number of hops that a start has forgotten.
+const anyHops = math.MaxInt32
+
+// Came notes that a topic's message came from a peer by so many hops, and gives the fewest by which
+// it came before. What one peer brings before and after a start is taken to come the same way.
+func (r *Receipts) Came(peer message.BrokerID, key message.ReceiptKey, hops int) (before int) {
+	e, l := r.known[key], r.of(peer)
+	switch {
+	case e == nil:
+		return hops
+	case e.hops > 0:
+		before = int(e.hops)
+	case e.of == &l.stored || e.of == &l.memory:
+		before = hops
+	default:
+		before = anyHops
+	}
+	e.hops = int32(min(before, hops))
+	return before
 }
 
 // Confirm says that the claim of a key is durable.
