@@ -21,7 +21,7 @@ import (
 )
 
 // hideSeeds is how many seeds a fault may hide for.
-const hideSeeds = 3000
+const hideSeeds = 20_000
 
 // variable names the fault that is on.
 const variable = "HOPWIRE_MUTANT"

@@ -104,9 +104,16 @@ func (c marked) delivered(d *sim.Delivery) {
 		return
 	}
 	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool { return rivals(o, d) }) &&
-		single(d) {
+		single(d) && !forgotten(f.Origin) {
 		c.violate(Unmarked, "%s", f)
 	}
+}
+
+// forgotten reports whether nobody may know that a topic's message had crossed a link: the brokers
+// at both ends have ended, and a proxy does not store what it has under way.
+func forgotten(f *sim.Fate) bool {
+	first := slices.IndexFunc(f.Visited, (*sim.Node).Ended)
+	return f.Dest.IsTopic() && slices.ContainsFunc(f.Visited[first+1:], (*sim.Node).Ended)
 }
 
 // straight sees that a message comes back to a broker by replay or a new route alone, and ever more
