@@ -69,8 +69,10 @@ func (b *Bridge) advised(m *message.Message) {
 	switch c := b.subjectOf(m).(type) {
 	case *message.ConsumerInfo:
 		b.consumerSeen(c, b.behindOf(m))
+		b.successorSeen(c, m)
 	case *message.RemoveInfo:
 		if id, ok := c.Object.(message.ConsumerID); ok {
+			b.consumerLeft(id)
 			b.removed(b.table.remove(id))
 		}
 	case *message.RemoveSubscriptionInfo:

@@ -389,6 +389,7 @@ func (b *Bridge) onTick() {
 	b.advisories.idle(b)
 	b.ping.send(b)
 	b.endEmptied()
+	b.tendHandovers()
 	now := b.home.env.Mono()
 	b.denial.askAgain(b, now)
 	b.clock.ask(b, now)
@@ -458,6 +459,9 @@ func (b *Bridge) end(err error) {
 			b.unsubscribe(d)
 		}
 		d.withdraw()
+	}
+	for _, h := range b.proxies.handovers {
+		h.Closed("")
 	}
 	if doubted || b.doubts.unfinished() {
 		b.home.absences.left(b, doubted)

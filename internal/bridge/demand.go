@@ -94,9 +94,10 @@ type demand struct {
 
 	settles    settlements // ended, not yet told the home broker
 	dirty      bool
-	proxy      *proxy  // of a durable one, once that is there
-	refusal    refusal // of the last that asked, in state refused
-	taking     bool    // the peer took a message: from then on not each has to ask for an answer
+	proxy      *proxy    // of a durable one, once that is there
+	handover   *handover // whose try it is; nil for all in a table
+	refusal    refusal   // of the last that asked, in state refused
+	taking     bool      // the peer took a message: from then on not each has to ask for an answer
 	rates      rates
 	taken      int64
 	drainTimer loop.Timer

@@ -138,6 +138,10 @@ func (p pending) destination() message.Destination {
 // refused takes an exception in answer to a forward. The message did not get there: it goes back
 // and its destination waits; only replies to requesters that are gone can never cross.
 func (b *Bridge) refused(p pending, x *message.Throwable) {
+	if p.demand.handover != nil {
+		b.handoverRefused(p.demand, x)
+		return
+	}
 	dest := p.destination()
 	if dest.IsTemp() && missing(x) {
 		b.settle(p.demand, p.ref, network.Poisoned)

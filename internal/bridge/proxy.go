@@ -24,6 +24,12 @@ type Durables interface {
 	EndProxy(k network.DurableKey, why string)
 	// Subscribers lists them for a peer with syncDurableSubs, but for its own proxies.
 	Subscribers(to network.Peer) *message.BrokerSubscriptionInfo
+	// LeftBehind reports whether a peer's durable subscriber has a subscription here that is to
+	// follow it, and whether nobody uses that now.
+	LeftBehind(c *message.ConsumerInfo) (there, free bool)
+	// EndHandover closes a subscription with a Successor and removes what it forwards, if that is
+	// empty and has had its time.
+	EndHandover(id message.ConsumerID)
 }
 
 // tendStep is how long the storing of a proxy's terms waits for each member beside the first, so
@@ -44,7 +50,8 @@ type proxy struct {
 type proxies struct {
 	remembered map[network.DurableKey][]*demand
 	closed     []*demand // and some that are open again, or gone
-	synced     bool      // the peer has told of all its subscribers
+	handovers  []*handover
+	synced     bool // the peer has told of all its subscribers
 }
 
 func proxyName(home string, topic message.Destination) string {

@@ -15,6 +15,8 @@ func (noDurables) Proxies() []network.Proxy                       { return nil }
 func (noDurables) Proxy(network.DurableKey) (network.Proxy, bool) { return network.Proxy{}, false }
 func (noDurables) SetTerms(network.DurableKey, network.Terms)     {}
 func (noDurables) EndProxy(network.DurableKey, string)            {}
+func (noDurables) LeftBehind(*message.ConsumerInfo) (_, _ bool)   { return false, false }
+func (noDurables) EndHandover(message.ConsumerID)                 {}
 
 func (noDurables) Subscribers(network.Peer) *message.BrokerSubscriptionInfo {
 	return &message.BrokerSubscriptionInfo{}

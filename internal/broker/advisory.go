@@ -214,7 +214,9 @@ func advisoryName(name string) string {
 	return strings.ReplaceAll(name, ",", "&sbquo;")
 }
 
-func (b *Broker) adviseConsumer(s *consumer, gone bool) { b.adviseSubscription(s.info, gone) }
+func (b *Broker) adviseConsumer(s *consumer, gone bool) {
+	b.adviseSubscription(s.info, gone, s.successorProperties()...)
+}
 
 // adviseSubscription tells of a consumer, a client's or a bridge's.
 func (b *Broker) adviseSubscription(info *message.ConsumerInfo, gone bool,
@@ -342,7 +344,8 @@ func (b *Broker) existing(tell func(string, message.Command, ...message.Property
 			}
 		}
 		for _, s := range c.order {
-			b.tellSubscription(tell, s.info, network.Behind{Groups: s.buckets}.Properties()...)
+			b.tellSubscription(tell, s.info,
+				append(network.Behind{Groups: s.buckets}.Properties(), s.successorProperties()...)...)
 		}
 	}
 	b.networks.existing(b, tell)

@@ -57,6 +57,9 @@ type Options struct {
 	// (offlineDurableSubscriberTimeout), looked for every OfflineDurableCheck
 	// (offlineDurableSubscriberTaskSchedule). One that is not above 0 removes none.
 	OfflineDurableTimeout, OfflineDurableCheck time.Duration
+	// FollowDurable is how long a durable subscription is forwarded to the neighbour where its
+	// subscriber has connected, before it ends (followDurable, followDurableTimeout); 0 is not at all.
+	FollowDurable time.Duration
 
 	// PurgePeriod is the time between two looks for destinations that nobody uses
 	// (schedulePeriodForDestinationPurge), 0 none; PurgeMost how many of them go at most in one

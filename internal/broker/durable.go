@@ -39,6 +39,7 @@ type subscription struct {
 	since  time.Duration // when it became active, or was left; monotonic
 
 	proxy
+	successor *successor // nil without followDurable
 }
 
 // inUse reports whether the subscription has a consumer, or a bridge that forwards it.
@@ -132,6 +133,9 @@ func (s *subscription) refuses(m *message.Message) message.Reason {
 	if !s.reader.may(Read, m.Destination) { // one of those that a pattern takes
 		return message.AccessDenied
 	}
+	if s.successor != nil && s.successor.handed.Has(m) {
+		return message.DuplicateMessage
+	}
 	if s.terms.Peer != "" {
 		return s.bars(m)
 	}
@@ -165,7 +169,7 @@ func (c *Connection) mayBeDurable(info *message.ConsumerInfo) error {
 
 // mayBeTaken refuses a second consumer, and names the first.
 func (s *subscription) mayBeTaken() error {
-	if !s.inUse() {
+	if !s.inUse() || s.handsOver() {
 		return nil
 	}
 	return message.Errorf(message.NotFound, "Durable consumer is in use for client: %s and "+
@@ -179,8 +183,10 @@ func (s *consumer) subscribe() (d *subscription, isNew bool) {
 	b := s.b
 	key := subscriptionKey{s.conn.clientID, s.info.SubscriptionName}
 	d = b.subscriptions[key]
-	if d != nil && (d.dest.name != s.info.Destination || d.text != s.info.Selector ||
-		d.noLocal != s.info.NoLocal) {
+	if d != nil && d.handsOver() {
+		d.link.close("its subscriber is back")
+	}
+	if d != nil && !d.fits(s.info) {
 		d.remove(message.Unsubscribed, "begins anew, as its selector or destination changed")
 		d = nil
 	}
@@ -194,7 +200,13 @@ func (s *consumer) subscribe() (d *subscription, isNew bool) {
 	s.info.ClientID = key.clientID // bridges know it by that, and not every client says it
 	d.reader = s.conn.rights
 	d.active, d.since = s, b.env.Mono()
+	d.succeed()
 	return d, isNew
+}
+
+// fits reports whether a consumer asks for what the subscription keeps.
+func (s *subscription) fits(c *message.ConsumerInfo) bool {
+	return s.dest.name == c.Destination && s.text == c.Selector && s.noLocal == c.NoLocal
 }
 
 // newSubscription makes a subscription and has its topics know it.
@@ -371,6 +383,9 @@ func (c *Connection) endSubscription(name string) error {
 		return message.Errorf(message.InvalidDestination,
 			"No durable subscription exists for clientID: %s and subscriptionName: %s",
 			c.clientID, name)
+	}
+	if s.handsOver() {
+		s.link.close("its subscriber ends it")
 	}
 	if s.inUse() {
 		return message.Errorf(message.NotFound, "Durable consumer is in use")

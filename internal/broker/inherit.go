@@ -145,15 +145,21 @@ func (i *inheritance) take(copies []*queue.Copy) {
 			s.dest.reasons[why]++
 			continue
 		}
-		var log *logPut
-		m, seq := b.anew(m)
-		if b.opt.Persistent {
-			log = b.journal.log(h.log, seq, m)
-			h.keep(seq)
-		}
-		s.dest.reserveTo(b, seq)
-		b.kept(s.dest, b.addLogged(s.dest, m, seq), log, nil)
+		h.put(m, nil)
 	}
+}
+
+// put gives a message to the one subscription, as if it came to the topic now. a may be nil.
+func (h *share) put(m *message.Message, a *arrival) {
+	s, b := h.sub, h.sub.b
+	var log *logPut
+	m, seq := b.anew(m)
+	if m.Persistent && b.opt.Persistent {
+		log = b.journal.log(h.log, seq, m)
+		h.keep(seq)
+	}
+	s.dest.reserveTo(b, seq)
+	b.kept(s.dest, b.addLogged(s.dest, m, seq), log, a)
 }
 
 // anew gives a message that was in the logs, or came before what is in them, as one that comes to

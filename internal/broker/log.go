@@ -72,6 +72,9 @@ func (b *Broker) retainFor(shares []*share, d *destination, m *message.Message, 
 		if log != nil {
 			h.keep(seq)
 		}
+		if s.successor != nil {
+			s.successor.published.Add(m)
+		}
 		b.kept(s.dest, add(s.dest, m, seq), log, a)
 	}
 }

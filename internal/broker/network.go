@@ -96,6 +96,9 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 			return err
 		}
 	}
+	if s.Successor != 0 {
+		n.handOver()
+	}
 	b.networks.enter(n)
 	for _, m := range n.members {
 		switch {

@@ -143,11 +143,17 @@ func (n *netSub) takeProxy() error {
 			" remove-durable makes way for the bridge's", s, s.dest.name)
 	}
 	s.setTerms(n.sub.Proxy)
-	s.link, s.reader, s.since = n, n.rights, b.env.Mono()
+	s.reader = n.rights
+	n.forward(s)
+	return nil
+}
+
+// forward makes the network subscription the consumer of a durable one.
+func (n *netSub) forward(s *subscription) {
+	s.link, s.since = n, n.b.env.Mono()
 	n.proxy, n.members = s, nil // topics reach it through the proxy alone
 	slot := s.dest.queue.Attach(n, queue.Traits{Network: true, Ahead: n.sub.Ahead})
 	n.slots = append(n.slots, consumerSlot{s.dest, slot})
-	return nil
 }
 
 // bars tells why a message is not for the peer of a proxy, "" when it is.
@@ -218,6 +224,9 @@ func (d *destination) bridges() int {
 // keptVerdict judges a copy of the proxy. It may have been kept under other terms and rights.
 func (n *netSub) keptVerdict(c *queue.Copy, now time.Duration) message.Verdict {
 	if !n.rights.may(Read, c.Message.Destination) {
+		if n.sub.Successor != 0 {
+			return message.Refused(message.AccessDenied) // it is the subscriber's, not the bridge's
+		}
 		return message.Verdict{Outcome: message.Discard, Reason: message.AccessDenied}
 	}
 	return n.verdict(n.proxy.dest, c.Message, c.Told(), c.Arrived, now)
@@ -233,7 +242,9 @@ func (n *netSub) takeKept(c *queue.Copy) {
 		return
 	}
 	topic := b.destination(m.Destination)
-	m = n.address(topic, m, c.Arrived)
+	if m = n.address(topic, m, c.Arrived); n.sub.Successor != 0 {
+		m = n.forSuccessor(m)
+	}
 	n.carries()
 	topic.counts.Dispatched++
 	b.counts.Dispatched++

@@ -3,6 +3,7 @@ package config
 import (
 	"path/filepath"
 	"strings"
+	"time"
 	"unicode"
 
 	"hopwire/internal/address"
@@ -21,6 +22,7 @@ func (b *builder) broker(n *bean) *Broker {
 		AdvisorySupport:            n.bool("advisorySupport"),
 		OfflineDurableTimeout:      n.millis("offlineDurableSubscriberTimeout"),
 		OfflineDurableCheck:        n.millis("offlineDurableSubscriberTaskSchedule"),
+		FollowDurable:              followDurable(n),
 		RejectDurableConsumers:     n.bool("rejectDurableConsumers"),
 		PopulateUserID:             n.bool("populateJMSXUserID"),
 		MaxUncommitted:             n.int("maxUncommittedCount"),
@@ -297,4 +299,11 @@ func (b *builder) destination(n *bean) NetworkDestination {
 	}
 	out.Options = b.once(out.Options, n.at(attribute), d.String())
 	return out
+}
+
+func followDurable(n *bean) time.Duration {
+	if timeout := n.millis("followDurableTimeout"); n.bool("followDurable") {
+		return max(timeout, time.Millisecond)
+	}
+	return 0
 }

@@ -145,8 +145,9 @@ type Broker struct {
 	OfflineDurableTimeout  time.Duration // negative: never
 	OfflineDurableCheck    time.Duration
 	RejectDurableConsumers bool
-	PopulateUserID         bool // populateJMSXUserID
-	MaxUncommitted         int  // sends of a transaction; 0: any number
+	FollowDurable          time.Duration // followDurableTimeout; 0 without followDurable
+	PopulateUserID         bool          // populateJMSXUserID
+	MaxUncommitted         int           // sends of a transaction; 0: any number
 	CommitWithoutFailed    bool
 	MakeTempsOnSend        bool // allowTempAutoCreationOnSend
 	GuardTemps             bool // temporary destinations are not stolen: compatibility level 6

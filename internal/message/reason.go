@@ -57,6 +57,7 @@ const (
 	DiscoveryRefused     Reason = "DISCOVERY_REFUSED"
 	NoConsumer           Reason = "NO_CONSUMER"
 	InFlight             Reason = "IN_FLIGHT"
+	Followed             Reason = "FOLLOWED"
 	Orphaned             Reason = "ORPHANED"
 	NotEncodable         Reason = "NOT_ENCODABLE"
 	LoginRefused         Reason = "LOGIN_REFUSED"

@@ -103,6 +103,7 @@ var reasonTexts = map[Reason]reasonText{
 	DuplicateMessage: {"here before", ""},
 	Poisoned:         {"given up by a consumer", ""},
 	DuplexMirror:     {"two bridges carry the same direction", ""},
+	Followed:         {"a durable subscription followed its subscriber", ""},
 	Orphaned:         {"kept for a bridge that is no more", "hopwire adopt-durable"},
 	LoginRefused:     {"a connection was refused", ""},
 	LinkStolen:       {"another connection of their client id ended theirs", ""},

@@ -29,6 +29,9 @@ type Subscription struct {
 	As *message.Principal
 	// Proxy makes it the consumer of the proxy that Info names, on these terms; nil for others.
 	Proxy *Terms
+	// Successor makes it the consumer of the durable subscription that Info names, which nobody uses,
+	// for the peer's of that number alone (SuccessorProperty); 0 for others.
+	Successor int64
 	// Static says that it is there by the configuration, and not for consumers.
 	Static bool
 	// Ahead takes persistent copies before they are durable (forwardAhead).

@@ -13,6 +13,10 @@ const ProxyPrefix = "NC-DS_"
 // away, as ActiveMQ names it.
 const Offline message.ConnectionID = "OFFLINE"
 
+// SuccessorProperty is the number of a durable subscription that takes what its subscriber left at
+// other brokers (followDurable), in the advisory of its consumer.
+const SuccessorProperty = "hopwireSuccessor"
+
 // DurableKey names a durable subscription.
 type DurableKey struct {
 	ClientID string `json:"clientId"`

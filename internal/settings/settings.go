@@ -59,6 +59,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,
 
+		FollowDurable:          c.FollowDurable,
 		RejectDurableConsumers: c.RejectDurableConsumers,
 		OfflineDurableTimeout:  c.OfflineDurableTimeout,
 		OfflineDurableCheck:    c.OfflineDurableCheck,

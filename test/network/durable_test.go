@@ -116,3 +116,31 @@ func TestN223ALoginThatIsRefusedIsOneFailureWhateverTheNumberOfProxies(t *testin
 		t.Errorf("counts %v after %q", st.Counts, st.Error)
 	}
 }
+
+func TestASubscriberThatIsFollowedLosesNothing(t *testing.T) {
+	const rounds, each = 12, 20
+	for seed := range uint64(9) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		var s story
+		for _, at := range "abc" {
+			s.add("broker %c followDurable=true followDurableTimeout=120000", at)
+		}
+		s.add("link a=b %s; link b=c %[1]s; link c=a %[1]s", []string{"", "ttl=1", "ttl=2"}[seed%3])
+		s.add("sub a topic://T as C durable=s; run 2s")
+		for range rounds {
+			at := r.IntN(3)
+			s.add("close C; send %c topic://T n=%d every=1ms; run 10ms", 'a'+at, each)
+			s.add("sub %c topic://T as C durable=s prefetch=1 work=1s", 'a'+r.IntN(3))
+			s.add("run %dms", 1+r.IntN(each))
+			s.add([]string{"reset %c-%c", "stall %c->%c", "restart %[2]c"}[r.IntN(3)],
+				'a'+at, 'a'+(at+1+r.IntN(2))%3)
+			s.add("run %dms", 500+r.IntN(3000))
+		}
+		s.add("close C; run 1s; sub a topic://T as C durable=s; run 5m; unique; proxies")
+		got, err := script.New(script.Options{}).Play(s.String())
+		if err != nil || !strings.Contains(got, fmt.Sprint(rounds*each, " different")) ||
+			!strings.Contains(got, "proxies: a=0 ") {
+			t.Fatalf("%s----\n%s%v", &s, got, err)
+		}
+	}
+}
