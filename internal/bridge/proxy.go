@@ -170,6 +170,13 @@ func (b *Bridge) terms(d *demand) network.Terms {
 	return t
 }
 
+// keepsItsWay reports whether demand is never suppressed in favour of another route: a proxy that
+// is there has messages, and a Hopwire peer's own subscribers should not depend on a detour, which
+// may use up a message's TTL. That peer knows what comes twice.
+func (d *demand) keepsItsWay() bool {
+	return d.proxy != nil || d.durable && d.bridge.hello.HopwireLevel > 0 && len(d.shortest()) == 0
+}
+
 // dormant reports whether durable demand waits for a subscriber to connect (dynamicOnly,
 // durableDestinations). A proxy that other demand depends on does not.
 func (b *Bridge) dormant(d *demand) bool {

@@ -38,7 +38,7 @@ func (d *Drain) dial(ctx context.Context, l Login) (*conn, error) {
 		d.dialer.Dial(l.URL, func(l bridge.Link, h bridge.Hello) { c.link, c.hello = l, h },
 			func(cmd message.Command) { c.note(cmd, nil) },
 			func(err error) {
-				c.note(nil, cmp.Or(err, error(message.Errorf(message.Unavailable, "the connection ended"))))
+				c.note(nil, cmp.Or(err, message.Errorf(message.Unavailable, "the connection ended")))
 			})
 	})
 	infos, err := await(ctx, c, func(*message.BrokerInfo) bool { return true })
