@@ -1,0 +1,43 @@
+package interop
+
+import (
+	"fmt"
+	"testing"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/need"
+)
+
+// TestRoutesEndAtActiveMQ has a line of duplex bridges without TTLs, a=b=c=x, of which x is real.
+func TestRoutesEndAtActiveMQ(t *testing.T) {
+	for _, kind := range []broker.Kind{broker.ActiveMQ, broker.ActiveMQ6} {
+		t.Run(fmt.Sprint(kind), func(t *testing.T) {
+			if kind == broker.ActiveMQ6 {
+				need.Soak(t)
+			}
+			before := func(name string, next *broker.Broker) *broker.Broker {
+				return broker.Start(t, broker.Hopwire, broker.Options{Name: name, Persistent: true,
+					Connectors: []broker.Connector{{Name: name, URI: broker.Static(next) + quick,
+						Attributes: `duplex="true" conduitWeight="consumers"`}}})
+			}
+			x := broker.Start(t, kind, broker.Options{Name: "x"})
+			c := before("c", x)
+			a := before("a", before("b", c))
+			d := jms.Start(t, jms.V5)
+			atA, atC, atX := d.Connect(a.URL()), d.Connect(c.URL()), d.Connect(x.URL())
+			far := []*jms.Consumer{atX.Consumer("queue://Q"), atX.Consumer("queue://Q")}
+			atX.Consumer("queue://TOLD") // c hears of it after both
+			c.WaitConsumers("TOLD", 1, patience)
+			near := atC.Consumer("queue://Q")
+			a.WaitConsumers("Q", 1, patience)
+
+			atC.Send("queue://Q", 30, "c{}")
+			for _, s := range append(far, near) {
+				s.Wait(10, patience)
+			}
+			atA.Send("queue://Q", 30, "a{}") // their one hop toward x is used up
+			near.Wait(40, patience)
+		})
+	}
+}
