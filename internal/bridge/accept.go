@@ -101,7 +101,11 @@ func (a *Acceptor) ended(err error) {
 }
 
 func (a *Acceptor) changed() {
-	a.bridge.event(Event{Kind: StateChanged, State: a.state(), Text: a.err})
+	e := Event{Kind: StateChanged, State: a.state(), Text: a.err}
+	if e.State == Running {
+		e.Text = a.bridge.routingNote()
+	}
+	a.bridge.event(e)
 }
 
 func (a *Acceptor) state() State {

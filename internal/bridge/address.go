@@ -63,10 +63,8 @@ func (b *Bridge) companions(topic message.Destination) iter.Seq[*demand] {
 			if link != b && link.table.rules.refuses(topic) != "" {
 				continue
 			}
-			for x := range link.table.sharing(topic) {
-				if !yield(x) {
-					return
-				}
+			if !link.table.eachSharing(topic, yield) {
+				return
 			}
 		}
 	}

@@ -10,20 +10,24 @@ import (
 )
 
 // sharing gives the demands that have a name in common with a topic, or with a pattern of topics.
+// It is small enough to be inlined: else whoever has such a loop allocates with each call.
 func (t *table) sharing(topic message.Destination) iter.Seq[*demand] {
+	return func(yield func(*demand) bool) { t.eachSharing(topic, yield) }
+}
+
+func (t *table) eachSharing(topic message.Destination, yield func(*demand) bool) (all bool) {
 	lists := [2][]*demand{t.by[topic], t.patterns}
 	if topic.IsPattern() {
 		lists = [2][]*demand{t.demands}
 	}
-	return func(yield func(*demand) bool) {
-		for _, list := range lists {
-			for _, x := range list {
-				if (x.dest == topic || policy.Overlap(x.dest, topic)) && !yield(x) {
-					return
-				}
+	for _, list := range lists {
+		for _, x := range list {
+			if (x.dest == topic || policy.Overlap(x.dest, topic)) && !yield(x) {
+				return false
 			}
 		}
 	}
+	return true
 }
 
 // markOverlaps finds topic demands that share names: each message crosses once, whoever wants it.
