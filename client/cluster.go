@@ -23,17 +23,21 @@ type cluster struct {
 	moveTo []endpoint // the one that the connection is asked to move to, or none
 }
 
-// steered takes a broker's list of brokers, and its wish that the connection move.
+// steered takes a broker's list of brokers, and its wish that the connection move. The same brokers
+// as before move nobody: the one that clients were sent to would send a part of them back.
 func (c *Conn) steered(l *link, x *openwire.ConnectionControl) {
 	f := c.target.failover
 	if f == nil {
 		return
 	}
 	if list := c.target.named(x.ConnectedBrokers); f.updates && len(list) > 0 {
-		c.cluster.told, c.cluster.moveTo = list, nil
-		if x.RebalanceConnection && list[0].addr != l.addr {
-			c.cluster.moveTo = list[:1]
+		if old := c.cluster.told; len(old) != len(list) || len(union(old, list)) != len(list) {
+			c.cluster.moveTo = nil
+			if x.RebalanceConnection && list[0].addr != l.addr {
+				c.cluster.moveTo = list[:1]
+			}
 		}
+		c.cluster.told = list
 	}
 	if to := c.target.named(x.ReconnectTo); f.redirects && len(to) > 0 {
 		c.cluster.moveTo = to[:1]

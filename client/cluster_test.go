@@ -32,6 +32,14 @@ func TestAClientMovesWhenItsSendIsAnswered(t *testing.T) {
 	b.accept().welcome(true)
 }
 
+func TestTheSameBrokersInAnotherOrderMoveNobody(t *testing.T) {
+	a := newScript(t)
+	c, p := a.dialed(a.failover(""))
+	p.write(&openwire.ConnectionControl{ConnectedBrokers: a.uri() + ",tcp://h:1"},
+		&openwire.ConnectionControl{ConnectedBrokers: "tcp://h:1," + a.uri(), RebalanceConnection: true})
+	p.produce(c, AutoAck)
+}
+
 func TestAClientMayIgnoreItsBrokersWishes(t *testing.T) {
 	a := newScript(t)
 	c, p := a.dialed(a.failover("&updateURIsSupported=false&reconnectSupported=false"))

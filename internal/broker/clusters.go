@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/policy"
 )
 
-// clusterSettles is how long clients are not told of a change. Brokers that come together move them
+// clusterSettles is how long clients are not told of a new peer. Those that come together move them
 // once, a bridge that is not let in not at all, and a new broker knows its own peers when they
 // arrive.
 const clusterSettles = 500 * time.Millisecond
@@ -36,12 +36,17 @@ func (b *Broker) LeaveCluster() { b.clusters.lists = nil }
 
 // clusterLink takes the beginning or the end of a link.
 func (b *Broker) clusterLink(e network.Event) {
+	if len(b.clusters.lists) == 0 {
+		return
+	}
+	gone := map[*cluster.List]bool{}
 	for _, l := range b.clusters.lists {
-		if l.Unlink(e.Link); e.Started {
+		if gone[l] = l.Unlink(e.Link); e.Started {
 			l.Link(cluster.Peer{Link: e.Link, Name: e.Peer.Name, URL: e.Peer.URL})
 		}
 	}
-	if len(b.clusters.lists) > 0 && !b.clusters.settling {
+	b.tellClients(gone, (*cluster.List).Stay)
+	if e.Started && !b.clusters.settling {
 		b.clusters.settling = true
 		b.env.After(clusterSettles, b.updateClients)
 	}
@@ -53,9 +58,15 @@ func (b *Broker) updateClients() {
 	for _, l := range b.clusters.lists {
 		news[l] = l.Settle()
 	}
+	b.tellClients(news, (*cluster.List).Next)
+}
+
+func (b *Broker) tellClients(news map[*cluster.List]bool,
+	what func(l *cluster.List, self string) *message.ConnectionControl,
+) {
 	for _, c := range b.connOrder {
 		if l := c.cluster(); news[l] {
-			c.out.Send(l.Next(b.opt.URL))
+			c.out.Send(what(l, b.opt.URL))
 		}
 	}
 }

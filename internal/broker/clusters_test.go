@@ -36,10 +36,11 @@ func TestFailoverClientsAreToldOfTheCluster(t *testing.T) {
 		story, want string
 	}{
 		{policy.Cluster{}, "new plain +b1 . -b1 . new +c1 .", "a a,b a,b a,c,b a,c,b"},
-		{policy.Cluster{OnRemove: true}, "new +b1 +b2 . -b1 . -b2 .", "a a,b a,b a"},
+		{policy.Cluster{OnRemove: true}, "new +b1 +b2 . -b1 . -b2 .", "a a,b a"},
 		{all, "back back back +b1 +c1 .", "a a a a,b,c! b,c,a! c,a,b!"},
 		{all, "+b1 . new back new", "a,b! a,b b,a!"},
-		{all, "back +b1 -b1 .", "a"},
+		{all, "back +b1 -b1 .", "a a"},
+		{all, "+b1 back -b1 +b2 .", "a,b a a,b!"},
 		{all, "+b1 . back stop -b1 .", "a,b"},
 		{all, "back +,1 .", "a"},
 		{policy.Cluster{Rebalance: true}, "+b1 . -b1 . new new", "a,b! a,b!"},

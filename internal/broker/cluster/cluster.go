@@ -47,15 +47,16 @@ func (l *List) Link(p Peer) {
 	}
 }
 
-// Unlink notes the end of a link.
-func (l *List) Unlink(link message.ConnectionID) {
+// Unlink notes the end of a link, and reports whether clients are to be told at once: they move to
+// a broker that returns only if they have known it gone.
+func (l *List) Unlink(link message.ConnectionID) (news bool) {
+	before := len(with(nil, l.linked))
 	l.linked = slices.DeleteFunc(l.linked, func(p Peer) bool { return p.Link == link })
+	return l.policy.OnRemove && len(with(nil, l.linked)) < before
 }
 
-// Settle reports whether clients are to be told of what has changed since it was called last. A
-// link that came and went meanwhile is no change.
+// Settle reports whether a link has come since it was called last, and is still there.
 func (l *List) Settle() (news bool) {
-	news = l.policy.OnRemove && len(l.linked) != len(l.told)
 	for _, p := range l.linked {
 		if slices.Contains(l.told, p) {
 			continue
