@@ -215,7 +215,7 @@ func (l *link) watch() error {
 	}
 	tick := time.NewTicker(max(quiet/3, time.Millisecond))
 	defer tick.Stop()
-	for {
+	for early := true; ; early = false { // ActiveMQ's first keep-alive comes with the first tick
 		if !l.sent.Swap(false) {
 			if err := l.add(&openwire.KeepAliveInfo{}); err != nil {
 				l.close(err)
@@ -227,7 +227,7 @@ func (l *link) watch() error {
 		case <-l.closed:
 			return nil
 		}
-		if time.Since(time.Unix(0, l.heard.Load())) > quiet {
+		if !early && time.Since(time.Unix(0, l.heard.Load())) > quiet {
 			l.close(fmt.Errorf("%w (%v)", errQuiet, quiet))
 			return nil
 		}

@@ -99,6 +99,7 @@ func TestNoNameOfOthersReachesTheTerminalAsItIs(t *testing.T) {
 		{"delete", hostile}, {"delete", "x" + hostile},
 		{"remove-durable", hostile, hostile + "x"}, {"remove-durable", hostile, hostile},
 		{"transactions", "--commit", hostile}, {"transactions", "-b", hostile},
+		{"connector", "stop", hostile}, {"connector", "add", hostile},
 		{"stop", "no" + hostile},
 		{"start", file + hostile}, {"start", "--" + hostile}, {"repair", file + hostile},
 		{hostile}, {"help", hostile}, {"demo", hostile}, {"version", hostile},

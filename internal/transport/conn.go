@@ -140,9 +140,10 @@ func (c *Conn) Hold(on bool) {
 // checksPerSilence is how often in one time of silence the monitor looks.
 const checksPerSilence = 3
 
-// Watch starts the inactivity monitor (OpenWire's, ActiveMQ's maxInactivityDuration): after
-// delay, and then three times within each silence, it calls keepAlive when nothing was written
-// since it last looked; and silent, once, when nothing was read for a whole silence. Both are
+// Watch starts the inactivity monitor (OpenWire's, ActiveMQ's maxInactivityDuration): three times
+// within each silence it calls keepAlive when nothing was written since it last looked; and silent,
+// once, when nothing was read for a whole silence. ActiveMQ begins to look after delay, and sends
+// its first keep-alive at the second look: nobody is silent before the third. Both are
 // called on a goroutine of the timer and must not block. A silence of 0 watches nothing. While the
 // connection is held, silent is called when the peer's machine acknowledged nothing for that long.
 func (c *Conn) Watch(silence, delay time.Duration, keepAlive func(), silent func(error)) {
@@ -152,7 +153,7 @@ func (c *Conn) Watch(silence, delay time.Duration, keepAlive func(), silent func
 	every := max(silence/checksPerSilence, time.Millisecond)
 	w := &watcher{
 		c: c, silence: silence, every: every, silent: silent, heard: time.Now(),
-		reads: c.reads.Load(), writes: c.writes.Load(),
+		reads: c.reads.Load(), writes: c.writes.Load(), grace: time.Now().Add(delay + 2*every),
 	}
 	if c.opt.SendKeepAlive {
 		w.keepAlive = keepAlive
@@ -170,7 +171,7 @@ type watcher struct {
 	keepAlive      func()
 	silent         func(error)
 	reads, writes  uint64
-	heard          time.Time
+	heard, grace   time.Time
 }
 
 func (w *watcher) check() {
@@ -184,7 +185,7 @@ func (w *watcher) check() {
 			w.heard = at
 		}
 	}
-	if now.Sub(w.heard) >= w.silence {
+	if now.Sub(w.heard) >= w.silence && !now.Before(w.grace) {
 		w.silent(message.Errorf(message.Unavailable,
 			"nothing was heard for %v (maxInactivityDuration)", w.silence))
 		return
