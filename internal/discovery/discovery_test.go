@@ -146,7 +146,7 @@ func nameServer(t *testing.T, zone *atomic.Pointer[records]) *net.Resolver {
 		t.Fatal(err)
 	}
 	beside(t, func(ctx context.Context) {
-		context.AfterFunc(ctx, func() { conn.Close() })
+		context.AfterFunc(ctx, func() { _ = conn.Close() })
 		for buf := make([]byte, 1500); ; {
 			var m dnsmessage.Message
 			n, from, err := conn.ReadFrom(buf)
