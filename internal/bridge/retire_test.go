@@ -56,3 +56,12 @@ func TestWaitsGrowByTheMultiplier(t *testing.T) {
 		w.env.advance(wait)
 	}
 }
+
+func TestTheBrokerKeepsTheInDoubtTimeoutOfADiscoveredPeer(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.Discovered, o.InDoubtTimeout = true, NeverTimeout })
+	w.connect(Hello{HopwireLevel: 1})
+	w.consume(1, "Q")
+	if got := w.home.sub(t, "queue://Q").Patience; got != NeverTimeout {
+		t.Errorf("it is told %v", got)
+	}
+}

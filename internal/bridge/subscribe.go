@@ -113,7 +113,7 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	if d.durable {
 		b.asProxy(d, s)
 	}
-	if b.accepted {
+	if b.accepted || b.opts.Discovered { // the next start has no connector that could tell it
 		s.Patience = b.opts.InDoubtTimeout
 	}
 	err := b.home.local.Subscribe(s)

@@ -194,7 +194,7 @@ var policyAttributes = []Attribute{
 	attr("useCache", Bool, "true", Tolerated, "fresh persistent messages stay in memory"),
 	attr("lazyDispatch", Bool, "false", Tolerated, "page in only what consumers can take"),
 	attr("optimizedDispatch", Bool, "false", Tolerated, "dispatch on the sender's turn"),
-	attr("strictOrderDispatch", Bool, "false", Later, "never rotate consumers"),
+	attr("strictOrderDispatch", Bool, "false", Later, "consumers always take turns"),
 	attr("useConsumerPriority", Bool, "true", Honoured, "higher priorities first"),
 	attr("networkGroupLease", Millis, "0", Honoured, "Hopwire's own: a message group has one "+
 		"owner over the network, which keeps it so long when it cannot be reached; 0 off").from(0),
