@@ -44,7 +44,7 @@ func TestSimTellsAStoryThatStrandsMessagesAndPlaysItAgain(t *testing.T) {
 	files := simPair(t, "hub.example.org")
 	out := simulate(t, "--seeds 120 --topology "+files, exitFailed, "# stranded in", "REPLAY_OFF",
 		"queue any: a way from each", "queue local.any: no way from hub to shop; from shop to hub")
-	story := out[strings.Index(out, "# stranded"):]
+	_, story, _ := strings.Cut(out, "\n\n")
 	if t.Log(out); strings.Count(story, "\n") > 25 {
 		t.Error("the story is not short")
 	}

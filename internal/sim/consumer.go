@@ -204,6 +204,9 @@ func (s *Consumer) Close() {
 			break
 		}
 	}
+	if s.wants.Mode == Transacted && c.w.manager != nil {
+		s.last = message.LastDeliveredUnknown // it does not handle anew what a refused branch had
+	}
 	c.send(&message.RemoveInfo{Object: s.id, LastDelivered: s.last})
 }
 

@@ -89,6 +89,7 @@ func (l *Ledger) crossed(from, to *Node, m *message.Message) {
 	}
 	if !slices.Contains(fate.Visited, to) {
 		fate.Visited = append(fate.Visited, to)
+		fate.Expires = fate.Expires || to.expires()
 	}
 	for _, f := range l.onCross {
 		f(Crossing{from, to, m, fate})
@@ -106,7 +107,7 @@ func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 
 func (l *Ledger) sent(m *message.Message, n *Node) *Fate {
 	f := &Fate{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
-		Expires: m.Expiration != 0, Visited: []*Node{n}}
+		Expires: m.Expiration != 0 || n.expires(), Visited: []*Node{n}}
 	f.Origin, l.sends[m.ID] = f, f
 	l.fates[fateKey{m.ID, m.Destination}] = f
 	l.Order = append(l.Order, f)

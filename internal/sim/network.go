@@ -81,6 +81,12 @@ func (n *Node) Foreign() bool { return n.cfg.ActiveMQ }
 // Stores reports whether the broker is persistent.
 func (n *Node) Stores() bool { return n.options.Persistent }
 
+// expires reports whether the broker gives a time to live to messages without one.
+func (n *Node) expires() bool {
+	t := n.options.TimeStamping
+	return t != nil && t.ZeroExpirationOverride > 0
+}
+
 // Policy gives what holds for a destination at the broker.
 func (n *Node) Policy(d message.Destination) *policy.Entry {
 	return cmp.Or(n.options.Policies, &policy.Map{}).Find(d)

@@ -258,7 +258,7 @@ func takeAway(b *broker.Broker, d message.Destination, id message.MessageID) {
 
 // Planted are faults between the core and its world, by what they do.
 var Planted = map[string]*Plant{
-	"timers get lost": &Plant{Clock: func(_ *Life, e loop.Env) loop.Env {
+	"timers get lost": {Clock: func(_ *Life, e loop.Env) loop.Env {
 		return lossyEnv{e}
 	}},
 	"a bridge's wake gets lost": localPlant(func(_ *Life, f *faultyLocal) {
@@ -298,7 +298,7 @@ var Planted = map[string]*Plant{
 			return true
 		}
 	}),
-	"receipts are forgotten at a restart": &Plant{
+	"receipts are forgotten at a restart": {
 		Store: func(_ *Life, s broker.Storage) broker.Storage {
 			return faultyStorage{Storage: s, receipts: func(d store.DestID,
 				done func(store.Receipts, error)) {
@@ -315,7 +315,7 @@ var Planted = map[string]*Plant{
 			dropOfCancelled(b, store.PutReceipt)
 			s.Commit(b, done)
 		}),
-	"numbers of producers are forgotten at a restart": &Plant{
+	"numbers of producers are forgotten at a restart": {
 		Store: func(_ *Life, s broker.Storage) broker.Storage {
 			return faultyStorage{Storage: s, receipts: func(d store.DestID,
 				done func(store.Receipts, error)) {
@@ -345,7 +345,7 @@ var Planted = map[string]*Plant{
 			return f.Broker.Subscribe(&wrapped)
 		}
 	}),
-	"nobody remembers after a kill what clients got": &Plant{
+	"nobody remembers after a kill what clients got": {
 		Headers: func(h []store.Header) []store.Header {
 			for i := range h {
 				h[i].DeliveredBelow = 0
@@ -359,7 +359,7 @@ var Planted = map[string]*Plant{
 			return true
 		}
 	})),
-	"sequences are used again after a crash": &Plant{
+	"sequences are used again after a crash": {
 		Headers: func(h []store.Header) []store.Header {
 			for i := range h {
 				h[i].Reserved = h[i].Head
