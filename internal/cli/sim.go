@@ -188,6 +188,12 @@ func (c *simCommand) tellNetwork(out io.Writer, t *swarm.Topology) error {
 		for _, n := range c.read[file].Notices {
 			terminal.Fprintf(out, "  %s\n", n.String())
 		}
+		for _, n := range c.read[file].Broker().Networks {
+			if len(n.Links) == 0 {
+				terminal.Fprintf(out, "  connector %s is left out: discovery is not simulated;"+
+					" list its peers in static:(...)\n", n.Name)
+			}
+		}
 	}
 	linked := len(c.Files) == 1
 	for _, l := range t.World.Links() {

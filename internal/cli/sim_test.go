@@ -65,6 +65,12 @@ func TestSimAsksWhoHasAnAddress(t *testing.T) {
 	simulate(t, "--seeds 1 --allow-stranded --host 10.0.0.7=hub --topology "+files, exitDone, "is hub")
 }
 
+func TestSimTellsOfAConnectorThatItLeavesOut(t *testing.T) {
+	file := simFile(t, "a.xml", `<broker><networkConnectors>
+		<networkConnector name="all" uri="multicast://default"/></networkConnectors></broker>`)
+	simulate(t, "--seeds 1 --topology "+file, exitDone, "connector all is left out")
+}
+
 func TestSimPrintsASeedAsAScript(t *testing.T) {
 	story := simFile(t, "7.txt", simulate(t, "--from 7 --story", exitDone, "world seed=7"))
 	simulate(t, "--trace "+story, exitDone, "a: starts", "the promises hold")
