@@ -109,11 +109,11 @@ func (c marked) delivered(d *sim.Delivery) {
 	}
 }
 
-// forgotten reports whether nobody may know that a topic's message had crossed a link: the brokers
-// at both ends have ended, and a proxy does not store what it has under way.
+// forgotten reports whether nobody may know that a client had a message ahead of the disk: the
+// broker that delivered it has ended, and so has the one that would tell of that.
 func forgotten(f *sim.Fate) bool {
 	first := slices.IndexFunc(f.Visited, (*sim.Node).Ended)
-	return f.Dest.IsTopic() && slices.ContainsFunc(f.Visited[first+1:], (*sim.Node).Ended)
+	return slices.ContainsFunc(f.Visited[first+1:], (*sim.Node).Ended)
 }
 
 // straight sees that a message comes back to a broker by replay or a new route alone, and ever more
