@@ -149,10 +149,10 @@ func TestACheckTellsWhatAFileDoesAndStartsNothing(t *testing.T) {
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("a check left %v, %v", left, err)
 	}
-	if err := os.WriteFile(file, []byte(strings.Replace(text, "useV", "useW", 1)), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(strings.Replace(text, "erDi", "erTi", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, exitUsage, `useWirtualDestSubs`, "start", "--check", file)
+	expect(t, exitUsage, `schedulerTirectory`, "start", "--check", file)
 }
 
 // What start prints of a broker, and what it warns of when it begins, a check prints too.
