@@ -100,6 +100,8 @@ func TestNoNameOfOthersReachesTheTerminalAsItIs(t *testing.T) {
 		{"remove-durable", hostile, hostile + "x"}, {"remove-durable", hostile, hostile},
 		{"transactions", "--commit", hostile}, {"transactions", "-b", hostile},
 		{"connector", "stop", hostile}, {"connector", "add", hostile},
+		{"adopt-durable", hostile, hostile}, {"drain", hostile},
+		{"sim", file + hostile}, {"sim", "--topology", file + hostile},
 		{"stop", "no" + hostile},
 		{"start", file + hostile}, {"start", "--" + hostile}, {"repair", file + hostile},
 		{hostile}, {"help", hostile}, {"demo", hostile}, {"version", hostile},
@@ -112,6 +114,9 @@ func TestNoNameOfOthersReachesTheTerminalAsItIs(t *testing.T) {
 		what := strings.Join(args[:1], "")
 		quiet(t, what, out)
 	}
+	heir := broker.Start(t, broker.Hopwire, broker.Options{Name: "heir"})
+	listed, _ := play(t, "drain", b.URL(), "--check", "--to", heir.URL())
+	quiet(t, "drain", listed)
 	parser, err := kong.New(&grammar{}, vars)
 	if err != nil {
 		t.Fatal(err)
