@@ -49,7 +49,7 @@ func (b *Broker) listen() (inside *openwire.Listener, err error) {
 	o := openwire.Options{Broker: b.core, Hub: b.hub, Group: b.group,
 		Peers: link.NewPeers(b.home, b.log), Log: b.log}
 	for _, t := range opened(b.config) {
-		o.Name, o.URI, o.LinkStealing = t.Name, t.URI.Text(), t.LinkStealing
+		o.Name, o.URI, o.LinkStealing, o.Quota = t.Name, t.URI.Text(), t.LinkStealing, t.Quota
 		l, err := openwire.Listen(o)
 		if err != nil {
 			if t.Name == t.URI.String() { // it has no name, and the error begins with the address
@@ -59,7 +59,7 @@ func (b *Broker) listen() (inside *openwire.Listener, err error) {
 		}
 		b.listeners = append(b.listeners, listener{l, t})
 	}
-	o.Name, o.URI, o.LinkStealing = "vm", "", false
+	o.Name, o.URI, o.LinkStealing, o.Quota = "vm", "", false, nil
 	b.inside = transport.NewInside(b.config.Name)
 	o.Inside = b.inside
 	return openwire.Listen(o)

@@ -37,9 +37,10 @@ type Outbox interface {
 // Remote says where a connection comes from.
 type Remote struct {
 	Address      string
-	Connector    string // name of the transport connector
-	HopwireLevel int    // of a peer broker; 0 for clients and ActiveMQ
-	LinkStealing bool   // allowLinkStealing: it ends a connection of its client id
+	Connector    string         // name of the transport connector
+	HopwireLevel int            // of a peer broker; 0 for clients and ActiveMQ
+	LinkStealing bool           // allowLinkStealing: it ends a connection of its client id
+	Quota        *message.Quota // nil for none
 }
 
 // host is the address without its port.

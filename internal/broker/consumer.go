@@ -78,7 +78,7 @@ func (c *Connection) addConsumer(info *message.ConsumerInfo) {
 }
 
 func (c *Connection) newConsumer(info *message.ConsumerInfo) (*consumer, error) {
-	if err := c.mustHave(info.ID.SessionID()); err != nil {
+	if err := c.mayOpen(info.ID.SessionID(), info.Destination, true); err != nil {
 		return nil, err
 	}
 	if err := testName(info.Destination); err != nil {

@@ -17,11 +17,11 @@ type producer struct {
 }
 
 func (c *Connection) addProducer(info *message.ProducerInfo) error {
-	if err := c.mustHave(info.ID.SessionID()); err != nil {
-		return err
-	}
 	if c.producers[info.ID] != nil {
 		return nil
+	}
+	if err := c.mayOpen(info.ID.SessionID(), info.Destination, false); err != nil {
+		return err
 	}
 	p := &producer{info: info, conn: c}
 	if !info.Destination.IsZero() {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hopwire/internal/config/schema"
+	"hopwire/internal/message"
 )
 
 // scheme finds the scheme of a transport URI and says what becomes of it; nil when the transport
@@ -68,6 +69,7 @@ func (b *builder) transport(n *bean) *Transport {
 		Name:         n.connectorName(u),
 		URI:          u,
 		LinkStealing: n.bool("allowLinkStealing"),
+		Quota:        quota(n),
 		AutoStart:    n.bool("autoStart"),
 		DiscoveryURI: n.text("discoveryUri"),
 	}
@@ -399,4 +401,14 @@ func (b *builder) peer(u *URI, at Pos) []Peer {
 	}
 	b.options(u, at, "client", "wireFormat.")
 	return []Peer{{URI: u}}
+}
+
+// quota binds what a transport connector allows each connection, if it says so.
+func quota(n *bean) *message.Quota {
+	const producers = "maximumProducersAllowedPerConnection"
+	const consumers = "maximumConsumersAllowedPerConnection"
+	if !n.has(producers) && !n.has(consumers) {
+		return nil
+	}
+	return &message.Quota{Producers: n.int(producers), Consumers: n.int(consumers)}
 }

@@ -11,10 +11,13 @@ import (
 
 // Transport is one transportConnector: a listener.
 type Transport struct {
-	Pos                        Pos
-	Name                       string
-	URI                        *URI // its options were checked; package transport acts on them
-	LinkStealing               bool // a second connection with a client id ends the first
+	Pos          Pos
+	Name         string
+	URI          *URI // its options were checked; package transport acts on them
+	LinkStealing bool // a second connection with a client id ends the first
+
+	Quota *message.Quota // of each connection; nil for none
+
 	MaxProducers, MaxConsumers int
 
 	AutoStart    bool   // false: the port stays closed

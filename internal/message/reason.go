@@ -75,6 +75,7 @@ const (
 	Inactive             Reason = "INACTIVE"
 	SlowConsumer         Reason = "SLOW_CONSUMER"
 	AdvisoryTopic        Reason = "ADVISORY_TOPIC"
+	ConnectionQuota      Reason = "CONNECTION_QUOTA"
 	NotScheduled         Reason = "NOT_SCHEDULED"
 	PendingLimit         Reason = "PENDING_LIMIT"
 )

@@ -122,6 +122,7 @@ var reasonTexts = map[Reason]reasonText{
 	SlowConsumer:       {"a slow consumer was aborted", ""},
 	Inactive:           {"nobody used their destination", ""},
 	AdvisoryTopic:      {"sent to an advisory topic", ""},
+	ConnectionQuota:    {"too many producers or consumers on a connection", ""},
 	PendingLimit:       {"more than the limit waited for a slow consumer", ""},
 	NotScheduled:       {"scheduled delivery is not supported", ""},
 	ReceiptsUnread: {

@@ -19,6 +19,7 @@ type Options struct {
 	Inside *transport.Inside
 	// LinkStealing lets a client connect again under its client id, which ends its old connection.
 	LinkStealing bool
+	Quota        *message.Quota // of each connection; nil for none
 	// Broker and Hub are of one loop; the hub was made after the broker's EndTurn was hooked.
 	Broker *broker.Broker
 	Hub    *wire.Hub
