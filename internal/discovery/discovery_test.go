@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
+	"golang.org/x/net/ipv4"
 
 	"hopwire/internal/rungroup"
 	"hopwire/test/need"
@@ -114,19 +115,32 @@ func TestWhoIsAnnouncedIsSeenUntilThatEnds(t *testing.T) {
 		m.Announce(ctx, "tcp://a:1", func(err error) { t.Error(err) })
 	})
 	sees("tcp://a:1", "")
-	if err := m.send(make([]byte, 3*datagramBytes)); err != nil {
-		t.Fatal(err)
-	}
-	sees("tcp://a:1", "no announcement")
-	stranger, err := net.Dial("udp4", fmt.Sprint("127.0.0.1:", group.Port))
+	stop()
+	sees("", "")
+}
+
+func TestADatagramThatIsTooLongOrNotSentToTheGroupIsRefused(t *testing.T) {
+	socket, err := net.ListenPacket("udp4", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer stranger.Close()
-	fmt.Fprintf(stranger, "%stcp://far:1", head)
-	sees("tcp://a:1", "not sent to the group")
-	stop()
-	sees("", "")
+	defer socket.Close()
+	conn := ipv4.NewPacketConn(socket)
+	if err := conn.SetControlMessage(ipv4.FlagDst, true); err != nil {
+		t.Skipf("this system tells no destinations: %v", err)
+	}
+	for _, c := range []struct{ group, text, want string }{
+		{"239.255.2.3", head + "tcp://a:1", "not sent to the group"},
+		{"127.0.0.1", strings.Repeat("x", datagramBytes+1), "no announcement"},
+	} {
+		r := newRoster()
+		if _, err = socket.WriteTo([]byte(c.text), socket.LocalAddr()); err == nil {
+			err = receive(conn, net.ParseIP(c.group), make([]byte, datagramBytes), r)
+		}
+		if err != nil || len(r.heard) > 0 || !strings.Contains(r.view.Why, c.want) {
+			t.Errorf("want %s: %+v, %v", c.want, r, err)
+		}
+	}
 }
 
 func TestAnInterfaceThatIsNotThereIsTold(t *testing.T) {

@@ -29,7 +29,8 @@ func onePair(t *testing.T, usual pair, play func(t *testing.T, p pair)) {
 }
 
 func TestN134N210BrokersAndClientsFindEachOtherByMulticast(t *testing.T) {
-	onePair(t, pair{broker.Hopwire, broker.ActiveMQ}, func(t *testing.T, p pair) {
+	need.Soak(t) // need.Multicast does not tell what Java makes of a machine's interfaces and names
+	eachPair(t, func(t *testing.T, p pair) {
 		uri := need.MulticastURI(t)
 		o := broker.Options{Name: "a", Listener: `discoveryUri="` + uri + `"`,
 			Connectors: []broker.Connector{{Name: "lan", URI: uri}}}

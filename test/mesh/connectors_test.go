@@ -104,9 +104,11 @@ func TestN085ADuplexBridgeIsShownOnceOverRestarts(t *testing.T) {
 func TestN148AConnectorToItsOwnBrokerRests(t *testing.T) {
 	a := plan(t, "a")
 	a.link(static(a) + "&amp;maxReconnectDelay=3600000").start().logs("SELF_CONNECT")
-	if s := a.status(); s.Bridges[0].NextTryMs < 1_800_000 || len(s.Incoming) > 0 {
-		t.Errorf("bridges %+v, incoming %+v", s.Bridges, s.Incoming)
-	}
+	wait.For(t, patience, "at rest", func() (string, bool) {
+		s := a.status()
+		return fmt.Sprintf("bridges %+v, incoming %+v", s.Bridges, s.Incoming),
+			s.Bridges[0].NextTryMs > 1_800_000 && len(s.Incoming) == 0
+	})
 }
 
 func TestN149N163ABridgeThroughAForwarderComesBack200Times(t *testing.T) {

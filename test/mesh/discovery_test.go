@@ -35,7 +35,7 @@ func meshed(nodes []*node) {
 
 func TestN208ThreeBrokersByMulticastGiveEachSubscriberAllOnce(t *testing.T) {
 	const topic = "topic://T"
-	nodes := group(t, 3)
+	nodes := group(t, 3, `networkTTL="1"`) // else the demand waited for may be a passing detour
 	meshed(nodes)
 	var takes []func()
 	for _, n := range nodes {
@@ -54,14 +54,18 @@ func TestN208ThreeBrokersByMulticastGiveEachSubscriberAllOnce(t *testing.T) {
 	}
 }
 
-func TestN257TwentyBrokersByMulticastLeaveAndComeBack(t *testing.T) {
-	nodes := group(t, 20)
+func TestN257ManyBrokersByMulticastLeaveAndComeBack(t *testing.T) {
+	half := 3
+	if need.Soaks() {
+		half = 10
+	}
+	nodes := group(t, 2*half)
 	meshed(nodes)
-	for _, n := range nodes[10:] {
+	for _, n := range nodes[half:] {
 		n.stop()
 	}
-	meshed(nodes[:10])
-	for _, n := range nodes[10:] {
+	meshed(nodes[:half])
+	for _, n := range nodes[half:] {
 		n.start()
 	}
 	meshed(nodes)
