@@ -188,6 +188,9 @@ func (s *consumer) subscribe() (d *subscription, isNew bool) {
 	}
 	if d != nil && !d.fits(s.info) {
 		d.remove(message.Unsubscribed, "begins anew, as its selector or destination changed")
+		if d.dest.name != s.info.Destination { // a bridge may not hear of the new one
+			b.adviseUnsubscribed(d)
+		}
 		d = nil
 	}
 	if isNew = d == nil; isNew {
@@ -330,6 +333,7 @@ func (d *destination) unsubscribeAll() error {
 	for _, h := range slices.Clone(d.shares) {
 		if h.sub.dest.name == d.name {
 			h.sub.remove(message.Unsubscribed, "goes with its topic")
+			h.sub.b.adviseUnsubscribed(h.sub)
 		} else {
 			h.sub.part(d)
 		}

@@ -84,3 +84,16 @@ func TestWhatIsDroppedWithoutAConsumerIsCountedAndToldOf(t *testing.T) {
 		}
 	}
 }
+
+func TestADurableSubscriptionThatGoesWithItsTopicIsAdvisedOf(t *testing.T) {
+	g := open(t, nil, nil).connect("g", "g", "", nil)
+	topic := message.Destination{Kind: message.Topic, Name: "T"}
+	id := message.ConsumerID{Connection: "g", Session: 1, Value: 99}
+	g.consume("g", advisoryTopic("Consumer.>"))
+	g.do(&message.ConsumerInfo{ID: id, Destination: topic, SubscriptionName: "d"})
+	g.do(&message.RemoveInfo{Object: id})
+	g.remove(topic)
+	if _, ok := g.data[len(g.data)-1].(*message.RemoveSubscriptionInfo); !ok {
+		t.Errorf("bridges would keep their proxies: they hear %v", g.data)
+	}
+}
