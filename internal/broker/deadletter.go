@@ -2,9 +2,11 @@ package broker
 
 import (
 	"slices"
+	"strconv"
 
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 // deadLetter puts a copy of the message where the destination's strategy says, with the cause. It
@@ -77,6 +79,7 @@ func (b *Broker) bury(a *arrival, d *destination, m *message.Message, grave mess
 		b.drop(d, message.FrameTooBig, m)
 		return
 	}
+	network.SetTargets(dead, nil) // it is under way no more
 	t := b.destination(grave)
 	b.counts.DeadLetters++
 	b.tell(Event{Kind: MessageDead, Dest: d.name, Text: m.ID.String() + ": " + cause, Count: 1})
@@ -158,4 +161,9 @@ func (b *Broker) countExpired(d *destination, m *message.Message) {
 func (b *Broker) adviseExpired(d *destination, m *message.Message) {
 	b.adviseMessage("Expired", d, m,
 		message.Property{Name: "orignalMessageId", Value: m.ID.String()})
+}
+
+func expiredCause(m *message.Message) string {
+	return "java.lang.Throwable: Message Expired. Expiration:" +
+		strconv.FormatInt(m.Expiration, 10)
 }

@@ -79,6 +79,12 @@ func (n *netSub) forSuccessor(m *message.Message) *message.Message {
 	return m
 }
 
+// isHanded reports whether a message is marked for a successor. No client may do that: the peer
+// would refuse it, and the destination's other messages would wait behind it.
+func isHanded(m *message.Message) bool {
+	return m.Rare != nil && m.Rare.TargetConsumer.Connection == successorConnection
+}
+
 func withTarget(m *message.Message, to message.ConsumerID) *message.Message {
 	r := m.Few()
 	m, r.TargetConsumer = m.Clone(), to

@@ -49,7 +49,7 @@ func (b *Broker) knownOfPeer(d *destination, a *arrival) audit.State {
 // claimFromPeer tests an arrival against the receipts and claims it.
 func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	b.see(a.peer.ID).heard = true
-	if r := a.m.Rare; r != nil && r.TargetConsumer.Connection == successorConnection {
+	if isHanded(a.m) {
 		return b.takeHanded(d, a)
 	}
 	if known := b.knownOfPeer(d, a); known != audit.Unknown {

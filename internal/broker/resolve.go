@@ -3,6 +3,7 @@ package broker
 import (
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 	"hopwire/internal/store"
 )
 
@@ -36,6 +37,9 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 			own.BrokerSequence = b.sequence
 		}
 		own.Destination, own.OriginalDestination = c.To, c.Original
+		if c.To != m.Destination && !c.To.IsTopic() {
+			network.SetTargets(own, nil) // they are of another destination's consumers
+		}
 		targets[i] = target{b.destination(c.To), own}
 	}
 	for _, t := range targets {

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"strconv"
 	"time"
 
 	"hopwire/internal/broker/audit"
@@ -130,6 +129,11 @@ func (c *Connection) send(m *message.Message) {
 	if a.producer == nil {
 		a.refuse(message.Errorf(message.IllegalState,
 			"Cannot send: producer %s had not been registered", m.Producer))
+		return
+	}
+	if !c.network && isHanded(m) {
+		a.refuse(message.Errorf(message.Protocol,
+			"Cannot send: the target consumer %s is for bridges alone", successorConnection))
 		return
 	}
 	c.b.onOurClock(a)
@@ -490,9 +494,4 @@ func replayOf(p *policy.Entry) network.Replay {
 	}
 	return network.Replay{WhenNoConsumers: f.ReplayWhenNoConsumers, SelectorAware: f.SelectorAware,
 		Delay: f.ReplayDelay, RateLimit: f.RateLimit, RateDuration: f.RateDuration}
-}
-
-func expiredCause(m *message.Message) string {
-	return "java.lang.Throwable: Message Expired. Expiration:" +
-		strconv.FormatInt(m.Expiration, 10)
 }
