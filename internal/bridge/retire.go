@@ -13,6 +13,9 @@ func (c *Connector) Remove(done func()) {
 	c.Stop(func() {
 		c.home.connectors = slices.DeleteFunc(c.home.connectors,
 			func(x *Connector) bool { return x == c })
+		if !c.opts.Discovered { // its peer may just be away
+			c.home.watchOrphans(orphanWait)
+		}
 		done()
 	})
 }

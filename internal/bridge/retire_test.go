@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 func TestAPeerThatIsNotAnnouncedKeepsItsLinkAndIsNotDialledAgain(t *testing.T) {
@@ -63,5 +64,24 @@ func TestTheBrokerKeepsTheInDoubtTimeoutOfADiscoveredPeer(t *testing.T) {
 	w.consume(1, "Q")
 	if got := w.home.sub(t, "queue://Q").Patience; got != NeverTimeout {
 		t.Errorf("it is told %v", got)
+	}
+}
+
+// oneProxy is a home broker with a proxy that no link forwards.
+type oneProxy struct{ Local }
+
+func (oneProxy) Proxies() []network.Proxy {
+	return []network.Proxy{{DurableKey: network.DurableKey{Name: "NC-DS_netA_T"},
+		Topic: message.Destination{Kind: message.Topic, Name: "T"},
+		Terms: network.Terms{Connector: "nc1", Peer: "netB"}}}
+}
+
+func TestTheProxiesOfARemovedConnectorAreToldOf(t *testing.T) {
+	w := newWorld(t, nil)
+	w.h.local = oneProxy{w.home}
+	w.c.Remove(func() {})
+	w.env.advance(orphanWait)
+	if e := w.events[len(w.events)-1]; e.Kind != ProxyOrphaned {
+		t.Errorf("the last event is %+v", e)
 	}
 }
