@@ -138,6 +138,9 @@ type adoptDurableCommand struct {
 	Peer string `placeholder:"NAME" help:"The broker that it is for, if that has another name now."`
 }
 
+// Help is the longer text of the command's help.
+func (*adoptDurableCommand) Help() string { return words["adoptHelp"] }
+
 // Run gives an orphan to a bridge.
 func (c *adoptDurableCommand) Run(ctx context.Context, s *streams) error {
 	them, _, err := c.find(ctx)

@@ -46,7 +46,7 @@ type grammar struct {
 	RemoveDurable removeDurableCommand `cmd:"" help:"End a durable subscription."`
 	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward what a former bridge has kept."`
 
-	Drain  drainCommand  `cmd:"" help:"Move the messages of a running ActiveMQ broker here."`
+	Drain  drainCommand  `cmd:"" help:"Move the queues of a running broker to a Hopwire broker."`
 	Repair repairCommand `cmd:"" help:"Rebuild a stopped broker's store from what can be read."`
 
 	Sim simCommand `cmd:"" help:"Try a network under simulated faults, or play a script."`

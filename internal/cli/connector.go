@@ -21,6 +21,9 @@ type connectorCommand struct {
 	Name string `arg:"" help:"Its name; to add, a file with one <networkConnector>, or - for stdin."`
 }
 
+// Help is the longer text of the command's help.
+func (*connectorCommand) Help() string { return words["connectorHelp"] }
+
 // Run starts, stops, adds or removes a network connector of one broker.
 func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
 	them, err := c.ask(ctx)

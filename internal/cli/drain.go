@@ -26,11 +26,14 @@ type drainCommand struct {
 	ToPassword string   `placeholder:"WORD" help:"Its password."`
 	Check      bool     `help:"Move nothing; tell what is there."`
 
-	Wait time.Duration `default:"10s" help:"How long to wait for messages that others have."`
+	Wait time.Duration `default:"10s" help:"How long to wait for messages that consumers hold."`
 }
 
 // drainPatience bounds a question to the old broker that it may not know.
 const drainPatience = 30 * time.Second
+
+// Help is the longer text of the command's help.
+func (*drainCommand) Help() string { return words["drainHelp"] }
 
 // Run moves the messages of queues, and tells what else the old broker has.
 func (c *drainCommand) Run(ctx context.Context, s *streams) error {

@@ -46,6 +46,9 @@ type simCommand struct {
 
 var errBroken = errors.New("a promise is broken")
 
+// Help is the longer text of the command's help.
+func (*simCommand) Help() string { return words["simHelp"] }
+
 // Run plays scripts, or stories that it draws.
 func (c *simCommand) Run(ctx context.Context, s *streams) error {
 	if text := c.mistake(); text != "" {

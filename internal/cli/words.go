@@ -38,8 +38,8 @@ var words = map[string]string{
 	"brokerFlag": "Only the broker of this name; may be given several times.",
 	"pidFlag":    "Only brokers of this process, which hopwire status shows.",
 
-	"simFile": "Scripts to play, or with --topology the files of brokers. Without any, networks" +
-		" are drawn, too.",
+	"simFile": "Scripts to play, or with --topology the files of brokers. Without any, random" +
+		" networks are tried.",
 	"simQueue":    "The queues that applications use; those that the files name if left out.",
 	"simHost":     "Which broker a host, or host:port, of a connector is, where files do not tell.",
 	"simStranded": "Let it pass that messages stay behind when a consumer moves.",
@@ -60,6 +60,27 @@ var words = map[string]string{
 	"startDefine": "Value of a placeholder, which the file writes as ${...} with the name inside." +
 		" The file needs a PropertyPlaceholderConfigurer bean for that, as in ActiveMQ; what that" +
 		" bean's property files define comes first.",
+
+	"simHelp": `A story is a random run of producers, consumers and faults; the same seed gives the
+same story. No port is opened and no file written. To try your own network:
+
+    hopwire sim --topology shop.xml hub.xml
+
+Exit codes: 0 when the promises hold; 1 when one is broken; 2 for a wrong file or command line.`,
+
+	"drainHelp": `Queues are emptied; durable subscriptions, scheduled messages and prepared
+transactions stay, and are listed. An interrupted drain may be run again.
+
+First stop the old broker's producers, and remove the bridges that lead to it: ActiveMQ drops a
+moved message that comes back, as a duplicate.`,
+
+	"connectorHelp": `The change is made in one running broker and lasts until that stops; its file
+stays as it is. hopwire status lists the connectors. To add one, the broker must have been started
+with --allow-new-connectors.`,
+
+	"adoptHelp": `When a connector or broker is renamed, the durable subscriptions of its bridge stay
+behind. hopwire status shows each as "durable NAME of CLIENTID ... ORPHANED". This command has the
+running bridge to the same peer forward its messages, and then ends it.`,
 
 	"repairHelp": `The broker must be stopped. What can be read is copied into a new store, which
 takes the place of the old one; that stays beside it, so there must be as much room again, and
