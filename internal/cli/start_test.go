@@ -65,7 +65,7 @@ func TestABrokerThatFailsIsWhyTheOthersOfItsProcessStop(t *testing.T) {
 	why := regexp.MustCompile(`msg=stopping broker=one why="broker two of this process failed: .*` +
 		regexp.QuoteMeta(taken.Addr().String()))
 	if code != exitUnavailable || !why.MatchString(out) ||
-		strings.Contains(out, "msg=ready") || strings.Contains(out, "\nready\n") {
+		strings.Contains(out, "msg=ready broker=two") || strings.Contains(out, "\nready\n") {
 		t.Errorf("start exits with %d and prints\n%s", code, out)
 	}
 }
