@@ -124,6 +124,9 @@ func checkQueues(ctx context.Context, s *streams, d *drain.Drain, queues policy.
 // moveAll gives how many of the queues are not empty afterwards.
 func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, queues policy.List,
 ) (left int, err error) {
+	if err := d.OneWay(ctx); err != nil {
+		return 0, err
+	}
 	total := 0
 	for _, q := range queues {
 		n, told := 0, time.Now()

@@ -78,3 +78,29 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		}
 	})
 }
+
+func TestADrainRefusesABridgeBackAndMessagesMayReturnAfterIt(t *testing.T) {
+	mostKinds(t, func(t *testing.T, k broker.Kind) {
+		if !k.Real() {
+			return // out of a Hopwire broker a drain is a hop as any other
+		}
+		old := broker.Start(t, k, broker.Options{Name: "old", Persistent: true})
+		back := proxy.Start(t, old.Addr())
+		back.Cut()
+		fresh := broker.Start(t, broker.Hopwire, broker.Options{Name: "new", Persistent: true,
+			Connectors: []broker.Connector{{Name: "back", URI: "static:(" + back.URL() + ")" + quick}}})
+		drain := func(want string) {
+			t.Helper()
+			out, _ := broker.Command(t, "drain", old.URL(), "--to", fresh.URL(), "Q").CombinedOutput()
+			if !regexp.MustCompile(want).Match(out) {
+				t.Fatalf("want %s:\n%s", want, out)
+			}
+		}
+		conn := jms.Start(t, jms.V5).Connect(old.URL())
+		conn.Send("queue://Q", 20, "m{}")
+		drain("20 moved")
+		back.Heal()
+		conn.Consumer("queue://Q").Wait(20, patience)
+		drain("broker new has a bridge to old")
+	})
+}

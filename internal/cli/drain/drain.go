@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"hopwire/internal/link"
@@ -100,6 +101,35 @@ func (d *Drain) Close() {
 	_ = d.group.Wait() // none of them fails
 }
 
+func (d *Drain) ofActiveMQ() bool { return d.from.hello.HopwireLevel == 0 }
+
+// OneWay is an error if the new broker has a bridge to an old ActiveMQ: what that brought back
+// would be moved a second time, and be taken for a resend.
+func (d *Drain) OneWay(ctx context.Context) error {
+	if !d.ofActiveMQ() {
+		return nil
+	}
+	id, err := d.to.consume(ctx, &message.ConsumerInfo{PrefetchSize: math.MaxInt16,
+		Destination: message.Destination{Kind: message.Topic,
+			Name: message.AdvisoryPrefix + "NetworkBridge"}})
+	if err != nil {
+		return fmt.Errorf("asking for bridges back: %w", err)
+	}
+	defer d.to.unconsume(id)
+	// Those that are up are told before this is answered.
+	if _, err := d.to.ask(ctx, &message.ProducerInfo{ID: d.to.producer()}); err != nil {
+		return err
+	}
+	told, err := take(d.to, func(x *message.MessageDispatch) bool { return x.Consumer == id })
+	for _, x := range told {
+		if peer, ok := x.Message.Data.(*message.BrokerInfo); ok && peer.ID == d.from.info.ID {
+			return fmt.Errorf("broker %s has a bridge to %s, which could bring messages back while"+
+				" they move; stop its connector first", d.to.info.Name, peer.Name)
+		}
+	}
+	return err
+}
+
 // ErrHeld is the end of a Move that leaves messages which the old broker does not hand out.
 var ErrHeld = errors.New("messages stay that a consumer or a transaction has, or that are paused")
 
@@ -114,9 +144,10 @@ func (d *Drain) Move(ctx context.Context, queue message.Destination, patience ti
 	if some, err := d.Holds(ctx, queue); !some {
 		return err
 	}
-	// With the new broker in its path it is no demand there, which would bring messages back.
+	// With the new broker in its path it is no demand there, which would bring messages back. What
+	// a bridge takes ActiveMQ forgets, and so does not drop as a duplicate if it returns one day.
 	id, err := d.from.consume(ctx, &message.ConsumerInfo{Destination: queue, PrefetchSize: window,
-		BrokerPath: []message.BrokerID{d.to.info.ID}})
+		BrokerPath: []message.BrokerID{d.to.info.ID}, NetworkSubscription: d.ofActiveMQ()})
 	if err != nil {
 		return err
 	}
