@@ -104,3 +104,16 @@ func TestADrainRefusesABridgeBackAndMessagesMayReturnAfterIt(t *testing.T) {
 		drain("broker new has a bridge to old")
 	})
 }
+
+func TestMessagesThatAreDrainedBackAreNoDuplicates(t *testing.T) {
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
+	must(t, broker.Command(t, "producer", "Q", "--messageCount=5", "--brokerUrl", a.URL()).Run())
+	for move := range 3 {
+		must(t, broker.Command(t, "drain", a.URL(), "--to", b.URL()).Run())
+		if n := b.Queue("Q").Size; n != 5 {
+			t.Fatalf("move %d brought %d of 5 messages", move+1, n)
+		}
+		a, b = b, a
+	}
+}

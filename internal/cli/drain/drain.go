@@ -2,8 +2,8 @@
 //
 // It is a bridge outside of both: a consumer at the old broker and a peer at the new one. A message
 // is acknowledged when the new broker has it durably, and that keeps receipts as of any peer, so a
-// drain may be broken off anywhere and begun again. Unlike a bridge of the old broker's own it adds
-// no hop to a message's path, and it takes messages whose path would keep them from crossing.
+// drain may be broken off anywhere and begun again. Unlike a bridge of ActiveMQ's own it adds no
+// hop to a message's path, and it takes messages whose path would keep them from crossing.
 package drain
 
 import (
@@ -180,6 +180,10 @@ func (d *Drain) forward(ctx context.Context, batch []*message.MessageDispatch) (
 			x.RedeliveryCounter
 		m.BeginsIn(m.Transaction)
 		m.Transaction = message.TransactionID{}
+		if d.from.hello.HopwireLevel > 0 {
+			// By the path alone it tells a message that comes back from one that is sent twice.
+			m.BrokerPath = message.AppendPath(m.BrokerPath, d.from.info.ID)
+		}
 		sent = append(sent, d.to.request(m))
 	}
 	var failed error
