@@ -94,6 +94,9 @@ func (b *Broker) bury(a *arrival, d *destination, m *message.Message, grave mess
 	for _, to := range targets {
 		lost = lost && to.dest.name.IsTopic() && to.dest.nobodyTakes()
 		to.m.OriginalDestination = dead.OriginalDestination // where it died tells it from its likes
+		if d.name.IsQueue() {
+			to.setOut()
+		}
 		b.put(to.dest, to.m, a)
 	}
 	if lost {

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"slices"
+
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -42,7 +44,12 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 		}
 		targets[i] = target{b.destination(c.To), own}
 	}
+	spent := len(m.BrokerPath) > 0 && m.Destination.IsQueue() &&
+		!slices.ContainsFunc(copies, func(c virtual.Copy) bool { return c.To == m.Destination })
 	for _, t := range targets {
+		if spent {
+			t.setOut()
+		}
 		f(t)
 	}
 }

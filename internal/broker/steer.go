@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -106,6 +107,27 @@ func final(v message.Verdict) bool {
 
 func untilConsumersChange(r message.Reason) message.Verdict {
 	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers, Reason: r}
+}
+
+// setOut makes this broker the beginning of a copy's way. It is for what takes the place of a
+// queue's message, which no other broker can copy again: the targets that a peer gave it were those
+// of the queue, and as a topic's it is for all brokers that have subscribers.
+func (t target) setOut() {
+	if len(t.m.BrokerPath) == 0 {
+		return
+	}
+	var to []message.BrokerID
+	if t.dest.name.IsTopic() {
+		for _, n := range t.dest.nets {
+			to = append(to, cmp.Or(n.origin(), n.sub.Peer))
+		}
+		for _, h := range t.dest.shares {
+			if h.sub.terms.Routed {
+				to = append(to, h.sub.terms.Peer)
+			}
+		}
+	}
+	network.SetTargets(t.m, to)
 }
 
 // relayAgain sends a topic's message that was here before on to its targets: while routes change,
