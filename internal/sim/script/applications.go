@@ -17,7 +17,7 @@ func (s *Script) ask(l line) error {
 	if err != nil {
 		return err
 	}
-	count := l.number("n", 1)
+	count := l.amount("n", 1, messagesMost)
 	x := &client{c: s.w.Client(l.as())}
 	s.clients[l.as()] = x
 	if !x.c.Connect(n) {
@@ -134,7 +134,7 @@ func (s *Script) ack(l line) error {
 	if err != nil {
 		return err
 	}
-	n := l.number("n", 1000000)
+	n := l.amount("n", messagesMost, messagesMost)
 	x.s.Ack(n)
 	return nil
 }
@@ -149,7 +149,7 @@ func (s *Script) send(l line) error {
 		return err
 	}
 	c := s.producer(l, n)
-	count, every := l.number("n", 1), l.time("every", 0)
+	count, every := l.amount("n", 1, messagesMost), l.time("every", 0)
 	mail, err := s.mailOf(l)
 	if err != nil {
 		return err
@@ -192,7 +192,7 @@ func (s *Script) mailOf(l line) (mail sim.Mail, err error) {
 	mail = sim.Mail{To: destination(l.word(1)), Volatile: l.has("volatile"),
 		Type: l.option("type", ""), Priority: uint8(l.number("priority", 0)),
 		Group: l.option("group", ""), Number: int32(l.number("groupSeq", 0))}
-	if size := l.number("body", 0); size > 0 {
+	if size := l.amount("body", 0, bodyMostBytes); size > 0 {
 		mail.Body = make([]byte, size)
 	}
 	if life := l.time("expires", 0); life > 0 {

@@ -86,7 +86,8 @@ func (s *Script) converse(l line) error {
 	}
 	x := &client{c: c}
 	s.clients[l.as()] = x
-	to, left, patience := destination(l.word(1)), l.number("n", 1), l.time("wait", time.Second)
+	to, left := destination(l.word(1)), l.amount("n", 1, messagesMost)
+	patience := l.time("wait", time.Second)
 	kind := message.TempQueue
 	if l.has("topic") {
 		kind = message.TempTopic

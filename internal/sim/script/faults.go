@@ -63,7 +63,7 @@ func (s *Script) lock(l line) error { return s.at(l, func(n *sim.Node) { n.Lock(
 func (s *Script) unlock(l line) error { return s.at(l, func(n *sim.Node) { n.Lock(false) }) }
 
 func (s *Script) clock(l line) error {
-	return s.at(l, func(n *sim.Node) { n.Skew(l.time("ahead", 0)) })
+	return s.at(l, func(n *sim.Node) { n.Skew(value(l, "ahead", 0, time.ParseDuration)) })
 }
 
 func (s *Script) disk(l line) error {

@@ -155,8 +155,32 @@ func (l line) number(name string, otherwise int) int {
 	})
 }
 
+// Bounds of what one line asks for; all of it is in memory.
+const (
+	messagesMost  = 1_000_000
+	bodyMostBytes = 128 << 20
+)
+
+// amount reads a number from 0 to most.
+func (l line) amount(name string, otherwise, most int) int {
+	return value(l, name, otherwise, func(text string) (int, error) {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 0 || n > most {
+			return 0, fmt.Errorf("%q is no number from 0 to %d", text, most)
+		}
+		return n, nil
+	})
+}
+
+// time reads a span that is not negative.
 func (l line) time(name string, otherwise time.Duration) time.Duration {
-	return value(l, name, otherwise, time.ParseDuration)
+	return value(l, name, otherwise, func(text string) (time.Duration, error) {
+		d, err := time.ParseDuration(text)
+		if d < 0 {
+			return 0, fmt.Errorf("%s is less than no time", text)
+		}
+		return d, err
+	})
 }
 
 // rest gives the options that were not read yet.

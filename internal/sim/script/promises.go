@@ -17,8 +17,8 @@ func (s *Script) world(l line) error {
 		return errors.New("it comes before all else")
 	}
 	s.begin(uint64(l.number("seed", 1)), sim.Options{Jitter: l.time("jitter", 0),
-		DiskJitter: l.time("diskJitter", 0), TurnEvents: max(0, l.number("turn", 0)),
-		Flying: l.number("flying", 0), Trusted: l.has("trusted")})
+		DiskJitter: l.time("diskJitter", 0), TurnEvents: max(0, l.amount("turn", 0, messagesMost)),
+		Flying: l.amount("flying", 0, messagesMost), Trusted: l.has("trusted")})
 	if l.has("xa") {
 		s.w.Manage()
 	}

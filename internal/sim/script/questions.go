@@ -111,7 +111,7 @@ func (s *Script) rate(l line) error {
 	return s.each(l, func(name string, x *client) {
 		most, from := 0, 0
 		for i, r := range x.got {
-			for r.at-x.got[from].at >= per {
+			for from < i && r.at-x.got[from].at >= per {
 				from++
 			}
 			most = max(most, i-from+1)
