@@ -336,6 +336,11 @@ func (s *Session) read(frames *openwire.FrameReader, d *Decoder) error {
 				continue
 			}
 		}
+		if big != nil && !trusted {
+			return message.Errorf(message.Limit, "%w, and a frame of %d bytes is over the limit of %d"+
+				" until then, whatever maxFrameSize says; if it is the list of an ActiveMQ bridge with"+
+				" syncDurableSubs, let this broker have the connector", ErrNoLogin, big.Size, big.Limit)
+		}
 		if err != nil {
 			return err
 		}

@@ -462,7 +462,7 @@ func TestAStrangerToTheLoginMaySendSmallFramesOnly(t *testing.T) {
 		f := b.hello(nil)
 		f.listen()
 		_, _ = b.far.Write(f.frame(big)) // it fails when the session ends
-		b.ended("over the limit of 65536")
+		b.ended("over the limit of 65536 until then")
 	})
 	inBubble(t, false, guard, func(b *bench) {
 		f := b.hello(nil)
