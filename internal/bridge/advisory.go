@@ -78,7 +78,7 @@ func (b *Bridge) advised(m *message.Message) {
 	case *message.RemoveSubscriptionInfo:
 		b.unsubscribed(network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName})
 	case *message.BrokerSubscriptionInfo:
-		b.allTold()
+		b.toldOf(m.Destination)
 	case *message.DestinationInfo:
 		b.temp(c)
 	default:

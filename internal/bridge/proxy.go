@@ -51,7 +51,8 @@ type proxies struct {
 	remembered map[network.DurableKey][]*demand
 	closed     []*demand // and some that are open again, or gone
 	handovers  []*handover
-	synced     bool // the peer has told of all its subscribers
+	synced     bool                  // an ActiveMQ peer has listed its subscribers
+	told       []message.Destination // advisory topics on which a Hopwire peer has named all
 }
 
 func proxyName(home string, topic message.Destination) string {

@@ -7,10 +7,14 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/network"
+	"hopwire/internal/policy"
 )
 
 // syncVersion is the first version of OpenWire that has BrokerSubscriptionInfo.
 const syncVersion = 12
+
+// toldMost bounds proxies.told, which a peer could fill without end.
+const toldMost = 4096
 
 // unknownBroker is the path of a proxy that an ActiveMQ peer lists without one: its subscribers are
 // at least one broker farther.
@@ -121,15 +125,29 @@ func (b *Bridge) listed(list *message.BrokerSubscriptionInfo) {
 			b.subscriberSeen(&far)
 		}
 	}
-	b.allTold()
+	b.proxies.synced = true
+	b.allTold(b.knowsAll)
 }
 
-// allTold dismisses the stand-ins: the peer has named everybody who is there.
-func (b *Bridge) allTold() {
-	b.proxies.synced = true
+// toldOf takes a Hopwire peer's word that it has named everybody of whom an advisory topic tells.
+// Rights or a destinationFilter may keep the link from hearing of the others.
+func (b *Bridge) toldOf(advisory message.Destination) {
+	if len(b.proxies.told) < toldMost {
+		b.proxies.told = append(b.proxies.told, advisory)
+	}
+	b.allTold(func(topic message.Destination) bool { return tellsOf(advisory, topic) })
+}
+
+func tellsOf(advisory, topic message.Destination) bool {
+	topic.Name = consumerAdvisory + "Topic." + topic.Name
+	return policy.Overlap(advisory, topic)
+}
+
+// allTold dismisses the stand-ins of some topics: the peer has named everybody who is there.
+func (b *Bridge) allTold(of func(topic message.Destination) bool) {
 	var empty []*demand
 	for _, d := range b.table.ordered() {
-		if d.proxy != nil && !d.proxy.closed && b.knowsAll(d.dest) {
+		if d.proxy != nil && !d.proxy.closed && of(d.dest) {
 			empty = append(empty, b.dismiss(d)...)
 		}
 	}
@@ -139,5 +157,6 @@ func (b *Bridge) allTold() {
 // knowsAll reports whether the peer has told of all subscribers of a topic: ActiveMQ lists those
 // alone that dynamicallyIncludedDestinations names.
 func (b *Bridge) knowsAll(topic message.Destination) bool {
-	return b.proxies.synced && (b.hello.HopwireLevel > 0 || b.table.rules.dynamic.Covers(topic))
+	return b.proxies.synced && b.table.rules.dynamic.Covers(topic) ||
+		slices.ContainsFunc(b.proxies.told, func(a message.Destination) bool { return tellsOf(a, topic) })
 }

@@ -306,7 +306,7 @@ func (a *advisories) replay(s *consumer) {
 	b.existing(tell)
 	if s.ofHopwire() {
 		b.absent(tell)
-		if m := b.allTold(s.members); m != nil {
+		for _, m := range b.allTold(s.members) {
 			s.publish(nil, m.Destination, m)
 		}
 	}

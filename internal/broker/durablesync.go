@@ -1,11 +1,9 @@
 package broker
 
 import (
-	"slices"
-	"strings"
-
 	"hopwire/internal/message"
 	"hopwire/internal/network"
+	"hopwire/internal/policy"
 )
 
 // offlinePrefetch is what ActiveMQ gives the consumer of a durable subscription.
@@ -45,16 +43,16 @@ func (b *Broker) absent(tell func(string, message.Command, ...message.Property))
 	}
 }
 
-// allTold is the advisory that ends what a Hopwire peer's bridge is told at its start: a subscriber
-// that was not named before it is gone. It is nil for who listens to no consumers.
-func (b *Broker) allTold(listens []message.Destination) *message.Message {
-	i := slices.IndexFunc(listens, func(d message.Destination) bool {
-		return strings.HasPrefix(d.Name, message.AdvisoryPrefix+"Consumer.")
-	})
-	if i < 0 {
-		return nil
+// allTold gives the advisories that end what a Hopwire peer's bridge is told at its start, one for
+// each name by which it hears of topics' consumers: a subscriber of those topics that was not named
+// before is gone.
+func (b *Broker) allTold(listens []message.Destination) (ends []*message.Message) {
+	for _, d := range listens {
+		if policy.Overlap(d, advisoryTopic("Consumer.Topic.>")) {
+			ends = append(ends, b.advisory(d, &message.BrokerSubscriptionInfo{Name: b.opt.Name}, nil))
+		}
 	}
-	return b.advisory(listens[i], &message.BrokerSubscriptionInfo{Name: b.opt.Name}, nil)
+	return ends
 }
 
 // Subscribers implements bridge.Durables.

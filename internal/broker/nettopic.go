@@ -167,7 +167,7 @@ func (n *netSub) replay() {
 	b.existing(tell)
 	if n.sub.Hopwire {
 		b.absent(tell)
-		if m := b.allTold(n.members); m != nil {
+		for _, m := range b.allTold(n.members) {
 			b.env.Soon(func() { n.tellLast(m) })
 		}
 	}
