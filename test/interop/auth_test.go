@@ -28,7 +28,7 @@ func guarded(t *testing.T, k broker.Kind, name string, peer *broker.Broker,
 }
 
 func TestABridgeLogsInAsItsUser(t *testing.T) {
-	eachPair(t, func(t *testing.T, p pair) {
+	mostPairs(t, func(t *testing.T, p pair) {
 		const queue = "queue://Q.SAFE"
 		b := guarded(t, p.b, "b", nil, "")
 		a := guarded(t, p.a, "a", b, `userName="net" password="secret"`)

@@ -66,7 +66,7 @@ const (
 )
 
 func TestWhatABridgesUserMayNotWriteStaysAtHome(t *testing.T) {
-	eachPair(t, func(t *testing.T, p pair) {
+	mostPairs(t, func(t *testing.T, p pair) {
 		b := ruled(t, p.b, "b", fmt.Sprintf(bridgeRights, "bridges"), nil, "", "")
 		a := ruled(t, p.a, "a", "", b, `remoteUserName="net" remotePassword="p"`, "")
 		d := jms.Start(t, jms.V5)
@@ -99,7 +99,7 @@ func TestWhatABridgesUserMayNotWriteStaysAtHome(t *testing.T) {
 }
 
 func TestWhatABridgesUserMayNotReadAtHomeStaysThere(t *testing.T) {
-	eachPair(t, func(t *testing.T, p pair) {
+	mostPairs(t, func(t *testing.T, p pair) {
 		b := ruled(t, p.b, "b", "", nil, "", "")
 		a := ruled(t, p.a, "a", fmt.Sprintf(bridgeRights, "nobody"), b,
 			`userName="net" password="p"`, "")

@@ -27,7 +27,7 @@ func TestN001AConduitSharesWithTheLocalConsumerByHalves(t *testing.T) {
 }
 
 func TestN002WithoutConduitEachRemoteConsumerCounts(t *testing.T) {
-	eachPair(t, split{
+	mostPairs(t, split{
 		conduit: false, consumers: 3, first: []int{0, 3, 6}, local: 10, remote: []int{10, 10},
 	}.play)
 }

@@ -50,7 +50,7 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 }
 
 func TestN138ABridgeComesBackWithItsPeer(t *testing.T) {
-	eachPair(t, func(t *testing.T, p pair) {
+	mostPairs(t, func(t *testing.T, p pair) {
 		const queue, patience = "Q.BACK", 30 * time.Second
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{

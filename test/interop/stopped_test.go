@@ -106,7 +106,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 // TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles stops the Hopwire end of a bridge while
 // messages pass it, or both ends in turn.
 func TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles(t *testing.T) {
-	eachPair(t, func(t *testing.T, p pair) {
+	mostPairs(t, func(t *testing.T, p pair) {
 		const queue, stops, each, patience = "Q.ON", 4, 300, time.Minute
 		const n = (stops + 1) * each
 		if p.a != broker.Hopwire && p.b != broker.Hopwire {

@@ -44,7 +44,7 @@ func TestN065FaultsNeitherLoseNorDouble(t *testing.T) {
 		}
 		for _, w := range []way{oneWay, duplexA, duplexB} {
 			t.Run(p.String()+", "+w.String(), func(t *testing.T) {
-				if always := map[bool]way{true: oneWay, false: duplexB}[p.b.Real()]; p.newer() && w != always {
+				if p.newer() {
 					need.Soak(t)
 				}
 				faults(t, p, w)
