@@ -39,9 +39,7 @@ func isProxy(h *store.Header) bool {
 }
 
 // ProxyTerms reads from a store what Options.ProxyTerms wants.
-func ProxyTerms(st interface {
-	Meta(name string) ([]byte, error)
-}, headers []store.Header) (map[store.DestID]network.Terms, error) {
+func ProxyTerms(st Facts, headers []store.Header) (map[store.DestID]network.Terms, error) {
 	all := map[store.DestID]network.Terms{}
 	for i := range headers {
 		if !isProxy(&headers[i]) {
