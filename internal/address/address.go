@@ -156,7 +156,7 @@ func IsList(rest string) bool { return strings.HasPrefix(strings.TrimPrefix(rest
 func Members(rest string) (members []string, tail string, err error) {
 	list := strings.TrimPrefix(rest, "//")
 	if strings.HasPrefix(list, "(") {
-		end := closing(list)
+		end := Closing(list)
 		if end < 0 {
 			return nil, "", fmt.Errorf("it has a ( without its )")
 		}
@@ -188,8 +188,8 @@ func Members(rest string) (members []string, tail string, err error) {
 	return members, tail, nil
 }
 
-// closing gives the index of the ) that matches the ( at 0, -1 without one.
-func closing(s string) int {
+// Closing gives the index of the ) that matches the ( at 0, -1 without one.
+func Closing(s string) int {
 	depth := 0
 	for i := range len(s) {
 		switch s[i] {

@@ -208,6 +208,10 @@ func (c *simCommand) tellNetwork(out io.Writer, t *swarm.Topology) error {
 		terminal.Fprintf(out, "connector %s of %s: %s is %s\n", l.Options.Name, l.From.Name(),
 			address, to)
 	}
+	if !linked && len(t.World.Links()) == 0 {
+		return usageError{"nothing links these brokers: a connector has to start by itself, and list" +
+			" its peers in static:(...)"}
+	}
 	if !linked {
 		return usageError{"no connector leads to one of these brokers; --host HOST=BROKER says" +
 			" which has an address"}

@@ -69,6 +69,8 @@ func TestSimTellsOfAConnectorThatItLeavesOut(t *testing.T) {
 	file := simFile(t, "a.xml", `<broker><networkConnectors>
 		<networkConnector name="all" uri="multicast://default"/></networkConnectors></broker>`)
 	simulate(t, "--seeds 1 --topology "+file, exitDone, "connector all is left out")
+	simulate(t, "--topology "+file+" "+simFile(t, "b.xml", `<broker brokerName="b"/>`), exitUsage,
+		"nothing links these brokers")
 }
 
 func TestSimPrintsASeedAsAScript(t *testing.T) {

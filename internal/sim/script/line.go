@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"hopwire/internal/address"
 )
 
 // line is one command: what has no value is a word, the rest options.
@@ -57,7 +59,7 @@ func parseArgs(text string) ([]arg, error) {
 		a.name, a.value, a.option = strings.Cut(word, "=")
 		if strings.HasPrefix(a.value, "(") {
 			text = text[len(a.name)+1:]
-			end := closing(text)
+			end := address.Closing(text)
 			if end < 0 {
 				return nil, fmt.Errorf("%s=( is not closed", a.name)
 			}
@@ -66,22 +68,6 @@ func parseArgs(text string) ([]arg, error) {
 		args, text = append(args, a), strings.TrimSpace(rest)
 	}
 	return args, nil
-}
-
-// closing finds the bracket that closes the one a text begins with; -1 for none.
-func closing(text string) int {
-	depth := 0
-	for i, c := range text {
-		switch c {
-		case '(':
-			depth++
-		case ')':
-			if depth--; depth == 0 {
-				return i
-			}
-		}
-	}
-	return -1
 }
 
 // words gives all words.
