@@ -218,7 +218,8 @@ const routedProperty = "hopwireRouted"
 
 // properties is the text of BrokerInfo.networkProperties: a Java properties file.
 func (o *Options) properties(self message.BrokerInfo) string {
-	values := map[string]string{"brokerName": self.Name, "brokerURL": self.URL}
+	values := make(map[string]string, len(travels))
+	values["brokerName"], values["brokerURL"] = self.Name, self.URL
 	for _, name := range travels {
 		values[name] = o.valueText(o.field(name))
 	}

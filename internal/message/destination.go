@@ -55,7 +55,7 @@ func (d Destination) String() string {
 
 // IsPattern reports whether the name has a wildcard element: "*" or ">". A composite is none.
 func (d Destination) IsPattern() bool {
-	if d.IsComposite() || !strings.ContainsAny(d.Name, "*>") {
+	if strings.IndexByte(d.Name, '>') < 0 && strings.IndexByte(d.Name, '*') < 0 || d.IsComposite() {
 		return false
 	}
 	for e := range strings.SplitSeq(d.Name, ".") {

@@ -46,14 +46,20 @@ type Property struct {
 // SetProperties replaces or adds properties in a message that nobody else has seen yet. Properties
 // that do not parse are replaced.
 func (m *Message) SetProperties(set ...Property) error {
-	props, err := primitive.ParseMap(m.Properties)
-	if m.Properties == nil || err != nil {
-		props = primitive.Map{}
+	var props primitive.Map
+	if m.Properties != nil {
+		if had, err := primitive.ParseMap(m.Properties); err == nil {
+			props = had
+		}
+	}
+	if props == nil {
+		props = make(primitive.Map, 0, len(set))
 	}
 	for _, e := range set {
 		props.Set(e.Name, e.Value)
 	}
-	raw, err := primitive.AppendMap(nil, props)
+	const usualBytes = 32 // of a property
+	raw, err := primitive.AppendMap(make([]byte, 0, len(m.Properties)+usualBytes*len(set)), props)
 	if err != nil {
 		return Errorf(Limit, "properties of %s cannot be written: %w", m.ID, err)
 	}

@@ -28,6 +28,12 @@ func Encode(values map[string]string) string {
 }
 
 func escape(b *strings.Builder, text string, key bool) {
+	if !strings.ContainsFunc(text, func(r rune) bool {
+		return r <= '#' || r > '~' || r == ':' || r == '=' || r == '\\'
+	}) {
+		b.WriteString(text)
+		return
+	}
 	for i, u := range utf16.Encode([]rune(text)) {
 		switch {
 		case u == ' ' && (key || i == 0), u == ':', u == '=', u == '#', u == '!', u == '\\':

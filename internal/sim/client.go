@@ -139,7 +139,10 @@ func (c *Client) producer() message.ProducerID {
 func (c *Client) send(cmd message.Command) int32 {
 	c.commands++
 	cmd.Head().CommandID = c.commands
-	c.end.send(cmd)
+	if isMessage(cmd) {
+		cmd = duplicate(cmd) // it may be sent again
+	}
+	c.end.give(cmd)
 	return c.commands
 }
 

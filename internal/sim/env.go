@@ -18,7 +18,7 @@ type env struct {
 	node    *Node
 	start   time.Duration
 	rnd     *rand.Rand
-	ready   []func()
+	ready   []happening
 	next    int // ready[next:] wait
 	pending bool
 	dead    bool
@@ -47,50 +47,59 @@ func (e *env) Soon(f func()) { e.post(f) }
 
 // After implements loop.Env.
 func (e *env) After(d time.Duration, f func()) loop.Timer {
-	t := &timer{}
-	e.w.After(d, func() {
-		if t.stopped || e.dead {
-			return
-		}
-		e.post(func() {
-			if !t.stopped {
-				t.stopped = true
-				f()
-			}
-		})
-	})
+	t := &timer{env: e, f: f}
+	e.w.after(d, t)
 	return t
 }
 
-type timer struct{ stopped bool }
+// timer happens twice: in the world when it is due, and then on its loop.
+type timer struct {
+	env          *env
+	f            func()
+	due, stopped bool
+}
+
+func (t *timer) happen() {
+	switch {
+	case t.stopped:
+	case t.due:
+		t.f()
+	default:
+		t.due = true
+		t.env.hand(t)
+	}
+}
 
 // Stop implements loop.Timer.
 func (t *timer) Stop() { t.stopped = true }
 
 // post hands an event to the loop.
-func (e *env) post(f func()) {
+func (e *env) post(f func()) { e.hand(call(f)) }
+
+func (e *env) hand(what happening) {
 	if e.dead {
 		return
 	}
-	e.ready = append(e.ready, f)
+	e.ready = append(e.ready, what)
 	e.schedule()
 }
 
 func (e *env) schedule() {
 	if !e.pending {
 		e.pending = true
-		e.w.After(turnCost, e.turn)
+		e.w.after(turnCost, e)
 	}
 }
 
-// turn runs what waits, and the end of the turn.
-func (e *env) turn() {
+// happen is a turn: what waits, and its end.
+func (e *env) happen() {
 	e.pending = false
+	e.node.turns++
 	for n := 0; n < e.w.opt.TurnEvents && e.next < len(e.ready) && !e.dead; n++ {
-		f := e.ready[e.next]
+		what := e.ready[e.next]
 		e.ready[e.next] = nil
 		e.next++
-		f()
+		what.happen()
 	}
 	if e.dead {
 		return

@@ -69,6 +69,9 @@ func (n *Node) World() *World { return n.w }
 // Idle reports whether the broker runs and has nothing to do.
 func (n *Node) Idle() bool { return n.life != nil && !n.life.env.pending }
 
+// Turns counts those of the broker's loop. Between them nothing changes there.
+func (n *Node) Turns() int { return n.turns }
+
 // Stopping reports whether the broker is on its way to a clean stop.
 func (n *Node) Stopping() bool { return n.life != nil && n.stopping }
 

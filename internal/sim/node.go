@@ -50,6 +50,7 @@ type Node struct {
 	connectors []bridge.Options
 	life       *life // nil while it is down
 	lives      int
+	turns      int // of all lives
 	stopping   bool
 	locked     bool                      // lets no bridge in
 	options    broker.Options            // that are the same at each start

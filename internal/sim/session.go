@@ -133,7 +133,8 @@ func (l *life) accept(e *end, from broker.Remote, run int64) *session {
 func (s *session) Deliver(c message.ConsumerID, d message.Destination, m *message.Message,
 	redelivery int32) {
 	s.deliveries++
-	s.end.send(&message.MessageDispatch{Consumer: c, Destination: d, Message: m,
+	// Applications and bridges only read what is dispatched to them.
+	s.end.give(&message.MessageDispatch{Consumer: c, Destination: d, Message: m,
 		RedeliveryCounter: redelivery})
 }
 
@@ -151,7 +152,7 @@ func (s *session) OnRoom(f func()) { s.end.onRoom = append(s.end.onRoom, f) }
 
 // Respond implements broker.Outbox.
 func (s *session) Respond(correlation int32) {
-	s.end.send(&message.Response{Correlation: correlation})
+	s.end.give(&message.Response{Correlation: correlation})
 }
 
 // Send implements broker.Outbox.

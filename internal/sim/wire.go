@@ -19,7 +19,7 @@ type cable struct {
 	sockets []*socket
 	cut     bool
 	clogged [2]bool // from a, from b
-	held    [2][]packet
+	held    [2][]*packet
 }
 
 // socket is one connection over a cable.
@@ -81,8 +81,17 @@ func isMessage(c message.Command) bool {
 
 // packet is a command on its way; none is the end of the connection.
 type packet struct {
-	from *end
-	cmd  message.Command
+	from    *end
+	cmd     message.Command
+	arrived bool // and waits on the receiver's loop
+}
+
+func (p *packet) happen() {
+	if !p.arrived {
+		p.from.socket.cable.arrive(p)
+	} else if to := p.from.other(); !to.closed {
+		to.recv(p.cmd)
+	}
 }
 
 var errEnded = errors.New("the connection ended")
@@ -117,26 +126,29 @@ func (c *cable) direction(from string) int {
 }
 
 // send puts a command on its way. Commands of one end arrive in order.
-func (e *end) send(cmd message.Command) {
+func (e *end) send(cmd message.Command) { e.give(duplicate(cmd)) }
+
+// give is send for a command that nobody else has.
+func (e *end) give(cmd message.Command) {
 	if e.closed || e.ended {
 		return
 	}
 	if isMessage(cmd) {
 		e.flying++
 	}
-	e.put(packet{e, duplicate(cmd)})
+	e.put(&packet{from: e, cmd: cmd})
 }
 
-func (e *end) put(p packet) {
+func (e *end) put(p *packet) {
 	w := e.socket.cable.w
 	at := max(e.last, w.now+w.opt.Latency+within(e.socket.cable.rnd, w.opt.Jitter))
 	e.last = at
-	w.After(at-w.now, func() { e.socket.cable.arrive(p) })
+	w.after(at-w.now, p)
 }
 
-func (c *cable) arrive(p packet) {
+func (c *cable) arrive(p *packet) {
 	if wait := p.from.socket.stall - c.w.now; wait > 0 {
-		c.w.After(wait, func() { c.arrive(p) })
+		c.w.after(wait, p)
 		return
 	}
 	dir := c.direction(p.from.name)
@@ -147,7 +159,7 @@ func (c *cable) arrive(p packet) {
 	c.deliver(p)
 }
 
-func (c *cable) deliver(p packet) {
+func (c *cable) deliver(p *packet) {
 	to := p.from.other()
 	if p.from.severed || to.closed {
 		return
@@ -175,11 +187,8 @@ func (c *cable) deliver(p packet) {
 		to.recv(p.cmd)
 		return
 	}
-	to.env.post(func() {
-		if !to.closed {
-			to.recv(p.cmd)
-		}
-	})
+	p.arrived = true
+	to.env.hand(p)
 }
 
 // close ends the connection from this side: the other hears it behind what was sent before.
@@ -189,7 +198,7 @@ func (e *end) close() {
 	}
 	e.closed = true
 	if !e.ended {
-		e.put(packet{from: e})
+		e.put(&packet{from: e})
 	}
 	e.socket.forget()
 }
@@ -198,7 +207,7 @@ func (e *end) close() {
 func (e *end) finish() {
 	if !e.closed && !e.ended {
 		e.ended = true
-		e.put(packet{from: e})
+		e.put(&packet{from: e})
 	}
 }
 
@@ -209,7 +218,7 @@ func (e *end) hangUp(err error) {
 			return
 		}
 		if e.other().ended {
-			e.put(packet{from: e})
+			e.put(&packet{from: e})
 		}
 		e.closed = true
 		e.socket.forget()
@@ -286,7 +295,7 @@ func (w *World) Linger(a, b string, d time.Duration) {
 		s.stall = w.now + d
 		for _, e := range s.ends {
 			if e.name == a && !e.closed {
-				e.put(packet{from: e})
+				e.put(&packet{from: e})
 				e.hangUp(errors.New("no sign of life"))
 			}
 		}

@@ -42,13 +42,15 @@ func (o Options) withDefaults() Options {
 
 // World is brokers, clients and what is between them, under one clock. It runs on one goroutine.
 type World struct {
-	opt    Options
-	seed   uint64
-	rnd    *rand.Rand
-	now    time.Duration
-	order  uint64
-	events eventHeap
-	stall  int
+	opt   Options
+	seed  uint64
+	rnd   *rand.Rand
+	now   time.Duration
+	order uint64
+	// Most events come within milliseconds, and most that wait are timers of seconds: kept apart,
+	// the first do not pass through the second.
+	near, far eventHeap
+	stall     int
 
 	nodes  []*Node
 	cables []*cable
@@ -115,33 +117,53 @@ func within(r *rand.Rand, d time.Duration) time.Duration {
 type event struct {
 	at    time.Duration
 	order uint64
-	f     func()
+	what  happening
 }
 
+// happening is what an event does. The frequent ones are objects that exist anyway, not closures.
+type happening interface{ happen() }
+
+type call func()
+
+func (f call) happen() { f() }
+
 // After lets f happen d from now.
-func (w *World) After(d time.Duration, f func()) {
+func (w *World) After(d time.Duration, f func()) { w.after(d, call(f)) }
+
+func (w *World) after(d time.Duration, what happening) {
+	events := &w.near
+	if d >= time.Second/4 {
+		events = &w.far
+	}
 	w.order++
-	w.events.push(event{w.now + max(0, d), w.order, f})
+	events.push(event{w.now + max(0, d), w.order, what})
 }
 
 // Run lets the world go on for d.
 func (w *World) Run(d time.Duration) {
 	end := w.now + d
-	for len(w.events) > 0 && w.events[0].at <= end {
-		w.step()
+	for h := w.next(); len(*h) > 0 && (*h)[0].at <= end; h = w.next() {
+		w.step(h.pop())
 	}
 	w.now = end
 }
 
-func (w *World) step() {
-	e := w.events.pop()
+// next gives the heap that has the next event.
+func (w *World) next() *eventHeap {
+	if len(w.near) == 0 || len(w.far) > 0 && w.far[0].before(&w.near[0]) {
+		return &w.far
+	}
+	return &w.near
+}
+
+func (w *World) step(e event) {
 	if e.at > w.now {
 		w.now, w.stall = e.at, 0
 	}
 	if w.stall++; w.stall > stallEvents {
 		panic(fmt.Sprintf("sim: %d events at %v without an end", w.stall, w.now))
 	}
-	e.f()
+	e.what.happen()
 }
 
 // Node gives a broker by its name, nil for none.

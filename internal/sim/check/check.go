@@ -90,8 +90,8 @@ type Judge struct {
 func Watch(w *sim.World, t Terms) *Judge {
 	j := &Judge{w: w, takers: map[place]*sim.Client{}}
 	x := watcher{j}
-	j.checkers = []checker{awake{x}, genuine{x}, once{x}, marked{x}, straight{x}, safe{x}, proper{x},
-		newSubscribed(x, t.Kept)}
+	j.checkers = []checker{awake{x, map[*sim.Node]int{}}, genuine{x}, once{x}, marked{x},
+		straight{x}, safe{x}, proper{x}, newSubscribed(x, t.Kept)}
 	if t.Ordered {
 		j.checkers = append(j.checkers, ordered{x, map[stream]int64{}})
 	}

@@ -11,13 +11,17 @@ import (
 )
 
 // awake asks brokers at rest whether each waiting message has a reason and a wake-up.
-type awake struct{ watcher }
+type awake struct {
+	watcher
+	asked map[*sim.Node]int // after which turn, last
+}
 
 func (c awake) look() {
 	for _, n := range c.w.Nodes() {
-		if !n.Idle() {
+		if !n.Idle() || c.asked[n] == n.Turns() && !c.settling {
 			continue
 		}
+		c.asked[n] = n.Turns()
 		if err := n.Core().Check(); err != nil {
 			c.violate(Stuck, "%v", err)
 		}

@@ -193,30 +193,40 @@ func (s *Store) Space() store.Space {
 // Check tells the first destination whose header does not agree with its messages, or whose first
 // reference is to a message that is missing, O(number of destinations). The simulation asks it
 // after each batch.
-func (s *Store) Check() error {
+func (s *Store) Check() (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, h := range s.now.headers() {
-		d := s.now.dests[h.ID]
-		l := &d.msgs
-		repaired := h.Prepared != nil && h.Prepared.Lost > 0 // its header says what there was
-		if !h.IsLog() && !repaired && (int64(l.live) != h.Count || l.bytes != h.Bytes) {
-			return message.Errorf(message.Internal,
-				"store: header of %s says %d messages and %d bytes, stored are %d and %d",
-				h.Destination, h.Count, h.Bytes, l.live, l.bytes)
+	var first store.DestID
+	for id, d := range s.now.dests {
+		if wrong := s.now.check(d); wrong != nil && (err == nil || id < first) {
+			first, err = id, wrong
 		}
-		if l.live == 0 {
-			continue
-		}
-		e := &l.entries[l.head]
-		if e.seq < h.Head {
-			return message.Errorf(message.Internal,
-				"store: header of %s says head %d, the first message is %d",
-				h.Destination, h.Head, e.seq)
-		}
-		if e.ref != nil && s.now.logged(e.ref.source, e.seq) == nil {
-			return d.dangling(h.ID, e)
-		}
+	}
+	return err
+}
+
+func (s *state) check(d *dest) error {
+	h, l := d.header, &d.msgs
+	if h == nil {
+		return nil
+	}
+	repaired := h.Prepared != nil && h.Prepared.Lost > 0 // its header says what there was
+	if !h.IsLog() && !repaired && (int64(l.live) != h.Count || l.bytes != h.Bytes) {
+		return message.Errorf(message.Internal,
+			"store: header of %s says %d messages and %d bytes, stored are %d and %d",
+			h.Destination, h.Count, h.Bytes, l.live, l.bytes)
+	}
+	if l.live == 0 {
+		return nil
+	}
+	e := &l.entries[l.head]
+	if e.seq < h.Head {
+		return message.Errorf(message.Internal,
+			"store: header of %s says head %d, the first message is %d",
+			h.Destination, h.Head, e.seq)
+	}
+	if e.ref != nil && s.logged(e.ref.source, e.seq) == nil {
+		return d.dangling(h.ID, e)
 	}
 	return nil
 }
