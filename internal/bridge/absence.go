@@ -70,6 +70,16 @@ func (a *absences) restarted(b *Bridge) bool {
 	return x != nil && x.run != 0 && x.run != b.hello.HopwireRun
 }
 
+// soleRun gives the run of a link's peer, or severalRuns while another may have copies.
+func (a *absences) soleRun(b *Bridge) int64 {
+	if a.restarted(b) || slices.ContainsFunc(a.home.bridges, func(x *Bridge) bool {
+		return x.hello.HopwireRun != b.hello.HopwireRun && x.peer.ID == b.peer.ID
+	}) {
+		return severalRuns
+	}
+	return b.hello.HopwireRun
+}
+
 // heard notes that the peer said something about copies.
 func (a *absences) heard(peer message.BrokerID) {
 	if x := a.peers[peer]; x != nil {

@@ -168,11 +168,13 @@ func (b *Bridge) told(t network.Talk) {
 	}
 	b.home.absences.heard(b.peer.ID)
 	var taken, free []message.CopyRef
+	seen := t.Seen || b.home.absences.restarted(b)
 	for i, d := range a.page[:a.asked] {
 		if t.Known[i] {
 			taken = append(taken, d.Ref)
 		} else {
 			free = append(free, d.Ref)
+			seen = seen || d.Run != 0 && d.Run != b.hello.HopwireRun
 		}
 	}
 	a.page, a.asked = a.page[a.asked:], 0
@@ -183,7 +185,7 @@ func (b *Bridge) told(t network.Talk) {
 	}
 	if len(free) > 0 {
 		how := network.WasNotTaken
-		if t.Seen || b.home.absences.restarted(b) {
+		if seen {
 			how = network.MaybeSeen
 		}
 		b.home.local.Resolve(b.peer.ID, free, how)

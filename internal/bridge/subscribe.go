@@ -106,7 +106,7 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	d.state, d.since, d.wider = active, now, false
 	s := &network.Subscription{Info: info, Peer: b.peer.ID, Filter: d, Sink: d, Behind: d.told,
 		Hopwire: b.hello.HopwireLevel > 0, Ahead: b.opts.ForwardAhead, Renewed: d.renewed, As: b.as,
-		Static: d.isStatic(), Weighted: d.weighted()}
+		Static: d.isStatic(), Weighted: d.weighted(), Run: b.home.absences.soleRun(b)}
 	if d.addresses() {
 		s.Addresser = d
 	}

@@ -98,6 +98,8 @@ type Options struct {
 	DoubtPatience map[message.BrokerID]time.Duration
 	// ProxyTerms is what ProxyTerms read from the store; default none.
 	ProxyTerms map[store.DestID]network.Terms
+	// PeerRuns is what ReadFacts read from the store; default none.
+	PeerRuns map[message.BrokerID]int64
 	// PeersSeen is what PeersSeen read from the store: the day since the epoch; default none.
 	PeersSeen map[message.BrokerID]int64
 
@@ -260,6 +262,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.advisories.exact = map[string][]*consumer{}
 	b.networks.init(env.Mono())
 	maps.Copy(b.networks.patience, o.DoubtPatience)
+	maps.Copy(b.networks.runs, o.PeerRuns)
 	b.recallPeers()
 	b.replies.init()
 	b.awaited = awaited{}

@@ -81,3 +81,13 @@ func (b *Broker) clearDelivered() {
 		}
 	}
 }
+
+// awaits has an arrival, if there is one, wait for a copy that is being stored. What a peer
+// forwards of a topic goes to no client ahead of the disk: nobody asks about it after a kill, and
+// it may come again by any route, so that nobody could mark it as redelivered.
+func (a *arrival) awaits(c *queue.Copy) {
+	if a != nil {
+		a.unsafe++
+		c.Arrival, c.Behind = a, a.peer != nil && a.wire.IsTopic()
+	}
+}

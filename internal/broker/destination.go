@@ -28,7 +28,7 @@ func NextDest(st Facts) (store.DestID, error) {
 
 // Metas are the names of the small facts that brokers keep in their stores.
 func Metas() []string {
-	return []string{metaNextDest, metaNextSequence, metaPeers, metaPatience, metaSelectors}
+	return []string{metaNextDest, metaNextSequence, metaPeers, metaPatience, metaRuns, metaSelectors}
 }
 
 // DropAll gives the changes that empty a store; next is its NextDest. What the store still has of
@@ -468,4 +468,5 @@ func (h *queueHost) copies(page []store.Stored) []*queue.Copy {
 func (h *queueHost) RaiseMark(s *queue.Slot, seq uint64) {
 	n := s.Sub.(*netSub)
 	h.b.raiseMark(h.dest, n.sub.Peer, seq, s)
+	h.b.keepRun(n.sub)
 }

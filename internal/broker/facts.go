@@ -24,6 +24,9 @@ func (o *Options) ReadFacts(st Facts, headers []store.Header) (err error) {
 	if o.ProxyTerms, err = ProxyTerms(st, headers); err != nil {
 		return err
 	}
+	if o.PeerRuns, err = readByPeer[int64](st, metaRuns); err != nil {
+		return err
+	}
 	o.PeersSeen, err = PeersSeen(st)
 	return err
 }

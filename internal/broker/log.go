@@ -106,10 +106,7 @@ func (b *Broker) kept(d *destination, c *queue.Copy, log *logPut, a *arrival) {
 		return
 	}
 	b.journal.refer(d, c, log)
-	if a != nil {
-		a.unsafe++
-		c.Arrival = a
-	}
+	a.awaits(c)
 }
 
 // log stores a message in a topic's log, if a reference to it is stored with it.

@@ -24,6 +24,7 @@ type networks struct {
 	// patience is how long copies may be in doubt toward peers that told it, as the store has it.
 	patience map[message.BrokerID]time.Duration
 	seen     map[message.BrokerID]*sighting
+	runs     map[message.BrokerID]int64 // as the store has them
 
 	mirrored map[message.BrokerID]*mirrored
 	actors   map[actor]*rights
@@ -40,6 +41,7 @@ func (n *networks) init(now time.Duration) {
 	n.names = map[message.BrokerID]string{}
 	n.came = map[message.ConnectionID]time.Duration{}
 	n.seen = map[message.BrokerID]*sighting{}
+	n.runs = map[message.BrokerID]int64{}
 	n.mirrored = map[message.BrokerID]*mirrored{}
 	n.patience = map[message.BrokerID]time.Duration{}
 }

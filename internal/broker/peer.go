@@ -346,7 +346,12 @@ func (b *Broker) doubtsOf(d *destination, peer message.BrokerID, after, below ui
 	out := make([]network.Doubt, 0, len(copies))
 	for _, c := range copies {
 		path := message.AppendPath(c.Message.BrokerPath, b.opt.ID)
+		var run int64
+		if c.Seq < d.bootMarks[peer] {
+			run = b.opt.PeerRuns[peer]
+		}
 		out = append(out, network.Doubt{
+			Run: run,
 			Ref: message.CopyRef{Destination: d.name, Seq: c.Seq},
 			Key: network.DoubtKey{Destination: d.name,
 				Key: message.Receipt(c.Message, d.name, path, peer)},

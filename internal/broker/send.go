@@ -404,10 +404,7 @@ func (b *Broker) enqueued(d *destination, c *queue.Copy, a *arrival) {
 	b.counts.Enqueued++
 	if c.Message.Persistent && b.opt.Persistent && d.stores() {
 		b.journal.put(d, c)
-		if a != nil {
-			a.unsafe++
-			c.Arrival = a
-		}
+		a.awaits(c)
 	} else {
 		b.spool.added(d)
 	}

@@ -42,6 +42,9 @@ type Subscription struct {
 	// Patience is how long copies may be in doubt toward the peer, when it told that itself: the
 	// broker keeps it for its next start. 0 is not told.
 	Patience time.Duration
+	// Run is that of the peer, if no other run of it may have copies that are not settled; else one
+	// that no broker has. 0 is not told.
+	Run int64
 }
 
 // ForEver as a patience holds copies in doubt until the peer has told of them.
@@ -164,6 +167,9 @@ const (
 type Doubt struct {
 	Ref message.CopyRef
 	Key DoubtKey
+	// Run is the last Subscription.Run that was stored before this broker's start, for a copy that is
+	// in doubt since then; 0 for others.
+	Run int64
 }
 
 // DoubtKey is what names an arrival at the peer's side: its destination there and the receipt key

@@ -21,6 +21,7 @@ type Copy struct {
 	Doubts     []message.BrokerID // the peers that may have it: it is out until they told
 	Raised     bool               // Redelivery was raised since it is in doubt
 	Suspect    bool               // a client may have got it before the broker was killed
+	Behind     bool               // no client gets it before it is Durable
 	Put        any                // what puts its record, until that is durable; the broker's business
 	Owner      any                // who has it while it is out; the broker's business
 	Arrival    any                // what waits for it to be safe; the broker's business

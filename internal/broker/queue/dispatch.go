@@ -20,6 +20,9 @@ func (q *Queue) offerAll(slice *Slice) {
 	now := q.env.Mono()
 	q.dueTimes(now)
 	q.deliverClaims(now)
+	if q.awaited != nil {
+		q.unknown, q.awaited = false, nil
+	}
 	if q.unknown {
 		return
 	}
@@ -101,6 +104,10 @@ func (q *Queue) offer(s *Slot, c *Copy, v message.Verdict) bool {
 	}
 	if c.Stored && !s.Network && !q.host.Deliverable(s, c) {
 		q.unknown = true
+		return false
+	}
+	if c.Behind && !c.Durable && !s.Network {
+		q.unknown, q.awaited = true, c
 		return false
 	}
 	q.joinGroup(s, c)

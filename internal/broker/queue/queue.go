@@ -72,6 +72,7 @@ type Queue struct {
 	// unknown: a client's turn came for a copy that the store does not know to be delivered yet.
 	// Nothing is offered meanwhile, as the order among the slots is kept.
 	unknown bool
+	awaited *Copy // that copy, if it is Behind: every dispatch tries anew, as the disk may be full
 }
 
 // New makes an empty queue whose first sequence is first.
@@ -279,6 +280,9 @@ func (q *Queue) Remove(c *Copy) {
 		c.out = false
 	} else {
 		q.unplace(c)
+		if c == q.awaited {
+			q.wake()
+		}
 	}
 	q.beside(c)
 	c.Owner, c.Tx, c.ended = nil, nil, true
@@ -394,7 +398,7 @@ func (q *Queue) consumersChanged(cause *Slot) {
 func (q *Queue) Committed(c *Copy) {
 	c.Durable = true
 	q.mayLeave(c)
-	if _, claimed := c.Owner.(*Slot); claimed {
+	if _, claimed := c.Owner.(*Slot); claimed || c == q.awaited {
 		q.wake()
 	}
 }

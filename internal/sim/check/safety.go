@@ -108,16 +108,9 @@ func (c marked) delivered(d *sim.Delivery) {
 		return
 	}
 	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool { return rivals(o, d) }) &&
-		single(d) && !forgotten(f.Origin) {
+		single(d) {
 		c.violate(Unmarked, "%s", f)
 	}
-}
-
-// forgotten reports whether nobody may know that a client had a message ahead of the disk: the
-// broker that delivered it has ended, and so has the one that would tell of that.
-func forgotten(f *sim.Fate) bool {
-	first := slices.IndexFunc(f.Visited, (*sim.Node).Ended)
-	return slices.ContainsFunc(f.Visited[first+1:], (*sim.Node).Ended)
 }
 
 // straight sees that a message comes back to a broker by replay or a new route alone, and ever more
