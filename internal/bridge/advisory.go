@@ -137,8 +137,8 @@ func (b *Bridge) blindSpots() string {
 // temp takes the peer's temporary destinations along, under the tests that consumers pass.
 func (b *Bridge) temp(c *message.DestinationInfo) {
 	ttl := b.opts.ConsumerTTL
-	if b.table.routed && c.Op == message.RemoveDestination {
-		ttl = -1 // it goes as far as routes have made mirrors
+	if c.Op == message.RemoveDestination {
+		ttl = -1 // it goes as far as there are mirrors, which demand makes, too
 	}
 	if c.Destination.IsTemp() && c.Op == message.AddDestination &&
 		message.Visited(c.BrokerPath, b.self.ID) {
