@@ -35,7 +35,7 @@ sim:
 	HOPWIRE_SEEDS=$(SEEDS) go test -count 1 -timeout 0 ./internal/sim/... ./test/network/...
 
 mutants:
-	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 ./test/mutants
+	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 ./test/mutants -update
 
 interop:
 	go test -count 1 -timeout 20m ./test/interop/...

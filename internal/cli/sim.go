@@ -234,7 +234,10 @@ var strandedCures = map[message.Reason]string{
 
 func tellFinding(out io.Writer, f swarm.Finding) {
 	terminal.Fprintf(out, "\n# %s in %s; seed %d, shrunk (hopwire sim FILE plays it):\n", f.Kind,
-		plural.Of(f.Count, "story"), f.Seed)
+		plural.Of(len(f.Seeds), "story"), f.Seed)
+	if len(f.Seeds) > 1 {
+		terminal.Fprintf(out, "# first seeds: %v\n", f.Seeds[:min(10, len(f.Seeds))])
+	}
 	printLines(out, f.Story.String()+"----\n"+f.Printed)
 	if f.Kind == check.Stranded {
 		terminal.Fprintf(out, "\n# The configuration does this: %s.\n"+

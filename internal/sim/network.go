@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"time"
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/message"
@@ -75,8 +76,10 @@ func (n *Node) Turns() int { return n.turns }
 // Stopping reports whether the broker is on its way to a clean stop.
 func (n *Node) Stopping() bool { return n.life != nil && n.stopping }
 
-// Ended reports whether the broker ever crashed or stopped.
-func (n *Node) Ended() bool { return n.lives > 1 || n.life == nil || n.stopping }
+// EndedSince reports whether the broker has crashed or stopped at a time or later.
+func (n *Node) EndedSince(t time.Duration) bool {
+	return n.lives > 1 && n.ended >= t || n.life == nil || n.stopping
+}
 
 // Foreign reports whether the broker stands for an ActiveMQ.
 func (n *Node) Foreign() bool { return n.cfg.ActiveMQ }

@@ -50,7 +50,8 @@ type Node struct {
 	connectors []bridge.Options
 	life       *life // nil while it is down
 	lives      int
-	turns      int // of all lives
+	turns      int           // of all lives
+	ended      time.Duration // when the last life did
 	stopping   bool
 	locked     bool                      // lets no bridge in
 	options    broker.Options            // that are the same at each start
@@ -270,7 +271,7 @@ func (n *Node) Crash(lost bool, detect time.Duration) {
 	}
 	n.w.trace("%s: crashes", n.cfg.Name)
 	l.env.dead = true
-	n.spooled, n.life = n.Spooled(), nil
+	n.spooled, n.life, n.ended = n.Spooled(), nil, n.w.now
 	for _, e := range slices.Clone(l.ends) {
 		if lost {
 			e.socket.sever(detect)
@@ -314,7 +315,7 @@ func (l *life) down(done func()) {
 		return
 	}
 	l.env.dead = true
-	n.spooled, n.life = n.Spooled(), nil
+	n.spooled, n.life, n.ended = n.Spooled(), nil, n.w.now
 	for _, e := range slices.Clone(l.ends) {
 		e.close()
 	}

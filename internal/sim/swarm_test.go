@@ -45,8 +45,8 @@ func TestPromisesHoldForEverySeed(t *testing.T) {
 	r := s.Run(t.Context())
 	t.Logf("%d seeds, %d messages, %d spooled, %v simulated", r.Played, r.Messages, r.Spooled, r.Time)
 	for _, f := range r.Findings {
-		t.Errorf("%s in %d stories; seed %d, shrunk:\n%s----\n%s", f.Kind, f.Count, f.Seed, f.Story,
-			f.Printed)
+		t.Errorf("%s in %d stories; seed %d, shrunk:\n%s----\n%s", f.Kind, len(f.Seeds), f.Seed,
+			f.Story, f.Printed)
 	}
 	if r.Mistake != nil {
 		t.Error(r.Mistake)

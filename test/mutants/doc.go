@@ -1,5 +1,5 @@
 // Package mutants plants faults in the broker's source, one line each, and sees that the
-// simulation finds every one among its ordinary seeds. "make mutants" runs it, and prints the table
+// simulation finds every one among its ordinary seeds. "make mutants" runs it, and writes the table
 // of docs/simulation.md.
 //
 // No file is changed. The test builds itself once more with an overlay in which each line of

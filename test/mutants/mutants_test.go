@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,6 +27,8 @@ const hideSeeds = 20_000
 
 // variable names the fault that is on.
 const variable = "HOPWIRE_MUTANT"
+
+var update = flag.Bool("update", false, "write the table of docs/simulation.md anew")
 
 // fault is a paragraph of faults.txt.
 type fault struct{ name, file, right, wrong string }
@@ -121,19 +125,42 @@ func TestTheSimulationFindsEachFault(t *testing.T) {
 	need.Soak(t)
 	faults := readFaults(t)
 	binary := build(t, faults)
-	for _, f := range faults {
-		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
-		cmd := exec.CommandContext(ctx, binary)
-		cmd.Env = append(os.Environ(), variable+"="+f.name)
-		out, err := cmd.CombinedOutput()
-		cancel()
-		seed, kind := uint64(0), ""
-		if n, _ := fmt.Sscanf(string(out), "%d %q", &seed, &kind); n < 2 {
-			t.Errorf("%s: %d seeds do not show it (%v) %.300s", f.name, hideSeeds, err, out)
-		} else if found := violations(seed); len(found) > 0 {
-			t.Errorf("%s: seed %d fails without it, too: %s", f.name, seed, found[0])
-		} else {
-			fmt.Printf("| `%s` | %s | %d | %s |\n", f.file, f.name, seed, kind)
-		}
+	rows := make([]string, len(faults))
+	swarm.Sweep(t.Context(), 0, uint64(len(faults)), func(i uint64) {
+		t.Run(faults[i].name, func(t *testing.T) { rows[i] = faults[i].find(t, binary) })
+	})
+	fmt.Print(strings.Join(rows, ""))
+	if *update && !slices.Contains(rows, "") {
+		rewrite(t, strings.Join(rows, ""))
+	}
+}
+
+// find gives the fault's row of the table.
+func (f fault) find(t *testing.T, binary string) string {
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, binary)
+	cmd.Env = append(os.Environ(), variable+"="+f.name, "GOMAXPROCS=1")
+	out, err := cmd.CombinedOutput()
+	seed, kind := uint64(0), ""
+	if n, _ := fmt.Sscanf(string(out), "%d %q", &seed, &kind); n < 2 {
+		t.Fatalf("%d seeds do not show it (%v) %.300s", hideSeeds, err, out)
+	}
+	if found := violations(seed); len(found) > 0 {
+		t.Fatalf("seed %d fails without it, too: %s", seed, found[0])
+	}
+	return fmt.Sprintf("| `%s` | %s | %d | %s |\n", f.file, f.name, seed, kind)
+}
+
+// rewrite puts rows into the table with which the page ends.
+func rewrite(t *testing.T, rows string) {
+	const page, rule = "../../docs/simulation.md", "|---|---|---:|---|\n"
+	text, err := os.ReadFile(page)
+	head, _, found := strings.Cut(string(text), rule)
+	if !found {
+		t.Fatalf("%s has no table of faults (%v)", page, err)
+	}
+	if err := os.WriteFile(page, []byte(head+rule+rows), 0o600); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -96,6 +96,8 @@
 //	mute a->b [noticed=30s] · stop a for=2s · disk a room=10000
 //	    cuts one direction until heal; starts again by itself; leaves so many bytes
 //	sub b q.orders as CB1 stays     connects again whenever it has to
+//	pause a-b [for=1s]              stops the connectors between them, and starts them again
+//	converse … tries · unsubscribe … tries   do nothing where the broker is away, or refuses
 //
 // Durable subscriptions:
 //

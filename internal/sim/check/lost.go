@@ -9,11 +9,19 @@ import (
 	"hopwire/internal/sim"
 )
 
-// owed reports whether a message has to arrive: it is persistent, was confirmed, does not expire,
-// and was at no broker that ended without a store.
+// owed reports whether a message has to arrive: it is persistent, was confirmed, and was at no
+// broker that ended without a store. Of a queue's that expires, the dead letter will do.
 func owed(f *sim.Fate) bool {
-	return f.Confirmed && f.Persistent && !f.Expires &&
-		!slices.ContainsFunc(f.Visited, func(n *sim.Node) bool { return n.Ended() && !n.Stores() })
+	return f.Confirmed && f.Persistent && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
+		return n.EndedSince(f.Sent) && !n.Stores() || f.Expires && !buries(n, f.Dest)
+	})
+}
+
+// buries reports whether a broker keeps for good, in a queue, what expires in a destination.
+func buries(n *sim.Node, d message.Destination) bool {
+	s := &n.Policy(d).DeadLetter
+	grave := s.Target(d, "")
+	return s.ProcessExpired && s.Expiration == 0 && grave.IsQueue() && grave != d
 }
 
 // handled gives the deliveries of a message and of its copies whose acknowledgement was executed.
@@ -82,7 +90,7 @@ func newSubscribed(x watcher, kept []message.Destination) subscribed {
 func (c subscribed) end() {
 	for _, f := range c.w.Ledger().Order[c.from:] {
 		for _, s := range c.sinks[place{f.At, f.Dest}] {
-			if owed(f) && !reached(f, s) {
+			if owed(f) && !f.Expires && !reached(f, s) {
 				c.violate(Lost, "%s never got %s", cmp.Or(s.queue, s.client), f)
 				return
 			}

@@ -60,8 +60,8 @@ func (c once) delivered(d *sim.Delivery) {
 
 func (c once) consumed(d *sim.Delivery) {
 	if slices.ContainsFunc(d.Fate.Deliveries, func(o *sim.Delivery) bool {
-		return o.Final && rivals(o, d)
-	}) && single(d) {
+		return o.Final && rivals(o, d) && (single(d) || oneDoor(o, d))
+	}) {
 		c.violate(Twice, "%s", d.Fate)
 	}
 }
@@ -79,10 +79,25 @@ func single(d *sim.Delivery) bool {
 	if f.Expires && d.Fate != f {
 		return false // a dead letter queue gets it from each place where a copy expires
 	}
-	stored := f.Persistent && (d.Fate.Dest.IsQueue() || d.Durable != "")
 	return !f.Released && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
-		return n.Foreign() || n.Ended() && (!stored || !n.Stores() || anyBridge(n, forwardsAhead))
+		return n.Foreign() || forgot(n, d) || n.EndedSince(f.Sent) && anyBridge(n, forwardsAhead)
 	})
+}
+
+// forgot reports whether a broker has ended that knew of a message in memory only.
+func forgot(n *sim.Node, d *sim.Delivery) bool {
+	f := d.Fate.Origin
+	stored := f.Persistent && (d.Fate.Dest.Kind == message.Queue || d.Durable != "")
+	return n.EndedSince(f.Sent) && (!stored || !n.Stores())
+}
+
+// oneDoor reports whether two deliveries of a queue's message came to one Hopwire broker by one
+// path. Its receipts know the second, whoever sent it again and why, unless they went with the
+// queue.
+func oneDoor(a, b *sim.Delivery) bool {
+	f, n := a.Fate, a.Node
+	return f == f.Origin && f.Dest.Kind == message.Queue && n == b.Node && !n.Foreign() &&
+		slices.Equal(a.Path, b.Path) && !forgot(n, a) && !n.Policy(f.Dest).GC.Inactive
 }
 
 // anyBridge reports whether something is true of a bridge that forwards from a broker: one of its

@@ -122,6 +122,9 @@ func (j *Judge) left() (heaps []heap, other string) {
 			if d.Name.Kind == message.Queue && d.Size > 0 {
 				heaps = append(heaps, heap{place{n, d.Name}, d.Size, d.Waits})
 			}
+			if d.Name.IsTemp() {
+				other = fmt.Sprintf("%s outlives its owner on %s", d.Name, n.Name())
+			}
 		}
 	}
 	return heaps, other
@@ -212,7 +215,8 @@ func (g gathering) fault(h heap) Kind {
 	case !ways[h.node.Name()] && g.Connected:
 		return NoWay
 	case g.All && slices.ContainsFunc(g.w.Ledger().Order, func(f *sim.Fate) bool {
-		return f.Dest == h.dest && ways[f.At.Name()] && missing(f) && slices.Contains(f.Visited, h.node)
+		return f.Dest == h.dest && ways[f.At.Name()] && missing(f) && !f.Expires &&
+			slices.Contains(f.Visited, h.node)
 	}):
 		return Stranded
 	}

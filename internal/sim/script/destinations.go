@@ -80,6 +80,9 @@ func (s *Script) watch(l line) error {
 // converse sends requests one after the other, each with a temporary destination of its own that
 // goes when the reply is there or the wait is over.
 func (s *Script) converse(l line) error {
+	if s.inVain(l) {
+		return nil
+	}
 	c, err := s.visitor(l, l.as())
 	if err != nil {
 		return err

@@ -11,15 +11,28 @@ import (
 
 // unsubscribe has an application leave, and end its durable subscription at a broker.
 func (s *Script) unsubscribe(l line) error {
+	if s.inVain(l) {
+		return nil
+	}
 	n, err := s.running(l.word(0))
 	if err != nil {
 		return err
 	}
 	x, err := s.consumer(l.as())
-	if err == nil {
-		x.c.Unsubscribe(n, l.option("durable", ""))
+	if err != nil {
+		return err
 	}
-	return err
+	name, tries := l.option("durable", ""), l.has("tries")
+	x.leave()
+	x.c.Unsubscribe(n, name, func(err error) {
+		switch {
+		case err == nil && x.wants.Durable == name:
+			x.wants.Durable = "" // settle does not make it again
+		case err != nil && !tries:
+			s.printf("%s: unsubscribing %s: %v", x.c.Name(), name, err)
+		}
+	})
+	return nil
 }
 
 // unlink takes all connectors out of a broker's configuration.

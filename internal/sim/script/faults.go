@@ -105,3 +105,22 @@ func (s *Script) stall(l line) error {
 func (s *Script) linger(l line) error {
 	return s.between(l, func(a, b string) { s.w.Linger(a, b, l.time("for", time.Second)) })
 }
+
+func (s *Script) pause(l line) error {
+	return s.between(l, func(a, b string) {
+		s.w.Node(a).Pause(b, l.time("for", time.Second))
+		s.w.Node(b).Pause(a, l.time("for", time.Second))
+	})
+}
+
+// inVain reports whether an application that only tries finds its broker away. The rest of its
+// line does not matter then.
+func (s *Script) inVain(l line) bool {
+	n := s.w.Node(l.word(0))
+	if !l.has("tries") || n == nil || n.Up() && !n.Stopping() {
+		return false
+	}
+	l.words()
+	l.rest()
+	return true
+}

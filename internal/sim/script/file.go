@@ -51,6 +51,7 @@ func (a *attributes) set(name string, value any) {
 func xmlOf(l line) string {
 	var broker, entry, filter attributes
 	broker.set("brokerName", l.option("brokerName", l.word(0)))
+	broker.set("dataDirectory", "/data") // a relative one has the system asked where that is
 	broker.set("advisorySupport", l.option("advisories", ""))
 	if l.has("volatile") {
 		broker.set("persistent", "false")

@@ -51,6 +51,7 @@ var verbs = map[string]func(*Script, line) error{
 	"make":        (*Script).make,
 	"mute":        (*Script).mute,
 	"ordered":     (*Script).ordered,
+	"pause":       (*Script).pause,
 	"promises":    (*Script).promises,
 	"proxies":     (*Script).proxies,
 	"rate":        (*Script).rate,

@@ -33,6 +33,9 @@ func (t *teller) applications() {
 	if t.has(VirtualDemand) {
 		t.fanOut("F", "topic://FEED", "Z")
 	}
+	if t.has(Requests) {
+		t.requests()
+	}
 	if t.has(Durables) {
 		t.durables()
 	}
@@ -79,6 +82,23 @@ func (t *teller) durables() {
 		t.say("%s", sub)
 		t.visits(name, func() string { return sub + t.habits() })
 	}
+	if !t.has(Unsubscribes) {
+		return
+	}
+	for i := range 1 + t.IntN(3) {
+		at, home := t.within(t.Length), t.anyBroker()
+		t.at(at, "sub %s %s as U%d durable=s stays%s", home, topic, i, t.habits())
+		t.at(at+t.within(t.millis(30, 3000)), "unsubscribe %s as U%d durable=s tries", home, i)
+	}
+}
+
+// requests draws a service, and applications that ask it.
+func (t *teller) requests() {
+	t.say("sub %s ASK as R stays reply", t.anyBroker())
+	for i := range 1 + t.IntN(3) {
+		t.at(t.within(t.Length), "converse %s ASK as A%d n=%d wait=%v tries%s", t.anyBroker(), i,
+			1+t.IntN(3), t.millis(10, 100, 2000), when(t.some(30), "topic"))
+	}
 }
 
 func (t *teller) consumer(name, from string) {
@@ -105,7 +125,7 @@ func (t *teller) visits(name string, sub func() string) {
 		if !t.has(Hop) {
 			return
 		}
-		stay := 4 * time.Second
+		stay := min(t.Length, 4*time.Second)
 		if t.has(Flap) && t.some(70) {
 			stay = 30 * time.Millisecond
 		}

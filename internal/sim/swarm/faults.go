@@ -43,6 +43,9 @@ func (t *teller) linkFault(kind Feature, at, over time.Duration) {
 	case Lingers:
 		t.at(at, "linger %s->%s for=%v", a, b, over-at)
 		return
+	case Pauses:
+		t.at(at, "pause %s-%s for=%v", a, b, over-at)
+		return
 	case Cuts:
 		t.at(at, "cut %s-%s noticed=%v", a, b, t.Noticed)
 	case Mutes:
@@ -70,6 +73,10 @@ func (t *teller) brokerFault(kind Feature, name string, at, over time.Duration) 
 	case FullDisks:
 		t.at(at, "disk %s room=%d", name, 1+t.IntN(20_000))
 		t.at(over, "disk %s free", name)
+	case Jams:
+		t.at(max(0, at-t.within(time.Second)), "disk %s room=1", name)
+		t.resetAll(name, at, 0)
+		t.at(over+2*time.Second, "disk %s free", name)
 	case SlowDisks:
 		t.at(at, "disk %s slow=%v", name, t.within(time.Second))
 		t.at(over, "disk %s slow=0s", name)

@@ -32,6 +32,8 @@ const (
 
 	Topics
 	Durables
+	Unsubscribes // durable subscriptions are made and ended beside those
+	Requests     // with replies to temporary destinations
 	VirtualTopics
 	Composites
 	VirtualDemand // one broker has a composite topic, whose queue is demand at the others
@@ -51,10 +53,12 @@ const (
 	Mutes // cuts of one direction
 	Lingers
 	Clogs
+	Pauses // connectors are stopped and started
 	Crashes
 	PileUps // a disk hangs, links break and come back, and then its broker crashes
 	Stops
 	FullDisks
+	Jams // a disk is full, and links break while their sends wait for it
 	SlowDisks
 	BadReads
 	Jumps // of clocks
@@ -66,12 +70,12 @@ const (
 // percent is how many of a hundred plans have a feature.
 func (f Feature) percent() int {
 	switch f {
-	case Replay, Hop, Spool, Branches, Cuts, Crashes, Duplex:
+	case Replay, Hop, Spool, Branches, Cuts, Crashes, Duplex, Unsubscribes:
 		return 50
 	case Mixed, Selectors, Transactions, Resend, Kills, Clogs, SlowDisks, Lingers, Mutes, Tight,
 		Routed:
 		return 30
-	case Twins, Static, Ahead, Throttled, ActiveMQ, Composites, VirtualDemand, Expiry:
+	case Twins, Static, Ahead, Throttled, ActiveMQ, Composites, VirtualDemand, Expiry, Requests:
 		return 10
 	}
 	return 20
@@ -100,11 +104,19 @@ type Plan struct {
 func Draw(seed uint64) Plan {
 	r := dice{rand.New(rand.NewPCG(seed, 77))}
 	p := Plan{Seed: seed, Shape: pick(r, "line", "star", "tree", "ring", "mesh", "grid", "random"),
-		Brokers: pick(r, 2, 2, 2, 2, 3, 3, 3, 4, 4, 5+r.IntN(5), 5+r.IntN(5)),
-		Queues:  pick(r, 1, 1, 2, 3), Producers: pick(r, 1, 2, 3), Consumers: pick(r, 1, 2, 3, 5),
-		Messages: pick(r, 5, 20, 20, 60, 60, 150),
-		Length:   pick[time.Duration](r, 5, 15, 30) * time.Second,
+		Brokers: pick(r, 2, 2, 2, 2, 2, 3, 3, 3, 4),
+		Queues:  pick(r, 1, 1, 2), Producers: pick(r, 1, 2, 2), Consumers: pick(r, 1, 2, 2, 3),
+		Messages: pick(r, 5, 12, 30),
+		Length:   pick[time.Duration](r, 2, 4, 6) * time.Second,
 		Noticed:  r.millis(0, 5, 500, 10_000)}
+	// Most faults show in small stories, of which several are played in the time of a large one.
+	if r.some(7) {
+		p.Brokers = 5 + r.IntN(5)
+	}
+	if r.some(7) {
+		p.Queues, p.Producers, p.Consumers = 1+r.IntN(3), 1+r.IntN(3), 1+r.IntN(5)
+		p.Messages, p.Length = pick(r, 20, 60, 150), pick[time.Duration](r, 15, 30)*time.Second
+	}
 	for f := Feature(1); f < features; f <<= 1 {
 		if r.some(f.percent()) {
 			p.Features |= f
@@ -128,7 +140,8 @@ func (p *Plan) has(f Feature) bool { return p.Features&f != 0 }
 // reconcile takes out what no promise is made for beside another feature (docs/reliability.md).
 func (p *Plan) reconcile() {
 	for _, x := range []struct{ with, not Feature }{
-		{Selectors, Groups}, // the owner of a group may not want its next message
+		{Selectors, Groups},      // the owner of a group may not want its next message
+		{ActiveMQ, Unsubscribes}, // an end that falls into a cut is never told (docs/durable.md)
 		// A destination that is made anew knows no producer, and had no copies meanwhile.
 		{Resend | VirtualTopics | VirtualDemand, Sweeps},
 	} {
@@ -137,7 +150,8 @@ func (p *Plan) reconcile() {
 		}
 	}
 	if p.Given != nil {
-		p.Features &^= Locks | Wildcards | Topics | Durables | VirtualTopics | Composites | VirtualDemand
+		p.Features &^= Locks | Wildcards | Topics | Durables | VirtualTopics | Composites |
+			VirtualDemand | Requests
 	}
 }
 

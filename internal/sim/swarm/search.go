@@ -31,10 +31,10 @@ type Report struct {
 // Finding is a way in which stories broke a promise.
 type Finding struct {
 	check.Violation
-	Count   int    // of such stories
-	Seed    uint64 // of the shortest
-	Story   Story  // that one, shrunk
-	Printed string // by it
+	Seeds   []uint64 // of such stories, rising
+	Seed    uint64   // of the shortest
+	Story   Story    // that one, shrunk
+	Printed string   // by it
 }
 
 // Story gives that of a seed.
@@ -56,6 +56,7 @@ func (s Search) Run(ctx context.Context) (r Report) {
 	})
 	for i := range r.Findings {
 		f := &r.Findings[i]
+		slices.Sort(f.Seeds)
 		f.Story = Shrink(ctx, f.Story, f.Violation, s.Options)
 		f.Printed = Play(f.Story, s.Options).Printed
 	}
@@ -78,11 +79,11 @@ func (r *Report) add(seed uint64, story Story, out Outcome) {
 	if len(out.Violations) == 0 {
 		return
 	}
-	f := Finding{Violation: out.Violations[0], Count: 1, Seed: seed, Story: story}
+	f := Finding{Violation: out.Violations[0], Seeds: []uint64{seed}, Seed: seed, Story: story}
 	for i, old := range r.Findings {
 		if old.Kind == f.Kind && old.Reason == f.Reason {
 			r.Findings[i] = slices.MinFunc([]Finding{old, f}, byLength)
-			r.Findings[i].Count = old.Count + 1
+			r.Findings[i].Seeds = append(old.Seeds, seed)
 			return
 		}
 	}
