@@ -116,7 +116,6 @@ func (s *storage) write(b *store.Batch, sync time.Duration, done func(error)) {
 	}
 	s.later(sync, func() {
 		s.disk.store.Sync(1)
-		s.durable++
 		if s.refused && b.Puts() {
 			s.refused = false
 			for i := range s.watch {
@@ -124,6 +123,7 @@ func (s *storage) write(b *store.Batch, sync time.Duration, done func(error)) {
 			}
 		}
 		s.finish(func() {
+			s.durable++ // not before the broker hears of it: until then it hands nothing over
 			s.tell()
 			done(nil)
 		})

@@ -50,11 +50,12 @@ func (j *Judge) Settle(e Ending) {
 		g := gathering{Judge: j, Ending: e, since: j.w.Now(), ways: map[message.Destination]Ways{}}
 		j.await(g.complaint)
 	}
-	j.await(j.undrained)
-	if len(j.found) > 0 {
-		return
+	for done := false; !done; done = j.undrained() == nil { // a slow disk lets sends in late
+		if j.await(j.undrained); len(j.found) > 0 {
+			return
+		}
+		j.w.Run(time.Second)
 	}
-	j.w.Run(time.Second)
 	for _, c := range j.checkers {
 		c.look()
 		c.end()
@@ -121,6 +122,9 @@ func (j *Judge) left() (heaps []heap, other string) {
 		for _, d := range status.Destinations {
 			if d.Name.Kind == message.Queue && d.Size > 0 {
 				heaps = append(heaps, heap{place{n, d.Name}, d.Size, d.Waits})
+			}
+			if d.Parked > 0 {
+				other = fmt.Sprintf("sends to %s stay parked on %s: %v", d.Name, n.Name(), d.Waits)
 			}
 			if d.Name.IsTemp() {
 				other = fmt.Sprintf("%s outlives its owner on %s", d.Name, n.Name())
