@@ -20,7 +20,7 @@ type ownership struct {
 	owner     *Connection
 	ownerPeer message.BrokerID
 	ownerPath []message.BrokerID
-	unsure    bool // a mirror: all links to ownerPeer ended since it announced the destination
+	unsure    bool // a mirror: not announced since a link to ownerPeer began, or the last ended
 	routed    bool // a mirror: a route led to its consumer since the sweep before the last
 }
 
@@ -45,10 +45,10 @@ func (b *Broker) mirrorLink(e network.Event) {
 	}
 	o.since = b.env.Mono()
 	if e.Started {
-		o.links++
-		return
-	}
-	if o.links--; o.links > 0 {
+		if o.links++; o.links == 1 {
+			return
+		} // else the others may be dead, and have lost a removal
+	} else if o.links--; o.links > 0 {
 		return
 	}
 	for _, d := range b.order {
@@ -136,7 +136,12 @@ func (b *Broker) demanded(name message.Destination, peer message.BrokerID) *dest
 	if d := b.find(name); d != nil {
 		return d
 	}
-	return b.add(name, []message.BrokerID{peer})
+	d := b.add(name, []message.BrokerID{peer})
+	if o := b.networks.mirrored[peer]; o != nil { // its removal may have come first
+		d.unsure = true
+		b.timeMirrors(peer, o)
+	}
+	return d
 }
 
 // demandedBy gives the temporary destination that a network subscription is for. One that is beyond

@@ -88,7 +88,8 @@ func TestMirrorEndsAfterAMinuteWithoutALink(t *testing.T) {
 
 func TestMirrorStaysWhileSomebodyElseLeadsThere(t *testing.T) {
 	h := withMirror(t)
-	h.link("ID:l2", true, true) // a second connector's
+	h.link("ID:l2", true, true)        // a second connector's
+	h.announce(message.AddDestination) // as over each new link
 	h.linked(false)
 	h.pass(3 * mirrorPatience)
 	h.mirrors(true, "with one of two links")
