@@ -149,11 +149,12 @@ func (d *demand) mayServe(x *demand) bool {
 	return (d.durable || !x.durable) && d.origin == x.origin && (!d.far() || d.rank() == x.rank())
 }
 
-// outdone suppresses demand that d, just opened, makes redundant.
+// outdone suppresses demand that d, just opened, makes redundant. A longer way outdoes none: two
+// brokers that preferred each other to their own ways would change their minds without end.
 func (h *Home) outdone(d *demand) {
 	for _, b := range h.bridges {
 		for _, x := range slices.Clone(b.table.by[d.dest]) {
-			if x.state == active && x.priority < d.priority &&
+			if x.state == active && x.priority < d.priority && len(d.path) <= len(x.path) &&
 				h.redundant(x, x.priority, true) {
 				b.windUp(x, yielding)
 			}
