@@ -66,13 +66,16 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 		}
 		return finished
 	}
-	peer := a.peer.ID
+	peer, key := a.peer.ID, a.key
+	if d.stores() {
+		key = audit.Over(key, a.m.BrokerPath)
+	}
 	if !b.isStored(d, a.m) {
-		d.receipts.Remember(peer, a.key)
+		d.receipts.Remember(peer, key)
 	} else {
-		n := d.receipts.Claim(peer, a.key)
+		n := d.receipts.Claim(peer, key)
 		b.journal.add(store.Op{Kind: store.PutReceipt, Dest: d.id, Peer: peer,
-			Receipt: store.Receipt{N: n, Key: a.key}})
+			Receipt: store.Receipt{N: n, Key: key}})
 		b.journal.touch(d)
 		a.keyed = true
 		b.journal.whenDurable(func() {

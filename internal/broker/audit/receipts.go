@@ -32,6 +32,8 @@ type receipt struct {
 	of    *series
 	n     uint64
 	state State
+	last  byte             // of its key, as Over made it
+	old   bool             // of before the start: nobody knows whether our copy was forwarded
 	hops  int32            // the fewest by which a topic's message came; 0 after a start
 	gone  message.BrokerID // where our copy was forwarded to; "" while it is here or consumed
 	been  int              // how often our copy had been there before
@@ -52,6 +54,18 @@ type series struct {
 	start int
 	first uint64
 	next  uint64
+}
+
+// Over gives the key under which an arrival in a queue is recorded: its last byte tells, to who has
+// the plain key, over how many brokers it came. Both keys name the same receipt.
+func Over(key message.ReceiptKey, path []message.BrokerID) message.ReceiptKey {
+	key[len(key)-1] ^= byte(len(path))
+	return key
+}
+
+func bare(key message.ReceiptKey) message.ReceiptKey {
+	key[len(key)-1] = 0
+	return key
 }
 
 // NewReceipts makes an empty table.
@@ -101,6 +115,7 @@ func (r *Receipts) Restore(peer message.BrokerID, n uint64, key message.ReceiptK
 		l.next++
 	}
 	r.add(l, key, Durable)
+	r.known[bare(key)].old = true
 }
 
 // Continue says that the peer's next receipt in the store gets at least this number.
@@ -127,7 +142,7 @@ func (r *Receipts) leap(l *log, n uint64) {
 		return
 	}
 	for _, key := range s.keys[s.start:] {
-		if e := r.known[key]; e != nil && e.of == s {
+		if e := r.known[bare(key)]; e != nil && e.of == s {
 			r.add(&l.memory, key, e.state)
 		}
 	}
@@ -144,14 +159,14 @@ func (r *Receipts) add(l *series, key message.ReceiptKey, s State) (n uint64) {
 	} else {
 		e = new(receipt)
 	}
-	*e = receipt{of: l, n: n, state: s}
-	r.known[key] = e
+	*e = receipt{of: l, n: n, state: s, last: key[len(key)-1]}
+	r.known[bare(key)] = e
 	return n
 }
 
 // Look tells what is known of a key, whichever peer brought it.
 func (r *Receipts) Look(key message.ReceiptKey) State {
-	if e := r.known[key]; e != nil {
+	if e := r.known[bare(key)]; e != nil {
 		return e.state
 	}
 	return Unknown
@@ -169,14 +184,14 @@ func (r *Receipts) Remember(peer message.BrokerID, key message.ReceiptKey) {
 
 // LetIn says with which broker sequence an arrival was let in, now or again.
 func (r *Receipts) LetIn(key message.ReceiptKey, sequence int64) {
-	if e := r.known[key]; e != nil {
+	if e := r.known[bare(key)]; e != nil {
 		e.let = sequence
 	}
 }
 
 // LastIn gives the broker sequence that LetIn said last, 0 for none.
 func (r *Receipts) LastIn(key message.ReceiptKey) int64 {
-	if e := r.known[key]; e != nil {
+	if e := r.known[bare(key)]; e != nil {
 		return e.let
 	}
 	return 0
@@ -188,7 +203,7 @@ const anyHops = math.MaxInt32
 // Came notes that a topic's message came from a peer by so many hops, and gives the fewest by which
 // it came before. What one peer brings before and after a start is taken to come the same way.
 func (r *Receipts) Came(peer message.BrokerID, key message.ReceiptKey, hops int) (before int) {
-	e, l := r.known[key], r.of(peer)
+	e, l := r.known[bare(key)], r.of(peer)
 	switch {
 	case e == nil:
 		return hops
@@ -205,7 +220,7 @@ func (r *Receipts) Came(peer message.BrokerID, key message.ReceiptKey, hops int)
 
 // Confirm says that the claim of a key is durable.
 func (r *Receipts) Confirm(key message.ReceiptKey) {
-	if e := r.known[key]; e != nil {
+	if e := r.known[bare(key)]; e != nil {
 		e.state = Durable
 	}
 }
@@ -213,7 +228,7 @@ func (r *Receipts) Confirm(key message.ReceiptKey) {
 // Forwarded says that the copy of an arrival went on to a peer, where it had been so many times
 // before; peer "" says that it came back.
 func (r *Receipts) Forwarded(key message.ReceiptKey, to message.BrokerID, been int) {
-	if e := r.known[key]; e != nil {
+	if e := r.known[bare(key)]; e != nil {
 		e.gone, e.been = to, been
 	}
 }
@@ -221,17 +236,22 @@ func (r *Receipts) Forwarded(key message.ReceiptKey, to message.BrokerID, been i
 // Outlived reports whether an arrival that is known has to be taken all the same: it was more often
 // than our copy at the broker that ours was forwarded to. That broker had this one first and
 // suppresses ours, so this may be the last there is. Forks like this exist only after a doubt was
-// given up, or when a peer that cannot be asked sent again.
+// given up, or when a peer that cannot be asked sent again. The two may also meet farther on:
+// so one that came by a way of another length is taken whenever ours may have left.
 func (r *Receipts) Outlived(key message.ReceiptKey, path []message.BrokerID) bool {
-	e := r.known[key]
-	return e != nil && e.gone != "" && message.Visits(path, e.gone) > e.been
+	e := r.known[bare(key)]
+	if e == nil || e.gone == "" && !e.old {
+		return false
+	}
+	hops := e.last ^ key[len(key)-1] // 0 is not recorded
+	return hops != 0 && hops != byte(len(path)) || message.Visits(path, e.gone) > e.been
 }
 
 // WentBack reports whether our copy of an arrival was forwarded to a peer it had never been at.
 // When that peer asks about a copy of its own, it suppressed ours in its favour, or will: its own
 // is what is left.
 func (r *Receipts) WentBack(key message.ReceiptKey, to message.BrokerID) bool {
-	e := r.known[key]
+	e := r.known[bare(key)]
 	return e != nil && e.gone == to && e.been == 0
 }
 
@@ -259,11 +279,11 @@ func (r *Receipts) prune(l *series, below uint64) (uint64, bool) {
 	dropped := false
 	for l.start < len(l.keys) && l.first < below {
 		key := l.keys[l.start]
-		if e := r.known[key]; e != nil && e.of == l && e.n == l.first {
+		if e := r.known[bare(key)]; e != nil && e.of == l && e.n == l.first {
 			if e.state != Durable {
 				break // its batch is on the way: not yet
 			}
-			delete(r.known, key)
+			delete(r.known, bare(key))
 			r.free = append(r.free, e)
 		}
 		l.start++
