@@ -17,6 +17,7 @@ import (
 type networkConnector struct {
 	*config.Network
 	as      *message.Principal
+	byHand  bool // it is not of the file
 	started bool
 	search  search // of one with an Agent
 }
@@ -204,24 +205,32 @@ func (b *Broker) AddConnector(ctx context.Context, element string) (notices []st
 			" and the text has %d", len(c.Networks))
 	}
 	return byHand(ctx, b, func(by string, done func([]string, error)) {
-		done(s.Notices(), b.addNetwork(c.Networks[0], by))
+		done(s.Notices(), b.addByHand(c.Networks[0], by))
 	})
 }
 
-func (b *Broker) addNetwork(c *config.Network, by string) error {
-	if b.ending.Load() {
-		return b.errEnded()
-	}
+func (b *Broker) addByHand(c *config.Network, by string) error {
 	if len(b.networksNamed(c.Name)) > 0 {
 		return message.Errorf(message.IllegalState, "broker %s has a network connector %s already;"+
 			" give this one another name, or remove that", b.config.Name, c.Name)
+	}
+	n, err := b.addNetwork(c, by)
+	if err == nil {
+		n.byHand = true
+	}
+	return err
+}
+
+func (b *Broker) addNetwork(c *config.Network, by string) (*networkConnector, error) {
+	if b.ending.Load() {
+		return nil, b.errEnded()
 	}
 	n, err := b.makeNetwork(c)
 	if err == nil {
 		b.events.steered(c.Name, "added", by)
 		b.autoStart(n)
 	}
-	return err
+	return n, err
 }
 
 // Steer implements manage.Subject.

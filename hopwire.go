@@ -79,6 +79,7 @@ func (o Options) withDefaults() Options {
 type Setup struct {
 	config  *config.Config
 	options Options
+	file    string   // where it can be read again; "" for a text
 	beside  []string // data folders of the brokers of its process
 }
 
@@ -89,13 +90,17 @@ func Load(path string, o Options) (*Setup, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newSetup(c, o)
+	s, err := newSetup(c, o)
+	if err == nil {
+		s.file = absolute(path)
+	}
+	return s, err
 }
 
 // Parse is Load for a text; path is its name in messages. In path's folder begin property files
 // that the text names by relative paths, and of it ${activemq.conf}, ${activemq.base} and
 // ${activemq.data} are made. A relative dataDirectory begins in the working folder, see
-// Setup.Folder.
+// Setup.Folder. A text is not read again, whatever its runtimeConfigurationPlugin says.
 func Parse(path, text string, o Options) (*Setup, error) {
 	c, err := config.Parse(path, []byte(text), o.config())
 	if err != nil {
@@ -244,6 +249,7 @@ func (s *Setup) Compatibility() []string {
 // Broker is a running broker. Its methods may be called from any goroutine.
 type Broker struct {
 	config  *config.Broker
+	file    string // as Setup's
 	compat  int
 	options Options
 	log     *slog.Logger

@@ -51,7 +51,8 @@ func (b *Broker) edgeReasons(f wire.Frames) map[message.Reason]int64 {
 		refused += l.Refused()
 	}
 	return map[message.Reason]int64{message.FrameMemory: f.Waited, message.FrameSlow: f.Slow,
-		message.ConnectionLimit: refused, message.DiscoveryFailed: b.unannounced.Load()}
+		message.ConnectionLimit: refused, message.DiscoveryFailed: b.unannounced.Load(),
+		message.NotReloaded: b.unreloaded.Load()}
 }
 
 // tableFiles is how many tables a store may have open, and the spool as many, of what listeners

@@ -42,6 +42,7 @@ type edges struct {
 
 	withdraw    func()       // ends the announcements of the ports; nil before they are open
 	unannounced atomic.Int64 // how often these began to fail
+	unreloaded  atomic.Int64 // changes of the file that had no effect
 }
 
 // Start starts the broker: Open and StartBridges.
@@ -58,7 +59,7 @@ func (s *Setup) Start(ctx context.Context) (*Broker, error) {
 // when ctx does, or by Stop.
 func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	c := s.config.Broker()
-	b := &Broker{config: c, compat: s.config.Compat, options: s.options,
+	b := &Broker{config: c, file: s.file, compat: s.config.Compat, options: s.options,
 		log:  s.options.Log.With("broker", c.Name),
 		done: make(chan struct{})}
 	b.log.Info("starting", "version", Version, "pid", pid, "file", s.File())
@@ -220,6 +221,9 @@ func (b *Broker) StartBridges() {
 		}
 		for _, n := range b.networks {
 			b.autoStart(n)
+		}
+		if b.file != "" && b.config.CheckPeriod > 0 {
+			b.group.Go("file", b.followFile)
 		}
 		b.log.Info("ready")
 	})

@@ -8,7 +8,7 @@ import (
 
 // With useVirtualDestSubs a consumer of a virtual destination's target is told of a second time, as
 // one of that virtual destination, so that peers forward what is sent to it there. Nothing is kept
-// of these shadows: they follow from the consumer and the rules, which do not change.
+// of these shadows: they follow from the consumer and the rules.
 
 // teller makes an advisory, for all listeners or for a new one.
 type teller = func(name string, data message.Command, props ...message.Property)

@@ -225,6 +225,8 @@ func (b *builder) plugins(n *bean, out *Broker) {
 		switch p.el.Name {
 		case "statisticsBrokerPlugin":
 			out.Statistics = true
+		case "runtimeConfigurationPlugin":
+			out.CheckPeriod = b.checkPeriod(p)
 		case "timeStampingBrokerPlugin":
 			out.TimeStamping = &policy.TimeStamping{
 				ZeroExpirationOverride: p.millis("zeroExpirationOverride"),

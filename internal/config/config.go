@@ -169,6 +169,11 @@ type Broker struct {
 
 	// Authorization is the authorizationPlugin; nil: everybody may do everything.
 	Authorization *Authorization
+
+	// CheckPeriod is how often the file is read again (runtimeConfigurationPlugin); 0 is never.
+	CheckPeriod time.Duration
+
+	said *bean // all of it, as written
 }
 
 // Persistence is where persistent messages are.
@@ -391,8 +396,9 @@ func (b *builder) noticeOthers(c *Config) {
 }
 
 func (b *builder) addBroker(n *node, c *Config) {
-	broker := b.broker(b.bean(n, schema.ElementNamed("broker")))
-	broker.BeanID = n.get("id")
+	said := b.bean(n, schema.ElementNamed("broker"))
+	broker := b.broker(said)
+	broker.BeanID, broker.said = n.get("id"), said
 	if b.brokers[broker.Name] {
 		b.problem(n.pos, "two brokers are called %s", broker.Name)
 	}

@@ -76,7 +76,9 @@ func dump(b *strings.Builder, indent, name string, v, def reflect.Value, own def
 	case reflect.Struct:
 		var inner strings.Builder
 		for i := range v.NumField() {
-			dump(&inner, indent+"  ", v.Type().Field(i).Name, v.Field(i), def.Field(i), own)
+			if f := v.Type().Field(i); f.IsExported() {
+				dump(&inner, indent+"  ", f.Name, v.Field(i), def.Field(i), own)
+			}
 		}
 		if inner.Len() > 0 || strings.HasSuffix(name, "]") {
 			fmt.Fprintf(b, "%s%s:\n%s", indent, name, inner.String())

@@ -55,6 +55,7 @@ const (
 	ClockSkew            Reason = "CLOCK_SKEW"
 	DiscoveryFailed      Reason = "DISCOVERY_FAILED"
 	DiscoveryRefused     Reason = "DISCOVERY_REFUSED"
+	NotReloaded          Reason = "NOT_RELOADED"
 	NoConsumer           Reason = "NO_CONSUMER"
 	InFlight             Reason = "IN_FLIGHT"
 	Followed             Reason = "FOLLOWED"

@@ -82,6 +82,7 @@ var reasonTexts = map[Reason]reasonText{
 	},
 	ClockSkew:        {"the clock of a peer or a producer is not this broker's", ""},
 	DiscoveryRefused: {"an announcement or a discovered address is not taken", ""},
+	NotReloaded:      {"the broker's file has changed, and is wrong or needs a restart", ""},
 	LinkFull: {
 		"the client or peer does not read what waits for it",
 		"the client or peer, when it reads what waits for it",

@@ -27,7 +27,7 @@ func TestN141N142AStoppedConnectorHoldsMessages(t *testing.T) {
 	}
 }
 
-func TestN143N318ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
+func TestN143ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
 	b, c := plan(t, "b").start(), plan(t, "c").start()
 	a := plan(t, "a").link(static(c)).start()
 	for _, name := range []string{"NC1", "NC2"} {

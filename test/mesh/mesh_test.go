@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +31,7 @@ type node struct {
 	*hopwire.Broker
 	t         *testing.T
 	name, url string
+	file      string
 	listener  string // attributes of its transportConnector
 	policy    string // elements of that
 	networks  string // networkConnector elements
@@ -45,7 +47,8 @@ func plan(t *testing.T, name string) *node {
 	for lastPort++; lastPort < 20_000; lastPort++ {
 		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", lastPort)); err == nil {
 			l.Close()
-			return &node{t: t, name: name, url: "tcp://" + l.Addr().String()}
+			return &node{t: t, name: name, url: "tcp://" + l.Addr().String(),
+				file: filepath.Join(t.TempDir(), "activemq.xml")}
 		}
 	}
 	t.Fatal("no free port")
@@ -84,17 +87,27 @@ func (n *node) link(uri string, attributes ...string) *node {
 	return n
 }
 
-func (n *node) start() *node {
+// write replaces the broker's file at once.
+func (n *node) write() {
 	n.t.Helper()
 	store := `persistent="false"`
 	if n.data != "" {
 		store = `dataDirectory="` + n.data + `"`
 	}
-	s, err := hopwire.Parse(n.name, fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core"
+	text := fmt.Appendf(nil, `<broker xmlns="http://activemq.apache.org/schema/core"
 		brokerName="%s" %s><networkConnectors>%s</networkConnectors>%s<transportConnectors>
 		<transportConnector uri="%s?maximumConnections=999" %s>%s</transportConnector>
 		</transportConnectors></broker>`, n.name, store, n.networks, n.elements, n.url, n.listener,
-		n.policy), hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
+		n.policy)
+	ok(n.t, os.WriteFile(n.file+".new", text, 0o600))
+	ok(n.t, os.Rename(n.file+".new", n.file))
+}
+
+func (n *node) start() *node {
+	n.t.Helper()
+	n.write()
+	s, err := hopwire.Load(n.file,
+		hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
 	ok(n.t, err)
 	n.Broker, err = s.Start(n.t.Context())
 	ok(n.t, err)

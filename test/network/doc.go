@@ -39,8 +39,9 @@
 //	    a connector on a; the options are the attributes of networkConnector, some have short names
 //	link a=b …
 //	    a duplex connector on a
-//	reconfigure a …
-//	    restarts a broker with other settings, written as for broker; its connectors stay
+//	reconfigure a [live] …
+//	    restarts a broker with other settings, written as for broker; its connectors stay; with live
+//	    it runs on, and its virtual destinations alone change
 //	grant b net:w:SECRET.>
 //	    one right more, from the broker's next start
 //	crash a [noticed=30s] · restart a · stop a · start a

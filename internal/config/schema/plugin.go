@@ -99,7 +99,10 @@ var pluginElements = []*Element{
 		}},
 	{Name: "udpTraceBrokerPlugin", Status: Later, Open: true, Doc: "sends what happens"},
 	{Name: "multicastTraceBrokerPlugin", Status: Later, Open: true, Doc: "sends what happens"},
-	{Name: "runtimeConfigurationPlugin", Status: Later, Open: true, Doc: "reads changes of this file"},
+	{Name: "runtimeConfigurationPlugin",
+		Doc: "network connectors and virtual destinations follow this file", Attributes: []Attribute{
+			attr("checkPeriod", Millis, "0", Honoured, "how often it is read, 100 at least; 0 is never"),
+		}},
 	{Name: "partitionBrokerPlugin", Status: Later, Open: true, Doc: "gone from ActiveMQ"},
 }
 

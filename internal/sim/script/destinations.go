@@ -49,8 +49,11 @@ func (s *Script) reconfigure(l line) error {
 	if err != nil {
 		return err
 	}
+	if n.Refile(file); l.has("live") {
+		n.Operate(func() { n.Core().ChangeVirtual(file.Broker().Virtual) })
+		return nil
+	}
 	n.Crash(false, 0)
-	n.Refile(file)
 	n.Start()
 	return nil
 }

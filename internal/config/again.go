@@ -1,0 +1,69 @@
+package config
+
+import (
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"time"
+)
+
+// leastCheckPeriod keeps a broker from doing nothing but read its file.
+const leastCheckPeriod = 100 * time.Millisecond
+
+// checkPeriod binds the runtimeConfigurationPlugin.
+func (b *builder) checkPeriod(plugin *bean) time.Duration {
+	period := plugin.millis("checkPeriod")
+	if period <= 0 {
+		b.notice(plugin.pos, NotHonoured, "<%s> has no effect without a checkPeriod", plugin.el.Name)
+		return 0
+	}
+	b.notice(plugin.pos, Warning, "<%s> follows network connectors and virtual destinations; users,"+
+		" rights, policies and all else change with a restart", plugin.el.Name)
+	return max(period, leastCheckPeriod)
+}
+
+// LoadAgain is Load for a broker that runs. It reads no pipe, as nobody may write that again.
+func LoadAgain(path string, opts Options) (*Config, error) {
+	opts.ReadFile = func(path string) ([]byte, error) {
+		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+			return nil, unfitError{path, " is no regular file"}
+		}
+		return readFile(path)
+	}
+	return Load(path, opts)
+}
+
+// Differences gives the attributes and elements of <broker> that two files write differently,
+// sorted. Layout, comments and the order of attributes do not count; placeholders' values do.
+func (b *Broker) Differences(other *Broker) []string { return b.said.differences(other.said) }
+
+func (n *bean) differences(other *bean) []string {
+	names := map[string]bool{}
+	same := func(x, y *bean) bool { return x.el == y.el && len(x.differences(y)) == 0 }
+	for _, pair := range [][2]*bean{{n, other}, {other, n}} {
+		for name, mine := range pair[0].values {
+			if theirs, has := pair[1].values[name]; !has || mine.text != theirs.text {
+				names[name] = true
+			}
+		}
+	}
+	for name, mine := range n.props {
+		if !slices.EqualFunc(mine, other.props[name], same) {
+			names[name] = true
+		}
+	}
+	for name, theirs := range other.props {
+		if len(theirs) != len(n.props[name]) {
+			names[name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// Same reports whether two connectors differ in nothing but their place in a file.
+func (n *Network) Same(other *Network) bool {
+	moved := *n
+	moved.Pos = other.Pos
+	return reflect.DeepEqual(&moved, other)
+}

@@ -1,0 +1,81 @@
+package mesh
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+const follows = `<plugins><runtimeConfigurationPlugin checkPeriod="100"/></plugins>`
+
+func TestN318ConnectorsFollowTheFile(t *testing.T) {
+	a, b, c, d := plan(t, "a"), plan(t, "b").start(), plan(t, "c").start(), plan(t, "d").start()
+	a.elements = follows
+	a.start()
+	stays := element(static(b), `name="stays"`)
+	for _, step := range []struct{ networks, peers string }{
+		{stays, "b"},
+		{element(static(c), `name="moves"`) + "\n" + stays, "b c"},
+		{stays + element(static(d), `name="moves"`), "b d"},
+		{stays, "b"},
+		{stays + element(static(c)), "b c"},
+	} {
+		a.networks = step.networks
+		a.write()
+		a.shows(strings.Fields(step.peers)...)
+	}
+	crosses(t, a.url, c.url)
+	if n := strings.Count(b.log.String(), "bridge came"); n != 1 {
+		t.Errorf("the connector that did not change has connected %d times", n)
+	}
+}
+
+func TestAConnectorAddedByHandStaysUntilTheFileHasItsName(t *testing.T) {
+	a, b, c, d := plan(t, "a"), plan(t, "b").start(), plan(t, "c").start(), plan(t, "d").start()
+	a.elements = follows
+	_, err := a.start().AddConnector(t.Context(), element(static(b), `name="x"`))
+	ok(t, err)
+	a.link(static(c)).write()
+	a.shows("b", "c")
+	a.link(static(d), `name="x"`).write()
+	a.shows("c", "d")
+}
+
+func TestAFileThatCannotBeFollowedIsToldAndChangesNothing(t *testing.T) {
+	a, b := plan(t, "a"), plan(t, "b").start()
+	a.elements = follows
+	good := a.link(static(b)).start().networks
+	a.networks = "<networkConector/>"
+	a.write()
+	a.logs("networkConector")
+	ok(t, os.Remove(a.file))
+	a.logs("no such file")
+	a.name, a.networks = "other", ""
+	a.write()
+	a.logs("that of broker other")
+	a.name, a.networks, a.listener = "a", good, `name="new"`
+	a.write()
+	a.logs("restart the broker for the change of transportConnectors")
+	crosses(t, a.url, b.url)
+	if got := fmt.Sprint(a.status().Reasons); !strings.Contains(got, "NOT_RELOADED 4") {
+		t.Errorf("counted are %s, want 4 of NOT_RELOADED", got)
+	}
+}
+
+func TestVirtualDestinationsFollowTheFile(t *testing.T) {
+	a := plan(t, "a")
+	a.elements = follows
+	sender := dial(t, a.start().url)
+	sender.send("queue://IN", 1)
+	a.elements += `<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>
+		<compositeQueue name="IN"><forwardTo><queue physicalName="OUT"/></forwardTo></compositeQueue>
+		</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`
+	a.write()
+	a.logs("virtual destinations are changed")
+	sender.send("queue://IN", 2)
+	if in, out := a.destination("queue://IN"), a.destination("queue://OUT"); in.Size != 1 ||
+		out.Size != 2 {
+		t.Errorf("IN has %d and OUT %d, want 1 and 2", in.Size, out.Size)
+	}
+}
