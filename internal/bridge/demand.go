@@ -116,9 +116,6 @@ func (d *demand) Named() bool {
 
 func (d *demand) isStatic() bool { return len(d.members) > 0 && d.members[0].static }
 
-// onlyNetworks reports whether all members are bridges' subscriptions.
-func (d *demand) onlyNetworks() bool { return d.networks == len(d.members) }
-
 // strayed reports whether the path of an open subscription is no longer that of a nearest member.
 // A path nobody has is how demand outlives its consumers: in a ring, brokers that fold would hold
 // each other's subscriptions for ever.

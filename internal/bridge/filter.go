@@ -66,10 +66,8 @@ func (d *demand) Verdict(c network.Candidate) message.Verdict {
 	if topic && d.state != active {
 		return never(message.NoDemand, true)
 	}
-	if dest.IsAdvisory() {
-		if r := d.refusesAdvisory(m); r != "" {
-			return never(r, true)
-		}
+	if dest.IsAdvisory() && network.Interpreted(dest) {
+		return never(message.NotTarget, true)
 	}
 	if d.dest.IsPattern() {
 		if r := d.bridge.table.rules.refuses(dest); r != "" {
@@ -214,24 +212,4 @@ func (d *demand) unwanted(c network.Candidate, m *message.Message, topic bool) m
 		}
 	}
 	return message.SelectorNoMatch
-}
-
-// refusesAdvisory tests the command inside an advisory: what bridges interpret goes to a peer's
-// bridge only, and consumers obey TTL and path.
-func (d *demand) refusesAdvisory(m *message.Message) message.Reason {
-	if network.Interpreted(d.concrete(m)) && (d.onlyNetworks() || !d.consumed()) {
-		return message.NotTarget
-	}
-	c, ok := m.Data.(*message.ConsumerInfo)
-	if !ok {
-		return ""
-	}
-	if ttl := d.bridge.opts.ConsumerTTL; ttl > -1 && len(c.BrokerPath) >= int(ttl) &&
-		len(c.BrokerPath) > 0 {
-		return message.TTLConsumer
-	}
-	if message.Visited(c.BrokerPath, d.bridge.table.peer) {
-		return message.AlreadyVisited
-	}
-	return ""
 }

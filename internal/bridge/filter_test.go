@@ -314,7 +314,7 @@ func TestB026SelectorsOfRemoteConsumersKeepMessagesHome(t *testing.T) {
 	}
 }
 
-func TestAdvisoriesObeyPathAndTTLOfWhatTheyCarry(t *testing.T) {
+func TestADuplexPeerListensToEachAdvisoryThatItNames(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.Duplex = true })
 	w.connect(Hello{})
 	w.dial.receive(&message.ConsumerInfo{
@@ -322,19 +322,4 @@ func TestAdvisoriesObeyPathAndTTLOfWhatTheyCarry(t *testing.T) {
 		Destination: topic("ActiveMQ.Advisory.Consumer.>,ActiveMQ.Advisory.TempQueue")})
 	same(t, "subscriptions", w.home.list(), []string{"topic://ActiveMQ.Advisory.Consumer.>",
 		"topic://ActiveMQ.Advisory.TempQueue"})
-	f := w.home.sub(t, "topic://ActiveMQ.Advisory.Consumer.>").Filter
-	for _, c := range []struct {
-		name string
-		path []message.BrokerID
-		want message.Reason
-	}{
-		{"a client's consumer", nil, ""},
-		{"the peer's own consumer", []message.BrokerID{netB}, message.TTLConsumer},
-	} {
-		x := consumer(1, "Q")
-		x.BrokerPath = c.path
-		if got := f.Verdict(candidate{m: advisoryMessage("Consumer.Queue.Q", x)}); got.Reason != c.want {
-			t.Errorf("%s: %+v, want %q", c.name, got, c.want)
-		}
-	}
 }

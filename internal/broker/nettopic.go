@@ -136,7 +136,17 @@ func (n *netSub) hears(topic message.Destination) bool {
 	return false
 }
 
+// publishAdvisory hands an advisory to a peer's bridge that listens, which judges it itself, or to
+// a static list, for which it is a topic's message.
 func (n *netSub) publishAdvisory(m *message.Message) {
+	if now := n.b.env.Mono(); n.sub.Static {
+		if v := n.verdict(nil, m, 0, now, now); v.Outcome != message.Deliver {
+			if v.Reason != "" {
+				n.b.counts.Reasons[v.Reason]++
+			}
+			return
+		}
+	}
 	if n.backlog.len() == 0 && n.open() {
 		n.deliver(m.Destination, m)
 		return
