@@ -158,7 +158,6 @@ func (b *Bridge) temp(c *message.DestinationInfo) {
 		return
 	}
 	info := *c
-	info.Connection = b.local
 	info.BrokerPath = message.AppendPath(c.BrokerPath, b.peer.ID)
 	if err := b.home.local.Temp(b.from(), &info); err != nil {
 		b.demandRefused(c.Destination, err)

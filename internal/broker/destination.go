@@ -222,7 +222,8 @@ func (b *Broker) add(name message.Destination, path []message.BrokerID) *destina
 	b.join(d)
 	b.adviseDestination(d, message.AddDestination)
 	b.tell(Event{Kind: DestinationAdded, Dest: name})
-	if name.IsTemp() {
+	d.deaf = name.Kind == message.TempTopic && len(path) > 0 && len(d.nets) == 0
+	if name.IsTemp() && !d.deaf {
 		b.announced(name)
 	}
 	return d

@@ -53,7 +53,7 @@ const explainSlice = 1000
 func (b *Broker) Explain(name message.Destination, id *message.MessageID,
 	done func(*Explanation)) {
 	d := b.find(name)
-	if d == nil {
+	if d == nil || len(b.replies.waiting[name]) > 0 {
 		done(b.explainAbsent(name, id))
 		return
 	}

@@ -34,6 +34,10 @@ func TestAcknowledgementsLingerUntilThereIsAReasonToSync(t *testing.T) {
 		{"their time is over", func() { h.pass(UsualAckLinger) }, 3},
 		{"none: a put that wants no answer", func() { sendUnasked(1) }, 1},
 		{"a large one", func() { sendUnasked(lingerBytes) }, 3},
+		{"a bridge waits for one", func() {
+			h.bridge("ID:p", queueNamed("other"), &bridgeEnd{})
+			sendUnasked(1)
+		}, 3},
 		{"a put that wants one", func() { g.produce("g", queueNamed("other"), sent+1) }, 3},
 		{"their consumer closes", func() { g.do(&message.RemoveInfo{Object: id}) }, 3},
 		{"they are many", func() { unasked(3, sent) }, 1 + lingerMost},

@@ -22,6 +22,7 @@ type ownership struct {
 	ownerPath []message.BrokerID
 	unsure    bool // a mirror: not announced since a link to ownerPeer began, or the last ended
 	routed    bool // a mirror: a route led to its consumer since the sweep before the last
+	deaf      bool // the mirror of a topic: replies wait for the word about its first subscriber
 }
 
 // mirrored is a peer whose temporary destinations are mirrored here. A peer tells of their removal
@@ -218,10 +219,13 @@ func (b *Broker) Temp(from network.Peer, info *message.DestinationInfo) error {
 	}
 	d := b.find(info.Destination)
 	if info.Op == message.RemoveDestination {
-		if d != nil && d.ownerPeer == peer {
+		if d != nil && d.ownerPeer != peer {
+			return nil
+		}
+		defer b.giveUpReplies(info.Destination)
+		if d != nil {
 			return b.endMirror(d)
 		}
-		b.giveUpReplies(info.Destination)
 		return nil
 	}
 	if d == nil || d.ownerPeer != peer {
@@ -233,6 +237,20 @@ func (b *Broker) Temp(from network.Peer, info *message.DestinationInfo) error {
 	if len(path) == 0 || path[len(path)-1] != peer {
 		path = message.AppendPath(path, peer)
 	}
-	b.mirror(info.Destination, path)
+	if !b.echoes(from, info, len(path)) {
+		b.mirror(info.Destination, path)
+	}
 	return nil
+}
+
+// echoes reports whether a peer announces what it knows from here. ActiveMQ makes a temporary
+// destination for a bridge's subscription that is quicker than the word about it, and tells of that
+// without a path, as of a client's; but the connection is the bridge's (seen with 5.17.2).
+func (b *Broker) echoes(from network.Peer, info *message.DestinationInfo, hops int) bool {
+	owner := info.Destination.TempOwner()
+	if from.Hopwire || hops > 1 || info.Connection == "" || info.Connection == owner {
+		return false
+	}
+	d := b.find(info.Destination)
+	return b.connections[owner] != nil || d != nil && d.ownerPeer != "" && d.ownerPeer != from.ID
 }

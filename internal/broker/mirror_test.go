@@ -273,3 +273,15 @@ func TestATemporaryDestinationIsRemovedOnce(t *testing.T) {
 			h.b.find(tempQueue) != nil)
 	}
 }
+
+func TestWhatActiveMQMadeForABridgeEndsWithItsOwner(t *testing.T) {
+	for by, stays := range map[message.ConnectionID]bool{"ID:bridge": false, "ID:far-1": true} {
+		h := withMirror(t)
+		if err := h.b.Temp(network.Peer{ID: "ID:real"}, &message.DestinationInfo{
+			Destination: tempQueue, Op: message.AddDestination, Connection: by}); err != nil {
+			t.Fatal(err)
+		}
+		h.announce(message.RemoveDestination)
+		h.mirrors(stays, "told of by "+string(by))
+	}
+}

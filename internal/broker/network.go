@@ -165,6 +165,9 @@ func (n *netSub) attach(d *destination) {
 	if d.queue == nil {
 		n.topics = append(n.topics, d)
 		n.recall(d)
+		if d.deaf {
+			n.b.env.Soon(func() { n.b.announced(d.name) }) // when the subscription is open
+		}
 		return
 	}
 	slot := d.queue.Attach(n, queue.Traits{Priority: int(n.sub.Info.Priority), Network: true,

@@ -18,7 +18,8 @@ const (
 
 // replies are the temporary destinations that requests from peers name in ReplyTo and that are not
 // known here. Where the way back is another connection than the way there, the request may be
-// faster than the word about its destination. A reply is not refused then, but waits for that word.
+// faster than the word about its destination. A reply is not refused then, but waits for that word;
+// to a topic, which keeps nothing, also for that about its subscriber.
 type replies struct {
 	expected map[message.Destination]time.Duration // until when, on the monotonic clock
 	order    []expectation                         // of expected and what is not any more
@@ -51,8 +52,10 @@ func (r *replies) init() {
 // expectReply notes what a peer's message wants to be answered to.
 func (b *Broker) expectReply(a *arrival) {
 	to, r := a.m.ReplyTo, &b.replies
-	if a.peer == nil || !to.IsTemp() || b.find(to) != nil || b.connections[to.TempOwner()] != nil ||
-		r.expected[to] != 0 {
+	if a.peer == nil || !to.IsTemp() || b.connections[to.TempOwner()] != nil || r.expected[to] != 0 {
+		return
+	}
+	if d := b.find(to); d != nil && !d.deaf {
 		return
 	}
 	now := b.env.Mono()
@@ -158,6 +161,9 @@ func (r *replies) leave(a *arrival) {
 
 // announced lets the replies to a destination go on that is there now.
 func (b *Broker) announced(to message.Destination) {
+	if d := b.find(to); d != nil {
+		d.deaf = false
+	}
 	r := &b.replies
 	delete(r.expected, to)
 	for len(r.waiting[to]) > 0 {
@@ -170,8 +176,13 @@ func (b *Broker) announced(to message.Destination) {
 	}
 }
 
-// giveUpReplies refuses the replies to a destination that is not announced, and forgets it.
+// giveUpReplies refuses the replies to a destination that is not announced, and forgets it. Those
+// to a topic that is there without a subscriber go on.
 func (b *Broker) giveUpReplies(to message.Destination) {
+	if b.find(to) != nil {
+		b.announced(to)
+		return
+	}
 	r := &b.replies
 	delete(r.expected, to)
 	for len(r.waiting[to]) > 0 {

@@ -269,3 +269,31 @@ func TestTheOldestExpectationGoesFirst(t *testing.T) {
 			r.expected[tempQueue], r.expected[twice])
 	}
 }
+
+func TestAReplyToATopicWaitsOnceForItsSubscriber(t *testing.T) {
+	const peer = "ID:a"
+	topic := message.Destination{Kind: message.TempTopic, Name: "ID:far-1:2"}
+	for _, comes := range []bool{true, false} {
+		h, g := asked(t)
+		reply := func(n int64) bool {
+			h.b.expectReply(&arrival{peer: &network.Peer{ID: peer}, m: &message.Message{ReplyTo: topic}})
+			g.Handle(g.mail("g", topic, n))
+			h.turn()
+			return g.parkedBytes == 0
+		}
+		early := reply(1)
+		h.b.mirror(topic, []message.BrokerID{peer})
+		if early || reply(2) {
+			t.Fatal("a reply is taken that nobody gets")
+		}
+		e := &bridgeEnd{}
+		if comes {
+			h.bridge(peer, topic, e)
+		} else {
+			h.pass(replyPatience)
+		}
+		if !reply(3) || comes && len(e.got) != 3 {
+			t.Errorf("a subscriber comes: %v; %d bytes wait, %d crossed", comes, g.parkedBytes, len(e.got))
+		}
+	}
+}

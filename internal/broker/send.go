@@ -174,7 +174,10 @@ func (b *Broker) admit(a *arrival) {
 // testNames refuses what cannot be sent to: bad names, and temporary destinations that are gone;
 // one that may come soon is waited for.
 func (b *Broker) testNames(a *arrival) outcome {
-	if b.find(a.m.Destination) != nil {
+	if d := b.find(a.m.Destination); d != nil {
+		if d.deaf && b.awaitTemp(a) {
+			return parkedHere
+		}
 		return proceed
 	}
 	a.conn.makeTemps(a.m.Destination)

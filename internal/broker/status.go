@@ -89,6 +89,9 @@ func (b *Broker) Status() Status {
 	budget := waitsOfAll
 	s.Destinations = make([]DestinationStatus, 0, len(b.order))
 	for d := range b.named() {
+		if d.deaf && len(b.replies.waiting[d.name]) > 0 {
+			continue // it is among those that replies wait for
+		}
 		one := d.status()
 		one.Waits = d.waits(b, &budget)
 		s.Destinations = append(s.Destinations, one)
