@@ -1,13 +1,13 @@
 # CONTRIBUTING.md says what each rung of the test ladder is for.
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
-core   = $(shell go list ./... | grep -v /test/)
+core   = $(shell go list ./... | grep -v /test/) ./test/mesh
 micro  = ./openwire $(addprefix ./internal/,wire broker broker/queue broker/window store/disk store/mem bridge)
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build test race lint fmt vuln sim mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
+.PHONY: build test race lint fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -33,6 +33,9 @@ vuln:
 # SEEDS is a number or a range: 20000, 20001-40000.
 sim:
 	HOPWIRE_SEEDS=$(SEEDS) go test -count 1 -timeout 0 ./internal/sim/... ./test/network/...
+
+pairings:
+	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -parallel 6 ./test/pairings
 
 mutants:
 	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 ./test/mutants -update

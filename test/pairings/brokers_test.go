@@ -1,0 +1,106 @@
+package pairings
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os/exec"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hopwire"
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+// engine is one broker. It obeys "start" and "link" with an element of XML and "stop"; it counts
+// "temps", "proxies", and the "size" of a queue.
+type engine func(word, argument string) (int, error)
+
+// ours is a Hopwire broker in this process.
+func ours(log *wait.Output) engine {
+	var b *hopwire.Broker
+	ctx := context.Background()
+	return func(word, argument string) (int, error) {
+		switch word {
+		case "start":
+			s, err := hopwire.Parse("script", argument,
+				hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(log, nil))})
+			if err == nil {
+				b, err = s.Start(ctx)
+			}
+			return 0, err
+		case "link":
+			_, err := b.AddConnector(ctx, argument)
+			return 0, err
+		case "stop":
+			b.Stop()
+			return 0, b.Wait()
+		}
+		s, err := b.Status(ctx)
+		if err != nil {
+			return 0, err
+		}
+		return countIn(s, word, argument), nil
+	}
+}
+
+func countIn(s *hopwire.Status, what, queue string) (n int) {
+	for _, d := range s.Destinations {
+		if what == "size" && d.Name == "queue://"+queue {
+			return int(d.Size)
+		}
+		if what == "temps" && strings.HasPrefix(d.Name, "temp-") {
+			n++
+		}
+	}
+	for _, d := range s.Subscriptions {
+		if what == "proxies" && strings.HasPrefix(d.Name, "NC-DS_") {
+			n++
+		}
+	}
+	return n
+}
+
+// host is the address of the JVM in which all real brokers run: one of its own would cost each
+// of them seconds.
+type host string
+
+func startHost(t *testing.T) host {
+	home, port := need.ActiveMQ(t), strconv.Itoa(broker.FreePort(t))
+	cmd := exec.Command("java", "-Xmx2g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		"-cp", home+"/lib/*:"+home+"/lib/optional/*", "testdata/Host.java", port)
+	var said wait.Output
+	cmd.Stderr = &said
+	in, err := cmd.StdinPipe()
+	ok(t, err)
+	ok(t, cmd.Start())
+	t.Cleanup(func() { ok(t, errors.Join(in.Close(), cmd.Wait())) })
+	wait.For(t, patience, "a JVM that listens", func() (string, bool) {
+		conn, err := net.Dial("tcp", "127.0.0.1:"+port)
+		return said.String(), err == nil && conn.Close() == nil
+	})
+	return host("127.0.0.1:" + port)
+}
+
+// real is an ActiveMQ broker.
+func (h host) real(t *testing.T) engine {
+	conn, err := net.Dial("tcp", string(h))
+	ok(t, err)
+	t.Cleanup(func() { conn.Close() })
+	answers := bufio.NewScanner(conn)
+	return func(word, argument string) (int, error) {
+		fmt.Fprintln(conn, word, strings.ReplaceAll(argument, "\n", " "))
+		answers.Scan()
+		n, err := strconv.Atoi(answers.Text())
+		if err != nil {
+			return 0, fmt.Errorf("ActiveMQ answers %s with %q", word, answers.Text())
+		}
+		return n, nil
+	}
+}
