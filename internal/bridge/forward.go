@@ -84,6 +84,9 @@ func (b *Bridge) outgoing(x network.Delivery) *message.Message {
 	m.Transaction = message.TransactionID{}
 	m.RedeliveryCounter = x.Redelivery
 	m.BrokerOutTime = b.home.env.Wall()
+	if m.Rare != nil {
+		b.passFed(m)
+	}
 	b.opts.adjust(m, b.clock.aheadMs)
 	if b.opts.UseCompression {
 		b.home.compressor.Compress(m)

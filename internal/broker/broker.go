@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/broker/usage"
 	"hopwire/internal/broker/virtual"
@@ -194,6 +195,7 @@ type Broker struct {
 	denials     denials
 	virtual     *virtual.Table
 	selectors   selectorCache
+	fedByPeers  audit.Recent   // what virtual topics gave their queues
 	parked      []*destination // those with parked sends
 	reading     []*destination // those whose receipts are being read
 	held        []*Connection  // those that are not read

@@ -123,6 +123,9 @@ func (b *Broker) Connect(out Outbox, r Remote, duplex func(*message.BrokerInfo))
 func (c *Connection) deliver(s *consumer, d message.Destination, m *message.Message,
 	redelivery int32) {
 	c.given++
+	if m.Rare != nil {
+		m = forClient(m)
+	}
 	c.out.Deliver(s.info.ID, d, m, redelivery)
 }
 

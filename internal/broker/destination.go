@@ -94,8 +94,9 @@ type destination struct {
 	usage  *usage.Usage
 	gone   bool
 
-	fanOut   *fanOut // of a virtual destination
-	fedTwice bool    // it was told (tellFedTwice)
+	fanOut    *fanOut // of a virtual destination
+	fedByPeer bool    // a virtual topic has given it a peer's message
+	fedTwice  bool    // it was told (tellFedTwice)
 
 	queue     *queue.Queue  // queues
 	sub       *subscription // whose queue this is

@@ -151,7 +151,6 @@ func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
 		b.dropMany(q, reason, m.ID.String()+": a virtual topic has dropOnResourceLimit", 1)
 		return false
 	}
-	b.tellFedTwice(q, m)
 	return true
 }
 
@@ -178,18 +177,6 @@ func (b *Broker) forwardAdvisory(name string, data message.Command, props []mess
 			}
 		}
 	})
-}
-
-// tellFedTwice warns, once, when a peer forwards both a virtual topic and its queue.
-func (b *Broker) tellFedTwice(q *destination, m *message.Message) {
-	path := m.BrokerPath
-	if q.fedTwice || len(path) == 0 || q.receipts == nil || !q.receipts.Of(path[len(path)-1]) {
-		return
-	}
-	q.fedTwice = true
-	b.tell(Event{Kind: NotAsMeant, Dest: q.name, Text: "a peer forwards both this queue and " +
-		m.Destination.String() + ", which feeds it here, so messages may come twice: exclude one from" +
-		` the bridge, or say local="true" in the virtualTopic`})
 }
 
 // selects reports whether a consumer of the queue, here or behind a bridge, wants a message.

@@ -59,12 +59,22 @@ func TestACompositeQueueKnowsWhatAPeerForwardedBefore(t *testing.T) {
 	}
 }
 
-func TestAPeerThatForwardsTopicAndQueueIsWarnedOfOnce(t *testing.T) {
+func TestAPeerThatForwardsTopicAndQueueUnsaidFeedsOnceAndIsWarnedOf(t *testing.T) {
 	h := open(t, nil, fanning)
-	g := h.connect("x", "x", "", peerNamed("x", "10"))
-	for i, to := range []message.Destination{virtualT, groupA, virtualT, virtualT} {
-		g.produce("x", to, int64(i+1), g.peer.ID)
+	for i, order := range [][]message.Destination{{virtualT, groupA}, {groupA, virtualT}} {
+		for _, to := range order {
+			m := &message.Message{Destination: to, Persistent: true, BrokerPath: []message.BrokerID{"x"},
+				ID: message.MessageID{Sequence: int64(i)}}
+			if to == groupA {
+				m.OriginalDestination = virtualT
+			}
+			network.SetFed(m, []network.Fed{{Queue: groupB}}) // a client of ActiveMQ may write that
+			h.b.Receive(m, network.Peer{ID: "x"}, func(error) {})
+			h.turn()
+		}
 	}
+	h.has(groupA, 2)
+	h.has(groupB, 2)
 	told := slices.DeleteFunc(h.events, func(e Event) bool { return e.Kind != NotAsMeant })
 	if len(told) != 1 || told[0].Dest != groupA {
 		t.Errorf("told %+v", told)

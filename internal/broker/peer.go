@@ -22,6 +22,7 @@ const markBlock = 1000
 func (b *Broker) Receive(m *message.Message, from network.Peer, done func(error)) {
 	a := b.arrive(m)
 	a.peer, a.done = &from, done
+	a.doubtFed()
 	b.onOurClock(a)
 	if b.opt.PopulateUserID && m.UserID == "" && from.As != nil {
 		m.UserID = from.As.User
@@ -39,6 +40,9 @@ func (b *Broker) knownOfPeer(d *destination, a *arrival) audit.State {
 	if known == audit.Unknown && !message.Visited(a.m.BrokerPath, b.opt.ID) &&
 		d.producers != nil && d.producers.Has(a.m.ID) {
 		known = audit.Claimed // a local producer sent it here itself
+	}
+	if known == audit.Unknown && d.fedByPeer && b.wasFed(d, a) {
+		known = audit.Claimed
 	}
 	if known != audit.Unknown && d.receipts.Outlived(a.key, a.m.BrokerPath) {
 		return audit.Unknown

@@ -30,7 +30,8 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 			return
 		}
 	}
-	copies := b.copiesOf(m, before)
+	fed := b.feedingOf(m)
+	copies := b.copiesOf(m, before, &fed)
 	targets := make([]target, len(copies)) // all are there before the first gets something
 	for i, c := range copies {
 		own := m.Clone()
@@ -43,6 +44,7 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 			network.SetTargets(own, nil) // they are of another destination's consumers
 		}
 		targets[i] = target{b.destination(c.To), own}
+		fed.mark(targets[i], copies)
 	}
 	spent := len(m.BrokerPath) > 0 && m.Destination.IsQueue() &&
 		!slices.ContainsFunc(copies, func(c virtual.Copy) bool { return c.To == m.Destination })
@@ -56,7 +58,8 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 
 // copiesOf tells where a message stays. The members of a composite name get copies that have it as
 // their original destination; those that are virtual pass theirs on.
-func (b *Broker) copiesOf(m *message.Message, before store.DestID) (copies []virtual.Copy) {
+func (b *Broker) copiesOf(m *message.Message, before store.DestID,
+	fed *feeding) (copies []virtual.Copy) {
 	original := m.OriginalDestination
 	if original.IsZero() && m.Destination.IsComposite() {
 		original = m.Destination
@@ -77,7 +80,7 @@ func (b *Broker) copiesOf(m *message.Message, before store.DestID) (copies []vir
 		return copies
 	}
 	copies = b.virtual.Resolve(m, copies, func(c virtual.Copy) bool {
-		return b.find(c.To).id < before && b.feeds(c, m)
+		return b.find(c.To).id < before && fed.admits(c)
 	})
 	if len(copies) == 0 {
 		b.dropMany(forwards, message.SelectorNoMatch, m.ID.String()+": no target of forwardTo takes"+

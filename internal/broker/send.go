@@ -136,6 +136,7 @@ func (c *Connection) send(m *message.Message) {
 			"Cannot send: the target consumer %s is for bridges alone", successorConnection))
 		return
 	}
+	a.doubtFed()
 	c.b.onOurClock(a)
 	if c.b.opt.PopulateUserID && (!c.network || m.UserID == "") {
 		m.UserID = c.principal.User

@@ -52,6 +52,7 @@ const (
 	SelfConnect          Reason = "SELF_CONNECT"
 	SameName             Reason = "SAME_NAME"
 	SamePeer             Reason = "SAME_PEER"
+	FedElsewhere         Reason = "FED_ELSEWHERE"
 	ClockSkew            Reason = "CLOCK_SKEW"
 	DiscoveryFailed      Reason = "DISCOVERY_FAILED"
 	DiscoveryRefused     Reason = "DISCOVERY_REFUSED"

@@ -130,6 +130,7 @@ var reasonTexts = map[Reason]reasonText{
 		"sends wait until it is read what came before",
 		"the disk, when it can be read: it is tried each second",
 	},
+	FedElsewhere: {"an earlier broker has put the copy into this queue", ""},
 	TempUnseen: {
 		"replies wait until a bridge tells of it",
 		"the bridge that tells of the destination; soon it is refused",

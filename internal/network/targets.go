@@ -1,6 +1,7 @@
 package network
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/message"
@@ -13,14 +14,16 @@ func Targets(m *message.Message) []message.BrokerID {
 	if m.Rare == nil || len(m.BrokerPath) == 0 {
 		return nil
 	}
-	return m.Rare.Cluster
+	targets, _ := cluster(m)
+	return targets
 }
 
 // SetTargets changes the targets of a message that is not shared.
 func SetTargets(m *message.Message, to []message.BrokerID) {
 	if m.Rare != nil || to != nil {
 		r := m.Few()
-		r.Cluster = to
+		_, fed := cluster(m)
+		r.Cluster = append(slices.Clip(to), fed...)
 		m.SetRare(r)
 	}
 }

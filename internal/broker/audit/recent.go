@@ -9,6 +9,7 @@ const recentRuns = 4096
 type run struct {
 	first message.MessageID
 	dest  message.Destination
+	peer  message.BrokerID
 }
 
 // Recent is a set of the messages that were added last: 4,096 at least, and 64 times as many of
@@ -16,23 +17,29 @@ type run struct {
 // is empty.
 type Recent struct{ young, old map[run]uint64 }
 
-func runOf(m *message.Message) (r run, bit uint64) {
-	r = run{m.ID, m.Destination}
+func runOf(id message.MessageID, dest message.Destination, peer message.BrokerID) (run, uint64) {
+	r := run{id, dest, peer}
 	r.first.Sequence &^= 63
-	return r, 1 << (m.ID.Sequence & 63)
+	return r, 1 << (id.Sequence & 63)
 }
 
 // Add adds a message.
-func (s *Recent) Add(m *message.Message) {
+func (s *Recent) Add(m *message.Message) { s.AddFrom("", m.ID, m.Destination) }
+
+// AddFrom adds a message that came to a destination from a peer.
+func (s *Recent) AddFrom(peer message.BrokerID, id message.MessageID, dest message.Destination) {
 	if s.young == nil || len(s.young) > recentRuns {
 		s.young, s.old = map[run]uint64{}, s.young
 	}
-	r, bit := runOf(m)
+	r, bit := runOf(id, dest, peer)
 	s.young[r] |= bit
 }
 
 // Has reports whether a message is known.
-func (s *Recent) Has(m *message.Message) bool {
-	r, bit := runOf(m)
+func (s *Recent) Has(m *message.Message) bool { return s.HasFrom("", m) }
+
+// HasFrom reports whether it is known as one from a peer.
+func (s *Recent) HasFrom(peer message.BrokerID, m *message.Message) bool {
+	r, bit := runOf(m.ID, m.Destination, peer)
 	return (s.young[r]|s.old[r])&bit != 0
 }
