@@ -99,14 +99,13 @@ func (b *Broker) autoStart(n *networkConnector) {
 }
 
 func (b *Broker) startNetwork(n *networkConnector, done func()) {
-	switch {
-	case n.started:
-	case n.Agent != nil:
-		b.discover(n)
-	default:
-		for _, c := range b.bridgesOf(n) {
+	for _, c := range b.bridgesOf(n) {
+		if n.Agent == nil || c.Status().State == bridge.Stopped { // it gave up
 			c.Start()
 		}
+	}
+	if n.Agent != nil && !n.started {
+		b.discover(n)
 	}
 	n.started = true
 	done()

@@ -315,7 +315,8 @@ var bridgeWords = map[bridge.EventKind]struct {
 // levelOf is the level of a bridge's event. States that others follow at once are for debugging.
 func levelOf(e bridge.Event) slog.Level {
 	switch {
-	case e.State == bridge.Degraded, e.State == bridge.Backoff, e.State == bridge.Gone:
+	case e.State == bridge.Degraded, e.State == bridge.Backoff, e.State == bridge.Gone,
+		e.Reason == message.GaveUp:
 		return slog.LevelWarn
 	case e.Kind != bridge.StateChanged:
 	case e.State == bridge.Connecting, e.State == bridge.RemoteInfo, e.State == bridge.Resolving,

@@ -129,8 +129,7 @@ func honoured() map[string]bool {
 
 // namesakes are fields of settings that are not honoured, with the name of another that is.
 var namesakes = map[string]string{
-	"policy.Dispatch.StrictOrder": "strictOrder",
-	"policy.Groups.CacheSize":     "cacheSize",
+	"policy.Groups.CacheSize": "cacheSize",
 }
 
 // A setting that the reference calls honoured is acted on: the field it is read into is used by

@@ -21,6 +21,7 @@ type Connector struct {
 	since   time.Duration
 	round   int // index of the URI that is tried
 	attempt int // failed rounds since the last success
+	vain    int // of those, the ones that count for MaxReconnectAttempts
 	delay   time.Duration
 	next    time.Duration
 	try     int // number of the dial; what comes from older ones is ignored
@@ -70,7 +71,7 @@ func (c *Connector) Start() {
 	if c.state != New && c.state != Stopped {
 		return
 	}
-	c.round, c.attempt, c.delay = 0, 0, 0
+	c.round, c.attempt, c.vain, c.delay = 0, 0, 0, 0
 	c.dial()
 }
 
@@ -130,6 +131,9 @@ func (c *Connector) enterWith(s State, why string) {
 		case Running:
 			e.Text = c.bridge.blindSpots() + c.bridge.routingNote()
 		}
+	}
+	if c.exhausted() {
+		e.Reason = message.GaveUp
 	}
 	if !c.Needless() {
 		c.home.observe(e)
@@ -253,6 +257,16 @@ func (c *Connector) failed(err error, lived bool) {
 		c.round = (c.round + 1) % len(c.opts.URIs)
 	}
 	c.count.add(message.BridgeDown)
+	if lived || c.spare != "" {
+		c.vain = 0
+	} else if c.round == 0 {
+		c.vain++
+	}
+	if c.exhausted() && c.retired == nil {
+		c.count.add(message.GaveUp)
+		c.enterWith(Stopped, c.trouble())
+		return
+	}
 	wait := time.Duration(0)
 	if lived || c.round == 0 {
 		wait = c.backOff()
@@ -268,6 +282,11 @@ func (c *Connector) failed(err error, lived bool) {
 	}
 }
 
+// exhausted reports whether it has failed as often as it may.
+func (c *Connector) exhausted() bool {
+	return c.opts.MaxReconnectAttempts > 0 && c.vain >= c.opts.MaxReconnectAttempts
+}
+
 // trouble is why no link runs: what befell each of the addresses last. A broker that refuses is
 // told with the one beside it that is not there.
 func (c *Connector) trouble() string {
@@ -276,6 +295,10 @@ func (c *Connector) trouble() string {
 		if e != "" && !slices.Contains(all, e) {
 			all = append(all, e)
 		}
+	}
+	if c.exhausted() {
+		all = append(all, "maxReconnectAttempts is used up: hopwire connector start "+c.opts.Name+
+			" tries again")
 	}
 	return strings.Join(all, "; ")
 }

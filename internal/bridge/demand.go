@@ -114,6 +114,13 @@ func (d *demand) Named() bool {
 	return d.named > 0
 }
 
+// All implements network.Roster.
+func (d *demand) All(such func(message.ConsumerID) bool) bool {
+	all := !slices.ContainsFunc(d.members, func(m member) bool { return m.static || !such(m.id) })
+	d.wider = d.wider || all
+	return all
+}
+
 func (d *demand) isStatic() bool { return len(d.members) > 0 && d.members[0].static }
 
 // strayed reports whether the path of an open subscription is no longer that of a nearest member.

@@ -134,6 +134,8 @@ func (h *fakeHome) Describe(id message.ConsumerID, b network.Behind) {
 	h.subs[id].Behind = b
 }
 
+func (h *fakeHome) BestWayOnly(message.Destination) bool { return false }
+
 func (h *fakeHome) Wake(id message.ConsumerID) { h.note("wake %v", h.name(id)) }
 
 func (h *fakeHome) name(id message.ConsumerID) string {

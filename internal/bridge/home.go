@@ -115,7 +115,8 @@ func (h *Home) leave(b *Bridge) {
 // redundant reports whether all consumers behind d are served by other demand, of any bridge, that
 // has at least the priority given; more than it when above is set.
 func (h *Home) redundant(d *demand, priority int8, above bool) bool {
-	if !d.bridge.opts.suppresses(d.dest) || len(d.members) == 0 || d.keepsItsWay() {
+	if !d.bridge.opts.suppresses(d.dest) && !h.local.BestWayOnly(d.dest) || len(d.members) == 0 ||
+		d.keepsItsWay() {
 		return false
 	}
 	if above {

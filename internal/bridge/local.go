@@ -43,6 +43,9 @@ type Local interface {
 	// is not known, before the broker was killed.
 	Known(from network.Asker, links []message.ConnectionID, keys []network.DoubtKey,
 		done func(known []bool, seen bool))
+	// BestWayOnly reports whether the destination's policy has one bridge alone forward to a
+	// consumer (priorityNetworkDispatchPolicy).
+	BestWayOnly(d message.Destination) bool
 	// Temp creates or removes a temporary destination of the peer's side.
 	Temp(from network.Peer, info *message.DestinationInfo) error
 	// Advise publishes a bridge advisory (NetworkBridge, ForwardFailure) and tells the broker that

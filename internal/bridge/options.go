@@ -106,6 +106,8 @@ type Options struct {
 	BackOffMultiplier float64
 	// MinConnectTime is how long a bridge must live to count as success. Default 5 s.
 	MinConnectTime time.Duration
+	// MaxReconnectAttempts is after how many failed rounds in a row it stops. Default 0: never.
+	MaxReconnectAttempts int
 }
 
 // NeverTimeout as an InDoubtTimeout holds copies in doubt until the peer has told of them.

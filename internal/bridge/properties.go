@@ -127,6 +127,8 @@ func (o *Options) ownField(name string) any {
 		return &o.MaxReconnectDelay
 	case "useExponentialBackOff":
 		return &o.UseExponentialBackOff
+	case "maxReconnectAttempts":
+		return &o.MaxReconnectAttempts
 	case "minConnectTime":
 		return &o.MinConnectTime
 	}

@@ -14,7 +14,8 @@ import (
 type State uint8
 
 // The states of a connector, and of a bridge that a peer made. Any failure leads a connector to
-// Backoff, and the bridge of a peer to Gone; only Stop, or the peer's good-bye, leads to Stopped.
+// Backoff, and the bridge of a peer to Gone; only Stop, the peer's good-bye or
+// MaxReconnectAttempts leads to Stopped.
 const (
 	New        State = iota
 	Connecting       // dialling, and both WireFormatInfos

@@ -252,15 +252,24 @@ func (b *Broker) consumerCount(name message.Destination) int {
 }
 
 func (b *Broker) adviseProducer(p *producer, gone bool) {
-	if p.dest == nil || !b.heard() {
+	if !b.heard() {
 		return
 	}
 	var data message.Command = p.info
 	if gone {
 		data = &message.RemoveInfo{Object: p.info.ID, LastDelivered: message.LastDeliveredUnset}
 	}
-	b.advise("Producer."+family(p.info.Destination), data, message.Property{Name: "producerCount",
-		Value: int32(p.dest.producerCount)})
+	b.tellProducer(b.advise, p, data)
+}
+
+func (b *Broker) tellProducer(tell teller, p *producer, data message.Command) {
+	switch {
+	case p.dest != nil:
+		tell("Producer."+family(p.info.Destination), data, message.Property{Name: "producerCount",
+			Value: int32(p.dest.producerCount)})
+	case p.info.Destination.IsZero() && b.opt.AnonymousAdvisories:
+		tell("Producer.Anonymous", data, message.Property{Name: "producerCount", Value: int32(0)})
+	}
 }
 
 // adviseMessage tells of a message: its copy without a body.
@@ -338,10 +347,7 @@ func (b *Broker) existing(tell func(string, message.Command, ...message.Property
 	}
 	for _, c := range b.connOrder {
 		for _, p := range sortedProducers(c.producers) {
-			if p.dest != nil {
-				tell("Producer."+family(p.info.Destination), p.info, message.Property{
-					Name: "producerCount", Value: int32(p.dest.producerCount)})
-			}
+			b.tellProducer(tell, p, p.info)
 		}
 		for _, s := range c.order {
 			b.tellSubscription(tell, s.info,

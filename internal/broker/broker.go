@@ -48,6 +48,9 @@ type Options struct {
 	Spool          SpoolStorage
 	TempLimitBytes int64
 
+	AnonymousAdvisories bool // anonymousProducerAdvisorySupport
+	MonitorSplits       bool // monitorConnectionSplits
+
 	MakeTempsOnSend bool // allowTempAutoCreationOnSend
 	// GuardTemps lets only its own connection consume from a temporary destination, unless its policy
 	// has allowTempDestinationStealing, as with ActiveMQ 6.

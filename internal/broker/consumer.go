@@ -175,7 +175,7 @@ func (s *consumer) begin() {
 			s.durable.recall(fresh && s.durable.inherit())
 		}
 		d := s.durable.dest
-		s.slots = []consumerSlot{{d, d.queue.Attach(s, queue.Traits{Priority: s.priority(d)})}}
+		s.slots = []consumerSlot{{d, d.queue.Attach(s, queue.Traits{Priority: d.rank(s.info)})}}
 	}
 	s.b.cacheSelectors(s.info, "")
 	s.b.adviseConsumer(s, false)
@@ -217,17 +217,10 @@ func (s *consumer) attach(d *destination) {
 		s.recall(d)
 		return
 	}
-	slot := d.queue.Attach(s, queue.Traits{Priority: s.priority(d), Exclusive: queue.Exclusive{
+	slot := d.queue.Attach(s, queue.Traits{Priority: d.rank(s.info), Exclusive: queue.Exclusive{
 		On:       s.info.Exclusive || d.policy.Dispatch.AllConsumersExclusive,
 		Priority: int(s.info.Priority)}})
 	s.slots = append(s.slots, consumerSlot{d, slot})
-}
-
-func (s *consumer) priority(d *destination) int {
-	if !d.policy.Dispatch.UseConsumerPriority {
-		return 0
-	}
-	return int(s.info.Priority)
 }
 
 // detach takes the consumer off one destination that goes.

@@ -133,6 +133,9 @@ func (s *subscription) refuses(m *message.Message) message.Reason {
 	if !s.reader.may(Read, m.Destination) { // one of those that a pattern takes
 		return message.AccessDenied
 	}
+	if s.b.find(m.Destination).withholds(m, s.key.clientID) {
+		return message.NotTarget
+	}
 	if s.successor != nil && s.successor.handed.Has(m) {
 		return message.DuplicateMessage
 	}

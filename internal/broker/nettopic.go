@@ -16,6 +16,10 @@ func (n *netSub) publish(d *destination, m *message.Message) {
 
 // publishOf offers a topic message that came to the topic at arrived.
 func (n *netSub) publishOf(d *destination, m *message.Message, arrived time.Duration) {
+	if d.withholds(m, n.sub.Info.ClientID) {
+		d.reasons[message.NotTarget]++
+		return
+	}
 	v := n.verdict(d, m, m.RedeliveryCounter, arrived, n.b.env.Mono())
 	if v.Outcome != message.Deliver {
 		if v.Reason != "" { // else it crosses, with another subscription

@@ -71,6 +71,7 @@ type netSub struct {
 	topics   []*destination
 	since    int64 // the broker sequence when it began
 	inFlight int
+	window   int
 	full     bool          // the sink wants no more before Settle or Ready
 	settled  time.Duration // when something was answered last, or it got something; monotonic
 	backlog  backlog
@@ -86,7 +87,7 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 		return message.Errorf(message.Duplicate, "network subscription %s exists", s.Info.ID)
 	}
 	b.keepPatience(s)
-	n := &netSub{b: b, sub: s, members: s.Info.Destination.Split(),
+	n := &netSub{b: b, sub: s, members: s.Info.Destination.Split(), window: b.windowOf(s.Info),
 		since: b.sequence, rights: b.networks.rightsOf(b, s.As, s.Peer)}
 	n.backlog = backlog{b: b, of: n}
 	if err := n.mayBe(); err != nil {
@@ -170,7 +171,7 @@ func (n *netSub) attach(d *destination) {
 		}
 		return
 	}
-	slot := d.queue.Attach(n, queue.Traits{Priority: int(n.sub.Info.Priority), Network: true,
+	slot := d.queue.Attach(n, queue.Traits{Priority: d.rank(n.sub.Info), Network: true,
 		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire, Route: n.sub.Info.ID.Connection})
 	n.fit(consumerSlot{d, slot})
 	n.slots = append(n.slots, consumerSlot{d, slot})
@@ -249,7 +250,7 @@ func (n *netSub) orphan(d *destination) {
 }
 
 func (n *netSub) room() bool {
-	return n.inFlight < int(n.sub.Info.PrefetchSize) && !n.full &&
+	return n.inFlight < n.window && !n.full &&
 		(n.proxy == nil || n.proxy.unsynced < unsyncedMost)
 }
 
@@ -281,6 +282,9 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 		d = n.slots[0].dest
 	} else {
 		d = n.b.find(c.Message.Destination)
+	}
+	if n.b.opt.MonitorSplits && n.movedHere() {
+		return untilConsumersChange(message.ConsumerMoved)
 	}
 	if c.Message.GroupID != "" && d.leasesGroups() {
 		if v, decided := n.groupVerdict(d, c, now); decided {

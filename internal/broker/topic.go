@@ -9,7 +9,7 @@ func (b *Broker) publish(d *destination, m *message.Message) {
 	b.counts.Enqueued++
 	m = b.remember(d, m)
 	taken := len(d.nets) > 0
-	for _, s := range d.consumers {
+	for _, s := range d.inOrder() {
 		if s.durable == nil {
 			taken = s.publish(d, d.name, m) || taken
 		}
@@ -26,6 +26,10 @@ func (b *Broker) publish(d *destination, m *message.Message) {
 
 // publish offers one topic message to the consumer, and reports whether that wants it.
 func (s *consumer) publish(d *destination, name message.Destination, m *message.Message) bool {
+	if d.withholds(m, s.conn.clientID) {
+		d.reasons[message.NotTarget]++
+		return false
+	}
 	if v := s.verdict(m, m.RedeliveryCounter); v.Outcome != message.Deliver {
 		if d != nil {
 			d.reasons[v.Reason]++

@@ -26,13 +26,13 @@ func TestN202ConnectorsAreSteeredByHandAndAddedOnlyWhereAllowed(t *testing.T) {
 		t.Cleanup(func() { _ = b.Wait() })
 	}
 	file := filepath.Join(t.TempDir(), "nc.xml")
-	text := `<networkConnector name="nc" uri="dns://localhost:1?maxReconnectAttempts=3"/>`
+	text := `<networkConnector name="nc" uri="dns://localhost:1" autoStart="false"/>`
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	expect(t, exitUsage, `say which with --broker`, "connector", "add", file)
 	expect(t, exitFailed, `--allow-new-connectors`, "connector", "add", file, "-b", "shut")
-	expect(t, exitDone, `never gives up.*\n.* is added`, "connector", "add", file, "-b", "open")
+	expect(t, exitDone, `stays stopped.*\n.* is added`, "connector", "add", file, "-b", "open")
 	expect(t, exitDone, `nc is stopped`, "connector", "stop", "nc", "-b", "open")
 	expect(t, exitDone, `STOPPED`, "status")
 	expect(t, exitDone, `nc is started`, "connector", "start", "nc", "-b", "open")

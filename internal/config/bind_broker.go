@@ -27,6 +27,8 @@ func (b *builder) broker(n *bean) *Broker {
 		PopulateUserID:             n.bool("populateJMSXUserID"),
 		MaxUncommitted:             n.int("maxUncommittedCount"),
 		MakeTempsOnSend:            n.bool("allowTempAutoCreationOnSend"),
+		AnonymousAdvisories:        n.bool("anonymousProducerAdvisorySupport"),
+		MonitorSplits:              n.bool("monitorConnectionSplits"),
 		GuardTemps:                 b.compat >= 6,
 		CommitWithoutFailed:        !n.bool("rollbackOnlyOnAsyncException"),
 		PurgePeriod:                max(0, n.millis("schedulePeriodForDestinationPurge")),

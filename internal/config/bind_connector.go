@@ -351,6 +351,7 @@ func (b *builder) backOff(n *bean) BackOff {
 		Exponential:    n.bool("useExponentialBackOff"),
 		Multiplier:     n.float("backOffMultiplier"),
 		MinConnectTime: n.millis("minConnectTime"),
+		MaxAttempts:    n.int("maxReconnectAttempts"),
 	}
 	if !n.has("maxReconnectDelay") {
 		out.Max = max(out.Max, out.Initial)

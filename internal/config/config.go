@@ -150,6 +150,8 @@ type Broker struct {
 	MaxUncommitted         int           // sends of a transaction; 0: any number
 	CommitWithoutFailed    bool
 	MakeTempsOnSend        bool // allowTempAutoCreationOnSend
+	AnonymousAdvisories    bool // anonymousProducerAdvisorySupport
+	MonitorSplits          bool // monitorConnectionSplits
 	GuardTemps             bool // temporary destinations are not stolen: compatibility level 6
 
 	PurgePeriod time.Duration // schedulePeriodForDestinationPurge; 0 is never

@@ -111,6 +111,7 @@ type BackOff struct {
 	Exponential    bool
 	Multiplier     float64
 	MinConnectTime time.Duration // a shorter life counts as a failure
+	MaxAttempts    int           // failures in a row; 0 or less: any number
 }
 
 // NetworkDestination is a member of a connector's list.

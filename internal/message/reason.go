@@ -52,6 +52,8 @@ const (
 	SelfConnect          Reason = "SELF_CONNECT"
 	SameName             Reason = "SAME_NAME"
 	SamePeer             Reason = "SAME_PEER"
+	GaveUp               Reason = "GAVE_UP"
+	ConsumerMoved        Reason = "CONSUMER_MOVED"
 	FedElsewhere         Reason = "FED_ELSEWHERE"
 	ClockSkew            Reason = "CLOCK_SKEW"
 	DiscoveryFailed      Reason = "DISCOVERY_FAILED"

@@ -131,6 +131,11 @@ var reasonTexts = map[Reason]reasonText{
 		"the disk, when it can be read: it is tried each second",
 	},
 	FedElsewhere: {"an earlier broker has put the copy into this queue", ""},
+	ConsumerMoved: {
+		"a peer's consumers have failed over to this broker",
+		"another consumer at the peer, or the end of one here",
+	},
+	GaveUp: {"a bridge has used up its maxReconnectAttempts", ""},
 	TempUnseen: {
 		"replies wait until a bridge tells of it",
 		"the bridge that tells of the destination; soon it is refused",

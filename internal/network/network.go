@@ -90,6 +90,12 @@ type Namer interface {
 	Named() bool
 }
 
+// Roster is what a Sink has, too, when it knows its consumers' ids.
+type Roster interface {
+	// All reports whether it is there for such consumers alone. If so, it is woken by the next.
+	All(such func(message.ConsumerID) bool) bool
+}
+
 // Remarker is what a Sink has, too, when it can tell more about a reason for which copies
 // wait for it, or are out to it: a sentence for an operator, "" for nothing. p is what the
 // destination's policy says.

@@ -24,8 +24,8 @@ const (
 // DispatchPolicy is a dispatch policy with its options.
 type DispatchPolicy struct {
 	Kind DispatchKind
-	// ClientID is the only client that gets topics whose name ends in Suffix; defaults PTP_CLIENTID
-	// and .PTP. DispatchClientIDFilter only.
+	// ClientID is the property that names the only client to get a message, in topics whose name
+	// ends in Suffix; defaults PTP_CLIENTID and .PTP. DispatchClientIDFilter only.
 	ClientID, Suffix string
 }
 

@@ -55,6 +55,9 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		MakeTempsOnSend: c.MakeTempsOnSend,
 		GuardTemps:      c.GuardTemps,
 
+		AnonymousAdvisories: c.AnonymousAdvisories,
+		MonitorSplits:       c.MonitorSplits,
+
 		PopulateUserID:      c.PopulateUserID,
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,
@@ -161,6 +164,7 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	o.BackOffMultiplier = n.BackOff.Multiplier
 	o.Discovered = n.Agent != nil
 	o.MinConnectTime = n.BackOff.MinConnectTime
+	o.MaxReconnectAttempts = n.BackOff.MaxAttempts
 	o.AdvisoryForFailedForward = n.AdvisoryForFailed
 	o.InDoubtTimeout = n.InDoubtTimeout
 	if n.InDoubtTimeout < 0 {

@@ -56,8 +56,14 @@ func (c *Client) Consume(w Wants) *Consumer {
 	}
 	w.Batch = max(1, w.Batch)
 	c.numbers++
-	s := &Consumer{c: c, wants: w, last: message.LastDeliveredUnset,
-		id: message.ConsumerID{Connection: c.id, Session: 1, Value: c.numbers}}
+	return c.consumeAs(message.ConsumerID{Connection: c.id, Session: 1, Value: c.numbers}, w)
+}
+
+// Resume opens the consumer again under its id, after its client has reconnected.
+func (s *Consumer) Resume() *Consumer { return s.c.consumeAs(s.id, s.wants) }
+
+func (c *Client) consumeAs(id message.ConsumerID, w Wants) *Consumer {
+	s := &Consumer{c: c, wants: w, last: message.LastDeliveredUnset, id: id}
 	c.consumers[s.id] = s
 	c.order = append(c.order, s)
 	c.send(&message.ConsumerInfo{ID: s.id, Destination: w.From, Selector: w.Selector,

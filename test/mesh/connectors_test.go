@@ -194,3 +194,17 @@ func TestN077AProgramSeesABridgeStartForwardAndStop(t *testing.T) {
 		}
 	}
 }
+
+func TestABridgeGivesUpAfterMaxReconnectAttemptsUntilItIsStarted(t *testing.T) {
+	b := plan(t, "b")
+	a := plan(t, "a").link(static(b) + "&amp;maxReconnectAttempts=3").start()
+	a.shows("STOPPED")
+	x := a.Bridges()[0]
+	if fmt.Sprint(x.Reasons) != "[{BRIDGE_DOWN 3} {GAVE_UP 1}]" ||
+		!strings.Contains(x.Error, "hopwire connector start NC") {
+		t.Errorf("%+v", x)
+	}
+	b.start()
+	ok(t, a.StartConnector(t.Context(), "NC"))
+	crosses(t, a.url, b.url)
+}

@@ -72,6 +72,7 @@
 //	    prints each message when it comes
 //	make a q.orders · delete a q.orders
 //	close CB1 · kill CB1 [noticed=5s] · ack CB1 [n=5]
+//	failover CB1 a [noticed=5s]   is killed, and comes to a broker under the ids that it had
 //	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100]
 //	    [priority=9] [group=g] [groupSeq=-1] [expires=5s] [commit|rollback] [as P1] [failover]
 //	    [user=u] [password=p]

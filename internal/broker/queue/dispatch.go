@@ -114,7 +114,7 @@ func (q *Queue) offer(s *Slot, c *Copy, v message.Verdict) bool {
 	q.Hold(c, s)
 	q.turns++
 	q.removeReady(s)
-	if s.got++; s.got >= s.weight {
+	if s.got++; s.got >= s.weight && !q.strict {
 		s.turn, s.got = q.turns, 0
 	}
 	more := s.held(c) && q.claim(s, c) || !s.held(c) && s.Sub.Take(c)

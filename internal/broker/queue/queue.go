@@ -64,6 +64,7 @@ type Queue struct {
 	start   start
 	ready   []*Slot // those that may take copies, by (Priority descending, turn)
 	turns   uint64
+	strict  bool // slots keep their first turn (strictOrderDispatch)
 	run     run
 	times   timeHeap
 	timer   loop.Timer
@@ -84,7 +85,7 @@ func New(d message.Destination, env loop.Env, host Host, first uint64) *Queue {
 // Follow has the queue follow a policy: how owners of message groups are remembered, and what its
 // first dispatch waits for. It is called before there are consumers.
 func (q *Queue) Follow(e *policy.Entry) {
-	q.groups = newGroups(e.Groups)
+	q.groups, q.strict = newGroups(e.Groups), e.Dispatch.StrictOrder
 	q.start = start{consumers: e.Dispatch.ConsumersBeforeStart, time: e.Dispatch.TimeBeforeStart}
 }
 

@@ -101,9 +101,10 @@ var agentOptions = []Attribute{
 		"most wait; at least initialReconnectDelay").from(1),
 	attr("useExponentialBackOff", Bool, "true", Honoured, "longer each time"),
 	attr("backOffMultiplier", Float, "2", Honoured, "by this factor, at least 1"),
-	attr("maxReconnectAttempts", Int, "0", Later, "a bridge never gives up: messages would be stuck"),
+	attr("maxReconnectAttempts", Int, "0", Honoured,
+		"failures in a row after which a bridge stops; 0 or less never"),
 	attr("minConnectTime", Millis, "5000", Honoured, "a shorter life counts as a failure").from(0),
-	attr("group", Text, "", Tolerated, ""),
+	attr("group", Text, "", Tolerated, "only multicast has groups"),
 	attr("discovered.*", Text, "", Honoured, "options for the address of every peer"),
 }
 

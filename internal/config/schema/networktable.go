@@ -50,5 +50,9 @@ func NetworkTables() string {
 			}
 		}
 	}
+	b.WriteString("\n| `static:(...)?` | default | status | meaning |\n|---|---|---|---|\n")
+	for _, a := range agentOptions {
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", a.Name, a.defaults(), a.Status, cell(a.Doc))
+	}
 	return b.String()
 }

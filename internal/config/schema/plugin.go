@@ -156,7 +156,7 @@ var destinationElements = []*Element{
 		Attributes: []Attribute{
 			attr("prefix", Text, "VirtualTopic.Mirror.", Honoured, "before the name of the queue"),
 			attr("postfix", Text, "", Honoured, "after it"),
-			attr("copyMessage", Bool, "true", Tolerated, ""),
+			attr("copyMessage", Bool, "true", Tolerated, "each copy has its own headers"),
 		}},
 }
 
@@ -175,7 +175,7 @@ var virtualTopicAttributes = []Attribute{
 	attr("postfix", Text, "", Honoured, "after it"),
 	attr("selectorAware", Bool, "false", Honoured, "only queues with a consumer that takes it"),
 	attr("local", Bool, "false", Honoured, "not for messages of other brokers"),
-	attr("concurrentSend", Bool, "false", Tolerated, ""),
+	attr("concurrentSend", Bool, "false", Tolerated, "all copies share one sync anyway"),
 	attr("transactedSend", Bool, "false", Tolerated, "copies are always all or nothing"),
 	attr("dropOnResourceLimit", Bool, "false", Honoured,
 		"leave out a full queue that has sendFailIfNoSpace"),
@@ -186,8 +186,8 @@ var compositeAttributes = []Attribute{
 	attr("name", Text, "", Honoured, "its name, also a pattern"),
 	attr("forwardOnly", Bool, "true", Honoured, "false: keep a copy"),
 	attr("sendWhenNotMatched", Bool, "false", Honoured, "keep a copy when no target took one"),
-	attr("concurrentSend", Bool, "false", Tolerated, ""),
-	attr("copyMessage", Bool, "true", Tolerated, ""),
+	attr("concurrentSend", Bool, "false", Tolerated, "all copies share one sync anyway"),
+	attr("copyMessage", Bool, "true", Tolerated, "each copy has its own headers"),
 }
 
 var compositeProperties = []Property{

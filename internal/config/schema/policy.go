@@ -11,16 +11,17 @@ var policyElements = []*Element{
 	}},
 	{Name: "policyEntry", Doc: "a policy", Attributes: policyAttributes,
 		Properties: policyProperties},
-	{Name: "roundRobinDispatchPolicy", Status: Later, Doc: "subscriptions in turn"},
-	{Name: "strictOrderDispatchPolicy", Status: Later, Doc: "subscriptions in the same order"},
-	{Name: "simpleDispatchPolicy", Status: Later, Doc: "subscriptions in list order"},
-	{Name: "priorityDispatchPolicy", Status: Later, Doc: "subscriptions by priority"},
-	{Name: "priorityNetworkDispatchPolicy", Status: Later,
-		Doc: "one network subscription for each consumer"},
-	{Name: "clientIdFilterDispatchPolicy", Status: Later,
-		Doc: "one client only", Attributes: []Attribute{
-			attr("ptpClientId", Text, "PTP_CLIENTID", Honoured, "that client"),
-			attr("ptpSuffix", Text, ".PTP", Honoured, "end of the topics' names"),
+	{Name: "roundRobinDispatchPolicy", Doc: "a topic's consumers take turns in being the first"},
+	{Name: "strictOrderDispatchPolicy",
+		Doc: "all consumers get a topic's messages in the same order, as they always do"},
+	{Name: "simpleDispatchPolicy", Doc: "a topic's oldest consumer is the first"},
+	{Name: "priorityDispatchPolicy", Doc: "a topic's consumers of higher priority are the first"},
+	{Name: "priorityNetworkDispatchPolicy", Doc: "of the bridges that lead to a topic's consumer" +
+		" the best alone forwards, whatever suppressDuplicateTopicSubscriptions says"},
+	{Name: "clientIdFilterDispatchPolicy",
+		Doc: "a topic's message that names a client id is for that alone", Attributes: []Attribute{
+			attr("ptpClientId", Text, "PTP_CLIENTID", Honoured, "the property that names it"),
+			attr("ptpSuffix", Text, ".PTP", Honoured, "in topics that do not end so, it is for nobody"),
 		}},
 	{Name: "noSubscriptionRecoveryPolicy",
 		Doc: "nothing is kept for retroactive consumers but what is marked as retained"},
@@ -194,7 +195,8 @@ var policyAttributes = []Attribute{
 	attr("useCache", Bool, "true", Tolerated, "fresh persistent messages stay in memory"),
 	attr("lazyDispatch", Bool, "false", Tolerated, "page in only what consumers can take"),
 	attr("optimizedDispatch", Bool, "false", Tolerated, "dispatch on the sender's turn"),
-	attr("strictOrderDispatch", Bool, "false", Later, "consumers always take turns"),
+	attr("strictOrderDispatch", Bool, "false", Honoured,
+		"no turns: a queue's oldest consumer or bridge gets all that it has room for"),
 	attr("useConsumerPriority", Bool, "true", Honoured, "higher priorities first"),
 	attr("networkGroupLease", Millis, "0", Honoured, "Hopwire's own: a message group has one "+
 		"owner over the network, which keeps it so long when it cannot be reached; 0 off").from(0),
@@ -259,7 +261,8 @@ var policyAttributes = []Attribute{
 }
 
 var policyProperties = []Property{
-	one("dispatchPolicy", Later, "order of a topic's subscriptions", "roundRobinDispatchPolicy",
+	one("dispatchPolicy", Honoured, "which of a topic's consumers and bridges are served, and first",
+		"roundRobinDispatchPolicy",
 		"strictOrderDispatchPolicy", "simpleDispatchPolicy", "priorityDispatchPolicy",
 		"priorityNetworkDispatchPolicy", "clientIdFilterDispatchPolicy"),
 	one("subscriptionRecoveryPolicy", Honoured, "what retroactive consumers get first",

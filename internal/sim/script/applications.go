@@ -129,6 +129,21 @@ func (s *Script) kill(l line) error {
 	return err
 }
 
+// failOver has a consumer lose its connection and come to a broker under the ids that it had.
+func (s *Script) failOver(l line) error {
+	n, err := s.running(l.word(1))
+	if err != nil {
+		return err
+	}
+	if err := s.kill(l); err != nil {
+		return err
+	}
+	if x := s.clients[l.word(0)]; x.s != nil && x.c.Reconnect(n) {
+		x.at, x.s = n, x.s.Resume()
+	}
+	return nil
+}
+
 func (s *Script) ack(l line) error {
 	x, err := s.consumer(l.word(0))
 	if err != nil {

@@ -43,6 +43,7 @@ var verbs = map[string]func(*Script, line) error{
 	"heal":        (*Script).heal,
 	"holds":       (*Script).holds,
 	"kill":        (*Script).kill,
+	"failover":    (*Script).failOver,
 	"linger":      (*Script).linger,
 	"link":        (*Script).link,
 	"links":       (*Script).links,
