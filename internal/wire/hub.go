@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 
 	"hopwire/internal/loop"
 )
@@ -16,6 +17,7 @@ type Hub struct {
 	run    int64 // told in hellos: a peer sees that it meets another run of the broker
 	dirty  []*Session
 	frames frameRoom
+	lists  atomic.Int64 // bytes of all sessions' early lists
 
 	mu      sync.Mutex
 	closing int             // closed sessions that still write

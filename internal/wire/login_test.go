@@ -120,3 +120,51 @@ func TestAnItemIsCountedForWhatItCosts(t *testing.T) {
 		t.Errorf("a response takes %d bytes and is counted as %d", size, commandBytes)
 	}
 }
+
+func TestOneLargeListOfSubscribersWaitsForTheLoginWhileThereIsRoom(t *testing.T) {
+	list := &openwire.BrokerSubscriptionInfo{}
+	for range 5000 {
+		list.SubscriptionInfos = append(list.SubscriptionInfos, &openwire.ConsumerInfo{})
+	}
+	mail := &openwire.Message{Type: openwire.TypeBytesMessage, Content: make([]byte, 100<<10)}
+	const syncs = "syncDurableSubs=true"
+	for _, c := range []struct {
+		says   string
+		sends  []openwire.Command
+		others int64
+		end    string
+	}{
+		{syncs, []openwire.Command{list}, 0, ""},
+		{"", []openwire.Command{list}, 0, "over the limit"},
+		{syncs, []openwire.Command{mail}, 0, "over the limit"},
+		{syncs, []openwire.Command{list, list}, 0, "over the limit"},
+		{syncs, []openwire.Command{list}, listBytes - 1000, "others take the room"},
+	} {
+		inBubble(t, false, guarded, func(b *bench) {
+			f := b.hello(nil)
+			f.listen()
+			taken := &b.s.cfg.Hub.lists
+			taken.Store(c.others)
+			f.send(&openwire.BrokerInfo{NetworkProperties: c.says})
+			for _, cmd := range c.sends {
+				_, _ = b.far.Write(f.frame(cmd)) // it fails when the session ends
+			}
+			if synctest.Wait(); len(b.got) != 1 {
+				t.Errorf("%d commands came before the login", len(b.got))
+			}
+			if c.end != "" {
+				b.ended(c.end)
+			} else {
+				b.on(func() { b.s.Trust() })
+				f.send(&openwire.FlushCommand{})
+				synctest.Wait()
+				if n := len(b.got[2].(*message.BrokerSubscriptionInfo).Subscriptions); n != 5000 {
+					t.Errorf("%d subscribers came", n)
+				}
+			}
+			if taken.Load() != c.others {
+				t.Errorf("%d bytes are still taken", taken.Load()-c.others)
+			}
+		})
+	}
+}

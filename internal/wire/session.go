@@ -102,6 +102,7 @@ type Session struct {
 	apart   int // bytes of what fill gives that are not in its answer
 
 	trickle ackTrickle // of the reader
+	list    earlyList  // of the reader
 
 	writer  *transport.Writer
 	unsent  [2]atomic.Int64 // bytes that wait, by load
@@ -313,6 +314,7 @@ func (s *Session) read(frames *openwire.FrameReader, d *Decoder) error {
 	room := &s.cfg.Hub.frames
 	from := &borrower{room: room, conn: s.conn, gone: s.gone, fail: s.fail}
 	defer func() { room.giveBack(from.pass()) }()
+	defer s.dropList()
 	frames.SetRoom(from)
 	trusted := false
 	for {
@@ -327,19 +329,24 @@ func (s *Session) read(frames *openwire.FrameReader, d *Decoder) error {
 			trusted = true
 			frames.SetLimit(s.cfg.Offer.FrameLimit)
 		}
+		if trusted && s.list.frame != nil {
+			if err := s.post(d, b, [][]byte{s.dropList()}, false); err != nil {
+				return err
+			}
+			continue
+		}
 		fs, err := frames.ReadBatch()
 		var big *openwire.FrameTooBigError
-		if errors.As(err, &big) && trusted {
-			err = s.skip(frames, d, big)
+		if errors.As(err, &big) {
+			if trusted {
+				err = s.skip(frames, d, big)
+			} else {
+				err = s.keepList(frames, big, from)
+			}
 			if err == nil {
 				s.free <- b
 				continue
 			}
-		}
-		if big != nil && !trusted {
-			return message.Errorf(message.Limit, "%w, and a frame of %d bytes is over the limit of %d"+
-				" until then, whatever maxFrameSize says; if it is the list of an ActiveMQ bridge with"+
-				" syncDurableSubs, let this broker have the connector", ErrNoLogin, big.Size, big.Limit)
 		}
 		if err != nil {
 			return err
@@ -363,6 +370,9 @@ func (s *Session) post(d *Decoder, b *batch, frames [][]byte, guarded bool) erro
 		}
 		if k, ok := c.(*message.KeepAliveInfo); ok && !k.ResponseRequired && k.CommandID == 0 {
 			continue // a sign of life; nobody waits for it
+		}
+		if guarded {
+			s.list.notice(c)
 		}
 		b.cmds = append(b.cmds, c)
 	}
@@ -471,22 +481,6 @@ func (s *Session) keepAlive() {
 
 // Peer is what the hellos told; it is complete from Up on.
 func (s *Session) Peer() Peer { return s.peer }
-
-// Trust lifts the guard: the peer has logged in.
-func (s *Session) Trust() {
-	s.trusted.Store(true)
-	if s.login != nil {
-		s.login.Stop()
-	}
-}
-
-// noLogin ends a session that nobody came to trust.
-func (s *Session) noLogin() {
-	if !s.trusted.Load() {
-		s.fail(message.Errorf(message.Unavailable, "%w within %v after the hello", ErrNoLogin,
-			s.cfg.HelloTimeout))
-	}
-}
 
 // Remote is the peer's address.
 func (s *Session) Remote() string { return s.conn.Remote() }

@@ -3,6 +3,7 @@ package interop
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"hopwire/test/interop/broker"
@@ -117,6 +118,25 @@ func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
 		waitSubscribed(t, a, "T.old", 0)
 		publisher.Send("topic://T.new", 1, "m")
 		durableOf(s, "T.new").Wait(1, patience)
+	})
+}
+
+func TestALongListOfSubscribersIsSynced(t *testing.T) {
+	eachMixedWay(t, "", broker.Connector{Attributes: `syncDurableSubs="true"`,
+		Elements: `<dynamicallyIncludedDestinations><topic physicalName="T"/>` +
+			`</dynamicallyIncludedDestinations>`,
+	}, func(t *testing.T, a, b *broker.Broker, link *proxy.Proxy) {
+		link.Cut()
+		const each = 100
+		for _, at := range []*broker.Broker{a, b} {
+			s := subscriberAt(t, jms.Start(t, jms.V5), at)
+			for n := range each {
+				must(t, s.Consumer(jms.ConsumerOptions{Dest: "topic://T",
+					Durable: fmt.Sprint(strings.Repeat(at.Name(), 1000), n)}).Close())
+			}
+		}
+		link.Heal()
+		waitSubscribed(t, a, "T", each+1)
 	})
 }
 
