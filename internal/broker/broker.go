@@ -98,6 +98,8 @@ type Options struct {
 	NextSequence int64
 	// CachedSelectors is what ReadFacts read from the store; default none.
 	CachedSelectors virtual.Cache
+	// Drains is what ReadFacts read from the store, and the broker's from then on; default none.
+	Drains Drains
 	// DoubtPatience is what DoubtPatience read from the store; default none.
 	DoubtPatience map[message.BrokerID]time.Duration
 	// ProxyTerms is what ProxyTerms read from the store; default none.

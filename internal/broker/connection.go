@@ -286,6 +286,7 @@ func (c *Connection) remove(cmd *message.RemoveInfo) error {
 				"Cannot remove a producer that had not been registered: %s", id)
 		}
 		p.leave()
+		c.b.finishDrain(p)
 		c.endProducer(p)
 	case message.SessionID:
 		c.endSession(id, cmd.LastDelivered)

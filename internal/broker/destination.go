@@ -28,7 +28,8 @@ func NextDest(st Facts) (store.DestID, error) {
 
 // Metas are the names of the small facts that brokers keep in their stores.
 func Metas() []string {
-	return []string{metaNextDest, metaNextSequence, metaPeers, metaPatience, metaRuns, metaSelectors}
+	return []string{metaNextDest, metaNextSequence, metaPeers, metaPatience, metaRuns, metaSelectors,
+		metaDrains}
 }
 
 // DropAll gives the changes that empty a store; next is its NextDest. What the store still has of

@@ -27,6 +27,9 @@ func (o *Options) ReadFacts(st Facts, headers []store.Header) (err error) {
 	if o.PeerRuns, err = readByPeer[int64](st, metaRuns); err != nil {
 		return err
 	}
+	if o.Drains, err = openDrains(st); err != nil {
+		return err
+	}
 	o.PeersSeen, err = PeersSeen(st)
 	return err
 }

@@ -283,6 +283,9 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 	} else {
 		d = n.b.find(c.Message.Destination)
 	}
+	if n.b.opt.Drains.keeps(d, c.Message) {
+		return untilConsumersChange(message.Draining)
+	}
 	if n.b.opt.MonitorSplits && n.movedHere() {
 		return untilConsumersChange(message.ConsumerMoved)
 	}

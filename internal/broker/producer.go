@@ -52,6 +52,7 @@ func (c *Connection) addProducer(info *message.ProducerInfo) error {
 		}
 	}
 	c.producers[info.ID] = p
+	c.b.beginDrain(p)
 	c.b.adviseProducer(p, false)
 	return nil
 }

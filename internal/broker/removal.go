@@ -99,6 +99,7 @@ func (b *Broker) take(d *destination, force bool, r message.Reason, why string) 
 	}
 	b.dests.remove(d)
 	b.leaveVirtual(d)
+	b.forgetDrains(d)
 	b.networks.pageLoaded(d)
 	b.endBrowses(d)
 	b.adviseDestination(d, message.RemoveDestination)

@@ -24,7 +24,8 @@ type drainCommand struct {
 	Password   string   `placeholder:"WORD" help:"Its password."`
 	ToUser     string   `placeholder:"NAME" help:"User name at the new broker, if it is another."`
 	ToPassword string   `placeholder:"WORD" help:"Its password."`
-	Check      bool     `help:"Move nothing; tell what is there."`
+	Check      bool     `help:"Move nothing; tell what is there." xor:"mode"`
+	Release    bool     `help:"URL is the new broker: give up its unfinished drains." xor:"mode"`
 
 	Wait time.Duration `default:"10s" help:"How long to wait for messages that consumers hold."`
 }
@@ -49,6 +50,9 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
+	if c.Release {
+		return c.release(ctx, s, queues)
+	}
 	if c.ToUser == "" {
 		c.ToUser, c.ToPassword = c.User, c.Password
 	}
@@ -72,6 +76,15 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 		return fmt.Errorf("%s not emptied; the same command goes on", plural.Of(left, "queue"))
 	}
 	return ctx.Err()
+}
+
+func (c *drainCommand) release(ctx context.Context, s *streams, queues policy.List) error {
+	err := drain.Release(ctx, drain.Login{URL: c.From, User: c.User, Password: c.Password}, queues)
+	if err == nil {
+		terminal.Fprintf(s.out, "bridges may take what drains brought to %s\n",
+			plural.Of(len(queues), "queue"))
+	}
+	return err
 }
 
 // queues gives those of the old broker that are meant, by the alphabet.
@@ -124,9 +137,6 @@ func checkQueues(ctx context.Context, s *streams, d *drain.Drain, queues policy.
 // moveAll gives how many of the queues are not empty afterwards.
 func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, queues policy.List,
 ) (left int, err error) {
-	if err := d.OneWay(ctx); err != nil {
-		return 0, err
-	}
 	total := 0
 	for _, q := range queues {
 		n, told := 0, time.Now()

@@ -71,8 +71,8 @@ Exit codes: 0 when the promises hold; 1 when one is broken; 2 for a wrong file o
 	"drainHelp": `Queues are emptied; durable subscriptions, scheduled messages and prepared
 transactions stay, and are listed. An interrupted drain may be run again.
 
-First stop the old broker's producers, and remove the bridges that lead to it: ActiveMQ drops a
-moved message that comes back, as a duplicate.`,
+First stop the old broker's producers. What comes from ActiveMQ crosses no bridge of the new
+broker until its old queue is empty.`,
 
 	"connectorHelp": `The change is made in one running broker and lasts until that stops; its file
 stays as it is. hopwire status lists the connectors. To add one, the broker must have been started

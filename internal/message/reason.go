@@ -52,6 +52,7 @@ const (
 	SelfConnect          Reason = "SELF_CONNECT"
 	SameName             Reason = "SAME_NAME"
 	SamePeer             Reason = "SAME_PEER"
+	Draining             Reason = "DRAINING"
 	GaveUp               Reason = "GAVE_UP"
 	ConsumerMoved        Reason = "CONSUMER_MOVED"
 	FedElsewhere         Reason = "FED_ELSEWHERE"

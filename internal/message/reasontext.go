@@ -136,6 +136,10 @@ var reasonTexts = map[Reason]reasonText{
 		"another consumer at the peer, or the end of one here",
 	},
 	GaveUp: {"a bridge has used up its maxReconnectAttempts", ""},
+	Draining: {
+		"the drain that brought them has not finished",
+		"hopwire drain, when it has emptied the old queue; with --release if that is gone",
+	},
 	TempUnseen: {
 		"replies wait until a bridge tells of it",
 		"the bridge that tells of the destination; soon it is refused",

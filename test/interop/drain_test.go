@@ -6,6 +6,7 @@ import (
 
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
+	"hopwire/test/need"
 	"hopwire/test/proxy"
 )
 
@@ -79,30 +80,54 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 	})
 }
 
-func TestADrainRefusesABridgeBackAndMessagesMayReturnAfterIt(t *testing.T) {
+// drainedInPart gives two brokers after a drain of 200 messages in Q that was broken off, so that
+// some are at both. The new one has a bridge back.
+func drainedInPart(t *testing.T, k broker.Kind) (old, fresh *broker.Broker) {
+	old = broker.Start(t, k, broker.Options{Name: "old", Persistent: true})
+	fresh = broker.Start(t, broker.Hopwire, broker.Options{Name: "new", Persistent: true,
+		Connectors: []broker.Connector{{Name: "back", URI: broker.Static(old) + quick,
+			Elements: `<staticallyIncludedDestinations><queue physicalName="Q"/>` +
+				`</staticallyIncludedDestinations>`}}})
+	s := jms.Start(t, jms.V5).Connect(old.URL()).Session(jms.Transacted)
+	s.Send(jms.SendOptions{Dest: "queue://Q", N: 200})
+	must(t, s.Commit())
+	link := proxy.Start(t, fresh.Addr())
+	link.CutAfterBytes(proxy.Down, 2000) // amid the answers
+	if broker.Command(t, "drain", old.URL(), "--to", link.URL(), "Q").Run() == nil {
+		t.Fatal("the drain was not broken off")
+	}
+	fresh.Kill9()
+	fresh.Restart()
+	fresh.WaitConsumers("Q", 1, patience)
+	if s := fresh.Queue("Q"); s.Size == 0 || s.Dequeued > 0 {
+		t.Fatalf("the new broker did not keep what came: %+v", s)
+	}
+	return old, fresh
+}
+
+func TestADrainLosesNothingToABridgeBack(t *testing.T) {
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
-		if !k.Real() {
-			return // out of a Hopwire broker a drain is a hop as any other
-		}
-		old := broker.Start(t, k, broker.Options{Name: "old", Persistent: true})
-		back := proxy.Start(t, old.Addr())
-		back.Cut()
-		fresh := broker.Start(t, broker.Hopwire, broker.Options{Name: "new", Persistent: true,
-			Connectors: []broker.Connector{{Name: "back", URI: "static:(" + back.URL() + ")" + quick}}})
-		drain := func(want string) {
-			t.Helper()
-			out, _ := broker.Command(t, "drain", old.URL(), "--to", fresh.URL(), "Q").CombinedOutput()
-			if !regexp.MustCompile(want).Match(out) {
-				t.Fatalf("want %s:\n%s", want, out)
+		old, fresh := drainedInPart(t, k)
+		for round := 1; round <= 2; round++ {
+			must(t, broker.Command(t, "drain", old.URL(), "--to", fresh.URL(), "Q").Run())
+			has, empty := fresh, old // without replay nothing returns to a Hopwire broker
+			if k.Real() {
+				fresh.WaitDrained("Q", round*200, patience)
+				has, empty = old, fresh
+			}
+			if n, none := has.Queue("Q").Size, empty.Queue("Q").Size; n != 200 || none != 0 {
+				t.Fatalf("round %d: %s has %d of 200, %s has %d", round, has.Name(), n, empty.Name(), none)
 			}
 		}
-		conn := jms.Start(t, jms.V5).Connect(old.URL())
-		conn.Send("queue://Q", 20, "m{}")
-		drain("20 moved")
-		back.Heal()
-		conn.Consumer("queue://Q").Wait(20, patience)
-		drain("broker new has a bridge to old")
 	})
+}
+
+func TestADrainThatIsGivenUpLetsItsMessagesCross(t *testing.T) {
+	need.Soak(t)
+	_, fresh := drainedInPart(t, broker.ActiveMQ)
+	kept := fresh.Queue("Q").Size
+	must(t, broker.Command(t, "drain", "--release", fresh.URL()).Run())
+	fresh.WaitDrained("Q", kept, patience)
 }
 
 func TestMessagesThatAreDrainedBackAreNoDuplicates(t *testing.T) {

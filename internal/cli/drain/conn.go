@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 // conn is a link to a broker for who wants to wait for what comes.
@@ -32,7 +33,8 @@ type conn struct {
 
 // dial connects and waits for the broker to introduce itself.
 func (d *Drain) dial(ctx context.Context, l Login) (*conn, error) {
-	c := &conn{loop: d.loop, login: l, id: message.ConnectionID("ID:drain-" + rand.Text() + ":1"),
+	c := &conn{loop: d.loop, login: l,
+		id:   message.ConnectionID(network.DrainPrefix + rand.Text() + ":1"),
 		news: make(chan struct{}, 1), open: map[message.ConsumerID]bool{}}
 	d.loop.Post(func() {
 		d.dialer.Dial(l.URL, func(l bridge.Link, h bridge.Hello) { c.link, c.hello = l, h },

@@ -10,12 +10,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"hopwire/internal/link"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/wire"
 )
@@ -41,14 +41,19 @@ type Drain struct {
 	from, to *conn
 }
 
-// Open connects to the old broker and to the new one.
-func Open(ctx context.Context, from, to Login) (*Drain, error) {
+func start(from Login) *Drain {
 	d := &Drain{loop: loop.New(), group: rungroup.New(context.Background()), old: from}
 	d.dialer = link.NewDialer(link.Options{Hub: wire.NewHub(d.loop), Group: d.group})
 	d.group.Go("loop", func(ctx context.Context) error {
 		d.loop.Run(ctx)
 		return nil
 	})
+	return d
+}
+
+// Open connects to the old broker and to the new one.
+func Open(ctx context.Context, from, to Login) (*Drain, error) {
+	d := start(from)
 	if err := d.open(ctx, to); err != nil {
 		d.Close()
 		return nil, err
@@ -72,7 +77,7 @@ func (d *Drain) open(ctx context.Context, to Login) (err error) {
 	if err := d.from.logIn(ctx); err != nil {
 		return err
 	}
-	d.to.send(d.asPeer(""))
+	d.to.send(asPeer(d.from.info.Name, ""))
 	if err := d.to.logIn(ctx); err != nil {
 		return err
 	}
@@ -81,9 +86,8 @@ func (d *Drain) open(ctx context.Context, to Login) (err error) {
 }
 
 // asPeer introduces the drain as a bridge with more properties. Receipts are kept under its id.
-func (d *Drain) asPeer(properties string) *message.BrokerInfo {
-	name := "drain-of-" + d.from.info.Name
-	return &message.BrokerInfo{ID: message.BrokerID("ID:" + name), Name: name,
+func asPeer(of, properties string) *message.BrokerInfo {
+	return &message.BrokerInfo{ID: message.BrokerID(network.DrainPrefix + of), Name: "drain-of-" + of,
 		NetworkConnection: true, NetworkProperties: "name=drain\n" + properties}
 }
 
@@ -103,31 +107,40 @@ func (d *Drain) Close() {
 
 func (d *Drain) ofActiveMQ() bool { return d.from.hello.HopwireLevel == 0 }
 
-// OneWay is an error if the new broker has a bridge to an old ActiveMQ: what that brought back
-// would be moved a second time, and be taken for a resend.
-func (d *Drain) OneWay(ctx context.Context) error {
-	if !d.ofActiveMQ() {
-		return nil
-	}
-	id, err := d.to.consume(ctx, &message.ConsumerInfo{PrefetchSize: math.MaxInt16,
-		Destination: message.Destination{Kind: message.Topic,
-			Name: message.AdvisoryPrefix + "NetworkBridge"}})
-	if err != nil {
-		return fmt.Errorf("asking for bridges back: %w", err)
-	}
-	defer d.to.unconsume(id)
-	// Those that are up are told before this is answered.
-	if _, err := d.to.ask(ctx, &message.ProducerInfo{ID: d.to.producer()}); err != nil {
+// guard has the new broker keep what drains bring to a queue from its bridges, until work succeeds,
+// now or in a later run.
+func (d *Drain) guard(ctx context.Context, queue message.Destination, work func() error) error {
+	id := message.ProducerID{Connection: d.to.id, Session: 1, Value: int64(d.to.last)}
+	if _, err := d.to.ask(ctx, &message.ProducerInfo{ID: id, Destination: queue}); err != nil {
 		return err
 	}
-	told, err := take(d.to, func(x *message.MessageDispatch) bool { return x.Consumer == id })
-	for _, x := range told {
-		if peer, ok := x.Message.Data.(*message.BrokerInfo); ok && peer.ID == d.from.info.ID {
-			return fmt.Errorf("broker %s has a bridge to %s, which could bring messages back while"+
-				" they move; stop its connector first", d.to.info.Name, peer.Name)
+	if err := work(); err != nil {
+		return err
+	}
+	_, err := d.to.ask(ctx, &message.RemoveInfo{Object: id})
+	return err
+}
+
+// Release lets the bridges of a broker take what drains that will never finish brought to queues.
+func Release(ctx context.Context, at Login, queues []message.Destination) (err error) {
+	d := start(Login{})
+	defer d.Close()
+	if d.to, err = d.dial(ctx, at); err != nil {
+		return err
+	}
+	if d.to.hello.HopwireLevel == 0 {
+		return fmt.Errorf("broker %s is no Hopwire broker; --release is for the new one", d.to.info.Name)
+	}
+	d.to.send(asPeer("", ""))
+	if err := d.to.logIn(ctx); err != nil {
+		return err
+	}
+	for _, q := range queues {
+		if err := d.guard(ctx, q, func() error { return nil }); err != nil {
+			return fmt.Errorf("%s: %w", q, err)
 		}
 	}
-	return err
+	return nil
 }
 
 // ErrHeld is the end of a Move that leaves messages which the old broker does not hand out.
@@ -141,6 +154,14 @@ func (d *Drain) Move(ctx context.Context, queue message.Destination, patience ti
 		Op: message.AddDestination}); err != nil {
 		return err
 	}
+	if !d.ofActiveMQ() { // it knows by the path what comes back
+		return d.empty(ctx, queue, patience, moved)
+	}
+	return d.guard(ctx, queue, func() error { return d.empty(ctx, queue, patience, moved) })
+}
+
+func (d *Drain) empty(ctx context.Context, queue message.Destination, patience time.Duration,
+	moved func(n int)) error {
 	if some, err := d.Holds(ctx, queue); !some {
 		return err
 	}
@@ -233,7 +254,7 @@ func (d *Drain) Durables(ctx context.Context) ([]*message.ConsumerInfo, error) {
 		return nil, err
 	}
 	defer c.leave()
-	c.send(d.asPeer(
+	c.send(asPeer(d.from.info.Name,
 		"syncDurableSubs=true\nconsumerTTL=-1\ndynamicallyIncludedDestinations=[topic://>]\n"))
 	if err := c.logIn(ctx); err != nil {
 		return nil, err
