@@ -172,14 +172,31 @@ func (b *Broker) steer(ctx context.Context, name, how string, do func(*networkCo
 		case b.ending.Load():
 			done(struct{}{}, b.errEnded())
 		case len(named) == 0:
-			done(struct{}{}, message.Errorf(message.NotFound, "broker %s has no network connector %s;"+
-				" hopwire status lists them", b.config.Name, name))
+			done(struct{}{}, b.errNoConnector(name))
 		default:
 			b.events.steered(name, how, by)
 			together(named, do, func() { done(struct{}{}, nil) })
 		}
 	})
 	return err
+}
+
+// errNoConnector tells where a connector is that status lists here, and that is a peer's.
+func (b *Broker) errNoConnector(name string) error {
+	var listed []bridge.Status
+	for _, a := range b.home.Accepted() {
+		listed = append(listed, a.Status())
+	}
+	for _, a := range b.home.Away() {
+		listed = append(listed, a.Status())
+	}
+	cure := "hopwire status lists them"
+	if i := slices.IndexFunc(listed, func(s bridge.Status) bool { return s.Name == name }); i >= 0 {
+		cure = "it has accepted a duplex bridge of that name from " + listed[i].Peer.Name +
+			": give the command there"
+	}
+	return message.Errorf(message.NotFound, "broker %s has no network connector %s; %s",
+		b.config.Name, name, cure)
 }
 
 func (b *Broker) networksNamed(name string) []*networkConnector {

@@ -221,6 +221,9 @@ func (b *Bridge) connectionError(c *message.ConnectionError) {
 		b.mayNotRead(text)
 	case !b.proven:
 		b.takeBack(func(pending) network.Settlement { return network.Returned })
+		if kindOf(x) == message.Denied {
+			b.count.add(message.LoginRefused)
+		}
 		b.fail(kindOf(x), "the peer refused this bridge's login: %s%s", text, b.opts.loginCure(x))
 	default:
 		reason := unsendable(x)

@@ -129,6 +129,7 @@ type destination struct {
 type DestinationCounts struct {
 	Enqueued, Dequeued, Dispatched, Expired, Forwarded, Duplicates int64
 	Bytes                                                          int64 // of all enqueued
+	Received                                                       int64 // from peers
 }
 
 // Limits of a destination's name, in bytes, and of a composite's members. Advisory topics carry

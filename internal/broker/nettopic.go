@@ -75,6 +75,8 @@ func (n *netSub) settleTopic(name message.Destination, how network.Settlement) {
 		n.b.counts.Forwarded++
 		if d := n.b.find(name); d != nil {
 			d.counts.Forwarded++
+			d.counts.Dequeued++
+			n.b.counts.Dequeued++
 		}
 	case network.Redelivered:
 		n.lose(name, 1)

@@ -30,6 +30,20 @@ func (b *Broker) Receive(m *message.Message, from network.Peer, done func(error)
 	b.admit(a)
 }
 
+// countReceived counts what a peer forwarded and this broker took: what it refuses comes again.
+func (a *arrival) countReceived() {
+	if a.wire.IsAdvisory() {
+		return
+	}
+	a.b.counts.Received++
+	if d := a.b.find(firstOf(a.wire)); d != nil {
+		d.counts.Received++
+	}
+	if a.conn != nil {
+		a.conn.received++
+	}
+}
+
 // stores reports whether messages of the destination can be in the store.
 func (d *destination) stores() bool { return d.name.Kind == message.Queue }
 

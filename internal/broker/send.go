@@ -460,17 +460,6 @@ func (a *arrival) answer(err error) {
 	}
 }
 
-// countReceived counts what a peer forwarded and this broker took: what it refuses comes again.
-func (a *arrival) countReceived() {
-	if a.wire.IsAdvisory() {
-		return
-	}
-	a.b.counts.Received++
-	if a.conn != nil {
-		a.conn.received++
-	}
-}
-
 // refuse ends an arrival with an error.
 func (a *arrival) refuse(err error) {
 	a.step = len(a.b.steps)

@@ -126,6 +126,7 @@ type Destination struct {
 	Enqueued   int64             `json:"enqueued"`
 	Dequeued   int64             `json:"dequeued"`
 	Forwarded  int64             `json:"forwarded"`
+	Received   int64             `json:"received"`
 	Duplicates int64             `json:"duplicates"`
 	Reasons    List[ReasonCount] `json:"reasons"`
 	// Waits are the reasons that keep the oldest messages waiting here, the most frequent first; with
@@ -337,7 +338,7 @@ func destination(d *broker.DestinationStatus) Destination {
 	return Destination{Waits: waits, Name: d.Name.String(), Size: d.Size, InFlight: d.InFlight,
 		Consumers: d.Consumers, Networks: d.Networks, Producers: d.Producers, Parked: d.Parked,
 		Enqueued: d.Counts.Enqueued, Dequeued: d.Counts.Dequeued, Forwarded: d.Counts.Forwarded,
-		Duplicates: d.Counts.Duplicates, Reasons: reasons(d.Reasons)}
+		Received: d.Counts.Received, Duplicates: d.Counts.Duplicates, Reasons: reasons(d.Reasons)}
 }
 
 // FromBridge gives one bridge; now is the loop's monotonic clock.

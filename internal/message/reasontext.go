@@ -26,7 +26,7 @@ var reasonTexts = map[Reason]reasonText{
 		"rights for the bridge's user at the peer; it is tried again",
 	},
 	RemoteSilent: {"a peer does not answer", "an answer of the peer"},
-	BridgeDown:   {"a bridge is down", "the bridge, which is trying to connect"},
+	BridgeDown:   {"a bridge is down", "a new link from the broker that has the connector"},
 	AlreadyVisited: {
 		"they were at that peer before",
 		"nothing: the peer is in the message's broker path",

@@ -196,19 +196,14 @@ func (s *session) duplex(info *message.BrokerInfo) {
 	s.acceptor = a
 }
 
-// receive hands a command to whom it is meant for: on a duplex connection answers and what the
-// peer's advisories say are for our half of the bridge, all else is as from a client.
+// receive hands a command to whom it is meant for: on a duplex connection answers, messages and
+// advisories are for our half of the bridge, all else is as from a client.
 func (s *session) receive(cmd message.Command) {
 	if s.acceptor != nil {
 		switch c := cmd.(type) {
-		case *message.Response, *message.BrokerSubscriptionInfo:
+		case *message.Response, *message.BrokerSubscriptionInfo, *message.Message:
 			s.acceptor.Receive(c)
 			return
-		case *message.Message:
-			if c.Destination.IsAdvisory() {
-				s.acceptor.Receive(c)
-				return
-			}
 		case *message.KeepAliveInfo:
 			if !c.ResponseRequired {
 				s.acceptor.Receive(c)

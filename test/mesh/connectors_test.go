@@ -208,3 +208,20 @@ func TestABridgeGivesUpAfterMaxReconnectAttemptsUntilItIsStarted(t *testing.T) {
 	ok(t, a.StartConnector(t.Context(), "NC"))
 	crosses(t, a.url, b.url)
 }
+
+func TestN159TheAcceptedHalfCountsBothWaysAndIsNotSteeredThere(t *testing.T) {
+	hub := plan(t, "hub").start()
+	shop := plan(t, "shop").link(static(hub), `duplex="true"`).start()
+	dial(t, hub.url).consume("queue://UP")
+	dial(t, shop.url).consume("queue://DOWN")
+	dial(t, shop.url).send("queue://UP", 3)
+	dial(t, hub.url).send("queue://DOWN", 2)
+	hub.shows("shop")
+	until(t, "2 3 3", func() string {
+		x := hub.Bridges()[0]
+		return fmt.Sprint(x.Forwarded, x.Received, hub.destination("queue://UP").Received)
+	})
+	if err := hub.StopConnector(t.Context(), "NC"); !strings.Contains(fmt.Sprint(err), "from shop") {
+		t.Errorf("stopping it at the hub: %v", err)
+	}
+}

@@ -115,7 +115,7 @@
 //	got CA CB1      what applications got, in order
 //	count · redelivered · ordered · rate [per=1s]   the same, shorter; without names: of all
 //	unique · longest   how many different messages all got, and over how many brokers at most
-//	state a q.orders
+//	state a q.orders [received]
 //	browse a q.orders
 //	explain a q.orders
 //	links           all connectors and what they carried

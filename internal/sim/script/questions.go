@@ -125,7 +125,7 @@ func (s *Script) state(l line) error {
 	if err != nil {
 		return err
 	}
-	want := destination(l.word(1))
+	want, hops := destination(l.word(1)), l.has("received")
 	if !n.Up() {
 		s.printf("%s is down", n.Name())
 		return nil
@@ -138,6 +138,9 @@ func (s *Script) state(l line) error {
 		s.printf("size=%d inflight=%d consumers=%d networks=%d enqueued=%d dequeued=%d forwarded=%d"+
 			" duplicates=%d parked=%d", d.Size, d.InFlight, d.Consumers, d.Networks,
 			d.Counts.Enqueued, d.Counts.Dequeued, d.Counts.Forwarded, d.Counts.Duplicates, d.Parked)
+		if hops {
+			s.printf("  received=%d", d.Counts.Received)
+		}
 		return nil
 	}
 	s.printf("no such destination")
