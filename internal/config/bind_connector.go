@@ -243,6 +243,12 @@ func (b *builder) checkNetwork(n *bean, c *Network) {
 		b.notice(n.at("staticBridge"), Warning,
 			"staticBridge without staticallyIncludedDestinations forwards nothing")
 	}
+	for _, d := range slices.Concat(c.Dynamic, c.Static) {
+		if Patterns(c.Excluded).Covers(d.Destination) {
+			b.notice(n.pos, Warning, "network connector %s includes %s and excludes it, too: nothing of it"+
+				" crosses; take it out of one list", c.Name, d.Destination)
+		}
+	}
 }
 
 // destinations binds a list; nil when the file has none.

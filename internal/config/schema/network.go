@@ -22,8 +22,9 @@ var connectorProperties = []Property{
 	many("durableDestinations", Honoured, "dynamicOnly holds for all other topics",
 		destinationNames...),
 	one("sslContext", Later, "keys and certificates", "sslContext"),
-	one("bridgeFactory", Later, "Java code"),
-	one("connectionFilter", Later, "Java code"),
+	one("bridgeFactory", Later, "a Java class cannot be loaded"),
+	one("connectionFilter", Later,
+		"a Java class cannot be loaded; a bridge to the broker itself is left out anyway"),
 	one("brokerService", Tolerated, ""),
 }
 
@@ -89,8 +90,9 @@ var connectorAttributes = []Attribute{
 	attr("objectName", Text, "", Tolerated, "there is no JMX"),
 	attr("connectorURI", Text, "", Tolerated, "there is no JMX"),
 	attr("sslContext", Object, "", Later, "there is no TLS"),
-	attr("bridgeFactory", Object, "", Later, "Java code"),
-	attr("connectionFilter", Object, "", Later, "Java code"),
+	attr("bridgeFactory", Object, "", Later, "a Java class cannot be loaded"),
+	attr("connectionFilter", Object, "", Later,
+		"a Java class cannot be loaded; a bridge to the broker itself is left out anyway"),
 	attr("brokerService", Object, "", Tolerated, "it is the broker around the connector"),
 }
 
