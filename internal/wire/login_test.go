@@ -130,15 +130,15 @@ func TestOneLargeListOfSubscribersWaitsForTheLoginWhileThereIsRoom(t *testing.T)
 	const syncs = "syncDurableSubs=true"
 	for _, c := range []struct {
 		says   string
-		sends  []openwire.Command
+		sends  []openwire.DataStructure
 		others int64
 		end    string
 	}{
-		{syncs, []openwire.Command{list}, 0, ""},
-		{"", []openwire.Command{list}, 0, "over the limit"},
-		{syncs, []openwire.Command{mail}, 0, "over the limit"},
-		{syncs, []openwire.Command{list, list}, 0, "over the limit"},
-		{syncs, []openwire.Command{list}, listBytes - 1000, "others take the room"},
+		{syncs, []openwire.DataStructure{list}, 0, ""},
+		{"", []openwire.DataStructure{list}, 0, "over the limit"},
+		{syncs, []openwire.DataStructure{mail}, 0, "over the limit"},
+		{syncs, []openwire.DataStructure{list, list}, 0, "over the limit"},
+		{syncs, []openwire.DataStructure{list}, listBytes - 1000, "others take the room"},
 	} {
 		inBubble(t, false, guarded, func(b *bench) {
 			f := b.hello(nil)

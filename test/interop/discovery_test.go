@@ -5,12 +5,16 @@ import (
 	"html"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 
 	"hopwire/client"
+	"hopwire/openwire"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/proxy"
 	"hopwire/test/wait"
 )
 
@@ -56,6 +60,12 @@ type located interface{ BrokerName() string }
 // spreadOver waits until each of the brokers has its share of the clients, or 70 % of that.
 func spreadOver(t *testing.T, clients []located, brokers ...string) {
 	t.Helper()
+	spreadAtLeast(t, 70, clients, brokers...)
+}
+
+// spreadAtLeast waits until each has some, and a percentage of its share.
+func spreadAtLeast(t *testing.T, percent int, clients []located, brokers ...string) {
+	t.Helper()
 	wait.For(t, 3*patience, fmt.Sprint("clients at ", brokers), func() (string, bool) {
 		at := map[string]int{}
 		for _, c := range clients {
@@ -63,7 +73,7 @@ func spreadOver(t *testing.T, clients []located, brokers ...string) {
 		}
 		even := len(at) == len(brokers)
 		for _, name := range brokers {
-			even = even && at[name]*100 >= 70*len(clients)/len(brokers)
+			even = even && at[name] > 0 && at[name]*100 >= percent*len(clients)/len(brokers)
 		}
 		return fmt.Sprint(at), even
 	})
@@ -99,9 +109,8 @@ func TestN211N212N220FailoverClientsFollowTheCluster(t *testing.T) {
 	})
 }
 
-// informing starts two linked Hopwire brokers that tell their clients of each other.
-func informing(t *testing.T) (a, b *broker.Broker) {
-	const updates = `updateClusterClients="true"`
+// informing starts two linked Hopwire brokers; updates are attributes of their listeners.
+func informing(t *testing.T, updates string) (a, b *broker.Broker) {
 	b = broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Listener: updates})
 	a = broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Listener: updates,
 		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b), Attributes: `duplex="true"`}}})
@@ -110,7 +119,7 @@ func informing(t *testing.T) (a, b *broker.Broker) {
 }
 
 func TestN219AClientLearnsOfASecondBrokerFromTheFirstOrFromAFile(t *testing.T) {
-	a, b := informing(t)
+	a, b := informing(t, `updateClusterClients="true"`)
 	file := filepath.Join(t.TempDir(), "brokers")
 	write := func(list string) {
 		if err := os.WriteFile(file, []byte(list), 0o600); err != nil {
@@ -129,20 +138,70 @@ func TestN219AClientLearnsOfASecondBrokerFromTheFirstOrFromAFile(t *testing.T) {
 	conns[0].Consumer("queue://Q").Wait(2, patience)
 }
 
+func TestN213JavaClientsFollowThreeBrokersInEachVariant(t *testing.T) {
+	need.Soak(t)
+	for name, v := range map[string]struct{ client, transport, listener, connector string }{
+		"backup":            {client: "?backup=true&backupPoolSize=2&useExponentialBackOff=false"},
+		"closeAsync":        {transport: "transport.closeAsync=false"},
+		"filter":            {listener: ` updateClusterFilter="a,[bc]"`},
+		"destinationFilter": {connector: `destinationFilter="Queue.TEST.FOO.&gt;"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var three []*broker.Broker
+			for _, name := range []string{"a", "b", "c"} {
+				o := broker.Options{Name: name, Listener: balancing + v.listener, Transport: v.transport}
+				if three != nil {
+					o.Connectors = []broker.Connector{{Name: name, URI: broker.Static(three...),
+						Attributes: `duplex="true" ` + v.connector}}
+				}
+				three = append(three, broker.Start(t, broker.Hopwire, o))
+			}
+			d := jms.Start(t, jms.V5)
+			var all []located
+			for range 30 {
+				all = append(all, d.Connect("failover:("+three[0].URL()+","+three[1].URL()+")"+v.client))
+			}
+			spreadAtLeast(t, 0, all, "a", "b", "c")
+			three[2].Stop()
+			spreadAtLeast(t, 0, all, "a", "b")
+			three[2].Restart()
+			spreadAtLeast(t, 0, all, "a", "b", "c")
+		})
+	}
+}
+
 func TestN218ClientsGoBackToTheBrokerTheyPrefer(t *testing.T) {
 	need.Soak(t)
-	a, b := informing(t)
-	d := jms.Start(t, jms.V5)
-	var all []located
-	for range 5 {
-		all = append(all, d.Connect("failover:("+a.URL()+","+b.URL()+")?randomize=false"+
-			"&priorityBackup=true&initialReconnectDelay=200&useExponentialBackOff=false"))
-	}
-	for range 3 {
-		a.Stop()
-		spreadOver(t, all, "b")
-		a.Restart()
-		spreadOver(t, all, "a")
+	for _, variant := range []string{"plain", "priorityURIs", "three", "updates"} {
+		t.Run(variant, func(t *testing.T) {
+			a, b := informing(t, fmt.Sprintf(`updateClusterClients="%t"`, variant == "updates"))
+			list, option := a.URL()+","+b.URL(), ""
+			switch variant {
+			case "priorityURIs":
+				option, a, b = "&priorityURIs="+b.URL(), b, a
+			case "three":
+				list += "," + broker.Start(t, broker.Hopwire, broker.Options{Name: "c"}).URL()
+			}
+			d := jms.Start(t, jms.V5)
+			var all []located
+			for range 5 {
+				all = append(all, d.Connect("failover:("+list+")?randomize=false"+
+					"&priorityBackup=true&initialReconnectDelay=200&useExponentialBackOff=false"+option))
+			}
+			spreadOver(t, all, a.Name())
+			for range 3 {
+				a.Stop()
+				wait.For(t, patience, "clients elsewhere", func() (string, bool) {
+					return "", !slices.ContainsFunc(all,
+						func(c located) bool { return c.BrokerName() == a.Name() })
+				})
+				a.Restart()
+				spreadOver(t, all, a.Name())
+				b.Stop()
+				spreadOver(t, all, a.Name())
+				b.Restart()
+			}
+		})
 	}
 }
 
@@ -150,13 +209,38 @@ func TestN221AFanoutClientSendsToAllBrokers(t *testing.T) {
 	need.Soak(t)
 	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
-	d := jms.Start(t, jms.V5)
-	c := d.Connect("fanout:(" + broker.Static(a, b) + ")?fanOutQueues=true")
-	c.Send("queue://Q", 1, "first")
+	d := jms.StartOwn(t, jms.V5)
+	s := d.Connect("fanout:(" + broker.Static(a, b) + ")?fanOutQueues=true").Session(jms.Auto)
+	s.Send(jms.SendOptions{Dest: "queue://Q"})
 	b.Stop()
+	sent := make(chan error, 1)
+	go func() {
+		_, err := s.TrySend(jms.SendOptions{Dest: "queue://Q"})
+		sent <- err
+	}()
+	select {
+	case err := <-sent:
+		t.Fatalf("the send did not wait for the second broker: %v", err)
+	case <-time.After(3 * time.Second):
+	}
 	b.Restart()
-	c.Send("queue://Q", 1, "second")
+	must(t, <-sent)
 	for _, x := range []*broker.Broker{a, b} {
 		d.Connect(x.URL()).Consumer("queue://Q").Wait(2, patience)
 	}
+}
+
+// No broker sends reconnectTo by itself: the proxy says it.
+func TestN241AJavaClientThatIsToldToReconnectGoesOnWithWhatItHad(t *testing.T) {
+	need.Soak(t)
+	link := proxy.Start(t, broker.Start(t, broker.Hopwire, broker.Options{}).Addr())
+	conn := jms.Start(t, jms.V5).Connect("failover:(" + link.URL() + ")?randomize=false")
+	c := conn.Consumer("queue://Q")
+	frame, err := openwire.NewEncoder(openwire.Format{Version: openwire.MaxVersion}).Append(nil,
+		&openwire.ConnectionControl{ReconnectTo: "tcp://localhost" + link.Addr()[len("127.0.0.1"):]})
+	must(t, err)
+	link.Say(frame)
+	wait.For(t, patience, "a new socket", func() (string, bool) { return "", link.Connections() > 1 })
+	conn.Send("queue://Q", 1, "m")
+	c.Wait(1, patience)
 }

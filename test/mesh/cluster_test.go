@@ -69,6 +69,24 @@ func TestN213N214ClientsFollowThreeBrokersThatLeaveAndRejoin(t *testing.T) {
 	}
 }
 
+func TestN213ClientsAreNotSentToThePortsOfBridgesNorBeyondTheFilter(t *testing.T) {
+	var nodes, doors []*node
+	for _, name := range []string{"a", "b", "c", "other"} {
+		nodes, doors = append(nodes, plan(t, name)), append(doors, plan(t, name))
+	}
+	for i, n := range nodes {
+		n.listener = balancing + ` updateClusterFilter="a,[bc]"`
+		n.ports = `<transportConnector name="bridges" uri="` + doors[i].url + `"/>`
+		n.link(static(slices.Concat(doors[:i], doors[i+1:])...)).start()
+	}
+	apps := clients(t, 30, nodes[:2]...)
+	spread(t, apps, nodes[:3]...)
+	nodes[2].stop()
+	spread(t, apps, nodes[:2]...)
+	nodes[2].start()
+	spread(t, apps, nodes[:3]...)
+}
+
 func TestN220N046ClientsReturnToARestartedBrokerAndDrainIt(t *testing.T) {
 	nodes := cluster(t, "a", "b")
 	a, b := nodes[0], nodes[1].start()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/client"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
 )
@@ -168,7 +169,7 @@ func TestN151N136N191ABridgeHasAUserAtEachEnd(t *testing.T) {
 	const users = `userName="a" password="p" remoteUserName="b"`
 	a.link(static(b.start()), users, `remotePassword="wrong"`).start()
 	a.logs("see remoteUserName and remotePassword")
-	if x := a.Bridges()[0]; len(x.Reasons) == 0 {
+	if x := a.Bridges()[0]; !strings.Contains(fmt.Sprint(x.Reasons), "LOGIN_REFUSED") {
 		t.Errorf("nothing is counted: %+v", x)
 	}
 	a.stop()
@@ -223,5 +224,24 @@ func TestN159TheAcceptedHalfCountsBothWaysAndIsNotSteeredThere(t *testing.T) {
 	})
 	if err := hub.StopConnector(t.Context(), "NC"); !strings.Contains(fmt.Sprint(err), "from shop") {
 		t.Errorf("stopping it at the hub: %v", err)
+	}
+}
+
+func TestN159ACompressedMessageStaysSoBothWaysOfADuplexBridge(t *testing.T) {
+	hub := plan(t, "hub").start()
+	link := proxy.Start(t, strings.TrimPrefix(hub.url, "tcp://"))
+	shop := plan(t, "shop").link("static:("+link.URL()+")", `duplex="true"`).start()
+	body := strings.Repeat("long", 100_000)
+	for from, to := range map[*node]*node{hub: shop, shop: hub} {
+		p, err := dial(t, from.url+"?jms.useCompression=true").session.Producer(bound(t),
+			client.Queue(to.name))
+		ok(t, err)
+		ok(t, p.Send(bound(t), client.NewText(body)))
+		if got, err := dial(t, to.url).consume("queue://" + to.name)(1).Text(); got != body {
+			t.Errorf("%s got %d bytes, %v", to.name, len(got), err)
+		}
+	}
+	if n := link.Passed(proxy.Up) + link.Passed(proxy.Down); n > int64(len(body)) {
+		t.Errorf("%d bytes have crossed", n)
 	}
 }

@@ -34,6 +34,7 @@ type node struct {
 	file      string
 	listener  string // attributes of its transportConnector
 	policy    string // elements of that
+	ports     string // more transportConnector elements
 	networks  string // networkConnector elements
 	elements  string // others of the broker
 	data      string // its data folder; "" keeps nothing
@@ -96,9 +97,9 @@ func (n *node) write() {
 	}
 	text := fmt.Appendf(nil, `<broker xmlns="http://activemq.apache.org/schema/core"
 		brokerName="%s" %s><networkConnectors>%s</networkConnectors>%s<transportConnectors>
-		<transportConnector uri="%s?maximumConnections=999" %s>%s</transportConnector>
+		<transportConnector uri="%s?maximumConnections=999" %s>%s</transportConnector>%s
 		</transportConnectors></broker>`, n.name, store, n.networks, n.elements, n.url, n.listener,
-		n.policy)
+		n.policy, n.ports)
 	ok(n.t, os.WriteFile(n.file+".new", text, 0o600))
 	ok(n.t, os.Rename(n.file+".new", n.file))
 }

@@ -106,6 +106,15 @@ func (p *Proxy) Swallow(d Direction) { p.set(func(f *faults) { f.swallow |= d })
 // Delay has every byte arrive so much later; the rate stays.
 func (p *Proxy) Delay(d time.Duration) { p.set(func(f *faults) { f.delay = d }) }
 
+// Say writes to all who are connected as if the target did, which has to be silent just then.
+func (p *Proxy) Say(frame []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.links {
+		_, _ = l.near.Write(frame) // who is gone does not hear it
+	}
+}
+
 // Heal ends all faults.
 func (p *Proxy) Heal() {
 	p.set(func(f *faults) { *f = healthy })
