@@ -36,7 +36,7 @@ func seeds(t *testing.T) (first, count uint64) {
 	case sim.Few():
 		return 1, 100
 	}
-	return 1, 2000
+	return 1, 20_000
 }
 
 func TestPromisesHoldForEverySeed(t *testing.T) {

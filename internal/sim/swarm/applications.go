@@ -149,6 +149,9 @@ func (t *teller) producer(name, home string) {
 			at += t.within(min(t.Length/2, t.Length*12/time.Duration(t.Messages)))
 		}
 	}
+	if t.has(Resend) { // it comes back for what has no answer
+		t.at(t.Length+t.within(4*time.Second), "send %s %s as %s n=0 failover", home, t.targets[0], name)
+	}
 }
 
 func (t *teller) mail() string {
