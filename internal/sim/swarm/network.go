@@ -27,7 +27,7 @@ func (t *teller) network() {
 			options = t.brokerOptions()
 		}
 		t.say("broker %s%s%s%s", name, options,
-			when(t.has(ActiveMQ) && name == foreign, "activemq forgets ackLag=%v", t.millis(5, 300)),
+			when(t.has(ActiveMQ) && name == foreign, "activemq forgets ackLag=%v", t.millis(5, 900, 900)),
 			t.virtual(name == fed))
 	}
 	t.links()
