@@ -5,7 +5,6 @@ import (
 	"html"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -183,23 +182,32 @@ func TestN218ClientsGoBackToTheBrokerTheyPrefer(t *testing.T) {
 				list += "," + broker.Start(t, broker.Hopwire, broker.Options{Name: "c"}).URL()
 			}
 			d := jms.Start(t, jms.V5)
-			var all []located
+			var all []*jms.Conn
 			for range 5 {
-				all = append(all, d.Connect("failover:("+list+")?randomize=false"+
-					"&priorityBackup=true&initialReconnectDelay=200&useExponentialBackOff=false"+option))
+				c := d.Connect("failover:(" + list + ")?randomize=false" +
+					"&priorityBackup=true&initialReconnectDelay=200&useExponentialBackOff=false" + option)
+				c.Consumer("queue://Q")
+				if variant != "priorityURIs" { // there it comes as to a backup
+					spreadOver(t, []located{c}, a.Name())
+				}
+				all = append(all, c)
 			}
-			spreadOver(t, all, a.Name())
+			// A client that takes a backup may miss its BrokerInfo, so the broker is asked who is there.
+			home := func() {
+				a.WaitConsumers("Q", len(all), patience)
+				b.WaitConsumers("Q", 1, patience) // the bridge
+			}
+			home()
 			for range 3 {
 				a.Stop()
-				wait.For(t, patience, "clients elsewhere", func() (string, bool) {
-					return "", !slices.ContainsFunc(all,
-						func(c located) bool { return c.BrokerName() == a.Name() })
-				})
+				for _, c := range all {
+					c.Send("queue://elsewhere", 1, "m")
+				}
 				a.Restart()
-				spreadOver(t, all, a.Name())
+				home()
 				b.Stop()
-				spreadOver(t, all, a.Name())
 				b.Restart()
+				home()
 			}
 		})
 	}

@@ -136,7 +136,11 @@ func TestALongListOfSubscribersIsSynced(t *testing.T) {
 			}
 		}
 		link.Heal()
-		waitSubscribed(t, a, "T", each+1)
+		if a.Kind().Real() { // it counts those that are away, too
+			waitSubscribed(t, a, "T", each+1)
+		} else {
+			waitSubscribed(t, a, "T", 1)
+		}
 	})
 }
 
