@@ -302,6 +302,9 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 
 func (n *netSub) verdict(d *destination, m *message.Message, redelivery int32,
 	arrived, now time.Duration) message.Verdict {
+	if !n.sub.Hopwire && d != nil && d.resent > 0 {
+		arrived = max(arrived, d.resent)
+	}
 	k := &n.b.networks.cand
 	*k = candidate{b: n.b, dest: d, m: m, redelivery: redelivery, arrived: arrived, now: now}
 	return n.sub.Filter.Verdict(k)

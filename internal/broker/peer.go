@@ -58,7 +58,8 @@ func (b *Broker) knownOfPeer(d *destination, a *arrival) audit.State {
 	if known == audit.Unknown && d.fedByPeer && b.wasFed(d, a) {
 		known = audit.Claimed
 	}
-	if known != audit.Unknown && d.receipts.Outlived(a.key, a.m.BrokerPath) {
+	if known != audit.Unknown && (d.receipts.Outlived(a.key, a.m.BrokerPath) ||
+		d.receipts.Forked(a.key, audit.Way(a.m.BrokerPath, b.opt.ID))) {
 		return audit.Unknown
 	}
 	return known
@@ -75,6 +76,9 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 			b.duplicate(d, a)
 			b.buryDuplicate(d, a.m)
 		}
+		if d.stores() && !a.peer.Hopwire {
+			d.resent = b.env.Mono()
+		}
 		b.relayAgain(d, a.m)
 		b.goFurther(d, a)
 		if known == audit.Durable && b.receiptTells(d, a) {
@@ -86,7 +90,7 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	}
 	peer, key := a.peer.ID, a.key
 	if d.stores() {
-		key = audit.Over(key, a.m.BrokerPath)
+		key = audit.Over(key, audit.Way(a.m.BrokerPath, b.opt.ID))
 	}
 	if !b.isStored(d, a.m) {
 		d.receipts.Remember(peer, key)

@@ -21,6 +21,9 @@ type history struct {
 	receipts  *audit.Receipts // nil while they are not in memory
 	producers *audit.Producers
 	loads     loads
+	// resent is when an ActiveMQ peer last sent what the queue knew; monotonic, 0 never. Its late
+	// acknowledgement of that would delete a copy that goes back, too.
+	resent time.Duration
 }
 
 // loadReceipts makes sure that the receipts of the destination, and the numbers of its producers,

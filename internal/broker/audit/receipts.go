@@ -3,6 +3,7 @@
 package audit
 
 import (
+	"hash/crc32"
 	"math"
 
 	"hopwire/internal/message"
@@ -56,10 +57,22 @@ type series struct {
 	next  uint64
 }
 
-// Over gives the key under which an arrival in a queue is recorded: its last byte tells, to who has
-// the plain key, over how many brokers it came. Both keys name the same receipt.
-func Over(key message.ReceiptKey, path []message.BrokerID) message.ReceiptKey {
-	key[len(key)-1] ^= byte(len(path))
+// Way tells forks of a message apart by their paths to a broker; it is not 0. Of one that is there
+// for the first time only the length counts: ActiveMQ sends again under a new id after a restart.
+func Way(path []message.BrokerID, to message.BrokerID) byte {
+	way := uint32(len(path))
+	if message.Visited(path, to) {
+		for _, id := range path {
+			way = crc32.Update(way, crc32.IEEETable, []byte(id))
+		}
+	}
+	return max(1, byte(way))
+}
+
+// Over gives the key under which an arrival in a queue is recorded: its last byte tells the Way to
+// who has the plain key. Both keys name the same receipt.
+func Over(key message.ReceiptKey, way byte) message.ReceiptKey {
+	key[len(key)-1] ^= way
 	return key
 }
 
@@ -236,15 +249,21 @@ func (r *Receipts) Forwarded(key message.ReceiptKey, to message.BrokerID, been i
 // Outlived reports whether an arrival that is known has to be taken all the same: it was more often
 // than our copy at the broker that ours was forwarded to. That broker had this one first and
 // suppresses ours, so this may be the last there is. Forks like this exist only after a doubt was
-// given up, or when a peer that cannot be asked sent again. The two may also meet farther on:
-// so one that came by a way of another length is taken whenever ours may have left.
+// given up, or when a peer that cannot be asked sent again.
 func (r *Receipts) Outlived(key message.ReceiptKey, path []message.BrokerID) bool {
+	e := r.known[bare(key)]
+	return e != nil && e.gone != "" && message.Visits(path, e.gone) > e.been
+}
+
+// Forked reports the same of an arrival that came another Way than our copy, which may have left:
+// that may be suppressed anywhere on this one's path.
+func (r *Receipts) Forked(key message.ReceiptKey, way byte) bool {
 	e := r.known[bare(key)]
 	if e == nil || e.gone == "" && !e.old {
 		return false
 	}
-	hops := e.last ^ key[len(key)-1] // 0 is not recorded
-	return hops != 0 && hops != byte(len(path)) || message.Visits(path, e.gone) > e.been
+	ours := e.last ^ key[len(key)-1] // 0 is not recorded
+	return ours != 0 && ours != way
 }
 
 // WentBack reports whether our copy of an arrival was forwarded to a peer it had never been at.

@@ -93,9 +93,14 @@ func forgot(n *sim.Node, d *sim.Delivery) bool {
 
 // oneDoor reports whether two deliveries of a queue's message came to one Hopwire broker by one
 // path. Its receipts know the second, whoever sent it again and why, unless they went with the
-// queue.
+// queue. Of two forks that one consumer has, an acknowledgement by id may end either.
 func oneDoor(a, b *sim.Delivery) bool {
 	f, n := a.Fate, a.Node
+	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool {
+		return o.Consumer == a.Consumer && !slices.Equal(o.Path, a.Path)
+	}) {
+		return false
+	}
 	return f == f.Origin && f.Dest.Kind == message.Queue && n == b.Node && !n.Foreign() &&
 		slices.Equal(a.Path, b.Path) && !forgot(n, a) && !n.Policy(f.Dest).GC.Inactive
 }
