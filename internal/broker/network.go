@@ -302,8 +302,8 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 
 func (n *netSub) verdict(d *destination, m *message.Message, redelivery int32,
 	arrived, now time.Duration) message.Verdict {
-	if !n.sub.Hopwire && d != nil && d.resent > 0 {
-		arrived = max(arrived, d.resent)
+	if !n.sub.Hopwire && d != nil && d.stores() { // a clock may have jumped before the start
+		arrived = max(arrived, d.resent, n.b.networks.began)
 	}
 	k := &n.b.networks.cand
 	*k = candidate{b: n.b, dest: d, m: m, redelivery: redelivery, arrived: arrived, now: now}

@@ -59,7 +59,7 @@ func (b *Broker) knownOfPeer(d *destination, a *arrival) audit.State {
 		known = audit.Claimed
 	}
 	if known != audit.Unknown && (d.receipts.Outlived(a.key, a.m.BrokerPath) ||
-		d.receipts.Forked(a.key, audit.Way(a.m.BrokerPath, b.opt.ID))) {
+		d.receipts.Forked(a.key, a.way())) {
 		return audit.Unknown
 	}
 	return known
@@ -90,7 +90,7 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	}
 	peer, key := a.peer.ID, a.key
 	if d.stores() {
-		key = audit.Over(key, audit.Way(a.m.BrokerPath, b.opt.ID))
+		key = audit.Over(key, a.way())
 	}
 	if !b.isStored(d, a.m) {
 		d.receipts.Remember(peer, key)

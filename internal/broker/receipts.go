@@ -179,3 +179,13 @@ func (b *Broker) loseReceipts(d *destination, damage error) {
 	b.trouble(d, message.Unreadable, 1, "it is not known of all messages that came whether they were"+
 		" here before: "+damage.Error())
 }
+
+// way tells a peer's arrival from other forks of its message. Names do not count where the same may
+// come again under others: ActiveMQ has a new id after a restart, and a producer fails over.
+func (a *arrival) way() byte {
+	path := a.m.BrokerPath
+	if len(path) > 1 && (a.peer.Hopwire || message.Visited(path, a.b.opt.ID)) {
+		return audit.Way(len(path), path)
+	}
+	return audit.Way(len(path), nil)
+}

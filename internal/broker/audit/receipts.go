@@ -3,7 +3,6 @@
 package audit
 
 import (
-	"hash/crc32"
 	"math"
 
 	"hopwire/internal/message"
@@ -57,16 +56,16 @@ type series struct {
 	next  uint64
 }
 
-// Way tells forks of a message apart by their paths to a broker; it is not 0. Of one that is there
-// for the first time only the length counts: ActiveMQ sends again under a new id after a restart.
-func Way(path []message.BrokerID, to message.BrokerID) byte {
-	way := uint32(len(path))
-	if message.Visited(path, to) {
-		for _, id := range path {
-			way = crc32.Update(way, crc32.IEEETable, []byte(id))
+// Way tells forks of a message apart: by how many brokers they came over, and by those of them that
+// are named. It is not 0.
+func Way(hops int, named []message.BrokerID) byte {
+	way := uint32(hops)
+	for _, id := range named {
+		for i := range len(id) {
+			way = way*31 + uint32(id[i])
 		}
 	}
-	return max(1, byte(way))
+	return 1 + byte(way%251)
 }
 
 // Over gives the key under which an arrival in a queue is recorded: its last byte tells the Way to
