@@ -73,13 +73,14 @@ func (b *Broker) producersOf(d *destination) *audit.Producers {
 // comesAgain reports whether an arrival may be sent again after a restart of the broker: its client
 // is one that fails over, and did not close its producer.
 func (a *arrival) comesAgain() bool {
-	switch {
-	case a.internal || a.peer != nil || !audit.Numbered(a.m.ID):
+	if a.internal || a.peer != nil {
 		return false
-	case a.conn == nil:
-		return a.again
 	}
-	return a.conn.failsOver() && !a.producer.left
+	again := a.again
+	if a.conn != nil {
+		again = a.conn.failsOver() && !a.producer.left
+	}
+	return again && audit.Numbered(a.m.ID)
 }
 
 // failsOver reports whether the client of the connection is one that fails over.

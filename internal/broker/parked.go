@@ -176,6 +176,9 @@ func (d *destination) parkedCount() (n int) {
 // order. But a peer's stored send passes those of its producer that are not stored: it never waits
 // for memory, whoever waits for some.
 func (d *destination) behind(a *arrival) *arrival {
+	if len(d.waiting) == 0 {
+		return nil
+	}
 	w := d.waiting[a.m.ID.Producer]
 	if w == nil {
 		return nil

@@ -24,11 +24,13 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 			Text: m.ID.String() + ": advisory topics carry what the broker tells alone", Count: 1})
 		return
 	}
-	if !m.Destination.IsComposite() && b.mayReach(m.Destination) == nil {
-		if d := b.destination(m.Destination); d.fanOut == nil {
-			f(target{d, m})
-			return
-		}
+	d := b.find(m.Destination)
+	if d == nil && !m.Destination.IsComposite() && b.mayReach(m.Destination) == nil {
+		d = b.destination(m.Destination)
+	}
+	if d != nil && d.fanOut == nil {
+		f(target{d, m})
+		return
 	}
 	fed := b.feedingOf(m)
 	copies := b.copiesOf(m, before, &fed)

@@ -26,7 +26,7 @@ var scheduledProperties = [...]string{"AMQ_SCHEDULED_DELAY", "AMQ_SCHEDULED_PERI
 // scheduled reports whether a message asks to be delivered later, or again. Most have no such
 // bytes, so that their properties need not be read.
 func scheduled(m *message.Message) bool {
-	if !bytes.Contains(m.Properties, []byte("AMQ_SCHEDULED_")) {
+	if len(m.Properties) == 0 || !bytes.Contains(m.Properties, []byte("AMQ_SCHEDULED_")) {
 		return false
 	}
 	for _, name := range scheduledProperties {

@@ -248,11 +248,14 @@ func (b *Broker) testReceipt(a *arrival) outcome {
 	if a.internal || a.m.Destination.IsAdvisory() {
 		return proceed
 	}
-	// A temporary destination that went while its transaction was open is not made again.
-	if first := firstOf(a.wire); b.mayReach(first) != nil {
-		return proceed
+	d := b.find(a.wire)
+	if d == nil {
+		// A temporary destination that went while its transaction was open is not made again.
+		if b.mayReach(firstOf(a.wire)) != nil {
+			return proceed
+		}
+		d = b.wireDestination(a.wire)
 	}
-	d := b.wireDestination(a.wire)
 	if a.peer != nil {
 		return b.claimFromPeer(d, a)
 	}
@@ -303,6 +306,9 @@ func (b *Broker) keepersOf(wire message.Destination) (of []store.DestID) {
 // wireDestination gives the destination that keeps the receipts for a name on the wire: the first
 // member of a composite. It makes it.
 func (b *Broker) wireDestination(wire message.Destination) *destination {
+	if d := b.find(wire); d != nil {
+		return d
+	}
 	return b.destination(firstOf(wire))
 }
 
