@@ -306,7 +306,6 @@ var bridgeWords = map[bridge.EventKind]struct {
 	bridge.ProxyOrphaned:     {slog.LevelWarn, "durable subscription of a bridge is orphaned"},
 	bridge.AdvisoriesAborted: {slog.LevelWarn, "slow consumer aborted by the peer"},
 	bridge.Skewed:            {slog.LevelWarn, "clocks differ"},
-	bridge.DemandNotDurable:  {slog.LevelWarn, "durable subscriber beyond the neighbours"},
 	bridge.Disbelieved:       {slog.LevelWarn, "bridge's peer said what cannot be"},
 	bridge.Mirrored:          {slog.LevelWarn, "two bridges mirror each other"},
 	bridge.SameName:          {slog.LevelWarn, "two brokers have one name"},

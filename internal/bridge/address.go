@@ -20,6 +20,9 @@ func (d *demand) addresses() bool {
 // where it is published decides that, for all; the others hand it on to its targets alone, so that
 // no broker gets it by two ways.
 func (d *demand) meant(m *message.Message, topic message.Destination) bool {
+	if d.transit() {
+		return false
+	}
 	if len(m.BrokerPath) > 0 {
 		return slices.Contains(network.Targets(m), d.target())
 	}
@@ -34,7 +37,7 @@ func (h *Home) feeds(peer message.BrokerID, topic message.Destination) bool {
 			continue
 		}
 		for x := range b.table.sharing(topic) {
-			if x.state == active && !x.far() {
+			if x.state == active && !x.far() && !x.transit() {
 				return true
 			}
 		}
@@ -122,13 +125,21 @@ func (d *demand) speaksFor(x *demand, topic message.Destination, arrived time.Du
 // Targets implements network.Addresser. The peer itself needs no naming: a message that goes no
 // further is on the wire what it is without routing.
 func (d *demand) Targets(m *message.Message, arrived time.Duration) (to []message.BrokerID) {
-	if topic := d.concrete(m); d.far() || d.accompanied() {
+	topic := d.concrete(m)
+	stops := !d.far() && d.meant(m, topic)
+	if d.far() || d.accompanied() {
 		for x := range d.bridge.companions(topic) {
-			if x.far() && d.speaksFor(x, topic, arrived) && x.meant(m, topic) &&
-				!slices.Contains(to, x.origin) {
+			switch {
+			case !d.speaksFor(x, topic, arrived) || !x.meant(m, topic):
+			case !x.far():
+				stops = true
+			case !slices.Contains(to, x.origin):
 				to = append(to, x.origin)
 			}
 		}
+	}
+	if !stops {
+		to = append(to, network.Passing)
 	}
 	return to
 }
@@ -136,7 +147,7 @@ func (d *demand) Targets(m *message.Message, arrived time.Duration) (to []messag
 // label gives a message that goes out its target, unless the home broker did.
 func (d *demand) label(m *message.Message) {
 	switch {
-	case d.addresses():
+	case d.addresses(), d.durable && d.bridge.hello.HopwireLevel > 0:
 	case d.far():
 		network.SetTargets(m, d.path[:1:1])
 	default:

@@ -68,7 +68,14 @@ func (b *Bridge) advised(m *message.Message) {
 	}
 	switch c := b.subjectOf(m).(type) {
 	case *message.ConsumerInfo:
-		b.consumerSeen(c, b.behindOf(m))
+		switch s := b.behindOf(m); {
+		case b.waysSeen(c, m) && !s.Routed:
+			b.removed(b.table.remove(c.ID))
+		case isShadow(m) && b.table.isRoute(c, s):
+			b.shadowSeen(c)
+		default:
+			b.consumerSeen(c, s)
+		}
 		b.successorSeen(c, m)
 	case *message.RemoveInfo:
 		if id, ok := c.Object.(message.ConsumerID); ok {
@@ -98,10 +105,12 @@ func (b *Bridge) consumerSeen(c *message.ConsumerInfo, s network.Behind) {
 	}
 	if c.SubscriptionName != "" {
 		if !b.table.isRoute(c, s) {
-			b.subscriberSeen(c)
+			b.subscriberSeen(c, s)
 			return
 		}
-		c = b.notDurable(c)
+		b.table.refusals.remove(keyOf(c))
+		c = new(*c)
+		c.SubscriptionName = "" // the route ends with the link; what outlives that is a way
 	}
 	changes := c.NetworkSubscription || s.Groups != network.Buckets{}
 	if b.hello.HopwireLevel > 0 && changes && len(b.table.where[c.ID]) > 0 {

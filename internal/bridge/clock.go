@@ -34,7 +34,11 @@ type clock struct {
 	asked   time.Duration // when, last
 	out     bool          // and it has not answered
 	next    time.Duration
+	trips   [2]time.Duration // how long the last answers took, the newest first
 }
+
+// roundTrip is how slow the link is. One answer that was held up does not count.
+func (c *clock) roundTrip() time.Duration { return min(c.trips[0], c.trips[1]) }
 
 // read takes a time that the peer read after the moment since.
 func (c *clock) read(b *Bridge, wall int64, since time.Duration) {
@@ -96,7 +100,7 @@ func (c *clock) talk(b *Bridge, text string) bool {
 	}
 	wall, told := network.ToldTime(text)
 	if told && c.out {
-		c.out = false
+		c.out, c.trips = false, [2]time.Duration{b.home.env.Mono() - c.asked, c.trips[0]}
 		c.read(b, wall, c.asked)
 	}
 	return told

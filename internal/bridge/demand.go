@@ -16,6 +16,7 @@ type member struct {
 	static   bool
 	named    bool            // it wrote the demand's destination just so
 	network  bool            // itself a bridge's subscription
+	ruled    bool            // see network.Behind
 	texts    []string        // of its selectors; "" alone takes anything
 	groups   network.Buckets // in which it, or one behind it, owns message groups
 	others   int             // consumers behind it, beside the first

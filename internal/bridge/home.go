@@ -38,6 +38,7 @@ type Home struct {
 	seeds      int
 	compressor message.Compressor
 	absences   absences
+	surveys    surveys
 
 	orphanWatch loop.Timer
 
@@ -52,6 +53,7 @@ func NewHome(c Config) *Home {
 		h.observe = func(Event) {}
 	}
 	h.absences = absences{home: h, peers: map[message.BrokerID]*absence{}}
+	h.surveys.later = map[message.Destination]bool{}
 	h.watchOrphans(orphanWait)
 	return h
 }
@@ -107,6 +109,9 @@ func (h *Home) leave(b *Bridge) {
 		if x == b {
 			h.bridges = append(h.bridges[:i:i], h.bridges[i+1:]...)
 			h.pair(b.peer.ID)
+			if h.orphanWatch == nil {
+				h.watchOrphans(orphanAway + orphanWait)
+			}
 			return
 		}
 	}

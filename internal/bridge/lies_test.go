@@ -85,7 +85,7 @@ func TestRoutesOfAPeerAreBoundedInWeightAndGoWithItsLink(t *testing.T) {
 		t.Errorf("%d subscriptions, one is %+v", len(w.home.subs), s)
 	}
 	w.dial.receive(&message.ShutdownInfo{})
-	if w.env.advance(holdDown); len(w.h.routes) != 0 {
+	if w.env.advance(w.h.holdDown()); len(w.h.routes) != 0 {
 		t.Errorf("%d routes are left", len(w.h.routes))
 	}
 }

@@ -17,6 +17,7 @@ type roster struct {
 	others   int                        // the sum of the members' others
 	grouped  int                        // members that own message groups
 	named    int                        // members that are named
+	ruled    int                        // members that are ruled
 	networks int                        // members that are bridges' subscriptions
 }
 
@@ -56,6 +57,9 @@ func (r *roster) tally(m *member, by int) {
 	}
 	if m.named {
 		r.named += by
+	}
+	if m.ruled {
+		r.ruled += by
 	}
 	if m.network {
 		r.networks += by

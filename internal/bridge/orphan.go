@@ -17,6 +17,9 @@ const (
 	orphanEvery = time.Hour
 )
 
+// orphanAway is how long a peer that called, or was discovered, is expected back.
+const orphanAway = time.Hour
+
 // Orphan is a proxy that no bridge will forward as things are.
 type Orphan struct {
 	network.Proxy
@@ -52,10 +55,13 @@ func (h *Home) orphaned(p *network.Proxy) string {
 	}
 	if p.Unlisted {
 		i := slices.IndexFunc(h.bridges, func(b *Bridge) bool { return b.mayInherit(p, "") })
-		if i < 0 {
-			return ""
+		switch {
+		case i >= 0:
+			return h.bridges[i].peer.Name + " is linked by connector " + h.bridges[i].opts.Name + " now"
+		case h.env.Mono()-p.Since >= orphanAway:
+			return p.PeerName + " has been away for over an hour, and no connector names it"
 		}
-		return h.bridges[i].peer.Name + " is linked by connector " + h.bridges[i].opts.Name + " now"
+		return ""
 	}
 	why := "there is no connector " + p.Connector + " any more"
 	for _, c := range h.connectors {
@@ -74,6 +80,7 @@ func (h *Home) orphaned(p *network.Proxy) string {
 func (h *Home) watchOrphans(wait time.Duration) {
 	if h.orphanWatch != nil {
 		h.orphanWatch.Stop()
+		h.orphanWatch = nil
 	}
 	if len(h.local.Proxies()) == 0 {
 		return

@@ -44,6 +44,9 @@ type proxy struct {
 	closed     bool                 // nobody is behind it; it ends when it is empty
 	adopted    *network.Terms       // of an orphan, which is closed for good; nil for the link's own
 	tending    bool
+	ways       []network.Way // as in its terms
+	relays     bool          // as in its terms
+	ruled      bool          // as in its terms
 }
 
 // proxies is what a link knows of all of its proxies.
@@ -51,6 +54,7 @@ type proxies struct {
 	remembered map[network.DurableKey][]*demand
 	closed     []*demand // and some that are open again, or gone
 	handovers  []*handover
+	heard      heardWays
 	synced     bool                  // an ActiveMQ peer has listed its subscribers
 	told       []message.Destination // advisory topics on which a Hopwire peer has named all
 }
@@ -87,12 +91,10 @@ func (b *Bridge) findProxies() {
 
 // remember has the link's demand for the topic of a proxy stand for those who were behind that.
 func (b *Bridge) remember(p *network.Proxy) *demand {
-	d := b.table.joinable(routeKey{dest: p.Topic}, false, true)
-	if d == nil {
-		d = &demand{dest: p.Topic, durable: true}
-		b.table.enlist(d)
-	}
+	d := b.table.durableFor(p.Topic)
 	b.giveProxy(d)
+	d.proxy.relays = d.proxy.relays || p.Relays || !p.Direct()
+	d.proxy.ruled = p.Ruled
 	if p.Closed && len(d.members) == 0 {
 		b.closeProxy(d)
 	}
@@ -104,14 +106,24 @@ func (b *Bridge) remember(p *network.Proxy) *demand {
 		d.proxy.remembered = append(d.proxy.remembered, k)
 		b.proxies.remembered[k] = append(b.proxies.remembered[k], d)
 	}
+	ways := p.Ways
+	if !p.Routed && !p.Direct() {
+		ways = []network.Way{{Path: p.Path}}
+	}
+	if b.table.routed && !p.Closed && len(ways) > 0 {
+		b.relay(p.Topic, slices.Concat(d.proxy.ways, ways), nil)
+	}
 	return d
 }
 
 func (b *Bridge) giveProxy(d *demand) {
 	if d.proxy == nil {
-		d.proxy = &proxy{key: network.DurableKey{ClientID: b.localClientID(),
-			Name: proxyName(b.self.Name, d.dest)}}
+		d.bridge, d.proxy = b, &proxy{key: b.proxyKey(d.dest)}
 	}
+}
+
+func (b *Bridge) proxyKey(topic message.Destination) network.DurableKey {
+	return network.DurableKey{ClientID: b.localClientID(), Name: proxyName(b.self.Name, topic)}
 }
 
 func (p *proxy) hasStandIn() bool { return p.standIn != message.ConsumerID{} }
@@ -153,7 +165,11 @@ func (b *Bridge) terms(d *demand) network.Terms {
 		return *t
 	}
 	t := b.linkTerms(d.path)
-	t.Closed, t.Routed = d.proxy.closed, b.table.routed
+	p := d.proxy
+	p.relays = p.relays || len(d.path) > 0 || len(d.ways) > 1
+	p.ruled = d.ruled > 0 || p.ruled && p.hasStandIn()
+	t.Closed, t.Routed = p.closed, b.table.routed
+	t.Ways, t.Relays, t.Ruled = p.ways, p.relays, p.ruled
 	for _, x := range b.table.rules.excluded {
 		if policy.Overlap(x, d.dest) {
 			t.Excluded = append(t.Excluded, x.Name)
@@ -235,7 +251,14 @@ func (b *Bridge) tend(d *demand) {
 	if d.state != active || d.strayed() {
 		d.path = d.nearest().path
 	}
+	if d.transit() {
+		b.tell(d) // before its path is told, which is not that of a route
+	}
 	b.home.local.SetTerms(d.proxy.key, b.terms(d))
+	if d.state == active && d.routable() != d.told.Routed {
+		b.tell(d)
+		d.survey()
+	}
 }
 
 func (b *Bridge) closeProxy(d *demand) {
@@ -250,7 +273,7 @@ func (b *Bridge) lingers(d *demand) bool {
 	b.closeProxy(d)
 	b.home.local.SetTerms(d.proxy.key, b.terms(d))
 	p, _ := b.home.local.Proxy(d.proxy.key)
-	if p.Size == 0 || len(d.path) == 0 && !b.table.shared(d) {
+	if p.Size == 0 || len(d.path) == 0 && !d.proxy.relays && !b.table.shared(d) {
 		return false
 	}
 	b.standIn(d, d.path)
@@ -280,8 +303,15 @@ func (d *demand) keptVerdict(c network.Candidate) message.Verdict {
 	if r := b.table.rules.refuses(m.Destination); r != "" {
 		return never(r, true)
 	}
-	if r := d.routeless(c, m, true, message.Visits(m.BrokerPath, b.peer.ID)); r != "" {
-		return never(r, true)
+	visits := message.Visits(m.BrokerPath, b.peer.ID)
+	if !slices.Contains(network.Consigned(m), network.Passing) {
+		if r := d.routeless(c, m, true, visits); r != "" {
+			return never(r, true)
+		}
+	} else if b.hello.HopwireLevel == 0 {
+		return never(message.OtherRoute, true)
+	} else if at := c.Arrived() + replayDelay(0, visits); c.Now() < at {
+		return message.RefusedUntil(message.ReplayDelay, at) // its route has changed again
 	}
 	if r := b.misfit(m); r != "" {
 		return message.Refused(r)

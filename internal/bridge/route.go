@@ -12,7 +12,17 @@ import (
 // holdDown is how long after the end of a route no worse one takes its place. When a consumer goes,
 // each neighbour still offers a way to it for a moment. To take these, and tell of them, would be
 // to try all paths of the mesh, and to send messages down each.
-const holdDown = 250 * time.Millisecond
+// That moment is about a round trip, so slow links make it longer.
+func (h *Home) holdDown() time.Duration {
+	const least, most = 250 * time.Millisecond, 10 * time.Second
+	hold := least
+	for _, b := range h.bridges {
+		if b.table.routed {
+			hold = max(hold, 2*b.clock.roundTrip())
+		}
+	}
+	return min(hold, most)
+}
 
 // maxDistance is the most links that a route may have.
 const maxDistance = 64
@@ -55,12 +65,18 @@ func (d *demand) target() message.BrokerID { return cmp.Or(d.origin, d.bridge.pe
 
 // routable reports whether the demand can be a route. A static list is no consumer.
 func (d *demand) routable() bool {
-	return d.bridge.table.routed && !d.dest.IsAdvisory() && d.consumed()
+	return d.bridge.table.routed && !d.dest.IsAdvisory() && d.consumed() && !d.transit()
 }
+
+// transit reports whether the demand is a proxy for brokers beyond the peer alone (ways.go).
+func (d *demand) transit() bool { return d.durable && d.bridge.table.routed && len(d.path) > 0 }
 
 func (d *demand) rank() rank {
 	if !d.routable() {
 		return anyRank
+	}
+	if d.durable {
+		return rank{1, d.bridge.peer.ID}
 	}
 	return rank{len(d.shortest()) + 1, d.bridge.peer.ID}
 }
@@ -124,7 +140,7 @@ func (r *route) review() {
 		r.hold.Stop()
 		r.hold = nil
 	case !served && r.hold == nil:
-		r.hold = r.home.env.After(holdDown, r.choose)
+		r.hold = r.home.env.After(r.home.holdDown(), r.choose)
 	}
 	for _, d := range slices.Clone(r.offers) {
 		if d.far() && d.state == active && d.routable() && d.rank().compare(r.bar) > 0 &&
@@ -179,21 +195,4 @@ func (b *Bridge) routingNote() string {
 	}
 	return "no networkTTL is set and the peer is a Hopwire broker: messages go to consumers at any" +
 		` distance; networkTTL="1" keeps them to neighbours, as in ActiveMQ`
-}
-
-// notDurable gives a route to a durable subscriber as a plain one: what a broker on the way kept
-// would come a second time after the route has changed. Unless the subscriber is at a neighbour,
-// for which there is a proxy, that is warned of.
-func (b *Bridge) notDurable(c *message.ConsumerInfo) *message.ConsumerInfo {
-	b.table.refusals.remove(keyOf(c))
-	plain := *c
-	plain.SubscriptionName = ""
-	if b.table.admitRoute(c.BrokerPath) == "" && len(b.home.linksTo(c.BrokerPath[0])) == 0 {
-		b.count.add(message.NotDurable)
-		b.event(Event{Kind: DemandNotDurable, Destination: c.Destination, Reason: message.NotDurable,
-			Text: "a durable subscriber at " + string(c.BrokerPath[0]) + " gets what is published here" +
-				" only while a route leads there; with a networkTTL on each connector of the way, it is" +
-				" kept meanwhile"})
-	}
-	return &plain
 }

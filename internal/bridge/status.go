@@ -52,7 +52,6 @@ const (
 	ProxyOrphaned                      // Destination, Count, Text: no bridge forwards what it keeps
 	AdvisoriesAborted                  // Reason, Text: the peer closed the consumer of advisories
 	Skewed                             // Text: the peer's clock differs
-	DemandNotDurable                   // Destination, Text: nothing is kept for a far subscriber
 	Disbelieved                        // Reason, Text: the peer said what cannot be
 	Mirrored                           // Text: the peer bridges to this broker as well
 	SameName                           // Text: another broker has this one's name

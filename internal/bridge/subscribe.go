@@ -101,7 +101,8 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	b.consumers++
 	d.id = message.ConsumerID{Connection: b.local, Session: 1, Value: b.consumers}
 	info := b.table.subscription(d, d.id, b.localClientID())
-	d.priority, d.path, d.told = info.Priority, d.shortest(), d.description()
+	d.priority, d.path = info.Priority, d.shortest()
+	d.told = d.description()
 	d.window = min(rampStart, int(b.opts.PrefetchSize))
 	d.state, d.since, d.wider = active, now, false
 	s := &network.Subscription{Info: info, Peer: b.peer.ID, Filter: d, Sink: d, Behind: d.told,
@@ -127,6 +128,7 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 		b.rouse(d)
 	}
 	d.route.review()
+	d.survey()
 	b.home.outdone(d)
 }
 
@@ -227,6 +229,7 @@ func (b *Bridge) finish(d *demand) {
 func (b *Bridge) revive(d *demand) {
 	d.stopDrain()
 	d.state = active
+	d.survey()
 	b.home.local.Wake(d.id)
 	b.table.touched = append(b.table.touched, d)
 }
@@ -241,6 +244,7 @@ func (d *demand) stopDrain() {
 func (b *Bridge) unsubscribe(d *demand) {
 	d.stopDrain()
 	d.state = gone
+	d.survey()
 	b.home.local.Unsubscribe(d.id)
 	b.home.reconsider(d.dest)
 }

@@ -22,14 +22,14 @@ const unknownBroker message.BrokerID = "unknown"
 
 // subscriberSeen takes a durable subscriber of the peer. A Hopwire peer tells of a proxy again when
 // its path changes, which may make it one that is no demand here.
-func (b *Bridge) subscriberSeen(c *message.ConsumerInfo) {
+func (b *Bridge) subscriberSeen(c *message.ConsumerInfo, s network.Behind) {
 	var left []*demand
 	if b.hello.HopwireLevel > 0 {
 		left = b.table.removeDurable(c.ClientID, c.SubscriptionName)
 	} else {
 		c = b.byItsBridge(c)
 	}
-	empty, why := b.table.add(c, network.Behind{})
+	empty, why := b.table.add(c, network.Behind{Ruled: s.Ruled})
 	if why != "" {
 		b.notDemand(c, why)
 	}
@@ -56,6 +56,7 @@ func (b *Bridge) byItsBridge(c *message.ConsumerInfo) *message.ConsumerInfo {
 // unsubscribed takes the end of a durable subscription at the peer. A proxy of ActiveMQ ends under
 // its true client id, CONNECTOR_PEER_inbound_HOME, in which either name may have the token.
 func (b *Bridge) unsubscribed(k network.DurableKey) {
+	b.waysGone(k)
 	end := func() {
 		b.removed(append(b.table.removeDurable(k.ClientID, k.Name), b.accountedFor(k)...))
 	}
@@ -122,7 +123,7 @@ func (b *Bridge) listed(list *message.BrokerSubscriptionInfo) {
 			if far.NetworkSubscription = true; len(far.BrokerPath) == 0 {
 				far.BrokerPath = []message.BrokerID{unknownBroker}
 			}
-			b.subscriberSeen(&far)
+			b.subscriberSeen(&far, network.Behind{})
 		}
 	}
 	b.proxies.synced = true
@@ -148,6 +149,9 @@ func (b *Bridge) allTold(of func(topic message.Destination) bool) {
 	var empty []*demand
 	for _, d := range b.table.ordered() {
 		if d.proxy != nil && !d.proxy.closed && of(d.dest) {
+			if len(d.proxy.ways) > 0 {
+				b.home.survey(d.dest)
+			}
 			empty = append(empty, b.dismiss(d)...)
 		}
 	}

@@ -154,7 +154,7 @@ func (t *table) enter(c *message.ConsumerInfo, s network.Behind, d message.Desti
 	into.recalls = into.recalls || c.Retroactive && !into.state.subscribed() && !into.renewed
 	texts, parsed := t.texts(c, s.Selectors, &into.wants)
 	m := t.member(c, texts, d)
-	m.others, m.groups = s.Others, s.Groups
+	m.others, m.groups, m.ruled = s.Others, s.Groups, s.Ruled
 	m.named = slices.Contains(c.Destination.Split(), d)
 	into.wider = into.wider || m.named && d.IsPattern() && !into.Named()
 	into.join(m, parsed)

@@ -13,7 +13,7 @@ import (
 // for the target and for the virtual destination: here these are two consumers, and the second asks
 // for all of a topic, as the target keeps also what its consumer does not take.
 func (b *Bridge) subjectOf(m *message.Message) message.Command {
-	if b.hello.HopwireLevel > 0 || !strings.HasPrefix(m.Destination.Name, network.VirtualAdvisory) {
+	if b.hello.HopwireLevel > 0 || !isShadow(m) {
 		return m.Data
 	}
 	const apart = "<virtual"
@@ -82,4 +82,20 @@ func (b *Bridge) hearsOf(queue message.Destination) bool {
 	return !b.opts.StaticBridge && b.unseen == "" &&
 		(b.opts.DestinationFilter == "" || policy.Matches(b.opts.advisoryTopic(),
 			message.Destination{Kind: message.Topic, Name: consumerAdvisory + "Queue." + queue.Name}))
+}
+
+// isShadow reports whether an advisory tells of a consumer as one of a virtual destination.
+func isShadow(advisory *message.Message) bool {
+	return strings.HasPrefix(advisory.Destination.Name, network.VirtualAdvisory)
+}
+
+// shadowSeen takes a route of the peer that a virtual destination there feeds. Messages have to
+// come to the rule, so that is a consumer of the peer itself.
+func (b *Bridge) shadowSeen(c *message.ConsumerInfo) {
+	if why := b.table.admitRoute(c.BrokerPath); why != "" {
+		b.notDemand(c, why)
+		return
+	}
+	b.consumerSeen(&message.ConsumerInfo{ID: c.ID, Destination: c.Destination},
+		network.Behind{Ruled: true})
 }

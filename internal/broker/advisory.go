@@ -226,7 +226,7 @@ func (b *Broker) adviseSubscription(info *message.ConsumerInfo, gone bool,
 	}
 	b.tellShadows(b.advise, info, gone)
 	b.advise("Consumer."+family(info.Destination), comesOrGoes(info, gone),
-		append(b.consumerCountProperty(info.Destination), props...)...)
+		append(b.consumerProperties(info), props...)...)
 }
 
 // comesOrGoes is what an advisory about a consumer carries.
@@ -235,6 +235,18 @@ func comesOrGoes(info *message.ConsumerInfo, gone bool) message.Command {
 		return &message.RemoveInfo{Object: info.ID, LastDelivered: message.LastDeliveredUnset}
 	}
 	return info
+}
+
+// consumerProperties are those that each advisory about a consumer has.
+func (b *Broker) consumerProperties(info *message.ConsumerInfo) []message.Property {
+	props := b.consumerCountProperty(info.Destination)
+	if !info.NetworkSubscription {
+		return append(props, network.Behind{Ruled: b.ruled(info.Destination)}.Properties()...)
+	}
+	if s := b.subscriptions[subscriptionKey{info.ClientID, info.SubscriptionName}]; s != nil {
+		return append(props, s.terms.Properties()...)
+	}
+	return props
 }
 
 func (b *Broker) consumerCountProperty(name message.Destination) []message.Property {
@@ -362,7 +374,7 @@ func (b *Broker) tellSubscription(tell func(string, message.Command, ...message.
 	if !info.Destination.IsAdvisory() {
 		b.tellShadows(tell, info, false)
 		tell("Consumer."+family(info.Destination), info,
-			append(b.consumerCountProperty(info.Destination), props...)...)
+			append(b.consumerProperties(info), props...)...)
 	}
 }
 

@@ -95,7 +95,7 @@ func (b *Broker) bury(a *arrival, d *destination, m *message.Message, grave mess
 		lost = lost && to.dest.name.IsTopic() && to.dest.nobodyTakes()
 		to.m.OriginalDestination = dead.OriginalDestination // where it died tells it from its likes
 		if d.name.IsQueue() {
-			to.setOut()
+			to.setOut(anyWay)
 		}
 		b.put(to.dest, to.m, a)
 	}

@@ -204,6 +204,7 @@ func (s *consumer) subscribe() (d *subscription, isNew bool) {
 		b.journal.touch(d.dest)
 	}
 	s.info.ClientID = key.clientID // bridges know it by that, and not every client says it
+	d.endDiversion()
 	d.reader = s.conn.rights
 	d.active, d.since = s, b.env.Mono()
 	d.succeed()
@@ -301,6 +302,7 @@ func (s *subscription) remove(r message.Reason, why string) {
 // end ends the subscription with all that it keeps.
 func (s *subscription) end() {
 	b, d := s.b, s.dest
+	s.endDiversion()
 	b.journal.add(store.Op{Kind: store.DropDestination, Dest: d.id})
 	b.journal.keepNextDest()
 	if s.terms.Peer != "" {
@@ -316,6 +318,9 @@ func (s *subscription) end() {
 		h.log.shares = slices.DeleteFunc(h.log.shares, func(o *share) bool { return o == h })
 	}
 	s.through(0, false, b.journal.touchLog)
+	if s.terms.Routed {
+		b.divert(d.name)
+	}
 }
 
 // unsubscribeAll removes the durable subscriptions of a topic that goes. One that is in use, or has

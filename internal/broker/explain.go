@@ -263,6 +263,8 @@ func who(s any) string {
 		return "consumer " + s.info.ID.String() + " of client " + s.conn.clientID
 	case *netSub:
 		return ofBridge + s.b.peerText(s.sub.Peer)
+	case *diversion:
+		return "durable subscription " + s.of.String()
 	}
 	return ""
 }

@@ -24,5 +24,10 @@ func (b *Broker) goFurther(d *destination, a *arrival) {
 	defer b.journal.leave(b.journal.enter())
 	m := unmarked(a.m).Clone()
 	b.stamp(&arrival{m: m})
-	b.retainFor(missed, d, m, nil, b.addLogged)
+	k, it := deposit{m: m}, b.plan(d, publishing(m))
+	for _, h := range missed {
+		if l := it.toward(h.sub.terms.Peer); l != nil && l.by == h {
+			k.keep(h, b.addLogged)
+		}
+	}
 }

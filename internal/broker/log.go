@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"cmp"
+
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
@@ -30,53 +32,68 @@ type logPut struct {
 	refs  int // that are not taken back
 }
 
+// adder puts a copy with a sequence into the queue of a subscription.
+type adder = func(*destination, *message.Message, uint64) *queue.Copy
+
 // retain lets every durable subscription of a topic that wants the message have a copy, by way of
 // add: now waiting, or out until a transaction commits.
-func (b *Broker) retain(d *destination, m *message.Message, a *arrival,
-	add func(*destination, *message.Message, uint64) *queue.Copy) {
-	b.retainFor(d.shares, d, m, a, add)
+func (b *Broker) retain(d *destination, m *message.Message, a *arrival, add adder) {
+	k, proxies := deposit{m: m, a: a}, false
+	for _, h := range d.shares {
+		if h.sub.terms.Peer != "" {
+			proxies = true
+		} else if why := h.sub.refuses(m); why != "" {
+			h.sub.dest.reasons[why]++
+		} else {
+			k.keep(h, add)
+		}
+	}
+	if !proxies {
+		return
+	}
+	it := b.plan(d, publishing(m))
+	it.board(d, m, b.env.Mono())
+	for _, h := range d.shares {
+		s := h.sub
+		if s.terms.Peer == "" || s.terms.Routed && wasRelayed(m) {
+			continue
+		}
+		if l := it.toward(s.terms.Peer); l == nil || l.by != h {
+			s.dest.reasons[cmp.Or(s.refuses(m), message.DuplicateMessage)]++
+		}
+	}
+	k.keepLegs(it, add)
 }
 
-// retainFor is retain for some of the subscriptions.
-func (b *Broker) retainFor(shares []*share, d *destination, m *message.Message, a *arrival,
-	add func(*destination, *message.Message, uint64) *queue.Copy) {
-	var log *logPut
-	var carriers map[message.BrokerID]*subscription
-	seq := uint64(0)
-	for _, h := range shares {
-		s := h.sub
-		if why := s.refuses(m); why != "" {
-			s.dest.reasons[why]++
-			continue
-		}
-		if peer := s.terms.Peer; peer != "" {
-			if carriers == nil {
-				carriers = b.carriers(d, m)
-			}
-			if carriers[peer] != s {
-				s.dest.reasons[message.DuplicateMessage]++
-				continue
-			}
-		}
-		if !s.inUse() && (!m.Persistent || !b.opt.Persistent) && s.dest.usage.Full() {
-			b.drop(s.dest, message.MemoryFull, m) // nobody may ever come for it
-			continue
-		}
-		if seq == 0 {
-			seq = b.nextLogged(m)
-			if m.Persistent && b.opt.Persistent {
-				log = b.journal.log(d, seq, m)
-			}
-		}
-		s.dest.reserveTo(b, seq)
-		if log != nil {
-			h.keep(seq)
-		}
-		if s.successor != nil {
-			s.successor.published.Add(m)
-		}
-		b.kept(s.dest, add(s.dest, m, seq), log, a)
+// deposit is a message that durable subscriptions of one topic get copies of: one record.
+type deposit struct {
+	m   *message.Message
+	a   *arrival
+	seq uint64 // 0 before the first
+	log *logPut
+}
+
+// keep gives a subscription its copy.
+func (k *deposit) keep(h *share, add adder) {
+	s, b, m := h.sub, h.sub.b, k.m
+	stored := m.Persistent && b.opt.Persistent
+	if !s.inUse() && !stored && s.dest.usage.Full() {
+		b.drop(s.dest, message.MemoryFull, m) // nobody may ever come for it
+		return
 	}
+	if k.seq == 0 {
+		if k.seq = b.nextLogged(m); stored {
+			k.log = b.journal.log(h.log, k.seq, m)
+		}
+	}
+	s.dest.reserveTo(b, k.seq)
+	if stored {
+		h.keep(k.seq)
+	}
+	if s.successor != nil {
+		s.successor.published.Add(m)
+	}
+	b.kept(s.dest, add(s.dest, m, k.seq), k.log, k.a)
 }
 
 // nextLogged gives the sequence of a message in the logs: its broker sequence, or another one when

@@ -11,7 +11,9 @@ import (
 
 // publish offers one topic message.
 func (n *netSub) publish(d *destination, m *message.Message) {
-	n.publishOf(d, m, n.b.env.Mono())
+	if n.sub.Addresser == nil || !wasRelayed(m) {
+		n.publishOf(d, m, n.b.env.Mono())
+	}
 }
 
 // publishOf offers a topic message that came to the topic at arrived.
@@ -27,7 +29,9 @@ func (n *netSub) publishOf(d *destination, m *message.Message, arrived time.Dura
 		}
 		return
 	}
-	m = n.address(d, m, arrived)
+	if m = n.address(d, m, arrived); m == nil {
+		return
+	}
 	if n.backlog.len() == 0 && n.open() {
 		n.deliver(d.name, m)
 		return

@@ -26,9 +26,9 @@ type networks struct {
 	seen     map[message.BrokerID]*sighting
 	runs     map[message.BrokerID]int64 // as the store has them
 
-	mirrored map[message.BrokerID]*mirrored
-	actors   map[actor]*rights
-	carriers map[message.BrokerID]*subscription // what Broker.carriers gave last
+	mirrored  map[message.BrokerID]*mirrored
+	actors    map[actor]*rights
+	itinerary itinerary // what Broker.plan gave last
 }
 
 func (n *networks) init(now time.Duration) {
@@ -36,7 +36,7 @@ func (n *networks) init(now time.Duration) {
 	n.netIndex = newNetIndex()
 	n.loads = map[*destination][]func(){}
 	n.pages = map[message.BrokerID]pageEnd{}
-	n.carriers = map[message.BrokerID]*subscription{}
+	n.itinerary = itinerary{byPeer: map[message.BrokerID]int{}, byName: map[message.BrokerID]int{}}
 	n.actors = map[actor]*rights{}
 	n.names = map[message.BrokerID]string{}
 	n.came = map[message.ConnectionID]time.Duration{}
@@ -119,6 +119,7 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 			n.attach(b.destination(m))
 		}
 	}
+	b.divert(s.Info.Destination)
 	b.cacheSelectors(s.Info, s.Selectors)
 	b.adviseSubscription(s.Info, false, s.Properties()...)
 	if s.Info.Destination.IsAdvisory() {
@@ -221,6 +222,7 @@ func (b *Broker) Unsubscribe(id message.ConsumerID) {
 	if n.proxy != nil {
 		n.proxy.left()
 	}
+	b.divert(n.sub.Info.Destination)
 	n.loseTopics()
 	n.slots, n.topics = nil, nil
 	b.uncacheSelectors(n.sub.Info)
@@ -298,16 +300,6 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 		return n.steer(d, c, now)
 	}
 	return n.verdict(d, c.Message, c.Told(), c.Arrived, now)
-}
-
-func (n *netSub) verdict(d *destination, m *message.Message, redelivery int32,
-	arrived, now time.Duration) message.Verdict {
-	if !n.sub.Hopwire && d != nil && d.stores() { // a clock may have jumped before the start
-		arrived = max(arrived, d.resent, n.b.networks.began)
-	}
-	k := &n.b.networks.cand
-	*k = candidate{b: n.b, dest: d, m: m, redelivery: redelivery, arrived: arrived, now: now}
-	return n.sub.Filter.Verdict(k)
 }
 
 // Take implements queue.Subscriber.

@@ -365,13 +365,6 @@ func (a *arrival) giveUp() {
 // goesWith reports whether the arrival is in a transaction that ends with the connection.
 func (a *arrival) goesWith(c *Connection) bool { return a.tx != nil && a.tx.conn == c }
 
-// relieve marks that room was made: parked sends are tried at the end of the turn.
-func (b *Broker) relieve() {
-	if len(b.parked) > 0 {
-		b.env.Soon(func() {})
-	}
-}
-
 // unpark lets parked sends go on, as many as one turn may.
 func (b *Broker) unpark() {
 	if len(b.parked)+len(b.held) == 0 {

@@ -71,6 +71,14 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	if isHanded(a.m) {
 		return b.takeHanded(d, a)
 	}
+	if d.name.IsTopic() && d.name == a.wire && len(network.Targets(a.m)) > 0 && b.relay(d, a) {
+		if b.isStored(d, a.m) {
+			b.journal.whenDurableOf([]store.DestID{d.id}, func() { a.answer(nil) })
+		} else {
+			a.answer(nil)
+		}
+		return finished
+	}
 	if known := b.knownOfPeer(d, a); known != audit.Unknown {
 		if !b.offerAgain(d, a) {
 			b.duplicate(d, a)
@@ -79,7 +87,6 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 		if d.stores() && !a.peer.Hopwire {
 			d.resent = b.env.Mono()
 		}
-		b.relayAgain(d, a.m)
 		b.goFurther(d, a)
 		if known == audit.Durable && b.receiptTells(d, a) {
 			a.answer(nil)
@@ -88,6 +95,17 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 		}
 		return finished
 	}
+	b.raiseForDetours(d, a)
+	b.claimReceipt(d, a)
+	if d.name.IsTopic() {
+		d.receipts.LetIn(a.key, b.sequence+1)
+		d.receipts.Came(a.peer.ID, a.key, len(a.m.BrokerPath))
+	}
+	return proceed
+}
+
+// claimReceipt keeps the receipt of an arrival that is new.
+func (b *Broker) claimReceipt(d *destination, a *arrival) {
 	peer, key := a.peer.ID, a.key
 	if d.stores() {
 		key = audit.Over(key, a.way())
@@ -106,15 +124,9 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 			a.settle()
 		})
 	}
-	if d.name.IsTopic() {
-		d.receipts.LetIn(a.key, b.sequence+1)
-		d.receipts.Came(peer, a.key, len(a.m.BrokerPath))
-		b.raiseForDetours(d, a)
-	}
 	if below, ok := d.receipts.Prune(peer); ok {
 		b.dropReceipts(d, peer, below)
 	}
-	return proceed
 }
 
 // Known implements bridge.Local: it answers from durable receipts only, so what is on its way to

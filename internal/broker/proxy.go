@@ -26,9 +26,10 @@ const (
 
 // proxy is what a durable subscription has beside when it is a bridge's.
 type proxy struct {
-	terms    network.Terms
-	link     *netSub // nil while there is none
-	unsynced int     // copies that the peer took and whose end may not be durable
+	terms     network.Terms
+	link      *netSub    // nil while there is none
+	diversion *diversion // nil while it is in use
+	unsynced  int        // copies that the peer took and whose end may not be durable
 }
 
 // metaProxy is the name under which the store keeps the terms of a proxy, as JSON.
@@ -64,7 +65,7 @@ func (s *subscription) durableKey() network.DurableKey {
 
 func (s *subscription) asProxy() network.Proxy {
 	return network.Proxy{DurableKey: s.durableKey(), Terms: s.terms, Topic: s.dest.name,
-		Size: s.dest.queue.Len(), Linked: s.link != nil}
+		Size: s.dest.queue.Len(), Linked: s.link != nil, Since: s.since}
 }
 
 // Proxies implements bridge.Durables.
@@ -91,21 +92,33 @@ func (b *Broker) SetTerms(k network.DurableKey, t network.Terms) {
 	if s == nil {
 		return
 	}
-	moved := !slices.Equal(s.terms.Path, t.Path)
+	moved, was := !slices.Equal(s.terms.Path, t.Path), s.terms.AllWays()
 	s.setTerms(&t)
-	if n := s.link; n != nil && moved {
+	n := s.link
+	if n != nil && moved {
 		info := *n.sub.Info // advisories on their way have the old one
 		info.BrokerPath, info.NetworkConsumerPath = message.AppendPath(t.Path, t.Peer), nil
 		n.sub.Info = &info
+	}
+	switch changed := !slices.EqualFunc(was, t.AllWays(), network.Way.Equal); {
+	case n != nil && (moved || changed):
 		b.adviseBehind(n.sub.Info, n.sub.Behind)
+	case changed:
+		b.adviseBehind(s.consumerInfo(), network.Behind{})
 	}
 }
 
 func (s *subscription) setTerms(t *network.Terms) {
+	old := &s.terms
+	t.Unaddressed = old.Unaddressed
+	if old.Peer != "" && !old.Routed && old.MessageTTL != 1 && (t.Routed || t.Heir != old.Heir) {
+		t.Unaddressed = uint64(s.b.sequence)
+	}
 	was, _ := json.Marshal(&s.terms) // texts and numbers: it cannot fail
 	text, _ := json.Marshal(t)
 	if s.terms = *t; !slices.Equal(was, text) {
 		s.b.journal.add(store.Op{Kind: store.PutMeta, Name: metaProxy(s.dest.id), Value: text})
+		s.b.divert(s.dest.name)
 	}
 }
 
@@ -131,7 +144,8 @@ func (n *netSub) takeProxy() error {
 		s = b.newSubscription(key, info.Destination, store.Subscription{}, b.nextDest)
 		b.nextDest++
 		b.journal.touch(s.dest)
-		if info.Retroactive || s.dest.policy.AlwaysRetroactive {
+		if t := n.sub.Proxy; (info.Retroactive || s.dest.policy.AlwaysRetroactive) &&
+			(t.Direct() || !t.Routed) {
 			s.recall(false)
 		}
 	case s.inUse():
@@ -148,6 +162,7 @@ func (n *netSub) takeProxy() error {
 
 // forward makes the network subscription the consumer of a durable one.
 func (n *netSub) forward(s *subscription) {
+	s.endDiversion()
 	s.link, s.since = n, n.b.env.Mono()
 	n.proxy, n.members = s, nil // topics reach it through the proxy alone
 	slot := s.dest.queue.Attach(n, queue.Traits{Network: true, Ahead: n.sub.Ahead})
@@ -158,15 +173,22 @@ func (n *netSub) forward(s *subscription) {
 func (p *proxy) bars(m *message.Message) message.Reason {
 	switch t := &p.terms; {
 	case t.Closed:
-		return message.NoDemand
 	case message.Visited(m.BrokerPath, t.Peer):
 		return message.AlreadyVisited
 	case t.Routed:
-		if len(m.BrokerPath) > 0 && !slices.Contains(network.Targets(m), t.Peer) {
+		if e := publishing(m); !t.Direct() || t.Bypassed || !e.names(t.Peer) {
 			return message.OtherRoute
 		}
 	case t.MessageTTL > -1 && message.Brokers(m.BrokerPath) >= int(t.MessageTTL):
 		return message.TTLMessage
+	}
+	return p.shuts(m)
+}
+
+// shuts tells why a proxy does not keep a message, whomever it is for; "" when it may.
+func (p *proxy) shuts(m *message.Message) message.Reason {
+	if p.terms.Closed {
+		return message.NoDemand
 	}
 	for _, name := range p.terms.Excluded {
 		if policy.Matches(message.Destination{Kind: message.Topic, Name: name}, m.Destination) {
@@ -174,38 +196,6 @@ func (p *proxy) bars(m *message.Message) message.Reason {
 		}
 	}
 	return ""
-}
-
-// carriers finds for each peer the one proxy that keeps a topic's message for it: the peer gives
-// what comes to all its subscribers. Of one bridge that is the oldest, so that the order holds; of
-// several bridges one that is linked, else the youngest. The result holds until the next call.
-func (b *Broker) carriers(d *destination, m *message.Message) map[message.BrokerID]*subscription {
-	of := b.networks.carriers
-	clear(of)
-	for _, h := range d.shares {
-		s := h.sub
-		if s.terms.Peer == "" || s.refuses(m) != "" {
-			continue
-		}
-		if best := of[s.terms.Peer]; best == nil ||
-			best.key.clientID != s.key.clientID && (s.link != nil || best.link == nil) {
-			of[s.terms.Peer] = s
-		}
-	}
-	return of
-}
-
-// publishBeside offers a message to a topic's network subscriptions, but for those whose peer gets
-// it from a proxy.
-func (b *Broker) publishBeside(d *destination, m *message.Message) {
-	carriers := b.carriers(d, m)
-	rest := slices.DeleteFunc(slices.Clone(d.nets), func(n *netSub) bool {
-		s := carriers[n.sub.Peer]
-		return s != nil && (s.link != nil || s.key.clientID == n.sub.Info.ClientID)
-	})
-	for _, n := range rest {
-		n.publish(d, m)
-	}
 }
 
 // bridges is the number of bridges' subscriptions that take from a destination now.
@@ -240,7 +230,7 @@ func (n *netSub) takeKept(c *queue.Copy) {
 		return
 	}
 	topic := b.destination(m.Destination)
-	if m = n.address(topic, m, c.Arrived); n.sub.Successor != 0 {
+	if m = withTargets(m, n.proxy.keptTargets(c)); n.sub.Successor != 0 {
 		m = n.forSuccessor(m)
 	}
 	n.carries()

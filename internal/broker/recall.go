@@ -244,7 +244,7 @@ func (b *Broker) offerAgain(d *destination, a *arrival) bool {
 		s.publish(d, d.name, a.m)
 	}
 	for _, n := range d.nets {
-		if n.since < last || n.sub.Addresser != nil { // see relayAgain
+		if n.since < last || n.sub.Addresser != nil { // see relay
 			continue
 		}
 		if !offered {

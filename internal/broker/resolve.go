@@ -5,7 +5,6 @@ import (
 
 	"hopwire/internal/broker/virtual"
 	"hopwire/internal/message"
-	"hopwire/internal/network"
 	"hopwire/internal/store"
 )
 
@@ -42,9 +41,6 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 			own.BrokerSequence = b.sequence
 		}
 		own.Destination, own.OriginalDestination = c.To, c.Original
-		if c.To != m.Destination && !c.To.IsTopic() {
-			network.SetTargets(own, nil) // they are of another destination's consumers
-		}
 		targets[i] = target{b.destination(c.To), own}
 		fed.mark(targets[i], copies)
 	}
@@ -52,7 +48,9 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 		!slices.ContainsFunc(copies, func(c virtual.Copy) bool { return c.To == m.Destination })
 	for _, t := range targets {
 		if spent {
-			t.setOut()
+			t.setOut(anyWay)
+		} else if t.dest.name != m.Destination {
+			t.setOut(unruled)
 		}
 		f(t)
 	}

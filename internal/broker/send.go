@@ -347,6 +347,7 @@ func (b *Broker) stamp(a *arrival) outcome {
 		m.Priority = 9
 	}
 	m.Transaction = message.TransactionID{}
+	unconsign(m)
 	b.expectReply(a)
 	return proceed
 }

@@ -389,3 +389,10 @@ func (c *Connection) sender() string {
 	}
 	return "client " + c.clientID + " at " + c.remote.Address
 }
+
+// relieve marks that room was made: parked sends are tried at the end of the turn.
+func (b *Broker) relieve() {
+	if len(b.parked) > 0 {
+		b.env.Soon(func() {})
+	}
+}

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"hopwire/internal/broker/queue"
@@ -37,6 +36,9 @@ func (b *Broker) Describe(id message.ConsumerID, behind network.Behind) {
 			cs.dest.queue.Reconsider() // others may have left copies to it
 		}
 	}
+	if behind.Routed != was.Routed {
+		b.divert(n.sub.Info.Destination)
+	}
 	if behind != was {
 		b.adviseBehind(n.sub.Info, behind)
 	}
@@ -46,7 +48,7 @@ func (b *Broker) Describe(id message.ConsumerID, behind network.Behind) {
 func (b *Broker) adviseBehind(info *message.ConsumerInfo, behind network.Behind) {
 	if !info.Destination.IsAdvisory() && b.heard() {
 		b.adviseTo(true, "Consumer."+family(info.Destination), info,
-			append(b.consumerCountProperty(info.Destination), behind.Properties()...))
+			append(b.consumerProperties(info), behind.Properties()...))
 	}
 }
 
@@ -109,61 +111,38 @@ func untilConsumersChange(r message.Reason) message.Verdict {
 	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers, Reason: r}
 }
 
-// setOut makes this broker the beginning of a copy's way. It is for what takes the place of a
-// queue's message, which no other broker can copy again: the targets that a peer gave it were those
-// of the queue, and as a topic's it is for all brokers that have subscribers.
-func (t target) setOut() {
+// setOut makes this broker the beginning of the way of a copy that it made of a peer's message: as
+// a topic's it is for the brokers with subscribers that pass a test.
+func (t target) setOut(due func(network.Way) bool) {
 	if len(t.m.BrokerPath) == 0 {
 		return
 	}
 	var to []message.BrokerID
-	if t.dest.name.IsTopic() {
-		for _, n := range t.dest.nets {
-			to = append(to, cmp.Or(n.origin(), n.sub.Peer))
+	aim := func(w network.Way) {
+		if t.dest.name.IsTopic() && due(w) {
+			to = append(to, w.Origin())
 		}
-		for _, h := range t.dest.shares {
-			if h.sub.terms.Routed {
-				to = append(to, h.sub.terms.Peer)
-			}
+	}
+	for _, n := range t.dest.nets {
+		aim(network.Way{Path: []message.BrokerID{cmp.Or(n.origin(), n.sub.Peer)}, Ruled: n.sub.Ruled})
+	}
+	for _, h := range t.dest.shares {
+		for _, w := range h.sub.terms.AllWays() {
+			aim(w)
 		}
 	}
 	network.SetTargets(t.m, to)
 }
 
-// relayAgain sends a topic's message that was here before on to its targets: while routes change,
-// two copies that are for different brokers may meet.
-func (b *Broker) relayAgain(d *destination, m *message.Message) {
-	if !d.name.IsTopic() || len(network.Targets(m)) == 0 {
-		return
-	}
-	for _, n := range d.nets {
-		if n.sub.Addresser != nil {
-			n.publish(d, m)
-		}
-	}
-}
+// anyWay is for what takes the place of a queue's message, which no other broker can copy again.
+func anyWay(network.Way) bool { return true }
 
-// address gives a topic's message the targets that it has over the subscription's link. None is at
-// or behind a broker for which a proxy of another link keeps it: that would get it twice, with any
-// number of messages between.
-func (n *netSub) address(d *destination, m *message.Message,
-	arrived time.Duration) *message.Message {
-	if n.sub.Addresser == nil {
-		return m
+// unruled is for other copies: where all brokers have the same rules, each makes its own.
+func unruled(w network.Way) bool { return !w.Ruled }
+
+// unconsign takes from a message that arrives what this broker alone may say.
+func unconsign(m *message.Message) {
+	if network.Consigned(m) != nil {
+		network.SetTargets(m, nil)
 	}
-	to := n.sub.Addresser.Targets(m, arrived)
-	if len(to) > 0 && len(d.shares) > 0 {
-		carriers := n.b.carriers(d, m)
-		kept := func(id message.BrokerID) bool { return id != n.sub.Peer && carriers[id] != nil }
-		for _, x := range d.nets {
-			if x.sub.Peer == n.sub.Peer && slices.ContainsFunc(x.sub.Info.BrokerPath, kept) {
-				drop(&to, x.origin())
-			}
-		}
-	}
-	if len(to) > 0 || m.Rare != nil {
-		m = m.Clone()
-		network.SetTargets(m, to)
-	}
-	return m
 }

@@ -15,7 +15,7 @@ func (b *Broker) publish(d *destination, m *message.Message) {
 		}
 	}
 	if len(d.shares) > 0 && len(d.nets) > 0 {
-		b.publishBeside(d, m)
+		b.publishBeside(d, publishing(m))
 	} else {
 		for _, n := range d.nets {
 			n.publish(d, m)

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 // With useVirtualDestSubs a consumer of a virtual destination's target is told of a second time, as
@@ -39,10 +40,21 @@ func (b *Broker) shadows(info *message.ConsumerInfo) iter.Seq2[string, *message.
 	}
 }
 
-// tellShadows tells that those of a consumer are there, or gone.
+// ruled reports whether this broker's own rules feed its consumers of a name with peers' messages.
+func (b *Broker) ruled(name message.Destination) bool {
+	return b.virtual.MayMirrorTo(name) ||
+		(name.IsTopic() || b.opt.Virtual.Demand) && len(b.virtual.Sources(name)) > 0
+}
+
+// tellShadows tells that those of a consumer are there, or gone. The shadow of a route begins new
+// routes, to this broker; these have no such shadows, else rules could keep each other's alive.
 func (b *Broker) tellShadows(tell teller, info *message.ConsumerInfo, gone bool) {
 	for name, in := range b.shadows(info) {
-		tell(name, comesOrGoes(in, gone), b.consumerCountProperty(in.Destination)...)
+		props := b.consumerCountProperty(in.Destination)
+		if n := b.networks.subs[info.ID]; n != nil && n.sub.Routed && !n.sub.Ruled {
+			props = append(props, network.Behind{Routed: true, Ruled: true}.Properties()...)
+		}
+		tell(name, comesOrGoes(in, gone), props...)
 	}
 }
 

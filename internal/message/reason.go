@@ -15,7 +15,6 @@ const (
 	TTLConsumer          Reason = "TTL_CONSUMER"
 	AlreadyVisited       Reason = "ALREADY_VISITED"
 	OtherRoute           Reason = "OTHER_ROUTE"
-	NotDurable           Reason = "NOT_DURABLE"
 	GroupElsewhere       Reason = "GROUP_ELSEWHERE"
 	Rerouting            Reason = "REROUTING"
 	Implausible          Reason = "IMPLAUSIBLE"

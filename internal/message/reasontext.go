@@ -31,7 +31,6 @@ var reasonTexts = map[Reason]reasonText{
 		"they were at that peer before",
 		"nothing: the peer is in the message's broker path",
 	},
-	NotDurable: {"nothing is kept here for a durable subscriber beyond the neighbours", ""},
 	GroupElsewhere: {
 		"their group belongs to another broker, or may",
 		"room on the route to it, its owner's end, or time (networkGroupLease)",
@@ -40,7 +39,7 @@ var reasonTexts = map[Reason]reasonText{
 		"they go another way, or to another broker",
 		"room on their route, or its end",
 	},
-	Rerouting:   {"a route ended, and a longer one is about to open", "time (a quarter of a second)"},
+	Rerouting:   {"a route ended, and a longer one is about to open", "time (250 ms or more)"},
 	Implausible: {"a peer said what cannot be", ""},
 	ReplayOff: {
 		"they were at that peer, or on the way there, before",

@@ -31,3 +31,13 @@ func Receipt(m *Message, wire Destination, path []BrokerID, self BrokerID) Recei
 	sum := sha256.Sum256(buf)
 	return ReceiptKey(sum[:16])
 }
+
+// For gives the key of the arrival as one that is to go on to some brokers.
+func (k ReceiptKey) For(targets []BrokerID) ReceiptKey {
+	buf := append(make([]byte, 0, 256), k[:]...)
+	for _, id := range targets {
+		buf = append(append(buf, id...), 0)
+	}
+	sum := sha256.Sum256(buf)
+	return ReceiptKey(sum[:16])
+}

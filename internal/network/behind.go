@@ -6,6 +6,7 @@ import "hopwire/internal/message"
 const (
 	consumersProperty = "hopwireConsumers"
 	routedProperty    = "hopwireRouted"
+	ruledProperty     = "hopwireRuled"
 	groupsProperty    = "hopwireGroups"
 )
 
@@ -21,6 +22,9 @@ type Behind struct {
 	// Routed says that the subscription is its broker's route to the consumers of one broker, the
 	// first of its path, and takes messages for them from any distance.
 	Routed bool
+	// Ruled says that the consumers' broker has virtual destinations of its own that feed them: those
+	// of other brokers need not.
+	Ruled bool
 	// Groups are the buckets in which the consumers own message groups (networkGroupLease).
 	Groups Buckets
 }
@@ -33,6 +37,9 @@ func (b Behind) Properties() []message.Property {
 	}
 	if b.Routed {
 		props = append(props, message.Property{Name: routedProperty, Value: true})
+	}
+	if b.Ruled {
+		props = append(props, message.Property{Name: ruledProperty, Value: true})
 	}
 	if b.Groups != (Buckets{}) {
 		props = append(props, message.Property{Name: groupsProperty, Value: b.Groups[:]})
@@ -48,6 +55,7 @@ func BehindOf(advisory *message.Message) Behind {
 		Groups:    groups,
 		Selectors: Selectors(property[string](advisory, SelectorsProperty)),
 		Others:    min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,
+		Ruled:     property[bool](advisory, ruledProperty),
 		Routed:    property[bool](advisory, routedProperty),
 	}
 }

@@ -2,6 +2,7 @@ package network
 
 import (
 	"strings"
+	"time"
 
 	"hopwire/internal/message"
 )
@@ -35,8 +36,9 @@ type Proxy struct {
 	DurableKey
 	Terms
 	Topic  message.Destination
-	Size   int64 // messages, waiting and on their way
-	Linked bool  // a bridge forwards it now
+	Size   int64         // messages, waiting and on their way
+	Linked bool          // a bridge forwards it now
+	Since  time.Duration // when that began or ended, or the broker started; monotonic
 }
 
 // Terms are what a proxy has to know while there is no link; the store keeps them. They are zero
@@ -55,8 +57,21 @@ type Terms struct {
 	Subscribers []DurableKey `json:"subscribers,omitempty"`
 	// Routed says that the targets of a message decide, and not MessageTTL.
 	Routed bool `json:"routed,omitempty"`
+	// Ways lead to the brokers beyond the peer that it keeps messages for; their paths are as Path.
+	Ways []Way `json:"ways,omitempty"`
+	// Relays says that it is, or was once, for subscribers beyond the peer.
+	Relays bool `json:"relays,omitempty"`
+	// Ruled is that of Behind, for the peer's own subscribers.
+	Ruled bool `json:"ruled,omitempty"`
+	// Bypassed says that what is for the peer itself takes a route, where there is one.
+	Bypassed bool `json:"bypassed,omitempty"`
+	// Unaddressed is the sequence up to which it kept messages under a TTL. The broker sets it.
+	Unaddressed uint64 `json:"unaddressed,omitempty"`
 	// Closed says that it takes nothing new, and ends when it is empty.
 	Closed bool `json:"closed,omitempty"`
 	// Heir is the client id of the bridge that adopted it.
 	Heir string `json:"heir,omitempty"`
 }
+
+// Direct reports whether the peer has subscribers of its own.
+func (t *Terms) Direct() bool { return len(t.Path) == 0 }

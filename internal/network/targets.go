@@ -7,6 +7,32 @@ import (
 	"hopwire/internal/message"
 )
 
+// Words among the targets of a topic's message, which are no brokers.
+const (
+	// Passing says that the message is not for the broker that gets it.
+	Passing message.BrokerID = "<passing"
+	// Everybody stands for all brokers with durable subscribers where it has not been.
+	Everybody message.BrokerID = "<everybody"
+	// Relayed takes the place of targets that were seen to. It does not travel.
+	Relayed message.BrokerID = "<relayed"
+	// consigned begins the targets that a proxy stores with its copy. It does not travel.
+	consigned message.BrokerID = "<consigned"
+)
+
+// Consign gives a message that is not shared the targets with which it is to leave this broker.
+func Consign(m *message.Message, to []message.BrokerID) {
+	SetTargets(m, append([]message.BrokerID{consigned}, to...))
+}
+
+// Consigned gives what Consign said; nil if nothing.
+func Consigned(m *message.Message) []message.BrokerID {
+	targets, _ := cluster(m)
+	if len(targets) < 2 || targets[0] != consigned {
+		return nil
+	}
+	return targets[1:]
+}
+
 // Targets gives the brokers beyond this one for whose consumers a peer forwarded a message: one for
 // a queue's, any number for a topic's, none when it has arrived. They travel and are stored in the
 // field cluster, which ActiveMQ does not use. What a client writes there means nothing.
@@ -30,7 +56,8 @@ func SetTargets(m *message.Message, to []message.BrokerID) {
 
 // Addresser divides the targets of a topic's message among links.
 type Addresser interface {
-	// Targets gives those beyond the peer that are reached over the subscription's link. It
-	// is asked together with the verdict, since routes may change while the message waits for room.
+	// Targets gives those beyond the peer that are reached over the subscription's link, and Passing
+	// unless it is for the peer. It is asked together with the verdict, since routes may change while
+	// the message waits for room.
 	Targets(m *message.Message, arrived time.Duration) []message.BrokerID
 }

@@ -113,10 +113,10 @@ func (e *env) happen() {
 }
 
 // clockOf is the time that a peer tells in its hello. Brokers whose clocks agree tell none, and so
-// do not ask each other again and again in hours of simulated rest.
+// do not ask each other again and again in hours of simulated rest; but slow links are measured so.
 func (n *Node) clockOf(name string) int64 {
 	for _, peer := range n.w.Nodes() {
-		if peer.cfg.Name == name && peer.skew != n.skew {
+		if peer.cfg.Name == name && (peer.skew != n.skew || n.w.opt.Latency > time.Second/10) {
 			return epoch + (n.w.now + peer.skew).Milliseconds()
 		}
 	}

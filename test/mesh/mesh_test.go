@@ -29,16 +29,17 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // node is a broker that keeps its port over restarts.
 type node struct {
 	*hopwire.Broker
-	t         *testing.T
-	name, url string
-	file      string
-	listener  string // attributes of its transportConnector
-	policy    string // elements of that
-	ports     string // more transportConnector elements
-	networks  string // networkConnector elements
-	elements  string // others of the broker
-	data      string // its data folder; "" keeps nothing
-	log       wait.Output
+	t          *testing.T
+	name, url  string
+	file       string
+	listener   string // attributes of its transportConnector
+	policy     string // elements of that
+	ports      string // more transportConnector elements
+	networks   string // networkConnector elements
+	elements   string // others of the broker
+	data       string // its data folder; "" keeps nothing
+	log        wait.Output
+	attributes string // of the broker
 }
 
 // lastPort is below those of other tests and of the system, which might take one that is planned.
@@ -95,6 +96,7 @@ func (n *node) write() {
 	if n.data != "" {
 		store = `dataDirectory="` + n.data + `"`
 	}
+	store += " " + n.attributes
 	text := fmt.Appendf(nil, `<broker xmlns="http://activemq.apache.org/schema/core"
 		brokerName="%s" %s><networkConnectors>%s</networkConnectors>%s<transportConnectors>
 		<transportConnector uri="%s?maximumConnections=999" %s>%s</transportConnector>%s
@@ -181,9 +183,9 @@ type app struct {
 	session *client.Session
 }
 
-func dial(t *testing.T, uri string) *app {
+func dial(t *testing.T, uri string, options ...client.Option) *app {
 	t.Helper()
-	c, err := client.Dial(bound(t), uri)
+	c, err := client.Dial(bound(t), uri, options...)
 	ok(t, err)
 	t.Cleanup(func() { _ = c.Close(t.Context()) }) // that has ended, and cuts it
 	s, err := c.Session(bound(t), client.AutoAck)
@@ -203,11 +205,11 @@ func (a *app) send(to string, n int) {
 }
 
 // consume opens a consumer; take waits for n messages and gives the last.
-func (a *app) consume(from string) (take func(n int) *client.Message) {
+func (a *app) consume(from string, o ...client.ConsumerOption) (take func(n int) *client.Message) {
 	a.t.Helper()
 	d, err := client.ParseDestination(from)
 	ok(a.t, err)
-	k, err := a.session.Consumer(bound(a.t), d)
+	k, err := a.session.Consumer(bound(a.t), d, o...)
 	ok(a.t, err)
 	return func(n int) (m *client.Message) {
 		a.t.Helper()

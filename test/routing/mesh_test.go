@@ -66,7 +66,11 @@ func eachMesh(t *testing.T, p *policy.Entry, play func(*mesh)) {
 }
 
 func newMesh(t *testing.T, seed uint64, s shape, n int, p *policy.Entry) *mesh {
-	o := sim.Options{Jitter: 8 * time.Millisecond, DiskJitter: 4 * time.Millisecond}
+	return meshIn(t, sim.Options{Jitter: 8 * time.Millisecond, DiskJitter: 4 * time.Millisecond},
+		seed, s, n, p)
+}
+
+func meshIn(t *testing.T, o sim.Options, seed uint64, s shape, n int, p *policy.Entry) *mesh {
 	if *trace {
 		o.Trace = func(line string) { t.Log(line) }
 	}

@@ -5,6 +5,7 @@ package virtual
 
 import (
 	"slices"
+	"strings"
 
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
@@ -111,6 +112,13 @@ func (t *Table) Mirrors(name message.Destination) (topics []message.Destination)
 		}
 	}
 	return topics
+}
+
+// MayMirrorTo reports whether a name, which may be a pattern, can be that of a mirror.
+func (t *Table) MayMirrorTo(name message.Destination) bool {
+	return name.IsTopic() && slices.ContainsFunc(t.mirrors, func(m policy.Mirror) bool {
+		return name.IsPattern() || strings.Contains(name.Name, m.Prefix)
+	})
 }
 
 func (t *Table) composites(name message.Destination) []*composite {

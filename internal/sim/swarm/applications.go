@@ -2,7 +2,6 @@ package swarm
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 )
@@ -38,11 +37,6 @@ func (t *teller) applications() {
 	}
 	if t.has(Durables) {
 		t.durables()
-	}
-	if t.has(Routed) && t.Brokers > 2 && t.Shape != "mesh" { // a topic is kept for neighbours alone
-		t.kept = slices.DeleteFunc(t.kept, func(d string) bool {
-			return d == "topic://T" || d == "topic://FEED"
-		})
 	}
 	var homes []string
 	for i := range t.Producers {

@@ -1,0 +1,201 @@
+package broker
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// Lists of targets that many messages share.
+var (
+	everybody = []message.BrokerID{network.Everybody}
+	relayed   = []message.BrokerID{network.Relayed}
+)
+
+// relay sends a topic's message of a peer on to its targets, and reports whether that is all. It
+// has nothing to do with publishing it here: no virtual destination is in its way, and it has a
+// receipt of its own, as two copies for different brokers may meet.
+func (b *Broker) relay(d *destination, a *arrival) (passes bool) {
+	e := mailing{m: a.m.Clone(), to: network.Targets(a.m)}
+	passes = slices.Contains(e.to, network.Passing)
+	network.SetTargets(a.m, relayed)
+	b.stamp(&arrival{m: e.m, peer: a.peer})
+	if e.m.Expired(b.env.Wall()) {
+		if passes {
+			b.late(d, e.m, nil)
+		}
+		return passes
+	}
+	it := b.plan(d, e)
+	it.board(d, e.m, b.env.Mono())
+	if passes {
+		b.strays(d, it, e)
+	}
+	if slices.ContainsFunc(it.legs, func(l leg) bool { return l.used() }) {
+		key := message.Receipt(e.m, a.wire, e.m.BrokerPath, b.opt.ID).For(e.to)
+		if d.receipts.Look(key) == audit.Unknown {
+			d.receipts.Raise(a.peer.ID, 2*receiptLimit(d, a.peer))
+			b.claimReceipt(d, &arrival{m: e.m, peer: a.peer, key: key, answered: true})
+			k := deposit{m: unmarked(e.m)}
+			k.keepLegs(it, b.addLogged)
+		} else if passes {
+			b.duplicate(d, a)
+		}
+	}
+	b.publishBeside(d, e)
+	return passes
+}
+
+// wasRelayed reports whether routes have had a message that is published here.
+func wasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m), relayed) }
+
+// strays gives the targets to which neither a way nor a route leads to the proxies that follow a
+// TTL: a connector may have got that while the message waited. Else their subscribers are gone.
+func (b *Broker) strays(d *destination, it *itinerary, e mailing) {
+	left := slices.DeleteFunc(slices.Clone(e.to), func(id message.BrokerID) bool {
+		return id == network.Passing || it.serves(id) ||
+			slices.ContainsFunc(d.nets, func(n *netSub) bool { return n.origin() == id })
+	})
+	if len(left) == 0 {
+		return
+	}
+	taken := false
+	for _, h := range d.shares {
+		t := &h.sub.terms
+		if t.Peer == "" || t.Routed || h.sub.refuses(e.m) != "" {
+			continue
+		}
+		l := &it.legs[it.offer(h)]
+		for _, id := range left {
+			if id == t.Peer {
+				l.stops = true
+			} else if t.Relays && !slices.Contains(l.to, id) {
+				l.to = append(l.to, id)
+			}
+		}
+		taken = taken || l.used()
+	}
+	if !taken {
+		b.countDropped(d, message.NoDemand, 1)
+	}
+}
+
+// keptTargets gives the targets of a proxy's copy. What is kept under a TTL names nobody and is for
+// all durable subscribers behind the peer, also if their connectors route by now.
+func (s *subscription) keptTargets(c *queue.Copy) []message.BrokerID {
+	to, t := network.Consigned(c.Message), &s.terms
+	if to == nil && (c.Seq <= t.Unaddressed || !t.Routed && t.Relays &&
+		(t.MessageTTL < 0 || message.Brokers(c.Message.BrokerPath)+1 < int(t.MessageTTL))) {
+		return everybody
+	}
+	return to
+}
+
+// diversion is the consumer of a proxy that has no link. It gives each copy for which there is a
+// route by another peer to the proxy of that.
+type diversion struct {
+	of       *subscription
+	slot     *queue.Slot
+	unsynced int64 // bytes that it moved and that may not be durable
+}
+
+// diversionBytes is how much a diversion moves with one sync.
+const diversionBytes = 1 << 20
+
+// divert has the proxies without a link look for routes again: those of a topic, which may be a
+// pattern, have changed.
+func (b *Broker) divert(topic message.Destination) {
+	if topic.Kind != message.Topic || topic.IsAdvisory() {
+		return
+	}
+	if topic.IsPattern() {
+		for _, s := range b.durables.list {
+			if policy.Overlap(topic, s.dest.name) {
+				s.divert()
+			}
+		}
+	} else if d := b.find(topic); d != nil {
+		for _, h := range d.shares {
+			h.sub.divert()
+		}
+	}
+}
+
+func (s *subscription) divert() {
+	switch t := &s.terms; {
+	case s.diversion != nil:
+		s.diversion.slot.Rescan()
+	case t.Routed && (t.Relays || t.Bypassed) && !s.inUse():
+		s.diversion = &diversion{of: s}
+		s.diversion.slot = s.dest.queue.Attach(s.diversion, queue.Traits{Network: true, Ahead: true})
+		s.diversion.slot.Ungrouped = true
+	}
+}
+
+func (s *subscription) endDiversion() {
+	if s.diversion != nil {
+		s.dest.queue.Detach(s.diversion.slot)
+		s.diversion = nil
+	}
+}
+
+// plan gives the itinerary that a copy would have now.
+func (v *diversion) plan(c *queue.Copy) *itinerary {
+	b, to := v.of.b, network.Consigned(c.Message)
+	if !slices.Contains(to, network.Passing) {
+		to = append(slices.Clip(to), v.of.terms.Peer)
+	}
+	return b.plan(b.destination(c.Message.Destination), mailing{m: c.Message, to: to})
+}
+
+// Gate implements queue.Subscriber.
+func (v *diversion) Gate(time.Duration) message.Verdict {
+	if v.unsynced < diversionBytes {
+		return message.Verdict{}
+	}
+	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: message.Rerouting}
+}
+
+// Verdict implements queue.Subscriber. A copy that the peer may have, and would send on, waits for
+// it: its targets might get that one any time later. The peer itself knows what it has.
+func (v *diversion) Verdict(c *queue.Copy, _ time.Duration) message.Verdict {
+	s := v.of
+	to := s.keptTargets(c)
+	if len(to) > 0 && (c.Told() > c.Message.RedeliveryCounter || to[0] == network.Everybody) {
+		return message.Refused(message.BridgeDown)
+	}
+	it := v.plan(c)
+	for i := range it.legs {
+		if l := &it.legs[i]; l.by.sub.link != nil && l.by.sub.terms.Peer != s.terms.Peer && l.used() {
+			return message.Verdict{}
+		}
+	}
+	return message.Refused(message.BridgeDown)
+}
+
+// Take implements queue.Subscriber.
+func (v *diversion) Take(c *queue.Copy) bool {
+	s, b := v.of, v.of.b
+	defer b.journal.leave(b.journal.enter())
+	k := deposit{m: c.Message.Clone()}
+	k.m.RedeliveryCounter, k.m.BrokerSequence = c.Told(), 0 // the log gives it a new one
+	network.SetTargets(k.m, nil)
+	k.a, _ = c.Arrival.(*arrival)
+	k.keepLegs(v.plan(c), b.addLogged)
+	s.dest.reasons[message.OtherRoute]++
+	b.consume(s.dest, c)
+	if v.unsynced += k.m.Size(); v.unsynced < diversionBytes {
+		return true
+	}
+	b.journal.whenDurable(func() {
+		if v.unsynced = 0; s.diversion == v {
+			v.slot.Ready()
+		}
+	})
+	return false
+}

@@ -1,0 +1,71 @@
+package routing
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/sim"
+)
+
+// eachSlowMesh plays on meshes whose links take two to three times the usual hold-down, one way.
+func eachSlowMesh(t *testing.T, play func(*mesh)) {
+	o := sim.Options{Latency: 500 * time.Millisecond, Jitter: 250 * time.Millisecond}
+	for seed := *first; seed < *first+*seeds/5; seed++ {
+		s := shapes[seed%uint64(len(shapes))]
+		t.Run(fmt.Sprint(s.name, seed), func(t *testing.T) {
+			m := meshIn(t, o, seed, s, 7, policy.NewEntry())
+			m.Run(20 * time.Second)
+			play(m)
+		})
+	}
+}
+
+func TestOverSlowLinksNoStaleRouteIsTaken(t *testing.T) {
+	eachSlowMesh(t, func(m *mesh) {
+		home := pick(m, m.Nodes())
+		c := m.consumeAt([]*sim.Node{home}, queue)[0]
+		m.Run(20 * time.Second)
+		far := m.distances(home)
+		m.Tap(func(from, _ string, cmd any) {
+			if x, ok := cmd.(*message.MessageDispatch); ok {
+				cmd = x.Message
+			}
+			if x, _ := cmd.(*message.Message); x != nil {
+				// Of two links to one peer, the slower may stand in on the same path.
+				route, ok := x.Data.(*message.ConsumerInfo)
+				if ok && (!m.doubled || len(route.BrokerPath) > far[m.Node(from)]) {
+					m.t.Errorf("%s tries %v", from, route.BrokerPath)
+				}
+			}
+		})
+		if m.Rand().IntN(2) == 0 {
+			c.Close()
+		} else {
+			home.Crash(false, 0)
+		}
+		m.Run(20 * time.Second)
+	})
+}
+
+func TestOverSlowLinksNothingIsLostDoubledOrGoesRound(t *testing.T) {
+	eachSlowMesh(t, func(m *mesh) {
+		s := m.subscribe(m.some(3))
+		m.consumeAt(s.homes, queue)
+		m.Run(20 * time.Second)
+		m.Tap(func(_, _ string, cmd any) {
+			if x, ok := cmd.(*message.Message); ok && len(x.BrokerPath) > 3*len(m.Nodes()) {
+				m.t.Errorf("%v goes round: %v", x.ID, x.BrokerPath)
+			}
+		})
+		m.shake(s.homes, func() {
+			m.sendAtAll(sim.Mail{To: queue}, sim.Mail{To: topic})
+			m.Run(2 * time.Second)
+		})
+		m.Run(time.Minute)
+		s.wantOnce(func(f *sim.Fate, _ *sim.Node) bool { return f.Dest == topic })
+		m.wantEachOnce()
+	})
+}
