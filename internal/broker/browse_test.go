@@ -213,6 +213,9 @@ func TestABrowserIsToldThatItsPageWasCut(t *testing.T) {
 
 // Behind its limit a browser looks for one message more, and not through the whole queue for it.
 func TestABrowserLooksNoFurtherThanItMustForOneMessageMore(t *testing.T) {
+	if testing.Short() {
+		t.Skip("half a minute under the race detector, on one goroutine; make test runs it")
+	}
 	for _, c := range []struct {
 		between int64 // what it does not want, behind its page
 		more    bool  // there is one more that it wants

@@ -45,6 +45,9 @@ func quick(t *testing.T, change func(*Options)) *house {
 }
 
 func TestAnAcknowledgementOfAPatternsDurableLooksAtItsTopicAlone(t *testing.T) {
+	if testing.Short() {
+		t.Skip("half a minute under the race detector, on one goroutine; make test runs it")
+	}
 	few, many := ackTime(t, 200), ackTime(t, 20_000)
 	t.Logf("100 acknowledgements: %v with 200 topics, %v with 20,000", few, many)
 	if many > 20*few {

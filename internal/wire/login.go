@@ -68,7 +68,7 @@ func (s *Session) keepList(frames *openwire.FrameReader, big *openwire.FrameTooB
 	if err != nil {
 		return err
 	}
-	if one[0][0] != byte(openwire.TypeBrokerSubscriptionInfo) {
+	if one[0][0] != openwire.TypeBrokerSubscriptionInfo {
 		return refuse("")
 	}
 	s.list.frame = one[0]

@@ -336,8 +336,7 @@ func (s *Session) read(frames *openwire.FrameReader, d *Decoder) error {
 			continue
 		}
 		fs, err := frames.ReadBatch()
-		var big *openwire.FrameTooBigError
-		if errors.As(err, &big) {
+		if big, is := errors.AsType[*openwire.FrameTooBigError](err); is {
 			if trusted {
 				err = s.skip(frames, d, big)
 			} else {

@@ -83,7 +83,7 @@ func (r *Report) add(seed uint64, story Story, out Outcome) {
 	for i, old := range r.Findings {
 		if old.Kind == f.Kind && old.Reason == f.Reason {
 			r.Findings[i] = slices.MinFunc([]Finding{old, f}, byLength)
-			r.Findings[i].Seeds = append(old.Seeds, seed)
+			r.Findings[i].Seeds = slices.Concat(old.Seeds, f.Seeds)
 			return
 		}
 	}

@@ -36,6 +36,7 @@ func (fs *reusing) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs
 // A process that is killed, or a machine that loses its power, at any write leaves files that are
 // as it was noted: with logs that are used again, new manifests, and a start that is cut off, too.
 func TestNoCrashLooksLikeDamage(t *testing.T) {
+	notShort(t)
 	mem, l := roomy(vfs.NewCrashableMem()), newLoader(nil)
 	for range 2 { // a new store, and a start with logs
 		mem = crashEverywhere(t, mem, l)
