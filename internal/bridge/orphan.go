@@ -123,6 +123,9 @@ func (h *Home) Adopt(k network.DurableKey, peer string) (network.Proxy, error) {
 	b := h.bridges[i]
 	if !p.Closed && !b.knowsAll(p.Topic) {
 		b.subscribeAnyway(b.remember(&p))
+	} else {
+		b.takeWays(&p) // without a route, the peer's word makes none
+		h.survey(p.Topic)
 	}
 	b.open(b.inherit(&p))
 	return p, nil

@@ -106,14 +106,22 @@ func (b *Bridge) remember(p *network.Proxy) *demand {
 		d.proxy.remembered = append(d.proxy.remembered, k)
 		b.proxies.remembered[k] = append(b.proxies.remembered[k], d)
 	}
+	b.takeWays(p)
+	return d
+}
+
+// takeWays gives the link's own proxy the ways of one that it follows, until the next survey says
+// which of them the peer still has.
+func (b *Bridge) takeWays(p *network.Proxy) {
 	ways := p.Ways
 	if !p.Routed && !p.Direct() {
 		ways = []network.Way{{Path: p.Path}}
 	}
 	if b.table.routed && !p.Closed && len(ways) > 0 {
+		d := b.table.durableFor(p.Topic)
+		b.giveProxy(d)
 		b.relay(p.Topic, slices.Concat(d.proxy.ways, ways), nil)
 	}
-	return d
 }
 
 func (b *Bridge) giveProxy(d *demand) {
