@@ -37,6 +37,17 @@ func (d *destination) namesOther(m *message.Message, clientID string) bool {
 	return to != nil && (to != any(clientID) || !strings.HasSuffix(d.name.Name, p.Suffix))
 }
 
+// denied tells why rights or a policy keep a message from a durable subscription; "" when none do.
+func (s *subscription) denied(m *message.Message) message.Reason {
+	if !s.reader.may(Read, m.Destination) { // one of those that a pattern takes
+		return message.AccessDenied
+	}
+	if s.b.find(m.Destination).withholds(m, s.key.clientID) {
+		return message.NotTarget
+	}
+	return ""
+}
+
 // BestWayOnly implements bridge.Local.
 func (b *Broker) BestWayOnly(d message.Destination) bool {
 	return d.IsTopic() && b.opt.Policies.Find(d).DispatchPolicy.Kind == policy.DispatchPriorityNetwork

@@ -130,11 +130,8 @@ func (s *subscription) refuses(m *message.Message) message.Reason {
 	if s.selector != nil && !s.selector.Matches(message.View{Message: m}) {
 		return message.SelectorNoMatch
 	}
-	if !s.reader.may(Read, m.Destination) { // one of those that a pattern takes
-		return message.AccessDenied
-	}
-	if s.b.find(m.Destination).withholds(m, s.key.clientID) {
-		return message.NotTarget
+	if why := s.denied(m); why != "" {
+		return why
 	}
 	if s.successor != nil && s.successor.handed.Has(m) {
 		return message.DuplicateMessage

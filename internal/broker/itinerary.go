@@ -125,7 +125,7 @@ func (b *Broker) plan(d *destination, e mailing) *itinerary {
 // consider notes whom a proxy that routes would keep the message for.
 func (it *itinerary) consider(h *share, e *mailing) {
 	s, t := h.sub, &h.sub.terms
-	if s.shuts(e.m) != "" || !s.reader.may(Read, e.m.Destination) {
+	if s.shuts(e.m) != "" || s.denied(e.m) != "" {
 		return
 	}
 	i := it.offer(h)
