@@ -112,7 +112,7 @@ func (b *Bridge) consumerSeen(c *message.ConsumerInfo, s network.Behind) {
 		c = new(*c)
 		c.SubscriptionName = "" // the route ends with the link; what outlives that is a way
 	}
-	changes := c.NetworkSubscription || s.Groups != network.Buckets{}
+	changes := c.NetworkSubscription || s.Groups != network.Buckets{} || c.Destination.IsTopic()
 	if b.hello.HopwireLevel > 0 && changes && len(b.table.where[c.ID]) > 0 {
 		b.reselected(c, s)
 		return

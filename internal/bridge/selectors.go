@@ -84,6 +84,12 @@ func (t *table) reselect(c *message.ConsumerInfo, s network.Behind) []*demand {
 	in := t.where[c.ID]
 	for _, d := range in {
 		m := d.seated(c.ID)
+		if m.ruled != s.Ruled {
+			d.tally(m, -1)
+			m.ruled = s.Ruled
+			d.tally(m, 1)
+			t.touched = append(t.touched, d)
+		}
 		if !m.network && d.dest.IsTopic() {
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 // is not read. Copies that were made stay where they are. Listeners hear of the shadows that come
 // and go with that, and of no others.
 func (b *Broker) ChangeVirtual(rules policy.Virtual) {
-	before := b.allShadows()
+	before, ruled := b.allShadows(), b.ruledSubscribers()
 	b.virtual = virtual.New(rules)
 	for d := range b.named() {
 		d.fanOut = nil
@@ -31,7 +31,31 @@ func (b *Broker) ChangeVirtual(rules policy.Virtual) {
 				SubscriptionName: s.info.SubscriptionName}, s.props...)
 		}
 	}
+	for _, s := range ruled {
+		if s.was != b.ruled(s.info.Destination) {
+			b.adviseBehind(s.info, network.Behind{})
+		}
+	}
 	b.relieve()
+}
+
+// toldRuled is what peers know of a topic's subscriber: see network.Behind.Ruled.
+type toldRuled struct {
+	info *message.ConsumerInfo
+	was  bool
+}
+
+// ruledSubscribers gives that for this broker's own, connected or not.
+func (b *Broker) ruledSubscribers() (all []toldRuled) {
+	note := func(name string, data message.Command, _ ...message.Property) {
+		info, ok := data.(*message.ConsumerInfo)
+		if ok && !info.NetworkSubscription && strings.HasPrefix(name, "Consumer.Topic.") {
+			all = append(all, toldRuled{info, b.ruled(info.Destination)})
+		}
+	}
+	b.existing(note)
+	b.absent(note)
+	return all
 }
 
 // toldShadow is the advisory of a shadow.
