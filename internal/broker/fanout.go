@@ -139,19 +139,27 @@ func (b *Broker) sheds(by *policy.VirtualTopic, q *destination, k class) message
 
 // feeds reports whether a queue of a virtual topic gets its copy, and counts it if not.
 func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
+	switch reason := b.starves(c, m); reason {
+	case "":
+		return true
+	case message.SelectorNoMatch:
+		b.countDropped(b.find(c.To), reason, 1)
+	default:
+		b.dropMany(b.find(c.To), reason, m.ID.String()+": a virtual topic has dropOnResourceLimit", 1)
+	}
+	return false
+}
+
+// starves tells why the rule of a virtual topic gives a queue no copy; "" when it does.
+func (b *Broker) starves(c virtual.Copy, m *message.Message) message.Reason {
 	q, k := b.find(c.To), class(0)
 	if c.By.SelectorAware && !q.selects(m) && !b.selectors.Takes(c.To.Name, m) {
-		b.countDropped(q, message.SelectorNoMatch, 1)
-		return false
+		return message.SelectorNoMatch
 	}
 	if b.isStored(q, m) {
 		k = stored
 	}
-	if reason := b.sheds(c.By, q, k); reason != "" {
-		b.dropMany(q, reason, m.ID.String()+": a virtual topic has dropOnResourceLimit", 1)
-		return false
-	}
-	return true
+	return b.sheds(c.By, q, k)
 }
 
 // forwardAdvisory gives an advisory to the targets of a composite topic that names it. Nobody can

@@ -39,12 +39,10 @@ func (f *feeding) admits(c virtual.Copy) bool {
 	if len(m.BrokerPath) == 0 {
 		return b.feeds(c, m)
 	}
-	q, own := b.find(c.To), m.Clone()
-	own.Destination, own.OriginalDestination = c.To, c.Original
-	switch i, ok := f.before[c.To]; {
-	case ok && !q.leadsBeyond(f.fed[i].Reach, own):
-	case q.receipts != nil &&
-		q.receipts.Look(message.Receipt(own, c.To, m.BrokerPath, b.opt.ID)) != audit.Unknown:
+	q := b.find(c.To)
+	switch told, came := f.elsewhere(c); {
+	case told:
+	case came:
 		b.tellFedTwice(q)
 	case b.feeds(c, m):
 		q.fedByPeer = true
@@ -55,6 +53,28 @@ func (f *feeding) admits(c virtual.Copy) bool {
 	}
 	b.countDropped(q, message.FedElsewhere, 1)
 	return false
+}
+
+// elsewhere reports whether a peer's message tells of a copy that does for this one, or one came.
+func (f *feeding) elsewhere(c virtual.Copy) (told, came bool) {
+	q, own := f.b.find(c.To), f.m.Clone()
+	own.Destination, own.OriginalDestination = c.To, c.Original
+	if i, ok := f.before[c.To]; ok && !q.leadsBeyond(f.fed[i].Reach, own) {
+		return true, false
+	}
+	return false, q.receipts != nil &&
+		q.receipts.Look(message.Receipt(own, c.To, own.BrokerPath, f.b.opt.ID)) != audit.Unknown
+}
+
+// foretellFed has what is relayed of a message name the queues that it feeds here, later in the
+// same event.
+func (b *Broker) foretellFed(d *destination, m *message.Message) {
+	f := b.feedingOf(m)
+	sent := []virtual.Copy{{To: d.name, Original: m.OriginalDestination}}
+	f.mark(target{d, m}, b.virtual.Resolve(m, sent, func(c virtual.Copy) bool {
+		told, came := f.elsewhere(c)
+		return !told && !came && b.starves(c, m) == ""
+	}))
 }
 
 // leadsBeyond reports whether a copy in the queue could go on to consumers that are out of reach

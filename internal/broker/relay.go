@@ -31,6 +31,9 @@ func (b *Broker) relay(d *destination, a *arrival) (passes bool) {
 		}
 		return passes
 	}
+	if !passes && d.fanOut != nil && b.knownOfPeer(d, a) == audit.Unknown {
+		b.foretellFed(d, e.m)
+	}
 	it := b.plan(d, e)
 	it.board(d, e.m, b.env.Mono())
 	if passes {
