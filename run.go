@@ -154,7 +154,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.loop.OnTurn(b.core.EndTurn)
 	b.hub = newHub(b.loop, o)
 	b.home = bridge.NewHome(bridge.Config{
-		Local: b.core, Env: b.loop,
+		Local: b.core, Env: b.loop, Guarded: b.core.Guarded(),
 		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group}),
 		Observe: events.bridge,
 		Selectors: func(text string) (bridge.Selector, error) {

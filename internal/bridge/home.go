@@ -19,6 +19,8 @@ type Config struct {
 	Observe Observer
 	// Selectors parses a selector; nil takes each selector for "anything".
 	Selectors func(text string) (Selector, error)
+	// Guarded says that the broker holds users to their rights.
+	Guarded bool
 }
 
 // Home is what all bridges of one broker share. Its methods, and those of what it makes, are
@@ -29,6 +31,7 @@ type Home struct {
 	dialer    Dialer
 	observe   Observer
 	selectors func(text string) (Selector, error)
+	guarded   bool
 	bridges   []*Bridge // live links, in order of their making
 	accepted  []*Acceptor
 	away      []*Away // by Since, the first first
@@ -48,7 +51,7 @@ type Home struct {
 // NewHome makes the bridges' side of a broker.
 func NewHome(c Config) *Home {
 	h := &Home{local: c.Local, env: c.Env, dialer: c.Dialer, observe: c.Observe,
-		selectors: c.Selectors, routes: map[routeKey]*route{}}
+		selectors: c.Selectors, guarded: c.Guarded, routes: map[routeKey]*route{}}
 	if h.observe == nil {
 		h.observe = func(Event) {}
 	}

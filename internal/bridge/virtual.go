@@ -61,7 +61,7 @@ func (b *Bridge) reach(f network.Fed, m *message.Message) network.Reach {
 	spent := o.MessageTTL > -1 && message.Hops(m.BrokerPath, b.self.ID) >= int(o.MessageTTL)
 	switch {
 	case !slices.Contains(carried, q), t.rules.refuses(q) != "",
-		b.as != nil && !served: // rights at home may keep it here
+		b.home.guarded && b.as != nil && !served: // rights at home may keep it here
 		return network.Nowhere
 	case t.rules.static.Covers(q) && !spent && f.Reach != network.ByRoutes:
 		return f.Reach.Over(network.Anywhere)

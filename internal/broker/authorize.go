@@ -58,6 +58,9 @@ type rights struct {
 // decided has a bit for each right.
 type decided struct{ asked, given uint8 }
 
+// Guarded reports whether users are held to rights.
+func (b *Broker) Guarded() bool { return b.opt.Authorizer != nil }
+
 // rightsOf gives what decides for a user; nil without an authorizer.
 func (b *Broker) rightsOf(p message.Principal, who string) *rights {
 	if b.opt.Authorizer == nil {

@@ -216,7 +216,7 @@ func (n *Node) Start() {
 		}
 	}
 	l.home = bridge.NewHome(bridge.Config{Local: local(l.core), Env: clock, Dialer: l,
-		Observe: l.observeBridge, Selectors: parseSelector})
+		Observe: l.observeBridge, Selectors: parseSelector, Guarded: l.core.Guarded()})
 	for _, o := range n.connectors {
 		l.connector(o)
 	}
