@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hopwire/client"
+	"hopwire"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
 )
@@ -243,5 +244,23 @@ func TestN159ACompressedMessageStaysSoBothWaysOfADuplexBridge(t *testing.T) {
 	}
 	if n := link.Passed(proxy.Up) + link.Passed(proxy.Down); n > int64(len(body)) {
 		t.Errorf("%d bytes have crossed", n)
+	}
+}
+
+func TestN187N252N319WhatCannotBridgeIsNamedAndTheRestRuns(t *testing.T) {
+	a, b := plan(t, "a"), plan(t, "b").start()
+	a.networks = `<ldapNetworkConnector name="directory" uri="ldap://h:389"/>`
+	a.elements = `<jmsBridgeConnectors><jmsQueueConnector/></jmsBridgeConnectors>`
+	crosses(t, a.link(static(b)).start().url, b.url)
+	s, err := hopwire.Load(a.file, hopwire.Options{})
+	ok(t, err)
+	for _, name := range []string{"ldapNetworkConnector", "jmsBridgeConnectors"} {
+		if told := fmt.Sprint(s.Notices()); !strings.Contains(told, name) {
+			t.Errorf("nothing of %s in %s", name, told)
+		}
+	}
+	_, err = a.AddConnector(t.Context(), element("static:(ssl://h:1)", `name="tls"`))
+	if !strings.Contains(fmt.Sprint(err), "ssl") {
+		t.Errorf("a connector over TLS: %v", err)
 	}
 }
