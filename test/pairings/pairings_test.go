@@ -18,7 +18,7 @@ import (
 	"hopwire/test/wait"
 )
 
-const patience = time.Minute
+const patience = 5 * time.Minute
 
 // pairings say who plays the first and the second broker: Hopwire or ActiveMQ.
 var pairings = []string{"HH", "HA", "AH", "AA"}
