@@ -245,30 +245,11 @@ func (n *netSub) orphan(d *destination) {
 			n.inFlight -= len(d.queue.OutOf(n))
 			d.queue.Detach(cs.slot)
 			drop(&n.slots, cs)
+			n.b.env.Soon(n.resume)
 			break
 		}
 	}
 	drop(&n.topics, d)
-}
-
-func (n *netSub) room() bool {
-	return n.inFlight < n.window && !n.full &&
-		(n.proxy == nil || n.proxy.unsynced < unsyncedMost)
-}
-
-// open reports whether a topic message may go out now.
-func (n *netSub) open() bool {
-	return n.room() && n.sub.Filter.Gate(n.b.env.Mono()).Outcome == message.Deliver
-}
-
-// Gate implements queue.Subscriber.
-func (n *netSub) Gate(now time.Duration) message.Verdict {
-	v := n.sub.Filter.Gate(now)
-	if v.Outcome == message.Deliver && !n.room() {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
-			Reason: message.RemoteWindowFull}
-	}
-	return v
 }
 
 // Verdict implements queue.Subscriber.
@@ -323,23 +304,6 @@ func (n *netSub) Take(c *queue.Copy) bool {
 	return n.room()
 }
 
-// carries counts what is on its way.
-func (n *netSub) carries() {
-	if n.inFlight++; n.inFlight == 1 {
-		n.settled = n.b.beat
-	}
-}
-
-// Claim implements queue.Claimer.
-func (n *netSub) Claim(*queue.Copy) bool {
-	n.b.journal.hurry() // the copy crosses when it is durable
-	n.carries()
-	return n.room()
-}
-
-// Unclaim implements queue.Claimer.
-func (n *netSub) Unclaim(*queue.Copy) { n.inFlight-- }
-
 // Settle implements bridge.Local.
 func (b *Broker) Settle(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
 	n := b.networks.subs[id]
@@ -367,24 +331,6 @@ func (b *Broker) Settle(id message.ConsumerID, refs []message.CopyRef, how netwo
 	}
 	n.ready()
 	b.relieve()
-}
-
-// Ready implements bridge.Local.
-func (b *Broker) Ready(id message.ConsumerID) {
-	if n := b.networks.subs[id]; n != nil {
-		n.ready()
-	}
-}
-
-// ready offers more, if there is room.
-func (n *netSub) ready() {
-	if n.full = false; !n.room() {
-		return
-	}
-	for _, cs := range n.slots {
-		cs.slot.Ready()
-	}
-	n.drainBacklog()
 }
 
 func (b *Broker) settleForward(n *netSub, d *destination, c *queue.Copy, how network.Settlement) {
