@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"hopwire/internal/message"
@@ -41,6 +42,14 @@ func (b *Bridge) resolve() {
 			b.resolved()
 			return
 		}
+		if b.twinAsks() {
+			b.after(twinRetry, func() {
+				if b.phase == resolving {
+					b.resolve()
+				}
+			})
+			return
+		}
 		a.page = page
 		a.after = page[len(page)-1].Ref
 		a.total += len(page)
@@ -51,6 +60,17 @@ func (b *Bridge) resolve() {
 			return
 		}
 		b.ask()
+	})
+}
+
+// twinRetry is how often a link looks whether its twin has got its answer.
+const twinRetry = 100 * time.Millisecond
+
+// twinAsks reports whether another link to the peer is asking it. A second question about the same
+// copies might come behind their resend, which the peer would then forget as given up.
+func (b *Bridge) twinAsks() bool {
+	return slices.ContainsFunc(b.home.bridges, func(x *Bridge) bool {
+		return x != b && x.peer.ID == b.peer.ID && x.phase == resolving && x.doubts.asked > 0
 	})
 }
 

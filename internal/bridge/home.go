@@ -153,8 +153,12 @@ func (h *Home) served(d *demand, origins []message.ConsumerID, priority int8) bo
 }
 
 // mayServe reports whether the demand can make another redundant. Among ways to a far broker its
-// route chooses the peer: what is left is to choose among links to that peer.
+// route chooses the peer: what is left is to choose among links to that peer. A longer way to a
+// queue does not stand for a shorter one: it uses up TTL that brokers behind this one need.
 func (d *demand) mayServe(x *demand) bool {
+	if d.dest.IsQueue() && len(d.path) > len(x.shortest()) {
+		return false
+	}
 	return (d.durable || !x.durable) && d.origin == x.origin && (!d.far() || d.rank() == x.rank())
 }
 
@@ -163,8 +167,9 @@ func (d *demand) mayServe(x *demand) bool {
 func (h *Home) outdone(d *demand) {
 	for _, b := range h.bridges {
 		for _, x := range slices.Clone(b.table.by[d.dest]) {
-			if x.state == active && x.priority < d.priority && len(d.path) <= len(x.path) &&
-				h.redundant(x, x.priority, true) {
+			shorter := d.dest.IsQueue() && len(d.path) < len(x.path)
+			if x.state == active && (shorter || x.priority < d.priority && len(d.path) <= len(x.path)) &&
+				h.redundant(x, x.priority, !shorter) {
 				b.windUp(x, yielding)
 			}
 		}
