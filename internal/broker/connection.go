@@ -158,7 +158,7 @@ func (c *Connection) Handle(cmd message.Command) {
 	c.active = c.b.beat
 	c.follow(cmd)
 	if c.b.stopping() {
-		if (c.finished || !c.opened) && !ends(cmd) {
+		if c.TooLate(cmd) {
 			c.refuseLate(cmd)
 			return
 		}

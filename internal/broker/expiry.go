@@ -93,6 +93,7 @@ func (s *expirySearch) memory() {
 			s.later(s.memory)
 			return
 		}
+		d.queue.KeepFirstPage()
 	}
 	if b.opt.Persistent {
 		s.stored()

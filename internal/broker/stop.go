@@ -187,6 +187,11 @@ func (b *Broker) closeAll() {
 	})
 }
 
+// TooLate reports whether a command is not executed any more, as the broker stops.
+func (c *Connection) TooLate(cmd message.Command) bool {
+	return c.b.stopping() && (c.finished || !c.opened) && !ends(cmd)
+}
+
 // ends reports whether a command ends something, needs no answer and begins nothing. An
 // acknowledgement in a transaction ends nothing before the commit, which is not executed any more.
 func ends(cmd message.Command) bool {

@@ -218,8 +218,9 @@ func (s *session) receive(cmd message.Command) {
 			s.acceptor.Receive(c)
 		}
 	}
+	late := s.conn.TooLate(cmd)
 	s.conn.Handle(cmd)
-	if f := s.end.other().does[cmd.Head().CommandID]; f != nil {
+	if f := s.end.other().does[cmd.Head().CommandID]; f != nil && !late {
 		f(s.life)
 	}
 }

@@ -66,7 +66,11 @@ func (q *Queue) checkSlot(s *Slot, now time.Duration) error {
 	case s.ready && v.Outcome != message.Deliver:
 		return nil // it is asked at the next dispatch
 	}
-	if g, ok := q.gaps.next(s.position(main)); ok && !q.reading && !q.unread[g.from] {
+	at := s.position(main)
+	if q.awaitsPage(s) {
+		at = s.again[0].key
+	}
+	if g, ok := q.gaps.next(at); ok && !q.reading && !q.unread[g.from] {
 		return fmt.Errorf("%s: stored copies from %d on wait and no page is asked for",
 			q.Destination, g.from)
 	}

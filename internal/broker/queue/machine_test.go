@@ -287,7 +287,7 @@ func (w *world) checkRest(t *rapid.T) {
 // place.
 func (w *world) waitsBefore(s *Slot, l int8, key uint64) bool {
 	unreadable := func(seq uint64) bool { return w.q.unread[seq] && w.q.gaps.has(seq) }
-	if s.hasAgain(place{l, key}) {
+	if s.hasAgain(place{l, key}) || w.q.awaitsPage(s) {
 		return unreadable(s.again[0].key)
 	}
 	return l == main && s.pos[main] <= key && unreadable(s.pos[main])

@@ -33,6 +33,14 @@ func (q *Queue) Want(seq uint64) {
 	}
 }
 
+// KeepFirstPage asks for the first page where ready subscriptions have refused all that waits, and
+// none of it is in memory any more: why they do is told by the copies that are.
+func (q *Queue) KeepFirstPage() {
+	if g, ok := q.gaps.next(0); ok && len(q.ready) > 0 && q.lanes[main].live == 0 {
+		q.Want(g.from)
+	}
+}
+
 // read asks the host for the page that is wanted.
 func (q *Queue) read() {
 	w := q.wanted
@@ -103,6 +111,8 @@ func (q *Queue) Undecided(s *Slot) bool {
 		return true
 	case len(s.again) > 0 && !q.unread[s.again[0].key]:
 		return true
+	case q.awaitsPage(s):
+		return false
 	}
 	at := s.position(main)
 	if g, ok := q.gaps.next(at); ok {
