@@ -281,12 +281,20 @@ func (b *Bridge) lingers(d *demand) bool {
 	b.closeProxy(d)
 	b.home.local.SetTerms(d.proxy.key, b.terms(d))
 	p, _ := b.home.local.Proxy(d.proxy.key)
-	if p.Size == 0 || len(d.path) == 0 && !d.proxy.relays && !b.table.shared(d) {
+	if p.Size == 0 || len(d.path) == 0 && !d.proxy.relays && !b.table.shared(d) && !b.twinned(p) {
 		return false
 	}
 	b.standIn(d, d.path)
 	b.open(d)
 	return true
+}
+
+// twinned reports whether another connector has a proxy toward the same peer for a topic of this
+// one. One of both keeps a message, whichever of them its subscriber is behind.
+func (b *Bridge) twinned(p network.Proxy) bool {
+	return slices.ContainsFunc(b.home.local.Proxies(), func(x network.Proxy) bool {
+		return x.Peer == p.Peer && x.ClientID != p.ClientID && policy.Overlap(x.Topic, p.Topic)
+	})
 }
 
 // endEmptied ends the closed proxies that have nothing left.
