@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/client"
 	"hopwire"
+	"hopwire/client"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
 )

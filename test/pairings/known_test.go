@@ -7,5 +7,6 @@ var unplayed = map[string]string{
 
 // explained are the answers that a race in ActiveMQ decides, by script and pairing.
 var explained = map[string]string{
+	"n313 HA": "(ActiveMQ refuses a reply that is quicker than its temporary queue)",
 	"n153 HA": "(ActiveMQ drops a reply that is quicker than its topic's subscriber)",
 }
