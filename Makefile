@@ -47,6 +47,8 @@ interop:
 unittests:
 	go test -count 1 -v -timeout 0 ./test/interop/unittests
 
+# BASE names another hopwire binary, which then stands in ActiveMQ's place.
+bench: export HOPWIRE_BASE = $(abspath $(BASE))
 bench:
 	@$(call measure,Targets,-rows '$(ROWS)' -backlog $(or $(BACKLOG),100000))
 

@@ -43,7 +43,11 @@ func TestMeasureTargets(t *testing.T) {
 	l := measuring(t)
 	chosen, err := choose(*rowsFlag)
 	l.check(err)
-	l.table(chosen, broker.ActiveMQ, broker.Hopwire)
+	theirs := broker.ActiveMQ
+	if os.Getenv("HOPWIRE_BASE") != "" {
+		theirs, chosen = broker.Base, withoutTargets(chosen)
+	}
+	l.table(chosen, theirs, broker.Hopwire)
 }
 
 // brief is enough to see that something can be measured.

@@ -44,6 +44,22 @@ func choose(list string) (chosen []group, err error) {
 	return chosen, nil
 }
 
+// withoutTargets is the same rows for a comparison of two builds: their targets are about ActiveMQ.
+func withoutTargets(chosen []group) []group {
+	chosen = slices.Clone(chosen)
+	for i := range chosen {
+		rows := slices.Clone(chosen[i].rows)
+		for j, r := range rows {
+			rows[j].lines = nil
+			for _, each := range r.lines {
+				rows[j].lines = append(rows[j].lines, line{quantity: each.quantity})
+			}
+		}
+		chosen[i].rows = rows
+	}
+	return chosen
+}
+
 // distinct is the first row of each trial.
 func (g group) distinct() (rows []row) {
 	for _, r := range g.rows {
@@ -68,7 +84,7 @@ func (l *lab) table(chosen []group, theirs, ours broker.Kind) {
 	var rows []row
 	for _, g := range chosen {
 		began := time.Now()
-		if !g.fresh && theirs.Real() {
+		if !g.fresh && theirs != ours {
 			l.warm(g.distinct(), kinds)
 		}
 		l.play(g, kinds, all)
@@ -124,8 +140,11 @@ func (l *lab) play(g group, kinds []broker.Kind, all map[side]samples) {
 
 // title is the name of a kind of broker; a real one has its version in its log.
 func (l *lab) title(k broker.Kind) string {
-	if !k.Real() {
+	switch k {
+	case broker.Hopwire:
 		return "Hopwire"
+	case broker.Base:
+		return "base"
 	}
 	return regexp.MustCompile(`ActiveMQ \d[\d.]+`).FindString(l.chain(k)[0].Log(1 << 30))
 }

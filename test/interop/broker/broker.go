@@ -21,18 +21,19 @@ import (
 // Kind is whose broker runs.
 type Kind int
 
-// The kinds of broker: Debian's ActiveMQ 5.17.2, the hopwire binary of this tree, and ActiveMQ
-// 6.3.1.
+// The kinds of broker: Debian's ActiveMQ 5.17.2, the hopwire binary of this tree, ActiveMQ 6.3.1,
+// and the hopwire binary that $HOPWIRE_BASE names, to compare this tree with.
 const (
 	ActiveMQ Kind = iota
 	Hopwire
 	ActiveMQ6
+	Base
 )
 
-func (k Kind) String() string { return [...]string{"activemq", "hopwire", "activemq6"}[k] }
+func (k Kind) String() string { return [...]string{"activemq", "hopwire", "activemq6", "base"}[k] }
 
 // Real reports whether it is an ActiveMQ, of either line.
-func (k Kind) Real() bool { return k != Hopwire }
+func (k Kind) Real() bool { return k == ActiveMQ || k == ActiveMQ6 }
 
 // startTime and stopTime bound how long a broker may take to greet and to end by itself.
 const (
@@ -186,7 +187,7 @@ func (b *Broker) Launch() time.Time {
 		cmd = b.activemq()
 	case ActiveMQ6:
 		cmd = b.activemq6()
-	case Hopwire:
+	case Hopwire, Base:
 		cmd = b.hopwire()
 	default:
 		b.t.Fatalf("broker: no kind %d", b.kind)

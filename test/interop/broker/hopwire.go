@@ -15,7 +15,10 @@ import (
 func (b *Broker) hopwire() *exec.Cmd {
 	b.t.Helper()
 	builder := buildTested
-	if b.o.Bench {
+	switch {
+	case b.kind == Base:
+		builder = func() (string, error) { return exec.LookPath(os.Getenv("HOPWIRE_BASE")) }
+	case b.o.Bench:
 		builder = buildPlain
 	}
 	binary, err := builder()
