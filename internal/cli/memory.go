@@ -22,6 +22,9 @@ const (
 	calmBytes = 2 << 20
 	// trimBytes is what must have been allocated since memory was last given back.
 	trimBytes = 64 << 20
+	// A heap of up to spareBytes keeps its memory for spareLooks calm looks: a burst that has to
+	// fetch it from the system anew costs a fifth more CPU.
+	spareBytes, spareLooks = 256 << 20, 30
 	// cushionBytes is what may lie as garbage in a small heap: see cushion.
 	cushionBytes = 64 << 20
 	// heapPercent of the memory there is may be Go's; the rest is for the program itself, sockets
@@ -91,7 +94,6 @@ func trim(ctx context.Context) error {
 	debug.FreeOSMemory()
 	tick := time.NewTicker(trimLook)
 	defer tick.Stop()
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	var t trimmer
 	for {
 		select {
@@ -99,20 +101,35 @@ func trim(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		if metrics.Read(sample); t.due(sample[0].Value.Uint64()) {
+		if t.due(heapFigures()) {
 			debug.FreeOSMemory()
 		}
 	}
 }
 
-// trimmer decides when memory is given back.
-type trimmer struct{ last, trimmed uint64 }
+// heapFigures gives the bytes that were allocated since the start of the process, and those that
+// the heap has from the system beside the cushion, in use or not.
+func heapFigures() (allocated, held uint64) {
+	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
+	metrics.Read(s)
+	held = s[1].Value.Uint64() + s[2].Value.Uint64()
+	return s[0].Value.Uint64(), held - min(held, cushionBytes)
+}
 
-// due looks at what was allocated since the start of the process.
-func (t *trimmer) due(allocated uint64) bool {
-	calm := allocated-t.last < calmBytes
+// trimmer decides when memory is given back.
+type trimmer struct {
+	last, trimmed uint64 // what was allocated until the last look, and until the last trim
+	calm          int    // looks in a row
+}
+
+// due takes a look at the heapFigures.
+func (t *trimmer) due(allocated, held uint64) bool {
+	if t.calm++; allocated-t.last >= calmBytes {
+		t.calm = 0
+	}
 	t.last = allocated
-	if !calm || allocated-t.trimmed < trimBytes {
+	if t.calm == 0 || t.calm < spareLooks && held <= spareBytes || allocated-t.trimmed < trimBytes {
 		return false
 	}
 	t.trimmed = allocated

@@ -23,8 +23,19 @@ func TestMemoryIsGivenBackOnceItIsCalmAfterMuchWasAllocated(t *testing.T) {
 		{1011 * mib, false}, {1012 * mib, false}, {1013 * mib, false}, // once
 		{2000 * mib, false}, {2000 * mib, true},
 	} {
-		if got := tr.due(c.allocated); got != c.want {
+		if got := tr.due(c.allocated, spareBytes+1); got != c.want {
 			t.Errorf("[%d] after %d MiB: %t", i, c.allocated/mib, got)
+		}
+	}
+}
+
+func TestASmallHeapKeepsItsMemoryBetweenBursts(t *testing.T) {
+	var tr trimmer
+	for burst, looks := range []int{spareLooks - 1, spareLooks - 1, 2 * spareLooks} {
+		for look := range looks + 1 {
+			if got := tr.due(uint64(burst+1)<<30, spareBytes); got != (look == spareLooks) {
+				t.Errorf("%d calm looks after burst %d: %t", look, burst, got)
+			}
 		}
 	}
 }
