@@ -179,6 +179,7 @@ func (b *Broker) adviseConnectionGone(c *Connection) {
 }
 
 func (b *Broker) adviseDestination(d *destination, op message.DestinationOp) {
+	b.noteNews(d.name)
 	if !b.heard() {
 		return
 	}
@@ -221,6 +222,9 @@ func (b *Broker) adviseConsumer(s *consumer, gone bool) {
 // adviseSubscription tells of a consumer, a client's or a bridge's.
 func (b *Broker) adviseSubscription(info *message.ConsumerInfo, gone bool,
 	props ...message.Property) {
+	if !gone {
+		b.noteNews(info.Destination)
+	}
 	if info.Destination.IsAdvisory() || !b.heard() {
 		return
 	}

@@ -196,6 +196,7 @@ type Broker struct {
 	advisories  advisories
 	networks    networks
 	replies     replies
+	tempNews    uint64 // counts new temporary destinations and their consumers: see briefing
 	awaited     awaited
 	denials     denials
 	virtual     *virtual.Table

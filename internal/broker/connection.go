@@ -86,6 +86,7 @@ type Connection struct {
 	barred    error               // why it may not log in
 	// subscribers are the durable ones that a peer has told of, until that is answered.
 	subscribers *message.BrokerSubscriptionInfo
+	briefing    briefing
 
 	received int64         // messages of a peer's bridge
 	since    time.Duration // when it was let in; monotonic
@@ -226,6 +227,8 @@ func (c *Connection) handleInfo(cmd message.Command) {
 	case *message.KeepAliveInfo:
 		if cmd.ResponseRequired {
 			c.out.Send(&message.KeepAliveInfo{})
+		} else {
+			c.briefed()
 		}
 		return
 	}

@@ -20,9 +20,10 @@ type ownership struct {
 	owner     *Connection
 	ownerPeer message.BrokerID
 	ownerPath []message.BrokerID
-	unsure    bool // a mirror: not announced since a link to ownerPeer began, or the last ended
-	routed    bool // a mirror: a route led to its consumer since the sweep before the last
-	deaf      bool // the mirror of a topic: replies wait for the word about its first subscriber
+	unsure    bool   // a mirror: not announced since a link to ownerPeer began, or the last ended
+	routed    bool   // a mirror: a route led to its consumer since the sweep before the last
+	deaf      bool   // the mirror of a topic: replies wait for the word about its first subscriber
+	news      uint64 // Broker.tempNews when it, or its last consumer, was new
 }
 
 // mirrored is a peer whose temporary destinations are mirrored here. A peer tells of their removal

@@ -49,7 +49,7 @@ func (n *netSub) deliver(name message.Destination, m *message.Message) {
 		n.topicsOut[name]++
 	}
 	n.sub.Filter.Took(name, network.Replay{}, n.b.env.Mono()) // topics have no rate windows
-	n.full = !n.sub.Sink.Deliver(network.Delivery{Consumer: n.sub.Info.ID,
+	n.hand(network.Delivery{Consumer: n.sub.Info.ID,
 		Ref:     message.CopyRef{Destination: name, Seq: n.refs},
 		Message: m, Redelivery: m.RedeliveryCounter, Topic: true})
 	n.b.tellDispatched(n.b.find(name), n.sub.Info.ID, m)

@@ -75,6 +75,7 @@ type netSub struct {
 	full     bool          // the sink wants no more before Settle or Ready
 	settled  time.Duration // when something was answered last, or it got something; monotonic
 	backlog  backlog
+	early    []network.Delivery // in flight, but not with the bridge yet: see briefing
 
 	refs      uint64                        // number of topic messages delivered
 	topicsOut map[message.Destination]int64 // of topics, delivered and not settled
@@ -224,7 +225,7 @@ func (b *Broker) Unsubscribe(id message.ConsumerID) {
 	}
 	b.divert(n.sub.Info.Destination)
 	n.loseTopics()
-	n.slots, n.topics = nil, nil
+	n.slots, n.topics, n.early = nil, nil, nil
 	b.uncacheSelectors(n.sub.Info)
 	b.adviseSubscription(n.sub.Info, true)
 	b.relieve()
@@ -297,7 +298,7 @@ func (n *netSub) Take(c *queue.Copy) bool {
 	n.b.counts.Dispatched++
 	n.sub.Filter.Took(d.name, replayOf(d.policy), n.b.env.Mono())
 	n.b.forwarded(d, c, n.sub.Peer)
-	n.full = !n.sub.Sink.Deliver(network.Delivery{Consumer: n.sub.Info.ID,
+	n.hand(network.Delivery{Consumer: n.sub.Info.ID,
 		Ref:     message.CopyRef{Destination: d.name, Seq: c.Seq},
 		Message: c.Message, Redelivery: c.Told()})
 	n.b.tellDispatched(d, n.sub.Info.ID, c.Message)

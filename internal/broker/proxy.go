@@ -237,7 +237,7 @@ func (n *netSub) takeKept(c *queue.Copy) {
 	topic.counts.Dispatched++
 	b.counts.Dispatched++
 	n.sub.Filter.Took(topic.name, network.Replay{}, b.env.Mono())
-	n.full = !n.sub.Sink.Deliver(network.Delivery{Consumer: n.sub.Info.ID, Topic: true,
+	n.hand(network.Delivery{Consumer: n.sub.Info.ID, Topic: true,
 		Ref: message.CopyRef{Destination: topic.name, Seq: c.Seq}, Message: m, Redelivery: c.Told()})
 	b.tellDispatched(topic, n.sub.Info.ID, m)
 }

@@ -87,7 +87,7 @@ func TestN326ScriptsHoldInEveryPairing(t *testing.T) {
 					t.Skip(why)
 				}
 				t.Parallel()
-				judge(t, name, h.playAll(t, commands))
+				judge(t, h.playAll(t, commands))
 			})
 		}
 	}
@@ -152,19 +152,19 @@ func (p *play) play(t *testing.T, commands []script.Command) {
 }
 
 // judge holds each pairing to the simulation, but for what two real brokers miss as well.
-func judge(t *testing.T, name string, plays map[string]*play) {
+func judge(t *testing.T, plays map[string]*play) {
 	if len(plays["AA"].answers) == 0 {
 		t.Skip("it asks nothing that both brokers answer")
 	}
 	for i, both := range plays["AA"].answers {
 		tell, off := t.Logf, ""
 		for _, pairing := range pairings {
-			a, why := plays[pairing].answers[i], explained[name+" "+pairing]
+			a := plays[pairing].answers[i]
 			if a.distance() == 0 {
 				continue
 			}
-			off += strings.TrimSpace(fmt.Sprintf(", %s has %d %s", pairing, a.got, why))
-			if pairing == "HH" || a.distance() > both.distance() && why == "" {
+			off += fmt.Sprintf(", %s has %d", pairing, a.got)
+			if pairing == "HH" || a.distance() > both.distance() {
 				tell = t.Errorf
 			}
 		}
