@@ -60,10 +60,16 @@ func wasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m
 // strays gives the targets to which neither a way nor a route leads to the proxies that follow a
 // TTL: a connector may have got that while the message waited. Else their subscribers are gone.
 func (b *Broker) strays(d *destination, it *itinerary, e mailing) {
-	left := slices.DeleteFunc(slices.Clone(e.to), func(id message.BrokerID) bool {
-		return id == network.Passing || it.serves(id) ||
-			slices.ContainsFunc(d.nets, func(n *netSub) bool { return n.origin() == id })
-	})
+	seen := map[message.BrokerID]bool{network.Passing: true}
+	for _, n := range d.nets {
+		seen[n.origin()] = true
+	}
+	var left []message.BrokerID
+	for _, id := range e.to {
+		if !seen[id] && !it.serves(id) {
+			seen[id], left = true, append(left, id)
+		}
+	}
 	if len(left) == 0 {
 		return
 	}
@@ -74,17 +80,27 @@ func (b *Broker) strays(d *destination, it *itinerary, e mailing) {
 			continue
 		}
 		l := &it.legs[it.offer(h)]
-		for _, id := range left {
-			if id == t.Peer {
-				l.stops = true
-			} else if t.Relays && !slices.Contains(l.to, id) {
-				l.to = append(l.to, id)
-			}
+		l.stops = l.stops || slices.Contains(left, t.Peer)
+		if t.Relays {
+			l.widen(left)
 		}
 		taken = taken || l.used()
 	}
 	if !taken {
 		b.countDropped(d, message.NoDemand, 1)
+	}
+}
+
+// widen adds the targets that the leg lacks, of any number that a peer may name.
+func (l *leg) widen(to []message.BrokerID) {
+	has := map[message.BrokerID]bool{l.by.sub.terms.Peer: true}
+	for _, id := range l.to {
+		has[id] = true
+	}
+	for _, id := range to {
+		if !has[id] {
+			l.to = append(l.to, id)
+		}
 	}
 }
 

@@ -39,6 +39,10 @@ func Visits(path []BrokerID, id BrokerID) int {
 
 // Brokers counts the brokers of a path, each once.
 func Brokers(path []BrokerID) int {
+	if len(path) > PathFold { // a peer may name thousands
+		names, _ := countPath(path)
+		return len(names)
+	}
 	n := 0
 	for i, p := range path {
 		if id, _ := pathElement(p); !Visited(path[:i], id) {
