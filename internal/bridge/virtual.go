@@ -44,7 +44,7 @@ func (b *Bridge) passFed(m *message.Message) {
 				continue
 			}
 			if r := link.reach(f, m); r != network.Nowhere {
-				left = append(left, network.Fed{Queue: f.Queue, Reach: r})
+				left = append(left, network.Fed{Queue: f.Queue, Reach: r, Detour: f.Detour})
 				break
 			}
 		}
@@ -58,7 +58,7 @@ func (b *Bridge) reach(f network.Fed, m *message.Message) network.Reach {
 	t, o, q := b.table, b.opts, f.Queue
 	carried, _ := t.rules.permit(q)
 	served := slices.ContainsFunc(t.by[q], func(d *demand) bool { return d.state == active })
-	spent := o.MessageTTL > -1 && message.Hops(m.BrokerPath, b.self.ID) >= int(o.MessageTTL)
+	spent := o.MessageTTL > -1 && message.Hops(m.BrokerPath, b.self.ID)+f.Detour >= int(o.MessageTTL)
 	switch {
 	case !slices.Contains(carried, q), t.rules.refuses(q) != "",
 		b.home.guarded && b.as != nil && !served: // rights at home may keep it here

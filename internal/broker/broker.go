@@ -202,6 +202,7 @@ type Broker struct {
 	virtual     *virtual.Table
 	selectors   selectorCache
 	fedByPeers  audit.Recent   // what virtual topics gave their queues
+	fedFromAfar audit.Recent   // the same, of messages that a shortcut may follow
 	parked      []*destination // those with parked sends
 	reading     []*destination // those whose receipts are being read
 	held        []*Connection  // those that are not read

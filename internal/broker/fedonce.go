@@ -47,6 +47,9 @@ func (f *feeding) admits(c virtual.Copy) bool {
 	case b.feeds(c, m):
 		q.fedByPeer = true
 		b.fedByPeers.AddFrom(m.BrokerPath[len(m.BrokerPath)-1], m.ID, c.To)
+		if len(m.BrokerPath) > 1 {
+			b.fedFromAfar.AddFrom("", m.ID, c.To)
+		}
 		return true
 	default:
 		return false
@@ -75,6 +78,21 @@ func (b *Broker) foretellFed(d *destination, m *message.Message) {
 		told, came := f.elsewhere(c)
 		return !told && !came && b.starves(c, m) == ""
 	}))
+}
+
+// recallFed has a message that goes further name the queues that it fed here when it came by a
+// detour, so many hops longer.
+func (b *Broker) recallFed(d *destination, m *message.Message, detour int) {
+	if d.fanOut == nil {
+		return
+	}
+	all := network.FedOf(m)
+	for _, c := range b.reachOf(d) {
+		if b.fedFromAfar.Has(&message.Message{ID: m.ID, Destination: c.To}) {
+			all = append(all, network.Fed{Queue: c.To, Reach: network.Anywhere, Detour: detour})
+		}
+	}
+	network.SetFed(m, all)
 }
 
 // leadsBeyond reports whether a copy in the queue could go on to consumers that are out of reach

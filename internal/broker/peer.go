@@ -59,7 +59,7 @@ func (b *Broker) knownOfPeer(d *destination, a *arrival) audit.State {
 		known = audit.Claimed
 	}
 	if known != audit.Unknown && (d.receipts.Outlived(a.key, a.m.BrokerPath) ||
-		d.receipts.Forked(a.key, a.way())) {
+		d.stores() && d.receipts.Forked(a.key, a.way())) {
 		return audit.Unknown
 	}
 	return known
@@ -70,6 +70,9 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	b.see(a.peer.ID).heard = true
 	if isHanded(a.m) {
 		return b.takeHanded(d, a)
+	}
+	if a.m.Rare != nil && b.takeShortcut(d, a) {
+		return finished
 	}
 	if d.name.IsTopic() && d.name == a.wire && len(network.Targets(a.m)) > 0 && b.relay(d, a) {
 		if b.isStored(d, a.m) {
@@ -87,7 +90,7 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 		if d.stores() && !a.peer.Hopwire {
 			d.resent = b.env.Mono()
 		}
-		b.goFurther(d, a)
+		b.goFurther(d, a, 0, nil)
 		if known == audit.Durable && b.receiptTells(d, a) {
 			a.answer(nil)
 		} else {
@@ -99,7 +102,6 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	b.claimReceipt(d, a)
 	if d.name.IsTopic() {
 		d.receipts.LetIn(a.key, b.sequence+1)
-		d.receipts.Came(a.peer.ID, a.key, len(a.m.BrokerPath))
 	}
 	return proceed
 }
@@ -109,6 +111,8 @@ func (b *Broker) claimReceipt(d *destination, a *arrival) {
 	peer, key := a.peer.ID, a.key
 	if d.stores() {
 		key = audit.Over(key, a.way())
+	} else {
+		key = audit.After(key, len(a.m.BrokerPath))
 	}
 	if !b.isStored(d, a.m) {
 		d.receipts.Remember(peer, key)

@@ -13,6 +13,8 @@ import (
 type Fed struct {
 	Queue message.Destination
 	Reach Reach
+	// Detour is how many hops that copy has made more than the message, which is its Shortcut.
+	Detour int
 }
 
 // Reach is how many links behind a broker consumers may be for a copy to come to them.
@@ -45,8 +47,8 @@ func (r Reach) Covers(s *Subscription) bool {
 	return r == Anywhere || r == ByRoutes && s.Routed || len(s.Info.BrokerPath) <= int(r)
 }
 
-// A Fed travels behind the Targets, as "fed REACH QUEUE": an older broker finds no such target.
-// fedBytes bounds those of one message.
+// A Fed travels behind the Targets, as "fed REACH QUEUE" or "fed REACH+DETOUR QUEUE": an older
+// broker finds no such target. fedBytes bounds those of one message.
 const (
 	fedPrefix = "fed "
 	fedBytes  = 64 << 10
@@ -81,8 +83,11 @@ func FedOf(m *message.Message) (all []Fed) {
 	_, fed := cluster(m)
 	for _, text := range fed {
 		number, name, _ := strings.Cut(strings.TrimPrefix(string(text), fedPrefix), " ")
+		number, more, _ := strings.Cut(number, "+")
+		detour, _ := strconv.ParseUint(more, 10, 15) // as in ShortcutOf
 		if n, err := strconv.Atoi(number); err == nil && name != "" {
-			all = append(all, Fed{message.Destination{Kind: message.Queue, Name: name}, Reach(n)})
+			all = append(all, Fed{message.Destination{Kind: message.Queue, Name: name}, Reach(n),
+				int(detour)})
 		}
 	}
 	return all
@@ -100,7 +105,11 @@ func SetFed(m *message.Message, all []Fed) {
 		if f.Reach == Nowhere {
 			continue
 		}
-		text := fedPrefix + strconv.Itoa(int(f.Reach)) + " " + f.Queue.Name
+		text := fedPrefix + strconv.Itoa(int(f.Reach))
+		if f.Detour > 0 {
+			text += "+" + strconv.Itoa(f.Detour)
+		}
+		text += " " + f.Queue.Name
 		if size += len(text); size > fedBytes {
 			break
 		}

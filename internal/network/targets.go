@@ -2,6 +2,8 @@ package network
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"hopwire/internal/message"
@@ -18,6 +20,29 @@ const (
 	// consigned begins the targets that a proxy stores with its copy. It does not travel.
 	consigned message.BrokerID = "<consigned"
 )
+
+// shortcutPrefix begins the word of Shortcut.
+const shortcutPrefix = "<shortcut "
+
+// Shortcut is the first target of a topic's message that the peer was sent before, with so many
+// brokers in its path. This copy has fewer, and is for those whom the other did not reach.
+func Shortcut(hops int) message.BrokerID {
+	return message.BrokerID(shortcutPrefix + strconv.Itoa(hops))
+}
+
+// ShortcutOf gives what Shortcut said; 0 if nothing.
+func ShortcutOf(m *message.Message) int {
+	targets := Targets(m)
+	if len(targets) == 0 {
+		return 0
+	}
+	number, is := strings.CutPrefix(string(targets[0]), shortcutPrefix)
+	if !is {
+		return 0
+	}
+	hops, _ := strconv.ParseUint(number, 10, 15) // of no number 0, of a huge one the most there is
+	return int(hops)
+}
 
 // Consign gives a message that is not shared the targets with which it is to leave this broker.
 func Consign(m *message.Message, to []message.BrokerID) {

@@ -3,6 +3,7 @@
 package audit
 
 import (
+	"cmp"
 	"math"
 
 	"hopwire/internal/message"
@@ -32,9 +33,9 @@ type receipt struct {
 	of    *series
 	n     uint64
 	state State
-	last  byte             // of its key, as Over made it
+	last  byte             // of its key, as Over or After made it
 	old   bool             // of before the start: nobody knows whether our copy was forwarded
-	hops  int32            // the fewest by which a topic's message came; 0 after a start
+	hops  int32            // the fewest by which a topic's message came, if it came again
 	gone  message.BrokerID // where our copy was forwarded to; "" while it is here or consumed
 	been  int              // how often our copy had been there before
 	let   int64            // the broker sequence with which it was let in last; of topics
@@ -73,6 +74,12 @@ func Way(hops int, named []message.BrokerID) byte {
 func Over(key message.ReceiptKey, way byte) message.ReceiptKey {
 	key[len(key)-1] ^= way
 	return key
+}
+
+// After is Over for an arrival in a topic, and tells by how many hops it came. That of a
+// neighbour's own message is the plain key.
+func After(key message.ReceiptKey, hops int) message.ReceiptKey {
+	return Over(key, byte(min(max(0, hops-1), math.MaxUint8)))
 }
 
 func bare(key message.ReceiptKey) message.ReceiptKey {
@@ -209,25 +216,17 @@ func (r *Receipts) LastIn(key message.ReceiptKey) int64 {
 	return 0
 }
 
-// anyHops stands for a number of hops that a start has forgotten.
-const anyHops = math.MaxInt32
-
-// Came notes that a topic's message came from a peer by so many hops, and gives the fewest by which
-// it came before. What one peer brings before and after a start is taken to come the same way.
-func (r *Receipts) Came(peer message.BrokerID, key message.ReceiptKey, hops int) (before int) {
-	e, l := r.known[bare(key)], r.of(peer)
-	switch {
-	case e == nil:
-		return hops
-	case e.hops > 0:
-		before = int(e.hops)
-	case e.of == &l.stored || e.of == &l.memory:
-		before = hops
-	default:
-		before = anyHops
+// Came notes that a topic's message, which was recorded After some hops, has come again. It gives
+// those, and the fewest by which it has come before, since the start; 0 when it is not known.
+func (r *Receipts) Came(key message.ReceiptKey, hops int) (first, fewest int) {
+	e := r.known[bare(key)]
+	if e == nil {
+		return 0, 0
 	}
-	e.hops = int32(min(before, hops))
-	return before
+	first = 1 + int(e.last^key[len(key)-1])
+	fewest = cmp.Or(int(e.hops), first)
+	e.hops = int32(min(fewest, hops))
+	return first, fewest
 }
 
 // Confirm says that the claim of a key is durable.
