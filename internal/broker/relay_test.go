@@ -43,3 +43,18 @@ func TestAPeerThatNamesManyBrokersDoesNotHoldTheLoop(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortcutIsForNoSubscriberThoughTheFirstCopyIsForgotten(t *testing.T) {
+	h := open(t, nil, nil)
+	a, answers := h.subscribe("a", "s", "T", nil), 0
+	for n, targets := range [][]message.BrokerID{{network.Shortcut(3), network.Passing}, nil} {
+		m := &message.Message{Destination: topicNamed("T"), Persistent: true,
+			BrokerPath: []message.BrokerID{"ID:o", "ID:p"}, ID: message.MessageID{Sequence: int64(n)}}
+		network.SetTargets(m, targets)
+		h.b.Receive(m, network.Peer{ID: "ID:p", Hopwire: true}, func(error) { answers++ })
+		h.turn()
+	}
+	if answers != 2 || len(a.got) != 1 || a.got[0].Sequence != 1 {
+		t.Errorf("%d of 2 are answered, and the subscriber got %v; want the second", answers, a.got)
+	}
+}
