@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"hopwire/internal/bridge"
 	"hopwire/internal/message"
 	"hopwire/internal/sim"
 )
@@ -69,28 +70,61 @@ func sinkOf(d *sim.Delivery) sink {
 // subscribed sees that subscriptions miss nothing (Terms.Kept).
 type subscribed struct {
 	watcher
-	sinks map[place][]sink // by where it is sent
-	from  int              // in the ledger's order
+	proofs map[place][]*sim.Delivery // of earlier messages, by where they were sent
+	from   int                       // in the ledger's order
+	hops   map[stay]int              // the most by which a message came to an ActiveMQ broker
+	spent  map[*sim.Fate]bool        // it has made all the hops that a connector on its way allows
+}
+
+type stay struct {
+	fate *sim.Fate
+	at   message.BrokerID
 }
 
 func newSubscribed(x watcher, kept []message.Destination) subscribed {
 	sent := x.w.Ledger().Order
-	c := subscribed{x, map[place][]sink{}, len(sent)}
+	c := subscribed{x, map[place][]*sim.Delivery{}, len(sent), map[stay]int{}, map[*sim.Fate]bool{}}
 	for _, f := range sent {
 		for d := range handled(f) {
 			if d.Final && slices.Contains(kept, f.Dest) && (d.Durable != "" || d.Fate.Dest.IsQueue()) {
 				p := place{f.At, f.Dest}
-				c.sinks[p] = append(c.sinks[p], sinkOf(d))
+				c.proofs[p] = append(c.proofs[p], d)
 			}
 		}
 	}
 	return c
 }
 
+func (c subscribed) crossed(x sim.Crossing) {
+	if len(c.proofs) == 0 || !x.Message.Destination.IsTopic() {
+		return
+	}
+	hops := len(x.Message.BrokerPath)
+	if at := (stay{x.Fate, x.To.ID()}); x.To.Foreign() {
+		c.hops[at] = max(hops, c.hops[at])
+	}
+	if anyBridge(x.To, func(o *bridge.Options) bool {
+		return !o.Routed && o.MessageTTL > -1 && int(o.MessageTTL) <= hops
+	}) {
+		c.spent[x.Fate] = true
+	}
+}
+
+// detoured reports whether a message ran out of hops, and came to an ActiveMQ broker on the path of
+// an earlier one by more hops than that: no shorter copy can pass there (docs/reliability.md).
+func (c subscribed) detoured(f *sim.Fate, path []message.BrokerID) bool {
+	for hops, id := range path {
+		if c.spent[f] && c.hops[stay{f, id}] > hops {
+			return true
+		}
+	}
+	return false
+}
+
 func (c subscribed) end() {
 	for _, f := range c.w.Ledger().Order[c.from:] {
-		for _, s := range c.sinks[place{f.At, f.Dest}] {
-			if owed(f) && !f.Expires && !reached(f, s) {
+		for _, d := range c.proofs[place{f.At, f.Dest}] {
+			if s := sinkOf(d); owed(f) && !f.Expires && !reached(f, s) && !c.detoured(f, d.Path) {
 				c.violate(Lost, "%s never got %s", cmp.Or(s.queue, s.client), f)
 				return
 			}
