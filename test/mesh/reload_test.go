@@ -5,6 +5,9 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"hopwire"
+	"hopwire/client"
 )
 
 const follows = `<plugins><runtimeConfigurationPlugin checkPeriod="100"/></plugins>`
@@ -29,6 +32,52 @@ func TestN318ConnectorsFollowTheFile(t *testing.T) {
 	if n := strings.Count(b.log.String(), "bridge came"); n != 1 {
 		t.Errorf("the connector that did not change has connected %d times", n)
 	}
+}
+
+func TestAConnectorThatIsRenamedInTheFileLeavesOrphansThatLoseNothing(t *testing.T) {
+	a, b := plan(t, "a"), plan(t, "b").start()
+	a.elements = follows
+	a.link(static(b), `name="old" duplex="true"`).start()
+	nodes, takes := []*node{a, b}, []func(int) *client.Message{}
+	for _, n := range nodes {
+		takes = append(takes, dial(t, n.url, client.WithClientID("app")).consume("topic://"+n.name,
+			client.WithDurable("s")))
+	}
+	a.demanded("topic://b", 1)
+	b.demanded("topic://a", 1)
+	ok(t, a.StopConnector(t.Context(), "old"))
+	b.demanded("topic://a", 0)
+	send := func(n int) {
+		dial(t, a.url).send("topic://b", n)
+		dial(t, b.url).send("topic://a", n)
+	}
+	send(5)
+	a.networks = element(static(b), `name="new" duplex="true"`)
+	a.write()
+	send(3) // while the connectors change
+	a.demanded("topic://b", 1)
+	b.demanded("topic://a", 1)
+	for _, n := range nodes {
+		o := n.orphans()
+		if len(o) != 1 || o[0].Size < 5 {
+			t.Fatalf("%s has the orphans %+v, want one with 5 messages or more", n.name, o)
+		}
+		_, err := n.AdoptDurable(t.Context(), o[0].ClientID, o[0].Name, "")
+		ok(t, err)
+	}
+	for i, n := range nodes {
+		takes[i](8)
+		until(t, "[]", func() string { return fmt.Sprint(n.orphans()) })
+	}
+}
+
+func (n *node) orphans() (all []hopwire.Subscription) {
+	for _, s := range n.status().Subscriptions {
+		if s.Orphaned != "" {
+			all = append(all, s)
+		}
+	}
+	return all
 }
 
 func TestAConnectorAddedByHandStaysUntilTheFileHasItsName(t *testing.T) {
