@@ -333,8 +333,10 @@ func (b *Broker) restore(h *store.Header) {
 	}
 	d.queue.Restore(uint64(h.Head), d.reserved, h.Count)
 	d.delivered.restore(uint64(min(h.DeliveredBelow, h.Reserved)))
+	d.bootExit = min(exit(h.ForwardedBelow[anyPeer]), exitAhead)
+	d.exit = d.bootExit
 	for _, peer := range slices.Sorted(maps.Keys(h.ForwardedBelow)) {
-		if b.unseen(peer) {
+		if peer == anyPeer || b.unseen(peer) {
 			continue
 		}
 		seq := h.ForwardedBelow[peer]

@@ -468,8 +468,11 @@ func (d *destination) header(h *store.Header) {
 	if d.sub != nil {
 		h.Subscription = &d.sub.record
 	}
-	if len(d.marks) > 0 {
-		h.ForwardedBelow = make(map[message.BrokerID]store.Seq, len(d.marks))
+	if len(d.marks) > 0 || d.exit != noExit {
+		h.ForwardedBelow = make(map[message.BrokerID]store.Seq, len(d.marks)+1)
+		if d.exit != noExit {
+			h.ForwardedBelow[anyPeer] = store.Seq(d.exit)
+		}
 		for peer, seq := range d.marks {
 			h.ForwardedBelow[peer] = store.Seq(seq)
 		}

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 // A send that waits for its receipts to be read is confirmed to nobody when its connection ends
@@ -233,8 +233,8 @@ func TestWhatReceiptsAreToldAsksForOneRead(t *testing.T) {
 	h.broken = 1
 	d := h.b.find(queueQ)
 	for n := range int64(20) {
-		h.b.forwarded(d, &queue.Copy{Message: &message.Message{
-			ID: message.MessageID{Sequence: n}, BrokerPath: []message.BrokerID{"ID:a"}}}, "ID:b")
+		h.b.forwarded(d, &message.Message{ID: message.MessageID{Sequence: n},
+			BrokerPath: []message.BrokerID{"ID:a"}}, &network.Subscription{Peer: "ID:b"})
 	}
 	if len(d.loads.list) != 1 || len(d.loads.went) != 20 {
 		t.Errorf("%d wait, %d are told", len(d.loads.list), len(d.loads.went))

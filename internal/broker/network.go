@@ -173,6 +173,7 @@ func (n *netSub) attach(d *destination) {
 		}
 		return
 	}
+	n.b.openExit(d, n.sub)
 	slot := d.queue.Attach(n, queue.Traits{Priority: d.rank(n.sub.Info), Network: true,
 		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire, Route: n.sub.Info.ID.Connection})
 	n.fit(consumerSlot{d, slot})
@@ -297,7 +298,7 @@ func (n *netSub) Take(c *queue.Copy) bool {
 	d.counts.Dispatched++
 	n.b.counts.Dispatched++
 	n.sub.Filter.Took(d.name, replayOf(d.policy), n.b.env.Mono())
-	n.b.forwarded(d, c, n.sub.Peer)
+	n.b.forwarded(d, c.Message, n.sub)
 	n.hand(network.Delivery{Consumer: n.sub.Info.ID,
 		Ref:     message.CopyRef{Destination: d.name, Seq: c.Seq},
 		Message: c.Message, Redelivery: c.Told()})
@@ -341,10 +342,8 @@ func (b *Broker) settleForward(n *netSub, d *destination, c *queue.Copy, how net
 		b.counts.Forwarded++
 		b.consume(d, c)
 	case network.Returned:
-		b.forwarded(d, c, "")
 		d.queue.Place(c)
 	case network.Redelivered:
-		b.forwarded(d, c, "")
 		c.Redelivery++
 		b.journal.redelivered(d, c)
 		d.queue.Place(c)
@@ -355,27 +354,6 @@ func (b *Broker) settleForward(n *netSub, d *destination, c *queue.Copy, how net
 		b.deadLetter(d, c.Message, "java.lang.Throwable: the peer "+
 			string(n.sub.Peer)+" cannot take the message", false)
 		b.settle(d, c)
-	}
-}
-
-// forwarded remembers where the copy of an arrival went; to "" forgets it. After a restart the
-// receipts are read for it first.
-func (b *Broker) forwarded(d *destination, c *queue.Copy, to message.BrokerID) {
-	m := c.Message
-	if len(m.BrokerPath) == 0 || d.sub != nil {
-		return
-	}
-	remember := func() {
-		d.receipts.Forwarded(message.Receipt(m, d.name, m.BrokerPath, b.opt.ID), to,
-			message.Visits(m.BrokerPath, to))
-	}
-	if d.receipts != nil {
-		remember()
-		return
-	}
-	d.loads.went = append(d.loads.went, remember)
-	if !d.loads.reading {
-		b.haveReceipts(d, func() {})
 	}
 }
 

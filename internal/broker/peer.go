@@ -50,19 +50,17 @@ func (d *destination) stores() bool { return d.name.Kind == message.Queue }
 // knownOfPeer tells what is known of what a peer forwards, and gives it its key.
 func (b *Broker) knownOfPeer(d *destination, a *arrival) audit.State {
 	a.key = message.Receipt(a.m, a.wire, a.m.BrokerPath, b.opt.ID)
-	known := d.receipts.Look(a.key)
-	if known == audit.Unknown && !message.Visited(a.m.BrokerPath, b.opt.ID) &&
-		d.producers != nil && d.producers.Has(a.m.ID) {
-		known = audit.Claimed // a local producer sent it here itself
+	if !d.name.IsTopic() {
+		a.way = wayOf(a.m.BrokerPath, a.peer)
 	}
-	if known == audit.Unknown && d.fedByPeer && b.wasFed(d, a) {
-		known = audit.Claimed
+	switch {
+	case d.receipts.Look(a.key) != audit.Unknown:
+		return d.receipts.Covers(a.key, a.way)
+	case !message.Visited(a.m.BrokerPath, b.opt.ID) && d.keptOwn(a.m.ID),
+		d.fedByPeer && b.wasFed(d, a):
+		return audit.Claimed
 	}
-	if known != audit.Unknown && (d.receipts.Outlived(a.key, a.m.BrokerPath) ||
-		d.stores() && d.receipts.Forked(a.key, a.way())) {
-		return audit.Unknown
-	}
-	return known
+	return audit.Unknown
 }
 
 // claimFromPeer tests an arrival against the receipts and claims it.
@@ -108,22 +106,17 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 
 // claimReceipt keeps the receipt of an arrival that is new.
 func (b *Broker) claimReceipt(d *destination, a *arrival) {
-	peer, key := a.peer.ID, a.key
-	if d.stores() {
-		key = audit.Over(key, a.way())
-	} else {
-		key = audit.After(key, len(a.m.BrokerPath))
+	peer, key := a.peer.ID, audit.Over(a.key, a.way)
+	if d.name.IsTopic() {
+		key = audit.After(a.key, len(a.m.BrokerPath))
 	}
 	if !b.isStored(d, a.m) {
 		d.receipts.Remember(peer, key)
 	} else {
-		n := d.receipts.Claim(peer, key)
-		b.journal.add(store.Op{Kind: store.PutReceipt, Dest: d.id, Peer: peer,
-			Receipt: store.Receipt{N: n, Key: key}})
-		b.journal.touch(d)
+		b.putReceipt(d, peer, key)
 		a.keyed = true
 		b.journal.whenDurable(func() {
-			d.receipts.Confirm(a.key)
+			d.receipts.Confirm(key)
 			a.keyed = false
 			a.settle()
 		})
@@ -131,6 +124,12 @@ func (b *Broker) claimReceipt(d *destination, a *arrival) {
 	if below, ok := d.receipts.Prune(peer); ok {
 		b.dropReceipts(d, peer, below)
 	}
+}
+
+func (b *Broker) putReceipt(d *destination, peer message.BrokerID, key message.ReceiptKey) {
+	b.journal.add(store.Op{Kind: store.PutReceipt, Dest: d.id, Peer: peer,
+		Receipt: store.Receipt{N: d.receipts.Claim(peer, key), Key: key}})
+	b.journal.touch(d)
 }
 
 // Known implements bridge.Local: it answers from durable receipts only, so what is on its way to
@@ -192,8 +191,7 @@ func (b *Broker) known(peer message.BrokerID, keys []network.DoubtKey,
 		known := make([]bool, len(keys))
 		for i, k := range keys {
 			d := b.find(k.Destination)
-			known[i] = d != nil && d.receipts != nil &&
-				d.receipts.Look(k.Key) == audit.Durable && !d.receipts.WentBack(k.Key, peer)
+			known[i] = d != nil && d.receipts != nil && d.receipts.Covers(k.Key, k.Way) == audit.Durable
 		}
 		s := b.networks.seen[peer]
 		done(known, s == nil || !s.heard)
@@ -204,7 +202,7 @@ func (b *Broker) known(peer message.BrokerID, keys []network.DoubtKey,
 func (b *Broker) claimed(keys []network.DoubtKey) bool {
 	return slices.ContainsFunc(keys, func(k network.DoubtKey) bool {
 		d := b.find(k.Destination)
-		return d != nil && d.receipts != nil && d.receipts.Look(k.Key) == audit.Claimed
+		return d != nil && d.receipts != nil && d.receipts.Covers(k.Key, k.Way) == audit.Claimed
 	})
 }
 
@@ -223,8 +221,10 @@ func (b *Broker) forgetParked(peer message.BrokerID, keys []network.DoubtKey) {
 			if !d.parks(a) || a.peer == nil || a.peer.ID != peer {
 				continue
 			}
-			if asked[network.DoubtKey{Destination: a.wire,
-				Key: message.Receipt(a.m, a.wire, a.m.BrokerPath, b.opt.ID)}] {
+			k := network.DoubtKey{Destination: a.wire,
+				Key: message.Receipt(a.m, a.wire, a.m.BrokerPath, b.opt.ID)}
+			byAnyWay := asked[k]
+			if k.Way = wayOf(a.m.BrokerPath, a.peer); byAnyWay || asked[k] {
 				d.unpark(a)
 				a.answered = true // nobody waits for it
 				b.drop(d, message.ConnectionGone, a.m)
@@ -395,7 +395,8 @@ func (b *Broker) doubtsOf(d *destination, peer message.BrokerID, after, below ui
 			Run: run,
 			Ref: message.CopyRef{Destination: d.name, Seq: c.Seq},
 			Key: network.DoubtKey{Destination: d.name,
-				Key: message.Receipt(c.Message, d.name, path, peer)},
+				Key: message.Receipt(c.Message, d.name, path, peer),
+				Way: wayOf(path, &network.Peer{Hopwire: true})},
 		})
 	}
 	return out
@@ -439,7 +440,6 @@ func (b *Broker) Resolve(peer message.BrokerID, refs []message.CopyRef, how netw
 		}
 		is := func(p message.BrokerID) bool { return p == peer }
 		if c.Doubts = slices.DeleteFunc(c.Doubts, is); len(c.Doubts) == 0 {
-			b.forwarded(d, c, "")
 			d.queue.Place(c)
 		}
 	}

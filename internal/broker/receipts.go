@@ -18,9 +18,10 @@ const (
 
 // history is what came to a destination before, of peers and of producers.
 type history struct {
-	receipts  *audit.Receipts // nil while they are not in memory
-	producers *audit.Producers
-	loads     loads
+	receipts       *audit.Receipts // nil while they are not in memory
+	producers      *audit.Producers
+	loads          loads
+	exit, bootExit exit // now, and before the start
 	// resent is when an ActiveMQ peer last sent what the queue knew; monotonic, 0 never. Its late
 	// acknowledgement of that would delete a copy that goes back, too.
 	resent time.Duration
@@ -95,6 +96,7 @@ func (b *Broker) readReceipts(d *destination) {
 				return
 			}
 			r := &restoring{b: b, d: d, read: read, receipts: audit.NewReceipts()}
+			r.receipts.TakeAsLeft(d.bootExit != noExit)
 			if read.Damage != nil && !d.gone {
 				r.receipts.From(read.From)
 				b.loseReceipts(d, read.Damage)
@@ -129,6 +131,7 @@ func (r *restoring) slice() {
 			return
 		}
 	}
+	r.receipts.TakeAsLeft(r.d.bootExit == exitAhead)
 	r.d.receipts = r.receipts
 	r.b.loaded(r.d)
 }
@@ -178,14 +181,4 @@ func (b *Broker) dropReceipts(d *destination, peer message.BrokerID, below uint6
 func (b *Broker) loseReceipts(d *destination, damage error) {
 	b.trouble(d, message.Unreadable, 1, "it is not known of all messages that came whether they were"+
 		" here before: "+damage.Error())
-}
-
-// way tells a peer's arrival from other forks of its message. Names do not count where the same may
-// come again under others: ActiveMQ has a new id after a restart, and a producer fails over.
-func (a *arrival) way() byte {
-	path := a.m.BrokerPath
-	if len(path) > 1 && (a.peer.Hopwire || message.Visited(path, a.b.opt.ID)) {
-		return audit.Way(len(path), path)
-	}
-	return audit.Way(len(path), nil)
 }

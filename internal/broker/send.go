@@ -26,6 +26,7 @@ type arrival struct {
 	done     func(error)   // a bridge's answer
 
 	key      message.ReceiptKey
+	way      uint32 // by which a peer brought it to a queue
 	keyed    bool
 	step     int
 	unsafe   int // stored copies that are neither durable nor consumed

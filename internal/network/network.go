@@ -183,6 +183,7 @@ type Doubt struct {
 type DoubtKey struct {
 	Destination message.Destination
 	Key         message.ReceiptKey
+	Way         uint32 // tells it from other forks of its message; 0 of an asker that does not say
 }
 
 // Peer names who forwarded a message.

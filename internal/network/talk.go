@@ -2,6 +2,8 @@ package network
 
 import (
 	"encoding/base64"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -54,6 +56,8 @@ var talkNames = [...]string{Ask: "ask", Known: "known", Later: "later"}
 //
 // Either may end its first line with the word "seen": an Ask whose asker reads it, and the Known
 // for it whose sender means it (Seen). Keys are unpadded URL base64, 22 characters each.
+// Before that word an Ask may have "ways=" and eight hexadecimal digits for each key, which a
+// broker that does not know them passes over.
 type Talk struct {
 	Kind  TalkKind
 	ID    uint64
@@ -72,7 +76,9 @@ const (
 	maxTalkBytes = 60_000
 	linkWord     = "link "
 	seenWord     = "seen"
+	waysWord     = "ways="
 	keyChars     = 22
+	wayChars     = 8
 	talkPrefix   = "hopwire/"
 	talkVersion  = "1"
 )
@@ -91,7 +97,7 @@ func FitsTalk(links []message.ConnectionID, keys []DoubtKey) int {
 		if i == 0 || k.Destination != keys[i-1].Destination {
 			size += len(strconv.QuoteToASCII(k.Destination.Name)) + 16
 		}
-		size += keyChars
+		size += keyChars + wayChars
 		if i > 0 && (i == MaxTalkKeys || size > maxTalkBytes) {
 			return i
 		}
@@ -117,6 +123,12 @@ func (t Talk) Encode() string {
 		b.WriteByte(' ')
 		for _, k := range t.Known {
 			b.WriteByte("01"[boolIndex(k)])
+		}
+	}
+	if slices.ContainsFunc(t.Keys, func(k DoubtKey) bool { return k.Way != 0 }) {
+		b.WriteString(" " + waysWord)
+		for _, k := range t.Keys {
+			fmt.Fprintf(&b, "%0*x", wayChars, k.Way)
 		}
 	}
 	if t.Seen {
@@ -172,10 +184,29 @@ func ParseTalk(text string) (Talk, error) {
 		if t.Links, rest, err = parseLinks(rest); err == nil {
 			t.Keys, err = parseKeys(rest)
 		}
+		if err == nil && len(f) > 3 && strings.HasPrefix(f[3], waysWord) {
+			err = parseWays(f[3][len(waysWord):], t.Keys)
+		}
 	default:
 		err = message.Errorf(message.Protocol, "control command: unknown word %.40q", f[1])
 	}
 	return t, err
+}
+
+// parseWays gives each key its way.
+func parseWays(text string, keys []DoubtKey) error {
+	if len(text) != len(keys)*wayChars {
+		return message.Errorf(message.Protocol, "control command: %d digits of ways for %d keys",
+			len(text), len(keys))
+	}
+	for i := range keys {
+		way, err := strconv.ParseUint(text[i*wayChars:][:wayChars], 16, 32)
+		if err != nil {
+			return message.Errorf(message.Protocol, "control command: way: %w", err)
+		}
+		keys[i].Way = uint32(way)
+	}
+	return nil
 }
 
 func parseFlags(text string) ([]bool, error) {

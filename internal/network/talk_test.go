@@ -16,6 +16,7 @@ func drawKeys(t *rapid.T) []DoubtKey {
 		k.Destination.Kind = message.Kind(rapid.IntRange(1, 4).Draw(t, "kind"))
 		k.Destination.Name = rapid.StringN(1, 20, -1).Draw(t, "name")
 		copy(k.Key[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "key"))
+		k.Way = rapid.Uint32().Draw(t, "way")
 		return k
 	}), 1, 40).Draw(t, "keys")
 }

@@ -46,7 +46,8 @@ type Header struct {
 	Count int64
 	Bytes int64
 	// ForwardedBelow holds, per peer broker, a sequence such that no message at or above it was
-	// ever handed to a link to that peer.
+	// ever handed to a link to that peer. Under a name that no peer has, the broker notes whether
+	// there was a bridge at all.
 	ForwardedBelow map[message.BrokerID]Seq
 	// DeliveredBelow is a sequence such that no message at or above it was ever given to a client.
 	DeliveredBelow Seq

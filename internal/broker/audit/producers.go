@@ -25,7 +25,10 @@ type numbers struct {
 	used     *message.Numbers
 	in       *list.List // awaited or others
 	at       *list.Element
-	stored   bool // the store has some of them; in == awaited then
+	stored   bool             // the store has some of them; in == awaited then
+	roams    bool             // it is awaited, or was
+	left     *message.Numbers // those that were handed to a bridge, if it roams; nil for none
+	old      bool             // some are of before the start
 }
 
 // Forgotten is a producer that was awaited and made room for others.
@@ -74,6 +77,34 @@ func (p *Producers) Has(id message.MessageID) bool {
 	return w != nil && Numbered(id) && w.used.Has(id.Sequence)
 }
 
+// Left says that a message was handed to a bridge. It is kept of producers that fail over: those
+// may have sent it to another broker, too.
+func (p *Producers) Left(id message.MessageID) {
+	w := p.last
+	if w == nil || w.producer != id.Producer {
+		w = p.known[id.Producer]
+	}
+	if w == nil || !w.roams || !Numbered(id) {
+		return
+	}
+	if w.left == nil {
+		w.left = message.NewNumbers(p.depth)
+	}
+	w.left.Add(id.Sequence)
+}
+
+// HasLeft reports whether Left was told of a message.
+func (p *Producers) HasLeft(id message.MessageID) bool {
+	w := p.known[id.Producer]
+	return w != nil && w.left != nil && w.left.Has(id.Sequence)
+}
+
+// Restored reports whether some numbers of a producer are of before the start.
+func (p *Producers) Restored(producer message.ProducerID) bool {
+	w := p.known[producer]
+	return w != nil && w.old
+}
+
 // Restore adds what the store has of a producer, which is awaited: as used longer ago than all that
 // are, so that it is forgotten where there is no room. The window is the audit's from then on. It
 // reports whether the producer is awaited from here on.
@@ -82,7 +113,7 @@ func (p *Producers) Restore(producer message.ProducerID, used *message.Numbers) 
 	switch {
 	case w != nil && w.in == &p.awaited:
 		w.used.Join(used)
-		w.stored = true
+		w.stored, w.old = true, true
 		return false
 	case p.awaited.Len() >= p.max:
 		p.forgotten = append(p.forgotten, Forgotten{producer, true})
@@ -95,7 +126,7 @@ func (p *Producers) Restore(producer message.ProducerID, used *message.Numbers) 
 	}
 	p.use(w, &p.awaited)
 	p.awaited.MoveToFront(w.at)
-	w.stored = true
+	w.stored, w.old = true, true
 	return true
 }
 
@@ -152,6 +183,7 @@ func (p *Producers) use(w *numbers, l *list.List) (news bool) {
 		w.in.Remove(w.at)
 	}
 	w.in, w.at = l, l.PushBack(w)
+	w.roams = w.roams || l == &p.awaited
 	if l.Len() > p.max {
 		p.forget(l.Remove(l.Front()).(*numbers))
 	}

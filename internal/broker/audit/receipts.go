@@ -4,7 +4,6 @@ package audit
 
 import (
 	"cmp"
-	"math"
 
 	"hopwire/internal/message"
 )
@@ -22,23 +21,24 @@ const (
 // Receipts are the arrivals of one destination: each key with the peer that brought it. Only the
 // last of each peer are kept.
 type Receipts struct {
-	known map[message.ReceiptKey]*receipt
+	known map[message.ReceiptKey]*receipt // by bare key: the last that came
 	peers map[message.BrokerID]*log
 	first uint64     // of a peer that the store knew nothing of
 	last  *log       // that was asked for
 	free  []*receipt // pruned, to be used again
+	left  bool       // is what a new receipt says
 }
 
 type receipt struct {
 	of    *series
 	n     uint64
 	state State
-	last  byte             // of its key, as Over or After made it
-	old   bool             // of before the start: nobody knows whether our copy was forwarded
-	hops  int32            // the fewest by which a topic's message came, if it came again
-	gone  message.BrokerID // where our copy was forwarded to; "" while it is here or consumed
-	been  int              // how often our copy had been there before
-	let   int64            // the broker sequence with which it was let in last; of topics
+	left  bool     // our copy was handed to a bridge, or may have been
+	void  bool     // it was revoked
+	tail  uint32   // of its key, as Over or After made it
+	hops  int32    // the fewest by which a topic's message came, if it came again
+	let   int64    // the broker sequence with which it was let in last; of topics
+	older *receipt // of the same bare key: of another fork, or revoked
 }
 
 // log is one peer's receipts. What the store keeps and what is only in memory have numbers of their
@@ -55,36 +55,6 @@ type series struct {
 	start int
 	first uint64
 	next  uint64
-}
-
-// Way tells forks of a message apart: by how many brokers they came over, and by those of them that
-// are named. It is not 0.
-func Way(hops int, named []message.BrokerID) byte {
-	way := uint32(hops)
-	for _, id := range named {
-		for i := range len(id) {
-			way = way*31 + uint32(id[i])
-		}
-	}
-	return 1 + byte(way%251)
-}
-
-// Over gives the key under which an arrival in a queue is recorded: its last byte tells the Way to
-// who has the plain key. Both keys name the same receipt.
-func Over(key message.ReceiptKey, way byte) message.ReceiptKey {
-	key[len(key)-1] ^= way
-	return key
-}
-
-// After is Over for an arrival in a topic, and tells by how many hops it came. That of a
-// neighbour's own message is the plain key.
-func After(key message.ReceiptKey, hops int) message.ReceiptKey {
-	return Over(key, byte(min(max(0, hops-1), math.MaxUint8)))
-}
-
-func bare(key message.ReceiptKey) message.ReceiptKey {
-	key[len(key)-1] = 0
-	return key
 }
 
 // NewReceipts makes an empty table.
@@ -134,7 +104,6 @@ func (r *Receipts) Restore(peer message.BrokerID, n uint64, key message.ReceiptK
 		l.next++
 	}
 	r.add(l, key, Durable)
-	r.known[bare(key)].old = true
 }
 
 // Continue says that the peer's next receipt in the store gets at least this number.
@@ -161,8 +130,10 @@ func (r *Receipts) leap(l *log, n uint64) {
 		return
 	}
 	for _, key := range s.keys[s.start:] {
-		if e := r.known[bare(key)]; e != nil && e.of == s {
+		if e := r.known[bare(key)].with(key); e != nil && e.of == s {
 			r.add(&l.memory, key, e.state)
+			r.known[bare(key)].left = e.left
+			r.remove(key, e)
 		}
 	}
 	*s = series{first: n, next: n}
@@ -178,12 +149,31 @@ func (r *Receipts) add(l *series, key message.ReceiptKey, s State) (n uint64) {
 	} else {
 		e = new(receipt)
 	}
-	*e = receipt{of: l, n: n, state: s, last: key[len(key)-1]}
+	*e = receipt{of: l, n: n, state: s, left: r.left, tail: tail(key), older: r.known[bare(key)]}
 	r.known[bare(key)] = e
+	if o := e.older.with(Over(key, revoked)); o != nil && o.of == l {
+		o.void = true
+	}
 	return n
 }
 
-// Look tells what is known of a key, whichever peer brought it.
+// remove takes a receipt from among those of its key.
+func (r *Receipts) remove(key message.ReceiptKey, e *receipt) {
+	switch x := r.known[bare(key)]; {
+	case x != e:
+		for x.older != e {
+			x = x.older
+		}
+		x.older = e.older
+	case e.older != nil:
+		r.known[bare(key)] = e.older
+	default:
+		delete(r.known, bare(key))
+	}
+	r.free = append(r.free, e)
+}
+
+// Look tells what is known of a key, whichever peer brought it by whichever way.
 func (r *Receipts) Look(key message.ReceiptKey) State {
 	if e := r.known[bare(key)]; e != nil {
 		return e.state
@@ -223,53 +213,23 @@ func (r *Receipts) Came(key message.ReceiptKey, hops int) (first, fewest int) {
 	if e == nil {
 		return 0, 0
 	}
-	first = 1 + int(e.last^key[len(key)-1])
+	first = 1 + int(byte(e.tail^tail(key)))
 	fewest = cmp.Or(int(e.hops), first)
 	e.hops = int32(min(fewest, hops))
 	return first, fewest
 }
 
-// Confirm says that the claim of a key is durable.
+// Confirm says that the claim of a key is durable: the first, if there are several.
 func (r *Receipts) Confirm(key message.ReceiptKey) {
-	if e := r.known[bare(key)]; e != nil {
+	var e *receipt
+	for x := r.known[bare(key)]; x != nil; x = x.older {
+		if x.tail == tail(key) && x.state == Claimed {
+			e = x
+		}
+	}
+	if e != nil {
 		e.state = Durable
 	}
-}
-
-// Forwarded says that the copy of an arrival went on to a peer, where it had been so many times
-// before; peer "" says that it came back.
-func (r *Receipts) Forwarded(key message.ReceiptKey, to message.BrokerID, been int) {
-	if e := r.known[bare(key)]; e != nil {
-		e.gone, e.been = to, been
-	}
-}
-
-// Outlived reports whether an arrival that is known has to be taken all the same: it was more often
-// than our copy at the broker that ours was forwarded to. That broker had this one first and
-// suppresses ours, so this may be the last there is. Forks like this exist only after a doubt was
-// given up, or when a peer that cannot be asked sent again.
-func (r *Receipts) Outlived(key message.ReceiptKey, path []message.BrokerID) bool {
-	e := r.known[bare(key)]
-	return e != nil && e.gone != "" && message.Visits(path, e.gone) > e.been
-}
-
-// Forked reports the same of an arrival that came another Way than our copy, which may have left:
-// that may be suppressed anywhere on this one's path.
-func (r *Receipts) Forked(key message.ReceiptKey, way byte) bool {
-	e := r.known[bare(key)]
-	if e == nil || e.gone == "" && !e.old {
-		return false
-	}
-	ours := e.last ^ key[len(key)-1] // 0 is not recorded
-	return ours != 0 && ours != way
-}
-
-// WentBack reports whether our copy of an arrival was forwarded to a peer it had never been at.
-// When that peer asks about a copy of its own, it suppressed ours in its favour, or will: its own
-// is what is left.
-func (r *Receipts) WentBack(key message.ReceiptKey, to message.BrokerID) bool {
-	e := r.known[bare(key)]
-	return e != nil && e.gone == to && e.been == 0
 }
 
 // Prune drops what is beyond the peer's limit and gives the number below which its receipts may
@@ -296,12 +256,15 @@ func (r *Receipts) prune(l *series, below uint64) (uint64, bool) {
 	dropped := false
 	for l.start < len(l.keys) && l.first < below {
 		key := l.keys[l.start]
-		if e := r.known[bare(key)]; e != nil && e.of == l && e.n == l.first {
+		e := r.known[bare(key)]
+		for e != nil && (e.of != l || e.n != l.first) {
+			e = e.older
+		}
+		if e != nil {
 			if e.state != Durable {
 				break // its batch is on the way: not yet
 			}
-			delete(r.known, bare(key))
-			r.free = append(r.free, e)
+			r.remove(key, e)
 		}
 		l.start++
 		l.first++

@@ -1,0 +1,85 @@
+package audit
+
+import (
+	"testing"
+
+	"hopwire/internal/message"
+)
+
+var (
+	overB = Way([]message.BrokerID{"ID:a"}, "ID:b")
+	overC = Way([]message.BrokerID{"ID:a"}, "ID:c")
+	overD = Way([]message.BrokerID{"ID:a"}, "ID:d")
+)
+
+func TestAForkIsDroppedOnlyForACopyThatNeverLeft(t *testing.T) {
+	for _, x := range []struct {
+		name         string
+		ours, theirs uint32
+		left         bool
+		want         State
+	}{
+		{"a resend", overB, overB, true, Durable},
+		{"a fork of what is here", overB, overC, false, Durable},
+		{"a fork of what left", overB, overC, true, Unknown},
+		{"of an asker that tells no way", overB, 0, true, Durable},
+		{"stored without a way", 0, overC, true, Durable},
+		{"stored with a way of one byte", 200, overC, true, Durable},
+	} {
+		r := NewReceipts()
+		r.Remember("b", Over(key(1), x.ours))
+		if x.left {
+			r.Left(key(1))
+		}
+		if got := r.Covers(key(1), x.theirs); got != x.want {
+			t.Errorf("%s: state %d, want %d", x.name, got, x.want)
+		}
+	}
+}
+
+func TestEachForkHasAReceiptOfItsOwn(t *testing.T) {
+	r := NewReceipts()
+	r.Claim("b", Over(key(1), overB))
+	r.Claim("c", Over(key(1), overC))
+	r.Left(key(1))
+	want := func(when string, states ...State) {
+		t.Helper()
+		for i, way := range []uint32{overB, overC, overD} {
+			if got := r.Covers(key(1), way); got != states[i] {
+				t.Errorf("%s: way %d has state %d, want %d", when, i, got, states[i])
+			}
+		}
+	}
+	r.Confirm(Over(key(1), overB))
+	want("one is durable", Durable, Claimed, Unknown)
+	r.prune(&r.of("b").stored, 2)
+	want("that is pruned", Unknown, Claimed, Unknown)
+}
+
+func TestARevokedReceiptStaysSoAfterAStart(t *testing.T) {
+	r := NewReceipts()
+	var stored []message.ReceiptKey
+	claim := func(peer message.BrokerID, k message.ReceiptKey) {
+		r.Claim(peer, k)
+		r.Confirm(k)
+		stored = append(stored, k)
+	}
+	want := func(when string, s State) {
+		t.Helper()
+		started := NewReceipts()
+		for i, k := range stored {
+			started.Restore("b", uint64(1+i), k)
+		}
+		if now, then := r.Covers(key(1), overB), started.Covers(key(1), overB); now != s || then != s {
+			t.Errorf("%s: state %d, and %d after a start; want %d", when, now, then, s)
+		}
+	}
+	for range 3 {
+		claim("b", Over(key(1), overB))
+		want("taken", Durable)
+		r.Revoke(key(1), claim)
+		want("revoked", Unknown)
+		r.Revoke(key(1), claim)
+		want("revoked again", Unknown)
+	}
+}
