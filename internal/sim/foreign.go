@@ -1,6 +1,10 @@
 package sim
 
 import (
+	"fmt"
+	"slices"
+	"time"
+
 	"hopwire/internal/broker"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
@@ -28,8 +32,36 @@ func (s forgetful) Receipts(d store.DestID, done func(store.Receipts, error)) {
 func (w *World) cross(from, to *Node, m *message.Message) (survives bool) {
 	w.ledger.crossed(from, to, m)
 	key := fateKey{m.ID, m.Destination}
+	fate := w.ledger.sends[m.ID]
 	if from.cfg.AckLag > 0 {
-		from.acksAt[key] = w.now + from.cfg.AckLag
+		late := lateAck{at: w.now + from.cfg.AckLag}
+		if fate != nil && fate.resends(m) {
+			late.resentTo = to
+		}
+		from.acks[key] = late
 	}
-	return w.now >= to.acksAt[key] || !message.Visited(m.BrokerPath, to.ID())
+	late := to.acks[key]
+	if w.now >= late.at || !message.Visited(m.BrokerPath, to.ID()) {
+		return true
+	}
+	if late.resentTo != nil && late.resentTo != from {
+		fate.Forfeit = true
+	}
+	return false
+}
+
+// lateAck is when a broker acknowledges what it forwarded last.
+type lateAck struct {
+	at       time.Duration
+	resentTo *Node // nil when that was no resend
+}
+
+// resends notes a forward by a broker with AckLag, and reports whether it was made before.
+func (f *Fate) resends(m *message.Message) bool {
+	way := fmt.Sprint(m.Destination, m.BrokerPath)
+	if slices.Contains(f.forwards, way) {
+		return true
+	}
+	f.forwards = append(f.forwards, way)
+	return false
 }

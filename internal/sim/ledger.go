@@ -30,6 +30,10 @@ type Fate struct {
 	// destination. A copy has ID, Dest, Deliveries and Finals alone.
 	Origin *Fate
 	Copies []*Fate
+	// Forfeit says that an ActiveMQ broker deleted what one broker replayed to it, as it had just
+	// sent the message again to another. Neither of them can know of the other.
+	Forfeit  bool
+	forwards []string // by brokers with AckLag
 }
 
 // Delivery is one message at one application.

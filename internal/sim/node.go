@@ -53,9 +53,9 @@ type Node struct {
 	turns      int           // of all lives
 	ended      time.Duration // when the last life did
 	stopping   bool
-	locked     bool                      // lets no bridge in
-	options    broker.Options            // that are the same at each start
-	acksAt     map[fateKey]time.Duration // with AckLag: when it acknowledges what it forwarded
+	locked     bool                // lets no bridge in
+	options    broker.Options      // that are the same at each start
+	acks       map[fateKey]lateAck // with AckLag
 }
 
 // life is a broker from its start to its end.
@@ -75,7 +75,7 @@ func (w *World) Broker(cfg NodeConfig) *Node {
 	n := &Node{w: w, cfg: cfg, disk: newDisk(w.chance(cfg.Name + " disk"))}
 	w.nodes = append(w.nodes, n)
 	n.options, n.connectors = cfg.options(n.ID()), cfg.connectors()
-	n.acksAt = map[fateKey]time.Duration{}
+	n.acks = map[fateKey]lateAck{}
 	n.Start()
 	return n
 }

@@ -12,7 +12,11 @@ import (
 
 // owed reports whether a message has to arrive: it is persistent, was confirmed, and was at no
 // broker that ended without a store. Of a queue's that expires, the dead letter will do.
+// Nobody owes what is forfeit at ActiveMQ.
 func owed(f *sim.Fate) bool {
+	if f.Forfeit {
+		return false
+	}
 	return f.Confirmed && f.Persistent && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
 		return n.EndedSince(f.Sent) && !n.Stores() || f.Expires && !buries(n, f.Dest)
 	})
