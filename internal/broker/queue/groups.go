@@ -122,11 +122,18 @@ func (q *Queue) grouped(s *Slot, c *Copy) message.Verdict {
 		return message.Verdict{}
 	}
 	o := q.groups.owner(m.GroupID)
-	if o == nil || o == s || q.owner == s || o.Network && o.passed(c) {
+	if o == nil || s.actsFor(o) || q.owner == s || o.Network && o.passed(c) {
 		return message.Verdict{}
 	}
 	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
 		Reason: message.GroupOwned}
+}
+
+// actsFor reports whether the slot may have what is of another's groups. Those of one bridge lead
+// to the same queue, which keeps groups together itself; to leave a copy to one that is full, or
+// ends, would let later ones pass it on the same link.
+func (s *Slot) actsFor(owner *Slot) bool {
+	return owner == s || owner != nil && s.Network && s.route == owner.route
 }
 
 // passed reports whether the slot refused the copy, and will not look at it again by itself.
@@ -151,7 +158,7 @@ func (q *Queue) joinGroup(s *Slot, c *Copy) {
 	}
 	o := q.groups.owner(m.GroupID)
 	c.GroupFirst = o != s || m.GroupSequence == 1
-	if o == s {
+	if o == s || s.actsFor(o) && m.GroupSequence != 1 && !o.passed(c) {
 		q.groups.use(m.GroupID)
 	} else {
 		q.groups.give(m.GroupID, s)
