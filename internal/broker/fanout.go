@@ -98,6 +98,12 @@ func (b *Broker) tightest(d *destination, k class) (*destination, message.Reason
 	if d.fanOut == nil {
 		return d, b.lacksAt(d, k)
 	}
+	return b.tightestBut(d, k, nil)
+}
+
+// tightestBut is tightest of a virtual destination, where one place is not looked at.
+func (b *Broker) tightestBut(d *destination, k class,
+	but *destination) (*destination, message.Reason) {
 	if k&(transacted|ahead) != 0 { // these are charged where they were sent
 		if reason := b.lacksAt(d, k); reason != "" {
 			return d, reason
@@ -111,7 +117,7 @@ func (b *Broker) tightest(d *destination, k class) (*destination, message.Reason
 		case to.queue == nil && to.nobodyTakes(), b.sheds(c.By, to, k) != "":
 			continue
 		}
-		if reason := b.lacksAt(to, k); reason != "" {
+		if reason := b.lacksAt(to, k); reason != "" && to != but {
 			return to, reason
 		}
 	}

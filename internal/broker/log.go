@@ -77,7 +77,7 @@ type deposit struct {
 func (k *deposit) keep(h *share, add adder) {
 	s, b, m := h.sub, h.sub.b, k.m
 	stored := m.Persistent && b.opt.Persistent
-	if !s.inUse() && !stored && s.dest.usage.Full() {
+	if !s.inUse() && !stored && s.dest.usage.Full() && !h.wasLetIn(m) {
 		b.drop(s.dest, message.MemoryFull, m) // nobody may ever come for it
 		return
 	}

@@ -36,6 +36,7 @@ type parking struct {
 // parkingLot is where a destination's sends wait for space.
 type parkingLot struct {
 	parked     []*arrival
+	forwards   []*arrival                      // of peers, at a topic; some may have left (transit.go)
 	listed     bool                            // in Broker.parked
 	parkedOf   [classes]int                    // of parked, by what they wait for the room of
 	lacked     []message.Reason                // all that it was told for, since none waited
@@ -431,6 +432,7 @@ func (b *Broker) unparkAt(d *destination, left *int) {
 		}
 		stay[a.m.ID.Producer].add(a)
 	}
+	b.passAt(d, left)
 	for _, reason := range d.lack {
 		b.lookForRoom(reason)
 	}

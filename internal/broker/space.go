@@ -74,7 +74,7 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 		}
 		reason = d.lack[k]
 	}
-	if b.needsNoRoom(d, a) {
+	if b.needsNoRoom(d, a) || d.behind(a) == nil && b.passes(d, a) {
 		return proceed
 	}
 	soon := reason == message.MemoryFull && b.spool.makesRoom(at)
@@ -89,6 +89,9 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 			" waits for some is at its limit", d.name, reason))
 	}
 	b.park(d, a, k, reason)
+	if a.peer != nil && d.queue == nil {
+		d.forwards = append(d.forwards, a)
+	}
 	return parkedHere
 }
 

@@ -28,9 +28,12 @@ func (u *Usage) Used() int64 { return u.used }
 func (u *Usage) Limit() int64 { return u.limit }
 
 // Full reports whether this usage or a parent has reached its limit.
-func (u *Usage) Full() bool {
+func (u *Usage) Full() bool { return u.Beyond(0) }
+
+// Beyond reports whether this usage or a parent has reached its limit and so many bytes more.
+func (u *Usage) Beyond(bytes int64) bool {
 	for ; u != nil; u = u.parent {
-		if u.limit > 0 && u.used >= u.limit {
+		if u.limit > 0 && u.used-bytes >= u.limit {
 			return true
 		}
 	}
