@@ -84,6 +84,7 @@ type Bridge struct {
 	ping                   ping
 	clock                  clock
 	doubts                 asking
+	recall                 recall
 	wait                   loop.Timer // bounds the phase
 	ticker                 loop.Timer
 	stopped                []func()

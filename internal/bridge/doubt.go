@@ -177,6 +177,10 @@ func (b *Bridge) patient(t network.Talk) {
 
 // told takes the peer's answer about the copies asked for.
 func (b *Bridge) told(t network.Talk) {
+	if b.phase == running && b.recall.asked != nil && t.ID == b.recall.id {
+		b.recalled(t)
+		return
+	}
 	a := &b.doubts
 	if b.phase != resolving || t.ID != a.id || a.asked == 0 {
 		return // late, and asked again on this link

@@ -35,7 +35,8 @@ func (d *demand) Gate(now time.Duration) message.Verdict {
 		return gateClosed(message.NoDemand)
 	case d.bridge.stopping:
 		return gateClosed(message.BridgeDown)
-	case d.window < int(d.bridge.opts.PrefetchSize) && d.inFlight >= d.window:
+	case d.window < int(d.bridge.opts.PrefetchSize) && d.inFlight >= d.window,
+		d.bridge.recall.holds(d.dest):
 		return gateClosed(message.RemoteWindowFull)
 	case !d.bridge.link.Room():
 		return gateClosed(message.LinkFull)

@@ -166,7 +166,10 @@ func (b *Bridge) windUp(d *demand, how demandState) {
 		return
 	}
 	if b.hello.HopwireLevel > 0 {
-		return // it answers each copy, or the link ends and it can be asked
+		if d.dest.IsQueue() {
+			b.recallLater(d)
+		}
+		return // it answers each copy, or can be asked
 	}
 	d.drainTimer = b.home.env.After(drainTimeout, func() {
 		d.drainTimer = nil
