@@ -132,8 +132,8 @@ func never(r message.Reason, topic bool) message.Verdict {
 }
 
 // routeless is the loop and TTL test: the reason why the message can never cross, "" when it can.
-// Replay, of queues only, ignores the TTL, which counts brokers and not visits: a message that
-// replay brought back has the hops left that it had when it was here first.
+// Replay, of queues only, ignores the TTL, which bounds how far a message gets from where it was
+// sent: a detour that replay took back costs no hops (message.Hops).
 func (d *demand) routeless(c network.Candidate, m *message.Message, topic bool,
 	visits int) message.Reason {
 	switch ttl := d.bridge.opts.MessageTTL; {
@@ -161,10 +161,13 @@ func (d *demand) replay(c network.Candidate, visits int) message.Verdict {
 	if d.bridge.hello.HopwireLevel == 0 {
 		at = max(at, d.bridge.returns(c.Arrived(), now))
 	}
-	if now < at {
-		return message.RefusedUntil(message.ReplayDelay, at)
+	switch {
+	case now >= at:
+		return message.Verdict{}
+	case visits > 1 && d.outOfReach(c.Message()):
+		return message.RefusedUntil(message.TTLMessage, at)
 	}
-	return message.Verdict{}
+	return message.RefusedUntil(message.ReplayDelay, at)
 }
 
 // replayDelay is the policy's delay, doubled with each return after the first.

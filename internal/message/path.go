@@ -52,12 +52,39 @@ func Brokers(path []BrokerID) int {
 	return n
 }
 
-// Hops counts the brokers that a message had been at when it first came to the one where it is.
+// Hops tells how far a message is from where it was sent: the length of the shortest way to here
+// over links that it has crossed. A folded path does not tell its links; of that the brokers count
+// that came before the first visit here.
 func Hops(path []BrokerID, here BrokerID) int {
-	if i := slices.Index(path, here); i >= 0 {
-		path = path[:i]
+	first := slices.Index(path, here)
+	switch {
+	case first < 0 && Brokers(path) == len(path):
+		return len(path)
+	case !slices.ContainsFunc(path, isCount):
+		return shortest(append(slices.Clip(path), here))
+	case first >= 0:
+		path = path[:first]
 	}
 	return Brokers(path)
+}
+
+func isCount(p BrokerID) bool {
+	id, _ := pathElement(p)
+	return id != p
+}
+
+// shortest gives the fewest steps of a walk that lead from its first broker to its last.
+func shortest(walk []BrokerID) int {
+	far := map[BrokerID]int{walk[0]: 0}
+	for shorter := true; shorter; {
+		shorter = false
+		for i, to := range walk[1:] {
+			if n, known := far[to]; !known || far[walk[i]]+1 < n {
+				far[to], shorter = far[walk[i]]+1, true
+			}
+		}
+	}
+	return far[walk[len(walk)-1]]
 }
 
 // AppendPath gives path with id behind it, never writing into path's array.

@@ -73,3 +73,22 @@ func FuzzPathElement(f *testing.F) {
 		}
 	})
 }
+
+func TestHopsAreTheShortestWayOverLinksThatWereCrossed(t *testing.T) {
+	for _, c := range []struct {
+		path []BrokerID
+		here BrokerID
+		want int
+	}{
+		{nil, "a", 0},
+		{[]BrokerID{"a", "b", "c"}, "d", 3},
+		{[]BrokerID{"a", "b"}, "a", 0},
+		{[]BrokerID{"a", "b", "c", "b"}, "d", 2},
+		{[]BrokerID{"a", "b", "c", "d", "a", "c"}, "d", 2},
+		{[]BrokerID{"a", "b", "b x60", "c", "c x60"}, "d", 3},
+	} {
+		if got := Hops(c.path, c.here); got != c.want {
+			t.Errorf("%v at %s: %d hops, want %d", c.path, c.here, got, c.want)
+		}
+	}
+}
