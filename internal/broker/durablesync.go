@@ -19,7 +19,7 @@ func (s *subscription) consumerInfo() *message.ConsumerInfo {
 		return s.link.sub.Info
 	}
 	info := &message.ConsumerInfo{
-		ID:               message.ConsumerID{Connection: network.Offline, Value: int64(s.dest.id)},
+		ID:               network.OfflineConsumer(s.b.opt.ID, int64(s.dest.id)),
 		Destination:      s.dest.name,
 		ClientID:         s.key.clientID,
 		SubscriptionName: s.key.name,

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"hash/crc32"
 	"strings"
 	"time"
 
@@ -13,6 +14,13 @@ const ProxyPrefix = "NC-DS_"
 // Offline is the connection of the consumer that stands for a durable subscription whose own is
 // away, as ActiveMQ names it.
 const Offline message.ConnectionID = "OFFLINE"
+
+// OfflineConsumer is the id of such a consumer, of a broker's n-th subscription. Its session tells
+// brokers apart: ActiveMQ takes demand with an id that it knows for a duplicate, whoever tells it.
+func OfflineConsumer(of message.BrokerID, n int64) message.ConsumerID {
+	return message.ConsumerID{Connection: Offline, Session: int64(crc32.ChecksumIEEE([]byte(of))),
+		Value: n}
+}
 
 // SuccessorProperty is the number of a durable subscription that takes what its subscriber left at
 // other brokers (followDurable), in the advisory of its consumer.
