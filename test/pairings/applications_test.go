@@ -16,6 +16,7 @@ import (
 type application struct {
 	group string // its queue; its own name if nobody competes with it
 	slow  bool   // it works on each message
+	hasty bool   // it gives up on replies
 	leave func()
 
 	mu  sync.Mutex
@@ -220,6 +221,7 @@ func (p *play) request(c command) {
 
 func (p *play) converse(c command) {
 	a, v := p.enter(c)
+	a.hasty = c.time("wait") > 0
 	fresh := v.conn.TempQueue
 	if c.has("topic") {
 		fresh = v.conn.TempTopic

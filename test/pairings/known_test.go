@@ -1,6 +1,10 @@
 package pairings
 
-// unplayed are the scripts that ActiveMQ 5.17 cannot take part in.
+// unplayed are the scripts that cannot be compared with ActiveMQ 5.17.
 var unplayed = map[string]string{
+	"n045": "what its flapping consumers get depends on real time",
+	"n197": "it shows where a message waits here, which ActiveMQ decides otherwise",
 	"n246": "maxUncommittedCount is newer",
+	"n287": "which proxies ActiveMQ makes in a ring depends on who is first",
+	"n291": "its client ids have the names of brokers, which are others here",
 }

@@ -43,7 +43,7 @@ func (p *play) ask(n *node, word, argument string) int {
 func (p *play) broker(c command) {
 	n := &node{engine: ours(p.log), xml: c.Broker, dir: p.t.TempDir(),
 		port: 6100 + int(ports.Add(1))%3900}
-	if p.pairing[len(p.nodes)%2] == 'A' {
+	if p.pairing[len(p.nodes)%len(p.pairing)] == 'A' {
 		n.engine = p.host.real(p.t)
 	}
 	p.nodes[c.Words[0]] = n

@@ -20,8 +20,12 @@ import (
 
 const patience = 5 * time.Minute
 
-// pairings say who plays the first and the second broker: Hopwire or ActiveMQ.
-var pairings = []string{"HH", "HA", "AH", "AA"}
+// Pairings say who plays each broker of a network: Hopwire or ActiveMQ. The first has ours alone,
+// the last real ones alone.
+var (
+	pairs   = []string{"HH", "HA", "AH", "AA"}
+	triples = []string{"HHH", "AHH", "HAH", "HHA", "AAA"}
+)
 
 type command script.Command
 
@@ -71,7 +75,12 @@ func ok(t *testing.T, err error) {
 	}
 }
 
-func TestN326ScriptsHoldInEveryPairing(t *testing.T) {
+func TestN326ScriptsHoldInEveryPairing(t *testing.T) { playScripts(t, pairs) }
+
+func TestScriptsOfThreeBrokersHoldWithActiveMQAtEachPlace(t *testing.T) { playScripts(t, triples) }
+
+// playScripts plays the scripts whose networks have as many brokers as the pairings.
+func playScripts(t *testing.T, pairings []string) {
 	need.Soak(t)
 	files, err := filepath.Glob("../network/n[0-3]*.txt")
 	ok(t, err)
@@ -81,33 +90,40 @@ func TestN326ScriptsHoldInEveryPairing(t *testing.T) {
 		ok(t, err)
 		commands, err := script.Commands(string(text))
 		ok(t, err)
-		if name := strings.TrimSuffix(filepath.Base(file), ".txt"); inPairs(commands) {
+		if name := strings.TrimSuffix(filepath.Base(file), ".txt"); networkSize(commands) == len(pairings[0]) {
 			t.Run(name, func(t *testing.T) {
 				if why := cmp.Or(unplayed[name], needsSimulation(commands)); why != "" {
 					t.Skip(why)
 				}
 				t.Parallel()
-				judge(t, h.playAll(t, commands))
+				judge(t, pairings, h.playAll(t, pairings, commands))
 			})
 		}
 	}
 }
 
-// inPairs reports whether a script links its first broker with the second, the third with the
-// fourth and so on, and no others.
-func inPairs(commands []script.Command) (linked bool) {
+// networkSize is the least n for which a script links its first n brokers among themselves, and the
+// next n, and so on; 0 if it links none.
+func networkSize(commands []script.Command) int {
 	var names []string
+	var links [][2]int
 	for _, c := range commands {
 		switch c.Verb {
 		case "broker":
 			names = append(names, c.Words[0])
 		case "link":
-			if linked = true; slices.Index(names, c.Words[0])^1 != slices.Index(names, c.Words[1]) {
-				return false
-			}
+			from, to := slices.Index(names, c.Words[0]), slices.Index(names, c.Words[1])
+			links = append(links, [2]int{from, to})
 		}
 	}
-	return linked
+	if len(links) == 0 {
+		return 0
+	}
+	n := 2
+	for slices.ContainsFunc(links, func(l [2]int) bool { return l[0]/n != l[1]/n }) {
+		n++
+	}
+	return n
 }
 
 func needsSimulation(commands []script.Command) (why string) {
@@ -120,7 +136,8 @@ func needsSimulation(commands []script.Command) (why string) {
 	return ""
 }
 
-func (h host) playAll(t *testing.T, commands []script.Command) map[string]*play {
+func (h host) playAll(t *testing.T, pairings []string, commands []script.Command,
+) map[string]*play {
 	var all sync.WaitGroup
 	plays := map[string]*play{}
 	for _, pairing := range pairings {
@@ -151,12 +168,13 @@ func (p *play) play(t *testing.T, commands []script.Command) {
 	p.watchers()
 }
 
-// judge holds each pairing to the simulation, but for what two real brokers miss as well.
-func judge(t *testing.T, plays map[string]*play) {
-	if len(plays["AA"].answers) == 0 {
+// judge holds each pairing to the simulation, but for what real brokers alone miss as well.
+func judge(t *testing.T, pairings []string, plays map[string]*play) {
+	theirs := plays[pairings[len(pairings)-1]].answers
+	if len(theirs) == 0 {
 		t.Skip("it asks nothing that both brokers answer")
 	}
-	for i, both := range plays["AA"].answers {
+	for i, both := range theirs {
 		tell, off := t.Logf, ""
 		for _, pairing := range pairings {
 			a := plays[pairing].answers[i]
@@ -164,7 +182,7 @@ func judge(t *testing.T, plays map[string]*play) {
 				continue
 			}
 			off += fmt.Sprintf(", %s has %d", pairing, a.got)
-			if pairing == "HH" || a.distance() > both.distance() {
+			if pairing == pairings[0] || a.distance() > both.distance() {
 				tell = t.Errorf
 			}
 		}

@@ -39,7 +39,7 @@ func (p *play) simulated(question, word string) (n int) {
 func (p *play) got(c command) {
 	groups := map[string][]string{}
 	for name, a := range p.applications {
-		if _, watches := p.watched[name]; !watches {
+		if _, watches := p.watched[name]; !watches && !a.hasty {
 			groups[a.group] = append(groups[a.group], name)
 		}
 	}
