@@ -90,7 +90,8 @@ func playScripts(t *testing.T, pairings []string) {
 		ok(t, err)
 		commands, err := script.Commands(string(text))
 		ok(t, err)
-		if name := strings.TrimSuffix(filepath.Base(file), ".txt"); networkSize(commands) == len(pairings[0]) {
+		if networkSize(commands) == len(pairings[0]) {
+			name := strings.TrimSuffix(filepath.Base(file), ".txt")
 			t.Run(name, func(t *testing.T) {
 				if why := cmp.Or(unplayed[name], needsSimulation(commands)); why != "" {
 					t.Skip(why)
