@@ -62,9 +62,7 @@ func (b *Bridge) askBack() {
 			}
 		}
 		if !wanted[q] && len(keys) < network.MaxTalkKeys {
-			path := message.AppendPath(p.msg.BrokerPath, b.self.ID)
-			keys = append(keys, network.DoubtKey{Destination: q,
-				Key: message.Receipt(p.msg, q, path, b.peer.ID)})
+			keys = append(keys, network.KeyAt(b.peer.ID, q, p.msg, b.self.ID))
 			r.asked = append(r.asked, id)
 		}
 	}

@@ -3,7 +3,6 @@ package broker
 import (
 	"slices"
 
-	"hopwire/internal/broker/audit"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/store"
@@ -50,9 +49,9 @@ func (d *destination) keptOwn(id message.MessageID) bool {
 func wayOf(path []message.BrokerID, peer *network.Peer) uint32 {
 	last := len(path) - 1
 	if last < 0 || !peer.Hopwire {
-		return audit.Way(path[:max(0, last)], peer.Name)
+		return message.Way(path[:max(0, last)], peer.Name)
 	}
-	return audit.Way(path[:last], string(path[last]))
+	return message.Way(path[:last], string(path[last]))
 }
 
 // forwarded remembers that a copy is handed to a bridge. After a restart the receipts are read for

@@ -386,7 +386,6 @@ func (b *Broker) doubtsOf(d *destination, peer message.BrokerID, after, below ui
 	}
 	out := make([]network.Doubt, 0, len(copies))
 	for _, c := range copies {
-		path := message.AppendPath(c.Message.BrokerPath, b.opt.ID)
 		var run int64
 		if c.Seq < d.bootMarks[peer] {
 			run = b.opt.PeerRuns[peer]
@@ -394,9 +393,7 @@ func (b *Broker) doubtsOf(d *destination, peer message.BrokerID, after, below ui
 		out = append(out, network.Doubt{
 			Run: run,
 			Ref: message.CopyRef{Destination: d.name, Seq: c.Seq},
-			Key: network.DoubtKey{Destination: d.name,
-				Key: message.Receipt(c.Message, d.name, path, peer),
-				Way: wayOf(path, &network.Peer{Hopwire: true})},
+			Key: network.KeyAt(peer, d.name, c.Message, b.opt.ID),
 		})
 	}
 	return out

@@ -41,3 +41,23 @@ func (k ReceiptKey) For(targets []BrokerID) ReceiptKey {
 	sum := sha256.Sum256(buf)
 	return ReceiptKey(sum[:16])
 }
+
+// WayBit is the highest bit of each Way.
+const WayBit = 1 << 30
+
+// Way tells apart arrivals with one key, of a message that is under way twice: by the brokers that
+// they came over before the peer, and by what that is called.
+func Way(before []BrokerID, peer string) uint32 {
+	way := uint32(2166136261) // FNV-1a, with a 0 behind each name
+	mix := func(name string) {
+		for i := range len(name) {
+			way = (way ^ uint32(name[i])) * 16777619
+		}
+		way *= 16777619
+	}
+	for _, id := range before {
+		mix(string(id))
+	}
+	mix(peer)
+	return way%WayBit | WayBit
+}

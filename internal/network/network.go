@@ -186,6 +186,15 @@ type DoubtKey struct {
 	Way         uint32 // tells it from other forks of its message; 0 of an asker that does not say
 }
 
+// KeyAt gives the key of a message that the broker self forwards to a destination of a peer.
+func KeyAt(peer message.BrokerID, d message.Destination, m *message.Message,
+	self message.BrokerID) DoubtKey {
+	path := message.AppendPath(m.BrokerPath, self)
+	last := len(path) - 1 // which is not self in a folded one
+	return DoubtKey{Destination: d, Key: message.Receipt(m, d, path, peer),
+		Way: message.Way(path[:last], string(path[last]))}
+}
+
 // Peer names who forwarded a message.
 type Peer struct {
 	ID      message.BrokerID

@@ -12,33 +12,16 @@ import (
 // no other. So whatever a copy is dropped for leaves its broker later than that copy left its last
 // one, or not at all: no two can each be dropped for the other.
 
-// The highest bits of a way.
+// The highest bits of a message.Way.
 const (
-	revoked = 1 << 31 // the record ends the receipt that has the same key but for this bit
-	told    = 1 << 30 // there is a way: topics, and the stores of earlier versions, have none
+	revoked = told << 1      // the record ends the receipt that has the same key but for this bit
+	told    = message.WayBit // there is a way: topics, and the stores of earlier versions, have none
 )
 
 // tailBytes is how much of a key tells the way; the others name the message.
 const tailBytes = 4
 
-// Way tells forks of a message apart: by the brokers that they came over before the peer, and by
-// what that is called. It is not 0.
-func Way(before []message.BrokerID, peer string) uint32 {
-	way := uint32(2166136261) // FNV-1a, with a 0 behind each name
-	mix := func(name string) {
-		for i := range len(name) {
-			way = (way ^ uint32(name[i])) * 16777619
-		}
-		way *= 16777619
-	}
-	for _, id := range before {
-		mix(string(id))
-	}
-	mix(peer)
-	return way&^revoked | told
-}
-
-// Over gives the key under which an arrival in a queue is recorded: its tail tells the Way to who
+// Over gives the key under which an arrival in a queue is recorded: its tail tells the way to who
 // has the plain key.
 func Over(key message.ReceiptKey, way uint32) message.ReceiptKey {
 	binary.BigEndian.PutUint32(key[len(key)-tailBytes:], tail(key)^way)

@@ -7,9 +7,9 @@ import (
 )
 
 var (
-	overB = Way([]message.BrokerID{"ID:a"}, "ID:b")
-	overC = Way([]message.BrokerID{"ID:a"}, "ID:c")
-	overD = Way([]message.BrokerID{"ID:a"}, "ID:d")
+	overB = message.Way([]message.BrokerID{"ID:a"}, "ID:b")
+	overC = message.Way([]message.BrokerID{"ID:a"}, "ID:c")
+	overD = message.Way([]message.BrokerID{"ID:a"}, "ID:d")
 )
 
 func TestAForkIsDroppedOnlyForACopyThatNeverLeft(t *testing.T) {
