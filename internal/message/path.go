@@ -53,14 +53,14 @@ func Brokers(path []BrokerID) int {
 }
 
 // Hops tells how far a message is from where it was sent: the length of the shortest way to here
-// over links that it has crossed. A folded path does not tell its links; of that the brokers count
-// that came before the first visit here.
+// over links that it has crossed. A folded path does not tell its links; of that, and of one that
+// is long enough to be, the brokers count that came before the first visit here.
 func Hops(path []BrokerID, here BrokerID) int {
 	first := slices.Index(path, here)
 	switch {
 	case first < 0 && Brokers(path) == len(path):
 		return len(path)
-	case !slices.ContainsFunc(path, isCount):
+	case len(path) <= PathFold && !slices.ContainsFunc(path, isCount):
 		return shortest(append(slices.Clip(path), here))
 	case first >= 0:
 		path = path[:first]
@@ -73,7 +73,8 @@ func isCount(p BrokerID) bool {
 	return id != p
 }
 
-// shortest gives the fewest steps of a walk that lead from its first broker to its last.
+// shortest gives the fewest steps of a walk that lead from its first broker to its last. Its cost
+// may grow with the square of the walk's length.
 func shortest(walk []BrokerID) int {
 	far := map[BrokerID]int{walk[0]: 0}
 	for shorter := true; shorter; {

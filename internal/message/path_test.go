@@ -92,3 +92,15 @@ func TestHopsAreTheShortestWayOverLinksThatWereCrossed(t *testing.T) {
 		}
 	}
 }
+
+func TestALongPathThatIsNotFoldedCountsAsOne(t *testing.T) {
+	var path []BrokerID
+	for i := range 2 * PathFold {
+		path = append(path, BrokerID(fmt.Sprint("ID:", i)))
+	}
+	path = append(path, path[0])
+	if got := Hops(path, "here"); got != 2*PathFold {
+		t.Errorf("%d hops, want %d: no way is searched in what a peer can make any length", got,
+			2*PathFold)
+	}
+}
