@@ -18,6 +18,10 @@ const (
 	told    = message.WayBit // there is a way: topics, and the stores of earlier versions, have none
 )
 
+// mostForks is how many receipts one key has at most, since a peer can make up any number of ways.
+// What came by an older one would be taken again.
+const mostForks = 64
+
 // tailBytes is how much of a key tells the way; the others name the message.
 const tailBytes = 4
 

@@ -83,3 +83,22 @@ func TestARevokedReceiptStaysSoAfterAStart(t *testing.T) {
 		want("revoked again", Unknown)
 	}
 }
+
+// All that is done for an arrival walks the receipts of its key, and a peer can make up ways.
+func TestOneKeyHasOnlyItsLastReceipts(t *testing.T) {
+	r := NewReceipts()
+	r.TakeAsLeft(true)
+	const n = 2 * mostForks
+	for i := range uint32(n) {
+		r.Restore("b", uint64(1+i), Over(key(1), told|i))
+	}
+	r.Continue("b", 2*mostHole) // moves each of them
+	for i := range uint32(n) {
+		if known := r.Covers(key(1), told|i) != Unknown; known != (i >= n-mostForks) {
+			t.Errorf("way %d of %d: known=%t", i, n, known)
+		}
+	}
+	if r.prune(&r.of("b").memory, n); r.Len() != 0 {
+		t.Error("some outlive their pruning")
+	}
+}

@@ -131,9 +131,10 @@ func (r *Receipts) leap(l *log, n uint64) {
 	}
 	for _, key := range s.keys[s.start:] {
 		if e := r.known[bare(key)].with(key); e != nil && e.of == s {
-			r.add(&l.memory, key, e.state)
-			r.known[bare(key)].left = e.left
+			state, left := e.state, e.left
 			r.remove(key, e)
+			r.add(&l.memory, key, state)
+			r.known[bare(key)].left = left
 		}
 	}
 	*s = series{first: n, next: n}
@@ -153,6 +154,12 @@ func (r *Receipts) add(l *series, key message.ReceiptKey, s State) (n uint64) {
 	r.known[bare(key)] = e
 	if o := e.older.with(Over(key, revoked)); o != nil && o.of == l {
 		o.void = true
+	}
+	for kept := 1; e.older != nil; kept, e = kept+1, e.older {
+		if kept == mostForks {
+			e.older = nil
+			break
+		}
 	}
 	return n
 }
@@ -181,7 +188,7 @@ func (r *Receipts) Look(key message.ReceiptKey) State {
 	return Unknown
 }
 
-// Claim records an arrival that Look did not know, for the store, and gives its number there.
+// Claim records an arrival that nothing Covers, for the store, and gives its number there.
 func (r *Receipts) Claim(peer message.BrokerID, key message.ReceiptKey) (n uint64) {
 	return r.add(&r.of(peer).stored, key, Claimed)
 }
@@ -283,5 +290,5 @@ func (r *Receipts) Of(peer message.BrokerID) bool {
 	return l != nil && len(l.stored.keys)-l.stored.start+len(l.memory.keys)-l.memory.start > 0
 }
 
-// Len is the number of receipts in the table.
+// Len is the number of keys in the table; the forks of a message count once.
 func (r *Receipts) Len() int { return len(r.known) }
