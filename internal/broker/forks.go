@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"slices"
-
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/store"
@@ -79,14 +77,14 @@ const revokedVisits = 16
 // left tells the receipts of a copy that is handed to a bridge. One that goes back to ActiveMQ
 // takes them along: that broker drops it if it still has the message, which it then sends again.
 func (b *Broker) left(d *destination, m *message.Message, to *network.Subscription) {
-	d.receipts.Left(message.Receipt(m, d.name, m.BrokerPath, b.opt.ID))
+	visits := message.Visits(m.BrokerPath, b.opt.ID)
+	d.receipts.Left(message.ReceiptAfter(m, d.name, visits))
 	if to.Hopwire || d.gone || !message.Visited(m.BrokerPath, to.Peer) {
 		return
 	}
 	defer b.journal.leave(b.journal.enter())
-	visits := slices.Repeat([]message.BrokerID{b.opt.ID}, message.Visits(m.BrokerPath, b.opt.ID))
-	for n := max(0, len(visits)-revokedVisits); n <= len(visits); n++ {
-		d.receipts.Revoke(message.Receipt(m, d.name, visits[:n], b.opt.ID),
+	for n := max(0, visits-revokedVisits); n <= visits; n++ {
+		d.receipts.Revoke(message.ReceiptAfter(m, d.name, n),
 			func(peer message.BrokerID, key message.ReceiptKey) {
 				b.putReceipt(d, peer, key)
 				b.journal.whenDurable(func() { d.receipts.Confirm(key) })

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"testing"
+	"time"
 
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -45,5 +46,24 @@ func TestAForkIsTakenWhenTheFirstMayHaveLeft(t *testing.T) {
 				t.Errorf("own=%v %+v: a resend was taken", own, c)
 			}
 		}
+	}
+}
+
+// A folded path tells its visits by a number, which is the peer's to choose.
+func TestAReplayToActiveMQCostsNoMoreAfterManyVisits(t *testing.T) {
+	h, e := open(t, nil, nil), &bridgeEnd{}
+	if err := h.b.Subscribe(&network.Subscription{Peer: "ID:amq", Filter: e, Sink: e,
+		Info: &message.ConsumerInfo{ID: message.ConsumerID{Connection: "n", Value: 1},
+			Destination: queueQ, PrefetchSize: 10}}); err != nil {
+		t.Fatal(err)
+	}
+	longest(t, "the replay", 200*time.Millisecond, func() {
+		h.b.Receive(&message.Message{Destination: queueQ, Persistent: true,
+			BrokerPath: []message.BrokerID{h.b.opt.ID, h.b.opt.ID + " x20000000", "ID:amq"}},
+			network.Peer{ID: "ID:amq"}, func(error) {})
+		h.turn()
+	})
+	if len(e.got) != 1 {
+		t.Errorf("%d were forwarded", len(e.got))
 	}
 }

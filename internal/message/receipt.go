@@ -13,6 +13,11 @@ type ReceiptKey [16]byte
 // Receipt gives the key under which the broker self takes m, addressed to wire, as one that came
 // with path: the generation is how often self is in the path.
 func Receipt(m *Message, wire Destination, path []BrokerID, self BrokerID) ReceiptKey {
+	return ReceiptAfter(m, wire, Visits(path, self))
+}
+
+// ReceiptAfter is Receipt at a broker where the message has been so many times before.
+func ReceiptAfter(m *Message, wire Destination, visits int) ReceiptKey {
 	buf := make([]byte, 0, 256)
 	text := func(s string) {
 		buf = binary.AppendUvarint(buf, uint64(len(s)))
@@ -27,7 +32,7 @@ func Receipt(m *Message, wire Destination, path []BrokerID, self BrokerID) Recei
 	text(wire.Name)
 	buf = append(buf, byte(m.OriginalDestination.Kind))
 	text(m.OriginalDestination.Name)
-	buf = binary.AppendUvarint(buf, uint64(Visits(path, self)))
+	buf = binary.AppendUvarint(buf, uint64(visits))
 	sum := sha256.Sum256(buf)
 	return ReceiptKey(sum[:16])
 }
