@@ -104,6 +104,11 @@ func (b *Bridge) answered(r *message.Response) {
 		b.unasked(r)
 		return
 	}
+	if r.Exception != nil && slices.Contains(b.recall.asked, r.Correlation) {
+		// It goes back with the answer to that question. Were it sent again by a twin link before,
+		// the question might find it waiting there, and nobody would answer it.
+		return
+	}
 	delete(b.pending, r.Correlation)
 	b.count.answered++
 	b.heard = b.home.env.Mono()

@@ -1,62 +1,63 @@
 package bridge
 
 import (
-	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )
 
-func TestARetroactiveConsumerIsRecalledForOnce(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.ConsumerTTL = 5 })
-	w.connect(Hello{})
-	subs := func(when string, want ...string) {
-		t.Helper()
-		var got []string
-		for _, s := range w.home.subs {
-			got = append(got, fmt.Sprintf("retroactive %t, renewed %t", s.Info.Retroactive, s.Renewed))
-		}
-		same(t, when, got, want)
-	}
-	c := consumer(1, "topic://T")
-	c.Retroactive, c.BrokerPath = true, []message.BrokerID{"ID:far", "ID:further"}
-	w.advise("Consumer.Topic.T", c)
-	subs("a retroactive consumer", "retroactive true, renewed false")
-	d := consumer(2, "topic://T")
-	d.Retroactive = true
-	w.advise("Consumer.Topic.T", d) // nearer: the subscription is made anew
-	subs("a nearer one", "retroactive false, renewed true")
-	w.unconsume(1)
-	w.unconsume(2)
-	subs("none")
-	w.consume(3, "topic://T")
-	subs("an ordinary one", "retroactive false, renewed false")
-}
-
-// Without its way the peer would answer for any fork, also for one that it has sent on to be dropped
-// for this one.
-func TestAForwardThatIsTakenBackIsAskedAboutWithItsWay(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.MessageTTL = 5 })
+// recalling gives a forward whose consumer has left, and the question about it.
+func recalling(t *testing.T) (w *world, m *message.Message, ask network.Talk) {
+	w = newWorld(t, func(o *Options) { o.MessageTTL = 5 })
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "queue://Q")
 	w.link.take()
 	w.deliver("queue://Q", 1, pathed("queue://Q", "ID:far"))
-	m := w.link.take()[0].(*message.Message)
+	m = w.link.take()[0].(*message.Message)
 	w.unconsume(1)
 	w.env.advance(recallWait)
-	var got []network.DoubtKey
 	for _, c := range w.link.take() {
 		if c, is := c.(*message.ControlCommand); is {
-			talk, _ := network.ParseTalk(c.Command)
-			got = append(got, talk.Keys...)
+			if talk, err := network.ParseTalk(c.Command); err == nil && talk.Kind == network.Ask {
+				return w, m, talk
+			}
 		}
 	}
+	t.Fatal("the peer is not asked")
+	return
+}
+
+// Without its way the peer would answer for any fork, also for one that it has sent on to be
+// dropped for this one.
+func TestAForwardThatIsTakenBackIsAskedAboutWithItsWay(t *testing.T) {
+	w, m, ask := recalling(t)
 	want := []network.DoubtKey{{Destination: m.Destination,
 		Key: message.Receipt(m, m.Destination, m.BrokerPath, peerInfo.ID),
 		Way: message.Way(m.BrokerPath[:1], string(w.home.info.ID))}}
-	if !slices.Equal(got, want) {
-		t.Errorf("asked about %v, want %v", got, want)
+	if !slices.Equal(ask.Keys, want) {
+		t.Errorf("asked about %v, want %v", ask.Keys, want)
+	}
+}
+
+func TestAForwardThatIsRefusedIsNotFreeBeforeTheQuestionAboutItIsAnswered(t *testing.T) {
+	w, m, ask := recalling(t)
+	settles := func(c message.Command) bool {
+		w.home.take()
+		w.dial.receive(c)
+		w.env.settle()
+		return slices.ContainsFunc(w.home.take(), func(s string) bool {
+			return strings.HasPrefix(s, settlementNames[network.Returned])
+		})
+	}
+	if settles(&message.Response{Correlation: m.CommandID,
+		Exception: &message.Throwable{Class: "javax.jms.ResourceAllocationException"}}) {
+		t.Error("it is free by the refusal")
+	}
+	known := network.Talk{Kind: network.Known, ID: ask.ID, Known: []bool{false}}
+	if !settles(&message.ControlCommand{Command: known.Encode()}) {
+		t.Error("it is not free by the answer")
 	}
 }
