@@ -35,7 +35,7 @@ func (w *World) cross(from, to *Node, m *message.Message) (survives bool) {
 	fate := w.ledger.sends[m.ID]
 	if from.cfg.AckLag > 0 {
 		late := lateAck{at: w.now + from.cfg.AckLag}
-		if fate != nil && fate.resends(m) {
+		if fate != nil && fate.resends(m, to) {
 			late.resentTo = to
 		}
 		from.acks[key] = late
@@ -56,9 +56,16 @@ type lateAck struct {
 	resentTo *Node // nil when that was no resend
 }
 
-// resends notes a forward by a broker with AckLag, and reports whether it was made before.
-func (f *Fate) resends(m *message.Message) bool {
+// resends notes a forward by a broker with AckLag, and reports whether it was made before. For a
+// Hopwire broker that has to have been to itself: else it has no reason to drop it.
+func (f *Fate) resends(m *message.Message, to *Node) bool {
 	way := fmt.Sprint(m.Destination, m.BrokerPath)
+	toAny, toIt := f.note(way), f.note(way+to.cfg.Name)
+	return toIt || toAny && to.Foreign()
+}
+
+// note adds a forward, and reports whether it was there.
+func (f *Fate) note(way string) bool {
 	if slices.Contains(f.forwards, way) {
 		return true
 	}
