@@ -232,6 +232,7 @@ var eventWords = map[broker.EventKind]struct {
 	broker.SendRefused:         {slog.LevelWarn, "send refused"},
 	broker.StoreTrouble:        {slog.LevelError, "store trouble"},
 	broker.DuplicateKnown:      {slog.LevelInfo, "duplicate recognised"},
+	broker.ForwardTakenBack:    {slog.LevelInfo, "a peer took its message back"},
 	broker.DoubtReleased:       {slog.LevelWarn, "copy in doubt released"},
 	broker.ConsumerAborted:     {slog.LevelWarn, "slow consumer aborted"},
 	broker.ConsumerWarning:     {slog.LevelWarn, "consumer"},

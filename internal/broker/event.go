@@ -20,6 +20,7 @@ const (
 	SendRefused         // Reason says why
 	StoreTrouble        // the store refuses or fails
 	DuplicateKnown      // a resend was recognised
+	ForwardTakenBack    // by its peer, while it waited for space
 	DoubtReleased       // copies in doubt were given free without an answer
 	ConsumerAborted     // a slow one, by its policy; Text says who, for how long, and what it has
 	ConsumerWarning     // a consumer asked for something that cannot work

@@ -283,7 +283,8 @@ func (h *house) ended(why string, d message.Destination, r message.Reason, want 
 	h.t.Helper()
 	told := int64(0)
 	for _, e := range h.events {
-		ends := slices.Contains([]EventKind{MessageDropped, SendRefused, SubscriptionRemoved}, e.Kind)
+		ends := slices.Contains([]EventKind{MessageDropped, SendRefused, SubscriptionRemoved,
+			ForwardTakenBack}, e.Kind)
 		if ends && e.Reason == r && e.Dest == d {
 			told += e.Count
 		}
@@ -307,7 +308,7 @@ func TestWhatWaitedAndEndsIsCountedAndToldOf(t *testing.T) {
 	if slices.Contains(known, true) || h.b.find(topic).parkedCount() != 7 {
 		t.Fatalf("known are %v, %d wait", known, h.b.find(topic).parkedCount())
 	}
-	h.ended("a peer asked", topic, message.ConnectionGone, 3)
+	h.ended("a peer asked", topic, message.TakenBack, 3)
 	x.Gone()
 
 	h, a, _ := far(t)

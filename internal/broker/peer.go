@@ -206,8 +206,8 @@ func (b *Broker) claimed(keys []network.DoubtKey) bool {
 	})
 }
 
-// forgetParked drops what the peer sent over a link that is gone and what waits for space since: it
-// is told that these never arrived, and may give them to others.
+// forgetParked drops the peer's forwards that it asks about and that wait for space: it is told
+// that these never arrived, and may give them to others.
 func (b *Broker) forgetParked(peer message.BrokerID, keys []network.DoubtKey) {
 	if len(b.parked) == 0 {
 		return
@@ -227,7 +227,9 @@ func (b *Broker) forgetParked(peer message.BrokerID, keys []network.DoubtKey) {
 			if k.Way = wayOf(a.m.BrokerPath, a.peer); byAnyWay || asked[k] {
 				d.unpark(a)
 				a.answered = true // nobody waits for it
-				b.drop(d, message.ConnectionGone, a.m)
+				b.countDropped(d, message.TakenBack, 1)
+				b.tell(Event{Kind: ForwardTakenBack, Reason: message.TakenBack, Dest: d.name,
+					Text: a.m.ID.String(), Count: 1})
 			}
 		}
 	}

@@ -70,6 +70,7 @@ const (
 	Unsubscribed         Reason = "UNSUBSCRIBED"
 	OfflineTimeout       Reason = "OFFLINE_TIMEOUT"
 	ConnectionGone       Reason = "CONNECTION_GONE"
+	TakenBack            Reason = "TAKEN_BACK"
 	TempUnseen           Reason = "TEMP_UNSEEN"
 	ReceiptsUnread       Reason = "RECEIPTS_UNREAD"
 	Unreadable           Reason = "CORRUPT"

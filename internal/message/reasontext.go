@@ -114,6 +114,7 @@ var reasonTexts = map[Reason]reasonText{
 	Unsubscribed:   {"their durable subscription is gone", ""},
 	OfflineTimeout: {"their durable subscription's consumer stayed away", ""},
 	ConnectionGone: {"their client's connection is gone", ""},
+	TakenBack:      {"the peer that forwarded them has them again", ""},
 	Unreadable: {"they cannot be read: the disk damaged them",
 		"hopwire repair FILE, with the broker stopped; hopwire purge removes them, and nothing else"},
 	TransactionLimit:   {"too many transactions, or sends in one", ""},
