@@ -24,7 +24,7 @@ const (
 	trimBytes = 64 << 20
 	// A heap of up to spareBytes keeps its memory for spareLooks calm looks: a burst that has to
 	// fetch it from the system anew costs a fifth more CPU.
-	spareBytes, spareLooks = 256 << 20, 30
+	spareBytes, spareLooks = 256 << 20, 10
 	// cushionBytes is what may lie as garbage in a small heap: see cushion.
 	cushionBytes = 64 << 20
 	// heapPercent of the memory there is may be Go's; the rest is for the program itself, sockets
