@@ -1,6 +1,7 @@
 # CONTRIBUTING.md says what each rung of the test ladder is for.
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
-core   = $(shell go list ./... | grep -v /test/) ./test/mesh
+# The slowest come first, so that the rest runs beside them.
+core   = ./internal/store/disk ./internal/broker $(shell go list ./... | grep -v /test/) ./test/mesh
 micro  = ./openwire $(addprefix ./internal/,wire broker broker/queue broker/window store/disk store/mem bridge)
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
