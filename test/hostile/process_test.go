@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -28,15 +27,13 @@ const patience = 20 * time.Second
 
 // program builds the command once.
 var program = sync.OnceValues(func() (string, error) {
-	_, file, _, _ := runtime.Caller(0)
 	dir, err := os.MkdirTemp("", "hostile-bin-")
 	if err != nil {
 		return "", err
 	}
 	built = dir
 	path := filepath.Join(dir, "hopwire")
-	cmd := exec.Command("go", "build", "-o", path, "./cmd/hopwire")
-	cmd.Dir = filepath.Join(filepath.Dir(file), "..", "..")
+	cmd := exec.Command("go", "build", "-o", path, "hopwire/cmd/hopwire")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}

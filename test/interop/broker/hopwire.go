@@ -1,12 +1,10 @@
 package broker
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"testing"
 )
@@ -72,18 +70,18 @@ func build(name, flag string, env ...string) (string, error) {
 	return binary, os.Rename(fresh, binary)
 }
 
-// moduleRoot is the folder with the go.mod of the tree that this file was compiled from.
+// moduleRoot is the folder with the go.mod of the tree in which the test runs.
 func moduleRoot() (string, error) {
-	_, file, _, ok := runtime.Caller(0)
-	if !ok {
-		return "", errors.New("the compiler left no file names")
+	start, err := os.Getwd()
+	if err != nil {
+		return "", err
 	}
-	for dir := filepath.Dir(file); ; dir = filepath.Dir(dir) {
+	for dir := start; ; dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
 			return dir, nil
 		}
 		if dir == filepath.Dir(dir) {
-			return "", fmt.Errorf("no go.mod above %s", file)
+			return "", fmt.Errorf("no go.mod above %s", start)
 		}
 	}
 }
