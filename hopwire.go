@@ -47,6 +47,10 @@ type Options struct {
 	// Defines are values of ${name} placeholders; property files come first.
 	Defines map[string]string
 
+	// OneHop makes a network connector without a TTL reach its neighbour only, as in ActiveMQ.
+	// By default such a connector reaches any distance between Hopwire brokers.
+	OneHop bool
+
 	// NoControl opens no control socket: hopwire status, explain and stop do not find the broker.
 	NoControl            bool
 	NoWait               bool // fail when a data folder is in use, instead of waiting as its slave
@@ -110,7 +114,7 @@ func Parse(path, text string, o Options) (*Setup, error) {
 }
 
 func (o Options) config() config.Options {
-	return config.Options{Compat: o.Compat, Defines: o.Defines}
+	return config.Options{Compat: o.Compat, Defines: o.Defines, OneHop: o.OneHop}
 }
 
 func newSetup(c *config.Config, o Options) (*Setup, error) {

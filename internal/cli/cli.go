@@ -34,6 +34,7 @@ const (
 // grammar is the command line.
 type grammar struct {
 	Start   startCommand   `cmd:"" help:"Run brokers from activemq.xml files, in the foreground."`
+	Check   checkCommand   `cmd:"" help:"Check activemq.xml files, alone or as a network."`
 	Demo    demoCommand    `cmd:"" help:"Play three stories about two linked brokers, live."`
 	Status  statusCommand  `cmd:"" help:"Show running brokers, their bridges and destinations."`
 	Explain explainCommand `cmd:"" help:"Tell why a queue's messages are where they are."`
@@ -126,6 +127,9 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		lines.out = out // how its brokers end is what its exit code tells
 	}
 	if err := errors.Join(parsed.Run(&lines), told.lost()); err != nil {
+		if code, ok := errors.AsType[exitStatus](err); ok && told.lost() == nil {
+			return int(code)
+		}
 		// What broke off because of a signal is no news.
 		if ctx.Err() != nil && !strings.HasPrefix(parsed.Command(), "start") {
 			terminal.Fprintln(errOut, "hopwire: interrupted"+soFar(err))
@@ -289,6 +293,11 @@ func soFar(err error) string {
 	}
 	return ""
 }
+
+// exitStatus is the exit code of a command that has already printed its result.
+type exitStatus int
+
+func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
 // usageError is a mistake on the command line.
 type usageError struct{ text string }

@@ -40,6 +40,7 @@ type simCommand struct {
 
 	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
 	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
+	OneHop bool              `help:"@startOneHop"`
 
 	read map[string]*config.Config // by path; complete before seeds are played side by side
 }
@@ -106,7 +107,8 @@ func (c *simCommand) load(path string) (*config.Config, error) {
 	if file := c.read[path]; file != nil {
 		return file, nil
 	}
-	file, err := config.Load(path, config.Options{Compat: c.Compat, Defines: c.Define})
+	file, err := config.Load(path,
+		config.Options{Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop})
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ type startCommand struct {
 
 	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
 	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
+	OneHop bool              `help:"@startOneHop"`
 
 	Check                bool   `help:"Read the files, tell what they do here, and end."`
 	NoWait               bool   `help:"Exit when a data folder is in use; do not wait as slave."`
@@ -53,7 +54,7 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 		ReplaceAttr: inOneLine}))
 	manager := &serviceManager{log: log, up: make([]bool, len(c.Files))}
 	options := hopwire.Options{
-		Compat: c.Compat, Defines: c.Define, NoWait: c.NoWait,
+		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, NoWait: c.NoWait,
 		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins,
 		StrictListeners: c.StrictListeners, AllowNewConnectors: c.AllowNewConnectors,
 		Log: log,

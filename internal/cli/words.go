@@ -57,6 +57,8 @@ var words = map[string]string{
 	"startFile": "Configuration files, one broker each; xbean:FILE, as for ActiveMQ, is FILE.",
 	"startCompat": "Whose defaults hold: 5 for ActiveMQ up to 5.17, 6 for 5.18 and later. 0, if" +
 		" left out, is 5 with a warning about settings that only newer versions have.",
+	"startOneHop": "Network connectors without a TTL reach the neighbouring broker only, as in" +
+		" ActiveMQ. By default they reach any distance between Hopwire brokers.",
 	"startDefine": "Value of a placeholder, which the file writes as ${...} with the name inside." +
 		" The file needs a PropertyPlaceholderConfigurer bean for that, as in ActiveMQ; what that" +
 		" bean's property files define comes first.",

@@ -210,7 +210,7 @@ func (b *builder) network(n *bean) *Network {
 		out.RemotePassword = n.raw("remotePassword")
 	}
 	out.WeighConsumers = strings.EqualFold(n.text("conduitWeight"), "consumers")
-	out.Routed = !n.has("networkTTL") && !n.has("consumerTTL") && !n.has("messageTTL")
+	out.Routed = !b.oneHop && !n.has("networkTTL") && !n.has("consumerTTL") && !n.has("messageTTL")
 	n.ttl("networkTTL", &out.ConsumerTTL)
 	out.MessageTTL = out.ConsumerTTL
 	n.ttl("consumerTTL", &out.ConsumerTTL)

@@ -29,6 +29,8 @@ type setting struct {
 
 // builder checks nodes against the schema and makes beans of them. It goes on after a problem.
 type builder struct {
+	oneHop bool // Options.OneHop
+
 	resolver *resolver
 	compat   int
 	guessed  bool // no compatibility level was given

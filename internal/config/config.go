@@ -27,6 +27,8 @@ type Options struct {
 	Compat int
 	// Defines are -Dname=value definitions.
 	Defines map[string]string
+	// OneHop makes a network connector without a TTL reach its neighbour only, as in ActiveMQ.
+	OneHop bool
 	// LookupEnv finds environment variables; default os.LookupEnv.
 	LookupEnv func(name string) (string, bool)
 	// ReadFile reads the file and its property files; default is to read regular files and pipes, of
@@ -269,7 +271,7 @@ func Parse(path string, data []byte, opts Options) (*Config, error) {
 	}
 	b := &builder{resolver: r, compat: o.Compat, guessed: o.Compat == 0,
 		named: r.named, broken: make(map[Pos]bool), notices: r.notices,
-		brokers: make(map[string]bool)}
+		brokers: make(map[string]bool), oneHop: o.OneHop}
 	if b.guessed {
 		b.compat = DefaultCompat
 	}
