@@ -109,7 +109,8 @@ func (b *builder) name(n *bean) string {
 
 func (b *builder) persistence(n *bean, dir string) Persistence {
 	p := Persistence{Memory: !n.bool("persistent"),
-		Directory: filepath.Join(dir, "KahaDB")}
+		Directory:     filepath.Join(dir, "KahaDB"),
+		LockKeepAlive: b.empty("kahaDB", n.pos).millis("lockKeepAlivePeriod")}
 	adapter := n.one("persistenceAdapter")
 	if adapter == nil {
 		adapter = n.one("persistenceFactory")
@@ -128,6 +129,7 @@ func (b *builder) persistence(n *bean, dir string) Persistence {
 		if d := b.folder(adapter, "directory"); d != "" {
 			p.Directory = d
 		}
+		p.LockKeepAlive = max(0, adapter.millis("lockKeepAlivePeriod"))
 		if s := strings.ToUpper(adapter.text("purgeRecoveredXATransactionStrategy")); s != "NEVER" {
 			p.PurgeRecoveredXA = s
 		}

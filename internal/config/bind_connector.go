@@ -105,7 +105,7 @@ func (b *builder) networks(n *bean, out *Broker) {
 	seen := make(map[string]*Network)
 	for _, c := range n.many("networkConnectors") {
 		if c.el.Open {
-			out.Unserved = append(out.Unserved, Unserved{Pos: c.pos, Name: c.label, URI: c.el.Name,
+			out.Unserved = append(out.Unserved, UnservedNetwork{Pos: c.pos, Name: c.label, URI: c.el.Name,
 				Why: "<" + c.el.Name + "> is not supported"})
 			continue
 		}
@@ -114,7 +114,7 @@ func (b *builder) networks(n *bean, out *Broker) {
 			continue
 		}
 		if net.Links == nil && net.Agent == nil {
-			out.Unserved = append(out.Unserved, Unserved{Pos: net.Pos, Name: net.Name,
+			out.Unserved = append(out.Unserved, UnservedNetwork{Pos: net.Pos, Name: net.Name,
 				URI: net.URI.String(), Why: "discovery by " + net.URI.Scheme + " is not supported"})
 			continue
 		}

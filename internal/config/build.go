@@ -49,7 +49,7 @@ func (b *builder) problem(at Pos, format string, args ...any) {
 		return
 	}
 	text := strings.NewReplacer("\n", " ", "\r", " ").Replace(fmt.Sprintf(format, args...))
-	b.problems = append(b.problems, Problem{at, text})
+	b.problems = append(b.problems, mistake(at, text))
 }
 
 // suggest is schema.Suggest as long as problems are shown: to look for a name takes longer than to
@@ -73,7 +73,7 @@ func (b *builder) belongs(name string, from *schema.Element, within *schema.Prop
 
 func (b *builder) notice(at Pos, kind NoticeKind, format string, args ...any) {
 	text := strings.NewReplacer("\n", " ", "\r", " ").Replace(fmt.Sprintf(format, args...))
-	b.notices = append(b.notices, Notice{at, kind, text})
+	b.notices = append(b.notices, provisional(at, kind, text))
 }
 
 // fail takes in an error of a part that stops at its first one.

@@ -165,9 +165,9 @@ type Broker struct {
 	Transports   []*Transport
 	Virtual      policy.Virtual
 	Networks     []*Network
-	Unserved     []Unserved  // network connectors that never connect
-	Auth         *SimpleAuth // nil: everybody may connect
-	Statistics   bool        // statisticsBrokerPlugin
+	Unserved     []UnservedNetwork // network connectors that never connect
+	Auth         *SimpleAuth       // nil: everybody may connect
+	Statistics   bool              // statisticsBrokerPlugin
 
 	TimeStamping *policy.TimeStamping // timeStampingBrokerPlugin; nil without
 
@@ -189,6 +189,8 @@ type Persistence struct {
 	// PurgeRecoveredXA is COMMIT or ROLLBACK for XA transactions that are prepared at start; "" has
 	// them wait (purgeRecoveredXATransactionStrategy).
 	PurgeRecoveredXA string
+	// LockKeepAlive is how often the master checks that it still holds the store's lock; 0 is never.
+	LockKeepAlive time.Duration
 }
 
 // Spool is the folder of spooled messages of a broker of a name.
@@ -244,9 +246,12 @@ type User struct {
 	Groups         []string
 }
 
-// Load reads a configuration file. The error holds all mistakes found (Problems), or is that of
-// reading the file.
+// Load reads a configuration file, or a broker URI (see ParseBrokerURI). The error holds all
+// mistakes found (Problems), or is that of reading the file.
 func Load(path string, opts Options) (*Config, error) {
+	if IsBrokerURI(path) {
+		return ParseBrokerURI(path, opts)
+	}
 	o := opts.withDefaults()
 	data, err := o.ReadFile(path)
 	if err != nil {
@@ -255,32 +260,64 @@ func Load(path string, opts Options) (*Config, error) {
 		}
 		return nil, fmt.Errorf("configuration: %w", err)
 	}
-	return Parse(path, data, *o)
+	return usable(inspectText(path, data, o))
 }
 
 // Parse is Load for a text; path is its name in messages, and where its property files are.
 func Parse(path string, data []byte, opts Options) (*Config, error) {
+	return usable(inspectText(path, data, opts.withDefaults()))
+}
+
+// Inspect is Load for a report: it returns the configuration as far as it could be read, with all
+// its notices, beside the problems. The Config is nil only if the file cannot be read, is not XML
+// or has no broker. A Config that comes with problems must not be started.
+func Inspect(path string, opts Options) (*Config, Problems) {
 	o := opts.withDefaults()
+	if IsBrokerURI(path) {
+		return inspectBrokerURI(path, o)
+	}
+	data, err := o.ReadFile(path)
+	if err != nil {
+		if e, ok := errors.AsType[*fs.PathError](err); ok {
+			err = e.Err
+		}
+		return nil, Problems{{Pos: Pos{File: path}, Text: "cannot read the file: " + err.Error(),
+			Fix: "give the path of a readable activemq.xml"}}
+	}
+	return inspectText(path, data, o)
+}
+
+// usable returns a configuration only if it has no problems.
+func usable(c *Config, problems Problems) (*Config, error) {
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	return c, nil
+}
+
+func inspectText(path string, data []byte, o *Options) (*Config, Problems) {
 	root, err := readXML(path, data)
 	if err != nil {
 		return nil, asProblems(err)
 	}
-	r, err := newResolver(root, o)
-	if err != nil {
-		return nil, asProblems(err)
-	}
+	return inspectTree(root, path, o)
+}
+
+func inspectTree(root *node, path string, o *Options) (*Config, Problems) {
+	r, problems := newResolver(root, o)
 	b := &builder{resolver: r, compat: o.Compat, guessed: o.Compat == 0,
-		named: r.named, broken: make(map[Pos]bool), notices: r.notices,
-		brokers: make(map[string]bool), oneHop: o.OneHop}
+		named: r.named, broken: make(map[Pos]bool), notices: r.notices, problems: problems,
+		brokers: make(map[string]bool)}
 	if b.guessed {
 		b.compat = DefaultCompat
 	}
 	c := &Config{File: path, Compat: b.compat, CompatGiven: !b.guessed}
 	b.file(root, c)
 	b.warnNewer()
-	if len(b.problems) > 0 {
-		slices.SortStableFunc(b.problems, func(x, y Problem) int { return comparePos(x.Pos, y.Pos) })
-		return nil, b.problems[:min(len(b.problems), maxProblems)]
+	slices.SortStableFunc(b.problems, func(x, y Problem) int { return comparePos(x.Pos, y.Pos) })
+	problems = b.problems[:min(len(b.problems), maxProblems)]
+	if len(c.Brokers) == 0 {
+		return nil, problems
 	}
 	slices.SortStableFunc(b.notices, func(x, y Notice) int { return comparePos(x.Pos, y.Pos) })
 	c.Notices = b.notices
@@ -292,14 +329,12 @@ func Parse(path string, data []byte, opts Options) (*Config, error) {
 			c.Unused = append(c.Unused, name)
 		}
 	}
-	return c, nil
+	return c, problems
 }
 
-func asProblems(err error) error {
-	if p, ok := errors.AsType[Problem](err); ok {
-		return Problems{p}
-	}
-	return err
+func asProblems(err error) Problems {
+	p, _ := errors.AsType[Problem](err)
+	return Problems{p}
 }
 
 func comparePos(a, b Pos) int {

@@ -88,8 +88,8 @@ func (n *Network) LinkTo(u URI) Link {
 	return Link{Peers: []Peer{{URI: &u}}}
 }
 
-// Unserved is a network connector of a kind that is not honoured.
-type Unserved struct {
+// UnservedNetwork is a network connector of a kind that is not supported.
+type UnservedNetwork struct {
 	Pos  Pos
 	Name string // as written, "" without one
 	URI  string // without options; the element's name where it has none

@@ -1,80 +1,57 @@
 package config
 
 import (
-	"fmt"
 	"strings"
+
+	"hopwire/internal/config/finding"
 )
 
-// Pos is a place in a file; lines and columns count from 1, columns in characters.
-type Pos struct {
-	File      string
-	Line, Col int
-}
-
-// String returns file:line:col.
-func (p Pos) String() string { return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Col) }
-
-// NoticeKind says what a notice is about.
-type NoticeKind uint8
+// The reader's findings; package finding documents them.
+type (
+	// Pos is a position in a file.
+	Pos = finding.Pos
+	// Notice is something to know about a configuration that can be used.
+	Notice = finding.Notice
+	// NoticeKind says how a notice affects the start of a broker.
+	NoticeKind = finding.Kind
+	// Impact says how much a notice matters.
+	Impact = finding.Impact
+	// Problem is a mistake that keeps a configuration from being used.
+	Problem = finding.Problem
+	// Problems are all the mistakes of one configuration, in file order.
+	Problems = finding.Problems
+)
 
 // The kinds of notices.
 const (
-	// NotHonoured: a known setting that has no effect; listed at start.
-	NotHonoured NoticeKind = iota
-	// Warning: a setting that works and is hardly meant.
-	Warning
-	// Restricting: a setting that would restrict access and has no effect; a broker does not start
-	// with it unless told to ignore security.
-	Restricting
-	// UnknownPlugin: a plugin of a class nobody knows, which may be what keeps a broker safe; a
-	// broker does not start with it unless told to ignore unknown plugins.
-	UnknownPlugin
+	NotHonoured   = finding.NotHonoured
+	Warning       = finding.Warning
+	Restricting   = finding.Restricting
+	UnknownPlugin = finding.UnknownPlugin
 )
 
-// String returns the word that begins a notice's line in reports.
-func (k NoticeKind) String() string {
-	return [...]string{"not honoured", "warning", "restricting", "unknown plugin"}[k]
-}
-
-// Notice is something to know about a configuration that can be used.
-type Notice struct {
-	Pos  Pos
-	Kind NoticeKind
-	Text string // one line
-}
-
-// String returns one line: place, kind and text.
-func (n Notice) String() string { return fmt.Sprintf("%s: %s: %s", n.Pos, n.Kind, n.Text) }
-
-// Problem is a mistake in a configuration.
-type Problem struct {
-	Pos  Pos
-	Text string // one line: what is wrong and what to write instead
-}
-
-// Error returns one line: place and text.
-func (p Problem) Error() string { return p.Pos.String() + ": " + p.Text }
-
-// Problems are all mistakes found in one reading, in file order.
-type Problems []Problem
-
-// Error returns a line for each problem.
-func (p Problems) Error() string {
-	lines := make([]string, len(p))
-	for i := range p {
-		lines[i] = p[i].Error()
-	}
-	return strings.Join(lines, "\n")
-}
-
-// Unwrap gives each problem.
-func (p Problems) Unwrap() []error {
-	all := make([]error, len(p))
-	for i := range p {
-		all[i] = p[i]
-	}
-	return all
-}
+// The impacts of notices, from the least to the most serious.
+const (
+	Harmless = finding.Harmless
+	Risk     = finding.Risk
+	Differs  = finding.Differs
+	Unserved = finding.Unserved
+)
 
 // maxProblems is how many problems are reported at most.
 const maxProblems = 50
+
+// mistake makes a problem of a text whose last clause is the fix.
+func mistake(at Pos, text string) Problem {
+	text, fix, _ := strings.Cut(text, "; ")
+	return Problem{Pos: at, Text: text, Fix: fix}
+}
+
+// provisional makes a notice whose impact follows from its kind.
+func provisional(at Pos, kind NoticeKind, text string) Notice {
+	impact := Unserved
+	if kind == Warning {
+		impact = Risk
+	}
+	return Notice{Pos: at, Kind: kind, Impact: impact, Text: text}
+}

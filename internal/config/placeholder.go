@@ -39,11 +39,12 @@ type resolver struct {
 	fixedPassword string
 	asked         map[string]bool // names that placeholders have
 	usedBase      bool            // a value has the base that was guessed
+	incomplete    bool            // a property file could not be read
 	noBeanTold    bool            // the missing placeholder bean was reported: once is enough
 }
 
 // newResolver reads what the placeholder beans of the file say.
-func newResolver(root *node, opts *Options) (*resolver, error) {
+func newResolver(root *node, opts *Options) (*resolver, Problems) {
 	r := &resolver{opts: opts, files: make(map[string]string), asked: make(map[string]bool),
 		builtin: opts.paths(root.pos.File), named: namedBeans(root), used: make(map[*node]bool),
 		algorithm: pbeAlgorithm, passwordEnv: defaultPasswordEnv}
@@ -60,12 +61,13 @@ func newResolver(root *node, opts *Options) (*resolver, error) {
 		}
 	}
 	r.active = len(beans) > 0
+	var problems Problems
 	for _, n := range beans {
 		if err := r.bean(n, len(beans) > 1); err != nil {
-			return nil, err
+			problems, r.incomplete = append(problems, asProblems(err)...), true
 		}
 	}
-	return r, nil
+	return r, problems
 }
 
 func isPlaceholderClass(class string) bool {
@@ -95,7 +97,7 @@ func (r *resolver) load(location string, at Pos, to map[string]string) error {
 		}
 		var err error
 		if path, err = address.Path(path); err != nil {
-			return Problem{at, fmt.Sprintf("property file %s: %v", location, err)}
+			return mistake(at, fmt.Sprintf("property file %s: %v", location, err))
 		}
 	} else if rest, ok := strings.CutPrefix(location, "classpath:"); ok {
 		path = filepath.Join(r.builtin["activemq.conf"], rest)
@@ -104,7 +106,7 @@ func (r *resolver) load(location string, at Pos, to map[string]string) error {
 	}
 	data, err := r.opts.ReadFile(path)
 	if _, unfit := errors.AsType[unfitError](err); unfit {
-		return Problem{at, fmt.Sprintf("property file %v", err)}
+		return mistake(at, fmt.Sprintf("property file %v", err))
 	}
 	if err != nil {
 		if r.skipMissing {
@@ -117,10 +119,10 @@ func (r *resolver) load(location string, at Pos, to map[string]string) error {
 		if conf := r.builtin["activemq.conf"]; strings.HasPrefix(path, conf+"/") {
 			hint = "; if ${activemq.conf} is not " + conf + ", ACTIVEMQ_CONF or -D activemq.conf=... says so"
 		}
-		return Problem{at, fmt.Sprintf("property file %s: %v%s", path, err, hint)}
+		return mistake(at, fmt.Sprintf("property file %s: %v%s", path, err, hint))
 	}
 	if data, _, err = fromUTF16(data); err != nil {
-		return Problem{at, fmt.Sprintf("property file %s %v", path, err)}
+		return mistake(at, fmt.Sprintf("property file %s %v", path, err))
 	}
 	maps.Copy(to, properties.Decode(string(data)))
 	r.read = append(r.read, path)
@@ -137,8 +139,8 @@ func (r *resolver) expand(text string, at Pos, depth int) (string, error) {
 		return text, nil
 	}
 	if depth > maxPlaceholderDepth {
-		return "", Problem{at, fmt.Sprintf("placeholders nested more than %d deep, or in a circle",
-			maxPlaceholderDepth)}
+		return "", mistake(at, fmt.Sprintf("placeholders nested more than %d deep, or in a circle",
+			maxPlaceholderDepth))
 	}
 	var b strings.Builder
 	for {
@@ -149,7 +151,7 @@ func (r *resolver) expand(text string, at Pos, depth int) (string, error) {
 		}
 		end := closingBrace(rest)
 		if end < 0 {
-			return "", Problem{at, "placeholder without its }"}
+			return "", mistake(at, "placeholder without its }")
 		}
 		value, err := r.placeholder(rest[:end], at, depth)
 		if err != nil {
@@ -158,7 +160,7 @@ func (r *resolver) expand(text string, at Pos, depth int) (string, error) {
 		b.WriteString(value)
 		text = rest[end+1:]
 		if b.Len() > maxValueBytes {
-			return "", Problem{at, fmt.Sprintf("value longer than %d bytes", maxValueBytes)}
+			return "", mistake(at, fmt.Sprintf("value longer than %d bytes", maxValueBytes))
 		}
 	}
 	return b.String(), nil
@@ -197,12 +199,14 @@ func (r *resolver) placeholder(inner string, at Pos, depth int) (string, error) 
 		return "", Problem{Pos: at}
 	case !r.active:
 		r.noBeanTold = true
-		return "", Problem{at, fmt.Sprintf("placeholder ${%s}: the file has no "+
+		return "", mistake(at, fmt.Sprintf("placeholder ${%s}: the file has no "+
 			"PropertyPlaceholderConfigurer bean that would resolve it; write <bean class=\"org."+
 			"springframework.beans.factory.config.PropertyPlaceholderConfigurer\"/> into <beans>",
-			name)}
+			name))
 	case hasDefault:
 		return def, nil
+	case r.incomplete:
+		return "", Problem{Pos: at}
 	case r.keepUnknown:
 		return "${" + inner + "}", nil
 	}
@@ -210,8 +214,8 @@ func (r *resolver) placeholder(inner string, at Pos, depth int) (string, error) 
 	if len(r.read) > 0 {
 		where = "not in " + strings.Join(r.read, ", ") + ", nor"
 	}
-	return "", Problem{at, fmt.Sprintf("placeholder ${%s} is not defined: %s by -D%s=... nor in the "+
-		"environment", name, where, name)}
+	return "", mistake(at, fmt.Sprintf("placeholder ${%s} is not defined: %s by -D%s=... nor in the "+
+		"environment", name, where, name))
 }
 
 // lookup finds a name: property files, definitions, ActiveMQ's folders, environment. Without a
@@ -253,20 +257,20 @@ func encrypted(value string) (string, bool) {
 
 func (r *resolver) decrypt(cipher, name string, at Pos) (string, error) {
 	if !strings.EqualFold(r.algorithm, pbeAlgorithm) {
-		return "", Problem{at, fmt.Sprintf("${%s} is encrypted with %s; only %s is supported", name,
-			r.algorithm, pbeAlgorithm)}
+		return "", mistake(at, fmt.Sprintf("${%s} is encrypted with %s; only %s is supported", name,
+			r.algorithm, pbeAlgorithm))
 	}
 	password := r.fixedPassword
 	if password == "" {
 		var ok bool
 		if password, ok = r.opts.LookupEnv(r.passwordEnv); !ok || password == "" {
-			return "", Problem{at, fmt.Sprintf("${%s} is encrypted: put the encryption password into "+
-				"the environment variable %s", name, r.passwordEnv)}
+			return "", mistake(at, fmt.Sprintf("${%s} is encrypted: put the encryption password into "+
+				"the environment variable %s", name, r.passwordEnv))
 		}
 	}
 	plain, err := decryptPBE(cipher, password)
 	if err != nil {
-		return "", Problem{at, fmt.Sprintf("${%s} %v", name, err)}
+		return "", mistake(at, fmt.Sprintf("${%s} %v", name, err))
 	}
 	return plain, nil
 }

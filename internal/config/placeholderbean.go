@@ -149,7 +149,7 @@ func (r *resolver) bean(n *node, several bool) error {
 
 func (r *resolver) note(at Pos, kind NoticeKind, format string, args ...any) {
 	text := strings.NewReplacer("\n", " ", "\r", " ").Replace(fmt.Sprintf(format, args...))
-	r.notices = append(r.notices, Notice{at, kind, text})
+	r.notices = append(r.notices, provisional(at, kind, text))
 }
 
 // sources reads the properties that a bean names or has.

@@ -86,11 +86,11 @@ type reader struct {
 // declarations is refused. The error is a Problem.
 func readXML(file string, data []byte) (*node, error) {
 	if len(data) > maxFileBytes {
-		return nil, Problem{Pos{file, 1, 1}, tooLong}
+		return nil, mistake(Pos{File: file, Line: 1, Col: 1}, tooLong)
 	}
 	data, wide, err := fromUTF16(data)
 	if err != nil {
-		return nil, Problem{Pos{file, 1, 1}, err.Error()}
+		return nil, mistake(Pos{File: file, Line: 1, Col: 1}, err.Error())
 	}
 	data = toUTF8(bytes.TrimPrefix(data, []byte("\ufeff")))
 	r := &reader{file: file, data: data, starts: []int{0}, last: place{line: -1}}
@@ -157,7 +157,7 @@ func (r *reader) pos(offset int) Pos {
 	}
 	r.last.chars += utf8.RuneCount(r.data[r.last.offset:offset])
 	r.last.offset = offset
-	return Pos{r.file, low + 1, r.last.chars + 1}
+	return Pos{File: r.file, Line: low + 1, Col: r.last.chars + 1}
 }
 
 // syntax turns an error of the decoder into a Problem.
@@ -170,7 +170,7 @@ func (r *reader) syntax(err error) error {
 		}
 	}
 	text = strings.NewReplacer("\n", " ", "\r", " ").Replace(text)
-	return Problem{r.pos(int(r.dec.InputOffset())), "XML: " + text}
+	return mistake(r.pos(int(r.dec.InputOffset())), "XML: "+text)
 }
 
 // token takes in one token that spans the offsets.
@@ -185,11 +185,11 @@ func (r *reader) token(t xml.Token, start, end int) error {
 			top := r.stack[len(r.stack)-1]
 			top.pieces = append(top.pieces, string(t))
 		} else if strings.TrimSpace(string(t)) != "" {
-			return Problem{r.pos(start), "text outside of any element; is this an XML file?"}
+			return mistake(r.pos(start), "text outside of any element; is this an XML file?")
 		}
 	case xml.Directive:
 		if bytes.ContainsAny(t, "[<") {
-			return Problem{r.pos(start), "a document type with declarations is not accepted"}
+			return mistake(r.pos(start), "a document type with declarations is not accepted")
 		}
 	}
 	return nil
@@ -206,13 +206,13 @@ func (r *reader) open(t xml.StartElement, start, end int) error {
 	r.count++
 	switch {
 	case len(r.stack) >= maxXMLDepth:
-		return Problem{r.pos(start), fmt.Sprintf("nested more than %d deep", maxXMLDepth)}
+		return mistake(r.pos(start), fmt.Sprintf("nested more than %d deep", maxXMLDepth))
 	case r.count > maxElements:
-		return Problem{r.pos(start), fmt.Sprintf("more than %d elements", maxElements)}
+		return mistake(r.pos(start), fmt.Sprintf("more than %d elements", maxElements))
 	case len(t.Attr) > maxAttrs:
-		return Problem{r.pos(start), fmt.Sprintf("more than %d attributes", maxAttrs)}
+		return mistake(r.pos(start), fmt.Sprintf("more than %d attributes", maxAttrs))
 	case len(r.stack) == 0 && r.root != nil:
-		return Problem{r.pos(start), "a second root element"}
+		return mistake(r.pos(start), "a second root element")
 	}
 	r.spaces = append(r.spaces, namespaces(t.Attr))
 	n := &node{ns: r.namespace(t.Name.Space), name: t.Name.Local, raw: rawName(t.Name),
@@ -232,7 +232,7 @@ func (r *reader) open(t xml.StartElement, start, end int) error {
 		}
 		for _, other := range n.attrs {
 			if other.ns == ns && other.name == a.Name.Local {
-				return Problem{at, fmt.Sprintf("attribute %s twice on <%s>", rawName(a.Name), n.raw)}
+				return mistake(at, fmt.Sprintf("attribute %s twice on <%s>", rawName(a.Name), n.raw))
 			}
 		}
 		n.attrs = append(n.attrs, xmlAttr{ns: ns, name: a.Name.Local, value: a.Value, pos: at})
@@ -308,7 +308,7 @@ func attrOffsets(tag []byte) []int {
 
 func (r *reader) close(name string, start int) error {
 	if len(r.stack) == 0 {
-		return Problem{r.pos(start), fmt.Sprintf("</%s> closes nothing", name)}
+		return mistake(r.pos(start), fmt.Sprintf("</%s> closes nothing", name))
 	}
 	top := r.stack[len(r.stack)-1]
 	if top.raw != name {
@@ -325,13 +325,13 @@ func (r *reader) unclosed(at Pos, what string) error {
 	for i := 1; i < len(r.stack); i++ {
 		outer, inner := r.stack[i-1], r.stack[i]
 		if outer.name == inner.name && !isWrapped(inner.name) {
-			return Problem{inner.pos, fmt.Sprintf("<%s> inside <%s>; did you mean </%s>?",
-				inner.raw, outer.raw, inner.raw)}
+			return mistake(inner.pos, fmt.Sprintf("<%s> inside <%s>; did you mean </%s>?",
+				inner.raw, outer.raw, inner.raw))
 		}
 	}
 	top := r.stack[len(r.stack)-1]
-	return Problem{at, fmt.Sprintf("%s where <%s> of line %d is still open; did you mean </%s>?",
-		what, top.raw, top.pos.Line, top.raw)}
+	return mistake(at, fmt.Sprintf("%s where <%s> of line %d is still open; did you mean </%s>?",
+		what, top.raw, top.pos.Line, top.raw))
 }
 
 // isWrapped reports whether an element may stand in a property of the same name.
@@ -351,7 +351,7 @@ func (r *reader) finish() (*node, error) {
 		return nil, r.unclosed(r.pos(len(r.data)), "the end of the file")
 	}
 	if r.root == nil {
-		return nil, Problem{Pos{r.file, 1, 1}, "no element: this is no configuration"}
+		return nil, mistake(Pos{File: r.file, Line: 1, Col: 1}, "no element: this is no configuration")
 	}
 	return r.root, nil
 }
