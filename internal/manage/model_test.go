@@ -24,36 +24,36 @@ func TestReasonsOfOthersStandAmongTheCores(t *testing.T) {
 
 func TestWhoHasNoNameNeedsOneBeforeARight(t *testing.T) {
 	for user, of := range map[string]map[string]string{
-		"":    {"bridge to hub": "a userName on the networkConnector", "client c": "a user name an"},
-		"net": {"bridge to hub": "the right", "client c": "the right"},
+		"":    {"bridge to hub": "set userName on the networkConnector", "client c": "connect with the"},
+		"net": {"bridge to hub": "grant the permission", "client c": "grant the permission"},
 	} {
 		for who, want := range of {
 			of := []broker.Refusal{{User: user, Who: who}}
 			x := FromExplanation("b", &broker.Explanation{Refused: of})
 			if got := x.Refused[0].Releases; !strings.HasPrefix(got, want) {
-				t.Errorf("user %q, %s: released by %q, want %q", user, who, got, want)
+				t.Errorf("user %q, %s: the fix is %q, want %q", user, who, got, want)
 			}
 		}
 	}
 }
 
 func TestARefusalTellsTheGroupsThatTheUserHasAndThoseThatWouldDo(t *testing.T) {
-	const right = "the right, in the authorizationMap of this broker; "
+	const right = "grant the permission in this broker's authorizationMap; "
 	for _, c := range []struct {
 		r    broker.Refusal
 		want string
 	}{
-		{broker.Refusal{User: "u"}, right + "the user is in no group, no group has it"},
+		{broker.Refusal{User: "u"}, right + "the user is in no group; no group has the permission"},
 		{broker.Refusal{User: "u", Groups: []string{"users", "shops"}, Given: []string{"admins"}},
-			right + "the user is in users, shops, groups that have it: admins"},
-		{broker.Refusal{Given: []string{"*", "admins"}}, "a user name and password, which it does" +
-			" not give, of a user with the right; groups that have it: * (any), admins"},
+			right + "the user is in users, shops; groups with the permission: admins"},
+		{broker.Refusal{Given: []string{"*", "admins"}}, "connect with the name and password of a" +
+			" user that has the permission; groups with the permission: * (any), admins"},
 		{broker.Refusal{User: "u", Stranger: true, Given: []string{"*"}},
-			"a simpleAuthenticationPlugin: nobody is authenticated here, and nobody has a right"},
+			"add a simpleAuthenticationPlugin; without authentication no client has any permission"},
 	} {
 		x := FromExplanation("b", &broker.Explanation{Refused: []broker.Refusal{c.r}}).Refused[0]
 		if x.Releases != c.want || !reflect.DeepEqual([]string(x.Groups), c.r.Groups) {
-			t.Errorf("%+v: released by %q, want %q", c.r, x.Releases, c.want)
+			t.Errorf("%+v: the fix is %q, want %q", c.r, x.Releases, c.want)
 		}
 	}
 }

@@ -7,36 +7,32 @@ import (
 	"hopwire/internal/message"
 )
 
-// rightFor is what lets a refused one do what it may not. Who has no name can be given no right.
+// rightFor returns the fix for a denied operation. A client without a user name must log in
+// before it can be granted anything.
 func rightFor(r *broker.Refusal) string {
 	switch {
 	case r.Stranger:
-		return "a simpleAuthenticationPlugin: nobody is authenticated here, and nobody has a right"
+		return "add a simpleAuthenticationPlugin; without authentication no client has any permission"
 	case r.User != "":
 		return message.AccessDenied.Releases() + groupsFor(r)
 	case strings.HasPrefix(r.Who, "bridge "):
-		return "a userName on the networkConnector, which has none, of a user with the right" +
-			groupsFor(r)
+		return "set userName on the networkConnector to a user that has the permission" + groupsFor(r)
 	}
-	return "a user name and password, which it does not give, of a user with the right" + groupsFor(r)
+	return "connect with the name and password of a user that has the permission" + groupsFor(r)
 }
 
-// groupsFor tells which groups the user is in, and which would do.
+// groupsFor lists the user's groups and the groups that have the permission.
 func groupsFor(r *broker.Refusal) string {
-	have := "the user is in no group"
+	have := "; the user is in no group"
 	switch {
 	case r.User == "":
 		have = ""
 	case len(r.Groups) > 0:
-		have = "the user is in " + strings.Join(r.Groups, ", ")
+		have = "; the user is in " + strings.Join(r.Groups, ", ")
 	}
-	given := "no group has it"
-	if len(r.Given) > 0 {
-		given = "groups that have it: " + strings.Replace(strings.Join(r.Given, ", "), "*",
-			"* (any)", 1)
+	if len(r.Given) == 0 {
+		return have + "; no group has the permission"
 	}
-	if have == "" {
-		return "; " + given
-	}
-	return "; " + have + ", " + given
+	return have + "; groups with the permission: " +
+		strings.Replace(strings.Join(r.Given, ", "), "*", "* (any)", 1)
 }

@@ -1,154 +1,205 @@
 package message
 
-// reasonText is how a reason is told.
-type reasonText struct {
-	words    string // why messages wait, for a list: in few words
-	releases string // what would change it; "" for what is only counted
+// ReasonText explains one reason code to operators.
+type ReasonText struct {
+	Reason Reason
+	// Summary is a short lower-case clause. hopwire status joins several of them in one line.
+	Summary string
+	// Fix is an instruction that follows "To fix: ". It is empty if no action is needed.
+	Fix string
+	// Details holds further sentences for the reference page, in Markdown.
+	Details string
 }
 
-var reasonTexts = map[Reason]reasonText{
-	NoConsumer:      {"no consumer", "a consumer, here or where a bridge takes them"},
-	NoDemand:        {"no demand from peers", ""},
-	DemandUnseen:    {"a peer's demand is not seen", ""},
-	DemandRefused:   {"this broker takes no subscription of a bridge", ""},
-	Excluded:        {"excluded by a connector", ""},
-	NotIncluded:     {"not included by a connector", ""},
-	SelectorNoMatch: {"no selector takes them", "a consumer whose selector takes the message"},
-	NoLocal:         {"not for the consumer that sent them", "a consumer on another connection"},
-	NotTarget:       {"meant for another consumer", "the consumer it is meant for"},
-	WindowFull: {
-		"the consumers' prefetch is used up",
-		"an acknowledgement by the consumer, or a larger prefetch",
-	},
-	RemoteWindowFull: {"no room at a peer", "room at the peer"},
-	RemoteDenied: {
-		"a peer refuses the bridge's user",
-		"rights for the bridge's user at the peer; it is tried again",
-	},
-	RemoteSilent: {"a peer does not answer", "an answer of the peer"},
-	BridgeDown:   {"a bridge is down", "a new link from the broker that has the connector"},
-	AlreadyVisited: {
-		"they were at that peer before",
-		"nothing: the peer is in the message's broker path",
-	},
-	GroupElsewhere: {
-		"their group belongs to another broker, or may",
-		"room on the route to it, its owner's end, or time (networkGroupLease)",
-	},
-	OtherRoute: {
-		"they go another way, or to another broker",
-		"room on their route, or its end",
-	},
-	Rerouting:   {"a route ended, and a longer one is about to open", "time (250 ms or more)"},
-	Implausible: {"a peer said what cannot be", ""},
-	ReplayOff: {
-		"they were at that peer, or on the way there, before",
-		"replayWhenNoConsumers, or a consumer here",
-	},
-	ReplayDelay:          {"replayDelay is not over", "time (replayDelay)"},
-	LocalConsumerPresent: {"a local consumer is there", "the local consumer's end"},
-	TTLMessage: {
-		"messageTTL is used up",
-		"a higher messageTTL or networkTTL of the connector",
-	},
-	TTLConsumer:     {"consumerTTL is used up", ""},
-	RateLimit:       {"rate limit", "time (rateLimit, rateDuration)"},
-	ConnectionLimit: {"connections were refused, as there were too many", ""},
-	FrameTooBig:     {"too large for a peer", "a larger maxFrameSize at the peer"},
-	FrameMemory:     {"large frames wait for memory while they are read", ""},
-	FrameSlow:       {"a large frame hardly arrived, and others waited", ""},
-	NotEncodable:    {"cannot be written for a peer", "a consumer here, or a newer peer"},
-	InDoubt: {
-		"in doubt: a peer may have them",
-		"the peer, when its bridge is back, or the end of inDoubtTimeout",
-	},
-	InTransaction: {
-		"a transaction is open, or prepared",
-		"the commit or rollback of the transaction",
-	},
-	Expired:    {"expired", "the next search for expired messages (expireMessagesPeriod)"},
-	MemoryFull: {"sends wait for memory", "consumers, or a larger limit"},
-	StoreFull:  {"sends wait for the store", "consumers, or disk space"},
-	TempFull: {
-		"sends wait for memory, and the spool is full",
-		"consumers, disk space, or a larger tempUsage",
-	},
-	SelfConnect: {"a bridge leads back here", ""},
-	SameName:    {"two brokers of the network have one name", ""},
-	SamePeer:    {"a connector of the same name has a link to that broker", "the end of that link"},
-	DiscoveryFailed: {
-		"brokers cannot be looked for, or this one cannot be announced", "",
-	},
-	ClockSkew:        {"the clock of a peer or a producer is not this broker's", ""},
-	DiscoveryRefused: {"an announcement or a discovered address is not taken", ""},
-	NotReloaded:      {"the broker's file has changed, and is wrong or needs a restart", ""},
-	LinkFull: {
-		"the client or peer does not read what waits for it",
-		"the client or peer, when it reads what waits for it",
-	},
-	Committing: {"on the way to the disk", "the store's answer"},
-	InFlight: {
-		"delivered and not acknowledged",
-		"its acknowledgement, or the end of that consumer",
-	},
-	GroupOwned: {
-		"another consumer has their message group",
-		"the end of the consumer that has the message group, or the group's",
-	},
-	ExclusiveOwned: {"an exclusive consumer has the queue", "the end of the exclusive consumer"},
-	NotStarted: {
-		"the queue waits for more consumers, or its time",
-		"more consumers, or time (timeBeforeDispatchStarts)",
-	},
-	DuplicateMessage: {"here before", ""},
-	Poisoned:         {"given up by a consumer", ""},
-	DuplexMirror:     {"two bridges carry the same direction", ""},
-	Followed:         {"a durable subscription followed its subscriber", ""},
-	Orphaned:         {"kept for a bridge that is no more", "hopwire adopt-durable"},
-	LoginRefused:     {"a connection was refused", ""},
-	LinkStolen:       {"another connection of their client id ended theirs", ""},
-	AccessDenied: {
-		"a user has not the right to",
-		"the right, in the authorizationMap of this broker",
-	},
-	Unsubscribed:   {"their durable subscription is gone", ""},
-	OfflineTimeout: {"their durable subscription's consumer stayed away", ""},
-	ConnectionGone: {"their client's connection is gone", ""},
-	TakenBack:      {"the peer that forwarded them has them again", ""},
-	Unreadable: {"they cannot be read: the disk damaged them",
-		"hopwire repair FILE, with the broker stopped; hopwire purge removes them, and nothing else"},
-	TransactionLimit:   {"too many transactions, or sends in one", ""},
-	Purged:             {"they were purged by hand", ""},
-	DestinationRemoved: {"it was removed, by a client or by hand", ""},
-	SlowConsumer:       {"a slow consumer was aborted", ""},
-	Inactive:           {"nobody used their destination", ""},
-	AdvisoryTopic:      {"sent to an advisory topic", ""},
-	ConnectionQuota:    {"too many producers or consumers on a connection", ""},
-	PendingLimit:       {"more than the limit waited for a slow consumer", ""},
-	NotScheduled:       {"scheduled delivery is not supported", ""},
-	ReceiptsUnread: {
-		"sends wait until it is read what came before",
-		"the disk, when it can be read: it is tried each second",
-	},
-	FedElsewhere: {"an earlier broker has put the copy into this queue", ""},
-	ConsumerMoved: {
-		"a peer's consumers have failed over to this broker",
-		"another consumer at the peer, or the end of one here",
-	},
-	GaveUp: {"a bridge has used up its maxReconnectAttempts", ""},
-	Draining: {
-		"the drain that brought them has not finished",
-		"hopwire drain, when it has emptied the old queue; with --release if that is gone",
-	},
-	TempUnseen: {
-		"replies wait until a bridge tells of it",
-		"the bridge that tells of the destination; soon it is refused",
-	},
+// ReasonGroup is one section of the reference page of reason codes.
+type ReasonGroup struct {
+	Title string
+	Texts []ReasonText
 }
 
-// Words tells in few words why messages wait, or what became of them; "" of no reason that is
-// known.
-func (r Reason) Words() string { return reasonTexts[r].words }
+// ReasonGroups returns the text of every reason code. Callers must not modify the result.
+func ReasonGroups() []ReasonGroup {
+	return []ReasonGroup{
+		{"Consumers and transactions", consumerReasons},
+		{"Flow control and the store", capacityReasons},
+		{"Forwarding over a bridge", forwardingReasons},
+		{"Bridges and discovery", bridgeReasons},
+		{"Connections and access", connectionReasons},
+		{"Discarded messages and removed destinations", discardReasons},
+	}
+}
 
-// Releases tells what would let messages go on that wait for this reason; "" when none wait.
-func (r Reason) Releases() string { return reasonTexts[r].releases }
+func (r Reason) text() ReasonText {
+	for _, group := range ReasonGroups() {
+		for _, text := range group.Texts {
+			if text.Reason == r {
+				return text
+			}
+		}
+	}
+	return ReasonText{}
+}
+
+// Words returns the reason's Summary, or "" for an unknown reason.
+func (r Reason) Words() string { return r.text().Summary }
+
+// Releases returns the reason's Fix.
+func (r Reason) Releases() string { return r.text().Fix }
+
+var consumerReasons = []ReasonText{
+	{NoConsumer, "no consumer",
+		"connect a consumer here, or on a broker that a bridge leads to",
+		"`explain` also shows why each bridge does not take the messages. The counter includes" +
+			" replies whose temporary destination closed with its requester, blocked sends whose" +
+			" destination was removed, and dead letters sent to a topic without a subscriber."},
+	{SelectorNoMatch, "no selector matches",
+		"connect a consumer whose selector matches the message",
+		"For a bridge, the selectors of all remote consumers reject the message. At a" +
+			" [virtual destination](../virtual-destinations.md), the message was not passed on."},
+	{NoLocal, "the consumer excludes its own connection's messages (noLocal)",
+		"connect a consumer on another connection", ""},
+	{NotTarget, "addressed to another consumer",
+		"connect the consumer that the message is addressed to",
+		"On a bridge it counts messages that the peer sent over a link that is not duplex, which" +
+			" were rejected. Under `ignored` in `status --all` it counts browsers on the peer and" +
+			" commands that had no recipient here."},
+	{WindowFull, "the consumer's prefetch is full",
+		"make the consumer acknowledge its messages, or raise its prefetch",
+		"This also applies to the prefetch of a bridge."},
+	{InFlight, "delivered but not acknowledged",
+		"make the consumer acknowledge the message, or close that consumer", ""},
+	{LinkFull, "the client or peer is not reading from its connection",
+		"find out why the client or peer has stopped reading",
+		"4 MiB of messages are already waiting to be written to that connection."},
+	{ExclusiveOwned, "an exclusive consumer owns the queue", "close the exclusive consumer", ""},
+	{GroupOwned, "another consumer owns the message group",
+		"close the consumer that owns the group, or close the group (JMSXGroupSeq below 0)",
+		"A bridge owns a group for as long as it accepts the group's messages."},
+	{NotStarted, "dispatch has not started yet",
+		"connect more consumers (consumersBeforeDispatchStarts), or wait for timeBeforeDispatchStarts",
+		""},
+	{InTransaction, "part of an open or prepared transaction",
+		"commit or roll back the transaction",
+		"The message was acknowledged in an open transaction or in a prepared XA branch." +
+			" `hopwire transactions` lists the prepared branches."},
+	{TransactionLimit, "too many transactions, or too many sends in one",
+		"finish some transactions, or commit in smaller batches",
+		"A connection may have 4,096 open transactions, and a broker 10,000 XA branches. A" +
+			" transaction that reaches `maxUncommittedCount` is rolled back."},
+	{SlowConsumer, "a slow consumer was aborted",
+		"speed up the consumer, or relax the slowConsumerStrategy",
+		"The log names the consumer and the cause. On a bridge, the peer aborted the bridge's" +
+			" advisory consumer, and the bridge opened a new one."},
+}
+
+var capacityReasons = []ReasonText{
+	{MemoryFull, "producers are blocked because memory is full",
+		"consume messages, or raise the memory limit",
+		"With `sendFailIfNoSpace` or `sendFailIfNoSpaceAfterTimeout` the send fails instead, which" +
+			" is counted and logged. A producer's sends stay in order, and other producers that have" +
+			" capacity continue. Once 16 MiB of a client's sends are blocked, the broker stops reading" +
+			" from that client, unless it has a message to acknowledge or a transaction to finish." +
+			" So open a consumer before flooding its destination, or on another connection. The" +
+			" counter includes messages that a topic stops keeping for retroactive consumers, and" +
+			" non-persistent messages discarded for an offline durable subscriber."},
+	{StoreFull, "producers are blocked because the store is full",
+		"consume messages, raise storeUsage, or free disk space",
+		"Sends block or fail as for MEMORY_FULL."},
+	{TempFull, "producers are blocked because memory and the temp store are full",
+		"consume messages, raise tempUsage or memoryUsage, or free disk space",
+		"The temp store, which would free memory, is full or cannot be written. The broker checks" +
+			" again every second. Sends block or fail as for MEMORY_FULL."},
+	{Committing, "being written to disk", "wait for the write to finish", ""},
+	{ReceiptsUnread, "producers are blocked until the duplicate-detection records are loaded",
+		"wait, and check the log for disk errors; the broker retries every second",
+		"This affects `failover:` clients and peers, whose resends must be recognised. It lasts a" +
+			" moment after the start, or as long as the disk returns errors. The sends count as" +
+			" blocked by flow control. The counter includes failed reads, and client sends that were" +
+			" rejected because too many were blocked."},
+	{Unreadable, "stored messages are damaged and cannot be read",
+		"stop the broker and run hopwire repair FILE, which keeps every readable message; hopwire" +
+			" purge would also delete a queue's undamaged messages",
+		"Damaged messages are not delivered and do not hold up others. They are delivered if they" +
+			" become readable again. The code also counts an invalid record that was removed," +
+			" unreadable duplicate-detection records (a resend is then accepted twice), and two stored" +
+			" destinations with one name (the newer one is used). Each damaged place is counted once," +
+			" and the log describes it. On a topic, `hopwire purge` deletes only the damaged messages." +
+			" It never repairs the store. See [the store](../store.md)."},
+	{FrameMemory, "large frames are waiting for memory", "",
+		"Frames above 32 KiB have used up the memory set aside for reading them. Their connections" +
+			" pause until other frames have arrived in full. `status` shows this under `frames`."},
+	{FrameSlow, "a connection was closed because it sent a large frame too slowly",
+		"check the sender and its network",
+		"Within 10 s it sent less than 256 KiB, or less than a thirtieth of the memory that it held," +
+			" while other frames waited for that memory. The partial frame is discarded, so the sender" +
+			" must send it again."},
+	{ConnectionGone, "a blocked send was discarded because its connection was lost", "",
+		"The send was never confirmed, so the client sends it again. The counter includes the" +
+			" non-persistent messages of a large commit that a restart interrupted."},
+}
+
+var connectionReasons = []ReasonText{
+	{LoginRefused, "a login was refused",
+		"check the user name, password and client id; the log gives the cause",
+		"On a bridge, the peer refused the bridge's user name or password. On a broker, the" +
+			" credentials were wrong, the client id was in use, or a peer had no broker id or this" +
+			" broker's own."},
+	{AccessDenied, "a user lacks permission",
+		"grant the permission in this broker's authorizationMap",
+		"Every refusal is counted for the broker and for the destination. On a bridge, its user may" +
+			" not read or create the destination here; the bridge retries after 1 s, doubling to 60 s." +
+			" On a wildcard durable subscription, the messages were kept between a restart and the" +
+			" return of a subscriber that may not read their topic."},
+	{ConnectionLimit, "connections were refused because there are too many",
+		"raise maximumConnections or the limit of open files; the log says which was reached", ""},
+	{ConnectionQuota, "a connection has too many producers or consumers",
+		"close some, or raise maximumProducersAllowedPerConnection or" +
+			" maximumConsumersAllowedPerConnection",
+		"The client receives the error."},
+	{LinkStolen, "a connection was replaced by a new one with the same client id",
+		"give each application its own client id",
+		"This happens on a connector with `allowLinkStealing`. The replaced client is notified, and" +
+			" the log names both. Two applications with one client id keep disconnecting each other."},
+	{NotReloaded, "the changed configuration file is invalid or needs a restart",
+		"correct the file or restart the broker; the log says which",
+		"See [discovery](../discovery.md) for the changes that a running broker applies."},
+}
+
+var discardReasons = []ReasonText{
+	{Expired, "the messages have expired",
+		"wait for the next scan for expired messages (expireMessagesPeriod)",
+		"The dead letter strategy decides whether an expired message goes to a dead letter queue," +
+			" which is logged. The counter includes only messages that were discarded instead. A dead" +
+			" letter that expires in its dead letter queue is discarded, and so is a topic message" +
+			" that expires while it waits for a bridge. A message that expires while it waits for" +
+			" non-durable topic consumers becomes one dead letter for all of them."},
+	{Poisoned, "an undeliverable message was discarded",
+		`set processNonPersistent="true" in the dead letter strategy to keep non-persistent ones`,
+		"A consumer used up its redeliveries, or a peer can never accept the message, and no dead" +
+			" letter queue took it: it is non-persistent, it is already a dead letter, the queue's name" +
+			" would exceed 4,096 bytes, or the policy discards it. Messages that did reach a dead" +
+			" letter queue are logged and not counted."},
+	{DuplicateMessage, "a duplicate was discarded", "",
+		"Under `ignored` in `status --all` it counts subscriptions of the peer that another bridge" +
+			" already serves, as when two bridges lead to one peer."},
+	{PendingLimit, "messages for a slow topic consumer were evicted",
+		"raise the prefetch or the pendingMessageLimitStrategy, or use a durable subscription",
+		"The `messageEvictionStrategy` chooses the messages. They go to the dead letter queue if its" +
+			" strategy accepts them, except with a limit of 0, as in ActiveMQ. The log names the" +
+			" consumer. Bridges and advisories have no such limit."},
+	{AdvisoryTopic, "a client's message to an advisory topic was discarded",
+		"send to another topic",
+		"Only the broker publishes advisories. The send is still confirmed."},
+	{NotScheduled, "scheduled delivery is not supported", "",
+		"A message with `AMQ_SCHEDULED_DELAY`, `AMQ_SCHEDULED_PERIOD` or `AMQ_SCHEDULED_CRON` is" +
+			" delivered immediately and only once. The first one on each destination is logged."},
+	{Unsubscribed, "the messages were deleted with their durable subscription", "",
+		"The client unsubscribed or changed its selector or topic, the topic was removed, or" +
+			" `hopwire remove-durable` was run. The log says which."},
+	{OfflineTimeout, "a durable subscription was deleted because it was offline too long",
+		"raise offlineDurableSubscriberTimeout", "Its messages were deleted with it."},
+	{Purged, "the messages were deleted by hopwire purge", "", ""},
+	{DestinationRemoved, "the messages were deleted with their destination", "",
+		"A client or `hopwire delete` removed the destination."},
+	{Inactive, "an unused destination was removed (gcInactiveDestinations)", "", ""},
+}

@@ -1,0 +1,132 @@
+package message
+
+var forwardingReasons = []ReasonText{
+	{NoDemand, "no consumer on the peer", "connect a consumer on the peer", ""},
+	{DemandUnseen, "the bridge cannot see the peer's consumers",
+		"enable advisorySupport on the peer, or add the destination to staticallyIncludedDestinations",
+		"The bridge's state is DEGRADED."},
+	{DemandRefused, "this broker refused the bridge's subscription",
+		"see the log for the cause; the bridge retries within a minute",
+		"This also applies to a temporary destination that the bridge tried to create here."},
+	{Excluded, "the network connector excludes the destination",
+		"remove the destination from excludedDestinations", ""},
+	{NotIncluded, "the network connector does not include the destination",
+		"add the destination to dynamicallyIncludedDestinations or staticallyIncludedDestinations", ""},
+	{TTLMessage, "the messages have reached the hop limit (messageTTL)",
+		"raise messageTTL or networkTTL on the network connector", ""},
+	{TTLConsumer, "the consumer is beyond the hop limit (consumerTTL)",
+		"raise consumerTTL or networkTTL on the network connector",
+		"In the return direction of a duplex connector the other broker does not advertise such a" +
+			" consumer, so the code there is NO_DEMAND."},
+	{AlreadyVisited, "the messages have already passed through that peer",
+		"connect a consumer here, or on a broker that the messages have not passed through",
+		"The message's broker path contains the peer, or a broker on the route to the consumers." +
+			" For queues, `replayWhenNoConsumers` lets messages go back."},
+	{ReplayOff, "the messages have already passed through that route, and replay is off",
+		"set replayWhenNoConsumers, or connect a consumer here",
+		"The message's broker path contains the peer, or a broker on the route to the consumers."},
+	{ReplayDelay, "the replay delay has not passed", "wait for replayDelay to pass",
+		"A timer replays the message; no other activity is needed."},
+	{LocalConsumerPresent, "a local consumer is connected", "close the local consumers",
+		"The message may be replayed, or continue on its route, only when no local consumer is left."},
+	{RateLimit, "the rate limit is reached", "wait, or raise rateLimit (per rateDuration)",
+		"The limit is set in the destination's policy."},
+	{OtherRoute, "the messages take another route",
+		"free capacity on their route; they take another one if that route closes",
+		"The message stays on another [route](../routing.md), or this bridge is not the best route" +
+			" to the consumers. On a topic it counts messages that were not sent here for the brokers" +
+			" behind this bridge, which is normal in a mesh. On a network durable subscription," +
+			" another one keeps the message."},
+	{Rerouting, "a route has closed and a longer one is about to open",
+		"wait 250 ms, or longer on slow links", ""},
+	{GroupElsewhere, "the message group may belong to another broker",
+		"free capacity on the route to that broker, close the group's consumer, or wait for" +
+			" networkGroupLease to pass",
+		"With [`networkGroupLease`](../routing.md), the group's owner is not behind this consumer or" +
+			" bridge, or this broker has just started and does not know the owner yet."},
+	{ConsumerMoved, "the peer's consumers have failed over to this broker",
+		"connect another consumer on the peer, or close one here",
+		"This is detected with `monitorConnectionSplits`."},
+	{RemoteWindowFull, "the peer has no capacity",
+		"consume messages on the peer, or raise its limits",
+		"The peer has no space for this destination, or has not confirmed the messages that the" +
+			" bridge's prefetch allows. The bridge retries, and other destinations continue. Messages" +
+			" of queues and of network durable subscriptions wait. While the peer has no space, other" +
+			" topic messages are discarded for this bridge and counted."},
+	{RemoteDenied, "the peer denies access to the bridge's user",
+		"grant the bridge's user permission on the peer; the bridge retries by itself",
+		"Only this destination is affected: its messages wait or are discarded as for" +
+			" REMOTE_WINDOW_FULL. The bridge retries after 1 s, doubling to 60 s. The counter includes" +
+			" refusals of the bridge's advisory consumer."},
+	{RemoteSilent, "the peer is not responding", "check the peer and the network",
+		"The messages wait until the peer responds or the link closes."},
+	{InDoubt, "in doubt: forwarded, but not confirmed by the peer",
+		"restore the bridge so that the peer can confirm them, or wait for inDoubtTimeout",
+		"The link closed while the messages were being forwarded, so the peer may have stored them." +
+			" `inDoubtTimeout` is 5 minutes by default. See [guarantees](../guarantees.md)."},
+	{TakenBack, "the peer took back a blocked message", "",
+		"A forwarded message was blocked by flow control here until its link closed or the consumers" +
+			" here left. The peer still has the message and delivers it to another consumer."},
+	{FrameTooBig, "a message exceeds maxFrameSize",
+		"raise wireFormat.maxFrameSize on the broker that receives the message",
+		"On a bridge, the peer's limit applies and only that message waits. A client's send that" +
+			" exceeds the transport connector's limit is rejected, and the log names the client and the" +
+			" connector."},
+	{NotEncodable, "a message cannot be encoded in the peer's OpenWire version",
+		"connect a consumer here, or upgrade the peer", "Only that message waits."},
+	{TempUnseen, "replies are waiting for a bridge to advertise the temporary destination",
+		"check the bridge that leads back to the requester; the replies are rejected after 3 s",
+		"The counter includes rejected replies, and requests that were forwarded after waiting 1 s" +
+			" for an ActiveMQ peer to learn of their temporary destination."},
+	{FedElsewhere, "an earlier broker has already delivered the message to this queue", "",
+		"A [virtual topic](../virtual-destinations.md) message from a peer is not added to the" +
+			" consumer queue again, because bridges carry that queue."},
+	{Draining, "the drain that brought the messages has not finished",
+		"run hopwire drain until the old queue is empty, or hopwire drain --release if the old broker" +
+			" is gone",
+		"No bridge forwards the messages until then. See [migrating](../migrating.md)."},
+}
+
+var bridgeReasons = []ReasonText{
+	{BridgeDown, "a bridge is down",
+		"check the peer and the network; the broker that has the network connector reconnects",
+		"A stopped connector does not reconnect. The counter includes topic messages that had not" +
+			" been forwarded when the link closed."},
+	{GaveUp, "a bridge has stopped after maxReconnectAttempts failures in a row",
+		"run hopwire connector start NAME", ""},
+	{SelfConnect, "a bridge leads back to this broker", "correct the network connector's uri", ""},
+	{SameName, "two brokers in the network have the same name",
+		"give each broker its own brokerName",
+		"Each of the two closes the other's link when it connects, which is logged. If a peer has" +
+			" this broker's own name, there is only a warning. The code is counted once per connection."},
+	{SamePeer, "a connector with the same name is already linked to that peer",
+		"give the connectors different names if you want two bridges",
+		"The other link uses a different address. This one stands by until that link closes."},
+	{DuplexMirror, "two bridges forward in the same direction",
+		"remove one of the network connectors, or turn off duplex on the peer",
+		"This broker has a connector to the peer, and the peer has a duplex connector to this" +
+			" broker. Messages are divided between the two bridges. The code is counted once per link."},
+	{Implausible, "a peer sent invalid routing information", "",
+		"The peer advertised a route with a repeated broker, a broker without an id or more than 64" +
+			" links, advertised an advisory consumer, or introduced itself again as another broker." +
+			" The information is ignored."},
+	{ClockSkew, "the clock of a peer or producer differs from this broker's",
+		"synchronise the clocks",
+		"A bridge counts each difference that it detects. The broker counts each message that" +
+			" arrives expired and at least 5 s old. See [networks](../networks.md)."},
+	{DiscoveryFailed, "discovery cannot find peers or advertise this broker",
+		"check DNS, or the network interface and route for multicast",
+		"The code is counted when the failure begins. Discovery retries at each interval."},
+	{DiscoveryRefused, "a discovered address was rejected",
+		"see the connector's line in hopwire status for the last one",
+		"The announcement was malformed, was not sent to the group, had a scheme other than `tcp` or" +
+			" `nio`, or exceeded the limit on discovered peers."},
+	{Followed, "a durable subscription moved to the broker of its subscriber", "",
+		"With [`followDurable`](../durable-subscribers.md), the empty subscription here is deleted" +
+			" after the handover. The counter counts subscriptions."},
+	{Orphaned, "no bridge forwards this network durable subscription",
+		"run hopwire adopt-durable to forward its messages",
+		"Its bridge was renamed or removed or no longer carries the topic, or its peer is not listed" +
+			" and has been away for an hour. `hopwire remove-durable` deletes the subscription and its" +
+			" messages instead. See [durable subscribers](../durable-subscribers.md)."},
+}
