@@ -307,7 +307,7 @@ func inspectTree(root *node, path string, o *Options) (*Config, Problems) {
 	r, problems := newResolver(root, o)
 	b := &builder{resolver: r, compat: o.Compat, guessed: o.Compat == 0,
 		named: r.named, broken: make(map[Pos]bool), notices: r.notices, problems: problems,
-		brokers: make(map[string]bool)}
+		brokers: make(map[string]bool), oneHop: o.OneHop}
 	if b.guessed {
 		b.compat = DefaultCompat
 	}

@@ -94,3 +94,14 @@ func TestInDoubtTimeoutMayBeNever(t *testing.T) {
 		}
 	}
 }
+
+func TestOneHopTurnsRoutingOffForConnectorsWithoutATTL(t *testing.T) {
+	const inside = `<networkConnectors><networkConnector uri="static:(tcp://b:1)"/>` +
+		`</networkConnectors>`
+	for _, oneHop := range []bool{false, true} {
+		c, err := parse(t, "", inside, Options{OneHop: oneHop})
+		if err != nil || c.Broker().Networks[0].Routed == oneHop {
+			t.Errorf("OneHop %t: %v", oneHop, err)
+		}
+	}
+}

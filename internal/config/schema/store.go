@@ -24,7 +24,7 @@ var storeElements = []*Element{
 			oneOf("ALWAYS", "PERIODIC", "NEVER"),
 		attr("journalDiskSyncInterval", Millis, "1000", Tolerated, "of PERIODIC"),
 		attr("useLock", Bool, "true", Later, "false: two brokers may open the store"),
-		attr("lockKeepAlivePeriod", Millis, "2000", Honoured, "how often the master checks that it "+
+		attr("lockKeepAlivePeriod", Millis, "0", Honoured, "how often the master checks that it "+
 			"still holds the store's lock file; it stops if it does not; 0 turns the check off"),
 		attr("databaseLockedWaitDelay", Millis, "10000", Tolerated, ""),
 		attr("stopOnError", Bool, "false", Tolerated, ""),
