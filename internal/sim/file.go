@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"strings"
 
 	"hopwire/internal/bridge"
@@ -10,6 +9,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/settings"
+	"hopwire/internal/topology"
 )
 
 // options are those of the broker's core, as far as they are the same at each start.
@@ -92,7 +92,7 @@ func (w *World) hostOf(uri string) string {
 	if err != nil {
 		return ""
 	}
-	name, best := "", unfit
+	name, best := "", topology.NoMatch
 	for _, n := range w.nodes {
 		switch f := n.cfg.fit(u); {
 		case f > best:
@@ -104,37 +104,11 @@ func (w *World) hostOf(uri string) string {
 	return name
 }
 
-// How well an address fits a broker.
-const (
-	unfit     = iota
-	byPort    // of this machine
-	byName    // the host is called as the broker
-	byAddress // that it listens on
-	byHosts
-)
-
-func (c *NodeConfig) fit(u *config.URI) int {
-	if slices.Contains(c.Hosts, u.Host) || slices.Contains(c.Hosts, u.Host+":"+u.Port) {
-		return byHosts
-	}
+// fit rates an address against this broker.
+func (c *NodeConfig) fit(u *config.URI) topology.Match {
 	var listeners []*config.Transport
 	if c.File != nil {
 		listeners = c.File.Broker().Transports
 	}
-	port := false
-	for _, t := range listeners {
-		if t.URI.Port == u.Port && t.URI.Host == u.Host {
-			return byAddress
-		}
-		port = port || t.URI.Port == u.Port
-	}
-	label, _, _ := strings.Cut(u.Host, ".")
-	named := strings.EqualFold(label, c.Name) || strings.EqualFold(u.Host, c.Name)
-	switch {
-	case named && (port || listeners == nil):
-		return byName
-	case port && (label == "localhost" || label == "127" || u.Host == "::1" || u.Host == "0.0.0.0"):
-		return byPort
-	}
-	return unfit
+	return topology.MatchAddress(u, c.Name, c.Hosts, listeners)
 }
