@@ -46,7 +46,7 @@ func TestABridgeThatItsOwnBrokerDoesNotKnowIsTold(t *testing.T) {
 			`<networkConnector name="hub" uri="static:(tcp://h:1)" userName="`+c.user+
 			`" password="`+c.password+`"/></networkConnectors>`)
 		got := warnings(t, s)
-		if told := strings.Contains(got, "network connector hub: its userName"); told != c.told ||
+		if told := strings.Contains(got, "network connector hub: userName"); told != c.told ||
 			strings.Contains(got, "mistyped") {
 			t.Errorf("user %q, authorization %v: %q", c.user, c.authorization != "", got)
 		}

@@ -15,8 +15,8 @@ func TestAGuessedBaseIsTold(t *testing.T) {
 		env, define   string
 		want          string
 	}{
-		{"main", "${activemq.data}", "", "", "is taken to be DIR/main, the file's folder"},
-		{"main", "${activemq.base}/x", "", "", "is taken to be DIR/main, the file's folder"},
+		{"main", "${activemq.data}", "", "", "is assumed to be DIR/main, the file's directory"},
+		{"main", "${activemq.base}/x", "", "", "is assumed to be DIR/main, the file's directory"},
 		{"main", "${activemq.conf}", "", "", ""},
 		{"main", "data", "", "", ""},
 		{"conf", "${activemq.data}", "", "", ""},

@@ -208,7 +208,8 @@ func (b *Broker) networksNamed(name string) []*networkConnector {
 // as a file has it, with a name that no other has. The notices are those that a file would get.
 func (b *Broker) AddConnector(ctx context.Context, element string) (notices []string, err error) {
 	s, err := Parse("connector", `<broker xmlns="http://activemq.apache.org/schema/core">`+
-		"<networkConnectors>"+element+"</networkConnectors></broker>", Options{Compat: b.compat})
+		"<networkConnectors>"+element+"</networkConnectors></broker>",
+		Options{Compat: b.compat, OneHop: b.options.OneHop})
 	if err != nil {
 		return nil, err
 	}

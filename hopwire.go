@@ -17,6 +17,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
 	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
 	"hopwire/internal/loop"
 	"hopwire/internal/machine"
 	"hopwire/internal/message"
@@ -123,7 +124,7 @@ func newSetup(c *config.Config, o Options) (*Setup, error) {
 		for _, n := range r {
 			lines = append(lines, n.String())
 		}
-		return nil, append(lines, "("+strings.Join(overrides(r), " ")+" starts anyway)")
+		return nil, append(lines, "(to start anyway, add "+strings.Join(overrides(r), " ")+")")
 	}
 	if err := settings.Check(c.Broker(), c.Compat); err != nil {
 		return nil, err
@@ -162,12 +163,7 @@ func overrides(refused []config.Notice) []string {
 }
 
 // Folder is where the store will be, as an absolute path, "" for none.
-func (s *Setup) Folder() string {
-	if c := s.config.Broker(); !c.Persistence.Memory {
-		return absolute(c.Persistence.Directory)
-	}
-	return ""
-}
+func (s *Setup) Folder() string { return configcheck.StoreDirectory(s.config.Broker()) }
 
 // Relative is the store's folder as the file says, where that begins at the working folder; ""
 // where it is a whole path, or there is no store.
@@ -210,17 +206,20 @@ func (s *Setup) Notices() []string {
 	return lines
 }
 
-// Remark is a notice with what it is: Ignored for a setting without effect, or else a warning.
+// Remark is one of the Notices, with how much it matters.
 type Remark struct {
-	Ignored bool
-	Text    string // a line: its place, and what there is to know
+	Ignored bool   // the setting has no effect
+	Text    string // one line: position, finding, consequence and fix
+	// Level is that of hopwire check: "not served", "differs", "risk" or "harmless".
+	Level string
 }
 
-// Remarks are the Notices, by what they are.
+// Remarks are the Notices, with how much each matters.
 func (s *Setup) Remarks() []Remark {
 	var out []Remark
 	for _, n := range s.config.Notices {
-		out = append(out, Remark{n.Kind != config.Warning, n.Pos.String() + ": " + n.Text})
+		out = append(out, Remark{Ignored: n.Kind != config.Warning,
+			Text: n.Pos.String() + ": " + n.Message(), Level: string(configcheck.LevelOf(n))})
 	}
 	return out
 }
@@ -232,21 +231,19 @@ func (s *Setup) GuessedBase() string {
 	if base == "" {
 		return ""
 	}
-	example := "..."
-	if parent := filepath.Dir(base); strings.HasPrefix(parent, "/etc/activemq/instances-") {
-		example = "/var/lib/activemq/" + filepath.Base(base) // of Debian's instances
-	}
-	return "${activemq.base} is taken to be " + base + ", the file's folder; if it is another," +
-		" ACTIVEMQ_BASE=" + example + " or -D activemq.base=" + example + " says so"
+	text, fix := configcheck.GuessedBase(base)
+	return text + "; " + fix
 }
 
 // Compatibility says which ActiveMQ's defaults hold, and what that decides.
 func (s *Setup) Compatibility() []string {
-	level := fmt.Sprintf("level %d", s.config.Compat)
-	if !s.config.CompatGiven {
-		level += " (no --compat given)"
+	level := "defaults of ActiveMQ 5.17"
+	if s.config.Compat >= 6 {
+		level = "defaults of ActiveMQ 5.18 and later"
+	} else if !s.config.CompatGiven {
+		level += " (--compat=6 for later versions)"
 	}
-	return []string{level + ": by default " +
+	return []string{level + ": " +
 		strings.Join(config.CompatDefaults(s.config.Compat), ", ")}
 }
 
@@ -336,8 +333,8 @@ func keepID(st store.Store, fresh message.BrokerID, configured bool) (message.Br
 			return "", err
 		case len(headers) > 0:
 			return "", fmt.Errorf("%w: brokerId is %s, but the store belongs to %s and has"+
-				" destinations (%d), whose messages could come twice under another id; set brokerId to that,"+
-				" leave it out, or use an empty data folder (or deleteAllMessagesOnStartup once)",
+				" destinations (%d): under another id their messages could be delivered twice; restore or"+
+				" remove brokerId, or use an empty data directory (or deleteAllMessagesOnStartup once)",
 				ErrRefused, fresh, old, len(headers))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
 	"hopwire/internal/front/openwire"
 	"hopwire/internal/link"
 	"hopwire/internal/transport"
@@ -33,16 +34,8 @@ func addressOf(u *config.URI, port string) string {
 	return u.Scheme + "://" + net.JoinHostPort(u.Host, cmp.Or(port, transport.DefaultPort))
 }
 
-// opened are the transportConnectors that get a port.
-func opened(c *config.Broker) []*config.Transport {
-	var out []*config.Transport
-	for _, t := range c.Transports {
-		if t.AutoStart {
-			out = append(out, t)
-		}
-	}
-	return out
-}
+// opened returns the transport connectors that get a port.
+func opened(c *config.Broker) []*config.Transport { return configcheck.Opened(c) }
 
 // listen opens the ports, and the way in from this process.
 func (b *Broker) listen() (inside *openwire.Listener, err error) {

@@ -206,7 +206,9 @@ func TestWhatKahaDBLeftIsCounted(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if line := leftByKahaDB(dir); line != "" != (n > 0) || !strings.Contains(line, want) {
+		line := warnings(t, named(t, "b", t.TempDir(),
+			`<persistenceAdapter><kahaDB directory="`+dir+`"/></persistenceAdapter>`))
+		if line != "" != (n > 0) || !strings.Contains(line, want) {
 			t.Errorf("%d files: %q, want %q", n, line, want)
 		}
 	}

@@ -61,10 +61,11 @@ func TestANewFolderBesideThoseOfOtherNamesIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	shop := setup("shop", "")
-	want := "the store's folder " + filepath.Join(data, "shop", "KahaDB") + " is new, and there is " +
-		filepath.Join(data, "shop-new", "KahaDB") + " of a broker that does not run: its messages are" +
-		" not this broker's; if it had that name, keep it, or name the folder as directory of kahaDB"
-	if got := told(shop); got != want {
+	want := ": the store " + filepath.Join(data, "shop", "KahaDB") + " is new, and no running broker" +
+		" uses " + filepath.Join(data, "shop-new", "KahaDB") + ": if this broker was renamed, it does" +
+		" not see its old messages; restore the brokerName, or name the old store as the directory of" +
+		" <kahaDB>"
+	if got := told(shop); got != shop.config.Broker().Pos.String()+want {
 		t.Errorf("of a new name it is told %q, want %q", got, want)
 	}
 	after, err := os.ReadFile(filepath.Join(data, "shop-new", "KahaDB", "lock"))
@@ -92,8 +93,8 @@ func TestANewFolderBesideThoseOfOtherNamesIsTold(t *testing.T) {
 	if got := told(setup("shop", "")); got != "" {
 		t.Errorf("of a folder that is not new it is told %q", got)
 	}
-	if got := told(setup("third", "")); !strings.Contains(got, "there are ") ||
-		!strings.Contains(got, " of brokers that do not run: their messages are") {
+	if got := told(setup("third", "")); !strings.Contains(got, "no running broker uses "+
+		filepath.Join(data, "shop", "KahaDB")+", "+filepath.Join(data, "shop-new", "KahaDB")+": ") {
 		t.Errorf("of two that do not run it is told %q", got)
 	}
 }

@@ -1,13 +1,122 @@
 package cli
 
-import "context"
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/alecthomas/kong"
+
+	"hopwire/internal/cli/checkreport"
+	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
+)
 
 // checkCommand is hopwire check.
 type checkCommand struct {
-	Files []string `arg:"" name:"file" help:"@startFile"`
+	Files []string `arg:"" name:"file" help:"The activemq.xml of each broker."`
+
+	All  bool              `help:"Also list harmless settings that have no effect."`
+	JSON bool              `help:"Print the report as JSON."`
+	Path pathQuestion      `placeholder:"QUEUE FROM TO" help:"Print the route of a queue."`
+	Host map[string]string `mapsep:"none" placeholder:"HOST=BROKER" help:"@simHost"`
+
+	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
+	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
+	OneHop bool              `help:"@startOneHop"`
+
+	IgnoreSecurity       bool `help:"Judge the files as start --ignore-security would."`
+	IgnoreUnknownPlugins bool `help:"Judge the files as start --ignore-unknown-plugins would."`
 }
 
-// Run checks the files as start --check does.
+// Help is the longer text of the command's help.
+func (*checkCommand) Help() string {
+	return "Lists errors, features that are not served, behaviour that differs from ActiveMQ, and" +
+		" risks. Several files are also checked as a network. Nothing is written and no port is" +
+		" opened.\n\nThe last line is the verdict: served (exit code 0), partly served (1) or" +
+		" refused (2). With --path the exit code is 0 if there is a route and 1 if there is none."
+}
+
+// pathQuestion is the three values of --path.
+type pathQuestion struct {
+	given           bool
+	queue, from, to string
+}
+
+// Decode reads the option.
+func (q *pathQuestion) Decode(ctx *kong.DecodeContext) error {
+	for _, value := range []*string{&q.queue, &q.from, &q.to} {
+		if err := ctx.Scan.PopValueInto("value", value); err != nil {
+			return errors.New("it takes three values: a queue and two broker names")
+		}
+	}
+	q.given = true
+	return nil
+}
+
+// verdictCodes are the exit codes of the verdicts.
+var verdictCodes = map[configcheck.Verdict]exitStatus{
+	configcheck.Served: 0, configcheck.PartlyServed: 1, configcheck.Refused: 2,
+}
+
+// Run checks the files and prints the report.
 func (c *checkCommand) Run(ctx context.Context, s *streams) error {
-	return (&startCommand{Files: c.Files, Check: true, LogLevel: "info"}).Run(ctx, s)
+	files, err := c.read(ctx)
+	if err != nil {
+		return err
+	}
+	report, err := configcheck.Check(files, c.Host)
+	if err != nil {
+		return usageError{err.Error()}
+	}
+	o := checkreport.Options{All: c.All, JSON: c.JSON}
+	// The route in a file that cannot be read is unknown, so the report explains that instead.
+	if q := c.Path; q.given && report.Readable() {
+		path, err := report.Path(q.queue, q.from, q.to)
+		if err != nil {
+			return usageError{"--path: " + err.Error()}
+		}
+		if err := checkreport.Path(s.out, report, path, o); err != nil || path.Found {
+			return err
+		}
+		return exitStatus(exitFailed)
+	}
+	if err := checkreport.Report(s.out, report, o); err != nil {
+		return err
+	}
+	return verdictCodes[report.Verdict()]
+}
+
+// read reads each file once. Paths stay as they were typed, which keeps the report short.
+func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
+	if len(c.Files) > configcheck.MaxFiles {
+		return nil, usageError{fmt.Sprintf("%d files were given; check at most %d at a time",
+			len(c.Files), configcheck.MaxFiles)}
+	}
+	o := configcheck.Options{
+		Options:        config.Options{Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop},
+		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins}
+	var files []*configcheck.File
+	seen := map[string]bool{}
+	for _, arg := range c.Files {
+		path, err := fileOf(arg)
+		if err != nil {
+			return nil, err
+		}
+		if seen[path] {
+			continue
+		}
+		seen[path] = true
+		if abs, err := filepath.Abs(arg); err == nil && abs == path {
+			path = arg
+		}
+		file, err := readInTime(ctx, path,
+			func() (*configcheck.File, error) { return configcheck.Read(path, o), nil })
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+	}
+	return files, nil
 }

@@ -10,29 +10,34 @@ import (
 	"hopwire/internal/rungroup"
 )
 
-// readTime is how long files may take to be read: a pipe may be one that nobody writes.
+// readTime limits the reading of a configuration, which may be a pipe that nobody writes to.
 var readTime = 30 * time.Second
 
-// load reads a broker's file, unless a signal comes before that has ended.
+// load reads a broker's file.
 func load(ctx context.Context, file string, options hopwire.Options) (*hopwire.Setup, error) {
+	return readInTime(ctx, file, func() (*hopwire.Setup, error) { return hopwire.Load(file, options) })
+}
+
+// readInTime runs a function that reads a file. It gives up at a signal, or after readTime.
+func readInTime[T any](ctx context.Context, file string, read func() (*T, error)) (*T, error) {
 	type result struct {
-		setup *hopwire.Setup
+		value *T
 		err   error
 	}
-	read := make(chan result, 1)
+	done := make(chan result, 1)
 	rungroup.New(context.Background()).Go("read "+file, func(context.Context) error {
-		setup, err := hopwire.Load(file, options)
-		read <- result{setup, err}
+		value, err := read()
+		done <- result{value, err}
 		return nil
 	})
 	late := time.NewTimer(readTime)
 	defer late.Stop()
 	select {
-	case r := <-read:
+	case r := <-done:
 		if r.err != nil {
 			return nil, fileError{r.err}
 		}
-		return r.setup, nil
+		return r.value, nil
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%s was being read: %w", file, context.Cause(ctx))
 	case <-late.C:

@@ -29,9 +29,9 @@ type simCommand struct {
 	Files []string `arg:"" optional:"" name:"file" help:"@simFile"`
 
 	Topology bool   `help:"The files are the activemq.xml of a network's brokers."`
-	Seeds    uint64 `help:"How many stories are drawn and played." default:"1000"`
+	Seeds    uint64 `help:"Number of random runs." default:"1000"`
 	From     uint64 `help:"The first seed." default:"1"`
-	Story    bool   `help:"Print the story of the first seed as a script, and play nothing."`
+	Story    bool   `help:"Print the first seed as a script, and do not run it."`
 	Trace    bool   `help:"Print everything that happens in a script."`
 
 	Queue         []string          `placeholder:"NAME" help:"@simQueue"`
@@ -45,7 +45,7 @@ type simCommand struct {
 	read map[string]*config.Config // by path; complete before seeds are played side by side
 }
 
-var errBroken = errors.New("a promise is broken")
+var errBroken = errors.New("a guarantee was violated")
 
 // Help is the longer text of the command's help.
 func (*simCommand) Help() string { return words["simHelp"] }
@@ -86,13 +86,13 @@ func (c *simCommand) mistake() string {
 	case c.Topology && len(c.Files) == 0:
 		return "--topology needs the activemq.xml of each broker"
 	case c.scripts() && strings.HasSuffix(c.Files[0], ".xml"):
-		return c.Files[0] + " is no script; --topology takes the files of brokers"
+		return c.Files[0] + " is not a script; add --topology to simulate configuration files"
 	case !c.Topology && (len(c.Queue)+len(c.Host) > 0 || c.AllowStranded):
-		return "--queue, --host and --allow-stranded are about the files of --topology"
+		return "--queue, --host and --allow-stranded need --topology"
 	case c.Trace && !c.scripts(), c.Story && c.scripts():
-		return "--trace is for scripts, and --story makes one of a seed"
+		return "--trace needs a script, and --story cannot be used with one"
 	case c.Seeds == 0 || c.Seeds > math.MaxInt32 || c.From > math.MaxInt32:
-		return "--seeds is at least 1; it and --from are at most " + strconv.Itoa(math.MaxInt32)
+		return "--seeds must be at least 1; it and --from may be at most " + strconv.Itoa(math.MaxInt32)
 	}
 	for _, q := range c.Queue {
 		if !swarm.Usable(q) {
@@ -154,7 +154,7 @@ func (c *simCommand) draw(ctx context.Context, out io.Writer) (err error) {
 			search.Given.Queues = c.Queue
 		}
 		if len(search.Given.Queues) == 0 {
-			return usageError{"the files name no plain queue; --queue NAME says which is used"}
+			return usageError{"the files name no plain queue; choose one with --queue NAME"}
 		}
 	}
 	if c.Story {
@@ -169,8 +169,8 @@ func (c *simCommand) draw(ctx context.Context, out io.Writer) (err error) {
 	defer debug.SetGCPercent(debug.SetGCPercent(swarm.GCPercent))
 	began := time.Now()
 	r := search.Run(ctx)
-	terminal.Fprintf(out, "%s from seed %d on: %s, %v of simulated time, in %v\n",
-		plural.Of(r.Played, "story"), c.From, plural.Of(r.Messages, "message"),
+	terminal.Fprintf(out, "%s from seed %d: %s, %v of simulated time, in %v\n",
+		plural.Of(r.Played, "run"), c.From, plural.Of(r.Messages, "message"),
 		r.Time.Round(time.Second), time.Since(began).Round(time.Second/10))
 	for _, f := range r.Findings {
 		tellFinding(out, f)
@@ -181,7 +181,8 @@ func (c *simCommand) draw(ctx context.Context, out io.Writer) (err error) {
 	case len(r.Findings) > 0:
 		return errBroken
 	case ctx.Err() == nil:
-		terminal.Fprintln(out, "the promises hold: nothing stuck, lost, twice or in circles")
+		terminal.Fprintln(out,
+			"all guarantees held: no message was stuck, lost, duplicated or looping")
 	}
 	return ctx.Err()
 }
@@ -211,18 +212,18 @@ func (c *simCommand) tellNetwork(out io.Writer, t *swarm.Topology) error {
 			address, to)
 	}
 	if !linked && len(t.World.Links()) == 0 {
-		return usageError{"nothing links these brokers: a connector has to start by itself, and list" +
-			" its peers in static:(...)"}
+		return usageError{"nothing links these brokers: the simulation needs a network connector" +
+			" that has autoStart on and lists its peers in static:(...)"}
 	}
 	if !linked {
-		return usageError{"no connector leads to one of these brokers; --host HOST=BROKER says" +
-			" which has an address"}
+		return usageError{"no connector leads to one of these brokers; name the broker of an address" +
+			" with --host HOST=BROKER"}
 	}
 	for _, q := range t.Queues {
 		if gaps := t.Gaps(q); len(gaps) > 0 {
-			terminal.Fprintf(out, "queue %s: no way %s\n", q, strings.Join(gaps, "; "))
+			terminal.Fprintf(out, "queue %s: no route %s\n", q, strings.Join(gaps, "; "))
 		} else {
-			terminal.Fprintf(out, "queue %s: a way from each broker to each\n", q)
+			terminal.Fprintf(out, "queue %s: every broker can forward to every other\n", q)
 		}
 	}
 	return nil
@@ -230,20 +231,21 @@ func (c *simCommand) tellNetwork(out io.Writer, t *swarm.Topology) error {
 
 // strandedCures say what to change, by the reason for which messages stay.
 var strandedCures = map[message.Reason]string{
-	message.ReplayOff:  "replayWhenNoConsumers lets messages go back",
-	message.TTLMessage: "a higher networkTTL lets messages go on",
+	message.ReplayOff:  "set replayWhenNoConsumers to let messages go back",
+	message.TTLMessage: "raise networkTTL to let messages go on",
 }
 
 func tellFinding(out io.Writer, f swarm.Finding) {
-	terminal.Fprintf(out, "\n# %s in %s; seed %d, shrunk (hopwire sim FILE plays it):\n", f.Kind,
-		plural.Of(len(f.Seeds), "story"), f.Seed)
+	terminal.Fprintf(out, "\n# %s in %s; seed %d, minimised (replay it with hopwire sim FILE):\n",
+		f.Kind,
+		plural.Of(len(f.Seeds), "run"), f.Seed)
 	if len(f.Seeds) > 1 {
 		terminal.Fprintf(out, "# first seeds: %v\n", f.Seeds[:min(10, len(f.Seeds))])
 	}
 	printLines(out, f.Story.String()+"----\n"+f.Printed)
 	if f.Kind == check.Stranded {
-		terminal.Fprintf(out, "\n# The configuration does this: %s.\n"+
-			"# If consumers never move, --allow-stranded lets it pass.\n", cmp.Or(strandedCures[f.Reason],
-			"messages can go where no connector takes them on"))
+		terminal.Fprintf(out, "\n# The cause is the configuration: %s.\n"+
+			"# If your consumers never move, add --allow-stranded.\n", cmp.Or(strandedCures[f.Reason],
+			"messages can reach a broker from which no connector forwards them"))
 	}
 }

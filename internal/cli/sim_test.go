@@ -43,19 +43,26 @@ func simPair(t *testing.T, host string) string {
 func TestSimTellsAStoryThatStrandsMessagesAndPlaysItAgain(t *testing.T) {
 	files := simPair(t, "hub.example.org")
 	out := simulate(t, "--seeds 120 --topology "+files, exitFailed, "# stranded in", "REPLAY_OFF",
-		"queue any: a way from each", "queue local.any: no way from hub to shop; from shop to hub")
+		"queue any: every broker can", "queue local.any: no route from hub to shop; from shop to hub")
 	_, story, _ := strings.Cut(out, "\n\n")
 	if t.Log(out); strings.Count(story, "\n") > 25 {
 		t.Error("the story is not short")
 	}
 	simulate(t, simFile(t, "story.txt", story), exitFailed, "stranded at", "REPLAY_OFF")
-	simulate(t, "--seeds 10 --allow-stranded --topology "+files, exitDone, "the promises hold")
+	simulate(t, "--seeds 10 --allow-stranded --topology "+files, exitDone, "all guarantees held")
 }
 
 func TestSimFindsNothingInTheExamples(t *testing.T) {
 	simulate(t, "--seeds 10 --topology ../../examples/pair/a.xml ../../examples/pair/b.xml", exitDone,
-		"61626 is b", "10 stories", "the promises hold")
-	simulate(t, "--seeds 3 --topology ../../examples/rights/hub.xml", exitDone, "a way from each")
+		"61626 is b", "10 runs", "all guarantees held")
+	simulate(t, "--seeds 3 --topology ../../examples/rights/hub.xml", exitDone, "every broker can")
+}
+
+func TestSimWithOneHopKeepsSpokesApart(t *testing.T) {
+	files := strings.Join(star(t, ""), " ")
+	simulate(t, "--seeds 1 --allow-stranded --topology "+files, exitDone, "any: every broker can")
+	simulate(t, "--seeds 1 --allow-stranded --one-hop --topology "+files, exitDone,
+		"queue any: no route from south to north; from north to south")
 }
 
 func TestSimAsksWhoHasAnAddress(t *testing.T) {

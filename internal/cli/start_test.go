@@ -144,7 +144,7 @@ func TestACheckTellsWhatAFileDoesAndStartsNothing(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, 0, `^broker m  .*^  compat .*^  ignored   .*m.xml:2:[0-9]*: schedulerDirectory`,
+	expect(t, 0, `^broker m  .*^  compat .*^  missing   .*m.xml:2:[0-9]*: schedulerDirectory`,
 		"start", "--check", file)
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("a check left %v, %v", left, err)
@@ -196,8 +196,8 @@ func TestACheckShowsWhatStartWouldOpen(t *testing.T) {
 	for _, warning := range []string{
 		`connector x is open to the network and there is no authentication`,
 		`connector any is not announced`, `network connector group never connects`,
-		`deleteAllMessagesOnStartup: the store ` + store + ` is emptied`,
-		`the folder ` + store + ` has 1 KahaDB journal \(1 KiB\), not read`,
+		`deleteAllMessagesOnStartup is set: the store ` + store + ` is emptied`,
+		`the directory ` + store + ` has 1 KahaDB journal \(1 KiB\): Hopwire does not read`,
 	} {
 		expect(t, exitDone, `^  warning   [^\n]*`+warning, "start", "--check", file)
 	}
@@ -244,8 +244,6 @@ func TestCommandsOfActiveMQNameOursInstead(t *testing.T) {
 			word, "--amqurl", "tcp://localhost:61616")
 		expect(t, exitUsage, `^hopwire: `+word+` is a command of ActiveMQ; `, "help", word)
 	}
-	expect(t, exitUsage, `^hopwire: no command is called check; hopwire start --check FILE`, "check",
-		"x.xml")
 	expect(t, exitUsage, `no command is called frob|unexpected argument frob`, "frob")
 }
 
@@ -286,7 +284,7 @@ func TestTwoListenersOfOnePortAreFound(t *testing.T) {
 			expect(t, exitUsage, c.meets, "start", "--check", a, b)
 			continue
 		}
-		expect(t, exitDone, `broker b.*\n  checked   the file and the disk; addresses and ports are`,
+		expect(t, exitDone, `broker b.*\n  checked   the file and the disk, but no addresses or`,
 			"start", "--check", a, b)
 	}
 }
@@ -370,7 +368,7 @@ func TestLimitsAreTold(t *testing.T) {
 		{hopwire.Limits{MemoryBytes: 64 << 20}, "memory 64.0 MiB"},
 		{hopwire.Limits{MemoryBytes: 7 << 20, OfHeap: 70, HeapBytes: 10 << 20, Stored: true,
 			StoreBytes: 100 << 30}, "memory 7.0 MiB (70 % of 10.0 MiB, which stands for the Java heap)," +
-			" store 100.0 GiB, temp without limit"},
+			" store 100.0 GiB, temp unlimited"},
 		{hopwire.Limits{MemoryBytes: 1 << 20, Stored: true, StoreBytes: 100 << 30, StoreFree: 3 << 30,
 			TempBytes: 50 << 30}, "memory 1.0 MiB, store 100.0 GiB (its disk has 3.0 GiB free)," +
 			" temp 50.0 GiB"},
@@ -391,7 +389,8 @@ func TestACheckTellsLimitsAndTheWholePathOfTheStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, exitDone, `\n  store     `+regexp.QuoteMeta(filepath.Join(dir, "data/b/KahaDB"))+
-		`\n            data/b/KahaDB begins at the folder of the start: from another it is another store`+
+		`\n            data/b/KahaDB is a relative path: starting from another directory creates`+
+		` a new, empty store`+
 		`\n  limits    memory 1.0 GiB, store 5.0 GiB, temp 50.0 GiB( \(its disk has [^)]* free\))?\n`+
 		`(  compat .*\n)  checked `, "start", "--check", file)
 }

@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"hopwire"
+	"hopwire/internal/configcheck"
+	"hopwire/internal/message"
 	"hopwire/internal/plural"
 	"hopwire/internal/terminal"
 )
 
-// tellChecked tells what brokers would be, and what start would warn of.
+// tellChecked describes the brokers as a start would, with its warnings.
 func tellChecked(out io.Writer, setups []*hopwire.Setup) error {
 	for _, setup := range setups {
 		warnings, err := setup.Check()
@@ -21,41 +23,46 @@ func tellChecked(out io.Writer, setups []*hopwire.Setup) error {
 		for _, line := range warnings {
 			terminal.Fprintf(out, "  warning   %s\n", line)
 		}
-		if setup.InUse() {
-			terminal.Fprintln(out, "  warning   the store's folder is in use by another broker, of"+
-				" ActiveMQ or Hopwire: start waits as its slave until it ends")
+		if dir := setup.Folder(); dir != "" {
+			if err := configcheck.Writable(dir); err != nil {
+				return message.Errorf(message.Unavailable, "%w; %s", err, configcheck.WritableFix)
+			}
 		}
-		terminal.Fprintln(out, "  checked   the file and the disk; addresses and ports are tried at"+
-			" the start alone")
+		if setup.InUse() {
+			terminal.Fprintln(out, "  warning   another broker, ActiveMQ or Hopwire, has locked the store"+
+				" directory: a start waits as its slave until it stops")
+		}
+		terminal.Fprintln(out, "  checked   the file and the disk, but no addresses or ports;"+
+			" hopwire check gives a verdict")
 	}
 	return nil
 }
 
-// ways are those to and from a broker: one that runs, or one that its setup would make.
-type ways interface {
+// endpoints are the listeners and bridges of a running broker, or those that a setup would make.
+type endpoints interface {
 	Connectors() []hopwire.Connector
 	Bridges() []hopwire.Bridge
 }
 
-// describe tells in a few lines what a broker is.
-func describe(setup *hopwire.Setup, b ways) terminal.Text {
+// describe summarises a broker in a few lines.
+func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 	var t strings.Builder
 	terminal.Fprintf(&t, "broker %s  (%s)\n", setup.Name(), setup.File())
 	for _, c := range b.Connectors() {
 		terminal.Fprintf(&t, "  listens   %s%s\n", before(c.Name, c.Address), c.Address)
 	}
 	if len(b.Connectors()) == 0 {
-		terminal.Fprintf(&t, "  listens   nowhere: no client can connect; add a transportConnector with"+
-			" uri tcp://0.0.0.0:61616\n")
+		terminal.Fprintf(&t, "  listens   nowhere: no client can connect; %s\n",
+			configcheck.NoListenerFix)
 	}
 	if dir := setup.Folder(); dir != "" {
 		terminal.Fprintf(&t, "  store     %s\n", dir)
 		if name := setup.Relative(); name != "" {
-			terminal.Fprintf(&t, "            %s begins at the folder of the start: from another it is"+
-				" another store\n", name)
+			terminal.Fprintf(&t, "            %s is a relative path: starting from another directory"+
+				" creates a new, empty store\n", name)
 		}
 	} else {
-		terminal.Fprintf(&t, "  store     none: persistent messages end with the process\n")
+		terminal.Fprintf(&t, "  store     none: persistent messages are lost when the broker stops\n")
 	}
 	terminal.Fprintf(&t, "  limits    %s\n", limits(setup.Limits()))
 	for _, n := range b.Bridges() {
@@ -69,8 +76,8 @@ func describe(setup *hopwire.Setup, b ways) terminal.Text {
 		terminal.Fprintln(&t)
 	}
 	if names := setup.Routing(); len(names) > 0 {
-		terminal.Fprintf(&t, "  routing   %s: any distance among Hopwire brokers; networkTTL=\"1\""+
-			" keeps ActiveMQ's one hop\n", strings.Join(names, ", "))
+		terminal.Fprintf(&t, "  routing   %s: any distance between Hopwire brokers; --one-hop or"+
+			" networkTTL=\"1\" keeps ActiveMQ's one hop\n", strings.Join(names, ", "))
 	}
 	return terminal.Text(t.String()) + remarks(setup)
 }
@@ -87,7 +94,7 @@ func before(name, address string) string {
 func limits(l hopwire.Limits) string {
 	most := func(n int64) string {
 		if n == 0 {
-			return "without limit"
+			return "unlimited"
 		}
 		return plural.Bytes(n)
 	}
@@ -112,7 +119,7 @@ func limits(l hopwire.Limits) string {
 // onDisk tells that a limit is beyond what its disk has.
 func onDisk(free int64) string { return " (its disk has " + plural.Bytes(free) + " free)" }
 
-// remarks are the lines about a file: the compatibility level, and what is not as it says.
+// remarks lists the compatibility level and the settings that do not work as written.
 func remarks(setup *hopwire.Setup) terminal.Text {
 	var t strings.Builder
 	if l := setup.GuessedBase(); l != "" {
@@ -121,12 +128,22 @@ func remarks(setup *hopwire.Setup) terminal.Text {
 	for _, l := range setup.Compatibility() {
 		terminal.Fprintf(&t, "  compat    %s\n", l)
 	}
+	harmless := 0
 	for _, r := range setup.Remarks() {
-		word := "warning"
-		if r.Ignored {
-			word = "ignored"
+		switch level := configcheck.Level(r.Level); level {
+		case configcheck.Harmless:
+			harmless++
+		case configcheck.NotServed:
+			terminal.Fprintf(&t, "  missing   %s\n", r.Text)
+		case configcheck.Differs:
+			terminal.Fprintf(&t, "  differs   %s\n", r.Text)
+		default:
+			terminal.Fprintf(&t, "  warning   %s\n", r.Text)
 		}
-		terminal.Fprintf(&t, "  %s   %s\n", word, r.Text)
+	}
+	if harmless > 0 {
+		terminal.Fprintf(&t, "  ignored   %s; hopwire check --all shows details\n",
+			plural.Of(harmless, "harmless setting"))
 	}
 	return terminal.Text(t.String())
 }

@@ -139,7 +139,6 @@ var elsewhere = map[string]string{
 
 // instead tells what does what others would call so.
 var instead = map[string]string{
-	"check":    "hopwire start --check FILE tells what a file means here",
 	"validate": "hopwire start --check FILE tells what a file means here",
 	"move":     "nothing moves messages but clients: hopwire consumer and hopwire producer",
 	"dlq":      "hopwire browse ActiveMQ.DLQ prints dead letters, and hopwire status counts them",

@@ -4,9 +4,8 @@ package settings
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
@@ -182,38 +181,41 @@ func InTurn(l config.Link, uris []string) []string {
 	return uris
 }
 
-// Check reports what a broker of this configuration could not be started with, a line each: what
-// the parts of the house refuse is a mistake of the file.
+// Check applies the checks of transports, bridges and the authenticator to a configuration. The
+// error is a config.Problems.
 func Check(c *config.Broker, compat int) error {
-	var errs []error
-	for _, t := range c.Transports {
-		if err := checkURI(t.URI); err != nil {
-			errs = append(errs, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err))
+	var problems config.Problems
+	add := func(at config.Pos, subject string, err error) {
+		if err != nil {
+			text, fix, _ := strings.Cut(subject+err.Error(), "; ")
+			problems = append(problems,
+				config.Problem{Pos: at, Text: text, Fix: cmp.Or(fix, "correct the value")})
 		}
+	}
+	for _, t := range c.Transports {
+		add(t.Pos, "connector "+t.Name+": ", checkURI(t.URI))
 	}
 	for _, n := range c.Networks {
 		links := n.Links
-		if n.Agent != nil { // whatever it finds
+		if n.Agent != nil { // a stand-in for the peers that it will find
 			links = []config.Link{n.LinkTo(config.URI{Scheme: "tcp", Host: "peer"})}
 		}
 		for _, l := range links {
 			o := Connector(n, l, compat)
-			if err := o.Validate(); err != nil {
-				errs = append(errs, fmt.Errorf("%s: %w", n.Pos, err))
-			}
+			add(n.Pos, "", o.Validate())
 			for _, p := range l.Peers {
-				if err := checkURI(p.URI); err != nil {
-					errs = append(errs, fmt.Errorf("%s: networkConnector %s: %w", n.Pos, n.Name, err))
-				}
+				add(n.Pos, "networkConnector "+n.Name+": ", checkURI(p.URI))
 			}
 		}
 	}
 	if c.Auth != nil {
-		if _, err := Authenticator(c.Auth); err != nil {
-			errs = append(errs, fmt.Errorf("%s: simpleAuthenticationPlugin: %w", c.Pos, err))
-		}
+		_, err := Authenticator(c.Auth)
+		add(c.Pos, "simpleAuthenticationPlugin: ", err)
 	}
-	return errors.Join(errs...)
+	if len(problems) == 0 {
+		return nil
+	}
+	return problems
 }
 
 func checkURI(u *config.URI) error {

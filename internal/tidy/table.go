@@ -87,6 +87,14 @@ var imports = map[string][]string{
 		"internal/policy", "internal/security", "internal/store/disk", "internal/transport",
 		"internal/wire",
 	},
+	"internal/topology": {
+		"internal/config", "internal/discovery", "internal/message", "internal/network",
+		"internal/policy", "internal/settings",
+	},
+	"internal/configcheck": {
+		"internal/config", "internal/message", "internal/plural", "internal/settings",
+		"internal/store/disk", "internal/topology",
+	},
 	"internal/manage": {
 		"internal/broker", "internal/bridge", "internal/message",
 	},

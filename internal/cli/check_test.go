@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const loopbackListener = `<transportConnectors>
+	<transportConnector name="in" uri="tcp://127.0.0.1:61616"/></transportConnectors>`
+
+// star writes the files of a hub and of two spokes with duplex connectors.
+func star(t *testing.T, attributes string) []string {
+	files := []string{simFile(t, "hub.xml", `<broker brokerName="hub" persistent="false">`+
+		loopbackListener+`</broker>`)}
+	for _, name := range []string{"north", "south"} {
+		files = append(files, simFile(t, name+".xml", `<broker brokerName="`+name+`" persistent="false">
+			<networkConnectors><networkConnector name="up" uri="static:(tcp://hub:61616)" duplex="true" `+
+			attributes+`/></networkConnectors>`+loopbackListener+`</broker>`))
+	}
+	return files
+}
+
+func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
+	const stomp = `<transportConnectors><transportConnector uri="stomp://127.0.0.1:61613"/>`
+	const plugin = `<plugins><bean xmlns="http://www.springframework.org/schema/beans"` +
+		` class="com.example.Guard"/></plugins>`
+	for _, c := range []struct {
+		inside, flag, want string
+		code               int
+	}{
+		{loopbackListener, "", `^0 errors, 0 features not served, 0 differences, 0 risks\nserved\n\z`, 0},
+		{strings.Replace(loopbackListener, "127.0.0.1", "0.0.0.0", 1), "",
+			`m.xml:2: risk: connector in is open to the network.*\nserved\n\z`, 0},
+		{stomp + `<transportConnector uri="tcp://127.0.0.1:1"/></transportConnectors>`, "",
+			`m.xml:1: not served: [^\n]*stomp.*\npartly served\n\z`, 1},
+		{stomp + `</transportConnectors>`, "",
+			`no client and no other broker can connect.*\npartly served\n\z`, 1},
+		{plugin + loopbackListener, "", `m.xml:1: error: .*--ignore-unknown-plugins.*\nrefused\n\z`, 2},
+		{plugin + loopbackListener, "--ignore-unknown-plugins", `\npartly served\n\z`, 1},
+		{`<transportConnectors><transportConnector uri="tcp://127.0.0.1:1"/><transportConnector` +
+			` uri="nio://localhost:1"/></transportConnectors>`, "", `both listen on port 1.*\nrefused\n\z`,
+			2},
+		{`<unclosed>`, "", `m.xml:1: error: .*\nrefused\n\z`, 2},
+	} {
+		file := simFile(t, "m.xml", `<broker persistent="false">`+c.inside+`</broker>`)
+		expect(t, c.code, c.want, append([]string{"check", file}, strings.Fields(c.flag)...)...)
+	}
+	expect(t, exitUsage, `^no/such.xml: error: .*\nrefused\n\z`, "check", "no/such.xml")
+}
+
+func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
+	type result struct {
+		Verdict        string
+		Files          []struct{ File, Broker, Verdict string }
+		NewlyReachable []struct {
+			From string
+			To   []string
+		}
+		Findings []struct {
+			Level, Rule, File, Text, Consequence, Fix string
+			Line, Column                              int
+		}
+	}
+	files := star(t, "")
+	run := func(args ...string) (r result) {
+		out, code := play(t, slices.Concat([]string{"check", "--json"}, args, files)...)
+		d := json.NewDecoder(strings.NewReader(out))
+		d.DisallowUnknownFields()
+		if err := d.Decode(&r); err != nil || code != exitDone || r.Verdict != "served" {
+			t.Fatalf("exit code %d, %v:\n%s", code, err, out)
+		}
+		return r
+	}
+	r := run()
+	if len(r.NewlyReachable) != 2 || r.NewlyReachable[0].From != "north" ||
+		!slices.Equal(r.NewlyReachable[0].To, []string{"south"}) || r.Files[2].Broker != "south" {
+		t.Errorf("%+v", r)
+	}
+	if f := r.Findings[0]; f.Level != "differs" || f.Rule != "new-reach" || f.File != files[1] ||
+		f.Line != 2 || !strings.Contains(f.Fix, "--one-hop") {
+		t.Errorf("the first finding is %+v", f)
+	}
+	if r := run("--one-hop"); r.NewlyReachable == nil || len(r.NewlyReachable) > 0 {
+		t.Errorf("with --one-hop: %+v", r.NewlyReachable)
+	}
+}
+
+func TestCheckPathPrintsTheRouteOrWhyThereIsNone(t *testing.T) {
+	check := func(args string) []string {
+		return append(strings.Fields("check "+args), star(t, "")...)
+	}
+	expect(t, exitDone, `north.xml:2: network connector up forwards from north to hub on demand\n.*`+
+		`^route for queue orders: north -> hub -> south\n\z`, check("--path orders north south")...)
+	expect(t, exitFailed, `networkTTL="2".*^no route for queue orders from north to south\n\z`,
+		check("--one-hop --path orders north south")...)
+	expect(t, exitDone, `"found": true.*"reverse": true`, check("--json --path orders north south")...)
+	expect(t, exitUsage, `no file has a broker named west; the brokers are hub, north, south`,
+		check("--path orders north west")...)
+	expect(t, exitUsage, `"topic://a" is not the name of one queue`,
+		check("--path topic://a north hub")...)
+	expect(t, exitUsage, `three values`, "check", "a.xml", "--path", "orders", "north")
+}
+
+func TestOneHopTurnsRoutingOffAtStart(t *testing.T) {
+	file := star(t, "")[1]
+	expect(t, exitDone, `^  routing   up: `, "start", "--check", file)
+	if out, _ := play(t, "start", "--check", "--one-hop", file); strings.Contains(out, "routing") {
+		t.Errorf("with --one-hop:\n%s", out)
+	}
+}
+
+func TestStartCheckFailsOnAStoreDirectoryThatCannotBeCreated(t *testing.T) {
+	data := filepath.Join(simFile(t, "plain-file", ""), "data")
+	file := simFile(t, "m.xml", `<broker dataDirectory="`+data+`">`+loopbackListener+`</broker>`)
+	_, code := play(t, "start", file)
+	expect(t, code, `cannot create the store directory `+data, "start", "--check", file)
+	// The files of other machines are checked, too, so here it does not lower the verdict.
+	expect(t, exitDone, `risk: cannot create the store directory.*\nserved\n\z`, "check", file)
+}

@@ -1,0 +1,139 @@
+// Package checkreport prints the results of `hopwire check`, as text and as JSON.
+package checkreport
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
+	"hopwire/internal/plural"
+	"hopwire/internal/terminal"
+)
+
+// Options choose the form of a report.
+type Options struct {
+	All  bool // list harmless findings, too
+	JSON bool
+}
+
+// shown returns the findings to list.
+func (o Options) shown(findings []configcheck.Finding) []configcheck.Finding {
+	return slices.DeleteFunc(slices.Clone(findings),
+		func(f configcheck.Finding) bool { return f.Level == configcheck.Harmless && !o.All })
+}
+
+// Report prints the findings, a summary and, as the last line, the verdict.
+func Report(w io.Writer, r *configcheck.Report, o Options) error {
+	if o.JSON {
+		return printJSON(w, reportJSON(r, o))
+	}
+	for _, f := range o.shown(r.Findings) {
+		printFinding(w, string(f.Level)+": ", f)
+		terminal.Fprintln(w)
+	}
+	for _, f := range r.Files {
+		if f.Config == nil {
+			continue
+		}
+		terminal.Fprintf(w, "%s: broker %s, with the defaults of ActiveMQ %s", f.Path,
+			f.Config.Broker().Name, defaultsOf(f.Config))
+		if len(r.Files) > 1 {
+			terminal.Fprintf(w, ": %s", configcheck.VerdictOf(f.Findings))
+		}
+		terminal.Fprintln(w)
+	}
+	terminal.Fprintln(w, summary(r.Findings, o))
+	_, err := terminal.Fprintln(w, r.Verdict())
+	return err
+}
+
+func defaultsOf(c *config.Config) string {
+	switch {
+	case c.Compat >= 6:
+		return "5.18 and later"
+	case c.CompatGiven:
+		return "5.17"
+	}
+	return "5.17 (--compat=6 for later versions)"
+}
+
+func printFinding(w io.Writer, label string, f configcheck.Finding) {
+	terminal.Fprintf(w, "%s: %s%s\n", place(f.Pos), label, f.Text)
+	if f.Consequence != "" {
+		terminal.Fprintf(w, "    Consequence: %s.\n", f.Consequence)
+	}
+	if f.Fix != "" {
+		terminal.Fprintf(w, "    To fix: %s%s\n", f.Fix, stop(f.Fix))
+	}
+}
+
+// stop returns the full stop that ends a sentence, unless it is a question.
+func stop(sentence string) string {
+	if strings.HasSuffix(sentence, "?") {
+		return ""
+	}
+	return "."
+}
+
+// place returns file:line, or the file alone for a finding about all of it.
+func place(p config.Pos) string {
+	if p.Line == 0 {
+		return p.File
+	}
+	return fmt.Sprintf("%s:%d", p.File, p.Line)
+}
+
+// summary counts the findings of each level.
+func summary(findings []configcheck.Finding, o Options) string {
+	count := map[configcheck.Level]int{}
+	for _, f := range findings {
+		count[f.Level]++
+	}
+	text := fmt.Sprintf("%s, %s not served, %s, %s", plural.Of(count[configcheck.Error], "error"),
+		plural.Of(count[configcheck.NotServed], "feature"),
+		plural.Of(count[configcheck.Differs], "difference"), plural.Of(count[configcheck.Risk], "risk"))
+	if n := count[configcheck.Harmless]; n > 0 {
+		text += ", " + plural.Of(n, "harmless setting")
+		if !o.All {
+			text += " (shown with --all)"
+		}
+	}
+	return text
+}
+
+// Path prints a route, or why there is none.
+func Path(w io.Writer, r *configcheck.Report, p *configcheck.Path, o Options) error {
+	if o.JSON {
+		return printJSON(w, pathJSON(r, p))
+	}
+	route := []string{p.From}
+	for _, h := range p.Hops {
+		how := "on demand"
+		if h.Static {
+			how = "statically"
+		}
+		if h.Reverse {
+			how += ", in the reverse direction of a duplex bridge"
+		}
+		terminal.Fprintf(w, "%s: network connector %s forwards from %s to %s %s\n",
+			place(h.Connector.Pos), h.Connector.Name, h.From, h.To, how)
+		route = append(route, h.To)
+	}
+	for _, f := range p.Obstacles {
+		printFinding(w, "", f)
+	}
+	if r.Verdict() == configcheck.Refused {
+		terminal.Fprintln(w, "The files have errors, and connectors with an error are left out."+
+			" Run the check without --path to see them.")
+	}
+	var err error
+	if p.Found {
+		_, err = terminal.Fprintf(w, "route for queue %s: %s\n", p.Queue, strings.Join(route, " -> "))
+	} else {
+		_, err = terminal.Fprintf(w, "no route for queue %s from %s to %s\n", p.Queue, p.From, p.To)
+	}
+	return err
+}

@@ -1,0 +1,133 @@
+package configcheck
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"hopwire/internal/config"
+)
+
+// Level says how much a finding matters. The values are those of `hopwire check --json`.
+type Level string
+
+// The levels.
+const (
+	Error     Level = "error"      // the broker does not start
+	NotServed Level = "not served" // the broker starts without a feature that the file asks for
+	Differs   Level = "differs"    // the broker behaves differently from ActiveMQ
+	Risk      Level = "risk"       // the file works as written, and is probably not what you want
+	Harmless  Level = "harmless"   // a setting without effect that nobody will miss
+)
+
+// Levels are all levels, the most serious first.
+var Levels = []Level{Error, NotServed, Differs, Risk, Harmless}
+
+// LevelOf returns the level of a notice that does not stop the start.
+func LevelOf(n config.Notice) Level {
+	switch n.Impact {
+	case config.Unserved:
+		return NotServed
+	case config.Differs:
+		return Differs
+	case config.Risk:
+		return Risk
+	}
+	return Harmless
+}
+
+// Rule names a check of this package, so that programs can select its findings.
+type Rule string
+
+// The rules about one broker.
+const (
+	NoListener     Rule = "no-listener"
+	OpenListener   Rule = "open-listener"
+	PortClash      Rule = "port-clash"
+	SelfBridge     Rule = "self-bridge"
+	UnknownUser    Rule = "unknown-user"
+	DefaultTTL     Rule = "default-ttl"
+	StoreEmptied   Rule = "store-emptied"
+	StoreReadOnly  Rule = "store-not-writable"
+	StoreRenamed   Rule = "store-renamed"
+	StoreRelative  Rule = "store-relative"
+	StoreGuessed   Rule = "base-guessed"
+	KahaDBData     Rule = "kahadb-data"
+	NeverConnects  Rule = "never-connects"
+	NeverAnnounced Rule = "never-announced"
+)
+
+// The rules about a network.
+const (
+	UnknownPeer     Rule = "unknown-peer"
+	NotLinked       Rule = "not-linked"
+	NameClash       Rule = "name-clash"
+	LoginRefused    Rule = "login-refused"
+	OneWay          Rule = "one-way"
+	DuplexBothSides Rule = "duplex-both-sides"
+	VirtualDestSubs Rule = "virtual-dest-subs"
+	AdvisoriesOff   Rule = "advisories-off"
+	ListsContradict Rule = "lists-contradict"
+	LowTTL          Rule = "low-ttl"
+	NoReplay        Rule = "no-replay"
+	NewReach        Rule = "new-reach"
+)
+
+// Finding is one thing to know about a file.
+type Finding struct {
+	Level Level
+	Rule  Rule // "" for findings of the reader
+	Pos   config.Pos
+	// Text says what was found, Consequence what follows from it, and Fix what to do. A harmless
+	// finding may lack the last two.
+	Text, Consequence, Fix string
+}
+
+// Line returns the finding in one line, without its level, as the log has it.
+func (f Finding) Line() string {
+	line := f.Pos.String() + ": " + f.Text
+	if f.Consequence != "" {
+		line += ": " + f.Consequence
+	}
+	if f.Fix != "" {
+		line += "; " + f.Fix
+	}
+	return line
+}
+
+// Verdict sums up the findings.
+type Verdict string
+
+// The verdicts. Differences and risks do not lower a verdict.
+const (
+	Served       Verdict = "served"
+	PartlyServed Verdict = "partly served"
+	Refused      Verdict = "refused"
+)
+
+// VerdictOf returns the verdict on a list of findings.
+func VerdictOf(findings []Finding) Verdict {
+	verdict := Served
+	for _, f := range findings {
+		switch f.Level {
+		case Error:
+			return Refused
+		case NotServed:
+			verdict = PartlyServed
+		}
+	}
+	return verdict
+}
+
+// sortFindings orders by level, then by the order of the files, then by line.
+func sortFindings(findings []Finding, files []*File) {
+	order := map[string]int{}
+	for i, f := range files {
+		order[f.Path] = i - len(files) // imported files, which have 0, come last
+	}
+	slices.SortStableFunc(findings, func(a, b Finding) int {
+		return cmp.Or(slices.Index(Levels, a.Level)-slices.Index(Levels, b.Level),
+			order[a.Pos.File]-order[b.Pos.File], strings.Compare(a.Pos.File, b.Pos.File),
+			a.Pos.Line-b.Pos.Line)
+	})
+}

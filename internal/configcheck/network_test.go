@@ -1,0 +1,223 @@
+package configcheck
+
+import (
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"testing"
+
+	"hopwire/internal/config"
+)
+
+const replay = `<destinationPolicy><policyMap><policyEntries><policyEntry queue=">">` +
+	`<networkBridgeFilterFactory><conditionalNetworkBridgeFilterFactory` +
+	` replayWhenNoConsumers="true"/>` +
+	`</networkBridgeFilterFactory></policyEntry></policyEntries></policyMap></destinationPolicy>`
+
+// testBroker is a file that has <broker> on line 1 and its connectors from line 2 on.
+type testBroker struct {
+	name, attributes, inside string
+	connectors               []string
+	noReplay                 bool
+}
+
+func to(peer, attributes string, lists ...string) string {
+	return fmt.Sprintf(`<networkConnector name="to-%s" uri="static:(tcp://%[1]s:61616)" %s>%s`+
+		`</networkConnector>`, peer, attributes, strings.Join(lists, ""))
+}
+
+func list(kind, queue string) string {
+	return fmt.Sprintf(`<%sDestinations><queue physicalName=%q/></%[1]sDestinations>`, kind, queue)
+}
+
+// checkNetwork checks brokers whose files are called 1.xml, 2.xml and so on. Every broker listens
+// on port 61616 of a loopback address of its own.
+func checkNetwork(t *testing.T, oneHop bool, brokers ...testBroker) *Report {
+	t.Helper()
+	texts := map[string]string{}
+	o := Options{Options: config.Options{OneHop: oneHop, ReadFile: func(path string) ([]byte, error) {
+		if text, ok := texts[path]; ok {
+			return []byte(text), nil
+		}
+		return nil, fs.ErrNotExist
+	}}}
+	var files []*File
+	for i, b := range brokers {
+		if !b.noReplay {
+			b.inside += replay
+		}
+		if !strings.Contains(b.inside, "<transportConnectors>") {
+			b.inside += fmt.Sprintf(`<transportConnectors><transportConnector`+
+				` uri="tcp://127.0.%d.%d:61616"/>`+
+				`</transportConnectors>`, i/200, i%200+1)
+		}
+		path := fmt.Sprintf("%d.xml", i+1)
+		texts[path] = fmt.Sprintf("<broker brokerName=%q persistent=\"false\" %s><networkConnectors>\n%s"+
+			"</networkConnectors>%s</broker>", b.name, b.attributes, strings.Join(b.connectors, "\n"),
+			b.inside)
+		files = append(files, Read(path, o))
+	}
+	r, err := Check(files, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+const duplex = `duplex="true" `
+
+const users = `<plugins><simpleAuthenticationPlugin><users><authenticationUser username="u"` +
+	` password="secret" groups="g"/></users></simpleAuthenticationPlugin></plugins>`
+const announced = `<transportConnectors><transportConnector uri="tcp://127.0.0.9:61616"` +
+	` discoveryUri="multicast://default?group=g"/></transportConnectors>`
+const virtual, noAdvisories = `useVirtualDestSubs="true" `, `advisorySupport="false"`
+
+func a(connectors ...string) testBroker { return testBroker{name: "a", connectors: connectors} }
+func b(connectors ...string) testBroker { return testBroker{name: "b", connectors: connectors} }
+func c(connectors ...string) testBroker { return testBroker{name: "c", connectors: connectors} }
+
+var networkCases = []struct {
+	name    string
+	oneHop  bool
+	brokers []testBroker
+	want    []string // "rule file:line: part of the text"
+}{
+	{"a duplex pair", false, []testBroker{a(to("b", duplex)), b()}, nil},
+	{"two one-way bridges", false, []testBroker{a(to("b", "")), b(to("a", ""))}, nil},
+	{"one direction", false, []testBroker{a(to("b", "")), b()},
+		[]string{"one-way 1.xml:2: a can forward to b, but b cannot forward to a"}},
+	{"a one-way ring with enough hops", false, []testBroker{a(to("b", `networkTTL="2"`)),
+		b(to("c", `networkTTL="2"`)), c(to("a", `networkTTL="2"`))}, nil},
+	{"a TTL below the diameter", false,
+		[]testBroker{a(to("b", duplex+`networkTTL="1"`)), b(to("c", duplex+`networkTTL="2"`)), c()},
+		[]string{"low-ttl 1.xml:2: has a networkTTL of 1, but a is 2 hops from c (c -> b -> a)"}},
+	{"a star", false, []testBroker{a(to("b", duplex)), b(), c(to("b", duplex))},
+		[]string{"new-reach 1.xml:2: a newly reaches c", "new-reach 3.xml:2: c newly reaches a"}},
+	{"a star with --one-hop", true, []testBroker{a(to("b", duplex)), b(), c(to("b", duplex))},
+		[]string{"low-ttl 1.xml:2: 2 hops", "low-ttl 3.xml:2: 2 hops"}},
+	{"a star whose lists keep the spokes apart", false, []testBroker{
+		a(to("b", duplex, list("dynamicallyIncluded", "a.>"))), b(),
+		c(to("b", duplex, list("dynamicallyIncluded", "c.>")))}, nil},
+	{"duplex on both sides", false, []testBroker{a(to("b", duplex)), b(to("a", duplex))},
+		[]string{"duplex-both-sides 2.xml:2: duplex connector to-b to this broker (1.xml:2)"}},
+	{"a one-way bridge against a duplex one", false, []testBroker{a(to("b", "")), b(to("a", duplex))},
+		[]string{"duplex-both-sides 1.xml:2: leads to b"}},
+	{"virtual demand on the connector only", false, []testBroker{
+		a(to("b", duplex+virtual, list("dynamicallyIncluded", "q"))), b()},
+		[]string{"virtual-dest-subs 1.xml:2: but broker b does not"}},
+	{"virtual demand on the broker only", false,
+		[]testBroker{a(to("b", duplex)), {name: "b", attributes: virtual}},
+		[]string{"virtual-dest-subs 2.xml:1: no connector that forwards to it"}},
+	{"virtual demand without includes", false,
+		[]testBroker{a(to("b", duplex+virtual)), {name: "b", attributes: virtual}},
+		[]string{"virtual-dest-subs 1.xml:2: no dynamicallyIncludedDestinations"}},
+	{"virtual demand on both", false, []testBroker{
+		a(to("b", duplex+virtual, list("dynamicallyIncluded", "q"))), {name: "b", attributes: virtual}},
+		nil},
+	{"advisories off", false, []testBroker{a(to("b", duplex)), {name: "b", attributes: noAdvisories}},
+		[]string{"advisories-off 1.xml:2: broker b has advisorySupport"}},
+	{"advisories off with a static bridge", false, []testBroker{
+		a(to("b", duplex+`staticBridge="true"`, list("staticallyIncluded", "q"))),
+		{name: "b", attributes: noAdvisories}}, nil},
+	{"an include against the peer's exclude", false, []testBroker{
+		a(to("b", "", list("excluded", "q.secret"))),
+		b(to("a", duplex, list("dynamicallyIncluded", "q.>")))},
+		[]string{"lists-contradict 1.xml:2: includes: queue://q.>", "duplex-both-sides 1.xml:2: "}},
+	{"one name", false, []testBroker{a(to("127.0.0.2", duplex)), a()},
+		[]string{"name-clash 2.xml:1: the broker name a is also used in 1.xml:1"}},
+	{"one id", false, []testBroker{{name: "a", attributes: `brokerId="x"`,
+		connectors: []string{to("b", duplex)}}, {name: "b", attributes: `brokerId="x"`}},
+		[]string{"name-clash 2.xml:1: the broker id x"}},
+	{"a master/slave pair shares its name", false, []testBroker{a(`<networkConnector duplex="true"` +
+		` uri="masterslave:(tcp://127.0.0.2:61616,tcp://127.0.0.3:61616)"/>`), b(), b()}, nil},
+	{"no replay", false, []testBroker{a(to("b", duplex, list("dynamicallyIncluded", "q.>"))),
+		{name: "b", noReplay: true}}, []string{"no-replay 2.xml:1: both directions: q.>"}},
+	{"a wrong password", false, []testBroker{a(to("b", duplex+`userName="u" password="wrong"`)),
+		{name: "b", inside: users}}, []string{"login-refused 1.xml:2: broker b does not accept"}},
+	{"the right password", false, []testBroker{a(to("b", duplex+`userName="u" password="secret"`)),
+		{name: "b", inside: users}}, nil},
+	{"an unknown host", false, []testBroker{a(to("elsewhere", duplex)), b()},
+		[]string{"default-ttl 1.xml:2: ", "unknown-peer 1.xml:2: tcp://elsewhere:61616 is none"}},
+	{"no connectors", false, []testBroker{a(), b()},
+		[]string{"not-linked 1.xml:1: broker a", "not-linked 2.xml:1: broker b"}},
+	{"multicast", false, []testBroker{a(`<networkConnector uri="multicast://default?group=g"/>`),
+		{name: "b", inside: announced}}, []string{"one-way 1.xml:2: a can forward to b"}},
+}
+
+func TestEachNetworkRuleNamesItsPlaceAndNoOtherFires(t *testing.T) {
+	for _, test := range networkCases {
+		t.Run(test.name, func(t *testing.T) {
+			r := checkNetwork(t, test.oneHop, test.brokers...)
+			found := slices.DeleteFunc(r.Findings, func(f Finding) bool { return f.Rule == "" })
+			if r.Verdict() != Served || len(found) != len(test.want) {
+				t.Fatalf("verdict %s with %+v, want %q", r.Verdict(), found, test.want)
+			}
+			for i, f := range found {
+				place, text, _ := strings.Cut(test.want[i], ": ")
+				if string(f.Rule)+" "+lineOf(f.Pos) != place || !strings.Contains(f.Text, text) ||
+					f.Consequence == "" || f.Fix == "" || strings.Contains(f.Line(), "wrong") {
+					t.Errorf("finding %+v, want %q", f, test.want[i])
+				}
+			}
+		})
+	}
+}
+
+func TestAPathNamesItsBridgesOrEveryObstacle(t *testing.T) {
+	line := func(first, second string) []testBroker {
+		return []testBroker{{name: "a", connectors: []string{first}},
+			{name: "b", connectors: []string{second}}, {name: "c"}}
+	}
+	plain := to("c", "")
+	for _, test := range []struct {
+		brokers  []testBroker
+		from, to string
+		want     []string
+	}{
+		{line(to("b", ""), plain), "a", "c", []string{"a to-b b", "b to-c c"}},
+		{line(to("b", duplex), to("c", duplex)), "3.xml", "a", []string{"c to-c b", "b to-b a"}},
+		{line(to("b", ""), plain), "a", "a", nil},
+		{line(to("b", ""), plain), "b", "a", []string{"network connector to-b forwards only from a to" +
+			" b"}},
+		{line(to("b", ""), plain), "c", "a", []string{"no bridges lead from c to a"}},
+		{line(to("b", `networkTTL="1"`), plain), "a", "c",
+			[]string{"network connector to-b has a networkTTL of 1, but a -> b -> c has 2 hops"}},
+		{line(to("b", "", list("excluded", ">")), to("c", "", list("dynamicallyIncluded", "x"))), "a",
+			"c",
+			[]string{"network connector to-b excludes q", "network connector to-c does not include q"}},
+		{line(to("b", `staticBridge="true"`, list("staticallyIncluded", "x")), plain), "a", "b",
+			[]string{"network connector to-b is a static bridge and does not list q"}},
+	} {
+		p, err := checkNetwork(t, false, test.brokers...).Path("queue://q", test.from, test.to)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, h := range p.Hops {
+			got = append(got, h.From+" "+h.Connector.Name+" "+h.To)
+		}
+		for _, f := range p.Obstacles {
+			got = append(got, f.Text)
+		}
+		if !slices.Equal(got, test.want) || p.Found != (len(p.Obstacles) == 0) {
+			t.Errorf("from %s to %s: found %t, %q, want %q", test.from, test.to, p.Found, got, test.want)
+		}
+	}
+}
+
+func TestEverySpokeOfALargeHubIsNamedAsNewlyReachable(t *testing.T) {
+	const spokes = 100
+	brokers := []testBroker{{name: "hub"}}
+	for i := range spokes {
+		brokers = append(brokers, testBroker{name: fmt.Sprint("shop", i),
+			connectors: []string{to("hub", duplex)}})
+	}
+	r := checkNetwork(t, false, brokers...)
+	if len(r.NewReach) != spokes || len(r.NewReach[0].To) != spokes-1 {
+		t.Fatalf("new reach: %v", r.NewReach)
+	}
+	if text := r.Findings[0].Text; !strings.HasSuffix(text, "shop8 and 91 more") {
+		t.Errorf("the first finding is %q", text)
+	}
+}
