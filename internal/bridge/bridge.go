@@ -96,7 +96,7 @@ func newBridge(h *Home, o *Options, l Link, hello Hello, count *counters) *Bridg
 		unfit: unfit{}, as: o.As,
 		began: h.env.Mono()}
 	l.OnRoom(b.roomy)
-	b.table = newTable(o, b.self.ID, "", h.selectors)
+	b.table = newTable(o, b.self.ID, "", h)
 	b.table.routed = o.routes() && hello.HopwireLevel > 0
 	b.onEnd, b.onPhase = func(error) {}, func() {}
 	return b

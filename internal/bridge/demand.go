@@ -20,8 +20,9 @@ type member struct {
 	texts    []string        // of its selectors; "" alone takes anything
 	groups   network.Buckets // in which it, or one behind it, owns message groups
 	others   int             // consumers behind it, beside the first
-	clientID string          // of a durable
-	durable  string          // subscription name
+	options  consumerOptions
+	clientID string // of a durable
+	durable  string // subscription name
 	path     []message.BrokerID
 	origins  []message.ConsumerID // it and the consumers behind it, for duplicate suppression
 }
@@ -83,6 +84,7 @@ type demand struct {
 	wants    wants.Set     // the members' selectors
 	wider    bool          // members came that take more than those before
 	priority int8
+	options  consumerOptions    // that the subscription has
 	path     []message.BrokerID // that the subscription has, without the peer
 	inFlight int
 	window   int            // copies it may have in flight now; grows to the prefetch

@@ -103,7 +103,8 @@ func TestAdmissionOfRemoteConsumers(t *testing.T) {
 		o.ConsumerTTL = c.ttl
 		info := consumer(1, "Q")
 		c.edit(info)
-		if got := newTable(&o, "ID:netA", netB, nil).admit(info, network.Behind{}); got != c.want {
+		tab := newTable(&o, "ID:netA", netB, &Home{local: &fakeHome{}})
+		if got := tab.admit(info, network.Behind{}); got != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
@@ -438,7 +439,7 @@ func TestDemandIsThatOfTheConsumersThereAre(t *testing.T) {
 		if rapid.Bool().Draw(t, "includes") {
 			o.DynamicallyIncluded = []message.Destination{queue("a.>"), topic("t"), queue("c")}
 		}
-		tab := newTable(&o, "ID:netA", netB, nil)
+		tab := newTable(&o, "ID:netA", netB, &Home{local: &fakeHome{}})
 		model := demandModel{}
 		var next int64
 		t.Repeat(map[string]func(*rapid.T){

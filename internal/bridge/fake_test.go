@@ -136,6 +136,10 @@ func (h *fakeHome) Describe(id message.ConsumerID, b network.Behind) {
 
 func (h *fakeHome) BestWayOnly(message.Destination) bool { return false }
 
+func (h *fakeHome) Seniority(_ *message.ConsumerInfo, _ message.Destination, given int64) int64 {
+	return given
+}
+
 func (h *fakeHome) Wake(id message.ConsumerID) { h.note("wake %v", h.name(id)) }
 
 func (h *fakeHome) name(id message.ConsumerID) string {

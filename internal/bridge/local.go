@@ -46,6 +46,9 @@ type Local interface {
 	// BestWayOnly reports whether the destination's policy has one bridge alone forward to a
 	// consumer (priorityNetworkDispatchPolicy).
 	BestWayOnly(d message.Destination) bool
+	// Seniority gives network.Behind.Since for a remote consumer of d: given, if its broker sent
+	// one; else a new stamp if the consumer is exclusive, by its own option or by the policy of d.
+	Seniority(c *message.ConsumerInfo, d message.Destination, given int64) int64
 	// Temp creates or removes a temporary destination of the peer's side.
 	Temp(from network.Peer, info *message.DestinationInfo) error
 	// Advise publishes a bridge advisory (NetworkBridge, ForwardFailure) and tells the broker that

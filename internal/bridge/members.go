@@ -18,6 +18,7 @@ type roster struct {
 	grouped  int                        // members that own message groups
 	named    int                        // members that are named
 	ruled    int                        // members that are ruled
+	optioned int                        // members with other than the default options
 	networks int                        // members that are bridges' subscriptions
 }
 
@@ -60,6 +61,9 @@ func (r *roster) tally(m *member, by int) {
 	}
 	if m.ruled {
 		r.ruled += by
+	}
+	if m.options != (consumerOptions{}) {
+		r.optioned += by
 	}
 	if m.network {
 		r.networks += by

@@ -16,7 +16,7 @@ func farConsumer(n int64, dest message.Destination,
 // What consumerTTL keeps away is known by its nearest consumer, and as long as there is one.
 func TestRefusedDemandIsRemembered(t *testing.T) {
 	o := Options{Name: "nc", URIs: []string{"x"}, ConsumerTTL: 1, MessageTTL: 1}
-	tb := newTable(&o, "me", "peer", nil)
+	tb := newTable(&o, "me", "peer", &Home{local: &fakeHome{}})
 	q, all := message.Destination{Kind: message.Queue, Name: "a.b"},
 		message.Destination{Kind: message.Queue, Name: "a.>"}
 	want := func(when string, hops int) {
@@ -51,7 +51,7 @@ func TestRefusedDemandIsRemembered(t *testing.T) {
 // A peer with more consumers than are remembered costs no more room.
 func TestRefusedDemandIsBounded(t *testing.T) {
 	o := Options{Name: "nc", URIs: []string{"x"}, ConsumerTTL: 1, MessageTTL: 1}
-	tb := newTable(&o, "me", "peer", nil)
+	tb := newTable(&o, "me", "peer", &Home{local: &fakeHome{}})
 	q := message.Destination{Kind: message.Queue, Name: "q"}
 	for i := range int64(refusalsKept + 10) {
 		tb.add(farConsumer(i, q, "x"), network.Behind{})

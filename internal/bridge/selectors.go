@@ -123,7 +123,7 @@ func (d *demand) foldsBridges() bool { return len(d.members) > 1 && d.networks >
 
 // description is what stands behind a demand that has members.
 func (d *demand) description() network.Behind {
-	b := network.Behind{Selectors: d.selectors(), Routed: d.routable()}
+	b := network.Behind{Selectors: d.selectors(), Routed: d.routable(), Since: d.options.since}
 	b.Ruled = b.Routed && d.ruled > 0
 	if d.dest.IsTopic() {
 		return b

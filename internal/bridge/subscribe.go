@@ -30,13 +30,14 @@ func (b *Bridge) demanded(empty []*demand, id message.ConsumerID) {
 	b.straighten(b.table.where[id])
 }
 
-// straighten gives demand whose path is no longer true a new subscription. The old one drains.
+// straighten gives demand a new subscription when its path or its consumer options have changed.
+// The old one drains.
 func (b *Bridge) straighten(demands []*demand) {
 	if b.phase != running || b.stopping {
 		return
 	}
 	for _, d := range slices.Clone(demands) {
-		if !d.strayed() || d.durable {
+		if d.durable || !d.strayed() && !b.table.outdated(d) {
 			continue
 		}
 		b.open(b.table.renew(d))
@@ -91,7 +92,7 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 		d.state, d.refusal = suppressed, refusal{}
 		return
 	}
-	if b.home.redundant(d, b.opts.priority(len(d.shortest())+1), false) {
+	if b.home.redundant(d, b.table.optionsOf(d).priority, false) {
 		if d.state != suppressed {
 			b.count.pass(message.DuplicateMessage) // of a subscription; no message is one
 		}
@@ -100,6 +101,7 @@ func (b *Bridge) subscribe(d *demand, now time.Duration) {
 	}
 	b.consumers++
 	d.id = message.ConsumerID{Connection: b.local, Session: 1, Value: b.consumers}
+	d.options = b.table.optionsOf(d)
 	info := b.table.subscription(d, d.id, b.localClientID())
 	d.priority, d.path = info.Priority, d.shortest()
 	d.told = d.description()

@@ -19,9 +19,10 @@ type table struct {
 	peer        message.BrokerID
 	routed      bool // the link routes: see route.go
 	selectors   func(text string) (Selector, error)
-	demands     []*demand // in no order; see ordered
-	made        uint64    // how many there ever were
-	touched     []*demand // whose members changed since Bridge looked
+	seniority   func(*message.ConsumerInfo, message.Destination, int64) int64 // Local.Seniority
+	demands     []*demand                                                     // in no order; see ordered
+	made        uint64                                                        // how many there ever were
+	touched     []*demand                                                     // whose members changed since Bridge looked
 	where       map[message.ConsumerID][]*demand
 	by          map[message.Destination][]*demand // in order of their making
 	subscribers map[refusedKey]message.ConsumerID // the member that each durable subscription is
@@ -29,9 +30,9 @@ type table struct {
 	refusals    refusals                          // what consumerTTL keeps away
 }
 
-func newTable(o *Options, self, peer message.BrokerID,
-	selectors func(string) (Selector, error)) *table {
-	return &table{opts: o, rules: newRules(o), self: self, peer: peer, selectors: selectors,
+func newTable(o *Options, self, peer message.BrokerID, h *Home) *table {
+	return &table{opts: o, rules: newRules(o), self: self, peer: peer,
+		selectors: h.selectors, seniority: h.local.Seniority,
 		where: map[message.ConsumerID][]*demand{}, by: map[message.Destination][]*demand{},
 		subscribers: map[refusedKey]message.ConsumerID{}, refusals: newRefusals()}
 }
@@ -155,6 +156,7 @@ func (t *table) enter(c *message.ConsumerInfo, s network.Behind, d message.Desti
 	texts, parsed := t.texts(c, s.Selectors, &into.wants)
 	m := t.member(c, texts, d)
 	m.others, m.groups, m.ruled = s.Others, s.Groups, s.Ruled
+	m.options = consumerOptions{c.Exclusive && d.IsQueue(), c.Priority, t.seniority(c, d, s.Since)}
 	m.named = slices.Contains(c.Destination.Split(), d)
 	into.wider = into.wider || m.named && d.IsPattern() && !into.Named()
 	into.join(m, parsed)
@@ -295,7 +297,8 @@ func (t *table) subscription(d *demand, id message.ConsumerID,
 		Destination:         d.dest,
 		ClientID:            clientID,
 		PrefetchSize:        t.opts.PrefetchSize,
-		Priority:            t.opts.priority(len(path)),
+		Priority:            d.options.priority,
+		Exclusive:           d.options.exclusive,
 		DispatchAsync:       true,
 		Retroactive:         d.recalls,
 		NetworkSubscription: true,

@@ -216,7 +216,8 @@ func advisoryName(name string) string {
 }
 
 func (b *Broker) adviseConsumer(s *consumer, gone bool) {
-	b.adviseSubscription(s.info, gone, s.successorProperties()...)
+	b.adviseSubscription(s.info, gone,
+		append(network.Behind{Since: s.seniority}.Properties(), s.successorProperties()...)...)
 }
 
 // adviseSubscription tells of a consumer, a client's or a bridge's.
@@ -367,7 +368,7 @@ func (b *Broker) existing(tell func(string, message.Command, ...message.Property
 		}
 		for _, s := range c.order {
 			b.tellSubscription(tell, s.info,
-				append(network.Behind{Groups: s.buckets}.Properties(), s.successorProperties()...)...)
+				append(s.behind().Properties(), s.successorProperties()...)...)
 		}
 	}
 	b.networks.existing(b, tell)

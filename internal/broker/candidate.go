@@ -16,6 +16,7 @@ type candidate struct {
 	arrived    time.Duration
 	now        time.Duration
 	underway   bool
+	standbys   bool // the local consumers wait behind an exclusive consumer of the peer
 }
 
 // Message implements network.Candidate.
@@ -41,6 +42,9 @@ func (k *candidate) Replay() network.Replay { return replayOf(k.dest.policy) }
 
 // LocalConsumer implements network.Candidate.
 func (k *candidate) LocalConsumer(matching bool) bool {
+	if k.standbys {
+		return false
+	}
 	for _, s := range k.dest.consumers {
 		if !matching || s.verdict(k.m, k.redelivery).Outcome == message.Deliver {
 			return true
@@ -55,6 +59,7 @@ func (n *netSub) verdict(d *destination, m *message.Message, redelivery int32,
 		arrived = max(arrived, d.resent, n.b.networks.began)
 	}
 	k := &n.b.networks.cand
-	*k = candidate{b: n.b, dest: d, m: m, redelivery: redelivery, arrived: arrived, now: now}
+	*k = candidate{b: n.b, dest: d, m: m, redelivery: redelivery, arrived: arrived, now: now,
+		standbys: n.passesStandbys(d, m)}
 	return n.sub.Filter.Verdict(k)
 }

@@ -38,6 +38,7 @@ type consumer struct {
 	browse    *browse
 	pull      *pull
 	buckets   network.Buckets // in which it got message groups that have one owner over the network
+	seniority int64           // network.Behind.Since
 	ended     bool
 	slow      bool          // has no room while more waits; see slows
 	slowSince time.Duration // monotonic
@@ -151,6 +152,9 @@ func (s *consumer) begin() {
 	}
 	wild := false
 	for _, m := range s.members {
+		if s.seniority == 0 {
+			s.seniority = s.b.Seniority(s.info, m, 0)
+		}
 		switch {
 		case m.IsAdvisory():
 			s.b.advisories.add(m, s)
@@ -217,9 +221,8 @@ func (s *consumer) attach(d *destination) {
 		s.recall(d)
 		return
 	}
-	slot := d.queue.Attach(s, queue.Traits{Priority: d.rank(s.info), Exclusive: queue.Exclusive{
-		On:       s.info.Exclusive || d.policy.Dispatch.AllConsumersExclusive,
-		Priority: int(s.info.Priority)}})
+	slot := d.queue.Attach(s, queue.Traits{Priority: d.rank(s.info),
+		Exclusive: s.b.exclusiveTrait(d, s.info, s.seniority)})
 	s.slots = append(s.slots, consumerSlot{d, slot})
 }
 

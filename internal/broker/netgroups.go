@@ -91,8 +91,7 @@ func (n *netSub) groupVerdict(d *destination, c *queue.Copy,
 // bridges.
 func (s *consumer) groupVerdict(c *queue.Copy, now time.Duration) message.Verdict {
 	d, v := s.destOf(c), s.verdict(c.Message, c.Told())
-	if v.Outcome != message.Deliver || !d.leasesGroups() || s.info.Exclusive ||
-		d.policy.Dispatch.AllConsumersExclusive {
+	if v.Outcome != message.Deliver || !d.leasesGroups() || d.exclusive(s.info) {
 		return v
 	}
 	if home, known := s.b.candidateOf(d, c, now).groupHome(); !known || home != s.b.opt.ID {
@@ -113,7 +112,7 @@ func (s *consumer) holdGroup(group string) {
 		if s.ended || s.buckets != held { // the last of a turn tells of all
 			return
 		}
-		s.b.adviseBehind(s.info, network.Behind{Groups: held})
+		s.b.adviseBehind(s.info, s.behind())
 		for _, cs := range s.slots {
 			cs.dest.queue.Reconsider()
 		}

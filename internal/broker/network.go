@@ -26,6 +26,7 @@ type networks struct {
 	seen     map[message.BrokerID]*sighting
 	runs     map[message.BrokerID]int64 // as the store has them
 
+	stamp     int64 // the highest tick of the stamps of exclusive consumers
 	mirrored  map[message.BrokerID]*mirrored
 	actors    map[actor]*rights
 	itinerary itinerary // what Broker.plan gave last
@@ -175,7 +176,8 @@ func (n *netSub) attach(d *destination) {
 	}
 	n.b.openExit(d, n.sub)
 	slot := d.queue.Attach(n, queue.Traits{Priority: d.rank(n.sub.Info), Network: true,
-		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire, Route: n.sub.Info.ID.Connection})
+		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire, Route: n.sub.Info.ID.Connection,
+		Exclusive: n.b.exclusiveTrait(d, n.sub.Info, n.sub.Since)})
 	n.fit(consumerSlot{d, slot})
 	n.slots = append(n.slots, consumerSlot{d, slot})
 }
@@ -198,6 +200,9 @@ func (b *Broker) Wake(id message.ConsumerID) {
 		n.makeWildQueue()
 		for _, cs := range n.slots {
 			cs.slot.Rescan()
+			if cs.slot.Exclusive.On {
+				cs.dest.queue.Reconsider() // others have left messages to it
+			}
 		}
 		n.drainBacklog()
 	}
@@ -274,7 +279,7 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 	if n.b.opt.MonitorSplits && n.movedHere() {
 		return untilConsumersChange(message.ConsumerMoved)
 	}
-	if c.Message.GroupID != "" && d.leasesGroups() {
+	if c.Message.GroupID != "" && d.leasesGroups() && !d.exclusive(n.sub.Info) {
 		if v, decided := n.groupVerdict(d, c, now); decided {
 			return v
 		}

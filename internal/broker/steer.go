@@ -73,7 +73,7 @@ func (n *netSub) origin() message.BrokerID {
 // cannot be reached, sets out anew only if no consumer here takes it.
 func (n *netSub) steer(d *destination, c *queue.Copy, now time.Duration) message.Verdict {
 	to, k := network.Targets(c.Message), n.b.candidateOf(d, c, now)
-	k.underway = len(to) > 0
+	k.underway, k.standbys = len(to) > 0, n.passesStandbys(d, c.Message)
 	v := n.sub.Filter.Verdict(k)
 	switch {
 	case final(v), k.underway && to[0] == n.origin():

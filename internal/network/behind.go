@@ -8,10 +8,14 @@ const (
 	routedProperty    = "hopwireRouted"
 	ruledProperty     = "hopwireRuled"
 	groupsProperty    = "hopwireGroups"
+	sinceProperty     = "hopwireExclusiveSince"
 )
 
 // MaxConsumers is the most consumers that one subscription is believed to stand for.
 const MaxConsumers = 10_000
+
+// maxSince bounds Behind.Since, so that a broker can always count on from it.
+const maxSince = 1 << 62
 
 // Behind is what stands behind a subscription, as Hopwire peers are told with its advisory. The
 // zero value is one consumer that takes anything, and is what all other brokers tell.
@@ -27,6 +31,8 @@ type Behind struct {
 	Ruled bool
 	// Groups are the buckets in which the consumers own message groups (networkGroupLease).
 	Groups Buckets
+	// Since orders the exclusive consumers of a network: lower is older. It is 0 for others.
+	Since int64
 }
 
 // Properties are what an advisory tells of it.
@@ -44,6 +50,9 @@ func (b Behind) Properties() []message.Property {
 	if b.Groups != (Buckets{}) {
 		props = append(props, message.Property{Name: groupsProperty, Value: b.Groups[:]})
 	}
+	if b.Since != 0 {
+		props = append(props, message.Property{Name: sinceProperty, Value: b.Since})
+	}
 	return props
 }
 
@@ -51,7 +60,12 @@ func (b Behind) Properties() []message.Property {
 func BehindOf(advisory *message.Message) Behind {
 	var groups Buckets
 	copy(groups[:], property[[]byte](advisory, groupsProperty))
+	since := property[int64](advisory, sinceProperty)
+	if since < 0 || since > maxSince {
+		since = 0
+	}
 	return Behind{
+		Since:     since,
 		Groups:    groups,
 		Selectors: Selectors(property[string](advisory, SelectorsProperty)),
 		Others:    min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,

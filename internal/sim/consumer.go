@@ -20,14 +20,16 @@ const (
 
 // Wants says what a consumer is like.
 type Wants struct {
-	From     message.Destination
-	Prefetch int // default 1000; negative: none, it pulls
-	Selector string
-	Mode     AckMode
-	Batch    int           // ClientAck and Transacted; default 1
-	Work     time.Duration // how long the application handles one message
-	NoLocal  bool
-	Durable  string // name of its durable subscription
+	From      message.Destination
+	Prefetch  int // default 1000; negative: none, it pulls
+	Selector  string
+	Mode      AckMode
+	Batch     int           // ClientAck and Transacted; default 1
+	Work      time.Duration // how long the application handles one message
+	NoLocal   bool
+	Exclusive bool
+	Priority  int8
+	Durable   string // name of its durable subscription
 	// Handle sees each message when the application gets it; nil does nothing.
 	Handle func(*message.Message)
 }
@@ -68,6 +70,7 @@ func (c *Client) consumeAs(id message.ConsumerID, w Wants) *Consumer {
 	c.order = append(c.order, s)
 	c.send(&message.ConsumerInfo{ID: s.id, Destination: w.From, Selector: w.Selector,
 		PrefetchSize: int32(max(0, w.Prefetch)), NoLocal: w.NoLocal,
+		Exclusive: w.Exclusive, Priority: w.Priority,
 		SubscriptionName: w.Durable, DispatchAsync: true})
 	c.w.trace("%s: consumes %s at %s", c.name, w.From, c.node.cfg.Name)
 	if w.Prefetch < 0 {

@@ -61,6 +61,7 @@
 //
 //	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [ack=client|manual|individual]
 //	    [durable=name] [batch=10] [work=20ms] [max=5] [reply] [user=u] [password=p]
+//	    [exclusive] [priority=5]
 //	    a consumer with a connection of its own; with max the application stops after so many
 //	    messages and keeps what it was sent beyond that until it is closed; with reply it answers
 //	    requests

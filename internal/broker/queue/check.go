@@ -105,7 +105,7 @@ func (q *Queue) checkPair(s *Slot, c *Copy, now time.Duration) error {
 	}
 	v := q.verdict(s, c, now)
 	if v.Reason == message.GroupOwned && *q.groups.refused(c) > c.key {
-		v = s.Sub.Verdict(c, now) // it was refused before somebody had the group
+		v = q.unlessReserved(s, c, now) // it was refused before somebody had the group
 	}
 	switch {
 	case v.Outcome == message.Deliver && !q.timed(s, p):

@@ -6,19 +6,39 @@ import (
 	"hopwire/internal/message"
 )
 
-// Exclusive is the trait of a slot that wants a queue for itself.
+// Exclusive is the trait of a slot that wants a queue for itself. Of two such slots the one with
+// the higher priority owns the queue, then the older one.
 type Exclusive struct {
 	On       bool
-	Priority int // of two that want it the higher one has the queue; takesOver comes last and has it
+	Priority int
+	// Since orders consumers across brokers: lower is older. Slots with the same value are as old
+	// as the order in which they were attached.
+	Since int64
 }
 
-// takesOver is the priority with which a later consumer takes a queue from whoever has it.
+// takesOver is the priority with which the newest consumer takes a queue from its owner.
 const takesOver = 127
 
-// gate asks whether a slot may look at copies: another's queue is no queue for it, and none is
-// before its start.
+// before reports whether e is next in line before other.
+func (e Exclusive) before(other Exclusive) bool {
+	if e.Priority != other.Priority {
+		return e.Priority > other.Priority
+	}
+	return e.Since < other.Since
+}
+
+// displaces reports whether a new slot takes the queue from its owner.
+func (e Exclusive) displaces(owner Exclusive) bool {
+	if e.Priority == takesOver && owner.Priority == takesOver {
+		return e.Since >= owner.Since
+	}
+	return e.before(owner)
+}
+
+// gate asks whether a slot may look at copies: not while a client's consumer owns the queue, and
+// not before dispatch starts. An owner behind a bridge is respected message by message (reserved).
 func (q *Queue) gate(s *Slot, now time.Duration) message.Verdict {
-	if q.owner != nil && q.owner != s {
+	if q.owner != nil && q.owner != s && !q.owner.Network {
 		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.ExclusiveOwned}
 	}
@@ -28,14 +48,50 @@ func (q *Queue) gate(s *Slot, now time.Duration) message.Verdict {
 	return s.Sub.Gate(now)
 }
 
+// unlessReserved is the slot's own verdict, or a refusal if the message belongs to another slot.
+func (q *Queue) unlessReserved(s *Slot, c *Copy, now time.Duration) message.Verdict {
+	v := s.Sub.Verdict(c, now)
+	if v.Outcome == message.Deliver && q.reserved(s, c, now) {
+		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
+			Reason: message.ExclusiveOwned}
+	}
+	return v
+}
+
+// reserved reports whether a message belongs to an exclusive slot other than s. A message that
+// cannot cross the owner's bridge goes to the next in line. Otherwise it would be stranded beside a
+// consumer, for example when two brokers each take the other's consumer for the owner.
+func (q *Queue) reserved(s *Slot, c *Copy, now time.Duration) bool {
+	if q.owner == nil || q.owner == s || !q.owner.Network {
+		return false
+	}
+	if !q.owner.cannotForward(c, now) {
+		return true
+	}
+	for _, o := range q.slots {
+		if o != s && o != q.owner && o.Exclusive.On &&
+			(!s.Exclusive.On || o.Exclusive.before(s.Exclusive)) && !o.cannotForward(c, now) {
+			return true
+		}
+	}
+	return false
+}
+
+// cannotForward reports whether the slot is a bridge that the message must not cross. A selector
+// is no such reason: a local exclusive consumer also blocks the messages that it does not select.
+func (s *Slot) cannotForward(c *Copy, now time.Duration) bool {
+	if !s.Network {
+		return false
+	}
+	v := s.Sub.Verdict(c, now)
+	return v.Outcome != message.Deliver && v.Reason != message.SelectorNoMatch &&
+		(v.Wake == message.WakeNever || v.Wake == message.WakeConsumers)
+}
+
 // own gives the queue to a new slot, if it wants it and has the better right. What others claimed
 // and did not get is the owner's now.
 func (q *Queue) own(s *Slot) {
-	if !s.Exclusive.On {
-		return
-	}
-	if o := q.owner; o != nil && s.Exclusive.Priority <= o.Exclusive.Priority &&
-		s.Exclusive.Priority != takesOver {
+	if !s.Exclusive.On || q.owner != nil && !s.Exclusive.displaces(q.owner.Exclusive) {
 		return
 	}
 	q.owner = s
@@ -44,29 +100,35 @@ func (q *Queue) own(s *Slot) {
 			q.Unclaim(o)
 		}
 	}
+	q.openGates()
 }
 
-// disown passes the queue on when its owner goes: to the slot with the highest priority, the oldest
-// of equals, else to everybody.
+// disown passes the queue on when its owner goes: to the next in line, else to everybody.
 func (q *Queue) disown(s *Slot) {
 	if q.owner != s {
 		return
 	}
 	q.owner = nil
 	for _, o := range q.slots {
-		if o.Exclusive.On && (q.owner == nil ||
-			o.Exclusive.Priority > q.owner.Exclusive.Priority) {
+		if o.Exclusive.On && (q.owner == nil || o.Exclusive.before(q.owner.Exclusive)) {
 			q.owner = o
 		}
 	}
-	for _, o := range q.slots {
-		if q.owner == nil || q.owner == o {
-			o.Ready()
-		}
-	}
+	q.openGates()
 	if o := q.owner; o != nil { // what it refused because of groups is its own now
+		o.Ready()
 		for l := range int8(laneCount) {
 			o.lookFrom(l, 0)
 		}
+	}
+}
+
+// openGates wakes all slots after a change of the owner, unless a client's consumer shuts them out.
+func (q *Queue) openGates() {
+	if q.owner != nil && !q.owner.Network {
+		return
+	}
+	for _, o := range q.slots {
+		o.Ready()
 	}
 }

@@ -111,7 +111,7 @@ func (q *Queue) verdict(s *Slot, c *Copy, now time.Duration) message.Verdict {
 	if v := q.grouped(s, c); v.Outcome != message.Deliver {
 		return v
 	}
-	return s.Sub.Verdict(c, now)
+	return q.unlessReserved(s, c, now)
 }
 
 // grouped refuses a copy whose group another slot has; not to one that has the queue for itself,
@@ -122,7 +122,7 @@ func (q *Queue) grouped(s *Slot, c *Copy) message.Verdict {
 		return message.Verdict{}
 	}
 	o := q.groups.owner(m.GroupID)
-	if o == nil || s.actsFor(o) || q.owner == s || o.Network && o.passed(c) {
+	if o == nil || s.actsFor(o) || s.Exclusive.On || o.Network && o.passed(c) {
 		return message.Verdict{}
 	}
 	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,

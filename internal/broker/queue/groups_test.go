@@ -230,7 +230,9 @@ func TestOwnersOfGroupsAreRememberedAsThePolicySays(t *testing.T) {
 
 func TestAnExclusiveConsumerHasTheQueueForItself(t *testing.T) {
 	w := newGroupWorld(nil)
-	exclusive := func(priority int) Traits { return Traits{Exclusive: Exclusive{true, priority}} }
+	exclusive := func(priority int) Traits {
+		return Traits{Exclusive: Exclusive{On: true, Priority: priority}}
+	}
 	w.attach("plain", 100, Traits{Priority: 9})
 	a := w.attach("a", 2, exclusive(0))
 	w.send("m n o")
@@ -261,7 +263,7 @@ func TestAnExclusiveConsumerHasTheQueueForItself(t *testing.T) {
 // Else neither could take what the other has, and both would wait for ever.
 func TestAnExclusiveConsumerTakesTheGroupsOver(t *testing.T) {
 	w := newGroupWorld(nil)
-	exclusive := Traits{Exclusive: Exclusive{true, 0}}
+	exclusive := Traits{Exclusive: Exclusive{On: true}}
 	w.attach("plain", 100, Traits{})
 	w.send("G")
 	w.expect(t, "the group begins", "plain:G!")

@@ -344,8 +344,8 @@ func (q *Queue) Attach(sub Subscriber, t Traits) *Slot {
 	s := &Slot{Traits: t, Sub: sub, queue: q, turn: q.turns, route: q.routeOf(t),
 		consumers: [laneCount]uint64{noKey, noKey}}
 	q.slots = append(q.slots, s)
-	q.own(s)
 	q.insertReady(s)
+	q.own(s)
 	q.arrived()
 	q.consumersChanged(s)
 	q.wake()

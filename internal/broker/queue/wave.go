@@ -128,14 +128,14 @@ func (q *Queue) waitAt(key uint64) bool {
 // their order, until one takes it.
 func (q *Queue) offerRing(c *Copy, now time.Duration, slice *Slice) {
 	q.fewest(c)
-	looks, grouped := 0, c.Message.GroupID != ""
+	looks, owned := 0, c.Message.GroupID != "" || q.owner != nil
 	for ; looks < len(q.ready); looks++ {
 		s := q.ready[looks]
 		if !s.wave || s.pos[c.lane] > c.key {
 			continue
 		}
 		var v message.Verdict
-		if grouped {
+		if owned {
 			v = q.verdict(s, c, now)
 		} else if v = s.Sub.Verdict(c, now); v.Outcome == message.Refuse && v.Wake == message.WakeNever {
 			continue // as most selectors say of most copies; nothing is to be remembered

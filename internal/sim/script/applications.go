@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"hopwire/internal/message"
@@ -79,7 +80,8 @@ func (s *Script) sub(l line) error {
 	}
 	wants := sim.Wants{From: destination(l.word(1)), Prefetch: prefetch, Work: work,
 		Selector: l.option("selector", ""), Mode: mode, Batch: batch,
-		Durable: l.option("durable", "")}
+		Durable: l.option("durable", ""), Exclusive: l.has("exclusive"),
+		Priority: int8(l.amount("priority", 0, math.MaxInt8))}
 	wants.Handle = func(m *message.Message) {
 		count++
 		if most == 0 || count <= most {
