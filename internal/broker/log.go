@@ -11,7 +11,8 @@ import (
 // A topic's messages that durable subscriptions keep are stored once, in the topic's log; each
 // subscription has references to them. All sequences are drawn from one counter, so that a
 // subscription of several topics has one order. What all subscriptions are through with ends when
-// the log's head rises.
+// the log's head rises. Above the head, the store itself deletes a message that has no reference
+// left, so references are only ever put in the batch that puts their message.
 
 // topicLog is what a topic keeps for durable subscriptions: each message once, from head on.
 type topicLog struct {

@@ -5,7 +5,8 @@
 // A message of a topic is kept once, in the topic's log. Each durable subscription is a destination
 // of its own, whose messages are references to those of one or, when it subscribes to a pattern,
 // several logs. Sequences of a log and of its subscriptions are the same numbers: message and
-// reference have one sequence. They have holes, since one counter serves all topics.
+// reference have one sequence. They have holes, since one counter serves all topics. A store deletes
+// a log's message by itself, at once or later, when a batch ends without a reference to it.
 //
 // A Store is driven by one Committer, which merges the batches of many turns into one sync and
 // answers on the broker's loop.
@@ -38,8 +39,7 @@ type Header struct {
 	// are put in one batch, once, and end with DropDestination.
 	Prepared *Prepared
 	Reserved Seq // sequences below it may have been given out; raised in blocks
-	// Head is a log's only way to end messages: what is below it is gone, and no reference to it
-	// is left. It does not fall.
+	// Head of a log does not fall. The messages below it are gone, and no reference to them is left.
 	Head Seq
 	// Count and Bytes are of the stored messages, of a subscription of the references and the
 	// messages that they are to. Of a log nobody looks at them.
@@ -203,8 +203,9 @@ const (
 	DropReceipts // Dest, Peer: all with N < Receipt.N
 	PutMeta      // Name, Value; a nil Value deletes
 	// PutReference uses Dest, Seq, Source, Expiration: message Seq of the subscription Dest is the
-	// one that the log Source has at Seq, put earlier or in the same batch. A key is written once.
-	// Deleting it leaves the log alone. A log is dropped with, or after, all references to it.
+	// one that the log Source has at Seq. That message is put in the same batch, or had a reference
+	// when the batch began. A key is written once. A log is dropped with, or after, all references
+	// to it.
 	PutReference
 	// PutNumber uses Dest, ID, Count: the number of the message joins those that its producer used of
 	// Dest, of which as many as Count are kept. One record is written for all of an Apply.

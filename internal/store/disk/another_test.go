@@ -146,7 +146,7 @@ func TestATableIsNotTakenForAnother(t *testing.T) {
 		if err != nil || !strings.Contains(strings.Join(r.Others, "\n"), c.want) {
 			t.Errorf("%s: the repair says %+v, %v", c.name, r, err)
 		}
-		s, err := disk.Open(t.Context(), disk.Options{Dir: dir, NoWait: true})
+		s, err := disk.Open(t.Context(), quiet(dir))
 		if err != nil {
 			t.Fatal(err)
 		}

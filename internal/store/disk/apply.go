@@ -33,6 +33,8 @@ type applier struct {
 	swept   []store.ExpiredRef
 	cuts    []cut
 
+	released []span // references to these sequences are deleted
+
 	remembered remembered
 	key        []byte
 	stop       []byte
@@ -95,7 +97,7 @@ func (s *Store) Apply(batches []*store.Batch) error {
 		pebble.WithMaxRetainedSizeBytes(s.keptBatchBytes()))
 	a.b, a.work = b, map[store.DestID]*work{}
 	a.order, a.put, a.swept, a.format = a.order[:0], a.put[:0], a.swept[:0], formatFirst
-	a.cuts = a.cuts[:0]
+	a.cuts, a.released = a.cuts[:0], a.released[:0]
 	a.removed = 0
 	err := a.add(batches)
 	if err == nil {
@@ -396,6 +398,7 @@ func (a *applier) deleteMessage(op *store.Op) error {
 			"store: message %d of the log or branch %d is deleted alone", op.Seq, op.Dest)
 	}
 	w.deleted = append(w.deleted, op.Seq)
+	a.noteReleased(w, op.Seq, op.Seq+1)
 	a.removed += max(1, w.d.mean)
 	if op.Expiration != 0 {
 		a.key = expiryKey(a.key[:0],
@@ -408,8 +411,8 @@ func (a *applier) deleteMessage(op *store.Op) error {
 // publish makes what was committed known to the readers.
 func (a *applier) publish() {
 	s := a.s
-	s.tidier.removed.Add(a.removed) // a flush that begins from now on has it
-	s.tidier.gone.Add(a.removed)
+	s.tidier.deleted(a.removed) // a flush that begins from now on has it
+	s.reclaimer.release(a.released)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, w := range a.order {

@@ -51,7 +51,7 @@ func TestARepairTakesWhatADamagedBlockHides(t *testing.T) {
 	if told := strings.Join(r.Others, "; "); !strings.Contains(told, "may come again") {
 		t.Errorf("told: %s", told)
 	}
-	s, err := disk.Open(context.Background(), disk.Options{Dir: to, NoWait: true})
+	s, err := disk.Open(context.Background(), quiet(to))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -167,20 +167,26 @@ func (s *Store) layOver(ctx context.Context, ranges []coveredRange) (some bool, 
 	if b.Empty() {
 		return false, b.Close()
 	}
+	err = s.applyInBackground(ctx, b)
+	return err == nil, err
+}
+
+// applyInBackground writes a batch of the tidying goroutine, without a sync. s.putting is held.
+func (s *Store) applyInBackground(ctx context.Context, b *pebble.Batch) error {
 	done := make(chan error, 1)
 	select {
 	case s.jobs <- func() { done <- s.db.Apply(b, pebble.NoSync) }:
 	case <-s.failed:
-		return false, s.failure
+		return s.failure
 	case <-ctx.Done(): // Close has the goroutine that writes wait for this one
-		return false, ctx.Err()
+		return ctx.Err()
 	}
 	select {
-	case err = <-done:
+	case err := <-done:
+		return err
 	case <-s.failed:
-		err = s.failure
+		return s.failure
 	}
-	return err == nil, err
 }
 
 // wasPut reports whether something may have been put in a range since s.puts is kept.

@@ -137,6 +137,7 @@ func (a *applier) deleteRange(op *store.Op) error {
 		return err
 	}
 	a.lay(w.id, w.d, op.Seq, op.To)
+	a.noteReleased(w, op.Seq, op.To)
 	a.cuts = append(a.cuts, cut{op.Dest, op.Seq, op.To, a.b.Count()})
 	return nil
 }

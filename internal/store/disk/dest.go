@@ -22,7 +22,7 @@ type role uint8
 
 const (
 	queue        role = iota // messages, removed one by one
-	log                      // messages, removed by raising the head
+	log                      // messages, removed by raising the head and by the reclaimer
 	subscription             // references, removed one by one
 	prepared                 // what a prepared branch sent, removed as a whole
 )
@@ -86,6 +86,9 @@ func (p *span) join(q span) {
 		p.add(q.hi - 1)
 	}
 }
+
+// from returns the part of the span that is at or above seq.
+func (p span) from(seq store.Seq) span { return span{max(p.lo, seq), p.hi} }
 
 func (p span) has(seq store.Seq) bool { return seq >= p.lo && seq < p.hi }
 

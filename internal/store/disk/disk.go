@@ -36,6 +36,8 @@ type Store struct {
 	apply    applier     // belongs to Apply, as format does
 	applying atomic.Bool // a batch is being written, or was when the store failed
 
+	reclaimer reclaimer
+
 	format int // of the folder
 
 	warned   warnings
@@ -74,7 +76,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		dests: map[store.DestID]*dest{}, orphans: map[store.ExpiredRef]bool{}, expLow: minTime,
 		putLow: maxTime, run: rungroup.New(context.Background()),
 		watch: rungroup.New(background)} // Close ends what runs in them
-	s.apply.s = s
+	s.apply.s, s.reclaimer.released = s, []span{allSeqs}
 	if err := files.MakeDir(fs, o.Dir); err != nil {
 		return nil, message.Errorf(message.Unavailable, "store %s: cannot make the folder: %w",
 			o.Dir, err)
@@ -146,7 +148,7 @@ func (s *Store) open(ctx context.Context, fs vfs.FS) error {
 		}
 	}
 	s.watch.Go("store space", func(context.Context) error {
-		s.space.Watch(s.usedBytes, s.logBytes, s.flush, s.fs.Suspects.Some)
+		s.space.Watch(s.usedBytes, s.logBytes, s.flush)
 		return nil
 	})
 	s.watch.Go("store tidy", s.tidyWhenAsked)

@@ -54,11 +54,12 @@
 // each log that they are to, up to 64; what is of more logs is got alone. All of it is of one
 // snapshot.
 //
-// A log's messages end by its head alone. What is below it cannot be seen, since a page of a log
+// Most messages of a log end by its head. What is below it cannot be seen, since a page of a log
 // begins at the head that its snapshot has, and is removed when the head rose by 256, or by 16 when
 // there are b records: one by one when it is less than 64 messages, since one counter serves all
 // topics and a log may have few of the numbers, otherwise under a range tombstone. How far that was
-// done is not kept, so the first time after a start it is done from the begin.
+// done is not kept, so the first time after a start it is done from the begin. Messages above the
+// head that have lost their last reference are deleted in the background (reclaim.go).
 //
 // # Tombstones
 //

@@ -3,6 +3,7 @@ package disk
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -56,7 +57,7 @@ func openMem(t *testing.T, fs vfs.FS) *Store {
 	t.Helper()
 	s, err := Open(context.Background(), Options{Dir: "d", FS: fs, InlineBytes: 1000,
 		PieceBytes:    3000,
-		MemTableBytes: 1 << 20, NoWait: true})
+		MemTableBytes: 1 << 20, NoWait: true, Poll: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

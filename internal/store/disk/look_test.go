@@ -74,7 +74,7 @@ func change(t *testing.T, name string, f func(b []byte) []byte) {
 // countIn opens a store and gives how many messages it has.
 func countIn(t *testing.T, dir string) (int, error) {
 	t.Helper()
-	s, err := disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true})
+	s, err := disk.Open(context.Background(), quiet(dir))
 	if err != nil {
 		return 0, err
 	}

@@ -49,8 +49,8 @@ type Options struct {
 	// OnWarning is called with one line about trouble that does not end the store.
 	OnWarning func(line string)
 
-	// MemTableBytes is 1 MiB to 64 MiB; the disk holds 5 to 7 times that. Default 16 MiB, or the
-	// 64th part of a smaller file system.
+	// MemTableBytes is 1 MiB to 64 MiB; the disk holds 5 to 7 times that. Default 16 MiB, or if less
+	// the 64th part of the file system or the 16th part of LimitBytes.
 	MemTableBytes int64
 	CacheBytes    int64         // of decompressed blocks, default 32 MiB
 	MaxOpenFiles  int           // of tables, about; default 1000
@@ -72,7 +72,8 @@ const (
 	defaultPiece = 192 << 10
 )
 
-// fit makes the default memtable smaller on a small file system: its logs are on it.
+// fit makes the default memtable smaller on a small file system, which has to hold its logs, and
+// under a small limit, which they count towards.
 func (o *Options) fit(fs vfs.FS) {
 	if o.MemTableBytes != defaultMemTable>>o.Shrink {
 		return
@@ -80,6 +81,9 @@ func (o *Options) fit(fs vfs.FS) {
 	if usage, err := fs.GetDiskUsage(o.Dir); err == nil {
 		part := int64(min(usage.TotalBytes/64, defaultMemTable>>o.Shrink))
 		o.MemTableBytes = max(1<<20, part)
+	}
+	if o.LimitBytes > 0 {
+		o.MemTableBytes = max(1<<20, min(o.MemTableBytes, o.LimitBytes/16))
 	}
 }
 

@@ -212,6 +212,7 @@ func (s *Store) spanOf(kind byte, id store.DestID, from store.Seq) (p span, err 
 func (a *applier) drop(id store.DestID) error {
 	w := a.of(id)
 	w.dropped, w.header, w.deleted = true, false, nil
+	a.noteReleased(w, w.d.head, max(w.d.reserved, w.reserved))
 	a.removed += max(1, w.d.bytes)
 	a.s.tidier.live.Add(-w.d.bytes)
 	bytes := w.d.bytes

@@ -143,8 +143,8 @@ func everything(t *testing.T) (dir string, before *contents) {
 			ID:   message.TransactionID{XA: true, Global: "g", Branch: "b"},
 			Acks: []store.AckRef{{Dest: 1, Seq: 7}}}}}
 	f.apply(append(slices.Clip(branch), prepared))
-	for _, ops := range [][]store.Op{slices.Concat(queue[:400], log),
-		slices.Concat(refs, large, pieces), queue[400:], receiptsAndMore(h)} {
+	for _, ops := range [][]store.Op{slices.Concat(queue[:400], log, refs),
+		slices.Concat(large, pieces), queue[400:], receiptsAndMore(h)} {
 		f.apply(ops)
 	}
 	if err := disk.Settle(f.s); err != nil {
@@ -233,7 +233,7 @@ func TestARepairKeepsWhatCanBeRead(t *testing.T) {
 			lost["nothing"]++
 			continue
 		}
-		s, err := disk.Open(context.Background(), disk.Options{Dir: to, NoWait: true})
+		s, err := disk.Open(context.Background(), quiet(to))
 		if err != nil {
 			t.Fatal(i, err)
 		}
@@ -412,7 +412,7 @@ func TestARepairFindsWhatLiesBesideDamage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := disk.Open(context.Background(), disk.Options{Dir: to, NoWait: true})
+		s, err := disk.Open(context.Background(), quiet(to))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -68,13 +69,16 @@ func damaged(t *testing.T, dir, table string, places ...int) (*disk.Repaired, *c
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := disk.Open(context.Background(), disk.Options{Dir: to, NoWait: true})
+	s, err := disk.Open(context.Background(), quiet(to))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
 	return r, contentsOf(t, s)
 }
+
+// quiet returns options with which a store reclaims nothing, so that a test sees what a repair left.
+func quiet(dir string) disk.Options { return disk.Options{Dir: dir, NoWait: true, Poll: time.Hour} }
 
 // same reports whether a repaired store has all that it had. Headers were counted anew.
 func same(a, b *contents) bool {

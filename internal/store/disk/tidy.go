@@ -4,12 +4,20 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"hopwire/internal/store/disk/patient"
 )
 
 // tidyParts is the part of what a store takes that must be garbage before it is tidied: a fourth.
 const tidyParts = 4
+
+// At its limit a store blocks producers, so it is compacted as soon as a 16th of it was deleted. It
+// then rests twice as long as the compaction took, which bounds the cost in a large store.
+const (
+	blockedParts = 16
+	blockedRest  = 2
+)
 
 // tidyLooks is how many looks a flush waits at most, or one that nobody hopes for much from.
 const tidyLooks = 120
@@ -29,8 +37,17 @@ type tidier struct {
 	since int   // looks since then
 	pause int   // looks that one waits which pebble does not ask for, as the last freed little
 
+	compacted int64     // gone, when the last compaction began
+	rested    time.Time // a store at its limit is not compacted again before then
+
 	beside besides
 	misfit misfit
+}
+
+// deleted counts the bytes of messages that were deleted.
+func (t *tidier) deleted(bytes int64) {
+	t.removed.Add(bytes)
+	t.gone.Add(bytes)
 }
 
 // misfit is the last compaction, if the disk had no room for it.
@@ -86,13 +103,28 @@ func (s *Store) tidyWhenAsked(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+		s.reclaim(ctx)
 		if s.fs.Suspects.Some() {
 			s.tidyBeside(ctx)
 		}
-		if s.space.Tight() {
+		if s.space.Tight() && !s.unblock(ctx) {
 			s.tidyUp(ctx)
 		}
 	}
+}
+
+// unblock frees the space of deleted messages in a store that is at its limit, and reports whether
+// it tried. It goes by what Apply deleted: pebble's estimates come late and miss large messages.
+func (s *Store) unblock(ctx context.Context) bool {
+	t, used, limit := &s.tidier, s.usedBytes(), s.opts.LimitBytes
+	if limit == 0 || used < limit-limit/blockedParts || s.fs.Suspects.Some() ||
+		t.gone.Load()-t.compacted < limit/blockedParts || time.Now().Before(t.rested) ||
+		t.misfit.bars(t.since, t.live.Load(), s.space.Free()) {
+		return false
+	}
+	s.compactAll(ctx)
+	t.left, t.since = s.garbage(), 0
+	return true
 }
 
 // tidyUp is one look. It compacts when there is much garbage, and flushes when there may be in what
@@ -141,7 +173,11 @@ func (s *Store) compactAll(ctx context.Context) {
 	defer s.fs.Suspects.WhenStays(nil)
 	t := &s.tidier
 	next := t.misfit.again(t.live.Load(), s.space.Free())
+	began := time.Now()
+	t.compacted = t.gone.Load()
 	err := s.db.Compact(waiting, []byte{0}, []byte{0xff}, false)
+	t.rested = time.Now().Add(blockedRest * time.Since(began))
+	s.space.LookSoon()
 	if errors.Is(err, patient.ErrNoSpare) {
 		t.misfit = next
 		s.seldom("the room of deleted messages is not free yet",

@@ -84,11 +84,12 @@ func TestAStoreThatIsNearItsLimitIsNotFlushedAtEachLook(t *testing.T) {
 	const live, size, each = 4000, 10_000, 100
 	looks := int64(rounds(1200, 200))
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, LimitBytes: live * size,
-		Poll: time.Hour, ReserveBytes: -1})
+		Poll: time.Hour, ReserveBytes: -1, MemTableBytes: 15 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
+	s.stopTidying(t)
 	d := message.Destination{Kind: message.Queue, Name: "A"}
 	h := store.Header{ID: 1, Destination: d, Reserved: 1 << 40}
 	seq := store.Seq(0)

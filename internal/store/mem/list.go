@@ -12,7 +12,8 @@ import (
 type entry struct {
 	seq        store.Seq
 	redelivery int32
-	lasts      bool // as store.Op's
+	lasts      bool  // as store.Op's
+	references int32 // to this message of a log
 	msg        *message.Message
 	ref        *reference
 }
@@ -22,6 +23,7 @@ type reference struct {
 	source     store.DestID
 	expiration int64
 	size       int64 // of the message
+	counted    bool  // among the references of the message
 }
 
 func (e *entry) live() bool { return e.msg != nil || e.ref != nil }

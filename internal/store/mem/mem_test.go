@@ -3,6 +3,7 @@ package mem_test
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"hopwire/internal/message"
@@ -108,7 +109,7 @@ func TestCheckFindsWrongHeaders(t *testing.T) {
 	}
 }
 
-// TestALogGivesItsBytesBack ends one of two messages by the head, and the other with its log.
+// TestALogGivesItsBytesBack ends a message by its reference, one by the head, and one with its log.
 func TestALogGivesItsBytesBack(t *testing.T) {
 	s := mem.New()
 	log := func(head store.Seq) store.Op {
@@ -116,17 +117,22 @@ func TestALogGivesItsBytesBack(t *testing.T) {
 			Destination: message.Destination{Kind: message.Topic, Name: "t"}}}
 	}
 	m := &message.Message{Content: make([]byte, 100)}
-	sub := store.Header{ID: 2, Head: 1, Reserved: 10, Subscription: &store.Subscription{Name: "s"},
-		Destination: message.Destination{Kind: message.Topic, Name: "t"}, Count: 1, Bytes: m.Size()}
+	keeps := func(n int64) store.Op {
+		return store.Op{Kind: store.PutHeader, Header: &store.Header{ID: 2, Head: 1, Reserved: 10,
+			Subscription: &store.Subscription{Name: "s"}, Count: n, Bytes: n * m.Size(),
+			Destination: message.Destination{Kind: message.Topic, Name: "t"}}}
+	}
+	put := func(seq store.Seq) []store.Op {
+		return []store.Op{{Kind: store.PutMessage, Dest: 1, Seq: seq, Message: m},
+			{Kind: store.PutReference, Dest: 2, Seq: seq, Source: 1}}
+	}
 	for i, c := range []struct {
 		ops  []store.Op
 		want int64
 	}{
-		{[]store.Op{log(1), {Kind: store.PutMessage, Dest: 1, Seq: 5, Message: m},
-			{Kind: store.PutMessage, Dest: 1, Seq: 6, Message: m}}, 2 * m.Size()},
-		{[]store.Op{{Kind: store.PutHeader, Header: &sub},
-			{Kind: store.PutReference, Dest: 2, Seq: 6, Source: 1}}, 2 * m.Size()},
-		{[]store.Op{log(6)}, m.Size()},
+		{slices.Concat([]store.Op{log(1), keeps(3)}, put(5), put(6), put(7)), 3 * m.Size()},
+		{[]store.Op{{Kind: store.DeleteMessage, Dest: 2, Seq: 6}, keeps(2)}, 2 * m.Size()},
+		{[]store.Op{{Kind: store.DeleteMessage, Dest: 2, Seq: 5}, keeps(1), log(6)}, m.Size()},
 		{[]store.Op{{Kind: store.DropDestination, Dest: 2},
 			{Kind: store.DropDestination, Dest: 1}}, 0},
 	} {

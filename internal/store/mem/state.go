@@ -36,6 +36,9 @@ type state struct {
 	expiring []store.ExpiredRef
 	sorted   int
 	removed  int
+
+	// released holds the log messages that the current batch put or deleted a reference to.
+	released []logged
 }
 
 func newState() *state {
@@ -67,16 +70,14 @@ func (s *state) apply(b *store.Batch) error {
 			return err
 		}
 	}
-	if !puts {
-		return nil
-	}
-	for i := range b.Ops {
+	for i := 0; puts && i < len(b.Ops); i++ {
 		if op := &b.Ops[i]; op.Puts() {
 			if err := s.checkPut(op); err != nil {
 				return err
 			}
 		}
 	}
+	s.reclaim()
 	return nil
 }
 
@@ -160,6 +161,9 @@ func (s *state) put(op *store.Op, e entry) error {
 	if e.msg != nil {
 		s.used += e.msg.Size()
 	}
+	if d.log {
+		s.released = append(s.released, logged{op.Dest, op.Seq})
+	}
 	if t := d.expiration(&e); t != 0 {
 		s.expiring = append(s.expiring,
 			store.ExpiredRef{Dest: op.Dest, Seq: op.Seq, Expiration: t})
@@ -223,7 +227,8 @@ func (s *state) resolve(d *dest, op *store.Op) error {
 			op.Seq, op.Dest, op.Source)
 	}
 	r := *d.msgs.get(op.Seq).ref
-	r.size = m.Size()
+	r.size, r.counted = m.Size(), true
+	s.dests[op.Source].msgs.get(op.Seq).references++
 	d.msgs.get(op.Seq).ref = &r
 	d.msgs.bytes += r.size
 	return nil
@@ -252,6 +257,7 @@ func (s *state) remove(op *store.Op) error {
 	if !e.live() {
 		return nil
 	}
+	s.release(&e)
 	t := d.expiration(&e)
 	if t != op.Expiration {
 		return message.Errorf(message.Internal,
@@ -275,6 +281,7 @@ func (s *state) drop(id store.DestID) {
 	}
 	for i := range d.msgs.entries {
 		e := &d.msgs.entries[i]
+		s.release(e)
 		if d.expiration(e) != 0 {
 			s.removed++
 		}

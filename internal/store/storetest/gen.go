@@ -52,6 +52,7 @@ func (k *maker) modelAfter(n int) *model {
 	m := newModel()
 	for _, b := range k.made[:n] {
 		m.apply(b)
+		m.reclaim()
 	}
 	return m
 }
@@ -70,6 +71,7 @@ func (k *maker) batch() *store.Batch {
 func (k *maker) finish(b *store.Batch) *store.Batch {
 	k.made = append(k.made, b)
 	k.add(b, store.Op{Kind: store.PutMeta, Name: mark, Value: fmt.Append(nil, len(k.made))})
+	k.m.reclaim()
 	return b
 }
 

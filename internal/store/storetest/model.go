@@ -113,6 +113,21 @@ func (m *model) apply(b *store.Batch) {
 	}
 }
 
+// reclaim deletes the messages of logs that have no reference. It follows each batch.
+func (m *model) reclaim() {
+	referenced := map[store.Seq]bool{}
+	for _, d := range m.dests {
+		for seq, e := range d.msgs {
+			referenced[seq] = referenced[seq] || e.source != 0
+		}
+	}
+	for _, d := range m.dests {
+		if d.header != nil && d.header.IsLog() {
+			maps.DeleteFunc(d.msgs, func(seq store.Seq, _ modelMsg) bool { return !referenced[seq] })
+		}
+	}
+}
+
 // ids gives the destinations in order.
 func (m *model) ids() []store.DestID { return slices.Sorted(maps.Keys(m.dests)) }
 
@@ -265,7 +280,7 @@ func (m *model) verifyDest(s store.Store, r *rand.Rand, id store.DestID) error {
 		if err != nil {
 			return fmt.Errorf("Page(%+v): %w", q, err)
 		}
-		if err := samePage(got, page(stored, q)); err != nil {
+		if err := samePage(got, page(m.withUnreclaimed(id, stored, got), q)); err != nil {
 			return fmt.Errorf("Page(%+v): %w", q, err)
 		}
 		if len(got) == 0 {
@@ -285,6 +300,23 @@ func (m *model) verifyDest(s store.Store, r *rand.Rand, id store.DestID) error {
 		return fmt.Errorf("Receipts(%d) = %v, want %v", id, got, want)
 	}
 	return m.verifyNumbers(got.Producers, id)
+}
+
+// withUnreclaimed adds to the messages of a log those of a page that have no reference and are not
+// below the head: a store may delete them late.
+func (m *model) withUnreclaimed(id store.DestID, stored, got []store.Stored) []store.Stored {
+	d := m.dests[id]
+	if d.header == nil || !d.header.IsLog() {
+		return stored
+	}
+	all := slices.Clone(stored)
+	for _, s := range got {
+		if _, needed := d.msgs[s.Seq]; !needed && s.Seq >= d.header.Head {
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, func(a, b store.Stored) int { return cmp.Compare(a.Seq, b.Seq) })
+	return all
 }
 
 func sameReceipts(a, b store.PeerReceipts) bool {

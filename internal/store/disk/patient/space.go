@@ -39,6 +39,9 @@ type Space struct {
 	// so as much must stay free.
 	logs atomic.Int64
 	tidy chan struct{} // it is to be looked whether garbage can make room
+	soon chan struct{} // asks for a look before the next tick
+
+	unseen atomic.Int64 // bytes written since the last look
 	// wanted is the room that the last put needed, if it was refused; else 0.
 	wanted  atomic.Int64
 	refused atomic.Bool  // a put, since the last look
@@ -52,7 +55,7 @@ type Space struct {
 // NewSpace looks at the disk that a folder is on.
 func NewSpace(files vfs.FS, o Options) *Space {
 	s := &Space{fs: files, opts: o, stop: make(chan struct{}),
-		tidy: make(chan struct{})}
+		tidy: make(chan struct{}, 1), soon: make(chan struct{}, 1)}
 	usage, err := files.GetDiskUsage(o.Dir)
 	s.reserve = o.ReserveBytes
 	if s.reserve == 0 && err == nil {
@@ -95,6 +98,18 @@ func (s *Space) Used() int64 { return s.used.Load() }
 func (s *Space) Wrote(n int64) {
 	s.logs.Add(n)
 	s.used.Add(n)
+	// A fast producer fills a small store between two ticks, mostly with consumed messages.
+	if limit := s.opts.LimitBytes; limit > 0 && s.unseen.Add(n) > limit/8 {
+		s.LookSoon()
+	}
+}
+
+// LookSoon has the figures refreshed without waiting for the next tick.
+func (s *Space) LookSoon() {
+	select {
+	case s.soon <- struct{}{}:
+	default: // already asked
+	}
 }
 
 // Needs is the free space below which the store is full.
@@ -120,10 +135,11 @@ func (s *Space) spare() bool { return !Full(s.look(), s.reserve/4) }
 
 // Watch keeps the figures fresh until stop is closed.
 // It has the logs emptied while they are what is too much.
-func (s *Space) Watch(used, logs func() int64, flush func(), damaged func() bool) {
+func (s *Space) Watch(used, logs func() int64, flush func()) {
 	tick := time.NewTicker(s.opts.Poll)
 	defer tick.Stop()
 	for {
+		s.unseen.Store(0)
 		s.used.Store(used())
 		s.logs.Store(logs())
 		free, need := s.look(), s.Needs()
@@ -137,14 +153,13 @@ func (s *Space) Watch(used, logs func() int64, flush func(), damaged func() bool
 		case Full(free, need) && !s.opts.Volatile && !Full(free, s.reserve/4):
 			s.ration(flush) // nobody puts to a full store, and a log that is not in use may be large
 		}
-		if s.Tight() || damaged() {
-			select {
-			case s.tidy <- struct{}{}:
-			default: // it is being done
-			}
+		select {
+		case s.tidy <- struct{}{}:
+		default: // already asked
 		}
 		select {
 		case <-tick.C:
+		case <-s.soon:
 		case <-s.stop:
 			return
 		}
@@ -167,6 +182,11 @@ func (s *Space) Tight() bool {
 	used, limit := s.used.Load(), s.opts.LimitBytes
 	return limit > 0 && used > limit/4*3 ||
 		!s.opts.Volatile && Full(s.Free(), 2*s.Needs()+s.wanted.Load())
+}
+
+// Short reports whether half of the limit is used, or the end of the disk is near.
+func (s *Space) Short() bool {
+	return s.opts.LimitBytes > 0 && s.used.Load() > s.opts.LimitBytes/2 || s.Tight()
 }
 
 // load makes the ballast, a quarter of the reserve, when it is not there. To fail is no harm.

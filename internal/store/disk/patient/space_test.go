@@ -27,7 +27,7 @@ func TestRoomIsMadeWhenTheDiskLacksIt(t *testing.T) {
 		s.Refuses(c.put)
 		s.Halt() // so it looks once
 		flushed, none := false, func() int64 { return 0 }
-		s.Watch(none, none, func() { flushed = true }, func() bool { return false })
+		s.Watch(none, none, func() { flushed = true })
 		if s.Tight() != c.tight || flushed != c.flushes {
 			t.Errorf("%+v: tight %v, flushed %v", c, s.Tight(), flushed)
 		}
@@ -66,7 +66,7 @@ func TestFlushesThatMakeNoRoomBecomeRare(t *testing.T) {
 				if c.put > 0 {
 					s.Refuses(c.put)
 				}
-				s.Watch(logs, logs, func() { n++ }, func() bool { return false })
+				s.Watch(logs, logs, func() { n++ })
 			}
 			return n
 		}
