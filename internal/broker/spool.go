@@ -217,7 +217,7 @@ func (s *spool) full() bool {
 		under = s.batch.size
 	}
 	limit := s.b.opt.TempLimitBytes
-	return space.Full || limit > 0 && space.UsedBytes+under >= limit ||
+	return space.Full || limit > 0 && space.UsedBytes >= limit ||
 		space.FreeBytes >= 0 && space.FreeBytes-2*under < space.ReserveBytes
 }
 

@@ -2,7 +2,12 @@
 package machine
 
 import (
+	"io/fs"
 	"math"
+	"os"
+	"path"
+	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -16,15 +21,43 @@ type Memory struct {
 
 // Available gives the memory as it was at the first call.
 var Available = sync.OnceValue(func() Memory {
-	return least(memlimit.FromSystem, memlimit.FromCgroup)
+	return least(memlimit.FromSystem, memlimit.FromCgroup, memoryHigh(os.DirFS("/")))
 })
 
-func least(system, cgroup memlimit.Provider) Memory {
-	all, limit := known(system), known(cgroup)
-	if limit > 0 && (all == 0 || limit < all) {
-		return Memory{Bytes: limit, Cgroup: true}
+func least(system memlimit.Provider, cgroup ...memlimit.Provider) Memory {
+	m := Memory{Bytes: known(system)}
+	for _, p := range cgroup {
+		if limit := known(p); limit > 0 && (m.Bytes == 0 || limit < m.Bytes) {
+			m = Memory{Bytes: limit, Cgroup: true}
+		}
 	}
-	return Memory{Bytes: all}
+	return m
+}
+
+// memoryHigh provides the lowest memory.high (systemd's MemoryHigh) of the process's cgroup and its
+// ancestors. Above it the kernel throttles the process. Only cgroup v2 has that limit.
+func memoryHigh(root fs.FS) memlimit.Provider {
+	return func() (lowest uint64, err error) {
+		groups, err := fs.ReadFile(root, "proc/self/cgroup")
+		if err != nil {
+			return 0, err
+		}
+		_, group, found := strings.Cut("\n"+string(groups), "\n0::")
+		if !found {
+			return 0, memlimit.ErrNoLimit
+		}
+		group, _, _ = strings.Cut(group, "\n")
+		for group = path.Clean("/" + group); ; group = path.Dir(group) {
+			text, _ := fs.ReadFile(root, path.Join("sys/fs/cgroup", group, "memory.high"))
+			n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64) // "max" is no limit
+			if err == nil && (lowest == 0 || n < lowest) {
+				lowest = n
+			}
+			if group == "/" {
+				return lowest, nil
+			}
+		}
+	}
 }
 
 // known gives 0 where there is no limit, or none can be read.

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"testing"
+	"testing/fstest"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
@@ -28,6 +29,32 @@ func TestBuffersShrinkWithTheMemory(t *testing.T) {
 	for mib, want := range map[int64]uint{0: 0, 2048: 0, 1024: 1, 256: 3, 128: 4, 1: 4} {
 		if got := (Memory{Bytes: mib << 20}).Shrink(); got != want {
 			t.Errorf("%d MiB: halved %d times, want %d", mib, got, want)
+		}
+	}
+}
+
+func TestTheLowestMemoryHighOfTheCgroupAndItsAncestorsCounts(t *testing.T) {
+	const service = "0::/system.slice/hopwire.service\n"
+	for _, c := range []struct {
+		groups, root, slice, unit string
+		want                      Memory
+	}{
+		{service, "", "max\n", "4\n", Memory{4, true}},
+		{service, "", "3\n", "4\n", Memory{3, true}},
+		{service, "", "max\n", "7\n", Memory{6, true}}, // memory.max is lower
+		{service, "", "max\n", "max\n", Memory{6, true}},
+		{"0::/\n", "5\n", "1\n", "1\n", Memory{5, true}}, // a container
+		{"10:memory:/system.slice\n", "", "1\n", "1\n", Memory{6, true}},
+	} {
+		root := fstest.MapFS{
+			"proc/self/cgroup":                       {Data: []byte(c.groups)},
+			"sys/fs/cgroup/memory.high":              {Data: []byte(c.root)},
+			"sys/fs/cgroup/system.slice/memory.high": {Data: []byte(c.slice)},
+
+			"sys/fs/cgroup/system.slice/hopwire.service/memory.high": {Data: []byte(c.unit)},
+		}
+		if got := least(memlimit.Limit(8), memlimit.Limit(6), memoryHigh(root)); got != c.want {
+			t.Errorf("%+v: got %+v", c, got)
 		}
 	}
 }

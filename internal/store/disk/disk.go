@@ -87,6 +87,9 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	}
 	if err = s.open(ctx, fs); err != nil {
 		s.unlockUnlessFailed()
+		if !errors.As(err, new(*files.UnreadableError)) { // readError has added the remedy to that
+			err = s.withRemedy(err)
+		}
 		return nil, err
 	}
 	return s, nil
@@ -152,6 +155,7 @@ func (s *Store) open(ctx context.Context, fs vfs.FS) error {
 		return nil
 	})
 	s.watch.Go("store tidy", s.tidyWhenAsked)
+	s.watch.Go("store lock", s.keepLockAlive)
 	return nil
 }
 
@@ -203,26 +207,9 @@ func (s *Store) inWriter(f func() error) error {
 	}
 }
 
-// fail ends the store: from now on nothing is confirmed.
-func (s *Store) fail(err error) {
-	s.failOnce.Do(func() {
-		if errors.Is(err, patient.ErrHalted) { // nobody has to end it
-			s.failure = message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir, err)
-			close(s.failed)
-			return
-		}
-		s.failure = message.Errorf(message.Unavailable,
-			"store %s: %s, nothing can be stored: %w", s.opts.Dir, howFailed(err), err)
-		close(s.failed)
-		if s.opts.OnFatal != nil {
-			s.opts.OnFatal(s.failure)
-		}
-	})
-}
-
 func (s *Store) warn(line string) {
 	if s.opts.OnWarning != nil {
-		s.opts.OnWarning(fmt.Sprintf("store %s: %s", s.opts.Dir, line))
+		s.opts.OnWarning(s.opts.name() + ": " + line)
 	}
 }
 
@@ -260,7 +247,8 @@ func (s *Store) seldom(kind string, what fmt.Stringer) {
 // warnings are those of seldom, by their kind.
 type warnings struct {
 	sync.Mutex
-	of map[string]*lastWarning
+	of         map[string]*lastWarning
+	unreadable map[string]int // how often background work failed at each unreadable block
 }
 
 type lastWarning struct {

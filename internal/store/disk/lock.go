@@ -16,9 +16,12 @@ import (
 
 // acquire takes the folder's lock, waiting for it unless NoWait is set.
 func (o *Options) acquire(ctx context.Context) (io.Closer, error) {
-	told := false
+	waited := false
 	for {
 		lock, holder, err := o.tryLock()
+		if err == nil && waited {
+			return lock, o.outlastHolder(ctx, lock)
+		}
 		if err == nil {
 			return lock, nil
 		}
@@ -32,16 +35,54 @@ func (o *Options) acquire(ctx context.Context) (io.Closer, error) {
 			return nil, message.Errorf(message.Unavailable,
 				"store %s: in use by %s: stop it or use another folder", o.Dir, holder)
 		}
-		if !told && o.OnWait != nil {
-			told = true
+		if !waited && o.OnWait != nil {
 			o.OnWait(fmt.Sprintf("store %s: in use by %s: waiting as slave until it is free",
 				o.Dir, holder))
 		}
+		waited = true
 		select {
 		case <-ctx.Done():
 			return nil, message.Errorf(message.Unavailable,
 				"store %s: still in use by %s: %w", o.Dir, holder, context.Cause(ctx))
 		case <-time.After(o.Poll):
+		}
+	}
+}
+
+// outlastHolder waits until a previous holder that lost the lock has noticed. It releases the lock
+// if the wait is cancelled.
+func (o *Options) outlastHolder(ctx context.Context, lock io.Closer) error {
+	if o.LockKeepAlive <= 0 {
+		return nil
+	}
+	select {
+	case <-time.After(o.LockKeepAlive):
+		return nil
+	case <-ctx.Done():
+		_ = lock.Close() // nothing was written under it
+		return message.Errorf(message.Unavailable, "store %s: %w", o.Dir, context.Cause(ctx))
+	}
+}
+
+// keepLockAlive stops the store when it has lost its lock. On a network file system that can happen
+// without any error, and a slave then takes over the same files.
+func (s *Store) keepLockAlive(ctx context.Context) error {
+	lock, ok := s.lock.(*files.Held)
+	if !ok || s.opts.LockKeepAlive <= 0 {
+		return nil
+	}
+	tick := time.NewTicker(s.opts.LockKeepAlive)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		if err := lock.Check(); err != nil {
+			s.stop(fmt.Errorf("this broker has lost the lock and stops, because another broker may now be"+
+				" the master (lockKeepAlivePeriod): %w", err), s.opts.OnFatal)
+			return nil
 		}
 	}
 }

@@ -23,6 +23,11 @@ type Options struct {
 	NoWait bool
 	OnWait func(line string)
 
+	// LockKeepAlive is how often the open store checks that it still holds its lock; 0 is never. A
+	// lost lock is fatal. An Open that had to wait for the lock waits this long once more, so that
+	// the previous holder has noticed. It has no effect with FS.
+	LockKeepAlive time.Duration
+
 	// ReserveBytes is the free space of the file system below which the store is Full. Default
 	// 64 MiB or an eighth of the file system, whichever is smaller; negative is none. Removals and
 	// what was on its way live on it: it must hold several memtables.
@@ -82,9 +87,15 @@ func (o *Options) fit(fs vfs.FS) {
 		part := int64(min(usage.TotalBytes/64, defaultMemTable>>o.Shrink))
 		o.MemTableBytes = max(1<<20, part)
 	}
-	if o.LimitBytes > 0 {
-		o.MemTableBytes = max(1<<20, min(o.MemTableBytes, o.LimitBytes/16))
+	o.MemTableBytes = o.withinLimit(o.MemTableBytes)
+}
+
+// withinLimit reduces the size of a memtable to a 16th of LimitBytes, but not below 1 MiB.
+func (o *Options) withinLimit(memTableBytes int64) int64 {
+	if o.LimitBytes == 0 {
+		return memTableBytes
 	}
+	return max(1<<20, min(memTableBytes, o.LimitBytes/16))
 }
 
 func (o Options) withDefaults() Options {
@@ -104,6 +115,14 @@ func (o Options) withDefaults() Options {
 		o.Poll = 500 * time.Millisecond
 	}
 	return o
+}
+
+// name is what messages call the store.
+func (o *Options) name() string {
+	if o.Volatile {
+		return "temp store " + o.Dir
+	}
+	return "store " + o.Dir
 }
 
 // space gives what is about the store's room.

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 
+	"hopwire/internal/store/disk/files"
 	"hopwire/internal/store/disk/patient"
 )
 
@@ -59,13 +60,19 @@ func (s *Store) pebbleOptions(fs patient.FS) *pebble.Options {
 
 func (s *Store) listener() *pebble.EventListener {
 	return &pebble.EventListener{
-		FlushEnd: s.bulk.flushed,
+		FlushEnd: func(i pebble.FlushInfo) {
+			if s.bulk.flushed(i); s.opts.Volatile {
+				s.space.LookSoon() // only now do its writes count as used
+			}
+		},
 		BackgroundError: func(err error) {
 			switch {
 			case errors.Is(err, pebble.ErrClosed) || errors.Is(err, patient.ErrNoSpare):
 			case pebble.IsCorruptionError(err):
 				s.schedule.MetDamage()
 				s.damaged(err)
+			case errors.As(err, new(*files.UnreadableError)):
+				s.metUnreadable(err)
 			default:
 				s.seldom("background work failed and will be tried again", saying(err.Error()))
 			}

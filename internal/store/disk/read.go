@@ -11,6 +11,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/files"
 )
 
 func (s *Store) readError(err error) error {
@@ -21,7 +22,10 @@ func (s *Store) readError(err error) error {
 	if pebble.IsCorruptionError(err) {
 		kind = message.Corrupt
 	}
-	return message.Errorf(kind, "store %s: cannot read: %w", s.opts.Dir, oneLine{err})
+	if bad := new(files.UnreadableError); errors.As(err, &bad) {
+		return message.Errorf(kind, "%s: %w", s.opts.name(), s.withRemedy(bad))
+	}
+	return message.Errorf(kind, "%s: cannot read: %w", s.opts.name(), oneLine{err})
 }
 
 // oneLine is an error of pebble's, whose text may have many.

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -39,6 +40,9 @@ func (s *Store) look(fs vfs.FS, db string) (files.Note, error) {
 
 // openError is what is told when pebble cannot open its files.
 func (s *Store) openError(err error) error {
+	if errors.As(err, new(*files.UnreadableError)) {
+		return s.readError(err)
+	}
 	if files.LacksTable(err) {
 		return damagedStore(s.opts.Dir, "a table is missing, or has another length than it had, and only"+
 			" a copy of it has what it had: "+oneLine{err}.Error())

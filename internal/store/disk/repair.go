@@ -57,6 +57,7 @@ func Repair(ctx context.Context, o RepairOptions) (*Repaired, error) {
 	if r.fs == nil {
 		r.fs = vfs.Default
 	}
+	r.fs = files.AsDamage(r.fs, r.path(files.DB))
 	if has, err := files.Has(r.fs, o.Dir); err != nil || has == files.Nothing {
 		_, no := r.fs.Stat(r.fs.PathJoin(o.Dir, formatName))
 		if no = errors.Join(err, no); no != nil {

@@ -49,7 +49,7 @@ type Spool struct {
 // its own; the default of ReserveBytes is 320 MiB, or a quarter of the file system if that is less.
 func NewSpool(o Options) *Spool {
 	o.Volatile, o.NoWait = true, true
-	o.MemTableBytes, o.CacheBytes = spoolMemTable, spoolCache
+	o.MemTableBytes, o.CacheBytes = o.withinLimit(spoolMemTable), spoolCache
 	return &Spool{opts: o, making: make(chan struct{}, 1)}
 }
 

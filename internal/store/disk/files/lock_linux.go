@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -38,7 +39,39 @@ func Lock(dir string) (lock io.Closer, holder string, err error) {
 		d.Close()
 		return nil, holder, err
 	}
-	return locks{f, d}, "", nil
+	held := &Held{Closer: locks{f, d}, path: f.Name()}
+	if held.file, err = f.Stat(); err != nil {
+		return nil, "", errors.Join(err, held.Close())
+	}
+	signed, _ := lockText(f) // empty if the disk is full
+	held.same = func() error { return stillSigned(f, signed) }
+	return held, "", nil
+}
+
+// stillSigned checks that the lock file has the text that its holder wrote. Hopwire and ActiveMQ
+// both write to the file when they get the lock.
+func stillSigned(f *os.File, signed string) error {
+	// Opening the file again makes an NFS client drop what it has cached.
+	again, err := os.Open(f.Name())
+	if err != nil {
+		return err
+	}
+	defer again.Close()
+	text, err := lockText(f) // NFS 4 fails this read if the server has revoked the lock
+	if err == nil && text != signed {
+		return fmt.Errorf("%s was written by %s", f.Name(), cmp.Or(holderIn(f.Name()), "another process"))
+	}
+	return err
+}
+
+// lockText returns the beginning of a lock file.
+func lockText(f *os.File) (string, error) {
+	text := make([]byte, 400)
+	n, err := f.ReadAt(text, 0)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return string(text[:n]), err
 }
 
 // locks are the locks of a folder.
@@ -65,9 +98,12 @@ func lockInside(dir string) (f *os.File, holder string, err error) {
 		return nil, "", err
 	}
 	host, _ := os.Hostname()
-	text := fmt.Sprintf("pid %d on %s\n", os.Getpid(), host)
+	// The time tells holders apart that have the same pid and host name, as containers may.
+	text := fmt.Sprintf("pid %d on %s\nsince %s\n", os.Getpid(), host,
+		time.Now().UTC().Format(time.RFC3339Nano))
 	if err := f.Truncate(0); err == nil {
-		_, _ = f.WriteAt([]byte(text), 0) // for people only; a full disk is no reason to fail
+		_, _ = f.WriteAt([]byte(text), 0) // a full disk is no reason to fail
+		_ = f.Sync()                      // so that a previous holder on another host sees it
 	}
 	return f, "", nil
 }
@@ -89,9 +125,8 @@ func holderIn(name string) string {
 		return ""
 	}
 	defer f.Close()
-	text := make([]byte, 200)
-	n, _ := f.ReadAt(text, 0)
-	line, _, _ := strings.Cut(string(text[:n]), "\n")
+	text, _ := lockText(f)
+	line, _, _ := strings.Cut(text, "\n")
 	if !strings.HasPrefix(line, "pid ") {
 		return "" // a Java broker writes its time here
 	}

@@ -97,7 +97,9 @@ func (s *Space) Used() int64 { return s.used.Load() }
 // Wrote adds what was written to the logs since they were looked at.
 func (s *Space) Wrote(n int64) {
 	s.logs.Add(n)
-	s.used.Add(n)
+	if !s.opts.Volatile { // which has no log: its writes reach the disk later, and compressed
+		s.used.Add(n)
+	}
 	// A fast producer fills a small store between two ticks, mostly with consumed messages.
 	if limit := s.opts.LimitBytes; limit > 0 && s.unseen.Add(n) > limit/8 {
 		s.LookSoon()

@@ -134,6 +134,9 @@ type tableFile struct {
 // ReadAt implements vfs.File.
 func (f *tableFile) ReadAt(b []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(b, at)
+	if files.IsUnreadable(err) {
+		return n, &files.UnreadableError{Path: f.path, Offset: at, Err: err}
+	}
 	if err != nil || !f.compacts && !f.suspect.Load() {
 		return n, err
 	}
