@@ -92,9 +92,10 @@ func tooMany(c *config.Broker, limit uint64) string {
 	if limit == 0 || all <= room {
 		return ""
 	}
-	return fmt.Sprintf("the connectors may have %d connections in all (maximumConnections), and the"+
-		" limit of open files (%d) leaves room for %d at most, since the store and bridges need some;"+
-		" those beyond are refused: raise the limit (ulimit -n, LimitNOFILE)", all, limit, room)
+	return fmt.Sprintf("the transport connectors allow %d connections in total (maximumConnections),"+
+		" but the limit of open files (%d) is enough for only %d, because the store and bridges need"+
+		" files too; further connections are refused: raise the limit (ulimit -n,"+
+		" LimitNOFILE)", all, limit, room)
 }
 
 // Limits are what a broker's messages may take of memory and disks, in bytes; 0 is no limit.

@@ -23,21 +23,23 @@ type Repaired = disk.Repaired
 func (s *Setup) Repair(ctx context.Context) (*Repaired, error) {
 	dir := s.Folder()
 	if dir == "" {
-		return nil, fmt.Errorf("%w: broker %s has no store on a disk", ErrRefused, s.Name())
+		return nil, fmt.Errorf("%w: broker %s is not persistent, so it has no store to"+
+			" repair", ErrRefused, s.Name())
 	}
 	if whole, err := filepath.Abs(dir); err == nil {
 		dir = whole
 	}
 	if owner := foreign(dir); owner != "" {
-		return nil, fmt.Errorf("%w: store %s belongs to user %s, who could not open what root makes"+
-			" there; repair it as that user: sudo -u %s hopwire repair %s", ErrRefused, dir, owner, owner,
+		return nil, fmt.Errorf("%w: store %s belongs to user %s, who could not open files created by"+
+			" root; repair it as that user: sudo -u %s hopwire repair %s", ErrRefused, dir, owner, owner,
 			s.File())
 	}
 	r, err := disk.Repair(ctx, disk.RepairOptions{Dir: dir,
 		Metas: append(broker.Metas(), metaBrokerID)})
 	if message.KindOf(err) == message.NotFound {
-		err = message.Errorf(message.NotFound, "store %s: there is none; a repair looks where a start"+
-			" would: run it in the broker's working folder, with its ACTIVEMQ_DATA, ACTIVEMQ_BASE and -D",
+		err = message.Errorf(message.NotFound, "store %s: not found; run hopwire repair in the broker's"+
+			" working directory, with the same ACTIVEMQ_DATA, ACTIVEMQ_BASE and -D options as hopwire"+
+			" start",
 			dir)
 	}
 	return r, err

@@ -296,10 +296,10 @@ func TestMoreConnectionsThanOpenFilesAreTold(t *testing.T) {
 		limit      uint64
 		want       string
 	}{
-		{connectors("tcp://127.0.0.1:0?maximumConnections=1000"), 1024, "1000 connections in all"},
+		{connectors("tcp://127.0.0.1:0?maximumConnections=1000"), 1024, "1000 connections in total"},
 		{connectors("tcp://127.0.0.1:0?maximumConnections=768"), 1024, ""},
 		{connectors("tcp://127.0.0.1:0?maximumConnections=500",
-			"nio://127.0.0.1:0?maximumConnections=500"), 1024, "(1024) leaves room for 768"},
+			"nio://127.0.0.1:0?maximumConnections=500"), 1024, "(1024) is enough for only 768"},
 		{connectors("tcp://127.0.0.1:0?maximumConnections=1000", "tcp://127.0.0.1:0"), 1024, ""},
 		{connectors("tcp://127.0.0.1:0"), 256, ""},
 		{connectors("tcp://127.0.0.1:0?maximumConnections=1000"), 0, ""},

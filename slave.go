@@ -14,7 +14,7 @@ import (
 
 // ErrStopped is the cause of an error of Open when the broker was told to stop while it waited as a
 // slave.
-var ErrStopped = errors.New("stopped while it waited as slave")
+var ErrStopped = errors.New("stopped while waiting as slave")
 
 // slave is a broker that may have to wait for its data folder, or for space there. While it does,
 // it answers on a control socket of its own; that in the folder is the holder's.
@@ -90,7 +90,7 @@ func (x *slave) end(err error) error {
 	if server != nil {
 		_ = bounded(func(ctx context.Context) error { server.Close(ctx); return nil })
 		if lost := x.group.Wait(); lost != nil {
-			x.log.Warn("the control socket of a slave", "error", lost)
+			x.log.Warn("the slave's control socket failed", "error", lost)
 		}
 	}
 	switch {
@@ -101,7 +101,7 @@ func (x *slave) end(err error) error {
 		if cause := context.Cause(x.ctx); cause != nil {
 			why = cause // the log has told what it waited for
 		}
-		x.log.Info("stopped while it waited as slave", "folder", x.setup.Folder(), "why", why.Error())
+		x.log.Info("stopped while waiting as slave", "folder", x.setup.Folder(), "why", why.Error())
 	}
 	return err
 }
@@ -118,37 +118,37 @@ func (x *slave) Status(context.Context) (*manage.Status, error) {
 
 // Explain implements manage.Subject.
 func (x *slave) Explain(context.Context, string, string) (*manage.Explanation, error) {
-	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+	return nil, message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
 }
 
 // Decide implements manage.Subject.
 func (x *slave) Decide(context.Context, string, bool) error {
-	return message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+	return message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
 }
 
 // Steer implements manage.Subject.
 func (x *slave) Steer(context.Context, string, string) ([]string, error) {
-	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+	return nil, message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
 }
 
 // Purge implements manage.Subject.
 func (x *slave) Purge(context.Context, string) (*manage.Purged, error) {
-	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+	return nil, message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
 }
 
 // Remove implements manage.Subject.
 func (x *slave) Remove(context.Context, string) (*manage.Removed, error) {
-	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+	return nil, message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
 }
 
 // AdoptDurable implements manage.Subject.
 func (x *slave) AdoptDurable(context.Context, string, string, string) (*manage.Adopted, error) {
-	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+	return nil, message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
 }
 
 // RemoveDurable implements manage.Subject.
 func (x *slave) RemoveDurable(context.Context, string, string) (*manage.Removed, error) {
-	return nil, message.Errorf(message.Unavailable, "it does not run yet: %s", x.waitsFor())
+	return nil, message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
 }
 
 // Stop implements manage.Subject.
@@ -157,7 +157,7 @@ func (x *slave) Stop() { x.cancel(askedError{}) }
 // askedError is why a wait ended that somebody ended by the control socket.
 type askedError struct{}
 
-func (askedError) Error() string { return "asked to (hopwire stop)" }
+func (askedError) Error() string { return "requested by hopwire stop" }
 
 // Is makes it an ErrStopped.
 func (askedError) Is(target error) bool { return target == ErrStopped }

@@ -27,12 +27,12 @@ func (s *Setup) openSpool(c *config.Broker, fatal func(error)) *spool {
 		Dir:        absolute(c.Persistence.Spool(c.Name)),
 		LimitBytes: settings.TempLimit(c), OnFatal: fatal, MaxOpenFiles: s.tableFiles(),
 		OnFull:    func(line string) { log.Error(line) },
-		OnRoom:    func() { log.Warn("the spool has room again") },
+		OnRoom:    func() { log.Warn("the temp store has space again") },
 		OnWarning: func(line string) { log.Warn(line) },
 	})
 	if err := p.Clear(); err != nil {
-		log.Warn("nothing is spooled: messages that are not persistent stay in memory, which"+
-			" memoryUsage limits", "error", err)
+		log.Warn("the temp store is disabled: non-persistent messages stay in memory, up to"+
+			" memoryUsage", "error", err)
 		return nil
 	}
 	return &spool{Spool: p}

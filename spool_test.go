@@ -141,7 +141,7 @@ func goesWithout(t *testing.T, dir, why string) {
 	if err := b.Wait(); err != nil {
 		t.Error(err)
 	}
-	if n := strings.Count(log.String(), "nothing is spooled"); n != 1 ||
+	if n := strings.Count(log.String(), "the temp store is disabled"); n != 1 ||
 		!strings.Contains(log.String(), why) {
 		t.Errorf("it says so %d times: %s", n, log.String())
 	}
@@ -155,7 +155,7 @@ func TestAFolderOfSomebodyElseIsNoSpool(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	goesWithout(t, dir, "it has sub and no file spool")
+	goesWithout(t, dir, "it contains sub but no marker file named spool")
 	if _, err := os.Stat(file); err != nil {
 		t.Error(err)
 	}

@@ -62,7 +62,7 @@ func TestASlaveThatIsStoppedSaysWhyAlone(t *testing.T) {
 		why string
 		do  func(cancel context.CancelFunc)
 	}{
-		{"asked to (hopwire stop)", func(context.CancelFunc) {
+		{"requested by hopwire stop", func(context.CancelFunc) {
 			var found []*control.Client
 			wait.For(t, time.Minute, "on the list", func() (string, bool) {
 				found, err = control.Running(t.Context())
@@ -91,7 +91,7 @@ func TestASlaveThatIsStoppedSaysWhyAlone(t *testing.T) {
 		}
 		cancel()
 		if line := regexp.MustCompile(`(?m)msg="stopped while.*$`).FindString(log.String()); line !=
-			`msg="stopped while it waited as slave" broker=b folder=`+slave.Folder()+` why=`+
+			`msg="stopped while waiting as slave" broker=b folder=`+slave.Folder()+` why=`+
 				`"`+stop.why+`"` {
 			t.Errorf("the log says %s in\n%s", line, log.String())
 		}

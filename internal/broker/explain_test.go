@@ -34,19 +34,19 @@ func TestTheLimitThatKeepsSendsWaitingIsNamed(t *testing.T) {
 		o.Policies = &policy.Map{Entries: []*policy.Entry{e}}
 	})
 	d := h.b.destination(queueNamed("other"))
-	if got := h.b.memoryReleases(d); !strings.Contains(got, "memoryUsage of the broker (1.0 MiB, ") {
+	if got := h.b.memoryReleases(d); !strings.Contains(got, "raise memoryUsage (1.0 MiB, ") {
 		t.Errorf("the broker's limit is full: released by %s", got)
 	}
 	d = h.b.destination(queueNamed("Q"))
 	d.usage.Add(1500)
 	got := h.b.memoryReleases(d)
-	if !strings.Contains(got, "memoryLimit of its policyEntry (1000 B, of which 1.5 KiB are taken)") {
+	if !strings.Contains(got, "memoryLimit of its policyEntry (1000 B, of which 1.5 KiB are used)") {
 		t.Errorf("the policy's limit is full: released by %s", got)
 	}
 }
 
 func TestWhatKeepsSendsFromTheStoreIsNamed(t *testing.T) {
-	const mark = ", or a higher storeUsageHighWaterMark of its policyEntry (50%)"
+	const mark = ", or raise the storeUsageHighWaterMark of its policyEntry (50%)"
 	for _, c := range []struct {
 		limit, onTheWay int64
 		percent         int
@@ -54,11 +54,11 @@ func TestWhatKeepsSendsFromTheStoreIsNamed(t *testing.T) {
 		want            string
 	}{
 		{1 << 20, 0, 100, store.Space{UsedBytes: 2 << 20, FreeBytes: 9 << 30},
-			"a larger storeUsage of the broker (1.0 MiB, of which 2.0 MiB are taken)"},
+			"raise storeUsage (1.0 MiB, of which 2.0 MiB are used)"},
 		{1 << 20, 1 << 20, 50, store.Space{FreeBytes: -1},
-			"a larger storeUsage of the broker (1.0 MiB, of which 1.0 MiB are taken)" + mark},
+			"raise storeUsage (1.0 MiB, of which 1.0 MiB are used)" + mark},
 		{1 << 20, 0, 100, store.Space{FreeBytes: 10, ReserveBytes: 20},
-			"consumers, or room on the disk (10 B are free, of which 20 B are kept free)"},
+			"consume messages, or free disk space (10 B are free, and 20 B must stay free)"},
 		{0, 0, 100, store.Space{UsedBytes: 2 << 20, FreeBytes: -1, Full: true},
 			"consumers, or disk space"},
 	} {

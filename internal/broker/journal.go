@@ -447,7 +447,8 @@ func (o *op) durable() {
 // fail stops all confirmations: what is not durable now must not be believed.
 func (j *journal) fail(err error) {
 	j.failed = err
-	j.b.tell(Event{Kind: StoreTrouble, Text: "the store failed and nothing more is confirmed: " +
+	j.b.tell(Event{Kind: StoreTrouble, Text: "the store has failed, so no more messages are" +
+		" confirmed: " +
 		err.Error()})
 }
 

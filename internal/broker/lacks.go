@@ -10,15 +10,16 @@ import (
 
 // taken is a limit, and how much of it is taken.
 func taken(limit, used int64) string {
-	return "(" + plural.Bytes(limit) + ", of which " + plural.Bytes(used) + " are taken)"
+	return "(" + plural.Bytes(limit) + ", of which " + plural.Bytes(used) + " are used)"
 }
 
 // memoryReleases names the limit that keeps sends waiting.
 func (b *Broker) memoryReleases(d *destination) string {
 	if l := d.usage.Limit(); l > 0 && d.usage.Used() >= l {
-		return "consumers here, or a larger memoryLimit of its policyEntry " + taken(l, d.usage.Used())
+		return "consume messages from this destination, or raise the memoryLimit of its policyEntry" +
+			" " + taken(l, d.usage.Used())
 	}
-	return "consumers here or of other destinations, or a larger memoryUsage of the broker " +
+	return "consume messages from any destination, or raise memoryUsage " +
 		taken(b.memory.Limit(), b.memory.Used())
 }
 
@@ -28,7 +29,7 @@ func (b *Broker) tempReleases() string {
 	space, limit := b.spool.storage.Space(), b.opt.TempLimitBytes
 	onDisk := space.FreeBytes - space.ReserveBytes
 	if limit > 0 && (space.FreeBytes < 0 || limit-space.UsedBytes <= onDisk) {
-		return "consumers here or of other destinations, or a larger tempUsage of the broker " +
+		return "consume messages from any destination, or raise tempUsage " +
 			taken(limit, space.UsedBytes)
 	}
 	return diskReleases(space, message.TempFull)
@@ -42,9 +43,9 @@ func (b *Broker) storeReleases(d *destination) string {
 	}
 	mark := ""
 	if p := d.policy.Memory.StoreHighWaterPercent; p < 100 {
-		mark = fmt.Sprintf(", or a higher storeUsageHighWaterMark of its policyEntry (%d%%)", p)
+		mark = fmt.Sprintf(", or raise the storeUsageHighWaterMark of its policyEntry (%d%%)", p)
 	}
-	return "consumers here or of other destinations, or a larger storeUsage of the broker " +
+	return "consume messages from any destination, or raise storeUsage " +
 		taken(b.opt.StoreLimitBytes, space.UsedBytes+b.journal.undurable) + mark
 }
 
@@ -53,6 +54,6 @@ func diskReleases(space store.Space, r message.Reason) string {
 	if space.FreeBytes < 0 {
 		return r.Releases()
 	}
-	return "consumers, or room on the disk (" + plural.Bytes(space.FreeBytes) + " are free, of" +
-		" which " + plural.Bytes(space.ReserveBytes) + " are kept free)"
+	return "consume messages, or free disk space (" + plural.Bytes(space.FreeBytes) + " are free," +
+		" and " + plural.Bytes(space.ReserveBytes) + " must stay free)"
 }

@@ -411,7 +411,7 @@ func (s *spool) committed(x *spoolBatch) {
 	if s.wait > 0 && len(x.puts) > 0 {
 		s.wait = 0
 		s.b.tell(Event{Kind: StoreTrouble, Reason: message.TempFull,
-			Text: "the spool has room again"})
+			Text: "the temp store has space again"})
 	}
 	for i := 0; i < len(x.puts); {
 		d, size, q := x.puts[i].dest, int64(0), x.puts[i].of
@@ -458,8 +458,8 @@ func (b *Broker) freed(d *destination, bytes int64) {
 // refused takes a batch back that there is no room for: nothing of it was done.
 func (s *spool) refused(x *spoolBatch, err error) {
 	if s.wait == 0 {
-		s.b.tell(Event{Kind: StoreTrouble, Reason: message.TempFull, Text: "the spool has no room, and" +
-			" messages that are not persistent wait in memory: " + err.Error()})
+		s.b.tell(Event{Kind: StoreTrouble, Reason: message.TempFull, Text: "the temp store is full, so" +
+			" non-persistent messages stay in memory: " + err.Error()})
 	}
 	for _, o := range x.ops {
 		s.count1(o.dest, o.n, o.size)
@@ -485,6 +485,6 @@ func (s *spool) refused(x *spoolBatch, err error) {
 func (s *spool) fail(err error) {
 	s.ended = true
 	if !s.b.stopping() {
-		s.b.tell(Event{Kind: StoreTrouble, Text: "the spool failed: " + err.Error()})
+		s.b.tell(Event{Kind: StoreTrouble, Text: "the temp store has failed: " + err.Error()})
 	}
 }

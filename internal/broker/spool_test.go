@@ -217,7 +217,7 @@ func (h *house) park(d message.Destination, from, to int64) *guest {
 // When the spool is full memory fills, and sends wait with that reason; they go on when there is
 // room, in order.
 func TestSendsWaitWhileTheSpoolIsFull(t *testing.T) {
-	releases := map[string]string{"the disk": "room on the disk", "tempUsage": "larger tempUsage"}
+	releases := map[string]string{"the disk": "free disk space", "tempUsage": "raise tempUsage"}
 	for name, full := range map[string]func(h *house, on bool){
 		"the disk": func(h *house, on bool) {
 			h.spool.SetCapacity(0, 0)

@@ -71,7 +71,7 @@ func tellRepaired(out io.Writer, r *hopwire.Repaired) {
 		switch {
 		case d.Made:
 			unknown = true
-			terminal.Fprintf(out, "  %s: %s copied; how many there were is not known, as its header"+
+			terminal.Fprintf(out, "  %s: %s copied; the original count is unknown, because its header"+
 				" could not be read\n", d.Name(), plural.Of(d.Copied, "message"))
 		case d.Lost > 0 || d.More:
 			lost, unknown = lost+d.Lost, unknown || d.More
@@ -90,17 +90,17 @@ func tellRepaired(out io.Writer, r *hopwire.Repaired) {
 	if whole > 0 {
 		but := ""
 		if r.Cut {
-			but = " but for writes that are lost, of which nothing tells"
+			but = ", except for any lost writes, which cannot be counted"
 		}
-		terminal.Fprintf(out, "  %s whole%s\n", plural.Form(whole, "1 destination is", fmt.Sprintf(
+		terminal.Fprintf(out, "  %s intact%s\n", plural.Form(whole, "1 destination is", fmt.Sprintf(
 			"%d destinations are", whole)), but)
 	}
 	unread := atLeast(lost, unknown) + " could not be read"
 	if unknown && lost == 0 {
-		unread = "how many could not be read is not known"
+		unread = "an unknown number could not be read"
 	}
-	terminal.Fprintf(out, "  in all %s copied, %s\n", plural.Of(copied, "message"), unread)
-	terminal.Fprintf(out, "  the store from before (%d MiB) is in %s; when nobody needs it any more:"+
+	terminal.Fprintf(out, "  total: %s copied, %s\n", plural.Of(copied, "message"), unread)
+	terminal.Fprintf(out, "  the damaged store (%d MiB) is kept in %s; when you no longer need it:"+
 		" rm -r %s\n", (r.KeptBytes+1<<20-1)>>20, r.Kept, quoted(r.Kept))
 }
 

@@ -56,17 +56,17 @@ func TestADamagedStoreIsRepairedByItsFile(t *testing.T) {
 			}
 		}
 		own(65534)
-		expect(t, exitUsage, `store \S+ belongs to user \S+, who could not open what root makes there`,
+		expect(t, exitUsage, `store \S+ belongs to user \S+, who could not open files created by root`,
 			"repair", file)
 		own(0)
 	}
 	expect(t, exitDone, `^broker b, store \S+\n`+
 		`  queue://ORDERS: \d+ messages copied, \d+ or more could not be read\n`+
-		`  messages that damaged blocks hid, and that are copied: \d+; [^\n]+\n`+
-		`  1 destination is whole\n`+
-		`  in all \d+ messages copied, \d+ or more could not be read\n`+
-		`  the store from before \(\d+ MiB\) is in \S+/db\.damaged-\d{8}-\d{6}; when nobody needs it any`+
-		` more: rm -r \S+\n$`, "repair", file)
+		`  messages copied whose acknowledgements may have been in damaged blocks: \d+; [^\n]+\n`+
+		`  1 destination is intact\n`+
+		`  total: \d+ messages copied, \d+ or more could not be read\n`+
+		`  the damaged store \(\d+ MiB\) is kept in \S+/db\.damaged-\d{8}-\d{6}; when you no`+
+		` longer need it: rm -r \S+\n$`, "repair", file)
 	expect(t, exitDone, `: nothing to repair\n$`, "repair", file)
 	b.Restart()
 	expect(t, exitDone, `received 10 `, "consumer", at, "--messageCount", "10", "OTHER")
@@ -79,16 +79,16 @@ func TestARepairDoesNotCountWhatIsNotKnown(t *testing.T) {
 		return disk.RepairedDestination{Header: store.Header{}, Copied: copied, Lost: lost, Made: made}
 	}
 	for want, r := range map[string]*hopwire.Repaired{
-		"in all 3 messages copied, 0 could not be read": {Others: []string{"x"},
+		"total: 3 messages copied, 0 could not be read": {Others: []string{"x"},
 			Destinations: []disk.RepairedDestination{of(3, 0, false)}},
-		"in all 3 messages copied, 2 could not be read": {
+		"total: 3 messages copied, 2 could not be read": {
 			Destinations: []disk.RepairedDestination{of(3, 2, false)}},
-		"in all 3 messages copied, how many could not be read is not known": {
+		"total: 3 messages copied, an unknown number could not be read": {
 			Destinations: []disk.RepairedDestination{of(3, -1, true)}},
-		"in all 0 messages copied, how many could not be read is not known": {Cut: true},
-		"in all 4 messages copied, 2 or more could not be read": {Cut: true,
+		"total: 0 messages copied, an unknown number could not be read": {Cut: true},
+		"total: 4 messages copied, 2 or more could not be read": {Cut: true,
 			Destinations: []disk.RepairedDestination{of(3, 2, false), of(1, 0, false)}},
-		"in all 7 messages copied, 403 or more could not be read": {Dropped: 400,
+		"total: 7 messages copied, 403 or more could not be read": {Dropped: 400,
 			Destinations: []disk.RepairedDestination{{Copied: 7, Lost: 3, More: true}}},
 	} {
 		r.Kept = "db.damaged-x"

@@ -331,7 +331,7 @@ func TestAFolderThatCannotBeMadeIsUnavailable(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		expect(t, exitUnavailable, `cannot make the folder`, "start", file)
+		expect(t, exitUnavailable, `cannot create the directory`, "start", file)
 	}
 }
 

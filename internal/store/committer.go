@@ -153,7 +153,10 @@ func (c *Committer) wakeAll() {
 	c.toClose.Broadcast()
 }
 
-func errClosed() error { return message.Errorf(message.Unavailable, "store: the broker stops") }
+func errClosed() error {
+	return message.Errorf(message.Unavailable, "store: the broker is"+
+		" stopping")
+}
 
 // ask queues a read whose answer goes to done.
 func ask[T any](c *Committer, done func(T, error), do func() (T, error)) {
@@ -366,7 +369,7 @@ func (c *Committer) nextRead() (read, error) {
 	}()
 	for c.applied < r.after {
 		if c.fatal != nil {
-			return r, message.Errorf(message.Unavailable, "store: it failed before: %w", c.fatal)
+			return r, message.Errorf(message.Unavailable, "store: it has already failed: %w", c.fatal)
 		}
 		if c.stopped {
 			return r, errClosed()

@@ -247,9 +247,9 @@ func TestCloseGivesUpWithItsContextAndTellsWhatIsLost(t *testing.T) {
 		if err == nil || err.Error() != want {
 			t.Errorf("Close: %v, want %s", err, want)
 		}
-		expect(t, l, "page store: the broker stops")
+		expect(t, l, "page store: the broker is stopping")
 		c.Commit(put(2), func(err error) { l.add("late %v", err) })
-		expect(t, l, "page store: the broker stops", "late store: the broker stops")
+		expect(t, l, "page store: the broker is stopping", "late store: the broker is stopping")
 		close(g.open)
 	})
 }

@@ -56,7 +56,7 @@ func TestADamagedStoreIsRepaired(t *testing.T) {
 	}
 	at := p.log.mark()
 	p.start()
-	p.awaitLog(at, "from before a repair, takes room")
+	p.awaitLog(at, "is left from a repair and takes disk space")
 	if q := queue(p.status(), "D"); q.Size != int64(copied) {
 		t.Errorf("after the repair there are %d", q.Size)
 	}

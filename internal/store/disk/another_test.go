@@ -32,12 +32,13 @@ func TestAnotherListOrLogIsNotTakenForTheOneThatWas(t *testing.T) {
 		dir := killed(t, 300)
 		change(t, inDB(t, dir, c.file), another(c.file))
 		n, err := countIn(t, dir)
-		if message.KindOf(err) != message.Corrupt || !strings.Contains(err.Error(), " is another file") ||
+		if message.KindOf(err) != message.Corrupt || !strings.Contains(err.Error(), " is the wrong"+
+			" file") ||
 			!strings.Contains(err.Error(), "run hopwire repair FILE") {
 			t.Errorf("%s: %d messages, %v", c.file, n, err)
 		}
 		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
-		if err != nil || !r.Cut || !strings.Contains(strings.Join(r.Others, "\n"), " is another file") {
+		if err != nil || !r.Cut || !strings.Contains(strings.Join(r.Others, "\n"), " is the wrong file") {
 			t.Errorf("%s: the repair says %+v, %v", c.file, r, err)
 		}
 		if n, err := countIn(t, dir); err != nil || n < c.least || n > c.most {
@@ -123,13 +124,13 @@ func TestATableIsNotTakenForAnother(t *testing.T) {
 		left       [2]int
 		change     func(tables [2]string) error
 	}{
-		{"swapped", "; it is taken for 0", [2]int{100, 100}, func(tables [2]string) error {
+		{"swapped", "; it is used as 0", [2]int{100, 100}, func(tables [2]string) error {
 			return swap(tables[0], tables[1])
 		}},
-		{"of another store", "; it is left out", [2]int{0, 100}, func(tables [2]string) error {
+		{"of another store", "; it is skipped", [2]int{0, 100}, func(tables [2]string) error {
 			return copied(other[1], tables[0])
 		}},
-		{"twice", "; it is left out", [2]int{100, 0}, func(tables [2]string) error {
+		{"twice", "; it is skipped", [2]int{100, 0}, func(tables [2]string) error {
 			return copied(tables[0], tables[1])
 		}},
 	} {
@@ -138,7 +139,7 @@ func TestATableIsNotTakenForAnother(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n, err := countIn(t, dir); message.KindOf(err) != message.Corrupt ||
-			!strings.Contains(err.Error(), "is another table than it was") ||
+			!strings.Contains(err.Error(), "is the wrong table") ||
 			!strings.Contains(err.Error(), "run hopwire repair FILE") {
 			t.Errorf("%s: %d messages, %v", c.name, n, err)
 		}

@@ -78,8 +78,8 @@ func (s *Store) Apply(batches []*store.Batch) error {
 		size += b.Bytes
 	}
 	if size > batchMost {
-		return message.Errorf(message.Limit, "store %s: one batch has %d bytes of messages and may have"+
-			" %d; a restart takes it back", s.opts.Dir, size, batchMost)
+		return message.Errorf(message.Limit, "store %s: one write holds %d bytes of messages, but the"+
+			" limit is %d; restart the broker to discard it", s.opts.Dir, size, batchMost)
 	}
 	if puts && s.opts.Volatile {
 		if err := s.inWriter(func() error { return s.keepPace(size) }); err != nil {
@@ -88,8 +88,8 @@ func (s *Store) Apply(batches []*store.Batch) error {
 	}
 	if puts && s.space.Refuses(size) {
 		return message.Errorf(message.Limit,
-			"store %s: %d bytes are free and %d have to stay so: no room for %d more, which are written"+
-				" twice; consume messages or free the disk",
+			"store %s: %d bytes are free and %d must stay free, which leaves no space for %d more (they"+
+				" are written twice); consume messages or free disk space",
 			s.opts.Dir, s.space.Free(), s.space.Needs(), size)
 	}
 	a := &s.apply
@@ -302,7 +302,7 @@ func (a *applier) putHeader(h *store.Header) error {
 	}
 	if w.header && (w.role == prepared || h.Prepared != nil) {
 		return message.Errorf(message.Internal,
-			"store: destination %d has a header beside that of a branch", h.ID)
+			"store: destination %d is a prepared transaction and cannot get a second header", h.ID)
 	}
 	w.header, w.head, w.reserved = true, h.Head, h.Reserved
 	a.s.tidier.live.Add(w.d.weigh(h))
@@ -395,7 +395,8 @@ func (a *applier) deleteMessage(op *store.Op) error {
 	w := a.of(op.Dest)
 	if w.role == log || w.role == prepared {
 		return message.Errorf(message.Internal,
-			"store: message %d of the log or branch %d is deleted alone", op.Seq, op.Dest)
+			"store: message %d of topic log or prepared transaction %d cannot be deleted"+
+				" individually", op.Seq, op.Dest)
 	}
 	w.deleted = append(w.deleted, op.Seq)
 	a.noteReleased(w, op.Seq, op.Seq+1)

@@ -48,7 +48,7 @@ func TestARepairTakesWhatADamagedBlockHides(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if told := strings.Join(r.Others, "; "); !strings.Contains(told, "may come again") {
+	if told := strings.Join(r.Others, "; "); !strings.Contains(told, "delivered again") {
 		t.Errorf("told: %s", told)
 	}
 	s, err := disk.Open(context.Background(), quiet(to))

@@ -386,7 +386,7 @@ func TestDamageThatNothingCanBeReadWithoutIsOneLine(t *testing.T) {
 	_, err = disk.Open(context.Background(), disk.Options{Dir: f.dir, NoWait: true})
 	if message.KindOf(err) != message.Corrupt || strings.Contains(err.Error(), "\n") ||
 		!strings.Contains(err.Error(), f.dir) ||
-		!strings.Contains(err.Error(), "put a copy of the folder") {
+		!strings.Contains(err.Error(), "restore the directory from a backup") {
 		t.Errorf("the start fails with %v", err)
 	}
 	t.Log(err)

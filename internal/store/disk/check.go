@@ -67,7 +67,7 @@ func (a *applier) checkPut(op *store.Op) error {
 	}
 	if op.Kind == store.PutReference && !a.hasLogged(op.Source, op.Seq) {
 		return message.Errorf(message.Internal,
-			"store: reference %d put to destination %d: destination %d is no log with such a message",
+			"store: reference %d put to destination %d: destination %d is not a topic log with that message",
 			op.Seq, op.Dest, op.Source)
 	}
 	return nil

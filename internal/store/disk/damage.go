@@ -128,7 +128,8 @@ func (a *applier) deleteRange(op *store.Op) error {
 	w := a.of(op.Dest)
 	if w.role == log || w.role == prepared {
 		return message.Errorf(message.Internal,
-			"store: messages of the log or branch %d are deleted alone", op.Dest)
+			"store: messages of topic log or prepared transaction %d cannot be deleted"+
+				" individually", op.Dest)
 	}
 	if op.Seq >= op.To {
 		return nil

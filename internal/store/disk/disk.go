@@ -78,7 +78,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		watch: rungroup.New(background)} // Close ends what runs in them
 	s.apply.s, s.reclaimer.released = s, []span{allSeqs}
 	if err := files.MakeDir(fs, o.Dir); err != nil {
-		return nil, message.Errorf(message.Unavailable, "store %s: cannot make the folder: %w",
+		return nil, message.Errorf(message.Unavailable, "store %s: cannot create the directory: %w",
 			o.Dir, err)
 	}
 	var err error
@@ -163,14 +163,15 @@ func (s *Store) open(ctx context.Context, fs vfs.FS) error {
 func (s *Store) found(fs vfs.FS, db string) (noted files.Note, err error) {
 	if s.opts.Volatile {
 		if _, err := fs.Stat(db); err == nil {
-			return noted, message.Errorf(message.Internal, "store %s: %s is there already", s.opts.Dir,
+			return noted, message.Errorf(message.Internal, "store %s: %s already exists", s.opts.Dir,
 				files.DB)
 		}
 		s.format = formatNewest // no program opens it again
 		return noted, nil
 	}
 	if err = files.Settle(fs, s.opts.Dir); err != nil {
-		return noted, message.Errorf(message.Unavailable, "store %s: cannot end a repair: %w",
+		return noted, message.Errorf(message.Unavailable, "store %s: cannot finish an interrupted"+
+			" repair: %w",
 			s.opts.Dir, err)
 	}
 	if s.format, err = checkFormat(fs, s.opts.Dir); err != nil {
@@ -237,7 +238,7 @@ func (s *Store) seldom(kind string, what fmt.Stringer) {
 	s.warned.Unlock()
 	switch {
 	case tell && since > 1:
-		s.warn(fmt.Sprintf("%s: %s (%d times since the last such line)", kind, oneLined(what.String()),
+		s.warn(fmt.Sprintf("%s: %s (%d times since this was last logged)", kind, oneLined(what.String()),
 			since))
 	case tell:
 		s.warn(kind + ": " + oneLined(what.String()))
@@ -336,15 +337,16 @@ func (s *Store) late() <-chan time.Time {
 const lateTime = 3 * time.Second
 
 func (s *Store) errLate() error {
-	return message.Errorf(message.Unavailable, "store %s: the disk does not answer within %s: it is"+
-		" left", s.opts.Dir, lateTime)
+	return message.Errorf(message.Unavailable, "store %s: the disk did not respond within %s, so the"+
+		" store was not closed", s.opts.Dir, lateTime)
 }
 
 // left gives the outcome of a Close that cannot end what pebble does. Where that only waits for
 // space nothing is lost: the logs have it, and the next open goes on.
 func (s *Store) left() error {
 	if errors.Is(s.failure, patient.ErrHalted) && !s.applying.Load() && !s.opts.Volatile {
-		s.warn("the disk is full: the next start writes what the logs have into tables")
+		s.warn("the disk is full; nothing is lost: the next start recovers the data from the" +
+			" write-ahead logs")
 		return nil
 	}
 	return s.failure

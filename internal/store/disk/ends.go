@@ -14,8 +14,7 @@ import (
 )
 
 // isAnother is what is told of a table that is not the one of the list.
-const isAnother = "is another table than it was: its keys are not those that the list of the" +
-	" tables says"
+const isAnother = "is the wrong table: its keys do not match the manifest"
 
 // checkTables refuses a store in which a table is not the one that it was: with the keys of another
 // it would hide, lose and bring back messages, and none of its blocks is damaged.
@@ -66,10 +65,10 @@ func (r *repair) listed(levels [][]pebble.SSTableInfo) (out []files.Table) {
 			return lo != nil && hi != nil && bytes.Equal(lo.UserKey, out[i].Lo) &&
 				bytes.Equal(hi.UserKey, out[i].Hi)
 		})
-		what := "; it is left out"
+		what := "; it is skipped"
 		if of >= 0 && paths[wrong[of]] == "" {
 			paths[wrong[of]] = path
-			what = "; it is taken for " + r.fs.PathBase(out[wrong[of]].Path)
+			what = "; it is used as " + r.fs.PathBase(out[wrong[of]].Path)
 		}
 		r.told.Others = append(r.told.Others, fmt.Sprintf("%s/%s %s%s", files.DB, r.fs.PathBase(path),
 			isAnother, what))
@@ -80,7 +79,7 @@ func (r *repair) listed(levels [][]pebble.SSTableInfo) (out []files.Table) {
 			t.Path = path
 			continue
 		}
-		r.told.Others = append(r.told.Others, fmt.Sprintf("what %s/%s had is lost", files.DB,
+		r.told.Others = append(r.told.Others, fmt.Sprintf("the contents of %s/%s are lost", files.DB,
 			r.fs.PathBase(t.Path)))
 		missing[t.Path] = true
 		r.loseSpan(files.Span{Lo: t.Lo, Hi: append(bytes.Clone(t.Hi), 0)}, t.Newest)

@@ -292,7 +292,7 @@ func TestAnOpenThatWaitsForSpaceCanBeEnded(t *testing.T) {
 	<-d.full
 	cancel()
 	if err := <-done; message.KindOf(err) != message.Unavailable ||
-		!strings.Contains(err.Error(), "waited for space") {
+		!strings.Contains(err.Error(), "while waiting for disk space") {
 		t.Error(err)
 	}
 	if len(d.fatal) > 0 {
@@ -361,13 +361,13 @@ func TestADamagedRecordIsNamedAndTheOthersAreRead(t *testing.T) {
 		rec  []byte
 		want string
 	}{
-		{"message", 'm', []byte{1, 2, 3}, "its bytes make no sense"},
-		{"empty", 'm', []byte{}, "its bytes make no sense"},
-		{"other version", 'm', []byte{9, 2, 3}, "its version is 9, this program knows 1"},
-		{"reference", 'm', []byte{2}, "its bytes make no sense"},
+		{"message", 'm', []byte{1, 2, 3}, "it cannot be decoded"},
+		{"empty", 'm', []byte{}, "it cannot be decoded"},
+		{"other version", 'm', []byte{9, 2, 3}, "it has version 9, but this Hopwire reads version 1"},
+		{"reference", 'm', []byte{2}, "it cannot be decoded"},
 		{"without its body", 'm', append([]byte{1, apart, 6}, make([]byte, 6+2)...),
 			"its body is missing"},
-		{"redelivery count", 'd', []byte{1, 2, 3}, "its bytes make no sense"},
+		{"redelivery count", 'd', []byte{1, 2, 3}, "it cannot be decoded"},
 	} {
 		d := newFaultyDisk()
 		s := d.open(t)

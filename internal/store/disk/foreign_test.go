@@ -71,7 +71,7 @@ func TestWhatNoRepairMadeIsKept(t *testing.T) {
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if c.kept != strings.Contains(told, at+" is kept, as nothing tells that a repair made") {
+			if c.kept != strings.Contains(told, at+" contains a file that may not come from a repair") {
 				t.Errorf("%s in %s: a start tells %q", c.name, folder, told)
 			}
 			for _, name := range c.files {
@@ -118,7 +118,7 @@ func TestTablesBehindALinkAreNotRepairedElsewhere(t *testing.T) {
 	change(t, inDB(t, dir, "known"), nil)
 	_, err = disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
 	if message.KindOf(err) != message.Limit ||
-		!strings.Contains(err.Error(), "db is a link to "+there) {
+		!strings.Contains(err.Error(), "db is a symbolic link to "+there) {
 		t.Errorf("%v", err)
 	}
 }
@@ -143,7 +143,7 @@ func TestARepairMarksABranchThatIsNotWhole(t *testing.T) {
 		}
 		lost := r.Destinations[0].Lost
 		if lost == 0 || lost == 200 ||
-			!strings.Contains(strings.Join(r.Others, "\n"), "cannot be committed any more, as messages") {
+			!strings.Contains(strings.Join(r.Others, "\n"), "cannot be committed, because messages") {
 			t.Errorf("the repair says %+v", r)
 		}
 		f.open()

@@ -60,27 +60,29 @@ func checkFormat(fs vfs.FS, dir string) (int, error) {
 	line := strings.TrimSpace(string(text))
 	if _, err := fmt.Sscanf(line, formatLine+"%d", &n); err != nil {
 		if has != files.OfPebble {
-			return 0, message.Errorf(message.Corrupt, "store %s: %s says %q: this is no Hopwire store",
+			return 0, message.Errorf(message.Corrupt, "store %s: the file %s contains %q: this is not a"+
+				" Hopwire store",
 				dir, formatName, line)
 		}
-		return 0, badFormat(dir, fmt.Sprintf("says %q, which is no format of a store", line))
+		return 0, badFormat(dir, fmt.Sprintf("contains %q, which is not a store format", line))
 	}
 	if n > formatNewest {
 		return 0, message.Errorf(message.IllegalState,
-			"store %s: it has format %d, this program knows up to %d: use the newer program",
+			"store %s: it has format %d, but this version reads formats up to %d: use a newer Hopwire",
 			dir, n, formatNewest)
 	}
 	if has == files.Nothing {
-		return 0, message.Errorf(message.Corrupt, "store %s: %s is empty or missing, and the file %s"+
-			" says that a store was there: put a copy of it in its place, or remove %s to begin anew",
+		return 0, message.Errorf(message.Corrupt, "store %s: %s is empty or missing, but the file %s"+
+			" shows that a store existed here: restore it from a backup, or remove %s to start with an"+
+			" empty store",
 			dir, files.DB, formatName, formatName)
 	}
 	return n, nil
 }
 
 func badFormat(dir, what string) error {
-	return message.Errorf(message.Corrupt, "store %s: the file %s %s: run hopwire repair FILE, which"+
-		" makes it anew", dir, formatName, what)
+	return message.Errorf(message.Corrupt, "store %s: the file %s %s: run hopwire repair FILE to"+
+		" recreate it", dir, formatName, what)
 }
 
 // begin marks a new folder.
@@ -94,7 +96,7 @@ func begin(fs vfs.FS, dir string) error {
 		}
 	}
 	if err != nil {
-		return message.Errorf(message.Unavailable, "store %s: cannot make it: %w", dir, err)
+		return message.Errorf(message.Unavailable, "store %s: cannot create it: %w", dir, err)
 	}
 	return writeFormat(fs, dir, formatFirst)
 }
@@ -107,7 +109,7 @@ func mendFormat(fs vfs.FS, dir string) (n int, told string, err error) {
 		has != files.OfPebble {
 		return n, "", err
 	}
-	return formatNewest, "the file " + formatName + " made no sense or was missing, and was made anew",
+	return formatNewest, "the file " + formatName + " was damaged or missing, and has been recreated",
 		writeFormat(fs, dir, formatNewest)
 }
 

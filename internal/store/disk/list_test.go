@@ -40,7 +40,7 @@ func TestARepairNeedsNoListOfTheTables(t *testing.T) {
 		}
 		n, err := countIn(t, dir)
 		if err != nil || n < c.least || n > c.most || r.Kept == "" ||
-			!strings.Contains(strings.Join(r.Others, "\n"), "the list of the tables is not whole") {
+			!strings.Contains(strings.Join(r.Others, "\n"), "the manifest is incomplete") {
 			t.Errorf("%s: %d messages, %v; %+v", c.name, n, err, r)
 		}
 		// A newer header may be lost: no sequence is given twice, nor anything told as new.
@@ -159,7 +159,7 @@ func TestARepairTakesNoHeaderThatMakesNoSense(t *testing.T) {
 			t.Errorf("%+v is left; told as %+v", h, r)
 		}
 	}
-	if r.Dropped != 10 || !strings.Contains(strings.Join(r.Others, "\n"), "could not be copied: 10") {
+	if r.Dropped != 10 || !strings.Contains(strings.Join(r.Others, "\n"), ", not copied: 10") {
 		t.Errorf("told as %+v", r)
 	}
 }

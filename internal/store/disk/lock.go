@@ -33,7 +33,7 @@ func (o *Options) acquire(ctx context.Context) (io.Closer, error) {
 		}
 		if o.NoWait {
 			return nil, message.Errorf(message.Unavailable,
-				"store %s: in use by %s: stop it or use another folder", o.Dir, holder)
+				"store %s: in use by %s: stop it or use another directory", o.Dir, holder)
 		}
 		if !waited && o.OnWait != nil {
 			o.OnWait(fmt.Sprintf("store %s: in use by %s: waiting as slave until it is free",

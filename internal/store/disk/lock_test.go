@@ -151,7 +151,7 @@ func TestAJavaLockAndOursExcludeEachOther(t *testing.T) {
 	}
 	_, err = disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true})
 	if message.KindOf(err) != message.Unavailable || !strings.Contains(err.Error(),
-		fmt.Sprintf("in use by pid %d that is no Hopwire (an ActiveMQ? stop it first)", pid)) {
+		fmt.Sprintf("in use by pid %d, which is not Hopwire (if it is ActiveMQ, stop it first)", pid)) {
 		t.Errorf("open of a folder that Java holds as pid %d: %v", pid, err)
 	}
 	release()
@@ -172,16 +172,17 @@ func TestAFolderOfSomethingElseIsNotTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true})
-	if err == nil || !strings.Contains(err.Error(), `says "KahaDB": this is no Hopwire store`) {
+	if err == nil || !strings.Contains(err.Error(), `contains "KahaDB": this is not a Hopwire store`) {
 		t.Error(err)
 	}
 }
 
 func TestTheFormatOfTheFolderIsHeeded(t *testing.T) {
 	for _, c := range []struct{ content, want string }{
-		{"hopwire store 7\n", "it has format 7, this program knows up to 6: use the newer program"},
-		{"KahaDB", `the file format says "KahaDB", which is no format of a store: run hopwire repair` +
-			` FILE, which makes it anew`},
+		{"hopwire store 7\n", "it has format 7, but this version reads formats up to 6: use a newer" +
+			" Hopwire"},
+		{"KahaDB", `the file format contains "KahaDB", which is not a store format: run hopwire repair` +
+			` FILE to recreate it`},
 	} {
 		dir := t.TempDir()
 		if err := openIn(t, dir, 0).Close(); err != nil {
@@ -265,7 +266,7 @@ func TestOptionsAreChecked(t *testing.T) {
 		o    disk.Options
 		want string
 	}{
-		{disk.Options{}, "store: Dir is empty: name a folder"},
+		{disk.Options{}, "store: Dir is empty: name a directory"},
 		{disk.Options{Dir: "x", MemTableBytes: 1},
 			"store: MemTableBytes is 1: use 1 MiB to 64 MiB"},
 		{disk.Options{Dir: "x", Poll: -1},

@@ -105,7 +105,7 @@ func TestAnOpenRefusesWhatIsNotAsItWasSynced(t *testing.T) {
 		{"MANIFEST-*", "is missing", nil},
 		{"marker.manifest.*", "is missing", nil},
 		{"*.log", "is missing", nil},
-		{"*.log", "has 0 bytes, and had ", cut(0)},
+		{"*.log", "has 0 bytes, but should have at least ", cut(0)},
 		{"*.log", "has ", cut(3)},
 		{"*.log", "is damaged at byte 0", zero},
 		{"*.log", "is damaged at byte 0", early},
@@ -175,10 +175,11 @@ func TestAStoreWithoutItsNoteIsDamaged(t *testing.T) {
 		change     func(b []byte) []byte
 	}{
 		{"missing", "db/known is missing", "", nil},
-		{"empty", "db/known has 0 bytes and no note", "", func([]byte) []byte { return nil }},
+		{"empty", "db/known has 0 bytes and no valid record", "", func([]byte) []byte { return nil }},
 		{"cut", "db/known ", "", func(b []byte) []byte { return b[:5000] }},
 		{"without its end", "db/known is damaged", "", func(b []byte) []byte { return b[:8192] }},
-		{"zeros", "db/known has no note", "", func(b []byte) []byte { return make([]byte, len(b)) }},
+		{"zeros", "db/known has no valid" +
+			" record", "", func(b []byte) []byte { return make([]byte, len(b)) }},
 		{"noise", "db/known is damaged", "", func(b []byte) []byte { return noise(len(b)) }},
 		{"a bit of its end", "db/known is damaged", "", func(b []byte) []byte {
 			b[8200] ^= 1
@@ -199,7 +200,8 @@ func TestAStoreWithoutItsNoteIsDamaged(t *testing.T) {
 		}
 		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
 		if err != nil || !r.Cut || r.Kept == "" ||
-			!strings.Contains(strings.Join(r.Others, "\n"), "whether the end of the last log is whole is") {
+			!strings.Contains(strings.Join(r.Others, "\n"), "lost writes at the end of the last"+
+				" write-ahead log") {
 			t.Errorf("%s: the repair says %+v, %v", c.name, r, err)
 		}
 		if n, err := countIn(t, dir); err != nil || n != 110 {
@@ -278,7 +280,7 @@ func TestTheFormatAndTheTablesBelongTogether(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil || r.Kept != "" || !strings.Contains(r.Format, "was made anew") {
+		if err != nil || r.Kept != "" || !strings.Contains(r.Format, "has been recreated") {
 			t.Errorf("%s: a repair says %+v, %v", c.name, r, err)
 		}
 		if n, err := countIn(t, dir); err != nil || n != 110 {
@@ -311,7 +313,7 @@ func TestARepairNeedsNoNote(t *testing.T) {
 				t.Fatal(err)
 			}
 		}},
-		{"db/known is of a newer copy", true, func(dir string) {
+		{"db/known comes from a newer copy", true, func(dir string) {
 			newer := filepath.Join(t.TempDir(), "s")
 			if err := os.CopyFS(newer, os.DirFS(dir)); err != nil {
 				t.Fatal(err)

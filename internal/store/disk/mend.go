@@ -66,8 +66,9 @@ func (r *repair) dropOlder() error {
 	all := store.Older(maps.Values(r.headers))
 	for _, older := range slices.Sorted(maps.Keys(all)) {
 		h := r.headers[older]
-		r.told.Others = append(r.told.Others, fmt.Sprintf("%s was removed and made anew, and its removal"+
-			" is lost; messages from before it, left out: %d", nameOf(&h), r.counts[older]))
+		r.told.Others = append(r.told.Others, fmt.Sprintf("%s was removed and created again, but the"+
+			" record of the removal is lost; messages from before the removal, not copied:"+
+			" %d", nameOf(&h), r.counts[older]))
 		r.told.Dropped += r.counts[older]
 		if err := r.dropAll(older); err != nil {
 			return err
@@ -110,7 +111,7 @@ func (r *repair) remake() error {
 			if err != nil {
 				return err
 			}
-			r.told.Others = append(r.told.Others, fmt.Sprintf("of %s, messages could not be copied: %d",
+			r.told.Others = append(r.told.Others, fmt.Sprintf("messages of %s, not copied: %d",
 				what, r.counts[id]))
 			r.told.Dropped += r.counts[id]
 			if err := r.dropAll(id); err != nil {
@@ -169,22 +170,22 @@ func (r *repair) remadeHeader(id store.DestID) (h *store.Header, err error) {
 	return h, err
 }
 
-var errUnnamed = errors.New("nothing names it")
+var errUnnamed = errors.New("its name is lost")
 
 // unnamed tells what is known of a destination that nothing names.
 func (r *repair) unnamed(id store.DestID) (what string, err error) {
-	what = "a destination that nothing names, or a prepared transaction"
+	what = "a destination whose name is lost, or of a prepared transaction"
 	err = r.eachMessage(id, func(_ store.Seq, rec []byte) error {
 		if !isReference(rec) {
 			return nil
 		}
-		what = "a durable subscription that nothing names"
+		what = "a durable subscription whose name is lost"
 		source, err := decodeReference(rec)
 		if err != nil {
 			return nil //nolint:nilerr // another tells
 		}
 		if h, known := r.headers[source]; known {
-			what = "a durable subscription of " + h.Destination.String() + " that nothing names"
+			what = "a durable subscription of " + h.Destination.String() + " whose name is lost"
 		}
 		return nil
 	})
@@ -289,11 +290,12 @@ func (r *repair) mendDest(h store.Header) error {
 			return err
 		}
 		if d.Header.Prepared.Lost = d.Lost; d.Lost > 0 && !h.Prepared.ID.XA {
-			r.told.Others = append(r.told.Others, fmt.Sprintf("%s is a piece of a large one, of which"+
-				" messages are lost: %d; a commit lacks them, a prepared one can only be rolled back",
+			r.told.Others = append(r.told.Others, fmt.Sprintf("%s is part of a large transaction and has"+
+				" lost messages: %d; if the transaction was committed they are missing, and if it is"+
+				" prepared it can only be rolled back",
 				nameOf(&h), d.Lost))
 		} else if d.Lost > 0 {
-			r.told.Others = append(r.told.Others, fmt.Sprintf("%s cannot be committed any more, as messages"+
+			r.told.Others = append(r.told.Others, fmt.Sprintf("%s cannot be committed, because messages"+
 				" that it sent are lost: %d; roll it back", nameOf(&h), d.Lost))
 		}
 	}
@@ -318,8 +320,8 @@ func (r *repair) dropAcks(h *store.Header) error {
 		}
 	}
 	if n := len(h.Prepared.Acks) - len(p.Acks); n > 0 {
-		r.told.Others = append(r.told.Others, fmt.Sprintf("%s will end without what it had"+
-			" acknowledged and could not be read; such messages: %d", nameOf(h), n))
+		r.told.Others = append(r.told.Others, fmt.Sprintf("%s acknowledged messages that are"+
+			" unreadable, and will complete without them: %d", nameOf(h), n))
 	}
 	h.Prepared = &p
 	return nil

@@ -28,7 +28,7 @@ func TestAPreparedBranchNamesNothingThatARepairLost(t *testing.T) {
 	f.close()
 	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
 	if err != nil || r.Kept == "" ||
-		!strings.Contains(strings.Join(r.Others, "\n"), "could not be read; such messages: 1") {
+		!strings.Contains(strings.Join(r.Others, "\n"), "will complete without them: 1") {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	f.open()
@@ -89,7 +89,7 @@ func TestARepairKeepsASubscriptionThatHasNoMessages(t *testing.T) {
 	f := manyHeaders(t)
 	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
 	if err != nil || !strings.Contains(strings.Join(r.Others, "\n"),
-		"destinations without messages may be lost") {
+		"empty destinations may be lost") {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	if !slices.ContainsFunc(r.Destinations, func(d disk.RepairedDestination) bool {
@@ -152,8 +152,9 @@ func TestARepairLeavesOneDestinationOfAName(t *testing.T) {
 			})
 		}
 		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
-		if err != nil || !strings.Contains(strings.Join(r.Others, "\n"), "queue://d was removed and made"+
-			" anew, and its removal is lost; messages from before it, left out: 10") || r.Cut != drops ||
+		if err != nil || !strings.Contains(strings.Join(r.Others, "\n"), "queue://d was removed and"+
+			" created again, but the record of the removal is lost; messages from before the removal, not"+
+			" copied: 10") || r.Cut != drops ||
 			r.Dropped != 10 {
 			t.Fatalf("%+v, %v", r, err)
 		}
@@ -180,8 +181,8 @@ func TestALostPartOfTheLogMayHaveBeenReceipts(t *testing.T) {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	told := strings.Join(r.Others, "\n")
-	for _, want := range []string{"acknowledgements", "receipts of what peers", "numbers of producers",
-		"redelivery counts", "destinations without messages", "prepared transactions"} {
+	for _, want := range []string{"acknowledgements", "records of peers", "records of producers",
+		"redelivery counts", "empty destinations", "prepared transactions"} {
 		if !strings.Contains(told, want) {
 			t.Errorf("it is not told of %s: %s", want, told)
 		}

@@ -25,16 +25,18 @@ func TestARepairTakesWhatLogAndManifestStillHave(t *testing.T) {
 		least, most int                   // messages that are left of 400
 		tell        string
 	}{
-		{"a bit of the manifest's end", "MANIFEST-*", flip(990, 4), 400, 400, "were turned back: 1"},
-		{"a bit of the manifest's begin", "MANIFEST-*", flip(100, 4), 400, 400, "were turned back: 1"},
-		{"a bit of the log", "*.log", flip(300, 16), 400, 400, "were turned back: 1"},
-		{"the log's first bit", "*.log", flip(0, 16), 400, 400, "were turned back: 1"},
-		{"a late bit of the log", "*.log", flip(970, 16), 400, 400, "were turned back: 1"},
+		{"a bit of the manifest's end", "MANIFEST-*", flip(990, 4), 400, 400, "flipped bits corrected:" +
+			" 1"},
+		{"a bit of the manifest's begin", "MANIFEST-*", flip(100, 4), 400, 400, "flipped bits" +
+			" corrected: 1"},
+		{"a bit of the log", "*.log", flip(300, 16), 400, 400, "flipped bits corrected: 1"},
+		{"the log's first bit", "*.log", flip(0, 16), 400, 400, "flipped bits corrected: 1"},
+		{"a late bit of the log", "*.log", flip(970, 16), 400, 400, "flipped bits corrected: 1"},
 		{"a late byte of the log", "*.log", flip(970, 0x55), 390, 399, "bytes of writes could not be"},
 		{"a byte of the log", "*.log", flip(300, 0x55), 395, 399, "bytes of writes could not be read"},
 		{"a page of the log", "*.log", zero, 392, 398, "bytes of writes could not be read"},
 		{"the log", "*.log", nil, 200, 390, "is missing"},
-		{"all of the log", "*.log", none, 200, 390, "has 0 bytes, and had"},
+		{"all of the log", "*.log", none, 200, 390, "has 0 bytes, but should have at least"},
 		{"the marker", "marker.manifest.*", nil, 400, 400, "is missing"},
 		{"the format", "marker.format-version.*", nil, 400, 400, "is missing"},
 	} {

@@ -46,7 +46,8 @@ func (s *Store) numbersIn(snap *pebble.Snapshot, id store.DestID, out *store.Rec
 }
 
 func (s *Store) corruptNumbers(id store.DestID, p message.ProducerID, err error) error {
-	return s.corrupt(fmt.Sprintf("the numbers of destination %d and producer %v", id, p), err)
+	return s.corrupt(fmt.Sprintf("the duplicate detection of destination %d and producer"+
+		" %v", id, p), err)
 }
 
 // numbersOf gives the numbers of a producer that this Apply has; they are written once for all of

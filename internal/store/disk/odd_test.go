@@ -30,11 +30,11 @@ func TestWhatIsNoFileIsAMissingFile(t *testing.T) {
 		least, most int
 	}{{"*.sst", 200, 399}, {"*.log", 200, 399}, {"MANIFEST-*", 400, 400}, {"OPTIONS-*", 400, 400},
 		{"known", 400, 400}, {"marker.manifest.*", 400, 400}, {"marker.format-version.*", 400, 400}} {
-		for _, what := range []string{"a pipe", "a folder"} {
+		for _, what := range []string{"a pipe", "a directory"} {
 			dir := killed(t, 300)
 			name := inDB(t, dir, c.file)
 			replace := pipe
-			if what == "a folder" {
+			if what == "a directory" {
 				replace = folder
 			}
 			if err := replace(name); err != nil {

@@ -136,7 +136,7 @@ func (o Options) Validate() error {
 	o = o.withDefaults()
 	switch {
 	case o.Dir == "":
-		return message.Errorf(message.IllegalState, "store: Dir is empty: name a folder")
+		return message.Errorf(message.IllegalState, "store: Dir is empty: name a directory")
 	case o.MemTableBytes < 1<<20 || o.MemTableBytes > 64<<20:
 		return message.Errorf(message.IllegalState,
 			"store: MemTableBytes is %d: use 1 MiB to 64 MiB", o.MemTableBytes)

@@ -74,7 +74,7 @@ func (s *Store) listener() *pebble.EventListener {
 			case errors.As(err, new(*files.UnreadableError)):
 				s.metUnreadable(err)
 			default:
-				s.seldom("background work failed and will be tried again", saying(err.Error()))
+				s.seldom("background work failed and will be retried", saying(err.Error()))
 			}
 		},
 		// Without this pebble takes a damaged table that a read meets for the end of the process.
@@ -87,15 +87,15 @@ func (s *Store) listener() *pebble.EventListener {
 			if s.opts.Volatile {
 				return // its tables in memory are small, and who writes to it waits for it
 			}
-			s.seldom("writes wait for the disk to catch up", saying(i.Reason))
+			s.seldom("writes are waiting for the disk to catch up", saying(i.Reason))
 		},
 	}
 }
 
 // damaged tells of a table that cannot be compacted.
 func (s *Store) damaged(err error) {
-	s.seldom("a table is damaged: what is in the damaged part cannot be read, and it takes room until"+
-		" the store is repaired; stop the broker when it suits, and run hopwire repair FILE",
+	s.seldom("a table is damaged: the damaged part cannot be read and takes disk space until the"+
+		" store is repaired; stop the broker when convenient and run hopwire repair FILE",
 		saying(err.Error()))
 }
 

@@ -45,10 +45,9 @@ func (s *Store) corrupt(what string, err error) error {
 func (s *Store) loadHeaders() error {
 	headers, err := s.headers()
 	if message.KindOf(err) == message.Corrupt {
-		return message.Errorf(message.Corrupt, "%w; nobody can tell what queues and subscriptions there"+
-			" are: hopwire repair FILE"+
-			" makes a store of what can be read, or put a copy of the folder from before the damage in its"+
-			" place", err)
+		return message.Errorf(message.Corrupt, "%w; the list of queues and subscriptions cannot be"+
+			" read: run hopwire repair FILE to keep the readable data, or restore the directory from a"+
+			" backup", err)
 	}
 	for _, h := range headers {
 		d := &dest{header: true, role: roleOf(&h), head: h.Head, reserved: h.Reserved,
@@ -396,7 +395,8 @@ func (s *Store) mark(from pebble.Reader, id store.DestID, peer message.BrokerID)
 	}
 	low, err := uvarintValue(value)
 	if err != nil {
-		return 0, s.corrupt(fmt.Sprintf("the receipts of destination %d and peer %s", id, peer), err)
+		return 0, s.corrupt(fmt.Sprintf("the duplicate detection of destination %d and peer"+
+			" %s", id, peer), err)
 	}
 	return low, nil
 }

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/message"
 )
 
-var errRecord = errors.New("its bytes make no sense")
+var errRecord = errors.New("it cannot be decoded")
 
 // reader takes values off a record. The first one that does not fit sets err; from then on all
 // are zero. Texts are parts of s, not copies.

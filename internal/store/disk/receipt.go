@@ -113,7 +113,8 @@ func (s *Store) receiptsOf(snap *pebble.Snapshot, id store.DestID, p *store.Peer
 		key := it.Key()
 		r := store.Receipt{N: binary.BigEndian.Uint64(key[len(key)-8:])}
 		if copy(r.Key[:], value) != receiptValue || len(value) != receiptValue {
-			return s.corrupt(fmt.Sprintf("receipt %d of destination %d and peer %s", r.N, id,
+			return s.corrupt(fmt.Sprintf("duplicate-detection entry %d of destination %d and peer"+
+				" %s", r.N, id,
 				p.Peer), errRecord)
 		}
 		p.List, p.Next = append(p.List, r), max(p.Next, r.N+1)

@@ -457,7 +457,7 @@ func errVersion(rec []byte, known int) error {
 	if len(rec) == 0 {
 		return errRecord
 	}
-	return fmt.Errorf("its version is %d, this program knows %d", rec[0], known)
+	return fmt.Errorf("it has version %d, but this Hopwire reads version %d", rec[0], known)
 }
 
 // A message record of a subscription is a reference: referenceVersion and the id of the log whose

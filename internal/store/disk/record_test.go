@@ -68,7 +68,8 @@ func TestADamagedRecordIsAnErrorNotAMessage(t *testing.T) {
 	}
 	rec[0] = 9
 	_, err := decodeMessage(rec, noBody)
-	if want := "its version is 9, this program knows 1"; err == nil || err.Error() != want {
+	if want := "it has version 9, but this Hopwire reads version" +
+		" 1"; err == nil || err.Error() != want {
 		t.Errorf("other version: %v, want %s", err, want)
 	}
 }

@@ -35,7 +35,7 @@ func (p *pager) resolve(seq store.Seq, ref []byte) (m *message.Message, damage, 
 	}
 	if rec == nil {
 		return nil, message.Errorf(message.Corrupt,
-			"store %s: reference %d of destination %d is to a message that destination %d does not have",
+			"store %s: reference %d of destination %d points to a message that destination %d does not have",
 			p.s.opts.Dir, seq, p.r.Dest, source), nil
 	}
 	return p.message(source, seq, rec)

@@ -11,8 +11,8 @@ import (
 )
 
 // remedy ends what is told of damage that keeps a store from being opened.
-const remedy = "run hopwire repair FILE, which copies what can be read, or put a copy of the" +
-	" folder from before the damage in its place"
+const remedy = "run hopwire repair FILE to keep the readable data, or restore the directory from" +
+	" a backup"
 
 // damagedStore is an error of a store that cannot be opened as it is.
 func damagedStore(dir, what string) error {
@@ -29,7 +29,7 @@ func (s *Store) look(fs vfs.FS, db string) (files.Note, error) {
 		return files.Note{}, damagedStore(s.opts.Dir, bad)
 	}
 	if name, why := files.BadOptions(fs, db); why != nil {
-		s.warn(fmt.Sprintf("%s/%s is damaged, and made anew: %s", files.DB, name,
+		s.warn(fmt.Sprintf("%s/%s is damaged and will be recreated: %s", files.DB, name,
 			oneLined(why.Error())))
 		if err := fs.Remove(fs.PathJoin(db, name)); err != nil {
 			return files.Note{}, message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir, err)
@@ -44,11 +44,11 @@ func (s *Store) openError(err error) error {
 		return s.readError(err)
 	}
 	if files.LacksTable(err) {
-		return damagedStore(s.opts.Dir, "a table is missing, or has another length than it had, and only"+
-			" a copy of it has what it had: "+oneLine{err}.Error())
+		return damagedStore(s.opts.Dir, "a table is missing or has the wrong size, and only a backup"+
+			" has its contents: "+oneLine{err}.Error())
 	}
 	if files.IsDamage(err) {
-		return damagedStore(s.opts.Dir, "what is in db is damaged: "+oneLine{err}.Error())
+		return damagedStore(s.opts.Dir, "the files in db are damaged: "+oneLine{err}.Error())
 	}
 	return message.Errorf(message.Unavailable, "store %s: cannot open it: %w", s.opts.Dir, err)
 }

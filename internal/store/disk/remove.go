@@ -285,7 +285,8 @@ func (a *applier) putReceipt(op *store.Op) error {
 	}
 	if !p.take(op.Receipt.N) && !p.blind {
 		return message.Errorf(message.Internal,
-			"store: receipt %d of destination %d and peer %s was put before or dropped",
+			"store: duplicate-detection record %d of destination %d and peer %s was already written or"+
+				" deleted",
 			op.Receipt.N, op.Dest, op.Peer)
 	}
 	a.key = receiptKey(a.key[:0], op.Dest, op.Peer, op.Receipt.N)

@@ -61,7 +61,7 @@ func Repair(ctx context.Context, o RepairOptions) (*Repaired, error) {
 	if has, err := files.Has(r.fs, o.Dir); err != nil || has == files.Nothing {
 		_, no := r.fs.Stat(r.fs.PathJoin(o.Dir, formatName))
 		if no = errors.Join(err, no); no != nil {
-			return nil, message.Errorf(message.NotFound, "store %s: there is none: %w", o.Dir, no)
+			return nil, message.Errorf(message.NotFound, "store %s: not found: %w", o.Dir, no)
 		}
 	}
 	lock, holder, err := r.o.tryLock()
@@ -289,8 +289,9 @@ func (r *repair) hasRoom() error {
 		return r.error(err)
 	}
 	if free := int64(min(usage.AvailBytes, 1<<62)); free < need {
-		return message.Errorf(message.Limit, "store %s: a repair may need %d MiB beside it and %d MiB"+
-			" are free; free some space, or move the folder to a larger disk", r.o.Dir, need>>20, free>>20)
+		return message.Errorf(message.Limit, "store %s: a repair needs up to %d MiB of free disk space,"+
+			" but only %d MiB are free; free some space, or move the directory to a larger"+
+			" disk", r.o.Dir, need>>20, free>>20)
 	}
 	return nil
 }
@@ -302,9 +303,10 @@ func (r *repair) isInPlace() error {
 	if r.o.FS != nil || err != nil {
 		return nil //nolint:nilerr // it is no link
 	}
-	return message.Errorf(message.Limit, "store %s: %s is a link to %s, and the repaired store would"+
-		" lie beside the link, not there: move all of the store's folder to that disk, %s in it, and"+
-		" link that folder, or put the tables in the place of the link", r.o.Dir, files.DB, to, files.DB)
+	return message.Errorf(message.Limit, "store %s: %s is a symbolic link to %s, and the repaired"+
+		" store would be written next to the link instead: move the whole store directory, including"+
+		" %s, to that disk and link to it, or replace the link with the directory that it points"+
+		" to", r.o.Dir, files.DB, to, files.DB)
 }
 
 // put writes a record to the new tables.
@@ -330,22 +332,23 @@ func (r *repair) write(most int) error {
 // tellKinds tells what may be lost of records that are not told of one by one.
 func (r *repair) tellKinds() {
 	if r.told.Cut {
-		r.told.Others = append(r.told.Others, "acknowledgements may be lost: what was consumed last may"+
-			" come again")
+		r.told.Others = append(r.told.Others, "acknowledgements may be lost: recently consumed messages"+
+			" may be delivered again")
 	}
 	for _, x := range []struct {
 		kinds []byte
 		what  string
 	}{
-		{[]byte{kindReceipt, kindMark}, "receipts of what peers forwarded may be lost: what is sent" +
-			" again may be there twice"},
-		{[]byte{kindNumbers}, "numbers of producers may be lost: what is sent again may be there twice"},
-		{[]byte{kindFacts}, "redelivery counts may be lost: those of some messages begin anew"},
-		{[]byte{kindHeader, kindTerms}, "destinations without messages may be lost: queues and topics" +
-			" are made anew by who uses them, but durable subscriptions get nothing until their" +
-			" clients are there again"},
-		{[]byte{kindHeader}, "prepared transactions may be lost: their transaction managers are told" +
-			" that there is none"},
+		{[]byte{kindReceipt, kindMark}, "duplicate-detection records of peers may be lost: a message" +
+			" that a bridge resends may be stored twice"},
+		{[]byte{kindNumbers}, "duplicate-detection records of producers may be lost: a message that a" +
+			" client resends may be stored twice"},
+		{[]byte{kindFacts}, "redelivery counts may be lost: some messages start again at zero"},
+		{[]byte{kindHeader, kindTerms}, "empty destinations may be lost: queues and topics are" +
+			" recreated on first use, but a lost durable subscription collects no messages until its" +
+			" client subscribes again"},
+		{[]byte{kindHeader}, "prepared transactions may be lost: their transaction managers will not" +
+			" find them"},
 	} {
 		if r.lostOf(x.kinds...) {
 			r.told.Others = append(r.told.Others, x.what)

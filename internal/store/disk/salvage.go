@@ -99,12 +99,12 @@ func (r *repair) findAll() error {
 		}
 	}
 	if len(r.tables)+len(r.logs) == 0 {
-		return message.Errorf(message.Corrupt, "store %s: it has no table and no log, and nothing can be"+
-			" copied: put a copy of the folder from before the damage in its place", r.o.Dir)
+		return message.Errorf(message.Corrupt, "store %s: it has no table and no write-ahead log, so"+
+			" nothing can be copied: restore the directory from a backup", r.o.Dir)
 	}
-	r.told.Others = append(r.told.Others, fmt.Sprintf("the list of the tables is not whole: all"+
-		" tables (%d) and logs (%d) that there are were taken; what was consumed, or removed, may come"+
-		" again", len(r.tables), len(r.logs)))
+	r.told.Others = append(r.told.Others, fmt.Sprintf("the manifest is incomplete, so all tables"+
+		" (%d) and write-ahead logs (%d) in the directory were used; consumed or removed messages may"+
+		" be delivered again", len(r.tables), len(r.logs)))
 	return nil
 }
 
@@ -245,7 +245,8 @@ func (r *repair) copy() error {
 		key := metaKey(name)
 		hidden := (&sweep{rest: r.lost}).at(key, 0)
 		if there, has := metas[string(key)]; !there && (hidden || has) {
-			r.told.Others = append(r.told.Others, "the fact "+name+" could not be read, or is an older one")
+			r.told.Others = append(r.told.Others, "the metadata entry"+
+				" "+name+" is unreadable or out of date")
 		}
 	}
 	if err := r.write(1); err != nil {
@@ -314,8 +315,9 @@ func (r *repair) lostOf(kinds ...byte) bool {
 // tellLost tells of blocks that were lost, and of tables with damaged tails.
 func (r *repair) tellLost() {
 	if r.hidden > 0 {
-		r.told.Others = append(r.told.Others, fmt.Sprintf("messages that damaged blocks hid, and that"+
-			" are copied: %d; what of them was consumed shortly before the damage may come again", r.hidden))
+		r.told.Others = append(r.told.Others, fmt.Sprintf("messages copied whose acknowledgements may"+
+			" have been in damaged blocks: %d; any that were already consumed will be delivered"+
+			" again", r.hidden))
 	}
 	for _, t := range r.tailless {
 		what := "all of its blocks were found"
@@ -324,18 +326,20 @@ func (r *repair) tellLost() {
 			if t.lo != nil {
 				what += "; its records are from " + r.where(t.lo) + " to " + r.where(t.hi)
 			}
-			what += ": of these some may be lost, and what they ended may come again"
+			what += ": some of these may be lost, and messages that they deleted may be delivered again"
 		}
 		r.told.Others = append(r.told.Others, fmt.Sprintf(
-			"%s/%s: what leads to its blocks is damaged; %s", files.DB, t.name, what))
+			"%s/%s: its index or footer is damaged; %s", files.DB, t.name, what))
 	}
 }
 
 // where tells of what a key is, for people.
 func (r *repair) where(key []byte) string {
-	what := map[byte]string{kindMeta: "facts", kindReceipt: "receipts of ", kindMark: "receipts of ",
-		kindExpiry: "expirations", kindHeader: "the header of ", kindNumbers: "numbers of producers of ",
-		kindTerms: "the terms of "}[key[0]]
+	what := map[byte]string{kindMeta: "metadata", kindReceipt: "peer duplicate-detection records of" +
+		" ", kindMark: "peer duplicate-detection records of ",
+		kindExpiry: "expirations", kindHeader: "the header of ", kindNumbers: "producer" +
+			" duplicate-detection records of ",
+		kindTerms: "the definition of "}[key[0]]
 	switch {
 	case key[0] == kindMeta || key[0] == kindExpiry:
 		return what
@@ -345,7 +349,7 @@ func (r *repair) where(key []byte) string {
 	if h, known := r.headers[destOf(key)]; known {
 		return what + nameOf(&h)
 	}
-	return what + "a destination that nothing names"
+	return what + "a destination whose name is lost"
 }
 
 // destOf gives the destination of a key that may be short.

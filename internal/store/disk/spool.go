@@ -77,14 +77,14 @@ func (p *Spool) wipe() error {
 	dir := p.opts.Dir
 	lock, holder, err := p.opts.tryLock()
 	if errors.Is(err, files.ErrInUse) {
-		return message.Errorf(message.Unavailable, "spool %s: in use by %s", dir, holder)
+		return message.Errorf(message.Unavailable, "temp store %s: in use by %s", dir, holder)
 	}
 	if err == nil {
 		err = errors.Join(p.remove(), lock.Close())
 	}
 	if err != nil {
-		return message.Errorf(message.Unavailable, "spool %s: what a broker left there cannot be"+
-			" removed: %w", dir, err)
+		return message.Errorf(message.Unavailable, "temp store %s: cannot remove the files of an"+
+			" earlier run: %w", dir, err)
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func (p *Spool) wipe() error {
 func (p *Spool) whose() error {
 	names, err := p.fs().List(p.opts.Dir)
 	if err != nil {
-		return message.Errorf(message.Unavailable, "spool %s: %w", p.opts.Dir, err)
+		return message.Errorf(message.Unavailable, "temp store %s: %w", p.opts.Dir, err)
 	}
 	what := ""
 	marked := slices.Contains(names, markName)
@@ -101,24 +101,26 @@ func (p *Spool) whose() error {
 	for _, name := range names {
 		switch {
 		case name == formatName:
-			return p.errForeign("it is a store: name another tmpDataDirectory")
+			return p.errForeign("it holds a message store: set another tmpDataDirectory")
 		case what != "", name == files.LockName, name == lostFound,
 			marked && (name == markName || name == files.DB):
 		case marked:
-			what = "no spool made " + name + " in it: move that away"
+			what = "it contains " + name + ", which is not a temp store file: move that away"
 		default:
-			what = "it has " + name + " and no file " + markName + ", so that nothing tells that a broker" +
-				" spooled there: remove what is in it if nobody needs that"
+			what = "it contains " + name + " but no marker file named" +
+				" " + markName + ", so it may not be a temp store: empty the directory if its contents are" +
+				" not needed"
 		}
 	}
 	if what != "" {
-		return p.errForeign(what + ", or name another tmpDataDirectory")
+		return p.errForeign(what + ", or set another tmpDataDirectory")
 	}
 	return nil
 }
 
 func (p *Spool) errForeign(what string) error {
-	return message.Errorf(message.Unavailable, "spool %s: nothing there is touched, as %s",
+	return message.Errorf(message.Unavailable, "temp store %s: the directory is left untouched,"+
+		" because %s",
 		p.opts.Dir, what)
 }
 
@@ -152,11 +154,13 @@ func (p *Spool) mark() error {
 	}
 	f, err := p.fs().Create(p.fs().PathJoin(p.opts.Dir, markName), vfs.WriteCategoryUnspecified)
 	if err == nil {
-		_, err = f.Write([]byte("wiped by the broker that spools here, whenever it starts or stops\n"))
+		_, err = f.Write([]byte("Hopwire's temp store. The broker deletes it whenever it starts or" +
+			" stops.\n"))
 		err = errors.Join(err, f.Close())
 	}
 	if err != nil {
-		return message.Errorf(message.Limit, "spool %s: cannot mark the folder: %w", p.opts.Dir, err)
+		return message.Errorf(message.Limit, "temp store %s: cannot create the marker file:"+
+			" %w", p.opts.Dir, err)
 	}
 	return nil
 }
@@ -207,7 +211,8 @@ func (p *Spool) open(batches []*store.Batch) (*Store, error) {
 func (p *Spool) make() (*Store, error) {
 	o := p.opts
 	if err := files.MakeDir(p.fs(), o.Dir); err != nil {
-		return nil, message.Errorf(message.Limit, "spool %s: cannot make the folder: %w", o.Dir, err)
+		return nil, message.Errorf(message.Limit, "temp store %s: cannot create the directory:"+
+			" %w", o.Dir, err)
 	}
 	usage, err := p.fs().GetDiskUsage(o.Dir)
 	if err == nil {
@@ -215,8 +220,8 @@ func (p *Spool) make() (*Store, error) {
 			o.ReserveBytes = min(spoolReserve, int64(usage.TotalBytes/4))
 		}
 		if free := int64(min(usage.AvailBytes, 1<<62)); patient.Full(free, o.ReserveBytes) {
-			return nil, message.Errorf(message.Limit, "spool %s: %d bytes free, which is less than the %d"+
-				" that are kept", o.Dir, free, o.ReserveBytes)
+			return nil, message.Errorf(message.Limit, "temp store %s: only %d bytes are free on the disk,"+
+				" and %d must stay free", o.Dir, free, o.ReserveBytes)
 		}
 	}
 	if err := p.clean(); err != nil {
@@ -249,7 +254,7 @@ func (p *Spool) tell(line string) {
 }
 
 func (p *Spool) errClosed() error {
-	return message.Errorf(message.Unavailable, "spool %s: it is closed", p.opts.Dir)
+	return message.Errorf(message.Unavailable, "temp store %s: it is closed", p.opts.Dir)
 }
 
 func (p *Spool) opened() (*Store, error) {
@@ -327,7 +332,7 @@ func (p *Spool) Close() error {
 	select {
 	case p.making <- struct{}{}: // from now on nobody makes it
 	case <-time.After(lateTime):
-		return message.Errorf(message.Unavailable, "spool %s: the disk does not answer within %s",
+		return message.Errorf(message.Unavailable, "temp store %s: the disk did not respond within %s",
 			p.opts.Dir, lateTime)
 	}
 	p.mu.RLock()

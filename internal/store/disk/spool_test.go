@@ -116,14 +116,15 @@ func TestASpoolTouchesNothingThatIsNotItsOwn(t *testing.T) {
 		files []string
 		says  string
 	}{
-		{[]string{"db/000002.sst", "lock"}, "it has db and no file spool, so that nothing tells that a" +
-			" broker spooled there: remove what is in it if nobody needs that, or name another" +
+		{[]string{"db/000002.sst", "lock"}, "it contains db but no marker file named spool, so it may" +
+			" not be a temp store: empty the directory if its contents are not needed, or set another" +
 			" tmpDataDirectory"},
-		{[]string{"a/file", "lock"}, "it has a and no file spool"},
+		{[]string{"a/file", "lock"}, "it contains a but no marker file named spool"},
 		{[]string{"db/000002.sst", "spool", "lock", "mine"},
-			"no spool made mine in it: move that away, or name another tmpDataDirectory"},
-		{[]string{"ballast", "db/000002.sst", "format", "lock"}, "it is a store"},
-		{[]string{"db/000002.sst", "format", "lock", "spool"}, "it is a store"},
+			"it contains mine, which is not a temp store file: move that away, or set another" +
+				" tmpDataDirectory"},
+		{[]string{"ballast", "db/000002.sst", "format", "lock"}, "it holds a message store"},
+		{[]string{"db/000002.sst", "format", "lock", "spool"}, "it holds a message store"},
 	} {
 		dir := filepath.Join(t.TempDir(), "b.hopwire")
 		for _, name := range c.files {
@@ -241,7 +242,7 @@ func TestASpoolLeavesRoom(t *testing.T) {
 			t.Errorf("it is made without room: %v", err)
 		}
 	}
-	if len(warned) != 1 || !strings.Contains(warned[0], "bytes free") {
+	if len(warned) != 1 || !strings.Contains(warned[0], "bytes are free") {
 		t.Errorf("warned of %q", warned)
 	}
 	usage(1 << 30)

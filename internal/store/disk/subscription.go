@@ -38,7 +38,7 @@ func (a *applier) putTerms(w *work, h *store.Header) error {
 	if w.header {
 		if !w.terms.has(h) {
 			return message.Errorf(message.Internal,
-				"store: a header of destination %d makes it another subscription", h.ID)
+				"store: a header of destination %d changes the definition of its subscription", h.ID)
 		}
 		return nil
 	}
@@ -75,7 +75,7 @@ func (s *Store) joinTerms(from pebble.Reader, h *store.Header) error {
 		err = errNoTerms
 	}
 	if err != nil {
-		return s.corrupt(fmt.Sprintf("what destination %d subscribes to", h.ID), err)
+		return s.corrupt(fmt.Sprintf("the definition of subscription %d", h.ID), err)
 	}
 	h.Destination, *h.Subscription = t.destination, t.subscription
 	return nil

@@ -56,7 +56,7 @@ func TestASubscriptionWithoutItsTermsIsCorrupt(t *testing.T) {
 	for _, c := range []struct {
 		rec  []byte
 		want string
-	}{{nil, "it is missing"}, {[]byte{9}, "its version is 9, this program knows 1"}} {
+	}{{nil, "it is missing"}, {[]byte{9}, "it has version 9, but this Hopwire reads version 1"}} {
 		s := openMem(t, vfs.NewMem())
 		h := &store.Header{ID: 7, Head: 1, Reserved: 10, Subscription: &store.Subscription{},
 			Destination: message.Destination{Kind: message.Topic, Name: "t"}}
@@ -72,7 +72,7 @@ func TestASubscriptionWithoutItsTermsIsCorrupt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := fmt.Sprintf("store d: the record of what destination 7 subscribes to is damaged: %s",
+		want := fmt.Sprintf("store d: the record of the definition of subscription 7 is damaged: %s",
 			c.want)
 		if _, err := s.Headers(); message.KindOf(err) != message.Corrupt || err.Error() != want {
 			t.Errorf("headers: %v, want %s", err, want)

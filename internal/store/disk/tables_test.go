@@ -107,7 +107,7 @@ func TestASmallDamagedTableHidesNoOther(t *testing.T) {
 			continue
 		}
 		others := strings.Join(r.Others, "\n")
-		if !strings.Contains(others, "what leads to its blocks is damaged") {
+		if !strings.Contains(others, "its index or footer is damaged") {
 			blocks++ // of records
 			continue
 		}
@@ -117,8 +117,8 @@ func TestASmallDamagedTableHidesNoOther(t *testing.T) {
 			if !same(before, after) || r.Cut {
 				t.Errorf("byte %d: it is not whole: %+v", at, r)
 			}
-		case !strings.Contains(others, "could not be read; its records are from facts to message 1002 of"+
-			" queue://d2") || !r.Cut:
+		case !strings.Contains(others, "could not be read; its records are from metadata to message"+
+			" 1002 of queue://d2") || !r.Cut:
 			t.Errorf("byte %d: %+v", at, r)
 		default:
 			lost++

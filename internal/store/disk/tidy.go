@@ -180,12 +180,12 @@ func (s *Store) compactAll(ctx context.Context) {
 	s.space.LookSoon()
 	if errors.Is(err, patient.ErrNoSpare) {
 		t.misfit = next
-		s.seldom("the room of deleted messages is not free yet",
-			saying(patient.ErrNoSpare.Error()+"; consume messages or free the disk"))
+		s.seldom("the space of deleted messages is not free yet",
+			saying(patient.ErrNoSpare.Error()+"; consume messages or free disk space"))
 		return
 	}
 	t.misfit = misfit{}
 	if err != nil && waiting.Err() == nil && !s.hasFailed() {
-		s.warn("the room of deleted messages is not free yet: " + err.Error())
+		s.warn("the space of deleted messages is not free yet: " + err.Error())
 	}
 }

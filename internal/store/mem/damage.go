@@ -99,7 +99,8 @@ func (s *state) removeRange(op *store.Op) error {
 	}
 	if d.log || d.prepared {
 		return message.Errorf(message.Internal,
-			"store: messages of the log or branch %d are deleted alone", op.Dest)
+			"store: messages of topic log or prepared transaction %d cannot be deleted"+
+				" individually", op.Dest)
 	}
 	var gone []store.Op
 	for i := d.msgs.find(op.Seq); i < len(d.msgs.entries) && d.msgs.entries[i].seq < op.To; i++ {

@@ -130,7 +130,7 @@ func (s *state) putHeader(h *store.Header) error {
 	d := s.dest(h.ID)
 	if d.header != nil && !sameTerms(d.header, h) {
 		return message.Errorf(message.Internal,
-			"store: a header of destination %d makes it another subscription, or branch", h.ID)
+			"store: a header of destination %d changes its subscription or prepared transaction", h.ID)
 	}
 	kept := *h // it may be one of many of its batch
 	d.header = &kept
@@ -223,7 +223,7 @@ func (s *state) resolve(d *dest, op *store.Op) error {
 	m := s.logged(op.Source, op.Seq)
 	if m == nil {
 		return message.Errorf(message.Internal,
-			"store: reference %d put to destination %d: destination %d is no log with such a message",
+			"store: reference %d put to destination %d: destination %d is not a topic log with that message",
 			op.Seq, op.Dest, op.Source)
 	}
 	r := *d.msgs.get(op.Seq).ref
@@ -251,7 +251,8 @@ func (s *state) remove(op *store.Op) error {
 	}
 	if d.log || d.prepared {
 		return message.Errorf(message.Internal,
-			"store: message %d of the log or branch %d is deleted alone", op.Seq, op.Dest)
+			"store: message %d of topic log or prepared transaction %d cannot be deleted"+
+				" individually", op.Seq, op.Dest)
 	}
 	e := d.msgs.remove(op.Seq)
 	if !e.live() {
@@ -306,7 +307,8 @@ func (s *state) putReceipt(op *store.Op) error {
 	i, put := p.find(op.Receipt.N)
 	if put || op.Receipt.N < max(1, p.low) {
 		return message.Errorf(message.Internal,
-			"store: receipt %d of destination %d and peer %s was put before or dropped",
+			"store: duplicate-detection record %d of destination %d and peer %s was already written or"+
+				" deleted",
 			op.Receipt.N, op.Dest, op.Peer)
 	}
 	p.List, p.Next = slices.Insert(p.List, i, op.Receipt), max(p.Next, op.Receipt.N+1)
@@ -422,7 +424,7 @@ func (s *state) page(r store.PageRequest) []store.Stored {
 // dangling is the error of a reference to a message that is missing.
 func (d *dest) dangling(id store.DestID, e *entry) error {
 	return message.Errorf(message.Corrupt,
-		"store: reference %d of destination %d is to a message that destination %d does not have",
+		"store: reference %d of destination %d points to a message that destination %d does not have",
 		e.seq, id, e.ref.source)
 }
 

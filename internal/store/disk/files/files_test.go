@@ -109,7 +109,7 @@ func TestANoteThatWasCutOffIsNoDamage(t *testing.T) {
 	write(30, []byte("?"))
 	read(0, 0, 0, "is damaged")
 	write(0, make([]byte, knownLast))
-	read(0, 0, 0, "has no note")
+	read(0, 0, 0, "has no valid record")
 	if err := k.Close(); err != nil {
 		t.Fatal(err)
 	}

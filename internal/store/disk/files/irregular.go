@@ -32,7 +32,7 @@ func irregular(fsys vfs.FS, path string) string {
 	}
 	switch mode := info.Mode(); {
 	case mode.IsDir():
-		return "a folder"
+		return "a directory"
 	case mode&fs.ModeNamedPipe != 0:
 		return "a pipe"
 	case mode&fs.ModeSocket != 0:

@@ -14,7 +14,7 @@ import (
 )
 
 // advice is for whoever meets a lock that no Hopwire is known to have.
-const advice = " (an ActiveMQ? stop it first)"
+const advice = " (if it is ActiveMQ, stop it first)"
 
 // Lock takes two locks. One is on the folder itself, which stays when somebody removes the
 // lock file of a running broker. The other is an open file description lock on the whole lock file,
@@ -89,7 +89,7 @@ func lockInside(dir string) (f *os.File, holder string, err error) {
 	if errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {
 		defer f.Close()
 		if pid := posixHolder(f); pid > 0 {
-			return nil, fmt.Sprintf("pid %d that is no Hopwire%s", pid, advice), ErrInUse
+			return nil, fmt.Sprintf("pid %d, which is not Hopwire%s", pid, advice), ErrInUse
 		}
 		return nil, cmp.Or(holderIn(f.Name()), "another process"+advice), ErrInUse
 	}

@@ -56,20 +56,21 @@ func troubles(fs vfs.FS, db string, s *seen) ([]trouble, error) {
 	switch {
 	case s.current == "":
 		if len(s.names) > 0 && !s.begun() || n.current != "" {
-			out = append(out, trouble{markerPrefix + "*", strings.TrimSuffix("is missing, which names the"+
-				" list of the tables, "+n.current, ", ")})
+			out = append(out, trouble{markerPrefix + "*", strings.TrimSuffix("is missing; it names the"+
+				" current manifest, "+n.current, ", ")})
 		}
 		return out, nil
 	case s.noNote != "":
 		return out, nil
 	case fileNumber(s.current) < fileNumber(n.current):
 		if !slices.Contains(s.names, n.current) {
-			return append(out, trouble{n.current, "is missing, and " + s.current + ", which is older, is" +
-				" named as the list of the tables: " + DB + "/" + knownName + " is of a newer copy of the" +
-				" folder, or the newer files were taken away"}), nil
+			return append(out, trouble{n.current, "is missing, and the older" +
+				" " + s.current + " is marked as the current manifest:" +
+				" " + DB + "/" + knownName + " comes from a newer copy of the directory, or the newer" +
+				" files were removed"}), nil
 		}
-		return append(out, trouble{n.current, "is the list of the tables, and " + s.current +
-			", which is older, is named as it"}), nil
+		return append(out, trouble{n.current, "is the current manifest, but the older " + s.current +
+			" is marked as current"}), nil
 	}
 	var found []trouble
 	for _, name := range slices.Sorted(maps.Keys(n.durable)) {
@@ -187,13 +188,14 @@ func lookAt(fs vfs.FS, path, name string, noted extent) (string, error) {
 		return "", nil
 	}
 	if info, err := f.Stat(); err == nil && info.Size() < noted.size {
-		return fmt.Sprintf("has %d bytes, and had %d", info.Size(), noted.size), nil
+		return fmt.Sprintf("has %d bytes, but should have at least %d", info.Size(), noted.size), nil
 	}
 	return fmt.Sprintf("is damaged at byte %d", at), nil
 }
 
 // isAnother is told of a file that is whole and has not what was in it.
-const isAnother = "is another file than it was: of an older copy of the folder, or of another store"
+const isAnother = "is the wrong file: it comes from an older copy of the directory, or from" +
+	" another store"
 
 // summing sums up what a file begins with.
 type summing struct {

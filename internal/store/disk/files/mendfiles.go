@@ -94,7 +94,7 @@ func (fs *Mended) isHidden(path string) bool {
 }
 
 // errHidden is of a file that is not to be read. Its text is that of one that is missing.
-var errHidden error = &os.PathError{Op: "open", Path: "a file that is none", Err: os.ErrNotExist}
+var errHidden error = &os.PathError{Op: "open", Path: "not a regular file", Err: os.ErrNotExist}
 
 // show has a file be what data is.
 func (fs *Mended) show(path string, data []byte) error {
@@ -403,14 +403,14 @@ func (m *mender) nextChunk(at int) (next int, isDamage bool) {
 func (m *mender) tell(name string) string {
 	var what []string
 	if m.turned > 0 {
-		what = append(what, fmt.Sprintf("bits that had turned were turned back: %d", m.turned))
+		what = append(what, fmt.Sprintf("flipped bits corrected: %d", m.turned))
 	}
 	if len(m.gaps) > 0 {
 		what = append(what, fmt.Sprintf("%d bytes of writes could not be read, at byte %s", m.skipped,
 			strings.Join(m.gaps[:min(len(m.gaps), 10)], ", ")))
 	}
 	if len(what) == 0 {
-		what = append(what, "its last write was cut off")
+		what = append(what, "its last write was incomplete")
 	}
 	return DB + "/" + name + ": " + strings.Join(what, "; ")
 }

@@ -35,7 +35,7 @@ func see(fs vfs.FS, db string) (s seen, err error) {
 		if what == "" || !isOurs(name) {
 			continue
 		}
-		what = "is " + what + ", and was a file"
+		what = "is " + what + " instead of a file"
 		s.odd = append(s.odd, trouble{name, what})
 		if name == knownName {
 			odd = what
@@ -58,7 +58,7 @@ func see(fs vfs.FS, db string) (s seen, err error) {
 			s.noNote = ""
 		}
 	case s.current != "" && fileNumber(s.current) >= fileNumber(s.note.current) && !isKnown:
-		s.noNote = "is older than " + s.current + ", the list of the tables"
+		s.noNote = "is older than " + s.current + ", the manifest"
 	}
 	if s.noNote != "" {
 		s.note = Note{turn: s.note.turn}
@@ -79,8 +79,8 @@ func (s *seen) begun() bool {
 
 // unnoted tells that there is no note.
 func (s *seen) unnoted() trouble {
-	return trouble{knownName, s.noNote + ", and it says how far the others are durable: whether the" +
-		" end of the last log is whole is not known"}
+	return trouble{knownName, s.noNote + "; without it, lost writes at the end of the last" +
+		" write-ahead log cannot be detected"}
 }
 
 // readSlots reads the note; why tells that there is none that is whole.
@@ -111,9 +111,9 @@ func readSlots(fs vfs.FS, db string) (n Note, why string, err error) {
 	}
 	switch {
 	case empty && len(data) < knownLast+lastSize:
-		return Note{}, fmt.Sprintf("has %d bytes and no note", len(data)), nil
+		return Note{}, fmt.Sprintf("has %d bytes and no valid record", len(data)), nil
 	case empty:
-		return Note{}, "has no note", nil
+		return Note{}, "has no valid record", nil
 	case !whole || bad || last.turn > n.turn || summed && len(data) < knownLast+lastSize:
 		return Note{}, "is damaged", nil // the newest note was durable before its turn was written
 	}

@@ -19,7 +19,7 @@ func Check(f vfs.File, path string, b []byte, at int64) error {
 	if info, err := f.Stat(); err == nil && at+int64(len(b)) == info.Size() {
 		return nil
 	}
-	return fmt.Errorf("the block of %d bytes at %d of %s does not have its checksum: %w", len(b), at,
+	return fmt.Errorf("the block of %d bytes at byte %d of %s has a wrong checksum: %w", len(b), at,
 		filepath.Base(path), pebble.ErrCorruption)
 }
 

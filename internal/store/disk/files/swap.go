@@ -69,8 +69,8 @@ func Foreign(fs vfs.FS, dir string) string {
 			continue
 		}
 		if in, err := foreign(fs, folder); err != nil || in != "" {
-			return fmt.Sprintf("%s is kept, as nothing tells that a repair made what is in it (%s), and"+
-				" keeps repairs from being made: move it away", folder, in)
+			return fmt.Sprintf("%s contains a file that may not come from a repair (%s), so it is kept,"+
+				" and it blocks hopwire repair: move it away", folder, in)
 		}
 	}
 	return ""
@@ -137,6 +137,6 @@ func Left(fs vfs.FS, dir string) string {
 	if len(left) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s, from before a repair, takes room: remove it when nobody needs it any"+
-		" more", strings.Join(left, ", "))
+	return fmt.Sprintf("%s is left from a repair and takes disk space: remove it when you no longer"+
+		" need it", strings.Join(left, ", "))
 }

@@ -230,7 +230,8 @@ func (s *Space) begin() {
 	first := s.waiting == 1
 	s.mu.Unlock()
 	if first && s.opts.OnFull != nil {
-		s.opts.OnFull(fmt.Sprintf("store %s: the disk is full, everything waits: free some space",
+		s.opts.OnFull(fmt.Sprintf("store %s: the disk is full and all writes are blocked: free some"+
+			" space",
 			s.opts.Dir))
 	}
 }
@@ -263,7 +264,7 @@ func (s *Space) pause() bool {
 
 // ErrHalted is of what waited for space when the store was closed, or its opening ended. What was
 // confirmed is in the logs.
-var ErrHalted = errors.New("it waited for space on the disk, and is closed")
+var ErrHalted = errors.New("it was closed while waiting for disk space")
 
 // broken implements patience. Whoever calls it keeps what it holds: nothing more of it happens.
 func (s *Space) broken(err error) {

@@ -33,7 +33,7 @@ type Suspects struct {
 
 // errLetGo ends a compaction that stayed at damage. To pebble it is one that gave way to something
 // else: what it was at may be compacted at once.
-var errLetGo = fmt.Errorf("it gave way: %w", pebble.ErrCancelledCompaction)
+var errLetGo = fmt.Errorf("compaction cancelled to free space: %w", pebble.ErrCancelledCompaction)
 
 // NewSuspects makes them; stop ends the compactions that stay, and tell is called while one does.
 func NewSuspects(stop <-chan struct{}, tell func(error)) *Suspects {
