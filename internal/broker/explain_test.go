@@ -60,7 +60,7 @@ func TestWhatKeepsSendsFromTheStoreIsNamed(t *testing.T) {
 		{1 << 20, 0, 100, store.Space{FreeBytes: 10, ReserveBytes: 20},
 			"consume messages, or free disk space (10 B are free, and 20 B must stay free)"},
 		{0, 0, 100, store.Space{UsedBytes: 2 << 20, FreeBytes: -1, Full: true},
-			"consumers, or disk space"},
+			"consume messages, raise storeUsage, or free disk space"},
 	} {
 		h := open(t, nil, func(o *Options) {
 			o.StoreLimitBytes = c.limit

@@ -110,7 +110,10 @@ func TestAnUnreadableSectorOfALogRefusesTheStartAndIsLostInARepair(t *testing.T)
 	const count = 200
 	f := newFolder(t)
 	for seq := store.Seq(1); seq <= count; seq++ {
-		f.apply(append(puts(1, seq, seq+1, 1, nil), header(1, message.Queue, 3000, int(seq))))
+		ops := append(puts(1, seq, seq+1, 1, nil), header(1, message.Queue, 3000, int(seq)))
+		if err := f.s.Apply([]*store.Batch{{Ops: ops}}); err != nil {
+			t.Fatal(err)
+		}
 	}
 	f.close()
 	bad := badSector{vfs.Default, inDB(t, f.dir, "*.log"), 50_000}
