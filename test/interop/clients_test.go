@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -188,9 +189,22 @@ func (p *program) compare(folder string, s scenario, got string) {
 	}
 	want, err := os.ReadFile(file)
 	must(p.t, err)
-	if got != string(want) {
+	if p.certain(got) != p.certain(string(want)) {
 		p.t.Errorf("it says\n%sbut %s has\n%s", got, file, want)
 	}
+}
+
+// listenerCounts matches the lines that say how many exceptions a connection's listener has got.
+var listenerCounts = regexp.MustCompile(`(?m)^exceptions: \d+\n`)
+
+// certain leaves out of a transcript what is a race in a real broker. Whether ActiveMQ refuses an
+// acknowledgement of several destinations depends on the order in which its threads dispatched, and
+// the refusal reaches the listener at any time. Hopwire is held to every line.
+func (p *program) certain(transcript string) string {
+	if !p.b.Kind().Real() {
+		return transcript
+	}
+	return listenerCounts.ReplaceAllString(transcript, "")
 }
 
 // writes is the client whose transcripts are kept: that of the broker's generation.

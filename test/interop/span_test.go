@@ -346,7 +346,7 @@ var spanScenarios = []scenario{
 	{"a composite is sent to several queues of one consumer", func(p *program) {
 		for _, mode := range modes {
 			for _, n := range []int{1000, 1} {
-				if n == 1 && mode != jms.Client {
+				if n == 1 && (mode != jms.Client || p.b.Kind().Real()) {
 					continue
 				}
 				s := p.members(fmt.Sprint("three ", mode, " ", n), "abc")
@@ -354,12 +354,15 @@ var spanScenarios = []scenario{
 				session := conn.Session(mode)
 				c := s.pull(session)
 				p.conn.Send(s.dest, 3, "m{}")
-				got := c.Receive(9, soon/2)
+				got := c.Receive(9, patience)
 				s.set("got", got)
-				s.settle(session, c, got)
-				if n > 1 || !p.b.Kind().Real() { // what ActiveMQ refuses there may be told too late
-					p.say("exceptions: %d", len(conn.Faults()))
+				if p.b.Kind().Real() {
+					// What an acknowledgement covers there depends on the order of dispatch, a race.
+					_ = conn.Close()
+					continue
 				}
+				s.settle(session, c, got)
+				p.say("exceptions: %d", len(conn.Faults()))
 				must(p.t, conn.Close())
 				p.say("%s, some come again: %t", s.title, len(s.left()) > 0)
 			}

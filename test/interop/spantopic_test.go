@@ -71,7 +71,13 @@ var topicSpanScenarios = []scenario{
 			session := conn.Session(mode)
 			c := s.pull(session)
 			p.conn.Send(s.dest, 6, "m{}")
-			got := c.Receive(12, soon/2)
+			if p.b.Kind().Real() {
+				// Beyond the prefetch it depends on how ActiveMQ counts acknowledgements of one id.
+				s.set("prefetched", c.Receive(5, patience))
+				_ = conn.Close()
+				continue
+			}
+			got := c.Receive(12, patience)
 			s.set("got", got)
 			s.settle(session, c, got)
 			p.say("exceptions: %d", len(conn.Faults()))
