@@ -2,20 +2,32 @@
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
 # The slowest come first, so that the rest runs beside them.
 core   = ./internal/store/disk ./internal/broker $(shell go list ./... | grep -v /test/) ./test/mesh
+quick  = $(core) $(addprefix ./test/,routing network/... need proxy wait)
 micro  = ./openwire $(addprefix ./internal/,wire broker broker/queue broker/window store/disk store/mem bridge)
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build test race lint fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
+.PHONY: build test test-all race lint fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
 
+# The same flags as build, so that all these targets compile each package once. Lint runs go vet.
+test test-all interop sim lint: export CGO_ENABLED = 0
+test test-all interop sim lint: export GOFLAGS += -trimpath -vet=off
+
+# Leaves out the suites that start many processes, and the tests that call need.Slow.
 test:
 	@go run ./test/need/missing
-	go test -timeout 20m ./test/interop ./test/hostile ./... # those mostly wait: the rest runs beside
+	HOPWIRE_QUICK=1 go test $(quick)
+	go test -run '^TestMainJob' ./test/interop
+
+# After make test, go's cache answers for every package that has no slow test.
+test-all:
+	@go run ./test/need/missing
+	go test -timeout 30m ./test/interop ./test/hostile ./... # those mostly wait: the rest runs beside
 
 race:
 	GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 10m $(core)

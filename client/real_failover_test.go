@@ -11,10 +11,13 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/proxy"
 	until "hopwire/test/wait"
+
+	"hopwire/test/need"
 )
 
 // TestFailoverAgainstRealBrokers loses connections to a real broker, and the broker itself.
 func TestFailoverAgainstRealBrokers(t *testing.T) {
+	need.Slow(t)
 	for _, kind := range kinds {
 		t.Run(kind.String(), func(t *testing.T) { playFailover(t, kind) })
 	}

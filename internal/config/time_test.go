@@ -6,11 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/test/need"
 	"hopwire/test/wait"
 )
 
 // A file of one line, or with very many mistakes, is read in about the time that others take.
 func TestNoFileIsReadForLong(t *testing.T) {
+	need.Slow(t)
 	if testing.Short() {
 		t.Skip("large files; -short leaves them out")
 	}

@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/sim/check"
 	"hopwire/internal/sim/script"
 	"hopwire/internal/sim/swarm"
+	"hopwire/test/need"
 )
 
 func TestMain(m *testing.M) {
@@ -35,6 +36,8 @@ func seeds(t *testing.T) (first, count uint64) {
 		return 1, 100_000
 	case sim.Few():
 		return 1, 100
+	case need.Quick():
+		return 1, 2000
 	}
 	return 1, 20_000
 }

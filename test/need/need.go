@@ -146,6 +146,18 @@ func ShortDir(t testing.TB) string {
 	return dir
 }
 
+// Quick reports whether slow tests are left out: HOPWIRE_QUICK is set, as `make test` does.
+func Quick() bool { return os.Getenv("HOPWIRE_QUICK") != "" }
+
+// Slow marks a test that takes several seconds. `make test` skips it; `make test-all` and a plain
+// `go test` run it.
+func Slow(t testing.TB) {
+	t.Helper()
+	if Quick() {
+		t.Skipf("need.Slow: a slow test; to run it: make test-all")
+	}
+}
+
 // Soaks reports whether this is a long run: HOPWIRE_SOAK is set, as `make soak` does.
 func Soaks() bool { return os.Getenv("HOPWIRE_SOAK") != "" }
 

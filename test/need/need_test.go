@@ -96,3 +96,14 @@ func skipWithoutJava(t *testing.T) {
 		t.Skip("this case needs Java to get as far")
 	}
 }
+
+func TestOnlyAQuickRunSkipsSlowTests(t *testing.T) {
+	t.Setenv("HOPWIRE_QUICK", "")
+	if r := ask(Slow); r.skipped+r.failed != "" {
+		t.Errorf("in a full run: %+v", r)
+	}
+	t.Setenv("HOPWIRE_QUICK", "1")
+	if r := ask(Slow); !strings.Contains(r.skipped, "make test-all") || r.failed != "" {
+		t.Errorf("in a quick run: %+v", r)
+	}
+}

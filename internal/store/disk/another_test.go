@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // A list of tables, or a log, that is whole and is not the one that was there is damage: it is of
@@ -110,6 +111,7 @@ func twins(t *testing.T, content byte) (dir string, tables [2]string, ids [2]sto
 // and has the length that the list says. A repair puts the ones in their places, and leaves the
 // other out.
 func TestATableIsNotTakenForAnother(t *testing.T) {
+	need.Slow(t)
 	notShort(t)
 	swap := func(a, b string) error {
 		return errors.Join(os.Rename(a, a+".t"), os.Rename(b, a), os.Rename(a+".t", b))

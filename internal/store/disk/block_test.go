@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // folder is a store in a folder whose tables are damaged while it is closed.
@@ -218,6 +219,7 @@ func TestADamagedBlockOfSmallMessagesTakesNoOthers(t *testing.T) {
 // A body that is larger than a piece shares no block with another, whatever is left for its last
 // piece.
 func TestADamagedBlockOfALargeBodyTakesThatAlone(t *testing.T) {
+	need.Slow(t)
 	notShort(t)
 	for _, size := range []int{196_700, 200_000} {
 		for _, place := range []int{50, 335, 400} {

@@ -17,6 +17,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // backlog makes a store of count messages in tables of the lowest level, turns a byte in the middle
@@ -64,6 +65,7 @@ func left(head, count store.Seq, n int) store.Op {
 // whatever order the messages went, near the limit and without one, and when a compaction stays
 // that has all tables. It comes to rest then, and more can be written.
 func TestAnEmptiedStoreBesideDamageTakesLittle(t *testing.T) {
+	need.Slow(t)
 	notShort(t)
 	const count = 20_000
 	for _, c := range []struct {

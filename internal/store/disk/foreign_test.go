@@ -11,11 +11,13 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // What no repair made in the folder where one makes its tables is kept by starts and repairs, and
 // told of. What a repair made that was killed goes.
 func TestWhatNoRepairMadeIsKept(t *testing.T) {
+	need.Slow(t)
 	write := func(dir string, names ...string) {
 		t.Helper()
 		for _, name := range names {

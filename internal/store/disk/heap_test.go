@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // twoTables makes a store of a queue with 6,000 messages, of which half lie in a table of the
@@ -72,6 +73,7 @@ func twoTables(t *testing.T) (*disk.Store, *atomic.Int32) {
 // Beside damaged tables, in level 0 and below it, as much can be written and consumed as ever. They
 // are not tried again and again, and what comes is compacted.
 func TestDamagedTablesStopNoWrites(t *testing.T) {
+	need.Slow(t)
 	s, warnings := twoTables(t)
 	end := make(chan error, 1)
 	go func() { end <- putAndDelete(s, 100<<20) }()

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // reusing uses files again as the system does, by a rename: MemFS does it in one step, in which
@@ -36,6 +37,7 @@ func (fs *reusing) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs
 // A process that is killed, or a machine that loses its power, at any write leaves files that are
 // as it was noted: with logs that are used again, new manifests, and a start that is cut off, too.
 func TestNoCrashLooksLikeDamage(t *testing.T) {
+	need.Slow(t)
 	notShort(t)
 	mem, l := roomy(vfs.NewCrashableMem()), newLoader(nil)
 	for range 2 { // a new store, and a start with logs

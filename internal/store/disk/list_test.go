@@ -13,11 +13,13 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // Where the list of the tables is damaged all tables and logs are taken: nothing that they have is
 // lost, and that it was so is told.
 func TestARepairNeedsNoListOfTheTables(t *testing.T) {
+	need.Slow(t)
 	cut := func(n int) func([]byte) []byte { return func(b []byte) []byte { return b[:n] } }
 	for _, c := range []struct {
 		name, file  string

@@ -7,10 +7,12 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // A repair opens what an open refuses, and takes what is before the damage and behind it.
 func TestARepairTakesWhatLogAndManifestStillHave(t *testing.T) {
+	need.Slow(t)
 	flip := func(at int, by byte) func(b []byte) []byte {
 		return func(b []byte) []byte { b[disk.Chunks(b)*at/1000] ^= by; return b }
 	}

@@ -13,11 +13,13 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // What is no file in the place of one is damage as a file that is missing is: nobody waits for it,
 // and a repair takes all that is not in it.
 func TestWhatIsNoFileIsAMissingFile(t *testing.T) {
+	need.Slow(t)
 	notShort(t)
 	pipe := func(name string) error {
 		return errors.Join(os.Remove(name), syscall.Mkfifo(name, 0o600))

@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 var repairMetas = []string{"brokerId", "nextDest"}
@@ -213,6 +214,7 @@ func copyOf(t *testing.T, dir string, at float64) string {
 // A store of which a block is damaged, wherever, is repaired: it has all that is in no such block,
 // and fits together.
 func TestARepairKeepsWhatCanBeRead(t *testing.T) {
+	need.Slow(t)
 	dir, before := everything(t)
 	lost := map[string]int{}
 	const all, finer = 80, 80 // the latter in the first fourth, where the headers are
@@ -393,6 +395,7 @@ func compareReceipts(t *testing.T, at string, a, b store.Receipts, lost map[stri
 // A damaged block of an old table takes nothing that lies in a newer one, though between its keys:
 // messages that came later, and headers as they were written last.
 func TestARepairFindsWhatLiesBesideDamage(t *testing.T) {
+	need.Slow(t)
 	f := newFolder(t)
 	old := []store.Op{header(1, message.Queue, 301, 300), header(2, message.Queue, 301, 300)}
 	f.apply(slices.Concat(old, puts(1, 1, 301, 1, nil), puts(2, 1, 301, 1, nil)))

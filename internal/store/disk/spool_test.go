@@ -20,6 +20,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // spooled is a batch that puts a message, with the header that the spool of a broker has.
@@ -340,6 +341,7 @@ func errorOf(s *disk.Spool) error {
 
 // A disk that does not answer keeps nobody from closing a spool.
 func TestADiskThatHangsKeepsNoSpool(t *testing.T) {
+	need.Slow(t)
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
 	again := make(chan struct{})
@@ -430,6 +432,7 @@ func TestAVolatileStoreSyncsNothing(t *testing.T) {
 
 // A full disk, whoever filled it, keeps nobody from reading and removing what is spooled.
 func TestASpoolIsEmptiedOnAFullDisk(t *testing.T) {
+	need.Slow(t)
 	notShort(t)
 	const count, each = 500_000, 10
 	mem := vfs.NewMem()

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // small is a store in memory with one damaged block, and how many of its messages can be read.
@@ -119,6 +120,7 @@ func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 
 // A repair that fails at a step of the swap says so, and leaves a whole store that can be repaired.
 func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
+	need.Slow(t)
 	base, readable := small(t)
 	clone := func(mem *vfs.MemFS) *vfs.MemFS {
 		return roomy(mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100,

@@ -18,6 +18,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/test/need"
 )
 
 // layered makes a store with a large table, and above it a small one whose keys go from the first
@@ -48,7 +49,7 @@ func layered(t *testing.T) (dir, large, small string, before *contents) {
 func notShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it takes a minute under the race detector; make test runs it")
+		t.Skip("it takes a minute under the race detector; make test-all runs it")
 	}
 }
 
@@ -89,6 +90,7 @@ func same(a, b *contents) bool {
 // A byte turns in a small table above a large one, wherever: the large one is read all the same,
 // and of the small one what is in whole blocks. What is said to be whole is.
 func TestASmallDamagedTableHidesNoOther(t *testing.T) {
+	need.Slow(t)
 	notShort(t)
 	dir, _, small, before := layered(t)
 	info, err := os.Stat(filepath.Join(dir, "db", small))
@@ -157,6 +159,7 @@ func TestTheBlocksOfATableAreFoundWithoutItsIndex(t *testing.T) {
 // What was in a table that has lost blocks leaves no trace but what belongs to it: messages without
 // their bodies, or expirations, are no messages and have none.
 func TestARepairMakesWholeWhatATableWithoutTailHad(t *testing.T) {
+	need.Slow(t)
 	notShort(t)
 	dir, before := everything(t)
 	tables, err := filepath.Glob(filepath.Join(dir, "db", "*.sst"))

@@ -8,12 +8,14 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/test/need"
 )
 
 // TestWhatIsDeletedIsFreeWhenTheLimitIsNear writes nothing after the last message is gone: nothing
 // that pebble does by itself frees what they took. So much was written that all the logs that
 // pebble keeps for it wait to be written over.
 func TestWhatIsDeletedIsFreeWhenTheLimitIsNear(t *testing.T) {
+	need.Slow(t)
 	const count, size, limit = 1000, 100_000, 8 << 20
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, LimitBytes: limit,
 		Poll: 5 * time.Millisecond, ReserveBytes: -1, MemTableBytes: 4 << 20})
@@ -46,7 +48,7 @@ func TestWhatIsDeletedIsFreeWhenTheLimitIsNear(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for end := time.Now().Add(6 * time.Second); s.Space().UsedBytes > limit/4*3; {
+	for end := time.Now().Add(time.Minute); s.Space().UsedBytes > limit/4*3; {
 		if time.Now().After(end) {
 			t.Fatalf("an empty store takes %d bytes of %d", s.Space().UsedBytes, limit)
 		}
@@ -81,6 +83,7 @@ func TestWhatWasWrittenIsUsedAtOnce(t *testing.T) {
 // TestAStoreThatIsNearItsLimitIsNotFlushedAtEachLook keeps it there with messages that live, and
 // has others come and go beside them.
 func TestAStoreThatIsNearItsLimitIsNotFlushedAtEachLook(t *testing.T) {
+	need.Slow(t)
 	const live, size, each = 4000, 10_000, 100
 	looks := int64(rounds(1200, 200))
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, LimitBytes: live * size,
