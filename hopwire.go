@@ -286,11 +286,12 @@ func (s *Setup) openStore(ctx context.Context, c *config.Broker,
 	slave := newSlave(ctx, s)
 	st, err := disk.Open(slave.ctx, disk.Options{Dir: s.Folder(),
 		LimitBytes: settings.StoreLimit(c), NoWait: s.options.NoWait, OnWait: slave.wait, OnFatal: fatal,
-		MaxOpenFiles: s.tableFiles(),
-		Shrink:       machine.Available().Shrink(),
-		OnFull:       slave.full,
-		OnRoom:       func() { s.options.Log.Warn("the store has room again") },
-		OnWarning:    func(line string) { s.options.Log.Warn(line) },
+		LockKeepAlive: c.Persistence.LockKeepAlive,
+		MaxOpenFiles:  s.tableFiles(),
+		Shrink:        machine.Available().Shrink(),
+		OnFull:        slave.full,
+		OnRoom:        func() { s.options.Log.Warn("the store has space again") },
+		OnWarning:     func(line string) { s.options.Log.Warn(line) },
 	})
 	err = slave.end(err)
 	if err != nil {
@@ -334,7 +335,7 @@ func keepID(st store.Store, fresh message.BrokerID, configured bool) (message.Br
 		case len(headers) > 0:
 			return "", fmt.Errorf("%w: brokerId is %s, but the store belongs to %s and has"+
 				" destinations (%d): under another id their messages could be delivered twice; restore or"+
-				" remove brokerId, or use an empty data directory (or deleteAllMessagesOnStartup once)",
+				" remove brokerId, or use an empty data directory",
 				ErrRefused, fresh, old, len(headers))
 		}
 	}

@@ -5,8 +5,8 @@
 // A message of a topic is kept once, in the topic's log. Each durable subscription is a destination
 // of its own, whose messages are references to those of one or, when it subscribes to a pattern,
 // several logs. Sequences of a log and of its subscriptions are the same numbers: message and
-// reference have one sequence. They have holes, since one counter serves all topics. A store deletes
-// a log's message by itself, at once or later, when a batch ends without a reference to it.
+// reference have one sequence. They have holes, since one counter serves all topics. A store
+// deletes a log's message by itself, at once or later, when a batch ends without a reference to it.
 //
 // A Store is driven by one Committer, which merges the batches of many turns into one sync and
 // answers on the broker's loop.

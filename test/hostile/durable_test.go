@@ -11,8 +11,8 @@ import (
 	"hopwire/test/wait"
 )
 
-const smallStore = `<systemUsage><systemUsage><storeUsage><storeUsage limit="20 mb"/></storeUsage>` +
-	`</systemUsage></systemUsage>`
+const smallStore = `<systemUsage><systemUsage><storeUsage><storeUsage limit="20 mb"/>` +
+	`</storeUsage></systemUsage></systemUsage>`
 
 // durableConsumer subscribes to the topic T and acknowledges messages one by one.
 func durableConsumer(ctx context.Context, t *testing.T, p *process) *client.Consumer {

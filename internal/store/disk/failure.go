@@ -75,5 +75,6 @@ func (s *Store) withRemedy(err error) error {
 	case s.opts.Volatile:
 		return fmt.Errorf("%w; check the disk, then restart the broker", err)
 	}
-	return fmt.Errorf("%w; check the disk, then run hopwire repair FILE while the broker is stopped", err)
+	return fmt.Errorf("%w; check the disk, then run hopwire repair FILE while the broker is stopped",
+		err)
 }

@@ -78,8 +78,10 @@ func damaged(t *testing.T, dir, table string, places ...int) (*disk.Repaired, *c
 	return r, contentsOf(t, s)
 }
 
-// quiet returns options with which a store reclaims nothing, so that a test sees what a repair left.
-func quiet(dir string) disk.Options { return disk.Options{Dir: dir, NoWait: true, Poll: time.Hour} }
+// quiet returns options with which a store reclaims nothing, to show what a repair left.
+func quiet(dir string) disk.Options {
+	return disk.Options{Dir: dir, NoWait: true, Poll: time.Hour}
+}
 
 // same reports whether a repaired store has all that it had. Headers were counted anew.
 func same(a, b *contents) bool {
