@@ -9,9 +9,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
-	"sort"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -20,158 +17,53 @@ import (
 	"hopwire/internal/message"
 )
 
-// ListFolder is where the user's list of running brokers is.
-func ListFolder() string {
-	return filepath.Join(os.TempDir(), "hopwire-"+strconv.Itoa(os.Getuid()))
-}
-
-// listFolder makes the user's list of running brokers: one file each, with the path of its socket.
-func listFolder() (string, error) {
-	dir := ListFolder()
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		why := err
-		if at, ok := errors.AsType[*os.PathError](err); ok {
-			why = at.Err
-		}
-		return "", message.Errorf(message.Unavailable, "the folder of the list of running brokers, %s,"+
-			" cannot be made: %w; set TMPDIR to a folder that this user may write to", dir, why)
-	}
-	info, err := os.Lstat(dir) // a link may lead to any folder of this user
-	if err != nil {
-		return "", err
-	}
-	if s, ok := info.Sys().(*syscall.Stat_t); ok && int(s.Uid) != os.Getuid() ||
-		info.Mode() != os.ModeDir|0o700 {
-		return "", message.Errorf(message.Denied,
-			"%s is not this user's alone; remove it or set TMPDIR", dir)
-	}
-	return dir, nil
-}
-
-func entryName(name string) string {
-	return url.PathEscape(name) + "." + strconv.Itoa(os.Getpid())
-}
-
-func register(name, socket string) (string, error) {
-	dir, err := listFolder()
-	if err != nil {
-		return "", err
-	}
-	path, err := filepath.Abs(socket)
-	if err != nil {
-		return "", err
-	}
-	entry := filepath.Join(dir, entryName(name))
-	return entry, os.WriteFile(entry, []byte(path), 0o600)
-}
-
-// Running gives the brokers of this user, by name, also those that hang. Entries of brokers that
-// were killed are taken off the list, and the sockets go that they have left in its folder.
-func Running(ctx context.Context) ([]*Client, error) {
-	dir, err := listFolder()
-	if err != nil {
-		return nil, err
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	var out []*Client
-	// A broker that was killed and started again has the socket of its predecessor, whose entry is
-	// older.
-	sort.Slice(entries, func(i, j int) bool { return written(entries[i]).After(written(entries[j])) })
-	seen := map[string]bool{}
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		pid, ours := pidOf(e)
-		if !ours {
-			continue
-		}
-		socket, err := os.ReadFile(path)
-		if err != nil || !filepath.IsAbs(string(socket)) ||
-			filepath.Ext(string(socket)) != ".sock" {
-			continue
-		}
-		if seen[string(socket)] {
-			os.Remove(path)
-			continue
-		}
-		seen[string(socket)] = true
-		name, _ := url.PathUnescape(strings.TrimSuffix(e.Name(), filepath.Ext(e.Name())))
-		c := Dial(name, string(socket))
-		c.PID = pid
-		switch err := c.reach(ctx); {
-		case err == nil:
-			out = append(out, c)
-		case gone(err):
-			os.Remove(path)
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		default: // it is there and does not take the connection: Ping tells
-			out = append(out, c)
-		}
-	}
-	sweep(ctx, dir, entries)
-	sort.Slice(out, func(i, j int) bool { return out[i].Name < out[j].Name })
-	return out, nil
-}
-
-// sweep removes the sockets that killed brokers have left in the list's folder, which is this
-// user's alone: those of our form of name, NAME.PID.sock, on which nobody listens and whose process
-// is gone. Only both together say so: a process of another namespace is not seen and listens, and
-// one that starts has its socket a moment before it listens.
-func sweep(ctx context.Context, dir string, entries []os.DirEntry) {
-	for _, e := range entries {
-		name, is := strings.CutSuffix(e.Name(), ".sock")
-		pid, err := strconv.Atoi(strings.TrimPrefix(filepath.Ext(name), "."))
-		if !is || err != nil || pid <= 0 || e.Type() != os.ModeSocket ||
-			syscall.Kill(pid, 0) != syscall.ESRCH {
-			continue
-		}
-		path := filepath.Join(dir, e.Name())
-		if gone(Dial("", path).reach(ctx)) {
-			os.Remove(path)
-		}
-	}
-}
-
-// pidOf gives the process that an entry of the list is of, and whether it is one.
-func pidOf(e os.DirEntry) (pid int, ours bool) {
-	pid, err := strconv.Atoi(strings.TrimPrefix(filepath.Ext(e.Name()), "."))
-	return pid, err == nil && pid > 0 && e.Type().IsRegular()
-}
-
-func written(e os.DirEntry) time.Time {
-	info, err := e.Info()
-	if err != nil {
-		return time.Time{}
-	}
-	return info.ModTime()
-}
-
 // Client speaks to one broker.
 type Client struct {
-	Name string
-	PID  int // of its process, 0 when that is not known
-	http http.Client
-	path string
+	Name  string
+	PID   int // of its process, 0 when that is not known
+	http  http.Client
+	path  string
+	owner int // the user that must be listening on the socket, or anyUser
 }
+
+// anyUser turns off the check of who listens on a socket.
+const anyUser = -1
 
 // Dial makes a client for a socket; nothing is connected before the first call.
 func Dial(name, socket string) *Client {
-	return &Client{Name: name, path: socket, http: http.Client{Transport: &http.Transport{
+	c := &Client{Name: name, path: socket, owner: anyUser}
+	c.http.Transport = &http.Transport{
 		DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			var d net.Dialer
-			return d.DialContext(ctx, "unix", socket)
+			return c.connect(ctx)
 		},
-	}}}
+	}
+	return c
+}
+
+// connect opens a connection. It checks who listens, so that a path written by another user cannot
+// direct root's requests to some other program.
+func (c *Client) connect(ctx context.Context) (net.Conn, error) {
+	path, release, err := shortPath(c.path)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	var d net.Dialer
+	conn, err := d.DialContext(ctx, "unix", path)
+	if err != nil {
+		return nil, err
+	}
+	if uid, _, known := peer(conn); known && c.owner != anyUser && uid != c.owner {
+		conn.Close()
+		return nil, fmt.Errorf("socket %s is served by user %d, not by user %d", c.path, uid, c.owner)
+	}
+	return conn, nil
 }
 
 // reach connects and hangs up.
 func (c *Client) reach(ctx context.Context) error {
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "unix", c.path)
+	conn, err := c.connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -192,7 +84,7 @@ const (
 
 // Ping asks whether the broker's process answers at all.
 func (c *Client) Ping(ctx context.Context) (*manage.Presence, error) {
-	return within[manage.Presence](ctx, c, answerTime, "/ping", "its process is stopped, or stuck")
+	return within[manage.Presence](ctx, c, answerTime, "/ping", "its process is paused or hung")
 }
 
 // within asks and gives up after a time; why is then the likely reason.
@@ -203,13 +95,13 @@ func within[T any](ctx context.Context, c *Client, most time.Duration, path, why
 	answer, err := call[T](bounded, c, http.MethodGet, path)
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
 		return nil, message.Errorf(message.Unavailable,
-			"broker %s pid %d does not answer (within %v); %s", c.Name, c.PID, most, why)
+			"broker %s pid %d does not answer within %v; %s", c.Name, c.PID, most, why)
 	}
 	return answer, err
 }
 
 // tooBusy is why a broker that is there does not tell more.
-const tooBusy = "its process answers, its work is stuck or very slow: see its log"
+const tooBusy = "the process is alive, but the broker is stuck or very slow; see its log"
 
 // Status asks how the broker stands.
 func (c *Client) Status(ctx context.Context) (*manage.Status, error) {
@@ -287,6 +179,10 @@ func call[T any](ctx context.Context, c *Client, method, path string) (*T, error
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		e.URL, _, _ = strings.Cut(e.URL, "?") // a connector may have a password
 	}
+	if errors.Is(err, os.ErrPermission) {
+		return nil, message.Errorf(message.Unavailable, "no permission to use %s; run the command as"+
+			" the broker's user or as root", c.path)
+	}
 	if err != nil {
 		return nil, message.Errorf(message.Unavailable, "broker %s does not answer: %w", c.Name, err)
 	}
@@ -303,7 +199,7 @@ func call[T any](ctx context.Context, c *Client, method, path string) (*T, error
 	}
 	out := new(T)
 	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
-		return nil, fmt.Errorf("broker %s: its answer cannot be read: %w", c.Name, err)
+		return nil, fmt.Errorf("broker %s sent an invalid response: %w", c.Name, err)
 	}
 	return out, nil
 }

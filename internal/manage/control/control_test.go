@@ -231,9 +231,9 @@ func TestAFolderThatIsTooDeepForASocketIsNamed(t *testing.T) {
 	}
 	_, _, err := Listen("b", "", &subject{})
 	at := filepath.Join(ListFolder(), "")
-	if err == nil || !regexp.MustCompile(`^the control socket `+at+`/\S+\.sock cannot be opened: its`+
-		` path has 1\d\d bytes, and that of a socket may have 10\d here; set TMPDIR to a folder with`+
-		` a shorter one$`).MatchString(err.Error()) || message.KindOf(err) != message.Unavailable {
+	if err == nil || !regexp.MustCompile(`^cannot open the control socket `+at+`/\S+\.sock: its`+
+		` path has 1\d\d bytes and the system allows 10\d; set TMPDIR to a shorter`+
+		` path$`).MatchString(err.Error()) || message.KindOf(err) != message.Unavailable {
 		t.Errorf("it is told as %v", err)
 	}
 }

@@ -19,7 +19,13 @@ type Other struct {
 
 // Others gives the brokers of other users whose lists stand beside this user's. Nothing is asked of
 // them, and what another user wrote is not believed further than that a process is there.
-func Others() []Other { return others(os.TempDir(), os.Getuid()) }
+func Others() []Other {
+	out := others(os.TempDir(), os.Getuid())
+	if owner, ok := accessible(serviceRegistry); !ok && owner != anyUser && seesService() {
+		out = append(out, Other{UID: owner})
+	}
+	return out
+}
 
 func others(dir string, self int) (out []Other) {
 	lists, err := filepath.Glob(filepath.Join(dir, "hopwire-*"))

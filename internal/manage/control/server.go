@@ -1,64 +1,58 @@
-// Package control is the way to a running broker from the same machine: HTTP over a Unix socket
-// in the broker's data folder, for its owner alone, speaking the JSON of package manage. A list
-// of running brokers in the user's temporary folder lets the command line find them.
+// Package control connects the command line to a running broker on the same machine.
+//
+// A broker serves the JSON of package manage as HTTP on a Unix socket in its data directory. Only
+// its owner and root can use the socket. Commands find it through the registry, a private
+// directory with one file per running broker, or by searching a data directory.
 package control
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
-	"syscall"
+	"sync"
 	"time"
 
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
+	"hopwire/internal/rungroup"
 )
 
 // Server answers for one broker.
 type Server struct {
-	http   http.Server
-	socket string
+	http     http.Server
+	socket   string // an absolute path
+	registry string
+	entry    string
+
+	mu     sync.Mutex
 	opened os.FileInfo // the socket
-	entry  string
+	closed bool
 }
 
-// Listen opens the socket for a broker whose data is in folder and puts it on the list of running
-// ones. Serve answers.
+// Listen opens the socket for a broker whose data is in folder ("" for none), and adds the broker
+// to the registry. Serve answers.
 func Listen(name, folder string, subject manage.Subject) (*Server, net.Listener, error) {
-	socket, err := socketPath(name, folder)
+	registry, err := listFolder()
 	if err != nil {
 		return nil, nil, err
 	}
-	if most := len(syscall.RawSockaddrUnix{}.Path) - 1; len(socket) > most {
-		return nil, nil, message.Errorf(message.Unavailable, "the control socket %s cannot be opened:"+
-			" its path has %d bytes, and that of a socket may have %d here; set TMPDIR to a folder with a"+
-			" shorter one", socket, len(socket), most)
+	s := &Server{registry: registry, entry: filepath.Join(registry, entryName(name))}
+	if s.socket, err = socketPath(name, folder, registry); err != nil {
+		return nil, nil, err
 	}
-	os.Remove(socket) // a socket left by a process that was killed; the store's lock guards us
-	l, err := net.Listen("unix", socket)
+	os.Remove(s.socket) // a socket left by a process that was killed; the store's lock guards us
+	l, err := s.listen()
 	if err != nil {
-		return nil, nil, message.Errorf(message.Unavailable,
-			"the control socket %s cannot be opened: %w", socket, err)
+		return nil, nil, err
 	}
-	s := &Server{socket: socket}
-	if err = os.Chmod(socket, 0o600); err == nil {
-		s.opened, err = os.Lstat(socket)
-	}
-	if err == nil {
-		s.entry, err = register(name, socket)
-	}
-	if err != nil {
+	if err := s.register(); err != nil {
 		l.Close()
 		return nil, nil, err
 	}
-	// The next broker of the folder may have put its own there when this one closes.
-	l.(*net.UnixListener).SetUnlinkOnClose(false)
 	s.http = http.Server{Handler: handler(subject), ReadHeaderTimeout: 10 * time.Second,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return manage.WithAsker(ctx, asker(c))
@@ -66,21 +60,110 @@ func Listen(name, folder string, subject manage.Subject) (*Server, net.Listener,
 	return s, l, nil
 }
 
-// Serve answers until Close.
-func (s *Server) Serve(l net.Listener) error {
-	if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return err
+// listen creates the socket.
+func (s *Server) listen() (net.Listener, error) {
+	path, release, err := shortPath(s.socket)
+	if err != nil {
+		return nil, err
 	}
-	return nil
+	defer release()
+	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+	if err != nil {
+		return nil, message.Errorf(message.Unavailable,
+			"cannot open the control socket %s: %w", s.socket, err)
+	}
+	// The next broker of the folder may have put its own there when this one closes.
+	l.SetUnlinkOnClose(false)
+	if err = os.Chmod(s.socket, 0o600); err == nil {
+		s.opened, err = os.Lstat(s.socket)
+	}
+	if err != nil {
+		l.Close()
+		return nil, err
+	}
+	return l, nil
 }
 
-// Close ends the server, takes the broker off the list and removes the socket.
+func (s *Server) register() error { return os.WriteFile(s.entry, []byte(s.socket), 0o600) }
+
+// ownsSocket reports whether the file at the socket's path is still the one that s created.
+func (s *Server) ownsSocket() bool {
+	now, err := os.Lstat(s.socket)
+	return err == nil && os.SameFile(now, s.opened)
+}
+
+// restoreInterval is how often a server checks that its socket and registry entry still exist.
+const restoreInterval = time.Second
+
+// Serve answers until Close. Meanwhile it restores the registry entry and the socket if they are
+// deleted, as systemd does with old files in the temporary directory.
+func (s *Server) Serve(l net.Listener) error {
+	serve := func(l net.Listener) error {
+		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			return err
+		}
+		return nil
+	}
+	g := rungroup.New(context.Background())
+	g.Go("control registry", func(ctx context.Context) error {
+		tick := time.NewTicker(restoreInterval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-tick.C:
+			}
+			fresh := s.restore()
+			if fresh != nil && !g.Go("control", func(context.Context) error { return serve(fresh) }) {
+				fresh.Close()
+			}
+		}
+	})
+	err := serve(l)
+	if err != nil {
+		s.http.Close() // restored sockets are served until then
+	}
+	g.Stop()
+	return errors.Join(err, g.Wait())
+}
+
+// restore recreates what was deleted. It returns the new listener if the socket was. Failures are
+// not reported, because the next call tries again.
+func (s *Server) restore() (fresh net.Listener) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed || !missing(s.entry) && !missing(s.socket) {
+		return nil
+	}
+	_ = os.Mkdir(s.registry, 0o700) // checkPrivate judges the result
+	if checkPrivate(s.registry) != nil {
+		return nil
+	}
+	if missing(s.socket) {
+		fresh, _ = s.listen()
+	}
+	if s.ownsSocket() {
+		_ = s.register()
+	}
+	return fresh
+}
+
+func missing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, os.ErrNotExist)
+}
+
+// Close stops the server, and removes the registry entry and the socket.
 func (s *Server) Close(ctx context.Context) {
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
 	os.Remove(s.entry)
 	if s.http.Shutdown(ctx) != nil {
 		s.http.Close()
 	}
-	if now, err := os.Lstat(s.socket); err == nil && os.SameFile(now, s.opened) {
+	if s.ownsSocket() {
 		os.Remove(s.socket)
 	}
 }
@@ -175,27 +258,4 @@ func reply(w http.ResponseWriter, v any, err error) {
 	}
 	// The reader of the answer sees a cut connection when this fails; nobody else can be told.
 	_ = json.NewEncoder(w).Encode(v)
-}
-
-// maxSocketPath is how long the path of a Unix socket may be on every system.
-const maxSocketPath = 100
-
-// socketPath is control.sock in the data folder, or, where that is too long a name for a socket or
-// there is no folder, a name in the list's folder: the broker's, or one made of it.
-func socketPath(name, folder string) (string, error) {
-	if folder != "" {
-		if path := filepath.Join(folder, "control.sock"); len(path) <= maxSocketPath {
-			return path, os.MkdirAll(folder, 0o755)
-		}
-	}
-	list, err := listFolder()
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(list, entryName(name)+".sock")
-	if len(path) > maxSocketPath {
-		sum := sha256.Sum256([]byte(name))
-		path = filepath.Join(list, entryName(hex.EncodeToString(sum[:8]))+".sock")
-	}
-	return path, nil
 }
