@@ -104,8 +104,8 @@ func (b *Broker) AdoptDurable(ctx context.Context, clientID, name, peer string) 
 func nameOf(text string) (message.Destination, error) {
 	name, options := message.ParseDestination(text, message.Queue)
 	if options != "" {
-		return name, message.Errorf(message.IllegalState, "%s: options are no part of a name: name %s",
-			text, name)
+		return name, message.Errorf(message.IllegalState, "%s: consumer options are not part of a name;"+
+			" write %s", text, name)
 	}
 	return name, nil
 }
@@ -118,7 +118,7 @@ func oneName(text string) (message.Destination, error) {
 		return name, err
 	}
 	if name.IsComposite() {
-		return name, message.Errorf(message.IllegalState, "%s is several destinations: name one", name)
+		return name, message.Errorf(message.IllegalState, "%s is a list of destinations; name one", name)
 	}
 	return name, nil
 }

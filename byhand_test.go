@@ -12,9 +12,9 @@ import (
 func TestANameHasNoOptions(t *testing.T) {
 	for text, want := range map[string]string{
 		"q": "queue://q", "topic://a.b": "topic://a.b",
-		"q?consumer.x=1": "q?consumer.x=1: options are no part of a name: name queue://q",
+		"q?consumer.x=1": "q?consumer.x=1: consumer options are not part of a name; write queue://q",
 		"a.>":            "queue://a.>", // as clients make them that send to it
-		"a,b":            "queue://a,b is several destinations: name one",
+		"a,b":            "queue://a,b is a list of destinations; name one",
 	} {
 		got, err := oneName(text)
 		said := got.String()
@@ -37,7 +37,7 @@ func TestANameHasNoOptions(t *testing.T) {
 	_, purged := b.Purge(ctx, name)
 	_, removed := b.Remove(ctx, name)
 	for verb, err := range map[string]error{"explain": explained, "purge": purged, "remove": removed} {
-		if err == nil || !strings.Contains(err.Error(), "options are no part of a name") {
+		if err == nil || !strings.Contains(err.Error(), "options are not part of a name") {
 			t.Errorf("%s: %v", verb, err)
 		}
 	}

@@ -190,10 +190,10 @@ func (b *Broker) errNoConnector(name string) error {
 	for _, a := range b.home.Away() {
 		listed = append(listed, a.Status())
 	}
-	cure := "hopwire status lists them"
+	cure := "hopwire status lists the connectors"
 	if i := slices.IndexFunc(listed, func(s bridge.Status) bool { return s.Name == name }); i >= 0 {
-		cure = "it has accepted a duplex bridge of that name from " + listed[i].Peer.Name +
-			": give the command there"
+		cure = "the duplex bridge of that name belongs to " + listed[i].Peer.Name +
+			", so run the command on that broker"
 	}
 	return message.Errorf(message.NotFound, "broker %s has no network connector %s; %s",
 		b.config.Name, name, cure)
@@ -218,8 +218,8 @@ func (b *Broker) AddConnector(ctx context.Context, element string) (notices []st
 		return nil, message.Errorf(message.IllegalState, "%s", c.Unserved[0].Why)
 	}
 	if len(c.Networks) != 1 {
-		return nil, message.Errorf(message.IllegalState, "one <networkConnector> is added at a time,"+
-			" and the text has %d", len(c.Networks))
+		return nil, message.Errorf(message.IllegalState, "expected exactly one <networkConnector>,"+
+			" found %d", len(c.Networks))
 	}
 	return byHand(ctx, b, func(by string, done func([]string, error)) {
 		done(s.Notices(), b.addByHand(c.Networks[0], by))
@@ -228,8 +228,8 @@ func (b *Broker) AddConnector(ctx context.Context, element string) (notices []st
 
 func (b *Broker) addByHand(c *config.Network, by string) error {
 	if len(b.networksNamed(c.Name)) > 0 {
-		return message.Errorf(message.IllegalState, "broker %s has a network connector %s already;"+
-			" give this one another name, or remove that", b.config.Name, c.Name)
+		return message.Errorf(message.IllegalState, "broker %s already has a network connector %s;"+
+			" choose another name, or remove the existing one first", b.config.Name, c.Name)
 	}
 	n, err := b.addNetwork(c, by)
 	if err == nil {
@@ -261,10 +261,10 @@ func (m managed) Steer(ctx context.Context, action, what string) ([]string, erro
 		return nil, m.b.RemoveConnector(ctx, what)
 	case manage.AddConnector:
 		if !m.b.options.AllowNewConnectors {
-			return nil, message.Errorf(message.Denied, "a new connector sends messages to where no file"+
-				" says; the broker takes one only if it is started with --allow-new-connectors")
+			return nil, message.Errorf(message.Denied, "adding a connector requires a broker started with"+
+				" --allow-new-connectors, because it sends messages to a peer that is not configured")
 		}
 		return m.b.AddConnector(ctx, what)
 	}
-	return nil, message.Errorf(message.IllegalState, "%q is nothing that a connector does", action)
+	return nil, message.Errorf(message.IllegalState, "unknown connector action %q", action)
 }

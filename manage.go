@@ -8,7 +8,7 @@ import (
 )
 
 // What a broker tells of itself: the JSON of hopwire status --json has the same names, which
-// docs/operations.md explains ("The names in --json"). Times are in milliseconds, sizes in messages
+// docs/reference/status-json.md explains. Times are in milliseconds, sizes in messages
 // unless they end in Bytes. The fields are shown by
 //
 //	go doc hopwire/internal/manage.Status
@@ -108,7 +108,7 @@ func (m managed) RemoveDurable(ctx context.Context, clientID, name string) (*Rem
 }
 
 // Stop implements manage.Subject.
-func (m managed) Stop() { m.b.stop("asked to (hopwire stop)") }
+func (m managed) Stop() { m.b.stop("requested by hopwire stop") }
 
 // absolute is a folder as who is elsewhere finds it; "" stays.
 func absolute(folder string) string {

@@ -14,8 +14,8 @@ import (
 // stopCommand is hopwire stop.
 type stopCommand struct {
 	brokerFlag
-	All   bool     `short:"a" help:"All brokers of this user, also of several processes."`
-	Names []string `arg:"" optional:"" name:"broker" help:"The same as --broker."`
+	All   bool     `short:"a" help:"Stop all brokers that hopwire status lists, slaves included."`
+	Names []string `arg:"" optional:"" name:"broker" help:"Broker names, as with --broker."`
 }
 
 // Run stops brokers and waits until they are gone.
@@ -64,7 +64,7 @@ func (c *stopCommand) sure(ctx context.Context, them []*asked) error {
 		}
 	}
 	if len(c.Broker) == 0 && len(pids) > 1 {
-		return usageError{fmt.Sprintf("brokers of %d processes are running (%s); stop one with"+
+		return usageError{fmt.Sprintf("brokers are running in %d processes (%s); stop one with"+
 			" --broker NAME or --pid PID, or all with --all", len(pids), names(them))}
 	}
 	return nil
@@ -74,7 +74,7 @@ func (c *stopCommand) sure(ctx context.Context, them []*asked) error {
 func places(ctx context.Context, them []*asked) string {
 	out := make([]string, len(them))
 	atOnce(ctx, them, func(ctx context.Context, a *asked) {
-		where := "which does not answer"
+		where := "not responding"
 		if st, err := a.look(ctx); err == nil {
 			where = place(st)
 		}
@@ -99,5 +99,5 @@ func place(st *manage.Status) string {
 	case len(st.Connectors) > 0:
 		return "at " + st.Connectors[0].Address
 	}
-	return "without data folder and address"
+	return "no data directory or address"
 }

@@ -23,12 +23,12 @@ type browseCommand struct {
 	Dest     []string `name:"destination" sep:"none" placeholder:"DEST" help:"@browseSame"`
 	URL      string   `name:"amqurl" aliases:"brokerUrl" default:"${brokerURL}" help:"@browseURL"`
 	User     string   `placeholder:"NAME" help:"User name."`
-	Password string   `placeholder:"WORD" help:"Password."`
-	Select   []string `name:"msgsel" sep:"none" help:"Selector; NAME='a*b?' is a pattern."`
-	Exclude  []string `name:"xmsgsel" sep:"none" help:"Leave out what this selector fits."`
+	Password string   `placeholder:"PASSWORD" help:"Password."`
+	Select   []string `name:"msgsel" sep:"none" help:"@browseSelect"`
+	Exclude  []string `name:"xmsgsel" sep:"none" help:"Hide messages that match this selector."`
 	Parts    []string `short:"V" help:"Parts to show: header, custom, body."`
 	View     []string `help:"Names of the headers and properties to show."`
-	Count    bool     `help:"Print only how many messages there are."`
+	Count    bool     `help:"Print only the number of messages."`
 }
 
 // pageSize is the maxBrowsePageSize of a policyEntry of ActiveMQ that does not set it. Who sees
@@ -39,7 +39,7 @@ const pageSize = 400
 func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 	for _, part := range c.Parts {
 		if !slices.Contains([]string{"header", "custom", "body"}, part) {
-			return usageError{fmt.Sprintf("-V %s; use header, custom or body", part)}
+			return usageError{fmt.Sprintf("unknown part -V %s; use header, custom or body", part)}
 		}
 	}
 	queues, err := c.queues()
@@ -69,7 +69,7 @@ func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 		}
 		n, cut, unsure, err := c.browse(ctx, session, q, s.out)
 		if shown += n; ctx.Err() != nil {
-			return interruptedError{"saw " + plural.Of(shown, "message")}
+			return interruptedError{"browsed " + plural.Of(shown, "message")}
 		}
 		if err != nil {
 			return err
@@ -93,17 +93,16 @@ func (c *browseCommand) queues() ([]*client.Destination, error) {
 		d, err := client.ParseDestination(text)
 		switch {
 		case strings.TrimSpace(text) == "":
-			return nil, usageError{"the name is empty"}
+			return nil, usageError{"the destination name is empty"}
 		case err != nil && !strings.HasPrefix(text, "topic:"):
 			return nil, usageError{err.Error()}
 		case err != nil, d.Type != openwire.TypeQueue && d.Type != openwire.TypeTempQueue:
-			return nil, usageError{text + " is a topic, which keeps no messages; only queues can be" +
-				" browsed"}
+			return nil, usageError{text + " is a topic; only queues can be browsed"}
 		}
 		out = append(out, d)
 	}
 	if len(out) == 0 {
-		return nil, usageError{"no queue is named; hopwire browse NAME shows one"}
+		return nil, usageError{"no queue was given; use hopwire browse QUEUE"}
 	}
 	return out, nil
 }
@@ -123,7 +122,7 @@ func (c *browseCommand) browse(ctx context.Context, session *client.Session,
 			return 0, "", "", err
 		}
 		if part != "" {
-			unsure = "; --xmsgsel may leave out too few, since" + strings.TrimPrefix(part, ";")
+			unsure = "; --xmsgsel may have hidden too few, because" + strings.TrimPrefix(part, ";")
 		}
 	}
 	cut, err = each(ctx, session, queue, selector(c.Select), func(m *client.Message) error {
@@ -152,9 +151,9 @@ func each(ctx context.Context, session *client.Session, queue *client.Destinatio
 		if errors.Is(err, io.EOF) {
 			switch more, known := b.Cut(); {
 			case more:
-				cut = "; the queue's policy lets a browser see no more (maxBrowsePageSize)"
+				cut = "; the queue's policy limits browsing (maxBrowsePageSize)"
 			case b.MayBeCut(), !known && seen >= pageSize:
-				cut = "; the broker may let a browser see no more (maxBrowsePageSize)"
+				cut = "; the broker may limit browsing (maxBrowsePageSize)"
 			}
 			return cut, b.Close()
 		}

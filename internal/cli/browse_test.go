@@ -57,8 +57,8 @@ func TestProducerConsumerAndBrowseTakeEachOthersNames(t *testing.T) {
 func TestWhoNamesABrokerToAClientIsToldOfItsAddress(t *testing.T) {
 	for _, verb := range []string{"producer", "consumer", "browse"} {
 		for _, flag := range []string{"-b", "--broker", "--broker=shop", "--pid"} {
-			expect(t, exitUsage, `^hopwire: `+verb+` takes --brokerUrl, the address of a broker; `+
-				`[^\n]*\n$`, verb, flag, "shop")
+			expect(t, exitUsage, `^hopwire: `+verb+` connects as a client, so give the broker's URL with`+
+				` --brokerUrl; [^\n]*\n$`, verb, flag, "shop")
 		}
 	}
 	expect(t, exitUsage, `^hopwire: unknown flag --frob`, "producer", "--frob")
@@ -78,16 +78,16 @@ func TestBrowseCounts(t *testing.T) {
 		"browse", at, "--count", "Q", "NO")
 	expect(t, exitDone, `^queue://MANI does not exist on this broker; did you mean MANY\?\n$`,
 		"browse", at, "MANI")
-	expect(t, exitDone, `received 0 messages.*\nqueue://FEV was not there before this consumer; did`+
-		` you mean FEW\?\n$`, "consumer", at, "--wait", "10ms", "FEV")
+	expect(t, exitDone, `received 0 messages.*\nqueue://FEV did not exist until this consumer`+
+		` created it; did you mean FEW\?\n$`, "consumer", at, "--wait", "10ms", "FEV")
 	expect(t, exitDone, `received 0 messages [^\n]*\n$`, "consumer", at, "--wait", "10ms", "FEV")
 	expect(t, exitDone, `^queue://Q: 1 message\n$`, "browse", at, "--count", "Q", "--msgsel",
 		"JMSPriority = 7")
-	const cut = `; the queue's policy lets a browser see no more \(maxBrowsePageSize\)\n$`
+	const cut = `; the queue's policy limits browsing \(maxBrowsePageSize\)\n$`
 	expect(t, exitDone, `^queue://FEW: at least 3 messages`+cut, "browse", at, "--count", "FEW")
-	const why = `the queue's policy lets a browser see no more \(maxBrowsePageSize\)\n$`
-	expect(t, exitDone, `^queue://FEW: about 0 messages; [^;]*; --xmsgsel may leave out too few,`+
-		` since `+why, "browse", at, "--count", "FEW", "--xmsgsel", "JMSPriority = 4")
+	const why = `the queue's policy limits browsing \(maxBrowsePageSize\)\n$`
+	expect(t, exitDone, `^queue://FEW: about 0 messages; [^;]*; --xmsgsel may have hidden too few,`+
+		` because `+why, "browse", at, "--count", "FEW", "--xmsgsel", "JMSPriority = 4")
 	expect(t, exitDone, `^queue://Q: 1 message\n$`, "browse", at, "--count", "Q", "--xmsgsel",
 		"JMSPriority = 4")
 	// Of what is far behind the last that may be seen nothing is known.
@@ -95,7 +95,7 @@ func TestBrowseCounts(t *testing.T) {
 		expect(t, exitDone, `sent`, "producer", at, "LONG", "--messagePriority", p[0],
 			"--messageCount", p[1])
 	}
-	expect(t, exitDone, `^queue://LONG: at least 3 messages; the broker may let a browser see no more`,
+	expect(t, exitDone, `^queue://LONG: at least 3 messages; the broker may limit browsing`,
 		"browse", at, "--count", "LONG", "--msgsel", "JMSPriority = 7")
 	for _, counts := range [][]string{{"--count"}, {"-Vheader", "--view=NONE"}} {
 		expect(t, exitDone, `^\s*queue://MANY: 400 messages\n$`, append([]string{"browse", at, "MANY"},
@@ -111,8 +111,8 @@ func TestAConsumerThatGetsFewerThanAskedFails(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "one"})
 	at := "--brokerUrl=" + b.URL()
 	expect(t, 0, `sent 2 messages`, "producer", at, "Q", "--messageCount", "2")
-	expect(t, exitFailed, `received 2 messages.*hopwire: .*2 of 3 messages: no more came within 50ms`,
-		"consumer", at, "Q", "--messageCount", "3", "--wait", "50ms")
+	expect(t, exitFailed, `received 2 messages.*hopwire: .*2 of 3 messages; no more arrived`+
+		` within 50ms`, "consumer", at, "Q", "--messageCount", "3", "--wait", "50ms")
 	expect(t, exitDone, `received 0 messages`, "consumer", at, "Q", "--wait", "50ms")
 	expect(t, exitDone, `received 0 messages`, "consumer", at, "Q", "--messageCount", "0")
 }
@@ -125,7 +125,8 @@ func TestADurableConsumerGetsWhatCameWhileItWasAway(t *testing.T) {
 		"topic://T"}
 	expect(t, 0, `received 0 messages from topic://T`, consume...)
 	expect(t, 0, `sent 2 messages`, "producer", at, "topic://T", "--messageCount", "2")
-	expect(t, 0, `durable consumer-1 of me on topic://T: 2 messages; away for`, "status", "-b", "one")
+	expect(t, 0, `durable consumer-1 of me on topic://T: 2 messages; offline for`, "status", "-b",
+		"one")
 	expect(t, 0, `2  NO_CONSUMER  .durable subscription consumer-1 of client me.`, "explain", "-b",
 		"one", "topic://T")
 	expect(t, 0, `received 2 messages from topic://T`, consume...)

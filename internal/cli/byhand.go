@@ -20,7 +20,7 @@ import (
 
 // forceFlag is asking before something is lost, or not.
 type forceFlag struct {
-	Force bool `short:"f" help:"Do not ask. Without a terminal it is needed."`
+	Force bool `short:"f" help:"Do not ask for confirmation. Required without a terminal."`
 }
 
 // purgeCommand is hopwire purge.
@@ -29,6 +29,9 @@ type purgeCommand struct {
 	forceFlag
 	Queue string `arg:"" name:"destination" help:"@purgeDest"`
 }
+
+// Help returns the longer text of the command's help.
+func (*purgeCommand) Help() string { return words["purgeHelp"] }
 
 // Run drops what waits in a queue; of a topic what its durable subscriptions keep and cannot be
 // read.
@@ -49,7 +52,7 @@ func (c *purgeCommand) Run(ctx context.Context, s *streams) error {
 
 // purged tells what became of a queue.
 func purged(name string, p *manage.Purged) string {
-	text := fmt.Sprintf("%s: %s dropped", name, plural.Of(p.Dropped, "message"))
+	text := fmt.Sprintf("%s: %s deleted", name, plural.Of(p.Dropped, "message"))
 	var stay []string
 	for _, x := range []struct {
 		n   int64
@@ -57,7 +60,7 @@ func purged(name string, p *manage.Purged) string {
 	}{
 		{p.InFlight, "in flight to a consumer or peer"},
 		{p.Transacted, "in open or prepared transactions"},
-		{p.InDoubt, "in doubt: a peer may have them"},
+		{p.InDoubt, "in doubt (a peer may have them)"},
 	} {
 		if x.n > 0 {
 			stay = append(stay, fmt.Sprintf("%d %s", x.n, x.why))
@@ -67,7 +70,7 @@ func purged(name string, p *manage.Purged) string {
 		text += "; not purged: " + strings.Join(stay, ", ")
 	}
 	if p.Parked > 0 {
-		text += fmt.Sprintf("; %s that waited for room may come in now", plural.Of(p.Parked, "send"))
+		text += fmt.Sprintf("; %s can now proceed", plural.Of(p.Parked, "blocked send"))
 	}
 	return text
 }
@@ -76,7 +79,7 @@ func purged(name string, p *manage.Purged) string {
 type deleteCommand struct {
 	brokerFlag
 	forceFlag
-	Destination string `arg:"" name:"destination" help:"A queue, or topic://NAME."`
+	Destination string `arg:"" name:"destination" help:"A queue name, or topic://NAME."`
 }
 
 // Run deletes a queue or topic that nobody uses.
@@ -90,16 +93,16 @@ func (c *deleteCommand) Run(ctx context.Context, s *streams) error {
 		if err != nil {
 			return "", err
 		}
-		return name.String() + " is deleted" + dropped(r), nil
+		return name.String() + " was deleted" + dropped(r), nil
 	}
 	return ofDestination(ctx, s, c.brokerFlag, c.forceFlag, "delete", name, do)
 }
 
 // dropped tells what went with something that was removed.
 func dropped(r *manage.Removed) string {
-	text := ", " + plural.Of(r.Dropped, "message") + " dropped"
+	text := " with " + plural.Of(r.Dropped, "message")
 	if r.InDoubt > 0 {
-		text += fmt.Sprintf(", %d of them in doubt: a peer may have them", r.InDoubt)
+		text += fmt.Sprintf(", %d of them in doubt (a peer may have them)", r.InDoubt)
 	}
 	if r.Remark != "" {
 		text += "; " + r.Remark
@@ -111,7 +114,7 @@ func dropped(r *manage.Removed) string {
 type oneDurable struct {
 	brokerFlag
 	ClientID string `arg:"" name:"clientID" help:"The client id of the subscriber."`
-	Name     string `arg:"" name:"name" help:"The name of its subscription."`
+	Name     string `arg:"" name:"name" help:"The name of the subscription."`
 }
 
 func (c *oneDurable) what() string { return "durable subscription " + c.Name + " of " + c.ClientID }
@@ -120,7 +123,7 @@ func (c *oneDurable) what() string { return "durable subscription " + c.Name + "
 func (c *oneDurable) find(ctx context.Context) ([]*asked, string, error) {
 	if c.ClientID == "" || c.Name == "" {
 		return nil, "", usageError{
-			"the client id or the name is empty; hopwire status lists both as NAME of ID"}
+			"the client id or the name is empty; hopwire status lists both as NAME of CLIENTID"}
 	}
 	return c.having(ctx, c.what(), subscriptionsOf, func(st *manage.Status) string {
 		for i := range st.Subscriptions {
@@ -135,7 +138,7 @@ func (c *oneDurable) find(ctx context.Context) ([]*asked, string, error) {
 // adoptDurableCommand is hopwire adopt-durable.
 type adoptDurableCommand struct {
 	oneDurable
-	Peer string `placeholder:"NAME" help:"The broker that it is for, if that has another name now."`
+	Peer string `placeholder:"NAME" help:"The peer's new name, if it was renamed."`
 }
 
 // Help is the longer text of the command's help.
@@ -152,8 +155,8 @@ func (c *adoptDurableCommand) Run(ctx context.Context, s *streams) error {
 		if err != nil {
 			return "", err
 		}
-		return fmt.Sprintf("connector %s forwards %s to %s; then %s ends", x.Connector,
-			plural.Of(x.Size, "message"), x.Peer, c.what()), nil
+		return fmt.Sprintf("connector %s is forwarding %s to %s; %s is deleted once it is empty",
+			x.Connector, plural.Of(x.Size, "message"), x.Peer, c.what()), nil
 	})
 }
 
@@ -169,7 +172,7 @@ func (c *removeDurableCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
-	if err := c.sure(ctx, s, "end "+c.what()+" of "+text); err != nil {
+	if err := c.sure(ctx, s, "delete "+c.what()+" on "+text); err != nil {
 		return err
 	}
 	return doEach(ctx, s, them, func(ctx context.Context, a *asked) (string, error) {
@@ -177,7 +180,7 @@ func (c *removeDurableCommand) Run(ctx context.Context, s *streams) error {
 		if err != nil {
 			return "", err
 		}
-		return c.what() + " is removed" + dropped(r), nil
+		return c.what() + " was deleted" + dropped(r), nil
 	})
 }
 
@@ -194,7 +197,7 @@ func ofDestination(ctx context.Context, s *streams, which brokerFlag, force forc
 	if err != nil {
 		return err
 	}
-	if err := force.sure(ctx, s, verb+" "+name.String()+" of "+text); err != nil {
+	if err := force.sure(ctx, s, verb+" "+name.String()+" on "+text); err != nil {
 		return err
 	}
 	return doEach(ctx, s, them, do)
@@ -203,14 +206,14 @@ func ofDestination(ctx context.Context, s *streams, which brokerFlag, force forc
 // named reads the name of a destination, a pattern or a list, which has no options.
 func named(text string) (message.Destination, error) {
 	if strings.TrimSpace(text) == "" {
-		return message.Destination{}, usageError{"the name is empty"}
+		return message.Destination{}, usageError{"the destination name is empty"}
 	}
 	if _, err := parseDestination(text); err != nil {
 		return message.Destination{}, err
 	}
 	name, _ := message.ParseDestination(text, message.Queue)
 	if before, _, has := strings.Cut(strings.TrimSpace(text), "?"); has {
-		return name, usageError{fmt.Sprintf("%s: options are for consumers, and no part of a name;"+
+		return name, usageError{fmt.Sprintf("%s: consumer options are not part of a name;"+
 			" write %s", text, before)}
 	}
 	return name, nil
@@ -223,7 +226,7 @@ func oneNamed(text string) (message.Destination, error) {
 		return name, err
 	}
 	if name.IsComposite() { // a pattern may be the name of one, to which a client sent
-		return name, usageError{fmt.Sprintf("%s is several destinations: name one at a time", name)}
+		return name, usageError{fmt.Sprintf("%s is a list of destinations; name one at a time", name)}
 	}
 	return name, nil
 }
@@ -288,9 +291,9 @@ func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.St
 		return nil, "", message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s",
 			what, names(them), nearest(what, near), beside(control.Others()))
 	case len(have) > 1 && (len(f.Broker) == 0 || !distinctNames(have)):
-		return nil, "", usageError{fmt.Sprintf("%s is at brokers %s; name one with --broker NAME%s",
+		return nil, "", usageError{fmt.Sprintf("%s exists on brokers %s; select one with --broker NAME%s",
 			what, strings.Join(texts, ", "), mark(!distinctNames(have), " and --pid PID")+
-				mark(distinctNames(have), ", or each that is meant"))}
+				mark(distinctNames(have), ", or repeat the flag for several"))}
 	}
 	return have, "broker " + strings.Join(texts, ", broker "), nil
 }
@@ -311,7 +314,7 @@ func doEach(ctx context.Context, s *streams, them []*asked,
 		terminal.Fprintln(s.out, line)
 	}
 	if err != nil && ctx.Err() != nil {
-		return interruptedError{"a broker that was asked goes on with it"}
+		return interruptedError{"a broker that has already received the command will finish it"}
 	}
 	return err
 }
@@ -322,14 +325,15 @@ func (f forceFlag) sure(ctx context.Context, s *streams, what string) error {
 	case f.Force:
 		return nil
 	case !isSeen(s.in):
-		return usageError{what + ": there is no terminal to ask on, nothing was changed; --force does it"}
+		return usageError{what + ": nothing was changed, because there is no terminal to confirm on;" +
+			" --force deletes without asking"}
 	}
 	return confirm(ctx, s, what)
 }
 
 // confirm wants a yes. A signal is none.
 func confirm(ctx context.Context, s *streams, what string) error {
-	terminal.Fprintf(s.err, "%s? It cannot be undone. [y/N] ", what)
+	terminal.Fprintf(s.err, "%s? This cannot be undone. [y/N] ", what)
 	answer := make(chan string, 1)
 	rungroup.New(context.Background()).Go("answer", func(context.Context) error {
 		line, _ := bufio.NewReader(s.in).ReadString('\n') // without one it is no yes

@@ -23,7 +23,7 @@ func TestAQueueIsPurgedAndDeletedByHand(t *testing.T) {
 	broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + a.URL()
 	expect(t, exitDone, `sent 2000`, "producer", at, "--messageCount", "2000", "ORDERS")
-	expect(t, exitFailed, `has queue ORD\* \(in patterns \* is a whole element`,
+	expect(t, exitFailed, `has queue ORD\* \(a wildcard must be a whole element`,
 		"explain", "ORD*")
 	expect(t, exitFailed, `no running broker has queue://ORDER \(asked: a, b\); did you mean`+
 		` queue://ORDERS\?`, "purge", "ORDER")
@@ -33,16 +33,16 @@ func TestAQueueIsPurgedAndDeletedByHand(t *testing.T) {
 	expect(t, exitFailed, `has queue://ORDERS.> .* takes wildcards literally`, "purge",
 		"ORDERS.>")
 	sendTo(t, a.URL(), "WW.>")
-	expect(t, exitDone, `^broker a: queue://WW.>: 1 message dropped\n$`, "purge", "WW.>", "-f")
-	expect(t, exitDone, `^broker a: queue://WW.> is deleted, 0 messages dropped\n$`, "delete", "WW.>",
+	expect(t, exitDone, `^broker a: queue://WW.>: 1 message deleted\n$`, "purge", "WW.>", "-f")
+	expect(t, exitDone, `^broker a: queue://WW.> was deleted with 0 messages\n$`, "delete", "WW.>",
 		"-f")
-	expect(t, exitDone, `^broker a: queue://ORDERS: 2000 messages dropped\n$`, "purge", "ORDERS", "-f")
+	expect(t, exitDone, `^broker a: queue://ORDERS: 2000 messages deleted\n$`, "purge", "ORDERS", "-f")
 	expect(t, exitDone, `PURGED 2001`, "status", "-b", "a")
 	a.Kill9()
 	a.Restart()
-	expect(t, exitDone, `^broker a: queue://ORDERS: 0 messages dropped\n$`, "purge",
+	expect(t, exitDone, `^broker a: queue://ORDERS: 0 messages deleted\n$`, "purge",
 		"queue://ORDERS", "-f")
-	expect(t, exitDone, `^broker a: queue://ORDERS is deleted, 0 messages dropped\n$`, "delete",
+	expect(t, exitDone, `^broker a: queue://ORDERS was deleted with 0 messages\n$`, "delete",
 		"ORDERS", "--force")
 	expect(t, exitFailed, `no running broker has queue://ORDERS`, "delete", "ORDERS")
 }
@@ -77,23 +77,23 @@ func TestWithoutATerminalNothingIsDroppedUnlessForced(t *testing.T) {
 	expect(t, exitDone, `received 0`, "consumer", at, "topic://T", "--durable", "--clientId", "me",
 		"--wait", "10ms")
 	for what, args := range map[string][]string{
-		"purge queue://Q":                           {"purge", "Q"},
-		"delete queue://Q":                          {"delete", "Q"},
-		"end durable subscription consumer-1 of me": {"remove-durable", "me", "consumer-1"},
+		"purge queue://Q":  {"purge", "Q"},
+		"delete queue://Q": {"delete", "Q"},
+		"delete durable subscription consumer-1 of me": {"remove-durable", "me", "consumer-1"},
 	} {
-		expect(t, exitUsage, `^hopwire: `+what+` of broker b \(.*\): there is no terminal to ask on,`+
-			` nothing was changed; --force does it\n$`, args...)
+		expect(t, exitUsage, `^hopwire: `+what+` on broker b \(.*\): nothing was changed, because there`+
+			` is no terminal to confirm on; --force deletes without asking\n$`, args...)
 	}
-	expect(t, exitDone, `^broker b: queue://Q: 3 messages dropped\n$`, "purge", "Q", "--force")
+	expect(t, exitDone, `^broker b: queue://Q: 3 messages deleted\n$`, "purge", "Q", "--force")
 }
 
 func TestANameHasNoOptions(t *testing.T) {
 	for _, verb := range []string{"purge", "delete", "explain"} {
 		for name, want := range map[string]string{
-			"q?consumer.x=1":   `q\?consumer\.x=1: options are for consumers.*; write q\n`,
+			"q?consumer.x=1":   `q\?consumer\.x=1: consumer options are not part of a name; write q\n`,
 			"queue://a.>?b":    `; write queue://a.>\n`,
 			"topic://t?":       `; write topic://t\n`,
-			" ":                `the name is empty\n`,
+			" ":                `the destination name is empty\n`,
 			"queue://A,B?b=1 ": `; write queue://A,B\n`,
 		} {
 			expect(t, exitUsage, "^hopwire: .*"+want, verb, name)
@@ -112,16 +112,17 @@ func TestOfSeveralBrokersThatHaveItOneIsNamed(t *testing.T) {
 		expect(t, exitDone, `sent `+n, "producer", at, "topic://T", "--messageCount", n)
 	}
 	for _, verb := range []string{"purge", "delete"} {
-		expect(t, exitUsage, `^hopwire: queue://Q is at brokers a \(3 messages, 0 in flight, 0`+
-			` consumers\), b \(1 message, 0 in flight, 0 consumers\); name one with --broker NAME, or`,
+		expect(t, exitUsage, `^hopwire: queue://Q exists on brokers a \(3 messages, 0 in flight, 0`+
+			` consumers\), b \(1 message, 0 in flight, 0 consumers\); select one with --broker NAME, or`,
 			verb, "Q")
 	}
-	expect(t, exitUsage, `^hopwire: durable subscription consumer-1 of me is at brokers a \(topic:`+
-		`//T, 3 messages\), b \(topic://T, 1 message\); name one`, "remove-durable", "me", "consumer-1")
-	expect(t, exitDone, `^broker a: queue://Q: 3 messages dropped\n$`, "purge", "-f", "-b", "a",
+	expect(t, exitUsage,
+		`^hopwire: durable subscription consumer-1 of me exists on brokers a \(topic:`+
+			`//T, 3 messages\), b \(topic://T, 1 message\); select`, "remove-durable", "me", "consumer-1")
+	expect(t, exitDone, `^broker a: queue://Q: 3 messages deleted\n$`, "purge", "-f", "-b", "a",
 		"Q")
-	expect(t, exitDone, `^broker a: queue://Q is deleted.*\nbroker b: queue://Q is deleted, 1 mess`,
-		"delete", "-f", "-b", "a", "-b", "b", "Q")
+	expect(t, exitDone, `^broker a: queue://Q was deleted.*\nbroker b: queue://Q was deleted`+
+		` with 1 mess`, "delete", "-f", "-b", "a", "-b", "b", "Q")
 }
 
 func TestADurableSubscriptionIsRemovedByHand(t *testing.T) {
@@ -135,17 +136,16 @@ func TestADurableSubscriptionIsRemovedByHand(t *testing.T) {
 		"delete", "topic://T", "-f")
 	expect(t, exitFailed, `has durable subscription consumer-2 of me \(asked: b\); did you mean`+
 		` durable subscription consumer-1 of me\?`, "remove-durable", "me", "consumer-2")
-	expect(t, exitDone, `^broker b: durable subscription consumer-1 of me is removed, 3 messages`+
-		` dropped\n$`, "remove-durable", "me", "consumer-1", "--force")
-	expect(t, exitDone, `^broker b: topic://T is deleted`, "delete", "topic://T", "-f")
+	expect(t, exitDone, `^broker b: durable subscription consumer-1 of me was deleted with 3`+
+		` messages\n$`, "remove-durable", "me", "consumer-1", "--force")
+	expect(t, exitDone, `^broker b: topic://T was deleted`, "delete", "topic://T", "-f")
 }
 
 func TestWhatSomebodyHasIsToldOfAPurge(t *testing.T) {
 	got := purged("queue://Q", &manage.Purged{Dropped: 1, InFlight: 2, Transacted: 3, InDoubt: 4,
 		Parked: 1})
-	want := "queue://Q: 1 message dropped; not purged: 2 in flight to a consumer or peer, 3 in open" +
-		" or prepared transactions, 4 in doubt: a peer may have them; 1 send that waited for room may" +
-		" come in now"
+	want := "queue://Q: 1 message deleted; not purged: 2 in flight to a consumer or peer, 3 in open" +
+		" or prepared transactions, 4 in doubt (a peer may have them); 1 blocked send can now proceed"
 	if got != want {
 		t.Errorf("told %q, want %q", got, want)
 	}
@@ -156,7 +156,7 @@ func TestSomebodyAtATerminalIsAsked(t *testing.T) {
 		"": false} {
 		var out strings.Builder
 		err := confirm(t.Context(), &streams{in: strings.NewReader(answer), err: &out}, "purge it")
-		if (err == nil) != yes || !strings.HasPrefix(out.String(), "purge it? It cannot be undone. ") {
+		if (err == nil) != yes || !strings.HasPrefix(out.String(), "purge it? This cannot be undone. ") {
 			t.Errorf("%q: %v, asked %q", answer, err, out.String())
 		}
 		if !yes && (exitCode(err) != exitFailed || err.Error() != "nothing was changed") {
@@ -220,6 +220,6 @@ func TestN029AnOrphanIsListedAndAdoptedByHand(t *testing.T) {
 	a.Restart()
 	shows("5 messages; ORPHANED: there is no connector old any more")
 	shows("0 messages; forwarded to b")
-	expect(t, exitDone, `^broker a: connector new forwards 5 messages to b;`, adopt...)
+	expect(t, exitDone, `^broker a: connector new is forwarding 5 messages to b;`, adopt...)
 	shows("of me on topic://T: 5 messages")
 }

@@ -33,35 +33,49 @@ const (
 
 // grammar is the command line.
 type grammar struct {
-	Start   startCommand   `cmd:"" help:"Run brokers from activemq.xml files, in the foreground."`
+	Start   startCommand   `cmd:"" help:"Run one or more brokers in the foreground."`
+	Init    initCommand    `cmd:"" help:"Write a commented configuration for a new broker."`
 	Check   checkCommand   `cmd:"" help:"Check activemq.xml files, alone or as a network."`
-	Demo    demoCommand    `cmd:"" help:"Play three stories about two linked brokers, live."`
+	Demo    demoCommand    `cmd:"" help:"Run three scenarios on two bridged brokers."`
 	Status  statusCommand  `cmd:"" help:"Show running brokers, their bridges and destinations."`
-	Explain explainCommand `cmd:"" help:"Tell why a queue's messages are where they are."`
+	Explain explainCommand `cmd:"" help:"Show why messages are waiting, and how to fix it."`
 	Stop    stopCommand    `cmd:"" help:"Stop running brokers."`
 
 	Connector connectorCommand `cmd:"" help:"Start, stop, add or remove a network connector."`
 
-	Purge         purgeCommand         `cmd:"" help:"Drop what waits in a queue."`
-	Delete        deleteCommand        `cmd:"" help:"Delete a queue or topic that nobody uses."`
-	RemoveDurable removeDurableCommand `cmd:"" help:"End a durable subscription."`
-	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward what a former bridge has kept."`
+	Purge         purgeCommand         `cmd:"" help:"Delete the waiting messages of a queue."`
+	Delete        deleteCommand        `cmd:"" help:"Delete an unused destination and its messages."`
+	RemoveDurable removeDurableCommand `cmd:"" help:"Delete a durable subscription and its messages."`
+	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward an orphaned durable subscription."`
 
 	Drain  drainCommand  `cmd:"" help:"Move the queues of a running broker to a Hopwire broker."`
-	Repair repairCommand `cmd:"" help:"Rebuild a stopped broker's store from what can be read."`
+	Repair repairCommand `cmd:"" help:"Rebuild the damaged store of a stopped broker."`
 
-	Sim simCommand `cmd:"" help:"Try a network under simulated faults, or play a script."`
+	Sim simCommand `cmd:"" help:"Test a network under simulated faults, or run a script."`
 
-	Transactions transactionsCommand `cmd:"" help:"Show or end prepared XA transactions."`
+	Transactions transactionsCommand `cmd:"" help:"List or resolve prepared XA transactions."`
 
-	Producer producerCommand `cmd:"" help:"Send messages to a broker, Hopwire or ActiveMQ."`
-	Consumer consumerCommand `cmd:"" help:"Receive messages from a broker."`
-	Browse   browseCommand   `cmd:"" help:"Look at the messages of a queue without taking them."`
+	Producer producerCommand `cmd:"" help:"Send test messages to a Hopwire or ActiveMQ broker."`
+	Consumer consumerCommand `cmd:"" help:"Receive messages, which removes them from the queue."`
+	Browse   browseCommand   `cmd:"" help:"Show the messages of a queue without removing them."`
+
+	Completion completionCommand `cmd:"" help:"Print the completion script for a shell."`
 
 	Version versionCommand `cmd:"" help:"Print the version."`
 	Help    helpCommand    `cmd:"" help:"Show the help of a command."`
 
 	VersionFlag kong.VersionFlag `name:"version" help:"Print the version."`
+}
+
+// newParser builds kong's model of the command line.
+func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
+	return kong.New(g, append(options,
+		kong.Name("hopwire"),
+		kong.Description(description),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
+		vars,
+		kong.PostBuild(spellOut),
+	)...)
 }
 
 // streams are where a command reads and writes.
@@ -75,18 +89,8 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	var g grammar
 	exited, code := false, exitDone
 	told := &output{Writer: out}
-	parser, err := kong.New(&g,
-		kong.Name("hopwire"),
-		kong.Description("A message broker for networks of brokers. It speaks OpenWire, links"+
-			" with ActiveMQ Classic in either direction, and reads its activemq.xml.\n\n"+
-			"Exit codes: 0 done, 1 failed, 2 usage or file error, 3 unavailable (port, lock, peer)."),
-		kong.Writers(told, errOut),
-		kong.Help(told.help),
-		kong.Exit(func(c int) { exited, code = true, c }),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
-		vars,
-		kong.PostBuild(spellOut),
-	)
+	parser, err := newParser(&g, kong.Writers(told, errOut), kong.Help(told.help),
+		kong.Exit(func(c int) { exited, code = true, c }))
 	if err != nil {
 		terminal.Fprintln(errOut, "hopwire:", err)
 		return exitFailed
@@ -110,7 +114,7 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		return exitUsage
 	}
 	if word := args[0]; err != nil && slices.Contains(args, "--help") && verb(parser, word) == "" {
-		terminal.Fprintf(errOut, "hopwire: no command is called %s; there are %s\n", word,
+		terminal.Fprintf(errOut, "hopwire: unknown command %s; the commands are %s\n", word,
 			strings.Join(verbs(parser), ", "))
 		return exitUsage
 	}
@@ -174,7 +178,7 @@ func (o *output) help(options kong.HelpOptions, ctx *kong.Context) error {
 // fail remembers an error, and gives the first; o.mu is held.
 func (o *output) fail(err error) error {
 	if err != nil && o.err == nil {
-		o.err = fmt.Errorf("the output cannot be written: %w", err)
+		o.err = fmt.Errorf("cannot write the output: %w", err)
 	}
 	return o.err
 }
@@ -186,13 +190,13 @@ func (o *output) lost() error {
 	return o.err
 }
 
-var notHere = regexp.MustCompile(`^unknown flag (-b|--broker|--pid)\b`)
+var notHere = regexp.MustCompile(`^unknown flag (-b|--broker|--pid|--data-dir)\b`)
 
 var tooMuch = regexp.MustCompile(`^unexpected argument (.*)$`)
 
 // asking are the commands that ask brokers of this machine, and what they take beside options.
 var asking = map[string]string{
-	"status": "no argument", "transactions": "no argument", "explain": "one destination",
+	"status": "no arguments", "transactions": "no arguments", "explain": "one destination",
 	"purge": "one destination", "delete": "one destination",
 	"adopt-durable":  "a client id and a name",
 	"remove-durable": "a client id and a name",
@@ -207,15 +211,15 @@ var dialling = []string{"producer", "consumer", "browse"}
 // option that other commands have.
 func inOurWords(err error, verb string) error {
 	if slices.Contains(dialling, verb) && notHere.MatchString(err.Error()) {
-		return usageError{verb + " takes --brokerUrl, the address of a broker;" +
-			" -b, --broker and --pid are for commands that ask brokers of this machine"}
+		return usageError{verb + " connects as a client, so give the broker's URL with --brokerUrl;" +
+			" --broker, --pid and --data-dir are for commands that manage local brokers"}
 	}
 	if parts := tooMuch.FindStringSubmatch(err.Error()); parts != nil && asking[verb] != "" {
-		return usageError{fmt.Sprintf("unexpected argument %s: %s takes %s; --broker NAME says which"+
-			" broker is asked", parts[1], verb, asking[verb])}
+		return usageError{fmt.Sprintf("unexpected argument %s: %s takes %s; use --broker NAME to"+
+			" select a broker", parts[1], verb, asking[verb])}
 	}
 	if parts := belowZero.FindStringSubmatch(err.Error()); parts != nil {
-		return usageError{fmt.Sprintf("%s %s; it may not be negative", parts[1], parts[2])}
+		return usageError{fmt.Sprintf("%s %s: the value must not be negative", parts[1], parts[2])}
 	}
 	return err
 }
@@ -243,11 +247,15 @@ func verb(k *kong.Kong, name string) string {
 // send it to the process and to its group.
 const sameSignal = 300 * time.Millisecond
 
-// interruptible is a context that the first SIGINT or SIGTERM ends; the second ends the process.
+// interruptible returns a context that the first SIGINT, SIGTERM or SIGHUP cancels. A second signal
+// exits the process.
 func interruptible() (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // Notify would undo nohup
+		signal.Notify(signals, syscall.SIGHUP)
+	}
 	g := rungroup.New(context.Background())
 	g.Go("signals", func(done context.Context) error {
 		var first time.Time
@@ -262,8 +270,9 @@ func interruptible() (context.Context, context.CancelFunc) {
 			case ctx.Err() == nil:
 				first = time.Now()
 				cancel(caughtError{caught})
+			case caught == syscall.SIGHUP: // a closing terminal and its shell each send one
 			case time.Since(first) > sameSignal:
-				terminal.Fprintln(os.Stderr, "hopwire: second signal: ends now")
+				terminal.Fprintln(os.Stderr, "hopwire: second signal received, exiting immediately")
 				os.Exit(exitFailed)
 			}
 		}
@@ -275,8 +284,11 @@ func interruptible() (context.Context, context.CancelFunc) {
 type caughtError struct{ signal os.Signal }
 
 func (e caughtError) Error() string {
-	if e.signal == syscall.SIGINT {
+	switch e.signal {
+	case syscall.SIGINT:
 		return "SIGINT"
+	case syscall.SIGHUP:
+		return "SIGHUP"
 	}
 	return "SIGTERM"
 }
@@ -327,8 +339,8 @@ func exitCode(err error) int {
 
 // demoCommand is hopwire demo.
 type demoCommand struct {
-	Plain bool `help:"Write plain lines, also on a terminal."`
-	Keep  bool `help:"Leave the two configurations behind. They stay after a failure in any case."`
+	Plain bool `help:"Print plain lines without the live picture."`
+	Keep  bool `help:"Keep the two configuration files. They are always kept after a failure."`
 }
 
 // Run plays the demo.
@@ -354,16 +366,7 @@ func isDevice(w io.Writer) bool {
 
 // helpCommand is hopwire help, which Main reads as --help.
 type helpCommand struct {
-	Verb string `arg:"" optional:"" name:"command" help:"The command."`
-}
-
-// versionCommand is hopwire version.
-type versionCommand struct{}
-
-// Run prints the version.
-func (versionCommand) Run(s *streams) error {
-	_, err := terminal.Fprintln(s.out, hopwire.About())
-	return err
+	Verb string `arg:"" optional:"" name:"command" help:"The command to describe."`
 }
 
 // see goes on behind an error, which may be a question.

@@ -18,7 +18,7 @@ type connectorCommand struct {
 	brokerFlag
 	Action string `arg:"" enum:"start,stop,add,remove" help:"start, stop, add or remove."`
 
-	Name string `arg:"" help:"Its name; to add, a file with one <networkConnector>, or - for stdin."`
+	Name string `arg:"" help:"@connectorName"`
 }
 
 // Help is the longer text of the command's help.
@@ -31,8 +31,8 @@ func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
 		return err
 	}
 	if them = running(them); len(them) != 1 {
-		return usageError{fmt.Sprintf("%d brokers are running (%s); say which with --broker NAME or"+
-			" --pid PID", len(them), names(them))}
+		return usageError{fmt.Sprintf("%d brokers are running (%s); select one with --broker NAME"+
+			" or --pid PID", len(them), names(them))}
 	}
 	a, what, which := them[0], c.Name, "network connector "+c.Name
 	if a.err != nil {
@@ -53,7 +53,7 @@ func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
 	}
 	how := map[string]string{manage.StartConnector: "started", manage.StopConnector: "stopped",
 		manage.AddConnector: "added", manage.RemoveConnector: "removed"}
-	terminal.Fprintf(s.out, "broker %s: %s is %s; after a restart the broker's file holds again\n",
+	terminal.Fprintf(s.out, "broker %s: %s was %s; the change lasts until the broker restarts\n",
 		a.Name, which, how[c.Action])
 	return nil
 }

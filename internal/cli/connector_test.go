@@ -30,13 +30,13 @@ func TestN202ConnectorsAreSteeredByHandAndAddedOnlyWhereAllowed(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, exitUsage, `say which with --broker`, "connector", "add", file)
+	expect(t, exitUsage, `select one with --broker`, "connector", "add", file)
 	expect(t, exitFailed, `--allow-new-connectors`, "connector", "add", file, "-b", "shut")
-	expect(t, exitDone, `stays stopped.*\n.* is added`, "connector", "add", file, "-b", "open")
-	expect(t, exitDone, `nc is stopped`, "connector", "stop", "nc", "-b", "open")
+	expect(t, exitDone, `stays stopped.*\n.* was added`, "connector", "add", file, "-b", "open")
+	expect(t, exitDone, `nc was stopped`, "connector", "stop", "nc", "-b", "open")
 	expect(t, exitDone, `STOPPED`, "status")
-	expect(t, exitDone, `nc is started`, "connector", "start", "nc", "-b", "open")
+	expect(t, exitDone, `nc was started`, "connector", "start", "nc", "-b", "open")
 	expect(t, exitDone, `DISCOVERING.* found`, "status")
-	expect(t, exitDone, `nc is removed`, "connector", "remove", "nc", "-b", "open")
+	expect(t, exitDone, `nc was removed`, "connector", "remove", "nc", "-b", "open")
 	expect(t, exitFailed, `has no network connector nc`, "connector", "stop", "nc", "-b", "open")
 }

@@ -19,16 +19,16 @@ import (
 type consumerCommand struct {
 	dialFlags
 	oneDestination
-	Selector    string `placeholder:"SELECTOR" help:"JMS selector of the messages to take."`
+	Selector    string `placeholder:"SELECTOR" help:"Receive only messages that match this selector."`
 	Count       *int64 `name:"messageCount" placeholder:"N" help:"@consumerCount"`
-	Sleep       millis `name:"sleep" placeholder:"MS" help:"Milliseconds after each message."`
+	Sleep       millis `name:"sleep" placeholder:"MS" help:"Milliseconds to wait after each message."`
 	AckMode     string `name:"ackMode" default:"AUTO_ACKNOWLEDGE" help:"@consumerAckMode"`
-	Transacted  yesNo  `help:"As --ackMode SESSION_TRANSACTED."`
-	BatchSize   int64  `name:"batchSize" default:"10" help:"Messages of a commit or ack."`
+	Transacted  yesNo  `help:"Same as --ackMode SESSION_TRANSACTED."`
+	BatchSize   int64  `name:"batchSize" default:"10" help:"Messages per commit or ack."`
 	Durable     yesNo  `help:"@consumerDurable"`
 	ClientID    string `name:"clientId" placeholder:"NAME" help:"@consumerClientID"`
-	Threads     int    `name:"parallelThreads" default:"1" help:"Receivers at a time."`
-	BytesAsText yesNo  `name:"bytesAsText" help:"Show byte messages as text."`
+	Threads     int    `name:"parallelThreads" default:"1" help:"Number of parallel consumers."`
+	BytesAsText yesNo  `name:"bytesAsText" help:"Print bytes messages as text."`
 	Wait        span   `default:"3s" help:"@consumerWait"`
 
 	made atomic.Bool // a consumer, and with it the queue
@@ -51,21 +51,21 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 		return err
 	}
 	if bool(c.Durable) && from.Type != openwire.TypeTopic {
-		return usageError{fmt.Sprintf("--durable is for topics, and this is %s; write topic://%s",
+		return usageError{fmt.Sprintf("--durable needs a topic, not %s; write topic://%s",
 			client.FormatDestination(from), from.PhysicalName)}
 	}
 	if bool(c.Durable) && c.ClientID == "" {
-		return usageError{"--durable needs a --clientId, which names the owner of the subscription"}
+		return usageError{"--durable needs --clientId to identify the subscription's owner"}
 	}
 	limit := int64(allowance)
 	if c.Count != nil {
 		limit = *c.Count
 	}
 	if limit < 0 {
-		return usageError{fmt.Sprintf("--messageCount %d; it may not be negative", limit)}
+		return usageError{fmt.Sprintf("--messageCount %d: the value must not be negative", limit)}
 	}
 	if c.Threads < 1 || c.BatchSize < 1 {
-		return usageError{"--parallelThreads and --batchSize are at least 1"}
+		return usageError{"--parallelThreads and --batchSize must be at least 1"}
 	}
 	conn, leave, err := dial(ctx, c.BrokerURL, c.User, c.Password, c.ClientID, s.err)
 	if err != nil {
@@ -96,8 +96,8 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 		_ = out.printf("%s: received %s from %s %s\n", name, plural.Of(n, "message"),
 			client.FormatDestination(from), rate(n, time.Since(started))) // the end tells of it
 		if err == nil && c.Count != nil && n < limit {
-			err = message.Errorf(message.NotFound, "%d of %s: no more came within %s (--wait)", n,
-				plural.Of(limit, "message"), c.Wait)
+			err = message.Errorf(message.NotFound, "received %d of %s; no more arrived within %s (--wait)",
+				n, plural.Of(limit, "message"), c.Wait)
 		}
 		return err
 	})
@@ -106,7 +106,7 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 			plural.Of(all.Load(), "message"), client.FormatDestination(from), settled.Load())}
 	}
 	if all.Load() == 0 && c.made.Load() && there.lacks(from) {
-		terminal.Fprintf(s.err, "%s was not there before this consumer%s\n",
+		terminal.Fprintf(s.err, "%s did not exist until this consumer created it%s\n",
 			client.FormatDestination(from), nearest(from.PhysicalName, there.names))
 	}
 	return err
@@ -130,8 +130,9 @@ func (c *consumerCommand) mode() (client.AckMode, error) {
 			return m, nil
 		}
 	}
-	return 0, usageError{fmt.Sprintf("--ackMode %s; use AUTO_ACKNOWLEDGE, CLIENT_ACKNOWLEDGE, "+
-		"DUPS_OK_ACKNOWLEDGE, INDIVIDUAL_ACKNOWLEDGE or SESSION_TRANSACTED", c.AckMode)}
+	return 0, usageError{fmt.Sprintf("unknown --ackMode %s; use AUTO_ACKNOWLEDGE,"+
+		" CLIENT_ACKNOWLEDGE, DUPS_OK_ACKNOWLEDGE, INDIVIDUAL_ACKNOWLEDGE or SESSION_TRANSACTED",
+		c.AckMode)}
 }
 
 // receive takes the messages of one thread and counts them.

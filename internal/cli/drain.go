@@ -18,14 +18,14 @@ import (
 // drainCommand is hopwire drain.
 type drainCommand struct {
 	From       string   `arg:"" name:"url" help:"The old broker: tcp://host:port."`
-	Queues     []string `arg:"" optional:"" name:"queue" help:"Queues or patterns; all by default."`
-	To         string   `default:"${brokerURL}" help:"The Hopwire broker that gets the messages."`
-	User       string   `placeholder:"NAME" help:"User name at the old broker."`
-	Password   string   `placeholder:"WORD" help:"Its password."`
-	ToUser     string   `placeholder:"NAME" help:"User name at the new broker, if it is another."`
-	ToPassword string   `placeholder:"WORD" help:"Its password."`
-	Check      bool     `help:"Move nothing; tell what is there." xor:"mode"`
-	Release    bool     `help:"URL is the new broker: give up its unfinished drains." xor:"mode"`
+	Queues     []string `arg:"" optional:"" name:"queue" help:"Queues or wildcards. Default: all."`
+	To         string   `default:"${brokerURL}" help:"The new Hopwire broker."`
+	User       string   `placeholder:"NAME" help:"User name on the old broker."`
+	Password   string   `placeholder:"PASSWORD" help:"Password on the old broker."`
+	ToUser     string   `placeholder:"NAME" help:"User name on the new broker. Default: --user."`
+	ToPassword string   `placeholder:"PASSWORD" help:"Password on the new broker."`
+	Check      bool     `help:"Report what the old broker holds; move nothing." xor:"mode"`
+	Release    bool     `help:"@drainRelease" xor:"mode"`
 
 	Wait time.Duration `default:"10s" help:"How long to wait for messages that consumers hold."`
 }
@@ -39,7 +39,7 @@ func (*drainCommand) Help() string { return words["drainHelp"] }
 // Run moves the messages of queues, and tells what else the old broker has.
 func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 	if c.Wait <= 0 {
-		return usageError{"--wait must be more than 0"}
+		return usageError{"--wait must be greater than 0"}
 	}
 	conn, leave, err := dial(ctx, c.From, c.User, c.Password, "", s.err)
 	if err != nil {
@@ -73,7 +73,8 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 	}
 	tellRest(ctx, s, d, conn)
 	if left > 0 {
-		return fmt.Errorf("%s not emptied; the same command goes on", plural.Of(left, "queue"))
+		return fmt.Errorf("%s not emptied; run the same command again to continue",
+			plural.Of(left, "queue"))
 	}
 	return ctx.Err()
 }
@@ -81,7 +82,7 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 func (c *drainCommand) release(ctx context.Context, s *streams, queues policy.List) error {
 	err := drain.Release(ctx, drain.Login{URL: c.From, User: c.User, Password: c.Password}, queues)
 	if err == nil {
-		terminal.Fprintf(s.out, "bridges may take what drains brought to %s\n",
+		terminal.Fprintf(s.out, "bridges may now forward the drained messages of %s\n",
 			plural.Of(len(queues), "queue"))
 	}
 	return err
@@ -96,7 +97,7 @@ func (c *drainCommand) queues(ctx context.Context, conn *client.Conn) (policy.Li
 			return nil, err
 		}
 		if name.Kind != message.Queue {
-			return nil, usageError{text + " is no queue; only queues are drained"}
+			return nil, usageError{text + " is not a queue; only queues can be drained"}
 		}
 		meant = append(meant, name)
 	}
@@ -106,7 +107,7 @@ func (c *drainCommand) queues(ctx context.Context, conn *client.Conn) (policy.Li
 		return nil, err
 	case !there.known && (meant == nil || slices.ContainsFunc(meant, message.Destination.IsPattern)):
 		return nil, usageError{"the old broker does not list its queues (its advisories are off, or" +
-			" this user may not read them); name each"}
+			" this user may not read them); name each queue"}
 	case !there.known:
 		return meant, nil
 	}
@@ -143,12 +144,12 @@ func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, 
 		err := d.Move(ctx, q, c.Wait, func(more int) {
 			if n += more; time.Since(told) >= unanswered {
 				told = time.Now()
-				terminal.Fprintf(s.err, "%s: %d so far\n", q, n)
+				terminal.Fprintf(s.err, "%s: %d moved so far\n", q, n)
 			}
 		})
 		total += n
 		_, refused := errors.AsType[*drain.RefusedError](err)
-		sofar := "moved " + plural.Of(total, "message") + "; the same command goes on"
+		sofar := "moved " + plural.Of(total, "message") + "; run the same command again to continue"
 		switch {
 		case ctx.Err() != nil:
 			return left, interruptedError{sofar}
@@ -162,7 +163,7 @@ func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, 
 		}
 	}
 	from, to := d.Names()
-	terminal.Fprintf(s.out, "moved %s of %s from %s to %s\n", plural.Of(total, "message"),
+	terminal.Fprintf(s.out, "moved %s in %s from %s to %s\n", plural.Of(total, "message"),
 		plural.Of(len(queues), "queue"), from, to)
 	return left, nil
 }
@@ -173,10 +174,10 @@ func tellRest(ctx context.Context, s *streams, d *drain.Drain, conn *client.Conn
 	defer cancel()
 	tell := func(what string, n int, err error) {
 		if err != nil {
-			terminal.Fprintf(s.out, "%s that stay: not known: %v\n", what, err)
+			terminal.Fprintf(s.out, "%s left on the old broker: unknown: %v\n", what, err)
 			return
 		}
-		terminal.Fprintf(s.out, "%s that stay: %d\n", what, n)
+		terminal.Fprintf(s.out, "%s left on the old broker: %d\n", what, n)
 	}
 	prepared, err := d.Prepared(ctx)
 	tell("prepared transactions", len(prepared), err)

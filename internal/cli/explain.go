@@ -22,8 +22,8 @@ import (
 type explainCommand struct {
 	brokerFlag
 	Queue   string `arg:"" name:"destination" help:"@explainDest"`
-	Message string `short:"m" help:"Only this message." placeholder:"ID"`
-	All     bool   `short:"a" help:"Every subscription and destination, however many there are."`
+	Message string `short:"m" help:"Explain only the message with this id." placeholder:"ID"`
+	All     bool   `short:"a" help:"List every subscription and destination."`
 }
 
 // Run prints why the messages of the queue or topic are where they are.
@@ -34,8 +34,7 @@ func (c *explainCommand) Run(ctx context.Context, s *streams) error {
 	}
 	several := name.IsPattern() || name.IsComposite()
 	if several && c.Message != "" {
-		return usageError{fmt.Sprintf("%s is several destinations; name the one that the message is on",
-			name)}
+		return usageError{fmt.Sprintf("--message needs a single destination, not %s", name)}
 	}
 	them, missing, err := c.find(ctx)
 	if err != nil {
@@ -130,16 +129,15 @@ func (c *explainCommand) explainAll(ctx context.Context, s *streams, them []*ask
 				c.print(s.out, x)
 			}
 		}
-		andMore(s.out, more, "destination", " of broker "+t.of.among(them)+" that "+c.Queue+" fits",
-			"name some, or hopwire explain --all")
+		andMore(s.out, more, "destination", " on broker "+t.of.among(them)+" matching "+c.Queue,
+			"hopwire explain --all")
 		if quiet := t.all - len(t.dests); quiet > 0 {
-			terminal.Fprintf(s.out, "broker %s  %s fits %s that %s\n", t.of.among(them), name,
-				plural.Of(quiet, mark(len(t.dests) > 0, "more ")+"destination"),
-				map[bool]string{true: "has no messages", false: "have no messages"}[quiet == 1])
+			terminal.Fprintf(s.out, "broker %s  %s matches %s without messages\n", t.of.among(them), name,
+				plural.Of(quiet, mark(len(t.dests) > 0, "more ")+"destination"))
 		}
 	}
 	if all == 0 && err == nil {
-		return message.Errorf(message.NotFound, "no running broker has a destination that %s fits"+
+		return message.Errorf(message.NotFound, "no running broker has a destination matching %s"+
 			" (asked: %s)", name, names(them))
 	}
 	return err
@@ -192,17 +190,17 @@ func (c *explainCommand) absent(ctx context.Context, them []*asked, name message
 	kinds := map[bool][2]string{false: {"queue", "topic"}, true: {"topic", "queue"}}[name.IsTopic()]
 	switch {
 	case len(have) > 0 && !name.IsTopic():
-		return message.Errorf(message.NotFound, "%s no queue %s, but a topic; hopwire explain"+
-			" %s tells of its durable subscriptions", haveOf(have), name.Name, other)
+		return message.Errorf(message.NotFound, "%s no queue %s, but a topic of that name; hopwire"+
+			" explain %s shows its durable subscriptions", haveOf(have), name.Name, other)
 	case len(have) > 0:
-		return message.Errorf(message.NotFound, "%s no %s %s, but a %s; see hopwire explain"+
-			" %s", haveOf(have), kinds[0], name.Name, kinds[1], name.Name)
+		return message.Errorf(message.NotFound, "%s no %s %s, but a %s of that name; see hopwire"+
+			" explain %s", haveOf(have), kinds[0], name.Name, kinds[1], name.Name)
 	case len(subs) > 0:
-		return message.Errorf(message.NotFound, "no running broker has %s, but durable subscription %s;"+
-			" hopwire explain '%s' tells what it keeps", what, strings.Join(subs, ", "), topic)
+		return message.Errorf(message.NotFound, "no running broker has %s, but there is durable"+
+			" subscription %s; see hopwire explain '%s'", what, strings.Join(subs, ", "), topic)
 	}
 	if strings.ContainsAny(name.Name, "*>") {
-		what += " (in patterns * is a whole element and > all that follow: A.*, A.>)"
+		what += " (a wildcard must be a whole element: A.* matches one element, A.> any number)"
 	}
 	return message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s", what,
 		names(them), nearest(name.String(), near), beside(control.Others()))
@@ -224,8 +222,8 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 		terminal.Fprintf(out, "  %s\n", x.Remark)
 	}
 	if strings.HasPrefix(d.Name, "topic://") && d.Size == 0 {
-		terminal.Fprintf(out, "  a topic keeps messages for durable subscriptions alone, and has none"+
-			" for them now; another subscriber gets what comes while it is there\n")
+		terminal.Fprintf(out, "  No messages are waiting for durable subscriptions. Other subscribers"+
+			" only receive messages while they are connected.\n")
 	}
 	most := listMost
 	if c.All {
@@ -233,43 +231,50 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 	}
 	printRows(out, x.Rows, most)
 	if n := x.Spooled; n > 0 {
-		terminal.Fprintf(out, "  %6d  of all %s in the spool alone, which ends with the broker\n",
-			n, plural.Form(n, "is", "are"))
+		terminal.Fprintf(out, "  %6d  of the total %s only in the temp store, which is cleared when the"+
+			" broker stops\n", n, plural.Form(n, "is", "are"))
 	}
 	if n := x.StoredOnly; n > 0 {
 		where := "the store"
 		if x.Spooled > 0 {
-			where = "the store or the spool"
+			where = "the store or the temp store"
 		}
-		terminal.Fprintf(out, "  %6d  %s in %s, and %s looked at when read\n", n,
-			plural.Form(n, "waits", "wait"), where, plural.Form(n, "is", "are"))
+		terminal.Fprintf(out, "  %6d  waiting in %s, not yet loaded for dispatch\n", n, where)
 		if x.StoredOldest != nil {
 			printOldest(out, n, *x.StoredOldest)
 		}
 	}
 	for _, w := range x.Ways {
-		why := []string{w.Reason}
-		if w.Text != "" {
-			why = append(why, w.Text)
-		}
-		if w.State == bridge.Stopped.String() {
-			why = append(why, "it is "+w.State)
-		}
-		if w.State == bridge.Gone.String() {
-			why = append(why, "the peer has been AWAY for "+age(w.SinceMs))
-		}
-		if w.Error != "" {
-			why = append(why, lastTry(w.State, w.Error, w.Attempt, w.NextTryMs)...)
-		}
-		terminal.Fprintf(out, "  bridge %s takes none: %s\n", w.Bridge, strings.Join(why, "; "))
+		printIdleBridge(out, &w)
 	}
 	for _, r := range x.Refused {
 		user := "user " + r.User
 		if r.User == "" {
-			user = "somebody without a user name"
+			user = "an anonymous user"
 		}
-		terminal.Fprintf(out, "  DENIED since start: %d, last %s ago: %s, who may not %s (%s)\n",
+		terminal.Fprintf(out, "  DENIED since start: %d, last %s ago: %s may not %s (%s)\n",
 			r.Count, age(r.AgoMs), user, r.What, r.Who)
-		terminal.Fprintf(out, "          released by %s\n", r.Releases)
+		terminal.Fprintf(out, "          To fix: %s.\n", r.Releases)
+	}
+}
+
+// printIdleBridge prints why a bridge forwards nothing from the destination.
+func printIdleBridge(out io.Writer, w *manage.ExplanationOfWay) {
+	why := []string{w.Reason}
+	if w.Text != "" {
+		why = append(why, w.Text)
+	}
+	if w.State == bridge.Stopped.String() {
+		why = append(why, "the bridge is "+w.State)
+	}
+	if w.State == bridge.Gone.String() {
+		why = append(why, "the peer has been AWAY for "+age(w.SinceMs))
+	}
+	if w.Error != "" {
+		why = append(why, lastTry(w.State, w.Error, w.Attempt, w.NextTryMs)...)
+	}
+	terminal.Fprintf(out, "  bridge %s is not forwarding: %s\n", w.Bridge, strings.Join(why, "; "))
+	if len(why) == 1 { // otherwise the line already has the specific cause
+		printAdvice(out, w.Reason, message.Reason(w.Reason).Releases())
 	}
 }

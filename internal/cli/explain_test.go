@@ -23,9 +23,9 @@ func TestATopicsSubscriptionsAreExplained(t *testing.T) {
 		"--wait", "10ms")
 	expect(t, exitDone, `sent 3 messages`, "producer", at, "topic://T", "--messageCount", "3")
 	expect(t, exitDone, `^broker b  topic://T: 3 messages, .* 3  NO_CONSUMER  \(durable .*`+
-		`released by its subscriber, or`, "explain", "topic://T")
-	expect(t, exitFailed, `broker b has no queue T, but a topic; hopwire explain topic://T tells`,
-		"explain", "T")
+		`To fix: [^\n]*subscriber`, "explain", "topic://T")
+	expect(t, exitFailed, `broker b has no queue T, but a topic of that name; hopwire explain`+
+		` topic://T shows`, "explain", "T")
 	expect(t, exitFailed, `no running broker has queue NONE \(asked: b\)`, "explain", "NONE")
 }
 
@@ -40,13 +40,14 @@ func TestWhatWasRefusedStandsBelowWhatWaits(t *testing.T) {
 			{What: "read from queue://Q", Who: "bridge to hub", Count: 1, Releases: "a userName"}}})
 	want := `broker b  queue://Q: 30 messages, 0 in flight, 0 consumers, 0 network consumers
       30  NO_CONSUMER
-          released by a consumer
-  bridge up takes none: NO_DEMAND
-  DENIED since start: 3, last 12s ago: user net, who may not read from queue://Q (bridge to hub)
-          released by the right
-  DENIED since start: 1, last 0s ago: somebody without a user name, who may not read` +
+          No consumer. To fix: a consumer.
+  bridge up is not forwarding: NO_DEMAND
+          No consumer on the peer. To fix: connect a consumer on the peer.
+  DENIED since start: 3, last 12s ago: user net may not read from queue://Q (bridge to hub)
+          To fix: the right.
+  DENIED since start: 1, last 0s ago: an anonymous user may not read` +
 		` from queue://Q (bridge to hub)
-          released by a userName
+          To fix: a userName.
 `
 	if out.String() != want {
 		t.Errorf("explain says\n%s\nwant\n%s", out.String(), want)
@@ -61,9 +62,9 @@ func TestABridgeThatIsDownIsExplainedWithItsLastAndNextTry(t *testing.T) {
 		{Bridge: "off", Reason: "BRIDGE_DOWN", State: "STOPPED"},
 		{Bridge: "on", Reason: "BRIDGE_DOWN", State: "CONNECTING", Error: "tcp://b:1: refused"}}})
 	want := `
-  bridge up takes none: BRIDGE_DOWN; tried 3 times; next try in 12s; last: tcp://b:1: refused
-  bridge off takes none: BRIDGE_DOWN; it is STOPPED
-  bridge on takes none: BRIDGE_DOWN; last: tcp://b:1: refused
+  bridge up is not forwarding: BRIDGE_DOWN; 3 attempts; retry in 12s; last error: tcp://b:1: refused
+  bridge off is not forwarding: BRIDGE_DOWN; the bridge is STOPPED
+  bridge on is not forwarding: BRIDGE_DOWN; last error: tcp://b:1: refused
 `
 	if !strings.HasSuffix(out.String(), want) {
 		t.Errorf("explain says\n%s\nwant at its end%s", out.String(), want)
@@ -82,26 +83,26 @@ func TestPatternsAndMisspeltNamesAreExplained(t *testing.T) {
 		"till", "--wait", "10ms")
 	expect(t, exitDone, `sent 4`, "producer", at, "--messageCount", "4", "topic://shop.t")
 	expect(t, exitDone, `^broker b  queue://shop.a: 2 messages.*^broker b  queue://shop.c.d: 2 mess.*`+
-		`^broker b  queue://shop.> fits 1 more destination that has no messages\n$`, "explain", "shop.>")
-	expect(t, exitDone, `^broker b  queue://shop.a: 2 messages.*\nbroker b  queue://shop.* fits 1 m`,
+		`^broker b  queue://shop.> matches 1 more destination without messages\n$`, "explain", "shop.>")
+	expect(t, exitDone, `^broker b  queue://shop.a: 2 messages.*\nbroker b  queue://shop.* matches 1`,
 		"explain", "shop.*")
 	expect(t, exitDone, `^broker b  queue://shop.a: .*^broker b  queue://shop.c.d: `, "explain",
 		"queue://shop.a,shop.c.d")
 	expect(t, exitDone, `^broker b  topic://shop.t: 4 messages,`, "explain", "topic://shop.>")
-	expect(t, exitFailed, `no running broker has a destination that queue://none.> fits \(asked: b\)`,
+	expect(t, exitFailed, `no running broker has a destination matching queue://none.> \(asked: b\)`,
 		"explain", "none.>")
-	expect(t, exitUsage, `is several destinations; name the one`, "explain", "shop.>", "-m", "ID:1")
+	expect(t, exitUsage, `--message needs a single destination`, "explain", "shop.>", "-m", "ID:1")
 	expect(t, exitFailed, `has queue shop.aa \(asked: b\); did you mean queue://shop.a, queue`,
 		"explain", "shop.aa")
 	expect(t, exitFailed, `did you mean topic://shop.t\?`, "explain", "topic://shop.tt")
 	expect(t, exitDone, `^broker b  queue://shop.a: 2 messages`, "explain", "queue://shop.a")
 	expect(t, exitUsage, `write queue://shop.a`, "explain", "queue:shop.a")
-	expect(t, exitFailed, `broker b has no topic shop.a, but a queue; see hopwire explain shop.a\n`,
-		"explain", "topic://shop.a")
-	expect(t, exitFailed, `has queue till, but durable subscription consumer-1 of till; hopwire expl`+
-		`ain 'topic://shop.t' tells`, "explain", "till")
+	expect(t, exitFailed, `broker b has no topic shop.a, but a queue of that name; see hopwire`+
+		` explain shop.a\n`, "explain", "topic://shop.a")
+	expect(t, exitFailed, `has queue till, but there is durable subscription consumer-1 of till;`+
+		` see hopwire explain 'topic://shop.t'`, "explain", "till")
 	expect(t, exitDone, `sent 1 `, "producer", at, "--messageCount", "1", "topic://plain")
-	expect(t, exitDone, `^broker b  topic://plain: 0 messages.*a topic keeps messages for durable`,
+	expect(t, exitDone, `^broker b  topic://plain: 0 messages.*No messages are waiting for durable`,
 		"explain", "topic://plain")
 }
 
@@ -118,21 +119,21 @@ func TestWhatIsKnownOfTheOldestMessageIsTold(t *testing.T) {
 		StoredOldest: &manage.Oldest{SinceMs: 8000, Example: "ID:3"}})
 	_, got, _ := strings.Cut(out.String(), "\n")
 	want := `       2  A
-          released by r
-          the oldest came 9s ago: ID:1
+          To fix: r.
+          the oldest arrived 9s ago: ID:1
        2  B
-          released by r
-          the oldest that could be read came 9s ago: ID:2
+          To fix: r.
+          the oldest readable arrived 9s ago: ID:2
        2  C
-          released by r
-          how long they have been here could not be read from the store
+          To fix: r.
+          their age could not be read from the store
        2  D
-          released by r
-          they came more than 9s ago
+          To fix: r.
+          arrived more than 9s ago
        2  E
-          released by r
-       1  waits in the store, and is looked at when read
-          it came 8s ago: ID:3
+          To fix: r.
+       1  waiting in the store, not yet loaded for dispatch
+          arrived 8s ago: ID:3
 `
 	if got != want {
 		t.Errorf("explain says\n%s\nwant\n%s", got, want)
@@ -156,10 +157,10 @@ func TestManySubscriptionsInOneStateAreSummedUp(t *testing.T) {
 		lines int
 		want  string
 	}{
-		{false, 1 + 3 + 19*2 + 3 + 2 + 1, `(?s)s0\)\n +released by its subscriber\n.* s19\).*s1400\)\n` +
-			` +something is wrong\n.*IN_DOUBT  \(peer p\)\n +released by the peer\n  and 1479 more of 1500` +
-			` that are NO_CONSUMER: hopwire explain --all\n$`},
-		{true, 1 + 3*1500 + 1 + 2, `s1499\)\n +released by its subscriber\n`},
+		{false, 1 + 3 + 19*2 + 3 + 2 + 1, `(?s)s0\)\n +No consumer. To fix: its subscriber.\n.*` +
+			` s19\).*s1400\)\n +something is wrong\n.*IN_DOUBT  \(peer p\)\n +In doubt[^\n]* To fix: the` +
+			` peer.\n  and 1479 more of 1500 with NO_CONSUMER; see hopwire explain --all\n$`},
+		{true, 1 + 3*1500 + 1 + 2, `s1499\)\n +No consumer. To fix: its subscriber.\n`},
 	} {
 		var out strings.Builder
 		(&explainCommand{All: c.all}).print(&out, x)

@@ -3,8 +3,10 @@ package cli
 import (
 	"io"
 	"strconv"
+	"strings"
 
 	"hopwire/internal/manage"
+	"hopwire/internal/message"
 	"hopwire/internal/terminal"
 )
 
@@ -30,11 +32,9 @@ func printRows(out io.Writer, rows []manage.ExplanationRow, most int) {
 			left[s]++
 			continue
 		}
+		terminal.Fprintf(out, "  %6d  %s%s\n", r.Count, r.Reason, whose(r))
 		if shown[s]++; shown[s] == 1 || alike[s] <= most {
-			terminal.Fprintf(out, "  %6d  %s%s\n          released by %s\n", r.Count, r.Reason, whose(r),
-				r.Releases)
-		} else {
-			terminal.Fprintf(out, "  %6d  %s%s\n", r.Count, r.Reason, whose(r))
+			printAdvice(out, r.Reason, r.Releases)
 		}
 		if r.Remark != "" {
 			terminal.Fprintf(out, "          %s\n", r.Remark)
@@ -44,11 +44,29 @@ func printRows(out io.Writer, rows []manage.ExplanationRow, most int) {
 	}
 	for _, s := range order {
 		if left[s] > 0 {
-			terminal.Fprintf(out, "  and %d more of %d that are %s: hopwire explain --all\n", left[s],
+			terminal.Fprintf(out, "  and %d more of %d with %s; see hopwire explain --all\n", left[s],
 				alike[s], s.reason)
 		}
 	}
 }
+
+// printAdvice prints what a reason code means and how to fix it. A newer broker may report a code
+// that has no meaning here.
+func printAdvice(out io.Writer, reason, fix string) {
+	var sentences []string
+	if meaning := message.Reason(reason).Words(); meaning != "" {
+		sentences = append(sentences, sentence(meaning))
+	}
+	if fix != "" {
+		sentences = append(sentences, "To fix: "+fix+".")
+	}
+	if len(sentences) > 0 {
+		terminal.Fprintf(out, "          %s\n", strings.Join(sentences, " "))
+	}
+}
+
+// sentence turns a non-empty clause into a sentence.
+func sentence(clause string) string { return strings.ToUpper(clause[:1]) + clause[1:] + "." }
 
 // selectorMost is how many characters of a selector a row shows.
 const selectorMost = 200
@@ -73,15 +91,15 @@ func whose(r *manage.ExplanationRow) string {
 func printOldest(out io.Writer, n int64, o manage.Oldest) {
 	switch {
 	case n == 1 && o.Example != "" && !o.Unknown:
-		terminal.Fprintf(out, "          it came %s ago: %s\n", age(o.SinceMs), o.Example)
+		terminal.Fprintf(out, "          arrived %s ago: %s\n", age(o.SinceMs), o.Example)
 	case o.Example != "" && o.Unknown:
-		terminal.Fprintf(out, "          the oldest that could be read came %s ago: %s\n", age(o.SinceMs),
+		terminal.Fprintf(out, "          the oldest readable arrived %s ago: %s\n", age(o.SinceMs),
 			o.Example)
 	case o.Unknown:
-		terminal.Fprintf(out, "          how long they have been here could not be read from the store\n")
+		terminal.Fprintf(out, "          their age could not be read from the store\n")
 	case o.Example != "":
-		terminal.Fprintf(out, "          the oldest came %s ago: %s\n", age(o.SinceMs), o.Example)
+		terminal.Fprintf(out, "          the oldest arrived %s ago: %s\n", age(o.SinceMs), o.Example)
 	case o.SinceMs > 0:
-		terminal.Fprintf(out, "          they came more than %s ago\n", age(o.SinceMs))
+		terminal.Fprintf(out, "          arrived more than %s ago\n", age(o.SinceMs))
 	}
 }

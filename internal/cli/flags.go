@@ -51,14 +51,14 @@ func (m *millis) Decode(ctx *kong.DecodeContext) error {
 	if n, err := strconv.ParseInt(word, 10, 64); err == nil {
 		const most = int64(1<<63-1) / int64(time.Millisecond)
 		if n < 0 || n > most {
-			return fmt.Errorf("%s is from 0 to %d milliseconds", word, most)
+			return fmt.Errorf("%s is out of range; use 0 to %d milliseconds", word, most)
 		}
 		m.Duration = time.Duration(n) * time.Millisecond
 		return nil
 	}
 	m.Duration, err = time.ParseDuration(word)
 	if err != nil || m.Duration < 0 {
-		return fmt.Errorf("%q is no time; write milliseconds, or a unit as in 500ms, 10s", word)
+		return fmt.Errorf("%q is not a duration; write milliseconds, or add a unit: 500ms, 10s", word)
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (s *span) Decode(ctx *kong.DecodeContext) error {
 	case isNumber(word):
 		return fmt.Errorf("%s has no unit; write %ss or %sms", word, word, word)
 	}
-	return fmt.Errorf("%q is no time; write it with a unit, as in 500ms, 10s", word)
+	return fmt.Errorf("%q is not a duration; write it with a unit: 500ms, 10s", word)
 }
 
 func isNumber(word string) bool {
@@ -92,13 +92,13 @@ func isNumber(word string) bool {
 type dialFlags struct {
 	BrokerURL string `name:"brokerUrl" aliases:"amqurl" default:"${brokerURL}" help:"@anyBrokerURL"`
 	User      string `name:"user" placeholder:"NAME" help:"User name."`
-	Password  string `name:"password" placeholder:"WORD" help:"Password."`
+	Password  string `name:"password" placeholder:"PASSWORD" help:"Password."`
 }
 
 // oneDestination is where a command sends to or takes from: an option or an argument.
 type oneDestination struct {
 	Option *string `name:"destination" placeholder:"DEST" help:"@anyDest"`
-	Arg    *string `arg:"" optional:"" name:"dest" help:"The same as --destination."`
+	Arg    *string `arg:"" optional:"" name:"dest" help:"The destination, as with --destination."`
 }
 
 // parse gives the destination.
@@ -106,15 +106,15 @@ func (d *oneDestination) parse() (*client.Destination, error) {
 	text := "queue://TEST"
 	switch {
 	case d.Option != nil && d.Arg != nil:
-		return nil, usageError{fmt.Sprintf("two destinations: %s and --destination %s", *d.Arg,
-			*d.Option)}
+		return nil, usageError{fmt.Sprintf("the destination is given twice: %s and --destination %s",
+			*d.Arg, *d.Option)}
 	case d.Arg != nil:
 		text = *d.Arg
 	case d.Option != nil:
 		text = *d.Option
 	}
 	if strings.TrimSpace(text) == "" { // as of a variable that is not set
-		return nil, usageError{"the name is empty"}
+		return nil, usageError{"the destination name is empty"}
 	}
 	return parseDestination(text)
 }
@@ -193,7 +193,7 @@ func dialTelling(ctx context.Context, uri, user, password, clientID string, errO
 		defer cancel()
 		err := conn.Close(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
-			err = fmt.Errorf("the broker did not answer the good-bye within %s", farewell)
+			err = fmt.Errorf("the broker did not confirm the disconnect within %s", farewell)
 		}
 		if err != nil {
 			terminal.Fprintln(errOut, "hopwire:", err)
@@ -209,5 +209,5 @@ func loginCure(e *client.BrokerError, user string) string {
 	case user == "":
 		return " (give --user and --password)"
 	}
-	return " (see --user and --password)"
+	return " (check --user and --password)"
 }

@@ -102,7 +102,8 @@ func TestNoNameOfOthersReachesTheTerminalAsItIs(t *testing.T) {
 		{"connector", "stop", hostile}, {"connector", "add", hostile},
 		{"adopt-durable", hostile, hostile}, {"drain", hostile},
 		{"sim", file + hostile}, {"sim", "--topology", file + hostile},
-		{"stop", "no" + hostile},
+		{"stop", "no" + hostile}, {"status", "--data-dir", file + hostile},
+		{"init", file + hostile + "d"}, {"check", file + hostile}, {"completion", hostile},
 		{"start", file + hostile}, {"start", "--" + hostile}, {"repair", file + hostile},
 		{hostile}, {"help", hostile}, {"demo", hostile}, {"version", hostile},
 	} {

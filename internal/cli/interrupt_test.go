@@ -40,7 +40,7 @@ func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 		{
 			func() bool { return b.Queue("T").Size > 5 },
 			`^hopwire: interrupted; the broker confirmed \d*[02468] messages to queue://T` +
-				`(; 1 more was sent in a transaction that was rolled back: it does not come in)?\n$`,
+				`(; 1 more was sent in a transaction that was rolled back, so it will not arrive)?\n$`,
 			[]string{"producer", at, "--transactionBatchSize", "2", "--sleep", "5", endless, "T"},
 		},
 		{ // the rest of the batch never comes
@@ -51,7 +51,7 @@ func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 				return !opened.IsZero() && time.Since(opened) > time.Second
 			},
 			`^hopwire: interrupted; the broker confirmed 0 messages to queue://U; 1 more was sent in a` +
-				` transaction that was rolled back: it does not come in\n$`,
+				` transaction that was rolled back, so it will not arrive\n$`,
 			[]string{"producer", at, "--transactionBatchSize", "9", "--sleep", "60000", "U"},
 		},
 		{
@@ -95,10 +95,10 @@ func TestAProducerThatIsInterruptedTellsWhatWasNotAnswered(t *testing.T) {
 		sent        int                     // that many more are in the queue, and it is interrupted
 		args        []string
 	}{
-		{"Q", `[1-9]\d* more w\w+ sent and not answered: \w+ may come in`,
+		{"Q", `[1-9]\d* more w\w+ sent but not confirmed, so \w+ may still arrive`,
 			func(q broker.Stats) bool { return q.Size > 0 }, 3,
 			[]string{"--sleep", "5", endless}},
-		{"T", `2 more were committed and not answered: they may come in`,
+		{"T", `2 more were committed but not confirmed, so they may still arrive`,
 			func(q broker.Stats) bool { return q.Producers > 0 }, 2,
 			[]string{"--sleep", "2000", "--transactionBatchSize", "2", "--messageCount", "2"}},
 	} {
@@ -121,8 +121,8 @@ func TestAProducerThatIsInterruptedTellsWhatWasNotAnswered(t *testing.T) {
 			t.Fatal(err)
 		}
 		code := <-done
-		want := `^hopwire: the broker did not answer the good-bye within 5s\nhopwire: interrupted; the` +
-			` broker confirmed \d+ messages? to queue://` + c.queue + `; ` + c.more + `\n`
+		want := `^hopwire: the broker did not confirm the disconnect within 5s\nhopwire: interrupted;` +
+			` the broker confirmed \d+ messages? to queue://` + c.queue + `; ` + c.more + `\n`
 		if code != exitFailed || !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("exits with %d and says\n%s\nwant %s", code, out.String(), want)
 		}

@@ -39,10 +39,10 @@ func readInTime[T any](ctx context.Context, file string, read func() (*T, error)
 		}
 		return r.value, nil
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%s was being read: %w", file, context.Cause(ctx))
+		return nil, fmt.Errorf("interrupted while reading %s: %w", file, context.Cause(ctx))
 	case <-late.C:
-		return nil, fileError{fmt.Errorf("%s, or a file that it names, was not read within %s%s", file,
-			readTime, pipeAsked(file))}
+		return nil, fileError{fmt.Errorf("reading %s, or a file that it refers to, timed out after %s%s",
+			file, readTime, pipeAsked(file))}
 	}
 }
 
@@ -51,5 +51,5 @@ func pipeAsked(file string) string {
 	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
 		return ""
 	}
-	return ": is it a pipe that nobody writes to?"
+	return "; is it a pipe without a writer?"
 }

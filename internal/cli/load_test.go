@@ -19,7 +19,7 @@ func TestAFileThatDoesNotEndHoldsNobody(t *testing.T) {
 		want string
 	}{
 		{[]string{"start", "--check"}, exitFailed,
-			"hopwire: FILE was being read: SIGTERM\n"},
+			"hopwire: interrupted while reading FILE: SIGTERM\n"},
 		{[]string{"start"}, exitDone, "stopped\n"},
 		{[]string{"repair"}, exitFailed, "hopwire: interrupted\n"},
 	} {
@@ -41,7 +41,7 @@ func TestAFileThatDoesNotEndHoldsNobody(t *testing.T) {
 	}
 	readTime = 50 * time.Millisecond
 	defer func() { readTime = 30 * time.Second }()
-	expect(t, exitUsage, `hopwire: .*pipe, or a file that it names, was not read within 50ms: is it`,
+	expect(t, exitUsage, `hopwire: .*pipe, or a file that it refers to, timed out after 50ms; is it`,
 		"start", "--check", pipe(t))
 	regular := filepath.Join(t.TempDir(), "regular.xml")
 	text := `<beans><bean class="PropertyPlaceholderConfigurer">` +
@@ -50,7 +50,7 @@ func TestAFileThatDoesNotEndHoldsNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, exitUsage,
-		`hopwire: .*regular.xml, or a file that it names, was not read within 50ms`+"\n$",
+		`hopwire: .*regular.xml, or a file that it refers to, timed out after 50ms`+"\n$",
 		"start", "--check", regular)
 }
 

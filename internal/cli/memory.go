@@ -56,7 +56,7 @@ func heapLimit(brokers []int64, m machine.Memory) (bytes int64, why string) {
 	}
 	most := m.Bytes / 100 * heapPercent
 	if most == 0 || bytes > 0 && bytes <= most {
-		return bytes, "by memoryUsage"
+		return bytes, "from memoryUsage"
 	}
 	whose := "machine"
 	if m.Cgroup {
@@ -81,7 +81,7 @@ func tune(setups []*hopwire.Setup, cushion []byte) string {
 	}
 	garbage := cmp.Or(os.Getenv("GOGC"), "100")
 	if cushion != nil {
-		garbage += " and " + plural.Bytes(int64(len(cushion)))
+		garbage += " plus " + plural.Bytes(int64(len(cushion)))
 	}
 	return fmt.Sprintf("  runtime   GOMAXPROCS %d, GOMEMLIMIT %s, GOGC %s", runtime.GOMAXPROCS(0),
 		limit, garbage)

@@ -105,11 +105,11 @@ func TestTheHeapStaysWithinTheLimitsAndTheMemoryThereIs(t *testing.T) {
 		want    int64
 		why     string
 	}{
-		{[]int64{300, 400}, box, 700, "by memoryUsage"},
+		{[]int64{300, 400}, box, 700, "from memoryUsage"},
 		{[]int64{500, 400}, box, 800, "80 % of the cgroup's 1000 B"},
 		{[]int64{300, 0}, host, 800, "80 % of the machine's 1000 B"},
-		{[]int64{300}, machine.Memory{}, 300, "by memoryUsage"},
-		{[]int64{0}, machine.Memory{}, 0, "by memoryUsage"},
+		{[]int64{300}, machine.Memory{}, 300, "from memoryUsage"},
+		{[]int64{0}, machine.Memory{}, 0, "from memoryUsage"},
 	} {
 		if got, why := heapLimit(c.brokers, c.memory); got != c.want || why != c.why {
 			t.Errorf("%+v: %d, %s", c, got, why)

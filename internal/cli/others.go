@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,11 +23,11 @@ func elsewhereOf(name string, others []control.Other) string {
 	}
 	switch {
 	case len(have) > 0:
-		return "; a broker of another user has that name, " + strings.Join(have, ", ") +
-			": ask it as that user"
+		return "; another user runs a broker with that name (" + strings.Join(have, ", ") +
+			"): run the command as that user"
 	case len(hidden) > 0:
-		return "; brokers of other users are not seen (user " + strings.Join(hidden, ", ") +
-			" has run some): ask as that user"
+		return "; the brokers of user " + strings.Join(hidden, ", ") +
+			" are not visible: run the command as that user"
 	}
 	return ""
 }
@@ -38,10 +37,10 @@ func elsewhereOf(name string, others []control.Other) string {
 func beside(others []control.Other) string {
 	var them []string
 	for _, o := range others {
-		if text := fmt.Sprintf("%s, pid %d of user %d", cmp.Or(o.Name, "some"), o.PID, o.UID); o.PID > 0 {
-			them = append(them, text)
+		if o.PID > 0 {
+			them = append(them, fmt.Sprintf("%s, pid %d of user %d", o.Name, o.PID, o.UID))
 		} else {
-			them = append(them, fmt.Sprintf("some of user %d, not seen", o.UID))
+			them = append(them, fmt.Sprintf("user %d, not visible", o.UID))
 		}
 	}
 	slices.Sort(them)
@@ -51,7 +50,8 @@ func beside(others []control.Other) string {
 	if len(them) == 0 {
 		return ""
 	}
-	return "; other users have brokers (" + strings.Join(them, "; ") + "): ask as that user"
+	return "; other users have brokers (" + strings.Join(them, "; ") +
+		"): run the command as that user"
 }
 
 // othersMost is how many brokers of other users are named.
@@ -73,8 +73,7 @@ func sameNames(shown []*manage.Status, others []control.Other) (lines []string) 
 	}
 	for _, o := range others {
 		if of[o.Name] != nil {
-			of[o.Name] = append(of[o.Name], fmt.Sprintf("pid %d of user %d, who alone can ask it",
-				o.PID, o.UID))
+			of[o.Name] = append(of[o.Name], fmt.Sprintf("pid %d of user %d", o.PID, o.UID))
 		}
 	}
 	for _, name := range names {
@@ -90,8 +89,8 @@ func sameNames(shown []*manage.Status, others []control.Other) (lines []string) 
 func runOn(name string, others []control.Other) (lines []string) {
 	for _, o := range others {
 		if o.Name == name {
-			lines = append(lines, fmt.Sprintf("another broker %s, pid %d of user %d, runs on: stop it as"+
-				" that user", name, o.PID, o.UID))
+			lines = append(lines, fmt.Sprintf("another broker named %s (pid %d of user %d) is still"+
+				" running; stop it as that user", name, o.PID, o.UID))
 		}
 	}
 	slices.Sort(lines)

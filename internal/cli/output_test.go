@@ -32,7 +32,7 @@ func TestHelpAndChecksThatCannotBePrintedFail(t *testing.T) {
 	} {
 		var said strings.Builder
 		code := Main(args, strings.NewReader(""), full(t), &said)
-		if want := "hopwire: the output cannot be written: "; code != exitFailed ||
+		if want := "hopwire: cannot write the output: "; code != exitFailed ||
 			!strings.HasPrefix(said.String(), want) || strings.Count(said.String(), "\n") != 1 {
 			t.Errorf("%q exits with %d and says\n%swant %d, %s", args, code, said.String(), exitFailed,
 				want)
@@ -56,7 +56,7 @@ func TestWhatCannotBePrintedIsNotAcknowledged(t *testing.T) {
 		} {
 			var said strings.Builder
 			code := Main(args, strings.NewReader(""), full(t), &said)
-			if want := "hopwire: the output cannot be written: "; code != exitFailed ||
+			if want := "hopwire: cannot write the output: "; code != exitFailed ||
 				!strings.HasPrefix(said.String(), want) || strings.Count(said.String(), "\n") != 1 {
 				t.Errorf("%q exits with %d and says\n%swant %d, %s", args, code, said.String(),
 					exitFailed, want)

@@ -46,10 +46,10 @@ type producerCommand struct {
 	dialFlags
 	oneDestination
 	Persistent yesNo   `default:"true" help:"@producerPersistent"`
-	Count      int     `name:"messageCount" default:"1000" help:"Messages of each thread."`
+	Count      int     `name:"messageCount" default:"1000" help:"Messages to send per thread."`
 	Sleep      millis  `name:"sleep" placeholder:"MS" help:"@producerSleep"`
 	Batch      int     `name:"transactionBatchSize" placeholder:"N" help:"@producerBatch"`
-	Threads    int     `name:"parallelThreads" default:"1" help:"Senders at the same time."`
+	Threads    int     `name:"parallelThreads" default:"1" help:"Number of parallel producers."`
 	TTL        millis  `name:"msgTTL" placeholder:"MS" help:"@producerTTL"`
 	Size       int     `name:"messageSize" placeholder:"BYTES" help:"@producerSize"`
 	TextSize   int     `name:"textMessageSize" placeholder:"CHARS" help:"@producerTextSize"`
@@ -57,7 +57,7 @@ type producerCommand struct {
 	PayloadURL string  `name:"payloadUrl" placeholder:"URL" help:"@producerPayloadURL"`
 	GroupID    string  `name:"msgGroupID" placeholder:"NAME" help:"@producerGroupID"`
 	Priority   int     `name:"messagePriority" default:"4" help:"Priority, 0 to 9."`
-	Undated    yesNo   `name:"disableMessageTimestamp" help:"Leave timestamps to the broker."`
+	Undated    yesNo   `name:"disableMessageTimestamp" help:"Do not set JMSTimestamp."`
 
 	asked  questions
 	open   atomic.Int64 // messages that are sent, or committed, and of which nothing was heard
@@ -96,14 +96,34 @@ func (q *questions) watch(ctx context.Context, out *lines, to *client.Destinatio
 		last, before = n, open
 		if quiet == unanswered {
 			name := client.FormatDestination(to)
-			if err := out.printf("the broker has not answered for %s: %s to %s not confirmed; if it"+
-				" lacks room, its log and hopwire explain %s say so\n", unanswered,
+			if err := out.printf("the broker has not responded for %s: %s to %s not confirmed; to"+
+				" check for flow control, see its log or hopwire explain %s\n", unanswered,
 				plural.Of(open, "send"), name, name); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// Help returns the longer text of the command's help.
+func (*producerCommand) Help() string { return words["producerHelp"] }
+
+// warnOfIgnoredInput warns a user who pipes messages in and expects them to be sent. It is not an
+// error, because scripts and ssh often leave an unrelated pipe on standard input.
+func (c *producerCommand) warnOfIgnoredInput(s *streams) {
+	f, ok := s.in.(*os.File)
+	if !ok || c.Text != nil || c.PayloadURL != "" || c.Size > 0 || c.TextSize > 0 {
+		return
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return
+	}
+	if mode := info.Mode(); mode&os.ModeNamedPipe != 0 || mode.IsRegular() && info.Size() > 0 {
+		terminal.Fprintln(s.err, "hopwire: warning: producer ignores standard input and sends test"+
+			" messages; to send the input as one message, add --payloadUrl /dev/stdin --messageCount 1")
+	}
 }
 
 // Run sends messages.
@@ -113,22 +133,23 @@ func (c *producerCommand) Run(ctx context.Context, s *streams) error {
 		return err
 	}
 	if name, _ := message.ParseDestination(to.PhysicalName, message.Queue); name.IsPattern() {
-		return usageError{fmt.Sprintf("%s is a pattern, for consumers; messages go to one name",
+		return usageError{fmt.Sprintf("%s is a wildcard, which only consumers can use",
 			client.FormatDestination(to))}
 	}
 	if c.Count < 0 {
-		return usageError{fmt.Sprintf("--messageCount %d; it may not be negative", c.Count)}
+		return usageError{fmt.Sprintf("--messageCount %d: the value must not be negative", c.Count)}
 	}
 	if c.Priority < 0 || c.Priority > 9 {
-		return usageError{fmt.Sprintf("--messagePriority %d; it may be 0 to 9", c.Priority)}
+		return usageError{fmt.Sprintf("--messagePriority %d: the value must be 0 to 9", c.Priority)}
 	}
 	if c.Threads < 1 || c.Size < 0 || c.TextSize < 0 || c.Batch < 0 {
-		return usageError{"counts and sizes may not be negative; --parallelThreads is at least 1"}
+		return usageError{"counts and sizes must not be negative, and --parallelThreads must be positive"}
 	}
 	if max(c.Size, c.TextSize) > payloadLimit {
-		return usageError{fmt.Sprintf("--messageSize and --textMessageSize may be %d at most, 100 MiB"+
-			" less 64 KiB for what goes with a body", payloadLimit)}
+		return usageError{fmt.Sprintf("--messageSize and --textMessageSize must be at most %d (100 MiB"+
+			" minus 64 KiB for the headers)", payloadLimit)}
 	}
+	c.warnOfIgnoredInput(s)
 	if c.PayloadURL != "" {
 		text, err := payload(ctx, c.PayloadURL)
 		if err != nil {
@@ -183,12 +204,12 @@ func (c *producerCommand) rest() (text string) {
 		if c.Batch > 0 {
 			what = "committed"
 		}
-		text = fmt.Sprintf("; %d more %s %s and not answered: %s may come in", n,
+		text = fmt.Sprintf("; %d more %s %s but not confirmed, so %s may still arrive", n,
 			plural.Form(n, "was", "were"), what, plural.Form(n, "it", "they"))
 	}
 	if n := c.undone.Load(); n > 0 {
-		text += fmt.Sprintf("; %d more %s sent in a transaction that was rolled back: %s not come in",
-			n, plural.Form(n, "was", "were"), plural.Form(n, "it does", "they do"))
+		text += fmt.Sprintf("; %d more %s sent in a transaction that was rolled back, so %s not arrive",
+			n, plural.Form(n, "was", "were"), plural.Form(n, "it will", "they will"))
 	}
 	return text
 }
@@ -417,7 +438,7 @@ func payload(ctx context.Context, where string) (string, error) {
 	case "http", "https":
 		u, err := url.Parse(where)
 		if err != nil {
-			return "", usageError{fmt.Sprintf("--payloadUrl %q is no address; use file:///path or"+
+			return "", usageError{fmt.Sprintf("--payloadUrl %q is not a valid URL; use file:///path or"+
 				" http://host/path", address.Shown(where))}
 		}
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, where, nil)
@@ -443,20 +464,20 @@ func payload(ctx context.Context, where string) (string, error) {
 			}
 		}
 		if path == "" {
-			return "", usageError{fmt.Sprintf("--payloadUrl %s names no file", where)}
+			return "", usageError{fmt.Sprintf("--payloadUrl %s does not name a file", where)}
 		}
 		var err error
 		if body, err = os.Open(path); err != nil {
 			return "", fileError{err}
 		}
 	default:
-		return "", usageError{fmt.Sprintf("--payloadUrl %s: scheme %s; use file or http", where,
-			scheme)}
+		return "", usageError{fmt.Sprintf("--payloadUrl %s: scheme %s is not supported; use file or"+
+			" http", where, scheme)}
 	}
 	defer body.Close()
 	text, err := io.ReadAll(io.LimitReader(body, payloadLimit+1))
 	if err == nil && len(text) > payloadLimit {
-		err = fmt.Errorf("--payloadUrl %s: more than %d bytes", where, payloadLimit)
+		err = fmt.Errorf("--payloadUrl %s is larger than %d bytes", where, payloadLimit)
 	}
 	return string(text), err
 }

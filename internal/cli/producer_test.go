@@ -43,8 +43,8 @@ func TestAProducerTellsOfABrokerThatDoesNotAnswer(t *testing.T) {
 			t.Errorf("told before its time: %s", early)
 		}
 		time.Sleep(look + 2*time.Millisecond)
-		want := "the broker has not answered for 10s: 3 sends to queue://A not confirmed; if it" +
-			" lacks room, its log and hopwire explain queue://A say so\n"
+		want := "the broker has not responded for 10s: 3 sends to queue://A not confirmed; to" +
+			" check for flow control, see its log or hopwire explain queue://A\n"
 		if got := news(); got != want {
 			t.Errorf("%q", got)
 		}

@@ -26,10 +26,10 @@ func TestARefusedConsumerTellsOfItsRefusalAlone(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Plugins: rights})
 	out, code := play(t, "consumer", "LOCAL.X", "--brokerUrl", b.URL(), "--wait", "100ms")
 	if code != exitFailed || !strings.Contains(out, "is not authorized") ||
-		strings.Contains(out, "was not there") {
+		strings.Contains(out, "did not exist") {
 		t.Errorf("exit %d\n%s", code, out)
 	}
-	expect(t, exitDone, `queue://LOCAL.X was not there before`, "consumer", "LOCAL.X",
+	expect(t, exitDone, `queue://LOCAL.X did not exist until`, "consumer", "LOCAL.X",
 		"--user", "boss", "--password", "b", "--brokerUrl", b.URL(), "--wait", "100ms")
 }
 

@@ -17,6 +17,27 @@ import (
 type brokerFlag struct {
 	Broker []string `short:"b" sep:"none" help:"@brokerFlag" placeholder:"NAME"`
 	PID    int      `name:"pid" help:"@pidFlag" placeholder:"PID"`
+	// DataDir is a pointer so that an empty value, as from an unset variable, is not taken for "all".
+	DataDir *string `name:"data-dir" help:"@dataDirFlag" placeholder:"DIR"`
+}
+
+// candidates returns the brokers in the data directory if one is given, or else in the registry.
+func (f brokerFlag) candidates(ctx context.Context) ([]*control.Client, error) {
+	if f.DataDir == nil {
+		return control.Running(ctx)
+	}
+	if *f.DataDir == "" {
+		return nil, usageError{"--data-dir is empty"}
+	}
+	all, err := control.InDirectory(ctx, *f.DataDir)
+	switch {
+	case err != nil:
+		return nil, fileError{fmt.Errorf("--data-dir: %w", err)}
+	case len(all) == 0:
+		return nil, message.Errorf(message.Unavailable, "found no running broker in %s or up to three"+
+			" levels below it", *f.DataDir)
+	}
+	return all, nil
 }
 
 // asked is a running broker that a command asks.
@@ -40,7 +61,7 @@ func (f brokerFlag) ask(ctx context.Context) ([]*asked, error) {
 
 // find gives those of the brokers that are meant which run, at least one, and tells which do not.
 func (f brokerFlag) find(ctx context.Context) (out []*asked, missing, err error) {
-	all, err := control.Running(ctx)
+	all, err := f.candidates(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -57,8 +78,8 @@ func (f brokerFlag) find(ctx context.Context) (out []*asked, missing, err error)
 				near = append(near, c.Name)
 			}
 			missing = errors.Join(missing, message.Errorf(message.Unavailable, "no broker named %s is"+
-				" running%s for this user; hopwire status lists those that are%s%s", name, f.process(),
-				elsewhereOf(name, control.Others()), nearest(name, near)))
+				" running%s for this user; hopwire status lists the running brokers%s%s", name,
+				f.process(), elsewhereOf(name, control.Others()), nearest(name, near)))
 		}
 	}
 	switch {
@@ -66,10 +87,11 @@ func (f brokerFlag) find(ctx context.Context) (out []*asked, missing, err error)
 		return nil, nil, missing
 	case len(out) == 0 && f.PID != 0:
 		return nil, nil, message.Errorf(message.Unavailable, "no broker is running%s for this user;"+
-			" hopwire status lists those that are", f.process())
+			" hopwire status lists the running brokers", f.process())
 	case len(out) == 0:
 		return nil, nil, message.Errorf(message.Unavailable,
-			"no broker is running for this user (looked in %s%s)%s; hopwire start FILE runs one",
+			"no broker is running for this user (looked in %s%s)%s; start one with hopwire start, or"+
+				" find one by its directory with --data-dir DIR",
 			control.ListFolder(), whereTemp(), beside(control.Others()))
 	}
 	atOnce(ctx, out, func(ctx context.Context, a *asked) {
@@ -84,10 +106,11 @@ func (f brokerFlag) find(ctx context.Context) (out []*asked, missing, err error)
 // whereTemp is why the list of running brokers is looked for where it is: brokers that were started
 // with another TMPDIR are on another.
 func whereTemp() string {
-	if dir := os.Getenv("TMPDIR"); dir != "" {
-		return ", as TMPDIR is " + dir
+	name := control.LocationVariable()
+	if dir := os.Getenv(name); dir != "" {
+		return ", because " + name + " is " + dir
 	}
-	return ", as TMPDIR is not set"
+	return ""
 }
 
 // process names the process that is meant, in an error.

@@ -30,7 +30,7 @@ func TestABrokerThatHangsIsNamedAndTheOthersAreAsked(t *testing.T) {
 	expect(t, exitUnavailable, `^broker shop .*queue://Q +2 .*`+hangs, "status")
 	expect(t, exitUnavailable, `^broker shop  queue://Q: 2 messages.*`+hangs, "explain", "Q")
 	expect(t, exitUnavailable, `^hopwire: `+hangs, "stop", "-b", "hub")
-	expect(t, exitUsage, `brokers of 2 processes are running \(hub, shop\)`, "stop")
+	expect(t, exitUsage, `brokers are running in 2 processes \(hub, shop\)`, "stop")
 	expect(t, exitDone, `^broker shop stopped\n$`, "stop", "-b", "shop")
 	if took := time.Since(began); took > 15*time.Second {
 		t.Errorf("it took %v", took)
@@ -82,23 +82,24 @@ func TestWhoFindsNoBrokerSaysWhereItLooked(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	list := filepath.Join(dir, fmt.Sprintf("hopwire-%d", os.Getuid()))
-	expect(t, exitUnavailable, `no broker is running for this user \(looked in `+list+`, as TMPDIR`+
-		` is `+dir+`\)`, "status")
+	expect(t, exitUnavailable, `no broker is running for this user \(looked in `+list+`, because`+
+		` TMPDIR is `+dir+`\)`, "status")
 	file := filepath.Join(dir, "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("TMPDIR", file)
-	expect(t, exitUnavailable, `^hopwire: the folder of the list of running brokers, `+file+
-		`/hopwire-\d+, cannot be made: not a directory; set TMPDIR`, "status")
+	expect(t, exitUnavailable, `^hopwire: cannot create `+file+
+		`/hopwire-\d+, the registry of running brokers: not a directory; set TMPDIR`, "status")
 }
 
 func TestABrokerOfAnotherUserThatHasTheNameIsTold(t *testing.T) {
 	others := []control.Other{{UID: 7, Name: "shop", PID: 70}, {UID: 8},
 		{UID: 9, Name: "hub", PID: 90}}
 	for name, want := range map[string]string{
-		"shop": "; a broker of another user has that name, pid 70 of user 7: ask it as that user",
-		"none": "; brokers of other users are not seen (user 8 has run some): ask as that user",
+		"shop": "; another user runs a broker with that name (pid 70 of user 7): run the command as" +
+			" that user",
+		"none": "; the brokers of user 8 are not visible: run the command as that user",
 	} {
 		if got := elsewhereOf(name, others); got != want {
 			t.Errorf("of %s it says %q, want %q", name, got, want)
@@ -108,7 +109,7 @@ func TestABrokerOfAnotherUserThatHasTheNameIsTold(t *testing.T) {
 		t.Errorf("without others it says %q", got)
 	}
 	if got, want := beside(others), "; other users have brokers (hub, pid 90 of user 9; shop, pid 70"+
-		" of user 7; some of user 8, not seen): ask as that user"; got != want {
+		" of user 7; user 8, not visible): run the command as that user"; got != want {
 		t.Errorf("it says %q, want %q", got, want)
 	}
 	if got := beside(nil); got != "" {
@@ -118,12 +119,12 @@ func TestABrokerOfAnotherUserThatHasTheNameIsTold(t *testing.T) {
 		{Broker: "a", PID: 3}, {Broker: "b", PID: 3}, {Broker: "b", PID: 4, Waits: "a folder"},
 		{Broker: "a", PID: 5, Waits: "a folder"}}, others)
 	want := []string{"2 running brokers have the name a: pid 1; pid 3",
-		"2 running brokers have the name shop: pid 2; pid 70 of user 7, who alone can ask it"}
+		"2 running brokers have the name shop: pid 2; pid 70 of user 7"}
 	if !slices.Equal(got, want) {
 		t.Errorf("status says %q, want %q", got, want)
 	}
 	if got := runOn("shop", others); len(got) != 1 ||
-		!strings.Contains(got[0], "pid 70 of user 7, runs on") {
+		!strings.Contains(got[0], "(pid 70 of user 7) is still running") {
 		t.Errorf("stop says %q", got)
 	}
 }

@@ -35,6 +35,6 @@ func (m *serviceManager) stopping() { m.tell(daemon.SdNotifyStopping) }
 
 func (m *serviceManager) tell(state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		m.log.Warn("the service manager was not told", "state", state, "error", err)
+		m.log.Warn("cannot notify the service manager", "state", state, "error", err)
 	}
 }

@@ -17,26 +17,32 @@ import (
 
 	"hopwire"
 	"hopwire/internal/address"
+	"hopwire/internal/cli/scaffold"
+	"hopwire/internal/config"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/terminal"
 )
 
 // startCommand is hopwire start.
 type startCommand struct {
-	Files []string `arg:"" name:"file" help:"@startFile"`
+	Files []string `arg:"" optional:"" name:"file" help:"@startFile"`
 
 	Compat int               `help:"@startCompat" enum:"0,5,6" default:"0"`
 	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
 	OneHop bool              `help:"@startOneHop"`
 
-	Check                bool   `help:"Read the files, tell what they do here, and end."`
-	NoWait               bool   `help:"Exit when a data folder is in use; do not wait as slave."`
-	IgnoreSecurity       bool   `help:"Start although access is restricted less than written."`
-	IgnoreUnknownPlugins bool   `help:"Start without plugins of unknown classes."`
-	StrictListeners      bool   `help:"Refuse to be open to the network without authentication."`
-	AllowNewConnectors   bool   `help:"Obey hopwire connector add."`
-	LogLevel             string `help:"One of ${enum}." enum:"debug,info,warn,error" default:"info"`
+	Check                bool `help:"Check the files and exit without starting a broker."`
+	NoWait               bool `help:"Exit if the store is locked, instead of waiting as a slave."`
+	IgnoreSecurity       bool `help:"Start even if an access restriction is not supported."`
+	IgnoreUnknownPlugins bool `help:"Start even if a plugin's class is unknown; skip the plugin."`
+	StrictListeners      bool `help:"Refuse to listen beyond loopback without authentication."`
+	AllowNewConnectors   bool `help:"Allow hopwire connector add."`
+
+	LogLevel string `help:"debug, info, warn or error." enum:"debug,info,warn,error" default:"info"`
 }
+
+// Help returns the longer text of the command's help.
+func (*startCommand) Help() string { return words["startHelp"] }
 
 // Run runs the brokers until a signal or hopwire stop.
 func (c *startCommand) Run(ctx context.Context, s *streams) error {
@@ -52,7 +58,8 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 	defer release()
 	log := slog.New(slog.NewTextHandler(logTo, &slog.HandlerOptions{Level: level,
 		ReplaceAttr: inOneLine}))
-	manager := &serviceManager{log: log, up: make([]bool, len(c.Files))}
+	count := max(len(c.Files), 1) // the default broker has no file
+	manager := &serviceManager{log: log, up: make([]bool, count)}
 	options := hopwire.Options{
 		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, NoWait: c.NoWait,
 		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins,
@@ -60,11 +67,7 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 		Log: log,
 	}
 	var setups []*hopwire.Setup
-	for i, f := range c.Files {
-		file, err := fileOf(f)
-		if err != nil {
-			return err
-		}
+	for i := range count {
 		options.Position = i
 		options.OnWait = func(line string) {
 			release()
@@ -73,7 +76,7 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 				terminal.Fprintln(s.out, line+" (--no-wait exits instead)")
 			}
 		}
-		setup, err := load(ctx, file, options)
+		setup, err := c.setup(ctx, i, options)
 		if err == nil {
 			setups = append(setups, setup)
 			continue
@@ -90,12 +93,29 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 	for _, setup := range setups {
 		setup.Beside(setups)
 	}
-	terminal.Fprintln(s.out, hopwire.About())
+	terminal.Fprintln(s.out, about())
 	tellUnused(s.out, setups)
 	if c.Check {
 		return tellChecked(s.out, setups)
 	}
 	return runBrokers(ctx, s.out, setups, manager, release)
+}
+
+// setup reads the i-th file, or returns the default broker if there are no files.
+func (c *startCommand) setup(ctx context.Context, i int, options hopwire.Options,
+) (*hopwire.Setup, error) {
+	if len(c.Files) == 0 {
+		text, err := scaffold.DefaultBroker()
+		if err != nil {
+			return nil, usageError{err.Error()}
+		}
+		return hopwire.Parse("default configuration", text, options)
+	}
+	file, err := fileOf(c.Files[i])
+	if err != nil {
+		return nil, err
+	}
+	return load(ctx, file, options)
 }
 
 // inOneLine has errors say what they are: some have the stack of their making to show besides.
@@ -112,7 +132,7 @@ func tellUnused(out io.Writer, setups []*hopwire.Setup) {
 		if !slices.ContainsFunc(setups, func(s *hopwire.Setup) bool {
 			return !slices.Contains(s.Unused(), name)
 		}) {
-			terminal.Fprintf(out, "-D %s is used by no placeholder\n", name)
+			terminal.Fprintf(out, "-D %s is not used by any placeholder\n", name)
 		}
 	}
 }
@@ -134,22 +154,25 @@ func filePath(rest string) (string, error) {
 }
 
 // fileOf is the path of a file that is named as it is for ActiveMQ: with or without xbean:, file:
-// or both. What has one of these is a URI, and decoded.
+// or both. What has one of these is a URI, and decoded. A broker: URI is returned unchanged.
 func fileOf(arg string) (string, error) {
+	if config.IsBrokerURI(arg) {
+		return arg, nil
+	}
 	name, xbean := strings.CutPrefix(arg, "xbean:")
 	uri := xbean
 	switch scheme, rest, found := strings.Cut(name, ":"); {
 	case found && scheme == "file":
 		name, uri = behindFile(rest), true
 	case found && strings.HasPrefix(scheme, "classpath"):
-		return "", usageError{fmt.Sprintf("%s: there is no class path here; name the file, as"+
+		return "", usageError{fmt.Sprintf("%s: Hopwire has no class path; give a file, such as"+
 			" xbean:conf/activemq.xml", arg)}
 	case found && (scheme == "broker" || scheme == "properties" || strings.HasPrefix(rest, "//")):
-		return "", usageError{fmt.Sprintf("%s: hopwire start reads files, named as activemq.xml,"+
-			" file:activemq.xml or xbean:activemq.xml", arg)}
+		return "", usageError{fmt.Sprintf("%s: this kind of URI is not supported; use FILE,"+
+			" file:FILE, xbean:FILE or broker:(tcp://HOST:PORT)", arg)}
 	}
 	if name == "" {
-		return "", usageError{arg + " names no file"}
+		return "", usageError{arg + " does not name a file"}
 	}
 	if xbean {
 		name, _, _ = strings.Cut(name, "?")
@@ -242,7 +265,7 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 
 // brokerFailed is why the other brokers of the process stop.
 func brokerFailed(setup *hopwire.Setup, err error) error {
-	return fmt.Errorf("broker %s of this process failed: %w", setup.Name(), err)
+	return fmt.Errorf("broker %s in the same process failed: %w", setup.Name(), err)
 }
 
 // openings counts the brokers whose ports are open.

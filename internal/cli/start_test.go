@@ -62,8 +62,8 @@ func TestABrokerThatFailsIsWhyTheOthersOfItsProcessStop(t *testing.T) {
 		return path
 	}
 	out, code := play(t, "start", file("one", "127.0.0.1:0"), file("two", taken.Addr().String()))
-	why := regexp.MustCompile(`msg=stopping broker=one why="broker two of this process failed: .*` +
-		regexp.QuoteMeta(taken.Addr().String()))
+	why := regexp.MustCompile(`msg=stopping broker=one why="broker two in the same process` +
+		` failed: .*` + regexp.QuoteMeta(taken.Addr().String()))
 	if code != exitUnavailable || !why.MatchString(out) ||
 		strings.Contains(out, "msg=ready broker=two") || strings.Contains(out, "\nready\n") {
 		t.Errorf("start exits with %d and prints\n%s", code, out)
@@ -223,7 +223,8 @@ func TestAFileIsNamedAsForActiveMQ(t *testing.T) {
 		"xbean:file:/a%20b+c.xml?x=%zz": "/a b+c.xml", "file:///a%25.xml": "/a%.xml",
 		"xbean:a%C3%A9.xml": here + "/a\u00e9.xml", "/a%20b.xml": "/a%20b.xml",
 		"file:/a%2.xml": "", "xbean:a%zz.xml": "",
-		"broker:(tcp://localhost:61616)?": "", "xbean:http://host/a.xml": "", "xbean:": "",
+		"broker:(tcp://localhost:1)?a=b": "broker:(tcp://localhost:1)?a=b",
+		"xbean:http://host/a.xml":        "", "xbean:": "",
 		"properties:a.properties": "",
 	} {
 		got, err := fileOf(arg)
@@ -240,11 +241,13 @@ func TestCommandsOfActiveMQNameOursInstead(t *testing.T) {
 		"list": "hopwire status", "restart": "hopwire stop", "console": "hopwire start",
 		"export": "hopwire browse",
 	} {
-		expect(t, exitUsage, `^hopwire: `+word+` is a command of ActiveMQ; here .*`+want+`[^\n]*\n$`,
+		expect(t, exitUsage, `^hopwire: `+word+` is an ActiveMQ command; .*`+want+`[^\n]*\n$`,
 			word, "--amqurl", "tcp://localhost:61616")
-		expect(t, exitUsage, `^hopwire: `+word+` is a command of ActiveMQ; `, "help", word)
+		expect(t, exitUsage, `^hopwire: `+word+` is an ActiveMQ command; `, "help", word)
 	}
-	expect(t, exitUsage, `no command is called frob|unexpected argument frob`, "frob")
+	expect(t, exitUsage, `^hopwire: unknown command validate; use hopwire check FILE`, "validate",
+		"x.xml")
+	expect(t, exitUsage, `unknown command frob|unexpected argument frob`, "frob")
 }
 
 // Two that would listen on one port are found before any of them starts.
@@ -336,7 +339,7 @@ func TestAFolderThatCannotBeMadeIsUnavailable(t *testing.T) {
 }
 
 func TestADurableConsumerOfAQueueIsAWrongCommandLine(t *testing.T) {
-	expect(t, exitUsage, `--durable is for topics, and this is queue://q; write topic://q`, "consumer",
+	expect(t, exitUsage, `--durable needs a topic, not queue://q; write topic://q`, "consumer",
 		"--brokerUrl", "tcp://127.0.0.1:1", "--durable", "--clientId", "me", "queue://q")
 }
 
@@ -355,8 +358,8 @@ func TestADefinitionThatNothingUsesIsTold(t *testing.T) {
 	}
 	args := append([]string{"start", "--check"}, files...)
 	args = append(args, "-D", "here=1", "-D", "there=2", "-D", "activemq.base=/tmp", "-D", "hree=3")
-	expect(t, 0, `^hopwire [^\n]*\n-D hree is used by no placeholder\nbroker here1 .*^broker there2 `,
-		args...)
+	expect(t, 0, `^hopwire [^\n]*\n-D hree is not used by any placeholder\nbroker here1 .*`+
+		`^broker there2 `, args...)
 }
 
 // What a file's limits come to is told, with what the shares in it are of.

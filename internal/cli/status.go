@@ -24,7 +24,7 @@ import (
 type statusCommand struct {
 	brokerFlag
 	statusView
-	JSON bool `help:"Print everything as one JSON array, for programs."`
+	JSON bool `help:"Print the full status as a JSON array."`
 }
 
 // statusView is what is shown of a status, and how.
@@ -50,7 +50,7 @@ func few[T any](v statusView, list []T, most int) (shown []T, more int) {
 // andMore tells that a list is longer, and what shows the rest.
 func andMore(out io.Writer, more int, one, which, how string) {
 	if more > 0 {
-		terminal.Fprintf(out, "  and %s%s: %s\n", plural.Of(more, "more "+one), which, how)
+		terminal.Fprintf(out, "  and %s%s; see %s\n", plural.Of(more, "more "+one), which, how)
 	}
 }
 
@@ -115,7 +115,7 @@ func inOrder(all []*manage.Status) {
 
 func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	if st.Waits != "" {
-		terminal.Fprintf(out, "broker %s  %s  pid %d  waits: %s\n", st.Broker, st.Version, st.PID,
+		terminal.Fprintf(out, "broker %s  %s  pid %d  waiting: %s\n", st.Broker, st.Version, st.PID,
 			st.Waits)
 		return
 	}
@@ -147,13 +147,13 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	for _, line := range refused {
 		terminal.Fprintf(out, "  %s\n", line)
 	}
-	andMore(out, more, "refusal", " of bridges", showsAll)
+	andMore(out, more, "refused destination", "", showsAll)
 	incoming, more := few(v, st.Incoming, listMost)
 	for _, x := range incoming {
 		terminal.Fprintf(out, "  bridge from %s (%s)%s, received %d, for %s\n", x.Peer, x.Address,
 			mark(x.Away, ", AWAY"), x.Received, age(x.SinceMs))
 	}
-	andMore(out, more, "bridge", " of peers", showsAll)
+	andMore(out, more, "inbound bridge", "", showsAll)
 	printDestinations(out, st.Destinations, v)
 	subscriptions, more := few(v, v.subscriptions(st.Subscriptions), listMost)
 	for i := range subscriptions {
@@ -201,7 +201,7 @@ func spooled(st *manage.Status) string {
 	if st.Spooled == 0 && !st.TempFull {
 		return ""
 	}
-	return "  spooled " + plural.Of(st.Spooled, "message") + ", temp " +
+	return "  temp store " + plural.Of(st.Spooled, "message") + ", " +
 		taken(st.TempBytes, st.TempLimitBytes) + mark(st.TempFull, " FULL")
 }
 
@@ -213,7 +213,7 @@ func frames(st *manage.Status) string {
 	text := fmt.Sprintf("  frames %s of %s", plural.Bytes(st.FrameBytes),
 		plural.Bytes(st.FrameLimitBytes))
 	if st.FramesWaiting > 0 {
-		text += fmt.Sprintf(", %d %s", st.FramesWaiting, plural.Form(st.FramesWaiting, "waits", "wait"))
+		text += fmt.Sprintf(", %d waiting", st.FramesWaiting)
 	}
 	return text
 }
@@ -221,13 +221,13 @@ func frames(st *manage.Status) string {
 // refusedBy tells of destinations whose messages do not cross a bridge, as somebody refuses it.
 func refusedBy(b *manage.Bridge) (lines []string) {
 	for _, p := range b.Parked {
-		lines = append(lines, fmt.Sprintf("bridge %s: %s waits: %s, next try in %s; %s", b.Name,
+		lines = append(lines, fmt.Sprintf("bridge %s: %s is paused: %s, retry in %s; %s", b.Name,
 			p.Destination, p.Reason, age(p.NextTryMs), p.Text))
 	}
 	for _, d := range b.Demands {
 		if d.Error != "" {
-			lines = append(lines, fmt.Sprintf("bridge %s: %s is not forwarded: refused here, %s: %s",
-				b.Name, d.Destination, d.Reason, d.Error))
+			lines = append(lines, fmt.Sprintf("bridge %s: %s is not forwarded: refused by this broker,"+
+				" %s: %s", b.Name, d.Destination, d.Reason, d.Error))
 		}
 	}
 	return lines
@@ -309,7 +309,7 @@ func printDestinations(out io.Writer, list []manage.Destination, v statusView) {
 	w.Flush()
 	andMore(out, more, "destination", "", showsAll)
 	if idle > 0 {
-		terminal.Fprintf(out, "  %s without messages, consumers and producers: %s\n",
+		terminal.Fprintf(out, "  %s hidden (idle or temporary); see %s\n",
 			plural.Of(idle, "destination"), showsAll)
 	}
 	for _, line := range waitingLines(list) {
@@ -326,14 +326,14 @@ func subscription(s *manage.Subscription) string {
 	}
 	switch {
 	case s.Orphaned != "":
-		text += "; ORPHANED: " + s.Orphaned + " (hopwire adopt-durable, or remove-durable)"
+		text += "; ORPHANED: " + s.Orphaned + " (hopwire adopt-durable forwards its messages)"
 	case s.Peer != "":
 		text += "; " + mark(s.Consumer == "", "not ") + "forwarded to " + s.Peer + " for " +
 			age(s.SinceMs)
 	case s.Consumer != "":
 		text += "; consumer at " + s.Consumer + " for " + age(s.SinceMs)
 	default:
-		text += "; away for " + age(s.SinceMs)
+		text += "; offline for " + age(s.SinceMs)
 	}
 	if s.Selector != "" {
 		text += "; selector " + s.Selector
@@ -352,9 +352,9 @@ func bridgeWay(b *manage.Bridge) string {
 	case b.Peer != "":
 		return arrow + b.Peer
 	case b.Addresses > 1 && b.State == bridge.Backoff.String():
-		return fmt.Sprintf("%snext %s, of %d addresses", arrow, b.URI, b.Addresses)
+		return fmt.Sprintf("%snext %s, one of %d addresses", arrow, b.URI, b.Addresses)
 	case b.Addresses > 1:
-		return fmt.Sprintf("%s%s, of %d addresses", arrow, b.URI, b.Addresses)
+		return fmt.Sprintf("%s%s, one of %d addresses", arrow, b.URI, b.Addresses)
 	}
 	return arrow + b.URI
 }
@@ -370,10 +370,10 @@ func bridgeNote(b *manage.Bridge, all bool) string {
 		counts = append(counts, fmt.Sprintf("received %d", b.Received))
 	}
 	if b.InFlight > 0 {
-		counts = append(counts, fmt.Sprintf("%d unanswered", b.InFlight))
+		counts = append(counts, fmt.Sprintf("%d unconfirmed", b.InFlight))
 	}
 	if b.SilentMs > 0 {
-		counts = append(counts, "nothing answered for "+age(b.SilentMs))
+		counts = append(counts, "no response for "+age(b.SilentMs))
 	}
 	if b.InDoubt > 0 {
 		counts = append(counts, fmt.Sprintf("%d in doubt", b.InDoubt))
@@ -383,10 +383,10 @@ func bridgeNote(b *manage.Bridge, all bool) string {
 		notes = append(notes, n)
 	}
 	if len(b.Passed) > 0 && all {
-		notes = append(notes, "passed over "+reasonList(b.Passed))
+		notes = append(notes, "ignored "+reasonList(b.Passed))
 	}
 	if b.State == bridge.Gone.String() {
-		notes = append(notes, "for "+age(b.SinceMs)+", without a word")
+		notes = append(notes, "connection lost "+age(b.SinceMs)+" ago")
 	}
 	if b.ClockAheadMs != 0 {
 		notes = append(notes, bridge.SkewText(b.ClockAheadMs))
@@ -403,12 +403,12 @@ func bridgeNote(b *manage.Bridge, all bool) string {
 // lastTry tells why a bridge's last link or try ended, and when it tries again.
 func lastTry(state, err string, attempt int, nextTryMs int64) (notes []string) {
 	if attempt > 1 {
-		notes = append(notes, fmt.Sprintf("tried %d times", attempt))
+		notes = append(notes, fmt.Sprintf("%d attempts", attempt))
 	}
 	if state == bridge.Backoff.String() {
-		notes = append(notes, "next try in "+age(nextTryMs))
+		notes = append(notes, "retry in "+age(nextTryMs))
 	}
-	return append(notes, "last: "+err)
+	return append(notes, "last error: "+err)
 }
 
 // happened leaves out what a bridge's state tells: how often it was down.

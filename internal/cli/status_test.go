@@ -35,12 +35,13 @@ func TestStatusTellsWhyMessagesWait(t *testing.T) {
 		{Name: "temp-queue://ID:x", Parked: 2, Waits: []string{"TEMP_UNSEEN"}},
 		{Name: "temp-queue://ID:y"},
 	}})
-	_, lines, _ := strings.Cut(out, "\n  temp-queue://ID:x: replies wait until a bridge tells of it;"+
-		" see hopwire explain temp-queue://ID:x\n")
-	want := `  queue://A: 30 messages wait: no consumer, no demand from peers; see hopwire explain A
-  queue://D: 9 messages wait: A, B, C, ...; see hopwire explain D
-  queue://B: 1 message waits: the consumers' prefetch is used up; see hopwire explain B
-  queue://C: in doubt: a peer may have them; see hopwire explain C
+	_, lines, _ := strings.Cut(out, "\n  temp-queue://ID:x: replies are waiting for a bridge to"+
+		" advertise the temporary destination; see hopwire explain temp-queue://ID:x\n")
+	want := `  queue://A: 30 messages waiting: no consumer; no consumer on the peer;` +
+		` see hopwire explain A
+  queue://D: 9 messages waiting: A; B; C; ...; see hopwire explain D
+  queue://B: 1 message waiting: the consumer's prefetch is full; see hopwire explain B
+  queue://C: in doubt: forwarded, but not confirmed by the peer; see hopwire explain C
 `
 	if lines != want {
 		t.Errorf("status says\n%s\nwant at its end\n%s", out, want)
@@ -84,7 +85,8 @@ func TestStatusTellsWhyABridgeForwardsNothing(t *testing.T) {
 	out := printed(&manage.Status{Broker: "a", Bridges: []manage.Bridge{{Name: "n",
 		Demands: []manage.Demand{{Destination: "queue://Q", State: "refused", Reason: "DENIED",
 			Error: "user u may not read"}}}}})
-	want := "  bridge n: queue://Q is not forwarded: refused here, DENIED: user u may not read\n"
+	want := "  bridge n: queue://Q is not forwarded: refused by this broker, DENIED: user u may" +
+		" not read\n"
 	if !strings.Contains(out, want) {
 		t.Errorf("status says\n%swant %s", out, want)
 	}
@@ -96,7 +98,7 @@ func TestStatusTellsOfLargeFramesThatAreRead(t *testing.T) {
 		t.Errorf("without any: %s", out)
 	}
 	st.FrameBytes, st.FramesWaiting = 9<<20, 3
-	if out := printed(st); !strings.Contains(out, "  frames 9.0 MiB of 10.0 MiB, 3 wait  store") {
+	if out := printed(st); !strings.Contains(out, "  frames 9.0 MiB of 10.0 MiB, 3 waiting  store") {
 		t.Errorf("status says %s", out)
 	}
 }
@@ -112,12 +114,12 @@ func TestStatusTellsWhichAddressABridgeHasAndWhichItTries(t *testing.T) {
 	trying := two
 	trying.State = "CONNECTING"
 	for want, b := range map[string]manage.Bridge{
-		"-> next tcp://b:2, of 2 addresses  BACKOFF  forwarded 0; tried 3 times; next try in 12s; " +
-			"last: tcp://b:1: connection refused": two,
-		"-> tcp://b:2  BACKOFF  forwarded 0; tried 3 times; next try in 12s; last: tcp://b:1: ": one,
-		"-> B (tcp://b:2)  RESOLVING  forwarded 0; last: tcp://b:1: connection refused":         linked,
-		"-> tcp://b:2, of 2 addresses  CONNECTING  ":                                            trying,
-		"-> B  RUNNING  forwarded 7, 9 unanswered, nothing answered for 12s\n": {Name: "hub", Peer: "B",
+		"-> next tcp://b:2, one of 2 addresses  BACKOFF  forwarded 0; 3 attempts; retry in 12s; " +
+			"last error: tcp://b:1: connection refused": two,
+		"-> tcp://b:2  BACKOFF  forwarded 0; 3 attempts; retry in 12s; last error: tcp://b:1: ": one,
+		"-> B (tcp://b:2)  RESOLVING  forwarded 0; last error: tcp://b:1: connection refused":   linked,
+		"-> tcp://b:2, one of 2 addresses  CONNECTING  ":                                        trying,
+		"-> B  RUNNING  forwarded 7, 9 unconfirmed, no response for 12s\n": {Name: "hub", Peer: "B",
 			State: "RUNNING", Forwarded: 7, InFlight: 9, SilentMs: 12_000},
 	} {
 		out := printed(&manage.Status{Bridges: []manage.Bridge{b}})
@@ -214,8 +216,8 @@ func TestARunningBrokerSaysWhyItsMessagesWait(t *testing.T) {
 	expect(t, 0, `sent 30 messages`, "producer", "--brokerUrl="+a.URL(), "--messageCount", "30", "Q")
 	wait.For(t, patience, "told", func() (string, bool) {
 		out, _ := play(t, "status", "-b", "shop")
-		return out, strings.Contains(out, "queue://Q: 30 messages wait: no consumer, no demand from"+
-			" peers; see hopwire explain Q\n")
+		return out, strings.Contains(out, "queue://Q: 30 messages waiting: no consumer; no consumer on"+
+			" the peer; see hopwire explain Q\n")
 	})
 	expect(t, exitFailed, `no running broker has topic://none \(`, "explain", "topic://none")
 	expect(t, exitFailed, `no running broker has queue none \(`, "explain", "none")
@@ -240,10 +242,10 @@ func TestLongListsOfStatusAreCut(t *testing.T) {
 		t.Errorf("status says %d lines", n)
 	}
 	for _, want := range []string{
-		"\n  prepared XID:4 ", "\n  and 8995 more prepared transactions: hopwire transactions\n",
-		"\n  durable s8999 of ", "\n  and 8980 more durable subscriptions: hopwire status --all\n",
-		"\n  and 8980 more bridges of peers: hopwire", "\n  and 8980 more destinations: hopwire",
-		"\n  and 8980 more bridges: hopwire", "BACKOFF", " more refusals of bridges: hopwire",
+		"\n  prepared XID:4 ", "\n  and 8995 more prepared transactions; see hopwire transactions\n",
+		"\n  durable s8999 of ", "\n  and 8980 more durable subscriptions; see hopwire status --all\n",
+		"\n  and 8980 more inbound bridges; see hopwire", "\n  and 8980 more destinations; see hopwire",
+		"\n  and 8980 more bridges; see hopwire", "BACKOFF", " more refused destinations; see hopwire",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("status does not say %q", want)
@@ -283,7 +285,7 @@ func TestWhatABridgePassesOverStandsInItsLineWhenAllIsAskedFor(t *testing.T) {
 	for all, want := range map[bool]bool{true: true, false: false} {
 		var out strings.Builder
 		printStatus(&out, st, statusView{All: all})
-		if got := strings.Contains(out.String(), "; passed over TTL_CONSUMER 7\n"); got != want {
+		if got := strings.Contains(out.String(), "; ignored TTL_CONSUMER 7\n"); got != want {
 			t.Errorf("all %v: %s", all, out.String())
 		}
 	}
@@ -299,9 +301,9 @@ func TestQueuesThatWaitForTheSameReasonsShareALine(t *testing.T) {
 		Waits: []string{"WINDOW_FULL"}}, manage.Destination{Name: "queue://quiet"})
 	got := waitingLines(list)
 	if len(got) != 2 || !strings.HasPrefix(got[0],
-		"queue://Q0, queue://Q1, queue://Q2 and 2 more: 15 messages wait: no consumer;") ||
+		"queue://Q0, queue://Q1, queue://Q2 and 2 more: 15 messages waiting: no consumer;") ||
 		!strings.HasSuffix(got[0], "see hopwire explain QUEUE") ||
-		!strings.HasPrefix(got[1], "queue://X: 1 message waits: ") ||
+		!strings.HasPrefix(got[1], "queue://X: 1 message waiting: ") ||
 		!strings.HasSuffix(got[1], "see hopwire explain X") {
 		t.Errorf("told as %q", got)
 	}
@@ -317,16 +319,16 @@ func TestABridgeThatIsAwaySaysSinceWhenAndWhereItWas(t *testing.T) {
 		State: "AWAY", Peer: "shop1", URI: "tcp://10.0.0.7:41200", Duplex: true, Accepted: true,
 		SinceMs: 90_000, Received: 7, Error: "tcp://10.0.0.7:41200: the peer reset the connection"}}},
 		statusView{})
-	want := `bridge  up  <-> shop1 (tcp://10.0.0.7:41200)  AWAY  forwarded 0, received 7; for 1m30s,` +
-		` without a word; last: tcp://10.0.0.7:41200: the peer reset the connection`
+	want := `bridge  up  <-> shop1 (tcp://10.0.0.7:41200)  AWAY  forwarded 0, received 7; connection` +
+		` lost 1m30s ago; last error: tcp://10.0.0.7:41200: the peer reset the connection`
 	if !strings.Contains(out.String(), want) {
 		t.Errorf("status says\n%s\nwant\n%s", out.String(), want)
 	}
 	out.Reset()
 	new(explainCommand).print(&out, &manage.Explanation{Ways: []manage.ExplanationOfWay{
 		{Bridge: "up of shop1", Reason: "BRIDGE_DOWN", State: "AWAY", SinceMs: 90_000, Error: "cut"}}})
-	if want := "bridge up of shop1 takes none: BRIDGE_DOWN; the peer has been AWAY for 1m30s; last:" +
-		" cut\n"; !strings.Contains(out.String(), want) {
+	if want := "bridge up of shop1 is not forwarding: BRIDGE_DOWN; the peer has been AWAY for" +
+		" 1m30s; last error: cut\n"; !strings.Contains(out.String(), want) {
 		t.Errorf("explain says\n%s\nwant\n%s", out.String(), want)
 	}
 }

@@ -15,15 +15,15 @@ import (
 // transactionsCommand is hopwire transactions.
 type transactionsCommand struct {
 	brokerFlag
-	Commit   *string `xor:"outcome" help:"Commit one whose manager does not return." placeholder:"XID"`
-	Rollback *string `xor:"outcome" help:"Roll one back, likewise." placeholder:"XID"`
+	Commit   *string `xor:"outcome" help:"Force this transaction to commit." placeholder:"XID"`
+	Rollback *string `xor:"outcome" help:"Force this transaction to roll back." placeholder:"XID"`
 }
 
 // Run prints the prepared transactions, or ends one.
 func (c *transactionsCommand) Run(ctx context.Context, s *streams) error {
 	for option, xid := range map[string]*string{"--commit": c.Commit, "--rollback": c.Rollback} {
 		if xid != nil && strings.TrimSpace(*xid) == "" {
-			return usageError{option + " wants an XID; hopwire transactions lists those that are prepared"}
+			return usageError{option + " needs an XID; hopwire transactions lists the prepared ones"}
 		}
 	}
 	them, err := c.ask(ctx)
@@ -73,7 +73,7 @@ func decide(ctx context.Context, s *streams, them []*asked, xid string, commit b
 	for _, name := range ended {
 		if name != "" {
 			n++
-			terminal.Fprintf(s.out, "broker %s: %s is %s\n", name, xid, how)
+			terminal.Fprintf(s.out, "broker %s: %s was %s\n", name, xid, how)
 		}
 	}
 	if err == nil && n == 0 {
@@ -92,15 +92,15 @@ func spelling(xid string) string {
 	if parts == nil || len(parts[1])%2 == 0 && len(parts[2])%2 == 0 {
 		return ""
 	}
-	return "; it writes each byte of the ids with two digits, globalId=06f0, where the Java client" +
-		" leaves out a leading zero, globalId=6f0"
+	return "; Hopwire writes each byte with two digits (globalId=06f0), while the Java client" +
+		" omits a leading zero (globalId=6f0)"
 }
 
 // transaction is a prepared transaction in a line.
 func transaction(x *manage.Transaction) string {
 	lost := ""
 	if x.Lost > 0 {
-		lost = fmt.Sprintf("; the store lost %d that it sent: it can only be rolled back", x.Lost)
+		lost = fmt.Sprintf("; the store lost %d of its messages, so it can only be rolled back", x.Lost)
 	}
 	return fmt.Sprintf("%s for %s: %s sent, %s acknowledged%s", x.ID, age(x.SinceMs),
 		plural.Of(x.Sends, "message"), plural.Of(x.Acks, "message"), lost)

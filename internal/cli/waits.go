@@ -59,11 +59,11 @@ func (w *waits) tell() {
 	}
 	w.told = true
 	if w.last == nil {
-		terminal.Fprintln(w.out, "hopwire: waits for a broker: none has answered yet; is the port an"+
-			" OpenWire one?")
+		terminal.Fprintln(w.out, "hopwire: waiting for the broker, which has not responded; is this"+
+			" an OpenWire port?")
 		return
 	}
-	terminal.Fprintf(w.out, "hopwire: waits for a broker; the last try: %v\n", w.last)
+	terminal.Fprintf(w.out, "hopwire: waiting for the broker; last error: %v\n", w.last)
 }
 
 // end ends the wait; conn is the first connection, nil for another of it.

@@ -70,7 +70,7 @@ func TestWhoWaitsForABrokerIsTold(t *testing.T) {
 		}
 	}
 	url := "failover:(tcp://" + at + ")?maxReconnectDelay=50"
-	const waiting = `^hopwire: waits for a broker; the last try: `
+	const waiting = `^hopwire: waiting for the broker; last error: `
 	refused := waiting + regexp.QuoteMeta(at) + `: broker unavailable: connection refused$`
 	connected := `^hopwire: connected to ` + regexp.QuoteMeta(at) + `$`
 	errs := []*shared{{}, {}, {}}

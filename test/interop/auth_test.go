@@ -67,7 +67,7 @@ func TestAWrongPasswordOfABridgeIsShownAndTriedAgain(t *testing.T) {
 	}
 }
 
-var threeTimes = regexp.MustCompile(`tried ([3-9]|\d\d+) times.*is invalid`)
+var threeTimes = regexp.MustCompile(`; ([3-9]|\d\d+) attempts.*is invalid`)
 
 const refusal = "User name [net] or password is invalid."
 

@@ -78,9 +78,9 @@ func TestWhatABridgesUserMayNotWriteStaysAtHome(t *testing.T) {
 		here.Send("queue://OPEN.Q", 5, "o{}")
 		open.Wait(5, patience)
 		if p.a == broker.Hopwire {
-			tells(t, []string{"status", "-b", a.Name()}, "SECRET.Q waits: REMOTE_DENIED", noWrite)
+			tells(t, []string{"status", "-b", a.Name()}, "SECRET.Q is paused: REMOTE_DENIED", noWrite)
 			tells(t, []string{"status", "-b", a.Name()}, "bridge", "link", "RUNNING")
-			tells(t, []string{"explain", "-b", a.Name(), "SECRET.Q"}, "takes none: REMOTE_DENIED", noWrite)
+			tells(t, []string{"explain", "-b", a.Name(), "SECRET.Q"}, "forwarding: REMOTE_DENIED", noWrite)
 			if !a.LogHas("bridge's peer refused", "REMOTE_DENIED", noWrite) {
 				t.Errorf("the log does not tell: %s", a.Log(2<<10))
 			}
@@ -112,7 +112,7 @@ func TestWhatABridgesUserMayNotReadAtHomeStaysThere(t *testing.T) {
 		secret := there.Consumer("queue://SECRET.Q")
 		here.Send("queue://SECRET.Q", 5, "s{}")
 		if p.a == broker.Hopwire {
-			tells(t, []string{"explain", "-b", a.Name(), "SECRET.Q"}, "takes none: DENIED", noRead)
+			tells(t, []string{"explain", "-b", a.Name(), "SECRET.Q"}, "forwarding: DENIED", noRead)
 			tells(t, []string{"status", "-b", a.Name()}, "SECRET.Q is not forwarded", noRead)
 			tells(t, []string{"status", "-b", a.Name()}, "bridge", "link", "RUNNING")
 			here.Send("queue://OPEN.Q", 5, "o{}")

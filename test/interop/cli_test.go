@@ -80,8 +80,12 @@ type started struct {
 
 func (d *desk) start(args ...string) *started {
 	d.t.Helper()
-	s := &started{desk: d, cmd: d.command(append([]string{"start"}, args...)...),
-		ended: make(chan struct{})}
+	return d.launch(d.command(append([]string{"start"}, args...)...))
+}
+
+func (d *desk) launch(cmd *exec.Cmd) *started {
+	d.t.Helper()
+	s := &started{desk: d, cmd: cmd, ended: make(chan struct{})}
 	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.out
 	must(d.t, s.cmd.Start())
 	go func() {
@@ -174,7 +178,7 @@ func TestMistakesInFilesAndArgumentsEndWith2(t *testing.T) {
 		link(port, ""), "name=", `duplx="true" name=`, 1)))
 	d.run(2, "nonsense", "start", "--nonsense", "x.xml")
 	d.run(2, "(?i)unexpected|unknown", "nonsense")
-	d.run(2, "file", "start")
+	d.run(2, "does not name a file", "start", "xbean:")
 }
 
 func TestAPortOrAFolderInUseEndsWith3(t *testing.T) {
@@ -206,7 +210,7 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 	d.produce(portA, 3, "Q")
 	wait.For(t, patience, "forwarding", func() (string, bool) {
 		out, _ := d.command("status", "-b", "a").CombinedOutput()
-		return string(out), strings.Contains(string(out), "3 unanswered")
+		return string(out), strings.Contains(string(out), "3 unconfirmed")
 	})
 	a.signal(syscall.SIGTERM)
 	a.says("STOPPING") // and waits for the answers

@@ -56,18 +56,19 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		holder.Receive(1, patience)
 
 		to := "--to=" + fresh.URL()
-		drain(1, `both addresses lead to broker old`, "--to", old.URL())
+		drain(1, `both URLs lead to broker old`, "--to", old.URL())
 		drain(0, `queue://A has messages\n(?s:.*)queue://empty has no messages\n`, to, "--check")
-		drain(1, `queue://held: 0 moved; messages stay`, to, "--wait=1ms", "held")
+		drain(1, `queue://held: 0 moved; the rest is held`, to, "--wait=1ms", "held")
 		must(t, holder.Close())
 		link := proxy.Start(t, fresh.Addr())
 		link.CutAfterBytes(proxy.Down, 2000) // amid the answers
-		drain(3, `queue://A: .*the same command goes on`, "--to", link.URL())
+		drain(3, `queue://A: .*run the same command again`, "--to", link.URL())
 		fresh.Kill9()
 		fresh.Restart()
 		drain(0, `queue://B: 300 moved\nqueue://empty: 0 moved\nqueue://held: 1 moved\n.*\n`+
-			`prepared transactions that stay: 1\n.*\nscheduled messages that stay: `+scheduled+
-			`\ndurable subscriptions that stay: 1\n  prices of till on topic://prices\n$`, to)
+			`prepared transactions left on the old broker: 1\n.*\n`+
+			`scheduled messages left on the old broker: `+scheduled+`\n`+
+			`durable subscriptions left on the old broker: 1\n  prices of till on topic://prices\n$`, to)
 
 		if was, is := old.Queue("A").Size, fresh.Queue("A").Size; was != 0 || is != len(ids) {
 			t.Errorf("the old broker has %d, the new one %d of %d", was, is, len(ids))

@@ -29,13 +29,13 @@ func TestTheLogTellsOfABrokersLifeAndStatusOfItsSlave(t *testing.T) {
 		`.* msg=ready broker=lock\n`, pid))
 	slave := d.start(file)
 	slave.fits(fmt.Sprintf(` msg="waiting as slave" broker=lock folder=\S+ what="[^"]*%d`, pid))
-	d.run(0, fmt.Sprintf(`(?s)broker lock .* pid %d  up .*broker lock .* pid %d  waits: store .*%d`+
-		`|pid %[2]d  waits: store .*%[1]d.*broker lock .* pid %[1]d  up `, pid,
+	d.run(0, fmt.Sprintf(`(?s)broker lock .* pid %d  up .*broker lock .* pid %d  waiting: store .*%d`+
+		`|pid %[2]d  waiting: store .*%[1]d.*broker lock .* pid %[1]d  up `, pid,
 		slave.cmd.Process.Pid, pid), "status")
 	idle := d.start(file)
 	idle.says("waiting as slave")
 	d.run(0, "^broker lock stopped\n$", "stop")
-	first.says(`msg=stopping broker=lock why="asked to (hopwire stop)"`).says("msg=stopped").ends(0)
+	first.says(`msg=stopping broker=lock why="requested by hopwire stop"`).says("msg=stopped").ends(0)
 	wait.For(t, patience, "a take-over", func() (string, bool) {
 		out := slave.out.String() + idle.out.String()
 		return out, regexp.MustCompile(`(?s)msg="took over" .*msg=listening.*msg=ready`).MatchString(out)

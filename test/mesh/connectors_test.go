@@ -50,12 +50,12 @@ func TestN143ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
 func TestN202WhatCannotBeAddedIsRefusedWithItsReason(t *testing.T) {
 	a := plan(t, "a").link(static(plan(t, "b"))).start()
 	for text, want := range map[string]string{
-		element("static:(tcp://h:1)"):          "has a network connector NC already",
+		element("static:(tcp://h:1)"):          "already has a network connector NC",
 		element("static:(vm://a)"):             "vm is not supported",
 		element("http://h:1/registry"):         "http is not supported",
 		element("zeroconf://g"):                "zeroconf is not supported",
 		element("dns://h?backOffMultiplier=0"): "backOffMultiplier must be at least 1",
-		"":                                     "the text has 0",
+		"":                                     "found 0",
 
 		element(strings.Repeat("static:(", 6) + "tcp://h:1))))))"): "more than 5 deep",
 	} {

@@ -20,7 +20,7 @@ import (
 )
 
 // errNotHeld says that a story did not end as it must.
-var errNotHeld = errors.New("a story did not hold; the lines above say which")
+var errNotHeld = errors.New("a scenario failed; see the output above")
 
 // storyTime bounds each story.
 const storyTime = 30 * time.Second
@@ -45,11 +45,11 @@ func Run(ctx context.Context, out io.Writer, o Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, w.close()) }()
 	s := &show{out: out, live: o.Live, world: w}
-	s.say("%s: two linked brokers, a and b", hopwire.About())
+	s.say("%s: two bridged brokers, a and b", hopwire.About())
 	for _, b := range w.sides {
 		s.say("  broker %s  %s  (%s)", b.name, b.url, b.file)
 	}
-	s.say("  your own client: connect to one of these, for example")
+	s.say("  While the demo runs you can connect your own clients, for example:")
 	s.say("    hopwire consumer --brokerUrl %s --destination queue://MINE", w.sides[1].url)
 	s.say("    hopwire producer --brokerUrl %s --destination queue://MINE --messageCount 10",
 		w.sides[0].url)
@@ -71,7 +71,7 @@ func Run(ctx context.Context, out io.Writer, o Options) (err error) {
 	if !held {
 		return errNotHeld
 	}
-	s.say("\nAll three held.")
+	s.say("\nAll three scenarios passed.")
 	return nil
 }
 
@@ -79,14 +79,14 @@ func Run(ctx context.Context, out io.Writer, o Options) (err error) {
 func leave(ctx context.Context, out io.Writer, dir string, keep bool, err error) error {
 	switch {
 	case err != nil && ctx.Err() == nil:
-		terminal.Fprintf(out, "The configurations and stores stay in %s.\n", dir)
+		terminal.Fprintf(out, "The configuration files and stores were kept in %s.\n", dir)
 		return err
 	case keep:
-		terminal.Fprintf(out, "The configurations stay: hopwire start %s %s\n",
+		terminal.Fprintf(out, "To run the two brokers again: hopwire start %s %s\n",
 			filepath.Join(dir, "a.xml"), filepath.Join(dir, "b.xml"))
 		return errors.Join(err, os.RemoveAll(filepath.Join(dir, "data")))
 	}
-	terminal.Fprintln(out, "The folder of the demo is removed; --keep leaves the two configurations.")
+	terminal.Fprintln(out, "The demo's directory was removed. --keep keeps the configuration files.")
 	return errors.Join(err, os.RemoveAll(dir))
 }
 

@@ -20,7 +20,7 @@ func TestAllThreeStoriesHold(t *testing.T) {
 	if left, err := filepath.Glob(filepath.Join(tmp, "hopwire-demo-*")); err != nil || left != nil {
 		t.Errorf("it leaves %v, %v", left, err)
 	}
-	if n := strings.Count(out.String(), "\n  held\n"); n != 3 {
+	if n := strings.Count(out.String(), "\n  passed\n"); n != 3 {
 		t.Errorf("%d stories held, want 3\n%s", n, out.String())
 	}
 }

@@ -42,11 +42,11 @@ func (s *show) chapter(title string) { s.say("\n%s", title) }
 
 // outcome writes what happened here, and what ActiveMQ does at this point.
 func (s *show) outcome(held bool, here, activemq string) {
-	verdict := "held"
+	verdict := "passed"
 	if !held {
-		verdict = "DID NOT HOLD"
+		verdict = "FAILED"
 	}
-	s.say("  here:            %s", wrap(here))
+	s.say("  Hopwire:         %s", wrap(here))
 	s.say("  ActiveMQ 5.17.2: %s", wrap(activemq))
 	s.say("  %s", verdict)
 }
@@ -137,7 +137,7 @@ func (s *show) end() {
 	}
 	s.stop()
 	if err := s.goround.Wait(); err != nil {
-		s.say("picture: %v", err)
+		s.say("cannot draw the picture: %v", err)
 	}
 }
 

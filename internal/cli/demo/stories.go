@@ -131,7 +131,7 @@ func (s *side) consumers(ctx context.Context, queue string, local, networks int)
 
 // split is story (a): how a queue's messages are shared between a local and two remote consumers.
 func split(ctx context.Context, s *show) (bool, error) {
-	s.chapter("(a) 30 messages to a; one consumer on a, two on b")
+	s.chapter("1. Load balancing: 30 messages are sent to a, with one consumer on a and two on b")
 	conduit, err := shares(ctx, s, queueConduit, 1)
 	if err != nil {
 		return false, err
@@ -145,11 +145,11 @@ func split(ctx context.Context, s *show) (bool, error) {
 	held := conduit[0] == 15 && slices.Equal(remote, []int{7, 8}) &&
 		slices.Equal(each, []int{10, 10, 10})
 	s.outcome(held,
-		fmt.Sprintf("with conduitSubscriptions the consumer on a got %d, those on b %d and %d;"+
-			" without, %d, %d and %d. A conduit is one consumer among a's, whatever stands behind it.",
+		fmt.Sprintf("With conduitSubscriptions, the consumer on a received %d and those on b %d and"+
+			" %d, because a treats all of b's consumers as one. Without it, they received %d, %d and %d.",
 			conduit[0], remote[1], remote[0], each[0], each[1], each[2]),
-		"the same: 15/8/7 and 10/10/10. From 5.18 on decreaseNetworkConsumerPriority is true by"+
-			" default, and the local consumer gets all 30.")
+		"The same: 15/8/7 and 10/10/10. Since 5.18, decreaseNetworkConsumerPriority is true by"+
+			" default, so the local consumer receives all 30.")
 	return held, nil
 }
 
@@ -199,8 +199,8 @@ func shares(ctx context.Context, s *show, queue string, networks int) ([]int, er
 // move is story (b): a consumer goes from b to a in the middle of a backlog.
 func move(ctx context.Context, s *show) (bool, error) {
 	const total, early = 500, 100
-	s.chapter(fmt.Sprintf("(b) %d messages cross from a to b; the consumer takes %d there and"+
-		" moves to a", total, early))
+	s.chapter(fmt.Sprintf("2. Replay: %d messages are forwarded from a to b; the consumer"+
+		" receives %d on b, then moves to a", total, early))
 	_, before, after, err := hop(ctx, s, queueMove, total, early)
 	if err != nil {
 		return false, err
@@ -213,19 +213,20 @@ func move(ctx context.Context, s *show) (bool, error) {
 	got := len(before.ids) + len(after.ids)
 	held := unique == total && got == total && dead == 0
 	s.outcome(held,
-		fmt.Sprintf("%d on b, %d on a: %d different messages, %d twice, %d dead letters. Everything"+
-			" followed the consumer back.", len(before.ids), len(after.ids), unique, got-unique, dead),
-		"without replayWhenNoConsumers the rest stays on b although a consumer is connected. With"+
-			" it, a copy that comes back can meet the late acknowledgement of its own forward, which"+
-			" deletes it: 3 of 800 persistent messages were lost in our runs, without a line in a log.")
+		fmt.Sprintf("The consumer received %d on b, then %d on a after b replayed them: %d distinct"+
+			" messages, %d duplicates, %d dead letters.", len(before.ids), len(after.ids), unique,
+			got-unique, dead),
+		"Without replayWhenNoConsumers, the rest stays on b although a has a consumer. With it, a"+
+			" replayed message can be deleted by the late acknowledgement of its own forwarding. In our"+
+			" runs, 3 of 800 persistent messages were lost that way, and nothing was logged.")
 	return held, nil
 }
 
 // delayed is story (c): the same with a replay delay, and nobody touches anything.
 func delayed(ctx context.Context, s *show) (bool, error) {
 	const total, early = 100, 30
-	s.chapter(fmt.Sprintf("(c) the same with replayDelay=%d: the consumer moves at once, and then"+
-		" nothing else happens", replayDelay.Milliseconds()))
+	s.chapter(fmt.Sprintf("3. Delayed replay: the same with replayDelay=%d, and no further"+
+		" activity after the consumer moves", replayDelay.Milliseconds()))
 	arrived, before, after, err := hop(ctx, s, queueWait, total, early)
 	if err != nil {
 		return false, err
@@ -235,12 +236,12 @@ func delayed(ctx context.Context, s *show) (bool, error) {
 	firstAt, lastAt := after.first.Sub(arrived), after.last.Sub(arrived)
 	held := unique == total && got == total && lastAt < replayDelay+time.Second
 	s.outcome(held,
-		fmt.Sprintf("%d on b, then %d on a, %.1f to %.1f s after they had reached b: a timer brings"+
-			" each of them back when its delay is over.", len(before.ids), len(after.ids),
-			firstAt.Seconds(), lastAt.Seconds()),
-		"a refused message is looked at again only when something else happens to its queue. The"+
-			" rest stays on b with a consumer connected, up to 30 s, until the scan for expired"+
-			" messages wakes the queue; with expireMessagesPeriod=0, for ever.")
+		fmt.Sprintf("The consumer received %d on b, then %d on a, %.1f to %.1f s after they had"+
+			" reached b. A timer replays each message when its delay has passed.", len(before.ids),
+			len(after.ids), firstAt.Seconds(), lastAt.Seconds()),
+		"A delayed message is reconsidered only when something else happens on its queue. The rest"+
+			" stays on b for up to 30 s, until the scan for expired messages runs. With"+
+			" expireMessagesPeriod=0 it stays there forever.")
 	return held, nil
 }
 

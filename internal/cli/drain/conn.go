@@ -40,7 +40,7 @@ func (d *Drain) dial(ctx context.Context, l Login) (*conn, error) {
 		d.dialer.Dial(l.URL, func(l bridge.Link, h bridge.Hello) { c.link, c.hello = l, h },
 			func(cmd message.Command) { c.note(cmd, nil) },
 			func(err error) {
-				c.note(nil, cmp.Or(err, message.Errorf(message.Unavailable, "the connection ended")))
+				c.note(nil, cmp.Or(err, message.Errorf(message.Unavailable, "the connection was closed")))
 			})
 	})
 	infos, err := await(ctx, c, func(*message.BrokerInfo) bool { return true })
@@ -123,7 +123,7 @@ type RefusedError struct {
 }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("broker %s refuses: %v", e.Broker, e.Cause)
+	return fmt.Sprintf("broker %s refused: %v", e.Broker, e.Cause)
 }
 
 func (c *conn) answer(ctx context.Context, to int32) (*message.Response, error) {

@@ -70,9 +70,9 @@ func (d *Drain) open(ctx context.Context, to Login) (err error) {
 	}
 	switch {
 	case d.from.info.ID == d.to.info.ID:
-		return fmt.Errorf("both addresses lead to broker %s; --to names the new one", d.to.info.Name)
+		return fmt.Errorf("both URLs lead to broker %s; --to must be the new broker", d.to.info.Name)
 	case d.to.hello.HopwireLevel == 0:
-		return fmt.Errorf("broker %s is no Hopwire broker; --to names the new one", d.to.info.Name)
+		return fmt.Errorf("broker %s is not Hopwire; --to must be the new broker", d.to.info.Name)
 	}
 	if err := d.from.logIn(ctx); err != nil {
 		return err
@@ -129,7 +129,7 @@ func Release(ctx context.Context, at Login, queues []message.Destination) (err e
 		return err
 	}
 	if d.to.hello.HopwireLevel == 0 {
-		return fmt.Errorf("broker %s is no Hopwire broker; --release is for the new one", d.to.info.Name)
+		return fmt.Errorf("broker %s is not Hopwire; --release needs the new broker", d.to.info.Name)
 	}
 	d.to.send(asPeer("", ""))
 	if err := d.to.logIn(ctx); err != nil {
@@ -144,7 +144,7 @@ func Release(ctx context.Context, at Login, queues []message.Destination) (err e
 }
 
 // ErrHeld is the end of a Move that leaves messages which the old broker does not hand out.
-var ErrHeld = errors.New("messages stay that a consumer or a transaction has, or that are paused")
+var ErrHeld = errors.New("the rest is held by a consumer or a transaction, or the queue is paused")
 
 // Move makes a queue at the new broker and moves its messages, until it is empty or has handed out
 // none for the time of patience. moved is told of each batch.

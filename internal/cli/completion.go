@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"github.com/alecthomas/kong"
+
+	"hopwire/internal/cli/completion"
+	"hopwire/internal/terminal"
+)
+
+// completionCommand is hopwire completion.
+type completionCommand struct {
+	Shell string `arg:"" enum:"bash,zsh,fish" help:"bash, zsh or fish."`
+}
+
+// Help returns the longer text of the command's help.
+func (*completionCommand) Help() string { return words["completionHelp"] }
+
+// Run prints the completion script.
+func (c *completionCommand) Run(ctx *kong.Context, s *streams) error {
+	script := map[string]func(*kong.Application) string{
+		"bash": completion.Bash, "zsh": completion.Zsh, "fish": completion.Fish,
+	}[c.Shell](ctx.Model)
+	_, err := terminal.Fprintf(s.out, "%s", terminal.Text(script))
+	return err
+}

@@ -1,0 +1,155 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// description is the introduction of hopwire --help.
+const description = "Hopwire is a message broker that replaces ActiveMQ Classic one broker at a" +
+	" time. It reads activemq.xml, serves OpenWire clients, and bridges to and from ActiveMQ.\n\n" +
+	"Exit codes: 0 success, 1 failure, 2 invalid command line or file, 3 unavailable (a port, a" +
+	" lock or a broker)."
+
+// vars are what tags name as ${name}.
+var vars = kong.Vars{"version": about(), "brokerURL": "tcp://localhost:61616"}
+
+// spellOut replaces each help tag of the form @name by its text in words.
+func spellOut(k *kong.Kong) error {
+	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
+		if v, ok := node.(*kong.Value); ok && strings.HasPrefix(v.Help, "@") {
+			if v.Help = words[v.Help[1:]]; v.Help == "" {
+				return fmt.Errorf("no help text for %s", v.Name)
+			}
+		}
+		return next(nil)
+	})
+}
+
+// words holds the help texts that are too long for a tag. They are not kong variables, because kong
+// would parse all of those for every flag, which takes a third of the start-up time.
+var words = map[string]string{
+	"anyBrokerURL": "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --amqurl.",
+	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
+		" queue://TEST.",
+
+	"brokerFlag": "Select the broker with this name. Repeatable.",
+	"pidFlag":    "Select the brokers of this process. hopwire status shows the process ids.",
+	"dataDirFlag": "Select the running brokers whose store is in this directory or up to three" +
+		" levels below it. Requires the broker's user or root.",
+
+	"simFile": "Scripts to run or, with --topology, broker configuration files. Without files," +
+		" random networks are simulated.",
+	"simQueue":    "The queues that applications use. Default: the queues named in the files.",
+	"simHost":     "Map a connector's host, or host:port, to a broker, if the files leave it unclear.",
+	"simStranded": "Accept messages that stay behind on a broker when their consumer moves.",
+
+	"statusAll": "Include empty and temporary destinations, and do not shorten lists.",
+	"statusSort": "Order of destinations and durable subscriptions: pending (stuck and fullest" +
+		" first) or name.",
+
+	"explainDest": "A queue name, topic://NAME (for its durable subscriptions) or temp-queue://NAME." +
+		" A wildcard (A.* or A.>) or a list (A,B) selects the destinations that have messages.",
+
+	"purgeDest": "One queue; wildcards are taken literally. With topic://NAME, only damaged" +
+		" messages are deleted.",
+	"purgeHelp": `Deletes the messages that are waiting in the queue. Messages that are in flight, in
+a transaction or in doubt are kept. This cannot be undone.`,
+
+	"startFile": "Configuration files, one per broker. As in ActiveMQ, xbean:FILE and" +
+		" broker:(tcp://HOST:PORT)?OPTIONS are accepted too.",
+	"startCompat": "Use the defaults of this ActiveMQ generation: 5 for versions up to 5.17, 6 for" +
+		" 5.18 and later. 0 means 5, with a warning about settings that only newer versions have.",
+	"startOneHop": "Network connectors without a TTL reach the neighbouring broker only, as in" +
+		" ActiveMQ. By default they reach any distance between Hopwire brokers.",
+	"startDefine": "Set the value of the placeholder NAME, like a Java system property. As in" +
+		" ActiveMQ, the file needs a placeholder bean such as PropertyPlaceholderConfigurer, which" +
+		" decides whether its property files take precedence.",
+	"startHelp": `Without a file, a persistent broker listens on tcp://127.0.0.1:61616 and keeps its
+data in ~/.local/share/hopwire (or $XDG_DATA_HOME/hopwire). SIGINT, SIGTERM and SIGHUP stop the
+brokers cleanly. Examples:
+
+    hopwire start
+    hopwire start conf/activemq.xml
+    hopwire start 'broker:(tcp://127.0.0.1:61616)?persistent=false'`,
+
+	"initHelp": `Writes DIR/conf/activemq.xml and DIR/conf/credentials.properties. The broker listens
+on loopback and keeps its data in DIR/data. Existing files are never overwritten.`,
+
+	"completionHelp": `To load the completions into the current shell:
+
+    source <(hopwire completion bash)
+    source <(hopwire completion zsh)
+    hopwire completion fish | source`,
+
+	"simHelp": `Each run simulates random producers, consumers and faults, and the same seed repeats
+the same run. No port is opened and no file is written. To test your own network:
+
+    hopwire sim --topology shop.xml hub.xml
+
+Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 invalid file or command line.`,
+
+	"drainRelease": "Abandon unfinished drains, so that bridges forward their messages. The URL is" +
+		" then that of the new broker.",
+	"drainHelp": `Empties the old broker's queues into the new broker. Durable subscriptions,
+scheduled messages and prepared transactions are listed but not moved. It is safe to run an
+interrupted drain again.
+
+Stop the old broker's producers first. Messages drained from ActiveMQ do not cross the new
+broker's bridges until their old queue is empty.`,
+
+	"connectorName": "The connector's name. For add: a file with one <networkConnector> element, or" +
+		" - for standard input.",
+	"connectorHelp": `The change applies to one running broker until it stops. The configuration file
+is not changed. hopwire status lists the connectors. Adding one requires a broker that was started
+with --allow-new-connectors.`,
+
+	"adoptHelp": `When a network connector or a broker is renamed, the durable subscriptions of its
+bridge are left behind. hopwire status shows each as "durable NAME of CLIENTID ... ORPHANED". This
+command makes the running bridge to the same peer forward the subscription's messages, and then
+deletes the empty subscription.`,
+
+	"repairHelp": `Stop the broker first. All readable data is copied into a new store, which replaces
+the old one. The old store is kept beside it, so the disk needs as much free space as the store
+uses, plus 64 MiB. Unreadable messages are counted for each destination. An undamaged store is left
+unchanged.
+
+Exit codes: 0 repaired or undamaged, 1 cannot be repaired or too little disk space, 2 wrong file or
+user, 3 the broker is running.`,
+
+	"producerHelp": `Sends generated test messages, or the body given by --message or --payloadUrl.
+Standard input is not read, except with --payloadUrl /dev/stdin.`,
+	"producerPersistent": "Send persistent messages (the default). Use --persistent=false for" +
+		" non-persistent ones.",
+	"producerSleep":      "Milliseconds to wait between messages.",
+	"producerBatch":      "Messages per transaction. 0 sends without transactions.",
+	"producerTTL":        "Time to live in milliseconds. 0 means no expiry.",
+	"producerSize":       "Send bytes messages of this size, at most 100 MiB minus 64 KiB.",
+	"producerTextSize":   "Send text messages of this size, at most 100 MiB minus 64 KiB.",
+	"producerPayloadURL": "Send the content of a file (PATH or file:PATH) or an HTTP URL as text.",
+	"producerGroupID":    "The message group (JMSXGroupID).",
+
+	"consumerHelp": `Prints and acknowledges messages, which removes them from the queue. To read
+messages without removing them, use hopwire browse.
+
+Exit codes: 0 the requested messages arrived or, without --messageCount, none arrived for --wait;
+1 fewer than --messageCount arrived, or another failure; 2 invalid command line; 3 the broker is
+unreachable.`,
+	"consumerCount": "Messages to receive per thread. Default: up to 1000. If set, receiving fewer" +
+		" is a failure.",
+	"consumerAckMode": "AUTO_ACKNOWLEDGE, CLIENT_ACKNOWLEDGE, DUPS_OK_ACKNOWLEDGE," +
+		" INDIVIDUAL_ACKNOWLEDGE or SESSION_TRANSACTED.",
+	"consumerDurable": "Use a durable topic subscription, named after the thread (consumer-1, ...)." +
+		" It keeps messages while the consumer is offline.",
+	"consumerClientID": "The client id. Required with --durable.",
+	"consumerWait": "Exit when no message arrives for this long, such as 500ms or 10s. 0 waits" +
+		" forever, as ActiveMQ's consumer does.",
+
+	"browseDest": "Queue names. A wildcard, A.* (one element) or A.> (any number), or a list, A,B," +
+		" shows the messages of all matching queues. Quote wildcards in the shell.",
+	"browseSame":   "A queue name, as an alternative to the argument.",
+	"browseURL":    "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --brokerUrl.",
+	"browseSelect": "Show only messages that match this selector. NAME='a*b?' is a wildcard match.",
+}

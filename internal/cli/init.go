@@ -1,0 +1,37 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"hopwire/internal/cli/scaffold"
+	"hopwire/internal/terminal"
+)
+
+// initCommand is hopwire init.
+type initCommand struct {
+	Dir string `arg:"" name:"dir" help:"The broker's directory. It is created if needed."`
+}
+
+// Help returns the longer text of the command's help.
+func (*initCommand) Help() string { return words["initHelp"] }
+
+// Run writes a new configuration.
+func (c *initCommand) Run(s *streams) error {
+	if c.Dir == "" {
+		return usageError{"the directory name is empty; use . for the current directory"}
+	}
+	paths, err := scaffold.Write(c.Dir)
+	if at, ok := errors.AsType[*os.PathError](err); ok && errors.Is(err, os.ErrExist) {
+		return usageError{at.Path + " already exists, so nothing was written; choose another directory"}
+	}
+	if err != nil {
+		return fileError{fmt.Errorf("cannot write the configuration: %w", err)}
+	}
+	for _, path := range paths {
+		terminal.Fprintln(s.out, "created", path)
+	}
+	terminal.Fprintln(s.out, "To run the broker: hopwire start", paths[0])
+	return nil
+}

@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"hopwire/test/golden"
+)
+
+var updateCommands = flag.Bool("update", false, "rewrite docs/reference/commands.md")
+
+const commandsPageHead = `# Commands
+
+<!-- Generated from the program's help: go test ./internal/cli -run ReferenceOfCommands -update -->
+
+'hopwire help COMMAND' prints the same text. Unless a command lists its own, the exit codes are:
+
+| Code | Meaning |
+|---|---|
+| 0 | Success. |
+| 1 | Failure, including a declined confirmation and output that cannot be written. |
+| 2 | Invalid command line or file, or a confirmation without a terminal and without '--force'. |
+| 3 | A port, a store's lock or a broker is unavailable. |
+
+Commands that take '--broker' manage the running brokers of the current user on this machine.
+They find them in a registry: '$HOPWIRE_RUNTIME_DIR' if set, otherwise 'hopwire-UID' in the
+temporary directory. If neither 'HOPWIRE_RUNTIME_DIR' nor 'TMPDIR' is set, root and the service
+user also find the [packaged service](../install.md). '--data-dir' needs no registry, but does not
+find slaves or brokers without a store.
+
+| Command | Purpose |
+|---|---|
+`
+
+// markdown escapes help text, in which these characters have no special meaning.
+var markdown = strings.NewReplacer("|", `\|`, "*", `\*`, "<", "&lt;", "$", `\$`, "~", `\~`).Replace
+
+func writeCommand(page *strings.Builder, command *kong.Node) {
+	fmt.Fprintf(page, "\n## %s\n\n%s\n\n    hopwire %s\n", command.Name, command.Help,
+		command.Summary())
+	if command.Detail != "" {
+		page.WriteString("\n")
+		for line := range strings.Lines(command.Detail + "\n") {
+			if !strings.HasPrefix(line, "    ") {
+				line = markdown(line)
+			}
+			page.WriteString(line)
+		}
+	}
+	if len(command.Positional)+len(command.Flags) > 0 {
+		page.WriteString("\n| Argument or flag | Meaning |\n|---|---|\n")
+	}
+	for _, arg := range command.Positional {
+		fmt.Fprintf(page, "| `%s` | %s |\n", arg.Summary(), markdown(arg.Help))
+	}
+	for _, f := range command.Flags {
+		fmt.Fprintf(page, "| `%s` | %s |\n", strings.ReplaceAll(f.String(), "|", `\|`), markdown(f.Help))
+	}
+}
+
+func TestTheReferenceOfCommandsIsCurrent(t *testing.T) {
+	parser, err := newParser(&grammar{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var page strings.Builder
+	page.WriteString(golden.CodeSpans(commandsPageHead))
+	for _, command := range parser.Model.Children {
+		fmt.Fprintf(&page, "| [`%[1]s`](#%[1]s) | %s |\n", command.Name, command.Help)
+	}
+	page.WriteString("\nA flag shown with a value in place of a placeholder has that default.\n")
+	for _, command := range parser.Model.Children {
+		writeCommand(&page, command)
+	}
+	golden.Page(t, "../../docs/reference/commands.md", page.String(), *updateCommands)
+}

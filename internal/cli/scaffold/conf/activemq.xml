@@ -1,0 +1,88 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!--
+  Configuration of one Hopwire broker. The format is ActiveMQ Classic's, and ActiveMQ starts on
+  this file too. After a change, run "hopwire check" on this file and restart the broker.
+-->
+<beans xmlns="http://www.springframework.org/schema/beans"
+       xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+       xsi:schemaLocation="http://www.springframework.org/schema/beans
+                           http://www.springframework.org/schema/beans/spring-beans.xsd
+                           http://activemq.apache.org/schema/core
+                           http://activemq.apache.org/schema/core/activemq-core.xsd">
+
+  <!-- Fills in placeholders from credentials.properties, -D options and the environment. -->
+  <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer">
+    <property name="locations">
+      <value>file:${activemq.conf}/credentials.properties</value>
+    </property>
+  </bean>
+
+  <!--
+    Every broker in a network needs its own brokerName.
+    activemq.data is the directory "data" beside "conf", unless ACTIVEMQ_DATA is set.
+  -->
+  <broker xmlns="http://activemq.apache.org/schema/core" brokerName="localhost"
+          dataDirectory="${activemq.data}">
+
+    <destinationPolicy>
+      <policyMap>
+        <policyEntries>
+          <!-- In a network, let messages go back to a broker that they came from when their
+               consumer has moved there. Without this they would stay here. -->
+          <policyEntry queue="&gt;">
+            <networkBridgeFilterFactory>
+              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/>
+            </networkBridgeFilterFactory>
+          </policyEntry>
+        </policyEntries>
+      </policyMap>
+    </destinationPolicy>
+
+    <!--
+      Uncomment this to bridge to another Hopwire or ActiveMQ broker. A duplex bridge forwards in
+      both directions, so declare it on one side only. networkTTL is the number of hops that
+      messages and demand may travel. If either broker requires a login, add
+      userName="bridge" password="${bridge.password}".
+    -->
+    <!--
+    <networkConnectors>
+      <networkConnector name="to-peer" uri="static:(tcp://peer.example:61616)" duplex="true"
+                        networkTTL="1"/>
+    </networkConnectors>
+    -->
+
+    <!-- The store has a fixed directory, so renaming the broker keeps its messages. -->
+    <persistenceAdapter>
+      <kahaDB directory="${activemq.data}/store"/>
+    </persistenceAdapter>
+
+    <!-- Uncomment this to require a login, and set the passwords in credentials.properties. -->
+    <!--
+    <plugins>
+      <simpleAuthenticationPlugin>
+        <users>
+          <authenticationUser username="app" password="${app.password}" groups="users"/>
+          <authenticationUser username="bridge" password="${bridge.password}" groups="bridges"/>
+        </users>
+      </simpleAuthenticationPlugin>
+    </plugins>
+    -->
+
+    <!-- Producers are blocked by flow control when one of these limits is reached. -->
+    <systemUsage>
+      <systemUsage>
+        <memoryUsage><memoryUsage limit="256 mb"/></memoryUsage>
+        <storeUsage><storeUsage limit="10 gb"/></storeUsage>
+        <tempUsage><tempUsage limit="2 gb"/></tempUsage>
+      </systemUsage>
+    </systemUsage>
+
+    <!--
+      Only clients on this machine can connect. To accept others, require a login (above), then
+      change 127.0.0.1 to 0.0.0.0. Connections over tcp are not encrypted.
+    -->
+    <transportConnectors>
+      <transportConnector name="openwire" uri="tcp://127.0.0.1:61616"/>
+    </transportConnectors>
+  </broker>
+</beans>

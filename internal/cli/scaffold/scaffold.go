@@ -1,0 +1,66 @@
+// Package scaffold provides the configurations that a new user starts with: the conf directory of
+// hopwire init, which the Debian package also installs, and the broker that runs without a file.
+package scaffold
+
+import (
+	_ "embed" // for the files of conf
+	"errors"
+	"fmt"
+	"html"
+	"os"
+	"path/filepath"
+)
+
+var (
+	//go:embed conf/activemq.xml
+	brokerFile []byte
+	//go:embed conf/credentials.properties
+	credentialsFile []byte
+)
+
+// Write creates dir/conf and returns the paths of its files, activemq.xml first. If one of them
+// exists, nothing is written and the error matches os.ErrExist.
+func Write(dir string) (paths []string, err error) {
+	conf := filepath.Join(dir, "conf")
+	if err := os.MkdirAll(conf, 0o755); err != nil {
+		return nil, err
+	}
+	for _, file := range []struct {
+		name string
+		text []byte
+		mode os.FileMode
+	}{{"activemq.xml", brokerFile, 0o644}, {"credentials.properties", credentialsFile, 0o600}} {
+		path := filepath.Join(conf, file.name)
+		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, file.mode)
+		if err == nil {
+			paths = append(paths, path)
+			_, err = f.Write(file.text)
+			err = errors.Join(err, f.Close())
+		}
+		if err != nil {
+			for _, created := range paths {
+				os.Remove(created)
+			}
+			return nil, err
+		}
+	}
+	return paths, nil
+}
+
+// DefaultBroker returns the configuration of hopwire start without a file. Its data directory does
+// not depend on the working directory, so that a restart finds the same messages.
+func DefaultBroker() (string, error) {
+	base := os.Getenv("XDG_DATA_HOME")
+	if !filepath.IsAbs(base) {
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return "", fmt.Errorf("the default broker has no data directory: %w; set XDG_DATA_HOME, or"+
+				" name a configuration file", err)
+		}
+		base = filepath.Join(home, ".local", "share")
+	}
+	return `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="localhost"` +
+		` dataDirectory="` + html.EscapeString(filepath.Join(base, "hopwire")) + `">` +
+		`<transportConnectors><transportConnector name="openwire" uri="tcp://127.0.0.1:61616"/>` +
+		`</transportConnectors></broker>`, nil
+}

@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"runtime/debug"
+
+	"hopwire"
+	"hopwire/internal/terminal"
+)
+
+// versionCommand is hopwire version.
+type versionCommand struct{}
+
+// Run prints the version.
+func (versionCommand) Run(s *streams) error {
+	_, err := terminal.Fprintln(s.out, about())
+	return err
+}
+
+// about returns the version line, with the commit if the binary was built in a git checkout.
+func about() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return hopwire.About()
+	}
+	return hopwire.About() + commitOf(info.Settings)
+}
+
+// commitOf formats the commit that the go command recorded, or returns "".
+func commitOf(settings []debug.BuildSetting) string {
+	commit, modified := "", false
+	for _, s := range settings {
+		switch s.Key {
+		case "vcs.revision":
+			commit = s.Value
+		case "vcs.modified":
+			modified = s.Value == "true"
+		}
+	}
+	if commit == "" {
+		return ""
+	}
+	return " commit " + commit[:min(len(commit), 12)] + mark(modified, " (modified)")
+}

@@ -1,0 +1,67 @@
+package interop
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+)
+
+func TestABrokerStartsFromABrokerURI(t *testing.T) {
+	d := newDesk(t)
+	port := broker.FreePort(t)
+	s := d.start("broker:(" + tcp(port) + ")/uri?persistent=false").says("msg=ready")
+	d.produce(port, 3, "Q")
+	d.run(0, `(?s)^broker uri .*store none.*queue://Q +3 `, "status")
+	s.signal(syscall.SIGHUP)
+	s.says("why=SIGHUP").says("msg=stopped").ends(0)
+}
+
+func TestABrokerUnderNohupIgnoresSIGHUP(t *testing.T) {
+	d := newDesk(t)
+	cmd := d.command("start", d.file("a", broker.FreePort(t), ""))
+	nohup, err := exec.LookPath("nohup")
+	must(t, err)
+	cmd.Path, cmd.Args = nohup, append([]string{"nohup"}, cmd.Args...)
+	s := d.launch(cmd).says("msg=ready")
+	s.signal(syscall.SIGHUP)
+	s.signal(syscall.SIGTERM) // pending signals are delivered in numerical order
+	s.says("why=SIGTERM").ends(0)
+}
+
+// commentedOut matches the blocks that the file of hopwire init offers to uncomment.
+var commentedOut = regexp.MustCompile(`(?s)<!--\n +(<.*?>)\n +-->`)
+
+func TestTheFileOfInitWorksOnEveryBrokerWithItsBridgeAndLogin(t *testing.T) {
+	d := newDesk(t)
+	d.run(0, "created", "init", ".")
+	conf := filepath.Join(d.dir, "conf")
+	text, err := os.ReadFile(filepath.Join(conf, "activemq.xml"))
+	must(t, err)
+	d.text("conf/credentials.properties", "app.password=secret\nbridge.password=other\n")
+	plain := strings.NewReplacer("${activemq.conf}", conf, "${activemq.data}", "{data}",
+		"127.0.0.1:61616", "127.0.0.1:{port}").Replace(string(text))
+	mostKinds(t, func(t *testing.T, k broker.Kind) {
+		b := broker.Start(t, k, broker.Options{Name: "localhost", Config: plain})
+		full := strings.NewReplacer(`"localhost"`, `"a"`, "peer.example:61616",
+			fmt.Sprint("127.0.0.1:", b.Port())).Replace(commentedOut.ReplaceAllString(plain, "$1"))
+		full = strings.Replace(full, `duplex="true"`,
+			`duplex="true" userName="bridge" password="${bridge.password}"`, 1)
+		a := broker.Start(t, k, broker.Options{Name: "a", Config: full})
+		driver := jms.Start(t, jms.V5)
+		if _, err := driver.Dial(jms.ConnectOptions{URL: a.URL()}); err == nil {
+			t.Error("a client without a login was accepted")
+		}
+		app, err := driver.Dial(jms.ConnectOptions{URL: a.URL(), User: "app", Password: "secret"})
+		must(t, err)
+		app.Send("queue://Q", 3, "m{}")
+		driver.Connect(b.URL()).Consumer("queue://Q").Wait(3, patience)
+	})
+}
