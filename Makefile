@@ -9,10 +9,15 @@ micro  = ./openwire $(addprefix ./internal/,wire broker broker/queue broker/wind
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build test test-all race lint fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
+.PHONY: build dist test test-all race lint fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
+
+# TARGETS is a list such as "linux/amd64 darwin/arm64". The default is all five.
+dist:
+	rm -rf out/dist
+	scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
 test test-all interop sim lint: export CGO_ENABLED = 0

@@ -78,5 +78,6 @@ jars activemq6 "ActiveMQ 6.3"
 jars joram "the JMS conformance tests"
 tools
 vulndb
+go -C tools/nfpm mod download # scripts/dist.sh builds nfpm when it needs it
 cd "$root"
 say "ready"

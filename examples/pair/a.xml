@@ -1,6 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Broker a of a pair: it forwards to b whatever b's consumers ask for, and takes back, once its
-     last local consumer is gone, what b's consumers left behind. Start both with
+<!-- Broker a of a pair. It forwards messages to b when b has consumers for them. With
+     replayWhenNoConsumers, messages that came from b go back to b when a has no consumer left.
+     Start both brokers with:
      hopwire start examples/pair/a.xml examples/pair/b.xml -->
 <beans xmlns="http://www.springframework.org/schema/beans"
        xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"

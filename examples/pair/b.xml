@@ -1,6 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Broker b of a pair: it forwards to a whatever a's consumers ask for, and takes back, once its
-     last local consumer is gone, what a's consumers left behind. Start both with
+<!-- Broker b of a pair. It forwards messages to a when a has consumers for them. With
+     replayWhenNoConsumers, messages that came from a go back to a when b has no consumer left.
+     Start both brokers with:
      hopwire start examples/pair/a.xml examples/pair/b.xml -->
 <beans xmlns="http://www.springframework.org/schema/beans"
        xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- A broker whose users have rights, with the fewest that applications and the bridge of another
-     broker need. Set the passwords before you use it:
+<!-- A broker with authentication and authorization. Applications and another broker's bridge get
+     only the permissions that they need. Change the passwords, then start it with:
      hopwire start examples/rights/hub.xml -->
 <beans xmlns="http://www.springframework.org/schema/beans"
        xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
@@ -24,11 +24,12 @@
             <authorizationEntries>
               <authorizationEntry queue="&gt;" read="admins" write="admins" admin="admins"/>
               <authorizationEntry topic="&gt;" read="admins" write="admins" admin="admins"/>
-              <!-- What applications use, and what bridges bring for them. -->
+              <!-- The applications' queues. Bridges may create them and forward into them. -->
               <authorizationEntry queue="orders.&gt;" read="users" write="users,bridges"
                                   admin="users,bridges"/>
-              <!-- Clients hear of temporary destinations, bridges of consumers as well. ActiveMQ
-                   wants one entry for all three, and the right to make these topics. -->
+              <!-- Clients need the advisories about temporary destinations, and bridges also need
+                   those about consumers. ActiveMQ requires a single entry that covers all of these
+                   topics, and the permission to create them. -->
               <authorizationEntry topic="ActiveMQ.Advisory.&gt;" read="users,bridges"
                                   write="users,bridges" admin="users,bridges"/>
             </authorizationEntries>

@@ -31,6 +31,9 @@ func (f brokerFlag) candidates(ctx context.Context) ([]*control.Client, error) {
 	}
 	all, err := control.InDirectory(ctx, *f.DataDir)
 	switch {
+	case errors.Is(err, os.ErrPermission):
+		return nil, message.Errorf(message.Unavailable, "no permission to read %s; run the command as"+
+			" the broker's user or as root", *f.DataDir)
 	case err != nil:
 		return nil, fileError{fmt.Errorf("--data-dir: %w", err)}
 	case len(all) == 0:

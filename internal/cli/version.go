@@ -16,6 +16,10 @@ func (versionCommand) Run(s *streams) error {
 	return err
 }
 
+// releaseCommit is set by scripts/dist.sh, because the go command records no commit in a linked
+// git worktree.
+var releaseCommit string
+
 // about returns the version line, with the commit if the binary was built in a git checkout.
 func about() string {
 	info, ok := debug.ReadBuildInfo()
@@ -27,7 +31,7 @@ func about() string {
 
 // commitOf formats the commit that the go command recorded, or returns "".
 func commitOf(settings []debug.BuildSetting) string {
-	commit, modified := "", false
+	commit, modified := releaseCommit, false
 	for _, s := range settings {
 		switch s.Key {
 		case "vcs.revision":

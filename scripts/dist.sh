@@ -1,0 +1,85 @@
+#!/bin/bash
+# dist.sh OUT [OS/ARCH...] builds an archive for each target, a Debian package for each Linux
+# target, and SHA256SUMS for everything in OUT. It needs Go, GNU tar and sha256sum.
+set -euo pipefail
+umask 022
+mkdir -p "${1:?usage: dist.sh OUT [OS/ARCH...]}"
+out=$(cd "$1" && pwd)
+shift
+[ $# -gt 0 ] || set -- linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64
+cd "$(dirname "$0")/.."
+root=$PWD
+
+for target; do
+  case $target in
+    linux/amd64 | linux/arm64 | linux/arm | darwin/amd64 | darwin/arm64) ;;
+    *)
+      echo "dist: unknown target $target; use linux/{amd64,arm64,arm} or darwin/{amd64,arm64}" >&2
+      exit 2
+      ;;
+  esac
+done
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+export CGO_ENABLED=0
+# Files get the commit's time, so that two builds of one commit are identical.
+export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
+
+ldflags="-s -X hopwire/internal/cli.releaseCommit=$(git rev-parse HEAD 2>/dev/null || true)"
+
+# build OS ARCH FILE
+build() { GOOS=$1 GOARCH=$2 GOARM=7 go build -trimpath -ldflags="$ldflags" -o "$3" ./cmd/hopwire; }
+
+# licenses OS ARCH prints the licence of Go and of every module that is linked into the binary.
+licenses() {
+  {
+    echo "go $(go env GOROOT)"
+    GOOS=$1 GOARCH=$2 go list -deps \
+      -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/hopwire
+  } | LC_ALL=C sort -u | while read -r module dir; do
+    for file in "$dir"/{LICENSE,LICENCE,COPYING,NOTICE}*; do
+      if [ -f "$file" ]; then
+        printf '\n==== %s: %s ====\n\n' "$module" "${file##*/}"
+        cat "$file"
+      fi
+    done
+  done
+}
+
+# The files that are the same for all targets. The program itself generates some of them.
+host=$work/host-hopwire
+common=$work/common
+build "$(go env GOHOSTOS)" "$(go env GOHOSTARCH)" "$host"
+version=$("$host" version | cut -d' ' -f2)
+"$host" init "$common" >/dev/null
+mkdir "$common/completions" "$common/systemd"
+"$host" completion bash >"$common/completions/hopwire.bash"
+"$host" completion zsh >"$common/completions/_hopwire"
+"$host" completion fish >"$common/completions/hopwire.fish"
+cp packaging/hopwire.service "$common/systemd"
+cp -R LICENSE README.md docs examples "$common"
+cp -R packaging/debian "$work"
+
+for target; do
+  os=${target%/*} arch=${target#*/}
+  name=hopwire-$version-$os-$arch
+  echo "dist: $name"
+  cp -R "$common" "$work/$name"
+  build "$os" "$arch" "$work/$name/hopwire"
+  licenses "$os" "$arch" >"$work/$name/THIRD-PARTY-LICENSES"
+  find "$work/$name" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
+  tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -c "$name" |
+    gzip -n >"$out/$name.tar.gz"
+  if [ "$os" = linux ]; then
+    [ "$arch" = arm ] && deb_arch=armhf || deb_arch=$arch
+    nfpm=$(go -C tools/nfpm tool -n nfpm) # built on first use, then cached by Go
+    (cd "$work/$name" && VERSION=$version DEB_ARCH=$deb_arch "$nfpm" package --packager deb \
+      --config "$root/packaging/nfpm.yaml" --target "$out/hopwire_${version}_$deb_arch.deb" >/dev/null)
+  fi
+done
+
+cd "$out"
+shopt -s nullglob
+sha256sum hopwire-*.tar.gz hopwire_*.deb >SHA256SUMS
+echo "dist: wrote $(wc -l <SHA256SUMS) files and SHA256SUMS to $out"

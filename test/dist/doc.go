@@ -1,0 +1,3 @@
+// Package dist tests the release artifacts as a user gets them: it builds the archive and the
+// Debian package for this machine, unpacks them outside the checkout, and runs brokers from them.
+package dist
