@@ -28,7 +28,7 @@ const hideSeeds = 20_000
 // variable names the fault that is on.
 const variable = "HOPWIRE_MUTANT"
 
-var update = flag.Bool("update", false, "write the table of docs/simulation.md anew")
+var update = flag.Bool("update", false, "rewrite docs/reference/planted-faults.md")
 
 // fault is a paragraph of faults.txt.
 type fault struct{ name, file, right, wrong string }
@@ -154,7 +154,7 @@ func (f fault) find(t *testing.T, binary string) string {
 
 // rewrite puts rows into the table with which the page ends.
 func rewrite(t *testing.T, rows string) {
-	const page, rule = "../../docs/simulation.md", "|---|---|---:|---|\n"
+	const page, rule = "../../docs/reference/planted-faults.md", "|---|---|---:|---|\n"
 	text, err := os.ReadFile(page)
 	head, _, found := strings.Cut(string(text), rule)
 	if !found {

@@ -14,17 +14,18 @@ import (
 
 const (
 	root          = "../.."
-	cataloguePage = root + "/docs/scenarios.md"
-	catalogueHead = `# Scenarios of networks
+	cataloguePage = root + "/docs/reference/scenarios.md"
+	catalogueHead = `# Network scenarios
 
-What networks of ActiveMQ are said and tested to do, by its documents, articles and tests, and how
-each is tried here. Files in ` + "`test/network`" + ` are scripts with their transcripts, played by
-real brokers in simulated time; the others are Go tests, some in ` + "`make soak`" + ` alone.
-*Seen* is what a running ActiveMQ did; *from source* is read in its code or tests, and was not run.
+The behaviour of ActiveMQ's networks, from its documentation, articles and tests, and how each case
+is tested in Hopwire. The .txt files are scripts that real brokers run in simulated time. The others
+are Go tests, some of them in ` + "`make soak`" + ` only. *Seen* means that a running ActiveMQ did
+it; *from source* means that it was read in ActiveMQ's code or tests.
 
-Of %d scenarios %d hold, %d differ on purpose, %d need what comes later, and %d are open.
+Of %d scenarios, %d hold, %d differ on purpose, %d need a feature that is not supported ("later"),
+and %d are open.
 
-<!-- Made of test/network/catalogue by: go test ./test/network -run Catalogue -rewrite -->
+<!-- Generated from test/network/catalogue by: go test ./test/network -run Catalogue -rewrite -->
 
 | number | scenario | tested in | result | ActiveMQ |
 |---|---|---|---|---|
@@ -49,7 +50,8 @@ func TestTheCatalogueNamesTestsThatExistAndIsItsPage(t *testing.T) {
 			if tests[name] == "" {
 				t.Errorf("%s: there is no %s", f[1], name)
 			}
-			links = append(links, fmt.Sprintf("[%s](../%s)", filepath.Base(tests[name]), tests[name]))
+			links = append(links, fmt.Sprintf("[%s](../../%s)", filepath.Base(tests[name]),
+				tests[name]))
 		}
 		last = f[1]
 		results[f[5]]++
@@ -64,7 +66,7 @@ func TestTheCatalogueNamesTestsThatExistAndIsItsPage(t *testing.T) {
 		}
 	}
 	if read(t, cataloguePage) != want {
-		t.Error("docs/scenarios.md is out of date: go test ./test/network -run Catalogue -rewrite")
+		t.Error(cataloguePage + " is out of date: go test ./test/network -run Catalogue -rewrite")
 	}
 }
 

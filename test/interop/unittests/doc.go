@@ -3,7 +3,7 @@
 // passes.
 //
 // The sources are not here: $ACTIVEMQ_SOURCES names a checkout of ActiveMQ's tag activemq-5.17.2,
-// and without it the test is skipped. Which tests it is about is the list in docs/compatibility.md.
+// and without it the test is skipped. docs/reference/activemq-tests.md lists the tests.
 //
 // Such a test makes its broker in its own JVM, by new BrokerService() or a vm: address. The folder
 // java has a stand-in for that class, which starts nothing, and transports for vm: and tcp: that

@@ -14,7 +14,7 @@ import (
 )
 
 // page is where the list is, for people too.
-var page = filepath.Join("..", "..", "..", "docs", "compatibility.md")
+var page = filepath.Join("..", "..", "..", "docs", "reference", "activemq-tests.md")
 
 // class is one class of the list.
 type class struct {
