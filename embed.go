@@ -69,7 +69,7 @@ func (b *Broker) Dial(ctx context.Context, addr string) (net.Conn, error) {
 // endedError says that a broker has ended, which is a net.ErrClosed.
 type endedError struct{ name string }
 
-func (e endedError) Error() string { return "broker " + e.name + " has ended" }
+func (e endedError) Error() string { return "broker " + e.name + " has stopped" }
 
 func (e endedError) Unwrap() error { return net.ErrClosed }
 

@@ -106,7 +106,7 @@ func TestAnEmbeddedBrokerThatEndedCannotBeDialled(t *testing.T) {
 	b := embed(t.Context(), t, "gone")
 	end(t, b)
 	if c, err := b.Dial(t.Context(), ""); !errors.Is(err, net.ErrClosed) ||
-		err.Error() != "broker gone has ended" {
+		err.Error() != "broker gone has stopped" {
 		t.Errorf("%v, %v", c, err)
 	}
 }

@@ -42,7 +42,7 @@ func (r *reloader) look(ctx context.Context) {
 	s, err := r.read()
 	if err != nil {
 		if r.trouble != err.Error() {
-			r.refuse("the broker goes on as it is: " + err.Error())
+			r.refuse("the broker runs on unchanged: " + err.Error())
 		}
 		r.trouble = err.Error()
 		return
@@ -52,20 +52,20 @@ func (r *reloader) look(ctx context.Context) {
 	if r.last, r.trouble = now, ""; len(changed) == 0 && !mended {
 		return
 	}
-	b.log.Info("the file is read again", "file", b.file, "changed", strings.Join(changed, ","))
+	b.log.Info("configuration reloaded", "file", b.file, "changed", strings.Join(changed, ","))
 	for _, line := range s.Notices() {
-		b.log.Info("the file", "notice", line)
+		b.log.Info("configuration notice", "notice", line)
 	}
 	if later := slices.DeleteFunc(b.config.Differences(now), func(name string) bool {
 		return name == "networkConnectors" || isVirtualSetting(name)
 	}); len(later) > 0 {
-		r.refuse("restart the broker for the change of " + strings.Join(later, ", "))
+		r.refuse("restart the broker to apply the change of " + strings.Join(later, ", "))
 	}
 	_, err = byHand(ctx, b, func(_ string, done func(struct{}, error)) {
 		if slices.ContainsFunc(changed, isVirtualSetting) {
 			b.core.ChangeVirtual(now.Virtual)
 			b.events.core(broker.Event{Kind: broker.ByHand, By: b.file,
-				Text: "the rules of virtual destinations are changed"})
+				Text: "virtual destinations changed"})
 		}
 		b.replaceNetworks(without(old.Networks, now.Networks), without(now.Networks, old.Networks),
 			func(err error) { done(struct{}{}, err) })
@@ -82,14 +82,14 @@ func (r *reloader) read() (*Setup, error) {
 		return nil, err
 	}
 	if name := c.Broker().Name; name != r.b.Name() {
-		return nil, errors.New("the file is that of broker " + name + " now")
+		return nil, errors.New("the file now configures another broker, " + name)
 	}
 	return newSetup(c, r.b.options)
 }
 
 func (r *reloader) refuse(what string) {
 	r.b.unreloaded.Add(1)
-	r.b.log.Warn("a change of the file has no effect", "reason", string(message.NotReloaded),
+	r.b.log.Warn("configuration change not applied", "reason", string(message.NotReloaded),
 		"file", r.b.file, "what", what)
 }
 

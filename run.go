@@ -246,7 +246,7 @@ func (b *Broker) watch(ctx context.Context, failed <-chan error) {
 
 // errEnded says that a broker answers no more.
 func (b *Broker) errEnded() error {
-	return message.Errorf(message.Unavailable, "broker %s has ended", b.config.Name)
+	return message.Errorf(message.Unavailable, "broker %s has stopped", b.config.Name)
 }
 
 // Bridges tells how the bridges stand; it waits up to 10 s for the broker's turn, and gives nil if

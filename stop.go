@@ -42,7 +42,7 @@ func (b *Broker) end(cause error) {
 	b.loops.Stop()
 	errs = append(errs, b.loops.Wait(), b.store.Close())
 	if err := b.spool.end(); err != nil {
-		b.log.Warn("the spool's folder stays until the next start", "error", err)
+		b.log.Warn("the temp store could not be removed; the next start removes it", "error", err)
 	}
 	b.events.flush()
 	if b.control != nil {
@@ -70,7 +70,7 @@ type stopper interface{ Stop(done func()) }
 
 // endBridges ends the bridges when their peers have answered.
 func (b *Broker) endBridges(ctx context.Context) error {
-	return b.onLoop(ctx, "not all peers have answered", func(done func()) {
+	return b.onLoop(ctx, "not all peers confirmed their messages", func(done func()) {
 		b.core.LeaveCluster()
 		var all []stopper
 		for _, c := range b.connectors {
@@ -95,7 +95,7 @@ func (b *Broker) letGo() error {
 		}, func() { close(done) })
 	})
 	if !inTime(next, done) {
-		return b.late("not everything was answered and written")
+		return b.late("not all pending writes and answers were completed")
 	}
 	return nil
 }

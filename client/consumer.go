@@ -142,15 +142,16 @@ func (s *Session) newConsumer(d *Destination, browser bool, opts []ConsumerOptio
 		o.info.PrefetchSize = c.settings.defaultPrefetch(o.info)
 	}
 	if o.info.PrefetchSize < 0 {
-		return nil, fmt.Errorf("consumer of %s: prefetch %d; 0 is pull", FormatDestination(plain),
+		return nil, fmt.Errorf("consumer of %s: prefetch %d is negative; use 0 to pull single messages",
+			FormatDestination(plain),
 			o.info.PrefetchSize)
 	}
 	if o.info.SubscriptionName != "" && plain.Type != openwire.TypeTopic {
-		return nil, fmt.Errorf("consumer of %s: a durable subscription is for topics",
+		return nil, fmt.Errorf("consumer of %s: a durable subscription needs a topic",
 			FormatDestination(plain))
 	}
 	if o.info.SubscriptionName != "" && c.settings.clientID == "" {
-		return nil, fmt.Errorf("consumer of %s: WithDurable needs WithClientID, or nobody can continue"+
+		return nil, fmt.Errorf("consumer of %s: WithDurable needs WithClientID to identify"+
 			" the subscription", FormatDestination(plain))
 	}
 	return &Consumer{

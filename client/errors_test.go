@@ -66,11 +66,12 @@ func TestAConnectionThatCannotBeMadeSaysWhyInWords(t *testing.T) {
 // The peer's first bytes tell what the port is, and it is no option of a frame's size that helps.
 func TestAPortThatIsNoBrokersIsTold(t *testing.T) {
 	for first, want := range map[string]string{
-		"HTTP/1.1 400 Busy\r\nServer: x\r\n": `text ("HTTP/1.1 400 Busy"): no OpenWire port`,
-		"<!DOCTYPE html>\n":                  `text ("<!DOCTYPE html>"): no OpenWire port`,
-		"SSH-2.0-OpenSSH_9.2\r\n":            `text ("SSH-2.0-OpenSSH_9.2"): no OpenWire port`,
-		"AMQP\x00\x01\x00\x00":               "AMQP: no OpenWire port",
-		"\x15\x03\x03\x00\x02\x02\x46":       "TLS: no plain OpenWire port",
+		"HTTP/1.1 400 Busy\r\nServer: x\r\n": `text ("HTTP/1.1 400 Busy"): this is not an OpenWire port`,
+		"<!DOCTYPE html>\n":                  `text ("<!DOCTYPE html>"): this is not an OpenWire port`,
+		"SSH-2.0-OpenSSH_9.2\r\n": `text ("SSH-2.0-OpenSSH_9.2"): this is not an OpenWire` +
+			` port`,
+		"AMQP\x00\x01\x00\x00":         "AMQP: this is not an OpenWire port",
+		"\x15\x03\x03\x00\x02\x02\x46": "TLS, so this is not a plain OpenWire port",
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -146,11 +147,11 @@ func TestAnOptionThatHasNoEffectIsRefused(t *testing.T) {
 		want string
 		does func() error
 	}{
-		{"Window 0; it is at least 1", making(Window(0))},
-		{"Window -3; it is at least 1", making(Window(-3))},
-		{"WindowBytes -1; 0 is no limit", making(WindowBytes(-1))},
-		{"TTL -1s; 0 is never", making(TTL(-time.Second))},
-		{"TTL -1s; 0 is never", sending(q, NewText("x"), TTL(-time.Second))},
+		{"Window 0 must be at least 1", making(Window(0))},
+		{"Window -3 must be at least 1", making(Window(-3))},
+		{"WindowBytes -1 is negative; use 0 for no limit", making(WindowBytes(-1))},
+		{"TTL -1s is negative; use 0 for no expiry", making(TTL(-time.Second))},
+		{"TTL -1s is negative; use 0 for no expiry", sending(q, NewText("x"), TTL(-time.Second))},
 		{own, sending(q, NewText("x"), Window(1000))},
 		{own, sending(q, NewText("x"), WindowBytes(0))},
 		{nowhere, sending(free, addressed)},

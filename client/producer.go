@@ -45,7 +45,7 @@ func NonPersistent() SendOption { return func(o *sendOptions) { o.transient = tr
 func Priority(p int) SendOption {
 	return func(o *sendOptions) {
 		if p < 0 || p > 9 {
-			o.err = fmt.Errorf("priority %d; it may be 0 to 9", p)
+			o.err = fmt.Errorf("priority %d is out of range; use 0 to 9", p)
 		}
 		o.priority = int8(p)
 	}
@@ -55,7 +55,7 @@ func Priority(p int) SendOption {
 func TTL(d time.Duration) SendOption {
 	return func(o *sendOptions) {
 		if d < 0 {
-			o.err = fmt.Errorf("TTL %v; 0 is never", d)
+			o.err = fmt.Errorf("TTL %v is negative; use 0 for no expiry", d)
 		}
 		o.ttl = d
 	}
@@ -69,7 +69,7 @@ func NoTimestamp() SendOption { return func(o *sendOptions) { o.noTimestamp = tr
 func Window(messages int) SendOption {
 	return func(o *sendOptions) {
 		if messages < 1 {
-			o.err = fmt.Errorf("Window %d; it is at least 1", messages)
+			o.err = fmt.Errorf("Window %d must be at least 1", messages)
 		}
 		o.window, o.windowed = messages, true
 	}
@@ -80,7 +80,7 @@ func Window(messages int) SendOption {
 func WindowBytes(n int32) SendOption {
 	return func(o *sendOptions) {
 		if n < 0 {
-			o.err = fmt.Errorf("WindowBytes %d; 0 is no limit", n)
+			o.err = fmt.Errorf("WindowBytes %d is negative; use 0 for no limit", n)
 		}
 		o.windowBytes, o.windowed = n, true
 	}

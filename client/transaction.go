@@ -99,11 +99,11 @@ func (s *Session) Commit(ctx context.Context) error {
 			return errors.Join(ErrRolledBack, err)
 		}
 		if lost > 0 {
-			return fmt.Errorf("%w: of what was received, %d went back to the queue: %w", ErrRolledBack,
+			return fmt.Errorf("%w: %d of the received messages went back to the queue: %w", ErrRolledBack,
 				lost, ErrSlowConsumer)
 		}
-		return fmt.Errorf("%w: of what was received before the connection was replaced, %d "+
-			"did not come again", ErrRolledBack, stale)
+		return fmt.Errorf("%w: %d of the messages received before the failover "+
+			"were not redelivered", ErrRolledBack, stale)
 	}
 	select {
 	case err := <-results:

@@ -140,7 +140,7 @@ func (t *target) parseTCP(uri string) error {
 		return err
 	}
 	if e.version < 1 || e.version > openwire.MaxVersion {
-		return fmt.Errorf("wireFormat.version=%d; it may be 1 to %d", e.version, openwire.MaxVersion)
+		return fmt.Errorf("wireFormat.version=%d; use 1 to %d", e.version, openwire.MaxVersion)
 	}
 	if _, err := openwire.NewHello(e.version, e.hello); err != nil {
 		return err
@@ -192,7 +192,7 @@ func apply(query string, options map[string]setter) error {
 	for _, o := range given {
 		set, ok := options[o.Name]
 		if !ok {
-			return fmt.Errorf("unknown option %s; known are %s", o.Name, alike(o.Name, options))
+			return fmt.Errorf("unknown option %s; known options are %s", o.Name, alike(o.Name, options))
 		}
 		if err := set(o.Value); err != nil {
 			return fmt.Errorf("option %s: %w", o.Name, err)
@@ -240,7 +240,7 @@ func truth(to *bool) setter {
 func whole(value string, bits int) (int64, error) {
 	n, err := strconv.ParseInt(value, 10, bits)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no whole number of %d bits", value, bits)
+		return 0, fmt.Errorf("%q is not a whole number of %d bits", value, bits)
 	}
 	return n, nil
 }
@@ -269,7 +269,7 @@ func decimal(to *float64) setter {
 	return func(value string) error {
 		f, err := strconv.ParseFloat(value, 64)
 		if err != nil {
-			return fmt.Errorf("%q is no number", value)
+			return fmt.Errorf("%q is not a number", value)
 		}
 		*to = f
 		return nil
@@ -281,9 +281,9 @@ func milliseconds(to *time.Duration) setter {
 		n, err := strconv.ParseInt(value, 10, 64)
 		switch {
 		case err != nil:
-			return fmt.Errorf("%q is no number of milliseconds", value)
+			return fmt.Errorf("%q is not a number of milliseconds", value)
 		case n > math.MaxInt64/int64(time.Millisecond):
-			return fmt.Errorf("more milliseconds than fit")
+			return fmt.Errorf("the number of milliseconds is too large")
 		}
 		*to = time.Duration(n) * time.Millisecond
 		return nil

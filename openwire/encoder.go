@@ -52,7 +52,7 @@ func NewEncoder(f Format) *Encoder {
 func (e *Encoder) Append(dst []byte, x DataStructure) ([]byte, error) {
 	s, ok := x.(structure)
 	if !ok || s.isNil() {
-		return dst, &EncodeError{Reason: fmt.Sprintf("%T is no structure of this package", x)}
+		return dst, &EncodeError{Reason: fmt.Sprintf("%T is not a structure of this package", x)}
 	}
 	if _, null := x.(*NullCommand); null {
 		return append(dst, 0, 0, 0, 1, TypeNull), nil

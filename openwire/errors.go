@@ -43,8 +43,8 @@ func (e *FrameTooBigError) Error() string {
 		return fmt.Sprintf("OpenWire frame of %d bytes is over the agreed maxFrameSize of %d",
 			e.Size, e.Limit)
 	}
-	return fmt.Sprintf("OpenWire frame of %d bytes is over the limit of %d where it comes in; "+
-		"raise wireFormat.maxFrameSize there if it is right", e.Size, e.Limit)
+	return fmt.Sprintf("OpenWire frame of %d bytes is over the limit of %d at the receiver; "+
+		"raise its wireFormat.maxFrameSize to accept such frames", e.Size, e.Limit)
 }
 
 // StrangerError is a peer that speaks another protocol on an OpenWire port.
@@ -68,10 +68,13 @@ func (e *StrangerError) Error() string {
 func (e *StrangerError) Answer() string {
 	switch e.Protocol {
 	case "TLS":
-		return "the peer answers with TLS: no plain OpenWire port; ActiveMQ's is usually 61616"
+		return "the peer answers with TLS, so this is not a plain OpenWire port; ActiveMQ's is" +
+			" usually 61616"
 	case "":
-		return fmt.Sprintf("the peer answers with text (%q): no OpenWire port; ActiveMQ's is usually"+
+		return fmt.Sprintf("the peer answers with text (%q): this is not an OpenWire port; ActiveMQ's"+
+			" is usually"+
 			" 61616", e.Text)
 	}
-	return "the peer answers with " + e.Protocol + ": no OpenWire port; ActiveMQ's is usually 61616"
+	return "the peer answers with " + e.Protocol + ": this is not an OpenWire port; ActiveMQ's is" +
+		" usually 61616"
 }

@@ -25,7 +25,7 @@ type Format struct {
 func Negotiate(local, peer *WireFormatInfo) (Format, error) {
 	if peer.Version < 1 {
 		return Format{}, helloError(fmt.Sprintf(
-			"the peer asks for version %d; versions 1 to %d are spoken here", peer.Version, MaxVersion))
+			"the peer asks for version %d; versions 1 to %d are supported", peer.Version, MaxVersion))
 	}
 	if local.Version < 1 {
 		return Format{}, fmt.Errorf("own hello has version %d", local.Version)

@@ -34,7 +34,7 @@ func (m *Message) Compress() {
 // body is Body of a message that must have type t.
 func (m *Message) body(t byte, limit int64) ([]byte, error) {
 	if m.Type != t {
-		return nil, fmt.Errorf("a %s is no %s", typeNames[m.Type], typeNames[t])
+		return nil, fmt.Errorf("a %s is not a %s", typeNames[m.Type], typeNames[t])
 	}
 	return m.Body(limit)
 }

@@ -177,7 +177,7 @@ func TestAPeerThatStallsInsideACommandEndsTheLink(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.endsWithin(41 * time.Second)
-		r.ended(1, "connection", "nothing was heard for 30s")
+		r.ended(1, "connection", "no data received for 30s")
 	})
 }
 
@@ -199,7 +199,8 @@ func TestTheWebIsNoBroker(t *testing.T) {
 		if _, err := r.far.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n")); err != nil {
 			t.Fatal(err)
 		}
-		r.ended(0, `hello: the peer answers with text ("HTTP/1.1 400 Bad Request"): no OpenWire port; `+
+		r.ended(0, `hello: the peer answers with text ("HTTP/1.1 400 Bad Request"): this is not an`+
+			` OpenWire port; `+
 			"ActiveMQ's is usually 61616")
 	})
 }
@@ -297,7 +298,7 @@ func TestEncryptedUrisAreRefusedClearly(t *testing.T) {
 	}
 	inBubble(t, socket, func(r *rig) {
 		r.dial("ssl://peer:61617")
-		r.ended(0, "ssl is not supported yet")
+		r.ended(0, "ssl is not supported;")
 	})
 }
 

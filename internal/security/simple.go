@@ -52,7 +52,7 @@ func NewSimple(o SimpleOptions) (*Simple, error) {
 		}
 		if _, twice := s.users[u.Name]; twice {
 			return nil, message.Errorf(message.Duplicate,
-				"simpleAuthenticationPlugin: the user %q is there twice", u.Name)
+				"simpleAuthenticationPlugin: the user %q is defined twice", u.Name)
 		}
 		s.users[u.Name] = newEntry(u)
 	}

@@ -99,7 +99,7 @@ func tooMany(matches int) error {
 func (p *parser) call(id token) (node, error) {
 	fn := functions[id.text]
 	if fn == nil {
-		hint := "known are INLIST, MAKELIST, REGEX, REPLACE, SPLIT"
+		hint := "the functions are INLIST, MAKELIST, REGEX, REPLACE, SPLIT"
 		if up := strings.ToUpper(id.text); functions[up] != nil {
 			hint = "did you mean " + up + "?"
 		}

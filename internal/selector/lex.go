@@ -145,7 +145,7 @@ func (l *lexer) operator() (token, error) {
 		msg := fmt.Sprintf("unexpected %q", string(r))
 		switch r {
 		case '"':
-			msg += ": strings stand in single quotes, names in none"
+			msg += ": put strings in single quotes, and do not quote names"
 		case '.':
 			msg += ": names cannot contain '.'"
 		}

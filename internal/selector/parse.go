@@ -224,11 +224,11 @@ func (p *parser) equality(left node) (node, error) {
 // ordered checks that n can stand beside < or >: a literal must be a number.
 func (p *parser) ordered(n node, pos int) error {
 	if n.isBoolean() {
-		return p.fail(pos, "conditions and booleans have no order")
+		return p.fail(pos, "conditions and booleans cannot be compared with < or >")
 	}
 	if l, ok := n.(*literal); ok {
 		if _, isString := l.value.(string); isString || l.value == nil {
-			return p.fail(pos, "only numbers have an order, not %s", l)
+			return p.fail(pos, "only numbers can be compared with < or >, not %s", l)
 		}
 	}
 	return nil

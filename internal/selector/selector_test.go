@@ -172,8 +172,8 @@ func TestErrorsNamePositionAndRemedy(t *testing.T) {
 	tests := []struct{ text, want string }{
 		{"i == 5", `invalid selector at position 3: no operator "==": equality is "=", in "i == 5"`},
 		{"i != 5", `invalid selector at position 3: no operator "!=": inequality is "<>", in "i != 5"`},
-		{`"i" = 5`, `invalid selector at position 1: unexpected "\"": strings stand in single quotes, ` +
-			`names in none, in "\"i\" = 5"`},
+		{`"i" = 5`, `invalid selector at position 1: unexpected "\"": put strings in single quotes, ` +
+			`and do not quote names, in "\"i\" = 5"`},
 		{"a.b = 1", `invalid selector at position 2: unexpected ".": names cannot contain '.', ` +
 			`in "a.b = 1"`},
 		{"i =", `invalid selector at position 4: unexpected the end, expected a value or a condition, ` +
@@ -181,7 +181,8 @@ func TestErrorsNamePositionAndRemedy(t *testing.T) {
 		{"é = 'x", `invalid selector at position 5: string without its closing quote, in "é = 'x"`},
 		{"i\n= NULL", `invalid selector at position 3: NULL cannot be compared: write IS NULL or ` +
 			`IS NOT NULL, in "i\n= NULL"`},
-		{"s > 'a'", `invalid selector at position 3: only numbers have an order, not the string "a", ` +
+		{"s > 'a'", `invalid selector at position 3: only numbers can be compared with < or >, not` +
+			` the string "a", ` +
 			`in "s > 'a'"`},
 		{"regex('a', b)", `invalid selector at position 1: no function "regex": did you mean REGEX?, ` +
 			`in "regex('a', b)"`},

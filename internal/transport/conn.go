@@ -187,7 +187,7 @@ func (w *watcher) check() {
 	}
 	if now.Sub(w.heard) >= w.silence && !now.Before(w.grace) {
 		w.silent(message.Errorf(message.Unavailable,
-			"nothing was heard for %v (maxInactivityDuration)", w.silence))
+			"no data received for %v (maxInactivityDuration)", w.silence))
 		return
 	}
 	if n := w.c.writes.Load(); n != w.writes {
@@ -223,7 +223,7 @@ func (c *Conn) writePatiently(p []byte, armed *time.Time) error {
 			return err
 		case n == 0 && time.Since(*armed) >= stall:
 			return message.Errorf(message.Unavailable,
-				"the peer took nothing for %v (soWriteTimeout)", stall)
+				"the peer read nothing for %v (soWriteTimeout)", stall)
 		}
 		*armed = time.Time{}
 	}

@@ -111,13 +111,13 @@ func (l *Listener) report(err error, pause time.Duration) {
 	}
 	l.reported = time.Now()
 	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
-		l.log.Error("no more files can be opened: new connections wait; raise the limit of open "+
+		l.log.Error("too many open files: new connections wait; raise the limit of open "+
 			"files (ulimit -n, LimitNOFILE) or set maximumConnections",
 			slog.String("connector", l.uri.String()), slog.Int("open", l.Open()),
 			slog.Uint64("limit", OpenFileLimit()), slog.Duration("retry", pause))
 		return
 	}
-	l.log.Error("a connection could not be accepted; it is tried again",
+	l.log.Error("a connection could not be accepted; retrying",
 		slog.String("connector", l.uri.String()), slog.String("error", err.Error()),
 		slog.Duration("retry", pause))
 }
@@ -130,7 +130,7 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 			slog.Int("maximumConnections", most))
 		return
 	case leavesTooFew(c, limit):
-		l.refuse(c, "connections are refused: the rest of the open files is kept for the store and"+
+		l.refuse(c, "connections are refused: the remaining open files are reserved for the store and"+
 			" bridges; raise their limit (ulimit -n, LimitNOFILE)", slog.Uint64("limit", limit),
 			slog.Uint64("kept", ReservedFiles(limit)))
 		return

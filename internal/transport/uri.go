@@ -49,7 +49,7 @@ func ParseURI(text string) (URI, error) {
 	case err != nil:
 	case encrypted[a.Scheme]:
 		return URI{}, message.Errorf(message.Unavailable,
-			"uri %q: %s is not supported yet; a plain tcp:// or nio:// is, or a TLS proxy before it",
+			"uri %q: %s is not supported; use tcp:// or nio://, with a TLS proxy if needed",
 			shown, a.Scheme)
 	case !sockets[a.Scheme]:
 		return URI{}, message.Errorf(message.Unavailable,

@@ -279,7 +279,7 @@ func TestASilentPeerIsGivenUpBetweenOneAndOneAndAThirdSilences(t *testing.T) {
 			}
 		})
 		time.Sleep(11*time.Second + time.Millisecond)
-		b.ended("nothing was heard for 30s")
+		b.ended("no data received for 30s")
 	})
 }
 
@@ -379,7 +379,7 @@ func TestAPeerThatTakesNothingIsGivenUp(t *testing.T) {
 		b.hello(func(o *openwire.HelloOptions) { o.MaxInactivityDuration = 0 })
 		b.on(func() { b.s.Respond(1) }) // never read
 		time.Sleep(2 * time.Minute)
-		b.ended("took nothing for 1m0s")
+		b.ended("read nothing for 1m0s")
 	})
 }
 

@@ -239,7 +239,7 @@ func TestTheLimitOfOpenFilesIsToldAndSurvived(t *testing.T) {
 	for range 120 {
 		crowd = append(crowd, knock(t, p.addr()))
 	}
-	line := p.awaitLog(mark, "connections are refused: the rest of the open files is kept")
+	line := p.awaitLog(mark, "connections are refused: the remaining open files are reserved")
 	t.Log(line)
 	if !strings.Contains(line, "limit=80") || !strings.Contains(line, "kept=40") {
 		t.Errorf("the line is %s", line)

@@ -102,10 +102,10 @@ func TestAFileThatCannotBeFollowedIsToldAndChangesNothing(t *testing.T) {
 	a.logs("no such file")
 	a.name, a.networks = "other", ""
 	a.write()
-	a.logs("that of broker other")
+	a.logs("now configures another broker, other")
 	a.name, a.networks, a.listener = "a", good, `name="new"`
 	a.write()
-	a.logs("restart the broker for the change of transportConnectors")
+	a.logs("restart the broker to apply the change of transportConnectors")
 	crosses(t, a.url, b.url)
 	if got := fmt.Sprint(a.status().Reasons); !strings.Contains(got, "NOT_RELOADED 4") {
 		t.Errorf("counted are %s, want 4 of NOT_RELOADED", got)
@@ -121,7 +121,7 @@ func TestVirtualDestinationsFollowTheFile(t *testing.T) {
 		<compositeQueue name="IN"><forwardTo><queue physicalName="OUT"/></forwardTo></compositeQueue>
 		</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`
 	a.write()
-	a.logs("virtual destinations are changed")
+	a.logs("virtual destinations changed")
 	sender.send("queue://IN", 2)
 	if in, out := a.destination("queue://IN"), a.destination("queue://OUT"); in.Size != 1 ||
 		out.Size != 2 {
