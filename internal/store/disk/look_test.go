@@ -307,7 +307,7 @@ func TestARepairNeedsNoNote(t *testing.T) {
 			rm(dir, "marker.manifest.*")
 			rm(dir, "marker.format-version.*")
 		}},
-		{"db/known is a folder", true, func(dir string) {
+		{"db/known is a directory", true, func(dir string) {
 			rm(dir, "known")
 			if err := os.MkdirAll(filepath.Join(dir, "db", "known", "in"), 0o700); err != nil {
 				t.Fatal(err)
