@@ -152,6 +152,8 @@ func TestAnInterfaceThatIsNotThereIsTold(t *testing.T) {
 type records struct {
 	code dnsmessage.RCode
 	of   map[dnsmessage.Type][]dnsmessage.ResourceBody
+	// codeOf, if set, decides instead of code; a failure comes without records.
+	codeOf func(dnsmessage.Question) dnsmessage.RCode
 }
 
 func nameServer(t *testing.T, zone *atomic.Pointer[records]) *net.Resolver {
@@ -169,7 +171,13 @@ func nameServer(t *testing.T, zone *atomic.Pointer[records]) *net.Resolver {
 			}
 			z, q := zone.Load(), m.Questions[0]
 			m.Response, m.Authoritative, m.RCode = true, true, z.code
-			for _, body := range z.of[q.Type] {
+			bodies := z.of[q.Type]
+			if z.codeOf != nil {
+				if m.RCode = z.codeOf(q); m.RCode != dnsmessage.RCodeSuccess {
+					bodies = nil
+				}
+			}
+			for _, body := range bodies {
 				m.Answers = append(m.Answers, dnsmessage.Resource{Body: body,
 					Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}})
 			}
@@ -208,6 +216,24 @@ func TestPeersFollowTheDNSAndOutliveItsFailure(t *testing.T) {
 	sees("", "no record")
 	z.Store(good)
 	sees("tcp://mq-0.mq.test:7", "")
+}
+
+func TestAFailureOfOneRecordTypeNeitherDropsPeersNorHidesNewOnes(t *testing.T) {
+	z := zone()
+	of := z.Load().of
+	fails := func(kind dnsmessage.Type) {
+		z.Store(&records{of: of, codeOf: func(q dnsmessage.Question) dnsmessage.RCode {
+			if q.Type == kind {
+				return dnsmessage.RCodeServerFailure
+			}
+			return dnsmessage.RCodeSuccess
+		}})
+	}
+	fails(dnsmessage.TypeAAAA)
+	sees := watched(t, DNS{"mq.test.", "5", 10 * time.Millisecond, nameServer(t, z)})
+	sees("tcp://203.0.113.1:5", "server misbehaving")
+	fails(dnsmessage.TypeA)
+	sees("tcp://203.0.113.1:5 tcp://[fd00::1]:5", "server misbehaving")
 }
 
 func TestThePublishedAddressFollowsItsPolicy(t *testing.T) {

@@ -28,7 +28,12 @@ func (d DNS) Watch(ctx context.Context, tell func(View)) {
 	var v View
 	tell = changes(tell)
 	every(ctx, d.Interval, func() {
-		peers, err := d.lookup(ctx)
+		peers, err := d.lookup(ctx, true)
+		if err != nil && !notFound(err) {
+			// Some queries may have been answered. They add peers, but cannot show that one is gone.
+			some, _ := d.lookup(ctx, false)
+			peers = slices.Compact(slices.Sorted(slices.Values(append(some, v.Peers...))))
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -37,24 +42,36 @@ func (d DNS) Watch(ctx context.Context, tell func(View)) {
 				MaxPeers))
 			peers = peers[:MaxPeers]
 		}
-		switch e, ok := errors.AsType[*net.DNSError](err); {
+		switch {
 		case err == nil:
 			v.Peers, v.Trouble = peers, ""
-		case ok && e.IsNotFound:
+		case notFound(err):
 			v.Peers, v.Trouble = nil, "the DNS has no record of "+d.Name
 		default:
-			v.Trouble = err.Error()
+			v.Peers, v.Trouble = peers, err.Error()
 		}
 		tell(v)
 	})
 }
 
-func (d DNS) lookup(ctx context.Context) (peers []string, err error) {
+func notFound(err error) bool {
+	e, ok := errors.AsType[*net.DNSError](err)
+	return ok && e.IsNotFound
+}
+
+// lookup asks for the peers. One lookup is several queries: A and AAAA, for each name of the search
+// list. With strict, a query that fails makes the lookup fail. Without it, the resolver hides that
+// failure behind the "no such name" of another query.
+func (d DNS) lookup(ctx context.Context, strict bool) (peers []string, err error) {
+	resolver := &net.Resolver{StrictErrors: strict}
+	if d.Resolver != nil {
+		resolver.PreferGo, resolver.Dial = d.Resolver.PreferGo, d.Resolver.Dial
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
 	if d.Port == "" {
 		var records []*net.SRV
-		_, records, err = d.Resolver.LookupSRV(ctx, "", "", d.Name)
+		_, records, err = resolver.LookupSRV(ctx, "", "", d.Name)
 		for _, r := range records {
 			if host := strings.TrimSuffix(r.Target, "."); host != "" { // "." says: no such service
 				peers = append(peers, "tcp://"+net.JoinHostPort(host, strconv.Itoa(int(r.Port))))
@@ -62,7 +79,7 @@ func (d DNS) lookup(ctx context.Context) (peers []string, err error) {
 		}
 	} else {
 		var hosts []string
-		hosts, err = d.Resolver.LookupHost(ctx, d.Name)
+		hosts, err = resolver.LookupHost(ctx, d.Name)
 		for _, host := range hosts {
 			peers = append(peers, "tcp://"+net.JoinHostPort(host, d.Port))
 		}

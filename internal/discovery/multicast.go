@@ -26,7 +26,7 @@ type Multicast struct {
 	TimeToLive int           // of datagrams: 1 stays in the subnet
 	NoLoopback bool          // this machine does not hear what it sends
 	// SendOn and JoinOn are network interfaces, by name or by an address. One stands for both;
-	// without any the system's routes choose.
+	// without any the system's routes choose, or else the first interface that is up.
 	SendOn, JoinOn string
 }
 
@@ -121,31 +121,62 @@ func (m Multicast) send(data []byte) error {
 	return err
 }
 
-// resolve gives the group's address, and the interface of a name or address; nil for "".
+// resolve gives the group's address, and the interface of a name or address. For "" the
+// interface is nil if the system has a route to the group.
 func (m Multicast) resolve(name string) (*net.UDPAddr, *net.Interface, error) {
 	group, err := net.ResolveUDPAddr("udp4", m.Address)
-	if err != nil || name == "" {
+	if err != nil || name == "" && routed(group) {
 		return group, nil, err
 	}
 	all, err := net.Interfaces()
 	if err != nil {
 		return nil, nil, err
 	}
+	if name == "" {
+		on, err := firstUp(all)
+		return group, on, err
+	}
 	if i := slices.IndexFunc(all, func(x net.Interface) bool { return x.Name == name }); i >= 0 {
 		return group, &all[i], nil
 	}
 	if ip, err := net.ResolveIPAddr("ip4", name); err == nil {
-		if i := slices.IndexFunc(all, func(x net.Interface) bool { return has(x, ip.IP) }); i >= 0 {
+		has := func(x net.Interface) bool { return hasAddress(x, ip.IP.Equal) }
+		if i := slices.IndexFunc(all, has); i >= 0 {
 			return group, &all[i], nil
 		}
 	}
 	return nil, nil, fmt.Errorf("this machine has no network interface %s", name)
 }
 
-func has(x net.Interface, ip net.IP) bool {
+// routed reports whether the system has a route to an address. It sends nothing.
+func routed(to *net.UDPAddr) bool {
+	conn, err := net.DialUDP("udp4", nil, to)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+// firstUp chooses an interface where no route does, as on a LAN without a gateway: the first that
+// is connected, can multicast and has an IPv4 address, else the loopback interface.
+func firstUp(all []net.Interface) (*net.Interface, error) {
+	for _, flags := range []net.Flags{net.FlagRunning | net.FlagMulticast, net.FlagLoopback} {
+		for i, x := range all {
+			usable := func(ip net.IP) bool {
+				return ip.To4() != nil && ip.IsLoopback() == (flags == net.FlagLoopback)
+			}
+			if want := flags | net.FlagUp; x.Flags&want == want && hasAddress(x, usable) {
+				return &all[i], nil
+			}
+		}
+	}
+	return nil, errors.New("no network interface is up and has an IPv4 address")
+}
+
+func hasAddress(x net.Interface, such func(net.IP) bool) bool {
 	own, err := x.Addrs()
 	return err == nil && slices.ContainsFunc(own, func(a net.Addr) bool {
 		n, ok := a.(*net.IPNet)
-		return ok && n.IP.Equal(ip)
+		return ok && such(n.IP)
 	})
 }
