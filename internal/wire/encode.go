@@ -16,6 +16,8 @@ type Encoder struct {
 	short *loose.Encoder // nil where the format has no short way
 	s     scratch
 	apart func(at int, b []byte) // may be nil
+
+	jakarta bool // see needsJakartaNames
 }
 
 // NewEncoder makes an encoder for what the hellos agreed on.
@@ -58,6 +60,9 @@ func (e *Encoder) Append(dst []byte, c message.Command) ([]byte, error) {
 	x := encoded(c)
 	if x == nil {
 		return dst, fmt.Errorf("%T has no form in OpenWire", c)
+	}
+	if e.jakarta {
+		useJakartaNames(x)
 	}
 	return e.append(dst, x)
 }

@@ -287,6 +287,7 @@ func (s *Session) greet(hello *openwire.WireFormatInfo) error {
 	s.peer = *peer
 	s.mu.Lock()
 	s.setEncoder(peer.Format)
+	s.enc.jakarta = needsJakartaNames(peer.Options)
 	s.mu.Unlock()
 	s.writer.Wake()
 	if s.cfg.Guarded {
