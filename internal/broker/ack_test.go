@@ -67,3 +67,22 @@ func TestAnAcknowledgementOfTheConnectionBeforeIsNotCommitted(t *testing.T) {
 		t.Error("a commit of nothing is answered as done")
 	}
 }
+
+func TestAnExpiryWithoutAFirstIDLeavesEarlierMessagesAlone(t *testing.T) {
+	h := open(t, nil, nil)
+	g := h.connect("c", "c", "", nil)
+	id := g.consume("c", queueQ)
+	for n := range int64(3) {
+		g.produce("c", queueQ, n+1)
+	}
+	for _, a := range []*message.MessageAck{
+		{Type: message.ExpiredAck, Last: g.got[1], Count: 1},
+		{Type: message.StandardAck, First: g.got[0], HasFirst: true, Last: g.got[2], Count: 2},
+	} {
+		a.Destination, a.Consumer, a.HasLast = queueQ, id, true
+		if e := g.do(a); e != nil || h.b.counts.Expired != 1 {
+			t.Fatalf("type %d: %v, and %d expired; want 1", a.Type, e, h.b.counts.Expired)
+		}
+	}
+	h.has(queueQ, 0)
+}

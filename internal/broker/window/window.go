@@ -111,7 +111,7 @@ func (r Range) Len() int { return r.to - r.from }
 // Find gives the range that an acknowledgement names, by its destination and message ids. The
 // error says what does not fit, in ActiveMQ's words.
 func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
-	if a.Type == message.IndividualAck {
+	if namesOne(a) {
 		i := w.index(a.Destination, a.Last, w.start+w.held)
 		if i < 0 { // it may be acknowledged already
 			i = w.index(a.Destination, a.Last, w.start)
@@ -140,6 +140,13 @@ func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
 		return Range{}, unmatched(a, "its last message was not dispatched to this consumer")
 	}
 	return w.fits(a, r)
+}
+
+// namesOne reports whether an acknowledgement is for its last message alone. Apache.NMS reports an
+// expired message without a first id, while earlier messages may still be unacknowledged.
+func namesOne(a *message.MessageAck) bool {
+	return a.Type == message.IndividualAck ||
+		a.Type == message.ExpiredAck && !a.HasFirst && a.Count <= 1
 }
 
 // fits refuses a range that is not as long as the acknowledgement says. A JMS client that goes on
