@@ -80,7 +80,8 @@ func (c *Connection) cluster() *cluster.List {
 }
 
 // welcome is what a client is told when it has logged in. One that failed over or was sent here is
-// not sent on.
+// not sent on. FaultTolerant stays false, as in ActiveMQ: it describes the broker, and a client
+// that reads true switches optimizeAcknowledge off.
 func (c *Connection) welcome() *message.ConnectionControl {
 	control := &message.ConnectionControl{}
 	switch l := c.cluster(); {
@@ -90,6 +91,5 @@ func (c *Connection) welcome() *message.ConnectionControl {
 	default:
 		control = l.Next(c.b.opt.URL)
 	}
-	control.FaultTolerant = c.info.FaultTolerant
 	return control
 }

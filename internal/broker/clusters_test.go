@@ -72,3 +72,15 @@ func TestFailoverClientsAreToldOfTheCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailoverClientMayKeepOptimizeAcknowledge(t *testing.T) {
+	g := &guest{h: open(t, nil, nil)}
+	g.Connection = g.h.b.Connect(g, Remote{Address: "test"}, nil)
+	g.do(&message.ConnectionInfo{ID: "c", ClientID: "c", FaultTolerant: true, Manageable: true})
+	for _, c := range g.sent {
+		if control, ok := c.(*message.ConnectionControl); ok && !control.FaultTolerant {
+			return
+		}
+	}
+	t.Errorf("no ConnectionControl with faultTolerant=false among %+v", g.sent)
+}
