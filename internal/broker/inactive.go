@@ -81,7 +81,7 @@ func (s *sweep) goOn() {
 		b.sweeping = false
 		return
 	}
-	away := b.absentPeers()
+	unsettled, unlinked := b.absentPeers(linkSettles), b.absentPeers(0)
 	var idle []*destination
 	looked := 0
 	for i := b.from(s.next); i < len(b.order); i++ {
@@ -94,6 +94,10 @@ func (s *sweep) goOn() {
 		s.next = d.id + 1
 		if !s.over(d) {
 			continue
+		}
+		away := unsettled
+		if d.name.IsTemp() {
+			away = unlinked
 		}
 		if d.mayBeKnown() && len(away) > 0 {
 			if !b.hasReceipts(d) && !d.forwarded {
@@ -163,7 +167,9 @@ func (s *sweep) over(d *destination) bool {
 		return false
 	}
 	after := d.policy.GC.After
-	if b.tookForwards(d) { // of a link that may be dead, which is found to be so meanwhile
+	// The link of a forward may be dead, which takes a while to find out. A temporary destination
+	// does not wait for that: there may be one for each request.
+	if !d.name.IsTemp() && b.tookForwards(d) {
 		after = max(after, linkSettles)
 	}
 	most := b.opt.PurgeMost
@@ -213,20 +219,20 @@ func (b *Broker) tookForwards(d *destination) bool {
 }
 
 // absentPeers gives the peers that may ask whether something that they forwarded arrived: those
-// that are not linked, or not for long enough to have asked.
-func (b *Broker) absentPeers() (away []message.BrokerID) {
+// that are not linked, or for less than age, which may not be long enough to have asked.
+func (b *Broker) absentPeers(age time.Duration) (away []message.BrokerID) {
 	for peer := range b.networks.seen {
-		if peer != nobody && !b.unseen(peer) && !b.linked(peer) {
+		if peer != nobody && !b.unseen(peer) && !b.linked(peer, age) {
 			away = append(away, peer)
 		}
 	}
 	return away
 }
 
-// linked reports whether a peer has a link here over which it forwards, and so asks, that is not
-// new.
-func (b *Broker) linked(peer message.BrokerID) bool {
-	settled := b.env.Mono() - linkSettles
+// linked reports whether a peer has a link here over which it forwards, and so asks, and that is at
+// least age old.
+func (b *Broker) linked(peer message.BrokerID, age time.Duration) bool {
+	settled := b.env.Mono() - age
 	for _, e := range b.networks.peers {
 		if e.Duplex && e.Peer.ID == peer && b.networks.came[e.Link] <= settled {
 			return true
