@@ -99,7 +99,10 @@ func (l *eventLog) write(x line, held int64) {
 	if held > 0 {
 		x.attrs = append(x.attrs, "sinceLastLine", held)
 	}
-	l.log.Log(context.Background(), x.level, x.text, x.attrs...)
+	// The record has the time of the event, also when the line was held back.
+	r := slog.NewRecord(time.UnixMilli(cmp.Or(x.at, l.env.Wall())), x.level, x.text, 0)
+	r.Add(x.attrs...)
+	_ = l.log.Handler().Handle(context.Background(), r) // as slog.Logger does
 }
 
 // flush writes what is held back, in the order of its events. Nothing may be said meanwhile.
@@ -245,6 +248,7 @@ var eventWords = map[broker.EventKind]struct {
 	broker.BranchFound:         {slog.LevelWarn, "prepared transaction waits for its outcome"},
 	broker.BranchImposed:       {slog.LevelWarn, "prepared transaction ended by hand"},
 	broker.ByHand:              {slog.LevelWarn, "done by hand"},
+	broker.DemandWithheld:      {slog.LevelWarn, "consumer is not advertised to ActiveMQ peers"},
 }
 
 // core logs an event of the core.

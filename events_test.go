@@ -353,3 +353,19 @@ func TestABridgeThatWaitsAfterAFailureIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestADelayedLineHasTheTimeOfItsEvent(t *testing.T) {
+	var buf bytes.Buffer
+	clock := &fakeClock{}
+	l := newEventLog(slog.New(slog.NewTextHandler(&buf, nil)), clock)
+	for range 2 {
+		clock.advance(time.Second)
+		l.core(broker.Event{Kind: broker.SendRefused})
+	}
+	buf.Reset()
+	clock.advance(quietTime)
+	want := "time=" + time.UnixMilli(2000).Format("2006-01-02T15:04:05.000Z07:00")
+	if !strings.HasPrefix(buf.String(), want) {
+		t.Errorf("%q does not begin with %s", buf.String(), want)
+	}
+}

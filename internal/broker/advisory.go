@@ -258,13 +258,17 @@ func (b *Broker) consumerCountProperty(name message.Destination) []message.Prope
 	return []message.Property{{Name: "consumerCount", Value: int32(b.consumerCount(name))}}
 }
 
-// consumerCount is the number of subscriptions on a destination: bridges', browsers, and durable
-// ones whose consumer is away included.
 func (b *Broker) consumerCount(name message.Destination) int {
 	d := b.find(name)
 	if d == nil {
 		return 0
 	}
+	return d.subscriptionCount()
+}
+
+// subscriptionCount is ActiveMQ's consumerCount: it includes network subscriptions, browsers and
+// offline durable subscriptions.
+func (d *destination) subscriptionCount() int {
 	return len(d.consumers) - d.durables + len(d.shares) + len(d.nets) + d.browsers
 }
 

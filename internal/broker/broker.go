@@ -229,6 +229,7 @@ type Broker struct {
 	logged   int64 // the last sequence in a log
 	ids      int64 // running number of our own messages and consumers
 	counts   Counts
+	times    enqueueTimes
 	beat     time.Duration // the end of the last turn
 	stop     *stop         // nil: none is under way
 	expiring bool          // a search for expired messages is under way

@@ -47,6 +47,9 @@ type consumer struct {
 	lastAck   time.Duration // monotonic; since it has something, if it had nothing
 	discarded int           // topic messages that it did not get
 	counts    struct{ dispatched, acked int64 }
+
+	tempWatch  bool // see isTempWatch
+	unanswered bool // its ConsumerInfo
 }
 
 type consumerSlot struct {
@@ -68,14 +71,18 @@ func (c *Connection) addConsumer(info *message.ConsumerInfo) {
 	}
 	c.consumers[info.ID] = s
 	c.order = append(c.order, s)
-	if info.SubscriptionName == "" {
+	switch s.tempWatch = s.isTempWatch(); {
+	case info.SubscriptionName != "": // the subscription must be there after a crash
+		s.begin()
+		c.b.journal.whenDurable(func() { c.answer(info, nil) })
+	case s.tempWatch:
+		s.begin()
+		s.unanswered = true
+		s.answerTempWatch()
+	default:
 		c.answer(info, nil)
 		s.begin()
-		return
 	}
-	s.begin()
-	// The subscription must be there after a crash.
-	c.b.journal.whenDurable(func() { c.answer(info, nil) })
 }
 
 func (c *Connection) newConsumer(info *message.ConsumerInfo) (*consumer, error) {
@@ -310,7 +317,9 @@ func (s *consumer) Take(c *queue.Copy) bool {
 		s.pull.answered()
 	}
 	if d.sub != nil {
-		d = s.b.find(name)
+		if d = s.b.find(name); d != nil {
+			d.counts.Dispatched++
+		}
 	}
 	s.b.tellDispatched(d, s.info.ID, m) // which may be told to itself, apart
 	return more && s.linked()
@@ -471,22 +480,4 @@ func without[T comparable](list []T, x T) []T {
 		return append(list[:i:i], list[i+1:]...)
 	}
 	return list
-}
-
-// control executes a ConsumerControl: a new prefetch.
-func (c *Connection) control(cmd *message.ConsumerControl) {
-	s := c.consumers[cmd.Consumer]
-	if s == nil || s.window == nil {
-		return
-	}
-	n := s.b.opt.Policies.Find(s.members[0]).Window(s.members[0], int(cmd.Prefetch),
-		s.durable != nil, s.info.Browser)
-	s.window.SetPrefetch(n)
-	s.topicMax = s.window.Prefetch()
-	if s.browse != nil {
-		s.browse.walk()
-		return
-	}
-	s.ready()
-	s.drainBacklog()
 }

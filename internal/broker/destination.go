@@ -122,6 +122,7 @@ type destination struct {
 
 	producerCount int
 	counts        DestinationCounts
+	times         enqueueTimes
 	reasons       map[message.Reason]int64
 }
 

@@ -33,6 +33,7 @@ const (
 	BranchFound         // an XA branch was prepared before the broker's start
 	BranchImposed       // one was ended without its transaction manager
 	ByHand              // something was purged, deleted or removed by hand, and is durable; By
+	DemandWithheld      // a consumer is not advertised to ActiveMQ; Text says why
 )
 
 // Event is something worth a line, in a log or elsewhere.

@@ -30,3 +30,32 @@ func TestTenThousandTemporaryDestinationsOfAPeerGoWithIt(t *testing.T) {
 		t.Errorf("%d destinations are left, and %v", len(h.b.dests.all), h.b.networks.mirrored)
 	}
 }
+
+func TestANewClientKnowsEveryTemporaryQueueBeforeItCanSend(t *testing.T) {
+	const n = 1500
+	h := open(t, nil, nil)
+	owner := h.connect("o", "o", "", nil)
+	for i := range n {
+		owner.do(&message.DestinationInfo{Connection: "o", Op: message.AddDestination,
+			Destination: message.Destination{Kind: message.TempQueue, Name: fmt.Sprint("o:", i)}})
+	}
+	for _, id := range []string{"fast", "slow"} {
+		g := h.connect(id, id, "", nil)
+		g.do(&message.SessionInfo{ID: message.SessionID{Connection: g.cid(id), Value: -1}})
+		g.full = id == "slow"
+		asked := g.hand(&message.ConsumerInfo{PrefetchSize: 1000,
+			ID:          message.ConsumerID{Connection: g.cid(id), Session: -1, Value: 1},
+			Destination: topicNamed(network.TempQueueAdvisory + "," + network.TempTopicAdvisory)})
+		if h.turn(); g.full {
+			if g.answer(asked) != nil {
+				t.Error("the consumer is answered before its advisories are sent")
+			}
+			g.full = false
+			g.onRoom()
+			h.turn()
+		}
+		if r := g.answer(asked); r == nil || r.Exception != nil || len(g.heard) != n {
+			t.Errorf("%s: answer %+v after %d advisories, want %d", id, r, len(g.heard), n)
+		}
+	}
+}

@@ -52,7 +52,12 @@ func (n *netSub) deliver(name message.Destination, m *message.Message) {
 	n.hand(network.Delivery{Consumer: n.sub.Info.ID,
 		Ref:     message.CopyRef{Destination: name, Seq: n.refs},
 		Message: m, Redelivery: m.RedeliveryCounter, Topic: true})
-	n.b.tellDispatched(n.b.find(name), n.sub.Info.ID, m)
+	d := n.b.find(name)
+	if d != nil {
+		d.counts.Dispatched++
+		n.b.counts.Dispatched++
+	}
+	n.b.tellDispatched(d, n.sub.Info.ID, m)
 }
 
 // paged goes on when a page of the backlog was read.
@@ -149,6 +154,11 @@ func (n *netSub) hears(topic message.Destination) bool {
 // publishAdvisory hands an advisory to a peer's bridge that listens, which judges it itself, or to
 // a static list, for which it is a topic's message.
 func (n *netSub) publishAdvisory(m *message.Message) {
+	if !n.sub.Hopwire {
+		if m = n.b.forActiveMQ(m); m == nil {
+			return
+		}
+	}
 	if now := n.b.env.Mono(); n.sub.Static {
 		if v := n.verdict(nil, m, 0, now, now); v.Outcome != message.Deliver {
 			if v.Reason != "" {

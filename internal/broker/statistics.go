@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
@@ -38,6 +39,7 @@ func (b *Broker) answerStatistics(d *destination, m *message.Message) bool {
 		if _, reset := m.Property(statisticsReset); reset {
 			b.counts = Counts{Reasons: map[message.Reason]int64{},
 				Connections: b.counts.Connections}
+			b.times = enqueueTimes{}
 		}
 		b.sendStatistics(m, b.brokerStatistics())
 	case strings.HasPrefix(name, statisticsSubscription):
@@ -119,6 +121,7 @@ func (b *Broker) sendStatistics(request *message.Message, body []message.Propert
 		Type:          "Advisory",
 		CorrelationID: request.CorrelationID,
 		Priority:      4,
+		Timestamp:     b.env.Wall(),
 	}
 	if err := m.SetMap(body); err != nil {
 		b.counts.Reasons[message.FrameTooBig]++
@@ -128,14 +131,14 @@ func (b *Broker) sendStatistics(request *message.Message, body []message.Propert
 }
 
 func (b *Broker) brokerStatistics() []message.Property {
-	var size, bytes, inflight, producers, consumers, cached int64
+	var size, bytes, enqueued, inflight, producers, consumers, cached int64
 	for d := range b.named() {
 		producers += int64(d.producerCount)
-		consumers += int64(len(d.consumers) + d.bridges())
-		bytes += d.counts.Bytes
+		consumers += int64(d.subscriptionCount())
+		inflight += d.inFlight()
+		bytes, enqueued = bytes+d.counts.Bytes, enqueued+d.counts.Enqueued
 		if d.queue != nil {
 			size += d.queue.Len()
-			inflight += int64(d.queue.OutCount())
 			cached += d.queue.Resident()
 		}
 	}
@@ -153,7 +156,7 @@ func (b *Broker) brokerStatistics() []message.Property {
 		{Name: "dispatchCount", Value: b.counts.Dispatched},
 		{Name: "expiredCount", Value: b.counts.Expired},
 		{Name: "inflightCount", Value: inflight},
-		{Name: "averageMessageSize", Value: average(bytes, b.counts.Enqueued)},
+		{Name: "averageMessageSize", Value: average(bytes, enqueued)},
 		{Name: "messagesCached", Value: cached},
 		{Name: "memoryPercentUsage", Value: int32(b.memory.Percent())},
 		{Name: "memoryUsage", Value: b.memory.Used()},
@@ -173,22 +176,38 @@ func (b *Broker) brokerStatistics() []message.Property {
 		{Name: "vm", Value: "vm://" + b.opt.Name},
 		{Name: "dataDirectory", Value: b.opt.DataDirectory},
 	}
-	return append(m, noTimes...)
+	return append(m, b.times.properties()...)
 }
 
-// noTimes are the enqueue times, which are not measured: how long a message waited is told per
-// message by explain.
-var noTimes = []message.Property{
-	{Name: "averageEnqueueTime", Value: float64(0)},
-	{Name: "maxEnqueueTime", Value: float64(0)},
-	{Name: "minEnqueueTime", Value: float64(0)},
+// inFlight counts the messages of a destination that are dispatched and not acknowledged. A topic's
+// message counts once for each subscriber.
+func (d *destination) inFlight() (n int64) {
+	if d.queue != nil {
+		return int64(d.queue.OutCount())
+	}
+	for _, s := range d.consumers {
+		// A consumer has one count for all of its topics, which is reported with the first.
+		if s.durable == nil && s.topics[0] == d {
+			n += int64(s.inFlight + s.delivered + s.window.Apart())
+		}
+	}
+	for _, h := range d.shares {
+		h.sub.dest.queue.EachOut(func(c *queue.Copy) {
+			if c.Message.Destination == d.name {
+				n++
+			}
+		})
+	}
+	for _, sub := range d.nets {
+		n += sub.topicsOut[d.name]
+	}
+	return n
 }
 
 func (b *Broker) destinationStatistics(d *destination) []message.Property {
-	var size, inflight, cached int64
+	var size, cached int64
 	if d.queue != nil {
-		size, inflight = d.queue.Len(), int64(d.queue.OutCount())
-		cached = d.queue.Resident()
+		size, cached = d.queue.Len(), d.queue.Resident()
 	}
 	limit := d.usage.Limit()
 	if limit == 0 {
@@ -203,16 +222,16 @@ func (b *Broker) destinationStatistics(d *destination) []message.Property {
 		{Name: "dequeueCount", Value: d.counts.Dequeued},
 		{Name: "dispatchCount", Value: d.counts.Dispatched},
 		{Name: "expiredCount", Value: d.counts.Expired},
-		{Name: "inflightCount", Value: inflight},
+		{Name: "inflightCount", Value: d.inFlight()},
 		{Name: "messagesCached", Value: cached},
 		{Name: "averageMessageSize", Value: average(d.counts.Bytes, d.counts.Enqueued)},
 		{Name: "memoryPercentUsage", Value: int32(d.usage.Percent())},
 		{Name: "memoryUsage", Value: d.usage.Used()},
 		{Name: "memoryLimit", Value: limit},
-		{Name: "consumerCount", Value: int64(len(d.consumers) + d.bridges())},
+		{Name: "consumerCount", Value: int64(d.subscriptionCount())},
 		{Name: "producerCount", Value: int64(d.producerCount)},
 	}
-	return append(m, noTimes...)
+	return append(m, d.times.properties()...)
 }
 
 // subscriptionsStatistics answers with one map per consumer of queues or topics, as ActiveMQ does

@@ -58,7 +58,10 @@ func (b *Broker) tellNoConsumer(d *destination, m *message.Message, taken bool) 
 // tellDispatched tells that a message of a destination went to a consumer, which may be a bridge's
 // (advisoryForDispatched).
 func (b *Broker) tellDispatched(d *destination, to message.ConsumerID, m *message.Message) {
-	if d != nil && d.policy.Advisory.Dispatched {
+	if d == nil {
+		return
+	}
+	if b.timeDispatch(d, m); d.policy.Advisory.Dispatched {
 		b.adviseOf("MessageDispatched."+typed(d.name), d, m, append(about(d.name, m),
 			message.Property{Name: "consumerId", Value: to.String()}))
 	}

@@ -30,6 +30,11 @@ func (s *consumer) publish(d *destination, name message.Destination, m *message.
 		d.reasons[message.NotTarget]++
 		return false
 	}
+	if d == nil && s.conn.network && !s.conn.peer.Hopwire {
+		if m = s.b.forActiveMQ(m); m == nil {
+			return false
+		}
+	}
 	if v := s.verdict(m, m.RedeliveryCounter); v.Outcome != message.Deliver {
 		if d != nil {
 			d.reasons[v.Reason]++
@@ -56,7 +61,7 @@ func (s *consumer) topicRoom() bool {
 	if s.topicMax == 0 {
 		return s.window.Room() > 0
 	}
-	return s.inFlight+s.window.Apart() < s.topicMax && s.linked()
+	return (s.inFlight+s.window.Apart() < s.topicMax || s.tempWatch) && s.linked()
 }
 
 // shedAdvisories makes the backlog small again.
@@ -112,6 +117,7 @@ func (s *consumer) drainBacklog() {
 			s.b.tellDiscarded(it.dest, s, it.m)
 		}
 	}
+	s.answerTempWatch()
 }
 
 // expiredInBacklog counts a message whose time was over before there was room for it.

@@ -22,6 +22,28 @@ var statisticsScenarios = []scenario{
 			}
 		}
 	}},
+	{"statistics count as ActiveMQ does", func(p *program) {
+		topic, queue := p.topic(".t"), p.queue(".q")
+		offline := p.as("off").Session(jms.Auto).Consumer(p.durable(topic))
+		must(p.t, offline.Close())
+		conn := p.as("on")
+		options := p.durable(topic)
+		options.Pull = true
+		durable := conn.Session(jms.Client).Consumer(options)
+		plain := p.pull(conn.Session(jms.Client), topic)
+		worker := p.pull(conn.Session(jms.Client), queue)
+		conn.Send(topic, 3, "m{}")
+		conn.Send(queue, 4, "m{}")
+		durable.Receive(3, patience)
+		worker.Receive(4, patience)
+		plain.Receive(3, patience)
+		p.counters(conn, "topic", ".t")
+		p.counters(conn, "queue", ".q")
+		must(p.t, plain.Ack())
+		must(p.t, worker.Ack())
+		p.counters(conn, "topic", ".t")
+		p.counters(conn, "queue", ".q")
+	}},
 	{"statistics tell of subscriptions", func(p *program) {
 		conn := p.as("r")
 		s := conn.Session(jms.Client)
@@ -55,4 +77,17 @@ func (p *program) statistics(of string) []jms.Msg {
 	p.t.Helper()
 	return p.conn.Ask(jms.SendOptions{Dest: "queue://ActiveMQ.Statistics." + of, Kind: "none",
 		CorrelationID: "asked"}, patience)
+}
+
+// counters asks over conn, so that the answer includes what that connection has acknowledged.
+func (p *program) counters(conn *jms.Conn, kind, suffix string) {
+	p.t.Helper()
+	for _, m := range conn.Ask(jms.SendOptions{Kind: "none",
+		Dest: kind + "://ActiveMQ.Statistics.Destination." + p.name + suffix}, patience) {
+		p.say("%s", kind)
+		for _, name := range []string{"size", "enqueueCount", "dequeueCount", "dispatchCount",
+			"inflightCount", "expiredCount", "consumerCount"} {
+			p.say("  %s %s", name, m.Entry(name))
+		}
+	}
 }

@@ -104,6 +104,21 @@ func (t *Table) Feeder(queue message.Destination) *policy.VirtualTopic {
 	return nil
 }
 
+// defaultPrefix is the rule of a peer that has a virtual topic with ActiveMQ's default prefix.
+var defaultPrefix = newTopicRule(policy.VirtualTopic{Prefix: "Consumer.*."})
+
+// LacksTopicName reports whether a queue's name is only the prefix and postfix of a virtual topic,
+// by one of this broker's rules or by the default prefix, as "Consumer.A." is.
+func (t *Table) LacksTopicName(queue message.Destination) bool {
+	lacks := func(r *topicRule) bool {
+		rest, ok := r.cutPrefix(queue.Name)
+		name, fits := r.cutPostfix(rest)
+		return ok && fits && name == ""
+	}
+	return queue.Kind == message.Queue &&
+		(lacks(defaultPrefix) || slices.ContainsFunc(t.topics, lacks))
+}
+
 // Mirrors gives the topics that mirror a destination.
 func (t *Table) Mirrors(name message.Destination) (topics []message.Destination) {
 	for _, m := range t.mirrors {

@@ -191,7 +191,7 @@ func (s *Script) explain(l line) error {
 		}
 		s.printf("%d messages", e.Status.Size)
 		for _, r := range e.Rows {
-			s.printf("  %d %s %s: released by %s", r.Count, r.Reason, short(r.Who), r.Releases)
+			s.printf("  %d %s %s. To fix: %s", r.Count, r.Reason, short(r.Who), r.Releases)
 			if r.Remark != "" {
 				s.printf("    %s", r.Remark)
 			}
