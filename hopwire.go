@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -276,7 +275,7 @@ const metaBrokerID = "brokerId"
 // openStore opens the broker's store and gives the broker's id.
 func (s *Setup) openStore(ctx context.Context, c *config.Broker,
 	fatal func(error)) (store.Store, message.BrokerID, error) {
-	fresh := newBrokerID(c.Name, time.Now())
+	fresh := newBrokerID(time.Now())
 	if c.ID != "" {
 		fresh = message.BrokerID(c.ID)
 	}
@@ -379,13 +378,3 @@ func (b *Broker) Wait() error {
 
 // pid is told by the management model.
 var pid = os.Getpid()
-
-// newBrokerID makes an id in ActiveMQ's form, ID:host-port-time-seq; it is kept in the store.
-func newBrokerID(name string, now time.Time) message.BrokerID {
-	host, err := os.Hostname()
-	if err != nil || host == "" {
-		host = "localhost"
-	}
-	return message.BrokerID("ID:" + host + "-" + name + "-" +
-		strconv.FormatInt(now.UnixMilli(), 10) + "-0:1")
-}
