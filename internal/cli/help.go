@@ -37,7 +37,7 @@ var words = map[string]string{
 
 	"brokerFlag": "Select the broker with this name. Repeatable.",
 	"pidFlag":    "Select the brokers of this process. hopwire status shows the process ids.",
-	"dataDirFlag": "Select the running brokers whose store is in this directory or up to three" +
+	"dataDirFlag": "Select the running brokers whose store is in this directory or up to four" +
 		" levels below it. Requires the broker's user or root.",
 
 	"simFile": "Scripts to run or, with --topology, broker configuration files. Without files," +

@@ -36,7 +36,8 @@ func TestWhatIsWrongIsSaidInWordsThatHelp(t *testing.T) {
 		{`tcp://a:1,tcp://b:2: one address stands here; several are a list in parentheses`,
 			[]string{"producer", "--brokerUrl", "tcp://a:1,tcp://b:2", "q"}},
 		{`--payloadUrl file: does not name a file`, []string{"producer", "--payloadUrl", "file:", "q"}},
-		{`--payloadUrl ftp:x: scheme ftp is not supported; use`, []string{"producer", "--payloadUrl", "ftp:x", "q"}},
+		{`--payloadUrl ftp:x: scheme ftp is not supported; use`, []string{"producer", "--payloadUrl",
+			"ftp:x", "q"}},
 		{`the client id or the name is empty`, []string{"remove-durable", "c", ""}},
 	} {
 		expect(t, exitUsage, `\Ahopwire: `+c.want, c.args...)

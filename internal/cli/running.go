@@ -37,7 +37,7 @@ func (f brokerFlag) candidates(ctx context.Context) ([]*control.Client, error) {
 	case err != nil:
 		return nil, fileError{fmt.Errorf("--data-dir: %w", err)}
 	case len(all) == 0:
-		return nil, message.Errorf(message.Unavailable, "found no running broker in %s or up to three"+
+		return nil, message.Errorf(message.Unavailable, "found no running broker in %s or up to four"+
 			" levels below it", *f.DataDir)
 	}
 	return all, nil

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// searchDepth is how many levels below a directory InDirectory looks. Three levels reach
-// data/NAME/KahaDB from the directory of an instance.
-const searchDepth = 3
+// searchDepth is how many levels below a directory InDirectory looks. Four levels reach
+// data/GROUP/NAME/KahaDB from the working directory of a broker.
+const searchDepth = 4
 
-// InDirectory returns the running brokers whose store is in dir or up to three levels below it,
+// InDirectory returns the running brokers whose store is in dir or up to four levels below it,
 // sorted by name. It does not need the registry. A broker that does not answer is named after its
 // directory.
 func InDirectory(ctx context.Context, dir string) (out []*Client, err error) {

@@ -67,7 +67,7 @@ func TestABrokerIsFoundInADeepWorkingDirectory(t *testing.T) {
 	}
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	t.Chdir(deep)
-	serveIn(t, "data/b/KahaDB")
+	serveIn(t, "data/pair/b/KahaDB")
 	t.Chdir("/")
 	expectB(t, running(t), nil)
 	list, err := InDirectory(t.Context(), deep)
