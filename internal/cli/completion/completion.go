@@ -53,20 +53,21 @@ func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\'
 
 // Bash returns the script for bash.
 func Bash(app *kong.Application) string {
-	var cases strings.Builder
+	var cases []string
 	for _, command := range app.Children {
 		var names []string
 		for _, f := range flagsOf(app, command) {
 			names = append(names, "--"+f.Name)
 			if f.Enum != "" {
-				cases.WriteString(fmt.Sprintf("    %s:--%s:*) words=%s ;;\n", command.Name, f.Name,
+				cases = append(cases, fmt.Sprintf("    %s:--%s:*) words=%s ;;\n", command.Name, f.Name,
 					quote(choices(f.Value))))
 			}
 		}
-		cases.WriteString(fmt.Sprintf("    %s:*:-*) words=%s ;;\n", command.Name,
+		cases = append(cases, fmt.Sprintf("    %s:*:-*) words=%s ;;\n", command.Name,
 			quote(strings.Join(names, " "))))
 		if first := firstArgument(app, command); first != "" {
-			cases.WriteString(fmt.Sprintf("    %[1]s:%[1]s:*) words=%s ;;\n", command.Name, quote(first)))
+			cases = append(cases, fmt.Sprintf("    %[1]s:%[1]s:*) words=%s ;;\n", command.Name,
+				quote(first)))
 		}
 	}
 	return fmt.Sprintf(`# bash completion for %[1]s
@@ -80,7 +81,7 @@ _%[1]s() {
   COMPREPLY=($(compgen -W "$words" -- "$cur"))
 }
 complete -o default -F _%[1]s %[1]s
-`, app.Name, quote(commandNames(app)), cases.String())
+`, app.Name, quote(commandNames(app)), strings.Join(cases, ""))
 }
 
 // Zsh returns the script for zsh. It can be sourced, or installed in $fpath.

@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -21,7 +22,8 @@ type Other struct {
 // them, and what another user wrote is not believed further than that a process is there.
 func Others() []Other {
 	out := others(os.TempDir(), os.Getuid())
-	if owner, ok := accessible(serviceRegistry); !ok && owner != anyUser && seesService() {
+	owner, ok := accessible(serviceRegistry)
+	if !ok && owner != anyUser && seesService() && !slices.Contains(out, Other{UID: owner}) {
 		out = append(out, Other{UID: owner})
 	}
 	return out

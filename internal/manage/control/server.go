@@ -78,8 +78,7 @@ func (s *Server) listen() (net.Listener, error) {
 		s.opened, err = os.Lstat(s.socket)
 	}
 	if err != nil {
-		l.Close()
-		return nil, err
+		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
 }
