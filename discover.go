@@ -86,7 +86,8 @@ func (b *Broker) follow(n *networkConnector, v discovery.View) {
 
 func (b *Broker) bridgeTo(n *networkConnector, address string) error {
 	if len(n.search.found) >= foundMost {
-		return fmt.Errorf("%s: the connector has %d bridges already", address, foundMost)
+		return fmt.Errorf("%s is ignored: the network connector has reached its limit of %d bridges",
+			address, foundMost)
 	}
 	u, err := config.ParseURI(address)
 	if err != nil {
@@ -129,7 +130,7 @@ func (b *Broker) unfound() (out []manage.ExplanationOfWay) {
 		if s.Found == 0 {
 			out = append(out, manage.ExplanationOfWay{Bridge: s.Name + " to " + s.URI,
 				Reason: string(message.BridgeDown), State: s.State, SinceMs: s.SinceMs,
-				Error: cmp.Or(s.Error, "no other broker is found")})
+				Error: cmp.Or(s.Error, "discovery has found no other broker")})
 		}
 	}
 	return out
@@ -144,7 +145,8 @@ func (b *Broker) publish() {
 		t := l.config
 		uri, err := t.Published.URI(ctx, nil, t.URI.Scheme, t.URI.Host, l.port())
 		if err != nil {
-			b.log.Warn("publishedHostStrategy cannot be followed", "connector", t.Name, "published", uri,
+			b.log.Warn("publishedHostStrategy failed; publishing the configured address",
+				"connector", t.Name, "published", uri,
 				"error", err)
 		}
 		first = cmp.Or(first, uri)
@@ -165,7 +167,8 @@ func (b *Broker) announce(ctx context.Context, t *config.Transport, uri string) 
 		t.Announce.Announce(ctx, uri, func(err error) {
 			b.unannounced.Add(1)
 			b.loop.Post(func() {
-				b.events.discovery(t.Name, message.DiscoveryFailed, "it is not announced: "+err.Error())
+				b.events.discovery(t.Name, message.DiscoveryFailed, "this broker cannot be announced by"+
+					" multicast: "+err.Error())
 			})
 		})
 		return nil
@@ -180,5 +183,6 @@ func (l *eventLog) discovery(connector string, r message.Reason, what string) {
 
 // steered logs what somebody does to a network connector.
 func (l *eventLog) steered(name, how, by string) {
-	l.core(broker.Event{Kind: broker.ByHand, Text: "network connector " + name + " is " + how, By: by})
+	l.core(broker.Event{Kind: broker.ByHand, Text: "network connector " + name + " was " + how,
+		By: by})
 }

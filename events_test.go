@@ -275,7 +275,7 @@ func TestWhatIsDoneByHandIsNeverHeldBack(t *testing.T) {
 		l.core(broker.Event{Kind: broker.ByHand, Reason: message.Purged, By: "user root, pid 7",
 			Dest: message.Destination{Kind: message.Queue, Name: "Q"}, Text: "purged: 0 messages dropped"})
 	}
-	want := `level=WARN msg="done by hand" reason=PURGED destination=queue://Q what="purged: 0` +
+	want := `level=WARN msg="operator action" reason=PURGED destination=queue://Q what="purged: 0` +
 		` messages dropped" by="user root, pid 7"`
 	if got := lines(); len(got) != 3 || got[2] != want {
 		t.Errorf("told as %q", got)

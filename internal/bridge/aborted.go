@@ -12,9 +12,9 @@ func (b *Bridge) aborted(c *message.ConsumerControl) {
 	}
 	b.count.add(message.SlowConsumer)
 	b.event(Event{Kind: AdvisoriesAborted, Reason: message.SlowConsumer,
-		Text: "the peer closed this bridge's consumer of advisories as a slow one; another one is " +
-			"opened. A slowConsumerStrategy of the peer is for " + b.opts.advisoryTopic().String() +
-			": give it a policyEntry of its own without one"})
+		Text: "the peer closed this bridge's advisory consumer as slow, and the bridge opens a new" +
+			" one. A slowConsumerStrategy on the peer applies to " + b.opts.advisoryTopic().String() +
+			": give that topic a policyEntry without one"})
 	old := b.advisories.id
 	b.advisories = advisories{opened: b.advisories.opened + 1}
 	b.openAdvisories(false)

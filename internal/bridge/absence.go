@@ -97,7 +97,7 @@ func (a *absences) wait(peer message.BrokerID, x *absence) {
 	x.timer = a.home.env.After(max(0, x.since+x.patience-a.home.env.Mono()), func() {
 		x.timer = nil
 		if !a.asking(peer) {
-			a.release(peer, "the peer did not tell of them within inDoubtTimeout")
+			a.release(peer, "the peer did not confirm them within inDoubtTimeout")
 		}
 	})
 }
@@ -143,7 +143,8 @@ func (a *absences) page(peer message.BrokerID, e Event, after message.CopyRef) {
 			return
 		}
 		if e.Count > 0 {
-			e.Text = fmt.Sprintf("%d copies in doubt went back: %s", e.Count, e.Text)
+			e.Text = fmt.Sprintf("%d messages in doubt were returned to their queues: %s",
+				e.Count, e.Text)
 			h.observe(e)
 		}
 	})
@@ -163,7 +164,8 @@ func (a *absences) succeeded(b *Bridge) {
 		x := a.peers[peer]
 		linked := slices.ContainsFunc(a.home.bridges, func(b *Bridge) bool { return b.peer.ID == peer })
 		if x.patience != NeverTimeout && x.place == b.place() && !linked {
-			a.release(peer, b.peer.Name+" came back as another broker, without its store")
+			a.release(peer, b.peer.Name+" has reconnected with another broker id, so its store is"+
+				" new")
 		}
 	}
 }

@@ -26,7 +26,8 @@ func (h *Home) Accept(l Link, hello Hello, info *message.BrokerInfo) (*Acceptor,
 	self := h.local.Info()
 	if info.ID == "" || info.ID == self.ID {
 		return nil, message.Errorf(message.Protocol,
-			"duplex bridge from %s: its broker id %q is ours or none", hello.Remote, info.ID)
+			"duplex bridge from %s: its broker id %q is empty or the same as this broker's",
+			hello.Remote, info.ID)
 	}
 	a := &Acceptor{home: h, count: newCounters()}
 	a.opts = optionsOf(info.NetworkProperties)
@@ -41,12 +42,12 @@ func (h *Home) Accept(l Link, hello Hello, info *message.BrokerInfo) (*Acceptor,
 		}
 		if old.bridge.user() != hello.As.User {
 			old.count.add(message.LoginRefused)
-			return nil, message.Errorf(message.Denied, "duplex bridge from %s (%s): a link of"+
-				" connector %s of this broker is there, of another user", info.Name, hello.Remote,
+			return nil, message.Errorf(message.Denied, "duplex bridge from %s (%s): that broker's"+
+				" connector %s is already connected as another user", info.Name, hello.Remote,
 				a.opts.Name)
 		}
 		old.replaced = true
-		old.bridge.fail(message.Unavailable, "a new connection took its place")
+		old.bridge.fail(message.Unavailable, "a new connection replaced it")
 	}
 	h.accepted = append(h.accepted, a)
 	h.back(a.opts.Name, info.Name)
@@ -72,7 +73,7 @@ func (a *Acceptor) Receive(c message.Command) { a.bridge.Receive(c) }
 // Down tells that the connection ended; nil for no known reason.
 func (a *Acceptor) Down(err error) {
 	if err == nil {
-		a.bridge.fail(message.Unavailable, "the connection ended")
+		a.bridge.fail(message.Unavailable, "the connection closed")
 		return
 	}
 	a.bridge.end(err)

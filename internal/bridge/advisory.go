@@ -139,8 +139,8 @@ func (b *Bridge) blindSpots() string {
 		b.opts.DestinationFilter == ">" {
 		return ""
 	}
-	return "consumers whose wildcard is wider than dynamicallyIncludedDestinations are not " +
-		"seen at this peer; set destinationFilter=\">\" to see them"
+	return "this peer does not advertise consumers whose wildcard is wider than" +
+		` dynamicallyIncludedDestinations; set destinationFilter=">" to include them`
 }
 
 // temp takes the peer's temporary destinations along, under the tests that consumers pass.

@@ -113,7 +113,7 @@ func (b *Bridge) bound(d time.Duration, what string) {
 	b.unbound()
 	b.wait = b.home.env.After(d, func() {
 		b.wait = nil
-		b.fail(message.Unavailable, "%s within %v; is it busy or no broker?", what, d)
+		b.fail(message.Unavailable, "%s within %v; it may be overloaded, or not a broker", what, d)
 	})
 }
 
@@ -161,7 +161,7 @@ func (b *Bridge) Receive(c message.Command) {
 		// A peer that rebalances its clients; bridges stay where they are.
 	default:
 		if b.phase == awaitingInfo {
-			b.fail(message.Protocol, "%T came before BrokerInfo", c)
+			b.fail(message.Protocol, "the peer sent %T before BrokerInfo", c)
 			return
 		}
 		b.receive(c)
@@ -217,7 +217,7 @@ func (b *Bridge) connectionError(c *message.ConnectionError) {
 	case b.phase == awaitingInfo:
 		b.fail(kindOf(x), "the peer refused the connection: %s%s", text, b.opts.loginCure(x))
 	case strings.Contains(x.Class, "InvalidClientID") && b.proven:
-		b.fail(kindOf(x), "the peer ended the link: %s", text)
+		b.fail(kindOf(x), "the peer closed the link: %s", text)
 	case aboutAdvisories(text):
 		b.mayNotRead(text)
 	case !b.proven:
@@ -236,8 +236,8 @@ func (b *Bridge) connectionError(c *message.ConnectionError) {
 		}
 		b.count.add(reason)
 		b.event(Event{Kind: ForwardRefused, Reason: reason,
-			Text: "the peer refused a command that asked for no answer; if it was a message " +
-				"(alwaysSyncSend=false), that is lost: " + text})
+			Text: "the peer refused an asynchronous command; if that was a message" +
+				" (alwaysSyncSend=false), it is lost: " + text})
 	}
 }
 
@@ -263,7 +263,7 @@ func (b *Bridge) introduced(info *message.BrokerInfo) {
 	if info.Name == b.self.Name {
 		b.count.add(message.SameName)
 		b.event(Event{Kind: SameName, Reason: message.SameName, Text: "the broker at " +
-			b.hello.Remote + " (" + string(info.ID) + ") is called " + info.Name + " as this one (" +
+			b.hello.Remote + " (" + string(info.ID) + ") is named " + info.Name + ", like this one (" +
 			string(b.self.ID) + "); give each broker of a network its own brokerName"})
 	}
 	remote := 2
@@ -353,9 +353,9 @@ func (b *Bridge) reflect() {
 			ours, theirs = theirs, ours
 		}
 		b.count.add(message.DuplexMirror)
-		b.event(Event{Kind: Mirrored, Reason: message.DuplexMirror, Text: "connector " + ours +
-			" leads to " + b.peer.Name + ", whose duplex connector " + theirs +
-			" leads there, too; remove one of them, or duplex there"})
+		b.event(Event{Kind: Mirrored, Reason: message.DuplexMirror, Text: "network connector " + ours +
+			" connects to " + b.peer.Name + ", whose duplex connector " + theirs + " already forwards" +
+			" in that direction; remove one of the two, or turn duplex off on the peer"})
 		return
 	}
 }

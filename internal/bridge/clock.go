@@ -66,7 +66,7 @@ func (c *clock) set(b *Bridge, aheadMs int64) {
 	if !agree(aheadMs, c.aheadMs) {
 		b.count.add(message.ClockSkew)
 		b.event(Event{Kind: Skewed, Reason: message.ClockSkew,
-			Text: SkewText(aheadMs) + "; set both by NTP"})
+			Text: SkewText(aheadMs) + "; synchronize both clocks with NTP"})
 	}
 	c.aheadMs = aheadMs
 }

@@ -149,7 +149,8 @@ func (c *Connector) dial() {
 	c.timer = c.home.env.After(dialTimeout, func() {
 		c.timer = nil
 		c.lost(try, message.Errorf(message.Unavailable,
-			"bridge %s: %s: no connection and hello within %v", c.opts.Name, c.uri(), dialTimeout))
+			"bridge %s: %s: no connection and OpenWire handshake within %v",
+			c.opts.Name, c.uri(), dialTimeout))
 		cancel()
 	})
 	cancel = c.home.dialer.Dial(c.uri(),
@@ -165,7 +166,7 @@ func (c *Connector) uri() string { return c.opts.URIs[c.round] }
 
 func (c *Connector) up(try int, l Link, h Hello) {
 	if try != c.try || c.bridge != nil {
-		l.Close("no longer wanted")
+		l.Close("the connection is no longer needed")
 		return
 	}
 	c.stopTimer()
@@ -208,7 +209,7 @@ func (c *Connector) lost(try int, err error) {
 		return
 	}
 	if err == nil {
-		err = message.Errorf(message.Unavailable, "bridge %s: %s: the connection ended",
+		err = message.Errorf(message.Unavailable, "bridge %s: %s: the connection closed",
 			c.opts.Name, c.uri())
 	}
 	if c.bridge != nil {
@@ -297,8 +298,8 @@ func (c *Connector) trouble() string {
 		}
 	}
 	if c.exhausted() {
-		all = append(all, "maxReconnectAttempts is used up: hopwire connector start "+c.opts.Name+
-			" tries again")
+		all = append(all, "maxReconnectAttempts is reached; run hopwire connector start "+
+			c.opts.Name+" to try again")
 	}
 	return strings.Join(all, "; ")
 }
@@ -331,7 +332,7 @@ func (c *Connector) longer() time.Duration {
 
 func selfConnect(name, remote string) error {
 	return message.Errorf(message.IllegalState,
-		"bridge %s: %s is this broker itself (%s); take it out of the uri", name, remote,
+		"bridge %s: %s is this broker itself (%s); remove it from the uri", name, remote,
 		message.SelfConnect)
 }
 

@@ -100,7 +100,7 @@ func TestB032HalfAHandshakeIsRetried(t *testing.T) {
 		play  func(w *world)
 		error string
 	}{
-		{"never a byte", func(w *world) { w.env.advance(dialTimeout) }, "hello within 40s"},
+		{"never a byte", func(w *world) { w.env.advance(dialTimeout) }, "handshake within 40s"},
 		{"closes after the hello", func(w *world) {
 			w.dialer.last().down(message.Errorf(message.Unavailable, "closed in the hello"))
 		}, "closed in the hello"},
@@ -111,7 +111,7 @@ func TestB032HalfAHandshakeIsRetried(t *testing.T) {
 		{"something else before BrokerInfo", func(w *world) {
 			link(w)
 			w.dialer.last().receive(&message.Response{})
-		}, "came before BrokerInfo"},
+		}, "before BrokerInfo"},
 		{"a BrokerInfo without id", func(w *world) {
 			link(w)
 			w.dialer.last().receive(&message.BrokerInfo{Name: "x"})
@@ -136,7 +136,7 @@ func TestB032HalfAHandshakeIsRetried(t *testing.T) {
 			w.home.doubts = doubtsOf(1)
 			w.connect(Hello{HopwireLevel: 1})
 			w.env.advance(doubtTimeout)
-		}, "did not answer about copies in doubt"},
+		}, "did not answer the query about messages in doubt"},
 	} {
 		w := newWorld(t, func(o *Options) { o.InDoubtTimeout = NeverTimeout })
 		w.c.Start()

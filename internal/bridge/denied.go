@@ -43,8 +43,8 @@ func (b *Bridge) mayNotRead(text string) {
 	d.on, d.asked = true, 0
 	d.wait = min(max(2*d.wait, parkFirst), parkMax)
 	d.again = b.home.env.Mono() + d.wait
-	b.degrade("the peer does not let this bridge read its advisories, so that no demand is seen: " +
-		text)
+	b.degrade("the peer does not allow this bridge to read advisories, so the bridge sees no" +
+		" demand: " + text)
 	b.prove()
 }
 

@@ -33,7 +33,7 @@ func (b *Bridge) resolve() {
 	if !a.begun {
 		a.begun, a.mark = true, b.home.absences.marks
 	}
-	b.bound(doubtTimeout, "the home broker listed no copies in doubt")
+	b.bound(doubtTimeout, "this broker did not list its messages in doubt")
 	b.home.local.InDoubt(b.peer.ID, a.after, network.MaxTalkKeys, func(page []network.Doubt) {
 		if b.phase != resolving {
 			return
@@ -85,11 +85,13 @@ func (b *Bridge) resolved() {
 	a.begun = false
 	b.home.absences.end(b.peer.ID)
 	if a.total > 0 {
-		e := Event{Kind: DoubtsResolved, Count: a.known, Text: fmt.Sprintf("the peer was asked about"+
-			" %d copies in doubt: it had %d, %d went back", a.total, a.known, a.total-a.known)}
+		e := Event{Kind: DoubtsResolved, Count: a.known, Text: fmt.Sprintf("asked the peer about %d"+
+			" messages in doubt: it had %d, and %d were returned to their queues",
+			a.total, a.known, a.total-a.known)}
 		if b.hello.HopwireLevel == 0 {
-			e = Event{Kind: DoubtsReleased, Count: a.total, Text: fmt.Sprintf("%d copies in doubt went"+
-				" back: the peer is no Hopwire broker and cannot be asked", a.total)}
+			e = Event{Kind: DoubtsReleased, Count: a.total, Text: fmt.Sprintf("%d messages in doubt"+
+				" were returned to their queues: the peer is not a Hopwire broker and cannot confirm"+
+				" them", a.total)}
 		}
 		b.event(e)
 	}
@@ -106,7 +108,7 @@ func (b *Bridge) ask() {
 	links := b.home.linksTo(b.peer.ID)
 	a.asked = network.FitsTalk(links, keys)
 	a.id++
-	b.bound(doubtTimeout, "the peer did not answer about copies in doubt")
+	b.bound(doubtTimeout, "the peer did not answer the query about messages in doubt")
 	b.say(network.Talk{Kind: network.Ask, ID: a.id, Links: links, Keys: keys[:a.asked],
 		Seen: true})
 }
@@ -171,7 +173,7 @@ func (b *Bridge) patient(t network.Talk) {
 	a := &b.doubts
 	if b.phase == resolving && t.ID == a.id && a.asked > 0 {
 		b.home.absences.heard(b.peer.ID)
-		b.bound(doubtTimeout, "the peer did not answer about copies in doubt")
+		b.bound(doubtTimeout, "the peer did not answer the query about messages in doubt")
 	}
 }
 
@@ -186,7 +188,8 @@ func (b *Bridge) told(t network.Talk) {
 		return // late, and asked again on this link
 	}
 	if len(t.Known) != a.asked {
-		b.fail(message.Protocol, "asked about %d copies in doubt and got %d answers", a.asked,
+		b.fail(message.Protocol, "asked the peer about %d messages in doubt and got %d answers",
+			a.asked,
 			len(t.Known))
 		return
 	}

@@ -260,7 +260,7 @@ func TestBridgesThatMirrorEachOtherAreTold(t *testing.T) {
 	w.env.advance(w.waitOf())
 	w.connect(Hello{})
 	if got := w.events[len(w.events)-1]; mirrored(w) != 2 ||
-		!strings.Contains(got.Text, "connector nc1 leads to netB, whose duplex connector ncdup") {
+		!strings.Contains(got.Text, "connector nc1 connects to netB, whose duplex connector ncdup") {
 		t.Errorf("ours came second: %+v", got)
 	}
 

@@ -64,7 +64,7 @@ func (d *demand) Closed(reason string) {
 		return
 	}
 	b.closing = d
-	b.fail(message.Unavailable, "the home broker closed the subscription to %v: %s", d.dest,
+	b.fail(message.Unavailable, "this broker closed the network subscription to %v: %s", d.dest,
 		reason)
 }
 

@@ -114,10 +114,11 @@ func TestRefusedLoginSaysSo(t *testing.T) {
 func TestARefusedLoginNamesItsCure(t *testing.T) {
 	for _, c := range []struct{ user, remote, class, want string }{
 		{"", "", "java.lang.SecurityException",
-			"no; give connector NC the userName and password of a user there"},
-		{"u", "", "java.lang.SecurityException", "no; see userName and password of connector NC"},
+			"no; set userName and password of network connector NC to a user of the peer"},
+		{"u", "", "java.lang.SecurityException",
+			"no; check userName and password of network connector NC"},
 		{"u", "r", "java.lang.SecurityException",
-			"no; see remoteUserName and remotePassword of connector NC"},
+			"no; check remoteUserName and remotePassword of network connector NC"},
 		{"", "", "java.io.IOException", ": no"},
 	} {
 		w := newWorld(t, func(o *Options) {
@@ -287,7 +288,7 @@ func TestSilentPeerIsTheReasonOfTheWait(t *testing.T) {
 	}
 	told(message.RemoteWindowFull, 0, "")
 	w.env.advance(12 * time.Second)
-	told(message.RemoteWindowFull, 12*time.Second, "the peer has answered nothing for 12s")
+	told(message.RemoteWindowFull, 12*time.Second, "the peer has not responded for 12s")
 	told(message.ReplayDelay, 12*time.Second, "")
 	w.env.advance(19 * time.Second)
 	explain(message.RemoteSilent)

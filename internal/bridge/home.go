@@ -93,7 +93,7 @@ func (h *Home) EndOthers(from network.Asker, links []message.ConnectionID) (left
 			left++
 			continue
 		}
-		b.fail(message.Unavailable, "the peer asks over another connection, and has this one no more")
+		b.fail(message.Unavailable, "the peer has reconnected and no longer uses this connection")
 	}
 	return left
 }

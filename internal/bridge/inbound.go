@@ -53,7 +53,7 @@ func (b *Bridge) unwelcome(m *message.Message, r message.Reason, ask bool) {
 	b.count.add(r)
 	if ask && b.hello.HopwireLevel > 0 {
 		b.send(answer(m.CommandID, message.Errorf(message.Denied,
-			"%v is not carried by bridge %s (%s)", m.Destination, b.opts.Name, r)))
+			"%v is not forwarded by bridge %s (%s)", m.Destination, b.opts.Name, r)))
 	}
 }
 
@@ -70,10 +70,10 @@ func (b *Bridge) oversized(m *message.Oversized) {
 	case m.ResponseRequired:
 		b.send(&message.Response{Correlation: m.CommandID, Exception: x})
 	case b.hello.HopwireLevel > 0:
-		text += "; it is lost, as the peer asked for no answer"
+		text += "; the message is lost, because the peer sent it asynchronously"
 		b.send(&message.ConnectionError{Exception: x})
 	default:
-		text += "; it is lost, as the peer asked for no answer"
+		text += "; the message is lost, because the peer sent it asynchronously"
 	}
 	b.count.add(message.FrameTooBig)
 	b.event(Event{Kind: ArrivalRefused, Destination: m.Destination, Reason: message.FrameTooBig,

@@ -18,11 +18,12 @@ func (b *Bridge) notDemand(c *message.ConsumerInfo, why message.Reason) {
 	case why != message.Implausible:
 		b.count.pass(why)
 	case c.Destination.IsAdvisory():
-		b.disbelieve("the peer tells of a consumer of %.100q; advisories are not forwarded on demand",
+		b.disbelieve("the peer advertises a consumer of %.100q, but advisory topics are not"+
+			" forwarded on demand",
 			c.Destination.Name)
 	default:
-		b.disbelieve("the peer's route to %.100q is not used: its path has a broker twice, one"+
-			" without an id, or more than %d", c.Destination.Name, maxDistance)
+		b.disbelieve("the peer's route to %.100q is ignored: its path has a broker twice, a broker"+
+			" without an id, or more than %d brokers", c.Destination.Name, maxDistance)
 	}
 }
 
@@ -32,6 +33,7 @@ func (b *Bridge) reintroduced(info *message.BrokerInfo) {
 		b.useless(message.NotTarget)
 		return
 	}
-	b.disbelieve("the peer introduces itself again, as %.100q (%.100q); it stays %s", info.Name,
+	b.disbelieve("the peer sent a second BrokerInfo, as %.100q (%.100q); it is still treated as %s",
+		info.Name,
 		info.ID, b.peer.ID)
 }

@@ -39,15 +39,15 @@ func TestLiesOfAPeerAreCountedAndLeaveNothing(t *testing.T) {
 		line string // none for what honest peers say, too
 	}{
 		"our id in the path": {route("ID:x", "ID:netA"), ""},
-		"its own id":         {route(netB), "is not used"},
-		"a circle":           {route("ID:x", "ID:y", "ID:x"), "is not used"},
-		"no id":              {route(""), "is not used"},
-		"no end":             {route(long...), "is not used"},
+		"its own id":         {route(netB), "is ignored"},
+		"a circle":           {route("ID:x", "ID:y", "ID:x"), "is ignored"},
+		"no id":              {route(""), "is ignored"},
+		"no end":             {route(long...), "is ignored"},
 		"advisories": {func(w *world, n int64) { w.consume(n, "topic://ActiveMQ.Advisory.>") },
 			"not forwarded on demand"},
 		"another name": {func(w *world, _ int64) {
 			w.dial.receive(&message.BrokerInfo{ID: "ID:netA", Name: strings.Repeat("\n", 60_000)})
-		}, "it stays ID:netB"},
+		}, "it is still treated as ID:netB"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, nil)

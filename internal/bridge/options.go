@@ -149,7 +149,7 @@ func (o *Options) Validate() error {
 	}
 	switch {
 	case o.Name == "":
-		return bad("name", "is empty; give each connector its own")
+		return bad("name", "is empty; give each network connector its own name")
 	case o.PrefetchSize < 1:
 		return bad("prefetchSize", "must be at least 1")
 	case o.AdvisoryPrefetchSize < 0:
@@ -161,7 +161,7 @@ func (o *Options) Validate() error {
 	case o.MessageTTL < -1:
 		return bad("messageTTL", "must be -1 (no limit) or more")
 	case o.InDoubtTimeout == 0 || o.InDoubtTimeout < NeverTimeout:
-		return bad("inDoubtTimeout", "must be a time, or -1 for ever")
+		return bad("inDoubtTimeout", "must be a time in milliseconds, or -1 for no timeout")
 	case o.InitialReconnectDelay <= 0:
 		return bad("initialReconnectDelay", "must be more than 0")
 	case o.BackOffMultiplier < 1:
@@ -264,9 +264,10 @@ func (o *Options) loginCure(x *message.Throwable) string {
 	case kindOf(x) != message.Denied:
 		return ""
 	case user == "":
-		return "; give connector " + o.Name + " the userName and password of a user there"
+		return "; set userName and password of network connector " + o.Name + " to a user of the" +
+			" peer"
 	case o.RemoteUserName != "":
-		return "; see remoteUserName and remotePassword of connector " + o.Name
+		return "; check remoteUserName and remotePassword of network connector " + o.Name
 	}
-	return "; see userName and password of connector " + o.Name
+	return "; check userName and password of network connector " + o.Name
 }

@@ -42,14 +42,14 @@ func (h *Home) orphaned(p *network.Proxy) string {
 		return ""
 	}
 	if p.Name != proxyName(h.local.Info().Name, p.Topic) {
-		return "this broker had another name"
+		return "this broker has been renamed"
 	}
 	for _, b := range h.bridges {
 		if b.localClientID() != p.ClientID {
 			continue
 		}
 		if _, why := b.table.rules.permit(p.Topic); why != "" {
-			return "connector " + p.Connector + " does not carry its topic any more"
+			return "network connector " + p.Connector + " no longer includes its topic"
 		}
 		return ""
 	}
@@ -57,13 +57,15 @@ func (h *Home) orphaned(p *network.Proxy) string {
 		i := slices.IndexFunc(h.bridges, func(b *Bridge) bool { return b.mayInherit(p, "") })
 		switch {
 		case i >= 0:
-			return h.bridges[i].peer.Name + " is linked by connector " + h.bridges[i].opts.Name + " now"
+			return h.bridges[i].peer.Name + " is now connected by network connector " +
+				h.bridges[i].opts.Name
 		case h.env.Mono()-p.Since >= orphanAway:
-			return p.PeerName + " has been away for over an hour, and no connector names it"
+			return p.PeerName + " has been disconnected for over an hour, and no network connector" +
+				" names it"
 		}
 		return ""
 	}
-	why := "there is no connector " + p.Connector + " any more"
+	why := "network connector " + p.Connector + " no longer exists"
 	for _, c := range h.connectors {
 		if c.opts.Name != p.Connector {
 			continue
@@ -71,7 +73,7 @@ func (h *Home) orphaned(p *network.Proxy) string {
 		if c.bridge == nil || c.bridge.phase == awaitingInfo {
 			return ""
 		}
-		why = "connector " + p.Connector + " leads to " + c.bridge.peer.Name + " now"
+		why = "network connector " + p.Connector + " now connects to " + c.bridge.peer.Name
 	}
 	return why
 }
@@ -89,8 +91,9 @@ func (h *Home) watchOrphans(wait time.Duration) {
 		for _, o := range h.Orphans() {
 			h.observe(Event{Kind: ProxyOrphaned, Reason: message.Orphaned, Connector: o.Connector,
 				Peer: o.Peer, PeerName: o.PeerName, Destination: o.Topic, Count: int(o.Size),
-				Text: fmt.Sprintf("%s keeps %d for %s, but %s; hopwire adopt-durable forwards them,"+
-					" hopwire remove-durable drops them", o.DurableKey, o.Size, o.PeerName, o.Why)})
+				Text: fmt.Sprintf("%s has %d pending for %s, but %s; forward the messages with hopwire"+
+					" adopt-durable, or delete them with hopwire remove-durable",
+					o.DurableKey, o.Size, o.PeerName, o.Why)})
 		}
 		h.watchOrphans(orphanEvery)
 	})
@@ -111,14 +114,15 @@ func (h *Home) Adopt(k network.DurableKey, peer string) (network.Proxy, error) {
 	p, _ := h.local.Proxy(k)
 	if h.orphaned(&p) == "" {
 		return p, message.Errorf(message.IllegalState,
-			"durable subscription %s is no orphan of a bridge; hopwire status marks those", k)
+			"durable subscription %s is not an orphaned network durable subscription; hopwire status"+
+				" marks those that are", k)
 	}
 	i := slices.IndexFunc(h.bridges, func(b *Bridge) bool {
 		return b.phase == running && !b.stopping && b.mayInherit(&p, peer)
 	})
 	if i < 0 {
-		return p, message.Errorf(message.IllegalState, "no running bridge carries %s to %s; wait for"+
-			" one, or name another broker with --peer", p.Topic, cmp.Or(peer, p.PeerName))
+		return p, message.Errorf(message.IllegalState, "no running bridge forwards %s to %s; wait"+
+			" for one, or name another broker with --peer", p.Topic, cmp.Or(peer, p.PeerName))
 	}
 	b := h.bridges[i]
 	if !p.Closed && !b.knowsAll(p.Topic) {

@@ -37,8 +37,8 @@ func (b *Bridge) startProbe() {
 	b.probe.timer = b.home.env.After(probeTimeout, func() {
 		b.probe.timer = nil
 		b.closeProbe()
-		b.degrade("the peer shows no advisories: advisorySupport may be off there, " +
-			"or this bridge may not read them")
+		b.degrade("the peer sends no advisories: advisorySupport may be off there, or this bridge" +
+			" may lack the right to read them")
 	})
 }
 

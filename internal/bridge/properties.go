@@ -31,7 +31,8 @@ func (o *Options) Set(name, value string) (known bool, err error) {
 		return true, err
 	case "conduitWeight":
 		if value != "one" && value != "consumers" {
-			return true, message.Errorf(message.Protocol, "%s=%q: write one or consumers", name, value)
+			return true, message.Errorf(message.Protocol, `%s=%q: the value must be "one" or`+
+				` "consumers"`, name, value)
 		}
 		o.WeighConsumers = value == "consumers"
 		return true, nil

@@ -81,7 +81,8 @@ func (b *Bridge) findProxies() {
 		case own && why == "":
 			b.remember(&p)
 		case own && b.opts.SyncDurableSubs:
-			local.EndProxy(p.DurableKey, "connector "+b.opts.Name+" does not carry its topic any more")
+			local.EndProxy(p.DurableKey, "network connector "+b.opts.Name+" no longer includes its"+
+				" topic")
 		case p.Heir == clientID && why == "":
 			b.inherit(&p)
 		}

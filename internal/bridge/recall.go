@@ -87,7 +87,8 @@ func (b *Bridge) wants(q message.Destination) bool {
 func (b *Bridge) recalled(t network.Talk) {
 	asked := b.recall.asked
 	if len(t.Known) != len(asked) {
-		b.fail(message.Protocol, "asked about %d forwards and got %d answers", len(asked),
+		b.fail(message.Protocol, "asked the peer about %d forwarded messages and got %d answers",
+			len(asked),
 			len(t.Known))
 		return
 	}

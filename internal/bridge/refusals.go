@@ -110,11 +110,11 @@ func (b *Bridge) ttlText(d message.Destination) string {
 		return ""
 	}
 	if b.table.routed {
-		return fmt.Sprintf("demand is %d brokers away, behind a link that does not route (to"+
-			" ActiveMQ, with a TTL, or for a static list); networkTTL=\"%[1]d\" on each connector of"+
-			" the way lets it by", hops)
+		return fmt.Sprintf("the demand is %d brokers away, behind a bridge that does not route (to"+
+			` ActiveMQ, with a TTL, or for a static list); set networkTTL="%[1]d" on each network`+
+			" connector of the path", hops)
 	}
-	return fmt.Sprintf("a consumer is %d brokers away, and consumerTTL of connector %s is %d;"+
-		" networkTTL=\"%[1]d\" (consumerTTL and messageTTL) on each connector of the way lets"+
-		" it by", hops, b.opts.Name, b.opts.ConsumerTTL)
+	return fmt.Sprintf("a consumer is %d brokers away, but consumerTTL of network connector %s is"+
+		` %d; set networkTTL="%[1]d" (consumerTTL and messageTTL) on each network connector of the`+
+		" path", hops, b.opts.Name, b.opts.ConsumerTTL)
 }

@@ -49,8 +49,9 @@ func (b *Bridge) needless() bool {
 	case twin >= 0:
 		b.spare = message.SamePeer
 		b.count.add(b.spare)
-		b.fail(message.IllegalState, "a connector of this name has a link to that broker already, at"+
-			" %s (%s); this one stands by; for two bridges give the connectors different names",
+		b.fail(message.IllegalState, "a network connector with this name is already connected to"+
+			" that broker, at %s (%s), so this one is on standby; to get two bridges, give the"+
+			" connectors different names",
 			b.home.bridges[twin].hello.Remote, b.spare)
 	}
 	return b.spare != ""

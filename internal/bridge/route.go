@@ -193,6 +193,6 @@ func (b *Bridge) routingNote() string {
 	if !b.table.routed {
 		return ""
 	}
-	return "no networkTTL is set and the peer is a Hopwire broker: messages go to consumers at any" +
-		` distance; networkTTL="1" keeps them to neighbours, as in ActiveMQ`
+	return "no networkTTL is set and the peer is a Hopwire broker, so messages reach consumers at" +
+		` any distance; set networkTTL="1" to limit them to one hop, as in ActiveMQ`
 }

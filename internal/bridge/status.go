@@ -218,16 +218,16 @@ func (d *demand) Remark(r message.Reason, p network.Replay, now time.Duration) s
 	case message.ReplayOff:
 		switch {
 		case !d.consumed():
-			return "the peer has no consumer for it, which replayWhenNoConsumers needs"
+			return "replayWhenNoConsumers needs a consumer on the peer, and there is none"
 		case !p.WhenNoConsumers:
-			return "the peer has a consumer for it: " +
-				`<conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/> in the ` +
-				"<networkBridgeFilterFactory> of its policyEntry, on this broker and each on the way, " +
-				"would let it back"
+			return "the peer has a consumer; to let messages return to it, add" +
+				` <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/> to the` +
+				" <networkBridgeFilterFactory> of the queue's policyEntry, on this broker and on each" +
+				" broker of the path"
 		}
 	case message.RemoteWindowFull, message.RemoteSilent, message.LinkFull, message.InFlight:
 		if s := d.bridge.silence(now); s > 0 {
-			return "the peer has answered nothing for " + s.Round(time.Second).String()
+			return "the peer has not responded for " + s.Round(time.Second).String()
 		}
 	}
 	return ""

@@ -19,10 +19,10 @@ type table struct {
 	peer        message.BrokerID
 	routed      bool // the link routes: see route.go
 	selectors   func(text string) (Selector, error)
-	seniority   func(*message.ConsumerInfo, message.Destination, int64) int64 // Local.Seniority
-	demands     []*demand                                                     // in no order; see ordered
-	made        uint64                                                        // how many there ever were
-	touched     []*demand                                                     // whose members changed since Bridge looked
+	seniority   func(*message.ConsumerInfo, message.Destination, int64) int64
+	demands     []*demand // in no order; see ordered
+	made        uint64    // how many there ever were
+	touched     []*demand // whose members changed since Bridge looked
 	where       map[message.ConsumerID][]*demand
 	by          map[message.Destination][]*demand // in order of their making
 	subscribers map[refusedKey]message.ConsumerID // the member that each durable subscription is

@@ -48,5 +48,5 @@ func (b *Bridge) unasked(r *message.Response) {
 	}
 	b.count.add(reason)
 	b.event(Event{Kind: ForwardRefused, Reason: reason,
-		Text: "a message that asked for no answer was not sent: " + r.Exception.Error()})
+		Text: "an asynchronous message was not sent: " + r.Exception.Error()})
 }

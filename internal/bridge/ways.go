@@ -281,7 +281,7 @@ func (c *chart) apply() {
 		if p.Size > 0 {
 			c.unsettled = true
 		} else {
-			c.home.local.EndProxy(p.DurableKey, "no route leads by "+p.PeerName+" any more")
+			c.home.local.EndProxy(p.DurableKey, "no route leads through "+p.PeerName+" any more")
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (b *Broker) abortSlow(e *policy.Entry) {
 	for _, n := range b.networks.all() {
 		if d, why := n.overdue(e); why != "" && b.networks.subs[n.sub.Info.ID] == n {
 			why = fmt.Sprintf("%s (slowConsumerStrategy, ignoreNetworkConsumers=false)", why)
-			b.countAborted(d, ofBridge+b.peerText(n.sub.Peer)+" is closed: "+why)
+			b.countAborted(d, ofBridge+b.peerText(n.sub.Peer)+" was closed: "+why)
 			n.close(why)
 		}
 	}
@@ -109,7 +109,7 @@ func (s *consumer) overdue(e *policy.Entry) (d *destination, why string) {
 		}
 		s.often++
 		if o.Over(late-o.MaxTimeSinceLastAck, s.often) {
-			return d, fmt.Sprintf("it has acknowledged nothing for %v and has %s",
+			return d, fmt.Sprintf("it has not acknowledged anything for %v and holds %s",
 				late.Round(time.Second/10), plural.Of(held, "message"))
 		}
 		return d, ""
@@ -122,7 +122,7 @@ func (s *consumer) overdue(e *policy.Entry) (d *destination, why string) {
 		return d, ""
 	}
 	if slow := now - s.slowSince; o.Over(slow, s.often) {
-		return d, fmt.Sprintf("it has no room for %v and has %s that it did not acknowledge",
+		return d, fmt.Sprintf("its prefetch buffer has been full for %v, with %s unacknowledged",
 			slow.Round(time.Second/10), plural.Of(held, "message"))
 	}
 	return d, ""
@@ -132,7 +132,7 @@ func (s *consumer) overdue(e *policy.Entry) (d *destination, why string) {
 // ends its connection. What it has goes back to the queues, for others.
 func (s *consumer) abort(d *destination, why string) {
 	b, o := s.b, &d.policy.SlowConsumer
-	what := who(s) + " at " + s.conn.remote.Address + " is aborted (slowConsumerStrategy): " + why
+	what := who(s) + " at " + s.conn.remote.Address + " was aborted (slowConsumerStrategy): " + why
 	b.countAborted(d, what)
 	if o.AbortConnection {
 		s.conn.close(what)
@@ -179,6 +179,6 @@ func (n *netSub) overdue(e *policy.Entry) (d *destination, why string) {
 	if o.MaxSlowDuration <= 0 || late < o.MaxSlowDuration {
 		return d, ""
 	}
-	return d, fmt.Sprintf("the peer has answered nothing for %v and has %s",
+	return d, fmt.Sprintf("the peer has not responded for %v, with %s unconfirmed",
 		(now - n.settled).Round(time.Second/10), plural.Of(n.inFlight, "message"))
 }

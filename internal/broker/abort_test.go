@@ -267,7 +267,7 @@ func TestAnAbortedConsumerIsToldWithWhatItHas(t *testing.T) {
 				text = e.Text
 			}
 		}
-		if !strings.HasSuffix(text, " has 2 messages") {
+		if !strings.HasSuffix(text, " holds 2 messages") {
 			t.Errorf("%v: %q", d, text)
 		}
 	}

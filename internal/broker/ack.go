@@ -49,7 +49,7 @@ func (c *Connection) ack(a *message.MessageAck) error {
 			"Poison ack cannot be transacted: %s on %s", a.Last, a.Destination)
 	}
 	if !a.HasLast {
-		return message.Errorf(message.Protocol, "acknowledge without a last message on %s",
+		return message.Errorf(message.Protocol, "the acknowledgement on %s has no last message id",
 			a.Destination)
 	}
 	tx := c.transaction(a.Transaction)
@@ -103,8 +103,8 @@ func known(a *message.MessageAck) error {
 		message.IndividualAck, message.ExpiredAck:
 		return nil
 	}
-	return message.Errorf(message.Protocol, "an acknowledgement of type %d on %s says nothing: 0 to 4"+
-		" and 6 are known", a.Type, a.Destination)
+	return message.Errorf(message.Protocol, "unknown acknowledgement type %d on %s: the supported"+
+		" types are 0 to 4 and 6", a.Type, a.Destination)
 }
 
 // consumes reports whether the client is done with what it names.

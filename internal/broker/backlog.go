@@ -285,7 +285,7 @@ func (q *backlog) read() {
 		case dest.gone:
 		case err != nil:
 			q.b.tell(Event{Kind: StoreTrouble, Dest: dest.name,
-				Text: "a page of spooled messages could not be read: " + err.Error()})
+				Text: "cannot read messages from the temp store: " + err.Error()})
 			q.b.env.After(retryMost, func() {
 				if !dest.gone {
 					q.read()
@@ -349,9 +349,9 @@ func (q *backlog) miss() {
 		if of.count == 0 {
 			continue
 		}
-		q.b.trouble(of.dest, message.Unreadable, of.count, plural.Of(of.count, "spooled message")+
+		q.b.trouble(of.dest, message.Unreadable, of.count, plural.Of(of.count, "non-persistent message")+
 			" of a slow consumer "+plural.Form(of.count, "is", "are")+" lost: "+
-			plural.Form(of.count, "it", "they")+" cannot be read")
+			plural.Form(of.count, "it", "they")+" cannot be read from the temp store")
 	}
 	q.records = 0
 	clear(q.recordsOf)

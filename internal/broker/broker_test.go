@@ -133,7 +133,7 @@ func TestTwoBrokersOfOneNameAreToldOf(t *testing.T) {
 	ours := peerNamed(h.b.opt.Name, "1")
 	ours.ID = "ID:not ours"
 	h.connect("l4", "nc_b_outbound", "u", ours)
-	if len(warned) != 2 || !strings.Contains(warned[1], "as this one") ||
+	if len(warned) != 2 || !strings.Contains(warned[1], "is also named") ||
 		h.b.Status().Counts.Reasons[message.SameName] != 2 {
 		t.Errorf("of one that has this broker's name is told: %q", warned)
 	}

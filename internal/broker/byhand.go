@@ -28,14 +28,14 @@ func (b *Broker) Remove(name message.Destination, by string, done func(Removed, 
 		return
 	}
 	if len(d.consumers)+len(d.nets) > 0 {
-		done(Removed{}, message.Errorf(message.IllegalState, "%s is not removed: it has %s and %s of"+
+		done(Removed{}, message.Errorf(message.IllegalState, "cannot delete %s: it has %s and %s of"+
 			" bridges", name, plural.Of(len(d.consumers), "consumer"),
 			plural.Of(len(d.nets), "subscription")))
 		return
 	}
 	if len(d.shares) > 0 {
-		done(Removed{}, message.Errorf(message.IllegalState, "%s is not removed: it has %s, first"+
-			" %s", name, plural.Of(len(d.shares), "durable subscription"), d.shares[0].sub))
+		done(Removed{}, message.Errorf(message.IllegalState, "cannot delete %s: it has %s, for"+
+			" example %s", name, plural.Of(len(d.shares), "durable subscription"), d.shares[0].sub))
 		return
 	}
 	var out Removed
@@ -47,7 +47,8 @@ func (b *Broker) Remove(name message.Destination, by string, done func(Removed, 
 			}
 		})
 		if n := d.queue.StoredOnly(); n > 0 && len(d.bootMarks) > 0 {
-			out.Remark = strconv.FormatInt(n, 10) + " were in the store alone, and a peer may have some"
+			out.Remark = strconv.FormatInt(n, 10) + " of them were not loaded from the store, and a" +
+				" peer may have received some"
 		}
 	}
 	err := b.removeFor(d, false, message.DestinationRemoved, "")
@@ -66,7 +67,8 @@ func (b *Broker) Remove(name message.Destination, by string, done func(Removed, 
 func (b *Broker) hasNo(name message.Destination) error {
 	more := ""
 	if name.IsPattern() {
-		more = " of that very name: what is done by hand is done to one destination"
+		more = " with exactly that name: this command takes one destination and does not expand" +
+			" wildcards"
 	}
 	return message.Errorf(message.NotFound, "broker %s has no %s%s", b.opt.Name, name, more)
 }
@@ -109,9 +111,10 @@ func (b *Broker) Adopted(p *network.Proxy, by string, done func()) {
 
 // text tells what went with something that was removed.
 func (r *Removed) text() string {
-	text := ": " + plural.Of(r.Dropped, "message") + " dropped"
+	text := ": " + plural.Of(r.Dropped, "message") + " discarded"
 	if r.InDoubt > 0 {
-		text += ", " + strconv.FormatInt(r.InDoubt, 10) + " of them in doubt: a peer may have them"
+		text += ", " + strconv.FormatInt(r.InDoubt, 10) + " of them in doubt (a peer may have" +
+			" received them)"
 	}
 	if r.Remark != "" {
 		text += "; " + r.Remark

@@ -73,8 +73,8 @@ func (a *arrival) testCopies() outcome {
 		return proceed
 	}
 	return a.b.turnDown(d, a, message.StoreFull, message.Errorf(message.Limit,
-		"the copies of what transaction %s sends take %s, which the store cannot take (%s): commit"+
-			" smaller ones", tx.id, plural.Bytes(bytes), message.StoreFull))
+		"the messages of transaction %s need %s in all their destinations, more than the store can"+
+			" hold (%s): commit smaller transactions", tx.id, plural.Bytes(bytes), message.StoreFull))
 }
 
 // batchMost is what the records of one send, or of commits together, may take: a batch is in
@@ -93,8 +93,9 @@ func (a *arrival) testWidth() error {
 	if n <= 1 || n*a.m.Size() <= most {
 		return nil
 	}
-	err := message.Errorf(message.Limit, "its %d copies take %s, and the store takes %s at once"+
-		" (%s): send smaller messages, or to a topic with durable subscriptions, which stores one",
+	err := message.Errorf(message.Limit, "the message goes to %d queues and needs %s, but the"+
+		" store accepts %s in one write (%s): send smaller messages, or use a topic with durable"+
+		" subscriptions, which stores each message once",
 		n, plural.Bytes(n*a.m.Size()), plural.Bytes(most), message.StoreFull)
 	if a.peer != nil && a.peer.Hopwire { // which keeps this one back, and goes on with others
 		return &message.Throwable{Class: message.FrameTooBig.Class(), Message: err.Error()}

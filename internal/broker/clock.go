@@ -29,8 +29,9 @@ func (b *Broker) onOurClock(a *arrival) {
 		who, cure = "peer "+a.peer.Name, `<timeStampingBrokerPlugin processNetworkMessages="true"/>`
 	}
 	b.tell(Event{Kind: NotAsMeant, Reason: message.ClockSkew, Dest: firstOf(a.wire), Of: who,
-		Text: fmt.Sprintf("%s sends messages that have expired: its clock is behind by about %d s,"+
-			" unless they were that long on their way; set the clocks by NTP, or add %s", who,
+		Text: fmt.Sprintf("%s sends messages that have already expired: its clock is about %d s"+
+			" behind, unless the messages were in transit that long; synchronize the clocks with NTP,"+
+			" or add %s", who,
 			(b.env.Wall()-a.m.Timestamp)/1000, cure)})
 }
 
@@ -44,6 +45,7 @@ func (b *Broker) lateCause(m *message.Message) string {
 	if !b.stale(m) {
 		return expiredCause(m)
 	}
-	return fmt.Sprintf("%s; sent at %d by its producer's clock, arrived at %d by the broker's",
+	return fmt.Sprintf("%s; sent at %d by the producer's clock, arrived at %d by the broker's"+
+		" clock",
 		expiredCause(m), m.Timestamp, b.env.Wall())
 }

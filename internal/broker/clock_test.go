@@ -35,7 +35,7 @@ func TestB035AProducerWhoseClockIsBehindIsToldOfOnce(t *testing.T) {
 	for range 3 {
 		send([2]int64{h.Wall() - 600_000, h.Wall() - 540_000})
 	}
-	for words, want := range map[string]int{"behind by about 600 s": 1, "by its producer's clock": 3} {
+	for words, want := range map[string]int{"about 600 s behind": 1, "by the producer's clock": 3} {
 		if n := len(slices.DeleteFunc(slices.Clone(told), func(e Event) bool {
 			return !strings.Contains(e.Text, words)
 		})); n != want {

@@ -397,7 +397,7 @@ func (c *Connection) destination(info *message.DestinationInfo) error {
 	}
 	if info.Destination.IsComposite() {
 		return message.Errorf(message.InvalidDestination,
-			"%s is several destinations: name one at a time", info.Destination)
+			"%s is a composite destination: name one destination at a time", info.Destination)
 	}
 	switch info.Op {
 	case message.AddDestination:

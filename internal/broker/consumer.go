@@ -119,8 +119,8 @@ func (c *Connection) newConsumer(info *message.ConsumerInfo) (*consumer, error) 
 			return nil, err
 		}
 		if c.steals(m) {
-			return nil, message.Errorf(message.InvalidDestination, "%s is another connection's, and"+
-				" its policy has no allowTempDestinationStealing", m)
+			return nil, message.Errorf(message.InvalidDestination, "%s belongs to another connection,"+
+				" and its policy does not set allowTempDestinationStealing", m)
 		}
 		named = append(named, m)
 	}

@@ -33,8 +33,9 @@ func (tx *transaction) awaitsTurn(sends []*arrival, again func()) bool {
 		return false
 	}
 	if len(b.turns) == 0 {
-		b.tell(Event{Kind: SendParked, Reason: message.StoreFull, Text: "commits are too large to" +
-			" be written together: they take turns, and sends wait behind them; is the disk nearly full?"})
+		b.tell(Event{Kind: SendParked, Reason: message.StoreFull, Text: "commits are too large to be" +
+			" written together, so they are written one at a time and sends wait behind them; check" +
+			" whether the disk is nearly full"})
 	}
 	b.counts.Reasons[message.StoreFull]++
 	b.turns = append(b.turns, turn{tx, bytes, again})

@@ -19,7 +19,7 @@ func (h *queueHost) lose(s *store.Stored) {
 	defer b.journal.leave(b.journal.enter())
 	what := "stored"
 	if s.Spooled {
-		what = "spooled"
+		what = "non-persistent"
 		b.spool.lose(d, s)
 	} else {
 		b.journal.lose(d, s)
@@ -34,8 +34,8 @@ func (h *queueHost) unreadable(s *store.Stored) {
 	if !h.queue.Unreadable(uint64(s.Seq), uint64(s.To)) {
 		return
 	}
-	h.b.trouble(h.dest, message.Unreadable, 1, fmt.Sprintf("what is stored at %s cannot be read, and"+
-		" is passed over; it stays on the disk until it is purged or can be read: %v",
+	h.b.trouble(h.dest, message.Unreadable, 1, fmt.Sprintf("the stored messages at %s cannot be"+
+		" read and are skipped; they stay on disk until they are purged or become readable: %v",
 		sequences(uint64(s.Seq), uint64(s.To)), s.Damage))
 }
 
@@ -58,8 +58,8 @@ func (h *queueHost) miss() {
 	if n == 0 {
 		return
 	}
-	h.b.trouble(h.dest, message.Unreadable, n, plural.Of(n, "stored message")+
-		" that could not be read "+plural.Form(n, "is", "are")+" gone")
+	h.b.trouble(h.dest, message.Unreadable, n, plural.Of(n, "stored message")+" that could not"+
+		" be read "+plural.Form(n, "is", "are")+" no longer in the store")
 }
 
 // dropDamage ends what cannot be read of a queue, or of a durable subscription, and gives how many
@@ -125,7 +125,7 @@ func damageText(x queue.Damage) string {
 		text += fmt.Sprintf(", in %d places", x.Places)
 	}
 	if !x.Sure {
-		text += "; how many are there is known when the rest was read"
+		text += "; the exact number is known once the rest of the queue has been read"
 	}
 	return text
 }

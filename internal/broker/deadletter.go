@@ -100,8 +100,8 @@ func (b *Broker) bury(a *arrival, d *destination, m *message.Message, grave mess
 		b.put(to.dest, to.m, a)
 	}
 	if lost {
-		b.dropMany(t, message.NoConsumer, m.ID.String()+": a dead letter of "+d.name.String()+
-			", and the topic has no subscriber", 1)
+		b.dropMany(t, message.NoConsumer, m.ID.String()+": this dead letter topic of "+
+			d.name.String()+" has no subscriber", 1)
 	}
 	b.adviseMessage("MessageDLQd", d, m)
 }

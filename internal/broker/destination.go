@@ -58,7 +58,8 @@ func number(st Facts, name string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(string(text), 10, 64)
 	if err != nil {
-		return 0, message.Errorf(message.Corrupt, "the store's %s is %q: %w", name, text, err)
+		return 0, message.Errorf(message.Corrupt, "the store's %s record has the invalid value %q:"+
+			" %w", name, text, err)
 	}
 	return n, nil
 }
@@ -74,7 +75,8 @@ const (
 func NextSequence(st Facts) (int64, error) {
 	n, err := number(st, metaNextSequence)
 	if err == nil && n > math.MaxInt64 {
-		err = message.Errorf(message.Corrupt, "the store's %s is %d", metaNextSequence, n)
+		err = message.Errorf(message.Corrupt, "the store's %s record has the invalid value %d",
+			metaNextSequence, n)
 	}
 	return int64(n), err
 }
@@ -144,7 +146,7 @@ const (
 // testName refuses a name that no destination may have.
 func testName(d message.Destination) error {
 	if d.Kind < message.Queue || d.Kind > message.TempTopic {
-		return message.Errorf(message.InvalidDestination, "no destination is named")
+		return message.Errorf(message.InvalidDestination, "the command has no destination")
 	}
 	if !d.IsComposite() {
 		return testMember(d)
@@ -152,7 +154,7 @@ func testName(d message.Destination) error {
 	members := d.Split()
 	if len(members) == 0 || len(members) > maxMembers {
 		return message.Errorf(message.InvalidDestination,
-			"%s %.80s names %d destinations: it must be one at least and %d at most",
+			"%s %.80s names %d destinations: a composite must have 1 to %d",
 			d.Kind, d.Name, len(members), maxMembers)
 	}
 	for _, m := range members {
@@ -170,7 +172,7 @@ func testMember(d message.Destination) error {
 	}
 	switch {
 	case d.Name == "":
-		return message.Errorf(message.InvalidDestination, "a destination has no name")
+		return message.Errorf(message.InvalidDestination, "the destination name is empty")
 	case len(d.Name) > limit:
 		return message.Errorf(message.InvalidDestination,
 			"the name of %s %.80s... is %d bytes long, the limit is %d",
@@ -296,8 +298,9 @@ func (b *Broker) newestOf(headers []store.Header) []store.Header {
 		b.nextDest = max(b.nextDest, h.ID+1)
 		b.counts.Reasons[message.Unreadable] += h.Count
 		b.tell(Event{Kind: StoreTrouble, Reason: message.Unreadable, Dest: h.Destination, Count: h.Count,
-			Text: "the store has two of this name, and nobody gets what the older one has: stop the" +
-				" broker when it suits, and run hopwire repair FILE, which leaves the newer"})
+			Text: "the store has two destinations with this name, and the messages of the older one" +
+				" are not delivered; stop the broker when convenient and run hopwire repair FILE, which" +
+				" keeps the newer one"})
 	}
 	return out
 }
@@ -435,7 +438,7 @@ func (h *queueHost) readStored(from, to uint64, done func(c []*queue.Copy, compl
 					done(nil, to)
 				case err != nil:
 					h.b.tell(Event{Kind: StoreTrouble, Dest: h.dest.name,
-						Text: "a page of stored messages could not be read: " + err.Error()})
+						Text: "cannot read messages from the store: " + err.Error()})
 					done(nil, from)
 				case len(page) == 0:
 					done(nil, to)

@@ -23,7 +23,8 @@ type Drains map[string][]message.BrokerID
 func openDrains(st Facts) (all Drains, err error) {
 	text, err := st.Meta(metaDrains)
 	if err == nil && text != nil && json.Unmarshal(text, &all) != nil {
-		err = message.Errorf(message.Corrupt, "the store's %s is %.80q", metaDrains, text)
+		err = message.Errorf(message.Corrupt, "the store's %s record has the invalid value %.80q",
+			metaDrains, text)
 	}
 	return all, err
 }

@@ -151,7 +151,7 @@ func (c *Connection) mayBeDurable(info *message.ConsumerInfo) error {
 				"Cannot create a durable subscription for an advisory Topic")
 		case m.Kind != message.Topic:
 			return message.Errorf(message.InvalidDestination,
-				"a durable subscription is of topics, not of %s", m)
+				"a durable subscription needs a topic, and %s is not one", m)
 		}
 	}
 	switch {
@@ -159,7 +159,8 @@ func (c *Connection) mayBeDurable(info *message.ConsumerInfo) error {
 		return message.Errorf(message.NotFound,
 			"Durable consumers are refused by this broker (rejectDurableConsumers)")
 	case info.Browser:
-		return message.Errorf(message.InvalidDestination, "a browser has no durable subscription")
+		return message.Errorf(message.InvalidDestination, "a queue browser cannot have a durable"+
+			" subscription")
 	}
 	if s := c.b.subscriptions[subscriptionKey{c.clientID, info.SubscriptionName}]; s != nil {
 		return s.mayBeTaken()
@@ -184,10 +185,10 @@ func (s *consumer) subscribe() (d *subscription, isNew bool) {
 	key := subscriptionKey{s.conn.clientID, s.info.SubscriptionName}
 	d = b.subscriptions[key]
 	if d != nil && d.handsOver() {
-		d.link.close("its subscriber is back")
+		d.link.close("the subscriber has reconnected here")
 	}
 	if d != nil && !d.fits(s.info) {
-		d.remove(message.Unsubscribed, "begins anew, as its selector or destination changed")
+		d.remove(message.Unsubscribed, "was recreated because its selector or destination changed")
 		if d.dest.name != s.info.Destination { // a bridge may not hear of the new one
 			b.adviseUnsubscribed(d)
 		}
@@ -252,8 +253,9 @@ func (b *Broker) restoreSubscription(h *store.Header) *destination {
 	s := b.newSubscription(subscriptionKey{r.ClientID, r.Name}, h.Destination, *r, h.ID)
 	sel, err := selector.Parse(r.Selector)
 	if err != nil { // an older or newer version took it: nothing may be lost
-		b.tell(Event{Kind: ConsumerWarning, Dest: h.Destination, Text: "durable subscription " +
-			s.String() + " has a selector that cannot be read, and keeps everything: " + err.Error()})
+		b.tell(Event{Kind: ConsumerWarning, Dest: h.Destination, Text: "the selector of durable" +
+			" subscription " + s.String() + " cannot be parsed, so the subscription keeps every" +
+			" message: " + err.Error()})
 	}
 	s.selector, s.terms = sel, b.opt.ProxyTerms[h.ID]
 	return s.dest
@@ -291,7 +293,7 @@ func (s *subscription) remove(r message.Reason, why string) {
 	if kept > 0 || r != message.Unsubscribed {
 		b.tell(Event{Kind: SubscriptionRemoved, Reason: r, Count: kept, Dest: d.name, Of: s.String(),
 			Text: "durable subscription " + s.String() + " " + why + "; " + plural.Of(kept, "message") +
-				" that it kept " + plural.Form(kept, "is", "are") + " dropped" + s.keptToo()})
+				" pending for it " + plural.Form(kept, "is", "are") + " deleted" + s.keptToo()})
 	}
 	s.end()
 }
@@ -331,13 +333,13 @@ func (d *destination) unsubscribeAll() error {
 		}
 		if s.dest.name != d.name && (s.dest.queue.Len()+s.dest.queue.Withheld() > 0 ||
 			s.b.journal.hold.deltas[s.dest] != nil) {
-			return message.Errorf(message.IllegalState, "%s cannot be removed: durable subscription"+
-				" %s of %s keeps messages, maybe of it", d.name, s, s.dest.name)
+			return message.Errorf(message.IllegalState, "cannot delete %s: durable subscription %s of"+
+				" %s has pending messages that may be from it", d.name, s, s.dest.name)
 		}
 	}
 	for _, h := range slices.Clone(d.shares) {
 		if h.sub.dest.name == d.name {
-			h.sub.remove(message.Unsubscribed, "goes with its topic")
+			h.sub.remove(message.Unsubscribed, "was removed with its topic")
 			h.sub.b.adviseUnsubscribed(h.sub)
 		} else {
 			h.sub.part(d)
@@ -365,9 +367,8 @@ func (b *Broker) watchOffline() {
 			if s.inUse() || b.env.Mono()-s.since < limit {
 				continue
 			}
-			s.remove(message.OfflineTimeout, "is removed: its consumer is away for "+
-				(b.env.Mono()-s.since).Round(time.Second).String()+
-				" (offlineDurableSubscriberTimeout)")
+			s.remove(message.OfflineTimeout, "was removed because its subscriber has been offline for "+
+				(b.env.Mono()-s.since).Round(time.Second).String()+" (offlineDurableSubscriberTimeout)")
 			b.adviseUnsubscribed(s)
 		}
 		b.watchOffline()
@@ -394,12 +395,12 @@ func (c *Connection) endSubscription(name string) error {
 			c.clientID, name)
 	}
 	if s.handsOver() {
-		s.link.close("its subscriber ends it")
+		s.link.close("the subscriber has unsubscribed")
 	}
 	if s.inUse() {
 		return message.Errorf(message.NotFound, "Durable consumer is in use")
 	}
-	s.remove(message.Unsubscribed, "is removed by its client")
+	s.remove(message.Unsubscribed, "was unsubscribed by its client")
 	c.b.adviseUnsubscribed(s)
 	return nil
 }

@@ -118,7 +118,7 @@ func (s *expirySearch) end() { s.b.expiring = false }
 // trouble ends a search that cannot read; the next begins at its time.
 func (s *expirySearch) trouble(err error) {
 	s.b.tell(Event{Kind: StoreTrouble,
-		Text: "expired messages could not be looked up: " + err.Error()})
+		Text: "cannot look up expired messages in the store: " + err.Error()})
 	s.end()
 }
 

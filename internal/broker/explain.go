@@ -322,9 +322,9 @@ func (e *explainer) row(r message.Reason, who string) *ExplainRow {
 func (e *explainer) releases(r message.Reason, who string) string {
 	switch {
 	case r == message.InFlight && strings.HasPrefix(who, ofBridge):
-		return "the peer's answer, or the end of the link"
+		return "wait for the peer to confirm the message, or for the link to close"
 	case r == message.NoConsumer && e.d.sub != nil:
-		return "its subscriber, or the end of the subscription"
+		return "reconnect the durable subscriber, or remove the subscription"
 	case r == message.MemoryFull:
 		at, _ := e.b.tightest(e.named, 0)
 		return e.b.memoryReleases(at)
@@ -380,7 +380,7 @@ func (e *explainer) parkedOne() {
 
 func (e *explainer) parkedRow(k class) *ExplainRow {
 	r := e.named.lack[k]
-	row := e.row(r, "sends that wait for space")
+	row := e.row(r, "sends blocked by flow control")
 	if row.Remark == "" && (r == message.MemoryFull || r == message.TempFull) {
 		row.Remark = e.b.holders(e.named)
 	}
@@ -408,7 +408,8 @@ func (e *explainer) answer() {
 		x.Status.InFlight += h.sub.dest.queue.OutCount()
 	}
 	if e.blind > 0 && !e.found {
-		x.Remark = plural.Of(e.blind, "message") + " here cannot be read, and may be it (CORRUPT)"
+		x.Remark = plural.Of(e.blind, "message") + " here cannot be read (CORRUPT), so the message" +
+			" may be here after all"
 	}
 	for _, r := range e.rows {
 		x.Rows = append(x.Rows, *r)

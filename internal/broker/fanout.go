@@ -151,7 +151,8 @@ func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
 	case message.SelectorNoMatch:
 		b.countDropped(b.find(c.To), reason, 1)
 	default:
-		b.dropMany(b.find(c.To), reason, m.ID.String()+": a virtual topic has dropOnResourceLimit", 1)
+		b.dropMany(b.find(c.To), reason, m.ID.String()+": the queue is full and its virtual topic"+
+			" has dropOnResourceLimit", 1)
 	}
 	return false
 }
@@ -242,10 +243,10 @@ func fewOf(all []string) []string {
 func (b *Broker) remarkOn(d *destination) string {
 	var says []string
 	if f := b.virtual.Feeder(d.name); f != nil && f.SelectorAware {
-		says = append(says, "a virtual topic feeds it what a consumer takes at that moment"+
-			" (selectorAware)"+b.selectors.remarkOn(d.name.Name))
+		says = append(says, "a virtual topic fills this queue only with messages that match a"+
+			" connected consumer (selectorAware)"+b.selectors.remarkOn(d.name.Name))
 	} else if f != nil {
-		says = append(says, "a virtual topic feeds it")
+		says = append(says, "a virtual topic fills this queue")
 	}
 	if d.fanOut == nil {
 		return strings.Join(says, "; ")
@@ -257,13 +258,14 @@ func (b *Broker) remarkOn(d *destination) string {
 		}
 	}
 	if len(others) == 0 {
-		others = []string{"no queue yet: a virtual topic feeds those that exist"}
+		others = []string{"no queue yet (a virtual topic fills only queues that exist)"}
 	}
-	says = append(says, "by the rules for virtual destinations, copies of its messages may go to "+
+	says = append(says, "virtual destinations may forward its messages to "+
 		strings.Join(fewOf(others), ", "))
 	for k := range class(classes) {
 		if at, reason := b.tightest(d, k); d.parkedOf[k] > 0 && at != d {
-			says = append(says, "sends wait for "+at.name.String()+" ("+string(reason)+")")
+			says = append(says, "sends are blocked by "+at.name.String()+" ("+string(reason)+
+				")")
 		}
 	}
 	return strings.Join(says, "; ")

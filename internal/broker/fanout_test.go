@@ -107,7 +107,7 @@ func TestASendWhoseCopiesCanNeverFitIsRefusedAndHoldsNobody(t *testing.T) {
 	h.smallDisk(100 << 20)
 	g := h.connect("g", "g", "", nil)
 	e := g.do(g.big("g", virtualT, 1, 1<<20, true))
-	if e == nil || !strings.Contains(e.Message, "102 copies") {
+	if e == nil || !strings.Contains(e.Message, "102 queues") {
 		t.Errorf("answered with %v", e)
 	}
 	var told error
@@ -190,7 +190,7 @@ func TestAFullQueueHoldsFailsOrMissesASend(t *testing.T) {
 		g.do(g.big("g", groupA, 1, 20_000, false))
 		sent := g.hand(g.big("g", virtualT, 2, 10, false))
 		h.turn()
-		waits := strings.Contains(h.explain(virtualT).Remark, "sends wait for "+groupA.String())
+		waits := strings.Contains(h.explain(virtualT).Remark, "sends are blocked by "+groupA.String())
 		if g.answered(sent) != c.fails || waits == c.fails {
 			t.Errorf("%+v: answered %t, explained as waiting %t", c, g.answered(sent), waits)
 		}

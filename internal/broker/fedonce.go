@@ -157,8 +157,9 @@ func (b *Broker) wasFed(q *destination, a *arrival) bool {
 func (b *Broker) tellFedTwice(q *destination) {
 	if !q.fedTwice {
 		q.fedTwice = true
-		b.tell(Event{Kind: NotAsMeant, Dest: q.name, Text: "a peer forwards both this queue and the" +
-			" virtual topic that feeds it here; a second copy that comes late, or is consumed elsewhere," +
-			` is not recognised: exclude one from the bridge, or say local="true" in the virtualTopic`})
+		b.tell(Event{Kind: NotAsMeant, Dest: q.name, Text: "a peer forwards both this queue and its" +
+			" virtual topic, so a duplicate that arrives late or is consumed on another broker is not" +
+			` detected; exclude one of the two from the network connector, or set local="true" on the` +
+			" virtualTopic"})
 	}
 }

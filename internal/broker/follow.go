@@ -60,8 +60,7 @@ func (c *Connection) demandWhole(tx *transaction, cmd *message.TransactionInfo) 
 	if c.info.FailoverReconnect && tx.conn == c && tx.begun.number > 0 && tx.broken == nil &&
 		!tx.heard && len(tx.sends)+len(tx.parked)+len(tx.acks) == 0 &&
 		cmd.CommandID-tx.begun.number > c.followed(tx) {
-		tx.broken = message.Errorf(message.RolledBack, "its acknowledgements were lost with the"+
-			" connection before")
+		tx.broken = message.Errorf(message.RolledBack, "its acknowledgements were lost in a failover")
 	}
 }
 

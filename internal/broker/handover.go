@@ -65,7 +65,7 @@ func (b *Broker) EndHandover(id message.ConsumerID) {
 	if q := s.dest.queue; b.env.Mono()-s.since < b.opt.FollowDurable || q.Len()+q.Withheld() > 0 {
 		return
 	}
-	why := "has followed its subscriber to " + b.peerText(n.sub.Peer)
+	why := "has moved with its subscriber to " + b.peerText(n.sub.Peer)
 	n.close(why)
 	b.counts.Reasons[message.Followed]++
 	s.remove(message.Followed, why)

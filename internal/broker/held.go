@@ -86,8 +86,8 @@ func (h *holding) header(d *destination, out *store.Header) {
 // refused takes a batch back that the store has no room for.
 func (j *journal) refused(p part, err error) {
 	if j.hold.wait == 0 {
-		j.b.tell(Event{Kind: StoreTrouble, Reason: message.StoreFull, Text: "the store is full and" +
-			" sends are waiting unconfirmed; consumers keep running and free space: " + err.Error()})
+		j.b.tell(Event{Kind: StoreTrouble, Reason: message.StoreFull, Text: "the store is full, so" +
+			" sends wait unconfirmed; consumers keep running and free space: " + err.Error()})
 	}
 	j.hold.wait = min(max(retryFirst, 2*j.hold.wait), retryMost)
 	if !j.hold.waiting {
@@ -111,7 +111,7 @@ func (j *journal) hasRoom() {
 	case j.held.empty():
 		j.hold.wait = 0
 		j.b.tell(Event{Kind: StoreTrouble, Reason: message.StoreFull,
-			Text: "the store has space again: the waiting messages are written"})
+			Text: "the store has space again, and the waiting messages are being written"})
 	case j.drained == nil && !j.b.diskLacks(0):
 		j.hold.due = true
 	}

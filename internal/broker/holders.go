@@ -40,7 +40,7 @@ func (b *Broker) holders(d *destination) string {
 	if len(texts) == 0 {
 		return ""
 	}
-	return "the memory is held by " + strings.Join(texts, "; ")
+	return "the memory is used by " + strings.Join(texts, "; ")
 }
 
 // holds tells how much memory a destination holds, and for whom.

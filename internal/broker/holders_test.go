@@ -38,12 +38,12 @@ func TestWhatHoldsTheMemoryThatSendsWaitForIsNamed(t *testing.T) {
 		limit     int64 // of the destination
 		want      []string
 	}{
-		{queueQ, queueNamed("empty"), 0, []string{"held by queue://" + queueQ.Name + " (",
+		{queueQ, queueNamed("empty"), 0, []string{"used by queue://" + queueQ.Name + " (",
 			"of client g at test"}},
-		{queueQ, topic, 0, []string{"held by queue://" + queueQ.Name + " ("}},
-		{topic, queueNamed("empty"), 0, []string{"held by topic://T (",
+		{queueQ, topic, 0, []string{"used by queue://" + queueQ.Name + " ("}},
+		{topic, queueNamed("empty"), 0, []string{"used by topic://T (",
 			"of client g at test"}},
-		{queueQ, queueQ, 1 << 19, []string{"held by queue://" + queueQ.Name + " (",
+		{queueQ, queueQ, 1 << 19, []string{"used by queue://" + queueQ.Name + " (",
 			"of client g at test"}},
 	} {
 		h := open(t, nil, func(o *Options) {

@@ -127,8 +127,8 @@ func (s *sweep) askWhose(d *destination) {
 			switch {
 			case err != nil: // the next sweep asks again
 				s.next = d.id + 1
-				b.trouble(d, message.ReceiptsUnread, 1, "it could not be read whose receipts an unused"+
-					" destination has: "+err.Error())
+				b.trouble(d, message.ReceiptsUnread, 1, "cannot read the duplicate-detection records of"+
+					" an inactive destination: "+err.Error())
 			case read.Damage != nil:
 				if !b.haveReceipts(d, goOn) {
 					return
@@ -252,7 +252,7 @@ func (b *Broker) purgeInactive(list []*destination) {
 		}
 		b.counts.Reasons[message.Inactive]++
 		b.tell(Event{Kind: DestinationInactive, Reason: message.Inactive, Dest: d.name, Count: 1,
-			Text: "nobody used it for " + (b.env.Mono() - d.idleSince).Round(time.Second).String() +
+			Text: "unused for " + (b.env.Mono() - d.idleSince).Round(time.Second).String() +
 				" (gcInactiveDestinations)"})
 	}
 	if len(list) > 0 {

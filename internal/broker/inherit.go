@@ -106,7 +106,8 @@ func (i *inheritance) read() {
 		}
 		if complete == i.at {
 			i.s.b.tell(Event{Kind: StoreTrouble, Dest: i.s.dest.name, Text: "durable subscription " +
-				i.s.String() + " does not get all that is stored for others: it cannot be read"})
+				i.s.String() + " misses some retroactive messages, because they cannot be read from the" +
+				" store"})
 			complete = o.to
 		}
 		var fresh []*queue.Copy

@@ -123,7 +123,7 @@ func TestAnInheritanceGoesOnBehindWhatCannotBeRead(t *testing.T) {
 		t.Errorf("of what the other has it gets %q", got)
 	}
 	if !slices.ContainsFunc(told, func(e Event) bool {
-		return e.Kind == StoreTrouble && strings.Contains(e.Text, "does not get all")
+		return e.Kind == StoreTrouble && strings.Contains(e.Text, "misses some retroactive")
 	}) {
 		t.Errorf("it is not told: %v", told)
 	}

@@ -101,8 +101,8 @@ func (b *Broker) keptByBranch(d *destination) error {
 	if by == nil {
 		return nil
 	}
-	return message.Errorf(message.IllegalState, "%s cannot be removed: prepared transaction %s keeps"+
-		" messages of it; commit or roll it back first", d.name, by.id)
+	return message.Errorf(message.IllegalState, "cannot delete %s: prepared transaction %s holds"+
+		" some of its messages; commit or roll it back first", d.name, by.id)
 }
 
 // keptToo tells, of a durable subscription that ends, what of it branches acknowledged: their
@@ -112,6 +112,6 @@ func (s *subscription) keptToo() string {
 	if by == nil {
 		return ""
 	}
-	return fmt.Sprintf("; prepared transactions, first %s, acknowledged %d of them: a rollback"+
-		" brings nothing of that back", by.id, n)
+	return fmt.Sprintf("; prepared transactions, for example %s, have acknowledged %d of them, and"+
+		" a rollback will not restore those", by.id, n)
 }

@@ -79,7 +79,8 @@ func (b *Broker) load(d *destination, l waiter) {
 func (b *Broker) awaitReceipts(d *destination, a *arrival) outcome {
 	if a.peer == nil && b.mayNotWait(d, a, message.ReceiptsUnread) {
 		return b.turnDown(d, a, message.ReceiptsUnread, message.Errorf(message.Limit,
-			"it is not read yet what came to %s before (%s), and what waits for that is at its limit",
+			"the duplicate-detection records of %s are not loaded yet (%s), and too many sends are"+
+				" waiting for them",
 			d.name, message.ReceiptsUnread))
 	}
 	a.wait = &parking{reason: message.ReceiptsUnread, load: d, size: a.m.Size(), since: b.env.Mono()}
@@ -166,7 +167,7 @@ func (b *Broker) loaded(d *destination) {
 
 // unreadReceipts tells that a read failed, and has it tried again.
 func (b *Broker) unreadReceipts(d *destination, err error) {
-	b.trouble(d, message.ReceiptsUnread, 1, "the receipts of peers and producers could not be read: "+
+	b.trouble(d, message.ReceiptsUnread, 1, "cannot read the duplicate-detection records: "+
 		err.Error())
 	b.env.After(time.Second, func() { b.readReceipts(d) })
 	d.loads.failed = true
@@ -186,7 +187,7 @@ func (e *explainer) loads() {
 	for _, l := range e.named.loads.list {
 		if a := l.send; a != nil && a.wait != nil && (e.id == nil || a.m.ID == *e.id) {
 			e.found = true
-			row := e.row(message.ReceiptsUnread, "sends that wait for a read")
+			row := e.row(message.ReceiptsUnread, "sends waiting for duplicate-detection records")
 			row.Count++
 			row.Oldest.add(e.oldestParked(a))
 		}

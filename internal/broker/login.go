@@ -77,7 +77,7 @@ func (c *Connection) admit(info *message.ConnectionInfo) error {
 		return message.Errorf(message.InvalidClientID,
 			"No clientID specified for connection request")
 	case c.opened:
-		return message.Errorf(message.IllegalState, "connection %s is open already as %s",
+		return message.Errorf(message.IllegalState, "connection %s is already open as %s",
 			info.ID, c.id)
 	}
 	principal := message.Principal{User: info.UserName}
@@ -98,13 +98,13 @@ func (c *Connection) admit(info *message.ConnectionInfo) error {
 		if !c.network && o.id != info.ID {
 			b.stolen(c, o, info.ClientID)
 		}
-		o.close("taken over by a new connection of the same client")
+		o.close("replaced by a new connection of the same client")
 	}
 	if c.network && c.peer.Name == b.opt.Name {
 		b.counts.Reasons[message.SameName]++
 		b.tell(Event{Kind: PeerWarning, Reason: message.SameName, Of: c.peer.Name,
-			Text: "the broker at " + c.remote.Address + " (" + string(c.peer.ID) + ") is called " +
-				c.peer.Name + " as this one; give each broker of a network its own brokerName"})
+			Text: "the broker at " + c.remote.Address + " (" + string(c.peer.ID) + ") is also named " +
+				c.peer.Name + "; give each broker of a network its own brokerName"})
 	}
 	kept := *info
 	kept.Password = ""
@@ -121,8 +121,8 @@ func (c *Connection) admit(info *message.ConnectionInfo) error {
 // and to who loses it. Two applications with one client id end each other's, again and again.
 func (b *Broker) stolen(c, old *Connection, clientID string) {
 	b.counts.Reasons[message.LinkStolen]++
-	text := "client " + clientID + " at " + c.remote.Address + " ends the connection of client " +
-		clientID + " at " + old.remote.Address + ", last heard of " +
+	text := "client " + clientID + " at " + c.remote.Address + " replaces the connection of client" +
+		" " + clientID + " at " + old.remote.Address + ", last active " +
 		(b.env.Mono() - old.active).Round(time.Second).String() + " ago (allowLinkStealing)"
 	b.tell(Event{Kind: ConnectionStolen, Reason: message.LinkStolen, Of: clientID, Text: text})
 	old.out.Send(&message.ConnectionError{Exception: message.Exception(
@@ -133,9 +133,9 @@ func (b *Broker) stolen(c, old *Connection, clientID string) {
 // to who loses it.
 func (b *Broker) sameName(c, old *Connection) {
 	b.counts.Reasons[message.SameName]++
-	text := "two brokers are called " + c.peer.Name + ", or one lost its data folder: " +
-		string(c.peer.ID) + " at " + c.remote.Address + " takes the link of " + string(old.peer.ID) +
-		" at " + old.remote.Address + "; give each its own brokerName"
+	text := "two brokers are named " + c.peer.Name + ", or one has lost its data directory: " +
+		string(c.peer.ID) + " at " + c.remote.Address + " replaces the bridge of " +
+		string(old.peer.ID) + " at " + old.remote.Address + "; give each broker its own brokerName"
 	b.tell(Event{Kind: PeerWarning, Reason: message.SameName, Of: c.peer.Name, Text: text})
 	old.out.Send(&message.ConnectionError{Exception: message.Exception(
 		message.Errorf(message.InvalidClientID, "%s", text))})
@@ -181,11 +181,11 @@ func (c *Connection) introduce(info *message.BrokerInfo) error {
 	}
 	if c.network || c.opened {
 		return message.Errorf(message.Protocol,
-			"a second BrokerInfo on one connection, or one after the login: %s", info.Name)
+			"BrokerInfo must be sent once and before the login: %s", info.Name)
 	}
 	if info.ID == "" || info.ID == c.b.opt.ID {
 		c.barred = message.Errorf(message.Protocol,
-			"the broker id %q of the peer %q is ours or none", info.ID, info.Name)
+			"the broker id %q of peer %q is empty or the same as this broker's", info.ID, info.Name)
 		c.turnAway("peer "+info.Name, c.barred)
 		return c.barred
 	}

@@ -91,9 +91,10 @@ func (b *Broker) sweepMirrors(peer message.BrokerID, o *mirrored) {
 		b.timeMirrors(peer, o)
 		return
 	}
-	reason, why := message.BridgeDown, "no bridge leads to its broker"
+	reason, why := message.BridgeDown, "no bridge leads to the broker that owns the temporary"+
+		" destination"
 	if o.links > 0 {
-		reason, why = message.NoConsumer, "its broker has it no more"
+		reason, why = message.NoConsumer, "the temporary destination no longer exists on its broker"
 	}
 	o.since = b.env.Mono()
 	for _, d := range append([]*destination(nil), b.order...) {
@@ -105,7 +106,7 @@ func (b *Broker) sweepMirrors(peer message.BrokerID, o *mirrored) {
 			d.routed = false
 			b.timeMirrors(peer, o)
 		default:
-			_ = b.removeFor(d, true, reason, "replies: "+why) // forced: nothing can forbid it
+			_ = b.removeFor(d, true, reason, why) // forced: nothing can forbid it
 		}
 	}
 }
@@ -215,7 +216,7 @@ func (b *Broker) endMirror(d *destination) error {
 func (b *Broker) Temp(from network.Peer, info *message.DestinationInfo) error {
 	peer := from.ID
 	if !info.Destination.IsTemp() {
-		return message.Errorf(message.InvalidDestination, "%s is no temporary destination",
+		return message.Errorf(message.InvalidDestination, "%s is not a temporary destination",
 			info.Destination)
 	}
 	d := b.find(info.Destination)

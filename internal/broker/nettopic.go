@@ -109,8 +109,8 @@ func (n *netSub) loseTopics() {
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(n.lost), message.Destination.Compare) {
 		n.b.tell(Event{Kind: MessageDropped, Reason: message.BridgeDown, Dest: name,
-			Count: n.lost[name], Text: "messages for " + string(n.sub.Peer) +
-				", which it had not answered for when its link ended"})
+			Count: n.lost[name], Text: "messages for " + string(n.sub.Peer) + " that it had not" +
+				" confirmed when the link closed"})
 	}
 	n.topicsOut, n.lost = nil, nil
 }
@@ -178,7 +178,8 @@ func (n *netSub) publishAdvisory(m *message.Message) {
 	n.backlog.release()
 	n.b.env.Soon(func() {
 		if n.b.networks.subs[n.sub.Info.ID] == n {
-			n.close("the peer takes no advisories: too many wait for it; it may begin anew")
+			n.close("too many advisories are waiting because the peer does not acknowledge them; the" +
+				" peer may reconnect")
 		}
 	})
 }

@@ -86,7 +86,7 @@ type netSub struct {
 // Subscribe implements bridge.Local.
 func (b *Broker) Subscribe(s *network.Subscription) error {
 	if b.networks.subs[s.Info.ID] != nil {
-		return message.Errorf(message.Duplicate, "network subscription %s exists", s.Info.ID)
+		return message.Errorf(message.Duplicate, "network subscription %s already exists", s.Info.ID)
 	}
 	b.keepPatience(s)
 	n := &netSub{b: b, sub: s, members: s.Info.Destination.Split(), window: b.windowOf(s.Info),

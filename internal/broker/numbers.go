@@ -174,6 +174,6 @@ func (b *Broker) loseNumbers(d *destination, p store.ProducerNumbers) {
 	if p.Producer != (message.ProducerID{}) {
 		b.dropNumbers(d, p.Producer)
 	}
-	b.trouble(d, message.Unreadable, 1, "it is not known any more what a producer sent: "+
+	b.trouble(d, message.Unreadable, 1, "the duplicate-detection record of a producer is lost: "+
 		p.Damage.Error())
 }

@@ -220,7 +220,7 @@ func (b *Broker) park(d *destination, a *arrival, k class, reason message.Reason
 	if d.parkedCount() == 0 {
 		d.lacked = append(d.lacked[:0], reason)
 		b.tell(Event{Kind: SendParked, Reason: reason, Dest: d.name, Text: a.sender() +
-			", the first: message " + a.m.ID.String()})
+			", starting with message " + a.m.ID.String()})
 	}
 	if !d.listed {
 		d.listed = true
@@ -488,7 +488,7 @@ func (d *destination) refuseParked() {
 			continue
 		}
 		err := message.Errorf(message.InvalidDestination,
-			"%s was removed while the send waited for space", d.name)
+			"%s was deleted while the send was blocked by flow control", d.name)
 		a.b.counts.Reasons[message.NoConsumer]++
 		a.b.tell(Event{Kind: SendRefused, Reason: message.NoConsumer, Dest: d.name,
 			Text: a.m.ID.String() + ": " + err.Error(), Count: 1})

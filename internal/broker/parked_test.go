@@ -332,7 +332,7 @@ func TestWhoseSendsWaitIsTold(t *testing.T) {
 	h, _, _ := crowded(t)
 	for _, e := range h.events {
 		if e.Kind == SendParked {
-			if want := "client p at test, the first: message p:"; !strings.HasPrefix(e.Text, want) {
+			if want := "client p at test, starting with message p:"; !strings.HasPrefix(e.Text, want) {
 				t.Errorf("told as %q, want %s…", e.Text, want)
 			}
 			return

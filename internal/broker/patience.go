@@ -37,7 +37,8 @@ func readByPeer[T ~int64](st Facts, name string) (map[message.BrokerID]T, error)
 			id, err = strconv.Unquote(id)
 		}
 		if err != nil {
-			return nil, message.Errorf(message.Corrupt, "the store's %s has the line %q: %w",
+			return nil, message.Errorf(message.Corrupt, "the store's %s record has the invalid line"+
+				" %q: %w",
 				name, line, err)
 		}
 		out[message.BrokerID(id)] = T(d)

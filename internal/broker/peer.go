@@ -151,7 +151,7 @@ func (b *Broker) endOthers(from network.Asker, links []message.ConnectionID) {
 		switch {
 		case !c.network || c.peer.ID != from.Peer || slices.Contains(links, c.id):
 		case from.MayEnd(c.principal.User):
-			c.close("the peer asks over another connection, and has this one no more")
+			c.close("the peer has reconnected and no longer uses this connection")
 		default:
 			left++
 		}
@@ -162,9 +162,10 @@ func (b *Broker) endOthers(from network.Asker, links []message.ConnectionID) {
 	if left > 0 {
 		b.tell(Event{Kind: PeerWarning, Count: int64(left), Of: string(from.Peer),
 			Text: plural.Of(left, "link") + " to " + string(from.Peer) + " " +
-				plural.Form(left, "stays", "stay") + ", although it says as user " +
-				strconv.Quote(from.User) + " that it has " +
-				plural.Form(left, "it no more: it is", "them no more: they are") + " of another user"})
+				plural.Form(left, "stays", "stay") + " open: the peer, logged in as user " +
+				strconv.Quote(from.User) + ", reports " +
+				plural.Form(left, "it closed, but it belongs", "them closed, but they belong") +
+				" to another user"})
 	}
 }
 
@@ -435,7 +436,7 @@ func (b *Broker) Resolve(peer message.BrokerID, refs []message.CopyRef, how netw
 			}
 			b.counts.Reasons[message.InDoubt]++
 			b.tell(Event{Kind: DoubtReleased, Reason: message.InDoubt, Dest: d.name,
-				Of: string(peer), Text: c.Message.ID.String() + " toward " + string(peer), Count: 1})
+				Of: string(peer), Text: c.Message.ID.String() + ", forwarded to " + string(peer), Count: 1})
 		}
 		is := func(p message.BrokerID) bool { return p == peer }
 		if c.Doubts = slices.DeleteFunc(c.Doubts, is); len(c.Doubts) == 0 {

@@ -211,5 +211,5 @@ func (s *consumer) discard(it backlogItem) {
 
 // tooSlow names the consumer and its limit, for the log.
 func (s *consumer) tooSlow() string {
-	return who(s) + " is slow, and more than its pending message limit wait for it"
+	return who(s) + " is slow and has exceeded its pending message limit"
 }

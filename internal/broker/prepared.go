@@ -60,7 +60,8 @@ func (tx *transaction) enactRead(sends []*arrival, over func(), stays func(error
 	again := func() { tx.enactRead(sends, over, stays) }
 	quit := func() {
 		x.loading = false
-		stays(message.Errorf(message.Unavailable, "the broker stops, and %s stays prepared", tx.id))
+		stays(message.Errorf(message.Unavailable, "the broker is stopping, and %s stays prepared",
+			tx.id))
 	}
 	x.loading = !b.haveNumbers(sends, waiter{run: again, quit: quit})
 	if x.loading {
@@ -100,9 +101,9 @@ func (b *Broker) Decide(xid string, commit bool, by string, done func(error)) {
 	i := slices.IndexFunc(b.xa.prepared, func(tx *transaction) bool { return tx.id.String() == xid })
 	switch {
 	case i < 0:
-		done(message.Errorf(message.NotFound, "no transaction %s is prepared", xid))
+		done(message.Errorf(message.NotFound, "there is no prepared transaction %s", xid))
 	case b.xa.prepared[i].branch.state == branchEnding:
-		done(message.Errorf(message.IllegalState, "%s is being ended", xid))
+		done(message.Errorf(message.IllegalState, "%s is already being committed or rolled back", xid))
 	default:
 		b.impose(b.xa.prepared[i], commit, by, done)
 	}
@@ -114,7 +115,7 @@ func (b *Broker) impose(tx *transaction, commit bool, by string, done func(error
 	if commit {
 		how = "committed"
 	}
-	imposed := Event{Kind: BranchImposed, Count: 1, By: by, Text: tx.id.String() + " is " + how +
+	imposed := Event{Kind: BranchImposed, Count: 1, By: by, Text: tx.id.String() + " was " + how +
 		" without its transaction manager; it " + tx.holding()}
 	tx.by = nil
 	tx.conclude(commit, func(err error) {
@@ -138,7 +139,8 @@ func (b *Broker) imposeAll() {
 func (tx *transaction) holding() string {
 	lost := ""
 	if tx.branch.lost > 0 {
-		lost = fmt.Sprintf(", and can only be rolled back, as %d that it sent are lost", tx.branch.lost)
+		lost = fmt.Sprintf(", and can only be rolled back, because %d of its sent messages are lost",
+			tx.branch.lost)
 	}
 	return fmt.Sprintf("holds %d sent and %d acknowledged messages%s",
 		tx.sendsLeft(), tx.branch.acked, lost)
@@ -177,11 +179,11 @@ func (tx *transaction) readSends(from store.Seq, take func([]store.Stored), thro
 			Bytes: branchPage}, func(page []store.Stored, err error) {
 			switch {
 			case err != nil:
-				b.tell(Event{Kind: StoreTrouble, Text: "what " + tx.id.String() + " sent could not be" +
-					" read: " + err.Error()})
+				b.tell(Event{Kind: StoreTrouble, Text: "cannot read the messages of transaction " +
+					tx.id.String() + ": " + err.Error()})
 				if b.stopping() {
-					through(message.Errorf(message.Unavailable, "the broker stops, and what"+
-						" %s sent could not be read: %w", tx.id, err))
+					through(message.Errorf(message.Unavailable, "the broker is stopping, and the messages"+
+						" of transaction %s could not be read: %w", tx.id, err))
 					return
 				}
 				b.env.After(time.Second, func() { tx.readSends(from, take, through) })
@@ -214,10 +216,10 @@ func (tx *transaction) readSends(from store.Seq, take func([]store.Stored), thro
 func (tx *transaction) unreadable(s *store.Stored) error {
 	state, then := "stays prepared", "commit"
 	if !tx.id.XA {
-		state, then = "is a piece of a committed transaction, and waits", "start"
+		state, then = "is part of a committed transaction and is not delivered yet", "start"
 	}
-	err := message.Errorf(message.Corrupt, "%s %s: what it sent cannot be read at %s;"+
-		" stop the broker, run hopwire repair FILE, which copies what can be read, and %s then: %w",
+	err := message.Errorf(message.Corrupt, "%s %s: its messages at %s cannot be read; stop the"+
+		" broker, run hopwire repair FILE to recover the readable ones, and then %s: %w",
 		tx.id, state, sequences(uint64(s.Seq), uint64(s.To)), then, s.Damage)
 	tx.b.counts.Reasons[message.Unreadable]++
 	tx.b.tell(Event{Kind: StoreTrouble, Reason: message.Unreadable, Count: 1, Text: err.Error()})
@@ -227,9 +229,9 @@ func (tx *transaction) unreadable(s *store.Stored) error {
 // incomplete refuses the commit of a branch of which a repair, or the commit, could not read all
 // that it sent: half of what was to happen at once is no outcome.
 func (tx *transaction) incomplete() error {
-	err := message.Errorf(message.Corrupt, "%s stays prepared: of the messages that it sent,"+
-		" the store lost %d, and %d are left; roll it back, with its transaction manager or by"+
-		" hopwire transactions", tx.id, tx.branch.lost, tx.sendsLeft())
+	err := message.Errorf(message.Corrupt, "%s stays prepared: the store has lost %d of its sent"+
+		" messages, and %d are left; roll it back with its transaction manager or with hopwire"+
+		" transactions", tx.id, tx.branch.lost, tx.sendsLeft())
 	tx.b.counts.Reasons[message.Unreadable]++
 	tx.b.tell(Event{Kind: StoreTrouble, Reason: message.Unreadable, Count: 1, Text: err.Error()})
 	return err
@@ -326,7 +328,7 @@ func (b *Broker) restoreBranches(headers []store.Header) {
 	for _, tx := range found {
 		b.xa.branches[tx.id] = tx
 		b.tell(Event{Kind: BranchFound, Count: 1, Text: tx.id.String() + " " + tx.holding() +
-			"; if its transaction manager does not come back: hopwire transactions"})
+			"; if its transaction manager does not complete it, use hopwire transactions"})
 	}
 	b.xa.prepared = found
 	if b.opt.Recovered != KeepRecovered {

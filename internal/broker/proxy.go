@@ -125,7 +125,7 @@ func (s *subscription) setTerms(t *network.Terms) {
 // EndProxy implements bridge.Durables.
 func (b *Broker) EndProxy(k network.DurableKey, why string) {
 	if s := b.subscriptions[subscriptionKey{k.ClientID, k.Name}]; s != nil && !s.inUse() {
-		s.remove(message.Unsubscribed, "is removed: "+why)
+		s.remove(message.Unsubscribed, "was removed: "+why)
 		b.adviseUnsubscribed(s)
 		b.relieve()
 	}
@@ -151,8 +151,8 @@ func (n *netSub) takeProxy() error {
 	case s.inUse():
 		return s.mayBeTaken()
 	case s.dest.name != info.Destination:
-		return message.Errorf(message.IllegalState, "durable subscription %s is of %s; hopwire"+
-			" remove-durable makes way for the bridge's", s, s.dest.name)
+		return message.Errorf(message.IllegalState, "the bridge needs durable subscription %s, which"+
+			" exists for %s; delete it with hopwire remove-durable", s, s.dest.name)
 	}
 	s.setTerms(n.sub.Proxy)
 	s.reader = n.rights

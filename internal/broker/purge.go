@@ -35,7 +35,7 @@ func (b *Broker) Purge(name message.Destination, by string, done func(Purged, er
 	d := b.find(name)
 	switch {
 	case b.stopping():
-		done(Purged{}, message.Errorf(message.Unavailable, "%s is not purged: broker %s is stopping",
+		done(Purged{}, message.Errorf(message.Unavailable, "cannot purge %s: broker %s is stopping",
 			name, b.opt.Name))
 		return
 	case name.IsTopic():
@@ -44,9 +44,9 @@ func (b *Broker) Purge(name message.Destination, by string, done func(Purged, er
 			b.purged(d, by, n, out.text(), func() { done(out, nil) })
 			return
 		}
-		done(Purged{}, message.Errorf(message.IllegalState, "%s is a topic, which keeps no messages"+
-			" but those of its durable subscriptions; a purge drops those that hopwire explain has found"+
-			" damaged, and hopwire remove-durable ends a subscription with all it keeps", name))
+		done(Purged{}, message.Errorf(message.IllegalState, "%s is a topic, which stores messages"+
+			" only for its durable subscriptions; purge deletes only those that hopwire explain has"+
+			" found damaged, and hopwire remove-durable deletes a subscription with its messages", name))
 		return
 	case d == nil || d.queue == nil:
 		done(Purged{}, b.hasNo(name))
@@ -183,7 +183,7 @@ func (p *purge) read(from, to uint64) {
 			if err != nil && !p.d.gone {
 				through()
 				p.b.tell(Event{Kind: StoreTrouble, Dest: p.d.name,
-					Text: "a page of stored messages could not be read, to purge them: " + err.Error()})
+					Text: "cannot read messages from the store to purge them: " + err.Error()})
 				p.b.env.After(time.Second, func() { p.walk() })
 				return
 			}
@@ -216,7 +216,7 @@ func (p *purge) finish() {
 
 // cutOff ends the purge as the broker stops.
 func (p *purge) cutOff() {
-	text := p.out.text() + "; cut off by the stop of the broker, and the rest is there"
+	text := p.out.text() + "; the broker stopped during the purge, and the other messages remain"
 	p.end(text, message.Errorf(message.Unavailable, "%s %s", p.d.name, text))
 }
 
@@ -242,7 +242,7 @@ func (b *Broker) purged(d *destination, by string, dropped int64, text string, d
 
 // text tells what was dropped and what stays.
 func (p *Purged) text() string {
-	text := "purged: " + plural.Of(p.Dropped, "message") + " dropped"
+	text := "purged: " + plural.Of(p.Dropped, "message") + " discarded"
 	if p.InFlight+p.Transacted+p.InDoubt > 0 {
 		text += fmt.Sprintf("; not purged: %d in flight, %d in transactions, %d in doubt", p.InFlight,
 			p.Transacted, p.InDoubt)

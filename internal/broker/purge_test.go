@@ -167,7 +167,8 @@ func TestAPatternNamesOneDestinationToWhoDoesSomethingByHand(t *testing.T) {
 	g, q := h.connect("g", "g", "", nil), queueNamed("a.>")
 	g.produce("g", queueNamed("a.b"), 1)
 	h.b.Purge(q, "root", func(_ Purged, err error) {
-		if message.KindOf(err) != message.NotFound || !strings.Contains(err.Error(), "that very name") {
+		if message.KindOf(err) != message.NotFound ||
+			!strings.Contains(err.Error(), "exactly that name") {
 			t.Errorf("before it is there: %v", err)
 		}
 	})
@@ -236,8 +237,8 @@ func TestAPurgeThatTheStopCutsOffTellsWhatItDropped(t *testing.T) {
 		if message.KindOf(err) != message.Unavailable || out.Dropped == 0 || out.Dropped >= all {
 			t.Fatalf("%s: %+v is answered, %v", name, out, err)
 		}
-		want := fmt.Sprintf("purged: %d messages dropped; cut off by the stop of the broker, and the"+
-			" rest is there", out.Dropped)
+		want := fmt.Sprintf("purged: %d messages discarded; the broker stopped during the purge,"+
+			" and the other messages remain", out.Dropped)
 		if err.Error() != "queue://q "+want {
 			t.Errorf("%s: answered %v", name, err)
 		}
@@ -337,7 +338,7 @@ func TestWhatIsRemovedByHandIsToldAndCounted(t *testing.T) {
 	}
 	g := h.connect("g", "g", "", nil)
 	id := g.consume("g", q)
-	if got := remove(q); got != "0 queue://q is not removed: it has 1 consumer and 0"+
+	if got := remove(q); got != "0 cannot delete queue://q: it has 1 consumer and 0"+
 		" subscriptions of bridges" {
 		t.Error(got)
 	}
@@ -349,8 +350,8 @@ func TestWhatIsRemovedByHandIsToldAndCounted(t *testing.T) {
 	s := h.subscribe("c", "s", "T", nil)
 	s.leave()
 	h.publish("T", 1, 3)
-	if got := remove(topic); got != "0 topic://T is not removed: it has 1 durable subscription,"+
-		" first s of client c" {
+	if got := remove(topic); got != "0 cannot delete topic://T: it has 1 durable subscription,"+
+		" for example s of client c" {
 		t.Error(got)
 	}
 	end := func(client, name string) (text string) {
@@ -390,16 +391,18 @@ func TestEachThatIsDoneByHandIsToldOnceWithItsNumberAndByWhom(t *testing.T) {
 		do   func()
 		want string
 	}{
-		{func() { h.b.Purge(q, "root", func(Purged, error) {}) }, "queue://q purged: 5 messages dropped"},
-		{func() { h.b.Purge(q, "root", func(Purged, error) {}) }, "queue://q purged: 0 messages dropped"},
+		{func() { h.b.Purge(q, "root", func(Purged, error) {}) },
+			"queue://q purged: 5 messages discarded"},
+		{func() { h.b.Purge(q, "root", func(Purged, error) {}) },
+			"queue://q purged: 0 messages discarded"},
 		{func() {
 			h.connect("n", "n", "", nil).produce("n", q, 1)
 			h.b.Remove(q, "root", func(Removed, error) {})
-		}, "queue://q deleted: 1 message dropped"},
+		}, "queue://q deleted: 1 message discarded"},
 		{func() { h.b.Remove(empty, "root", func(Removed, error) {}) },
-			"queue://empty deleted: 0 messages dropped"},
+			"queue://empty deleted: 0 messages discarded"},
 		{func() { h.b.RemoveSubscription("c", "s", "root", func(Removed, error) {}) },
-			"topic://T durable subscription s of client c removed: 0 messages dropped"},
+			"topic://T durable subscription s of client c removed: 0 messages discarded"},
 	} {
 		h.events = nil
 		x.do()

@@ -17,6 +17,7 @@ func (c *Connection) mayOpen(in message.SessionID, of message.Destination, consu
 	}
 	c.b.counts.Reasons[message.ConnectionQuota]++
 	return message.Errorf(message.IllegalState,
-		"connection %s is at maximum%sAllowedPerConnection, %d, of connector %s: close one first",
+		"connection %s has reached maximum%sAllowedPerConnection (%d) of transport connector %s:"+
+			" close one first",
 		c.id, what, most, c.remote.Connector)
 }

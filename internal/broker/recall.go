@@ -100,9 +100,9 @@ func (b *Broker) shed(d *destination, bytes int64) {
 	before := d.memory.Bytes()
 	n := d.memory.Shed(bytes)
 	b.charge(d, before)
-	b.dropMany(d, message.MemoryFull, "the oldest of what the topic keeps for retroactive"+
-		" consumers: that takes half of the memory limit; raise memoryLimit or memoryUsage, or"+
-		" keep less", n)
+	b.dropMany(d, message.MemoryFull, "the oldest messages kept for retroactive consumers, which"+
+		" may use only half of the memory limit; raise memoryLimit or memoryUsage, or keep fewer in"+
+		" the subscriptionRecoveryPolicy", n)
 }
 
 // trimLater looks at the age of what a topic keeps when the oldest is too old.

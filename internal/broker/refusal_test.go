@@ -38,7 +38,7 @@ func TestATransactedSendOfAPeerIsRefused(t *testing.T) {
 	tx := g.begin("x", 1)
 	m := g.mail("x", queueNamed("q"), 1)
 	m.Transaction = tx
-	if e := g.do(m); e == nil || !strings.Contains(e.Message, "in a transaction") {
+	if e := g.do(m); e == nil || !strings.Contains(e.Message, "part of a transaction") {
 		t.Errorf("answered with %v", e)
 	}
 	if e := g.finish(tx, message.CommitOnePhase); e != nil {

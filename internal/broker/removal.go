@@ -19,12 +19,13 @@ func drop[T comparable](list *[]T, x T) {
 // it fails while somebody consumes or has a durable subscription; of a topic always while a durable
 // subscription of more than it is in use or keeps messages.
 func (b *Broker) removeDestination(d *destination, force bool) error {
-	return b.removeFor(d, force, message.DestinationRemoved, "a client removed it")
+	return b.removeFor(d, force, message.DestinationRemoved, "a client deleted the destination")
 }
 
 // removeTemp deletes a temporary destination whose owner is gone.
 func (b *Broker) removeTemp(d *destination) error {
-	return b.removeFor(d, true, message.NoConsumer, "its owner is gone")
+	return b.removeFor(d, true, message.NoConsumer, "the connection that owned the temporary"+
+		" destination has closed")
 }
 
 // removeFor is removeDestination for a reason that its messages are counted under; why is told with
@@ -86,7 +87,7 @@ func (b *Broker) take(d *destination, force bool, r message.Reason, why string) 
 		b.countDropped(d, r, d.queue.Len())
 	default:
 		n := d.queue.Len()
-		b.dropMany(d, r, "all it had, "+plural.Of(n, "message")+": "+why, n)
+		b.dropMany(d, r, "all its messages ("+plural.Of(n, "message")+"): "+why, n)
 	}
 	b.memory.Add(-d.usage.Used())
 	d.gone = true

@@ -92,7 +92,7 @@ func (b *Broker) awaitTemp(a *arrival) bool {
 	a.wait.timer = b.env.After(left, func() { b.giveUpReplies(to) })
 	if len(r.waiting[to]) == 0 {
 		b.tell(Event{Kind: SendParked, Reason: message.TempUnseen, Dest: to,
-			Text: a.m.ID.String() + " waits for a peer's bridge to announce it"})
+			Text: a.m.ID.String() + " waits for a peer to advertise the temporary destination"})
 	}
 	r.waiting[to] = append(r.waiting[to], a)
 	b.parkedBytes += a.wait.size
@@ -126,7 +126,8 @@ func (r *replies) explain(to message.Destination, id *message.MessageID,
 		return nil
 	}
 	x := &Explanation{Status: DestinationStatus{Name: to, Parked: len(waiting)}}
-	row := ExplainRow{Reason: message.TempUnseen, Who: "replies that wait for a bridge",
+	row := ExplainRow{Reason: message.TempUnseen, Who: "replies waiting for a peer to advertise" +
+		" the destination",
 		Releases: message.TempUnseen.Releases()}
 	for _, a := range waiting {
 		if id == nil || a.m.ID == *id {
@@ -190,7 +191,7 @@ func (b *Broker) giveUpReplies(to message.Destination) {
 		r.leave(a)
 		b.counts.Reasons[message.TempUnseen]++
 		b.tell(Event{Kind: SendRefused, Reason: message.TempUnseen, Dest: to,
-			Text: a.m.ID.String() + ": no bridge told of the destination", Count: 1})
+			Text: a.m.ID.String() + ": no peer advertised the temporary destination", Count: 1})
 		a.refuse(b.mayReach(to))
 	}
 }

@@ -20,7 +20,7 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 	if m.Destination.IsAdvisory() {
 		b.counts.Reasons[message.AdvisoryTopic]++
 		b.tell(Event{Kind: MessageDropped, Reason: message.AdvisoryTopic, Dest: m.Destination,
-			Text: m.ID.String() + ": advisory topics carry what the broker tells alone", Count: 1})
+			Text: m.ID.String() + ": only the broker can publish to advisory topics", Count: 1})
 		return
 	}
 	d := b.find(m.Destination)
@@ -83,8 +83,8 @@ func (b *Broker) copiesOf(m *message.Message, before store.DestID,
 		return b.find(c.To).id < before && fed.admits(c)
 	})
 	if len(copies) == 0 {
-		b.dropMany(forwards, message.SelectorNoMatch, m.ID.String()+": no target of forwardTo takes"+
-			" it; sendWhenNotMatched would keep it", 1)
+		b.dropMany(forwards, message.SelectorNoMatch, m.ID.String()+": it matches no forwardTo"+
+			" destination; set sendWhenNotMatched to keep such messages", 1)
 	}
 	return copies
 }
@@ -93,5 +93,6 @@ func (b *Broker) copiesOf(m *message.Message, before store.DestID,
 func (b *Broker) unreachable(name message.Destination, m *message.Message) {
 	b.counts.Reasons[message.NoConsumer]++
 	b.tell(Event{Kind: MessageDropped, Reason: message.NoConsumer, Dest: name,
-		Text: m.ID.String() + ": the destination is gone with its connection", Count: 1})
+		Text:  m.ID.String() + ": the temporary destination was deleted when its connection closed",
+		Count: 1})
 }

@@ -114,8 +114,8 @@ func (o *overflow) awaitMemory(d *destination, reason message.Reason, again func
 		o.waited = d
 		b.countDropped(d, reason, 1)
 		b.tell(Event{Kind: SendParked, Reason: reason, Dest: d.name, Text: "the commit of a large" +
-			" transaction, with all that it sent later to any destination, until slow consumers" +
-			" acknowledge or close"})
+			" transaction, including its later messages to any destination, is blocked until slow" +
+			" consumers acknowledge or close"})
 	}
 	b.spool.again()
 	b.eviction.next = b.eviction.target
@@ -130,7 +130,7 @@ func (o *overflow) awaitMemory(d *destination, reason message.Reason, again func
 // pieces counts the large commits that wait.
 func (e *explainer) pieces() {
 	if d := e.named; d.pieces > 0 && e.id == nil {
-		e.row(d.piecesLack, "commits of large transactions that wait").Count += int64(d.pieces)
+		e.row(d.piecesLack, "blocked commits of large transactions").Count += int64(d.pieces)
 	}
 }
 
@@ -156,7 +156,7 @@ func (tx *transaction) partial() error {
 		return nil
 	}
 	err := message.Errorf(message.Corrupt, "%s is committed in part: %s could not be read from the"+
-		" store; the broker's log says what to do", tx.id, plural.Of(tx.overflow.missing, "message"))
+		" store; see the broker's log for what to do", tx.id, plural.Of(tx.overflow.missing, "message"))
 	if tx.id.XA {
 		return xaError(xaMixed, "%s", err)
 	}

@@ -44,7 +44,8 @@ func PeersSeen(st Facts) (map[message.BrokerID]int64, error) {
 		day, err := strconv.ParseInt(number, 10, 64)
 		id, wrong := strconv.Unquote(quoted)
 		if err != nil || wrong != nil {
-			return nil, message.Errorf(message.Corrupt, "the store's %s has the line %q", metaPeers, line)
+			return nil, message.Errorf(message.Corrupt, "the store's %s record has the invalid line %q",
+				metaPeers, line)
 		}
 		seen[message.BrokerID(id)] = day
 	}

@@ -106,5 +106,5 @@ func (c *selectorCache) remarkOn(queue string) string {
 	if len(texts) == 0 {
 		return ""
 	}
-	return ", and by the selector cache " + strings.Join(fewOf(texts), " | ")
+	return " or the cached selectors " + strings.Join(fewOf(texts), " | ")
 }

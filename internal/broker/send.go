@@ -134,7 +134,7 @@ func (c *Connection) send(m *message.Message) {
 	}
 	if !c.network && isHanded(m) {
 		a.refuse(message.Errorf(message.Protocol,
-			"Cannot send: the target consumer %s is for bridges alone", successorConnection))
+			"Cannot send: only a bridge may set the target consumer %s", successorConnection))
 		return
 	}
 	a.doubtFed()
@@ -145,7 +145,8 @@ func (c *Connection) send(m *message.Message) {
 	if !m.Transaction.IsZero() {
 		if c.network {
 			a.refuse(message.Errorf(message.Protocol,
-				"message %s of peer %s is in a transaction: bridges send in none", m.ID, c.peer.Name))
+				"message %s from peer %s is part of a transaction, which bridges cannot use",
+				m.ID, c.peer.Name))
 			return
 		}
 		c.sendIn(a)

@@ -85,8 +85,8 @@ func (b *Broker) awaitSpace(a *arrival) outcome {
 		return a.overdraw(reason)
 	}
 	if b.mayNotWait(d, a, reason) {
-		return b.turnDown(d, a, reason, message.Errorf(message.Limit, "%s has no room (%s), and what"+
-			" waits for some is at its limit", d.name, reason))
+		return b.turnDown(d, a, reason, message.Errorf(message.Limit, "%s is full (%s), and too many"+
+			" sends are already blocked by flow control", d.name, reason))
 	}
 	b.park(d, a, k, reason)
 	if a.peer != nil && d.queue == nil {
@@ -127,8 +127,8 @@ func (a *arrival) overdraw(reason message.Reason) outcome {
 		return proceed
 	}
 	return a.b.turnDown(d, a, reason, message.Errorf(message.Limit,
-		"the sends of transaction %s take more than %d bytes while there is no room (%s): commit"+
-			" smaller ones", a.tx.id, transactionBytes, reason))
+		"the blocked sends of transaction %s exceed %d bytes while the destination is full (%s):"+
+			" commit smaller transactions", a.tx.id, transactionBytes, reason))
 }
 
 // commitLacks tells what room the commit would lack with one more send written ahead: once it is

@@ -70,7 +70,8 @@ func (s *consumer) shedAdvisories() {
 	if c := s.conn; c.network {
 		s.backlog.release()
 		s.b.env.Soon(func() {
-			c.close("the bridge takes no advisories: too many wait for it; it may begin anew")
+			c.close("too many advisories are waiting because the bridge does not acknowledge them; it" +
+				" may reconnect")
 		})
 		return
 	}

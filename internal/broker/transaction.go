@@ -100,8 +100,8 @@ func (c *Connection) begin(id message.TransactionID) error {
 		return message.Errorf(message.Protocol, "a transaction needs an id")
 	case len(c.transactions) >= maxTransactions:
 		c.b.counts.Reasons[message.TransactionLimit]++
-		return message.Errorf(message.Limit, "connection %s has %d transactions open, which is the"+
-			" limit: commit or roll back some", c.id, maxTransactions)
+		return message.Errorf(message.Limit, "connection %s has reached the limit of %d open"+
+			" transactions: commit or roll back some", c.id, maxTransactions)
 	}
 	c.transactions[id] = c.b.newTransaction(c, id)
 	return nil
@@ -283,8 +283,8 @@ func (tx *transaction) forget() {
 
 // loses gives up a send of a connection that is gone, whose branch others may end.
 func (tx *transaction) loses(a *arrival) {
-	tx.without(a, message.Errorf(message.RolledBack, "the connection of message %s was lost while"+
-		" that waited", a.m.ID), true)
+	tx.without(a, message.Errorf(message.RolledBack, "the connection was lost while message %s was"+
+		" blocked by flow control", a.m.ID), true)
 }
 
 // rollback forgets the sends; what was acknowledged stays with the client, which redelivers it.
@@ -310,7 +310,8 @@ func (tx *transaction) undo() {
 			a.answered = true
 		case a.header.ResponseRequired:
 			a.answer(message.Errorf(message.RolledBack,
-				"transaction %s was rolled back while message %s waited for room", tx.id, a.m.ID))
+				"transaction %s was rolled back while message %s was blocked by flow control",
+				tx.id, a.m.ID))
 		default: // the rollback tells it
 			a.answer(nil)
 		}

@@ -83,7 +83,8 @@ func (d *destination) nowLacks(b *Broker, k class, reason message.Reason) {
 	d.lack[k] = reason
 	if was != "" && !slices.Contains(d.lacked, reason) {
 		d.lacked = append(d.lacked, reason)
-		b.tell(Event{Kind: SendParked, Reason: reason, Dest: d.name, Text: plural.Of(d.parkedOf[k],
-			"send") + ", for " + string(was) + " before"})
+		b.tell(Event{Kind: SendParked, Reason: reason, Dest: d.name,
+			Text: plural.Of(d.parkedOf[k], "send") +
+				", blocked by " + string(was) + " until now"})
 	}
 }

@@ -201,7 +201,8 @@ func (c *Connection) decide(tx *transaction, cmd *message.TransactionInfo) {
 			return
 		}
 		if tx.then != nil {
-			done(xaError(xaProtocol, "Cannot call prepare now: %s is being ended", tx.id))
+			done(xaError(xaProtocol, "Cannot call prepare now: %s is being committed or rolled back",
+				tx.id))
 			return
 		}
 		c.ends(tx)
@@ -222,7 +223,8 @@ func (c *Connection) decide(tx *transaction, cmd *message.TransactionInfo) {
 			done(xaError(xaProtocol,
 				"Cannot do 2 phase commit if the transaction has not been prepared"))
 		case tx.then != nil:
-			done(xaError(xaProtocol, "Cannot call commit now: %s is being ended", tx.id))
+			done(xaError(xaProtocol, "Cannot call commit now: %s is being committed or rolled back",
+				tx.id))
 		default:
 			c.ends(tx)
 			c.demandWhole(tx, cmd)
@@ -237,7 +239,7 @@ func (c *Connection) decide(tx *transaction, cmd *message.TransactionInfo) {
 		tx.rollback()
 		done(nil)
 	default:
-		done(xaError(xaInvalid, "there is no transaction step %d", cmd.Type))
+		done(xaError(xaInvalid, "unknown transaction operation %d", cmd.Type))
 	}
 }
 
@@ -271,7 +273,7 @@ func (c *Connection) beginXA(id message.TransactionID) error {
 			len(id.Global), len(id.Branch), maxXidBytes)
 	case len(b.xa.branches) >= maxBranches:
 		b.counts.Reasons[message.TransactionLimit]++
-		return xaError(xaFailed, "the broker has %d XA transactions, which is the limit: commit or"+
+		return xaError(xaFailed, "the broker has reached the limit of %d XA transactions: commit or"+
 			" roll back some", maxBranches)
 	}
 	if err := c.begin(id); err != nil {
@@ -288,7 +290,7 @@ func (c *Connection) beginXA(id message.TransactionID) error {
 func (tx *transaction) defers(c *Connection, cmd *message.TransactionInfo) {
 	x := tx.branch
 	if len(x.later) >= laterMost {
-		c.answer(cmd, xaError(xaProtocol, "%d commands about %s wait already", laterMost, cmd.ID))
+		c.answer(cmd, xaError(xaProtocol, "%d commands for %s are already waiting", laterMost, cmd.ID))
 		return
 	}
 	c.takePart(tx)
@@ -450,8 +452,8 @@ func (tx *transaction) noRoom() {
 	x.state, tx.then = branchEnding, nil
 	tx.rollback()
 	tx.b.counts.Reasons[message.StoreFull]++
-	x.voted(xaError(xaTransient, "%s is rolled back: the store has no room for what it sent; consume"+
-		" messages or free the disk", tx.id))
+	x.voted(xaError(xaTransient, "%s was rolled back: the store has no space for its messages;"+
+		" consume messages or free disk space", tx.id))
 	x.goOn()
 }
 

@@ -182,8 +182,8 @@ func TestASubscriptionThatEndsCountsWhatABranchKeepsOfIt(t *testing.T) {
 				last = e
 			}
 		}
-		if !strings.Contains(last.Text, "2 messages that it kept are dropped; prepared"+
-			" transactions, first "+xid(1).String()+", acknowledged 1 of them") {
+		if !strings.Contains(last.Text, "2 messages pending for it are deleted; prepared"+
+			" transactions, for example "+xid(1).String()+", have acknowledged 1 of them") {
 			t.Errorf("restarted %v: it is told of as %q", restarted, last.Text)
 		}
 		c.walk(xid(1), commit2, "ok")

@@ -55,7 +55,7 @@ func TestABranchThatIsNotWholeIsNotCommitted(t *testing.T) {
 			found = e.Text
 		}
 	}
-	if !strings.Contains(found, "can only be rolled back, as 1 that it sent are lost") {
+	if !strings.Contains(found, "can only be rolled back, because 1 of its sent messages are lost") {
 		t.Errorf("at the start it is told %q", found)
 	}
 	m := h.connect("m", "m", "", nil)

@@ -28,7 +28,7 @@ func TestAQueueIsPurgedAndDeletedByHand(t *testing.T) {
 	expect(t, exitFailed, `no running broker has queue://ORDER \(asked: a, b\); did you mean`+
 		` queue://ORDERS\?`, "purge", "ORDER")
 	expect(t, exitDone, `sent 1`, "producer", at, "--messageCount", "1", "topic://NEWS")
-	expect(t, exitFailed, `is a topic, which keeps no messages .* hopwire remove-durable`, "purge",
+	expect(t, exitFailed, `is a topic, which stores messages only .* hopwire remove-durable`, "purge",
 		"topic://NEWS", "-f")
 	expect(t, exitFailed, `has queue://ORDERS.> .* takes wildcards literally`, "purge",
 		"ORDERS.>")
@@ -132,7 +132,7 @@ func TestADurableSubscriptionIsRemovedByHand(t *testing.T) {
 	expect(t, exitDone, `received 0`, "consumer", at, "topic://T", "--durable", "--clientId", "me",
 		"--wait", "10ms")
 	expect(t, exitDone, `sent 3 messages`, "producer", at, "topic://T", "--messageCount", "3")
-	expect(t, exitFailed, `^hopwire: broker b: topic://T is not removed: it has 1 durable sub`,
+	expect(t, exitFailed, `^hopwire: broker b: cannot delete topic://T: it has 1 durable sub`,
 		"delete", "topic://T", "-f")
 	expect(t, exitFailed, `has durable subscription consumer-2 of me \(asked: b\); did you mean`+
 		` durable subscription consumer-1 of me\?`, "remove-durable", "me", "consumer-2")
@@ -206,7 +206,7 @@ func TestN029AnOrphanIsListedAndAdoptedByHand(t *testing.T) {
 	b.Stop()
 	expect(t, exitDone, `sent 5`, "producer", "--brokerUrl="+a.URL(), "--messageCount=5", "topic://T")
 	adopt := []string{"adopt-durable", "old_b_inbound_a", "NC-DS_a_T"}
-	expect(t, exitFailed, `is no orphan`, adopt...)
+	expect(t, exitFailed, `is not an orphaned`, adopt...)
 	a.Kill9()
 	file := filepath.Join(a.Dir(), "activemq.xml")
 	xml, err := os.ReadFile(file)
@@ -218,7 +218,7 @@ func TestN029AnOrphanIsListedAndAdoptedByHand(t *testing.T) {
 	}
 	b.Restart()
 	a.Restart()
-	shows("5 messages; ORPHANED: there is no connector old any more")
+	shows("5 messages; ORPHANED: network connector old no longer exists")
 	shows("0 messages; forwarded to b")
 	expect(t, exitDone, `^broker a: connector new is forwarding 5 messages to b;`, adopt...)
 	shows("of me on topic://T: 5 messages")

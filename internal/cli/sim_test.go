@@ -68,7 +68,7 @@ func TestSimWithOneHopKeepsSpokesApart(t *testing.T) {
 func TestSimAsksWhoHasAnAddress(t *testing.T) {
 	files := simPair(t, "10.0.0.7")
 	simulate(t, "--topology "+files, exitUsage, "none of these brokers", "--host")
-	simulate(t, "--host 10.0.0.7=hut --topology "+files, exitUsage, "no file has a broker called hut")
+	simulate(t, "--host 10.0.0.7=hut --topology "+files, exitUsage, "no file has a broker named hut")
 	simulate(t, "--seeds 1 --allow-stranded --host 10.0.0.7=hub --topology "+files, exitDone, "is hub")
 }
 
@@ -87,18 +87,18 @@ func TestSimPrintsASeedAsAScript(t *testing.T) {
 
 func TestSimNamesWhatIsWrongInAScript(t *testing.T) {
 	for line, says := range map[string]string{
-		"jump a":                   "line 2: jump: no such command",
-		"broker b replya":          "replya means nothing here",
+		"jump a":                   "line 2: jump: unknown command",
+		"broker b replya":          "replya is not an option of this command",
 		"broker b nonsense=1":      "nonsense",
-		"send a Q n=many":          `n: "many" is no number`,
+		"send a Q n=many":          `n: "many" is not a number`,
 		"sub a Q as C selector=(x": "is not closed",
 		"send a Q n=2000000000":    "from 0 to 1000000",
 		"send a Q body=9999999999": "from 0 to",
 		"sub a Q as C\nack C n=-1": "from 0 to",
-		"rate per=-1s":             "less than no time",
-		"cut a-b":                  "not two brokers",
+		"rate per=-1s":             "must not be negative",
+		"cut a-b":                  "does not name two brokers",
 		"link a->b prefetch=0":     "prefetchSize",
-		"settle":                   "comes first",
+		"settle":                   "must come first",
 	} {
 		simulate(t, simFile(t, "wrong.txt", "broker a\n"+line), exitUsage, says)
 	}

@@ -130,8 +130,8 @@ func TestADatagramThatIsTooLongOrNotSentToTheGroupIsRefused(t *testing.T) {
 		t.Skipf("this system tells no destinations: %v", err)
 	}
 	for _, c := range []struct{ group, text, want string }{
-		{"239.255.2.3", head + "tcp://a:1", "not sent to the group"},
-		{"127.0.0.1", strings.Repeat("x", datagramBytes+1), "no announcement"},
+		{"239.255.2.3", head + "tcp://a:1", "not sent to the multicast group"},
+		{"127.0.0.1", strings.Repeat("x", datagramBytes+1), "not a broker announcement"},
 	} {
 		r := newRoster()
 		if _, err = socket.WriteTo([]byte(c.text), socket.LocalAddr()); err == nil {

@@ -38,7 +38,7 @@ func (d DNS) Watch(ctx context.Context, tell func(View)) {
 			return
 		}
 		if len(peers) > MaxPeers {
-			v.refuse(fmt.Sprintf("%s has %d addresses; the first %d are taken", d.Name, len(peers),
+			v.refuse(fmt.Sprintf("%s has %d addresses; only the first %d are used", d.Name, len(peers),
 				MaxPeers))
 			peers = peers[:MaxPeers]
 		}

@@ -80,7 +80,7 @@ func receive(conn *ipv4.PacketConn, group net.IP, buf []byte, r *roster) error {
 	case about == nil || about.Dst.Equal(group):
 		r.hear(string(buf[:n]), from, time.Now())
 	case !about.Dst.IsMulticast():
-		r.view.refuse(fmt.Sprintf("a datagram from %v was not sent to the group", from))
+		r.view.refuse(fmt.Sprintf("a datagram from %v was not sent to the multicast group", from))
 	}
 	return err
 }

@@ -32,14 +32,14 @@ var hostForm = regexp.MustCompile(`^[\w.:-]{1,253}$`)
 func announced(text string) (state, peer string, err error) {
 	parts := strings.SplitN(text, "%", 3)
 	if len(parts) != 3 || parts[0] != alive && parts[0] != dead {
-		return "", "", errors.New("it says neither alive nor dead of an address")
+		return "", "", errors.New(`it is neither an "alive" nor a "dead" announcement of an address`)
 	}
 	a, err := address.Split(parts[2])
 	switch {
 	case err != nil || !hostForm.MatchString(a.Host) || a.Port == "" || a.Port == "0":
 		return "", "", errors.New("its address is not scheme://host:port")
 	case a.Scheme != "tcp" && a.Scheme != "nio":
-		return "", "", errors.New("bridges are made over tcp and nio only")
+		return "", "", errors.New("bridges support only tcp and nio")
 	}
 	return parts[0], a.Scheme + "://" + net.JoinHostPort(a.Host, a.Port), nil
 }
@@ -64,7 +64,7 @@ func (r *roster) take(text string, now time.Time) error {
 		if strings.Contains(text, protocol) {
 			return nil // groups share the address
 		}
-		return errors.New("it is no announcement of a broker")
+		return errors.New("it is not a broker announcement")
 	}
 	state, peer, err := announced(rest)
 	switch _, known := r.heard[peer]; {
@@ -73,7 +73,7 @@ func (r *roster) take(text string, now time.Time) error {
 	case state == dead:
 		delete(r.heard, peer)
 	case !known && len(r.heard) >= MaxPeers:
-		return fmt.Errorf("the group has %d brokers already", MaxPeers)
+		return fmt.Errorf("the group has reached the limit of %d brokers", MaxPeers)
 	default:
 		r.heard[peer] = now
 	}

@@ -64,7 +64,7 @@ func (d *Dialer) Dial(uri string, up func(bridge.Link, bridge.Hello),
 
 var (
 	errStopping = message.Errorf(message.Unavailable, "the broker is stopping")
-	errGivenUp  = message.Errorf(message.Unavailable, "given up")
+	errGivenUp  = message.Errorf(message.Unavailable, "the connection attempt was cancelled")
 )
 
 // connect makes the connection; the session goes on by itself.

@@ -153,7 +153,7 @@ func TestAPeerThatNeverSpeaksEndsInThePhaseHello(t *testing.T) {
 		r.dial("tcp://peer:61616")
 		r.swallow()
 		r.endsWithin(31 * time.Second)
-		r.ended(0, "hello", "no hello within 30s")
+		r.ended(0, "hello", "no OpenWire handshake within 30s")
 	})
 }
 
@@ -233,12 +233,12 @@ func TestGivingUpEndsAnAttemptInEveryPhase(t *testing.T) {
 	inBubble(t, forever, func(r *rig) {
 		giveUp := r.dial("tcp://peer:61616")
 		r.on(giveUp)
-		r.ended(0, "given up")
+		r.ended(0, "was cancelled")
 	})
 	inBubble(t, nil, func(r *rig) {
 		giveUp := r.dial("tcp://peer:61616")
 		r.on(giveUp)
-		r.ended(0, "given up")
+		r.ended(0, "was cancelled")
 	})
 }
 
@@ -250,7 +250,7 @@ func TestAConnectionMadeWhileItIsGivenUpIsClosed(t *testing.T) {
 			synctest.Wait() // it is made, and its turn comes after this one
 			giveUp()
 		})
-		r.ended(0, "given up")
+		r.ended(0, "was cancelled")
 		if n, err := r.far.Read(make([]byte, 1)); err == nil {
 			t.Errorf("the peer got %d bytes", n)
 		}

@@ -95,7 +95,7 @@ func TestWhoLosesItsLinkToANamesakeIsToldWhy(t *testing.T) {
 		two.connect(hub.uri(), change)
 		one.until("the first knows why", func() bool {
 			return strings.Contains(one.connector.Status().Error,
-				"the peer ended the link: two brokers are called shop")
+				"the peer closed the link: two brokers are named shop")
 		})
 		hub.ask(func() {
 			if n := hub.broker.Status().Counts.Reasons[message.SameName]; n == 0 {

@@ -169,7 +169,7 @@ func ParseNumbers(rec []byte) (*Numbers, error) {
 	if w := parseNumbers(rec); w != nil {
 		return w, nil
 	}
-	return nil, Errorf(Corrupt, "the record of a producer's numbers makes no sense")
+	return nil, Errorf(Corrupt, "the duplicate-detection record of a producer is invalid")
 }
 
 // parseNumbers gives nil for what makes no sense.

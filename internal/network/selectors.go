@@ -56,7 +56,8 @@ func (s Selectors) Split() ([]string, error) {
 		return nil, nil
 	}
 	if len(s) > maxSelectorsBytes || strings.Count(string(s), "\n") >= MaxSelectors {
-		return nil, message.Errorf(message.Protocol, "%s: %d bytes in %d lines, more than %d or %d",
+		return nil, message.Errorf(message.Protocol, "%s has %d bytes in %d lines; the limits are %d"+
+			" bytes and %d lines",
 			SelectorsProperty, len(s), strings.Count(string(s), "\n")+1, maxSelectorsBytes,
 			MaxSelectors)
 	}
@@ -64,7 +65,8 @@ func (s Selectors) Split() ([]string, error) {
 	for line := range strings.SplitSeq(string(s), "\n") {
 		t, err := strconv.Unquote(line)
 		if err != nil {
-			return nil, message.Errorf(message.Protocol, "%s: line %.40q", SelectorsProperty, line)
+			return nil, message.Errorf(message.Protocol, "%s: invalid line %.40q",
+				SelectorsProperty, line)
 		}
 		out = append(out, t)
 	}

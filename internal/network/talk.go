@@ -163,7 +163,8 @@ func ParseTalk(text string) (Talk, error) {
 	f := strings.Split(head, " ")
 	if len(f) < 3 || f[0] != talkPrefix+talkVersion {
 		return Talk{}, message.Errorf(message.Protocol,
-			"control command: %.40q is not in version %s of hopwire talk", head, talkVersion)
+			"control command: %.40q is not part of version %s of the Hopwire bridge protocol",
+			head, talkVersion)
 	}
 	id, err := strconv.ParseUint(f[2], 10, 64)
 	if err != nil {
@@ -174,7 +175,7 @@ func ParseTalk(text string) (Talk, error) {
 	case "known":
 		t.Kind = Known
 		if len(f) != 4 && (len(f) != 5 || !t.Seen) {
-			return Talk{}, message.Errorf(message.Protocol, "control command: known without flags")
+			return Talk{}, message.Errorf(message.Protocol, `control command: "known" has no flags`)
 		}
 		t.Known, err = parseFlags(f[3])
 	case "later":
@@ -196,13 +197,14 @@ func ParseTalk(text string) (Talk, error) {
 // parseWays gives each key its way.
 func parseWays(text string, keys []DoubtKey) error {
 	if len(text) != len(keys)*wayChars {
-		return message.Errorf(message.Protocol, "control command: %d digits of ways for %d keys",
+		return message.Errorf(message.Protocol, "control command: %d digits of path hashes for %d"+
+			" keys",
 			len(text), len(keys))
 	}
 	for i := range keys {
 		way, err := strconv.ParseUint(text[i*wayChars:][:wayChars], 16, 32)
 		if err != nil {
-			return message.Errorf(message.Protocol, "control command: way: %w", err)
+			return message.Errorf(message.Protocol, "control command: path hash: %w", err)
 		}
 		keys[i].Way = uint32(way)
 	}
@@ -212,12 +214,12 @@ func parseWays(text string, keys []DoubtKey) error {
 func parseFlags(text string) ([]bool, error) {
 	if len(text) > MaxTalkKeys {
 		return nil, message.Errorf(message.Protocol,
-			"control command: %d flags, the most is %d", len(text), MaxTalkKeys)
+			"control command: %d flags, the limit is %d", len(text), MaxTalkKeys)
 	}
 	out := make([]bool, len(text))
 	for i := range len(text) {
 		if text[i] != '0' && text[i] != '1' {
-			return nil, message.Errorf(message.Protocol, "control command: flag %q", text[i])
+			return nil, message.Errorf(message.Protocol, "control command: invalid flag %q", text[i])
 		}
 		out[i] = text[i] == '1'
 	}
@@ -231,7 +233,7 @@ func parseLinks(text string) ([]message.ConnectionID, string, error) {
 		line, rest, _ := strings.Cut(text, "\n")
 		id, err := strconv.Unquote(line[len(linkWord):])
 		if err != nil || id == "" || len(out) == MaxTalkLinks {
-			return nil, "", message.Errorf(message.Protocol, "control command: line %.40q", line)
+			return nil, "", message.Errorf(message.Protocol, "control command: invalid line %.40q", line)
 		}
 		out, text = append(out, message.ConnectionID(id)), rest
 	}
@@ -243,7 +245,7 @@ func parseKeys(text string) ([]DoubtKey, error) {
 	for line := range strings.SplitSeq(text, "\n") {
 		d, keys, ok := parseKeyLine(line)
 		if !ok || keys == "" || len(keys)%keyChars != 0 {
-			return nil, message.Errorf(message.Protocol, "control command: line %.40q", line)
+			return nil, message.Errorf(message.Protocol, "control command: invalid line %.40q", line)
 		}
 		if len(out)+len(keys)/keyChars > MaxTalkKeys {
 			return nil, message.Errorf(message.Protocol,
@@ -254,7 +256,7 @@ func parseKeys(text string) ([]DoubtKey, error) {
 			raw, err := base64.RawURLEncoding.DecodeString(keys[:keyChars])
 			if err != nil || len(raw) != len(k.Key) {
 				return nil, message.Errorf(message.Protocol,
-					"control command: key %.40q", keys[:keyChars])
+					"control command: invalid key %.40q", keys[:keyChars])
 			}
 			copy(k.Key[:], raw)
 			out = append(out, k)

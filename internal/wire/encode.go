@@ -59,7 +59,7 @@ func (e *Encoder) Append(dst []byte, c message.Command) ([]byte, error) {
 	}
 	x := encoded(c)
 	if x == nil {
-		return dst, fmt.Errorf("%T has no form in OpenWire", c)
+		return dst, fmt.Errorf("%T cannot be encoded in OpenWire", c)
 	}
 	if e.jakarta {
 		useJakartaNames(x)

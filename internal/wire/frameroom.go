@@ -178,8 +178,9 @@ func (r *frameRoom) look() {
 			waitedFor := l.has > l.side || besideToo
 			if waitedFor && l.want == 0 && l.seen >= 0 && came-l.seen < least {
 				slow = append(slow, func() {
-					l.fail(message.Errorf(message.Limit, "%s: of a large frame %d bytes came, less than"+
-						" %d in the last %v, and others wait for its memory", message.FrameSlow, came, least,
+					l.fail(message.Errorf(message.Limit, "%s: a large frame arrives too slowly (%d bytes"+
+						" so far, fewer than %d in the last %v) while other connections wait for its memory",
+						message.FrameSlow, came, least,
 						slowLook))
 				})
 				r.slow++

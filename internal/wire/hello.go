@@ -100,7 +100,7 @@ func (o *Offer) set(name, value string) (allowed string) {
 		return boolean(value, &h.TCPNoDelayEnabled)
 	case "sizePrefixDisabled":
 		if !strings.EqualFold(value, "false") {
-			return "false: frames need their size"
+			return "false (the size prefix is required)"
 		}
 	case "maxInactivityDuration":
 		allowed = integer(value, math.MinInt32, math.MaxInt32, &n)

@@ -6,7 +6,7 @@ import (
 	"hopwire/openwire"
 )
 
-// needsJakartaNames reports whether a peer knows the JMS exceptions only by their jakarta.jms names.
+// needsJakartaNames reports whether a peer knows the JMS exceptions only by jakarta.jms names.
 // ActiveMQ's client translates javax.jms names since 6.1 (AMQ-9418). The hello of
 // activemq-client-jakarta 5.18.0 to 5.18.3 is that of the javax client, so it cannot be recognised.
 func needsJakartaNames(o openwire.HelloOptions) bool {

@@ -18,7 +18,8 @@ func (s *Session) Trust() {
 // noLogin ends a session that nobody came to trust.
 func (s *Session) noLogin() {
 	if !s.trusted.Load() {
-		s.fail(message.Errorf(message.Unavailable, "%w within %v after the hello", ErrNoLogin,
+		s.fail(message.Errorf(message.Unavailable, "%w within %v after the OpenWire handshake",
+			ErrNoLogin,
 			s.cfg.HelloTimeout))
 	}
 }
@@ -48,17 +49,18 @@ func (l *earlyList) notice(c message.Command) {
 func (s *Session) keepList(frames *openwire.FrameReader, big *openwire.FrameTooBigError,
 	room openwire.FrameRoom) error {
 	refuse := func(more string) error {
-		return message.Errorf(message.Limit, "%w, and a frame of %d bytes is over the limit of %d"+
-			" until then, whatever maxFrameSize says%s", ErrNoLogin, big.Size, big.Limit, more)
+		return message.Errorf(message.Limit, "%w, and a frame of %d bytes exceeds the limit of %d"+
+			" for unauthenticated connections, which maxFrameSize does not raise%s",
+			ErrNoLogin, big.Size, big.Limit, more)
 	}
 	switch l := &s.list; {
 	case !l.announced || l.frame != nil || big.Size > listBytes:
 		return refuse("")
 	case s.peer.Format.Cache: // what follows could not be decoded first
-		return refuse("; a list of syncDurableSubs may be larger without wireFormat.cacheEnabled")
+		return refuse("; a syncDurableSubs list may be larger if wireFormat.cacheEnabled is off")
 	}
 	if s.list.bytes = big.Size; s.cfg.Hub.lists.Add(big.Size) > listBytes {
-		return refuse("; others take the room for lists of syncDurableSubs just now")
+		return refuse("; the memory for syncDurableSubs lists is in use by other connections")
 	}
 	frames.SetRoom(nil)
 	frames.SetLimit(big.Size)

@@ -25,7 +25,7 @@ func TestHelloThenSilentIsGivenUpAlsoWithoutInactivity(t *testing.T) {
 			}
 		})
 		time.Sleep(2 * time.Second)
-		b.ended("no login within 30s after the hello")
+		b.ended("no login within 30s after the OpenWire handshake")
 		if !errors.Is(b.down[0], ErrNoLogin) {
 			t.Errorf("%v is no ErrNoLogin", b.down[0])
 		}
@@ -61,7 +61,7 @@ func TestHelloThenNeverReadsCostsLittle(t *testing.T) {
 			synctest.Wait()
 			b.on(func() { most = max(most, b.s.unsent[answers].Load()) })
 		}
-		b.ended("which does not read")
+		b.ended("the other side does not read")
 		if most > StrangerLimit+1024 {
 			t.Errorf("%d bytes waited", most)
 		}
@@ -81,7 +81,7 @@ func TestRefusalsBeforeTheLoginAreCountedWithTheirTexts(t *testing.T) {
 			}
 		})
 		synctest.Wait()
-		b.ended("which does not read")
+		b.ended("the other side does not read")
 	})
 }
 
@@ -105,7 +105,7 @@ func TestAnswersAfterTheLoginHaveALimitBelowThatOfMessages(t *testing.T) {
 			}
 			b.s.Respond(0)
 		})
-		b.ended("takes too little")
+		b.ended("reads too slowly")
 	})
 }
 
@@ -135,10 +135,10 @@ func TestOneLargeListOfSubscribersWaitsForTheLoginWhileThereIsRoom(t *testing.T)
 		end    string
 	}{
 		{syncs, []openwire.DataStructure{list}, 0, ""},
-		{"", []openwire.DataStructure{list}, 0, "over the limit"},
-		{syncs, []openwire.DataStructure{mail}, 0, "over the limit"},
-		{syncs, []openwire.DataStructure{list, list}, 0, "over the limit"},
-		{syncs, []openwire.DataStructure{list}, listBytes - 1000, "others take the room"},
+		{"", []openwire.DataStructure{list}, 0, "exceeds the limit"},
+		{syncs, []openwire.DataStructure{mail}, 0, "exceeds the limit"},
+		{syncs, []openwire.DataStructure{list, list}, 0, "exceeds the limit"},
+		{syncs, []openwire.DataStructure{list}, listBytes - 1000, "in use by other connections"},
 	} {
 		inBubble(t, false, guarded, func(b *bench) {
 			f := b.hello(nil)

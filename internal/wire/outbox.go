@@ -198,12 +198,12 @@ func (s *Session) admits(it *item) error {
 	switch {
 	case !s.trusted.Load():
 		if n := s.waits(answers) + s.waits(messages); n > StrangerLimit {
-			return message.Errorf(message.Limit, "%w, and %d bytes wait for the peer, which does not"+
-				" read", ErrNoLogin, n)
+			return message.Errorf(message.Limit, "%w, and %d bytes are waiting because the other side"+
+				" does not read", ErrNoLogin, n)
 		}
 	case it.load == messages && n > MessageLimit, it.load == answers && n > AnswerLimit:
 		return message.Errorf(message.Limit,
-			"%d bytes wait for the peer, which takes too little; it is given up", n)
+			"%d bytes are waiting because the other side reads too slowly; closing the connection", n)
 	}
 	return nil
 }

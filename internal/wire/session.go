@@ -183,7 +183,7 @@ var ErrNoLogin = errors.New("no login")
 
 var (
 	errFlushed  = errors.New("all is written")
-	errLoopGone = message.Errorf(message.Unavailable, "the broker has ended")
+	errLoopGone = message.Errorf(message.Unavailable, "the broker has stopped")
 )
 
 // abandon ends a session whose goroutines never ran.
@@ -271,7 +271,8 @@ func (s *Session) converse(ctx context.Context, hello *openwire.WireFormatInfo) 
 
 func (s *Session) greet(hello *openwire.WireFormatInfo) error {
 	late := time.AfterFunc(s.cfg.HelloTimeout, func() {
-		s.fail(message.Errorf(message.Unavailable, "no hello within %v: no OpenWire peer, or busy",
+		s.fail(message.Errorf(message.Unavailable, "no OpenWire handshake within %v: the other side"+
+			" is overloaded or does not speak OpenWire",
 			s.cfg.HelloTimeout))
 	})
 	frames := openwire.NewFrameReader(s.conn)

@@ -218,7 +218,7 @@ func TestAPeerWithoutHelloIsGivenUpAfterThirtySeconds(t *testing.T) {
 			}
 		})
 		time.Sleep(2 * time.Second)
-		b.ended("no hello within 30s")
+		b.ended("no OpenWire handshake within 30s")
 		if b.up != 0 {
 			t.Error("Up was told")
 		}
@@ -234,7 +234,7 @@ func TestAPeerThatDripsItsHelloIsGivenUpToo(t *testing.T) {
 			}
 			time.Sleep(5 * time.Second)
 		}
-		b.ended("no hello within 30s")
+		b.ended("no OpenWire handshake within 30s")
 	})
 }
 
@@ -462,7 +462,7 @@ func TestAStrangerToTheLoginMaySendSmallFramesOnly(t *testing.T) {
 		f := b.hello(nil)
 		f.listen()
 		_, _ = b.far.Write(f.frame(big)) // it fails when the session ends
-		b.ended("over the limit of 65536 until then")
+		b.ended("exceeds the limit of 65536 for unauthenticated connections")
 	})
 	inBubble(t, false, guard, func(b *bench) {
 		f := b.hello(nil)

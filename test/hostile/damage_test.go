@@ -45,7 +45,7 @@ func TestDamageOnTheDiskStopsNobodyButItself(t *testing.T) {
 		left = q.Size
 		return strings.Join(q.Waits, " "), left > 0 && left < 200 && q.InFlight == 0
 	})
-	line := p.awaitLog(at, "cannot be read, and is passed over")
+	line := p.awaitLog(at, "cannot be read and are skipped")
 	x := p.explain("queue://D")
 	if len(x.Rows) != 1 || x.Rows[0].Reason != "CORRUPT" || x.Rows[0].Count != left {
 		t.Errorf("%d are left, explained as %+v", left, x.Rows)

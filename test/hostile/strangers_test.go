@@ -44,7 +44,7 @@ func TestStrangersAreToldOnceAnHourAndNoLouderThanInfo(t *testing.T) {
 		{"half a hello", unhex(t, "00000012014163"), true, ""},
 		{"HTTP", []byte("GET / HTTP/1.1\r\n\r\n"), false, "HTTP on the OpenWire port"},
 		{"TLS", unhex(t, clientHello), false, "TLS on a plain port"},
-		{"silence", nil, false, "no hello within 300ms"},
+		{"silence", nil, false, "no OpenWire handshake within 300ms"},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			p := newProcess(t, setup{uri: "?connectionTimeout=300"})
@@ -101,7 +101,7 @@ func TestLyingHellosAreRefusedWithAReason(t *testing.T) {
 				t.Fatal(err)
 			}
 			took := closes(t, c)
-			line := p.awaitLog(mark, "no OpenWire peer")
+			line := p.awaitLog(mark, "not an OpenWire client")
 			t.Logf("closed after %v: %s", took.Round(time.Millisecond), line)
 			if !strings.Contains(line, "level=INFO") || p.log.count(mark, "") != 1 {
 				t.Errorf("logged:\n%s", p.log.since(mark))

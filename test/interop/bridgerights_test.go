@@ -81,7 +81,7 @@ func TestWhatABridgesUserMayNotWriteStaysAtHome(t *testing.T) {
 			tells(t, []string{"status", "-b", a.Name()}, "SECRET.Q is paused: REMOTE_DENIED", noWrite)
 			tells(t, []string{"status", "-b", a.Name()}, "bridge", "link", "RUNNING")
 			tells(t, []string{"explain", "-b", a.Name(), "SECRET.Q"}, "forwarding: REMOTE_DENIED", noWrite)
-			if !a.LogHas("bridge's peer refused", "REMOTE_DENIED", noWrite) {
+			if !a.LogHas("peer refused a forwarded message", "REMOTE_DENIED", noWrite) {
 				t.Errorf("the log does not tell: %s", a.Log(2<<10))
 			}
 		}

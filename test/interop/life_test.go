@@ -59,7 +59,8 @@ func TestAHubTellsWhoIsLinkedToIt(t *testing.T) {
 	include := `<staticallyIncludedDestinations><queue physicalName="Q"/>` +
 		`</staticallyIncludedDestinations>`
 	s := d.start(d.file("shop", shop, link(hub, include))).says("ready")
-	h.fits(`level=INFO msg="a peer's bridge came" broker=hub what="tcp://\S+ as link_shop_outbound"` +
+	h.fits(`level=INFO msg="inbound bridge connected" broker=hub` +
+		` what="tcp://\S+ as link_shop_outbound"` +
 		` peer=shop\n`)
 	d.produce(shop, 3, "Q")
 	wait.For(t, patience, "the messages", func() (string, bool) {
@@ -68,5 +69,5 @@ func TestAHubTellsWhoIsLinkedToIt(t *testing.T) {
 		return string(out), regexp.MustCompile(line).Match(out)
 	})
 	s.signal(syscall.SIGTERM)
-	h.fits(`level=INFO msg="a peer's bridge is gone" broker=hub .*received=3 peer=shop\n`)
+	h.fits(`level=INFO msg="inbound bridge disconnected" broker=hub .*received=3 peer=shop\n`)
 }

@@ -65,3 +65,24 @@ func virtualDemand(t *testing.T, p pair, w way) {
 	must(t, c.Close())
 	demand("T", false)
 }
+
+// ActiveMQ 5.17 cannot create the queue "Consumer.typo.", and its bridge would fail on the demand.
+func TestAMistypedVirtualTopicQueueDoesNotBreakTheBridgeOfActiveMQ(t *testing.T) {
+	const rule = `<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>
+		<virtualTopic name="&gt;" prefix="Consumer.*."/>
+		</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Elements: rule})
+	d := jms.Start(t, jms.V5)
+	onB := d.Connect(b.URL())
+	onB.Consumer("queue://Consumer.typo.")
+	onB.Consumer("queue://Consumer.other.,composite")
+	plain := onB.Consumer("queue://plain")
+	a := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "a", Elements: rule,
+		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}}})
+	a.WaitConsumers("composite", 1, patience)
+	d.Connect(a.URL()).Send("queue://plain", 5, "m{}")
+	plain.Wait(5, patience)
+	if !b.LogHas("WARN", "not advertised", "Consumer.typo.") || b.LogHas("bridge disconnected") {
+		t.Errorf("want a warning, and a bridge that stays:\n%s", b.Log(4<<10))
+	}
+}

@@ -169,7 +169,7 @@ func TestN151N136N191ABridgeHasAUserAtEachEnd(t *testing.T) {
 	}
 	const users = `userName="a" password="p" remoteUserName="b"`
 	a.link(static(b.start()), users, `remotePassword="wrong"`).start()
-	a.logs("see remoteUserName and remotePassword")
+	a.logs("check remoteUserName and remotePassword")
 	if x := a.Bridges()[0]; !strings.Contains(fmt.Sprint(x.Reasons), "LOGIN_REFUSED") {
 		t.Errorf("nothing is counted: %+v", x)
 	}

@@ -82,7 +82,7 @@ func TestAConnectorThatFindsNobodyExplainsIt(t *testing.T) {
 	a := plan(t, "a").link("multicast://default?interface=203.0.113.9")
 	a.listener = `discoveryUri="multicast://default?interface=203.0.113.9"`
 	a.start().logs("connector=NC reason=DISCOVERY_FAILED")
-	a.logs("it is not announced")
+	a.logs("cannot be announced")
 	dial(t, a.url).send("queue://Q", 1)
 	x, err := a.Explain(t.Context(), "Q", "")
 	if ok(t, err); len(x.Ways) != 1 || !strings.Contains(x.Ways[0].Error, "no network interface") {

@@ -76,7 +76,8 @@ func DecodeCache(text []byte) (Cache, error) {
 	for line := range strings.Lines(string(text)) {
 		var queue, source string
 		if _, err := fmt.Sscanf(line, "%q %q\n", &queue, &source); err != nil {
-			return nil, message.Errorf(message.Corrupt, "the selector cache has the line %.80q", line)
+			return nil, message.Errorf(message.Corrupt, "the selector cache has the invalid line %.80q",
+				line)
 		}
 		s, _ := selector.Parse(source) // as in Note
 		c[queue] = append(c[queue], s)

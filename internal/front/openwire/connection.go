@@ -58,7 +58,8 @@ func (k *connection) refuseNotification(u *message.Unknown) {
 		k.session.Send(&message.Response{
 			Correlation: u.CommandID,
 			Exception: message.Exception(message.Errorf(message.Protocol,
-				"MessageDispatchNotification is for slaves of a master; this broker is none")),
+				"MessageDispatchNotification is not supported: it belongs to ActiveMQ's replicating"+
+					" master/slave mode")),
 		})
 	}
 }
@@ -67,7 +68,7 @@ func (k *connection) refuseNotification(u *message.Unknown) {
 func (k *connection) duplex(info *message.BrokerInfo) {
 	receive, down, err := k.l.opt.Peers.Adopt(k.session, info, k.core.Principal())
 	if err != nil {
-		k.l.opt.Log.Warn("a duplex bridge was refused", slog.String("connector", k.l.opt.Name),
+		k.l.opt.Log.Warn("duplex bridge refused", slog.String("connector", k.l.opt.Name),
 			slog.String("remote", k.remote), slog.String("peer", info.Name),
 			slog.String("error", err.Error()))
 		k.session.Send(&message.ConnectionError{Exception: message.Exception(err)})
@@ -89,13 +90,13 @@ func (k *connection) unsent(c message.Command, err error) {
 	}
 	d, ok := c.(*message.MessageDispatch)
 	if !ok || d.Message == nil {
-		k.l.opt.Log.Error("a command cannot be sent; the connection closes",
+		k.l.opt.Log.Error("cannot send a command; closing the connection",
 			slog.String("remote", k.remote),
 			slog.String("command", fmt.Sprintf("%T", c)), slog.String("error", err.Error()))
 		k.session.Close(err.Error())
 		return
 	}
-	k.l.opt.Log.Warn("a message cannot be sent to its consumer and is given up for it",
+	k.l.opt.Log.Warn("cannot send a message to its consumer; skipping it for that consumer",
 		slog.String("remote", k.remote), slog.String("destination", d.Destination.String()),
 		slog.String("message", d.Message.ID.String()),
 		slog.String("error", err.Error()))

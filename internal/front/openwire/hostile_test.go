@@ -275,6 +275,6 @@ func TestHelloThenAFloodThatNeverReadsIsClosedWithALine(t *testing.T) {
 		}
 	}
 	h.until("it is in the log", func() bool {
-		return strings.Contains(h.log.String(), "which does not read")
+		return strings.Contains(h.log.String(), "the other side does not read")
 	})
 }

@@ -65,7 +65,7 @@ func Listen(o Options) (*Listener, error) {
 		return nil, err
 	}
 	if ignored := l.Options().Ignored; len(ignored) > 0 {
-		o.Log.Warn("the connector's uri has options that mean nothing here",
+		o.Log.Warn("ignoring unsupported options in the transport connector's uri",
 			slog.String("connector", o.Name),
 			slog.Any("options", ignored))
 	}

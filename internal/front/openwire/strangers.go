@@ -39,11 +39,12 @@ type stranger struct {
 // left tells of a connection that ended before the hellos agreed.
 func (s *strangers) left(remote, connector string, err error) {
 	if err == nil || came(err) || errors.Is(err, wire.ErrStopping) {
-		s.log.Debug("a connection came and went", slog.String("connector", connector),
+		s.log.Debug("connection closed before the OpenWire handshake",
+			slog.String("connector", connector),
 			slog.String("remote", remote))
 		return
 	}
-	s.report("a connection was no OpenWire peer", remote, connector, err)
+	s.report("connection closed: not an OpenWire client", remote, connector, err)
 }
 
 // came reports whether the peer just closed, or cut the line.
@@ -55,7 +56,7 @@ func came(err error) bool {
 
 // silent tells of a peer that said hello and then did not log in.
 func (s *strangers) silent(remote, connector string, err error) {
-	s.report("a connection did not log in and was closed", remote, connector, err)
+	s.report("unauthenticated connection closed", remote, connector, err)
 }
 
 // ended tells of a connection that ended after the hellos. Ends by the broker itself and by the
@@ -64,7 +65,7 @@ func (s *strangers) ended(remote, connector string, err error) {
 	if err == nil || came(err) {
 		return
 	}
-	s.log.Debug("a connection ended", slog.String("connector", connector),
+	s.log.Debug("connection lost", slog.String("connector", connector),
 		slog.String("remote", remote),
 		slog.String("reason", err.Error()))
 }
@@ -94,7 +95,7 @@ func (s *strangers) report(what, remote, connector string, err error) {
 		if now.Sub(s.more) < strangerEvery {
 			return
 		}
-		s.more, host = now, "more sources"
+		s.more, host = now, "other addresses"
 	} else {
 		if s.seen == nil {
 			s.seen = map[string]stranger{}

@@ -122,7 +122,7 @@ func TestADeliveryAboveTheClientsLimitIsDeadLetteredAndTheRestGoesOn(t *testing.
 	h.until("the big one is given up for it", func() bool {
 		return h.queueSize("ActiveMQ.DLQ") == 1 && h.queueSize("q") == 1
 	})
-	if !strings.Contains(h.log.String(), "is given up for it") {
+	if !strings.Contains(h.log.String(), "skipping it for that consumer") {
 		t.Errorf("the log: %s", h.log.String())
 	}
 }

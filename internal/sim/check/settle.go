@@ -108,7 +108,7 @@ func (j *Judge) left() (heaps []heap, other string) {
 		}
 		status := n.Core().Status()
 		if n.Stopping() {
-			other = n.Name() + " does not come to a stop"
+			other = n.Name() + " does not finish stopping"
 		}
 		if len(status.Transactions) > 0 {
 			other = "a branch stays prepared on " + n.Name()
@@ -124,7 +124,7 @@ func (j *Judge) left() (heaps []heap, other string) {
 				heaps = append(heaps, heap{place{n, d.Name}, d.Size, d.Waits})
 			}
 			if d.Parked > 0 {
-				other = fmt.Sprintf("sends to %s stay parked on %s: %v", d.Name, n.Name(), d.Waits)
+				other = fmt.Sprintf("sends to %s stay blocked on %s: %v", d.Name, n.Name(), d.Waits)
 			}
 			if d.Name.IsTemp() {
 				other = fmt.Sprintf("%s outlives its owner on %s", d.Name, n.Name())

@@ -31,7 +31,7 @@ func (s *Script) broker(l line) error {
 		Forgets: l.has("forgets"), AckLag: l.time("ackLag", 0), Plant: s.opt.Plant,
 		Hosts: strings.Split(l.option("hosts", ""), ",")}
 	if c.Name == "" || s.w.Node(c.Name) != nil {
-		return errors.New("it needs a name of its own")
+		return errors.New("a broker needs a unique name")
 	}
 	var err error
 	if c.Rights, err = rightsOf(l.option("rights", "")); err != nil {
@@ -105,7 +105,7 @@ func (s *Script) link(l line) error {
 		case err != nil:
 			return err
 		case !known:
-			return fmt.Errorf("%s is no attribute of a networkConnector", a.name)
+			return fmt.Errorf("%s is not an attribute of a networkConnector", a.name)
 		}
 	}
 	if err := o.Validate(); err != nil {

@@ -27,7 +27,7 @@ func (s *Script) between(l line, f func(a, b string)) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q are not two brokers", pair)
+	return fmt.Errorf("%q does not name two brokers", pair)
 }
 
 func (s *Script) crash(l line) error {

@@ -17,7 +17,7 @@ import (
 func (s *Script) fileOf(l line) (*config.Config, error) {
 	if path := l.option("file", ""); path != "" {
 		if s.opt.Load == nil || l.xml != "" {
-			return nil, errors.New("a file stands for all settings, and only hopwire sim reads one")
+			return nil, errors.New("file= replaces all other settings, and works only in hopwire sim")
 		}
 		return s.opt.Load(path)
 	}

@@ -135,7 +135,7 @@ func (l line) number(name string, otherwise int) int {
 	return value(l, name, otherwise, func(text string) (int, error) {
 		n, err := strconv.Atoi(text)
 		if err != nil {
-			return 0, fmt.Errorf("%q is no number", text)
+			return 0, fmt.Errorf("%q is not a number", text)
 		}
 		return n, nil
 	})
@@ -152,7 +152,7 @@ func (l line) amount(name string, otherwise, most int) int {
 	return value(l, name, otherwise, func(text string) (int, error) {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 0 || n > most {
-			return 0, fmt.Errorf("%q is no number from 0 to %d", text, most)
+			return 0, fmt.Errorf("%q is not a number from 0 to %d", text, most)
 		}
 		return n, nil
 	})
@@ -163,7 +163,7 @@ func (l line) time(name string, otherwise time.Duration) time.Duration {
 	return value(l, name, otherwise, func(text string) (time.Duration, error) {
 		d, err := time.ParseDuration(text)
 		if d < 0 {
-			return 0, fmt.Errorf("%s is less than no time", text)
+			return 0, fmt.Errorf("%s must not be negative", text)
 		}
 		return d, err
 	})
@@ -188,7 +188,7 @@ func (l line) mistake() error {
 		case a.wrong != nil:
 			return fmt.Errorf("%s: %w", a.name, a.wrong)
 		case !a.read:
-			return fmt.Errorf("%s means nothing here", a.name)
+			return fmt.Errorf("%s is not an option of this command", a.name)
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 // world says what the world is like, before anything is in it.
 func (s *Script) world(l line) error {
 	if len(s.w.Nodes()) > 0 || s.judge != nil {
-		return errors.New("it comes before all else")
+		return errors.New("it must be the first command")
 	}
 	s.begin(uint64(l.number("seed", 1)), sim.Options{Jitter: l.time("jitter", 0),
 		DiskJitter: l.time("diskJitter", 0), TurnEvents: max(0, l.amount("turn", 0, messagesMost)),
@@ -28,7 +28,7 @@ func (s *Script) world(l line) error {
 // promises has the checkers watch from here on.
 func (s *Script) promises(l line) error {
 	if s.judge != nil {
-		return errors.New("they are watched already")
+		return errors.New("the promises are already being checked")
 	}
 	t := check.Terms{Ordered: l.has("ordered")}
 	for name := range strings.SplitSeq(l.option("kept", ""), ",") {
@@ -41,7 +41,7 @@ func (s *Script) promises(l line) error {
 // settle ends the faults and the consumers, has everything arrive, and tells the verdict.
 func (s *Script) settle(l line) (err error) {
 	if s.judge == nil {
-		return errors.New(`"promises" comes first, before the faults`)
+		return errors.New(`"promises" must come first, before the faults`)
 	}
 	e := check.Ending{All: l.has("all"), Connected: l.has("connected")}
 	if name := l.option("at", ""); name != "" {

@@ -171,7 +171,7 @@ func (s *Script) browse(l line) error {
 	c.Close()
 	s.w.Run(10 * time.Millisecond)
 	if !done {
-		s.printf("the browse does not end")
+		s.printf("the browse does not finish")
 	}
 	s.printf("%s", strings.TrimSpace(fmt.Sprintf("browsed %d: %s", len(ids), s.named(ids))))
 	return nil
@@ -208,7 +208,7 @@ func (s *Script) explain(l line) error {
 		s.w.Run(10 * time.Millisecond)
 	}
 	if !done {
-		s.printf("the explanation does not end")
+		s.printf("the explanation does not finish")
 	}
 	for _, c := range n.Connectors() {
 		if why := c.Explain(destination(l.word(1))); why != "" {

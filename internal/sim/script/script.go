@@ -175,7 +175,7 @@ func (s *Script) Play(text string) (string, error) {
 func (s *Script) do(l line) error {
 	verb := verbs[l.cmd]
 	if verb == nil {
-		return errors.New("no such command")
+		return errors.New("unknown command")
 	}
 	if err := verb(s, l); err != nil {
 		return err

@@ -38,7 +38,8 @@ func NewTopology(files []string, hosts map[string]string, o script.Options) (*To
 		}
 		b := c.Broker()
 		if other := fileOf[b.Name]; other != "" {
-			return nil, fmt.Errorf("%s and %s both have a broker called %s; give each its own brokerName",
+			return nil, fmt.Errorf("%s and %s both have a broker named %s; give each its own"+
+				" brokerName",
 				other, file, b.Name)
 		}
 		fileOf[b.Name], brokers = file, append(brokers, b)
@@ -49,7 +50,7 @@ func NewTopology(files []string, hosts map[string]string, o script.Options) (*To
 	}
 	for host, name := range hosts {
 		if fileOf[name] == "" {
-			return nil, fmt.Errorf("host %s: no file has a broker called %s", host, name)
+			return nil, fmt.Errorf("host %s: no file has a broker named %s", host, name)
 		}
 	}
 	s := script.New(o)
