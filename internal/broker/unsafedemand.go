@@ -21,9 +21,10 @@ func (b *Broker) forActiveMQ(m *message.Message) *message.Message {
 		return m
 	}
 	var safe []string
+	var last message.Destination
 	for _, d := range members {
 		if !b.virtual.LacksTopicName(d) {
-			safe = append(safe, d.String())
+			safe, last = append(safe, d.String()), d
 			continue
 		}
 		b.tell(Event{Kind: DemandWithheld, Dest: d, Text: "the queue name has the prefix of a" +
@@ -35,5 +36,8 @@ func (b *Broker) forActiveMQ(m *message.Message) *message.Message {
 	}
 	m, info = m.Clone(), new(*info)
 	info.Destination.Name, m.Data = strings.Join(safe, ","), info
+	if len(safe) == 1 { // only the members of a composite may have a "queue://" in their names
+		info.Destination = last
+	}
 	return m
 }

@@ -10,7 +10,7 @@ import (
 
 func TestAVirtualTopicQueueWithoutATopicNameIsNotAdvertisedToActiveMQ(t *testing.T) {
 	names := []string{"Consumer.typo.", "VT.a..in", "Consumer.a.T", "plain.", "ok,Consumer.b."}
-	for level, want := range [][]string{{"Consumer.a.T", "plain.", "queue://ok"}, names} {
+	for level, want := range [][]string{{"Consumer.a.T", "plain.", "ok"}, names} {
 		h := open(t, nil, func(o *Options) {
 			o.Virtual.Topics = []policy.VirtualTopic{{Name: ">", Prefix: "VT.*.", Postfix: ".in"}}
 		})
