@@ -146,8 +146,8 @@ func TestWhatIsHonouredInAURIChangesTheConnection(t *testing.T) {
 			prefix = ""
 		}
 		for _, a := range schema.OptionsAt(place).Attributes {
-			if a.Status == schema.Refused || a.Name == "allowLinkStealing" {
-				continue // what the broker honours is no matter of the connection
+			if a.Name == "sizePrefixDisabled" || a.Name == "allowLinkStealing" {
+				continue // the reader removes the first, and the broker acts on the second
 			}
 			name := strings.Replace(a.Name, "*", "x", 1)
 			set := of("tcp://h:1?" + prefix + name + "=" + other(&a))
@@ -200,13 +200,11 @@ func TestWhatCannotStartIsRefusedWithItsPlace(t *testing.T) {
 		return `<transportConnectors><transportConnector name="t" uri="` + u + `"/></transportConnectors>`
 	}
 	for content, want := range map[string]string{
-		netw(`uri="static:(tcp://h:1)" advisoryAckPercentage="0"`, ""): "advisoryAckPercentage",
 		netw(`uri="static:(tcp://h:1)" prefetchSize="3000000000"`, ""): "prefetchSize",
 		netw(`uri="static:(tcp://h:1)" inDoubtTimeout="0"`, ""):        "inDoubtTimeout",
 		netw(`uri="static:(tcp://h:1)" inDoubtTimeout="-2"`, ""):       "inDoubtTimeout",
 		netw(`uri="static:(tcp://h:1)" name=""`, ""):                   "name",
 		uri("static:(tcp://h:1)?initialReconnectDelay=0"):              "initialReconnectDelay",
-		uri("static:(tcp://h:1)?maxReconnectDelay=500"):                "maxReconnectDelay",
 		uri("static:(tcp://h:1?wireFormat.cacheEnabled=true&amp;" +
 			"wireFormat.cacheSize=9)"): "cacheSize",
 		uri("static:(tcp://h:1?soTimeout=-1)"):       "soTimeout",
@@ -221,6 +219,9 @@ func TestWhatCannotStartIsRefusedWithItsPlace(t *testing.T) {
 	}
 	for _, fine := range []string{
 		uri("static:(tcp://h:1)?initialReconnectDelay=60000"),
+		uri("static:(tcp://h:1)?maxReconnectDelay=500"),
+		netw(`uri="static:(tcp://h:1)" advisoryAckPercentage="0"`, ""),
+		listener("tcp://h:1?wireFormat.sizePrefixDisabled=true"),
 		listener("tcp://h:1?wireFormat.maxFrameSize=64mb"),
 	} {
 		if _, err := load(t, "", fine); err != nil {

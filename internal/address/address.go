@@ -27,7 +27,7 @@ type Address struct {
 	User   bool   // a user stands before the host; nobody reads it
 }
 
-var errSeveral = errors.New("one address stands here; several are a list in parentheses, as in" +
+var errSeveral = errors.New("only one address is allowed here; put several in a list, as in" +
 	" failover:(tcp://a:61616,tcp://b:61616)")
 
 // Split takes a URI apart that is no list. The error says what is wrong and what to write, and
@@ -42,9 +42,9 @@ func Split(text string) (Address, error) {
 	_, notPort := strconv.Atoi(rest)
 	switch {
 	case text == "":
-		return a, wrong("it is empty")
+		return a, wrong("the address is empty")
 	case !found || !IsScheme(scheme) || notPort == nil:
-		return a, wrong("no tcp:// in front")
+		return a, wrong("the scheme is missing")
 	}
 	a.Scheme = strings.ToLower(scheme)
 	host, found := strings.CutPrefix(rest, "//")
@@ -84,9 +84,9 @@ func isHost(text string) bool {
 func (a Address) Reachable() error {
 	switch {
 	case a.Bare:
-		return wrong("no // behind %s:", a.Scheme)
+		return wrong("// is missing after %s:", a.Scheme)
 	case a.Host == "":
-		return wrong("no host")
+		return wrong("the host is missing")
 	}
 	return nil
 }
@@ -100,23 +100,23 @@ func (a *Address) read(text string) error {
 	case strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]"):
 		a.Host = text[1 : len(text)-1]
 	case strings.ContainsAny(text, "[]"):
-		return wrong("it has brackets that do not match, as in tcp://[::1]:61616")
+		return wrong("the brackets do not match (an IPv6 address looks like [::1]:61616)")
 	case strings.Contains(text, ","):
 		return errSeveral
 	case strings.Count(text, ":") > 1:
-		return wrong("an IPv6 address stands in brackets, as in tcp://[::1]:61616")
+		return wrong("an IPv6 address needs brackets, as in tcp://[::1]:61616")
 	default:
 		a.Host = text
 	}
 	if a.Port != "" || err == nil {
 		n, err := strconv.Atoi(a.Port)
 		if err != nil || n < 0 || n > 65535 {
-			return wrong("%s is no port from 0 to 65535", shownPort(a.Port))
+			return wrong("%s is not a port from 0 to 65535", shownPort(a.Port))
 		}
 		a.Port = strconv.Itoa(n)
 	}
 	if strings.ContainsAny(a.Host, " \t\r\n\"'<>\\,;()") {
-		return wrong("%q is no host", a.Host)
+		return wrong("%q is not a host name", a.Host)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func shownPort(text string) string {
 	if isNumber(text) {
 		return strconv.Quote(text)
 	}
-	return "what stands behind the host's colon"
+	return "the text after the host's colon"
 }
 
 // isNumber reports whether a text has digits alone.
@@ -158,7 +158,7 @@ func Members(rest string) (members []string, tail string, err error) {
 	if strings.HasPrefix(list, "(") {
 		end := Closing(list)
 		if end < 0 {
-			return nil, "", fmt.Errorf("it has a ( without its )")
+			return nil, "", fmt.Errorf("a ( is not closed")
 		}
 		list, tail = list[1:end], list[end+1:]
 	}
@@ -183,7 +183,7 @@ func Members(rest string) (members []string, tail string, err error) {
 	}
 	member(len(list))
 	if len(members) == 0 {
-		return nil, "", fmt.Errorf("it lists no address")
+		return nil, "", fmt.Errorf("the list has no address")
 	}
 	return members, tail, nil
 }
@@ -204,7 +204,8 @@ func Closing(s string) int {
 	return -1
 }
 
-var errPercent = errors.New("a % stands before two hexadecimal digits; %25 is one itself")
+var errPercent = errors.New("% must be followed by two hexadecimal digits; write %25 for a " +
+	"percent sign")
 
 // Path decodes the path of a URI, as Java does: a plus is one.
 func Path(text string) (string, error) {

@@ -27,9 +27,10 @@ func TestAddressesAreTakenApart(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "it is empty", "?x=y": "it is empty", "h": "no tcp://", "h:61616": "no tcp://",
-		"10.0.0.1:1": "no tcp://", "tcp://h:": "no port", "tcp://h:65536": "no port",
-		"tcp://a:1,b:2": "a list in parentheses", "tcp://h h": "no host", "tcp://[h": "brackets",
+		"": "the address is empty", "?x=y": "the address is empty", "h": "the scheme is missing",
+		"h:61616":    "the scheme is missing",
+		"10.0.0.1:1": "the scheme is missing", "tcp://h:": "not a port", "tcp://h:65536": "not a port",
+		"tcp://a:1,b:2": "put several in a list", "tcp://h h": "not a host name", "tcp://[h": "brackets",
 	} {
 		if got, err := Split(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %+v, %v; want %q", text, got, err, want)
@@ -118,8 +119,8 @@ func TestNoErrorShowsASecret(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
-	for text, want := range map[string]string{"tcp://h:99999": `"99999" is no port`,
-		"tcp://u:secret": "what stands behind the host's colon is no port"} {
+	for text, want := range map[string]string{"tcp://h:99999": `"99999" is not a port`,
+		"tcp://u:secret": "the text after the host's colon is not a port"} {
 		if _, err := Split(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}

@@ -33,7 +33,7 @@ func TestWhatIsWrongIsSaidInWordsThatHelp(t *testing.T) {
 		{`xbean:classpath:activemq.xml: Hopwire has no class path; give a file, such as xbean:conf/`,
 			[]string{"start", "xbean:classpath:activemq.xml"}},
 		{`classpath:a.xml: Hopwire has no class path`, []string{"start", "classpath:a.xml"}},
-		{`tcp://a:1,tcp://b:2: one address stands here; several are a list in parentheses`,
+		{`tcp://a:1,tcp://b:2: only one address is allowed here; put several in a list`,
 			[]string{"producer", "--brokerUrl", "tcp://a:1,tcp://b:2", "q"}},
 		{`--payloadUrl file: does not name a file`, []string{"producer", "--payloadUrl", "file:", "q"}},
 		{`--payloadUrl ftp:x: scheme ftp is not supported; use`, []string{"producer", "--payloadUrl",

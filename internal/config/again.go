@@ -2,10 +2,11 @@ package config
 
 import (
 	"maps"
-	"os"
 	"reflect"
 	"slices"
 	"time"
+
+	"hopwire/internal/config/spring"
 )
 
 // leastCheckPeriod keeps a broker from doing nothing but read its file.
@@ -15,22 +16,20 @@ const leastCheckPeriod = 100 * time.Millisecond
 func (b *builder) checkPeriod(plugin *bean) time.Duration {
 	period := plugin.millis("checkPeriod")
 	if period <= 0 {
-		b.notice(plugin.pos, NotHonoured, "<%s> has no effect without a checkPeriod", plugin.el.Name)
+		b.Notice(plugin.pos, NotHonoured, Risk, "<%s> has no checkPeriod", plugin.el.Name).
+			So("the file is never reloaded").Fix("set checkPeriod, in milliseconds")
 		return 0
 	}
-	b.notice(plugin.pos, Warning, "<%s> follows network connectors and virtual destinations; users,"+
-		" rights, policies and all else change with a restart", plugin.el.Name)
+	b.Notice(plugin.pos, Warning, Differs, "<%s> reloads only network connectors and virtual "+
+		"destinations", plugin.el.Name).
+		So("changes to users, rights, policies and all other settings wait for a restart").
+		Fix("restart the broker after such a change")
 	return max(period, leastCheckPeriod)
 }
 
 // LoadAgain is Load for a broker that runs. It reads no pipe, as nobody may write that again.
 func LoadAgain(path string, opts Options) (*Config, error) {
-	opts.ReadFile = func(path string) ([]byte, error) {
-		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
-			return nil, unfitError{path, " is no regular file"}
-		}
-		return readFile(path)
-	}
+	opts.ReadFile = spring.ReadRegularFile
 	return Load(path, opts)
 }
 

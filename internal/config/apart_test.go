@@ -18,14 +18,15 @@ func TestASpoolIsApartFromWhatIsKept(t *testing.T) {
 		{``, kahaDB("data/b/tmp_storage/b.hopwire"), "the store data/b/tmp_storage/b.hopwire is in"},
 		{`tmpDataDirectory="x"`, kahaDB("x/c.hopwire"), ""},
 		{`tmpDataDirectory="x"`, kahaDB("x/b.hopwired"), ""},
-		{`tmpDataDirectory="x"`, kahaDB("x/b.hopwire"), "the store x/b.hopwire is in the folder x/b.h"},
-		{`tmpDataDirectory="x"`, kahaDB("y/../x/b.hopwire/store"), "is in the folder x/b.hopwire"},
+		{`tmpDataDirectory="x"`, kahaDB("x/b.hopwire"), "the store x/b.hopwire is inside the temp store"},
+		{`tmpDataDirectory="x"`, kahaDB("y/../x/b.hopwire/store"),
+			"is inside the temp store x/b.hopwire"},
 		{`tmpDataDirectory="x" dataDirectoryFile="x/b.hopwire"`, kahaDB("y"), "the dataDirectory x/b."},
 		{`tmpDataDirectory="data/b/KahaDB"`, ``, "among the store's files in data/b/KahaDB"},
 		{`tmpDataDirectory="data/b/KahaDB/db"`, ``, "among the store's files in data/b/KahaDB"},
 		{`tmpDataDirectory="x/tmp"`, kahaDB("x"), ""},
 		{`tmpDataDirectory="y"`, `<tempDataStore><pListStoreImpl directory="x"/></tempDataStore>` +
-			kahaDB("x/b.hopwire"), "the store x/b.hopwire is in the folder x/b.hopwire"},
+			kahaDB("x/b.hopwire"), "the store x/b.hopwire is inside the temp store x/b.hopwire"},
 		{`tmpDataDirectory="x" persistent="false"`, kahaDB("x/b.hopwire"), ""},
 	} {
 		_, err := parse(t, `brokerName="b" dataDirectory="data" `+tt.attributes, tt.inside, Options{})

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"hopwire/internal/config/schema"
-	"hopwire/internal/message"
 )
 
 // everybody is who is in any group; at compatibility level 6 a user of no group is as well.
@@ -18,16 +17,20 @@ const groupPrincipal = "org.apache.activemq.jaas.GroupPrincipal"
 // authorization binds <authorizationPlugin>. A map of another kind is told of as not honoured.
 func (b *builder) authorization(n *bean) *Authorization {
 	m := n.one("map")
-	if m == nil {
-		b.problem(n.pos, "<authorizationPlugin> without <map>")
-		return nil
+	if m == nil && !n.foreign["map"] {
+		b.Problem(n.pos, "<authorizationPlugin> has no <map>").Fix("add <map> with an <authorizationMap>")
 	}
-	if m.el.Name != "authorizationMap" {
+	if m == nil || m.el.Name != "authorizationMap" {
 		return nil
 	}
 	out := &Authorization{Pos: n.pos}
-	for _, e := range m.many("authorizationEntries") {
-		out.Entries = append(out.Entries, b.authorizationEntry(e))
+	for _, e := range slices.Concat(m.many("authorizationEntries"), m.many("entries")) {
+		if !e.has("topic") && (e.has("tempQueue") || e.has("tempTopic")) {
+			b.Risk(e.pos, "<authorizationEntry> is for temporary destinations").
+				So("it has no effect, as in ActiveMQ").Fix("use <tempDestinationAuthorizationEntry>")
+			continue
+		}
+		out.Entries = append(out.Entries, AuthorizationEntry{b.subject(e), *b.rights(e)})
 	}
 	if d := m.one("defaultEntry"); d != nil {
 		out.Default = b.rights(d)
@@ -48,16 +51,17 @@ func (b *builder) strangers(n *bean, out *Broker) {
 		return
 	}
 	at := out.Authorization.Pos
-	for _, p := range n.many("plugins") {
-		if p.el.Status == schema.Restricts {
-			b.notice(at, Restricting, "<authorizationPlugin> restricts access and has no effect: who"+
-				" users are is <%s>'s to say", p.el.Name)
-			out.Authorization = nil
-			return
-		}
+	unsupported := func(p *bean) bool { return p.el.Status == schema.Restricts }
+	if slices.ContainsFunc(n.many("plugins"), unsupported) {
+		b.Notice(at, Restricting, Unserved, "<authorizationPlugin> restricts access and depends on an "+
+			"authentication plugin that is not supported").So("its rights would not be enforced").
+			Fix("list the users in <simpleAuthenticationPlugin>")
+		out.Authorization = nil
+		return
 	}
-	b.notice(at, Warning, "<authorizationPlugin> without <simpleAuthenticationPlugin>: nobody is"+
-		" authenticated, and nobody has a right to anything")
+	b.Risk(at, "<authorizationPlugin> is used without <simpleAuthenticationPlugin>").
+		So("no client is authenticated, so every client is denied everything").
+		Fix("list the users in <simpleAuthenticationPlugin>")
 }
 
 // groupsMost is how many groups that users are in a warning names.
@@ -79,44 +83,25 @@ func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 	slices.Sort(have)
 	have = slices.Compact(have)
 	told := map[string]bool{}
-	hinted := maxProblems
 	for _, g := range given(n) {
 		if _, is := slices.BinarySearch(have, g.text); is || g.text == everybody || told[g.text] {
 			continue
 		}
 		told[g.text] = true
-		hint := ""
-		if hinted--; hinted >= 0 && len(have) <= maxCompared {
-			hint = schema.Suggest(g.text, have)
-		}
+		fix := "add a user to it"
 		switch {
-		case hint != "":
-		case len(have) == 0:
-			hint = "; no user is in any group"
 		case len(have) > groupsMost:
-			hint = fmt.Sprintf("; users are in %s and %d others", strings.Join(have[:groupsMost], ", "),
+			fix += fmt.Sprintf(", or use one of %s and %d others", strings.Join(have[:groupsMost], ", "),
 				len(have)-groupsMost)
-		default:
-			hint = "; users are in " + strings.Join(have, ", ")
+		case len(have) > 0:
+			fix += ", or use one of " + strings.Join(have, ", ")
 		}
-		b.notice(g.pos, Warning, "no user of <simpleAuthenticationPlugin> is in group %s, which is"+
-			" given rights here%s", g.text, hint)
+		if len(have) <= maxCompared {
+			fix = b.suggest(g.text, have, fix)
+		}
+		b.Risk(g.pos, "no user of <simpleAuthenticationPlugin> is in group %s", g.text).
+			So("nobody gets the group's rights").Fix("%s", fix)
 	}
-}
-
-func (b *builder) authorizationEntry(n *bean) AuthorizationEntry {
-	out := AuthorizationEntry{Rights: *b.rights(n)}
-	switch queue, topic := n.text("queue"), n.text("topic"); {
-	case queue != "" && topic != "":
-		b.problem(n.pos, "<authorizationEntry> has both queue and topic: write two")
-	case queue != "":
-		out.Destination = message.Destination{Kind: message.Queue, Name: queue}
-	case topic != "":
-		out.Destination = message.Destination{Kind: message.Topic, Name: topic}
-	default:
-		b.problem(n.pos, "<authorizationEntry> without queue or topic")
-	}
-	return out
 }
 
 // rights binds who has which right. Users that are authenticated here are groups only: as in
@@ -124,9 +109,8 @@ func (b *builder) authorizationEntry(n *bean) AuthorizationEntry {
 func (b *builder) rights(n *bean) *Rights {
 	class := n.text("groupClass")
 	if class != groupPrincipal {
-		b.notice(n.at("groupClass"), Warning, "groupClass=%q on <%s>: users of"+
-			" simpleAuthenticationPlugin are groups only, so that the names on it are nobody's", class,
-			n.el.Name)
+		b.Risk(n.at("groupClass"), "groupClass on <%s> is %s", n.el.Name, class).
+			So("the entry matches no user of <simpleAuthenticationPlugin>").Fix("remove groupClass")
 	}
 	return &Rights{Read: roles(n, "read"), Write: roles(n, "write"), Admin: roles(n, "admin")}
 }
@@ -152,7 +136,7 @@ func given(n *bean) (out []setting) {
 		if m == nil || m.el.Name != "authorizationMap" {
 			continue
 		}
-		for _, list := range []string{"authorizationEntries", "defaultEntry",
+		for _, list := range []string{"authorizationEntries", "entries", "defaultEntry",
 			"tempDestinationAuthorizationEntry"} {
 			for _, e := range m.many(list) {
 				out = append(out, named(e)...)
@@ -166,7 +150,7 @@ func given(n *bean) (out []setting) {
 func named(n *bean) (out []setting) {
 	for _, right := range []string{"read", "write", "admin"} {
 		for _, name := range roles(n, right) {
-			out = append(out, setting{name, n.at(right)})
+			out = append(out, setting{text: name, pos: n.at(right)})
 		}
 	}
 	return out

@@ -1,13 +1,13 @@
 package config
 
 import (
-	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
 
 	"hopwire/internal/address"
-	"hopwire/internal/config/schema"
+	"hopwire/internal/config/spring"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -34,13 +34,7 @@ func (b *builder) broker(n *bean) *Broker {
 		PurgePeriod:                max(0, n.millis("schedulePeriodForDestinationPurge")),
 		PurgeMost:                  n.int("maxPurgedDestinationsPerSweep"),
 	}
-	data := b.folder(n, "dataDirectory")
-	if n.has("dataDirectoryFile") {
-		data = b.folder(n, "dataDirectoryFile")
-	}
-	out.Persistence = b.persistence(n, filepath.Join(data, out.Name))
-	out.Persistence.SpoolDirectory = b.spool(n, filepath.Join(data, out.Name, "tmp_storage"))
-	b.apart(n, out, data)
+	out.Persistence = b.persistence(n, out.Name)
 	out.Usage = b.usage(n)
 	out.Policy = b.policyMap(n.one("destinationPolicy"))
 	if out.PurgePeriod == 0 {
@@ -51,11 +45,11 @@ func (b *builder) broker(n *bean) *Broker {
 	}
 	out.Virtual = b.virtual(n)
 	lines := map[string]int{}
-	for _, t := range n.many("transportConnectors") {
+	for _, t := range slices.Concat(n.many("transportConnectors"), n.many("transportConnectorURIs")) {
 		if t := b.transport(t); t != nil {
 			if line := lines[t.Name]; line > 0 {
-				b.notice(t.Pos, Warning, "a second <transportConnector> is called %s: line %d has one",
-					t.Name, line)
+				b.Risk(t.Pos, "two transport connectors are called %s (the first is in line %d)", t.Name, line).
+					So("logs and status cannot tell them apart").Fix("give them different names")
 			} else {
 				lines[t.Name] = t.Pos.Line
 			}
@@ -67,124 +61,38 @@ func (b *builder) broker(n *bean) *Broker {
 	return out
 }
 
-// folder gives the name of a folder. An empty one is a mistake: to ActiveMQ it is the folder that
-// it was started in.
-func (b *builder) folder(n *bean, name string) string {
-	d := n.text(name)
-	if n.has(name) && d == "" {
-		b.problem(n.at(name), "%s on <%s> is empty; name a folder, or leave it out", name, n.el.Name)
-	}
-	return d
-}
-
 // maxNameBytes is what the name of a folder may have.
 const maxNameBytes = 255
 
-// name looks at a broker's name, which is that of a folder and a word in many lines. What ActiveMQ
-// does not take in it is _ here as there.
-func (b *builder) name(n *bean) string {
-	was := n.text("brokerName")
-	name := strings.Map(func(r rune) rune {
+// safeName replaces the characters that ActiveMQ does not allow in a broker's name.
+func safeName(name string) string {
+	return strings.Map(func(r rune) rune {
 		if r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r)) ||
 			strings.ContainsRune("._-:", r) {
 			return r
 		}
 		return '_'
-	}, was)
-	at := n.at("brokerName")
+	}, name)
+}
+
+// name binds a broker's name, which is also the name of its directory.
+func (b *builder) name(n *bean) string {
+	was, at := n.text("brokerName"), n.at("brokerName")
+	name := safeName(was)
 	switch {
 	case was == "":
-		b.problem(at, "brokerName on <broker> is empty")
+		b.Problem(at, "brokerName on <broker> is empty").Fix("give the broker a name")
 	case strings.Trim(was, ".") == "":
-		b.problem(at, "brokerName on <broker> is %q, which names no folder of its own", was)
+		b.Problem(at, "brokerName %q cannot be the name of a directory", was).Fix("choose another name")
 	case len(was) > maxNameBytes:
-		b.problem(at, "brokerName on <broker> has %d bytes; it names a folder, and may have %d",
-			len(was), maxNameBytes)
+		b.Problem(at, "brokerName has %d bytes, and the name of a directory may have %d", len(was),
+			maxNameBytes).Fix("choose a shorter name")
 	case was != name:
-		b.notice(at, Warning, "brokerName %q is taken as %q, as by ActiveMQ: a name has letters of"+
-			" ASCII, digits and . _ - : alone", was, name)
+		b.Risk(at, "brokerName %q has characters that are not allowed", was).
+			So("the broker is called %s, as in ActiveMQ", name).
+			Fix("use only ASCII letters, digits and . _ - :")
 	}
 	return name
-}
-
-func (b *builder) persistence(n *bean, dir string) Persistence {
-	p := Persistence{Memory: !n.bool("persistent"),
-		Directory:     filepath.Join(dir, "KahaDB"),
-		LockKeepAlive: b.empty("kahaDB", n.pos).millis("lockKeepAlivePeriod")}
-	adapter := n.one("persistenceAdapter")
-	if adapter == nil {
-		adapter = n.one("persistenceFactory")
-	}
-	if adapter == nil {
-		return p
-	}
-	switch adapter.el.Name {
-	case "memoryPersistenceAdapter":
-		p.Memory = true
-	case "mKahaDB":
-		if d := b.folder(adapter, "directory"); d != "" {
-			p.Directory = d
-		}
-	case "kahaDB":
-		if d := b.folder(adapter, "directory"); d != "" {
-			p.Directory = d
-		}
-		p.LockKeepAlive = max(0, adapter.millis("lockKeepAlivePeriod"))
-		if s := strings.ToUpper(adapter.text("purgeRecoveredXATransactionStrategy")); s != "NEVER" {
-			p.PurgeRecoveredXA = s
-		}
-	}
-	return p
-}
-
-// spool gives the folder of spooled messages.
-func (b *builder) spool(n *bean, dir string) string {
-	if n.has("tmpDataDirectory") {
-		dir = b.folder(n, "tmpDataDirectory")
-	}
-	if s := n.one("tempDataStore"); s != nil && s.has("directory") {
-		dir = b.folder(s, "directory")
-	}
-	return dir
-}
-
-// apart looks whether a broker's spool, which is wiped at each start and stop, and what it keeps
-// are in each other's way.
-func (b *builder) apart(n *bean, out *Broker, data string) {
-	p := &out.Persistence
-	if p.Memory {
-		return
-	}
-	at := n.at("tmpDataDirectory")
-	if s := n.one("tempDataStore"); s != nil && s.has("directory") {
-		at = s.at("directory")
-	} else if a := n.one("persistenceAdapter"); a != nil && !n.has("tmpDataDirectory") {
-		at = a.at("directory")
-	}
-	spool := p.Spool(out.Name)
-	switch {
-	case within(p.Directory, spool):
-		b.problem(at, "the store %s is in the folder %s of spooled messages, which is wiped at each"+
-			" start; name another tmpDataDirectory", p.Directory, spool)
-	case within(data, spool):
-		b.problem(at, "the dataDirectory %s is in the folder %s of spooled messages, which is wiped at"+
-			" each start; name another tmpDataDirectory", data, spool)
-	case filepath.Dir(spool) == filepath.Clean(p.Directory),
-		within(spool, filepath.Join(p.Directory, "db")):
-		b.problem(at, "the folder %s of spooled messages is among the store's files in %s; name"+
-			" another tmpDataDirectory", spool, p.Directory)
-	}
-}
-
-// within reports whether a folder is another one, or in it, as they are written.
-func within(dir, in string) bool {
-	a, no := filepath.Abs(dir)
-	b, nor := filepath.Abs(in)
-	if no != nil || nor != nil {
-		return false
-	}
-	rel, err := filepath.Rel(b, a)
-	return err == nil && rel != ".." && !strings.HasPrefix(rel, ".."+string(filepath.Separator))
 }
 
 func (b *builder) usage(n *bean) Usage {
@@ -199,9 +107,10 @@ func (b *builder) usage(n *bean) Usage {
 			l = b.empty(name, outer.pos)
 		}
 		if l.has("limit") && l.has(percent) {
-			b.problem(l.at(percent), "<%s> has both limit and %s", name, percent)
+			b.Risk(l.at(percent), "<%s> has both limit and %s", name, percent).
+				So("%s counts unless it is 0, as in ActiveMQ", percent).Fix("remove one")
 		}
-		if !l.has(percent) {
+		if !l.has(percent) || l.has("limit") && l.int(percent) == 0 {
 			return Limit{Bytes: l.size("limit"), Default: !l.has("limit")}
 		}
 		out := Limit{Percent: l.int(percent)}
@@ -218,11 +127,6 @@ func (b *builder) usage(n *bean) Usage {
 	return u
 }
 
-// empty returns an element without settings: all defaults.
-func (b *builder) empty(name string, at Pos) *bean {
-	return &bean{el: schema.ElementNamed(name), pos: at, compat: b.compat}
-}
-
 // plugins binds the plugins that are honoured.
 func (b *builder) plugins(n *bean, out *Broker) {
 	for _, p := range n.many("plugins") {
@@ -237,18 +141,25 @@ func (b *builder) plugins(n *bean, out *Broker) {
 				Ceiling:                p.millis("ttlCeiling"), FutureOnly: p.bool("futureOnly"),
 				ProcessNetworkMessages: p.bool("processNetworkMessages")}
 		case "simpleAuthenticationPlugin":
-			if out.Auth != nil {
-				b.problem(p.pos, "a second <simpleAuthenticationPlugin>")
+			if b.first(p, out.Auth == nil) {
+				out.Auth = b.simpleAuth(p)
 			}
-			out.Auth = b.simpleAuth(p)
 		case "authorizationPlugin":
-			if out.Authorization != nil {
-				b.problem(p.pos, "a second <authorizationPlugin>")
+			if b.first(p, out.Authorization == nil) {
+				out.Authorization = b.authorization(p)
 			}
-			out.Authorization = b.authorization(p)
 		}
 	}
 	b.strangers(n, out)
+}
+
+// first reports a security plugin that is not the first of its kind, and returns isFirst.
+func (b *builder) first(plugin *bean, isFirst bool) bool {
+	if !isFirst {
+		b.Notice(plugin.pos, Restricting, Unserved, "a second <%s> restricts access and is not supported",
+			plugin.el.Name).So("only the first one would be enforced").Fix("merge them into one")
+	}
+	return isFirst
 }
 
 func (b *builder) simpleAuth(n *bean) *SimpleAuth {
@@ -257,7 +168,7 @@ func (b *builder) simpleAuth(n *bean) *SimpleAuth {
 		AnonymousUser:  n.text("anonymousUser"),
 		AnonymousGroup: n.text("anonymousGroup"),
 	}
-	seen := make(map[string]bool)
+	index := make(map[string]int)
 	for _, u := range n.many("users") {
 		user := User{Name: u.text("username"), Password: u.raw("password")}
 		for g := range strings.SplitSeq(u.text("groups"), ",") {
@@ -268,19 +179,25 @@ func (b *builder) simpleAuth(n *bean) *SimpleAuth {
 		if len(user.Groups) == 0 && b.compat >= 6 {
 			user.Groups = []string{everybody}
 		}
-		switch {
+		if _, ok := spring.Encrypted(user.Password); ok {
+			b.Risk(u.at("password"), "ENC(...) is decrypted only in a property file").
+				So("the encrypted text itself is the password of %s, as in ActiveMQ", user.Name).
+				Fix("move it to a property file, and use a placeholder here")
+		}
+		switch i, seen := index[user.Name]; {
 		case user.Name == "":
-			b.problem(u.pos, "<authenticationUser> without username")
+			b.Problem(u.pos, "<authenticationUser> has no username").Fix("set username")
 		case !u.has("password"):
-			b.problem(u.pos, "<authenticationUser> %s without password", user.Name)
-		case seen[user.Name]:
-			b.problem(u.pos, "a second <authenticationUser> %s", user.Name)
+			b.Risk(u.pos, "<authenticationUser> %s has no password", user.Name).So("the user cannot log in").
+				Fix("set password")
+		case seen:
+			b.Risk(u.pos, "user %s is listed twice", user.Name).So("the last entry counts, as in ActiveMQ").
+				Fix("remove one")
+			auth.Users[i] = user
+		default:
+			index[user.Name] = len(auth.Users)
+			auth.Users = append(auth.Users, user)
 		}
-		if _, ok := encrypted(user.Password); ok {
-			b.problem(u.at("password"), "ENC(...) is only decrypted in a property file: name it by ${...}")
-		}
-		seen[user.Name] = true
-		auth.Users = append(auth.Users, user)
 	}
 	return auth
 }
@@ -296,12 +213,13 @@ func (b *builder) destination(n *bean) NetworkDestination {
 	}
 	d, query := message.ParseDestination(n.text(attribute), destinationKinds[n.el.Name])
 	if d.Name == "" {
-		b.problem(n.pos, "<%s> without physicalName", n.el.Name)
+		b.Problem(n.pos, "<%s> has no physicalName", n.el.Name).Fix("set physicalName")
 	}
 	out := NetworkDestination{Destination: d}
 	var err error
 	if out.Options, err = address.Options(query); err != nil {
-		b.problem(n.at(attribute), "%v", err)
+		b.Problem(n.at(attribute), "%s on <%s>: %v", attribute, n.el.Name, err).
+			Fix("correct the options after the ?")
 	}
 	out.Options = b.once(out.Options, n.at(attribute), d.String())
 	return out

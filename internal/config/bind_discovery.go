@@ -36,7 +36,8 @@ func (b *builder) agent(c *Network, at Pos) {
 		d.Port = cmp.Or(d.Port, defaultPeerPort)
 	}
 	if d.Name == "" || d.Port == "0" {
-		b.problem(at, "dns: is written dns://name:port, or dns://_service._tcp.name")
+		b.Problem(at, "%s has no name or no valid port", u).
+			Fix("write dns://name:port, or dns://_service._tcp.name")
 	}
 	c.Agent = d
 }
@@ -47,11 +48,12 @@ func (b *builder) multicast(u *URI, n *bean) discovery.Multicast {
 		host = defaultGroupHost
 	}
 	if ip := net.ParseIP(host); host == "" || u.Port == "0" || ip != nil && !ip.To4().IsMulticast() {
-		b.problem(n.pos, "%s is no multicast address of IPv4; write multicast://default, or one like"+
-			" multicast://%s:%s", u, defaultGroupHost, defaultGroupPort)
+		b.Problem(n.pos, "%s is not an IPv4 multicast address", u).
+			Fix("write multicast://default, or an address like multicast://%s:%s", defaultGroupHost,
+				defaultGroupPort)
 	}
 	if n.text("group") == "" {
-		b.problem(n.pos, "option group of %s is empty", u)
+		b.Problem(n.pos, "option group of %s is empty", u).Fix("name a group, or remove the option")
 	}
 	return discovery.Multicast{
 		Address:    net.JoinHostPort(host, cmp.Or(u.Port, defaultGroupPort)),
@@ -99,13 +101,8 @@ func (b *builder) publicity(n *bean, t *Transport) {
 		return
 	}
 	at := n.at("discoveryUri")
-	switch u, err := ParseURI(t.DiscoveryURI); {
-	case err != nil:
-		b.problem(at, "discoveryUri on <transportConnector>: %v", err)
-	case u.Scheme == "multicast":
+	if u := b.uri(n, "discoveryUri"); u != nil && u.Scheme == "multicast" {
 		t.Announce = new(b.multicast(u, b.options(u, at, u.Scheme)[u.Scheme]))
-	default:
-		b.notice(at, NotHonoured, "connector %s is not announced: %s is not supported", t.Name, u.Scheme)
 	}
 }
 
@@ -118,8 +115,8 @@ func (b *builder) cluster(n *bean) *policy.Cluster {
 		}
 		r, err := regexp.Compile("^(?:" + text + ")$")
 		if err != nil {
-			b.problem(n.at("updateClusterFilter"), "updateClusterFilter: %q: %v; it takes regular"+
-				" expressions without look-around, as east-.*", text, err)
+			b.Problem(n.at("updateClusterFilter"), "updateClusterFilter %q is not supported: %v", text, err).
+				Fix("use regular expressions without look-around, such as east-.*")
 		}
 		c.Filter = append(c.Filter, r)
 	}
@@ -127,7 +124,8 @@ func (b *builder) cluster(n *bean) *policy.Cluster {
 		return c
 	}
 	if c.Rebalance || c.OnRemove || c.Filter != nil {
-		b.notice(n.pos, Warning, `clients are told of no brokers without updateClusterClients="true"`)
+		b.Risk(n.pos, "settings for cluster clients are given without updateClusterClients").
+			So("they have no effect").Fix(`set updateClusterClients="true"`)
 	}
 	return nil
 }
@@ -155,23 +153,10 @@ func (b *builder) mapping(n *bean, name string, valid func(string) bool) map[str
 		from, to, _ := strings.Cut(pair, "=")
 		from, to = strings.TrimSpace(from), strings.TrimSpace(to)
 		if !valid(from) || !valid(to) {
-			b.problem(n.at(name), "%s: %q is not %s=%[3]s", name, pair, strings.TrimSuffix(name, "Mapping"))
+			b.Problem(n.at(name), "%s has the invalid entry %q", name, pair).
+				Fix("write %s=%[1]s", strings.TrimSuffix(name, "Mapping"))
 		}
 		out[from] = to
 	}
 	return out
-}
-
-// springMap takes in a mapping that is written as a map of Spring's, and reports whether c is one.
-func (b *builder) springMap(to *bean, c *node) bool {
-	name := cmp.Or(c.get("name"), c.name)
-	if !strings.HasSuffix(name, "Mapping") || to.el.Attribute(name) == nil || len(c.children) == 0 {
-		return false
-	}
-	var pairs []string
-	for _, e := range cmp.Or(c.child("map"), c).children {
-		pairs = append(pairs, e.get("key")+"="+e.get("value"))
-	}
-	b.attribute(to, name, strings.Join(pairs, ","), c.pos)
-	return true
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hopwire/internal/address"
+	"hopwire/internal/config/schema"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -21,12 +22,12 @@ func (b *builder) policyMap(n *bean) policy.Map {
 	for _, property := range []string{"policyEntries", "entries"} {
 		for _, e := range n.many(property) {
 			entry := b.policyEntry(e)
-			entry.Destination = b.policyKey(e)
+			entry.Destination = b.subject(e)
 			b.unspooled(e, entry)
 			for _, d := range entry.Destination.Split() {
-				if first := seen[d]; first != nil {
-					b.notice(e.pos, Warning, "a second <policyEntry> for %s has no effect: line %d has one",
-						d, first.pos.Line)
+				if first := seen[d]; first != nil && d.Name != "" {
+					b.Risk(e.pos, "%s already has a <policyEntry> in line %d", d, first.pos.Line).
+						So("this one has no effect for it").Fix("merge the two")
 				} else {
 					seen[d] = e
 				}
@@ -41,29 +42,32 @@ func (b *builder) policyMap(n *bean) policy.Map {
 	return m
 }
 
-// policyKey returns what an entry is for.
-func (b *builder) policyKey(n *bean) message.Destination {
-	var keys []message.Destination
-	for name, kind := range destinationKinds {
-		switch name {
-		case "queue", "topic":
-			if n.text(name) != "" {
-				keys = append(keys, message.Destination{Kind: kind, Name: n.text(name)})
-			}
-		default:
-			if n.bool(name) {
-				keys = append(keys, message.Destination{Kind: kind, Name: ">"})
-			}
+// subject returns the destination that an entry names. Of several attributes the last in the
+// alphabet counts, because ActiveMQ sets them in that order.
+func (b *builder) subject(n *bean) message.Destination {
+	var named []message.Destination
+	for _, name := range []string{"queue", "tempQueue", "tempTopic", "topic"} {
+		switch a := n.el.Attribute(name); {
+		case a == nil || a.Status != schema.Honoured:
+		case a.Type == schema.Bool && n.bool(name):
+			named = append(named, message.Destination{Kind: destinationKinds[name], Name: ">"})
+		case a.Type == schema.Text && n.text(name) != "":
+			named = append(named, message.Destination{Kind: destinationKinds[name], Name: n.text(name)})
 		}
 	}
 	if d := n.one("destination"); d != nil {
-		keys = append(keys, b.destination(d).Destination)
+		named = append(named, b.destination(d).Destination)
 	}
-	if len(keys) != 1 {
-		b.problem(n.pos, "<policyEntry> needs one of queue, topic, tempQueue and tempTopic")
+	if len(named) == 0 {
+		b.Problem(n.pos, "<%s> names no destination", n.el.Name).Fix("set queue or topic")
 		return message.Destination{}
 	}
-	return keys[0]
+	last := named[len(named)-1]
+	if len(named) > 1 {
+		b.Risk(n.pos, "<%s> names more than one kind of destination", n.el.Name).
+			So("only %s counts, as in ActiveMQ", last).Fix("write one <%s> for each", n.el.Name)
+	}
+	return last
 }
 
 // memory binds what a policyEntry says about room.
@@ -95,9 +99,10 @@ func (b *builder) unspooled(n *bean, e *policy.Entry) {
 		e.Destination.IsTopic() && !vm(c.Subscriber) && !vm(c.Durable):
 		return
 	}
-	b.notice(n.at("producerFlowControl"), Warning, "not spooled to disk: with "+
-		"producerFlowControl=false non-persistent messages of temporary queues, and of what has a vm "+
-		"cursor, stay in memory, and sends wait when the broker's memoryUsage is full")
+	b.Risk(n.at("producerFlowControl"), "producerFlowControl is false for messages that cannot go "+
+		"to the temp store (those of a vm cursor or a temporary queue)").
+		So("they stay in memory, and producers still block when the broker's memoryUsage is full").
+		Fix("remove the vm cursor, or turn producerFlowControl on")
 }
 
 // policyEntry binds the attributes of <policyEntry>.
@@ -138,7 +143,7 @@ func (b *builder) policyEntry(n *bean) *policy.Entry {
 		Dispatched:    n.bool("advisoryForDispatched"),
 		Discarding:    n.bool("advisoryForDiscardingMessages"),
 		SlowConsumers: n.bool("advisoryForSlowConsumers"),
-		FastProducers: n.bool("advisoryForFastProducers"),
+		FastProducers: n.bool("advisoryForFastProducers") || n.bool("advisdoryForFastProducers"),
 		WhenFull:      n.bool("advisoryWhenFull"),
 		NoConsumers:   n.bool("sendAdvisoryIfNoConsumers"),
 		IncludeBody:   n.bool("includeBodyForAdvisory"),
@@ -231,8 +236,8 @@ func (b *builder) deadLetter(n *bean) policy.DeadLetter {
 			l.Queue, _ = message.ParseDestination(n.text("deadLetterQueue"), message.Queue)
 		}
 		if l.Queue.IsComposite() || l.Queue.IsPattern() {
-			b.problem(n.at("deadLetterQueue"), "deadLetterQueue of <%s> is %s: dead letters go to one"+
-				" queue, without * or > or a list", n.el.Name, l.Queue)
+			b.Problem(n.at("deadLetterQueue"), "deadLetterQueue of <%s> is %s, which is not a single queue",
+				n.el.Name, l.Queue).Fix("use a name without *, > or commas")
 		}
 	case "individualDeadLetterStrategy":
 		l.Kind = policy.DeadLetterIndividual
@@ -241,8 +246,8 @@ func (b *builder) deadLetter(n *bean) policy.DeadLetter {
 		for _, name := range []string{"queuePrefix", "queueSuffix", "topicPrefix", "topicSuffix"} {
 			if d := (message.Destination{Kind: message.Queue, Name: n.text(name) + "x"}); d.IsComposite() ||
 				d.IsPattern() {
-				b.problem(n.at(name), "%s of <%s> is %q: dead letters go to one destination each, without *"+
-					" or > or a list", name, n.el.Name, n.text(name))
+				b.Problem(n.at(name), "%s of <%s> is %q, which does not give a single destination", name,
+					n.el.Name, n.text(name)).Fix("use a name without *, > or commas")
 			}
 		}
 		l.UseQueueForQueueMessages = n.bool("useQueueForQueueMessages")
@@ -282,7 +287,7 @@ func (b *builder) eviction(n *bean) policy.Eviction {
 	case "uniquePropertyMessageEvictionStrategy":
 		e.Kind, e.Property = policy.EvictUniqueProperty, n.text("propertyName")
 		if e.Property == "" {
-			b.problem(n.pos, "<%s> without propertyName", n.el.Name)
+			b.Problem(n.pos, "<%s> has no propertyName", n.el.Name).Fix("set propertyName")
 		}
 	}
 	return e
@@ -338,7 +343,7 @@ func bridgeFilter(n *bean) policy.BridgeFilter {
 		return f
 	}
 	f.Conditional = true
-	f.ReplayWhenNoConsumers = n.bool("replayWhenNoConsumers")
+	f.ReplayWhenNoConsumers = n.bool("replayWhenNoConsumers") || n.bool("allowReplayWhenNoConsumers")
 	f.ReplayDelay = n.millis("replayDelay")
 	f.RateLimit = n.int("rateLimit")
 	f.RateDuration = n.millis("rateDuration")
@@ -364,13 +369,13 @@ func (b *builder) groups(n *bean) policy.Groups {
 		"bucket": policy.GroupsBucket, "simple": policy.GroupsSimple}
 	kind, ok := kinds[name]
 	if !ok {
-		b.problem(n.at(attribute), "%s: %q is not one of cached, bucket, simple%s", attribute, name,
-			b.suggest(name, []string{"cached", "bucket", "simple"}))
+		b.Problem(n.at(attribute), "%s: %q is not one of cached, bucket, simple", attribute, name).
+			Fix("%s", b.suggest(name, []string{"cached", "bucket", "simple"}, "correct the value"))
 	}
 	g := policy.NewGroups(kind)
 	given, err := address.Options(query)
 	if err != nil {
-		b.problem(n.at(attribute), "%s: %v", attribute, err)
+		b.Problem(n.at(attribute), "%s: %v", attribute, err).Fix("correct the options after the ?")
 	}
 	options := map[string]*int{}
 	if kind != policy.GroupsSimple {
@@ -383,11 +388,12 @@ func (b *builder) groups(n *bean) policy.Groups {
 		v, err := strconv.ParseInt(o.Value, 10, 32)
 		switch to := options[o.Name]; {
 		case to == nil:
-			b.problem(n.at(attribute), "%s: no option %s on %s%s", attribute, o.Name, name,
-				b.suggest(o.Name, []string{"cacheSize", "bucketCount"}))
+			b.Risk(n.at(attribute), "%s: %s has no option %s", attribute, name, o.Name).
+				So("the option has no effect").
+				Fix("%s", b.suggest(o.Name, []string{"cacheSize", "bucketCount"}, "remove it"))
 		case err != nil || v < 1:
-			b.problem(n.at(attribute), "%s: %s=%s is not a whole number from 1 to %d", attribute, o.Name,
-				o.Value, math.MaxInt32)
+			b.Problem(n.at(attribute), "%s: %s=%s is not a whole number from 1 to %d", attribute, o.Name,
+				o.Value, math.MaxInt32).Fix("correct the value")
 		default:
 			*to = int(v)
 		}
@@ -428,9 +434,10 @@ func (b *builder) unswept(n *bean) {
 	}
 	for _, e := range entries {
 		if e.bool("gcInactiveDestinations") {
-			b.notice(e.at("gcInactiveDestinations"), Warning, "gcInactiveDestinations has no effect"+
-				" without schedulePeriodForDestinationPurge on <broker>, the time between sweeps in ms:"+
-				" no unused destination is removed")
+			b.Risk(e.at("gcInactiveDestinations"), "gcInactiveDestinations is set without "+
+				"schedulePeriodForDestinationPurge").So("no unused destination is ever deleted").
+				Fix("set schedulePeriodForDestinationPurge on <broker> to the time between sweeps, in " +
+					"milliseconds")
 		}
 	}
 }

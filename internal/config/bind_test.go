@@ -17,7 +17,7 @@ func TestHonouredSettingsAreBound(t *testing.T) {
 		t.Fatal(err)
 	}
 	var source strings.Builder
-	for _, file := range append(files, "config.go") {
+	for _, file := range append(files, "config.go", "again.go") {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

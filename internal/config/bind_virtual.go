@@ -37,8 +37,8 @@ func (b *builder) virtual(broker *bean) (v policy.Virtual) {
 	v.DemandOnCreation = broker.bool("useVirtualDestSubsOnCreation")
 	v.Demand = broker.bool("useVirtualDestSubs")
 	if v.DemandOnCreation && !v.Demand {
-		b.notice(broker.at("useVirtualDestSubsOnCreation"), Warning,
-			`useVirtualDestSubsOnCreation has no effect: say useVirtualDestSubs="true", too`)
+		b.Risk(broker.at("useVirtualDestSubsOnCreation"), "useVirtualDestSubsOnCreation is set without "+
+			"useVirtualDestSubs").So("it has no effect").Fix(`also set useVirtualDestSubs="true"`)
 	}
 	for _, p := range broker.many("plugins") {
 		if p.el.Name == "virtualSelectorCacheBrokerPlugin" {
@@ -52,8 +52,10 @@ func (b *builder) virtual(broker *bean) (v policy.Virtual) {
 // checkVirtualDemand warns of a connector that is to hear of virtual demand and asks for none.
 func (b *builder) checkVirtualDemand(n *bean, c *Network) {
 	if c.UseVirtualDestSubs && (len(c.Dynamic) == 0 || c.DestinationFilter != "") {
-		b.notice(n.at("useVirtualDestSubs"), Warning, "useVirtualDestSubs has no effect: name the "+
-			"virtual destinations in dynamicallyIncludedDestinations, and set no destinationFilter")
+		b.Risk(n.at("useVirtualDestSubs"), "network connector %s has useVirtualDestSubs but asks for "+
+			"no virtual destination", c.Name).So("the setting has no effect").
+			Fix("list the virtual destinations in dynamicallyIncludedDestinations, and set no " +
+				"destinationFilter")
 	}
 }
 
@@ -70,22 +72,22 @@ func (b *builder) composite(n *bean, kind message.Kind) policy.Composite {
 	c := policy.Composite{Name: message.Destination{Kind: kind, Name: n.text("name")},
 		ForwardOnly: n.bool("forwardOnly"), SendWhenNotMatched: n.bool("sendWhenNotMatched")}
 	if c.Name.Name == "" {
-		b.problem(n.pos, "<%s> without name", n.el.Name)
+		b.Problem(n.pos, "<%s> has no name", n.el.Name).Fix("set name")
 		return c
 	}
 	for _, target := range n.many("forwardTo") {
 		f := b.forward(target)
 		for _, to := range f.To.Split() {
 			if to.IsAdvisory() || to.IsTemp() {
-				b.problem(target.pos, "<%s> cannot forward to %s; name a queue or a topic of your own",
-					n.el.Name, to)
+				b.Problem(target.pos, "<%s> cannot forward to %s", n.el.Name, to).
+					Fix("name a destination that is neither an advisory topic nor temporary")
 			}
 			c.ForwardTo = append(c.ForwardTo, policy.Forward{To: to, Selector: f.Selector})
 		}
 	}
 	if len(c.ForwardTo) == 0 && c.ForwardOnly && !c.SendWhenNotMatched {
-		b.notice(n.pos, Warning, "<%s> %s has no forwardTo: all that is sent to it is dropped",
-			n.el.Name, c.Name.Name)
+		b.Risk(n.pos, "<%s> %s has no forwardTo", n.el.Name, c.Name.Name).
+			So("every message that is sent to it is dropped").Fix(`add targets, or set forwardOnly="false"`)
 	}
 	return c
 }
@@ -94,15 +96,10 @@ func (b *builder) forward(n *bean) policy.Forward {
 	if n.el.Name != "filteredDestination" {
 		return policy.Forward{To: b.destination(n).Destination}
 	}
-	f := policy.Forward{Selector: n.text("selector"),
-		To: message.Destination{Kind: message.Queue, Name: n.text("queue")}}
-	if topic := n.text("topic"); (topic == "") == (f.To.Name == "") {
-		b.problem(n.pos, "<filteredDestination> needs either queue or topic")
-	} else if topic != "" {
-		f.To = message.Destination{Kind: message.Topic, Name: topic}
-	}
+	f := policy.Forward{Selector: n.text("selector"), To: b.subject(n)}
 	if _, err := selector.Parse(f.Selector); err != nil {
-		b.problem(n.at("selector"), "selector on <filteredDestination>: %v", err)
+		b.Problem(n.at("selector"), "selector on <filteredDestination>: %v", err).
+			Fix("correct the selector")
 	}
 	return f
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hopwire/internal/address"
+	"hopwire/internal/config/spring"
 )
 
 const (
@@ -44,7 +45,8 @@ func inspectBrokerURI(uri string, o *Options) (*Config, Problems) {
 }
 
 // brokerElement returns the <broker> element that a broker URI stands for.
-func brokerElement(uri string) (*node, error) {
+func brokerElement(uri string) (*spring.Node, error) {
+	// Each part gets a column of its own, which is not shown, so that a problem mutes only that part.
 	at := Pos{File: brokerURIName}
 	members, tail, err := brokerMembers(strings.TrimPrefix(strings.TrimSpace(uri), brokerScheme))
 	if err != nil {
@@ -58,33 +60,35 @@ func brokerElement(uri string) (*node, error) {
 	if name := strings.TrimPrefix(path, "/"); name != "" {
 		options = append(options, Option{Name: "brokerName", Value: name})
 	}
-	root := &node{name: "broker", raw: "broker", pos: at}
+	root := &spring.Node{Name: "broker", Raw: "broker", Pos: at}
 	last := make(map[string]int)
 	for i, o := range options {
 		last[o.Name] = i
 	}
 	for i, o := range options {
+		at.Col++
 		if last[o.Name] == i {
 			if strings.HasPrefix(o.Value, "#") { // not a reference to a bean
 				o.Value = "#" + o.Value
 			}
-			root.attrs = append(root.attrs, xmlAttr{name: o.Name, value: o.Value, pos: at})
+			root.Attrs = append(root.Attrs, spring.Attr{Name: o.Name, Value: o.Value, Pos: at})
 		}
 	}
 	for _, m := range members {
+		at.Col++
 		kind := "transportConnector"
 		for _, prefix := range []string{"network", "proxy"} {
 			if rest, ok := strings.CutPrefix(m, prefix+":"); ok {
 				kind, m = prefix+"Connector", rest
 			}
 		}
-		list := root.child(kind + "s")
+		list := root.Child(kind + "s")
 		if list == nil {
-			list = &node{name: kind + "s", raw: kind + "s", pos: at}
-			root.children = append(root.children, list)
+			list = &spring.Node{Name: kind + "s", Raw: kind + "s", Pos: at}
+			root.Children = append(root.Children, list)
 		}
-		list.children = append(list.children, &node{name: kind, raw: kind, pos: at,
-			attrs: []xmlAttr{{name: "uri", value: m, pos: at}}})
+		list.Children = append(list.Children, &spring.Node{Name: kind, Raw: kind, Pos: at,
+			Attrs: []spring.Attr{{Name: "uri", Value: m, Pos: at}}})
 	}
 	return root, nil
 }

@@ -37,7 +37,8 @@ func TestABrokerURIIsAConfiguration(t *testing.T) {
 
 func TestMistakesInABrokerURIAreNamedWithoutItsSecrets(t *testing.T) {
 	for uri, want := range map[string]string{
-		"broker:(tcp://u:secret@h:1":                   "broker URI: it has a ( without its )",
+		"broker:(tcp://u:secret@h:1":                   "broker URI: a ( is not closed",
+		"broker:(tpc://h:1)?useJmx=maybe":              "did you mean tcp?",
 		"broker:(tcp://u:secret@h:1)?persistant=false": "did you mean persistent?",
 	} {
 		_, err := ParseBrokerURI(uri, Options{})

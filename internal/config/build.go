@@ -2,390 +2,345 @@ package config
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"hopwire/internal/config/finding"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/config/spring"
 )
 
-// bean is a checked element: every value in it has the syntax that the schema asks for.
-type bean struct {
-	el     *schema.Element
-	pos    Pos
-	values map[string]setting
-	props  map[string][]*bean
-	compat int
-	label  string // the name of an open element, as written
-}
+// maxHints is for how many unknown names a similar one is searched, which is slow.
+const maxHints = 200
 
-// setting is a value with its place.
-type setting struct {
-	text string
-	pos  Pos
-}
-
-// builder checks nodes against the schema and makes beans of them. It goes on after a problem.
+// builder checks XML elements against the schema and makes beans of them. It goes on after a
+// problem.
 type builder struct {
-	oneHop bool // Options.OneHop
+	*finding.Log
+	doc     *spring.Document
+	opts    *Options
+	compat  int
+	guessed bool            // no compatibility level was given
+	brokers map[string]bool // the names of those that were read
+	newer   []setting       // attributes that 5.17 does not have
+	hints   int
 
-	resolver *resolver
-	compat   int
-	guessed  bool // no compatibility level was given
-	named    map[string]*node
-	brokers  map[string]bool // the names of those that were read
-	problems Problems
-	notices  []Notice
-	newer    []setting // attributes that 5.17 does not have
-	// broken are where values could not be resolved, and their elements: what else is wrong there
-	// comes of it.
-	broken map[Pos]bool
+	following map[*spring.Node]bool // the targets of the references that are being followed
+	followed  int                   // elements that were read through references
+	viaBean   map[*bean]bool        // beans that were not written as ActiveMQ's elements in place
 }
 
-func (b *builder) problem(at Pos, format string, args ...any) {
-	if b.broken[at] {
-		return
-	}
-	text := strings.NewReplacer("\n", " ", "\r", " ").Replace(fmt.Sprintf(format, args...))
-	b.problems = append(b.problems, mistake(at, text))
-}
-
-// suggest is schema.Suggest as long as problems are shown: to look for a name takes longer than to
-// read it.
-func (b *builder) suggest(name string, candidates []string) string {
-	if len(b.problems) >= maxProblems {
+// nearest is schema.Nearest, for a limited number of calls.
+func (b *builder) nearest(name string, candidates []string) string {
+	if b.hints++; b.hints > maxHints {
 		return ""
 	}
-	return schema.Suggest(name, candidates)
+	return schema.Nearest(name, candidates)
 }
 
-// belongs is schema.Belongs, likewise.
+// suggest returns "did you mean X?" if a candidate is near to name, and otherwise the fix given.
+func (b *builder) suggest(name string, candidates []string, otherwise string) string {
+	if near := b.nearest(name, candidates); near != "" {
+		return "did you mean " + near + "?"
+	}
+	return otherwise
+}
+
+// belongs is schema.Belongs, for a limited number of calls.
 func (b *builder) belongs(name string, from *schema.Element, within *schema.Property,
-	attribute bool,
-) string {
-	if len(b.problems) >= maxProblems {
+	attribute bool) string {
+	if b.hints++; b.hints > maxHints {
 		return ""
 	}
 	return schema.Belongs(name, from, within, attribute)
 }
 
-func (b *builder) notice(at Pos, kind NoticeKind, format string, args ...any) {
-	text := strings.NewReplacer("\n", " ", "\r", " ").Replace(fmt.Sprintf(format, args...))
-	b.notices = append(b.notices, provisional(at, kind, text))
-}
+const seeReference = "remove it, or look up the name in docs/reference/configuration.md"
 
-// fail takes in an error of a part that stops at its first one.
-func (b *builder) fail(err error) {
-	if p, ok := errors.AsType[Problem](err); ok {
-		if p.Text != "" { // told before
-			b.problems = append(b.problems, p)
-		}
-		b.broken[p.Pos] = true
-	}
-}
-
-// use says what becomes of a setting with a status; it reports whether its content counts.
-func (b *builder) use(at Pos, s schema.Status, what, doc string) bool {
-	if doc != "" {
-		doc = ": " + doc
-	}
+// use reports a setting that is not supported, and returns whether its content counts.
+func (b *builder) use(at Pos, s schema.Status, what string, g schema.Gap) bool {
+	kind, text := NotHonoured, "%s is not supported"
 	switch s {
-	case schema.Later:
-		b.notice(at, NotHonoured, "%s has no effect%s", what, doc)
-	case schema.Astray:
-		if !strings.Contains(doc, " here") { // else it says where they go
-			doc += "; messages do not go where, or when, it says"
-		}
-		b.notice(at, Warning, "%s has no effect%s", what, doc)
-	case schema.Restricts:
-		b.notice(at, Restricting, "%s restricts access and has no effect%s", what, doc)
+	case schema.Honoured, schema.Tolerated:
+		return s == schema.Honoured
 	case schema.Refused:
-		b.problem(at, "%s is not accepted%s", what, doc)
+		b.Problem(at, text+": %s", what, g.Consequence).Fix("%s", g.Fix)
+		return false
+	case schema.Astray:
+		kind = Warning
+	case schema.Restricts:
+		kind, text = Restricting, "%s restricts access and is not supported"
 	}
-	return s == schema.Honoured
+	if g.Impact == Harmless {
+		text = "%s has no effect"
+	}
+	b.Notice(at, kind, g.Impact, text, what).So("%s", g.Consequence).Fix("%s", g.Fix)
+	return false
 }
 
-// bean checks an element and all in it.
-func (b *builder) bean(n *node, el *schema.Element) *bean {
-	out := &bean{el: el, pos: n.pos, values: make(map[string]setting),
-		props: make(map[string][]*bean), compat: b.compat}
-	if el.Status == schema.Later && el.Open && len(el.Attributes) > 0 {
-		b.notice(n.pos, NotHonoured, "<%s> has no effect beyond its %s: %s", el.Name,
-			el.Attributes[0].Name, el.Doc)
-	} else {
-		b.use(n.pos, el.Status, "<"+el.Name+">", el.Doc)
+// bean checks an element and everything in it.
+func (b *builder) bean(n *spring.Node, el *schema.Element) *bean {
+	out := b.empty(el.Name, n.Pos)
+	if len(b.following) > 0 {
+		b.followed += 1 + len(n.Attrs) + len(n.Children)
 	}
-	if el.Open {
-		out.label = n.get("name")
-		for _, a := range n.attrs {
-			if a.ns == "" && el.Attribute(a.name) != nil {
-				b.written(out, a)
-			}
+	if !strings.HasSuffix(el.Name, "NetworkConnector") { // those are reported as Broker.Unserved
+		b.use(n.Pos, el.Status, "<"+el.Name+">", el.Gap)
+	}
+	if n.IsSpring("bean") {
+		b.viaBean[out] = true
+		_, settings := b.doc.Definition(n)
+		for _, s := range settings {
+			b.springSetting(out, s)
 		}
 		return out
 	}
-	for _, a := range n.attrs {
+	out.label = n.Get("name")
+	// ActiveMQ applies Spring's <property> first, then attributes, then its own elements.
+	var properties, others []*spring.Node
+	for _, c := range n.Children {
 		switch {
-		case a.ns == "" && a.name == "id", a.ns == xsiNS, a.ns == "xml":
-		case a.ns != "":
-			b.notice(a.pos, NotHonoured, "attribute %s of another namespace on <%s> is ignored",
-				a.name, el.Name)
-		default:
-			b.written(out, a)
+		case c.Name == "property":
+			properties = append(properties, c)
+		case !el.Open || el.Attribute(c.Name) != nil:
+			others = append(others, c)
 		}
 	}
-	for _, c := range n.children {
+	children := b.withoutOverridden(el, append(properties, others...))
+	for ; len(children) > 0 && children[0].Name == "property"; children = children[1:] {
+		b.child(out, children[0])
+	}
+	for _, a := range n.Attrs {
+		b.xmlAttribute(out, a)
+	}
+	for _, c := range children {
 		b.child(out, c)
 	}
-	if text := strings.Join(strings.Fields(n.text), " "); text != "" {
-		b.notice(n.pos, Warning, "text in <%s> has no effect: %.40q", el.Name, text)
+	if v, set := out.values["directory"]; set && el.Open && n.Get("directory") == "" {
+		v.viaBean = true
+		out.values["directory"] = v
+	}
+	if strings.TrimSpace(n.Text) != "" && !el.Open {
+		b.Risk(n.Pos, "<%s> contains loose text", el.Name).So("the text has no effect").
+			Fix("write it as an attribute or a comment")
 	}
 	return out
 }
 
-// written takes in what is an attribute in the file, where # begins the name of a bean, as in
-// ActiveMQ, ## stands for a # and #null for nothing.
-func (b *builder) written(to *bean, a xmlAttr) {
-	known, value := to.el.Attribute(a.name), a.value
-	reference, ok := strings.CutPrefix(value, "#")
-	if ok && known != nil && known.Type != schema.Object {
-		switch {
-		case strings.HasPrefix(reference, "#"):
-			value = reference
-		case reference == "null":
-			return
-		case strings.HasPrefix(reference, "{"): // told of as an expression
-		case known.Status != schema.Honoured:
-			b.use(a.pos, known.Status, fmt.Sprintf("%s on <%s>", a.name, to.el.Name), known.Doc)
-			return
-		default:
-			b.problem(a.pos, "%s on <%s> begins with #: that is a reference to a bean, as in ActiveMQ, and"+
-				" references are not followed; write the value itself, with ## where it begins with #",
-				a.name, to.el.Name)
-			b.broken[to.pos] = true
-			return
-		}
-	}
-	b.attribute(to, a.name, value, a.pos)
+// empty returns an element without settings: all defaults.
+func (b *builder) empty(name string, at Pos) *bean {
+	return b.newBean(schema.ElementNamed(name),
+		at)
 }
 
-// attribute takes in one simple setting of a bean.
+func (b *builder) newBean(el *schema.Element, at Pos) *bean {
+	return &bean{el: el, pos: at, compat: b.compat, values: make(map[string]setting),
+		props: make(map[string][]*bean)}
+}
+
+// lifeCycleAttributes are Spring's attributes that any bean may have.
+var lifeCycleAttributes = []string{"id", "depends-on", "init-method", "destroy-method", "lazy-init",
+	"scope", "singleton", "autowire"}
+
+// xmlAttribute reads an attribute. As in ActiveMQ, #name refers to a bean, ## stands for a #, and
+// #null for no value.
+func (b *builder) xmlAttribute(to *bean, a spring.Attr) {
+	known := to.el.Attribute(a.Name) != nil
+	id, isReference := strings.CutPrefix(a.Value, "#")
+	switch {
+	case a.NS == "" && slices.Contains(lifeCycleAttributes, a.Name), a.NS == spring.InstanceNS,
+		a.NS == "xml", to.el.Open && !known, a.Value == "#null" && known:
+	case a.NS != "":
+		b.Risk(a.Pos, "attribute %s on <%s> belongs to another XML namespace", a.Name, to.el.Name).
+			So("it has no effect").Fix("remove its prefix")
+	case !isReference, strings.HasPrefix(id, "{") && (known || to.el.Property(a.Name) == nil):
+		b.attribute(to, a.Name, a.Value, a.Pos)
+	case strings.HasPrefix(id, "#"):
+		b.attribute(to, a.Name, id, a.Pos)
+	case strings.HasPrefix(id, "{"):
+		b.reference(to, a.Name, strings.Trim(id, "{@ }"), a.Pos)
+	case id != "null" || to.el.Property(a.Name) == nil:
+		b.reference(to, a.Name, id, a.Pos)
+	}
+}
+
+// attribute reads one simple setting of a bean.
 func (b *builder) attribute(to *bean, name, value string, at Pos) {
-	a := to.el.Attribute(name)
-	if a == nil && to.el.Property(name) != nil {
-		b.problem(at, "%s on <%s>: write <%s> as an element, references to beans are not followed",
-			name, to.el.Name, name)
+	a, p := to.el.Attribute(name), to.el.Property(name)
+	what := fmt.Sprintf("%s on <%s>", name, to.el.Name)
+	switch {
+	case a == nil && p != nil && strings.HasSuffix(name, "URIs"):
+		for uri := range strings.SplitSeq(value, ",") {
+			b.member(to, &spring.Node{Name: "value", Text: uri, Pos: at}, p)
+		}
+		return
+	case a == nil && p != nil:
+		if b.use(at, p.Status, what, p.Gap) {
+			b.Problem(at, "%s takes an element, not text", what).
+				Fix("write <%s> as a child, or refer to a bean with #id", name)
+		}
+		return
+	case a == nil:
+		b.Problem(at, "unknown attribute %s", what).Fix("%s", b.attributeHint(to.el, name))
+		b.Mute(to.pos)
 		return
 	}
-	if a == nil {
-		var names []string
-		for i := range to.el.Attributes {
-			names = append(names, to.el.Attributes[i].Name)
-		}
-		b.problem(at, "unknown attribute %s on <%s>%s%s", name, to.el.Name,
-			b.belongs(name, to.el, nil, true), b.suggest(name, names))
+	v, ok := b.value(a, value, at, what)
+	if b.Muted(at) {
+		b.Mute(to.pos)
+		v, ok = a.DefaultAt(b.compat), true
+	}
+	if !ok {
 		return
 	}
 	if _, twice := to.values[name]; twice {
-		b.problem(at, "%s is set twice on <%s>", name, to.el.Name)
-		return
+		b.Risk(at, "%s is set twice", what).So("this value counts, as in ActiveMQ").Fix("remove one")
 	}
-	what := fmt.Sprintf("%s on <%s>", name, to.el.Name)
-	v, ok := b.value(a, value, at, what)
-	if ok && a.Status == schema.Honoured && strings.Contains(v, "#{") {
-		ok = false
-		b.problem(at, "%s has #{...}, an expression of Spring's, which is not evaluated here; write the"+
-			" value itself, or ${...} with the name of a property or a variable of the environment", what)
-		b.broken[at] = true
-	}
-	if b.broken[at] {
-		b.broken[to.pos] = true
-	}
-	if !ok {
-		v = a.DefaultAt(b.compat) // reported; go on as if it were not there
-	}
-	to.values[name] = setting{v, at}
+	to.values[name] = setting{text: v, pos: at, written: value}
 }
 
-// value resolves and checks a value and says what becomes of it. what names the setting.
-func (b *builder) value(a *schema.Attribute, value string, at Pos, what string) (string, bool) {
-	value, err := b.resolver.resolve(value, at)
-	if err != nil {
-		b.fail(err)
-		return "", false
+func (b *builder) attributeHint(el *schema.Element, name string) string {
+	var names []string
+	for i := range el.Attributes {
+		names = append(names, el.Attributes[i].Name)
 	}
-	if err := a.Check(value); err != nil {
-		b.problem(at, "%s: %v", what, err)
-		return "", false
+	if hint := b.suggest(name, names, ""); hint != "" {
+		return hint
 	}
-	if a.Since > 517 {
-		b.newer = append(b.newer, setting{a.Name, at})
-	}
-	if !a.IsDefault(value, b.compat) && (a.Without == "" || value != a.Without) {
-		b.use(at, a.Status, what, a.Doc)
-	}
-	return value, true
+	return cmp.Or(b.belongs(name, el, nil, true), seeReference)
 }
 
-// child takes in a child element: a property, a simple setting, or an element out of its property.
-func (b *builder) child(to *bean, c *node) {
+// child reads a child element: a property, a simple setting, or an element outside its property.
+func (b *builder) child(to *bean, c *spring.Node) {
 	el := to.el
-	if b.springMap(to, c) {
-		return
-	}
-	if c.name == "property" && el.Property("property") == nil {
-		b.springProperty(to, c)
-		return
-	}
-	if p := el.Property(c.name); p != nil && (len(c.children) > 0 || el.Attribute(c.name) == nil) {
+	p := el.Property(c.Name)
+	switch {
+	case b.springMap(to, c.Name, c.Children, c.Pos), c.Name == "description":
+	case c.Name == "property":
+		b.springSetting(to, spring.SettingOf(c))
+	case p != nil && (len(c.Children) > 0 || el.Attribute(c.Name) == nil):
 		b.property(to, c, p)
-		return
-	}
-	if a := el.Attribute(c.name); a != nil && len(c.children) == 0 {
-		b.attribute(to, c.name, strings.TrimSpace(c.text), c.pos)
-		return
-	}
-	if p := el.Holder(c.name); p != nil {
-		b.notice(c.pos, Warning, "<%s> belongs into <%s>, which is missing here", c.name, p.Name)
-		if b.use(c.pos, p.Status, "<"+p.Name+">", p.Doc) {
+	case el.Attribute(c.Name) != nil:
+		s := spring.SettingOf(c)
+		if s.Name = c.Name; len(c.Children) == 0 {
+			s.Value, s.HasValue = strings.TrimSpace(c.Text), true
+		}
+		b.springSetting(to, s)
+	case el.Holder(c.Name) != nil:
+		p = el.Holder(c.Name)
+		b.Risk(c.Pos, "<%s> is not inside <%s>", c.Name, p.Name).
+			So("Hopwire reads it as if it were, but ActiveMQ does not").Fix("wrap it in <%s>", p.Name)
+		if b.use(c.Pos, p.Status, "<"+p.Name+">", p.Gap) {
 			b.member(to, c, p)
 		}
-		return
+	default:
+		var names []string
+		for _, p := range el.Properties {
+			names = append(append(names, p.Name), p.Elements...)
+		}
+		for i := range el.Attributes {
+			names = append(names, el.Attributes[i].Name)
+		}
+		b.Problem(c.Pos, "unknown element <%s> in <%s>", c.Raw, el.Name).
+			Fix("%s", cmp.Or(b.belongs(c.Name, el, nil, false), b.suggest(c.Name, names, seeReference)))
+		b.Mute(to.pos)
 	}
-	var settings, members []string
-	for i := range el.Attributes {
-		settings = append(settings, el.Attributes[i].Name)
-	}
-	for _, p := range el.Properties {
-		settings, members = append(settings, p.Name), append(members, p.Elements...)
-	}
-	hint := b.suggest(c.name, settings)
-	if hint == "" {
-		hint = b.suggest(c.name, members)
-	}
-	hint = cmp.Or(b.belongs(c.name, el, nil, false), hint)
-	b.problem(c.pos, "unknown element <%s> in <%s>%s", c.raw, el.Name, hint)
 }
 
-// springProperty takes in <property name="x" value="y"/>.
-func (b *builder) springProperty(to *bean, c *node) {
-	name, value := c.get("name"), c.get("value")
-	if v := c.child("value"); value == "" && v != nil {
-		value = strings.TrimSpace(v.text)
+// withoutOverridden drops each property element that a later one of the same name replaces, as it
+// does in ActiveMQ.
+func (b *builder) withoutOverridden(el *schema.Element,
+	children []*spring.Node) (kept []*spring.Node) {
+	propertyOf := func(c *spring.Node) *schema.Property {
+		if c.Name == "property" {
+			return el.Property(c.Get("name"))
+		}
+		return el.Property(c.Name)
 	}
-	if to.el.Attribute(name) != nil && value != "" {
-		b.attribute(to, name, value, c.pos)
-		return
-	}
-	b.notice(c.pos, NotHonoured, "Spring property %s on <%s> is ignored", name, to.el.Name)
-}
-
-// property takes in a property element with what it wraps.
-func (b *builder) property(to *bean, n *node, p *schema.Property) {
-	if !b.use(n.pos, p.Status, "<"+p.Name+">", p.Doc) {
-		return
-	}
-	for _, a := range n.attrs {
-		if a.ns == "" && a.name != "id" {
-			b.problem(a.pos, "attribute %s on <%s>: that element only wraps others, write it on the "+
-				"one inside%s", a.name, n.raw, b.belongs(a.name, to.el, p, true))
+	last := make(map[*schema.Property]*spring.Node)
+	for _, c := range children {
+		if p := propertyOf(c); p != nil && p.Status == schema.Honoured && (p.List ||
+			len(c.Children) > 0 || c.Get("ref") != "") {
+			last[p] = c
 		}
 	}
-	for _, c := range n.children {
+	passed := make(map[*schema.Property]bool)
+	for _, c := range children {
+		p := propertyOf(c)
+		switch {
+		case last[p] == nil || last[p] == c || passed[p]:
+			passed[p] = last[p] != nil
+			kept = append(kept, c)
+		case p.Name == "plugins" && mayRestrict(c):
+			b.Notice(c.Pos, Restricting, Risk, "<plugins> restricts access and is replaced by the one in "+
+				"line %d", last[p].Pos.Line).
+				So("only the last one counts, as in ActiveMQ, so these restrictions are not enforced").
+				Fix("merge them into one <plugins>")
+		default:
+			b.Risk(c.Pos, "<%s> is replaced by the one in line %d", p.Name, last[p].Pos.Line).
+				So("it has no effect, as in ActiveMQ").Fix("merge them into one <%s>", p.Name)
+		}
+	}
+	return kept
+}
+
+// mayRestrict reports whether a list of plugins has one that decides about access, or a reference.
+func mayRestrict(n *spring.Node) bool {
+	return schema.DecidesAccess(n.Name+n.Get("class")) || n.Name == "ref" || n.Get("ref") != "" ||
+		slices.ContainsFunc(n.Children, mayRestrict)
+}
+
+// property reads a property element with what it wraps.
+func (b *builder) property(to *bean, n *spring.Node, p *schema.Property) {
+	if len(n.Children) == 0 && p.Status == schema.Later || !b.use(n.Pos, p.Status, "<"+p.Name+">",
+		p.Gap) {
+		return
+	}
+	for _, a := range n.Attrs {
+		if a.NS == "" && a.Name != "id" {
+			b.Problem(a.Pos, "attribute %s is on <%s>, which only wraps other elements", a.Name, n.Raw).
+				Fix("%s", cmp.Or(b.belongs(a.Name, to.el, p, true), "set it on the element inside"))
+		}
+	}
+	for _, c := range n.Children {
 		b.member(to, c, p)
 	}
 }
 
-// member takes in an element of a property.
-func (b *builder) member(to *bean, c *node, p *schema.Property) {
+// member reads an element of a property.
+func (b *builder) member(to *bean, c *spring.Node, p *schema.Property) {
 	switch {
-	case slices.Contains(p.Elements, c.name):
-		if !p.List && len(to.props[p.Name]) > 0 {
-			b.problem(c.pos, "<%s> takes one element, and this is the second", p.Name)
-			return
-		}
-		to.props[p.Name] = append(to.props[p.Name], b.bean(c, schema.ElementNamed(c.name)))
-	case c.isSpring("list"):
-		for _, inner := range c.children {
+	case slices.Contains(p.Elements, c.Name):
+		b.add(to, c, p, schema.ElementNamed(c.Name))
+	case spring.IsList(c):
+		for _, inner := range c.Children {
 			b.member(to, inner, p)
 		}
-	case c.isSpring("bean") || c.name == "ref":
-		b.javaBean(c, p)
+	case c.Name == "ref":
+		b.follow(to, p, spring.RefTarget(c), c.Pos)
+	case c.Name == "bean":
+		b.javaBean(to, c, p)
+	case c.Name == "value" && strings.HasSuffix(p.Name, "URIs"):
+		uri := spring.Attr{Name: "uri", Value: strings.TrimSpace(c.Text), Pos: c.Pos}
+		b.member(to, &spring.Node{Name: p.Elements[0], Pos: c.Pos, Attrs: []spring.Attr{uri}}, p)
+	case c.Name == "null", c.Name == "description":
 	default:
-		b.problem(c.pos, "unknown element <%s> in <%s>%s", c.raw, p.Name, cmp.Or(
-			b.belongs(c.name, to.el, p, false), b.suggest(c.name, p.Elements)))
+		b.Problem(c.Pos, "unknown element <%s> in <%s>", c.Raw, p.Name).
+			Fix("%s", cmp.Or(b.belongs(c.Name, to.el, p, false), b.suggest(c.Name, p.Elements,
+				seeReference)))
+		b.Mute(to.pos)
 	}
 }
 
-// The getters return a setting or its default; their names must be in the schema.
-
-func (n *bean) raw(name string) string {
-	if v, ok := n.values[name]; ok {
-		return v.text
+func (b *builder) add(to *bean, c *spring.Node, p *schema.Property, el *schema.Element) {
+	if !p.List && len(to.props[p.Name]) > 0 {
+		b.Problem(c.Pos, "<%s> takes one element, and this is the second", p.Name).Fix("remove one")
+		return
 	}
-	return n.el.Attribute(name).DefaultAt(n.compat)
-}
-
-// has reports whether the file sets name.
-func (n *bean) has(name string) bool {
-	_, ok := n.values[name]
-	return ok
-}
-
-// at returns where name is set, or where the element is.
-func (n *bean) at(name string) Pos {
-	if v, ok := n.values[name]; ok {
-		return v.pos
+	member := b.bean(c, el)
+	if len(b.following) > 0 {
+		b.viaBean[member] = true
 	}
-	return n.pos
-}
-
-func (n *bean) text(name string) string { return strings.TrimSpace(n.raw(name)) }
-
-func (n *bean) bool(name string) bool {
-	v, _ := schema.ParseBool(n.raw(name))
-	return v
-}
-
-func (n *bean) int(name string) int {
-	v, _ := schema.ParseInt(n.raw(name))
-	return int(v)
-}
-
-func (n *bean) size(name string) int64 {
-	v, _ := schema.ParseSize(n.raw(name))
-	return v
-}
-
-func (n *bean) millis(name string) time.Duration {
-	v, _ := schema.ParseMillis(n.raw(name))
-	return v
-}
-
-func (n *bean) patience(name string) time.Duration {
-	v, _ := schema.ParsePatience(n.raw(name))
-	return v
-}
-
-func (n *bean) float(name string) float64 {
-	v, _ := schema.ParseFloat(n.raw(name))
-	return v
-}
-
-// one returns the element of a property, or nil.
-func (n *bean) one(property string) *bean {
-	if l := n.many(property); len(l) > 0 {
-		return l[0]
-	}
-	return nil
-}
-
-// many returns the elements of a property, which must be in the schema.
-func (n *bean) many(property string) []*bean {
-	if n.el.Property(property) == nil {
-		panic("no property " + property + " on " + n.el.Name)
-	}
-	return n.props[property]
+	to.props[p.Name] = append(to.props[p.Name], member)
 }

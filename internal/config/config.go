@@ -1,10 +1,8 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -12,7 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/config/finding"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/config/spring"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -44,7 +44,7 @@ func (o *Options) withDefaults() *Options {
 		c.LookupEnv = os.LookupEnv
 	}
 	if c.ReadFile == nil {
-		c.ReadFile = readFile
+		c.ReadFile = spring.ReadFile
 	}
 	return &c
 }
@@ -255,10 +255,7 @@ func Load(path string, opts Options) (*Config, error) {
 	o := opts.withDefaults()
 	data, err := o.ReadFile(path)
 	if err != nil {
-		if e, ok := errors.AsType[*fs.PathError](err); ok {
-			err = plainPathError{e}
-		}
-		return nil, fmt.Errorf("configuration: %w", err)
+		return nil, fmt.Errorf("configuration: %s: %w", path, spring.Cause(err))
 	}
 	return usable(inspectText(path, data, o))
 }
@@ -278,10 +275,8 @@ func Inspect(path string, opts Options) (*Config, Problems) {
 	}
 	data, err := o.ReadFile(path)
 	if err != nil {
-		if e, ok := errors.AsType[*fs.PathError](err); ok {
-			err = e.Err
-		}
-		return nil, Problems{{Pos: Pos{File: path}, Text: "cannot read the file: " + err.Error(),
+		return nil, Problems{{Pos: Pos{File: path}, Text: "cannot read the file: " +
+			spring.Cause(err).Error(),
 			Fix: "give the path of a readable activemq.xml"}}
 	}
 	return inspectText(path, data, o)
@@ -296,151 +291,40 @@ func usable(c *Config, problems Problems) (*Config, error) {
 }
 
 func inspectText(path string, data []byte, o *Options) (*Config, Problems) {
-	root, err := readXML(path, data)
-	if err != nil {
-		return nil, asProblems(err)
+	root, err := spring.ReadXML(path, data)
+	if p, failed := errors.AsType[Problem](err); failed {
+		return nil, Problems{p}
 	}
 	return inspectTree(root, path, o)
 }
 
-func inspectTree(root *node, path string, o *Options) (*Config, Problems) {
-	r, problems := newResolver(root, o)
-	b := &builder{resolver: r, compat: o.Compat, guessed: o.Compat == 0,
-		named: r.named, broken: make(map[Pos]bool), notices: r.notices, problems: problems,
-		brokers: make(map[string]bool), oneHop: o.OneHop}
+func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems) {
+	log, directories := new(finding.Log), o.paths(root.Pos.File)
+	doc := spring.Open(root, spring.Environment{Defines: o.Defines, Directories: directories,
+		LookupEnv: o.LookupEnv, ReadFile: o.ReadFile}, log)
+	b := &builder{Log: log, doc: doc, opts: o, compat: o.Compat, guessed: o.Compat == 0,
+		brokers: make(map[string]bool), following: make(map[*spring.Node]bool),
+		viaBean: make(map[*bean]bool)}
 	if b.guessed {
 		b.compat = DefaultCompat
 	}
 	c := &Config{File: path, Compat: b.compat, CompatGiven: !b.guessed}
 	b.file(root, c)
 	b.warnNewer()
-	slices.SortStableFunc(b.problems, func(x, y Problem) int { return comparePos(x.Pos, y.Pos) })
-	problems = b.problems[:min(len(b.problems), maxProblems)]
+	log.Sort(root.Pos.File)
 	if len(c.Brokers) == 0 {
-		return nil, problems
+		return nil, log.Problems
 	}
-	slices.SortStableFunc(b.notices, func(x, y Notice) int { return comparePos(x.Pos, y.Pos) })
-	c.Notices = b.notices
-	if r.usedBase {
-		c.GuessedBase = o.guess
+	c.Notices = log.Notices
+	for name, dir := range directories {
+		if doc.Asked(name) && name != "activemq.conf" && strings.HasPrefix(dir, o.guess) {
+			c.GuessedBase = o.guess
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Defines)) {
-		if _, path := r.builtin[name]; !path && !r.asked[name] {
+		if _, isDirectory := directories[name]; !isDirectory && !doc.Asked(name) {
 			c.Unused = append(c.Unused, name)
 		}
 	}
-	return c, problems
-}
-
-func asProblems(err error) Problems {
-	p, _ := errors.AsType[Problem](err)
-	return Problems{p}
-}
-
-func comparePos(a, b Pos) int {
-	if a.Line != b.Line {
-		return a.Line - b.Line
-	}
-	return a.Col - b.Col
-}
-
-// warnNewer warns once about settings that tell that the file was not written for 5.17.
-func (b *builder) warnNewer() {
-	if !b.guessed || len(b.newer) == 0 {
-		return
-	}
-	var names []string
-	for _, s := range b.newer {
-		if !slices.Contains(names, s.text) {
-			names = append(names, s.text)
-		}
-	}
-	b.notice(b.newer[0].pos, Warning, "%s: only in ActiveMQ 5.18 and later, but the defaults are "+
-		"those of 5.17; choose with --compat=6 or --compat=5", strings.Join(names, ", "))
-}
-
-// file takes in the root element.
-func (b *builder) file(root *node, c *Config) {
-	if root.name == "broker" {
-		b.addBroker(root, c)
-		return
-	}
-	if root.name != "beans" {
-		b.problem(root.pos, "<%s> is not the root of a configuration; expected <beans> or <broker>%s",
-			root.raw, b.suggest(root.name, []string{"beans", "broker"}))
-		return
-	}
-	for _, n := range root.children {
-		switch {
-		case n.name == "broker" || n.name == "brokerService":
-			b.addBroker(n, c)
-		case n.name == "bean" && isPlaceholderClass(n.get("class")),
-			n.name == "property-placeholder", n.name == "description",
-			n.name == "bean" && strings.Contains(n.get("class"), "jasypt"):
-		case b.resolver.used[n]:
-		case n.name == "bean":
-			b.notice(n.pos, NotHonoured, "Java class %s is ignored", n.get("class"))
-		case n.name == "import":
-			b.imported(n)
-		case n.name == "camelContext" || strings.Contains(n.ns, "camel.apache.org"):
-			b.notice(n.pos, Warning, "<%s> is ignored: "+routesRest, n.raw)
-		case n.ns == springNS && len(schema.Suggest(n.name, []string{"broker"})) == 0,
-			schema.ElementNamed(n.name) == nil && n.ns != "" && !strings.Contains(n.ns, "activemq"):
-			hint := ""
-			if n.ns == springNS {
-				hint = b.belongs(n.name, nil, nil, false)
-			}
-			b.notice(n.pos, NotHonoured, "<%s> is ignored%s", n.raw, hint)
-		default:
-			b.problem(n.pos, "unknown element <%s> in <beans>%s", n.raw, cmp.Or(
-				b.belongs(n.name, nil, nil, false),
-				b.suggest(n.name, []string{"broker", "bean", "import"})))
-		}
-	}
-	if len(c.Brokers) == 0 && len(b.problems) == 0 {
-		b.problem(root.pos, "no <broker> in <beans>")
-	}
-	b.noticeOthers(c)
-}
-
-const routesRest = "Camel routes do not run here, and what they would move or answer stays where" +
-	" it is"
-
-// imported tells of a file that is not read. Of ActiveMQ's own, jetty.xml is the web console.
-func (b *builder) imported(n *node) {
-	name := n.get("resource")
-	switch file := strings.ToLower(name[strings.LastIndexByte(name, '/')+1:]); {
-	case strings.HasPrefix(file, "jetty"):
-		b.notice(n.pos, NotHonoured, "import of %s is ignored", name)
-	case strings.Contains(file, "camel"):
-		b.notice(n.pos, Warning, "import of %s is ignored: "+routesRest, name)
-	default:
-		b.notice(n.pos, Warning, "import of %s is ignored: what it has is not read, placeholders and"+
-			" plugins among it; write into this file what the broker needs", name)
-	}
-}
-
-// noticeOthers tells of the brokers that are not run.
-func (b *builder) noticeOthers(c *Config) {
-	if len(c.Brokers) == 0 {
-		return
-	}
-	run := c.Broker()
-	for _, other := range c.Brokers {
-		if other != run {
-			b.notice(other.Pos, NotHonoured, "broker %s is not started: a file starts one broker, and"+
-				" this one starts %s; give it a file of its own", other.Name, run.Name)
-		}
-	}
-}
-
-func (b *builder) addBroker(n *node, c *Config) {
-	said := b.bean(n, schema.ElementNamed("broker"))
-	broker := b.broker(said)
-	broker.BeanID, broker.said = n.get("id"), said
-	if b.brokers[broker.Name] {
-		b.problem(n.pos, "two brokers are called %s", broker.Name)
-	}
-	b.brokers[broker.Name] = true
-	c.Brokers = append(c.Brokers, broker)
+	return c, log.Problems
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/config/spring"
 	"hopwire/internal/policy"
 	"hopwire/internal/transport"
 )
@@ -18,7 +19,7 @@ import (
 // parse reads the inside of a broker element.
 func parse(t *testing.T, attributes, inside string, opts Options) (*Config, error) {
 	t.Helper()
-	text := `<beans xmlns="` + springNS + `"><broker ` + attributes + `>` + inside +
+	text := `<beans xmlns="` + spring.BeansNS + `"><broker ` + attributes + `>` + inside +
 		`</broker></beans>`
 	return Parse("f.xml", []byte(text), opts)
 }
@@ -30,12 +31,12 @@ func TestExamplesOfActiveMQLoad(t *testing.T) {
 		t.Skip("Debian's package activemq is not installed")
 	}
 	opts := Options{LookupEnv: func(name string) (string, bool) {
-		return "activemq", name == defaultPasswordEnv
+		return "activemq", name == "ACTIVEMQ_ENCRYPTION_PASSWORD"
 	}}
 	for _, file := range files {
 		_, err := Load(file, opts)
 		if strings.Contains(file, "-jdbc") {
-			if err == nil || !strings.Contains(err.Error(), "<jdbcPersistenceAdapter> is not accepted") {
+			if err == nil || !strings.Contains(err.Error(), "<jdbcPersistenceAdapter> is not supported") {
 				t.Errorf("%s: %v", file, err)
 			}
 		} else if err != nil {
@@ -106,7 +107,7 @@ func TestTheBrokerCalledBrokerRunsAndOthersAreTold(t *testing.T) {
 		t.Errorf("broker %s runs", got)
 	}
 	if n := c.Notices; len(n) != 1 || n[0].Pos.Col != 8 ||
-		!strings.HasPrefix(n[0].Text, "broker a is not started: ") {
+		n[0].Text != "broker a is not started" {
 		t.Errorf("the notices are %v", n)
 	}
 	if _, err := Parse("f.xml", []byte(`<broker/>`), Options{}); err != nil {
@@ -125,6 +126,15 @@ func TestSettingsHaveOneMeaningInAllSpellings(t *testing.T) {
 		"\ufeff<broker brokerName='x'/>",
 		`<?xml version="1.0" encoding="ISO-8859-1"?><broker brokerName="x">` +
 			"<!-- \xfc --></broker>",
+		`<?xml version="1.0" encoding="GBK"?><broker brokerName="x">` + "<!-- \xd6\xd0 --></broker>",
+		`<broker brokerName="x"><property name="brokerName" value="y"/></broker>`,
+		`<beans><bean class="org.apache.activemq.broker.BrokerService"><property name="brokerName" ` +
+			`value="x"/></bean></beans>`,
+		`<beans><bean id="n" class="java.lang.String"><constructor-arg value="x"/></bean><alias ` +
+			`name="n" alias="m"/><broker brokerName="#m"/></beans>`,
+		`<beans><beans profile="other"><broker brokerName="y"/></beans><beans profile="!other"><broker ` +
+			`brokerName="x"/></beans></beans>`,
+		`<blueprint><broker brokerName="##{'X'.toLowerCase()}" depends-on="a"/></blueprint>`,
 	} {
 		c, err := Parse("f.xml", []byte(text), Options{})
 		if err != nil {
@@ -136,36 +146,44 @@ func TestSettingsHaveOneMeaningInAllSpellings(t *testing.T) {
 }
 
 func TestXMLMistakesAreOneLineWithPlace(t *testing.T) {
-	deep := strings.Repeat("<a>", maxXMLDepth+1)
+	deep := strings.Repeat("<a>", 65)
 	for text, want := range map[string]string{
-		"":      "f.xml:1:1: no element: this is no configuration",
-		"hello": "f.xml:1:1: text outside of any element; is this an XML file?",
-		"<broker>": "f.xml:1:9: the end of the file where <broker> of line 1 is " +
-			"still open; did you mean </broker>?",
-		"<broker>\n <b></broker>": "f.xml:2:5: </broker> where <b> of line 2 is still open; " +
-			"did you mean </b>?",
-		"<broker/><broker/>":    "f.xml:1:10: a second root element",
-		"</broker>":             "f.xml:1:1: </broker> closes nothing",
-		"<broker a='1' a='2'/>": "f.xml:1:15: attribute a twice on <broker>",
-		"<broker brokerName='a&b'/>": "f.xml:1:24: XML: &b (no semicolon) is no character entity: " +
-			"in a URI, & is written &amp;",
-		"<beens/>": "f.xml:1:1: <beens> is not the root of a configuration; " +
-			"expected <beans> or <broker>; did you mean beans?",
-		"<beans/>": "f.xml:1:1: no <broker> in <beans>",
-		"<!DOCTYPE a [<!ENTITY b 'c'>]><broker/>": "f.xml:1:1: a document type with " +
-			"declarations is not accepted",
-		deep: "f.xml:1:193: nested more than 64 deep",
-		"<?xml version='1.0' encoding='UTF-16'?><broker/>": `f.xml:1:40: XML: xml: opening charset ` +
-			`"UTF-16": encoding UTF-16 is not supported: save the file as UTF-8`,
-		"<broker brokerName='é' x='1'/>": "f.xml:1:24: unknown attribute x on <broker>",
+		"": "f.xml:1:1: the file has no XML element; check that this is the " +
+			"right file",
+		"hello": "f.xml:1:1: text outside of any element; check that this is an " +
+			"XML file",
+		"<broker>": "f.xml:1:9: <broker> from line 1 is still open at the end of the " +
+			"file; close it with </broker>",
+		"<broker>\n <b></broker>": "f.xml:2:5: <b> from line 2 is still open at </broker>; close it " +
+			"with </b>",
+		"<broker/><broker/>": "f.xml:1:10: the file has a second root element; put everything " +
+			"into one <beans>",
+		"</broker>":             "f.xml:1:1: </broker> has no opening tag; remove it",
+		"<broker a='1' a='2'/>": "f.xml:1:15: attribute a appears twice on <broker>; remove one",
+		"<broker brokerName='a&b'/>": "f.xml:1:24: invalid XML: &b (no semicolon) is not a character " +
+			"entity; write & as &amp;, also in a URI",
+		"<beens/>": "f.xml:1:1: the root element <beens> is neither <beans> nor " +
+			"<broker>; did you mean beans?",
+		"<beans/>": "f.xml:1:1: the file has no <broker>; add one to <beans>, or " +
+			"name the file that has it",
+		"<!DOCTYPE a [<!ENTITY b 'c'>]><broker/>": "f.xml:1:1: a DOCTYPE with declarations is not " +
+			"supported; remove it, and use placeholders in place of entities",
+		deep: "f.xml:1:193: elements are nested more than 64 deep; simplify the file",
+		"<?xml version='1.0' encoding='UTF-16'?><broker/>": "f.xml:1:1: the file declares " +
+			"UTF-16 but is not encoded so; declare UTF-8",
+		"<?xml version='1.0' encoding='GBK'?><broker brokerId='é'/>": "f.xml:1:37: encoding GBK is " +
+			"supported only for ASCII text; save the file as UTF-8",
+		"<broker brokerId='é' x='1'/>": "f.xml:1:22: unknown attribute x " +
+			"on <broker>; " + seeReference,
 	} {
 		_, err := Parse("f.xml", []byte(text), Options{})
 		if err == nil || err.Error() != want {
 			t.Errorf("%.40q\n\tgot  %v\n\twant %s", text, err, want)
 		}
 	}
-	_, err := Parse("f.xml", make([]byte, maxFileBytes+1), Options{})
-	if err == nil || err.Error() != "f.xml:1:1: larger than 4194304 bytes" {
+	_, err := Parse("f.xml", make([]byte, spring.MaxFileBytes+1), Options{})
+	if err == nil || err.Error() != "f.xml:1:1: the file is larger than 4194304 bytes; check that "+
+		"this is the right file" {
 		t.Errorf("a large file: %v", err)
 	}
 }
@@ -196,11 +214,15 @@ func TestPlaceholders(t *testing.T) {
 		{"${none:}", "", ""},
 		{"$ {a} }", "", "$ {a} }"},
 		{"${none}", `<property name="ignoreUnresolvablePlaceholders" value="true"/>`, "${none}"},
-		{"${none}", "", "f.xml:1:%d: placeholder ${none} is not defined: not in p1.properties, " +
-			"p2.properties, nor by -Dnone=... nor in the environment"},
-		{"${loop}", "", "f.xml:1:%d: placeholders nested more than 16 deep, or in a circle"},
-		{"${big}", "", "f.xml:1:%d: value longer than 65536 bytes"},
-		{"${open", "", "f.xml:1:%d: placeholder without its }"},
+		{"${file:${none}}", "", "2"},
+		{"${open", "", "${open"},
+		{"${none:#{1+1}}", "", "2"},
+		{"${none}", "", "f.xml:1:%d: placeholder ${none} is not defined; pass -D none=VALUE, or set it " +
+			"in the environment or in p1.properties or p2.properties"},
+		{"${loop}", "", "f.xml:1:%d: placeholders refer to each other in a circle, or more than 16 " +
+			"deep; give one of them a plain value"},
+		{"${big}", "",
+			"f.xml:1:%d: the value is longer than 65536 bytes; shorten the properties that it uses"},
 	} {
 		head := "<beans>" + fmt.Sprintf(bean, tt.extra) + "<broker "
 		text := strings.ReplaceAll(tt.text, "<", "&lt;")
@@ -224,7 +246,8 @@ func TestMissingPropertyFileIsNamed(t *testing.T) {
 		`value="file:/no/such.properties"/>%s</bean><broker/></beans>`
 	opts := Options{ReadFile: func(string) ([]byte, error) { return nil, errors.New("gone") }}
 	_, err := Parse("f.xml", fmt.Appendf(nil, text, ""), opts)
-	if err == nil || err.Error() != "f.xml:1:8: property file /no/such.properties: gone" {
+	if err == nil || err.Error() != "f.xml:1:8: cannot read property file /no/such.properties: "+
+		"gone; correct the file or its location" {
 		t.Errorf("got %v", err)
 	}
 	_, err = Parse("f.xml", fmt.Appendf(nil, text,
@@ -241,8 +264,8 @@ func TestAMissingPropertyFileOfTheConfFolderIsToldOnceWithWhatMovesIt(t *testing
 	dir := t.TempDir()
 	_, err := Parse(filepath.Join(dir, "f.xml"), []byte(text), Options{
 		LookupEnv: func(string) (string, bool) { return "", false }})
-	want := ": property file " + dir + "/no.properties: no such file or directory; if " +
-		"${activemq.conf} is not " + dir + ", ACTIVEMQ_CONF or -D activemq.conf=... says so"
+	want := ": cannot read property file " + dir + "/no.properties: no such file or directory; if " +
+		"${activemq.conf} is not " + dir + ", set ACTIVEMQ_CONF or pass -D activemq.conf=DIR"
 	if err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -252,8 +275,9 @@ func TestAPropertyFileThatIsNamedByAURIIsDecoded(t *testing.T) {
 	for location, want := range map[string]string{
 		"file:/a%20b+c.properties": "/a b+c.properties", "file:///100%25.properties": "/100%.properties",
 		"/a%20b.properties": "/a%20b.properties",
-		"file:/a%2.properties": "f.xml:1:8: property file file:/a%2.properties: a % stands before two" +
-			" hexadecimal digits; %25 is one itself",
+		"file:/a%2.properties": "f.xml:1:8: cannot read property file file:/a%2.properties: % must be " +
+			"followed by two hexadecimal digits; write %25 for a percent sign; correct the file or its " +
+			"location",
 	} {
 		read := ""
 		opts := Options{ReadFile: func(path string) ([]byte, error) { read = path; return nil, nil }}
@@ -264,26 +288,6 @@ func TestAPropertyFileThatIsNamedByAURIIsDecoded(t *testing.T) {
 		}
 		if read != want {
 			t.Errorf("%s: %s, want %s", location, read, want)
-		}
-	}
-}
-
-// The values were made by ActiveMQ 5.17.2's encrypt command with the password "activemq".
-func TestDecryptsWhatActiveMQEncrypts(t *testing.T) {
-	for value, want := range map[string]string{
-		"mYRkg+4Q4hua1kvpCCI2hg==":         "manager",
-		"Cf3Jf3tM+UrSOoaKU50od5CuBa8rxjoL": "password",
-	} {
-		if got, err := decryptPBE(value, "activemq"); got != want || err != nil {
-			t.Errorf("%s: %q, %v", value, got, err)
-		}
-		if got, err := decryptPBE(value, "wrong"); err == nil {
-			t.Errorf("%s decrypts with a wrong password to %q", value, got)
-		}
-	}
-	for _, value := range []string{"", "x", "AAAA", "AAAAAAAAAAA=", "mYRkg+4Q4hua1kvpCCI2"} {
-		if _, err := decryptPBE(value, "activemq"); err == nil {
-			t.Errorf("%q decrypts", value)
 		}
 	}
 }
@@ -300,25 +304,25 @@ func TestURIs(t *testing.T) {
 		"static://(tcp://a:1)":                 "static:(tcp://a:1)",
 		"static:tcp://a:1,tcp://b:2":           "static:(tcp://a:1,tcp://b:2)",
 		"static:(failover:(tcp://a:1, tcp://b)": `error: "static:(failover:(tcp://a:1, ` +
-			`tcp://b)": it has a ( without its )`,
+			`tcp://b)": a ( is not closed`,
 		"masterslave:(tcp://a:1,tcp://b:1)": "masterslave:(tcp://a:1,tcp://b:1)",
 		"multicast://default?group=x":       "multicast://default group=x",
-		"localhost:61616": `error: "localhost:61616": no tcp:// in front; use ` +
+		"localhost:61616": `error: "localhost:61616": the scheme is missing; use ` +
 			`tcp://host:port`,
-		"static:(tcp://a:1,10.0.0.1:2)": `error: "10.0.0.1:2": no tcp:// in front; use ` +
+		"static:(tcp://a:1,10.0.0.1:2)": `error: "10.0.0.1:2": the scheme is missing; use ` +
 			`tcp://host:port`,
-		"tcp:h:1":            `error: "tcp:h:1": no // behind tcp:; use tcp://host:port`,
-		"tcp://h h:1":        `error: "tcp://h h:1": "h h" is no host; use tcp://host:port`,
+		"tcp:h:1":            `error: "tcp:h:1": // is missing after tcp:; use tcp://host:port`,
+		"tcp://h h:1":        `error: "tcp://h h:1": "h h" is not a host name; use tcp://host:port`,
 		"tcp://u:secret@h:1": "tcp://h:1",
-		"h":                  `error: "h": no tcp:// in front; use tcp://host:port`,
-		"tcp://h:port": `error: "tcp://h:...": what stands behind the host's colon is no port ` +
+		"h":                  `error: "h": the scheme is missing; use tcp://host:port`,
+		"tcp://h:port": `error: "tcp://h:...": the text after the host's colon is not a port ` +
 			`from 0 to 65535; use tcp://host:port`,
-		"tcp://h:1?a=%zz": `error: "tcp://h:1": option 1: a % stands before two hexadecimal digits; ` +
-			`%25 is one itself`,
-		"static:()":   `error: "static:()": it lists no address`,
-		"static:":     `error: "static:": it lists no address`,
-		"failover://": `error: "failover://": it lists no address`,
-		strings.Repeat("static:(", 7) + "tcp://a:1" + strings.Repeat(")", 7): "error: URIs nested " +
+		"tcp://h:1?a=%zz": `error: "tcp://h:1": option 1: % must be followed by two hexadecimal ` +
+			`digits; write %25 for a percent sign`,
+		"static:()":   `error: "static:()": the list has no address`,
+		"static:":     `error: "static:": the list has no address`,
+		"failover://": `error: "failover://": the list has no address`,
+		strings.Repeat("static:(", 7) + "tcp://a:1" + strings.Repeat(")", 7): "error: URIs are nested " +
 			"more than 5 deep",
 	} {
 		u, err := ParseURI(text)
@@ -387,7 +391,7 @@ func FuzzParse(f *testing.F) {
 				t.Fatalf("not Problems: %v", err)
 			}
 			for _, p := range problems {
-				if strings.ContainsAny(p.Error(), "\n\r") || p.Pos.Line < 1 || p.Pos.Col < 1 {
+				if strings.ContainsAny(p.Error(), "\n\r") || p.Fix == "" || p.Pos.Line < 1 || p.Pos.Col < 1 {
 					t.Errorf("not one line with a place: %q", p.Error())
 				}
 			}
@@ -397,6 +401,9 @@ func FuzzParse(f *testing.F) {
 			if strings.ContainsAny(n.String(), "\n\r") {
 				t.Errorf("not one line: %q", n)
 			}
+			if n.Impact != Harmless && (n.Consequence == "" || n.Fix == "") {
+				t.Errorf("no consequence or no fix: %q", n)
+			}
 		}
 		_ = c.Broker()
 	})
@@ -405,9 +412,9 @@ func FuzzParse(f *testing.F) {
 func TestABrokersNameIsThatOfAFolder(t *testing.T) {
 	for name, want := range map[string]string{
 		"":                        "brokerName on <broker> is empty",
-		".":                       `is ".", which names no folder of its own`,
-		"..":                      `is "..", which names no folder of its own`,
-		strings.Repeat("ä", 128):  "has 256 bytes; it names a folder, and may have 255",
+		".":                       `"." cannot be the name of a directory`,
+		"..":                      `".." cannot be the name of a directory`,
+		strings.Repeat("ä", 128):  "has 256 bytes, and the name of a directory may have 255",
 		strings.Repeat("n", 5000): "has 5000 bytes",
 	} {
 		_, err := parse(t, `brokerName="`+name+`"`, "", Options{})
@@ -436,7 +443,7 @@ func TestABrokersNameIsReplacedAsByActiveMQ(t *testing.T) {
 			continue
 		}
 		told := slices.ContainsFunc(c.Notices, func(n Notice) bool {
-			return n.Kind == Warning && strings.Contains(n.Text, "is taken as")
+			return n.Kind == Warning && strings.Contains(n.Text, "not allowed")
 		})
 		if got := c.Broker(); got.Name != want || told != (name != want) ||
 			filepath.Base(filepath.Dir(got.Persistence.Directory)) != want {

@@ -1,15 +1,21 @@
-// Package config reads ActiveMQ's activemq.xml: text, tree with places, typed configuration.
+// Package config reads ActiveMQ's activemq.xml into a typed Config.
 //
-// A file goes through four steps. The reader (xml.go) makes a tree whose elements and attributes
-// know their line and column. The resolver (placeholder.go) replaces ${name} from property files,
-// definitions and the environment, and decrypts ENC(...). The builder (build.go) holds the tree
-// against package schema, the table of all elements, attributes and URI options with their type,
-// default and status; it finds what is unknown, misspelled or of wrong syntax, and notes what is
-// known and not honoured. The binders (bind*.go) turn the checked beans into Config.
+// A file goes through three steps:
 //
-// Nothing is dropped in silence: a mistake is a Problem and the file is refused, everything else
-// that does not do what it says is a Notice.
+//  1. Package spring parses the XML, reads imports and property files, and resolves placeholders
 //
-// It has more than 4,000 lines as each element of the file has its binding, and these share the
-// builder and its beans, which are of no use to others.
+// and
+//
+//	   expressions.
+//	2. The builder (build.go, value.go, javabean.go, toplevel.go) checks each element against
+//
+// package
+//
+//	   schema, the table of all elements, attributes and URI options. It follows references, and
+//	   reports what is unknown, invalid or not supported.
+//	3. The binders (bind_*.go) turn the checked beans into Config.
+//
+// Every step goes on after a mistake, so that one run finds everything. A mistake that would keep
+// ActiveMQ from starting, or a store that Hopwire does not have, is a Problem. Anything else that
+// does not do what it says is a Notice. Package finding defines both.
 package config

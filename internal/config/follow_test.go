@@ -31,11 +31,15 @@ func TestAnUnresolvedPlaceholderIsOneError(t *testing.T) {
 	}
 }
 
-func TestAMissingPlaceholderBeanIsToldOnce(t *testing.T) {
-	_, err := Parse("f.xml", []byte("<broker brokerName=\"${a}\"\ndataDirectory=\"${b}\"/>"),
-		testOptions())
-	if err == nil || strings.Count(err.Error(), "PropertyPlaceholderConfigurer bean that") != 1 {
-		t.Errorf("%v, want one line", err)
+func TestAMissingPlaceholderBeanIsReportedOnce(t *testing.T) {
+	c, err := Parse("f.xml", []byte(`<broker brokerName="b${peer.port}" `+
+		`dataDirectory="${activemq.data}"/>`), testOptions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := c.Broker().Persistence.Directory; got != "/opt/mq/data/b61617/KahaDB" ||
+		len(c.Notices) != 1 || !strings.Contains(c.Notices[0].Text, "no PropertyPlaceholderConfigurer") {
+		t.Errorf("the store is in %s, the notices are %v", got, c.Notices)
 	}
 }
 
@@ -52,8 +56,8 @@ func TestConnectorsOfOneNameToOneAddressAreRefused(t *testing.T) {
 	other := fmt.Sprintf(unnamed, "tcp://c:1")
 	named := strings.Replace(b, " uri", ` name="x" uri`, 1)
 	_, err := connectors(t, a, other, b)
-	want := "f.xml:4:1: two network connectors called NC (line 2 has the first) lead to b:1, where " +
-		"only one can have a link; give them different names"
+	want := "f.xml:4:1: two network connectors called NC lead to b:1 (the first is in line 2), and " +
+		"only one of them can connect; give them different names"
 	if fmt.Sprint(err) != want {
 		t.Errorf("%v\nwant %s", err, want)
 	}
@@ -73,7 +77,7 @@ func TestAnAddressThatIsNamedTwiceGetsOneBridge(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := len(c.Broker().Networks[0].Links); n != 2 || len(c.Notices) != 1 ||
-		!strings.Contains(c.Notices[0].Text, "tcp://A:1 is named twice") {
+		!strings.Contains(c.Notices[0].Text, "tcp://A:1 is listed twice") {
 		t.Errorf("%d bridges, %v", n, c.Notices)
 	}
 }

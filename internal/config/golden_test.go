@@ -130,15 +130,21 @@ func dumpOptions(options []Option) string {
 	return s
 }
 
-// becomes is what a file becomes: the notices and the brokers, or the mistakes.
+// becomes is what a file becomes: the problems, the notices, and the brokers if it is accepted.
 func becomes(path string, opts Options, own defaults) string {
-	c, err := Load(path, opts)
-	if err != nil {
-		return "refused\n" + err.Error() + "\n"
-	}
+	c, problems := Inspect(path, opts)
 	var b strings.Builder
+	if len(problems) > 0 {
+		fmt.Fprintf(&b, "refused\n%v\n", problems)
+	}
+	if c == nil {
+		return b.String()
+	}
 	for _, n := range c.Notices {
-		fmt.Fprintln(&b, n)
+		fmt.Fprintf(&b, "%v [%v]\n", n, n.Impact)
+	}
+	if len(problems) > 0 {
+		return b.String()
 	}
 	for _, broker := range c.Brokers {
 		dump(&b, "", "broker", reflect.ValueOf(broker), reflect.Value{}, own)

@@ -2,62 +2,183 @@ package config
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"hopwire/internal/config/schema"
+	"hopwire/internal/config/spring"
 )
 
-// javaBean says what becomes of a Java class inside a property, or of a reference to one.
-func (b *builder) javaBean(c *node, p *schema.Property) {
-	class := c.get("class")
-	what, cannot := "plugin "+class, " is a Java class that cannot be run here"
-	var is *node
-	if c.name == "ref" {
-		id := cmp.Or(c.get("bean"), c.get("local"))
-		is, cannot = b.named[id], " cannot be run here"
-		switch {
-		case is == nil:
-			class, what = id, "plugin "+id+", a bean that this file does not have,"
-		case is.get("class") == "":
-			class, what = is.name, "plugin "+id+", <"+is.raw+"> elsewhere in this file,"
-		default:
-			class = is.get("class")
-			what = "plugin " + id + ", of class " + class + ","
+// Limits on references, with which a small file could describe a huge tree.
+const (
+	maxFollowed       = 200_000
+	maxReferenceDepth = 32
+)
+
+// springSetting reads a setting in one of Spring's spellings: <property>, p:name or a constructor
+// argument.
+func (b *builder) springSetting(to *bean, s spring.Setting) {
+	if s.Argument {
+		s.Name = to.el.Argument(s.Name)
+	}
+	a, p := to.el.Attribute(s.Name), to.el.Property(s.Name)
+	what := fmt.Sprintf("%s on <%s>", s.Name, to.el.Name)
+	switch {
+	case a == nil && p == nil:
+		if !to.el.Open {
+			b.Notice(s.Pos, NotHonoured, Risk, "unknown property %s", what).So("it has no effect").
+				Fix("%s", b.attributeHint(to.el, s.Name))
+		}
+	case s.Ref != "":
+		b.reference(to, s.Name, s.Ref, s.Pos)
+	case s.HasValue:
+		b.attribute(to, s.Name, s.Value, s.Pos)
+	case len(s.Inner) == 0, s.Inner[0].Name == "null", b.springMap(to, s.Name, s.Inner, s.Pos):
+	case p != nil:
+		b.property(to, &spring.Node{Pos: s.Pos, Children: s.Inner}, p)
+	case !b.constant(to, s.Name, s.Inner[0], s.Pos) && b.use(s.Pos, a.Status, what, a.Gap):
+		b.Problem(s.Pos, "%s is a Java object, which Hopwire cannot create", what).
+			Fix("write the value itself")
+		b.Mute(to.pos)
+	}
+}
+
+// constant sets an attribute from a bean that only wraps a value, and reports whether n is one.
+func (b *builder) constant(to *bean, name string, n *spring.Node, at Pos) bool {
+	value, ok := b.doc.Constant(n)
+	if ok {
+		b.attribute(to, name, value, at)
+		if v, set := to.values[name]; set {
+			v.viaBean = true
+			to.values[name] = v
 		}
 	}
-	if p.Name != "plugins" {
-		b.problem(c.pos, "a Java class cannot be used in <%s>: %s%s", p.Name, class,
-			instead(class, is, p))
+	return ok
+}
+
+// reference reads a setting whose value is another bean.
+func (b *builder) reference(to *bean, name, id string, at Pos) {
+	a, p := to.el.Attribute(name), to.el.Property(name)
+	what := fmt.Sprintf("%s on <%s>", name, to.el.Name)
+	if resolved, ok := b.doc.Resolve(id, at); ok {
+		id = resolved
+	}
+	target := b.doc.Named(id)
+	switch {
+	case a == nil && p == nil:
+		b.attribute(to, name, "", at)
+	case p != nil && (a == nil || target != nil || a.Status == schema.Honoured):
+		if b.use(at, p.Status, what, p.Gap) {
+			b.follow(to, p, id, at)
+		}
+	case target != nil && (b.constant(to, name, target, at) || b.springMap(to, name,
+		[]*spring.Node{target}, at)):
+	case b.use(at, a.Status, what, a.Gap):
+		// The name is not shown: it may be a password that begins with #.
+		b.Problem(at, "%s refers to a bean that is missing or is not a plain value%s", what,
+			b.doc.UnreadImports()).Fix("write the value itself, with ## if it begins with #")
+		b.Mute(to.pos)
+	}
+}
+
+// follow reads the bean called id as a member of a property.
+func (b *builder) follow(to *bean, p *schema.Property, id string, at Pos) {
+	target := b.doc.Named(id)
+	switch {
+	case target == nil && p.Name == "plugins":
+		b.foreignBean(to, p, at, id,
+			"plugin "+id+", which the file does not define"+b.doc.UnreadImports()+",")
+		return
+	case target == nil:
+		b.Problem(at, "<%s> refers to bean %s, which is not defined%s", p.Name, id,
+			b.doc.UnreadImports()).Fix("define a bean with that id, or correct the reference")
+	case b.following[target]:
+		b.Problem(at, "bean %s refers to itself", id).Fix("remove the reference")
+	case b.followed > maxFollowed || len(b.following) > maxReferenceDepth:
+		b.Problem(at, "references to beans are nested too deep or repeated too often").
+			Fix("write the elements in place")
+	default:
+		b.following[target] = true
+		b.followed += 1 + len(target.Children)
+		b.member(to, target, p)
+		delete(b.following, target)
 		return
 	}
+	b.Mute(to.pos)
+}
+
+// javaBean reads a <bean> in a property. One of ActiveMQ's own classes is read as the element that
+// stands for it.
+func (b *builder) javaBean(to *bean, c *spring.Node, p *schema.Property) {
+	class, _ := b.doc.Definition(c)
+	if el := schema.ElementOfClass(class); el != nil && slices.Contains(p.Elements, el.Name) &&
+		c.Get("factory-method") == "" {
+		problems, notices := len(b.Problems), len(b.Notices)
+		b.add(to, c, p, el)
+		if p.Name != "plugins" || len(b.Problems) == problems {
+			return
+		}
+		// A plugin that cannot be read can still be skipped on request, like any other Java class.
+		reason := b.Problems[problems]
+		b.Problems, b.Notices = b.Problems[:problems], b.Notices[:notices]
+		to.props[p.Name] = to.props[p.Name][:len(to.props[p.Name])-1]
+		b.Unmute(c.Pos)
+		b.foreignBean(to, p, c.Pos, class, "plugin "+class+" as written here ("+reason.Text+")")
+		return
+	}
+	what := "Java class " + class + " in <" + p.Name + ">"
 	if class == "" {
-		what, cannot = "a plugin whose <bean> has no class", " cannot be run here"
+		what = "a <bean> without a class in <" + p.Name + ">"
 	}
-	hint := instead(class, is, p)
-	if schema.DecidesAccess(class) {
-		b.notice(c.pos, Restricting, "%s restricts access and has no effect%s", what, hint)
-		return
-	}
-	b.notice(c.pos, UnknownPlugin, "%s%s%s", what, cannot, hint)
+	b.foreignBean(to, p, c.Pos, class, what)
 }
 
-// instead names the element to write in place of a Java class; is what a reference leads to.
-func instead(class string, is *node, p *schema.Property) string {
-	name := class[strings.LastIndexByte(class, '.')+1:]
-	if is != nil && !is.isSpring("bean") {
-		name = is.name
+// accessProperties are the properties whose members decide about access.
+var accessProperties = []string{"map", "users", "authorizationEntries",
+	"tempDestinationAuthorizationEntry"}
+
+// foreignBean reports a member of a property that only a JVM could run.
+func (b *builder) foreignBean(to *bean, p *schema.Property, at Pos, class, what string) {
+	if to.foreign == nil {
+		to.foreign = make(map[string]bool)
 	}
-	for _, element := range p.Elements {
-		if strings.EqualFold(element, name) {
-			return "; write <" + element + "> here"
-		}
+	to.foreign[p.Name] = true
+	intercepts := p.Name == "plugins" || p.Name == "destinationInterceptors"
+	const keep = "keep this broker on ActiveMQ if you depend on it"
+	switch {
+	case strings.HasPrefix(p.Name, "persistence"):
+		b.Problem(at, "%s is not supported: Hopwire cannot run Java code", what).
+			Fix(`use <kahaDB directory="..."/>, and move the waiting messages over a bridge`)
+	case slices.Contains(accessProperties, p.Name), to.el.Name == "authorizationMap", intercepts &&
+		schema.DecidesAccess(class):
+		b.Notice(at, Restricting, Unserved, "%s restricts access and is not supported", what).
+			So("its restrictions would not be enforced").
+			Fix("use <simpleAuthenticationPlugin> and <authorizationPlugin> with users and rights in the " +
+				"file")
+	case intercepts:
+		b.Notice(at, UnknownPlugin, Unserved, "%s is not supported", what).
+			So("Hopwire cannot run Java code, and cannot tell whether it protects the broker").
+			Fix("remove it, or " + keep)
+	default:
+		b.Unserved(at, "%s is not supported", what).
+			So("Hopwire cannot run Java code, and goes on without it").
+			Fix("use an element such as <%s>, or %s", p.Elements[0], keep)
 	}
-	if is == nil && !strings.Contains(class, ".") &&
-		slices.Contains(p.Elements, simpleAuthentication) {
-		return "; if it says who may connect, write <" + simpleAuthentication + "> here"
-	}
-	return ""
 }
 
-const simpleAuthentication = "simpleAuthenticationPlugin"
+// springMap reads a hostMapping or portMapping that is written as a map, and reports whether it is.
+func (b *builder) springMap(to *bean, name string, inner []*spring.Node, at Pos) bool {
+	if !strings.HasSuffix(name, "Mapping") || to.el.Attribute(name) == nil || len(inner) == 0 {
+		return false
+	}
+	if inner[0].Name == "map" {
+		inner = inner[0].Children
+	}
+	var pairs []string
+	for _, e := range inner {
+		pairs = append(pairs, e.Get("key")+"="+cmp.Or(e.Get("value"), spring.SettingOf(e).Value))
+	}
+	b.attribute(to, name, strings.Join(pairs, ","), at)
+	return true
+}

@@ -20,38 +20,36 @@ func TestWhatStandsAtTheWrongPlaceIsToldWhereItBelongs(t *testing.T) {
 	}
 	for _, tt := range []struct{ inside, want string }{
 		{policy + "<policyEntry queue='>' replayWhenNoConsumers='true'/>" + closing,
-			"unknown attribute replayWhenNoConsumers on <policyEntry>; it belongs on " +
+			"unknown attribute replayWhenNoConsumers on <policyEntry>; set it on " +
 				"<conditionalNetworkBridgeFilterFactory> in <policyEntry><networkBridgeFilterFactory>"},
 		{policy + "<policyEntry queue='>'><networkBridgeFilterFactory replayDelay='1'/></policyEntry>" +
-			closing, "attribute replayDelay on <networkBridgeFilterFactory>: that element only wraps " +
-			"others, write it on the one inside; it belongs on <conditionalNetworkBridgeFilterFactory> " +
-			"in <networkBridgeFilterFactory>"},
+			closing, "attribute replayDelay is on <networkBridgeFilterFactory>, which only wraps other " +
+			"elements; set it on <conditionalNetworkBridgeFilterFactory> in <networkBridgeFilterFactory>"},
 		{network("replayWhenNoConsumers='true'", ""),
-			"unknown attribute replayWhenNoConsumers on <networkConnector>; it belongs on " +
+			"unknown attribute replayWhenNoConsumers on <networkConnector>; set it on " +
 				"<conditionalNetworkBridgeFilterFactory> in <broker>" + policy +
 				"<policyEntry><networkBridgeFilterFactory>"},
-		{network("useJmx='x'", ""), "unknown attribute useJmx on <networkConnector>; it " +
-			"belongs on <broker>"},
+		{network("useJmx='x'", ""), "unknown attribute useJmx on <networkConnector>; set it on <broker>"},
 		{network("user='x'", ""),
 			"unknown attribute user on <networkConnector>; did you mean userName?"},
 		{network("pass='x'", ""),
 			"unknown attribute pass on <networkConnector>; did you mean password?"},
-		{network("", "<policyEntry queue='x'/>"), "unknown element <policyEntry> in " +
-			"<networkConnector>; it belongs into <broker>" + policy},
+		{network("", "<policyEntry queue='x'/>"),
+			"unknown element <policyEntry> in <networkConnector>; move it into <broker>" + policy},
 		{network("wireFormat.maxFrameSize='1'", ""), "unknown attribute wireFormat.maxFrameSize on " +
-			"<networkConnector>; it is an option of the uri: ?wireFormat.maxFrameSize="},
+			"<networkConnector>; write it as an option of the uri: ?wireFormat.maxFrameSize="},
 		{network("initialReconnectDelay='1'", ""), "unknown attribute initialReconnectDelay on " +
-			"<networkConnector>; it is an option of the uri: ?initialReconnectDelay="},
-		{"<systemUsage><memoryUsage limit='1 mb'/></systemUsage>", "unknown element <memoryUsage> in " +
-			"<systemUsage>; it belongs into <systemUsage><systemUsage>"},
-		{"<policyEntry queue='x'/>", "unknown element <policyEntry> in <broker>; it belongs into " +
-			"<broker>" + policy},
+			"<networkConnector>; write it as an option of the uri: ?initialReconnectDelay="},
+		{"<systemUsage><memoryUsage limit='1 mb'/></systemUsage>",
+			"unknown element <memoryUsage> in <systemUsage>; move it into <systemUsage><systemUsage>"},
+		{"<policyEntry queue='x'/>", "unknown element <policyEntry> in <broker>; move it into <broker>" +
+			policy},
 		{"<bean class='x'/>",
-			"unknown element <bean> in <broker>; it belongs into <beans>, beside <broker>"},
-		{"<broker/>", "unknown element <broker> in <broker>; it belongs into <beans>"},
+			"unknown element <bean> in <broker>; move it into <beans>, beside <broker>"},
+		{"<broker/>", "unknown element <broker> in <broker>; move it into <beans>"},
 		{"<transportConnectors><networkConnector/></transportConnectors>", "unknown element " +
-			"<networkConnector> in <transportConnectors>; it belongs into <broker><networkConnectors>"},
-		{"<nothing/>", "unknown element <nothing> in <broker>"},
+			"<networkConnector> in <transportConnectors>; move it into <broker><networkConnectors>"},
+		{"<nothing/>", "unknown element <nothing> in <broker>; " + seeReference},
 	} {
 		text := "<broker>" + tt.inside + "</broker>"
 		_, err := Parse("f.xml", []byte(text), Options{})
@@ -66,12 +64,14 @@ func TestAUserInAUriIsWarnedOf(t *testing.T) {
 	const network = "<networkConnectors><networkConnector name='up' uri='%s'/></networkConnectors>"
 	const port = "<transportConnectors><transportConnector name='in' uri='%s'/></transportConnectors>"
 	for _, tt := range []struct{ form, uri, want string }{
-		{network, "static:(tcp://u:secret@h:1)", "up is not used; write userName and password"},
-		{network, "static:(tcp://g:1,failover:(tcp://f:1,tcp://u:sec/ret@h:1))", "up is not used"},
-		{network, "masterslave:(tcp://g:1,tcp://u@h:1)", "up is not used"},
-		{network, "tcp://u:secret@h:1", "up is not used"},
+		{network, "static:(tcp://u:secret@h:1)",
+			"up contains a user: the bridge does not log in with it; set userName and password instead"},
+		{network, "static:(tcp://g:1,failover:(tcp://f:1,tcp://u:sec/ret@h:1))", "up contains a user"},
+		{network, "masterslave:(tcp://g:1,tcp://u@h:1)", "up contains a user"},
+		{network, "tcp://u:secret@h:1", "up contains a user"},
 		{network, "static:(tcp://h:1,tcp://g:1/a)", ""},
-		{port, "tcp://u:secret@127.0.0.1:0", "in is not used: clients log in with their own"},
+		{port, "tcp://u:secret@127.0.0.1:0",
+			"in contains a user: it has no effect, because clients log in with their own"},
 		{port, "tcp://127.0.0.1:0", ""},
 	} {
 		c, err := Parse("f.xml", fmt.Appendf(nil, "<broker>"+tt.form+"</broker>", tt.uri), Options{})
@@ -81,7 +81,7 @@ func TestAUserInAUriIsWarnedOf(t *testing.T) {
 		}
 		told := ""
 		for _, n := range c.Notices {
-			if strings.Contains(n.Text, "the user in the uri") {
+			if strings.Contains(n.Text, "contains a user") {
 				told += n.String()
 			}
 		}

@@ -1,10 +1,6 @@
 package config
 
-import (
-	"strings"
-
-	"hopwire/internal/config/finding"
-)
+import "hopwire/internal/config/finding"
 
 // The reader's findings; package finding documents them.
 type (
@@ -37,21 +33,3 @@ const (
 	Differs  = finding.Differs
 	Unserved = finding.Unserved
 )
-
-// maxProblems is how many problems are reported at most.
-const maxProblems = 50
-
-// mistake makes a problem of a text whose last clause is the fix.
-func mistake(at Pos, text string) Problem {
-	text, fix, _ := strings.Cut(text, "; ")
-	return Problem{Pos: at, Text: text, Fix: fix}
-}
-
-// provisional makes a notice whose impact follows from its kind.
-func provisional(at Pos, kind NoticeKind, text string) Notice {
-	impact := Unserved
-	if kind == Warning {
-		impact = Risk
-	}
-	return Notice{Pos: at, Kind: kind, Impact: impact, Text: text}
-}

@@ -61,22 +61,27 @@ var placeholderBeans = []struct{ beans, port, told string }{
 	{`<bean BEAN p:location="A"/><bean BEAN p:location="B"/>`, "61777", ""},
 	{`<bean BEAN p:location="A" p:fileEncoding="UTF-8"/>`, "61777", ""},
 
-	{`<bean BEAN p:location="A" p:order="2"/><bean BEAN p:location="B" p:order="1"/>`, "61777",
-		"order of the bean that resolves placeholders is ignored"},
-	{`<bean BEAN p:location="A" p:placeholderPrefix="@{"/>`, "61777",
-		"placeholderPrefix of the bean that resolves placeholders is ignored"},
-	{`<context:property-placeholder location="A" value-separator="?"/>`, "61777",
-		"valueSeparator of the bean that resolves placeholders is ignored"},
+	{`<bean BEAN p:location="A" p:order="2"/><bean BEAN p:location="B" p:order="1"/>`, "61888", ""},
+	{`<bean BEAN p:ignoreUnresolvablePlaceholders="true"/><bean BEAN p:location="A"/>`, "61616", ""},
+	{`<bean BEAN p:location="A" p:placeholderPrefix="@{"/><bean BEAN p:location="B"/>`, "61888", ""},
+	{`<context:property-placeholder location="A" value-separator="?"/>`, "61777", ""},
+	{property + `location"><bean class="org.springframework.core.io.UrlResource"><constructor-arg ` +
+		`value="A"/></bean></property></bean>`, "61777", ""},
+	{`<util:list id="x"><value>A</value></util:list><bean BEAN p:locations-ref="x"/>`, "61777", ""},
+	{`<bean BEAN p:location="file:${none}/a" p:ignoreResourceNotFound="true"/>`, "61616", ""},
+
+	{`<bean BEAN p:location="A" p:nullValue="x"/>`, "61777",
+		"nullValue of the placeholder configurer is not supported"},
 	{property + `location"><bean class="org.springframework.core.io.FileSystemResource"/>` +
-		`</property></bean>`, "61616", "is not read from <bean>"},
-	{`<bean BEAN p:location-ref="x"/>`, "61616", "is not read from a reference"},
-	{`<bean BEAN p:properties-ref="x"/>`, "61616", "is not read from bean x"},
+		`</property></bean>`, "61616", "cannot be read from <bean>"},
+	{`<bean BEAN p:location-ref="x"/>`, "61616", "cannot be read from bean x"},
+	{`<bean BEAN p:properties-ref="x"/>`, "61616", "cannot be read from bean x"},
 	{`<bean id="x" class="com.example.P"/><bean BEAN p:properties-ref="x"/>`, "61616",
-		"is not read from <bean>"},
+		"cannot be read from <bean>"},
 	{property + `properties"><map><entry key="port" value-ref="x"/></map></property></bean>`,
-		"61616", "is not read from <entry>"},
+		"61616", "cannot be read from <entry>"},
 	{`<util:properties id="x"><property name="properties" ref="x"/></util:properties>` +
-		`<bean BEAN p:properties-ref="x"/>`, "61616", "is not read from bean x"},
+		`<bean BEAN p:properties-ref="x"/>`, "61616", "cannot be read from bean x"},
 }
 
 // What a placeholder has is what ActiveMQ 5.17.2 has of the same beans, A being a file with 61777
@@ -101,9 +106,7 @@ func TestPlaceholdersHaveWhatBeansSay(t *testing.T) {
 			if n.Pos.Line != 5 {
 				t.Errorf("%s\nis told of line %d", c.beans, n.Pos.Line)
 			}
-			if !strings.Contains(n.Text, "Java class com.example.P is ignored") {
-				told = append(told, n.Text)
-			}
+			told = append(told, n.Text)
 		}
 		all := strings.Join(told, "\n")
 		if got.Broker().ID != c.port || c.told == "" && all != "" || !strings.Contains(all, c.told) {

@@ -34,7 +34,8 @@ func TestFilesInUTF16AreRead(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if _, err := Parse("f.xml", data[:len(data)-1], Options{}); err == nil ||
-			err.Error() != "f.xml:1:1: is UTF-16 that ends within a character, or has half of one" {
+			err.Error() != "f.xml:1:1: the file is UTF-16 with an incomplete character; save the file as "+
+				"UTF-8" {
 			t.Errorf("%s, without its last byte: %v", name, err)
 		}
 	}
@@ -90,8 +91,8 @@ func TestNoMoreOfAFileIsReadThanItMayHave(t *testing.T) {
 	const optional = `<property name="ignoreResourceNotFound" value="true"/>`
 	for file, want := range map[string]string{
 		"long": "larger than 4194304 bytes",
-		"zero": "is no regular file",
-		".":    "is a folder",
+		"zero": "not a regular file",
+		".":    "is a directory",
 		"none": "no such file or directory",
 	} {
 		if _, err := Load(in(file), Options{}); err == nil || !strings.Contains(err.Error(), want) {

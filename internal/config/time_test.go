@@ -38,7 +38,8 @@ func TestNoFileIsReadForLong(t *testing.T) {
 			many(20_000, `<authenticationUser username="u%d" password="x" groups="group%[1]d"/>`),
 			many(20_000, `<authorizationEntry queue="q%d" read="other%[1]d" write="x%[1]d"/>`)) +
 			`</broker>`,
-		"brokers": `<beans>` + many(90_000, `<broker brokerName="b%d"/>`) + `</beans>`,
+		"references that multiply": `<beans>` + doubling(30) + `<broker destinations="#l0"/></beans>`,
+		"brokers":                  `<beans>` + many(90_000, `<broker brokerName="b%d"/>`) + `</beans>`,
 		"references": `<beans>` + many(40_000, `<bean id="b%d"/>`) + `<bean ` + configurer +
 			`><property name="properties"><list>` + many(50_000, `<ref bean="c%d"/>`) +
 			`</list></property></bean><broker/></beans>`,
@@ -58,4 +59,13 @@ func many(n int, text string) string {
 		fmt.Fprintf(&b, text, i)
 	}
 	return b.String()
+}
+
+// doubling is n lists, each of which refers twice to the next.
+func doubling(n int) string {
+	var b strings.Builder
+	for i := range n {
+		fmt.Fprintf(&b, `<list id="l%d"><ref bean="l%d"/><ref bean="l%[2]d"/></list>`, i, i+1)
+	}
+	return b.String() + fmt.Sprintf(`<queue id="l%d" physicalName="q"/>`, n)
 }

@@ -85,7 +85,7 @@ func ParseURI(text string) (*URI, error) { return parseURI(strings.TrimSpace(tex
 
 func parseURI(text string, depth int) (*URI, error) {
 	if depth > maxURIDepth {
-		return nil, fmt.Errorf("URIs nested more than %d deep", maxURIDepth)
+		return nil, fmt.Errorf("URIs are nested more than %d deep", maxURIDepth)
 	}
 	scheme, rest, _ := strings.Cut(text, ":")
 	scheme = strings.ToLower(scheme)
@@ -109,7 +109,7 @@ func (u *URI) list(rest string, depth int) error {
 		return u.wrong(u.Scheme+":"+rest, err)
 	}
 	if len(members) > maxURIMembers {
-		return fmt.Errorf("%s: of more than %d addresses", u.Scheme, maxURIMembers)
+		return fmt.Errorf("%s: lists more than %d addresses", u.Scheme, maxURIMembers)
 	}
 	var query string
 	u.Path, query, _ = strings.Cut(tail, "?")
@@ -132,7 +132,8 @@ func (u *URI) plain(text string) error {
 	}
 	s := schema.SchemeNamed(a.Scheme)
 	if a.Bare && s != nil && s.Status == schema.Honoured {
-		return u.wrong(text, fmt.Errorf("no // behind %s:; use %s://host:port", a.Scheme, a.Scheme))
+		return u.wrong(text, fmt.Errorf("// is missing after %s:; use %s://host:port", a.Scheme,
+			a.Scheme))
 	}
 	u.Host, u.Port, u.Path, u.User = a.Host, a.Port, a.Path, a.User
 	u.Options, err = address.Options(a.Query)
@@ -161,35 +162,52 @@ func optionPlace(name, base string) (place, short string) {
 }
 
 // options checks the options of a URI and returns them by place; base is where options without
-// prefix belong. Places without options are there, too.
+// prefix belong. Places without options are there, too. Options that ActiveMQ would ignore are
+// removed from the URI.
 func (b *builder) options(u *URI, at Pos, base string, places ...string) map[string]*bean {
 	out := make(map[string]*bean)
 	for _, place := range append(places, base) {
-		out[place] = &bean{el: schema.OptionsAt(place), pos: at, values: make(map[string]setting),
-			compat: b.compat}
+		out[place] = b.newBean(schema.OptionsAt(place), at)
 	}
-	u.Options = b.once(u.Options, at, u.String())
-	for i, o := range u.Options {
+	var kept []Option
+	for _, o := range b.once(u.Options, at, u.String()) {
 		place, name := optionPlace(o.Name, base)
 		to := out[place]
-		var a *schema.Attribute
-		if to != nil {
-			a = to.el.Option(name)
-		}
-		if a == nil {
+		if to == nil || to.el.Option(name) == nil {
 			b.unknownOption(u, o.Name, at, out)
 			continue
 		}
-		v, ok := b.value(a, o.Value, at, fmt.Sprintf("option %s of %s", o.Name, u))
-		if !ok {
+		a := to.el.Option(name)
+		if !b.validOption(a, o.Value, at, fmt.Sprintf("option %s of %s", o.Name, u)) {
 			continue
 		}
-		to.values[name] = setting{v, at}
+		to.values[name] = setting{text: o.Value, pos: at}
 		if a.Type == schema.Size { // the transport knows bytes only
-			u.Options[i].Value = strconv.FormatInt(to.size(a.Name), 10)
+			o.Value = strconv.FormatInt(to.size(a.Name), 10)
+		}
+		if name != "sizePrefixDisabled" {
+			kept = append(kept, o)
 		}
 	}
+	u.Options = kept
 	return out
+}
+
+// validOption checks the value of an option. ActiveMQ skips one that it cannot convert, so that is
+// a warning, unless the option restricts access. A number out of range is a problem.
+func (b *builder) validOption(a *schema.Attribute, value string, at Pos, what string) bool {
+	err := a.Check(value)
+	_, notANumber := schema.ParseInt(value)
+	switch {
+	case err == nil:
+		b.noteUse(a, value, at, what)
+	case a.Status == schema.Restricts, a.Status == schema.Honoured && a.Type != schema.Bool &&
+		notANumber == nil:
+		b.Problem(at, "%s: %v", what, err).Fix("correct the value")
+	default:
+		b.Risk(at, "%s: %v", what, err).So("the option has no effect").Fix("correct the value")
+	}
+	return err == nil
 }
 
 // once leaves the last of options that are repeated, which is what ActiveMQ's map of them has.
@@ -209,29 +227,52 @@ func (b *builder) once(options []Option, at Pos, of string) []Option {
 		}
 		out = append(out, o)
 		if n := times[o.Name]; n > 1 {
-			b.notice(at, Warning, "option %s of %s is given %d times; the last counts, as in ActiveMQ",
-				o.Name, of, n)
+			b.Risk(at, "option %s of %s is given %d times", o.Name, of, n).
+				So("the last one counts, as in ActiveMQ").Fix("remove the others")
 		}
 	}
 	return out
 }
 
+// unknownOption warns of an option that ActiveMQ does not know either. If it looks like one that
+// restricts access, the broker does not start.
 func (b *builder) unknownOption(u *URI, name string, at Pos, known map[string]*bean) {
-	if len(b.problems) >= maxProblems {
-		b.problem(at, "unknown option %s of %s", name, u)
+	near, a := b.nearestOption(name, known)
+	fix := seeReference
+	switch {
+	case a != nil:
+		fix = "did you mean " + near + "?"
+	case at.File == brokerURIName && schema.ElementNamed("broker").Attribute(name) != nil:
+		fix = "put the broker's options after parentheses: broker:(" + u.String() + ")?" + name + "=..."
+	}
+	if a != nil && a.Status == schema.Restricts {
+		b.Notice(at, Restricting, Risk, "unknown option %s of %s looks like one that restricts access",
+			name, u).So("it would not be enforced").Fix("%s", fix)
 		return
 	}
-	var names []string
+	b.Risk(at, "unknown option %s of %s", name, u).So("it has no effect").Fix("%s", fix)
+}
+
+// nearestOption returns the option that name is a typo of, or that differs from it by a prefix.
+func (b *builder) nearestOption(name string, known map[string]*bean) (string, *schema.Attribute) {
+	if b.hints > maxHints {
+		return "", nil
+	}
+	options := make(map[string]*schema.Attribute)
 	for place, t := range known {
-		prefix := ""
-		if strings.HasSuffix(place, ".") {
-			prefix = place
+		if !strings.HasSuffix(place, ".") {
+			place = ""
 		}
 		for i := range t.el.Attributes {
-			names = append(names, prefix+t.el.Attributes[i].Name)
+			options[place+t.el.Attributes[i].Name] = &t.el.Attributes[i]
 		}
 	}
-	slices.Sort(names) // one order among those that are as near
-	hint := b.suggest(name, names)
-	b.problem(at, "unknown option %s of %s%s", name, u, hint)
+	short := name[strings.LastIndexByte(name, '.')+1:]
+	near := b.nearest(name, slices.Sorted(maps.Keys(options)))
+	for _, prefix := range []string{"", "transport.", "wireFormat."} {
+		if near == "" && options[prefix+short] != nil {
+			near = prefix + short
+		}
+	}
+	return near, options[near]
 }

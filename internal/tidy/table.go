@@ -81,7 +81,10 @@ var imports = map[string][]string{
 		"internal/policy", "internal/message", "internal/properties", "internal/address",
 		"internal/selector", "internal/config/...", "internal/discovery",
 	},
-	"internal/config/...": {"internal/policy", "internal/message", "internal/config/..."},
+	"internal/config/...": {
+		"internal/policy", "internal/message", "internal/properties", "internal/address",
+		"internal/config/...",
+	},
 	"internal/settings": {
 		"internal/config", "internal/broker", "internal/bridge", "internal/machine", "internal/message",
 		"internal/policy", "internal/security", "internal/store/disk", "internal/transport",

@@ -56,7 +56,10 @@ var harmless = map[string]bool{
 	"trafficClass": true, "diffServ": true, "typeOfService": true, "dynamicManagement": true,
 	"startLogging": true, "useLocalHost": true, "allowLinkStealing": true, "name": true,
 	"logWriterName": true, "jmxPort": true, "minimumThreads": true, "randomize": true,
-	"minReconnectDelay": true, "http.": true, "jetty.": true,
+	"reuseAddress": true, "keepAliveResponseRequired": true, "ignoreRemoteWireFormat": true,
+	"readCheckTime": true, "writeCheckTime": true, "initialDelayTime": true,
+	"connectAttemptTimeout": true,
+	"minReconnectDelay":     true, "http.": true, "jetty.": true,
 	// Of TLS, which tcp does not have; package config says so at start.
 	"wantClientAuth": true, "enabledCipherSuites": true, "enabledProtocols": true,
 	"verifyHostName": true,

@@ -100,7 +100,7 @@ func TestABadConfigurationIsOneLineWithItsPlace(t *testing.T) {
 		{"unknown element", setup{body: "<destinationPolicies/>"}, "destinationPolicy"},
 		{"broken XML", setup{body: "<systemUsage>"}, "systemUsage"},
 		{"value of another kind", setup{attrs: `useJmx="maybe"`}, "useJmx"},
-		{"unknown option", setup{uri: "?fooOption=1"}, "fooOption"},
+		{"option out of range", setup{uri: "?soTimeout=-1"}, "soTimeout"},
 		{"placeholder", setup{attrs: `useJmx="${nowhere}"`}, "nowhere"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

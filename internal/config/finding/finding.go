@@ -43,7 +43,7 @@ const (
 
 // String returns the label of a notice in reports.
 func (k Kind) String() string {
-	return [...]string{"not honoured", "warning", "restricting", "unknown plugin"}[k]
+	return [...]string{"ignored", "warning", "not enforced", "unknown plugin"}[k]
 }
 
 // Impact says how much a notice matters to someone who replaces ActiveMQ with Hopwire.

@@ -2,133 +2,163 @@ package schema
 
 import "slices"
 
+const listPeers = "list the peers in a <networkConnector> with uri=\"static:(tcp://host:port)\""
+
 // networkElements are the network connectors.
 var networkElements = []*Element{
 	{Name: "networkConnector", Doc: "forwards messages to other brokers",
 		Attributes: append([]Attribute{
-			attr("uri", Text, "", Honoured, "static:(...), masterslave:(...), multicast:// or dns://"),
-			attr("discoveryURI", Text, "", Honoured, "the same"),
-			attr("discoveryAgent", Object, "", Refused, "write the URI into the file"),
+			attr("uri", Text, "", Honoured,
+				"the peers: static:(...), masterslave:(...), multicast:// or dns://"),
+			attr("discoveryURI", Text, "", Honoured, "another name for uri"),
+			missing("discoveryAgent", Object, "", refusal("name the peers in the uri attribute")).
+				with(Refused),
 		}, connectorAttributes...), Properties: connectorProperties},
-	{Name: "multicastNetworkConnector", Status: Later, Open: true,
-		Doc: "one bridge over a group transport"},
-	{Name: "ldapNetworkConnector", Status: Later, Open: true, Doc: "brokers from a directory"},
+	missingElement("multicastNetworkConnector", Later, "one bridge over a group transport",
+		unserved("the connector never connects", listPeers)),
+	missingElement("ldapNetworkConnector", Later, "finds peers in an LDAP directory",
+		unserved("the connector never connects", listPeers)),
 }
 
 var connectorProperties = []Property{
-	many("dynamicallyIncludedDestinations", Honoured, "only demand for these", destinationNames...),
-	many("staticallyIncludedDestinations", Honoured, "these without demand", destinationNames...),
-	many("excludedDestinations", Honoured, "never these", destinationNames...),
-	many("durableDestinations", Honoured, "dynamicOnly holds for all other topics",
+	many("dynamicallyIncludedDestinations", Honoured, "only demand for these destinations is served",
 		destinationNames...),
-	one("sslContext", Later, "keys and certificates", "sslContext"),
-	one("bridgeFactory", Later, "a Java class cannot be loaded"),
-	one("connectionFilter", Later,
-		"a Java class cannot be loaded; a bridge to the broker itself is left out anyway"),
-	one("brokerService", Tolerated, ""),
+	many("staticallyIncludedDestinations", Honoured,
+		"these destinations are forwarded even without demand", destinationNames...),
+	many("excludedDestinations", Honoured, "these destinations are never forwarded",
+		destinationNames...),
+	many("durableDestinations", Honoured, "all other topics are treated as with dynamicOnly",
+		destinationNames...),
+	missingChild("sslContext", noTLS, "sslContext"),
+	missingChild("bridgeFactory", noJavaCode),
+	missingChild("connectionFilter", differs("every peer gets a bridge, except the broker itself",
+		"list only the wanted peers in the uri")),
+	one("brokerService", Tolerated, "a connector belongs to the broker around it"),
 }
 
 // connectorAttributes are the settings of every kind of network connector.
 var connectorAttributes = []Attribute{
-	attr("name", Text, "NC", Honoured, "part of client ids and durable names"),
-	attr("localUri", Text, "", Tolerated, "a bridge is always inside its broker"),
-	attr("brokerName", Text, "", Tolerated, "the broker's own is used"),
+	attr("name", Text, "NC", Honoured, "the connector's name. It is part of client ids and of the "+
+		"names of network durable subscriptions"),
+	attr("localUri", Text, "", Tolerated, "a bridge always runs inside its broker"),
+	attr("brokerName", Text, "", Tolerated, "the broker's own name is used"),
 	attr("brokerURL", Text, "", Tolerated, "the broker's published address is used"),
-	attr("userName", Text, "", Honoured, "at the peer, unless remoteUserName is set"),
-	attr("password", Text, "", Honoured, "of userName"),
-	attr("remoteUserName", Text, "", Honoured, "for the remote broker, instead"),
-	attr("remotePassword", Text, "", Honoured, "of remoteUserName"),
-	attr("duplex", Bool, "false", Honoured, "forward both ways over one connection"),
-	attr("staticBridge", Bool, "false", Honoured, "only staticallyIncludedDestinations"),
+	attr("userName", Text, "", Honoured, "the user at the peer, unless remoteUserName is set"),
+	attr("password", Text, "", Honoured, "the password of userName"),
+	attr("remoteUserName", Text, "", Honoured, "the user at the peer, in place of userName"),
+	attr("remotePassword", Text, "", Honoured, "the password of remoteUserName"),
+	attr("duplex", Bool, "false", Honoured, "forwards in both directions over one connection"),
+	attr("staticBridge", Bool, "false", Honoured, "forwards only staticallyIncludedDestinations"),
 	attr("dynamicOnly", Bool, "false", Honoured,
-		"forward for durable subscribers only once one has connected"),
-	attr("conduitSubscriptions", Bool, "true", Honoured, "one subscription for all consumers"),
+		"forwards for a durable subscriber only after it has connected"),
+	attr("conduitSubscriptions", Bool, "true", Honoured,
+		"one subscription stands for all of a peer's consumers of a destination"),
 	attr("conduitNetworkQueueSubscriptions", Bool, "false", Honoured,
-		"also for those that are bridges"),
-	attr("conduitWeight", Text, "one", Honoured, "Hopwire's own: consumers gives that "+
-		"subscription a turn for each consumer behind it").oneOf("one", "consumers"),
-	attr("destinationFilter", Text, "", Honoured, "which advisories are asked for"),
+		"conduitSubscriptions also covers queue consumers that are bridges"),
+	attr("conduitWeight", Text, "one", Honoured, "with consumers, a conduit subscription gets one "+
+		"turn in dispatch for each consumer behind it").oneOf("one", "consumers").own(),
+	attr("destinationFilter", Text, "", Honoured, "the advisory topics that the bridge subscribes to"),
 	attr("syncDurableSubs", Bool, "false", Honoured,
-		"compare durable subscribers with an ActiveMQ peer at each link"),
+		"compares durable subscriptions with an ActiveMQ peer each time the bridge connects"),
 	attr("useVirtualDestSubs", Bool, "false", Honoured,
-		"consumers behind included virtual destinations of the peer are demand"),
-	attr("bridgeTempDestinations", Bool, "true", Honoured, "temporary destinations cross, too"),
+		"consumers behind the peer's included virtual destinations count as demand"),
+	attr("bridgeTempDestinations", Bool, "true", Honoured, "also forwards temporary destinations"),
 	attr("decreaseNetworkConsumerPriority", Bool, "false", Honoured,
-		"local consumers first, then near brokers").six("true"),
-	attr("consumerPriorityBase", Int, "-5", Honoured, "that lower priority").within(-128, 127),
-	attr("networkTTL", Int, "1", Honoured, "hops of subscriptions and messages; -1 any; with no "+
-		"TTL given, Hopwire brokers route over any distance among themselves").from(-1),
-	attr("consumerTTL", Int, "1", Honoured, "hops of subscriptions; -1 any").from(-1),
-	attr("messageTTL", Int, "1", Honoured, "hops of messages; -1 any").from(-1),
-	attr("prefetchSize", Int, "1000", Honoured, "window of each subscription").from(1),
+		"serves local consumers first, then the nearest brokers").six("true"),
+	attr("consumerPriorityBase", Int, "-5", Honoured, "the priority of a neighbour's consumers "+
+		"under decreaseNetworkConsumerPriority").within(-128, 127),
+	attr("networkTTL", Int, "1", Honoured, "how many hops subscriptions and messages travel. -1 "+
+		"means any number. If no TTL is set, Hopwire brokers route over any distance among themselves, "+
+		"unless they run with --one-hop").from(-1),
+	attr("consumerTTL", Int, "1", Honoured, "how many hops subscriptions travel. -1 means any number").
+		from(-1),
+	attr("messageTTL", Int, "1", Honoured, "how many hops messages travel. -1 means any number").
+		from(-1),
+	attr("prefetchSize", Int, "1000", Honoured, "the prefetch of each of the bridge's subscriptions").
+		from(1).strict(),
 	attr("advisoryPrefetchSize", Int, "0", Honoured,
-		"window for advisories; 0 prefetchSize").from(0),
+		"the prefetch for advisories. 0 means prefetchSize").from(0),
 	attr("advisoryAckPercentage", Int, "75", Honoured,
-		"part of it that is acked at a time").within(1, 100),
-	attr("dispatchAsync", Bool, "true", Tolerated, "there is no other way"),
-	attr("alwaysSyncSend", Bool, "true", Honoured, "wait for answers to all messages"),
+		"the share of the advisory prefetch that is acknowledged at a time").within(1, 100),
+	attr("dispatchAsync", Bool, "true", Tolerated, "dispatch is always asynchronous"),
+	attr("alwaysSyncSend", Bool, "true", Honoured,
+		"waits for the peer's confirmation of non-persistent messages, too"),
 	attr("suppressDuplicateQueueSubscriptions", Bool, "false", Honoured,
-		"one way to a consumer in a ring"),
-	attr("suppressDuplicateTopicSubscriptions", Bool, "true", Honoured, "the same for topics"),
-	attr("useCompression", Bool, "false", Honoured, "compress bodies up to 1 MiB, where it saves"),
-	attr("checkDuplicateMessagesOnDuplex", Bool, "false", Tolerated,
-		"drop what arrives twice; receipts do it anyway"),
+		"keeps only one route to a queue's consumer in a ring"),
+	attr("suppressDuplicateTopicSubscriptions", Bool, "true", Honoured,
+		"keeps only one route to a topic's consumer in a ring"),
+	attr("useCompression", Bool, "false", Honoured,
+		"compresses bodies of up to 1 MiB, if that makes them smaller"),
+	attr("checkDuplicateMessagesOnDuplex", Bool, "false", Tolerated, "duplicates are always detected"),
 	attr("advisoryForFailedForward", Bool, "false", Honoured,
-		"tell of messages that can never cross"),
-	attr("useBrokerNamesAsIdSeed", Bool, "true", Tolerated, "ids always have them").since(518),
-	attr("useBrokerNameAsIdSees", Bool, "true", Tolerated, "the same, as 5.17 spells it"),
-	attr("gcDestinationViews", Bool, "true", Tolerated, "views cost nothing"),
-	attr("gcSweepTime", Millis, "60000", Tolerated, "there are no views to sweep"),
-	attr("clientIdToken", Text, "_", Honoured, "separator in client ids"),
-	attr("autoStart", Bool, "true", Honoured, "false: it waits to be started by hand").since(518),
-	attr("inDoubtTimeout", Patience, "300000", Honoured, "Hopwire's own: how long a copy that a "+
-		"peer did not answer for waits for it; never, or -1: for ever"),
-	attr("forwardAhead", Bool, "false", Honoured, "Hopwire's own: forward persistent messages "+
-		"before they are on the disk here"),
-	attr("adjustExpiration", Text, "later", Honoured, "Hopwire's own: put expirations on the "+
-		"peer's clock: if that is later, always or never").oneOf("later", "always", "never"),
+		"publishes an advisory for a message that can never be forwarded"),
+	attr("useBrokerNamesAsIdSeed", Bool, "true", Tolerated, "ids always contain the brokers' names").
+		since(518),
+	attr("useBrokerNameAsIdSees", Bool, "true", Tolerated,
+		"ActiveMQ 5.17's spelling of useBrokerNamesAsIdSeed"),
+	attr("gcDestinationViews", Bool, "true", Tolerated, "there are no JMX views"),
+	attr("gcSweepTime", Millis, "60000", Tolerated, "there are no JMX views"),
+	attr("clientIdToken", Text, "_", Honoured, "the separator in the bridge's client ids"),
+	attr("autoStart", Bool, "true", Honoured,
+		"if false, the connector waits for hopwire connector start").since(518),
+	attr("inDoubtTimeout", Patience, "300000", Honoured, "how long a message that is in doubt waits "+
+		"for its peer to return. never or -1 means for ever").own(),
+	attr("forwardAhead", Bool, "false", Honoured,
+		"forwards persistent messages before they are on this broker's disk").own(),
+	attr("adjustExpiration", Text, "later", Honoured, "converts expiration times to the peer's "+
+		"clock: only if that makes them later, always, or never").oneOf("later", "always", "never").own(),
 	attr("objectName", Text, "", Tolerated, "there is no JMX"),
 	attr("connectorURI", Text, "", Tolerated, "there is no JMX"),
-	attr("sslContext", Object, "", Later, "there is no TLS"),
-	attr("bridgeFactory", Object, "", Later, "a Java class cannot be loaded"),
-	attr("connectionFilter", Object, "", Later,
-		"a Java class cannot be loaded; a bridge to the broker itself is left out anyway"),
-	attr("brokerService", Object, "", Tolerated, "it is the broker around the connector"),
 }
+
+const (
+	firstDelay   = "the delay before the first attempt to reconnect"
+	growingDelay = "increases the delay after each failure"
+	ownBackOff   = "the network connector's own back-off applies"
+)
 
 // agentOptions are the options behind the list of a static or masterslave URI.
 var agentOptions = []Attribute{
-	attr("initialReconnectDelay", Millis, "1000", Honoured, "wait after a failure").from(1),
+	attr("initialReconnectDelay", Millis, "1000", Honoured, firstDelay).from(1),
 	attr("maxReconnectDelay", Millis, "30000", Honoured,
-		"most wait; at least initialReconnectDelay").from(1),
-	attr("useExponentialBackOff", Bool, "true", Honoured, "longer each time"),
-	attr("backOffMultiplier", Float, "2", Honoured, "by this factor, at least 1"),
+		"the longest delay. It is at least initialReconnectDelay").from(1),
+	attr("useExponentialBackOff", Bool, "true", Honoured, growingDelay),
+	attr("backOffMultiplier", Float, "2", Honoured, "the factor by which the delay grows, at least 1"),
 	attr("maxReconnectAttempts", Int, "0", Honoured,
-		"failures in a row after which a bridge stops; 0 or less never"),
-	attr("minConnectTime", Millis, "5000", Honoured, "a shorter life counts as a failure").from(0),
+		"a bridge stops after this many failures in a row. 0 or less means never"),
+	attr("minConnectTime", Millis, "5000", Honoured,
+		"a connection that closes sooner counts as a failure").from(0),
 	attr("group", Text, "", Tolerated, "only multicast has groups"),
-	attr("discovered.*", Text, "", Honoured, "options for the address of every peer"),
+	attr("discovered.*", Text, "", Honoured, "an option for the URI of every peer"),
 }
 
 var masterSlaveOptions = merged(agentOptions, []Attribute{
-	attr("randomize", Bool, "false", Honoured, "the order is by chance, made once at start"),
+	attr("randomize", Bool, "false", Honoured, "shuffles the addresses once at start"),
 }, failoverOptions)
 
 var multicastOptions = merged([]Attribute{
-	attr("group", Text, "default", Honoured, "brokers find those of the same group"),
+	attr("group", Text, "default", Honoured, "brokers find only those of the same group"),
 	attr("keepAliveInterval", Millis, "500", Honoured,
-		"between announcements; a broker that misses ten is forgotten").intFrom(10),
-	attr("timeToLive", Int, "1", Honoured, "of datagrams; 1 stays in the subnet").within(0, 255),
-	attr("loopBackMode", Bool, "false", Honoured, "true: this machine does not hear what it sends"),
-	attr("networkInterface", Text, "", Honoured, "to send on, by name; else as the routes say"),
-	attr("interface", Text, "", Honoured, "the same, by its address"),
-	attr("joinNetworkInterface", Text, "", Honoured, "to listen on; else the one to send on"),
-	attr("initialReconnectDelay", Millis, "5000", Honoured, "wait after a failure").from(1),
-	attr("useExponentialBackOff", Bool, "false", Honoured, "longer each time"),
+		"the time between announcements. A broker that misses ten is forgotten").intFrom(10),
+	attr("timeToLive", Int, "1", Honoured, "the TTL of the datagrams. 1 keeps them in the subnet").
+		within(0, 255),
+	attr("loopBackMode", Bool, "false", Honoured,
+		"if true, this machine does not receive its own announcements"),
+	attr("networkInterface", Text, "", Honoured,
+		"the name of the interface to send on. By default it is chosen automatically"),
+	attr("interface", Text, "", Honoured, "the address of the interface to send on"),
+	attr("joinNetworkInterface", Text, "", Honoured,
+		"the interface to listen on. By default the one to send on"),
+	attr("initialReconnectDelay", Millis, "5000", Honoured, firstDelay).from(1),
+	attr("useExponentialBackOff", Bool, "false", Honoured, growingDelay),
 }, agentOptions)
 
 var dnsOptions = merged([]Attribute{
-	attr("refreshInterval", Millis, "5000", Honoured, "between questions to the DNS").intFrom(10),
+	attr("refreshInterval", Millis, "5000", Honoured, "the time between DNS queries").intFrom(10),
+	missing("transportType", Text, "tcp", differs("peers are dialled with plain tcp",
+		"open a tcp connector on the peers")),
+	missing("queryInterval", Int, "", differs("DNS is queried every refreshInterval",
+		"set refreshInterval, in milliseconds")),
 }, agentOptions)
 
 // merged gives the rows of several tables; of those with one name the first.
@@ -141,26 +171,29 @@ func merged(tables ...[]Attribute) (out []Attribute) {
 	return out
 }
 
+var noPriority = differs("a bridge stays on a connection that works, and does not return to the "+
+	"preferred address", removeIt)
+
 // failoverOptions are the options behind the list of a failover or masterslave URI.
-var failoverOptions = []Attribute{
-	attr("initialReconnectDelay", Millis, "10", Tolerated, "the connector's back-off is used"),
-	attr("maxReconnectDelay", Millis, "30000", Tolerated, ""),
-	attr("useExponentialBackOff", Bool, "true", Tolerated, ""),
-	attr("backOffMultiplier", Float, "2", Tolerated, ""),
+var failoverOptions = slices.Concat([]Attribute{
+	attr("initialReconnectDelay", Millis, "10", Tolerated, ownBackOff),
+	attr("maxReconnectDelay", Millis, "30000", Tolerated, ownBackOff),
+	attr("useExponentialBackOff", Bool, "true", Tolerated, ownBackOff),
+	attr("backOffMultiplier", Float, "2", Tolerated, ownBackOff),
+	attr("reconnectDelayExponent", Float, "2", Tolerated, ownBackOff),
 	attr("randomize", Bool, "true", Honoured,
-		"the order is by chance, made once at start; false: as written"),
-	attr("maxReconnectAttempts", Int, "-1", Tolerated, ""),
-	attr("startupMaxReconnectAttempts", Int, "-1", Tolerated, ""),
-	attr("timeout", Millis, "-1", Tolerated, ""),
-	attr("backup", Bool, "false", Tolerated, ""),
-	attr("backupPoolSize", Int, "1", Tolerated, ""),
-	attr("priorityBackup", Bool, "false", Later, "a link that works is kept"),
-	attr("priorityURIs", Text, "", Later, ""),
-	attr("trackMessages", Bool, "false", Tolerated, ""),
+		"shuffles the addresses once at start. If false, they are tried as written"),
+	missing("priorityBackup", Bool, "false", noPriority),
+	missing("priorityURIs", Text, "", noPriority),
+	missing("updateURIsSupported", Bool, "true",
+		harmless("a bridge always keeps to the addresses in its uri")),
+	missing("updateURIsURL", Text, "", differs("a bridge keeps to the addresses in its uri",
+		"list all addresses in the uri")),
 	attr("maxCacheSize", Size, "131072", Tolerated, ""),
-	attr("updateURIsSupported", Bool, "true", Later, "a bridge stays with its own addresses"),
-	attr("rebalanceUpdateURIs", Bool, "true", Tolerated, ""),
-	attr("updateURIsURL", Text, "", Later, ""),
-	attr("warnAfterReconnectAttempts", Int, "10", Tolerated, ""),
-	attr("nested.*", Text, "", Honoured, "options for every member"),
-}
+	attr("nested.*", Text, "", Honoured, "an option for the URI of every member"),
+},
+	tolerated(Int, "maxReconnectAttempts startupMaxReconnectAttempts backupPoolSize "+
+		"warnAfterReconnectAttempts maxPullCacheSize"),
+	tolerated(Millis, "timeout reconnectDelay"),
+	tolerated(Bool,
+		"backup trackMessages trackTransactionProducers rebalanceUpdateURIs reconnectSupported"))

@@ -20,15 +20,16 @@ type place struct {
 func (p place) String() string {
 	switch {
 	case p.on == "":
-		return "it belongs into " + p.path
+		return "move it into " + p.path
 	case p.path == "":
-		return "it belongs on <" + p.on + ">"
+		return "set it on <" + p.on + ">"
 	}
-	return "it belongs on <" + p.on + "> in " + p.path
+	return "set it on <" + p.on + "> in " + p.path
 }
 
-// Belongs returns "; it belongs ..." for an element or attribute that stands at the wrong place,
-// and "" for what is known nowhere. from is the element it stands in, nil outside of any; within is
+// Belongs says where to move an element or attribute that stands at the wrong place. It returns
+// "" for a name that is known nowhere. from is the element it stands in, nil outside of any; within
+// is
 // from's property whose element it stands in, nil directly in from. What is inside of these is
 // looked at first.
 func Belongs(name string, from *Element, within *Property, attribute bool) string {
@@ -40,13 +41,13 @@ func Belongs(name string, from *Element, within *Property, attribute bool) strin
 	}
 	switch {
 	case len(attributes) > 0 && (attribute || len(elements) == 0):
-		return "; " + onOneOf(attributes)
+		return onOneOf(attributes)
 	case len(elements) > 0:
-		return "; " + elements[0].String()
+		return elements[0].String()
 	case !attribute && name == "broker":
-		return "; it belongs into <beans>"
+		return "move it into <beans>"
 	case !attribute && slices.Contains(besideBroker, name):
-		return "; it belongs into <beans>, beside <broker>"
+		return "move it into <beans>, beside <broker>"
 	}
 	return option(name, from, attribute)
 }
@@ -105,10 +106,10 @@ func onOneOf(places []place) string {
 		names = append(names, "<"+p.on+">")
 	}
 	if len(places) > mostPlaces {
-		return "it belongs on " + strings.Join(names, ", ") + " or others"
+		return "set it on " + strings.Join(names, ", ") + " or another element that has it"
 	}
 	last := len(names) - 1
-	return "it belongs on " + strings.Join(names[:last], ", ") + " or " + names[last]
+	return "set it on " + strings.Join(names[:last], ", ") + " or " + names[last]
 }
 
 // option tells of a URI's option that stands as an attribute.
@@ -129,9 +130,9 @@ func option(name string, on *Element, attribute bool) string {
 			continue
 		}
 		if on != nil && on.Attribute("uri") != nil {
-			return "; it is an option of the uri: ?" + full + "="
+			return "write it as an option of the uri: ?" + full + "="
 		}
-		return "; it is an option of a connector's uri: ?" + full + "="
+		return "write it as an option of a connector's uri: ?" + full + "="
 	}
 	return ""
 }

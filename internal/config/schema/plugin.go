@@ -13,113 +13,141 @@ var pluginNames = []string{"simpleAuthenticationPlugin", "jaasAuthenticationPlug
 	"traceBrokerPathPlugin", "redeliveryPlugin", "destinationPathSeparatorPlugin",
 	"destinationsPlugin", "connectionDotFilePlugin", "destinationDotFilePlugin",
 	"virtualSelectorCacheBrokerPlugin", "udpTraceBrokerPlugin", "multicastTraceBrokerPlugin",
-	"runtimeConfigurationPlugin", "partitionBrokerPlugin"}
+	"runtimeConfigurationPlugin", "partitionBrokerPlugin", "camelRoutesBrokerPlugin"}
 
-var timeStampingAttributes = []Attribute{
-	attr("zeroExpirationOverride", Millis, "0", Honoured, "time to live of those without; 0 none"),
-	attr("ttlCeiling", Millis, "0", Honoured, "the longest time to live; 0 any"),
-	attr("futureOnly", Bool, "false", Honoured, "no expiration is made earlier"),
-	attr("processNetworkMessages", Bool, "false", Honoured, "also those that have crossed a bridge"),
-}
+var timeStampingAttributes = append([]Attribute{
+	attr("zeroExpirationOverride", Millis, "0", Honoured,
+		"the time to live of messages that have none. 0 leaves them without"),
+	attr("ttlCeiling", Millis, "0", Honoured, "the longest time to live. 0 means no limit"),
+	attr("futureOnly", Bool, "false", Honoured, "never makes an expiration earlier"),
+	attr("processNetworkMessages", Bool, "false", Honoured,
+		"also changes messages that have crossed a bridge"),
+}, tolerated(Object, "adminConnectionContext next")...)
 
-const forcesMode = "sets the delivery mode; here the producer's holds: what is not persistent" +
-	" ends with the broker"
+// NoCamel is the gap of Camel routes, however a file brings them in.
+var NoCamel = unserved("Camel routes do not run, so the messages that they would move or answer "+
+	"stay in their queues", "run the routes in a separate Camel process that connects to the broker")
 
 // pluginElements are the plugins.
 var pluginElements = []*Element{
-	{Name: "simpleAuthenticationPlugin", Doc: "users in this file", Attributes: []Attribute{
-		attr("anonymousAccessAllowed", Bool, "false", Honoured, "let clients in without a name"),
-		attr("anonymousUser", Text, "anonymous", Honoured, "as this user"),
-		attr("anonymousGroup", Text, "anonymous", Honoured, "in this group"),
-		attr("userPasswords", Object, "", Refused, "use users"),
-		attr("userGroups", Object, "", Refused, "use users"),
-	}, Properties: []Property{
-		many("users", Honoured, "the users", "authenticationUser"),
-	}},
+	{Name: "simpleAuthenticationPlugin", Doc: "authenticates the users that the file lists",
+		Attributes: []Attribute{
+			attr("anonymousAccessAllowed", Bool, "false", Honoured,
+				"lets clients connect without a user name"),
+			attr("anonymousUser", Text, "anonymous", Honoured, "the user name of such clients"),
+			attr("anonymousGroup", Text, "anonymous", Honoured, "the group of such clients"),
+			missing("userPasswords", Object, "", refusal("list the users in <users>")).with(Refused),
+			missing("userGroups", Object, "", refusal("list the users in <users>")).with(Refused),
+		}, Properties: []Property{
+			many("users", Honoured, "the users", "authenticationUser"),
+		}},
 	{Name: "authenticationUser", Doc: "a user", Attributes: []Attribute{
-		attr("username", Text, "", Honoured, ""),
-		attr("password", Text, "", Honoured, ""),
-		attr("groups", Text, "", Honoured, "by comma"),
+		attr("username", Text, "", Honoured, "the user's name"),
+		attr("password", Text, "", Honoured, "the user's password"),
+		attr("groups", Text, "", Honoured, "the user's groups, separated by commas"),
 	}},
-	{Name: "authorizationPlugin", Doc: "who may read, write and create", Properties: []Property{
-		one("map", Honoured, "the rights", "authorizationMap", "simpleAuthorizationMap",
-			"lDAPAuthorizationMap", "cachedLDAPAuthorizationMap"),
-	}},
-	{Name: "authorizationMap", Doc: "rights in this file", Attributes: []Attribute{
-		attr("groupClass", Text, "", Tolerated, "each entry has its own"),
+	{Name: "authorizationPlugin", Doc: "decides who may read, write and create destinations",
+		Properties: []Property{
+			one("map", Honoured, "the rights", "authorizationMap", "simpleAuthorizationMap",
+				"lDAPAuthorizationMap", "cachedLDAPAuthorizationMap"),
+		}},
+	{Name: "authorizationMap", Doc: "rights that the file lists", Attributes: []Attribute{
+		attr("groupClass", Text, "", Tolerated, "each entry has its own groupClass"),
 	}, Properties: []Property{
-		many("authorizationEntries", Honoured, "all that take a destination count together",
-			"authorizationEntry"),
-		one("defaultEntry", Honoured, "counts for every destination, besides",
-			"authorizationEntry"),
-		one("tempDestinationAuthorizationEntry", Honoured,
-			"temporary destinations; without it everybody has all rights to these",
-			"tempDestinationAuthorizationEntry"),
+		many("authorizationEntries", Honoured,
+			"the rights of all entries that match a destination add up", "authorizationEntry"),
+		many("entries", Honoured, "another name for authorizationEntries", "authorizationEntry"),
+		one("defaultEntry", Honoured, "additional rights to every destination", "authorizationEntry"),
+		one("tempDestinationAuthorizationEntry", Honoured, "rights to temporary destinations. Without "+
+			"it, everyone has all rights to them", "tempDestinationAuthorizationEntry"),
 	}},
 	{Name: "authorizationEntry", Doc: "rights to some destinations",
 		Attributes: slices.Concat([]Attribute{
-			attr("queue", Text, "", Honoured, "which queues: a name or pattern, several by comma"),
-			attr("topic", Text, "", Honoured, "which topics, likewise"),
-			attr("tempQueue", Text, "", Refused, "use tempDestinationAuthorizationEntry"),
-			attr("tempTopic", Text, "", Refused, "use tempDestinationAuthorizationEntry"),
-			attr("destination", Object, "", Refused, "use queue or topic"),
-		}, rightAttributes)},
-	{Name: "tempDestinationAuthorizationEntry", Doc: "rights to temporary destinations",
-		Attributes: rightAttributes},
-	{Name: "simpleAuthorizationMap", Status: Restricts, Open: true, Doc: "rights as Java objects"},
-	{Name: "lDAPAuthorizationMap", Status: Restricts, Open: true, Doc: "rights by LDAP"},
-	{Name: "cachedLDAPAuthorizationMap", Status: Restricts, Open: true, Doc: "rights by LDAP"},
-	{Name: "statisticsBrokerPlugin", Doc: "answers questions about counters"},
-	{Name: "jaasAuthenticationPlugin", Status: Restricts, Open: true, Doc: "users by JAAS"},
-	{Name: "jaasCertificateAuthenticationPlugin", Status: Restricts, Open: true,
-		Doc: "users by certificate"},
-	{Name: "jaasDualAuthenticationPlugin", Status: Restricts, Open: true,
-		Doc: "users by JAAS or certificate"},
-	{Name: "timeStampingBrokerPlugin", Doc: "puts messages on the broker's clock",
+			attr("queue", Text, "", Honoured, "names or patterns of queues, separated by commas"),
+			attr("topic", Text, "", Honoured, "names or patterns of topics, separated by commas"),
+			attr("tempQueue", Text, "", Tolerated, tempRights),
+			attr("tempTopic", Text, "", Tolerated, tempRights),
+		}, rightAttributes), Properties: []Property{one("destination", Honoured,
+			"in place of queue or topic", "queue", "topic")}},
+	{Name: "tempDestinationAuthorizationEntry", Doc: "rights to all temporary destinations",
+		Attributes: slices.Concat(rightAttributes, tolerated(Text,
+			"queue topic tempQueue tempTopic destination"))},
+	missingElement("simpleAuthorizationMap", Restricts, "rights given as Java objects",
+		noExternalRights),
+	missingElement("lDAPAuthorizationMap", Restricts, "rights from LDAP", noExternalRights),
+	missingElement("cachedLDAPAuthorizationMap", Restricts, "rights from LDAP", noExternalRights),
+	{Name: "statisticsBrokerPlugin", Doc: "replies to messages that ask for counters"},
+	missingElement("jaasAuthenticationPlugin", Restricts, "authenticates users through JAAS", noJAAS),
+	missingElement("jaasCertificateAuthenticationPlugin", Restricts,
+		"authenticates users by certificate", noJAAS),
+	missingElement("jaasDualAuthenticationPlugin", Restricts,
+		"authenticates users through JAAS or by certificate", noJAAS),
+	{Name: "timeStampingBrokerPlugin", Doc: "sets timestamp and expiration by the broker's clock",
 		Attributes: timeStampingAttributes},
-	{Name: "loggingBrokerPlugin", Status: Later, Open: true, Doc: "logs what happens"},
-	{Name: "discardingDLQBrokerPlugin", Status: Astray, Open: true,
-		Doc: "drops dead letters; here they go to the dead letter queue of their policy, and stay"},
-	{Name: "forcePersistencyModeBrokerPlugin", Status: Astray, Open: true, Doc: forcesMode},
-	{Name: "forcePersistencyModeBroker", Status: Astray, Open: true, Doc: forcesMode},
-	{Name: "traceBrokerPathPlugin", Status: Later, Open: true, Doc: "the path as a property"},
-	{Name: "redeliveryPlugin", Status: Astray, Open: true, Doc: "redelivery by the broker, after a" +
-		" delay; here what a consumer gives up goes to the dead letter queue at once"},
-	{Name: "destinationPathSeparatorPlugin", Status: Astray, Open: true,
-		Doc: "another separator in names; here A/B is a queue of that name, not A.B"},
-	{Name: "destinationsPlugin", Status: Later, Open: true, Doc: "keeps the list of destinations"},
-	{Name: "connectionDotFilePlugin", Status: Later, Open: true, Doc: "a picture"},
-	{Name: "destinationDotFilePlugin", Status: Later, Open: true, Doc: "a picture"},
+	missingElement("loggingBrokerPlugin", Later, "logs broker events", noTrace),
+	missingElement("discardingDLQBrokerPlugin", Astray, "drops dead letters", unserved("dead "+
+		"letters go to the dead letter queue and stay there",
+		"put <discarding/> into the <deadLetterStrategy> of a <policyEntry>")),
+	missingElement("forcePersistencyModeBrokerPlugin", Astray, "overrides the delivery mode",
+		noForcedMode),
+	missingElement("forcePersistencyModeBroker", Astray, "overrides the delivery mode", noForcedMode),
+	missingElement("traceBrokerPathPlugin", Later, "records a message's route in a property",
+		differs("messages do not get the property with their route",
+			"read JMSActiveMQBrokerPath in the consumer")),
+	missingElement("redeliveryPlugin", Astray, "redelivers failed messages after a delay",
+		unserved("failed messages go straight to the dead letter queue",
+			"set a redelivery policy in the clients")),
+	missingElement("destinationPathSeparatorPlugin", Astray, "allows another separator in "+
+		"destination names", unserved("A/B and A.B are different destinations",
+		"use dots in all clients")),
+	missingElement("destinationsPlugin", Later, "keeps the list of destinations in a file",
+		differs("the plugin's file is neither read nor written",
+			"list the destinations in <destinations>")),
+	missingElement("connectionDotFilePlugin", Later, "draws the connections", noPlugin),
+	missingElement("destinationDotFilePlugin", Later, "draws the destinations", noPlugin),
 	{Name: "virtualSelectorCacheBrokerPlugin",
-		Doc: "a selectorAware virtual topic feeds consumers that are away", Attributes: []Attribute{
-			attr("persistFile", Text, "", Tolerated, "selectors are in the store; the file is not read"),
+		Doc: "lets a selectorAware virtual topic keep messages for consumers that are offline",
+		Attributes: []Attribute{
+			attr("persistFile", Text, "", Tolerated,
+				"selectors are kept in the store, and the file is not read"),
 			attr("persistInterval", Millis, "600000", Tolerated, "each change is stored at once"),
-			attr("singleSelectorPerDestination", Bool, "false", Honoured, "the latest holds"),
-			attr("ignoreWildcardSelectors", Bool, "false", Honoured, "those with % or _ in a LIKE"),
+			attr("singleSelectorPerDestination", Bool, "false", Honoured,
+				"keeps only the latest selector of a queue"),
+			attr("ignoreWildcardSelectors", Bool, "false", Honoured,
+				"does not keep selectors with % or _ in a LIKE"),
 		}},
-	{Name: "udpTraceBrokerPlugin", Status: Later, Open: true, Doc: "sends what happens"},
-	{Name: "multicastTraceBrokerPlugin", Status: Later, Open: true, Doc: "sends what happens"},
+	missingElement("udpTraceBrokerPlugin", Later, "sends a trace of commands over UDP", noPlugin),
+	missingElement("multicastTraceBrokerPlugin", Later, "sends a trace of commands over multicast",
+		noPlugin),
 	{Name: "runtimeConfigurationPlugin",
-		Doc: "network connectors and virtual destinations follow this file", Attributes: []Attribute{
-			attr("checkPeriod", Millis, "0", Honoured, "how often it is read, 100 at least; 0 is never"),
+		Doc: "reloads network connectors and virtual destinations when the file changes",
+		Attributes: []Attribute{
+			attr("checkPeriod", Millis, "0", Honoured,
+				"how often the file is read, at least 100. 0 means never"),
 		}},
-	{Name: "partitionBrokerPlugin", Status: Later, Open: true, Doc: "gone from ActiveMQ"},
+	missingElement("partitionBrokerPlugin", Later, "assigns clients to brokers. It was removed from "+
+		"ActiveMQ", unserved("clients are not redirected to other brokers",
+		"give each client the address of its broker")),
+	missingElement("camelRoutesBrokerPlugin", Astray, "runs Camel routes from a file", NoCamel),
 }
+
+const tempRights = "as in ActiveMQ, only tempDestinationAuthorizationEntry applies to temporary " +
+	"destinations"
 
 // rightAttributes are who has which right.
 var rightAttributes = []Attribute{
-	attr("groupClass", Text, "org.apache.activemq.jaas.GroupPrincipal", Honoured,
-		"another class has no members: users are in groups alone"),
-	attr("read", Text, "", Honoured, "who may consume and browse: groups by comma; * is "+
-		"any, and at level 6 a user of none as well"),
-	attr("write", Text, "", Honoured, "who may send"),
-	attr("admin", Text, "", Honoured, "who may make a destination that is not there, and remove it"),
-	attr("readACLs", Object, "", Refused, "use read"),
-	attr("writeACLs", Object, "", Refused, "use write"),
-	attr("adminACLs", Object, "", Refused, "use admin"),
+	attr("groupClass", Text, "org.apache.activemq.jaas.GroupPrincipal", Honoured, "the Java class "+
+		"of the names. Users belong to groups only, so names of another class match nobody"),
+	attr("read", Text, "", Honoured, "the groups that may consume and browse, separated by commas. "+
+		"* is any group, and with --compat=6 also a user without a group"),
+	attr("write", Text, "", Honoured, "the groups that may send"),
+	attr("admin", Text, "", Honoured, "the groups that may create and delete the destination"),
+	missing("readACLs", Object, "", refusal("name the groups in read")).with(Refused),
+	missing("writeACLs", Object, "", refusal("name the groups in write")).with(Refused),
+	missing("adminACLs", Object, "", refusal("name the groups in admin")).with(Refused),
 }
 
-// DecidesAccess reports whether the Java class of a plugin seems to decide about access.
+// DecidesAccess reports whether the name of a plugin or of its Java class suggests access control.
 func DecidesAccess(class string) bool {
 	class = strings.ToLower(class)
 	return slices.ContainsFunc(accessWords, func(w string) bool { return strings.Contains(class, w) })
@@ -128,7 +156,7 @@ func DecidesAccess(class string) bool {
 // accessWords are parts of the Java class names of plugins that decide about access.
 var accessWords = []string{"shiro", "security", "auth", "jaas"}
 
-// destinationElements name destinations and what stands before them.
+// destinationElements are destinations and virtual destinations.
 var destinationElements = []*Element{
 	{Name: "queue", Doc: "a queue", Attributes: destinationAttributes},
 	{Name: "topic", Doc: "a topic", Attributes: destinationAttributes},
@@ -140,29 +168,36 @@ var destinationElements = []*Element{
 	}},
 	{Name: "virtualTopic", Doc: "a topic whose subscribers are queues",
 		Attributes: virtualTopicAttributes},
-	{Name: "compositeQueue", Doc: "a queue that forwards",
+	{Name: "compositeQueue", Doc: "a queue that forwards to other destinations",
 		Attributes: compositeAttributes, Properties: compositeProperties},
-	{Name: "compositeTopic", Doc: "a topic that forwards",
+	{Name: "compositeTopic", Doc: "a topic that forwards to other destinations",
 		Attributes: compositeAttributes, Properties: compositeProperties},
-	{Name: "filteredDestination",
-		Doc: "a target with a selector", Attributes: []Attribute{
-			attr("queue", Text, "", Honoured, "a queue"),
-			attr("topic", Text, "", Honoured, "a topic"),
-			attr("selector", Text, "", Honoured, "which messages"),
-			attr("filter", Object, "", Refused, "use selector"),
-			attr("destination", Object, "", Refused, "use queue or topic"),
-		}},
-	{Name: "mirroredQueue", Doc: "every queue is mirrored to a topic",
+	{Name: "filteredDestination", Doc: "a target that gets only the messages that match a selector",
 		Attributes: []Attribute{
-			attr("prefix", Text, "VirtualTopic.Mirror.", Honoured, "before the name of the queue"),
-			attr("postfix", Text, "", Honoured, "after it"),
-			attr("copyMessage", Bool, "true", Tolerated, "each copy has its own headers"),
+			attr("queue", Text, "", Honoured, "the target, if it is a queue"),
+			attr("topic", Text, "", Honoured, "the target, if it is a topic"),
+			attr("selector", Text, "", Honoured, "the JMS selector"),
+			missing("filter", Object, "", refusal("write a selector")).with(Refused),
+		}, Properties: []Property{one("destination", Honoured, "in place of queue or topic", "queue",
+			"topic")}},
+	{Name: "mirroredQueue", Doc: "mirrors every queue to a topic",
+		Attributes: []Attribute{
+			attr("prefix", Text, "VirtualTopic.Mirror.", Honoured,
+				"the part of the topic's name before the queue's"),
+			attr("postfix", Text, "", Honoured, "the part of the topic's name after the queue's"),
+			attr("copyMessage", Bool, "true", Tolerated, ownHeaders),
+			attr("brokerService", Object, "", Tolerated, ""),
 		}},
 }
 
+const (
+	ownHeaders = "each target's message always has its own headers"
+	oneSync    = "all targets are written with one disk sync"
+)
+
 var destinationAttributes = []Attribute{
-	attr("physicalName", Text, "", Honoured, "its name"),
-	attr("name", Text, "", Honoured, "the same"),
+	attr("physicalName", Text, "", Honoured, "the destination's name"),
+	attr("name", Text, "", Honoured, "another name for physicalName"),
 	attr("DLQ", Bool, "false", Tolerated, ""),
 	attr("properties", Object, "", Tolerated, ""),
 	attr("connectionId", Text, "", Tolerated, ""),
@@ -170,24 +205,27 @@ var destinationAttributes = []Attribute{
 }
 
 var virtualTopicAttributes = []Attribute{
-	attr("name", Text, ">", Honoured, "which topics"),
-	attr("prefix", Text, "Consumer.*.", Honoured, "before the name of a queue"),
-	attr("postfix", Text, "", Honoured, "after it"),
-	attr("selectorAware", Bool, "false", Honoured, "only queues with a consumer that takes it"),
-	attr("local", Bool, "false", Honoured, "not for messages of other brokers"),
-	attr("concurrentSend", Bool, "false", Tolerated, "all copies share one sync anyway"),
-	attr("transactedSend", Bool, "false", Tolerated, "copies are always all or nothing"),
+	attr("name", Text, ">", Honoured, "the name or pattern of the topics"),
+	attr("prefix", Text, "Consumer.*.", Honoured, "the part of a queue's name before the topic's"),
+	attr("postfix", Text, "", Honoured, "the part of a queue's name after the topic's"),
+	attr("selectorAware", Bool, "false", Honoured,
+		"a queue gets a message only if one of its consumers' selectors matches"),
+	attr("local", Bool, "false", Honoured, "does not apply to messages from other brokers"),
+	attr("concurrentSend", Bool, "false", Tolerated, oneSync),
+	attr("transactedSend", Bool, "false", Tolerated, "a message always reaches all queues or none"),
 	attr("dropOnResourceLimit", Bool, "false", Honoured,
-		"leave out a full queue that has sendFailIfNoSpace"),
-	attr("setOriginalDestination", Bool, "true", Honoured, "copies name the topic as that"),
+		"skips a full queue that has sendFailIfNoSpace"),
+	attr("setOriginalDestination", Bool, "true", Honoured,
+		"sets the topic as the original destination of the queues' messages"),
 }
 
 var compositeAttributes = []Attribute{
-	attr("name", Text, "", Honoured, "its name, also a pattern"),
-	attr("forwardOnly", Bool, "true", Honoured, "false: keep a copy"),
-	attr("sendWhenNotMatched", Bool, "false", Honoured, "keep a copy when no target took one"),
-	attr("concurrentSend", Bool, "false", Tolerated, "all copies share one sync anyway"),
-	attr("copyMessage", Bool, "true", Tolerated, "each copy has its own headers"),
+	attr("name", Text, "", Honoured, "the name or pattern of the destination"),
+	attr("forwardOnly", Bool, "true", Honoured, "if false, the destination also keeps the message"),
+	attr("sendWhenNotMatched", Bool, "false", Honoured,
+		"the destination keeps a message that matches no target"),
+	attr("concurrentSend", Bool, "false", Tolerated, oneSync),
+	attr("copyMessage", Bool, "true", Tolerated, ownHeaders),
 }
 
 var compositeProperties = []Property{

@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/configuration.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/configuration.md")
 
-// TestTheReferenceSaysWhatTheSchemaSays keeps docs/configuration.md what the tables say.
+// TestTheReferenceSaysWhatTheSchemaSays keeps the reference page up to date.
 func TestTheReferenceSaysWhatTheSchemaSays(t *testing.T) {
-	const page = "../../../docs/configuration.md"
+	const page = "../../../docs/reference/configuration.md"
 	want := Reference()
 	if *update {
 		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
@@ -22,7 +22,7 @@ func TestTheReferenceSaysWhatTheSchemaSays(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Error("docs/configuration.md is not that of the schema; " +
+		t.Error("docs/reference/configuration.md is not that of the schema; " +
 			"go test ./internal/config/schema -update")
 	}
 }

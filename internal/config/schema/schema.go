@@ -29,9 +29,8 @@ const (
 
 // String returns the word used in the reference.
 func (s Status) String() string {
-	return [...]string{"honoured", "tolerated", "not honoured", "not honoured, messages go astray",
-		"not honoured, restricts access",
-		"refused"}[s]
+	return [...]string{"supported", "no effect", "not supported", "not supported, changes delivery",
+		"not supported, restricts access", "refused"}[s]
 }
 
 // Type is the syntax of a value.
@@ -65,8 +64,11 @@ type Attribute struct {
 	Type    Type
 	Default string // as the file would spell it; "" is none
 	Status  Status
-	Doc     string
+	Doc     string // for the reference: one or more sentences, in lower case and without a final stop
+	Gap     Gap    // if the Status is Later or worse
 
+	Own      bool     // ActiveMQ does not have it
+	Strict   bool     // ActiveMQ refuses a number outside the range, too
 	Without  string   // a value that asks for nothing, whatever the status; "" is none
 	Default6 string   // the default at compatibility level 6, where it differs
 	Since    int      // 518: only in ActiveMQ 5.18 and later; 600: only in 6.x; 0: in 5.17
@@ -83,6 +85,7 @@ type Property struct {
 	List     bool     // more than one is accepted
 	Status   Status
 	Doc      string
+	Gap      Gap // if the Status is Later or worse
 }
 
 // Element is a configuration element with its settings.
@@ -90,6 +93,7 @@ type Element struct {
 	Name       string
 	Status     Status
 	Doc        string
+	Gap        Gap // if the Status is Later or worse
 	Attributes []Attribute
 	Properties []Property
 	// Open elements take any attribute and any content: nothing inside is honoured.
@@ -175,6 +179,52 @@ func (e *Element) Option(name string) *Attribute {
 // attr is a row of a table.
 func attr(name string, t Type, def string, s Status, doc string) Attribute {
 	return Attribute{Name: name, Type: t, Default: def, Status: s, Doc: doc}
+}
+
+// missing is a row for a setting that is not supported.
+func missing(name string, t Type, def string, g Gap) Attribute {
+	return Attribute{Name: name, Type: t, Default: def, Status: Later, Gap: g}
+}
+
+// missingChild is a row for a property that is not supported.
+func missingChild(name string, g Gap, elements ...string) Property {
+	return Property{Name: name, Status: Later, Gap: g, Elements: elements}
+}
+
+// missingElement is an element that is not supported, whatever it contains.
+func missingElement(name string, s Status, doc string, g Gap) *Element {
+	return &Element{Name: name, Status: s, Doc: doc, Gap: g, Open: true}
+}
+
+// tolerated gives rows for settings that have nothing to act on; names are separated by spaces.
+func tolerated(t Type, names string) (rows []Attribute) {
+	for name := range strings.FieldsSeq(names) {
+		rows = append(rows, attr(name, t, "", Tolerated, ""))
+	}
+	return rows
+}
+
+// with gives a row another status.
+func (a Attribute) with(s Status) Attribute {
+	a.Status = s
+	return a
+}
+
+func (p Property) with(s Status) Property {
+	p.Status = s
+	return p
+}
+
+// own marks a row that only Hopwire has.
+func (a Attribute) own() Attribute {
+	a.Own, a.Strict = true, true
+	return a
+}
+
+// strict marks a row whose range ActiveMQ enforces, too.
+func (a Attribute) strict() Attribute {
+	a.Strict = true
+	return a
 }
 
 // without names the value that asks for nothing.

@@ -2,7 +2,10 @@ package schema
 
 import (
 	"slices"
+	"strings"
 	"testing"
+
+	"hopwire/internal/config/finding"
 )
 
 // everyTable returns the elements and the URI options.
@@ -70,15 +73,73 @@ func TestNamesAreUniqueAndKnown(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotHonouredSaysWhatItIs(t *testing.T) {
-	for _, e := range Elements() {
+func TestEveryUnsupportedSettingHasAConsequenceAndAFix(t *testing.T) {
+	check := func(what string, s Status, g Gap) {
+		switch {
+		case s < Later && g != Gap{}:
+			t.Errorf("%s is %s and has a gap", what, s)
+		case s < Later:
+		case g.Consequence == "", g.Fix == "" && g.Impact != finding.Harmless:
+			t.Errorf("%s lacks a consequence or a fix", what)
+		case s > Later && g.Impact != finding.Unserved:
+			t.Errorf("%s is %s, and its impact is %s", what, s, g.Impact)
+		case strings.HasSuffix(g.Consequence, "."), strings.HasSuffix(g.Fix, "."):
+			t.Errorf("%s has a final stop", what)
+		}
+	}
+	for _, e := range everyTable() {
+		check(e.Name, e.Status, e.Gap)
+		for _, a := range e.Attributes {
+			check(e.Name+" "+a.Name, a.Status, a.Gap)
+		}
+		for _, p := range e.Properties {
+			check(e.Name+" "+p.Name, p.Status, p.Gap)
+		}
+	}
+}
+
+func TestEverySupportedSettingIsDescribed(t *testing.T) {
+	for _, e := range everyTable() {
 		if e.Doc == "" {
-			t.Errorf("<%s> has no words", e.Name)
+			t.Errorf("<%s> has no description", e.Name)
 		}
 		for _, a := range e.Attributes {
-			if a.Doc == "" && (a.Status == Refused || a.Status == Restricts) {
-				t.Errorf("%s on <%s> has no words", a.Name, e.Name)
+			if a.Doc+a.Gap.Consequence == "" && (a.Status == Honoured || e.Name == "networkConnector") {
+				t.Errorf("%s on <%s> has no description", a.Name, e.Name)
 			}
+		}
+		for _, p := range e.Properties {
+			if p.Doc == "" && p.Status == Honoured {
+				t.Errorf("<%s> in <%s> has no description", p.Name, e.Name)
+			}
+		}
+	}
+}
+
+func TestEveryJavaClassStandsForAnElement(t *testing.T) {
+	for class, name := range classes {
+		if e := ElementOfClass(activeMQPackage + class); e == nil || e.Name != name {
+			t.Errorf("%s does not stand for <%s>", class, name)
+		}
+	}
+	if e := ElementOfClass("com.example.PolicyEntry"); e != nil {
+		t.Errorf("a user's class stands for <%s>", e.Name)
+	}
+}
+
+func TestN144AConnectorHasTheDefaultsOfActiveMQ6(t *testing.T) {
+	for pair := range strings.FieldsSeq(`name=NC duplex=false staticBridge=false dynamicOnly=false
+		conduitSubscriptions=true conduitNetworkQueueSubscriptions=false useVirtualDestSubs=false
+		syncDurableSubs=false bridgeTempDestinations=true decreaseNetworkConsumerPriority=true
+		consumerPriorityBase=-5 networkTTL=1 consumerTTL=1 messageTTL=1 prefetchSize=1000
+		advisoryPrefetchSize=0 advisoryAckPercentage=75 dispatchAsync=true alwaysSyncSend=true
+		suppressDuplicateQueueSubscriptions=false suppressDuplicateTopicSubscriptions=true
+		useCompression=false checkDuplicateMessagesOnDuplex=false advisoryForFailedForward=false
+		useBrokerNamesAsIdSeed=true gcDestinationViews=true gcSweepTime=60000 clientIdToken=_
+		autoStart=true`) {
+		name, want, _ := strings.Cut(pair, "=")
+		if got := ElementNamed("networkConnector").Attribute(name).DefaultAt(6); got != want {
+			t.Errorf("%s is %s by default, want %s", name, got, want)
 		}
 	}
 }

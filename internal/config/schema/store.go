@@ -1,104 +1,97 @@
 package schema
 
-import "strings"
+import "slices"
 
-// storeElements are the persistence adapters. The store here is another one: their settings for
-// files, indexes and threads have nothing to act on.
+const storeDirectory = "the directory of the store. By default KahaDB in the broker's directory"
+
+// storeElements are the persistence adapters. Hopwire has a store of its own, so their settings for
+// files, indexes and threads have no effect.
 var storeElements = []*Element{
-	{Name: "kahaDB", Doc: "a store on disk", Properties: []Property{
-		one("locker", Later, "who may open the store", "shared-file-locker", "database-locker",
-			"lease-database-locker", "transact-database-locker"),
-		one("scheduledThreadPoolExecutor", Tolerated, ""),
-		one("transactionIdTransformer", Tolerated, ""),
-		one("usageManager", Tolerated, "", "systemUsage"),
-		one("brokerService", Tolerated, ""),
-	}, Attributes: append([]Attribute{
-		attr("directory", Text, "", Honoured, "folder of the store, in the broker's without"),
-		attr("indexDirectory", Text, "", Tolerated, ""),
-		attr("purgeRecoveredXATransactionStrategy", Text, "NEVER", Honoured,
-			"what becomes of prepared XA transactions at start; NEVER has them wait").
-			oneOf("NEVER", "COMMIT", "ROLLBACK"),
-		attr("enableJournalDiskSyncs", Bool, "true", Tolerated,
-			"confirmed messages are always on the disk"),
-		attr("journalDiskSyncStrategy", Text, "ALWAYS", Tolerated, "the same").
-			oneOf("ALWAYS", "PERIODIC", "NEVER"),
-		attr("journalDiskSyncInterval", Millis, "1000", Tolerated, "of PERIODIC"),
-		attr("useLock", Bool, "true", Later, "false: two brokers may open the store"),
-		attr("lockKeepAlivePeriod", Millis, "0", Honoured, "how often the master checks that it "+
-			"still holds the store's lock file; it stops if it does not; 0 turns the check off"),
-		attr("databaseLockedWaitDelay", Millis, "10000", Tolerated, ""),
-		attr("stopOnError", Bool, "false", Tolerated, ""),
-		attr("locker", Object, "", Later, ""),
-		attr("maxFailoverProducersToTrack", Int, "", Tolerated,
-			"of each destination as many as maxProducersToAudit of its policyEntry").from(0),
-		attr("failoverProducersAuditDepth", Int, "", Tolerated,
-			"maxQueueAuditDepth of the policyEntry").from(0),
-		attr("journalMaxFileLength", Size, "", Tolerated, "").intFrom(1),
-		attr("journalMaxWriteBatchSize", Size, "", Tolerated, "").intFrom(1),
-		attr("indexWriteBatchSize", Int, "", Tolerated, "").from(1),
-		attr("indexCacheSize", Int, "", Tolerated, "").from(1),
-		attr("maxAsyncJobs", Int, "", Tolerated, "").from(1),
-		attr("compactAcksAfterNoGC", Int, "", Tolerated, ""),
-		attr("checkpointInterval", Millis, "", Tolerated, ""),
-		attr("cleanupInterval", Millis, "", Tolerated, ""),
-		attr("indexLFUEvictionFactor", Float, "", Tolerated, ""),
-		attr("brokerService", Object, "", Tolerated, ""),
-		attr("scheduledThreadPoolExecutor", Object, "", Tolerated, ""),
-		attr("transactionIdTransformer", Object, "", Tolerated, ""),
-		attr("usageManager", Object, "", Tolerated, ""),
-	}, tolerated(Text,
-		"brokerName directoryArchive preallocationScope preallocationStrategy dataFileFactory",
-		tolerated(Bool,
-			"archiveCorruptedIndex archiveDataLogs checkForCorruptJournalFiles "+
+	{Name: "kahaDB", Doc: "a store on disk. Hopwire keeps its own files in the directory",
+		Properties: []Property{
+			one("locker", Honoured, "how master and slave decide who opens the store", "shared-file-locker",
+				"database-locker", "lease-database-locker", "transact-database-locker"),
+			one("scheduledThreadPoolExecutor", Tolerated, ""),
+			one("transactionIdTransformer", Tolerated, ""),
+			one("usageManager", Tolerated, "", "systemUsage"),
+			one("brokerService", Tolerated, ""),
+		}, Attributes: slices.Concat([]Attribute{
+			attr("directory", Text, "", Honoured, storeDirectory),
+			attr("purgeRecoveredXATransactionStrategy", Text, "NEVER", Honoured, "what happens to prepared "+
+				"XA transactions at start. With NEVER they wait for their transaction manager").
+				oneOf("NEVER", "COMMIT", "ROLLBACK"),
+			attr("enableJournalDiskSyncs", Bool, "true", Tolerated, "a confirmed message is always on disk"),
+			attr("journalDiskSyncStrategy", Text, "ALWAYS", Tolerated,
+				"a confirmed message is always on disk").
+				oneOf("ALWAYS", "PERIODIC", "NEVER"),
+			missing("useLock", Bool, "true", differs("the store is always locked, so a second broker waits",
+				"give each broker a directory of its own")),
+			attr("lockKeepAlivePeriod", Millis, "0", Honoured, "how often the master checks that it still "+
+				"holds the store's lock file. It stops if it does not. 0 turns the check off"),
+			attr("maxFailoverProducersToTrack", Int, "", Tolerated,
+				"maxProducersToAudit of the destination's policyEntry applies").from(0),
+			attr("failoverProducersAuditDepth", Int, "", Tolerated,
+				"maxQueueAuditDepth of the destination's policyEntry applies").from(0),
+			missing("locker", Object, "", noDatabaseLock),
+			attr("indexLFUEvictionFactor", Float, "", Tolerated, ""),
+		},
+			tolerated(Size,
+				"journalMaxFileLength journalMaxWriteBatchSize indexWriteBatchSize indexCacheSize"),
+			tolerated(Int, "maxAsyncJobs compactAcksAfterNoGC"),
+			tolerated(Millis,
+				"journalDiskSyncInterval databaseLockedWaitDelay checkpointInterval cleanupInterval"),
+			tolerated(Text, "indexDirectory brokerName directoryArchive preallocationScope "+
+				"preallocationStrategy dataFileFactory"),
+			tolerated(Bool, "archiveCorruptedIndex archiveDataLogs checkForCorruptJournalFiles "+
 				"checksumJournalFiles cleanupOnStop compactAcksIgnoresStoreGrowth "+
-				"concurrentStoreAndDispatchQueues concurrentStoreAndDispatchTopics "+
-				"enableAckCompaction enableIndexDiskSyncs enableIndexPageCaching "+
-				"enableIndexRecoveryFile enableIndexWriteAsync enableSubscriptionStatistics "+
-				"forceRecoverIndex ignoreMissingJournalfiles useIndexLFRUEviction", nil))...)},
-	{Name: "mKahaDB", Status: Later, Open: true,
-		Doc: "several stores; here there is one for all, in that folder",
-		Attributes: []Attribute{
-			attr("directory", Text, "", Honoured, "folder of the store, in the broker's without"),
-		}},
-	{Name: "memoryPersistenceAdapter", Doc: "no store", Attributes: tolerated(Text,
-		"brokerName directory", tolerated(Bool, "createTransactionStore "+
-			"useExternalMessageReferences", nil))},
-	{Name: "jdbcPersistenceAdapter", Status: Refused, Open: true,
-		Doc: "messages in a database are not supported: use kahaDB"},
-	{Name: "journalPersistenceAdapter", Status: Refused, Open: true,
-		Doc: "messages in a database are not supported: use kahaDB"},
-	{Name: "levelDB", Status: Refused, Open: true, Doc: "gone from ActiveMQ: use kahaDB"},
-	{Name: "replicatedLevelDB", Status: Refused, Open: true, Doc: "gone from ActiveMQ: use kahaDB"},
-	{Name: "journalPersistenceAdapterFactory", Status: Refused, Open: true,
-		Doc: "messages in a database are not supported: use kahaDB"},
-	{Name: "journaledJDBC", Status: Refused, Open: true,
-		Doc: "messages in a database are not supported: use kahaDB"},
-	{Name: "pListStoreImpl", Doc: "a spool", Attributes: append([]Attribute{
-		attr("directory", Text, "", Honoured, "the same as tmpDataDirectory, and comes before it"),
-		attr("brokerService", Object, "", Tolerated, ""),
+				"concurrentStoreAndDispatchQueues concurrentStoreAndDispatchTopics enableAckCompaction "+
+				"enableIndexDiskSyncs enableIndexPageCaching enableIndexRecoveryFile enableIndexWriteAsync "+
+				"enableSubscriptionStatistics forceRecoverIndex ignoreMissingJournalfiles "+
+				"rewriteOnRedelivery stopOnError useIndexLFRUEviction"))},
+	{Name: "mKahaDB", Status: Later, Open: true, Doc: "several stores, chosen by destination",
+		Gap: differs("all destinations share one store in its directory",
+			"make sure that this directory has space for all of them"),
+		Attributes: []Attribute{attr("directory", Text, "", Honoured, storeDirectory)}},
+	{Name: "memoryPersistenceAdapter", Doc: "keeps persistent messages in memory only",
+		Attributes: slices.Concat(
+			tolerated(Text, "brokerName directory"), tolerated(Bool, "createTransactionStore "+
+				"useExternalMessageReferences"), tolerated(Object, "brokerService usageManager"))},
+	missingElement("jdbcPersistenceAdapter", Refused, "a store in a database", noDatabase),
+	missingElement("journalPersistenceAdapter", Refused, "a journal in front of a database",
+		noDatabase),
+	missingElement("journalPersistenceAdapterFactory", Refused, "a journal in front of a database",
+		noDatabase),
+	missingElement("journaledJDBC", Refused, "a journal in front of a database", noDatabase),
+	missingElement("levelDB", Refused, "the LevelDB store of ActiveMQ 5.7 to 5.16", oldStore),
+	missingElement("replicatedLevelDB", Refused, "the replicated LevelDB store of ActiveMQ 5.9 to "+
+		"5.16", unserved("this store was removed from ActiveMQ, and Hopwire neither reads its files "+
+		"nor replicates a store", "use <kahaDB> in a directory that master and slave share, and move "+
+		"the waiting messages over a bridge")),
+	missingElement("amqPersistenceAdapter", Refused, "the AMQ store of early ActiveMQ 5", oldStore),
+	missingElement("amqPersistenceAdapterFactory", Refused, "the AMQ store of early ActiveMQ 5",
+		oldStore),
+	missingElement("kahaPersistenceAdapter", Refused, "the Kaha store that preceded KahaDB", oldStore),
+	{Name: "pListStoreImpl", Doc: "the temp store, for non-persistent messages that do not fit in " +
+		"memory", Attributes: slices.Concat([]Attribute{
+		attr("directory", Text, "", Honoured,
+			"the same as the broker's tmpDataDirectory, over which it wins"),
 		attr("indexDirectory", Text, "", Tolerated, ""),
 		attr("cleanupInterval", Millis, "", Tolerated, ""),
-		attr("journalMaxFileLength", Size, "", Tolerated, "").intFrom(1),
-		attr("journalMaxWriteBatchSize", Size, "", Tolerated, "").intFrom(1),
-	}, tolerated(Int, "indexCacheSize indexPageSize indexWriteBatchSize", tolerated(Bool,
-		"enableIndexWriteAsync failIfDatabaseIsLocked indexEnablePageCaching lazyInit", nil))...),
+	}, tolerated(Size, "journalMaxFileLength journalMaxWriteBatchSize"), tolerated(Int,
+		"indexCacheSize indexPageSize indexWriteBatchSize"), tolerated(Bool,
+		"enableIndexWriteAsync failIfDatabaseIsLocked indexEnablePageCaching lazyInit")),
 		Properties: []Property{one("brokerService", Tolerated, "")}},
-	{Name: "shared-file-locker", Status: Tolerated, Doc: "a lock in the store's folder",
+	{Name: "shared-file-locker", Status: Tolerated, Open: true,
+		Doc: "a lock file in the store's directory, which Hopwire always uses",
 		Attributes: []Attribute{
 			attr("lockAcquireSleepInterval", Millis, "10000", Tolerated, ""),
-			attr("failIfLocked", Bool, "false", Later, "end instead of waiting"),
+			missing("failIfLocked", Bool, "false",
+				differs("a second broker waits for the lock instead of exiting", removeIt)),
 			attr("name", Text, "", Tolerated, ""),
 			attr("directory", Text, "", Tolerated, ""),
+			attr("lockable", Object, "", Tolerated, ""),
 		}},
-	{Name: "database-locker", Status: Refused, Open: true, Doc: "use shared-file-locker"},
-	{Name: "lease-database-locker", Status: Refused, Open: true, Doc: "use shared-file-locker"},
-	{Name: "transact-database-locker", Status: Refused, Open: true, Doc: "use shared-file-locker"},
-}
-
-// tolerated adds rows for settings without anything to act on; names are separated by spaces.
-func tolerated(t Type, names string, to []Attribute) []Attribute {
-	for name := range strings.FieldsSeq(names) {
-		to = append(to, attr(name, t, "", Tolerated, ""))
-	}
-	return to
+	missingElement("database-locker", Later, "a lock in a database", noDatabaseLock),
+	missingElement("lease-database-locker", Later, "a lease in a database", noDatabaseLock),
+	missingElement("transact-database-locker", Later, "a lock in a database", noDatabaseLock),
 }

@@ -10,17 +10,32 @@ import (
 // maxSuggestRunes bounds the names that are compared; longer ones get no suggestion.
 const maxSuggestRunes = 64
 
-// Suggest returns "; did you mean X?" for the candidate nearest to name, or "" when none is near:
-// at most one edit in three characters, or two in short names. When none is, it is the shortest
-// that begins with name, or has it as its last word, as userName does user, and brokerName name.
+// Suggest returns "did you mean X?" for the Nearest candidate, or "" if there is none.
 func Suggest(name string, candidates []string) string {
-	best, bestDistance := "", min(len(name)-1, max(2, len(name)/3))+1
+	if best := Nearest(name, candidates); best != "" {
+		return "did you mean " + best + "?"
+	}
+	return ""
+}
+
+// Nearest returns the candidate that name is a likely typo of, or "". It allows one edit in a name
+// of
+// up to four characters, two in one of up to eleven, and otherwise three: a wrong guess is worse
+// than
+// none. Failing that, it takes the shortest candidate that begins with name or has it as its last
+// word, as userName does user, and brokerName name.
+func Nearest(name string, candidates []string) string {
+	edits := min(3, max(2, len(name)/4))
+	if len(name) <= leastPart {
+		edits = min(1, len(name)-1)
+	}
+	best, bestDistance := "", edits+1
 	if len(name) > maxSuggestRunes {
 		return ""
 	}
 	for _, c := range candidates {
 		if strings.EqualFold(c, name) {
-			return "; did you mean " + c + "?"
+			return c
 		}
 		if d := distance(strings.ToLower(name), strings.ToLower(c)); d < bestDistance {
 			best, bestDistance = c, d
@@ -29,10 +44,7 @@ func Suggest(name string, candidates []string) string {
 	if best == "" {
 		best = longer(name, candidates)
 	}
-	if best == "" {
-		return ""
-	}
-	return "; did you mean " + best + "?"
+	return best
 }
 
 // leastPart is how many characters a part of a name has that is taken for the name.
@@ -57,7 +69,7 @@ func longer(name string, candidates []string) string {
 	return best
 }
 
-// Near returns the candidates that are as near to name as Suggest wants, or contain it, each once,
+// Near returns the candidates that are within one edit in three of name, or contain it, each once,
 // the nearest first. What both have in common before "://" does not count.
 func Near(name string, candidates []string) []string {
 	scheme := ""

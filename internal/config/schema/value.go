@@ -142,8 +142,21 @@ func (a *Attribute) Check(value string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%q is not one of %s%s", value, strings.Join(a.Choices, ", "),
-		Suggest(value, a.Choices))
+	return fmt.Errorf("%q is not one of %s", value, strings.Join(a.Choices, ", "))
+}
+
+// Clamp returns the number in a's range that is nearest to value, if value is a whole number that
+// ActiveMQ accepts.
+func (a *Attribute) Clamp(value string) (string, bool) {
+	n, err := ParseInt(value)
+	least, most := a.bounds()
+	if a.Type == Percent {
+		least, most = 0, 100
+	}
+	isNumber := a.Type == Int || a.Type == Millis || a.Type == Percent
+	fitsJava := most > math.MaxInt32 || n >= math.MinInt32 && n <= math.MaxInt32
+	return strconv.FormatInt(min(max(n, least), most), 10), err == nil && isNumber && fitsJava &&
+		!a.Strict
 }
 
 // IsDefault reports whether value means what a's default means, at any level.

@@ -32,7 +32,7 @@ func TestSuggestionsAreNear(t *testing.T) {
 	} {
 		got := Suggest(name, names)
 		if want != "" {
-			want = "; did you mean " + want + "?"
+			want = "did you mean " + want + "?"
 		}
 		if got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)

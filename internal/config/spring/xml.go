@@ -1,4 +1,4 @@
-package config
+package spring
 
 import (
 	"bytes"
@@ -11,58 +11,67 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/config/finding"
 	"hopwire/internal/config/schema"
 )
 
 // Limits on a configuration file.
 const (
-	maxFileBytes = 4 << 20
+	MaxFileBytes = 4 << 20
 	maxXMLDepth  = 64
 	maxElements  = 100_000
 	maxAttrs     = 1000 // of one element
 )
 
+// The XML namespaces of Spring's elements, and of xsi:schemaLocation.
 const (
-	springNS = "http://www.springframework.org/schema/beans"
-	xsiNS    = "http://www.w3.org/2001/XMLSchema-instance"
+	BeansNS    = "http://www.springframework.org/schema/beans"
+	InstanceNS = "http://www.w3.org/2001/XMLSchema-instance"
 )
 
-// node is an XML element with places.
-type node struct {
-	ns, name string
-	pos      Pos
-	attrs    []xmlAttr
-	children []*node
-	text     string   // all character data inside, without that of children
-	raw      string   // name with its prefix
-	pieces   []string // of text, until the element ends
+// Node is an XML element with its position.
+type Node struct {
+	NS, Name string
+	Raw      string // the name with its prefix
+	Pos      finding.Pos
+	Attrs    []Attr
+	Children []*Node
+	Text     string // all character data inside, without that of children
+
+	pieces []string // of Text, until the element ends
 }
 
-// xmlAttr is an XML attribute with its place; xmlns attributes are left out.
-type xmlAttr struct {
-	ns, name, value string
-	pos             Pos
+// Attr is an XML attribute with its position; xmlns attributes are left out.
+type Attr struct {
+	NS, Name, Value string
+	Pos             finding.Pos
 }
 
-// isSpring reports whether n is the Spring element called name.
-func (n *node) isSpring(name string) bool {
-	return n.name == name && (n.ns == springNS || n.ns == "")
+// IsSpring reports whether n is the Spring element called name.
+func (n *Node) IsSpring(name string) bool {
+	return n.Name == name && (n.NS == BeansNS || n.NS == "")
 }
 
-// get returns the value of an attribute without namespace, or "".
-func (n *node) get(name string) string {
-	for _, a := range n.attrs {
-		if a.name == name && a.ns == "" {
-			return a.value
+// Get returns the value of an attribute without namespace, or "".
+func (n *Node) Get(name string) string {
+	value, _ := n.Lookup(name)
+	return value
+}
+
+// Lookup returns the value of an attribute without namespace, and whether the element has it.
+func (n *Node) Lookup(name string) (string, bool) {
+	for _, a := range n.Attrs {
+		if a.Name == name && a.NS == "" {
+			return a.Value, true
 		}
 	}
-	return ""
+	return "", false
 }
 
-// child returns the first child called name, or nil.
-func (n *node) child(name string) *node {
-	for _, c := range n.children {
-		if c.name == name {
+// Child returns the first child called name, or nil.
+func (n *Node) Child(name string) *Node {
+	for _, c := range n.Children {
+		if c.Name == name {
 			return c
 		}
 	}
@@ -75,24 +84,27 @@ type reader struct {
 	data   []byte
 	starts []int // offset of each line
 	dec    *xml.Decoder
-	stack  []*node
+	stack  []*Node
 	spaces []map[string]string // namespaces by prefix that each element of the stack declares
 	last   place               // that pos found
-	root   *node
+	root   *Node
 	count  int
+	// foreign is a declared encoding that is not converted. Only comments may use more than ASCII.
+	foreign string
 }
 
-// readXML parses data into a tree. No entities but the five of XML exist, and a document type with
+// ReadXML parses data into a tree. No entities but the five of XML exist, and a document type with
 // declarations is refused. The error is a Problem.
-func readXML(file string, data []byte) (*node, error) {
-	if len(data) > maxFileBytes {
-		return nil, mistake(Pos{File: file, Line: 1, Col: 1}, tooLong)
+func ReadXML(file string, data []byte) (*Node, error) {
+	if len(data) > MaxFileBytes {
+		return nil, mistake(finding.Pos{File: file, Line: 1, Col: 1}, "the file is "+tooLong,
+			"check that this is the right file")
 	}
 	data, wide, err := fromUTF16(data)
 	if err != nil {
-		return nil, mistake(Pos{File: file, Line: 1, Col: 1}, err.Error())
+		return nil, mistake(finding.Pos{File: file, Line: 1, Col: 1}, "the file "+err.Error(), saveAsUTF8)
 	}
-	data = toUTF8(bytes.TrimPrefix(data, []byte("\ufeff")))
+	data, latin := fromDeclaredLatin1(bytes.TrimPrefix(data, []byte("\ufeff")))
 	r := &reader{file: file, data: data, starts: []int{0}, last: place{line: -1}}
 	for i, b := range data {
 		if b == '\n' {
@@ -101,11 +113,11 @@ func readXML(file string, data []byte) (*node, error) {
 	}
 	r.dec = xml.NewDecoder(bytes.NewReader(data))
 	r.dec.CharsetReader = func(charset string, input io.Reader) (io.Reader, error) {
-		if strings.EqualFold(charset, "us-ascii") || strings.EqualFold(charset, latin1) ||
-			wide && strings.HasPrefix(strings.ToUpper(charset), "UTF-16") {
-			return input, nil
+		if !wide && !latin && !strings.EqualFold(charset, "UTF8") && !strings.EqualFold(charset,
+			"US-ASCII") {
+			r.foreign = charset
 		}
-		return nil, fmt.Errorf("encoding %s is not supported: save the file as UTF-8", charset)
+		return input, nil
 	}
 	for {
 		start := int(r.dec.InputOffset())
@@ -122,20 +134,33 @@ func readXML(file string, data []byte) (*node, error) {
 	}
 }
 
-const latin1 = "ISO-8859-1"
+const (
+	saveAsUTF8 = "save the file as UTF-8"
+	splitFile  = "simplify the file"
+)
 
-// toUTF8 converts a file that declares ISO 8859-1, whose bytes are the first 256 characters.
-func toUTF8(data []byte) []byte {
+func mistake(at finding.Pos, text, fix string) error {
+	return finding.Problem{Pos: at, Text: text, Fix: fix}
+}
+
+// fromDeclaredLatin1 converts a file that declares ISO 8859-1, or Windows-1252 if it has none of
+// the
+// bytes in which the two differ.
+func fromDeclaredLatin1(data []byte) (out []byte, converted bool) {
 	declaration, _, found := bytes.Cut(data, []byte("?>"))
-	if !found || !bytes.HasPrefix(declaration, []byte("<?xml")) ||
-		!bytes.Contains(bytes.ToUpper(declaration), []byte(latin1)) {
-		return data
+	if !found || !bytes.HasPrefix(declaration, []byte("<?xml")) {
+		return data, false
 	}
-	out := make([]byte, 0, len(data))
-	for _, b := range data {
-		out = utf8.AppendRune(out, rune(b))
+	declares := func(name string) bool {
+		return bytes.Contains(bytes.ToUpper(declaration),
+			[]byte(name))
 	}
-	return out
+	differs := func(b byte) bool { return b >= 0x80 && b < 0xa0 }
+	if declares(`ISO-8859-1"`) || declares("ISO-8859-1'") || declares("1252") &&
+		!slices.ContainsFunc(data, differs) {
+		return fromLatin1(data), true
+	}
+	return data, false
 }
 
 // place is an offset in a line, and how many characters are before it there.
@@ -143,7 +168,7 @@ type place struct{ line, offset, chars int }
 
 // pos returns the place of an offset. In the line of the last one it counts from there, so that a
 // file that is one line takes no longer.
-func (r *reader) pos(offset int) Pos {
+func (r *reader) pos(offset int) finding.Pos {
 	low, high := 0, len(r.starts)
 	for high-low > 1 {
 		if mid := (low + high) / 2; r.starts[mid] <= offset {
@@ -157,24 +182,34 @@ func (r *reader) pos(offset int) Pos {
 	}
 	r.last.chars += utf8.RuneCount(r.data[r.last.offset:offset])
 	r.last.offset = offset
-	return Pos{File: r.file, Line: low + 1, Col: r.last.chars + 1}
+	return finding.Pos{File: r.file, Line: low + 1, Col: r.last.chars + 1}
 }
 
 // syntax turns an error of the decoder into a Problem.
 func (r *reader) syntax(err error) error {
-	text := err.Error()
+	text, fix := err.Error(), "correct the XML syntax"
 	if se, ok := errors.AsType[*xml.SyntaxError](err); ok {
 		text = se.Msg
-		if entity, ok := strings.CutPrefix(text, "invalid character entity "); ok {
-			text = entity + " is no character entity: in a URI, & is written &amp;"
-		}
+	}
+	if entity, ok := strings.CutPrefix(text, "invalid character entity "); ok {
+		text, fix = entity+" is not a character entity", "write & as &amp;, also in a URI"
+	}
+	if text == "invalid UTF-8" {
+		fix = saveAsUTF8
 	}
 	text = strings.NewReplacer("\n", " ", "\r", " ").Replace(text)
-	return mistake(r.pos(int(r.dec.InputOffset())), "XML: "+text)
+	return mistake(r.pos(int(r.dec.InputOffset())), "invalid XML: "+text, fix)
 }
 
 // token takes in one token that spans the offsets.
 func (r *reader) token(t xml.Token, start, end int) error {
+	if strings.HasPrefix(strings.ToUpper(r.foreign), "UTF-16") {
+		return mistake(r.pos(start), "the file declares UTF-16 but is not encoded so", "declare UTF-8")
+	}
+	if _, comment := t.(xml.Comment); !comment && r.foreign != "" && !isASCII(r.data[start:end]) {
+		return mistake(r.pos(start), "encoding "+r.foreign+" is supported only for ASCII text",
+			saveAsUTF8)
+	}
 	switch t := t.(type) {
 	case xml.StartElement:
 		return r.open(t, start, end)
@@ -185,11 +220,12 @@ func (r *reader) token(t xml.Token, start, end int) error {
 			top := r.stack[len(r.stack)-1]
 			top.pieces = append(top.pieces, string(t))
 		} else if strings.TrimSpace(string(t)) != "" {
-			return mistake(r.pos(start), "text outside of any element; is this an XML file?")
+			return mistake(r.pos(start), "text outside of any element", "check that this is an XML file")
 		}
 	case xml.Directive:
 		if bytes.ContainsAny(t, "[<") {
-			return mistake(r.pos(start), "a document type with declarations is not accepted")
+			return mistake(r.pos(start), "a DOCTYPE with declarations is not supported",
+				"remove it, and use placeholders in place of entities")
 		}
 	}
 	return nil
@@ -206,23 +242,27 @@ func (r *reader) open(t xml.StartElement, start, end int) error {
 	r.count++
 	switch {
 	case len(r.stack) >= maxXMLDepth:
-		return mistake(r.pos(start), fmt.Sprintf("nested more than %d deep", maxXMLDepth))
+		return mistake(r.pos(start), fmt.Sprintf("elements are nested more than %d deep", maxXMLDepth),
+			splitFile)
 	case r.count > maxElements:
-		return mistake(r.pos(start), fmt.Sprintf("more than %d elements", maxElements))
+		return mistake(r.pos(start), fmt.Sprintf("the file has more than %d elements", maxElements),
+			splitFile)
 	case len(t.Attr) > maxAttrs:
-		return mistake(r.pos(start), fmt.Sprintf("more than %d attributes", maxAttrs))
+		return mistake(r.pos(start), fmt.Sprintf("the element has more than %d attributes", maxAttrs),
+			splitFile)
 	case len(r.stack) == 0 && r.root != nil:
-		return mistake(r.pos(start), "a second root element")
+		return mistake(r.pos(start), "the file has a second root element",
+			"put everything into one <beans>")
 	}
 	r.spaces = append(r.spaces, namespaces(t.Attr))
-	n := &node{ns: r.namespace(t.Name.Space), name: t.Name.Local, raw: rawName(t.Name),
-		pos: r.pos(start)}
+	n := &Node{NS: r.namespace(t.Name.Space), Name: t.Name.Local, Raw: rawName(t.Name),
+		Pos: r.pos(start)}
 	places := attrOffsets(r.data[start:end])
 	for i, a := range t.Attr {
 		if a.Name.Space == "xmlns" || a.Name.Space == "" && a.Name.Local == "xmlns" {
 			continue
 		}
-		at := n.pos
+		at := n.Pos
 		if i < len(places) {
 			at = r.pos(start + places[i])
 		}
@@ -230,16 +270,17 @@ func (r *reader) open(t xml.StartElement, start, end int) error {
 		if a.Name.Space != "" {
 			ns = cmp.Or(r.namespace(a.Name.Space), a.Name.Space)
 		}
-		for _, other := range n.attrs {
-			if other.ns == ns && other.name == a.Name.Local {
-				return mistake(at, fmt.Sprintf("attribute %s twice on <%s>", rawName(a.Name), n.raw))
+		for _, other := range n.Attrs {
+			if other.NS == ns && other.Name == a.Name.Local {
+				return mistake(at, fmt.Sprintf("attribute %s appears twice on <%s>", rawName(a.Name), n.Raw),
+					"remove one")
 			}
 		}
-		n.attrs = append(n.attrs, xmlAttr{ns: ns, name: a.Name.Local, value: a.Value, pos: at})
+		n.Attrs = append(n.Attrs, Attr{NS: ns, Name: a.Name.Local, Value: a.Value, Pos: at})
 	}
 	if len(r.stack) > 0 {
 		parent := r.stack[len(r.stack)-1]
-		parent.children = append(parent.children, n)
+		parent.Children = append(parent.Children, n)
 	} else {
 		r.root = n
 	}
@@ -308,30 +349,30 @@ func attrOffsets(tag []byte) []int {
 
 func (r *reader) close(name string, start int) error {
 	if len(r.stack) == 0 {
-		return mistake(r.pos(start), fmt.Sprintf("</%s> closes nothing", name))
+		return mistake(r.pos(start), fmt.Sprintf("</%s> has no opening tag", name), "remove it")
 	}
 	top := r.stack[len(r.stack)-1]
-	if top.raw != name {
+	if top.Raw != name {
 		return r.unclosed(r.pos(start), "</"+name+">")
 	}
-	top.text, top.pieces = strings.Join(top.pieces, ""), nil
+	top.Text, top.pieces = strings.Join(top.pieces, ""), nil
 	r.stack, r.spaces = r.stack[:len(r.stack)-1], r.spaces[:len(r.spaces)-1]
 	return nil
 }
 
 // unclosed explains that something stands where an open element should be closed. The usual cause
 // is a closing tag written as an opening one: then an element stands inside one of its own name.
-func (r *reader) unclosed(at Pos, what string) error {
+func (r *reader) unclosed(at finding.Pos, what string) error {
 	for i := 1; i < len(r.stack); i++ {
 		outer, inner := r.stack[i-1], r.stack[i]
-		if outer.name == inner.name && !isWrapped(inner.name) {
-			return mistake(inner.pos, fmt.Sprintf("<%s> inside <%s>; did you mean </%s>?",
-				inner.raw, outer.raw, inner.raw))
+		if outer.Name == inner.Name && !isWrapped(inner.Name) {
+			return mistake(inner.Pos, fmt.Sprintf("<%s> is inside <%s>", inner.Raw, outer.Raw),
+				"did you mean </"+inner.Raw+">?")
 		}
 	}
 	top := r.stack[len(r.stack)-1]
-	return mistake(at, fmt.Sprintf("%s where <%s> of line %d is still open; did you mean </%s>?",
-		what, top.raw, top.pos.Line, top.raw))
+	return mistake(at, fmt.Sprintf("<%s> from line %d is still open at %s", top.Raw, top.Pos.Line,
+		what), "close it with </"+top.Raw+">")
 }
 
 // isWrapped reports whether an element may stand in a property of the same name.
@@ -346,12 +387,13 @@ func isWrapped(name string) bool {
 	return false
 }
 
-func (r *reader) finish() (*node, error) {
+func (r *reader) finish() (*Node, error) {
 	if len(r.stack) > 0 {
 		return nil, r.unclosed(r.pos(len(r.data)), "the end of the file")
 	}
 	if r.root == nil {
-		return nil, mistake(Pos{File: r.file, Line: 1, Col: 1}, "no element: this is no configuration")
+		return nil, mistake(finding.Pos{File: r.file, Line: 1, Col: 1}, "the file has no XML element",
+			"check that this is the right file")
 	}
 	return r.root, nil
 }

@@ -1,0 +1,68 @@
+package schema
+
+import "hopwire/internal/config/finding"
+
+// Gap describes a setting that Hopwire does not support, for the notice that a file with it gets.
+// Consequence and Fix are sentence fragments without a final stop.
+type Gap struct {
+	Impact      finding.Impact
+	Consequence string // what happens without the setting
+	Fix         string // what to do about it; may be "" if the Impact is Harmless
+}
+
+func harmless(consequence string) Gap { return Gap{finding.Harmless, consequence, ""} }
+
+func differs(consequence, fix string) Gap { return Gap{finding.Differs, consequence, fix} }
+
+func unserved(consequence, fix string) Gap { return Gap{finding.Unserved, consequence, fix} }
+
+const (
+	removeIt     = "remove the setting"
+	keepActiveMQ = "keep this broker on ActiveMQ if you depend on it"
+	onAPeer      = "run it on an ActiveMQ broker that is bridged to this one"
+)
+
+// The gaps that several settings share.
+var (
+	noTLS = unserved("Hopwire has no TLS, so keys and certificates are not used",
+		"put a TLS proxy such as stunnel or HAProxy in front of a tcp connector")
+	noTLSOption = harmless("it applies to TLS connections only")
+	noScheduler = unserved("scheduled and delayed messages are delivered at once",
+		"keep this broker on ActiveMQ if producers set AMQ_SCHEDULED_* properties")
+	schedulerOnly = harmless("it applies to the scheduler only")
+	otherProtocol = harmless("it applies to STOMP, MQTT, AMQP or auto connectors only")
+	noJavaCode    = unserved("Hopwire cannot run Java code", keepActiveMQ)
+	noJMSBridge   = unserved("no messages are exchanged with the other JMS provider", onAPeer)
+	noProxy       = unserved("the proxy's port is not opened",
+		"use a TCP proxy such as HAProxy")
+	noTrace = differs("commands are not logged",
+		"use hopwire status and hopwire explain to see what the broker does")
+	noPlugin = differs("the plugin writes no output",
+		"remove it, and use hopwire status --json")
+	oneMemoryLimit = differs("producers and consumers share one memory limit",
+		"set the limits in <systemUsage> alone")
+	noPureSlave = unserved("there is no replication between a master and a slave",
+		"let both brokers share one store directory")
+	noMessageRules = unserved("every client gets every message that it may consume",
+		"restrict access by destination with <authorizationPlugin>")
+	noJAAS = unserved("anyone could connect without logging in",
+		"list the users in <simpleAuthenticationPlugin>")
+	noExternalRights = unserved("every user could read, write and create every destination",
+		"list the rights in <authorizationMap>")
+	noClientCertificates = unserved("clients could connect without a certificate",
+		"check certificates in a TLS proxy, and listen on 127.0.0.1")
+	noInterceptor = unserved("delivery mode and expiration stay as the producer set them",
+		"set them in the producers, or limit expiration with <timeStampingBrokerPlugin>")
+	noForcedMode = unserved("messages keep the producer's delivery mode, so non-persistent "+
+		"ones are lost when the broker stops", "set the delivery mode in the producers")
+	noDatabase = unserved("Hopwire cannot keep messages in a database",
+		"use <kahaDB directory=\"...\"/>, and move the waiting messages over a bridge")
+	noDatabaseLock = unserved("the store is locked with a file in its directory, not in the "+
+		"database", "make sure that file locks work on the directory that master and slave share")
+	oldStore = unserved("this store was removed from ActiveMQ, and Hopwire cannot read "+
+		"its files", "use <kahaDB directory=\"...\"/> with a new directory, and move the waiting "+
+		"messages over a bridge")
+)
+
+// refusal is the gap of a setting that has a supported spelling.
+func refusal(fix string) Gap { return unserved("it takes a Java object", fix) }

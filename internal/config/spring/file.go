@@ -1,0 +1,187 @@
+package spring
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"hopwire/internal/address"
+)
+
+// unfitError says why a file that exists is not read.
+type unfitError string
+
+func (e unfitError) Error() string { return string(e) }
+
+func unfit(path, why string) error {
+	return &fs.PathError{Op: "read", Path: path, Err: unfitError(why)}
+}
+
+// Cause returns why a file could not be read, without the system call and the path.
+func Cause(err error) error {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return e.Err
+	}
+	return err
+}
+
+// ReadRegularFile is ReadFile without pipes, which can be read only once.
+func ReadRegularFile(path string) ([]byte, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return nil, unfit(path, "not a regular file")
+	}
+	return ReadFile(path)
+}
+
+var tooLong = fmt.Sprintf("larger than %d bytes", MaxFileBytes)
+
+// ReadFile reads a configuration or property file, a regular one or a pipe, and no more of it than
+// the limit. A pipe that nobody writes is waited for: whoever calls bounds the time.
+func ReadFile(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	switch mode := info.Mode(); {
+	case mode.IsDir():
+		return nil, unfit(path, "is a directory")
+	case !mode.IsRegular() && mode.Type() != fs.ModeNamedPipe:
+		return nil, unfit(path, "not a regular file")
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, MaxFileBytes+1))
+	if err == nil && len(data) > MaxFileBytes {
+		err = unfit(path, tooLong)
+	}
+	return data, err
+}
+
+var errHalf = errors.New("is UTF-16 with an incomplete character")
+
+// fromUTF16 converts a file that is UTF-16: one that begins with a byte order mark, or with <? in
+// two bytes each. Others stay what they are.
+func fromUTF16(data []byte) (out []byte, converted bool, err error) {
+	var order binary.ByteOrder
+	switch {
+	case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("<\x00?\x00")):
+		order = binary.LittleEndian
+	case bytes.HasPrefix(data, []byte("\xfe\xff")), bytes.HasPrefix(data, []byte("\x00<\x00?")):
+		order = binary.BigEndian
+	default:
+		return data, false, nil
+	}
+	if len(data)%2 != 0 {
+		return nil, true, errHalf
+	}
+	units := make([]uint16, len(data)/2)
+	for i := range units {
+		units[i] = order.Uint16(data[2*i:])
+	}
+	if units[0] == 0xfeff {
+		units = units[1:]
+	}
+	out = make([]byte, 0, len(data))
+	for i := 0; i < len(units); i++ {
+		r := rune(units[i])
+		if utf16.IsSurrogate(r) {
+			if i++; i == len(units) {
+				return nil, true, errHalf
+			}
+			if r = utf16.DecodeRune(r, rune(units[i])); r == utf8.RuneError {
+				return nil, true, errHalf
+			}
+		}
+		out = utf8.AppendRune(out, r)
+	}
+	return out, true, nil
+}
+
+// fromLatin1 converts ISO 8859-1, whose bytes are the first 256 characters.
+func fromLatin1(data []byte) []byte {
+	out := make([]byte, 0, len(data))
+	for _, b := range data {
+		out = utf8.AppendRune(out, rune(b))
+	}
+	return out
+}
+
+func isASCII(data []byte) bool {
+	return !slices.ContainsFunc(data, func(b byte) bool { return b >= utf8.RuneSelf })
+}
+
+// FilePath returns the path that a file: URL names, and whether location is such a URL.
+func FilePath(location string) (path string, isURL bool, err error) {
+	path, isURL = strings.CutPrefix(location, "file:")
+	if !isURL {
+		return location, false, nil
+	}
+	for _, host := range []string{"///", "//localhost/"} {
+		if rest, ok := strings.CutPrefix(path, host); ok {
+			path = "/" + rest
+		}
+	}
+	path, err = address.Path(path)
+	return path, true, err
+}
+
+var errRemote = errors.New("only local files are read")
+
+// paths returns the files that a Spring resource names. A file: URL is relative to the working
+// directory, classpath: to ${activemq.conf}, and a plain path to the file that names it. The last
+// part may have the wildcard *.
+func (d *Document) paths(location, from string) ([]string, error) {
+	path, isURL, err := FilePath(location)
+	scheme, rest, _ := strings.Cut(location, ":")
+	switch {
+	case err != nil:
+		return nil, err
+	case scheme == "classpath", scheme == "classpath*":
+		path = filepath.Join(d.env.Directories["activemq.conf"], rest)
+	case isURL, filepath.IsAbs(path):
+	case strings.HasPrefix(rest, "//"):
+		return nil, errRemote
+	default:
+		path = filepath.Join(filepath.Dir(from), path)
+	}
+	dir, pattern := filepath.Split(path)
+	if _, err := os.Stat(path); err == nil || !strings.Contains(pattern, "*") {
+		return []string{path}, nil
+	}
+	names, err := fs.Glob(os.DirFS(filepath.Clean(dir)), pattern)
+	for i := range names {
+		names[i] = filepath.Join(dir, names[i])
+	}
+	return names, err
+}
+
+// read reads a file at most once, since it may be a pipe.
+func (d *Document) read(path string) ([]byte, error) {
+	if data, ok := d.files[path]; ok {
+		return data, nil
+	}
+	if len(d.files) >= maxFiles {
+		return nil, unfit(path, fmt.Sprintf("the configuration names more than %d files", maxFiles))
+	}
+	data, err := d.env.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if d.bytesRead += len(data); d.bytesRead > maxTotalBytes {
+		return nil, unfit(path, fmt.Sprintf("the files together are larger than %d bytes", maxTotalBytes))
+	}
+	d.files[path] = data
+	return data, nil
+}
