@@ -147,7 +147,7 @@ func TestFieldsOfHonouredSettingsAreRead(t *testing.T) {
 				config.SimpleAuth{}, config.User{}, config.Transport{}, config.Network{}, config.Link{},
 				config.Peer{}, config.BackOff{},
 			},
-			[]string{"./*", "internal/settings/*"},
+			[]string{"./*", "internal/settings/*", "internal/configcheck/*"},
 			[]string{"internal/config/*"},
 		},
 		{

@@ -248,7 +248,7 @@ func TestURIs(t *testing.T) {
 		{"failover:tcp://a:1,tcp://b:2", ""},
 		{"failover:(tcp://a:1?wireFormat.cacheSize=200)", ""},
 		{"http://h:1", `scheme "http"`},
-		{"tcp://", "no host"},
+		{"tcp://", "the host is missing"},
 		{"tcp://h:1?wireFormat.maxInactivity=1", "known options are wireFormat.cacheEnabled"},
 		{"tcp://h:1?jms.prefetchPolicy.all=x", "prefetchPolicy.all"},
 		{"tcp://h:1?wireFormat.cacheSize=50", "CacheSize 50"},

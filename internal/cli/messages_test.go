@@ -151,7 +151,7 @@ func TestShortSelectors(t *testing.T) {
 func TestAWrongFileIsAUsageErrorWithItsPlace(t *testing.T) {
 	for content, want := range map[string]string{
 		`<networkConnectors><networkConnector uri="static:(tcp://h:1)"
-			advisoryAckPercentage="0"/></networkConnectors>`: `activemq.xml:3:\d+: advisoryAck`,
+			prefetchSize="0"/></networkConnectors>`: `activemq.xml:3:\d+: prefetchSize`,
 		`<transportConnectors><transportConnector
 			uri="tcp://127.0.0.1:0?wireFormat.version=99"/></transportConnectors>`: `activemq.xml:3:\d+:` +
 			` .*version of tcp://127.0.0.1:0: "99" is not a whole number from 1 to 12`,

@@ -27,7 +27,8 @@ func TestAStoreInTheFormerDirectoryIsNotAbandoned(t *testing.T) {
 		{`<property-placeholder properties="dir=old"/><broker brokerName="${dir}"/>`,
 			"activemq-data/old/KahaDB", "activemq-data/new/KahaDB"},
 		{`<property-placeholder/>` + in("a${file.separator:-}b"), "a-b", "a/b"},
-		{`<broker><persistenceAdapter><mKahaDB><directory>new</directory></mKahaDB></persistenceAdapter></broker>`, "activemq-data/localhost/KahaDB", "new"},
+		{`<broker><persistenceAdapter><mKahaDB><directory>new</directory></mKahaDB>` +
+			`</persistenceAdapter></broker>`, "activemq-data/localhost/KahaDB", "new"},
 		{`<kahaDB id="k" directory="new"/><broker><property name="persistenceAdapter" ref="k"/></broker>`,
 			"activemq-data/localhost/KahaDB", "new"},
 	} {

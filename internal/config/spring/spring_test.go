@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	plainConfigurer   = `class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"`
-	sourcesConfigurer = `class="org.springframework.context.support.PropertySourcesPlaceholderConfigurer"`
+	plainConfigurer = `class="org.springframework.beans.factory.config.` +
+		`PropertyPlaceholderConfigurer"`
+	sourcesConfigurer = `class="org.springframework.context.support.` +
+		`PropertySourcesPlaceholderConfigurer"`
 )
 
 // open reads beans in /conf/main.xml, with some other files and a small environment.
@@ -145,16 +147,19 @@ func TestExpressionsHaveSpringsValues(t *testing.T) {
 		"#{systemEnvironment['NONE'] ?: 'it''s }'}":                   "it's }",
 		"a#{systemEnvironment['NONE']}b":                              "ab",
 		"#{systemEnvironment['NONE']?.trim() ?: 1}":                   "1",
+
 		"#{2+3*4} #{(2+3)*4} #{7/2} #{-7 % 4} #{64L*1024} #{'a'+1+2}": "14 20 3 -3 " +
 			"65536 a12",
-		"#{61616 + T(java.lang.Integer).parseInt(systemEnvironment['ID'])}":              "61623",
+		"#{61616 + T(java.lang.Integer).parseInt(systemEnvironment['ID'])}": "61623",
+
 		"#{systemEnvironment['NONE'] != null ? systemEnvironment['NONE'].trim() : 'no'}": "no",
-		"#{1 < 2 and !(2 <= 1) or false}":                                                "true",
-		"#{T(System).getenv('ID')} #{T(System).getProperty('none', 'd')}":                "7 d",
-		"#{T(java.net.InetAddress).getLocalHost().hostName}":                             host,
-		"#{app['a.b']}#{@app.x.toUpperCase()}":                                           "cY",
-		"#{1/0}":                                                                         errDivision.Error(),
-		"#{1+":                                                                           errUnclosed.Error(),
+
+		"#{1 < 2 and !(2 <= 1) or false}":                                 "true",
+		"#{T(System).getenv('ID')} #{T(System).getProperty('none', 'd')}": "7 d",
+		"#{T(java.net.InetAddress).getLocalHost().hostName}":              host,
+		"#{app['a.b']}#{@app.x.toUpperCase()}":                            "cY",
+		"#{1/0}":                                                          errDivision.Error(),
+		"#{1+":                                                            errUnclosed.Error(),
 		"#{1 " +
 			"2}": errUnsupported.Error(),
 		"#{}":                        errUnsupported.Error(),
