@@ -223,11 +223,11 @@ func (p *parser) primary() value {
 		defer p.expect(")")
 		return p.conditional()
 	case t == "T" && p.accept("(") != "":
-		class := ""
+		var class strings.Builder
 		for p.accept(")") == "" && !p.invalid {
-			class += p.next()
+			class.WriteString(p.next())
 		}
-		return value{kind: object, text: strings.TrimPrefix(class, "java.lang.")}
+		return value{kind: object, text: strings.TrimPrefix(class.String(), "java.lang.")}
 	case t == "@":
 		return p.variable(p.next())
 	}
