@@ -436,7 +436,7 @@ func (b *Broker) Resolve(peer message.BrokerID, refs []message.CopyRef, how netw
 			}
 			b.counts.Reasons[message.InDoubt]++
 			b.tell(Event{Kind: DoubtReleased, Reason: message.InDoubt, Dest: d.name,
-				Of: string(peer), Text: c.Message.ID.String() + ", forwarded to " + string(peer), Count: 1})
+				Of: string(peer), Text: c.Message.ID.String() + " was forwarded to " + string(peer), Count: 1})
 		}
 		is := func(p message.BrokerID) bool { return p == peer }
 		if c.Doubts = slices.DeleteFunc(c.Doubts, is); len(c.Doubts) == 0 {

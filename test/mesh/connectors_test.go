@@ -42,7 +42,7 @@ func TestN143ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
 			t.Errorf("%s is still known", name)
 		}
 	}
-	if n := strings.Count(c.log.String(), "bridge came"); n != 1 {
+	if n := strings.Count(c.log.String(), "inbound bridge connected"); n != 1 {
 		t.Errorf("the other connector has connected %d times", n)
 	}
 }
@@ -223,7 +223,8 @@ func TestN159TheAcceptedHalfCountsBothWaysAndIsNotSteeredThere(t *testing.T) {
 		x := hub.Bridges()[0]
 		return fmt.Sprint(x.Forwarded, x.Received, hub.destination("queue://UP").Received)
 	})
-	if err := hub.StopConnector(t.Context(), "NC"); !strings.Contains(fmt.Sprint(err), "from shop") {
+	if err := hub.StopConnector(t.Context(), "NC"); !strings.Contains(fmt.Sprint(err),
+		"belongs to shop") {
 		t.Errorf("stopping it at the hub: %v", err)
 	}
 }

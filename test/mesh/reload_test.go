@@ -29,7 +29,7 @@ func TestN318ConnectorsFollowTheFile(t *testing.T) {
 		a.shows(strings.Fields(step.peers)...)
 	}
 	crosses(t, a.url, c.url)
-	if n := strings.Count(b.log.String(), "bridge came"); n != 1 {
+	if n := strings.Count(b.log.String(), "inbound bridge connected"); n != 1 {
 		t.Errorf("the connector that did not change has connected %d times", n)
 	}
 }
