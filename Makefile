@@ -1,4 +1,4 @@
-# CONTRIBUTING.md says what each rung of the test ladder is for.
+# CONTRIBUTING.md says what each target is for.
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
 # The slowest come first, so that the rest runs beside them.
 core   = ./internal/store/disk ./internal/broker $(shell go list ./... | grep -v /test/) ./test/mesh
@@ -61,7 +61,7 @@ mutants:
 interop:
 	go test -count 1 -timeout 20m ./test/interop/...
 
-# ACTIVEMQ_SOURCES names a checkout of ActiveMQ: docs/compatibility.md.
+# ACTIVEMQ_SOURCES names a checkout of ActiveMQ: docs/reference/activemq-tests.md.
 unittests:
 	go test -count 1 -v -timeout 0 ./test/interop/unittests
 

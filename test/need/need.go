@@ -120,7 +120,7 @@ func Sources(t testing.TB) string {
 	t.Helper()
 	folder := os.Getenv("ACTIVEMQ_SOURCES")
 	if folder == "" {
-		t.Skipf("need.Sources: ACTIVEMQ_SOURCES names no checkout; docs/compatibility.md says which")
+		t.Skipf("need.Sources: ACTIVEMQ_SOURCES is not set; see docs/reference/activemq-tests.md")
 	}
 	if _, err := os.Stat(filepath.Join(folder, "activemq-unit-tests")); err != nil {
 		t.Fatalf("need.Sources: ACTIVEMQ_SOURCES: %v", err)
