@@ -30,7 +30,7 @@ func TestAPortThatIsTakenIsToldOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = s.Open(t.Context())
-	why := regexp.QuoteMeta(uri) + `: address already in use; pid \d+ \(.*\) has it$`
+	why := regexp.QuoteMeta(uri) + `: address already in use; pid \d+ \(.*\) is using it$`
 	want := `^\S+activemq\.xml:4:\d+: connector a: ` + why
 	if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) ||
 		message.KindOf(err) != message.Unavailable {

@@ -77,7 +77,7 @@ func misspelt(text string) error {
 		return fmt.Errorf("destination %q: write %s://%s", text, kind,
 			strings.TrimLeft(strings.TrimPrefix(text, parts[0]), "/ "))
 	case parts[2] == "://":
-		return fmt.Errorf("destination %s: %s is no kind of destination; write queue://NAME or"+
+		return fmt.Errorf("destination %s: %s is not a destination type; write queue://NAME or"+
 			" topic://NAME", text, parts[1])
 	}
 	return nil

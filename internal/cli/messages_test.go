@@ -101,7 +101,7 @@ func TestMistakesAreUsageAndMissingBrokersUnavailable(t *testing.T) {
 		{exitUsage, `localhost: the scheme is missing`, "browse Q --amqurl localhost"},
 		{exitUsage, `is not a valid URL; use file:`, "producer --payloadUrl http://[a"},
 		{exitUsage, `no name`, "producer --destination queue://"},
-		{exitUsage, `quque is no kind of destination; write queue://NAME or`, "producer quque://FOO"},
+		{exitUsage, `quque is not a destination type; write queue://NAME or`, "producer quque://FOO"},
 		{exitUsage, `write queue://FOO\n`, "producer queue:FOO"},
 		{exitUsage, `write topic://FOO\n`, "consumer topic:FOO"},
 		{exitUsage, `queue://FOO.> is a wildcard`, "producer FOO.>"},

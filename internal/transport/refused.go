@@ -16,9 +16,9 @@ func refused(u URI, err error) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		if who := portHolder(u.Port); who != "" {
-			return "; " + who + " has it"
+			return "; " + who + " is using it"
 		}
-		return "; who has it is told, to root, by: ss -ltnp 'sport = :" + u.Port + "'"
+		return "; to find the process, run as root: ss -ltnp 'sport = :" + u.Port + "'"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		if own := ownAddresses(); len(own) > 0 {
 			return "; the addresses of this machine are " + strings.Join(own, ", ")

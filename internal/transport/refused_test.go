@@ -17,7 +17,7 @@ func TestAPortThatIsTakenIsToldWithWhoHasIt(t *testing.T) {
 	_, err = Listen("tcp://"+l.Addr().String(), nil)
 	want := fmt.Sprintf("tcp://%s: address already in use; pid %d (", l.Addr(), os.Getpid())
 	if err == nil || !strings.HasPrefix(err.Error(), want) || !strings.HasSuffix(err.Error(),
-		") has it") {
+		") is using it") {
 		t.Errorf("%v, want %s", err, want)
 	}
 }

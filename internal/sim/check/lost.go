@@ -115,7 +115,7 @@ func (c subscribed) crossed(x sim.Crossing) {
 }
 
 // detoured reports whether a message ran out of hops, and came to an ActiveMQ broker on the path of
-// an earlier one by more hops than that: no shorter copy can pass there (docs/reliability.md).
+// an earlier one by more hops than that: no shorter copy can pass there (docs/guarantees.md).
 func (c subscribed) detoured(f *sim.Fate, path []message.BrokerID) bool {
 	for hops, id := range path {
 		if c.spent[f] && c.hops[stay{f, id}] > hops {

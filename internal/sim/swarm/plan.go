@@ -137,11 +137,11 @@ func (p *Plan) Calm() {
 // has reports whether the plan has any of some features.
 func (p *Plan) has(f Feature) bool { return p.Features&f != 0 }
 
-// reconcile takes out what no promise is made for beside another feature (docs/reliability.md).
+// reconcile takes out what no promise is made for beside another feature (docs/guarantees.md).
 func (p *Plan) reconcile() {
 	for _, x := range []struct{ with, not Feature }{
 		{Selectors, Groups},      // the owner of a group may not want its next message
-		{ActiveMQ, Unsubscribes}, // an end that falls into a cut is never told (docs/durable.md)
+		{ActiveMQ, Unsubscribes}, // an end that falls into a cut is lost (docs/durable-subscribers.md)
 		// A destination that is made anew knows no producer, and had no copies meanwhile.
 		{Resend | VirtualTopics | VirtualDemand, Sweeps},
 	} {
