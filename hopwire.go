@@ -202,6 +202,9 @@ func (s *Setup) Notices() []string {
 	for _, n := range s.config.Notices {
 		lines = append(lines, n.String())
 	}
+	for _, f := range configcheck.UnsupportedDiscovery(s.config.Broker()) {
+		lines = append(lines, f.Line())
+	}
 	return lines
 }
 
@@ -213,7 +216,7 @@ type Remark struct {
 	Level string
 }
 
-// Remarks are the Notices, with how much each matters.
+// Remarks are the Notices, with how much each matters, except those that Check returns.
 func (s *Setup) Remarks() []Remark {
 	var out []Remark
 	for _, n := range s.config.Notices {

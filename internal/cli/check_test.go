@@ -51,6 +51,28 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 	expect(t, exitUsage, `^no/such.xml: error: .*\nrefused\n\z`, "check", "no/such.xml")
 }
 
+func TestCheckListsErrorsAndMissingFeaturesInOneRun(t *testing.T) {
+	file := simFile(t, "m.xml", `<beans><broker xmlns="http://activemq.apache.org/schema/core"
+		brokerName="${no.such.name}"
+		schedulerSupport="true">
+		<persistenceAdapter><jdbcPersistenceAdapter/></persistenceAdapter>
+		`+loopbackListener+`</broker>
+		<import resource="jetty.xml"/></beans>`)
+	const rest = `[^\n]*\n    Consequence: [^\n]+\n    To fix: [^\n]+\n\n[^\n]*`
+	expect(t, exitUsage, `m.xml:2: error: `+rest+`m.xml:4: error: `+rest+`m.xml:3: not served: `+rest+
+		`m.xml:7: not served: `+rest+`.*\nrefused\n\z`, "check", file)
+}
+
+func TestCheckShowsHarmlessSettingsOnlyWithAll(t *testing.T) {
+	file := simFile(t, "m.xml", `<broker persistent="false">`+loopbackListener+`<shutdownHooks>
+		<bean xmlns="http://www.springframework.org/schema/beans"
+		class="org.apache.activemq.hooks.SpringContextHook"/></shutdownHooks></broker>`)
+	expect(t, exitDone, `\A[^\n]*broker localhost[^\n]*\n[^\n]*1 harmless setting \(shown with`+
+		` --all\)`,
+		"check", file)
+	expect(t, exitDone, `m.xml:\d: harmless: .*\nserved\n\z`, "check", "--all", file)
+}
+
 func TestCheckJSONNamesTheBrokersThatNewlyReachEachOther(t *testing.T) {
 	type result struct {
 		Verdict        string

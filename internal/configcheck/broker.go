@@ -15,7 +15,7 @@ import (
 // Broker returns the warnings that follow from several settings of a broker together. A start logs
 // them.
 func Broker(b *config.Broker) []Finding {
-	return slices.Concat(openListeners(b), unsupportedDiscovery(b), selfBridges(b), unknownUsers(b))
+	return slices.Concat(openListeners(b), UnsupportedDiscovery(b), selfBridges(b), unknownUsers(b))
 }
 
 // openListeners finds ports that other machines can use without a login.
@@ -35,8 +35,8 @@ func openListeners(b *config.Broker) (out []Finding) {
 	return out
 }
 
-// unsupportedDiscovery finds connectors that would link brokers in ActiveMQ and do not here.
-func unsupportedDiscovery(b *config.Broker) (out []Finding) {
+// UnsupportedDiscovery finds connectors that would link brokers in ActiveMQ and do not here.
+func UnsupportedDiscovery(b *config.Broker) (out []Finding) {
 	for _, u := range b.Unserved {
 		out = append(out, Finding{Level: NotServed, Rule: NeverConnects, Pos: u.Pos,
 			Text: fmt.Sprintf("network connector %s never connects: %s", cmp.Or(u.Name, u.URI),

@@ -51,7 +51,7 @@ func TestN202WhatCannotBeAddedIsRefusedWithItsReason(t *testing.T) {
 	a := plan(t, "a").link(static(plan(t, "b"))).start()
 	for text, want := range map[string]string{
 		element("static:(tcp://h:1)"):          "already has a network connector NC",
-		element("static:(vm://a)"):             "vm is not supported",
+		element("static:(vm://a)"):             "bridges over vm are not supported",
 		element("http://h:1/registry"):         "http is not supported",
 		element("zeroconf://g"):                "zeroconf is not supported",
 		element("dns://h?backOffMultiplier=0"): "backOffMultiplier must be at least 1",
