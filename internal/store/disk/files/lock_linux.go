@@ -52,11 +52,13 @@ func Lock(dir string) (lock io.Closer, holder string, err error) {
 // both write to the file when they get the lock.
 func stillSigned(f *os.File, signed string) error {
 	// Opening the file again makes an NFS client drop what it has cached.
-	again, err := os.Open(f.Name())
-	if err != nil {
+	switch again, err := os.Open(f.Name()); {
+	case err == nil:
+		defer again.Close()
+	// Running out of file descriptors says nothing about the lock.
+	case !errors.Is(err, unix.EMFILE) && !errors.Is(err, unix.ENFILE):
 		return err
 	}
-	defer again.Close()
 	text, err := lockText(f) // NFS 4 fails this read if the server has revoked the lock
 	if err == nil && text != signed {
 		return fmt.Errorf("%s was written by %s", f.Name(), cmp.Or(holderIn(f.Name()), "another process"))
