@@ -28,6 +28,7 @@ type builder struct {
 
 	following map[*spring.Node]bool // the targets of the references that are being followed
 	followed  int                   // elements that were read through references
+	beanDepth int                   // how many <bean> elements are being read inside each other
 	viaBean   map[*bean]bool        // beans that were not written as ActiveMQ's elements in place
 }
 

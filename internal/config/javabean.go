@@ -27,8 +27,7 @@ func (b *builder) springSetting(to *bean, s spring.Setting) {
 	switch {
 	case a == nil && p == nil:
 		if !to.el.Open {
-			b.Notice(s.Pos, NotHonoured, Risk, "unknown property %s", what).So("it has no effect").
-				Fix("%s", b.attributeHint(to.el, s.Name))
+			b.unknownProperty(to, s, what)
 		}
 	case s.Ref != "":
 		b.reference(to, s.Name, s.Ref, s.Pos)
@@ -42,6 +41,24 @@ func (b *builder) springSetting(to *bean, s spring.Setting) {
 			Fix("write the value itself")
 		b.Mute(to.pos)
 	}
+}
+
+// unknownProperty warns of a setting that the element does not have. In a <bean>, a typo of a
+// property that restricts access keeps the broker from starting, as it does in ActiveMQ.
+func (b *builder) unknownProperty(to *bean, s spring.Setting, what string) {
+	var restricting []string
+	for _, p := range to.el.Properties {
+		if p.Name == "plugins" || slices.Contains(accessProperties, p.Name) {
+			restricting = append(restricting, p.Name)
+		}
+	}
+	if near := schema.Nearest(s.Name, restricting); near != "" && b.viaBean[to] {
+		b.Notice(s.Pos, Restricting, Risk, "unknown property %s looks like one that restricts access",
+			what).So("it would not be enforced").Fix("did you mean %s?", near)
+		return
+	}
+	b.Notice(s.Pos, NotHonoured, Risk, "unknown property %s", what).So("it has no effect").
+		Fix("%s", b.attributeHint(to.el, s.Name))
 }
 
 // constant sets an attribute from a bean that only wraps a value, and reports whether n is one.
@@ -111,6 +128,13 @@ func (b *builder) follow(to *bean, p *schema.Property, id string, at Pos) {
 // javaBean reads a <bean> in a property. One of ActiveMQ's own classes is read as the element that
 // stands for it.
 func (b *builder) javaBean(to *bean, c *spring.Node, p *schema.Property) {
+	if b.beanDepth > maxReferenceDepth { // a bean can name the one around it as its parent
+		b.Problem(c.Pos, "beans are nested too deep, or one inherits from a bean that contains it").
+			Fix("write the elements in place")
+		return
+	}
+	b.beanDepth++
+	defer func() { b.beanDepth-- }()
 	class, _ := b.doc.Definition(c)
 	if el := schema.ElementOfClass(class); el != nil && slices.Contains(p.Elements, el.Name) &&
 		c.Get("factory-method") == "" {

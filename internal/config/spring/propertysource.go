@@ -235,6 +235,11 @@ func (s source) element(c *Node, to map[string]string) {
 	case IsList(c):
 		s.local(Setting{Inner: c.Children}, to)
 	case c.Name == "properties", strings.HasSuffix(class, "PropertiesFactoryBean"):
+		// A bean can contain itself by naming the bean around it as its parent.
+		if s.visits++; s.depth > 2*maxRefs || s.visits > maxLookups {
+			s.unread(c.Pos, "<"+c.Raw+">")
+			return
+		}
 		maps.Copy(to, s.properties(c, s.required, s.depth+1))
 	case class == "java.util.Properties":
 		for _, argument := range c.Children {

@@ -137,6 +137,18 @@ func TestImportsAreReadOnceAndWithinLimits(t *testing.T) {
 	}
 }
 
+func TestAPropertiesBeanThatInheritsItselfIsReported(t *testing.T) {
+	const factory = `class="org.springframework.beans.factory.config.PropertiesFactoryBean"`
+	for _, children := range []int{1, 5} {
+		_, log := open(t, `<bean id="x" `+factory+`><property name="propertiesArray"><list>`+
+			strings.Repeat(`<bean parent="x" `+factory+`/>`, children)+`</list></property></bean>`+
+			`<bean `+plainConfigurer+` p:properties-ref="x"/>`, nil)
+		if len(log.Notices) == 0 || log.Notices[0].Text != "properties cannot be read from <bean>" {
+			t.Errorf("%d inner beans: got %.200v", children, log.Notices)
+		}
+	}
+}
+
 func TestExpressionsHaveSpringsValues(t *testing.T) {
 	host, _ := os.Hostname()
 	d, _ := open(t, `<properties id="app"><prop key="a.b">c</prop><prop key="x">y</prop></properties>`,
