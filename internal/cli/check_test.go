@@ -142,3 +142,22 @@ func TestStartCheckFailsOnAStoreDirectoryThatCannotBeCreated(t *testing.T) {
 	// The files of other machines are checked, too, so here it does not lower the verdict.
 	expect(t, exitDone, `risk: cannot create the store directory.*\nserved\n\z`, "check", file)
 }
+
+func TestPasswordsInAURIAreNotPrinted(t *testing.T) {
+	const uri = "broker:(tcp://127.0.0.1:1,network:static:tcp://u:secret@b:1)?persistent=false"
+	for _, args := range [][]string{{"check", uri}, {"check", "--json", uri}, {"start", "--check",
+		uri},
+		{"check", "tcp://u:secret@b:1"}} {
+		if out, _ := play(t, args...); strings.Contains(out, "secret") || !strings.Contains(out, "b:1") {
+			t.Errorf("%q prints\n%s", args, out)
+		}
+	}
+}
+
+func TestPluginsNamedInTheTextOfTheirElementAreApplied(t *testing.T) {
+	file := simFile(t, "m.xml", `<beans xmlns:amq="http://activemq.apache.org/schema/core">
+		<amq:jaasAuthenticationPlugin id="login" configuration="activemq"/>
+		<amq:broker persistent="false"><amq:plugins>#login</amq:plugins></amq:broker></beans>`)
+	expect(t, exitUsage, `error: [^\n]*jaasAuthenticationPlugin.*--ignore-security.*\nrefused\n\z`,
+		"check", file)
+}

@@ -169,7 +169,7 @@ func fileOf(arg string) (string, error) {
 			" xbean:conf/activemq.xml", arg)}
 	case found && (scheme == "broker" || scheme == "properties" || strings.HasPrefix(rest, "//")):
 		return "", usageError{fmt.Sprintf("%s: this kind of URI is not supported; use FILE,"+
-			" file:FILE, xbean:FILE or broker:(tcp://HOST:PORT)", arg)}
+			" file:FILE, xbean:FILE or broker:(tcp://HOST:PORT)", address.Shown(arg))}
 	}
 	if name == "" {
 		return "", usageError{arg + " does not name a file"}

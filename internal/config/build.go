@@ -307,6 +307,11 @@ func (b *builder) property(to *bean, n *spring.Node, p *schema.Property) {
 	for _, c := range n.Children {
 		b.member(to, c, p)
 	}
+	// XBean reads the text of a property element as it reads an attribute.
+	if id, isRef := strings.CutPrefix(strings.TrimSpace(n.Text), "#"); isRef && id != "null" &&
+		len(n.Children) == 0 {
+		b.follow(to, p, id, n.Pos)
+	}
 }
 
 // member reads an element of a property.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"hopwire/internal/address"
 	"hopwire/internal/config"
 	"hopwire/internal/settings"
 )
@@ -29,6 +30,9 @@ const doesNotStart = "the broker does not start"
 func Read(path string, o Options) *File {
 	c, problems := config.Inspect(path, o.Options)
 	f := &File{Path: path, Config: c}
+	if config.IsBrokerURI(path) {
+		f.Path = address.Shown(path) // it may have passwords
+	}
 	if c != nil && len(problems) == 0 { // a broker with errors lacks values that Check needs
 		problems, _ = errors.AsType[config.Problems](settings.Check(c.Broker(), c.Compat))
 	}

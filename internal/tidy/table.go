@@ -96,7 +96,7 @@ var imports = map[string][]string{
 	},
 	"internal/configcheck": {
 		"internal/config", "internal/message", "internal/plural", "internal/settings",
-		"internal/store/disk", "internal/topology",
+		"internal/store/disk", "internal/topology", "internal/address",
 	},
 	"internal/manage": {
 		"internal/broker", "internal/bridge", "internal/message",
