@@ -9,10 +9,9 @@ import (
 
 	"hopwire/openwire/primitive"
 	"hopwire/test/interop/broker"
+	"hopwire/test/need"
 	"hopwire/test/proxy"
 	until "hopwire/test/wait"
-
-	"hopwire/test/need"
 )
 
 // TestFailoverAgainstRealBrokers loses connections to a real broker, and the broker itself.
