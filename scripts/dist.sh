@@ -58,7 +58,7 @@ mkdir "$common/completions" "$common/systemd"
 "$host" completion zsh >"$common/completions/_hopwire"
 "$host" completion fish >"$common/completions/hopwire.fish"
 cp packaging/hopwire.service "$common/systemd"
-cp -R LICENSE README.md docs examples "$common"
+cp -R LICENSE ./*.md docs examples "$common"
 cp -R packaging/debian "$work"
 
 for target; do

@@ -48,6 +48,7 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 		file := simFile(t, "m.xml", `<broker persistent="false">`+c.inside+`</broker>`)
 		expect(t, c.code, c.want, append([]string{"check", file}, strings.Fields(c.flag)...)...)
 	}
+	expect(t, exitUsage, `6 for 5.18 and later`, "check", "--compat=5.18", "a.xml")
 	expect(t, exitUsage, `^no/such.xml: error: .*\nrefused\n\z`, "check", "no/such.xml")
 }
 

@@ -210,6 +210,9 @@ var dialling = []string{"producer", "consumer", "browse"}
 // inOurWords says what kong says of a negative number, which it takes for an option, and of an
 // option that other commands have.
 func inOurWords(err error, verb string) error {
+	if strings.HasPrefix(err.Error(), "--compat") {
+		return usageError{"--compat takes 5 for ActiveMQ up to 5.17, or 6 for 5.18 and later"}
+	}
 	if slices.Contains(dialling, verb) && notHere.MatchString(err.Error()) {
 		return usageError{verb + " connects as a client, so give the broker's URL with --brokerUrl;" +
 			" --broker, --pid and --data-dir are for commands that manage local brokers"}

@@ -32,8 +32,8 @@ func tellChecked(out io.Writer, setups []*hopwire.Setup) error {
 			terminal.Fprintln(out, "  warning   another broker, ActiveMQ or Hopwire, has locked the store"+
 				" directory: a start waits as its slave until it stops")
 		}
-		terminal.Fprintln(out, "  checked   the file and the disk, but no addresses or ports;"+
-			" hopwire check gives a verdict")
+		terminal.Fprintln(out, "  checked   the file and the disk, but no addresses or ports. Run"+
+			" hopwire check for the compatibility report.")
 	}
 	return nil
 }

@@ -134,8 +134,8 @@ func (b *builder) network(n *bean) *Network {
 		out.RemotePassword = n.raw("remotePassword")
 	}
 	out.WeighConsumers = strings.EqualFold(n.text("conduitWeight"), "consumers")
-	out.Routed = !b.opts.OneHop && !n.has("networkTTL") && !n.has("consumerTTL") &&
-		!n.has("messageTTL")
+	out.NoTTL = !n.has("networkTTL") && !n.has("consumerTTL") && !n.has("messageTTL")
+	out.Routed = out.NoTTL && !b.opts.OneHop
 	n.ttl("networkTTL", &out.ConsumerTTL)
 	out.MessageTTL = out.ConsumerTTL
 	n.ttl("consumerTTL", &out.ConsumerTTL)

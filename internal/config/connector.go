@@ -62,6 +62,7 @@ type Network struct {
 	DecreaseConsumerPriority bool
 	ConsumerPriorityBase     int
 	ConsumerTTL, MessageTTL  int  // hops; -1: any number
+	NoTTL                    bool // none of the three TTLs is given
 	Routed                   bool // no TTL is given, and Options.OneHop is off
 	WeighConsumers           bool // conduitWeight="consumers"
 

@@ -93,9 +93,9 @@ var networkCases = []struct {
 		[]testBroker{a(to("b", duplex+`networkTTL="1"`)), b(to("c", duplex+`networkTTL="2"`)), c()},
 		[]string{"low-ttl 1.xml:2: has a networkTTL of 1, but a is 2 hops from c (c -> b -> a)"}},
 	{"a star", false, []testBroker{a(to("b", duplex)), b(), c(to("b", duplex))},
-		[]string{"new-reach 1.xml:2: a newly reaches c", "new-reach 3.xml:2: c newly reaches a"}},
+		[]string{"new-reach 1.xml:2: on ActiveMQ: c", "new-reach 3.xml:2: on ActiveMQ: a"}},
 	{"a star with --one-hop", true, []testBroker{a(to("b", duplex)), b(), c(to("b", duplex))},
-		[]string{"low-ttl 1.xml:2: 2 hops", "low-ttl 3.xml:2: 2 hops"}},
+		[]string{"low-ttl 1.xml:2: no networkTTL and --one-hop limits it", "low-ttl 3.xml:2: 2 hops"}},
 	{"a star whose lists keep the spokes apart", false, []testBroker{
 		a(to("b", duplex, list("dynamicallyIncluded", "a.>"))), b(),
 		c(to("b", duplex, list("dynamicallyIncluded", "c.>")))}, nil},

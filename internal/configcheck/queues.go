@@ -116,14 +116,17 @@ func (r *Report) reportStranding(n *topology.Node, queues []string) {
 	if len(queues) == 0 {
 		return
 	}
+	if queues[0] == ">" {
+		queues[0] = "every queue (>)"
+	}
 	r.add(Risk, NoReplay, n.Pos,
 		fmt.Sprintf("broker %s has no replayWhenNoConsumers for queues that are bridged in both"+
 			" directions: %s", n.Name, listOf(queues, maxListed)),
 		fmt.Sprintf("if a consumer moves to another broker, messages that were already forwarded to %s"+
 			" stay there", n.Name),
 		`put <networkBridgeFilterFactory><conditionalNetworkBridgeFilterFactory`+
-			` replayWhenNoConsumers="true"/></networkBridgeFilterFactory> into the policyEntry of these`+
-			` queues`)
+			` replayWhenNoConsumers="true"/></networkBridgeFilterFactory> into a policyEntry`+
+			` that matches these queues`)
 }
 
 func (r *Report) reportLowTTL(c *config.Network, path []*topology.Bridge) {
@@ -144,6 +147,8 @@ func ttlText(c *config.Network) string {
 	case c.Routed:
 		return "network connector " + c.Name + " has no TTL and so reaches one hop, because the" +
 			" path goes on over a connector with a TTL or a static list"
+	case c.NoTTL:
+		return "network connector " + c.Name + " has no networkTTL and --one-hop limits it to 1 hop"
 	case c.ConsumerTTL == c.MessageTTL:
 		return fmt.Sprintf("network connector %s has a networkTTL of %d", c.Name, c.MessageTTL)
 	}
@@ -186,7 +191,8 @@ func (r *Report) reportNewReach(reach map[*topology.Node]map[*topology.Node]bool
 			at = from.Out[i].Connector.Pos
 		}
 		r.add(Differs, NewReach, at,
-			fmt.Sprintf("once all brokers are Hopwire, %s newly reaches %s", from.Name,
+			fmt.Sprintf("on Hopwire, broker %s reaches brokers that it does not reach on ActiveMQ: %s",
+				from.Name,
 				listOf(names, maxListed)),
 			"connectors without a networkTTL reach any distance, so these brokers share queues and"+
 				" topics of the same name", oneHopFix)
