@@ -249,7 +249,7 @@ func (s *Store) seldom(kind string, what fmt.Stringer) {
 type warnings struct {
 	sync.Mutex
 	of         map[string]*lastWarning
-	unreadable map[string]int // how often background work failed at each unreadable block
+	unreadable map[string]readFailures // of background work, by block
 }
 
 type lastWarning struct {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"syscall"
+	"time"
 
 	"hopwire/internal/message"
 	"hopwire/internal/store/disk/files"
@@ -45,8 +46,18 @@ func howFailed(err error) string {
 	return "the disk failed"
 }
 
-// unreadableTries is how often background work fails at one block before the store stops.
-const unreadableTries = 3
+// Background work must fail at one block this often, and for this long, before the store stops.
+// Pebble retries at once, so a count alone would stop the store for a brief disk error.
+const (
+	unreadableTries = 3
+	unreadableTime  = 2 * time.Second
+)
+
+// readFailures is the history of one unreadable block.
+type readFailures struct {
+	count int
+	first time.Time
+}
 
 // metUnreadable stops the store when background work keeps failing at an unreadable block. Pebble
 // would retry the compaction for ever, until tables pile up and every write blocks.
@@ -57,12 +68,15 @@ func (s *Store) metUnreadable(err error) {
 	}
 	s.warned.Lock()
 	if s.warned.unreadable == nil {
-		s.warned.unreadable = map[string]int{}
+		s.warned.unreadable = map[string]readFailures{}
 	}
-	s.warned.unreadable[bad.Error()]++
-	tries := s.warned.unreadable[bad.Error()]
+	f := s.warned.unreadable[bad.Error()]
+	if f.count++; f.count == 1 {
+		f.first = time.Now()
+	}
+	s.warned.unreadable[bad.Error()] = f
 	s.warned.Unlock()
-	if tries >= unreadableTries {
+	if f.count >= unreadableTries && time.Since(f.first) >= unreadableTime {
 		s.stop(s.withRemedy(bad), s.opts.OnFatal)
 	}
 }
