@@ -307,6 +307,9 @@ type Throwable struct {
 	Class   string
 	Message string
 	Cause   *Throwable
+	// Kind lets a protocol front choose its own error code, which Class cannot: six kinds share one
+	// class. It is not sent over OpenWire, so it is Internal in an exception that came from a peer.
+	Kind ErrorKind
 }
 
 func (t *Throwable) Error() string {

@@ -26,5 +26,6 @@ func Exception(err error) *Throwable {
 	if t, ok := errors.AsType[*Throwable](err); ok {
 		return t
 	}
-	return &Throwable{Class: classes[KindOf(err)], Message: err.Error()}
+	kind := KindOf(err)
+	return &Throwable{Class: classes[kind], Message: err.Error(), Kind: kind}
 }

@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestEveryKindOfErrorHasAnException(t *testing.T) {
+func TestEveryKindOfErrorHasAnExceptionThatKeepsTheKind(t *testing.T) {
 	for k := Internal; k <= RolledBack; k++ {
 		if x := Exception(fmt.Errorf("more: %w", Errorf(k, "text"))); x.Class == "" ||
-			x.Message != "more: text" {
+			x.Message != "more: text" || x.Kind != k {
 			t.Errorf("kind %d: %+v", k, x)
 		}
 	}
