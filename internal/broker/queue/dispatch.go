@@ -136,6 +136,9 @@ func (q *Queue) refused(s *Slot, c *Copy, v message.Verdict) {
 	case message.WakeConsumers:
 		mark := q.consumersMark(s, c, v)
 		*mark = min(*mark, c.key)
+		if v.At != 0 { // see Slot.reserves
+			q.lookAt(v.At, s, place{c.lane, c.key})
+		}
 	case message.WakeAt:
 		q.lookAt(v.At, s, place{c.lane, c.key})
 	}

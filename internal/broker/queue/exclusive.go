@@ -36,7 +36,7 @@ func (e Exclusive) displaces(owner Exclusive) bool {
 }
 
 // gate asks whether a slot may look at copies: not while a client's consumer owns the queue, and
-// not before dispatch starts. An owner behind a bridge is respected message by message (reserved).
+// not before dispatch starts. An owner behind a bridge is respected per message (reserves).
 func (q *Queue) gate(s *Slot, now time.Duration) message.Verdict {
 	if q.owner != nil && q.owner != s && !q.owner.Network {
 		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
@@ -51,41 +51,48 @@ func (q *Queue) gate(s *Slot, now time.Duration) message.Verdict {
 // unlessReserved is the slot's own verdict, or a refusal if the message belongs to another slot.
 func (q *Queue) unlessReserved(s *Slot, c *Copy, now time.Duration) message.Verdict {
 	v := s.Sub.Verdict(c, now)
-	if v.Outcome == message.Deliver && q.reserved(s, c, now) {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
-			Reason: message.ExclusiveOwned}
+	if v.Outcome != message.Deliver || q.owner == nil || q.owner == s || !q.owner.Network {
+		return v
+	}
+	// A message that cannot cross the owner's bridge goes to the next in line. Otherwise it would be
+	// stranded beside a consumer, for example when two brokers each take the other's consumer for
+	// the owner.
+	if refusal, ok := q.owner.reserves(c, now); ok {
+		return refusal
+	}
+	for _, o := range q.slots {
+		if o == s || o == q.owner || !o.Exclusive.On ||
+			s.Exclusive.On && !o.Exclusive.before(s.Exclusive) {
+			continue
+		}
+		if refusal, ok := o.reserves(c, now); ok {
+			return refusal
+		}
 	}
 	return v
 }
 
-// reserved reports whether a message belongs to an exclusive slot other than s. A message that
-// cannot cross the owner's bridge goes to the next in line. Otherwise it would be stranded beside a
-// consumer, for example when two brokers each take the other's consumer for the owner.
-func (q *Queue) reserved(s *Slot, c *Copy, now time.Duration) bool {
-	if q.owner == nil || q.owner == s || !q.owner.Network {
-		return false
-	}
-	if !q.owner.cannotForward(c, now) {
-		return true
-	}
-	for _, o := range q.slots {
-		if o != s && o != q.owner && o.Exclusive.On &&
-			(!s.Exclusive.On || o.Exclusive.before(s.Exclusive)) && !o.cannotForward(c, now) {
-			return true
-		}
-	}
-	return false
-}
-
-// cannotForward reports whether the slot is a bridge that the message must not cross. A selector
-// is no such reason: a local exclusive consumer also blocks the messages that it does not select.
-func (s *Slot) cannotForward(c *Copy, now time.Duration) bool {
+// reserves reports whether an exclusive slot keeps a message from the slots behind it in line, and
+// returns the refusal for them. It does unless it is a bridge that the message must not cross. A
+// selector is no such reason: a local exclusive consumer also blocks the messages that it does not
+// select.
+//
+// A bridge that only delays the message may refuse it for good when the delay ends. The refusal
+// then has that time in At, so that the other slots retry even if the consumers do not change.
+func (s *Slot) reserves(c *Copy, now time.Duration) (refusal message.Verdict, ok bool) {
+	refusal = message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
+		Reason: message.ExclusiveOwned}
 	if !s.Network {
-		return false
+		return refusal, true
 	}
-	v := s.Sub.Verdict(c, now)
-	return v.Outcome != message.Deliver && v.Reason != message.SelectorNoMatch &&
-		(v.Wake == message.WakeNever || v.Wake == message.WakeConsumers)
+	switch v := s.Sub.Verdict(c, now); {
+	case v.Outcome == message.Deliver, v.Reason == message.SelectorNoMatch:
+	case v.Wake == message.WakeAt:
+		refusal.At = v.At
+	case v.Wake == message.WakeNever, v.Wake == message.WakeConsumers:
+		return message.Verdict{}, false
+	}
+	return refusal, true
 }
 
 // own gives the queue to a new slot, if it wants it and has the better right. What others claimed

@@ -101,6 +101,9 @@ func (s *Slot) Rescan() {
 	}
 	s.again = s.again[:0]
 	s.consumers = [laneCount]uint64{noKey, noKey}
+	if s.Network && s.Exclusive.On { // its rules also decide which messages the others may take
+		s.queue.consumersChanged(s)
+	}
 	s.Ready()
 	s.queue.wake()
 }
