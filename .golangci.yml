@@ -1,5 +1,5 @@
 # What go vet does not say. The import table, sizes, line length and the calls that the core may not
-# make are checked by internal/tidy, which can explain itself.
+# make are checked by internal/archtest, which can explain itself.
 version: "2"
 
 run:
@@ -57,7 +57,7 @@ linters:
         - fmt.Fprintf
         - fmt.Fprintln
     funlen:
-      # internal/tidy counts 70 lines, and 100 where a function is one switch over a protocol.
+      # internal/archtest counts 70 lines, and 100 where a function is one switch over a protocol.
       lines: 100
       statements: -1
     gocritic:

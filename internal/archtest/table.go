@@ -1,4 +1,4 @@
-package tidy
+package archtest
 
 import "strings"
 
@@ -35,7 +35,7 @@ var imports = map[string][]string{
 		"openwire/primitive", "internal/wire/loose",
 	},
 	"internal/network":  {"internal/message"},
-	"internal/tidy":     {},
+	"internal/archtest": {},
 	"internal/plural":   {},
 	"internal/terminal": {},
 

@@ -1,4 +1,4 @@
-package tidy
+package archtest
 
 import (
 	"go/ast"

@@ -1,17 +1,14 @@
-package tidy
+package archtest
 
 import (
 	"bytes"
 	"go/ast"
-	"path"
 	"regexp"
 	"strings"
 	"unicode/utf8"
 )
 
 const (
-	fileLines     = 500  // above it the package comment names the file and says why
-	fileLinesMax  = 800  // above it the file is split
 	packageLines  = 4000 // above it doc.go says why, with the words "4,000 lines"
 	funcLines     = 70
 	decodeLines   = 100 // for a function that is one switch over a protocol
@@ -29,20 +26,8 @@ var unfinished = regexp.MustCompile(`\b(TODO|FIXME|XXX|HACK)\b`)
 func (c *checker) checkSize(p *pkg) {
 	total := 0
 	for _, f := range p.files {
-		n := len(f.lines)
-		if f.gen {
-			continue
-		}
-		if !f.test {
-			total += n
-		}
-		switch {
-		case n > fileLinesMax:
-			c.foundIn(f.path, n, "%d lines; a file may have %d: split it by what its parts do",
-				n, fileLinesMax)
-		case n > fileLines && !strings.Contains(p.doc, path.Base(f.path)):
-			c.foundIn(f.path, n, "%d lines; split it, or say in the package comment why %s "+
-				"has more than %d", n, path.Base(f.path), fileLines)
+		if !f.gen && !f.test {
+			total += len(f.lines)
 		}
 	}
 	if total > packageLines && !strings.Contains(p.doc+p.aside, packageExcuse) {

@@ -1,4 +1,4 @@
-package tidy
+package archtest
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ var emptyNames = []string{
 func (c *checker) checkPlace(p *pkg) {
 	if _, ok := row(p.path); !ok {
 		c.foundIn(p.path, 0, "the package is not in the import table; "+
-			"give it a row in internal/tidy/table.go")
+			"give it a row in internal/archtest/table.go")
 	}
 	name := path.Base(p.path)
 	if slices.Contains(emptyNames, name) {
@@ -46,7 +46,7 @@ func (c *checker) checkImports(p *pkg, f *file) {
 			continue
 		}
 		if !fits(allowed, target) || fits(refused[p.path], target) {
-			c.found(spec.Pos(), "%s may not import %s; it may import %s (internal/tidy/table.go)",
+			c.found(spec.Pos(), "%s may not import %s; it may import %s (internal/archtest/table.go)",
 				p.path, target, listed(allowed))
 		}
 		if target == "internal/loop" && strings.HasPrefix(p.path, "internal/broker/") {
