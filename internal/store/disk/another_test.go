@@ -61,10 +61,7 @@ func TestAnOlderListOfTheTablesIsNotTakenForTheNewest(t *testing.T) {
 	if err := disk.Settle(f.s); err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(t.TempDir(), "s")
-	if err := os.CopyFS(dir, os.DirFS(f.dir)); err != nil {
-		t.Fatal(err)
-	}
+	dir := snapshot(t, f.dir)
 	change(t, inDB(t, dir, "MANIFEST-*"), func(b []byte) []byte {
 		return append(old, make([]byte, max(0, len(b)-len(old)))...)
 	})

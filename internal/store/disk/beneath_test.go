@@ -3,7 +3,6 @@ package disk_test
 import (
 	"bytes"
 	"context"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,19 +26,14 @@ func TestARepairTakesWhatADamagedBlockHides(t *testing.T) {
 	}
 	f.apply(slices.Concat([]store.Op{header(1, message.Queue, 3001, 500)}, puts(1, 1, 497, 1, named),
 		puts(1, 497, 501, 1, large)))
-	if err := disk.Settle(f.s); err != nil {
-		t.Fatal(err)
-	}
+	f.settleAndHold()
 	f.apply(slices.Concat([]store.Op{header(1, message.Queue, 3001, 400),
 		{Kind: store.DeleteMessage, Dest: 1, Seq: 1}, {Kind: store.DeleteMessage, Dest: 1, Seq: 500},
 		{Kind: store.DeleteRange, Dest: 1, Seq: 101, To: 201}}, puts(1, 1001, 1003, 1, named)))
 	before := contentsOf(t, f.s)
 	f.close()
 	small := inDB(t, f.dir, "*.sst")
-	to := filepath.Join(t.TempDir(), "s")
-	if err := os.CopyFS(to, os.DirFS(f.dir)); err != nil {
-		t.Fatal(err)
-	}
+	to := snapshot(t, f.dir)
 	change(t, filepath.Join(to, "db", filepath.Base(small)), func(b []byte) []byte {
 		b[30] ^= 0x55 // in the first block, which has all of them
 		return b
@@ -87,10 +81,7 @@ func newInPieces(t *testing.T) (f *folder, large func(*message.Message)) {
 	}
 	f.apply(slices.Concat([]store.Op{header(1, message.Queue, 101, 9)}, puts(1, 1, 10, 1, large),
 		delivered(1, 5, 2)))
-	if err := disk.Settle(f.s); err != nil {
-		t.Fatal(err)
-	}
-	disk.Hold(f.s)
+	f.settleAndHold()
 	return f, large
 }
 

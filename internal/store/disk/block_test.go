@@ -60,6 +60,16 @@ func (f *folder) apply(ops []store.Op) {
 	}
 }
 
+// settleAndHold compacts everything into the lowest level and then stops compactions, so that each
+// later apply leaves exactly one table, which stays where it is.
+func (f *folder) settleAndHold() {
+	f.t.Helper()
+	if err := disk.Settle(f.s); err != nil {
+		f.t.Fatal(err)
+	}
+	disk.Hold(f.s)
+}
+
 // damage closes the store, turns a byte at each of the places of its largest table, in thousandths
 // of it, and opens the store again.
 func (f *folder) damage(places ...int) {

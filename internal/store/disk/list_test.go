@@ -114,9 +114,7 @@ func TestASecondDamagedBlockTakesNoMoreThanItHas(t *testing.T) {
 	}
 	h := header(1, message.Queue, 3001, 1000)
 	f.apply(append(puts(1, 1, 1001, 1, named), h))
-	if err := disk.Settle(f.s); err != nil {
-		t.Fatal(err)
-	}
+	f.settleAndHold()
 	large := inDB(t, f.dir, "*.sst")
 	f.apply(append(puts(1, 1001, 1003, 1, named), h,
 		store.Op{Kind: store.PutMeta, Name: "nextDest", Value: []byte("2")},
@@ -186,9 +184,7 @@ func TestADamagedBlockHidesNoTerms(t *testing.T) {
 		return store.Op{Kind: store.PutHeader, Header: out}
 	}
 	f.apply(slices.Concat([]store.Op{h(2, 0, ""), h(3, 400, "c")}, log, refs(3, 1, 401)))
-	if err := disk.Settle(f.s); err != nil {
-		t.Fatal(err)
-	}
+	f.settleAndHold()
 	f.apply(slices.Concat([]store.Op{h(2, 0, ""), h(3, 401, "c"), h(5, 1, "d")},
 		puts(2, 1001, 1002, 1, func(m *message.Message) { m.Destination = topic }),
 		refs(3, 1001, 1002), refs(5, 1001, 1002)))
@@ -217,9 +213,7 @@ func TestADestinationOfWhichMessagesComeAgainIsNotToldAsWhole(t *testing.T) {
 		m.Destination = message.Destination{Kind: message.Queue, Name: "d"}
 	}
 	f.apply(append(puts(1, 1, 501, 1, named), header(1, message.Queue, 3001, 500)))
-	if err := disk.Settle(f.s); err != nil {
-		t.Fatal(err)
-	}
+	f.settleAndHold()
 	f.apply(append(puts(1, 1001, 1003, 1, named), store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: 1},
 		store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: 500}))
 	small := inDB(t, f.dir, "*.sst")
@@ -265,10 +259,7 @@ func TestARepairReadsTablesOfTwoRecordsOfAKey(t *testing.T) {
 		name := inDB(t, f.dir, "*.sst")
 		f.close()
 		for _, at := range []int{30, -1} { // a block, and what leads to all
-			dir := filepath.Join(t.TempDir(), "s")
-			if err := os.CopyFS(dir, os.DirFS(f.dir)); err != nil {
-				t.Fatal(err)
-			}
+			dir := snapshot(t, f.dir)
 			change(t, filepath.Join(dir, "db", filepath.Base(name)), func(b []byte) []byte {
 				b[(at+len(b))%len(b)] ^= 0x55
 				return b

@@ -38,11 +38,7 @@ func killedOf(t *testing.T, more, size int) string {
 			t.Fatal(err)
 		}
 	}
-	to := filepath.Join(t.TempDir(), "s")
-	if err := os.CopyFS(to, os.DirFS(f.dir)); err != nil {
-		t.Fatal(err)
-	}
-	return to
+	return snapshot(t, f.dir)
 }
 
 // inDB gives the last file of pebble's that a pattern finds.
@@ -314,10 +310,7 @@ func TestARepairNeedsNoNote(t *testing.T) {
 			}
 		}},
 		{"db/known comes from a newer copy", true, func(dir string) {
-			newer := filepath.Join(t.TempDir(), "s")
-			if err := os.CopyFS(newer, os.DirFS(dir)); err != nil {
-				t.Fatal(err)
-			}
+			newer := snapshot(t, dir)
 			for range 2 {
 				if _, err := countIn(t, newer); err != nil {
 					t.Fatal(err)
@@ -370,10 +363,7 @@ func TestALogThatTablesHaveMayBeDamaged(t *testing.T) {
 		if err := disk.Flush(f.s); err != nil {
 			t.Fatal(err)
 		}
-		dir := filepath.Join(t.TempDir(), "s")
-		if err := os.CopyFS(dir, os.DirFS(f.dir)); err != nil {
-			t.Fatal(err)
-		}
+		dir := snapshot(t, f.dir)
 		log = filepath.Join(dir, "db", filepath.Base(log))
 		if err := os.WriteFile(log, was, 0o600); err != nil {
 			t.Fatal(err)
@@ -386,10 +376,7 @@ func TestALogThatTablesHaveMayBeDamaged(t *testing.T) {
 		} else {
 			change(t, log, how)
 		}
-		again := filepath.Join(t.TempDir(), "s")
-		if err := os.CopyFS(again, os.DirFS(dir)); err != nil {
-			t.Fatal(err)
-		}
+		again := snapshot(t, dir)
 		if n, err := countIn(t, dir); err != nil || n != 100 {
 			t.Errorf("%d messages, %v", n, err)
 		}

@@ -178,10 +178,7 @@ func receiptsAndMore(h func(store.DestID, message.Destination, store.Seq, []stor
 // copyOf copies a store's folder, with a byte of a table turned.
 func copyOf(t *testing.T, dir string, at float64) string {
 	t.Helper()
-	to := filepath.Join(t.TempDir(), "s")
-	if err := os.CopyFS(to, os.DirFS(dir)); err != nil {
-		t.Fatal(err)
-	}
+	to := snapshot(t, dir)
 	tables, err := filepath.Glob(filepath.Join(to, "db", "*.sst"))
 	if err != nil {
 		t.Fatal(err)

@@ -28,9 +28,7 @@ func layered(t *testing.T) (dir, large, small string, before *contents) {
 	f := newFolder(t)
 	f.apply(slices.Concat([]store.Op{header(1, message.Queue, 3001, 500),
 		header(2, message.Queue, 3001, 500)}, puts(1, 1, 501, 1, nil), puts(2, 1, 501, 1, nil)))
-	if err := disk.Settle(f.s); err != nil {
-		t.Fatal(err)
-	}
+	f.settleAndHold()
 	large = filepath.Base(inDB(t, f.dir, "*.sst"))
 	f.apply(slices.Concat([]store.Op{header(1, message.Queue, 3002, 400),
 		header(2, message.Queue, 3001, 501), {Kind: store.PutMeta, Name: "brokerId", Value: []byte("b")},
@@ -56,10 +54,7 @@ func notShort(t *testing.T) {
 // damaged copies a store, with bytes of a table turned, and repairs it.
 func damaged(t *testing.T, dir, table string, places ...int) (*disk.Repaired, *contents) {
 	t.Helper()
-	to := filepath.Join(t.TempDir(), "s")
-	if err := os.CopyFS(to, os.DirFS(dir)); err != nil {
-		t.Fatal(err)
-	}
+	to := snapshot(t, dir)
 	change(t, filepath.Join(to, "db", table), func(b []byte) []byte {
 		for _, at := range places {
 			b[(at+len(b))%len(b)] ^= 0x55
@@ -188,9 +183,7 @@ func TestARepairMakesWholeWhatATableWithoutTailHad(t *testing.T) {
 func TestARepairEndsDamageThatNothingReads(t *testing.T) {
 	f := newFolder(t)
 	f.apply(append(puts(1, 1, 2001, 1, nil), header(1, message.Queue, 3000, 2000)))
-	if err := disk.Settle(f.s); err != nil {
-		t.Fatal(err)
-	}
+	f.settleAndHold()
 	f.damage(500)
 	_, ranges := f.all(1, 3000)
 	from, to := ranges[0].Seq-100, ranges[len(ranges)-1].To+100

@@ -86,10 +86,7 @@ func TestAnUnreadableSectorOfATableStopsTheStoreAndIsLostInARepair(t *testing.T)
 	}
 
 	// A failed store keeps its lock until the process exits.
-	dir := filepath.Join(t.TempDir(), "s")
-	if err := os.CopyFS(dir, os.DirFS(f.dir)); err != nil {
-		t.Fatal(err)
-	}
+	dir := snapshot(t, f.dir)
 	bad.path = filepath.Join(dir, "db", filepath.Base(bad.path))
 	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir, FS: bad})
 	if err != nil || len(r.Destinations) != 1 {
