@@ -9,7 +9,7 @@ micro  = ./openwire $(addprefix ./internal/,wire broker broker/queue broker/wind
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-all race lint fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
+.PHONY: build dist test test-all race lint api fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -20,8 +20,8 @@ dist:
 	scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
-test test-all interop sim lint: export CGO_ENABLED = 0
-test test-all interop sim lint: export GOFLAGS += -trimpath -vet=off
+test test-all interop sim lint api: export CGO_ENABLED = 0
+test test-all interop sim lint api: export GOFLAGS += -trimpath -vet=off
 
 # Leaves out the suites that start many processes, and the tests that call need.Slow.
 test:
@@ -37,10 +37,15 @@ test-all:
 race:
 	GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 10m $(core)
 
-lint:
+lint: api
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
 	go vet ./...
 	$(cache)/bin/golangci-lint run ./...
+
+# Compares the exported API with the released one, after testing the tool that does so.
+api:
+	go -C tools/apicheck test .
+	go -C tools/apicheck run .
 
 fmt:
 	$(cache)/bin/golangci-lint fmt ./...

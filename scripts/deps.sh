@@ -79,5 +79,6 @@ jars joram "the JMS conformance tests"
 tools
 vulndb
 go -C tools/nfpm mod download # scripts/dist.sh builds nfpm when it needs it
+go -C tools/apicheck mod download # make api builds it
 cd "$root"
 say "ready"

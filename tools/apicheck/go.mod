@@ -1,0 +1,13 @@
+module hopwire/tools/apicheck
+
+go 1.26.0
+
+require (
+	golang.org/x/exp v0.0.0-20261009195045-ca0d7ba23607
+	golang.org/x/tools v0.54.0
+)
+
+require (
+	golang.org/x/mod v0.44.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
+)
