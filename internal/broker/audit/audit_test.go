@@ -15,7 +15,7 @@ func key(n int) (k message.ReceiptKey) {
 	return k
 }
 
-func TestAResendIsKnownOnlyWhenItsReceiptIsDurable(t *testing.T) {
+func TestAResendIsKnownOnlyWhenItsRecordIsDurable(t *testing.T) {
 	r := NewReceipts()
 	r.Raise("p", 10)
 	r.Claim("p", key(1))
@@ -31,7 +31,7 @@ func TestAResendIsKnownOnlyWhenItsReceiptIsDurable(t *testing.T) {
 	}
 }
 
-func TestAReceiptOnItsWayToTheStoreIsNotPruned(t *testing.T) {
+func TestAPendingRecordIsNotPruned(t *testing.T) {
 	r := NewReceipts()
 	r.Raise("p", 1)
 	for i := range 200 {
@@ -52,8 +52,8 @@ func TestAReceiptOnItsWayToTheStoreIsNotPruned(t *testing.T) {
 	}
 }
 
-// TestReceiptsSurviveARestart restores what a store would have and goes on.
-func TestReceiptsSurviveARestart(t *testing.T) {
+// TestRecordsSurviveARestart restores what a store would have and goes on.
+func TestRecordsSurviveARestart(t *testing.T) {
 	r := NewReceipts()
 	r.Raise("p", 100)
 	r.Restore("p", 5, key(5))
@@ -74,7 +74,7 @@ func TestReceiptsSurviveARestart(t *testing.T) {
 	}
 }
 
-func TestWhatIsOnlyInMemoryDoesNotPushOutWhatIsStored(t *testing.T) {
+func TestMemoryOnlyRecordsDoNotEvictStoredOnes(t *testing.T) {
 	r := NewReceipts()
 	r.Raise("p", 10)
 	r.Claim("p", key(0))
@@ -116,7 +116,7 @@ func TestALocalProducerIsRecognisedWithinItsWindow(t *testing.T) {
 	})
 }
 
-func TestTheProducerUsedLongestAgoIsForgotten(t *testing.T) {
+func TestTheLeastRecentlyUsedProducerIsEvicted(t *testing.T) {
 	p := NewProducers(2, 64)
 	of := func(producer int64) message.MessageID {
 		return message.MessageID{Producer: message.ProducerID{Value: producer}, Sequence: 1}
@@ -134,7 +134,7 @@ func producerNumber(n int) message.MessageID {
 	return message.MessageID{Producer: message.ProducerID{Value: int64(n)}, Sequence: 1}
 }
 
-// forgottenBy gives who made room; "stored" are those of which the store has numbers.
+// forgottenBy lists the evicted producers. "stored" marks those with stored numbers.
 func forgottenBy(p *Producers) (out []string) {
 	for _, f := range p.Forgotten() {
 		of := fmt.Sprint(f.Producer.Value)
@@ -146,22 +146,22 @@ func forgottenBy(p *Producers) (out []string) {
 	return out
 }
 
-// Who closed, or cannot fail over, takes no place of those that may send again, whoever came last.
-func TestProducersThatSendNothingAgainTakeNoPlaceOfOthers(t *testing.T) {
+// Producers that have closed or cannot fail over never evict one that may resend.
+func TestOrdinaryProducersDoNotEvictResenders(t *testing.T) {
 	p := NewProducers(3, 64)
-	await := func(n int, keep bool) {
+	mayResend := func(n int, keep bool) {
 		p.Seen(producerNumber(n), true)
 		if keep {
 			p.Keep(producerNumber(n).Producer)
 		}
 	}
-	await(1, true)
-	await(2, false)
+	mayResend(1, true)
+	mayResend(2, false)
 	for n := 10; n < 20; n++ { // plain ones
 		p.Seen(producerNumber(n), false)
 	}
 	for n := 20; n < 30; n++ { // closed ones
-		await(n, n > 20)
+		mayResend(n, n > 20)
 		if p.Release(producerNumber(n).Producer) != (n > 20) {
 			t.Errorf("what the store has of %d is told wrong", n)
 		}
@@ -172,25 +172,25 @@ func TestProducersThatSendNothingAgainTakeNoPlaceOfOthers(t *testing.T) {
 	if p.Has(producerNumber(26)) || !p.Has(producerNumber(27)) {
 		t.Error("three that closed are to be known")
 	}
-	await(3, true)
-	await(1, true)
-	for n := 4; n < 7; n++ { // whatever the store has of them: who was used longest ago makes room
-		await(n, false)
+	mayResend(3, true)
+	mayResend(1, true)
+	for n := 4; n < 7; n++ { // the least recently used is evicted, stored or not
+		mayResend(n, false)
 	}
 	if got := forgottenBy(p); !slices.Equal(got, []string{"2", "3 stored", "1 stored"}) {
 		t.Errorf("%q were forgotten", got)
 	}
 }
 
-// Those that vanished, and whose numbers the store has, make room for who is there.
-func TestProducersThatVanishedMakeRoomForTheLiving(t *testing.T) {
+// Active producers evict vanished ones, even if those have stored numbers.
+func TestActiveProducersEvictVanishedOnes(t *testing.T) {
 	p := NewProducers(64, 64)
 	for n := range 64 {
 		p.Seen(producerNumber(n), true)
 		p.Keep(producerNumber(n).Producer)
 	}
 	for seq := range int64(100) {
-		for _, n := range []int{100, 101, 102, 103} { // two await, two do not
+		for _, n := range []int{100, 101, 102, 103} { // two may resend, two may not
 			id := producerNumber(n)
 			id.Sequence = seq
 			p.Seen(id, n < 102)
@@ -208,24 +208,24 @@ func TestProducersThatVanishedMakeRoomForTheLiving(t *testing.T) {
 	}
 }
 
-// What comes back from the store takes no place of who is there and may send again.
-func TestWhatTheStoreHasIsOlderThanAllThatIsHere(t *testing.T) {
+// A restored producer never evicts an active one that may resend.
+func TestRestoredProducersAreTheLeastRecentlyUsed(t *testing.T) {
 	p := NewProducers(3, 64)
-	for n := range 10 { // takes no place
+	for n := range 10 { // evicts nothing
 		p.Seen(producerNumber(n), false)
 	}
 	p.Seen(producerNumber(50), true)
 	used := message.NewNumbers(64)
 	used.Add(1)
 	for n := range 4 {
-		if news := p.Restore(producerNumber(100+n).Producer, used); news != (n < 2) {
-			t.Errorf("%d is awaited: %v", 100+n, news)
+		if isNew := p.Restore(producerNumber(100+n).Producer, used); isNew != (n < 2) {
+			t.Errorf("%d is awaited: %v", 100+n, isNew)
 		}
 	}
 	if got := forgottenBy(p); !slices.Equal(got, []string{"102 stored", "103 stored"}) {
 		t.Errorf("%q were forgotten", got)
 	}
-	p.Seen(producerNumber(51), true) // what was restored last counts as used longest ago
+	p.Seen(producerNumber(51), true) // the last one restored is the least recently used
 	if got := forgottenBy(p); !slices.Equal(got, []string{"101 stored"}) {
 		t.Errorf("%q were forgotten, want 101", got)
 	}
@@ -235,31 +235,30 @@ func TestWhatTheStoreHasIsOlderThanAllThatIsHere(t *testing.T) {
 	}
 }
 
-func TestWhatTheStoreHasJoinsWhatCameMeanwhile(t *testing.T) {
-	for _, await := range []bool{false, true} {
+func TestRestoredNumbersAreMergedWithNewOnes(t *testing.T) {
+	for _, mayResend := range []bool{false, true} {
 		p, id, used := NewProducers(3, 64), producerNumber(1), message.NewNumbers(64)
 		id.Sequence = 5
-		p.Seen(id, await)
+		p.Seen(id, mayResend)
 		used.Add(3)
-		if news := p.Restore(id.Producer, used); news == await {
-			t.Errorf("it was awaited before: %v, and is from here on: %v", await, news)
+		if isNew := p.Restore(id.Producer, used); isNew == mayResend {
+			t.Errorf("it was awaited before: %v, and is from here on: %v", mayResend, isNew)
 		}
 		for n := range int64(8) {
 			if id.Sequence = n; p.Has(id) != (n == 3 || n == 5) {
-				t.Errorf("awaited before: %v; %d is known: %v", await, n, p.Has(id))
+				t.Errorf("awaited before: %v; %d is known: %v", mayResend, n, p.Has(id))
 			}
 		}
 	}
 }
 
-// lists are what an audit of four producers should be, as plain lists, the one used longest ago
-// first.
+// lists models an audit of four producers as plain lists, least recently used first.
 type lists struct {
 	awaited, others []int
 	stored          map[int]bool
 }
 
-// use puts a producer into a list, at a place or with -1 at the end, and gives who made room.
+// use inserts a producer into a list at an index, or at the end for -1, and returns the evictions.
 func (l *lists) use(n int, list *[]int, at int) (gone []string) {
 	same := func(m int) bool { return m == n }
 	l.awaited, l.others = slices.DeleteFunc(l.awaited, same), slices.DeleteFunc(l.others, same)
@@ -282,14 +281,14 @@ func (l *lists) use(n int, list *[]int, at int) (gone []string) {
 	return []string{was}
 }
 
-// TestTheLastOfEachListAreKnown holds the audit to two plain lists.
+// The audit is compared with a model of two plain lists.
 func TestTheLastOfEachListAreKnown(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p, l := NewProducers(4, 64), &lists{stored: map[int]bool{}}
 		for range rapid.IntRange(1, 200).Draw(t, "steps") {
 			n := rapid.IntRange(0, 12).Draw(t, "producer")
 			id, is := producerNumber(n), slices.Contains(l.awaited, n)
-			var news, wantNews bool
+			var isNew, wantNews bool
 			var gone []string
 			switch rapid.SampledFrom([]string{"see", "await", "await", "keep", "release",
 				"restore"}).Draw(t, "what") {
@@ -299,10 +298,10 @@ func TestTheLastOfEachListAreKnown(t *testing.T) {
 					list = &l.awaited
 				}
 				gone = l.use(n, list, -1)
-				_, news = p.Seen(id, false)
+				_, isNew = p.Seen(id, false)
 			case "await":
 				gone, wantNews = l.use(n, &l.awaited, -1), !is
-				_, news = p.Seen(id, true)
+				_, isNew = p.Seen(id, true)
 			case "keep":
 				if p.Keep(id.Producer); is {
 					l.stored[n] = true
@@ -326,10 +325,10 @@ func TestTheLastOfEachListAreKnown(t *testing.T) {
 				}
 				used := message.NewNumbers(64)
 				used.Add(1)
-				news = p.Restore(id.Producer, used)
+				isNew = p.Restore(id.Producer, used)
 			}
-			if got := forgottenBy(p); !slices.Equal(got, gone) || news != wantNews {
-				t.Fatalf("%q were forgotten, want %q; news: %v", got, gone, news)
+			if got := forgottenBy(p); !slices.Equal(got, gone) || isNew != wantNews {
+				t.Fatalf("%q were forgotten, want %q; news: %v", got, gone, isNew)
 			}
 			l.compare(t, p)
 		}

@@ -7,65 +7,67 @@ import (
 	"hopwire/internal/message"
 )
 
-// Producers remembers the running numbers that local producers used, a window of depth numbers
-// each. What is older than a window is not known: it is no duplicate. Producers are in two lists,
-// those that are awaited, as they may send again what they sent, and the others. Of each list the
-// last max are known, by when they were used: so the others push out none that is awaited.
+// Producers detects resends by local producers. For each producer it keeps a window of the most
+// recent sequence numbers. A number below the window is never reported as a duplicate.
+//
+// Producers that may resend, because their client uses failover, are kept in one LRU list and all
+// others in a second. Each list has at most max producers, so ordinary producers cannot evict one
+// that may resend.
 type Producers struct {
-	depth           int
-	max             int
-	known           map[message.ProducerID]*numbers
-	last            *numbers  // that was found last: producers send in runs
-	awaited, others list.List // of *numbers, the one used longest ago first
-	forgotten       []Forgotten
+	depth             int
+	max               int
+	known             map[message.ProducerID]*producerState
+	last              *producerState // cache of the last lookup: producers send in bursts
+	resenders, others list.List      // of *producerState, least recently used first
+	evicted           []Forgotten
 }
 
-type numbers struct {
-	producer message.ProducerID
-	used     *message.Numbers
-	in       *list.List // awaited or others
-	at       *list.Element
-	stored   bool             // the store has some of them; in == awaited then
-	roams    bool             // it is awaited, or was
-	left     *message.Numbers // those that were handed to a bridge, if it roams; nil for none
-	old      bool             // some are of before the start
+type producerState struct {
+	producer  message.ProducerID
+	used      *message.Numbers
+	in        *list.List // awaited or others
+	at        *list.Element
+	stored    bool             // the store has some of its numbers; implies in == resenders
+	failover  bool             // it is or was in resenders
+	forwarded *message.Numbers // with failover, the numbers passed to a bridge; or nil
+	restored  bool             // some numbers were read from the store
 }
 
-// Forgotten is a producer that was awaited and made room for others.
+// Evicted is a producer that might resend but was evicted to make space for others.
 type Forgotten struct {
 	Producer message.ProducerID
-	Stored   bool // the store has numbers of it
+	Stored   bool // the store has numbers for it
 }
 
-// NewProducers makes an audit of maxProducers producers and depth numbers each.
+// NewProducers returns an audit of maxProducers producers with depth numbers each.
 func NewProducers(maxProducers, depth int) *Producers {
 	return &Producers{depth: depth, max: max(1, maxProducers),
-		known: map[message.ProducerID]*numbers{}}
+		known: map[message.ProducerID]*producerState{}}
 }
 
-// Depth is how many numbers of a producer are known at least.
+// Depth returns the minimum size of a producer's window.
 func (p *Producers) Depth() int { return p.depth }
 
-// Numbered reports whether an id has a running number.
+// Numbered reports whether an id has a producer sequence number.
 func Numbered(id message.MessageID) bool { return id.Text == "" && id.Sequence >= 0 }
 
-// Seen records a message's number and reports whether it was there already. With await the producer
-// may send it again; news says that it is awaited from here on.
-func (p *Producers) Seen(id message.MessageID, await bool) (was, news bool) {
+// Seen records a message's number and reports whether it was already there. mayResend marks the
+// producer as one that may resend, and isNew reports that it was not marked before.
+func (p *Producers) Seen(id message.MessageID, mayResend bool) (was, isNew bool) {
 	if !Numbered(id) {
 		return false, false
 	}
 	w := p.last
 	if w == nil || w.producer != id.Producer {
 		if w = p.known[id.Producer]; w == nil {
-			w = &numbers{producer: id.Producer, used: message.NewNumbers(p.depth)}
+			w = &producerState{producer: id.Producer, used: message.NewNumbers(p.depth)}
 			p.known[id.Producer] = w
 		}
 		p.last = w
 	}
 	was = w.used.Add(id.Sequence)
-	if await || w.in == &p.awaited {
-		return was, p.use(w, &p.awaited)
+	if mayResend || w.in == &p.resenders {
+		return was, p.use(w, &p.resenders)
 	}
 	p.use(w, &p.others)
 	return was, false
@@ -77,77 +79,77 @@ func (p *Producers) Has(id message.MessageID) bool {
 	return w != nil && Numbered(id) && w.used.Has(id.Sequence)
 }
 
-// Left says that a message was handed to a bridge. It is kept of producers that fail over: those
-// may have sent it to another broker, too.
+// MarkForwarded records that a message was passed to a bridge. This is kept only for failover
+// producers, which may have sent the same message to another broker too.
 func (p *Producers) Left(id message.MessageID) {
 	w := p.last
 	if w == nil || w.producer != id.Producer {
 		w = p.known[id.Producer]
 	}
-	if w == nil || !w.roams || !Numbered(id) {
+	if w == nil || !w.failover || !Numbered(id) {
 		return
 	}
-	if w.left == nil {
-		w.left = message.NewNumbers(p.depth)
+	if w.forwarded == nil {
+		w.forwarded = message.NewNumbers(p.depth)
 	}
-	w.left.Add(id.Sequence)
+	w.forwarded.Add(id.Sequence)
 }
 
-// HasLeft reports whether Left was told of a message.
+// WasForwarded reports whether MarkForwarded has recorded the message.
 func (p *Producers) HasLeft(id message.MessageID) bool {
 	w := p.known[id.Producer]
-	return w != nil && w.left != nil && w.left.Has(id.Sequence)
+	return w != nil && w.forwarded != nil && w.forwarded.Has(id.Sequence)
 }
 
-// Restored reports whether some numbers of a producer are of before the start.
+// Restored reports whether some of a producer's numbers predate this broker run.
 func (p *Producers) Restored(producer message.ProducerID) bool {
 	w := p.known[producer]
-	return w != nil && w.old
+	return w != nil && w.restored
 }
 
-// Restore adds what the store has of a producer, which is awaited: as used longer ago than all that
-// are, so that it is forgotten where there is no room. The window is the audit's from then on. It
-// reports whether the producer is awaited from here on.
-func (p *Producers) Restore(producer message.ProducerID, used *message.Numbers) (news bool) {
+// Restore merges a producer's stored window into the audit, which takes ownership of used. The
+// producer becomes the least recently used of those that may resend, or is evicted at once if that
+// list is full. Restore reports whether it was added to that list.
+func (p *Producers) Restore(producer message.ProducerID, used *message.Numbers) (isNew bool) {
 	w := p.known[producer]
 	switch {
-	case w != nil && w.in == &p.awaited:
+	case w != nil && w.in == &p.resenders:
 		w.used.Join(used)
-		w.stored, w.old = true, true
+		w.stored, w.restored = true, true
 		return false
-	case p.awaited.Len() >= p.max:
-		p.forgotten = append(p.forgotten, Forgotten{producer, true})
+	case p.resenders.Len() >= p.max:
+		p.evicted = append(p.evicted, Forgotten{producer, true})
 		return false
 	case w == nil:
-		w = &numbers{producer: producer, used: used.Fit(p.depth)}
+		w = &producerState{producer: producer, used: used.Fit(p.depth)}
 		p.known[producer] = w
 	default:
 		w.used.Join(used)
 	}
-	p.use(w, &p.awaited)
-	p.awaited.MoveToFront(w.at)
-	w.stored, w.old = true, true
+	p.use(w, &p.resenders)
+	p.resenders.MoveToFront(w.at)
+	w.stored, w.restored = true, true
 	return true
 }
 
-// Keep says that the store gets the number that was seen last of a producer that is awaited.
+// MarkStored records that the latest number of a producer that may resend is being stored.
 func (p *Producers) Keep(producer message.ProducerID) {
-	if w := p.known[producer]; w != nil && w.in == &p.awaited {
+	if w := p.known[producer]; w != nil && w.in == &p.resenders {
 		w.stored = true
 	}
 }
 
-// Kept reports whether the store has numbers of a producer, or gets them.
+// IsStored reports whether MarkStored or Restore was called for a producer.
 func (p *Producers) Kept(producer message.ProducerID) bool {
 	w := p.known[producer]
 	return w != nil && w.stored
 }
 
-// Release says that a producer sends nothing again, and reports whether the store has numbers of
-// it, which it need not any more. What is in memory stays, among the others.
+// Release records that a producer will not resend, and reports whether it has stored numbers, which
+// can now be deleted. Its window stays in memory.
 func (p *Producers) Release(producer message.ProducerID) (stored bool) {
 	w := p.known[producer]
-	if w == nil || w.in != &p.awaited {
+	if w == nil || w.in != &p.resenders {
 		return false
 	}
 	stored, w.stored = w.stored, false
@@ -155,26 +157,26 @@ func (p *Producers) Release(producer message.ProducerID) (stored bool) {
 	return stored
 }
 
-// Awaited gives the producers that may send again.
+// Resenders iterates over the producers that may resend.
 func (p *Producers) Awaited() iter.Seq[message.ProducerID] {
 	return func(yield func(message.ProducerID) bool) {
-		for e := p.awaited.Front(); e != nil; e = e.Next() {
-			if !yield(e.Value.(*numbers).producer) {
+		for e := p.resenders.Front(); e != nil; e = e.Next() {
+			if !yield(e.Value.(*producerState).producer) {
 				return
 			}
 		}
 	}
 }
 
-// Forgotten gives those that were awaited and made room since it was asked last.
+// TakeEvicted returns the evictions since its last call.
 func (p *Producers) Forgotten() []Forgotten {
-	out := p.forgotten
-	p.forgotten = nil
+	out := p.evicted
+	p.evicted = nil
 	return out
 }
 
-// use makes a producer the one of a list that was used last, and reports whether it was not in it.
-func (p *Producers) use(w *numbers, l *list.List) (news bool) {
+// use makes a producer the most recently used of a list, and reports whether it is new there.
+func (p *Producers) use(w *producerState, l *list.List) (isNew bool) {
 	if w.in == l {
 		l.MoveToBack(w.at)
 		return false
@@ -183,17 +185,17 @@ func (p *Producers) use(w *numbers, l *list.List) (news bool) {
 		w.in.Remove(w.at)
 	}
 	w.in, w.at = l, l.PushBack(w)
-	w.roams = w.roams || l == &p.awaited
+	w.failover = w.failover || l == &p.resenders
 	if l.Len() > p.max {
-		p.forget(l.Remove(l.Front()).(*numbers))
+		p.evict(l.Remove(l.Front()).(*producerState))
 	}
 	return true
 }
 
-func (p *Producers) forget(w *numbers) {
+func (p *Producers) evict(w *producerState) {
 	delete(p.known, w.producer)
 	p.last = nil
-	if w.in == &p.awaited {
-		p.forgotten = append(p.forgotten, Forgotten{w.producer, w.stored})
+	if w.in == &p.resenders {
+		p.evicted = append(p.evicted, Forgotten{w.producer, w.stored})
 	}
 }

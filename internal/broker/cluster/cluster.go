@@ -1,5 +1,6 @@
-// Package cluster keeps the list of brokers that the failover clients of one transport connector
-// are told of.
+// Package cluster maintains the list of brokers that one transport connector advertises to its
+// failover clients (updateClusterClients). The broker reports links as they come and go, and asks
+// for the ConnectionControl to send to each client.
 package cluster
 
 import (
@@ -11,70 +12,72 @@ import (
 	"hopwire/internal/policy"
 )
 
-// A list is one string of OpenWire, whose length has 16 bits.
+// These limits keep the list within one OpenWire string, whose length has 16 bits.
 const (
-	peersMost = 100
-	urlBytes  = 500
+	maxPeers    = 100
+	maxURLBytes = 500
 )
 
-// urlForm is an address that can stand in a list, and that leads out of the client's process.
+// urlForm matches network URLs without commas. It excludes schemes such as vm, which would act
+// inside the client's process.
 var urlForm = regexp.MustCompile(`^(tcp|nio|ssl|auto)[a-z+]*://[!-+\--~]+$`)
 
-// Peer is a broker that a link leads to.
+// Peer is a broker at the other end of a link.
 type Peer struct {
 	Link      message.ConnectionID
 	Name, URL string
 }
 
-// List is the brokers of one connector's clients.
+// List is the broker list of one transport connector.
 type List struct {
-	policy policy.Cluster
-	linked []Peer
-	told   []Peer // linked, at the last Settle
-	known  []Peer // ever told, the last first, each name once; none with OnRemove
-	turn   int
+	policy     policy.Cluster
+	linked     []Peer
+	advertised []Peer // linked, as of the last Settle
+	known      []Peer // every peer ever advertised, newest first; empty with OnRemove
+	turn       int
 }
 
-// New makes a list without peers.
+// New returns a list without peers.
 func New(p policy.Cluster) *List { return &List{policy: p} }
 
-// Link notes that a link leads to a peer.
+// Link adds a peer if its name passes the filter and its URL is usable.
 func (l *List) Link(p Peer) {
 	passes := len(l.policy.Filter) == 0 || slices.ContainsFunc(l.policy.Filter,
 		func(r *regexp.Regexp) bool { return r.MatchString(p.Name) })
-	if passes && len(p.URL) <= urlBytes && urlForm.MatchString(p.URL) {
+	if passes && len(p.URL) <= maxURLBytes && urlForm.MatchString(p.URL) {
 		l.linked = append(l.linked, p)
 	}
 }
 
-// Unlink notes the end of a link, and reports whether clients are to be told at once: they move to
-// a broker that returns only if they have known it gone.
-func (l *List) Unlink(link message.ConnectionID) (news bool) {
-	before := len(with(nil, l.linked))
+// Unlink removes the peer of a link, and reports whether clients must be updated at once. Clients
+// move to a returning broker only if they saw it leave.
+func (l *List) Unlink(link message.ConnectionID) (changed bool) {
+	before := len(appendURLs(nil, l.linked))
 	l.linked = slices.DeleteFunc(l.linked, func(p Peer) bool { return p.Link == link })
-	return l.policy.OnRemove && len(with(nil, l.linked)) < before
+	return l.policy.OnRemove && len(appendURLs(nil, l.linked)) < before
 }
 
-// Settle reports whether a link has come since it was called last, and is still there.
-func (l *List) Settle() (news bool) {
+// Settle reports whether a link was added since the last call and is still up.
+func (l *List) Settle() (changed bool) {
 	for _, p := range l.linked {
-		if slices.Contains(l.told, p) {
+		if slices.Contains(l.advertised, p) {
 			continue
 		}
-		news = true
+		changed = true
 		if !l.policy.OnRemove {
 			others := slices.DeleteFunc(l.known, func(k Peer) bool { return k.Name == p.Name })
-			l.known = slices.Insert(others[:min(len(others), peersMost-1)], 0, p)
+			l.known = slices.Insert(others[:min(len(others), maxPeers-1)], 0, p)
 		}
 	}
-	l.told = slices.Clone(l.linked)
-	return news
+	l.advertised = slices.Clone(l.linked)
+	return changed
 }
 
-// Stay is for a client that is to stay where it is; self is this broker's address.
+// Stay returns the list for a client that should remain on this broker, whose address is self.
 func (l *List) Stay(self string) *message.ConnectionControl { return l.from(self, 0) }
 
-// Next is for a client that may be moved: with Rebalance each broker is first in its turn.
+// Next returns the list for a client that may be moved. With Rebalance, successive calls put each
+// broker first in turn.
 func (l *List) Next(self string) *message.ConnectionControl {
 	if !l.policy.Rebalance {
 		return l.Stay(self)
@@ -85,17 +88,17 @@ func (l *List) Next(self string) *message.ConnectionControl {
 	return c
 }
 
-// from lists who is there, beginning with the one whose turn it is, and then who was there.
+// from lists the connected brokers, rotated by turn, followed by those that were connected earlier.
 func (l *List) from(self string, turn int) *message.ConnectionControl {
-	urls := with([]string{self}, l.linked)
+	urls := appendURLs([]string{self}, l.linked)
 	turn %= len(urls)
-	urls = with(slices.Concat(urls[turn:], urls[:turn]), l.known)
+	urls = appendURLs(slices.Concat(urls[turn:], urls[:turn]), l.known)
 	return &message.ConnectionControl{ConnectedBrokers: strings.Join(urls, ",")}
 }
 
-func with(urls []string, peers []Peer) []string {
+func appendURLs(urls []string, peers []Peer) []string {
 	for _, p := range peers {
-		if len(urls) <= peersMost && !slices.Contains(urls, p.URL) {
+		if len(urls) <= maxPeers && !slices.Contains(urls, p.URL) {
 			urls = append(urls, p.URL)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/message"
 )
 
-// eager takes or refuses everything, without an end.
+// eager takes or refuses every entry, and is never full.
 type eager struct{ refuse bool }
 
 func (*eager) Gate(time.Duration) message.Verdict { return message.Verdict{} }
@@ -22,8 +22,8 @@ func (s *eager) Verdict(*Copy, time.Duration) message.Verdict {
 
 func (*eager) Take(c *Copy) bool { return true }
 
-// BenchmarkDispatch is the cost of one copy: added, offered to the subscriptions that do not want
-// it, taken by one, removed.
+// BenchmarkDispatch measures one entry: it is added, refused by some subscriptions, taken by one,
+// and removed.
 func BenchmarkDispatch(b *testing.B) {
 	const batch = 100
 	for _, n := range []int{1, 10, 100} {
@@ -35,16 +35,16 @@ func BenchmarkDispatch(b *testing.B) {
 					h.q.Attach(&eager{refuse: refusing && i > 0}, Traits{})
 				}
 				m := &message.Message{}
-				copies := make([]*Copy, batch)
+				entries := make([]*Copy, batch)
 				for i := 0; i < b.N; i += batch {
-					for k := range copies {
-						copies[k] = h.q.Add(m, 0)
+					for k := range entries {
+						entries[k] = h.q.Add(m, 0)
 					}
 					for h.woken {
 						h.woken = false
 						h.q.Dispatch(NewSlice(h.q.env))
 					}
-					for _, c := range copies {
+					for _, c := range entries {
 						h.q.Remove(c)
 					}
 				}

@@ -1,80 +1,80 @@
 package queue
 
-// following gives the first copy in memory, pending or out, whose sequence is at least seq. The
-// main lane and the copies beside it are in the order of their sequences.
+// following returns the first entry in memory, pending or held, with a sequence of at least seq.
 func (q *Queue) following(seq uint64) *Copy {
-	first := q.lanes[main].next(seq)
-	for _, l := range []*lane{&q.outside, &q.passing} {
-		if c := l.next(seq); c != nil && (first == nil || c.Seq < first.Seq) {
-			first = c
+	first := q.lists[main].next(seq)
+	for _, l := range []*entryList{&q.heldStored, &q.heldUnstored} {
+		if e := l.next(seq); e != nil && (first == nil || e.Seq < first.Seq) {
+			first = e
 		}
 	}
 	return first
 }
 
-// View is a walk through a queue, for browsers: copies in memory one by one, stored ones page by
-// page, in the order of their sequences. It sees what came before it began and is there when it
-// comes to it.
+// Browser iterates over a queue in sequence order. It yields entries in memory one by one, and
+// paged-out entries as ranges for the caller to read. It sees the entries that were added before it
+// started and still exist when it reaches them.
 type View struct {
 	queue    *Queue
-	from, to uint64 // what is not seen yet
+	from, to uint64 // the sequences still to visit
 }
 
-// View begins a walk.
+// Browse returns a browser at the start of the queue.
 func (q *Queue) View() *View { return &View{q, 0, q.next} }
 
-// Next gives the next copy in memory, or the range of stored copies that comes before it; both
-// empty means the end.
-func (v *View) Next() (c *Copy, from, to uint64) {
-	c = v.queue.following(v.from)
-	if c != nil && c.Seq >= v.to {
-		c = nil
+// Next returns the next entry in memory, or the paged-out range that precedes it. At the end all
+// results are zero.
+func (v *View) Next() (e *Copy, from, to uint64) {
+	e = v.queue.following(v.from)
+	if e != nil && e.Seq >= v.to {
+		e = nil
 	}
-	if from, to := v.NextStored(); to > 0 && (c == nil || from < c.Seq) {
+	if from, to := v.NextStored(); to > 0 && (e == nil || from < e.Seq) {
 		return nil, from, to
 	}
-	if c == nil {
+	if e == nil {
 		return nil, 0, 0
 	}
-	v.from = c.Seq + 1
-	return c, 0, 0
+	v.from = e.Seq + 1
+	return e, 0, 0
 }
 
-// NextStored gives the next range of stored copies; empty means the end.
+// NextStored returns the next paged-out range, or zeros if there is none.
 func (v *View) NextStored() (from, to uint64) {
-	if g, ok := v.queue.gaps.next(v.from); ok && g.from < v.to {
+	if g, ok := v.queue.pagedOut.next(v.from); ok && g.from < v.to {
 		return g.from, min(g.to, v.to)
 	}
 	return 0, 0
 }
 
-// Read tells that the stored copies below complete were seen.
+// Advance records that the caller has read the stored entries below complete.
 func (v *View) Read(complete uint64) { v.from = max(v.from, complete) }
 
-// Walk calls f for at most n copies in memory, pending and out, in the order of their sequences
-// from a sequence on. It gives where to go on, 0 at the end.
+// Walk calls f for at most n entries in memory, pending or held, in sequence order starting at
+// from. It returns the sequence at which to continue, or 0 at the end.
 func (q *Queue) Walk(from uint64, n int, f func(*Copy)) (next uint64) {
 	for ; n > 0; n-- {
-		c := q.following(from)
-		if c == nil {
+		e := q.following(from)
+		if e == nil {
 			return 0
 		}
-		from = c.Seq + 1
-		f(c)
+		from = e.Seq + 1
+		f(e)
 	}
 	return from
 }
 
-// InMemory gives the copy of a sequence, pending or out, nil when none is in memory.
+// InMemory returns the pending or held entry with the given sequence, or nil if it is not in
+// memory.
 func (q *Queue) InMemory(seq uint64) *Copy {
-	if c := q.following(seq); c != nil && c.Seq == seq {
-		return c
+	if e := q.following(seq); e != nil && e.Seq == seq {
+		return e
 	}
 	return nil
 }
 
-// InStore reports whether a copy of that sequence may wait in the store alone.
+// IsPagedOut reports whether seq may belong to a paged-out entry.
 func (q *Queue) InStore(seq uint64) bool {
 	_, taken := q.taken[seq]
-	return !taken && q.gaps.has(seq)
+	return !taken && q.pagedOut.has(seq)
 }

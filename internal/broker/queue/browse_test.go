@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// checkView walks through the queue and asserts that each copy is seen once, in order.
+// checkView browses the queue and asserts that each entry is seen once, in order.
 func (w *world) checkView(t *rapid.T) {
 	var seen []uint64
 	stored := slices.Sorted(func(yield func(uint64) bool) {
@@ -19,7 +19,7 @@ func (w *world) checkView(t *rapid.T) {
 		}
 	})
 	v := w.q.View()
-	w.add(false) // is behind the walk's end
+	w.add(false) // added after the browser started
 	for {
 		c, from, to := v.Next()
 		if c == nil && to == 0 {
@@ -30,7 +30,7 @@ func (w *world) checkView(t *rapid.T) {
 			continue
 		}
 		for _, seq := range stored {
-			if seq >= from && seq < to && w.q.gaps.has(seq) {
+			if seq >= from && seq < to && w.q.pagedOut.has(seq) {
 				seen = append(seen, seq)
 			}
 		}
@@ -53,7 +53,7 @@ func (w *world) checkView(t *rapid.T) {
 }
 
 // A browser or an explanation begins in one event, however long the queue is.
-func TestAWalkBeginsWithoutALookAtTheQueue(t *testing.T) {
+func TestStartingABrowserDoesNotScanTheQueue(t *testing.T) {
 	w := newWorld()
 	s := w.attach(&testSub{room: 50_000}, Traits{})
 	for range 100_000 {

@@ -7,134 +7,135 @@ import (
 	"hopwire/internal/message"
 )
 
-// Check reports the first pending copy that is stuck: one that a subscription would take now and
-// nobody will offer it, or one that is refused for a reason whose wake is not registered; and
-// counts that are wrong. It is meant for moments when nothing waits on the loop, and costs a
-// verdict per copy and subscription.
+// Check verifies the queue's counters, and that no pending entry is stuck. An entry is stuck if a
+// subscription would take it but no dispatch will offer it, or if its refusal has no registered
+// retry trigger.
+//
+// Call it only while the loop is idle. It evaluates every entry for every subscription.
 func (q *Queue) Check() error {
-	if q.gapCount < 0 || q.resident < 0 {
-		return fmt.Errorf("%s: %d copies wait in the store, %d bytes are in memory",
-			q.Destination, q.gapCount, q.resident)
+	if q.pagedOutCount < 0 || q.resident < 0 {
+		return fmt.Errorf("%s: %d entries are paged out, %d bytes are in memory",
+			q.Destination, q.pagedOutCount, q.resident)
 	}
 	out := 0
-	if q.EachOut(func(*Copy) { out++ }); out != q.out {
-		return fmt.Errorf("%s: %d copies count as out, and %d are", q.Destination, q.out, out)
+	if q.EachOut(func(*Copy) { out++ }); out != q.heldCount {
+		return fmt.Errorf("%s: the held count is %d, but %d entries are held", q.Destination,
+			q.heldCount, out)
 	}
-	if err := q.checkLeaving(); err != nil {
+	if err := q.checkEvictable(); err != nil {
 		return err
 	}
-	if q.woken || q.unknown {
+	if q.woken || q.paused {
 		return nil
 	}
 	now := q.env.Mono()
-	for _, s := range q.slots {
-		if err := q.checkSlot(s, now); err != nil {
+	for _, c := range q.cursors {
+		if err := q.checkCursor(c, now); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (q *Queue) checkLeaving() error {
+func (q *Queue) checkEvictable() error {
 	leaving := int64(0)
-	q.lanes[main].each(0, func(c *Copy) bool {
-		if c.kept() {
-			leaving += c.Message.Size()
+	q.lists[main].each(0, func(e *Copy) bool {
+		if e.canEvict() {
+			leaving += e.Message.Size()
 		}
 		return true
 	})
-	if leaving != q.leaving {
-		return fmt.Errorf("%s: %d bytes count as what may leave memory, and %d may", q.Destination,
-			q.leaving, leaving)
+	if leaving != q.evictableBytes {
+		return fmt.Errorf("%s: the evictable count is %d bytes, but %d are evictable", q.Destination,
+			q.evictableBytes, leaving)
 	}
 	return nil
 }
 
-func (q *Queue) checkSlot(s *Slot, now time.Duration) error {
-	v := q.gate(s, now)
+func (q *Queue) checkCursor(c *Slot, now time.Duration) error {
+	v := q.gate(c, now)
 	switch {
-	case !s.ready && s.sated():
+	case !c.ready && c.claimsFull():
 		return nil
-	case !s.ready && v.Outcome == message.Deliver && q.Pending() > 0:
-		return fmt.Errorf("%s: a subscription (priority %d, network %v) is out of the ring (%s)"+
-			" though its gate is open, %d pending", q.Destination, s.Priority, s.Network,
-			s.block.Reason, q.Pending())
-	case !s.ready && s.block.Wake == message.WakeAt && s.gate == nil:
-		return fmt.Errorf("%s: a gate shut for %s has no timer", q.Destination, s.block.Reason)
-	case !s.ready:
+	case !c.ready && v.Outcome == message.Deliver && q.Pending() > 0:
+		return fmt.Errorf("%s: a subscription (priority %d, network %v) is blocked (%s)"+
+			" though its gate is open, %d pending", q.Destination, c.Priority, c.Network,
+			c.block.Reason, q.Pending())
+	case !c.ready && c.block.Wake == message.WakeAt && c.gateTimer == nil:
+		return fmt.Errorf("%s: a gate closed for %s has no timer", q.Destination, c.block.Reason)
+	case !c.ready:
 		return nil
-	case s.ready && v.Outcome != message.Deliver:
-		return nil // it is asked at the next dispatch
+	case c.ready && v.Outcome != message.Deliver:
+		return nil // the next dispatch blocks it
 	}
-	at := s.position(main)
-	if q.awaitsPage(s) {
-		at = s.again[0].key
+	at := c.position(main)
+	if q.awaitsPage(c) {
+		at = c.retries[0].key
 	}
-	if g, ok := q.gaps.next(at); ok && !q.reading && !q.unread[g.from] {
-		return fmt.Errorf("%s: stored copies from %d on wait and no page is asked for",
+	if g, ok := q.pagedOut.next(at); ok && !q.reading && !q.failedPages[g.from] {
+		return fmt.Errorf("%s: entries from %d on are paged out and no read is in progress",
 			q.Destination, g.from)
 	}
-	for l := range q.lanes {
-		if err := q.checkLane(s, int8(l), now); err != nil {
+	for l := range q.lists {
+		if err := q.checkList(c, int8(l), now); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (q *Queue) checkLane(s *Slot, l int8, now time.Duration) (err error) {
-	q.lanes[l].each(0, func(c *Copy) bool {
-		if c.Message.Expired(q.env.Wall()) {
+func (q *Queue) checkList(c *Slot, l int8, now time.Duration) (err error) {
+	q.lists[l].each(0, func(e *Copy) bool {
+		if e.Message.Expired(q.env.Wall()) {
 			return true
 		}
-		err = q.checkPair(s, c, now)
+		err = q.checkPair(c, e, now)
 		return err == nil
 	})
 	return err
 }
 
-// checkPair checks one copy and one subscription that is in the ring with an open gate.
-func (q *Queue) checkPair(s *Slot, c *Copy, now time.Duration) error {
-	p := place{c.lane, c.key}
-	if q.waitsBefore(s, p) {
+// checkPair checks one entry against a ready cursor whose gate is open.
+func (q *Queue) checkPair(c *Slot, e *Copy, now time.Duration) error {
+	p := location{e.list, e.key}
+	if q.waitsBefore(c, p) {
 		return nil
 	}
-	if s.position(c.lane) <= c.key || s.hasAgain(p) {
-		return fmt.Errorf("%s: copy %d waits for a look (network %v) and no dispatch is asked for",
-			q.Destination, c.Seq, s.Network)
+	if c.position(e.list) <= e.key || c.hasRetry(p) {
+		return fmt.Errorf("%s: entry %d was not offered (network %v) and no dispatch is due",
+			q.Destination, e.Seq, c.Network)
 	}
-	v := q.verdict(s, c, now)
-	if v.Reason == message.GroupOwned && *q.groups.refused(c) > c.key {
-		v = q.unlessReserved(s, c, now) // it was refused before somebody had the group
+	v := q.decide(c, e, now)
+	if v.Reason == message.GroupOwned && *q.groups.refused(e) > e.key {
+		v = q.decideExclusive(c, e, now) // it was refused before the group had an owner
 	}
 	switch {
-	case v.Outcome == message.Deliver && !q.timed(s, p):
-		return fmt.Errorf("%s: copy %d could be delivered (network %v) and was passed over",
-			q.Destination, c.Seq, s.Network)
+	case v.Outcome == message.Deliver && !q.hasTimedRetry(c, p):
+		return fmt.Errorf("%s: entry %d could be delivered (network %v) but was skipped",
+			q.Destination, e.Seq, c.Network)
 	case v.Outcome == message.Deliver:
 		return nil
-	case v.Wake == message.WakeAt && !q.timed(s, p):
-		return fmt.Errorf("%s: copy %d is refused for %s and no time is set to look again",
-			q.Destination, c.Seq, v.Reason)
-	case v.Wake == message.WakeConsumers && *q.consumersMark(s, c, v) > c.key && !q.timed(s, p):
-		return fmt.Errorf("%s: copy %d is refused for %s and no change of consumers will tell"+
-			" (lane %d key %d position %d)", q.Destination, c.Seq, v.Reason, c.lane, c.key,
-			s.position(c.lane))
+	case v.Wake == message.WakeAt && !q.hasTimedRetry(c, p):
+		return fmt.Errorf("%s: entry %d is refused for %s and has no timed retry",
+			q.Destination, e.Seq, v.Reason)
+	case v.Wake == message.WakeConsumers && *q.rewindKey(c, e, v) > e.key && !q.hasTimedRetry(c, p):
+		return fmt.Errorf("%s: entry %d is refused for %s and no change of consumers retries it"+
+			" (list %d key %d position %d)", q.Destination, e.Seq, v.Reason, e.list, e.key,
+			c.position(e.list))
 	}
 	return nil
 }
 
-// waitsBefore reports whether the slot waits for a page before it looks at the place: at its
-// position, or at the first place that it looks at again. Who is woken by the page looks on.
-func (q *Queue) waitsBefore(s *Slot, p place) bool {
-	if waits := q.awaitsPage(s); waits || s.hasAgain(p) {
+// waitsBefore reports whether the cursor needs a page before it can reach the location, either at
+// its position or for its first retry. It continues when the page arrives.
+func (q *Queue) waitsBefore(c *Slot, p location) bool {
+	if waits := q.awaitsPage(c); waits || c.hasRetry(p) {
 		return waits
 	}
-	at := s.position(main)
-	return p.lane == main && at < p.key && q.gaps.has(at)
+	at := c.position(main)
+	return p.list == main && at < p.key && q.pagedOut.has(at)
 }
 
-// timed reports whether a time is set at which the slot looks at the place again.
-func (q *Queue) timed(s *Slot, p place) bool {
-	return s.times[p] != nil && q.timer != nil
+func (q *Queue) hasTimedRetry(c *Slot, p location) bool {
+	return c.timedRetries[p] != nil && q.timer != nil
 }

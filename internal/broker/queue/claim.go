@@ -8,50 +8,51 @@ import (
 	"hopwire/internal/message"
 )
 
-// Claimer is a Subscriber that gets copies only when they are durable and marked. A copy whose turn
-// it is before that is claimed: nobody else gets it, it counts in the window, and Take follows.
+// Claimer is the Subscriber of a bridge, which may take a stored entry only when that is durable
+// and below the high-water mark. If its turn comes earlier, it claims the entry: the entry is
+// reserved for it and counts against its prefetch, and Take follows later.
 type Claimer interface {
-	// Claim charges the window for a copy; it reports whether there is room for more.
-	Claim(c *Copy) bool
-	// Unclaim gives the room back: Take follows, or the copy goes elsewhere.
-	Unclaim(c *Copy)
+	// Claim charges an entry to the prefetch and reports whether capacity is left.
+	Claim(e *Copy) bool
+	// Unclaim undoes Claim, either just before Take or because the entry goes elsewhere.
+	Unclaim(e *Copy)
 }
 
-// claimBytes is how much one slot may claim: what is claimed is in memory.
-const claimBytes = 4 << 20
+// maxClaimBytes limits the claims of one cursor, because claimed entries stay in memory.
+const maxClaimBytes = 4 << 20
 
-// route is what the slots of one bridge share. Their claims are one line, so that copies cross in
-// order, whichever slot's turn each was.
-type route struct {
+// link is the state that the cursors of one bridge share. Their claims form a single FIFO, so that
+// entries cross the bridge in order whichever cursor claimed them.
+type link struct {
 	queue   *Queue
-	shared  bool    // it has, or had, several slots
-	claims  []claim // not durable or not below the mark yet, or behind such a one
-	mark    uint64  // with Traits.Mark, stored copies at or above it are not taken
-	raising uint64  // a mark above the copies below it was asked for
+	shared  bool    // it has or had several cursors
+	claims  []claim // in the order of claiming
+	mark    uint64  // with Traits.UsesMark, only stored entries below it are taken
+	raising uint64  // the lowest mark that the last RaiseMark will yield
 }
 
 type claim struct {
-	slot *Slot
-	copy *Copy
+	cursor *Slot
+	entry  *Copy
 }
 
-// routeOf gives the route of a new slot; nil for a client's.
-func (q *Queue) routeOf(t Traits) *route {
+// linkOf returns the link for a new cursor, or nil for a local consumer.
+func (q *Queue) linkOf(t Traits) *link {
 	if !t.Network {
 		return nil
 	}
-	for _, s := range q.slots {
-		if s.Network && t.Route != "" && s.Route == t.Route {
-			s.route.shared = true
-			return s.route
+	for _, c := range q.cursors {
+		if c.Network && t.Route != "" && c.Route == t.Route {
+			c.link.shared = true
+			return c.link
 		}
 	}
-	return &route{queue: q}
+	return &link{queue: q}
 }
 
-// SetMark raises the sequence below which stored copies may be taken.
-func (s *Slot) SetMark(seq uint64) {
-	if r := s.route; seq > r.mark {
+// SetMark raises the high-water mark: the sequence below which stored entries may be forwarded.
+func (c *Slot) SetMark(seq uint64) {
+	if r := c.link; seq > r.mark {
 		r.mark = seq
 		if len(r.claims) > 0 {
 			r.queue.wake()
@@ -59,109 +60,109 @@ func (s *Slot) SetMark(seq uint64) {
 	}
 }
 
-// held reports whether the queue's own rules keep a copy from a network subscription: a persistent
-// one crosses when it is durable and below the mark.
-func (s *Slot) held(c *Copy) bool {
-	if !s.Network || !c.Stored || s.Ahead {
+// mustClaim reports whether a network subscription has to wait for the entry to become durable or
+// for the mark to rise above it.
+func (c *Slot) mustClaim(e *Copy) bool {
+	if !c.Network || !e.Stored || c.Ahead {
 		return false
 	}
-	return !c.Durable || s.Mark && c.Seq >= s.route.mark
+	return !e.Durable || c.Mark && e.Seq >= c.link.mark
 }
 
-// claim keeps a copy for the slot until it is durable and below the mark.
-func (q *Queue) claim(s *Slot, c *Copy) bool {
-	s.route.claims = append(s.route.claims, claim{s, c})
-	s.claimed += c.Message.Size()
-	if c.Durable {
+// claim reserves an entry for the cursor and reports whether capacity is left.
+func (q *Queue) claim(c *Slot, e *Copy) bool {
+	c.link.claims = append(c.link.claims, claim{c, e})
+	c.claimed += e.Message.Size()
+	if e.Durable {
 		q.wake()
 	}
-	return s.Sub.(Claimer).Claim(c) && !s.sated()
+	return c.Sub.(Claimer).Claim(e) && !c.claimsFull()
 }
 
-// sated reports whether the slot claims no more before what it has is delivered.
-func (s *Slot) sated() bool { return s.claimed >= claimBytes }
+func (c *Slot) claimsFull() bool { return c.claimed >= maxClaimBytes }
 
-// deliverClaims hands the claimed copies over that are durable and marked, each route's in order.
+// deliverClaims delivers the claimed entries that may now be forwarded, in order for each link.
 func (q *Queue) deliverClaims(now time.Duration) {
-	for i := 0; i < len(q.slots); i++ {
-		if s := q.slots[i]; s.claimed > 0 {
-			q.deliverClaimsOf(s.route, now)
+	for i := 0; i < len(q.cursors); i++ {
+		if c := q.cursors[i]; c.claimed > 0 {
+			q.deliverClaimsOf(c.link, now)
 		}
 	}
 }
 
-func (q *Queue) deliverClaimsOf(r *route, now time.Duration) {
-	var open *Slot // its gate need not be asked
-	for len(r.claims) > 0 && !r.waits() {
-		s, c := r.unclaim()
-		if c.Owner != any(s) || q.expired(c) {
-			s.Ready()
+func (q *Queue) deliverClaimsOf(r *link, now time.Duration) {
+	var open *Slot // the cursor whose gate was last found open
+	for len(r.claims) > 0 && !r.blocked() {
+		c, e := r.popClaim()
+		if e.Owner != any(c) || q.expired(e) {
+			c.Ready()
 			continue
 		}
-		if open != s {
-			if v := q.gate(s, now); v.Outcome != message.Deliver {
-				q.Place(c)
-				r.giveBack(s)
-				q.blockSlot(s, v)
+		if open != c {
+			if v := q.gate(c, now); v.Outcome != message.Deliver {
+				q.Place(e)
+				r.releaseAll(c)
+				q.blockCursor(c, v)
 				return
 			}
-			open = s
+			open = c
 		}
-		if v := q.verdict(s, c, now); v.Outcome != message.Deliver {
-			q.placeBut(c, s)
-			q.refused(s, c, v)
-			if r.shared { // another may take it
-				r.giveBack(s)
+		if v := q.decide(c, e, now); v.Outcome != message.Deliver {
+			q.placeBut(e, c)
+			q.refused(c, e, v)
+			if r.shared { // another cursor of the link may take it
+				r.releaseAll(c)
 			}
-		} else if !s.Sub.Take(c) {
+		} else if !c.Sub.Take(e) {
 			open = nil
-			q.removeReady(s)
+			q.removeReady(c)
 			continue
 		}
-		s.Ready() // the claim has made room for another
+		c.Ready() // it has capacity for another claim
 	}
 }
 
-// waits reports whether the first claim cannot go yet, and asks for the mark that it needs.
-func (r *route) waits() bool {
-	s, c := r.claims[0].slot, r.claims[0].copy
-	if c.Owner != any(s) || !s.held(c) {
+// blocked reports whether the first claim must still wait, and requests the mark that it needs.
+func (r *link) blocked() bool {
+	c, e := r.claims[0].cursor, r.claims[0].entry
+	if e.Owner != any(c) || !c.mustClaim(e) {
 		return false
 	}
-	if c.Durable && r.raising <= c.Seq {
-		r.raising = c.Seq + 1
-		r.queue.host.RaiseMark(s, c.Seq)
+	if e.Durable && r.raising <= e.Seq {
+		r.raising = e.Seq + 1
+		r.queue.host.RaiseMark(c, e.Seq)
 	}
-	return s.held(c)
+	return c.mustClaim(e)
 }
 
-// unclaim takes the first claim off the line.
-func (r *route) unclaim() (*Slot, *Copy) {
-	s, c := r.claims[0].slot, r.claims[0].copy
+// popClaim removes the first claim.
+func (r *link) popClaim() (*Slot, *Copy) {
+	c, e := r.claims[0].cursor, r.claims[0].entry
 	r.claims[0] = claim{}
 	r.claims = r.claims[1:]
-	s.claimed -= c.Message.Size()
-	s.Sub.(Claimer).Unclaim(c)
-	return s, c
+	c.claimed -= e.Message.Size()
+	c.Sub.(Claimer).Unclaim(e)
+	return c, e
 }
 
-// Unclaim gives back everything the slot has claimed.
-func (q *Queue) Unclaim(s *Slot) {
-	if s.claimed > 0 {
-		s.route.giveBack(s)
+// Unclaim makes the entries that the cursor has claimed pending again.
+func (q *Queue) Unclaim(c *Slot) {
+	if c.claimed > 0 {
+		c.link.releaseAll(c)
 	}
 }
 
-// giveBack ends all claims since one slot cannot have its own: the others would pass them.
-func (r *route) giveBack(cause *Slot) {
+// releaseAll drops all claims of the link because one cursor cannot take its own. The remaining
+// claims would otherwise overtake those entries.
+func (r *link) releaseAll(cause *Slot) {
 	var back []*Copy
 	for len(r.claims) > 0 {
-		s, c := r.unclaim()
-		if c.Owner == any(s) {
-			back = append(back, c)
+		c, e := r.popClaim()
+		if e.Owner == any(c) {
+			back = append(back, e)
 		}
-		if s != cause {
-			s.Ready()
+		if c != cause {
+			c.Ready()
 		}
 	}
 	slices.SortFunc(back, func(a, b *Copy) int { return cmp.Compare(a.Seq, b.Seq) })

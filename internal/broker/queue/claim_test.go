@@ -24,7 +24,7 @@ type stopped struct{}
 
 func (stopped) Stop() {}
 
-// quiet is a host that is asked for nothing.
+// quiet is a host that expects no calls.
 type quiet struct{}
 
 func (quiet) Wake(*Queue)                     {}
@@ -33,8 +33,8 @@ func (quiet) Expire(*Queue, *Copy)            {}
 func (quiet) Deliverable(*Slot, *Copy) bool   { return true }
 func (quiet) RaiseMark(s *Slot, seq uint64)   { s.SetMark(seq + 1000) }
 
-// taker is a subscription that notes what it took. It has room for room copies, and refuses what
-// its rule does not let through.
+// taker is a subscription that records the entries it takes. It has capacity for room entries, and
+// refuses those that its rule rejects.
 type taker struct {
 	room  int
 	rule  func(c *Copy) message.Verdict
@@ -73,13 +73,13 @@ func (t *taker) Unclaim(*Copy) { t.inUse-- }
 func fresh(n int, stored bool) (*Queue, *still, []*Copy) {
 	env := &still{}
 	q := New(message.Destination{Kind: message.Queue, Name: "Q"}, env, quiet{}, 1)
-	var copies []*Copy
+	var entries []*Copy
 	for range n {
 		c := q.Add(&message.Message{Persistent: stored}, 0)
 		c.Stored = stored
-		copies = append(copies, c)
+		entries = append(entries, c)
 	}
-	return q, env, copies
+	return q, env, entries
 }
 
 func want(t *testing.T, who string, got []uint64, seqs ...uint64) {
@@ -94,15 +94,15 @@ func want(t *testing.T, who string, got []uint64, seqs ...uint64) {
 	}
 }
 
-func TestBridgeKeepsItsTurnUntilTheCopyIsDurable(t *testing.T) {
-	q, _, copies := fresh(4, true)
+func TestBridgeKeepsItsTurnUntilTheEntryIsDurable(t *testing.T) {
+	q, _, entries := fresh(4, true)
 	local, bridge := &taker{room: 10}, &taker{room: 10}
 	q.Attach(local, Traits{})
 	q.Attach(bridge, Traits{Network: true, Mark: true})
 	q.Dispatch(NewSlice(q.env))
 	want(t, "the local consumer", local.took, 1, 3)
 	want(t, "the bridge", bridge.took)
-	for _, c := range copies {
+	for _, c := range entries {
 		q.Committed(c)
 	}
 	q.Dispatch(NewSlice(q.env))
@@ -120,8 +120,8 @@ func TestClaimsGoBackWhenTheirSubscriptionLeaves(t *testing.T) {
 	want(t, "the local consumer", local.took, 1, 2)
 }
 
-func TestClaimThatIsRefusedAfterAllMakesRoomAgain(t *testing.T) {
-	q, _, copies := fresh(3, true)
+func TestARefusedClaimFreesCapacity(t *testing.T) {
+	q, _, entries := fresh(3, true)
 	refuse := false
 	bridge := &taker{room: 1, rule: func(c *Copy) message.Verdict {
 		if refuse && c.Seq == 1 {
@@ -130,9 +130,9 @@ func TestClaimThatIsRefusedAfterAllMakesRoomAgain(t *testing.T) {
 		return message.Verdict{}
 	}}
 	q.Attach(bridge, Traits{Network: true})
-	q.Dispatch(NewSlice(q.env)) // claims the first, and has no room for more
+	q.Dispatch(NewSlice(q.env)) // claims the first entry and is then full
 	refuse = true
-	for _, c := range copies {
+	for _, c := range entries {
 		q.Committed(c)
 	}
 	q.Dispatch(NewSlice(q.env))
@@ -140,8 +140,8 @@ func TestClaimThatIsRefusedAfterAllMakesRoomAgain(t *testing.T) {
 	want(t, "the bridge", bridge.took, 2)
 }
 
-// A copy is looked at again out of the order, before older ones that the slot has still to see.
-func TestSecondLookDoesNotJumpOverOlderCopies(t *testing.T) {
+// A retried entry comes before older entries that the cursor has not seen yet.
+func TestARetryDoesNotSkipOlderEntries(t *testing.T) {
 	q, env, _ := fresh(2, false)
 	early := true
 	s := &taker{room: 10, rule: func(c *Copy) message.Verdict {

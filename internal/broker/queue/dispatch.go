@@ -3,161 +3,343 @@ package queue
 import (
 	"time"
 
+	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 
-// Dispatch offers pending copies to the ready slots until nobody takes more, everything was
-// looked at, or the turn's slice is used up (it then wakes itself again); and asks for a page, if
-// one is wanted.
-func (q *Queue) Dispatch(slice *Slice) {
+// Dispatch offers pending entries to the ready subscriptions until none takes more or the budget is
+// exhausted, in which case the queue wakes itself again. It then starts a page read if one is
+// needed.
+func (q *Queue) Dispatch(budget *Slice) {
 	q.woken = false
-	slice.look(1)
-	q.offerAll(slice)
-	q.read()
+	budget.countEvaluations(1)
+	q.offerAll(budget)
+	q.startRead()
 }
 
-func (q *Queue) offerAll(slice *Slice) {
+func (q *Queue) offerAll(budget *Slice) {
 	now := q.env.Mono()
-	q.dueTimes(now)
+	q.collectDueRetries(now)
 	q.deliverClaims(now)
 	if q.awaited != nil {
-		q.unknown, q.awaited = false, nil
+		q.paused, q.awaited = false, nil
 	}
-	if q.unknown {
+	if q.paused {
 		return
 	}
-	q.askGates(now)
-	for i := 0; i < len(q.ready) && !slice.Over() && !q.unknown; {
-		s := q.ready[i]
-		waits := q.lookAgain(s, now, slice)
-		if i < len(q.ready) && q.ready[i] == s && (waits || len(s.again) == 0) {
+	q.checkGates(now)
+	for i := 0; i < len(q.ready) && !budget.Over() && !q.paused; {
+		c := q.ready[i]
+		waits := q.dispatchRetries(c, now, budget)
+		if i < len(q.ready) && q.ready[i] == c && (waits || len(c.retries) == 0) {
 			i++
 		}
 	}
-	for l := int8(returned); l < laneCount && !slice.Over() && !q.unknown; l++ {
-		q.wave(l, now, slice)
+	for l := int8(returned); l < listCount && !budget.Over() && !q.paused; l++ {
+		q.runPass(l, now, budget)
 	}
-	if slice.Over() {
+	if budget.Over() {
 		q.wake()
 	}
 }
 
-// askGates takes slots whose gate is shut out of the ring.
-func (q *Queue) askGates(now time.Duration) {
+// checkGates blocks the ready cursors whose gate is closed.
+func (q *Queue) checkGates(now time.Duration) {
 	for i := 0; i < len(q.ready); {
-		s := q.ready[i]
-		v := q.gate(s, now)
+		c := q.ready[i]
+		v := q.gate(c, now)
 		if v.Outcome == message.Deliver {
 			i++
 			continue
 		}
-		q.blockSlot(s, v)
+		q.blockCursor(c, v)
 	}
 }
 
-// blockSlot takes the slot out of the ring until the verdict's wake.
-func (q *Queue) blockSlot(s *Slot, v message.Verdict) {
-	q.removeReady(s)
-	s.leave()
-	s.block = v
+// blockCursor removes a cursor from the ready list until the decision's retry trigger fires.
+func (q *Queue) blockCursor(c *Slot, v message.Verdict) {
+	q.removeReady(c)
+	c.leavePass()
+	c.block = v
 	if v.Wake == message.WakeAt {
-		s.gate = q.env.After(max(0, v.At-q.env.Mono()), func() {
-			s.gate = nil
-			s.Ready()
+		c.gateTimer = q.env.After(max(0, v.At-q.env.Mono()), func() {
+			c.gateTimer = nil
+			c.Ready()
 		})
 	}
 }
 
-// lookAgain lets one slot look at the places on its list. It reports whether the first of them
-// waits for its page.
-func (q *Queue) lookAgain(s *Slot, now time.Duration, slice *Slice) (waits bool) {
-	for len(s.again) > 0 && s.ready && !slice.Over() && !q.unknown {
-		p := s.again[0]
-		c := q.lanes[p.lane].get(p.key)
-		if c == nil {
-			if p.lane == main && q.gaps.has(p.key) {
-				q.want(&s.reader, p.key)
+// dispatchRetries offers a cursor the entries on its retry list. It reports whether it stopped at
+// an entry that must be paged in first.
+func (q *Queue) dispatchRetries(c *Slot, now time.Duration, budget *Slice) (waits bool) {
+	for len(c.retries) > 0 && c.ready && !budget.Over() && !q.paused {
+		p := c.retries[0]
+		e := q.lists[p.list].get(p.key)
+		if e == nil {
+			if p.list == main && q.pagedOut.has(p.key) {
+				q.want(&c.reader, p.key)
 				return true
 			}
-			s.again = s.again[1:]
+			c.retries = c.retries[1:]
 			continue
 		}
-		slice.next()
-		s.again = s.again[1:]
-		if q.expired(c) {
+		budget.countEntry()
+		c.retries = c.retries[1:]
+		if q.expired(e) {
 			continue
 		}
-		slice.look(1)
-		q.offer(s, c, q.verdict(s, c, now))
-		if q.unknown {
-			s.lookAgain(p)
+		budget.countEvaluations(1)
+		q.offer(c, e, q.decide(c, e, now))
+		if q.paused {
+			c.addRetry(p)
 		}
 	}
 	return false
 }
 
-// offer gives the copy to the slot if its verdict says so.
-func (q *Queue) offer(s *Slot, c *Copy, v message.Verdict) bool {
+// offer acts on a decision and reports whether the cursor took the entry.
+func (q *Queue) offer(c *Slot, e *Copy, v message.Verdict) bool {
 	if v.Outcome != message.Deliver {
-		q.refused(s, c, v)
+		q.refused(c, e, v)
 		return false
 	}
-	if c.Stored && !s.Network && !q.host.Deliverable(s, c) {
-		q.unknown = true
+	if e.Stored && !c.Network && !q.host.Deliverable(c, e) {
+		q.paused = true
 		return false
 	}
-	if c.Behind && !c.Durable && !s.Network {
-		q.unknown, q.awaited = true, c
+	if e.Behind && !e.Durable && !c.Network {
+		q.paused, q.awaited = true, e
 		return false
 	}
-	q.joinGroup(s, c)
-	q.Hold(c, s)
+	q.joinGroup(c, e)
+	q.Hold(e, c)
 	q.turns++
-	q.removeReady(s)
-	if s.got++; s.got >= s.weight && !q.strict {
-		s.turn, s.got = q.turns, 0
+	q.removeReady(c)
+	if c.got++; c.got >= c.weight && !q.strict {
+		c.turn, c.got = q.turns, 0
 	}
-	more := s.held(c) && q.claim(s, c) || !s.held(c) && s.Sub.Take(c)
+	more := c.mustClaim(e) && q.claim(c, e) || !c.mustClaim(e) && c.Sub.Take(e)
 	switch {
-	case s.queue == nil || s.ready: // it ended, or was told meanwhile that there is room
+	case c.queue == nil || c.ready: // Take detached it or called Ready
 	case more:
-		q.insertReady(s)
+		q.insertReady(c)
 	default:
-		q.blockSlot(s, message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		q.blockCursor(c, message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.WindowFull})
 	}
 	return true
 }
 
-// refused remembers what a refusal needs to be looked at again.
-func (q *Queue) refused(s *Slot, c *Copy, v message.Verdict) {
-	q.passOn(s, c)
+// refused registers the retry trigger of a refusal.
+func (q *Queue) refused(c *Slot, e *Copy, v message.Verdict) {
+	q.releaseRefusedGroup(c, e)
 	switch v.Wake {
 	case message.WakeConsumers:
-		mark := q.consumersMark(s, c, v)
-		*mark = min(*mark, c.key)
-		if v.At != 0 { // see Slot.reserves
-			q.lookAt(v.At, s, place{c.lane, c.key})
+		mark := q.rewindKey(c, e, v)
+		*mark = min(*mark, e.key)
+		if v.At != 0 { // see Cursor.excludesOthers
+			q.retryAt(v.At, c, location{e.list, e.key})
 		}
 	case message.WakeAt:
-		q.lookAt(v.At, s, place{c.lane, c.key})
+		q.retryAt(v.At, c, location{e.list, e.key})
 	}
 }
 
-// consumersMark is where it is kept what a slot refused until the consumers change: with the group
-// of the copy, or with the slot.
-func (q *Queue) consumersMark(s *Slot, c *Copy, v message.Verdict) *uint64 {
+// rewindKey returns the variable that has the lowest key refused with WakeConsumers. It belongs to
+// the message group if that was the reason, and otherwise to the cursor.
+func (q *Queue) rewindKey(c *Slot, e *Copy, v message.Verdict) *uint64 {
 	if v.Reason == message.GroupOwned {
-		return q.groups.refused(c)
+		return q.groups.refused(e)
 	}
-	return &s.consumers[c.lane]
+	return &c.rewindKeys[e.list]
 }
 
-// expired hands an expired copy to the host.
-func (q *Queue) expired(c *Copy) bool {
-	if c.Message.Expiration == 0 || !c.Message.Expired(q.env.Wall()) {
+// expired reports whether the entry has expired, and if so passes it to the host.
+func (q *Queue) expired(e *Copy) bool {
+	if e.Message.Expiration == 0 || !e.Message.Expired(q.env.Wall()) {
 		return false
 	}
-	q.host.Expire(q, c)
+	q.host.Expire(q, e)
 	return true
+}
+
+// pass is the dispatch pass in progress. Invariant: its cursors have seen every entry of the list
+// below at. A cursor that was already further ahead keeps its own position.
+type pass struct {
+	list    int8
+	at      uint64
+	restart bool // a cursor was rewound, so the pass must restart
+}
+
+// position returns the key below which the cursor has seen every entry of a list.
+func (c *Slot) position(l int8) uint64 {
+	if c.inPass && c.queue.pass.list == l {
+		return max(c.pos[l], c.queue.pass.at)
+	}
+	return c.pos[l]
+}
+
+// advanceTo records that the cursor has seen every entry of a list below key.
+func (c *Slot) advanceTo(l int8, key uint64) { c.pos[l] = max(c.pos[l], key) }
+
+// rewindTo moves the cursor back to key. The cursor leaves a pass over that list, which would
+// otherwise move it forward again. That includes a pass that is exactly at key, since the cursor
+// may have seen that entry already.
+func (c *Slot) rewindTo(l int8, key uint64) {
+	if key > c.position(l) {
+		return
+	}
+	if c.inPass && c.queue.pass.list == l {
+		c.leavePass()
+		c.queue.pass.restart = true
+	}
+	c.pos[l] = key
+}
+
+// leavePass takes the cursor out of the pass and saves the position that it reached.
+func (c *Slot) leavePass() {
+	if c.inPass {
+		c.inPass = false
+		c.advanceTo(c.queue.pass.list, c.queue.pass.at)
+	}
+}
+
+// runPass offers the entries of one list in order. Cursors that reach a paged-out range wait there,
+// and those beyond it continue.
+func (q *Queue) runPass(l int8, now time.Duration, budget *Slice) {
+	joined := q.startPass(l)
+	for joined && len(q.ready) > 0 && !budget.Over() {
+		e := q.lists[l].next(q.pass.at)
+		if l == main {
+			if g, ok := q.pagedOut.next(q.pass.at); ok && (e == nil || g.from < e.key) {
+				joined = q.waitForPage(g.from)
+				continue
+			}
+		}
+		if e == nil {
+			q.pass.at = q.next
+			break
+		}
+		budget.countEntry()
+		key := e.key
+		q.pass.at = key
+		if q.expired(e) {
+			continue
+		}
+		q.offerToReady(e, now, budget)
+		if q.paused {
+			break
+		}
+		q.pass.at = key + 1
+		if q.pass.restart {
+			joined = q.startPass(l)
+		}
+	}
+	q.endPass()
+}
+
+// startPass starts or restarts a pass with the ready cursors, at their lowest position. It reports
+// whether any cursor takes part. A cursor that becomes ready later waits for the next pass.
+func (q *Queue) startPass(l int8) bool {
+	q.endPass()
+	q.pass = pass{list: l, at: noKey}
+	for _, c := range q.ready {
+		if c.inPass = !q.awaitsPage(c); c.inPass {
+			q.pass.at = min(q.pass.at, c.pos[l])
+		}
+	}
+	return q.pass.at != noKey
+}
+
+// awaitsPage reports whether the first entry on the cursor's retry list is paged out. The cursor
+// takes no other entry meanwhile, because that would overtake it.
+func (q *Queue) awaitsPage(c *Slot) bool {
+	return len(c.retries) > 0 && c.retries[0].list == main && q.pagedOut.has(c.retries[0].key)
+}
+
+func (q *Queue) endPass() {
+	for _, c := range q.ready {
+		c.leavePass()
+	}
+}
+
+// waitForPage requests the page at key for the cursors that have reached it, and takes them out of
+// the pass. It moves the pass to the lowest position of the others, and reports whether there are
+// any.
+func (q *Queue) waitForPage(key uint64) bool {
+	low := noKey
+	for _, c := range q.ready {
+		switch {
+		case !c.inPass:
+		case c.pos[main] <= key:
+			q.want(&c.reader, key)
+			c.leavePass()
+			c.advanceTo(main, key)
+		default:
+			low = min(low, c.pos[main])
+		}
+	}
+	q.pass.at = low
+	return low != noKey
+}
+
+// offerToReady offers the current entry of the pass to the cursors that have not seen it, in
+// round-robin order, until one takes it.
+func (q *Queue) offerToReady(e *Copy, now time.Duration, budget *Slice) {
+	q.preferFewestGroups(e)
+	i, owned := 0, e.Message.GroupID != "" || q.owner != nil
+	for ; i < len(q.ready); i++ {
+		c := q.ready[i]
+		if !c.inPass || c.pos[e.list] > e.key {
+			continue
+		}
+		var v message.Verdict
+		if owned {
+			v = q.decide(c, e, now)
+		} else if v = c.Sub.Verdict(e, now); v.Outcome == message.Refuse && v.Wake == message.WakeNever {
+			continue // fast path for selectors: there is no retry trigger to register
+		}
+		if q.offer(c, e, v) || q.paused {
+			break
+		}
+	}
+	budget.countEvaluations(i + 1)
+}
+
+// The limits of dispatch in one loop iteration. Selectors can be numerous and expensive, so there
+// is a time limit as well as a count. The clock is read once per clockInterval evaluations.
+const (
+	budgetEntries = 2000
+	budgetTime    = time.Millisecond
+	clockInterval = 16
+)
+
+// Budget is the dispatch work that all queues together may still do in one loop iteration.
+type Slice struct {
+	env         loop.Env
+	until       time.Duration
+	entries     int // entries left
+	evaluations int // since the clock was last read
+}
+
+// NewBudget returns a full budget whose time starts now.
+func NewSlice(env loop.Env) *Slice {
+	return &Slice{env: env, until: env.Look() + budgetTime, entries: budgetEntries}
+}
+
+// Exhausted reports whether dispatch must yield to the loop.
+func (b *Slice) Over() bool { return b.entries <= 0 }
+
+// countEntry charges one entry, however many cursors evaluate it.
+func (b *Slice) countEntry() { b.entries-- }
+
+// countEvaluations charges n evaluations. Starting a dispatch counts as one.
+func (b *Slice) countEvaluations(n int) {
+	if b.evaluations += n; b.evaluations < clockInterval {
+		return
+	}
+	b.evaluations = 0
+	if b.env.Look() >= b.until {
+		b.entries = 0
+	}
 }

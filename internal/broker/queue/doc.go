@@ -1,29 +1,45 @@
-// Package queue is one queue's state machine: which copies wait, who is offered which copy, and
-// what makes a refused pair worth another look. It does no I/O; stored copies that are not in
-// memory are asked for through Host.
+// Package queue is the dispatch state machine of one queue or durable subscription. It owns the
+// queue's entries and decides which entry is offered to which subscription, and when a refused
+// entry is offered again.
 //
-// # Lanes
+// The broker adds entries, attaches subscriptions, and calls Dispatch after the queue has called
+// Host.Wake. All calls run on the event loop. The package does no I/O: it asks its Host to read
+// stored entries.
 //
-// Pending copies stand in two lanes, both ordered by sequence, the order of arrival. The returned
-// lane holds copies that were delivered and came back; it is looked at first, and a copy that comes
-// back takes the positions of all subscriptions there back to it, so that it is fresh to each.
+// # Entries
 //
-// # Positions
+// An entry is either pending or held. A held entry has an owner: it is in flight to a consumer,
+// belongs to a transaction, is claimed by a bridge, or is in doubt.
 //
-// Each subscription's Slot has a position in each lane. Invariant: every pending copy below the
-// position was refused to this subscription for a reason that cannot change by itself, or stands
-// in the slot's list of copies to look at again, or in the queue's heap of times. So a pair is
-// evaluated once, a match behind many others is found, and nothing rescans on an acknowledgement.
+// Pending entries are in two lists, both ordered by sequence, which is the order of arrival. The
+// returned list has the entries that were delivered and came back, and is dispatched first. The
+// main list has all others.
 //
-// A wave takes all ready slots through a lane together, from the lowest of their positions on; each
-// is offered what it has not looked at. What makes a slot look at something again takes it out of
-// the wave, which begins anew there.
+// # Cursors, and why no message gets stuck
 //
-// # Gaps
+// Each subscription has a Cursor with a position in each list. The subscription has refused every
+// pending entry below that position, and each refusal names its retry trigger: never, a change of
+// the consumers, or a time. A trigger rewinds the cursor or puts the entry on its retry list. So
+// an entry is evaluated once per subscription, a selector finds its match behind any number of
+// other messages, and an acknowledgement causes no rescan.
 //
-// Pending copies that are durable need not be in memory. The sequences of those that are not are
-// the main lane's gaps; a subscription whose position reaches a gap waits there, and makes the
-// queue ask its Host for a page. The others go on behind the gap: neither one's search through what
-// is stored nor a page that cannot be read keeps them from what they have not looked at. Invariant:
-// a sequence is in a gap if and only if its copy is stored, pending, and not in memory.
+// Invariant: an idle queue has no entry that a subscription would take. Check verifies this, and
+// Explain reports the same decisions that Dispatch follows.
+//
+// # Dispatch passes
+//
+// A pass moves all ready cursors through one list together, starting at the lowest of their
+// positions, and offers each entry to the cursors that have not seen it. Rewinding a cursor
+// restarts the pass. A Budget limits the work per loop iteration, but one entry is always offered
+// to all subscriptions before the clock is checked.
+//
+// # Paging
+//
+// A pending entry that has a record in the store or the temp store can be evicted from memory. The
+// queue keeps the sequences of such entries as paged-out ranges. Invariant: the sequence of a
+// readable entry is in a paged-out range exactly if the entry is stored, pending and not in memory.
+//
+// A cursor that reaches a paged-out range waits there while the Host reads a page. If the read
+// fails it is retried every second, and the cursor keeps waiting in order to preserve the order of
+// messages. Cursors beyond the range continue, and cursors that need different pages take turns.
 package queue

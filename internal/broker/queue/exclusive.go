@@ -6,13 +6,12 @@ import (
 	"hopwire/internal/message"
 )
 
-// Exclusive is the trait of a slot that wants a queue for itself. Of two such slots the one with
-// the higher priority owns the queue, then the older one.
+// Exclusive describes an exclusive consumer. Of several, the one with the highest priority owns the
+// queue, and among equals the oldest.
 type Exclusive struct {
 	On       bool
 	Priority int
-	// Since orders consumers across brokers: lower is older. Slots with the same value are as old
-	// as the order in which they were attached.
+	// Since orders consumers across brokers: lower is older. Equal values are ordered by attachment.
 	Since int64
 }
 
@@ -27,7 +26,7 @@ func (e Exclusive) before(other Exclusive) bool {
 	return e.Since < other.Since
 }
 
-// displaces reports whether a new slot takes the queue from its owner.
+// displaces reports whether a new subscription takes the queue from its owner.
 func (e Exclusive) displaces(owner Exclusive) bool {
 	if e.Priority == takesOver && owner.Priority == takesOver {
 		return e.Since >= owner.Since
@@ -35,57 +34,59 @@ func (e Exclusive) displaces(owner Exclusive) bool {
 	return e.before(owner)
 }
 
-// gate asks whether a slot may look at copies: not while a client's consumer owns the queue, and
-// not before dispatch starts. An owner behind a bridge is respected per message (reserves).
-func (q *Queue) gate(s *Slot, now time.Duration) message.Verdict {
-	if q.owner != nil && q.owner != s && !q.owner.Network {
+// gate decides whether any entry may be offered to a cursor. None may while another local consumer
+// owns the queue, or before dispatch has started. A remote owner is handled per entry, by
+// decideExclusive.
+func (q *Queue) gate(c *Slot, now time.Duration) message.Verdict {
+	if q.owner != nil && q.owner != c && !q.owner.Network {
 		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.ExclusiveOwned}
 	}
-	if v := q.start.waits(); v.Outcome != message.Deliver {
+	if v := q.start.gate(); v.Outcome != message.Deliver {
 		return v
 	}
-	return s.Sub.Gate(now)
+	return c.Sub.Gate(now)
 }
 
-// unlessReserved is the slot's own verdict, or a refusal if the message belongs to another slot.
-func (q *Queue) unlessReserved(s *Slot, c *Copy, now time.Duration) message.Verdict {
-	v := s.Sub.Verdict(c, now)
-	if v.Outcome != message.Deliver || q.owner == nil || q.owner == s || !q.owner.Network {
+// decideExclusive returns the subscriber's own decision, or a refusal if the entry belongs to an
+// exclusive consumer behind a bridge or to the next in line.
+func (q *Queue) decideExclusive(c *Slot, e *Copy, now time.Duration) message.Verdict {
+	v := c.Sub.Verdict(e, now)
+	if v.Outcome != message.Deliver || q.owner == nil || q.owner == c || !q.owner.Network {
 		return v
 	}
 	// A message that cannot cross the owner's bridge goes to the next in line. Otherwise it would be
 	// stranded beside a consumer, for example when two brokers each take the other's consumer for
 	// the owner.
-	if refusal, ok := q.owner.reserves(c, now); ok {
+	if refusal, ok := q.owner.excludesOthers(e, now); ok {
 		return refusal
 	}
-	for _, o := range q.slots {
-		if o == s || o == q.owner || !o.Exclusive.On ||
-			s.Exclusive.On && !o.Exclusive.before(s.Exclusive) {
+	for _, o := range q.cursors {
+		if o == c || o == q.owner || !o.Exclusive.On ||
+			c.Exclusive.On && !o.Exclusive.before(c.Exclusive) {
 			continue
 		}
-		if refusal, ok := o.reserves(c, now); ok {
+		if refusal, ok := o.excludesOthers(e, now); ok {
 			return refusal
 		}
 	}
 	return v
 }
 
-// reserves reports whether an exclusive slot keeps a message from the slots behind it in line, and
-// returns the refusal for them. It does unless it is a bridge that the message must not cross. A
-// selector is no such reason: a local exclusive consumer also blocks the messages that it does not
-// select.
+// excludesOthers reports whether an exclusive subscription keeps an entry from those behind it in
+// line, and returns the refusal for them. It does unless it is a bridge that the message must not
+// cross. A selector is no such reason: a local exclusive consumer also blocks the messages that it
+// does not select.
 //
 // A bridge that only delays the message may refuse it for good when the delay ends. The refusal
-// then has that time in At, so that the other slots retry even if the consumers do not change.
-func (s *Slot) reserves(c *Copy, now time.Duration) (refusal message.Verdict, ok bool) {
+// then has that time in At, so that the others retry even if the consumers do not change.
+func (c *Slot) excludesOthers(e *Copy, now time.Duration) (refusal message.Verdict, ok bool) {
 	refusal = message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
 		Reason: message.ExclusiveOwned}
-	if !s.Network {
+	if !c.Network {
 		return refusal, true
 	}
-	switch v := s.Sub.Verdict(c, now); {
+	switch v := c.Sub.Verdict(e, now); {
 	case v.Outcome == message.Deliver, v.Reason == message.SelectorNoMatch:
 	case v.Wake == message.WakeAt:
 		refusal.At = v.At
@@ -95,47 +96,47 @@ func (s *Slot) reserves(c *Copy, now time.Duration) (refusal message.Verdict, ok
 	return refusal, true
 }
 
-// own gives the queue to a new slot, if it wants it and has the better right. What others claimed
-// and did not get is the owner's now.
-func (q *Queue) own(s *Slot) {
-	if !s.Exclusive.On || q.owner != nil && !s.Exclusive.displaces(q.owner.Exclusive) {
+// offerOwnership makes a new exclusive subscription the owner if it outranks the present one. The
+// claims of other bridges are then released.
+func (q *Queue) offerOwnership(c *Slot) {
+	if !c.Exclusive.On || q.owner != nil && !c.Exclusive.displaces(q.owner.Exclusive) {
 		return
 	}
-	q.owner = s
-	for _, o := range q.slots {
-		if o != s {
+	q.owner = c
+	for _, o := range q.cursors {
+		if o != c {
 			q.Unclaim(o)
 		}
 	}
 	q.openGates()
 }
 
-// disown passes the queue on when its owner goes: to the next in line, else to everybody.
-func (q *Queue) disown(s *Slot) {
-	if q.owner != s {
+// passOwnership chooses the next owner, if any, when the owner is detached.
+func (q *Queue) passOwnership(c *Slot) {
+	if q.owner != c {
 		return
 	}
 	q.owner = nil
-	for _, o := range q.slots {
+	for _, o := range q.cursors {
 		if o.Exclusive.On && (q.owner == nil || o.Exclusive.before(q.owner.Exclusive)) {
 			q.owner = o
 		}
 	}
 	q.openGates()
-	if o := q.owner; o != nil { // what it refused because of groups is its own now
+	if o := q.owner; o != nil { // it may now take entries that it refused because of groups
 		o.Ready()
-		for l := range int8(laneCount) {
-			o.lookFrom(l, 0)
+		for l := range int8(listCount) {
+			o.rewindTo(l, 0)
 		}
 	}
 }
 
-// openGates wakes all slots after a change of the owner, unless a client's consumer shuts them out.
+// openGates wakes all cursors after a change of owner, unless the new owner is a local consumer.
 func (q *Queue) openGates() {
 	if q.owner != nil && !q.owner.Network {
 		return
 	}
-	for _, o := range q.slots {
+	for _, o := range q.cursors {
 		o.Ready()
 	}
 }

@@ -8,34 +8,36 @@ import (
 	"hopwire/internal/policy"
 )
 
-// groups remembers which slot has which message group (JMSXGroupID). A group belongs to the slot
-// that got its first message, until that goes or a message with a negative JMSXGroupSeq closes the
-// group; one with sequence 1 gives it to whoever takes it. A bridge has it only as long as it takes
-// what comes: what may not cross the link would otherwise wait as long as that is up.
+// groups maps message groups (JMSXGroupID) to their owners. A group belongs to the subscription
+// that took its first message, until that subscription leaves or a negative JMSXGroupSeq closes the
+// group. A message with JMSXGroupSeq 1 reassigns the group to the subscription that takes it.
+//
+// A bridge loses a group when it refuses one of its messages. Otherwise a message that may not
+// cross the bridge would wait for as long as the link is up.
 type groups struct {
 	rule policy.Groups
-	of   map[string]*list.Element // by group, or by the text of a bucket's number
-	used *list.List               // of *group, the latest used first
-	lost [laneCount]uint64        // the lowest of refused of the groups lost since regroup
+	of   map[string]*list.Element // by the result of key
+	used *list.List               // of *group, most recently used first
+	lost [listCount]uint64        // lowest refused keys of groups dropped since retryFreedGroups
 }
 
 type group struct {
 	key     string
 	owner   *Slot
-	refused [laneCount]uint64 // the lowest keys that others refused because of it; none = noKey
+	refused [listCount]uint64 // lowest key refused to others because of it, or noKey
 }
 
 func newGroups(rule policy.Groups) groups {
 	return groups{rule: rule, of: map[string]*list.Element{}, used: list.New(),
-		lost: [laneCount]uint64{noKey, noKey}}
+		lost: [listCount]uint64{noKey, noKey}}
 }
 
-// key is what owners are remembered under: the group, or its bucket.
+// key returns the map key of a group: its id, or the number of its bucket.
 func (g *groups) key(id string) string {
 	if g.rule.Kind != policy.GroupsBucket || g.rule.Buckets < 1 {
 		return id
 	}
-	hash := int32(0) // as Java hashes a text, so that the same groups share a bucket
+	hash := int32(0) // Java's String.hashCode, so that buckets match ActiveMQ's
 	for _, r := range id {
 		hash = 31*hash + r
 	}
@@ -45,7 +47,7 @@ func (g *groups) key(id string) string {
 
 func binary4(n int32) []byte { return []byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)} }
 
-// owner gives the slot that has a group, nil when nobody has.
+// owner returns the owner of a group, or nil.
 func (g *groups) owner(id string) *Slot {
 	if e := g.of[g.key(id)]; e != nil {
 		return e.Value.(*group).owner
@@ -53,33 +55,32 @@ func (g *groups) owner(id string) *Slot {
 	return nil
 }
 
-// refused is the lowest key in the copy's lane that was refused because of its group, which
-// somebody has.
-func (g *groups) refused(c *Copy) *uint64 {
-	return &g.of[g.key(c.Message.GroupID)].Value.(*group).refused[c.lane]
+// refused returns the lowest key in the entry's list that was refused because of the entry's group.
+// The group must have an owner.
+func (g *groups) refused(e *Copy) *uint64 {
+	return &g.of[g.key(e.Message.GroupID)].Value.(*group).refused[e.list]
 }
 
-// give makes a slot the owner of a group, whoever had it. Of a map with a bound, the group used
-// longest ago may be forgotten for it.
-func (g *groups) give(id string, s *Slot) {
+// assign sets the owner of a group. A bounded cache may drop its least recently used group.
+func (g *groups) assign(id string, c *Slot) {
 	key := g.key(id)
 	if e := g.of[key]; e != nil {
-		g.lose(e)
+		g.drop(e)
 	}
-	g.of[key] = g.used.PushFront(&group{key, s, [laneCount]uint64{noKey, noKey}})
-	s.groups++
+	g.of[key] = g.used.PushFront(&group{key, c, [listCount]uint64{noKey, noKey}})
+	c.groups++
 	most := g.rule.CacheSize
 	if g.rule.Kind == policy.GroupsSimple || most < 1 {
 		return
 	}
 	for g.used.Len() > most {
-		g.lose(g.used.Back())
+		g.drop(g.used.Back())
 	}
 }
 
 func (g *groups) use(id string) { g.used.MoveToFront(g.of[g.key(id)]) }
 
-func (g *groups) lose(e *list.Element) {
+func (g *groups) drop(e *list.Element) {
 	x := g.used.Remove(e).(*group)
 	x.owner.groups--
 	delete(g.of, x.key)
@@ -88,120 +89,122 @@ func (g *groups) lose(e *list.Element) {
 	}
 }
 
-// close ends the ownership of a group.
+// close makes a group unowned.
 func (g *groups) close(id string) {
 	if e := g.of[g.key(id)]; e != nil {
-		g.lose(e)
+		g.drop(e)
 	}
 }
 
-// leave ends the ownership of all groups of a slot.
-func (g *groups) leave(s *Slot) {
-	for e := g.used.Front(); e != nil && s.groups > 0; {
+// closeAllOf makes all groups of a cursor unowned.
+func (g *groups) closeAllOf(c *Slot) {
+	for e := g.used.Front(); e != nil && c.groups > 0; {
 		next := e.Next()
-		if e.Value.(*group).owner == s {
-			g.lose(e)
+		if e.Value.(*group).owner == c {
+			g.drop(e)
 		}
 		e = next
 	}
 }
 
-// verdict asks whether a slot takes a copy.
-func (q *Queue) verdict(s *Slot, c *Copy, now time.Duration) message.Verdict {
-	if v := q.grouped(s, c); v.Outcome != message.Deliver {
+// decide combines the rules of groups and exclusive consumers with the subscriber's own decision.
+func (q *Queue) decide(c *Slot, e *Copy, now time.Duration) message.Verdict {
+	if v := q.decideGroup(c, e); v.Outcome != message.Deliver {
 		return v
 	}
-	return q.unlessReserved(s, c, now)
+	return q.decideExclusive(c, e, now)
 }
 
-// grouped refuses a copy whose group another slot has; not to one that has the queue for itself,
-// since the other gets nothing meanwhile.
-func (q *Queue) grouped(s *Slot, c *Copy) message.Verdict {
-	m := c.Message
-	if m.GroupID == "" || m.GroupSequence == 1 || s.Ungrouped {
+// decideGroup refuses an entry whose group has another owner. Exclusive consumers are exempt,
+// because that owner receives nothing while one is active.
+func (q *Queue) decideGroup(c *Slot, e *Copy) message.Verdict {
+	m := e.Message
+	if m.GroupID == "" || m.GroupSequence == 1 || c.Ungrouped {
 		return message.Verdict{}
 	}
 	o := q.groups.owner(m.GroupID)
-	if o == nil || s.actsFor(o) || s.Exclusive.On || o.Network && o.passed(c) {
+	if o == nil || c.actsFor(o) || c.Exclusive.On || o.Network && o.passed(e) {
 		return message.Verdict{}
 	}
 	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
 		Reason: message.GroupOwned}
 }
 
-// actsFor reports whether the slot may have what is of another's groups. Those of one bridge lead
-// to the same queue, which keeps groups together itself; to leave a copy to one that is full, or
-// ends, would let later ones pass it on the same link.
-func (s *Slot) actsFor(owner *Slot) bool {
-	return owner == s || owner != nil && s.Network && s.route == owner.route
+// actsFor reports whether the cursor may take entries of the owner's groups. The subscriptions of
+// one bridge may: they lead to the same remote queue, which keeps groups together itself. Leaving
+// an entry to one that is full or closing would let later entries overtake it on the same link.
+func (c *Slot) actsFor(owner *Slot) bool {
+	return owner == c || owner != nil && c.Network && c.link == owner.link
 }
 
-// passed reports whether the slot refused the copy, and will not look at it again by itself.
-func (s *Slot) passed(c *Copy) bool {
-	p := place{c.lane, c.key}
-	return s.position(c.lane) > c.key && s.times[p] == nil && !s.hasAgain(p)
+// passed reports whether the cursor has refused the entry and has no retry scheduled.
+func (c *Slot) passed(e *Copy) bool {
+	p := location{e.list, e.key}
+	return c.position(e.list) > e.key && c.timedRetries[p] == nil && !c.hasRetry(p)
 }
 
-// passOn takes the group of a copy that a bridge refused from it.
-func (q *Queue) passOn(s *Slot, c *Copy) {
-	if id := c.Message.GroupID; s.Network && id != "" && q.groups.owner(id) == s {
+// releaseRefusedGroup makes a group unowned when the bridge that owns it refuses one of its
+// entries.
+func (q *Queue) releaseRefusedGroup(c *Slot, e *Copy) {
+	if id := e.Message.GroupID; c.Network && id != "" && q.groups.owner(id) == c {
 		q.groups.close(id)
-		q.regroup()
+		q.retryFreedGroups()
 	}
 }
 
-// joinGroup notes that the slot takes the copy: it has the group now, or no longer.
-func (q *Queue) joinGroup(s *Slot, c *Copy) {
-	m := c.Message
-	if m.GroupID == "" || s.Ungrouped {
+// joinGroup updates group ownership when a cursor takes an entry.
+func (q *Queue) joinGroup(c *Slot, e *Copy) {
+	m := e.Message
+	if m.GroupID == "" || c.Ungrouped {
 		return
 	}
 	o := q.groups.owner(m.GroupID)
-	c.GroupFirst = o != s || m.GroupSequence == 1
-	if o == s || s.actsFor(o) && m.GroupSequence != 1 && !o.passed(c) {
+	e.GroupFirst = o != c || m.GroupSequence == 1
+	if o == c || c.actsFor(o) && m.GroupSequence != 1 && !o.passed(e) {
 		q.groups.use(m.GroupID)
 	} else {
-		q.groups.give(m.GroupID, s)
+		q.groups.assign(m.GroupID, c)
 	}
 	if m.GroupSequence < 0 {
 		q.groups.close(m.GroupID)
 	}
-	q.regroup()
+	q.retryFreedGroups()
 }
 
-// regroup has everybody look again at what was refused because of groups that were lost.
-func (q *Queue) regroup() {
+// retryFreedGroups rewinds all cursors to the entries that were refused because of groups that are
+// now unowned.
+func (q *Queue) retryFreedGroups() {
 	for l, key := range q.groups.lost {
 		if key == noKey {
 			continue
 		}
 		q.groups.lost[l] = noKey
-		for _, s := range q.slots {
-			s.lookFrom(int8(l), key)
+		for _, c := range q.cursors {
+			c.rewindTo(int8(l), key)
 		}
 		q.wake()
 	}
 }
 
-// fewest moves the ready slot with the fewest groups before others of its priority, when the copy
-// begins a group: so groups are spread.
-func (q *Queue) fewest(c *Copy) {
-	if c.Message.GroupID == "" || c.Message.GroupSequence != 1 &&
-		q.groups.owner(c.Message.GroupID) != nil {
+// preferFewestGroups spreads groups over consumers. If the entry starts a group, it moves the ready
+// cursor with the fewest groups to the front of the highest priority.
+func (q *Queue) preferFewestGroups(e *Copy) {
+	if e.Message.GroupID == "" || e.Message.GroupSequence != 1 &&
+		q.groups.owner(e.Message.GroupID) != nil {
 		return
 	}
 	best := 0
-	for i, s := range q.ready {
-		if s.Priority != q.ready[0].Priority {
+	for i, c := range q.ready {
+		if c.Priority != q.ready[0].Priority {
 			break
 		}
-		if !s.Ungrouped && (q.ready[best].Ungrouped || s.groups < q.ready[best].groups) {
+		if !c.Ungrouped && (q.ready[best].Ungrouped || c.groups < q.ready[best].groups) {
 			best = i
 		}
 	}
 	if best > 0 {
-		s := q.ready[best]
+		c := q.ready[best]
 		copy(q.ready[1:best+1], q.ready[:best])
-		q.ready[0] = s
+		q.ready[0] = c
 	}
 }

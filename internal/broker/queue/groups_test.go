@@ -48,7 +48,7 @@ func (w *groupWorld) add(texts string) {
 	}
 }
 
-// taken gives what was taken since the last call, "!" behind the first of a group.
+// taken returns the deliveries since the last call. "!" marks the first of a group.
 func (w *groupWorld) taken() string {
 	s := strings.Join(w.log, " ")
 	w.log = nil
@@ -129,7 +129,7 @@ func TestAGroupHasOneConsumer(t *testing.T) {
 	w.send("Y1 Y")
 	w.expect(t, "begun again", "b:Y1! b:Y")
 	b.room = 0
-	b.slot.queue.blockSlot(b.slot, b.Gate(0))
+	b.slot.queue.blockCursor(b.slot, b.Gate(0))
 	w.send("Y Z Y")
 	w.expect(t, "the owner is full", "a:Z")
 	b.more(1)
@@ -139,7 +139,7 @@ func TestAGroupHasOneConsumer(t *testing.T) {
 	a.leave()
 }
 
-func TestACopyBehindAClosedGroupIsLookedAtAgain(t *testing.T) {
+func TestAnEntryBehindAClosedGroupIsRetried(t *testing.T) {
 	w := newGroupWorld(nil)
 	a, b := w.attach("a", 1, Traits{}), w.attach("b", 1, Traits{})
 	w.send("X X- X")
@@ -149,7 +149,7 @@ func TestACopyBehindAClosedGroupIsLookedAtAgain(t *testing.T) {
 	_ = b
 }
 
-func TestWhoeverLosesAGroupTheOthersLookAtItsCopiesAgain(t *testing.T) {
+func TestTheEntriesOfAFreedGroupAreRetried(t *testing.T) {
 	one := func(e *policy.Entry) { e.Groups = policy.Groups{Kind: policy.GroupsCached, CacheSize: 1} }
 	for _, c := range []struct {
 		name   string
@@ -171,7 +171,7 @@ func TestWhoeverLosesAGroupTheOthersLookAtItsCopiesAgain(t *testing.T) {
 	}
 }
 
-func TestABridgeKeepsNoGroupOfWhatItMayNotForward(t *testing.T) {
+func TestABridgeLosesAGroupThatItMayNotForward(t *testing.T) {
 	for _, send := range []string{"G Gx", "Gx G"} { // it has the group before, and only then
 		w := newGroupWorld(nil)
 		bridge := w.attach("bridge", 9, Traits{Priority: -1, Network: true})
@@ -200,7 +200,7 @@ func TestTheEndOfAGroupForgetsNoOtherRefusal(t *testing.T) {
 	w.expect(t, "b is gone, H is free", "a:H!")
 }
 
-func TestWhoLooksAgainIsServedInItsTurnMeanwhile(t *testing.T) {
+func TestARewoundCursorKeepsItsTurn(t *testing.T) {
 	w := newGroupWorld(nil)
 	low := w.attach("low", 1, Traits{Priority: -1})
 	w.send("G G-")
@@ -260,7 +260,7 @@ func TestAnExclusiveConsumerHasTheQueueForItself(t *testing.T) {
 	w.expect(t, "nobody wants it alone", "plain:s!")
 }
 
-// Else neither could take what the other has, and both would wait for ever.
+// Otherwise neither consumer could take the other's messages, and both would wait forever.
 func TestAnExclusiveConsumerTakesTheGroupsOver(t *testing.T) {
 	w := newGroupWorld(nil)
 	exclusive := Traits{Exclusive: Exclusive{On: true}}
@@ -294,7 +294,7 @@ func TestTheFirstDispatchWaitsForConsumersOrTime(t *testing.T) {
 	w.send("o")
 	w.attach("c", 1, Traits{})
 	w.expect(t, "anew", "")
-	w.env.advance(startWait)
+	w.env.advance(defaultStartDelay)
 	w.h.settle()
 	w.expect(t, "a second later", "c:o!")
 

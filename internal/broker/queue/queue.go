@@ -10,135 +10,140 @@ import (
 	"hopwire/internal/policy"
 )
 
-// Host is what a queue asks of its broker.
+// Host is the part of the broker that a queue depends on.
 type Host interface {
-	// Wake asks for a Dispatch at the end of this turn.
+	// Wake requests a call of Dispatch at the end of this loop iteration.
 	Wake(q *Queue)
-	// ReadPage asks for stored copies, from <= seq < to; Loaded answers.
+	// ReadPage requests the stored entries with from <= seq < to. The host answers with Queue.Loaded
+	// or Queue.LoadFailed.
 	ReadPage(q *Queue, from, to uint64)
-	// Expire takes a pending copy whose time is over; the host removes it.
-	Expire(q *Queue, c *Copy)
-	// RaiseMark asks for a durable mark above seq for the slot; Slot.SetMark answers.
-	RaiseMark(s *Slot, seq uint64)
-	// Deliverable is asked before a client gets a stored copy: whether the store will know after a
-	// crash that one got it. If not yet, Queue.Known follows.
-	Deliverable(s *Slot, c *Copy) bool
+	// Expire reports an expired pending entry. The host must remove it.
+	Expire(q *Queue, e *Copy)
+	// RaiseMark requests a durable high-water mark above seq for the cursor's peer. The host answers
+	// with Cursor.SetMark.
+	RaiseMark(c *Slot, seq uint64)
+	// Deliverable is called before a stored entry goes to a client. It reports whether, after a crash,
+	// the store would show that the entry may have been delivered. If not yet, the host calls
+	// Queue.ResumeDispatch once that is so.
+	Deliverable(c *Slot, e *Copy) bool
 }
 
-// Queue holds one queue's copies and offers them to its slots. All methods run on the loop.
+// Queue holds the entries of one queue and offers them to its subscriptions.
 type Queue struct {
 	Destination message.Destination
 
 	env  loop.Env
 	host Host
 
-	lanes    [laneCount]lane
-	gaps     gaps // in the main lane
-	gapCount int64
-	spooled  int64 // of gapCount: those that are in the spool; see spooled.go
-	withheld withheld
-	damage   damage
-	reading  bool   // a page is on its way
-	asked    gaps   // what that is for: more may come to be in gaps while it is read
-	pages    uint64 // number of pages asked for
-	wanted   wish   // the page to ask for next
-	reader   reader // the host's wants
-	// unread are the sequences where a page begins that could not be read less than a second ago.
-	unread   map[uint64]bool
-	shedNext int // copies in the main lane from which on shed looks at them
-	// taken are the sequences that TakeStored took, while their records may be read again; true is
-	// erased: only a read that is on its way may have it.
-	taken    map[uint64]bool
-	erased   bool   // one of taken is erased
-	asides   int    // reads of others that are on their way
-	next     uint64 // the next sequence
-	out      int    // copies that are out: they are in one of the next two
-	outside  lane   // stored copies that are out or returned, by sequence
-	passing  lane   // the same of those that are not stored
-	resident int64  // bytes of the copies in memory, pending and out
-	leaving  int64  // of them, those that may leave it: pending ones that are kept
+	lists         [listCount]entryList
+	pagedOut      seqRanges // sequences of the main list that are not in memory
+	pagedOutCount int64
+	spilledCount  int64 // the part of pagedOutCount that is in the temp store
+	withheld      withheld
+	damage        damage
+	reading       bool        // a page read is in progress
+	asked         seqRanges   // its ranges; more entries may be evicted during the read
+	pages         uint64      // number of page reads so far
+	wanted        pageRequest // the next page to read
+	reader        reader      // stands for the host in RequestPage
+	// failedPages has the first sequence of each page whose read failed within the last second.
+	failedPages    map[uint64]bool
+	evictRefusedAt int // length of the main list at which evictRefused runs again
+	// taken has the sequences that TakeStored removed and that a read could still return. The value is
+	// true once the record is deleted, when only a read in progress can return it.
+	taken          map[uint64]bool
+	anyDeleted     bool      // some value in taken is true
+	sideReads      int       // side reads in progress; see BeginSideRead
+	next           uint64    // the next sequence to assign
+	heldCount      int       // number of held entries; each is in one of the next two lists
+	heldStored     entryList // stored entries that are held or returned, by sequence
+	heldUnstored   entryList // the same for entries that are not stored
+	resident       int64     // bytes of the entries in memory, pending or held
+	evictableBytes int64     // the part of resident that could be evicted
 
-	slots   []*Slot // all, in the order of attaching
-	owner   *Slot   // an exclusive one that has the queue for itself
-	groups  groups
-	start   start
-	ready   []*Slot // those that may take copies, by (Priority descending, turn)
-	turns   uint64
-	strict  bool // slots keep their first turn (strictOrderDispatch)
-	run     run
-	times   timeHeap
-	timer   loop.Timer
-	timerAt time.Duration
-	woken   bool
-	// unknown: a client's turn came for a copy that the store does not know to be delivered yet.
-	// Nothing is offered meanwhile, as the order among the slots is kept.
-	unknown bool
-	awaited *Copy // that copy, if it is Behind: every dispatch tries anew, as the disk may be full
+	cursors      []*Slot // in the order of attachment
+	owner        *Slot   // the exclusive consumer that owns the queue
+	groups       groups
+	start        delayedStart
+	ready        []*Slot // cursors with capacity, by descending priority and then by turn
+	turns        uint64
+	strict       bool // strictOrderDispatch: no round robin
+	pass         pass
+	timedRetries retryHeap
+	timer        loop.Timer
+	timerAt      time.Duration
+	woken        bool
+	// paused means that the next entry for a client must first be recorded in the store (see
+	// Host.Deliverable). Nothing else is offered meanwhile, to keep the round-robin order.
+	paused bool
+	// that entry, if DeliverWhenDurable; retried at each dispatch in case the disk is full
+	awaited *Copy
 }
 
-// New makes an empty queue whose first sequence is first.
+// New returns an empty queue whose sequences start at first.
 func New(d message.Destination, env loop.Env, host Host, first uint64) *Queue {
 	return &Queue{Destination: d, env: env, host: host, next: max(1, first),
 		groups: newGroups(policy.NewGroups(policy.GroupsCached))}
 }
 
-// Follow has the queue follow a policy: how owners of message groups are remembered, and what its
-// first dispatch waits for. It is called before there are consumers.
+// SetPolicy applies the destination policy for message groups, strict order and delayed start. It
+// must be called before any subscription is attached.
 func (q *Queue) Follow(e *policy.Entry) {
 	q.groups, q.strict = newGroups(e.Groups), e.Dispatch.StrictOrder
-	q.start = start{consumers: e.Dispatch.ConsumersBeforeStart, time: e.Dispatch.TimeBeforeStart}
+	q.start = delayedStart{consumers: e.Dispatch.ConsumersBeforeStart,
+		time: e.Dispatch.TimeBeforeStart}
 }
 
-// Restore tells a new queue of count stored copies, all with from <= seq < to, none in memory.
+// Restore registers count paged-out entries with from <= seq < to in a new queue.
 func (q *Queue) Restore(from, to uint64, count int64) {
 	if count > 0 && from < to {
-		q.gaps = q.gaps.add(from, to)
-		q.gapCount += count
+		q.pagedOut = q.pagedOut.add(from, to)
+		q.pagedOutCount += count
 	}
 	q.next = max(q.next, to)
 	q.wake()
 }
 
-// NextSeq gives the sequence that the next copy will have.
+// NextSeq returns the sequence that the next entry will get.
 func (q *Queue) NextSeq() uint64 { return q.next }
 
-// Len is the number of copies: pending and out, in memory or not. Withheld ones do not count.
-func (q *Queue) Len() int64 { return q.Pending() + int64(q.out) }
+// Len returns the number of pending and held entries, in memory or not. It excludes withheld
+// entries.
+func (q *Queue) Len() int64 { return q.Pending() + int64(q.heldCount) }
 
-// Pending is the number of copies that wait.
+// Pending returns the number of pending entries, in memory or not.
 func (q *Queue) Pending() int64 {
-	return int64(q.lanes[returned].len()+q.lanes[main].len()) + q.gapCount
+	return int64(q.lists[returned].len()+q.lists[main].len()) + q.pagedOutCount
 }
 
-// Resident is the number of copies in memory.
-func (q *Queue) Resident() int64 { return q.Len() - q.gapCount }
+// Resident returns the number of entries in memory.
+func (q *Queue) Resident() int64 { return q.Len() - q.pagedOutCount }
 
-// StoredOnly is the number of pending copies that are not in memory.
-func (q *Queue) StoredOnly() int64 { return q.gapCount }
+// PagedOut returns the number of pending entries that are not in memory.
+func (q *Queue) StoredOnly() int64 { return q.pagedOutCount }
 
-// OutCount is the number of copies delivered or held, not settled.
-func (q *Queue) OutCount() int { return q.out }
+// HeldCount returns the number of held entries.
+func (q *Queue) OutCount() int { return q.heldCount }
 
-// ResidentBytes is the size of the copies in memory.
+// ResidentBytes returns the size of the entries in memory.
 func (q *Queue) ResidentBytes() int64 { return q.resident }
 
-// Slots gives the slots in the order of attaching; it must not be changed.
-func (q *Queue) Slots() []*Slot { return q.slots }
+// Cursors returns the cursors in the order of attachment. Callers must not modify the result.
+func (q *Queue) Slots() []*Slot { return q.cursors }
 
-// AddAs is Add for a copy whose sequence is given, at or above NextSeq.
+// AddAt is Add with a given sequence. It panics if seq is below NextSeq.
 func (q *Queue) AddAs(seq uint64, m *message.Message, now time.Duration) *Copy {
-	q.skip(seq)
+	q.skipTo(seq)
 	return q.Add(m, now)
 }
 
-// ReserveAs is Reserve for a copy whose sequence is given, at or above NextSeq.
+// AddHeldAt is AddHeld with a given sequence. It panics if seq is below NextSeq.
 func (q *Queue) ReserveAs(seq uint64, m *message.Message, now time.Duration, owner any) *Copy {
-	q.skip(seq)
+	q.skipTo(seq)
 	return q.Reserve(m, now, owner)
 }
 
-// skip makes seq the next sequence.
-func (q *Queue) skip(seq uint64) {
+func (q *Queue) skipTo(seq uint64) {
 	if seq < q.next {
 		panic("queue: sequence " + strconv.FormatUint(seq, 10) + " of " + q.Destination.String() +
 			" was given before")
@@ -146,267 +151,269 @@ func (q *Queue) skip(seq uint64) {
 	q.next = seq
 }
 
-// Add makes the next copy and lets it wait.
+// Add appends a pending entry.
 func (q *Queue) Add(m *message.Message, now time.Duration) *Copy {
-	c := &Copy{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter}
+	e := &Copy{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter}
 	q.next++
 	q.resident += m.Size()
-	q.place(c, main, c.Seq)
+	q.place(e, main, e.Seq)
 	q.wake()
-	return c
+	return e
 }
 
-func (q *Queue) place(c *Copy, lane int8, key uint64) {
-	c.lane, c.key, c.out = lane, key, false
-	q.lanes[lane].add(key, c)
-	q.mayLeave(c)
+func (q *Queue) place(e *Copy, list int8, key uint64) {
+	e.list, e.key, e.held = list, key, false
+	q.lists[list].add(key, e)
+	q.countEvictable(e)
 }
 
-// unplace takes a pending copy out of its lane.
-func (q *Queue) unplace(c *Copy) {
-	q.lanes[c.lane].remove(c.key)
-	q.stays(c)
-	if len(q.times) > 0 {
-		q.forgetPlace(place{c.lane, c.key})
+// unplace removes a pending entry from its list.
+func (q *Queue) unplace(e *Copy) {
+	q.lists[e.list].remove(e.key)
+	q.uncountEvictable(e)
+	if len(q.timedRetries) > 0 {
+		q.cancelEntryRetries(location{e.list, e.key})
 	}
 }
 
-// Hold takes a pending copy out of its lane for owner.
-func (q *Queue) Hold(c *Copy, owner any) {
-	q.unplace(c)
-	q.hold(c, owner)
+// Hold turns a pending entry into one that owner holds.
+func (q *Queue) Hold(e *Copy, owner any) {
+	q.unplace(e)
+	q.hold(e, owner)
 }
 
-func (q *Queue) hold(c *Copy, owner any) {
-	c.out, c.Owner = true, owner
-	q.out++
+func (q *Queue) hold(e *Copy, owner any) {
+	e.held, e.Owner = true, owner
+	q.heldCount++
 	switch {
-	case c.lane != main: // it is there already
-	case c.Stored:
-		q.outside.add(c.Seq, c)
+	case e.list != main: // a returned entry is still in one of the held lists
+	case e.Stored:
+		q.heldStored.add(e.Seq, e)
 	default:
-		q.passing.add(c.Seq, c)
+		q.heldUnstored.add(e.Seq, e)
 	}
 }
 
-// Reserve makes the next copy as one that is out already, for owner: it takes its place in the
-// order of arrival now and waits to be put there.
+// AddHeld appends an entry that owner holds from the start. This fixes the entry's position in the
+// order of arrival. Place makes it pending.
 func (q *Queue) Reserve(m *message.Message, now time.Duration, owner any) *Copy {
-	c := &Copy{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter, lane: main}
+	e := &Copy{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter, list: main}
 	q.next++
 	q.resident += m.Size()
-	c.out, c.Owner = true, owner
-	q.out++
-	q.outside.add(c.Seq, c)
-	return c
+	e.held, e.Owner = true, owner
+	q.heldCount++
+	q.heldStored.add(e.Seq, e)
+	return e
 }
 
-// OldestStored gives a sequence that no stored copy is below: where a read of the whole queue may
-// begin.
+// OldestStored returns a lower bound of the sequences of stored entries, at which a read of the
+// whole queue can start.
 func (q *Queue) OldestStored() uint64 {
 	low := q.next
-	if len(q.gaps) > 0 {
-		low = min(low, q.gaps[0].from)
+	if len(q.pagedOut) > 0 {
+		low = min(low, q.pagedOut[0].from)
 	}
-	for _, g := range []gaps{q.withheld.seqs, q.damage.ranges} {
+	for _, g := range []seqRanges{q.withheld.seqs, q.damage.ranges} {
 		if len(g) > 0 {
 			low = min(low, g[0].from)
 		}
 	}
-	if l := &q.lanes[main]; l.live > 0 {
-		low = min(low, l.entries[l.start].key)
+	if l := &q.lists[main]; l.live > 0 {
+		low = min(low, l.items[l.start].key)
 	}
-	if l := &q.outside; l.live > 0 {
-		low = min(low, l.entries[l.start].key)
+	if l := &q.heldStored; l.live > 0 {
+		low = min(low, l.items[l.start].key)
 	}
 	return low
 }
 
-// OldestResident gives a sequence that no stored copy in memory is below.
+// OldestResident returns a lower bound of the sequences of stored entries in memory.
 func (q *Queue) OldestResident() uint64 {
 	low := q.next
-	for _, l := range []*lane{&q.lanes[main], &q.outside} {
+	for _, l := range []*entryList{&q.lists[main], &q.heldStored} {
 		if l.live > 0 {
-			low = min(low, l.entries[l.start].key)
+			low = min(low, l.items[l.start].key)
 		}
 	}
 	return low
 }
 
-// Outstanding gives the copy with that sequence if it is out.
+// HeldEntry returns the held entry with the given sequence, or nil.
 func (q *Queue) Outstanding(seq uint64) *Copy {
-	for _, l := range []*lane{&q.outside, &q.passing} {
-		if c := l.get(seq); c != nil && c.out {
-			return c
+	for _, l := range []*entryList{&q.heldStored, &q.heldUnstored} {
+		if e := l.get(seq); e != nil && e.held {
+			return e
 		}
 	}
 	return nil
 }
 
-// EachOut calls f, which changes nothing, for all copies that are out: the stored ones first, each
-// kind in the order of sequences.
+// EachHeld calls f for the held entries in sequence order, first the stored ones and then the
+// others. f must not modify the queue.
 func (q *Queue) EachOut(f func(*Copy)) {
-	for _, l := range []*lane{&q.outside, &q.passing} {
-		l.each(0, func(c *Copy) bool {
-			if c.out {
-				f(c)
+	for _, l := range []*entryList{&q.heldStored, &q.heldUnstored} {
+		l.each(0, func(e *Copy) bool {
+			if e.held {
+				f(e)
 			}
 			return true
 		})
 	}
 }
 
-// OutOf gives the copies that owner has, in the order of their sequences.
+// HeldBy returns the entries that owner holds, in sequence order.
 func (q *Queue) OutOf(owner any) []*Copy {
 	var list []*Copy
-	q.EachOut(func(c *Copy) {
-		if c.Owner == owner {
-			list = append(list, c)
+	q.EachOut(func(e *Copy) {
+		if e.Owner == owner {
+			list = append(list, e)
 		}
 	})
 	sort.Slice(list, func(i, j int) bool { return list[i].Seq < list[j].Seq })
 	return list
 }
 
-// Gap gives the first sequence at or above seq that may be a stored copy not in memory.
+// NextPagedOut returns the first sequence at or above seq that is in a paged-out range.
 func (q *Queue) Gap(seq uint64) (uint64, bool) {
-	g, ok := q.gaps.next(seq)
+	g, ok := q.pagedOut.next(seq)
 	return g.from, ok
 }
 
-// Remove ends a copy, pending or out.
-func (q *Queue) Remove(c *Copy) {
-	if c.out {
-		q.out--
-		c.out = false
+// Remove deletes a pending or held entry.
+func (q *Queue) Remove(e *Copy) {
+	if e.held {
+		q.heldCount--
+		e.held = false
 	} else {
-		q.unplace(c)
-		if c == q.awaited {
+		q.unplace(e)
+		if e == q.awaited {
 			q.wake()
 		}
 	}
-	q.beside(c)
-	c.Owner, c.Tx, c.ended = nil, nil, true
-	q.resident -= c.Message.Size()
+	q.unlistHeld(e)
+	e.Owner, e.Tx, e.removed = nil, nil, true
+	q.resident -= e.Message.Size()
 }
 
-// Return puts copies that are out back to wait, before all others, in the order of arrival.
-func (q *Queue) Return(copies []*Copy) {
-	for _, c := range copies {
-		if !c.out {
+// Return makes held entries pending again. They are dispatched in sequence order, before all
+// entries that were never delivered.
+func (q *Queue) Return(entries []*Copy) {
+	for _, e := range entries {
+		if !e.held {
 			continue
 		}
-		q.comesBack(c)
-		q.place(c, returned, c.Seq)
-		for _, s := range q.slots {
-			s.lookFrom(returned, c.Seq) // what came back before is few
+		q.unhold(e)
+		q.place(e, returned, e.Seq)
+		for _, c := range q.cursors {
+			c.rewindTo(returned, e.Seq) // cheap, because the returned list is short
 		}
 	}
 	q.wake()
 }
 
-// EachPending calls f for every pending copy in memory until f returns false.
+// EachPending calls f for every pending entry in memory until f returns false.
 func (q *Queue) EachPending(f func(*Copy) bool) {
-	for i := range q.lanes {
-		q.lanes[i].each(0, f)
+	for i := range q.lists {
+		q.lists[i].each(0, f)
 	}
 }
 
-// Cursor is a place in a walk over the pending copies in memory; the zero value is its begin.
+// ScanPosition is where a Scan continues. The zero value is the start of the queue.
 type Cursor struct {
-	lane int8
+	list int8
 	key  uint64
 }
 
-// Scan calls f, which changes nothing, for at most n pending copies in memory. It tells where to go
-// on, how many of n are left, and whether there are more copies.
+// Scan calls f for at most n pending entries in memory. It returns where to continue, the unused
+// part of n, and whether more entries follow. f must not modify the queue.
 func (q *Queue) Scan(at Cursor, n int, f func(*Copy)) (next Cursor, left int, more bool) {
-	for ; at.lane < laneCount && !more; at.lane, at.key = at.lane+1, 0 {
-		q.lanes[at.lane].each(at.key, func(c *Copy) bool {
+	for ; at.list < listCount && !more; at.list, at.key = at.list+1, 0 {
+		q.lists[at.list].each(at.key, func(e *Copy) bool {
 			if n == 0 {
-				next, more = Cursor{c.lane, c.key}, true
+				next, more = Cursor{e.list, e.key}, true
 				return false
 			}
 			n--
-			f(c)
+			f(e)
 			return true
 		})
 	}
 	return next, n, more
 }
 
-// HasReady reports whether some subscription could take a copy now.
+// HasReady reports whether any subscription has capacity.
 func (q *Queue) HasReady() bool { return len(q.ready) > 0 }
 
-// Attach adds a subscription; the older of equals is served first.
+// Attach adds a subscription. Among equal priorities the older one is served first.
 func (q *Queue) Attach(sub Subscriber, t Traits) *Slot {
 	q.turns++
-	s := &Slot{Traits: t, Sub: sub, queue: q, turn: q.turns, route: q.routeOf(t),
-		consumers: [laneCount]uint64{noKey, noKey}}
-	q.slots = append(q.slots, s)
-	q.insertReady(s)
-	q.own(s)
-	q.arrived()
-	q.consumersChanged(s)
+	c := &Slot{Traits: t, Sub: sub, queue: q, turn: q.turns, link: q.linkOf(t),
+		rewindKeys: [listCount]uint64{noKey, noKey}}
+	q.cursors = append(q.cursors, c)
+	q.insertReady(c)
+	q.offerOwnership(c)
+	q.countForStart()
+	q.rewindForConsumers(c)
 	q.wake()
-	return s
+	return c
 }
 
-// Detach removes a subscription. Its copies that are out stay so until they are returned.
-func (q *Queue) Detach(s *Slot) {
-	q.Unclaim(s)
-	q.removeReady(s)
-	q.forgetTimes(s)
-	if s.gate != nil {
-		s.gate.Stop()
+// Detach removes a subscription. Its held entries stay held until the caller returns them.
+func (q *Queue) Detach(c *Slot) {
+	q.Unclaim(c)
+	q.removeReady(c)
+	q.cancelCursorRetries(c)
+	if c.gateTimer != nil {
+		c.gateTimer.Stop()
 	}
-	for i, t := range q.slots {
-		if t == s {
-			q.slots = append(q.slots[:i], q.slots[i+1:]...)
+	for i, t := range q.cursors {
+		if t == c {
+			q.cursors = append(q.cursors[:i], q.cursors[i+1:]...)
 			break
 		}
 	}
-	s.queue, s.wave = nil, false
-	q.disown(s)
-	q.groups.leave(s)
-	q.regroup()
-	q.left()
-	q.consumersChanged(s)
+	c.queue, c.inPass = nil, false
+	q.passOwnership(c)
+	q.groups.closeAllOf(c)
+	q.retryFreedGroups()
+	q.resetStartIfIdle()
+	q.rewindForConsumers(c)
 	q.wake()
 }
 
-// Reconsider tells that what stands behind a subscription changed, which counts as a change of the
-// consumers.
+// ConsumersChanged retries the entries that were refused with WakeConsumers. Call it when the
+// remote consumers behind a subscription change.
 func (q *Queue) Reconsider() {
-	q.consumersChanged(nil)
+	q.rewindForConsumers(nil)
 	q.wake()
 }
 
-// consumersChanged makes all other slots look again at what they refused because of the consumers.
-func (q *Queue) consumersChanged(cause *Slot) {
-	for _, s := range q.slots {
-		if s == cause {
+// rewindForConsumers rewinds every cursor except cause to the first entry that it refused with
+// WakeConsumers.
+func (q *Queue) rewindForConsumers(cause *Slot) {
+	for _, c := range q.cursors {
+		if c == cause {
 			continue
 		}
-		for l, key := range s.consumers {
-			s.consumers[l] = noKey
-			s.lookFrom(int8(l), key)
+		for l, key := range c.rewindKeys {
+			c.rewindKeys[l] = noKey
+			c.rewindTo(int8(l), key)
 		}
 	}
 }
 
-// Committed tells that a stored copy is durable.
-func (q *Queue) Committed(c *Copy) {
-	c.Durable = true
-	q.mayLeave(c)
-	if _, claimed := c.Owner.(*Slot); claimed || c == q.awaited {
+// Committed records that a stored entry is now durable.
+func (q *Queue) Committed(e *Copy) {
+	e.Durable = true
+	q.countEvictable(e)
+	if _, claimed := e.Owner.(*Slot); claimed || e == q.awaited {
 		q.wake()
 	}
 }
 
-// Known tells that what Deliverable refused may be delivered now.
+// ResumeDispatch signals that the entry which Host.Deliverable refused may now be delivered.
 func (q *Queue) Known() {
-	q.unknown = false
+	q.paused = false
 	q.wake()
 }
 
@@ -417,34 +424,94 @@ func (q *Queue) wake() {
 	}
 }
 
-// insertReady puts the slot into ready, in its order.
-func (q *Queue) insertReady(s *Slot) {
+func (q *Queue) insertReady(c *Slot) {
 	i := len(q.ready)
-	for i > 0 && s.before(q.ready[i-1]) {
+	for i > 0 && c.before(q.ready[i-1]) {
 		i--
 	}
 	q.ready = append(q.ready, nil)
 	copy(q.ready[i+1:], q.ready[i:])
-	q.ready[i] = s
-	s.ready = true
+	q.ready[i] = c
+	c.ready = true
 }
 
-func (q *Queue) removeReady(s *Slot) {
-	if !s.ready {
+func (q *Queue) removeReady(c *Slot) {
+	if !c.ready {
 		return
 	}
-	s.ready = false
+	c.ready = false
 	for i, t := range q.ready {
-		if t == s {
+		if t == c {
 			q.ready = append(q.ready[:i], q.ready[i+1:]...)
 			return
 		}
 	}
 }
 
-func (s *Slot) before(t *Slot) bool {
-	if s.Priority != t.Priority {
-		return s.Priority > t.Priority
+func (c *Slot) before(t *Slot) bool {
+	if c.Priority != t.Priority {
+		return c.Priority > t.Priority
 	}
-	return s.turn < t.turn
+	return c.turn < t.turn
+}
+
+// Place makes a held entry pending at its position in the order of arrival. Cursors that have
+// passed that position retry it.
+func (q *Queue) Place(e *Copy) {
+	if !e.held {
+		return
+	}
+	q.placeBut(e, nil)
+}
+
+// PlaceAll is Place for several entries, given in sequence order.
+func (q *Queue) PlaceAll(entries []*Copy) {
+	wait := make([]*Copy, 0, len(entries))
+	for _, e := range entries {
+		if e.held {
+			q.unhold(e)
+			q.unlistHeld(e)
+			wait = append(wait, e)
+		}
+	}
+	q.placeAll(wait)
+	for _, c := range q.cursors {
+		c.addRetries(wait)
+	}
+	q.wake()
+}
+
+// unhold clears the state of an entry that is no longer held.
+func (q *Queue) unhold(e *Copy) {
+	q.heldCount--
+	e.Owner, e.Tx, e.Doubts, e.Raised = nil, nil, nil, false
+}
+
+// placeBut is Place, except that one cursor does not retry the entry.
+func (q *Queue) placeBut(e *Copy, but *Slot) {
+	q.unhold(e)
+	q.unlistHeld(e)
+	q.place(e, main, e.Seq)
+	for _, c := range q.cursors {
+		if c != but && c.position(main) > e.key {
+			c.addRetry(location{main, e.key})
+		}
+	}
+	q.wake()
+}
+
+// unlistHeld removes an entry from both held lists, because its Stored flag may have changed since
+// it was listed.
+func (q *Queue) unlistHeld(e *Copy) {
+	q.heldStored.remove(e.Seq)
+	q.heldUnstored.remove(e.Seq)
+}
+
+// placeAll inserts entries, given in sequence order, into the main list.
+func (q *Queue) placeAll(entries []*Copy) {
+	for _, e := range entries {
+		e.list, e.key, e.held = main, e.Seq, false
+		q.countEvictable(e)
+	}
+	q.lists[main].addAll(entries)
 }

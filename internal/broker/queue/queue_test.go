@@ -56,21 +56,24 @@ func (c *clock) advance(d time.Duration) {
 	c.now = end
 }
 
-// testHost keeps stored copies and answers page reads when it is told to.
+// testHost keeps the stored entries, and answers page reads in settle.
 type testHost struct {
 	q       *Queue
 	woken   bool
 	stored  map[uint64]*Copy // as they were added
-	reads   []gap
+	reads   []seqRange
 	expired int
 	bad     map[uint64]bool // cannot be read
-	known   uint64          // copies below it may go to clients
-	asked   uint64          // and below it, when it is told that they are known
+	known   uint64          // entries below it are deliverable
+	asked   uint64          // the value of known that Deliverable has requested
 }
 
-func (h *testHost) Wake(*Queue)                        { h.woken = true }
-func (h *testHost) ReadPage(_ *Queue, from, to uint64) { h.reads = append(h.reads, gap{from, to}) }
-func (h *testHost) RaiseMark(s *Slot, seq uint64)      { s.SetMark(seq + 3) }
+func (h *testHost) Wake(*Queue) { h.woken = true }
+func (h *testHost) ReadPage(_ *Queue, from, to uint64) {
+	h.reads = append(h.reads, seqRange{from,
+		to})
+}
+func (h *testHost) RaiseMark(s *Slot, seq uint64) { s.SetMark(seq + 3) }
 func (h *testHost) Deliverable(_ *Slot, c *Copy) bool {
 	if c.Seq < h.known {
 		return true
@@ -99,7 +102,7 @@ func (h *testHost) settle() {
 	}
 }
 
-func (h *testHost) load(g gap) {
+func (h *testHost) load(g seqRange) {
 	var seqs []uint64
 	for s := range h.stored {
 		if s >= g.from && s < g.to {
@@ -111,20 +114,21 @@ func (h *testHost) load(g gap) {
 		seqs = seqs[:3]
 	}
 	complete := g.to
-	var copies []*Copy
+	var entries []*Copy
 	for _, s := range seqs {
 		if h.bad[s] {
 			h.q.LoadFailed(func() {})
 			return
 		}
-		copies = append(copies, &Copy{Seq: s, Message: h.stored[s].Message,
+		entries = append(entries, &Copy{Seq: s, Message: h.stored[s].Message,
 			Arrived: h.stored[s].Arrived, Spooled: h.stored[s].Spooled})
 		complete = s + 1
 	}
-	h.q.Loaded(g.from, complete, copies)
+	h.q.Loaded(g.from, complete, entries)
 }
 
-// testSub takes copies whose sequence is a multiple of step, from delay after their arrival on.
+// testSub takes entries whose sequence is a multiple of step, once delay has passed since their
+// arrival.
 type testSub struct {
 	step     uint64
 	delay    time.Duration
@@ -149,7 +153,7 @@ func (s *testSub) Verdict(c *Copy, now time.Duration) message.Verdict {
 	if at := c.Arrived + s.delay; now < at {
 		return message.RefusedUntil(message.ReplayDelay, at)
 	}
-	if s.consumer && len(s.slot.queue.slots) > 1 {
+	if s.consumer && len(s.slot.queue.cursors) > 1 {
 		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
 			Reason: message.LocalConsumerPresent}
 	}
@@ -172,8 +176,8 @@ type world struct {
 	subs []*testSub
 	seq  int
 
-	onItsWay []*Copy // to the spool
-	spooled  int     // copies ever spooled
+	spilling []*Copy // being written to the temp store
+	spooled  int     // number of entries spilled so far
 }
 
 func newWorld() *world {
@@ -208,9 +212,9 @@ func (w *world) attach(s *testSub, t Traits) *testSub {
 	return s
 }
 
-func seqsOf(copies []*Copy) string {
+func seqsOf(entries []*Copy) string {
 	var out []uint64
-	for _, c := range copies {
+	for _, c := range entries {
 		out = append(out, c.Seq)
 	}
 	return fmt.Sprint(out)
@@ -254,7 +258,7 @@ func TestAMatchBehindManyOthersIsDelivered(t *testing.T) {
 	}
 }
 
-func TestADelayedCopyIsDeliveredWhenTheDelayIsOver(t *testing.T) {
+func TestADelayedEntryIsDeliveredWhenTheDelayIsOver(t *testing.T) {
 	w := newWorld()
 	s := w.attach(&testSub{delay: 3 * time.Second, room: 9}, Traits{Network: true})
 	w.add(false)
@@ -286,7 +290,7 @@ func TestANetworkSubscriptionWaitsForTheCommit(t *testing.T) {
 	}
 }
 
-func TestReturnedCopiesComeFirstAndInOrder(t *testing.T) {
+func TestReturnedEntriesComeFirstAndInOrder(t *testing.T) {
 	w := newWorld()
 	a := w.attach(&testSub{room: 2}, Traits{})
 	for range 4 {
@@ -302,7 +306,7 @@ func TestReturnedCopiesComeFirstAndInOrder(t *testing.T) {
 	}
 }
 
-func TestACopyPlacedLateIsOfferedInItsOrder(t *testing.T) {
+func TestAnEntryPlacedLateIsOfferedInItsOrder(t *testing.T) {
 	w := newWorld()
 	s := w.attach(&testSub{room: 1}, Traits{})
 	held := w.q.Reserve(&message.Message{}, 0, "transaction")

@@ -1,36 +1,36 @@
-// Package usage counts what messages cost against limits: a destination's share inside the
-// broker's.
+// Package usage accounts memory against limits. Accounts form a tree: bytes charged to a
+// destination are also charged to its broker.
 package usage
 
-// Usage is an amount in bytes with an optional limit and an optional parent that is charged too.
+// Usage is an account in bytes, with an optional limit and an optional parent.
 type Usage struct {
 	parent *Usage
 	used   int64
-	limit  int64 // 0: none of its own
+	limit  int64 // 0 means no limit of its own
 }
 
-// New makes a usage; limitBytes 0 means no limit of its own.
+// New returns an empty account. A limitBytes of 0 means no limit of its own.
 func New(parent *Usage, limitBytes int64) *Usage {
 	return &Usage{parent: parent, limit: limitBytes}
 }
 
-// Add charges n bytes (negative gives back).
+// Add charges n bytes to the account and its ancestors. A negative n releases bytes.
 func (u *Usage) Add(n int64) {
 	for ; u != nil; u = u.parent {
 		u.used += n
 	}
 }
 
-// Used is the amount charged, in bytes.
+// Used returns the bytes charged.
 func (u *Usage) Used() int64 { return u.used }
 
-// Limit is the own limit in bytes, 0 for none.
+// Limit returns the account's own limit in bytes, or 0.
 func (u *Usage) Limit() int64 { return u.limit }
 
-// Full reports whether this usage or a parent has reached its limit.
+// Full reports whether the account or an ancestor has reached its limit.
 func (u *Usage) Full() bool { return u.Beyond(0) }
 
-// Beyond reports whether this usage or a parent has reached its limit and so many bytes more.
+// Beyond reports whether the account or an ancestor exceeds its limit by at least bytes.
 func (u *Usage) Beyond(bytes int64) bool {
 	for ; u != nil; u = u.parent {
 		if u.limit > 0 && u.used-bytes >= u.limit {
@@ -40,7 +40,7 @@ func (u *Usage) Beyond(bytes int64) bool {
 	return false
 }
 
-// Percent is the used part of the limit, own or the nearest parent's; 0 without any.
+// Percent returns the bytes used as a percentage of the nearest limit, or 0 if there is no limit.
 func (u *Usage) Percent() int {
 	for v := u; v != nil; v = v.parent {
 		if v.limit > 0 {

@@ -1,6 +1,7 @@
-// Package virtual works out where the copies of a message go by virtual topics, composite
-// destinations and mirrored queues. It knows names alone: the broker tells it which queues there
-// are, and makes the copies.
+// Package virtual resolves virtual topics, composite destinations and mirrored queues: given a
+// message, it computes the destinations that receive it. It deals only in names. The broker reports
+// destinations to the Table as they are created and removed, calls Resolve for a send, and enqueues
+// the results itself.
 package virtual
 
 import (
@@ -12,7 +13,8 @@ import (
 	"hopwire/internal/selector"
 )
 
-// Table is the rules of one broker, and the queues that its virtual topics feed.
+// Table holds the virtual destination rules of one broker, and the consumer queues of its virtual
+// topics.
 type Table struct {
 	topics   []*topicRule
 	all      []*composite
@@ -20,7 +22,7 @@ type Table struct {
 	patterns []*composite
 	mirrors  []policy.Mirror
 
-	advisories policy.List // the names of composites that are advisory topics
+	advisories policy.List // composites whose source is an advisory topic
 }
 
 type composite struct {
@@ -28,7 +30,7 @@ type composite struct {
 	selectors []*selector.Selector // one for each of ForwardTo
 }
 
-// New makes a table that knows no queue. The selectors of the rules must be valid.
+// New returns a table without queues. It panics if a rule has an invalid selector.
 func New(rules policy.Virtual) *Table {
 	t := &Table{named: map[message.Destination][]*composite{}, mirrors: rules.Mirrors}
 	for _, r := range rules.Topics {
@@ -56,21 +58,21 @@ func New(rules policy.Virtual) *Table {
 	return t
 }
 
-// Add notes a destination that was made.
+// Add registers a new destination.
 func (t *Table) Add(name message.Destination) {
 	for _, r := range t.topics {
 		r.add(name)
 	}
 }
 
-// Remove notes a destination that is gone.
+// Remove unregisters a destination.
 func (t *Table) Remove(name message.Destination) {
 	for _, r := range t.topics {
 		r.remove(name)
 	}
 }
 
-// Version is above 0, and changes whenever what Reach gives may.
+// Version returns a positive number that changes whenever the result of Reach may change.
 func (t *Table) Version() uint64 {
 	n := uint64(1)
 	for _, r := range t.topics {
@@ -79,22 +81,22 @@ func (t *Table) Version() uint64 {
 	return n
 }
 
-// Forwards reports whether a rule is about what is sent to a name.
+// Forwards reports whether any rule applies to messages sent to name.
 func (t *Table) Forwards(name message.Destination) bool {
 	return len(t.composites(name))+len(t.Mirrors(name)) > 0 ||
 		slices.ContainsFunc(t.topics, func(r *topicRule) bool { return r.covers(name) })
 }
 
-// ForwardsAdvisories reports whether a composite topic names advisory topics.
+// ForwardsAdvisories reports whether any composite forwards an advisory topic.
 func (t *Table) ForwardsAdvisories() bool { return len(t.advisories) > 0 }
 
-// ForwardsAdvisory reports whether one names this one.
+// ForwardsAdvisory reports whether a composite forwards this advisory topic.
 func (t *Table) ForwardsAdvisory(name message.Destination) bool {
 	return t.advisories.Matches(name)
 }
 
-// Feeder gives the first rule by which a queue of that name gets copies, nil for none. The name may
-// be a pattern, as Consumer.A.VirtualTopic.> is: that is one queue for many topics.
+// Feeder returns the first virtual topic rule that feeds the queue, or nil. The queue's name may be
+// a pattern, such as Consumer.A.VirtualTopic.>, which is one queue for many topics.
 func (t *Table) Feeder(queue message.Destination) *policy.VirtualTopic {
 	for _, r := range t.topics {
 		if _, ok := r.topicOf(queue); ok {
@@ -119,7 +121,7 @@ func (t *Table) LacksTopicName(queue message.Destination) bool {
 		(lacks(defaultPrefix) || slices.ContainsFunc(t.topics, lacks))
 }
 
-// Mirrors gives the topics that mirror a destination.
+// Mirrors returns the topics that mirror a queue.
 func (t *Table) Mirrors(name message.Destination) (topics []message.Destination) {
 	for _, m := range t.mirrors {
 		if name.IsQueue() && (m.Temps || !name.IsTemp()) {
@@ -129,7 +131,7 @@ func (t *Table) Mirrors(name message.Destination) (topics []message.Destination)
 	return topics
 }
 
-// MayMirrorTo reports whether a name, which may be a pattern, can be that of a mirror.
+// MayMirrorTo reports whether a name or pattern could denote a mirror topic.
 func (t *Table) MayMirrorTo(name message.Destination) bool {
 	return name.IsTopic() && slices.ContainsFunc(t.mirrors, func(m policy.Mirror) bool {
 		return name.IsPattern() || strings.Contains(name.Name, m.Prefix)

@@ -8,15 +8,15 @@ import (
 	"hopwire/internal/policy"
 )
 
-// topicRule is a virtual topic with its queues.
+// topicRule is a virtual topic rule with its consumer queues.
 type topicRule struct {
 	policy.VirtualTopic
 	before, after []string                         // the elements of Prefix and Postfix
-	queues        map[string][]message.Destination // by topicOf, in the order of their making
-	changes       uint64                           // of queues
+	queues        map[string][]message.Destination // by topicOf, in order of creation
+	changes       uint64                           // counts changes of queues
 }
 
-// anyTopic is topicOf for queues whose names are patterns.
+// anyTopic is the result of topicOf for a queue whose name is a pattern.
 const anyTopic = ""
 
 func newTopicRule(r policy.VirtualTopic) *topicRule {
@@ -28,18 +28,18 @@ func topic(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
-// covers reports whether a topic is virtual by the rule. One with a wildcard in its name is not:
-// its messages would pass for those of topics that their sender has no right to.
+// covers reports whether the rule makes a topic virtual. A topic with a wildcard in its name is
+// never virtual, or its messages would reach the queues of topics that the sender may not write to.
 func (r *topicRule) covers(name message.Destination) bool {
 	return policy.Matches(topic(r.Name), name) && !name.IsPattern()
 }
 
-// around is the pattern of the queues of a topic.
-func (r *topicRule) around(topic string) message.Destination {
+// queuePattern returns the pattern that matches the consumer queues of a topic.
+func (r *topicRule) queuePattern(topic string) message.Destination {
 	return message.Destination{Kind: message.Queue, Name: r.Prefix + topic + r.Postfix}
 }
 
-// topicOf gives the name of the topic that feeds a queue.
+// topicOf returns the name of the topic that feeds a queue.
 func (r *topicRule) topicOf(queue message.Destination) (name string, ok bool) {
 	from, ok := r.source(queue)
 	if queue.IsPattern() {
@@ -48,7 +48,7 @@ func (r *topicRule) topicOf(queue message.Destination) (name string, ok bool) {
 	return from.Name, ok
 }
 
-// source gives the topic that feeds a queue; a pattern may have a pattern.
+// source returns the topic that feeds a queue. For a pattern the result may be a pattern.
 func (r *topicRule) source(queue message.Destination) (from message.Destination, ok bool) {
 	if queue.Kind != message.Queue {
 		return from, false
@@ -61,7 +61,7 @@ func (r *topicRule) source(queue message.Destination) (from message.Destination,
 	if !queue.IsPattern() {
 		return topic(name), ok && name != anyTopic && r.covers(topic(name))
 	}
-	if !ok && strings.HasSuffix(rest, ">") { // which stands for the postfix, too
+	if !ok && strings.HasSuffix(rest, ">") { // ">" also covers the postfix
 		name, ok = rest, true
 	}
 	from, narrowed := policy.Intersect(topic(r.Name), topic(name))
@@ -115,11 +115,11 @@ func (r *topicRule) remove(queue message.Destination) {
 	}
 }
 
-// fed gives the queues of a topic.
-func (r *topicRule) fed(topic string) []message.Destination {
+// queuesOf returns the consumer queues of a topic.
+func (r *topicRule) queuesOf(topic string) []message.Destination {
 	all := slices.Clip(r.queues[topic])
 	if wild := r.queues[anyTopic]; len(wild) > 0 {
-		pattern := r.around(topic)
+		pattern := r.queuePattern(topic)
 		for _, q := range wild {
 			if policy.Overlap(q, pattern) {
 				all = append(all, q)

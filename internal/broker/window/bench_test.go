@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// BenchmarkWindow is one message's way through a full window: dispatched, acknowledged by a range
-// of so many, taken out.
+// BenchmarkWindow measures one message in a full window: it is added, acknowledged as part of a
+// range, and removed.
 func BenchmarkWindow(b *testing.B) {
 	const prefetch = 1000
 	for _, each := range []int{1, 100} {

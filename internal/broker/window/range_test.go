@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/message"
 )
 
-func TestWhatWasDeliveredIsNamedByItsLastMessage(t *testing.T) {
+func TestADeliveredAckIsMatchedByItsLastMessage(t *testing.T) {
 	w := filled(4, 4)
 	take(t, w, ack(message.IndividualAck, 0, 1, 1))
 	r, err := w.Find(ack(message.DeliveredAck, 1, 3, 3)) // the client counts from its first one
@@ -20,9 +20,9 @@ func TestWhatWasDeliveredIsNamedByItsLastMessage(t *testing.T) {
 	}
 }
 
-// TestARangeOfCopiesBeginsWhereItsCountSays acknowledges ranges that begin with any copy of a
+// TestAnAmbiguousFirstIDIsResolvedByTheCount acknowledges ranges that begin with any copy of a
 // message that was sent to three queues, and end with any copy of the next.
-func TestARangeOfCopiesBeginsWhereItsCountSays(t *testing.T) {
+func TestAnAmbiguousFirstIDIsResolvedByTheCount(t *testing.T) {
 	queues := []message.Destination{{Kind: message.Queue, Name: "x"},
 		{Kind: message.Queue, Name: "y"}, {Kind: message.Queue, Name: "z"}}
 	for first := range 3 {
@@ -46,7 +46,7 @@ func TestARangeOfCopiesBeginsWhereItsCountSays(t *testing.T) {
 	}
 }
 
-func TestEntriesApartTakeNoRoom(t *testing.T) {
+func TestExemptEntriesDoNotCountAgainstThePrefetch(t *testing.T) {
 	w := filled(3, 2)
 	w.AddApart(3, &message.Message{ID: id(3)}, queueA, 0)
 	w.AddApart(4, &message.Message{ID: id(4)}, queueA, 0)

@@ -1,65 +1,65 @@
-// Package window is a consumer's window: what was dispatched to it and not yet acknowledged, how
-// much more it may be sent, and what an acknowledgement means.
 package window
 
 import (
 	"hopwire/internal/message"
 )
 
-// Entry is one dispatched copy. Ref is the owner's handle on it.
+// Entry is one message in flight. Ref is the caller's handle for it.
 type Entry[R any] struct {
 	Ref         R
 	Message     *message.Message
-	Destination message.Destination // the concrete one it was dispatched from
-	Number      uint64              // of the delivery on its connection
+	Destination message.Destination // the concrete destination it came from
+	Number      uint64              // number of the delivery on its connection
 
-	tx       message.TransactionID // acknowledged in this transaction, not committed
-	extended bool                  // counted in the extension
-	apart    bool                  // takes none of the window's room
+	tx       message.TransactionID // the uncommitted transaction that acknowledged it
+	extended bool                  // delivered or held, so it no longer counts against the prefetch
+	exempt   bool                  // added by AddExempt
 }
 
-// Transaction gives the transaction the entry was acknowledged in, zero for none.
+// Transaction returns the transaction that acknowledged the entry, or the zero value.
 func (e *Entry[R]) Transaction() message.TransactionID { return e.tx }
 
-// Window holds the entries of one subscription in the order of their dispatch.
+// Window holds the in-flight messages of one subscription in dispatch order.
 //
-// Invariants: 0 <= extension <= number of entries; room = prefetch + extension - entries, without
-// those apart, and a pull window (prefetch 0) has room for what was pulled.
+// Its capacity is prefetch + extension - the number of entries that are not exempt, where 0 <=
+// extension <= the number of entries. With a prefetch of 0, the capacity is the number of
+// unanswered pulls.
 type Window[R any] struct {
-	entries   []Entry[R] // entries[start:]
-	start     int
-	held      int // so many of the first entries are acknowledged in a transaction, or more
-	prefetch  int
-	extension int
-	apart     int  // entries apart
-	seen      int  // of them, those that reached the client
-	pulled    int  // pulls not yet answered
-	extends   bool // usePrefetchExtension
+	entries         []Entry[R] // entries[start:] are in use
+	start           int
+	held            int // at least this many leading entries belong to a transaction
+	prefetch        int
+	extension       int
+	exempt          int  // number of exempt entries
+	exemptDelivered int  // those of them that reached the client
+	pulled          int  // unanswered pulls
+	extends         bool // usePrefetchExtension
 }
 
-// New makes a window for prefetch messages; 0 makes a pull window. extends is ActiveMQ's
-// usePrefetchExtension: what reached the client does not count against the prefetch.
+// New returns a window with the given prefetch, where 0 means that the consumer pulls. extends is
+// ActiveMQ's usePrefetchExtension: messages that have reached the client do not count against the
+// prefetch.
 func New[R any](prefetch int, extends bool) *Window[R] {
 	return &Window[R]{prefetch: max(0, prefetch), extends: extends}
 }
 
-// Len is the number of dispatched, unsettled entries.
+// Len returns the number of messages in flight.
 func (w *Window[R]) Len() int { return len(w.entries) - w.start }
 
-// Prefetch is the current size of the window.
+// Prefetch returns the size of the window.
 func (w *Window[R]) Prefetch() int { return w.prefetch }
 
 // SetPrefetch changes the size of the window.
 func (w *Window[R]) SetPrefetch(n int) { w.prefetch = max(0, n) }
 
-// Pull lets one more message into a pull window.
+// Pull allows one more message if the prefetch is 0.
 func (w *Window[R]) Pull() {
 	if w.prefetch == 0 {
 		w.pulled++
 	}
 }
 
-// Unpull takes back a pull that timed out; it reports false when it was answered.
+// CancelPull withdraws a pull that timed out. It returns false if the pull was already answered.
 func (w *Window[R]) Unpull() bool {
 	if w.pulled == 0 {
 		return false
@@ -68,26 +68,26 @@ func (w *Window[R]) Unpull() bool {
 	return true
 }
 
-// Room is how many more messages may be dispatched.
+// Capacity returns how many more messages may be dispatched.
 func (w *Window[R]) Room() int {
 	if w.prefetch == 0 {
 		return w.pulled
 	}
-	return max(0, w.prefetch+w.extension-(w.Len()-w.apart))
+	return max(0, w.prefetch+w.extension-(w.Len()-w.exempt))
 }
 
-// Apart is how many entries apart there are of which the client did not say that they reached it.
-func (w *Window[R]) Apart() int { return w.apart - w.seen }
+// Exempt returns the number of exempt entries that the client has not reported as delivered.
+func (w *Window[R]) Apart() int { return w.exempt - w.exemptDelivered }
 
-// AddApart records a dispatch that takes none of the window's room, but is in the ranges that the
-// client acknowledges.
+// AddExempt records a dispatch that does not count against the prefetch. The entry is still part of
+// the ranges that the client acknowledges.
 func (w *Window[R]) AddApart(ref R, m *message.Message, d message.Destination, number uint64) {
 	w.Add(ref, m, d, number)
-	w.entries[len(w.entries)-1].apart = true
-	w.apart++
+	w.entries[len(w.entries)-1].exempt = true
+	w.exempt++
 }
 
-// Add records a dispatch and reports whether there is room for another.
+// Add records a dispatch and reports whether capacity is left.
 func (w *Window[R]) Add(ref R, m *message.Message, d message.Destination, number uint64) bool {
 	if len(w.entries) == cap(w.entries) && 2*w.start > len(w.entries) {
 		n := copy(w.entries, w.entries[w.start:])
@@ -102,18 +102,19 @@ func (w *Window[R]) Add(ref R, m *message.Message, d message.Destination, number
 	return w.Room() > 0
 }
 
-// Range is a run of entries that an acknowledgement names: entries [from, to) of the window.
+// Range is the run of entries that an acknowledgement covers. It is valid until entries are added
+// or removed.
 type Range struct{ from, to int }
 
-// Len is the number of entries in the range.
+// Len returns the number of entries in the range.
 func (r Range) Len() int { return r.to - r.from }
 
-// Find gives the range that an acknowledgement names, by its destination and message ids. The
-// error says what does not fit, in ActiveMQ's words.
+// Find returns the range that an acknowledgement covers. If the acknowledgement does not match the
+// window, the error has ActiveMQ's wording.
 func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
 	if namesOne(a) {
 		i := w.index(a.Destination, a.Last, w.start+w.held)
-		if i < 0 { // it may be acknowledged already
+		if i < 0 { // it may already belong to a transaction
 			i = w.index(a.Destination, a.Last, w.start)
 		}
 		if i < 0 {
@@ -121,25 +122,25 @@ func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
 		}
 		return Range{i, i + 1}, nil
 	}
-	last := w.of(a.Destination, a.Last, w.start)
+	last := w.locate(a.Destination, a.Last, w.start)
 	if last < 0 {
 		return Range{}, unmatched(a, "its last message was not dispatched to this consumer")
 	}
-	if !a.HasFirst || a.Type == message.DeliveredAck { // its first one may be consumed already
-		return w.fits(a, Range{w.start, last + 1})
+	if !a.HasFirst || a.Type == message.DeliveredAck { // its first message may be consumed already
+		return w.checkCount(a, Range{w.start, last + 1})
 	}
-	first := w.of(a.Destination, a.First, w.start)
+	first := w.locate(a.Destination, a.First, w.start)
 	if first < 0 {
 		return Range{}, unmatched(a, "its first message was not dispatched to this consumer")
 	}
 	r := Range{first, last + 1}
-	if int(a.Count) != w.open(r) {
-		r.from = w.counted(a, r)
+	if int(a.Count) != w.countOpen(r) {
+		r.from = w.startByCount(a, r)
 	}
 	if r.from >= r.to {
 		return Range{}, unmatched(a, "its last message was not dispatched to this consumer")
 	}
-	return w.fits(a, r)
+	return w.checkCount(a, r)
 }
 
 // namesOne reports whether an acknowledgement is for its last message alone. Apache.NMS reports an
@@ -149,31 +150,32 @@ func namesOne(a *message.MessageAck) bool {
 		a.Type == message.ExpiredAck && !a.HasFirst && a.Count <= 1
 }
 
-// fits refuses a range that is not as long as the acknowledgement says. A JMS client that goes on
-// while a branch of its is prepared counts the messages of that one, too.
-func (w *Window[R]) fits(a *message.MessageAck, r Range) (Range, error) {
+// checkCount rejects a range whose length differs from the acknowledgement's count. A JMS client
+// that continues while one of its XA branches is prepared also counts that branch's messages.
+func (w *Window[R]) checkCount(a *message.MessageAck, r Range) (Range, error) {
 	all := !a.Transaction.IsZero() && int(a.Count) == r.to-r.from
-	if a.Type == message.StandardAck && int(a.Count) != w.open(r) && !all {
+	if a.Type == message.StandardAck && int(a.Count) != w.countOpen(r) && !all {
 		return Range{}, message.Errorf(message.Protocol,
 			"Unmatched acknowledge: expected message count (%d) differs from the %d"+
-				" dispatched between %s and %s", a.Count, w.open(r), a.First, a.Last)
+				" dispatched between %s and %s", a.Count, w.countOpen(r), a.First, a.Last)
 	}
 	return r, nil
 }
 
-// counted gives where a range begins whose first message has copies of other destinations, too: at
-// the one from which it has as many entries as the acknowledgement says. r is one that has not.
-func (w *Window[R]) counted(a *message.MessageAck, r Range) int {
+// startByCount resolves an ambiguous first id, which occurs when one message was dispatched from
+// several destinations. It returns the start that makes the range as long as the acknowledgement's
+// count, or r.from if there is none.
+func (w *Window[R]) startByCount(a *message.MessageAck, r Range) int {
 	for i := w.start; i < r.to; i++ {
-		if w.entries[i].Message.ID == a.First && int(a.Count) == w.open(Range{i, r.to}) {
+		if w.entries[i].Message.ID == a.First && int(a.Count) == w.countOpen(Range{i, r.to}) {
 			return i
 		}
 	}
 	return r.from
 }
 
-// open counts the entries of the range that no transaction holds.
-func (w *Window[R]) open(r Range) int {
+// countOpen counts the entries of the range that belong to no transaction.
+func (w *Window[R]) countOpen(r Range) int {
 	n := 0
 	for i := r.from; i < r.to; i++ {
 		if w.entries[i].tx.IsZero() {
@@ -188,16 +190,16 @@ func unmatched(a *message.MessageAck, why string) error {
 		"Unmatched acknowledge of %s on %s: %s", a.Last, a.Destination, why)
 }
 
-// of finds the entry of a message that an acknowledgement names: of its destination if there is
-// one. A range of a consumer of several destinations has the destination of its last message alone.
-func (w *Window[R]) of(d message.Destination, id message.MessageID, from int) int {
+// locate finds a message, preferably with the given destination. For a consumer of several
+// destinations, an acknowledgement names only the destination of its last message.
+func (w *Window[R]) locate(d message.Destination, id message.MessageID, from int) int {
 	if i := w.index(d, id, from); i >= 0 {
 		return i
 	}
 	return w.index(message.Destination{}, id, from)
 }
 
-// index finds an entry at or behind from.
+// index returns the index of a message at or after from, or -1. A zero destination matches any.
 func (w *Window[R]) index(d message.Destination, id message.MessageID, from int) int {
 	for i := from; i < len(w.entries); i++ {
 		e := &w.entries[i]
@@ -208,8 +210,8 @@ func (w *Window[R]) index(d message.Destination, id message.MessageID, from int)
 	return -1
 }
 
-// MarkDelivered says that everything up to the end of the range reached the client, count of
-// them new; they stop counting against the prefetch.
+// MarkDelivered records that the last count entries up to the end of the range have reached the
+// client. With usePrefetchExtension they stop counting against the prefetch.
 func (w *Window[R]) MarkDelivered(r Range, count int) {
 	if !w.extends || w.prefetch == 0 {
 		return
@@ -220,34 +222,34 @@ func (w *Window[R]) MarkDelivered(r Range, count int) {
 	}
 }
 
-// extend makes the room of an entry that reached the client.
+// extend stops counting an entry against the prefetch.
 func (w *Window[R]) extend(e *Entry[R]) {
 	switch {
 	case e.extended:
 		return
-	case e.apart:
-		w.seen++
+	case e.exempt:
+		w.exemptDelivered++
 	default:
 		w.extension++
 	}
 	e.extended = true
 }
 
-// contract takes back what extend made.
+// contract undoes extend.
 func (w *Window[R]) contract(e *Entry[R]) {
 	switch {
 	case !e.extended:
 		return
-	case e.apart:
-		w.seen--
+	case e.exempt:
+		w.exemptDelivered--
 	default:
 		w.extension--
 	}
 	e.extended = false
 }
 
-// Take removes the entries of the range that no transaction holds and gives them to f, which does
-// nothing to the window and keeps none.
+// Take removes the entries of the range that belong to no transaction, and calls f for each. f must
+// not modify the window or keep the pointer.
 func (w *Window[R]) Take(r Range, f func(*Entry[R])) {
 	kept := r.from
 	for i := r.from; i < r.to; i++ {
@@ -263,15 +265,15 @@ func (w *Window[R]) Take(r Range, f func(*Entry[R])) {
 	w.close(kept, r.to)
 }
 
-// drop forgets what an entry counted that is removed.
+// drop updates the counters for an entry that is being removed.
 func (w *Window[R]) drop(e *Entry[R]) {
 	w.contract(e)
-	if e.apart {
-		w.apart--
+	if e.exempt {
+		w.exempt--
 	}
 }
 
-// close removes the entries [from, to), which were taken.
+// close removes entries[from:to].
 func (w *Window[R]) close(from, to int) {
 	if from == to {
 		return
@@ -290,8 +292,9 @@ func (w *Window[R]) close(from, to int) {
 	}
 }
 
-// Hold marks the open entries of the range as acknowledged in a transaction and gives them to f;
-// they stay until Commit or Rollback. As they reached the client they make room meanwhile.
+// Hold assigns the open entries of the range to a transaction, and calls f for each. They stay in
+// the window until Commit or Rollback. With usePrefetchExtension they do not count against the
+// prefetch meanwhile.
 func (w *Window[R]) Hold(r Range, tx message.TransactionID, f func(*Entry[R])) {
 	for i := r.from; i < r.to; i++ {
 		e := &w.entries[i]
@@ -309,7 +312,7 @@ func (w *Window[R]) Hold(r Range, tx message.TransactionID, f func(*Entry[R])) {
 	}
 }
 
-// Commit removes what the transaction acknowledged and gives it to f.
+// Commit removes the entries of a transaction, and calls f for each.
 func (w *Window[R]) Commit(tx message.TransactionID, f func(*Entry[R])) {
 	w.Filter(func(e *Entry[R]) bool {
 		if e.tx != tx {
@@ -320,8 +323,8 @@ func (w *Window[R]) Commit(tx message.TransactionID, f func(*Entry[R])) {
 	})
 }
 
-// Rollback makes what the transaction acknowledged open again, and gives it to f; the client still
-// has it.
+// Rollback makes the entries of a transaction unacknowledged again, and calls f for each. They stay
+// in the window, because the client redelivers them itself.
 func (w *Window[R]) Rollback(tx message.TransactionID, f func(*Entry[R])) {
 	w.held = 0
 	for i := w.start; i < len(w.entries); i++ {

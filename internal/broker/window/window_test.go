@@ -95,7 +95,7 @@ func TestAnAcknowledgementNamesWhatWasDispatched(t *testing.T) {
 	}
 }
 
-func TestWhatReachedTheClientMakesRoom(t *testing.T) {
+func TestDeliveredMessagesExtendThePrefetch(t *testing.T) {
 	w := filled(4, 4)
 	if w.Room() != 0 {
 		t.Fatalf("room %d in a full window", w.Room())
@@ -154,7 +154,7 @@ func TestARollbackLeavesTheMessagesWithTheClient(t *testing.T) {
 	}
 }
 
-// model is a window and what should be in it: messages in order, and who holds which.
+// model is a window with its expected content: the messages in order, and their transactions.
 type model struct {
 	w    *Window[int]
 	list []int
@@ -162,7 +162,7 @@ type model struct {
 	next int
 }
 
-// open gives the places in the list of what no transaction holds.
+// open returns the indexes of the messages that belong to no transaction.
 func (m *model) open() (of []int) {
 	for i, n := range m.list {
 		if m.held[n].IsZero() {
@@ -324,9 +324,9 @@ func TestARangeMayCrossDestinations(t *testing.T) {
 	}
 }
 
-// A JMS client that goes on while a branch of its is prepared names that one's messages, too, and
-// counts them.
-func TestATransactionNamesWhatAnotherHolds(t *testing.T) {
+// A JMS client that continues while one of its XA branches is prepared includes that branch's
+// messages in its ranges and counts.
+func TestAnAckMayCoverEntriesOfAnotherTransaction(t *testing.T) {
 	for count, want := range map[int]bool{4: true, 2: true, 3: false, 5: false} {
 		w := filled(10, 5)
 		first := inTx(ack(message.StandardAck, 1, 2, 2))
@@ -343,8 +343,8 @@ func TestATransactionNamesWhatAnotherHolds(t *testing.T) {
 	}
 }
 
-// To acknowledge one by one in a transaction, or to have a window that is always full, costs the
-// same however much there is. What grew with it took a hundred times these limits.
+// The cost per message must not depend on the window's size, whether messages are acknowledged one
+// by one in a transaction or the window is always full.
 func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 	const many = 50_000
 	for name, f := range map[string]func(w *Window[int], messages []*message.Message){

@@ -12,7 +12,7 @@ var (
 	overD = message.Way([]message.BrokerID{"ID:a"}, "ID:d")
 )
 
-func TestAForkIsDroppedOnlyForACopyThatNeverLeft(t *testing.T) {
+func TestAMultipathDuplicateIsDroppedOnlyIfTheFirstWasNeverForwarded(t *testing.T) {
 	for _, x := range []struct {
 		name         string
 		ours, theirs uint32
@@ -37,15 +37,15 @@ func TestAForkIsDroppedOnlyForACopyThatNeverLeft(t *testing.T) {
 	}
 }
 
-func TestEachForkHasAReceiptOfItsOwn(t *testing.T) {
+func TestEachPathHasItsOwnRecord(t *testing.T) {
 	r := NewReceipts()
 	r.Claim("b", Over(key(1), overB))
 	r.Claim("c", Over(key(1), overC))
 	r.Left(key(1))
 	want := func(when string, states ...State) {
 		t.Helper()
-		for i, way := range []uint32{overB, overC, overD} {
-			if got := r.Covers(key(1), way); got != states[i] {
+		for i, pathHash := range []uint32{overB, overC, overD} {
+			if got := r.Covers(key(1), pathHash); got != states[i] {
 				t.Errorf("%s: way %d has state %d, want %d", when, i, got, states[i])
 			}
 		}
@@ -56,7 +56,7 @@ func TestEachForkHasAReceiptOfItsOwn(t *testing.T) {
 	want("that is pruned", Unknown, Claimed, Unknown)
 }
 
-func TestARevokedReceiptStaysSoAfterAStart(t *testing.T) {
+func TestARevocationSurvivesARestart(t *testing.T) {
 	r := NewReceipts()
 	var stored []message.ReceiptKey
 	claim := func(peer message.BrokerID, k message.ReceiptKey) {
@@ -84,17 +84,17 @@ func TestARevokedReceiptStaysSoAfterAStart(t *testing.T) {
 	}
 }
 
-// All that is done for an arrival walks the receipts of its key, and a peer can make up ways.
-func TestOneKeyHasOnlyItsLastReceipts(t *testing.T) {
+// Every operation walks the records of a key, and a peer can invent any number of paths.
+func TestOneKeyKeepsOnlyItsLatestRecords(t *testing.T) {
 	r := NewReceipts()
 	r.TakeAsLeft(true)
-	const n = 2 * mostForks
+	const n = 2 * maxPathsPerKey
 	for i := range uint32(n) {
-		r.Restore("b", uint64(1+i), Over(key(1), told|i))
+		r.Restore("b", uint64(1+i), Over(key(1), hasPath|i))
 	}
-	r.Continue("b", 2*mostHole) // moves each of them
+	r.Continue("b", 2*maxNumberGap) // moves each of them
 	for i := range uint32(n) {
-		if known := r.Covers(key(1), told|i) != Unknown; known != (i >= n-mostForks) {
+		if known := r.Covers(key(1), hasPath|i) != Unknown; known != (i >= n-maxPathsPerKey) {
 			t.Errorf("way %d of %d: known=%t", i, n, known)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"hopwire/test/wait"
 )
 
-// growthMost is what none of these may take: ten times what each takes on a slow machine, and less
-// than a tenth of what they took when they grew with the square.
+// growthMost is the time limit of these tests: ten times their duration on a slow machine, and less
+// than a tenth of what a quadratic algorithm takes.
 const growthMost = time.Second
 
-// halves takes every second copy.
+// halves takes every second entry.
 type halves struct{ odd uint64 }
 
 func (halves) Gate(time.Duration) message.Verdict { return message.Verdict{} }
@@ -27,7 +27,7 @@ func (s halves) Verdict(c *Copy, _ time.Duration) message.Verdict {
 
 func (halves) Take(*Copy) bool { return true }
 
-// shelf is a queue over a store that is a list of what is still there.
+// shelf is a queue whose store is a plain list.
 type shelf struct {
 	h    *testHost
 	q    *Queue
@@ -42,7 +42,7 @@ func newShelf(stored int) *shelf {
 	return &shelf{h, h.q, &message.Message{}, make([]bool, stored+1)}
 }
 
-// drain has a subscription take n copies and acknowledge them; it gives the pages that were read.
+// drain makes a subscription take and acknowledge n entries, and returns the number of pages read.
 func (s *shelf) drain(t *testing.T, sub Subscriber, n int) (pages uint64) {
 	t.Helper()
 	slot, before := s.q.Attach(sub, Traits{}), s.q.pages
@@ -68,7 +68,7 @@ func (s *shelf) drain(t *testing.T, sub Subscriber, n int) (pages uint64) {
 	return s.q.pages - before
 }
 
-func (s *shelf) read(g gap) {
+func (s *shelf) read(g seqRange) {
 	var page []*Copy
 	for seq := g.from; seq < g.to && len(page) < PageCopies; seq++ {
 		if !s.gone[seq] {
@@ -78,7 +78,7 @@ func (s *shelf) read(g gap) {
 	s.q.Loaded(g.from, page[len(page)-1].Seq+1, page)
 }
 
-// outs gives what is out.
+// outs returns the held entries.
 func (q *Queue) outs() func(func(*Copy) bool) {
 	return func(yield func(*Copy) bool) {
 		var list []*Copy
@@ -91,15 +91,14 @@ func (q *Queue) outs() func(func(*Copy) bool) {
 	}
 }
 
-// Of what was acknowledged out of the middle a gap is left for each copy. They are read as pages
-// all the same.
-func TestWhatASelectorLeftIsReadInPages(t *testing.T) {
+// A selective consumer leaves one paged-out range per entry. They must still be read in pages.
+func TestEntriesThatASelectorSkippedAreReadInPages(t *testing.T) {
 	const n = 200_000
 	s := newShelf(n)
 	s.drain(t, halves{0}, n/2)
 	s.q.Evict(0, PageBytes)
-	if len(s.q.gaps) < n/3 {
-		t.Fatalf("%d gaps: that is not what is to be tried", len(s.q.gaps))
+	if len(s.q.pagedOut) < n/3 {
+		t.Fatalf("%d gaps: that is not what is to be tried", len(s.q.pagedOut))
 	}
 	if pages := s.drain(t, halves{1}, n/2); pages > n/2/PageCopies*2 {
 		t.Errorf("%d copies are read in %d pages", n/2, pages)
@@ -118,8 +117,8 @@ func TestPagesComeBeforeALongTail(t *testing.T) {
 	}
 }
 
-// Every second one may leave memory.
-func TestWhatLeavesLeavesTogether(t *testing.T) {
+// Every second entry can be evicted.
+func TestEntriesAreEvictedInBulk(t *testing.T) {
 	const n = 200_000
 	s := newShelf(0)
 	for i := range n {
@@ -138,7 +137,7 @@ func TestWhatLeavesLeavesTogether(t *testing.T) {
 	}
 }
 
-// What a transaction sent takes its places before all that came while its commit was on its way.
+// The messages of a transaction are placed before all that arrived during its commit.
 func TestManyArePlacedBeforeALongTail(t *testing.T) {
 	const n, tail = 50_000, 300_000
 	s := newShelf(0)

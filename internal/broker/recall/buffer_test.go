@@ -10,12 +10,12 @@ import (
 	"hopwire/internal/policy"
 )
 
-// mail is message number n with a body of so many bytes, of which each counts 1024 more.
+// mail returns message number n with a body of the given size. Its Size is 1024 more.
 func mail(n int64, body int) *message.Message {
 	return &message.Message{ID: message.MessageID{Sequence: n}, Content: make([]byte, body)}
 }
 
-// kept gives the numbers of what a memory has, the image in brackets.
+// kept lists the message numbers in a buffer, with the retained one in brackets.
 func kept(k *Memory) string {
 	var out []string
 	if m := k.Image(); m != nil {
@@ -27,7 +27,7 @@ func kept(k *Memory) string {
 	return strings.Join(out, " ")
 }
 
-// check compares what a memory has, and what it counts with what is there.
+// check compares a buffer's content with want, and its counters with its content.
 func check(t *testing.T, k *Memory, when, want string) {
 	t.Helper()
 	if got := kept(k); got != want {
@@ -81,7 +81,7 @@ func TestAPolicyKeepsWhatItSays(t *testing.T) {
 	}
 }
 
-func TestAMemoryForgetsWhatIsTooOld(t *testing.T) {
+func TestOldMessagesAreDropped(t *testing.T) {
 	k := New(policy.Recovery{Kind: policy.RecoverTimed, Duration: 10 * time.Second})
 	if _, ok := k.Due(); ok {
 		t.Error("an empty memory is due")
@@ -100,7 +100,7 @@ func TestAMemoryForgetsWhatIsTooOld(t *testing.T) {
 	check(t, k, "an hour after", "")
 }
 
-func TestAMemoryForgetsWhatExpired(t *testing.T) {
+func TestExpiredMessagesAreDropped(t *testing.T) {
 	k := New(policy.NewRecovery(policy.RecoverFixedCount))
 	for n := range int64(5) {
 		m := mail(n, 10)
@@ -124,7 +124,7 @@ func TestAMemoryForgetsWhatExpired(t *testing.T) {
 	check(t, k, "and goes on", "1 3 7")
 }
 
-func TestAMemoryGivesUpTheOldestFirstAndTheImageLast(t *testing.T) {
+func TestShedDropsTheOldestFirstAndTheRetainedMessageLast(t *testing.T) {
 	k := New(policy.NewRecovery(policy.RecoverFixedCount))
 	for n := range int64(3) {
 		k.Add(mail(n, 0), 0)
@@ -141,7 +141,7 @@ func TestAMemoryGivesUpTheOldestFirstAndTheImageLast(t *testing.T) {
 	}
 }
 
-func TestTheImageIsNotKeptTwice(t *testing.T) {
+func TestTheRetainedMessageIsNotDeliveredTwice(t *testing.T) {
 	k := New(policy.NewRecovery(policy.RecoverFixedCount))
 	k.Add(mail(1, 0), 0)
 	k.Retain(mail(2, 0))
@@ -152,7 +152,7 @@ func TestTheImageIsNotKeptTwice(t *testing.T) {
 	check(t, k, "retained no more", "1 2 3")
 }
 
-func TestALongLifeTakesNoMoreRoom(t *testing.T) {
+func TestTheBufferDoesNotGrowOverTime(t *testing.T) {
 	k := New(policy.Recovery{Kind: policy.RecoverFixedCount, MaxMessages: 3})
 	for n := range int64(10_000) {
 		k.Add(mail(n, 0), 0)
@@ -163,7 +163,7 @@ func TestALongLifeTakesNoMoreRoom(t *testing.T) {
 	}
 }
 
-func TestAMarkIsTrueInAnyCase(t *testing.T) {
+func TestRetainIsCaseInsensitive(t *testing.T) {
 	for _, c := range []struct {
 		value any
 		want  bool
@@ -189,7 +189,7 @@ func TestAMarkIsTrueInAnyCase(t *testing.T) {
 	}
 }
 
-func TestAMarkIsTakenOffAndTold(t *testing.T) {
+func TestUnmarkReplacesRetainWithRetained(t *testing.T) {
 	m := mail(1, 10)
 	if err := m.SetProperties(message.Property{Name: Retain, Value: true},
 		message.Property{Name: "n", Value: int32(7)}); err != nil {

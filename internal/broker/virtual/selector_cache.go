@@ -11,14 +11,14 @@ import (
 	"hopwire/internal/selector"
 )
 
-// Cache is the selectors that the consumers of queues have had, by the queues' names. A nil
-// selector takes everything.
+// Cache implements virtualSelectorCacheBrokerPlugin. It remembers the selectors of past consumers
+// by queue name. A nil selector matches every message.
 type Cache map[string][]*selector.Selector
 
-// cachedBytes bounds the selectors of one queue. Beyond it the queue takes everything.
-const cachedBytes = 64 << 10
+// maxCachedBytes limits the selector text of one queue. Above it the queue accepts every message.
+const maxCachedBytes = 64 << 10
 
-// Note takes the selector of a consumer that came, and reports whether that changes anything.
+// Note records the selector of a new consumer and reports whether the cache changed.
 func (c Cache) Note(rule *policy.SelectorCache, queue, text string) bool {
 	have, bytes := c[queue], len(text)
 	for _, s := range have {
@@ -27,7 +27,7 @@ func (c Cache) Note(rule *policy.SelectorCache, queue, text string) bool {
 		}
 		bytes += len(s.Text())
 	}
-	s, _ := selector.Parse(text) // a peer's that cannot be judged here takes everything
+	s, _ := selector.Parse(text) // a peer's selector that does not parse here matches everything
 	switch {
 	case rule.IgnoreWildcards && s.HasWildcards():
 		return false
@@ -35,15 +35,15 @@ func (c Cache) Note(rule *policy.SelectorCache, queue, text string) bool {
 		have = slices.DeleteFunc(have, func(old *selector.Selector) bool {
 			return (old == nil) == (s == nil)
 		})
-	case s == nil || bytes > cachedBytes:
+	case s == nil || bytes > maxCachedBytes:
 		have, s = nil, nil
 	}
 	c[queue] = append(have, s)
 	return true
 }
 
-// PlainLeft notes that a consumer without a selector has gone, and reports whether that changes
-// anything: a single selector holds alone again.
+// PlainLeft records that a consumer without a selector has closed, and reports whether the cache
+// changed. With singleSelectorPerDestination, the cached selector then applies again.
 func (c Cache) PlainLeft(rule *policy.SelectorCache, queue string) bool {
 	at := slices.Index(c[queue], nil)
 	if !rule.Single || at < 0 || len(c[queue]) == 1 {
@@ -53,14 +53,14 @@ func (c Cache) PlainLeft(rule *policy.SelectorCache, queue string) bool {
 	return true
 }
 
-// Takes reports whether a selector of a queue takes a message.
+// Takes reports whether any cached selector of a queue matches the message.
 func (c Cache) Takes(queue string, m *message.Message) bool {
 	return slices.ContainsFunc(c[queue], func(s *selector.Selector) bool {
 		return s.Matches(message.View{Message: m})
 	})
 }
 
-// Encode gives a line for each selector: its queue and its text, both quoted.
+// Encode returns the stored form: one line per selector, with the quoted queue name and text.
 func (c Cache) Encode() (text []byte) {
 	for _, queue := range slices.Sorted(maps.Keys(c)) {
 		for _, s := range c[queue] {
@@ -70,7 +70,7 @@ func (c Cache) Encode() (text []byte) {
 	return text
 }
 
-// DecodeCache reads what Encode gave. Its error is of kind message.Corrupt.
+// DecodeCache parses the result of Encode. Its error has the kind message.Corrupt.
 func DecodeCache(text []byte) (Cache, error) {
 	c := Cache{}
 	for line := range strings.Lines(string(text)) {

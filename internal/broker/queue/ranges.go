@@ -5,23 +5,24 @@ import (
 	"sort"
 )
 
-// gap is a range of sequences, from <= seq < to.
-type gap struct{ from, to uint64 }
+// seqRange is the half-open range [from, to) of sequences.
+type seqRange struct{ from, to uint64 }
 
-// gaps are disjoint ranges in ascending order.
-type gaps []gap
+// seqRanges is a set of sequences, as disjoint ranges in ascending order.
+type seqRanges []seqRange
 
-// next gives the first gap that has a sequence at or above seq, cut to begin there.
-func (g gaps) next(seq uint64) (gap, bool) {
+// next returns the first range that has a sequence at or above seq, trimmed to start no lower than
+// seq.
+func (g seqRanges) next(seq uint64) (seqRange, bool) {
 	i := sort.Search(len(g), func(i int) bool { return g[i].to > seq })
 	if i == len(g) {
-		return gap{}, false
+		return seqRange{}, false
 	}
-	return gap{max(g[i].from, seq), g[i].to}, true
+	return seqRange{max(g[i].from, seq), g[i].to}, true
 }
 
-// add makes [from, to) part of the gaps, joining neighbours that touch it.
-func (g gaps) add(from, to uint64) gaps {
+// add inserts [from, to) and merges it with adjacent ranges.
+func (g seqRanges) add(from, to uint64) seqRanges {
 	i := sort.Search(len(g), func(i int) bool { return g[i].to >= from })
 	j := i
 	for j < len(g) && g[j].from <= to {
@@ -29,24 +30,24 @@ func (g gaps) add(from, to uint64) gaps {
 		j++
 	}
 	if i == j {
-		g = append(g, gap{})
+		g = append(g, seqRange{})
 		copy(g[i+1:], g[i:])
-		g[i] = gap{from, to}
+		g[i] = seqRange{from, to}
 		return g
 	}
-	g[i] = gap{from, to}
+	g[i] = seqRange{from, to}
 	return append(g[:i+1], g[j:]...)
 }
 
-// join adds ranges that are in ascending order and in no gap, all at once.
-func (g gaps) join(list gaps) gaps {
+// join inserts several ranges, which must be ascending and disjoint from the set.
+func (g seqRanges) join(list seqRanges) seqRanges {
 	if len(list) == 0 {
 		return g
 	}
 	first, last := list[0], list[len(list)-1]
 	i := sort.Search(len(g), func(i int) bool { return g[i].to >= first.from })
 	j := i + sort.Search(len(g)-i, func(k int) bool { return g[i+k].from > last.to })
-	both := make(gaps, 0, j-i+len(list))
+	both := make(seqRanges, 0, j-i+len(list))
 	for a, b := g[i:j], list; len(a)+len(b) > 0; {
 		from := &b
 		if len(b) == 0 || len(a) > 0 && a[0].from < b[0].from {
@@ -63,25 +64,25 @@ func (g gaps) join(list gaps) gaps {
 	return slices.Replace(g, i, j, both...)
 }
 
-// span gives where the gaps that have something of [from, to) are.
-func (g gaps) span(from, to uint64) (i, j int) {
+// span returns the indexes [i, j) of the ranges that overlap [from, to).
+func (g seqRanges) span(from, to uint64) (i, j int) {
 	i = sort.Search(len(g), func(i int) bool { return g[i].to > from })
 	return i, i + sort.Search(len(g)-i, func(k int) bool { return g[i+k].from >= to })
 }
 
-// cut takes [from, to) out of the gaps; at their begin it costs nothing.
-func (g gaps) cut(from, to uint64) gaps {
+// cut removes [from, to). At the start of the set it moves no other ranges.
+func (g seqRanges) cut(from, to uint64) seqRanges {
 	i, j := g.span(from, to)
 	if i == j {
 		return g
 	}
-	var rest [2]gap
+	var rest [2]seqRange
 	left := rest[:0]
 	if g[i].from < from {
-		left = append(left, gap{g[i].from, from})
+		left = append(left, seqRange{g[i].from, from})
 	}
 	if g[j-1].to > to {
-		left = append(left, gap{to, g[j-1].to})
+		left = append(left, seqRange{to, g[j-1].to})
 	}
 	if i == 0 && len(left) <= j {
 		g = g[j-len(left):]
@@ -91,14 +92,14 @@ func (g gaps) cut(from, to uint64) gaps {
 	return slices.Replace(g, i, j, left...)
 }
 
-// without gives what is in g and not in h.
-func (g gaps) without(h gaps) gaps {
-	var out gaps
+// without returns the set difference g - h.
+func (g seqRanges) without(h seqRanges) seqRanges {
+	var out seqRanges
 	for _, r := range g {
 		i, j := h.span(r.from, r.to)
 		for _, x := range h[i:j] {
 			if r.from < x.from {
-				out = append(out, gap{r.from, x.from})
+				out = append(out, seqRange{r.from, x.from})
 			}
 			r.from = x.to
 		}
@@ -109,12 +110,12 @@ func (g gaps) without(h gaps) gaps {
 	return out
 }
 
-// covered gives the parts of the gaps inside [from, to).
-func (g gaps) covered(from, to uint64) gaps {
-	var out gaps
+// covered returns the intersection with [from, to).
+func (g seqRanges) covered(from, to uint64) seqRanges {
+	var out seqRanges
 	i, j := g.span(from, to)
 	for _, r := range g[i:j] {
-		out = append(out, gap{max(r.from, from), min(r.to, to)})
+		out = append(out, seqRange{max(r.from, from), min(r.to, to)})
 	}
 	return out
 }

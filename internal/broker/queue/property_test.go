@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/policy"
 )
 
-// anyPolicy draws what a queue follows.
+// anyPolicy draws a destination policy.
 func anyPolicy(t *rapid.T) *policy.Entry {
 	e := policy.NewEntry()
 	e.Groups = rapid.SampledFrom([]policy.Groups{
@@ -25,7 +25,7 @@ func anyPolicy(t *rapid.T) *policy.Entry {
 	return e
 }
 
-// kinds are what a run has: what it has none of does not hide what the rest does.
+// kinds selects the features of a run. Leaving some out keeps them from masking the others.
 type kinds struct {
 	groups []string
 	delay  int // the longest, in seconds
@@ -62,13 +62,12 @@ func (k kinds) sub(t *rapid.T) (*testSub, Traits) {
 				Priority: rapid.SampledFrom([]int{0, 1, takesOver}).Draw(t, "right")}}
 }
 
-// TestEveryPendingCopyIsRefusedForAReasonThatCanStillWake is the promise that nothing is stuck:
-// whatever happened before, a queue at rest has no copy that a subscription would take.
-func TestEveryPendingCopyIsRefusedForAReasonThatCanStillWake(t *testing.T) {
-	spooled := 0
+// No message gets stuck, whatever sequence of operations came before.
+func TestAnIdleQueueHasNoEntryThatASubscriptionWouldTake(t *testing.T) {
+	spilled := 0
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
-		defer func() { spooled += w.spooled }()
+		defer func() { spilled += w.spooled }()
 		w.q.Follow(anyPolicy(t))
 		k := anyKinds(t)
 		t.Repeat(map[string]func(*rapid.T){
@@ -102,7 +101,7 @@ func TestEveryPendingCopyIsRefusedForAReasonThatCanStillWake(t *testing.T) {
 			"":        func(t *rapid.T) { w.checkRest(t) },
 		})
 	})
-	if spooled == 0 && !testing.Short() { // few rounds are not sure to
+	if spilled == 0 && !testing.Short() { // a short run may never spill
 		t.Error("nothing was ever spooled")
 	}
 }
@@ -158,16 +157,16 @@ func (w *world) rescan(t *rapid.T) {
 	}
 }
 
-// arrives makes the records of copies on their way.
+// arrives completes the writes to the temp store.
 func (w *world) arrives() {
-	for _, c := range w.onItsWay {
+	for _, c := range w.spilling {
 		if c.Put = nil; !c.Ended() {
 			w.q.Spooled(c)
 			w.stored[c.Seq] = c
 			w.spooled++
 		}
 	}
-	w.onItsWay = nil
+	w.spilling = nil
 }
 
 func (w *world) any(t *rapid.T) *testSub {
@@ -186,21 +185,21 @@ func (w *world) drop(s *testSub) {
 	}
 }
 
-// spool has records of some copies on their way.
+// spool starts writing some entries to the temp store.
 func (w *world) spool(n int) {
 	w.q.Spoolable(PageBytes, func(c *Copy) bool {
 		c.Put = w
-		w.onItsWay = append(w.onItsWay, c)
+		w.spilling = append(w.spilling, c)
 		n--
 		return n > 0
 	})
 }
 
-// take ends a copy that is in no memory, read or unreadable.
+// take removes a paged-out entry, either by a side read or as unreadable.
 func (w *world) take(t *rapid.T) {
 	var in []uint64
 	for seq := range w.stored {
-		if w.q.gaps.has(seq) {
+		if w.q.pagedOut.has(seq) {
 			in = append(in, seq)
 		}
 	}
@@ -224,14 +223,14 @@ func (w *world) take(t *rapid.T) {
 	w.q.Erased(c.Seq)
 }
 
-// evictAll drops from memory what may be dropped, also the first page.
+// evictAll evicts every evictable entry, including the first page.
 func (w *world) evictAll() {
-	l := &w.q.lanes[main]
-	for _, e := range append([]entry(nil), l.entries[l.start:]...) {
-		if c := e.copy; c != nil && (c.Durable || c.Spooled) {
+	l := &w.q.lists[main]
+	for _, e := range append([]listItem(nil), l.items[l.start:]...) {
+		if c := e.entry; c != nil && (c.Durable || c.Spooled) {
 			l.remove(c.key)
-			w.q.gaps = w.q.gaps.add(c.Seq, c.Seq+1)
-			w.q.leave(c)
+			w.q.pagedOut = w.q.pagedOut.add(c.Seq, c.Seq+1)
+			w.q.countPagedOut(c)
 		}
 	}
 }
@@ -239,40 +238,41 @@ func (w *world) evictAll() {
 func (w *world) checkRest(t *rapid.T) {
 	w.settle()
 	w.checkView(t)
-	if w.q.gapCount < 0 || len(w.q.gaps) == 0 && w.q.gapCount != 0 { // what is taken leaves its gap
-		t.Fatalf("gaps %v with %d copies", w.q.gaps, w.q.gapCount)
+	if w.q.pagedOutCount < 0 || len(w.q.pagedOut) == 0 &&
+		w.q.pagedOutCount != 0 { // a taken entry stays in its range
+		t.Fatalf("gaps %v with %d copies", w.q.pagedOut, w.q.pagedOutCount)
 	}
-	inGap, spooled := int64(0), int64(0)
+	inGap, spilled := int64(0), int64(0)
 	pending := map[uint64]bool{}
 	for seq := range w.stored {
-		if w.q.gaps.has(seq) {
+		if w.q.pagedOut.has(seq) {
 			inGap++
 			pending[seq] = true
 			if w.stored[seq].Spooled {
-				spooled++
+				spilled++
 			}
 		}
 	}
-	if inGap != w.q.gapCount {
-		t.Fatalf("%d stored copies in the gaps %v, counted %d", inGap, w.q.gaps, w.q.gapCount)
+	if inGap != w.q.pagedOutCount {
+		t.Fatalf("%d stored copies in the gaps %v, counted %d", inGap, w.q.pagedOut, w.q.pagedOutCount)
 	}
-	if n := w.q.SpooledOnly(); spooled != n {
-		t.Fatalf("%d of those in gaps are in the spool, counted %d", spooled, n)
+	if n := w.q.SpooledOnly(); spilled != n {
+		t.Fatalf("%d of those in gaps are in the spool, counted %d", spilled, n)
 	}
 	w.q.Scan(Cursor{}, 1<<30, func(c *Copy) {
 		w.q.Refusals(c, func(s *Slot, v message.Verdict) {
-			if v.Outcome == message.Deliver && !w.waitsBefore(s, c.lane, c.key) {
+			if v.Outcome == message.Deliver && !w.waitsBefore(s, c.list, c.key) {
 				t.Fatalf("copy %d waits although %+v would take it", c.Seq, s.Traits)
 			}
-			if v.Wake == message.WakeAt && w.q.timer == nil && !w.waitsBefore(s, c.lane, c.key) {
+			if v.Wake == message.WakeAt && w.q.timer == nil && !w.waitsBefore(s, c.list, c.key) {
 				t.Fatalf("copy %d waits for a time without a timer", c.Seq)
 			}
 		})
 	})
 	for _, s := range w.subs {
 		for seq := range pending {
-			open := w.q.gate(s.slot, w.now).Outcome == message.Deliver && !s.slot.sated()
-			if open && w.q.verdict(s.slot, w.stored[seq], w.now).Outcome == message.Deliver &&
+			open := w.q.gate(s.slot, w.now).Outcome == message.Deliver && !s.slot.claimsFull()
+			if open && w.q.decide(s.slot, w.stored[seq], w.now).Outcome == message.Deliver &&
 				!w.waitsBefore(s.slot, main, seq) {
 				t.Fatalf("stored copy %d waits although a subscription would take it", seq)
 			}
@@ -283,12 +283,11 @@ func (w *world) checkRest(t *rapid.T) {
 	}
 }
 
-// waitsBefore reports whether the slot waits for a page that cannot be read before it looks at the
-// place.
+// waitsBefore reports whether an unreadable page keeps the cursor from reaching the location.
 func (w *world) waitsBefore(s *Slot, l int8, key uint64) bool {
-	unreadable := func(seq uint64) bool { return w.q.unread[seq] && w.q.gaps.has(seq) }
-	if s.hasAgain(place{l, key}) || w.q.awaitsPage(s) {
-		return unreadable(s.again[0].key)
+	unreadable := func(seq uint64) bool { return w.q.failedPages[seq] && w.q.pagedOut.has(seq) }
+	if s.hasRetry(location{l, key}) || w.q.awaitsPage(s) {
+		return unreadable(s.retries[0].key)
 	}
 	return l == main && s.pos[main] <= key && unreadable(s.pos[main])
 }

@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// The properties of retained messages. A producer sets Retain to true; what a later consumer gets
-// has Retained instead.
+// The properties of retained messages. A producer sets Retain to true. A later consumer receives
+// the message with Retained instead.
 const (
 	Retain   = "ActiveMQ.Retain"
 	Retained = "ActiveMQ.Retained"
@@ -17,8 +17,8 @@ const (
 
 var retain = []byte(Retain)
 
-// Marked reports whether a message is marked as retained: by true, or by its text in any case. One
-// without the property costs a search of its encoded properties, and no decoding.
+// Marked reports whether the Retain property is true, as a boolean or as a string in any case. It
+// does not decode the properties of a message that lacks the name.
 func Marked(m *message.Message) bool {
 	if !bytes.Contains(m.Properties, retain) {
 		return false
@@ -27,8 +27,8 @@ func Marked(m *message.Message) bool {
 	return ok && strings.EqualFold(fmt.Sprint(value), "true")
 }
 
-// Unmark gives a marked message as consumers get it that are there, and as those get it that come
-// later: nil when it has no body, which forgets what was retained before.
+// Unmark returns two versions of a marked message: plain for current consumers, and image for later
+// ones. image is nil if the body is empty, which clears the retained message.
 func Unmark(m *message.Message) (plain, image *message.Message, err error) {
 	plain = m.Clone()
 	if err := plain.RemoveProperty(Retain); err != nil {

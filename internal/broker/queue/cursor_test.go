@@ -8,9 +8,9 @@ import (
 	"hopwire/internal/message"
 )
 
-// A slot without room is asked whether anything waits for it: it takes even sequences.
-func TestOnlyWhatASlotWouldTakeWaitsForIt(t *testing.T) {
-	group := func(w *world) { // another slot takes number 1
+// A full subscription that takes even sequences is asked whether an entry is pending for it.
+func TestHasPendingCountsOnlyEntriesThatTheCursorWouldTake(t *testing.T) {
+	group := func(w *world) { // another cursor takes entry 1
 		w.attach(&testSub{room: 1}, Traits{})
 		w.addAs(&message.Message{GroupID: "G"})
 		w.settle()
@@ -18,7 +18,7 @@ func TestOnlyWhatASlotWouldTakeWaitsForIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, after func(w *world)
 		some, unread  bool
-		takes         string // when it has room
+		takes         string // once it has capacity
 	}{
 		"nothing": {nil, func(*world) {}, false, false, "[]"},
 		"others'": {nil, func(w *world) { w.adds(1) }, false, false, "[]"},
@@ -44,8 +44,8 @@ func TestOnlyWhatASlotWouldTakeWaitsForIt(t *testing.T) {
 		}, false, false, "[]"},
 		"placed back, stored": {nil, func(w *world) {
 			w.gap(2)
-			w.subs[0].slot.looked(main, 3)
-			w.subs[0].slot.lookAgain(place{main, 2})
+			w.subs[0].slot.advanceTo(main, 3)
+			w.subs[0].slot.addRetry(location{main, 2})
 		}, false, true, "[2]"},
 	} {
 		w := newWorld()
@@ -57,7 +57,7 @@ func TestOnlyWhatASlotWouldTakeWaitsForIt(t *testing.T) {
 		s.slot = w.q.Attach(s, Traits{})
 		w.settle()
 		c.after(w)
-		for range 2 { // what it passes changes nothing
+		for range 2 { // advancing the cursor must not change the answer
 			if some, unread := s.slot.Waits(9); some != c.some || unread != c.unread {
 				t.Errorf("%s: %t and %t", name, some, unread)
 			}
@@ -80,7 +80,7 @@ func (w *world) adds(n int) {
 	}
 }
 
-// placed lets the second copy wait after the first slot looked at the third.
+// placed makes the second entry pending after the first cursor has seen the third.
 func (w *world) placed(t *testing.T, expiration int64) {
 	var c [3]*Copy
 	for i := range c {
@@ -93,10 +93,10 @@ func (w *world) placed(t *testing.T, expiration int64) {
 	w.q.Place(c[1])
 }
 
-// owned has another slot that has the queue for itself.
+// owned attaches another subscription that is exclusive.
 func (w *world) owned() { w.attach(&testSub{}, Traits{Exclusive: Exclusive{On: true}}) }
 
-// gap adds n copies that are in the store alone.
+// gap adds n paged-out entries.
 func (w *world) gap(n int) {
 	for range n {
 		w.q.Committed(w.add(true))
@@ -104,8 +104,8 @@ func (w *world) gap(n int) {
 	w.q.Evict(0, 0)
 }
 
-// Each call looks at few copies, and none twice that the slot refuses.
-func TestALookAtWhatWaitsGoesOnWhereItEnded(t *testing.T) {
+// Each call evaluates few entries, and no refused entry twice.
+func TestHasPendingContinuesWhereItStopped(t *testing.T) {
 	w := newWorld()
 	s := w.attach(&testSub{step: 50}, Traits{})
 	w.adds(60)
@@ -116,9 +116,9 @@ func TestALookAtWhatWaitsGoesOnWhereItEnded(t *testing.T) {
 		}
 	}
 	s.step = 51
-	s.slot.looked(main, 60)
+	s.slot.advanceTo(main, 60)
 	for n := range uint64(51) {
-		s.slot.lookAgain(place{main, n + 1})
+		s.slot.addRetry(location{main, n + 1})
 	}
 	if some, _ := s.slot.Waits(50); some {
 		t.Error("51 are looked at again")

@@ -1,5 +1,6 @@
-// Package recall is what one topic keeps for consumers that come later: a subscription recovery
-// policy with the messages that it has. It knows no clock: who uses it says what time it is.
+// Package recovery implements ActiveMQ's subscription recovery policies and retained messages: the
+// messages that a topic keeps in memory for consumers that subscribe later. The broker has one
+// Buffer per topic and passes it the current time.
 package recall
 
 import (
@@ -10,15 +11,15 @@ import (
 	"hopwire/internal/policy"
 )
 
-// Memory is what a topic keeps: the message that was marked as retained last, whatever the policy
-// is, and the policy's own messages.
+// Buffer holds the messages that a topic's recovery policy keeps and, under any policy, the latest
+// retained message.
 //
-// Invariants: bytes is the sum of the sizes of image and kept[start:]; no rule's limit is exceeded;
-// the times in kept[start:] do not fall.
+// Invariants: no limit of the rule is exceeded, and the times in kept[start:] are in ascending
+// order.
 type Memory struct {
 	rule  rule
 	image *message.Message
-	kept  []entry // kept[start:], the oldest first
+	kept  []entry // kept[start:] is in use, oldest first
 	start int
 	sum   int64 // bytes of kept[start:]
 }
@@ -28,7 +29,7 @@ type entry struct {
 	at time.Duration // monotonic
 }
 
-// rule is a policy as limits; 0 is none.
+// rule is a recovery policy expressed as limits. 0 means no limit.
 type rule struct {
 	keeps  bool
 	count  int
@@ -58,10 +59,10 @@ func ruleOf(p policy.Recovery) rule {
 // Keeps reports whether a policy keeps messages that are not marked as retained.
 func Keeps(p policy.Recovery) bool { return ruleOf(p).keeps }
 
-// New makes the empty memory of a topic.
+// New returns an empty buffer.
 func New(p policy.Recovery) *Memory { return &Memory{rule: ruleOf(p)} }
 
-// Add takes in a message that came at now, and forgets what the policy keeps no more for it.
+// Add appends a message that arrived at now, and drops the messages that then exceed a limit.
 func (k *Memory) Add(m *message.Message, now time.Duration) {
 	if !k.rule.keeps {
 		return
@@ -74,16 +75,16 @@ func (k *Memory) Add(m *message.Message, now time.Duration) {
 	k.Trim(now)
 }
 
-// Retain makes a message the retained one; nil forgets it.
+// Retain sets the retained message. nil clears it.
 func (k *Memory) Retain(m *message.Message) { k.image = m }
 
-// Image is the retained message, nil for none.
+// Retained returns the retained message, or nil.
 func (k *Memory) Image() *message.Message { return k.image }
 
-// Len is how many messages are kept beside the image.
+// Len returns the number of messages, without the retained one.
 func (k *Memory) Len() int { return len(k.kept) - k.start }
 
-// Bytes is the size of everything kept.
+// Bytes returns the size of all messages, including the retained one.
 func (k *Memory) Bytes() int64 {
 	if k.image != nil {
 		return k.sum + k.image.Size()
@@ -91,8 +92,8 @@ func (k *Memory) Bytes() int64 {
 	return k.sum
 }
 
-// Kept gives the policy's messages, the oldest first, without the one that is the image, too: who
-// is given the image has it.
+// Kept iterates over the policy's messages, oldest first. It skips the retained message, which
+// consumers receive separately.
 func (k *Memory) Kept() iter.Seq[*message.Message] {
 	return func(yield func(*message.Message) bool) {
 		for _, e := range k.kept[k.start:] {
@@ -106,14 +107,14 @@ func (k *Memory) Kept() iter.Seq[*message.Message] {
 	}
 }
 
-// Trim forgets what is older than the policy keeps it at now.
+// Trim drops the messages that are too old for a timed policy.
 func (k *Memory) Trim(now time.Duration) {
 	for k.rule.timed && k.Len() > 0 && now-k.kept[k.start].at >= k.rule.during {
 		k.pop()
 	}
 }
 
-// Due tells when the oldest message will be too old; ok is false when none ever will be.
+// Due returns when the oldest message becomes too old. ok is false if there is no such time.
 func (k *Memory) Due() (at time.Duration, ok bool) {
 	if !k.rule.timed || k.Len() == 0 {
 		return 0, false
@@ -121,7 +122,8 @@ func (k *Memory) Due() (at time.Duration, ok bool) {
 	return k.kept[k.start].at + k.rule.during, true
 }
 
-// Expire forgets what has expired at wall, in ms since the epoch, and tells how many messages.
+// Expire drops the messages that have expired at wall (ms since the epoch), and returns their
+// number.
 func (k *Memory) Expire(wall int64) (n int64) {
 	if k.image != nil && k.image.Expired(wall) {
 		k.image = nil
@@ -141,8 +143,8 @@ func (k *Memory) Expire(wall int64) (n int64) {
 	return n
 }
 
-// Shed forgets the oldest messages, and the image last, until so many bytes are free or nothing is
-// left. It tells how many messages.
+// Shed frees at least the given bytes if it can, by dropping the oldest messages and finally the
+// retained one. It returns the number dropped.
 func (k *Memory) Shed(bytes int64) (n int64) {
 	for ; bytes > 0 && k.Len() > 0; n++ {
 		bytes -= k.pop()
@@ -154,7 +156,7 @@ func (k *Memory) Shed(bytes int64) (n int64) {
 	return n
 }
 
-// pop forgets the oldest message and gives its size.
+// pop drops the oldest message and returns its size.
 func (k *Memory) pop() int64 {
 	size := k.kept[k.start].m.Size()
 	k.sum -= size

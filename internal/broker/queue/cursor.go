@@ -1,0 +1,207 @@
+package queue
+
+import (
+	"slices"
+	"sort"
+	"time"
+
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+)
+
+// Subscriber is the interface through which a queue dispatches to a subscription.
+type Subscriber interface {
+	// Gate is called before any entry is offered. A refusal blocks the whole subscription until its
+	// retry trigger fires. For WakeEvent, the subscriber must call Cursor.Ready.
+	Gate(now time.Duration) message.Verdict
+	// Verdict decides whether the subscription takes one entry. It must have no side effects.
+	Verdict(e *Copy, now time.Duration) message.Verdict
+	// Take delivers an entry, which is now held. It reports whether the subscription has capacity for
+	// more.
+	Take(e *Copy) bool
+}
+
+// Traits are the properties of a subscription that do not change while it is attached.
+type Traits struct {
+	Priority  int  // higher priorities are served first
+	Network   bool // a bridge's subscription; takes stored entries only when durable
+	Ahead     bool // with Network: takes entries before they are durable
+	Mark      bool // takes stored entries only below the mark (Cursor.SetMark)
+	Exclusive Exclusive
+	// Link groups the network subscriptions of one bridge. If it is empty, the subscription shares
+	// with no other.
+	Route message.ConnectionID
+}
+
+// Cursor is the dispatch state of one subscription in one queue.
+type Slot struct {
+	Traits
+	Sub   Subscriber
+	queue *Queue
+	// Ungrouped means that the subscriber decides by itself which message groups it takes. The queue
+	// never makes it the owner of a group.
+	Ungrouped bool
+
+	turn      uint64 // round-robin order within a priority; lowest first
+	weight    int    // consecutive entries per turn; 0 means 1
+	got       int    // entries taken in the current turn
+	ready     bool   // it is in queue.ready
+	inPass    bool   // it takes part in the current dispatch pass
+	block     message.Verdict
+	gateTimer loop.Timer
+
+	groups  int   // number of message groups that it owns
+	link    *link // only for a network subscription
+	claimed int64 // bytes of its claims in link
+
+	pos          [listCount]uint64        // see position, advanceTo and rewindTo
+	rewindKeys   [listCount]uint64        // lowest key refused until consumers change, or noKey
+	retries      []location               // entries to offer again, in ascending order
+	timedRetries map[location]*timedRetry // entries to offer again later; also in queue.timedRetries
+	reader       reader
+}
+
+// location identifies a pending entry by its list and key.
+type location struct {
+	list int8
+	key  uint64
+}
+
+const noKey = ^uint64(0)
+
+func (p location) before(q location) bool {
+	if p.list != q.list {
+		return p.list < q.list
+	}
+	return p.key < q.key
+}
+
+// Ready signals that the subscription may have capacity again, or that its gate may be open.
+func (c *Slot) Ready() {
+	if c.queue == nil || c.ready {
+		return
+	}
+	c.block = message.Verdict{}
+	if c.gateTimer != nil {
+		c.gateTimer.Stop()
+		c.gateTimer = nil
+	}
+	c.queue.insertReady(c)
+	c.queue.wake()
+}
+
+// SetWeight sets how many consecutive entries the subscription receives in its turn.
+func (c *Slot) Weigh(entries int) { c.weight = entries }
+
+// Rescan offers every pending entry to the subscription again. Call it when the subscription's
+// rules have changed.
+func (c *Slot) Rescan() {
+	if c.queue == nil {
+		return
+	}
+	c.queue.cancelCursorRetries(c)
+	for l := range c.pos {
+		c.rewindTo(int8(l), 0)
+	}
+	c.retries = c.retries[:0]
+	c.rewindKeys = [listCount]uint64{noKey, noKey}
+	if c.Network && c.Exclusive.On { // its rules also decide which messages the others may take
+		c.queue.rewindForConsumers(c)
+	}
+	c.Ready()
+	c.queue.wake()
+}
+
+// addRetry inserts a location into the retry list, unless it is already there.
+func (c *Slot) addRetry(p location) {
+	i := len(c.retries)
+	for i > 0 && p.before(c.retries[i-1]) {
+		i--
+	}
+	if i > 0 && c.retries[i-1] == p {
+		return
+	}
+	c.retries = append(c.retries, location{})
+	copy(c.retries[i+1:], c.retries[i:])
+	c.retries[i] = p
+}
+
+// addRetries is addRetry for entries of the main list, given in ascending order. It skips entries
+// that the cursor has not passed yet.
+func (c *Slot) addRetries(entries []*Copy) {
+	if len(entries) == 0 {
+		return
+	}
+	first := location{main, entries[0].key}
+	i := sort.Search(len(c.retries), func(i int) bool { return !c.retries[i].before(first) })
+	later := slices.Clone(c.retries[i:])
+	c.retries = c.retries[:i]
+	for _, e := range entries {
+		if e.key >= c.position(main) {
+			break
+		}
+		p := location{main, e.key}
+		for len(later) > 0 && !p.before(later[0]) {
+			c.retries, later = append(c.retries, later[0]), later[1:]
+		}
+		c.addRetry(p) // appends
+	}
+	c.retries = append(c.retries, later...)
+}
+
+func (c *Slot) hasRetry(p location) bool {
+	i := sort.Search(len(c.retries), func(i int) bool { return !c.retries[i].before(p) })
+	return i < len(c.retries) && c.retries[i] == p
+}
+
+// HasPending reports whether there is a pending entry that the subscription would take if it had
+// capacity. If it finds none, pagedOut reports whether there may be one outside memory.
+//
+// It evaluates at most limit entries. Refusals advance the cursor as in a dispatch, so the next
+// call continues after them.
+func (c *Slot) Waits(limit int) (found, pagedOut bool) {
+	q := c.queue
+	if q == nil || q.owner != nil && q.owner != c {
+		return false, false
+	}
+	now, wall := q.env.Mono(), q.env.Wall()
+	for _, p := range c.retries {
+		e := q.lists[p.list].get(p.key)
+		switch {
+		case e != nil && !e.Message.Expired(wall) &&
+			q.decide(c, e, now).Outcome == message.Deliver:
+			return true, false
+		case e == nil && p.list == main && q.pagedOut.has(p.key):
+			pagedOut = true
+		}
+		if limit--; limit <= 0 {
+			return false, pagedOut
+		}
+	}
+	for l := range int8(listCount) {
+		at := c.position(l)
+		for advance := true; limit > 0; limit-- {
+			e := q.lists[l].next(at)
+			if g, ok := q.pagedOut.next(at); ok && l == main && (e == nil || g.from < e.key) {
+				pagedOut, advance = true, false
+			}
+			if e == nil {
+				break
+			}
+			at = e.key + 1
+			if e.Message.Expired(wall) {
+				advance = false // leave it for a dispatch to expire
+				continue
+			}
+			v := q.decide(c, e, now)
+			if v.Outcome == message.Deliver {
+				return true, false
+			}
+			if advance {
+				c.advanceTo(l, at)
+				q.refused(c, e, v)
+			}
+		}
+	}
+	return false, pagedOut
+}

@@ -1,0 +1,74 @@
+package queue
+
+import (
+	"time"
+
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+)
+
+// defaultStartDelay applies if only consumersBeforeDispatchStarts is set.
+const defaultStartDelay = time.Second
+
+// delayedStart postpones the first dispatch until enough consumers are attached or a time has
+// passed (consumersBeforeDispatchStarts, timeBeforeDispatchStarts). It is reset when the last
+// consumer leaves.
+type delayedStart struct {
+	consumers int
+	time      time.Duration
+	timing    bool // the first consumer has started the timer
+	started   bool
+	timer     loop.Timer
+}
+
+// countForStart starts dispatch, or the timer for it, after a consumer was attached.
+func (q *Queue) countForStart() {
+	s := &q.start
+	if s.started || s.consumers <= 0 && s.time <= 0 {
+		return
+	}
+	if len(q.cursors) >= s.consumers && s.consumers > 0 {
+		q.startDispatch()
+		return
+	}
+	if s.timing {
+		return
+	}
+	s.timing = true
+	wait := s.time
+	if wait <= 0 {
+		wait = defaultStartDelay
+	}
+	s.timer = q.env.After(wait, q.startDispatch)
+}
+
+func (q *Queue) startDispatch() {
+	if q.start.timer != nil {
+		q.start.timer.Stop()
+		q.start.timer = nil
+	}
+	q.start.started = true
+	for _, s := range q.cursors {
+		s.Ready()
+	}
+}
+
+// resetStartIfIdle re-arms the delayed start after the last consumer has left.
+func (q *Queue) resetStartIfIdle() {
+	if len(q.cursors) > 0 {
+		return
+	}
+	if q.start.timer != nil {
+		q.start.timer.Stop()
+	}
+	q.start = delayedStart{consumers: q.start.consumers, time: q.start.time}
+}
+
+// gate refuses every subscription until dispatch has started.
+func (s *delayedStart) gate() message.Verdict {
+	if s.started || s.consumers <= 0 && s.time <= 0 {
+		return message.Verdict{}
+	}
+	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		Reason: message.NotStarted}
+}

@@ -1,0 +1,510 @@
+package queue
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/message"
+)
+
+// PageEntries and PageBytes are the size of a page. A queue with a ready subscription may keep one
+// page in memory regardless of memory limits. A host may read more entries at once, but not more
+// bytes.
+const (
+	PageCopies = 200
+	PageBytes  = 1 << 20
+)
+
+// Loaded answers Host.ReadPage with all stored entries that have from <= seq < complete.
+func (q *Queue) Loaded(from, complete uint64, entries []*Copy) {
+	q.reading = false
+	q.evictRefused()
+	before := q.pagedOut.covered(from, complete)
+	if evicted := before.without(q.asked); len(evicted) == 0 {
+		q.pagedOut = q.pagedOut.cut(from, complete)
+	} else { // entries evicted during the read may be missing from the page
+		before = before.without(evicted)
+		for _, g := range before {
+			q.pagedOut = q.pagedOut.cut(g.from, g.to)
+		}
+	}
+	q.asked = nil
+	wait := make([]*Copy, 0, len(entries))
+	for _, e := range entries {
+		if _, taken := q.taken[e.Seq]; taken || !before.has(e.Seq) {
+			continue // taken or marked absent during the read, or not paged out
+		}
+		q.uncountPagedOut(e.Spooled)
+		e.markLoaded()
+		q.resident += e.Message.Size()
+		if len(e.Doubts) > 0 {
+			e.list = main
+			q.hold(e, nil)
+			continue
+		}
+		wait = append(wait, e)
+	}
+	q.placeAll(wait)
+	for _, e := range wait {
+		q.retryIfRecovered(e)
+	}
+	q.damage.tried = q.damage.tried.cut(from, complete)
+	q.clearEmptyDamage()
+	q.forgetDeleted()
+	q.rereadNext()
+	q.wake()
+}
+
+// BeginSideRead announces a read of stored entries that bypasses paging, in order to call
+// TakeStored. The caller calls done when it has finished with the result.
+func (q *Queue) Aside() (done func()) {
+	q.sideReads++
+	return func() {
+		q.sideReads--
+		q.forgetDeleted()
+	}
+}
+
+// TakeStored turns a paged-out entry from a side read into one that owner holds. The owner must
+// call RecordDeleted once the record is deleted. It returns false if the entry is no longer paged
+// out or was already taken.
+//
+// The paged-out range stays whole, because splitting it for each entry would fragment it without
+// bound.
+func (q *Queue) TakeStored(e *Copy, owner any) bool {
+	if _, again := q.taken[e.Seq]; again || !q.pagedOut.has(e.Seq) {
+		return false
+	}
+	q.take(e.Seq, e.Spooled)
+	e.markLoaded()
+	e.list = main
+	q.resident += e.Message.Size()
+	q.hold(e, owner)
+	return true
+}
+
+// DropUnreadable removes a paged-out entry whose record cannot be read. As with TakeStored, the
+// caller must call RecordDeleted later.
+func (q *Queue) Lose(seq uint64, spilled bool) bool {
+	if _, again := q.taken[seq]; again || !q.pagedOut.has(seq) {
+		return false
+	}
+	q.take(seq, spilled)
+	return true
+}
+
+func (q *Queue) take(seq uint64, spilled bool) {
+	if q.taken == nil {
+		q.taken = map[uint64]bool{}
+	}
+	q.taken[seq] = false
+	q.uncountPagedOut(spilled)
+}
+
+// RecordDeleted signals that no new read will find the record of a taken entry.
+func (q *Queue) Erased(seq uint64) {
+	if _, ok := q.taken[seq]; !ok {
+		return
+	}
+	if !q.reading && q.sideReads == 0 {
+		delete(q.taken, seq)
+		return
+	}
+	q.taken[seq], q.anyDeleted = true, true
+}
+
+// forgetDeleted forgets the taken entries with deleted records once no read is in progress.
+func (q *Queue) forgetDeleted() {
+	if !q.anyDeleted || q.reading || q.sideReads > 0 {
+		return
+	}
+	q.anyDeleted = false
+	maps.DeleteFunc(q.taken, func(_ uint64, deleted bool) bool { return deleted })
+}
+
+// MarkAbsent records that there are no readable paged-out entries with from <= seq < to.
+func (q *Queue) Absent(from, to uint64) {
+	q.pagedOut = q.pagedOut.cut(from, to)
+	q.clearEmptyDamage()
+}
+
+// Evict pages out pending entries, newest first, until the queue has at most keep bytes in memory
+// or nothing more can be evicted. It returns the bytes freed. While there are subscriptions, the
+// first page, of up to page bytes, stays in memory.
+func (q *Queue) Evict(keep, page int64) int64 {
+	if q.evictableBytes == 0 {
+		return 0
+	}
+	freed := int64(0)
+	var left seqRanges // in descending order
+	l := &q.lists[main]
+	floor := q.evictionFloor(page)
+	for i := len(l.items) - 1; i >= l.start && q.resident > keep && q.evictableBytes > 0; i-- {
+		e := l.items[i].entry
+		if e == nil {
+			continue
+		}
+		if e.key < floor {
+			break
+		}
+		if !e.canEvict() {
+			continue
+		}
+		l.drop(i)
+		if n := len(left); n > 0 && left[n-1].from == e.Seq+1 {
+			left[n-1].from = e.Seq
+		} else {
+			left = append(left, seqRange{e.Seq, e.Seq + 1})
+		}
+		q.countPagedOut(e)
+		freed += e.Message.Size()
+	}
+	slices.Reverse(left)
+	q.pagedOut = q.pagedOut.join(left)
+	l.trim()
+	return freed
+}
+
+// evictRefused pages out the entries that every cursor has passed, except for the first page. They
+// are not needed until a retry trigger fires. It runs before each page is added, so a selector that
+// searches a deep backlog keeps only a few pages in memory. It does not run again until the list
+// has doubled, to avoid rescanning entries that cannot be evicted.
+func (q *Queue) evictRefused() {
+	l := &q.lists[main]
+	if len(q.cursors) == 0 || l.live < q.evictRefusedAt {
+		return
+	}
+	below := noKey
+	for _, c := range q.cursors {
+		if len(c.retries) > 0 && !q.pagedOut.has(c.retries[0].key) {
+			return // the entry was paged in for this retry
+		}
+		below = min(below, c.position(main))
+	}
+	var left seqRanges
+	for i := l.find(q.pageEnd(PageBytes)); i < len(l.items) && l.items[i].key < below; i++ {
+		e := l.items[i].entry
+		if e == nil || !e.canEvict() {
+			continue
+		}
+		l.drop(i)
+		if n := len(left); n > 0 && left[n-1].to == e.Seq {
+			left[n-1].to++
+		} else {
+			left = append(left, seqRange{e.Seq, e.Seq + 1})
+		}
+		q.countPagedOut(e)
+	}
+	q.pagedOut = q.pagedOut.join(left)
+	l.compact()
+	q.evictRefusedAt = 2*l.live + PageCopies
+}
+
+// pageEnd returns the key that follows the first page of the main list, for a page of up to the
+// given bytes.
+func (q *Queue) pageEnd(bytes int64) uint64 {
+	n, size, end := 0, int64(0), uint64(0)
+	q.lists[main].each(0, func(e *Copy) bool {
+		n++
+		size += e.Message.Size()
+		end = e.key + 1
+		return n < PageCopies && size < bytes
+	})
+	return end
+}
+
+func (g seqRanges) has(seq uint64) bool {
+	r, ok := g.next(seq)
+	return ok && r.from == seq
+}
+
+// Oldest calls f for the first n pending entries in memory, in dispatch order.
+func (q *Queue) Oldest(n int, f func(*Copy)) {
+	for _, l := range []int8{returned, main} {
+		q.lists[l].each(0, func(e *Copy) bool {
+			if n--; n >= 0 {
+				f(e)
+			}
+			return n > 0
+		})
+	}
+}
+
+// HasInDoubt reports whether any held entry is in doubt.
+func (q *Queue) Doubted() bool {
+	found := false
+	q.EachOut(func(e *Copy) { found = found || len(e.Doubts) > 0 })
+	return found
+}
+
+// Explain calls f with each cursor's decision about an entry. These are the decisions that Dispatch
+// follows, except that for a blocked cursor a permanent refusal of the entry takes precedence over
+// the block.
+func (q *Queue) Refusals(e *Copy, f func(c *Slot, v message.Verdict)) {
+	now := q.env.Mono()
+	for _, c := range q.cursors {
+		v := q.gate(c, now)
+		switch {
+		case v.Outcome != message.Deliver:
+			if x := q.decide(c, e, now); x.Outcome == message.Refuse && x.Wake == message.WakeNever {
+				v = x
+			}
+		case c.claimsFull():
+			v = message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+				Reason: message.Committing}
+		default:
+			v = q.decide(c, e, now)
+		}
+		f(c, v)
+	}
+}
+
+// reader is a cursor or the host, as a requester of pages.
+type reader struct{ last uint64 } // value of Queue.pages at its last read
+
+type pageRequest struct {
+	by   *reader
+	from uint64
+}
+
+// want registers a request for the page that starts at from. It returns false if a read is in
+// progress or that page has just failed. Dispatch starts one read when it ends. It serves the
+// reader that has waited longest, so that one selector's search cannot starve other subscriptions.
+func (q *Queue) want(by *reader, from uint64) bool {
+	if q.reading || q.failedPages[from] {
+		return false
+	}
+	if q.wanted.by == nil || by.last < q.wanted.by.last {
+		q.wanted = pageRequest{by, from}
+	}
+	return true
+}
+
+// RequestPage requests the page that starts at a paged-out sequence, even if no subscription needs
+// it. It does nothing if a read is in progress or that page has just failed.
+func (q *Queue) Want(seq uint64) {
+	if q.pagedOut.has(seq) && q.want(&q.reader, seq) {
+		q.wake()
+	}
+}
+
+// KeepFirstPage requests the first page if there are ready subscriptions but the main list is
+// entirely paged out. Only entries in memory can be explained to an operator.
+func (q *Queue) KeepFirstPage() {
+	if g, ok := q.pagedOut.next(0); ok && len(q.ready) > 0 && q.lists[main].live == 0 {
+		q.Want(g.from)
+	}
+}
+
+// startRead passes the chosen page request to the host.
+func (q *Queue) startRead() {
+	w := q.wanted
+	q.wanted = pageRequest{}
+	if w.by == nil || q.reading || !q.pagedOut.has(w.from) {
+		return
+	}
+	q.pages++
+	w.by.last = q.pages
+	for _, c := range q.cursors {
+		if c.pos[main] == w.from {
+			c.reader.last = q.pages
+		}
+	}
+	from, to := q.pageAt(w.from)
+	q.reading, q.asked = true, q.pagedOut.covered(from, to)
+	q.host.ReadPage(q, from, to)
+}
+
+// pageAt returns the sequences to read for the paged-out range at seq. It includes later ranges, up
+// to a page of them, while at most a page of entries in memory lies in between. Selective consumers
+// leave one range per entry, and reading these separately would cost one read per message.
+func (q *Queue) pageAt(seq uint64) (from, to uint64) {
+	g, _ := q.pagedOut.next(seq)
+	from, to = g.from, g.to
+	i, _ := q.pagedOut.span(from, to)
+	between := 0
+	for n := 1; n < PageCopies && i+n < len(q.pagedOut); n++ {
+		next := q.pagedOut[i+n]
+		for _, l := range []*entryList{&q.lists[main], &q.heldStored} {
+			between += l.find(next.from) - l.find(to)
+		}
+		if between > PageCopies {
+			break
+		}
+		to = next.to
+	}
+	return from, to
+}
+
+// LoadFailed answers Host.ReadPage when the read failed. The queue does not request that page again
+// for a second, and then calls again. Cursors that need the page keep waiting, while other pages
+// can be read.
+func (q *Queue) LoadFailed(again func()) {
+	from := q.asked[0].from
+	if q.failedPages == nil {
+		q.failedPages = map[uint64]bool{}
+	}
+	q.reading, q.failedPages[from] = false, true
+	q.forgetDeleted()
+	q.wake()
+	q.env.After(time.Second, func() {
+		delete(q.failedPages, from)
+		q.rereadNext()
+		q.wake()
+		again()
+	})
+}
+
+// MayDeliverLater reports whether a ready cursor may still receive an entry without any outside
+// change: it has unseen entries that are readable, or dispatch is paused. Check again after the
+// next Dispatch.
+func (q *Queue) Undecided(c *Slot) bool {
+	switch {
+	case !c.ready:
+		return false
+	case q.paused:
+		return true
+	case len(c.retries) > 0 && !q.failedPages[c.retries[0].key]:
+		return true
+	case q.awaitsPage(c):
+		return false
+	}
+	at := c.position(main)
+	if g, ok := q.pagedOut.next(at); ok {
+		return !q.failedPages[g.from]
+	}
+	return q.lists[returned].next(c.position(returned)) != nil || q.lists[main].next(at) != nil
+}
+
+// A non-persistent entry can be spilled to the temp store, and can then be paged out like a durable
+// one. It stays non-persistent in every other respect: it has no high-water mark, is never in
+// doubt, and has no stored dedup record. Invariant: 0 <= spilledCount <= pagedOutCount.
+
+// countPagedOut updates the counters for an entry that leaves memory.
+func (q *Queue) countPagedOut(e *Copy) {
+	q.uncountEvictable(e)
+	q.pagedOutCount++
+	if e.Spooled {
+		q.spilledCount++
+	}
+	q.resident -= e.Message.Size()
+}
+
+// uncountPagedOut updates the counters for an entry that is no longer paged out.
+func (q *Queue) uncountPagedOut(spilled bool) {
+	q.pagedOutCount--
+	if spilled {
+		q.spilledCount--
+	}
+	// A lost entry may have been attributed to the wrong store.
+	q.spilledCount = max(0, min(q.spilledCount, q.pagedOutCount))
+}
+
+// MarkSpilled records that the entry has a record in the temp store.
+func (q *Queue) Spooled(e *Copy) {
+	e.Spooled = true
+	q.countEvictable(e)
+}
+
+// countEvictable adds the entry to evictableBytes if it qualifies.
+func (q *Queue) countEvictable(e *Copy) {
+	if !e.evictable && !e.held && !e.removed && e.list == main && e.canEvict() {
+		e.evictable = true
+		q.evictableBytes += e.Message.Size()
+	}
+}
+
+func (q *Queue) uncountEvictable(e *Copy) {
+	if e.evictable {
+		e.evictable = false
+		q.evictableBytes -= e.Message.Size()
+	}
+}
+
+// EvictableBytes returns the size of the entries that could be paged out.
+func (q *Queue) Leaving() int64 { return q.evictableBytes }
+
+// PagedOutSpilled returns the number of paged-out entries that are in the temp store.
+func (q *Queue) SpooledOnly() int64 { return q.spilledCount }
+
+// EachSpillable calls f, newest first and until it returns false, for the pending entries that
+// could be evicted if they were spilled. It skips entries that are being written and, as Evict
+// does, the first page.
+func (q *Queue) Spoolable(page int64, f func(*Copy) bool) {
+	l := &q.lists[main]
+	floor := q.evictionFloor(page)
+	for i := len(l.items) - 1; i >= l.start; i-- {
+		e := l.items[i].entry
+		switch {
+		case e == nil:
+		case e.key < floor:
+			return
+		case e.Stored, e.Spooled, e.Put != nil, e.Redelivery != 0:
+		case !f(e):
+			return
+		}
+	}
+}
+
+// evictionFloor returns the key below which the main list stays in memory: the first page is kept
+// while there are subscriptions.
+func (q *Queue) evictionFloor(page int64) uint64 {
+	if len(q.cursors) == 0 {
+		return 0
+	}
+	return q.pageEnd(page)
+}
+
+// withheld tracks stored entries that an XA branch acknowledged and prepared before the broker
+// restarted. They are neither in memory nor in a paged-out range, so dispatch, expiry, browsers and
+// bridges do not see them until the branch is resolved.
+type withheld struct {
+	seqs  seqRanges
+	count int64
+}
+
+// Withhold withholds a paged-out entry. It returns false if seq is not paged out.
+func (q *Queue) Withhold(seq uint64) bool {
+	if q.pagedOutCount == 0 || !q.pagedOut.has(seq) {
+		return false
+	}
+	q.pagedOut = q.pagedOut.cut(seq, seq+1)
+	q.pagedOutCount--
+	q.withheld.seqs = q.withheld.seqs.add(seq, seq+1)
+	q.withheld.count++
+	return true
+}
+
+// Withheld returns the number of withheld entries.
+func (q *Queue) Withheld() int64 { return q.withheld.count }
+
+// RemoveWithheld removes a withheld entry. It returns false if there is none at seq.
+func (q *Queue) EndWithheld(seq uint64) bool {
+	if !q.withheld.seqs.has(seq) {
+		return false
+	}
+	q.withheld.seqs = q.withheld.seqs.cut(seq, seq+1)
+	q.withheld.count--
+	return true
+}
+
+// ReleaseWithheld makes a withheld entry pending at its position in the order of arrival. Cursors
+// that have passed that position retry it.
+func (q *Queue) Release(seq uint64) bool {
+	if !q.EndWithheld(seq) {
+		return false
+	}
+	q.pagedOut = q.pagedOut.add(seq, seq+1)
+	q.pagedOutCount++
+	for _, c := range q.cursors {
+		if c.pos[main] > seq {
+			c.addRetry(location{main, seq})
+		}
+	}
+	q.wake()
+	return true
+}
+
+// IsWithheld reports whether the entry at seq is withheld.
+func (q *Queue) Withholds(seq uint64) bool { return q.withheld.seqs.has(seq) }

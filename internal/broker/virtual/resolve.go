@@ -1,0 +1,138 @@
+package virtual
+
+import (
+	"slices"
+
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+)
+
+// Target is one destination that receives a message.
+type Copy struct {
+	To       message.Destination
+	Original message.Destination  // the value for originalDestination
+	By       *policy.VirtualTopic // the rule that feeds To, or nil
+}
+
+// Resolve applies the rules to a message sent to the given destinations, and returns where it is
+// enqueued. No destination appears twice. If rules form a cycle, the message stays at the start of
+// the cycle. admit decides for each consumer queue of a virtual topic whether it gets the message.
+func (t *Table) Resolve(m *message.Message, sent []Copy, admit func(Copy) bool) []Copy {
+	w := walk{Table: t, m: m, admit: admit, visited: map[message.Destination]state{}}
+	for _, c := range sent {
+		w.visit(c)
+	}
+	return w.targets
+}
+
+// Reach returns every destination in which some message sent to name could be enqueued, which may
+// include name itself.
+func (t *Table) Reach(name message.Destination) []Copy {
+	return t.Resolve(nil, []Copy{{To: name}}, func(Copy) bool { return true })
+}
+
+// walk follows one message through the rules.
+type walk struct {
+	*Table
+	m       *message.Message // nil matches every selector
+	admit   func(Copy) bool
+	visited map[message.Destination]state
+	targets []Copy
+}
+
+type state uint8
+
+const (
+	unvisited state = iota
+	once
+	again // reached again; during its own visit, that means a cycle
+)
+
+func (w *walk) visit(c Copy) {
+	if w.visited[c.To] != unvisited {
+		w.visited[c.To] = again
+		return
+	}
+	w.visited[c.To] = once
+	for _, mirror := range w.Mirrors(c.To) {
+		w.visit(Copy{To: mirror, Original: c.Original})
+	}
+	composites := w.composites(c.To)
+	stays := len(composites) == 0
+	for _, r := range composites {
+		stays = w.forward(r, c.To) || stays
+	}
+	for _, r := range w.topics {
+		if r.covers(c.To) {
+			w.feed(r, c)
+			stays = true
+		}
+	}
+	if stays || w.visited[c.To] == again {
+		w.targets = append(w.targets, c)
+	}
+}
+
+// forward visits the targets of a composite, and reports whether the message also stays at from.
+func (w *walk) forward(r *composite, from message.Destination) bool {
+	taken := false
+	for i, f := range r.ForwardTo {
+		if w.m == nil || r.selectors[i].Matches(message.View{Message: w.m}) {
+			w.visit(Copy{To: f.To, Original: from})
+			taken = true
+		}
+	}
+	if r.SendWhenNotMatched {
+		return !taken || w.m == nil
+	}
+	return !r.ForwardOnly
+}
+
+// feed visits the queues of a virtual topic.
+func (w *walk) feed(r *topicRule, from Copy) {
+	if r.Local && w.m != nil && len(w.m.BrokerPath) > 0 {
+		return
+	}
+	original := from.Original
+	if r.SetOriginalDestination {
+		original = from.To
+	}
+	for _, queue := range r.queuesOf(from.To.Name) {
+		if c := (Copy{To: queue, Original: original, By: &r.VirtualTopic}); w.admit(c) {
+			w.visit(c)
+		}
+	}
+}
+
+// Sources returns the virtual destinations from which a peer's messages can reach name, through one
+// rule or a chain of them. name may be a pattern or a composite, and the results may be patterns.
+func (t *Table) Sources(name message.Destination) []message.Destination {
+	found := slices.Clone(name.Split())
+	own := len(found)
+	note := func(sources ...message.Destination) {
+		for _, s := range sources {
+			if !s.IsAdvisory() && !slices.Contains(found, s) {
+				found = append(found, s)
+			}
+		}
+	}
+	for i := 0; i < len(found); i++ {
+		for _, c := range t.all {
+			if c.leadsTo(found[i]) {
+				note(c.Name.Split()...)
+			}
+		}
+		for _, r := range t.topics {
+			if s, ok := r.source(found[i]); ok && !r.Local {
+				note(s)
+			}
+		}
+	}
+	return found[own:]
+}
+
+func (c *composite) leadsTo(name message.Destination) bool {
+	return slices.ContainsFunc(c.ForwardTo, func(f policy.Forward) bool {
+		return policy.Matches(name, f.To)
+	})
+}
