@@ -1,12 +1,18 @@
 package message
 
-import "hopwire/openwire/primitive"
+import (
+	"bytes"
+	"compress/zlib"
+	"encoding/binary"
 
-// lengthBytes is what stands before the characters of a text body.
+	"hopwire/openwire/primitive"
+)
+
+// lengthBytes is the size of the length prefix of a text body.
 const lengthBytes = 4
 
-// Text gives the body of a text message, "" of any other. One of more than limitBytes, compressed
-// or inflated, is an error.
+// Text returns the body of a text message, or "" for any other kind. A body of more than
+// limitBytes, before or after decompression, is an error.
 func (v View) Text(limitBytes int) (string, error) {
 	if v.Body != TextBody {
 		return "", nil
@@ -18,7 +24,7 @@ func (v View) Text(limitBytes int) (string, error) {
 	return primitive.Text(raw)
 }
 
-// Bytes is Text for a bytes message. The result must not be changed.
+// Bytes is Text for a bytes message. Callers must not modify the result.
 func (v View) Bytes(limitBytes int) ([]byte, error) {
 	if v.Body != BytesBody {
 		return nil, nil
@@ -34,4 +40,34 @@ func (v View) inflated(by func([]byte, int64) ([]byte, error), limitBytes int) (
 		return by(v.Content, int64(limitBytes))
 	}
 	return v.Content, nil
+}
+
+// maxCompressBytes is the largest body to compress, because compression blocks the event loop.
+const maxCompressBytes = 1 << 20
+
+// Compressor compresses bodies in the format that clients use. It reuses zlib's tables, which are
+// larger than most bodies. The zero value is ready to use.
+type Compressor struct{ z *zlib.Writer }
+
+// Compress replaces the body with a compressed one if that is shorter. It does not overwrite the
+// old bytes, which clones may share.
+func (c *Compressor) Compress(m *Message) {
+	n := len(m.Content)
+	if m.Compressed || n == 0 || n > maxCompressBytes || m.Body == PlainBody || m.Body == BlobBody {
+		return
+	}
+	var out bytes.Buffer
+	if m.Body == BytesBody {
+		out.Write(binary.BigEndian.AppendUint32(nil, uint32(n)))
+	}
+	// No call can fail: the level is valid and the output is a buffer.
+	if c.z == nil {
+		c.z, _ = zlib.NewWriterLevel(nil, zlib.BestSpeed)
+	}
+	c.z.Reset(&out)
+	_, _ = c.z.Write(m.Content)
+	_ = c.z.Close()
+	if out.Len() < n {
+		m.Content, m.Compressed = out.Bytes(), true
+	}
 }

@@ -1,16 +1,17 @@
 package message
 
-// Header is common to all commands: the sender's running number, and whether it wants an answer.
+// Header is common to all commands. It has the sender's command number and whether a response is
+// wanted.
 type Header struct {
 	CommandID        int32
 	ResponseRequired bool
 }
 
-// Head gives the header itself, so that every command has it by embedding.
+// Head returns the header. A struct that embeds Header thereby implements Command.
 func (h *Header) Head() *Header { return h }
 
-// Command is anything that travels between a client or peer and a broker: a *Message or one of
-// the *…Info structs of this package.
+// Command is anything that a broker exchanges with a client or peer: a *Message, or a pointer to
+// another struct of this package that embeds Header.
 type Command interface{ Head() *Header }
 
 // ConnectionInfo opens a connection (OpenWire 3).
@@ -40,10 +41,10 @@ type ConsumerInfo struct {
 	Header
 	ID                         ConsumerID
 	Destination                Destination
-	DestinationOptions         string // what followed "?" in the name
+	DestinationOptions         string // the text after "?" in the destination's name
 	Selector                   string
 	ClientID                   string
-	SubscriptionName           string // not empty: a durable subscription
+	SubscriptionName           string // set for a durable subscription
 	PrefetchSize               int32
 	MaximumPendingMessageLimit int32
 	Priority                   int8
@@ -74,10 +75,10 @@ type ProducerInfo struct {
 	Destination   Destination
 	BrokerPath    []BrokerID
 	DispatchAsync bool
-	WindowSize    int32 // bytes; 0 is no window
+	WindowSize    int32 // bytes; 0 disables the window
 }
 
-// DestinationOp is what a DestinationInfo asks for.
+// DestinationOp is the operation of a DestinationInfo.
 type DestinationOp uint8
 
 // The operations of DestinationInfo.
@@ -96,8 +97,9 @@ type DestinationInfo struct {
 	BrokerPath  []BrokerID
 }
 
-// RemoveInfo closes what its Object names (OpenWire 12). LastDelivered is the broker sequence of
-// the last message the application saw, or one of the LastDelivered constants.
+// RemoveInfo closes a connection, session, consumer or producer (OpenWire 12). LastDelivered is the
+// broker sequence of the last message that the application saw, or one of the LastDelivered
+// constants.
 type RemoveInfo struct {
 	Header
 	Object        any // ConnectionID, SessionID, ConsumerID or ProducerID
@@ -118,7 +120,7 @@ type RemoveSubscriptionInfo struct {
 	SubscriptionName string
 }
 
-// TransactionType is what a TransactionInfo asks for.
+// TransactionType is the operation of a TransactionInfo.
 type TransactionType uint8
 
 // The types of TransactionInfo.
@@ -144,13 +146,13 @@ type TransactionInfo struct {
 // AckType is the kind of a MessageAck.
 type AckType uint8
 
-// The types of MessageAck; facts in OpenWire's terms.
+// The types of MessageAck, with their OpenWire values.
 const (
-	DeliveredAck   AckType = 0 // reached the client: more may be sent, nothing is removed
-	PoisonAck      AckType = 1 // cannot be consumed: to the dead letter queue
+	DeliveredAck   AckType = 0 // reached the client; frees prefetch but removes nothing
+	PoisonAck      AckType = 1 // cannot be consumed; goes to the dead letter queue
 	StandardAck    AckType = 2 // consumed, first to last in dispatch order
 	RedeliveredAck AckType = 3 // the client will redeliver it itself
-	IndividualAck  AckType = 4 // only the last is consumed
+	IndividualAck  AckType = 4 // only Last is consumed
 	UnmatchedAck   AckType = 5 // never on the wire
 	ExpiredAck     AckType = 6 // expired in the client
 )
@@ -170,7 +172,8 @@ type MessageAck struct {
 	PoisonCause *Throwable
 }
 
-// MessagePull asks for one message (OpenWire 20). Timeout in ms: -1 answers at once, 0 waits.
+// MessagePull requests one message (OpenWire 20). Timeout is in ms: -1 does not wait, and 0 waits
+// indefinitely.
 type MessagePull struct {
 	Header
 	Consumer      ConsumerID
@@ -190,7 +193,7 @@ type MessageDispatch struct {
 	RedeliveryCounter int32
 }
 
-// ProducerAck gives a producer window back (OpenWire 19).
+// ProducerAck frees part of a producer's window (OpenWire 19).
 type ProducerAck struct {
 	Header
 	Producer ProducerID
@@ -209,7 +212,7 @@ type ConsumerControl struct {
 	Stop        bool
 }
 
-// ConnectionControl steers a connection (OpenWire 18).
+// ConnectionControl instructs a client, for example to reconnect elsewhere (OpenWire 18).
 type ConnectionControl struct {
 	Header
 	Close               bool
@@ -223,23 +226,23 @@ type ConnectionControl struct {
 	Token               []byte
 }
 
-// ConnectionError reports an error nobody asked an answer for (OpenWire 16).
+// ConnectionError reports the failure of a command that wanted no response (OpenWire 16).
 type ConnectionError struct {
 	Header
 	Exception  *Throwable
 	Connection ConnectionID
 }
 
-// ControlCommand carries a text for the broker (OpenWire 14); Hopwire peers talk through it.
+// ControlCommand carries free text (OpenWire 14). Hopwire peers use it for their own protocol.
 type ControlCommand struct {
 	Header
 	Command string
 }
 
-// FlushCommand asks for nothing but an answer (OpenWire 15).
+// FlushCommand only requests a response (OpenWire 15).
 type FlushCommand struct{ Header }
 
-// KeepAliveInfo shows that the sender lives (OpenWire 10).
+// KeepAliveInfo is the heartbeat of an idle connection (OpenWire 10).
 type KeepAliveInfo struct{ Header }
 
 // ShutdownInfo announces the end of a connection (OpenWire 11).
@@ -260,11 +263,12 @@ type BrokerInfo struct {
 	UploadURL         string
 	ConnectionID      int64
 	Peers             []*BrokerInfo
-	// Subscribers is what a duplex peer sent between this and its login; it is no part of the frame.
+	// Subscribers is the list that a duplex peer sent between its BrokerInfo and its login. It is not
+	// part of this frame.
 	Subscribers *BrokerSubscriptionInfo
 }
 
-// BrokerSubscriptionInfo tells a peer the durable subscriptions (OpenWire 92, version 12).
+// BrokerSubscriptionInfo lists durable subscriptions for a peer (OpenWire 92, version 12).
 type BrokerSubscriptionInfo struct {
 	Header
 	Broker        BrokerID
@@ -272,8 +276,8 @@ type BrokerSubscriptionInfo struct {
 	Subscriptions []*ConsumerInfo
 }
 
-// Response answers a command (OpenWire 30 to 34). With Exception it refuses; Data, Array and
-// Result are for the few commands that have an answer of their own.
+// Response answers a command (OpenWire 30 to 34). Exception is set if the command failed. Data,
+// Array and Result are for the few commands that return a value.
 type Response struct {
 	Header
 	Correlation int32
@@ -284,7 +288,7 @@ type Response struct {
 	Shape       ResponseShape
 }
 
-// ResponseShape says which of a Response's answers is meant.
+// ResponseShape says which value a Response carries.
 type ResponseShape uint8
 
 // The shapes of a Response.
@@ -295,14 +299,14 @@ const (
 	IntegerResponse
 )
 
-// Unknown is a command the broker has no use for; it is only answered when asked (Type is its
-// OpenWire type id).
+// Unknown is a command that the broker ignores, apart from responding if required. Type is its
+// OpenWire type id.
 type Unknown struct {
 	Header
 	Type uint8
 }
 
-// Throwable is an exception as it travels: a Java class name and a text.
+// Throwable is an exception in its wire form: a Java class name and a message.
 type Throwable struct {
 	Class   string
 	Message string
@@ -317,4 +321,16 @@ func (t *Throwable) Error() string {
 		return t.Class
 	}
 	return t.Message
+}
+
+// Oversized stands in for a message that exceeds the receiver's frame limit. Message has only the
+// fields that precede the body. Cause states the size and the limit.
+type Oversized struct {
+	*Message
+	Cause error
+}
+
+// Err returns the error for the sender.
+func (o *Oversized) Err() error {
+	return Errorf(Limit, "message %s to %s: %w", o.ID, o.Destination, o.Cause)
 }

@@ -16,8 +16,8 @@ const (
 	TempTopic
 )
 
-// Destination is a named place messages go to. The zero value means "none". Equality is kind and
-// name; options after "?" in a name are not part of it (Options of ParseDestination).
+// Destination is a queue or topic. The zero value means none. Options after "?" are not part of the
+// name; ParseDestination returns them separately.
 type Destination struct {
 	Kind Kind
 	Name string
@@ -30,22 +30,23 @@ var kindPrefix = [...]string{Queue: "queue://", Topic: "topic://",
 var kindName = [...]string{0: "none", Queue: "Queue", Topic: "Topic",
 	TempQueue: "TempQueue", TempTopic: "TempTopic"}
 
-// String is the kind's name in advisory topics: Queue, Topic, TempQueue, TempTopic.
+// String returns the kind's name in advisory topics: Queue, Topic, TempQueue or TempTopic.
 func (k Kind) String() string { return kindName[k] }
 
 // IsZero reports whether no destination is named.
 func (d Destination) IsZero() bool { return d.Kind == 0 }
 
-// IsQueue reports whether one consumer gets each message: a queue or a temporary queue.
+// IsQueue reports whether the destination is a queue or a temporary queue.
 func (d Destination) IsQueue() bool { return d.Kind == Queue || d.Kind == TempQueue }
 
-// IsTopic reports whether every subscriber gets each message.
+// IsTopic reports whether the destination is a topic or a temporary topic.
 func (d Destination) IsTopic() bool { return d.Kind == Topic || d.Kind == TempTopic }
 
-// IsTemp reports whether the destination lives as long as the connection that made it.
+// IsTemp reports whether the destination is temporary.
 func (d Destination) IsTemp() bool { return d.Kind == TempQueue || d.Kind == TempTopic }
 
-// String is the qualified name: queue://NAME, topic://NAME, temp-queue://NAME, temp-topic://NAME.
+// String returns the qualified name: queue://NAME, topic://NAME, temp-queue://NAME or
+// temp-topic://NAME.
 func (d Destination) String() string {
 	if d.Kind == 0 {
 		return ""
@@ -53,7 +54,8 @@ func (d Destination) String() string {
 	return kindPrefix[d.Kind] + d.Name
 }
 
-// IsPattern reports whether the name has a wildcard element: "*" or ">". A composite is none.
+// IsPattern reports whether the name has a wildcard element, "*" or ">". A composite is never a
+// pattern.
 func (d Destination) IsPattern() bool {
 	if strings.IndexByte(d.Name, '>') < 0 && strings.IndexByte(d.Name, '*') < 0 || d.IsComposite() {
 		return false
@@ -69,8 +71,9 @@ func (d Destination) IsPattern() bool {
 // IsComposite reports whether the name lists several destinations, separated by commas.
 func (d Destination) IsComposite() bool { return strings.Contains(d.Name, ",") }
 
-// Split gives the members of a composite in the order written, duplicates removed, each with its
-// own kind when it has a prefix. A plain destination is its only member. Empty parts are skipped.
+// Split returns the members of a composite in the order written, without duplicates and empty
+// parts. A member with a prefix has the kind of that prefix. A plain destination is its own only
+// member.
 func (d Destination) Split() []Destination {
 	if !d.IsComposite() {
 		return []Destination{d}
@@ -88,7 +91,8 @@ func (d Destination) Split() []Destination {
 	return out
 }
 
-// TempOwner is the connection that made the temporary destination: its name up to the last colon.
+// TempOwner returns the connection that created a temporary destination, which is its name up to
+// the last colon.
 func (d Destination) TempOwner() ConnectionID {
 	i := strings.LastIndexByte(d.Name, ':')
 	if !d.IsTemp() || i < 0 {
@@ -97,8 +101,8 @@ func (d Destination) TempOwner() ConnectionID {
 	return ConnectionID(d.Name[:i])
 }
 
-// ParseDestination reads a text form, with or without prefix; def is the kind without one.
-// options is what follows the first "?", not decoded.
+// ParseDestination parses a name, which has the kind def unless it has a prefix. options is the
+// undecoded text after the first "?".
 func ParseDestination(text string, def Kind) (d Destination, options string) {
 	text = strings.TrimSpace(text)
 	if i := strings.IndexByte(text, '?'); i >= 0 {
@@ -124,7 +128,7 @@ func (d Destination) Compare(o Destination) int {
 	return cmp.Or(cmp.Compare(d.Kind, o.Kind), cmp.Compare(d.Name, o.Name))
 }
 
-// IsAdvisory reports whether the destination is an advisory topic or a composite of such.
+// IsAdvisory reports whether the destination is a topic whose name starts with AdvisoryPrefix.
 func (d Destination) IsAdvisory() bool {
 	return d.Kind == Topic && strings.HasPrefix(d.Name, AdvisoryPrefix)
 }

@@ -1,8 +1,8 @@
-// Package message is Hopwire's vocabulary: messages, destinations, ids, broker paths, the
-// commands that clients and brokers exchange, reason codes and error kinds. Everything else in
-// the house speaks in these nouns; the package itself imports nothing but the standard library
-// and the primitive maps of the wire.
+// Package message defines the values that the other packages exchange: messages, destinations, ids,
+// broker paths, the commands of clients and brokers, dispatch decisions, reason codes and error
+// kinds. It has no state of its own.
 //
-// Names and meanings are those of OpenWire and ActiveMQ Classic. The wire's own structures live
-// in package openwire; package wire translates.
+// Names and meanings follow OpenWire and ActiveMQ Classic, and bodies and properties keep their
+// OpenWire encoding. The wire structures are in package openwire. A protocol front translates
+// between its own frames and these commands.
 package message

@@ -7,14 +7,14 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// View is a message as one receiver sees it: the message and the copy's redelivery count. It
-// answers what a selector asks.
+// View is a message with the redelivery count of one queue entry. Selectors are evaluated against
+// it.
 type View struct {
 	*Message
 	Redelivery int32
 }
 
-// Field gives the value of a header or property by its name in a selector, nil for none.
+// Field returns the header or property that a selector identifier names, or nil.
 func (v View) Field(name string) any {
 	if len(name) > 3 && name[:3] == "JMS" {
 		if value, ok := v.header(name); ok {
@@ -28,7 +28,7 @@ func (v View) Field(name string) any {
 	return value
 }
 
-// Property gives a property's value, as the primitive maps of the wire have it.
+// Property returns a property's value, typed as in package primitive.
 func (m *Message) Property(name string) (value any, ok bool) {
 	if m.Properties == nil {
 		return nil, false
@@ -43,8 +43,8 @@ type Property struct {
 	Value any
 }
 
-// SetProperties replaces or adds properties in a message that nobody else has seen yet. Properties
-// that do not parse are replaced.
+// SetProperties adds or replaces properties. The message must not be shared yet. If its existing
+// properties do not parse, they are discarded.
 func (m *Message) SetProperties(set ...Property) error {
 	var props primitive.Map
 	if m.Properties != nil {
@@ -58,8 +58,9 @@ func (m *Message) SetProperties(set ...Property) error {
 	for _, e := range set {
 		props.Set(e.Name, e.Value)
 	}
-	const usualBytes = 32 // of a property
-	raw, err := primitive.AppendMap(make([]byte, 0, len(m.Properties)+usualBytes*len(set)), props)
+	const typicalPropertyBytes = 32
+	raw, err := primitive.AppendMap(make([]byte, 0, len(m.Properties)+typicalPropertyBytes*len(set)),
+		props)
 	if err != nil {
 		return Errorf(Limit, "properties of %s cannot be written: %w", m.ID, err)
 	}
@@ -67,7 +68,7 @@ func (m *Message) SetProperties(set ...Property) error {
 	return nil
 }
 
-// RemoveProperty takes a property out of a message that nobody else has seen yet.
+// RemoveProperty deletes a property. The message must not be shared yet.
 func (m *Message) RemoveProperty(name string) error {
 	props, err := primitive.ParseMap(m.Properties)
 	if err != nil {
@@ -86,7 +87,7 @@ func (m *Message) RemoveProperty(name string) error {
 	return nil
 }
 
-// SetMap makes the message a map message with these entries; none is the empty map.
+// SetMap makes the message a map message with the given entries.
 func (m *Message) SetMap(entries []Property) error {
 	m.Body, m.Content = MapBody, nil
 	if len(entries) == 0 {
@@ -172,7 +173,7 @@ func (v View) extension(name string) (any, bool) {
 	return nil, false
 }
 
-// text is nil for an absent string: a selector tells it from an empty one by IS NULL.
+// text maps an empty string to nil, which a selector sees as NULL.
 func text(s string) any {
 	if s == "" {
 		return nil

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// BrokerID names one broker in a network. It is made once and kept in the store; broker paths,
-// loop tests and receipts compare it.
+// BrokerID identifies a broker in a network. It is generated once and kept in the store, because
+// broker paths and dedup records depend on it.
 type BrokerID string
 
-// ConnectionID names one client connection, chosen by the client. Any text is legal.
+// ConnectionID identifies a client connection. The client chooses it, and any text is legal.
 type ConnectionID string
 
-// SessionID names a session of a connection. Session -1 is the connection's own.
+// SessionID identifies a session of a connection. Session -1 belongs to the connection itself.
 type SessionID struct {
 	Connection ConnectionID
 	Value      int64
@@ -39,8 +39,8 @@ func (p ProducerID) Compare(q ProducerID) int {
 		cmp.Compare(p.Value, q.Value))
 }
 
-// MessageID identifies a message for life: the original producer and its running number, or the
-// text of a foreign id (OpenWire 10 and later). Two ids are the same message when they are equal.
+// MessageID identifies a message across all hops: by its original producer and sequence number, or
+// by the text of a foreign id (OpenWire 10 and later). Ids can be compared with ==.
 type MessageID struct {
 	Producer ProducerID
 	Sequence int64
@@ -64,10 +64,10 @@ func (t TransactionID) IsZero() bool {
 		t.Branch == ""
 }
 
-// SessionID gives the id of the session that the consumer belongs to.
+// SessionID returns the id of the consumer's session.
 func (c ConsumerID) SessionID() SessionID { return SessionID{c.Connection, c.Session} }
 
-// SessionID gives the id of the session that the producer belongs to.
+// SessionID returns the id of the producer's session.
 func (p ProducerID) SessionID() SessionID { return SessionID{p.Connection, p.Session} }
 
 func (s SessionID) String() string {

@@ -14,16 +14,16 @@ const (
 	BlobBody   Body = 29
 )
 
-// Message is one message with all that travels with it. After it was handed to the broker it is
-// immutable and shared by all its copies; what changes per copy (redelivery count, sequence)
-// lives in the copy. A Message owns its bytes: Content and Properties never alias a read buffer.
+// Message is a message with its headers and properties. Once it is passed to the broker it is
+// immutable and shared by all queue entries, which hold the state that varies, such as the
+// redelivery count. Content and Properties never alias a read buffer.
 //
-// Field comments name the OpenWire field where ours differs.
+// A field's comment gives the OpenWire name if that differs.
 type Message struct {
 	Header
 	ID                  MessageID
-	Producer            ProducerID  // who sent it on this connection; a bridge's own after a hop
-	Destination         Destination // where it is sent to
+	Producer            ProducerID // the sender on this connection; the bridge after a hop
+	Destination         Destination
 	OriginalDestination Destination
 	Transaction         TransactionID
 	ReplyTo             Destination
@@ -41,7 +41,7 @@ type Message struct {
 	GroupSequence       int32
 	Priority            uint8 // 0 to 9
 	Body                Body
-	Empty               uint16 // which strings are empty rather than null; the fronts' business
+	Empty               uint16 // for the wire codec: which strings are empty rather than null
 	Persistent          bool
 	Compressed          bool
 	GroupFirst          bool // jmsxGroupFirstForConsumer
@@ -51,10 +51,11 @@ type Message struct {
 	Properties          []byte // marshalledProperties, a primitive map; nil is none
 	BrokerPath          []BrokerID
 	Data                Command // dataStructure; advisories only
-	Rare                *Rare   // nil where all of it is zero
+	Rare                *Rare   // nil if all its fields are zero
 }
 
-// Rare is what few messages have. Clones share it: it is changed by Message.SetRare alone.
+// Extra holds rarely used fields, to keep Message small. Clones share it, so it must only be
+// changed through Message.SetExtra.
 type Rare struct {
 	OriginalTransaction TransactionID
 	Cluster             []BrokerID
@@ -62,7 +63,7 @@ type Rare struct {
 	Blob                *Blob
 }
 
-// Few gives what few messages have, all zero where there is nothing.
+// Extras returns the rarely used fields, which are zero if Extra is nil.
 func (m *Message) Few() Rare {
 	if m.Rare == nil {
 		return Rare{}
@@ -70,17 +71,17 @@ func (m *Message) Few() Rare {
 	return *m.Rare
 }
 
-// SetRare changes it, for this message and not for its clones.
+// SetExtra replaces the rarely used fields without affecting clones.
 func (m *Message) SetRare(r Rare) {
 	m.Rare = nil
 	if !r.OriginalTransaction.IsZero() || r.Cluster != nil ||
 		r.TargetConsumer != (ConsumerID{}) || r.Blob != nil {
-		m.Rare = new(r) // not &r, which would be made for all
+		m.Rare = new(r) // &r would allocate on every call
 	}
 }
 
-// BeginsIn notes the transaction that the message is sent in as the one that it was sent in first,
-// if it was in none before.
+// SetOriginalTransaction records t as the message's original transaction, unless it already has
+// one.
 func (m *Message) BeginsIn(t TransactionID) {
 	if t.IsZero() {
 		return
@@ -91,22 +92,23 @@ func (m *Message) BeginsIn(t TransactionID) {
 	}
 }
 
-// Blob is what only a blob message carries.
+// Blob holds the fields of a blob message.
 type Blob struct {
 	URL             string
 	MIMEType        string
 	DeletedByBroker bool
 }
 
-// overheadBytes is ActiveMQ's accounting for one message beside its body and properties.
+// overheadBytes is the size that ActiveMQ accounts for a message besides its body and properties.
 const overheadBytes = 1024
 
-// Size is the message's size for windows and limits, in bytes: 1024 + properties + body.
+// Size returns the bytes that the message counts against windows and limits: 1024 + properties +
+// body.
 func (m *Message) Size() int64 {
 	return overheadBytes + int64(cap(m.Properties)) + int64(cap(m.Content))
 }
 
-// Clone gives a shallow copy: ids and headers of its own, shared body, properties and path.
+// Clone returns a shallow copy, which shares the body, properties and broker path.
 func (m *Message) Clone() *Message {
 	c := *m
 	return &c
@@ -115,5 +117,5 @@ func (m *Message) Clone() *Message {
 // Visited reports whether the broker is in the message's broker path.
 func (m *Message) Visited(id BrokerID) bool { return Visited(m.BrokerPath, id) }
 
-// Expired reports whether the message's time is over at now (ms since the epoch).
+// Expired reports whether the message has expired at now (ms since the epoch).
 func (m *Message) Expired(now int64) bool { return m.Expiration > 0 && now >= m.Expiration }

@@ -67,9 +67,10 @@ func TestOnlyWildcardElementsMakeAPattern(t *testing.T) {
 	}
 }
 
-// TestAReceiptKeyTellsAResendFromAReturn is the duplicate rule: the key changes with everything
+// TestADedupKeyDistinguishesAResendFromAReplay is the duplicate rule: the key changes with
+// everything
 // that makes it another arrival, and only with that.
-func TestAReceiptKeyTellsAResendFromAReturn(t *testing.T) {
+func TestADedupKeyDistinguishesAResendFromAReplay(t *testing.T) {
 	q := Destination{Queue, "q"}
 	m := Message{ID: ParseMessageID("ID:p:1:1:1:7"), BrokerPath: []BrokerID{"a"}}
 	key := Receipt(&m, q, m.BrokerPath, "b")
@@ -120,5 +121,22 @@ func TestAMapMessageHoldsItsEntries(t *testing.T) {
 	got, err := primitive.ParseMap(m.Content)
 	if err != nil || len(got) != 2 || m.Body != MapBody {
 		t.Errorf("map %v, body %d, %v", got, m.Body, err)
+	}
+}
+
+func TestSetExtraDoesNotAffectClones(t *testing.T) {
+	m := &Message{}
+	m.SetRare(Rare{TargetConsumer: ConsumerID{Connection: "c"}})
+	c := m.Clone()
+	c.BeginsIn(TransactionID{Connection: "c", Value: 1})
+	c.BeginsIn(TransactionID{Connection: "c", Value: 2})
+	if got := c.Few(); got.OriginalTransaction.Value != 1 || got.TargetConsumer.Connection != "c" {
+		t.Errorf("the clone has %+v", got)
+	}
+	if got := m.Few(); !got.OriginalTransaction.IsZero() || got.TargetConsumer.Connection != "c" {
+		t.Errorf("the first has %+v", got)
+	}
+	if m.SetRare(Rare{}); m.Rare != nil {
+		t.Errorf("of nothing there is %+v", m.Rare)
 	}
 }

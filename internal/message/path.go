@@ -6,17 +6,20 @@ import (
 	"strings"
 )
 
-// A broker path names the brokers that a message or a consumer has been at, one element a visit.
-// Replay may send a message to and fro for ever, but an OpenWire array ends at 32,767 elements and
-// every hop would carry them all. So a path that gets long is folded: each broker stays once, and
-// behind it stands how often it was there beside that, as "ID:a x37". What is asked of a path stays
-// as it was: who is in it, and how often, which receipts depend on. Only the order goes. To a
-// broker that knows nothing of this a count is one more name, of a broker it never met.
+// A broker path lists the brokers that a message or a subscription has passed, with one element per
+// visit. Replay can send a message back and forth indefinitely, and there is deliberately no limit,
+// because a consumer may still appear. But an OpenWire array ends at 32,767 elements, so a long
+// path is folded: each broker appears once, followed by an element such as "ID:a x37" that counts
+// its further visits.
+//
+// Folding preserves which brokers were visited and how often, which loop detection and dedup keys
+// depend on. It loses the order. A broker that does not know about folding takes the count for the
+// id of some other broker.
 
 // PathFold is the length above which a path is folded.
 const PathFold = 100
 
-const pathTimes = " x"
+const countSeparator = " x"
 
 // Visited reports whether id is in path.
 func Visited(path []BrokerID, id BrokerID) bool { return Visits(path, id) > 0 }
@@ -37,9 +40,9 @@ func Visits(path []BrokerID, id BrokerID) int {
 	return n
 }
 
-// Brokers counts the brokers of a path, each once.
+// Brokers returns the number of distinct brokers in a path.
 func Brokers(path []BrokerID) int {
-	if len(path) > PathFold { // a peer may name thousands
+	if len(path) > PathFold { // avoid quadratic time: a peer may send thousands
 		names, _ := countPath(path)
 		return len(names)
 	}
@@ -52,9 +55,10 @@ func Brokers(path []BrokerID) int {
 	return n
 }
 
-// Hops tells how far a message is from where it was sent: the length of the shortest way to here
-// over links that it has crossed. A folded path does not tell its links; of that, and of one that
-// is long enough to be, the brokers count that came before the first visit here.
+// Hops returns the distance from a message's origin to here: the shortest route over the links that
+// it has crossed, so that detours cost no hops. A folded path does not show its links. For such a
+// path, or one longer than PathFold, the result is the number of brokers before the first visit
+// here.
 func Hops(path []BrokerID, here BrokerID) int {
 	first := slices.Index(path, here)
 	switch {
@@ -73,8 +77,8 @@ func isCount(p BrokerID) bool {
 	return id != p
 }
 
-// shortest gives the fewest steps of a walk that lead from its first broker to its last. Its cost
-// may grow with the square of the walk's length.
+// shortest returns the fewest links of a walk that connect its first broker to its last. It can
+// take quadratic time.
 func shortest(walk []BrokerID) int {
 	far := map[BrokerID]int{walk[0]: 0}
 	for shorter := true; shorter; {
@@ -88,7 +92,7 @@ func shortest(walk []BrokerID) int {
 	return far[walk[len(walk)-1]]
 }
 
-// AppendPath gives path with id behind it, never writing into path's array.
+// AppendPath returns a new path with id appended, folded if necessary.
 func AppendPath(path []BrokerID, id BrokerID) []BrokerID {
 	out := make([]BrokerID, len(path)+1)
 	copy(out, path)
@@ -105,7 +109,7 @@ func foldPath(path []BrokerID) []BrokerID {
 	for _, id := range names {
 		out = append(out, id)
 		if n := times[id]; n > 1 {
-			out = append(out, id+pathTimes+BrokerID(strconv.Itoa(n-1)))
+			out = append(out, id+countSeparator+BrokerID(strconv.Itoa(n-1)))
 		}
 	}
 	return out
@@ -123,16 +127,16 @@ func countPath(path []BrokerID) (names []BrokerID, times map[BrokerID]int) {
 	return names, times
 }
 
-// pathElement gives the broker that an element stands for, and how many visits.
+// pathElement returns the broker of a path element and the number of visits that it stands for.
 func pathElement(p BrokerID) (id BrokerID, visits int) {
-	i := strings.LastIndex(string(p), pathTimes)
+	i := strings.LastIndex(string(p), countSeparator)
 	if i <= 0 {
 		return p, 1
 	}
-	digits := string(p[i+len(pathTimes):])
+	digits := string(p[i+len(countSeparator):])
 	n, err := strconv.ParseUint(digits, 10, 31)
 	if err != nil || n == 0 || digits[0] == '0' {
-		return p, 1 // a name that happens to look like it
+		return p, 1 // an id that only resembles a count
 	}
 	return p[:i], int(n)
 }

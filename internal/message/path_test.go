@@ -50,7 +50,7 @@ func TestPathIsPlainUntilItIsLong(t *testing.T) {
 }
 
 // A message that comes back is another arrival, however often it did: replay goes on for ever.
-func TestEachReturnHasItsOwnReceipt(t *testing.T) {
+func TestEachReplayHasItsOwnDedupKey(t *testing.T) {
 	m := &Message{ID: MessageID{Producer: ProducerID{Connection: "p"}, Sequence: 1}}
 	seen := map[ReceiptKey]bool{}
 	var path []BrokerID
@@ -68,13 +68,13 @@ func FuzzPathElement(f *testing.F) {
 	f.Add("ID:a x37")
 	f.Fuzz(func(t *testing.T, text string) {
 		id, n := pathElement(BrokerID(text))
-		if n < 1 || n > 1 && id+pathTimes+BrokerID(fmt.Sprint(n)) != BrokerID(text) {
+		if n < 1 || n > 1 && id+countSeparator+BrokerID(fmt.Sprint(n)) != BrokerID(text) {
 			t.Errorf("%q: %q, %d", text, id, n)
 		}
 	})
 }
 
-func TestHopsAreTheShortestWayOverLinksThatWereCrossed(t *testing.T) {
+func TestHopsAreTheShortestRouteOverCrossedLinks(t *testing.T) {
 	for _, c := range []struct {
 		path []BrokerID
 		here BrokerID

@@ -1,7 +1,7 @@
 package message
 
-// Reason is the stable code of a refusal, drop, suppression or wait; the same in logs, metrics,
-// explain and the console.
+// Reason is a stable code for why a message waits or was refused or dropped. Logs, counters and
+// hopwire explain all use the same codes.
 type Reason string
 
 // The reason codes.
@@ -85,6 +85,6 @@ const (
 	PendingLimit         Reason = "PENDING_LIMIT"
 )
 
-// Class is the class of an exception that says no more and no less than r. It is Hopwire's own:
-// ActiveMQ peers are told in Java's classes.
+// Class returns the exception class that carries the reason between Hopwire brokers. ActiveMQ peers
+// receive Java classes instead.
 func (r Reason) Class() string { return "hopwire." + string(r) }

@@ -40,10 +40,10 @@ func (r Reason) text() ReasonText {
 	return ReasonText{}
 }
 
-// Words returns the reason's Summary, or "" for an unknown reason.
+// Summary returns the short description of the reason, or "" for an unknown one.
 func (r Reason) Words() string { return r.text().Summary }
 
-// Releases returns the reason's Fix.
+// Fix returns the instruction that resolves the reason, or "".
 func (r Reason) Releases() string { return r.text().Fix }
 
 var consumerReasons = []ReasonText{

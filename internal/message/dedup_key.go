@@ -5,18 +5,19 @@ import (
 	"encoding/binary"
 )
 
-// ReceiptKey is the identity of one arrival: 128 bits over message id, wire destination, original
-// destination and generation. Two arrivals of one message have the same key when one is a resend
-// of the other, and different keys when the message had been here before and came back.
+// DedupKey identifies one arrival of a message at a broker. It is a 128-bit hash of the message id,
+// the destination on the wire, the original destination and the generation, which is the number of
+// earlier visits to this broker. A resend has the same key as the first arrival. A message that
+// comes back by replay has a new one.
 type ReceiptKey [16]byte
 
-// Receipt gives the key under which the broker self takes m, addressed to wire, as one that came
-// with path: the generation is how often self is in the path.
+// NewDedupKey returns the key of m when it arrives at the broker self with the given path and wire
+// destination.
 func Receipt(m *Message, wire Destination, path []BrokerID, self BrokerID) ReceiptKey {
 	return ReceiptAfter(m, wire, Visits(path, self))
 }
 
-// ReceiptAfter is Receipt at a broker where the message has been so many times before.
+// DedupKeyAfter is NewDedupKey for a known number of earlier visits.
 func ReceiptAfter(m *Message, wire Destination, visits int) ReceiptKey {
 	buf := make([]byte, 0, 256)
 	text := func(s string) {
@@ -37,7 +38,7 @@ func ReceiptAfter(m *Message, wire Destination, visits int) ReceiptKey {
 	return ReceiptKey(sum[:16])
 }
 
-// For gives the key of the arrival as one that is to go on to some brokers.
+// ForTargets returns the key for relaying the same arrival to the given brokers.
 func (k ReceiptKey) For(targets []BrokerID) ReceiptKey {
 	buf := append(make([]byte, 0, 256), k[:]...)
 	for _, id := range targets {
@@ -47,13 +48,13 @@ func (k ReceiptKey) For(targets []BrokerID) ReceiptKey {
 	return ReceiptKey(sum[:16])
 }
 
-// WayBit is the highest bit of each Way.
+// PathHashBit is the highest bit of a path hash, and is always set.
 const WayBit = 1 << 30
 
-// Way tells apart arrivals with one key, of a message that is under way twice: by the brokers that
-// they came over before the peer, and by what that is called.
+// PathHash distinguishes multipath duplicates, which have the same DedupKey. It hashes the brokers
+// that the message passed before the peer, and the peer's name.
 func Way(before []BrokerID, peer string) uint32 {
-	way := uint32(2166136261) // FNV-1a, with a 0 behind each name
+	way := uint32(2166136261) // FNV-1a, with a zero byte after each name
 	mix := func(name string) {
 		for i := range len(name) {
 			way = (way ^ uint32(name[i])) * 16777619

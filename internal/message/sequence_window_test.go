@@ -72,7 +72,7 @@ func drawNumbers(t *rapid.T, base int64) (w *Numbers, used map[int64]bool, high 
 	return w, used, high
 }
 
-func TestTheHighestNumberThereIsHasARecord(t *testing.T) {
+func TestTheLargestSequenceNumberCanBeStored(t *testing.T) {
 	w := NewNumbers(64)
 	w.Add(3)
 	w.Add(math.MaxInt64)

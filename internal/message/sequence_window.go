@@ -7,41 +7,40 @@ import (
 	"slices"
 )
 
-// numbersMost is the largest depth of Numbers.
-const numbersMost = 1 << 20
+// maxDepth is the largest depth of a SequenceWindow.
+const maxDepth = 1 << 20
 
-// FallMost is how far below the highest a number may be that is of the same count: more than a
-// client can have sent without an answer. What is below that begins a new count.
+// MaxSequenceDrop is how far below the highest number a resend can be. It exceeds what a client can
+// send without a response, so a lower number means that the producer has restarted its count.
 const FallMost = 1 << 20
 
-// Numbers are the running numbers that one producer used: the highest, and which of those less than
-// a depth below it. What is older is not known. A producer whose numbers fall by more than FallMost
-// counts anew: it is known by the new numbers and not by those before, and loses no message.
+// SequenceWindow records which sequence numbers one producer has used, from the highest down to a
+// fixed depth. Older numbers are unknown. A drop of more than MaxSequenceDrop resets the window, so
+// that a producer which restarts its count loses no message.
 type Numbers struct {
-	high int64    // -1 while there is none
-	bits []uint64 // bit of number n: n % depth; none above high
+	high int64    // -1 if empty
+	bits []uint64 // number n is bit n % depth
 }
 
-// NewNumbers makes an empty window of at least depth numbers: the next multiple of 64.
+// NewSequenceWindow returns an empty window, with depth rounded up to a multiple of 64.
 func NewNumbers(depth int) *Numbers {
 	return &Numbers{high: -1, bits: make([]uint64, words(depth))}
 }
 
-func words(depth int) int { return (min(max(1, depth), numbersMost) + 63) / 64 }
+func words(depth int) int { return (min(max(1, depth), maxDepth) + 63) / 64 }
 
-// Depth is how many numbers, up to the highest, are known.
+// Depth returns how many numbers the window covers.
 func (w *Numbers) Depth() int { return 64 * len(w.bits) }
 
 func (w *Numbers) depth() int64 { return int64(w.Depth()) }
 
-// Has reports whether a number was used. Of one below the window nobody knows, and it says no.
+// Has reports whether a number was used. It returns false for numbers below the window.
 func (w *Numbers) Has(n int64) bool {
 	return n >= 0 && n <= w.high && w.high-n < w.depth() &&
 		w.bits[n%w.depth()/64]&(1<<(n%64)) != 0
 }
 
-// Add records a number, which is not negative, and reports whether it was there already. What the
-// window had of another count goes.
+// Add records a non-negative number and reports whether it was already there.
 func (w *Numbers) Add(n int64) (was bool) {
 	depth := w.depth()
 	switch {
@@ -59,7 +58,7 @@ func (w *Numbers) Add(n int64) (was bool) {
 	return false
 }
 
-// raise makes a number the highest, without recording it.
+// raise moves the top of the window to n without recording n.
 func (w *Numbers) raise(n int64) {
 	from := max(w.high, n-w.depth()) + 1
 	for i := from / 64; i <= n/64; i++ {
@@ -68,8 +67,8 @@ func (w *Numbers) raise(n int64) {
 	w.high = n
 }
 
-// within gives the bits of word i, which holds the numbers from 64i on, that are of [from, to]. The
-// word is not outside of it.
+// within returns the mask of the numbers [from, to] in word i, which holds the numbers from 64*i
+// on. The word must overlap that range.
 func within(i, from, to int64) uint64 {
 	all := ^uint64(0)
 	if i == from/64 {
@@ -81,10 +80,11 @@ func within(i, from, to int64) uint64 {
 	return all
 }
 
-// low is the first number of the window.
+// low returns the lowest number of the window.
 func (w *Numbers) low() int64 { return max(0, w.high-w.depth()+1) }
 
-// Join records what another window has, which was used before: of another count, nothing.
+// Join merges an earlier window of the same producer into w. It does nothing if the producer has
+// since restarted its count.
 func (w *Numbers) Join(o *Numbers) {
 	if w.high >= 0 && o.high-w.high > FallMost {
 		return
@@ -98,8 +98,8 @@ func (w *Numbers) Join(o *Numbers) {
 	}
 }
 
-// Fit gives the window itself if it has the depth of NewNumbers(depth), else a new one of it that
-// has the same numbers. A nil window has none.
+// Fit returns w if it has the given depth, and otherwise a new window of that depth with the same
+// numbers. A nil window is empty.
 func (w *Numbers) Fit(depth int) *Numbers {
 	if w != nil && len(w.bits) == words(depth) {
 		return w
@@ -111,17 +111,17 @@ func (w *Numbers) Fit(depth int) *Numbers {
 	return fit
 }
 
-// With gives the window with a number, made if w is nil, and of another depth if that is wanted.
+// With is Fit followed by Add.
 func (w *Numbers) With(n int64, depth int) *Numbers {
 	w = w.Fit(depth)
 	w.Add(n)
 	return w
 }
 
-// Clone gives a copy.
+// Clone returns a deep copy.
 func (w *Numbers) Clone() *Numbers { return &Numbers{high: w.high, bits: slices.Clone(w.bits)} }
 
-// run gives how many numbers from n down are all used, or all not, as n is.
+// run returns the length of the run of equal bits from n downwards.
 func (w *Numbers) run(n int64) (length int64) {
 	used, depth, low := w.Has(n), w.depth(), w.low()
 	for n-length >= low {
@@ -130,7 +130,7 @@ func (w *Numbers) run(n int64) (length int64) {
 		if !used {
 			word = ^word
 		}
-		have := m%64 + 1 // of this word, down to its first bit
+		have := m%64 + 1 // bits of this word at or below m
 		same := min(int64(bits.LeadingZeros64(^(word << (64 - have)))), have, m-low+1)
 		length += same
 		if same < have {
@@ -140,13 +140,13 @@ func (w *Numbers) run(n int64) (length int64) {
 	return length
 }
 
-// Append adds the window's record: depth / 64, the highest number plus one, and how many numbers
-// from there down are used, are not, are, and so on to the lowest that is. Three to five bytes are
-// enough for a producer all of whose messages came here. One with so many gaps that the lengths
-// take more has a zero for them, and its bits.
+// Append appends the stored form of the window, as uvarints: depth/64, the highest number plus one,
+// and then the lengths of the alternating runs of used and unused numbers, from the highest down to
+// the lowest used one. A window without gaps takes three to five bytes. If the runs would be larger
+// than the bitmap, a zero and the bitmap are written instead.
 func (w *Numbers) Append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(w.bits)))
-	b = binary.AppendUvarint(b, uint64(w.high)+1) // of the highest number there is, 1 << 63
+	b = binary.AppendUvarint(b, uint64(w.high)+1) // at most 1 << 63
 	runs := len(b)
 	for n, low, used := w.high, w.low(), true; n >= low && w.high >= 0; used = !used {
 		length := w.run(n)
@@ -164,16 +164,16 @@ func (w *Numbers) Append(b []byte) []byte {
 	return b
 }
 
-// ParseNumbers reads what Append wrote; an error is Corrupt.
+// ParseSequenceWindow parses the output of Append. Its error has the kind Corrupt.
 func ParseNumbers(rec []byte) (*Numbers, error) {
-	if w := parseNumbers(rec); w != nil {
+	if w := parseWindow(rec); w != nil {
 		return w, nil
 	}
 	return nil, Errorf(Corrupt, "the duplicate-detection record of a producer is invalid")
 }
 
-// parseNumbers gives nil for what makes no sense.
-func parseNumbers(rec []byte) *Numbers {
+// parseWindow returns nil for an invalid record.
+func parseWindow(rec []byte) *Numbers {
 	next := func() uint64 {
 		n, size := binary.Uvarint(rec)
 		if size <= 0 {
@@ -184,7 +184,7 @@ func parseNumbers(rec []byte) *Numbers {
 		return n
 	}
 	words, above := next(), next()
-	if words == 0 || words > numbersMost/64 || above > math.MaxInt64+1 {
+	if words == 0 || words > maxDepth/64 || above > math.MaxInt64+1 {
 		return nil
 	}
 	w := &Numbers{high: int64(above - 1), bits: make([]uint64, words)}

@@ -1,0 +1,47 @@
+package message
+
+import "time"
+
+// Outcome is the result of a dispatch decision.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Deliver Outcome = iota
+	Refuse          // Wake says when to retry
+	Discard         // topics only: dropped for this subscription, and counted
+)
+
+// Wake is the retry trigger of a refusal.
+type Wake uint8
+
+// The retry triggers.
+const (
+	WakeNever     Wake = iota // only if the entry is requeued or the subscription or policy changes
+	WakeConsumers             // when the consumers of this destination change
+	WakeAt                    // at Decision.At
+	WakeEvent                 // gates only: the subscription signals when it is ready
+)
+
+// Decision says whether one subscription takes one queue entry now. The zero value delivers.
+type Verdict struct {
+	Outcome Outcome
+	Wake    Wake
+	Reason  Reason
+	At      time.Duration // retry time, on the loop's monotonic clock
+}
+
+// Refused returns a refusal with WakeNever.
+func Refused(r Reason) Verdict { return Verdict{Outcome: Refuse, Reason: r} }
+
+// RefusedUntil returns a refusal that is retried at a time of the monotonic clock.
+func RefusedUntil(r Reason, at time.Duration) Verdict {
+	return Verdict{Outcome: Refuse, Wake: WakeAt, Reason: r, At: at}
+}
+
+// EntryRef identifies a queue entry within a broker. Sequences are never reused, even after a
+// restart, unless the queue was removed before the restart and then created again.
+type CopyRef struct {
+	Destination Destination
+	Seq         uint64
+}
