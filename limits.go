@@ -9,10 +9,10 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
+	"hopwire/internal/session"
 	"hopwire/internal/settings"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/transport"
-	"hopwire/internal/wire"
 )
 
 const (
@@ -38,14 +38,14 @@ func (s *Setup) MemoryBytes() int64 {
 }
 
 // newHub makes the hub of a broker, with its bound of large frames.
-func newHub(l *loop.Loop, o broker.Options) *wire.Hub {
-	h := wire.NewHub(l)
+func newHub(l *loop.Loop, o broker.Options) *session.Hub {
+	h := session.NewHub(l)
 	h.LimitFrames(frameMemory(o.MemoryLimitBytes))
 	return h
 }
 
 // edgeReasons are what befell large frames that were read, and connections that were too many.
-func (b *Broker) edgeReasons(f wire.Frames) map[message.Reason]int64 {
+func (b *Broker) edgeReasons(f session.FrameStats) map[message.Reason]int64 {
 	refused := int64(0)
 	for _, l := range b.listeners {
 		refused += l.Refused()

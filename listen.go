@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
+	"hopwire/internal/front"
 	"hopwire/internal/front/openwire"
 	"hopwire/internal/link"
 	"hopwire/internal/transport"
@@ -14,7 +15,7 @@ import (
 
 // listener is the open port of a transportConnector.
 type listener struct {
-	*openwire.Listener
+	*front.Listener
 	config *config.Transport
 }
 
@@ -38,12 +39,12 @@ func addressOf(u *config.URI, port string) string {
 func opened(c *config.Broker) []*config.Transport { return configcheck.Opened(c) }
 
 // listen opens the ports, and the way in from this process.
-func (b *Broker) listen() (inside *openwire.Listener, err error) {
-	o := openwire.Options{Broker: b.core, Hub: b.hub, Group: b.group,
+func (b *Broker) listen() (inside *front.Listener, err error) {
+	o := front.Options{Protocol: openwire.Protocol, Broker: b.core, Hub: b.hub, Group: b.group,
 		Peers: link.NewPeers(b.home, b.log), Log: b.log}
 	for _, t := range opened(b.config) {
 		o.Name, o.URI, o.LinkStealing, o.Quota = t.Name, t.URI.Text(), t.LinkStealing, t.Quota
-		l, err := openwire.Listen(o)
+		l, err := front.Listen(o)
 		if err != nil {
 			if t.Name == t.URI.String() { // it has no name, and the error begins with the address
 				return nil, fmt.Errorf("%s: connector %w", t.Pos, err)
@@ -55,7 +56,7 @@ func (b *Broker) listen() (inside *openwire.Listener, err error) {
 	o.Name, o.URI, o.LinkStealing, o.Quota = "vm", "", false, nil
 	b.inside = transport.NewInside(b.config.Name)
 	o.Inside = b.inside
-	return openwire.Listen(o)
+	return front.Listen(o)
 }
 
 // url is where clients reach the broker: its first connector.

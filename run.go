@@ -19,10 +19,10 @@ import (
 	"hopwire/internal/network"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/selector"
+	"hopwire/internal/session"
 	"hopwire/internal/settings"
 	"hopwire/internal/store"
 	"hopwire/internal/transport"
-	"hopwire/internal/wire"
 )
 
 // edges are the parts of a running broker that touch the world.
@@ -30,7 +30,7 @@ type edges struct {
 	group      *rungroup.Group // links, listeners, connections
 	loops      *rungroup.Group // the loop; it outlives the others
 	controls   *rungroup.Group // the control socket; it outlives all
-	hub        *wire.Hub
+	hub        *session.Hub
 	listeners  []listener
 	inside     *transport.Inside // for this process
 	networks   []*networkConnector
@@ -288,11 +288,11 @@ func (b *Broker) Status(ctx context.Context) (*Status, error) {
 			Address: l.address()})
 	}
 	var core broker.Status
-	var f wire.Frames
+	var f session.FrameStats
 	var orphans []bridge.Orphan
 	wayless := map[int][]string{}
 	if !b.loop.Call(ctx, func() {
-		core, f, s.Bridges = b.core.Status(), b.hub.Frames(), b.bridges()
+		core, f, s.Bridges = b.core.Status(), b.hub.FrameStats(), b.bridges()
 		orphans = b.home.Orphans()
 		for i := range core.Destinations {
 			if d := &core.Destinations[i]; slices.Contains(d.Waits, message.NoConsumer) {

@@ -9,22 +9,23 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/message"
 	"hopwire/internal/rungroup"
+	"hopwire/internal/session"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire"
 )
 
-// Options say how a Dialer reaches peers.
+// Options configure a Dialer.
 type Options struct {
-	Hub   *wire.Hub
+	Hub   *session.Hub
 	Group *rungroup.Group
-	// Connect makes a connection to one URI; nil is transport.Dial.
+	// Connect opens a connection to one URI; nil means transport.Dial.
 	Connect func(ctx context.Context, uri string) (*transport.Conn, error)
 }
 
 // Dialer implements bridge.Dialer over OpenWire sockets.
 type Dialer struct{ opt Options }
 
-// NewDialer makes a dialer.
+// NewDialer returns a Dialer.
 func NewDialer(o Options) *Dialer {
 	if o.Connect == nil {
 		o.Connect = transport.Dial
@@ -34,43 +35,44 @@ func NewDialer(o Options) *Dialer {
 
 var _ bridge.Dialer = (*Dialer)(nil)
 
-// dial is one attempt, and the link it became. Its fields are the loop's, but for uri and cancel.
-type dial struct {
+// attempt is one connection attempt, and then the handler of its session. Except for uri and
+// cancel, its fields belong to the loop.
+type attempt struct {
 	d       *Dialer
 	uri     string
 	cancel  context.CancelFunc
-	over    bool // ended, or given up
-	session *wire.Session
+	over    bool // failed, closed or cancelled
+	session *session.Session
 
 	up      func(bridge.Link, bridge.Hello)
 	receive func(message.Command)
 	down    func(error)
 }
 
-// Dial implements bridge.Dialer. The uri's wireFormat options are those of this side's hello.
+// Dial implements bridge.Dialer. The wireFormat options of uri go into this side's handshake.
 func (d *Dialer) Dial(uri string, up func(bridge.Link, bridge.Hello),
 	receive func(message.Command), down func(error),
 ) func() {
 	ctx, cancel := context.WithCancel(d.opt.Group.Context())
-	x := &dial{d: d, uri: uri, cancel: cancel, up: up, receive: receive, down: down}
+	x := &attempt{d: d, uri: uri, cancel: cancel, up: up, receive: receive, down: down}
 	if !d.opt.Group.Go("dial "+address.Shown(uri), func(context.Context) error {
 		x.connect(ctx)
 		return nil
 	}) {
 		d.opt.Hub.Loop().Post(func() { x.ended("connecting", errStopping) })
 	}
-	return x.giveUp
+	return x.abort
 }
 
 var (
 	errStopping = message.Errorf(message.Unavailable, "the broker is stopping")
-	errGivenUp  = message.Errorf(message.Unavailable, "the connection attempt was cancelled")
+	errAborted  = message.Errorf(message.Unavailable, "the connection attempt was cancelled")
 )
 
-// connect makes the connection; the session goes on by itself.
-func (x *dial) connect(ctx context.Context) {
+// connect opens the socket, off the loop, and posts the result.
+func (x *attempt) connect(ctx context.Context) {
 	loop := x.d.opt.Hub.Loop()
-	c, offer, err := x.reach(ctx)
+	c, offer, err := x.open(ctx)
 	if err != nil {
 		loop.Post(func() { x.ended("connecting", err) })
 		return
@@ -80,13 +82,13 @@ func (x *dial) connect(ctx context.Context) {
 			_ = c.Close()
 			return
 		}
-		x.begin(c, offer)
+		x.startSession(c, offer)
 	}) {
 		_ = c.Close()
 	}
 }
 
-func (x *dial) reach(ctx context.Context) (*transport.Conn, wire.Offer, error) {
+func (x *attempt) open(ctx context.Context) (*transport.Conn, wire.Offer, error) {
 	c, err := x.d.opt.Connect(ctx, x.uri)
 	if err != nil {
 		return nil, wire.Offer{}, err
@@ -109,28 +111,41 @@ func offerTo(c *transport.Conn, uri string) (wire.Offer, error) {
 	return offer, nil
 }
 
-// begin starts the session, on the loop.
-func (x *dial) begin(c *transport.Conn, offer wire.Offer) {
+// startSession runs on the loop.
+func (x *attempt) startSession(c *transport.Conn, offer wire.Offer) {
 	timeout := c.Options().ConnectionTimeout
-	x.session = wire.New(wire.Config{
-		Hub: x.d.opt.Hub, Group: x.d.opt.Group, Conn: c, Offer: offer, Name: "link",
-		HelloTimeout: min(timeout, helloTimeout),
-		Up:           x.greeted,
-		Receive:      func(c message.Command) { x.receive(c) },
-		Unsent:       func(c message.Command, err error) { unsent(x.session, c, err, x.receive) },
-		Down:         func(err error) { x.ended(x.phase(), err) },
+	x.session = session.New(session.Config{
+		Hub: x.d.opt.Hub, Group: x.d.opt.Group, Name: "link", Conn: c, Codec: wire.NewCodec(offer),
+		Handler: x, HandshakeTimeout: min(timeout, handshakeTimeout),
 	})
 	x.session.Start()
 }
 
-// helloTimeout bounds the peer's hello below the connector's own limit of a dial.
-const helloTimeout = 30 * time.Second
+// handshakeTimeout limits the handshake even if connectionTimeout is longer.
+const handshakeTimeout = 30 * time.Second
 
-func (x *dial) greeted(p wire.Peer) {
+// Up implements session.Handler.
+func (x *attempt) Up() {
 	up := x.up
 	x.up = nil
-	up(x.session, helloOf(p))
+	up(x.session, helloOf(wire.PeerOf(x.session)))
 }
+
+// Receive implements session.Handler.
+func (x *attempt) Receive(c message.Command) { x.receive(c) }
+
+// Unsent implements session.Handler. For a message the bridge gets an error response, holds that
+// message back and continues. Any other command closes the link.
+func (x *attempt) Unsent(c message.Command, err error) {
+	if m, ok := c.(*message.Message); ok {
+		x.receive(wire.Unsendable(m, err))
+		return
+	}
+	x.session.Close(err.Error())
+}
+
+// Down implements session.Handler.
+func (x *attempt) Down(err error) { x.ended(x.phase(), err) }
 
 func helloOf(p wire.Peer) bridge.Hello {
 	return bridge.Hello{
@@ -139,46 +154,46 @@ func helloOf(p wire.Peer) bridge.Hello {
 	}
 }
 
-func (x *dial) phase() string {
+func (x *attempt) phase() string {
 	if x.up != nil {
 		return "hello"
 	}
 	return "connection"
 }
 
-// giveUp is called on the loop. A connection that was made meanwhile is closed when its turn comes.
-func (x *dial) giveUp() {
+// abort cancels the attempt, on the loop. A socket that was opened meanwhile is closed by connect.
+func (x *attempt) abort() {
 	x.cancel()
 	if x.session != nil {
-		x.session.Close(errGivenUp.Error())
+		x.session.Close(errAborted.Error())
 		return
 	}
 	if !x.over {
 		x.over = true
-		x.d.opt.Hub.Loop().Post(func() { x.tell("connecting", errGivenUp) })
+		x.d.opt.Hub.Loop().Post(func() { x.report("connecting", errAborted) })
 	}
 }
 
-// ended tells the connector, unless it gave up before.
-func (x *dial) ended(phase string, err error) {
+// ended reports the end to the connector, unless the connector aborted the attempt before.
+func (x *attempt) ended(phase string, err error) {
 	if !x.over {
 		x.over = true
-		x.tell(phase, err)
+		x.report(phase, err)
 	}
 }
 
-// tell is called once.
-func (x *dial) tell(phase string, err error) {
+// report calls the down callback. It is called once.
+func (x *attempt) report(phase string, err error) {
 	x.cancel()
 	where := address.Shown(x.uri)
 	if x.session != nil {
 		where = x.session.Remote()
 	}
-	x.down(lineOf(where, phase, err))
+	x.down(linkError(where, phase, err))
 }
 
-// lineOf is the one line about an end: where, in what phase if it matters, why.
-func lineOf(where, phase string, err error) error {
+// linkError formats the end of a link as one line: address, phase if any, and cause.
+func linkError(where, phase string, err error) error {
 	kind := message.Unavailable
 	if e, ok := errors.AsType[*message.Error](err); ok {
 		kind = e.Kind
@@ -186,5 +201,5 @@ func lineOf(where, phase string, err error) error {
 	if phase != "" {
 		where += ": " + phase
 	}
-	return &message.Error{Kind: kind, Text: where + ": " + plain(err), Cause: err}
+	return &message.Error{Kind: kind, Text: where + ": " + describe(err), Cause: err}
 }

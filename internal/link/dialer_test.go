@@ -15,8 +15,8 @@ import (
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/rungroup"
+	"hopwire/internal/session"
 	"hopwire/internal/transport"
-	"hopwire/internal/wire"
 	"hopwire/openwire"
 )
 
@@ -41,7 +41,7 @@ func inBubble(t *testing.T, connect func(ctx context.Context, uri string) error,
 		r := &rig{t: t, loop: loop.New(), over: make(chan struct{}, 8)}
 		group := rungroup.New(context.Background())
 		r.dialer = NewDialer(Options{
-			Hub: wire.NewHub(r.loop), Group: group,
+			Hub: session.NewHub(r.loop), Group: group,
 			Connect: func(ctx context.Context, uri string) (*transport.Conn, error) {
 				r.tried = append(r.tried, uri)
 				if connect != nil {
@@ -222,7 +222,7 @@ func TestARefusedConnectionIsOneShortLine(t *testing.T) {
 	l.Close()
 	_, err = transport.Dial(context.Background(), uri+"?wireFormat.version=9")
 	want := uri + ": connecting: connection refused"
-	if got := lineOf(uri, "connecting", err); got.Error() != want ||
+	if got := linkError(uri, "connecting", err); got.Error() != want ||
 		!errors.Is(got, syscall.ECONNREFUSED) {
 		t.Errorf("the line is %q, want %q", got, want)
 	}

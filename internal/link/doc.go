@@ -1,5 +1,7 @@
-// Package link is the sockets of bridges: it dials peers for a bridge.Home, and adopts the
-// connections on which peers asked for the other half of a duplex bridge. A link is a wire.Session
-// seen as a bridge.Link; everything about it is bounded in time, and every end is one line that
-// names the peer's address and the phase.
+// Package link provides the connections of bridges. Dialer connects to peers for a bridge manager,
+// and Peers takes over the inbound connections on which a peer asks for a duplex bridge.
+//
+// A link is a session.Session with the OpenWire codec, used as a bridge.Link. Every phase of a link
+// has a timeout, and every failure is reported as one line with the peer's address and the phase.
+// All callbacks run on the loop.
 package link

@@ -71,7 +71,7 @@ func sayHello(c net.Conn) {
 // TestABridgeHealsAfterHalfHandshakes is bug B032: whatever the remote does half, the bridge tries
 // again until it is whole.
 func TestABridgeHealsAfterHalfHandshakes(t *testing.T) {
-	a, b := newHouse(t, "a"), newHouse(t, "b")
+	a, b := newTestBroker(t, "a"), newTestBroker(t, "b")
 	uri := flaky(t, b.listener.Addr(),
 		func(net.Conn) {},
 		sayHello,
@@ -95,7 +95,7 @@ func TestABridgeHealsAfterHalfHandshakes(t *testing.T) {
 // TestABigMessageStaysAndTheRestCrosses: the peer's limit is known from its hello; what is
 // larger stays, with its reason, and the rest crosses.
 func TestABigMessageStaysAndTheRestCrosses(t *testing.T) {
-	a, b := newHouse(t, "a"), newHouseAt(t, "b", "?wireFormat.maxFrameSize=20000")
+	a, b := newTestBroker(t, "a"), newHouseAt(t, "b", "?wireFormat.maxFrameSize=20000")
 	a.connect(b.uri(), nil)
 	a.until4(bridge.Running)
 	q := queue("orders")

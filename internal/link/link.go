@@ -8,20 +8,20 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/message"
+	"hopwire/internal/session"
 	"hopwire/internal/wire"
 	"hopwire/openwire"
 )
 
-var _ bridge.Link = (*wire.Session)(nil)
+var _ bridge.Link = (*session.Session)(nil)
 
-// Peers adopts duplex connections for the bridges of a home; it is what front/openwire calls
-// Peers.
+// Peers hands inbound duplex connections to a bridge manager. It implements front.Peers.
 type Peers struct {
 	home *bridge.Home
 	log  *slog.Logger
 }
 
-// NewPeers makes the adopter of a home. log may be nil.
+// NewPeers returns the Peers of a bridge manager. log may be nil.
 func NewPeers(home *bridge.Home, log *slog.Logger) *Peers {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -29,11 +29,11 @@ func NewPeers(home *bridge.Home, log *slog.Logger) *Peers {
 	return &Peers{home: home, log: log}
 }
 
-// Adopt makes the accepting half of a duplex bridge of a connection whose peer was let in.
-func (p *Peers) Adopt(s *wire.Session, info *message.BrokerInfo, as message.Principal) (
+// Adopt starts the accepting half of a duplex bridge on the session of a peer that has logged in.
+func (p *Peers) Adopt(s *session.Session, info *message.BrokerInfo, as message.Principal) (
 	func(message.Command), func(error), error,
 ) {
-	hello := helloOf(s.Peer())
+	hello := helloOf(wire.PeerOf(s))
 	hello.As = as
 	a, err := p.home.Accept(s, hello, info)
 	if err != nil {
@@ -41,25 +41,15 @@ func (p *Peers) Adopt(s *wire.Session, info *message.BrokerInfo, as message.Prin
 	}
 	down := func(err error) {
 		if err != nil {
-			err = lineOf(s.Remote(), "connection", err)
+			err = linkError(s.Remote(), "connection", err)
 		}
 		a.Down(err)
 	}
 	return a.Receive, down, nil
 }
 
-// unsent tells the bridge of a message that the peer cannot be sent: it keeps that one back and
-// goes on. Anything else ends the link.
-func unsent(s *wire.Session, c message.Command, err error, receive func(message.Command)) {
-	if m, ok := c.(*message.Message); ok {
-		receive(wire.Unsendable(m, err))
-		return
-	}
-	s.Close(err.Error())
-}
-
-// plain says the usual ends of sockets in words.
-func plain(err error) string {
+// describe returns a readable text for the common ways in which a connection ends.
+func describe(err error) string {
 	switch {
 	case err == nil || errors.Is(err, io.EOF):
 		return "the peer closed the connection"

@@ -11,7 +11,7 @@ import (
 )
 
 func TestMessagesCrossALinkToWhereTheConsumerIs(t *testing.T) {
-	a, b := newHouse(t, "a"), newHouse(t, "b")
+	a, b := newTestBroker(t, "a"), newTestBroker(t, "b")
 	a.connect(b.uri(), nil)
 	a.until4(bridge.Running)
 	q := queue("orders")
@@ -34,7 +34,7 @@ func TestMessagesCrossALinkToWhereTheConsumerIs(t *testing.T) {
 }
 
 func TestADuplexLinkCarriesBothWays(t *testing.T) {
-	a, b := newHouse(t, "a"), newHouse(t, "b")
+	a, b := newTestBroker(t, "a"), newTestBroker(t, "b")
 	a.connect(b.uri(), func(o *bridge.Options) { o.Duplex = true })
 	a.until4(bridge.Running)
 	b.until("the half of b runs", func() bool {
@@ -72,7 +72,7 @@ func TestADuplexLinkCarriesBothWays(t *testing.T) {
 }
 
 func TestAHopwirePeerIsKnown(t *testing.T) {
-	a, b := newHouse(t, "a"), newHouse(t, "b")
+	a, b := newTestBroker(t, "a"), newTestBroker(t, "b")
 	a.connect(b.uri()+"?wireFormat.cacheEnabled=true&wireFormat.tightEncodingEnabled=true", nil)
 	a.until("the peer is known as Hopwire", func() bool {
 		s := a.connector.Status()
@@ -88,7 +88,7 @@ func TestAHopwirePeerIsKnown(t *testing.T) {
 // A broker that loses its link to another of its name hears why, whichever kind its bridge is.
 func TestWhoLosesItsLinkToANamesakeIsToldWhy(t *testing.T) {
 	for _, duplex := range []bool{false, true} {
-		hub, one, two := newHouse(t, "hub"), newHouse(t, "shop+1"), newHouse(t, "shop+2")
+		hub, one, two := newTestBroker(t, "hub"), newTestBroker(t, "shop+1"), newTestBroker(t, "shop+2")
 		change := func(o *bridge.Options) { o.Name, o.Duplex = "up", duplex }
 		one.connect(hub.uri(), change)
 		one.until4(bridge.Running)
@@ -106,7 +106,7 @@ func TestWhoLosesItsLinkToANamesakeIsToldWhy(t *testing.T) {
 }
 
 func TestABrokerOfItsHubsNameIsTold(t *testing.T) {
-	hub, shop := newHouse(t, "hub"), newHouse(t, "hub+2")
+	hub, shop := newTestBroker(t, "hub"), newTestBroker(t, "hub+2")
 	shop.connect(hub.uri(), nil)
 	shop.until("it is counted", func() bool {
 		return slices.Contains(shop.connector.Status().Counts,

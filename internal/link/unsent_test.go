@@ -13,7 +13,8 @@ func TestMessageThatCannotBeEncodedDoesNotEndTheLink(t *testing.T) {
 		m := &message.Message{}
 		m.CommandID, m.ResponseRequired = 5, ask
 		var got []message.Command
-		unsent(nil, m, big, func(c message.Command) { got = append(got, c) })
+		x := attempt{receive: func(c message.Command) { got = append(got, c) }}
+		x.Unsent(m, big)
 		if r, ok := got[0].(*message.Response); len(got) != 1 || !ok || r.Correlation != 5 ||
 			r.Exception.Class != message.FrameTooBig.Class() {
 			t.Errorf("answer asked %v: %+v", ask, got)

@@ -36,7 +36,7 @@ type Listener struct {
 
 // Listen opens the port of a connector's URI; port 0 takes any free one. log may be nil.
 func Listen(text string, log *slog.Logger) (*Listener, error) {
-	u, err := ParseURI(text)
+	u, err := ParseListenURI(text)
 	if err != nil {
 		return nil, err
 	}

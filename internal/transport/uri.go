@@ -42,6 +42,16 @@ var encrypted = map[string]bool{
 // ParseURI reads a URI of one socket. "failover:", "static:" and the like are lists: see
 // address.Members.
 func ParseURI(text string) (URI, error) {
+	return parseURI(text, func(scheme string) bool { return sockets[scheme] })
+}
+
+// ParseListenURI parses the URI of a transport connector. It accepts any scheme that is not
+// encrypted, because the scheme selects the protocol, which is the caller's concern.
+func ParseListenURI(text string) (URI, error) {
+	return parseURI(text, func(string) bool { return true })
+}
+
+func parseURI(text string, known func(scheme string) bool) (URI, error) {
 	shown, _, _ := strings.Cut(strings.TrimSpace(text), "?")
 	shown = address.Shown(shown)
 	a, err := address.Split(text)
@@ -51,7 +61,7 @@ func ParseURI(text string) (URI, error) {
 		return URI{}, message.Errorf(message.Unavailable,
 			"uri %q: %s is not supported; use tcp:// or nio://, with a TLS proxy if needed",
 			shown, a.Scheme)
-	case !sockets[a.Scheme]:
+	case !known(a.Scheme):
 		return URI{}, message.Errorf(message.Unavailable,
 			"uri %q: the transport %q is not known; use tcp:// or nio://", shown, a.Scheme)
 	default:

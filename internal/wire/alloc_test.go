@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hopwire/internal/message"
+	"hopwire/internal/session"
 	"hopwire/openwire"
 )
 
@@ -71,7 +72,7 @@ func TestAnAckCostsNoAllocation(t *testing.T) {
 			t.Fatal(err)
 		}
 		d := NewDecoder(f)
-		var of acks
+		var of session.Acks
 		in := func() {
 			const many = 200 // more than a slab has
 			for range many {
@@ -79,7 +80,7 @@ func TestAnAckCostsNoAllocation(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			of.end()
+			of.Reset()
 		}
 		in()
 		if n := testing.AllocsPerRun(100, in); n > 1 { // a pool may be emptied meanwhile
@@ -91,11 +92,11 @@ func TestAnAckCostsNoAllocation(t *testing.T) {
 // The memory of a batch's acknowledgements is used again by others: each of a batch has its own,
 // and what comes next has nothing of it.
 func TestAcksOfABatchAreApart(t *testing.T) {
-	var of acks
+	var of session.Acks
 	for round := range 2 {
 		var all []*message.MessageAck
 		for n := range 200 {
-			a := of.next()
+			a := of.Next()
 			if *a != (message.MessageAck{}) {
 				t.Fatalf("round %d: number %d has %+v", round, n, a)
 			}
@@ -107,7 +108,7 @@ func TestAcksOfABatchAreApart(t *testing.T) {
 				t.Errorf("round %d: number %d has the count %d", round, n, a.Count)
 			}
 		}
-		of.end()
+		of.Reset()
 	}
 }
 

@@ -2,7 +2,8 @@ package wire
 
 import (
 	"hopwire/internal/message"
-	"hopwire/internal/wire/loose"
+	"hopwire/internal/session"
+	"hopwire/internal/wire/fastpath"
 	"hopwire/openwire"
 )
 
@@ -10,7 +11,7 @@ import (
 // between goroutines.
 type Decoder struct {
 	d       *openwire.Decoder
-	short   *loose.Decoder // nil where the format has no short way
+	fast    *fastpath.Decoder // nil where the format has no short way
 	version int
 
 	msg      openwire.Message
@@ -23,8 +24,8 @@ type Decoder struct {
 // NewDecoder makes a decoder for what the hellos agreed on.
 func NewDecoder(f openwire.Format) *Decoder {
 	d := &Decoder{d: openwire.NewDecoder(f), version: f.Version}
-	if loose.Speaks(f) {
-		d.short = new(loose.Decoder)
+	if fastpath.Speaks(f) {
+		d.fast = new(fastpath.Decoder)
 	}
 	return d
 }
@@ -35,15 +36,15 @@ func NewDecoder(f openwire.Format) *Decoder {
 func (d *Decoder) Decode(frame []byte) (message.Command, error) { return d.decode(frame, nil) }
 
 // decode is Decode, but an acknowledgement is in the memory of others and ends with them.
-func (d *Decoder) decode(frame []byte, of *acks) (message.Command, error) {
+func (d *Decoder) decode(frame []byte, of *session.Acks) (message.Command, error) {
 	if len(frame) > 0 {
 		switch t := frame[0]; {
 		case t >= openwire.TypeMessage && t <= openwire.TypeBlobMessage:
 			return d.message(frame)
 		case t == openwire.TypeMessageAck:
-			return d.acknowledgement(frame, of.next())
-		case t == openwire.TypeResponse && d.short != nil:
-			if r := new(message.Response); d.short.Response(frame, r) {
+			return d.acknowledgement(frame, of.Next())
+		case t == openwire.TypeResponse && d.fast != nil:
+			if r := new(message.Response); d.fast.Response(frame, r) {
 				return r, nil
 			}
 		}
@@ -57,7 +58,7 @@ func (d *Decoder) decode(frame []byte, of *acks) (message.Command, error) {
 
 func (d *Decoder) message(frame []byte) (message.Command, error) {
 	m := new(message.Message)
-	if d.short == nil || !d.short.Message(frame, m) {
+	if d.fast == nil || !d.fast.Message(frame, m) {
 		if err := d.d.DecodeMessage(frame, &d.msg); err != nil {
 			return nil, err
 		}
@@ -71,7 +72,7 @@ func (d *Decoder) message(frame []byte) (message.Command, error) {
 }
 
 func (d *Decoder) acknowledgement(frame []byte, a *message.MessageAck) (message.Command, error) {
-	if d.short != nil && d.short.Ack(frame, a) {
+	if d.fast != nil && d.fast.Ack(frame, a) {
 		return a, nil
 	}
 	if err := d.d.DecodeAck(frame, &d.ack); err != nil {

@@ -2,10 +2,11 @@ package wire
 
 import (
 	"fmt"
+	"strings"
 
 	"hopwire/internal/message"
 	"hopwire/internal/transport"
-	"hopwire/internal/wire/loose"
+	"hopwire/internal/wire/fastpath"
 	"hopwire/openwire"
 )
 
@@ -13,7 +14,7 @@ import (
 // between goroutines.
 type Encoder struct {
 	e     *openwire.Encoder
-	short *loose.Encoder // nil where the format has no short way
+	fast  *fastpath.Encoder // nil where the format has no short way
 	s     scratch
 	apart func(at int, b []byte) // may be nil
 
@@ -23,8 +24,8 @@ type Encoder struct {
 // NewEncoder makes an encoder for what the hellos agreed on.
 func NewEncoder(f openwire.Format) *Encoder {
 	e := &Encoder{e: openwire.NewEncoder(f)}
-	if loose.Speaks(f) {
-		e.short = &loose.Encoder{MaxFrameBytes: f.MaxFrameSize, MaxFieldBytes: transport.ApartBytes - 1}
+	if fastpath.Speaks(f) {
+		e.fast = &fastpath.Encoder{MaxFrameBytes: f.MaxFrameSize, MaxFieldBytes: transport.ApartBytes - 1}
 	}
 	return e
 }
@@ -50,8 +51,8 @@ func (e *Encoder) append(dst []byte, x openwire.DataStructure) ([]byte, error) {
 // *openwire.FrameTooBigError, dst is unchanged and the encoder stays usable.
 func (e *Encoder) Append(dst []byte, c message.Command) ([]byte, error) {
 	if m, ok := c.(*message.Message); ok {
-		if e.short != nil {
-			if b, ok := e.short.Message(dst, m); ok {
+		if e.fast != nil {
+			if b, ok := e.fast.Message(dst, m); ok {
 				return b, nil
 			}
 		}
@@ -72,8 +73,8 @@ func (e *Encoder) Append(dst []byte, c message.Command) ([]byte, error) {
 func (e *Encoder) AppendDelivery(dst []byte, to message.ConsumerID, from message.Destination,
 	m *message.Message, redelivery int32, outTime int64,
 ) ([]byte, error) {
-	if e.short != nil && m != nil {
-		if b, ok := e.short.Dispatch(dst, to, from, m, redelivery, outTime); ok {
+	if e.fast != nil && m != nil {
+		if b, ok := e.fast.Dispatch(dst, to, from, m, redelivery, outTime); ok {
 			return b, nil
 		}
 	}
@@ -370,4 +371,27 @@ func brokerInfoOut(c *message.BrokerInfo) *openwire.BrokerInfo {
 		x.PeerBrokerInfos = append(x.PeerBrokerInfos, brokerInfoOut(p))
 	}
 	return x
+}
+
+// needsJakartaNames reports whether a peer knows the JMS exceptions only by jakarta.jms names.
+// ActiveMQ's client translates javax.jms names since 6.1 (AMQ-9418). The hello of
+// activemq-client-jakarta 5.18.0 to 5.18.3 is that of the javax client, so it cannot be recognised.
+func needsJakartaNames(o openwire.HelloOptions) bool {
+	return o.ProviderName == "ActiveMQ" && strings.HasPrefix(o.ProviderVersion, "6.0.")
+}
+
+// useJakartaNames renames the JMS exceptions of a command that is about to be encoded.
+func useJakartaNames(x openwire.DataStructure) {
+	var t *openwire.Throwable
+	switch x := x.(type) {
+	case *openwire.ExceptionResponse:
+		t = x.Exception
+	case *openwire.ConnectionError:
+		t = x.Exception
+	}
+	for ; t != nil; t = t.Cause {
+		if name, ok := strings.CutPrefix(t.Class, "javax.jms."); ok {
+			t.Class = "jakarta.jms." + name
+		}
+	}
 }

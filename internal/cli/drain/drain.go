@@ -17,7 +17,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/rungroup"
-	"hopwire/internal/wire"
+	"hopwire/internal/session"
 )
 
 const (
@@ -43,7 +43,7 @@ type Drain struct {
 
 func start(from Login) *Drain {
 	d := &Drain{loop: loop.New(), group: rungroup.New(context.Background()), old: from}
-	d.dialer = link.NewDialer(link.Options{Hub: wire.NewHub(d.loop), Group: d.group})
+	d.dialer = link.NewDialer(link.Options{Hub: session.NewHub(d.loop), Group: d.group})
 	d.group.Go("loop", func(ctx context.Context) error {
 		d.loop.Run(ctx)
 		return nil

@@ -91,7 +91,7 @@ func TestRecordedClientsHearWhatActiveMQTold(t *testing.T) {
 }
 
 func replay(t *testing.T, all []captured) {
-	h := newHouse(t, "", nil)
+	h := newTestBroker(t, "", nil)
 	hellos := map[string]*openwire.WireFormatInfo{}
 	for _, c := range all {
 		if c.Type == "WireFormatInfo" {

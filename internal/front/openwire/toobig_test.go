@@ -17,7 +17,7 @@ func send(id int32, answer bool, m *openwire.Message) *openwire.Message {
 }
 
 func TestASendAboveTheLimitIsAnsweredWithBothSizesAndTheClientGoesOn(t *testing.T) {
-	h := newHouse(t, limit, nil)
+	h := newTestBroker(t, limit, nil)
 	c := h.dial(clientHello(t, nil))
 	c.open("c")
 	big := send(7, true, bytesMessage("c", "q", 1, make([]byte, 500_000)))
@@ -44,7 +44,7 @@ func TestASendAboveTheLimitIsAnsweredWithBothSizesAndTheClientGoesOn(t *testing.
 }
 
 func TestAnAsyncSendAboveTheLimitBreaksItsTransaction(t *testing.T) {
-	h := newHouse(t, limit, nil)
+	h := newTestBroker(t, limit, nil)
 	c := h.dial(clientHello(t, nil))
 	c.open("c")
 	tx := &openwire.LocalTransactionId{Value: 1, ConnectionID: &openwire.ConnectionId{Value: "c"}}
@@ -79,7 +79,7 @@ func TestAnAsyncSendAboveTheLimitBreaksItsTransaction(t *testing.T) {
 }
 
 func TestWithACacheTheConnectionClosesAfterTheAnswer(t *testing.T) {
-	h := newHouse(t, limit+"&wireFormat.cacheEnabled=true&wireFormat.tightEncodingEnabled=true", nil)
+	h := newTestBroker(t, limit+"&wireFormat.cacheEnabled=true&wireFormat.tightEncodingEnabled=true", nil)
 	c := h.dial(clientHello(t, nil))
 	if !c.format.Tight || !c.format.Cache {
 		t.Fatalf("negotiated %+v", c.format)
@@ -103,7 +103,7 @@ func TestWithACacheTheConnectionClosesAfterTheAnswer(t *testing.T) {
 }
 
 func TestADeliveryAboveTheClientsLimitIsDeadLetteredAndTheRestGoesOn(t *testing.T) {
-	h := newHouse(t, "", func(o *broker.Options) { o.Advisories = false })
+	h := newTestBroker(t, "", func(o *broker.Options) { o.Advisories = false })
 	p := h.dial(clientHello(t, nil))
 	p.open("p")
 	p.send(send(3, true, bytesMessage("p", "q", 1, make([]byte, 50_000))),

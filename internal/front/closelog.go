@@ -1,0 +1,117 @@
+package front
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"hopwire/internal/session"
+)
+
+const (
+	// reportPeriod is how long a reported source and reason stay suppressed.
+	reportPeriod = time.Hour
+	// maxReasons limits the reasons logged for one source, because a scanner tries many protocols.
+	maxReasons = 5
+	// maxSources limits the sources that are remembered; further ones share one line.
+	maxSources = 1000
+)
+
+// closeLog logs why connections ended. For those that never logged in it writes one line per
+// source, reason and hour, so that port scanners and health checks do not fill the log. It is used
+// on the loop.
+type closeLog struct {
+	connector, protocol string
+	log                 *slog.Logger
+	seen                map[string]reportedSource
+	overflowAt          time.Time // when the line for sources beyond maxSources was written
+}
+
+// reportedSource is a host that has been logged.
+type reportedSource struct {
+	since   time.Time
+	reasons []string // at most maxReasons
+}
+
+// beforeHandshake logs a connection that ended before the handshake was complete.
+func (s *closeLog) beforeHandshake(remote string, err error) {
+	if err == nil || peerClosed(err) || errors.Is(err, session.ErrStopping) {
+		s.log.Debug("connection closed before the "+s.protocol+" handshake",
+			slog.String("connector", s.connector),
+			slog.String("remote", remote))
+		return
+	}
+	s.report("connection closed: not "+article(s.protocol)+" client", remote, err)
+}
+
+// peerClosed reports whether the peer simply closed or reset the connection.
+func peerClosed(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
+		errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe)
+}
+
+// beforeLogin logs a peer that completed the handshake and did not log in.
+func (s *closeLog) beforeLogin(remote string, err error) {
+	s.report("unauthenticated connection closed", remote, err)
+}
+
+// afterHandshake logs any other lost connection. Orderly closes by either side are left to the
+// broker's events.
+func (s *closeLog) afterHandshake(remote string, err error) {
+	if err == nil || peerClosed(err) {
+		return
+	}
+	s.log.Debug("connection lost", slog.String("connector", s.connector),
+		slog.String("remote", remote),
+		slog.String("reason", err.Error()))
+}
+
+func (s *closeLog) report(what, remote string, err error) {
+	now := time.Now()
+	host := remote
+	if h, _, e := net.SplitHostPort(strings.TrimPrefix(remote, "tcp://")); e == nil {
+		host = h
+	}
+	known, ok := s.seen[host]
+	if ok = ok && now.Sub(known.since) < reportPeriod; !ok {
+		known = reportedSource{since: now}
+	}
+	if slices.Contains(known.reasons, err.Error()) || len(known.reasons) >= maxReasons {
+		return
+	}
+	known.reasons = append(known.reasons, err.Error())
+	if len(s.seen) >= maxSources {
+		for h, other := range s.seen {
+			if now.Sub(other.since) >= reportPeriod {
+				delete(s.seen, h)
+			}
+		}
+	}
+	if !ok && len(s.seen) >= maxSources {
+		if now.Sub(s.overflowAt) < reportPeriod {
+			return
+		}
+		s.overflowAt, host = now, "other addresses"
+	} else {
+		if s.seen == nil {
+			s.seen = map[string]reportedSource{}
+		}
+		s.seen[host] = known
+	}
+	s.log.Info(what, slog.String("connector", s.connector),
+		slog.String("source", host), slog.String("reason", err.Error()))
+}
+
+// article puts "a" or "an" before a protocol's name.
+func article(name string) string {
+	if strings.IndexAny(name, "AEIOU") == 0 {
+		return "an " + name
+	}
+	return "a " + name
+}

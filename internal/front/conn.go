@@ -1,0 +1,78 @@
+package front
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"hopwire/internal/broker"
+	"hopwire/internal/message"
+	"hopwire/internal/session"
+)
+
+// Conn is an accepted connection, and the session.Handler that joins it to the broker. It belongs to
+// the loop.
+type Conn struct {
+	Options *Options // the listener's; read-only
+	Session *session.Session
+	Core    *broker.Connection // nil before the handshake is complete
+
+	closeLog *closeLog
+	remote   string
+}
+
+// Up implements session.Handler. It registers a client connection with the broker.
+func (c *Conn) Up() { c.Connect(0, nil) }
+
+// Connect is Up for a protocol that other brokers use too. hopwireLevel is the peer's HopwireLink
+// level, or 0. The broker calls duplex when a peer that has logged in asks for a duplex bridge; nil
+// refuses that.
+func (c *Conn) Connect(hopwireLevel int, duplex func(*message.BrokerInfo)) {
+	o := c.Options
+	c.Core = o.Broker.Connect(c.Session, broker.Remote{Address: c.remote, Connector: o.Name,
+		HopwireLevel: hopwireLevel, LinkStealing: o.LinkStealing, Quota: o.Quota}, duplex)
+}
+
+// Receive implements session.Handler.
+func (c *Conn) Receive(cmd message.Command) {
+	c.Core.Handle(cmd)
+	if _, ok := cmd.(*message.ConnectionInfo); ok && c.Core.Opened() {
+		c.Session.Trust()
+	}
+}
+
+// Unsent implements session.Handler. A delivery that exceeds the peer's limits would be redelivered
+// for ever, so it is rejected on the consumer's behalf, which dead-letters a queue's message. Any
+// other command that cannot be sent closes the connection.
+func (c *Conn) Unsent(cmd message.Command, err error) {
+	d, ok := cmd.(*message.MessageDispatch)
+	if !ok || d.Message == nil {
+		c.Options.Log.Error("cannot send a command; closing the connection",
+			slog.String("remote", c.remote), slog.String("command", fmt.Sprintf("%T", cmd)),
+			slog.String("error", err.Error()))
+		c.Session.Close(err.Error())
+		return
+	}
+	c.Options.Log.Warn("cannot send a message to its consumer; skipping it for that consumer",
+		slog.String("remote", c.remote), slog.String("destination", d.Destination.String()),
+		slog.String("message", d.Message.ID.String()), slog.String("error", err.Error()))
+	c.Core.Handle(&message.MessageAck{
+		Consumer: d.Consumer, Destination: d.Destination, Type: message.PoisonAck, Count: 1,
+		First: d.Message.ID, Last: d.Message.ID, HasFirst: true, HasLast: true,
+		PoisonCause: &message.Throwable{Class: "java.io.IOException", Message: err.Error()},
+	})
+}
+
+// Down implements session.Handler. It releases the connection in the broker.
+func (c *Conn) Down(err error) {
+	if c.Core == nil {
+		c.closeLog.beforeHandshake(c.remote, err)
+		return
+	}
+	c.Core.Gone()
+	if errors.Is(err, session.ErrNoLogin) {
+		c.closeLog.beforeLogin(c.remote, err)
+		return
+	}
+	c.closeLog.afterHandshake(c.remote, err)
+}

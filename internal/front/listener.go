@@ -1,0 +1,122 @@
+package front
+
+import (
+	"context"
+	"log/slog"
+
+	"hopwire/internal/broker"
+	"hopwire/internal/message"
+	"hopwire/internal/rungroup"
+	"hopwire/internal/session"
+	"hopwire/internal/transport"
+)
+
+// Protocol is a wire protocol that a transport connector can serve.
+type Protocol struct {
+	// Name appears in log lines, such as "OpenWire".
+	Name string
+	// Configure validates the options of a connector's URI and returns the connector's Acceptor. It
+	// must have no side effects, because checking a configuration calls it too.
+	Configure func(transport.Options) (Acceptor, error)
+}
+
+// Acceptor returns the codec and the handler for a new connection. The handler is c itself, or a
+// value that embeds it. An Acceptor runs off the loop, before c.Session is set.
+type Acceptor func(c *Conn) (session.Codec, session.Handler)
+
+// Options configure a Listener.
+type Options struct {
+	Name     string // of the transport connector; the default is its URI
+	URI      string // with options
+	Protocol Protocol
+	// Inside, if set, is listened on instead of the URI's port.
+	Inside *transport.Inside
+	// LinkStealing lets a client reconnect under its client id, which closes its old connection.
+	LinkStealing bool
+	Quota        *message.Quota // per connection; nil is none
+	// Broker and Hub must share one loop.
+	Broker *broker.Broker
+	Hub    *session.Hub
+	Group  *rungroup.Group
+	// Peers takes over duplex connections; nil refuses duplex bridges.
+	Peers Peers
+	Log   *slog.Logger // nil logs nothing
+}
+
+// Peers starts the accepting half of duplex bridges. Package link implements it.
+type Peers interface {
+	// Adopt starts a bridge on the session of a peer that has logged in. It runs on the loop. From then
+	// on receive gets the peer's commands, and down is called once when the connection ends. The bridge
+	// ends the connection by closing the session.
+	Adopt(s *session.Session, info *message.BrokerInfo, as message.Principal) (
+		receive func(message.Command), down func(error), err error)
+}
+
+// Listener accepts the connections of one transport connector.
+type Listener struct {
+	opt      Options
+	accept   Acceptor
+	socket   *transport.Listener
+	closeLog closeLog
+}
+
+// Listen opens the connector's port. Nothing is accepted before Start.
+func Listen(o Options) (*Listener, error) {
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.Name == "" {
+		o.Name = o.URI
+	}
+	socket, err := o.listen()
+	if err != nil {
+		return nil, err
+	}
+	accept, err := o.Protocol.Configure(socket.Options())
+	if err != nil {
+		_ = socket.Close()
+		return nil, err
+	}
+	if ignored := socket.Options().Ignored; len(ignored) > 0 {
+		o.Log.Warn("ignoring unsupported options in the transport connector's uri",
+			slog.String("connector", o.Name), slog.Any("options", ignored))
+	}
+	return &Listener{opt: o, accept: accept, socket: socket,
+		closeLog: closeLog{log: o.Log, connector: o.Name, protocol: o.Protocol.Name}}, nil
+}
+
+func (o *Options) listen() (*transport.Listener, error) {
+	if o.Inside != nil {
+		return transport.ListenInside(o.Inside, o.Log), nil
+	}
+	return transport.Listen(o.URI, o.Log)
+}
+
+// Start accepts connections until Close is called or the run group stops.
+func (l *Listener) Start() {
+	l.opt.Group.Go("accept "+l.opt.Name, func(ctx context.Context) error {
+		return l.socket.Serve(ctx, l.serve)
+	})
+}
+
+// Addr returns the listening address, with the actual port if the URI has port 0.
+func (l *Listener) Addr() string { return l.socket.Addr().String() }
+
+// Open returns the number of open connections.
+func (l *Listener) Open() int { return l.socket.Open() }
+
+// Refused returns how many connections were refused because there were too many.
+func (l *Listener) Refused() int64 { return l.socket.Refused() }
+
+// Close stops accepting. Open connections continue.
+func (l *Listener) Close() { _ = l.socket.Close() }
+
+func (l *Listener) serve(socket *transport.Conn) {
+	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, remote: socket.Remote()}
+	codec, handler := l.accept(c)
+	c.Session = session.New(session.Config{
+		Hub: l.opt.Hub, Group: l.opt.Group, Name: l.opt.Protocol.Name, Conn: socket, Codec: codec,
+		Handler: handler, HandshakeTimeout: socket.Options().ConnectionTimeout, Guarded: true,
+	})
+	c.Session.Start()
+}

@@ -1,0 +1,116 @@
+package session
+
+import (
+	"sync"
+
+	"hopwire/internal/message"
+)
+
+// maxKeptCommands is the largest capacity that a batch keeps for its next use.
+const maxKeptCommands = 1024
+
+// Batch is the commands of one socket read, which the loop handles as one event. A Reader may use it
+// only during its call of ReadBatch.
+type Batch struct {
+	s           *Session
+	cmds        []message.Command
+	acks        Acks
+	run         func()       // b.handle, bound once to save an allocation per batch
+	lockstep    bool         // the reader waits until the loop has handled this batch
+	frame       *reservation // of a large frame in it; released once it is handled
+	closeReason string
+}
+
+// Add appends a command. The session itself answers a *message.KeepAliveInfo that requires a
+// response; all other commands go to Handler.Receive.
+func (b *Batch) Add(c message.Command) { b.cmds = append(b.cmds, c) }
+
+// Acks returns pooled memory for the acknowledgements of this batch.
+func (b *Batch) Acks() *Acks { return &b.acks }
+
+// CloseAfter closes the session once the commands of this batch are handled. Unlike an error from
+// ReadBatch, it lets their responses reach the peer. why must not be empty.
+func (b *Batch) CloseAfter(why string) { b.closeReason = why }
+
+// handle runs on the loop.
+func (b *Batch) handle() {
+	s := b.s
+	for _, c := range b.cmds {
+		if s.closed {
+			break
+		}
+		if k, ok := c.(*message.KeepAliveInfo); ok && k.ResponseRequired {
+			// The answer carries the id of the request, as ActiveMQ's does.
+			answer := &message.KeepAliveInfo{}
+			answer.CommandID = k.CommandID
+			s.Send(answer)
+			continue
+		}
+		s.cfg.Handler.Receive(c)
+	}
+	if b.closeReason != "" {
+		s.Close(b.closeReason)
+	}
+	b.reset()
+	lockstep := b.lockstep
+	if s.held {
+		s.heldBatches = append(s.heldBatches, b)
+	} else {
+		s.free <- b
+	}
+	if lockstep {
+		select {
+		case s.handled <- struct{}{}:
+		default: // the connection is closed, and the reader no longer waits
+		}
+	}
+}
+
+// reset releases everything that the batch holds.
+func (b *Batch) reset() {
+	b.s.cfg.Hub.frames.release(b.frame)
+	b.frame, b.closeReason = nil, ""
+	b.acks.Reset()
+	clear(b.cmds)
+	if b.cmds = b.cmds[:0]; cap(b.cmds) > maxKeptCommands {
+		b.cmds = nil
+	}
+}
+
+// ackSlab is pooled memory for acknowledgements. They are as frequent as messages and nobody keeps
+// them, so they live only as long as their batch.
+type ackSlab struct {
+	acks [64]message.MessageAck
+	used int
+}
+
+var ackSlabs = sync.Pool{New: func() any { return new(ackSlab) }}
+
+// Acks is pooled memory for the acknowledgements of one batch. The zero value is ready to use.
+type Acks struct{ slabs []*ackSlab }
+
+// Next returns a zeroed acknowledgement that is valid until Reset. A nil Acks allocates it.
+func (a *Acks) Next() *message.MessageAck {
+	if a == nil {
+		return new(message.MessageAck)
+	}
+	n := len(a.slabs)
+	if n == 0 || a.slabs[n-1].used == len(a.slabs[n-1].acks) {
+		a.slabs = append(a.slabs, ackSlabs.Get().(*ackSlab))
+		n++
+	}
+	s := a.slabs[n-1]
+	s.used++
+	return &s.acks[s.used-1]
+}
+
+// Reset returns the memory to the pool.
+func (a *Acks) Reset() {
+	for i, s := range a.slabs {
+		clear(s.acks[:s.used])
+		s.used = 0
+		ackSlabs.Put(s)
+		a.slabs[i] = nil
+	}
+	a.slabs = a.slabs[:0]
+}

@@ -1,0 +1,35 @@
+// Package session runs one connection of any wire protocol, for a client or for a bridge. It owns
+// everything that does not depend on the protocol: batching, back-pressure in both directions, the
+// limits before login, inactivity checks and the orderly close. A [Codec] supplies the protocol's
+// bytes, and a [Handler] receives the commands on the broker's loop.
+//
+// # Life cycle
+//
+//  1. [New] and [Session.Start] start a reader and a writer goroutine.
+//  2. The writer sends the codec's greeting, and the reader runs the codec's handshake.
+//  3. Handler.Up is called, and then Handler.Receive for each command.
+//  4. A guarded session is limited until [Session.Trust] reports the login.
+//  5. [Session.Finish], [Session.Close] or an error ends it. Handler.Down is called exactly once.
+//
+// # Batching
+//
+// The reader passes all commands of one socket read to the loop as one [Batch], and may be a few
+// batches ahead of the loop. Output is collected until the end of the loop iteration. Then the
+// [Hub] wakes the writers that have output, and each encodes all of it and writes once.
+//
+// Waking a goroutine and moving a batch to another CPU is expensive. So a reader handles its batch
+// itself when the loop is idle, and a loop that has nothing else to do writes small output itself,
+// as far as the socket accepts it without blocking. A single message thus passes through the broker
+// without a switch of threads.
+//
+// # Back-pressure
+//
+// [Session.Room] stops deliveries to a peer that reads slowly, and [Session.Hold] stops reading from
+// a peer that sends too fast. Large incoming frames share one memory budget per hub.
+//
+// # Before login
+//
+// A guarded session must log in within its timeout, may have [PreLoginLimit] bytes of queued output,
+// and is read one batch at a time. Its codec must keep frames small while [Stream.Trusted] is false.
+// The one exception is [Stream.ReserveBeforeLogin], whose memory all sessions share.
+package session

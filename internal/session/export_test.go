@@ -1,0 +1,43 @@
+package session
+
+import (
+	"sync/atomic"
+	"testing"
+	"unsafe"
+
+	"hopwire/internal/message"
+)
+
+// The tests that need a codec use OpenWire's. Package wire imports this one, so they are external,
+// and see the internals through this file.
+const (
+	CloseTimeout = closeTimeout
+	CloseLinger  = closeLinger
+	ReadAhead    = readAhead
+	ItemBytes    = itemBytes
+	SlowBytes    = slowBytes
+)
+
+func (s *Session) Hub() *Hub                { return s.cfg.Hub }
+func (s *Session) Closed() bool             { return s.closed }
+func (s *Session) UnsentMessages() int64    { return s.unsent[messages].Load() }
+func (s *Session) UnsentAnswers() int64     { return s.unsent[answers].Load() }
+func (h *Hub) PreLoginBytes() *atomic.Int64 { return &h.preLoginBytes }
+
+// OtherFrame stands for a large frame that another session of the hub is reading.
+func (h *Hub) OtherFrame() (frame FrameBudget, release func()) {
+	r, _, _ := newReserver(&h.frames)
+	return r, func() { h.frames.release(r.detach()) }
+}
+
+func TestAnItemIsCountedForWhatItCosts(t *testing.T) {
+	if size := 2 * unsafe.Sizeof(item{}); itemBytes < size {
+		t.Errorf("an item takes %d bytes in a growing list and is counted as %d", size, itemBytes)
+	}
+	if size := unsafe.Sizeof(message.Message{}); messageBytes < size {
+		t.Errorf("a message takes %d bytes and is counted as %d", size, messageBytes)
+	}
+	if size := unsafe.Sizeof(message.Response{}); commandBytes < size {
+		t.Errorf("a response takes %d bytes and is counted as %d", size, commandBytes)
+	}
+}

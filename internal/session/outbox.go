@@ -1,0 +1,428 @@
+package session
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"hopwire/internal/message"
+)
+
+// item is one queued command, response or delivery. Responses and deliveries are stored by their
+// fields, so that queueing them allocates nothing.
+type item struct {
+	kind        itemKind
+	correlation int32
+	redelivery  int32
+	size        int32
+	class       trafficClass
+	consumer    message.ConsumerID
+	from        message.Destination
+	msg         *message.Message
+	cmd         message.Command
+}
+
+type itemKind uint8
+
+const (
+	commandItem itemKind = iota
+	responseItem
+	deliveryItem
+)
+
+// trafficClass selects the limit that a queued item counts against.
+type trafficClass uint8
+
+const (
+	answers  trafficClass = iota // AnswerLimit
+	messages                     // MessageLimit
+)
+
+// Estimated memory of a queued item, rounded up: its slot in a list that grows by doubling, the
+// command or message that it points to, and the header of each string.
+const (
+	itemBytes    = 224
+	commandBytes = 128
+	messageBytes = 640
+	stringBytes  = 16
+)
+
+// cost returns the memory that a queued command holds in addition to its item.
+func cost(c message.Command) (bytes int, of trafficClass) {
+	switch c := c.(type) {
+	case *message.Message:
+		return messageBytes + len(c.Content) + len(c.Properties), messages
+	case *message.MessageDispatch:
+		if c.Message == nil {
+			return commandBytes, messages
+		}
+		bytes, of = cost(c.Message)
+		return commandBytes + bytes, of
+	case *message.Response:
+		n := commandBytes + causeBytes(c.Exception)
+		if c.Data != nil {
+			more, _ := cost(c.Data)
+			n += more
+		}
+		return n, answers
+	case *message.ConnectionError:
+		return commandBytes + causeBytes(c.Exception), answers
+	case *message.ConsumerInfo:
+		return 2*commandBytes + len(c.Selector) + len(c.Destination.Name), answers
+	}
+	return 2 * commandBytes, answers
+}
+
+func causeBytes(t *message.Throwable) int {
+	n := 0
+	for ; t != nil; t = t.Cause {
+		n += 3*stringBytes + len(t.Class) + len(t.Message)
+	}
+	return n
+}
+
+// pingID marks a KeepAliveInfo that asks for an answer. The peer echoes the id, which distinguishes
+// the answer from a periodic keep-alive.
+const pingID = 1
+
+// Room reports whether more messages should be delivered now. Once it has returned false, it does
+// so until half of MessageBudget is free; then the OnRoom callbacks run.
+func (s *Session) Room() bool {
+	if !s.full.Load() && s.queuedBytes(messages) < MessageBudget {
+		return true
+	}
+	s.publishBytes()
+	s.full.Store(true)
+	return s.drained() // the writer may have drained the queue since the first check
+}
+
+// queuedBytes returns the unsent bytes of a traffic class.
+func (s *Session) queuedBytes(of trafficClass) int64 { return s.unsent[of].Load() + s.pendingBytes[of] }
+
+// publishBytes adds the bytes queued in this loop iteration to the counter that is shared with the
+// writer. Doing so once for many items avoids contention between the two CPUs.
+func (s *Session) publishBytes() {
+	for of, n := range s.pendingBytes {
+		s.unsent[of].Add(n)
+	}
+	s.pendingBytes = [2]int64{}
+}
+
+// drained ends the back-pressure if half of the budget is free, and reports whether it did. It may
+// be called on any goroutine.
+func (s *Session) drained() bool {
+	if s.unsent[messages].Load() >= MessageBudget/2 || !s.full.CompareAndSwap(true, false) {
+		return false
+	}
+	s.cfg.Hub.loop.Post(s.notifyRoom)
+	return true
+}
+
+// OnRoom registers a callback that runs on the loop whenever the back-pressure ends.
+func (s *Session) OnRoom(f func()) { s.onRoom = append(s.onRoom, f) }
+
+func (s *Session) notifyRoom() {
+	if s.closed {
+		return
+	}
+	for _, f := range s.onRoom {
+		f()
+	}
+}
+
+// cutBit is set in Session.written once Cut was called: no more deliveries are encoded.
+const cutBit = 1 << 63
+
+// Written returns the number of deliveries that were encoded, and so may reach the peer.
+func (s *Session) Written() uint64 {
+	if s.cutDeliveries {
+		return s.finalWritten
+	}
+	return s.written.Load()
+}
+
+// Cut drops all deliveries that are not encoded yet, and all later ones. This makes Written final,
+// even while the writer is still sending other commands.
+func (s *Session) Cut() {
+	if !s.cutDeliveries {
+		s.cutDeliveries, s.finalWritten = true, s.written.Or(cutBit)
+	}
+}
+
+// Deliver queues a message for a consumer.
+func (s *Session) Deliver(to message.ConsumerID, from message.Destination, m *message.Message,
+	redelivery int32,
+) {
+	size := itemBytes
+	if m != nil {
+		n, _ := cost(m)
+		size += n
+	}
+	s.put(item{
+		kind: deliveryItem, consumer: to, from: from, msg: m, redelivery: redelivery,
+		size: int32(size), class: messages,
+	})
+}
+
+// Respond queues the plain success response to a command.
+func (s *Session) Respond(correlation int32) {
+	s.put(item{kind: responseItem, correlation: correlation, size: itemBytes})
+}
+
+// Send queues any other command. The answer to a KeepAliveInfo that requires one is passed to
+// Handler.Receive.
+func (s *Session) Send(c message.Command) {
+	if k, ok := c.(*message.KeepAliveInfo); ok && k.ResponseRequired {
+		k.CommandID = pingID
+	}
+	n, of := cost(c)
+	s.put(item{kind: commandItem, cmd: c, size: int32(itemBytes + n), class: of})
+}
+
+func (s *Session) put(it item) {
+	if s.closed || s.finished {
+		return
+	}
+	if err := s.checkLimits(&it); err != nil {
+		s.closed = true
+		s.fail(err)
+		return
+	}
+	if s.out == nil {
+		s.out = newItemList()
+	}
+	s.out.all = append(s.out.all, it)
+	s.cfg.Hub.markDirty(s)
+}
+
+// checkLimits counts an item that is about to be queued. It returns an error if the peer has too
+// much unread output and must be disconnected.
+func (s *Session) checkLimits(it *item) error {
+	s.pendingBytes[it.class] += int64(it.size)
+	n := s.queuedBytes(it.class)
+	switch {
+	case !s.trusted.Load():
+		if n := s.queuedBytes(answers) + s.queuedBytes(messages); n > PreLoginLimit {
+			return message.Errorf(message.Limit, "%w, and %d bytes are waiting because the other side"+
+				" does not read", ErrNoLogin, n)
+		}
+	case it.class == messages && n > MessageLimit, it.class == answers && n > AnswerLimit:
+		return message.Errorf(message.Limit,
+			"%d bytes are waiting because the other side reads too slowly; closing the connection", n)
+	}
+	return nil
+}
+
+// Finish half-closes the session: it sends the queued output, within 5 s, and then the peer reads
+// the end of the stream. Commands are still received until the peer closes too, for at most 2 s
+// more. Then Handler.Down is called.
+func (s *Session) Finish() {
+	if s.closed || s.finished {
+		return
+	}
+	s.Hold(false)
+	s.finished = true
+	s.cfg.Hub.markDirty(s)
+	s.mu.Lock()
+	if !s.writerDone {
+		s.awaited = true
+		s.cfg.Hub.addClosing(1)
+	}
+	s.mu.Unlock()
+	time.AfterFunc(closeTimeout, s.closeConn)
+}
+
+// Close ends the session: the queued output is still sent, within 5 s, but nothing more is
+// received, and Handler.Down is called without waiting for the peer.
+func (s *Session) Close(why string) {
+	if s.closed {
+		return
+	}
+	s.Finish()
+	s.closed = true
+	if why == "" {
+		why = "closed"
+	}
+	s.reportDown(message.Errorf(message.Unavailable, "%s", why))
+}
+
+// handOver passes the output of this loop iteration to the writer. If inline is set and the output
+// is small, the loop writes it itself, as far as the socket accepts it without blocking.
+func (s *Session) handOver(inline bool) {
+	s.dirty = false
+	s.publishBytes()
+	s.mu.Lock()
+	s.waiting, s.out = s.waiting.join(s.out), nil
+	s.closing = s.closed || s.finished
+	s.mu.Unlock()
+	if inline && !s.closing && s.queuedBytes(answers)+s.queuedBytes(messages) <= inlineBytes {
+		s.writer.Flush()
+	} else {
+		s.writer.Wake()
+	}
+}
+
+// inlineBytes is the most output that the loop encodes and writes itself.
+const inlineBytes = 16 << 10
+
+// runWriter is the writer goroutine. It sends the greeting, then queued output, and finally closes
+// the connection.
+func (s *Session) runWriter(greeting []byte) {
+	defer s.writerEnded()
+	switch err := s.writer.Run(s.readerDone, greeting); {
+	case err == nil:
+	case errors.Is(err, errFlushed):
+		if !s.conn.CloseWrite() {
+			s.closeConn()
+			return
+		}
+		linger := time.NewTimer(closeLinger)
+		defer linger.Stop()
+		select {
+		case <-s.readerDone:
+		case <-linger.C:
+		}
+		s.closeConn()
+	default:
+		s.fail(err)
+	}
+}
+
+// writerEnded reports the end of the writer to the hub. It is called after the linger time, because
+// closing a socket before the peer has closed can discard data that the peer has not read.
+func (s *Session) writerEnded() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.writerDone = true; s.awaited {
+		s.awaited = false
+		s.cfg.Hub.addClosing(-1)
+	}
+}
+
+// fill appends encoded output to b, up to about limit bytes. It is the transport.Writer's source.
+func (s *Session) fill(b []byte, limit int) ([]byte, bool, error) {
+	s.wallMS, s.apartBytes = time.Now().UnixMilli(), 0
+	var encoded [2]int64
+	defer s.subtractSent(&encoded)
+	for len(b)+s.apartBytes < limit {
+		if s.current == nil {
+			var more bool
+			var err error
+			if b, more, err = s.take(b); !more {
+				return b, false, err
+			}
+		}
+		it := &s.current.all[s.next]
+		s.next++
+		var err error
+		// A delivery is counted before it is encoded, so that an uncounted one can never be sent.
+		if it.kind != deliveryItem || s.written.Add(1) < cutBit {
+			if b, err = s.encode(b, it); err != nil {
+				s.reportUnsent(*it, err)
+			}
+		}
+		encoded[it.class] += int64(it.size)
+		it.msg, it.cmd = nil, nil
+		if s.next == len(s.current.all) {
+			s.current.release()
+			s.current = nil
+		}
+	}
+	return b, true, nil
+}
+
+// subtractSent removes encoded bytes from the counters of queued output.
+func (s *Session) subtractSent(bytes *[2]int64) {
+	for of, n := range bytes {
+		s.unsent[of].Add(-n)
+	}
+	if s.full.Load() {
+		s.drained()
+	}
+}
+
+// take fetches the next list of items from the loop, and appends a keep-alive if one is due and
+// there is nothing else to send.
+func (s *Session) take(b []byte) ([]byte, bool, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.keepAliveDue && s.enc != nil {
+		s.keepAliveDue = false
+		if s.waiting == nil && len(b) == 0 && !s.closing {
+			// A keep-alive has no fields that could fail to encode.
+			b, _ = s.enc.Append(b, &message.KeepAliveInfo{})
+		}
+	}
+	if s.enc == nil && !s.closing {
+		return b, false, nil
+	}
+	if s.waiting == nil || s.enc == nil {
+		if s.closing {
+			return b, false, errFlushed
+		}
+		return b, false, nil
+	}
+	s.waiting, s.current, s.next = nil, s.waiting, 0
+	return b, true, nil
+}
+
+func (s *Session) encode(b []byte, it *item) ([]byte, error) {
+	switch it.kind {
+	case deliveryItem:
+		return s.enc.AppendDelivery(b, it.consumer, it.from, it.msg, it.redelivery, s.wallMS)
+	case responseItem:
+		return s.enc.AppendResponse(b, it.correlation)
+	}
+	return s.enc.Append(b, it.cmd)
+}
+
+// reportUnsent passes an item that could not be encoded for this peer to Handler.Unsent.
+func (s *Session) reportUnsent(it item, err error) {
+	c := it.cmd
+	switch it.kind {
+	case deliveryItem:
+		c = &message.MessageDispatch{
+			Consumer: it.consumer, Destination: it.from,
+			Message: it.msg, RedeliveryCounter: it.redelivery,
+		}
+	case responseItem:
+		c = &message.Response{Correlation: it.correlation}
+	}
+	s.cfg.Hub.loop.Post(func() {
+		if !s.closed {
+			s.cfg.Handler.Unsent(c, err)
+		}
+	})
+}
+
+// itemList carries output from the loop to a writer. Lists are pooled across sessions, so that a
+// busy session does not allocate in each iteration and an idle one holds no memory.
+type itemList struct{ all []item }
+
+// maxPooledItems is the largest capacity of a list that is returned to the pool.
+const maxPooledItems = 4096
+
+var itemLists = sync.Pool{New: func() any { return new(itemList) }}
+
+func newItemList() *itemList { return itemLists.Get().(*itemList) }
+
+// release returns the list to the pool.
+func (l *itemList) release() {
+	if cap(l.all) <= maxPooledItems {
+		clear(l.all)
+		l.all = l.all[:0]
+		itemLists.Put(l)
+	}
+}
+
+// join appends more to l and releases more. Either may be nil.
+func (l *itemList) join(more *itemList) *itemList {
+	if l == nil {
+		return more
+	}
+	if more != nil {
+		l.all = append(l.all, more.all...)
+		more.release()
+	}
+	return l
+}

@@ -1,0 +1,189 @@
+package session
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"hopwire/internal/message"
+)
+
+const (
+	// readAhead is how many batches the reader may be ahead of the loop, including the one being read.
+	readAhead = 5
+	// lockstepBytes is the frame size from which the reader waits for the loop before it reads on,
+	// because the loop may want to hold the peer after such a frame.
+	lockstepBytes = 1 << 20
+)
+
+// runReader is the reader goroutine: the handshake, then commands until the connection ends.
+func (s *Session) runReader(ctx context.Context) {
+	stop := context.AfterFunc(ctx, func() { s.fail(ErrStopping) })
+	defer stop()
+	r, err := s.handshake()
+	if err == nil {
+		err = s.read(r)
+	}
+	s.cfg.Hub.frames.release(s.stream.frames.detach())
+	s.stream.ReleaseBeforeLogin()
+	if s.loginTimer != nil {
+		s.loginTimer.Stop()
+	}
+	s.mu.Lock()
+	if s.cause != nil {
+		err = s.cause
+	}
+	s.mu.Unlock()
+	s.closeConn()
+	close(s.readerDone)
+	s.reportDown(err)
+}
+
+func (s *Session) handshake() (Reader, error) {
+	cfg := &s.cfg
+	timeout := time.AfterFunc(cfg.HandshakeTimeout, func() {
+		s.fail(message.Errorf(message.Unavailable, "no %s handshake within %v: the other side is"+
+			" overloaded or does not speak %[1]s", cfg.Codec.Name(), cfg.HandshakeTimeout))
+	})
+	a, err := cfg.Codec.Handshake(&s.stream)
+	timeout.Stop()
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	s.enc = a.Encoder
+	s.mu.Unlock()
+	s.writer.Wake()
+	if cfg.Guarded {
+		s.loginTimer = time.AfterFunc(cfg.HandshakeTimeout, s.loginExpired)
+	}
+	if !cfg.Hub.loop.Post(func() {
+		if !s.closed {
+			cfg.Handler.Up()
+		}
+	}) {
+		return nil, errLoopGone
+	}
+	s.conn.Watch(a.Inactivity, a.InitialDelay, s.requestKeepAlive, s.fail)
+	return a.Reader, nil
+}
+
+// read passes batches to the loop until an error occurs.
+func (s *Session) read(r Reader) error {
+	for range readAhead {
+		b := &Batch{s: s}
+		b.run = b.handle
+		s.free <- b
+	}
+	for {
+		// The batch is taken before the read: a frame that holds memory of the budget must not wait
+		// for a batch, because other sessions may be waiting for that memory.
+		var b *Batch
+		select {
+		case b = <-s.free:
+		case <-s.connClosed:
+			return net.ErrClosed
+		}
+		guarded := !s.trusted.Load()
+		err := r.ReadBatch(b)
+		b.frame = s.stream.frames.detach()
+		b.lockstep = guarded || b.frame != nil && b.frame.held >= lockstepBytes
+		if !s.post(b) {
+			return errLoopGone
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// post passes a batch to the loop. It reports false if the loop has stopped.
+func (s *Session) post(b *Batch) bool {
+	if len(b.cmds) == 0 && b.closeReason == "" {
+		b.reset()
+		s.free <- b
+		return true
+	}
+	lockstep := b.lockstep
+	pause := s.trickle.observe(b.cmds, s.written.Load())
+	if !s.cfg.Hub.loop.Do(b.run) {
+		b.reset()
+		return false
+	}
+	if lockstep {
+		select {
+		case <-s.handled:
+		case <-s.connClosed:
+		}
+	}
+	if pause {
+		s.conn.Rest(tricklePause)
+	}
+	return true
+}
+
+// Hold(true) stops reading from the peer until Hold(false). Batches that were already read still
+// arrive, and at most one more. Meanwhile a lost peer is detected by a failed write, or by the
+// inactivity monitor when its machine stops acknowledging.
+func (s *Session) Hold(on bool) {
+	if s.held == on || on && (s.closed || s.finished) {
+		return
+	}
+	s.held = on
+	s.conn.Hold(on)
+	if on {
+		s.withholdBatches()
+		return
+	}
+	for _, b := range s.heldBatches {
+		s.free <- b
+	}
+	s.heldBatches = nil
+}
+
+// withholdBatches takes the free batches away from the reader, which stops it.
+func (s *Session) withholdBatches() {
+	for {
+		select {
+		case b := <-s.free:
+			s.heldBatches = append(s.heldBatches, b)
+		default:
+			return
+		}
+	}
+}
+
+// ackTrickle detects a consumer that works through its prefetched messages and acknowledges them
+// one by one. Waking the reader for each acknowledgement costs more than handling it, so the reader
+// pauses to let them accumulate.
+type ackTrickle struct {
+	acks    int    // consecutive ones without a response, since the last delivery
+	written uint64 // the number of deliveries when the count began
+}
+
+const (
+	// trickleAcks acknowledgements that caused no delivery show that no message waits for them.
+	trickleAcks = 8
+	// trickleFlood acknowledgements in one read need no pause to accumulate.
+	trickleFlood = 128
+	// tricklePause is the length of the pause. It also delays any command that follows.
+	tricklePause = time.Millisecond
+)
+
+// observe takes the commands of one read and the session's number of deliveries, and reports
+// whether the reader should pause before the next read.
+func (t *ackTrickle) observe(cmds []message.Command, written uint64) (rest bool) {
+	if written != t.written {
+		*t = ackTrickle{written: written}
+	}
+	idle := t.acks // those that the loop has already handled
+	for _, c := range cmds {
+		a, ok := c.(*message.MessageAck)
+		if !ok || a.ResponseRequired || !a.Transaction.IsZero() {
+			t.acks = 0
+			return false
+		}
+	}
+	t.acks += len(cmds)
+	return idle >= trickleAcks && len(cmds) < trickleFlood
+}

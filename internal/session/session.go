@@ -1,0 +1,228 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/message"
+	"hopwire/internal/rungroup"
+	"hopwire/internal/transport"
+)
+
+// Limits of the output that is queued for a peer, in bytes.
+const (
+	// MessageBudget is the size of queued messages at which Room returns false.
+	MessageBudget = 4 << 20
+	// MessageLimit is the size of queued messages at which the peer is disconnected. It is a safeguard
+	// against senders that ignore Room.
+	MessageLimit = 1 << 30
+	// AnswerLimit is the same limit for responses and other commands, of which a peer can cause any
+	// number without reading them.
+	AnswerLimit = 64 << 20
+	// PreLoginLimit is the limit of all output for a peer that has not logged in. As much again may be
+	// encoded already, so such a peer costs at most 64 KiB.
+	PreLoginLimit = 32 << 10
+)
+
+const (
+	// closeTimeout is how long a closed session may take to send its queued output.
+	closeTimeout = 5 * time.Second
+	// closeLinger is how long it then waits for the peer to close, so that a TCP reset does not
+	// discard the last response.
+	closeLinger = 2 * time.Second
+)
+
+var (
+	// ErrStopping ends the sessions of a run group that stops.
+	ErrStopping = message.Errorf(message.Unavailable, "stopping")
+	// ErrNoLogin is wrapped by the error of a guarded session that did not log in in time, or exceeded
+	// a limit before its login.
+	ErrNoLogin = errors.New("no login")
+
+	errFlushed  = errors.New("all is written")
+	errLoopGone = message.Errorf(message.Unavailable, "the broker has stopped")
+)
+
+// Handler receives the events of a session. Its methods run on the hub's loop.
+type Handler interface {
+	// Up is called after the handshake, before the first command.
+	Up()
+	// Receive handles one command. A *message.MessageAck is valid only until Receive returns.
+	Receive(c message.Command)
+	// Unsent reports a command that was skipped because it cannot be encoded for this peer. A delivery
+	// is reported as a *message.MessageDispatch.
+	Unsent(c message.Command, err error)
+	// Down is called once when the session has ended, even if Up was never called.
+	Down(err error)
+}
+
+// Config is the input of New.
+type Config struct {
+	Hub     *Hub
+	Group   *rungroup.Group // runs the reader and the writer
+	Name    string          // prefix of their names
+	Conn    *transport.Conn
+	Codec   Codec
+	Handler Handler
+	// HandshakeTimeout limits the handshake and then, for a guarded session, the login; 0 is 30 s.
+	HandshakeTimeout time.Duration
+	// Guarded applies the limits before login until Trust is called. Without a login the session ends
+	// with ErrNoLogin, whatever the handshake says about inactivity.
+	Guarded bool
+}
+
+// Session is one connection. Except for Start, its methods must be called on the loop. It implements
+// broker.Outbox and bridge.Link.
+type Session struct {
+	cfg  Config
+	conn *transport.Conn
+
+	// Owned by the loop:
+	dirty        bool // it is in the hub's list of sessions with new output
+	closed       bool
+	finished     bool      // no more output is accepted
+	out          *itemList // output of this iteration; like all lists, nil when empty
+	pendingBytes [2]int64  // bytes of out that are not in unsent yet, by traffic class
+	onRoom       []func()
+
+	mu           sync.Mutex
+	waiting      *itemList // handed over by the loop, not yet taken by the writer
+	closing      bool      // nothing more will be handed over
+	awaited      bool      // the hub counts this session as closing
+	writerDone   bool
+	keepAliveDue bool
+	cause        error // the first reason for the end
+
+	// Owned by the writer, or by the loop while it writes; transport.Writer serializes the two:
+	current    *itemList
+	next       int     // index in current
+	enc        Encoder // nil before the handshake, which holds back all output
+	wallMS     int64
+	apartBytes int // passed to WriteApart during this call of fill
+
+	// Owned by the reader:
+	stream  Stream
+	trickle ackTrickle
+
+	writer     *transport.Writer
+	unsent     [2]atomic.Int64 // queued bytes, by traffic class
+	written    atomic.Uint64   // deliveries encoded so far, plus cutBit
+	full       atomic.Bool     // Room returned false, and the queue has not drained since
+	loginTimer *time.Timer     // set before Up; nil unless guarded
+	trusted    atomic.Bool
+	free       chan *Batch   // batches that the reader may fill
+	handled    chan struct{} // the loop has handled a lockstep batch
+	readerDone chan struct{}
+	connClosed chan struct{} // wakes a reader that waits for a batch or for memory
+	closeOnce  sync.Once
+	downOnce   sync.Once
+
+	// Owned by the loop, and rarely used:
+	held          bool
+	heldBatches   []*Batch // withheld from the reader during Hold
+	cutDeliveries bool
+	finalWritten  uint64 // written at the time of Cut
+}
+
+// New returns a session that owns cfg.Conn. Nothing happens before Start.
+func New(cfg Config) *Session {
+	if cfg.HandshakeTimeout <= 0 {
+		cfg.HandshakeTimeout = transport.DefaultConnectionTimeout
+	}
+	s := &Session{
+		cfg: cfg, conn: cfg.Conn, free: make(chan *Batch, readAhead), handled: make(chan struct{}, 1),
+		readerDone: make(chan struct{}), connClosed: make(chan struct{}),
+	}
+	s.stream = Stream{s: s, frames: frameReserver{budget: &cfg.Hub.frames, conn: s.conn,
+		connClosed: s.connClosed, fail: s.fail}}
+	s.trusted.Store(!cfg.Guarded)
+	s.writer = transport.NewWriter(s.conn, s.fill)
+	return s
+}
+
+// Start sends the greeting and begins to read. It may be called from any goroutine, once.
+func (s *Session) Start() {
+	cfg := &s.cfg
+	greeting, err := cfg.Codec.Greeting(&s.stream)
+	if err != nil {
+		s.abandon(err)
+		return
+	}
+	if !cfg.Group.Go(cfg.Name+" reader", func(ctx context.Context) error {
+		s.runReader(ctx)
+		return nil
+	}) {
+		s.abandon(ErrStopping)
+		return
+	}
+	cfg.Group.Go(cfg.Name+" writer", func(context.Context) error {
+		s.runWriter(greeting)
+		return nil
+	})
+}
+
+// Codec returns the session's codec.
+func (s *Session) Codec() Codec { return s.cfg.Codec }
+
+// Remote returns the peer's address.
+func (s *Session) Remote() string { return s.conn.Remote() }
+
+// Trust lifts the limits of a guarded session, because its peer has logged in.
+func (s *Session) Trust() {
+	s.trusted.Store(true)
+	if s.loginTimer != nil {
+		s.loginTimer.Stop()
+	}
+}
+
+func (s *Session) loginExpired() {
+	if !s.trusted.Load() {
+		s.fail(message.Errorf(message.Unavailable, "%w within %v after the %s handshake", ErrNoLogin,
+			s.cfg.HandshakeTimeout, s.cfg.Codec.Name()))
+	}
+}
+
+// abandon ends a session whose goroutines never ran.
+func (s *Session) abandon(err error) {
+	s.writerEnded()
+	s.closeConn()
+	close(s.readerDone)
+	s.reportDown(err)
+}
+
+// closeConn closes the connection and wakes the reader. It may be called from any goroutine.
+func (s *Session) closeConn() {
+	_ = s.conn.Close()
+	s.closeOnce.Do(func() { close(s.connClosed) })
+}
+
+// fail closes the connection, from any goroutine. Handler.Down gets the first such error.
+func (s *Session) fail(err error) {
+	s.mu.Lock()
+	if s.cause == nil {
+		s.cause = err
+	}
+	s.mu.Unlock()
+	s.closeConn()
+}
+
+// reportDown posts the call of Handler.Down, once.
+func (s *Session) reportDown(err error) {
+	s.downOnce.Do(func() {
+		s.cfg.Hub.loop.Post(func() {
+			s.closed = true
+			s.cfg.Handler.Down(err)
+		})
+	})
+}
+
+// requestKeepAlive is called by the inactivity monitor when nothing was written for a while.
+func (s *Session) requestKeepAlive() {
+	s.mu.Lock()
+	s.keepAliveDue = true
+	s.mu.Unlock()
+	s.writer.Wake()
+}

@@ -1,0 +1,321 @@
+package fastpath
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+	"strings"
+
+	"hopwire/internal/message"
+	"hopwire/openwire"
+	"hopwire/openwire/primitive"
+)
+
+// Decoder reads the frames of one direction of a connection; its zero value is ready. Names that
+// come again are the same strings again.
+type Decoder struct {
+	frame    []byte
+	at       int
+	declined bool
+
+	last struct { // what each field said in the frame before
+		sender, origin, consumer, transaction string
+		destination, original, reply          string
+		group, jmsType, user                  string
+	}
+	path  []message.BrokerID // the last; immutable
+	rare  *message.Rare      // likewise
+	names *[keptNames]string // by a hash; made when a field first says something else than before
+}
+
+// What a decoder keeps: so many names, of so many bytes, and a broker path of so many brokers.
+const (
+	keptNames     = 128
+	keptNameBytes = 128
+	keptPath      = 16
+)
+
+// Message fills m, which is all zero, from a frame without its size prefix. Content and Properties
+// alias the frame. False declines the frame; m holds nothing of use then.
+func (d *Decoder) Message(frame []byte, m *message.Message) bool {
+	m.Body = message.Body(d.begin(frame, &m.Header))
+	d.require(m.Body >= message.PlainBody && m.Body < message.BlobBody)
+	d.producer(&m.Producer, &d.last.sender)
+	m.Destination = d.destination(&d.last.destination)
+	if d.flag() {
+		m.Transaction = d.transaction()
+	}
+	m.OriginalDestination = d.destination(&d.last.original)
+	d.require(d.flag())
+	m.BrokerSequence = d.messageID(&m.ID)
+	if d.flag() {
+		m.Rare = d.begunIn(d.transaction())
+	}
+	if d.flag() {
+		m.GroupID = d.name(&d.last.group)
+	}
+	m.GroupSequence = d.int32()
+	if d.flag() {
+		m.CorrelationID = d.text(d.raw())
+	}
+	m.Persistent = d.flag()
+	m.Expiration = d.int64()
+	m.Priority = d.byte()
+	d.require(m.Priority <= 9)
+	m.ReplyTo = d.destination(&d.last.reply)
+	m.Timestamp = d.int64()
+	if d.flag() {
+		m.Type = d.name(&d.last.jmsType)
+	}
+	m.Content = d.bytes()
+	m.Properties = d.bytes()
+	d.require(!d.flag()) // dataStructure
+	d.require(!d.flag()) // targetConsumerId
+	m.Compressed = d.flag()
+	m.RedeliveryCounter = d.int32()
+	if d.flag() {
+		m.BrokerPath = d.brokerPath()
+	}
+	m.Arrival = d.int64()
+	if d.flag() {
+		m.UserID = d.name(&d.last.user)
+	}
+	m.ReceivedByDFBridge = d.flag()
+	m.Droppable = d.flag()
+	d.require(!d.flag()) // cluster
+	m.BrokerInTime = d.int64()
+	m.BrokerOutTime = d.int64()
+	m.GroupFirst = d.flag()
+	return d.end()
+}
+
+// Ack is Message for an acknowledgement.
+func (d *Decoder) Ack(frame []byte, a *message.MessageAck) bool {
+	d.require(d.begin(frame, &a.Header) == openwire.TypeMessageAck)
+	a.Destination = d.destination(&d.last.destination)
+	if d.flag() {
+		a.Transaction = d.transaction()
+	}
+	d.require(d.flag())
+	a.Consumer.Connection = d.connection(openwire.TypeConsumerId, &d.last.consumer)
+	a.Consumer.Session = d.int64()
+	a.Consumer.Value = d.int64()
+	a.Type = message.AckType(d.byte())
+	if a.HasFirst = d.flag(); a.HasFirst {
+		d.messageID(&a.First)
+	}
+	if a.HasLast = d.flag(); a.HasLast {
+		d.messageID(&a.Last)
+	}
+	a.Count = d.int32()
+	d.require(!d.flag()) // poisonCause
+	return d.end()
+}
+
+// Response is Message for an answer without data.
+func (d *Decoder) Response(frame []byte, r *message.Response) bool {
+	d.require(d.begin(frame, &r.Header) == openwire.TypeResponse)
+	r.Correlation = d.int32()
+	return d.end()
+}
+
+func (d *Decoder) begin(frame []byte, h *message.Header) (typeID byte) {
+	d.frame, d.at, d.declined = frame, 0, false
+	typeID = d.byte()
+	h.CommandID = d.int32()
+	h.ResponseRequired = d.flag()
+	return typeID
+}
+
+func (d *Decoder) end() bool {
+	d.require(d.at == len(d.frame))
+	d.frame = nil
+	return !d.declined
+}
+
+// require declines the frame unless something is so. Reading goes on, within the frame.
+func (d *Decoder) require(so bool) {
+	if !so {
+		d.declined = true
+	}
+}
+
+func (d *Decoder) byte() byte {
+	if at := d.at; uint(at) < uint(len(d.frame)) {
+		d.at++
+		return d.frame[at]
+	}
+	d.declined = true
+	return 0
+}
+
+func (d *Decoder) flag() bool { return d.byte() != null }
+
+func (d *Decoder) uint16() int {
+	if b := d.frame[d.at:]; len(b) >= 2 {
+		d.at += 2
+		return int(binary.BigEndian.Uint16(b))
+	}
+	d.declined = true
+	return 0
+}
+
+func (d *Decoder) int32() int32 {
+	if b := d.frame[d.at:]; len(b) >= 4 {
+		d.at += 4
+		return int32(binary.BigEndian.Uint32(b))
+	}
+	d.declined = true
+	return 0
+}
+
+func (d *Decoder) int64() int64 {
+	if b := d.frame[d.at:]; len(b) >= 8 {
+		d.at += 8
+		return int64(binary.BigEndian.Uint64(b))
+	}
+	d.declined = true
+	return 0
+}
+
+// take gives the next n bytes; n may be a lie of the peer.
+func (d *Decoder) take(n int) []byte {
+	if b := d.frame[d.at:]; uint(n) <= uint(len(b)) {
+		d.at += n
+		return b[:n:n]
+	}
+	d.declined = true
+	return nil
+}
+
+func (d *Decoder) bytes() []byte {
+	if !d.flag() {
+		return nil
+	}
+	return d.take(int(d.int32()))
+}
+
+// raw gives the bytes of a text.
+func (d *Decoder) raw() []byte { return d.take(d.uint16()) }
+
+// text gives "" of one that is not usual.
+func (d *Decoder) text(raw []byte) string {
+	if d.declined {
+		return ""
+	}
+	if s := string(raw); s != "" && primitive.ASCII(s) {
+		return s
+	}
+	d.declined = true
+	return ""
+}
+
+// name reads a text that is likely what its field said last.
+func (d *Decoder) name(last *string) string {
+	raw := d.take(d.uint16())
+	if len(raw) > 0 && *last == string(raw) {
+		return *last
+	}
+	return d.otherName(raw, last)
+}
+
+// seed makes the places of names unknown to peers.
+var seed = maphash.MakeSeed()
+
+func (d *Decoder) otherName(raw []byte, last *string) string {
+	if len(raw) == 0 || len(raw) > keptNameBytes {
+		return d.newName(raw)
+	}
+	if *last == "" {
+		*last = d.newName(raw)
+		return *last
+	}
+	if d.names == nil {
+		d.names = new([keptNames]string)
+	}
+	kept := &d.names[maphash.Bytes(seed, raw)%keptNames]
+	if *kept != string(raw) {
+		*kept = d.newName(raw)
+	}
+	*last = *kept
+	return *last
+}
+
+// newName declines a question mark: behind it a destination's name has options.
+func (d *Decoder) newName(raw []byte) string {
+	s := d.text(raw)
+	if strings.Contains(s, "?") {
+		d.declined = true
+		return ""
+	}
+	return s
+}
+
+// connection reads the type of an id, and the connection that each begins with.
+func (d *Decoder) connection(typeID byte, last *string) message.ConnectionID {
+	d.require(d.uint16() == int(typeID)<<8|present)
+	return message.ConnectionID(d.name(last))
+}
+
+func (d *Decoder) producer(id *message.ProducerID, last *string) {
+	d.require(d.flag())
+	id.Connection = d.connection(openwire.TypeProducerId, last)
+	id.Value = d.int64()
+	id.Session = d.int64()
+}
+
+func (d *Decoder) messageID(id *message.MessageID) (brokerSequence int64) {
+	d.require(d.uint16() == int(openwire.TypeMessageId)<<8|null) // no textView
+	d.producer(&id.Producer, &d.last.origin)
+	id.Sequence = d.int64()
+	return d.int64()
+}
+
+func (d *Decoder) destination(last *string) message.Destination {
+	if !d.flag() {
+		return message.Destination{}
+	}
+	t := d.byte()
+	d.require(t >= openwire.TypeQueue && t <= openwire.TypeTempTopic && d.flag())
+	return message.Destination{Kind: message.Kind(t-openwire.TypeQueue) + message.Queue,
+		Name: d.name(last)}
+}
+
+func (d *Decoder) transaction() (id message.TransactionID) {
+	d.require(d.byte() == openwire.TypeLocalTransactionId)
+	id.Value = d.int64()
+	d.require(d.flag())
+	id.Connection = d.connection(openwire.TypeConnectionId, &d.last.transaction)
+	return id
+}
+
+// begunIn gives what the messages share that were first sent in one transaction.
+func (d *Decoder) begunIn(id message.TransactionID) *message.Rare {
+	d.require(len(id.Connection) <= keptNameBytes)
+	if !d.declined && (d.rare == nil || d.rare.OriginalTransaction != id) {
+		d.rare = &message.Rare{OriginalTransaction: id}
+	}
+	return d.rare
+}
+
+// brokerPath gives a path without spare capacity: who appends to it copies it.
+func (d *Decoder) brokerPath() []message.BrokerID {
+	n := d.uint16()
+	if d.require(n > 0 && n <= keptPath); d.declined {
+		return nil
+	}
+	var path [keptPath]message.BrokerID
+	copy(path[:], d.path)
+	same := n == len(d.path)
+	for i, was := range path[:n] {
+		last := string(was)
+		d.require(d.flag())
+		path[i] = message.BrokerID(d.connection(openwire.TypeBrokerId, &last))
+		d.require(len(path[i]) <= keptNameBytes)
+		same = same && path[i] == was
+	}
+	if !same && !d.declined {
+		d.path = make([]message.BrokerID, n)
+		copy(d.path, path[:])
+	}
+	return d.path
+}

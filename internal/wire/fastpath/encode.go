@@ -1,0 +1,163 @@
+package fastpath
+
+import (
+	"encoding/binary"
+	"math"
+
+	"hopwire/internal/message"
+	"hopwire/openwire"
+	"hopwire/openwire/primitive"
+)
+
+// Encoder writes the frames of one direction of a connection.
+type Encoder struct {
+	// MaxFrameBytes is the peer's limit, without the size prefix; 0 or less is none.
+	MaxFrameBytes int64
+	// MaxFieldBytes is how long a body, or properties, may be to be copied into a frame.
+	MaxFieldBytes int
+
+	declined bool
+}
+
+// Message appends the frame of a message with its size prefix. False declines it, and gives dst.
+func (e *Encoder) Message(dst []byte, m *message.Message) ([]byte, bool) {
+	return e.end(dst, e.message(e.begin(dst), m, m.BrokerOutTime))
+}
+
+// Dispatch is Message for a message on its way to a consumer. outTime (ms since the epoch) becomes
+// its brokerOutTime.
+func (e *Encoder) Dispatch(dst []byte, to message.ConsumerID, from message.Destination,
+	m *message.Message, redelivery int32, outTime int64,
+) ([]byte, bool) {
+	b := header(e.begin(dst), openwire.TypeMessageDispatch, message.Header{})
+	b = e.named(b, openwire.TypeConsumerId, string(to.Connection))
+	b = int64To(int64To(b, to.Session), to.Value)
+	b = e.destination(b, from)
+	b = e.message(append(b, present), m, outTime)
+	return e.end(dst, int32To(b, redelivery))
+}
+
+const prefixBytes = 4
+
+func (e *Encoder) begin(dst []byte) []byte {
+	e.declined = false
+	return int32To(dst, 0)
+}
+
+func (e *Encoder) end(dst, b []byte) ([]byte, bool) {
+	size := int64(len(b) - len(dst) - prefixBytes)
+	if e.declined || e.MaxFrameBytes > 0 && size > e.MaxFrameBytes {
+		return dst, false
+	}
+	binary.BigEndian.PutUint32(b[len(dst):], uint32(size))
+	return b, true
+}
+
+// usual reports whether a message has nothing but what message writes; texts are looked at there.
+func (e *Encoder) usual(m *message.Message) bool {
+	if r := m.Rare; r != nil && (r.Cluster != nil || r.TargetConsumer != message.ConsumerID{}) {
+		return false
+	}
+	return m.Body >= message.PlainBody && m.Body < message.BlobBody && m.Empty == 0 &&
+		m.Data == nil && m.ID.Text == "" && len(m.BrokerPath) <= keptPath &&
+		max(len(m.Content), len(m.Properties)) <= e.MaxFieldBytes
+}
+
+func (e *Encoder) message(b []byte, m *message.Message, outTime int64) []byte {
+	if !e.usual(m) {
+		e.declined = true
+		return b
+	}
+	b = header(b, byte(m.Body), m.Header)
+	b = e.producer(b, &m.Producer)
+	b = e.destination(b, m.Destination)
+	b = e.transaction(b, &m.Transaction)
+	b = e.destination(b, m.OriginalDestination)
+	b = e.producer(append(b, present, openwire.TypeMessageId, null), &m.ID.Producer)
+	b = int64To(int64To(b, m.ID.Sequence), m.BrokerSequence)
+	if m.Rare == nil {
+		b = append(b, null)
+	} else {
+		b = e.transaction(b, &m.Rare.OriginalTransaction)
+	}
+	b = int32To(e.optional(b, m.GroupID), m.GroupSequence)
+	b = append(e.optional(b, m.CorrelationID), flag(m.Persistent))
+	b = append(int64To(b, m.Expiration), m.Priority)
+	b = int64To(e.destination(b, m.ReplyTo), m.Timestamp)
+	b = bytesTo(bytesTo(e.optional(b, m.Type), m.Content), m.Properties)
+	b = append(b, null, null, flag(m.Compressed)) // no dataStructure, no targetConsumerId
+	b = append(int32To(b, m.RedeliveryCounter), flag(m.BrokerPath != nil))
+	if m.BrokerPath != nil {
+		b = binary.BigEndian.AppendUint16(b, uint16(len(m.BrokerPath)))
+		for _, id := range m.BrokerPath {
+			b = e.named(b, openwire.TypeBrokerId, string(id))
+		}
+	}
+	b = e.optional(int64To(b, m.Arrival), m.UserID)
+	b = append(b, flag(m.ReceivedByDFBridge), flag(m.Droppable), null) // no cluster
+	return append(int64To(int64To(b, m.BrokerInTime), outTime), flag(m.GroupFirst))
+}
+
+func (e *Encoder) text(b []byte, s string) []byte {
+	if s == "" || len(s) > math.MaxUint16 || !primitive.ASCII(s) {
+		e.declined = true
+		return b
+	}
+	return append(append(b, present, byte(len(s)>>8), byte(len(s))), s...)
+}
+
+func (e *Encoder) optional(b []byte, s string) []byte {
+	if s == "" {
+		return append(b, null)
+	}
+	return e.text(b, s)
+}
+
+// named begins a structure whose first field is a text.
+func (e *Encoder) named(b []byte, typeID byte, name string) []byte {
+	return e.text(append(b, present, typeID), name)
+}
+
+func (e *Encoder) producer(b []byte, id *message.ProducerID) []byte {
+	b = e.named(b, openwire.TypeProducerId, string(id.Connection))
+	return int64To(int64To(b, id.Value), id.Session)
+}
+
+func (e *Encoder) destination(b []byte, d message.Destination) []byte {
+	if d.IsZero() {
+		return append(b, null)
+	}
+	t := byte(d.Kind-message.Queue) + openwire.TypeQueue
+	e.declined = e.declined || t < openwire.TypeQueue || t > openwire.TypeTempTopic
+	return e.named(b, t, d.Name)
+}
+
+func (e *Encoder) transaction(b []byte, id *message.TransactionID) []byte {
+	if id.IsZero() {
+		return append(b, null)
+	}
+	e.declined = e.declined || id.XA
+	b = int64To(append(b, present, openwire.TypeLocalTransactionId), id.Value)
+	return e.named(b, openwire.TypeConnectionId, string(id.Connection))
+}
+
+func header(b []byte, typeID byte, h message.Header) []byte {
+	return append(int32To(append(b, typeID), h.CommandID), flag(h.ResponseRequired))
+}
+
+func bytesTo(b, field []byte) []byte {
+	if field == nil {
+		return append(b, null)
+	}
+	return append(int32To(append(b, present), int32(len(field))), field...)
+}
+
+func int32To(b []byte, v int32) []byte { return binary.BigEndian.AppendUint32(b, uint32(v)) }
+func int64To(b []byte, v int64) []byte { return binary.BigEndian.AppendUint64(b, uint64(v)) }
+
+func flag(v bool) byte {
+	if v {
+		return 1
+	}
+	return 0
+}
