@@ -2,24 +2,10 @@ package bridge
 
 import (
 	"testing"
-	"time"
 
-	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )
-
-// idleHome takes all that it is told and writes nothing down.
-type idleHome struct{ *fakeHome }
-
-func (idleHome) Ready(message.ConsumerID)                                         {}
-func (idleHome) Settle(message.ConsumerID, []message.CopyRef, network.Settlement) {}
-func (idleHome) Receive(_ *message.Message, _ network.Peer, done func(error))     { done(nil) }
-
-// idleEnv has a clock that stands still and forgets its timers.
-type idleEnv struct{ *fakeEnv }
-
-func (idleEnv) After(time.Duration, func()) loop.Timer { return &fakeTimer{} }
 
 // BenchmarkForward is what the bridge itself costs of a persistent message: its verdict, its way
 // out, the peer's answer, and that the home broker is told.
@@ -28,7 +14,7 @@ func BenchmarkForward(b *testing.B) {
 	w := newWorld(&testing.T{}, nil)
 	w.connect(Hello{})
 	w.consume(1, "Q")
-	w.h.local, w.h.env = idleHome{w.home}, idleEnv{w.env}
+	w.home.idle, w.env.idle = true, true
 	s := w.home.sub(w.t, "queue://Q")
 	m := text("Q", 1)
 	x := network.Delivery{Consumer: s.Info.ID, Message: m}
@@ -52,7 +38,7 @@ func BenchmarkForward(b *testing.B) {
 func BenchmarkArrival(b *testing.B) {
 	w := newWorld(&testing.T{}, func(o *Options) { o.Duplex = true })
 	w.connect(Hello{})
-	w.h.local, w.h.env = idleHome{w.home}, idleEnv{w.env}
+	w.home.idle, w.env.idle = true, true
 	m := text("Q", 1)
 	m.BrokerPath, m.ResponseRequired = []message.BrokerID{peerInfo.ID}, true
 	b.ReportAllocs()

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/bridge/options"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )
@@ -32,15 +33,15 @@ func TestB035ExpirationsMoveWithThePeersClock(t *testing.T) {
 		late               time.Duration // the answer is on its way
 		first, shown, then int64
 	}{
-		{AdjustLater, tenMinutes, tenMinutes, 0, tenMinutes, tenMinutes, tenMinutes},
-		{AdjustLater, tenMinutes, tenMinutes, time.Minute, tenMinutes, tenMinutes, tenMinutes},
-		{AdjustLater, tenMinutes, 0, 0, tenMinutes, 0, 0},
-		{AdjustLater, -tenMinutes, -tenMinutes, 0, 0, -tenMinutes, 0},
-		{AdjustAlways, -tenMinutes, -tenMinutes, 0, 0, -tenMinutes, -tenMinutes},
-		{AdjustNever, tenMinutes, tenMinutes, 0, 0, tenMinutes, 0},
-		{AdjustAlways, 0, 0, time.Minute, 0, 0, 0},
-		{AdjustAlways, 999, -999, 0, 0, 0, 0},
-		{AdjustAlways, math.MaxInt64 / 2, math.MinInt64, 0, 0, 0, 0},
+		{options.AdjustLater, tenMinutes, tenMinutes, 0, tenMinutes, tenMinutes, tenMinutes},
+		{options.AdjustLater, tenMinutes, tenMinutes, time.Minute, tenMinutes, tenMinutes, tenMinutes},
+		{options.AdjustLater, tenMinutes, 0, 0, tenMinutes, 0, 0},
+		{options.AdjustLater, -tenMinutes, -tenMinutes, 0, 0, -tenMinutes, 0},
+		{options.AdjustAlways, -tenMinutes, -tenMinutes, 0, 0, -tenMinutes, -tenMinutes},
+		{options.AdjustNever, tenMinutes, tenMinutes, 0, 0, tenMinutes, 0},
+		{options.AdjustAlways, 0, 0, time.Minute, 0, 0, 0},
+		{options.AdjustAlways, 999, -999, 0, 0, 0, 0},
+		{options.AdjustAlways, math.MaxInt64 / 2, math.MinInt64, 0, 0, 0, 0},
 	} {
 		w := newWorld(t, func(o *Options) { o.AdjustExpiration = c.adjust })
 		w.connect(Hello{HopwireLevel: 1, Clock: w.env.Wall() + c.hello})
@@ -60,15 +61,14 @@ func TestB035ExpirationsMoveWithThePeersClock(t *testing.T) {
 func TestTheClockOfActiveMQIsReadOffItsAdvisories(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
-	b := w.c.bridge
 	for _, c := range []struct {
 		to          message.ConsumerID
 		data        message.Command
 		ahead, want int64
 	}{
-		{b.probe.id, &message.ConnectionInfo{ID: b.remote}, -tenMinutes, -tenMinutes},
-		{b.advisories.id, consumer(1, "Q"), tenMinutes, tenMinutes},
-		{b.advisories.id, consumer(2, "Q"), -tenMinutes, 0}, // it may have waited there
+		{w.link.probe, &message.ConnectionInfo{ID: w.link.conn}, -tenMinutes, -tenMinutes},
+		{w.link.advisories, consumer(1, "Q"), tenMinutes, tenMinutes},
+		{w.link.advisories, consumer(2, "Q"), -tenMinutes, 0}, // it may have waited there
 	} {
 		m := advisoryMessage("Consumer.Queue.Q", c.data)
 		m.BrokerInTime = w.env.Wall() + c.ahead

@@ -5,39 +5,41 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/bridge/options"
+	"hopwire/internal/bridge/session"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
 
-// dialTimeout bounds making the connection and both hellos.
+// dialTimeout limits connecting and the exchange of WireFormatInfo.
 const dialTimeout = 40 * time.Second
 
-// Connector keeps one bridge to one peer alive: it dials, waits and dials again until Stop.
+// Connector keeps a bridge to one peer alive: it dials, backs off and dials again until Stop.
 type Connector struct {
-	home    *Home
-	opts    Options
-	state   State
-	errs    []string // by URI, why the last try of it failed; until a link runs
-	since   time.Duration
-	round   int // index of the URI that is tried
-	attempt int // failed rounds since the last success
-	vain    int // of those, the ones that count for MaxReconnectAttempts
-	delay   time.Duration
-	next    time.Duration
-	try     int // number of the dial; what comes from older ones is ignored
-	began   time.Duration
-	spare   message.Reason   // why its last link was needless; "" when it was not
-	retired func()           // not nil: it is removed when its link ends, and this is called
-	last    message.BrokerID // whom the last link led to
-	again   bool             // started while stopping: starts when that is done
-	cancel  func()
-	timer   loop.Timer
-	bridge  *Bridge
-	count   *counters
+	manager      *Home
+	opts         Options
+	state        State
+	errs         []string // the last failure of each URI; cleared when a link runs
+	since        time.Duration
+	round        int // index of the current URI
+	attempt      int // failed rounds since the last success
+	failedRounds int // those that count toward MaxReconnectAttempts
+	delay        time.Duration
+	next         time.Duration
+	dialID       int // number of the current dial; callbacks of older dials are ignored
+	began        time.Duration
+	redundant    message.Reason   // why the last link was redundant, or ""
+	retired      func()           // set by Retire; called after the removal
+	lastPeer     message.BrokerID // the peer of the last link
+	restart      bool             // Start was called while stopping
+	cancel       func()
+	timer        loop.Timer
+	session      *session.Session
+	counters     *session.Counters
 }
 
-// Connector makes a connector; Start sets it going.
-func (h *Home) Connector(o Options) (*Connector, error) {
+// Connector validates the options and adds a connector, which does nothing until Start.
+func (m *Home) Connector(o Options) (*Connector, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
@@ -46,49 +48,50 @@ func (h *Home) Connector(o Options) (*Connector, error) {
 			"networkConnector %q: uri names no broker; write static:(tcp://host:61616)", o.Name)
 	}
 	o.URIs = slices.Clone(o.URIs)
-	c := &Connector{home: h, opts: o, count: newCounters(), errs: make([]string, len(o.URIs))}
-	h.connectors = append(h.connectors, c)
+	c := &Connector{manager: m, opts: o, counters: session.NewCounters(), errs: make([]string,
+		len(o.URIs))}
+	m.connectors = append(m.connectors, c)
 	return c, nil
 }
 
-// Seen tells that a peer has just connected to this broker: connectors that wait to try it again
-// need not wait longer.
-func (h *Home) Seen(peer message.BrokerID) {
-	for _, c := range h.connectors {
-		if c.state == Backoff && c.last == peer && c.spare == "" {
+// PeerConnected reports that a peer has just connected to this broker. Connectors that are backing
+// off from that peer dial at once.
+func (m *Home) Seen(peer message.BrokerID) {
+	for _, c := range m.connectors {
+		if c.state == Backoff && c.lastPeer == peer && c.redundant == "" {
 			c.dial()
 		}
 	}
 }
 
 // Start begins to connect. A stopped connector may be started again; one that is stopping starts
-// when that is done.
+// when it has stopped.
 func (c *Connector) Start() {
 	if c.state == Stopping {
-		c.again = true
+		c.restart = true
 		return
 	}
 	if c.state != New && c.state != Stopped {
 		return
 	}
-	c.round, c.attempt, c.vain, c.delay = 0, 0, 0, 0
+	c.round, c.attempt, c.failedRounds, c.delay = 0, 0, 0, 0
 	c.dial()
 }
 
-// Stop ends the connector for good: no new copies, a wait of at most 5 s for answers, the end.
-// done, which may be nil, is called then.
+// Stop forwards no more messages, waits at most 5 s for outstanding responses, closes the link and
+// does not reconnect. It then calls done, which may be nil.
 func (c *Connector) Stop(done func()) {
 	if done == nil {
 		done = func() {}
 	}
 	c.stopTimer()
-	c.again = false
-	if b := c.bridge; b != nil {
+	c.restart = false
+	if s := c.session; s != nil {
 		c.enter(Stopping)
-		b.stop(done)
+		s.Stop(done)
 		return
 	}
-	c.try++
+	c.dialID++
 	if c.cancel != nil {
 		c.cancel()
 		c.cancel = nil
@@ -99,10 +102,10 @@ func (c *Connector) Stop(done func()) {
 	done()
 }
 
-// Restart ends the current link, if there is one; the next follows after the usual wait.
+// Restart closes the current link, if there is one. The connector reconnects after the usual delay.
 func (c *Connector) Restart(why string) {
-	if c.bridge != nil {
-		c.bridge.fail(message.Unavailable, "restarted: %s", why)
+	if c.session != nil {
+		c.session.Fail(message.Unavailable, "restarted: %s", why)
 	}
 }
 
@@ -115,140 +118,143 @@ func (c *Connector) stopTimer() {
 
 func (c *Connector) enter(s State) { c.enterWith(s, "") }
 
-// enterWith enters a state; why is the failure that led to it.
+// enterWith changes the state and reports it; why describes the failure that caused the change.
 func (c *Connector) enterWith(s State, why string) {
 	if c.state == s {
 		return
 	}
-	c.state, c.since = s, c.home.env.Mono()
+	c.state, c.since = s, c.manager.env.Mono()
 	e := Event{Kind: StateChanged, Connector: c.opts.Name, URI: c.opts.URIs[0], State: s,
 		Text: why}
-	if c.bridge != nil {
-		e.Peer, e.PeerName = c.bridge.peer.ID, c.bridge.peer.Name
+	if c.session != nil {
+		e.Peer, e.PeerName = c.session.Peer().ID, c.session.Peer().Name
 		switch s {
 		case Degraded:
-			e.Text, e.Reason = c.bridge.unseen, message.DemandUnseen
+			e.Text, e.Reason = c.session.Degraded(), message.DemandUnseen
 		case Running:
-			e.Text = c.bridge.blindSpots() + c.bridge.routingNote()
+			e.Text = c.session.BlindSpots() + c.session.RoutingNote()
 		}
 	}
 	if c.exhausted() {
 		e.Reason = message.GaveUp
 	}
 	if !c.Needless() {
-		c.home.observe(e)
+		c.manager.observe(e)
 	}
 }
 
 func (c *Connector) dial() {
 	c.stopTimer()
-	c.try++
-	try := c.try
+	c.dialID++
+	id := c.dialID
 	c.enter(Connecting)
 	cancel := func() {}
-	c.timer = c.home.env.After(dialTimeout, func() {
+	c.timer = c.manager.env.After(dialTimeout, func() {
 		c.timer = nil
-		c.lost(try, message.Errorf(message.Unavailable,
+		c.onDown(id, message.Errorf(message.Unavailable,
 			"bridge %s: %s: no connection and OpenWire handshake within %v",
 			c.opts.Name, c.uri(), dialTimeout))
 		cancel()
 	})
-	cancel = c.home.dialer.Dial(c.uri(),
-		func(l Link, h Hello) { c.up(try, l, h) },
-		func(cmd message.Command) { c.receive(try, cmd) },
-		func(err error) { c.lost(try, err) })
-	if c.try == try && c.state == Connecting {
+	cancel = c.manager.dialer.Dial(c.uri(),
+		func(l Link, hello Hello) { c.onUp(id, l, hello) },
+		func(cmd message.Command) { c.receive(id, cmd) },
+		func(err error) { c.onDown(id, err) })
+	if c.dialID == id && c.state == Connecting {
 		c.cancel = cancel
 	}
 }
 
 func (c *Connector) uri() string { return c.opts.URIs[c.round] }
 
-func (c *Connector) up(try int, l Link, h Hello) {
-	if try != c.try || c.bridge != nil {
+func (c *Connector) onUp(id int, l Link, hello Hello) {
+	if id != c.dialID || c.session != nil {
 		l.Close("the connection is no longer needed")
 		return
 	}
 	c.stopTimer()
 	c.cancel = nil
-	c.began = c.home.env.Mono()
-	b := newBridge(c.home, &c.opts, l, h, c.count)
-	c.bridge, b.uri = b, c.uri()
-	b.onEnd = func(err error) { c.ended(try, b, err) }
-	b.onPhase = func() { c.followed(b) }
+	c.began = c.manager.env.Mono()
+	var s *session.Session
+	s = session.New(c.manager.sessions, session.Config{Options: &c.opts, Link: l,
+		Hello: hello, URI: c.uri(), Counters: c.counters,
+		OnPhase: func() { c.onPhase(s) },
+		OnEnd:   func(err error) { c.onEnd(id, s, err) }})
+	c.session = s
 	c.enter(RemoteInfo)
-	b.await()
+	s.Start()
 }
 
-func (c *Connector) receive(try int, cmd message.Command) {
-	if try == c.try && c.bridge != nil {
-		c.bridge.Receive(cmd)
+func (c *Connector) receive(id int, cmd message.Command) {
+	if id == c.dialID && c.session != nil {
+		c.session.Receive(cmd)
 	}
 }
 
-// followed turns a link's phase into the connector's state.
-func (c *Connector) followed(b *Bridge) {
-	c.spare = ""
+// onPhase derives the connector's state from its session's phase.
+func (c *Connector) onPhase(s *session.Session) {
+	c.redundant = ""
 	switch {
 	case c.state == Stopping:
-	case b.phase == resolving:
+	case s.Phase() == session.Resolving:
 		c.enter(Resolving)
-	case b.phase == running && b.unseen != "":
+	case s.Phase() == session.Running && s.Degraded() != "":
 		clear(c.errs)
 		c.enter(Degraded)
-	case b.phase == running && !b.letIn():
-	case b.phase == running:
+	case s.Phase() == session.Running && !s.LoggedIn():
+	case s.Phase() == session.Running:
 		clear(c.errs)
 		c.enter(Running)
 	}
 }
 
-// lost is told by the dialer: there is no connection, or none any more.
-func (c *Connector) lost(try int, err error) {
-	if try != c.try || c.state == Stopped {
+// onDown is the dialer's callback for a connection that failed or ended.
+func (c *Connector) onDown(id int, err error) {
+	if id != c.dialID || c.state == Stopped {
 		return
 	}
 	if err == nil {
 		err = message.Errorf(message.Unavailable, "bridge %s: %s: the connection closed",
 			c.opts.Name, c.uri())
 	}
-	if c.bridge != nil {
-		c.bridge.end(err)
+	if c.session != nil {
+		c.session.End(err)
 		return
 	}
-	c.spare = ""
+	c.redundant = ""
 	c.failed(err, false)
 }
 
-// ended is told by the link, once.
-func (c *Connector) ended(try int, b *Bridge, err error) {
-	if try != c.try {
+// onEnd is called once by the session when it has ended.
+func (c *Connector) onEnd(id int, s *session.Session, err error) {
+	if id != c.dialID {
 		return
 	}
-	if c.spare = b.spare; b.ticker != nil { // it was set up
-		c.home.relieve(b)
+	if c.redundant = s.Redundant(); s.WasSetUp() {
+		c.manager.dialStandbys(s)
 	}
-	if b.peer.ID != "" {
-		c.last = b.peer.ID
+	if s.Peer().ID != "" {
+		c.lastPeer = s.Peer().ID
 	}
-	c.bridge = nil
+	c.session = nil
 	if c.state == Stopping {
-		c.try++
+		c.dialID++
 		c.enter(Stopped)
-		if c.again {
-			c.again = false
+		if c.restart {
+			c.restart = false
 			c.Start()
 		}
 		return
 	}
-	lived := c.home.env.Mono()-c.began >= c.opts.MinConnectTime
-	c.failed(err, lived && c.spare == "")
+	lived := c.manager.env.Mono()-c.began >= c.opts.MinConnectTime
+	c.failed(err, lived && c.redundant == "")
 }
 
-// failed plans the next dial: the next URI at once, and after a round of all a wait that grows
-// with each failure. A link that lived long enough begins anew with the first URI and wait.
+// failed schedules the next dial. The next URI is tried at once; after a full round comes a delay
+// that grows with each failure. After a link that lived for MinConnectTime, the connector starts
+// over with the first URI and the initial delay.
 func (c *Connector) failed(err error, lived bool) {
-	c.try++
+	c.dialID++
 	c.cancel = nil
 	c.stopTimer()
 	c.errs[c.round] = err.Error()
@@ -257,23 +263,23 @@ func (c *Connector) failed(err error, lived bool) {
 	} else {
 		c.round = (c.round + 1) % len(c.opts.URIs)
 	}
-	c.count.add(message.BridgeDown)
-	if lived || c.spare != "" {
-		c.vain = 0
+	c.counters.Add(message.BridgeDown)
+	if lived || c.redundant != "" {
+		c.failedRounds = 0
 	} else if c.round == 0 {
-		c.vain++
+		c.failedRounds++
 	}
 	if c.exhausted() && c.retired == nil {
-		c.count.add(message.GaveUp)
-		c.enterWith(Stopped, c.trouble())
+		c.counters.Add(message.GaveUp)
+		c.enterWith(Stopped, c.lastErrors())
 		return
 	}
 	wait := time.Duration(0)
 	if lived || c.round == 0 {
 		wait = c.backOff()
 	}
-	c.next = c.home.env.Mono() + wait
-	c.timer = c.home.env.After(wait, func() {
+	c.next = c.manager.env.Mono() + wait
+	c.timer = c.manager.env.After(wait, func() {
 		c.timer = nil
 		c.dial()
 	})
@@ -283,14 +289,14 @@ func (c *Connector) failed(err error, lived bool) {
 	}
 }
 
-// exhausted reports whether it has failed as often as it may.
+// exhausted reports whether the connector has reached MaxReconnectAttempts.
 func (c *Connector) exhausted() bool {
-	return c.opts.MaxReconnectAttempts > 0 && c.vain >= c.opts.MaxReconnectAttempts
+	return c.opts.MaxReconnectAttempts > 0 && c.failedRounds >= c.opts.MaxReconnectAttempts
 }
 
-// trouble is why no link runs: what befell each of the addresses last. A broker that refuses is
-// told with the one beside it that is not there.
-func (c *Connector) trouble() string {
+// lastErrors explains why no link is running. It lists the last error of every address, so that a
+// refused login is not hidden by another address that is down.
+func (c *Connector) lastErrors() string {
 	var all []string
 	for _, e := range c.errs {
 		if e != "" && !slices.Contains(all, e) {
@@ -304,63 +310,103 @@ func (c *Connector) trouble() string {
 	return strings.Join(all, "; ")
 }
 
-// backOff gives the next wait: up to a quarter shorter by chance, so that the bridges of a
-// network do not come all at once. A connector whose link was needless waits the longest.
+// backOff returns the next delay, randomly shortened by up to a quarter so that the bridges of a
+// network do not all reconnect together. A connector whose link was redundant waits the maximum.
 func (c *Connector) backOff() time.Duration {
 	c.attempt++
 	switch {
-	case c.spare != "":
+	case c.redundant != "":
 		c.delay = c.opts.MaxReconnectDelay
 	case c.delay == 0:
 		c.delay = c.opts.InitialReconnectDelay
 	case c.opts.UseExponentialBackOff:
-		c.delay = c.longer()
+		c.delay = c.nextDelay()
 	}
 	quarter := uint64(c.delay / 4)
 	if quarter == 0 {
 		return c.delay
 	}
-	return c.delay - time.Duration(c.home.env.Rand()%quarter)
+	return c.delay - time.Duration(c.manager.env.Rand()%quarter)
 }
 
-func (c *Connector) longer() time.Duration {
+func (c *Connector) nextDelay() time.Duration {
 	if d := float64(c.delay) * c.opts.BackOffMultiplier; d < float64(c.opts.MaxReconnectDelay) {
 		return time.Duration(d)
 	}
 	return c.opts.MaxReconnectDelay
 }
 
-func selfConnect(name, remote string) error {
-	return message.Errorf(message.IllegalState,
-		"bridge %s: %s is this broker itself (%s); remove it from the uri", name, remote,
-		message.SelfConnect)
-}
-
-// Status tells how the connector stands.
+// Status returns a snapshot of the connector.
 func (c *Connector) Status() Status {
 	s := Status{Name: c.opts.Name, URI: c.uri(), Addresses: len(c.opts.URIs), State: c.state,
-		Error: c.trouble(), Since: c.since, Attempt: c.attempt, Duplex: c.opts.Duplex}
+		Error: c.lastErrors(), Since: c.since, Attempt: c.attempt, Duplex: c.opts.Duplex}
 	if c.state == Backoff {
 		s.NextTry = c.next
 	}
-	if c.bridge != nil {
-		c.bridge.fill(&s)
+	if c.session != nil {
+		s.addSession(c.session)
 	}
-	c.count.fill(&s)
+	s.addCounters(c.counters)
 	return s
 }
 
-// Explain gives the reason why messages of d have no way over this connector; "" when they have.
+// Explain returns the reason why messages of d cannot cross this connector, or "" if they can.
 func (c *Connector) Explain(d message.Destination) message.Reason {
-	if c.bridge != nil {
-		return c.bridge.explain(d)
+	if c.session != nil {
+		return c.session.Explain(d)
 	}
-	r := newRules(&c.opts)
-	if why := r.refuses(d); why != "" {
+	r := options.NewRules(&c.opts)
+	if why := r.Refuses(d); why != "" {
 		return why
 	}
-	if c.spare != "" {
-		return c.spare
+	if c.redundant != "" {
+		return c.redundant
 	}
 	return message.BridgeDown
+}
+
+// Detail returns an error text that supplements the reason code of Explain, or "".
+func (c *Connector) Said(d message.Destination) string {
+	if c.session != nil {
+		return c.session.Detail(d)
+	}
+	return c.lastErrors()
+}
+
+// Remove stops the connector like Stop and removes it from the manager. Any other link to the same
+// peer resolves the messages that it leaves in doubt.
+func (c *Connector) Remove(done func()) {
+	c.retired = nil
+	c.Stop(func() {
+		c.manager.connectors = slices.DeleteFunc(c.manager.connectors,
+			func(x *Connector) bool { return x == c })
+		if !c.opts.Discovered { // a discovered peer may only be down for a while
+			c.manager.orphans.watch(orphanWait)
+		}
+		done()
+	})
+}
+
+// Retire removes a connector whose address is no longer announced, as soon as it has no link. A
+// working link is better evidence of the peer than missing announcements.
+func (c *Connector) Retire(done func()) {
+	if c.retired = done; c.session == nil {
+		c.Remove(done)
+	}
+}
+
+// Keep cancels Retire.
+func (c *Connector) Keep() { c.retired = nil }
+
+// Redundant reports whether the connector has a discovered address that needs no bridge: this
+// broker's own, or a second address of a peer. That is normal and is not reported.
+func (c *Connector) Needless() bool { return c.opts.Discovered && c.redundant != "" }
+
+// dialStandbys dials the connectors that were on standby for a session that has ended.
+func (m *Home) dialStandbys(s *session.Session) {
+	for _, c := range m.connectors {
+		if c.state == Backoff && c.redundant == message.SamePeer && c.lastPeer == s.Peer().ID {
+			c.dial()
+		}
+	}
 }

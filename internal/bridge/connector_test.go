@@ -1,12 +1,15 @@
 package bridge
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"hopwire/internal/bridge/session"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 func (w *world) waitOf() time.Duration { return w.c.Status().NextTry - w.env.Mono() }
@@ -135,7 +138,7 @@ func TestB032HalfAHandshakeIsRetried(t *testing.T) {
 		{"never answers about doubts", func(w *world) {
 			w.home.doubts = doubtsOf(1)
 			w.connect(Hello{HopwireLevel: 1})
-			w.env.advance(doubtTimeout)
+			w.env.advance(queryTimeout)
 		}, "did not answer the query about messages in doubt"},
 	} {
 		w := newWorld(t, func(o *Options) { o.InDoubtTimeout = NeverTimeout })
@@ -146,7 +149,7 @@ func TestB032HalfAHandshakeIsRetried(t *testing.T) {
 		}
 		w.home.doubts = nil
 		w.connect(Hello{HopwireLevel: 1})
-		w.c.bridge.prove()
+		w.confirmLogin()
 		w.state(Running)
 	}
 }
@@ -172,7 +175,7 @@ func TestADuplexBridgeIsRunningWhenItsPeerLetItIn(t *testing.T) {
 			return &message.ConnectionInfo{ID: "theirs"}
 		},
 		"the probe is answered": func(w *world) message.Command {
-			return advisoryMessage("Connection", &message.ConnectionInfo{ID: w.c.bridge.remote})
+			return advisoryMessage("Connection", &message.ConnectionInfo{ID: w.link.conn})
 		},
 		"a consumer shows": func(*world) message.Command {
 			return advisoryMessage("Consumer.Queue.Q", consumer(1, "Q"))
@@ -204,9 +207,10 @@ func (w *world) failedFor(name, why string) {
 	if w.link != nil && w.link.closed == "" {
 		w.t.Fatalf("%s: the link is open", name)
 	}
-	if n := w.env.live(); n != 1 || len(w.home.subs) != 0 || len(w.h.bridges) != 0 {
-		w.t.Fatalf("%s: %d timers, %d subscriptions, %d bridges left", name, n,
-			len(w.home.subs), len(w.h.bridges))
+	live := w.h.sessions.Find(func(*session.Session) bool { return true })
+	if n := w.env.live(); n != 1 || len(w.home.subs) != 0 || live != nil {
+		w.t.Fatalf("%s: %d timers, %d subscriptions, a session left: %t", name, n,
+			len(w.home.subs), live != nil)
 	}
 	w.env.advance(w.waitOf())
 	w.state(Connecting)
@@ -347,8 +351,8 @@ func TestDegradedBridgeProbesAgain(t *testing.T) {
 	w.state(Degraded)
 	w.link.take()
 	w.env.advance(probeAgain)
-	w.dial.receive(&message.MessageDispatch{Consumer: w.c.bridge.probe.id,
-		Message: advisoryMessage("Connection", &message.ConnectionInfo{ID: w.c.bridge.remote})})
+	w.dial.receive(&message.MessageDispatch{Consumer: w.link.probe,
+		Message: advisoryMessage("Connection", &message.ConnectionInfo{ID: w.link.conn})})
 	w.state(Running)
 	same(t, "sent", shorts(w.link.take()), []string{
 		"8 ConsumerInfo 1:2 topic://ActiveMQ.Advisory.Connection prefetch=1000 async=true",
@@ -358,14 +362,13 @@ func TestDegradedBridgeProbesAgain(t *testing.T) {
 func TestProbeSeesItsOwnConnection(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
-	b := w.c.bridge
 	probe := func(id message.ConnectionID) {
-		w.dial.receive(&message.MessageDispatch{Consumer: b.probe.id,
+		w.dial.receive(&message.MessageDispatch{Consumer: w.link.probe,
 			Message: advisoryMessage("Connection", &message.ConnectionInfo{ID: id})})
 	}
 	probe("somebody")
 	w.link.take()
-	probe(b.remote)
+	probe(w.link.conn)
 	same(t, "sent", shorts(w.link.take()), []string{"7 RemoveInfo 2"})
 	w.env.advance(time.Minute)
 	w.state(Running)
@@ -395,37 +398,6 @@ func TestAdvisoriesAreAcknowledgedByCount(t *testing.T) {
 		"9 MessageAck 1:1 type=2 count=4 first=false"})
 }
 
-func TestAdvisoryFilterStrings(t *testing.T) {
-	temp := message.Destination{Kind: message.TempQueue, Name: "TEST.>"}
-	for _, c := range []struct {
-		name   string
-		filter string
-		temps  bool
-		list   []message.Destination
-		want   string
-	}{
-		{"N013", "", false, []message.Destination{queue("include.test.foo"),
-			topic("include.test.bar")}, "ActiveMQ.Advisory.Consumer.Queue.include.test.foo," +
-			"ActiveMQ.Advisory.Consumer.Topic.include.test.bar"},
-		{"N014", "", false, nil, "ActiveMQ.Advisory.Consumer.>"},
-		{"N014 temps add nothing", "", false, []message.Destination{queue("TEST.>"), temp},
-			"ActiveMQ.Advisory.Consumer.Queue.TEST.>"},
-		{"N015", "Queue.a,ActiveMQ.Advisory.Consumer.Topic.b", false, nil,
-			"ActiveMQ.Advisory.Consumer.Queue.a,ActiveMQ.Advisory.Consumer.Topic.b"},
-		{"N016", ">", true, []message.Destination{queue("q")}, "ActiveMQ.Advisory.Consumer.>," +
-			"ActiveMQ.Advisory.TempQueue,ActiveMQ.Advisory.TempTopic"},
-		{"N016 the prefix comes once", "ActiveMQ.Advisory.Consumer.>", false, nil,
-			"ActiveMQ.Advisory.Consumer.>"},
-	} {
-		o := DefaultOptions(5)
-		o.DestinationFilter, o.BridgeTempDestinations = c.filter, c.temps
-		o.DynamicallyIncluded = c.list
-		if got := o.advisoryTopic().Name; got != c.want {
-			t.Errorf("%s:\n got  %s\n want %s", c.name, got, c.want)
-		}
-	}
-}
-
 func TestTempDestinationsOfThePeer(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
@@ -453,13 +425,138 @@ func TestAPeerThatConnectsIsTriedAtOnce(t *testing.T) {
 	}
 	w.state(Backoff)
 	dials := len(w.dialer.dials)
-	w.c.home.Seen("ID:somebody else")
+	w.c.manager.Seen("ID:somebody else")
 	if len(w.dialer.dials) != dials {
 		t.Error("another peer's coming was taken for this one's")
 	}
-	w.c.home.Seen(w.c.last)
+	w.c.manager.Seen(w.c.lastPeer)
 	if len(w.dialer.dials) != dials+1 {
 		t.Error("the peer is back and was not tried")
 	}
 	w.state(Connecting)
+}
+
+func TestAPeerThatIsNotAnnouncedKeepsItsLinkAndIsNotDialledAgain(t *testing.T) {
+	for _, back := range []bool{false, true} {
+		w := newWorld(t, func(o *Options) { o.StaticBridge = true })
+		w.connect(Hello{})
+		removed := false
+		w.c.Retire(func() { removed = true })
+		w.state(Running)
+		if back {
+			w.c.Keep()
+		}
+		w.dial.down(nil)
+		w.env.advance(2 * time.Second)
+		if removed == back || (len(w.dialer.dials) > 1) != back || (len(w.h.connectors) > 0) != back {
+			t.Errorf("announced again: %t; removed: %t, after %d dials", back, removed, len(w.dialer.dials))
+		}
+	}
+}
+
+func TestASecondAddressOfAPeerStandsByForTheFirst(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.StaticBridge, o.Discovered = true, true })
+	w.connect(Hello{})
+	first := w.dial
+	w.c, _ = w.h.Connector(w.c.opts)
+	w.connect(Hello{})
+	if r := w.c.Explain(text("q", 1).Destination); r != message.SamePeer || !w.c.Needless() ||
+		len(w.link.sent) > 0 {
+		t.Fatalf("the second is %q and has sent %v", r, shorts(w.link.sent))
+	}
+	first.down(nil)
+	w.state(Connecting)
+	w.connect(Hello{})
+	if w.state(Running); w.c.Needless() {
+		t.Error("the only link is called needless")
+	}
+}
+
+func TestWaitsGrowByTheMultiplier(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.BackOffMultiplier = 4 })
+	w.c.Start()
+	for _, most := range []time.Duration{time.Second, 4 * time.Second, 16 * time.Second,
+		30 * time.Second} {
+		w.dialer.last().down(nil)
+		wait := w.c.Status().NextTry - w.env.Mono()
+		if wait > most || wait < most*3/4 {
+			t.Errorf("it waits %v, want up to a quarter below %v", wait, most)
+		}
+		w.env.advance(wait)
+	}
+}
+
+func TestTheBrokerKeepsTheInDoubtTimeoutOfADiscoveredPeer(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.Discovered, o.InDoubtTimeout = true, NeverTimeout })
+	w.connect(Hello{HopwireLevel: 1})
+	w.consume(1, "Q")
+	if got := w.home.sub(t, "queue://Q").Patience; got != NeverTimeout {
+		t.Errorf("it is told %v", got)
+	}
+}
+
+func TestTheProxiesOfARemovedConnectorAreToldOf(t *testing.T) {
+	w := newWorld(t, nil)
+	w.home.durables = []network.Proxy{{DurableKey: network.DurableKey{Name: "NC-DS_netA_T"},
+		Topic: message.Destination{Kind: message.Topic, Name: "T"},
+		Terms: network.Terms{Connector: "nc1", Peer: "netB"}}}
+	w.c.Remove(func() {})
+	w.env.advance(orphanWait)
+	if e := w.events[len(w.events)-1]; e.Kind != ProxyOrphaned {
+		t.Errorf("the last event is %+v", e)
+	}
+}
+
+// conduct tells what a connector does at home and at its peer when that has some consumers and
+// the link is lost twice.
+func conduct(t *testing.T, attributes string) string {
+	w := newWorld(t, func(o *Options) {
+		for pair := range strings.FieldsSeq(attributes) {
+			name, value, _ := strings.Cut(pair, "=")
+			if known, err := o.Set(name, value); !known || err != nil {
+				t.Fatalf("%s: known %t, %v", pair, known, err)
+			}
+		}
+	})
+	w.connect(Hello{})
+	for n := range int64(3) {
+		w.consume(n+1, "Q")
+	}
+	s := w.home.sub(t, "queue://Q")
+	replied := append(shorts(w.link.sent), fmt.Sprintf("priority=%d window=%d ahead=%t",
+		s.Info.Priority,
+		s.Info.PrefetchSize, s.Ahead))
+	login := w.link.sent[1].(*message.ConnectionInfo)
+	w.dial.down(nil)
+	w.env.advance(w.c.delay)
+	w.connect(Hello{})
+	w.dial.down(nil)
+	return fmt.Sprintf("%q login=%s/%s wait=%v", replied, login.UserName, login.Password, w.c.delay)
+}
+
+// Attributes about demand, loops and doubts have tests and scripts of their own.
+func TestAttributesHaveTheirEffects(t *testing.T) {
+	const lower = "decreaseNetworkConsumerPriority=true"
+	for _, c := range []struct{ beside, attribute, effect string }{
+		{"", "name=x", "x_netA_outbound"},
+		{"", "clientIdToken=|", "nc1|netA|outbound"},
+		{"", "userName=u password=p", "login=u/p"},
+		{"userName=u password=p", "remoteUserName=r remotePassword=q", "login=r/q"},
+		{"", lower, "priority=-5"},
+		{lower, "consumerPriorityBase=-9", "priority=-9"},
+		{"", "prefetchSize=7", "window=7"},
+		{"", "advisoryPrefetchSize=7", "prefetch=7"},
+		{"advisoryPrefetchSize=10", "advisoryAckPercentage=20", "count=3"},
+		{"", "bridgeTempDestinations=false", "Consumer.> prefetch"},
+		{"", "forwardAhead=true", "ahead=true"},
+		{"", "initialReconnectDelay=3000", "wait=6s"},
+		{"", "maxReconnectDelay=1500", "wait=1.5s"},
+		{"", "useExponentialBackOff=false", "wait=1s"},
+		{"", "minConnectTime=0", "wait=1s"},
+	} {
+		without, with := conduct(t, c.beside), conduct(t, c.beside+" "+c.attribute)
+		if strings.Contains(without, c.effect) || !strings.Contains(with, c.effect) {
+			t.Errorf("%s should make %s:\nwithout %s\nwith    %s", c.attribute, c.effect, without, with)
+		}
+	}
 }

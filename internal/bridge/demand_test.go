@@ -7,10 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
 func (w *world) demands(want ...string) {
@@ -72,40 +69,6 @@ func TestBridgesOfThePeerStaySeparateOnQueues(t *testing.T) {
 			w.demands("queue://Q")
 		} else {
 			w.demands("queue://Q", "queue://Q")
-		}
-	}
-}
-
-func TestAdmissionOfRemoteConsumers(t *testing.T) {
-	for _, c := range []struct {
-		name string
-		ttl  int32
-		edit func(*message.ConsumerInfo)
-		want message.Reason
-	}{
-		{"a client", 1, func(*message.ConsumerInfo) {}, ""},
-		{"a browser", 1, func(c *message.ConsumerInfo) { c.Browser = true }, message.NotTarget},
-		{"a hop away with TTL 1", 1, func(c *message.ConsumerInfo) {
-			c.BrokerPath = []message.BrokerID{"x"}
-		}, message.TTLConsumer},
-		{"a hop away with TTL 2", 2, func(c *message.ConsumerInfo) {
-			c.BrokerPath = []message.BrokerID{"x"}
-		}, ""},
-		{"far away without limit", -1, func(c *message.ConsumerInfo) {
-			c.BrokerPath = []message.BrokerID{"x", "y", "z"}
-		}, ""},
-		{"our own bridge's", -1, func(c *message.ConsumerInfo) {
-			c.BrokerPath = []message.BrokerID{"x", "ID:netA"}
-		}, message.AlreadyVisited},
-		{"a client with TTL 0", 0, func(*message.ConsumerInfo) {}, ""},
-	} {
-		o := DefaultOptions(5)
-		o.ConsumerTTL = c.ttl
-		info := consumer(1, "Q")
-		c.edit(info)
-		tab := newTable(&o, "ID:netA", netB, &Home{local: &fakeHome{}})
-		if got := tab.admit(info, network.Behind{}); got != c.want {
-			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
 }
@@ -400,83 +363,125 @@ func TestShorterWayReplacesALongerOneOfLowerPriority(t *testing.T) {
 	}
 }
 
-// demandModel is the obvious way to keep demand: a set of consumers, asked each time.
-type demandModel map[int64]*message.ConsumerInfo
-
-func (m demandModel) want(o *Options) []string {
-	r := newRules(o)
-	folded := map[string]bool{}
-	var out []string
-	for _, c := range m {
-		for _, part := range c.Destination.Split() {
-			dests, _ := r.permit(part)
-			for _, d := range dests {
-				alone := d.IsQueue() && (!o.ConduitSubscriptions || c.NetworkSubscription &&
-					!o.ConduitNetworkQueueSubscriptions)
-				if alone {
-					out = append(out, d.String())
-				} else {
-					folded[d.String()] = true
-				}
-			}
-		}
+func TestReconnectingDurableSubscriberTakesItsOwnPlace(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	back := func(n int64, dest, client string) {
+		c := consumer(n, dest)
+		c.SubscriptionName, c.ClientID = "sub", client
+		w.advise("Consumer.Topic.x", c)
 	}
-	for d := range folded {
-		out = append(out, d)
+	back(1, "topic://T", "other")
+	for n := range int64(500) {
+		back(n+2, "topic://T", "client")
+		w.unconsume(n + 2)
 	}
-	slices.Sort(out)
-	return out
+	row := w.c.Status().Demands[0]
+	if row.Members != 2 || w.c.session.Status().Consumers != 2 {
+		t.Errorf("two durables: %d members, %d remembered", row.Members,
+			w.c.session.Status().Consumers)
+	}
+	back(900, "topic://U,topic://V", "client")
+	w.demands("topic://T", "topic://U", "topic://V")
+	back(901, "topic://V", "client")
+	w.demands("topic://T", "topic://V")
+	back(902, "topic://V", "other")
+	w.demands("topic://V")
+	w.advise("Consumer.Topic.x", &message.RemoveSubscriptionInfo{ClientID: "client",
+		SubscriptionName: "sub"})
+	w.advise("Consumer.Topic.x", &message.RemoveSubscriptionInfo{ClientID: "other",
+		SubscriptionName: "sub"})
+	w.demands()
 }
 
-func TestDemandIsThatOfTheConsumersThereAre(t *testing.T) {
-	names := []string{"a", "a.b", "a.*", "a.>", "a,b", "c", "topic://t", "topic://t,q", "x.y"}
-	rapid.Check(t, func(t *rapid.T) {
-		o := DefaultOptions(5)
-		o.ConduitSubscriptions = rapid.Bool().Draw(t, "conduit")
-		o.ConduitNetworkQueueSubscriptions = rapid.Bool().Draw(t, "conduit networks")
-		o.ConsumerTTL = -1
-		o.Excluded = []message.Destination{queue("x.>")}
-		if rapid.Bool().Draw(t, "includes") {
-			o.DynamicallyIncluded = []message.Destination{queue("a.>"), topic("t"), queue("c")}
-		}
-		tab := newTable(&o, "ID:netA", netB, &Home{local: &fakeHome{}})
-		model := demandModel{}
-		var next int64
-		t.Repeat(map[string]func(*rapid.T){
-			"add": func(t *rapid.T) {
-				next++
-				c := consumer(next, rapid.SampledFrom(names).Draw(t, "destination"))
-				c.NetworkSubscription = rapid.Bool().Draw(t, "network")
-				tab.add(c, network.Behind{})
-				if rapid.Bool().Draw(t, "told twice") {
-					tab.add(c, network.Behind{})
-				}
-				model[next] = c
-			},
-			"remove": func(t *rapid.T) {
-				n := rapid.Int64Range(1, max(1, next+1)).Draw(t, "consumer")
-				for _, d := range tab.remove(consumer(n, "x").ID) {
-					tab.drop(d)
-				}
-				delete(model, n)
-			},
-			"": func(t *rapid.T) {
-				var got []string
-				for _, d := range tab.demands {
-					got = append(got, d.dest.String())
-					if len(d.members) == 0 {
-						t.Fatalf("%v has no members", d.dest)
-					}
-				}
-				slices.Sort(got)
-				if want := model.want(&o); !slices.Equal(got, want) {
-					t.Fatalf("demand\n got  %s\n want %s", strings.Join(got, " "),
-						strings.Join(want, " "))
-				}
-				if len(tab.where) > len(model) {
-					t.Fatalf("%d consumers remembered, %d there", len(tab.where), len(model))
-				}
-			},
-		})
+func TestPeerCannotTakeStaticDemandOut(t *testing.T) {
+	w := newWorld(t, func(o *Options) {
+		o.StaticallyIncluded = []message.Destination{queue("S"), queue("T")}
 	})
+	w.connect(Hello{})
+	for i := range int64(2) {
+		id := message.ConsumerID{Session: -1, Value: i}
+		w.advise("Consumer.Queue.x", &message.RemoveInfo{Object: id})
+		w.advise("Consumer.Queue.S", &message.ConsumerInfo{ID: id, Destination: queue("S")})
+		w.advise("Consumer.Queue.x", &message.RemoveInfo{Object: id})
+	}
+	w.demands("queue://S", "queue://T")
+	for _, d := range w.c.Status().Demands {
+		if d.Members != 1 || !d.Static {
+			t.Errorf("%+v", d)
+		}
+	}
+}
+
+func TestDemandForManyTopicsComesAndGoesInNoTime(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	const many = 4000
+	began := time.Now()
+	w.consume(many, "topic://W.>")
+	for n := range int64(many) {
+		w.consume(n, fmt.Sprint("topic://T.", n))
+	}
+	for n := range int64(many) {
+		w.unconsume(n)
+	}
+	// Some 0.1 s; minutes when each looks at all pairs.
+	if took := time.Since(began); took > 10*time.Second {
+		t.Errorf("%d topics took %v", many, took)
+	}
+}
+
+func TestRefusedSubscriptionIsTriedAgain(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	w.home.refuse = message.Errorf(message.Limit, "no")
+	w.consume(1, "Q")
+	w.demands()
+	if got := w.c.Explain(queue("Q")); got != message.DemandRefused {
+		t.Errorf("explained by %s", got)
+	}
+	want := []Count{{message.DemandRefused, 1}}
+	if got := w.c.Status().Counts; !slices.Equal(got, want) {
+		t.Errorf("counts %v, want %v", got, want)
+	}
+	if e := w.events[len(w.events)-1]; e.Kind != DemandRefused || e.Text != "no" ||
+		e.Reason != message.DemandRefused {
+		t.Errorf("told %+v", e)
+	}
+	if d := w.c.Status().Demands; len(d) != 1 || d[0].State != "refused" || d[0].Failed != "no" ||
+		d[0].Reason != message.DemandRefused {
+		t.Errorf("its status is %+v", d)
+	}
+	w.home.refuse = nil
+	w.env.advance(3 * time.Second)
+	w.demands("queue://Q")
+	if d := w.c.Status().Demands; len(d) != 1 || d[0].State != "active" || d[0].Reason != "" {
+		t.Errorf("once it is taken its status is %+v", d)
+	}
+}
+
+func TestARetroactiveConsumerIsRecalledForOnce(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.ConsumerTTL = 5 })
+	w.connect(Hello{})
+	subs := func(when string, want ...string) {
+		t.Helper()
+		var got []string
+		for _, s := range w.home.subs {
+			got = append(got, fmt.Sprintf("retroactive %t, renewed %t", s.Info.Retroactive, s.Renewed))
+		}
+		same(t, when, got, want)
+	}
+	c := consumer(1, "topic://T")
+	c.Retroactive, c.BrokerPath = true, []message.BrokerID{"ID:far", "ID:further"}
+	w.advise("Consumer.Topic.T", c)
+	subs("a retroactive consumer", "retroactive true, renewed false")
+	d := consumer(2, "topic://T")
+	d.Retroactive = true
+	w.advise("Consumer.Topic.T", d) // nearer: the subscription is made anew
+	subs("a nearer one", "retroactive false, renewed true")
+	w.unconsume(1)
+	w.unconsume(2)
+	subs("none")
+	w.consume(3, "topic://T")
+	subs("an ordinary one", "retroactive false, renewed false")
 }

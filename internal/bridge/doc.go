@@ -1,16 +1,37 @@
-// Package bridge is the network of brokers: connectors, handshakes, demand, loop and TTL tests,
-// replay, in-doubt copies and the forwarding pipeline, as state machines without I/O. A bridge
-// sees its home broker only through Local and its peer through Link.
+// Package bridge manages the bridges of one broker: it keeps them connected, and tracks the state
+// that outlives a single link. Like the broker's core it does no I/O, starts no goroutine and reads
+// no clock. Every method is called on the broker's loop. A bridge reaches the local broker only
+// through [Local], and its peer only through [Link] and [Dialer].
 //
-// Home is what the bridges of one broker share. A Connector dials one peer, and again after every
-// failure, until it is stopped; an Acceptor is the half of a duplex bridge at the broker that was
-// called. Both own a Bridge, which is one link: it introduces itself in the order of commands that
-// ActiveMQ has, asks a Hopwire peer about copies that an earlier link left in doubt, and then
-// opens a network subscription for each demand in its table. A demand is subscription, filter and
-// sink in one: the home broker asks its verdict for each copy and delivers what may cross, and the
-// peer's answers settle it, those of one turn together. The package has more than 4,000 lines, as
-// all of these work on the state of one link.
+// # Structure
 //
-// The wire facts are those of OpenWire as spoken by ActiveMQ Classic 5.17 and 6; N- and B-numbers
-// in test names are scenarios of the project's catalogue.
+// Imports run from top to bottom. Code outside this directory imports only bridge.
+//
+//	bridge              connectors, acceptors, peer outages, orphans, status
+//	bridge/session      the state machine of one link: handshake, forwarding, routing
+//	bridge/demand       the remote consumers of one link, grouped into subscriptions
+//	bridge/options      the settings of a network connector, and its destination lists
+//	bridge/selectorset  the selectors behind one subscription
+//
+// Package network holds the types that bridges share with the broker.
+//
+// # Life cycle
+//
+// A [Manager] owns all bridges of a broker. A [Connector] dials one peer and creates a session for
+// each link. It dials again after every failure, until an operator stops it, it reaches the
+// maxReconnectAttempts of its URI (as in ActiveMQ), or a reload removes it from the configuration.
+// An [Acceptor] is the accepting half of a duplex bridge, and has one session.
+//
+// When a link to a Hopwire peer ends with unconfirmed queue messages, a peer outage begins. The
+// messages stay in doubt until a later session has queried the peer, or until inDoubtTimeout
+// releases them, which may cause duplicates (outage.go).
+//
+// A network durable subscription whose bridge was renamed or removed is an orphan. The manager
+// reports orphans, and an operator can have another bridge adopt one (orphan.go).
+//
+// # Tests
+//
+// Most tests of sessions are in this package, because they drive a session through its connector
+// and play the peer and the local broker. Names with an N- or B-number refer to the scenario
+// catalogue. Protocol facts are those of OpenWire as spoken by ActiveMQ Classic 5.17 and 6.
 package bridge

@@ -13,6 +13,21 @@ import (
 	"hopwire/internal/network"
 )
 
+// The timeouts and limits that the tests expect of a session.
+const (
+	tick              = time.Second
+	infoTimeout       = 30 * time.Second
+	queryTimeout      = 30 * time.Second
+	stopTimeout       = 5 * time.Second
+	probeTimeout      = 3 * time.Second
+	probeAgain        = 30 * time.Second
+	reclaimWait       = 5 * time.Second
+	describeDelayStep = time.Microsecond
+	initialWindow     = 128
+	maxReachSteps     = 32
+	syncVersion       = 12
+)
+
 // fakeEnv is a clock that moves when the test says so.
 type fakeEnv struct {
 	now    time.Duration
@@ -20,6 +35,7 @@ type fakeEnv struct {
 	timers []*fakeTimer
 	order  int
 	rand   uint64
+	idle   bool // for benchmarks: forget new timers
 }
 
 type fakeTimer struct {
@@ -38,6 +54,9 @@ func (e *fakeEnv) Soon(f func())       { e.soon = append(e.soon, f) }
 func (e *fakeEnv) Rand() uint64        { e.rand += 0x9e3779b97f4a7c15; return e.rand }
 
 func (e *fakeEnv) After(d time.Duration, f func()) loop.Timer {
+	if e.idle {
+		return &fakeTimer{}
+	}
 	e.order++
 	t := &fakeTimer{at: e.now + max(0, d), order: e.order, f: f}
 	e.timers = append(e.timers, t)
@@ -82,7 +101,6 @@ func (e *fakeEnv) live() int {
 
 // fakeHome is a home broker that writes down what it is told.
 type fakeHome struct {
-	noDurables
 	info   message.BrokerInfo
 	subs   map[message.ConsumerID]*network.Subscription
 	log    []string
@@ -98,7 +116,8 @@ type fakeHome struct {
 	dones     []func(error)
 	hold      bool // Receive is answered later
 	failure   []*message.Message
-	settled   func() // what telling of settlements brings; it runs once
+	durables  []network.Proxy
+	idle      bool // for benchmarks: record nothing about messages
 }
 
 func newHome(name string) *fakeHome {
@@ -125,7 +144,11 @@ func (h *fakeHome) Subscribe(s *network.Subscription) error {
 	return nil
 }
 
-func (h *fakeHome) Ready(id message.ConsumerID) { h.note("ready %v", h.name(id)) }
+func (h *fakeHome) Ready(id message.ConsumerID) {
+	if !h.idle {
+		h.note("ready %v", h.name(id))
+	}
+}
 
 func (h *fakeHome) Describe(id message.ConsumerID, b network.Behind) {
 	if h.subs[id].Selectors != b.Selectors {
@@ -157,19 +180,20 @@ func (h *fakeHome) Unsubscribe(id message.ConsumerID) {
 var settlementNames = [...]string{"acked", "returned", "redelivered", "doubted", "poisoned"}
 
 func (h *fakeHome) Settle(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
+	if h.idle {
+		return
+	}
 	var seqs []string
 	for _, r := range refs {
 		seqs = append(seqs, fmt.Sprint(r.Seq))
 	}
 	h.note("%s %v %s", settlementNames[how], h.name(id), strings.Join(seqs, " "))
-	if f := h.settled; f != nil {
-		h.settled = nil
-		f()
-	}
 }
 
 func (h *fakeHome) Receive(m *message.Message, from network.Peer, done func(error)) {
-	h.got = append(h.got, m)
+	if !h.idle {
+		h.got = append(h.got, m)
+	}
 	if h.hold {
 		h.dones = append(h.dones, done)
 		return
@@ -249,18 +273,46 @@ func (h *fakeHome) take() []string {
 	return l
 }
 
+func (h *fakeHome) Proxies() []network.Proxy                     { return h.durables }
+func (*fakeHome) Proxy(network.DurableKey) (network.Proxy, bool) { return network.Proxy{}, false }
+func (*fakeHome) SetTerms(network.DurableKey, network.Terms)     {}
+func (*fakeHome) EndProxy(network.DurableKey, string)            {}
+func (*fakeHome) LeftBehind(*message.ConsumerInfo) (_, _ bool)   { return false, false }
+func (*fakeHome) EndHandover(message.ConsumerID)                 {}
+
+func (*fakeHome) Subscribers(network.Peer) *message.BrokerSubscriptionInfo {
+	return &message.BrokerSubscriptionInfo{}
+}
+
 // fakeLink keeps what was sent.
 type fakeLink struct {
+	// The ids that the session chose, read from its commands.
+	conn              message.ConnectionID
+	advisories, probe message.ConsumerID
+
 	sent   []message.Command
 	closed string
 	full   bool
 	onRoom func()
 }
 
-func (l *fakeLink) Send(c message.Command) { l.sent = append(l.sent, c) }
-func (l *fakeLink) Room() bool             { return !l.full }
-func (l *fakeLink) OnRoom(f func())        { l.onRoom = f }
-func (l *fakeLink) Close(reason string)    { l.closed = reason }
+func (l *fakeLink) Send(c message.Command) {
+	l.sent = append(l.sent, c)
+	switch c := c.(type) {
+	case *message.ConnectionInfo:
+		l.conn = c.ID
+	case *message.ConsumerInfo:
+		if c.Destination.Name == message.AdvisoryPrefix+"Connection" {
+			l.probe = c.ID
+		} else {
+			l.advisories = c.ID
+		}
+	}
+}
+
+func (l *fakeLink) Room() bool          { return !l.full }
+func (l *fakeLink) OnRoom(f func())     { l.onRoom = f }
+func (l *fakeLink) Close(reason string) { l.closed = reason }
 
 func (l *fakeLink) take() []message.Command {
 	s := l.sent
@@ -277,6 +329,7 @@ type fakeDial struct {
 	receive   func(message.Command)
 	down      func(error)
 	cancelled bool
+	link      *fakeLink // set by world.linked
 }
 
 func (d *fakeDialer) Dial(uri string, up func(Link, Hello), receive func(message.Command),
@@ -347,10 +400,17 @@ func (w *world) state(want State) {
 	}
 }
 
+// confirmLogin shows the session that the peer has accepted its login, by dispatching an advisory
+// about an unrelated connection to the probe.
+func (w *world) confirmLogin() {
+	w.dial.receive(&message.MessageDispatch{Consumer: w.link.probe,
+		Message: advisoryMessage("Connection", &message.ConnectionInfo{ID: "somebody"})})
+}
+
 // advise plays an advisory of the peer.
 func (w *world) advise(topic string, data message.Command) {
 	m := advisoryMessage(topic, data)
-	w.dial.receive(&message.MessageDispatch{Consumer: w.c.bridge.advisories.id,
+	w.dial.receive(&message.MessageDispatch{Consumer: w.link.advisories,
 		Destination: m.Destination, Message: m})
 	w.env.settle()
 }
@@ -481,4 +541,12 @@ func same(t *testing.T, what string, got, want []string) {
 		t.Fatalf("%s:\n got  %s\n want %s", what, strings.Join(got, "\n      "),
 			strings.Join(want, "\n      "))
 	}
+}
+
+func queue(name string) message.Destination {
+	return message.Destination{Kind: message.Queue, Name: name}
+}
+
+func topic(name string) message.Destination {
+	return message.Destination{Kind: message.Topic, Name: name}
 }

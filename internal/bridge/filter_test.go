@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -126,22 +127,6 @@ func sized(dest string, bytes int) *message.Message {
 	return m
 }
 
-func TestReplayDelayIsCapped(t *testing.T) {
-	for _, c := range []struct {
-		delay  time.Duration
-		visits int
-		want   time.Duration
-	}{
-		{0, 1, 0}, {0, 2, 40 * time.Millisecond}, {0, 3, 80 * time.Millisecond},
-		{time.Second, 4, 8 * time.Second}, {time.Second, 50, time.Minute},
-		{0, 1000, time.Minute}, {2 * time.Minute, 9, 2 * time.Minute},
-	} {
-		if got := replayDelay(c.delay, c.visits); got != c.want {
-			t.Errorf("replayDelay(%v, %d) = %v, want %v", c.delay, c.visits, got, c.want)
-		}
-	}
-}
-
 // A copy may go back to an ActiveMQ broker once a keep-alive that left a second after our answer
 // came back.
 func TestReturnToActiveMQWaitsForAKeepAliveRoundTrip(t *testing.T) {
@@ -253,12 +238,6 @@ func TestRateOfOneDestinationHoldsNoOther(t *testing.T) {
 	if got := f.Gate(0); got.Outcome != message.Deliver {
 		t.Errorf("the gate of them all: %+v", got)
 	}
-	for n := range 1000 {
-		f.Took(text(string(rune('a'+n)), 1).Destination, quick.replay, time.Duration(n)*sec)
-	}
-	if n := len(f.(*demand).rates); n > ratesKept+1 {
-		t.Errorf("%d windows for destinations long gone", n)
-	}
 }
 
 func TestB026SelectorsOfRemoteConsumersKeepMessagesHome(t *testing.T) {
@@ -322,4 +301,46 @@ func TestADuplexPeerListensToEachAdvisoryThatItNames(t *testing.T) {
 		Destination: topic("ActiveMQ.Advisory.Consumer.>,ActiveMQ.Advisory.TempQueue")})
 	same(t, "subscriptions", w.home.list(), []string{"topic://ActiveMQ.Advisory.Consumer.>",
 		"topic://ActiveMQ.Advisory.TempQueue"})
+}
+
+func TestReachIsJudgedOnlyWherePathsAreShort(t *testing.T) {
+	for _, c := range []struct {
+		consumer, message int // brokers in their paths
+		want              message.Reason
+	}{
+		{2, 4, message.TTLMessage},
+		{maxReachSteps + 1, 4, message.ReplayDelay},
+		{2, message.PathFold + 1, message.ReplayDelay},
+	} {
+		w := newWorld(t, func(o *Options) { o.MessageTTL, o.ConsumerTTL = 1, -1 })
+		w.connect(Hello{HopwireLevel: 1})
+		far := consumer(1, "queue://Q")
+		far.BrokerPath = slices.Repeat([]message.BrokerID{"ID:far"}, c.consumer)
+		w.advise("Consumer.Queue.Q", far)
+		path := slices.Repeat([]message.BrokerID{peerInfo.ID}, c.message)
+		path[0] = "ID:origin"
+		v := w.home.sub(t, "queue://Q").Filter.Verdict(candidate{m: pathed("queue://Q", path...),
+			replay: delayed})
+		if v.Reason != c.want {
+			t.Errorf("%+v: %+v", c, v)
+		}
+	}
+}
+
+func TestAVerdictForANeighbourAllocatesNothing(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{HopwireLevel: 1})
+	for i, dest := range []string{"queue://Q", "topic://T"} {
+		w.consume(int64(i), dest)
+		s, c := w.home.sub(t, dest), &candidate{m: text(dest, 1)}
+		n := testing.AllocsPerRun(1000, func() {
+			if s.Filter.Verdict(c).Outcome != message.Deliver ||
+				s.Addresser != nil && s.Addresser.Targets(c.m, 0) != nil {
+				t.Fatalf("%s does not cross plainly", dest)
+			}
+		})
+		if n > 0 {
+			t.Errorf("%s: %v allocations", dest, n)
+		}
+	}
 }

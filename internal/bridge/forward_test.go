@@ -1,6 +1,8 @@
 package bridge
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +11,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/network"
+	"hopwire/openwire"
 )
 
 func TestForwardedMessageKeepsWhatItIs(t *testing.T) {
@@ -27,7 +30,8 @@ func TestForwardedMessageKeepsWhatItIs(t *testing.T) {
 	sent := w.link.take()
 	got := sent[len(sent)-1].(*message.Message)
 	if got.ID != m.ID || !got.Transaction.IsZero() || got.Few().OriginalTransaction != m.Transaction ||
-		got.OriginalDestination != m.OriginalDestination || got.Producer != w.c.bridge.producer() {
+		got.OriginalDestination != m.OriginalDestination ||
+		got.Producer != (message.ProducerID{Connection: w.link.conn, Session: 1, Value: 1}) {
 		t.Errorf("forwarded %+v", got)
 	}
 }
@@ -162,7 +166,7 @@ func TestWindowRampsUpAfterConnect(t *testing.T) {
 		}
 	}
 	fill()
-	if sent != rampStart {
+	if sent != initialWindow {
 		t.Fatalf("%d copies at once", sent)
 	}
 	w.home.take()
@@ -170,8 +174,8 @@ func TestWindowRampsUpAfterConnect(t *testing.T) {
 		w.answerAll(nil)
 		fill()
 	}
-	for _, told := range w.home.take() {
-		if told == "wake queue://Q" {
+	for _, replied := range w.home.take() {
+		if replied == "wake queue://Q" {
 			t.Fatal("answers made the home broker look at all copies again")
 		}
 	}
@@ -276,7 +280,7 @@ func TestSilentPeerIsTheReasonOfTheWait(t *testing.T) {
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.deliver("queue://Q", 2, text("Q", 2))
 	explain(message.RemoteWindowFull)
-	told := func(r message.Reason, silent time.Duration, want string) {
+	replied := func(r message.Reason, silent time.Duration, want string) {
 		t.Helper()
 		d := w.home.sub(t, "queue://Q").Sink.(network.Remarker)
 		if got := d.Remark(r, network.Replay{}, w.env.Mono()); got != want {
@@ -286,15 +290,15 @@ func TestSilentPeerIsTheReasonOfTheWait(t *testing.T) {
 			t.Errorf("silent for %v, want %v", got, silent)
 		}
 	}
-	told(message.RemoteWindowFull, 0, "")
+	replied(message.RemoteWindowFull, 0, "")
 	w.env.advance(12 * time.Second)
-	told(message.RemoteWindowFull, 12*time.Second, "the peer has not responded for 12s")
-	told(message.ReplayDelay, 12*time.Second, "")
+	replied(message.RemoteWindowFull, 12*time.Second, "the peer has not responded for 12s")
+	replied(message.ReplayDelay, 12*time.Second, "")
 	w.env.advance(19 * time.Second)
 	explain(message.RemoteSilent)
 	w.answerAll(nil)
 	explain("")
-	told(message.RemoteWindowFull, 0, "")
+	replied(message.RemoteWindowFull, 0, "")
 }
 
 func TestB038ReplyToARequesterThatIsGone(t *testing.T) {
@@ -326,19 +330,110 @@ func TestWhatClientsCallAnAdvisoryIsAnsweredFor(t *testing.T) {
 	same(t, "home, after", w.home.take(), []string{"acked queue://Q 1"})
 }
 
-func TestWhatEndsWhileOthersAreToldIsToldToo(t *testing.T) {
+func TestN076N152BodiesAreCompressedOnceAndStaySo(t *testing.T) {
+	body := bytes.Repeat([]byte("body"), 900)
+	for kind := message.BytesBody; kind <= message.TextBody; kind++ {
+		m := text("Q", 1)
+		m.Body, m.Content = kind, body
+		for hop, on := range []bool{false, true, true, false} {
+			w := newWorld(t, func(o *Options) { o.UseCompression = on })
+			w.connect(Hello{})
+			w.consume(1, "Q")
+			w.link.take()
+			w.deliver("queue://Q", 1, m)
+			m = w.link.take()[0].(*message.Message)
+			read := openwire.Message{Type: byte(kind), Content: m.Content, Compressed: m.Compressed}
+			got, err := read.Body(1 << 20)
+			if err != nil || !bytes.Equal(got, body) || len(m.Content) < len(body) != (hop > 0) {
+				t.Errorf("kind %d, hop %d: %d bytes hold %d, %v", kind, hop, len(m.Content), len(got), err)
+			}
+		}
+	}
+}
+
+func TestALinkWhosePeerDoesNotReadTakesNoMore(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")
-	b, d := w.c.bridge, w.c.bridge.table.demands[0]
-	ended := func(seq uint64, how network.Settlement) {
-		b.settle(d, message.CopyRef{Destination: queue("Q"), Seq: seq}, how)
-	}
 	w.home.take()
-	w.home.settled = func() { ended(3, network.Returned) }
-	ended(1, network.Acked)
-	ended(2, network.Returned)
-	w.env.settle()
-	same(t, "home", w.home.take(), []string{"acked queue://Q 1", "returned queue://Q 2",
-		"returned queue://Q 3"})
+	sub := w.home.sub(t, "queue://Q")
+	if v := sub.Filter.Gate(0); v.Outcome != message.Deliver {
+		t.Fatalf("at first: %+v", v)
+	}
+	w.link.full = true
+	if v := sub.Filter.Gate(0); v.Reason != message.LinkFull || v.Wake != message.WakeEvent {
+		t.Errorf("a full link: %+v", v)
+	}
+	w.deliver("queue://Q", 1, text("Q", 1))
+	w.link.full = false
+	w.link.onRoom()
+	same(t, "when there is room", w.home.take(), []string{"ready queue://Q"})
+}
+
+func TestAMessageAboveOurLimitIsCountedAtBothEnds(t *testing.T) {
+	const javas = "javax.jms.ResourceAllocationException"
+	own := message.FrameTooBig.Class()
+	for _, c := range []struct {
+		name          string
+		accepted, ask bool
+		level         int
+		want          string
+	}{
+		{"dialled", false, true, 1, "Response " + own},
+		{"dialled, nobody waits", false, false, 1, "ConnectionError " + own},
+		{"dialled ActiveMQ", false, true, 0, "Response " + javas},
+		{"dialled ActiveMQ, nobody waits", false, false, 0, ""},
+		{"accepted", true, true, 1, "Response " + own},
+		{"accepted, nobody waits", true, false, 1, "ConnectionError " + own},
+		{"accepted ActiveMQ", true, true, 0, "Response " + javas},
+	} {
+		w := newWorld(t, func(o *Options) { o.Duplex = true })
+		receive, counts := func(c message.Command) { w.dial.receive(c) },
+			func() []Count { return w.c.Status().Counts }
+		if c.accepted {
+			w.link = &fakeLink{}
+			a, err := w.h.Accept(w.link, Hello{Remote: "shop", HopwireLevel: c.level},
+				&message.BrokerInfo{ID: "ID:shop", Name: "shop", NetworkProperties: "name=NC\n"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			receive, counts = a.Receive, func() []Count { return a.Status().Counts }
+		} else {
+			w.connect(Hello{HopwireLevel: c.level})
+		}
+		w.link.take()
+		m := text("Q", 1)
+		m.CommandID, m.ResponseRequired = 7, c.ask
+		receive(&message.Oversized{Message: m, Cause: errors.New("too big")})
+		got := ""
+		for _, s := range w.link.take() {
+			switch s := s.(type) {
+			case *message.Response:
+				got = "Response " + s.Exception.Class
+			case *message.ConnectionError:
+				got = "ConnectionError " + s.Exception.Class
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: it is told %q, want %q", c.name, got, c.want)
+		}
+		if n := counts(); len(n) != 1 || n[0] != (Count{message.FrameTooBig, 1}) {
+			t.Errorf("%s: counts %v", c.name, n)
+		}
+		e := w.events[len(w.events)-1]
+		if e.Kind != ArrivalRefused || e.Reason != message.FrameTooBig || e.Text == "" {
+			t.Errorf("%s: event %+v", c.name, e)
+		}
+	}
+}
+
+func TestALossThatThePeerTellsOfHasItsReason(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.AlwaysSyncSend = false })
+	w.connect(Hello{HopwireLevel: 1})
+	w.consume(1, "Q")
+	w.dial.receive(&message.ConnectionError{Exception: &message.Throwable{
+		Class: message.FrameTooBig.Class(), Message: "too big"}})
+	if got := w.c.Status().Counts; !slices.Contains(got, Count{message.FrameTooBig, 1}) {
+		t.Errorf("counts %v", got)
+	}
 }

@@ -18,7 +18,7 @@ func (w *world) behind(n int64, path []message.BrokerID, selectors ...string) {
 	if err := m.SetProperties(s.Properties()...); err != nil {
 		panic(err)
 	}
-	w.dial.receive(&message.MessageDispatch{Consumer: w.c.bridge.advisories.id,
+	w.dial.receive(&message.MessageDispatch{Consumer: w.link.advisories,
 		Destination: m.Destination, Message: m})
 	w.env.settle()
 }
@@ -35,9 +35,9 @@ func TestABridgesSubscriptionStandsForTheSelectorsBehindIt(t *testing.T) {
 	w.behind(1, []message.BrokerID{"ID:netC"}, "color=red")
 	w.home.take()
 	f := w.home.sub(t, "queue://Q").Filter
-	check := func(step string, red, blue message.Reason, told ...string) {
+	check := func(step string, red, blue message.Reason, replied ...string) {
 		t.Helper()
-		same(t, step, w.home.take(), told)
+		same(t, step, w.home.take(), replied)
 		for color, want := range map[string]message.Reason{"red": red, "blue": blue} {
 			if got := f.Verdict(colored(color)); got.Reason != want {
 				t.Errorf("%s: %s: %+v, want %q", step, color, got, want)
@@ -116,16 +116,16 @@ func TestManySelectorsAreToldTogether(t *testing.T) {
 		c.Selector = fmt.Sprintf("color=a shade of grey that has the number %d", n)
 		w.advise("Consumer.Queue.Q", c)
 	}
-	w.env.advance(tellStep * 40_000)
-	told := 0
+	w.env.advance(describeDelayStep * 40_000)
+	replied := 0
 	for _, line := range w.home.take() {
 		if line[0] == 's' && line != "subscribe queue://Q" {
-			told++
+			replied++
 		}
 	}
-	d := w.c.bridge.table.demands[0]
-	if texts, err := d.told.Selectors.Split(); len(texts) != many || err != nil || told > many/10 {
-		t.Errorf("told %d times, in the end of %d selectors, %v", told, len(texts), err)
+	s := w.home.sub(t, "queue://Q")
+	if texts, err := s.Selectors.Split(); len(texts) != many || err != nil || replied > many/10 {
+		t.Errorf("told %d times, in the end of %d selectors, %v", replied, len(texts), err)
 	}
 }
 

@@ -1,6 +1,8 @@
 package network
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
 	"hopwire/internal/message"
@@ -14,14 +16,159 @@ const (
 	TempTopicAdvisory = message.AdvisoryPrefix + "TempTopic"
 )
 
-// TellsDemand reports whether an advisory topic is about consumers.
+// IsDemandAdvisory reports whether an advisory topic is about consumers.
 func TellsDemand(topic message.Destination) bool {
 	return strings.HasPrefix(topic.Name, ConsumerAdvisory) ||
 		strings.HasPrefix(topic.Name, VirtualAdvisory)
 }
 
-// Interpreted reports whether bridges act on the advisories of a topic themselves. These are true
-// of one broker only, and are not forwarded.
+// IsBridgeAdvisory reports whether bridges act on a topic's advisories themselves. Such advisories
+// describe one broker only and are never forwarded.
 func Interpreted(topic message.Destination) bool {
 	return TellsDemand(topic) || topic.Name == TempQueueAdvisory || topic.Name == TempTopicAdvisory
+}
+
+// Properties of a consumer advisory that carry RemoteDemand, in addition to SelectorsProperty.
+const (
+	consumersProperty  = "hopwireConsumers"
+	routedProperty     = "hopwireRouted"
+	ownVirtualProperty = "hopwireRuled"
+	groupsProperty     = "hopwireGroups"
+	sinceProperty      = "hopwireExclusiveSince"
+)
+
+// MaxConsumers caps the number of consumers that one subscription may claim to represent.
+const MaxConsumers = 10_000
+
+// maxSince caps RemoteDemand.Since, so that a broker can always increment it.
+const maxSince = 1 << 62
+
+// RemoteDemand describes the consumers behind a subscription. Hopwire peers receive it with the
+// subscription's advisory. The zero value is one consumer without a selector, which is what
+// advisories of other brokers amount to.
+type Behind struct {
+	Selectors Selectors
+	// Others is the number of consumers besides the first.
+	Others int
+	// Routed means that the subscription is its broker's route to the consumers of the first broker in
+	// its path, and takes messages for them from any distance.
+	Routed bool
+	// OwnVirtual means that the consumers' broker feeds them through virtual destinations of its own,
+	// so other brokers need not.
+	Ruled bool
+	// Groups holds the buckets in which the consumers own message groups (networkGroupLease).
+	Groups Buckets
+	// Since orders the exclusive consumers of a network: lower is older. It is 0 for other consumers.
+	Since int64
+}
+
+// Properties returns the advisory properties that encode the value.
+func (b Behind) Properties() []message.Property {
+	props := b.Selectors.Properties()
+	if b.Others > 0 {
+		props = append(props, message.Property{Name: consumersProperty, Value: int32(b.Others + 1)})
+	}
+	if b.Routed {
+		props = append(props, message.Property{Name: routedProperty, Value: true})
+	}
+	if b.Ruled {
+		props = append(props, message.Property{Name: ownVirtualProperty, Value: true})
+	}
+	if b.Groups != (Buckets{}) {
+		props = append(props, message.Property{Name: groupsProperty, Value: b.Groups[:]})
+	}
+	if b.Since != 0 {
+		props = append(props, message.Property{Name: sinceProperty, Value: b.Since})
+	}
+	return props
+}
+
+// RemoteDemandOf decodes the properties of an advisory. Invalid values count as absent.
+func BehindOf(advisory *message.Message) Behind {
+	var groups Buckets
+	copy(groups[:], property[[]byte](advisory, groupsProperty))
+	since := property[int64](advisory, sinceProperty)
+	if since < 0 || since > maxSince {
+		since = 0
+	}
+	return Behind{
+		Since:     since,
+		Groups:    groups,
+		Selectors: Selectors(property[string](advisory, SelectorsProperty)),
+		Others:    min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,
+		Ruled:     property[bool](advisory, ownVirtualProperty),
+		Routed:    property[bool](advisory, routedProperty),
+	}
+}
+
+func property[T any](m *message.Message, name string) T {
+	v, _ := m.Property(name)
+	t, _ := v.(T)
+	return t
+}
+
+// SelectorsProperty is the property of a consumer advisory that carries the Selectors behind a
+// network subscription to a Hopwire peer. ActiveMQ ignores it.
+const SelectorsProperty = "hopwireSelectors"
+
+// Limits of Selectors. A subscription that exceeds them advertises no selectors, and so accepts
+// every message.
+const (
+	MaxSelectors      = 1000
+	maxSelectorsBytes = 64 << 10
+)
+
+// Selectors is a set of JMS selectors as text, one quoted selector per line. A message is wanted if
+// any of them matches. The empty text means that every message is wanted.
+type Selectors string
+
+// JoinSelectors encodes selectors given in any order. It returns "" if they exceed the limits.
+func JoinSelectors(texts []string) Selectors {
+	texts = slices.Compact(slices.Sorted(slices.Values(texts)))
+	if len(texts) > MaxSelectors {
+		return ""
+	}
+	var b strings.Builder
+	for i, t := range texts {
+		if i > 0 {
+			b.WriteByte('\n')
+		}
+		b.WriteString(strconv.QuoteToASCII(t))
+		if b.Len() > maxSelectorsBytes {
+			return ""
+		}
+	}
+	return Selectors(b.String())
+}
+
+// Properties returns the advisory properties that encode the set.
+func (s Selectors) Properties() []message.Property {
+	if s == "" {
+		return nil
+	}
+	return []message.Property{{Name: SelectorsProperty, Value: string(s)}}
+}
+
+// Split returns the selectors of the set, or nil for the empty text. Errors have kind
+// message.Protocol.
+func (s Selectors) Split() ([]string, error) {
+	if s == "" {
+		return nil, nil
+	}
+	if len(s) > maxSelectorsBytes || strings.Count(string(s), "\n") >= MaxSelectors {
+		return nil, message.Errorf(message.Protocol, "%s has %d bytes in %d lines; the limits are %d"+
+			" bytes and %d lines",
+			SelectorsProperty, len(s), strings.Count(string(s), "\n")+1, maxSelectorsBytes,
+			MaxSelectors)
+	}
+	var out []string
+	for line := range strings.SplitSeq(string(s), "\n") {
+		t, err := strconv.Unquote(line)
+		if err != nil {
+			return nil, message.Errorf(message.Protocol, "%s: invalid line %.40q",
+				SelectorsProperty, line)
+		}
+		out = append(out, t)
+	}
+	return out, nil
 }

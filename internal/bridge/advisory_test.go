@@ -1,0 +1,160 @@
+package bridge
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/internal/message"
+)
+
+// A peer may take the bridge's consumer of advisories for a slow one.
+func TestAnAbortedConsumerOfAdvisoriesIsOpenedAnew(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	w.consume(1, "Q")
+	w.link.take()
+	for n := range 3 {
+		old := w.link.advisories
+		w.dial.receive(&message.ConsumerControl{Consumer: old, Close: true})
+		opened, removed := message.ConsumerID{}, message.ConsumerID{}
+		for _, c := range w.link.take() {
+			switch c := c.(type) {
+			case *message.ConsumerInfo:
+				if opened = c.ID; removed != (message.ConsumerID{}) {
+					t.Error("advisories may be missed")
+				}
+			case *message.RemoveInfo:
+				removed, _ = c.Object.(message.ConsumerID)
+			}
+		}
+		if opened == old || opened == w.link.probe ||
+			removed != old {
+			t.Fatalf("opened %v, removed %v", opened, removed)
+		}
+		// The peer replays its current consumers to the new advisory consumer.
+		w.consume(1, "Q")
+		w.consume(int64(2+n), "Q")
+		if got := w.c.Status().Demands[0].Members; got != 2+n {
+			t.Fatalf("%d members, want %d", got, 2+n)
+		}
+	}
+	w.home.sub(t, "queue://Q")
+	w.state(Running)
+	if counts := w.c.Status().Counts; !slices.Contains(counts, Count{message.SlowConsumer, 3}) {
+		t.Errorf("counts %v", counts)
+	}
+	for _, other := range []*message.ConsumerControl{{Consumer: w.link.advisories, Prefetch: 5},
+		{Consumer: message.ConsumerID{Connection: "x"}, Close: true}} {
+		w.dial.receive(other)
+	}
+	if sent := w.link.take(); slices.ContainsFunc(sent, func(c message.Command) bool {
+		_, opens := c.(*message.ConsumerInfo)
+		return opens
+	}) {
+		t.Errorf("it is opened anew: %v", sent)
+	}
+}
+
+func notAllowed(topic string) *message.Throwable {
+	return &message.Throwable{Class: "java.lang.SecurityException",
+		Message: "User b is not authorized to read from: " + topic}
+}
+
+// asks gives the command ids with which the bridge asked for the advisories again.
+func (w *world) asks() (ids []int32) {
+	for _, c := range w.link.take() {
+		if info, ok := c.(*message.ConsumerInfo); ok && info.ResponseRequired {
+			ids = append(ids, info.CommandID)
+		}
+	}
+	return ids
+}
+
+func TestRefusedAdvisoriesAreAskedForAgain(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	filter := "topic://ActiveMQ.Advisory.Consumer.>"
+	w.dial.receive(&message.ConnectionError{Exception: notAllowed(filter)})
+	w.state(Degraded)
+	w.link.take()
+	if got := w.c.Status().Unseen; !strings.Contains(got, "User b is not authorized to read from: "+
+		filter) {
+		t.Errorf("status says %q", got)
+	}
+	if r, said := w.c.Explain(queue("Q")), w.c.Said(queue("Q")); r != message.DemandUnseen ||
+		!strings.Contains(said, "User b") {
+		t.Errorf("explained as %s %q", r, said)
+	}
+	began := w.env.now
+	var at []int
+	for len(at) < 8 {
+		w.env.advance(tick)
+		ids := w.asks()
+		if len(ids) == 0 {
+			continue
+		}
+		at = append(at, int((w.env.now - began).Seconds()))
+		w.dial.receive(&message.Response{Correlation: ids[0], Exception: notAllowed(filter)})
+		began = w.env.now
+	}
+	if !slices.Equal(at, []int{1, 2, 4, 8, 16, 32, 60, 60}) {
+		t.Errorf("asked after %v s", at)
+	}
+	if !slices.Contains(w.c.Status().Counts, Count{message.RemoteDenied, 9}) {
+		t.Errorf("counts %v", w.c.Status().Counts)
+	}
+	w.state(Degraded)
+	w.env.advance(time.Minute)
+	w.dial.receive(&message.Response{Correlation: w.asks()[0]})
+	w.state(Running)
+	w.consume(1, "Q")
+	w.home.sub(t, "queue://Q")
+}
+
+// TestAReadableConnectionTopicIsNoDemandSignal: a user may read of connections, and not of
+// consumers.
+func TestAReadableConnectionTopicIsNoDemandSignal(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	w.dial.receive(&message.ConnectionError{Exception: notAllowed(
+		"ActiveMQ.Advisory.Consumer.>,ActiveMQ.Advisory.TempQueue,ActiveMQ.Advisory.TempTopic")})
+	w.dial.receive(&message.MessageDispatch{Consumer: w.link.probe,
+		Message: advisoryMessage("Connection", &message.ConnectionInfo{ID: w.link.conn})})
+	w.state(Degraded)
+}
+
+// TestARefusedProbeIsNoRefusedDemand: the rights that stock files give a bridge's user are to
+// consumers' advisories alone.
+func TestARefusedProbeIsNoRefusedDemand(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	w.dial.receive(&message.ConnectionError{Exception: notAllowed(
+		"topic://ActiveMQ.Advisory.Connection")})
+	w.env.advance(2 * probeAgain)
+	w.state(Running)
+}
+
+func TestWhatTheHomeBrokerDeniesIsTriedAgainAndExplained(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{})
+	w.home.refuse = message.Errorf(message.Denied, "User a is not authorized to read from: queue://S")
+	w.consume(1, "S")
+	if e := w.events[len(w.events)-1]; e.Kind != DemandRefused || e.Reason != message.AccessDenied {
+		t.Errorf("event %+v", e)
+	}
+	if r, said := w.c.Explain(queue("S")), w.c.Said(queue("S")); r != message.AccessDenied ||
+		said != w.home.refuse.Error() {
+		t.Errorf("explained as %s %q", r, said)
+	}
+	if !slices.Contains(w.c.Status().Counts, Count{message.AccessDenied, 1}) {
+		t.Errorf("counts %v", w.c.Status().Counts)
+	}
+	w.home.refuse = nil
+	w.env.advance(2 * time.Second)
+	w.home.sub(t, "queue://S")
+	if r := w.c.Explain(queue("S")); r != "" {
+		t.Errorf("explained as %s", r)
+	}
+}

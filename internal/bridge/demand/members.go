@@ -1,0 +1,158 @@
+package demand
+
+import (
+	"slices"
+
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Member is one remote consumer in a demand.
+type Member struct {
+	ID     message.ConsumerID
+	Static bool // it stands for an entry of the static list
+	// ClientID and SubscriptionName are set for a durable subscriber.
+	ClientID, SubscriptionName string
+	// Path leads from the consumer's broker to the peer, excluding the peer.
+	Path []message.BrokerID
+	// Origins lists this consumer and those that it represents, for duplicate suppression.
+	Origins []message.ConsumerID
+
+	named      bool            // it subscribed to exactly the demand's destination
+	network    bool            // it is itself a bridge's subscription
+	ownVirtual bool            // see network.RemoteDemand
+	selectors  []string        // a single "" accepts every message
+	groups     network.Buckets // in which it, or a consumer behind it, owns message groups
+	others     int             // consumers behind it, besides the first
+	options    ConsumerOptions
+}
+
+// PathCount is a broker path and the number of members that have it.
+type PathCount struct {
+	Path    []message.BrokerID
+	Members int
+}
+
+// memberSet holds the members of a demand. It keeps running totals, so that adding or removing a
+// member does not examine the others. Other packages only read Members and Paths.
+type memberSet struct {
+	Members []Member    // unordered, except that a static member comes first
+	Paths   []PathCount // each distinct path once
+
+	positions map[message.ConsumerID]int // index in Members; a static member has no entry
+	behind    map[message.ConsumerID]int // how many members represent each more distant consumer
+
+	others     int // the sum of Member.others
+	grouped    int // members that own message groups
+	named      int // members with named
+	ownVirtual int // members with ownVirtual
+	optioned   int // members with options other than the default
+	networks   int // members that are bridges' subscriptions
+}
+
+// add adds a member, which must not be present.
+func (s *memberSet) add(m Member) {
+	if s.positions == nil {
+		s.positions, s.behind = map[message.ConsumerID]int{}, map[message.ConsumerID]int{}
+	}
+	if !m.Static {
+		s.positions[m.ID] = len(s.Members)
+	}
+	s.Members = append(s.Members, m)
+	s.count(&m, 1)
+}
+
+// remove removes a member, which must be present.
+func (s *memberSet) remove(id message.ConsumerID) {
+	i, last := s.positions[id], len(s.Members)-1
+	s.count(&s.Members[i], -1)
+	s.Members[i] = s.Members[last]
+	s.positions[s.Members[i].ID] = i
+	s.Members = slices.Delete(s.Members, last, last+1)
+	delete(s.positions, id)
+}
+
+// count adds a member to the totals (by is 1) or subtracts it (by is -1).
+func (s *memberSet) count(m *Member, by int) {
+	s.others += by * m.others
+	if m.groups != (network.Buckets{}) {
+		s.grouped += by
+	}
+	if m.named {
+		s.named += by
+	}
+	if m.ownVirtual {
+		s.ownVirtual += by
+	}
+	if m.options != (ConsumerOptions{}) {
+		s.optioned += by
+	}
+	if m.network {
+		s.networks += by
+	}
+	for _, id := range m.Origins {
+		if id == m.ID {
+			continue
+		}
+		if s.behind[id] += by; s.behind[id] == 0 {
+			delete(s.behind, id)
+		}
+	}
+	i := s.pathIndex(m.Path)
+	if i < 0 {
+		i, s.Paths = len(s.Paths), append(s.Paths, PathCount{Path: m.Path})
+	}
+	if s.Paths[i].Members += by; s.Paths[i].Members == 0 {
+		s.Paths = slices.Delete(s.Paths, i, i+1)
+	}
+}
+
+func (s *memberSet) pathIndex(path []message.BrokerID) int {
+	return slices.IndexFunc(s.Paths, func(p PathCount) bool { return slices.Equal(p.Path, path) })
+}
+
+// HasPath reports whether a member has exactly this path.
+func (s *memberSet) HasPath(path []message.BrokerID) bool { return s.pathIndex(path) >= 0 }
+
+// Member returns the member with this id, or nil. The pointer is valid until the next change.
+func (s *memberSet) Member(id message.ConsumerID) *Member {
+	if i, ok := s.positions[id]; ok {
+		return &s.Members[i]
+	}
+	return nil
+}
+
+// Represents reports whether a consumer is a member or is represented by one.
+func (s *memberSet) Represents(id message.ConsumerID) bool {
+	return s.Member(id) != nil || s.behind[id] > 0
+}
+
+// ShortestPath returns the shortest path of any member, the oldest among equals. There must be a
+// member.
+func (s *memberSet) ShortestPath() []message.BrokerID {
+	return slices.MinFunc(s.Paths, func(a, b PathCount) int { return len(a.Path) - len(b.Path) }).Path
+}
+
+// Nearest returns a member with the shortest path. There must be a member.
+func (s *memberSet) Nearest() *Member {
+	path := s.ShortestPath()
+	i := slices.IndexFunc(s.Members, func(m Member) bool { return slices.Equal(m.Path, path) })
+	return &s.Members[i]
+}
+
+// leadingOptions returns the options of the member that the peer serves first. Only members on the
+// path that the subscription advertises count. Otherwise, in a ring, conduits would pass the
+// options of a consumer around after it has closed.
+func (s *memberSet) leadingOptions() (best ConsumerOptions) {
+	if s.optioned == 0 {
+		return best
+	}
+	path, found := s.ShortestPath(), false
+	for i := range s.Members {
+		m := &s.Members[i]
+		if !m.Static && slices.Equal(m.Path, path) && (!found || m.options.outranks(best)) {
+			best, found = m.options, true
+		}
+	}
+	return best
+}

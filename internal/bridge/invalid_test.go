@@ -1,0 +1,140 @@
+package bridge
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// tellRoute plays a route of the peer, whose own TTLs make no sense.
+func (w *world) tellRoute(n int64, others int, path ...message.BrokerID) {
+	c := consumer(n, "FAR")
+	c.NetworkSubscription, c.BrokerPath = true, path
+	c.Filter = &message.NetworkFilter{MessageTTL: -7, ConsumerTTL: math.MinInt32}
+	m := advisoryMessage("Consumer.Queue.FAR", c)
+	behind := network.Behind{Routed: true, Others: others}
+	if err := m.SetProperties(behind.Properties()...); err != nil {
+		w.t.Fatal(err)
+	}
+	w.dial.receive(&message.MessageDispatch{Consumer: w.link.advisories, Message: m})
+	w.env.settle()
+}
+
+func TestLiesOfAPeerAreCountedAndLeaveNothing(t *testing.T) {
+	var long []message.BrokerID
+	for i := range 30_000 {
+		long = append(long, message.BrokerID(fmt.Sprint("ID:", i)))
+	}
+	route := func(path ...message.BrokerID) func(*world, int64) {
+		return func(w *world, n int64) { w.tellRoute(n, 0, path...) }
+	}
+	for name, c := range map[string]struct {
+		lie  func(*world, int64)
+		line string // none for what honest peers say, too
+	}{
+		"our id in the path": {route("ID:x", "ID:netA"), ""},
+		"its own id":         {route(netB), "is ignored"},
+		"a circle":           {route("ID:x", "ID:y", "ID:x"), "is ignored"},
+		"no id":              {route(""), "is ignored"},
+		"no end":             {route(long...), "is ignored"},
+		"advisories": {func(w *world, n int64) { w.consume(n, "topic://ActiveMQ.Advisory.>") },
+			"not forwarded on demand"},
+		"another name": {func(w *world, _ int64) {
+			w.dial.receive(&message.BrokerInfo{ID: "ID:netA", Name: strings.Repeat("\n", 60_000)})
+		}, "it is still treated as ID:netB"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, nil)
+			w.connect(Hello{HopwireLevel: 1})
+			w.consume(0, "Q")
+			for n := range int64(100) {
+				c.lie(w, n+1)
+			}
+			s, last := w.c.Status(), w.events[len(w.events)-1].Text
+			each := func(c Count) bool { return c.N == 100 }
+			if !slices.ContainsFunc(append(s.Counts, s.Passed...), each) ||
+				!strings.Contains(last, c.line) || len(last) > 400 {
+				t.Errorf("counts %v %v, the last line %q", s.Counts, s.Passed, last)
+			}
+			if n := w.c.session.Status().Consumers; n != 1 || w.h.sessions.RouteCount() != 1 {
+				t.Errorf("%d consumers and %d routes are kept", n, w.h.sessions.RouteCount())
+			}
+			w.home.take()
+			w.deliver("queue://Q", 1, text("Q", 1))
+			w.answerAll(nil)
+			same(t, "the link goes on", w.home.take(), []string{"acked queue://Q 1"})
+		})
+	}
+}
+
+func TestRoutesOfAPeerAreBoundedInWeightAndGoWithItsLink(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{HopwireLevel: 1})
+	for n := range int64(200) {
+		w.tellRoute(n, math.MaxInt32-1, message.BrokerID(fmt.Sprint("ID:", n/2)))
+	}
+	w.env.advance(time.Second)
+	s := w.home.sub(t, "queue://FAR")
+	if len(w.home.subs) != 100 || s.Others != network.MaxConsumers-1 || s.Info.Filter.MessageTTL != 1 {
+		t.Errorf("%d subscriptions, one is %+v", len(w.home.subs), s)
+	}
+	w.dial.receive(&message.ShutdownInfo{})
+	if w.env.advance(250 * time.Millisecond); w.h.sessions.RouteCount() != 0 {
+		t.Errorf("%d routes are left", w.h.sessions.RouteCount())
+	}
+}
+
+func TestADuplexPeerWithANegativeTTLIsRefusedInWords(t *testing.T) {
+	for _, name := range []string{"consumerTTL", "messageTTL"} {
+		w, info := newWorld(t, nil), peerInfo
+		info.NetworkProperties = name + "=-2\n"
+		_, err := w.h.Accept(&fakeLink{}, Hello{}, &info)
+		if err == nil || !strings.Contains(err.Error(), name+" must be") || len(w.h.accepted) > 0 {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestALinkRoutesOnlyIfNobodyGaveATTLAndBothCan(t *testing.T) {
+	for _, c := range []struct {
+		level        int
+		asked, wants bool
+	}{{1, true, true}, {0, true, false}, {1, false, false}} {
+		a, _ := accept(t, newWorld(t, nil), Hello{HopwireLevel: c.level},
+			func(o *Options) { o.Routed = c.asked })
+		if a.session.Status().Routed != c.wants {
+			t.Errorf("%+v: routed is %v", c, !c.wants)
+		}
+	}
+}
+
+func TestTheUsualLifeOfALinkIsNoRefusal(t *testing.T) {
+	w := newWorld(t, nil)
+	w.connect(Hello{HopwireLevel: 1})
+	for n, change := range []func(*message.ConsumerInfo){
+		func(c *message.ConsumerInfo) { c.Browser = true },
+		func(c *message.ConsumerInfo) { c.BrokerPath = []message.BrokerID{w.home.info.ID} },
+		func(c *message.ConsumerInfo) { c.BrokerPath = []message.BrokerID{"ID:x", "ID:y"} },
+	} {
+		c := consumer(int64(n)+1, "Q")
+		change(c)
+		w.advise("Consumer.Queue.Q", c)
+	}
+	w.dial.receive(&message.MessageDispatch{Message: text("Q", 1),
+		Consumer: message.ConsumerID{Connection: "gone"}})
+	s := w.c.Status()
+	want := []Count{{message.NotTarget, 2}, {message.TTLConsumer, 2}}
+	if len(s.Counts) != 0 || !slices.Equal(s.Passed, want) {
+		t.Errorf("refused %v, passed over %v", s.Counts, s.Passed)
+	}
+	w.dial.receive(text("Q", 1))
+	if s := w.c.Status(); !slices.Equal(s.Counts, []Count{{message.NotTarget, 1}}) {
+		t.Errorf("a message over a link that is not duplex: %v", s.Counts)
+	}
+}

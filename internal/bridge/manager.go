@@ -1,0 +1,81 @@
+package bridge
+
+import (
+	"hopwire/internal/bridge/session"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Config holds the arguments of NewManager.
+type Config struct {
+	Local  Local
+	Env    loop.Env
+	Dialer Dialer
+	// Observe receives the events of all bridges. It may be nil.
+	Observe Observer
+	// Selectors parses a JMS selector. If it is nil, every selector matches every message.
+	Selectors func(text string) (Selector, error)
+	// Guarded means that the broker enforces authorization.
+	Guarded bool
+}
+
+// Dialer opens links. It calls all callbacks on the loop.
+type Dialer interface {
+	// Dial begins to connect. Later it calls either down, or up and then down once when the link ends.
+	// The returned cancel abandons the attempt, which also calls down.
+	Dial(uri string, up func(Link, Hello), receive func(message.Command),
+		down func(error)) (cancel func())
+}
+
+// Manager owns all bridges of one broker. Its methods, and those of its connectors and acceptors,
+// must be called on the broker's loop.
+type Home struct {
+	local   Local
+	env     loop.Env
+	dialer  Dialer
+	observe Observer
+
+	sessions   *session.Group
+	connectors []*Connector // oldest first
+	accepted   []*Acceptor  // oldest first
+	away       []*Away      // oldest first
+	outages    outages
+	orphans    orphans
+}
+
+// NewManager returns a manager without bridges.
+func NewHome(c Config) *Home {
+	m := &Home{local: c.Local, env: c.Env, dialer: c.Dialer, observe: c.Observe}
+	if m.observe == nil {
+		m.observe = func(Event) {}
+	}
+	m.sessions = session.NewGroup(session.GroupConfig{Local: c.Local, Env: c.Env,
+		Outages: &m.outages, Orphans: &m.orphans, Observe: m.onSessionEvent,
+		ParseSelector: c.Selectors, Guarded: c.Guarded})
+	m.outages = outages{local: c.Local, env: c.Env, observe: m.observe, sessions: m.sessions,
+		peers: map[message.BrokerID]*outage{}}
+	m.orphans = orphans{manager: m}
+	m.orphans.watch(orphanWait)
+	return m
+}
+
+// EndOthers ends the duplex links with a peer whose connection is not among links, because the peer
+// has abandoned them. It returns how many it left open because they belong to another user.
+func (m *Home) EndOthers(from network.Asker, links []message.ConnectionID) (left int) {
+	return m.sessions.EndOthers(from, links)
+}
+
+func (m *Home) onSessionEvent(s *session.Session, e session.Event) {
+	m.report(s, Event{Kind: e.Kind, Destination: e.Destination, Reason: e.Reason, Text: e.Text,
+		Count: e.Count})
+}
+
+// report adds the connector and peer of a session to an event, and passes it to the observer.
+func (m *Home) report(s *session.Session, e Event) {
+	e.Connector, e.Peer, e.PeerName = s.Options().Name, s.Peer().ID, s.Peer().Name
+	if !s.Accepted() {
+		e.URI = s.Options().URIs[0]
+	}
+	m.observe(e)
+}

@@ -1,0 +1,189 @@
+package bridge
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/bridge/options"
+	"hopwire/internal/bridge/session"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// outage tracks a peer toward which messages are in doubt. It lasts from the end of the link that
+// left the messages in doubt until the peer has answered for all of them. At since+timeout the
+// messages are released for redelivery, unless a session is querying the peer at that moment.
+type outage struct {
+	since    time.Duration // the peer's last answer, or the end of a link that left messages
+	timeout  time.Duration // the longest inDoubtTimeout of those links, or NeverTimeout
+	name     string        // of the last connector; "" if the outage predates this process
+	endpoint string        // see endpointOf; "" if the outage predates this process
+	run      int64         // the peer's run id on those links; 0 if unknown, or SeveralRuns
+	timer    loop.Timer    // fires at since+timeout
+}
+
+// outages holds the outages of all peers. It implements session.Outages.
+type outages struct {
+	local    Local
+	env      loop.Env
+	observe  Observer
+	sessions *session.Group
+
+	peers      map[message.BrokerID]*outage
+	generation int // how many links have ended with messages in doubt
+}
+
+// LinkEnded begins or continues the outage of a session's peer. fresh means that the session itself
+// put messages in doubt. Otherwise it only failed to resolve older ones, and the timeout keeps
+// running.
+func (o *outages) LinkEnded(s *session.Session, fresh bool) {
+	o.generation++
+	x := o.of(s.Peer().ID)
+	if fresh {
+		x.since = o.env.Mono()
+		if x.run != 0 && x.run != s.Hello().HopwireRun {
+			x.run = session.SeveralRuns
+		} else {
+			x.run = s.Hello().HopwireRun
+		}
+	}
+	if fresh || x.timeout == 0 {
+		x.timeout = network.LongerPatience(x.timeout, s.Options().InDoubtTimeout)
+	}
+	x.name, x.endpoint = s.Options().Name, endpointOf(s)
+	o.schedule(s.Peer().ID, x)
+}
+
+// Generation counts the links that have ended with messages in doubt.
+func (o *outages) Generation() int { return o.generation }
+
+func (o *outages) of(peer message.BrokerID) *outage {
+	x := o.peers[peer]
+	if x == nil {
+		x = &outage{since: o.env.Mono()}
+		o.peers[peer] = x
+	}
+	return x
+}
+
+// Restarted reports whether the peer has restarted since it was sent the messages in doubt. Its
+// clients may then have received messages that it never stored.
+func (o *outages) Restarted(s *session.Session) bool {
+	x := o.peers[s.Peer().ID]
+	return x != nil && x.run != 0 && x.run != s.Hello().HopwireRun
+}
+
+// Responded restarts the timeout, because the peer has responded to a query.
+func (o *outages) Responded(peer message.BrokerID) {
+	if x := o.peers[peer]; x != nil {
+		x.since = o.env.Mono()
+		o.schedule(peer, x)
+	}
+}
+
+// schedule sets the timer again after since or timeout has changed, or a query has ended.
+func (o *outages) schedule(peer message.BrokerID, x *outage) {
+	x.stop()
+	if x.timeout == NeverTimeout {
+		return
+	}
+	x.timer = o.env.After(max(0, x.since+x.timeout-o.env.Mono()), func() {
+		x.timer = nil
+		if !o.querying(peer) {
+			o.release(peer, "the peer did not confirm them within inDoubtTimeout")
+		}
+	})
+}
+
+func (x *outage) stop() {
+	if x.timer != nil {
+		x.timer.Stop()
+		x.timer = nil
+	}
+}
+
+// End ends the peer's outage, if it has one: no message is in doubt toward it any more.
+func (o *outages) End(peer message.BrokerID) {
+	if x := o.peers[peer]; x != nil {
+		x.stop()
+		delete(o.peers, peer)
+	}
+}
+
+// querying reports whether a session is querying the peer. Its answer takes precedence over the
+// timeout.
+func (o *outages) querying(peer message.BrokerID) bool {
+	return o.sessions.Find(func(s *session.Session) bool {
+		return s.Peer().ID == peer && s.Phase() == session.Resolving
+	}) != nil
+}
+
+// release ends an outage and returns the messages in doubt to their queues.
+func (o *outages) release(peer message.BrokerID, why string) {
+	x := o.of(peer)
+	o.End(peer)
+	o.releasePage(peer, Event{Kind: DoubtsReleased, Connector: x.name, Peer: peer, Text: why,
+		Reason: message.InDoubt}, message.CopyRef{})
+}
+
+// releasePage releases one page after another, and stops if a session begins to query the peer.
+func (o *outages) releasePage(peer message.BrokerID, e Event, after message.CopyRef) {
+	o.local.InDoubt(peer, after, network.MaxTalkKeys, func(page []network.Doubt) {
+		if len(page) > 0 && !o.querying(peer) {
+			o.local.Resolve(peer, network.RefsOf(page), network.NeverLearned)
+			e.Count += len(page)
+			o.releasePage(peer, e, page[len(page)-1].Ref)
+			return
+		}
+		if e.Count > 0 {
+			e.Text = fmt.Sprintf("%d messages in doubt were returned to their queues: %s",
+				e.Count, e.Text)
+			o.observe(e)
+		}
+	})
+}
+
+// LinkRunning releases the messages in doubt toward a broker that the session's peer has replaced:
+// the connector reached a broker at the same address and with the same name, but with a new id. A
+// broker keeps its id in its store, so the old store is gone, with its messages and dedup records.
+//
+// A broker with another name, or at another address of the list, may only be standing in for one
+// that will return. An inbound peer never replaces another, because it chooses its own name and its
+// address proves nothing.
+func (o *outages) LinkRunning(s *session.Session) {
+	if s.Accepted() {
+		return
+	}
+	for _, peer := range slices.Sorted(maps.Keys(o.peers)) {
+		x := o.peers[peer]
+		linked := o.sessions.Find(func(s *session.Session) bool { return s.Peer().ID == peer }) != nil
+		if x.timeout != NeverTimeout && x.endpoint == endpointOf(s) && !linked {
+			o.release(peer, s.Peer().Name+" has reconnected with another broker id, so its store is"+
+				" new")
+		}
+	}
+}
+
+// endpointOf identifies where a link leads: the connector, the address ("" for an inbound link) and
+// the peer's name.
+func endpointOf(s *session.Session) string {
+	return s.Options().Name + "\n" + s.URI() + "\n" + s.Peer().Name
+}
+
+// WatchInDoubt begins the outage of a peer toward which messages were in doubt when the broker
+// started. stored is the inDoubtTimeout that the peer's duplex connectors sent, or 0. The connector
+// that led to the peer is no longer known, so the longest timeout of all connectors applies.
+func (m *Home) WatchDoubts(peer message.BrokerID, stored time.Duration) {
+	x := m.outages.of(peer)
+	for _, c := range m.connectors {
+		stored = network.LongerPatience(stored, c.opts.InDoubtTimeout)
+	}
+	if stored == 0 {
+		stored = options.DefaultInDoubtTimeout
+	}
+	x.timeout = network.LongerPatience(x.timeout, stored)
+	m.outages.schedule(peer, x)
+}

@@ -1,0 +1,96 @@
+package session
+
+import (
+	"fmt"
+	"time"
+
+	"hopwire/internal/bridge/options"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+const (
+	clockEvery = 10 * time.Second // how often a Hopwire peer is asked for its time
+	minSkewMs  = 1000             // a smaller skew counts as none
+)
+
+// peerClock estimates the skew of the peer's clock. The peer reads its clock between our request
+// and its reply, which bounds the skew from both sides. The estimate moves only as far as these
+// bounds require, so a slow link is never mistaken for a wrong clock.
+type peerClock struct {
+	aheadMs     int64         // 0, or at least minSkewMs in either direction
+	asked       time.Duration // when the last request was sent
+	outstanding bool          // a request is outstanding
+	next        time.Duration
+	trips       [2]time.Duration // the last round-trip times, newest first
+}
+
+// roundTrip returns the link's round-trip time, ignoring a single delayed reply.
+func (c *peerClock) roundTrip() time.Duration { return min(c.trips[0], c.trips[1]) }
+
+// sample updates the estimate with a time that the peer read between since and now.
+func (c *peerClock) sample(s *Session, wall int64, since time.Duration) {
+	least := wall - s.group.env.Wall()
+	if wall <= 0 || least > options.MaxSkewMs {
+		return
+	}
+	most := least + (s.group.env.Mono() - since).Milliseconds()
+	c.set(s, min(max(c.aheadMs, least), most))
+}
+
+// sampleUnbounded updates the estimate with a time that the peer read at an unknown earlier moment.
+// Such a sample can prove that the peer is ahead, but not that it is behind. A lead that the sample
+// does not confirm is dropped, because nothing else would correct it.
+func (c *peerClock) sampleUnbounded(s *Session, wall int64) {
+	if least := wall - s.group.env.Wall(); wall > 0 && least <= options.MaxSkewMs {
+		c.set(s, max(least, min(c.aheadMs, 0)))
+	}
+}
+
+func (c *peerClock) set(s *Session, aheadMs int64) {
+	if clocksAgree(aheadMs, 0) {
+		c.aheadMs = 0
+		return
+	}
+	if !clocksAgree(aheadMs, c.aheadMs) {
+		s.counters.Add(message.ClockSkew)
+		s.report(Event{Kind: Skewed, Reason: message.ClockSkew,
+			Text: SkewText(aheadMs) + "; synchronize both clocks with NTP"})
+	}
+	c.aheadMs = aheadMs
+}
+
+func clocksAgree(a, b int64) bool { return max(a-b, b-a) < minSkewMs }
+
+// SkewText describes a clock that is aheadMs milliseconds ahead, for logs and status output.
+func SkewText(aheadMs int64) string {
+	d, way := (time.Duration(aheadMs) * time.Millisecond).Round(time.Second), "ahead"
+	if d < 0 {
+		way = "behind"
+	}
+	return fmt.Sprintf("the peer's clock is %v %s", d.Abs(), way)
+}
+
+// request asks the peer for its time, if the peer supports that and a request is due.
+func (c *peerClock) request(s *Session, now time.Duration) {
+	if s.hello.hasClock() && !c.outstanding && now >= c.next {
+		c.outstanding, c.asked, c.next = true, now, now+clockEvery
+		s.send(&message.ControlCommand{Command: network.AskTime})
+	}
+}
+
+func (h *Hello) hasClock() bool { return h.HopwireLevel > 0 && h.Clock != 0 }
+
+// onControl handles a time request or reply, and reports whether text was one.
+func (c *peerClock) onControl(s *Session, text string) bool {
+	if text == network.AskTime {
+		s.send(&message.ControlCommand{Command: network.TellTime(s.group.env.Wall())})
+		return true
+	}
+	wall, replied := network.ToldTime(text)
+	if replied && c.outstanding {
+		c.outstanding, c.trips = false, [2]time.Duration{s.group.env.Mono() - c.asked, c.trips[0]}
+		c.sample(s, wall, c.asked)
+	}
+	return replied
+}

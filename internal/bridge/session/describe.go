@@ -1,0 +1,107 @@
+package session
+
+import (
+	"time"
+
+	"hopwire/internal/bridge/demand"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// describeDelayStep delays the next update of a subscription's selectors, per byte of the last
+// update. Rapid changes are thus merged, and updates use about 1 MB per second at most.
+const describeDelayStep = time.Microsecond
+
+// countDelay delays an update that changes only the number of consumers, because every update
+// reaches all brokers of the network.
+const countDelay = 100 * time.Millisecond
+
+// description returns the remote demand behind a subscription that has members.
+func (d *demandSub) description() network.Behind {
+	remote := d.Describe(d.routable())
+	remote.Since = d.options.Since
+	return remote
+}
+
+// weighted reports whether the subscription gets one round-robin share per consumer. The consumers
+// of a broker beyond the peer are always merged, so weighting replaces conduitSubscriptions="false"
+// for them.
+func (d *demandSub) weighted() bool {
+	o := d.session.opts
+	return o.WeighConsumers || d.Far() && !o.ConduitSubscriptions
+}
+
+// onDemandUpdate handles a change in the remote demand behind a known subscription on the peer.
+func (s *Session) onDemandUpdate(c *message.ConsumerInfo, remote network.Behind) {
+	for _, d := range s.table.Update(c, remote) {
+		s.wakeIfWidened(d)
+	}
+	s.describeChanges()
+}
+
+// wakeIfWidened makes the local broker rescan if the members now accept more messages.
+func (s *Session) wakeIfWidened(d *demandSub) {
+	if d.Widened && d.State == demand.Active {
+		s.group.local.Wake(d.id)
+	}
+	d.Widened = false
+}
+
+// describeChanges schedules an update of the local broker for each subscription whose members have
+// changed.
+func (s *Session) describeChanges() {
+	for _, d := range s.table.TakeChanged() {
+		if d.stored != nil {
+			s.updateDurableSoon(d)
+		}
+		if d.describePending {
+			continue
+		}
+		d.describePending = true
+		update := func() {
+			d.describePending = false
+			s.updateDescription(d)
+		}
+		wait := describeDelayStep * time.Duration(len(d.described.Selectors))
+		if wait < time.Millisecond {
+			s.group.env.Soon(update)
+		} else {
+			s.group.env.After(wait, update)
+		}
+	}
+}
+
+func (s *Session) updateDescription(d *demandSub) {
+	if s.phase == Ended || d.State != demand.Active || len(d.Members) == 0 {
+		return
+	}
+	now := d.description()
+	if now.Others != d.described.Others && !d.weighted() {
+		now.Others = d.described.Others
+		s.countLater(d)
+	}
+	changed := now.Routed != d.described.Routed
+	s.describe(d, now)
+	if changed {
+		d.route.review()
+	}
+}
+
+func (s *Session) countLater(d *demandSub) {
+	if d.countPending {
+		return
+	}
+	d.countPending = true
+	s.group.env.After(countDelay, func() {
+		if d.countPending = false; s.phase != Ended && d.State == demand.Active {
+			now := d.described
+			now.Others = d.description().Others
+			s.describe(d, now)
+		}
+	})
+}
+
+func (s *Session) describe(d *demandSub, now network.Behind) {
+	d.described = now
+	s.group.local.Describe(d.id, now)
+}

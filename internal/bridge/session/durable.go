@@ -1,0 +1,366 @@
+package session
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/bridge/demand"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// Durable demand is stored on the local broker as a network durable subscription
+// (network.NetworkDurable), which outlives the link. A new session finds it there and gives it a
+// placeholder member, which represents the former subscribers until the peer has advertised the
+// current ones. The network durable is removed with its last member.
+
+// metadataDelayStep delays storing a network durable's metadata, per member beyond the first, so
+// that a burst of subscribers causes one write.
+const metadataDelayStep = 100 * time.Microsecond
+
+// durableState is the extra state of a subscription whose network durable exists.
+type durableState struct {
+	key         network.DurableKey
+	placeholder message.ConsumerID // id of the placeholder member; zero if there is none
+	// the subscribers that the placeholder represents, if known by name
+	remembered    []network.DurableKey
+	closed        bool           // no member is left; it is removed when empty
+	adopted       *network.Terms // metadata of an adopted orphan, which stays closed; otherwise nil
+	updatePending bool
+	routes        []network.Way // as in the metadata
+	relays        bool          // as in the metadata
+	ownVirtual    bool          // as in the metadata
+}
+
+// sessionDurables is a session's state for all of its network durables.
+type sessionDurables struct {
+	remembered map[network.DurableKey][]*demandSub
+	closed     []*demandSub // may include reopened and removed ones
+	handovers  []*handover
+	advertised advertisedRoutes
+	synced     bool                  // an ActiveMQ peer has listed its subscribers
+	replayed   []message.Destination // advisory topics that a Hopwire peer has replayed completely
+}
+
+// DurableName returns the name of a broker's network durables for a topic.
+func DurableName(broker string, topic message.Destination) string {
+	return network.ProxyPrefix + broker + "_" + topic.Name
+}
+
+// restoreDurables creates subscriptions for the network durables that earlier sessions of this
+// bridge left or adopted.
+func (s *Session) restoreDurables() {
+	clientID, local := s.LocalClientID(), s.group.local
+	for _, p := range local.Proxies() {
+		own := p.ClientID == clientID && p.Name == DurableName(s.self.Name, p.Topic)
+		if !p.Linked && p.PeerName == s.peer.Name && (own || s.group.orphans.Reason(&p) != "") {
+			p.Peer = s.peer.ID // an ActiveMQ broker has a new id after each start
+			local.SetTerms(p.DurableKey, p.Terms)
+		}
+		switch _, why := s.table.Rules.Permit(p.Topic); {
+		case own && why == "":
+			s.restore(&p)
+		case own && s.opts.SyncDurableSubs:
+			local.EndProxy(p.DurableKey, "network connector "+s.opts.Name+" no longer includes its"+
+				" topic")
+		case p.Heir == clientID && why == "":
+			s.inherit(&p)
+		}
+	}
+	s.group.orphans.LinkStarted()
+}
+
+// restore makes the session's durable subscription for p's topic represent p's former subscribers.
+func (s *Session) restore(p *network.Proxy) *demandSub {
+	d := s.table.DurableFor(p.Topic)
+	s.ensureDurable(d)
+	d.stored.relays = d.stored.relays || p.Relays || !p.Direct()
+	d.stored.ownVirtual = p.Ruled
+	if p.Closed && len(d.Members) == 0 {
+		s.closeDurable(d)
+	}
+	s.addPlaceholder(d, p.Path)
+	if s.durables.remembered == nil {
+		s.durables.remembered = map[network.DurableKey][]*demandSub{}
+	}
+	for _, k := range p.Subscribers {
+		d.stored.remembered = append(d.stored.remembered, k)
+		s.durables.remembered[k] = append(s.durables.remembered[k], d)
+	}
+	s.takeOverRoutes(p)
+	return d
+}
+
+// takeOverRoutes copies the durable routes of p to the session's own network durable. The next
+// route update removes those that the peer no longer has.
+func (s *Session) takeOverRoutes(p *network.Proxy) {
+	routes := p.Ways
+	if !p.Routed && !p.Direct() {
+		routes = []network.Way{{Path: p.Path}}
+	}
+	if s.table.Routed && !p.Closed && len(routes) > 0 {
+		d := s.table.DurableFor(p.Topic)
+		s.ensureDurable(d)
+		s.setDurableRoutes(p.Topic, slices.Concat(d.stored.routes, routes), nil)
+	}
+}
+
+func (s *Session) ensureDurable(d *demandSub) {
+	if d.stored == nil {
+		d.stored = &durableState{key: s.durableKey(d.Dest)}
+	}
+}
+
+func (s *Session) durableKey(topic message.Destination) network.DurableKey {
+	return network.DurableKey{ClientID: s.LocalClientID(), Name: DurableName(s.self.Name, topic)}
+}
+
+func (p *durableState) hasPlaceholder() bool { return p.placeholder != message.ConsumerID{} }
+
+func (s *Session) addPlaceholder(d *demandSub, path []message.BrokerID) {
+	if d.stored.hasPlaceholder() {
+		return
+	}
+	id := message.ConsumerID{Connection: s.localConn, Session: -1, Value: int64(d.Number)}
+	d.stored.placeholder, d.path = id, path
+	s.table.AddSynthetic(d, id, path)
+}
+
+// removePlaceholder removes the placeholder member, and returns d if that leaves it empty.
+func (s *Session) removePlaceholder(d *demandSub) (empty []*demandSub) {
+	p := d.stored
+	if p.hasPlaceholder() {
+		empty = s.table.Remove(p.placeholder)
+	}
+	p.placeholder, p.remembered = message.ConsumerID{}, nil
+	return empty
+}
+
+// attachDurable makes sub the consumer of d's network durable.
+func (s *Session) attachDurable(d *demandSub, sub *network.Subscription) {
+	s.ensureDurable(d)
+	sub.Info.ClientID, sub.Info.SubscriptionName = d.stored.key.ClientID, d.stored.key.Name
+	sub.Proxy = new(s.metadata(d))
+}
+
+func (s *Session) linkMetadata(path []message.BrokerID) network.Terms {
+	return network.Terms{Connector: s.opts.Name, Unlisted: s.accepted || s.opts.Discovered,
+		Peer: s.peer.ID, PeerName: s.peer.Name, Path: path, MessageTTL: s.opts.MessageTTL}
+}
+
+func (s *Session) metadata(d *demandSub) network.Terms {
+	if t := d.stored.adopted; t != nil {
+		return *t
+	}
+	t := s.linkMetadata(d.path)
+	p := d.stored
+	p.relays = p.relays || len(d.path) > 0 || len(d.Paths) > 1
+	p.ownVirtual = d.OwnVirtual() || p.ownVirtual && p.hasPlaceholder()
+	t.Closed, t.Routed = p.closed, s.table.Routed
+	t.Ways, t.Relays, t.Ruled = p.routes, p.relays, p.ownVirtual
+	for _, x := range s.table.Rules.Excluded {
+		if policy.Overlap(x, d.Dest) {
+			t.Excluded = append(t.Excluded, x.Name)
+		}
+	}
+	if s.hello.HopwireLevel > 0 {
+		return t
+	}
+	t.Subscribers = slices.Clone(d.stored.remembered)
+	for i := range d.Members {
+		if m := &d.Members[i]; m.SubscriptionName != "" {
+			t.Subscribers = append(t.Subscribers, network.DurableKey{ClientID: m.ClientID,
+				Name: m.SubscriptionName})
+		}
+	}
+	return t
+}
+
+// neverSuppressed reports whether the subscription must stay even if another path serves its
+// consumers. An existing network durable holds messages, and a Hopwire peer's own subscribers
+// should not depend on a detour, which may use up a message's TTL. Such a peer drops the
+// duplicates.
+func (d *demandSub) neverSuppressed() bool {
+	return d.stored != nil || d.Durable && d.session.hello.HopwireLevel > 0 &&
+		len(d.ShortestPath()) == 0
+}
+
+// dormant reports whether durable demand must wait until a subscriber connects (dynamicOnly,
+// durableDestinations). A network durable that other demand depends on never waits.
+func (s *Session) dormant(d *demandSub) bool {
+	revived := policy.List(s.opts.DurableDestinations)
+	switch {
+	case d.stored == nil && s.opts.MessageTTL == 0: // no message would ever cross
+		return true
+	case !s.opts.DynamicOnly && (len(revived) == 0 || revived.Covers(d.Dest)):
+		return false
+	case d.stored != nil && (d.stored.closed || s.table.IsOverlapped(d)):
+		return false
+	}
+	return !slices.ContainsFunc(d.Members, func(m demand.Member) bool {
+		return m.ID.Connection != network.Offline && m.ID.Connection != s.localConn
+	})
+}
+
+// openOverlapping opens the dormant network durables that carry messages for d.
+func (s *Session) openOverlapping(d *demandSub) {
+	for x := range s.table.Overlapping(d.Dest) {
+		if x.stored != nil && x.State == demand.Waiting {
+			s.group.reconsider(x.Dest)
+		}
+	}
+}
+
+// updateDurableSoon schedules updateDurable after the members of d have changed.
+func (s *Session) updateDurableSoon(d *demandSub) {
+	p := d.stored
+	if p.closed && d.hasSubscribers() {
+		p.closed = false // reopen at once, so that the new subscriber misses no message
+		s.removePlaceholder(d)
+		s.updateDurable(d)
+	}
+	if p.updatePending {
+		return
+	}
+	p.updatePending = true
+	s.group.env.After(metadataDelayStep*time.Duration(len(d.Members)-1), func() {
+		if p.updatePending = false; s.phase != Ended && d.State != demand.Gone && !p.closed {
+			s.updateDurable(d)
+		}
+	})
+}
+
+// hasSubscribers reports whether a network durable has members besides its placeholder.
+func (d *demandSub) hasSubscribers() bool {
+	return len(d.Members) > 1 || len(d.Members) == 1 && !d.stored.hasPlaceholder()
+}
+
+func (s *Session) updateDurable(d *demandSub) {
+	if s.hello.HopwireLevel == 0 && len(d.stored.remembered) == 0 && d.hasSubscribers() {
+		s.removePlaceholder(d) // it represented consumers that cannot be recognised by name
+	}
+	if d.State != demand.Active || d.pathIsStale() {
+		d.path = d.Nearest().Path
+	}
+	if d.transit() {
+		s.updateDescription(d) // withdraw the route before advertising a path that is not a route's
+	}
+	s.group.local.SetTerms(d.stored.key, s.metadata(d))
+	if d.State == demand.Active && d.routable() != d.described.Routed {
+		s.updateDescription(d)
+		d.routeChanged()
+	}
+}
+
+func (s *Session) closeDurable(d *demandSub) {
+	d.stored.closed = true
+	s.durables.closed = append(s.durables.closed, d)
+}
+
+// keepUntilEmpty closes a network durable that has lost its last member, and reports whether it
+// must forward its messages before it is removed. They may be meant for other demand of the link,
+// or for distant subscribers whose route has changed.
+func (s *Session) keepUntilEmpty(d *demandSub) bool {
+	s.closeDurable(d)
+	s.group.local.SetTerms(d.stored.key, s.metadata(d))
+	p, _ := s.group.local.Proxy(d.stored.key)
+	if p.Size == 0 || len(d.path) == 0 && !d.stored.relays && !s.table.IsOverlapped(d) &&
+		!s.hasSibling(p) {
+		return false
+	}
+	s.addPlaceholder(d, d.path)
+	s.open(d)
+	return true
+}
+
+// hasSibling reports whether another connector has a network durable to the same peer with an
+// overlapping topic. Only one of the two stores each message, whichever of them the subscriber is
+// behind.
+func (s *Session) hasSibling(p network.Proxy) bool {
+	return slices.ContainsFunc(s.group.local.Proxies(), func(x network.Proxy) bool {
+		return x.Peer == p.Peer && x.ClientID != p.ClientID && policy.Overlap(x.Topic, p.Topic)
+	})
+}
+
+// removeEmptyDurables removes the closed network durables that have no messages left.
+func (s *Session) removeEmptyDurables() {
+	closed := s.durables.closed
+	s.durables.closed = nil
+	for _, d := range closed {
+		switch p, _ := s.group.local.Proxy(d.stored.key); {
+		case !d.stored.closed || !d.stored.hasPlaceholder():
+		case p.Size > 0:
+			s.durables.closed = append(s.durables.closed, d)
+		default:
+			s.onMembersRemoved(s.removePlaceholder(d))
+		}
+	}
+}
+
+// decideDurable is Decide for a message in a network durable, which can wait. Selectors are left to
+// the peer, because those of offline subscribers are not always known.
+func (d *demandSub) decideDurable(c network.Candidate) message.Verdict {
+	s, m := d.session, c.Message()
+	if r := s.table.Rules.Refuses(m.Destination); r != "" {
+		return never(r, true)
+	}
+	visits := message.Visits(m.BrokerPath, s.peer.ID)
+	if !slices.Contains(network.Consigned(m), network.Passing) {
+		if r := d.loopOrTTLReason(c, m, true, visits); r != "" {
+			return never(r, true)
+		}
+	} else if s.hello.HopwireLevel == 0 {
+		return never(message.OtherRoute, true)
+	} else if at := c.Arrived() + replayDelay(0, visits); c.Now() < at {
+		return message.RefusedUntil(message.ReplayDelay, at) // its route has changed again
+	}
+	if r := s.cannotCarry(m); r != "" {
+		return message.Refused(r)
+	}
+	return s.suspended.decide(m.Destination, c.Now())
+}
+
+// MayAdopt reports whether the session carries the topic of p to the named peer. An empty name
+// means the peer that p was created for.
+func (s *Session) MayAdopt(p *network.Proxy, peer string) bool {
+	_, why := s.table.Rules.Permit(p.Topic)
+	same := peer == "" && (s.peer.ID == p.Peer || s.peer.Name == p.PeerName)
+	return why == "" && (same || peer != "" && s.peer.Name == peer)
+}
+
+// Adopt makes the session forward the messages of the orphan p and represent its subscribers. It
+// updates p with the new connector and peer.
+func (s *Session) Adopt(p *network.Proxy) {
+	if !p.Closed && !s.knowsAllSubscribers(p.Topic) {
+		s.forceOpen(s.restore(p))
+	} else {
+		s.takeOverRoutes(p) // without a live route, the peer's advisories would create none
+		s.group.updateRoutesSoon(p.Topic)
+	}
+	s.open(s.inherit(p))
+}
+
+// forceOpen makes sure that a network durable exists and is open, even if no subscriber is
+// connected.
+func (s *Session) forceOpen(d *demandSub) {
+	d.stored.closed = false
+	switch d.State {
+	case demand.Waiting, demand.Suppressed:
+		s.subscribe(d, s.group.env.Mono())
+	case demand.Draining:
+		s.revive(d)
+	}
+	s.updateDurable(d)
+}
+
+// inherit creates the subscription that empties another bridge's network durable.
+func (s *Session) inherit(p *network.Proxy) *demandSub {
+	p.Terms = s.linkMetadata(p.Path)
+	p.Closed, p.Heir = true, s.LocalClientID()
+	d := s.table.Insert(demand.Demand{Dest: p.Topic, Durable: true, Alone: true})
+	d.stored = &durableState{key: p.DurableKey, adopted: &p.Terms}
+	s.closeDurable(d)
+	s.addPlaceholder(d, p.Path)
+	return d
+}

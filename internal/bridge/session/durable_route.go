@@ -1,0 +1,339 @@
+package session
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/bridge/demand"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// A route ends with its link, so it cannot say for whom messages must be kept during an outage. A
+// durable route can: for each topic and each distant broker with durable subscribers, one network
+// durable stores a path to that broker in its metadata. Three rules apply.
+//
+// A durable route is created only along a live route whose next broker advertises a durable route
+// of its own. So no broker searches for another path once the subscribers are gone.
+//
+// It moves to another live route only if that does not lengthen it. So durable routes always form a
+// tree, and brokers cannot keep each other's alive.
+//
+// It ends only when its peer stops advertising it.
+//
+// A live route that is longer than the durable route (a detour) also has a network durable while it
+// lasts.
+
+// bypassWait is how long a network durable keeps a neighbour's messages, in order, while a live
+// route bypasses its link. It is twice the default maxReconnectDelay.
+const bypassWait = time.Minute
+
+// advertisedRoutes holds the durable routes that the peer advertises, by permitted topic and by the
+// peer's network durable.
+type advertisedRoutes struct {
+	by     map[message.Destination]map[network.DurableKey][]network.Way
+	topics map[network.DurableKey][]message.Destination
+}
+
+// onDurableRoutes records the durable routes in the advisory of a peer's network durable, and
+// reports whether that one uses routing. One that uses a TTL counts as a route to its nearest
+// subscriber, so that durable routes survive a change of connectors.
+func (s *Session) onDurableRoutes(c *message.ConsumerInfo,
+	advisory *message.Message) (routed bool) {
+	if !s.table.Routed || c.SubscriptionName == "" || len(c.BrokerPath) == 0 ||
+		isVirtualAdvisory(advisory) {
+		return false
+	}
+	routes, routed := network.WaysOf(advisory)
+	if !routed {
+		routes = []network.Way{{Path: c.BrokerPath}}
+	}
+	k, h := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}, &s.durables.advertised
+	s.forgetDurableRoutes(k)
+	if h.by == nil {
+		h.by = map[message.Destination]map[network.DurableKey][]network.Way{}
+		h.topics = map[network.DurableKey][]message.Destination{}
+	}
+	h.topics[k], _ = s.table.Rules.Permit(c.Destination)
+	for _, topic := range h.topics[k] {
+		if h.by[topic] == nil {
+			h.by[topic] = map[network.DurableKey][]network.Way{}
+		}
+		h.by[topic][k] = routes
+		s.group.updateRoutesSoon(topic)
+	}
+	return routed
+}
+
+// forgetDurableRoutes removes the routes advertised by one network durable of the peer.
+func (s *Session) forgetDurableRoutes(k network.DurableKey) {
+	h := &s.durables.advertised
+	for _, topic := range h.topics[k] {
+		if delete(h.by[topic], k); len(h.by[topic]) == 0 {
+			delete(h.by, topic)
+		}
+		s.group.updateRoutesSoon(topic)
+	}
+	delete(h.topics, k)
+}
+
+// offeredRoutes returns the peer's best durable route to each broker, ignoring routes through this
+// broker.
+func (s *Session) offeredRoutes(topic message.Destination) map[message.BrokerID]network.Way {
+	best := map[message.BrokerID]network.Way{}
+	for _, routes := range s.durables.advertised.by[topic] {
+		for _, w := range routes {
+			old, ok := best[w.Origin()]
+			if s.table.CheckRoute(w.Path) != "" {
+				continue
+			}
+			ruled := w.Ruled || old.Ruled
+			if ok && cmp.Or(len(old.Path)-len(w.Path), slices.Compare(old.Path, w.Path)) < 0 {
+				w = old
+			}
+			best[w.Origin()] = network.Way{Path: w.Path, Ruled: ruled}
+		}
+	}
+	return best
+}
+
+// routeUpdates holds the topics whose durable routes must be recomputed.
+type routeUpdates struct {
+	soon  map[message.Destination][]network.Proxy
+	later map[message.Destination]bool // unsettled topics, which time or an operator may change
+	timer loop.Timer
+}
+
+// updateRoutesSoon schedules the recomputation of a topic's durable routes.
+func (g *Group) updateRoutesSoon(topic message.Destination) {
+	if g.routeUpdates.soon == nil {
+		g.routeUpdates.soon = map[message.Destination][]network.Proxy{}
+		g.env.Soon(g.updateRoutes)
+	}
+	g.routeUpdates.soon[topic] = nil
+}
+
+// routeChanged schedules a recomputation when d becomes or ceases to be a route.
+func (d *demandSub) routeChanged() {
+	if s := d.session; s.table.Routed && (d.Durable || d.Far() &&
+		s.durables.advertised.by[d.Dest] != nil) {
+		s.group.updateRoutesSoon(d.Dest)
+	}
+}
+
+func (g *Group) updateRoutes() {
+	updates := &g.routeUpdates
+	topics := updates.soon
+	updates.soon = nil
+	for _, p := range g.local.Proxies() {
+		if list, ok := topics[p.Topic]; ok && p.Routed {
+			topics[p.Topic] = append(list, p)
+		}
+	}
+	for _, topic := range slices.SortedFunc(maps.Keys(topics), message.Destination.Compare) {
+		c := g.planFor(topic, topics[topic])
+		c.followRoutes()
+		if c.apply(); c.unsettled {
+			updates.later[topic] = true
+		}
+	}
+	if len(updates.later) > 0 && updates.timer == nil {
+		updates.timer = g.env.After(tick, func() {
+			for topic := range updates.later {
+				g.updateRoutesSoon(topic)
+			}
+			clear(updates.later)
+			updates.timer = nil
+		})
+	}
+}
+
+// routePlan is the working state while one topic's durable routes are recomputed.
+type routePlan struct {
+	group     *Group
+	topic     message.Destination
+	exits     []*exit
+	near      map[message.BrokerID][]*exit // the exits to neighbours that have subscribers
+	far       map[message.BrokerID]plannedRoute
+	unsettled bool
+}
+
+// exit is a next hop: a routed session, its network durable, or both.
+type exit struct {
+	session *Session
+	stored  network.Proxy // zero if there is none
+	offered map[message.BrokerID]network.Way
+	detour  []message.BrokerID // path of a live route over this link that is not the durable route
+}
+
+type plannedRoute struct {
+	network.Way
+	via    *exit
+	routed bool
+}
+
+// planFor reads the durable routes from a topic's network durables, updated with their peers'
+// current advisories.
+func (g *Group) planFor(topic message.Destination, proxies []network.Proxy) *routePlan {
+	c := &routePlan{group: g, topic: topic, near: map[message.BrokerID][]*exit{},
+		far: map[message.BrokerID]plannedRoute{}}
+	linked := map[network.DurableKey]*exit{}
+	for _, s := range g.sessions {
+		if _, why := s.table.Rules.Permit(topic); s.table.Routed && why == "" {
+			x := &exit{session: s, offered: s.offeredRoutes(topic)}
+			c.exits, linked[s.durableKey(topic)] = append(c.exits, x), x
+		}
+	}
+	c.exits = slices.DeleteFunc(c.exits, func(x *exit) bool { // drop sessions that were superseded
+		return linked[x.session.durableKey(topic)] != x
+	})
+	for _, p := range proxies {
+		x := linked[p.DurableKey]
+		if x == nil {
+			x = &exit{}
+			c.exits = append(c.exits, x)
+		}
+		if x.stored = p; p.Direct() && !p.Closed {
+			c.near[p.Peer] = append(c.near[p.Peer], x)
+		}
+		for _, w := range p.Ways {
+			if now, ok := x.offered[w.Origin()]; ok {
+				w = now
+			} else if x.session != nil && x.session.knowsAllSubscribers(topic) {
+				continue
+			}
+			if old, ok := c.far[w.Origin()]; !ok || len(w.Path) < len(old.Path) {
+				c.far[w.Origin()] = plannedRoute{Way: w, via: x}
+			}
+		}
+	}
+	return c
+}
+
+// liveRoutes yields the active routes to brokers beyond the peers, each with its exit.
+func (c *routePlan) liveRoutes(yield func(*exit, *demandSub) bool) {
+	for _, x := range c.exits {
+		if x.session == nil || x.session.stopping {
+			continue
+		}
+		for _, d := range x.session.table.OfDestination(c.topic) {
+			if d.Far() && d.State == demand.Active && !yield(x, d) {
+				return
+			}
+		}
+	}
+}
+
+// followRoutes creates and moves durable routes, and finds the detours.
+func (c *routePlan) followRoutes() {
+	for x, d := range c.liveRoutes {
+		if w := c.far[d.Origin]; w.via == x {
+			w.routed = true
+			c.far[d.Origin] = w
+		}
+	}
+	for x, d := range c.liveRoutes {
+		old, known := c.far[d.Origin]
+		switch w, offered := x.offered[d.Origin]; {
+		case len(c.near[d.Origin]) > 0:
+			if c.unsettled = true; c.bypass(d) {
+				x.detour = d.path
+			}
+		case old.routed:
+		case offered && (!known || len(w.Path) <= len(old.Path)):
+			c.far[d.Origin] = plannedRoute{Way: w, via: x, routed: true}
+		case known:
+			x.detour, c.unsettled = d.path, true
+		}
+	}
+}
+
+// bypass lets a neighbour's messages take a live route when its direct link is not expected back
+// soon, and reports whether they do.
+func (c *routePlan) bypass(route *demandSub) bool {
+	g, all := c.group, true
+	for _, x := range c.near[route.Origin] {
+		p := &x.stored
+		if x.session == nil && !p.Bypassed &&
+			(g.env.Mono()-route.since >= bypassWait || g.orphans.Reason(p) != "") {
+			p.Bypassed = true
+			g.local.SetTerms(p.DurableKey, p.Terms)
+		}
+		all = all && p.Bypassed
+	}
+	return all
+}
+
+// apply assigns the durable routes to the network durables. All additions precede all removals, so
+// that peers never see a moving route disappear, even briefly.
+func (c *routePlan) apply() {
+	routes := map[*exit][]network.Way{}
+	for _, origin := range slices.Sorted(maps.Keys(c.far)) {
+		if w := c.far[origin]; len(c.near[origin]) == 0 {
+			routes[w.via] = append(routes[w.via], w.Way)
+		}
+	}
+	for _, x := range c.exits {
+		both := slices.Clone(routes[x])
+		for _, w := range x.stored.Ways {
+			if to := c.far[w.Origin()].via; to != nil && to != x {
+				both = append(both, w)
+			}
+		}
+		c.assign(x, both)
+	}
+	for _, x := range c.exits {
+		p := &x.stored
+		if c.assign(x, routes[x]); x.session != nil || p.Direct() || len(p.Ways) > 0 {
+			continue
+		}
+		if p.Size > 0 {
+			c.unsettled = true
+		} else {
+			c.group.local.EndProxy(p.DurableKey, "no route leads through "+p.PeerName+" any more")
+		}
+	}
+}
+
+func (c *routePlan) assign(x *exit, routes []network.Way) {
+	if p := &x.stored; x.session != nil {
+		x.session.setDurableRoutes(c.topic, routes, x.detour)
+	} else if !slices.EqualFunc(p.Ways, routes, network.Way.Equal) {
+		p.Ways = routes
+		c.group.local.SetTerms(p.DurableKey, p.Terms)
+	}
+}
+
+// setDurableRoutes gives the session's network durable for a topic its durable routes and detour
+// path, creating or draining it as needed. One member represents all of them.
+func (s *Session) setDurableRoutes(topic message.Destination, routes []network.Way,
+	path []message.BrokerID) {
+	for _, w := range routes {
+		if path == nil || len(w.Path) < len(path) {
+			path = w.Path
+		}
+	}
+	if path == nil && !s.table.HasDurableFor(topic) {
+		return
+	}
+	d := s.table.DurableFor(topic)
+	id := message.ConsumerID{Connection: s.localConn + "<far", Value: int64(d.Number)}
+	if m := d.Member(id); m == nil && path == nil || m != nil && slices.Equal(m.Path, path) &&
+		slices.EqualFunc(d.stored.routes, routes, network.Way.Equal) {
+		return
+	}
+	s.ensureDurable(d)
+	d.stored.routes, d.stored.relays = routes, true
+	empty := s.table.Remove(id)
+	if path != nil {
+		s.table.AddSynthetic(d, id, path)
+		s.table.MarkChanged(d)
+		empty = nil
+	}
+	if s.onMemberAdded(empty, id); len(empty) == 0 {
+		s.updateDurable(d)
+	}
+}

@@ -1,0 +1,169 @@
+package session
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// syncVersion is the first version of OpenWire that has BrokerSubscriptionInfo.
+const syncVersion = 12
+
+// maxReplayedTopics limits sessionDurables.replayed, which a peer could otherwise grow without
+// bound.
+const maxReplayedTopics = 4096
+
+// unknownBroker is the path given to a network durable that an ActiveMQ peer lists without one. Its
+// subscribers are at least one broker further away.
+const unknownBroker message.BrokerID = "unknown"
+
+// onDurableSubscriber handles a durable subscriber on the peer. A Hopwire peer advertises a network
+// durable again when its path changes, after which it may no longer be demand here.
+func (s *Session) onDurableSubscriber(c *message.ConsumerInfo, remote network.Behind) {
+	var left []*demandSub
+	if s.hello.HopwireLevel > 0 {
+		left = s.table.RemoveDurable(c.ClientID, c.SubscriptionName)
+	} else {
+		c = s.withBridgeClientID(c)
+	}
+	empty, why := s.table.Add(c, network.Behind{Ruled: remote.Ruled})
+	if why != "" {
+		s.reportNoDemand(c, why)
+	}
+	left = slices.DeleteFunc(left, func(d *demandSub) bool { return len(d.Members) > 0 })
+	key := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}
+	s.onMemberAdded(slices.Concat(left, empty, s.accountFor(key)), c.ID)
+}
+
+// linkSuffix matches the part of a bridge's connection id that changes with each link:
+// HOME->PEER-port-time-n.
+var linkSuffix = regexp.MustCompile(`(->.*)-\d+-\d+-[\d:]+$`)
+
+// withBridgeClientID gives a network durable of an ActiveMQ peer a client id that distinguishes it
+// from those of the peer's other bridges. The advisory carries the client id of its first
+// subscriber, or none.
+func (s *Session) withBridgeClientID(c *message.ConsumerInfo) *message.ConsumerInfo {
+	if !strings.HasPrefix(c.SubscriptionName, network.ProxyPrefix) ||
+		strings.HasSuffix(c.ClientID, s.opts.ClientIDToken+s.peer.Name) {
+		return c
+	}
+	named := *c
+	named.ClientID = linkSuffix.ReplaceAllString(string(c.ID.Connection), "$1")
+	return &named
+}
+
+// onUnsubscribe handles the removal of a durable subscription on the peer. ActiveMQ reports the
+// removal of a network durable under its real client id, CONNECTOR_PEER_inbound_HOME. Either name
+// may contain the separator, so every split is tried.
+func (s *Session) onUnsubscribe(k network.DurableKey) {
+	s.forgetDurableRoutes(k)
+	end := func() {
+		s.onMembersRemoved(append(s.table.RemoveDurable(k.ClientID, k.Name), s.accountFor(k)...))
+	}
+	end()
+	t := s.opts.ClientIDToken
+	rest, _, more := strings.Cut(k.ClientID, t+"inbound"+t)
+	for more = more && k.IsProxy() && t != ""; more; {
+		_, rest, more = strings.Cut(rest, t)
+		k.ClientID = s.peer.Name + "->" + rest
+		if len(s.durables.remembered[k]) > 0 || s.table.HasSubscriber(k) {
+			end()
+			return
+		}
+	}
+}
+
+// accountFor removes a subscriber from the placeholders that represent it, now that the peer has
+// reported on it. It returns the subscriptions that become empty.
+func (s *Session) accountFor(k network.DurableKey) (empty []*demandSub) {
+	for _, d := range s.durables.remembered[k] {
+		p := d.stored
+		i := slices.Index(p.remembered, k)
+		if i < 0 {
+			continue
+		}
+		if p.remembered = slices.Delete(p.remembered, i, i+1); len(p.remembered) == 0 {
+			empty = append(empty, s.removePlaceholder(d)...)
+		}
+		s.updateDurableSoon(d)
+	}
+	delete(s.durables.remembered, k)
+	return empty
+}
+
+// sendSubscribers sends the local durable subscribers to an ActiveMQ peer. A Hopwire peer learns of
+// them from advisories.
+func (s *Session) sendSubscribers() {
+	if s.opts.SyncDurableSubs && s.hello.HopwireLevel == 0 && s.hello.Version >= syncVersion {
+		to := s.peerIdentity()
+		to.Forces = len(s.opts.ForceDurable) > 0
+		s.send(s.group.local.Subscribers(to))
+	}
+}
+
+// onSubscriberList handles an ActiveMQ peer's list of durable subscribers (syncDurableSubs).
+func (s *Session) onSubscriberList(list *message.BrokerSubscriptionInfo) {
+	if !s.opts.SyncDurableSubs || s.opts.DynamicOnly || s.opts.StaticBridge || s.durables.synced {
+		s.ignore(message.NotTarget)
+		return
+	}
+	t := s.opts.ClientIDToken
+	for _, c := range list.Subscriptions {
+		switch {
+		case c == nil, c.SubscriptionName == "" && !s.opts.ForcesDurable(c.Destination):
+		case !strings.HasPrefix(c.SubscriptionName, network.ProxyPrefix):
+			s.onConsumer(c, network.Behind{})
+		case !strings.Contains(c.ClientID, t+s.self.Name+t+"inbound"+t): // skip those that lead to us
+			far := *c
+			if far.NetworkSubscription = true; len(far.BrokerPath) == 0 {
+				far.BrokerPath = []message.BrokerID{unknownBroker}
+			}
+			s.onDurableSubscriber(&far, network.Behind{})
+		}
+	}
+	s.durables.synced = true
+	s.removePlaceholders(s.knowsAllSubscribers)
+}
+
+// onReplayComplete handles a Hopwire peer's notice that it has replayed all consumers of an
+// advisory topic. Rights or a destinationFilter may hide other topics from this session.
+func (s *Session) onReplayComplete(advisory message.Destination) {
+	if len(s.durables.replayed) < maxReplayedTopics {
+		s.durables.replayed = append(s.durables.replayed, advisory)
+	}
+	s.removePlaceholders(func(topic message.Destination) bool { return coversTopic(advisory, topic) })
+}
+
+func coversTopic(advisory, topic message.Destination) bool {
+	topic.Name = network.ConsumerAdvisory + "Topic." + topic.Name
+	return policy.Overlap(advisory, topic)
+}
+
+// removePlaceholders removes the placeholders of the selected topics, whose subscribers the peer
+// has listed completely.
+func (s *Session) removePlaceholders(of func(topic message.Destination) bool) {
+	var empty []*demandSub
+	for _, d := range s.table.Ordered() {
+		if d.stored != nil && !d.stored.closed && of(d.Dest) {
+			if len(d.stored.routes) > 0 {
+				s.group.updateRoutesSoon(d.Dest)
+			}
+			empty = append(empty, s.removePlaceholder(d)...)
+		}
+	}
+	s.onMembersRemoved(empty)
+}
+
+// knowsAllSubscribers reports whether the peer has listed all subscribers of a topic. ActiveMQ
+// lists only those of topics in dynamicallyIncludedDestinations.
+func (s *Session) knowsAllSubscribers(topic message.Destination) bool {
+	return s.durables.synced && s.table.Rules.Dynamic.Covers(topic) ||
+		slices.ContainsFunc(s.durables.replayed, func(a message.Destination) bool {
+			return coversTopic(a,
+				topic)
+		})
+}

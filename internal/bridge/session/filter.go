@@ -1,0 +1,366 @@
+package session
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/bridge/demand"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// Limits of replay.
+const (
+	// replayStep is the base of the doubling replay delay when the policy sets no delay.
+	replayStep = 20 * time.Millisecond
+	// replayCap limits the delay, which grows with each return to the same broker.
+	replayCap = time.Minute
+	// returnWait is the least time before a message is replayed to an ActiveMQ broker, where a late
+	// acknowledgement of the first crossing would delete it. returnCap is the wait if the peer answers
+	// no keep-alive meanwhile, and returnStep the polling interval.
+	returnWait = time.Second
+	returnCap  = 5 * time.Second
+	returnStep = 250 * time.Millisecond
+)
+
+// frameMargin is the allowance for ids, path and headers on the wire, beyond Message.Size.
+const frameMargin = 1024
+
+// Gate implements network.Filter. It decides whether the subscription takes any message now.
+func (d *demandSub) Gate(now time.Duration) message.Verdict {
+	switch {
+	case d.State != demand.Active && (!d.State.Closing() ||
+		!d.Dest.IsTopic()): // topic backlog still drains
+		return gateClosed(message.NoDemand)
+	case d.State != demand.Active && d.Durable:
+		return gateClosed(message.NoDemand)
+	case d.session.stopping:
+		return gateClosed(message.BridgeDown)
+	case d.window < int(d.session.opts.PrefetchSize) && d.inFlight >= d.window,
+		d.session.reclaim.pauses(d.Dest):
+		return gateClosed(message.RemoteWindowFull)
+	case !d.session.link.Room():
+		return gateClosed(message.LinkFull)
+	}
+	if d.Dest.IsPattern() {
+		return message.Verdict{} // each destination has its own rate limit
+	}
+	return d.rates.decide(d.Dest, now)
+}
+
+func gateClosed(r message.Reason) message.Verdict {
+	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: r}
+}
+
+// Took implements network.Filter.
+func (d *demandSub) Took(dest message.Destination, p network.Replay, now time.Duration) {
+	d.taken++
+	d.rates.take(dest, p, now)
+}
+
+// Decide implements network.Filter. It decides whether one message may cross now.
+func (d *demandSub) Verdict(c network.Candidate) message.Verdict {
+	if d.Durable {
+		return d.decideDurable(c)
+	}
+	m := c.Message()
+	dest, topic := d.destinationOf(m), d.Dest.IsTopic()
+	if topic && d.State != demand.Active {
+		return never(message.NoDemand, true)
+	}
+	if dest.IsAdvisory() && network.Interpreted(dest) {
+		return never(message.NotTarget, true)
+	}
+	if d.Dest.IsPattern() {
+		if r := d.session.table.Rules.Refuses(dest); r != "" {
+			return never(r, topic)
+		}
+	}
+	// Permanent refusals come first, so that a retry is scheduled only where it can succeed.
+	visits := message.Visits(m.BrokerPath, d.session.table.Peer)
+	if r := d.loopOrTTLReason(c, m, topic, visits); r != "" {
+		return never(r, topic)
+	}
+	if topic && d.usesTargets() && d.hasCompanions() && !d.leads(dest, c.Arrived()) {
+		return never("", true) // no reason: sharing a link is normal for routes
+	}
+	if r := d.unwantedReason(c, m, topic); r != "" {
+		return never(r, topic)
+	}
+	if r := d.session.cannotCarry(m); r != "" {
+		return never(r, topic)
+	}
+	if visits > 0 {
+		if v := d.replay(c, visits); v.Outcome != message.Deliver {
+			return v
+		}
+	}
+	if v := d.session.suspended.decide(dest, c.Now()); v.Outcome != message.Deliver {
+		if topic {
+			return never(v.Reason, true)
+		}
+		return v
+	}
+	if topic {
+		return message.Verdict{} // topic messages cannot wait for a rate window
+	}
+	return d.rates.decide(dest, c.Now())
+}
+
+// cannotCarry returns why this link cannot carry a message, or "" if it can.
+func (s *Session) cannotCarry(m *message.Message) message.Reason {
+	if limit := s.hello.MaxFrame; limit > 0 && m.Size()+frameMargin > limit {
+		return message.FrameTooBig
+	}
+	return s.unsendable[m.ID]
+}
+
+// destinationOf returns the destination of a queue entry. Entries in several destinations may share
+// one message, so the message's own field is used only for a pattern subscription.
+func (d *demandSub) destinationOf(m *message.Message) message.Destination {
+	if d.Dest.IsPattern() {
+		return m.Destination
+	}
+	return d.Dest
+}
+
+// never returns a permanent refusal. A topic message is discarded; a queue message stays for other
+// consumers.
+func never(r message.Reason, topic bool) message.Verdict {
+	if topic {
+		return message.Verdict{Outcome: message.Discard, Reason: r}
+	}
+	return message.Refused(r)
+}
+
+// loopOrTTLReason returns why the loop and TTL checks forbid the message to cross, or "".
+//
+// Replay, which exists only for queues, ignores the TTL. The TTL limits the distance from the
+// message's origin, so a detour that replay has undone costs no hops (message.Hops).
+func (d *demandSub) loopOrTTLReason(c network.Candidate, m *message.Message, topic bool,
+	visits int) message.Reason {
+	switch ttl := d.session.opts.MessageTTL; {
+	case visits > 0 && topic:
+		return message.AlreadyVisited
+	case visits > 0 && !c.Underway() && (!c.Replay().WhenNoConsumers || !d.HasConsumers()):
+		return message.ReplayOff
+	case d.described.Routed, d.usesTargets():
+	case visits == 0 && ttl > -1 && message.Hops(m.BrokerPath, d.session.self.ID) >= int(ttl):
+		return message.TTLMessage
+	}
+	return ""
+}
+
+// replay decides whether a message may now return to a broker that it has visited.
+func (d *demandSub) replay(c network.Candidate, visits int) message.Verdict {
+	p := c.Replay()
+	if c.Underway() {
+		p.Delay = 0
+	} else if c.LocalConsumer(p.SelectorAware) {
+		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
+			Reason: message.LocalConsumerPresent}
+	}
+	now, at := c.Now(), c.Arrived()+replayDelay(p.Delay, visits)
+	if d.session.hello.HopwireLevel == 0 {
+		at = max(at, d.session.safeReturnTime(c.Arrived(), now))
+	}
+	switch {
+	case now >= at:
+		return message.Verdict{}
+	case visits > 1 && d.outOfReach(c.Message()):
+		return message.RefusedUntil(message.TTLMessage, at)
+	}
+	return message.RefusedUntil(message.ReplayDelay, at)
+}
+
+// replayDelay returns the policy's delay, doubled for each return after the first.
+func replayDelay(delay time.Duration, visits int) time.Duration {
+	if visits <= 1 {
+		return delay
+	}
+	grown := max(delay, replayStep)
+	for range visits - 1 {
+		if grown *= 2; grown >= replayCap {
+			grown = replayCap
+			break
+		}
+	}
+	return max(delay, grown)
+}
+
+// safeReturnTime returns when a message may be replayed to an ActiveMQ peer, or when to check
+// again. The peer must have processed our response to the message's first crossing. That is certain
+// once a keep-alive, sent at least returnWait after the message arrived, has come back. Calling
+// this function requests such a keep-alive.
+func (s *Session) safeReturnTime(arrived, now time.Duration) time.Duration {
+	ready := arrived + returnWait
+	s.ping.wanted = max(s.ping.wanted, ready)
+	if now < ready || s.ping.confirmed >= ready {
+		return ready
+	}
+	return min(arrived+returnCap, now+returnStep)
+}
+
+// unwantedReason returns why no remote consumer of this subscription takes the message, or "".
+func (d *demandSub) unwantedReason(c network.Candidate, m *message.Message,
+	topic bool) message.Reason {
+	if d.usesTargets() {
+		return d.noTargetReason(m, c.Arrived())
+	}
+	if !topic || !d.Overlaps {
+		return d.Selectors.Refuse(m, topic || c.Underway() || c.Replay().WhenNoConsumers)
+	}
+	t := d.session.table
+	dest := d.destinationOf(m)
+	if !d.carriesForOverlapping(dest, c.Arrived()) {
+		return message.DuplicateMessage
+	}
+	for x := range t.Overlapping(dest) {
+		if policy.Matches(x.Dest, dest) && x.Selectors.Matches(m) {
+			return ""
+		}
+	}
+	return message.SelectorNoMatch
+}
+
+// carriesForOverlapping reports whether d forwards a topic message on behalf of all overlapping
+// subscriptions that also received it. The oldest one does. Network durables do not count, because
+// a message that one of them keeps is offered to no other subscription.
+func (d *demandSub) carriesForOverlapping(dest message.Destination, arrived time.Duration) bool {
+	for x := range d.session.table.Overlapping(dest) {
+		older := !x.Durable && x.Number < d.Number
+		if older && x.State == demand.Active && x.since < arrived && policy.Matches(x.Dest, dest) {
+			return false
+		}
+	}
+	return true
+}
+
+// ping is the keep-alive round trip that precedes a replay to an ActiveMQ peer. All times are send
+// times. A returned keep-alive proves that the peer has processed everything sent before it.
+type ping struct {
+	wanted      time.Duration // a message waits for a keep-alive sent at or after this time
+	sent        time.Duration
+	confirmed   time.Duration // the last keep-alive that came back
+	outstanding bool
+}
+
+// send starts a round trip if one is needed and none is outstanding.
+func (p *ping) send(s *Session) {
+	if p.outstanding || p.wanted <= p.sent {
+		return
+	}
+	p.outstanding, p.sent = true, s.group.env.Mono()
+	c := &message.KeepAliveInfo{}
+	c.ResponseRequired = true
+	s.link.Send(c)
+}
+
+func (p *ping) onReply() {
+	if p.outstanding {
+		p.outstanding, p.confirmed = false, p.sent
+	}
+}
+
+// maxReachSteps limits the hops that outOfReach examines, summed over all paths. It runs for each
+// message, and the peer controls the number and length of the paths.
+const maxReachSteps = 32
+
+// outOfReach reports whether a message replayed to the peer would reach none of the subscription's
+// consumers, assuming that all connectors on their paths have this connector's messageTTL. The
+// result only chooses the reason code of a wait, because those connectors may have other TTLs and
+// the peer may know other paths.
+func (d *demandSub) outOfReach(m *message.Message) bool {
+	s := d.session
+	if s.opts.MessageTTL < 0 || d.described.Routed || len(m.BrokerPath) > message.PathFold {
+		return false
+	}
+	steps := 0
+	for _, w := range d.Paths {
+		if len(w.Path) == 0 && w.Members == 1 && d.Members[0].Static {
+			continue // the static member is not a consumer
+		}
+		if steps += len(w.Path); steps > maxReachSteps || s.reaches(m, w.Path) {
+			return false
+		}
+	}
+	return true
+}
+
+// reaches reports whether the TTL lets a message travel along the path of a remote consumer.
+func (s *Session) reaches(m *message.Message, consumer []message.BrokerID) bool {
+	path, at := message.AppendPath(m.BrokerPath, s.self.ID), s.peer.ID
+	for _, next := range slices.Backward(consumer) {
+		if !message.Visited(path, next) && message.Hops(path, at) >= int(s.opts.MessageTTL) {
+			return false
+		}
+		path, at = append(path, at), next
+	}
+	return true
+}
+
+// rates holds a subscription's rate limit windows, one per limited destination, since a pattern
+// covers many.
+type rates map[message.Destination]*rateWindow
+
+// rateWindow counts the messages taken since start, with the limit that applied to the last one.
+type rateWindow struct {
+	limit  int
+	length time.Duration
+	start  time.Duration
+	taken  int
+}
+
+// maxRateWindows is the number of windows above which expired ones are pruned.
+const maxRateWindows = 100
+
+func (w *rateWindow) over(now time.Duration) bool { return now >= w.start+w.length }
+
+// decide refuses messages of a destination until its exhausted window ends.
+func (r rates) decide(dest message.Destination, now time.Duration) message.Verdict {
+	w := r[dest]
+	if w == nil || w.over(now) || w.taken < w.limit {
+		return message.Verdict{}
+	}
+	return message.RefusedUntil(message.RateLimit, w.start+w.length)
+}
+
+// take counts one message. A changed policy applies to the current window.
+func (r *rates) take(dest message.Destination, p network.Replay, now time.Duration) {
+	w := (*r)[dest]
+	if p.RateLimit <= 0 {
+		if w != nil {
+			delete(*r, dest)
+		}
+		return
+	}
+	if w == nil {
+		if *r == nil {
+			*r = rates{}
+		}
+		r.prune(now)
+		w = &rateWindow{start: now}
+		(*r)[dest] = w
+	}
+	if w.over(now) {
+		w.start, w.taken = now, 0
+	}
+	w.taken++
+	w.limit, w.length = p.RateLimit, p.RateDuration
+	if w.length <= 0 {
+		w.length = time.Second
+	}
+}
+
+// prune drops expired windows when there are many.
+func (r rates) prune(now time.Duration) {
+	if len(r) < maxRateWindows {
+		return
+	}
+	for d, w := range r {
+		if w.over(now) {
+			delete(r, d)
+		}
+	}
+}

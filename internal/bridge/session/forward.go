@@ -1,0 +1,261 @@
+package session
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"hopwire/internal/bridge/demand"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// initialWindow is the number of messages that a new subscription may have in flight. Each response
+// adds one, up to the prefetch, so that a reconnected bridge does not flood its peer.
+const initialWindow = 128
+
+// Deliver implements network.Sink. It sends the message at once.
+func (d *demandSub) Deliver(x network.Delivery) (more bool) {
+	s := d.session
+	late := d.State.Closing() && x.Topic // topic backlog of a draining subscription
+	if s.phase != Running || d.State != demand.Active && !late {
+		s.settle(d, x.Ref, network.Returned) // deferred, because the broker is still dispatching
+		return false
+	}
+	m := s.outgoing(x)
+	d.setTargets(m)
+	// Advisories are recognised by destination, because any client can set JMSType to "Advisory".
+	ask := !m.Destination.IsAdvisory() && (m.Persistent || s.opts.AlwaysSyncSend ||
+		!s.loginConfirmed ||
+		!d.accepted && !d.Dest.IsPattern())
+	m.ResponseRequired = ask
+	id := s.send(m)
+	if !ask {
+		if !m.Destination.IsAdvisory() { // advisories are not counted, in either direction
+			s.counters.forwarded++
+		}
+		s.settle(d, x.Ref, network.Acked)
+		return s.link.Room()
+	}
+	if len(s.pending) == 0 {
+		s.lastResponse = s.group.env.Mono()
+	}
+	s.pending[id] = pending{sub: d, ref: x.Ref, msg: x.Message}
+	d.inFlight++
+	s.suspended.sent(m.Destination)
+	return d.inFlight < d.window && s.link.Room()
+}
+
+// resumeAll resumes the subscriptions, for example when the link has capacity again.
+func (s *Session) resumeAll() {
+	if s.phase != Running {
+		return
+	}
+	for _, d := range slices.Clone(s.table.All()) {
+		if d.State.Subscribed() {
+			s.group.local.Ready(d.id)
+		}
+	}
+}
+
+// Closed implements network.Closer: the local broker has closed the subscription.
+func (d *demandSub) Closed(reason string) {
+	s := d.session
+	if s.phase == Ended {
+		return
+	}
+	s.closedLocally = d
+	s.Fail(message.Unavailable, "this broker closed the network subscription to %v: %s", d.Dest,
+		reason)
+}
+
+// outgoing returns the message as it is sent to the peer: with this broker added to its path, from
+// the bridge's own producer, and outside any transaction.
+func (s *Session) outgoing(x network.Delivery) *message.Message {
+	m := x.Message.Clone()
+	if p := &s.lastPath; p.out == nil || !slices.Equal(p.in, m.BrokerPath) {
+		p.in, p.out = m.BrokerPath, message.AppendPath(m.BrokerPath, s.self.ID)
+	}
+	m.BrokerPath = s.lastPath.out
+	m.Producer = s.producer()
+	if !x.Ref.Destination.IsZero() {
+		m.Destination = x.Ref.Destination
+	}
+	m.BeginsIn(m.Transaction)
+	m.Transaction = message.TransactionID{}
+	m.RedeliveryCounter = x.Redelivery
+	m.BrokerOutTime = s.group.env.Wall()
+	if m.Rare != nil {
+		s.filterFedQueues(m)
+	}
+	s.opts.AdjustTimes(m, s.clock.aheadMs)
+	if s.opts.UseCompression {
+		s.group.compressor.Compress(m)
+	}
+	return m
+}
+
+// onResponse handles the peer's response to a forwarded message.
+func (s *Session) onResponse(r *message.Response) {
+	if s.denial.onResponse(s, r) {
+		return
+	}
+	p, ok := s.pending[r.Correlation]
+	if !ok {
+		s.onUnexpectedResponse(r)
+		return
+	}
+	if r.Exception != nil && slices.Contains(s.reclaim.asked, r.Correlation) {
+		// A reclaim query covers this message, and its answer will return it. If a parallel link resent
+		// the message before that, the query could find it blocked on the peer and discard it, and the
+		// resend would never get a response.
+		return
+	}
+	delete(s.pending, r.Correlation)
+	s.counters.answered++
+	s.lastResponse = s.group.env.Mono()
+	d := p.sub
+	d.inFlight--
+	if r.Exception != nil {
+		s.onForwardRefused(p, r.Exception)
+	} else {
+		s.confirmLogin()
+		d.accepted = true
+		s.counters.forwarded++ // a refused message is counted when it is sent again
+		s.settle(d, p.ref, network.Acked)
+		if d.window < int(s.opts.PrefetchSize) {
+			d.window++
+		}
+		if dest := p.destination(); s.suspended.accepted(dest) {
+			s.wakeAll(dest)
+		}
+	}
+	if d.State.Closing() && d.inFlight == 0 {
+		s.closeIfDrained(d)
+	}
+	if s.stopping && len(s.pending) == 0 {
+		s.shutDown()
+	}
+}
+
+func (p pending) destination() message.Destination {
+	if p.ref.Destination.IsZero() {
+		return p.msg.Destination
+	}
+	return p.ref.Destination
+}
+
+// onForwardRefused handles an exception in response to a forwarded message. The message returns to
+// its queue and its destination is suspended. Only a reply to a temporary destination that no
+// longer exists is dead-lettered.
+func (s *Session) onForwardRefused(p pending, x *message.Throwable) {
+	if p.sub.handover != nil {
+		s.onHandoverRefused(p.sub, x)
+		return
+	}
+	dest := p.destination()
+	if dest.IsTemp() && isMissingDestination(x) {
+		s.settle(p.sub, p.ref, network.Poisoned)
+		s.suspended.cancelProbe(dest)
+		s.counters.Add(message.NoConsumer)
+		s.report(Event{Kind: ForwardPoisoned, Destination: dest, Text: x.Error(),
+			Reason: message.NoConsumer})
+		if s.opts.AdvisoryForFailedForward {
+			s.group.local.Advise(network.Event{Peer: s.peer, CreatedByDuplex: s.accepted,
+				RemoteIP: s.hello.Remote, Failed: p.msg, Cause: x.Error()})
+		}
+		return
+	}
+	reason := unsendableReason(x)
+	if reason != "" && s.setAside(p, reason, x) {
+		return
+	}
+	if reason == "" {
+		reason = reasonOf(x)
+	}
+	s.settle(p.sub, p.ref, network.Returned)
+	s.counters.Add(reason)
+	if s.suspended.refuse(dest, reason, x.Error(), s.group.env.Mono()) {
+		s.report(Event{Kind: ForwardRefused, Destination: dest, Reason: reason, Text: x.Error()})
+	}
+}
+
+// reasonOf maps a peer's exception about a message to a reason code.
+func reasonOf(x *message.Throwable) message.Reason {
+	if strings.Contains(x.Class, "ResourceAllocation") {
+		return message.RemoteWindowFull
+	}
+	return message.RemoteDenied
+}
+
+func isMissingDestination(x *message.Throwable) bool {
+	return strings.Contains(x.Class, "InvalidDestination") ||
+		strings.Contains(x.Class, "DestinationDoesNotExist") ||
+		strings.Contains(x.Message, "deleted Destination")
+}
+
+// settle records how a delivery ended. The settlements of one loop iteration reach the local broker
+// together.
+func (s *Session) settle(d *demandSub, ref message.CopyRef, how network.Settlement) {
+	d.settlements[how] = append(d.settlements[how], ref)
+	if !d.dirty {
+		d.dirty = true
+		s.dirty = append(s.dirty, d)
+	}
+	if !s.flushing {
+		s.flushing = true
+		s.group.env.Soon(s.flush)
+	}
+}
+
+// flush passes the settlements to the local broker, which then checks the gates again.
+func (s *Session) flush() {
+	s.flushing = false
+	dirty := s.dirty
+	s.dirty = nil
+	for _, d := range dirty {
+		ended := d.settlements // Settle may cause deliveries, and with them new settlements
+		d.dirty, d.settlements = false, settlements{}
+		for how, refs := range ended {
+			if len(refs) > 0 {
+				s.group.local.Settle(d.id, refs, network.Settlement(how))
+			}
+			if d.settlements[how] == nil && d.inFlight > 0 { // reuse the slice
+				d.settlements[how] = refs[:0]
+			}
+		}
+	}
+}
+
+// abandon settles the unconfirmed messages when the link ends, and reports whether any are now in
+// doubt.
+func (s *Session) abandon() (inDoubt bool) {
+	s.settlePending(func(p pending) network.Settlement {
+		if s.hello.HopwireLevel > 0 && p.destination().IsQueue() {
+			inDoubt = true
+			return network.Doubted
+		}
+		return network.Redelivered
+	})
+	return inDoubt
+}
+
+// settlePending settles all unconfirmed messages, in the order in which they were sent.
+func (s *Session) settlePending(how func(pending) network.Settlement) {
+	for _, id := range slices.Sorted(maps.Keys(s.pending)) {
+		p := s.pending[id]
+		p.sub.inFlight--
+		s.settle(p.sub, p.ref, how(p))
+	}
+	clear(s.pending)
+}
+
+// wakeAll makes the local broker rescan the messages of a destination for this session.
+func (s *Session) wakeAll(dest message.Destination) {
+	for _, d := range s.table.All() {
+		if d.State == demand.Active && policy.Matches(d.Dest, dest) {
+			s.group.local.Wake(d.id)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package session
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"hopwire/internal/bridge/selectorset"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// GroupConfig holds the arguments of NewGroup.
+type GroupConfig struct {
+	Local   Local
+	Env     loop.Env
+	Outages Outages
+	Orphans Orphans
+	// Observe receives the events of all sessions.
+	Observe func(*Session, Event)
+	// ParseSelector parses a JMS selector. If it is nil, every selector matches every message.
+	ParseSelector func(text string) (selectorset.Selector, error)
+	// Guarded means that the local broker enforces authorization.
+	Guarded bool
+}
+
+// Group holds the state that the sessions of one broker share: the list of sessions, and the routes
+// that choose among their subscriptions.
+type Group struct {
+	local         Local
+	env           loop.Env
+	outages       Outages
+	orphans       Orphans
+	observe       func(*Session, Event)
+	parseSelector func(text string) (selectorset.Selector, error)
+	guarded       bool
+
+	sessions     []*Session // those that are set up and have not ended, oldest first
+	sessionCount int        // how many were ever named
+	routes       map[routeKey]*route
+	routeUpdates routeUpdates
+	toReconsider []message.Destination // see reconsider
+	compressor   message.Compressor
+}
+
+// NewGroup returns an empty group.
+func NewGroup(c GroupConfig) *Group {
+	return &Group{local: c.Local, env: c.Env, outages: c.Outages, orphans: c.Orphans,
+		observe: c.Observe, parseSelector: c.ParseSelector, guarded: c.Guarded,
+		routes:       map[routeKey]*route{},
+		routeUpdates: routeUpdates{later: map[message.Destination]bool{}}}
+}
+
+// Find returns the oldest live session that matches, or nil. A session is live from the moment it
+// knows its peer until it ends.
+func (g *Group) Find(match func(*Session) bool) *Session {
+	if i := slices.IndexFunc(g.sessions, match); i >= 0 {
+		return g.sessions[i]
+	}
+	return nil
+}
+
+// RouteCount returns the number of routes, including those in hold-down.
+func (g *Group) RouteCount() int { return len(g.routes) }
+
+func (g *Group) leave(s *Session) {
+	if i := slices.Index(g.sessions, s); i >= 0 {
+		// A new slice, because callers may be iterating over the old one.
+		g.sessions = append(g.sessions[:i:i], g.sessions[i+1:]...)
+		g.updateParallel(s.peer.ID)
+		g.orphans.LinkEnded()
+	}
+}
+
+// newConnectionPrefix returns the prefix of one session's connection ids. It is unique across
+// restarts and readable in the peer's connection list.
+func (g *Group) newConnectionPrefix(remote string) string {
+	g.sessionCount++
+	name := strings.ReplaceAll(g.local.Info().Name+"->"+remote, ":", "_")
+	return fmt.Sprintf("%s-%d-%d-%d", name, 10000+g.env.Rand()%50000, g.env.Wall(), g.sessionCount)
+}
+
+// connectionsAt lists this broker's connections on a peer, or nil if they do not fit in a query.
+func (g *Group) connectionsAt(peer message.BrokerID) []message.ConnectionID {
+	var out []message.ConnectionID
+	for _, s := range g.sessions {
+		if s.peer.ID == peer {
+			out = append(out, s.remoteConn)
+		}
+	}
+	if !network.LinksFit(out) {
+		return nil
+	}
+	return out
+}
+
+// EndOthers ends the duplex sessions with a peer whose connection is not among links, because the
+// peer has abandoned them. It returns how many it left open because they belong to another user.
+func (g *Group) EndOthers(from network.Asker, links []message.ConnectionID) (left int) {
+	for _, s := range slices.Clone(g.sessions) {
+		if s.peer.ID != from.Peer || s.peerConn == "" || slices.Contains(links, s.peerConn) {
+			continue
+		}
+		if !from.MayEnd(s.User()) {
+			left++
+			continue
+		}
+		s.Fail(message.Unavailable, "the peer has reconnected and no longer uses this connection")
+	}
+	return left
+}

@@ -1,0 +1,132 @@
+package session
+
+import (
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Local is the local broker as a session sees it. All methods are called on the broker's loop and
+// return at once; slow operations report through a callback, also on the loop.
+type Local interface {
+	Durables
+	// Info returns the broker's id, name and URL.
+	Info() message.BrokerInfo
+	// Subscribe opens a network subscription. Deliveries go to s.Sink until Unsubscribe.
+	Subscribe(s *network.Subscription) error
+	// Wake makes the broker run the subscription's Filter again over all pending messages, because its
+	// rules have changed. This costs a full scan.
+	Wake(id message.ConsumerID)
+	// Ready resumes a subscription whose sink had declined further deliveries.
+	Ready(id message.ConsumerID)
+	// Describe updates the remote demand behind a subscription, which the broker then advertises to
+	// Hopwire peers.
+	Describe(id message.ConsumerID, behind network.Behind)
+	// Unsubscribe closes a network subscription. Unsettled deliveries return to their places with an
+	// unchanged redelivery count, so deliveries that need another outcome must be settled first.
+	Unsubscribe(id message.ConsumerID)
+	// Settle ends deliveries of a subscription and ignores unknown references. If the window has
+	// capacity, the broker then checks the gate again.
+	Settle(id message.ConsumerID, refs []message.CopyRef, how network.Settlement)
+	// Receive accepts a message forwarded by a peer. done is called when the message is safe (on disk,
+	// if it is persistent), was dropped as a duplicate, or has failed. Only then may the peer get its
+	// response.
+	Receive(m *message.Message, from network.Peer, done func(err error))
+	// InDoubt reads one page of the messages in doubt toward a peer, ordered by destination and
+	// sequence. The page begins behind after, or at the start for the zero value. An empty page marks
+	// the end.
+	InDoubt(peer message.BrokerID, after message.CopyRef, limit int,
+		done func([]network.Doubt))
+	// Resolve ends the in-doubt state of messages. Those that the peer has stored are removed; the
+	// others return to their places, with the redelivery count that how implies.
+	Resolve(peer message.BrokerID, refs []message.CopyRef, how network.Resolution)
+	// Known reports which of the messages in a peer's query are stored durably. links lists the peer's
+	// current connections. Its other connections are closed first, because a message still buffered in
+	// one must not arrive after the answer; an empty list closes none. seen means that a client may
+	// have received an unknown message before this broker was killed.
+	Known(from network.Asker, links []message.ConnectionID, keys []network.DoubtKey,
+		done func(known []bool, seen bool))
+	// BestRouteOnly reports whether the destination's policy lets only one bridge forward to each
+	// consumer (priorityNetworkDispatchPolicy).
+	BestWayOnly(d message.Destination) bool
+	// Seniority returns network.RemoteDemand.Since for a remote consumer of d. That is given if the
+	// consumer's broker sent a value, or else a new stamp if the consumer is exclusive by its own
+	// option or by the policy of d.
+	Seniority(c *message.ConsumerInfo, d message.Destination, given int64) int64
+	// Temp creates or removes a remote temp destination.
+	Temp(from network.Peer, info *message.DestinationInfo) error
+	// Advise publishes a bridge advisory (NetworkBridge, ForwardFailure), and informs the broker that
+	// a link has started or stopped.
+	Advise(e network.Event)
+}
+
+// Durables is the part of Local that concerns durable subscriptions.
+type Durables interface {
+	// NetworkDurables returns those of all bridges, oldest first. NetworkDurable looks one up.
+	Proxies() []network.Proxy
+	Proxy(k network.DurableKey) (network.Proxy, bool)
+	// SetDurableMetadata stores the metadata of a network durable. A changed path is advertised to
+	// Hopwire peers.
+	SetTerms(k network.DurableKey, t network.Terms)
+	// RemoveNetworkDurable removes a network durable that has no consumer, with its messages.
+	EndProxy(k network.DurableKey, why string)
+	// Subscribers lists the durable subscriptions for a peer with syncDurableSubs, except the network
+	// durables that lead to that peer.
+	Subscribers(to network.Peer) *message.BrokerSubscriptionInfo
+	// LeftBehind reports whether a durable subscriber on the peer has a subscription here that should
+	// follow it, and whether that subscription is unused now.
+	LeftBehind(c *message.ConsumerInfo) (there, free bool)
+	// EndHandover closes a subscription that has a Successor and removes the durable subscription that
+	// it forwards, provided that this is empty and its waiting time has passed.
+	EndHandover(id message.ConsumerID)
+}
+
+// Link is the sending side of an established connection to a peer. Commands are sent in order;
+// inbound commands arrive through Session.Receive.
+type Link interface {
+	// Send queues a command; it never blocks. After Close it does nothing.
+	Send(c message.Command)
+	// Room reports whether the link has capacity for more messages. It is false while much data waits
+	// for the peer to read it. The function given to OnRoom is called when there is capacity again.
+	Room() bool
+	OnRoom(f func())
+	// Close ends the link; the reason is logged.
+	Close(reason string)
+}
+
+// Hello holds the results of the WireFormatInfo handshake.
+type Hello struct {
+	Remote       string // the peer's address, for messages
+	Version      int    // negotiated OpenWire version
+	MaxFrame     int64  // the largest frame that the peer accepts, in bytes; 0 means no limit
+	HopwireLevel int    // 0 if the peer is not a Hopwire broker
+	HopwireRun   int64  // changes with each start of the peer; 0 if not sent
+	Clock        int64  // the peer's time at the handshake, in Unix ms; 0 if not sent
+	// As is the user that the peer of an accepted connection logged in as.
+	As message.Principal
+}
+
+// Outages tracks the peers toward which messages are in doubt, across sessions.
+type Outages interface {
+	// LinkEnded reports that s has ended with messages in doubt. fresh means that s itself put
+	// some in doubt, rather than only failing to resolve older ones.
+	LinkEnded(s *Session, fresh bool)
+	// Generation counts the calls of LinkEnded.
+	Generation() int
+	// Responded reports that the peer has responded to a query.
+	Responded(peer message.BrokerID)
+	// End reports that no message is in doubt toward the peer any more.
+	End(peer message.BrokerID)
+	// LinkRunning reports that s has begun to forward.
+	LinkRunning(s *Session)
+	// Restarted reports whether the peer of s has restarted since it was sent messages in doubt.
+	Restarted(s *Session) bool
+}
+
+// Orphans detects the network durables that no bridge will forward.
+type Orphans interface {
+	// Reason returns why p is an orphan, or "" if it is not.
+	Reason(p *network.Proxy) string
+	// LinkStarted and LinkEnded report the changes that may create orphans.
+	LinkStarted()
+	LinkEnded()
+}

@@ -1,0 +1,86 @@
+package session
+
+import (
+	"slices"
+
+	"hopwire/internal/bridge/demand"
+	"hopwire/internal/message"
+)
+
+// isDuplicate reports whether every consumer behind d is already served by another subscription, of
+// any session, with at least the given priority, or with a higher one if above is set.
+func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
+	if !d.session.opts.SuppressesDuplicates(d.Dest) && !g.local.BestWayOnly(d.Dest) ||
+		len(d.Members) == 0 ||
+		d.neverSuppressed() {
+		return false
+	}
+	if above {
+		priority++
+	}
+	for i := range d.Members {
+		if !g.served(d, d.Members[i].Origins, priority) {
+			return false
+		}
+	}
+	return true
+}
+
+func (g *Group) served(d *demandSub, origins []message.ConsumerID, priority int8) bool {
+	for _, s := range g.sessions {
+		for _, x := range s.table.OfDestination(d.Dest) {
+			if x == d || x.State != demand.Active || x.priority < priority || !x.mayReplace(d) {
+				continue
+			}
+			if slices.ContainsFunc(origins, x.Represents) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayReplace reports whether d can make x a duplicate. For a broker beyond the peer, the route has
+// already chosen the peer, so only links to that peer compete. A longer path to a queue never
+// replaces a shorter one, because it uses up TTL that brokers further back need.
+func (d *demandSub) mayReplace(x *demandSub) bool {
+	if d.Dest.IsQueue() && len(d.path) > len(x.ShortestPath()) {
+		return false
+	}
+	return (d.Durable || !x.Durable) && d.Origin == x.Origin && (!d.Far() || d.rank() == x.rank())
+}
+
+// suppressDuplicates suppresses the subscriptions that d, which has just opened, makes duplicates.
+// A longer path suppresses none: two brokers that each preferred the other to their own path would
+// oscillate for ever.
+func (g *Group) suppressDuplicates(d *demandSub) {
+	for _, s := range g.sessions {
+		for _, x := range slices.Clone(s.table.OfDestination(d.Dest)) {
+			shorter := d.Dest.IsQueue() && len(d.path) < len(x.path)
+			if x.State == demand.Active && (shorter || x.priority < d.priority &&
+				len(d.path) <= len(x.path)) &&
+				g.isDuplicate(x, x.priority, !shorter) {
+				s.beginClose(x, demand.Yielding)
+			}
+		}
+	}
+}
+
+// reconsider soon retries the suppressed subscriptions for a destination, because the subscription
+// that suppressed them may have closed.
+func (g *Group) reconsider(dest message.Destination) {
+	if g.toReconsider = append(g.toReconsider, dest); len(g.toReconsider) > 1 {
+		return
+	}
+	g.env.Soon(func() {
+		again := slices.Compact(g.toReconsider)
+		g.toReconsider = nil
+		for _, s := range slices.Clone(g.sessions) {
+			for _, dest := range again {
+				for _, d := range slices.Clone(s.table.OfDestination(dest)) {
+					s.open(d)
+				}
+			}
+		}
+	})
+}

@@ -1,0 +1,143 @@
+package network
+
+import (
+	"encoding/json"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/message"
+)
+
+// DurablePrefix begins the name of every network durable subscription: NC-DS_BROKER_TOPIC, as in
+// ActiveMQ.
+const ProxyPrefix = "NC-DS_"
+
+// Offline is the connection id of a consumer that represents an offline durable subscriber, as in
+// ActiveMQ.
+const Offline message.ConnectionID = "OFFLINE"
+
+// OfflineConsumer returns the id of the consumer that represents a broker's n-th durable
+// subscription while it is offline. The session number differs between brokers, because ActiveMQ
+// drops demand with a known id as a duplicate, whichever peer advertises it.
+func OfflineConsumer(of message.BrokerID, n int64) message.ConsumerID {
+	return message.ConsumerID{Connection: Offline, Session: int64(crc32.ChecksumIEEE([]byte(of))),
+		Value: n}
+}
+
+// SuccessorProperty, in a consumer advisory, is the number of a durable subscription that takes
+// over the messages its subscriber left on other brokers (followDurable).
+const SuccessorProperty = "hopwireSuccessor"
+
+// DurableKey identifies a durable subscription.
+type DurableKey struct {
+	ClientID string `json:"clientId"`
+	Name     string `json:"name"`
+}
+
+// IsNetworkDurable reports whether the subscription has the name of a network durable.
+func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, ProxyPrefix) }
+
+// String describes the subscription for operators.
+func (k DurableKey) String() string { return k.Name + " of client " + k.ClientID }
+
+// NetworkDurable is a durable subscription that a bridge holds on the local broker for the durable
+// subscribers of a topic at or beyond its peer. It keeps their messages while the link is down.
+type Proxy struct {
+	DurableKey
+	Terms
+	Topic  message.Destination
+	Size   int64         // messages waiting or in flight
+	Linked bool          // a bridge is consuming it now
+	Since  time.Duration // when Linked last changed, or the broker started; monotonic
+}
+
+// DurableMetadata is the stored information that a network durable needs while it has no link. It
+// is zero for a subscription that a client created under a network durable's name, until a bridge
+// takes that over.
+type Terms struct {
+	Connector string `json:"connector"`
+	// Unlisted means that no local connector names the peer: it connected to us or was discovered.
+	Unlisted bool             `json:"unlisted,omitempty"`
+	Peer     message.BrokerID `json:"peer"`
+	PeerName string           `json:"peerName"`
+	// Path leads from the nearest subscriber to the peer, excluding the peer.
+	Path       []message.BrokerID `json:"path,omitempty"`
+	MessageTTL int32              `json:"messageTTL"`
+	Excluded   []string           `json:"excluded,omitempty"` // topic names and patterns
+	// Subscribers lists the subscribers on a peer that does not advertise all of them on each new
+	// link.
+	Subscribers []DurableKey `json:"subscribers,omitempty"`
+	// Routed means that a message's targets apply instead of MessageTTL.
+	Routed bool `json:"routed,omitempty"`
+	// Routes lead to the brokers beyond the peer for which messages are kept. Their paths exclude the
+	// peer.
+	Ways []Way `json:"ways,omitempty"`
+	// Relays means that the subscription serves, or once served, subscribers beyond the peer.
+	Relays bool `json:"relays,omitempty"`
+	// OwnVirtual is as in RemoteDemand, for the peer's own subscribers.
+	Ruled bool `json:"ruled,omitempty"`
+	// Bypassed means that messages for the peer itself take another route if there is one.
+	Bypassed bool `json:"bypassed,omitempty"`
+	// Unaddressed is the last sequence that was kept under a TTL, without targets. The broker sets it.
+	Unaddressed uint64 `json:"unaddressed,omitempty"`
+	// Closed means that the subscription takes no new messages and is removed when it is empty.
+	Closed bool `json:"closed,omitempty"`
+	// AdoptedBy is the client id of the adopting bridge.
+	Heir string `json:"heir,omitempty"`
+}
+
+// Direct reports whether the peer has subscribers of its own.
+func (t *Terms) Direct() bool { return len(t.Path) == 0 }
+
+// durableRoutesProperty carries the durable routes in a network durable's advisory, as JSON.
+const durableRoutesProperty = "hopwireWays"
+
+// DurableRoute is a path to a broker with durable subscribers. Unlike a live route, it is stored
+// and outlives links.
+type Way struct {
+	// Path begins with the subscribers' broker and is never empty.
+	Path []message.BrokerID `json:"path"`
+	// OwnVirtual is as in RemoteDemand.
+	Ruled bool `json:"ruled,omitempty"`
+}
+
+// Origin returns the subscribers' broker.
+func (w Way) Origin() message.BrokerID { return w.Path[0] }
+
+// Equal reports whether two routes are the same.
+func (w Way) Equal(o Way) bool { return w.Ruled == o.Ruled && slices.Equal(w.Path, o.Path) }
+
+// AllRoutes returns the durable routes of a routed network durable, both to its peer and beyond.
+// Each path ends with the peer.
+func (t *Terms) AllWays() (all []Way) {
+	if !t.Routed || t.Closed {
+		return nil
+	}
+	if t.Direct() {
+		all = append(all, Way{[]message.BrokerID{t.Peer}, t.Ruled})
+	}
+	for _, w := range t.Ways {
+		all = append(all, Way{message.AppendPath(w.Path, t.Peer), w.Ruled})
+	}
+	return all
+}
+
+// Properties returns the advisory properties that carry the durable routes.
+func (t *Terms) Properties() []message.Property {
+	if !t.Routed {
+		return nil
+	}
+	text, _ := json.Marshal(t.AllWays()) // cannot fail
+	return []message.Property{{Name: durableRoutesProperty, Value: text}}
+}
+
+// DurableRoutesOf decodes the advisory of a network durable, and reports whether that uses routing.
+// Invalid values count as absent.
+func WaysOf(advisory *message.Message) (routes []Way, routed bool) {
+	if json.Unmarshal(property[[]byte](advisory, durableRoutesProperty), &routes) != nil {
+		return nil, false
+	}
+	return slices.DeleteFunc(routes, func(w Way) bool { return len(w.Path) == 0 }), true
+}
