@@ -1,4 +1,4 @@
-// Package plural puts a number of things, or of bytes, into words.
+// Package plural formats counts and byte sizes for people.
 package plural
 
 import (
@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Number is what counts things.
+// Number is the constraint for counts.
 type Number interface{ ~int | ~int32 | ~int64 }
 
-// Of is a number of things: 1 message, 2 messages, 3 copies.
+// Of returns a count with its noun: "1 message", "2 messages", "3 copies".
 func Of[N Number](n N, one string) string {
 	if n == 1 {
 		return "1 " + one
@@ -20,7 +20,7 @@ func Of[N Number](n N, one string) string {
 	return fmt.Sprintf("%d %ss", n, one)
 }
 
-// Form is the form of a word that goes with a number of things.
+// Form returns one if n is 1, and otherwise more.
 func Form[N Number](n N, one, more string) string {
 	if n == 1 {
 		return one
@@ -28,7 +28,7 @@ func Form[N Number](n N, one, more string) string {
 	return more
 }
 
-// Bytes is a number of bytes with a unit: 17 B, 1.5 KiB, 716.8 MiB.
+// Bytes formats a size with a unit: "17 B", "1.5 KiB", "716.8 MiB".
 func Bytes(n int64) string {
 	const units = "KMGT"
 	if n < 1<<10 {

@@ -2,9 +2,9 @@ package policy
 
 import "regexp"
 
-// Cluster is what a transport connector with updateClusterClients tells its failover clients.
+// Cluster holds the options of a transport connector with updateClusterClients.
 type Cluster struct {
 	Rebalance bool             // rebalanceClusterClients
 	OnRemove  bool             // updateClusterClientsOnRemove
-	Filter    []*regexp.Regexp // updateClusterFilter: names of brokers; none is all
+	Filter    []*regexp.Regexp // updateClusterFilter, on broker names; empty allows all
 }

@@ -7,17 +7,17 @@ import (
 	"hopwire/internal/message"
 )
 
-// Entry is one policyEntry: how the destinations it applies to behave. NewEntry gives the defaults
-// that are named with the fields. "Live" fields may be changed while the broker runs; the others
-// act on destinations and subscriptions created later.
+// Entry is one policyEntry. NewEntry returns the defaults given in the field comments. Fields
+// marked "live" may change while the broker runs; the others apply only to destinations and
+// subscriptions created later.
 type Entry struct {
-	// Destination is the pattern the entry is for; zero in a default entry. A composite applies the
-	// entry to each member.
+	// Destination is the pattern that the entry applies to, or zero for a default entry. A composite
+	// applies the entry to each member.
 	Destination message.Destination
-	// Source is where the entry stands (file:line:col), for messages about it.
+	// Source is the entry's position (file:line:col), for diagnostics.
 	Source string
-	// Configured is false only in the built-in entry: prefetch then stays what consumers ask for
-	// and browsers are not limited.
+	// Configured is false only for the built-in entry, which leaves the prefetch of consumers
+	// unchanged and does not limit browsers.
 	Configured bool
 
 	Memory   Memory
@@ -36,11 +36,11 @@ type Entry struct {
 	MaxQueueAuditDepth int
 	// MaxAuditDepth is the same for topic subscriptions; default 10000, 2048 without entry.
 	MaxAuditDepth int
-	// SendDuplicateFromStoreToDLQ makes a dead letter of what comes to a queue a second time, which
-	// is only counted otherwise. Default false.
+	// SendDuplicateFromStoreToDLQ dead-letters duplicates in a queue instead of only counting them;
+	// default false.
 	SendDuplicateFromStoreToDLQ bool
-	// PersistJMSRedelivered makes what clients may have had before a kill come as redelivered;
-	// default false, and done in any case.
+	// PersistJMSRedelivered marks messages as redelivered if clients may have received them before a
+	// crash; default false. Hopwire always does this.
 	PersistJMSRedelivered bool
 	// MaxDestinations caps the destinations that match this entry, advisory topics exempt; default
 	// -1, no cap.
@@ -48,13 +48,12 @@ type Entry struct {
 	// MaxBrowsePageSize is how many messages a browser sees, 0 all of them; default 400, 0 without
 	// entry. Live.
 	MaxBrowsePageSize int
-	// AlwaysRetroactive gives every topic consumer the recovery policy's messages, but for durable
-	// subscriptions, whose consumers have to ask for them; default false, live.
+	// AlwaysRetroactive treats every non-durable topic consumer as retroactive; default false, live.
 	AlwaysRetroactive bool
 	// AllowTempDestinationStealing lets other connections consume a temporary destination;
 	// default false, live (ActiveMQ 5.19.9, 6.2.7).
 	AllowTempDestinationStealing bool
-	// AdvancedNetworkStatistics counts network traffic apart; default false, live (6.x).
+	// AdvancedNetworkStatistics counts network traffic separately; default false, live (6.x).
 	AdvancedNetworkStatistics bool
 	// AdvancedMessageStatistics keeps data of the last message enqueued and dequeued; default
 	// false, live (6.x).
@@ -72,10 +71,10 @@ type Entry struct {
 	Headers        []HeaderRule // messageInterceptorStrategy, in order (6.x)
 }
 
-// Memory limits what a destination holds and says what happens to producers at the limit.
+// Memory has a destination's memory limit and flow control settings.
 type Memory struct {
-	// ProducerFlowControl blocks or denies producers when the memory is full; default true, live.
-	// Without it the broker's memory limit alone holds them, as nothing is spooled to disk.
+	// ProducerFlowControl blocks or rejects sends when the destination's memory is full; default true,
+	// live. Without it only the broker's limits apply.
 	ProducerFlowControl bool
 	// LimitBytes is memoryLimit; default 0, the broker's limit alone. Live.
 	LimitBytes int64
@@ -90,11 +89,11 @@ type Memory struct {
 	CursorHighWaterPercent int
 	// StoreHighWaterPercent is the store use at which persistent sends block; default 100, live.
 	StoreHighWaterPercent int
-	// MinimumMessageBytes is what a message counts at least; default 1024, live.
+	// MinimumMessageBytes is the smallest size accounted for a message; default 1024, live.
 	MinimumMessageBytes int64
 }
 
-// Dispatch is how a queue hands out messages.
+// Dispatch has the settings for how a queue delivers messages.
 type Dispatch struct {
 	// MaxPageSize is how many messages are paged in at a time; default 200, live.
 	MaxPageSize int
@@ -102,14 +101,14 @@ type Dispatch struct {
 	UseCache bool
 	// Lazy pages in only what consumers can take now; default false, live.
 	Lazy bool
-	// Optimized dispatches on the sender's turn; default false, live.
+	// Optimized dispatches on the sender's thread; default false, live.
 	Optimized bool
 	// StrictOrder never rotates consumers and puts redelivered messages to the very front;
 	// default false, live.
 	StrictOrder bool
 	// UseConsumerPriority prefers consumers of higher priority; default true, live.
 	UseConsumerPriority bool
-	// TimeBeforeStart and ConsumersBeforeStart hold the first dispatch back; default 0, live.
+	// TimeBeforeStart and ConsumersBeforeStart delay the first dispatch; default 0, live.
 	TimeBeforeStart      time.Duration
 	ConsumersBeforeStart int
 	// AllConsumersExclusive makes every consumer exclusive; default false, live.
@@ -118,7 +117,7 @@ type Dispatch struct {
 	Prioritized bool
 }
 
-// Expiry is the periodic search for expired messages.
+// Expiry has the settings of the periodic scan for expired messages.
 type Expiry struct {
 	Period      time.Duration // expireMessagesPeriod; default 30 s, 0 off
 	MaxPageSize int           // maxExpirePageSize; default 400, live
@@ -130,11 +129,12 @@ const (
 	DefaultQueueBrowserPrefetch = 500
 	DefaultTopicPrefetch        = 32767
 	DefaultDurableTopicPrefetch = 100
-	// OptimizedDurablePrefetch is the other window that counts as a client's default for durables.
+	// OptimizedDurablePrefetch is a second value that counts as a client's default for durable
+	// subscriptions.
 	OptimizedDurablePrefetch = 1000
 )
 
-// Prefetch replaces the window of consumers that arrive with exactly the client's default.
+// Prefetch overrides the prefetch of consumers that request exactly the client's default.
 type Prefetch struct {
 	Queue        int // queuePrefetch; default 1000
 	QueueBrowser int // queueBrowserPrefetch; default 500
@@ -144,14 +144,14 @@ type Prefetch struct {
 	Extension bool
 }
 
-// GC removes destinations without producers, consumers and messages.
+// GC has the settings for removing destinations without producers, consumers and messages.
 type GC struct {
 	Inactive             bool          // gcInactiveDestinations; default false, live
 	After                time.Duration // inactiveTimeoutBeforeGC; default 60 s, live
 	WithNetworkConsumers bool          // ignore network consumers; default false, live
 }
 
-// Advisory says which advisories the destinations cause; all default to false and are live.
+// Advisory enables optional advisories. All default to false and are live.
 type Advisory struct {
 	Consumed      bool // advisoryForConsumed
 	Delivery      bool // advisoryForDelivery
@@ -203,8 +203,8 @@ func NewEntry() *Entry {
 	}
 }
 
-// Window returns the prefetch of a consumer that asked for asked messages: the policy's when the
-// consumer has exactly the client's default, else its own.
+// Window returns the effective prefetch of a consumer: the policy's value if asked is the client's
+// default, and otherwise asked.
 func (e *Entry) Window(d message.Destination, asked int, durable, browser bool) int {
 	if !e.Configured {
 		return asked

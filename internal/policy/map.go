@@ -6,14 +6,14 @@ import (
 	"hopwire/internal/message"
 )
 
-// Map picks the one entry that applies to a destination: entries are never merged. The zero value
-// has no entries; Entries and Default must not change after the first Find of a running broker.
+// Map selects the one entry that applies to a destination. Entries are never merged. The zero value
+// is empty. Entries and Default must not change after the first Find of a running broker.
 type Map struct {
 	Entries []*Entry
-	Default *Entry // nil: the built-in defaults
+	Default *Entry // nil selects the built-in entry
 }
 
-// unconfigured is what a destination gets that no entry names.
+// unconfigured is the built-in entry, for destinations that no entry matches.
 var unconfigured = newUnconfigured()
 
 // newUnconfigured returns ActiveMQ's destination defaults, which are not those of an empty entry:
@@ -28,12 +28,12 @@ func newUnconfigured() *Entry {
 	return e
 }
 
-// Unconfigured returns the entry for destinations without any; it must not be changed.
+// Unconfigured returns the built-in entry. Callers must not modify it.
 func Unconfigured() *Entry { return unconfigured }
 
-// Find returns the entry for d, never nil. An exact name beats patterns, a pattern that another
-// one covers beats it, unrelated patterns go by name order and the first of two equal ones stays.
-// Without a match the default applies, without that the built-in entry (Configured is false).
+// Find returns the entry for d, never nil. An exact name beats a pattern, and a narrower pattern
+// beats one that covers it. Otherwise the name that sorts first wins, and among equal names the
+// first entry. Without a match Find returns Default or the built-in entry.
 func (m *Map) Find(d message.Destination) *Entry {
 	var best *Entry
 	var bestKey message.Destination
@@ -53,7 +53,7 @@ func (m *Map) Find(d message.Destination) *Entry {
 	return unconfigured
 }
 
-// moreSpecific reports whether a, of two patterns that take one name, comes before b.
+// moreSpecific reports whether a takes precedence over b, given that both match a name.
 func moreSpecific(a, b message.Destination) bool {
 	if a.IsPattern() != b.IsPattern() {
 		return b.IsPattern()

@@ -7,12 +7,12 @@ import (
 	"hopwire/internal/message"
 )
 
-// A pattern is a destination whose name has wildcard elements: "*" stands for exactly one element,
-// also an empty one, and ">" as the last element for any number of elements, also none, so "A.>"
-// takes "A". Several of them at the end are one. Elsewhere, and inside longer elements, the two
-// characters are literal. A composite "A,B.*" takes what any of its members takes.
+// A pattern is a destination whose name has wildcard elements. "*" matches exactly one element,
+// which may be empty. A final ">" matches any number of elements, including none, so "A.>" matches
+// "A", and repeating it changes nothing. A ">" elsewhere, and either character inside a longer
+// element, is literal. A composite such as "A,B.*" matches if any member does.
 
-// Matches reports whether pattern takes d. Kinds must be equal.
+// Matches reports whether pattern matches d. Their kinds must be equal.
 func Matches(pattern, d message.Destination) bool {
 	if pattern.IsComposite() {
 		return slices.ContainsFunc(pattern.Split(), func(p message.Destination) bool {
@@ -22,11 +22,11 @@ func Matches(pattern, d message.Destination) bool {
 	return pattern.Kind == d.Kind && (pattern.Name == d.Name || matches(pattern.Name, d.Name))
 }
 
-// matches walks both names without cutting them into slices: it runs for every destination that
-// a wildcard subscription or an include list is held against.
+// matches avoids splitting the names, because it runs for every destination that is checked against
+// a wildcard subscription or an include list.
 func matches(pattern, name string) bool {
 	for {
-		if endsIn(pattern) {
+		if matchesRest(pattern) {
 			return true
 		}
 		pe, prest, pmore := strings.Cut(pattern, ".")
@@ -35,7 +35,7 @@ func matches(pattern, name string) bool {
 			return false
 		}
 		if !nmore {
-			return !pmore || endsIn(prest)
+			return !pmore || matchesRest(prest)
 		}
 		if !pmore {
 			return false
@@ -44,15 +44,15 @@ func matches(pattern, name string) bool {
 	}
 }
 
-// endsIn reports whether what is left of a pattern is a closing ">", once or several times.
-func endsIn(pattern string) bool {
+// matchesRest reports whether the remainder of a pattern consists only of ">" elements.
+func matchesRest(pattern string) bool {
 	for strings.HasPrefix(pattern, ">.") {
 		pattern = pattern[len(">."):]
 	}
 	return pattern == ">"
 }
 
-// Covers reports whether every name that narrow takes is taken by wide, too.
+// Covers reports whether wide matches every name that narrow matches.
 func Covers(wide, narrow message.Destination) bool {
 	if narrow.IsComposite() {
 		for _, n := range narrow.Split() {
@@ -67,15 +67,16 @@ func Covers(wide, narrow message.Destination) bool {
 			return Covers(w, narrow)
 		})
 	}
-	if endsIn(narrow.Name) {
-		narrow.Name = "*.>" // the same, for a name has at least one element
+	if matchesRest(narrow.Name) {
+		narrow.Name = "*.>" // equivalent, because a name has at least one element
 	}
 	return wide.Kind == narrow.Kind &&
 		covers(strings.Split(wide.Name, "."), strings.Split(narrow.Name, "."))
 }
 
-// Strangers gives names that a pattern takes, one of each length, such that patterns of a file that
-// take them all cover it: for each wildcard they have what no XML text can.
+// Probes returns one name of each length, up to 64 extra elements, that the pattern matches. Each
+// wildcard is replaced by a character that XML cannot contain, so configured patterns that match
+// all the probes cover the pattern.
 func Strangers(pattern message.Destination) []message.Destination {
 	const unnamed, deep = "\x00", 64
 	elems, more := strings.Split(pattern.Name, "."), 0
@@ -96,7 +97,7 @@ func Strangers(pattern message.Destination) []message.Destination {
 	return all
 }
 
-// isRest is endsIn for elements.
+// isRest is matchesRest for a name that is already split.
 func isRest(elems []string) bool {
 	return len(elems) > 0 && !slices.ContainsFunc(elems, func(e string) bool { return e != ">" })
 }
@@ -117,8 +118,8 @@ func covers(wide, narrow []string) bool {
 	}
 }
 
-// Overlap reports whether some name is taken by both patterns: demand for "wc.>" and an include
-// of "wc.foo" overlap, in either direction.
+// Overlap reports whether some name matches both patterns. For example, demand for "wc.>" overlaps
+// an include of "wc.foo". It is symmetric.
 func Overlap(a, b message.Destination) bool {
 	if a.IsComposite() {
 		return slices.ContainsFunc(a.Split(), func(m message.Destination) bool {
@@ -145,7 +146,7 @@ func overlap(a, b []string) bool {
 	}
 }
 
-// Intersect gives the pattern for the names that both a and b take; false when there are none.
+// Intersect returns the pattern of the names that match both a and b, or false if there are none.
 // Neither may be a composite.
 func Intersect(a, b message.Destination) (message.Destination, bool) {
 	if a.Kind != b.Kind {
@@ -178,7 +179,7 @@ func intersect(a, b []string) ([]string, bool) {
 	}
 }
 
-// restOf adds what is left of p; nothing is left when ">" stood for no element.
+// restOf appends p[i:], which is empty if the other pattern's ">" matched no element.
 func restOf(out, p []string, i int) ([]string, bool) {
 	out = append(out, p[i:]...)
 	return out, len(out) > 0
@@ -187,7 +188,7 @@ func restOf(out, p []string, i int) ([]string, bool) {
 // List is a list of patterns, such as a network connector's includes.
 type List []message.Destination
 
-// Matches reports whether a pattern of the list takes d.
+// Matches reports whether any pattern of the list matches d.
 func (l List) Matches(d message.Destination) bool {
 	return slices.ContainsFunc(l, func(p message.Destination) bool { return Matches(p, d) })
 }
@@ -202,7 +203,7 @@ func (l List) Covers(d message.Destination) bool {
 	return true
 }
 
-// Overlaps reports whether a pattern of the list and d take a name in common.
+// Overlaps reports whether any pattern of the list overlaps d.
 func (l List) Overlaps(d message.Destination) bool {
 	return slices.ContainsFunc(l, func(p message.Destination) bool { return Overlap(p, d) })
 }

@@ -55,7 +55,7 @@ func drawName(t *rapid.T) message.Destination {
 	return queue(strings.Join(e, "."))
 }
 
-func TestIntersectionTakesWhatBothTake(t *testing.T) {
+func TestAnIntersectionMatchesWhatBothPatternsMatch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b, d := drawPattern(t, "a"), drawPattern(t, "b"), drawName(t)
 		x, ok := Intersect(a, b)

@@ -15,7 +15,7 @@ func topic(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
-func TestWildcardsTakeWhatActiveMQsTake(t *testing.T) {
+func TestWildcardsMatchAsInActiveMQ(t *testing.T) {
 	tests := []struct {
 		pattern string
 		yes, no string
@@ -80,7 +80,7 @@ func literal(pattern string) bool {
 }
 
 // Patterns have up to three elements, names up to four, one element more than patterns know.
-func TestOverlapAndCoversSayWhatEnumerationShows(t *testing.T) {
+func TestOverlapAndCoversAgreeWithEnumeration(t *testing.T) {
 	names := grow([]string{"a", "b", "z"}, 4)
 	patterns := grow([]string{"a", "b", "*", ">"}, 3)
 	takes := make(map[string][]bool)
@@ -109,7 +109,7 @@ func TestOverlapAndCoversSayWhatEnumerationShows(t *testing.T) {
 	}
 }
 
-func TestListTakesWhatAMemberTakes(t *testing.T) {
+func TestAListMatchesIfAMemberDoes(t *testing.T) {
 	l := List{queue("wc.foo"), topic("t.>"), queue("x,y.*")}
 	if !l.Overlaps(queue("wc.>")) || l.Matches(queue("wc.>")) || l.Covers(queue("wc.>")) {
 		t.Error("demand for wc.> overlaps the include wc.foo and is no part of it")

@@ -7,8 +7,7 @@ import (
 	"hopwire/internal/message"
 )
 
-// DispatchKind is the order in which a topic's subscriptions get a message; every matching one
-// gets it. Queues do not look at it.
+// DispatchKind selects how a topic dispatches a message to its subscriptions. Queues ignore it.
 type DispatchKind uint8
 
 // The dispatch policies, by ActiveMQ's element names.
@@ -24,8 +23,8 @@ const (
 // DispatchPolicy is a dispatch policy with its options.
 type DispatchPolicy struct {
 	Kind DispatchKind
-	// ClientID is the property that names the only client to get a message, in topics whose name
-	// ends in Suffix; defaults PTP_CLIENTID and .PTP. DispatchClientIDFilter only.
+	// For DispatchClientIDFilter: in topics whose name ends in Suffix, the property named by ClientID
+	// selects the only client that receives a message. The defaults are .PTP and PTP_CLIENTID.
 	ClientID, Suffix string
 }
 
@@ -38,7 +37,7 @@ func NewDispatchPolicy(kind DispatchKind) DispatchPolicy {
 	return p
 }
 
-// RecoveryKind is which messages of a topic a retroactive subscription gets first.
+// RecoveryKind selects the earlier messages that a retroactive subscription receives.
 type RecoveryKind uint8
 
 // The subscription recovery policies.
@@ -56,9 +55,9 @@ type Recovery struct {
 	Kind         RecoveryKind
 	MaxMessages  int           // RecoverFixedCount: maximumSize; default 100
 	MaxBytes     int           // RecoverFixedSize: maximumSize; default 65536
-	SharedBuffer bool          // RecoverFixedSize: useSharedBuffer; default true. Each topic is alone
+	SharedBuffer bool          // RecoverFixedSize: useSharedBuffer; default true; topics never share
 	Duration     time.Duration // RecoverTimed: recoverDuration; default 60 s
-	Wrapped      *Recovery     // RecoverRetained: what else is recovered; default nil
+	Wrapped      *Recovery     // RecoverRetained: the policy for other messages; default nil
 }
 
 // NewRecovery returns a policy of a kind with its defaults.
@@ -75,7 +74,7 @@ func NewRecovery(kind RecoveryKind) Recovery {
 	return r
 }
 
-// DeadLetterKind is where dead letters go.
+// DeadLetterKind selects where dead letters go.
 type DeadLetterKind uint8
 
 // The dead letter strategies.
@@ -88,7 +87,7 @@ const (
 // DeadLetter is a dead letter strategy with its options.
 type DeadLetter struct {
 	Kind DeadLetterKind
-	// Queue is where DeadLetterShared puts them; default queue ActiveMQ.DLQ.
+	// Queue is the target of DeadLetterShared; default queue ActiveMQ.DLQ.
 	Queue message.Destination
 	// Names of DeadLetterIndividual are prefix, source name, suffix; defaults
 	// ActiveMQ.DLQ.Queue. and ActiveMQ.DLQ.Topic. without suffix.
@@ -101,10 +100,10 @@ type DeadLetter struct {
 
 	ProcessExpired       bool          // default true
 	ProcessNonPersistent bool          // default false
-	EnableAudit          bool          // an id is dead-lettered once; carried alone; default true
+	EnableAudit          bool          // dead-letter an id only once; default true; not acted on
 	MaxProducersToAudit  int           // default 64
 	MaxAuditDepth        int           // default 2048
-	Expiration           time.Duration // of the copies; default 0, never
+	Expiration           time.Duration // time to live of dead letters; default 0, unlimited
 }
 
 // NewDeadLetter returns a strategy of a kind with its defaults.
@@ -123,8 +122,8 @@ func NewDeadLetter(kind DeadLetterKind) DeadLetter {
 	}
 }
 
-// Target returns where dead letters of source go, or the zero destination to drop them. durable is
-// "clientId:subscription" for a durable subscription's copy, else "".
+// Target returns the destination for dead letters from source, or the zero destination to discard
+// them. durable is "clientId:subscription" for a durable subscription, and otherwise "".
 func (l *DeadLetter) Target(source message.Destination, durable string) message.Destination {
 	switch l.Kind {
 	case DeadLetterDiscard:
@@ -146,7 +145,7 @@ func (l *DeadLetter) Target(source message.Destination, durable string) message.
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
-// Puts reports whether dead letters of source are put into the destination.
+// Puts reports whether any dead letters from source go to the destination into.
 func (l *DeadLetter) Puts(source, into message.Destination) bool {
 	if l.Target(source, "") == into {
 		return true
@@ -154,13 +153,13 @@ func (l *DeadLetter) Puts(source, into message.Destination) bool {
 	if l.Kind != DeadLetterIndividual || !l.PerDurableSubscriber || !source.IsTopic() {
 		return false
 	}
-	// Target's name for some "clientId:subscription".
+	// Check whether into is the Target for some "clientId:subscription".
 	key, ok := strings.CutPrefix(into.Name, l.TopicPrefix+source.Name+".")
 	key, ends := strings.CutSuffix(key, l.TopicSuffix)
 	return ok && ends && l.Target(source, key) == into
 }
 
-// PendingKind is how the backlog of a topic subscription without durability is limited.
+// PendingKind selects how the backlog of a non-durable topic subscription is limited.
 type PendingKind uint8
 
 // The pending message limits.
@@ -189,8 +188,7 @@ func NewPendingLimit(kind PendingKind) PendingLimit {
 	return l
 }
 
-// Max returns the most messages that may wait behind the window of a subscription, -1 for any
-// number.
+// Max returns how many messages may wait beyond the prefetch, or -1 for no limit.
 func (l PendingLimit) Max(prefetch int) int {
 	switch l.Kind {
 	case PendingConstant:
@@ -201,7 +199,7 @@ func (l PendingLimit) Max(prefetch int) int {
 	return -1
 }
 
-// EvictionKind is which message goes first above a pending limit.
+// EvictionKind selects which message is dropped when a pending limit is exceeded.
 type EvictionKind uint8
 
 // The eviction strategies.
@@ -214,10 +212,10 @@ const (
 // Eviction is an eviction strategy with its options.
 type Eviction struct {
 	Kind EvictionKind
-	// Property is whose values keep only their newest message (EvictUniqueProperty).
+	// Property is for EvictUniqueProperty, which keeps only the newest message for each of its values.
 	Property string
-	// ExpiredHighWater is how many pending messages make the subscription drop expired ones first;
-	// evictExpiredMessagesHighWatermark, default 1000.
+	// ExpiredHighWater is the backlog from which expired messages are dropped first
+	// (evictExpiredMessagesHighWatermark); default 1000.
 	ExpiredHighWater int
 }
 
@@ -226,7 +224,7 @@ func NewEviction(kind EvictionKind) Eviction {
 	return Eviction{Kind: kind, ExpiredHighWater: 1000}
 }
 
-// SlowConsumerKind is what happens to slow consumers.
+// SlowConsumerKind selects how slow consumers are handled.
 type SlowConsumerKind uint8
 
 // The slow consumer strategies.
@@ -240,10 +238,10 @@ const (
 type SlowConsumer struct {
 	Kind                   SlowConsumerKind
 	Name                   string
-	MaxSlowCount           int           // times slow before it ends; default -1, any number
-	MaxSlowDuration        time.Duration // time slow before it ends; default 30 s
+	MaxSlowCount           int           // times found slow before the abort; default -1, no limit
+	MaxSlowDuration        time.Duration // time spent slow before the abort; default 30 s
 	CheckPeriod            time.Duration // default 30 s
-	AbortConnection        bool          // end the connection, not the consumer; default false
+	AbortConnection        bool          // close the whole connection; default false
 	IgnoreNetworkConsumers bool          // default true
 	MaxTimeSinceLastAck    time.Duration // AbortSlowAck; default 30 s
 	IgnoreIdleConsumers    bool          // AbortSlowAck; default true
@@ -262,18 +260,19 @@ func NewSlowConsumer(kind SlowConsumerKind) SlowConsumer {
 	}
 }
 
-// Over reports whether a consumer ends that is slow for that time, and was found so that often.
+// Over reports whether to abort a consumer that has been slow for this long and was found slow this
+// often.
 func (c *SlowConsumer) Over(slow time.Duration, often int) bool {
 	return c.MaxSlowDuration > 0 && slow >= c.MaxSlowDuration ||
 		c.MaxSlowCount > 0 && often >= c.MaxSlowCount
 }
 
-// CursorKind is where messages wait that are not yet dispatched.
+// CursorKind is ActiveMQ's choice of where pending messages are kept.
 type CursorKind uint8
 
-// The cursors: the store, memory, or a spool file.
+// The cursor kinds.
 const (
-	CursorDefault CursorKind = iota // store where there is one, a spool file for topics
+	CursorDefault CursorKind = iota // the store if there is one; a temp file for topics
 	CursorStore                     // storeCursor, storeDurableSubscriberCursor
 	CursorVM                        // vmQueueCursor, vmDurableCursor, vmCursor
 	CursorFile                      // fileQueueCursor, fileDurableSubscriberCursor, fileCursor
@@ -294,10 +293,11 @@ func NewCursors() Cursors {
 	return Cursors{ImmediatePriorityDispatch: true, UseCache: true}
 }
 
-// BridgeFilter is the networkBridgeFilterFactory: when messages may leave for, or go back to,
-// another broker. It acts on network subscriptions of matching destinations.
+// BridgeFilter is the networkBridgeFilterFactory. It controls when the messages of a destination
+// may be forwarded or replayed.
 type BridgeFilter struct {
-	// Conditional is set by conditionalNetworkBridgeFilterFactory; without it the options rest.
+	// Conditional is set by conditionalNetworkBridgeFilterFactory. Without it the other fields have no
+	// effect.
 	Conditional bool
 	// ReplayWhenNoConsumers lets a message go back to a broker it came from once no local consumer
 	// is left; default false.
@@ -308,14 +308,14 @@ type BridgeFilter struct {
 	RateLimit int
 	// RateDuration defaults to 1 s.
 	RateDuration time.Duration
-	// SelectorAware counts only local consumers whose selector takes the message; default false.
+	// SelectorAware counts only local consumers whose selector matches the message; default false.
 	SelectorAware bool
 }
 
 // NewBridgeFilter returns the default filter.
 func NewBridgeFilter() BridgeFilter { return BridgeFilter{RateDuration: time.Second} }
 
-// GroupsKind is how a queue remembers the owners of message groups.
+// GroupsKind selects how a queue remembers the owners of message groups.
 type GroupsKind uint8
 
 // The message group maps.
@@ -330,8 +330,8 @@ type Groups struct {
 	Kind      GroupsKind
 	CacheSize int // groups (GroupsCached, default 1024) or buckets remembered (GroupsBucket, 64)
 	Buckets   int // GroupsBucket: bucketCount; default 1024
-	// NetworkLease gives each group one owner over the network, and is how long that keeps it
-	// without a route to it; default 0: each broker chooses by itself.
+	// NetworkLease, if positive, gives each group one owner in the whole network. It is how long an
+	// unreachable owner keeps the group. With the default, 0, each broker chooses independently.
 	NetworkLease time.Duration
 }
 
@@ -352,8 +352,8 @@ type HeaderRule struct {
 	ForceDeliveryMode      bool          // default false
 	Persistent             bool          // the forced mode; default true
 	ForceExpiration        bool          // default false
-	ZeroExpirationOverride time.Duration // time to live for messages without; default 0, none
-	ExpirationCeiling      time.Duration // most time to live; default 0, none
-	FutureOnly             bool          // never shorten a timestamp into the past; default false
+	ZeroExpirationOverride time.Duration // time to live for messages that have none; default 0, off
+	ExpirationCeiling      time.Duration // maximum time to live; default 0, off
+	FutureOnly             bool          // never make an expiration earlier; default false
 	ProcessNetworkMessages bool          // default false
 }

@@ -7,16 +7,16 @@ import (
 	"hopwire/internal/message"
 )
 
-// TimeStamping is a timeStampingBrokerPlugin: messages get the broker's time for their producer's,
-// and keep their time to live.
+// TimeStamping is the timeStampingBrokerPlugin. It replaces the producer's timestamp with the
+// broker's, and preserves the time to live.
 type TimeStamping struct {
-	ZeroExpirationOverride time.Duration // the time to live of those without; 0 none
-	Ceiling                time.Duration // ttlCeiling; 0 none
-	FutureOnly             bool          // no expiration is made earlier
-	ProcessNetworkMessages bool          // also those that have crossed a bridge
+	ZeroExpirationOverride time.Duration // time to live for messages that have none; 0 is off
+	Ceiling                time.Duration // ttlCeiling; 0 is off
+	FutureOnly             bool          // never make an expiration earlier
+	ProcessNetworkMessages bool          // also stamp messages that have crossed a bridge
 }
 
-// Stamp changes a message that arrives now, in ms since the epoch.
+// Stamp updates a message that arrives at now (ms since the epoch).
 func (t *TimeStamping) Stamp(m *message.Message, now int64) {
 	if m.Timestamp <= 0 || len(m.BrokerPath) > 0 && !t.ProcessNetworkMessages {
 		return

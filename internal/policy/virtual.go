@@ -2,35 +2,36 @@ package policy
 
 import "hopwire/internal/message"
 
-// Virtual is what destinationInterceptors says: where else a message goes than where it was sent.
+// Virtual holds the destinationInterceptors: the rules that pass a message on to other
+// destinations.
 type Virtual struct {
 	Topics     []VirtualTopic
 	Composites []Composite
 	Mirrors    []Mirror
 
-	// Demand has peers told of a target's consumer as of one of the virtual destination
-	// (useVirtualDestSubs), and DemandOnCreation then of a target that is a queue itself.
+	// Demand (useVirtualDestSubs) advertises a consumer of a target to peers as demand for the virtual
+	// destination. With DemandOnCreation, the existence of a target queue is demand too.
 	Demand, DemandOnCreation bool
 
-	Cache *SelectorCache // nil for none
+	Cache *SelectorCache // nil without the plugin
 }
 
 // SelectorCache is the virtualSelectorCacheBrokerPlugin.
 type SelectorCache struct {
-	Single          bool // a queue's latest selector replaces the one before
-	IgnoreWildcards bool // selectors with a wildcard of LIKE are not cached
+	Single          bool // keep only the latest selector of each queue
+	IgnoreWildcards bool // do not cache selectors with a LIKE wildcard
 }
 
-// VirtualTopic is a virtualTopic: what is sent to topic T is copied to each queue that exists and
-// is called Prefix + T + Postfix.
+// VirtualTopic is a virtualTopic rule. A message sent to topic T is copied to every existing queue
+// named Prefix + T + Postfix.
 type VirtualTopic struct {
-	Name            string // of the topics, also a pattern
-	Prefix, Postfix string // an element "*" stands for any
-	SelectorAware   bool   // only to queues with a consumer that takes the message
-	Local           bool   // not what came over a bridge
-	// DropOnResourceLimit leaves out a full queue that has sendFailIfNoSpace; else the send fails.
+	Name            string // the topics; may be a pattern
+	Prefix, Postfix string // a "*" element matches any element
+	SelectorAware   bool   // copy only to queues with a matching consumer
+	Local           bool   // do not copy messages that have crossed a bridge
+	// DropOnResourceLimit skips a full queue that has sendFailIfNoSpace, instead of failing the send.
 	DropOnResourceLimit    bool
-	SetOriginalDestination bool // the copies name the topic so
+	SetOriginalDestination bool // set originalDestination of the copies to the topic
 }
 
 // BuiltInVirtualTopic is the rule of a broker without destinationInterceptors.
@@ -40,24 +41,25 @@ func BuiltInVirtualTopic() VirtualTopic {
 
 // Composite is a compositeQueue or compositeTopic.
 type Composite struct {
-	Name        message.Destination // also a pattern
+	Name        message.Destination // may be a pattern
 	ForwardTo   []Forward
-	ForwardOnly bool // it keeps no copy itself
-	// SendWhenNotMatched keeps a copy just when no target took one, whatever ForwardOnly says.
+	ForwardOnly bool // keep no copy in the composite itself
+	// SendWhenNotMatched keeps a copy exactly when no target matched. It overrides ForwardOnly.
 	SendWhenNotMatched bool
 }
 
 // Forward is one target of a Composite.
 type Forward struct {
 	To       message.Destination
-	Selector string // "" takes all
+	Selector string // "" matches every message
 }
 
-// Mirror is a mirroredQueue: what comes to queue Q also goes to topic Prefix + Q + Postfix.
+// Mirror is a mirroredQueue rule. A message for queue Q is also published to the topic Prefix + Q +
+// Postfix.
 type Mirror struct {
 	Prefix, Postfix string
-	Temps           bool // of temporary queues, too (useTempMirroredQueues)
+	Temps           bool // also mirror temporary queues (useTempMirroredQueues)
 }
 
-// MirrorPrefix is a Mirror's by default.
+// MirrorPrefix is the default of Mirror.Prefix.
 const MirrorPrefix = "VirtualTopic.Mirror."

@@ -1,6 +1,5 @@
-// Package properties reads and writes Java property texts, as ActiveMQ keeps its credentials in and
-// as the brokers at the two ends of a bridge tell each other its settings in (BrokerInfo's
-// networkProperties).
+// Package properties reads and writes Java's properties format. ActiveMQ uses it for credential
+// files, and for the bridge settings in BrokerInfo's networkProperties.
 package properties
 
 import (
@@ -14,7 +13,7 @@ import (
 
 const blanks = " \t\f"
 
-// Encode writes a text with the keys in order, all of it ASCII.
+// Encode returns the properties as ASCII text, sorted by key.
 func Encode(values map[string]string) string {
 	var b strings.Builder
 	b.WriteString("#\n")
@@ -59,9 +58,9 @@ func escape(b *strings.Builder, text string, key bool) {
 	}
 }
 
-// Decode reads a text: comments (# and !), key and value apart by =, : or blanks, lines continued
-// by a backslash, \uXXXX and the usual escapes. Text that is not UTF-8 is read as ISO 8859-1. There
-// is no text that it refuses; of a key that comes twice the last counts.
+// Decode parses properties. It handles comments (# and !), the separators =, : and white space,
+// continuation lines, \uXXXX and the usual escapes. Text that is not UTF-8 is read as ISO 8859-1.
+// It accepts any input, and the last of duplicate keys wins.
 func Decode(text string) map[string]string {
 	if !utf8.ValidString(text) {
 		runes := make([]rune, len(text))
@@ -78,9 +77,9 @@ func Decode(text string) map[string]string {
 	return out
 }
 
-// logical gives the lines that say something, each joined with those that continue it. An empty
-// line ends what it should continue; while nothing of a line is there, empty ones and comments are
-// passed over, as between lines.
+// logical returns the logical lines, with continuations joined and without comments and empty
+// lines. An empty line ends a continuation. While a logical line is still empty, comments and empty
+// lines are skipped as they are between lines.
 func logical(text string) []string {
 	var out []string
 	joined, open := "", false
@@ -97,7 +96,7 @@ func logical(text string) []string {
 			continue
 		}
 		joined += line[:len(line)-1]
-		open = end != "\r\n" // Java finds the end of the text only behind one character
+		open = end != "\r\n" // Java notices the end of input only after a one-character line end
 	}
 	if joined != "" || open {
 		out = append(out, joined)
@@ -105,7 +104,7 @@ func logical(text string) []string {
 	return out
 }
 
-// natural cuts the first line off a text, and what ends it.
+// natural splits off the first physical line and its terminator.
 func natural(text string) (line, end, rest string) {
 	i := strings.IndexAny(text, "\r\n")
 	if i < 0 {

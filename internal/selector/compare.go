@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Ranks of numbers from narrow to wide; comparisons widen to the higher rank of the two. A number
-// beyond int64 compares only with its like.
+// Ranks of numbers, from narrow to wide. A comparison widens both sides to the higher rank.
+// Integers beyond int64 compare only with each other.
 const (
 	rankInt = iota + 1
 	rankLong
@@ -65,8 +65,8 @@ func toFloat(v any) float64 {
 	return float64(toInt(v))
 }
 
-// compare orders two values that are not null; ok is false when they cannot be compared, being of
-// different kinds. With convert a string beside a number or boolean is read as one.
+// compare orders two non-null values. ok is false if their kinds differ. With convert, a string
+// that is compared with a number or boolean is converted first.
 func compare(l, r any, convert bool) (order int, ok bool) {
 	if convert {
 		l, r = converted(l, r), converted(r, l)
@@ -106,7 +106,7 @@ func compareNumbers(l, r any) (order int, ok bool) {
 	return cmp.Compare(toInt(l), toInt(r)), true
 }
 
-// converted returns v as a value of the kind of other, when v is a string that reads as one.
+// converted converts a string v to the kind of other, if it can. Otherwise it returns v.
 func converted(v, other any) any {
 	s, ok := v.(string)
 	if !ok {
@@ -130,7 +130,7 @@ func converted(v, other any) any {
 	return v
 }
 
-// same reports whether two values have one type and are equal, which is what INLIST asks.
+// same reports whether two values have the same type and value, as INLIST requires.
 func same(l, r any) bool {
 	if _, ok := l.(list); ok {
 		return false

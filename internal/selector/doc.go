@@ -1,6 +1,6 @@
 // Package selector reads JMS message selectors and evaluates them over messages.
 //
-// A text is cut into tokens, parsed by precedence climbing into a tree and evaluated with
+// A text is split into tokens, parsed by precedence climbing into a tree and evaluated with
 // three-valued logic: a message matches when the result is True, not when it is Unknown. The
 // grammar is that of ActiveMQ Classic, quirks included, because the same text must pick the same
 // messages on both brokers:
@@ -12,13 +12,13 @@
 //   - IN takes string literals only, and a value that is not a string makes it Unknown;
 //   - the prefix "convert_string_expressions:" makes comparisons of numbers with strings convert;
 //   - functions REGEX, INLIST, MAKELIST, SPLIT and REPLACE extend JMS; their patterns are RE2, so
-//     back-references and look-around are refused when the selector is read. What they and + make
-//     is limited (MaxMadeBytes, MaxMatches), as are patterns that a message brings;
+//     back-references and look-around are refused by Parse. Their results, those of +,
+//     and patterns taken from a message are limited in size;
 //   - XPATH 'x' tests the XML in a Body, within the limits of package xpath; XQUERY 'x' is False.
 //
 // Header identifiers (JMSDestination, JMSReplyTo, JMSType, JMSDeliveryMode, JMSPriority,
 // JMSMessageID, JMSTimestamp, JMSCorrelationID, JMSExpiration, JMSRedelivered, JMSXDeliveryCount,
 // JMSXGroupID, JMSXGroupSeq, JMSXUserID, JMSXProducerTXID, JMSXGroupFirstForConsumer,
-// JMSActiveMQBrokerInTime, JMSActiveMQBrokerOutTime, JMSActiveMQBrokerPath) are names like others:
-// whoever implements Fields answers them, JMSDeliveryMode as 'PERSISTENT' or 'NON_PERSISTENT'.
+// JMSActiveMQBrokerInTime, JMSActiveMQBrokerOutTime, JMSActiveMQBrokerPath) are ordinary names:
+// the implementation of Fields supplies them, JMSDeliveryMode as 'PERSISTENT' or 'NON_PERSISTENT'.
 package selector

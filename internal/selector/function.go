@@ -16,7 +16,8 @@ type function struct {
 	eval        func(c *call, args []any) (any, error)
 }
 
-// missing is the result when an argument is null: ActiveMQ fails in all functions but the tests.
+// missing returns the result for a null argument. As in ActiveMQ, boolean functions are False and
+// all others fail.
 func (f *function) missing(name string) (any, error) {
 	if f.boolean {
 		return false, nil
@@ -72,30 +73,30 @@ func (c *call) regexp(args []any) (*regexp.Regexp, error) {
 		return c.re, nil
 	}
 	pattern := text(args[c.fn.pattern])
-	if len(pattern) > MaxFoundPatternBytes {
+	if len(pattern) > MaxMessagePatternBytes {
 		return nil, fmt.Errorf("the pattern in the message has %d bytes, the limit is %d", len(pattern),
-			MaxFoundPatternBytes)
+			MaxMessagePatternBytes)
 	}
 	return regexp.Compile(pattern)
 }
 
-// made holds the length of a text to its limit.
-func made(bytes int) error {
-	if bytes > MaxMadeBytes {
-		return fmt.Errorf("it would make a text of more than %d bytes", MaxMadeBytes)
+// checkLength enforces MaxResultBytes.
+func checkLength(bytes int) error {
+	if bytes > MaxResultBytes {
+		return fmt.Errorf("it would make a text of more than %d bytes", MaxResultBytes)
 	}
 	return nil
 }
 
-func tooMany(matches int) error {
+func checkMatches(matches int) error {
 	if matches > MaxMatches {
 		return fmt.Errorf("the pattern is found more than %d times", MaxMatches)
 	}
 	return nil
 }
 
-// call parses the arguments of the function named by id: operators other than unary ones need
-// parentheses there.
+// call parses the arguments of the function named by id. An argument with a binary operator must be
+// in parentheses.
 func (p *parser) call(id token) (node, error) {
 	fn := functions[id.text]
 	if fn == nil {
@@ -176,7 +177,7 @@ func evalSplit(c *call, args []any) (any, error) {
 	}
 	parts := re.Split(text(args[0]), most)
 	if len(parts) > MaxMatches && most != limit {
-		return nil, tooMany(len(parts))
+		return nil, checkMatches(len(parts))
 	}
 	for limit == 0 && len(parts) > 1 && parts[len(parts)-1] == "" {
 		parts = parts[:len(parts)-1]
@@ -200,7 +201,7 @@ func evalReplace(c *call, args []any) (any, error) {
 	}
 	in := text(args[0])
 	places := re.FindAllStringSubmatchIndex(in, MaxMatches+1)
-	if err := tooMany(len(places)); err != nil {
+	if err := checkMatches(len(places)); err != nil {
 		return nil, err
 	}
 	var out []byte
@@ -209,18 +210,18 @@ func evalReplace(c *call, args []any) (any, error) {
 		out = append(out, in[end:at[0]]...)
 		out = re.ExpandString(out, template, in, at)
 		end = at[1]
-		if err := made(len(out)); err != nil {
+		if err := checkLength(len(out)); err != nil {
 			return nil, err
 		}
 	}
-	if err := made(len(out) + len(in) - end); err != nil {
+	if err := checkLength(len(out) + len(in) - end); err != nil {
 		return nil, err
 	}
 	return string(append(out, in[end:]...)), nil
 }
 
-// expandTemplate rewrites a Java replacement as a Go one: \x is x itself, and $12 is group 12 only
-// when there are that many groups, else group 1 followed by a 2.
+// expandTemplate converts a Java replacement string to Go's syntax. \x is a literal x. $12 is group
+// 12 if there are that many groups, and otherwise group 1 followed by "2".
 func expandTemplate(java string, re *regexp.Regexp) (string, error) {
 	var b strings.Builder
 	for i := 0; i < len(java); i++ {

@@ -43,8 +43,8 @@ var isReserved = map[string]bool{
 	"XQUERY": true,
 }
 
-// lexer cuts a selector into tokens. Positions are in characters, so that they mean the same to
-// a person and to a Java client.
+// lexer splits a selector into tokens. Positions count characters rather than bytes, as users and
+// Java clients do.
 type lexer struct {
 	src []rune
 	pos int

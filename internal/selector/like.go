@@ -38,8 +38,8 @@ func compileLike(pattern string, escape rune) []likeElem {
 	return elems
 }
 
-// matchLike reports whether the whole of s fits the pattern. After a mismatch only the latest %
-// takes one character more, so the time is at most len(pattern) times len(s).
+// matchLike reports whether all of s matches the pattern. It backtracks only to the latest %, so it
+// takes at most len(pattern) * len(s) steps.
 func matchLike(pattern []likeElem, s string) bool {
 	p, i := 0, 0
 	retryP, retryI := -1, 0

@@ -3,8 +3,11 @@ package selector
 import (
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
+
+	"hopwire/internal/selector/xpath"
 )
 
 // Binding powers of the binary operators, low to high.
@@ -21,7 +24,7 @@ const (
 type parser struct {
 	text     string
 	lex      lexer
-	offset   int // characters of a prefix cut off before the lexer's first
+	offset   int // length of the prefix that the lexer does not see
 	tok      token
 	depth    int
 	convert  bool // numbers and strings compare after conversion
@@ -133,8 +136,8 @@ func (p *parser) power() int {
 	return 0
 }
 
-// expression parses operators of at least the binding power least. After one that ends without a
-// right side, such as IS NULL or IN (...), none may follow that binds tighter.
+// expression parses operators with a binding power of at least least. An operator without a right
+// operand, such as IS NULL or IN (...), must not be followed by one that binds tighter.
 func (p *parser) expression(least int) (node, error) {
 	start := p.tok.pos
 	left, err := p.unary()
@@ -221,7 +224,7 @@ func (p *parser) equality(left node) (node, error) {
 	return &equal{left: left, right: right, negate: op.text == "<>", convert: p.convert}, nil
 }
 
-// ordered checks that n can stand beside < or >: a literal must be a number.
+// ordered checks that n can be an operand of < or >. A literal must be a number.
 func (p *parser) ordered(n node, pos int) error {
 	if n.isBoolean() {
 		return p.fail(pos, "conditions and booleans cannot be compared with < or >")
@@ -301,8 +304,8 @@ func (p *parser) like(left node, negate bool) (node, error) {
 	return &like{arg: left, pattern: elems, negate: negate}, nil
 }
 
-// between makes "a BETWEEN x AND y" two comparisons; negated they are "a < x OR a > y", which on
-// values of other kinds is False, not the opposite of what BETWEEN says.
+// between expands "a BETWEEN x AND y" into two comparisons. NOT BETWEEN becomes "a < x OR a > y",
+// so for values of different kinds both forms are False.
 func (p *parser) between(left node, pos int, negate bool) (node, error) {
 	low, err := p.expression(powerComparison + 1)
 	if err != nil {
@@ -379,4 +382,110 @@ func (p *parser) hyphenated(left, right node, op token) {
 	}
 	p.warnings = append(p.warnings, fmt.Sprintf("position %d: %s-%s is %s minus %s: a property name "+
 		"in a selector cannot contain '-'", p.offset+op.pos+1, l.name, r.name, l.name, r.name))
+}
+
+// unary parses the unary operators, which bind tighter than any binary one, and primaries.
+func (p *parser) unary() (node, error) {
+	p.depth++
+	defer func() { p.depth-- }()
+	if p.depth > MaxDepth {
+		return nil, p.fail(p.tok.pos, "nested more than %d deep", MaxDepth)
+	}
+	op := p.tok
+	switch {
+	case p.is("+"), p.is("-"), p.is("NOT"):
+		if err := p.advance(); err != nil {
+			return nil, err
+		}
+		pos := p.tok.pos
+		arg, err := p.unary()
+		if err != nil {
+			return nil, err
+		}
+		switch op.text {
+		case "NOT":
+			cond, err := p.boolean(arg, pos)
+			if err != nil {
+				return nil, err
+			}
+			return &not{cond}, nil
+		case "-":
+			return negated(arg), nil
+		}
+		return arg, nil
+	case p.is("XPATH"), p.is("XQUERY"):
+		return p.query(op)
+	}
+	return p.primary()
+}
+
+// negated returns the negation of arg. It folds the sign into a literal, so that the lowest int64
+// can be written.
+func negated(arg node) node {
+	if l, ok := arg.(*literal); ok {
+		if n, ok := l.value.(*big.Int); ok {
+			return &literal{narrow(new(big.Int).Neg(n))}
+		}
+		if v, err := negate(l.value); err == nil && v != nil {
+			return &literal{v}
+		}
+	}
+	return &negative{arg}
+}
+
+// query parses XPATH 'x' and XQUERY 'x'.
+func (p *parser) query(op token) (node, error) {
+	if err := p.advance(); err != nil {
+		return nil, err
+	}
+	expr, err := p.stringLiteral(op.text)
+	if err != nil {
+		return nil, err
+	}
+	if op.text == "XQUERY" {
+		p.warnings = append(p.warnings, "XQUERY is never true: no broker evaluates it")
+		return &literal{false}, nil
+	}
+	compiled, err := xpath.Compile(expr)
+	if errors.Is(err, xpath.ErrMalformed) { // ActiveMQ accepts such a selector
+		p.warnings = append(p.warnings, fmt.Sprintf("XPATH %.*q is never true: %v", maxQuoted, expr, err))
+		return &literal{false}, nil
+	}
+	if err != nil {
+		return nil, p.fail(op.pos, "XPATH: %v", err)
+	}
+	p.body = true
+	return &xpathTest{expr: compiled}, nil
+}
+
+// primary parses a literal, an identifier, a function call or a parenthesised expression.
+func (p *parser) primary() (node, error) {
+	t := p.tok
+	switch {
+	case t.kind == kindString, t.kind == kindNumber:
+		return &literal{t.value}, p.advance()
+	case p.is("TRUE"), p.is("FALSE"):
+		return &literal{t.text == "TRUE"}, p.advance()
+	case p.is("NULL"):
+		return &literal{nil}, p.advance()
+	case p.is("("):
+		if err := p.advance(); err != nil {
+			return nil, err
+		}
+		n, err := p.expression(powerOr)
+		if err != nil {
+			return nil, err
+		}
+		return n, p.expect(")")
+	case t.kind == kindID:
+		if err := p.advance(); err != nil {
+			return nil, err
+		}
+		if p.is("(") {
+			return p.call(t)
+		}
+		p.ids = append(p.ids, t.text)
+		return &identifier{name: t.text, end: t.end}, nil
+	}
+	return nil, p.fail(t.pos, "unexpected %s, expected a value or a condition", t)
 }

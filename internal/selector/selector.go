@@ -13,14 +13,13 @@ const (
 	// MaxDepth bounds the nesting of parentheses, unary operators and function calls, and the
 	// length of a chain of operators of one precedence other than AND and OR, which are flat.
 	MaxDepth = 256
-	// MaxMadeBytes bounds a text that a selector makes of others, by + and by functions; one that
-	// would be longer cannot be evaluated, as what the message lacks cannot.
-	MaxMadeBytes = 1 << 20
-	// MaxMatches bounds the places that REPLACE replaces and SPLIT cuts at.
+	// MaxResultBytes limits a string that + or a function produces. Above it the evaluation fails.
+	MaxResultBytes = 1 << 20
+	// MaxMatches limits the matches that REPLACE and SPLIT process.
 	MaxMatches = 1 << 16
-	// MaxFoundPatternBytes bounds a regular expression that comes from a message: it is compiled
-	// anew for each.
-	MaxFoundPatternBytes = 1 << 10
+	// MaxMessagePatternBytes limits a regular expression taken from a message, which must be compiled
+	// for every message.
+	MaxMessagePatternBytes = 1 << 10
 )
 
 // convertPrefix is what ActiveMQ accepts before a selector's text to make numbers and strings
@@ -48,7 +47,7 @@ func (t Tri) String() string {
 	return "UNKNOWN"
 }
 
-// Fields is what a selector sees of a message.
+// Fields is a message as a selector sees it.
 type Fields interface {
 	// Field returns the header field or property called name: nil when the message lacks it, else
 	// a bool, int8, int16, int32, int64, float32, float64 or string. Any other type counts as a
@@ -65,8 +64,7 @@ type Selector struct {
 	wild     bool
 }
 
-// SyntaxError says why and where a selector's text is not one. Fronts answer it as the JMS
-// exception InvalidSelectorException.
+// SyntaxError describes an invalid selector. Clients receive it as an InvalidSelectorException.
 type SyntaxError struct {
 	Text string // the whole selector
 	Pos  int    // 1-based position in characters
@@ -101,7 +99,7 @@ func Parse(text string) (*Selector, error) {
 		return nil, err
 	}
 	if p.body {
-		root = &opening{root}
+		root = &xpathRoot{root}
 	}
 	slices.Sort(p.ids)
 	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings,
@@ -159,16 +157,7 @@ func (s *Selector) Identifiers() []string {
 	return slices.Clone(s.ids)
 }
 
-// Reads reports whether the selector reads the field called name.
-func (s *Selector) Reads(name string) bool {
-	if s == nil {
-		return false
-	}
-	_, found := slices.BinarySearch(s.ids, name)
-	return found
-}
-
-// Warnings returns a line for each clause that is legal but hardly meant.
+// Warnings returns one line for each clause that is legal but probably a mistake.
 func (s *Selector) Warnings() []string {
 	if s == nil {
 		return nil

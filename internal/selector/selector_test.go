@@ -222,9 +222,9 @@ func TestDepthAndLengthAreLimited(t *testing.T) {
 }
 
 // A selector runs on the broker's loop, once per message and subscription.
-func TestWhatASelectorMakesIsLimited(t *testing.T) {
+func TestResultsOfFunctionsAreLimited(t *testing.T) {
 	m := fields{"p": strings.Repeat("a", 2000), "many": strings.Repeat("x,", MaxMatches),
-		"few": strings.Repeat("x,", 1000), "pattern": strings.Repeat("a", MaxFoundPatternBytes+1),
+		"few": strings.Repeat("x,", 1000), "pattern": strings.Repeat("a", MaxMessagePatternBytes+1),
 		"short": "a*"}
 	grown := func(depth int) string {
 		s := "'a'"
@@ -264,9 +264,6 @@ func TestIdentifiersListEachNameOnce(t *testing.T) {
 	want := []string{"JMSRedelivered", "JMSXUserID", "a", "b"}
 	if got := s.Identifiers(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
-	}
-	if !s.Reads("JMSXUserID") || s.Reads("REGEX") {
-		t.Error("Reads disagrees with Identifiers")
 	}
 }
 

@@ -14,7 +14,7 @@ type node interface {
 	isBoolean() bool // eval returns a bool or nil
 }
 
-// value and condition say what kind of node embeds them.
+// A node embeds value or condition to implement isBoolean.
 type (
 	value     struct{}
 	condition struct{}
@@ -95,8 +95,8 @@ func flip(v any, negate bool) any {
 	return nil
 }
 
-// logical is AND (decisive false) or OR (decisive true): the first member with the decisive value
-// settles it, else a member that is Unknown makes it Unknown.
+// logical is AND (decisive is false) or OR (decisive is true). The first operand with the decisive
+// value determines the result. Otherwise any Unknown operand makes the result Unknown.
 type logical struct {
 	condition
 	decisive bool
@@ -140,8 +140,8 @@ func both(m Fields, left, right node) (l, r any, err error) {
 	return l, r, err
 }
 
-// equal is = and <>, with nulls as in ActiveMQ: on the left one is Unknown beside a value, on the
-// right it is a value that equals none, and two are equal.
+// equal is = and <>. Nulls behave as in ActiveMQ: null = value is Unknown, value = null is False,
+// and null = null is True.
 type equal struct {
 	condition
 	left, right     node
@@ -258,7 +258,7 @@ func negate(v any) (any, error) {
 	return nil, nil
 }
 
-// arithmetic is one of + - * / %; + after a string joins texts.
+// arithmetic is one of + - * / %. With a string on the left, + concatenates.
 type arithmetic struct {
 	value
 	op          byte
@@ -274,7 +274,7 @@ func (n *arithmetic) eval(m Fields) (any, error) {
 	}
 	if s, ok := l.(string); ok && n.op == '+' {
 		right := text(r)
-		if err := made(len(s) + len(right)); err != nil {
+		if err := checkLength(len(s) + len(right)); err != nil {
 			return nil, err
 		}
 		return s + right, nil

@@ -1,7 +1,7 @@
-// Package terminal prints for people. Names, texts and errors of others, such as the destinations
-// that clients make, may have characters in them that a terminal obeys: colours, a window's title,
-// a line of its own. A value stays on its line here, with such characters written out (\x1b, \n,
-// \u202e); the layout is that of the format alone.
+// Package terminal prints untrusted text safely. Destination names, message bodies and errors can
+// contain control characters that would change a terminal's colours or title, or forge a line of
+// output. This package escapes them (\x1b, \n, \u202e), so that only the format string determines
+// the layout.
 package terminal
 
 import (
@@ -13,22 +13,22 @@ import (
 	"unicode/utf8"
 )
 
-// Text is what this package has made, lines and all, and what is printed as it is.
+// Text is output that is already escaped and is printed unchanged.
 type Text string
 
-// Fprintf is that of package fmt, with every value but a Text made safe.
+// Fprintf is fmt.Fprintf, but escapes every argument that is not a Text.
 func Fprintf(w io.Writer, format string, args ...any) (int, error) {
 	guard(args)
 	return fmt.Fprintf(w, format, args...)
 }
 
-// Fprintln is that of package fmt, with every value but a Text made safe.
+// Fprintln is fmt.Fprintln, but escapes every argument that is not a Text.
 func Fprintln(w io.Writer, args ...any) (int, error) {
 	guard(args)
 	return fmt.Fprintln(w, args...)
 }
 
-// Lines is several lines, each made safe; "" for none.
+// Lines escapes each line and joins them with newlines.
 func Lines(lines []string) Text {
 	safe := make([]string, len(lines))
 	for i, l := range lines {
@@ -37,8 +37,7 @@ func Lines(lines []string) Text {
 	return Text(strings.Join(safe, "\n"))
 }
 
-// Body is a text that may have lines and tabs of its own, which stay; indent stands before each
-// line but the first.
+// Body escapes a text but keeps its newlines and tabs. It indents every line after the first.
 func Body(text, indent string) Text {
 	lines := strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n")
 	for i, l := range lines {
@@ -51,12 +50,13 @@ func Body(text, indent string) Text {
 	return Text(strings.Join(lines, "\n"+indent))
 }
 
-// JSON is a text in JSON, in which the characters that a terminal obeys can only be in strings.
+// JSON escapes control characters, other than newlines, in a JSON document. They can only occur in
+// strings, so the document keeps its meaning.
 func JSON(text []byte) Text {
 	var b strings.Builder
 	for _, r := range string(text) {
 		switch {
-		case r == '\n' || !obeyed(r):
+		case r == '\n' || !isControl(r):
 			b.WriteRune(r)
 		default:
 			fmt.Fprintf(&b, `\u%04x`, r)
@@ -65,9 +65,9 @@ func JSON(text []byte) Text {
 	return Text(b.String())
 }
 
-// Safe is a text in one line that a terminal only shows.
+// Safe escapes all control characters and invalid UTF-8, so the result is a single line.
 func Safe(text string) string {
-	if strings.IndexFunc(text, obeyed) < 0 && utf8.ValidString(text) {
+	if strings.IndexFunc(text, isControl) < 0 && utf8.ValidString(text) {
 		return text
 	}
 	var b strings.Builder
@@ -82,9 +82,9 @@ func Safe(text string) string {
 			b.WriteString(`\r`)
 		case r == '\t':
 			b.WriteString(`\t`)
-		case obeyed(r) && r < utf8.RuneSelf:
+		case isControl(r) && r < utf8.RuneSelf:
 			fmt.Fprintf(&b, `\x%02x`, r)
-		case obeyed(r):
+		case isControl(r):
 			fmt.Fprintf(&b, `\u%04x`, r)
 		default:
 			b.WriteString(text[:size])
@@ -94,15 +94,15 @@ func Safe(text string) string {
 	return b.String()
 }
 
-// obeyed reports whether a terminal may do something else with a character than show it: C0 and C1
-// controls, line and paragraph separators, and what turns the direction of writing.
-func obeyed(r rune) bool {
+// isControl reports whether a terminal may interpret a character instead of showing it: C0 and C1
+// controls, line and paragraph separators, and bidirectional controls.
+func isControl(r rune) bool {
 	return unicode.IsControl(r) || r == '\u2028' || r == '\u2029' ||
 		unicode.Is(unicode.Bidi_Control, r)
 }
 
-// guard has values print as safe ones. It puts them into the list that it is given, so that vet
-// still sees that the functions above print like those of fmt, and checks their formats.
+// guard wraps the arguments so that they print escaped. It modifies the slice in place, so that vet
+// still recognises the callers as printf wrappers and checks their formats.
 func guard(args []any) {
 	for i, v := range args {
 		switch v := v.(type) {
@@ -115,21 +115,20 @@ func guard(args []any) {
 	}
 }
 
-// guarded is a value that prints in one line.
+// guarded is a value that is escaped when formatted.
 type guarded struct{ value any }
 
-// Format prints the value by any verb.
+// Format implements fmt.Formatter.
 func (g guarded) Format(f fmt.State, verb rune) {
 	how := fmt.FormatString(f, verb)
 	if text, ok := g.value.(string); ok && verb != 'q' {
-		fmt.Fprintf(f, how, Safe(text)) // padded as it is shown
+		fmt.Fprintf(f, how, Safe(text)) // escape first, so that padding fits the output
 		return
 	}
 	_, _ = io.WriteString(f, Safe(fmt.Sprintf(how, g.value))) // f cannot fail
 }
 
-// lines is an error's text. Several errors in one are several lines, which are no part of what any
-// of them tells.
+// lines escapes an error's text, but keeps the newlines that errors.Join puts between errors.
 func lines(err error) Text {
 	text := err.Error()
 	if several, ok := err.(interface{ Unwrap() []error }); ok {

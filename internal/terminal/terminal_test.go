@@ -12,7 +12,7 @@ type fault string
 
 func (f fault) Error() string { return string(f) }
 
-func TestATerminalOnlyShowsWhatIsPrinted(t *testing.T) {
+func TestControlCharactersAreEscaped(t *testing.T) {
 	for text, want := range map[string]string{
 		"orders.größe 漢字 👩‍👧 \\n": "orders.größe 漢字 👩‍👧 \\n",
 		"\x1b[31mRED\x1b]0;title\a\nqueue://forged\r\t\x7f": `\x1b[31mRED\x1b]0;title\x07` +
@@ -27,7 +27,7 @@ func TestATerminalOnlyShowsWhatIsPrinted(t *testing.T) {
 	}
 }
 
-func TestLayoutIsOfTheFormatAlone(t *testing.T) {
+func TestOnlyTheFormatDeterminesTheLayout(t *testing.T) {
 	const evil = "a\nb"
 	joined := fmt.Errorf("two: %w", errors.Join(fault(evil), fmt.Errorf("x %w", fault("c\x1b"))))
 	for _, tt := range []struct {

@@ -2,11 +2,12 @@ package xpath
 
 import "github.com/antchfx/xpath"
 
-// cursor is the library's way through a Document: an xpath.NodeNavigator that counts steps.
+// cursor is the xpath.NodeNavigator through which the library reads a Document. It charges steps
+// for every operation, and panics when they are used up.
 type cursor struct {
-	doc    *Document
-	prices *prices
-	at     int32
+	doc   *Document
+	costs *costs
+	at    int32
 }
 
 func (c *cursor) pay(steps int64) {
@@ -25,9 +26,9 @@ func (c *cursor) move(to int32) bool {
 	return to != none
 }
 
-// name is cheaper than a text, since most names are only compared.
+// name charges less per byte than Value, because most names are only compared.
 func (c *cursor) name(s string) string {
-	c.pay(1 + int64(len(s))*c.prices.textByte/4)
+	c.pay(1 + int64(len(s))*c.costs.textByte/4)
 	return s
 }
 
@@ -42,24 +43,24 @@ func (c *cursor) MoveToPrevious() bool     { return c.move(c.node().previous) }
 
 func (c *cursor) Value() string {
 	v := c.node().value
-	p, n := c.prices, int64(len(v))
+	p, n := c.costs, int64(len(v))
 	c.pay(p.text + n*p.textByte + c.doc.longestBytes*p.heldByte + numberSteps(v))
 	c.doc.longestBytes = max(c.doc.longestBytes, n)
 	return v
 }
 
 func (c *cursor) Identity() uint64 {
-	c.pay(keepSteps)
+	c.pay(allocSteps)
 	return uint64(c.at)
 }
 
 func (c *cursor) Copy() xpath.NodeNavigator {
-	c.pay(keepSteps)
+	c.pay(allocSteps)
 	return new(*c)
 }
 
 func (c *cursor) MoveTo(other xpath.NodeNavigator) bool {
-	c.pay(c.prices.focus)
+	c.pay(c.costs.focus)
 	o, ok := other.(*cursor)
 	if ok {
 		c.at = o.at

@@ -11,21 +11,21 @@ import (
 	"github.com/antchfx/xpath"
 )
 
-// none is the index of a child or sibling that is not there: the root is neither.
+// none stands for a missing child or sibling. It is the index of the root, which is never either.
 const none = 0
 
 type node struct {
 	kind                                xpath.NodeType
 	prefix, local, namespace, value     string
 	parent, first, last, previous, next int32
-	from, to                            int // value = all text[from:to], but for attributes
+	from, to                            int // value is builder.text[from:to], except for attributes
 }
 
-// Document is a tree with the steps spent on it. It is for one goroutine.
+// Document is a parsed XML tree with its step budget. It is not safe for concurrent use.
 type Document struct {
-	nodes        []node // in document order: the root first, attributes right behind their element
+	nodes        []node // in document order; attributes follow their element
 	steps        int64
-	longestBytes int64 // of the texts handed out
+	longestBytes int64 // the longest value returned so far
 }
 
 // builder makes the tree, and checks the rules of XML that encoding/xml leaves to its caller.
@@ -37,7 +37,7 @@ type builder struct {
 	declared   [][]string          // the prefixes that each open element binds
 }
 
-// Read reads a document from characters, so an encoding that it declares says nothing.
+// Read parses a document from decoded text. It ignores any declared encoding.
 func Read(text string) (*Document, error) {
 	b := builder{nodes: make([]node, 1, 16), namespaces: map[string][]string{
 		"": {""}, "xml": {"http://www.w3.org/XML/1998/namespace"},
@@ -56,13 +56,13 @@ func Read(text string) (*Document, error) {
 		if err := b.token(t, text[from:d.InputOffset()], from); err != nil {
 			return nil, err
 		}
-		if err := room(len(b.nodes)); err != nil {
+		if err := checkNodeCount(len(b.nodes)); err != nil {
 			return nil, err
 		}
 	}
 }
 
-func room(nodes int) error {
+func checkNodeCount(nodes int) error {
 	if nodes > maxNodes {
 		return fmt.Errorf("the document has more than %d nodes", maxNodes)
 	}
@@ -72,7 +72,7 @@ func room(nodes int) error {
 func (b *builder) token(t xml.Token, raw string, offset int64) error {
 	switch t := t.(type) {
 	case xml.StartElement:
-		if err := room(len(b.nodes) + len(t.Attr)); err != nil {
+		if err := checkNodeCount(len(b.nodes) + len(t.Attr)); err != nil {
 			return err
 		}
 		return b.open(normalized(t, raw))
@@ -96,8 +96,8 @@ func (b *builder) token(t xml.Token, raw string, offset int64) error {
 
 var blanks = strings.NewReplacer("\r\n", " ", "\r", " ", "\n", " ", "\t", " ")
 
-// normalized makes blanks of line ends and tabs in attributes, but not of references to them
-// (XML 1.0, 3.3.3). Only the raw tag tells the two apart.
+// normalized replaces literal line ends and tabs in attribute values with spaces, but keeps
+// character references to them (XML 1.0, 3.3.3). Only the raw tag distinguishes the two.
 func normalized(t xml.StartElement, raw string) xml.StartElement {
 	if !slices.ContainsFunc(t.Attr, func(a xml.Attr) bool {
 		return strings.ContainsAny(a.Value, "\n\t")

@@ -16,8 +16,8 @@ var tokenPattern = sync.OnceValue(func() *regexp.Regexp {
 		`(` + name + `(?::\*|:` + name + `)?)|//|::|\.\.|[!<>]=|\S`)
 })
 
-// functions are the functions and node tests of XPath 1.0, with the steps that a byte takes to pass
-// through each. The library knows more, such as regular expressions, whose work has no bound.
+// functions lists the functions and node tests of XPath 1.0, with their cost per byte. The
+// library's extensions, such as regular expressions, are excluded because their work is unbounded.
 var functions = map[string]int64{
 	"node": 0, "text": 0, "comment": 0, "last": 0, "position": 0, "count": 0, "local-name": 0,
 	"namespace-uri": 0, "name": 0, "string": 0, "boolean": 0, "not": 0, "true": 0, "false": 0,
@@ -26,22 +26,23 @@ var functions = map[string]int64{
 	"normalize-space": 2, "substring": 4, "translate": 16,
 }
 
-// makers are the functions whose result is a text that may be a number.
-var makers = []string{"string", "concat", "substring", "substring-before", "substring-after",
+// stringFunctions return a string that could be parsed as a number.
+var stringFunctions = []string{"string", "concat", "substring", "substring-before",
+	"substring-after",
 	"normalize-space", "translate", "namespace-uri"}
 
-// plain is the prefix that stands for no namespace. Without one the library would also find the
-// elements of a default namespace.
+// plain is the prefix given to names without a namespace. Without a prefix, the library would also
+// match elements of a default namespace.
 const plain = "_plain"
 
-// rewriter checks an expression token by token, and writes it as the library needs it.
+// rewriter validates an expression token by token, and rewrites it to avoid faults of the library.
 type rewriter struct {
 	census
-	out        strings.Builder
-	namespaces map[string]string
-	depth      int
-	strays     [maxNesting + 1]bool // by depth: the path being read may move the context node
-	operand    bool                 // the last token ended one, so * and names are operators
+	out          strings.Builder
+	namespaces   map[string]string
+	depth        int
+	movesContext [maxNesting + 1]bool // by depth: the path being read may move the context node
+	operand      bool                 // the last token ended an operand, so * and names are operators
 }
 
 func rewrite(text string) (*rewriter, error) {
@@ -62,7 +63,8 @@ func rewrite(text string) (*rewriter, error) {
 		}
 		r.out.WriteString(t[0] + " ")
 		if grouped && next == "[" {
-			r.out.WriteString("[1=1] ") // or positions in (a)[1] run on from one context to the next
+			// otherwise positions in (a)[1] continue from one context to the next
+			r.out.WriteString("[1=1] ")
 		}
 		r.count(t[0])
 	}
@@ -76,7 +78,7 @@ func (r *rewriter) name(t, next string) error {
 	switch {
 	case r.operand:
 		if t == "mod" {
-			r.numberSteps += madeSteps
+			r.numberSteps += resultSteps
 		}
 		r.operator()
 	case next == "(" && (t == "id" || t == "processing-instruction"), next == "::" && t == "namespace":
@@ -84,13 +86,13 @@ func (r *rewriter) name(t, next string) error {
 	case next == "(":
 		return r.call(t)
 	case next == "::":
-		r.strays[r.depth] = r.strays[r.depth] || t == "following" || t == "preceding"
+		r.movesContext[r.depth] = r.movesContext[r.depth] || t == "following" || t == "preceding"
 	default:
 		r.operand = true
 		if prefix, _, ok := strings.Cut(t, ":"); !ok {
 			r.out.WriteString(plain + ":")
 		} else if prefix != plain {
-			r.namespaces[prefix] = prefix // as Java reads a prefix that nobody has bound
+			r.namespaces[prefix] = prefix // Java treats an unbound prefix as its own namespace
 		}
 	}
 	return nil
@@ -102,8 +104,8 @@ func (r *rewriter) call(name string) error {
 		return malformed("XPath 1.0 has no function " + name)
 	}
 	r.byteSteps += steps
-	if slices.Contains(makers, name) {
-		r.makers++
+	if slices.Contains(stringFunctions, name) {
+		r.stringFunctions++
 	}
 	if name == "position" || name == "last" {
 		r.positions++
@@ -117,7 +119,7 @@ func (r *rewriter) call(name string) error {
 func (r *rewriter) sign(t, next string) error {
 	switch t {
 	case "(", "[":
-		r.strays[r.depth] = r.strays[r.depth] || t == "["
+		r.movesContext[r.depth] = r.movesContext[r.depth] || t == "["
 		if r.depth++; r.depth > maxNesting {
 			return fmt.Errorf("nested more than %d deep", maxNesting)
 		}
@@ -136,7 +138,7 @@ func (r *rewriter) sign(t, next string) error {
 	case "+", "-":
 		r.operator()
 	case "/", "//", "@", "::":
-		if next == "(" { // the library takes a/(b,c), and doubles in size with each such step
+		if next == "(" { // the library accepts a/(b,c), and each such step doubles its work
 			return malformed("( after " + t)
 		}
 		r.operand = false
@@ -153,12 +155,12 @@ func (r *rewriter) sign(t, next string) error {
 }
 
 // operator notes that a new operand begins.
-func (r *rewriter) operator() { r.operand, r.strays[r.depth] = false, false }
+func (r *rewriter) operator() { r.operand, r.movesContext[r.depth] = false, false }
 
-// restore unites a path with the empty set. The library leaves the context node where some paths
-// end, so that c in a/b[1] = c would be looked for there; a union puts it back.
+// restore appends a union with the empty set. After some paths the library leaves the context node
+// at the path's end, so in a/b[1] = c it would look for c there. A union resets the context node.
 func (r *rewriter) restore() {
-	if r.strays[r.depth] {
+	if r.movesContext[r.depth] {
 		r.out.WriteString("| /.. ")
 	}
 }

@@ -1,11 +1,12 @@
-// Package xpath says whether an XPath 1.0 expression is true of an XML document, with bounded work.
+// Package xpath tests an XPath 1.0 expression against an XML document, with bounded work.
 //
-// Both come from strangers. github.com/antchfx/xpath evaluates; this package gives it a tree whose
-// every use is paid for in steps, and an expression cleared of what it would work on for long
-// without touching the tree. Steps are counted, not timed, so every broker gives the same answer.
+// Both inputs are untrusted. github.com/antchfx/xpath does the evaluation. This package gives it a
+// tree that charges steps for every access, and rejects expressions on which it could run for long
+// without accessing the tree. Steps are counted rather than timed, so that every broker gets the
+// same result.
 //
 // As in ActiveMQ, documents have namespaces but expressions cannot bind prefixes, comments are not
-// in the tree, and a document with a DOCTYPE is none.
+// part of the tree, and a document with a DOCTYPE counts as malformed.
 package xpath
 
 import (
@@ -17,7 +18,7 @@ import (
 
 // Limits on expressions and documents.
 const (
-	// MaxDocumentBytes is the largest document that a caller may have read.
+	// MaxDocumentBytes is the largest document that callers may pass to Read or Decode.
 	MaxDocumentBytes = 1 << 20
 
 	maxNodes     = 1 << 16 // elements, attributes and texts
@@ -25,12 +26,12 @@ const (
 	maxNameBytes = 1 << 10 // of a name or a namespace
 	maxExprBytes = 4 << 10
 	maxNesting   = 32      // of parentheses and brackets
-	maxPositions = 8       // calls of position and last: each may double what the library copies
-	maxSteps     = 1 << 24 // for all expressions on one Document; a move to a neighbour is one
+	maxPositions = 8       // calls of position and last; each may double the library's work
+	maxSteps     = 1 << 24 // for all expressions on one Document; a move to a neighbour is 1
 )
 
-// ErrMalformed is wrapped by the error of a text that is no XPath 1.0, or no XML. Other errors are
-// of what may be, but is beyond this package.
+// ErrMalformed is wrapped by errors for invalid XPath 1.0 or XML. Other errors mean that the input
+// may be valid but is unsupported or exceeds a limit.
 var ErrMalformed = errors.New("malformed")
 
 var errSteps = fmt.Errorf("it takes more than %d steps", maxSteps)
@@ -40,7 +41,7 @@ func malformed(why any) error { return fmt.Errorf("%w: %v", ErrMalformed, why) }
 // Expr is a compiled expression, safe for concurrent use.
 type Expr struct {
 	compiled *xpath.Expr
-	prices   prices
+	costs    costs
 }
 
 // Compile reads an expression.
@@ -52,23 +53,24 @@ func Compile(text string) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	// As an argument it is read to its end, and each evaluation works on a copy of its state.
+	// Inside a function call the library parses the expression to its end, and evaluates it on a copy
+	// of its state.
 	compiled, err := xpath.CompileWithNS("boolean("+r.out.String()+")", r.namespaces)
 	if err != nil {
 		return nil, malformed("not an expression of XPath 1.0") // err quotes the rewritten text
 	}
-	return &Expr{compiled, r.prices()}, nil
+	return &Expr{compiled, r.costs()}, nil
 }
 
-// Test reports whether the expression is true of d, whose steps it uses up.
+// Test reports whether the expression is true for d, and charges the work to d's step budget.
 func (e *Expr) Test(d *Document) (is bool, err error) {
-	defer func() { // a panic is the only way out of the library, for its errors and for ours
+	defer func() { // the library reports errors by panicking, and so does cursor.pay
 		if r := recover(); r != nil {
 			err = fmt.Errorf("cannot be evaluated: %v", r)
 		}
 	}()
-	c := &cursor{doc: d, prices: &e.prices}
-	c.pay(e.prices.focus)
+	c := &cursor{doc: d, costs: &e.costs}
+	c.pay(e.costs.focus)
 	is, _ = e.compiled.Evaluate(c).(bool)
 	return is, nil
 }

@@ -7,18 +7,19 @@ import (
 	"hopwire/internal/selector/xpath"
 )
 
-// Body is what Fields also implements if XPATH is to see a body. Both methods give nothing for a
-// message of another kind, and fail on a body of more than limitBytes, compressed or inflated.
+// Body is an optional extension of Fields that gives XPATH access to the message body. Each method
+// returns an empty result for another kind of message, and fails if the body exceeds limitBytes
+// before or after decompression.
 type Body interface {
 	Text(limitBytes int) (string, error)
 	Bytes(limitBytes int) ([]byte, error)
 }
 
-// opened is a message during one evaluation of a selector with XPATH. Its clauses share the
-// document, and so one bound on their work.
-type opened struct {
+// withDocument is a message during one evaluation of a selector with XPATH. All clauses share its
+// parsed document, and therefore one step budget.
+type withDocument struct {
 	Fields
-	doc *xpath.Document // doc == nil && err == nil until a clause asks
+	doc *xpath.Document // parsed on first use
 	err error
 }
 
@@ -41,19 +42,21 @@ func document(m Fields) (*xpath.Document, error) {
 	return xpath.Decode(raw)
 }
 
-// opening is the root of a selector with XPATH, so that others pay nothing for it.
-type opening struct{ node }
+// xpathRoot wraps the root of a selector with XPATH, so that other selectors pay nothing for the
+// feature.
+type xpathRoot struct{ node }
 
-func (n *opening) eval(m Fields) (any, error) { return n.node.eval(&opened{Fields: m}) }
+func (n *xpathRoot) eval(m Fields) (any, error) { return n.node.eval(&withDocument{Fields: m}) }
 
-// xpathTest is False of what is no XML. Beyond a limit it fails, lest NOT select the message.
+// xpathTest is False for a body that is not XML. If a limit is exceeded it fails instead, so that
+// NOT does not select the message.
 type xpathTest struct {
 	condition
 	expr *xpath.Expr
 }
 
 func (n *xpathTest) eval(m Fields) (any, error) {
-	o, _ := m.(*opened)
+	o, _ := m.(*withDocument)
 	if o.doc == nil && o.err == nil {
 		o.doc, o.err = document(o.Fields)
 	}
