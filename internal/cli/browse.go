@@ -31,11 +31,10 @@ type browseCommand struct {
 	Count    bool     `help:"Print only the number of messages."`
 }
 
-// pageSize is the maxBrowsePageSize of a policyEntry of ActiveMQ that does not set it. Who sees
-// fewer sees all, as a rule.
+// pageSize is ActiveMQ's default maxBrowsePageSize. A shorter result is usually complete.
 const pageSize = 400
 
-// Run shows the messages of queues without taking them.
+// Run prints the messages of queues without consuming them.
 func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 	for _, part := range c.Parts {
 		if !slices.Contains([]string{"header", "custom", "body"}, part) {
@@ -46,12 +45,12 @@ func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
-	conn, leave, err := dial(ctx, c.URL, c.User, c.Password, "", s.err)
+	conn, disconnect, err := dial(ctx, c.URL, c.User, c.Password, "", s.err)
 	if err != nil {
 		return err
 	}
-	defer leave()
-	there, err := queuesOf(ctx, conn)
+	defer disconnect()
+	existing, err := listQueues(ctx, conn)
 	if err != nil {
 		return err
 	}
@@ -62,9 +61,9 @@ func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 	shown := 0
 	for _, q := range queues {
 		name := client.FormatDestination(q)
-		if there.lacks(q) {
+		if existing.lacks(q) {
 			terminal.Fprintf(s.out, "%s does not exist on this broker%s\n", name,
-				nearest(q.PhysicalName, there.names))
+				didYouMean(q.PhysicalName, existing.names))
 			continue
 		}
 		n, cut, unsure, err := c.browse(ctx, session, q, s.out)
@@ -74,7 +73,7 @@ func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 		if err != nil {
 			return err
 		}
-		bound := mark(cut != "", "at least ")
+		bound := textIf(cut != "", "at least ")
 		if unsure != "" {
 			bound = "about "
 		}
@@ -83,7 +82,8 @@ func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 	return nil
 }
 
-// queues reads the names. queue:NAME is ActiveMQ's form here, queue://NAME that of other places.
+// queues parses the queue names. It accepts both queue:NAME, as ActiveMQ's browse does, and
+// queue://NAME.
 func (c *browseCommand) queues() ([]*client.Destination, error) {
 	var out []*client.Destination
 	for _, text := range append(slices.Clip(c.Args), c.Dest...) {
@@ -107,14 +107,15 @@ func (c *browseCommand) queues() ([]*client.Destination, error) {
 	return out, nil
 }
 
-// browse shows one queue and counts what it showed; it tells why that may not be all, and why it
-// may be too much.
+// browse prints one queue and returns the number of messages shown. cut explains why messages may
+// be missing, and unsure why too many may be shown.
 func (c *browseCommand) browse(ctx context.Context, session *client.Session,
 	queue *client.Destination, out io.Writer,
 ) (n int, cut, unsure string, err error) {
 	excluded := map[string]bool{}
 	for _, x := range c.Exclude {
-		part, err := each(ctx, session, queue, selector([]string{x}), func(m *client.Message) error {
+		part, err := eachMessage(ctx, session, queue, selector([]string{x}),
+			func(m *client.Message) error {
 			excluded[m.ID] = true
 			return nil
 		})
@@ -125,7 +126,7 @@ func (c *browseCommand) browse(ctx context.Context, session *client.Session,
 			unsure = "; --xmsgsel may have hidden too few, because" + strings.TrimPrefix(part, ";")
 		}
 	}
-	cut, err = each(ctx, session, queue, selector(c.Select), func(m *client.Message) error {
+	cut, err = eachMessage(ctx, session, queue, selector(c.Select), func(m *client.Message) error {
 		if excluded[m.ID] {
 			return nil
 		}
@@ -137,9 +138,10 @@ func (c *browseCommand) browse(ctx context.Context, session *client.Session,
 	return n, cut, unsure, err
 }
 
-// each calls f with the messages of a queue that a selector fits, and tells why these may not be
-// all.
-func each(ctx context.Context, session *client.Session, queue *client.Destination, selector string,
+// eachMessage calls f for the messages of a queue that match the selector. cut explains why
+// messages may be missing.
+func eachMessage(ctx context.Context, session *client.Session, queue *client.Destination,
+	selector string,
 	f func(*client.Message) error,
 ) (cut string, err error) {
 	b, err := session.Browser(ctx, queue, client.WithSelector(selector))
@@ -171,7 +173,8 @@ var (
 	wildcard    = regexp.MustCompile(`^\s*([\w$.]+)\s*=\s*'([^']*[*?][^']*)'\s*$`)
 )
 
-// selector makes a JMS selector of the short form: commas are AND, NAME='a*b?' is a pattern.
+// selector converts ActiveMQ's short form to a JMS selector. Commas mean AND, and NAME='a*b?' is a
+// wildcard match.
 func selector(short []string) string {
 	var terms []string
 	for _, s := range short {
@@ -213,7 +216,7 @@ func (c *browseCommand) show(out io.Writer, m *client.Message) error {
 	var lines []string
 	add := func(part, name string, value terminal.Text) {
 		asked := slices.Contains(c.Parts, part)
-		// A body has no name of its own: who asks for it gets it, whatever else is named.
+		// The body has no name for --view, so -V body always shows it.
 		named := slices.Contains(c.View, name) || part == "body" && asked
 		if len(c.Parts) > 0 && !asked || len(c.View) > 0 && !named {
 			return
@@ -221,14 +224,14 @@ func (c *browseCommand) show(out io.Writer, m *client.Message) error {
 		lines = append(lines, fmt.Sprintf("%-6s  %s = %s", part, terminal.Safe(name), value))
 	}
 	for _, h := range headers(m) {
-		add("header", h[0], shown(h[1]))
+		add("header", h[0], safeText(h[1]))
 	}
 	properties, err := m.Properties()
 	if err != nil {
 		return fmt.Errorf("message %s: %w", m.ID, err)
 	}
 	for _, p := range properties {
-		add("custom", p.Key, shown(plain(p.Value)))
+		add("custom", p.Key, safeText(formatValue(p.Value)))
 	}
 	body, err := m.Body()
 	if err != nil {
@@ -239,18 +242,18 @@ func (c *browseCommand) show(out io.Writer, m *client.Message) error {
 	case string:
 		add("body", "JMSText", terminal.Body(body, bodyIndent))
 	default:
-		add("body", "JMSBody", shown(plain(body)))
+		add("body", "JMSBody", safeText(formatValue(body)))
 	}
 	_, err = terminal.Fprintf(out, "%s\n\n", terminal.Text(strings.Join(lines, "\n")))
 	return err
 }
 
-// bodyIndent is before each line of a text but the first, where the names of the others stand.
+// bodyIndent aligns the continuation lines of a text body with the column of names.
 const bodyIndent = "        "
 
-func shown(value string) terminal.Text { return terminal.Text(terminal.Safe(value)) }
+func safeText(value string) terminal.Text { return terminal.Text(terminal.Safe(value)) }
 
-// headers are the JMS headers of a message that say something.
+// headers returns the non-empty JMS headers of a message.
 func headers(m *client.Message) [][2]string {
 	mode := "non-persistent"
 	if m.Persistent {
@@ -263,8 +266,8 @@ func headers(m *client.Message) [][2]string {
 		{"JMSDeliveryMode", mode},
 		{"JMSPriority", fmt.Sprint(m.Priority)},
 		{"JMSRedelivered", fmt.Sprint(m.Redelivered())},
-		{"JMSTimestamp", moment(m.Timestamp)},
-		{"JMSExpiration", moment(m.Expiration)},
+		{"JMSTimestamp", formatTime(m.Timestamp)},
+		{"JMSExpiration", formatTime(m.Expiration)},
 		{"JMSCorrelationID", m.CorrelationID},
 		{"JMSReplyTo", client.FormatDestination(m.ReplyTo)},
 		{"JMSType", m.Type},
@@ -274,15 +277,15 @@ func headers(m *client.Message) [][2]string {
 	return slices.DeleteFunc(all, func(h [2]string) bool { return h[1] == "" })
 }
 
-func moment(t time.Time) string {
+func formatTime(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
 	return t.UTC().Format(time.RFC3339Nano)
 }
 
-// plain writes a value of a property or body.
-func plain(value any) string {
+// formatValue formats a property or body value.
+func formatValue(value any) string {
 	switch v := value.(type) {
 	case []byte:
 		return fmt.Sprintf("%x", v)
@@ -291,13 +294,13 @@ func plain(value any) string {
 	case primitive.Map:
 		parts := make([]string, len(v))
 		for i, e := range v {
-			parts[i] = e.Key + "=" + plain(e.Value)
+			parts[i] = e.Key + "=" + formatValue(e.Value)
 		}
 		return "{" + strings.Join(parts, ", ") + "}"
 	case primitive.List:
 		parts := make([]string, len(v))
 		for i, e := range v {
-			parts[i] = plain(e)
+			parts[i] = formatValue(e)
 		}
 		return "[" + strings.Join(parts, ", ") + "]"
 	}

@@ -19,7 +19,7 @@ func brokers(t *testing.T, o broker.Options, f func(t *testing.T, b *broker.Brok
 	}
 }
 
-func TestBrowseTellsAQueueThatDoesNotExistFromAnEmptyOne(t *testing.T) {
+func TestBrowseDistinguishesAMissingQueueFromAnEmptyOne(t *testing.T) {
 	brokers(t, broker.Options{}, func(t *testing.T, b *broker.Broker) {
 		at := "--brokerUrl=" + b.URL()
 		expect(t, 0, `received 0`, "consumer", at, "--wait", "10ms", "EMPTY.A")
@@ -54,7 +54,7 @@ func TestProducerConsumerAndBrowseTakeEachOthersNames(t *testing.T) {
 	expect(t, 0, `received 0 messages from topic://T`, "consumer", amq, "--wait", "1ms", "topic://T")
 }
 
-func TestWhoNamesABrokerToAClientIsToldOfItsAddress(t *testing.T) {
+func TestClientCommandsRejectABrokerNameAndAskForAURL(t *testing.T) {
 	for _, verb := range []string{"producer", "consumer", "browse"} {
 		for _, flag := range []string{"-b", "--broker", "--broker=shop", "--pid"} {
 			expect(t, exitUsage, `^hopwire: `+verb+` connects as a client, so give the broker's URL with`+

@@ -30,7 +30,7 @@ type checkCommand struct {
 	IgnoreUnknownPlugins bool `help:"Judge the files as start --ignore-unknown-plugins would."`
 }
 
-// Help is the longer text of the command's help.
+// Help returns the longer text of the command's help.
 func (*checkCommand) Help() string {
 	return "Lists errors, features that are not served, behaviour that differs from ActiveMQ, and" +
 		" risks. Several files are also checked as a network. Nothing is written and no port is" +
@@ -44,7 +44,7 @@ type pathQuestion struct {
 	queue, from, to string
 }
 
-// Decode reads the option.
+// Decode implements kong.MapperValue.
 func (q *pathQuestion) Decode(ctx *kong.DecodeContext) error {
 	for _, value := range []*string{&q.queue, &q.from, &q.to} {
 		if err := ctx.Scan.PopValueInto("value", value); err != nil {

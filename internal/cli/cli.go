@@ -28,7 +28,7 @@ const (
 	exitDone        = 0
 	exitFailed      = 1
 	exitUsage       = 2 // the command line or a file is wrong
-	exitUnavailable = 3 // a port, a lock or a peer cannot be had
+	exitUnavailable = 3 // a port, a lock or a peer is unavailable
 )
 
 // grammar is the command line.
@@ -74,7 +74,7 @@ func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
 		kong.Description(description),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		vars,
-		kong.PostBuild(spellOut),
+		kong.PostBuild(expandHelp),
 	)...)
 }
 
@@ -84,12 +84,12 @@ type streams struct {
 	out, err io.Writer
 }
 
-// Main runs the command line and gives the exit code.
+// Main runs a command line and returns the exit code.
 func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	var g grammar
 	exited, code := false, exitDone
-	told := &output{Writer: out}
-	parser, err := newParser(&g, kong.Writers(told, errOut), kong.Help(told.help),
+	stdout := &output{Writer: out}
+	parser, err := newParser(&g, kong.Writers(stdout, errOut), kong.Help(stdout.help),
 		kong.Exit(func(c int) { exited, code = true, c }))
 	if err != nil {
 		terminal.Fprintln(errOut, "hopwire:", err)
@@ -102,14 +102,14 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		args = append(slices.Clip(args[1:]), "--help")
 	}
 	parsed, err := parser.Parse(args)
-	if lost := told.lost(); lost != nil { // of the help
+	if lost := stdout.writeError(); lost != nil { // the help could not be written
 		terminal.Fprintln(errOut, "hopwire:", lost)
 		return exitFailed
 	}
 	if exited {
 		return code
 	}
-	if meant := meant(args[0]); err != nil && meant != "" {
+	if meant := commandHint(args[0]); err != nil && meant != "" {
 		terminal.Fprintf(errOut, "hopwire: %s\n", meant)
 		return exitUsage
 	}
@@ -119,27 +119,27 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		return exitUsage
 	}
 	if err != nil {
-		err = inOurWords(err, args[0])
+		err = explainParseError(err, args[0])
 		terminal.Fprintf(errOut, "hopwire: %v%s hopwire help%s\n", err, see(err), verb(parser, args[0]))
 		return exitUsage
 	}
 	ctx, cancel := interruptible()
 	defer cancel()
 	parsed.BindTo(ctx, (*context.Context)(nil))
-	lines := streams{in, told, errOut}
+	lines := streams{in, stdout, errOut}
 	if strings.HasPrefix(parsed.Command(), "start") && !g.Start.Check {
-		lines.out = out // how its brokers end is what its exit code tells
+		lines.out = out // a failed write must not change the exit code of start
 	}
-	if err := errors.Join(parsed.Run(&lines), told.lost()); err != nil {
-		if code, ok := errors.AsType[exitStatus](err); ok && told.lost() == nil {
+	if err := errors.Join(parsed.Run(&lines), stdout.writeError()); err != nil {
+		if code, ok := errors.AsType[exitStatus](err); ok && stdout.writeError() == nil {
 			return int(code)
 		}
-		// What broke off because of a signal is no news.
+		// Errors caused by the signal are not worth reporting.
 		if ctx.Err() != nil && !strings.HasPrefix(parsed.Command(), "start") {
 			terminal.Fprintln(errOut, "hopwire: interrupted"+soFar(err))
 			return exitFailed
 		}
-		if err := told.lost(); err != nil {
+		if err := stdout.writeError(); err != nil {
 			terminal.Fprintln(errOut, "hopwire:", err)
 			return exitFailed
 		}
@@ -149,14 +149,14 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	return exitDone
 }
 
-// output is where a command writes. It remembers that something could not be written.
+// output is a command's standard output. It remembers the first write error.
 type output struct {
 	io.Writer
 	mu  sync.Mutex
 	err error
 }
 
-// Write writes, unless an earlier part is missing.
+// Write fails without writing once an earlier write has failed.
 func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -167,7 +167,7 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, o.fail(err)
 }
 
-// help prints a help, as wide as the terminal is: kong asks that of a file alone.
+// help gives kong the underlying file, which kong needs to find the terminal's width.
 func (o *output) help(options kong.HelpOptions, ctx *kong.Context) error {
 	ctx.Stdout = o.Writer
 	o.mu.Lock()
@@ -175,7 +175,7 @@ func (o *output) help(options kong.HelpOptions, ctx *kong.Context) error {
 	return o.fail(kong.DefaultHelpPrinter(options, ctx))
 }
 
-// fail remembers an error, and gives the first; o.mu is held.
+// fail records an error and returns the first one. o.mu must be held.
 func (o *output) fail(err error) error {
 	if err != nil && o.err == nil {
 		o.err = fmt.Errorf("cannot write the output: %w", err)
@@ -183,51 +183,52 @@ func (o *output) fail(err error) error {
 	return o.err
 }
 
-// lost is why something could not be written; nil when all was.
-func (o *output) lost() error {
+// writeError returns the first write error, or nil.
+func (o *output) writeError() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.err
 }
 
-var notHere = regexp.MustCompile(`^unknown flag (-b|--broker|--pid|--data-dir)\b`)
+var localOnlyFlag = regexp.MustCompile(`^unknown flag (-b|--broker|--pid|--data-dir)\b`)
 
-var tooMuch = regexp.MustCompile(`^unexpected argument (.*)$`)
+var extraArgument = regexp.MustCompile(`^unexpected argument (.*)$`)
 
-// asking are the commands that ask brokers of this machine, and what they take beside options.
-var asking = map[string]string{
+// localCommands maps the commands that manage local brokers to a description of their arguments.
+var localCommands = map[string]string{
 	"status": "no arguments", "transactions": "no arguments", "explain": "one destination",
 	"purge": "one destination", "delete": "one destination",
 	"adopt-durable":  "a client id and a name",
 	"remove-durable": "a client id and a name",
 }
 
-var belowZero = regexp.MustCompile(`^(--\w+): expected (?:int|time) value but got "(-\d\w*)"`)
+var negativeValue = regexp.MustCompile(`^(--\w+): expected (?:int|time) value but got "(-\d\w*)"`)
 
-// dialling are the commands that connect as a client, by an address and not by a broker's name.
-var dialling = []string{"producer", "consumer", "browse"}
+// clientCommands connect to a URL as a client, instead of finding a broker by name.
+var clientCommands = []string{"producer", "consumer", "browse"}
 
-// inOurWords says what kong says of a negative number, which it takes for an option, and of an
-// option that other commands have.
-func inOurWords(err error, verb string) error {
+// explainParseError rewrites kong's errors for common mistakes, such as a negative number, which
+// kong takes for an option, or an option of another command.
+func explainParseError(err error, verb string) error {
 	if strings.HasPrefix(err.Error(), "--compat") {
 		return usageError{"--compat takes 5 for ActiveMQ up to 5.17, or 6 for 5.18 and later"}
 	}
-	if slices.Contains(dialling, verb) && notHere.MatchString(err.Error()) {
+	if slices.Contains(clientCommands, verb) && localOnlyFlag.MatchString(err.Error()) {
 		return usageError{verb + " connects as a client, so give the broker's URL with --brokerUrl;" +
 			" --broker, --pid and --data-dir are for commands that manage local brokers"}
 	}
-	if parts := tooMuch.FindStringSubmatch(err.Error()); parts != nil && asking[verb] != "" {
+	if parts := extraArgument.FindStringSubmatch(err.Error()); parts != nil &&
+		localCommands[verb] != "" {
 		return usageError{fmt.Sprintf("unexpected argument %s: %s takes %s; use --broker NAME to"+
-			" select a broker", parts[1], verb, asking[verb])}
+			" select a broker", parts[1], verb, localCommands[verb])}
 	}
-	if parts := belowZero.FindStringSubmatch(err.Error()); parts != nil {
+	if parts := negativeValue.FindStringSubmatch(err.Error()); parts != nil {
 		return usageError{fmt.Sprintf("%s %s: the value must not be negative", parts[1], parts[2])}
 	}
 	return err
 }
 
-// verbs are the names of the commands.
+// verbs returns the names of the commands.
 func verbs(k *kong.Kong) []string {
 	var out []string
 	for _, command := range k.Model.Children {
@@ -236,7 +237,7 @@ func verbs(k *kong.Kong) []string {
 	return out
 }
 
-// verb is a blank and the name of a command, or "" when there is no such command.
+// verb returns a space followed by name if that is a command, and otherwise "".
 func verb(k *kong.Kong, name string) string {
 	for _, command := range k.Model.Children {
 		if command.Name == name {
@@ -246,8 +247,8 @@ func verb(k *kong.Kong, name string) string {
 	return ""
 }
 
-// sameSignal is how soon a signal after the first is taken for the same one: shells and supervisors
-// send it to the process and to its group.
+// sameSignal is the time within which a second signal counts as a repeat of the first. Shells and
+// supervisors signal both the process and its group.
 const sameSignal = 300 * time.Millisecond
 
 // interruptible returns a context that the first SIGINT, SIGTERM or SIGHUP cancels. A second signal
@@ -283,7 +284,7 @@ func interruptible() (context.Context, context.CancelFunc) {
 	return ctx, func() { signal.Stop(signals); g.Stop(); cancel(nil) }
 }
 
-// caughtError is the end of a context by a signal.
+// caughtError is the cause of a context that a signal has cancelled.
 type caughtError struct{ signal os.Signal }
 
 func (e caughtError) Error() string {
@@ -296,12 +297,12 @@ func (e caughtError) Error() string {
 	return "SIGTERM"
 }
 
-// interruptedError is the end of a command by a signal that had done something before.
+// interruptedError reports what a command had done before a signal stopped it.
 type interruptedError struct{ done string }
 
 func (e interruptedError) Error() string { return "interrupted; " + e.done }
 
-// soFar tells what an interrupted command had done; "" when it does not say.
+// soFar returns the text of an interruptedError as a suffix, or "".
 func soFar(err error) string {
 	if e, ok := errors.AsType[interruptedError](err); ok {
 		return "; " + e.done
@@ -319,12 +320,12 @@ type usageError struct{ text string }
 
 func (e usageError) Error() string { return e.text }
 
-// fileError is a file that the command line names and that cannot be read or is wrong.
+// fileError marks a file on the command line as unreadable or invalid.
 type fileError struct{ error }
 
 func (e fileError) Unwrap() error { return e.error }
 
-// exitCode tells the kind of an error by the exit code.
+// exitCode maps an error to an exit code.
 func exitCode(err error) int {
 	var usage usageError
 	var file fileError
@@ -351,10 +352,10 @@ func (c *demoCommand) Run(ctx context.Context, s *streams) error {
 	return demo.Run(ctx, s.out, demo.Options{Live: !c.Plain && isTerminal(s.out), Keep: c.Keep})
 }
 
-// isTerminal reports whether what is written is seen as it is written.
+// isTerminal reports whether w is a terminal that supports cursor movement.
 func isTerminal(w io.Writer) bool { return isDevice(w) && os.Getenv("TERM") != "dumb" }
 
-// isDevice reports whether what is written goes to a terminal, a dumb one or not.
+// isDevice reports whether w is any terminal, including a dumb one.
 func isDevice(w io.Writer) bool {
 	if o, ok := w.(*output); ok {
 		return isDevice(o.Writer)
@@ -372,7 +373,7 @@ type helpCommand struct {
 	Verb string `arg:"" optional:"" name:"command" help:"The command to describe."`
 }
 
-// see goes on behind an error, which may be a question.
+// see returns the words that introduce a hint after an error, which may end in a question mark.
 func see(err error) string {
 	if strings.HasSuffix(err.Error(), "?") {
 		return " See"

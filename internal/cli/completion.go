@@ -13,7 +13,7 @@ type completionCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*completionCommand) Help() string { return words["completionHelp"] }
+func (*completionCommand) Help() string { return helpTexts["completionHelp"] }
 
 // Run prints the completion script.
 func (c *completionCommand) Run(ctx *kong.Context, s *streams) error {

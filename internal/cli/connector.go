@@ -10,8 +10,8 @@ import (
 	"hopwire/internal/terminal"
 )
 
-// elementBytes bounds the text of a connector that is added.
-const elementBytes = 256 << 10
+// maxElementBytes limits the XML of a connector to add.
+const maxElementBytes = 256 << 10
 
 // connectorCommand is hopwire connector.
 type connectorCommand struct {
@@ -21,20 +21,20 @@ type connectorCommand struct {
 	Name string `arg:"" help:"@connectorName"`
 }
 
-// Help is the longer text of the command's help.
-func (*connectorCommand) Help() string { return words["connectorHelp"] }
+// Help returns the longer text of the command's help.
+func (*connectorCommand) Help() string { return helpTexts["connectorHelp"] }
 
 // Run starts, stops, adds or removes a network connector of one broker.
 func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
-	them, err := c.ask(ctx)
+	brokers, err := c.findAll(ctx)
 	if err != nil {
 		return err
 	}
-	if them = running(them); len(them) != 1 {
+	if brokers = running(brokers); len(brokers) != 1 {
 		return usageError{fmt.Sprintf("%d brokers are running (%s); select one with --broker NAME"+
-			" or --pid PID", len(them), names(them))}
+			" or --pid PID", len(brokers), names(brokers))}
 	}
-	a, what, which := them[0], c.Name, "network connector "+c.Name
+	a, what, which := brokers[0], c.Name, "network connector "+c.Name
 	if a.err != nil {
 		return a.err
 	}
@@ -58,7 +58,7 @@ func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
 	return nil
 }
 
-// element reads the connector that is to be added.
+// element reads the XML of the connector to add.
 func (c *connectorCommand) element(in io.Reader) (string, error) {
 	if c.Name != "-" {
 		f, err := os.Open(c.Name)
@@ -68,9 +68,9 @@ func (c *connectorCommand) element(in io.Reader) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	text, err := io.ReadAll(io.LimitReader(in, elementBytes+1))
-	if len(text) > elementBytes {
-		return "", fmt.Errorf("%s is larger than %d bytes", c.Name, elementBytes)
+	text, err := io.ReadAll(io.LimitReader(in, maxElementBytes+1))
+	if len(text) > maxElementBytes {
+		return "", fmt.Errorf("%s is larger than %d bytes", c.Name, maxElementBytes)
 	}
 	return string(text), err
 }

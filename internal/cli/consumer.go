@@ -31,14 +31,14 @@ type consumerCommand struct {
 	BytesAsText yesNo  `name:"bytesAsText" help:"Print bytes messages as text."`
 	Wait        span   `default:"3s" help:"@consumerWait"`
 
-	made atomic.Bool // a consumer, and with it the queue
+	created atomic.Bool // a consumer was created, and with it the queue
 }
 
-// Help tells kong the longer text.
-func (*consumerCommand) Help() string { return words["consumerHelp"] }
+// Help returns the longer text of the command's help.
+func (*consumerCommand) Help() string { return helpTexts["consumerHelp"] }
 
-// allowance is how many messages a thread takes when nobody says.
-const allowance = 1000
+// defaultCount is the number of messages per thread without --messageCount.
+const defaultCount = 1000
 
 // Run receives messages and shows their bodies.
 func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
@@ -57,7 +57,7 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 	if bool(c.Durable) && c.ClientID == "" {
 		return usageError{"--durable needs --clientId to identify the subscription's owner"}
 	}
-	limit := int64(allowance)
+	limit := int64(defaultCount)
 	if c.Count != nil {
 		limit = *c.Count
 	}
@@ -67,34 +67,34 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 	if c.Threads < 1 || c.BatchSize < 1 {
 		return usageError{"--parallelThreads and --batchSize must be at least 1"}
 	}
-	conn, leave, err := dial(ctx, c.BrokerURL, c.User, c.Password, c.ClientID, s.err)
+	conn, disconnect, err := dial(ctx, c.BrokerURL, c.User, c.Password, c.ClientID, s.err)
 	if err != nil {
 		return err
 	}
-	defer leave()
-	there, err := c.before(ctx, conn, from)
+	defer disconnect()
+	existing, err := c.existingQueues(ctx, conn, from)
 	if err != nil {
 		return err
 	}
 	out := &lines{out: s.out}
-	// What reads a body from a pipe or file is given what was sent.
-	seen := func(text string) terminal.Text { return terminal.Text(text) }
+	// A pipe or file receives bodies unchanged. A terminal gets them escaped.
+	formatBody := func(text string) terminal.Text { return terminal.Text(text) }
 	if isDevice(s.out) {
-		seen = func(text string) terminal.Text { return terminal.Body(text, "") }
+		formatBody = func(text string) terminal.Text { return terminal.Body(text, "") }
 	}
 	var all, settled atomic.Int64
 	err = parallel(ctx, "consumer", c.Threads, func(one context.Context, name string) error {
 		started := time.Now()
 		n, acked, err := c.receive(one, conn, from, mode, name, limit, func(m *client.Message) error {
-			return out.printf("%s: %s\n", name, c.text(m, seen))
+			return out.printf("%s: %s\n", name, c.text(m, formatBody))
 		})
 		all.Add(n)
 		settled.Add(acked)
 		if ctx.Err() != nil {
-			return err // one line tells of all threads
+			return err // one line reports all threads
 		}
 		_ = out.printf("%s: received %s from %s %s\n", name, plural.Of(n, "message"),
-			client.FormatDestination(from), rate(n, time.Since(started))) // the end tells of it
+			client.FormatDestination(from), rate(n, time.Since(started))) // Main reports write errors
 		if err == nil && c.Count != nil && n < limit {
 			err = message.Errorf(message.NotFound, "received %d of %s; no more arrived within %s (--wait)",
 				n, plural.Of(limit, "message"), c.Wait)
@@ -105,20 +105,21 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 		return interruptedError{fmt.Sprintf("received %s from %s, of which %d are acknowledged",
 			plural.Of(all.Load(), "message"), client.FormatDestination(from), settled.Load())}
 	}
-	if all.Load() == 0 && c.made.Load() && there.lacks(from) {
+	if all.Load() == 0 && c.created.Load() && existing.lacks(from) {
 		terminal.Fprintf(s.err, "%s did not exist until this consumer created it%s\n",
-			client.FormatDestination(from), nearest(from.PhysicalName, there.names))
+			client.FormatDestination(from), didYouMean(from.PhysicalName, existing.names))
 	}
 	return err
 }
 
-// before gives the queues that are there before the consumer is, who makes its own.
-func (c *consumerCommand) before(ctx context.Context, conn *client.Conn, from *client.Destination,
-) (queues, error) {
+// existingQueues lists the broker's queues before the consumer creates its own.
+func (c *consumerCommand) existingQueues(ctx context.Context, conn *client.Conn,
+	from *client.Destination,
+) (queueList, error) {
 	if from.Type != openwire.TypeQueue {
-		return queues{}, nil
+		return queueList{}, nil
 	}
-	return queuesOf(ctx, conn)
+	return listQueues(ctx, conn)
 }
 
 func (c *consumerCommand) mode() (client.AckMode, error) {
@@ -135,14 +136,14 @@ func (c *consumerCommand) mode() (client.AckMode, error) {
 		c.AckMode)}
 }
 
-// receive takes the messages of one thread and counts them.
+// receive runs one consumer thread. It returns the numbers of messages received and acknowledged.
 func (c *consumerCommand) receive(ctx context.Context, conn *client.Conn, from *client.Destination,
 	mode client.AckMode, name string, limit int64, show func(*client.Message) error,
 ) (n, settled int64, err error) {
 	batch := c.BatchSize
 	switch mode {
 	case client.AutoAck:
-		// A session that acknowledges by itself does so before the message is written.
+		// AutoAck would acknowledge a message before it is printed.
 		mode, batch = client.ClientAck, 1
 	case client.DupsOKAck:
 		mode = client.ClientAck
@@ -153,11 +154,11 @@ func (c *consumerCommand) receive(ctx context.Context, conn *client.Conn, from *
 	if err != nil {
 		return 0, 0, err
 	}
-	// What it has ahead is for the other threads.
+	// Closing the session releases its prefetched messages to the other threads.
 	defer func() {
-		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewell)
+		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()
-		err = besides(err, session.Close(leaving))
+		err = joinErrors(err, session.Close(leaving))
 	}()
 	var options []client.ConsumerOption
 	if c.Durable {
@@ -170,8 +171,8 @@ func (c *consumerCommand) receive(ctx context.Context, conn *client.Conn, from *
 	if err != nil {
 		return 0, 0, err
 	}
-	c.made.Store(true)
-	long, cancel := lingering(ctx)
+	c.created.Store(true)
+	long, cancel := withGrace(ctx)
 	defer cancel()
 	var last *client.Message
 	for n < limit {
@@ -205,7 +206,7 @@ func (c *consumerCommand) receive(ctx context.Context, conn *client.Conn, from *
 	return n, settled, err
 }
 
-// next waits for a message; nil when none came in time.
+// next waits for a message. It returns nil after --wait.
 func (c *consumerCommand) next(ctx context.Context, consumer *client.Consumer,
 ) (*client.Message, error) {
 	if c.Wait.Duration <= 0 {
@@ -220,7 +221,7 @@ func (c *consumerCommand) next(ctx context.Context, consumer *client.Consumer,
 	return m, err
 }
 
-// settle commits or acknowledges, whichever the session does.
+// settle commits a transacted session, or else acknowledges the message.
 func settle(ctx context.Context, session *client.Session, m *client.Message) error {
 	if session.Mode() == client.Transacted {
 		return session.Commit(ctx)
@@ -228,22 +229,23 @@ func settle(ctx context.Context, session *client.Session, m *client.Message) err
 	return m.Ack()
 }
 
-// text is what is shown of a message; seen is what is shown of a text that was sent.
-func (c *consumerCommand) text(m *client.Message, seen func(string) terminal.Text) terminal.Text {
+// text formats a message. formatBody is applied to text from the sender.
+func (c *consumerCommand) text(m *client.Message,
+	formatBody func(string) terminal.Text) terminal.Text {
 	body, err := m.Body()
 	if err != nil {
-		return shown(fmt.Sprintf("[%s %s: %v]", m.Kind(), m.ID, err))
+		return safeText(fmt.Sprintf("[%s %s: %v]", m.Kind(), m.ID, err))
 	}
 	switch body := body.(type) {
 	case string:
-		return seen(body)
+		return formatBody(body)
 	case []byte:
 		if c.BytesAsText {
-			return seen(string(body))
+			return formatBody(string(body))
 		}
-		return shown(fmt.Sprintf("[%s of %s]", m.Kind(), plural.Of(int64(len(body)), "byte")))
+		return safeText(fmt.Sprintf("[%s of %s]", m.Kind(), plural.Of(int64(len(body)), "byte")))
 	case nil:
-		return shown("[" + m.Kind() + "]")
+		return safeText("[" + m.Kind() + "]")
 	}
-	return shown(fmt.Sprintf("[%s %s]", m.Kind(), plain(body)))
+	return safeText(fmt.Sprintf("[%s %s]", m.Kind(), formatValue(body)))
 }

@@ -1,4 +1,12 @@
-// Package cli is the command line: hopwire start, status, explain and the others, as structs that
-// kong fills from arguments. With its tests it has more than 4,000 lines, as each command has a
-// file or two, and all share how brokers are found, what is printed, and the exit codes.
+// Package cli implements the hopwire command. Each subcommand is a struct that kong fills from the
+// arguments, with a Run method, in a file named after it. Main parses, runs and maps errors to exit
+// codes.
+//
+// There are three kinds of command. start runs brokers in this process, through the root package.
+// status, explain, stop and the other management commands find the brokers of this machine
+// (brokers.go) and use their control sockets. producer, consumer, browse and drain connect to a URL
+// as OpenWire clients (dial.go).
+//
+// All output goes through package terminal, because names and messages may contain control
+// characters.
 package cli

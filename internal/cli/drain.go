@@ -30,22 +30,22 @@ type drainCommand struct {
 	Wait time.Duration `default:"10s" help:"How long to wait for messages that consumers hold."`
 }
 
-// drainPatience bounds a question to the old broker that it may not know.
-const drainPatience = 30 * time.Second
+// drainTimeout limits requests that the old broker may not support and so never answer.
+const drainTimeout = 30 * time.Second
 
-// Help is the longer text of the command's help.
-func (*drainCommand) Help() string { return words["drainHelp"] }
+// Help returns the longer text of the command's help.
+func (*drainCommand) Help() string { return helpTexts["drainHelp"] }
 
-// Run moves the messages of queues, and tells what else the old broker has.
+// Run moves the messages of the queues, and reports what remains on the old broker.
 func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 	if c.Wait <= 0 {
 		return usageError{"--wait must be greater than 0"}
 	}
-	conn, leave, err := dial(ctx, c.From, c.User, c.Password, "", s.err)
+	conn, disconnect, err := dial(ctx, c.From, c.User, c.Password, "", s.err)
 	if err != nil {
 		return err
 	}
-	defer leave()
+	defer disconnect()
 	queues, err := c.queues(ctx, conn)
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
-	tellRest(ctx, s, d, conn)
+	printRemainder(ctx, s, d, conn)
 	if left > 0 {
 		return fmt.Errorf("%s not emptied; run the same command again to continue",
 			plural.Of(left, "queue"))
@@ -88,11 +88,11 @@ func (c *drainCommand) release(ctx context.Context, s *streams, queues policy.Li
 	return err
 }
 
-// queues gives those of the old broker that are meant, by the alphabet.
+// queues returns the selected queues of the old broker, sorted by name.
 func (c *drainCommand) queues(ctx context.Context, conn *client.Conn) (policy.List, error) {
 	var meant, found policy.List
 	for _, text := range c.Queues {
-		name, err := oneNamed(text)
+		name, err := parseSingleName(text)
 		if err != nil {
 			return nil, err
 		}
@@ -101,22 +101,23 @@ func (c *drainCommand) queues(ctx context.Context, conn *client.Conn) (policy.Li
 		}
 		meant = append(meant, name)
 	}
-	there, err := queuesOf(ctx, conn)
+	existing, err := listQueues(ctx, conn)
 	switch {
 	case err != nil:
 		return nil, err
-	case !there.known && (meant == nil || slices.ContainsFunc(meant, message.Destination.IsPattern)):
+	case !existing.known && (meant == nil || slices.ContainsFunc(meant,
+		message.Destination.IsPattern)):
 		return nil, usageError{"the old broker does not list its queues (its advisories are off, or" +
 			" this user may not read them); name each queue"}
-	case !there.known:
+	case !existing.known:
 		return meant, nil
 	}
 	for _, name := range meant {
-		if there.lacks(client.Queue(name.Name)) {
-			return nil, fmt.Errorf("the old broker has no %s%s", name, nearest(name.Name, there.names))
+		if existing.lacks(client.Queue(name.Name)) {
+			return nil, fmt.Errorf("the old broker has no %s%s", name, didYouMean(name.Name, existing.names))
 		}
 	}
-	for _, name := range slices.Sorted(slices.Values(there.names)) {
+	for _, name := range slices.Sorted(slices.Values(existing.names)) {
 		if q := (message.Destination{Kind: message.Queue, Name: name}); meant == nil || meant.Covers(q) {
 			found = append(found, q)
 		}
@@ -130,20 +131,20 @@ func checkQueues(ctx context.Context, s *streams, d *drain.Drain, queues policy.
 		if err != nil {
 			return fmt.Errorf("%s: %w", q, err)
 		}
-		terminal.Fprintf(s.out, "%s has %smessages\n", q, mark(!some, "no "))
+		terminal.Fprintf(s.out, "%s has %smessages\n", q, textIf(!some, "no "))
 	}
 	return nil
 }
 
-// moveAll gives how many of the queues are not empty afterwards.
+// moveAll drains the queues and returns how many are not empty afterwards.
 func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, queues policy.List,
 ) (left int, err error) {
 	total := 0
 	for _, q := range queues {
-		n, told := 0, time.Now()
+		n, reported := 0, time.Now()
 		err := d.Move(ctx, q, c.Wait, func(more int) {
-			if n += more; time.Since(told) >= unanswered {
-				told = time.Now()
+			if n += more; time.Since(reported) >= silenceWarning {
+				reported = time.Now()
 				terminal.Fprintf(s.err, "%s: %d moved so far\n", q, n)
 			}
 		})
@@ -168,11 +169,11 @@ func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, 
 	return left, nil
 }
 
-// tellRest lists what a drain does not move.
-func tellRest(ctx context.Context, s *streams, d *drain.Drain, conn *client.Conn) {
-	ctx, cancel := context.WithTimeout(ctx, drainPatience)
+// printRemainder lists what a drain does not move.
+func printRemainder(ctx context.Context, s *streams, d *drain.Drain, conn *client.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
-	tell := func(what string, n int, err error) {
+	report := func(what string, n int, err error) {
 		if err != nil {
 			terminal.Fprintf(s.out, "%s left on the old broker: unknown: %v\n", what, err)
 			return
@@ -180,27 +181,28 @@ func tellRest(ctx context.Context, s *streams, d *drain.Drain, conn *client.Conn
 		terminal.Fprintf(s.out, "%s left on the old broker: %d\n", what, n)
 	}
 	prepared, err := d.Prepared(ctx)
-	tell("prepared transactions", len(prepared), err)
+	report("prepared transactions", len(prepared), err)
 	for _, id := range prepared {
 		terminal.Fprintf(s.out, "  %s\n", id)
 	}
-	n, err := scheduledAt(ctx, conn)
-	tell("scheduled messages", n, err)
+	n, err := countScheduled(ctx, conn)
+	report("scheduled messages", n, err)
 	durables, err := d.Durables(ctx)
-	tell("durable subscriptions", len(durables), err)
+	report("durable subscriptions", len(durables), err)
 	var lines []string
 	for _, x := range durables {
 		lines = append(lines, fmt.Sprintf("%s of %s on %s%s", x.SubscriptionName, x.ClientID,
-			x.Destination, mark(x.Selector != "", "; selector "+x.Selector)))
+			x.Destination, textIf(x.Selector != "", "; selector "+x.Selector)))
 	}
 	for _, line := range slices.Sorted(slices.Values(lines)) {
 		terminal.Fprintf(s.out, "  %s\n", line)
 	}
 }
 
-// scheduledAt counts the jobs of ActiveMQ's scheduler. That sends a copy of each before it takes
-// the next message of the connection, which here marks the end; without a scheduler none come.
-func scheduledAt(ctx context.Context, conn *client.Conn) (int, error) {
+// countScheduled counts the jobs of ActiveMQ's scheduler. The scheduler sends a copy of each job
+// before it processes the connection's next message, so a second message marks the end. Without a
+// scheduler only that marker arrives.
+func countScheduled(ctx context.Context, conn *client.Conn) (int, error) {
 	session, err := conn.Session(ctx, client.DupsOKAck)
 	if err != nil {
 		return 0, err

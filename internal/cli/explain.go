@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"hopwire/internal/bridge"
@@ -26,9 +27,9 @@ type explainCommand struct {
 	All     bool   `short:"a" help:"List every subscription and destination."`
 }
 
-// Run prints why the messages of the queue or topic are where they are.
+// Run prints why the messages of a queue or topic are waiting.
 func (c *explainCommand) Run(ctx context.Context, s *streams) error {
-	name, err := named(c.Queue)
+	name, err := parseName(c.Queue)
 	if err != nil {
 		return err
 	}
@@ -36,79 +37,81 @@ func (c *explainCommand) Run(ctx context.Context, s *streams) error {
 	if several && c.Message != "" {
 		return usageError{fmt.Sprintf("--message needs a single destination, not %s", name)}
 	}
-	them, missing, err := c.find(ctx)
+	brokers, missing, err := c.find(ctx)
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.explain(ctx, s, running(them), name), missing)
+	return errors.Join(c.explain(ctx, s, running(brokers), name), missing)
 }
 
-// explain asks those that run.
-func (c *explainCommand) explain(ctx context.Context, s *streams, them []*asked,
+func (c *explainCommand) explain(ctx context.Context, s *streams, brokers []*localBroker,
 	name message.Destination,
 ) error {
 	if name.IsPattern() || name.IsComposite() {
-		return c.explainAll(ctx, s, them, name)
+		return c.explainAll(ctx, s, brokers, name)
 	}
-	found, err := explained(ctx, them, c.Queue, c.Message)
-	mostFirst(found)
+	found, err := fetchExplanations(ctx, brokers, c.Queue, c.Message)
+	sortByBacklog(found)
 	for _, x := range found {
 		c.print(s.out, x)
 	}
 	if len(found) > 0 || err != nil {
 		return err
 	}
-	return c.absent(ctx, them, name)
+	return c.notFound(ctx, brokers, name)
 }
 
-// explained asks all for one destination, or message; another than the one may have it.
-func explained(ctx context.Context, them []*asked, name, id string) ([]*manage.Explanation, error) {
-	found, err := every(ctx, them, func(ctx context.Context, a *asked) (*manage.Explanation, error) {
+// fetchExplanations asks all brokers about a destination or message, and skips those that do not
+// have it.
+func fetchExplanations(ctx context.Context, brokers []*localBroker, name,
+	id string) ([]*manage.Explanation, error) {
+	found, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Explanation,
+		error) {
 		x, err := a.Explain(ctx, name, id)
 		if err != nil && message.KindOf(err) == message.NotFound {
 			return nil, nil
 		}
 		if err == nil {
-			x.Broker = a.among(them)
+			x.Broker = a.among(brokers)
 		}
 		return x, err
 	})
 	return slices.DeleteFunc(found, func(x *manage.Explanation) bool { return x == nil }), err
 }
 
-// mostFirst puts first what has most messages, or sends that wait.
-func mostFirst(found []*manage.Explanation) {
+// sortByBacklog sorts by the number of messages and blocked sends, largest first.
+func sortByBacklog(found []*manage.Explanation) {
 	slices.SortStableFunc(found, func(x, y *manage.Explanation) int {
 		return cmp.Compare(y.Destination.Size+int64(y.Destination.Parked),
 			x.Destination.Size+int64(x.Destination.Parked))
 	})
 }
 
-// explainAll explains those destinations of a pattern or list that have messages, or sends that
-// wait, of each broker those with most first.
-func (c *explainCommand) explainAll(ctx context.Context, s *streams, them []*asked,
+// explainAll explains the destinations of a pattern or list that have messages or blocked sends.
+// For each broker the largest come first.
+func (c *explainCommand) explainAll(ctx context.Context, s *streams, brokers []*localBroker,
 	name message.Destination,
 ) error {
 	type taken struct {
-		of    *asked
-		dests []manage.Destination // with something to explain
+		of    *localBroker
+		dests []manage.Destination // those with something to explain
 		all   int
 	}
-	list, err := every(ctx, them, func(ctx context.Context, a *asked) (t taken, err error) {
+	list, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (t taken, err error) {
 		st, err := a.Status(ctx)
 		if err != nil {
 			return t, err
 		}
 		t.of = a
 		for _, d := range (statusView{All: true}).destinations(st.Destinations) {
-			if !takes(name, d.Name) {
+			if !matchesName(name, d.Name) {
 				continue
 			}
 			t.all++
 			if d.Size > 0 || d.Parked > 0 || strings.HasPrefix(d.Name, "topic://") &&
 				slices.ContainsFunc(st.Subscriptions, func(x manage.Subscription) bool {
 					to, _ := message.ParseDestination(x.Destination, message.Topic)
-					return x.Size > 0 && takes(to, d.Name)
+					return x.Size > 0 && matchesName(to, d.Name)
 				}) {
 				t.dests = append(t.dests, d)
 			}
@@ -118,41 +121,42 @@ func (c *explainCommand) explainAll(ctx context.Context, s *streams, them []*ask
 	all := 0
 	for _, t := range list {
 		all += t.all
-		shown, more := few(statusView{All: c.All}, t.dests, listMost)
+		shown, more := firstFew(statusView{All: c.All}, t.dests, maxListed)
 		for _, d := range shown {
-			found, failed := explained(ctx, []*asked{t.of}, d.Name, "")
+			found, failed := fetchExplanations(ctx, []*localBroker{t.of}, d.Name, "")
 			if err = errors.Join(err, failed); failed != nil {
-				break // others answer yet
+				break // continue with the other brokers
 			}
 			for _, x := range found {
-				x.Broker = t.of.among(them)
+				x.Broker = t.of.among(brokers)
 				c.print(s.out, x)
 			}
 		}
-		andMore(s.out, more, "destination", " on broker "+t.of.among(them)+" matching "+c.Queue,
+		andMore(s.out, more, "destination", " on broker "+t.of.among(brokers)+" matching "+c.Queue,
 			"hopwire explain --all")
 		if quiet := t.all - len(t.dests); quiet > 0 {
-			terminal.Fprintf(s.out, "broker %s  %s matches %s without messages\n", t.of.among(them), name,
-				plural.Of(quiet, mark(len(t.dests) > 0, "more ")+"destination"))
+			terminal.Fprintf(s.out, "broker %s  %s matches %s without messages\n", t.of.among(brokers), name,
+				plural.Of(quiet, textIf(len(t.dests) > 0, "more ")+"destination"))
 		}
 	}
 	if all == 0 && err == nil {
 		return message.Errorf(message.NotFound, "no running broker has a destination matching %s"+
-			" (asked: %s)", name, names(them))
+			" (asked: %s)", name, names(brokers))
 	}
 	return err
 }
 
-// takes reports whether a pattern or list takes a destination.
-func takes(name message.Destination, dest string) bool {
+// matchesName reports whether a pattern or list matches a destination.
+func matchesName(name message.Destination, dest string) bool {
 	d, _ := message.ParseDestination(dest, message.Queue)
 	return slices.ContainsFunc(name.Split(), func(m message.Destination) bool {
 		return m == d || policy.Matches(m, d)
 	})
 }
 
-// absent is why a destination, or a message, is not found: what has its name, or nearly.
-func (c *explainCommand) absent(ctx context.Context, them []*asked, name message.Destination,
+// notFound returns the error for a missing destination or message, with hints about similar names.
+func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
+	name message.Destination,
 ) error {
 	what := name.String()
 	if !strings.Contains(c.Queue, "://") {
@@ -160,9 +164,10 @@ func (c *explainCommand) absent(ctx context.Context, them []*asked, name message
 	}
 	if c.Message != "" {
 		return message.Errorf(message.NotFound, "no running broker has message %s on %s (asked: %s)",
-			c.Message, what, names(them))
+			c.Message, what, names(brokers))
 	}
-	list, err := every(ctx, them, func(ctx context.Context, a *asked) (*manage.Status, error) {
+	list, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
+		error) {
 		return a.Status(ctx)
 	})
 	if err != nil {
@@ -203,16 +208,15 @@ func (c *explainCommand) absent(ctx context.Context, them []*asked, name message
 		what += " (a wildcard must be a whole element: A.* matches one element, A.> any number)"
 	}
 	return message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s", what,
-		names(them), nearest(name.String(), near), beside(control.Others()))
+		names(brokers), didYouMean(name.String(), near), otherUsersHint(control.Others()))
 }
 
-// haveOf is "broker a has", or "brokers a, b have".
+// haveOf returns "broker a has" or "brokers a, b have".
 func haveOf(brokers []string) string {
 	return plural.Form(len(brokers), "broker", "brokers") + " " + strings.Join(brokers, ", ") + " " +
 		plural.Form(len(brokers), "has", "have")
 }
 
-// print prints one explanation.
 func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 	d := &x.Destination
 	terminal.Fprintf(out, "broker %s  %s: %s, %d in flight, %s, %s\n", x.Broker, d.Name,
@@ -225,7 +229,7 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 		terminal.Fprintf(out, "  No messages are waiting for durable subscriptions. Other subscribers"+
 			" only receive messages while they are connected.\n")
 	}
-	most := listMost
+	most := maxListed
 	if c.All {
 		most = len(x.Rows)
 	}
@@ -276,5 +280,99 @@ func printIdleBridge(out io.Writer, w *manage.ExplanationOfWay) {
 	terminal.Fprintf(out, "  bridge %s is not forwarding: %s\n", w.Bridge, strings.Join(why, "; "))
 	if len(why) == 1 { // otherwise the line already has the specific cause
 		printAdvice(out, w.Reason, message.Reason(w.Reason).Releases())
+	}
+}
+
+// printRows prints the rows of an explanation, which are sorted by size. Among rows with the same
+// reason it prints only the first most, and those with a remark or an unknown age.
+func printRows(out io.Writer, rows []manage.ExplanationRow, most int) {
+	type state struct{ reason, releases string }
+	alike := map[state]int{}
+	of := func(r *manage.ExplanationRow) state { return state{r.Reason, r.Releases} }
+	for i := range rows {
+		alike[of(&rows[i])]++
+	}
+	shown := map[state]int{}
+	left := map[state]int{}
+	var order []state
+	for i := range rows {
+		r := &rows[i]
+		s := of(r)
+		if shown[s] >= most && r.Remark == "" && !r.Unknown {
+			if left[s] == 0 {
+				order = append(order, s)
+			}
+			left[s]++
+			continue
+		}
+		terminal.Fprintf(out, "  %6d  %s%s\n", r.Count, r.Reason, describeSubscriber(r))
+		if shown[s]++; shown[s] == 1 || alike[s] <= most {
+			printAdvice(out, r.Reason, r.Releases)
+		}
+		if r.Remark != "" {
+			terminal.Fprintf(out, "          %s\n", r.Remark)
+		}
+		printOldest(out, r.Count,
+			manage.Oldest{SinceMs: r.SinceMs, Example: r.Example, Unknown: r.Unknown})
+	}
+	for _, s := range order {
+		if left[s] > 0 {
+			terminal.Fprintf(out, "  and %d more of %d with %s; see hopwire explain --all\n", left[s],
+				alike[s], s.reason)
+		}
+	}
+}
+
+// printAdvice prints what a reason code means and how to fix it. A newer broker may report a code
+// that has no meaning here.
+func printAdvice(out io.Writer, reason, fix string) {
+	var sentences []string
+	if meaning := message.Reason(reason).Words(); meaning != "" {
+		sentences = append(sentences, sentence(meaning))
+	}
+	if fix != "" {
+		sentences = append(sentences, "To fix: "+fix+".")
+	}
+	if len(sentences) > 0 {
+		terminal.Fprintf(out, "          %s\n", strings.Join(sentences, " "))
+	}
+}
+
+// sentence turns a non-empty clause into a sentence.
+func sentence(clause string) string { return strings.ToUpper(clause[:1]) + clause[1:] + "." }
+
+// maxSelectorChars is how much of a selector a row shows.
+const maxSelectorChars = 200
+
+// describeSubscriber formats the subscription of a row, with its client's address and its selector.
+func describeSubscriber(r *manage.ExplanationRow) string {
+	if r.Who == "" {
+		return ""
+	}
+	text := "  (" + r.Who + textIf(r.Address != "", " at "+r.Address)
+	if r.Selector != "" {
+		shown, more := []rune(r.Selector), ""
+		if len(shown) > maxSelectorChars {
+			shown, more = shown[:maxSelectorChars], "..."
+		}
+		text += ", selector " + strconv.Quote(string(shown)) + more
+	}
+	return text + ")"
+}
+
+// printOldest prints the age of the oldest of n messages, as far as it is known.
+func printOldest(out io.Writer, n int64, o manage.Oldest) {
+	switch {
+	case n == 1 && o.Example != "" && !o.Unknown:
+		terminal.Fprintf(out, "          arrived %s ago: %s\n", age(o.SinceMs), o.Example)
+	case o.Example != "" && o.Unknown:
+		terminal.Fprintf(out, "          the oldest readable arrived %s ago: %s\n", age(o.SinceMs),
+			o.Example)
+	case o.Unknown:
+		terminal.Fprintf(out, "          their age could not be read from the store\n")
+	case o.Example != "":
+		terminal.Fprintf(out, "          the oldest arrived %s ago: %s\n", age(o.SinceMs), o.Example)
+	case o.SinceMs > 0:
+		terminal.Fprintf(out, "          arrived more than %s ago\n", age(o.SinceMs))
 	}
 }

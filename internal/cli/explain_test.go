@@ -29,7 +29,7 @@ func TestATopicsSubscriptionsAreExplained(t *testing.T) {
 	expect(t, exitFailed, `no running broker has queue NONE \(asked: b\)`, "explain", "NONE")
 }
 
-func TestWhatWasRefusedStandsBelowWhatWaits(t *testing.T) {
+func TestRefusalsArePrintedBelowWaitingMessages(t *testing.T) {
 	var out strings.Builder
 	new(explainCommand).print(&out, &manage.Explanation{Broker: "b",
 		Destination: manage.Destination{Name: "queue://Q", Size: 30},
@@ -106,7 +106,7 @@ func TestPatternsAndMisspeltNamesAreExplained(t *testing.T) {
 		"explain", "topic://plain")
 }
 
-func TestWhatIsKnownOfTheOldestMessageIsTold(t *testing.T) {
+func TestTheAgeOfTheOldestMessageIsPrinted(t *testing.T) {
 	rows := []manage.ExplanationRow{
 		{Count: 2, Reason: "A", Releases: "r", Example: "ID:1", SinceMs: 9000},
 		{Count: 2, Reason: "B", Releases: "r", Example: "ID:2", SinceMs: 9000, Unknown: true},
@@ -190,7 +190,7 @@ func (a *answers) Explain(context.Context, string, string) (*manage.Explanation,
 	return &manage.Explanation{Destination: manage.Destination{Name: "queue://Q", Size: 1}}, a.why
 }
 
-func TestWhatSomeBrokersDoNotAnswerIsToldBesideWhatOthersDo(t *testing.T) {
+func TestUnresponsiveBrokersAreReportedWithTheOthersAnswers(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	for _, a := range []*answers{
 		{name: "a", status: message.Errorf(message.Internal, "a has no status")},
@@ -214,8 +214,8 @@ func TestWhatSomeBrokersDoNotAnswerIsToldBesideWhatOthersDo(t *testing.T) {
 func TestARowNamesTheMachineAndTheSelectorOfItsConsumer(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()
-	ctx, leave := context.WithCancel(t.Context())
-	defer leave()
+	ctx, disconnect := context.WithCancel(t.Context())
+	defer disconnect()
 	c, err := client.Dial(ctx, b.URL(), client.WithClientID("me"))
 	if err != nil {
 		t.Fatal(err)
@@ -236,14 +236,14 @@ func TestARowNamesTheMachineAndTheSelectorOfItsConsumer(t *testing.T) {
 	expect(t, exitDone, `at tcp://127.0.0.1:\d+, selector "kind='b{194}"\.\.\.\)\n`, "explain", "Q")
 }
 
-func TestWhereMessagesAreStandsFirst(t *testing.T) {
+func TestTheBrokerWithMostMessagesComesFirst(t *testing.T) {
 	of := func(broker string, size int64, parked int) *manage.Explanation {
 		return &manage.Explanation{Broker: broker,
 			Destination: manage.Destination{Size: size, Parked: parked}}
 	}
 	found := []*manage.Explanation{of("hub", 0, 0), of("region", 0, 1), of("shop", 15, 0),
 		of("x", 0, 0)}
-	mostFirst(found)
+	sortByBacklog(found)
 	got := ""
 	for _, x := range found {
 		got += x.Broker + " "

@@ -13,14 +13,14 @@ const description = "Hopwire is a message broker that replaces ActiveMQ Classic 
 	"Exit codes: 0 success, 1 failure, 2 invalid command line or file, 3 unavailable (a port, a" +
 	" lock or a broker)."
 
-// vars are what tags name as ${name}.
+// vars are the values of ${name} in struct tags.
 var vars = kong.Vars{"version": about(), "brokerURL": "tcp://localhost:61616"}
 
-// spellOut replaces each help tag of the form @name by its text in words.
-func spellOut(k *kong.Kong) error {
+// expandHelp replaces each help tag of the form @name by its text in helpTexts.
+func expandHelp(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
 		if v, ok := node.(*kong.Value); ok && strings.HasPrefix(v.Help, "@") {
-			if v.Help = words[v.Help[1:]]; v.Help == "" {
+			if v.Help = helpTexts[v.Help[1:]]; v.Help == "" {
 				return fmt.Errorf("no help text for %s", v.Name)
 			}
 		}
@@ -28,9 +28,9 @@ func spellOut(k *kong.Kong) error {
 	})
 }
 
-// words holds the help texts that are too long for a tag. They are not kong variables, because kong
-// would parse all of those for every flag, which takes a third of the start-up time.
-var words = map[string]string{
+// helpTexts holds the help texts that are too long for a tag. They are not kong variables, because
+// kong would parse all of those for every flag, which takes a third of the start-up time.
+var helpTexts = map[string]string{
 	"anyBrokerURL": "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --amqurl.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
 		" queue://TEST.",

@@ -59,7 +59,7 @@ func TestARefusedLoginNamesItsOptions(t *testing.T) {
 		{"java.lang.SecurityException", "u", " (check --user and --password)"},
 		{"javax.jms.InvalidClientIDException", "", ""},
 	} {
-		if got := loginCure(&client.BrokerError{Class: c.class}, c.user); got != c.want {
+		if got := loginHint(&client.BrokerError{Class: c.class}, c.user); got != c.want {
 			t.Errorf("%s of user %q: %q, want %q", c.class, c.user, got, c.want)
 		}
 	}

@@ -1,5 +1,11 @@
 package cli
 
+import (
+	"strings"
+
+	"hopwire/internal/config/schema"
+)
+
 const noEncryption = "Hopwire has no equivalent, but reads values that ActiveMQ encrypted if" +
 	" ACTIVEMQ_ENCRYPTION_PASSWORD is set"
 
@@ -29,8 +35,8 @@ var guessedCommands = map[string]string{
 	"import": "Hopwire cannot import messages from a file",
 }
 
-// meant returns the hint for a command that Hopwire does not have, or "".
-func meant(word string) string {
+// commandHint returns the hint for a command that Hopwire does not have, or "".
+func commandHint(word string) string {
 	if text := activeMQCommands[word]; text != "" {
 		return word + " is an ActiveMQ command; " + text
 	}
@@ -38,4 +44,16 @@ func meant(word string) string {
 		return "unknown command " + word + "; " + text
 	}
 	return ""
+}
+
+// maxSuggestions limits the names suggested for a misspelt one.
+const maxSuggestions = 3
+
+// didYouMean returns a suffix for an error that suggests similar names, or "".
+func didYouMean(name string, all []string) string {
+	near := schema.Near(name, all)
+	if len(near) == 0 {
+		return ""
+	}
+	return "; did you mean " + strings.Join(near[:min(len(near), maxSuggestions)], ", ") + "?"
 }

@@ -74,7 +74,7 @@ func hostileClient(t *testing.T, url string) {
 	}
 }
 
-func TestNoNameOfOthersReachesTheTerminalAsItIs(t *testing.T) {
+func TestUntrustedNamesAreEscaped(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	hostileClient(t, b.URL())

@@ -15,7 +15,7 @@ type initCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*initCommand) Help() string { return words["initHelp"] }
+func (*initCommand) Help() string { return helpTexts["initHelp"] }
 
 // Run writes a new configuration.
 func (c *initCommand) Run(s *streams) error {

@@ -87,7 +87,7 @@ func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 }
 
 // What was sent and not answered is neither confirmed nor not there.
-func TestAProducerThatIsInterruptedTellsWhatWasNotAnswered(t *testing.T) {
+func TestAnInterruptedProducerReportsUnconfirmedSends(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
 	for _, c := range []struct {
 		queue, more string                  // the end of the line
@@ -156,7 +156,7 @@ func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
 }
 
 // What was rolled back cannot come in; a commit whose answer was lost may have taken place.
-func TestOnlyACommitThatWasNotRefusedMayHold(t *testing.T) {
+func TestOnlyACommitThatWasNotRefusedMayHaveSucceeded(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want bool
@@ -168,7 +168,7 @@ func TestOnlyACommitThatWasNotRefusedMayHold(t *testing.T) {
 		{fmt.Errorf("%w: %w", client.ErrInDoubt, context.Canceled), true},
 		{errors.Join(client.ErrInDoubt, client.ErrUnavailable), true},
 	} {
-		if got := mayHold(c.err); got != c.want {
+		if got := mayHaveCommitted(c.err); got != c.want {
 			t.Errorf("%v: it may hold: %v", c.err, got)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/rungroup"
 )
 
-// readTime limits the reading of a configuration, which may be a pipe that nobody writes to.
+// readTime limits the reading of a configuration, which may be a pipe without a writer.
 var readTime = 30 * time.Second
 
 // load reads a broker's file.
@@ -42,12 +42,12 @@ func readInTime[T any](ctx context.Context, file string, read func() (*T, error)
 		return nil, fmt.Errorf("interrupted while reading %s: %w", file, context.Cause(ctx))
 	case <-late.C:
 		return nil, fileError{fmt.Errorf("reading %s, or a file that it refers to, timed out after %s%s",
-			file, readTime, pipeAsked(file))}
+			file, readTime, pipeHint(file))}
 	}
 }
 
-// pipeAsked asks about a file that was not read, if it is no regular one.
-func pipeAsked(file string) string {
+// pipeHint suggests a cause for a timeout if the file is not a regular one.
+func pipeHint(file string) string {
 	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {
 		return ""
 	}

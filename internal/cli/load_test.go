@@ -12,7 +12,7 @@ import (
 )
 
 // A pipe that nobody writes to is a file without an end.
-func TestAFileThatDoesNotEndHoldsNobody(t *testing.T) {
+func TestReadingAnEndlessFileCanBeInterruptedAndTimesOut(t *testing.T) {
 	for _, c := range []struct {
 		args []string
 		code int

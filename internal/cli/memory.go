@@ -17,37 +17,37 @@ import (
 )
 
 const (
-	trimLook = time.Second
-	// calmBytes is what may be allocated from one look to the next when little is to be done.
+	trimInterval = time.Second
+	// calmBytes is the most that an idle process allocates in one trimInterval.
 	calmBytes = 2 << 20
-	// trimBytes is what must have been allocated since memory was last given back.
+	// trimBytes is the least that must have been allocated since the last trim.
 	trimBytes = 64 << 20
-	// A heap of up to spareBytes keeps its memory for spareLooks calm looks: a burst that has to
-	// fetch it from the system anew costs a fifth more CPU.
-	spareBytes, spareLooks = 256 << 20, 10
-	// cushionBytes is what may lie as garbage in a small heap: see cushion.
-	cushionBytes = 64 << 20
-	// heapPercent of the memory there is may be Go's; the rest is for the program itself, sockets
-	// and what is on its way to the disk.
+	// A heap of up to spareBytes is trimmed only after spareIntervals idle intervals, because a burst
+	// that must get its memory back from the system costs a fifth more CPU.
+	spareBytes, spareIntervals = 256 << 20, 10
+	// ballastBytes is the size of the ballast.
+	ballastBytes = 64 << 20
+	// heapPercent is the share of the available memory for the Go heap. The rest is for the binary,
+	// socket buffers and the page cache.
 	heapPercent = 80
 )
 
-// cushion counts as memory in use for the garbage collector alone. Nobody touches it, so there is
-// no memory behind it. What is on its way through a busy broker takes a few MiB, and is garbage
-// soon: collected each time it has doubled, it was so dozens of times a second, a fifth of all CPU.
-// There is none where the environment says how much garbage may lie.
-func cushion() []byte {
+// ballast returns an allocation that raises the garbage collector's target. It is never touched, so
+// it uses no physical memory. A busy broker has only a few MiB of live data, and without the
+// ballast it would collect dozens of times a second, for a fifth of its CPU. There is no ballast if
+// GOGC or GOMEMLIMIT is set.
+func ballast() []byte {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return nil
 	}
-	c := make([]byte, cushionBytes)
-	vacate(c) // of memory that was in use before, the runtime makes zeros
+	c := make([]byte, ballastBytes)
+	releasePages(c) // the runtime touches reused pages to zero them
 	return c
 }
 
-// heapLimit is near what size garbage is collected more often, where the heap would else grow to
-// twice of what is in use: what the brokers' limits allow, if all have one, within the memory there
-// is. It comes with its reason; 0 is no limit.
+// heapLimit returns the soft limit for the Go heap and the reason for it, or 0 for no limit. It is
+// the sum of the brokers' memory limits if all have one, capped at heapPercent of the available
+// memory.
 func heapLimit(brokers []int64, m machine.Memory) (bytes int64, why string) {
 	if !slices.Contains(brokers, 0) {
 		for _, n := range brokers {
@@ -65,9 +65,9 @@ func heapLimit(brokers []int64, m machine.Memory) (bytes int64, why string) {
 	return most, fmt.Sprintf("%d %% of the %s's %s", heapPercent, whose, plural.Bytes(m.Bytes))
 }
 
-// tune sets Go's memory limit, unless the environment does, and tells in one line what the runtime
-// works with. Processors are the runtime's own choice, which follows a cgroup's quota.
-func tune(setups []*hopwire.Setup, cushion []byte) string {
+// tuneRuntime sets Go's memory limit unless GOMEMLIMIT does, and returns a line that describes the
+// runtime's settings. GOMAXPROCS is left to the runtime, which follows the cgroup's quota.
+func tuneRuntime(setups []*hopwire.Setup, ballast []byte) string {
 	var brokers []int64
 	for _, s := range setups {
 		brokers = append(brokers, s.MemoryBytes())
@@ -76,23 +76,23 @@ func tune(setups []*hopwire.Setup, cushion []byte) string {
 	if given := os.Getenv("GOMEMLIMIT"); given != "" {
 		limit = given
 	} else if n, why := heapLimit(brokers, machine.Available()); n > 0 {
-		debug.SetMemoryLimit(n + int64(len(cushion)))
+		debug.SetMemoryLimit(n + int64(len(ballast)))
 		limit = plural.Bytes(n) + " (" + why + ")"
 	}
 	garbage := cmp.Or(os.Getenv("GOGC"), "100")
-	if cushion != nil {
-		garbage += " plus " + plural.Bytes(int64(len(cushion)))
+	if ballast != nil {
+		garbage += " plus " + plural.Bytes(int64(len(ballast)))
 	}
 	return fmt.Sprintf("  runtime   GOMAXPROCS %d, GOMEMLIMIT %s, GOGC %s", runtime.GOMAXPROCS(0),
 		limit, garbage)
 }
 
-// trim gives memory back to the system when much was allocated and nothing is any more. Without it
-// what large messages took stays resident for minutes: nobody collects garbage while nothing is
-// allocated. It begins with what reading the command line and the files left.
+// trim returns memory to the system when the process becomes idle after allocating much. An idle
+// process collects no garbage, so the memory of large messages would stay resident for minutes. The
+// first trim frees the garbage of start-up.
 func trim(ctx context.Context) error {
 	debug.FreeOSMemory()
-	tick := time.NewTicker(trimLook)
+	tick := time.NewTicker(trimInterval)
 	defer tick.Stop()
 	var t trimmer
 	for {
@@ -107,29 +107,30 @@ func trim(ctx context.Context) error {
 	}
 }
 
-// heapFigures gives the bytes that were allocated since the start of the process, and those that
-// the heap has from the system beside the cushion, in use or not.
+// heapFigures returns the bytes allocated since the process started, and the bytes that the heap
+// holds, used or free, without the ballast.
 func heapFigures() (allocated, held uint64) {
 	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	metrics.Read(s)
 	held = s[1].Value.Uint64() + s[2].Value.Uint64()
-	return s[0].Value.Uint64(), held - min(held, cushionBytes)
+	return s[0].Value.Uint64(), held - min(held, ballastBytes)
 }
 
-// trimmer decides when memory is given back.
+// trimmer decides when to return memory to the system.
 type trimmer struct {
-	last, trimmed uint64 // what was allocated until the last look, and until the last trim
-	calm          int    // looks in a row
+	last, trimmed uint64 // total allocation at the last check, and at the last trim
+	calm          int    // consecutive idle intervals
 }
 
-// due takes a look at the heapFigures.
+// due takes the current heapFigures and reports whether to trim now.
 func (t *trimmer) due(allocated, held uint64) bool {
 	if t.calm++; allocated-t.last >= calmBytes {
 		t.calm = 0
 	}
 	t.last = allocated
-	if t.calm == 0 || t.calm < spareLooks && held <= spareBytes || allocated-t.trimmed < trimBytes {
+	if t.calm == 0 || t.calm < spareIntervals && held <= spareBytes ||
+		allocated-t.trimmed < trimBytes {
 		return false
 	}
 	t.trimmed = allocated

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/machine"
 )
 
-func TestMemoryIsGivenBackOnceItIsCalmAfterMuchWasAllocated(t *testing.T) {
+func TestMemoryIsReturnedWhenIdleAfterABurst(t *testing.T) {
 	const mib = 1 << 20
 	var tr trimmer
 	for i, c := range []struct {
@@ -31,52 +31,52 @@ func TestMemoryIsGivenBackOnceItIsCalmAfterMuchWasAllocated(t *testing.T) {
 
 func TestASmallHeapKeepsItsMemoryBetweenBursts(t *testing.T) {
 	var tr trimmer
-	for burst, looks := range []int{spareLooks - 1, spareLooks - 1, 2 * spareLooks} {
+	for burst, looks := range []int{spareIntervals - 1, spareIntervals - 1, 2 * spareIntervals} {
 		for look := range looks + 1 {
-			if got := tr.due(uint64(burst+1)<<30, spareBytes); got != (look == spareLooks) {
+			if got := tr.due(uint64(burst+1)<<30, spareBytes); got != (look == spareIntervals) {
 				t.Errorf("%d calm looks after burst %d: %t", look, burst, got)
 			}
 		}
 	}
 }
 
-func TestTheCushionLetsGarbageLie(t *testing.T) {
+func TestTheBallastDelaysCollections(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
-	held := cushion()
+	held := ballast()
 	runtime.GC()
 	goal := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
 	metrics.Read(goal)
-	if g := goal[0].Value.Uint64(); g < 2*cushionBytes {
+	if g := goal[0].Value.Uint64(); g < 2*ballastBytes {
 		t.Errorf("garbage is collected when the heap has %d bytes", g)
 	}
 	runtime.KeepAlive(held)
 }
 
-func TestWhoSaysHowMuchGarbageMayLieHasNoCushion(t *testing.T) {
+func TestGCSettingsInTheEnvironmentDisableTheBallast(t *testing.T) {
 	for name, value := range map[string]string{"GOGC": "400", "GOMEMLIMIT": "64MiB"} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("GOGC", "")
 			t.Setenv("GOMEMLIMIT", "")
 			t.Setenv(name, value)
-			if c := cushion(); c != nil {
+			if c := ballast(); c != nil {
 				t.Errorf("it has %d bytes", len(c))
 			}
 		})
 	}
 }
 
-func TestNoMemoryIsBehindWhatIsVacated(t *testing.T) {
+func TestReleasedPagesAreNotResident(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("memory is given back on Linux alone")
 	}
-	b := make([]byte, cushionBytes)
+	b := make([]byte, ballastBytes)
 	for i := range b {
 		b[i] = 1
 	}
 	before := residentBytes(t)
-	vacate(b)
-	if freed := before - residentBytes(t); freed < cushionBytes/2 {
+	releasePages(b)
+	if freed := before - residentBytes(t); freed < ballastBytes/2 {
 		t.Errorf("%d bytes less are resident", freed)
 	}
 	if b[0] != 0 || b[len(b)-1] != 0 {
@@ -97,7 +97,7 @@ func residentBytes(t *testing.T) int64 {
 	return pages * int64(os.Getpagesize())
 }
 
-func TestTheHeapStaysWithinTheLimitsAndTheMemoryThereIs(t *testing.T) {
+func TestTheHeapLimitFollowsBrokerLimitsAndAvailableMemory(t *testing.T) {
 	box, host := machine.Memory{Bytes: 1000, Cgroup: true}, machine.Memory{Bytes: 1000}
 	for _, c := range []struct {
 		brokers []int64

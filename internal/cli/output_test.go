@@ -40,7 +40,7 @@ func TestHelpAndChecksThatCannotBePrintedFail(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBePrintedIsNotAcknowledged(t *testing.T) {
+func TestAMessageThatCannotBePrintedIsNotAcknowledged(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	at := "--brokerUrl=" + b.URL()

@@ -22,8 +22,8 @@ import (
 	"hopwire/internal/terminal"
 )
 
-// payloadLimit is how many bytes --payloadUrl may give, and a size may say: a broker's frame is 100
-// MiB, if nobody says otherwise, and holds the headers as well.
+// payloadLimit is the largest body. It leaves space for the headers within the default frame limit
+// of 100 MiB.
 const payloadLimit = 100<<20 - 64<<10
 
 // pause waits between messages.
@@ -59,45 +59,45 @@ type producerCommand struct {
 	Priority   int     `name:"messagePriority" default:"4" help:"Priority, 0 to 9."`
 	Undated    yesNo   `name:"disableMessageTimestamp" help:"Do not set JMSTimestamp."`
 
-	asked  questions
-	open   atomic.Int64 // messages that are sent, or committed, and of which nothing was heard
-	undone atomic.Int64 // messages that were sent in a transaction that was not committed
-	heard  refusals     // of sends in transactions
+	requests    requestCounter
+	unconfirmed atomic.Int64 // messages sent or committed, but not confirmed
+	rolledBack  atomic.Int64 // messages sent in a transaction that was not committed
+	refused     firstError   // for sends in transactions
 }
 
-// questions counts what the broker was asked, sends and commits, and its answers.
-type questions struct{ asked, answered atomic.Int64 }
+// requestCounter counts the sends and commits, and the broker's responses to them.
+type requestCounter struct{ sent, answered atomic.Int64 }
 
-// unanswered is how long a broker that answers nothing goes untold; each look is whether it does.
+// The producer warns after silenceWarning without a response, and checks every checkInterval.
 const (
-	unanswered = 10 * time.Second
-	look       = time.Second
+	silenceWarning = 10 * time.Second
+	checkInterval  = time.Second
 )
 
-// of asks one and waits for its answer.
-func (q *questions) of(f func() error) error {
-	q.asked.Add(1)
+// count counts f as one request and its response.
+func (q *requestCounter) count(f func() error) error {
+	q.sent.Add(1)
 	defer q.answered.Add(1)
 	return f()
 }
 
-// watch tells of a broker that does not answer, once until it does.
-func (q *questions) watch(ctx context.Context, out *lines, to *client.Destination) error {
-	var last, before int64 // answers, and questions without one
+// watch prints a warning once for each period in which the broker does not respond.
+func (q *requestCounter) watch(ctx context.Context, out *lines, to *client.Destination) error {
+	var last, before int64 // responses and open requests at the last check
 	quiet := time.Duration(0)
-	for pause(ctx, look) == nil {
+	for pause(ctx, checkInterval) == nil {
 		n := q.answered.Load()
-		open := q.asked.Load() - n
+		open := q.sent.Load() - n
 		if n != last || before == 0 || open == 0 {
 			quiet = 0
 		} else {
-			quiet += look
+			quiet += checkInterval
 		}
 		last, before = n, open
-		if quiet == unanswered {
+		if quiet == silenceWarning {
 			name := client.FormatDestination(to)
 			if err := out.printf("the broker has not responded for %s: %s to %s not confirmed; to"+
-				" check for flow control, see its log or hopwire explain %s\n", unanswered,
+				" check for flow control, see its log or hopwire explain %s\n", silenceWarning,
 				plural.Of(open, "send"), name, name); err != nil {
 				return err
 			}
@@ -107,7 +107,7 @@ func (q *questions) watch(ctx context.Context, out *lines, to *client.Destinatio
 }
 
 // Help returns the longer text of the command's help.
-func (*producerCommand) Help() string { return words["producerHelp"] }
+func (*producerCommand) Help() string { return helpTexts["producerHelp"] }
 
 // warnOfIgnoredInput warns a user who pipes messages in and expects them to be sent. It is not an
 // error, because scripts and ssh often leave an unrelated pipe on standard input.
@@ -157,22 +157,22 @@ func (c *producerCommand) Run(ctx context.Context, s *streams) error {
 		}
 		c.Text = &text
 	}
-	c.heard.told = make(chan struct{})
-	tell := telling(s.err)
+	c.refused.done = make(chan struct{})
+	onError := printAsyncErrors(s.err)
 	if c.Batch > 0 {
-		tell = c.heard.hear
+		onError = c.refused.set
 	}
-	conn, leave, err := dialTelling(ctx, c.BrokerURL, c.User, c.Password, "", s.err, tell)
+	conn, disconnect, err := dialWithHandler(ctx, c.BrokerURL, c.User, c.Password, "", s.err, onError)
 	if err != nil {
 		return err
 	}
-	defer leave()
+	defer disconnect()
 	out := &lines{out: s.out}
 	var all atomic.Int64
-	told := s.err
+	errOut := s.err
 	watch := rungroup.New(ctx)
 	watch.Go("producer watch", func(ctx context.Context) error {
-		return c.asked.watch(ctx, &lines{out: told}, to)
+		return c.requests.watch(ctx, &lines{out: errOut}, to)
 	})
 	defer watch.Stop()
 	err = parallel(ctx, "producer", c.Threads, func(one context.Context, name string) error {
@@ -180,26 +180,26 @@ func (c *producerCommand) Run(ctx context.Context, s *streams) error {
 		n, err := c.send(one, conn, to)
 		all.Add(n)
 		if ctx.Err() != nil {
-			return err // one line tells of all threads
+			return err // one line reports all threads
 		}
 		_ = out.printf("%s: sent %s to %s %s\n", name, plural.Of(n, "message"),
-			client.FormatDestination(to), rate(n, time.Since(started))) // the end tells of it
+			client.FormatDestination(to), rate(n, time.Since(started))) // Main reports write errors
 		return err
 	})
 	if ctx.Err() != nil {
 		done := fmt.Sprintf("the broker confirmed %s to %s", plural.Of(all.Load(), "message"),
 			client.FormatDestination(to))
-		return interruptedError{done + c.rest()}
+		return interruptedError{done + c.unconfirmedNote()}
 	}
 	if err == nil {
-		err = c.heard.first() // a broker may commit what it did not refuse
+		err = c.refused.first() // a commit can succeed although a send was refused
 	}
 	return err
 }
 
-// rest tells of what was sent beside what the broker confirmed.
-func (c *producerCommand) rest() (text string) {
-	if n := c.open.Load(); n > 0 {
+// unconfirmedNote describes the messages that were sent but not confirmed.
+func (c *producerCommand) unconfirmedNote() (text string) {
+	if n := c.unconfirmed.Load(); n > 0 {
 		what := "sent"
 		if c.Batch > 0 {
 			what = "committed"
@@ -207,7 +207,7 @@ func (c *producerCommand) rest() (text string) {
 		text = fmt.Sprintf("; %d more %s %s but not confirmed, so %s may still arrive", n,
 			plural.Form(n, "was", "were"), what, plural.Form(n, "it", "they"))
 	}
-	if n := c.undone.Load(); n > 0 {
+	if n := c.rolledBack.Load(); n > 0 {
 		text += fmt.Sprintf("; %d more %s sent in a transaction that was rolled back, so %s not arrive",
 			n, plural.Form(n, "was", "were"), plural.Form(n, "it will", "they will"))
 	}
@@ -227,7 +227,7 @@ func (l *lines) printf(format string, args ...any) error {
 	return err
 }
 
-// parallel runs something several times at once and gives the first errors.
+// parallel runs f in n goroutines and waits for them.
 func parallel(ctx context.Context, name string, n int,
 	f func(ctx context.Context, name string) error,
 ) error {
@@ -252,7 +252,7 @@ func rate(n int64, took time.Duration) string {
 	return text
 }
 
-// send sends the messages of one thread and counts those that the broker has.
+// send runs one producer thread and returns the number of confirmed messages.
 func (c *producerCommand) send(ctx context.Context, conn *client.Conn, to *client.Destination,
 ) (int64, error) {
 	mode := client.AutoAck
@@ -282,18 +282,18 @@ func (c *producerCommand) send(ctx context.Context, conn *client.Conn, to *clien
 	var taken atomic.Int64
 	refused := make(chan error, 1)
 	for i := range c.Count {
-		c.asked.asked.Add(1)
-		c.open.Add(1)
+		c.requests.sent.Add(1)
+		c.unconfirmed.Add(1)
 		err = producer.SendAsync(ctx, c.message(i), func(err error) {
-			c.asked.answered.Add(1)
+			c.requests.answered.Add(1)
 			var no *client.BrokerError
 			switch {
 			case err == nil:
-				c.open.Add(-1)
+				c.unconfirmed.Add(-1)
 				taken.Add(1)
 				return
 			case errors.As(err, &no):
-				c.open.Add(-1)
+				c.unconfirmed.Add(-1)
 			}
 			select {
 			case refused <- err:
@@ -301,7 +301,7 @@ func (c *producerCommand) send(ctx context.Context, conn *client.Conn, to *clien
 			}
 		})
 		if err != nil {
-			c.open.Add(-1) // it was not sent
+			c.unconfirmed.Add(-1) // it was not sent
 		} else {
 			err = pause(ctx, c.Sleep.Duration)
 		}
@@ -309,53 +309,53 @@ func (c *producerCommand) send(ctx context.Context, conn *client.Conn, to *clien
 			break
 		}
 	}
-	long, cancel := lingering(ctx)
+	long, cancel := withGrace(ctx)
 	defer cancel()
-	err = besides(err, producer.Close(long))
+	err = joinErrors(err, producer.Close(long))
 	select {
 	case no := <-refused:
-		err = besides(no, err)
+		err = joinErrors(no, err)
 	default:
 	}
 	return taken.Load(), err
 }
 
-// besides joins two errors, unless both tell of the one connection that was lost.
-func besides(first, second error) error {
+// joinErrors is errors.Join, but reports a lost connection only once.
+func joinErrors(first, second error) error {
 	if errors.Is(first, client.ErrUnavailable) && errors.Is(second, client.ErrUnavailable) {
 		return first
 	}
 	return errors.Join(first, second)
 }
 
-// sendBatches sends in transactions. A send that the broker refuses ends it, and is why: what a
-// commit answers then is that there is no transaction.
+// sendBatches sends in transactions. If the broker refuses a send, that error is returned rather
+// than the commit's, which would only say that there is no transaction.
 func (c *producerCommand) sendBatches(ctx context.Context, session *client.Session,
 	producer *client.Producer,
 ) (committed int64, err error) {
 	open := int64(0)
-	defer func() { c.undone.Add(open) }() // the end of the connection rolls it back
-	long, cancel := lingering(ctx)
+	defer func() { c.rolledBack.Add(open) }() // closing the connection rolls them back
+	long, cancel := withGrace(ctx)
 	defer cancel()
 	for i := range c.Count {
-		if err := c.asked.of(func() error { return producer.Send(ctx, c.message(i)) }); err != nil {
+		if err := c.requests.count(func() error { return producer.Send(ctx, c.message(i)) }); err != nil {
 			return committed, err
 		}
 		open++
-		if err := c.heard.first(); err != nil {
+		if err := c.refused.first(); err != nil {
 			return committed, err
 		}
 		if open == int64(c.Batch) || i == c.Count-1 {
-			err := c.asked.of(func() error { return session.Commit(long) })
+			err := c.requests.count(func() error { return session.Commit(long) })
 			switch {
 			case err == nil:
 				committed, open = committed+open, 0
-			case mayHold(err):
-				c.open.Add(open)
+			case mayHaveCommitted(err):
+				c.unconfirmed.Add(open)
 				open = 0
 			}
 			if _, refused := errors.AsType[*client.BrokerError](err); refused {
-				err = cmp.Or(c.heard.soon(), err)
+				err = cmp.Or(c.refused.soon(), err)
 			}
 			if err != nil {
 				return committed, err
@@ -368,48 +368,49 @@ func (c *producerCommand) sendBatches(ctx context.Context, session *client.Sessi
 	return committed, nil
 }
 
-// refusals keeps the first of what a broker refuses without having been asked for an answer.
-type refusals struct {
+// firstError keeps the first error that the broker sends unrequested.
+type firstError struct {
 	once sync.Once
-	why  error
-	told chan struct{} // closed when why is there
+	err  error
+	done chan struct{} // closed once err is set
 }
 
-func (r *refusals) hear(err error) { r.once.Do(func() { r.why = err; close(r.told) }) }
+func (r *firstError) set(err error) { r.once.Do(func() { r.err = err; close(r.done) }) }
 
-// first is nil if there was none.
-func (r *refusals) first() error {
+// first returns the error, or nil.
+func (r *firstError) first() error {
 	select {
-	case <-r.told:
-		return r.why
+	case <-r.done:
+		return r.err
 	default:
 		return nil
 	}
 }
 
-// soon is first, after a moment: an answer that comes behind it is told on another goroutine.
-func (r *refusals) soon() error {
+// soon is first, but waits up to a second. The error is delivered on another goroutine, so a later
+// response can overtake it.
+func (r *firstError) soon() error {
 	late := time.NewTimer(time.Second)
 	defer late.Stop()
 	select {
-	case <-r.told:
+	case <-r.done:
 	case <-late.C:
 	}
 	return r.first()
 }
 
-// mayHold reports whether a transaction whose commit failed may have been committed all the same.
-func mayHold(err error) bool {
+// mayHaveCommitted reports whether a transaction may be committed although Commit failed.
+func mayHaveCommitted(err error) bool {
 	if errors.Is(err, client.ErrCommittedInPart) {
 		return true
 	}
 	_, refused := errors.AsType[*client.BrokerError](err)
-	// A commit that was given up before it was sent is no ErrInDoubt.
+	// A commit that was cancelled before it was sent is not ErrInDoubt.
 	given := errors.Is(err, context.Canceled) && !errors.Is(err, client.ErrInDoubt)
 	return !refused && !given && !errors.Is(err, client.ErrRolledBack)
 }
 
-// message makes the message of a number.
+// message builds message number i.
 func (c *producerCommand) message(i int) *client.Message {
 	var m *client.Message
 	switch {
@@ -427,7 +428,7 @@ func (c *producerCommand) message(i int) *client.Message {
 	return m
 }
 
-// payload reads a file or an http address.
+// payload reads a file or an HTTP URL.
 func payload(ctx context.Context, where string) (string, error) {
 	scheme, rest, found := strings.Cut(where, ":")
 	if !found || !address.IsScheme(scheme) {

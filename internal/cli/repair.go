@@ -20,10 +20,10 @@ type repairCommand struct {
 	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
 }
 
-// Help is what the help of the command ends with.
-func (repairCommand) Help() string { return words["repairHelp"] }
+// Help returns the longer text of the command's help.
+func (repairCommand) Help() string { return helpTexts["repairHelp"] }
 
-// Run repairs the stores of brokers that do not run.
+// Run repairs the stores of stopped brokers.
 func (c *repairCommand) Run(ctx context.Context, s *streams) error {
 	var setups []*hopwire.Setup
 	for _, f := range c.Files {
@@ -31,7 +31,7 @@ func (c *repairCommand) Run(ctx context.Context, s *streams) error {
 		if err != nil {
 			return err
 		}
-		// What the file says of access is not asked here: nothing listens.
+		// Access restrictions do not matter here, because no port is opened.
 		setup, err := load(ctx, file, hopwire.Options{Compat: c.Compat, Defines: c.Define,
 			IgnoreSecurity: true, IgnoreUnknownPlugins: true, Log: slog.New(slog.DiscardHandler)})
 		if err != nil {
@@ -39,7 +39,7 @@ func (c *repairCommand) Run(ctx context.Context, s *streams) error {
 		}
 		setups = append(setups, setup)
 	}
-	if err := distinct(setups); err != nil {
+	if err := checkConflicts(setups); err != nil {
 		return err
 	}
 	for _, setup := range setups {
@@ -48,13 +48,13 @@ func (c *repairCommand) Run(ctx context.Context, s *streams) error {
 			return err
 		}
 		terminal.Fprintf(s.out, "broker %s, store %s", setup.Name(), setup.Folder())
-		tellRepaired(s.out, r)
+		printRepaired(s.out, r)
 	}
 	return nil
 }
 
-// tellRepaired tells what became of a store.
-func tellRepaired(out io.Writer, r *hopwire.Repaired) {
+// printRepaired prints the result of a repair.
+func printRepaired(out io.Writer, r *hopwire.Repaired) {
 	switch {
 	case r.Kept == "" && r.Format != "":
 		terminal.Fprintf(out, ": %s; nothing else was damaged\n", r.Format)
@@ -101,7 +101,7 @@ func tellRepaired(out io.Writer, r *hopwire.Repaired) {
 	}
 	terminal.Fprintf(out, "  total: %s copied, %s\n", plural.Of(copied, "message"), unread)
 	terminal.Fprintf(out, "  the damaged store (%d MiB) is kept in %s; when you no longer need it:"+
-		" rm -r %s\n", (r.KeptBytes+1<<20-1)>>20, r.Kept, quoted(r.Kept))
+		" rm -r %s\n", (r.KeptBytes+1<<20-1)>>20, r.Kept, shellQuote(r.Kept))
 }
 
 func atLeast(n int64, more bool) string {
@@ -111,8 +111,8 @@ func atLeast(n int64, more bool) string {
 	return fmt.Sprint(n)
 }
 
-// quoted gives a path as a POSIX shell takes it for one word that is no option.
-func quoted(path string) string {
+// shellQuote quotes a path so that a POSIX shell passes it as one argument that is not an option.
+func shellQuote(path string) string {
 	if strings.HasPrefix(path, "-") {
 		path = "./" + path
 	}

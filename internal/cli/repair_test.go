@@ -93,7 +93,7 @@ func TestARepairDoesNotCountWhatIsNotKnown(t *testing.T) {
 	} {
 		r.Kept = "db.damaged-x"
 		var out strings.Builder
-		tellRepaired(&out, r)
+		printRepaired(&out, r)
 		if !strings.Contains(out.String(), "  "+want+"\n") {
 			t.Errorf("want %q in %s", want, out.String())
 		}
@@ -105,7 +105,7 @@ func TestTheOldStoreIsNamedForAShell(t *testing.T) {
 	for _, path := range []string{"data/shop/db.damaged-20261130-161248", "/a b/$HOME/it's", "-r",
 		"~/x", "a\\b", "*", "x;y", "é"} {
 		var out strings.Builder
-		tellRepaired(&out, &hopwire.Repaired{Kept: path})
+		printRepaired(&out, &hopwire.Repaired{Kept: path})
 		_, word, _ := strings.Cut(strings.TrimSuffix(out.String(), "\n"), ": rm -r ")
 		got, err := exec.CommandContext(t.Context(), "sh", "-c", "printf %s "+word).Output()
 		if want := strings.TrimPrefix(path, "-"); err != nil || !strings.HasSuffix(string(got), want) ||
@@ -113,7 +113,7 @@ func TestTheOldStoreIsNamedForAShell(t *testing.T) {
 			t.Errorf("%s is told as %s, which is %q: %v", path, word, got, err)
 		}
 	}
-	if got := quoted("/data/shop/db.damaged-1"); strings.Contains(got, "'") {
+	if got := shellQuote("/data/shop/db.damaged-1"); strings.Contains(got, "'") {
 		t.Errorf("a plain path is %s", got)
 	}
 }

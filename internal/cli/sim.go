@@ -42,27 +42,27 @@ type simCommand struct {
 	Define map[string]string `short:"D" mapsep:"none" placeholder:"NAME=VALUE" help:"@startDefine"`
 	OneHop bool              `help:"@startOneHop"`
 
-	read map[string]*config.Config // by path; complete before seeds are played side by side
+	read map[string]*config.Config // by path; filled before seeds run in parallel
 }
 
 var errBroken = errors.New("a guarantee was violated")
 
-// Help is the longer text of the command's help.
-func (*simCommand) Help() string { return words["simHelp"] }
+// Help returns the longer text of the command's help.
+func (*simCommand) Help() string { return helpTexts["simHelp"] }
 
-// Run plays scripts, or stories that it draws.
+// Run runs the given scripts, or random ones.
 func (c *simCommand) Run(ctx context.Context, s *streams) error {
 	if text := c.mistake(); text != "" {
 		return usageError{text}
 	}
 	c.read = map[string]*config.Config{}
-	// The simulation does not look up from a story, which in a dense network may take long.
+	// A run cannot be interrupted, and in a dense network it can take long.
 	done := make(chan error, 1)
 	rungroup.New(context.Background()).Go("simulation", func(context.Context) error {
 		if c.scripts() {
 			done <- c.replay(s.out)
 		} else {
-			done <- c.draw(ctx, s.out)
+			done <- c.runRandom(ctx, s.out)
 		}
 		return nil
 	})
@@ -144,7 +144,7 @@ func printLines(out io.Writer, text string) {
 	}
 }
 
-func (c *simCommand) draw(ctx context.Context, out io.Writer) (err error) {
+func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 	search := swarm.Search{First: c.From, Seeds: c.Seeds, Options: script.Options{Load: c.load}}
 	if c.Topology {
 		if search.Given, err = swarm.NewTopology(c.Files, c.Host, search.Options); err != nil {
@@ -162,7 +162,7 @@ func (c *simCommand) draw(ctx context.Context, out io.Writer) (err error) {
 		return nil
 	}
 	if c.Topology {
-		if err := c.tellNetwork(out, search.Given); err != nil {
+		if err := c.printNetwork(out, search.Given); err != nil {
 			return err
 		}
 	}
@@ -173,7 +173,7 @@ func (c *simCommand) draw(ctx context.Context, out io.Writer) (err error) {
 		plural.Of(r.Played, "run"), c.From, plural.Of(r.Messages, "message"),
 		r.Time.Round(time.Second), time.Since(began).Round(time.Second/10))
 	for _, f := range r.Findings {
-		tellFinding(out, f)
+		printFinding(out, f)
 	}
 	switch {
 	case r.Mistake != nil:
@@ -187,8 +187,8 @@ func (c *simCommand) draw(ctx context.Context, out io.Writer) (err error) {
 	return ctx.Err()
 }
 
-// tellNetwork tells what is simulated of the files, and what is not.
-func (c *simCommand) tellNetwork(out io.Writer, t *swarm.Topology) error {
+// printNetwork prints which parts of the files are simulated and which are not.
+func (c *simCommand) printNetwork(out io.Writer, t *swarm.Topology) error {
 	for _, file := range c.Files {
 		terminal.Fprintf(out, "broker %s: %s\n", c.read[file].Broker().Name, file)
 		for _, n := range c.read[file].Notices {
@@ -229,13 +229,13 @@ func (c *simCommand) tellNetwork(out io.Writer, t *swarm.Topology) error {
 	return nil
 }
 
-// strandedCures say what to change, by the reason for which messages stay.
-var strandedCures = map[message.Reason]string{
+// strandedFixes has advice for each reason for which messages are stranded.
+var strandedFixes = map[message.Reason]string{
 	message.ReplayOff:  "set replayWhenNoConsumers to let messages go back",
 	message.TTLMessage: "raise networkTTL to let messages go on",
 }
 
-func tellFinding(out io.Writer, f swarm.Finding) {
+func printFinding(out io.Writer, f swarm.Finding) {
 	terminal.Fprintf(out, "\n# %s in %s; seed %d, minimised (replay it with hopwire sim FILE):\n",
 		f.Kind,
 		plural.Of(len(f.Seeds), "run"), f.Seed)
@@ -245,7 +245,7 @@ func tellFinding(out io.Writer, f swarm.Finding) {
 	printLines(out, f.Story.String()+"----\n"+f.Printed)
 	if f.Kind == check.Stranded {
 		terminal.Fprintf(out, "\n# The cause is the configuration: %s.\n"+
-			"# If your consumers never move, add --allow-stranded.\n", cmp.Or(strandedCures[f.Reason],
+			"# If your consumers never move, add --allow-stranded.\n", cmp.Or(strandedFixes[f.Reason],
 			"messages can reach a broker from which no connector forwards them"))
 	}
 }

@@ -40,7 +40,7 @@ func simPair(t *testing.T, host string) string {
 		simFile(t, "hub.xml", `<broker brokerName="hub">`+listens)
 }
 
-func TestSimTellsAStoryThatStrandsMessagesAndPlaysItAgain(t *testing.T) {
+func TestSimPrintsAndReplaysAScriptThatStrandsMessages(t *testing.T) {
 	files := simPair(t, "hub.example.org")
 	out := simulate(t, "--seeds 120 --topology "+files, exitFailed, "# stranded in", "REPLAY_OFF",
 		"queue any: every broker can", "queue local.any: no route from hub to shop; from shop to hub")
@@ -65,14 +65,14 @@ func TestSimWithOneHopKeepsSpokesApart(t *testing.T) {
 		"queue any: no route from south to north; from north to south")
 }
 
-func TestSimAsksWhoHasAnAddress(t *testing.T) {
+func TestSimAsksForTheBrokerOfAnUnclearAddress(t *testing.T) {
 	files := simPair(t, "10.0.0.7")
 	simulate(t, "--topology "+files, exitUsage, "none of these brokers", "--host")
 	simulate(t, "--host 10.0.0.7=hut --topology "+files, exitUsage, "no file has a broker named hut")
 	simulate(t, "--seeds 1 --allow-stranded --host 10.0.0.7=hub --topology "+files, exitDone, "is hub")
 }
 
-func TestSimTellsOfAConnectorThatItLeavesOut(t *testing.T) {
+func TestSimReportsAConnectorThatItLeavesOut(t *testing.T) {
 	file := simFile(t, "a.xml", `<broker><networkConnectors>
 		<networkConnector name="all" uri="multicast://default"/></networkConnectors></broker>`)
 	simulate(t, "--seeds 1 --topology "+file, exitDone, "connector all is left out")

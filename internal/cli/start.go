@@ -42,7 +42,7 @@ type startCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*startCommand) Help() string { return words["startHelp"] }
+func (*startCommand) Help() string { return helpTexts["startHelp"] }
 
 // Run runs the brokers until a signal or hopwire stop.
 func (c *startCommand) Run(ctx context.Context, s *streams) error {
@@ -51,13 +51,13 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 		return usageError{err.Error()}
 	}
 	logTo, release := s.err, func() {}
-	if logSeen(s, level) {
-		h := hold(s.err)
+	if logOnTerminal(s, level) {
+		h := delayLog(s.err)
 		logTo, release = h, h.release
 	}
 	defer release()
 	log := slog.New(slog.NewTextHandler(logTo, &slog.HandlerOptions{Level: level,
-		ReplaceAttr: inOneLine}))
+		ReplaceAttr: errorAsText}))
 	count := max(len(c.Files), 1) // the default broker has no file
 	manager := &serviceManager{log: log, up: make([]bool, count)}
 	options := hopwire.Options{
@@ -72,7 +72,7 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 		options.OnWait = func(line string) {
 			release()
 			manager.started(i, line)
-			if !logSeen(s, level) {
+			if !logOnTerminal(s, level) {
 				terminal.Fprintln(s.out, line+" (--no-wait exits instead)")
 			}
 		}
@@ -83,20 +83,20 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 		}
 		if _, caught := errors.AsType[caughtError](err); caught && !c.Check {
 			terminal.Fprintln(s.out, "stopped")
-			return nil // as later: nothing runs
+			return nil // a signal is a clean stop, also before the start
 		}
 		return err
 	}
-	if err := distinct(setups); err != nil {
+	if err := checkConflicts(setups); err != nil {
 		return err
 	}
 	for _, setup := range setups {
 		setup.Beside(setups)
 	}
 	terminal.Fprintln(s.out, about())
-	tellUnused(s.out, setups)
+	printUnused(s.out, setups)
 	if c.Check {
-		return tellChecked(s.out, setups)
+		return printChecked(s.out, setups)
 	}
 	return runBrokers(ctx, s.out, setups, manager, release)
 }
@@ -118,16 +118,16 @@ func (c *startCommand) setup(ctx context.Context, i int, options hopwire.Options
 	return load(ctx, file, options)
 }
 
-// inOneLine has errors say what they are: some have the stack of their making to show besides.
-func inOneLine(_ []string, a slog.Attr) slog.Attr {
+// errorAsText logs an error by its message only. Some errors would also print a stack trace.
+func errorAsText(_ []string, a slog.Attr) slog.Attr {
 	if err, ok := a.Value.Any().(error); ok {
 		a.Value = slog.StringValue(err.Error())
 	}
 	return a
 }
 
-// tellUnused tells which definitions none of the files has a placeholder for.
-func tellUnused(out io.Writer, setups []*hopwire.Setup) {
+// printUnused prints the -D definitions that no file uses.
+func printUnused(out io.Writer, setups []*hopwire.Setup) {
 	for _, name := range setups[0].Unused() {
 		if !slices.ContainsFunc(setups, func(s *hopwire.Setup) bool {
 			return !slices.Contains(s.Unused(), name)
@@ -137,9 +137,9 @@ func tellUnused(out io.Writer, setups []*hopwire.Setup) {
 	}
 }
 
-// behindFile is the path, still encoded, of what follows file:, with or without // and a host that
-// can only be this one.
-func behindFile(rest string) string {
+// fileURIPath returns the still encoded path of a file URI, given the text after "file:". It strips
+// // and localhost.
+func fileURIPath(rest string) string {
 	path, ok := strings.CutPrefix(rest, "//")
 	if !ok {
 		return rest
@@ -147,14 +147,14 @@ func behindFile(rest string) string {
 	return strings.TrimPrefix(path, "localhost")
 }
 
-// filePath is the path of what follows file:, without a query.
+// filePath returns the decoded path of a file URI without its query, given the text after "file:".
 func filePath(rest string) (string, error) {
 	rest, _, _ = strings.Cut(rest, "?")
-	return address.Path(behindFile(rest))
+	return address.Path(fileURIPath(rest))
 }
 
-// fileOf is the path of a file that is named as it is for ActiveMQ: with or without xbean:, file:
-// or both. What has one of these is a URI, and decoded. A broker: URI is returned unchanged.
+// fileOf returns the path of a configuration argument. As in ActiveMQ, it may have the prefix
+// xbean:, file: or both, and is then decoded as a URI. A broker: URI is returned unchanged.
 func fileOf(arg string) (string, error) {
 	if config.IsBrokerURI(arg) {
 		return arg, nil
@@ -163,7 +163,7 @@ func fileOf(arg string) (string, error) {
 	uri := xbean
 	switch scheme, rest, found := strings.Cut(name, ":"); {
 	case found && scheme == "file":
-		name, uri = behindFile(rest), true
+		name, uri = fileURIPath(rest), true
 	case found && strings.HasPrefix(scheme, "classpath"):
 		return "", usageError{fmt.Sprintf("%s: Hopwire has no class path; give a file, such as"+
 			" xbean:conf/activemq.xml", arg)}
@@ -187,13 +187,13 @@ func fileOf(arg string) (string, error) {
 	return kong.ExpandPath(name), nil
 }
 
-// logSeen reports whether the log's ordinary lines stand where the output does: on a terminal.
-func logSeen(s *streams, level slog.Level) bool {
+// logOnTerminal reports whether info lines of the log share a terminal with standard output.
+func logOnTerminal(s *streams, level slog.Level) bool {
 	return level <= slog.LevelInfo && isTerminal(s.out) && isTerminal(s.err)
 }
 
-// distinct refuses two files that would get in each other's way.
-func distinct(setups []*hopwire.Setup) error {
+// checkConflicts rejects brokers that share a name, a store or a port.
+func checkConflicts(setups []*hopwire.Setup) error {
 	for i, a := range setups {
 		for _, b := range setups[:i+1] {
 			switch {
@@ -213,9 +213,8 @@ func distinct(setups []*hopwire.Setup) error {
 	return nil
 }
 
-// runBrokers runs brokers until all have ended. Each opens by itself: one that waits as a slave
-// keeps none of the others from starting. The first that fails ends all. ready is called when all
-// are open.
+// runBrokers runs the brokers until all have stopped. They open independently, so a waiting slave
+// does not delay the others. If one fails, all are stopped. ready is called when all are open.
 func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 	manager *serviceManager, ready func(),
 ) error {
@@ -223,9 +222,9 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 	defer cancel(nil)
 	defer context.AfterFunc(ctx, manager.stopping)()
 	opened := newOpenings(len(setups))
-	held := cushion()
-	defer runtime.KeepAlive(held)
-	terminal.Fprintln(out, tune(setups, held))
+	reserve := ballast()
+	defer runtime.KeepAlive(reserve)
+	terminal.Fprintln(out, tuneRuntime(setups, reserve))
 	memory := rungroup.New(ctx)
 	memory.Go("memory", trim)
 	defer memory.Stop()
@@ -235,16 +234,16 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 			b, err := setup.Open(ctx)
 			if err != nil {
 				if errors.Is(err, hopwire.ErrStopped) ||
-					ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) { // a slave that waited
+					ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) { // a slave that was waiting
 					return nil
 				}
 				cancel(brokerFailed(setup, err))
 				return err
 			}
-			opened.one()
+			opened.markOpen()
 			if ctx.Err() == nil { // another may have failed meanwhile
 				b.StartBridges()
-				if opened.tell(out, i, describe(setup, b)) {
+				if opened.print(out, i, describe(setup, b)) {
 					ready()
 				}
 				manager.started(i, "ready")
@@ -263,30 +262,31 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 	return nil
 }
 
-// brokerFailed is why the other brokers of the process stop.
+// brokerFailed returns the cause for stopping the other brokers of the process.
 func brokerFailed(setup *hopwire.Setup, err error) error {
 	return fmt.Errorf("broker %s in the same process failed: %w", setup.Name(), err)
 }
 
-// openings counts the brokers whose ports are open.
+// openings coordinates the start-up output of the brokers of one process.
 type openings struct {
-	all chan struct{} // closed when all are
+	all chan struct{} // closed when all are open
 
 	mu      sync.Mutex
-	waiting int             // to open
-	silent  int             // to be described
-	texts   []terminal.Text // of those that opened, to be written, by position
+	waiting int             // brokers that are not open yet
+	silent  int             // brokers that are not described yet
+	texts   []terminal.Text // descriptions not yet printed, by position
 }
 
 func newOpenings(n int) *openings {
 	return &openings{all: make(chan struct{}), waiting: n, silent: n, texts: make([]terminal.Text, n)}
 }
 
-// together is how long a broker's bridges wait for the ports of the others in this process.
-const together = 200 * time.Millisecond
+// siblingWait is how long a broker delays its bridges until the other brokers of the process
+// listen.
+const siblingWait = 200 * time.Millisecond
 
-// one tells that a broker is open, and waits a moment for the others.
-func (o *openings) one() {
+// markOpen counts a broker as open, and waits briefly for the others.
+func (o *openings) markOpen() {
 	o.mu.Lock()
 	if o.waiting--; o.waiting == 0 {
 		close(o.all)
@@ -294,18 +294,18 @@ func (o *openings) one() {
 	o.mu.Unlock()
 	select {
 	case <-o.all:
-	case <-time.After(together):
+	case <-time.After(siblingWait):
 	}
 }
 
-// tell writes what a broker is, and that all are ready behind the last, which it reports. Those
-// that open together are told in their order.
-func (o *openings) tell(out io.Writer, position int, text terminal.Text) (ready bool) {
+// print prints a broker's description. Brokers that open together are printed in the order of their
+// files. After the last one it prints "ready" and returns true.
+func (o *openings) print(out io.Writer, position int, text terminal.Text) (ready bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.texts[position] = text
 	if o.silent--; o.silent > o.waiting {
-		return false // another that is open has not been described
+		return false // wait for another open broker's description
 	}
 	for i, text := range o.texts {
 		terminal.Fprintf(out, "%s", text)

@@ -17,7 +17,7 @@ import (
 )
 
 // What waits as a slave is said on standard output, since scripts read that, and in the log.
-func TestASlavesLineStandsOnceOnATerminal(t *testing.T) {
+func TestASlavesLineIsPrintedOnceOnATerminal(t *testing.T) {
 	t.Setenv("TERM", "xterm")
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a device, as a terminal is
 	if err != nil {
@@ -37,7 +37,7 @@ func TestASlavesLineStandsOnceOnATerminal(t *testing.T) {
 		{"the log goes to a file", streams{out: null, err: &file}, slog.LevelInfo, false},
 		{"the output goes to a file", streams{out: &file, err: null}, slog.LevelInfo, false},
 	} {
-		if got := logSeen(&c.s, c.level); got != c.want {
+		if got := logOnTerminal(&c.s, c.level); got != c.want {
 			t.Errorf("%s: the log is seen there: %v, want %v", c.name, got, c.want)
 		}
 	}
@@ -71,7 +71,7 @@ func TestABrokerThatFailsIsWhyTheOthersOfItsProcessStop(t *testing.T) {
 }
 
 // A service manager hears that the ports are open, and not before.
-func TestTheServiceManagerHearsOfTheStart(t *testing.T) {
+func TestTheServiceManagerIsNotifiedOfTheStart(t *testing.T) {
 	dir := need.ShortDir(t)
 	t.Setenv("TMPDIR", dir)
 	port, err := net.Listen("tcp", "127.0.0.1:0")
@@ -129,7 +129,7 @@ func TestTheServiceManagerHearsOfTheStart(t *testing.T) {
 }
 
 // start --check opens nothing: its port is taken, and there is no folder afterwards.
-func TestACheckTellsWhatAFileDoesAndStartsNothing(t *testing.T) {
+func TestACheckDescribesAFileAndStartsNothing(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -295,7 +295,7 @@ func TestTwoListenersOfOnePortAreFound(t *testing.T) {
 func TestAConnectorWithoutANameIsItsAddress(t *testing.T) {
 	for name, want := range map[string]string{"c": "c  ", "tcp://a:1": "", "tcp://a:1?x=y": "",
 		"tcp://a:12": "tcp://a:12  "} {
-		if got := before(name, "tcp://a:1"); got != want {
+		if got := connectorLabel(name, "tcp://a:1"); got != want {
 			t.Errorf("%q before tcp://a:1 is %q, want %q", name, got, want)
 		}
 	}
@@ -304,7 +304,7 @@ func TestAConnectorWithoutANameIsItsAddress(t *testing.T) {
 // An error with the stack of its making in its long form is one line in the log.
 func TestAnErrorInTheLogIsOneLine(t *testing.T) {
 	var out strings.Builder
-	slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{ReplaceAttr: inOneLine})).
+	slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{ReplaceAttr: errorAsText})).
 		Warn("w", "error", longError{}, "n", 1)
 	if got := out.String(); !strings.HasSuffix(got, "msg=w error=short n=1\n") {
 		t.Errorf("the line is %q", got)
@@ -320,7 +320,7 @@ func (longError) Error() string { return "short" }
 func (longError) Format(f fmt.State, _ rune) { fmt.Fprint(f, "short\nstack") }
 
 // Whatever keeps a folder from being made, the exit code is one.
-func TestAFolderThatCannotBeMadeIsUnavailable(t *testing.T) {
+func TestADirectoryThatCannotBeCreatedIsUnavailable(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	dir := t.TempDir()
 	plain := filepath.Join(dir, "plain")
@@ -344,7 +344,7 @@ func TestADurableConsumerOfAQueueIsAWrongCommandLine(t *testing.T) {
 }
 
 // A definition is of use when one of the files has it.
-func TestADefinitionThatNothingUsesIsTold(t *testing.T) {
+func TestAnUnusedDefinitionIsReported(t *testing.T) {
 	var files []string
 	for _, name := range []string{"here", "there"} {
 		file := filepath.Join(t.TempDir(), name+".xml")
@@ -363,7 +363,7 @@ func TestADefinitionThatNothingUsesIsTold(t *testing.T) {
 }
 
 // What a file's limits come to is told, with what the shares in it are of.
-func TestLimitsAreTold(t *testing.T) {
+func TestLimitsArePrinted(t *testing.T) {
 	for _, c := range []struct {
 		limits hopwire.Limits
 		want   string
@@ -382,7 +382,7 @@ func TestLimitsAreTold(t *testing.T) {
 	}
 }
 
-func TestACheckTellsLimitsAndTheWholePathOfTheStore(t *testing.T) {
+func TestACheckPrintsLimitsAndTheFullStorePath(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	file := filepath.Join(dir, "activemq.xml")

@@ -27,50 +27,50 @@ type statusCommand struct {
 	JSON bool `help:"Print the full status as a JSON array."`
 }
 
-// statusView is what is shown of a status, and how.
+// statusView has the display options of a status.
 type statusView struct {
 	All  bool   `short:"a" help:"@statusAll"`
 	Sort string `help:"@statusSort" enum:"pending,name" default:"pending"`
 }
 
-// How many entries of a list status shows when not all are asked for.
+// The lengths at which lists are cut without --all.
 const (
-	listMost         = 20
-	transactionsMost = 5
+	maxListed       = 20
+	maxTransactions = 5
 )
 
-// few gives the first of a list, and how many are not among them.
-func few[T any](v statusView, list []T, most int) (shown []T, more int) {
+// firstFew returns the start of a list and the number of elements left out.
+func firstFew[T any](v statusView, list []T, most int) (shown []T, more int) {
 	if v.All || len(list) <= most {
 		return list, 0
 	}
 	return list[:most], len(list) - most
 }
 
-// andMore tells that a list is longer, and what shows the rest.
+// andMore prints how many elements were left out, and the command that shows them.
 func andMore(out io.Writer, more int, one, which, how string) {
 	if more > 0 {
 		terminal.Fprintf(out, "  and %s%s; see %s\n", plural.Of(more, "more "+one), which, how)
 	}
 }
 
-// showsAll is what shows all of a list.
-const showsAll = "hopwire status --all"
+const statusAllCommand = "hopwire status --all"
 
-// Run prints how brokers stand.
+// Run prints the status of the selected brokers.
 func (c *statusCommand) Run(ctx context.Context, s *streams) error {
-	them, missing, err := c.find(ctx)
+	brokers, missing, err := c.find(ctx)
 	if err != nil && c.JSON {
 		return errors.Join(printJSON(s.out, nil), err)
 	}
 	if err != nil {
 		return err
 	}
-	all, err := every(ctx, them, func(ctx context.Context, a *asked) (*manage.Status, error) {
+	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
+		error) {
 		return a.Status(ctx)
 	})
 	err = errors.Join(missing, err)
-	inOrder(all)
+	sortBrokers(all)
 	if c.JSON {
 		return errors.Join(printJSON(s.out, all), err)
 	}
@@ -86,7 +86,7 @@ func (c *statusCommand) Run(ctx context.Context, s *streams) error {
 	return err
 }
 
-// printJSON prints what programs read: names stay what they are from version to version.
+// printJSON prints the output of --json, whose keys must stay compatible across versions.
 func printJSON(out io.Writer, all []*manage.Status) error {
 	if all == nil {
 		all = []*manage.Status{}
@@ -98,9 +98,9 @@ func printJSON(out io.Writer, all []*manage.Status) error {
 	return err
 }
 
-// inOrder puts the brokers of a process in the order of their files, and the processes in that of
-// their first brokers' names.
-func inOrder(all []*manage.Status) {
+// sortBrokers sorts processes by the name of their first broker, and the brokers of a process in
+// the order of their files.
+func sortBrokers(all []*manage.Status) {
 	first := map[int]*manage.Status{}
 	for _, s := range all {
 		if f := first[s.PID]; f == nil || s.Position < f.Position {
@@ -121,46 +121,46 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	}
 	terminal.Fprintf(out, "broker %s  %s  pid %d  up %s  %s  memory %s%s  store %s%s%s\n",
 		st.Broker, st.Version, st.PID, age(st.UptimeMs), plural.Of(st.Connections, "connection"),
-		taken(st.MemoryBytes, st.MemoryLimitBytes), frames(st),
-		stored(st),
-		mark(storeFull(st), " FULL"), spooled(st))
+		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st),
+		storeUsage(st),
+		textIf(storeFull(st), " FULL"), tempStoreUsage(st))
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', 0)
 	for _, c := range st.Connectors {
-		if before(c.Name, c.Address) == "" {
+		if connectorLabel(c.Name, c.Address) == "" {
 			terminal.Fprintf(w, "  listens\t%s\n", c.Address)
 			continue
 		}
 		terminal.Fprintf(w, "  listens\t%s\t%s\n", c.Name, c.Address)
 	}
-	bridges, more := few(v, v.bridges(st.Bridges), listMost)
+	bridges, more := firstFew(v, v.bridges(st.Bridges), maxListed)
 	for _, b := range bridges {
-		terminal.Fprintf(w, "  bridge\t%s\t%s\t%s\t%s\n", b.Name, bridgeWay(&b), b.State,
+		terminal.Fprintf(w, "  bridge\t%s\t%s\t%s\t%s\n", b.Name, bridgeTarget(&b), b.State,
 			bridgeNote(&b, v.All))
 	}
 	w.Flush()
-	andMore(out, more, "bridge", "", showsAll)
+	andMore(out, more, "bridge", "", statusAllCommand)
 	var refused []string
 	for i := range st.Bridges {
 		refused = append(refused, refusedBy(&st.Bridges[i])...)
 	}
-	refused, more = few(v, refused, listMost)
+	refused, more = firstFew(v, refused, maxListed)
 	for _, line := range refused {
 		terminal.Fprintf(out, "  %s\n", line)
 	}
-	andMore(out, more, "refused destination", "", showsAll)
-	incoming, more := few(v, st.Incoming, listMost)
+	andMore(out, more, "refused destination", "", statusAllCommand)
+	incoming, more := firstFew(v, st.Incoming, maxListed)
 	for _, x := range incoming {
 		terminal.Fprintf(out, "  bridge from %s (%s)%s, received %d, for %s\n", x.Peer, x.Address,
-			mark(x.Away, ", AWAY"), x.Received, age(x.SinceMs))
+			textIf(x.Away, ", AWAY"), x.Received, age(x.SinceMs))
 	}
-	andMore(out, more, "inbound bridge", "", showsAll)
+	andMore(out, more, "inbound bridge", "", statusAllCommand)
 	printDestinations(out, st.Destinations, v)
-	subscriptions, more := few(v, v.subscriptions(st.Subscriptions), listMost)
+	subscriptions, more := firstFew(v, v.subscriptions(st.Subscriptions), maxListed)
 	for i := range subscriptions {
 		terminal.Fprintf(out, "  durable %s\n", subscription(&subscriptions[i]))
 	}
-	andMore(out, more, "durable subscription", "", showsAll)
-	transactions, more := few(v, st.Transactions, transactionsMost)
+	andMore(out, more, "durable subscription", "", statusAllCommand)
+	transactions, more := firstFew(v, st.Transactions, maxTransactions)
 	for i := range transactions {
 		terminal.Fprintf(out, "  prepared %s\n", transaction(&transactions[i]))
 	}
@@ -171,42 +171,42 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	}
 }
 
-// stored tells what the store takes.
-func stored(st *manage.Status) string {
+// storeUsage formats the size of the store.
+func storeUsage(st *manage.Status) string {
 	if !st.Persistent {
 		return "none"
 	}
-	text := taken(st.StoreBytes, st.StoreLimitBytes)
+	text := usageOf(st.StoreBytes, st.StoreLimitBytes)
 	if free := st.StoreFreeBytes; free >= 0 && free < st.StoreLimitBytes-st.StoreBytes {
 		text += onDisk(free)
 	}
 	return text
 }
 
-// taken tells how many bytes are taken, and how many may be.
-func taken(n, limit int64) string {
+// usageOf formats a size with its limit.
+func usageOf(n, limit int64) string {
 	if limit == 0 {
 		return plural.Bytes(n) + ", no limit"
 	}
 	return plural.Bytes(n) + " of " + plural.Bytes(limit)
 }
 
-// storeFull reports whether the store takes nothing: its disk is full, or its limit is reached.
+// storeFull reports whether the disk is full or the store has reached its limit.
 func storeFull(st *manage.Status) bool {
 	return st.StoreFull || st.StoreLimitBytes > 0 && st.StoreBytes >= st.StoreLimitBytes
 }
 
-// spooled tells of messages in the spool, if there are some, or it is full.
-func spooled(st *manage.Status) string {
+// tempStoreUsage formats the temp store, or returns "" if it is empty and not full.
+func tempStoreUsage(st *manage.Status) string {
 	if st.Spooled == 0 && !st.TempFull {
 		return ""
 	}
 	return "  temp store " + plural.Of(st.Spooled, "message") + ", " +
-		taken(st.TempBytes, st.TempLimitBytes) + mark(st.TempFull, " FULL")
+		usageOf(st.TempBytes, st.TempLimitBytes) + textIf(st.TempFull, " FULL")
 }
 
-// frames tells of large frames that are being read, if there are some.
-func frames(st *manage.Status) string {
+// frameUsage formats the large frames that are being read, or returns "".
+func frameUsage(st *manage.Status) string {
 	if st.FrameBytes == 0 && st.FramesWaiting == 0 {
 		return ""
 	}
@@ -218,7 +218,8 @@ func frames(st *manage.Status) string {
 	return text
 }
 
-// refusedBy tells of destinations whose messages do not cross a bridge, as somebody refuses it.
+// refusedBy returns a line for each destination that a bridge does not forward because either
+// broker refuses it.
 func refusedBy(b *manage.Bridge) (lines []string) {
 	for _, p := range b.Parked {
 		lines = append(lines, fmt.Sprintf("bridge %s: %s is paused: %s, retry in %s; %s", b.Name,
@@ -233,19 +234,19 @@ func refusedBy(b *manage.Bridge) (lines []string) {
 	return lines
 }
 
-// bridges puts those that do not run before the others.
+// bridges sorts those that are not running first, if the list will be cut.
 func (v statusView) bridges(list []manage.Bridge) []manage.Bridge {
-	if v.All || len(list) <= listMost {
+	if v.All || len(list) <= maxListed {
 		return list
 	}
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b manage.Bridge) int {
-		return first(a.State != bridge.Running.String(), b.State != bridge.Running.String())
+		return trueFirst(a.State != bridge.Running.String(), b.State != bridge.Running.String())
 	})
 	return list
 }
 
-// subscriptions puts those that keep most first, or sorts them by name.
+// subscriptions sorts by backlog or by name.
 func (v statusView) subscriptions(list []manage.Subscription) []manage.Subscription {
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b manage.Subscription) int {
@@ -258,8 +259,8 @@ func (v statusView) subscriptions(list []manage.Subscription) []manage.Subscript
 	return list
 }
 
-// destinations gives those that are shown, what is stuck before what waits and both by how much
-// that is, or by name.
+// destinations filters out idle and temporary destinations unless --all is given. It sorts by name,
+// or else blocked and stuck ones first and then by backlog.
 func (v statusView) destinations(list []manage.Destination) []manage.Destination {
 	list = slices.DeleteFunc(slices.Clone(list), func(d manage.Destination) bool {
 		return !v.All && d.Parked == 0 && (d.Size == 0 && d.Consumers+d.Networks+d.Producers == 0 ||
@@ -269,16 +270,16 @@ func (v statusView) destinations(list []manage.Destination) []manage.Destination
 		if v.Sort == "name" {
 			return cmp.Compare(a.Name, b.Name)
 		}
-		return cmp.Or(first(a.Parked > 0, b.Parked > 0),
-			first(waiting(&a) != "", waiting(&b) != ""),
+		return cmp.Or(trueFirst(a.Parked > 0, b.Parked > 0),
+			trueFirst(waiting(&a) != "", waiting(&b) != ""),
 			cmp.Compare(b.Size-int64(b.InFlight), a.Size-int64(a.InFlight)),
 			cmp.Compare(b.Size, a.Size), cmp.Compare(a.Name, b.Name))
 	})
 	return list
 }
 
-// first compares two things of which those come first that something is true of.
-func first(a, b bool) int {
+// trueFirst is a comparison that sorts true before false.
+func trueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -288,14 +289,14 @@ func first(a, b bool) int {
 	return 1
 }
 
-// printDestinations writes a table, and below it why messages wait.
+// printDestinations prints the table of destinations, followed by why messages wait.
 func printDestinations(out io.Writer, list []manage.Destination, v statusView) {
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', tabwriter.AlignRight)
 	head := "  destination\tsize\tin flight\tconsumers\tnetwork\tproducers\tenqueued\tdequeued" +
 		"\tforwarded\t\n"
 	busy := v.destinations(list)
 	idle := len(list) - len(busy)
-	list, more := few(v, busy, listMost)
+	list, more := firstFew(v, busy, maxListed)
 	for _, d := range list {
 		counted := ""
 		if len(d.Reasons) > 0 {
@@ -307,19 +308,20 @@ func printDestinations(out io.Writer, list []manage.Destination, v statusView) {
 			d.Consumers, d.Networks, d.Producers, d.Enqueued, d.Dequeued, d.Forwarded, counted)
 	}
 	w.Flush()
-	andMore(out, more, "destination", "", showsAll)
+	andMore(out, more, "destination", "", statusAllCommand)
 	if idle > 0 {
 		terminal.Fprintf(out, "  %s hidden (idle or temporary); see %s\n",
-			plural.Of(idle, "destination"), showsAll)
+			plural.Of(idle, "destination"), statusAllCommand)
 	}
 	for _, line := range waitingLines(list) {
 		terminal.Fprintf(out, "  %s\n", line)
 	}
 }
 
-// subscription is a durable subscription in a line.
+// subscription formats a durable subscription as one line.
 func subscription(s *manage.Subscription) string {
-	text := fmt.Sprintf("%s of %s on %s: %s", cut(s.Name), cut(s.ClientID), cut(s.Destination),
+	text := fmt.Sprintf("%s of %s on %s: %s", shorten(s.Name), shorten(s.ClientID),
+		shorten(s.Destination),
 		plural.Of(s.Size, "message"))
 	if s.InFlight > 0 {
 		text += fmt.Sprintf(", %d in flight", s.InFlight)
@@ -328,7 +330,7 @@ func subscription(s *manage.Subscription) string {
 	case s.Orphaned != "":
 		text += "; ORPHANED: " + s.Orphaned + " (hopwire adopt-durable forwards its messages)"
 	case s.Peer != "":
-		text += "; " + mark(s.Consumer == "", "not ") + "forwarded to " + s.Peer + " for " +
+		text += "; " + textIf(s.Consumer == "", "not ") + "forwarded to " + s.Peer + " for " +
 			age(s.SinceMs)
 	case s.Consumer != "":
 		text += "; consumer at " + s.Consumer + " for " + age(s.SinceMs)
@@ -338,10 +340,10 @@ func subscription(s *manage.Subscription) string {
 	if s.Selector != "" {
 		text += "; selector " + s.Selector
 	}
-	return text + mark(s.NoLocal, "; noLocal")
+	return text + textIf(s.NoLocal, "; noLocal")
 }
 
-func bridgeWay(b *manage.Bridge) string {
+func bridgeTarget(b *manage.Bridge) string {
 	arrow := "-> "
 	if b.Duplex {
 		arrow = "<-> "
@@ -379,7 +381,7 @@ func bridgeNote(b *manage.Bridge, all bool) string {
 		counts = append(counts, fmt.Sprintf("%d in doubt", b.InDoubt))
 	}
 	notes := []string{strings.Join(counts, ", ")}
-	if n := reasonList(happened(b.Reasons)); n != "" {
+	if n := reasonList(withoutBridgeDown(b.Reasons)); n != "" {
 		notes = append(notes, n)
 	}
 	if len(b.Passed) > 0 && all {
@@ -400,7 +402,7 @@ func bridgeNote(b *manage.Bridge, all bool) string {
 	return strings.Join(notes, "; ")
 }
 
-// lastTry tells why a bridge's last link or try ended, and when it tries again.
+// lastTry returns notes on why a bridge's last link or attempt failed, and when it retries.
 func lastTry(state, err string, attempt int, nextTryMs int64) (notes []string) {
 	if attempt > 1 {
 		notes = append(notes, fmt.Sprintf("%d attempts", attempt))
@@ -411,8 +413,8 @@ func lastTry(state, err string, attempt int, nextTryMs int64) (notes []string) {
 	return append(notes, "last error: "+err)
 }
 
-// happened leaves out what a bridge's state tells: how often it was down.
-func happened(list []manage.ReasonCount) []manage.ReasonCount {
+// withoutBridgeDown drops the BRIDGE_DOWN count, which the bridge's state already shows.
+func withoutBridgeDown(list []manage.ReasonCount) []manage.ReasonCount {
 	return slices.DeleteFunc(slices.Clone(list), func(r manage.ReasonCount) bool {
 		return r.Reason == string(message.BridgeDown)
 	})
@@ -426,22 +428,22 @@ func reasonList(list []manage.ReasonCount) string {
 	return strings.Join(parts, ", ")
 }
 
-// shownMost is how many characters of a name are shown where it is one of many things in a line.
-const shownMost = 200
+// maxNameChars is how much of a name a line shows.
+const maxNameChars = 200
 
-// cut is a name that may be longer than anybody reads; --json has all of it.
-func cut(name string) string {
-	if len(name) <= shownMost {
+// shorten truncates a very long name. --json has it in full.
+func shorten(name string) string {
+	if len(name) <= maxNameChars {
 		return name
 	}
 	runes := []rune(name)
-	if len(runes) <= shownMost {
+	if len(runes) <= maxNameChars {
 		return name
 	}
-	return fmt.Sprintf("%s... (%d bytes)", string(runes[:shownMost]), len(name))
+	return fmt.Sprintf("%s... (%d bytes)", string(runes[:maxNameChars]), len(name))
 }
 
-func mark(on bool, text string) string {
+func textIf(on bool, text string) string {
 	if on {
 		return text
 	}
@@ -454,4 +456,75 @@ func age(ms int64) string {
 		return d.Round(time.Second).String()
 	}
 	return d.Round(time.Millisecond).String()
+}
+
+// maxWaitReasons limits the reasons in one line of status.
+const maxWaitReasons = 3
+
+// waiting returns why the messages of a queue are waiting, or "" if none are or they only await a
+// commit.
+func waiting(d *manage.Destination) string {
+	var why []string
+	for _, r := range d.Waits {
+		if message.Reason(r) == message.Committing {
+			continue
+		}
+		text := message.Reason(r).Words()
+		if text == "" {
+			text = r
+		}
+		if !slices.Contains(why, text) {
+			why = append(why, text)
+		}
+	}
+	if len(why) == 0 {
+		return ""
+	}
+	more := ""
+	if len(why) > maxWaitReasons {
+		why, more = why[:maxWaitReasons], "; ..."
+	}
+	return strings.Join(why, "; ") + more
+}
+
+func isTopic(name string) bool { return strings.HasPrefix(name, "topic://") }
+
+// maxQueuesPerLine limits the queues named in one line of status.
+const maxQueuesPerLine = 3
+
+// waitingLines describes the queues whose messages are waiting, with one line per set of reasons.
+func waitingLines(list []manage.Destination) (lines []string) {
+	byWhy := map[string][]*manage.Destination{}
+	var whys []string
+	for i := range list {
+		why := waiting(&list[i])
+		if why != "" && byWhy[why] == nil {
+			whys = append(whys, why)
+		}
+		byWhy[why] = append(byWhy[why], &list[i])
+	}
+	for _, why := range whys {
+		brokers, names, n := byWhy[why], []string{}, int64(0)
+		for _, d := range brokers {
+			names = append(names, d.Name)
+			n += d.Size - int64(d.InFlight)
+		}
+		see, more := strings.TrimPrefix(names[0], "queue://"), ""
+		if len(names) > 1 {
+			see = "QUEUE"
+			if slices.ContainsFunc(names, isTopic) {
+				see = "DESTINATION"
+			}
+		}
+		if k := len(names) - maxQueuesPerLine; k > 0 {
+			names, more = names[:maxQueuesPerLine], fmt.Sprintf(" and %d more", k)
+		}
+		wait := ""
+		if n > 0 {
+			wait = " " + plural.Of(n, "message") + " waiting:"
+		}
+		lines = append(lines, fmt.Sprintf("%s%s:%s %s; see hopwire explain %s",
+			strings.Join(names, ", "), more, wait, why, see))
+	}
+	return lines
 }

@@ -24,7 +24,7 @@ func printed(st *manage.Status) string {
 	return out.String()
 }
 
-func TestStatusTellsWhyMessagesWait(t *testing.T) {
+func TestStatusShowsWhyMessagesWait(t *testing.T) {
 	out := printed(&manage.Status{Broker: "a", Destinations: []manage.Destination{
 		{Name: "queue://A", Size: 30, Waits: []string{"NO_CONSUMER", "NO_DEMAND"}},
 		{Name: "queue://B", Size: 8, InFlight: 7, Waits: []string{"WINDOW_FULL", "COMMITTING"}},
@@ -48,7 +48,7 @@ func TestStatusTellsWhyMessagesWait(t *testing.T) {
 	}
 }
 
-func TestStatusTellsThatMemoryHasNoLimit(t *testing.T) {
+func TestStatusShowsThatMemoryHasNoLimit(t *testing.T) {
 	for limit, want := range map[int64]string{0: "memory 1.0 KiB, no limit  store",
 		2048: "memory 1.0 KiB of 2.0 KiB  store"} {
 		out := printed(&manage.Status{Broker: "a", MemoryBytes: 1024, MemoryLimitBytes: limit})
@@ -58,7 +58,7 @@ func TestStatusTellsThatMemoryHasNoLimit(t *testing.T) {
 	}
 }
 
-func TestStatusTellsTheStoresLimit(t *testing.T) {
+func TestStatusShowsTheStoresLimit(t *testing.T) {
 	for limit, want := range map[int64]string{0: "store 1.0 KiB, no limit\n",
 		2048: "store 1.0 KiB of 2.0 KiB FULL\n"} {
 		out := printed(&manage.Status{Broker: "a", Persistent: true, StoreBytes: 1024,
@@ -81,7 +81,7 @@ func TestStatusTellsTheStoresLimit(t *testing.T) {
 	}
 }
 
-func TestStatusTellsWhyABridgeForwardsNothing(t *testing.T) {
+func TestStatusShowsWhyABridgeForwardsNothing(t *testing.T) {
 	out := printed(&manage.Status{Broker: "a", Bridges: []manage.Bridge{{Name: "n",
 		Demands: []manage.Demand{{Destination: "queue://Q", State: "refused", Reason: "DENIED",
 			Error: "user u may not read"}}}}})
@@ -92,7 +92,7 @@ func TestStatusTellsWhyABridgeForwardsNothing(t *testing.T) {
 	}
 }
 
-func TestStatusTellsOfLargeFramesThatAreRead(t *testing.T) {
+func TestStatusShowsLargeFramesBeingRead(t *testing.T) {
 	st := &manage.Status{Broker: "a", FrameLimitBytes: 10 << 20}
 	if out := printed(st); strings.Contains(out, "frames") {
 		t.Errorf("without any: %s", out)
@@ -103,7 +103,7 @@ func TestStatusTellsOfLargeFramesThatAreRead(t *testing.T) {
 	}
 }
 
-func TestStatusTellsWhichAddressABridgeHasAndWhichItTries(t *testing.T) {
+func TestStatusShowsWhichAddressABridgeHasAndWhichItTries(t *testing.T) {
 	two := manage.Bridge{Name: "hub", URI: "tcp://b:2", Addresses: 2, State: "BACKOFF", Attempt: 3,
 		NextTryMs: 12_000,
 		Error:     "tcp://b:1: connection refused"}
@@ -129,7 +129,7 @@ func TestStatusTellsWhichAddressABridgeHasAndWhichItTries(t *testing.T) {
 	}
 }
 
-func TestABridgesReasonsAndThoseThatLeadHereStandInStatus(t *testing.T) {
+func TestStatusShowsBridgeReasonsAndInboundBridges(t *testing.T) {
 	out := printed(&manage.Status{Bridges: []manage.Bridge{{Name: "n", URI: "tcp://b:1",
 		State: "RUNNING", Reasons: []manage.ReasonCount{{Reason: "BRIDGE_DOWN", Count: 3},
 			{Reason: "REMOTE_DENIED", Count: 2}}}},
@@ -163,7 +163,7 @@ func TestBrokersOfAProcessAreInTheOrderOfTheirFiles(t *testing.T) {
 		{Broker: "a", PID: 9, Position: 1}, {Broker: "b", PID: 7}, {Broker: "c", PID: 9},
 		{Broker: "d", PID: 5, Position: 1}, {Broker: "e", PID: 5},
 	}
-	inOrder(all)
+	sortBrokers(all)
 	var names []string
 	for _, s := range all {
 		names = append(names, s.Broker)
@@ -173,12 +173,12 @@ func TestBrokersOfAProcessAreInTheOrderOfTheirFiles(t *testing.T) {
 	}
 }
 
-func TestBrokersThatOpenTogetherAreToldInTheOrderOfTheirFiles(t *testing.T) {
+func TestBrokersThatOpenTogetherArePrintedInFileOrder(t *testing.T) {
 	var out strings.Builder
 	o := newOpenings(3)
 	o.waiting = 0
 	for _, i := range []int{2, 0, 1} {
-		o.tell(&out, i, terminal.Text(fmt.Sprintf("broker %d\n", i)))
+		o.print(&out, i, terminal.Text(fmt.Sprintf("broker %d\n", i)))
 	}
 	if out.String() != "broker 0\nbroker 1\nbroker 2\nready\n" {
 		t.Errorf("told\n%s", out.String())
@@ -186,7 +186,7 @@ func TestBrokersThatOpenTogetherAreToldInTheOrderOfTheirFiles(t *testing.T) {
 	out.Reset()
 	o = newOpenings(2)
 	o.waiting = 1 // the first waits as a slave
-	o.tell(&out, 1, "broker 1\n")
+	o.print(&out, 1, "broker 1\n")
 	if out.String() != "broker 1\n" {
 		t.Errorf("told %q while the other waits", out.String())
 	}
@@ -279,7 +279,7 @@ func TestStatusPutsWhatIsStuckFirst(t *testing.T) {
 	}
 }
 
-func TestWhatABridgePassesOverStandsInItsLineWhenAllIsAskedFor(t *testing.T) {
+func TestStatusAllShowsWhatABridgeIgnored(t *testing.T) {
 	st := &manage.Status{Bridges: []manage.Bridge{{Name: "up", State: "RUNNING", Peer: "b",
 		Passed: []manage.ReasonCount{{Reason: "TTL_CONSUMER", Count: 7}}}}}
 	for all, want := range map[bool]bool{true: true, false: false} {

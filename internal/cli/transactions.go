@@ -19,34 +19,35 @@ type transactionsCommand struct {
 	Rollback *string `xor:"outcome" help:"Force this transaction to roll back." placeholder:"XID"`
 }
 
-// Run prints the prepared transactions, or ends one.
+// Run lists the prepared transactions, or commits or rolls back one.
 func (c *transactionsCommand) Run(ctx context.Context, s *streams) error {
 	for option, xid := range map[string]*string{"--commit": c.Commit, "--rollback": c.Rollback} {
 		if xid != nil && strings.TrimSpace(*xid) == "" {
 			return usageError{option + " needs an XID; hopwire transactions lists the prepared ones"}
 		}
 	}
-	them, err := c.ask(ctx)
+	brokers, err := c.findAll(ctx)
 	if err != nil {
 		return err
 	}
-	them = running(them)
+	brokers = running(brokers)
 	switch {
 	case c.Commit != nil:
-		return decide(ctx, s, them, *c.Commit, true)
+		return decide(ctx, s, brokers, *c.Commit, true)
 	case c.Rollback != nil:
-		return decide(ctx, s, them, *c.Rollback, false)
+		return decide(ctx, s, brokers, *c.Rollback, false)
 	}
-	all, err := every(ctx, them, func(ctx context.Context, a *asked) (*manage.Status, error) {
+	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
+		error) {
 		return a.Status(ctx)
 	})
-	inOrder(all)
+	sortBrokers(all)
 	names := map[string]int{}
 	for _, st := range all {
 		names[st.Broker]++
 	}
 	for _, st := range all {
-		process := mark(names[st.Broker] > 1, fmt.Sprintf(" pid %d", st.PID))
+		process := textIf(names[st.Broker] > 1, fmt.Sprintf(" pid %d", st.PID))
 		terminal.Fprintf(s.out, "broker %s%s  %s\n", st.Broker, process,
 			plural.Of(len(st.Transactions), "prepared transaction"))
 		for i := range st.Transactions {
@@ -56,18 +57,19 @@ func (c *transactionsCommand) Run(ctx context.Context, s *streams) error {
 	return err
 }
 
-// decide ends the transaction at the brokers that have it. One may be a transaction of several.
-func decide(ctx context.Context, s *streams, them []*asked, xid string, commit bool) error {
+// decide commits or rolls back the transaction on every broker that has it.
+func decide(ctx context.Context, s *streams, brokers []*localBroker, xid string,
+	commit bool) error {
 	how := "rolled back"
 	if commit {
 		how = "committed"
 	}
-	ended, err := every(ctx, them, func(ctx context.Context, a *asked) (string, error) {
+	ended, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
 		err := a.Decide(ctx, xid, commit)
 		if message.KindOf(err) == message.NotFound {
 			return "", nil // another may have it
 		}
-		return a.among(them), err
+		return a.among(brokers), err
 	})
 	n := 0
 	for _, name := range ended {
@@ -78,16 +80,17 @@ func decide(ctx context.Context, s *streams, them []*asked, xid string, commit b
 	}
 	if err == nil && n == 0 {
 		return message.Errorf(message.NotFound, "no broker (%s) has a prepared transaction %s; see"+
-			" hopwire transactions%s", names(them), xid, spelling(xid))
+			" hopwire transactions%s", names(brokers), xid, xidSpellingHint(xid))
 	}
 	return err
 }
 
-// xidForm is the text of an XID, here and in ActiveMQ's Java client.
+// xidForm matches an XID as Hopwire and ActiveMQ's Java client print it.
 var xidForm = regexp.MustCompile(`^XID:\[-?\d+,globalId=([0-9a-f]*),branchId=([0-9a-f]*)\]$`)
 
-// spelling is a hint for an XID as the Java client writes it: bytes without leading zeros.
-func spelling(xid string) string {
+// xidSpellingHint returns a hint if the XID looks like the Java client's form, which omits leading
+// zeros.
+func xidSpellingHint(xid string) string {
 	parts := xidForm.FindStringSubmatch(xid)
 	if parts == nil || len(parts[1])%2 == 0 && len(parts[2])%2 == 0 {
 		return ""
@@ -96,7 +99,7 @@ func spelling(xid string) string {
 		" omits a leading zero (globalId=6f0)"
 }
 
-// transaction is a prepared transaction in a line.
+// transaction formats a prepared transaction as one line.
 func transaction(x *manage.Transaction) string {
 	lost := ""
 	if x.Lost > 0 {

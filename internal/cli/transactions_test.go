@@ -9,7 +9,7 @@ import (
 	"hopwire/test/need"
 )
 
-func TestStatusTellsPreparedTransactions(t *testing.T) {
+func TestStatusShowsPreparedTransactions(t *testing.T) {
 	out := printed(&manage.Status{Broker: "a", Transactions: []manage.Transaction{
 		{ID: "XID:[77,globalId=01,branchId=02]", SinceMs: 90_000, Sends: 2, Acks: 1}}})
 	out += printed(&manage.Status{Broker: "a", Transactions: []manage.Transaction{
@@ -32,7 +32,7 @@ func TestATransactionIsCommittedOrRolledBack(t *testing.T) {
 	}
 }
 
-func TestAnXIDOfTheJavaClientIsAnsweredWithHowItIsWrittenHere(t *testing.T) {
+func TestAnXIDInTheJavaClientsFormGetsAHint(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	for xid, want := range map[string]string{

@@ -43,5 +43,5 @@ func commitOf(settings []debug.BuildSetting) string {
 	if commit == "" {
 		return ""
 	}
-	return " commit " + commit[:min(len(commit), 12)] + mark(modified, " (modified)")
+	return " commit " + commit[:min(len(commit), 12)] + textIf(modified, " (modified)")
 }

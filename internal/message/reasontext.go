@@ -40,10 +40,10 @@ func (r Reason) text() ReasonText {
 	return ReasonText{}
 }
 
-// Summary returns the short description of the reason, or "" for an unknown one.
+// Words returns the short description of the reason, or "" for an unknown one.
 func (r Reason) Words() string { return r.text().Summary }
 
-// Fix returns the instruction that resolves the reason, or "".
+// Releases returns the instruction that resolves the reason, or "".
 func (r Reason) Releases() string { return r.text().Fix }
 
 var consumerReasons = []ReasonText{

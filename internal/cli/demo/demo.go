@@ -1,5 +1,5 @@
-// Package demo is hopwire demo: two linked brokers on this machine, three stories about the network
-// between them, told live on the terminal, and checked.
+// Package demo implements hopwire demo. It starts two bridged brokers on this machine, runs three
+// scenarios against them, shows them live on the terminal, and checks their results.
 package demo
 
 import (
@@ -19,26 +19,25 @@ import (
 	"hopwire/internal/terminal"
 )
 
-// errNotHeld says that a story did not end as it must.
-var errNotHeld = errors.New("a scenario failed; see the output above")
+var errFailed = errors.New("a scenario failed; see the output above")
 
-// storyTime bounds each story.
-const storyTime = 30 * time.Second
+// scenarioTimeout limits each scenario.
+const scenarioTimeout = 30 * time.Second
 
-// Options say how the demo is played.
+// Options control the demo's output.
 type Options struct {
-	Live bool // draw a picture that refreshes; else plain lines are written
-	Keep bool // leave the configurations when it is over
+	Live bool // draw a refreshing picture instead of plain lines
+	Keep bool // keep the configuration files afterwards
 }
 
-// Run plays the demo. Its folder goes when all stories held, or it was interrupted; else it stays,
-// with the stores, and is told.
+// Run runs the demo in a temporary directory. After a failure the directory is kept, with the
+// stores, and its path is printed.
 func Run(ctx context.Context, out io.Writer, o Options) (err error) {
 	dir, err := os.MkdirTemp("", "hopwire-demo-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = leave(ctx, out, dir, o.Keep, err) }()
+	defer func() { err = cleanUp(ctx, out, dir, o.Keep, err) }()
 	w, err := newWorld(ctx, dir)
 	if err != nil {
 		return err
@@ -58,25 +57,25 @@ func Run(ctx context.Context, out io.Writer, o Options) (err error) {
 	}
 	s.begin(ctx)
 	defer s.end()
-	held := true
-	for _, story := range []func(context.Context, *show) (bool, error){split, move, delayed} {
-		bound, cancel := context.WithTimeout(ctx, storyTime)
-		ok, err := story(bound, s)
+	passed := true
+	for _, scenario := range []func(context.Context, *show) (bool, error){split, move, delayed} {
+		bound, cancel := context.WithTimeout(ctx, scenarioTimeout)
+		ok, err := scenario(bound, s)
 		cancel()
 		if err != nil {
 			return err
 		}
-		held = held && ok
+		passed = passed && ok
 	}
-	if !held {
-		return errNotHeld
+	if !passed {
+		return errFailed
 	}
 	s.say("\nAll three scenarios passed.")
 	return nil
 }
 
-// leave removes the demo's folder or tells where it stays.
-func leave(ctx context.Context, out io.Writer, dir string, keep bool, err error) error {
+// cleanUp removes the demo's directory, or prints why and where it is kept.
+func cleanUp(ctx context.Context, out io.Writer, dir string, keep bool, err error) error {
 	switch {
 	case err != nil && ctx.Err() == nil:
 		terminal.Fprintf(out, "The configuration files and stores were kept in %s.\n", dir)
@@ -146,10 +145,10 @@ func (w *world) connect(ctx context.Context) error {
 	return nil
 }
 
-// close ends clients and brokers.
+// close stops the clients and brokers.
 func (w *world) close() error {
 	var errs []error
-	ctx, cancel := context.WithTimeout(context.Background(), storyTime)
+	ctx, cancel := context.WithTimeout(context.Background(), scenarioTimeout)
 	defer cancel()
 	for _, s := range w.sides {
 		if s != nil && s.conn != nil {
@@ -169,8 +168,8 @@ func (w *world) close() error {
 	return errors.Join(errs...)
 }
 
-// freePorts gives ports that nobody listens on. Between this and their use somebody else may take
-// one; the broker then says so.
+// freePorts returns ports that are free now. If another process takes one first, the broker reports
+// it.
 func freePorts(n int) ([]int, error) {
 	var ports []int
 	for range n {
@@ -184,7 +183,7 @@ func freePorts(n int) ([]int, error) {
 	return ports, nil
 }
 
-// The queues of the stories.
+// The queues of the scenarios.
 const (
 	queueConduit = "DEMO.SPLIT.CONDUIT"
 	queueEach    = "DEMO.SPLIT.EACH"
@@ -192,7 +191,7 @@ const (
 	queueWait    = "DEMO.WAIT"
 )
 
-// replayDelay is that of the third story.
+// replayDelay is used by the third scenario.
 const replayDelay = 3 * time.Second
 
 // configuration is the activemq.xml of a broker of the pair.

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestAllThreeStoriesHold plays the demo as hopwire demo --plain does.
-func TestAllThreeStoriesHold(t *testing.T) {
+// TestAllThreeScenariosPass plays the demo as hopwire demo --plain does.
+func TestAllThreeScenariosPass(t *testing.T) {
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	var out strings.Builder
@@ -25,7 +25,7 @@ func TestAllThreeStoriesHold(t *testing.T) {
 	}
 }
 
-func TestTheFolderStaysAfterAFailureAndOnRequest(t *testing.T) {
+func TestTheDirectoryIsKeptAfterAFailureAndOnRequest(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	failed := errors.New("failed")
@@ -46,7 +46,7 @@ func TestTheFolderStaysAfterAFailureAndOnRequest(t *testing.T) {
 			t.Fatal(err)
 		}
 		var out strings.Builder
-		if err := leave(c.ctx, &out, dir, c.keep, c.err); !errors.Is(err, c.err) {
+		if err := cleanUp(c.ctx, &out, dir, c.keep, c.err); !errors.Is(err, c.err) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 		for path, want := range map[string]bool{dir: c.files, filepath.Join(dir, "data"): c.data} {

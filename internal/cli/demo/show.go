@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/terminal"
 )
 
-// show writes what happens: lines, and on a terminal a picture below them that refreshes.
+// show prints the demo's lines and, on a terminal, a refreshing picture below them.
 type show struct {
 	out   io.Writer
 	live  bool
@@ -23,11 +23,11 @@ type show struct {
 	queue   string // the queue in the picture
 	at      [2][]*receiver
 	drawn   int // lines of the picture on the screen
-	goround *rungroup.Group
+	drawing *rungroup.Group
 	stop    context.CancelFunc
 }
 
-// refresh is how often the picture is drawn, and how long a moment is that a person can see.
+// refresh is the interval at which the picture is redrawn.
 const refresh = 120 * time.Millisecond
 
 // say writes a line above the picture.
@@ -40,10 +40,10 @@ func (s *show) say(format string, args ...any) {
 
 func (s *show) chapter(title string) { s.say("\n%s", title) }
 
-// outcome writes what happened here, and what ActiveMQ does at this point.
-func (s *show) outcome(held bool, here, activemq string) {
+// outcome prints a scenario's result, and how ActiveMQ behaves in it.
+func (s *show) outcome(passed bool, here, activemq string) {
 	verdict := "passed"
-	if !held {
+	if !passed {
 		verdict = "FAILED"
 	}
 	s.say("  Hopwire:         %s", wrap(here))
@@ -51,7 +51,7 @@ func (s *show) outcome(held bool, here, activemq string) {
 	s.say("  %s", verdict)
 }
 
-// wrap breaks a text behind the labels of outcome.
+// wrap wraps and indents a text to follow the labels of outcome.
 func wrap(text string) terminal.Text {
 	const width, indent = 78, "                   "
 	var b strings.Builder
@@ -91,18 +91,18 @@ func labels(rs []*receiver) string {
 	return strings.Join(out, ", ")
 }
 
-// moment is how long a pause is: on a terminal long enough to see, else long enough for a message
-// too many to arrive.
-func (s *show) moment() time.Duration {
+// pauseLength is long enough to read the picture on a terminal, and otherwise long enough for a
+// duplicate to arrive.
+func (s *show) pauseLength() time.Duration {
 	if s.live {
 		return 8 * refresh
 	}
 	return 3 * refresh
 }
 
-// pause lets a person see what is there now.
+// pause waits for pauseLength.
 func (s *show) pause(ctx context.Context) {
-	t := time.NewTimer(s.moment())
+	t := time.NewTimer(s.pauseLength())
 	defer t.Stop()
 	select {
 	case <-t.C:
@@ -116,8 +116,8 @@ func (s *show) begin(ctx context.Context) {
 		return
 	}
 	ctx, s.stop = context.WithCancel(ctx)
-	s.goround = rungroup.New(ctx)
-	s.goround.Go("picture", func(ctx context.Context) error {
+	s.drawing = rungroup.New(ctx)
+	s.drawing.Go("picture", func(ctx context.Context) error {
 		tick := time.NewTicker(refresh)
 		defer tick.Stop()
 		for {
@@ -132,11 +132,11 @@ func (s *show) begin(ctx context.Context) {
 }
 
 func (s *show) end() {
-	if s.goround == nil {
+	if s.drawing == nil {
 		return
 	}
 	s.stop()
-	if err := s.goround.Wait(); err != nil {
+	if err := s.drawing.Wait(); err != nil {
 		s.say("cannot draw the picture: %v", err)
 	}
 }
@@ -175,7 +175,7 @@ func (s *show) draw(ctx context.Context) {
 	s.drawn = strings.Count(picture, "\n")
 }
 
-// picture is the two brokers side by side.
+// picture renders the two brokers side by side.
 func (s *show) picture(d [2]manage.Destination) string {
 	const box = 27 // so that the picture fits into 80 columns
 	row := func(a, middle, b string) string {
@@ -213,7 +213,7 @@ func bar(n int64) string {
 	return strings.Repeat("#", int(min(widest, (n+15)/16)))
 }
 
-// queue gives the queue's state on this side.
+// queue returns the state of a queue on this broker.
 func (s *side) queue(ctx context.Context, name string) (manage.Destination, error) {
 	st, err := s.run.Status(ctx)
 	if err != nil {

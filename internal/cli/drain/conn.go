@@ -14,7 +14,7 @@ import (
 	"hopwire/internal/network"
 )
 
-// conn is a link to a broker for who wants to wait for what comes.
+// conn is a blocking interface to a bridge link.
 type conn struct {
 	loop  *loop.Loop
 	login Login
@@ -22,25 +22,25 @@ type conn struct {
 	link  bridge.Link
 	hello bridge.Hello
 	info  *message.BrokerInfo
-	last  int32 // number of the last command
+	last  int32 // id of the last command sent
 
-	news  chan struct{} // has one when there may be more in inbox or err
-	mu    sync.Mutex
-	inbox []message.Command
-	open  map[message.ConsumerID]bool // consumers, and whether they browse
-	err   error                       // why it ended
+	changed chan struct{} // signalled when inbox or err changes
+	mu      sync.Mutex
+	inbox   []message.Command
+	open    map[message.ConsumerID]bool // open consumers; true for a browser
+	err     error                       // why the link closed
 }
 
 // dial connects and waits for the broker to introduce itself.
 func (d *Drain) dial(ctx context.Context, l Login) (*conn, error) {
 	c := &conn{loop: d.loop, login: l,
-		id:   message.ConnectionID(network.DrainPrefix + rand.Text() + ":1"),
-		news: make(chan struct{}, 1), open: map[message.ConsumerID]bool{}}
+		id:      message.ConnectionID(network.DrainPrefix + rand.Text() + ":1"),
+		changed: make(chan struct{}, 1), open: map[message.ConsumerID]bool{}}
 	d.loop.Post(func() {
 		d.dialer.Dial(l.URL, func(l bridge.Link, h bridge.Hello) { c.link, c.hello = l, h },
-			func(cmd message.Command) { c.note(cmd, nil) },
+			func(cmd message.Command) { c.receive(cmd, nil) },
 			func(err error) {
-				c.note(nil, cmp.Or(err, message.Errorf(message.Unavailable, "the connection was closed")))
+				c.receive(nil, cmp.Or(err, message.Errorf(message.Unavailable, "the connection was closed")))
 			})
 	})
 	infos, err := await(ctx, c, func(*message.BrokerInfo) bool { return true })
@@ -51,8 +51,8 @@ func (d *Drain) dial(ctx context.Context, l Login) (*conn, error) {
 	return c, nil
 }
 
-// note takes what came, or the end; it runs on the loop.
-func (c *conn) note(cmd message.Command, end error) {
+// receive records a command or the end of the link. It runs on the loop.
+func (c *conn) receive(cmd message.Command, end error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch x := cmd.(type) {
@@ -67,18 +67,18 @@ func (c *conn) note(cmd message.Command, end error) {
 	}
 	c.err = cmp.Or(c.err, end)
 	select {
-	case c.news <- struct{}{}:
+	case c.changed <- struct{}{}:
 	default:
 	}
 }
 
-// take takes all such commands out of the inbox; err is why no more will come.
-func take[T message.Command](c *conn, such func(T) bool) (found []T, err error) {
+// take removes the matching commands from the inbox. err is set once the link has closed.
+func take[T message.Command](c *conn, matches func(T) bool) (found []T, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.inbox = slices.DeleteFunc(c.inbox, func(cmd message.Command) bool {
 		x, ok := cmd.(T)
-		if ok = ok && such(x); ok {
+		if ok = ok && matches(x); ok {
 			found = append(found, x)
 		}
 		return ok
@@ -86,17 +86,17 @@ func take[T message.Command](c *conn, such func(T) bool) (found []T, err error) 
 	return found, c.err
 }
 
-// await is take that waits for one at least.
-func await[T message.Command](ctx context.Context, c *conn, such func(T) bool) ([]T, error) {
+// await is take, but waits for at least one command.
+func await[T message.Command](ctx context.Context, c *conn, matches func(T) bool) ([]T, error) {
 	for {
-		switch found, err := take(c, such); {
+		switch found, err := take(c, matches); {
 		case len(found) > 0:
 			return found, nil
 		case err != nil:
 			return nil, err
 		}
 		select {
-		case <-c.news:
+		case <-c.changed:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -109,14 +109,14 @@ func (c *conn) send(cmd message.Command) {
 	c.loop.Post(func() { c.link.Send(cmd) })
 }
 
-// request sends a command that asks for an answer, and gives its number.
+// request sends a command that requires a response, and returns its id.
 func (c *conn) request(cmd message.Command) int32 {
 	cmd.Head().ResponseRequired = true
 	c.send(cmd)
 	return c.last
 }
 
-// RefusedError is a broker's no to one thing; the drain can go on with others.
+// RefusedError means that a broker refused one request. The drain can continue with other queues.
 type RefusedError struct {
 	Broker string
 	Cause  *message.Throwable
@@ -167,7 +167,8 @@ func (c *conn) unconsume(id message.ConsumerID) {
 	c.mu.Lock()
 	delete(c.open, id)
 	c.mu.Unlock()
-	_, _ = take(c, func(x *message.MessageDispatch) bool { return x.Consumer == id }) // they go back
+	// the broker redelivers them
+	_, _ = take(c, func(x *message.MessageDispatch) bool { return x.Consumer == id })
 	c.send(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset})
 }
 
@@ -176,10 +177,10 @@ func (c *conn) dispatches(ctx context.Context, id message.ConsumerID,
 	return await(ctx, c, func(x *message.MessageDispatch) bool { return x.Consumer == id })
 }
 
-// leave says good-bye, and waits a little for the broker to close.
-func (c *conn) leave() {
-	ctx, cancel := context.WithTimeout(context.Background(), farewell)
+// shutDown sends ShutdownInfo and waits briefly for the broker to close the link.
+func (c *conn) shutDown() {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	c.send(&message.ShutdownInfo{})
-	_, _ = await(ctx, c, func(message.Command) bool { return false }) // its end is what is wanted
+	_, _ = await(ctx, c, func(message.Command) bool { return false }) // returns when the link closes
 }

@@ -1,9 +1,10 @@
-// Package drain empties the queues of a running broker into a Hopwire broker.
+// Package drain moves the messages of a running broker's queues into a Hopwire broker.
 //
-// It is a bridge outside of both: a consumer at the old broker and a peer at the new one. A message
-// is acknowledged when the new broker has it durably, and that keeps receipts as of any peer, so a
-// drain may be broken off anywhere and begun again. Unlike a bridge of ActiveMQ's own it adds no
-// hop to a message's path, and it takes messages whose path would keep them from crossing.
+// It acts as a bridge outside both brokers: a consumer on the old one and a peer of the new one. It
+// acknowledges a message once the new broker has stored it. The new broker keeps dedup records as
+// for any peer, so a drain can be interrupted at any point and run again. Unlike an ActiveMQ
+// bridge, it adds no hop to a message from ActiveMQ, and it also takes messages whose broker path
+// would keep them from being forwarded.
 package drain
 
 import (
@@ -21,18 +22,18 @@ import (
 )
 
 const (
-	// window is how many messages are on their way at most.
+	// window is the most messages in flight.
 	window = 200
-	// quiet is how long nothing has to come before it is looked whether the queue is empty.
+	// quiet is the silence after which the drain checks whether the queue is empty.
 	quiet = 100 * time.Millisecond
-	// farewell bounds the good-bye to both brokers.
-	farewell = 2 * time.Second
+	// closeTimeout limits the wait for a broker to close the link.
+	closeTimeout = 2 * time.Second
 )
 
-// Login is where a broker is, and who logs in there.
+// Login is a broker's URL with credentials.
 type Login struct{ URL, User, Password string }
 
-// Drain is the connections to both brokers. It is for one goroutine.
+// Drain holds the connections to both brokers. It is not safe for concurrent use.
 type Drain struct {
 	loop     *loop.Loop
 	group    *rungroup.Group
@@ -85,20 +86,21 @@ func (d *Drain) open(ctx context.Context, to Login) (err error) {
 	return err
 }
 
-// asPeer introduces the drain as a bridge with more properties. Receipts are kept under its id.
+// asPeer returns the BrokerInfo that introduces the drain as a bridge. Dedup records are kept under
+// its id.
 func asPeer(of, properties string) *message.BrokerInfo {
 	return &message.BrokerInfo{ID: message.BrokerID(network.DrainPrefix + of), Name: "drain-of-" + of,
 		NetworkConnection: true, NetworkProperties: "name=drain\n" + properties}
 }
 
-// Names gives those of the old broker and of the new one.
+// Names returns the names of the old and the new broker.
 func (d *Drain) Names() (from, to string) { return d.from.info.Name, d.to.info.Name }
 
-// Close takes leave of both brokers. What was not acknowledged stays at the old one.
+// Close disconnects from both brokers. Unacknowledged messages stay on the old one.
 func (d *Drain) Close() {
 	for _, c := range []*conn{d.from, d.to} {
 		if c != nil {
-			c.leave()
+			c.shutDown()
 		}
 	}
 	d.group.Stop()
@@ -107,8 +109,8 @@ func (d *Drain) Close() {
 
 func (d *Drain) ofActiveMQ() bool { return d.from.hello.HopwireLevel == 0 }
 
-// guard has the new broker keep what drains bring to a queue from its bridges, until work succeeds,
-// now or in a later run.
+// guard makes the new broker withhold a queue's drained messages from its bridges until work
+// succeeds, in this run or a later one.
 func (d *Drain) guard(ctx context.Context, queue message.Destination, work func() error) error {
 	id := message.ProducerID{Connection: d.to.id, Session: 1, Value: int64(d.to.last)}
 	if _, err := d.to.ask(ctx, &message.ProducerInfo{ID: id, Destination: queue}); err != nil {
@@ -121,7 +123,7 @@ func (d *Drain) guard(ctx context.Context, queue message.Destination, work func(
 	return err
 }
 
-// Release lets the bridges of a broker take what drains that will never finish brought to queues.
+// Release lets a broker's bridges forward the messages of drains that will never be finished.
 func Release(ctx context.Context, at Login, queues []message.Destination) (err error) {
 	d := start(Login{})
 	defer d.Close()
@@ -143,39 +145,40 @@ func Release(ctx context.Context, at Login, queues []message.Destination) (err e
 	return nil
 }
 
-// ErrHeld is the end of a Move that leaves messages which the old broker does not hand out.
+// ErrHeld means that Move left messages that the old broker does not dispatch.
 var ErrHeld = errors.New("the rest is held by a consumer or a transaction, or the queue is paused")
 
-// Move makes a queue at the new broker and moves its messages, until it is empty or has handed out
-// none for the time of patience. moved is told of each batch.
-func (d *Drain) Move(ctx context.Context, queue message.Destination, patience time.Duration,
+// Move creates a queue on the new broker and moves its messages, until the old queue is empty or
+// has dispatched nothing for timeout. It calls moved after each batch.
+func (d *Drain) Move(ctx context.Context, queue message.Destination, timeout time.Duration,
 	moved func(n int)) error {
 	if _, err := d.to.ask(ctx, &message.DestinationInfo{Connection: d.to.id, Destination: queue,
 		Op: message.AddDestination}); err != nil {
 		return err
 	}
-	if !d.ofActiveMQ() { // it knows by the path what comes back
-		return d.empty(ctx, queue, patience, moved)
+	if !d.ofActiveMQ() { // Hopwire recognises a returning message by its path
+		return d.empty(ctx, queue, timeout, moved)
 	}
-	return d.guard(ctx, queue, func() error { return d.empty(ctx, queue, patience, moved) })
+	return d.guard(ctx, queue, func() error { return d.empty(ctx, queue, timeout, moved) })
 }
 
-func (d *Drain) empty(ctx context.Context, queue message.Destination, patience time.Duration,
+func (d *Drain) empty(ctx context.Context, queue message.Destination, timeout time.Duration,
 	moved func(n int)) error {
 	if some, err := d.Holds(ctx, queue); !some {
 		return err
 	}
-	// With the new broker in its path it is no demand there, which would bring messages back. What
-	// a bridge takes ActiveMQ forgets, and so does not drop as a duplicate if it returns one day.
+	// With the new broker in its path, the consumer creates no demand there, which would bring
+	// messages back. As a network subscription it makes ActiveMQ forget the ids, so that a message
+	// which returns later is not dropped as a duplicate.
 	id, err := d.from.consume(ctx, &message.ConsumerInfo{Destination: queue, PrefetchSize: window,
 		BrokerPath: []message.BrokerID{d.to.info.ID}, NetworkSubscription: d.ofActiveMQ()})
 	if err != nil {
 		return err
 	}
 	defer d.from.unconsume(id)
-	for last := time.Now(); time.Since(last) < patience; {
+	for last := time.Now(); time.Since(last) < timeout; {
 		soon, cancel := context.WithTimeout(ctx, quiet)
-		batch, _ := d.from.dispatches(soon, id) // what is more than silence shows at the next question
+		batch, _ := d.from.dispatches(soon, id) // a real error recurs in Holds
 		cancel()
 		if len(batch) == 0 {
 			if some, err := d.Holds(ctx, queue); !some {
@@ -192,7 +195,7 @@ func (d *Drain) empty(ctx context.Context, queue message.Destination, patience t
 	return ErrHeld
 }
 
-// forward sends a batch to the new broker, and acknowledges what that took.
+// forward sends a batch to the new broker, and acknowledges the messages that it accepted.
 func (d *Drain) forward(ctx context.Context, batch []*message.MessageDispatch) (int, error) {
 	var sent, acked []int32
 	for _, x := range batch {
@@ -202,7 +205,7 @@ func (d *Drain) forward(ctx context.Context, batch []*message.MessageDispatch) (
 		m.BeginsIn(m.Transaction)
 		m.Transaction = message.TransactionID{}
 		if d.from.hello.HopwireLevel > 0 {
-			// By the path alone it tells a message that comes back from one that is sent twice.
+			// Hopwire needs the path to distinguish a returning message from a resend.
 			m.BrokerPath = message.AppendPath(m.BrokerPath, d.from.info.ID)
 		}
 		sent = append(sent, d.to.request(m))
@@ -237,7 +240,7 @@ func (d *Drain) Holds(ctx context.Context, queue message.Destination) (bool, err
 	return err == nil && seen[0].Message != nil, err
 }
 
-// Prepared gives the XA transactions of the old broker that wait for their outcome.
+// Prepared returns the old broker's prepared XA transactions.
 func (d *Drain) Prepared(ctx context.Context) ([]message.TransactionID, error) {
 	r, err := d.from.ask(ctx, &message.TransactionInfo{Connection: d.from.id, Type: message.Recover})
 	if err != nil {
@@ -246,14 +249,14 @@ func (d *Drain) Prepared(ctx context.Context) ([]message.TransactionID, error) {
 	return r.Array, nil
 }
 
-// Durables gives the durable subscriptions of the old broker, which lists them for a bridge with
-// syncDurableSubs. Brokers before 5.14 do not: ctx has to end the wait.
+// Durables returns the old broker's durable subscriptions, by posing as a bridge with
+// syncDurableSubs. ActiveMQ before 5.14 never answers, so ctx needs a deadline.
 func (d *Drain) Durables(ctx context.Context) ([]*message.ConsumerInfo, error) {
 	c, err := d.dial(ctx, d.old)
 	if err != nil {
 		return nil, err
 	}
-	defer c.leave()
+	defer c.shutDown()
 	c.send(asPeer(d.from.info.Name,
 		"syncDurableSubs=true\nconsumerTTL=-1\ndynamicallyIncludedDestinations=[topic://>]\n"))
 	if err := c.logIn(ctx); err != nil {

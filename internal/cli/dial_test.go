@@ -41,7 +41,7 @@ func (s *shared) until(t *testing.T, pattern string) {
 }
 
 // A command that waits for a broker says so, and why, and when there is one.
-func TestWhoWaitsForABrokerIsTold(t *testing.T) {
+func TestWaitingForABrokerIsReported(t *testing.T) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -9,18 +9,18 @@ import (
 )
 
 // The runtime makes zeros of memory that was in use before: that must not stay resident.
-func TestNoMemoryIsBehindTheCushion(t *testing.T) {
+func TestTheBallastIsNotResident(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
 	func() {
-		used := make([]byte, cushionBytes)
+		used := make([]byte, ballastBytes)
 		for i := range used {
 			used[i] = 1
 		}
 		runtime.KeepAlive(used)
 	}()
 	runtime.GC()
-	c := cushion()
+	c := ballast()
 	pages := make([]byte, len(c)/unix.Getpagesize())
 	if _, _, err := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&c[0])), uintptr(len(c)),
 		uintptr(unsafe.Pointer(&pages[0]))); err != 0 {

@@ -18,7 +18,7 @@ import (
 	"hopwire/internal/terminal"
 )
 
-// forceFlag is asking before something is lost, or not.
+// forceFlag is the option of destructive commands that skips the confirmation.
 type forceFlag struct {
 	Force bool `short:"f" help:"Do not ask for confirmation. Required without a terminal."`
 }
@@ -31,27 +31,27 @@ type purgeCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*purgeCommand) Help() string { return words["purgeHelp"] }
+func (*purgeCommand) Help() string { return helpTexts["purgeHelp"] }
 
-// Run drops what waits in a queue; of a topic what its durable subscriptions keep and cannot be
-// read.
+// Run deletes the pending messages of a queue. For a topic it deletes only the unreadable messages
+// of its durable subscriptions.
 func (c *purgeCommand) Run(ctx context.Context, s *streams) error {
-	name, err := oneNamed(c.Queue)
+	name, err := parseSingleName(c.Queue)
 	if err != nil {
 		return err
 	}
-	do := func(ctx context.Context, a *asked) (string, error) {
+	do := func(ctx context.Context, a *localBroker) (string, error) {
 		p, err := a.Purge(ctx, name.String())
 		if err != nil {
 			return "", err
 		}
-		return purged(name.String(), p), nil
+		return describePurge(name.String(), p), nil
 	}
-	return ofDestination(ctx, s, c.brokerFlag, c.forceFlag, "purge", name, do)
+	return applyToDestination(ctx, s, c.brokerFlag, c.forceFlag, "purge", name, do)
 }
 
-// purged tells what became of a queue.
-func purged(name string, p *manage.Purged) string {
+// describePurge formats the result of a purge.
+func describePurge(name string, p *manage.Purged) string {
 	text := fmt.Sprintf("%s: %s deleted", name, plural.Of(p.Dropped, "message"))
 	var stay []string
 	for _, x := range []struct {
@@ -82,24 +82,24 @@ type deleteCommand struct {
 	Destination string `arg:"" name:"destination" help:"A queue name, or topic://NAME."`
 }
 
-// Run deletes a queue or topic that nobody uses.
+// Run deletes an unused queue or topic.
 func (c *deleteCommand) Run(ctx context.Context, s *streams) error {
-	name, err := oneNamed(c.Destination)
+	name, err := parseSingleName(c.Destination)
 	if err != nil {
 		return err
 	}
-	do := func(ctx context.Context, a *asked) (string, error) {
+	do := func(ctx context.Context, a *localBroker) (string, error) {
 		r, err := a.Remove(ctx, name.String())
 		if err != nil {
 			return "", err
 		}
-		return name.String() + " was deleted" + dropped(r), nil
+		return name.String() + " was deleted" + describeRemoved(r), nil
 	}
-	return ofDestination(ctx, s, c.brokerFlag, c.forceFlag, "delete", name, do)
+	return applyToDestination(ctx, s, c.brokerFlag, c.forceFlag, "delete", name, do)
 }
 
-// dropped tells what went with something that was removed.
-func dropped(r *manage.Removed) string {
+// describeRemoved formats the messages that were deleted with a destination or subscription.
+func describeRemoved(r *manage.Removed) string {
 	text := " with " + plural.Of(r.Dropped, "message")
 	if r.InDoubt > 0 {
 		text += fmt.Sprintf(", %d of them in doubt (a peer may have them)", r.InDoubt)
@@ -119,8 +119,8 @@ type oneDurable struct {
 
 func (c *oneDurable) what() string { return "durable subscription " + c.Name + " of " + c.ClientID }
 
-// find gives the brokers that have it, and a text that names them.
-func (c *oneDurable) find(ctx context.Context) ([]*asked, string, error) {
+// find returns the brokers that have the subscription, and a description of them.
+func (c *oneDurable) find(ctx context.Context) ([]*localBroker, string, error) {
 	if c.ClientID == "" || c.Name == "" {
 		return nil, "", usageError{
 			"the client id or the name is empty; hopwire status lists both as NAME of CLIENTID"}
@@ -141,16 +141,16 @@ type adoptDurableCommand struct {
 	Peer string `placeholder:"NAME" help:"The peer's new name, if it was renamed."`
 }
 
-// Help is the longer text of the command's help.
-func (*adoptDurableCommand) Help() string { return words["adoptHelp"] }
+// Help returns the longer text of the command's help.
+func (*adoptDurableCommand) Help() string { return helpTexts["adoptHelp"] }
 
-// Run gives an orphan to a bridge.
+// Run hands an orphaned subscription to a bridge.
 func (c *adoptDurableCommand) Run(ctx context.Context, s *streams) error {
-	them, _, err := c.find(ctx)
+	brokers, _, err := c.find(ctx)
 	if err != nil {
 		return err
 	}
-	return doEach(ctx, s, them, func(ctx context.Context, a *asked) (string, error) {
+	return runOnEach(ctx, s, brokers, func(ctx context.Context, a *localBroker) (string, error) {
 		x, err := a.AdoptDurable(ctx, c.ClientID, c.Name, c.Peer)
 		if err != nil {
 			return "", err
@@ -166,45 +166,46 @@ type removeDurableCommand struct {
 	forceFlag
 }
 
-// Run ends a durable subscription.
+// Run deletes a durable subscription.
 func (c *removeDurableCommand) Run(ctx context.Context, s *streams) error {
-	them, text, err := c.find(ctx)
+	brokers, text, err := c.find(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.sure(ctx, s, "delete "+c.what()+" on "+text); err != nil {
+	if err := c.confirmOrForce(ctx, s, "delete "+c.what()+" on "+text); err != nil {
 		return err
 	}
-	return doEach(ctx, s, them, func(ctx context.Context, a *asked) (string, error) {
+	return runOnEach(ctx, s, brokers, func(ctx context.Context, a *localBroker) (string, error) {
 		r, err := a.RemoveDurable(ctx, c.ClientID, c.Name)
 		if err != nil {
 			return "", err
 		}
-		return c.what() + " was deleted" + dropped(r), nil
+		return c.what() + " was deleted" + describeRemoved(r), nil
 	})
 }
 
-// ofDestination has the brokers that are meant do something to one destination, when whoever sits
-// there is sure.
-func ofDestination(ctx context.Context, s *streams, which brokerFlag, force forceFlag, verb string,
-	name message.Destination, do func(context.Context, *asked) (string, error),
+// applyToDestination finds the selected brokers that have a destination, asks for confirmation, and
+// calls do for each.
+func applyToDestination(ctx context.Context, s *streams, which brokerFlag, force forceFlag,
+	verb string,
+	name message.Destination, do func(context.Context, *localBroker) (string, error),
 ) error {
-	them, text, err := which.having(ctx, name.String(), destinationsOf,
-		func(st *manage.Status) string { return has(st, name.String()) })
+	brokers, text, err := which.having(ctx, name.String(), destinationsOf,
+		func(st *manage.Status) string { return describeDestination(st, name.String()) })
 	if err != nil && name.IsPattern() {
 		return fmt.Errorf("%w; this command takes wildcards literally: name one destination", err)
 	}
 	if err != nil {
 		return err
 	}
-	if err := force.sure(ctx, s, verb+" "+name.String()+" on "+text); err != nil {
+	if err := force.confirmOrForce(ctx, s, verb+" "+name.String()+" on "+text); err != nil {
 		return err
 	}
-	return doEach(ctx, s, them, do)
+	return runOnEach(ctx, s, brokers, do)
 }
 
-// named reads the name of a destination, a pattern or a list, which has no options.
-func named(text string) (message.Destination, error) {
+// parseName parses a destination, pattern or list. It rejects consumer options.
+func parseName(text string) (message.Destination, error) {
 	if strings.TrimSpace(text) == "" {
 		return message.Destination{}, usageError{"the destination name is empty"}
 	}
@@ -219,20 +220,21 @@ func named(text string) (message.Destination, error) {
 	return name, nil
 }
 
-// oneNamed reads the name of one destination.
-func oneNamed(text string) (message.Destination, error) {
-	name, err := named(text)
+// parseSingleName is parseName, but rejects a list.
+func parseSingleName(text string) (message.Destination, error) {
+	name, err := parseName(text)
 	if err != nil {
 		return name, err
 	}
-	if name.IsComposite() { // a pattern may be the name of one, to which a client sent
+	if name.IsComposite() { // a pattern is allowed: a client may have sent to that name
 		return name, usageError{fmt.Sprintf("%s is a list of destinations; name one at a time", name)}
 	}
 	return name, nil
 }
 
-// has tells what a broker has of a destination; "" when it has none of that name.
-func has(st *manage.Status, name string) string {
+// describeDestination summarises a destination of a broker, or returns "" if the broker does not
+// have it.
+func describeDestination(st *manage.Status, name string) string {
 	for i := range st.Destinations {
 		if d := &st.Destinations[i]; d.Name == name {
 			return fmt.Sprintf("%s, %d in flight, %s", plural.Of(d.Size, "message"), d.InFlight,
@@ -257,21 +259,22 @@ func subscriptionsOf(st *manage.Status) (names []string) {
 	return names
 }
 
-// having gives the brokers that have something, and a text that names them with what they have. One
-// broker is enough; of several, those that were named.
+// having returns the brokers for which describe returns a description, and joins those
+// descriptions. Several matches are an error unless the brokers were named. all lists the names to
+// suggest if there is no match.
 func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.Status) []string,
-	look func(*manage.Status) string,
-) (have []*asked, text string, err error) {
-	them, err := f.ask(ctx)
+	describe func(*manage.Status) string,
+) (have []*localBroker, text string, err error) {
+	brokers, err := f.findAll(ctx)
 	if err != nil {
 		return nil, "", err
 	}
-	them = running(them)
+	brokers = running(brokers)
 	type found struct {
-		*asked
+		*localBroker
 		*manage.Status
 	}
-	list, err := every(ctx, them, func(ctx context.Context, a *asked) (found, error) {
+	list, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (found, error) {
 		st, err := a.Status(ctx)
 		return found{a, st}, err
 	})
@@ -281,34 +284,35 @@ func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.St
 	var texts, near []string
 	for _, x := range list {
 		near = append(near, all(x.Status)...)
-		if had := look(x.Status); had != "" {
-			have = append(have, x.asked)
-			texts = append(texts, fmt.Sprintf("%s (%s)", x.among(them), had))
+		if had := describe(x.Status); had != "" {
+			have = append(have, x.localBroker)
+			texts = append(texts, fmt.Sprintf("%s (%s)", x.among(brokers), had))
 		}
 	}
 	switch {
 	case len(have) == 0:
 		return nil, "", message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s",
-			what, names(them), nearest(what, near), beside(control.Others()))
+			what, names(brokers), didYouMean(what, near), otherUsersHint(control.Others()))
 	case len(have) > 1 && (len(f.Broker) == 0 || !distinctNames(have)):
 		return nil, "", usageError{fmt.Sprintf("%s exists on brokers %s; select one with --broker NAME%s",
-			what, strings.Join(texts, ", "), mark(!distinctNames(have), " and --pid PID")+
-				mark(distinctNames(have), ", or repeat the flag for several"))}
+			what, strings.Join(texts, ", "), textIf(!distinctNames(have), " and --pid PID")+
+				textIf(distinctNames(have), ", or repeat the flag for several"))}
 	}
 	return have, "broker " + strings.Join(texts, ", broker "), nil
 }
 
-func distinctNames(them []*asked) bool {
-	return !slices.ContainsFunc(them, func(a *asked) bool { return len(namesakes(a, them)) > 1 })
+func distinctNames(brokers []*localBroker) bool {
+	return !slices.ContainsFunc(brokers, func(a *localBroker) bool { return len(namesakes(a,
+		brokers)) > 1 })
 }
 
-// doEach has brokers do something and prints what became of it.
-func doEach(ctx context.Context, s *streams, them []*asked,
-	do func(context.Context, *asked) (string, error),
+// runOnEach calls do for each broker and prints the results.
+func runOnEach(ctx context.Context, s *streams, brokers []*localBroker,
+	do func(context.Context, *localBroker) (string, error),
 ) error {
-	done, err := every(ctx, them, func(ctx context.Context, a *asked) (string, error) {
+	done, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
 		text, err := do(ctx, a)
-		return "broker " + a.among(them) + ": " + text, err
+		return "broker " + a.among(brokers) + ": " + text, err
 	})
 	for _, line := range done {
 		terminal.Fprintln(s.out, line)
@@ -319,24 +323,25 @@ func doEach(ctx context.Context, s *streams, them []*asked,
 	return err
 }
 
-// sure asks whether that is to be done; where nobody can be asked it is not.
-func (f forceFlag) sure(ctx context.Context, s *streams, what string) error {
+// confirmOrForce asks for confirmation unless --force is given. Without a terminal it fails.
+func (f forceFlag) confirmOrForce(ctx context.Context, s *streams, what string) error {
 	switch {
 	case f.Force:
 		return nil
-	case !isSeen(s.in):
+	case !isInteractive(s.in):
 		return usageError{what + ": nothing was changed, because there is no terminal to confirm on;" +
 			" --force deletes without asking"}
 	}
 	return confirm(ctx, s, what)
 }
 
-// confirm wants a yes. A signal is none.
+// confirm prompts for a yes. A signal counts as no.
 func confirm(ctx context.Context, s *streams, what string) error {
 	terminal.Fprintf(s.err, "%s? This cannot be undone. [y/N] ", what)
 	answer := make(chan string, 1)
 	rungroup.New(context.Background()).Go("answer", func(context.Context) error {
-		line, _ := bufio.NewReader(s.in).ReadString('\n') // without one it is no yes
+		// an error leaves the answer empty, which means no
+		line, _ := bufio.NewReader(s.in).ReadString('\n')
 		answer <- line
 		return nil
 	})
@@ -357,8 +362,8 @@ func confirm(ctx context.Context, s *streams, what string) error {
 	}
 }
 
-// isSeen reports whether somebody sits before what is read.
-func isSeen(in io.Reader) bool {
+// isInteractive reports whether the input is a terminal.
+func isInteractive(in io.Reader) bool {
 	f, ok := in.(*os.File)
 	if !ok {
 		return false

@@ -9,8 +9,8 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// serviceManager is what systemd is told when it started the process (Type=notify); without one
-// nothing is told.
+// serviceManager notifies systemd (Type=notify). It does nothing if systemd did not start the
+// process.
 type serviceManager struct {
 	log *slog.Logger
 
@@ -18,8 +18,8 @@ type serviceManager struct {
 	up []bool // by position of the brokers
 }
 
-// started tells, when all brokers have, that the process is up, and in a line what it does. A
-// broker that waits as a slave has started, too: its ports open when the other ends.
+// started records a broker's start, and reports readiness once all have started. A waiting slave
+// counts as started, although its ports open only when the master stops.
 func (m *serviceManager) started(position int, what string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -28,12 +28,12 @@ func (m *serviceManager) started(position int, what string) {
 		return
 	}
 	line, _, _ := strings.Cut(what, "\n")
-	m.tell(daemon.SdNotifyReady + "\nSTATUS=" + line)
+	m.notify(daemon.SdNotifyReady + "\nSTATUS=" + line)
 }
 
-func (m *serviceManager) stopping() { m.tell(daemon.SdNotifyStopping) }
+func (m *serviceManager) stopping() { m.notify(daemon.SdNotifyStopping) }
 
-func (m *serviceManager) tell(state string) {
+func (m *serviceManager) notify(state string) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
 		m.log.Warn("cannot notify the service manager", "state", state, "error", err)
 	}

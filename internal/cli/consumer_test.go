@@ -10,7 +10,7 @@ import (
 )
 
 // What a thread of a consumer has ahead when it has all it wants is for the others.
-func TestAThreadThatIsThroughKeepsNothing(t *testing.T) {
+func TestAFinishedThreadReleasesItsPrefetchedMessages(t *testing.T) {
 	b, err := hopwire.Embed(t.Context(), "b", hopwire.Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)

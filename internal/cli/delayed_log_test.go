@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-func TestALogOnTheTerminalStandsBehindWhatStartPrints(t *testing.T) {
+func TestOnATerminalTheLogFollowsTheStartSummary(t *testing.T) {
 	var out shared
-	h := hold(&out)
+	h := delayLog(&out)
 	fmt.Fprintln(h, "starting")
 	fmt.Fprintln(&out, "broker b")
 	h.release()
@@ -19,9 +19,9 @@ func TestALogOnTheTerminalStandsBehindWhatStartPrints(t *testing.T) {
 	}
 	var late shared
 	began := time.Now()
-	fmt.Fprintln(hold(&late), "opening")
+	fmt.Fprintln(delayLog(&late), "opening")
 	late.until(t, `^opening$`)
-	if took := time.Since(began); took > heldFor+10*time.Second {
+	if took := time.Since(began); took > maxLogDelay+10*time.Second {
 		t.Errorf("a start that takes long shows its log after %v", took)
 	}
 }

@@ -54,7 +54,7 @@ func TestSeveralBrokersCanBeNamed(t *testing.T) {
 		"d", "-b", "a", "Q")
 }
 
-func TestBrokersOfOneNameAreToldApartByTheirProcess(t *testing.T) {
+func TestBrokersWithOneNameAreDistinguishedByProcess(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	one := broker.Start(t, broker.Hopwire, broker.Options{Name: "twin", Persistent: true})
 	two := broker.Start(t, broker.Hopwire, broker.Options{Name: "twin"})
@@ -78,7 +78,7 @@ func TestBrokersOfOneNameAreToldApartByTheirProcess(t *testing.T) {
 	expect(t, exitDone, `^broker twin stopped\n$`, "stop", "-b", "twin")
 }
 
-func TestWhoFindsNoBrokerSaysWhereItLooked(t *testing.T) {
+func TestNoBrokerFoundNamesTheRegistry(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	list := filepath.Join(dir, fmt.Sprintf("hopwire-%d", os.Getuid()))
@@ -93,7 +93,7 @@ func TestWhoFindsNoBrokerSaysWhereItLooked(t *testing.T) {
 		`/hopwire-\d+, the registry of running brokers: not a directory; set TMPDIR`, "status")
 }
 
-func TestABrokerOfAnotherUserThatHasTheNameIsTold(t *testing.T) {
+func TestAnotherUsersBrokerWithTheNameIsReported(t *testing.T) {
 	others := []control.Other{{UID: 7, Name: "shop", PID: 70}, {UID: 8},
 		{UID: 9, Name: "hub", PID: 90}}
 	for name, want := range map[string]string{
@@ -101,18 +101,19 @@ func TestABrokerOfAnotherUserThatHasTheNameIsTold(t *testing.T) {
 			" that user",
 		"none": "; the brokers of user 8 are not visible: run the command as that user",
 	} {
-		if got := elsewhereOf(name, others); got != want {
+		if got := otherUserHint(name, others); got != want {
 			t.Errorf("of %s it says %q, want %q", name, got, want)
 		}
 	}
-	if got := elsewhereOf("none", nil); got != "" {
+	if got := otherUserHint("none", nil); got != "" {
 		t.Errorf("without others it says %q", got)
 	}
-	if got, want := beside(others), "; other users have brokers (hub, pid 90 of user 9; shop, pid 70"+
+	if got, want := otherUsersHint(others), "; other users have brokers (hub, pid 90 of user 9;" +
+		" shop, pid 70"+
 		" of user 7; user 8, not visible): run the command as that user"; got != want {
 		t.Errorf("it says %q, want %q", got, want)
 	}
-	if got := beside(nil); got != "" {
+	if got := otherUsersHint(nil); got != "" {
 		t.Errorf("without others it says %q", got)
 	}
 	got := sameNames([]*manage.Status{{Broker: "a", PID: 1}, {Broker: "shop", PID: 2},
@@ -123,7 +124,7 @@ func TestABrokerOfAnotherUserThatHasTheNameIsTold(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("status says %q, want %q", got, want)
 	}
-	if got := runOn("shop", others); len(got) != 1 ||
+	if got := stillRunning("shop", others); len(got) != 1 ||
 		!strings.Contains(got[0], "(pid 70 of user 7) is still running") {
 		t.Errorf("stop says %q", got)
 	}

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/manage"
 )
 
-func TestWhatIsWrongIsSaidInWordsThatHelp(t *testing.T) {
+func TestErrorsIncludeHelpfulHints(t *testing.T) {
 	const huge = "99999999999"
 	for _, c := range []struct {
 		want string
@@ -44,7 +44,7 @@ func TestWhatIsWrongIsSaidInWordsThatHelp(t *testing.T) {
 	}
 }
 
-func TestAStatusLineIsNoLongerThanAnybodyReads(t *testing.T) {
+func TestLongNamesInStatusAreShortened(t *testing.T) {
 	s := manage.Subscription{Name: "n", ClientID: strings.Repeat("ü", 30_000),
 		Destination: "topic://T"}
 	got := subscription(&s)

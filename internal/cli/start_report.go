@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/terminal"
 )
 
-// tellChecked describes the brokers as a start would, with its warnings.
-func tellChecked(out io.Writer, setups []*hopwire.Setup) error {
+// printChecked describes the brokers as a start would, with its warnings.
+func printChecked(out io.Writer, setups []*hopwire.Setup) error {
 	for _, setup := range setups {
 		warnings, err := setup.Check()
 		if err != nil {
@@ -38,7 +38,7 @@ func tellChecked(out io.Writer, setups []*hopwire.Setup) error {
 	return nil
 }
 
-// endpoints are the listeners and bridges of a running broker, or those that a setup would make.
+// endpoints are the listeners and bridges of a running broker, or those that a setup would create.
 type endpoints interface {
 	Connectors() []hopwire.Connector
 	Bridges() []hopwire.Bridge
@@ -49,7 +49,7 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 	var t strings.Builder
 	terminal.Fprintf(&t, "broker %s  (%s)\n", setup.Name(), setup.File())
 	for _, c := range b.Connectors() {
-		terminal.Fprintf(&t, "  listens   %s%s\n", before(c.Name, c.Address), c.Address)
+		terminal.Fprintf(&t, "  listens   %s%s\n", connectorLabel(c.Name, c.Address), c.Address)
 	}
 	if len(b.Connectors()) == 0 {
 		terminal.Fprintf(&t, "  listens   nowhere: no client can connect; %s\n",
@@ -82,15 +82,15 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 	return terminal.Text(t.String()) + remarks(setup)
 }
 
-// before is the name of a connector before its address; "" of one without, which is called so.
-func before(name, address string) string {
+// connectorLabel returns a connector's name and a space, or "" if it is named after its address.
+func connectorLabel(name, address string) string {
 	if name == address || strings.HasPrefix(name, address+"?") {
 		return ""
 	}
 	return name + "  "
 }
 
-// limits tells what messages may take of memory and disks.
+// limits formats the limits on memory and disk space.
 func limits(l hopwire.Limits) string {
 	most := func(n int64) string {
 		if n == 0 {
@@ -116,7 +116,7 @@ func limits(l hopwire.Limits) string {
 		most(l.TempBytes) + left(l.TempFree)
 }
 
-// onDisk tells that a limit is beyond what its disk has.
+// onDisk returns the note for a limit that exceeds the free disk space.
 func onDisk(free int64) string { return " (its disk has " + plural.Bytes(free) + " free)" }
 
 // remarks lists the compatibility level and the settings that do not work as written.

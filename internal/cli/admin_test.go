@@ -101,7 +101,7 @@ func TestANameHasNoOptions(t *testing.T) {
 	}
 }
 
-func TestOfSeveralBrokersThatHaveItOneIsNamed(t *testing.T) {
+func TestADestinationOnSeveralBrokersNeedsABrokerName(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	for name, n := range map[string]string{"a": "3", "b": "1"} {
 		x := broker.Start(t, broker.Hopwire, broker.Options{Name: name})
@@ -141,8 +141,9 @@ func TestADurableSubscriptionIsRemovedByHand(t *testing.T) {
 	expect(t, exitDone, `^broker b: topic://T was deleted`, "delete", "topic://T", "-f")
 }
 
-func TestWhatSomebodyHasIsToldOfAPurge(t *testing.T) {
-	got := purged("queue://Q", &manage.Purged{Dropped: 1, InFlight: 2, Transacted: 3, InDoubt: 4,
+func TestAPurgeReportsTheMessagesThatItKept(t *testing.T) {
+	got := describePurge("queue://Q", &manage.Purged{Dropped: 1, InFlight: 2, Transacted: 3,
+		InDoubt: 4,
 		Parked: 1})
 	want := "queue://Q: 1 message deleted; not purged: 2 in flight to a consumer or peer, 3 in open" +
 		" or prepared transactions, 4 in doubt (a peer may have them); 1 blocked send can now proceed"
@@ -151,7 +152,7 @@ func TestWhatSomebodyHasIsToldOfAPurge(t *testing.T) {
 	}
 }
 
-func TestSomebodyAtATerminalIsAsked(t *testing.T) {
+func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 	for answer, yes := range map[string]bool{"y\n": true, "YES\n": true, "n\n": false, "\n": false,
 		"": false} {
 		var out strings.Builder
@@ -171,8 +172,8 @@ func TestSomebodyAtATerminalIsAsked(t *testing.T) {
 	if soFar(err) != "; nothing was changed" {
 		t.Errorf("interrupted at the question: %v", err)
 	}
-	them := []*asked{{}, {}}
-	if got, err := every(ctx, them, func(context.Context, *asked) (int, error) {
+	brokers := []*localBroker{{}, {}}
+	if got, err := askAll(ctx, brokers, func(context.Context, *localBroker) (int, error) {
 		return 1, nil
 	}); err == nil || len(got) > 0 {
 		t.Errorf("interrupted before anybody is asked: %v, %v", got, err)
@@ -182,7 +183,7 @@ func TestSomebodyAtATerminalIsAsked(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer null.Close()
-	if isSeen(null) || isSeen(strings.NewReader("")) {
+	if isInteractive(null) || isInteractive(strings.NewReader("")) {
 		t.Error("nobody sits before what is no terminal")
 	}
 }

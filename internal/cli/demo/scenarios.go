@@ -11,7 +11,7 @@ import (
 	"hopwire/client"
 )
 
-// receiver is a consumer of the demo and what it got.
+// receiver is a consumer that records the messages it receives.
 type receiver struct {
 	label   string
 	session *client.Session
@@ -20,12 +20,12 @@ type receiver struct {
 	ids   []string
 	first time.Time
 	last  time.Time
-	limit int // stop taking after so many; 0 none
+	limit int // stop after this many; 0 is no limit
 	full  chan struct{}
 	gone  chan struct{} // closed when the consumer closes
 }
 
-// errGone gives a message back: it came when the consumer wanted no more.
+// errGone rejects a message that arrives after the limit.
 var errGone = errors.New("the consumer is closing")
 
 // receive opens a consumer that counts.
@@ -45,7 +45,7 @@ func (r *receiver) take(ctx context.Context, m *client.Message) error {
 	r.mu.Lock()
 	if r.limit > 0 && len(r.ids) == r.limit {
 		r.mu.Unlock()
-		select { // what came ahead stays unacknowledged and goes back
+		select { // prefetched messages stay unacknowledged and are redelivered
 		case <-r.gone:
 		case <-ctx.Done():
 		}
@@ -69,7 +69,7 @@ func (r *receiver) count() int {
 	return len(r.ids)
 }
 
-// all waits for the receiver's limit.
+// all waits until the receiver has reached its limit.
 func (r *receiver) all(ctx context.Context) error {
 	select {
 	case <-r.full:
@@ -119,7 +119,7 @@ func until(ctx context.Context, what string, done func() (bool, error)) error {
 	}
 }
 
-// consumers waits until a queue has so many client and network consumers.
+// consumers waits until a queue has the given numbers of local and network consumers.
 func (s *side) consumers(ctx context.Context, queue string, local, networks int) error {
 	what := fmt.Sprintf("%d consumers and %d network consumers of %s on %s", local, networks, queue,
 		s.name)
@@ -129,7 +129,8 @@ func (s *side) consumers(ctx context.Context, queue string, local, networks int)
 	})
 }
 
-// split is story (a): how a queue's messages are shared between a local and two remote consumers.
+// split is the first scenario: a queue's messages are divided among one local and two remote
+// consumers.
 func split(ctx context.Context, s *show) (bool, error) {
 	s.chapter("1. Load balancing: 30 messages are sent to a, with one consumer on a and two on b")
 	conduit, err := shares(ctx, s, queueConduit, 1)
@@ -142,18 +143,19 @@ func split(ctx context.Context, s *show) (bool, error) {
 	}
 	remote := conduit[1:]
 	slices.Sort(remote)
-	held := conduit[0] == 15 && slices.Equal(remote, []int{7, 8}) &&
+	passed := conduit[0] == 15 && slices.Equal(remote, []int{7, 8}) &&
 		slices.Equal(each, []int{10, 10, 10})
-	s.outcome(held,
+	s.outcome(passed,
 		fmt.Sprintf("With conduitSubscriptions, the consumer on a received %d and those on b %d and"+
 			" %d, because a treats all of b's consumers as one. Without it, they received %d, %d and %d.",
 			conduit[0], remote[1], remote[0], each[0], each[1], each[2]),
 		"The same: 15/8/7 and 10/10/10. Since 5.18, decreaseNetworkConsumerPriority is true by"+
 			" default, so the local consumer receives all 30.")
-	return held, nil
+	return passed, nil
 }
 
-// shares sends 30 messages and gives what each of the three consumers got, the local one first.
+// shares sends 30 messages and returns how many each of the three consumers received, the local one
+// first.
 func shares(ctx context.Context, s *show, queue string, networks int) ([]int, error) {
 	a, b := s.world.sides[0], s.world.sides[1]
 	var rs []*receiver
@@ -196,7 +198,7 @@ func shares(ctx context.Context, s *show, queue string, networks int) ([]int, er
 	return each, nil
 }
 
-// move is story (b): a consumer goes from b to a in the middle of a backlog.
+// move is the second scenario: a consumer moves from b to a in the middle of a backlog.
 func move(ctx context.Context, s *show) (bool, error) {
 	const total, early = 500, 100
 	s.chapter(fmt.Sprintf("2. Replay: %d messages are forwarded from a to b; the consumer"+
@@ -211,18 +213,18 @@ func move(ctx context.Context, s *show) (bool, error) {
 	}
 	unique := distinct(before.ids, after.ids)
 	got := len(before.ids) + len(after.ids)
-	held := unique == total && got == total && dead == 0
-	s.outcome(held,
+	passed := unique == total && got == total && dead == 0
+	s.outcome(passed,
 		fmt.Sprintf("The consumer received %d on b, then %d on a after b replayed them: %d distinct"+
 			" messages, %d duplicates, %d dead letters.", len(before.ids), len(after.ids), unique,
 			got-unique, dead),
 		"Without replayWhenNoConsumers, the rest stays on b although a has a consumer. With it, a"+
 			" replayed message can be deleted by the late acknowledgement of its own forwarding. In our"+
 			" runs, 3 of 800 persistent messages were lost that way, and nothing was logged.")
-	return held, nil
+	return passed, nil
 }
 
-// delayed is story (c): the same with a replay delay, and nobody touches anything.
+// delayed is the third scenario: the same with a replay delay and no further activity.
 func delayed(ctx context.Context, s *show) (bool, error) {
 	const total, early = 100, 30
 	s.chapter(fmt.Sprintf("3. Delayed replay: the same with replayDelay=%d, and no further"+
@@ -234,19 +236,19 @@ func delayed(ctx context.Context, s *show) (bool, error) {
 	unique := distinct(before.ids, after.ids)
 	got := len(before.ids) + len(after.ids)
 	firstAt, lastAt := after.first.Sub(arrived), after.last.Sub(arrived)
-	held := unique == total && got == total && lastAt < replayDelay+time.Second
-	s.outcome(held,
+	passed := unique == total && got == total && lastAt < replayDelay+time.Second
+	s.outcome(passed,
 		fmt.Sprintf("The consumer received %d on b, then %d on a, %.1f to %.1f s after they had"+
 			" reached b. A timer replays each message when its delay has passed.", len(before.ids),
 			len(after.ids), firstAt.Seconds(), lastAt.Seconds()),
 		"A delayed message is reconsidered only when something else happens on its queue. The rest"+
 			" stays on b for up to 30 s, until the scan for expired messages runs. With"+
 			" expireMessagesPeriod=0 it stays there forever.")
-	return held, nil
+	return passed, nil
 }
 
-// hop sends total messages to a, lets a consumer take some on b and the rest on a, and tells when
-// the last of them had reached b.
+// hop sends total messages to a, and consumes the first early of them on b and the rest on a.
+// arrived is when the last one had reached b.
 func hop(ctx context.Context, s *show, queue string, total, early int) (arrived time.Time,
 	before, after *receiver, err error) {
 	a, b := s.world.sides[0], s.world.sides[1]

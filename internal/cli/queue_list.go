@@ -11,26 +11,25 @@ import (
 	"hopwire/openwire"
 )
 
-// Limits of looking for the queues of a broker.
+// Limits for listing the queues of a broker.
 const (
 	advisoriesTime = time.Second
-	// queuesMost is how many queues a broker may list: beyond, and of a broker without advisories,
-	// nothing is known.
-	queuesMost = 30_000
+	// maxQueues is the longest list. Beyond it the list counts as unknown.
+	maxQueues = 30_000
 )
 
-// queues are those of a broker.
-type queues struct {
+// queueList is the list of a broker's queues.
+type queueList struct {
 	names []string
-	known bool // what is not in names does not exist
+	known bool // names is complete
 }
 
-// queuesOf asks a broker for its queues: whoever listens to the advisories about queues is told of
-// those that are there. Browsing itself would make the queue. Who listens to those about
-// connections is told of its own at least, which here is the end of the list: both brokers answer
-// in order when they need not dispatch on threads of their own.
-func queuesOf(ctx context.Context, conn *client.Conn) (queues, error) {
-	var none queues
+// listQueues lists a broker's queues without creating any, as browsing would. A new consumer of the
+// queue advisories receives one for each existing queue. A new consumer of the connection
+// advisories receives at least its own, which marks the end: with dispatchAsync off, both ActiveMQ
+// and Hopwire send them in order.
+func listQueues(ctx context.Context, conn *client.Conn) (queueList, error) {
+	var none queueList
 	session, err := conn.Session(ctx, client.DupsOKAck)
 	if err != nil {
 		return none, err
@@ -60,8 +59,8 @@ func queuesOf(ctx context.Context, conn *client.Conn) (queues, error) {
 		}
 		return none, err
 	}
-	out := queues{known: true}
-	for len(out.names) < queuesMost {
+	out := queueList{known: true}
+	for len(out.names) < maxQueues {
 		m, err := list.ReceiveNoWait(ctx)
 		if err != nil {
 			return none, err
@@ -76,8 +75,8 @@ func queuesOf(ctx context.Context, conn *client.Conn) (queues, error) {
 	return none, session.Close(ctx)
 }
 
-// lacks reports whether none of the queues is what a name or pattern stands for.
-func (q queues) lacks(d *client.Destination) bool {
+// lacks reports whether it is certain that no queue matches a name or pattern.
+func (q queueList) lacks(d *client.Destination) bool {
 	if !q.known || d.Type != openwire.TypeQueue {
 		return false
 	}

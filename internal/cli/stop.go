@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/control"
+	"hopwire/internal/terminal"
+)
+
+// stopCommand is hopwire stop.
+type stopCommand struct {
+	brokerFlag
+	All   bool     `short:"a" help:"Stop all brokers that hopwire status lists, slaves included."`
+	Names []string `arg:"" optional:"" name:"broker" help:"Broker names, as with --broker."`
+}
+
+// Run stops the brokers and waits until they have exited.
+func (c *stopCommand) Run(ctx context.Context, s *streams) error {
+	c.Broker = append(c.Broker, c.Names...)
+	brokers, err := c.findAll(ctx)
+	if err != nil {
+		return err
+	}
+	if !c.All {
+		brokers = running(brokers)
+	}
+	if err := c.requireUnambiguous(ctx, brokers); err != nil {
+		return err
+	}
+	// Stop them concurrently, so that none tries to reconnect to another.
+	stopped, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
+		if err := a.Stop(ctx); err != nil {
+			return "", err
+		}
+		return a.among(brokers), a.AwaitEnd(ctx)
+	})
+	others := control.Others()
+	for _, name := range stopped {
+		terminal.Fprintf(s.out, "broker %s stopped\n", name)
+		for _, line := range stillRunning(name, others) {
+			terminal.Fprintln(s.out, line)
+		}
+	}
+	return err
+}
+
+// requireUnambiguous refuses, without --all, to stop several processes if no broker was named, or
+// several brokers that share the given name.
+func (c *stopCommand) requireUnambiguous(ctx context.Context, brokers []*localBroker) error {
+	if c.All {
+		return nil
+	}
+	pids := map[int]bool{}
+	for _, a := range brokers {
+		pids[a.PID] = true
+		if same := namesakes(a, brokers); len(c.Broker) > 0 && len(same) > 1 {
+			return usageError{fmt.Sprintf("%d brokers named %s are running: %s; stop one with"+
+				" --broker %s --pid PID, or all of them with --all", len(same), a.Name,
+				locations(ctx, same), a.Name)}
+		}
+	}
+	if len(c.Broker) == 0 && len(pids) > 1 {
+		return usageError{fmt.Sprintf("brokers are running in %d processes (%s); stop one with"+
+			" --broker NAME or --pid PID, or all with --all", len(pids), names(brokers))}
+	}
+	return nil
+}
+
+// locations describes brokers with the same name by process and by data directory or address.
+func locations(ctx context.Context, brokers []*localBroker) string {
+	out := make([]string, len(brokers))
+	concurrently(ctx, brokers, func(ctx context.Context, a *localBroker) {
+		where := "not responding"
+		if st, err := a.statusIfResponding(ctx); err == nil {
+			where = location(st)
+		}
+		out[slices.Index(brokers, a)] = fmt.Sprintf("pid %d, %s", a.PID, where)
+	})
+	return strings.Join(out, "; ")
+}
+
+// statusIfResponding requests the broker's status, unless an earlier request has failed.
+func (a *localBroker) statusIfResponding(ctx context.Context) (*manage.Status, error) {
+	if a.err != nil {
+		return nil, a.err
+	}
+	return a.Status(ctx)
+}
+
+// location returns a broker's data directory, or else its first address.
+func location(st *manage.Status) string {
+	switch {
+	case st.DataFolder != "":
+		return "data in " + st.DataFolder
+	case len(st.Connectors) > 0:
+		return "at " + st.Connectors[0].Address
+	}
+	return "no data directory or address"
+}
