@@ -90,7 +90,7 @@ func TestBrowseCounts(t *testing.T) {
 		` because `+why, "browse", at, "--count", "FEW", "--xmsgsel", "JMSPriority = 4")
 	expect(t, exitDone, `^queue://Q: 1 message\n$`, "browse", at, "--count", "Q", "--xmsgsel",
 		"JMSPriority = 4")
-	// Of what is far behind the last that may be seen nothing is known.
+	// Nothing is known about messages far beyond the browse limit.
 	for _, p := range [][2]string{{"7", "3"}, {"4", "1100"}} {
 		expect(t, exitDone, `sent`, "producer", at, "LONG", "--messagePriority", p[0],
 			"--messageCount", p[1])

@@ -9,7 +9,7 @@ import (
 	"hopwire/client"
 )
 
-// What a thread of a consumer has ahead when it has all it wants is for the others.
+// A thread that has all its messages releases the prefetched ones to the other threads.
 func TestAFinishedThreadReleasesItsPrefetchedMessages(t *testing.T) {
 	b, err := hopwire.Embed(t.Context(), "b", hopwire.Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {

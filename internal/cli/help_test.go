@@ -20,7 +20,7 @@ func TestHelpAndVersionAreFoundWhereTheyAreLookedFor(t *testing.T) {
 	expect(t, exitUsage, `unknown flag --colour; see hopwire help stop`, "stop", "--colour")
 }
 
-// ourWords are what kong writes for a value that nobody named.
+// ourWords are kong's placeholders for values that have no name of their own.
 var ourWords = regexp.MustCompile(`\b(INT|STRING|UINT|DURATION|FLOAT)\d*\b`)
 
 func TestHelpNamesWhatValuesAre(t *testing.T) {

@@ -86,7 +86,7 @@ func TestACommandThatIsInterruptedSaysInALineWhatItDid(t *testing.T) {
 	}
 }
 
-// What was sent and not answered is neither confirmed nor not there.
+// A send without a response may or may not have arrived.
 func TestAnInterruptedProducerReportsUnconfirmedSends(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Persistent: true})
 	for _, c := range []struct {
@@ -129,7 +129,7 @@ func TestAnInterruptedProducerReportsUnconfirmedSends(t *testing.T) {
 	}
 }
 
-// The loss of a broker is told once.
+// The loss of a broker is reported once.
 func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
 	for _, c := range []struct {
 		begun func(broker.Stats) bool
@@ -155,7 +155,7 @@ func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
 	}
 }
 
-// What was rolled back cannot come in; a commit whose answer was lost may have taken place.
+// A rolled-back transaction cannot arrive, but a commit whose response was lost may have succeeded.
 func TestOnlyACommitThatWasNotRefusedMayHaveSucceeded(t *testing.T) {
 	for _, c := range []struct {
 		err  error

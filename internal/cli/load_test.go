@@ -11,7 +11,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// A pipe that nobody writes to is a file without an end.
+// Reading a pipe without a writer never ends.
 func TestReadingAnEndlessFileCanBeInterruptedAndTimesOut(t *testing.T) {
 	for _, c := range []struct {
 		args []string

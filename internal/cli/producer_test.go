@@ -93,7 +93,7 @@ func TestARefusedConsumerReportsOnlyTheRefusal(t *testing.T) {
 		"--user", "boss", "--password", "b", "--brokerUrl", b.URL(), "--wait", "100ms")
 }
 
-// Why a broker refused a send of a transaction is all that is told, not what a commit meets then.
+// The refusal of a send is reported, and not the error of the commit that follows.
 func TestARefusedTransactionReportsWhy(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b",
 		Attributes: `maxUncommittedCount="50"`})
@@ -131,7 +131,7 @@ func TestAPayloadIsFoundAsItIsWritten(t *testing.T) {
 	}
 }
 
-// What --messageSize allows fits into a frame as brokers take it, headers and all.
+// The largest --messageSize fits into a default frame, with its headers.
 func TestTheLargestMessageIsTaken(t *testing.T) {
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 	queue := strings.Repeat("Q", 1000)

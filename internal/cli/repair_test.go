@@ -73,7 +73,7 @@ func TestADamagedStoreIsRepairedByItsFile(t *testing.T) {
 	expect(t, exitUsage, `no/such.xml`, "repair", "no/such.xml")
 }
 
-// What nobody can count is not told to be none.
+// An unknown number is not reported as zero.
 func TestARepairDoesNotCountWhatIsNotKnown(t *testing.T) {
 	of := func(copied, lost int64, made bool) disk.RepairedDestination {
 		return disk.RepairedDestination{Header: store.Header{}, Copied: copied, Lost: lost, Made: made}

@@ -16,7 +16,7 @@ import (
 	"hopwire/test/need"
 )
 
-// What waits as a slave is said on standard output, since scripts read that, and in the log.
+// A waiting slave is reported on standard output, which scripts read, and in the log.
 func TestASlavesLineIsPrintedOnceOnATerminal(t *testing.T) {
 	t.Setenv("TERM", "xterm")
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a device, as a terminal is
@@ -128,7 +128,7 @@ func TestTheServiceManagerIsNotifiedOfTheStart(t *testing.T) {
 	hear("STOPPING=1")
 }
 
-// start --check opens nothing: its port is taken, and there is no folder afterwards.
+// start --check opens nothing: it succeeds although its port is taken, and creates no directory.
 func TestACheckDescribesAFileAndStartsNothing(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -155,7 +155,7 @@ func TestACheckDescribesAFileAndStartsNothing(t *testing.T) {
 	expect(t, exitUsage, `schedulerZupport`, "start", "--check", file)
 }
 
-// What start prints of a broker, and what it warns of when it begins, a check prints too.
+// A check prints the same description and warnings as a start.
 func TestACheckShowsWhatStartWouldOpen(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "m.xml")
@@ -319,7 +319,7 @@ func (longError) Error() string { return "short" }
 // Format implements fmt.Formatter.
 func (longError) Format(f fmt.State, _ rune) { fmt.Fprint(f, "short\nstack") }
 
-// Whatever keeps a folder from being made, the exit code is one.
+// The exit code does not depend on why a directory cannot be created.
 func TestADirectoryThatCannotBeCreatedIsUnavailable(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	dir := t.TempDir()
@@ -362,7 +362,7 @@ func TestAnUnusedDefinitionIsReported(t *testing.T) {
 		`^broker there2 `, args...)
 }
 
-// What a file's limits come to is told, with what the shares in it are of.
+// Limits are printed in bytes, and percentages with their base.
 func TestLimitsArePrinted(t *testing.T) {
 	for _, c := range []struct {
 		limits hopwire.Limits

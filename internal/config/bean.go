@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/config/schema"
 )
 
-// bean is a checked element: every value in it has the syntax that the schema asks for.
+// bean is an element that was checked against the schema, so all its values have valid syntax.
 type bean struct {
 	el     *schema.Element
 	pos    Pos
@@ -73,8 +73,8 @@ func (n *bean) millis(name string) time.Duration {
 	return v
 }
 
-func (n *bean) patience(name string) time.Duration {
-	v, _ := schema.ParsePatience(n.raw(name))
+func (n *bean) timeout(name string) time.Duration {
+	v, _ := schema.ParseTimeout(n.raw(name))
 	return v
 }
 

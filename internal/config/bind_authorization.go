@@ -8,13 +8,15 @@ import (
 	"hopwire/internal/config/schema"
 )
 
-// everybody is who is in any group; at compatibility level 6 a user of no group is as well.
+// everybody is the wildcard group. It matches every user who has a group, and at compatibility
+// level 6 also users without one.
 const everybody = "*"
 
 // groupPrincipal is the Java class of groups.
 const groupPrincipal = "org.apache.activemq.jaas.GroupPrincipal"
 
-// authorization binds <authorizationPlugin>. A map of another kind is told of as not honoured.
+// authorization binds <authorizationPlugin>. Other kinds of map were already reported as not
+// supported.
 func (b *builder) authorization(n *bean) *Authorization {
 	m := n.one("map")
 	if m == nil && !n.foreign["map"] {
@@ -41,8 +43,9 @@ func (b *builder) authorization(n *bean) *Authorization {
 	return out
 }
 
-// strangers looks at rights of users that nobody authenticates, and of groups that nobody is in.
-func (b *builder) strangers(n *bean, out *Broker) {
+// checkAuthorization reports rights that no user can have, because there is no supported
+// authentication or a group is empty.
+func (b *builder) checkAuthorization(n *bean, out *Broker) {
 	if out.Authorization == nil {
 		return
 	}
@@ -64,13 +67,13 @@ func (b *builder) strangers(n *bean, out *Broker) {
 		Fix("list the users in <simpleAuthenticationPlugin>")
 }
 
-// groupsMost is how many groups that users are in a warning names.
-const groupsMost = 10
+// maxGroupsListed limits the existing groups that a warning lists.
+const maxGroupsListed = 10
 
-// maxCompared is with how many groups a name is compared that may be misspelt.
+// maxCompared is the most groups among which a correction for a typo is searched.
 const maxCompared = 1000
 
-// emptyGroups warns of each group that is given a right and that nobody is in, once.
+// emptyGroups warns once about each group that has a right but no member.
 func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 	var have []string
 	if users.Anonymous {
@@ -82,17 +85,18 @@ func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 	have = slices.DeleteFunc(have, func(g string) bool { return g == everybody })
 	slices.Sort(have)
 	have = slices.Compact(have)
-	told := map[string]bool{}
-	for _, g := range given(n) {
-		if _, is := slices.BinarySearch(have, g.text); is || g.text == everybody || told[g.text] {
+	reported := map[string]bool{}
+	for _, g := range grantedGroups(n) {
+		if _, is := slices.BinarySearch(have, g.text); is || g.text == everybody || reported[g.text] {
 			continue
 		}
-		told[g.text] = true
+		reported[g.text] = true
 		fix := "add a user to it"
 		switch {
-		case len(have) > groupsMost:
-			fix += fmt.Sprintf(", or use one of %s and %d others", strings.Join(have[:groupsMost], ", "),
-				len(have)-groupsMost)
+		case len(have) > maxGroupsListed:
+			fix += fmt.Sprintf(", or use one of %s and %d others", strings.Join(have[:maxGroupsListed],
+				", "),
+				len(have)-maxGroupsListed)
 		case len(have) > 0:
 			fix += ", or use one of " + strings.Join(have, ", ")
 		}
@@ -104,8 +108,8 @@ func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 	}
 }
 
-// rights binds who has which right. Users that are authenticated here are groups only: as in
-// ActiveMQ, names of another Java class are nobody's.
+// rights binds the groups of each right. Authenticated users have only group principals, so an
+// entry with another groupClass matches no user, as in ActiveMQ.
 func (b *builder) rights(n *bean) *Rights {
 	class := n.text("groupClass")
 	if class != groupPrincipal {
@@ -115,7 +119,7 @@ func (b *builder) rights(n *bean) *Rights {
 	return &Rights{Read: roles(n, "read"), Write: roles(n, "write"), Admin: roles(n, "admin")}
 }
 
-// roles are the groups that an entry gives a right.
+// roles returns the groups to which an entry grants a right.
 func roles(n *bean, right string) (names []string) {
 	for name := range strings.SplitSeq(n.text(right), ",") {
 		name = strings.TrimSpace(name)
@@ -126,8 +130,8 @@ func roles(n *bean, right string) (names []string) {
 	return names
 }
 
-// given are the groups that a broker's authorizationMap gives rights, each with its place.
-func given(n *bean) (out []setting) {
+// grantedGroups returns the groups that a broker's authorizationMap names, with their positions.
+func grantedGroups(n *bean) (out []setting) {
 	for _, p := range n.many("plugins") {
 		if p.el.Name != "authorizationPlugin" {
 			continue
@@ -139,15 +143,15 @@ func given(n *bean) (out []setting) {
 		for _, list := range []string{"authorizationEntries", "entries", "defaultEntry",
 			"tempDestinationAuthorizationEntry"} {
 			for _, e := range m.many(list) {
-				out = append(out, named(e)...)
+				out = append(out, groupsOfEntry(e)...)
 			}
 		}
 	}
 	return out
 }
 
-// named are the groups that an entry names, each with its place.
-func named(n *bean) (out []setting) {
+// groupsOfEntry returns the groups that one entry names, with their positions.
+func groupsOfEntry(n *bean) (out []setting) {
 	for _, right := range []string{"read", "write", "admin"} {
 		for _, name := range roles(n, right) {
 			out = append(out, setting{text: name, pos: n.at(right)})

@@ -38,7 +38,7 @@ func (b *builder) broker(n *bean) *Broker {
 	out.Usage = b.usage(n)
 	out.Policy = b.policyMap(n.one("destinationPolicy"))
 	if out.PurgePeriod == 0 {
-		b.unswept(n.one("destinationPolicy"))
+		b.warnNoSweep(n.one("destinationPolicy"))
 	}
 	for _, d := range n.many("destinations") {
 		out.Destinations = append(out.Destinations, b.destination(d).Destination)
@@ -61,7 +61,7 @@ func (b *builder) broker(n *bean) *Broker {
 	return out
 }
 
-// maxNameBytes is what the name of a folder may have.
+// maxNameBytes is the longest name of a directory.
 const maxNameBytes = 255
 
 // safeName replaces the characters that ActiveMQ does not allow in a broker's name.
@@ -127,7 +127,7 @@ func (b *builder) usage(n *bean) Usage {
 	return u
 }
 
-// plugins binds the plugins that are honoured.
+// plugins binds the supported plugins.
 func (b *builder) plugins(n *bean, out *Broker) {
 	for _, p := range n.many("plugins") {
 		switch p.el.Name {
@@ -150,7 +150,7 @@ func (b *builder) plugins(n *bean, out *Broker) {
 			}
 		}
 	}
-	b.strangers(n, out)
+	b.checkAuthorization(n, out)
 }
 
 // first reports a security plugin that is not the first of its kind, and returns isFirst.

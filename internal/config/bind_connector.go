@@ -76,13 +76,13 @@ func (b *builder) transport(n *bean) *Transport {
 		b.Risk(n.at("autoStart"), "connector %s is not opened, because autoStart is false", name).
 			So("clients cannot connect to it").Fix("remove autoStart to open it")
 	}
-	b.publicity(n, t)
+	b.advertising(n, t)
 	return t
 }
 
 // notOpened reports a transport connector whose scheme is not supported.
 func (b *builder) notOpened(at Pos, name string, u *URI, s *schema.Scheme) {
-	if s.Status == schema.Tolerated {
+	if s.Status == schema.NoEffect {
 		b.Harmless(at, "connector %s is not opened", name).So("%s is for %s", s.Name, s.Doc)
 		return
 	}
@@ -101,7 +101,7 @@ func (b *builder) notOpened(at Pos, name string, u *URI, s *schema.Scheme) {
 		So("clients cannot connect to %s", u).Fix("%s", fix)
 }
 
-// connectorName returns the name of a transport connector, its address without one.
+// connectorName returns the name of a transport connector, or its address if it has none.
 func (n *bean) connectorName(u *URI) string {
 	if name := n.text("name"); name != "" {
 		return name
@@ -109,7 +109,7 @@ func (n *bean) connectorName(u *URI) string {
 	return u.String()
 }
 
-// quota binds what a transport connector allows each connection, if it says so.
+// quota binds a transport connector's limits per connection, or returns nil if it has none.
 func quota(n *bean) *message.Quota {
 	const producers = "maximumProducersAllowedPerConnection"
 	const consumers = "maximumConsumersAllowedPerConnection"

@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/policy"
 )
 
-// What multicast://default stands for, and the port of a broker.
+// The address of multicast://default, and the default port of a peer found by DNS.
 const (
 	defaultGroupHost = "239.255.2.3"
 	defaultGroupPort = "6155"
@@ -24,7 +24,8 @@ func (b *builder) agent(c *Network, at Pos) {
 	u := c.URI
 	options := b.options(u, at, u.Scheme)[u.Scheme]
 	c.BackOff = b.backOff(options)
-	found := &URI{Scheme: u.Scheme, Host: u.Host, Port: u.Port, Options: u.behind("discovered.*")}
+	found := &URI{Scheme: u.Scheme, Host: u.Host, Port: u.Port,
+		Options: u.optionsUnder("discovered.*")}
 	b.options(found, at, "client", "wireFormat.")
 	c.Discovered = found.Options
 	if u.Scheme == "multicast" {
@@ -66,8 +67,8 @@ func (b *builder) multicast(u *URI, n *bean) discovery.Multicast {
 	}
 }
 
-// behind gives the options that "prefix.*" stands for, without the prefix.
-func (u *URI) behind(pattern string) (out []Option) {
+// optionsUnder returns the options that match a pattern "prefix.*", without the prefix.
+func (u *URI) optionsUnder(pattern string) (out []Option) {
 	for _, o := range u.Options {
 		if name, ok := strings.CutPrefix(o.Name, strings.TrimSuffix(pattern, "*")); ok {
 			out = append(out, Option{Name: name, Value: o.Value})
@@ -76,11 +77,11 @@ func (u *URI) behind(pattern string) (out []Option) {
 	return out
 }
 
-// handDown gives options to each address in a list that does not have them itself.
-func (u *URI) handDown(options []Option) {
+// inherit adds options to every member address that does not set them itself.
+func (u *URI) inherit(options []Option) {
 	for _, m := range u.Members {
 		if m.Members != nil {
-			m.handDown(options)
+			m.inherit(options)
 			continue
 		}
 		for _, o := range options {
@@ -91,8 +92,8 @@ func (u *URI) handDown(options []Option) {
 	}
 }
 
-// publicity binds how a transport connector is made known, and makes other brokers known.
-func (b *builder) publicity(n *bean, t *Transport) {
+// advertising binds how a transport connector advertises itself and other brokers.
+func (b *builder) advertising(n *bean, t *Transport) {
 	t.Cluster = b.cluster(n)
 	if p := n.one("publishedAddressPolicy"); p != nil {
 		t.Published = b.published(p)

@@ -27,7 +27,7 @@ func (b *builder) networks(n *bean, out *Broker) {
 			continue
 		}
 		if first := seen[net.Name]; first != nil {
-			b.namesake(first, net)
+			b.duplicateName(first, net)
 		} else {
 			seen[net.Name] = net
 		}
@@ -55,9 +55,9 @@ func whyUnserved(u *URI) string {
 var foreignAgents = []string{"zeroconf", "rendezvous", "ldap", "discovery", "fanout", "http",
 	"fabric", "k8s", "kube", "kubernetes"}
 
-// namesake says what becomes of a second connector of a name. Client ids and duplex halves are made
-// of it: only one of them can have a link to a peer.
-func (b *builder) namesake(first, second *Network) {
+// duplicateName reports a second connector with the same name. Client ids and duplex bridges are
+// derived from the name, so only one of the two can link to a given peer.
+func (b *builder) duplicateName(first, second *Network) {
 	for _, p := range first.peers() {
 		if slices.Contains(second.peers(), p) {
 			b.Problem(second.Pos, "two network connectors called %s lead to %s (the first is in line %d), "+
@@ -82,8 +82,8 @@ func (n *Network) peers() []string {
 	return out
 }
 
-// network binds <networkConnector>; nil when it is wrong. It is without links when its kind is not
-// honoured.
+// network binds <networkConnector>, or returns nil if it is invalid. A connector of an unsupported
+// kind has no links.
 func (b *builder) network(n *bean) *Network {
 	out := &Network{
 		Pos:                              n.pos,
@@ -117,7 +117,7 @@ func (b *builder) network(n *bean) *Network {
 		AdvisoryForFailed:                n.bool("advisoryForFailedForward"),
 		ClientIDToken:                    n.raw("clientIdToken"),
 		AutoStart:                        n.bool("autoStart"),
-		InDoubtTimeout:                   n.patience("inDoubtTimeout"),
+		InDoubtTimeout:                   n.timeout("inDoubtTimeout"),
 		ForwardAhead:                     n.bool("forwardAhead"),
 	}
 	if !out.AutoStart {
@@ -151,7 +151,7 @@ func (b *builder) network(n *bean) *Network {
 	return out
 }
 
-// ttl binds a number of hops if the file has it: networkTTL sets both, the others win over it.
+// ttl binds a hop limit if the file sets it.
 func (n *bean) ttl(name string, to *int) {
 	if !n.has(name) {
 		return
@@ -159,7 +159,7 @@ func (n *bean) ttl(name string, to *int) {
 	*to = n.int(name)
 }
 
-// checkNetwork tests values against each other.
+// checkNetwork reports settings that contradict each other.
 func (b *builder) checkNetwork(n *bean, c *Network) {
 	if c.Name == "" {
 		b.Problem(n.at("name"), "name on <networkConnector> is empty").
@@ -220,7 +220,7 @@ func (b *builder) links(n *bean, c *Network) bool {
 		b.Risk(at, "the uri of network connector %s contains a user", c.Name).
 			So("the bridge does not log in with it").Fix("set userName and password instead")
 	}
-	u.handDown(u.behind("discovered.*"))
+	u.inherit(u.optionsUnder("discovered.*"))
 	switch {
 	case u.Scheme == "static" || u.Scheme == "simple":
 		for _, m := range u.Members {
@@ -258,9 +258,8 @@ func (b *builder) links(n *bean, c *Network) bool {
 	return true
 }
 
-// dropUndialable removes the addresses whose scheme is not supported. A connector that is left
-// without
-// any is reported as Broker.Unserved.
+// dropUndialable removes the addresses whose scheme is not supported. A connector that has none
+// left is reported in Broker.Unserved.
 func (b *builder) dropUndialable(c *Network, at Pos) {
 	var links []Link
 	var dropped []*URI
@@ -316,7 +315,7 @@ func (b *builder) backOff(n *bean) BackOff {
 	return out
 }
 
-// same reports whether both are bridges to one address alone.
+// same reports whether both links have the same single address.
 func (l Link) same(o Link) bool {
 	return len(l.Peers) == 1 && len(o.Peers) == 1 &&
 		strings.EqualFold(l.Peers[0].URI.Address(), o.Peers[0].URI.Address())
@@ -332,7 +331,7 @@ func (b *builder) link(u *URI, at Pos) Link {
 }
 
 func (b *builder) peers(u *URI, at Pos) []Peer {
-	u.handDown(u.behind("nested.*"))
+	u.inherit(u.optionsUnder("nested.*"))
 	var out []Peer
 	for _, m := range u.Members {
 		out = append(out, b.peer(m, at)...)
@@ -340,7 +339,7 @@ func (b *builder) peers(u *URI, at Pos) []Peer {
 	return out
 }
 
-// peer binds an address to dial; nothing when it is not one.
+// peer binds an address to dial, or returns nil if its scheme is unknown.
 func (b *builder) peer(u *URI, at Pos) []Peer {
 	s := b.scheme(u, at)
 	if s == nil {

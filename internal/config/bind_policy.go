@@ -23,7 +23,7 @@ func (b *builder) policyMap(n *bean) policy.Map {
 		for _, e := range n.many(property) {
 			entry := b.policyEntry(e)
 			entry.Destination = b.subject(e)
-			b.unspooled(e, entry)
+			b.warnCannotSpill(e, entry)
 			for _, d := range entry.Destination.Split() {
 				if first := seen[d]; first != nil && d.Name != "" {
 					b.Risk(e.pos, "%s already has a <policyEntry> in line %d", d, first.pos.Line).
@@ -37,7 +37,7 @@ func (b *builder) policyMap(n *bean) policy.Map {
 	}
 	if d := n.one("defaultEntry"); d != nil {
 		m.Default = b.policyEntry(d)
-		b.unspooled(d, m.Default)
+		b.warnCannotSpill(d, m.Default)
 	}
 	return m
 }
@@ -70,7 +70,7 @@ func (b *builder) subject(n *bean) message.Destination {
 	return last
 }
 
-// memory binds what a policyEntry says about room.
+// memory binds the limits and flow control settings of a policyEntry.
 func (b *builder) memory(n *bean) policy.Memory {
 	m := policy.Memory{
 		ProducerFlowControl:    n.bool("producerFlowControl"),
@@ -88,8 +88,9 @@ func (b *builder) memory(n *bean) policy.Memory {
 	return m
 }
 
-// unspooled warns of an entry without flow control whose messages are not spooled.
-func (b *builder) unspooled(n *bean, e *policy.Entry) {
+// warnCannotSpill warns about an entry without flow control whose messages cannot go to the temp
+// store.
+func (b *builder) warnCannotSpill(n *bean, e *policy.Entry) {
 	if e.Memory.ProducerFlowControl || !n.has("producerFlowControl") {
 		return
 	}
@@ -152,7 +153,7 @@ func (b *builder) policyEntry(n *bean) *policy.Entry {
 	return e
 }
 
-// policyRest binds what belongs to no group, and the strategies.
+// policyRest binds the remaining attributes and the strategies.
 func (b *builder) policyRest(n *bean, e *policy.Entry) {
 	e.EnableAudit = n.bool("enableAudit")
 	e.MaxProducersToAudit = n.int("maxProducersToAudit")
@@ -423,8 +424,8 @@ func headerRules(n *bean) []policy.HeaderRule {
 	}}
 }
 
-// unswept warns of policies by which unused destinations go, where nobody looks for those.
-func (b *builder) unswept(n *bean) {
+// warnNoSweep warns about gcInactiveDestinations on a broker that never sweeps.
+func (b *builder) warnNoSweep(n *bean) {
 	if n == nil {
 		return
 	}

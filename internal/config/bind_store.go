@@ -37,7 +37,7 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 	}
 	if !p.Memory {
 		b.keepFormerStore(n, &p)
-		b.apart(n, &p, name, data)
+		b.checkTempStoreOverlap(n, &p, name, data)
 	}
 	return p
 }
@@ -139,10 +139,9 @@ func hasStore(dir string) bool {
 	return err == nil && bytes.HasPrefix(text, []byte("hopwire store "))
 }
 
-// apart checks that the temp store, which is wiped at each start and stop, does not overlap what
-// the
-// broker keeps.
-func (b *builder) apart(n *bean, p *Persistence, name, data string) {
+// checkTempStoreOverlap checks that the temp store, which is wiped at each start and stop, does not
+// overlap data that the broker keeps.
+func (b *builder) checkTempStoreOverlap(n *bean, p *Persistence, name, data string) {
 	at := n.at("tmpDataDirectory")
 	if s := n.one("tempDataStore"); s != nil && s.has("directory") {
 		at = s.at("directory")

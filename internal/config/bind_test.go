@@ -10,14 +10,14 @@ import (
 	"hopwire/internal/config/schema"
 )
 
-// A setting that is called honoured must be read somewhere.
-func TestHonouredSettingsAreBound(t *testing.T) {
+// A setting that is listed as supported must be read somewhere.
+func TestSupportedSettingsAreBound(t *testing.T) {
 	files, err := filepath.Glob("bind_*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var source strings.Builder
-	for _, file := range append(files, "config.go", "again.go") {
+	for _, file := range append(files, "config.go", "reload.go") {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -33,18 +33,19 @@ func TestHonouredSettingsAreBound(t *testing.T) {
 		}
 		for _, a := range e.Attributes {
 			if a.Status == schema.Honoured && !strings.Contains(source.String(), `"`+a.Name+`"`) {
-				t.Errorf("%s on <%s> is called honoured and never read", a.Name, e.Name)
+				t.Errorf("%s on <%s> is listed as supported but never read", a.Name, e.Name)
 			}
 		}
 		for _, p := range e.Properties {
-			if p.Status == schema.Honoured && acts(p) && !strings.Contains(source.String(), `"`+p.Name+`"`) {
-				t.Errorf("<%s> in <%s> is called honoured and never read", p.Name, e.Name)
+			if p.Status == schema.Honoured && acts(p) && !strings.Contains(source.String(),
+				`"`+p.Name+`"`) {
+				t.Errorf("<%s> in <%s> is listed as supported but never read", p.Name, e.Name)
 			}
 		}
 	}
 }
 
-// acts reports whether a property may hold something that is honoured.
+// acts reports whether a property may contain a supported element.
 func acts(p schema.Property) bool {
 	return slices.ContainsFunc(p.Elements, func(name string) bool {
 		e := schema.ElementNamed(name)

@@ -6,8 +6,8 @@ import (
 	"hopwire/internal/selector"
 )
 
-// virtual binds a broker's destinationInterceptors. They replace the rules that its attributes
-// switch on.
+// virtual binds a broker's destinationInterceptors. If there are any, they replace the built-in
+// rules that the broker's attributes enable.
 func (b *builder) virtual(broker *bean) (v policy.Virtual) {
 	temps := broker.bool("useTempMirroredQueues")
 	declared := broker.many("destinationInterceptors")
@@ -49,7 +49,8 @@ func (b *builder) virtual(broker *bean) (v policy.Virtual) {
 	return v
 }
 
-// checkVirtualDemand warns of a connector that is to hear of virtual demand and asks for none.
+// checkVirtualDemand warns about a connector with useVirtualDestSubs that subscribes to no virtual
+// destination.
 func (b *builder) checkVirtualDemand(n *bean, c *Network) {
 	if c.UseVirtualDestSubs && (len(c.Dynamic) == 0 || c.DestinationFilter != "") {
 		b.Risk(n.at("useVirtualDestSubs"), "network connector %s has useVirtualDestSubs but asks for "+

@@ -11,10 +11,10 @@ import (
 	"hopwire/internal/config/spring"
 )
 
-// maxHints is for how many unknown names a similar one is searched, which is slow.
+// maxHints limits the unknown names for which a correction is searched, because the search is slow.
 const maxHints = 200
 
-// builder checks XML elements against the schema and makes beans of them. It goes on after a
+// builder checks XML elements against the schema and turns them into beans. It continues after a
 // problem.
 type builder struct {
 	*finding.Log
@@ -22,7 +22,7 @@ type builder struct {
 	opts    *Options
 	compat  int
 	guessed bool            // no compatibility level was given
-	brokers map[string]bool // the names of those that were read
+	brokers map[string]bool // names of the brokers read so far
 	newer   []setting       // attributes that 5.17 does not have
 	hints   int
 
@@ -63,12 +63,12 @@ const seeReference = "remove it, or look up the name in docs/reference/configura
 func (b *builder) use(at Pos, s schema.Status, what string, g schema.Gap) bool {
 	kind, text := NotHonoured, "%s is not supported"
 	switch s {
-	case schema.Honoured, schema.Tolerated:
+	case schema.Honoured, schema.NoEffect:
 		return s == schema.Honoured
 	case schema.Refused:
 		b.Problem(at, text+": %s", what, g.Consequence).Fix("%s", g.Fix)
 		return false
-	case schema.Astray:
+	case schema.ChangesDelivery:
 		kind = Warning
 	case schema.Restricts:
 		kind, text = Restricting, "%s restricts access and is not supported"
@@ -292,9 +292,10 @@ func mayRestrict(n *spring.Node) bool {
 		slices.ContainsFunc(n.Children, mayRestrict)
 }
 
-// property reads a property element with what it wraps.
+// property reads a property element and its members.
 func (b *builder) property(to *bean, n *spring.Node, p *schema.Property) {
-	if len(n.Children) == 0 && p.Status == schema.Later || !b.use(n.Pos, p.Status, "<"+p.Name+">",
+	if len(n.Children) == 0 && p.Status == schema.Unsupported || !b.use(n.Pos, p.Status,
+		"<"+p.Name+">",
 		p.Gap) {
 		return
 	}

@@ -20,7 +20,7 @@ import (
 // DefaultCompat is the compatibility level without --compat: ActiveMQ 5.17.
 const DefaultCompat = 5
 
-// Options say how a file is read. The zero value reads from the disk, with the environment.
+// Options control how a file is read. The zero value uses the disk and the process environment.
 type Options struct {
 	// Compat is the ActiveMQ line whose defaults apply, 5 or 6; default 0, which is 5 and warns
 	// about settings that only newer versions have.
@@ -31,11 +31,11 @@ type Options struct {
 	OneHop bool
 	// LookupEnv finds environment variables; default os.LookupEnv.
 	LookupEnv func(name string) (string, bool)
-	// ReadFile reads the file and its property files; default is to read regular files and pipes, of
-	// 4 MiB at most.
+	// ReadFile reads the file and its property files. The default reads regular files and pipes of up
+	// to 4 MiB.
 	ReadFile func(path string) ([]byte, error)
 
-	guess string // what ${activemq.base} is taken to be without a word of anybody; "" is no guess
+	guess string // ${activemq.base} if it had to be guessed; otherwise ""
 }
 
 func (o *Options) withDefaults() *Options {
@@ -49,9 +49,10 @@ func (o *Options) withDefaults() *Options {
 	return &c
 }
 
-// paths returns what ActiveMQ's scripts define: activemq.conf is the file's folder, base the folder
-// above it when it is called conf, home the same, data a folder in base. The environment variables
-// ACTIVEMQ_CONF, _BASE, _HOME and _DATA say otherwise, as do definitions.
+// paths returns the directories that ActiveMQ's scripts define. activemq.conf is the file's
+// directory. activemq.base and activemq.home are its parent if it is called conf, and otherwise the
+// same directory. activemq.data is in base. Definitions and the variables ACTIVEMQ_CONF, _BASE,
+// _HOME and _DATA override these.
 func (o *Options) paths(file string) map[string]string {
 	conf := filepath.Dir(file)
 	if abs, err := filepath.Abs(conf); err == nil {
@@ -84,17 +85,17 @@ func (o *Options) paths(file string) map[string]string {
 	}
 }
 
-// Config is what a file says.
+// Config is the content of one configuration file.
 type Config struct {
 	File        string
 	Compat      int  // 5 or 6
-	CompatGiven bool // false: nobody said which
+	CompatGiven bool // false if Compat is the default
 	Brokers     []*Broker
 	Notices     []Notice // in file order
-	// GuessedBase is ${activemq.base} where a value has it and nothing says what it is but the file's
-	// folder, which is not called conf; "" otherwise.
+	// GuessedBase is set if the file uses ${activemq.base} and its value was guessed from a directory
+	// that is not called conf.
 	GuessedBase string
-	// Unused are the names in Options.Defines that no placeholder has, sorted.
+	// Unused lists the names in Options.Defines that no placeholder uses, sorted.
 	Unused []string
 }
 
@@ -108,7 +109,7 @@ func (c *Config) Broker() *Broker {
 	return c.Brokers[0]
 }
 
-// Refusals returns the notices that keep a broker from starting, given what it was told to ignore.
+// Refusals returns the notices that keep a broker from starting, given the two ignore options.
 func (c *Config) Refusals(ignoreSecurity, ignoreUnknownPlugins bool) []Notice {
 	var out []Notice
 	for _, n := range c.Notices {
@@ -139,7 +140,7 @@ type Broker struct {
 	Pos                        Pos
 	BeanID                     string // the id attribute
 	Name                       string
-	ID                         string // "" is made once and kept
+	ID                         string // if empty, an id is generated once and stored
 	Persistence                Persistence
 	DeleteAllMessagesOnStartup bool
 
@@ -149,15 +150,15 @@ type Broker struct {
 	RejectDurableConsumers bool
 	FollowDurable          time.Duration // followDurableTimeout; 0 without followDurable
 	PopulateUserID         bool          // populateJMSXUserID
-	MaxUncommitted         int           // sends of a transaction; 0: any number
+	MaxUncommitted         int           // sends per transaction; 0 is no limit
 	CommitWithoutFailed    bool
 	MakeTempsOnSend        bool // allowTempAutoCreationOnSend
 	AnonymousAdvisories    bool // anonymousProducerAdvisorySupport
 	MonitorSplits          bool // monitorConnectionSplits
-	GuardTemps             bool // temporary destinations are not stolen: compatibility level 6
+	GuardTemps             bool // forbid consuming another connection's temporary destination
 
 	PurgePeriod time.Duration // schedulePeriodForDestinationPurge; 0 is never
-	PurgeMost   int           // maxPurgedDestinationsPerSweep; 0: any number
+	PurgeMost   int           // maxPurgedDestinationsPerSweep; 0 is no limit
 
 	Usage        Usage
 	Policy       policy.Map
@@ -166,44 +167,45 @@ type Broker struct {
 	Virtual      policy.Virtual
 	Networks     []*Network
 	Unserved     []UnservedNetwork // network connectors that never connect
-	Auth         *SimpleAuth       // nil: everybody may connect
+	Auth         *SimpleAuth       // nil lets every client connect
 	Statistics   bool              // statisticsBrokerPlugin
 
 	TimeStamping *policy.TimeStamping // timeStampingBrokerPlugin; nil without
 
-	// Authorization is the authorizationPlugin; nil: everybody may do everything.
+	// Authorization is the authorizationPlugin. If it is nil, everything is allowed.
 	Authorization *Authorization
 
 	// CheckPeriod is how often the file is read again (runtimeConfigurationPlugin); 0 is never.
 	CheckPeriod time.Duration
 
-	said *bean // all of it, as written
+	source *bean // the element as written, for Differences
 }
 
-// Persistence is where persistent messages are.
+// Persistence says where and how messages are stored.
 type Persistence struct {
 	Memory    bool   // no store: persistent="false" or memoryPersistenceAdapter
-	Directory string // of the store; relative to the working folder unless absolute
-	// SpoolDirectory is the folder in which the broker makes that of its spool; as Directory.
+	Directory string // of the store; may be relative to the working directory
+	// SpoolDirectory is the parent of the temp store's directory. It may be relative too.
 	SpoolDirectory string
-	// PurgeRecoveredXA is COMMIT or ROLLBACK for XA transactions that are prepared at start; "" has
-	// them wait (purgeRecoveredXATransactionStrategy).
+	// PurgeRecoveredXA (purgeRecoveredXATransactionStrategy) is COMMIT or ROLLBACK for XA transactions
+	// that are found prepared at start, or "" to leave them.
 	PurgeRecoveredXA string
 	// LockKeepAlive is how often the master checks that it still holds the store's lock; 0 is never.
 	LockKeepAlive time.Duration
 }
 
-// Spool is the folder of spooled messages of a broker of a name.
+// Spool returns the directory of the temp store for a broker name.
 func (p *Persistence) Spool(name string) string {
 	return filepath.Join(p.SpoolDirectory, name+".hopwire")
 }
 
-// Limit is a usage limit: Bytes, or Percent of Total. With both 0 there is none, as in ActiveMQ.
+// Limit is a usage limit: Bytes, or Percent of Total. If both are 0 there is no limit, as in
+// ActiveMQ.
 type Limit struct {
 	Bytes   int64
-	Percent int   // 0: Bytes counts
-	Total   int64 // 0: all there is of the resource
-	Default bool  // the file says nothing
+	Percent int   // if 0, Bytes applies
+	Total   int64 // 0 means the whole resource
+	Default bool  // the file does not set it
 }
 
 // Usage is systemUsage.
@@ -216,7 +218,7 @@ type Usage struct {
 // SimpleAuth is the simpleAuthenticationPlugin.
 type SimpleAuth struct {
 	Users          []User
-	Anonymous      bool // clients without a name get in
+	Anonymous      bool // admit clients without a user name
 	AnonymousUser  string
 	AnonymousGroup string
 }
@@ -226,18 +228,18 @@ type Authorization struct {
 	Pos     Pos
 	Entries []AuthorizationEntry
 	Default *Rights // nil: none
-	Temp    *Rights // to temporary destinations; nil: everybody has all
+	Temp    *Rights // for temporary destinations; nil allows everything
 }
 
 // AuthorizationEntry is one authorizationEntry.
 type AuthorizationEntry struct {
-	Destination message.Destination // a name, a pattern, or several
+	Destination message.Destination // a name, a pattern or a list
 	Rights
 }
 
-// Rights are who may read, write, and make and remove.
+// Rights lists the groups that may read, write, and create or remove a destination.
 type Rights struct {
-	Read, Write, Admin []string // groups; "*" is everybody who is in one
+	Read, Write, Admin []string // "*" matches every user who has a group
 }
 
 // User is one authenticationUser.

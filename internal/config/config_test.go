@@ -97,7 +97,7 @@ func TestCompatibilityLevelChangesDefaults(t *testing.T) {
 	}
 }
 
-func TestTheBrokerCalledBrokerRunsAndOthersAreTold(t *testing.T) {
+func TestTheBrokerCalledBrokerRunsAndOthersAreReported(t *testing.T) {
 	c, err := Parse("f.xml", []byte(`<beans><broker brokerName="a"/>`+
 		`<broker id="broker" brokerName="b"/></beans>`), Options{})
 	if err != nil {
@@ -258,7 +258,7 @@ func TestMissingPropertyFileIsNamed(t *testing.T) {
 }
 
 // Spring reads file: as a URL, whose path is decoded, and any other name as it is.
-func TestAMissingPropertyFileOfTheConfFolderIsToldOnceWithWhatMovesIt(t *testing.T) {
+func TestAMissingPropertyFileInConfIsReportedOnceWithAFix(t *testing.T) {
 	const text = `<beans><bean class="PropertyPlaceholderConfigurer"><property name="location" ` +
 		`value="file:${activemq.conf}/no.properties"/></bean><broker/></beans>`
 	dir := t.TempDir()
@@ -336,7 +336,7 @@ func TestURIs(t *testing.T) {
 	}
 }
 
-// What a file writes in a URI's options is what the transport acts on.
+// The transport receives URI options as the file wrote them.
 func TestOptionsReachTheTransportAsTheyWereWritten(t *testing.T) {
 	for _, value := range []string{
 		"plain", "a b", "a+b", "a%2Bb", "50%", "x&y=z;w", "(a,b)", "ü", "?",
@@ -409,7 +409,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-func TestABrokersNameIsThatOfAFolder(t *testing.T) {
+func TestABrokerNameMustBeAValidDirectoryName(t *testing.T) {
 	for name, want := range map[string]string{
 		"":                        "brokerName on <broker> is empty",
 		".":                       `"." cannot be the name of a directory`,
@@ -424,7 +424,7 @@ func TestABrokersNameIsThatOfAFolder(t *testing.T) {
 	}
 }
 
-// What ActiveMQ replaces in a name is replaced, and told.
+// Characters that ActiveMQ replaces in a name are replaced and reported.
 func TestABrokersNameIsReplacedAsByActiveMQ(t *testing.T) {
 	for name, want := range map[string]string{
 		"a":           "a",
@@ -442,12 +442,12 @@ func TestABrokersNameIsReplacedAsByActiveMQ(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		told := slices.ContainsFunc(c.Notices, func(n Notice) bool {
+		reported := slices.ContainsFunc(c.Notices, func(n Notice) bool {
 			return n.Kind == Warning && strings.Contains(n.Text, "not allowed")
 		})
-		if got := c.Broker(); got.Name != want || told != (name != want) ||
+		if got := c.Broker(); got.Name != want || reported != (name != want) ||
 			filepath.Base(filepath.Dir(got.Persistence.Directory)) != want {
-			t.Errorf("%s is %s at %s, told %t", name, got.Name, got.Persistence.Directory, told)
+			t.Errorf("%s is %s at %s, told %t", name, got.Name, got.Persistence.Directory, reported)
 		}
 	}
 }

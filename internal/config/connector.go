@@ -14,7 +14,7 @@ type Transport struct {
 	Pos          Pos
 	Name         string
 	URI          *URI // its options were checked; package transport acts on them
-	LinkStealing bool // a second connection with a client id ends the first
+	LinkStealing bool // a new connection with the same client id closes the old one
 
 	Quota *message.Quota // of each connection; nil for none
 
@@ -23,7 +23,7 @@ type Transport struct {
 	AutoStart    bool   // false: the port stays closed
 	DiscoveryURI string // as written
 
-	Announce  *discovery.Multicast // where the port is told of; nil: nowhere
+	Announce  *discovery.Multicast // where the port is announced; nil for nowhere
 	Published discovery.Published
 	Cluster   *policy.Cluster // nil without updateClusterClients
 }
@@ -37,12 +37,13 @@ type Network struct {
 	// whole of masterslave:(...).
 	Links   []Link
 	BackOff BackOff
-	// Agent finds the peers of a connector without Links; Discovered are options for their URIs.
+	// Agent discovers the peers of a connector without Links. Discovered has the options for their
+	// URIs.
 	Agent      discovery.Agent
 	Discovered []Option
 
-	UserName, Password string // for the local broker, and the remote one without others
-	// RemoteUserName and RemotePassword are what the remote broker gets, if the file has one of them.
+	UserName, Password string // for the local broker, and by default for the remote one
+	// RemoteUserName and RemotePassword are set if the file has either of them.
 	RemoteUserName, RemotePassword string
 
 	Duplex                           bool
@@ -61,13 +62,13 @@ type Network struct {
 
 	DecreaseConsumerPriority bool
 	ConsumerPriorityBase     int
-	ConsumerTTL, MessageTTL  int  // hops; -1: any number
+	ConsumerTTL, MessageTTL  int  // hops; -1 is no limit
 	NoTTL                    bool // none of the three TTLs is given
 	Routed                   bool // no TTL is given, and Options.OneHop is off
 	WeighConsumers           bool // conduitWeight="consumers"
 
 	Prefetch         int
-	AdvisoryPrefetch int // never 0: Prefetch when the file says so
+	AdvisoryPrefetch int // never 0: a 0 in the file means Prefetch
 	AdvisoryAckPct   int
 	AlwaysSyncSend   bool
 	UseCompression   bool
@@ -79,11 +80,11 @@ type Network struct {
 	ClientIDToken           string
 	AutoStart               bool // false: the connector stays stopped
 
-	InDoubtTimeout time.Duration // -1 ms: for ever
+	InDoubtTimeout time.Duration // -1 ms is no limit
 	ForwardAhead   bool
 }
 
-// LinkTo is the bridge to an address that the Agent found.
+// LinkTo returns the link to an address that the Agent has discovered.
 func (n *Network) LinkTo(u URI) Link {
 	u.Options = n.Discovered
 	return Link{Peers: []Peer{{URI: &u}}}
@@ -100,29 +101,29 @@ type UnservedNetwork struct {
 // Link is one bridge: the addresses of one peer, tried in turn.
 type Link struct {
 	Peers     []Peer
-	Randomize bool // in an order made by chance; false: in the order written
+	Randomize bool // try them in random order
 }
 
 // Peer is an address to dial.
 type Peer struct{ URI *URI }
 
-// BackOff is how a connector waits between attempts.
+// BackOff has the delays between connection attempts.
 type BackOff struct {
 	Initial, Max   time.Duration
 	Exponential    bool
 	Multiplier     float64
-	MinConnectTime time.Duration // a shorter life counts as a failure
-	MaxAttempts    int           // failures in a row; 0 or less: any number
+	MinConnectTime time.Duration // a link that lasts less counts as a failure
+	MaxAttempts    int           // consecutive failures; 0 or less is no limit
 }
 
 // NetworkDestination is a member of a connector's list.
 type NetworkDestination struct {
 	message.Destination
-	Options      []Option // behind "?" in the name
+	Options      []Option // after "?" in the name
 	ForceDurable bool
 }
 
-// Forced gives the included topics whose every demand is durable.
+// Forced returns the included topics with forceDurable, for which all demand is durable.
 func (n *Network) Forced() (out policy.List) {
 	for _, d := range slices.Concat(n.Dynamic, n.Static) {
 		if d.ForceDurable {

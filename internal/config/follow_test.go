@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// What cannot be resolved is one mistake, whatever else it leaves empty.
+// An unresolved placeholder is one problem, even if it leaves other values empty.
 func TestAnUnresolvedPlaceholderIsOneError(t *testing.T) {
 	const bean = `<bean class="x.PropertyPlaceholderConfigurer"/>`
 	for _, content := range []string{

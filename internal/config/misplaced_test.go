@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/config/schema"
 )
 
-// What is known and stands at the wrong place is told where it belongs.
-func TestWhatStandsAtTheWrongPlaceIsToldWhereItBelongs(t *testing.T) {
+// A known name in the wrong place gets a hint on where it belongs.
+func TestAMisplacedSettingGetsAHint(t *testing.T) {
 	const (
 		policy  = "<destinationPolicy><policyMap><policyEntries>"
 		closing = "</policyEntries></policyMap></destinationPolicy>"
@@ -59,7 +59,7 @@ func TestWhatStandsAtTheWrongPlaceIsToldWhereItBelongs(t *testing.T) {
 	}
 }
 
-// A user in a URI is used by nobody, and that is told by line, without what it is.
+// A user in a URI is ignored. The warning gives the line, but not the credentials.
 func TestAUserInAUriIsWarnedOf(t *testing.T) {
 	const network = "<networkConnectors><networkConnector name='up' uri='%s'/></networkConnectors>"
 	const port = "<transportConnectors><transportConnector name='in' uri='%s'/></transportConnectors>"
@@ -79,21 +79,21 @@ func TestAUserInAUriIsWarnedOf(t *testing.T) {
 			t.Errorf("%s: %v", tt.uri, err)
 			continue
 		}
-		told := ""
+		reported := ""
 		for _, n := range c.Notices {
 			if strings.Contains(n.Text, "contains a user") {
-				told += n.String()
+				reported += n.String()
 			}
 		}
-		if !strings.Contains(told, tt.want) || (told == "") != (tt.want == "") ||
-			strings.Contains(told, "sec") || told != "" && !strings.HasPrefix(told, "f.xml:1:") {
-			t.Errorf("%s: %q, want %q", tt.uri, told, tt.want)
+		if !strings.Contains(reported, tt.want) || (reported == "") != (tt.want == "") ||
+			strings.Contains(reported, "sec") || reported != "" && !strings.HasPrefix(reported, "f.xml:1:") {
+			t.Errorf("%s: %q, want %q", tt.uri, reported, tt.want)
 		}
 	}
 }
 
 // So it is with every attribute of the schema on every element, and with every element in each.
-func TestEveryKnownNameAtAWrongPlaceIsToldWhereItBelongs(t *testing.T) {
+func TestEveryKnownNameGetsAHintWhenMisplaced(t *testing.T) {
 	for _, on := range schema.Elements() {
 		for _, e := range schema.Elements() {
 			for i := range e.Attributes {

@@ -22,7 +22,8 @@ const (
 	property = `<bean BEAN><property name="`
 )
 
-// placeholderBeans are beans with the port that a placeholder has by them, and what is told.
+// placeholderBeans are beans, with the port that a placeholder gets from them and the expected
+// notice.
 var placeholderBeans = []struct{ beans, port, told string }{
 	{`<bean BEAN/>`, "61616", ""},
 	{`<bean BEAN p:location="A"/>`, "61777", ""},
@@ -101,14 +102,14 @@ func TestPlaceholdersHaveWhatBeansSay(t *testing.T) {
 			t.Errorf("%s\n%v", c.beans, err)
 			continue
 		}
-		var told []string
+		var reported []string
 		for _, n := range got.Notices {
 			if n.Pos.Line != 5 {
 				t.Errorf("%s\nis told of line %d", c.beans, n.Pos.Line)
 			}
-			told = append(told, n.Text)
+			reported = append(reported, n.Text)
 		}
-		all := strings.Join(told, "\n")
+		all := strings.Join(reported, "\n")
 		if got.Broker().ID != c.port || c.told == "" && all != "" || !strings.Contains(all, c.told) {
 			t.Errorf("%s\nhas %s, want %s; told is %q", c.beans, got.Broker().ID, c.port, all)
 		}

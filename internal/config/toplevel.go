@@ -74,7 +74,7 @@ func (b *builder) notStarted(at Pos, what, running string) {
 func (b *builder) addBroker(n *spring.Node, c *Config) {
 	said := b.bean(n, schema.ElementNamed("broker"))
 	broker := b.broker(said)
-	broker.BeanID, broker.said = n.Get("id"), said
+	broker.BeanID, broker.source = n.Get("id"), said
 	if b.brokers[broker.Name] {
 		b.Problem(n.Pos, "two brokers are called %s", broker.Name).Fix("give each its own brokerName")
 	}
@@ -112,7 +112,7 @@ func (b *builder) besideBroker(n *spring.Node) {
 		if n.Name == "import" {
 			what = "the import of " + n.Get("resource")
 		}
-		b.use(n.Pos, schema.Astray, what, schema.NoCamel)
+		b.use(n.Pos, schema.ChangesDelivery, what, schema.NoCamel)
 	case slices.ContainsFunc(passiveClasses, passive), n.Get("abstract") == "true",
 		schema.IsHelper(n.Name), strings.HasSuffix(n.NS, "/util"), n.Name == "annotation-config":
 		b.Harmless(n.Pos, "%s has no effect", what).So("the broker does not need it")

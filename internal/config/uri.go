@@ -26,7 +26,7 @@ type URI struct {
 	Port    string // as written; "" when the URI has none, "0" is any free one
 	Path    string // what follows the address, without "?"
 	Members []*URI // of a composite such as static:(a,b)
-	User    bool   // a user stands before the host; it is not used
+	User    bool   // the URI has a user name, which is ignored
 	Options []Option
 }
 
@@ -37,8 +37,9 @@ type Option = address.Option
 var composites = map[string]bool{"static": true, "simple": true, "masterslave": true,
 	"failover": true, "fanout": true, "discovery": true}
 
-// Text returns the URI with its options, as it can be read again: here, and by package transport,
-// which decodes options by the same rule as ActiveMQ (a plus is a blank). It is not for messages.
+// Text returns the URI with its options, in a form that ParseURI and package transport can parse.
+// As in ActiveMQ, a plus stands for a space. Use String in messages, because options may hold
+// secrets.
 func (u *URI) Text() string {
 	text := u.String()
 	if u.Members != nil {
@@ -106,7 +107,7 @@ func parseURI(text string, depth int) (*URI, error) {
 func (u *URI) list(rest string, depth int) error {
 	members, tail, err := address.Members(rest)
 	if err != nil {
-		return u.wrong(u.Scheme+":"+rest, err)
+		return u.wrap(u.Scheme+":"+rest, err)
 	}
 	if len(members) > maxURIMembers {
 		return fmt.Errorf("%s: lists more than %d addresses", u.Scheme, maxURIMembers)
@@ -121,27 +122,27 @@ func (u *URI) list(rest string, depth int) error {
 		u.Members = append(u.Members, m)
 	}
 	u.Options, err = address.Options(query)
-	return u.wrong(u.Scheme+":"+rest, err)
+	return u.wrap(u.Scheme+":"+rest, err)
 }
 
 // plain reads //host:port/path?query.
 func (u *URI) plain(text string) error {
 	a, err := address.Split(text)
 	if err != nil {
-		return u.wrong(text, err)
+		return u.wrap(text, err)
 	}
 	s := schema.SchemeNamed(a.Scheme)
 	if a.Bare && s != nil && s.Status == schema.Honoured {
-		return u.wrong(text, fmt.Errorf("// is missing after %s:; use %s://host:port", a.Scheme,
+		return u.wrap(text, fmt.Errorf("// is missing after %s:; use %s://host:port", a.Scheme,
 			a.Scheme))
 	}
 	u.Host, u.Port, u.Path, u.User = a.Host, a.Port, a.Path, a.User
 	u.Options, err = address.Options(a.Query)
-	return u.wrong(text, err)
+	return u.wrap(text, err)
 }
 
-// wrong is an error with the URI it is about, up to the first options.
-func (u *URI) wrong(text string, err error) error {
+// wrap prefixes an error with the URI, without its options.
+func (u *URI) wrap(text string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -149,7 +150,7 @@ func (u *URI) wrong(text string, err error) error {
 	return fmt.Errorf("%q: %w", address.Shown(text), err)
 }
 
-// optionPlace returns the table an option belongs to, and its name there.
+// optionPlace returns the option table that a name belongs to, and the name within it.
 func optionPlace(name, base string) (place, short string) {
 	for _, prefix := range []string{"transport.", "wireFormat.", "auto."} {
 		if rest, ok := strings.CutPrefix(name, prefix); ok {
@@ -161,9 +162,9 @@ func optionPlace(name, base string) (place, short string) {
 	return base, name
 }
 
-// options checks the options of a URI and returns them by place; base is where options without
-// prefix belong. Places without options are there, too. Options that ActiveMQ would ignore are
-// removed from the URI.
+// options checks the options of a URI and returns one bean for base and for each of the places.
+// base is the table of options without a prefix. Options that ActiveMQ would ignore are removed
+// from the URI.
 func (b *builder) options(u *URI, at Pos, base string, places ...string) map[string]*bean {
 	out := make(map[string]*bean)
 	for _, place := range append(places, base) {
@@ -210,7 +211,7 @@ func (b *builder) validOption(a *schema.Attribute, value string, at Pos, what st
 	return err == nil
 }
 
-// once leaves the last of options that are repeated, which is what ActiveMQ's map of them has.
+// once keeps only the last of repeated options, as ActiveMQ does, and warns about them.
 func (b *builder) once(options []Option, at Pos, of string) []Option {
 	times := make(map[string]int)
 	for _, o := range options {

@@ -67,9 +67,7 @@ func TestOnlyWildcardElementsMakeAPattern(t *testing.T) {
 	}
 }
 
-// TestADedupKeyDistinguishesAResendFromAReplay is the duplicate rule: the key changes with
-// everything
-// that makes it another arrival, and only with that.
+// The key changes with everything that makes a message another arrival, and with nothing else.
 func TestADedupKeyDistinguishesAResendFromAReplay(t *testing.T) {
 	q := Destination{Queue, "q"}
 	m := Message{ID: ParseMessageID("ID:p:1:1:1:7"), BrokerPath: []BrokerID{"a"}}

@@ -39,7 +39,7 @@ func TestForms(t *testing.T) {
 	}
 }
 
-// What java.util.Properties of a JVM makes of texts that no brokers write.
+// The expected values are those of java.util.Properties, for texts that no broker writes.
 func TestOddTextsAreReadAsJavaReadsThem(t *testing.T) {
 	for text, want := range map[string]map[string]string{
 		"a=x\\\n\nb=1":            {"a": "x", "b": "1"},

@@ -29,7 +29,7 @@ type Kind uint8
 
 // The kinds of notices.
 const (
-	// NotHonoured is a known setting that is ignored. It is listed at start.
+	// NotSupported is a known setting that is ignored. It is listed at start.
 	NotHonoured Kind = iota
 	// Warning is a setting that probably does not do what its author wanted.
 	Warning

@@ -1,7 +1,7 @@
-// Package schema is what Hopwire knows of activemq.xml: each element, attribute, property and URI
-// option with its type, its default and what becomes of it. The tables are data; package config
-// checks and binds files by them, and the configuration reference is made of them, so that no page
-// can tell anything else than what the reader does.
+// Package schema lists every element, attribute, property and URI option of activemq.xml that
+// Hopwire knows, with its type, default and support status. Package config checks files against
+// these tables. The configuration reference is generated from them too, so it cannot disagree with
+// the reader.
 //
-// A new setting is a row here, and a line in a binder of package config once it is honoured.
+// To add a setting, add a row here and, if it is supported, a line to a binder in package config.
 package schema

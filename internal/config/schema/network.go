@@ -14,9 +14,9 @@ var networkElements = []*Element{
 			missing("discoveryAgent", Object, "", refusal("name the peers in the uri attribute")).
 				with(Refused),
 		}, connectorAttributes...), Properties: connectorProperties},
-	missingElement("multicastNetworkConnector", Later, "one bridge over a group transport",
+	missingElement("multicastNetworkConnector", Unsupported, "one bridge over a group transport",
 		unserved("the connector never connects", listPeers)),
-	missingElement("ldapNetworkConnector", Later, "finds peers in an LDAP directory",
+	missingElement("ldapNetworkConnector", Unsupported, "finds peers in an LDAP directory",
 		unserved("the connector never connects", listPeers)),
 }
 
@@ -33,16 +33,16 @@ var connectorProperties = []Property{
 	missingChild("bridgeFactory", noJavaCode),
 	missingChild("connectionFilter", differs("every peer gets a bridge, except the broker itself",
 		"list only the wanted peers in the uri")),
-	one("brokerService", Tolerated, "a connector belongs to the broker around it"),
+	one("brokerService", NoEffect, "a connector belongs to the broker around it"),
 }
 
 // connectorAttributes are the settings of every kind of network connector.
 var connectorAttributes = []Attribute{
 	attr("name", Text, "NC", Honoured, "the connector's name. It is part of client ids and of the "+
 		"names of network durable subscriptions"),
-	attr("localUri", Text, "", Tolerated, "a bridge always runs inside its broker"),
-	attr("brokerName", Text, "", Tolerated, "the broker's own name is used"),
-	attr("brokerURL", Text, "", Tolerated, "the broker's published address is used"),
+	attr("localUri", Text, "", NoEffect, "a bridge always runs inside its broker"),
+	attr("brokerName", Text, "", NoEffect, "the broker's own name is used"),
+	attr("brokerURL", Text, "", NoEffect, "the broker's published address is used"),
 	attr("userName", Text, "", Honoured, "the user at the peer, unless remoteUserName is set"),
 	attr("password", Text, "", Honoured, "the password of userName"),
 	attr("remoteUserName", Text, "", Honoured, "the user at the peer, in place of userName"),
@@ -57,7 +57,8 @@ var connectorAttributes = []Attribute{
 		"conduitSubscriptions also covers queue consumers that are bridges"),
 	attr("conduitWeight", Text, "one", Honoured, "with consumers, a conduit subscription gets one "+
 		"turn in dispatch for each consumer behind it").oneOf("one", "consumers").own(),
-	attr("destinationFilter", Text, "", Honoured, "the advisory topics that the bridge subscribes to"),
+	attr("destinationFilter", Text, "", Honoured,
+		"the advisory topics that the bridge subscribes to"),
 	attr("syncDurableSubs", Bool, "false", Honoured,
 		"compares durable subscriptions with an ActiveMQ peer each time the bridge connects"),
 	attr("useVirtualDestSubs", Bool, "false", Honoured,
@@ -70,7 +71,8 @@ var connectorAttributes = []Attribute{
 	attr("networkTTL", Int, "1", Honoured, "how many hops subscriptions and messages travel. -1 "+
 		"means any number. If no TTL is set, Hopwire brokers route over any distance among themselves, "+
 		"unless they run with --one-hop").from(-1),
-	attr("consumerTTL", Int, "1", Honoured, "how many hops subscriptions travel. -1 means any number").
+	attr("consumerTTL", Int, "1", Honoured,
+		"how many hops subscriptions travel. -1 means any number").
 		from(-1),
 	attr("messageTTL", Int, "1", Honoured, "how many hops messages travel. -1 means any number").
 		from(-1),
@@ -80,7 +82,7 @@ var connectorAttributes = []Attribute{
 		"the prefetch for advisories. 0 means prefetchSize").from(0),
 	attr("advisoryAckPercentage", Int, "75", Honoured,
 		"the share of the advisory prefetch that is acknowledged at a time").within(1, 100),
-	attr("dispatchAsync", Bool, "true", Tolerated, "dispatch is always asynchronous"),
+	attr("dispatchAsync", Bool, "true", NoEffect, "dispatch is always asynchronous"),
 	attr("alwaysSyncSend", Bool, "true", Honoured,
 		"waits for the peer's confirmation of non-persistent messages, too"),
 	attr("suppressDuplicateQueueSubscriptions", Bool, "false", Honoured,
@@ -89,26 +91,26 @@ var connectorAttributes = []Attribute{
 		"keeps only one route to a topic's consumer in a ring"),
 	attr("useCompression", Bool, "false", Honoured,
 		"compresses bodies of up to 1 MiB, if that makes them smaller"),
-	attr("checkDuplicateMessagesOnDuplex", Bool, "false", Tolerated, "duplicates are always detected"),
+	attr("checkDuplicateMessagesOnDuplex", Bool, "false", NoEffect, "duplicates are always detected"),
 	attr("advisoryForFailedForward", Bool, "false", Honoured,
 		"publishes an advisory for a message that can never be forwarded"),
-	attr("useBrokerNamesAsIdSeed", Bool, "true", Tolerated, "ids always contain the brokers' names").
+	attr("useBrokerNamesAsIdSeed", Bool, "true", NoEffect, "ids always contain the brokers' names").
 		since(518),
-	attr("useBrokerNameAsIdSees", Bool, "true", Tolerated,
+	attr("useBrokerNameAsIdSees", Bool, "true", NoEffect,
 		"ActiveMQ 5.17's spelling of useBrokerNamesAsIdSeed"),
-	attr("gcDestinationViews", Bool, "true", Tolerated, "there are no JMX views"),
-	attr("gcSweepTime", Millis, "60000", Tolerated, "there are no JMX views"),
+	attr("gcDestinationViews", Bool, "true", NoEffect, "there are no JMX views"),
+	attr("gcSweepTime", Millis, "60000", NoEffect, "there are no JMX views"),
 	attr("clientIdToken", Text, "_", Honoured, "the separator in the bridge's client ids"),
 	attr("autoStart", Bool, "true", Honoured,
 		"if false, the connector waits for hopwire connector start").since(518),
-	attr("inDoubtTimeout", Patience, "300000", Honoured, "how long a message that is in doubt waits "+
+	attr("inDoubtTimeout", Timeout, "300000", Honoured, "how long a message that is in doubt waits "+
 		"for its peer to return. never or -1 means for ever").own(),
 	attr("forwardAhead", Bool, "false", Honoured,
 		"forwards persistent messages before they are on this broker's disk").own(),
 	attr("adjustExpiration", Text, "later", Honoured, "converts expiration times to the peer's "+
 		"clock: only if that makes them later, always, or never").oneOf("later", "always", "never").own(),
-	attr("objectName", Text, "", Tolerated, "there is no JMX"),
-	attr("connectorURI", Text, "", Tolerated, "there is no JMX"),
+	attr("objectName", Text, "", NoEffect, "there is no JMX"),
+	attr("connectorURI", Text, "", NoEffect, "there is no JMX"),
 }
 
 const (
@@ -117,18 +119,19 @@ const (
 	ownBackOff   = "the network connector's own back-off applies"
 )
 
-// agentOptions are the options behind the list of a static or masterslave URI.
+// agentOptions are the options after the list of a static or masterslave URI.
 var agentOptions = []Attribute{
 	attr("initialReconnectDelay", Millis, "1000", Honoured, firstDelay).from(1),
 	attr("maxReconnectDelay", Millis, "30000", Honoured,
 		"the longest delay. It is at least initialReconnectDelay").from(1),
 	attr("useExponentialBackOff", Bool, "true", Honoured, growingDelay),
-	attr("backOffMultiplier", Float, "2", Honoured, "the factor by which the delay grows, at least 1"),
+	attr("backOffMultiplier", Float, "2", Honoured,
+		"the factor by which the delay grows, at least 1"),
 	attr("maxReconnectAttempts", Int, "0", Honoured,
 		"a bridge stops after this many failures in a row. 0 or less means never"),
 	attr("minConnectTime", Millis, "5000", Honoured,
 		"a connection that closes sooner counts as a failure").from(0),
-	attr("group", Text, "", Tolerated, "only multicast has groups"),
+	attr("group", Text, "", NoEffect, "only multicast has groups"),
 	attr("discovered.*", Text, "", Honoured, "an option for the URI of every peer"),
 }
 
@@ -161,7 +164,7 @@ var dnsOptions = merged([]Attribute{
 		"set refreshInterval, in milliseconds")),
 }, agentOptions)
 
-// merged gives the rows of several tables; of those with one name the first.
+// merged concatenates tables, keeping the first row of each name.
 func merged(tables ...[]Attribute) (out []Attribute) {
 	for _, a := range slices.Concat(tables...) {
 		if !slices.ContainsFunc(out, func(x Attribute) bool { return x.Name == a.Name }) {
@@ -174,13 +177,13 @@ func merged(tables ...[]Attribute) (out []Attribute) {
 var noPriority = differs("a bridge stays on a connection that works, and does not return to the "+
 	"preferred address", removeIt)
 
-// failoverOptions are the options behind the list of a failover or masterslave URI.
+// failoverOptions are the options after the list of a failover or masterslave URI.
 var failoverOptions = slices.Concat([]Attribute{
-	attr("initialReconnectDelay", Millis, "10", Tolerated, ownBackOff),
-	attr("maxReconnectDelay", Millis, "30000", Tolerated, ownBackOff),
-	attr("useExponentialBackOff", Bool, "true", Tolerated, ownBackOff),
-	attr("backOffMultiplier", Float, "2", Tolerated, ownBackOff),
-	attr("reconnectDelayExponent", Float, "2", Tolerated, ownBackOff),
+	attr("initialReconnectDelay", Millis, "10", NoEffect, ownBackOff),
+	attr("maxReconnectDelay", Millis, "30000", NoEffect, ownBackOff),
+	attr("useExponentialBackOff", Bool, "true", NoEffect, ownBackOff),
+	attr("backOffMultiplier", Float, "2", NoEffect, ownBackOff),
+	attr("reconnectDelayExponent", Float, "2", NoEffect, ownBackOff),
 	attr("randomize", Bool, "true", Honoured,
 		"shuffles the addresses once at start. If false, they are tried as written"),
 	missing("priorityBackup", Bool, "false", noPriority),
@@ -189,7 +192,7 @@ var failoverOptions = slices.Concat([]Attribute{
 		harmless("a bridge always keeps to the addresses in its uri")),
 	missing("updateURIsURL", Text, "", differs("a bridge keeps to the addresses in its uri",
 		"list all addresses in the uri")),
-	attr("maxCacheSize", Size, "131072", Tolerated, ""),
+	attr("maxCacheSize", Size, "131072", NoEffect, ""),
 	attr("nested.*", Text, "", Honoured, "an option for the URI of every member"),
 },
 	tolerated(Int, "maxReconnectAttempts startupMaxReconnectAttempts backupPoolSize "+

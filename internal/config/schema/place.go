@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// mostPlaces bounds the elements that a message names.
-const mostPlaces = 3
+// maxPlaces limits the elements that a hint names.
+const maxPlaces = 3
 
-// besideBroker are Spring's elements that the file may have, and only beside the broker.
+// besideBroker lists Spring's elements that are allowed only as siblings of the broker.
 var besideBroker = []string{"alias", "bean", "description", "import", "property-placeholder"}
 
-// place is where an element or an attribute may stand.
+// place is a position where an element or attribute is allowed.
 type place struct {
-	on   string // the element that has the attribute; "" of elements
-	path string // the elements around it, from where the search began: <a><b>
+	on   string // for an attribute, the element that has it
+	path string // the enclosing elements below the search's start: <a><b>
 }
 
 func (p place) String() string {
@@ -27,11 +27,9 @@ func (p place) String() string {
 	return "set it on <" + p.on + "> in " + p.path
 }
 
-// Belongs says where to move an element or attribute that stands at the wrong place. It returns
-// "" for a name that is known nowhere. from is the element it stands in, nil outside of any; within
-// is
-// from's property whose element it stands in, nil directly in from. What is inside of these is
-// looked at first.
+// Belongs returns a hint on where to move a misplaced element or attribute, or "" if the name is
+// unknown everywhere. from is the enclosing element, or nil. within is the enclosing property of
+// from, or nil. Places inside these are preferred.
 func Belongs(name string, from *Element, within *Property, attribute bool) string {
 	elements, attributes := search(name, from, within)
 	if len(elements)+len(attributes) == 0 {
@@ -96,23 +94,23 @@ func search(name string, from *Element, within *Property) (elements, attributes 
 	return elements, attributes
 }
 
-// onOneOf tells of an attribute of one element, where that stands, and else the elements' names.
+// onOneOf returns a hint that names the elements which have an attribute.
 func onOneOf(places []place) string {
 	if len(places) == 1 {
 		return places[0].String()
 	}
 	var names []string
-	for _, p := range places[:min(len(places), mostPlaces)] {
+	for _, p := range places[:min(len(places), maxPlaces)] {
 		names = append(names, "<"+p.on+">")
 	}
-	if len(places) > mostPlaces {
+	if len(places) > maxPlaces {
 		return "set it on " + strings.Join(names, ", ") + " or another element that has it"
 	}
 	last := len(names) - 1
 	return "set it on " + strings.Join(names[:last], ", ") + " or " + names[last]
 }
 
-// option tells of a URI's option that stands as an attribute.
+// option returns a hint for a URI option that was written as an attribute.
 func option(name string, on *Element, attribute bool) string {
 	if !attribute {
 		return ""

@@ -52,7 +52,7 @@ var pluginElements = []*Element{
 				"lDAPAuthorizationMap", "cachedLDAPAuthorizationMap"),
 		}},
 	{Name: "authorizationMap", Doc: "rights that the file lists", Attributes: []Attribute{
-		attr("groupClass", Text, "", Tolerated, "each entry has its own groupClass"),
+		attr("groupClass", Text, "", NoEffect, "each entry has its own groupClass"),
 	}, Properties: []Property{
 		many("authorizationEntries", Honoured,
 			"the rights of all entries that match a destination add up", "authorizationEntry"),
@@ -65,8 +65,8 @@ var pluginElements = []*Element{
 		Attributes: slices.Concat([]Attribute{
 			attr("queue", Text, "", Honoured, "names or patterns of queues, separated by commas"),
 			attr("topic", Text, "", Honoured, "names or patterns of topics, separated by commas"),
-			attr("tempQueue", Text, "", Tolerated, tempRights),
-			attr("tempTopic", Text, "", Tolerated, tempRights),
+			attr("tempQueue", Text, "", NoEffect, tempRights),
+			attr("tempTopic", Text, "", NoEffect, tempRights),
 		}, rightAttributes), Properties: []Property{one("destination", Honoured,
 			"in place of queue or topic", "queue", "topic")}},
 	{Name: "tempDestinationAuthorizationEntry", Doc: "rights to all temporary destinations",
@@ -84,40 +84,44 @@ var pluginElements = []*Element{
 		"authenticates users through JAAS or by certificate", noJAAS),
 	{Name: "timeStampingBrokerPlugin", Doc: "sets timestamp and expiration by the broker's clock",
 		Attributes: timeStampingAttributes},
-	missingElement("loggingBrokerPlugin", Later, "logs broker events", noTrace),
-	missingElement("discardingDLQBrokerPlugin", Astray, "drops dead letters", unserved("dead "+
-		"letters go to the dead letter queue and stay there",
-		"put <discarding/> into the <deadLetterStrategy> of a <policyEntry>")),
-	missingElement("forcePersistencyModeBrokerPlugin", Astray, "overrides the delivery mode",
+	missingElement("loggingBrokerPlugin", Unsupported, "logs broker events", noTrace),
+	missingElement("discardingDLQBrokerPlugin", ChangesDelivery, "drops dead letters",
+		unserved("dead "+
+			"letters go to the dead letter queue and stay there",
+			"put <discarding/> into the <deadLetterStrategy> of a <policyEntry>")),
+	missingElement("forcePersistencyModeBrokerPlugin", ChangesDelivery, "overrides the delivery mode",
 		noForcedMode),
-	missingElement("forcePersistencyModeBroker", Astray, "overrides the delivery mode", noForcedMode),
-	missingElement("traceBrokerPathPlugin", Later, "records a message's route in a property",
+	missingElement("forcePersistencyModeBroker", ChangesDelivery, "overrides the delivery mode",
+		noForcedMode),
+	missingElement("traceBrokerPathPlugin", Unsupported, "records a message's route in a property",
 		differs("messages do not get the property with their route",
 			"read JMSActiveMQBrokerPath in the consumer")),
-	missingElement("redeliveryPlugin", Astray, "redelivers failed messages after a delay",
+	missingElement("redeliveryPlugin", ChangesDelivery, "redelivers failed messages after a delay",
 		unserved("failed messages go straight to the dead letter queue",
 			"set a redelivery policy in the clients")),
-	missingElement("destinationPathSeparatorPlugin", Astray, "allows another separator in "+
+	missingElement("destinationPathSeparatorPlugin", ChangesDelivery, "allows another separator in "+
 		"destination names", unserved("A/B and A.B are different destinations",
 		"use dots in all clients")),
-	missingElement("destinationsPlugin", Later, "keeps the list of destinations in a file",
+	missingElement("destinationsPlugin", Unsupported, "keeps the list of destinations in a file",
 		differs("the plugin's file is neither read nor written",
 			"list the destinations in <destinations>")),
-	missingElement("connectionDotFilePlugin", Later, "draws the connections", noPlugin),
-	missingElement("destinationDotFilePlugin", Later, "draws the destinations", noPlugin),
+	missingElement("connectionDotFilePlugin", Unsupported, "draws the connections", noPlugin),
+	missingElement("destinationDotFilePlugin", Unsupported, "draws the destinations", noPlugin),
 	{Name: "virtualSelectorCacheBrokerPlugin",
 		Doc: "lets a selectorAware virtual topic keep messages for consumers that are offline",
 		Attributes: []Attribute{
-			attr("persistFile", Text, "", Tolerated,
+			attr("persistFile", Text, "", NoEffect,
 				"selectors are kept in the store, and the file is not read"),
-			attr("persistInterval", Millis, "600000", Tolerated, "each change is stored at once"),
+			attr("persistInterval", Millis, "600000", NoEffect, "each change is stored at once"),
 			attr("singleSelectorPerDestination", Bool, "false", Honoured,
 				"keeps only the latest selector of a queue"),
 			attr("ignoreWildcardSelectors", Bool, "false", Honoured,
 				"does not keep selectors with % or _ in a LIKE"),
 		}},
-	missingElement("udpTraceBrokerPlugin", Later, "sends a trace of commands over UDP", noPlugin),
-	missingElement("multicastTraceBrokerPlugin", Later, "sends a trace of commands over multicast",
+	missingElement("udpTraceBrokerPlugin", Unsupported, "sends a trace of commands over UDP",
+		noPlugin),
+	missingElement("multicastTraceBrokerPlugin", Unsupported,
+		"sends a trace of commands over multicast",
 		noPlugin),
 	{Name: "runtimeConfigurationPlugin",
 		Doc: "reloads network connectors and virtual destinations when the file changes",
@@ -125,16 +129,18 @@ var pluginElements = []*Element{
 			attr("checkPeriod", Millis, "0", Honoured,
 				"how often the file is read, at least 100. 0 means never"),
 		}},
-	missingElement("partitionBrokerPlugin", Later, "assigns clients to brokers. It was removed from "+
-		"ActiveMQ", unserved("clients are not redirected to other brokers",
-		"give each client the address of its broker")),
-	missingElement("camelRoutesBrokerPlugin", Astray, "runs Camel routes from a file", NoCamel),
+	missingElement("partitionBrokerPlugin", Unsupported,
+		"assigns clients to brokers. It was removed from "+
+			"ActiveMQ", unserved("clients are not redirected to other brokers",
+			"give each client the address of its broker")),
+	missingElement("camelRoutesBrokerPlugin", ChangesDelivery, "runs Camel routes from a file",
+		NoCamel),
 }
 
 const tempRights = "as in ActiveMQ, only tempDestinationAuthorizationEntry applies to temporary " +
 	"destinations"
 
-// rightAttributes are who has which right.
+// rightAttributes grant the rights of an authorization entry.
 var rightAttributes = []Attribute{
 	attr("groupClass", Text, "org.apache.activemq.jaas.GroupPrincipal", Honoured, "the Java class "+
 		"of the names. Users belong to groups only, so names of another class match nobody"),
@@ -185,8 +191,8 @@ var destinationElements = []*Element{
 			attr("prefix", Text, "VirtualTopic.Mirror.", Honoured,
 				"the part of the topic's name before the queue's"),
 			attr("postfix", Text, "", Honoured, "the part of the topic's name after the queue's"),
-			attr("copyMessage", Bool, "true", Tolerated, ownHeaders),
-			attr("brokerService", Object, "", Tolerated, ""),
+			attr("copyMessage", Bool, "true", NoEffect, ownHeaders),
+			attr("brokerService", Object, "", NoEffect, ""),
 		}},
 }
 
@@ -198,10 +204,10 @@ const (
 var destinationAttributes = []Attribute{
 	attr("physicalName", Text, "", Honoured, "the destination's name"),
 	attr("name", Text, "", Honoured, "another name for physicalName"),
-	attr("DLQ", Bool, "false", Tolerated, ""),
-	attr("properties", Object, "", Tolerated, ""),
-	attr("connectionId", Text, "", Tolerated, ""),
-	attr("sequenceId", Int, "0", Tolerated, ""),
+	attr("DLQ", Bool, "false", NoEffect, ""),
+	attr("properties", Object, "", NoEffect, ""),
+	attr("connectionId", Text, "", NoEffect, ""),
+	attr("sequenceId", Int, "0", NoEffect, ""),
 }
 
 var virtualTopicAttributes = []Attribute{
@@ -211,8 +217,8 @@ var virtualTopicAttributes = []Attribute{
 	attr("selectorAware", Bool, "false", Honoured,
 		"a queue gets a message only if one of its consumers' selectors matches"),
 	attr("local", Bool, "false", Honoured, "does not apply to messages from other brokers"),
-	attr("concurrentSend", Bool, "false", Tolerated, oneSync),
-	attr("transactedSend", Bool, "false", Tolerated, "a message always reaches all queues or none"),
+	attr("concurrentSend", Bool, "false", NoEffect, oneSync),
+	attr("transactedSend", Bool, "false", NoEffect, "a message always reaches all queues or none"),
 	attr("dropOnResourceLimit", Bool, "false", Honoured,
 		"skips a full queue that has sendFailIfNoSpace"),
 	attr("setOriginalDestination", Bool, "true", Honoured,
@@ -224,8 +230,8 @@ var compositeAttributes = []Attribute{
 	attr("forwardOnly", Bool, "true", Honoured, "if false, the destination also keeps the message"),
 	attr("sendWhenNotMatched", Bool, "false", Honoured,
 		"the destination keeps a message that matches no target"),
-	attr("concurrentSend", Bool, "false", Tolerated, oneSync),
-	attr("copyMessage", Bool, "true", Tolerated, ownHeaders),
+	attr("concurrentSend", Bool, "false", NoEffect, oneSync),
+	attr("copyMessage", Bool, "true", NoEffect, ownHeaders),
 }
 
 var compositeProperties = []Property{

@@ -62,10 +62,10 @@ func referenceOf(b *strings.Builder, e *Element) {
 	var rows, silent []string
 	for _, a := range e.Attributes {
 		status := max(a.Status, e.Status)
-		if e.Open { // those that are named are read, whatever becomes of the rest
+		if e.Open { // its listed attributes are read even if the rest is not
 			status = a.Status
 		}
-		if doc := a.description(); doc == "" && a.Status == Tolerated {
+		if doc := a.description(); doc == "" && a.Status == NoEffect {
 			silent = append(silent, "`"+a.Name+"`")
 		} else {
 			rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", a.Name, a.Syntax(),

@@ -6,22 +6,22 @@ import (
 	"strings"
 )
 
-// Status says what becomes of a known setting.
+// Status says how far a known setting is supported.
 type Status uint8
 
 // The statuses.
 const (
-	// Honoured settings do what they do in ActiveMQ.
+	// Supported settings work as in ActiveMQ.
 	Honoured Status = iota
-	// Tolerated settings have nothing to act on here (Java threads, JMX, KahaDB's files).
-	Tolerated
-	// Later settings are not honoured: each one that is used is listed at start.
-	Later
-	// Astray settings are not honoured, and messages do not go where, or when, they say: each one
-	// that is used is a warning.
-	Astray
-	// Restricts marks settings that would restrict access and are not honoured: a broker refuses
-	// to start with them unless told to ignore security.
+	// NoEffect settings tune something that Hopwire does not have (Java threads, JMX, KahaDB's files).
+	NoEffect
+	// Unsupported settings are listed at start if they are used.
+	Unsupported
+	// ChangesDelivery settings are unsupported, and without them messages go elsewhere or at another
+	// time. Using one causes a warning.
+	ChangesDelivery
+	// Restricts settings are unsupported and would restrict access. A broker refuses to start with
+	// them unless --ignore-security is given.
 	Restricts
 	// Refused settings are errors.
 	Refused
@@ -38,15 +38,15 @@ type Type uint8
 
 // The types.
 const (
-	Text     Type = iota
-	Bool          // true or false
-	Int           // a whole number, of 32 bits as in ActiveMQ unless Attribute.Most says else
-	Float         // a decimal number
-	Size          // bytes, with an optional unit b, k, kb, m, mb, g or gb; base 1024
-	Millis        // a whole number of milliseconds
-	Patience      // a whole number of milliseconds from 1, or never, which is -1
-	Percent       // a whole number from 0 to 100
-	Object        // "#id" of a bean
+	Text    Type = iota
+	Bool         // true or false
+	Int          // a whole number; 32 bits unless Attribute.Most is set
+	Float        // a decimal number
+	Size         // bytes, with an optional unit b, k, kb, m, mb, g or gb; base 1024
+	Millis       // a whole number of milliseconds
+	Timeout      // milliseconds from 1, or "never" or -1
+	Percent      // a whole number from 0 to 100
+	Object       // "#id" of a bean
 )
 
 // String returns how a message names the type.
@@ -62,18 +62,18 @@ func (t Type) String() string {
 type Attribute struct {
 	Name    string
 	Type    Type
-	Default string // as the file would spell it; "" is none
+	Default string // as written in a file; "" for none
 	Status  Status
 	Doc     string // for the reference: one or more sentences, in lower case and without a final stop
-	Gap     Gap    // if the Status is Later or worse
+	Gap     Gap    // for Unsupported and worse
 
 	Own      bool     // ActiveMQ does not have it
 	Strict   bool     // ActiveMQ refuses a number outside the range, too
-	Without  string   // a value that asks for nothing, whatever the status; "" is none
+	Without  string   // a value that turns the feature off, and so is always accepted
 	Default6 string   // the default at compatibility level 6, where it differs
 	Since    int      // 518: only in ActiveMQ 5.18 and later; 600: only in 6.x; 0: in 5.17
 	Choices  []string // the accepted values of a Text, compared without case; nil for any
-	// Least and Most bound an Int, Millis or Size; both 0 is all that its type has.
+	// Least and Most limit an Int, Millis or Size. If both are 0, the type's full range applies.
 	Least, Most int64
 }
 
@@ -85,7 +85,7 @@ type Property struct {
 	List     bool     // more than one is accepted
 	Status   Status
 	Doc      string
-	Gap      Gap // if the Status is Later or worse
+	Gap      Gap // for Unsupported and worse
 }
 
 // Element is a configuration element with its settings.
@@ -93,10 +93,10 @@ type Element struct {
 	Name       string
 	Status     Status
 	Doc        string
-	Gap        Gap // if the Status is Later or worse
+	Gap        Gap // for Unsupported and worse
 	Attributes []Attribute
 	Properties []Property
-	// Open elements take any attribute and any content: nothing inside is honoured.
+	// Open elements accept any attribute and content, and ignore those that are not listed.
 	Open bool
 }
 
@@ -107,9 +107,9 @@ func Elements() []*Element { return sortedElements }
 // ElementNamed returns the element, or nil when there is none of that name.
 func ElementNamed(name string) *Element { return elementByName[name] }
 
-// URIOptions returns the options of transport URIs by where they stand: "server", "client" and
-// the prefixes "transport.", "wireFormat.", "auto.", and the schemes of network connectors. The
-// result must not be changed.
+// URIOptions returns the option tables of transport URIs: "server", "client", the prefixes
+// "transport.", "wireFormat." and "auto.", and the schemes of network connectors. Callers must not
+// modify the result.
 func URIOptions() []*Element { return uriOptions }
 
 var (
@@ -162,7 +162,8 @@ func (e *Element) Holder(name string) *Property {
 	return found
 }
 
-// Option returns the attribute called name, where "x.*" takes every name behind "x.".
+// Option returns the attribute called name. An attribute "x.*" matches every name that starts with
+// "x.".
 func (e *Element) Option(name string) *Attribute {
 	if a := e.Attribute(name); a != nil {
 		return a
@@ -183,12 +184,12 @@ func attr(name string, t Type, def string, s Status, doc string) Attribute {
 
 // missing is a row for a setting that is not supported.
 func missing(name string, t Type, def string, g Gap) Attribute {
-	return Attribute{Name: name, Type: t, Default: def, Status: Later, Gap: g}
+	return Attribute{Name: name, Type: t, Default: def, Status: Unsupported, Gap: g}
 }
 
 // missingChild is a row for a property that is not supported.
 func missingChild(name string, g Gap, elements ...string) Property {
-	return Property{Name: name, Status: Later, Gap: g, Elements: elements}
+	return Property{Name: name, Status: Unsupported, Gap: g, Elements: elements}
 }
 
 // missingElement is an element that is not supported, whatever it contains.
@@ -199,7 +200,7 @@ func missingElement(name string, s Status, doc string, g Gap) *Element {
 // tolerated gives rows for settings that have nothing to act on; names are separated by spaces.
 func tolerated(t Type, names string) (rows []Attribute) {
 	for name := range strings.FieldsSeq(names) {
-		rows = append(rows, attr(name, t, "", Tolerated, ""))
+		rows = append(rows, attr(name, t, "", NoEffect, ""))
 	}
 	return rows
 }

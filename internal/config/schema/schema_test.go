@@ -29,8 +29,8 @@ func TestDefaultsHaveTheSyntaxOfTheirType(t *testing.T) {
 	}
 }
 
-// An element that stands only where nothing is honoured is not honoured either.
-func TestWhatIsInsideOfWhatIsNotHonouredIsNotHonoured(t *testing.T) {
+// An element that occurs only inside unsupported ones must be unsupported too.
+func TestChildrenOfUnsupportedElementsAreUnsupported(t *testing.T) {
 	best := map[string]Status{"broker": Honoured}
 	for _, e := range Elements() {
 		for _, p := range e.Properties {
@@ -76,12 +76,12 @@ func TestNamesAreUniqueAndKnown(t *testing.T) {
 func TestEveryUnsupportedSettingHasAConsequenceAndAFix(t *testing.T) {
 	check := func(what string, s Status, g Gap) {
 		switch {
-		case s < Later && g != Gap{}:
+		case s < Unsupported && g != Gap{}:
 			t.Errorf("%s is %s and has a gap", what, s)
-		case s < Later:
+		case s < Unsupported:
 		case g.Consequence == "", g.Fix == "" && g.Impact != finding.Harmless:
 			t.Errorf("%s lacks a consequence or a fix", what)
-		case s > Later && g.Impact != finding.Unserved:
+		case s > Unsupported && g.Impact != finding.Unserved:
 			t.Errorf("%s is %s, and its impact is %s", what, s, g.Impact)
 		case strings.HasSuffix(g.Consequence, "."), strings.HasSuffix(g.Fix, "."):
 			t.Errorf("%s has a final stop", what)

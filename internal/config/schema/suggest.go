@@ -19,14 +19,12 @@ func Suggest(name string, candidates []string) string {
 }
 
 // Nearest returns the candidate that name is a likely typo of, or "". It allows one edit in a name
-// of
-// up to four characters, two in one of up to eleven, and otherwise three: a wrong guess is worse
-// than
-// none. Failing that, it takes the shortest candidate that begins with name or has it as its last
-// word, as userName does user, and brokerName name.
+// of up to four characters, two in one of up to eleven, and otherwise three: a wrong guess is worse
+// than none. Failing that, it takes the shortest candidate that begins with name or has it as its
+// last word, so "user" finds userName and "name" finds brokerName.
 func Nearest(name string, candidates []string) string {
 	edits := min(3, max(2, len(name)/4))
-	if len(name) <= leastPart {
+	if len(name) <= minPartLength {
 		edits = min(1, len(name)-1)
 	}
 	best, bestDistance := "", edits+1
@@ -47,12 +45,12 @@ func Nearest(name string, candidates []string) string {
 	return best
 }
 
-// leastPart is how many characters a part of a name has that is taken for the name.
-const leastPart = 4
+// minPartLength is the shortest prefix or suffix of a name that is taken for that name.
+const minPartLength = 4
 
 // longer returns the shortest candidate that begins with name or ends with it as a word, or "".
 func longer(name string, candidates []string) string {
-	if len(name) < leastPart {
+	if len(name) < minPartLength {
 		return ""
 	}
 	best := ""
@@ -69,8 +67,8 @@ func longer(name string, candidates []string) string {
 	return best
 }
 
-// Near returns the candidates that are within one edit in three of name, or contain it, each once,
-// the nearest first. What both have in common before "://" does not count.
+// Near returns the candidates that contain name or differ from it by at most one edit in three
+// characters, nearest first. It ignores a common prefix up to "://".
 func Near(name string, candidates []string) []string {
 	scheme := ""
 	if i := strings.Index(name, "://"); i >= 0 {

@@ -48,8 +48,8 @@ func ParseMillis(s string) (time.Duration, error) {
 	return time.Duration(max(min(n, most), -most)) * time.Millisecond, nil
 }
 
-// ParsePatience reads milliseconds, at least 1, or never or -1, which give -1 ms.
-func ParsePatience(s string) (time.Duration, error) {
+// ParseTimeout parses a positive number of milliseconds. "never" and -1 give -1 ms.
+func ParseTimeout(s string) (time.Duration, error) {
 	if strings.EqualFold(strings.TrimSpace(s), "never") {
 		return -time.Millisecond, nil
 	}
@@ -60,7 +60,7 @@ func ParsePatience(s string) (time.Duration, error) {
 	return d, err
 }
 
-// ParseFloat reads a decimal number; infinity and NaN are none.
+// ParseFloat parses a finite decimal number.
 func ParseFloat(s string) (float64, error) {
 	f, err := strconv.ParseFloat(strings.TrimSpace(s), 64)
 	if err != nil || math.IsNaN(f) || math.IsInf(f, 0) {
@@ -69,7 +69,7 @@ func ParseFloat(s string) (float64, error) {
 	return f, nil
 }
 
-// bounds gives the range of a number.
+// bounds returns the range of a numeric attribute.
 func (a *Attribute) bounds() (least, most int64) {
 	switch {
 	case a.Least != 0 || a.Most != 0:
@@ -95,7 +95,7 @@ func (a *Attribute) bounded(value string) bool {
 	return n >= least && n <= most
 }
 
-// Syntax is how a message names what a takes: its type, with the range.
+// Syntax describes the attribute's type and range for an error message.
 func (a *Attribute) Syntax() string {
 	least, most := a.bounds()
 	text := a.Type.String()
@@ -112,7 +112,7 @@ func (a *Attribute) Syntax() string {
 	return fmt.Sprintf("%s from %d to %d", text, least, most)
 }
 
-// Check returns why value is not one of a's, or nil.
+// Check returns an error if value is not valid for the attribute.
 func (a *Attribute) Check(value string) error {
 	var err error
 	switch a.Type {
@@ -120,8 +120,8 @@ func (a *Attribute) Check(value string) error {
 		_, err = ParseBool(value)
 	case Int, Millis:
 		_, err = ParseInt(value)
-	case Patience:
-		_, err = ParsePatience(value)
+	case Timeout:
+		_, err = ParseTimeout(value)
 	case Float:
 		_, err = ParseFloat(value)
 	case Size:
@@ -159,7 +159,7 @@ func (a *Attribute) Clamp(value string) (string, bool) {
 		!a.Strict
 }
 
-// IsDefault reports whether value means what a's default means, at any level.
+// IsDefault reports whether value equals the attribute's default at the compatibility level.
 func (a *Attribute) IsDefault(value string, compat int) bool {
 	def := a.DefaultAt(compat)
 	if a.Type == Size && def != "" {

@@ -44,8 +44,8 @@ func ReadRegularFile(path string) ([]byte, error) {
 
 var tooLong = fmt.Sprintf("larger than %d bytes", MaxFileBytes)
 
-// ReadFile reads a configuration or property file, a regular one or a pipe, and no more of it than
-// the limit. A pipe that nobody writes is waited for: whoever calls bounds the time.
+// ReadFile reads a configuration or property file, which may be a pipe, up to the size limit. It
+// blocks on a pipe without a writer, so the caller must limit the time.
 func ReadFile(path string) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err != nil {

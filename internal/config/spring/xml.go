@@ -86,7 +86,7 @@ type reader struct {
 	dec    *xml.Decoder
 	stack  []*Node
 	spaces []map[string]string // namespaces by prefix that each element of the stack declares
-	last   place               // that pos found
+	last   place               // the last result of pos
 	root   *Node
 	count  int
 	// foreign is a declared encoding that is not converted. Only comments may use more than ASCII.
@@ -143,9 +143,8 @@ func mistake(at finding.Pos, text, fix string) error {
 	return finding.Problem{Pos: at, Text: text, Fix: fix}
 }
 
-// fromDeclaredLatin1 converts a file that declares ISO 8859-1, or Windows-1252 if it has none of
-// the
-// bytes in which the two differ.
+// fromDeclaredLatin1 converts a file that declares ISO 8859-1. It also converts Windows-1252 if the
+// file has none of the bytes in which the two differ.
 func fromDeclaredLatin1(data []byte) (out []byte, converted bool) {
 	declaration, _, found := bytes.Cut(data, []byte("?>"))
 	if !found || !bytes.HasPrefix(declaration, []byte("<?xml")) {
@@ -163,11 +162,11 @@ func fromDeclaredLatin1(data []byte) (out []byte, converted bool) {
 	return data, false
 }
 
-// place is an offset in a line, and how many characters are before it there.
+// place is a byte offset in a line, with the number of characters before it.
 type place struct{ line, offset, chars int }
 
-// pos returns the place of an offset. In the line of the last one it counts from there, so that a
-// file that is one line takes no longer.
+// pos returns the position of an offset. Within a line it continues from the last result, so that a
+// file on a single line does not take quadratic time.
 func (r *reader) pos(offset int) finding.Pos {
 	low, high := 0, len(r.starts)
 	for high-low > 1 {
@@ -201,7 +200,7 @@ func (r *reader) syntax(err error) error {
 	return mistake(r.pos(int(r.dec.InputOffset())), "invalid XML: "+text, fix)
 }
 
-// token takes in one token that spans the offsets.
+// token processes one token, which spans the given offsets.
 func (r *reader) token(t xml.Token, start, end int) error {
 	if strings.HasPrefix(strings.ToUpper(r.foreign), "UTF-16") {
 		return mistake(r.pos(start), "the file declares UTF-16 but is not encoded so", "declare UTF-8")
@@ -288,7 +287,7 @@ func (r *reader) open(t xml.StartElement, start, end int) error {
 	return nil
 }
 
-// namespaces returns what an element with the attributes declares, nil for nothing.
+// namespaces returns the namespaces that the attributes declare, or nil.
 func namespaces(attrs []xml.Attr) map[string]string {
 	var spaces map[string]string
 	for _, a := range attrs {
@@ -307,7 +306,7 @@ func namespaces(attrs []xml.Attr) map[string]string {
 	return spaces
 }
 
-// namespace returns what a prefix means inside the innermost element, "" for nothing.
+// namespace returns the namespace of a prefix in the innermost element, or "".
 func (r *reader) namespace(prefix string) string {
 	for _, spaces := range slices.Backward(r.spaces) {
 		if ns, ok := spaces[prefix]; ok {
@@ -360,8 +359,8 @@ func (r *reader) close(name string, start int) error {
 	return nil
 }
 
-// unclosed explains that something stands where an open element should be closed. The usual cause
-// is a closing tag written as an opening one: then an element stands inside one of its own name.
+// unclosed returns the error for an element that should have been closed here. The usual cause is a
+// closing tag written as an opening one, which nests an element in another of the same name.
 func (r *reader) unclosed(at finding.Pos, what string) error {
 	for i := 1; i < len(r.stack); i++ {
 		outer, inner := r.stack[i-1], r.stack[i]

@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/config/spring"
 )
 
-// leastCheckPeriod keeps a broker from doing nothing but read its file.
-const leastCheckPeriod = 100 * time.Millisecond
+// minCheckPeriod keeps a broker from spending its time on rereading the file.
+const minCheckPeriod = 100 * time.Millisecond
 
 // checkPeriod binds the runtimeConfigurationPlugin.
 func (b *builder) checkPeriod(plugin *bean) time.Duration {
@@ -24,18 +24,20 @@ func (b *builder) checkPeriod(plugin *bean) time.Duration {
 		"destinations", plugin.el.Name).
 		So("changes to users, rights, policies and all other settings wait for a restart").
 		Fix("restart the broker after such a change")
-	return max(period, leastCheckPeriod)
+	return max(period, minCheckPeriod)
 }
 
-// LoadAgain is Load for a broker that runs. It reads no pipe, as nobody may write that again.
+// LoadAgain is Load for a running broker. It refuses pipes, which could block forever on a second
+// read.
 func LoadAgain(path string, opts Options) (*Config, error) {
 	opts.ReadFile = spring.ReadRegularFile
 	return Load(path, opts)
 }
 
-// Differences gives the attributes and elements of <broker> that two files write differently,
-// sorted. Layout, comments and the order of attributes do not count; placeholders' values do.
-func (b *Broker) Differences(other *Broker) []string { return b.said.differences(other.said) }
+// Differences returns the sorted names of the attributes and elements of <broker> that differ
+// between two files. It compares values after placeholder substitution, and ignores layout,
+// comments and the order of attributes.
+func (b *Broker) Differences(other *Broker) []string { return b.source.differences(other.source) }
 
 func (n *bean) differences(other *bean) []string {
 	names := map[string]bool{}
@@ -60,7 +62,7 @@ func (n *bean) differences(other *bean) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// Same reports whether two connectors differ in nothing but their place in a file.
+// Same reports whether two connectors are equal apart from their position in the file.
 func (n *Network) Same(other *Network) bool {
 	moved := *n
 	moved.Pos = other.Pos
