@@ -39,7 +39,7 @@ func TestDuplexConversationIsThatOfActiveMQ(t *testing.T) {
 	}
 	w.demands("topic://ActiveMQ.Advisory.Consumer.>")
 
-	// The peer's consumer comes as a plain message; ours goes as one, asking no answer.
+	// Consumer advisories travel as plain messages in both directions, without a response.
 	c := consumer(1, "NET.Q")
 	m := advisoryMessage("Consumer.Queue.NET.Q", c)
 	m.Producer = message.ProducerID{Connection: there, Session: 1, Value: 1}
@@ -47,26 +47,26 @@ func TestDuplexConversationIsThatOfActiveMQ(t *testing.T) {
 	w.env.settle()
 	w.demands("queue://NET.Q", "topic://ActiveMQ.Advisory.Consumer.>")
 	w.deliver("queue://NET.Q", 1, text("NET.Q", 1))
-	w.home.take()
+	w.local.take()
 	w.deliver("topic://ActiveMQ.Advisory.Consumer.>", 1,
 		advisoryMessage("Consumer.Queue.NET.R", consumer(9, "NET.R")))
 	same(t, "sent", shorts(w.link.take()), []string{
 		"6 Message queue://NET.Q 1 path=[ID:netA] producer=1:1 ask",
 		"7 Message topic://ActiveMQ.Advisory.Consumer.Queue.NET.R 1 path=[ID:netA] producer=1:1",
 	})
-	if got := w.home.take()[0]; got != "acked topic://ActiveMQ.Advisory.Consumer.> 1" {
+	if got := w.local.take()[0]; got != "acked topic://ActiveMQ.Advisory.Consumer.> 1" {
 		t.Error(got)
 	}
 
-	// The reverse direction: taken, then answered.
-	w.home.hold = true
+	// The reverse direction: the response follows only when the message is safe.
+	w.local.hold = true
 	in := text("NET.R", 5)
 	in.CommandID, in.ResponseRequired = 10, true
 	w.dial.receive(in)
 	same(t, "before it is safe", shorts(w.link.take()), nil)
-	w.home.dones[0](nil)
+	w.local.dones[0](nil)
 	same(t, "answer", shorts(w.link.take()), []string{"8 Response to=10"})
-	got := w.home.got[0]
+	got := w.local.got[0]
 	inbound := message.ConnectionID(strings.TrimSuffix(string(w.link.conn), ":3") + ":2")
 	if got.Producer.Connection != inbound || got.ID != text("NET.R", 5).ID {
 		t.Errorf("received %+v", got)
@@ -75,7 +75,7 @@ func TestDuplexConversationIsThatOfActiveMQ(t *testing.T) {
 	w.state(Running)
 }
 
-// accept plays an initiator's BrokerInfo towards a home of our own.
+// accept simulates an initiator that sends its BrokerInfo to the local broker.
 func accept(t *testing.T, w *world, hello Hello, edit func(*Options)) (*Acceptor, *fakeLink) {
 	t.Helper()
 	o := DefaultOptions(5)
@@ -87,7 +87,7 @@ func accept(t *testing.T, w *world, hello Hello, edit func(*Options)) (*Acceptor
 	info.NetworkConnection, info.Duplex = true, true
 	info.NetworkProperties = o.Properties(info)
 	l := &fakeLink{}
-	a, err := w.h.Accept(l, hello, &info)
+	a, err := w.manager.Accept(l, hello, &info)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestAcceptorStartsItsHalfWithTheInitiatorsSettings(t *testing.T) {
 	if a.opts.ConsumerTTL != 3 || a.opts.MessageTTL != 4 || a.Status().State != Running {
 		t.Errorf("options %+v, state %v", a.opts, a.Status().State)
 	}
-	s := w.home.sub(t, "queue://S")
+	s := w.local.sub(t, "queue://S")
 	if s.Info.ClientID != "ncdup_netB_inbound_duplex_netA" {
 		t.Errorf("client id %s", s.Info.ClientID)
 	}
@@ -122,7 +122,7 @@ func TestAcceptorStartsItsHalfWithTheInitiatorsSettings(t *testing.T) {
 	w.demands("queue://S")
 	a.Down(nil)
 	w.demands()
-	if len(w.h.Accepted()) != 0 || a.Status().State != Gone {
+	if len(w.manager.Accepted()) != 0 || a.Status().State != Gone {
 		t.Error("the half outlives its connection")
 	}
 }
@@ -132,12 +132,12 @@ func TestNewDuplexConnectionReplacesTheOld(t *testing.T) {
 	old, link := accept(t, w, Hello{}, nil)
 	accept(t, w, Hello{}, func(o *Options) { o.Name = "other" })
 	accept(t, w, Hello{}, nil)
-	if link.closed == "" || old.Status().State != Stopped || len(w.h.Accepted()) != 2 {
-		t.Errorf("the old link: %q; %d halves", link.closed, len(w.h.Accepted()))
+	if link.closed == "" || old.Status().State != Stopped || len(w.manager.Accepted()) != 2 {
+		t.Errorf("the old link: %q; %d halves", link.closed, len(w.manager.Accepted()))
 	}
 }
 
-func TestADuplexLinkThatThePeerHasNoMoreIsEnded(t *testing.T) {
+func TestADuplexLinkThatThePeerAbandonedIsClosed(t *testing.T) {
 	gone := []message.ConnectionID{"other"}
 	for _, c := range []struct {
 		name  string
@@ -159,16 +159,16 @@ func TestADuplexLinkThatThePeerHasNoMoreIsEnded(t *testing.T) {
 		w.dial.receive(&message.ConnectionInfo{ID: "theirs"})
 		c.from.Peer = message.BrokerID(strings.Replace(string(c.from.Peer), "ID:a",
 			string(w.c.session.Peer().ID), 1))
-		left := w.h.EndOthers(c.from, c.links)
+		left := w.manager.EndOthers(c.from, c.links)
 		if up := w.c.Status().State == Running; up == c.ends || left != c.left {
 			t.Errorf("%s: the link is up: %v; %d stay", c.name, up, left)
 		}
 	}
 }
 
-func TestADoubtfulPeerIsToldOfAllLinks(t *testing.T) {
+func TestAQueryListsAllLinksToThePeer(t *testing.T) {
 	w := newWorld(t, nil)
-	w.home.doubts = doubtsOf(1)
+	w.local.inDoubt = inDoubtEntries(1)
 	_, l := accept(t, w, Hello{HopwireLevel: 1}, nil)
 	sent := l.take()
 	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
@@ -177,11 +177,11 @@ func TestADoubtfulPeerIsToldOfAllLinks(t *testing.T) {
 	}
 }
 
-func TestAcceptorAnswersAboutDoubtsAndAsksItsOwn(t *testing.T) {
+func TestAnAcceptorAnswersQueriesAndSendsItsOwn(t *testing.T) {
 	w := newWorld(t, nil)
-	mine := doubtsOf(2)
-	w.home.doubts = mine[:1]
-	w.home.known[mine[1].Key.Key] = true
+	mine := inDoubtEntries(2)
+	w.local.inDoubt = mine[:1]
+	w.local.known[mine[1].Key.Key] = true
 	a, l := accept(t, w, Hello{HopwireLevel: 1, As: message.Principal{User: "u"}}, nil)
 	sent := l.take()
 	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
@@ -192,7 +192,7 @@ func TestAcceptorAnswersAboutDoubtsAndAsksItsOwn(t *testing.T) {
 		mine[1].Key}}
 	a.Receive(&message.ControlCommand{Command: their.Encode()})
 	same(t, "answer", shorts(l.take()), []string{"6 ControlCommand hopwire/1 known 5 01"})
-	if from := w.home.asker; from.User != "u" || from.Ours || from.Peer != a.session.Peer().ID {
+	if from := w.local.asker; from.User != "u" || from.Ours || from.Peer != a.session.Peer().ID {
 		t.Errorf("asked by %+v", from)
 	}
 	a.Receive(&message.ControlCommand{Command: network.Talk{Kind: network.Known, ID: ask.ID,
@@ -206,7 +206,7 @@ func TestAcceptorAnswersAboutDoubtsAndAsksItsOwn(t *testing.T) {
 	}
 }
 
-func TestWhatTheListsExcludeIsNotTakenEither(t *testing.T) {
+func TestExcludedDestinationsAreAlsoRefusedInbound(t *testing.T) {
 	w := newWorld(t, nil)
 	a, l := accept(t, w, Hello{HopwireLevel: 1}, func(o *Options) {
 		o.Excluded = []message.Destination{queue("no")}
@@ -217,12 +217,12 @@ func TestWhatTheListsExcludeIsNotTakenEither(t *testing.T) {
 	a.Receive(in)
 	same(t, "answer", shorts(l.take()), []string{
 		"5 Response to=9 java.lang.SecurityException"})
-	if len(w.home.got) != 0 {
+	if len(w.local.got) != 0 {
 		t.Error("it was taken")
 	}
 }
 
-func TestBridgesThatMirrorEachOtherAreTold(t *testing.T) {
+func TestBridgesThatMirrorEachOtherAreReported(t *testing.T) {
 	mirrored := func(w *world) (n int) {
 		for _, e := range w.events {
 			if e.Kind == Mirrored && e.Reason == message.DuplexMirror {
@@ -239,7 +239,7 @@ func TestBridgesThatMirrorEachOtherAreTold(t *testing.T) {
 	a, _ := accept(t, w, Hello{}, nil)
 	if got := a.Status().Counts; mirrored(w) != 1 || len(got) != 1 ||
 		got[0] != (Count{message.DuplexMirror, 1}) {
-		t.Errorf("the peer's came second: %d told, %v", mirrored(w), got)
+		t.Errorf("the peer's came second: %d warnings, %v", mirrored(w), got)
 	}
 	w.dial.down(nil)
 	w.env.advance(w.waitOf())
@@ -253,7 +253,7 @@ func TestBridgesThatMirrorEachOtherAreTold(t *testing.T) {
 	w.connect(Hello{})
 	o := w.c.opts
 	o.Name = "nc2"
-	w.c, _ = w.h.Connector(o)
+	w.c, _ = w.manager.Connector(o)
 	w.connect(Hello{})
 	if mirrored(w) != 0 {
 		t.Error("two connectors of our own to one peer are meant")
@@ -271,11 +271,11 @@ func TestADuplexLinkOfAnotherUserStays(t *testing.T) {
 		by := func(user string) Hello {
 			return Hello{Remote: "at " + user, HopwireLevel: 1, As: message.Principal{User: user}}
 		}
-		a, err := w.h.Accept(old, by("bridge"), &info)
+		a, err := w.manager.Accept(old, by("bridge"), &info)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = w.h.Accept(&fakeLink{}, by(c.user), &info)
+		_, err = w.manager.Accept(&fakeLink{}, by(c.user), &info)
 		if ended := old.closed != ""; ended != c.ends || (err == nil) != c.ends {
 			t.Errorf("a link of %s: the old one ended %v, %v", c.user, ended, err)
 		}
@@ -286,9 +286,8 @@ func TestADuplexLinkOfAnotherUserStays(t *testing.T) {
 	}
 }
 
-// A peer that called and whose link ended without its word is remembered until its connector is
-// back, whatever its id is then.
-func TestAPeerThatWentWithoutAWordIsAwayUntilItIsBack(t *testing.T) {
+// The record is matched by connector and peer name, whatever id the peer returns with.
+func TestALostInboundBridgeIsAwayUntilItReconnects(t *testing.T) {
 	w := newWorld(t, nil)
 	a, _ := accept(t, w, Hello{Remote: "tcp://10.0.0.7:4711"}, func(o *Options) {
 		o.Excluded = []message.Destination{queue("no")}
@@ -298,7 +297,7 @@ func TestAPeerThatWentWithoutAWordIsAwayUntilItIsBack(t *testing.T) {
 	if e := w.events[len(w.events)-1]; e.State != Gone {
 		t.Errorf("the last event is %+v", e)
 	}
-	away := w.h.Away()
+	away := w.manager.Away()
 	if len(away) != 1 {
 		t.Fatalf("%d are away", len(away))
 	}
@@ -314,16 +313,16 @@ func TestAPeerThatWentWithoutAWordIsAwayUntilItIsBack(t *testing.T) {
 		t.Errorf("what it would take is explained as %s", got)
 	}
 	accept(t, w, Hello{}, func(o *Options) { o.Name = "other" })
-	if len(w.h.Away()) != 1 {
+	if len(w.manager.Away()) != 1 {
 		t.Error("another connector of the peer made it forgotten")
 	}
 	accept(t, w, Hello{}, nil)
-	if len(w.h.Away()) != 0 {
+	if len(w.manager.Away()) != 0 {
 		t.Error("it is back and still away")
 	}
 }
 
-func TestAPeerThatTookItsLeaveIsNotAway(t *testing.T) {
+func TestAnInboundBridgeThatEndedCleanlyIsNotAway(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		end  func(w *world, a *Acceptor)
@@ -333,7 +332,7 @@ func TestAPeerThatTookItsLeaveIsNotAway(t *testing.T) {
 		{"this broker stops", func(_ *world, a *Acceptor) { a.Stop(nil) }, 0},
 		{"a new link takes its place", func(w *world, _ *Acceptor) { accept(t, w, Hello{}, nil) }, 0},
 		{"a new link was there before", func(w *world, a *Acceptor) {
-			w.h.accepted = append(w.h.accepted, &Acceptor{opts: a.opts, session: a.session})
+			w.manager.accepted = append(w.manager.accepted, &Acceptor{opts: a.opts, session: a.session})
 			a.Down(nil)
 		}, 0},
 		{"it is cut", func(_ *world, a *Acceptor) { a.Down(nil) }, 1},
@@ -341,24 +340,24 @@ func TestAPeerThatTookItsLeaveIsNotAway(t *testing.T) {
 		w := newWorld(t, nil)
 		a, _ := accept(t, w, Hello{}, nil)
 		c.end(w, a)
-		if got := len(w.h.Away()); got != c.want || (a.Status().State == Gone) != (c.want > 0) {
+		if got := len(w.manager.Away()); got != c.want || (a.Status().State == Gone) != (c.want > 0) {
 			t.Errorf("%s: %d are away, and it is %s", c.name, got, a.Status().State)
 		}
 	}
 }
 
-func TestWhoIsAwayIsForgottenInTheEnd(t *testing.T) {
+func TestAwayRecordsAreLimitedInNumberAndAge(t *testing.T) {
 	w := newWorld(t, nil)
 	for n := range maxAway + 5 {
 		a, _ := accept(t, w, Hello{}, func(o *Options) { o.Name = fmt.Sprint("nc", n) })
 		a.Down(nil)
 		w.env.advance(time.Second)
 	}
-	if got := w.h.Away(); len(got) != maxAway || got[0].Status().Name != "nc5" {
+	if got := w.manager.Away(); len(got) != maxAway || got[0].Status().Name != "nc5" {
 		t.Errorf("%d are away, the first %s", len(got), got[0].Status().Name)
 	}
 	w.env.advance(maxAwayAge - 10*time.Second)
-	if got := len(w.h.Away()); got != 10 {
+	if got := len(w.manager.Away()); got != 10 {
 		t.Errorf("%d are away for so long", got)
 	}
 }

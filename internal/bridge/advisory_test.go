@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// A peer may take the bridge's consumer of advisories for a slow one.
-func TestAnAbortedConsumerOfAdvisoriesIsOpenedAnew(t *testing.T) {
+// A peer may abort the bridge's advisory consumer as slow.
+func TestAnAbortedAdvisoryConsumerIsReopened(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.consume(1, "Q")
@@ -40,7 +40,7 @@ func TestAnAbortedConsumerOfAdvisoriesIsOpenedAnew(t *testing.T) {
 			t.Fatalf("%d members, want %d", got, 2+n)
 		}
 	}
-	w.home.sub(t, "queue://Q")
+	w.local.sub(t, "queue://Q")
 	w.state(Running)
 	if counts := w.c.Status().Counts; !slices.Contains(counts, Count{message.SlowConsumer, 3}) {
 		t.Errorf("counts %v", counts)
@@ -62,8 +62,8 @@ func notAllowed(topic string) *message.Throwable {
 		Message: "User b is not authorized to read from: " + topic}
 }
 
-// asks gives the command ids with which the bridge asked for the advisories again.
-func (w *world) asks() (ids []int32) {
+// retries returns the command ids with which the bridge reopened its advisory consumer.
+func (w *world) retries() (ids []int32) {
 	for _, c := range w.link.take() {
 		if info, ok := c.(*message.ConsumerInfo); ok && info.ResponseRequired {
 			ids = append(ids, info.CommandID)
@@ -72,7 +72,7 @@ func (w *world) asks() (ids []int32) {
 	return ids
 }
 
-func TestRefusedAdvisoriesAreAskedForAgain(t *testing.T) {
+func TestARefusedAdvisoryConsumerIsRetried(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	filter := "topic://ActiveMQ.Advisory.Consumer.>"
@@ -91,7 +91,7 @@ func TestRefusedAdvisoriesAreAskedForAgain(t *testing.T) {
 	var at []int
 	for len(at) < 8 {
 		w.env.advance(tick)
-		ids := w.asks()
+		ids := w.retries()
 		if len(ids) == 0 {
 			continue
 		}
@@ -107,14 +107,13 @@ func TestRefusedAdvisoriesAreAskedForAgain(t *testing.T) {
 	}
 	w.state(Degraded)
 	w.env.advance(time.Minute)
-	w.dial.receive(&message.Response{Correlation: w.asks()[0]})
+	w.dial.receive(&message.Response{Correlation: w.retries()[0]})
 	w.state(Running)
 	w.consume(1, "Q")
-	w.home.sub(t, "queue://Q")
+	w.local.sub(t, "queue://Q")
 }
 
-// TestAReadableConnectionTopicIsNoDemandSignal: a user may read of connections, and not of
-// consumers.
+// A user may be allowed to read connection advisories but not consumer advisories.
 func TestAReadableConnectionTopicIsNoDemandSignal(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
@@ -125,8 +124,7 @@ func TestAReadableConnectionTopicIsNoDemandSignal(t *testing.T) {
 	w.state(Degraded)
 }
 
-// TestARefusedProbeIsNoRefusedDemand: the rights that stock files give a bridge's user are to
-// consumers' advisories alone.
+// Typical configurations let a bridge's user read only consumer advisories.
 func TestARefusedProbeIsNoRefusedDemand(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
@@ -136,24 +134,24 @@ func TestARefusedProbeIsNoRefusedDemand(t *testing.T) {
 	w.state(Running)
 }
 
-func TestWhatTheHomeBrokerDeniesIsTriedAgainAndExplained(t *testing.T) {
+func TestALocallyDeniedSubscriptionIsRetriedAndExplained(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
-	w.home.refuse = message.Errorf(message.Denied, "User a is not authorized to read from: queue://S")
+	w.local.refuse = message.Errorf(message.Denied, "User a is not authorized to read from: queue://S")
 	w.consume(1, "S")
 	if e := w.events[len(w.events)-1]; e.Kind != DemandRefused || e.Reason != message.AccessDenied {
 		t.Errorf("event %+v", e)
 	}
 	if r, said := w.c.Explain(queue("S")), w.c.Said(queue("S")); r != message.AccessDenied ||
-		said != w.home.refuse.Error() {
+		said != w.local.refuse.Error() {
 		t.Errorf("explained as %s %q", r, said)
 	}
 	if !slices.Contains(w.c.Status().Counts, Count{message.AccessDenied, 1}) {
 		t.Errorf("counts %v", w.c.Status().Counts)
 	}
-	w.home.refuse = nil
+	w.local.refuse = nil
 	w.env.advance(2 * time.Second)
-	w.home.sub(t, "queue://S")
+	w.local.sub(t, "queue://S")
 	if r := w.c.Explain(queue("S")); r != "" {
 		t.Errorf("explained as %s", r)
 	}

@@ -7,15 +7,15 @@ import (
 	"hopwire/internal/network"
 )
 
-// BenchmarkForward is what the bridge itself costs of a persistent message: its verdict, its way
-// out, the peer's answer, and that the home broker is told.
+// BenchmarkForward measures the bridge's own cost for a persistent message: the decision, the send,
+// the peer's response and the settlement.
 func BenchmarkForward(b *testing.B) {
 	const batch = 100
 	w := newWorld(&testing.T{}, nil)
 	w.connect(Hello{})
 	w.consume(1, "Q")
-	w.home.idle, w.env.idle = true, true
-	s := w.home.sub(w.t, "queue://Q")
+	w.local.idle, w.env.idle = true, true
+	s := w.local.sub(w.t, "queue://Q")
 	m := text("Q", 1)
 	x := network.Delivery{Consumer: s.Info.ID, Message: m}
 	c := &candidate{m: m}
@@ -34,11 +34,11 @@ func BenchmarkForward(b *testing.B) {
 	}
 }
 
-// BenchmarkArrival is the same of a message that a peer forwards.
+// BenchmarkArrival measures the same for a message that a peer forwards.
 func BenchmarkArrival(b *testing.B) {
 	w := newWorld(&testing.T{}, func(o *Options) { o.Duplex = true })
 	w.connect(Hello{})
-	w.home.idle, w.env.idle = true, true
+	w.local.idle, w.env.idle = true, true
 	m := text("Q", 1)
 	m.BrokerPath, m.ResponseRequired = []message.BrokerID{peerInfo.ID}, true
 	b.ReportAllocs()

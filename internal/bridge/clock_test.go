@@ -12,7 +12,7 @@ import (
 
 const tenMinutes = 600_000
 
-// moved forwards a message that expires, and tells by how much its times were moved.
+// moved forwards an expiring message and returns by how much its times were adjusted.
 func (w *world) moved() int64 {
 	w.t.Helper()
 	m := text("Q", 1)
@@ -29,8 +29,8 @@ func (w *world) moved() int64 {
 func TestB035ExpirationsMoveWithThePeersClock(t *testing.T) {
 	for _, c := range []struct {
 		adjust             string
-		hello, answer      int64         // by how much the peer is ahead at each
-		late               time.Duration // the answer is on its way
+		hello, answer      int64         // the peer's lead in the handshake and in the reply
+		late               time.Duration // transit time of the reply
 		first, shown, then int64
 	}{
 		{options.AdjustLater, tenMinutes, tenMinutes, 0, tenMinutes, tenMinutes, tenMinutes},
@@ -68,7 +68,7 @@ func TestTheClockOfActiveMQIsReadOffItsAdvisories(t *testing.T) {
 	}{
 		{w.link.probe, &message.ConnectionInfo{ID: w.link.conn}, -tenMinutes, -tenMinutes},
 		{w.link.advisories, consumer(1, "Q"), tenMinutes, tenMinutes},
-		{w.link.advisories, consumer(2, "Q"), -tenMinutes, 0}, // it may have waited there
+		{w.link.advisories, consumer(2, "Q"), -tenMinutes, 0}, // it may have been queued on the peer
 	} {
 		m := advisoryMessage("Consumer.Queue.Q", c.data)
 		m.BrokerInTime = w.env.Wall() + c.ahead

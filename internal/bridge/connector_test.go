@@ -30,7 +30,7 @@ func TestBackOffDoublesWithJitterAndIsBounded(t *testing.T) {
 	}
 }
 
-func TestALinkThatLivedBeginsBackOffAnew(t *testing.T) {
+func TestALongLivedLinkResetsTheBackOff(t *testing.T) {
 	for _, c := range []struct {
 		lived time.Duration
 		full  time.Duration
@@ -68,8 +68,8 @@ func TestURIsAreTriedInTurnBeforeTheWait(t *testing.T) {
 	}
 }
 
-// Of a pair of brokers one always has its port closed: it must not hide what the other says.
-func TestWhatEachAddressSaidLastIsTold(t *testing.T) {
+// In a master/slave pair one port is always closed. That must not hide the other's error.
+func TestStatusShowsTheLastErrorOfEachAddress(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.URIs = []string{"tcp://m:1", "tcp://s:1"} })
 	w.c.Start()
 	for _, why := range []string{"m: old", "s: refused", "m: bad password", "s: refused"} {
@@ -91,8 +91,8 @@ func TestWhatEachAddressSaidLastIsTold(t *testing.T) {
 	}
 }
 
-// B032: whatever half of a handshake the peer leaves out, the bridge is retried, says why, and
-// leaves nothing behind.
+// B032: whichever part of the handshake the peer omits, the bridge retries, reports the cause and
+// leaks nothing.
 func TestB032HalfAHandshakeIsRetried(t *testing.T) {
 	link := func(w *world) {
 		w.link = &fakeLink{}
@@ -131,12 +131,12 @@ func TestB032HalfAHandshakeIsRetried(t *testing.T) {
 		{"the local side is closed", func(w *world) {
 			w.connect(Hello{})
 			w.consume(1, "Q")
-			s := w.home.sub(w.t, "queue://Q")
+			s := w.local.sub(w.t, "queue://Q")
 			s.Sink.(interface{ Closed(string) }).Closed("by an operator")
-			delete(w.home.subs, s.Info.ID)
+			delete(w.local.subs, s.Info.ID)
 		}, "by an operator"},
 		{"never answers about doubts", func(w *world) {
-			w.home.doubts = doubtsOf(1)
+			w.local.inDoubt = inDoubtEntries(1)
 			w.connect(Hello{HopwireLevel: 1})
 			w.env.advance(queryTimeout)
 		}, "did not answer the query about messages in doubt"},
@@ -147,7 +147,7 @@ func TestB032HalfAHandshakeIsRetried(t *testing.T) {
 			c.play(w)
 			w.failedFor(c.name, c.error)
 		}
-		w.home.doubts = nil
+		w.local.inDoubt = nil
 		w.connect(Hello{HopwireLevel: 1})
 		w.confirmLogin()
 		w.state(Running)
@@ -167,9 +167,9 @@ func TestABridgeWithAWrongPasswordIsNeverRunning(t *testing.T) {
 	w.state(Running)
 }
 
-// A duplex Hopwire peer answers the probe with plain messages, as everything that it forwards; its
-// half of the bridge begins when it has let ours in.
-func TestADuplexBridgeIsRunningWhenItsPeerLetItIn(t *testing.T) {
+// A duplex Hopwire peer answers the probe with plain messages, like everything that it forwards.
+// Its half of the bridge starts once it has accepted our login.
+func TestADuplexBridgeIsRunningOnceItsLoginIsAccepted(t *testing.T) {
 	for name, sign := range map[string]func(w *world) message.Command{
 		"its half begins": func(*world) message.Command {
 			return &message.ConnectionInfo{ID: "theirs"}
@@ -192,12 +192,12 @@ func TestADuplexBridgeIsRunningWhenItsPeerLetItIn(t *testing.T) {
 		w.env.advance(w.waitOf())
 		w.connect(Hello{HopwireLevel: 1})
 		w.env.advance(probeTimeout)
-		w.state(Degraded) // no sign came: the connector does not wait for ever
+		w.state(Degraded) // without any sign, the connector does not wait for ever
 	}
 }
 
-// failedFor checks that nothing of a failed link is left but its error and the next try, and goes
-// on to that.
+// failedFor checks that a failed link has left only its error and the retry timer, and advances to
+// the retry.
 func (w *world) failedFor(name, why string) {
 	w.t.Helper()
 	w.state(Backoff)
@@ -207,10 +207,10 @@ func (w *world) failedFor(name, why string) {
 	if w.link != nil && w.link.closed == "" {
 		w.t.Fatalf("%s: the link is open", name)
 	}
-	live := w.h.sessions.Find(func(*session.Session) bool { return true })
-	if n := w.env.live(); n != 1 || len(w.home.subs) != 0 || live != nil {
+	live := w.manager.sessions.Find(func(*session.Session) bool { return true })
+	if n := w.env.live(); n != 1 || len(w.local.subs) != 0 || live != nil {
 		w.t.Fatalf("%s: %d timers, %d subscriptions, a session left: %t", name, n,
-			len(w.home.subs), live != nil)
+			len(w.local.subs), live != nil)
 	}
 	w.env.advance(w.waitOf())
 	w.state(Connecting)
@@ -221,7 +221,7 @@ func TestSelfConnectWaitsTheLongest(t *testing.T) {
 	w.c.Start()
 	w.link = &fakeLink{}
 	w.dialer.last().up(w.link, Hello{Remote: "localhost:61616"})
-	info := w.home.info
+	info := w.local.info
 	w.dialer.last().receive(&info)
 	w.state(Backoff)
 	s := w.c.Status()
@@ -246,10 +246,10 @@ func TestStopDrainsAnswersThenSaysGoodbye(t *testing.T) {
 	w.c.Stop(func() { done++ })
 	w.c.Stop(func() { done++ })
 	w.state(Stopping)
-	w.home.take()
+	w.local.take()
 	w.answerAll(nil)
 	w.state(Stopped)
-	same(t, "home", w.home.take(), []string{"acked queue://Q 1", "unsubscribe queue://Q",
+	same(t, "local broker", w.local.take(), []string{"acked queue://Q 1", "unsubscribe queue://Q",
 		"peer netB started=false"})
 	sent := shorts(w.link.take())
 	if len(sent) != 1 || !strings.Contains(sent[0], "ShutdownInfo") || done != 2 {
@@ -328,7 +328,7 @@ func TestB029NoDemandSignalIsDegraded(t *testing.T) {
 	w.state(Running)
 }
 
-func TestAConnectorTellsTheNextAddressAndWhatTheLastOneSaid(t *testing.T) {
+func TestStatusShowsTheNextAddressAndTheLastError(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.URIs = []string{"tcp://m:1", "tcp://s:1"} })
 	w.c.Start()
 	w.dialer.last().down(message.Errorf(message.Unavailable, "m refused"))
@@ -401,16 +401,16 @@ func TestAdvisoriesAreAcknowledgedByCount(t *testing.T) {
 func TestTempDestinationsOfThePeer(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
-	w.home.take()
+	w.local.take()
 	temp := message.Destination{Kind: message.TempQueue, Name: "ID:c:1:1"}
 	w.advise("TempQueue", &message.DestinationInfo{Destination: temp})
 	w.advise("TempQueue", &message.DestinationInfo{Destination: temp,
 		BrokerPath: []message.BrokerID{"ID:netA"}})
 	w.advise("TempQueue", &message.DestinationInfo{Destination: temp,
 		Op: message.RemoveDestination})
-	same(t, "home", w.home.take(), []string{
+	same(t, "local broker", w.local.take(), []string{
 		"temp temp-queue://ID:c:1:1 op 0 path [ID:netB]",
-		"temp temp-queue://ID:c:1:1 op 1 path []", // the peer has it by way of us only
+		"temp temp-queue://ID:c:1:1 op 1 path []", // the peer knows it only through us
 		"temp temp-queue://ID:c:1:1 op 1 path [ID:netB]"})
 }
 
@@ -448,7 +448,8 @@ func TestAPeerThatIsNotAnnouncedKeepsItsLinkAndIsNotDialledAgain(t *testing.T) {
 		}
 		w.dial.down(nil)
 		w.env.advance(2 * time.Second)
-		if removed == back || (len(w.dialer.dials) > 1) != back || (len(w.h.connectors) > 0) != back {
+		if removed == back || (len(w.dialer.dials) > 1) != back ||
+			(len(w.manager.connectors) > 0) != back {
 			t.Errorf("announced again: %t; removed: %t, after %d dials", back, removed, len(w.dialer.dials))
 		}
 	}
@@ -458,7 +459,7 @@ func TestASecondAddressOfAPeerStandsByForTheFirst(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.StaticBridge, o.Discovered = true, true })
 	w.connect(Hello{})
 	first := w.dial
-	w.c, _ = w.h.Connector(w.c.opts)
+	w.c, _ = w.manager.Connector(w.c.opts)
 	w.connect(Hello{})
 	if r := w.c.Explain(text("q", 1).Destination); r != message.SamePeer || !w.c.Needless() ||
 		len(w.link.sent) > 0 {
@@ -490,14 +491,14 @@ func TestTheBrokerKeepsTheInDoubtTimeoutOfADiscoveredPeer(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.Discovered, o.InDoubtTimeout = true, NeverTimeout })
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")
-	if got := w.home.sub(t, "queue://Q").Patience; got != NeverTimeout {
-		t.Errorf("it is told %v", got)
+	if got := w.local.sub(t, "queue://Q").Patience; got != NeverTimeout {
+		t.Errorf("got %v", got)
 	}
 }
 
-func TestTheProxiesOfARemovedConnectorAreToldOf(t *testing.T) {
+func TestTheNetworkDurablesOfARemovedConnectorAreReportedAsOrphans(t *testing.T) {
 	w := newWorld(t, nil)
-	w.home.durables = []network.Proxy{{DurableKey: network.DurableKey{Name: "NC-DS_netA_T"},
+	w.local.durables = []network.Proxy{{DurableKey: network.DurableKey{Name: "NC-DS_netA_T"},
 		Topic: message.Destination{Kind: message.Topic, Name: "T"},
 		Terms: network.Terms{Connector: "nc1", Peer: "netB"}}}
 	w.c.Remove(func() {})
@@ -507,9 +508,9 @@ func TestTheProxiesOfARemovedConnectorAreToldOf(t *testing.T) {
 	}
 }
 
-// conduct tells what a connector does at home and at its peer when that has some consumers and
-// the link is lost twice.
-func conduct(t *testing.T, attributes string) string {
+// behaviour describes what a connector does locally and on its peer, when the peer has some
+// consumers and the link is lost twice.
+func behaviour(t *testing.T, attributes string) string {
 	w := newWorld(t, func(o *Options) {
 		for pair := range strings.FieldsSeq(attributes) {
 			name, value, _ := strings.Cut(pair, "=")
@@ -522,8 +523,8 @@ func conduct(t *testing.T, attributes string) string {
 	for n := range int64(3) {
 		w.consume(n+1, "Q")
 	}
-	s := w.home.sub(t, "queue://Q")
-	replied := append(shorts(w.link.sent), fmt.Sprintf("priority=%d window=%d ahead=%t",
+	s := w.local.sub(t, "queue://Q")
+	calls := append(shorts(w.link.sent), fmt.Sprintf("priority=%d window=%d ahead=%t",
 		s.Info.Priority,
 		s.Info.PrefetchSize, s.Ahead))
 	login := w.link.sent[1].(*message.ConnectionInfo)
@@ -531,10 +532,10 @@ func conduct(t *testing.T, attributes string) string {
 	w.env.advance(w.c.delay)
 	w.connect(Hello{})
 	w.dial.down(nil)
-	return fmt.Sprintf("%q login=%s/%s wait=%v", replied, login.UserName, login.Password, w.c.delay)
+	return fmt.Sprintf("%q login=%s/%s wait=%v", calls, login.UserName, login.Password, w.c.delay)
 }
 
-// Attributes about demand, loops and doubts have tests and scripts of their own.
+// The attributes for demand, loops and messages in doubt have their own tests and scripts.
 func TestAttributesHaveTheirEffects(t *testing.T) {
 	const lower = "decreaseNetworkConsumerPriority=true"
 	for _, c := range []struct{ beside, attribute, effect string }{
@@ -554,7 +555,7 @@ func TestAttributesHaveTheirEffects(t *testing.T) {
 		{"", "useExponentialBackOff=false", "wait=1s"},
 		{"", "minConnectTime=0", "wait=1s"},
 	} {
-		without, with := conduct(t, c.beside), conduct(t, c.beside+" "+c.attribute)
+		without, with := behaviour(t, c.beside), behaviour(t, c.beside+" "+c.attribute)
 		if strings.Contains(without, c.effect) || !strings.Contains(with, c.effect) {
 			t.Errorf("%s should make %s:\nwithout %s\nwith    %s", c.attribute, c.effect, without, with)
 		}

@@ -13,19 +13,19 @@ import (
 func (w *world) demands(want ...string) {
 	w.t.Helper()
 	slices.Sort(want)
-	same(w.t, "subscriptions at home", w.home.list(), want)
+	same(w.t, "subscriptions at home", w.local.list(), want)
 }
 
-func TestConduitFoldsConsumersOfAQueue(t *testing.T) {
+func TestConduitMergesConsumersOfAQueue(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.consume(1, "Q")
 	w.consume(2, "Q")
-	w.consume(2, "Q") // told again
+	w.consume(2, "Q") // advertised twice
 	w.demands("queue://Q")
 	w.unconsume(1)
 	w.demands("queue://Q")
-	w.unconsume(77) // never heard of
+	w.unconsume(77) // unknown consumer
 	w.unconsume(2)
 	w.demands()
 }
@@ -39,14 +39,14 @@ func TestN002WithoutConduitEachConsumerHasItsOwn(t *testing.T) {
 	w.consume(2, "Q")
 	w.demands("queue://Q", "queue://Q")
 	var selectors []string
-	for _, s := range w.home.subs {
+	for _, s := range w.local.subs {
 		selectors = append(selectors, s.Info.Selector)
 	}
 	slices.Sort(selectors)
 	same(t, "selectors", selectors, []string{"", "color=red"})
 }
 
-func TestB031TopicsAreAlwaysFolded(t *testing.T) {
+func TestB031TopicConsumersAreAlwaysMerged(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.ConduitSubscriptions = false })
 	w.connect(Hello{})
 	w.consume(1, "topic://T")
@@ -107,7 +107,7 @@ func TestN018StaticListIsOneMoreConsumer(t *testing.T) {
 	w.demands("queue://S")
 	w.unconsume(1)
 	w.demands("queue://S")
-	if p := w.home.sub(t, "queue://S").Info.BrokerPath; !slices.Equal(p, []message.BrokerID{netB}) {
+	if p := w.local.sub(t, "queue://S").Info.BrokerPath; !slices.Equal(p, []message.BrokerID{netB}) {
 		t.Errorf("path %v", p)
 	}
 }
@@ -138,7 +138,7 @@ func TestNetworkSubscriptionCarriesPathPriorityAndFilter(t *testing.T) {
 	c.NetworkConsumerPath = []message.ConsumerID{{Connection: "origin"}}
 	c.SubscriptionName, c.ClientID = "sub", "client"
 	w.advise("Consumer.Topic.T", c)
-	i := w.home.sub(t, "topic://T").Info
+	i := w.local.sub(t, "topic://T").Info
 	got := fmt.Sprintf("%v %d %v %v %s %s %+v", i.BrokerPath, i.Priority, i.NetworkConsumerPath,
 		i.NetworkSubscription, i.ClientID, i.SubscriptionName, *i.Filter)
 	want := "[ID:netC ID:netB] -8 [origin:0:0 ID:client:1:1] true nc1_netB_inbound_netA " +
@@ -161,8 +161,8 @@ func TestTopicMessageCrossesOnceForOverlappingDemand(t *testing.T) {
 	w.consume(2, "topic://a.>")
 	verdicts := func(dest string, arrived time.Duration) string {
 		c := candidate{m: text("topic://"+dest, 1), arrived: arrived}
-		return string(w.home.sub(t, "topic://a.b").Filter.Verdict(c).Reason) + "/" +
-			string(w.home.sub(t, "topic://a.>").Filter.Verdict(c).Reason)
+		return string(w.local.sub(t, "topic://a.b").Filter.Verdict(c).Reason) + "/" +
+			string(w.local.sub(t, "topic://a.>").Filter.Verdict(c).Reason)
 	}
 	if got := verdicts("a.b", 5*time.Second); got != "/DUPLICATE" {
 		t.Errorf("both have it: %s", got)
@@ -181,13 +181,13 @@ func TestDrainingWaitsForAnswers(t *testing.T) {
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.unconsume(1)
 	w.demands("queue://Q")
-	gate := w.home.sub(t, "queue://Q").Filter.Gate(w.env.Mono())
+	gate := w.local.sub(t, "queue://Q").Filter.Gate(w.env.Mono())
 	if gate.Reason != message.NoDemand || gate.Wake != message.WakeEvent {
 		t.Errorf("gate %+v", gate)
 	}
-	w.home.take()
+	w.local.take()
 	w.answerAll(nil)
-	same(t, "home", w.home.take(), []string{"acked queue://Q 1", "unsubscribe queue://Q"})
+	same(t, "local broker", w.local.take(), []string{"acked queue://Q 1", "unsubscribe queue://Q"})
 }
 
 func TestDrainingGivesUpOnASilentActiveMQ(t *testing.T) {
@@ -197,13 +197,13 @@ func TestDrainingGivesUpOnASilentActiveMQ(t *testing.T) {
 		w.consume(1, "Q")
 		w.deliver("queue://Q", 1, text("Q", 1))
 		w.unconsume(1)
-		w.home.take()
+		w.local.take()
 		w.env.advance(31 * time.Second)
 		want := []string{"redelivered queue://Q 1", "unsubscribe queue://Q"}
 		if level > 0 {
-			want = nil // it answers, or is asked after the next connect
+			want = nil // a Hopwire peer responds, or is queried after the next connect
 		}
-		same(t, fmt.Sprint("level ", level), w.home.take(), want)
+		same(t, fmt.Sprint("level ", level), w.local.take(), want)
 	}
 }
 
@@ -213,9 +213,9 @@ func TestNewConsumerKeepsADrainingDemand(t *testing.T) {
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.unconsume(1)
-	w.home.take()
+	w.local.take()
 	w.consume(2, "Q")
-	same(t, "home", w.home.take(), []string{"wake queue://Q"})
+	same(t, "local broker", w.local.take(), []string{"wake queue://Q"})
 	w.answerAll(nil)
 	w.demands("queue://Q")
 }
@@ -225,7 +225,7 @@ func TestSuppressionOfDemandServedByAnotherBridge(t *testing.T) {
 	w.connect(Hello{})
 	o := w.c.opts
 	o.Name = "nc2"
-	second, _ := w.h.Connector(o)
+	second, _ := w.manager.Connector(o)
 	first := w.c
 	dial, link := w.dial, w.link
 	w.consume(1, "topic://T")
@@ -248,14 +248,14 @@ func TestSuppressionOfDemandServedByAnotherBridge(t *testing.T) {
 	}
 }
 
-// A folded demand is suppressed only while all of its consumers are served elsewhere.
+// A conduit is suppressed only while all of its consumers are served elsewhere.
 func TestSuppressionCountsEachConsumer(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.ConsumerTTL = -1 })
 	w.connect(Hello{})
 	w.consume(1, "topic://T")
 	o := w.c.opts
 	o.Name = "nc2"
-	w.c, _ = w.h.Connector(o)
+	w.c, _ = w.manager.Connector(o)
 	w.connect(Hello{})
 	via := consumer(50, "topic://T")
 	via.NetworkSubscription, via.BrokerPath = true, []message.BrokerID{"ID:netC"}
@@ -270,9 +270,9 @@ func TestSuppressionCountsEachConsumer(t *testing.T) {
 	w.demands("topic://T")
 }
 
-// In a ring without limits, subscriptions that keep the path of a consumer that left would hold
-// each other for ever.
-func TestPathOfADemandIsThatOfAConsumerThereIs(t *testing.T) {
+// In a ring without TTLs, subscriptions that kept the path of a departed consumer would keep each
+// other alive for ever.
+func TestASubscriptionAlwaysHasThePathOfACurrentConsumer(t *testing.T) {
 	for _, kind := range []string{"queue://", "topic://"} {
 		w := newWorld(t, func(o *Options) {
 			o.ConsumerTTL, o.ConduitNetworkQueueSubscriptions = -1, true
@@ -280,7 +280,7 @@ func TestPathOfADemandIsThatOfAConsumerThereIs(t *testing.T) {
 		w.connect(Hello{})
 		paths := func() string {
 			var out []string
-			for _, d := range w.home.subs {
+			for _, d := range w.local.subs {
 				out = append(out, fmt.Sprint(d.Info.BrokerPath))
 			}
 			slices.Sort(out)
@@ -319,25 +319,25 @@ func TestPathOfADemandIsThatOfAConsumerThereIs(t *testing.T) {
 	}
 }
 
-// Copies of a topic that waited for room when their last consumer left go out before the end: a
-// wider demand may want them, and left them to this one.
-func TestDrainingTopicSendsWhatWaited(t *testing.T) {
+// Topic messages that were waiting for the window when their last consumer left are still sent,
+// because a wider demand may rely on this subscription to carry them.
+func TestADrainingTopicSubscriptionSendsItsBacklog(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.consume(1, "topic://T")
-	s := w.home.sub(t, "topic://T")
+	s := w.local.sub(t, "topic://T")
 	w.deliver("topic://T", 1, text("topic://T", 1))
 	w.unconsume(1)
 	if got := s.Filter.Verdict(candidate{m: text("topic://T", 3)}); got.Reason != message.NoDemand {
 		t.Errorf("a new message: %+v", got)
 	}
 	w.deliver("topic://T", 2, text("topic://T", 2))
-	w.home.take()
+	w.local.take()
 	w.answerAll(nil)
-	same(t, "home", w.home.take(), []string{"acked topic://T 1 2", "unsubscribe topic://T"})
+	same(t, "local broker", w.local.take(), []string{"acked topic://T 1 2", "unsubscribe topic://T"})
 }
 
-func TestShorterWayReplacesALongerOneOfLowerPriority(t *testing.T) {
+func TestAShorterPathReplacesALongerOneOfLowerPriority(t *testing.T) {
 	w := newWorld(t, func(o *Options) {
 		o.ConsumerTTL, o.DecreaseNetworkConsumerPriority = -1, true
 	})
@@ -349,17 +349,17 @@ func TestShorterWayReplacesALongerOneOfLowerPriority(t *testing.T) {
 	long := w.c
 	o := w.c.opts
 	o.Name = "nc2"
-	w.c, _ = w.h.Connector(o)
+	w.c, _ = w.manager.Connector(o)
 	w.connect(Hello{})
 	w.consume(1, "topic://T")
 	w.demands("topic://T")
 	if got := long.Status().Demands[0].State; got != "suppressed" {
-		t.Errorf("the longer way is %s", got)
+		t.Errorf("the longer path is %s", got)
 	}
 	w.unconsume(1)
 	w.demands("topic://T")
 	if got := long.Status().Demands[0].State; got != "active" {
-		t.Errorf("without the shorter way the longer one is %s", got)
+		t.Errorf("without the shorter path the longer one is %s", got)
 	}
 }
 
@@ -425,7 +425,7 @@ func TestDemandForManyTopicsComesAndGoesInNoTime(t *testing.T) {
 	for n := range int64(many) {
 		w.unconsume(n)
 	}
-	// Some 0.1 s; minutes when each looks at all pairs.
+	// This takes about 0.1 s, and minutes if each change examines all pairs.
 	if took := time.Since(began); took > 10*time.Second {
 		t.Errorf("%d topics took %v", many, took)
 	}
@@ -434,7 +434,7 @@ func TestDemandForManyTopicsComesAndGoesInNoTime(t *testing.T) {
 func TestRefusedSubscriptionIsTriedAgain(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
-	w.home.refuse = message.Errorf(message.Limit, "no")
+	w.local.refuse = message.Errorf(message.Limit, "no")
 	w.consume(1, "Q")
 	w.demands()
 	if got := w.c.Explain(queue("Q")); got != message.DemandRefused {
@@ -446,13 +446,13 @@ func TestRefusedSubscriptionIsTriedAgain(t *testing.T) {
 	}
 	if e := w.events[len(w.events)-1]; e.Kind != DemandRefused || e.Text != "no" ||
 		e.Reason != message.DemandRefused {
-		t.Errorf("told %+v", e)
+		t.Errorf("event %+v", e)
 	}
 	if d := w.c.Status().Demands; len(d) != 1 || d[0].State != "refused" || d[0].Failed != "no" ||
 		d[0].Reason != message.DemandRefused {
 		t.Errorf("its status is %+v", d)
 	}
-	w.home.refuse = nil
+	w.local.refuse = nil
 	w.env.advance(3 * time.Second)
 	w.demands("queue://Q")
 	if d := w.c.Status().Demands; len(d) != 1 || d[0].State != "active" || d[0].Reason != "" {
@@ -460,13 +460,13 @@ func TestRefusedSubscriptionIsTriedAgain(t *testing.T) {
 	}
 }
 
-func TestARetroactiveConsumerIsRecalledForOnce(t *testing.T) {
+func TestARetroactiveConsumerGetsSubscriptionRecoveryOnce(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.ConsumerTTL = 5 })
 	w.connect(Hello{})
 	subs := func(when string, want ...string) {
 		t.Helper()
 		var got []string
-		for _, s := range w.home.subs {
+		for _, s := range w.local.subs {
 			got = append(got, fmt.Sprintf("retroactive %t, renewed %t", s.Info.Retroactive, s.Renewed))
 		}
 		same(t, when, got, want)
@@ -477,7 +477,7 @@ func TestARetroactiveConsumerIsRecalledForOnce(t *testing.T) {
 	subs("a retroactive consumer", "retroactive true, renewed false")
 	d := consumer(2, "topic://T")
 	d.Retroactive = true
-	w.advise("Consumer.Topic.T", d) // nearer: the subscription is made anew
+	w.advise("Consumer.Topic.T", d) // nearer, so the subscription is renewed
 	subs("a nearer one", "retroactive false, renewed true")
 	w.unconsume(1)
 	w.unconsume(2)

@@ -44,7 +44,7 @@ func TestN116AnOldWireFormatGetsNoListOfSubscribers(t *testing.T) {
 	}
 }
 
-func TestProxiesOfActiveMQAreToldApartByTheirBridges(t *testing.T) {
+func TestNetworkDurablesOfActiveMQAreDistinguishedByTheirBridges(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.ConsumerTTL = 2 })
 	w.connect(Hello{})
 	for _, link := range []message.ConnectionID{"netB->c_1-4001-17-3:1", "netB->d-4001-17-4:1",

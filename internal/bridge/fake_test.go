@@ -28,7 +28,7 @@ const (
 	syncVersion       = 12
 )
 
-// fakeEnv is a clock that moves when the test says so.
+// fakeEnv is a loop with a manual clock.
 type fakeEnv struct {
 	now    time.Duration
 	soon   []func()
@@ -63,7 +63,7 @@ func (e *fakeEnv) After(d time.Duration, f func()) loop.Timer {
 	return t
 }
 
-// settle runs what waits now.
+// settle runs the functions queued with Soon.
 func (e *fakeEnv) settle() {
 	for len(e.soon) > 0 {
 		f := e.soon[0]
@@ -99,29 +99,29 @@ func (e *fakeEnv) live() int {
 	return len(e.timers)
 }
 
-// fakeHome is a home broker that writes down what it is told.
-type fakeHome struct {
-	info   message.BrokerInfo
-	subs   map[message.ConsumerID]*network.Subscription
-	log    []string
-	refuse error
-	doubts []network.Doubt
-	// doubtful is whom the doubts are toward; "" is everybody.
-	doubtful  message.BrokerID
-	known     map[message.ReceiptKey]bool
-	restarted bool                   // what is not known may have been seen
-	links     []message.ConnectionID // of the last Known
-	asker     network.Asker
-	got       []*message.Message
-	dones     []func(error)
-	hold      bool // Receive is answered later
-	failure   []*message.Message
-	durables  []network.Proxy
-	idle      bool // for benchmarks: record nothing about messages
+// fakeLocal is a local broker that logs the calls it receives.
+type fakeLocal struct {
+	info    message.BrokerInfo
+	subs    map[message.ConsumerID]*network.Subscription
+	log     []string
+	refuse  error
+	inDoubt []network.Doubt
+	// inDoubtPeer is the peer toward which inDoubt applies; "" means every peer.
+	inDoubtPeer message.BrokerID
+	known       map[message.ReceiptKey]bool
+	restarted   bool                   // clients may have seen the unknown messages
+	links       []message.ConnectionID // of the last Known
+	asker       network.Asker
+	got         []*message.Message
+	dones       []func(error)
+	hold        bool // Receive does not call done
+	failure     []*message.Message
+	durables    []network.Proxy
+	idle        bool // for benchmarks: record nothing about messages
 }
 
-func newHome(name string) *fakeHome {
-	return &fakeHome{
+func newFakeLocal(name string) *fakeLocal {
+	return &fakeLocal{
 		info: message.BrokerInfo{ID: message.BrokerID("ID:" + name), Name: name,
 			URL: "tcp://" + name + ":61616"},
 		subs:  map[message.ConsumerID]*network.Subscription{},
@@ -129,13 +129,13 @@ func newHome(name string) *fakeHome {
 	}
 }
 
-func (h *fakeHome) note(format string, args ...any) {
+func (h *fakeLocal) note(format string, args ...any) {
 	h.log = append(h.log, fmt.Sprintf(format, args...))
 }
 
-func (h *fakeHome) Info() message.BrokerInfo { return h.info }
+func (h *fakeLocal) Info() message.BrokerInfo { return h.info }
 
-func (h *fakeHome) Subscribe(s *network.Subscription) error {
+func (h *fakeLocal) Subscribe(s *network.Subscription) error {
 	if h.refuse != nil {
 		return h.refuse
 	}
@@ -144,42 +144,42 @@ func (h *fakeHome) Subscribe(s *network.Subscription) error {
 	return nil
 }
 
-func (h *fakeHome) Ready(id message.ConsumerID) {
+func (h *fakeLocal) Ready(id message.ConsumerID) {
 	if !h.idle {
 		h.note("ready %v", h.name(id))
 	}
 }
 
-func (h *fakeHome) Describe(id message.ConsumerID, b network.Behind) {
+func (h *fakeLocal) Describe(id message.ConsumerID, b network.Behind) {
 	if h.subs[id].Selectors != b.Selectors {
 		h.note("selectors %v %s", h.name(id), strings.ReplaceAll(string(b.Selectors), "\n", " "))
 	}
 	h.subs[id].Behind = b
 }
 
-func (h *fakeHome) BestWayOnly(message.Destination) bool { return false }
+func (h *fakeLocal) BestWayOnly(message.Destination) bool { return false }
 
-func (h *fakeHome) Seniority(_ *message.ConsumerInfo, _ message.Destination, given int64) int64 {
+func (h *fakeLocal) Seniority(_ *message.ConsumerInfo, _ message.Destination, given int64) int64 {
 	return given
 }
 
-func (h *fakeHome) Wake(id message.ConsumerID) { h.note("wake %v", h.name(id)) }
+func (h *fakeLocal) Wake(id message.ConsumerID) { h.note("wake %v", h.name(id)) }
 
-func (h *fakeHome) name(id message.ConsumerID) string {
+func (h *fakeLocal) name(id message.ConsumerID) string {
 	if s := h.subs[id]; s != nil {
 		return s.Info.Destination.String()
 	}
 	return id.String()
 }
 
-func (h *fakeHome) Unsubscribe(id message.ConsumerID) {
+func (h *fakeLocal) Unsubscribe(id message.ConsumerID) {
 	h.note("unsubscribe %v", h.name(id))
 	delete(h.subs, id)
 }
 
 var settlementNames = [...]string{"acked", "returned", "redelivered", "doubted", "poisoned"}
 
-func (h *fakeHome) Settle(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
+func (h *fakeLocal) Settle(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
 	if h.idle {
 		return
 	}
@@ -190,7 +190,7 @@ func (h *fakeHome) Settle(id message.ConsumerID, refs []message.CopyRef, how net
 	h.note("%s %v %s", settlementNames[how], h.name(id), strings.Join(seqs, " "))
 }
 
-func (h *fakeHome) Receive(m *message.Message, from network.Peer, done func(error)) {
+func (h *fakeLocal) Receive(m *message.Message, from network.Peer, done func(error)) {
 	if !h.idle {
 		h.got = append(h.got, m)
 	}
@@ -201,29 +201,29 @@ func (h *fakeHome) Receive(m *message.Message, from network.Peer, done func(erro
 	done(nil)
 }
 
-func (h *fakeHome) InDoubt(peer message.BrokerID, after message.CopyRef, limit int,
+func (h *fakeLocal) InDoubt(peer message.BrokerID, after message.CopyRef, limit int,
 	done func([]network.Doubt)) {
 	var page []network.Doubt
-	for _, d := range h.doubts {
-		if (h.doubtful == "" || h.doubtful == peer) && d.Ref.Seq > after.Seq && len(page) < limit {
+	for _, d := range h.inDoubt {
+		if (h.inDoubtPeer == "" || h.inDoubtPeer == peer) && d.Ref.Seq > after.Seq && len(page) < limit {
 			page = append(page, d)
 		}
 	}
 	done(page)
 }
 
-func (h *fakeHome) Resolve(peer message.BrokerID, refs []message.CopyRef,
+func (h *fakeLocal) Resolve(peer message.BrokerID, refs []message.CopyRef,
 	how network.Resolution) {
 	names := [...]string{"was-taken", "was-not-taken", "never-learned", "maybe-seen"}
 	var seqs []string
 	for _, r := range refs {
 		seqs = append(seqs, fmt.Sprint(r.Seq))
-		h.doubts = slices.DeleteFunc(h.doubts, func(d network.Doubt) bool { return d.Ref == r })
+		h.inDoubt = slices.DeleteFunc(h.inDoubt, func(d network.Doubt) bool { return d.Ref == r })
 	}
 	h.note("%s %s", names[how], strings.Join(seqs, " "))
 }
 
-func (h *fakeHome) Known(from network.Asker, links []message.ConnectionID, keys []network.DoubtKey,
+func (h *fakeLocal) Known(from network.Asker, links []message.ConnectionID, keys []network.DoubtKey,
 	done func([]bool, bool)) {
 	h.links, h.asker = links, from
 	out := make([]bool, len(keys))
@@ -233,12 +233,12 @@ func (h *fakeHome) Known(from network.Asker, links []message.ConnectionID, keys 
 	done(out, h.restarted)
 }
 
-func (h *fakeHome) Temp(from network.Peer, info *message.DestinationInfo) error {
+func (h *fakeLocal) Temp(from network.Peer, info *message.DestinationInfo) error {
 	h.note("temp %v op %d path %v", info.Destination, info.Op, info.BrokerPath)
 	return nil
 }
 
-func (h *fakeHome) Advise(e network.Event) {
+func (h *fakeLocal) Advise(e network.Event) {
 	if e.Failed != nil {
 		h.failure = append(h.failure, e.Failed)
 		return
@@ -246,19 +246,19 @@ func (h *fakeHome) Advise(e network.Event) {
 	h.note("peer %s started=%v", e.Peer.Name, e.Started)
 }
 
-func (h *fakeHome) sub(t *testing.T, dest string) *network.Subscription {
+func (h *fakeLocal) sub(t *testing.T, dest string) *network.Subscription {
 	t.Helper()
 	for _, s := range h.subs {
 		if s.Info.Destination.String() == dest {
 			return s
 		}
 	}
-	t.Fatalf("no subscription to %s; the home has %v", dest, h.list())
+	t.Fatalf("no subscription to %s; the local broker has %v", dest, h.list())
 	return nil
 }
 
 // list names all subscriptions, sorted.
-func (h *fakeHome) list() []string {
+func (h *fakeLocal) list() []string {
 	var out []string
 	for _, s := range h.subs {
 		out = append(out, s.Info.Destination.String())
@@ -267,24 +267,24 @@ func (h *fakeHome) list() []string {
 	return out
 }
 
-func (h *fakeHome) take() []string {
+func (h *fakeLocal) take() []string {
 	l := h.log
 	h.log = nil
 	return l
 }
 
-func (h *fakeHome) Proxies() []network.Proxy                     { return h.durables }
-func (*fakeHome) Proxy(network.DurableKey) (network.Proxy, bool) { return network.Proxy{}, false }
-func (*fakeHome) SetTerms(network.DurableKey, network.Terms)     {}
-func (*fakeHome) EndProxy(network.DurableKey, string)            {}
-func (*fakeHome) LeftBehind(*message.ConsumerInfo) (_, _ bool)   { return false, false }
-func (*fakeHome) EndHandover(message.ConsumerID)                 {}
+func (h *fakeLocal) Proxies() []network.Proxy                     { return h.durables }
+func (*fakeLocal) Proxy(network.DurableKey) (network.Proxy, bool) { return network.Proxy{}, false }
+func (*fakeLocal) SetTerms(network.DurableKey, network.Terms)     {}
+func (*fakeLocal) EndProxy(network.DurableKey, string)            {}
+func (*fakeLocal) LeftBehind(*message.ConsumerInfo) (_, _ bool)   { return false, false }
+func (*fakeLocal) EndHandover(message.ConsumerID)                 {}
 
-func (*fakeHome) Subscribers(network.Peer) *message.BrokerSubscriptionInfo {
+func (*fakeLocal) Subscribers(network.Peer) *message.BrokerSubscriptionInfo {
 	return &message.BrokerSubscriptionInfo{}
 }
 
-// fakeLink keeps what was sent.
+// fakeLink records the commands sent.
 type fakeLink struct {
 	// The ids that the session chose, read from its commands.
 	conn              message.ConnectionID
@@ -320,7 +320,7 @@ func (l *fakeLink) take() []message.Command {
 	return s
 }
 
-// fakeDialer keeps the pending dials; the test plays the network.
+// fakeDialer records the dials, which the test then completes.
 type fakeDialer struct{ dials []*fakeDial }
 
 type fakeDial struct {
@@ -346,24 +346,24 @@ func (d *fakeDialer) Dial(uri string, up func(Link, Hello), receive func(message
 
 func (d *fakeDialer) last() *fakeDial { return d.dials[len(d.dials)-1] }
 
-// world is a home broker with one connector and the network played by the test.
+// world is a local broker with one connector. The test plays the network and the peer.
 type world struct {
-	t      *testing.T
-	env    *fakeEnv
-	home   *fakeHome
-	dialer *fakeDialer
-	h      *Home
-	c      *Connector
-	events []Event
-	link   *fakeLink
-	dial   *fakeDial
+	t       *testing.T
+	env     *fakeEnv
+	local   *fakeLocal
+	dialer  *fakeDialer
+	manager *Home
+	c       *Connector
+	events  []Event
+	link    *fakeLink
+	dial    *fakeDial
 }
 
 var peerInfo = message.BrokerInfo{ID: "ID:netB", Name: "netB", URL: "tcp://netB:61616"}
 
 func newWorld(t *testing.T, change func(*Options)) *world {
-	w := &world{t: t, env: &fakeEnv{}, home: newHome("netA"), dialer: &fakeDialer{}}
-	w.h = NewHome(Config{Local: w.home, Env: w.env, Dialer: w.dialer,
+	w := &world{t: t, env: &fakeEnv{}, local: newFakeLocal("netA"), dialer: &fakeDialer{}}
+	w.manager = NewHome(Config{Local: w.local, Env: w.env, Dialer: w.dialer,
 		Observe:   func(e Event) { w.events = append(w.events, e) },
 		Selectors: fakeSelectors})
 	o := DefaultOptions(5)
@@ -371,7 +371,7 @@ func newWorld(t *testing.T, change func(*Options)) *world {
 	if change != nil {
 		change(&o)
 	}
-	c, err := w.h.Connector(o)
+	c, err := w.manager.Connector(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -379,7 +379,7 @@ func newWorld(t *testing.T, change func(*Options)) *world {
 	return w
 }
 
-// connect plays a peer up to the initiator's commands.
+// connect simulates a peer up to its BrokerInfo.
 func (w *world) connect(hello Hello) {
 	w.t.Helper()
 	if w.c.state == New {
@@ -407,7 +407,7 @@ func (w *world) confirmLogin() {
 		Message: advisoryMessage("Connection", &message.ConnectionInfo{ID: "somebody"})})
 }
 
-// advise plays an advisory of the peer.
+// advise simulates an advisory from the peer.
 func (w *world) advise(topic string, data message.Command) {
 	m := advisoryMessage(topic, data)
 	w.dial.receive(&message.MessageDispatch{Consumer: w.link.advisories,
@@ -446,10 +446,10 @@ func text(dest string, seq int64) *message.Message {
 			Session: 1, Value: 1}, Sequence: seq}}
 }
 
-// deliver plays the home broker giving a copy to a subscription.
+// deliver simulates the local broker delivering a message to a subscription.
 func (w *world) deliver(dest string, seq uint64, m *message.Message) {
 	w.t.Helper()
-	s := w.home.sub(w.t, dest)
+	s := w.local.sub(w.t, dest)
 	s.Filter.Took(m.Destination, network.Replay{}, w.env.Mono())
 	s.Sink.Deliver(network.Delivery{Consumer: s.Info.ID, Message: m,
 		Ref:   message.CopyRef{Destination: m.Destination, Seq: seq},
@@ -457,7 +457,7 @@ func (w *world) deliver(dest string, seq uint64, m *message.Message) {
 	w.env.settle()
 }
 
-// answerAll plays the peer's answers to all forwards that ask for one, in order.
+// answerAll simulates the peer's responses to all synchronous forwards, in order.
 func (w *world) answerAll(x *message.Throwable) {
 	for _, c := range w.link.take() {
 		if m, ok := c.(*message.Message); ok && m.ResponseRequired {
@@ -467,7 +467,7 @@ func (w *world) answerAll(x *message.Throwable) {
 	w.env.settle()
 }
 
-// fakeSelector knows "color=red" and the like, over CorrelationID for brevity.
+// fakeSelector supports selectors like "color=red". For brevity it compares CorrelationID.
 type fakeSelector struct{ text string }
 
 func (s fakeSelector) Matches(m *message.Message) bool {
@@ -487,7 +487,7 @@ func fakeSelectors(text string) (Selector, error) {
 	return fakeSelector{text}, nil
 }
 
-// short is a command in one line: its type and what matters of it.
+// short formats a command on one line, with its type and its relevant fields.
 func short(c message.Command) string {
 	h := c.Head()
 	ask := ""

@@ -9,13 +9,13 @@ import (
 	"hopwire/internal/network"
 )
 
-// candidate is one copy as the home broker shows it.
+// candidate implements network.Candidate.
 type candidate struct {
 	m        *message.Message
 	arrived  time.Duration
 	now      time.Duration
-	consumer bool // some local consumer
-	matching bool // one whose selector takes it
+	consumer bool // there is a local consumer
+	matching bool // its selector matches
 	replay   network.Replay
 }
 
@@ -41,7 +41,7 @@ func pathed(dest string, path ...message.BrokerID) *message.Message {
 
 const netB = message.BrokerID("ID:netB")
 
-// Words of the verdict table.
+// Abbreviations for the table of decisions.
 var (
 	on      = network.Replay{WhenNoConsumers: true}
 	delayed = network.Replay{WhenNoConsumers: true, Delay: 3 * time.Second}
@@ -107,7 +107,7 @@ var verdictCases = []struct {
 		candidate{m: text("no.1", 1)}, message.Refused(message.Excluded)},
 }
 
-func TestFilterVerdicts(t *testing.T) {
+func TestFilterDecisions(t *testing.T) {
 	for _, c := range verdictCases {
 		w := newWorld(t, func(o *Options) {
 			o.MessageTTL = c.ttl
@@ -115,7 +115,7 @@ func TestFilterVerdicts(t *testing.T) {
 		})
 		w.connect(c.hello)
 		w.consume(1, c.dest)
-		if got := w.home.sub(t, c.dest).Filter.Verdict(c.c); got != c.want {
+		if got := w.local.sub(t, c.dest).Filter.Verdict(c.c); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 	}
@@ -127,13 +127,13 @@ func sized(dest string, bytes int) *message.Message {
 	return m
 }
 
-// A copy may go back to an ActiveMQ broker once a keep-alive that left a second after our answer
-// came back.
+// A message may be replayed to ActiveMQ once a keep-alive, sent a second after our response, has
+// come back.
 func TestReturnToActiveMQWaitsForAKeepAliveRoundTrip(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.consume(1, "Q")
-	f := w.home.sub(t, "queue://Q").Filter
+	f := w.local.sub(t, "queue://Q").Filter
 	c := candidate{m: pathed("Q", netB), replay: network.Replay{WhenNoConsumers: true}}
 	ask := func() message.Verdict {
 		c.now = w.env.Mono()
@@ -167,11 +167,11 @@ func TestReturnToActiveMQWaitsForAKeepAliveRoundTrip(t *testing.T) {
 	}
 }
 
-func TestRateLimitIsAGateWithAWake(t *testing.T) {
+func TestRateLimitClosesTheGateUntilTheWindowEnds(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.consume(1, "Q")
-	f := w.home.sub(t, "queue://Q").Filter
+	f := w.local.sub(t, "queue://Q").Filter
 	c := candidate{m: text("Q", 1), replay: network.Replay{RateLimit: 3,
 		RateDuration: 2 * time.Second}}
 	for at := range 3 {
@@ -193,11 +193,11 @@ func TestRateLimitIsAGateWithAWake(t *testing.T) {
 	}
 }
 
-func TestRateOfOneDestinationHoldsNoOther(t *testing.T) {
+func TestTheRateLimitOfOneDestinationDoesNotDelayOthers(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.consume(1, ">")
-	f := w.home.sub(t, "queue://>").Filter
+	f := w.local.sub(t, "queue://>").Filter
 	slow := candidate{m: text("slow", 1), replay: network.Replay{RateLimit: 1,
 		RateDuration: time.Minute}}
 	quick := candidate{m: text("quick", 1), replay: network.Replay{RateLimit: 2,
@@ -210,7 +210,7 @@ func TestRateOfOneDestinationHoldsNoOther(t *testing.T) {
 	for _, c := range []candidate{slow, quick, free} {
 		f.Took(c.m.Destination, c.replay, 0)
 		for range 3 {
-			reason(c, 0) // asking changes nothing
+			reason(c, 0) // deciding has no side effect
 		}
 	}
 	for _, c := range []struct {
@@ -275,16 +275,16 @@ func TestB026SelectorsOfRemoteConsumersKeepMessagesHome(t *testing.T) {
 		w := newWorld(t, nil)
 		w.connect(Hello{})
 		w.advise("Consumer.Queue.Q", red())
-		w.home.take()
+		w.local.take()
 		if c.second != nil {
 			w.advise("Consumer.Queue.Q", c.second())
 		}
-		f := w.home.sub(t, "queue://Q").Filter
+		f := w.local.sub(t, "queue://Q").Filter
 		if got := f.Verdict(candidate{m: blue}); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 		if c.second != nil {
-			same(t, "a wider demand looks again", w.home.take()[:1], []string{"wake queue://Q"})
+			same(t, "a wider demand looks again", w.local.take()[:1], []string{"wake queue://Q"})
 			w.unconsume(2)
 			if got := f.Verdict(candidate{m: blue}); got.Reason != message.SelectorNoMatch {
 				t.Errorf("%s gone: %+v", c.name, got)
@@ -299,7 +299,7 @@ func TestADuplexPeerListensToEachAdvisoryThatItNames(t *testing.T) {
 	w.dial.receive(&message.ConsumerInfo{
 		ID:          message.ConsumerID{Connection: "netB->netA", Session: 1, Value: 1},
 		Destination: topic("ActiveMQ.Advisory.Consumer.>,ActiveMQ.Advisory.TempQueue")})
-	same(t, "subscriptions", w.home.list(), []string{"topic://ActiveMQ.Advisory.Consumer.>",
+	same(t, "subscriptions", w.local.list(), []string{"topic://ActiveMQ.Advisory.Consumer.>",
 		"topic://ActiveMQ.Advisory.TempQueue"})
 }
 
@@ -319,7 +319,7 @@ func TestReachIsJudgedOnlyWherePathsAreShort(t *testing.T) {
 		w.advise("Consumer.Queue.Q", far)
 		path := slices.Repeat([]message.BrokerID{peerInfo.ID}, c.message)
 		path[0] = "ID:origin"
-		v := w.home.sub(t, "queue://Q").Filter.Verdict(candidate{m: pathed("queue://Q", path...),
+		v := w.local.sub(t, "queue://Q").Filter.Verdict(candidate{m: pathed("queue://Q", path...),
 			replay: delayed})
 		if v.Reason != c.want {
 			t.Errorf("%+v: %+v", c, v)
@@ -327,12 +327,12 @@ func TestReachIsJudgedOnlyWherePathsAreShort(t *testing.T) {
 	}
 }
 
-func TestAVerdictForANeighbourAllocatesNothing(t *testing.T) {
+func TestDecidingForANeighbourAllocatesNothing(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	for i, dest := range []string{"queue://Q", "topic://T"} {
 		w.consume(int64(i), dest)
-		s, c := w.home.sub(t, dest), &candidate{m: text(dest, 1)}
+		s, c := w.local.sub(t, dest), &candidate{m: text(dest, 1)}
 		n := testing.AllocsPerRun(1000, func() {
 			if s.Filter.Verdict(c).Outcome != message.Deliver ||
 				s.Addresser != nil && s.Addresser.Targets(c.m, 0) != nil {

@@ -14,7 +14,7 @@ import (
 	"hopwire/openwire"
 )
 
-func TestForwardedMessageKeepsWhatItIs(t *testing.T) {
+func TestAForwardedMessageKeepsItsIdentity(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.consume(1, "Q")
@@ -40,19 +40,19 @@ func TestOneWayWithoutAlwaysSyncSend(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.AlwaysSyncSend = false })
 	w.connect(Hello{})
 	w.consume(1, "Q")
-	w.home.take()
+	w.local.take()
 	m := text("Q", 1)
 	m.Persistent = false
 	w.deliver("queue://Q", 1, m)
-	same(t, "the first shows whether the peer takes any", w.home.take(), nil)
+	same(t, "the first shows whether the peer takes any", w.local.take(), nil)
 	w.answerAll(nil)
-	same(t, "home", w.home.take(), []string{"acked queue://Q 1"})
+	same(t, "local broker", w.local.take(), []string{"acked queue://Q 1"})
 	m = text("Q", 2)
 	m.Persistent = false
 	w.deliver("queue://Q", 2, m)
-	same(t, "home", w.home.take(), []string{"acked queue://Q 2"})
+	same(t, "local broker", w.local.take(), []string{"acked queue://Q 2"})
 	w.deliver("queue://Q", 3, text("Q", 3))
-	same(t, "a persistent one waits", w.home.take(), nil)
+	same(t, "a persistent one waits", w.local.take(), nil)
 }
 
 func TestRefusedOneWayForwardKeepsTheLink(t *testing.T) {
@@ -115,7 +115,7 @@ func TestRefusedLoginSaysSo(t *testing.T) {
 	}
 }
 
-func TestARefusedLoginNamesItsCure(t *testing.T) {
+func TestARefusedLoginSuggestsAFix(t *testing.T) {
 	for _, c := range []struct{ user, remote, class, want string }{
 		{"", "", "java.lang.SecurityException",
 			"no; set userName and password of network connector NC to a user of the peer"},
@@ -137,16 +137,16 @@ func TestARefusedLoginNamesItsCure(t *testing.T) {
 	}
 }
 
-func TestAnswersOfATurnAreSettledTogether(t *testing.T) {
+func TestResponsesOfOneIterationAreSettledTogether(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.PrefetchSize = 50 })
 	w.connect(Hello{})
 	w.consume(1, "Q")
-	w.home.take()
+	w.local.take()
 	for n := range 5 {
 		w.deliver("queue://Q", uint64(n+1), text("Q", int64(n)))
 	}
 	w.answerAll(nil)
-	same(t, "home", w.home.take(), []string{"acked queue://Q 1 2 3 4 5"})
+	same(t, "local broker", w.local.take(), []string{"acked queue://Q 1 2 3 4 5"})
 	w.dial.receive(&message.Response{Correlation: 8})
 	if got := w.c.Status().Late; got != 1 {
 		t.Errorf("late answers %d", got)
@@ -157,7 +157,7 @@ func TestWindowRampsUpAfterConnect(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	w.consume(1, "Q")
-	f := w.home.sub(t, "queue://Q").Filter
+	f := w.local.sub(t, "queue://Q").Filter
 	sent := 0
 	fill := func() {
 		for f.Gate(w.env.Mono()).Outcome == message.Deliver && sent < 5000 {
@@ -167,16 +167,16 @@ func TestWindowRampsUpAfterConnect(t *testing.T) {
 	}
 	fill()
 	if sent != initialWindow {
-		t.Fatalf("%d copies at once", sent)
+		t.Fatalf("%d messages at once", sent)
 	}
-	w.home.take()
+	w.local.take()
 	for range 4 {
 		w.answerAll(nil)
 		fill()
 	}
-	for _, replied := range w.home.take() {
-		if replied == "wake queue://Q" {
-			t.Fatal("answers made the home broker look at all copies again")
+	for _, call := range w.local.take() {
+		if call == "wake queue://Q" {
+			t.Fatal("responses caused a rescan")
 		}
 	}
 	if got := f.Gate(0); got.Outcome != message.Deliver {
@@ -184,7 +184,7 @@ func TestWindowRampsUpAfterConnect(t *testing.T) {
 	}
 }
 
-func TestRefusedForwardParksOnlyItsDestination(t *testing.T) {
+func TestARefusedForwardSuspendsOnlyItsDestination(t *testing.T) {
 	denied := &message.Throwable{Class: "javax.jms.JMSSecurityException", Message: "no"}
 	full := &message.Throwable{Class: "javax.jms.ResourceAllocationException", Message: "full"}
 	for _, c := range []struct {
@@ -196,16 +196,16 @@ func TestRefusedForwardParksOnlyItsDestination(t *testing.T) {
 		w.connect(Hello{})
 		w.consume(1, "Q")
 		w.consume(2, "R")
-		w.home.take()
+		w.local.take()
 		verdict := func(dest string) message.Verdict {
-			return w.home.sub(t, "queue://"+dest).Filter.Verdict(
+			return w.local.sub(t, "queue://"+dest).Filter.Verdict(
 				candidate{m: text(dest, 1), now: w.env.Mono()})
 		}
 		var waits []string
 		for range 8 {
 			w.deliver("queue://Q", 1, text("Q", 1))
 			w.answerAll(c.x)
-			same(t, "home", w.home.take(), []string{"returned queue://Q 1"})
+			same(t, "local broker", w.local.take(), []string{"returned queue://Q 1"})
 			v := verdict("Q")
 			if v.Reason != c.want || v.Wake != message.WakeAt {
 				t.Fatalf("verdict %+v", v)
@@ -231,8 +231,8 @@ func TestRefusedForwardParksOnlyItsDestination(t *testing.T) {
 		if v := verdict("Q"); v.Outcome != message.Deliver {
 			t.Errorf("after it was taken: %+v", v)
 		}
-		if !slices.Contains(w.home.take(), "wake queue://Q") {
-			t.Error("nobody was told that the queue goes again")
+		if !slices.Contains(w.local.take(), "wake queue://Q") {
+			t.Error("the subscription was not woken")
 		}
 	}
 }
@@ -242,11 +242,11 @@ func TestMessageThatCannotBeSentWaitsAlone(t *testing.T) {
 		w := newWorld(t, nil)
 		w.connect(Hello{HopwireLevel: 1})
 		w.consume(1, "Q")
-		w.home.take()
+		w.local.take()
 		w.deliver("queue://Q", 1, text("Q", 1))
 		w.answerAll(&message.Throwable{Class: want.Class(), Message: "no"})
-		same(t, "home", w.home.take(), []string{"returned queue://Q 1"})
-		f := w.home.sub(t, "queue://Q").Filter
+		same(t, "local broker", w.local.take(), []string{"returned queue://Q 1"})
+		f := w.local.sub(t, "queue://Q").Filter
 		if v := f.Verdict(candidate{m: text("Q", 1)}); v != message.Refused(want) {
 			t.Errorf("%s: the message itself: %+v", want, v)
 		}
@@ -280,9 +280,9 @@ func TestSilentPeerIsTheReasonOfTheWait(t *testing.T) {
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.deliver("queue://Q", 2, text("Q", 2))
 	explain(message.RemoteWindowFull)
-	replied := func(r message.Reason, silent time.Duration, want string) {
+	remark := func(r message.Reason, silent time.Duration, want string) {
 		t.Helper()
-		d := w.home.sub(t, "queue://Q").Sink.(network.Remarker)
+		d := w.local.sub(t, "queue://Q").Sink.(network.Remarker)
 		if got := d.Remark(r, network.Replay{}, w.env.Mono()); got != want {
 			t.Errorf("%s: %q, want %q", r, got, want)
 		}
@@ -290,44 +290,44 @@ func TestSilentPeerIsTheReasonOfTheWait(t *testing.T) {
 			t.Errorf("silent for %v, want %v", got, silent)
 		}
 	}
-	replied(message.RemoteWindowFull, 0, "")
+	remark(message.RemoteWindowFull, 0, "")
 	w.env.advance(12 * time.Second)
-	replied(message.RemoteWindowFull, 12*time.Second, "the peer has not responded for 12s")
-	replied(message.ReplayDelay, 12*time.Second, "")
+	remark(message.RemoteWindowFull, 12*time.Second, "the peer has not responded for 12s")
+	remark(message.ReplayDelay, 12*time.Second, "")
 	w.env.advance(19 * time.Second)
 	explain(message.RemoteSilent)
 	w.answerAll(nil)
 	explain("")
-	replied(message.RemoteWindowFull, 0, "")
+	remark(message.RemoteWindowFull, 0, "")
 }
 
 func TestB038ReplyToARequesterThatIsGone(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.AdvisoryForFailedForward = true })
 	w.connect(Hello{})
 	w.consume(1, "temp-queue://ID:c:1:1")
-	w.home.take()
+	w.local.take()
 	w.deliver("temp-queue://ID:c:1:1", 1, text("temp-queue://ID:c:1:1", 1))
 	w.answerAll(&message.Throwable{Class: "javax.jms.InvalidDestinationException"})
-	if got := w.home.take()[0]; got != "poisoned temp-queue://ID:c:1:1 1" {
+	if got := w.local.take()[0]; got != "poisoned temp-queue://ID:c:1:1 1" {
 		t.Error(got)
 	}
-	if len(w.home.failure) != 1 {
+	if len(w.local.failure) != 1 {
 		t.Error("no ForwardFailure")
 	}
 	w.state(Running)
 }
 
-func TestWhatClientsCallAnAdvisoryIsAnsweredFor(t *testing.T) {
+func TestAClientMessageOfTypeAdvisoryIsSentSynchronously(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")
 	m := text("Q", 1)
 	m.Type = "Advisory"
-	w.home.take()
+	w.local.take()
 	w.deliver("queue://Q", 1, m)
-	same(t, "home, before the peer answered", w.home.take(), nil)
+	same(t, "local broker, before the peer answered", w.local.take(), nil)
 	w.answerAll(nil)
-	same(t, "home, after", w.home.take(), []string{"acked queue://Q 1"})
+	same(t, "local broker, after", w.local.take(), []string{"acked queue://Q 1"})
 }
 
 func TestN076N152BodiesAreCompressedOnceAndStaySo(t *testing.T) {
@@ -355,8 +355,8 @@ func TestALinkWhosePeerDoesNotReadTakesNoMore(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")
-	w.home.take()
-	sub := w.home.sub(t, "queue://Q")
+	w.local.take()
+	sub := w.local.sub(t, "queue://Q")
 	if v := sub.Filter.Gate(0); v.Outcome != message.Deliver {
 		t.Fatalf("at first: %+v", v)
 	}
@@ -367,7 +367,7 @@ func TestALinkWhosePeerDoesNotReadTakesNoMore(t *testing.T) {
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.link.full = false
 	w.link.onRoom()
-	same(t, "when there is room", w.home.take(), []string{"ready queue://Q"})
+	same(t, "when there is room", w.local.take(), []string{"ready queue://Q"})
 }
 
 func TestAMessageAboveOurLimitIsCountedAtBothEnds(t *testing.T) {
@@ -392,7 +392,7 @@ func TestAMessageAboveOurLimitIsCountedAtBothEnds(t *testing.T) {
 			func() []Count { return w.c.Status().Counts }
 		if c.accepted {
 			w.link = &fakeLink{}
-			a, err := w.h.Accept(w.link, Hello{Remote: "shop", HopwireLevel: c.level},
+			a, err := w.manager.Accept(w.link, Hello{Remote: "shop", HopwireLevel: c.level},
 				&message.BrokerInfo{ID: "ID:shop", Name: "shop", NetworkProperties: "name=NC\n"})
 			if err != nil {
 				t.Fatal(err)
@@ -415,7 +415,7 @@ func TestAMessageAboveOurLimitIsCountedAtBothEnds(t *testing.T) {
 			}
 		}
 		if got != c.want {
-			t.Errorf("%s: it is told %q, want %q", c.name, got, c.want)
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 		if n := counts(); len(n) != 1 || n[0] != (Count{message.FrameTooBig, 1}) {
 			t.Errorf("%s: counts %v", c.name, n)
@@ -427,7 +427,7 @@ func TestAMessageAboveOurLimitIsCountedAtBothEnds(t *testing.T) {
 	}
 }
 
-func TestALossThatThePeerTellsOfHasItsReason(t *testing.T) {
+func TestALossReportedByThePeerIsCountedWithItsReason(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.AlwaysSyncSend = false })
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")

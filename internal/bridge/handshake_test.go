@@ -7,8 +7,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// The commands of a one-way bridge to a real broker, as captured from ActiveMQ 5.17.2, with the
-// probe for the demand signal behind them.
+// The commands of a one-way bridge as captured from ActiveMQ 5.17.2, followed by the advisory
+// probe.
 func TestSimplexConversationIsThatOfActiveMQ(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
@@ -34,7 +34,7 @@ func TestSimplexConversationIsThatOfActiveMQ(t *testing.T) {
 	w.dial.receive(&message.Response{Correlation: 9})
 	w.env.settle()
 	w.unconsume(1)
-	same(t, "home", w.home.take(), []string{
+	same(t, "local broker", w.local.take(), []string{
 		"peer netB started=true",
 		"subscribe queue://NET.Q",
 		"acked queue://NET.Q 11 12",
@@ -50,16 +50,16 @@ func TestReconnectRebuildsDemandFromAdvisories(t *testing.T) {
 	w.connect(Hello{})
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 5, text("Q", 1))
-	w.home.take()
+	w.local.take()
 	w.env.advance(10 * time.Second)
 	w.dial.down(message.Errorf(message.Unavailable, "reset"))
 	w.state(Backoff)
-	same(t, "home", w.home.take(), []string{
+	same(t, "local broker", w.local.take(), []string{
 		"redelivered queue://Q 5", "unsubscribe queue://Q", "peer netB started=false"})
 	w.env.advance(time.Second)
 	w.state(Connecting)
 	w.connect(Hello{})
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 5, text("Q", 1))
-	same(t, "home", w.home.take(), []string{"peer netB started=true", "subscribe queue://Q"})
+	same(t, "local broker", w.local.take(), []string{"peer netB started=true", "subscribe queue://Q"})
 }

@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/network"
 )
 
-func doubtsOf(n int) []network.Doubt {
+func inDoubtEntries(n int) []network.Doubt {
 	var out []network.Doubt
 	for i := range n {
 		d := network.Doubt{Ref: message.CopyRef{Destination: queue("Q"), Seq: uint64(i + 1)}}
@@ -22,7 +22,7 @@ func doubtsOf(n int) []network.Doubt {
 	return out
 }
 
-func TestB037AHopwirePeerIsAskedBeforeAnythingNew(t *testing.T) {
+func TestB037AHopwirePeerIsQueriedBeforeForwardingResumes(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")
@@ -31,11 +31,11 @@ func TestB037AHopwirePeerIsAskedBeforeAnythingNew(t *testing.T) {
 	plain := text("Q", 3)
 	plain.Persistent = false
 	w.deliver("queue://Q", 3, plain)
-	w.home.take()
+	w.local.take()
 	w.dial.down(nil)
-	same(t, "home", w.home.take(), []string{"doubted queue://Q 1 2 3",
+	same(t, "local broker", w.local.take(), []string{"doubted queue://Q 1 2 3",
 		"unsubscribe queue://Q", "peer netB started=false"})
-	w.home.doubts = doubtsOf(700)
+	w.local.inDoubt = inDoubtEntries(700)
 	w.env.advance(time.Second)
 	w.connect(Hello{HopwireLevel: 1})
 	w.state(Resolving)
@@ -58,20 +58,20 @@ func TestB037AHopwirePeerIsAskedBeforeAnythingNew(t *testing.T) {
 	}
 	w.state(Running)
 	w.demands("queue://Q")
-	log := w.home.take()
-	if rounds != 2 || len(w.home.doubts) != 0 || log[1] != "was-taken 1 2" ||
+	log := w.local.take()
+	if rounds != 2 || len(w.local.inDoubt) != 0 || log[1] != "was-taken 1 2" ||
 		!strings.HasPrefix(log[2], "was-not-taken 3 4 ") {
-		t.Errorf("%d rounds, %d left, %.200q", rounds, len(w.home.doubts), log)
+		t.Errorf("%d rounds, %d left, %.200q", rounds, len(w.local.inDoubt), log)
 	}
 	w.env.advance(10 * time.Minute)
-	for _, l := range w.home.take() {
+	for _, l := range w.local.take() {
 		if strings.HasPrefix(l, "never-learned") {
-			t.Error("the clock went on after the doubts were resolved")
+			t.Error("the timeout kept running after the resolution")
 		}
 	}
 }
 
-func TestWhatAKilledPeerMayHaveGivenToAClientGoesBackAsSeen(t *testing.T) {
+func TestMessagesThatAKilledPeerMayHaveDeliveredReturnAsSeen(t *testing.T) {
 	w := newWorld(t, nil)
 	w.lose()
 	w.env.advance(2 * time.Second)
@@ -82,17 +82,17 @@ func TestWhatAKilledPeerMayHaveGivenToAClientGoesBackAsSeen(t *testing.T) {
 	if err != nil || !ask.Seen {
 		t.Fatalf("%+v %v, want a question that says it reads the word", ask, err)
 	}
-	w.home.take()
+	w.local.take()
 	w.dial.receive(&message.ControlCommand{Command: network.Talk{Kind: network.Known, ID: ask.ID,
 		Known: []bool{false}, Seen: true}.Encode()})
-	if log := w.home.take(); len(log) == 0 || log[0] != "maybe-seen 1" {
+	if log := w.local.take(); len(log) == 0 || log[0] != "maybe-seen 1" {
 		t.Errorf("%q", log)
 	}
 }
 
-// The peer hears of its own restart from the first link that forwards again, and denies then that
-// clients may have seen what another link asks about.
-func TestWhatAnotherRunOfThePeerMayHaveGivenToAClientGoesBackAsSeen(t *testing.T) {
+// The peer learns of its own restart from the first link that forwards again. It then no longer
+// reports that clients may have seen the messages that another link queries.
+func TestMessagesSentToAnEarlierRunOfThePeerReturnAsSeen(t *testing.T) {
 	for _, c := range []struct {
 		before, now int64
 		want        string
@@ -102,20 +102,20 @@ func TestWhatAnotherRunOfThePeerMayHaveGivenToAClientGoesBackAsSeen(t *testing.T
 		w.consume(1, "Q")
 		w.deliver("queue://Q", 1, text("Q", 1))
 		w.dial.down(nil)
-		w.home.doubts = doubtsOf(1)
+		w.local.inDoubt = inDoubtEntries(1)
 		w.env.advance(2 * time.Second)
 		w.connect(Hello{HopwireLevel: 1, HopwireRun: c.now})
-		w.home.take()
-		w.tell(false)
-		if log := w.home.take(); len(log) == 0 || log[0] != c.want {
+		w.local.take()
+		w.answerQuery(false)
+		if log := w.local.take(); len(log) == 0 || log[0] != c.want {
 			t.Errorf("run %d, then %d: %q", c.before, c.now, log)
 		}
 	}
 }
 
-// A link that does not know yet that its peer is gone leaves copies beside those of a link to the
-// peer's next run. Which run had which is not known: all of them may have been seen.
-func TestWhatSeveralRunsOfThePeerMayHaveGoesBackAsSeen(t *testing.T) {
+// A link that has not noticed the peer's restart puts messages in doubt alongside those of a link
+// to the peer's next run. Which run had which message is unknown, so all may have been seen.
+func TestMessagesSentToSeveralRunsOfThePeerReturnAsSeen(t *testing.T) {
 	for _, c := range []struct {
 		first, second, now int64
 		want               string
@@ -128,22 +128,22 @@ func TestWhatSeveralRunsOfThePeerMayHaveGoesBackAsSeen(t *testing.T) {
 		other := w.second(c.second, func(*Options) {})
 		w.dial.down(nil)
 		other.down(nil)
-		w.home.doubts = doubtsOf(1)
+		w.local.inDoubt = inDoubtEntries(1)
 		w.env.advance(2 * time.Second)
 		w.connect(Hello{HopwireLevel: 1, HopwireRun: c.now})
-		w.home.take()
-		w.tell(false)
-		if log := w.home.take(); len(log) == 0 || log[0] != c.want {
+		w.local.take()
+		w.answerQuery(false)
+		if log := w.local.take(); len(log) == 0 || log[0] != c.want {
 			t.Errorf("runs %d and %d, then %d: %q", c.first, c.second, c.now, log)
 		}
 	}
 }
 
-func TestOnlyAPeerThatReadsItIsToldWhatMayHaveBeenSeen(t *testing.T) {
+func TestTheSeenFlagIsSentOnlyToPeersThatUnderstandIt(t *testing.T) {
 	for _, reads := range []bool{true, false} {
 		w := newWorld(t, nil)
 		w.connect(Hello{HopwireLevel: 1})
-		w.home.restarted = true
+		w.local.restarted = true
 		w.link.take()
 		w.dial.receive(&message.ControlCommand{Command: network.Talk{Kind: network.Ask, ID: 5,
 			Keys: []network.DoubtKey{{Destination: queue("Q")}}, Seen: reads}.Encode()})
@@ -152,41 +152,41 @@ func TestOnlyAPeerThatReadsItIsToldWhatMayHaveBeenSeen(t *testing.T) {
 			want += " seen"
 		}
 		if got := shorts(w.link.take()); len(got) != 1 || !strings.HasSuffix(got[0], want) {
-			t.Errorf("it reads it: %v, it is told %q", reads, got)
+			t.Errorf("it reads it: %v, got %q", reads, got)
 		}
 	}
 }
 
-func TestDoubtsAreReleasedWhenThePeerStaysAway(t *testing.T) {
+func TestMessagesInDoubtAreReleasedWhenThePeerStaysDown(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.dial.down(nil)
-	w.home.doubts = doubtsOf(1)
-	w.home.take()
+	w.local.inDoubt = inDoubtEntries(1)
+	w.local.take()
 	w.env.advance(5*time.Minute - time.Millisecond)
-	same(t, "before", w.home.take(), nil)
+	same(t, "before", w.local.take(), nil)
 	w.env.advance(time.Millisecond)
-	same(t, "after", w.home.take(), []string{"never-learned 1"})
+	same(t, "after", w.local.take(), []string{"never-learned 1"})
 	last := w.events[len(w.events)-1]
 	if last.Kind != DoubtsReleased || last.Count != 1 {
 		t.Errorf("event %+v", last)
 	}
 }
 
-// lose leaves one copy in doubt toward the peer.
+// lose leaves one message in doubt toward the peer.
 func (w *world) lose() {
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")
 	w.deliver("queue://Q", 1, text("Q", 1))
 	w.dial.down(nil)
-	w.home.doubts = doubtsOf(1)
-	w.home.take()
+	w.local.inDoubt = inDoubtEntries(1)
+	w.local.take()
 }
 
-// tellAll answers the question that was asked last: none of the copies is there.
-func (w *world) tellAll() {
+// answerUnknown answers the last query: the peer has none of the messages.
+func (w *world) answerUnknown() {
 	sent := w.link.take()
 	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil {
@@ -196,7 +196,7 @@ func (w *world) tellAll() {
 		Known: make([]bool, len(ask.Keys))}.Encode()})
 }
 
-func (w *world) tell(known bool) {
+func (w *world) answerQuery(known bool) {
 	sent := w.link.take()
 	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil {
@@ -206,28 +206,28 @@ func (w *world) tell(known bool) {
 		Known: []bool{known}}.Encode()})
 }
 
-func TestTheTimeOfADoubtStandsStillWhileThePeerIsAsked(t *testing.T) {
+func TestTheInDoubtTimeoutWaitsForARunningQuery(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.InDoubtTimeout = 10 * time.Second })
 	w.lose()
 	w.env.advance(2 * time.Second)
 	w.connect(Hello{HopwireLevel: 1})
 	w.env.advance(15 * time.Second)
 	w.state(Resolving)
-	w.tell(true)
+	w.answerQuery(true)
 	w.state(Running)
 	w.env.advance(time.Hour)
-	got := w.home.take()
+	got := w.local.take()
 	if len(got) != 2 || got[1] != "was-taken 1" {
-		t.Errorf("home %q", got)
+		t.Errorf("local broker: %q", got)
 	}
 }
 
-func TestTheTimeOfADoubtCountsFromWhatThePeerSaidLast(t *testing.T) {
+func TestTheInDoubtTimeoutCountsFromThePeersLastAnswer(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		linked time.Duration // how long the second link lives
-		answer bool          // it is told about one of two copies first
-		wait   time.Duration // what is left when it ends
+		answer bool          // the peer first answers for one of two messages
+		wait   time.Duration // the remaining timeout when the link ends
 	}{
 		{"a cut link", 3 * time.Second, false, 5001 * time.Millisecond},
 		{"a cut link, beyond the time", 15 * time.Second, false, 0},
@@ -240,16 +240,16 @@ func TestTheTimeOfADoubtCountsFromWhatThePeerSaidLast(t *testing.T) {
 		})
 		w.lose()
 		w.env.advance(2 * time.Second)
-		if w.home.doubts = doubtsOf(1); c.answer {
-			w.home.doubts = doubtsOf(network.MaxTalkKeys + 1)
+		if w.local.inDoubt = inDoubtEntries(1); c.answer {
+			w.local.inDoubt = inDoubtEntries(network.MaxTalkKeys + 1)
 		}
 		w.connect(Hello{HopwireLevel: 1})
 		w.env.advance(c.linked - time.Millisecond)
 		if c.answer {
-			w.tellAll()
+			w.answerUnknown()
 		}
 		released := func() bool {
-			return slices.ContainsFunc(w.home.take(), func(l string) bool {
+			return slices.ContainsFunc(w.local.take(), func(l string) bool {
 				return strings.HasPrefix(l, "never-learned")
 			})
 		}
@@ -271,7 +271,7 @@ func TestTheTimeOfADoubtCountsFromWhatThePeerSaidLast(t *testing.T) {
 	}
 }
 
-// refuse plays a peer that does not let the bridge in.
+// refuse simulates a peer that refuses the bridge's login.
 func (w *world) refuse() {
 	w.dial.receive(&message.ConnectionError{Exception: &message.Throwable{
 		Class: "java.lang.SecurityException", Message: "User name [x] or password is invalid."}})
@@ -284,16 +284,16 @@ func TestAPeerThatRefusesTheLoginTookNothing(t *testing.T) {
 		w.connect(Hello{HopwireLevel: level})
 		w.deliver("queue://Q", 1, text("Q", 1))
 		w.deliver("queue://Q", 2, text("Q", 2))
-		w.home.take()
+		w.local.take()
 		w.refuse()
 		w.state(Backoff)
-		if got := w.home.take(); got[0] != "returned queue://Q 1 2" {
+		if got := w.local.take(); got[0] != "returned queue://Q 1 2" {
 			t.Errorf("level %d: %q", level, got)
 		}
 	}
 }
 
-func TestAPeerThatRefusesTheLoginIsAway(t *testing.T) {
+func TestARefusedLoginDoesNotEndAPeerOutage(t *testing.T) {
 	w := newWorld(t, nil)
 	w.lose()
 	for w.env.now < 2*w.c.opts.InDoubtTimeout {
@@ -301,29 +301,29 @@ func TestAPeerThatRefusesTheLoginIsAway(t *testing.T) {
 		w.connect(Hello{HopwireLevel: 1})
 		w.env.advance(10 * time.Millisecond)
 		w.refuse()
-		if w.home.take(); len(w.home.doubts) == 0 {
+		if w.local.take(); len(w.local.inDoubt) == 0 {
 			break
 		}
 	}
 	if w.env.now < w.c.opts.InDoubtTimeout ||
 		w.env.now > w.c.opts.InDoubtTimeout+w.c.opts.MaxReconnectDelay {
-		t.Errorf("%d copies are in doubt after %v", len(w.home.doubts), w.env.now)
+		t.Errorf("%d messages are in doubt after %v", len(w.local.inDoubt), w.env.now)
 	}
 }
 
-// connector makes another connector to the peer.
+// connector adds another connector to the peer.
 func (w *world) connector(change func(*Options)) *Connector {
 	o := DefaultOptions(5)
 	o.Name, o.URIs = "nc2", []string{"tcp://netB:61617"}
 	change(&o)
-	c, err := w.h.Connector(o)
+	c, err := w.manager.Connector(o)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	return c
 }
 
-// linked plays a run of the peer of another connector up to its BrokerInfo.
+// linked simulates one run of the peer for another connector, up to its BrokerInfo.
 func (w *world) linked(c *Connector, run int64) *fakeDial {
 	c.Start()
 	d := w.dialer.last()
@@ -335,7 +335,7 @@ func (w *world) linked(c *Connector, run int64) *fakeDial {
 	return d
 }
 
-// second links another connector to the peer; the link would leave a copy of Z in doubt.
+// second links another connector to the peer, with one message of Z in flight.
 func (w *world) second(run int64, change func(*Options)) *fakeDial {
 	c := w.connector(change)
 	d := w.linked(c, run)
@@ -347,7 +347,7 @@ func (w *world) second(run int64, change func(*Options)) *fakeDial {
 	return d
 }
 
-func TestTheLongestTimeOfTheLinksThatLeftCopiesCounts(t *testing.T) {
+func TestTheLongestInDoubtTimeoutOfTheLostLinksApplies(t *testing.T) {
 	for _, c := range []struct{ first, second, want time.Duration }{
 		{NeverTimeout, time.Minute, 0}, {time.Minute, NeverTimeout, 0},
 		{time.Minute, time.Hour, time.Hour}, {time.Hour, time.Minute, time.Hour},
@@ -359,37 +359,37 @@ func TestTheLongestTimeOfTheLinksThatLeftCopiesCounts(t *testing.T) {
 		d := w.second(0, func(o *Options) { o.InDoubtTimeout = c.second })
 		w.dial.down(nil)
 		d.down(nil)
-		w.home.doubts = doubtsOf(2)
+		w.local.inDoubt = inDoubtEntries(2)
 		limit := c.want
 		if limit == 0 {
 			limit = 3 * time.Hour
 		}
 		w.env.advance(limit - time.Millisecond)
-		if len(w.home.doubts) != 2 {
+		if len(w.local.inDoubt) != 2 {
 			t.Errorf("%v and %v: released early", c.first, c.second)
 		}
 		w.env.advance(time.Millisecond)
-		if c.want > 0 && len(w.home.doubts) != 0 {
+		if c.want > 0 && len(w.local.inDoubt) != 0 {
 			t.Errorf("%v and %v: not released after %v", c.first, c.second, c.want)
 		}
 	}
 }
 
-func TestALinkThatOnlyAskedDoesNotMakeTheTimeLonger(t *testing.T) {
+func TestALinkThatOnlyQueriedDoesNotExtendTheTimeout(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.InDoubtTimeout = time.Minute })
 	w.lose()
 	c := w.connector(func(o *Options) { o.InDoubtTimeout = NeverTimeout })
 	w.linked(c, 0).down(nil)
 	w.env.advance(time.Minute)
-	if len(w.home.doubts) != 0 {
-		t.Error("the copies are held on")
+	if len(w.local.inDoubt) != 0 {
+		t.Error("the messages are still in doubt")
 	}
 }
 
-func TestAPeerThatComesToUsSucceedsNobody(t *testing.T) {
+func TestAnInboundPeerNeverReplacesAnother(t *testing.T) {
 	w := newWorld(t, nil)
 	shop := func(id message.BrokerID, remote string) *Acceptor {
-		a, err := w.h.Accept(&fakeLink{}, Hello{Remote: remote, HopwireLevel: 1},
+		a, err := w.manager.Accept(&fakeLink{}, Hello{Remote: remote, HopwireLevel: 1},
 			&message.BrokerInfo{ID: id, Name: "localhost", NetworkProperties: "name=NC\n"})
 		if err != nil {
 			t.Fatal(err)
@@ -401,19 +401,19 @@ func TestAPeerThatComesToUsSucceedsNobody(t *testing.T) {
 	w.env.settle()
 	w.deliver("queue://Q", 1, text("Q", 1))
 	a.Down(nil)
-	w.home.doubts, w.home.doubtful = doubtsOf(1), "ID:shop1"
+	w.local.inDoubt, w.local.inDoubtPeer = inDoubtEntries(1), "ID:shop1"
 	shop("ID:shop2", "10.0.0.2")
 	w.env.settle()
-	if len(w.home.doubts) != 1 {
-		t.Error("another peer of that name set the copies free")
+	if len(w.local.inDoubt) != 1 {
+		t.Error("another peer of that name released the messages")
 	}
 	w.env.advance(5 * time.Minute)
-	if len(w.home.doubts) != 0 {
+	if len(w.local.inDoubt) != 0 {
 		t.Error("they are held beyond the time")
 	}
 }
 
-func TestDoubtsAreReleasedWhenThePeerLostItsStore(t *testing.T) {
+func TestMessagesInDoubtAreReleasedWhenThePeerLostItsStore(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		edit func(*Options)
@@ -432,23 +432,23 @@ func TestDoubtsAreReleasedWhenThePeerLostItsStore(t *testing.T) {
 		w := newWorld(t, c.edit)
 		w.lose()
 		w.env.advance(time.Second)
-		w.home.doubtful = netB
+		w.local.inDoubtPeer = netB
 		w.dial, w.link = w.dialer.last(), &fakeLink{}
 		w.dial.up(w.link, Hello{Remote: "netB:61616"})
 		w.dial.receive(&c.info)
 		w.confirmLogin()
 		w.state(Running)
-		got := slices.Contains(w.home.take(), "never-learned 1")
+		got := slices.Contains(w.local.take(), "never-learned 1")
 		if got != c.want {
 			t.Errorf("%s: released %v, want %v", c.name, got, c.want)
 		}
 	}
 }
 
-func TestDoubtsAfterARestartHaveTheLongestTimeThatIsKnown(t *testing.T) {
+func TestAfterARestartTheLongestKnownInDoubtTimeoutApplies(t *testing.T) {
 	for _, c := range []struct {
 		connectors []time.Duration
-		told, want time.Duration // 0 is for ever
+		told, want time.Duration // 0 means for ever
 	}{
 		{nil, 0, options.DefaultInDoubtTimeout},
 		{nil, time.Second, time.Second},
@@ -461,38 +461,38 @@ func TestDoubtsAfterARestartHaveTheLongestTimeThatIsKnown(t *testing.T) {
 		{[]time.Duration{time.Hour}, NeverTimeout, 0},
 	} {
 		w := newWorld(t, nil)
-		w.h = NewHome(Config{Local: w.home, Env: w.env, Dialer: w.dialer})
+		w.manager = NewHome(Config{Local: w.local, Env: w.env, Dialer: w.dialer})
 		for _, d := range c.connectors {
 			o := w.c.opts
 			o.InDoubtTimeout = d
-			if _, err := w.h.Connector(o); err != nil {
+			if _, err := w.manager.Connector(o); err != nil {
 				t.Fatal(err)
 			}
 		}
-		w.home.doubts = doubtsOf(3)
-		w.h.WatchDoubts(netB, c.told)
+		w.local.inDoubt = inDoubtEntries(3)
+		w.manager.WatchDoubts(netB, c.told)
 		limit := c.want
 		if limit == 0 {
 			limit = 3 * time.Hour
 		}
 		w.env.advance(limit - time.Millisecond)
-		if len(w.home.doubts) != 3 {
+		if len(w.local.inDoubt) != 3 {
 			t.Errorf("%+v: released early", c)
 		}
 		w.env.advance(time.Millisecond)
-		if c.want > 0 && len(w.home.doubts) != 0 {
+		if c.want > 0 && len(w.local.inDoubt) != 0 {
 			t.Errorf("%+v: not released", c)
 		}
 	}
 }
 
-func TestAnActiveMQPeerIsNotAsked(t *testing.T) {
+func TestAnActiveMQPeerIsNotQueried(t *testing.T) {
 	w := newWorld(t, nil)
-	w.home.doubts = doubtsOf(2)
+	w.local.inDoubt = inDoubtEntries(2)
 	w.connect(Hello{})
 	w.confirmLogin()
 	w.state(Running)
-	same(t, "home", w.home.take(), []string{"peer netB started=true", "never-learned 1 2"})
+	same(t, "local broker", w.local.take(), []string{"peer netB started=true", "never-learned 1 2"})
 	for _, c := range w.link.take() {
 		if _, ok := c.(*message.ControlCommand); ok {
 			t.Error("it was talked to")
@@ -500,8 +500,8 @@ func TestAnActiveMQPeerIsNotAsked(t *testing.T) {
 	}
 }
 
-// recalling gives a forward whose consumer has left, and the question about it.
-func recalling(t *testing.T) (w *world, m *message.Message, ask network.Talk) {
+// reclaiming returns a forwarded message whose consumer has left, and the query about it.
+func reclaiming(t *testing.T) (w *world, m *message.Message, ask network.Talk) {
 	w = newWorld(t, func(o *Options) { o.MessageTTL = 5 })
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "queue://Q")
@@ -521,25 +521,25 @@ func recalling(t *testing.T) (w *world, m *message.Message, ask network.Talk) {
 	return
 }
 
-// Without its way the peer would answer for any fork, also for one that it has sent on to be
-// dropped for this one.
-func TestAForwardThatIsTakenBackIsAskedAboutWithItsWay(t *testing.T) {
-	w, m, ask := recalling(t)
+// Without the path hash, the peer would answer for any multipath duplicate, including one that it
+// has forwarded and that will be dropped in favour of this one.
+func TestAReclaimQueryCarriesThePathHash(t *testing.T) {
+	w, m, ask := reclaiming(t)
 	want := []network.DoubtKey{{Destination: m.Destination,
 		Key: message.Receipt(m, m.Destination, m.BrokerPath, peerInfo.ID),
-		Way: message.Way(m.BrokerPath[:1], string(w.home.info.ID))}}
+		Way: message.Way(m.BrokerPath[:1], string(w.local.info.ID))}}
 	if !slices.Equal(ask.Keys, want) {
 		t.Errorf("asked about %v, want %v", ask.Keys, want)
 	}
 }
 
-func TestAForwardThatIsRefusedIsNotFreeBeforeTheQuestionAboutItIsAnswered(t *testing.T) {
-	w, m, ask := recalling(t)
+func TestARefusedForwardStaysPendingUntilItsReclaimQueryIsAnswered(t *testing.T) {
+	w, m, ask := reclaiming(t)
 	settles := func(c message.Command) bool {
-		w.home.take()
+		w.local.take()
 		w.dial.receive(c)
 		w.env.settle()
-		return slices.ContainsFunc(w.home.take(), func(s string) bool {
+		return slices.ContainsFunc(w.local.take(), func(s string) bool {
 			return strings.HasPrefix(s, settlementNames[network.Returned])
 		})
 	}

@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/network"
 )
 
-// tellRoute plays a route of the peer, whose own TTLs make no sense.
-func (w *world) tellRoute(n int64, others int, path ...message.BrokerID) {
+// advertiseRoute simulates a route of the peer, with nonsensical TTLs.
+func (w *world) advertiseRoute(n int64, others int, path ...message.BrokerID) {
 	c := consumer(n, "FAR")
 	c.NetworkSubscription, c.BrokerPath = true, path
 	c.Filter = &message.NetworkFilter{MessageTTL: -7, ConsumerTTL: math.MinInt32}
@@ -26,17 +26,17 @@ func (w *world) tellRoute(n int64, others int, path ...message.BrokerID) {
 	w.env.settle()
 }
 
-func TestLiesOfAPeerAreCountedAndLeaveNothing(t *testing.T) {
+func TestInvalidDataFromAPeerIsCountedAndLeavesNoState(t *testing.T) {
 	var long []message.BrokerID
 	for i := range 30_000 {
 		long = append(long, message.BrokerID(fmt.Sprint("ID:", i)))
 	}
 	route := func(path ...message.BrokerID) func(*world, int64) {
-		return func(w *world, n int64) { w.tellRoute(n, 0, path...) }
+		return func(w *world, n int64) { w.advertiseRoute(n, 0, path...) }
 	}
 	for name, c := range map[string]struct {
 		lie  func(*world, int64)
-		line string // none for what honest peers say, too
+		line string // "" if correct peers send this too
 	}{
 		"our id in the path": {route("ID:x", "ID:netA"), ""},
 		"its own id":         {route(netB), "is ignored"},
@@ -62,13 +62,13 @@ func TestLiesOfAPeerAreCountedAndLeaveNothing(t *testing.T) {
 				!strings.Contains(last, c.line) || len(last) > 400 {
 				t.Errorf("counts %v %v, the last line %q", s.Counts, s.Passed, last)
 			}
-			if n := w.c.session.Status().Consumers; n != 1 || w.h.sessions.RouteCount() != 1 {
-				t.Errorf("%d consumers and %d routes are kept", n, w.h.sessions.RouteCount())
+			if n := w.c.session.Status().Consumers; n != 1 || w.manager.sessions.RouteCount() != 1 {
+				t.Errorf("%d consumers and %d routes are kept", n, w.manager.sessions.RouteCount())
 			}
-			w.home.take()
+			w.local.take()
 			w.deliver("queue://Q", 1, text("Q", 1))
 			w.answerAll(nil)
-			same(t, "the link goes on", w.home.take(), []string{"acked queue://Q 1"})
+			same(t, "the link goes on", w.local.take(), []string{"acked queue://Q 1"})
 		})
 	}
 }
@@ -77,25 +77,26 @@ func TestRoutesOfAPeerAreBoundedInWeightAndGoWithItsLink(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	for n := range int64(200) {
-		w.tellRoute(n, math.MaxInt32-1, message.BrokerID(fmt.Sprint("ID:", n/2)))
+		w.advertiseRoute(n, math.MaxInt32-1, message.BrokerID(fmt.Sprint("ID:", n/2)))
 	}
 	w.env.advance(time.Second)
-	s := w.home.sub(t, "queue://FAR")
-	if len(w.home.subs) != 100 || s.Others != network.MaxConsumers-1 || s.Info.Filter.MessageTTL != 1 {
-		t.Errorf("%d subscriptions, one is %+v", len(w.home.subs), s)
+	s := w.local.sub(t, "queue://FAR")
+	if len(w.local.subs) != 100 || s.Others != network.MaxConsumers-1 ||
+		s.Info.Filter.MessageTTL != 1 {
+		t.Errorf("%d subscriptions, one is %+v", len(w.local.subs), s)
 	}
 	w.dial.receive(&message.ShutdownInfo{})
-	if w.env.advance(250 * time.Millisecond); w.h.sessions.RouteCount() != 0 {
-		t.Errorf("%d routes are left", w.h.sessions.RouteCount())
+	if w.env.advance(250 * time.Millisecond); w.manager.sessions.RouteCount() != 0 {
+		t.Errorf("%d routes are left", w.manager.sessions.RouteCount())
 	}
 }
 
-func TestADuplexPeerWithANegativeTTLIsRefusedInWords(t *testing.T) {
+func TestADuplexPeerWithANegativeTTLIsRefusedWithAReason(t *testing.T) {
 	for _, name := range []string{"consumerTTL", "messageTTL"} {
 		w, info := newWorld(t, nil), peerInfo
 		info.NetworkProperties = name + "=-2\n"
-		_, err := w.h.Accept(&fakeLink{}, Hello{}, &info)
-		if err == nil || !strings.Contains(err.Error(), name+" must be") || len(w.h.accepted) > 0 {
+		_, err := w.manager.Accept(&fakeLink{}, Hello{}, &info)
+		if err == nil || !strings.Contains(err.Error(), name+" must be") || len(w.manager.accepted) > 0 {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -114,12 +115,12 @@ func TestALinkRoutesOnlyIfNobodyGaveATTLAndBothCan(t *testing.T) {
 	}
 }
 
-func TestTheUsualLifeOfALinkIsNoRefusal(t *testing.T) {
+func TestNormalOperationCountsNoRefusals(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{HopwireLevel: 1})
 	for n, change := range []func(*message.ConsumerInfo){
 		func(c *message.ConsumerInfo) { c.Browser = true },
-		func(c *message.ConsumerInfo) { c.BrokerPath = []message.BrokerID{w.home.info.ID} },
+		func(c *message.ConsumerInfo) { c.BrokerPath = []message.BrokerID{w.local.info.ID} },
 		func(c *message.ConsumerInfo) { c.BrokerPath = []message.BrokerID{"ID:x", "ID:y"} },
 	} {
 		c := consumer(int64(n)+1, "Q")

@@ -8,8 +8,8 @@ import (
 	"hopwire/internal/network"
 )
 
-// behind advises that a bridge's subscription at the peer, number n, stands for consumers on
-// brokers further away that select.
+// behind advertises subscription n of a bridge on the peer, which represents more distant consumers
+// with the given selectors.
 func (w *world) behind(n int64, path []message.BrokerID, selectors ...string) {
 	c := consumer(n, "Q")
 	c.NetworkSubscription, c.BrokerPath = true, path
@@ -33,11 +33,11 @@ func TestABridgesSubscriptionStandsForTheSelectorsBehindIt(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.ConsumerTTL, o.MessageTTL = -1, -1 })
 	w.connect(Hello{HopwireLevel: 1})
 	w.behind(1, []message.BrokerID{"ID:netC"}, "color=red")
-	w.home.take()
-	f := w.home.sub(t, "queue://Q").Filter
-	check := func(step string, red, blue message.Reason, replied ...string) {
+	w.local.take()
+	f := w.local.sub(t, "queue://Q").Filter
+	check := func(step string, red, blue message.Reason, updates ...string) {
 		t.Helper()
-		same(t, step, w.home.take(), replied)
+		same(t, step, w.local.take(), updates)
 		for color, want := range map[string]message.Reason{"red": red, "blue": blue} {
 			if got := f.Verdict(colored(color)); got.Reason != want {
 				t.Errorf("%s: %s: %+v, want %q", step, color, got, want)
@@ -61,23 +61,23 @@ func TestABridgesSubscriptionStandsForTheSelectorsBehindIt(t *testing.T) {
 	check("anything", "", "", "wake queue://Q", "selectors queue://Q ")
 }
 
-func TestActiveMQTellsTheSelectorOfOneConsumerOnly(t *testing.T) {
+func TestActiveMQAdvertisesTheSelectorOfOneConsumerOnly(t *testing.T) {
 	for _, c := range []struct{ advisory, info string }{{"color=red", ""}, {"", "color=red"}} {
 		w := newWorld(t, func(o *Options) { o.ConsumerTTL = -1 })
 		w.connect(Hello{})
 		x := consumer(1, "Q")
 		x.NetworkSubscription, x.BrokerPath = true, []message.BrokerID{"ID:netC"}
-		x.Selector = c.info // when it does not fold
+		x.Selector = c.info // set when it is not a conduit
 		w.advise("Consumer.Queue.Q", x)
-		w.behind(1, x.BrokerPath, c.advisory) // what it never says
-		v := w.home.sub(t, "queue://Q").Filter.Verdict(colored("blue"))
+		w.behind(1, x.BrokerPath, c.advisory) // ActiveMQ never sends this property
+		v := w.local.sub(t, "queue://Q").Filter.Verdict(colored("blue"))
 		if believed := v.Reason == message.SelectorNoMatch; believed != (c.info != "") {
 			t.Errorf("%+v: %+v", c, v)
 		}
 	}
 }
 
-func TestHopwirePeersAreToldWhatTheConsumersSelect(t *testing.T) {
+func TestSelectorsAreAdvertisedToHopwirePeers(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	selects := func(n int64, selector string) {
@@ -86,28 +86,28 @@ func TestHopwirePeersAreToldWhatTheConsumersSelect(t *testing.T) {
 		w.advise("Consumer.Queue.Q", c)
 	}
 	selects(1, "color=red")
-	if s := w.home.sub(t, "queue://Q").Selectors; s != `"color=red"` {
+	if s := w.local.sub(t, "queue://Q").Selectors; s != `"color=red"` {
 		t.Errorf("at first: %q", s)
 	}
-	w.home.take()
+	w.local.take()
 	selects(2, "color=blue")
 	selects(3, "color=blue")
 	w.consume(4, "Q")
 	w.unconsume(4)
 	w.unconsume(2)
 	w.unconsume(3)
-	same(t, "told", w.home.take(), []string{
+	same(t, "told", w.local.take(), []string{
 		"wake queue://Q", `selectors queue://Q "color=blue" "color=red"`,
 		"wake queue://Q", "selectors queue://Q ",
 		`selectors queue://Q "color=blue" "color=red"`,
 		`selectors queue://Q "color=red"`})
 	w.advise("Consumer.Topic.T", consumer(5, "topic://T"))
-	if s := w.home.sub(t, "topic://T").Selectors; s != "" {
+	if s := w.local.sub(t, "topic://T").Selectors; s != "" {
 		t.Errorf("a topic: %q", s)
 	}
 }
 
-func TestManySelectorsAreToldTogether(t *testing.T) {
+func TestRapidSelectorChangesAreAdvertisedTogether(t *testing.T) {
 	w := newWorld(t, nil)
 	w.connect(Hello{})
 	const many = 500
@@ -117,26 +117,26 @@ func TestManySelectorsAreToldTogether(t *testing.T) {
 		w.advise("Consumer.Queue.Q", c)
 	}
 	w.env.advance(describeDelayStep * 40_000)
-	replied := 0
-	for _, line := range w.home.take() {
+	updates := 0
+	for _, line := range w.local.take() {
 		if line[0] == 's' && line != "subscribe queue://Q" {
-			replied++
+			updates++
 		}
 	}
-	s := w.home.sub(t, "queue://Q")
-	if texts, err := s.Selectors.Split(); len(texts) != many || err != nil || replied > many/10 {
-		t.Errorf("told %d times, in the end of %d selectors, %v", replied, len(texts), err)
+	s := w.local.sub(t, "queue://Q")
+	if texts, err := s.Selectors.Split(); len(texts) != many || err != nil || updates > many/10 {
+		t.Errorf("%d updates, in the end %d selectors, %v", updates, len(texts), err)
 	}
 }
 
-func TestNothingGoesTheWayOfABrokerWhereItWas(t *testing.T) {
+func TestNoMessageIsSentTowardABrokerThatItHasVisited(t *testing.T) {
 	w := newWorld(t, func(o *Options) {
 		o.ConsumerTTL, o.MessageTTL, o.ConduitNetworkQueueSubscriptions = -1, -1, true
 	})
 	w.connect(Hello{HopwireLevel: 1})
 	w.behind(1, []message.BrokerID{"ID:netD", "ID:netC"})
-	w.home.take()
-	f := w.home.sub(t, "queue://Q").Filter
+	w.local.take()
+	f := w.local.sub(t, "queue://Q").Filter
 	for _, c := range []struct {
 		path   []message.BrokerID
 		replay bool
@@ -155,8 +155,8 @@ func TestNothingGoesTheWayOfABrokerWhereItWas(t *testing.T) {
 		}
 	}
 	w.consume(2, "Q")
-	same(t, "a consumer on the peer", w.home.take()[:1], []string{"wake queue://Q"})
-	f = w.home.sub(t, "queue://Q").Filter
+	same(t, "a consumer on the peer", w.local.take()[:1], []string{"wake queue://Q"})
+	f = w.local.sub(t, "queue://Q").Filter
 	if got := f.Verdict(colored("red", "ID:netC")); got.Reason != "" {
 		t.Errorf("%+v", got)
 	}

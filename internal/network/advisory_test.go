@@ -11,7 +11,7 @@ import (
 	"hopwire/internal/message"
 )
 
-func TestSelectorsSurvive(t *testing.T) {
+func TestSelectorsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		texts := rapid.SliceOfN(rapid.String(), 1, 20).Draw(t, "texts")
 		got, err := JoinSelectors(texts).Split()
@@ -22,7 +22,7 @@ func TestSelectorsSurvive(t *testing.T) {
 	})
 }
 
-func TestTooManySelectorsAreNoSet(t *testing.T) {
+func TestTooManySelectorsAreNotAdvertised(t *testing.T) {
 	var many []string
 	for i := range MaxSelectors + 1 {
 		many = append(many, strconv.Itoa(i))
@@ -42,7 +42,7 @@ func TestTooManySelectorsAreNoSet(t *testing.T) {
 	}
 }
 
-func TestSelectorsThatMakeNoSenseAreAProtocolError(t *testing.T) {
+func TestInvalidSelectorsAreAProtocolError(t *testing.T) {
 	for _, s := range []Selectors{"x", "\"a\"\n", "\"a\"b", Selectors(strings.Repeat("\n", 2000)),
 		Selectors(`"` + strings.Repeat("x", maxSelectorsBytes) + `"`)} {
 		if _, err := s.Split(); message.KindOf(err) != message.Protocol {

@@ -21,7 +21,7 @@ func drawKeys(t *rapid.T) []DoubtKey {
 	}), 1, 40).Draw(t, "keys")
 }
 
-func TestTalkSurvives(t *testing.T) {
+func TestControlRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		talk := Talk{ID: rapid.Uint64().Draw(t, "id"),
 			Kind: TalkKind(rapid.IntRange(1, 3).Draw(t, "kind")),
@@ -45,7 +45,7 @@ func TestTalkSurvives(t *testing.T) {
 	})
 }
 
-func TestTalkFitsAnOpenWireString(t *testing.T) {
+func TestControlFitsAnOpenWireString(t *testing.T) {
 	for _, name := range []string{"q", strings.Repeat("x", 300), strings.Repeat("é", 900)} {
 		keys := make([]DoubtKey, 1500)
 		for i := range keys {
@@ -69,7 +69,7 @@ func TestTalkFitsAnOpenWireString(t *testing.T) {
 	}
 }
 
-func TestTalkThatMakesNoSenseIsAProtocolError(t *testing.T) {
+func TestInvalidControlIsAProtocolError(t *testing.T) {
 	for _, text := range []string{"", "hopwire/1", "hopwire/2 ask 1", "hopwire/1 ask x\n",
 		"hopwire/1 sing 1",
 		"hopwire/1 settled 1\nqueue \"q\" " + strings.Repeat("A", 22),

@@ -16,80 +16,80 @@ import (
 type Client struct {
 	w    *World
 	name string
-	// User and Password are what it logs in with.
+	// User and Password are the client's credentials.
 	User, Password string
 
-	node  *Node // whom it is connected to, nil for none
+	node  *Node // the broker it is connected to, or nil
 	end   *end
 	conns int
 	id    message.ConnectionID
 
-	commands  int32
-	answers   map[int32]func(error) // by command id
-	consumers map[message.ConsumerID]*Consumer
-	order     []*Consumer
-	numbers   int64
-	sequence  int64
-	tx        *clientTx
-	prepared  []message.TransactionID // as recovery told last
-	onDown    func()
-	steady    bool     // every connection has the same client id
-	unsure    []unsure // sent, wants an answer and has none
-	failover  bool     // it comes back by Reconnect
-	// Refusals are the errors that the broker reported without being asked.
+	commands    int32
+	answers     map[int32]func(error) // by command id
+	consumers   map[message.ConsumerID]*Consumer
+	order       []*Consumer
+	numbers     int64
+	sequence    int64
+	tx          *clientTx
+	prepared    []message.TransactionID // the result of the last XA recovery
+	onDown      func()
+	fixedID     bool          // every connection uses the same client id
+	unconfirmed []pendingSend // synchronous sends without a response yet
+	failover    bool          // it uses Reconnect
+	// Refusals are the asynchronous errors that the broker has reported.
 	Refusals []string
 }
 
-// Client makes an application that is not connected yet.
+// Client creates an application that is not connected yet.
 func (w *World) Client(name string) *Client { return &Client{w: w, name: name} }
 
-// Name gives the client's name.
+// Name returns the client's name.
 func (c *Client) Name() string { return c.name }
 
-// Node gives the broker that the client is connected to, nil for none.
+// Node returns the broker that the client is connected to, or nil.
 func (c *Client) Node() *Node { return c.node }
 
-// OnDown sets what happens when the connection ends without the client having closed it.
+// OnDown sets the callback for a connection that ends without the client closing it.
 func (c *Client) OnDown(f func()) { c.onDown = f }
 
-// Connect opens a connection; it reports false when the broker is down. A client that is connected
-// already closes that connection first.
+// Connect opens a connection, closing the current one first. It returns false if the broker is
+// down.
 func (c *Client) Connect(n *Node) bool {
 	if c.node != nil {
 		c.Close()
 	}
-	if n.life == nil || n.stopping {
+	if n.process == nil || n.stopping {
 		return false
 	}
 	c.conns++
 	c.id = message.ConnectionID(fmt.Sprintf("ID:%s-%d", c.name, c.conns))
-	c.sequence, c.unsure = 0, nil
+	c.sequence, c.unconfirmed = 0, nil
 	c.open(n, false)
 	return true
 }
 
-// unsure is a send without an answer yet.
-type unsure struct {
-	m      *message.Message
-	fate   *Fate
-	answer func(error)
+// pendingSend is a synchronous send that has no response yet.
+type pendingSend struct {
+	m       *message.Message
+	history *History
+	answer  func(error)
 }
 
-// Reconnect is Connect as failover does it: under the same ids, and what had no answer is sent
-// again. A client that fails over opens its first connection so, too.
+// Reconnect connects as the failover transport does: it keeps its ids and resends the unconfirmed
+// messages. A failover client also opens its first connection this way.
 func (c *Client) Reconnect(n *Node) bool {
 	c.failover = true
 	if c.conns == 0 || c.node != nil {
 		return c.Connect(n)
 	}
-	if n.life == nil || n.stopping {
+	if n.process == nil || n.stopping {
 		return false
 	}
 	c.open(n, true)
-	again := c.unsure
-	c.unsure = nil
+	again := c.unconfirmed
+	c.unconfirmed = nil
 	for _, u := range again {
-		u.fate.Resent = true
+		u.history.Resent = true
 		c.submit(u)
 	}
 	return true
@@ -102,8 +102,8 @@ func (c *Client) open(n *Node, again bool) {
 	c.tx = nil
 	s := c.w.cable("client "+c.name, n.cfg.Name).connect("client "+c.name, n.cfg.Name)
 	c.end = s.ends[0]
-	c.end.does, c.end.recv, c.end.down = map[int32]func(*life){}, c.receive, c.lost
-	n.life.accept(s.ends[1], broker.Remote{Connector: "openwire"}, 0)
+	c.end.onExecuted, c.end.recv, c.end.down = map[int32]func(*process){}, c.receive, c.onDisconnect
+	n.process.accept(s.ends[1], broker.Remote{Connector: "openwire"}, 0)
 	c.w.trace("%s: connects to %s", c.name, n.cfg.Name)
 	c.send(&message.ConnectionInfo{ID: c.id, ClientID: c.clientID(),
 		UserName: c.user(), Password: c.Password,
@@ -112,9 +112,9 @@ func (c *Client) open(n *Node, again bool) {
 	c.send(&message.ProducerInfo{ID: c.producer()})
 }
 
-// Steady has all connections of the client use one client id, as one with durable subscriptions.
-func (c *Client) Steady() *Client {
-	c.steady = true
+// WithFixedID makes all connections use the same client id, as durable subscriptions require.
+func (c *Client) WithFixedID() *Client {
+	c.fixedID = true
 	return c
 }
 
@@ -126,7 +126,7 @@ func (c *Client) user() string {
 }
 
 func (c *Client) clientID() string {
-	if c.steady {
+	if c.fixedID {
 		return c.name
 	}
 	return fmt.Sprintf("%s-%d", c.name, c.conns)
@@ -140,14 +140,14 @@ func (c *Client) send(cmd message.Command) int32 {
 	c.commands++
 	cmd.Head().CommandID = c.commands
 	if isMessage(cmd) {
-		cmd = duplicate(cmd) // it may be sent again
+		cmd = duplicate(cmd) // the original may be resent
 	}
-	c.end.give(cmd)
+	c.end.sendOwned(cmd)
 	return c.commands
 }
 
-// ask sends a command that wants an answer.
-func (c *Client) ask(cmd message.Command, answer func(error)) int32 {
+// request sends a command and calls answer with the broker's response.
+func (c *Client) request(cmd message.Command, answer func(error)) int32 {
 	cmd.Head().ResponseRequired = true
 	id := c.send(cmd)
 	c.answers[id] = answer
@@ -158,7 +158,7 @@ func (c *Client) receive(cmd message.Command) {
 	switch cmd := cmd.(type) {
 	case *message.MessageDispatch:
 		if s := c.consumers[cmd.Consumer]; s != nil {
-			s.took(cmd)
+			s.onDispatch(cmd)
 		}
 	case *message.Response:
 		if cmd.Shape == message.DataArrayResponse {
@@ -176,9 +176,9 @@ func (c *Client) receive(cmd message.Command) {
 		f(nil)
 	case *message.ConnectionError:
 		c.Refusals = append(c.Refusals, cmd.Exception.Error())
-		if c.steady && c.onDown != nil && strings.Contains(cmd.Exception.Class, "InvalidClientID") {
-			c.end.close() // its last connection is not known to be over yet
-			c.lost(nil)
+		if c.fixedID && c.onDown != nil && strings.Contains(cmd.Exception.Class, "InvalidClientID") {
+			c.end.close() // the broker has not yet noticed the end of the previous connection
+			c.onDisconnect(nil)
 			return
 		}
 		if c.node.stopping || strings.Contains(cmd.Exception.Class, "ResourceAllocation") {
@@ -189,8 +189,8 @@ func (c *Client) receive(cmd message.Command) {
 	}
 }
 
-// lost hears that the connection is gone.
-func (c *Client) lost(error) {
+// onDisconnect handles the loss of the connection.
+func (c *Client) onDisconnect(error) {
 	c.w.trace("%s: lost its connection", c.name)
 	c.forget()
 	if c.onDown != nil {
@@ -202,15 +202,15 @@ func (c *Client) forget() {
 	for _, s := range c.order {
 		s.closed = true
 	}
-	if m := c.w.manager; m != nil {
-		m.lost(c)
+	if m := c.w.txManager; m != nil {
+		m.onDisconnect(c)
 	}
 	c.node, c.end = nil, nil
 	c.answers = nil
 	c.consumers, c.order, c.tx = nil, nil, nil
 }
 
-// Close closes the connection as an application does.
+// Close closes the consumers and the connection cleanly.
 func (c *Client) Close() {
 	if c.node == nil {
 		return
@@ -225,7 +225,7 @@ func (c *Client) Close() {
 	c.forget()
 }
 
-// Crash ends the application: what it sent last may be lost, and the broker notices within detect.
+// Crash kills the application. Its last commands may be lost, and the broker notices within detect.
 func (c *Client) Crash(detect time.Duration) {
 	if c.node == nil {
 		return
@@ -237,25 +237,25 @@ func (c *Client) Crash(detect time.Duration) {
 	c.forget()
 }
 
-// Mail says what a message is like.
-type Mail struct {
-	To         message.Destination
-	ReplyTo    message.Destination // none if zero
-	Volatile   bool                // not persistent
-	Properties []byte
-	Body       []byte
-	Expiration int64 // ms since the epoch
-	Priority   uint8
-	Group      string
-	Type       string // JMSType
-	Number     int32  // in the group
+// MessageSpec describes a message to send.
+type MessageSpec struct {
+	To            message.Destination
+	ReplyTo       message.Destination // none if zero
+	Volatile      bool                // not persistent
+	Properties    []byte
+	Body          []byte
+	Expiration    int64 // Unix milliseconds
+	Priority      uint8
+	Group         string
+	Type          string // JMSType
+	GroupSequence int32  // JMSXGroupSeq
 }
 
 var errNotConnected = errors.New("not connected")
 
-// Send sends a message. answer, which may be nil for a message nobody waits for, hears whether the
-// broker has it; it is not called when the connection ends before. The id is the message's.
-func (c *Client) Send(m Mail, answer func(error)) message.MessageID {
+// Send sends a message and returns its id. If answer is nil the send is asynchronous. Otherwise
+// answer receives the broker's response, and is not called if the connection ends first.
+func (c *Client) Send(m MessageSpec, answer func(error)) message.MessageID {
 	if c.node == nil {
 		if answer != nil {
 			answer(errNotConnected)
@@ -269,15 +269,15 @@ func (c *Client) Send(m Mail, answer func(error)) message.MessageID {
 		Destination: m.To, Persistent: !m.Volatile, Priority: 4, Body: message.TextBody,
 		Timestamp: epoch + c.w.now.Milliseconds(), Expiration: m.Expiration,
 		Content: m.Body, Properties: m.Properties, GroupID: m.Group,
-		GroupSequence: m.Number, ReplyTo: m.ReplyTo, Type: m.Type,
+		GroupSequence: m.GroupSequence, ReplyTo: m.ReplyTo, Type: m.Type,
 	}
 	if m.Priority > 0 {
 		msg.Priority = m.Priority
 	}
-	fate := c.w.ledger.sent(msg, c.node)
+	history := c.w.ledger.sent(msg, c.node)
 	if c.tx != nil {
 		msg.Transaction = c.tx.id
-		c.tx.sends = append(c.tx.sends, fate)
+		c.tx.sends = append(c.tx.sends, history)
 		c.send(msg)
 		return msg.ID
 	}
@@ -285,39 +285,39 @@ func (c *Client) Send(m Mail, answer func(error)) message.MessageID {
 		c.send(msg)
 		return msg.ID
 	}
-	c.submit(unsure{msg, fate, answer})
+	c.submit(pendingSend{msg, history, answer})
 	return msg.ID
 }
 
-// submit sends a message and waits for the answer.
-func (c *Client) submit(u unsure) {
-	c.unsure = append(c.unsure, u)
-	c.ask(u.m, func(err error) {
-		c.unsure = slices.DeleteFunc(c.unsure, func(x unsure) bool { return x.m == u.m })
+// submit sends a message synchronously and keeps it for a resend until the response arrives.
+func (c *Client) submit(u pendingSend) {
+	c.unconfirmed = append(c.unconfirmed, u)
+	c.request(u.m, func(err error) {
+		c.unconfirmed = slices.DeleteFunc(c.unconfirmed, func(x pendingSend) bool { return x.m == u.m })
 		if err == nil {
-			c.w.ledger.confirmed(u.fate)
+			c.w.ledger.confirmed(u.history)
 		} else {
-			u.fate.Refused = true
+			u.history.Refused = true
 		}
 		u.answer(err)
 	})
 }
 
-// clientTx is an open transaction: what it sent and what it acknowledged.
+// clientTx is an open transaction with its sends and acknowledgements.
 type clientTx struct {
 	id    message.TransactionID
-	sends []*Fate
+	sends []*History
 	acks  []*Delivery
 }
 
-// Begin opens a transaction for all that follows.
+// Begin opens a transaction for the following sends and acknowledgements.
 func (c *Client) Begin() {
 	if c.node == nil || c.tx != nil {
 		return
 	}
 	c.numbers++
 	c.tx = &clientTx{id: message.TransactionID{Connection: c.id, Value: c.numbers}}
-	if m := c.w.manager; m != nil {
+	if m := c.w.txManager; m != nil {
 		c.tx.id = message.TransactionID{XA: true, FormatID: 1,
 			Global: fmt.Sprintf("%s/%d/%d", c.id, c.commands, c.numbers)}
 		m.busy[c.tx.id] = c
@@ -325,7 +325,7 @@ func (c *Client) Begin() {
 	c.send(&message.TransactionInfo{Connection: c.id, ID: c.tx.id, Type: message.Begin})
 }
 
-// Commit ends the transaction; answer hears whether it took effect.
+// Commit commits the transaction and calls answer with the result.
 func (c *Client) Commit(answer func(error)) {
 	tx := c.tx
 	if c.node == nil || tx == nil {
@@ -333,11 +333,11 @@ func (c *Client) Commit(answer func(error)) {
 		return
 	}
 	c.tx = nil
-	if m := c.w.manager; m != nil {
+	if m := c.w.txManager; m != nil {
 		m.commit(c, tx, answer)
 		return
 	}
-	id := c.ask(&message.TransactionInfo{Connection: c.id, ID: tx.id,
+	id := c.request(&message.TransactionInfo{Connection: c.id, ID: tx.id,
 		Type: message.CommitOnePhase}, func(err error) {
 		for _, f := range tx.sends {
 			if err == nil {
@@ -348,23 +348,65 @@ func (c *Client) Commit(answer func(error)) {
 		}
 		answer(err)
 	})
-	c.end.does[id] = func(l *life) {
+	c.end.onExecuted[id] = func(l *process) {
 		for _, d := range tx.acks {
 			c.w.ledger.acked(d, l)
 		}
 	}
 }
 
-// Rollback ends the transaction without effect. What it acknowledged is the application's still.
+// Rollback rolls the transaction back. The application keeps the messages that it had acknowledged
+// in it.
 func (c *Client) Rollback() {
 	tx := c.tx
 	if c.node == nil || tx == nil {
 		return
 	}
 	c.tx = nil
-	tx.undone()
-	if m := c.w.manager; m != nil {
+	tx.markRolledBack()
+	if m := c.w.txManager; m != nil {
 		delete(m.busy, tx.id)
 	}
 	c.send(&message.TransactionInfo{Connection: c.id, ID: tx.id, Type: message.Rollback})
+}
+
+// CreateDestination creates a destination as applications do, by opening and closing a producer.
+func (c *Client) CreateDestination(d message.Destination) {
+	c.numbers++
+	id := message.ProducerID{Connection: c.id, Session: 1, Value: 1 + c.numbers}
+	c.send(&message.ProducerInfo{ID: id, Destination: d})
+	c.send(&message.RemoveInfo{Object: id})
+}
+
+// Temp creates a temporary queue owned by the client's connection.
+func (c *Client) Temp() message.Destination { return c.TempOf(message.TempQueue) }
+
+// TempOf creates a temporary destination of the given kind.
+func (c *Client) TempOf(k message.Kind) message.Destination {
+	c.numbers++
+	d := message.Destination{Kind: k, Name: fmt.Sprintf("%s:%d", c.id, c.numbers)}
+	c.send(&message.DestinationInfo{Connection: c.id, Destination: d, Op: message.AddDestination})
+	return d
+}
+
+// DeleteDestination removes a destination.
+func (c *Client) DeleteDestination(d message.Destination) {
+	c.send(&message.DestinationInfo{Connection: c.id, Destination: d, Op: message.RemoveDestination})
+}
+
+// Unsubscribe removes a durable subscription of the client, over a new connection.
+func (c *Client) Unsubscribe(n *Node, name string, answer func(error)) {
+	if c.node != nil {
+		c.Close()
+	}
+	c.w.After(10*c.w.opt.Latency, func() { // its client id is free by then
+		if !c.Connect(n) {
+			return
+		}
+		c.request(&message.RemoveSubscriptionInfo{ClientID: c.clientID(), SubscriptionName: name},
+			func(err error) {
+				answer(err)
+				c.Close()
+			})
+	})
 }

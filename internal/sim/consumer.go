@@ -9,28 +9,28 @@ import (
 // AckMode is how an application acknowledges.
 type AckMode uint8
 
-// The modes.
+// The acknowledgement modes.
 const (
-	Auto       AckMode = iota // each message when the application has handled it
+	Auto       AckMode = iota // each message, after it is handled
 	ClientAck                 // Batch messages with one acknowledgement
-	Individual                // each by itself, in the order of handling
-	Transacted                // Batch messages in a transaction
+	Individual                // each message by an individual acknowledgement
+	Transacted                // Batch messages per transaction
 	Manual                    // when Consumer.Ack is called
 )
 
-// Wants says what a consumer is like.
-type Wants struct {
+// ConsumerSpec describes a consumer.
+type ConsumerSpec struct {
 	From      message.Destination
-	Prefetch  int // default 1000; negative: none, it pulls
+	Prefetch  int // default 1000; negative means no prefetch, so it pulls
 	Selector  string
 	Mode      AckMode
-	Batch     int           // ClientAck and Transacted; default 1
-	Work      time.Duration // how long the application handles one message
+	Batch     int           // for ClientAck and Transacted; default 1
+	Work      time.Duration // the time to handle one message
 	NoLocal   bool
 	Exclusive bool
 	Priority  int8
 	Durable   string // name of its durable subscription
-	// Handle sees each message when the application gets it; nil does nothing.
+	// Handle, if not nil, is called for each message that the application receives.
 	Handle func(*message.Message)
 }
 
@@ -38,18 +38,18 @@ type Wants struct {
 type Consumer struct {
 	c      *Client
 	id     message.ConsumerID
-	wants  Wants
-	buffer []*message.MessageDispatch // arrived and not handled
+	spec   ConsumerSpec
+	buffer []*message.MessageDispatch // prefetched and not yet handled
 	busy   bool
 	closed bool
-	open   []*Delivery // handled and not acknowledged
+	open   []*Delivery // handled and not yet acknowledged
 	last   int64       // broker sequence of the last message handled
 	Got    int         // messages handled
 	browse func(*message.Message)
 }
 
 // Consume opens a consumer.
-func (c *Client) Consume(w Wants) *Consumer {
+func (c *Client) Consume(w ConsumerSpec) *Consumer {
 	if c.node == nil {
 		return &Consumer{c: c, closed: true}
 	}
@@ -61,11 +61,11 @@ func (c *Client) Consume(w Wants) *Consumer {
 	return c.consumeAs(message.ConsumerID{Connection: c.id, Session: 1, Value: c.numbers}, w)
 }
 
-// Resume opens the consumer again under its id, after its client has reconnected.
-func (s *Consumer) Resume() *Consumer { return s.c.consumeAs(s.id, s.wants) }
+// Resume reopens the consumer under its old id, after its client has reconnected.
+func (s *Consumer) Resume() *Consumer { return s.c.consumeAs(s.id, s.spec) }
 
-func (c *Client) consumeAs(id message.ConsumerID, w Wants) *Consumer {
-	s := &Consumer{c: c, wants: w, last: message.LastDeliveredUnset, id: id}
+func (c *Client) consumeAs(id message.ConsumerID, w ConsumerSpec) *Consumer {
+	s := &Consumer{c: c, spec: w, last: message.LastDeliveredUnset, id: id}
 	c.consumers[s.id] = s
 	c.order = append(c.order, s)
 	c.send(&message.ConsumerInfo{ID: s.id, Destination: w.From, Selector: w.Selector,
@@ -80,10 +80,10 @@ func (c *Client) consumeAs(id message.ConsumerID, w Wants) *Consumer {
 }
 
 func (s *Consumer) pull() {
-	s.c.send(&message.MessagePull{Consumer: s.id, Destination: s.wants.From})
+	s.c.send(&message.MessagePull{Consumer: s.id, Destination: s.spec.From})
 }
 
-func (s *Consumer) took(d *message.MessageDispatch) {
+func (s *Consumer) onDispatch(d *message.MessageDispatch) {
 	if s.browse != nil {
 		s.browse(d.Message)
 		return
@@ -95,17 +95,17 @@ func (s *Consumer) took(d *message.MessageDispatch) {
 	s.work()
 }
 
-// work handles what arrived, one after the other.
+// work handles the prefetched messages one at a time.
 func (s *Consumer) work() {
 	for !s.busy && !s.closed && len(s.buffer) > 0 {
 		d := s.buffer[0]
 		s.buffer = s.buffer[1:]
-		if s.wants.Work == 0 {
+		if s.spec.Work == 0 {
 			s.handle(d)
 			continue
 		}
 		s.busy = true
-		s.c.w.After(s.wants.Work, func() {
+		s.c.w.After(s.spec.Work, func() {
 			s.busy = false
 			if !s.closed {
 				s.handle(d)
@@ -119,39 +119,39 @@ func (s *Consumer) handle(d *message.MessageDispatch) {
 	s.Got++
 	s.last = d.Message.BrokerSequence
 	x := s.c.w.ledger.delivered(d, s)
-	if s.wants.Handle != nil {
-		s.wants.Handle(d.Message)
+	if s.spec.Handle != nil {
+		s.spec.Handle(d.Message)
 	}
-	if s.wants.Mode == ClientAck && s.holds(x.Fate) {
-		s.Ack(len(s.open)) // an acknowledgement by ids cannot name the same message twice
+	if s.spec.Mode == ClientAck && s.holds(x.History) {
+		s.Ack(len(s.open)) // an acknowledgement range cannot contain one id twice
 	}
 	s.open = append(s.open, x)
-	switch s.wants.Mode {
+	switch s.spec.Mode {
 	case Manual:
 	case Transacted:
-		s.ackIn(x)
+		s.ackInTransaction(x)
 	case Auto, Individual:
 		s.Ack(1)
 	case ClientAck:
-		if len(s.open) >= s.wants.Batch {
+		if len(s.open) >= s.spec.Batch {
 			s.Ack(len(s.open))
 		}
 	}
-	if s.wants.Prefetch < 0 && !s.closed {
+	if s.spec.Prefetch < 0 && !s.closed {
 		s.pull()
 	}
 }
 
-func (s *Consumer) holds(f *Fate) bool {
+func (s *Consumer) holds(f *History) bool {
 	for _, d := range s.open {
-		if d.Fate == f {
+		if d.History == f {
 			return true
 		}
 	}
 	return false
 }
 
-// Ack acknowledges the first n of what was handled and not acknowledged.
+// Ack acknowledges the oldest n handled and unacknowledged messages.
 func (s *Consumer) Ack(n int) {
 	n = min(n, len(s.open))
 	if s.closed || n == 0 {
@@ -160,11 +160,11 @@ func (s *Consumer) Ack(n int) {
 	acks := s.open[:n:n]
 	s.open = s.open[n:]
 	a := s.ackOf(acks)
-	if s.wants.Mode == Individual {
+	if s.spec.Mode == Individual {
 		a.Type = message.IndividualAck
 	}
 	id := s.c.send(a)
-	s.c.end.does[id] = func(l *life) {
+	s.c.end.onExecuted[id] = func(l *process) {
 		for _, d := range acks {
 			s.c.w.ledger.acked(d, l)
 		}
@@ -176,13 +176,13 @@ func (s *Consumer) ackOf(acks []*Delivery) *message.MessageAck {
 	for _, d := range acks {
 		d.Acked = true
 	}
-	return &message.MessageAck{Consumer: s.id, Destination: last.Fate.Dest,
-		Type: message.StandardAck, First: first.Fate.ID, Last: last.Fate.ID, HasFirst: true,
+	return &message.MessageAck{Consumer: s.id, Destination: last.History.Dest,
+		Type: message.StandardAck, First: first.History.ID, Last: last.History.ID, HasFirst: true,
 		HasLast: true, Count: int32(len(acks))}
 }
 
-// ackIn acknowledges in the client's transaction, and commits when the batch is full.
-func (s *Consumer) ackIn(x *Delivery) {
+// ackInTransaction acknowledges in the client's transaction, and commits when the batch is full.
+func (s *Consumer) ackInTransaction(x *Delivery) {
 	c := s.c
 	c.Begin()
 	a := s.ackOf(s.open)
@@ -190,22 +190,22 @@ func (s *Consumer) ackIn(x *Delivery) {
 	c.tx.acks = append(c.tx.acks, x)
 	s.open = nil
 	c.send(a)
-	if len(c.tx.acks) >= s.wants.Batch {
+	if len(c.tx.acks) >= s.spec.Batch {
 		c.Commit(func(error) {})
 	}
 }
 
-// Close closes the consumer. What it got and the application did not see goes back.
+// Close closes the consumer. Prefetched messages return to the broker.
 func (s *Consumer) Close() {
 	if s.closed {
 		return
 	}
 	s.closed = true
 	c := s.c
-	if s.wants.Mode == Transacted && c.tx != nil {
+	if s.spec.Mode == Transacted && c.tx != nil {
 		c.Commit(func(error) {})
 	}
-	c.w.trace("%s: closes its consumer of %s at %s", c.name, s.wants.From, c.node.cfg.Name)
+	c.w.trace("%s: closes its consumer of %s at %s", c.name, s.spec.From, c.node.cfg.Name)
 	delete(c.consumers, s.id)
 	for i, o := range c.order {
 		if o == s {
@@ -213,28 +213,28 @@ func (s *Consumer) Close() {
 			break
 		}
 	}
-	if s.wants.Mode == Transacted && c.w.manager != nil {
-		s.last = message.LastDeliveredUnknown // it does not handle anew what a refused branch had
+	if s.spec.Mode == Transacted && c.w.txManager != nil {
+		s.last = message.LastDeliveredUnknown // it does not handle the messages of a failed branch again
 	}
 	c.send(&message.RemoveInfo{Object: s.id, LastDelivered: s.last})
 }
 
-// Closed reports whether the consumer is closed, or its connection.
+// Closed reports whether the consumer or its connection is closed.
 func (s *Consumer) Closed() bool { return s.closed }
 
-// Waiting is how many messages arrived and were not handled yet.
+// Waiting returns the number of prefetched messages that are not handled yet.
 func (s *Consumer) Waiting() int { return len(s.buffer) }
 
-// Open is how many messages were handled and not acknowledged.
+// Open returns the number of handled messages that are not acknowledged yet.
 func (s *Consumer) Open() int { return len(s.open) }
 
-// Stall makes the application handle nothing more; what it has is neither handled nor given back
-// until the consumer is closed.
+// Stall stops the handling of messages. The consumer keeps its prefetched messages until it is
+// closed.
 func (s *Consumer) Stall() { s.busy = true }
 
-// Browse shows f the messages of a queue, and nil at the end.
+// Browse calls f for each message of a queue, and then with nil.
 func (c *Client) Browse(d message.Destination, f func(*message.Message)) {
-	s := &Consumer{c: c, wants: Wants{From: d}, browse: f}
+	s := &Consumer{c: c, spec: ConsumerSpec{From: d}, browse: f}
 	c.numbers++
 	s.id = message.ConsumerID{Connection: c.id, Session: 1, Value: c.numbers}
 	c.consumers[s.id] = s

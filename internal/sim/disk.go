@@ -10,44 +10,46 @@ import (
 	"hopwire/internal/store/mem"
 )
 
-// Disk is a broker's disk: what a crash leaves of it is there at the next start.
+// Disk is a broker's simulated disk. It survives crashes and restarts.
 type Disk struct {
-	rnd    *rand.Rand
-	store  *mem.Store
-	slow   time.Duration // is added to each operation
-	spoilt int           // percentage of reads that fail
-	// frees says that nobody sends in what consumes: that is durable although others wait for room.
-	frees bool
+	rnd         *rand.Rand
+	store       *mem.Store
+	slow        time.Duration // added to each operation
+	failPercent int           // percentage of reads that fail
+	// acksAlwaysFit means that no transaction mixes sends with acknowledgements, so acknowledgements
+	// become durable even while sends wait for space.
+	acksAlwaysFit bool
 }
 
 func newDisk(rnd *rand.Rand) *Disk { return &Disk{rnd: rnd, store: mem.NewUnsynced()} }
 
-// crash loses what was not synced, but for a prefix by luck.
+// crash drops the unsynced batches, except for a random prefix.
 func (d *Disk) crash() {
 	keep := d.rnd.IntN(d.store.Unsynced() + 1)
 	d.store = d.store.CrashClone(keep)
 }
 
-// storage is a life's way to its disk: one operation after the other, answered on the loop. It does
-// what store.Committer does, without goroutines.
+// storage is one process's access to its disk. It runs one operation at a time and reports on the
+// loop, like store.Committer but without goroutines.
 type storage struct {
-	env     *env
-	disk    *Disk
-	work    []func()
-	busy    bool
-	handed  int // batches
-	durable int
-	watch   []watch
-	refused bool // for lack of room, and nothing that puts was taken since
+	env       *env
+	disk      *Disk
+	work      []func()
+	busy      bool
+	submitted int // batches submitted
+	durable   int
+	waiters   []durableWaiter
+	refused   bool // a batch was refused for lack of space, and no put has succeeded since
 }
 
-// watch runs f when so many batches are durable.
-type watch struct {
+// durableWaiter runs f when the given number of batches is durable.
+type durableWaiter struct {
 	durable int // or never
 	f       func()
 }
 
-// never is a number of batches for what a refused batch holds up: nobody knows which one has it.
+// never is the batch number to wait for after a refused batch, when it is unknown which later batch
+// will carry its changes.
 const never = math.MaxInt
 
 func (s *storage) delay() time.Duration {
@@ -70,7 +72,7 @@ func (s *storage) next() {
 	f()
 }
 
-// later goes on after d unless the broker died meanwhile.
+// later runs f after d, unless the process has ended by then.
 func (s *storage) later(d time.Duration, f func()) {
 	s.env.w.After(d, func() {
 		if !s.env.dead {
@@ -85,10 +87,10 @@ func (s *storage) finish(answer func()) {
 	s.next()
 }
 
-// Commit implements broker.Storage. Writing takes half of the time and syncing the rest, so that
-// a crash finds batches that are written and not safe.
+// Commit implements broker.Storage. Writing takes half of the time and syncing the rest, so that a
+// crash can hit a batch that is written but not durable.
 func (s *storage) Commit(b *store.Batch, done func(error)) {
-	s.handed++
+	s.submitted++
 	s.do(func() {
 		half := s.delay() / 2
 		s.later(half, func() { s.write(b, half, done) })
@@ -101,8 +103,8 @@ func (s *storage) write(b *store.Batch, sync time.Duration, done func(error)) {
 	case err != nil && message.KindOf(err) == message.Limit:
 		s.refused = true
 		s.durable++
-		for i := range s.watch {
-			s.watch[i].durable = s.afterRefusal()
+		for i := range s.waiters {
+			s.waiters[i].durable = s.afterRefusal()
 		}
 		s.finish(func() { done(err) })
 		return
@@ -118,50 +120,51 @@ func (s *storage) write(b *store.Batch, sync time.Duration, done func(error)) {
 		s.disk.store.Sync(1)
 		if s.refused && b.Puts() {
 			s.refused = false
-			for i := range s.watch {
-				s.watch[i].durable = s.handed + 1
+			for i := range s.waiters {
+				s.waiters[i].durable = s.submitted + 1
 			}
 		}
 		s.finish(func() {
-			s.durable++ // not before the broker hears of it: until then it hands nothing over
-			s.tell()
+			s.durable++ // counted only now, because the broker submits nothing until it knows
+			s.notifyWaiters()
 			done(nil)
 		})
 	})
 }
 
-// afterRefusal is the batch that has what a refused one was to have.
+// afterRefusal returns the number of the batch that will carry the changes of a refused one.
 func (s *storage) afterRefusal() int {
-	if s.disk.frees {
-		return s.handed + 1
+	if s.disk.acksAlwaysFit {
+		return s.submitted + 1
 	}
 	return never
 }
 
-// whenDurable runs f when everything is durable that the core has decided until now.
+// whenDurable runs f when all changes that the core has made so far are durable.
 func (s *storage) whenDurable(f func()) {
-	n := s.handed + 1
+	n := s.submitted + 1
 	if s.refused {
 		n = s.afterRefusal()
 	}
-	s.watch = append(s.watch, watch{n, f})
+	s.waiters = append(s.waiters, durableWaiter{n, f})
 }
 
-func (s *storage) tell() {
-	for len(s.watch) > 0 && s.watch[0].durable <= s.durable {
-		f := s.watch[0].f
-		s.watch = s.watch[1:]
+func (s *storage) notifyWaiters() {
+	for len(s.waiters) > 0 && s.waiters[0].durable <= s.durable {
+		f := s.waiters[0].f
+		s.waiters = s.waiters[1:]
 		f()
 	}
 }
 
-// idle tells, at the end of a turn in which nothing was handed over, that nothing more will be.
+// idle is called at the end of a loop iteration. If no batch is outstanding, it releases all
+// waiters.
 func (s *storage) idle() {
-	if s.handed == s.durable && !s.refused {
-		for _, x := range s.watch {
+	if s.submitted == s.durable && !s.refused {
+		for _, x := range s.waiters {
 			x.f()
 		}
-		s.watch = nil
+		s.waiters = nil
 	}
 }
 
@@ -169,7 +172,7 @@ func read[T any](s *storage, do func() (T, error), done func(T, error)) {
 	s.do(func() {
 		s.later(s.delay(), func() {
 			v, err := do()
-			if d := s.disk; d.spoilt > 0 && d.rnd.IntN(100) < d.spoilt {
+			if d := s.disk; d.failPercent > 0 && d.rnd.IntN(100) < d.failPercent {
 				var none T
 				v, err = none, message.Errorf(message.Unavailable, "the disk cannot be read")
 			}

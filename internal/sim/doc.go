@@ -1,13 +1,13 @@
-// Package sim is a simulated world for the core: brokers with their loops, bridges, disks and
-// clients under one virtual clock, everything drawn from one seed, so that a run can be repeated
-// to the last event.
+// Package sim runs networks of brokers in a simulated world. All brokers, bridges, disks and
+// clients share one virtual clock and one goroutine, and all randomness comes from one seed, so
+// every run can be repeated exactly.
 //
-// The core that runs here is the real one: broker.Broker, bridge.Home and the store in memory with
-// its crash model. Simulated are time, the order in which things happen, the connections between
-// brokers and clients (latency, cuts, clogs), the disks (delay, lost unsynced batches, no room),
-// and the applications.
+// The code under test is real: broker.Broker, bridge.Manager and the in-memory store with its crash
+// model. The simulation supplies time, the order of events, the connections (latency, cuts,
+// congestion), the disks (delay, lost unsynced batches, lack of space) and the applications.
 //
-// A World is driven by hand by the network scripts (test/network), and by Plan and Run, which draw
-// a topology, faults and applications from a seed, let them run, stop the faults, and hold what
-// happened to the promises: nothing stuck, nothing lost, nothing twice, no circles, in order.
+// A [World] owns everything. A [Node] is a broker and a [Client] an application. The [Ledger]
+// records what happened to each message, independently of the brokers. Tests drive a world
+// directly, or through the subpackages: script plays the network scripts of test/network, generate
+// writes random scripts and shrinks failing ones, and check verifies the delivery guarantees.
 package sim

@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/store"
 )
 
-// library is a broker that crashes, with readers of durable subscriptions that come and go.
-type library struct {
+// durableWorld is a broker that crashes, with durable subscribers that come and go.
+type durableWorld struct {
 	w       *World
 	rnd     *rand.Rand
 	n       *Node
@@ -23,9 +23,9 @@ type library struct {
 
 type durableReader struct {
 	c     *Client
-	wants Wants
+	wants ConsumerSpec
 	got   map[message.MessageID]int
-	from  int // what was sent before is not its
+	from  int // index of the first message that it must receive
 }
 
 type sentTo struct {
@@ -34,15 +34,15 @@ type sentTo struct {
 	confirmed bool
 }
 
-func newLibrary(seed uint64) *library {
-	l := &library{w: New(seed, Options{})}
+func newDurableWorld(seed uint64) *durableWorld {
+	l := &durableWorld{w: New(seed, Options{})}
 	l.rnd = l.w.Rand()
 	l.n = l.w.Broker(NodeConfig{Name: "a", MemoryLimit: []int64{0, 50_000}[l.rnd.IntN(2)]})
 	l.n.Slow(time.Duration(l.rnd.IntN(3)) * 40 * time.Millisecond)
 	for i := range 2 + l.rnd.IntN(3) {
-		r := &durableReader{c: l.w.Client(fmt.Sprint("reader", i)).Steady(),
+		r := &durableReader{c: l.w.Client(fmt.Sprint("reader", i)).WithFixedID(),
 			got: map[message.MessageID]int{}}
-		r.wants = Wants{Durable: "s", Handle: func(m *message.Message) { r.got[m.ID]++ },
+		r.wants = ConsumerSpec{Durable: "s", Handle: func(m *message.Message) { r.got[m.ID]++ },
 			From: message.Destination{Kind: message.Topic,
 				Name: []string{"T.0", "T.1", "T.>", "T.0,T.1"}[l.rnd.IntN(4)]}}
 		if l.rnd.IntN(2) == 0 {
@@ -62,9 +62,9 @@ func (r *durableReader) takes(d message.Destination, color string) bool {
 		})
 }
 
-func (l *library) come(r *durableReader) { l.comeAs(r, AckMode(l.rnd.IntN(4))) }
+func (l *durableWorld) come(r *durableReader) { l.comeAs(r, AckMode(l.rnd.IntN(4))) }
 
-func (l *library) comeAs(r *durableReader, mode AckMode) {
+func (l *durableWorld) comeAs(r *durableReader, mode AckMode) {
 	if r.c.Node() != nil || !r.c.Connect(l.n) {
 		return
 	}
@@ -75,7 +75,7 @@ func (l *library) comeAs(r *durableReader, mode AckMode) {
 	r.c.Consume(w)
 }
 
-func (l *library) send(p *Client) {
+func (l *durableWorld) send(p *Client) {
 	if p.Node() == nil && !p.Connect(l.n) {
 		return
 	}
@@ -95,8 +95,8 @@ func (l *library) send(p *Client) {
 	l.sent[i].id = p.Send(m, func(err error) { l.sent[i].confirmed = err == nil })
 }
 
-// renew ends the reader's subscription, by a word or by another selector, and begins it anew.
-func (l *library) renew(r *durableReader) {
+// renew replaces the reader's subscription, by unsubscribing or by changing its selector.
+func (l *durableWorld) renew(r *durableReader) {
 	if l.rnd.IntN(2) == 0 {
 		r.wants.Selector = map[string]string{"": "color='red'", "color='red'": ""}[r.wants.Selector]
 	} else if r.c.Node() != nil || r.c.Connect(l.n) {
@@ -106,7 +106,7 @@ func (l *library) renew(r *durableReader) {
 		r.c.send(&message.RemoveSubscriptionInfo{ClientID: r.c.Name(), SubscriptionName: "s"})
 	}
 	r.c.Close()
-	r.from = len(l.sent) + 1_000_000 // nothing is its until it is there again
+	r.from = len(l.sent) + 1_000_000 // expect nothing until it has subscribed again
 	l.w.Run(10 * time.Millisecond)
 	l.come(r)
 	l.w.Run(500 * time.Millisecond)
@@ -115,7 +115,7 @@ func (l *library) renew(r *durableReader) {
 	}
 }
 
-func (l *library) play() {
+func (l *durableWorld) play() {
 	p := l.w.Client("writer")
 	for range 150 + l.rnd.IntN(150) {
 		switch r := l.readers[l.rnd.IntN(len(l.readers))]; l.rnd.IntN(20) {
@@ -147,8 +147,8 @@ func (l *library) play() {
 	}
 }
 
-// check has every reader come, and looks at what they got in all.
-func (l *library) check(t *testing.T, seed uint64) {
+// check connects every reader, and verifies all that they have received.
+func (l *durableWorld) check(t *testing.T, seed uint64) {
 	l.n.Capacity(0, 0)
 	for _, r := range l.readers {
 		r.c.Close()
@@ -202,7 +202,7 @@ func TestDurableSubscribersGetEverythingWhateverCrashes(t *testing.T) {
 		seeds = 30
 	}
 	for seed := uint64(1); seed <= seeds && !t.Failed(); seed++ {
-		l := newLibrary(seed)
+		l := newDurableWorld(seed)
 		l.play()
 		l.check(t, seed)
 	}

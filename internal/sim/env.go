@@ -8,25 +8,25 @@ import (
 	"hopwire/internal/loop"
 )
 
-// turnCost is how much time a turn takes, so that a world in which two turns call each other for
-// ever gets on.
-const turnCost = 10 * time.Microsecond
+// iterationCost is the time that one loop iteration takes, so that the clock advances even if two
+// loops keep waking each other.
+const iterationCost = 10 * time.Microsecond
 
-// env is one life's loop: events in order, timers, turns.
+// env is the event loop of one process. It implements loop.Env.
 type env struct {
 	w       *World
 	node    *Node
 	start   time.Duration
 	rnd     *rand.Rand
-	ready   []happening
-	next    int // ready[next:] wait
+	ready   []action
+	next    int // ready[next:] have not run yet
 	pending bool
 	dead    bool
-	end     func() // of each turn
+	end     func() // called at the end of each iteration
 }
 
 func newEnv(n *Node) *env {
-	rnd := n.w.chance(n.cfg.Name + " life " + strconv.Itoa(n.lives))
+	rnd := n.w.randFor(n.cfg.Name + " life " + strconv.Itoa(n.starts))
 	return &env{w: n.w, node: n, start: n.w.now - within(rnd, time.Hour), rnd: rnd}
 }
 
@@ -52,31 +52,31 @@ func (e *env) After(d time.Duration, f func()) loop.Timer {
 	return t
 }
 
-// timer happens twice: in the world when it is due, and then on its loop.
+// timer fires in two steps: in the world when it is due, and then on its loop.
 type timer struct {
 	env          *env
 	f            func()
 	due, stopped bool
 }
 
-func (t *timer) happen() {
+func (t *timer) run() {
 	switch {
 	case t.stopped:
 	case t.due:
 		t.f()
 	default:
 		t.due = true
-		t.env.hand(t)
+		t.env.enqueue(t)
 	}
 }
 
 // Stop implements loop.Timer.
 func (t *timer) Stop() { t.stopped = true }
 
-// post hands an event to the loop.
-func (e *env) post(f func()) { e.hand(call(f)) }
+// post queues f on the loop.
+func (e *env) post(f func()) { e.enqueue(call(f)) }
 
-func (e *env) hand(what happening) {
+func (e *env) enqueue(what action) {
 	if e.dead {
 		return
 	}
@@ -87,19 +87,19 @@ func (e *env) hand(what happening) {
 func (e *env) schedule() {
 	if !e.pending {
 		e.pending = true
-		e.w.after(turnCost, e)
+		e.w.after(iterationCost, e)
 	}
 }
 
-// happen is a turn: what waits, and its end.
-func (e *env) happen() {
+// run runs one loop iteration.
+func (e *env) run() {
 	e.pending = false
-	e.node.turns++
-	for n := 0; n < e.w.opt.TurnEvents && e.next < len(e.ready) && !e.dead; n++ {
+	e.node.iterations++
+	for n := 0; n < e.w.opt.EventsPerIteration && e.next < len(e.ready) && !e.dead; n++ {
 		what := e.ready[e.next]
 		e.ready[e.next] = nil
 		e.next++
-		what.happen()
+		what.run()
 	}
 	if e.dead {
 		return
@@ -112,8 +112,9 @@ func (e *env) happen() {
 	e.schedule()
 }
 
-// clockOf is the time that a peer tells in its hello. Brokers whose clocks agree tell none, and so
-// do not ask each other again and again in hours of simulated rest; but slow links are measured so.
+// clockOf returns the time that a peer sends in its handshake. If both clocks agree it returns 0,
+// which turns off the periodic time requests that would slow down hours of simulated idleness. Slow
+// links keep them, because they measure the round trip.
 func (n *Node) clockOf(name string) int64 {
 	for _, peer := range n.w.Nodes() {
 		if peer.cfg.Name == name && (peer.skew != n.skew || n.w.opt.Latency > time.Second/10) {

@@ -11,34 +11,34 @@ import (
 	"hopwire/internal/store"
 )
 
-// onceOnly tells of what is delivered after it was consumed, or consumed twice.
+// onceOnly reports messages that are delivered after they were consumed, or are consumed twice.
 func (l *Ledger) onceOnly(violate func(format string, args ...any)) {
 	l.OnDeliver(func(d *Delivery) {
-		if d.Fate.Finals > 0 && !d.Stale {
-			violate("delivered after it was consumed: %s", d.Fate)
+		if d.History.Finals > 0 && !d.Stale {
+			violate("delivered after it was consumed: %s", d.History)
 		}
 	})
 	l.OnFinal(func(d *Delivery) {
-		if d.Fate.Finals > 1 {
-			violate("consumed twice: %s", d.Fate)
+		if d.History.Finals > 1 {
+			violate("consumed twice: %s", d.History)
 		}
 	})
 }
 
-// A broker crashes, and answers to its producers get lost, while what they send is consumed at
-// once: from a queue, and by a durable subscriber of a topic. The producers fail over.
-func playFailover(seed uint64, plant *Plant) (found []string) {
+// playFailover crashes a broker and loses its responses to failover producers, while a queue
+// consumer and a durable subscriber consume their messages at once.
+func playFailover(seed uint64, fault *PlantedFault) (found []string) {
 	w := New(seed, Options{DiskJitter: 30 * time.Millisecond})
 	rnd := w.Rand()
-	n := w.Broker(NodeConfig{Name: "a", Plant: plant})
+	n := w.Broker(NodeConfig{Name: "a", Fault: fault})
 	n.Slow(time.Duration(rnd.IntN(3)) * 20 * time.Millisecond)
 	violate := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
 	w.ledger.onceOnly(violate)
 	topic := message.Destination{Kind: message.Topic, Name: "T"}
-	reader := w.Client("C").Steady()
+	reader := w.Client("C").WithFixedID()
 	stay(n, reader, reader.Connect, func() {
-		reader.Consume(Wants{From: queueQ})
-		reader.Consume(Wants{From: topic, Durable: "s"})
+		reader.Consume(ConsumerSpec{From: queueQ})
+		reader.Consume(ConsumerSpec{From: topic, Durable: "s"})
 	})
 	w.Run(time.Second)
 	var writers []*Client
@@ -62,7 +62,7 @@ func playFailover(seed uint64, plant *Plant) (found []string) {
 			for range 1 + rnd.IntN(4) {
 				to := []message.Destination{queueQ, topic}[rnd.IntN(2)]
 				if p.node != nil {
-					p.Send(Mail{To: to, Body: make([]byte, rnd.IntN(100))}, func(error) {})
+					p.Send(MessageSpec{To: to, Body: make([]byte, rnd.IntN(100))}, func(error) {})
 				}
 			}
 		}
@@ -83,7 +83,7 @@ func playFailover(seed uint64, plant *Plant) (found []string) {
 	return append(found, w.Notes()...)
 }
 
-// stay has a client come to a broker whenever it can; then runs when it did.
+// stay connects a client whenever the broker is up, and calls then after each connect.
 func stay(n *Node, c *Client, come func(*Node) bool, then func()) {
 	var again func()
 	again = func() {
@@ -97,7 +97,7 @@ func stay(n *Node, c *Client, come func(*Node) bool, then func()) {
 	again()
 }
 
-func TestWhatAProducerSendsAgainIsConsumedOnce(t *testing.T) {
+func TestAResentMessageIsConsumedOnce(t *testing.T) {
 	seeds := min(seedsOf(t), 20_000)
 	sweep(1, seeds, func(seed uint64) {
 		if found := playFailover(seed, nil); len(found) > 0 {
@@ -109,13 +109,14 @@ func TestWhatAProducerSendsAgainIsConsumedOnce(t *testing.T) {
 			func(op store.Op) bool { return !keep(op) })}
 	}
 	isNumber := func(op store.Op) bool { return op.Kind == store.PutNumber }
-	for name, plant := range map[string]*Plant{
-		"numbers are forgotten at a restart": {Store: func(_ *Life, s broker.Storage) broker.Storage {
-			return faultyStorage{Storage: s, receipts: func(_ store.DestID,
-				done func(store.Receipts, error)) {
-				s.Receipts(0, done)
-			}}
-		}},
+	for name, fault := range map[string]*PlantedFault{
+		"numbers are forgotten at a restart": {
+			Store: func(_ *FaultContext, s broker.Storage) broker.Storage {
+				return faultyStorage{Storage: s, receipts: func(_ store.DestID,
+					done func(store.Receipts, error)) {
+					s.Receipts(0, done)
+				}}
+			}},
 		"a cancelled put takes its number along": commitPlant(
 			func(s broker.Storage, b *store.Batch, done func(error)) {
 				dropOfCancelled(b, store.PutNumber)
@@ -136,7 +137,7 @@ func TestWhatAProducerSendsAgainIsConsumedOnce(t *testing.T) {
 	} {
 		shown := uint64(0)
 		for seed := uint64(1); seed <= plantedSeeds && shown == 0; seed++ {
-			if len(playFailover(seed, plant)) > 0 {
+			if len(playFailover(seed, fault)) > 0 {
 				shown = seed
 			}
 		}

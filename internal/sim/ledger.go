@@ -10,35 +10,35 @@ import (
 	"hopwire/internal/message"
 )
 
-// Fate is all that happened to one message to one destination.
-type Fate struct {
+// History records everything that happened to one message in one destination.
+type History struct {
 	ID         message.MessageID
 	Dest       message.Destination
 	Persistent bool
-	At         *Node // where it was sent to
+	At         *Node // the broker that it was sent to
 	Sent       time.Duration
 	Confirmed  bool
-	Refused    bool // the producer was told no, or rolled back
-	Undone     bool // its transaction was rolled back, for which nobody may get it
+	Refused    bool // the send failed or was rolled back
+	RolledBack bool // its transaction was rolled back, so nobody may receive it
 	Deliveries []*Delivery
-	Finals     int  // consumed for good
-	Resent     bool // by its producer
-	Released   bool // given free from doubt without an answer
+	Finals     int  // how often it was consumed durably
+	Resent     bool // its producer sent it again
+	Released   bool // released from being in doubt without the peer's answer
 	Expires    bool
-	Visited    []*Node // the brokers that it, or a copy, came to
-	// Origin is the fate of what was sent: this one, unless a broker made it a copy for another
-	// destination. A copy has ID, Dest, Deliveries and Finals alone.
-	Origin *Fate
-	Copies []*Fate
-	// Forfeit says that an ActiveMQ broker deleted what one broker replayed to it, as it had just
-	// sent the message again to another. Neither of them can know of the other.
+	Visited    []*Node // the brokers that it, or a copy, reached
+	// Origin is the history of the message as it was sent. That is this one, unless a broker copied
+	// the message to another destination. A copy has only ID, Dest, Deliveries and Finals.
+	Origin *History
+	Copies []*History
+	// Forfeit means that an ActiveMQ broker deleted the message when one broker replayed it, because
+	// it had just resent the message to another. Neither Hopwire broker can know of the other.
 	Forfeit  bool
-	forwards []string // by brokers with AckLag
+	forwards []string // the forwards by brokers with AckLag
 }
 
-// Delivery is one message at one application.
+// Delivery is one receipt of a message by an application.
 type Delivery struct {
-	Fate       *Fate
+	History    *History
 	Node       *Node
 	Client     string
 	Consumer   message.ConsumerID
@@ -47,25 +47,25 @@ type Delivery struct {
 	Redelivery int32
 	Path       []message.BrokerID
 	Acked      bool // the application acknowledged it
-	Handled    bool // the broker executed that
-	Final      bool // and it is durable
-	// Stale says that the connection was gone when the application got it, unnoticed: the broker
-	// gives it to others.
-	Stale bool
-	life  *life
+	Handled    bool // the broker processed the acknowledgement
+	Final      bool // the acknowledgement is durable
+	// Stale means that the connection had already broken, unnoticed, when the application received the
+	// message. The broker therefore delivers it again.
+	Stale   bool
+	process *process
 }
 
-type fateKey struct {
+type historyKey struct {
 	id   message.MessageID
 	dest message.Destination
 }
 
-// Ledger is the world's own record of messages, beside everything the brokers think.
+// Ledger is the world's own record of all messages, independent of the brokers.
 type Ledger struct {
 	w         *World
-	fates     map[fateKey]*Fate
-	sends     map[message.MessageID]*Fate
-	Order     []*Fate
+	histories map[historyKey]*History
+	sends     map[message.MessageID]*History
+	Order     []*History
 	reached   int
 	onCross   []func(Crossing)
 	onDeliver []func(*Delivery)
@@ -73,61 +73,61 @@ type Ledger struct {
 }
 
 func newLedger(w *World) *Ledger {
-	return &Ledger{w: w, fates: map[fateKey]*Fate{}, sends: map[message.MessageID]*Fate{}}
+	return &Ledger{w: w, histories: map[historyKey]*History{}, sends: map[message.MessageID]*History{}}
 }
 
-// Crossing is a message as it comes from one broker to another.
+// Crossing is a message arriving at one broker from another.
 type Crossing struct {
 	From, To *Node
 	Message  *message.Message
-	Fate     *Fate
+	History  *History
 }
 
-// OnCross adds f to what hears of each crossing of a message that an application sent.
+// OnCross registers f for each crossing of a message that an application sent.
 func (l *Ledger) OnCross(f func(Crossing)) { l.onCross = append(l.onCross, f) }
 
 func (l *Ledger) crossed(from, to *Node, m *message.Message) {
-	fate := l.sends[m.ID]
-	if fate == nil {
+	history := l.sends[m.ID]
+	if history == nil {
 		return
 	}
-	if !slices.Contains(fate.Visited, to) {
-		fate.Visited = append(fate.Visited, to)
-		fate.Expires = fate.Expires || to.expires()
+	if !slices.Contains(history.Visited, to) {
+		history.Visited = append(history.Visited, to)
+		history.Expires = history.Expires || to.expires()
 	}
 	for _, f := range l.onCross {
-		f(Crossing{from, to, m, fate})
+		f(Crossing{from, to, m, history})
 	}
 }
 
-// Reached is how many messages and copies have come to an application.
+// Reached returns how many messages and copies have reached an application.
 func (l *Ledger) Reached() int { return l.reached }
 
-// OnDeliver adds f to what hears of each delivery, before the application acknowledges it.
+// OnDeliver registers f for each delivery, before the application acknowledges it.
 func (l *Ledger) OnDeliver(f func(*Delivery)) { l.onDeliver = append(l.onDeliver, f) }
 
-// OnFinal adds f to what hears of each consumption that is durable.
+// OnFinal registers f for each acknowledgement that becomes durable.
 func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 
-func (l *Ledger) sent(m *message.Message, n *Node) *Fate {
-	f := &Fate{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
+func (l *Ledger) sent(m *message.Message, n *Node) *History {
+	f := &History{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
 		Expires: m.Expiration != 0 || n.expires(), Visited: []*Node{n}}
 	f.Origin, l.sends[m.ID] = f, f
-	l.fates[fateKey{m.ID, m.Destination}] = f
+	l.histories[historyKey{m.ID, m.Destination}] = f
 	l.Order = append(l.Order, f)
 	return f
 }
 
-func (l *Ledger) confirmed(f *Fate) { f.Confirmed = true }
+func (l *Ledger) confirmed(f *History) { f.Confirmed = true }
 
-// delivered records that an application got a message.
+// delivered records that an application received a message.
 func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 	m := d.Message
-	key := fateKey{m.ID, d.Destination}
-	f := l.fates[key]
+	key := historyKey{m.ID, d.Destination}
+	f := l.histories[key]
 	if f == nil {
-		f = &Fate{ID: m.ID, Dest: d.Destination}
-		f.Origin, l.fates[key] = f, f
+		f = &History{ID: m.ID, Dest: d.Destination}
+		f.Origin, l.histories[key] = f, f
 		if sent := l.sends[m.ID]; sent != nil {
 			f.Origin, sent.Copies = sent, append(sent.Copies, f)
 		}
@@ -135,9 +135,9 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 	if f.Deliveries == nil {
 		l.reached++
 	}
-	x := &Delivery{Fate: f, Node: s.c.node, Client: s.c.name, Consumer: s.id, At: l.w.now,
+	x := &Delivery{History: f, Node: s.c.node, Client: s.c.name, Consumer: s.id, At: l.w.now,
 		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
-		Durable: s.wants.Durable}
+		Durable: s.spec.Durable}
 	f.Deliveries = append(f.Deliveries, x)
 	if l.w.opt.Trace != nil {
 		l.w.trace("%s: gets %s %s redelivery=%d path=%v", s.c.name, d.Destination, m.ID,
@@ -149,23 +149,23 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 	return x
 }
 
-// acked records that the broker executed an acknowledgement.
-func (l *Ledger) acked(d *Delivery, at *life) {
-	d.Handled, d.life = true, at
+// acked records that the broker processed an acknowledgement.
+func (l *Ledger) acked(d *Delivery, at *process) {
+	d.Handled, d.process = true, at
 	at.storage.whenDurable(func() { l.final(d) })
 }
 
-// final records that an acknowledgement took effect, and is durable.
+// final records that an acknowledgement is durable.
 func (l *Ledger) final(d *Delivery) {
 	d.Handled, d.Final = true, true
-	d.Fate.Finals++
+	d.History.Finals++
 	for _, f := range l.onFinal {
 		f(d)
 	}
 }
 
-// told reads what a broker tells of itself.
-func (l *Ledger) told(e broker.Event) {
+// observe records the broker events that affect a message's guarantees.
+func (l *Ledger) observe(e broker.Event) {
 	if e.Kind != broker.DoubtReleased {
 		return
 	}
@@ -175,7 +175,7 @@ func (l *Ledger) told(e broker.Event) {
 	}
 }
 
-func (f *Fate) String() string {
+func (f *History) String() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "%s to %s, sent on %s at %.3fs", f.ID, f.Dest, nodeName(f.Origin.At),
 		f.Origin.Sent.Seconds())

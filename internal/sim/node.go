@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -16,110 +17,110 @@ import (
 	"hopwire/internal/store/mem"
 )
 
-// NodeConfig says what a broker of the world is.
+// NodeConfig describes a simulated broker.
 type NodeConfig struct {
-	Name         string // of one word; its id is ID:name
-	ActiveMQ     bool   // behaves toward its peers as if it were no Hopwire broker
+	Name         string // one word; the broker's id is ID:name
+	ActiveMQ     bool   // behaves toward its peers like an ActiveMQ broker
 	NoAdvisories bool   // advisorySupport=false
 	Volatile     bool   // persistent=false
 	Policies     *policy.Map
 	MemoryLimit  int64
-	Spool        bool // messages of queues that are not persistent are spooled when memory is short
+	TempStore    bool // it has a temp store for non-persistent messages
 	StoreLimit   int64
-	PurgePeriod  time.Duration // of sweeps for unused destinations; 0 none
-	Rights       Rights        // nil lets everybody do everything
-	Plant        *Plant        // a fault planted in it; nil is none
-	// File is its configuration, if it has one. That stands for NoAdvisories, Volatile, Policies,
-	// the limits and PurgePeriod.
+	PurgePeriod  time.Duration // between sweeps for unused destinations; 0 means never
+	Rights       Rights        // nil allows everything
+	Fault        *PlantedFault // may be nil
+	// File is an optional configuration. It replaces NoAdvisories, Volatile, Policies, the limits and
+	// PurgePeriod.
 	File *config.Config
-	// Hosts are names, or name:port, that lead to it beside those of its file.
+	// Hosts are further addresses of the broker, as name or name:port.
 	Hosts []string
-	// Forgets and AckLag are habits of an ActiveMQ broker: see foreign.go.
+	// Forgets and AckLag are traits of ActiveMQ; see activemq.go.
 	Forgets bool
 	AckLag  time.Duration
 }
 
-// Node is one broker of the world, whether it runs or not.
+// Node is one broker of the world, whether it is running or not.
 type Node struct {
 	w          *World
 	cfg        NodeConfig
 	disk       *Disk
-	spool      *Disk         // of this life; nil is none
-	spooled    int64         // copies that were, in earlier lives
-	skew       time.Duration // its clock is ahead by
+	tempStore  *Disk         // of the current process; may be nil
+	spilled    int64         // messages that earlier processes spilled to the temp store
+	skew       time.Duration // how far its clock is ahead
 	connectors []bridge.Options
-	life       *life // nil while it is down
-	lives      int
-	turns      int           // of all lives
-	ended      time.Duration // when the last life did
+	process    *process // nil while it is down
+	starts     int
+	iterations int           // summed over all processes
+	ended      time.Duration // when the last process ended
 	stopping   bool
-	locked     bool                // lets no bridge in
-	options    broker.Options      // that are the same at each start
-	acks       map[fateKey]lateAck // with AckLag
+	locked     bool                   // it refuses the login of bridges
+	options    broker.Options         // those that are the same at every start
+	acks       map[historyKey]lateAck // used with AckLag
 }
 
-// life is a broker from its start to its end.
-type life struct {
+// process is one run of a broker, from its start to its stop or crash.
+type process struct {
 	node       *Node
 	number     int
 	env        *env
 	storage    *storage
 	core       *broker.Broker
-	home       *bridge.Home
+	bridges    *bridge.Home
 	connectors []*bridge.Connector
 	ends       []*end
 }
 
-// Broker makes a broker and starts it.
+// Broker adds a broker to the world and starts it.
 func (w *World) Broker(cfg NodeConfig) *Node {
-	n := &Node{w: w, cfg: cfg, disk: newDisk(w.chance(cfg.Name + " disk"))}
+	n := &Node{w: w, cfg: cfg, disk: newDisk(w.randFor(cfg.Name + " disk"))}
 	w.nodes = append(w.nodes, n)
 	n.options, n.connectors = cfg.options(n.ID()), cfg.connectors()
-	n.acks = map[fateKey]lateAck{}
+	n.acks = map[historyKey]lateAck{}
 	n.Start()
 	return n
 }
 
-// Name gives the broker's name.
+// Name returns the broker's name.
 func (n *Node) Name() string { return n.cfg.Name }
 
-// ID gives the broker's id.
+// ID returns the broker's id.
 func (n *Node) ID() message.BrokerID { return message.BrokerID("ID:" + n.cfg.Name) }
 
-// Up reports whether the broker runs.
-func (n *Node) Up() bool { return n.life != nil }
+// Up reports whether the broker is running.
+func (n *Node) Up() bool { return n.process != nil }
 
-// Core gives the running broker, nil while it is down. It is only called between events.
+// Core returns the running broker, or nil while it is down. Call it only between events.
 func (n *Node) Core() *broker.Broker {
-	if n.life == nil {
+	if n.process == nil {
 		return nil
 	}
-	return n.life.core
+	return n.process.core
 }
 
-// Home gives the running broker's bridges, nil while it is down.
-func (n *Node) Home() *bridge.Home {
-	if n.life == nil {
+// Bridges returns the running broker's bridge manager, or nil while it is down.
+func (n *Node) Bridges() *bridge.Home {
+	if n.process == nil {
 		return nil
 	}
-	return n.life.home
+	return n.process.bridges
 }
 
-// Connectors gives the running broker's connectors.
+// Connectors returns the running broker's connectors.
 func (n *Node) Connectors() []*bridge.Connector {
-	if n.life == nil {
+	if n.process == nil {
 		return nil
 	}
-	return n.life.connectors
+	return n.process.connectors
 }
 
-// Skew sets how far the broker's time of day is ahead.
+// Skew sets how far the broker's wall clock is ahead.
 func (n *Node) Skew(d time.Duration) {
 	n.w.trace("%s: clock jumps from %v to %v ahead", n.cfg.Name, n.skew, d)
 	n.skew = d
 }
 
-// Slow makes each operation of the broker's disk take longer by d.
+// Slow adds d to each operation of the broker's disks.
 func (n *Node) Slow(d time.Duration) {
 	n.w.trace("%s: disk slower by %v", n.cfg.Name, d)
 	for _, x := range n.disks() {
@@ -127,40 +128,40 @@ func (n *Node) Slow(d time.Duration) {
 	}
 }
 
-// disks are the broker's disk, and that of its spool.
+// disks returns the disks of the store and the temp store.
 func (n *Node) disks() []*Disk {
-	if n.spool == nil {
+	if n.tempStore == nil {
 		return []*Disk{n.disk}
 	}
-	return []*Disk{n.disk, n.spool}
+	return []*Disk{n.disk, n.tempStore}
 }
 
-// Spoil makes so many percent of the reads of the broker's disk fail.
-func (n *Node) Spoil(percent int) {
+// FailReads makes the given percentage of the broker's disk reads fail.
+func (n *Node) FailReads(percent int) {
 	n.w.trace("%s: %d%% of the reads fail", n.cfg.Name, percent)
 	for _, x := range n.disks() {
-		x.spoilt = percent
+		x.failPercent = percent
 	}
 }
 
-// Capacity limits the broker's disk; 0 is no limit.
+// Capacity limits the size of the store's disk; 0 means no limit.
 func (n *Node) Capacity(capacityBytes, reserveBytes int64) {
 	n.w.trace("%s: disk limited to %d bytes", n.cfg.Name, capacityBytes)
 	n.disk.store.SetCapacity(capacityBytes, reserveBytes)
 }
 
-// SpoolCapacity limits the disk of the broker's spool; 0 is no limit.
-func (n *Node) SpoolCapacity(capacityBytes, reserveBytes int64) {
-	if n.spool != nil {
+// TempStoreCapacity limits the size of the temp store's disk; 0 means no limit.
+func (n *Node) TempStoreCapacity(capacityBytes, reserveBytes int64) {
+	if n.tempStore != nil {
 		n.w.trace("%s: spool limited to %d bytes", n.cfg.Name, capacityBytes)
-		n.spool.store.SetCapacity(capacityBytes, reserveBytes)
+		n.tempStore.store.SetCapacity(capacityBytes, reserveBytes)
 	}
 }
 
-// bridgeUser is who bridges log in as.
+// bridgeUser is the user whose logins Lock refuses.
 const bridgeUser = "bridge"
 
-// Lock makes the broker refuse the logins of bridges from now on, or let them in again.
+// Lock makes the broker refuse, or accept again, the logins of bridges.
 func (n *Node) Lock(on bool) {
 	n.w.trace("%s: bridges are refused: %v", n.cfg.Name, on)
 	n.locked = on
@@ -177,23 +178,23 @@ func (n *Node) Authenticate(user, password string) (message.Principal, error) {
 	return message.Principal{User: user}, nil
 }
 
-// Start starts the broker over what its disk has.
+// Start starts the broker from the contents of its disk.
 func (n *Node) Start() {
-	if n.life != nil {
+	if n.process != nil {
 		return
 	}
-	n.lives++
+	n.starts++
 	n.stopping = false
-	l := &life{node: n, number: n.lives, env: newEnv(n)}
-	n.life = l
+	l := &process{node: n, number: n.starts, env: newEnv(n)}
+	n.process = l
 	l.storage = &storage{env: l.env, disk: n.disk}
 	headers, err := n.disk.store.Headers()
 	if err != nil {
 		panic(err)
 	}
 	n.w.trace("%s: starts, %d stored destinations", n.cfg.Name, len(headers))
-	disk, local, clock := n.cfg.Plant.around(l)
-	if p := n.cfg.Plant; p != nil && p.Headers != nil {
+	disk, local, clock := n.cfg.Fault.wrap(l)
+	if p := n.cfg.Fault; p != nil && p.Headers != nil {
 		headers = p.Headers(headers)
 	}
 	options := n.options
@@ -203,11 +204,11 @@ func (n *Node) Start() {
 	options.Observe = l.observe
 	options.Authenticator = n
 	options.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
-		return l.home.EndOthers(from, links)
+		return l.bridges.EndOthers(from, links)
 	}
-	options.PeerSeen = func(peer message.BrokerID) { l.home.Seen(peer) }
+	options.PeerSeen = func(peer message.BrokerID) { l.bridges.Seen(peer) }
 	n.cfg.Rights.apply(&options)
-	disk = n.spoolOver(disk, l, &options)
+	disk = n.addTempStore(disk, l, &options)
 	l.core = broker.New(clock, disk, headers, options)
 	l.env.end = func() {
 		l.core.EndTurn()
@@ -215,46 +216,47 @@ func (n *Node) Start() {
 			l.storage.idle()
 		}
 	}
-	l.home = bridge.NewHome(bridge.Config{Local: local(l.core), Env: clock, Dialer: l,
+	l.bridges = bridge.NewHome(bridge.Config{Local: local(l.core), Env: clock, Dialer: l,
 		Observe: l.observeBridge, Selectors: parseSelector, Guarded: l.core.Guarded()})
 	for _, o := range n.connectors {
 		l.connector(o)
 	}
 	for _, peer := range l.core.DoubtedPeers() {
-		l.home.WatchDoubts(peer, l.core.DoubtPatience(peer))
+		l.bridges.WatchDoubts(peer, l.core.DoubtPatience(peer))
 	}
 }
 
-// spoolOver lays a new spool over a life's storage, if the broker has one.
-func (n *Node) spoolOver(under broker.Storage, l *life, o *broker.Options) broker.Storage {
-	if !n.cfg.Spool {
+// addTempStore overlays a process's storage with an empty temp store, if the broker has one.
+func (n *Node) addTempStore(under broker.Storage, l *process, o *broker.Options) broker.Storage {
+	if !n.cfg.TempStore {
 		return under
 	}
-	n.spool = &Disk{rnd: n.disk.rnd, store: mem.New(), slow: n.disk.slow, spoilt: n.disk.spoilt}
-	overlay := store.NewOverlay(under, &storage{env: l.env, disk: n.spool})
+	n.tempStore = &Disk{rnd: n.disk.rnd, store: mem.New(), slow: n.disk.slow,
+		failPercent: n.disk.failPercent}
+	overlay := store.NewOverlay(under, &storage{env: l.env, disk: n.tempStore})
 	o.Spool = overlay.Spool()
 	return overlay
 }
 
-// Spooled is how many copies were spooled, ever.
-func (n *Node) Spooled() int64 {
-	if n.life == nil {
-		return n.spooled
+// Spilled returns how many messages the broker has ever spilled to its temp store.
+func (n *Node) Spilled() int64 {
+	if n.process == nil {
+		return n.spilled
 	}
-	return n.spooled + n.life.core.Status().Spool.Total
+	return n.spilled + n.process.core.Status().Spool.Total
 }
 
-// Connect adds a connector to the broker, now and at each later start.
+// Connect adds a connector to the broker, now and at every later start.
 func (n *Node) Connect(o bridge.Options) {
 	n.connectors = append(n.connectors, o)
-	if n.life != nil {
-		n.life.connector(o)
+	if n.process != nil {
+		n.process.connector(o)
 	}
 }
 
-func (l *life) connector(o bridge.Options) {
+func (l *process) connector(o bridge.Options) {
 	o.As = l.node.user(&o)
-	c, err := l.home.Connector(o)
+	c, err := l.bridges.Connector(o)
 	if err != nil {
 		panic(fmt.Sprintf("sim: connector %s of %s: %v", o.Name, l.node.cfg.Name, err))
 	}
@@ -262,16 +264,16 @@ func (l *life) connector(o bridge.Options) {
 	l.env.post(c.Start)
 }
 
-// Crash kills the broker. What it sent is on its way still; with lost its peers do not even hear
-// that it is gone before detect is over.
+// Crash kills the broker. Normally its last commands still arrive and its peers notice at once.
+// With lost, those commands are lost and the peers notice within detect.
 func (n *Node) Crash(lost bool, detect time.Duration) {
-	l := n.life
+	l := n.process
 	if l == nil {
 		return
 	}
 	n.w.trace("%s: crashes", n.cfg.Name)
 	l.env.dead = true
-	n.spooled, n.life, n.ended = n.Spooled(), nil, n.w.now
+	n.spilled, n.process, n.ended = n.Spilled(), nil, n.w.now
 	for _, e := range slices.Clone(l.ends) {
 		if lost {
 			e.socket.sever(detect)
@@ -281,9 +283,9 @@ func (n *Node) Crash(lost bool, detect time.Duration) {
 	n.disk.crash()
 }
 
-// Stop ends the broker cleanly; done is called when it is down.
+// Stop shuts the broker down cleanly, and calls done when it is down.
 func (n *Node) Stop(done func()) {
-	l := n.life
+	l := n.process
 	if l == nil {
 		done()
 		return
@@ -291,7 +293,7 @@ func (n *Node) Stop(done func()) {
 	n.w.trace("%s: stops", n.cfg.Name)
 	n.stopping = true
 	l.env.post(func() {
-		halves := l.home.Accepted()
+		halves := l.bridges.Accepted()
 		left := len(l.connectors) + len(halves) + 1
 		ended := func() {
 			if left--; left == 0 && !l.env.dead {
@@ -308,14 +310,14 @@ func (n *Node) Stop(done func()) {
 	})
 }
 
-// down is the end of a clean stop.
-func (l *life) down(done func()) {
+// down completes a clean stop.
+func (l *process) down(done func()) {
 	n := l.node
 	if l.env.dead {
 		return
 	}
 	l.env.dead = true
-	n.spooled, n.life, n.ended = n.Spooled(), nil, n.w.now
+	n.spilled, n.process, n.ended = n.Spilled(), nil, n.w.now
 	for _, e := range slices.Clone(l.ends) {
 		e.close()
 	}
@@ -323,15 +325,15 @@ func (l *life) down(done func()) {
 	done()
 }
 
-func (l *life) observe(e broker.Event) {
+func (l *process) observe(e broker.Event) {
 	w := l.node.w
-	w.ledger.told(e)
+	w.ledger.observe(e)
 	if w.opt.Trace != nil {
 		w.trace("%s: event %d %s %s %s", l.node.cfg.Name, e.Kind, e.Reason, e.Dest, e.Text)
 	}
 }
 
-func (l *life) observeBridge(e bridge.Event) {
+func (l *process) observeBridge(e bridge.Event) {
 	w := l.node.w
 	if w.opt.Trace != nil {
 		w.trace("%s: bridge %s event %d %s %s %s %s n=%d", l.node.cfg.Name, e.Connector, e.Kind,
@@ -339,7 +341,7 @@ func (l *life) observeBridge(e bridge.Event) {
 	}
 }
 
-// simSelector lets a bridge judge messages by a parsed selector.
+// simSelector adapts a parsed selector to bridge.Selector.
 type simSelector struct{ *selector.Selector }
 
 func (s simSelector) Matches(m *message.Message) bool {
@@ -352,4 +354,69 @@ func parseSelector(text string) (bridge.Selector, error) {
 		return nil, err
 	}
 	return simSelector{s}, nil
+}
+
+// Operate runs f on the running broker's loop, like an operator's command.
+func (n *Node) Operate(f func()) { n.process.env.post(f) }
+
+// Unlink removes the broker's connectors from its next start on. Connect can add new ones.
+func (n *Node) Unlink() { n.connectors = nil }
+
+// Pause stops the broker's connectors to a peer, and starts them again after d.
+func (n *Node) Pause(peer string, d time.Duration) {
+	n.w.trace("%s: connectors to %s are stopped for %v", n.cfg.Name, peer, d)
+	for _, c := range n.Connectors() {
+		if n.w.hostOf(c.Status().URI) != peer {
+			continue
+		}
+		n.Operate(func() { c.Stop(nil) })
+		n.process.env.After(d, func() {
+			if !n.stopping {
+				c.Start()
+			}
+		})
+	}
+}
+
+// World returns the broker's world.
+func (n *Node) World() *World { return n.w }
+
+// Idle reports whether the broker runs and has nothing to do.
+func (n *Node) Idle() bool { return n.process != nil && !n.process.env.pending }
+
+// Iterations counts the iterations of the broker's loop. Its state changes only in those.
+func (n *Node) Iterations() int { return n.iterations }
+
+// Stopping reports whether the broker is shutting down cleanly.
+func (n *Node) Stopping() bool { return n.process != nil && n.stopping }
+
+// EndedSince reports whether the broker has crashed or stopped at or after t.
+func (n *Node) EndedSince(t time.Duration) bool {
+	return n.starts > 1 && n.ended >= t || n.process == nil || n.stopping
+}
+
+// IsActiveMQ reports whether the broker imitates ActiveMQ.
+func (n *Node) IsActiveMQ() bool { return n.cfg.ActiveMQ }
+
+// Stores reports whether the broker is persistent.
+func (n *Node) Stores() bool { return n.options.Persistent }
+
+// expires reports whether the broker gives a time to live to messages without one.
+func (n *Node) expires() bool {
+	t := n.options.TimeStamping
+	return t != nil && t.ZeroExpirationOverride > 0
+}
+
+// Policy returns the broker's policy for a destination.
+func (n *Node) Policy(d message.Destination) *policy.Entry {
+	return cmp.Or(n.options.Policies, &policy.Map{}).Find(d)
+}
+
+// LimitFreeSpace leaves freeBytes on the disks of the store and the temp store, including a reserve
+// of 8,000 bytes.
+func (n *Node) LimitFreeSpace(freeBytes int64) {
+	n.w.trace("%s: %d bytes are left on its disks", n.cfg.Name, freeBytes)
+	for _, x := range n.disks() {
+		x.store.SetCapacity(x.store.Space().UsedBytes+freeBytes, 8000)
+	}
 }

@@ -2,6 +2,6 @@
 
 package sim
 
-// raced says that the race detector watches: a seed takes ten times as long, and one goroutine a
-// world has no races to find.
+// raced is true under the race detector. Seeds then take ten times as long, and a world has only
+// one goroutine, so few seeds suffice.
 const raced = true

@@ -9,11 +9,12 @@ import (
 	"hopwire/internal/policy"
 )
 
-// Rights are what some users may do at a broker; who is not in it may do everything. It may be
-// changed while the broker is down.
+// Rights lists the grants of restricted users on a broker. Users that are not listed may do
+// everything. It may be changed while the broker is down.
 type Rights map[string][]Grant
 
-// Grant is a user's rights to what a pattern takes: letters of rwa, for read, write and admin.
+// Grant gives rights to the destinations that match To. Letters is a subset of "rwa", for read,
+// write and admin.
 type Grant struct {
 	Letters string
 	To      message.Destination
@@ -31,22 +32,22 @@ func (r Rights) May(p *message.Principal, right broker.Right, d message.Destinat
 	return !bound || d.IsTemp()
 }
 
-// Groups implements broker.Authorizer: users have their rights by themselves.
+// Groups implements broker.Authorizer. There are no groups.
 func (Rights) Groups(broker.Right, message.Destination) []string { return nil }
 
-// Authenticate implements broker.Authenticator: it lets everybody in.
+// Authenticate implements broker.Authenticator. It accepts every login.
 func (r Rights) Authenticate(userName, _ string) (message.Principal, error) {
 	return message.Principal{User: userName}, nil
 }
 
-// apply has a broker ask for rights, if it has any.
+// apply turns authorization on, unless r is nil.
 func (r Rights) apply(o *broker.Options) {
 	if r != nil {
 		o.Authorizer, o.Authenticator = r, r
 	}
 }
 
-// user gives who a connector's bridges are at home.
+// user returns the local user of a connector's bridges.
 func (r Rights) user(o *bridge.Options) *message.Principal {
 	if r == nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 
 var colors = []string{"red", "green", "blue", "grey"}
 
-// selecting is a network in which nothing replays, with consumers that take some colors.
+// selecting is a network without replay, whose consumers select by color.
 type selecting struct {
 	w            *World
 	rnd          *rand.Rand
@@ -27,12 +27,12 @@ type app struct {
 	color string
 }
 
-func colored(color string) Mail {
+func colored(color string) MessageSpec {
 	var m message.Message
 	if err := m.SetProperties(message.Property{Name: "color", Value: color}); err != nil {
 		panic(err)
 	}
-	return Mail{To: queueQ, Properties: m.Properties}
+	return MessageSpec{To: queueQ, Properties: m.Properties}
 }
 
 func newSelecting(seed uint64) *selecting {
@@ -43,7 +43,7 @@ func newSelecting(seed uint64) *selecting {
 		s.w.Broker(NodeConfig{Name: nameOf(i)})
 	}
 	for i := 1; i < n; i++ {
-		s.link(i, s.rnd.IntN(i)) // a tree, and then some
+		s.link(i, s.rnd.IntN(i)) // a tree; more links follow
 	}
 	for range s.rnd.IntN(3) {
 		if i, j := s.rnd.IntN(n), s.rnd.IntN(n); i > j {
@@ -84,7 +84,7 @@ func (s *selecting) churn() {
 			s.opened++
 			c := s.w.Client(fmt.Sprint("consumer ", s.opened))
 			c.Connect(nodes[s.rnd.IntN(len(nodes))])
-			c.Consume(Wants{From: queueQ, Selector: "color='" + color + "'"})
+			c.Consume(ConsumerSpec{From: queueQ, Selector: "color='" + color + "'"})
 			s.takes[color]++
 			s.apps = append(s.apps, app{c, color})
 		}
@@ -102,7 +102,7 @@ func (s *selecting) churn() {
 	s.w.Run(20 * time.Second)
 }
 
-// send sends to all, and gives how many of each color nobody takes, by broker.
+// send sends on every broker, and returns per broker how many messages no consumer selects.
 func (s *selecting) send() map[string]int64 {
 	stays := map[string]int64{}
 	for _, n := range s.w.Nodes() {

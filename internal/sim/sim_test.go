@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// seedsOf gives how many seeds a run has: HOPWIRE_SOAK=n takes n, short tests few.
+// seedsOf returns the number of seeds to play: n with HOPWIRE_SOAK=n, and few in short tests.
 func seedsOf(t *testing.T) uint64 {
 	if s := os.Getenv("HOPWIRE_SOAK"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 64)
@@ -42,8 +42,8 @@ func sweep(first, count uint64, f func(seed uint64)) {
 
 func nameOf(i int) string { return string(rune('a' + i)) }
 
-// Few reports whether a test plays few seeds.
+// Few reports whether tests should play only a few seeds.
 func Few() bool { return testing.Short() || raced }
 
-// within gives a random time up to d.
+// within returns a random duration up to d.
 func (w *World) within(d time.Duration) time.Duration { return within(w.rnd, d) }

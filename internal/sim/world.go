@@ -5,25 +5,27 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"time"
+
+	"hopwire/internal/bridge"
 )
 
-// epoch is the time of day at which every world begins, in ms since 1970.
+// epoch is the wall time at which every world begins, in Unix milliseconds.
 const epoch = 1_700_000_000_000
 
-// stallEvents is how many events may happen without time going on before the world takes it for
-// a livelock.
-const stallEvents = 200_000
+// livelockEvents is the number of events at one instant above which the world panics with a
+// livelock.
+const livelockEvents = 200_000
 
-// Options say how a world behaves where nothing else is said.
+// Options are the basic parameters of a world.
 type Options struct {
-	Latency    time.Duration // of a command between brokers or to a client; default 1 ms
-	Jitter     time.Duration // up to this much is added to each; default none
-	DiskDelay  time.Duration // of one commit or read; default 2 ms
-	DiskJitter time.Duration // up to this much is added; default none
-	TurnEvents int           // a turn ends after so many events; default 1000
-	Flying     int           // messages on their way from one end that want no more; 0 is no bound
-	Trusted    bool          // applications without a user are let in, and have all rights
-	// Trace gets one line for each thing that happens; nil is none.
+	Latency            time.Duration // of every command; default 1 ms
+	Jitter             time.Duration // the most random extra latency; default none
+	DiskDelay          time.Duration // of one commit or read; default 2 ms
+	DiskJitter         time.Duration // the most random extra disk delay; default none
+	EventsPerIteration int           // the most events per loop iteration; default 1000
+	MaxInTransit       int           // messages in transit that fill a connection; 0 means no limit
+	Trusted            bool          // applications without a user have all rights
+	// Trace, if not nil, receives one line per event.
 	Trace func(line string)
 }
 
@@ -34,56 +36,56 @@ func (o Options) withDefaults() Options {
 	if o.DiskDelay == 0 {
 		o.DiskDelay = 2 * time.Millisecond
 	}
-	if o.TurnEvents == 0 {
-		o.TurnEvents = 1000
+	if o.EventsPerIteration == 0 {
+		o.EventsPerIteration = 1000
 	}
 	return o
 }
 
-// World is brokers, clients and what is between them, under one clock. It runs on one goroutine.
+// World holds brokers, clients and their connections under one clock. It runs on one goroutine.
 type World struct {
 	opt   Options
 	seed  uint64
 	rnd   *rand.Rand
 	now   time.Duration
 	order uint64
-	// Most events come within milliseconds, and most that wait are timers of seconds: kept apart,
-	// the first do not pass through the second.
+	// Most events are due within milliseconds, while most queued events are timers of seconds. Two
+	// heaps keep the frequent ones from being sorted past the others.
 	near, far eventHeap
 	stall     int
 
 	nodes  []*Node
 	cables []*cable
-	// manager is that of the clients' transactions; nil when they have one phase.
-	manager *manager
-	tap     func(from, to string, cmd any)
-	ledger  *Ledger
-	notes   []string // what no run may show: refused acknowledgements and the like
+	// txManager is nil unless transactions are XA branches.
+	txManager *txManager
+	tap       func(from, to string, cmd any)
+	ledger    *Ledger
+	notes     []string // see Notes
 }
 
-// New makes an empty world.
+// New creates an empty world.
 func New(seed uint64, o Options) *World {
 	w := &World{opt: o.withDefaults(), seed: seed, rnd: rand.New(rand.NewPCG(seed, 0x5ee_d0f_a11))}
 	w.ledger = newLedger(w)
 	return w
 }
 
-// Now is the time since the world began.
+// Now returns the time since the world began.
 func (w *World) Now() time.Duration { return w.now }
 
-// Wall is the true time of day, in ms since 1970.
+// Wall returns the true wall time, in Unix milliseconds.
 func (w *World) Wall() int64 { return epoch + w.now.Milliseconds() }
 
-// Rand is the world's source of chance.
+// Rand returns the world's random source.
 func (w *World) Rand() *rand.Rand { return w.rnd }
 
-// Ledger is what the world knows of all messages.
+// Ledger returns the world's record of all messages.
 func (w *World) Ledger() *Ledger { return w.ledger }
 
-// Notes are the things that happened and should not have, whatever the faults.
+// Notes lists the incidents that no fault can excuse, such as a refused acknowledgement.
 func (w *World) Notes() []string { return w.notes }
 
-// Tap shows f every command that crosses between two brokers when it arrives.
+// Tap calls f for every command when it arrives over a connection.
 func (w *World) Tap(f func(from, to string, cmd any)) { w.tap = f }
 
 func (w *World) note(format string, args ...any) {
@@ -98,9 +100,9 @@ func (w *World) trace(format string, args ...any) {
 	}
 }
 
-// chance gives a part of the world a source of its own, so that what it draws stays the same when
-// other parts are left out of a story.
-func (w *World) chance(part string) *rand.Rand {
+// randFor returns a separate random source for one part of the world, so that the part behaves the
+// same when shrinking removes other parts.
+func (w *World) randFor(part string) *rand.Rand {
 	h := fnv.New64a()
 	h.Write([]byte(part))
 	return rand.New(rand.NewPCG(w.seed, h.Sum64()))
@@ -113,24 +115,25 @@ func within(r *rand.Rand, d time.Duration) time.Duration {
 	return time.Duration(r.Int64N(int64(d) + 1))
 }
 
-// event is something that will happen.
+// event is an action scheduled for a point in time.
 type event struct {
-	at    time.Duration
-	order uint64
-	what  happening
+	at     time.Duration
+	order  uint64
+	action action
 }
 
-// happening is what an event does. The frequent ones are objects that exist anyway, not closures.
-type happening interface{ happen() }
+// action is the body of an event. Frequent actions are existing objects, to avoid allocating
+// closures.
+type action interface{ run() }
 
 type call func()
 
-func (f call) happen() { f() }
+func (f call) run() { f() }
 
-// After lets f happen d from now.
+// After schedules f to run d from now.
 func (w *World) After(d time.Duration, f func()) { w.after(d, call(f)) }
 
-func (w *World) after(d time.Duration, what happening) {
+func (w *World) after(d time.Duration, what action) {
 	events := &w.near
 	if d >= time.Second/4 {
 		events = &w.far
@@ -139,7 +142,7 @@ func (w *World) after(d time.Duration, what happening) {
 	events.push(event{w.now + max(0, d), w.order, what})
 }
 
-// Run lets the world go on for d.
+// Run advances the world by d.
 func (w *World) Run(d time.Duration) {
 	end := w.now + d
 	for h := w.next(); len(*h) > 0 && (*h)[0].at <= end; h = w.next() {
@@ -148,7 +151,7 @@ func (w *World) Run(d time.Duration) {
 	w.now = end
 }
 
-// next gives the heap that has the next event.
+// next returns the heap that holds the next event.
 func (w *World) next() *eventHeap {
 	if len(w.near) == 0 || len(w.far) > 0 && w.far[0].before(&w.near[0]) {
 		return &w.far
@@ -160,13 +163,13 @@ func (w *World) step(e event) {
 	if e.at > w.now {
 		w.now, w.stall = e.at, 0
 	}
-	if w.stall++; w.stall > stallEvents {
+	if w.stall++; w.stall > livelockEvents {
 		panic(fmt.Sprintf("sim: %d events at %v without an end", w.stall, w.now))
 	}
-	e.what.happen()
+	e.action.run()
 }
 
-// Node gives a broker by its name, nil for none.
+// Node returns the broker with the given name, or nil.
 func (w *World) Node(name string) *Node {
 	for _, n := range w.nodes {
 		if n.cfg.Name == name {
@@ -176,22 +179,22 @@ func (w *World) Node(name string) *Node {
 	return nil
 }
 
-// Nodes gives all brokers in the order of their making.
+// Nodes returns all brokers, oldest first.
 func (w *World) Nodes() []*Node { return w.nodes }
 
-// eventHeap has the next event first. By container/heap, which boxes each event and swaps them step
-// by step, it took an eighth of a run.
+// eventHeap is a min-heap of events. It is written by hand, because container/heap allocates for
+// each event and was a large share of a run's time.
 type eventHeap []event
 
 func (e *event) before(o *event) bool { return e.at < o.at || e.at == o.at && e.order < o.order }
 
 func (h *eventHeap) push(e event) {
 	*h = append(*h, e)
-	h.rise(len(*h)-1, e)
+	h.siftUp(len(*h)-1, e)
 }
 
-// rise puts an event into the hole at i, or above it.
-func (h eventHeap) rise(i int, e event) {
+// siftUp places an event in the free slot at i, or above it.
+func (h eventHeap) siftUp(i int, e event) {
 	for ; i > 0 && e.before(&h[(i-1)/2]); i = (i - 1) / 2 {
 		h[i] = h[(i-1)/2]
 	}
@@ -207,7 +210,62 @@ func (h *eventHeap) pop() event {
 		}
 		all[hole], hole = all[child], child
 	}
-	all.rise(hole, all[last])
+	all.siftUp(hole, all[last])
 	all[last], *h = event{}, all[:last]
 	return first
 }
+
+// Link is one address of a connector, with the broker that it leads to.
+type Link struct {
+	From, To *Node // To is nil if no broker of the world has the address
+	URI      string
+	Options  *bridge.Options
+}
+
+// Links returns all configured links, whether they are running or not.
+func (w *World) Links() []Link {
+	var all []Link
+	for _, n := range w.nodes {
+		for i := range n.connectors {
+			for _, uri := range n.connectors[i].URIs {
+				all = append(all, Link{n, w.Node(w.hostOf(uri)), uri, &n.connectors[i]})
+			}
+		}
+	}
+	return all
+}
+
+// CleanCopy returns a new world with the same brokers and connectors, and without planted faults.
+func (w *World) CleanCopy() *World {
+	t := New(w.seed, Options{Trusted: w.opt.Trusted})
+	for _, n := range w.nodes {
+		cfg := n.cfg
+		cfg.Fault = nil
+		twin := t.Broker(cfg)
+		for _, o := range n.connectors[min(len(twin.connectors), len(n.connectors)):] {
+			twin.Connect(o)
+		}
+	}
+	return t
+}
+
+// EndFaults heals all links, repairs all disks and starts all brokers. Clocks keep their skew.
+func (w *World) EndFaults() {
+	w.trace("the faults are over")
+	for _, c := range w.cables {
+		if c.refuses() != nil {
+			w.Heal(c.a, c.b)
+		}
+	}
+	for _, n := range w.nodes {
+		for _, x := range n.disks() {
+			x.slow, x.failPercent = 0, 0
+			x.store.SetCapacity(0, 0)
+		}
+		n.locked = false
+		n.Start()
+	}
+}
+
+// Deciding reports whether the transaction manager still has a branch to commit.
+func (w *World) Deciding() bool { return w.txManager != nil && len(w.txManager.decided) > 0 }

@@ -9,7 +9,7 @@ import (
 const balancing = `updateClusterClients="true" rebalanceClusterClients="true"
 	updateClusterClientsOnRemove="true"`
 
-// cluster plans brokers each of which has a bridge to all others.
+// cluster plans brokers that each have a bridge to all others.
 func cluster(t *testing.T, names ...string) (nodes []*node) {
 	for _, name := range names {
 		nodes = append(nodes, plan(t, name))
@@ -28,7 +28,7 @@ func clients(t *testing.T, n int, known ...*node) (apps []*app) {
 	return apps
 }
 
-// spread waits until the clients are at these brokers, all of them and no others.
+// spread waits until the clients are connected to exactly these brokers.
 func spread(t *testing.T, apps []*app, nodes ...*node) {
 	t.Helper()
 	want := map[string]bool{}
@@ -70,14 +70,14 @@ func TestN213N214ClientsFollowThreeBrokersThatLeaveAndRejoin(t *testing.T) {
 }
 
 func TestN213ClientsAreNotSentToThePortsOfBridgesNorBeyondTheFilter(t *testing.T) {
-	var nodes, doors []*node
+	var nodes, bridgePorts []*node
 	for _, name := range []string{"a", "b", "c", "other"} {
-		nodes, doors = append(nodes, plan(t, name)), append(doors, plan(t, name))
+		nodes, bridgePorts = append(nodes, plan(t, name)), append(bridgePorts, plan(t, name))
 	}
 	for i, n := range nodes {
 		n.listener = balancing + ` updateClusterFilter="a,[bc]"`
-		n.ports = `<transportConnector name="bridges" uri="` + doors[i].url + `"/>`
-		n.link(static(slices.Concat(doors[:i], doors[i+1:])...)).start()
+		n.ports = `<transportConnector name="bridges" uri="` + bridgePorts[i].url + `"/>`
+		n.link(static(slices.Concat(bridgePorts[:i], bridgePorts[i+1:])...)).start()
 	}
 	apps := clients(t, 30, nodes[:2]...)
 	spread(t, apps, nodes[:3]...)

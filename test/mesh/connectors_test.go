@@ -47,7 +47,7 @@ func TestN143ConnectorsComeAndGoWhileOthersRun(t *testing.T) {
 	}
 }
 
-func TestN202WhatCannotBeAddedIsRefusedWithItsReason(t *testing.T) {
+func TestN202AnInvalidConnectorIsRefusedWithItsReason(t *testing.T) {
 	a := plan(t, "a").link(static(plan(t, "b"))).start()
 	for text, want := range map[string]string{
 		element("static:(tcp://h:1)"):          "already has a network connector NC",
@@ -106,7 +106,7 @@ func TestN085ADuplexBridgeIsShownOnceOverRestarts(t *testing.T) {
 func TestN148AConnectorToItsOwnBrokerRests(t *testing.T) {
 	a := plan(t, "a")
 	a.link(static(a) + "&amp;maxReconnectDelay=3600000").start().logs("SELF_CONNECT")
-	wait.For(t, patience, "at rest", func() (string, bool) {
+	wait.For(t, timeout, "at rest", func() (string, bool) {
 		s := a.status()
 		return fmt.Sprintf("bridges %+v, incoming %+v", s.Bridges, s.Incoming),
 			s.Bridges[0].NextTryMs > 1_800_000 && len(s.Incoming) == 0
@@ -134,7 +134,7 @@ func TestN149N163ABridgeThroughAForwarderComesBack200Times(t *testing.T) {
 
 func noMoreThan(t *testing.T, goroutines int) {
 	t.Helper()
-	wait.For(t, patience, fmt.Sprint(goroutines, " goroutines"), func() (string, bool) {
+	wait.For(t, timeout, fmt.Sprint(goroutines, " goroutines"), func() (string, bool) {
 		return fmt.Sprint(runtime.NumGoroutine()), runtime.NumGoroutine() <= goroutines
 	})
 }
@@ -211,7 +211,7 @@ func TestABridgeGivesUpAfterMaxReconnectAttemptsUntilItIsStarted(t *testing.T) {
 	crosses(t, a.url, b.url)
 }
 
-func TestN159TheAcceptedHalfCountsBothWaysAndIsNotSteeredThere(t *testing.T) {
+func TestN159AnAcceptorCountsBothDirectionsAndCannotBeStoppedLocally(t *testing.T) {
 	hub := plan(t, "hub").start()
 	shop := plan(t, "shop").link(static(hub), `duplex="true"`).start()
 	dial(t, hub.url).consume("queue://UP")
@@ -248,7 +248,7 @@ func TestN159ACompressedMessageStaysSoBothWaysOfADuplexBridge(t *testing.T) {
 	}
 }
 
-func TestN187N252N319WhatCannotBridgeIsNamedAndTheRestRuns(t *testing.T) {
+func TestN187N252N319UnsupportedConnectorsAreNamedAndTheRestRuns(t *testing.T) {
 	a, b := plan(t, "a"), plan(t, "b").start()
 	a.networks = `<ldapNetworkConnector name="directory" uri="ldap://h:389"/>`
 	a.elements = `<jmsBridgeConnectors><jmsQueueConnector/></jmsBridgeConnectors>`

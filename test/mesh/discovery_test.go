@@ -35,7 +35,7 @@ func meshed(nodes []*node) {
 
 func TestN208ThreeBrokersByMulticastGiveEachSubscriberAllOnce(t *testing.T) {
 	const topic = "topic://T"
-	nodes := group(t, 3, `networkTTL="1"`) // else the demand waited for may be a passing detour
+	nodes := group(t, 3, `networkTTL="1"`) // otherwise the awaited demand may be a temporary detour
 	meshed(nodes)
 	var takes []func()
 	for _, n := range nodes {
@@ -71,7 +71,7 @@ func TestN257ManyBrokersByMulticastLeaveAndComeBack(t *testing.T) {
 	meshed(nodes)
 }
 
-func TestDuplexConnectorsThatFindEachOtherWorkAndAreTold(t *testing.T) {
+func TestDuplexConnectorsThatFindEachOtherWorkAndAreReported(t *testing.T) {
 	nodes := group(t, 2, `duplex="true"`)
 	nodes[0].shows(hopwire.Discovering, "b1", "b1")
 	nodes[0].logs("DUPLEX_MIRROR")

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	patience = time.Minute
-	quickly  = "?initialReconnectDelay=20&amp;useExponentialBackOff=false"
+	timeout = time.Minute
+	quickly = "?initialReconnectDelay=20&amp;useExponentialBackOff=false"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -33,16 +33,17 @@ type node struct {
 	name, url  string
 	file       string
 	listener   string // attributes of its transportConnector
-	policy     string // elements of that
+	policy     string // child elements of its transportConnector
 	ports      string // more transportConnector elements
 	networks   string // networkConnector elements
-	elements   string // others of the broker
-	data       string // its data folder; "" keeps nothing
+	elements   string // other child elements of the broker
+	data       string // its data directory; "" means non-persistent
 	log        wait.Output
 	attributes string // of the broker
 }
 
-// lastPort is below those of other tests and of the system, which might take one that is planned.
+// lastPort stays below the port ranges of other tests and of the system, which might otherwise take
+// a planned port.
 var lastPort = 10_000 + os.Getpid()%20*300
 
 func plan(t *testing.T, name string) *node {
@@ -65,7 +66,7 @@ func ok(t *testing.T, err error) {
 }
 
 func bound(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -89,7 +90,7 @@ func (n *node) link(uri string, attributes ...string) *node {
 	return n
 }
 
-// write replaces the broker's file at once.
+// write replaces the broker's configuration file atomically.
 func (n *node) write() {
 	n.t.Helper()
 	store := `persistent="false"`
@@ -125,11 +126,11 @@ func (n *node) stop() {
 
 func until(t *testing.T, want string, look func() string) {
 	t.Helper()
-	wait.For(t, patience, want, func() (string, bool) { got := look(); return got, got == want })
+	wait.For(t, timeout, want, func() (string, bool) { got := look(); return got, got == want })
 }
 
-// shows waits until the bridges are these: the peer's name of one that runs, the state of another,
-// "down" for all states between two links.
+// shows waits until the broker has exactly these bridges. A running bridge is given by its peer's
+// name, a stopped, away or discovering one by its state, and any other as "down".
 func (n *node) shows(want ...string) {
 	n.t.Helper()
 	until(n.t, fmt.Sprint(slices.Sorted(slices.Values(want))), func() string {
@@ -151,7 +152,7 @@ func (n *node) shows(want ...string) {
 
 func (n *node) logs(words string) {
 	n.t.Helper()
-	wait.For(n.t, patience, words, func() (string, bool) {
+	wait.For(n.t, timeout, words, func() (string, bool) {
 		return n.log.String(), strings.Contains(n.log.String(), words)
 	})
 }
@@ -187,7 +188,8 @@ func dial(t *testing.T, uri string, options ...client.Option) *app {
 	t.Helper()
 	c, err := client.Dial(bound(t), uri, options...)
 	ok(t, err)
-	t.Cleanup(func() { _ = c.Close(t.Context()) }) // that has ended, and cuts it
+	// the context has ended, so this cuts the connection
+	t.Cleanup(func() { _ = c.Close(t.Context()) })
 	s, err := c.Session(bound(t), client.AutoAck)
 	ok(t, err)
 	return &app{c, t, s}
@@ -204,7 +206,7 @@ func (a *app) send(to string, n int) {
 	}
 }
 
-// consume opens a consumer; take waits for n messages and gives the last.
+// consume opens a consumer. take waits for n messages and returns the last.
 func (a *app) consume(from string, o ...client.ConsumerOption) (take func(n int) *client.Message) {
 	a.t.Helper()
 	d, err := client.ParseDestination(from)

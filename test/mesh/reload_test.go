@@ -91,7 +91,7 @@ func TestAConnectorAddedByHandStaysUntilTheFileHasItsName(t *testing.T) {
 	a.shows("c", "d")
 }
 
-func TestAFileThatCannotBeFollowedIsToldAndChangesNothing(t *testing.T) {
+func TestAFailedReloadIsLoggedAndChangesNothing(t *testing.T) {
 	a, b := plan(t, "a"), plan(t, "b").start()
 	a.elements = follows
 	good := a.link(static(b)).start().networks

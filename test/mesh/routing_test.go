@@ -10,7 +10,7 @@ import (
 
 const duplex = `duplex="true"`
 
-// keeps waits until the broker's durable subscriptions have so many messages each.
+// keeps waits until the broker's durable subscriptions have these sizes.
 func (n *node) keeps(sizes ...int64) {
 	n.t.Helper()
 	until(n.t, fmt.Sprint(sizes), func() string {
@@ -27,7 +27,7 @@ func (n *node) subscriber() (*app, func(int) *client.Message) {
 	return a, a.consume("topic://T", client.WithDurable("s"))
 }
 
-// wantNumbers takes what app.send sent.
+// wantNumbers expects messages of app.send with these numbers.
 func wantNumbers(t *testing.T, take func(int) *client.Message, numbers ...int) {
 	t.Helper()
 	for _, n := range numbers {

@@ -32,7 +32,7 @@ and %d are open.
 `
 )
 
-// A row of the catalogue is number, title, tests, result and what ActiveMQ does.
+// catalogueRow matches the columns number, title, tests, result and ActiveMQ's behaviour.
 var catalogueRow = regexp.MustCompile(
 	`^(N\d{3})\t([^\t]+)\t([^\t]+)\t((holds|differs|later|open)[^\t]*)\t([^\t]+)\n$`)
 
@@ -79,7 +79,7 @@ func catalogue(t *testing.T) (lines []string) {
 	return lines
 }
 
-// testsOfTheTree gives the file of each script and test function.
+// testsOfTheTree maps each script and test function to its file.
 func testsOfTheTree(t *testing.T) map[string]string {
 	files, function := map[string]string{}, regexp.MustCompile(`\nfunc (Test\w+)`)
 	err := fs.WalkDir(os.DirFS(root), ".", func(path string, d fs.DirEntry, err error) error {

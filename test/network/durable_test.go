@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// story is a script that is too long to be read, and is written by a test.
+// story builds a script that is too long to write by hand.
 type story struct {
 	strings.Builder
 	played *script.Script
@@ -20,7 +20,7 @@ func (s *story) add(format string, args ...any) {
 	fmt.Fprintf(s, strings.ReplaceAll(format, "; ", "\n")+"\n", args...)
 }
 
-// prints plays what was added since the last time.
+// prints plays the commands added since the last call, and checks their output.
 func (s *story) prints(t *testing.T, want string) {
 	t.Helper()
 	if s.played == nil {
@@ -97,7 +97,7 @@ func TestN160AConnectorThatIsStoppedAndStartedForwardsAgain(t *testing.T) {
 	s.prints(t, "C got 3: m0-m4/2\nD got 3: m1-m5/2\n")
 }
 
-func TestN223ALoginThatIsRefusedIsOneFailureWhateverTheNumberOfProxies(t *testing.T) {
+func TestN223ARefusedLoginIsOneFailureWhateverTheNumberOfNetworkDurables(t *testing.T) {
 	var s story
 	s.add("broker a; broker b; link a->b name=F1")
 	for i := range 50 {

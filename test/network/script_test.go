@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// TestNetworkScripts holds the brokers to every script.
+// TestNetworkScripts plays every script and compares its transcript.
 func TestNetworkScripts(t *testing.T) {
 	files, err := filepath.Glob("[nb][0-9]*.txt")
 	if err != nil || len(files) == 0 {
@@ -34,7 +34,7 @@ func TestNetworkScripts(t *testing.T) {
 	}
 }
 
-// commandsOf puts a block together again: its first line comes taken apart.
+// commandsOf reassembles a block, whose first line datadriven has already parsed.
 func commandsOf(d *datadriven.TestData) string {
 	first := []string{d.Cmd}
 	for _, a := range d.CmdArgs {

@@ -14,9 +14,9 @@ import (
 
 // application is a consumer of a script, over all its connections.
 type application struct {
-	group string // its queue; its own name if nobody competes with it
-	slow  bool   // it works on each message
-	hasty bool   // it gives up on replies
+	group string // its queue, or its own name if it has no competitors
+	slow  bool   // it takes time for each message
+	hasty bool   // it stops waiting for replies after a timeout
 	leave func()
 
 	mu  sync.Mutex
@@ -36,17 +36,17 @@ func (p *play) note(a *application, m *client.Message) {
 	p.moves.Add(1)
 }
 
-// visit is one connection. What goes wrong with it after its making is left to the counts: scripts
-// stop brokers under their applications.
-type visit struct {
+// connection is one client connection. Errors after connecting are ignored and show only in the
+// counts, because scripts stop brokers while applications are connected.
+type connection struct {
 	conn     *client.Conn
 	session  *client.Session
 	producer *client.Producer
-	work     func(func(context.Context)) // runs beside the script until leave
+	work     func(func(context.Context)) // runs a function concurrently until leave
 	leave    func()
 }
 
-func (p *play) visit(c command, mode client.AckMode) *visit {
+func (p *play) connect(c command, mode client.AckMode) *connection {
 	ctx, cancel := context.WithCancel(context.Background())
 	options := []client.Option{client.WithLogin(c.Options["user"], c.Options["password"]),
 		client.WithErrorHandler(func(error) {})}
@@ -55,11 +55,11 @@ func (p *play) visit(c command, mode client.AckMode) *visit {
 	}
 	var working sync.WaitGroup
 	conn, err := client.Dial(ctx, "tcp://"+p.nodes[c.Words[0]].addr(), options...)
-	v := &visit{conn: conn, work: func(f func(context.Context)) { working.Go(func() { f(ctx) }) }}
+	v := &connection{conn: conn, work: func(f func(context.Context)) { working.Go(func() { f(ctx) }) }}
 	v.leave = func() {
 		cancel()
 		working.Wait()
-		bounded, stop := context.WithTimeout(context.Background(), stillness)
+		bounded, stop := context.WithTimeout(context.Background(), idleTimeout)
 		defer stop()
 		_ = conn.Close(bounded) // its broker may be gone
 	}
@@ -83,7 +83,7 @@ func (c command) number(name string, otherwise int) int {
 }
 
 func (c command) time(name string) time.Duration {
-	d, _ := time.ParseDuration(c.Options[name]) // the simulation has read it
+	d, _ := time.ParseDuration(c.Options[name]) // the simulation has validated it
 	return d
 }
 
@@ -95,7 +95,7 @@ func (c command) destination() *client.Destination {
 	return client.Queue(name)
 }
 
-// pause reports false when the application leaves meanwhile.
+// pause sleeps for d, and returns false if the application leaves meanwhile.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -106,14 +106,14 @@ func pause(ctx context.Context, d time.Duration) bool {
 }
 
 // enter connects the application that a command names.
-func (p *play) enter(c command) (*application, *visit) {
+func (p *play) enter(c command) (*application, *connection) {
 	a := p.applications[c.as()]
 	if a == nil {
 		a = &application{group: c.as(), leave: func() {}}
 		p.applications[c.as()] = a
 	}
 	a.leave()
-	v := p.visit(c, client.ClientAck)
+	v := p.connect(c, client.ClientAck)
 	a.leave = v.leave
 	return a, v
 }
@@ -127,7 +127,7 @@ func (p *play) sub(c command) {
 	p.consume(c, a, v, c.destination())
 }
 
-func (p *play) consume(c command, a *application, v *visit, from *client.Destination) {
+func (p *play) consume(c command, a *application, v *connection, from *client.Destination) {
 	k, err := v.session.Consumer(p.t.Context(), from, client.WithDurable(c.Options["durable"]),
 		client.WithPrefetchSize(int32(c.number("prefetch", 1000))),
 		client.WithSelector(c.Options["selector"]))
@@ -139,7 +139,7 @@ func (p *play) consume(c command, a *application, v *visit, from *client.Destina
 				return
 			}
 			if c.has("reply") && m.ReplyTo != nil {
-				_ = v.producer.Reply(ctx, m, client.NewEmpty()) // the asker's count tells
+				_ = v.producer.Reply(ctx, m, client.NewEmpty()) // a failure shows in the requester's count
 			}
 			if p.note(a, m); c.Options["ack"] != "manual" && m.Ack() != nil {
 				return
@@ -166,21 +166,21 @@ func (p *play) unsubscribe(c command) {
 }
 
 func (p *play) make(c command) {
-	k, err := p.visit(c, client.AutoAck).session.Producer(p.t.Context(), c.destination())
+	k, err := p.connect(c, client.AutoAck).session.Producer(p.t.Context(), c.destination())
 	ok(p.t, err)
 	ok(p.t, k.Close(p.t.Context()))
 }
 
 func (p *play) delete(c command) {
-	ok(p.t, p.visit(c, client.AutoAck).conn.RemoveDestination(p.t.Context(), c.destination()))
+	ok(p.t, p.connect(c, client.AutoAck).conn.RemoveDestination(p.t.Context(), c.destination()))
 }
 
-// post sends one message of a command; all options of that become properties.
-func (p *play) post(ctx context.Context, c command, v *visit, replyTo *client.Destination) {
+// post sends one message for a command. All the command's options become properties.
+func (p *play) post(ctx context.Context, c command, v *connection, replyTo *client.Destination) {
 	m := client.NewBytes(make([]byte, c.number("body", 0)))
 	m.Type, m.GroupID, m.ReplyTo = c.Options["type"], c.Options["group"], replyTo
 	for name, value := range c.Options {
-		_ = m.SetProperty(name, value) // any text fits
+		_ = m.SetProperty(name, value) // a string is always valid
 	}
 	options := []client.SendOption{client.To(c.destination()), client.TTL(c.time("expires"))}
 	if c.has("volatile") {
@@ -196,7 +196,7 @@ func (p *play) send(c command) {
 	if c.has("commit") || c.has("rollback") {
 		mode = client.Transacted
 	}
-	v := p.visit(c, mode)
+	v := p.connect(c, mode)
 	v.work(func(ctx context.Context) {
 		for left := c.number("n", 1); left > 0 && ctx.Err() == nil; left-- {
 			p.post(ctx, c, v, nil)
@@ -237,7 +237,7 @@ func (p *play) converse(c command) {
 				return
 			}
 			p.post(ctx, c, v, temp)
-			bounded, stop := context.WithTimeout(ctx, cmp.Or(c.time("wait"), stillness/2))
+			bounded, stop := context.WithTimeout(ctx, cmp.Or(c.time("wait"), idleTimeout/2))
 			if m, err := k.Receive(bounded); err == nil && m.Ack() == nil {
 				p.note(a, m)
 			}

@@ -18,12 +18,12 @@ import (
 	"hopwire/test/wait"
 )
 
-// engine is one broker. It obeys "start" and "link" with an element of XML and "stop"; it counts
-// "temps", "proxies", and the "size" of a queue.
+// engine controls one broker. The commands "start" and "link" take an XML element and "stop" takes
+// nothing. "temps", "proxies" (network durables) and "size" (of a queue) return a count.
 type engine func(word, argument string) (int, error)
 
-// ours is a Hopwire broker in this process.
-func ours(log *wait.Output) engine {
+// hopwireEngine runs a Hopwire broker in this process.
+func hopwireEngine(log *wait.Output) engine {
 	var b *hopwire.Broker
 	ctx := context.Background()
 	return func(word, argument string) (int, error) {
@@ -67,8 +67,7 @@ func countIn(s *hopwire.Status, what, queue string) (n int) {
 	return n
 }
 
-// host is the address of the JVM in which all real brokers run: one of its own would cost each
-// of them seconds.
+// host is the address of the JVM that runs all ActiveMQ brokers. A JVM for each would cost seconds.
 type host string
 
 func startHost(t *testing.T) host {
@@ -81,15 +80,15 @@ func startHost(t *testing.T) host {
 	ok(t, err)
 	ok(t, cmd.Start())
 	t.Cleanup(func() { ok(t, errors.Join(in.Close(), cmd.Wait())) })
-	wait.For(t, patience, "a JVM that listens", func() (string, bool) {
+	wait.For(t, timeout, "a JVM that listens", func() (string, bool) {
 		conn, err := net.Dial("tcp", "127.0.0.1:"+port)
 		return said.String(), err == nil && conn.Close() == nil
 	})
 	return host("127.0.0.1:" + port)
 }
 
-// real is an ActiveMQ broker.
-func (h host) real(t *testing.T) engine {
+// activeMQEngine runs an ActiveMQ broker in the JVM.
+func (h host) activeMQEngine(t *testing.T) engine {
 	conn, err := net.Dial("tcp", string(h))
 	ok(t, err)
 	t.Cleanup(func() { conn.Close() })

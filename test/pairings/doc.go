@@ -1,10 +1,10 @@
-// Package pairings plays the network scripts of two and of three brokers (package network) over
-// TCP, with the real ActiveMQ at each place. The simulation plays each script beside it and says
-// what the answers should be. Hopwire brokers alone must give those; a mixture must be no further
-// from them than real brokers alone are. `make pairings` runs it; it takes minutes.
+// Package pairings plays the two- and three-broker scripts of test/network over TCP, with a real
+// ActiveMQ broker in each position. The simulation plays each script alongside and supplies the
+// expected results. Hopwire brokers alone must match them exactly. A mixed network may deviate no
+// more than ActiveMQ brokers alone do. `make pairings` runs the tests, which take minutes.
 //
-// Compared are numbers that do not depend on who is quicker: what the consumers of a queue got
-// together and each of a topic, how much of that twice, the sizes of queues, and how many proxies
-// and temporary destinations there are. A crash is a clean stop here, since the brokers share
-// processes; package interop kills them.
+// Only numbers that do not depend on timing are compared: how many messages the consumers of a
+// queue received together and each consumer of a topic, how many of those were duplicates, the
+// sizes of queues, and the numbers of network durables and temporary destinations. A crash is
+// played as a clean stop, because the brokers share processes; package interop tests real kills.
 package pairings

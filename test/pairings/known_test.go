@@ -1,6 +1,6 @@
 package pairings
 
-// unplayed are the scripts that cannot be compared with ActiveMQ 5.17.
+// unplayed lists the scripts that cannot be compared with ActiveMQ 5.17, with the reason.
 var unplayed = map[string]string{
 	"n045": "what its flapping consumers get depends on real time",
 	"n197": "it shows where a message waits here, which ActiveMQ decides otherwise",

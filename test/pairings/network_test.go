@@ -23,13 +23,13 @@ type node struct {
 	connectors []string
 }
 
-// way is what the connectors of one broker reach another by.
-type way struct {
+// linkProxy is the TCP proxy through which one broker's connectors reach another.
+type linkProxy struct {
 	*proxy.Proxy
 	from, to string
 }
 
-// ports are given out in turn, from a range that other tests and the system leave alone.
+// ports allocates ports in sequence, from a range that other tests and the system do not use.
 var ports atomic.Int32
 
 func (n *node) addr() string { return fmt.Sprint("127.0.0.1:", n.port) }
@@ -41,10 +41,10 @@ func (p *play) ask(n *node, word, argument string) int {
 }
 
 func (p *play) broker(c command) {
-	n := &node{engine: ours(p.log), xml: c.Broker, dir: p.t.TempDir(),
+	n := &node{engine: hopwireEngine(p.log), xml: c.Broker, dir: p.t.TempDir(),
 		port: 6100 + int(ports.Add(1))%3900}
 	if p.pairing[len(p.nodes)%len(p.pairing)] == 'A' {
-		n.engine = p.host.real(p.t)
+		n.engine = p.host.activeMQEngine(p.t)
 	}
 	p.nodes[c.Words[0]] = n
 	p.t.Cleanup(func() { p.stop(c) })
@@ -56,7 +56,7 @@ var brokerName = regexp.MustCompile(`brokerName="([^"]*)" dataDirectory="[^"]*"`
 func (p *play) start(c command) {
 	n := p.nodes[c.Words[0]]
 	xml := brokerName.ReplaceAllString(n.xml, fmt.Sprintf(`brokerName="${1}-%d" dataDirectory="%s"`+
-		` useJmx="false" useShutdownHook="false"`, n.port, n.dir)) // a JVM has each name once
+		` useJmx="false" useShutdownHook="false"`, n.port, n.dir)) // broker names must be unique in a JVM
 	xml = strings.TrimSuffix(xml, "</broker>")
 	own := "tcp://" + c.Words[0] + ":61616"
 	if !strings.Contains(xml, own) {
@@ -83,12 +83,13 @@ func (p *play) restart(c command) {
 
 func (p *play) unlink(c command) { p.nodes[c.Words[0]].connectors = nil }
 
-func (p *play) way(from, to string) way {
-	i := slices.IndexFunc(p.ways, func(w way) bool { return w.from == from && w.to == to })
+func (p *play) proxyFor(from, to string) linkProxy {
+	i := slices.IndexFunc(p.proxies, func(w linkProxy) bool { return w.from == from && w.to == to })
 	if i < 0 {
-		i, p.ways = len(p.ways), append(p.ways, way{proxy.Start(p.t, p.nodes[to].addr()), from, to})
+		i, p.proxies = len(p.proxies), append(p.proxies, linkProxy{proxy.Start(p.t, p.nodes[to].addr()),
+			from, to})
 	}
-	return p.ways[i]
+	return p.proxies[i]
 }
 
 func (p *play) link(c command) {
@@ -107,7 +108,8 @@ func (p *play) link(c command) {
 		lists += "</" + name + ">"
 	}
 	element := `<networkConnector xmlns="http://activemq.apache.org/schema/core" uri="static:(` +
-		p.way(c.Words[0], c.Words[1]).URL() + `)?initialReconnectDelay=200&amp;maxReconnectDelay=200"` +
+		p.proxyFor(c.Words[0], c.Words[1]).URL() +
+		`)?initialReconnectDelay=200&amp;maxReconnectDelay=200"` +
 		attributes + ">" + lists + "</networkConnector>"
 	n := p.nodes[c.Words[0]]
 	if n.connectors = append(n.connectors, element); n.up {
@@ -122,22 +124,22 @@ func kindOf(destination string) (kind, name string) {
 	return "queue", destination
 }
 
-// between makes a verb of something that is done to both ways between two brokers.
+// between returns a verb that acts on the proxies of both directions between two brokers.
 func between(do func(*proxy.Proxy)) func(*play, command) {
 	return func(p *play, c command) {
 		a, b, _ := strings.Cut(c.Words[0], "-")
-		do(p.way(a, b).Proxy)
-		do(p.way(b, a).Proxy)
+		do(p.proxyFor(a, b).Proxy)
+		do(p.proxyFor(b, a).Proxy)
 	}
 }
 
 func (p *play) clog(c command) {
 	a, b, _ := strings.Cut(c.Words[0], "->")
-	p.way(a, b).Stall(proxy.Up)
-	p.way(b, a).Stall(proxy.Down)
+	p.proxyFor(a, b).Stall(proxy.Up)
+	p.proxyFor(b, a).Stall(proxy.Down)
 }
 
-// run lets the time pass, but no more than some seconds of it in which nothing moves.
+// run waits for the given time, but ends early after idleTimeout without traffic.
 func (p *play) run(c command) {
 	d, err := time.ParseDuration(c.Words[0])
 	ok(p.t, err)
@@ -145,22 +147,22 @@ func (p *play) run(c command) {
 	p.until(func() bool { return time.Now().After(end) })
 }
 
-// stillness is longer than the scripts' replay delays, and shorter than the keep-alives' period.
-const stillness = 4 * time.Second
+// idleTimeout is longer than the scripts' replay delays, and shorter than the keep-alive period.
+const idleTimeout = 4 * time.Second
 
-// until waits for something as long as messages or bytes move.
+// until waits for done, as long as messages or bytes keep moving.
 func (p *play) until(done func() bool) {
 	began := time.Now()
 	moved, last := began, int64(-1)
 	for range time.Tick(50 * time.Millisecond) {
 		now := p.moves.Load()
-		for _, w := range p.ways {
+		for _, w := range p.proxies {
 			now += w.Passed(proxy.Up) + w.Passed(proxy.Down)
 		}
 		if now != last {
 			moved, last = time.Now(), now
 		}
-		if done() || time.Since(moved) > stillness || time.Since(began) > patience {
+		if done() || time.Since(moved) > idleTimeout || time.Since(began) > timeout {
 			return
 		}
 	}

@@ -18,10 +18,10 @@ import (
 	"hopwire/test/wait"
 )
 
-const patience = 5 * time.Minute
+const timeout = 5 * time.Minute
 
-// Pairings say who plays each broker of a network: Hopwire or ActiveMQ. The first has ours alone,
-// the last real ones alone.
+// A pairing assigns Hopwire (H) or ActiveMQ (A) to each broker of a network. The first pairing of
+// each list is all Hopwire, and the last all ActiveMQ.
 var (
 	pairs   = []string{"HH", "HA", "AH", "AA"}
 	triples = []string{"HHH", "AHH", "HAH", "HHA", "AAA"}
@@ -29,7 +29,7 @@ var (
 
 type command script.Command
 
-// verbs are those of the scripts that real brokers can be put through.
+// verbs holds the script commands that can be played against real brokers.
 var verbs = map[string]func(*play, command){
 	"broker": (*play).broker, "link": (*play).link, "unlink": (*play).unlink, "run": (*play).run,
 	"start": (*play).start, "stop": (*play).stop, "crash": (*play).stop,
@@ -47,8 +47,9 @@ var verbs = map[string]func(*play, command){
 	"durables": ofEach("proxies"),
 }
 
-// unasked are questions that ActiveMQ has no answer to, or whose answer depends on real time.
-var unasked = strings.Fields("links explain captured demand holds spooled longest rate ordered" +
+// skippedQueries are queries that ActiveMQ cannot answer, or whose result depends on real time.
+var skippedQueries = strings.Fields("links explain captured demand holds spooled longest rate" +
+	" ordered" +
 	" redelivered")
 
 // play is one script in one pairing.
@@ -61,10 +62,10 @@ type play struct {
 	place   int // the number of the command
 
 	nodes        map[string]*node
-	ways         []way
+	proxies      []linkProxy
 	applications map[string]*application
-	watched      map[string]int // how much each watcher sees in the simulation
-	moves        atomic.Int64   // sends and receipts
+	watched      map[string]int // how many messages each watcher sees in the simulation
+	moves        atomic.Int64   // messages sent and received
 	answers      []answer
 }
 
@@ -103,8 +104,8 @@ func playScripts(t *testing.T, pairings []string) {
 	}
 }
 
-// networkSize is the least n for which a script links its first n brokers among themselves, and the
-// next n, and so on; 0 if it links none.
+// networkSize returns the smallest n such that a script links its brokers only within consecutive
+// groups of n, or 0 if it has no links.
 func networkSize(commands []script.Command) int {
 	var names []string
 	var links [][2]int
@@ -129,7 +130,8 @@ func networkSize(commands []script.Command) int {
 
 func needsSimulation(commands []script.Command) (why string) {
 	for _, c := range commands {
-		if verbs[c.Verb] == nil && !slices.Contains(unasked, c.Verb) || c.Options["rights"] != "" ||
+		if verbs[c.Verb] == nil && !slices.Contains(skippedQueries, c.Verb) ||
+			c.Options["rights"] != "" ||
 			command(c).has("live") {
 			return "only the simulation can play: " + c.Text
 		}
@@ -156,7 +158,8 @@ func (h host) playAll(t *testing.T, pairings []string, commands []script.Command
 func (p *play) play(t *testing.T, commands []script.Command) {
 	p.t = t
 	for i, c := range commands {
-		out, err := p.sim.Play(strings.Replace(c.Text, " activemq", "", 1)) // the pairing says who is
+		// the pairing decides which brokers are ActiveMQ
+		out, err := p.sim.Play(strings.Replace(c.Text, " activemq", "", 1))
 		ok(t, err)
 		for name := range p.watched {
 			p.watched[name] += strings.Count("\n"+out, "\n"+name+": ")
@@ -169,14 +172,15 @@ func (p *play) play(t *testing.T, commands []script.Command) {
 	p.watchers()
 }
 
-// judge holds each pairing to the simulation, but for what real brokers alone miss as well.
+// judge compares each pairing with the simulation, allowing the deviations that ActiveMQ alone
+// shows too.
 func judge(t *testing.T, pairings []string, plays map[string]*play) {
 	theirs := plays[pairings[len(pairings)-1]].answers
 	if len(theirs) == 0 {
 		t.Skip("it asks nothing that both brokers answer")
 	}
 	for i, both := range theirs {
-		tell, off := t.Logf, ""
+		report, off := t.Logf, ""
 		for _, pairing := range pairings {
 			a := plays[pairing].answers[i]
 			if a.distance() == 0 {
@@ -184,11 +188,11 @@ func judge(t *testing.T, pairings []string, plays map[string]*play) {
 			}
 			off += fmt.Sprintf(", %s has %d", pairing, a.got)
 			if pairing == pairings[0] || a.distance() > both.distance() {
-				tell = t.Errorf
+				report = t.Errorf
 			}
 		}
 		if off != "" {
-			tell("%s: want %d%s", both.what, both.want, off)
+			report("%s: want %d%s", both.what, both.want, off)
 		}
 	}
 	for _, pairing := range pairings {

@@ -1,4 +1,4 @@
-// Package routing tries routing between Hopwire brokers on simulated meshes drawn from seeds, and
-// measures what demand costs. "go test -v ./test/routing" prints the figures; -seeds and -first say
-// which meshes are tried.
+// Package routing tests routing between Hopwire brokers on random simulated meshes, and measures
+// the cost of demand. "go test -v ./test/routing" prints the figures. The flags -seeds and -first
+// select the meshes.
 package routing

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/sim"
 )
 
-// subscribers are durable ones, one at each of some brokers.
+// subscribers holds one durable subscriber on each of several brokers.
 type subscribers struct {
 	*mesh
 	homes   []*sim.Node
@@ -17,11 +17,11 @@ type subscribers struct {
 	names   []message.Destination
 }
 
-// subscribe has them come, and some that are not durable.
+// subscribe connects the durable subscribers, and a few non-durable ones.
 func (m *mesh) subscribe(homes []*sim.Node) *subscribers {
 	s := &subscribers{mesh: m, homes: homes}
 	for _, n := range homes {
-		s.clients = append(s.clients, m.Client("at "+n.Name()).Steady())
+		s.clients = append(s.clients, m.Client("at "+n.Name()).WithFixedID())
 		s.names = append(s.names,
 			pick(m, []message.Destination{topic, topic, {Kind: message.Topic, Name: "T.>"}}))
 	}
@@ -33,15 +33,15 @@ func (m *mesh) subscribe(homes []*sim.Node) *subscribers {
 func (s *subscribers) connect() {
 	for i, c := range s.clients {
 		c.Connect(s.homes[i])
-		c.Consume(sim.Wants{From: s.names[i], Durable: "s"})
+		c.Consume(sim.ConsumerSpec{From: s.names[i], Durable: "s"})
 	}
 	s.Run(2 * time.Second)
 }
 
-func (s *subscribers) publish() { s.sendAtAll(mails(topic, 2)...) }
+func (s *subscribers) publish() { s.sendAtAll(messages(topic, 2)...) }
 
-// wantOnce fails if a subscriber has a message twice, or lacks one that is due.
-func (s *subscribers) wantOnce(due func(f *sim.Fate, at *sim.Node) bool) {
+// wantOnce fails if a subscriber received a message twice, or lacks one that is due.
+func (s *subscribers) wantOnce(due func(f *sim.History, at *sim.Node) bool) {
 	for _, f := range s.Ledger().Order {
 		got := map[*sim.Node]int{}
 		for _, d := range f.Deliveries {
@@ -57,18 +57,18 @@ func (s *subscribers) wantOnce(due func(f *sim.Fate, at *sim.Node) bool) {
 	}
 }
 
-func always(*sim.Fate, *sim.Node) bool { return true }
+func always(*sim.History, *sim.Node) bool { return true }
 
 func TestDurableSubscribersMissNothingAndGetNothingTwice(t *testing.T) {
 	eachMesh(t, policy.NewEntry(), func(m *mesh) {
 		s := m.subscribe(m.some(4))
-		m.shake(s.homes, s.publish)
+		m.injectFaults(s.homes, s.publish)
 		s.wantOnce(always)
 		for _, c := range s.clients {
 			c.Close()
 		}
 		m.Run(time.Second)
-		m.shake(nil, s.publish)
+		m.injectFaults(nil, s.publish)
 		s.connect()
 		crossed := map[[2]any]bool{}
 		m.Tap(func(_, to string, cmd any) {
@@ -79,7 +79,7 @@ func TestDurableSubscribersMissNothingAndGetNothingTwice(t *testing.T) {
 				crossed[[2]any{to, x.ID}] = true
 			}
 		})
-		for _, f := range m.calm(topic) {
+		for _, f := range m.sendWithoutFaults(topic) {
 			m.wantShortest(f)
 		}
 		s.wantOnce(always)
@@ -91,12 +91,12 @@ func TestDurableSubscribersAreReachedRoundABrokerThatStaysDown(t *testing.T) {
 		homes := m.some(4)
 		dead, s := homes[0], m.subscribe(homes[1:])
 		dead.Crash(false, 0)
-		m.Run(50 * time.Millisecond) // its neighbours know, and have no other route yet
+		m.Run(50 * time.Millisecond) // its neighbours have noticed, but have no other route yet
 		s.publish()
 		m.Run(10 * time.Second)
-		s.wantOnce(func(f *sim.Fate, at *sim.Node) bool {
-			_, way := m.distances(at)[f.At]
-			return way
+		s.wantOnce(func(f *sim.History, at *sim.Node) bool {
+			_, reachable := m.distances(at)[f.At]
+			return reachable
 		})
 		dead.Start()
 		m.Run(10 * time.Second)
@@ -107,7 +107,7 @@ func TestDurableSubscribersAreReachedRoundABrokerThatStaysDown(t *testing.T) {
 func TestNothingIsKeptForSubscribersThatLeftAmidFaults(t *testing.T) {
 	eachMesh(t, policy.NewEntry(), func(m *mesh) {
 		s, round := m.subscribe(m.some(3)), 0
-		m.shake(s.homes, func() {
+		m.injectFaults(s.homes, func() {
 			if round++; round > 4 && round-5 < len(s.homes) {
 				s.clients[round-5].Close()
 				m.Run(100 * time.Millisecond)

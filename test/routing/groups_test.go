@@ -10,11 +10,11 @@ import (
 	"hopwire/internal/sim"
 )
 
-// grouping is a mesh whose consumers note which groups they get.
+// grouping is a mesh whose consumers record which message groups they receive.
 type grouping struct {
 	*mesh
 	owners map[string]*sim.Client
-	split  int // messages that another consumer got than their group's living owner
+	split  int // messages that bypassed the live owner of their group
 }
 
 func leased(lease time.Duration) *policy.Entry {
@@ -25,7 +25,7 @@ func leased(lease time.Duration) *policy.Entry {
 
 func (g *grouping) join(at *sim.Node) *sim.Client {
 	c := g.client(at)
-	c.Consume(sim.Wants{From: queue, Handle: func(x *message.Message) {
+	c.Consume(sim.ConsumerSpec{From: queue, Handle: func(x *message.Message) {
 		if o := g.owners[x.GroupID]; o != nil && o != c && o.Node() != nil {
 			g.split++
 			g.t.Logf("at %v %s on %s got group %s of %s on %s, by %v", g.Now(), c.Name(), at.Name(),
@@ -38,7 +38,7 @@ func (g *grouping) join(at *sim.Node) *sim.Client {
 }
 
 func (g *grouping) send() {
-	list := mails(queue, 8)
+	list := messages(queue, 8)
 	for i := range list {
 		list[i].Group = fmt.Sprint("g", i)
 	}
@@ -46,7 +46,7 @@ func (g *grouping) send() {
 }
 
 func TestAGroupKeepsOneOwnerWhileThatLives(t *testing.T) {
-	const lease = 50 * time.Second // longer than a mesh is shaken
+	const lease = 50 * time.Second // longer than injectFaults takes
 	eachMesh(t, leased(lease), func(m *mesh) {
 		g := &grouping{mesh: m, owners: map[string]*sim.Client{}}
 		homes := []*sim.Node{pick(m, m.Nodes()), pick(m, m.Nodes()), pick(m, m.Nodes())}
@@ -55,7 +55,7 @@ func TestAGroupKeepsOneOwnerWhileThatLives(t *testing.T) {
 		g.send()
 		m.Run(lease)
 		g.join(homes[2])
-		m.shake(homes, g.send)
+		m.injectFaults(homes, g.send)
 		leaves.Close()
 		g.send()
 		m.Run(lease + 10*time.Second)
@@ -81,7 +81,7 @@ func TestGroupsAreSpreadAndHaveOneOwnerAgainAfterALongCut(t *testing.T) {
 	if n := splits(); n != 8 {
 		t.Errorf("%d of 8 groups have an owner on each side of the cut", n)
 	}
-	g.mend()
+	g.endFaults()
 	if n := splits(); n != 0 {
 		t.Errorf("%d groups still have two owners", n)
 	}

@@ -42,16 +42,16 @@ var (
 	}
 )
 
-// mesh is brokers with links in both directions, none of which has a TTL.
+// mesh is a set of brokers linked in both directions, without TTLs.
 type mesh struct {
 	*sim.World
 	t       *testing.T
 	edges   [][2]*sim.Node
 	clients int
-	doubled bool // each link is there twice
+	doubled bool // every link exists twice
 }
 
-// eachMesh plays on a mesh for each seed; all its destinations follow the policy.
+// eachMesh runs play on one mesh per seed. p is the policy of all destinations.
 func eachMesh(t *testing.T, p *policy.Entry, play func(*mesh)) {
 	for seed := *first; seed < *first+*seeds; seed++ {
 		s := shapes[seed%uint64(len(shapes))]
@@ -111,7 +111,7 @@ func connect(from, to *sim.Node, o bridge.Options) {
 
 func pick[T any](m *mesh, of []T) T { return of[m.Rand().IntN(len(of))] }
 
-// some gives from one to most different brokers.
+// some returns between one and most distinct brokers.
 func (m *mesh) some(most int) (nodes []*sim.Node) {
 	for _, i := range m.Rand().Perm(len(m.Nodes()))[:1+m.Rand().IntN(min(most, len(m.Nodes())))] {
 		nodes = append(nodes, m.Nodes()[i])
@@ -126,8 +126,8 @@ func (m *mesh) client(at *sim.Node) *sim.Client {
 	return c
 }
 
-// sendAtAll sends the mails at each broker that is up.
-func (m *mesh) sendAtAll(mails ...sim.Mail) {
+// sendAtAll sends the messages on every running broker.
+func (m *mesh) sendAtAll(mails ...sim.MessageSpec) {
 	for _, n := range m.Nodes() {
 		if n.Up() {
 			m.send(n, mails)
@@ -135,7 +135,7 @@ func (m *mesh) sendAtAll(mails ...sim.Mail) {
 	}
 }
 
-// distances gives the number of links to each broker that can be reached from one.
+// distances returns the number of hops from one broker to each reachable broker.
 func (m *mesh) distances(from *sim.Node) map[*sim.Node]int {
 	far := map[*sim.Node]int{from: 0}
 	for next := []*sim.Node{from}; len(next) > 0; next = next[1:] {
@@ -153,8 +153,9 @@ func (m *mesh) distances(from *sim.Node) map[*sim.Node]int {
 	return far
 }
 
-// shake cuts links and kills brokers other than the spared, with work in between, and mends all.
-func (m *mesh) shake(spared []*sim.Node, work func()) {
+// injectFaults alternates work with link cuts and with crashes of brokers that are not spared. It
+// then ends all faults.
+func (m *mesh) injectFaults(spared []*sim.Node, work func()) {
 	for range 8 {
 		work()
 		m.Run(time.Duration(m.Rand().IntN(40)) * time.Millisecond)
@@ -169,15 +170,15 @@ func (m *mesh) shake(spared []*sim.Node, work func()) {
 				n.Crash(noticed > 0, noticed)
 			}
 		default:
-			m.mend()
+			m.endFaults()
 		}
 		m.Run(time.Duration(m.Rand().IntN(1500)) * time.Millisecond)
 	}
-	m.mend()
+	m.endFaults()
 	m.Run(70 * time.Second)
 }
 
-func (m *mesh) mend() {
+func (m *mesh) endFaults() {
 	for _, e := range m.edges {
 		m.Heal(e[0].Name(), e[1].Name())
 		e[0].Start()
@@ -194,7 +195,7 @@ func status(n *sim.Node, name message.Destination) (s broker.DestinationStatus) 
 	return s
 }
 
-// wantNoDemand fails if anything is left of consumers that are gone.
+// wantNoDemand fails if any demand is left.
 func (m *mesh) wantNoDemand() {
 	for _, n := range m.Nodes() {
 		for _, c := range n.Connectors() {
@@ -207,8 +208,8 @@ func (m *mesh) wantNoDemand() {
 	}
 }
 
-// wantShortest fails if a message came by a longer way than there is.
-func (m *mesh) wantShortest(f *sim.Fate) {
+// wantShortest fails if a message did not take a shortest path.
+func (m *mesh) wantShortest(f *sim.History) {
 	for _, d := range f.Deliveries {
 		if want := m.distances(f.At)[d.Node]; len(d.Path) != want {
 			m.t.Errorf("%v came to %s by %v, which is %d links away", f.ID, d.Node.Name(), d.Path, want)

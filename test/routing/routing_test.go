@@ -10,14 +10,14 @@ import (
 	"hopwire/internal/sim"
 )
 
-func mails(to message.Destination, n int) []sim.Mail {
-	return slices.Repeat([]sim.Mail{{To: to}}, n)
+func messages(to message.Destination, n int) []sim.MessageSpec {
+	return slices.Repeat([]sim.MessageSpec{{To: to}}, n)
 }
 
 func (m *mesh) consumeAt(nodes []*sim.Node, from ...message.Destination) (clients []*sim.Client) {
 	for _, n := range nodes {
 		c := m.client(n)
-		c.Consume(sim.Wants{From: pick(m, from)})
+		c.Consume(sim.ConsumerSpec{From: pick(m, from)})
 		clients = append(clients, c)
 	}
 	m.Run(time.Second)
@@ -32,10 +32,10 @@ func (m *mesh) closeAll(clients []*sim.Client) {
 	m.wantNoDemand()
 }
 
-// calm sends at all brokers while nothing fails, and gives what became of it.
-func (m *mesh) calm(to message.Destination) []*sim.Fate {
+// sendWithoutFaults sends on all brokers and returns the histories of those messages.
+func (m *mesh) sendWithoutFaults(to message.Destination) []*sim.History {
 	before := len(m.Ledger().Order)
-	m.sendAtAll(mails(to, 5)...)
+	m.sendAtAll(messages(to, 5)...)
 	m.Run(5 * time.Second)
 	return m.Ledger().Order[before:]
 }
@@ -52,8 +52,8 @@ func TestQueuesDeliverEachMessageOnceThroughCrashesAndCuts(t *testing.T) {
 	eachMesh(t, policy.NewEntry(), func(m *mesh) {
 		homes := m.some(3)
 		clients := m.consumeAt(homes, queue)
-		m.shake(homes, func() { m.sendAtAll(mails(queue, 4)...) })
-		for _, f := range m.calm(queue) {
+		m.injectFaults(homes, func() { m.sendAtAll(messages(queue, 4)...) })
+		for _, f := range m.sendWithoutFaults(queue) {
 			m.wantShortest(f)
 		}
 		m.wantEachOnce()
@@ -74,12 +74,12 @@ func TestMessagesFollowAConsumerThatHopsWithReplay(t *testing.T) {
 	eachMesh(t, p, func(m *mesh) {
 		homes := m.some(4)
 		c := m.client(homes[0])
-		m.shake(homes, func() {
-			m.sendAtAll(mails(queue, 3)...)
+		m.injectFaults(homes, func() {
+			m.sendAtAll(messages(queue, 3)...)
 			m.Run(15 * time.Millisecond)
 			c.Close()
 			c = m.client(pick(m, homes))
-			c.Consume(sim.Wants{From: queue, Prefetch: 1, Work: 20 * time.Millisecond})
+			c.Consume(sim.ConsumerSpec{From: queue, Prefetch: 1, Work: 20 * time.Millisecond})
 		})
 		m.wantEachOnce()
 		m.closeAll([]*sim.Client{c})
@@ -93,9 +93,10 @@ func TestMessagesGoRoundABrokerThatStaysDown(t *testing.T) {
 		m.consumeAt([]*sim.Node{home}, queue)
 		dead.Crash(false, 0)
 		m.Run(time.Second)
-		for _, f := range m.calm(queue) {
-			if _, way := m.distances(home)[f.At]; way != (f.Finals == 1) {
-				m.t.Errorf("%v of %s: a way is %v, consumed %d times", f.ID, f.At.Name(), way, f.Finals)
+		for _, f := range m.sendWithoutFaults(queue) {
+			if _, reachable := m.distances(home)[f.At]; reachable != (f.Finals == 1) {
+				m.t.Errorf("%v of %s: reachable is %v, consumed %d times", f.ID, f.At.Name(), reachable,
+					f.Finals)
 			}
 			m.wantShortest(f)
 		}
@@ -105,7 +106,7 @@ func TestMessagesGoRoundABrokerThatStaysDown(t *testing.T) {
 	})
 }
 
-func TestTopicsReachEachBrokerByOneWay(t *testing.T) {
+func TestTopicsReachEachBrokerByOnePath(t *testing.T) {
 	type arrival struct {
 		at string
 		id message.MessageID
@@ -121,14 +122,14 @@ func TestTopicsReachEachBrokerByOneWay(t *testing.T) {
 			}
 			got[a] = true
 		}
-		m.Ledger().OnDeliver(func(d *sim.Delivery) { note(arrival{d.Client, d.Fate.ID}) })
-		m.shake(homes, func() { m.sendAtAll(mails(topic, 2)...) })
+		m.Ledger().OnDeliver(func(d *sim.Delivery) { note(arrival{d.Client, d.History.ID}) })
+		m.injectFaults(homes, func() { m.sendAtAll(messages(topic, 2)...) })
 		m.Tap(func(_, to string, cmd any) {
 			if x, ok := cmd.(*message.Message); ok && x.Destination == topic {
 				note(arrival{to, x.ID})
 			}
 		})
-		for _, f := range m.calm(topic) {
+		for _, f := range m.sendWithoutFaults(topic) {
 			if m.wantShortest(f); len(f.Deliveries) != len(homes) {
 				m.t.Errorf("%v came to %d of %d subscribers", f.ID, len(f.Deliveries), len(homes))
 			}
@@ -140,34 +141,34 @@ func TestTopicsReachEachBrokerByOneWay(t *testing.T) {
 func TestSelectorsLeadMessagesThroughCrashesAndCuts(t *testing.T) {
 	eachMesh(t, policy.NewEntry(), func(m *mesh) {
 		var homes []*sim.Node
-		var list []sim.Mail
+		var list []sim.MessageSpec
 		for _, color := range []string{"red", "red", "green", "blue"} {
 			n := pick(m, m.Nodes())
-			m.client(n).Consume(sim.Wants{Selector: "JMSType='" + color + "'",
+			m.client(n).Consume(sim.ConsumerSpec{Selector: "JMSType='" + color + "'",
 				From: pick(m, []message.Destination{queue, {Kind: message.Queue, Name: "*"}})})
-			homes, list = append(homes, n), append(list, sim.Mail{To: queue, Type: color})
+			homes, list = append(homes, n), append(list, sim.MessageSpec{To: queue, Type: color})
 		}
-		m.shake(homes, func() { m.sendAtAll(list...) })
+		m.injectFaults(homes, func() { m.sendAtAll(list...) })
 		m.wantEachOnce()
 	})
 }
 
-func TestRepliesFindTheirWayAndLeaveNoMirror(t *testing.T) {
+func TestRepliesAreRoutedAndLeaveNoRemoteTempDestination(t *testing.T) {
 	eachMesh(t, policy.NewEntry(), func(m *mesh) {
 		ends := []*sim.Node{pick(m, m.Nodes()), pick(m, m.Nodes())}
 		server, asker := m.client(ends[0]), m.client(ends[1])
-		server.Consume(sim.Wants{From: queue, Handle: func(x *message.Message) {
-			server.Send(sim.Mail{To: x.ReplyTo}, func(error) {})
+		server.Consume(sim.ConsumerSpec{From: queue, Handle: func(x *message.Message) {
+			server.Send(sim.MessageSpec{To: x.ReplyTo}, func(error) {})
 		}})
 		m.Run(time.Second)
 		temp := asker.Temp()
-		replies := asker.Consume(sim.Wants{From: temp})
+		replies := asker.Consume(sim.ConsumerSpec{From: temp})
 		for want := 1; want <= 2; want++ {
-			asker.Send(sim.Mail{To: queue, ReplyTo: temp}, func(error) {})
+			asker.Send(sim.MessageSpec{To: queue, ReplyTo: temp}, func(error) {})
 			if m.Run(2 * time.Second); replies.Got != want {
 				m.t.Fatalf("%d replies to %d requests", replies.Got, want)
 			}
-			m.shake(ends, func() {})
+			m.injectFaults(ends, func() {})
 		}
 		m.closeAll([]*sim.Client{server, asker})
 		m.Run(2 * time.Minute)
@@ -183,20 +184,20 @@ func TestRepliesFindTheirWayAndLeaveNoMirror(t *testing.T) {
 func TestADenseMeshDoesNotTryAllItsPaths(t *testing.T) {
 	const n = 12
 	for _, stays := range []time.Duration{time.Millisecond, 20 * time.Millisecond, time.Second} {
-		m, told := newMesh(t, 1, full, n, policy.NewEntry()), 0
+		m, advisories := newMesh(t, 1, full, n, policy.NewEntry()), 0
 		m.Tap(func(_, _ string, cmd any) {
 			switch cmd.(type) {
 			case *message.Message, *message.MessageDispatch:
-				told++
+				advisories++
 			}
 		})
 		c := m.client(m.Nodes()[0])
-		c.Consume(sim.Wants{From: queue})
+		c.Consume(sim.ConsumerSpec{From: queue})
 		m.Run(stays)
 		m.closeAll([]*sim.Client{c})
-		if want := 2 * n * (n - 1); told != want {
+		if want := 2 * n * (n - 1); advisories != want {
 			t.Errorf("a consumer that stayed %v took %d advisories, want %d: two on each bridge",
-				stays, told, want)
+				stays, advisories, want)
 		}
 	}
 }

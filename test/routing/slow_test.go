@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/sim"
 )
 
-// eachSlowMesh plays on meshes whose links take two to three times the usual hold-down, one way.
+// eachSlowMesh runs play on meshes whose one-way latency is two to three times the usual hold-down.
 func eachSlowMesh(t *testing.T, play func(*mesh)) {
 	o := sim.Options{Latency: 500 * time.Millisecond, Jitter: 250 * time.Millisecond}
 	for seed := *first; seed < *first+*seeds/5; seed++ {
@@ -34,7 +34,7 @@ func TestOverSlowLinksNoStaleRouteIsTaken(t *testing.T) {
 				cmd = x.Message
 			}
 			if x, _ := cmd.(*message.Message); x != nil {
-				// Of two links to one peer, the slower may stand in on the same path.
+				// Of two links to one peer, the slower may take over the same path.
 				route, ok := x.Data.(*message.ConsumerInfo)
 				if ok && (!m.doubled || len(route.BrokerPath) > far[m.Node(from)]) {
 					m.t.Errorf("%s tries %v", from, route.BrokerPath)
@@ -50,7 +50,7 @@ func TestOverSlowLinksNoStaleRouteIsTaken(t *testing.T) {
 	})
 }
 
-func TestOverSlowLinksNothingIsLostDoubledOrGoesRound(t *testing.T) {
+func TestOverSlowLinksNothingIsLostDuplicatedOrLoops(t *testing.T) {
 	eachSlowMesh(t, func(m *mesh) {
 		s := m.subscribe(m.some(3))
 		m.consumeAt(s.homes, queue)
@@ -60,12 +60,12 @@ func TestOverSlowLinksNothingIsLostDoubledOrGoesRound(t *testing.T) {
 				m.t.Errorf("%v goes round: %v", x.ID, x.BrokerPath)
 			}
 		})
-		m.shake(s.homes, func() {
-			m.sendAtAll(sim.Mail{To: queue}, sim.Mail{To: topic})
+		m.injectFaults(s.homes, func() {
+			m.sendAtAll(sim.MessageSpec{To: queue}, sim.MessageSpec{To: topic})
 			m.Run(2 * time.Second)
 		})
 		m.Run(time.Minute)
-		s.wantOnce(func(f *sim.Fate, _ *sim.Node) bool { return f.Dest == topic })
+		s.wantOnce(func(f *sim.History, _ *sim.Node) bool { return f.Dest == topic })
 		m.wantEachOnce()
 	})
 }

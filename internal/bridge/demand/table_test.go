@@ -69,7 +69,7 @@ func TestAdmissionOfRemoteConsumers(t *testing.T) {
 	}
 }
 
-// demandModel is the obvious way to keep demand: a set of consumers, asked each time.
+// demandModel is a naive model of the table: a set of consumers, evaluated on each check.
 type demandModel map[int64]*message.ConsumerInfo
 
 func (m demandModel) want(o *options.Options) []string {

@@ -29,7 +29,7 @@ func TestPropertiesOfARealBroker(t *testing.T) {
 	}
 }
 
-func TestSettingsTravelButCredentialsDoNot(t *testing.T) {
+func TestSettingsAreSentToThePeerButCredentialsAreNot(t *testing.T) {
 	o := Default(6)
 	o.Name, o.Duplex, o.StaticBridge, o.MessageTTL = "n:=# \\é", true, true, 9
 	o.Excluded = []message.Destination{queue("a.>"), topic("b")}

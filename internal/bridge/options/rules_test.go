@@ -14,7 +14,7 @@ func topic(name string) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: name}
 }
 
-func TestListsDecideWhatIsCarried(t *testing.T) {
+func TestListsDecideWhichDestinationsAreCarried(t *testing.T) {
 	r := Rules{
 		Dynamic:  []message.Destination{queue("OK.>"), topic("news")},
 		Static:   []message.Destination{queue("fixed")},

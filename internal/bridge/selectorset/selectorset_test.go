@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/message"
 )
 
-// color takes messages by their CorrelationID, and counts how often it is asked.
+// color matches messages by CorrelationID, and counts its evaluations.
 type color struct {
 	name  string
 	asked *int
@@ -28,7 +28,7 @@ type member struct {
 	path []message.BrokerID
 }
 
-// refuse is what Set.Refuse should say, one member after the other.
+// refuse is a naive model of Set.Refuse.
 func refuse(members []member, m *message.Message, back bool) message.Reason {
 	why := message.SelectorNoMatch
 	for _, x := range members {
@@ -46,7 +46,7 @@ func refuse(members []member, m *message.Message, back bool) message.Reason {
 	return why
 }
 
-func TestSetSaysWhatItsMembersSay(t *testing.T) {
+func TestSetAgreesWithItsMembers(t *testing.T) {
 	texts := []string{"", "red", "blue"}
 	brokers := []message.BrokerID{"ID:x", "ID:y"}
 	rapid.Check(t, func(t *rapid.T) {
@@ -96,7 +96,7 @@ func TestSetSaysWhatItsMembersSay(t *testing.T) {
 	})
 }
 
-func TestEqualSelectorsAreAskedOnce(t *testing.T) {
+func TestEqualSelectorsAreEvaluatedOnce(t *testing.T) {
 	var s Set
 	asked := 0
 	for n := range 1000 {
@@ -111,7 +111,7 @@ func TestEqualSelectorsAreAskedOnce(t *testing.T) {
 	}
 }
 
-func TestSelectorsThatReadWhatThePeerChangesAreNotJudged(t *testing.T) {
+func TestSelectorsOnHeadersThatThePeerChangesAreNotPortable(t *testing.T) {
 	for _, id := range append(changedByPeer, "color") {
 		if got := Portable(reads(id)); got != (id == "color") {
 			t.Errorf("%s: %v", id, got)

@@ -1,10 +1,10 @@
-// Package check holds a simulated world to the promises of a network of brokers, in two phases.
-// While faults happen, checkers watch that nothing bad does (safety): each is an object of its own
-// that reads the world's ledger. Then Settle ends the faults, and everything has to arrive
-// (liveness).
+// Package check verifies the delivery guarantees of a simulated network, in two phases. While
+// faults happen, independent checkers read the world's ledger and watch for violations (safety).
+// Then, after the faults have ended, Settle requires every message to arrive (liveness).
 //
-// What a message is promised follows from the world and from what happened in it, not from how a
-// story was drawn. So the same checkers judge drawn, shrunk and written stories, and any file.
+// The guarantees of a message follow from the world's configuration and history, not from how the
+// script was made. The same checkers therefore apply to generated, shrunk and hand-written scripts,
+// and to any configuration file.
 package check
 
 import (
@@ -16,27 +16,27 @@ import (
 	"hopwire/internal/sim"
 )
 
-// Kind is a way in which a promise is broken.
+// Kind is the kind of a Violation.
 type Kind string
 
-// The kinds.
+// The kinds of violation.
 const (
-	Stuck     Kind = "stuck"        // it could be delivered, and is not
-	Stranded  Kind = "stranded"     // the configuration let it go where no way leads on
-	NoWay     Kind = "no way"       // none leads to a consumer, even without faults
-	Lost      Kind = "lost"         // it was confirmed, and is nowhere
-	Twice     Kind = "twice"        // it came again after it was consumed
-	Unmarked  Kind = "unmarked"     // it came again, and not as redelivered
-	Invented  Kind = "invented"     // nobody sent it, or its transaction was rolled back
-	Circling  Kind = "circling"     // it came to one broker too often
-	Disorder  Kind = "out of order" // it overtook one of its producer
-	Misbehave Kind = "misbehaving"  // a broker broke the protocol, its store's rules or an assertion
+	Stuck     Kind = "stuck"        // a message could be delivered but is not
+	Stranded  Kind = "stranded"     // the configuration let a message go to a dead end
+	NoRoute   Kind = "no way"       // no route leads to a consumer, even without faults
+	Lost      Kind = "lost"         // a confirmed message is nowhere
+	Twice     Kind = "twice"        // a message arrived again after it was consumed
+	Unmarked  Kind = "unmarked"     // a message arrived again without the redelivered flag
+	Invented  Kind = "invented"     // a message was never sent, or was rolled back
+	Circling  Kind = "circling"     // a message returned to a broker too often
+	Disorder  Kind = "out of order" // a message overtook an earlier one of its producer
+	Misbehave Kind = "misbehaving"  // a broker broke the protocol, a store rule or an assertion
 )
 
-// Violation is a broken promise.
+// Violation is a broken guarantee.
 type Violation struct {
 	Kind   Kind
-	Reason message.Reason // that a broker gives for what waits; "" for none
+	Reason message.Reason // the broker's reason why a message waits, or ""
 	At     time.Duration
 	Text   string
 }
@@ -45,84 +45,86 @@ func (v Violation) String() string {
 	return fmt.Sprintf("%s at %.3fs: %s", v.Kind, v.At.Seconds(), v.Text)
 }
 
-// Terms are the promises that a story adds to those which always hold.
-type Terms struct {
-	// Ordered says that there is one way, and that nobody gives messages back.
+// Extras are the guarantees that a script requires in addition to those that always hold.
+type Extras struct {
+	// Ordered requires each producer's order. It assumes a single route and no returned messages.
 	Ordered bool
-	// Kept are topics and composite queues whose subscriptions miss nothing: a durable subscription
-	// or a queue that had a message from a broker before the watch gets all that is sent there later.
+	// Kept lists topics and composite queues whose subscriptions must miss nothing. A durable
+	// subscription or queue that received a message from a broker before Watch must receive all that
+	// are sent there later.
 	Kept []message.Destination
 }
 
-// checker watches over one promise.
+// checker verifies one guarantee.
 type checker interface {
-	crossed(c sim.Crossing)    // a message came from one broker to another
-	delivered(d *sim.Delivery) // an application got it
-	consumed(d *sim.Delivery)  // its acknowledgement is durable
-	look()                     // some time has passed
-	end()                      // the brokers hold nothing any more
+	crossed(c sim.Crossing)    // a message crossed a bridge
+	delivered(d *sim.Delivery) // an application received a message
+	consumed(d *sim.Delivery)  // an acknowledgement became durable
+	poll()                     // called periodically
+	end()                      // the brokers hold no more messages
 }
 
-// watcher is a checker that minds nothing; each of the others is one, and minds something.
-type watcher struct{ *Judge }
+// baseChecker ignores all events. Each checker embeds it and overrides some methods.
+type baseChecker struct{ *Monitor }
 
-func (watcher) crossed(sim.Crossing)    {}
-func (watcher) delivered(*sim.Delivery) {}
-func (watcher) consumed(*sim.Delivery)  {}
-func (watcher) look()                   {}
-func (watcher) end()                    {}
+func (baseChecker) crossed(sim.Crossing)    {}
+func (baseChecker) delivered(*sim.Delivery) {}
+func (baseChecker) consumed(*sim.Delivery)  {}
+func (baseChecker) poll()                   {}
+func (baseChecker) end()                    {}
 
 const (
-	mostViolations = 3 // of one run that are told
-	lookEvery      = 250 * time.Millisecond
+	maxViolations = 3 // reported per run
+	pollInterval  = 250 * time.Millisecond
 )
 
-// Judge has the checkers of a world, and what they found.
-type Judge struct {
-	w        *sim.World
-	checkers []checker
-	found    []Violation
-	settling bool
-	takers   map[place]*sim.Client
+// Monitor holds the checkers of a world and their findings.
+type Monitor struct {
+	w         *sim.World
+	checkers  []checker
+	found     []Violation
+	settling  bool
+	consumers map[place]*sim.Client
 }
 
-// Watch holds a world to the promises from now on.
-func Watch(w *sim.World, t Terms) *Judge {
-	j := &Judge{w: w, takers: map[place]*sim.Client{}}
-	x := watcher{j}
-	j.checkers = []checker{awake{x, map[*sim.Node]int{}}, genuine{x}, once{x}, marked{x},
-		straight{x}, safe{x}, proper{x}, newSubscribed(x, t.Kept)}
+// Watch starts checking a world's guarantees.
+func Watch(w *sim.World, t Extras) *Monitor {
+	m := &Monitor{w: w, consumers: map[place]*sim.Client{}}
+	x := baseChecker{m}
+	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
+		duplicateChecker{x}, redeliveryChecker{x},
+		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, t.Kept)}
 	if t.Ordered {
-		j.checkers = append(j.checkers, ordered{x, map[stream]int64{}})
+		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}})
 	}
-	for _, c := range j.checkers {
+	for _, c := range m.checkers {
 		w.Ledger().OnCross(c.crossed)
 		w.Ledger().OnDeliver(c.delivered)
 		w.Ledger().OnFinal(c.consumed)
 	}
-	j.lookAround()
-	return j
+	m.pollAll()
+	return m
 }
 
-// Found gives the first violations.
-func (j *Judge) Found() []Violation { return j.found }
+// Found returns the first violations.
+func (m *Monitor) Found() []Violation { return m.found }
 
-func (j *Judge) lookAround() {
-	for _, c := range j.checkers {
-		c.look()
+func (m *Monitor) pollAll() {
+	for _, c := range m.checkers {
+		c.poll()
 	}
-	if !j.settling { // which looks at each of its steps
-		j.w.After(lookEvery, j.lookAround)
+	if !m.settling { // Settle polls at each of its own steps
+		m.w.After(pollInterval, m.pollAll)
 	}
 }
 
-func (j *Judge) violate(k Kind, format string, args ...any) {
-	j.add(Violation{Kind: k, Text: fmt.Sprintf(format, args...)})
+func (m *Monitor) violate(k Kind, format string, args ...any) {
+	m.add(Violation{Kind: k, Text: fmt.Sprintf(format, args...)})
 }
 
-func (j *Judge) add(v Violation) {
-	told := slices.ContainsFunc(j.found, func(o Violation) bool { return o.Kind == v.Kind })
-	if v.At = j.w.Now(); !told && len(j.found) < mostViolations {
-		j.found = append(j.found, v)
+func (m *Monitor) add(v Violation) {
+	reported := slices.ContainsFunc(m.found, func(o Violation) bool { return o.Kind == v.Kind })
+	if v.At = m.w.Now(); !reported && len(m.found) < maxViolations {
+		m.found = append(m.found, v)
 	}
 }

@@ -10,29 +10,31 @@ import (
 	"hopwire/internal/sim"
 )
 
-// owed reports whether a message has to arrive: it is persistent, was confirmed, and was at no
-// broker that ended without a store. Of a queue's that expires, the dead letter will do.
-// Nobody owes what is forfeit at ActiveMQ.
-func owed(f *sim.Fate) bool {
+// mustArrive reports whether a message is guaranteed to arrive: it is persistent and confirmed, it
+// visited no non-persistent broker that has since ended, and ActiveMQ did not forfeit it. A queue
+// message that expires may arrive in a dead letter queue instead.
+func mustArrive(f *sim.History) bool {
 	if f.Forfeit {
 		return false
 	}
 	return f.Confirmed && f.Persistent && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
-		return n.EndedSince(f.Sent) && !n.Stores() || f.Expires && !buries(n, f.Dest)
+		return n.EndedSince(f.Sent) && !n.Stores() || f.Expires && !keepsExpired(n, f.Dest)
 	})
 }
 
-// buries reports whether a broker keeps for good, in a queue, what expires in a destination.
-func buries(n *sim.Node, d message.Destination) bool {
+// keepsExpired reports whether a broker moves a destination's expired messages to a dead letter
+// queue for good.
+func keepsExpired(n *sim.Node, d message.Destination) bool {
 	s := &n.Policy(d).DeadLetter
-	grave := s.Target(d, "")
-	return s.ProcessExpired && s.Expiration == 0 && grave.IsQueue() && grave != d
+	dlq := s.Target(d, "")
+	return s.ProcessExpired && s.Expiration == 0 && dlq.IsQueue() && dlq != d
 }
 
-// handled gives the deliveries of a message and of its copies whose acknowledgement was executed.
-func handled(f *sim.Fate) iter.Seq[*sim.Delivery] {
+// handled returns the deliveries of a message and its copies whose acknowledgement the broker has
+// processed.
+func handled(f *sim.History) iter.Seq[*sim.Delivery] {
 	return func(yield func(*sim.Delivery) bool) {
-		for _, c := range append([]*sim.Fate{f}, f.Copies...) {
+		for _, c := range append([]*sim.History{f}, f.Copies...) {
 			for _, d := range c.Deliveries {
 				if d.Handled && !yield(d) {
 					return
@@ -42,55 +44,56 @@ func handled(f *sim.Fate) iter.Seq[*sim.Delivery] {
 	}
 }
 
-// missing reports whether a message to a queue is owed, and nobody has consumed it.
-func missing(f *sim.Fate) bool {
+// missing reports whether a queue message must arrive and nobody has consumed it.
+func missing(f *sim.History) bool {
 	for range handled(f) {
 		return false
 	}
-	return f.Dest.Kind == message.Queue && owed(f)
+	return f.Dest.Kind == message.Queue && mustArrive(f)
 }
 
-// safe sees that somebody consumed each message that was sent to a queue.
-type safe struct{ watcher }
+// lossChecker verifies that every message sent to a queue was consumed.
+type lossChecker struct{ baseChecker }
 
-func (c safe) end() {
+func (c lossChecker) end() {
 	sent := c.w.Ledger().Order
 	if i := slices.IndexFunc(sent, missing); i >= 0 {
 		c.violate(Lost, "%s", sent[i])
 	}
 }
 
-// sink is what keeps messages while nobody consumes: a queue of the whole network, or a durable
-// subscription.
+// sink is a place that keeps messages while nobody consumes: a queue (across the whole network) or
+// a durable subscription.
 type sink struct{ queue, client, subscription string }
 
 func sinkOf(d *sim.Delivery) sink {
-	if d.Fate.Dest.IsQueue() {
-		return sink{queue: d.Fate.Dest.Name}
+	if d.History.Dest.IsQueue() {
+		return sink{queue: d.History.Dest.Name}
 	}
 	return sink{client: d.Client, subscription: d.Durable}
 }
 
-// subscribed sees that subscriptions miss nothing (Terms.Kept).
-type subscribed struct {
-	watcher
-	proofs map[place][]*sim.Delivery // of earlier messages, by where they were sent
-	from   int                       // in the ledger's order
-	hops   map[stay]int              // the most by which a message came to an ActiveMQ broker
-	spent  map[*sim.Fate]bool        // it has made all the hops that a connector on its way allows
+// subscriptionChecker verifies that subscriptions miss nothing (Extras.Kept).
+type subscriptionChecker struct {
+	baseChecker
+	proofs map[place][]*sim.Delivery // deliveries before Watch, by where the message was sent
+	from   int                       // index in the ledger of the first message after Watch
+	hops   map[visit]int             // the longest path by which a message reached an ActiveMQ broker
+	spent  map[*sim.History]bool     // the message has used up the TTL of a connector on its path
 }
 
-type stay struct {
-	fate *sim.Fate
-	at   message.BrokerID
+type visit struct {
+	history *sim.History
+	at      message.BrokerID
 }
 
-func newSubscribed(x watcher, kept []message.Destination) subscribed {
+func newSubscriptionChecker(x baseChecker, kept []message.Destination) subscriptionChecker {
 	sent := x.w.Ledger().Order
-	c := subscribed{x, map[place][]*sim.Delivery{}, len(sent), map[stay]int{}, map[*sim.Fate]bool{}}
+	c := subscriptionChecker{x, map[place][]*sim.Delivery{}, len(sent), map[visit]int{},
+		map[*sim.History]bool{}}
 	for _, f := range sent {
 		for d := range handled(f) {
-			if d.Final && slices.Contains(kept, f.Dest) && (d.Durable != "" || d.Fate.Dest.IsQueue()) {
+			if d.Final && slices.Contains(kept, f.Dest) && (d.Durable != "" || d.History.Dest.IsQueue()) {
 				p := place{f.At, f.Dest}
 				c.proofs[p] = append(c.proofs[p], d)
 			}
@@ -99,36 +102,36 @@ func newSubscribed(x watcher, kept []message.Destination) subscribed {
 	return c
 }
 
-func (c subscribed) crossed(x sim.Crossing) {
+func (c subscriptionChecker) crossed(x sim.Crossing) {
 	if len(c.proofs) == 0 || !x.Message.Destination.IsTopic() {
 		return
 	}
 	hops := len(x.Message.BrokerPath)
-	if at := (stay{x.Fate, x.To.ID()}); x.To.Foreign() {
+	if at := (visit{x.History, x.To.ID()}); x.To.IsActiveMQ() {
 		c.hops[at] = max(hops, c.hops[at])
 	}
 	if anyBridge(x.To, func(o *bridge.Options) bool {
 		return !o.Routed && o.MessageTTL > -1 && int(o.MessageTTL) <= hops
 	}) {
-		c.spent[x.Fate] = true
+		c.spent[x.History] = true
 	}
 }
 
-// detoured reports whether a message ran out of hops, and came to an ActiveMQ broker on the path of
-// an earlier one by more hops than that: no shorter copy can pass there (docs/guarantees.md).
-func (c subscribed) detoured(f *sim.Fate, path []message.BrokerID) bool {
+// detoured reports whether a message ran out of hops after reaching an ActiveMQ broker on path by a
+// longer route. That broker lets no shorter copy pass (docs/guarantees.md).
+func (c subscriptionChecker) detoured(f *sim.History, path []message.BrokerID) bool {
 	for hops, id := range path {
-		if c.spent[f] && c.hops[stay{f, id}] > hops {
+		if c.spent[f] && c.hops[visit{f, id}] > hops {
 			return true
 		}
 	}
 	return false
 }
 
-func (c subscribed) end() {
+func (c subscriptionChecker) end() {
 	for _, f := range c.w.Ledger().Order[c.from:] {
 		for _, d := range c.proofs[place{f.At, f.Dest}] {
-			if s := sinkOf(d); owed(f) && !f.Expires && !reached(f, s) && !c.detoured(f, d.Path) {
+			if s := sinkOf(d); mustArrive(f) && !f.Expires && !reached(f, s) && !c.detoured(f, d.Path) {
 				c.violate(Lost, "%s never got %s", cmp.Or(s.queue, s.client), f)
 				return
 			}
@@ -136,7 +139,7 @@ func (c subscribed) end() {
 	}
 }
 
-func reached(f *sim.Fate, s sink) bool {
+func reached(f *sim.History, s sink) bool {
 	for d := range handled(f) {
 		if sinkOf(d) == s {
 			return true

@@ -10,103 +10,105 @@ import (
 	"hopwire/internal/sim"
 )
 
-// awake asks brokers at rest whether each waiting message has a reason and a wake-up.
-type awake struct {
-	watcher
-	asked map[*sim.Node]int // after which turn, last
+// stuckChecker asks idle brokers whether every waiting message has a reason and a retry trigger.
+type stuckChecker struct {
+	baseChecker
+	asked map[*sim.Node]int // the iteration after which each broker was last asked
 }
 
-func (c awake) look() {
+func (c stuckChecker) poll() {
 	for _, n := range c.w.Nodes() {
-		if !n.Idle() || c.asked[n] == n.Turns() && !c.settling {
+		if !n.Idle() || c.asked[n] == n.Iterations() && !c.settling {
 			continue
 		}
-		c.asked[n] = n.Turns()
+		c.asked[n] = n.Iterations()
 		if err := n.Core().Check(); err != nil {
 			c.violate(Stuck, "%v", err)
 		}
 	}
 }
 
-// proper tells what the world noted: refused acknowledgements, batches that make no sense.
-type proper struct{ watcher }
+// notesChecker reports the world's notes, such as refused acknowledgements and invalid batches.
+type notesChecker struct{ baseChecker }
 
-func (c proper) look() {
+func (c notesChecker) poll() {
 	if notes := c.w.Notes(); len(notes) > 0 {
 		c.violate(Misbehave, "%s", notes[0])
 	}
 }
 
-// genuine sees that what is delivered was sent.
-type genuine struct{ watcher }
+// originChecker verifies that every delivered message was sent.
+type originChecker struct{ baseChecker }
 
-func (c genuine) delivered(d *sim.Delivery) {
-	switch f := d.Fate; {
+func (c originChecker) delivered(d *sim.Delivery) {
+	switch f := d.History; {
 	case f.Origin.At == nil && !f.Dest.IsAdvisory():
 		c.violate(Invented, "nobody sent %s", f)
-	case f.Origin.Undone:
+	case f.Origin.RolledBack:
 		c.violate(Invented, "delivered although it was rolled back: %s", f)
 	}
 }
 
-// once sees that nothing comes again when it was consumed.
-type once struct{ watcher }
+// duplicateChecker verifies that no message arrives again after it was consumed.
+type duplicateChecker struct{ baseChecker }
 
-func (c once) delivered(d *sim.Delivery) {
+func (c duplicateChecker) delivered(d *sim.Delivery) {
 	if !d.Stale {
 		c.consumed(d)
 	}
 }
 
-func (c once) consumed(d *sim.Delivery) {
-	if slices.ContainsFunc(d.Fate.Deliveries, func(o *sim.Delivery) bool {
-		return o.Final && rivals(o, d) && (single(d) || oneDoor(o, d))
+func (c duplicateChecker) consumed(d *sim.Delivery) {
+	if slices.ContainsFunc(d.History.Deliveries, func(o *sim.Delivery) bool {
+		return o.Final && sameSink(o, d) && (exactlyOnce(d) || sameBrokerAndPath(o, d))
 	}) {
-		c.violate(Twice, "%s", d.Fate)
+		c.violate(Twice, "%s", d.History)
 	}
 }
 
-// rivals reports whether two deliveries of a message are from one queue or subscription.
-func rivals(a, b *sim.Delivery) bool {
-	return a != b && (a.Fate.Dest.IsQueue() || a.Consumer == b.Consumer ||
+// sameSink reports whether two deliveries of a message come from the same queue or subscription.
+func sameSink(a, b *sim.Delivery) bool {
+	return a != b && (a.History.Dest.IsQueue() || a.Consumer == b.Consumer ||
 		a.Durable != "" && sinkOf(a) == sinkOf(b))
 }
 
-// single reports whether a message is promised to come once: it was at Hopwire brokers alone, none
-// gave up asking about it, and none ended that knew of it in memory only.
-func single(d *sim.Delivery) bool {
-	f := d.Fate.Origin
-	if f.Expires && d.Fate != f {
-		return false // a dead letter queue gets it from each place where a copy expires
+// exactlyOnce reports whether a message is guaranteed to arrive only once: it visited only Hopwire
+// brokers, none released it while it was in doubt, and none ended while knowing of it only in
+// memory.
+func exactlyOnce(d *sim.Delivery) bool {
+	f := d.History.Origin
+	if f.Expires && d.History != f {
+		return false // each copy that expires is dead-lettered
 	}
 	return !f.Released && !slices.ContainsFunc(f.Visited, func(n *sim.Node) bool {
-		return n.Foreign() || forgot(n, d) || n.EndedSince(f.Sent) && anyBridge(n, forwardsAhead)
+		return n.IsActiveMQ() || forgot(n, d) || n.EndedSince(f.Sent) && anyBridge(n, forwardsAhead)
 	})
 }
 
-// forgot reports whether a broker has ended that knew of a message in memory only.
+// forgot reports whether a broker ended while it knew of a message only in memory.
 func forgot(n *sim.Node, d *sim.Delivery) bool {
-	f := d.Fate.Origin
-	stored := f.Persistent && (d.Fate.Dest.Kind == message.Queue || d.Durable != "")
+	f := d.History.Origin
+	stored := f.Persistent && (d.History.Dest.Kind == message.Queue || d.Durable != "")
 	return n.EndedSince(f.Sent) && (!stored || !n.Stores())
 }
 
-// oneDoor reports whether two deliveries of a queue's message came to one Hopwire broker by one
-// path. Its receipts know the second, whoever sent it again and why, unless they went with the
-// queue. Of two forks that one consumer has, an acknowledgement by id may end either.
-func oneDoor(a, b *sim.Delivery) bool {
-	f, n := a.Fate, a.Node
+// sameBrokerAndPath reports whether two deliveries of a queue message reached one Hopwire broker by
+// the same path. That broker's dedup records must catch the second, whoever resent it, unless they
+// were removed with the queue. A consumer that holds two multipath duplicates is exempt, because
+// its acknowledgement by id may remove either.
+func sameBrokerAndPath(a, b *sim.Delivery) bool {
+	f, n := a.History, a.Node
 	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool {
 		return o.Consumer == a.Consumer && !slices.Equal(o.Path, a.Path)
 	}) {
 		return false
 	}
-	return f == f.Origin && f.Dest.Kind == message.Queue && n == b.Node && !n.Foreign() &&
+	return f == f.Origin && f.Dest.Kind == message.Queue && n == b.Node && !n.IsActiveMQ() &&
 		slices.Equal(a.Path, b.Path) && !forgot(n, a) && !n.Policy(f.Dest).GC.Inactive
 }
 
-// anyBridge reports whether something is true of a bridge that forwards from a broker: one of its
-// own, or its half of a duplex one.
+// anyBridge reports whether is holds for any bridge that forwards from a broker, including its half
+// of a peer's duplex bridge.
 func anyBridge(n *sim.Node, is func(*bridge.Options) bool) bool {
 	return slices.ContainsFunc(n.World().Links(), func(l sim.Link) bool {
 		return is(l.Options) && (l.From == n || l.To == n && l.Options.Duplex)
@@ -117,45 +119,45 @@ func forwardsAhead(o *bridge.Options) bool { return o.ForwardAhead }
 
 func routes(o *bridge.Options) bool { return o.Routed }
 
-// marked sees that an application is told of a message that one may have seen before. A producer
-// that sends again makes a new message, as far as a restarted broker knows; and what an application
-// still had of a connection that was gone was given to it before.
-type marked struct{ watcher }
+// redeliveryChecker verifies that a message which an application may have seen before is marked as
+// redelivered. There are two exceptions. To a restarted broker, a producer's resend is a new
+// message. A stale delivery was dispatched before the others.
+type redeliveryChecker struct{ baseChecker }
 
-func (c marked) delivered(d *sim.Delivery) {
-	f := d.Fate
+func (c redeliveryChecker) delivered(d *sim.Delivery) {
+	f := d.History
 	if d.Redelivery > 0 || d.Stale || !f.Origin.Persistent || f.Origin.Resent {
 		return
 	}
-	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool { return rivals(o, d) }) &&
-		single(d) {
+	if slices.ContainsFunc(f.Deliveries, func(o *sim.Delivery) bool { return sameSink(o, d) }) &&
+		exactlyOnce(d) {
 		c.violate(Unmarked, "%s", f)
 	}
 }
 
-// straight sees that a message comes back to a broker by replay or a new route alone, and ever more
-// slowly.
-type straight struct{ watcher }
+// loopChecker verifies that a message returns to a broker only by replay or a changed route, and at
+// growing intervals.
+type loopChecker struct{ baseChecker }
 
-// replayStep is what the delay between returns doubles from, up to a minute.
+// replayStep is the first delay between returns. It doubles up to a minute.
 const replayStep = 20 * time.Millisecond
 
-func (c straight) crossed(x sim.Crossing) {
+func (c loopChecker) crossed(x sim.Crossing) {
 	returns := message.Visits(x.Message.BrokerPath, x.To.ID())
 	if returns == 0 {
 		return
 	}
-	age := c.w.Now() - x.Fate.Sent
+	age := c.w.Now() - x.History.Sent
 	most := 2 + int(math.Log2(1+float64(age/replayStep))) + int(age/time.Minute)
 	replays := x.From.Policy(x.Message.Destination).Bridge.ReplayWhenNoConsumers
 	if !replays && !anyBridge(x.From, routes) || returns > most {
-		c.violate(Circling, "back at %s by %v: %s", x.To.Name(), x.Message.BrokerPath, x.Fate)
+		c.violate(Circling, "back at %s by %v: %s", x.To.Name(), x.Message.BrokerPath, x.History)
 	}
 }
 
-// ordered sees that the messages of a producer come to a consumer as they were sent.
-type ordered struct {
-	watcher
+// orderChecker verifies that a consumer receives each producer's messages in order.
+type orderChecker struct {
+	baseChecker
 	last map[stream]int64
 }
 
@@ -165,11 +167,11 @@ type stream struct {
 	dest     message.Destination
 }
 
-func (c ordered) delivered(d *sim.Delivery) {
+func (c orderChecker) delivered(d *sim.Delivery) {
 	if c.settling || d.Redelivery > 0 {
 		return
 	}
-	f := d.Fate
+	f := d.History
 	k := stream{d.Consumer, f.ID.Producer, f.Dest}
 	if f.ID.Sequence < c.last[k] {
 		c.violate(Disorder, "after number %d came %s", c.last[k], f)

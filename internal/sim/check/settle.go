@@ -10,23 +10,24 @@ import (
 	"hopwire/internal/sim"
 )
 
-// Ending says how a story ends.
-type Ending struct {
-	// At is a broker where, at first, the only consumers of queues are; nil is none. What has a way
-	// there must come.
+// SettleOptions say what Settle requires.
+type SettleOptions struct {
+	// At, if not nil, is the broker that at first has the only queue consumers. Every message with a
+	// route there must arrive.
 	At *sim.Node
-	// All has every message come to At that was sent where a way leads there, wherever it went since.
+	// All requires every message to reach At if it was sent on a broker with a route there, wherever
+	// it has gone since.
 	All bool
-	// Connected says that a way leads to At from every broker.
+	// Connected requires a route from every broker to At.
 	Connected bool
 }
 
 const (
-	// recovery is how long bridges take to come back, by the usual settings.
-	recovery = 45 * time.Second
-	// patience is how long brokers may hold messages without delivering one, beside the delays that
-	// they are configured with.
-	patience = 10 * time.Minute
+	// reconnectTime is how long bridges take to reconnect with the usual settings.
+	reconnectTime = 45 * time.Second
+	// progressTimeout is how long brokers may hold messages without delivering any, in addition to
+	// their configured delays.
+	progressTimeout = 10 * time.Minute
 )
 
 // place is a destination of one broker.
@@ -35,76 +36,78 @@ type place struct {
 	dest message.Destination
 }
 
-// heap is what a queue holds.
-type heap struct {
+// backlog is the content of a non-empty queue.
+type backlog struct {
 	place
 	size  int64
 	waits []message.Reason
 }
 
-// Settle is the second phase, in a world that was mended: everything has to arrive, first at one
-// broker and then wherever it lies, and nothing may be missing then.
-func (j *Judge) Settle(e Ending) {
-	j.settling = true
+// Settle runs the second phase, after the faults have ended. All messages must arrive, first at
+// e.At and then wherever they are, and none may be missing afterwards.
+func (m *Monitor) Settle(e SettleOptions) {
+	m.settling = true
 	if e.At != nil {
-		g := gathering{Judge: j, Ending: e, since: j.w.Now(), ways: map[message.Destination]Ways{}}
-		j.await(g.complaint)
+		g := gathering{Monitor: m, SettleOptions: e, since: m.w.Now(),
+			reachable: map[message.Destination]Reachable{}}
+		m.await(g.complaint)
 	}
-	for done := false; !done; done = j.undrained() == nil { // a slow disk lets sends in late
-		if j.await(j.undrained); len(j.found) > 0 {
+	for done := false; !done; done = m.undrained() == nil { // a slow disk admits sends late
+		if m.await(m.undrained); len(m.found) > 0 {
 			return
 		}
-		j.w.Run(time.Second)
+		m.w.Run(time.Second)
 	}
-	for _, c := range j.checkers {
-		c.look()
+	for _, c := range m.checkers {
+		c.poll()
 		c.end()
 	}
 }
 
-// await lets time pass until there is no complaint; one that outlasts all patience is a violation.
-func (j *Judge) await(complaint func() *Violation) {
-	progress, since := -1, j.w.Now()
-	for len(j.found) == 0 {
+// await advances time until complaint returns nil. A complaint that outlasts the timeout without
+// progress becomes a violation.
+func (m *Monitor) await(complaint func() *Violation) {
+	progress, since := -1, m.w.Now()
+	for len(m.found) == 0 {
 		v := complaint()
 		if v == nil {
 			return
 		}
-		if n := j.w.Ledger().Reached(); n != progress {
-			progress, since = n, j.w.Now()
+		if n := m.w.Ledger().Reached(); n != progress {
+			progress, since = n, m.w.Now()
 		}
-		idle := j.w.Now() - since
-		if idle > patience && idle > patience+j.delays() {
-			j.add(*v)
+		idle := m.w.Now() - since
+		if idle > progressTimeout && idle > progressTimeout+m.delays() {
+			m.add(*v)
 			return
 		}
-		j.w.Run(time.Second + idle/2)
-		j.lookAround()
+		m.w.Run(time.Second + idle/2)
+		m.pollAll()
 	}
 }
 
-// delays is how long the configuration may keep what is left from moving.
-func (j *Judge) delays() (sum time.Duration) {
-	for _, l := range j.w.Links() {
+// delays returns how long the configuration may delay the remaining messages.
+func (m *Monitor) delays() (sum time.Duration) {
+	for _, l := range m.w.Links() {
 		sum = max(sum, l.Options.MaxReconnectDelay)
 	}
-	heaps, _ := j.left()
-	for _, h := range heaps {
+	backlogs, _ := m.remaining()
+	for _, h := range backlogs {
 		p := h.node.Policy(h.dest)
 		sum += (p.Bridge.ReplayDelay + p.Bridge.RateDuration + p.Dispatch.TimeBeforeStart) *
-			time.Duration(len(j.w.Nodes()))
+			time.Duration(len(m.w.Nodes()))
 	}
 	return sum
 }
 
-// left gives the queues that are not empty, and tells what else is unfinished; "" for nothing.
-func (j *Judge) left() (heaps []heap, other string) {
-	if j.w.Deciding() {
+// remaining returns the non-empty queues, and describes any other unfinished work.
+func (m *Monitor) remaining() (backlogs []backlog, other string) {
+	if m.w.Deciding() {
 		other = "a branch that is to be committed is not"
 	}
-	for _, n := range j.w.Nodes() {
+	for _, n := range m.w.Nodes() {
 		if !n.Up() {
-			n.Start() // it was still stopping when the world was mended
+			n.Start() // it was still stopping when the faults ended
 		}
 		status := n.Core().Status()
 		if n.Stopping() {
@@ -121,7 +124,7 @@ func (j *Judge) left() (heaps []heap, other string) {
 		}
 		for _, d := range status.Destinations {
 			if d.Name.Kind == message.Queue && d.Size > 0 {
-				heaps = append(heaps, heap{place{n, d.Name}, d.Size, d.Waits})
+				backlogs = append(backlogs, backlog{place{n, d.Name}, d.Size, d.Waits})
 			}
 			if d.Parked > 0 {
 				other = fmt.Sprintf("sends to %s stay blocked on %s: %v", d.Name, n.Name(), d.Waits)
@@ -131,15 +134,15 @@ func (j *Judge) left() (heaps []heap, other string) {
 			}
 		}
 	}
-	return heaps, other
+	return backlogs, other
 }
 
-// take sees to it that a queue has a consumer, or as many as it waits for before it begins.
-func (j *Judge) take(p place) {
-	c := j.takers[p]
+// ensureConsumer gives a queue a consumer, or as many as consumersBeforeDispatchStarts requires.
+func (m *Monitor) ensureConsumer(p place) {
+	c := m.consumers[p]
 	if c == nil {
-		c = j.w.Client("last-" + p.node.Name() + "-" + p.dest.Name)
-		j.takers[p] = c
+		c = m.w.Client("last-" + p.node.Name() + "-" + p.dest.Name)
+		m.consumers[p] = c
 	}
 	if c.Node() == nil && c.Connect(p.node) {
 		consume(c, p.dest)
@@ -148,26 +151,26 @@ func (j *Judge) take(p place) {
 
 func consume(c *sim.Client, d message.Destination) {
 	for range max(1, c.Node().Policy(d).Dispatch.ConsumersBeforeStart) {
-		c.Consume(sim.Wants{From: d, Prefetch: 100})
+		c.Consume(sim.ConsumerSpec{From: d, Prefetch: 100})
 	}
 }
 
-// undrained puts a consumer wherever messages lie, and complains of them.
-func (j *Judge) undrained() *Violation {
-	heaps, other := j.left()
-	for _, h := range heaps {
-		j.take(h.place)
+// undrained opens a consumer wherever messages remain, and returns a complaint about them.
+func (m *Monitor) undrained() *Violation {
+	backlogs, other := m.remaining()
+	for _, h := range backlogs {
+		m.ensureConsumer(h.place)
 	}
 	switch {
-	case len(heaps) > 0:
-		return heaps[0].violation(Stuck, heaps[0].node)
+	case len(backlogs) > 0:
+		return backlogs[0].violation(Stuck, backlogs[0].node)
 	case other != "":
 		return &Violation{Kind: Stuck, Text: other}
 	}
 	return nil
 }
 
-func (h heap) violation(k Kind, consumer *sim.Node) *Violation {
+func (h backlog) violation(k Kind, consumer *sim.Node) *Violation {
 	v := &Violation{Kind: k, Text: fmt.Sprintf("%s keeps %s of %s from the consumer on %s",
 		h.node.Name(), plural.Of(h.size, "message"), h.dest, consumer.Name())}
 	if len(h.waits) > 0 {
@@ -177,49 +180,49 @@ func (h heap) violation(k Kind, consumer *sim.Node) *Violation {
 	return v
 }
 
-// gathering is the time in which the only consumers are at one broker.
+// gathering is the stage in which the only consumers are on one broker.
 type gathering struct {
-	*Judge
-	Ending
-	since time.Duration
-	ways  map[message.Destination]Ways
+	*Monitor
+	SettleOptions
+	since     time.Duration
+	reachable map[message.Destination]Reachable
 }
 
 func (g gathering) complaint() *Violation {
-	heaps, _ := g.left()
-	for _, h := range heaps {
-		g.take(place{g.At, h.dest})
+	backlogs, _ := g.remaining()
+	for _, h := range backlogs {
+		g.ensureConsumer(place{g.At, h.dest})
 	}
-	for _, h := range heaps {
-		if k := g.fault(h); k != "" {
+	for _, h := range backlogs {
+		if k := g.classify(h); k != "" {
 			return h.violation(k, g.At)
 		}
 	}
 	return nil
 }
 
-// fault tells what is wrong with messages that stay where they are; "" for nothing.
-func (g gathering) fault(h heap) Kind {
+// classify returns the kind of violation if a backlog stays where it is, or "" if it may.
+func (g gathering) classify(h backlog) Kind {
 	barred := slices.ContainsFunc(h.waits, func(r message.Reason) bool {
 		return r == message.ReplayOff || r == message.TTLMessage || r == message.AlreadyVisited
 	})
 	switch {
 	case barred && !g.All:
 		return ""
-	case g.w.Now()-g.since < recovery:
-		return Stuck // too early to be worth a survey
+	case g.w.Now()-g.since < reconnectTime:
+		return Stuck // keep waiting; it is too early for the costly survey
 	}
-	if g.ways[h.dest] == nil {
-		g.ways[h.dest] = Survey(g.w, h.dest, g.At.Name())
+	if g.reachable[h.dest] == nil {
+		g.reachable[h.dest] = Survey(g.w, h.dest, g.At.Name())
 	}
-	ways := g.ways[h.dest]
+	reachable := g.reachable[h.dest]
 	switch {
-	case ways[h.node.Name()] && !barred:
+	case reachable[h.node.Name()] && !barred:
 		return Stuck
-	case !ways[h.node.Name()] && g.Connected:
-		return NoWay
-	case g.All && slices.ContainsFunc(g.w.Ledger().Order, func(f *sim.Fate) bool {
-		return f.Dest == h.dest && ways[f.At.Name()] && missing(f) && !f.Expires &&
+	case !reachable[h.node.Name()] && g.Connected:
+		return NoRoute
+	case g.All && slices.ContainsFunc(g.w.Ledger().Order, func(f *sim.History) bool {
+		return f.Dest == h.dest && reachable[f.At.Name()] && missing(f) && !f.Expires &&
 			slices.Contains(f.Visited, h.node)
 	}):
 		return Stranded
@@ -227,35 +230,36 @@ func (g gathering) fault(h heap) Kind {
 	return ""
 }
 
-// Ways says of each broker, by its name, whether what is sent there comes to a certain consumer.
-type Ways map[string]bool
+// Reachable maps each broker's name to whether messages sent there reach a certain consumer.
+type Reachable map[string]bool
 
-// surveyed is how many messages try a way: where ways fork, they take turns.
-const surveyed = 6
+// surveyMessages is the number of messages sent per broker. Parallel routes take turns, so one is
+// not enough.
+const surveyMessages = 6
 
-// Survey finds the ways to the only consumer of a queue by trying them, in a copy of the network to
-// which nothing has happened.
-func Survey(of *sim.World, queue message.Destination, consumerAt string) Ways {
-	w := of.Twin()
+// Survey finds out from which brokers messages reach the only consumer of a queue, by sending some
+// in a clean copy of the network.
+func Survey(of *sim.World, queue message.Destination, consumerAt string) Reachable {
+	w := of.CleanCopy()
 	c := w.Client("consumer")
 	c.Connect(w.Node(consumerAt))
 	consume(c, queue)
 	w.Run(10 * time.Second)
-	ways := Ways{}
+	reachable := Reachable{}
 	for _, n := range w.Nodes() {
-		ways[n.Name()] = true
+		reachable[n.Name()] = true
 		p := w.Client("producer-" + n.Name())
 		p.Connect(n)
-		for range surveyed {
-			p.Send(sim.Mail{To: queue}, func(error) {})
+		for range surveyMessages {
+			p.Send(sim.MessageSpec{To: queue}, func(error) {})
 		}
 		w.Run(time.Second)
 	}
 	w.Run(time.Minute)
 	for _, f := range w.Ledger().Order {
 		if len(f.Deliveries) == 0 {
-			ways[f.At.Name()] = false
+			reachable[f.At.Name()] = false
 		}
 	}
-	return ways
+	return reachable
 }

@@ -12,30 +12,30 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// ask sends requests whose answers come to a temporary queue of the application.
+// ask sends requests whose replies go to a temporary queue of the application.
 func (s *Script) ask(l line) error {
 	n, err := s.node(l.word(0))
 	if err != nil {
 		return err
 	}
-	count := l.amount("n", 1, messagesMost)
+	count := l.amount("n", 1, maxMessages)
 	x := &client{c: s.w.Client(l.as())}
 	s.clients[l.as()] = x
 	if !x.c.Connect(n) {
 		return fmt.Errorf("broker %s is down", l.word(0))
 	}
 	temp := x.c.Temp()
-	x.s = x.c.Consume(sim.Wants{From: temp, Handle: func(m *message.Message) {
-		x.got = append(x.got, receipt{m.ID, s.w.Now(), m.RedeliveryCounter > 0, len(m.BrokerPath)})
+	x.s = x.c.Consume(sim.ConsumerSpec{From: temp, Handle: func(m *message.Message) {
+		x.got = append(x.got, received{m.ID, s.w.Now(), m.RedeliveryCounter > 0, len(m.BrokerPath)})
 	}})
-	mail := sim.Mail{To: destination(l.word(1)), ReplyTo: temp, Volatile: l.has("volatile")}
-	s.sendNext(x.c, mail, count, 0)
+	spec := sim.MessageSpec{To: destination(l.word(1)), ReplyTo: temp, Volatile: l.has("volatile")}
+	s.sendNext(x.c, spec, count, 0)
 	return nil
 }
 
-// reply answers a request as an application does that waits for the confirmation.
+// reply answers a request with a synchronous send.
 func (s *Script) reply(x *client, m *message.Message) {
-	id := x.c.Send(sim.Mail{To: m.ReplyTo}, func(err error) {
+	id := x.c.Send(sim.MessageSpec{To: m.ReplyTo}, func(err error) {
 		if err != nil {
 			x.refused++
 		}
@@ -68,7 +68,7 @@ func (s *Script) sub(l line) error {
 	}
 	logIn(x.c, l)
 	if l.option("durable", "") != "" {
-		x.c.Steady()
+		x.c.WithFixedID()
 	}
 	if x.leave(); !l.has("stays") && !x.c.Connect(n) {
 		return fmt.Errorf("broker %s is down", l.word(0))
@@ -78,14 +78,14 @@ func (s *Script) sub(l line) error {
 	if !known {
 		return errors.New("ack is one of auto, client, individual, manual and transacted")
 	}
-	wants := sim.Wants{From: destination(l.word(1)), Prefetch: prefetch, Work: work,
+	spec := sim.ConsumerSpec{From: destination(l.word(1)), Prefetch: prefetch, Work: work,
 		Selector: l.option("selector", ""), Mode: mode, Batch: batch,
 		Durable: l.option("durable", ""), Exclusive: l.has("exclusive"),
 		Priority: int8(l.amount("priority", 0, math.MaxInt8))}
-	wants.Handle = func(m *message.Message) {
+	spec.Handle = func(m *message.Message) {
 		count++
 		if most == 0 || count <= most {
-			x.got = append(x.got, receipt{m.ID, s.w.Now(), m.RedeliveryCounter > 0,
+			x.got = append(x.got, received{m.ID, s.w.Now(), m.RedeliveryCounter > 0,
 				len(m.BrokerPath)})
 		}
 		if replies && !m.ReplyTo.IsZero() {
@@ -95,10 +95,10 @@ func (s *Script) sub(l line) error {
 			s.w.After(0, x.s.Stall)
 		}
 	}
-	if x.at, x.wants = n, wants; l.has("stays") {
+	if x.at, x.spec = n, spec; l.has("stays") {
 		s.stay(x)
 	} else {
-		x.s = x.c.Consume(wants)
+		x.s = x.c.Consume(spec)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (s *Script) kill(l line) error {
 	return err
 }
 
-// failOver has a consumer lose its connection and come to a broker under the ids that it had.
+// failOver breaks a consumer's connection and reconnects it to a broker under the same ids.
 func (s *Script) failOver(l line) error {
 	n, err := s.running(l.word(1))
 	if err != nil {
@@ -151,7 +151,7 @@ func (s *Script) ack(l line) error {
 	if err != nil {
 		return err
 	}
-	n := l.amount("n", messagesMost, messagesMost)
+	n := l.amount("n", maxMessages, maxMessages)
 	x.s.Ack(n)
 	return nil
 }
@@ -166,8 +166,8 @@ func (s *Script) send(l line) error {
 		return err
 	}
 	c := s.producer(l, n)
-	count, every := l.amount("n", 1, messagesMost), l.time("every", 0)
-	mail, err := s.mailOf(l)
+	count, every := l.amount("n", 1, maxMessages), l.time("every", 0)
+	spec, err := s.messageOf(l)
 	if err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func (s *Script) send(l line) error {
 	if commits || rollsBack {
 		c.Begin()
 	}
-	s.sendNext(c, mail, count, every)
+	s.sendNext(c, spec, count, every)
 	switch {
 	case commits:
 		c.Commit(func(error) {})
@@ -185,7 +185,7 @@ func (s *Script) send(l line) error {
 	return nil
 }
 
-// producer gives the application that a line sends by, connected if the broker is up.
+// producer returns the application that sends for a line, connected if the broker is up.
 func (s *Script) producer(l line, n *sim.Node) *sim.Client {
 	name := cmp.Or(l.as(), "P"+n.Name())
 	c := s.sender[name]
@@ -204,28 +204,28 @@ func (s *Script) producer(l line, n *sim.Node) *sim.Client {
 	return c
 }
 
-// mailOf reads what a line sends. The options that nobody has read by then are properties.
-func (s *Script) mailOf(l line) (mail sim.Mail, err error) {
-	mail = sim.Mail{To: destination(l.word(1)), Volatile: l.has("volatile"),
+// messageOf reads the message of a send line. All options that are still unread become properties.
+func (s *Script) messageOf(l line) (spec sim.MessageSpec, err error) {
+	spec = sim.MessageSpec{To: destination(l.word(1)), Volatile: l.has("volatile"),
 		Type: l.option("type", ""), Priority: uint8(l.number("priority", 0)),
-		Group: l.option("group", ""), Number: int32(l.number("groupSeq", 0))}
-	if size := l.amount("body", 0, bodyMostBytes); size > 0 {
-		mail.Body = make([]byte, size)
+		Group: l.option("group", ""), GroupSequence: int32(l.number("groupSeq", 0))}
+	if size := l.amount("body", 0, maxBodyBytes); size > 0 {
+		spec.Body = make([]byte, size)
 	}
 	if life := l.time("expires", 0); life > 0 {
-		mail.Expiration = s.w.Wall() + life.Milliseconds()
+		spec.Expiration = s.w.Wall() + life.Milliseconds()
 	}
 	var props primitive.Map
 	for _, a := range l.rest() {
 		props.Set(a.name, a.value)
 	}
 	if len(props) > 0 {
-		mail.Properties, err = primitive.AppendMap(nil, props)
+		spec.Properties, err = primitive.AppendMap(nil, props)
 	}
-	return mail, err
+	return spec, err
 }
 
-func (s *Script) sendNext(c *sim.Client, m sim.Mail, left int, every time.Duration) {
+func (s *Script) sendNext(c *sim.Client, m sim.MessageSpec, left int, every time.Duration) {
 	for ; left > 0; left-- {
 		s.numbers[c.Send(m, func(error) {})] = len(s.numbers)
 		if every > 0 && left > 1 {

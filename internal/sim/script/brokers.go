@@ -17,7 +17,7 @@ func (s *Script) node(name string) (*sim.Node, error) {
 	return nil, fmt.Errorf("no broker %q", name)
 }
 
-// running gives a broker that is up.
+// running returns the named broker, or an error if it is down.
 func (s *Script) running(name string) (*sim.Node, error) {
 	n, err := s.node(name)
 	if err == nil && !n.Up() {
@@ -27,8 +27,8 @@ func (s *Script) running(name string) (*sim.Node, error) {
 }
 
 func (s *Script) broker(l line) error {
-	c := sim.NodeConfig{Name: l.word(0), ActiveMQ: l.has("activemq"), Spool: l.has("spool"),
-		Forgets: l.has("forgets"), AckLag: l.time("ackLag", 0), Plant: s.opt.Plant,
+	c := sim.NodeConfig{Name: l.word(0), ActiveMQ: l.has("activemq"), TempStore: l.has("spool"),
+		Forgets: l.has("forgets"), AckLag: l.time("ackLag", 0), Fault: s.opt.Fault,
 		Hosts: strings.Split(l.option("hosts", ""), ",")}
 	if c.Name == "" || s.w.Node(c.Name) != nil {
 		return errors.New("a broker needs a unique name")
@@ -45,7 +45,8 @@ func (s *Script) broker(l line) error {
 	return nil
 }
 
-// rightsOf reads (user:letters:pattern,...); a user without letters may do nothing else.
+// rightsOf parses (user:letters:pattern,...). An entry without letters restricts the user and
+// grants nothing.
 func rightsOf(text string) (sim.Rights, error) {
 	if text == "" {
 		return nil, nil
@@ -68,7 +69,7 @@ func give(rights sim.Rights, text string) error {
 	return nil
 }
 
-// grant gives a user more rights at a broker, which knows of them from its next start.
+// grant gives a user another right on a broker, from that broker's next start on.
 func (s *Script) grant(l line) error {
 	rights := s.rights[l.word(0)]
 	if rights == nil {
@@ -77,7 +78,7 @@ func (s *Script) grant(l line) error {
 	return give(rights, l.word(1))
 }
 
-// shortNames are the attributes of networkConnector that scripts need often.
+// shortNames are abbreviations of frequently used networkConnector attributes.
 var shortNames = map[string]string{
 	"conduit": "conduitSubscriptions", "decrease": "decreaseNetworkConsumerPriority",
 	"dynamic": "dynamicallyIncludedDestinations", "static": "staticallyIncludedDestinations",
@@ -92,7 +93,7 @@ func (s *Script) link(l line) error {
 		if len(options) == 0 {
 			return errors.New("write link a->b or link a=b")
 		}
-		from, to, options = options[0].name, options[0].value, options[1:] // a=b reads as an option
+		from, to, options = options[0].name, options[0].value, options[1:] // a=b parses as an option
 	}
 	n, err := s.node(from)
 	if err != nil {

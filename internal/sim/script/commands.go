@@ -5,21 +5,21 @@ import (
 	"strings"
 )
 
-// Command is a line of a script, for whoever plays it with other brokers than simulated ones.
+// Command is a parsed script line, for tests that play scripts against real brokers.
 type Command struct {
 	Text    string // as Play takes it
 	Verb    string
-	Words   []string          // of a link: the broker that has the connector, and its peer
-	Options map[string]string // of a link: by their names in activemq.xml
-	Broker  string            // of broker and reconfigure: the <broker> that the line stands for
+	Words   []string          // for a link: the broker that has the connector, and its peer
+	Options map[string]string // for a link: by their names in activemq.xml
+	Broker  string            // for broker and reconfigure: the equivalent <broker> element
 }
 
-// Commands takes a script apart, without its transcripts.
+// Commands parses a script, skipping its transcripts.
 func Commands(text string) ([]Command, error) {
 	lines, err := parse(text)
 	written, all := strings.Split(text, "\n"), make([]Command, len(lines))
 	for i, l := range lines {
-		c := Command{Text: written[l.place-1] + l.xml, Verb: l.cmd, Words: l.words(),
+		c := Command{Text: written[l.lineNumber-1] + l.xml, Verb: l.cmd, Words: l.words(),
 			Options: map[string]string{}}
 		for k, a := range l.args {
 			switch link := l.cmd == "link"; {

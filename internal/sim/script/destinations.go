@@ -10,8 +10,8 @@ import (
 	"hopwire/internal/sim"
 )
 
-// visitor connects a new application to the broker that a line names first.
-func (s *Script) visitor(l line, name string) (*sim.Client, error) {
+// newClient connects a new application to the broker that the line names first.
+func (s *Script) newClient(l line, name string) (*sim.Client, error) {
 	n, err := s.node(l.word(0))
 	if err != nil {
 		return nil, err
@@ -23,11 +23,11 @@ func (s *Script) visitor(l line, name string) (*sim.Client, error) {
 	return c, nil
 }
 
-func (s *Script) make(l line) error { return s.byHand(l, (*sim.Client).Make) }
+func (s *Script) make(l line) error { return s.withProducer(l, (*sim.Client).CreateDestination) }
 
-func (s *Script) delete(l line) error { return s.byHand(l, (*sim.Client).Delete) }
+func (s *Script) delete(l line) error { return s.withProducer(l, (*sim.Client).DeleteDestination) }
 
-func (s *Script) byHand(l line, do func(*sim.Client, message.Destination)) error {
+func (s *Script) withProducer(l line, do func(*sim.Client, message.Destination)) error {
 	n, err := s.running(l.word(0))
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (s *Script) reconfigure(l line) error {
 	if err != nil {
 		return err
 	}
-	if n.Refile(file); l.has("live") {
+	if n.Reconfigure(file); l.has("live") {
 		n.Operate(func() { n.Core().ChangeVirtual(file.Broker().Virtual) })
 		return nil
 	}
@@ -58,14 +58,14 @@ func (s *Script) reconfigure(l line) error {
 	return nil
 }
 
-// watch prints each message of a destination when it comes.
+// watch prints each message of a destination when it arrives.
 func (s *Script) watch(l line) error {
-	c, err := s.visitor(l, l.as())
+	c, err := s.newClient(l, l.as())
 	if err != nil {
 		return err
 	}
 	shown := strings.FieldsFunc(l.option("show", ""), func(r rune) bool { return r == ',' })
-	c.Consume(sim.Wants{From: destination(l.word(1)), Handle: func(m *message.Message) {
+	c.Consume(sim.ConsumerSpec{From: destination(l.word(1)), Handle: func(m *message.Message) {
 		what := s.named([]message.MessageID{m.ID})
 		if m.Data != nil {
 			what = strings.TrimPrefix(fmt.Sprintf("%T", m.Data), "*message.")
@@ -80,20 +80,20 @@ func (s *Script) watch(l line) error {
 	return nil
 }
 
-// converse sends requests one after the other, each with a temporary destination of its own that
-// goes when the reply is there or the wait is over.
+// converse sends requests one at a time. Each has its own temporary destination, which is deleted
+// when the reply arrives or the wait is over.
 func (s *Script) converse(l line) error {
-	if s.inVain(l) {
+	if s.skipsWhileDown(l) {
 		return nil
 	}
-	c, err := s.visitor(l, l.as())
+	c, err := s.newClient(l, l.as())
 	if err != nil {
 		return err
 	}
 	x := &client{c: c}
 	s.clients[l.as()] = x
-	to, left := destination(l.word(1)), l.amount("n", 1, messagesMost)
-	patience := l.time("wait", time.Second)
+	to, left := destination(l.word(1)), l.amount("n", 1, maxMessages)
+	timeout := l.time("wait", time.Second)
 	kind := message.TempQueue
 	if l.has("topic") {
 		kind = message.TempTopic
@@ -108,24 +108,24 @@ func (s *Script) converse(l line) error {
 		end := func() {
 			if !replies.Closed() {
 				replies.Close()
-				c.Delete(temp)
+				c.DeleteDestination(temp)
 				next()
 			}
 		}
-		replies = c.Consume(sim.Wants{From: temp, Handle: func(m *message.Message) {
-			x.got = append(x.got, receipt{id: m.ID, at: s.w.Now(), path: len(m.BrokerPath)})
+		replies = c.Consume(sim.ConsumerSpec{From: temp, Handle: func(m *message.Message) {
+			x.got = append(x.got, received{id: m.ID, at: s.w.Now(), path: len(m.BrokerPath)})
 			s.w.After(0, end)
 		}})
 		x.s = replies
-		s.sendNext(c, sim.Mail{To: to, ReplyTo: temp}, 1, 0)
-		s.w.After(patience, end)
+		s.sendNext(c, sim.MessageSpec{To: to, ReplyTo: temp}, 1, 0)
+		s.w.After(timeout, end)
 	}
 	next()
 	return nil
 }
 
 func (s *Script) temps(line) error {
-	s.ofEach("temporary destinations", func(st broker.Status) any {
+	s.printPerBroker("temporary destinations", func(st broker.Status) any {
 		count := 0
 		for _, d := range st.Destinations {
 			if d.Name.IsTemp() {
@@ -137,13 +137,13 @@ func (s *Script) temps(line) error {
 	return nil
 }
 
-func (s *Script) holds(line) error {
-	s.ofEach("messages in memory", func(st broker.Status) any { return st.MemoryBytes > 0 })
+func (s *Script) inMemory(line) error {
+	s.printPerBroker("messages in memory", func(st broker.Status) any { return st.MemoryBytes > 0 })
 	return nil
 }
 
-// ofEach prints a fact of all brokers that are up in one line.
-func (s *Script) ofEach(what string, fact func(broker.Status) any) {
+// printPerBroker prints one value for each running broker, on one line.
+func (s *Script) printPerBroker(what string, fact func(broker.Status) any) {
 	var facts []string
 	for _, n := range s.w.Nodes() {
 		if n.Up() {

@@ -9,9 +9,9 @@ import (
 	"hopwire/internal/sim"
 )
 
-// unsubscribe has an application leave, and end its durable subscription at a broker.
+// unsubscribe disconnects an application and removes its durable subscription from a broker.
 func (s *Script) unsubscribe(l line) error {
-	if s.inVain(l) {
+	if s.skipsWhileDown(l) {
 		return nil
 	}
 	n, err := s.running(l.word(0))
@@ -26,8 +26,8 @@ func (s *Script) unsubscribe(l line) error {
 	x.leave()
 	x.c.Unsubscribe(n, name, func(err error) {
 		switch {
-		case err == nil && x.wants.Durable == name:
-			x.wants.Durable = "" // settle does not make it again
+		case err == nil && x.spec.Durable == name:
+			x.spec.Durable = "" // so that settle does not create it again
 		case err != nil && !tries:
 			s.printf("%s: unsubscribing %s: %v", x.c.Name(), name, err)
 		}
@@ -35,11 +35,12 @@ func (s *Script) unsubscribe(l line) error {
 	return nil
 }
 
-// unlink takes all connectors out of a broker's configuration.
+// unlink removes all connectors from a broker's configuration.
 func (s *Script) unlink(l line) error { return s.at(l, (*sim.Node).Unlink) }
 
-// proxies tells how many each running broker has, of one topic if that is named.
-func (s *Script) proxies(l line) error {
+// networkDurables prints how many network durables each running broker has, optionally for one
+// topic.
+func (s *Script) networkDurables(l line) error {
 	var counts []string
 	topic := l.word(0)
 	for _, n := range s.w.Nodes() {
@@ -58,7 +59,7 @@ func (s *Script) proxies(l line) error {
 	return nil
 }
 
-// durables lists the durable subscriptions of a broker, and what it has in memory.
+// durables lists a broker's durable subscriptions and orphans, and optionally its memory use.
 func (s *Script) durables(l line) error {
 	n, err := s.running(l.word(0))
 	if err != nil {
@@ -72,7 +73,7 @@ func (s *Script) durables(l line) error {
 		}
 		s.printf("%s: %s of %s keeps %d, %s", n.Name(), x.Name, x.ClientID, x.Size, state)
 	}
-	for _, o := range n.Home().Orphans() {
+	for _, o := range n.Bridges().Orphans() {
 		s.printf("%s: orphan of %s: %s", n.Name(), o.ClientID, o.Why)
 	}
 	if l.has("memory") {
@@ -81,13 +82,13 @@ func (s *Script) durables(l line) error {
 	return nil
 }
 
-// orphan adopts or drops one, as an operator does.
+// orphan adopts or drops an orphan, as an operator does.
 func (s *Script) orphan(l line) error {
 	n, err := s.running(l.word(0))
 	if err != nil {
 		return err
 	}
-	tell := func(_ broker.Removed, err error) {
+	report := func(_ broker.Removed, err error) {
 		if err != nil {
 			s.printf("refused: %v", err)
 		}
@@ -95,11 +96,11 @@ func (s *Script) orphan(l line) error {
 	k, peer := network.DurableKey{ClientID: l.word(1), Name: l.word(2)}, l.option("peer", "")
 	n.Operate(func() {
 		if l.cmd == "drop" {
-			n.Core().RemoveSubscription(k.ClientID, k.Name, "", tell)
+			n.Core().RemoveSubscription(k.ClientID, k.Name, "", report)
 			return
 		}
-		_, err := n.Home().Adopt(k, peer)
-		tell(broker.Removed{}, err)
+		_, err := n.Bridges().Adopt(k, peer)
+		report(broker.Removed{}, err)
 	})
 	return nil
 }

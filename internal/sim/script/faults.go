@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/sim"
 )
 
-// at does something to the broker that a line names.
+// at calls f for the broker that the line names.
 func (s *Script) at(l line, f func(*sim.Node)) error {
 	n, err := s.node(l.word(0))
 	if err == nil {
@@ -17,7 +17,7 @@ func (s *Script) at(l line, f func(*sim.Node)) error {
 	return err
 }
 
-// between does something to the two brokers of a-b or a->b, whose names may have dashes, too.
+// between calls f for the two brokers of a-b or a->b. Their names may contain dashes.
 func (s *Script) between(l line, f func(a, b string)) error {
 	pair := l.word(0)
 	for _, n := range s.w.Nodes() {
@@ -69,15 +69,15 @@ func (s *Script) clock(l line) error {
 func (s *Script) disk(l line) error {
 	return s.at(l, func(n *sim.Node) {
 		n.Slow(l.time("slow", 0))
-		n.Spoil(l.number("unreadable", 0))
+		n.FailReads(l.number("unreadable", 0))
 		switch room := l.number("room", 0); {
 		case room > 0:
-			n.Room(int64(room))
+			n.LimitFreeSpace(int64(room))
 		case l.has("full"):
 			n.Capacity(1, 1<<20)
 		case l.has("free"):
 			n.Capacity(0, 0)
-			n.SpoolCapacity(0, 0)
+			n.TempStoreCapacity(0, 0)
 		}
 	})
 }
@@ -113,9 +113,9 @@ func (s *Script) pause(l line) error {
 	})
 }
 
-// inVain reports whether an application that only tries finds its broker away. The rest of its
-// line does not matter then.
-func (s *Script) inVain(l line) bool {
+// skipsWhileDown reports whether a line with "tries" names a broker that is down or stopping. It
+// then marks the rest of the line as read.
+func (s *Script) skipsWhileDown(l line) bool {
 	n := s.w.Node(l.word(0))
 	if !l.has("tries") || n == nil || n.Up() && !n.Stopping() {
 		return false

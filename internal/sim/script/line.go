@@ -10,23 +10,24 @@ import (
 	"hopwire/internal/address"
 )
 
-// line is one command: what has no value is a word, the rest options.
+// line is one command. Its arguments are words, and options of the form name=value.
 type line struct {
-	place int // in its text, from 1
-	cmd   string
-	args  []arg
-	xml   string // the lines below it that begin with <
+	lineNumber int // line number, from 1
+	cmd        string
+	args       []arg
+	xml        string // the following lines that begin with <
 }
 
-// arg is a word, name=value, or name=(a value with blanks).
+// arg is a word, name=value, or name=(a value with spaces).
 type arg struct {
 	name, value string
 	option      bool
-	read        bool  // by the verb
-	wrong       error // with its value
+	read        bool  // the verb has used it
+	err         error // set if its value is invalid
 }
 
-// parse takes a text apart. A transcript, from four dashes to the next empty line, is left out.
+// parse splits a script into commands. It skips transcripts, which run from four dashes to the next
+// empty line.
 func parse(text string) ([]line, error) {
 	var lines []line
 	place, transcript := 0, false
@@ -45,7 +46,7 @@ func parse(text string) ([]line, error) {
 			if err != nil {
 				return nil, fmt.Errorf("line %d: %w", place, err)
 			}
-			lines = append(lines, line{place: place, cmd: cmd, args: args})
+			lines = append(lines, line{lineNumber: place, cmd: cmd, args: args})
 		}
 	}
 	return lines, nil
@@ -70,7 +71,7 @@ func parseArgs(text string) ([]arg, error) {
 	return args, nil
 }
 
-// words gives all words.
+// words returns all words.
 func (l line) words() []string {
 	var out []string
 	for w := l.word(0); w != ""; w = l.word(len(out)) {
@@ -79,7 +80,7 @@ func (l line) words() []string {
 	return out
 }
 
-// word gives the word of a number, from 0; "" when there are fewer.
+// word returns the n-th word, counted from 0, or "" if there are fewer.
 func (l line) word(n int) string {
 	for i := range l.args {
 		if a := &l.args[i]; !a.option {
@@ -92,7 +93,7 @@ func (l line) word(n int) string {
 	return ""
 }
 
-// has reports whether a word is among the words.
+// has reports whether the line contains a word.
 func (l line) has(word string) bool {
 	for i := range slices.Backward(l.args) {
 		if a := &l.args[i]; !a.option && a.name == word {
@@ -103,7 +104,7 @@ func (l line) has(word string) bool {
 	return false
 }
 
-// as gives the word behind "as".
+// as returns the word after "as".
 func (l line) as() string {
 	for i := 1; i < len(l.args); i++ {
 		if l.args[i-1].name == "as" {
@@ -114,12 +115,12 @@ func (l line) as() string {
 	return ""
 }
 
-// value reads an option; one that is wrong counts as absent, and is the line's mistake.
+// value parses an option. An invalid value counts as absent, and is later reported by line.err.
 func value[T any](l line, name string, otherwise T, read func(string) (T, error)) T {
 	for i := range l.args {
 		if a := &l.args[i]; a.option && a.name == name {
 			v, err := read(a.value)
-			if a.read, a.wrong = true, err; err == nil {
+			if a.read, a.err = true, err; err == nil {
 				return v
 			}
 		}
@@ -141,13 +142,13 @@ func (l line) number(name string, otherwise int) int {
 	})
 }
 
-// Bounds of what one line asks for; all of it is in memory.
+// Limits for one line, because everything is held in memory.
 const (
-	messagesMost  = 1_000_000
-	bodyMostBytes = 128 << 20
+	maxMessages  = 1_000_000
+	maxBodyBytes = 128 << 20
 )
 
-// amount reads a number from 0 to most.
+// amount parses a number from 0 to most.
 func (l line) amount(name string, otherwise, most int) int {
 	return value(l, name, otherwise, func(text string) (int, error) {
 		n, err := strconv.Atoi(text)
@@ -158,7 +159,7 @@ func (l line) amount(name string, otherwise, most int) int {
 	})
 }
 
-// time reads a span that is not negative.
+// time parses a non-negative duration.
 func (l line) time(name string, otherwise time.Duration) time.Duration {
 	return value(l, name, otherwise, func(text string) (time.Duration, error) {
 		d, err := time.ParseDuration(text)
@@ -169,7 +170,7 @@ func (l line) time(name string, otherwise time.Duration) time.Duration {
 	})
 }
 
-// rest gives the options that were not read yet.
+// rest returns the options that have not been read yet.
 func (l line) rest() []arg {
 	var out []arg
 	for i := range l.args {
@@ -181,12 +182,12 @@ func (l line) rest() []arg {
 	return out
 }
 
-// mistake tells of a value that is wrong, or of what the verb did not read.
-func (l line) mistake() error {
+// err reports an invalid value, or an argument that the verb did not read.
+func (l line) err() error {
 	for _, a := range l.args {
 		switch {
-		case a.wrong != nil:
-			return fmt.Errorf("%s: %w", a.name, a.wrong)
+		case a.err != nil:
+			return fmt.Errorf("%s: %w", a.name, a.err)
 		case !a.read:
 			return fmt.Errorf("%s is not an option of this command", a.name)
 		}

@@ -1,8 +1,9 @@
-// Package script plays network scripts: brokers, links, faults, applications and questions, a line
-// each, in the world of package sim. The language is described in test/network/doc.go.
+// Package script plays network scripts in a world of package sim. Each line of a script creates a
+// broker or a link, causes a fault, runs an application or prints some state. test/network/doc.go
+// describes the language.
 //
-// A new verb is a method of Script and a row in verbs. It reads its line by the methods of line;
-// a value that is wrong, and whatever the verb did not read, is reported for it.
+// To add a verb, write a method of Script and add it to verbs. The method reads its arguments
+// through the methods of line. Invalid values and unread arguments are then reported automatically.
 package script
 
 import (
@@ -17,7 +18,7 @@ import (
 	"hopwire/internal/sim/check"
 )
 
-// verbs are the words of the language, by the alphabet.
+// verbs maps each command word to its implementation.
 var verbs = map[string]func(*Script, line) error{
 	"ack":         (*Script).ack,
 	"adopt":       (*Script).orphan,
@@ -41,7 +42,7 @@ var verbs = map[string]func(*Script, line) error{
 	"got":         (*Script).got,
 	"grant":       (*Script).grant,
 	"heal":        (*Script).heal,
-	"holds":       (*Script).holds,
+	"holds":       (*Script).inMemory,
 	"kill":        (*Script).kill,
 	"failover":    (*Script).failOver,
 	"linger":      (*Script).linger,
@@ -53,8 +54,8 @@ var verbs = map[string]func(*Script, line) error{
 	"mute":        (*Script).mute,
 	"ordered":     (*Script).ordered,
 	"pause":       (*Script).pause,
-	"promises":    (*Script).promises,
-	"proxies":     (*Script).proxies,
+	"promises":    (*Script).guarantees,
+	"proxies":     (*Script).networkDurables,
 	"rate":        (*Script).rate,
 	"reconfigure": (*Script).reconfigure,
 	"redelivered": (*Script).redelivered,
@@ -63,7 +64,7 @@ var verbs = map[string]func(*Script, line) error{
 	"run":         (*Script).run,
 	"send":        (*Script).send,
 	"settle":      (*Script).settle,
-	"spooled":     (*Script).spooled,
+	"spooled":     (*Script).spilled,
 	"stall":       (*Script).stall,
 	"start":       (*Script).start,
 	"state":       (*Script).state,
@@ -78,11 +79,11 @@ var verbs = map[string]func(*Script, line) error{
 	"world":       (*Script).world,
 }
 
-// Script is one file as it runs.
+// Script is the state of one running script.
 type Script struct {
 	w        *sim.World
 	opt      Options
-	judge    *check.Judge // nil before promises
+	monitor  *check.Monitor // nil until the checkers are started
 	out      strings.Builder
 	clients  map[string]*client
 	sender   map[string]*sim.Client // by name
@@ -94,21 +95,21 @@ type Script struct {
 type client struct {
 	c   *sim.Client
 	s   *sim.Consumer
-	got []receipt
-	// refused counts replies that were.
+	got []received
+	// refused counts the replies that the broker refused.
 	refused int
 
 	at    *sim.Node // where it subscribed last
-	wants sim.Wants
-	visit int // counts its leavings
+	spec  sim.ConsumerSpec
+	visit int // incremented each time it leaves, to cancel reconnects
 }
 
-// receipt is one message at one application.
-type receipt struct {
+// received is one message that an application received.
+type received struct {
 	id          message.MessageID
 	at          time.Duration
 	redelivered bool
-	path        int // brokers it came through
+	path        int // length of its broker path
 }
 
 func (c *client) ids() []message.MessageID {
@@ -124,19 +125,19 @@ type capture struct {
 	cmd      any
 }
 
-// Options say how a script is played. The zero value works.
+// Options configure how a script is played. The zero value is valid.
 type Options struct {
-	// Load reads the file that a broker names; nil has none read.
+	// Load reads the configuration for "broker file=". If it is nil, that option is an error.
 	Load func(path string) (*config.Config, error)
-	// Trace gets a line for each thing that happens; nil is none.
+	// Trace, if not nil, receives one line per event.
 	Trace func(line string)
-	// Plant is a fault in every broker; nil is none.
-	Plant *sim.Plant
-	// Capture keeps what crosses between brokers, for the verb captured.
+	// Fault, if not nil, is planted in every broker.
+	Fault *sim.PlantedFault
+	// Capture records the commands between brokers, for the verb "captured".
 	Capture bool
 }
 
-// New makes a script in an empty world.
+// New returns a script with an empty world.
 func New(o Options) *Script {
 	s := &Script{opt: o, clients: map[string]*client{},
 		sender: map[string]*sim.Client{}, numbers: map[message.MessageID]int{},
@@ -157,16 +158,16 @@ func (s *Script) begin(seed uint64, o sim.Options) {
 	})
 }
 
-// World is where the script plays.
+// World returns the script's world.
 func (s *Script) World() *sim.World { return s.w }
 
-// Play runs commands, and gives what they print. It ends at the first that is wrong.
+// Play runs commands and returns their output. It stops at the first error.
 func (s *Script) Play(text string) (string, error) {
 	s.out.Reset()
 	lines, err := parse(text)
 	for i := 0; i < len(lines) && err == nil; i++ {
 		if err = s.do(lines[i]); err != nil {
-			err = fmt.Errorf("line %d: %s: %w", lines[i].place, lines[i].cmd, err)
+			err = fmt.Errorf("line %d: %s: %w", lines[i].lineNumber, lines[i].cmd, err)
 		}
 	}
 	return s.out.String(), err
@@ -180,7 +181,7 @@ func (s *Script) do(l line) error {
 	if err := verb(s, l); err != nil {
 		return err
 	}
-	return l.mistake()
+	return l.err()
 }
 
 func (s *Script) run(l line) error {
@@ -191,7 +192,7 @@ func (s *Script) run(l line) error {
 
 func (s *Script) printf(format string, args ...any) { fmt.Fprintf(&s.out, format+"\n", args...) }
 
-// named gives the messages their names, the longest runs shortened.
+// named formats messages by their script names, abbreviating runs.
 func (s *Script) named(ids []message.MessageID) string {
 	var n []int
 	for _, id := range ids {
@@ -204,7 +205,7 @@ func (s *Script) named(ids []message.MessageID) string {
 	return runs(n)
 }
 
-// runs writes numbers as m0-m8/2 m11.
+// runs formats numbers as in "m0-m8/2 m11".
 func runs(n []int) string {
 	var parts []string
 	for i := 0; i < len(n); {

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// faults draws what goes wrong. Most of it comes just after an application did something, while
-// messages and demand are under way.
-func (t *teller) faults() {
+// faults generates the faults. Most follow closely on an application's action, while messages and
+// demand are in transit.
+func (t *generator) faults() {
 	var kinds []Feature
 	for f := Cuts; f < features; f <<= 1 {
 		if t.has(f) && (f >= Crashes || t.pairs != nil) {
@@ -36,7 +36,7 @@ func (t *teller) faults() {
 	}
 }
 
-func (t *teller) linkFault(kind Feature, at, over time.Duration) {
+func (t *generator) linkFault(kind Feature, at, over time.Duration) {
 	pair, side := pick(t.dice, t.pairs...), t.IntN(2)
 	a, b := pair[side], pair[1-side]
 	switch kind {
@@ -56,7 +56,7 @@ func (t *teller) linkFault(kind Feature, at, over time.Duration) {
 	t.at(over, "heal %s-%s", a, b)
 }
 
-func (t *teller) brokerFault(kind Feature, name string, at, over time.Duration) {
+func (t *generator) brokerFault(kind Feature, name string, at, over time.Duration) {
 	switch kind {
 	case Crashes:
 		t.at(at, "crash %s%s", name, when(t.some(50), "noticed=%v", t.Noticed))
@@ -92,8 +92,8 @@ func (t *teller) brokerFault(kind Feature, name string, at, over time.Duration) 
 	}
 }
 
-// resetAll breaks the connections of a broker to its peers.
-func (t *teller) resetAll(name string, at, noticed time.Duration) {
+// resetAll breaks all connections between a broker and its peers.
+func (t *generator) resetAll(name string, at, noticed time.Duration) {
 	for _, p := range t.pairs {
 		if slices.Contains(p[:], name) {
 			t.at(at, "reset %s-%s noticed=%v", p[0], p[1], noticed)

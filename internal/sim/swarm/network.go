@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// mostPaths bounds the ways on which the demand of one consumer spreads. Under a TTL it takes every
-// path without a loop, of which a mesh of nine has 109,600.
-const mostPaths = 24
+// maxPaths limits the paths over which one consumer's demand spreads. Under a TTL, demand takes
+// every loop-free path, and a full mesh of nine has 109,600.
+const maxPaths = 24
 
-// network draws brokers and connectors.
-func (t *teller) network() {
+// network generates the brokers and connectors.
+func (t *generator) network() {
 	for i := range t.Brokers {
 		t.brokers = append(t.brokers, string(rune('a'+i)))
 	}
@@ -21,21 +21,21 @@ func (t *teller) network() {
 	}
 	t.targets = slices.Clone(t.queues)
 	t.shape()
-	foreign, fed, options := t.anyBroker(), t.anyBroker(), t.brokerOptions()
+	activeMQ, fed, options := t.anyBroker(), t.anyBroker(), t.brokerOptions()
 	for _, name := range t.brokers {
 		if t.has(Mixed) {
 			options = t.brokerOptions()
 		}
-		t.say("broker %s%s%s%s", name, options,
-			when(t.has(ActiveMQ) && name == foreign, "activemq forgets ackLag=%v", t.millis(5, 900, 900)),
+		t.add("broker %s%s%s%s", name, options,
+			when(t.has(ActiveMQ) && name == activeMQ, "activemq forgets ackLag=%v", t.millis(5, 900, 900)),
 			t.virtual(name == fed))
 	}
 	t.links()
 }
 
-// links draws the connectors, and notes what they promise. Routes end at ActiveMQ, and where some
-// connectors have a TTL all the same.
-func (t *teller) links() {
+// links generates the connectors, and records what settle may require of them. Routes end at
+// ActiveMQ and at connectors that have a TTL.
+func (t *generator) links() {
 	ttl, partly := t.ttl(), t.has(Mixed) && t.some(30)
 	draw := func() string {
 		return when(!t.has(Routed) || partly && t.some(50), "ttl=%d", ttl) + t.linkOptions()
@@ -46,7 +46,7 @@ func (t *teller) links() {
 			options = draw()
 		}
 		t.link(pair[0], pair[1], options)
-		if t.has(Twins) {
+		if t.has(ParallelLinks) {
 			t.link(pair[0], pair[1], "2"+options)
 		}
 	}
@@ -59,8 +59,8 @@ func (t *teller) links() {
 	}
 }
 
-// shape draws which brokers are linked; each is with one before it.
-func (t *teller) shape() {
+// shape chooses which brokers are linked. Each is linked to at least one earlier broker.
+func (t *generator) shape() {
 	const width = 3 // of a grid
 	for j := 1; j < t.Brokers; j++ {
 		parent := t.IntN(j)
@@ -87,40 +87,40 @@ func (t *teller) shape() {
 	}
 }
 
-// ttl draws a networkTTL under which demand stays within mostPaths.
-func (t *teller) ttl() int {
+// ttl chooses a networkTTL under which demand stays within maxPaths.
+func (t *generator) ttl() int {
 	most, ttl := pick(t.dice, 1, 2, 10, 10, 10), 1
-	for ttl < most && t.paths([]string{"a"}, ttl+1) <= mostPaths {
+	for ttl < most && t.paths([]string{"a"}, ttl+1) <= maxPaths {
 		ttl++
 	}
 	return ttl
 }
 
-// paths counts those that go on from a path for some hops at most.
-func (t *teller) paths(path []string, hops int) (n int) {
+// paths counts the extensions of a path by at most the given number of hops.
+func (t *generator) paths(path []string, hops int) (n int) {
 	for _, p := range t.pairs {
 		i := slices.Index(p[:], path[len(path)-1])
 		if hops > 0 && i >= 0 && !slices.Contains(path, p[1-i]) {
 			n += 1 + t.paths(append(path, p[1-i]), hops-1)
 		}
 	}
-	if t.has(Twins) {
+	if t.has(ParallelLinks) {
 		return 2 * n
 	}
 	return n
 }
 
-func (t *teller) brokerOptions() string {
+func (t *generator) brokerOptions() string {
 	return when(t.has(Replay), "replay delay=%v", t.millis(0, 0, 0, 10, 500, 3000)) +
-		when(t.has(Selectors), "selectorAware") + when(t.has(Spool), "spool") +
+		when(t.has(Selectors), "selectorAware") + when(t.has(TempStore), "spool") +
 		when(t.has(Throttled), "rate=%d per=%v", pick(t.dice, 3, 20), t.millis(100, 1000)) +
-		when(t.has(Tight), "%s=%d", pick(t.dice, "memory", "policy.memoryLimit"),
+		when(t.has(LowMemory), "%s=%d", pick(t.dice, "memory", "policy.memoryLimit"),
 			pick(t.dice, 15_000, 30_000, 100_000)) +
 		when(t.has(Sweeps), "gc=%v%s", t.millis(1000, 2000, 10_000), when(t.some(50), "gcNetworks"))
 }
 
-// virtual gives the virtual destinations of a broker, where the usual ones do not do.
-func (t *teller) virtual(fed bool) string {
+// virtual returns a broker's virtual destinations, or "" if the defaults suffice.
+func (t *generator) virtual(fed bool) string {
 	var options, rules string
 	if t.has(Composites) {
 		rules = `
@@ -142,16 +142,16 @@ func (t *teller) virtual(fed bool) string {
   </virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>`
 }
 
-func (t *teller) linkOptions() string {
+func (t *generator) linkOptions() string {
 	inDoubt := "never"
-	if t.has(Impatient) {
+	if t.has(ShortInDoubtTimeout) {
 		inDoubt = pick(t.dice, "2000", "5000", "30000")
 	}
 	return fmt.Sprintf(" prefetch=%d inDoubtTimeout=%s", pick(t.dice, 1, 3, 20, 1000),
 		inDoubt) + when(t.some(80), "advisoryPrefetchSize=1000") +
 		when(t.some(30), "conduit=false") + when(t.some(40), "decrease=true") +
 		when(t.some(15), "conduitWeight=consumers") +
-		when(t.has(Ahead), "forwardAhead=true") + when(t.has(Locks), "remoteUserName=bridge") +
+		when(t.has(ForwardAhead), "forwardAhead=true") + when(t.has(Locks), "remoteUserName=bridge") +
 		when(t.has(Suppress), "suppressDuplicateQueueSubscriptions=true") +
 		when(t.has(Durables) && t.some(20), "dynamicOnly=true") +
 		when(t.has(VirtualDemand), "useVirtualDestSubs=true"+
@@ -159,15 +159,15 @@ func (t *teller) linkOptions() string {
 		when(t.has(Static), "static=(%s)", strings.Join(t.queues, ","))
 }
 
-// link joins two brokers in both directions; rest comes behind the name of each connector.
-func (t *teller) link(a, b, rest string) {
+// link joins two brokers in both directions. rest is appended to each connector's name.
+func (t *generator) link(a, b, rest string) {
 	if t.some(50) {
 		a, b = b, a
 	}
 	if t.has(Duplex) && t.some(75) {
-		t.say("link %s=%s name=%[1]s%[2]s%s", a, b, rest)
+		t.add("link %s=%s name=%[1]s%[2]s%s", a, b, rest)
 		return
 	}
-	t.say("link %s->%s name=%[1]s%[2]s%s", a, b, rest)
-	t.say("link %s->%s name=%[1]s%[2]s%s", b, a, rest)
+	t.add("link %s->%s name=%[1]s%[2]s%s", a, b, rest)
+	t.add("link %s->%s name=%[1]s%[2]s%s", b, a, rest)
 }

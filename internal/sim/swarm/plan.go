@@ -1,8 +1,10 @@
-// Package swarm draws stories from seeds, plays them, and shrinks those that break a promise.
+// Package generate writes random network scripts from seeds, plays them, and shrinks those that
+// break a guarantee.
 //
-// A story is a network script (package script) and nothing else: what a seed does can be printed,
-// read, changed and played again. A seed first draws a Plan, which says what there is at all. What
-// is not drawn never happens in that story, so that the rest can go far.
+// A generated script is called a story. It is ordinary input for package script, so the run of any
+// seed can be printed, edited and played again. A seed first determines a [Plan], which enables a
+// random subset of features and faults. Leaving the others out entirely (swarm testing) keeps one
+// fault from hiding the effects of another.
 package swarm
 
 import (
@@ -10,44 +12,44 @@ import (
 	"time"
 )
 
-// Feature is something that a story may have; several are a set.
+// Feature is a bit set of the features and faults that a story may contain.
 type Feature uint64
 
-// The features of networks, of applications, and the faults.
+// The features of networks and of applications, and the faults.
 const (
-	Duplex    Feature = 1 << iota
-	Twins             // two connectors between each pair
-	Mixed             // each connector and broker draws its own options
-	Routed            // connectors have no TTL
-	Replay            // replayWhenNoConsumers
-	Static            // connectors list the queues
-	Suppress          // suppressDuplicateQueueSubscriptions
-	Ahead             // forwardAhead
-	Impatient         // a short inDoubtTimeout
-	Throttled         // rateLimit
-	Tight             // little memory
-	Spool
+	Duplex              Feature = 1 << iota
+	ParallelLinks               // two connectors between each pair
+	Mixed                       // each connector and broker has its own options
+	Routed                      // connectors have no TTL
+	Replay                      // replayWhenNoConsumers
+	Static                      // connectors list the queues
+	Suppress                    // suppressDuplicateQueueSubscriptions
+	ForwardAhead                // forwardAhead
+	ShortInDoubtTimeout         // a short inDoubtTimeout
+	Throttled                   // rateLimit
+	LowMemory                   // little memory
+	TempStore
 	Sweeps   // unused destinations are removed
-	ActiveMQ // a broker behaves like one
+	ActiveMQ // one broker imitates ActiveMQ
 
 	Topics
 	Durables
-	Unsubscribes // durable subscriptions are made and ended beside those
+	Unsubscribes // further durable subscriptions are created and removed
 	Requests     // with replies to temporary destinations
 	VirtualTopics
 	Composites
-	VirtualDemand // one broker has a composite topic, whose queue is demand at the others
-	Wildcards     // some consumers take from several destinations
+	VirtualDemand // one broker has a composite topic whose queue creates demand on the others
+	Wildcards     // some consumers subscribe to several destinations
 	Expiry
 	Selectors
 	Volatile // some messages are not persistent
 	Groups
 	Transactions
-	Branches // transactions have two phases
-	Resend   // producers fail over
-	Hop      // consumers move
-	Flap     // some do so within milliseconds
-	Kills    // of consumers
+	XA     // transactions are XA
+	Resend // producers fail over
+	Hop    // consumers move
+	Flap   // some consumers move within milliseconds
+	Kills  // consumers crash
 
 	Cuts
 	Mutes // cuts of one direction
@@ -55,52 +57,55 @@ const (
 	Clogs
 	Pauses // connectors are stopped and started
 	Crashes
-	PileUps // a disk hangs, links break and come back, and then its broker crashes
+	PileUps // a disk hangs, links break and reconnect, and then the broker crashes
 	Stops
 	FullDisks
-	Jams // a disk is full, and links break while their sends wait for it
+	Jams // a disk is full, and links break while their sends are blocked
 	SlowDisks
 	BadReads
-	Jumps // of clocks
+	Jumps // clocks jump
 	Locks // brokers refuse bridges
 
 	features
 )
 
-// percent is how many of a hundred plans have a feature.
+// percent returns the percentage of plans that have the feature.
 func (f Feature) percent() int {
 	switch f {
-	case Replay, Hop, Spool, Branches, Cuts, Crashes, Duplex, Unsubscribes:
+	case Replay, Hop, TempStore, XA, Cuts, Crashes, Duplex, Unsubscribes:
 		return 50
-	case Mixed, Selectors, Transactions, Resend, Kills, Clogs, SlowDisks, Lingers, Mutes, Tight,
+	case Mixed, Selectors, Transactions, Resend, Kills, Clogs, SlowDisks, Lingers, Mutes, LowMemory,
 		Routed:
 		return 30
-	case Twins, Static, Ahead, Throttled, ActiveMQ, Composites, VirtualDemand, Expiry, Requests:
+	case ParallelLinks, Static, ForwardAhead, Throttled, ActiveMQ, Composites, VirtualDemand, Expiry,
+		Requests:
 		return 10
 	}
 	return 20
 }
 
-// disorderly is what may change the order in which a consumer gets the messages of a producer.
-const disorderly = Twins | Replay | Static | Impatient | ActiveMQ | Volatile | Transactions |
-	Resend | Hop | Crashes | PileUps | Stops | VirtualTopics | Composites | VirtualDemand
+// reordering holds the features that may change the order in which a consumer receives a producer's
+// messages.
+const reordering = ParallelLinks | Replay | Static | ShortInDoubtTimeout | ActiveMQ | Volatile |
+	Transactions | Resend | Hop | Crashes | PileUps | Stops | VirtualTopics | Composites |
+	VirtualDemand
 
-// Plan is what a story is made of.
+// Plan holds the parameters from which a story is generated.
 type Plan struct {
 	Seed     uint64
 	Features Feature
 	Shape    string // line, star, tree, ring, mesh, grid or random
 	Brokers  int
-	// Given is a network that stands for a drawn one; nil is none.
+	// Given, if not nil, is used instead of a generated network.
 	Given *Topology
 
 	Queues, Producers, Consumers int
-	Messages                     int           // of each producer
-	Length                       time.Duration // of the time with faults
-	Noticed                      time.Duration // a broken connection is, at the latest
+	Messages                     int           // per producer
+	Length                       time.Duration // of the phase with faults
+	Noticed                      time.Duration // the longest time until a broken connection is noticed
 }
 
-// Draw makes the plan of a seed.
+// Draw returns the plan of a seed.
 func Draw(seed uint64) Plan {
 	r := dice{rand.New(rand.NewPCG(seed, 77))}
 	p := Plan{Seed: seed, Shape: pick(r, "line", "star", "tree", "ring", "mesh", "grid", "random"),
@@ -109,7 +114,7 @@ func Draw(seed uint64) Plan {
 		Messages: pick(r, 5, 12, 30),
 		Length:   pick[time.Duration](r, 2, 4, 6) * time.Second,
 		Noticed:  r.millis(0, 5, 500, 10_000)}
-	// Most faults show in small stories, of which several are played in the time of a large one.
+	// Most bugs show in small stories, and several of those run in the time of a large one.
 	if r.some(7) {
 		p.Brokers = 5 + r.IntN(5)
 	}
@@ -123,26 +128,27 @@ func Draw(seed uint64) Plan {
 		}
 	}
 	if r.some(8) {
-		p.Calm()
+		p.KeepOrder()
 	}
 	return p
 }
 
-// Calm makes network and applications so plain that order has to be kept.
-func (p *Plan) Calm() {
-	p.Features &^= disorderly
+// KeepOrder simplifies the plan so that message order is guaranteed.
+func (p *Plan) KeepOrder() {
+	p.Features &^= reordering
 	p.Shape, p.Consumers = "tree", 1
 }
 
-// has reports whether the plan has any of some features.
+// has reports whether the plan has any of the features in f.
 func (p *Plan) has(f Feature) bool { return p.Features&f != 0 }
 
-// reconcile takes out what no promise is made for beside another feature (docs/guarantees.md).
+// reconcile removes the combinations of features for which nothing is guaranteed
+// (docs/guarantees.md).
 func (p *Plan) reconcile() {
 	for _, x := range []struct{ with, not Feature }{
-		{Selectors, Groups},      // the owner of a group may not want its next message
-		{ActiveMQ, Unsubscribes}, // an end that falls into a cut is lost (docs/durable-subscribers.md)
-		// A destination that is made anew knows no producer, and had no copies meanwhile.
+		{Selectors, Groups},      // a group's owner may not select the group's next message
+		{ActiveMQ, Unsubscribes}, // an unsubscribe during a cut is lost (docs/durable-subscribers.md)
+		// A recreated destination has forgotten its producers, and received no copies while it was gone.
 		{Resend | VirtualTopics | VirtualDemand, Sweeps},
 	} {
 		if p.has(x.with) {
@@ -155,7 +161,7 @@ func (p *Plan) reconcile() {
 	}
 }
 
-// dice is a source of chance.
+// dice is a random source with convenience methods.
 type dice struct{ *rand.Rand }
 
 func pick[T any](r dice, list ...T) T { return list[r.IntN(len(list))] }
@@ -166,7 +172,7 @@ func (r dice) millis(list ...time.Duration) time.Duration {
 	return pick(r, list...) * time.Millisecond
 }
 
-// within gives whole milliseconds, up to d.
+// within returns a random whole number of milliseconds, up to d.
 func (r dice) within(d time.Duration) time.Duration {
 	return time.Duration(r.Int64N(d.Milliseconds()+1)) * time.Millisecond
 }

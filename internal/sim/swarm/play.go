@@ -13,20 +13,20 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// Outcome is what a story showed.
+// Outcome is the result of playing a story.
 type Outcome struct {
 	Violations []check.Violation
 	Printed    string
-	Mistake    error // of the first command that is wrong
+	Mistake    error // the error of the first invalid command
 	Messages   int
-	Spooled    int64
-	Time       time.Duration // that passed in the world
+	Spilled    int64
+	Time       time.Duration // simulated time
 
-	played Story // without the commands that are wrong
+	played Story // the story without its invalid commands
 }
 
-// Play plays a story. It goes on behind commands that are wrong, as those are which name a broker
-// that shrinking took away. An assertion that fails in a broker is a violation.
+// Play plays a story. It skips invalid commands, such as those naming a broker that shrinking has
+// removed. A failed assertion in a broker counts as a violation.
 func Play(story Story, o script.Options) (out Outcome) {
 	s := script.New(o)
 	defer func() {
@@ -50,17 +50,17 @@ func Play(story Story, o script.Options) (out Outcome) {
 		}
 	}
 	for _, n := range s.World().Nodes() {
-		out.Spooled += n.Spooled()
+		out.Spilled += n.Spilled()
 	}
 	return out
 }
 
-// GCPercent suits a process that plays stories: little lives long there, and by the default the
-// collector takes a third of the time.
+// GCPercent is a GOGC value for processes that play stories. Their live heap is small, so with the
+// default the collector takes a third of the time.
 const GCPercent = 800
 
-// Sweep calls f for so many seeds from first on, on all processors, until ctx ends. Seeds are begun
-// in their order, and each that was begun is finished.
+// Sweep calls f for count seeds from first on, on all processors, until ctx ends. Seeds start in
+// order, and every started seed is finished.
 func Sweep(ctx context.Context, first, count uint64, f func(seed uint64)) {
 	var begun atomic.Uint64
 	g := rungroup.New(ctx)
@@ -77,5 +77,5 @@ func Sweep(ctx context.Context, first, count uint64, f func(seed uint64)) {
 			return nil
 		})
 	}
-	_ = g.Wait() // none of them fails
+	_ = g.Wait() // no worker returns an error
 }

@@ -15,29 +15,29 @@ import (
 // Search is a range of seeds to play.
 type Search struct {
 	First, Seeds uint64
-	Given        *Topology // nil has networks drawn
+	Given        *Topology // nil means generated networks
 	Options      script.Options
 }
 
-// Report is what a search found. It is the same on any number of processors.
+// Report is the result of a search. It does not depend on the number of processors.
 type Report struct {
 	Played, Messages int
-	Spooled          int64
-	Time             time.Duration // that passed in all worlds
-	Findings         []Finding     // one of each kind and reason, the shortest first
-	Mistake          error         // of a story that could not be played as it was drawn
+	Spilled          int64
+	Time             time.Duration // total simulated time
+	Findings         []Finding     // one per kind and reason, shortest first
+	Mistake          error         // set if a generated story had an invalid command
 }
 
-// Finding is a way in which stories broke a promise.
+// Finding is one kind of violation, with a minimal story that shows it.
 type Finding struct {
 	check.Violation
-	Seeds   []uint64 // of such stories, rising
-	Seed    uint64   // of the shortest
-	Story   Story    // that one, shrunk
-	Printed string   // by it
+	Seeds   []uint64 // of all stories that showed it, ascending
+	Seed    uint64   // of the shortest story
+	Story   Story    // that story, shrunk
+	Printed string   // its output
 }
 
-// Story gives that of a seed.
+// Story returns the story of a seed.
 func (s Search) Story(seed uint64) Story {
 	p := Draw(seed)
 	p.Given = s.Given
@@ -71,7 +71,7 @@ func byLength(a, b Finding) int {
 func (r *Report) add(seed uint64, story Story, out Outcome) {
 	r.Played++
 	r.Messages += out.Messages
-	r.Spooled += out.Spooled
+	r.Spilled += out.Spilled
 	r.Time += out.Time
 	if out.Mistake != nil {
 		r.Mistake = fmt.Errorf("seed %d: %w", seed, out.Mistake)

@@ -12,25 +12,26 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// mostTries bounds how many stories are played to shrink one.
-const mostTries = 4000
+// maxTries limits how many stories are played to shrink one.
+const maxTries = 4000
 
-// shrinker has the shortest story so far that shows a violation.
+// shrinker holds the shortest story so far that shows a violation.
 type shrinker struct {
 	story Story
 	shows func(Story) (played Story, ok bool)
-	// fixed says that the violation is a claim about this very network, and no news about a lesser.
-	fixed bool
+	// keepNetwork means that the violation concerns this particular network. It would be trivial in
+	// one with fewer brokers or links.
+	keepNetwork bool
 }
 
-// Shrink gives a short story that breaks a promise as a long one does: of the same kind, for the
-// same reason. It takes commands away, then options, and makes numbers small and times round, until
-// nothing more can go or ctx ends.
+// Shrink returns a short story that shows a violation of the same kind and reason as v. It removes
+// commands, then options, and reduces numbers and rounds times, until nothing more can go or ctx
+// ends.
 func Shrink(ctx context.Context, story Story, v check.Violation, o script.Options) Story {
 	tries := 0
-	s := shrinker{story: story, fixed: v.Kind == check.NoWay || v.Kind == check.Stranded}
+	s := shrinker{story: story, keepNetwork: v.Kind == check.NoRoute || v.Kind == check.Stranded}
 	s.shows = func(story Story) (Story, bool) {
-		if tries++; tries > mostTries || ctx.Err() != nil {
+		if tries++; tries > maxTries || ctx.Err() != nil {
 			return nil, false
 		}
 		out := Play(story, o)
@@ -50,7 +51,7 @@ func Shrink(ctx context.Context, story Story, v check.Violation, o script.Option
 	return s.story
 }
 
-// try takes another story if that shows the violation, too.
+// try adopts a story if it still shows the violation.
 func (s *shrinker) try(story Story) bool {
 	story = joinRuns(story)
 	played, ok := s.shows(story)
@@ -63,20 +64,21 @@ func (s *shrinker) try(story Story) bool {
 	return ok
 }
 
-// stays reports whether a command has to stay as it is.
-func (s *shrinker) stays(command string) bool {
+// isFixed reports whether a command must stay unchanged.
+func (s *shrinker) isFixed(command string) bool {
 	verb, _, _ := strings.Cut(command, " ")
-	return verb == "promises" || verb == "settle" || s.fixed && (verb == "broker" || verb == "link") ||
+	return verb == "promises" || verb == "settle" || s.keepNetwork && (verb == "broker" ||
+		verb == "link") ||
 		strings.Contains(command, " file=")
 }
 
-// dropCommands tries to do without each stretch of a size. What is left keeps its time.
+// dropCommands tries to remove each run of size commands. The remaining commands keep their times.
 func (s *shrinker) dropCommands(size int) {
 	for end := len(s.story); end > 0; end = min(end-size, len(s.story)) {
 		from := max(0, end-size)
 		left := slices.DeleteFunc(slices.Clone(s.story[from:end]), func(command string) bool {
 			_, runs := runOf(command)
-			return !runs && !s.stays(command)
+			return !runs && !s.isFixed(command)
 		})
 		if len(left) < end-from {
 			s.try(slices.Concat(s.story[:from], left, s.story[end:]))
@@ -84,9 +86,9 @@ func (s *shrinker) dropCommands(size int) {
 	}
 }
 
-// simplify puts simpler commands in the place of one for as long as one of them will do.
+// simplify replaces command i by simpler ones as long as the violation remains.
 func (s *shrinker) simplify(i int) {
-	for again := true; again && i < len(s.story) && !s.stays(s.story[i]); {
+	for again := true; again && i < len(s.story) && !s.isFixed(s.story[i]); {
 		again = slices.ContainsFunc(simpler(s.story[i]), func(command string) bool {
 			story := slices.Clone(s.story)
 			story[i] = command
@@ -95,10 +97,10 @@ func (s *shrinker) simplify(i int) {
 	}
 }
 
-// needed are the options without which a story would be about something else.
+// needed lists the options without which a story would test something else.
 var needed = []string{"as", "name", "durable", "ttl", "excluded", "dynamic", "activemq"}
 
-// simpler gives the commands that are one step simpler than one.
+// simpler returns the variants of a command that are one step simpler.
 func simpler(command string) (list []string) {
 	if d, ok := runOf(command); ok {
 		for _, unit := range []time.Duration{d + 1, time.Second, time.Second / 10, time.Second / 100} {
@@ -136,12 +138,12 @@ func simpler(command string) (list []string) {
 func runOf(command string) (d time.Duration, runs bool) {
 	text, runs := strings.CutPrefix(command, "run ")
 	if runs {
-		d, _ = time.ParseDuration(text) // it was written from one
+		d, _ = time.ParseDuration(text) // generated, so it is valid
 	}
 	return d, runs
 }
 
-// joinRuns makes one of runs that follow each other, and none of those that take no time.
+// joinRuns merges consecutive run commands and drops those that take no time.
 func joinRuns(story Story) (out Story) {
 	var sum time.Duration
 	for i, command := range story {

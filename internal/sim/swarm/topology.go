@@ -14,20 +14,20 @@ import (
 	"hopwire/internal/sim/script"
 )
 
-// Topology is a network that configuration files describe.
+// Topology is a network described by configuration files.
 type Topology struct {
-	// World has the brokers, to which nothing has happened.
+	// World holds the freshly started brokers.
 	World *sim.World
-	// Queues are those that applications use.
+	// Queues are the queues that the applications use.
 	Queues []string
-	// Strands allows that messages stay where the configuration lets them go and no way leads on.
+	// Strands accepts messages that the configuration lets reach a dead end.
 	Strands bool
 
 	brokers Story
 }
 
-// NewTopology reads the files of a network by o.Load. hosts names the broker of a host, or of a
-// host:port, where the files do not tell.
+// NewTopology reads the files of a network with o.Load. hosts maps a host or host:port to a broker
+// name, for addresses that the files leave ambiguous.
 func NewTopology(files []string, hosts map[string]string, o script.Options) (*Topology, error) {
 	t, fileOf := &Topology{}, map[string]string{}
 	var brokers []*config.Broker
@@ -61,8 +61,8 @@ func NewTopology(files []string, hosts map[string]string, o script.Options) (*To
 	return t, nil
 }
 
-// queuesOf gives a queue for each name and pattern that connectors and policies have, and one more.
-// Composite queues are left out: their filters decide what becomes of a message.
+// queuesOf returns one queue for each name and pattern in the connectors and policies, plus one
+// called "any". Composite queues are left out, because their filters decide where a message goes.
 func queuesOf(brokers []*config.Broker) (queues []string) {
 	named := []message.Destination{{Kind: message.Queue, Name: ">"}}
 	var composites []policy.Composite
@@ -89,11 +89,11 @@ func queuesOf(brokers []*config.Broker) (queues []string) {
 	return slices.Compact(queues)
 }
 
-// Usable reports whether a name is that of one queue, and a word of a script.
+// Usable reports whether a name denotes a single queue and is a valid word in a script.
 func Usable(queue string) bool { return queue != "" && !strings.ContainsAny(queue, " \t\n=#*>,:?") }
 
-// tell begins a story with the network.
-func (t *Topology) tell(to *teller) {
+// addTo begins a story with this network.
+func (t *Topology) addTo(to *generator) {
 	to.story = append(to.story, t.brokers...)
 	for _, n := range t.World.Nodes() {
 		to.brokers = append(to.brokers, n.Name())
@@ -109,8 +109,8 @@ func (t *Topology) tell(to *teller) {
 	to.targets, to.ending = to.queues, when(!t.Strands, "all")
 }
 
-// Gaps tells from where the messages of a queue do not all come to its only consumer, even without
-// faults: "from a, b to c".
+// Gaps lists the brokers from which a queue's messages do not all reach its only consumer, even
+// without faults, as in "from a, b to c".
 func (t *Topology) Gaps(queue string) (gaps []string) {
 	for _, to := range t.World.Nodes() {
 		ways := check.Survey(t.World, message.Destination{Kind: message.Queue, Name: queue}, to.Name())

@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/store/disk"
 )
 
-// A message came to a by b, whose confirmation to the producer was lost; the producer sends it
-// again to c, and it comes to a a second time, by another peer and after a restart.
+// A message reaches a through b, but b's confirmation to the producer is lost. The producer resends
+// to c, so the message reaches a again, from another peer and after a restart.
 func TestAResendByAnotherPeerIsKnownAfterARestart(t *testing.T) {
 	w := New(1, Options{})
 	a := w.Broker(NodeConfig{Name: "a"})
@@ -28,14 +28,14 @@ func TestAResendByAnotherPeerIsKnownAfterARestart(t *testing.T) {
 	consume := func(name string) {
 		c := w.Client(name)
 		c.Connect(a)
-		c.Consume(Wants{From: queueQ, Handle: func(*message.Message) { got++ }})
+		c.Consume(ConsumerSpec{From: queueQ, Handle: func(*message.Message) { got++ }})
 	}
 	consume("x")
 	p := w.Client("p")
 	p.Connect(w.Node("b"))
 	w.Run(5 * time.Second)
 	w.Clog("b", "client p")
-	p.Send(Mail{To: queueQ}, func(error) {})
+	p.Send(MessageSpec{To: queueQ}, func(error) {})
 	w.Run(2 * time.Second)
 	w.Cut("client p", "b", 0)
 	w.Run(time.Second)
@@ -54,8 +54,8 @@ func TestAResendByAnotherPeerIsKnownAfterARestart(t *testing.T) {
 	}
 }
 
-// A peer forwards one persistent message and many that are not, and the broker starts again, over
-// the real store.
+// A peer forwards one persistent and many non-persistent messages, and the broker restarts. This
+// test uses the real disk store.
 func TestABrokerStartsAgainAfterManyNonPersistentForwards(t *testing.T) {
 	dir, n := t.TempDir(), int64(0)
 	for start := range 3 {

@@ -28,7 +28,7 @@ func (s *Script) got(l line) error {
 	return nil
 }
 
-// each calls f for the applications named, all in the order of their names when none is.
+// each calls f for the named applications, or for all in name order if the line names none.
 func (s *Script) each(l line, f func(name string, x *client)) error {
 	names := l.words()
 	if len(names) == 0 {
@@ -67,7 +67,7 @@ func (s *Script) redelivered(l line) error {
 	})
 }
 
-// unique counts what all applications together got.
+// unique counts the messages that all applications together received.
 func (s *Script) unique(line) error {
 	different, total := map[message.MessageID]bool{}, 0
 	for _, x := range s.clients {
@@ -80,7 +80,7 @@ func (s *Script) unique(line) error {
 	return nil
 }
 
-// longest tells the most brokers that a message came through.
+// longest prints the longest broker path of any received message.
 func (s *Script) longest(line) error {
 	most := 0
 	for _, x := range s.clients {
@@ -105,7 +105,7 @@ func (s *Script) ordered(l line) error {
 	})
 }
 
-// rate tells the most messages that an application got in any window of a length.
+// rate prints the most messages that an application received in any window of the given length.
 func (s *Script) rate(l line) error {
 	per := l.time("per", time.Second)
 	return s.each(l, func(name string, x *client) {
@@ -147,7 +147,7 @@ func (s *Script) state(l line) error {
 	return nil
 }
 
-// browse shows what a browser sees beside the size.
+// browse prints the messages that a browser sees.
 func (s *Script) browse(l line) error {
 	n, err := s.running(l.word(0))
 	if err != nil {
@@ -212,14 +212,14 @@ func (s *Script) explain(l line) error {
 	}
 	for _, c := range n.Connectors() {
 		if why := c.Explain(destination(l.word(1))); why != "" {
-			s.printf("  connector %s: %s%s", c.Status().Name, why, said(c, destination(l.word(1)), why))
+			s.printf("  connector %s: %s%s", c.Status().Name, why, detail(c, destination(l.word(1)), why))
 		}
 	}
 	return nil
 }
 
-// said is what somebody says about a lack of rights or hops.
-func said(c *bridge.Connector, d message.Destination, why message.Reason) string {
+// detail returns the error text behind a refusal for lack of rights or TTL.
+func detail(c *bridge.Connector, d message.Destination, why message.Reason) string {
 	switch why {
 	case message.RemoteDenied, message.AccessDenied, message.TTLConsumer:
 		return "; " + c.Said(d)
@@ -229,13 +229,13 @@ func said(c *bridge.Connector, d message.Destination, why message.Reason) string
 
 func short(who string) string { return strings.ReplaceAll(who, "ID:", "") }
 
-// spooled tells how many messages the spool of a broker ever got.
-func (s *Script) spooled(l line) error {
+// spilled prints how many messages a broker has ever spilled to its temp store.
+func (s *Script) spilled(l line) error {
 	n, err := s.node(l.word(0))
 	if err != nil {
 		return err
 	}
-	s.printf("%d spooled", n.Spooled())
+	s.printf("%d spooled", n.Spilled())
 	return nil
 }
 
@@ -261,7 +261,7 @@ func (s *Script) linksOf(n *sim.Node) {
 			s.printf("  %s", st.Unseen)
 		}
 	}
-	for _, a := range n.Home().Accepted() {
+	for _, a := range n.Bridges().Accepted() {
 		st := a.Status()
 		s.printf("%s accepted %s %s forwarded=%d received=%d", n.Name(), st.Name, st.State,
 			st.Forwarded, st.Received)
@@ -294,4 +294,31 @@ func (s *Script) details(cmd any) string {
 		return " " + head
 	}
 	return ""
+}
+
+// demand prints what a broker's bridges know about the consumers of a destination.
+func (s *Script) demand(l line) error {
+	n, err := s.node(l.word(0))
+	if err != nil {
+		return err
+	}
+	if !n.Up() {
+		return fmt.Errorf("broker %s is down", n.Name())
+	}
+	dest := destination(l.word(1))
+	report := func(st bridge.Status) {
+		for _, d := range st.Demands {
+			if d.Destination == dest {
+				s.printf("%s to %s: %s distance=%d priority=%d", n.Name(), st.Peer.Name, d.State,
+					d.Distance, d.Priority)
+			}
+		}
+	}
+	for _, c := range n.Connectors() {
+		report(c.Status())
+	}
+	for _, a := range n.Bridges().Accepted() {
+		report(a.Status())
+	}
+	return nil
 }

@@ -9,23 +9,23 @@ import (
 	"hopwire/internal/bridge"
 )
 
-// A broker whose disk is full again and again, with what is under way, crashes and stops, while a
-// peer forwards to it, producers that fail over send, and what comes is consumed.
-func playFull(seed uint64, plant *Plant) (found []string) {
+// playFull repeatedly fills the disk of a broker, and crashes and stops it. Meanwhile a peer
+// forwards to it, failover producers send, and a consumer takes all messages.
+func playFull(seed uint64, fault *PlantedFault) (found []string) {
 	w := New(seed, Options{DiskJitter: 30 * time.Millisecond})
 	rnd := w.Rand()
-	a, b := w.Broker(NodeConfig{Name: "a"}), w.Broker(NodeConfig{Name: "b", Plant: plant})
+	a, b := w.Broker(NodeConfig{Name: "a"}), w.Broker(NodeConfig{Name: "b", Fault: fault})
 	o := bridge.DefaultOptions(5)
 	o.Name, o.URIs, o.InDoubtTimeout = "nc", []string{"sim://b"}, bridge.NeverTimeout
 	a.Connect(o)
-	b.disk.frees = true
+	b.disk.acksAlwaysFit = true
 	b.Slow(time.Duration(rnd.IntN(3)) * 20 * time.Millisecond)
 	violate := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
 	w.ledger.onceOnly(violate)
 	mode := []AckMode{Auto, Transacted}[rnd.IntN(2)]
-	reader := w.Client("C").Steady()
+	reader := w.Client("C").WithFixedID()
 	stay(b, reader, reader.Connect, func() {
-		reader.Consume(Wants{From: queueQ, Mode: mode, Work: time.Duration(rnd.IntN(3)) * 10 *
+		reader.Consume(ConsumerSpec{From: queueQ, Mode: mode, Work: time.Duration(rnd.IntN(3)) * 10 *
 			time.Millisecond})
 	})
 	w.Run(2 * time.Second)
@@ -57,7 +57,7 @@ func playFull(seed uint64, plant *Plant) (found []string) {
 		default:
 			for range 1 + rnd.IntN(8) {
 				if p := writers[rnd.IntN(len(writers))]; p.node != nil {
-					p.Send(Mail{To: queueQ, Body: make([]byte, rnd.IntN(100))}, func(error) {})
+					p.Send(MessageSpec{To: queueQ, Body: make([]byte, rnd.IntN(100))}, func(error) {})
 				}
 			}
 		}
@@ -78,7 +78,7 @@ func playFull(seed uint64, plant *Plant) (found []string) {
 	return append(found, w.Notes()...)
 }
 
-func TestAFullDiskLosesAndDoublesNothing(t *testing.T) {
+func TestAFullDiskLosesAndDuplicatesNothing(t *testing.T) {
 	sweep(1, min(seedsOf(t), 20_000), func(seed uint64) {
 		if found := playFull(seed, nil); len(found) > 0 {
 			t.Errorf("seed %d: %s", seed, found[0])
@@ -86,11 +86,12 @@ func TestAFullDiskLosesAndDoublesNothing(t *testing.T) {
 	})
 	shown := uint64(0)
 	for seed := uint64(1); seed <= plantedSeeds && shown == 0; seed++ {
-		if len(playFull(seed, &Plant{Store: receiptsAhead})) > 0 {
+		if len(playFull(seed, &PlantedFault{Store: dedupRecordsAhead})) > 0 {
 			shown = seed
 		}
 	}
-	if t.Logf("receipts ahead of what has no room: seed %d", shown); shown == 0 {
-		t.Errorf("%d seeds do not show receipts that are durable before their messages", plantedSeeds)
+	if t.Logf("dedup records ahead of their messages: seed %d", shown); shown == 0 {
+		t.Errorf("%d seeds do not show dedup records that are durable before their messages",
+			plantedSeeds)
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"hopwire/internal/network"
 )
 
-// dialPatience is how long a caller waits at most for a peer that does not answer.
-const dialPatience = 3 * time.Second
+// dialTimeout is the longest time that a dial waits for an unreachable peer.
+const dialTimeout = 3 * time.Second
 
-// link is a caller's or an acceptor's way to its peer.
+// link is a bridge's end of a connection, dialled or accepted.
 type link struct {
 	end   *end
 	ended func()
@@ -25,7 +25,7 @@ type link struct {
 func (l *link) Send(c message.Command) { l.end.send(c) }
 
 // Room implements bridge.Link.
-func (l *link) Room() bool { return l.end.room() }
+func (l *link) Room() bool { return l.end.hasCapacity() }
 
 // OnRoom implements bridge.Link.
 func (l *link) OnRoom(f func()) { l.end.onRoom = append(l.end.onRoom, f) }
@@ -38,8 +38,9 @@ func (l *link) Close(string) {
 	}
 }
 
-// Dial implements bridge.Dialer: "sim://name" calls the broker of that name.
-func (l *life) Dial(uri string, up func(bridge.Link, bridge.Hello), receive func(message.Command),
+// Dial implements bridge.Dialer. "sim://name" leads to the broker of that name.
+func (l *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
+	receive func(message.Command),
 	down func(error)) func() {
 	w, host := l.node.w, l.node.w.hostOf(uri)
 	over := false
@@ -54,19 +55,19 @@ func (l *life) Dial(uri string, up func(bridge.Link, bridge.Hello), receive func
 		switch {
 		case over || l.env.dead:
 		case c.refuses() != nil:
-			w.After(within(c.rnd, dialPatience), func() { fail(errors.New("no answer")) })
-		case peer == nil || peer.life == nil:
+			w.After(within(c.rnd, dialTimeout), func() { fail(errors.New("no answer")) })
+		case peer == nil || peer.process == nil:
 			fail(fmt.Errorf("%s: connection refused", uri))
 		default:
 			over = true
-			l.call(c, peer, up, receive, down)
+			l.connect(c, peer, up, receive, down)
 		}
 	})
 	return func() { fail(errors.New("given up")) }
 }
 
-// call makes the connection: the hello is told first, then what the peer sends.
-func (l *life) call(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
+// connect opens the connection. The handshake is reported before any command of the peer.
+func (l *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	receive func(message.Command), down func(error)) {
 	s := c.connect(l.node.cfg.Name, peer.cfg.Name)
 	level := 1
@@ -84,41 +85,41 @@ func (l *life) call(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	}
 	l.ends = append(l.ends, e)
 	lk := &link{end: e, ended: func() { l.lose(e); down(errors.New("closed here")) }}
-	run := peer.life.run() // it may be gone when the hello is read
+	run := peer.process.runID() // read now: the peer may be down when the handshake is reported
 	l.env.post(func() {
 		up(lk, bridge.Hello{Remote: peer.cfg.Name, Version: 12, HopwireLevel: level,
 			HopwireRun: run, Clock: l.node.clockOf(peer.cfg.Name)})
 	})
-	peer.life.accept(s.ends[1], broker.Remote{HopwireLevel: level}, l.run())
+	peer.process.accept(s.ends[1], broker.Remote{HopwireLevel: level}, l.runID())
 }
 
-func (l *life) lose(e *end) {
+func (l *process) lose(e *end) {
 	l.ends = slices.DeleteFunc(l.ends, func(x *end) bool { return x == e })
 }
 
-// session is a connection that a broker was called on.
+// session is an inbound connection of a broker.
 type session struct {
-	life     *life
+	process  *process
 	end      *end
 	conn     *broker.Connection
 	acceptor *bridge.Acceptor
 	level    int
-	run      int64 // of the broker that called; 0 for a client
+	run      int64 // the run id of the dialling broker; 0 for a client
 
 	deliveries uint64
 }
 
-// run is what peers are told, another after each start.
-func (l *life) run() int64 {
-	if p := l.node.cfg.Plant; p != nil && p.OneRun {
+// runID returns the id that peers receive in the handshake. It changes with each start.
+func (l *process) runID() int64 {
+	if p := l.node.cfg.Fault; p != nil && p.OneRun {
 		return 1
 	}
 	return int64(l.number)
 }
 
-// accept takes a call, of a broker in its run of that number.
-func (l *life) accept(e *end, from broker.Remote, run int64) *session {
-	s := &session{life: l, end: e, level: from.HopwireLevel, run: run}
+// accept accepts an inbound connection. run is the caller's run id, or 0 for a client.
+func (l *process) accept(e *end, from broker.Remote, run int64) *session {
+	s := &session{process: l, end: e, level: from.HopwireLevel, run: run}
 	from.Address = e.other().name
 	e.env, e.recv, e.down = l.env, s.receive, s.down
 	l.ends = append(l.ends, e)
@@ -133,26 +134,26 @@ func (l *life) accept(e *end, from broker.Remote, run int64) *session {
 func (s *session) Deliver(c message.ConsumerID, d message.Destination, m *message.Message,
 	redelivery int32) {
 	s.deliveries++
-	// Applications and bridges only read what is dispatched to them.
-	s.end.give(&message.MessageDispatch{Consumer: c, Destination: d, Message: m,
+	// Applications and bridges do not modify dispatched messages, so no copy is needed.
+	s.end.sendOwned(&message.MessageDispatch{Consumer: c, Destination: d, Message: m,
 		RedeliveryCounter: redelivery})
 }
 
 // Written implements broker.Outbox.
 func (s *session) Written() uint64 { return s.deliveries }
 
-// Cut implements broker.Outbox: whatever is delivered is on its way at once.
+// Cut implements broker.Outbox. There is nothing to cut, because deliveries are sent at once.
 func (*session) Cut() {}
 
 // Room implements broker.Outbox.
-func (s *session) Room() bool { return s.end.room() }
+func (s *session) Room() bool { return s.end.hasCapacity() }
 
 // OnRoom implements broker.Outbox.
 func (s *session) OnRoom(f func()) { s.end.onRoom = append(s.end.onRoom, f) }
 
 // Respond implements broker.Outbox.
 func (s *session) Respond(correlation int32) {
-	s.end.give(&message.Response{Correlation: correlation})
+	s.end.sendOwned(&message.Response{Correlation: correlation})
 }
 
 // Send implements broker.Outbox.
@@ -164,40 +165,40 @@ func (s *session) Finish() { s.end.finish() }
 // Close implements broker.Outbox.
 func (s *session) Close(why string) {
 	s.end.close()
-	s.life.lose(s.end)
+	s.process.lose(s.end)
 	if s.acceptor != nil {
-		s.life.env.post(func() { s.acceptor.Down(errors.New(why)) })
+		s.process.env.post(func() { s.acceptor.Down(errors.New(why)) })
 	}
 }
 
-// down hears that the connection is gone.
+// down handles the loss of the connection.
 func (s *session) down(err error) {
-	s.life.lose(s.end)
+	s.process.lose(s.end)
 	if s.acceptor != nil {
 		s.acceptor.Down(err)
 	}
 	s.conn.Gone()
 }
 
-// duplex begins the other direction over this connection.
+// duplex starts the accepting half of a duplex bridge on this connection.
 func (s *session) duplex(info *message.BrokerInfo) {
 	lk := &link{end: s.end, ended: func() {
-		s.life.lose(s.end)
+		s.process.lose(s.end)
 		s.conn.Gone()
 	}}
-	a, err := s.life.home.Accept(lk, bridge.Hello{Remote: info.Name, Version: 12,
+	a, err := s.process.bridges.Accept(lk, bridge.Hello{Remote: info.Name, Version: 12,
 		HopwireLevel: s.level, HopwireRun: s.run, As: s.conn.Principal(),
-		Clock: s.life.node.clockOf(info.Name)}, info)
+		Clock: s.process.node.clockOf(info.Name)}, info)
 	if err != nil {
-		s.life.node.w.note("%s: duplex from %s: %v", s.life.node.cfg.Name, info.Name, err)
+		s.process.node.w.note("%s: duplex from %s: %v", s.process.node.cfg.Name, info.Name, err)
 		lk.Close(err.Error())
 		return
 	}
 	s.acceptor = a
 }
 
-// receive hands a command to whom it is meant for: on a duplex connection answers, messages and
-// advisories are for our half of the bridge, all else is as from a client.
+// receive routes an inbound command. On a duplex connection, responses, messages and advisories go
+// to the acceptor. Everything else is handled as from a client.
 func (s *session) receive(cmd message.Command) {
 	if s.acceptor != nil {
 		switch c := cmd.(type) {
@@ -220,7 +221,7 @@ func (s *session) receive(cmd message.Command) {
 	}
 	late := s.conn.TooLate(cmd)
 	s.conn.Handle(cmd)
-	if f := s.end.other().does[cmd.Head().CommandID]; f != nil && !late {
-		f(s.life)
+	if f := s.end.other().onExecuted[cmd.Head().CommandID]; f != nil && !late {
+		f(s.process)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// answer is a number of real brokers, beside that of the simulation.
+// answer is a number measured on real brokers, with the simulation's value.
 type answer struct {
 	what      string
 	got, want int
@@ -15,7 +15,7 @@ type answer struct {
 
 func (a answer) distance() int { return max(a.got-a.want, a.want-a.got) }
 
-// compare waits for a number, and notes what it has come to.
+// compare waits for a number to reach the wanted value, and records where it ends up.
 func (p *play) compare(what string, want int, look func() int) {
 	got := look()
 	if got != want {
@@ -24,7 +24,7 @@ func (p *play) compare(what string, want int, look func() int) {
 	p.answers = append(p.answers, answer{fmt.Sprint("command ", p.place, ", ", what), got, want})
 }
 
-// simulated gives the number behind a word in the simulation's answer; 0 without that word.
+// simulated returns the number that follows a word in the simulation's output, or 0.
 func (p *play) simulated(question, word string) (n int) {
 	out, err := p.sim.Play(question)
 	ok(p.t, err)
@@ -35,7 +35,7 @@ func (p *play) simulated(question, word string) (n int) {
 	return n
 }
 
-// got compares what the applications got that a command names, or all.
+// got compares the messages received by the applications that a command names, or by all.
 func (p *play) got(c command) {
 	groups := map[string][]string{}
 	for name, a := range p.applications {
@@ -50,7 +50,7 @@ func (p *play) got(c command) {
 		}
 		slow := func(name string) bool { return p.applications[name].slow }
 		if c.Verb != "" && slices.ContainsFunc(names, slow) {
-			continue // how far it is depends on the clock: the end tells
+			continue // its progress depends on real time, so only the final count is compared
 		}
 		var all, different int
 		for _, name := range names {
@@ -78,7 +78,7 @@ func (p *play) watch(c command) {
 	p.sub(c)
 }
 
-// watchers compares how much each has seen by the end.
+// watchers compares how many messages each watcher has seen by the end.
 func (p *play) watchers() {
 	for _, name := range slices.Sorted(maps.Keys(p.watched)) {
 		p.compare("seen by "+name, p.watched[name],
@@ -94,7 +94,7 @@ func (p *play) size(c command) {
 	}
 }
 
-// ofEach makes a verb that compares a count of each broker.
+// ofEach returns a verb that compares one count for each broker.
 func ofEach(what string) func(*play, command) {
 	return func(p *play, _ command) {
 		for _, name := range slices.Sorted(maps.Keys(p.nodes)) {

@@ -25,15 +25,15 @@ func heapMB() float64 {
 	return float64(s.HeapAlloc) / 1e6
 }
 
-// demandCosts links a broker to one with five consumers on each of so many queues. It gives what
-// that takes of memory, and of the processor for each further demand that comes or goes.
+// demandCosts links a broker to one that has five consumers on each of the given number of queues.
+// It returns the memory that this takes, and the CPU time per further change of demand.
 func demandCosts(t *testing.T, queues int) (sizeMB float64, change time.Duration) {
 	m := &mesh{World: sim.New(1, sim.Options{}), t: t}
 	a, b := m.Broker(sim.NodeConfig{Name: "a"}), m.Broker(sim.NodeConfig{Name: "b"})
 	for range 5 {
 		c := m.client(b)
 		for i := range queues {
-			c.Consume(sim.Wants{From: numbered(i)})
+			c.Consume(sim.ConsumerSpec{From: numbered(i)})
 		}
 		m.Run(time.Second)
 	}
@@ -45,7 +45,7 @@ func demandCosts(t *testing.T, queues int) (sizeMB float64, change time.Duration
 	const changes = 4000
 	c, began := m.client(b), wait.CPU()
 	for range changes / 2 {
-		s := c.Consume(sim.Wants{From: queue})
+		s := c.Consume(sim.ConsumerSpec{From: queue})
 		m.Run(time.Millisecond)
 		s.Close()
 		m.Run(time.Millisecond)
@@ -78,7 +78,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// start runs a real broker with so many connectors to an address.
+// start runs a real broker with the given number of connectors to an address.
 func start(t *testing.T, name string, connectors int, to string) *hopwire.Broker {
 	var list strings.Builder
 	for i := range connectors {
@@ -131,7 +131,7 @@ func TestAHundredIdleBridgesCostLittle(t *testing.T) {
 	peer := start(t, "peer", 0, "")
 	must(session(t, peer).Consumer(t.Context(), client.Queue("Q")))
 	awaitDemand(t, start(t, "home", 100, peer.URL()), 100)
-	used := func() time.Duration { // with the kernel's part, which wait.CPU leaves out
+	used := func() time.Duration { // includes system time, unlike wait.CPU
 		var u syscall.Rusage
 		must(0, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 		return time.Duration(u.Utime.Nano() + u.Stime.Nano())

@@ -12,7 +12,7 @@ import (
 
 var queueQ = message.Destination{Kind: message.Queue, Name: "Q"}
 
-// linkUp makes brokers a, b … that replay, each linked both ways as pairs say.
+// linkUp creates brokers a, b … with replay, and a one-way connector for each pair.
 func linkUp(w *World, brokers int, ttl int32, pairs ...string) {
 	e := policy.NewEntry()
 	e.Bridge.Conditional, e.Bridge.ReplayWhenNoConsumers = true, true
@@ -32,7 +32,7 @@ func send(w *World, to string, n int) *Client {
 	c := w.Client("producer " + to)
 	c.Connect(w.Node(to))
 	for range n {
-		c.Send(Mail{To: queueQ}, func(error) {})
+		c.Send(MessageSpec{To: queueQ}, func(error) {})
 	}
 	return c
 }
@@ -46,7 +46,7 @@ func sizeOf(n *Node) int64 {
 	return 0
 }
 
-func TestCommitKeepsWhatItAcknowledgedWhenTheConsumerCloses(t *testing.T) {
+func TestACommitKeepsItsAcknowledgementsWhenTheConsumerCloses(t *testing.T) {
 	w := New(1, Options{})
 	linkUp(w, 1, 1)
 	send(w, "a", 5)
@@ -54,24 +54,24 @@ func TestCommitKeepsWhatItAcknowledgedWhenTheConsumerCloses(t *testing.T) {
 	w.Node("a").Slow(time.Second)
 	c := w.Client("C")
 	c.Connect(w.Node("a"))
-	c.Consume(Wants{From: queueQ, Mode: Transacted, Batch: 5})
+	c.Consume(ConsumerSpec{From: queueQ, Mode: Transacted, Batch: 5})
 	w.Run(time.Second + 10*time.Millisecond) // the first delivery waits for the disk
 	c.Close()
 	other := w.Client("D")
 	other.Connect(w.Node("a"))
-	d := other.Consume(Wants{From: queueQ})
+	d := other.Consume(ConsumerSpec{From: queueQ})
 	w.Run(10 * time.Second)
 	if d.Got != 0 || sizeOf(w.Node("a")) != 0 {
 		t.Fatalf("the other consumer got %d, %d are left", d.Got, sizeOf(w.Node("a")))
 	}
 }
 
-func TestParkedSendOfADeadLinkIsForgottenWhenItsPeerAsks(t *testing.T) {
+func TestABlockedSendOfADeadLinkIsDroppedWhenItsPeerQueries(t *testing.T) {
 	w := New(1, Options{})
 	linkUp(w, 2, 1, "ab")
 	cb := w.Client("CB")
 	cb.Connect(w.Node("b"))
-	cb.Consume(Wants{From: queueQ})
+	cb.Consume(ConsumerSpec{From: queueQ})
 	w.Run(time.Second)
 	w.Node("b").Capacity(1, 1<<20)
 	send(w, "a", 5)
@@ -81,7 +81,7 @@ func TestParkedSendOfADeadLinkIsForgottenWhenItsPeerAsks(t *testing.T) {
 	w.Run(5 * time.Second)
 	ca := w.Client("CA")
 	ca.Connect(w.Node("a"))
-	got := ca.Consume(Wants{From: queueQ})
+	got := ca.Consume(ConsumerSpec{From: queueQ})
 	w.Run(5 * time.Second)
 	w.Node("b").Capacity(0, 0)
 	w.Run(5 * time.Second)
@@ -90,25 +90,26 @@ func TestParkedSendOfADeadLinkIsForgottenWhenItsPeerAsks(t *testing.T) {
 	}
 }
 
-func TestCleanStopKeepsTheMarksOfCopiesUnderWay(t *testing.T) {
+func TestACleanStopKeepsTheHighWaterMarksOfMessagesInFlight(t *testing.T) {
 	w := New(1, Options{})
 	linkUp(w, 2, 1, "ab")
 	cb := w.Client("CB")
 	cb.Connect(w.Node("b"))
-	cb.Consume(Wants{From: queueQ, Mode: Manual})
+	cb.Consume(ConsumerSpec{From: queueQ, Mode: Manual})
 	w.Run(time.Second)
 	w.Clog("b", "a")
 	send(w, "a", 5)
 	w.Run(time.Second)
-	l := w.Node("a").life
+	l := w.Node("a").process
 	none := func() {}
-	l.env.post(func() { l.core.Stop(none, func() { l.down(none) }) }) // its bridges do not know
+	// stop the core only, not its bridges
+	l.env.post(func() { l.core.Stop(none, func() { l.down(none) }) })
 	w.Run(10 * time.Second)
 	w.Heal("a", "b")
 	w.Node("a").Start()
 	ca := w.Client("CA")
 	ca.Connect(w.Node("a"))
-	got := ca.Consume(Wants{From: queueQ})
+	got := ca.Consume(ConsumerSpec{From: queueQ})
 	w.Run(20 * time.Second)
 	if got.Got != 0 || sizeOf(w.Node("b")) != 5 {
 		t.Fatalf("a's consumer got %d that b has, %d are at b", got.Got, sizeOf(w.Node("b")))
@@ -122,13 +123,13 @@ func TestReplayToAndFroDoesNotUseUpTheTTL(t *testing.T) {
 	for i := range 8 {
 		c := w.Client(fmt.Sprint("C", i))
 		c.Connect(w.Node(nameOf(i % 2)))
-		c.Consume(Wants{From: queueQ, Mode: Manual, Prefetch: 1})
+		c.Consume(ConsumerSpec{From: queueQ, Mode: Manual, Prefetch: 1})
 		w.Run(20 * time.Second)
 		c.Close()
 	}
 	c := w.Client("C")
 	c.Connect(w.Node("c"))
-	got := c.Consume(Wants{From: queueQ})
+	got := c.Consume(ConsumerSpec{From: queueQ})
 	w.Run(2 * time.Minute)
 	if got.Got != 3 {
 		t.Fatalf("c's consumer got %d of 3 (a has %d, b has %d)", got.Got, sizeOf(w.Node("a")),

@@ -12,7 +12,7 @@ import (
 	"hopwire/internal/topology"
 )
 
-// options are those of the broker's core, as far as they are the same at each start.
+// options returns the core's options that are the same at every start.
 func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	url := "sim://" + c.Name
 	if c.File == nil {
@@ -24,7 +24,7 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	}
 	b := c.File.Broker()
 	o := settings.Broker(b, id, url)
-	// A run does not depend on the memory of the machine that plays it.
+	// A run must not depend on the memory of the host machine.
 	o.ResidentBytes, o.Shrink = o.ResidentBytes<<o.Shrink, 0
 	o.MemoryLimitBytes = settings.MemoryLimit(b.Usage.Memory, settings.NominalHeapBytes)
 	if b.Authorization != nil {
@@ -33,13 +33,13 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	if b.Auth != nil {
 		var err error
 		if o.Authenticator, err = settings.Authenticator(b.Auth); err != nil {
-			panic(err) // settings.Check tells
+			panic(err) // settings.Check has already reported it
 		}
 	}
 	return o
 }
 
-// connectors are the bridges that the broker's file starts.
+// connectors returns the connectors that the broker's configuration starts automatically.
 func (c *NodeConfig) connectors() (all []bridge.Options) {
 	if c.File == nil {
 		return nil
@@ -62,7 +62,7 @@ func (n *Node) Compat() int {
 	return n.cfg.File.Compat
 }
 
-// user gives who a connector's bridges are at home.
+// user returns the local user of a connector's bridges.
 func (n *Node) user(o *bridge.Options) *message.Principal {
 	if n.cfg.File == nil || n.cfg.File.Broker().Authorization == nil {
 		return n.cfg.Rights.user(o)
@@ -71,7 +71,8 @@ func (n *Node) user(o *bridge.Options) *message.Principal {
 		n.options)
 }
 
-// trustedUser is who applications are with Options.Trusted. No file can have the name.
+// trustedUser is the user of applications under Options.Trusted. No configuration can contain this
+// name.
 const trustedUser = "\x00trusted"
 
 // trusting gives trustedUser all rights.
@@ -82,8 +83,7 @@ func (t trusting) May(p *message.Principal, right broker.Right, d message.Destin
 	return p.User == trustedUser || t.Authorizer.May(p, right, d)
 }
 
-// hostOf gives the name of the broker that an address leads to, "" for none: the one that it fits
-// better than all others.
+// hostOf returns the name of the broker that matches an address better than all others, or "".
 func (w *World) hostOf(uri string) string {
 	if name, ok := strings.CutPrefix(uri, "sim://"); ok {
 		return name
@@ -94,7 +94,7 @@ func (w *World) hostOf(uri string) string {
 	}
 	name, best := "", topology.NoMatch
 	for _, n := range w.nodes {
-		switch f := n.cfg.fit(u); {
+		switch f := n.cfg.match(u); {
 		case f > best:
 			name, best = n.cfg.Name, f
 		case f == best:
@@ -104,11 +104,17 @@ func (w *World) hostOf(uri string) string {
 	return name
 }
 
-// fit rates an address against this broker.
-func (c *NodeConfig) fit(u *config.URI) topology.Match {
+// match rates how well an address matches this broker.
+func (c *NodeConfig) match(u *config.URI) topology.Match {
 	var listeners []*config.Transport
 	if c.File != nil {
 		listeners = c.File.Broker().Transports
 	}
 	return topology.MatchAddress(u, c.Name, c.Hosts, listeners)
+}
+
+// Reconfigure replaces the broker's configuration from its next start on. Its connectors stay.
+func (n *Node) Reconfigure(file *config.Config) {
+	n.cfg.File = file
+	n.options = n.cfg.options(n.ID())
 }

@@ -11,10 +11,10 @@ import (
 	"hopwire/internal/store"
 )
 
-// plantedSeeds is how many seeds a planted fault may hide for.
+// plantedSeeds is the number of seeds within which a planted fault must show.
 const plantedSeeds = 400
 
-// faultyStorage is a storage some of whose answers are wrong.
+// faultyStorage is a storage with some methods replaced.
 type faultyStorage struct {
 	broker.Storage
 	commit   func(b *store.Batch, done func(error))
@@ -37,7 +37,7 @@ func (s faultyStorage) Receipts(d store.DestID, done func(store.Receipts, error)
 	s.Storage.Receipts(d, done)
 }
 
-// faultyLocal is a home broker that does some things wrong.
+// faultyLocal is a local broker with some methods replaced.
 type faultyLocal struct {
 	*broker.Broker
 	settle func(id message.ConsumerID, refs []message.CopyRef, how network.Settlement)
@@ -108,16 +108,16 @@ func (f *faultyLocal) Resolve(p message.BrokerID, refs []message.CopyRef,
 	f.Broker.Resolve(p, refs, how)
 }
 
-func localPlant(change func(l *Life, f *faultyLocal)) *Plant {
-	return &Plant{Local: func(l *Life, b *broker.Broker) bridge.Local {
+func localPlant(change func(l *FaultContext, f *faultyLocal)) *PlantedFault {
+	return &PlantedFault{Local: func(l *FaultContext, b *broker.Broker) bridge.Local {
 		f := &faultyLocal{Broker: b}
 		change(l, f)
 		return f
 	}}
 }
 
-func commitPlant(change func(s broker.Storage, b *store.Batch, done func(error))) *Plant {
-	return &Plant{Store: func(_ *Life, s broker.Storage) broker.Storage {
+func commitPlant(change func(s broker.Storage, b *store.Batch, done func(error))) *PlantedFault {
+	return &PlantedFault{Store: func(_ *FaultContext, s broker.Storage) broker.Storage {
 		return faultyStorage{Storage: s, commit: func(b *store.Batch, done func(error)) {
 			change(s, b, done)
 		}}
@@ -134,8 +134,8 @@ func (e lossyEnv) After(d time.Duration, f func()) loop.Timer {
 	return e.Env.After(d, f)
 }
 
-// dropOfCancelled takes operations of a kind out of a batch that came with puts of which one was
-// cancelled: there are more of them to a destination than puts.
+// dropOfCancelled removes the operations of one kind for each destination that has more of them
+// than puts, which means that a put was cancelled.
 func dropOfCancelled(b *store.Batch, kind store.OpKind) {
 	more := map[store.DestID]int{}
 	for _, op := range b.Ops {
@@ -153,8 +153,8 @@ func dropOfCancelled(b *store.Batch, kind store.OpKind) {
 	}
 }
 
-// receiptsAhead makes the receipts of what the store has no room for durable at once.
-func receiptsAhead(_ *Life, s broker.Storage) broker.Storage {
+// dedupRecordsAhead stores the dedup records of a batch that was refused for lack of space.
+func dedupRecordsAhead(_ *FaultContext, s broker.Storage) broker.Storage {
 	type place struct {
 		dest store.DestID
 		peer message.BrokerID
@@ -184,9 +184,9 @@ func receiptsAhead(_ *Life, s broker.Storage) broker.Storage {
 	}}
 }
 
-// lateAcks executes what peers acknowledge once more a second later, by message id: a copy that
-// came back meanwhile is deleted, as an ActiveMQ broker does.
-func lateAcks(l *Life, f *faultyLocal) {
+// lateAcks applies each peer acknowledgement again a second later, by message id. As on an ActiveMQ
+// broker, that deletes a message which has returned meanwhile.
+func lateAcks(l *FaultContext, f *faultyLocal) {
 	ids := map[message.CopyRef]message.MessageID{}
 	f.subscribe = func(s *network.Subscription) error {
 		wrapped := *s
@@ -205,7 +205,7 @@ func lateAcks(l *Life, f *faultyLocal) {
 	}
 }
 
-// recorder notes the message of each copy that is forwarded.
+// recorder remembers the message id of each forwarded entry.
 type recorder struct {
 	network.Sink
 	ids map[message.CopyRef]message.MessageID
@@ -216,7 +216,7 @@ func (r recorder) Deliver(d network.Delivery) bool {
 	return r.Sink.Deliver(d)
 }
 
-// blind is a filter that lets everything go back.
+// blind is a filter that lets every message return to a visited broker.
 type blind struct{ network.Filter }
 
 func (b blind) Verdict(c network.Candidate) message.Verdict {
@@ -227,7 +227,7 @@ func (b blind) Verdict(c network.Candidate) message.Verdict {
 	return v
 }
 
-// ghost is a connection that acknowledges what it gets, and nobody is behind it.
+// ghost is a connection that acknowledges and discards every message.
 type ghost struct{ conn *broker.Connection }
 
 func (*ghost) Respond(int32)        {}
@@ -256,24 +256,24 @@ func takeAway(b *broker.Broker, d message.Destination, id message.MessageID) {
 	g.conn.Gone()
 }
 
-// Planted are faults between the core and its world, by what they do.
-var Planted = map[string]*Plant{
-	"timers get lost": {Clock: func(_ *Life, e loop.Env) loop.Env {
+// Planted holds the planted faults, by description.
+var Planted = map[string]*PlantedFault{
+	"timers get lost": {Clock: func(_ *FaultContext, e loop.Env) loop.Env {
 		return lossyEnv{e}
 	}},
-	"a bridge's wake gets lost": localPlant(func(_ *Life, f *faultyLocal) {
+	"a bridge's wake gets lost": localPlant(func(_ *FaultContext, f *faultyLocal) {
 		f.wake = func(message.ConsumerID) {}
 	}),
-	"copies in doubt are never listed": localPlant(func(_ *Life, f *faultyLocal) {
+	"messages in doubt are never listed": localPlant(func(_ *FaultContext, f *faultyLocal) {
 		f.inDoubt = func(done func([]network.Doubt)) { done(nil) }
 	}),
-	"all copies in doubt count as taken": localPlant(func(_ *Life, f *faultyLocal) {
+	"all messages in doubt count as taken": localPlant(func(_ *FaultContext, f *faultyLocal) {
 		f.resolve = func(p message.BrokerID, refs []message.CopyRef, _ network.Resolution) {
 			f.Broker.Resolve(p, refs, network.WasTaken)
 		}
 	}),
 	"a peer is answered before the message is stored": localPlant(
-		func(_ *Life, f *faultyLocal) {
+		func(_ *FaultContext, f *faultyLocal) {
 			f.receive = func(m *message.Message, from network.Peer, done func(error)) {
 				f.Broker.Receive(m, from, func(error) {})
 				done(nil)
@@ -284,7 +284,7 @@ var Planted = map[string]*Plant{
 			s.Commit(b, func(error) {})
 			done(nil)
 		}),
-	"copies in doubt are offered to others": localPlant(func(_ *Life, f *faultyLocal) {
+	"messages in doubt are offered to others": localPlant(func(_ *FaultContext, f *faultyLocal) {
 		f.settle = func(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
 			if how == network.Doubted {
 				how = network.Returned
@@ -292,14 +292,14 @@ var Planted = map[string]*Plant{
 			f.Broker.Settle(id, refs, how)
 		}
 	}),
-	"nothing asked about is known": localPlant(func(_ *Life, f *faultyLocal) {
+	"every query is answered with unknown": localPlant(func(_ *FaultContext, f *faultyLocal) {
 		f.known = func(_ message.BrokerID, keys []network.DoubtKey, done func([]bool, bool)) bool {
 			done(make([]bool, len(keys)), false)
 			return true
 		}
 	}),
-	"receipts are forgotten at a restart": {
-		Store: func(_ *Life, s broker.Storage) broker.Storage {
+	"dedup records are forgotten at a restart": {
+		Store: func(_ *FaultContext, s broker.Storage) broker.Storage {
 			return faultyStorage{Storage: s, receipts: func(d store.DestID,
 				done func(store.Receipts, error)) {
 				s.Receipts(d, func(r store.Receipts, err error) {
@@ -310,13 +310,13 @@ var Planted = map[string]*Plant{
 				})
 			}}
 		}},
-	"a cancelled put takes its receipt along": commitPlant(
+	"a cancelled put drops its dedup record": commitPlant(
 		func(s broker.Storage, b *store.Batch, done func(error)) {
 			dropOfCancelled(b, store.PutReceipt)
 			s.Commit(b, done)
 		}),
-	"numbers of producers are forgotten at a restart": {
-		Store: func(_ *Life, s broker.Storage) broker.Storage {
+	"producer sequences are forgotten at a restart": {
+		Store: func(_ *FaultContext, s broker.Storage) broker.Storage {
 			return faultyStorage{Storage: s, receipts: func(d store.DestID,
 				done func(store.Receipts, error)) {
 				s.Receipts(d, func(r store.Receipts, err error) {
@@ -326,7 +326,7 @@ var Planted = map[string]*Plant{
 			}}
 		}},
 	"acknowledgements by message id come late": localPlant(lateAcks),
-	"every third arrival is late": localPlant(func(l *Life, f *faultyLocal) {
+	"every third arrival is late": localPlant(func(l *FaultContext, f *faultyLocal) {
 		n := 0
 		f.receive = func(m *message.Message, from network.Peer, done func(error)) {
 			if n++; n%3 != 0 {
@@ -338,21 +338,21 @@ var Planted = map[string]*Plant{
 			})
 		}
 	}),
-	"a bridge does not look at the path": localPlant(func(_ *Life, f *faultyLocal) {
+	"a bridge does not look at the path": localPlant(func(_ *FaultContext, f *faultyLocal) {
 		f.subscribe = func(s *network.Subscription) error {
 			wrapped := *s
 			wrapped.Filter = blind{s.Filter}
 			return f.Broker.Subscribe(&wrapped)
 		}
 	}),
-	"nobody remembers after a kill what clients got": {
+	"the delivered mark is lost in a crash": {
 		Headers: func(h []store.Header) []store.Header {
 			for i := range h {
 				h[i].DeliveredBelow = 0
 			}
 			return h
 		}},
-	"a peer hides that it was killed": ofOneRun(localPlant(func(_ *Life, f *faultyLocal) {
+	"a peer hides that it was killed": ofOneRun(localPlant(func(_ *FaultContext, f *faultyLocal) {
 		f.known = func(peer message.BrokerID, keys []network.DoubtKey, done func([]bool, bool)) bool {
 			f.Broker.Known(network.Asker{Peer: peer, Ours: true}, nil, keys,
 				func(known []bool, _ bool) { done(known, false) })
@@ -368,7 +368,7 @@ var Planted = map[string]*Plant{
 		}},
 }
 
-func ofOneRun(p *Plant) *Plant {
+func ofOneRun(p *PlantedFault) *PlantedFault {
 	p.OneRun = true
 	return p
 }

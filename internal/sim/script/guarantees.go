@@ -11,57 +11,57 @@ import (
 	"hopwire/internal/sim/check"
 )
 
-// world says what the world is like, before anything is in it.
+// world sets the world's parameters. It must be the first command.
 func (s *Script) world(l line) error {
-	if len(s.w.Nodes()) > 0 || s.judge != nil {
+	if len(s.w.Nodes()) > 0 || s.monitor != nil {
 		return errors.New("it must be the first command")
 	}
 	s.begin(uint64(l.number("seed", 1)), sim.Options{Jitter: l.time("jitter", 0),
-		DiskJitter: l.time("diskJitter", 0), TurnEvents: max(0, l.amount("turn", 0, messagesMost)),
-		Flying: l.amount("flying", 0, messagesMost), Trusted: l.has("trusted")})
+		DiskJitter: l.time("diskJitter", 0), EventsPerIteration: max(0, l.amount("turn", 0, maxMessages)),
+		MaxInTransit: l.amount("flying", 0, maxMessages), Trusted: l.has("trusted")})
 	if l.has("xa") {
-		s.w.Manage()
+		s.w.EnableXA()
 	}
 	return nil
 }
 
-// promises has the checkers watch from here on.
-func (s *Script) promises(l line) error {
-	if s.judge != nil {
+// guarantees starts the checkers.
+func (s *Script) guarantees(l line) error {
+	if s.monitor != nil {
 		return errors.New("the promises are already being checked")
 	}
-	t := check.Terms{Ordered: l.has("ordered")}
+	t := check.Extras{Ordered: l.has("ordered")}
 	for name := range strings.SplitSeq(l.option("kept", ""), ",") {
 		t.Kept = append(t.Kept, destination(name))
 	}
-	s.judge = check.Watch(s.w, t)
+	s.monitor = check.Watch(s.w, t)
 	return nil
 }
 
-// settle ends the faults and the consumers, has everything arrive, and tells the verdict.
+// settle ends the faults, closes the consumers, drains all messages and prints the result.
 func (s *Script) settle(l line) (err error) {
-	if s.judge == nil {
+	if s.monitor == nil {
 		return errors.New(`"promises" must come first, before the faults`)
 	}
-	e := check.Ending{All: l.has("all"), Connected: l.has("connected")}
+	e := check.SettleOptions{All: l.has("all"), Connected: l.has("connected")}
 	if name := l.option("at", ""); name != "" {
 		if e.At, err = s.node(name); err != nil {
 			return err
 		}
 	}
-	s.w.Mend()
+	s.w.EndFaults()
 	s.w.Run(time.Second)
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
 		x := s.clients[name]
 		x.leave()
 		x.c.Close()
-		if x.wants.Durable != "" {
-			x.wants.Mode, x.wants.Work = sim.Auto, 0
+		if x.spec.Durable != "" {
+			x.spec.Mode, x.spec.Work = sim.Auto, 0
 			s.stay(x)
 		}
 	}
 	s.w.Run(time.Second)
-	s.judge.Settle(e)
+	s.monitor.Settle(e)
 	for _, v := range s.Violations() {
 		s.printf("%s", v)
 	}
@@ -71,18 +71,18 @@ func (s *Script) settle(l line) (err error) {
 	return nil
 }
 
-// Violations are the promises that the script has seen broken.
+// Violations returns the broken guarantees found so far.
 func (s *Script) Violations() []check.Violation {
-	if s.judge == nil {
+	if s.monitor == nil {
 		return nil
 	}
-	return s.judge.Found()
+	return s.monitor.Found()
 }
 
-// retryAfter is how long an application that stays waits before it connects again.
+// retryAfter is the reconnect delay of an application with "stays".
 const retryAfter = 700 * time.Millisecond
 
-// stay has an application consume at its broker whenever that lets it, until it leaves.
+// stay keeps an application consuming on its broker, reconnecting as needed, until it leaves.
 func (s *Script) stay(x *client) {
 	visit := x.visit
 	var try func()
@@ -91,9 +91,9 @@ func (s *Script) stay(x *client) {
 		switch {
 		case x.visit != visit:
 		case x.c.Connect(x.at):
-			x.s = x.c.Consume(x.wants)
+			x.s = x.c.Consume(x.spec)
 		default:
-			x.s = x.c.Consume(x.wants) // one that is closed
+			x.s = x.c.Consume(x.spec) // not connected, so this consumer is closed
 			later()
 		}
 	}

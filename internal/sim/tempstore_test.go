@@ -11,16 +11,17 @@ import (
 	"hopwire/internal/policy"
 )
 
-// A broker forwards to another; both have little memory and a spool that is full, slow or cannot be
-// read now and then. Most messages are not persistent. Nobody crashes: all come, each once.
-func playSpool(seed uint64) (found []string, spooled int64) {
+// playTempStore forwards mostly non-persistent messages between two brokers with little memory,
+// whose temp stores are at times full, slow or unreadable. No broker crashes, so every message must
+// arrive exactly once.
+func playTempStore(seed uint64) (found []string, spilled int64) {
 	w := New(seed, Options{DiskJitter: 30 * time.Millisecond})
 	rnd := w.Rand()
 	e := policy.NewEntry()
 	e.Memory.LimitBytes = []int64{0, 30_000}[rnd.IntN(2)]
 	e.Memory.ProducerFlowControl = rnd.IntN(2) == 0
 	for _, name := range []string{"a", "b"} {
-		w.Broker(NodeConfig{Name: name, Spool: true, MemoryLimit: 60_000,
+		w.Broker(NodeConfig{Name: name, TempStore: true, MemoryLimit: 60_000,
 			Policies: &policy.Map{Default: e}})
 	}
 	a, b := w.Node("a"), w.Node("b")
@@ -42,24 +43,24 @@ func playSpool(seed uint64) (found []string, spooled int64) {
 	}
 	for step := range 60 {
 		if step == opened {
-			reader.Consume(Wants{From: queueQ, Prefetch: 1 + rnd.IntN(300),
+			reader.Consume(ConsumerSpec{From: queueQ, Prefetch: 1 + rnd.IntN(300),
 				Work: time.Duration(rnd.IntN(3)) * time.Millisecond})
 		}
 		n := []*Node{a, b}[rnd.IntN(2)]
 		switch what := rnd.IntN(10); what {
 		case 0, 1, 2:
-			trouble(w, n, what)
+			diskFault(w, n, what)
 		default:
 			for range 1 + rnd.IntN(30) {
-				writers[rnd.IntN(len(writers))].Send(Mail{To: queueQ, Volatile: rnd.IntN(4) > 0,
+				writers[rnd.IntN(len(writers))].Send(MessageSpec{To: queueQ, Volatile: rnd.IntN(4) > 0,
 					Body: make([]byte, rnd.IntN(100))}, func(error) {})
 			}
 		}
 		w.Run(w.within(60 * time.Millisecond))
 	}
 	for _, n := range []*Node{a, b} {
-		n.SpoolCapacity(0, 0)
-		n.Spoil(0)
+		n.TempStoreCapacity(0, 0)
+		n.FailReads(0)
 		n.Slow(0)
 	}
 	w.Run(2 * time.Minute)
@@ -72,38 +73,38 @@ func playSpool(seed uint64) (found []string, spooled int64) {
 	}
 	for _, n := range []*Node{a, b} {
 		if x := n.Core().Status().Spool; x.Count != 0 || x.Bytes != 0 {
-			violate("%s: %+v is left in the spool", n.Name(), x)
+			violate("%s: %+v is left in the temp store", n.Name(), x)
 		}
-		spooled += n.Spooled()
+		spilled += n.Spilled()
 	}
-	return append(found, w.Notes()...), spooled
+	return append(found, w.Notes()...), spilled
 }
 
-// trouble comes over a broker's disk for a while.
-func trouble(w *World, n *Node, what int) {
+// diskFault makes a broker's disk full, slow or unreadable for a while.
+func diskFault(w *World, n *Node, what int) {
 	switch what {
 	case 0:
-		n.SpoolCapacity(int64(1+w.rnd.IntN(60_000)), 8_000)
-		w.After(w.within(2*time.Second), func() { n.SpoolCapacity(0, 0) })
+		n.TempStoreCapacity(int64(1+w.rnd.IntN(60_000)), 8_000)
+		w.After(w.within(2*time.Second), func() { n.TempStoreCapacity(0, 0) })
 	case 1:
 		n.Slow(w.within(100 * time.Millisecond))
 	default:
-		n.Spoil(w.rnd.IntN(60))
-		w.After(w.within(2*time.Second), func() { n.Spoil(0) })
+		n.FailReads(w.rnd.IntN(60))
+		w.After(w.within(2*time.Second), func() { n.FailReads(0) })
 	}
 }
 
-func TestASpoolLosesAndDoublesNothing(t *testing.T) {
+func TestTheTempStoreLosesAndDuplicatesNothing(t *testing.T) {
 	var used atomic.Int64
 	sweep(1, min(seedsOf(t), 20_000), func(seed uint64) {
-		found, spooled := playSpool(seed)
+		found, spilled := playTempStore(seed)
 		if len(found) > 0 {
 			t.Errorf("seed %d: %s", seed, found[0])
 		}
-		used.Add(spooled)
+		used.Add(spilled)
 	})
 	if used.Load() == 0 {
-		t.Error("nothing was ever spooled")
+		t.Error("nothing was ever spilled")
 	}
-	t.Logf("%d copies were spooled", used.Load())
+	t.Logf("%d messages were spilled", used.Load())
 }

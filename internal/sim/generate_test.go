@@ -20,7 +20,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// seeds gives those to play: HOPWIRE_SEEDS=n the first n, HOPWIRE_SEEDS=a-b those from a to b.
+// seeds returns the seeds to play. HOPWIRE_SEEDS=n selects the first n, and HOPWIRE_SEEDS=a-b a
+// range.
 func seeds(t *testing.T) (first, count uint64) {
 	switch text := os.Getenv("HOPWIRE_SEEDS"); {
 	case text != "":
@@ -42,11 +43,11 @@ func seeds(t *testing.T) (first, count uint64) {
 	return 1, 20_000
 }
 
-func TestPromisesHoldForEverySeed(t *testing.T) {
+func TestGuaranteesHoldForEverySeed(t *testing.T) {
 	var s swarm.Search
 	s.First, s.Seeds = seeds(t)
 	r := s.Run(t.Context())
-	t.Logf("%d seeds, %d messages, %d spooled, %v simulated", r.Played, r.Messages, r.Spooled, r.Time)
+	t.Logf("%d seeds, %d messages, %d spilled, %v simulated", r.Played, r.Messages, r.Spilled, r.Time)
 	for _, f := range r.Findings {
 		t.Errorf("%s in %d stories; seed %d, shrunk:\n%s----\n%s", f.Kind, len(f.Seeds), f.Seed,
 			f.Story, f.Printed)
@@ -54,8 +55,8 @@ func TestPromisesHoldForEverySeed(t *testing.T) {
 	if r.Mistake != nil {
 		t.Error(r.Mistake)
 	}
-	if r.Played >= 1000 && r.Spooled == 0 {
-		t.Error("nothing was ever spooled")
+	if r.Played >= 1000 && r.Spilled == 0 {
+		t.Error("nothing was ever spilled")
 	}
 }
 
@@ -79,31 +80,32 @@ const (
 	crashing = swarm.Crashes | swarm.SlowDisks
 )
 
-// shown says of each planted fault which checker finds it, and what a story needs for that.
+// shown lists, for each planted fault, the violation that reveals it and the features that a story
+// needs for that.
 var shown = map[string]struct {
 	as check.Kind
 	by swarm.Feature
 }{
 	"timers get lost":                                 {check.Stuck, swarm.Throttled},
 	"a bridge's wake gets lost":                       {check.Stuck, swarm.Selectors | swarm.Hop},
-	"copies in doubt are never listed":                {check.Stuck, breaking},
-	"all copies in doubt count as taken":              {check.Lost, breaking},
+	"messages in doubt are never listed":              {check.Stuck, breaking},
+	"all messages in doubt count as taken":            {check.Lost, breaking},
 	"a peer is answered before the message is stored": {check.Lost, crashing | swarm.Duplex},
 	"the disk lies about its sync":                    {check.Lost, crashing},
-	"copies in doubt are offered to others":           {check.Twice, breaking},
-	"nothing asked about is known":                    {check.Twice, breaking | swarm.Duplex},
-	"receipts are forgotten at a restart":             {check.Twice, breaking | crashing},
-	"a cancelled put takes its receipt along":         {check.Twice, breaking | crashing},
-	"numbers of producers are forgotten at a restart": {check.Twice, crashing | swarm.Resend},
+	"messages in doubt are offered to others":         {check.Twice, breaking},
+	"every query is answered with unknown":            {check.Twice, breaking | swarm.Duplex},
+	"dedup records are forgotten at a restart":        {check.Twice, breaking | crashing},
+	"a cancelled put drops its dedup record":          {check.Twice, breaking | crashing},
+	"producer sequences are forgotten at a restart":   {check.Twice, crashing | swarm.Resend},
 	"acknowledgements by message id come late":        {check.Lost, swarm.Replay | swarm.Hop},
 	"every third arrival is late":                     {check.Disorder, swarm.Duplex},
 	"a bridge does not look at the path":              {check.Circling, swarm.Hop},
-	"nobody remembers after a kill what clients got":  {check.Unmarked, crashing},
+	"the delivered mark is lost in a crash":           {check.Unmarked, crashing},
 	"a peer hides that it was killed":                 {check.Unmarked, crashing | swarm.Duplex},
 	"sequences are used again after a crash":          {check.Misbehave, crashing},
 }
 
-// hideSeeds is how many seeds a planted fault may hide for: many times what it does.
+// hideSeeds is the number of seeds within which a planted fault must show. It leaves a wide margin.
 const hideSeeds = 5000
 
 // find plays small stories until one shows a planted fault.
@@ -111,7 +113,7 @@ func find(t *testing.T, name string) (swarm.Story, check.Violation) {
 	for seed := uint64(1); seed <= hideSeeds; seed++ {
 		p := swarm.Draw(seed)
 		p.Features, p.Brokers, p.Queues, p.Length = shown[name].by, 2, 1, 5*time.Second
-		for _, v := range swarm.Play(p.Story(), script.Options{Plant: sim.Planted[name]}).Violations {
+		for _, v := range swarm.Play(p.Story(), script.Options{Fault: sim.Planted[name]}).Violations {
 			if v.Kind == shown[name].as {
 				t.Logf("seed %d: %.100s", seed, v)
 				return p.Story(), v
@@ -124,7 +126,7 @@ func find(t *testing.T, name string) (swarm.Story, check.Violation) {
 
 func TestCheckersFindPlantedFaults(t *testing.T) {
 	for name := range sim.Planted {
-		if sim.Few() && shown[name].by != breaking { // those show soonest
+		if sim.Few() && shown[name].by != breaking { // these show soonest
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -138,9 +140,9 @@ func TestCheckersFindPlantedFaults(t *testing.T) {
 }
 
 func TestAFailureShrinksToAShortScriptThatShowsIt(t *testing.T) {
-	const fault = "all copies in doubt count as taken"
+	const fault = "all messages in doubt count as taken"
 	long, v := find(t, fault)
-	faulty := script.Options{Plant: sim.Planted[fault]}
+	faulty := script.Options{Fault: sim.Planted[fault]}
 	short := swarm.Shrink(t.Context(), long, v, faulty)
 	if t.Logf("of %d commands:\n%s", len(long), short); len(short) > 20 {
 		t.Errorf("%d commands are left", len(short))

@@ -7,7 +7,7 @@ import (
 )
 
 func TestAFirstForwardToAHopwireBrokerIsNoResend(t *testing.T) {
-	var f Fate
+	var f History
 	m := &message.Message{BrokerPath: []message.BrokerID{"ID:a"}}
 	for i, c := range []struct {
 		to     NodeConfig

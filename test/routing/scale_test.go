@@ -12,7 +12,8 @@ import (
 	"hopwire/test/need"
 )
 
-// plainMesh is a full mesh whose connectors have these attributes: names and values in turn.
+// plainMesh returns a full mesh. attributes holds the connectors' attribute names and values,
+// alternating.
 func plainMesh(t *testing.T, n int, attributes ...string) *mesh {
 	m, o := &mesh{World: sim.New(1, sim.Options{}), t: t}, bridge.DefaultOptions(5)
 	for i := 0; i < len(attributes); i += 2 {
@@ -50,7 +51,7 @@ func (m *mesh) wantGot(want int, consumers ...*sim.Consumer) {
 	}
 }
 
-func (m *mesh) send(at *sim.Node, list []sim.Mail) {
+func (m *mesh) send(at *sim.Node, list []sim.MessageSpec) {
 	c := m.client(at)
 	for _, mail := range list {
 		c.Send(mail, func(error) {})
@@ -65,9 +66,9 @@ func TestN147RelaysKeepMovingAndInOrder(t *testing.T) {
 	m, got := plainMesh(t, 4, "prefetchSize", "1"), 0
 	for i, n := range m.Nodes() {
 		c := m.client(n)
-		c.Consume(sim.Wants{From: numbered(i), Handle: func(x *message.Message) {
+		c.Consume(sim.ConsumerSpec{From: numbered(i), Handle: func(x *message.Message) {
 			if i < 3 {
-				c.Send(sim.Mail{To: numbered(i + 1), Volatile: true, Body: x.Content, Type: x.Type}, nil)
+				c.Send(sim.MessageSpec{To: numbered(i + 1), Volatile: true, Body: x.Content, Type: x.Type}, nil)
 			} else if got++; x.Type != fmt.Sprint(got) {
 				t.Fatalf("message %s came as number %d", x.Type, got)
 			}
@@ -75,9 +76,9 @@ func TestN147RelaysKeepMovingAndInOrder(t *testing.T) {
 	}
 	producer, sent := m.client(m.Nodes()[3]), 0
 	for sample := range 12 {
-		for range 600 { // more than a queue has memory for
+		for range 600 { // more than fit in a queue's memory
 			sent++
-			producer.Send(sim.Mail{To: numbered(0), Volatile: true, Body: make([]byte, 2048),
+			producer.Send(sim.MessageSpec{To: numbered(0), Volatile: true, Body: make([]byte, 2048),
 				Type: fmt.Sprint(sent)}, nil)
 		}
 		if m.Run(5 * time.Second); got != sent {
@@ -91,7 +92,7 @@ func TestN161SubscribersLeaveNoDemand(t *testing.T) {
 	var stays *sim.Client
 	for i := range 100 {
 		c := m.client(m.Nodes()[1])
-		s := c.Consume(sim.Wants{From: topic})
+		s := c.Consume(sim.ConsumerSpec{From: topic})
 		if m.Run(10 * time.Millisecond); i == 50 {
 			stays = c
 			continue
@@ -108,11 +109,11 @@ func TestN248SixBrokersWith25ConsumersEach(t *testing.T) {
 		m := plainMesh(t, 6)
 		var all []*sim.Consumer
 		for i := range 6 * 25 {
-			all = append(all, m.client(m.Nodes()[i%6]).Consume(sim.Wants{From: d}))
+			all = append(all, m.client(m.Nodes()[i%6]).Consume(sim.ConsumerSpec{From: d}))
 		}
 		m.Run(time.Second)
 		for range 3 {
-			m.sendAtAll(mails(d, 20)...)
+			m.sendAtAll(messages(d, 20)...)
 		}
 		m.Run(5 * time.Second)
 		for _, n := range m.Nodes() {
@@ -137,13 +138,13 @@ func TestN289SelectiveSubscribersOfManyProducers(t *testing.T) {
 		var producers []*sim.Client
 		for i := range 20 {
 			producers = append(producers, m.client(m.Nodes()[0]))
-			all = append(all, m.client(m.Nodes()[1]).Consume(sim.Wants{From: topic,
+			all = append(all, m.client(m.Nodes()[1]).Consume(sim.ConsumerSpec{From: topic,
 				Selector: "JMSType='" + colors[i%2] + "'"}))
 		}
 		m.Run(time.Second)
 		for range rounds {
 			for i := range 1000 {
-				producers[i%20].Send(sim.Mail{To: topic, Volatile: true, Type: colors[i/20%2]}, nil)
+				producers[i%20].Send(sim.MessageSpec{To: topic, Volatile: true, Type: colors[i/20%2]}, nil)
 			}
 			m.Run(time.Second)
 		}
@@ -156,8 +157,8 @@ func TestN303AConsumerForEachMessageLeavesNoDemand(t *testing.T) {
 	m := plainMesh(t, 2)
 	c := m.client(m.Nodes()[1])
 	for range 100 {
-		m.send(m.Nodes()[0], mails(queue, 1))
-		s := c.Consume(sim.Wants{From: queue})
+		m.send(m.Nodes()[0], messages(queue, 1))
+		s := c.Consume(sim.ConsumerSpec{From: queue})
 		m.Run(50 * time.Millisecond)
 		m.wantGot(1, s)
 		s.Close()
@@ -170,15 +171,15 @@ func TestN329AStormOfConsumersEndsInTheRightDemand(t *testing.T) {
 	a, b := m.Nodes()[0], m.Nodes()[1]
 	clients := []*sim.Client{m.client(a), m.client(b)}
 	for i := range 2 * 2000 {
-		s := clients[i%2].Consume(sim.Wants{From: queue})
+		s := clients[i%2].Consume(sim.ConsumerSpec{From: queue})
 		m.After(time.Duration(m.Rand().IntN(10))*time.Millisecond, s.Close)
 		m.Run(2 * time.Millisecond)
 	}
-	last := clients[1].Consume(sim.Wants{From: queue})
+	last := clients[1].Consume(sim.ConsumerSpec{From: queue})
 	m.Run(time.Second)
 	m.wantNetworks(a, queue, 1)
 	m.wantNetworks(b, queue, 0)
-	m.send(a, mails(queue, 100))
+	m.send(a, messages(queue, 100))
 	m.Run(time.Second)
 	m.wantGot(100, last)
 	m.closeAll(clients)
@@ -190,8 +191,8 @@ func TestTenThousandTemporaryDestinationsGoWithTheirPeer(t *testing.T) {
 	for range 10_000 {
 		c.Temp()
 	}
-	s := c.Consume(sim.Wants{From: queue})
-	m.send(a, mails(queue, 10))
+	s := c.Consume(sim.ConsumerSpec{From: queue})
+	m.send(a, messages(queue, 10))
 	m.Run(5 * time.Second)
 	m.wantGot(10, s)
 	most := len(a.Core().Status().Destinations)

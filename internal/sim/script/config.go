@@ -12,8 +12,8 @@ import (
 	"hopwire/internal/settings"
 )
 
-// fileOf gives the configuration that a broker's line stands for. A setting without effect is a
-// mistake: a script would show nothing about it.
+// fileOf returns the configuration for a broker line. An unsupported setting is an error, because
+// the script would prove nothing about it.
 func (s *Script) fileOf(l line) (*config.Config, error) {
 	if path := l.option("file", ""); path != "" {
 		if s.opt.Load == nil || l.xml != "" {
@@ -34,7 +34,7 @@ func (s *Script) fileOf(l line) (*config.Config, error) {
 	return c, settings.Check(c.Broker(), c.Compat)
 }
 
-// attributes are those of an element, as they are written.
+// attributes is the text of an XML element's attributes.
 type attributes string
 
 // set adds an attribute, unless its value is empty, zero or false.
@@ -47,11 +47,11 @@ func (a *attributes) set(name string, value any) {
 	}
 }
 
-// xmlOf writes the activemq.xml of a broker's line.
+// xmlOf returns the activemq.xml for a broker line.
 func xmlOf(l line) string {
 	var broker, entry, filter attributes
 	broker.set("brokerName", l.option("brokerName", l.word(0)))
-	broker.set("dataDirectory", "/data") // a relative one has the system asked where that is
+	broker.set("dataDirectory", "/data") // a relative path would query the operating system
 	broker.set("advisorySupport", l.option("advisories", ""))
 	if l.has("volatile") {
 		broker.set("persistent", "false")

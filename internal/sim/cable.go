@@ -11,53 +11,54 @@ import (
 	"hopwire/internal/message"
 )
 
-// cable is what is between two brokers, or a client and a broker: all their sockets fail together.
+// cable is the network path between two brokers, or between a client and a broker. All its sockets
+// fail together.
 type cable struct {
 	w       *World
 	rnd     *rand.Rand
 	a, b    string
 	sockets []*socket
 	cut     bool
-	clogged [2]bool // from a, from b
+	clogged [2]bool // in the direction from a, and from b
 	held    [2][]*packet
 }
 
 // socket is one connection over a cable.
 type socket struct {
 	cable *cable
-	stall time.Duration // nothing arrives before
-	ends  [2]*end       // who called, who was called
+	stall time.Duration // nothing arrives before this time
+	ends  [2]*end       // the dialling side, then the accepting side
 }
 
 // end is one side of a socket.
 type end struct {
-	socket  *socket
-	side    int
-	name    string
-	env     *env                  // whose loop hears; nil for a client, who hears at once
-	does    map[int32]func(*life) // of a client: what a command means once it is executed
-	recv    func(message.Command)
-	down    func(error)
-	closed  bool // closed here, or heard that it ended
-	ended   bool // said that nothing more comes, and still hears
-	severed bool // what is sent gets lost
-	last    time.Duration
-	flying  int  // messages sent and not arrived
-	full    bool // it was asked for room, and had none
-	onRoom  []func()
+	socket     *socket
+	side       int
+	name       string
+	env        *env                     // the receiving loop; nil for a client, which receives at once
+	onExecuted map[int32]func(*process) // of a client: by command id
+	recv       func(message.Command)
+	down       func(error)
+	closed     bool // closed locally, or the end has been noticed
+	ended      bool // half-closed: it still receives
+	severed    bool // everything that it sends is lost
+	last       time.Duration
+	inTransit  int  // messages sent that have not arrived
+	full       bool // hasCapacity has returned false
+	onRoom     []func()
 }
 
-// room reports whether more messages should be sent.
-func (e *end) room() bool {
-	most := e.socket.cable.w.opt.Flying
-	e.full = e.full || most > 0 && e.flying >= most
+// hasCapacity reports whether more messages should be sent.
+func (e *end) hasCapacity() bool {
+	most := e.socket.cable.w.opt.MaxInTransit
+	e.full = e.full || most > 0 && e.inTransit >= most
 	return !e.full
 }
 
-// landed tells that a message of this end arrived.
-func (e *end) landed() {
-	e.flying--
-	if !e.full || e.flying > e.socket.cable.w.opt.Flying/2 || e.closed {
+// onArrival records that a message from this end has arrived.
+func (e *end) onArrival() {
+	e.inTransit--
+	if !e.full || e.inTransit > e.socket.cable.w.opt.MaxInTransit/2 || e.closed {
 		return
 	}
 	e.full = false
@@ -79,14 +80,14 @@ func isMessage(c message.Command) bool {
 	return false
 }
 
-// packet is a command on its way; none is the end of the connection.
+// packet is a command in transit. A nil command marks the end of the connection.
 type packet struct {
 	from    *end
 	cmd     message.Command
-	arrived bool // and waits on the receiver's loop
+	arrived bool // it is queued on the receiver's loop
 }
 
-func (p *packet) happen() {
+func (p *packet) run() {
 	if !p.arrived {
 		p.from.socket.cable.arrive(p)
 	} else if to := p.from.other(); !to.closed {
@@ -102,12 +103,12 @@ func (w *World) cable(a, b string) *cable {
 			return c
 		}
 	}
-	c := &cable{w: w, a: a, b: b, rnd: w.chance(min(a, b) + "-" + max(a, b))}
+	c := &cable{w: w, a: a, b: b, rnd: w.randFor(min(a, b) + "-" + max(a, b))}
 	w.cables = append(w.cables, c)
 	return c
 }
 
-// connect makes a socket; both ends still need their functions.
+// connect creates a socket. The caller must set the callbacks of both ends.
 func (c *cable) connect(caller, called string) *socket {
 	s := &socket{cable: c}
 	s.ends[0] = &end{socket: s, side: 0, name: caller}
@@ -125,16 +126,16 @@ func (c *cable) direction(from string) int {
 	return 1
 }
 
-// send puts a command on its way. Commands of one end arrive in order.
-func (e *end) send(cmd message.Command) { e.give(duplicate(cmd)) }
+// send sends a copy of a command. The commands of one end arrive in order.
+func (e *end) send(cmd message.Command) { e.sendOwned(duplicate(cmd)) }
 
-// give is send for a command that nobody else has.
-func (e *end) give(cmd message.Command) {
+// sendOwned is send without the copy, for a command that is not shared.
+func (e *end) sendOwned(cmd message.Command) {
 	if e.closed || e.ended {
 		return
 	}
 	if isMessage(cmd) {
-		e.flying++
+		e.inTransit++
 	}
 	e.put(&packet{from: e, cmd: cmd})
 }
@@ -173,7 +174,7 @@ func (c *cable) deliver(p *packet) {
 		c.w.trace("%s->%s: %s %s path=%v", p.from.name, to.name, m.Destination, m.ID, m.BrokerPath)
 	}
 	if isMessage(p.cmd) {
-		p.from.landed()
+		p.from.onArrival()
 	}
 	if c.w.tap != nil {
 		c.w.tap(p.from.name, to.name, p.cmd)
@@ -188,10 +189,10 @@ func (c *cable) deliver(p *packet) {
 		return
 	}
 	p.arrived = true
-	to.env.hand(p)
+	to.env.enqueue(p)
 }
 
-// close ends the connection from this side: the other hears it behind what was sent before.
+// close closes this side. The other side notices after all commands sent before.
 func (e *end) close() {
 	if e.closed {
 		return
@@ -203,7 +204,8 @@ func (e *end) close() {
 	e.socket.forget()
 }
 
-// finish tells the other side that nothing more comes; it closes then, behind what it sent before.
+// finish half-closes this side. The other side then closes, after the commands that it has already
+// sent.
 func (e *end) finish() {
 	if !e.closed && !e.ended {
 		e.ended = true
@@ -211,7 +213,7 @@ func (e *end) finish() {
 	}
 }
 
-// hangUp tells this side that the connection ended.
+// hangUp notifies this side that the connection has ended.
 func (e *end) hangUp(err error) {
 	end := func() {
 		if e.closed {
@@ -228,13 +230,13 @@ func (e *end) hangUp(err error) {
 		end()
 		return
 	}
-	e.env.post(end) // behind the commands that came before
+	e.env.post(end) // after the commands that arrived earlier
 }
 
-// gone reports whether the connection is over, noticed or not.
+// gone reports whether the connection is broken, noticed or not.
 func (e *end) gone() bool { return e.severed || e.other().closed || e.other().severed }
 
-// forget takes a socket off its cable once both ends are closed.
+// forget removes a socket from its cable once both ends are closed.
 func (s *socket) forget() {
 	if s.ends[0].closed && s.ends[1].closed {
 		s.cable.sockets = slices.DeleteFunc(s.cable.sockets,
@@ -242,7 +244,7 @@ func (s *socket) forget() {
 	}
 }
 
-// sever loses everything on its way; each side notices at some time within detect.
+// sever loses all commands in transit. Each side notices at a random time within detect.
 func (s *socket) sever(detect time.Duration) {
 	w := s.cable.w
 	for _, e := range s.ends {
@@ -254,8 +256,8 @@ func (s *socket) sever(detect time.Duration) {
 	}
 }
 
-// Cut breaks the cable between two brokers until Heal. What is on its way is lost; each side
-// notices within detect, and until then talks to nobody.
+// Cut breaks the cable between two brokers until Heal. Commands in transit are lost. Each side
+// notices within detect, and keeps sending until then.
 func (w *World) Cut(a, b string, detect time.Duration) {
 	c := w.cable(a, b)
 	c.cut = true
@@ -265,8 +267,8 @@ func (w *World) Cut(a, b string, detect time.Duration) {
 	}
 }
 
-// Mute breaks one direction of the cable between two brokers until Heal. The other works until its
-// sides notice, within detect.
+// Mute breaks one direction of the cable between two brokers until Heal. The other direction works
+// until the two sides notice, within detect.
 func (w *World) Mute(from, to string, detect time.Duration) {
 	c := w.cable(from, to)
 	c.cut = true
@@ -279,7 +281,7 @@ func (w *World) Mute(from, to string, detect time.Duration) {
 	}
 }
 
-// Reset breaks all connections between two brokers; new ones are possible at once.
+// Reset breaks all connections between two brokers. New ones can be made at once.
 func (w *World) Reset(a, b string, detect time.Duration) {
 	w.trace("reset %s-%s, noticed within %v", a, b, detect)
 	for _, s := range slices.Clone(w.cable(a, b).sockets) {
@@ -287,8 +289,8 @@ func (w *World) Reset(a, b string, detect time.Duration) {
 	}
 }
 
-// Linger makes one side give up the connections between two brokers while what it sent is still on
-// its way: it arrives, up to d later, where the connection is not known to be over.
+// Linger makes a abandon its connections to b while its last commands are still in transit. They
+// arrive up to d later, before b notices the end.
 func (w *World) Linger(a, b string, d time.Duration) {
 	w.trace("%s gives up its connections to %s, what it sent lingers for %v", a, b, d)
 	for _, s := range slices.Clone(w.cable(a, b).sockets) {
@@ -302,8 +304,7 @@ func (w *World) Linger(a, b string, d time.Duration) {
 	}
 }
 
-// Stall holds back, for a while, all that goes over the connections that one broker made to
-// another.
+// Stall delays, for d, all traffic on the connections that caller has made to called.
 func (w *World) Stall(caller, called string, d time.Duration) {
 	w.trace("%s->%s stalls for %v", caller, called, d)
 	for _, s := range w.cable(caller, called).sockets {
@@ -313,7 +314,7 @@ func (w *World) Stall(caller, called string, d time.Duration) {
 	}
 }
 
-// Clog holds back what goes from one broker to another until Heal, and loses nothing.
+// Clog holds back all traffic from one broker to another until Heal, without losing any.
 func (w *World) Clog(from, to string) {
 	c := w.cable(from, to)
 	c.clogged[c.direction(from)] = true
@@ -334,7 +335,7 @@ func (w *World) Heal(a, b string) {
 	}
 }
 
-// duplicate gives a command of its own to whoever receives it, as a wire does.
+// duplicate copies a command, so that sender and receiver share no memory, as on a real wire.
 func duplicate(c message.Command) message.Command {
 	switch c := c.(type) {
 	case *message.Message:
@@ -355,7 +356,7 @@ func duplicate(c message.Command) message.Command {
 	return d.Interface().(message.Command)
 }
 
-// down tells why no connection can be made now; "" when it can.
+// refuses returns why no connection can be made now, or nil.
 func (c *cable) refuses() error {
 	if c.cut || c.clogged[0] || c.clogged[1] {
 		return fmt.Errorf("no answer from the other side of %s-%s", c.a, c.b)
