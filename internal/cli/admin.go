@@ -302,8 +302,9 @@ func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.St
 }
 
 func distinctNames(brokers []*localBroker) bool {
-	return !slices.ContainsFunc(brokers, func(a *localBroker) bool { return len(namesakes(a,
-		brokers)) > 1 })
+	return !slices.ContainsFunc(brokers, func(a *localBroker) bool {
+		return len(namesakes(a, brokers)) > 1
+	})
 }
 
 // runOnEach calls do for each broker and prints the results.

@@ -144,7 +144,7 @@ func TestADurableSubscriptionIsRemovedByHand(t *testing.T) {
 func TestAPurgeReportsTheMessagesThatItKept(t *testing.T) {
 	got := describePurge("queue://Q", &manage.Purged{Dropped: 1, InFlight: 2, Transacted: 3,
 		InDoubt: 4,
-		Parked: 1})
+		Parked:  1})
 	want := "queue://Q: 1 message deleted; not purged: 2 in flight to a consumer or peer, 3 in open" +
 		" or prepared transactions, 4 in doubt (a peer may have them); 1 blocked send can now proceed"
 	if got != want {

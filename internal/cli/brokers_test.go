@@ -108,7 +108,7 @@ func TestAnotherUsersBrokerWithTheNameIsReported(t *testing.T) {
 	if got := otherUserHint("none", nil); got != "" {
 		t.Errorf("without others it says %q", got)
 	}
-	if got, want := otherUsersHint(others), "; other users have brokers (hub, pid 90 of user 9;" +
+	if got, want := otherUsersHint(others), "; other users have brokers (hub, pid 90 of user 9;"+
 		" shop, pid 70"+
 		" of user 7; user 8, not visible): run the command as that user"; got != want {
 		t.Errorf("it says %q, want %q", got, want)

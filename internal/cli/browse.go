@@ -116,9 +116,9 @@ func (c *browseCommand) browse(ctx context.Context, session *client.Session,
 	for _, x := range c.Exclude {
 		part, err := eachMessage(ctx, session, queue, selector([]string{x}),
 			func(m *client.Message) error {
-			excluded[m.ID] = true
-			return nil
-		})
+				excluded[m.ID] = true
+				return nil
+			})
 		if err != nil {
 			return 0, "", "", err
 		}
