@@ -1,5 +1,4 @@
-# What go vet does not say. The import table, sizes, line length and the calls that the core may not
-# make are checked by internal/archtest, which can explain itself.
+# Rules that no linter can check, such as "no I/O in the core", are in internal/archtest.
 version: "2"
 
 run:
@@ -16,11 +15,14 @@ linters:
     - bodyclose
     - errcheck
     - errorlint
+    - forbidigo
     - funlen
     - gocritic
     - godot
+    - godox
     - govet
     - ineffassign
+    - lll
     - misspell
     - modernize
     - nilerr
@@ -32,7 +34,7 @@ linters:
     - usestdlibvars
   settings:
     errcheck:
-      # Closing what was only read, or is given up anyway, has nothing to report.
+      # Closing something that was only read, or is abandoned anyway, has nothing to report.
       exclude-functions:
         - hopwire/internal/terminal.Fprintf  # as those of fmt
         - hopwire/internal/terminal.Fprintln
@@ -45,27 +47,36 @@ linters:
         - (*hopwire/internal/transport.Conn).Close
         - (*github.com/cockroachdb/pebble/v2.Iterator).Close
         - (*github.com/cockroachdb/pebble/v2.Snapshot).Close
-        # What is not there, or in use by another, stays as it is.
+        # Best-effort clean-up.
         - os.Remove
         - os.RemoveAll
-        # A test looks at what a guest was answered where its rule is about the answer.
+        # Tests check the response only where their rule is about it.
         - (*hopwire/internal/broker.guest).do
         - (*hopwire/internal/broker.guest).produce
-        # As with fmt.Fprint: nobody is left to be told.
+        # There is nowhere to report a failure to print.
         - (*text/tabwriter.Writer).Flush
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
+    forbidigo:
+      forbid:
+        - pattern: ^(fmt\.(Print|Fprint)(f|ln)?|io\.WriteString)$
+          msg: commands print through internal/terminal, which escapes control characters
     funlen:
-      # internal/archtest counts 70 lines, and 100 where a function is one switch over a protocol.
-      lines: 100
+      lines: 68 # 70 with the signature and the closing brace
       statements: -1
+      ignore-comments: false
     gocritic:
       disabled-checks: [ifElseChain, singleCaseSwitch]
     godot:
       scope: declarations
+    godox:
+      keywords: [TODO, FIXME, XXX, HACK]
     govet:
       enable: [nilness, unusedwrite]
+    lll:
+      line-length: 100
+      tab-width: 1
     misspell:
       ignore-rules: [mosquitto]
     revive:
@@ -92,10 +103,14 @@ linters:
   exclusions:
     generated: strict
     rules:
+      - path-except: ^internal/cli/
+        linters: [forbidigo]
+      - path: _test\.go$
+        linters: [forbidigo]
       - path: (_test\.go$|^test/)
         linters: [errcheck]
         source: "defer "
-      # The clients there work until their broker is killed under them: an error is their end.
+      # These clients run until their broker is killed, so an error is their normal end.
       - path: ^test/hostile/lanes_test\.go$
         linters: [nilerr]
 

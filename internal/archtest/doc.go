@@ -1,3 +1,13 @@
-// Package archtest checks the rules of the repository that the compiler does not know: the imports
-// between packages, the purity of the core, and the size of functions and packages.
+// Package archtest checks the rules of the repository that neither the compiler nor a linter can.
+// Its test parses every Go file of the module, whatever its build constraints.
+//
+//   - The core (internal/broker, internal/bridge, internal/network and all packages below them)
+//     does no I/O, reads no clock, and has no locks, channels or global random numbers.
+//   - Goroutines are started through internal/rungroup, which names and stops them.
+//   - Tests do not sleep.
+//   - A package has at most 6,000 lines of source, a package comment and a meaningful name.
+//   - Every direct dependency is listed in DEPENDENCIES.md.
+//
+// The imports between packages and the length of lines and functions are checked by make lint; see
+// .golangci.yml.
 package archtest

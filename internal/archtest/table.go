@@ -129,13 +129,6 @@ var loopNames = []string{"Env", "Timer"}
 // it starts, the loop itself, and test programs.
 var goers = []string{"internal/rungroup", "internal/loop", "test", "test/..."}
 
-// printers are the packages that print for people, which internal/terminal does for them.
-var printers = []string{"internal/cli", "internal/cli/..."}
-
-// printing is what they may not use.
-var printing = []string{"fmt.Print", "fmt.Printf", "fmt.Println", "fmt.Fprint", "fmt.Fprintf",
-	"fmt.Fprintln", "io.WriteString"}
-
 // row finds the row of a package in the import table.
 func row(pkg string) (allowed []string, ok bool) {
 	if allowed, ok = imports[pkg]; ok {

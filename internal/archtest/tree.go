@@ -28,7 +28,7 @@ type file struct {
 	path  string
 	test  bool
 	gen   bool
-	lines [][]byte
+	lines int
 	ast   *ast.File
 }
 
@@ -37,7 +37,6 @@ type pkg struct {
 	path  string // below the module, "." for the root
 	files []*file
 	doc   string // package comments, joined
-	aside string // all comments of doc.go: what is said there is not all for users
 }
 
 // checker collects what is found in a tree.
@@ -73,12 +72,8 @@ func (c *checker) checkFile(p *pkg, f *file) {
 		return
 	}
 	c.checkImports(p, f)
-	c.checkLines(f)
-	c.checkComments(f)
-	c.checkFuncs(f)
 	c.checkGo(p, f)
 	c.checkCore(p, f)
-	c.checkPrint(p, f)
 	c.checkSleep(p, f)
 }
 
@@ -134,17 +129,12 @@ func (c *checker) parse(tree fs.FS, p *pkg, name string) error {
 		path:  name,
 		test:  strings.HasSuffix(name, "_test.go"),
 		gen:   strings.HasSuffix(name, "_gen.go") && ast.IsGenerated(parsed),
-		lines: bytes.Split(bytes.TrimSuffix(source, []byte("\n")), []byte("\n")),
+		lines: bytes.Count(source, []byte("\n")),
 		ast:   parsed,
 	}
 	p.files = append(p.files, f)
 	if parsed.Doc != nil {
 		p.doc += parsed.Doc.Text()
-	}
-	if path.Base(name) == "doc.go" {
-		for _, c := range parsed.Comments {
-			p.aside += c.Text()
-		}
 	}
 	return nil
 }
