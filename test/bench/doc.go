@@ -1,11 +1,11 @@
-// Package bench puts the same load on Hopwire and on the real ActiveMQ in turn, and prints Markdown
-// tables of what it measured. CONTRIBUTING.md has the commands.
+// Package bench puts the same load on Hopwire and on a real ActiveMQ in turn, and prints the
+// results as Markdown tables. CONTRIBUTING.md has the commands.
 //
-// A trial is one measurement on one kind of broker and gives figures. A row of the table names a
-// trial, and what some of its figures must and should be. Rows come in groups: a group plays its
-// trials once unread, as a cold JVM costs up to three times the CPU, then in rounds, the brokers
-// alternating. The table has the medians. A lab holds the processes of all that.
+// A trial is one measurement on one kind of broker. A row of a table names a trial and the required
+// and desired values of its figures. Rows come in groups. A group first runs its trials once as a
+// warm-up, because a cold JVM uses up to three times the CPU, and then in rounds that alternate
+// between the brokers. The table shows the medians. A lab owns the processes.
 //
-// Judge by CPU, what the brokers' processes use for each message received: rates also show what
-// else the machine does. No figure fails a test.
+// Compare the CPU time per message received, because rates also depend on the machine's other load.
+// No figure fails a test.
 package bench

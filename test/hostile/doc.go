@@ -1,10 +1,8 @@
-// Package hostile holds a broker to its promises while everything around it is bad: strangers on
-// the port, lying lengths, clients that vanish or never read, too few files, too little memory,
-// kill -9, a full disk, peers that stop half-way through a handshake. Most tests run the real
-// binary, built once per run; those that count goroutines run a broker inside the test. All of it
-// is on loopback.
+// Package hostile tests a broker's guarantees under bad conditions: garbage on its port, false
+// frame lengths, clients that vanish or never read, too few file descriptors, too little memory,
+// kill -9, a full disk, and peers that stall in a handshake. Most tests run the real binary, which
+// is built once per run. Those that count goroutines embed a broker. Everything runs on loopback.
 //
-// The tests print what they measured; run them with -v to read the figures. With BACKLOG=n, as
-// `make bench-backlog` sets it, one fills a queue with n messages of 1 KiB; without it that test
-// is skipped.
+// Run the tests with -v to see their measurements. One test fills a queue with BACKLOG messages of
+// 1 KiB, and is skipped unless that variable is set, as by `make bench-backlog`.
 package hostile

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Multicast asks for a loopback interface that carries multicast, so that nothing leaves the
-// machine. It gives its name, and a group's address with a port that is the test's own. Nothing can
-// be installed for it: without it a test is skipped wherever it runs.
+// Multicast requires a loopback interface with multicast, so that no packet leaves the machine. It
+// returns a group address with a port for this test, and the interface's name. This cannot be
+// installed, so without it the test is skipped even in CI.
 func Multicast(t testing.TB) (group *net.UDPAddr, device string) {
 	t.Helper()
 	all, err := net.Interfaces()
@@ -25,7 +25,7 @@ func Multicast(t testing.TB) (group *net.UDPAddr, device string) {
 	t.Cleanup(func() { conn.Close() })
 	group.Port = conn.LocalAddr().(*net.UDPAddr).Port
 	if _, err = conn.WriteTo([]byte{0}, group); err == nil {
-		_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second)) // it is open
+		_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second)) // cannot fail on an open socket
 		_, err = conn.Read(make([]byte, 1))
 	}
 	if err != nil {
@@ -34,7 +34,7 @@ func Multicast(t testing.TB) (group *net.UDPAddr, device string) {
 	return group, all[i].Name
 }
 
-// MulticastURI is Multicast as activemq.xml says it, with short waits.
+// MulticastURI is Multicast as a URI for activemq.xml, with short intervals.
 func MulticastURI(t testing.TB) string {
 	t.Helper()
 	group, device := Multicast(t)

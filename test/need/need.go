@@ -1,6 +1,6 @@
-// Package need states what a test needs from the machine: a JDK, a real ActiveMQ, root, hours. A
-// developer's run skips the test and says by name what is missing; with CI=true a missing thing is
-// a failure, so that no test can fall silent there. `make deps` installs all of it.
+// Package need declares a test's prerequisites, such as a JDK, a real ActiveMQ, root or a long run.
+// If one is missing the test is skipped with its name. With CI=true it fails instead, so that CI
+// cannot skip tests unnoticed. `make deps` installs the prerequisites.
 package need
 
 import (
@@ -14,7 +14,7 @@ import (
 // home is where Debian's package activemq puts its jars.
 const home = "/usr/share/activemq"
 
-// java says why there is no JDK, "" when there is one.
+// java returns why there is no JDK, or "".
 func java() string {
 	for _, program := range []string{"java", "javac"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -24,34 +24,34 @@ func java() string {
 	return ""
 }
 
-// activeMQ gives the folder of a real ActiveMQ, or says why there is none.
-func activeMQ() (folder, why string) {
+// activeMQ returns the directory of a real ActiveMQ, or why there is none.
+func activeMQ() (dir, why string) {
 	if why := java(); why != "" {
 		return "", why
 	}
-	folder = os.Getenv("ACTIVEMQ_HOME")
-	if folder == "" {
-		folder = home
+	dir = os.Getenv("ACTIVEMQ_HOME")
+	if dir == "" {
+		dir = home
 	}
-	if _, err := os.Stat(filepath.Join(folder, "bin", "activemq.jar")); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, "bin", "activemq.jar")); err != nil {
 		return "", err.Error()
 	}
-	return folder, ""
+	return dir, ""
 }
 
-// jars gives a folder of jars that scripts/deps.sh makes, or says why there is none.
-func jars(name string) (folder, why string) {
+// jars returns a directory of jars from scripts/deps.sh, or why there is none.
+func jars(name string) (dir, why string) {
 	if why := java(); why != "" {
 		return "", why
 	}
-	folder = filepath.Join(Cache(), name)
-	if _, err := os.Stat(filepath.Join(folder, ".stamp")); err != nil {
+	dir = filepath.Join(Cache(), name)
+	if _, err := os.Stat(filepath.Join(dir, ".stamp")); err != nil {
 		return "", err.Error()
 	}
-	return folder, ""
+	return dir, ""
 }
 
-// root says why this is not the superuser.
+// root returns why the process is not root, or "".
 func root() string {
 	if os.Geteuid() != 0 {
 		return "this process does not run as root"
@@ -59,7 +59,7 @@ func root() string {
 	return ""
 }
 
-// Missing gives a line for each thing that tests need and the machine lacks.
+// Missing returns a line for each prerequisite that the machine lacks.
 func Missing() (lines []string) {
 	_, activemq := activeMQ()
 	_, jms6 := jars("jms6")
@@ -74,68 +74,67 @@ func Missing() (lines []string) {
 	return lines
 }
 
-// Java asks for a JDK: java and javac in the PATH.
+// Java requires java and javac in the PATH.
 func Java(t testing.TB) {
 	t.Helper()
 	require(t, "Java", java())
 }
 
-// ActiveMQ asks for Java and the jars of a real ActiveMQ 5.17 and returns their folder:
-// $ACTIVEMQ_HOME if set, else Debian's.
+// ActiveMQ requires Java and ActiveMQ 5.17, and returns its directory: $ACTIVEMQ_HOME if set, and
+// otherwise Debian's.
 func ActiveMQ(t testing.TB) string {
 	t.Helper()
-	folder, why := activeMQ()
+	dir, why := activeMQ()
 	require(t, "ActiveMQ", why)
-	return folder
+	return dir
 }
 
-// JMS6 asks for Java and the jars of the Jakarta generation of the JMS client and returns their
-// folder.
+// JMS6 requires Java and the Jakarta JMS client, and returns the directory of its jars.
 func JMS6(t testing.TB) string {
 	t.Helper()
-	folder, why := jars("jms6")
+	dir, why := jars("jms6")
 	require(t, "JMS6", why)
-	return folder
+	return dir
 }
 
-// ActiveMQ6 asks for Java and the jars of a real ActiveMQ 6.3 and returns their folder.
+// ActiveMQ6 requires Java and ActiveMQ 6.3, and returns the directory of its jars.
 func ActiveMQ6(t testing.TB) string {
 	t.Helper()
-	folder, why := jars("activemq6")
+	dir, why := jars("activemq6")
 	require(t, "ActiveMQ6", why)
-	return folder
+	return dir
 }
 
-// Joram asks for Java and the jars of the JMS conformance tests and returns their folder.
+// Joram requires Java and the JMS conformance tests, and returns the directory of their jars.
 func Joram(t testing.TB) string {
 	t.Helper()
-	folder, why := jars("joram")
+	dir, why := jars("joram")
 	require(t, "Joram", why)
-	return folder
+	return dir
 }
 
-// Sources asks for a checkout of ActiveMQ's own sources, which $ACTIVEMQ_SOURCES names. Nothing
-// here fetches it, so that a run without it is skipped, in CI too.
+// Sources requires a checkout of ActiveMQ's sources in $ACTIVEMQ_SOURCES. No script fetches it, so
+// without it the test is skipped even in CI.
 func Sources(t testing.TB) string {
 	t.Helper()
-	folder := os.Getenv("ACTIVEMQ_SOURCES")
-	if folder == "" {
+	dir := os.Getenv("ACTIVEMQ_SOURCES")
+	if dir == "" {
 		t.Skipf("need.Sources: ACTIVEMQ_SOURCES is not set; see docs/reference/activemq-tests.md")
 	}
-	if _, err := os.Stat(filepath.Join(folder, "activemq-unit-tests")); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, "activemq-unit-tests")); err != nil {
 		t.Fatalf("need.Sources: ACTIVEMQ_SOURCES: %v", err)
 	}
-	return folder
+	return dir
 }
 
-// Root asks for the rights of the superuser, for network namespaces and small file systems.
+// Root requires root, for network namespaces and small file systems.
 func Root(t testing.TB) {
 	t.Helper()
 	require(t, "Root", root())
 }
 
-// ShortDir gives a folder for sockets, whatever TMPDIR is: their paths have a limit of about 100
-// bytes.
+// ShortDir returns a directory with a short path, regardless of TMPDIR. Paths of Unix sockets are
+// limited to about 100 bytes.
 func ShortDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/tmp", "hw")
@@ -161,7 +160,7 @@ func Slow(t testing.TB) {
 // Soaks reports whether this is a long run: HOPWIRE_SOAK is set, as `make soak` does.
 func Soaks() bool { return os.Getenv("HOPWIRE_SOAK") != "" }
 
-// Soak asks for a long run: it skips, in CI too, unless HOPWIRE_SOAK is set, as `make soak` does.
+// Soak skips the test, even in CI, unless HOPWIRE_SOAK is set, as by `make soak`.
 func Soak(t testing.TB) {
 	t.Helper()
 	if !Soaks() {
@@ -169,8 +168,8 @@ func Soak(t testing.TB) {
 	}
 }
 
-// SoakTime is for how long a test goes on that can: 0, or in a long run HOPWIRE_SOAK_TIME, as
-// `make soak TIME=8h` sets it.
+// SoakTime returns how long an open-ended test should run: 0, or in a soak run HOPWIRE_SOAK_TIME,
+// as set by `make soak TIME=8h`.
 func SoakTime(t testing.TB) time.Duration {
 	t.Helper()
 	text := os.Getenv("HOPWIRE_SOAK_TIME")
@@ -184,20 +183,20 @@ func SoakTime(t testing.TB) time.Duration {
 	return d
 }
 
-// Cache is the folder in which scripts/deps.sh keeps what it fetched: $HOPWIRE_CACHE, or the
-// folder hopwire in the user's cache.
+// Cache returns the download directory of scripts/deps.sh: $HOPWIRE_CACHE, or hopwire in the user's
+// cache directory.
 func Cache() string {
-	if folder := os.Getenv("HOPWIRE_CACHE"); folder != "" {
-		return folder
+	if dir := os.Getenv("HOPWIRE_CACHE"); dir != "" {
+		return dir
 	}
-	folder, err := os.UserCacheDir()
+	dir, err := os.UserCacheDir()
 	if err != nil {
-		folder = os.TempDir()
+		dir = os.TempDir()
 	}
-	return filepath.Join(folder, "hopwire")
+	return filepath.Join(dir, "hopwire")
 }
 
-// require ends a test when there is a reason why something is missing.
+// require skips or fails the test if why is not empty.
 func require(t testing.TB, what, why string) {
 	t.Helper()
 	switch {

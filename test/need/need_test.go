@@ -79,7 +79,7 @@ func TestSourcesAreSkippedInCITooButNotWhereTheyShouldBe(t *testing.T) {
 	}
 	t.Setenv("ACTIVEMQ_SOURCES", t.TempDir())
 	if r := ask(sources); !strings.Contains(r.failed, "need.Sources") || r.skipped != "" {
-		t.Errorf("with an empty folder: skipped %q, failed %q", r.skipped, r.failed)
+		t.Errorf("with an empty directory: skipped %q, failed %q", r.skipped, r.failed)
 	}
 }
 

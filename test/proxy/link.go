@@ -19,7 +19,7 @@ type link struct {
 // reset ends both sockets with a reset instead of an orderly end.
 func (l *link) reset() { l.end(nil) }
 
-// end is reset, but lets what was written to one socket arrive first.
+// end is reset, but lets the data already written to after arrive first.
 func (l *link) end(after *net.TCPConn) {
 	l.once.Do(func() {
 		close(l.gone)
@@ -32,7 +32,7 @@ func (l *link) end(after *net.TCPConn) {
 	})
 }
 
-// chunk is some bytes and when they may go on; no bytes are the sender's orderly end.
+// chunk is data with the time at which it may be forwarded. Empty data means end of stream.
 type chunk struct {
 	bytes []byte
 	due   time.Time
@@ -52,14 +52,14 @@ func (p *Proxy) accept() {
 			return
 		}
 		if err != nil {
-			continue // the connection was gone before it was taken
+			continue // the connection closed before it was accepted
 		}
 		p.wg.Add(1)
 		go p.connect(near.(*net.TCPConn))
 	}
 }
 
-// connect makes the way to the target and starts the pumps.
+// connect dials the target and starts the pumps.
 func (p *Proxy) connect(near *net.TCPConn) {
 	defer p.wg.Done()
 	far, err := net.DialTimeout("tcp", p.target, 5*time.Second)
@@ -130,7 +130,7 @@ func (p *Proxy) take(l *link, d Direction, from *net.TCPConn, queue chan<- chunk
 	}
 }
 
-// look says when bytes read now may go on, and whether they may at all.
+// look returns when data read now may be forwarded, and whether to keep it at all.
 func (p *Proxy) look(l *link, d Direction) (due time.Time, keep bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -141,7 +141,7 @@ func (p *Proxy) look(l *link, d Direction) (due time.Time, keep bool) {
 	return time.Now().Add(p.faults.delay), true
 }
 
-// give writes what was taken, when it may go.
+// give forwards each chunk when it is due.
 func (p *Proxy) give(l *link, d Direction, to *net.TCPConn, queue <-chan chunk) {
 	for c := range queue {
 		if !p.await(l, d, c.due) {
@@ -189,7 +189,8 @@ func (p *Proxy) await(l *link, d Direction, due time.Time) bool {
 	}
 }
 
-// spend counts n bytes, or as many of them as may go before a cut, and says whether that is now.
+// spend counts n bytes against the budget of CutAfterBytes. It returns how many may pass, and
+// whether to cut now.
 func (p *Proxy) spend(d Direction, n int) (int, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

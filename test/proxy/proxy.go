@@ -20,7 +20,7 @@ import (
 // Direction is which way bytes go; directions may be combined.
 type Direction int
 
-// Up is from the one who connected to the target, Down is back.
+// Up is from the client to the target, and Down the reverse.
 const (
 	Up   Direction = 1
 	Down Direction = 2
@@ -42,7 +42,7 @@ type Proxy struct {
 	count   int      // connections made through to the target
 }
 
-// faults are what is wrong at present.
+// faults are the active faults.
 type faults struct {
 	refuse  bool
 	stall   Direction
@@ -95,23 +95,24 @@ func (p *Proxy) CutAfterBytes(d Direction, n int64) {
 	p.set(func(f *faults) { f.budget[d.pump()] = n })
 }
 
-// Stall forwards nothing in a direction, and after some buffering takes nothing from its sender, as
-// a receiver that hangs. Heal lets all that waits through.
+// Stall stops forwarding in a direction and, once its buffers are full, stops reading, like a hung
+// receiver. Heal releases the buffered data.
 func (p *Proxy) Stall(d Direction) { p.set(func(f *faults) { f.stall |= d }) }
 
-// Swallow takes and drops what is sent in a direction, as a path that lost its far end does. Heal
-// resets the connections that have holes.
+// Swallow discards the data sent in a direction, like a black hole. Heal resets the connections
+// that lost data.
 func (p *Proxy) Swallow(d Direction) { p.set(func(f *faults) { f.swallow |= d }) }
 
-// Delay has every byte arrive so much later; the rate stays.
+// Delay adds latency without limiting the rate.
 func (p *Proxy) Delay(d time.Duration) { p.set(func(f *faults) { f.delay = d }) }
 
-// Say writes to all who are connected as if the target did, which has to be silent just then.
+// Say writes a frame to every client as if the target had sent it. The target must be silent at
+// that time.
 func (p *Proxy) Say(frame []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for l := range p.links {
-		_, _ = l.near.Write(frame) // who is gone does not hear it
+		_, _ = l.near.Write(frame) // the client may have closed
 	}
 }
 

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// CPU is the processor time that the test's process has used. A bound that catches a wrong order of
-// growth is one of this: unlike the clock it does not tell what else the machine does.
+// CPU returns the processor time that the test process has used. Use it instead of the clock to
+// catch quadratic behaviour, because it does not depend on the machine's other load.
 func CPU() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		panic(err) // of wrong arguments alone
+		panic(err) // only for invalid arguments
 	}
 	return time.Duration(u.Utime.Nano())
 }

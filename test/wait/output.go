@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Output is what a program says, read while it runs.
+// Output collects a program's output, and can be read while the program runs.
 type Output struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -18,7 +18,7 @@ func (o *Output) Write(p []byte) (int, error) {
 	return o.text.Write(p)
 }
 
-// String is what was said so far.
+// String returns the output so far.
 func (o *Output) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()

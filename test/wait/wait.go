@@ -1,5 +1,5 @@
-// Package wait is how a test waits for something it cannot be told of: it looks again and again
-// until a deadline, and then fails with what it saw last.
+// Package wait lets a test poll for a condition that has no event to wait on. At the deadline the
+// test fails with the last observed state.
 package wait
 
 import (
@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// pause is the time between two looks.
+// pause is the polling interval.
 const pause = 20 * time.Millisecond
 
-// For looks until look says done, or ends the test when the time is over with what was awaited and
-// what the last look saw. It must be called from the test's own goroutine.
+// For calls look until it reports done. After within, it fails the test with what and the last
+// value of saw. It must be called from the test's own goroutine.
 func For(t testing.TB, within time.Duration, what string, look func() (saw string, done bool)) {
 	t.Helper()
 	deadline := time.NewTimer(within)

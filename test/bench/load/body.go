@@ -8,13 +8,13 @@ import (
 
 const (
 	stampBytes = 8
-	noiseBytes = 256 << 10 // more than the compression of a store looks back
+	noiseBytes = 256 << 10 // larger than the compression window of a store
 )
 
-// epoch is what stamps count from, on the monotonic clock.
+// epoch is the origin of timestamps, on the monotonic clock.
 var epoch = time.Now()
 
-// bodies cuts bodies from random bytes, one behind the other.
+// bodies slices consecutive message bodies from a block of random bytes.
 type bodies struct {
 	noise    []byte
 	size, at int
@@ -26,7 +26,7 @@ func newBodies(size int) *bodies {
 	return b
 }
 
-// next is a body that begins with a stamp; it is valid until the next.
+// next returns a body that starts with a timestamp. It is valid until the next call.
 func (b *bodies) next(stamp time.Time) []byte {
 	if b.at += b.size; b.at > noiseBytes {
 		b.at = 0

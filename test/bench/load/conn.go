@@ -17,15 +17,16 @@ const (
 	prefetch  = 1000 // messages that a subscription may have unacknowledged
 )
 
-// client is the protocol of one connection. What it writes waits in its conn until that is flushed.
+// client implements a protocol on one connection. Its writes are buffered until the conn is
+// flushed.
 type client interface {
-	greet() error              // opens the connection and waits for the answer
-	announce() error           // makes it a producer, and waits likewise
-	subscribe() error          // makes it a consumer, and asks for a confirmation
+	greet() error              // opens the connection and waits for the response
+	announce() error           // registers a producer and waits for the response
+	subscribe() error          // registers a consumer and requests a confirmation
 	send(body []byte) error    // writes a message
-	request(body []byte) error // writes a message, and asks for a confirmation
-	confirmation() error       // waits for the next one
-	receive() ([]byte, error)  // waits for a body, valid until the next, and acknowledges it
+	request(body []byte) error // writes a message and requests a confirmation
+	confirmation() error       // waits for the next confirmation
+	receive() ([]byte, error)  // returns and acknowledges a body, valid until the next call
 }
 
 func newClient(c *conn, o Options) client {
@@ -46,8 +47,8 @@ type conn struct {
 	socket net.Conn
 	in     *bufio.Reader
 	out    []byte // not yet written
-	large  []byte // holds what does not fit into in
-	idle   func() // is called when all that was read is used up
+	large  []byte // for frames that do not fit into in
+	idle   func() // called when the read buffer is empty
 }
 
 var connections atomic.Int64
@@ -59,7 +60,7 @@ func newConn(socket net.Conn) *conn {
 	return c
 }
 
-// Read fills c.in. It flushes first, so that nobody waits for the answer to what was not sent.
+// Read fills c.in. It flushes first, so that it never waits for the response to an unsent request.
 func (c *conn) Read(b []byte) (int, error) {
 	if err := c.flush(); err != nil {
 		return 0, err
@@ -101,7 +102,7 @@ func (c *conn) line() ([]byte, error) {
 	return bytes.TrimRight(b, "\r\n"), err
 }
 
-// wrap writes some bytes between two texts.
+// wrap writes b between two strings.
 func (c *conn) wrap(before string, b []byte, after string) {
 	c.out = append(append(append(c.out, before...), b...), after...)
 }

@@ -2,7 +2,7 @@ package load
 
 import "sync/atomic"
 
-// A consumer writes its acknowledgements when it has so many bytes of them, or has to wait.
+// A consumer flushes its acknowledgements at ackBytes, or before it blocks.
 const ackBytes = 4 << 10
 
 // consumer receives from a lane.
@@ -11,11 +11,11 @@ type consumer struct {
 	client
 	lane      *lane
 	number    int // in its lane
-	uncounted int // messages that the lane has not been told of
+	uncounted int // messages not yet reported to the lane
 	latency   hist
 }
 
-// consume counts and acknowledges until the connection ends, and returns how it did.
+// consume counts and acknowledges messages until the connection fails.
 func (c *consumer) consume(measuring *atomic.Bool) error {
 	c.idle = c.count
 	for {

@@ -1,9 +1,9 @@
-// Package load drives a broker over raw sockets with as little work for each message as possible,
-// so that the broker is what is measured: it writes in batches, decodes in place, and waits only
-// for events. OpenWire is spoken in version 12, loose and without cache, with an acknowledgement
-// for each message. Bodies are random, so that no store gains by compressing them.
+// Package load drives a broker over raw sockets with as little work per message as possible, so
+// that the broker is the bottleneck. It writes in batches, decodes in place and never polls. It
+// uses OpenWire 12 with loose encoding and no cache, and acknowledges every message. Bodies are
+// random, so that no store gains by compressing them.
 //
-// Judge by the broker's CPU per message: rates move with what else the machine does. Saturated runs
-// (InFlight) give rates and CPU, their latencies mean nothing; latency comes from runs with a Rate,
-// whose stamps are the scheduled times of sending, or with a Window of 1.
+// Compare the broker's CPU time per message, because rates depend on the machine's other load.
+// Saturated runs (InFlight) measure rate and CPU, and their latencies are meaningless. Measure
+// latency with a Rate, where timestamps are the scheduled send times, or with a Window of 1.
 package load

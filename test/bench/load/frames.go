@@ -8,13 +8,13 @@ import (
 	"hopwire/openwire"
 )
 
-// The three frames of each message are copied together here, and not taken through the codec, which
-// would double what a load costs.
+// The three frames of each message are assembled by hand, because the general codec would double
+// the cost of the load generator.
 
 // stencil is an encoded message, without its body.
 type stencil struct {
 	head, tail []byte
-	sequence   int // where in head that of its id is
+	sequence   int // offset of the id's sequence number in head
 }
 
 func newStencil(m openwire.Message, size int) (stencil, error) {
@@ -31,7 +31,7 @@ func newStencil(m openwire.Message, size int) (stencil, error) {
 }
 
 func (s *stencil) append(b []byte, head openwire.BaseCommand, sequence int, body []byte) []byte {
-	const commandID, responseRequired = 5, 9 // behind length and type
+	const commandID, responseRequired = 5, 9 // offsets, after the length and the type
 	at := len(b)
 	b = append(append(append(b, s.head...), body...), s.tail...)
 	binary.BigEndian.PutUint32(b[at+commandID:], uint32(head.CommandID))
@@ -42,10 +42,10 @@ func (s *stencil) append(b []byte, head openwire.BaseCommand, sequence int, body
 	return b
 }
 
-// dispatch is parts of a MessageDispatch, as they are encoded.
+// dispatch holds the encoded parts of a MessageDispatch.
 type dispatch struct{ consumer, dest, id, body []byte }
 
-// read takes a frame apart, up to the body. Its message has to be of no transaction.
+// read parses a frame up to the body. The message must not be in a transaction.
 func (d *dispatch) read(f []byte) error {
 	const command = 1 + 4 + 1 // type, id, whether a response is required
 	c := cursor{frame: f, at: command}
@@ -92,7 +92,7 @@ func (d *dispatch) acknowledge(b []byte, commandID int32) []byte {
 	return b
 }
 
-// cursor passes over fields in loose encoding. Beyond the end it finds nothing.
+// cursor skips fields in loose encoding. Past the end it yields nothing.
 type cursor struct {
 	frame []byte
 	at    int
@@ -122,7 +122,7 @@ func (c *cursor) text() {
 	}
 }
 
-// named passes an object that is a text and some more bytes, and returns it.
+// named skips an object that consists of a string and more bytes, and returns its encoding.
 func (c *cursor) named(more int) []byte {
 	from := c.at
 	if c.present() {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	exactBits = 10                   // so many leading bits of a number of microseconds are kept
+	exactBits = 10                   // significant bits of a value in microseconds
 	octave    = 1 << (exactBits - 1) // steps for each power of two
 )
 
@@ -31,7 +31,7 @@ func (h *hist) merge(o *hist) {
 	h.n += o.n
 }
 
-// quantile is the duration that a share q of all does not exceed; 0 of an empty histogram.
+// quantile returns the q-quantile, or 0 for an empty histogram.
 func (h *hist) quantile(q float64) time.Duration {
 	want, seen := int64(q*float64(h.n)+0.999), int64(0)
 	for i, n := range &h.steps {

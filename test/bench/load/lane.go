@@ -5,13 +5,13 @@ import (
 	"sync"
 )
 
-// lane counts what is between the producers and the consumers of one destination.
+// lane counts the messages in flight between the producers and consumers of one destination.
 type lane struct {
 	o Options
 
 	mu      sync.Mutex
 	changed sync.Cond
-	sent    int   // or about to be; sent - min(got) ≤ o.InFlight, if that is set
+	sent    int   // including reserved sends; sent - min(got) ≤ o.InFlight, if set
 	got     []int // by each consumer of a topic, or by all of a queue together
 	closed  bool
 }
@@ -54,7 +54,7 @@ func (l *lane) deliveries() (all int) {
 	return all
 }
 
-// close ends all waiting.
+// close wakes all waiters.
 func (l *lane) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

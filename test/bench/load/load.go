@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Result is what a load measured.
+// Result holds the measurements of a run.
 type Result struct {
 	Rate      float64       // deliveries a second
 	BrokerCPU time.Duration // per delivery, of all Options.PIDs together
@@ -16,8 +16,8 @@ type Result struct {
 	P50, P99  time.Duration // from send, or scheduled send, to receipt
 }
 
-// Run puts a load on an empty destination: it warms up, measures, and then waits for all that was
-// sent. A broker that loses messages makes it fail when the context ends.
+// Run puts a load on an empty destination. It warms up, measures, and then waits for every message
+// sent. If the broker loses messages, Run fails when ctx ends.
 func Run(ctx context.Context, o Options) (result Result, err error) {
 	var consumers []*consumer
 	err = within(ctx, o, func(ctx context.Context, r *run) error {
@@ -63,8 +63,7 @@ func (r *run) measure(ctx context.Context, o Options) Result {
 	return Result{}
 }
 
-// Fill sends count messages by one producer and returns how long it took until the broker had taken
-// the last.
+// Fill sends count messages with one producer, and returns the time until the last was confirmed.
 func Fill(ctx context.Context, o Options, count int) (took time.Duration, err error) {
 	err = within(ctx, o, func(ctx context.Context, r *run) error {
 		p, err := newProducer(ctx, r.lanes[0])
@@ -79,8 +78,8 @@ func Fill(ctx context.Context, o Options, count int) (took time.Duration, err er
 	return took, err
 }
 
-// Drain receives count messages by one consumer and returns how long the first and the last of them
-// took.
+// Drain receives count messages with one consumer, and returns the times until the first and the
+// last arrived.
 func Drain(ctx context.Context, o Options, count int) (first, last time.Duration, err error) {
 	err = within(ctx, o, func(ctx context.Context, r *run) error {
 		began := time.Now()
@@ -98,7 +97,7 @@ func Drain(ctx context.Context, o Options, count int) (first, last time.Duration
 	return first, last, err
 }
 
-// Hold opens the consumers of a load, one after another, and keeps them while a function runs.
+// Hold opens the consumers of a load one by one, and keeps them open while meanwhile runs.
 func Hold(ctx context.Context, o Options, meanwhile func()) error {
 	return within(ctx, o, func(ctx context.Context, r *run) error {
 		if err := r.subscribe(ctx); err != nil {
@@ -109,8 +108,8 @@ func Hold(ctx context.Context, o Options, meanwhile func()) error {
 	})
 }
 
-// Greeted tries to connect until a broker that is starting lets it in, and returns that moment: in
-// OpenWire, that of the response to ConnectionInfo. It is late by at most 0.3 ms or a hundredth.
+// Greeted retries connecting to a starting broker, and returns when it first succeeded. For
+// OpenWire that is the response to ConnectionInfo. The result is late by at most 0.3 ms or 1 %.
 func Greeted(ctx context.Context, o Options) (at time.Time, err error) {
 	err = within(ctx, o, func(ctx context.Context, r *run) error {
 		for began := time.Now(); ; {

@@ -34,7 +34,7 @@ func (c *mqtt) write(kind byte, head, payload []byte) {
 	c.out = append(append(c.out, head...), payload...)
 }
 
-// expect reads a packet of a kind, and returns what is behind a head of some bytes.
+// expect reads a packet of the given kind, and returns its content after head bytes.
 func (c *mqtt) expect(kind byte, head int) ([]byte, error) {
 	got, err := c.in.ReadByte()
 	if err != nil {
@@ -54,7 +54,7 @@ func (c *mqtt) expect(kind byte, head int) ([]byte, error) {
 	return packet[head:], nil
 }
 
-// granted reads an answer that has a return code behind its head.
+// granted reads a response that has a return code after head bytes.
 func (c *mqtt) granted(kind byte, head int) error {
 	code, err := c.expect(kind, head)
 	if err == nil && code[0] != 0 {

@@ -6,13 +6,13 @@ import (
 	"strconv"
 )
 
-// nats is a client of NATS: of its core, or for persistent messages of a JetStream work queue. The
-// name of its connection is the subject on which it gets answers.
+// nats is a client of core NATS or, for persistent messages, of a JetStream work queue. Its
+// connection's name is also its reply subject.
 type nats struct {
 	*conn
 	o               Options
-	plain, answered string // the heads of a PUB
-	reply           []byte // where the last message is to be acknowledged
+	plain, answered string // the prefixes of a PUB
+	reply           []byte // subject for acknowledging the last message
 }
 
 func newNATS(c *conn, o Options) *nats {
@@ -42,12 +42,13 @@ func (c *nats) message() ([]byte, error) {
 			if err != nil {
 				return nil, err
 			}
-			return c.next(size) // the end of its line is an empty line to the next call
+			return c.next(size) // the next call skips the line end as an empty line
 		}
 	}
 }
 
-// call writes a request. One to c.name is its own answer, and so confirms all before it.
+// call writes a request. A request to c.name comes back as its own response, which confirms all
+// earlier writes.
 func (c *nats) call(subject, json string) {
 	c.out = fmt.Appendf(c.out, "PUB %s %s %d\r\n%s\r\n", subject, c.name, len(json), json)
 }

@@ -9,7 +9,7 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// format is what both sides use: loose without a cache is the cheapest for any broker.
+// format is loose encoding without a cache, the cheapest for any broker.
 var format = openwire.Format{Version: openwire.MaxVersion}
 
 // openWire is a client of ActiveMQ's protocol.
@@ -19,7 +19,7 @@ type openWire struct {
 	id       string // of the connection
 	dests    []*openwire.Destination
 	encoder  *openwire.Encoder
-	stencils []stencil // that a producer uses in turn
+	stencils []stencil // a producer cycles through them
 	commands int32
 	messages int
 }
@@ -41,13 +41,13 @@ func (c *openWire) consumerID(subscription int) *openwire.ConsumerId {
 	return &openwire.ConsumerId{ConnectionID: c.id, SessionID: 1, Value: int64(subscription)}
 }
 
-// command is the head of the next command.
+// command returns the header of the next command.
 func (c *openWire) command() openwire.BaseCommand {
 	c.commands++
 	return openwire.BaseCommand{CommandID: c.commands}
 }
 
-// question is the head of the next command, which is to be confirmed.
+// question is command for one that requires a response.
 func (c *openWire) question() openwire.BaseCommand {
 	head := c.command()
 	head.ResponseRequired = true

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// Protocol is what the clients of a load speak.
+// Protocol is the wire protocol of a load.
 type Protocol int
 
-// The protocols. Of all but OpenWire there is only what a comparison with other brokers needs.
+// The protocols. Those other than OpenWire are implemented only as far as benchmarks need.
 const (
 	OpenWire Protocol = iota
 	STOMP
@@ -29,13 +29,13 @@ type Options struct {
 	Consumers    int      // connections, 1 by default
 	Size         int      // of a body in bytes, 1024 by default, at least 8
 	Persistent   bool
-	Window       int     // confirmed sends, so many open at most; 0 asks for no confirmation
-	Rate         float64 // messages a second of each producer; 0 as fast as it goes
-	InFlight     int     // at most so many sent and not yet received; 0 for no limit
-	Lanes        int     // all of the above so many times, each with a Dest of its own; 1 by default
+	Window       int     // most unconfirmed sends; 0 requests no confirmations
+	Rate         float64 // messages per second and producer; 0 is unlimited
+	InFlight     int     // most messages sent and not yet received; 0 is unlimited
+	Lanes        int     // independent copies of the load, each with its own Dest; default 1
 
-	// Of OpenWire alone:
-	Queues    int // each client uses so many destinations in turn, 1 by default
+	// OpenWire only:
+	Queues    int // destinations that each client cycles through; default 1
 	Keys      int // message n has the property k = n mod Keys; 0 for no property
 	Selectors int // each consumer subscribes with k = 0, k = 1 and so on; 0 for no selector
 
@@ -54,7 +54,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Validate says what is wrong with the options.
+// Validate returns an error for invalid options.
 func (o Options) Validate() error {
 	switch {
 	case o.ProducerAddr == "":
@@ -67,8 +67,9 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// runUp is how many deliveries come before Warm. Producers that wait for no confirmation begin with
-// a burst of InFlight messages, whose cost must not fall on the few that arrive meanwhile.
+// runUp returns the number of deliveries before Warm starts. Producers without confirmations start
+// with a burst of InFlight messages, whose cost must not be attributed to the few that arrive
+// meanwhile.
 func (o Options) runUp() int {
 	if o.Window > 0 {
 		return 1
@@ -84,7 +85,7 @@ func (o Options) name() string {
 	return name
 }
 
-// numbered gives name i of n. All n are of one length, and a single one has no number.
+// numbered returns name i of n. All n names have the same length, and a single one has no number.
 func numbered(name string, i, n int) string {
 	if n == 1 {
 		return name

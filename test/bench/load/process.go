@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// CPU is the user and system time that some processes have used so far; one that is gone counts 0.
-// It is read from their CPU clocks, as /proc counts in hundredths of a second.
+// CPU returns the user and system time that the processes have used. One that has exited counts 0.
+// It reads their CPU clocks, because /proc has a resolution of only 10 ms.
 func CPU(pids ...int) (used time.Duration) {
 	for _, pid := range pids {
 		clock := int32(^pid<<3 | 2) // what clock_getcpuclockid(3) gives on Linux
@@ -23,8 +23,8 @@ func CPU(pids ...int) (used time.Duration) {
 	return used
 }
 
-// Settle waits, at most for a while, until some processes use less than a tenth of a core: until
-// they have done what they put off, as compacting, collecting and compiling.
+// Settle waits, up to most, until the processes use less than a tenth of a core. By then they have
+// finished background work such as compaction, garbage collection and JIT compilation.
 func Settle(most time.Duration, pids ...int) {
 	const look = 20 * time.Millisecond
 	for end := time.Now().Add(most); time.Now().Before(end); {
@@ -36,8 +36,8 @@ func Settle(most time.Duration, pids ...int) {
 	}
 }
 
-// napUntil blocks the thread: the timers of an idle Go program are a millisecond coarse, which
-// would be most of what is measured.
+// napUntil blocks the thread. Go's timers have a resolution of 1 ms in an idle program, which would
+// dominate the measured latency.
 func napUntil(t time.Time) {
 	for d := time.Until(t); d > 0; d = time.Until(t) {
 		ts := unix.NsecToTimespec(d.Nanoseconds())

@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	flushBytes = 16 << 10 // a producer writes when it has so many, or has to wait
-	takeEach   = 16       // messages that a producer asks its lane for at a time
+	flushBytes = 16 << 10 // a producer flushes at this size, or before it blocks
+	takeEach   = 16       // messages that a producer reserves in its lane at a time
 )
 
-// producer sends into a lane. It reads its confirmations itself, so that nothing stands between one
-// of them and the next message.
+// producer sends into a lane. It reads its own confirmations, so that no goroutine switch lies
+// between a confirmation and the next send.
 type producer struct {
 	*conn
 	client
@@ -41,7 +41,7 @@ func (p *producer) stream(stopped *atomic.Bool) error {
 	return p.finish()
 }
 
-// refusal listens beside a stream that asks for no confirmation, and so would not hear of an error.
+// refusal waits for an error from the broker, which a stream without confirmations would miss.
 func (p *producer) refusal() error {
 	unread, err := p.in.Peek(p.in.Buffered())
 	if err != nil {
@@ -79,8 +79,8 @@ func (p *producer) produce(n int) error {
 	return nil
 }
 
-// turn waits until the next message is due and returns its stamp: the scheduled time, so that a
-// broker that stalls cannot hide it by keeping the producer from sending.
+// turn waits until the next message is due, and returns the scheduled time as its timestamp. This
+// avoids coordinated omission when the broker stalls.
 func (p *producer) turn() time.Time {
 	if p.lane.o.Rate == 0 {
 		return time.Now()

@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// run is a load under way. Its context ends with the first error of a client, and that closes its
-// sockets and lanes.
+// run is a load in progress. The first client error cancels its context, which closes its sockets
+// and lanes.
 type run struct {
 	lanes     []*lane
 	consumers []*consumer
-	stopped   atomic.Bool // producers are to end
+	stopped   atomic.Bool // tells the producers to stop
 	measuring atomic.Bool
 	producing sync.WaitGroup
 	reading   sync.WaitGroup
 	fail      context.CancelCauseFunc
 }
 
-// within gives a run to a function, and ends it afterwards.
+// within creates a run, calls do, and cleans up.
 func within(ctx context.Context, o Options, do func(context.Context, *run) error) error {
 	if err := o.Validate(); err != nil {
 		return err
@@ -132,7 +132,7 @@ func (r *run) produce(ctx context.Context) error {
 	return nil
 }
 
-// pause waits, unless the load fails or is called off.
+// pause sleeps for d, or until ctx is cancelled.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):

@@ -11,15 +11,15 @@ import (
 type stomp struct {
 	*conn
 	route string // the headers of the destination
-	head  string // of a SEND, without its end
-	ack   []byte // that header of the last frame
+	head  string // the start of a SEND frame
+	ack   []byte // the ack header of the last frame
 }
 
 func newSTOMP(c *conn, o Options) *stomp {
 	dest := "/" + strings.Replace(o.Dest, "://", "/", 1)
 	route := "destination:" + dest + "\n"
 	if !o.topic() {
-		route += "durable:true\nauto-delete:false\nexclusive:false\n" // both ends declare it, alike
+		route += "durable:true\nauto-delete:false\nexclusive:false\n" // both ends must declare it alike
 	}
 	head := fmt.Sprintf("SEND\n%scontent-length:%d\n", route, o.Size)
 	if o.Persistent {

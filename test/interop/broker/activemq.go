@@ -10,7 +10,7 @@ import (
 	"hopwire/test/need"
 )
 
-// logging sends the log of a real broker to its folder; 5.17 has log4j 1, 6.3 has log4j 2.
+// These configurations send an ActiveMQ's log to its directory. 5.17 uses log4j 1, and 6.3 log4j 2.
 const (
 	logging = `log4j.rootLogger=INFO, f
 log4j.logger.org.springframework=WARN
@@ -31,7 +31,7 @@ appender.f.layout.pattern=%d %-5p %c{1} - %m%n
 `
 )
 
-// activemq is the command of a real ActiveMQ, without the shell script around it.
+// activemq returns the command for ActiveMQ 5, bypassing its shell script.
 func (b *Broker) activemq() *exec.Cmd {
 	b.t.Helper()
 	home := need.ActiveMQ(b.t)
@@ -41,7 +41,7 @@ func (b *Broker) activemq() *exec.Cmd {
 			filepath.Join(home, "bin", "activemq.jar")}, ":"))
 }
 
-// activemq6 is that of ActiveMQ 6, which is nothing but its jars.
+// activemq6 returns the command for ActiveMQ 6, of which only the jars are installed.
 func (b *Broker) activemq6() *exec.Cmd {
 	b.t.Helper()
 	jars := need.ActiveMQ6(b.t)
@@ -50,7 +50,7 @@ func (b *Broker) activemq6() *exec.Cmd {
 		"-cp", filepath.Join(jars, "*"))
 }
 
-// java is ActiveMQ's own main class with what both lines are given.
+// java returns the command for ActiveMQ's main class, with the options common to both versions.
 func (b *Broker) java(more ...string) *exec.Cmd {
 	jvm := []string{"-Xms64m", "-Xmx1g"}
 	if !b.o.Bench { // quick to start
@@ -63,9 +63,9 @@ func (b *Broker) java(more ...string) *exec.Cmd {
 		"start", "xbean:file:"+filepath.Join(b.dir, "activemq.xml"))...)
 }
 
-// classes is the option by which a JVM finds its classes parsed and verified, which nearly halves
-// a start. A broker that is started for this alone leaves them in the cache. A JVM that cannot use
-// them, as after an update, starts without.
+// classes returns the JVM option for class data sharing, which nearly halves the start-up time. The
+// archive is created in the cache by a broker started for that purpose. A JVM that cannot use it,
+// as after an update, starts without.
 func (b *Broker) classes() string {
 	b.t.Helper()
 	if b.dump != "" {

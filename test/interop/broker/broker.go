@@ -18,7 +18,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// Kind is whose broker runs.
+// Kind is a broker implementation.
 type Kind int
 
 // The kinds of broker: Debian's ActiveMQ 5.17.2, the hopwire binary of this tree, ActiveMQ 6.3.1,
@@ -32,10 +32,10 @@ const (
 
 func (k Kind) String() string { return [...]string{"activemq", "hopwire", "activemq6", "base"}[k] }
 
-// Real reports whether it is an ActiveMQ, of either line.
+// Real reports whether the kind is either version of ActiveMQ.
 func (k Kind) Real() bool { return k == ActiveMQ || k == ActiveMQ6 }
 
-// startTime and stopTime bound how long a broker may take to greet and to end by itself.
+// startTime and stopTime limit how long a broker may take to accept connections and to stop.
 const (
 	startTime = 60 * time.Second
 	stopTime  = 30 * time.Second
@@ -50,7 +50,7 @@ type Broker struct {
 	port int
 	dir  string
 	run  *running
-	dump string // the file to which its JVM writes its classes when it ends
+	dump string // where its JVM writes the class archive on exit
 }
 
 // running is one process of a broker.
@@ -60,7 +60,7 @@ type running struct {
 	err     error // how it ended; read after ended is closed
 }
 
-// Start writes the configuration of a broker, starts it and waits until it greets.
+// Start writes a broker's configuration, starts it and waits until it accepts connections.
 func Start(t testing.TB, k Kind, o Options) *Broker {
 	t.Helper()
 	b := New(t, k, o)
@@ -88,8 +88,8 @@ func New(t testing.TB, k Kind, o Options) *Broker {
 	return b
 }
 
-// For is the broker as one of several tests beside each other sees it: what fails is that test. It
-// must not start or stop the broker.
+// For returns a view of a shared broker whose failures are reported to t. It must not be used to
+// start or stop the broker.
 func (b *Broker) For(t testing.TB) *Broker {
 	other := *b
 	other.t = t
@@ -99,10 +99,10 @@ func (b *Broker) For(t testing.TB) *Broker {
 // Name is the broker's name.
 func (b *Broker) Name() string { return b.name }
 
-// Kind is whose broker it is.
+// Kind returns the broker's implementation.
 func (b *Broker) Kind() Kind { return b.kind }
 
-// Newer reports whether it is of the line of ActiveMQ 6, or has its defaults.
+// Newer reports whether the broker is ActiveMQ 6 or has its defaults.
 func (b *Broker) Newer() bool { return b.kind == ActiveMQ6 || b.o.Compat >= 6 }
 
 // Port is the port of its OpenWire listener; it stays the same over restarts.
@@ -114,7 +114,7 @@ func (b *Broker) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.It
 // URL is its OpenWire listener as ActiveMQ writes it.
 func (b *Broker) URL() string { return "tcp://" + b.Addr() }
 
-// Dir is the folder with its activemq.xml, its log and its data.
+// Dir returns the directory with the broker's activemq.xml, log and data.
 func (b *Broker) Dir() string { return b.dir }
 
 // PID is the id of its process, 0 if none runs.
@@ -125,13 +125,13 @@ func (b *Broker) PID() int {
 	return b.run.process.Pid
 }
 
-// Stop asks the broker to end in good order and waits until it has.
+// Stop sends SIGTERM and waits until the broker has exited.
 func (b *Broker) Stop() {
 	b.t.Helper()
 	if b.run == nil {
 		return
 	}
-	_ = b.run.process.Signal(syscall.SIGTERM) // it may be gone, which is what is asked for
+	_ = b.run.process.Signal(syscall.SIGTERM) // it may have exited already
 	timer := time.NewTimer(stopTime)
 	defer timer.Stop()
 	select {
@@ -147,12 +147,12 @@ func (b *Broker) Kill9() {
 	if b.run == nil {
 		return
 	}
-	_ = b.run.process.Kill() // it may be gone, which is what is asked for
+	_ = b.run.process.Kill() // it may have exited already
 	<-b.run.ended
 	b.run = nil
 }
 
-// Pause stops the process without ending it, as a hung machine does; Resume lets it go on.
+// Pause freezes the process, like a hung machine, until Resume.
 func (b *Broker) Pause() { b.signal(syscall.SIGSTOP) }
 
 // Resume lets a paused broker go on.
@@ -168,16 +168,15 @@ func (b *Broker) signal(s syscall.Signal) {
 	}
 }
 
-// Restart starts the broker on the same port and data, stopping it first if it runs, and waits
-// until it greets.
+// Restart stops the broker if it is running, starts it on the same port and data, and waits until
+// it accepts connections.
 func (b *Broker) Restart() {
 	b.t.Helper()
 	b.Launch()
 	wait.For(b.t, startTime, fmt.Sprintf("greeted by %s %s", b.kind, b.name), b.greets)
 }
 
-// Launch is Restart without the wait for a greeting. It returns the moment before the process was
-// made.
+// Launch is Restart without waiting. It returns the time just before the process was created.
 func (b *Broker) Launch() time.Time {
 	b.t.Helper()
 	b.Stop()
@@ -207,7 +206,7 @@ func (b *Broker) Launch() time.Time {
 }
 
 // launch starts a command that dies with this process. The kernel ties that to the starting thread,
-// which therefore waits until the command has ended.
+// so that thread stays alive until the command exits.
 func launch(cmd *exec.Cmd) (*running, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	r := &running{ended: make(chan struct{})}
@@ -226,8 +225,7 @@ func launch(cmd *exec.Cmd) (*running, error) {
 	return r, <-started
 }
 
-// greets looks whether the broker accepts a connection and says its first words: a length, the type
-// 1 of a WireFormatInfo, and its magic.
+// greets reports whether the broker accepts a connection and sends the start of a WireFormatInfo.
 func (b *Broker) greets() (string, bool) {
 	select {
 	case <-b.run.ended:
@@ -270,8 +268,8 @@ func (b *Broker) write(name, text string) string {
 	return file
 }
 
-// FreePort finds a port that nobody listens on, below those that the kernel gives to outgoing
-// connections, so that it is still free when a broker comes back to it.
+// FreePort returns an unused port below the ephemeral range, so that no outgoing connection takes
+// it while a broker restarts.
 func FreePort(t testing.TB) int {
 	t.Helper()
 	const first, last = 20000, 32000

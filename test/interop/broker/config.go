@@ -9,9 +9,9 @@ import (
 type Options struct {
 	Name       string      // brokerName, "broker" by default
 	Port       int         // of the OpenWire listener; a free one by default
-	Transport  string      // more of the listener's URI, as "maximumConnections=5&wireFormat.x=y"
+	Transport  string      // options of the listener's URI, such as "maximumConnections=5"
 	Listener   string      // more attributes of <transportConnector>
-	Persistent bool        // KahaDB in the data folder; in memory by default
+	Persistent bool        // store messages in the data directory instead of in memory
 	Connectors []Connector // network connectors
 	Attributes string      // more attributes of <broker>, as `advisorySupport="false"`
 	Policy     string      // <policyEntry> elements
@@ -48,7 +48,7 @@ const head = `<beans xmlns="http://www.springframework.org/schema/beans"
   http://activemq.apache.org/schema/core/activemq-core.xsd">
 `
 
-// render makes the activemq.xml of a broker that listens on a port and keeps its files in a folder.
+// render returns the activemq.xml of a broker with the given port and data directory.
 func (o Options) render(port int, data string) string {
 	if o.Config != "" {
 		return strings.NewReplacer("{port}", fmt.Sprint(port), "{data}", data).Replace(o.Config)
@@ -77,7 +77,7 @@ func (o Options) render(port int, data string) string {
 	}
 	fmt.Fprintf(&b, "<plugins>%s<statisticsBrokerPlugin/></plugins>\n", o.Plugins)
 	fmt.Fprintf(&b, "<systemUsage><systemUsage %s>", o.Usage)
-	if o.Bench { // as ActiveMQ's own file says; its default is as large as the whole heap
+	if o.Bench { // as in ActiveMQ's stock file; the default is the whole heap
 		b.WriteString(`<memoryUsage><memoryUsage percentOfJvmHeap="70"/></memoryUsage>`)
 	}
 	b.WriteString("<storeUsage><storeUsage limit=\"50 gb\"/></storeUsage>" +
@@ -91,7 +91,7 @@ func (o Options) render(port int, data string) string {
 	return b.String()
 }
 
-// escape makes a URI fit for an attribute; one that already is stays as it is.
+// escape escapes a URI for an XML attribute, unless it is already escaped.
 func escape(uri string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(uri, "&amp;", "&"), "&", "&amp;")
 }

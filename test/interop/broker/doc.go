@@ -7,6 +7,6 @@
 //		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}},
 //	})
 //
-// Everything listens on 127.0.0.1 and keeps its files in the test's temporary folder. A broker is
-// killed at the end of its test at the latest; if the test failed, the end of its log is shown.
+// Everything listens on 127.0.0.1 and keeps its files in the test's temporary directory. A broker
+// is killed at the end of its test at the latest. If the test failed, the end of its log is shown.
 package broker

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// hopwire is the command of this tree's own broker.
+// hopwire returns the command for a Hopwire broker.
 func (b *Broker) hopwire() *exec.Cmd {
 	b.t.Helper()
 	builder := buildTested
@@ -53,8 +53,8 @@ var (
 	})
 )
 
-// build makes a binary in the tree's folder bin. It is moved into place, so that test processes
-// beside this one may do the same.
+// build builds a binary into the module's bin directory. It renames the file into place, because
+// other test processes may be building it too.
 func build(name, flag string, env ...string) (string, error) {
 	root, err := moduleRoot()
 	if err != nil {
@@ -70,7 +70,7 @@ func build(name, flag string, env ...string) (string, error) {
 	return binary, os.Rename(fresh, binary)
 }
 
-// moduleRoot is the folder with the go.mod of the tree in which the test runs.
+// moduleRoot returns the directory that has go.mod.
 func moduleRoot() (string, error) {
 	start, err := os.Getwd()
 	if err != nil {

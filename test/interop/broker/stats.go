@@ -10,7 +10,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// Stats are the counters of one destination, as the statistics plugin tells them.
+// Stats are the counters of one destination, from the statistics plugin.
 type Stats struct {
 	Exists                                 bool
 	Size, Consumers, Producers             int
@@ -18,8 +18,7 @@ type Stats struct {
 	Expired                                int
 }
 
-// Queue asks the broker for the counters of a queue over a JMS connection; of a queue that does not
-// exist all are zero.
+// Queue requests a queue's counters over JMS. They are zero if the queue does not exist.
 func (b *Broker) Queue(name string) Stats { return b.destination("queue://", name) }
 
 // Topic asks the broker for the counters of a topic, as Queue does for a queue.
@@ -58,7 +57,7 @@ func (b *Broker) ask(conn *jms.Conn, scheme, name string) Stats {
 	return Stats{}
 }
 
-// WaitQueue asks again and again until the counters of a queue are as awaited.
+// WaitQueue polls a queue's counters until ok accepts them.
 func (b *Broker) WaitQueue(name string, within time.Duration, what string, ok func(Stats) bool) {
 	b.t.Helper()
 	conn := jms.Start(b.t, jms.V5).Connect(b.URL() + "?jms.watchTopicAdvisories=false")
@@ -69,21 +68,21 @@ func (b *Broker) WaitQueue(name string, within time.Duration, what string, ok fu
 	})
 }
 
-// WaitConsumers waits until a queue has just n consumers, network subscriptions included.
+// WaitConsumers waits until a queue has exactly n consumers, including network subscriptions.
 func (b *Broker) WaitConsumers(queue string, n int, within time.Duration) {
 	b.t.Helper()
 	b.WaitQueue(queue, within, fmt.Sprintf("%d consumers of %s", n, queue),
 		func(s Stats) bool { return s.Consumers == n })
 }
 
-// WaitDrained waits until a queue holds nothing and has passed on what it took.
+// WaitDrained waits until a queue is empty and has dequeued the given number of messages.
 func (b *Broker) WaitDrained(queue string, dequeued int, within time.Duration) {
 	b.t.Helper()
 	b.WaitQueue(queue, within, fmt.Sprintf("%s empty after %d messages", queue, dequeued),
 		func(s Stats) bool { return s.Size == 0 && s.Dequeued == dequeued })
 }
 
-// LogHas reports whether the broker's log has a line with all of some words.
+// LogHas reports whether a line of the broker's log contains all the words.
 func (b *Broker) LogHas(words ...string) bool {
 	for line := range strings.Lines(b.Log(1 << 20)) {
 		all := true

@@ -15,7 +15,7 @@ type Conn struct {
 
 	mu      sync.Mutex
 	auto    *Session // for Consumer and Send
-	faults  []*Error // what the exception listener heard
+	faults  []*Error // reported to the exception listener
 	cuts    int      // how often the transport was interrupted
 	resumes int      // how often it resumed
 	changed chan struct{}
@@ -25,7 +25,7 @@ type Conn struct {
 // Mode is how a session acknowledges.
 type Mode string
 
-// The modes of JMS, ActiveMQ's own one, and that of a transaction manager.
+// The JMS modes, ActiveMQ's individual acknowledgement, and XA.
 const (
 	Auto       Mode = "auto"
 	Client     Mode = "client"
@@ -74,13 +74,13 @@ func (c *Conn) Send(dest string, n int, body string) []string {
 	return c.session().Send(SendOptions{Dest: dest, N: n, Body: body})
 }
 
-// Put sends what o says in the connection's own automatic session.
+// Put sends the messages that o describes, in the connection's default session.
 func (c *Conn) Put(o SendOptions) []string {
 	c.t.Helper()
 	return c.session().Send(o)
 }
 
-// session is the connection's own automatic session.
+// session returns the connection's default, auto-acknowledging session.
 func (c *Conn) session() *Session {
 	c.t.Helper()
 	if c.auto == nil {
@@ -100,8 +100,9 @@ func (c *Conn) Request(o SendOptions, n int, wait time.Duration) []Msg {
 	return replies
 }
 
-// Ask sends a question with a temporary queue as reply-to, and a message to that queue after it; it
-// returns what arrived between. That is what a broker itself answers, or nothing, without a wait.
+// Ask sends a request with a temporary queue as reply-to, then sends a marker to that queue, and
+// returns the messages that arrive before the marker. This collects the broker's own replies, if
+// any, without a timeout.
 func (c *Conn) Ask(o SendOptions, wait time.Duration) []Msg {
 	c.t.Helper()
 	args := o.pairs()
@@ -126,7 +127,7 @@ func (c *Conn) Browse(dest, selector string) []Msg {
 	return messages
 }
 
-// TryBrowse is Browse for what the broker may refuse with an *Error.
+// TryBrowse is Browse, but returns the broker's refusal as an *Error.
 func (c *Conn) TryBrowse(dest, selector string) ([]Msg, error) {
 	c.t.Helper()
 	args := pairs{"session": c.session().id, "dest": dest}
@@ -141,7 +142,7 @@ func (c *Conn) Destroy(dest string) error {
 	return err
 }
 
-// SetClientID names the client, which has to come first.
+// SetClientID sets the client id. It must be the first call on the connection.
 func (c *Conn) SetClientID(id string) error {
 	_, _, err := c.p.call("clientid", pairs{"on": c.id, "clientid": id}, 0)
 	return err
@@ -153,7 +154,7 @@ func (c *Conn) Start() error { return c.do("start") }
 // Stop pauses delivery.
 func (c *Conn) Stop() error { return c.do("stop") }
 
-// BrokerName is the name of the broker that the connection reached last, or why that is not known.
+// BrokerName returns the name of the broker that the connection last reached, or an error text.
 func (c *Conn) BrokerName() string {
 	reply, _, err := c.p.call("broker", pairs{"on": c.id}, 0)
 	if err != nil {
@@ -183,7 +184,7 @@ func (c *Conn) end(wait time.Duration) error {
 	return err
 }
 
-// Faults lists what the exception listener heard so far.
+// Faults returns the errors reported to the exception listener so far.
 func (c *Conn) Faults() []*Error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

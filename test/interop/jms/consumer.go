@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Consumer is a JMS consumer. What it received, by its listener or by Receive, is kept in order.
+// Consumer is a JMS consumer. It records the messages from its listener or from Receive, in order.
 type Consumer struct {
 	t           testing.TB
 	p           *process
@@ -28,8 +28,8 @@ type ConsumerOptions struct {
 	NoLocal  bool
 	Durable  string        // the name of a durable subscription; the connection needs a ClientID
 	Pull     bool          // no listener: messages are fetched by Receive
-	Delay    time.Duration // what the listener takes for each message
-	Fail     int           // the listener throws on its first messages, so many
+	Delay    time.Duration // time that the listener spends on each message
+	Fail     int           // the listener throws on this many first messages
 	Reply    bool          // the listener answers messages that have a reply-to
 	// Does is what the listener does on its first message: close, close session,
 	// close connection, stop connection, recover or rollback.
@@ -65,7 +65,7 @@ func (c *Consumer) add(messages ...Msg) {
 	c.received = append(c.received, messages...)
 }
 
-// Faults lists what the listener's own calls threw so far.
+// Faults returns the exceptions that calls inside the listener have thrown so far.
 func (c *Consumer) Faults() []*Error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,7 +101,7 @@ func (c *Consumer) Wait(n int, within time.Duration) []Msg {
 	return c.Received()
 }
 
-// Silent asks that nothing is received for a while.
+// Silent fails the test if a message arrives within the given time.
 func (c *Consumer) Silent(while time.Duration) {
 	c.t.Helper()
 	before := c.Count()
@@ -152,7 +152,7 @@ func (c *Consumer) Close() error {
 	return err
 }
 
-// pause is the time between two looks at what consumers received.
+// pause is the interval at which consumers are polled.
 const pause = 5 * time.Millisecond
 
 // WaitTotal waits until some consumers have received at least n messages between them.
@@ -184,7 +184,7 @@ func waitTotal(n int, within time.Duration, consumers []*Consumer) (total int, d
 	}
 }
 
-// Summary says what each of some consumers received, for a failing test's message.
+// Summary describes the messages of each consumer, for a failure message.
 func Summary(consumers ...*Consumer) string {
 	parts := make([]string, len(consumers))
 	for i, c := range consumers {

@@ -21,7 +21,7 @@ func (v Version) String() string { return [...]string{"jms5", "jms6"}[v] }
 
 // Error is an exception of the JMS client.
 type Error struct {
-	Verb  string // what was asked of the driver
+	Verb  string // the driver command that failed
 	Class string // as javax.jms.JMSSecurityException
 	Text  string
 }
@@ -38,7 +38,7 @@ type Driver struct {
 // Version is the generation of the driver's client.
 func (d *Driver) Version() Version { return d.v }
 
-// names makes the ids of what is opened in a driver; one JVM may serve several tests at a time.
+// names generates the ids of objects in a driver, which several tests may share.
 var names atomic.Int64
 
 func name(kind string) string { return kind + strconv.FormatInt(names.Add(1), 10) }
@@ -58,8 +58,7 @@ func StartOwn(t testing.TB, v Version) *Driver {
 	return d
 }
 
-// Kill ends the JVM as kill -9 does, so that its connections break without a word. It is for
-// drivers of StartOwn.
+// Kill kills the JVM, so that its connections break without a close. Use it only with StartOwn.
 func (d *Driver) Kill() {
 	if d.p.alive() {
 		_ = d.p.cmd.Process.Kill() // it may have ended by itself
@@ -86,7 +85,7 @@ func (d *Driver) Connect(url string) *Conn {
 	return c
 }
 
-// Dial opens a connection; what the broker refuses is an *Error.
+// Dial opens a connection. A refusal by the broker is an *Error.
 func (d *Driver) Dial(o ConnectOptions) (*Conn, error) {
 	c := &Conn{t: d.t, p: d.p, id: name("c"), changed: make(chan struct{})}
 	args := pairs{"id": c.id, "url": o.URL}

@@ -10,7 +10,7 @@ import (
 type Msg struct {
 	ID            string
 	Dest          string // with its scheme, as in queue://Q
-	Original      string // the destination it was sent to, if the broker moved it and tells so
+	Original      string // its originalDestination, if set
 	Kind          string // text, bytes, map, stream, object or none
 	Body          string // of text, bytes and object messages
 	Redelivered   bool
@@ -25,8 +25,8 @@ type Msg struct {
 	Map           map[string]string // a map message's entries, each TYPE:VALUE
 	Stream        []string          // a stream message's values, each TYPE:VALUE
 	Data          string            // the class of an advisory's data structure
-	About         string            // what that says
-	At            time.Time         // when the line that told of it was read
+	About         string            // a summary of that structure
+	At            time.Time         // when the driver reported it
 }
 
 // Prop returns a property without its type, "" if there is none.

@@ -22,10 +22,10 @@ import (
 //go:embed java/*.java
 var sources embed.FS
 
-// slack is what a command may take beyond the time it was given to wait.
+// slack is added to the timeout of every command.
 const slack = 30 * time.Second
 
-// errGone is the end of every call on a driver whose JVM has ended.
+// errGone is returned by every call after the driver's JVM has exited.
 var errGone = errors.New("the JMS driver's JVM has ended")
 
 // process is one running JVM.
@@ -48,8 +48,8 @@ type call struct {
 	done     chan struct{}
 }
 
-// shared are the JVMs that all tests of this process use; each ends with its standard input, so
-// with the process.
+// shared holds the JVMs that all tests of this process use. Each exits when its standard input
+// closes, and so with this process.
 var shared struct {
 	sync.Mutex
 	by [V6 + 1]*process
@@ -104,8 +104,8 @@ func launch(t testing.TB, v Version) *process {
 	return p
 }
 
-// compile returns the folder of the driver's classes, which is kept in the cache and named after
-// what they were made from. The jakarta generation differs by the name of one package.
+// compile returns the cache directory with the driver's classes, named after a hash of their
+// inputs. The jakarta version differs only in one package name.
 func compile(v Version, classpath string) (string, error) {
 	entries, err := sources.ReadDir("java")
 	if err != nil {
@@ -175,7 +175,7 @@ func (p *process) read(stdout io.Reader) {
 		}
 		p.take(l)
 	}
-	_ = p.cmd.Wait() // how it ended is told by its standard error
+	_ = p.cmd.Wait() // its standard error shows why it exited
 	close(p.ended)
 }
 
@@ -201,7 +201,7 @@ func (p *process) take(l line) {
 	close(c.done)
 }
 
-// call sends a command and waits for its end, at most the given time and some slack.
+// call sends a command and waits for its result, up to wait plus slack.
 func (p *process) call(verb string, args pairs, wait time.Duration) (line, []Msg, error) {
 	c := &call{done: make(chan struct{})}
 	p.mu.Lock()
@@ -242,7 +242,7 @@ func (p *process) alive() bool {
 	}
 }
 
-// listen has the events of a name handed to hear, which runs under the process's lock.
+// listen registers a handler for the events of an object. It runs under the process's lock.
 func (p *process) listen(name string, hear func(line)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

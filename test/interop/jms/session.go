@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Session is a JMS session: what is asked of it runs one after the other.
+// Session is a JMS session. Its calls run sequentially.
 type Session struct {
 	t    testing.TB
 	p    *process
@@ -28,7 +28,7 @@ type SendOptions struct {
 	Kind          string // text (default), bytes, map, stream, object or none
 	Body          string // of text, bytes and object messages
 	NonPersistent bool
-	Anonymous     bool          // by a producer of no destination
+	Anonymous     bool          // use an anonymous producer
 	Priority      int           // 4 if 0
 	TTL           time.Duration // for ever if 0
 	CorrelationID string
@@ -116,7 +116,7 @@ func (s *Session) Consumer(o ConsumerOptions) *Consumer {
 	return c
 }
 
-// TryConsumer is Consumer for what the broker may refuse with an *Error.
+// TryConsumer is Consumer, but returns the broker's refusal as an *Error.
 func (s *Session) TryConsumer(o ConsumerOptions) (*Consumer, error) {
 	c := &Consumer{t: s.t, p: s.p, session: s.id, id: name("r"), dest: o.Dest}
 	args := o.pairs()
@@ -135,7 +135,7 @@ func (s *Session) Commit() error { return s.do("commit", nil) }
 // Rollback rolls a transacted session back.
 func (s *Session) Rollback() error { return s.do("rollback", nil) }
 
-// Recover has what is not acknowledged delivered again.
+// Recover redelivers the unacknowledged messages.
 func (s *Session) Recover() error { return s.do("recover", nil) }
 
 // Unsubscribe removes a durable subscription.

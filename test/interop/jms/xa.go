@@ -2,11 +2,10 @@ package jms
 
 import "strings"
 
-// XAOp is what a transaction manager asks of the resource of a session of mode XA.
+// XAOp is an operation on the XAResource of a session in mode XA.
 type XAOp string
 
-// The operations of javax.transaction.xa.XAResource, and the flags of XAResource.start and end that
-// begin otherwise, or suspend.
+// The operations of javax.transaction.xa.XAResource, including the variants of start and end.
 const (
 	XAStart    XAOp = "start"
 	XAJoin     XAOp = "start join"
@@ -21,8 +20,8 @@ const (
 	XARecover  XAOp = "recover"
 )
 
-// Branch asks something about a branch, which is known by its name. It returns the vote of a
-// prepare, and of recover the names of prepared branches. An *Error has the error code as its text.
+// Branch runs an operation on the named branch. For prepare it returns the vote, and for recover
+// the names of the prepared branches. The text of an *Error is the XA error code.
 func (s *Session) Branch(op XAOp, name string) (string, error) {
 	verb, flags, _ := strings.Cut(string(op), " ")
 	args := pairs{"session": s.id, "op": verb}

@@ -1,3 +1,4 @@
-// Package joram runs the JMS 1.1 conformance tests of the Joram project, unmodified, against a real
-// ActiveMQ and against hopwire: what the one passes, the other passes. The client is ActiveMQ's.
+// Package joram runs the Joram project's JMS 1.1 conformance tests, unmodified and with ActiveMQ's
+// client, against a real ActiveMQ and against Hopwire. Hopwire must pass every test that ActiveMQ
+// passes.
 package joram

@@ -1,12 +1,12 @@
-// Package unittests runs unit tests of ActiveMQ's own, unmodified and from their sources, against
-// a real ActiveMQ and against hopwire: those that only need a connection, and that the real one
-// passes.
+// Package unittests runs those of ActiveMQ's own unit tests that need only a connection,
+// unmodified, against a real ActiveMQ and against Hopwire. Tests that ActiveMQ itself fails are
+// left out.
 //
-// The sources are not here: $ACTIVEMQ_SOURCES names a checkout of ActiveMQ's tag activemq-5.17.2,
-// and without it the test is skipped. docs/reference/activemq-tests.md lists the tests.
+// The sources are not in this repository. $ACTIVEMQ_SOURCES must name a checkout of the tag
+// activemq-5.17.2, or the test is skipped. docs/reference/activemq-tests.md lists the tests.
 //
-// Such a test makes its broker in its own JVM, by new BrokerService() or a vm: address. The folder
-// java has a stand-in for that class, which starts nothing, and transports for vm: and tcp: that
-// dial the broker of the property hopwire.url instead. What asks the stand-in for more than a place
-// to connect to ends with a NoSuchMethodError, and is not of the list.
+// Those tests create a broker in their own JVM, with new BrokerService() or a vm: URL. The java
+// directory has a stub of that class, which starts nothing, and vm: and tcp: transports that
+// connect to the property hopwire.url instead. A test that needs more from the stub fails with
+// NoSuchMethodError, and is not on the list.
 package unittests

@@ -1,5 +1,5 @@
-// Command missing prints what the tests need and the machine lacks, by the names under which they
-// are skipped then.
+// Command missing prints the test prerequisites that this machine lacks, by the names that skipped
+// tests show.
 package main
 
 import (
