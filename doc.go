@@ -1,13 +1,15 @@
-// Package hopwire runs message brokers inside a Go program: it reads ActiveMQ's activemq.xml and
-// joins store, core, listeners and bridges into a running broker.
+// Package hopwire runs message brokers inside a Go program. The brokers read ActiveMQ's
+// activemq.xml
+// and speak OpenWire. The hopwire command is a thin shell around this package.
 //
-// Embed starts a broker in memory, without file, port or socket, in about a millisecond, so that
-// each test may have its own; Load and Parse read a configuration, whose Setup starts any other.
-// Broker.Dial is the way in from the same process.
+// [Embed] starts a broker in memory, without a file, port or socket. That takes about a
+// millisecond,
+// so every test can have its own. [Broker.Dial] connects to it from the same process.
 //
-// Broker.Status and Broker.Explain tell how a broker stands and why its messages wait, as the
-// commands hopwire status and explain print it; Setup.Check and Setup.Notices what is to be known
-// of a file.
+// [Load] and [Parse] read a configuration into a [Setup]. [Setup.Check] and [Setup.Notices] report
+// problems in it, and [Setup.Start] starts the broker.
 //
-// The command hopwire is a thin shell around this package.
+// [Broker.Status] reports the state of a running broker, and [Broker.Explain] says why messages
+// wait.
+// They return the values that hopwire status and hopwire explain print.
 package hopwire

@@ -10,7 +10,8 @@ import (
 	"hopwire/internal/session"
 )
 
-// Conn is an accepted connection, and the session.Handler that joins it to the broker. It belongs to
+// Conn is an accepted connection, and the session.Handler that joins it to the broker. It belongs
+// to
 // the loop.
 type Conn struct {
 	Options *Options // the listener's; read-only

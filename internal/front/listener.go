@@ -45,8 +45,10 @@ type Options struct {
 
 // Peers starts the accepting half of duplex bridges. Package link implements it.
 type Peers interface {
-	// Adopt starts a bridge on the session of a peer that has logged in. It runs on the loop. From then
-	// on receive gets the peer's commands, and down is called once when the connection ends. The bridge
+	// Adopt starts a bridge on the session of a peer that has logged in. It runs on the loop. From
+	// then
+	// on receive gets the peer's commands, and down is called once when the connection ends. The
+	// bridge
 	// ends the connection by closing the session.
 	Adopt(s *session.Session, info *message.BrokerInfo, as message.Principal) (
 		receive func(message.Command), down func(error), err error)

@@ -9,7 +9,8 @@ import (
 // maxKeptCommands is the largest capacity that a batch keeps for its next use.
 const maxKeptCommands = 1024
 
-// Batch is the commands of one socket read, which the loop handles as one event. A Reader may use it
+// Batch is the commands of one socket read, which the loop handles as one event. A Reader may use
+// it
 // only during its call of ReadBatch.
 type Batch struct {
 	s           *Session

@@ -75,7 +75,8 @@ func TestAFinishedSessionSaysTheEndAndStillReceives(t *testing.T) {
 // A peer that reads has the time of closeLinger to close, one that does not read that of
 // closeTimeout to read.
 func TestAFinishedSessionWaitsForItsPeerOnlySoLong(t *testing.T) {
-	for reads, patience := range map[bool]time.Duration{true: session.CloseLinger, false: session.CloseTimeout} {
+	for reads, patience := range map[bool]time.Duration{true: session.CloseLinger,
+		false: session.CloseTimeout} {
 		finishing(t, func(b *fixture, f *far) {
 			if reads {
 				f.listen()

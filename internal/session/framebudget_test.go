@@ -16,7 +16,8 @@ import (
 func newReserver(r *frameBudget) (b *frameReserver, gone chan struct{}, failed *error) {
 	near, _ := net.Pipe()
 	gone, failed = make(chan struct{}), new(error)
-	return &frameReserver{budget: r, conn: transport.Wrap(near, transport.DefaultOptions()), connClosed: gone,
+	return &frameReserver{budget: r, conn: transport.Wrap(near, transport.DefaultOptions()),
+		connClosed: gone,
 		fail: func(err error) { *failed = err; close(gone) }}, gone, failed
 }
 

@@ -56,7 +56,8 @@ func TestOneLargeListOfSubscribersWaitsForTheLoginWhileThereIsRoom(t *testing.T)
 		{"", []openwire.DataStructure{list}, 0, "exceeds the limit"},
 		{syncs, []openwire.DataStructure{mail}, 0, "exceeds the limit"},
 		{syncs, []openwire.DataStructure{list, list}, 0, "exceeds the limit"},
-		{syncs, []openwire.DataStructure{list}, session.PreLoginBudget - 1000, "in use by other connections"},
+		{syncs, []openwire.DataStructure{list}, session.PreLoginBudget - 1000,
+			"in use by other connections"},
 	} {
 		inBubble(t, false, guarded, func(b *fixture) {
 			f := b.hello(nil)

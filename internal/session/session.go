@@ -74,7 +74,8 @@ type Config struct {
 	Guarded bool
 }
 
-// Session is one connection. Except for Start, its methods must be called on the loop. It implements
+// Session is one connection. Except for Start, its methods must be called on the loop. It
+// implements
 // broker.Outbox and bridge.Link.
 type Session struct {
 	cfg  Config

@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/machine"
 	"hopwire/internal/message"
+	"hopwire/internal/registry"
 	"hopwire/internal/security"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/transport"
@@ -193,7 +194,7 @@ func Check(c *config.Broker, compat int) error {
 		}
 	}
 	for _, t := range c.Transports {
-		add(t.Pos, "connector "+t.Name+": ", checkURI(t.URI))
+		add(t.Pos, "connector "+t.Name+": ", checkListener(t.URI))
 	}
 	for _, n := range c.Networks {
 		links := n.Links
@@ -204,7 +205,7 @@ func Check(c *config.Broker, compat int) error {
 			o := Connector(n, l, compat)
 			add(n.Pos, "", o.Validate())
 			for _, p := range l.Peers {
-				add(n.Pos, "networkConnector "+n.Name+": ", checkURI(p.URI))
+				add(n.Pos, "networkConnector "+n.Name+": ", checkPeer(p.URI))
 			}
 		}
 	}
@@ -218,7 +219,26 @@ func Check(c *config.Broker, compat int) error {
 	return problems
 }
 
-func checkURI(u *config.URI) error {
+// checkListener validates the URI of a transport connector, with the options of its protocol.
+func checkListener(u *config.URI) error {
+	t, err := transport.ParseListenURI(u.Text())
+	if err != nil {
+		return err
+	}
+	o, err := transport.ParseOptions(t)
+	if err != nil {
+		return err
+	}
+	p, err := registry.Protocol(t.Scheme)
+	if err != nil {
+		return err
+	}
+	_, err = p.Configure(o)
+	return err
+}
+
+// checkPeer validates the URI of a bridge's peer. Bridges always use OpenWire.
+func checkPeer(u *config.URI) error {
 	t, err := transport.ParseURI(u.Text())
 	if err != nil {
 		return err

@@ -27,7 +27,8 @@ type Codec struct {
 // NewCodec returns the codec for one connection.
 func NewCodec(offer Offer) *Codec { return &Codec{offer: offer} }
 
-// PeerOf returns the result of the handshake of an OpenWire session. It is valid from Handler.Up on.
+// PeerOf returns the result of the handshake of an OpenWire session. It is valid from Handler.Up
+// on.
 func PeerOf(s *session.Session) Peer { return s.Codec().(*Codec).peer }
 
 // Name implements session.Codec.
@@ -158,7 +159,8 @@ func (r *reader) skip(b *session.Batch, big *openwire.FrameTooBigError) error {
 	return nil
 }
 
-// keepList reads a frame that exceeds the limit before login, if it is the announced list of durable
+// keepList reads a frame that exceeds the limit before login, if it is the announced list of
+// durable
 // subscribers. Any other such frame is an error.
 func (r *reader) keepList(big *openwire.FrameTooBigError) error {
 	refuse := func(more string) error {

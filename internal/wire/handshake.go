@@ -161,7 +161,8 @@ func (p *Peer) MaxFrame() int64 {
 }
 
 // negotiate decodes the peer's hello and combines it with ours.
-func (o *Offer) negotiate(ours *openwire.WireFormatInfo, frame []byte, remote string) (*Peer, error) {
+func (o *Offer) negotiate(ours *openwire.WireFormatInfo, frame []byte, remote string) (*Peer,
+	error) {
 	theirs, err := openwire.DecodeHello(frame)
 	if err != nil {
 		return nil, err

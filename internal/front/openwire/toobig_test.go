@@ -79,7 +79,8 @@ func TestAnAsyncSendAboveTheLimitBreaksItsTransaction(t *testing.T) {
 }
 
 func TestWithACacheTheConnectionClosesAfterTheAnswer(t *testing.T) {
-	h := newTestBroker(t, limit+"&wireFormat.cacheEnabled=true&wireFormat.tightEncodingEnabled=true", nil)
+	h := newTestBroker(t, limit+"&wireFormat.cacheEnabled=true&wireFormat.tightEncodingEnabled=true",
+		nil)
 	c := h.dial(clientHello(t, nil))
 	if !c.format.Tight || !c.format.Cache {
 		t.Fatalf("negotiated %+v", c.format)

@@ -1,0 +1,18 @@
+package config
+
+// Adapter is a kind of store, named after its element in <persistenceAdapter>.
+type Adapter string
+
+// The supported adapters. Package registry maps each to its store.
+const (
+	KahaDB        Adapter = "kahaDB"                   // the default; also stands for mKahaDB
+	MemoryAdapter Adapter = "memoryPersistenceAdapter" // also selected by persistent="false"
+)
+
+// Adapter returns the kind of store that the configuration selects.
+func (p *Persistence) Adapter() Adapter {
+	if p.Memory {
+		return MemoryAdapter
+	}
+	return KahaDB
+}

@@ -1,0 +1,221 @@
+package manage
+
+import (
+	"flag"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"hopwire/test/golden"
+)
+
+var updateStatusPage = flag.Bool("update", false, "rewrite docs/reference/status-json.md")
+
+const statusPageHead = `# Status JSON
+
+<!-- Generated from internal/manage: go test ./internal/manage -run ReferenceOfStatus -update -->
+
+'hopwire status --json' prints an array with one [Status](#status) object per broker. Go programs
+get the same values from 'Broker.Status'.
+
+    hopwire status --json | jq ".[].destinations[] | select(.size > 1000)"
+
+Keys do not change between versions, but new ones may be added. Keys that end in 'Ms' are
+durations in milliseconds. Sizes count messages unless the key ends in 'Bytes'. Counters start at
+0 when the process starts. An empty list is '[]'. An optional key is left out when its value is
+empty, 0 or false.
+`
+
+// statusKeys describes each key of the JSON, by the name of its Go type.
+var statusKeys = map[string]map[string]string{
+	"Status": {
+		"broker":           "The broker's name.",
+		"id":               "The broker id by which its network knows it.",
+		"version":          "Hopwire's version.",
+		"pid":              "The process id.",
+		"position":         "The broker's index in its process, in the order of the files, from 0.",
+		"compat":           "The ActiveMQ generation whose defaults apply: 5 or 6.",
+		"dataFolder":       "The store's directory, if there is a store.",
+		"uptimeMs":         "Time since the broker opened its store.",
+		"waits":            "What a slave is waiting for. All keys below are then empty or 0.",
+		"connectors":       "The transport connectors whose ports are open.",
+		"bridges":          "The bridges over which this broker forwards.",
+		"incoming":         "The one-way bridges from peers to this broker.",
+		"destinations":     "The queues and topics.",
+		"subscriptions":    "The durable subscriptions.",
+		"transactions":     "The prepared XA branches.",
+		"connections":      "Open connections.",
+		"memoryBytes":      "Size of the messages in memory.",
+		"memoryLimitBytes": "The memory limit; 0 means none.",
+		"frameBytes":       "Memory held by large frames that are still being read.",
+		"frameLimitBytes":  "The limit of 'frameBytes', above which their connections pause.",
+		"framesWaiting":    "Connections paused by that limit.",
+		"persistent":       "Whether the broker has a store.",
+		"storeBytes":       "Size of the store.",
+		"storeLimitBytes":  "The store's limit; 0 means none.",
+		"storeFreeBytes":   "Free space on the store's disk; -1 if unknown.",
+		"storeFull":        "Whether the store is full.",
+		"spooled":          "Messages in the temp store.",
+		"spooledBytes":     "Size of those messages.",
+		"spooledTotal":     "Messages written to the temp store since the start.",
+		"tempBytes":        "Disk space used by the temp store.",
+		"tempLimitBytes":   "The temp store's limit; 0 means none.",
+		"tempFull":         "Whether the temp store is full.",
+		"totals":           "Message counters of the whole broker.",
+		"reasons":          "Refusals, discards and suppressions in the whole broker.",
+	},
+	"Connector": {"name": "The transport connector's name.", "address": "The address it listens on."},
+	"Bridge": {
+		"name":      "The network connector's name.",
+		"uri":       "The linked address, or else the one being tried now or next.",
+		"addresses": "The number of addresses that are tried in turn.",
+		"state": "'NEW', 'CONNECTING', 'REMOTE_INFO', 'RESOLVING', 'RUNNING', 'DEGRADED', 'BACKOFF'," +
+			" 'STOPPING', 'STOPPED', 'AWAY', 'DISCOVERING' or 'NOT_HONOURED' (not supported).",
+		"error":     "Why the last link or attempt failed, with its address.",
+		"unseen":    "Why the bridge cannot see the peer's demand.",
+		"sinceMs":   "Time in the current state.",
+		"attempt":   "Failed attempts since the last link.",
+		"nextTryMs": "In 'BACKOFF', the time until the next attempt.",
+		"peer":      "The peer's name.",
+		"peerId":    "The peer's broker id.",
+		"hopwire":   "Whether the peer is a Hopwire broker.",
+		"duplex":    "Whether the bridge forwards in both directions.",
+		"accepted":  "Whether the peer opened the connection.",
+		"inFlight":  "Messages sent to the peer and not yet confirmed.",
+		"silentMs":  "How long the peer has confirmed none of them.",
+		"inDoubt":   "Messages in doubt that the peer was asked about and has not answered for.",
+		"forwarded": "Messages that the peer accepted.",
+		"received":  "Messages accepted from the peer.",
+		"demands":   "The bridge's subscriptions on this broker.",
+		"parked":    "Destinations that are paused because the peer refuses their messages.",
+		"reasons":   "What the bridge refused or failed to do.",
+		"passed":    "What the peer advertised and the bridge ignored, which is normal.",
+		"clockAheadMs": "How far the peer's clock is ahead (negative: behind), if by a second or" +
+			" more.",
+		"found": "In 'DISCOVERING', the number of other brokers that it has bridges for.",
+	},
+	"Demand": {
+		"destination": "The destination that is forwarded.",
+		"state": "'waiting', 'active', 'draining', 'suppressed' or 'refused', possibly followed by" +
+			" '(not durable)'.",
+		"members":  "The subscriptions on the peer that this demand represents.",
+		"distance": "Hops to the nearest of their consumers.",
+		"inFlight": "Messages sent to the peer and not yet confirmed.",
+		"taken":    "Messages that the peer accepted.",
+		"reason":   "The reason code, if this broker refused the subscription.",
+		"error":    "That refusal in words.",
+	},
+	"Parked": {
+		"destination": "The destination whose messages the peer refuses.",
+		"reason":      "The reason code.",
+		"text":        "The peer's error message.",
+		"nextTryMs":   "Time until the next attempt.",
+	},
+	"ReasonCount": {"reason": "A [reason code](reason-codes.md).", "count": "How often it occurred."},
+	"Incoming": {
+		"peer":     "The peer's name.",
+		"peerId":   "The peer's broker id.",
+		"hopwire":  "Whether the peer is a Hopwire broker.",
+		"address":  "The address that the peer connected from.",
+		"clientId": "The client id of the bridge's connection.",
+		"received": "Messages accepted over this bridge.",
+		"away":     "Whether the connection was lost without an orderly shutdown.",
+		"sinceMs":  "Time since the bridge connected or, if it is away, was lost.",
+	},
+	"Destination": {
+		"name":             "The name with its type, such as 'queue://ORDERS'.",
+		"size":             "Messages, including those in flight.",
+		"inFlight":         "Messages delivered to a consumer or peer and not yet acknowledged.",
+		"consumers":        "Consumers of clients.",
+		"networkConsumers": "Subscriptions of bridges.",
+		"producers":        "Producers of clients.",
+		"parkedSends": "Sends that are blocked by flow control, or that wait for a temporary" +
+			" destination to be advertised.",
+		"enqueued":   "As in [Totals](#totals).",
+		"dequeued":   "As in [Totals](#totals).",
+		"forwarded":  "As in [Totals](#totals).",
+		"received":   "As in [Totals](#totals).",
+		"duplicates": "As in [Totals](#totals).",
+		"reasons":    "Refusals, discards and suppressions on this destination.",
+		"waits":      "The reason codes that keep the oldest messages waiting, most frequent first.",
+	},
+	"Subscription": {
+		"clientId":    "The subscriber's client id.",
+		"name":        "The subscription's name.",
+		"destination": "A topic, a wildcard or a list.",
+		"selector":    "The subscription's selector.",
+		"noLocal":     "Whether it excludes the messages of its own connection.",
+		"consumer":    "The consumer's address; left out while the subscriber is offline.",
+		"sinceMs":     "Time since the subscriber connected or went offline.",
+		"peer":        "For a network durable subscription, the broker that it keeps messages for.",
+		"orphaned":    "Why no bridge forwards this network durable subscription.",
+		"size":        "Messages, including those in flight.",
+		"inFlight":    "Messages delivered and not yet acknowledged.",
+		"enqueued":    "Messages added to the subscription.",
+		"dequeued":    "Messages removed from the subscription.",
+		"reasons":     "Refusals, discards and suppressions on this subscription.",
+	},
+	"Transaction": {
+		"id":      "The XID, as 'hopwire transactions' accepts it.",
+		"sinceMs": "Time since the branch was prepared.",
+		"sends":   "Messages that become visible when it commits.",
+		"lost": "Sent messages that a repair lost or a commit could not decode. If there are any," +
+			" the branch can only be rolled back.",
+		"acks": "Acknowledged messages, which no other consumer receives unless it rolls back.",
+	},
+	"Totals": {
+		"enqueued":    "Messages added to destinations.",
+		"dequeued":    "Messages removed: acknowledged, forwarded, expired, dead-lettered or purged.",
+		"dispatched":  "Messages sent to consumers and bridges, including those that came back.",
+		"expired":     "Messages that expired.",
+		"deadLetters": "Messages moved to a dead letter queue.",
+		"duplicates":  "Messages recognised as duplicates.",
+		"forwarded":   "Messages that peers accepted.",
+		"received":    "Messages accepted from peers.",
+	},
+}
+
+// jsonType names a Go type for the page. It also returns the struct type in it, if there is one.
+func jsonType(of reflect.Type) (string, reflect.Type) {
+	switch of.Kind() {
+	case reflect.Slice:
+		name, inner := jsonType(of.Elem())
+		return "list of " + name, inner
+	case reflect.Struct:
+		return "[" + of.Name() + "](#" + strings.ToLower(of.Name()) + ")", of
+	case reflect.Int, reflect.Int64:
+		return "integer", nil
+	}
+	return of.Kind().String(), nil
+}
+
+func TestTheReferenceOfStatusExplainsEveryKeyAndNoOther(t *testing.T) {
+	var page strings.Builder
+	page.WriteString(statusPageHead)
+	seen := map[reflect.Type]bool{}
+	for queue := []reflect.Type{reflect.TypeFor[Status]()}; len(queue) > 0; queue = queue[1:] {
+		object := queue[0]
+		texts := statusKeys[object.Name()]
+		if len(texts) != object.NumField() {
+			t.Errorf("%s has %d keys and %d descriptions", object.Name(), object.NumField(), len(texts))
+		}
+		fmt.Fprintf(&page, "\n## %s\n\n| Key | Type | Meaning |\n|---|---|---|\n", object.Name())
+		for f := range object.Fields() {
+			key, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+			name, inner := jsonType(f.Type)
+			if inner != nil && !seen[inner] {
+				seen[inner], queue = true, append(queue, inner)
+			}
+			if options == "omitempty" {
+				name += ", optional"
+			}
+			if texts[key] == "" {
+				t.Errorf("key %s of %s has no description", key, object.Name())
+			}
+			fmt.Fprintf(&page, "| '%s' | %s | %s |\n", key, name, texts[key])
+		}
+	}
+	golden.Page(t, "../../docs/reference/status-json.md", golden.CodeSpans(page.String()),
+		*updateStatusPage)
+}

@@ -1,0 +1,54 @@
+// Package persistence opens the store that a configuration selects. It defines the [Opener] that
+// every kind of store provides, and has those of the disk store and the memory store. Package
+// registry maps adapters to openers.
+package persistence
+
+import (
+	"context"
+	"log/slog"
+
+	"hopwire/internal/config"
+	"hopwire/internal/machine"
+	"hopwire/internal/store"
+	"hopwire/internal/store/disk"
+	"hopwire/internal/store/mem"
+)
+
+// Opener opens a broker's store. If another broker holds the store, it calls Params.OnWait and
+// blocks until it gets the store or ctx ends. ctx applies only to the opening.
+type Opener func(ctx context.Context, p Params) (store.Store, error)
+
+// Params are the inputs of an Opener. The callbacks may be called on any goroutine.
+type Params struct {
+	Config       *config.Persistence
+	Dir          string // Config.Directory as an absolute path
+	LimitBytes   int64  // storeUsage; 0 is no limit
+	MaxOpenFiles int    // 0 selects the store's default
+	NoWait       bool   // fail if the store is in use, instead of waiting as a slave
+	Log          *slog.Logger
+
+	// OnWait reports that the broker waits as a slave. line names the store and its holder.
+	OnWait func(line string)
+	// OnFull reports that the store has run out of space, while it opens or later.
+	OnFull func(line string)
+	// OnFatal reports a failure after which the store cannot continue. It stops the broker.
+	OnFatal func(error)
+}
+
+// Disk opens Hopwire's own store, which takes the place of KahaDB.
+func Disk(ctx context.Context, p Params) (store.Store, error) {
+	st, err := disk.Open(ctx, disk.Options{
+		Dir: p.Dir, LimitBytes: p.LimitBytes, MaxOpenFiles: p.MaxOpenFiles, NoWait: p.NoWait,
+		LockKeepAlive: p.Config.LockKeepAlive, Shrink: machine.Available().Shrink(),
+		OnWait: p.OnWait, OnFull: p.OnFull, OnFatal: p.OnFatal,
+		OnRoom:    func() { p.Log.Warn("the store has space again") },
+		OnWarning: func(line string) { p.Log.Warn(line) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	return st, nil
+}
+
+// Memory opens an empty store that lasts as long as the broker.
+func Memory(context.Context, Params) (store.Store, error) { return mem.New(), nil }

@@ -1,0 +1,44 @@
+// Package registry lists the wire protocols and the stores of this build. Adding one takes a line
+// here, and support for its scheme or element in package config.
+package registry
+
+import (
+	"hopwire/internal/config"
+	"hopwire/internal/front"
+	"hopwire/internal/front/openwire"
+	"hopwire/internal/message"
+	"hopwire/internal/persistence"
+)
+
+// protocols maps the URI scheme of a transport connector to its protocol.
+var protocols = map[string]front.Protocol{
+	"tcp": openwire.Protocol,
+	"nio": openwire.Protocol,
+}
+
+// stores maps a persistence adapter to its store.
+var stores = map[config.Adapter]persistence.Opener{
+	config.KahaDB:        persistence.Disk,
+	config.MemoryAdapter: persistence.Memory,
+}
+
+// Protocol returns the protocol for the scheme of a transport connector's URI.
+func Protocol(scheme string) (front.Protocol, error) {
+	p, ok := protocols[scheme]
+	if !ok {
+		return p, message.Errorf(message.NotFound, "the transport %q is not supported", scheme)
+	}
+	return p, nil
+}
+
+// InProcess returns the protocol of connections from within the broker's process.
+func InProcess() front.Protocol { return openwire.Protocol }
+
+// Store returns the opener for a persistence adapter.
+func Store(a config.Adapter) (persistence.Opener, error) {
+	open, ok := stores[a]
+	if !ok {
+		return nil, message.Errorf(message.NotFound, "the persistence adapter %s is not supported", a)
+	}
+	return open, nil
+}

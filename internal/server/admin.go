@@ -1,0 +1,152 @@
+package server
+
+import (
+	"context"
+
+	"hopwire/internal/broker"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// outcome is the result of an operation on the loop.
+type outcome[T any] struct {
+	value T
+	err   error
+}
+
+// askLoop starts an operator's action on the loop and waits for its result. by names the operator,
+// for the log.
+func askLoop[T any](ctx context.Context, b *Broker, do func(by string, done func(T, error)),
+) (value T, err error) {
+	by := manage.AskedBy(ctx)
+	answer := make(chan outcome[T], 1)
+	if !b.loop.Post(func() { do(by, func(value T, err error) { answer <- outcome[T]{value, err} }) }) {
+		return value, b.errStopped()
+	}
+	select {
+	case o := <-answer:
+		return o.value, o.err
+	case <-ctx.Done():
+		return value, ctx.Err()
+	case <-b.done:
+		return value, b.errStopped()
+	}
+}
+
+// Decide commits or rolls back a prepared XA transaction without its transaction manager.
+func (b *Broker) Decide(ctx context.Context, xid string, commit bool) error {
+	_, err := askLoop(ctx, b, func(by string, done func(struct{}, error)) {
+		b.core.Decide(xid, commit, by, func(err error) { done(struct{}{}, err) })
+	})
+	return err
+}
+
+// Purge durably deletes the waiting messages of a queue.
+func (b *Broker) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
+	name, err := parseSingleName(queue)
+	if err != nil {
+		return nil, err
+	}
+	p, err := askLoop(ctx, b, func(by string, done func(broker.Purged, error)) {
+		b.core.Purge(name, by, done)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return manage.FromPurged(p), nil
+}
+
+// Remove durably deletes a queue, or a topic given as topic://NAME, with its messages.
+func (b *Broker) Remove(ctx context.Context, destination string) (*manage.Removed, error) {
+	name, err := parseSingleName(destination)
+	if err != nil {
+		return nil, err
+	}
+	r, err := askLoop(ctx, b, func(by string, done func(broker.Removed, error)) {
+		b.core.Remove(name, by, done)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return manage.FromRemoved(r), nil
+}
+
+// RemoveDurable durably deletes a durable subscription with its messages.
+func (b *Broker) RemoveDurable(ctx context.Context, clientID, name string) (*manage.Removed,
+	error) {
+	r, err := askLoop(ctx, b, func(by string, done func(broker.Removed, error)) {
+		b.core.RemoveSubscription(clientID, name, by, done)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return manage.FromRemoved(r), nil
+}
+
+// AdoptDurable makes a running bridge forward the messages of an orphaned network durable
+// subscription.
+func (b *Broker) AdoptDurable(ctx context.Context, clientID, name, peer string) (*manage.Adopted,
+	error) {
+	return askLoop(ctx, b, func(by string, done func(*manage.Adopted, error)) {
+		p, err := b.bridgeManager.Adopt(network.DurableKey{ClientID: clientID, Name: name}, peer)
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		b.core.Adopted(&p, by, func() {
+			done(&manage.Adopted{Size: p.Size, Connector: p.Connector, Peer: p.PeerName}, nil)
+		})
+	})
+}
+
+// parseName parses a destination name. It refuses consumer options rather than ignore them.
+func parseName(text string) (message.Destination, error) {
+	name, options := message.ParseDestination(text, message.Queue)
+	if options != "" {
+		return name, message.Errorf(message.IllegalState, "%s: consumer options are not part of a name;"+
+			" write %s", text, name)
+	}
+	return name, nil
+}
+
+// parseSingleName is parseName for operations on one destination: it refuses a list. A wildcard is
+// taken literally, because a client can create a destination of that name by sending to it.
+func parseSingleName(text string) (message.Destination, error) {
+	name, err := parseName(text)
+	if err != nil {
+		return name, err
+	}
+	if name.IsComposite() {
+		return name, message.Errorf(message.IllegalState, "%s is a list of destinations; name one", name)
+	}
+	return name, nil
+}
+
+// controlSubject adapts a Broker to manage.Subject, for the control socket.
+type controlSubject struct{ *Broker }
+
+// Presence implements manage.Subject.
+func (controlSubject) Presence() *manage.Presence { return &manage.Presence{} }
+
+// Stop implements manage.Subject.
+func (m controlSubject) Stop() { m.requestStop("requested by hopwire stop") }
+
+// Steer implements manage.Subject.
+func (m controlSubject) Steer(ctx context.Context, action, what string) ([]string, error) {
+	switch action {
+	case manage.StartConnector:
+		return nil, m.StartConnector(ctx, what)
+	case manage.StopConnector:
+		return nil, m.StopConnector(ctx, what)
+	case manage.RemoveConnector:
+		return nil, m.RemoveConnector(ctx, what)
+	case manage.AddConnector:
+		if !m.options.AllowNewConnectors {
+			return nil, message.Errorf(message.Denied, "adding a connector requires a broker started with"+
+				" --allow-new-connectors, because it sends messages to a peer that is not configured")
+		}
+		return m.AddConnector(ctx, what)
+	}
+	return nil, message.Errorf(message.IllegalState, "unknown connector action %q", action)
+}

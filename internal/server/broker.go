@@ -1,0 +1,262 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/broker"
+	"hopwire/internal/config"
+	"hopwire/internal/eventlog"
+	"hopwire/internal/link"
+	"hopwire/internal/loop"
+	"hopwire/internal/manage/control"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/rungroup"
+	"hopwire/internal/selector"
+	"hopwire/internal/session"
+	"hopwire/internal/settings"
+	"hopwire/internal/store"
+	"hopwire/internal/transport"
+)
+
+// Broker is a running broker. Its methods may be called from any goroutine.
+type Broker struct {
+	config  *config.Broker
+	file    string // see Setup.file
+	compat  int
+	options Options
+	log     *slog.Logger
+	started time.Time
+
+	loop          *loop.Loop
+	store         store.Store
+	committer     *store.Committer
+	tempStore     *tempStore // nil if there is none
+	core          *broker.Broker
+	bridgeManager *bridge.Home
+
+	group      *rungroup.Group // links, listeners and connections
+	loops      *rungroup.Group // the loop, which outlives group
+	controls   *rungroup.Group // the control socket, which outlives everything
+	hub        *session.Hub
+	listeners  []listener
+	inside     *transport.Inside // connections from within the process
+	networks   []*networkConnector
+	connectors []*bridgeConnector // the bridges of networks
+	localUser  func(*config.Network) *message.Principal
+	control    *control.Server
+	stopping   chan string // receives the reason for a stop
+	events     *eventlog.Log
+
+	withdraw         func()       // stops announcing the ports; nil before they are open
+	announceFailures atomic.Int64 // how often announcing began to fail
+	reloadFailures   atomic.Int64 // changes of the file that were not applied
+
+	requestStop func(why string) // begins a clean stop
+	stopBegun   atomic.Bool      // set when the stop begins; nothing is started afterwards
+	done        chan struct{}
+	err         error // set before done is closed
+}
+
+// Start starts the broker with its bridges.
+func (s *Setup) Start(ctx context.Context) (*Broker, error) {
+	b, err := s.Open(ctx)
+	if err == nil {
+		b.StartBridges()
+	}
+	return b, err
+}
+
+// Open starts the broker without its bridges, so that several brokers can open their ports before
+// any of them dials.
+func (s *Setup) Open(ctx context.Context) (*Broker, error) {
+	c := s.config.Broker()
+	b := &Broker{config: c, file: s.file, compat: s.config.Compat, options: s.options,
+		log:  s.options.Log.With("broker", c.Name),
+		done: make(chan struct{})}
+	b.log.Info("starting", "version", Version, "pid", pid, "file", s.File())
+	if limit, err := transport.RaiseOpenFiles(); err != nil {
+		b.log.Warn("the limit of open files cannot be raised", "limit", limit, "error", err)
+	}
+	warnings, err := s.Check()
+	if err != nil {
+		return nil, err
+	}
+	if line := openFilesWarning(c, transport.OpenFileLimit()); line != "" {
+		b.log.Warn(line)
+	}
+	for _, line := range warnings {
+		b.log.Warn(line)
+	}
+	b.stopping = make(chan string, 1)
+	b.requestStop = func(why string) {
+		select {
+		case b.stopping <- why:
+		default:
+		}
+	}
+	failed := make(chan error, 1)
+	fatal := func(err error) {
+		select {
+		case failed <- err:
+		default:
+		}
+	}
+	st, id, err := s.openStore(ctx, c, fatal)
+	if err != nil {
+		return nil, err
+	}
+	b.tempStore = s.openTempStore(c, fatal)
+	b.started = time.Now()
+	if err := b.assemble(st, id, fatal); err != nil {
+		return nil, errors.Join(err, st.Close())
+	}
+	if err := b.open(); err != nil {
+		b.shutdown(nil)
+		return nil, errors.Join(err, b.err)
+	}
+	for _, l := range b.listeners {
+		b.log.Info("listening", "connector", l.config.Name, "address", l.address())
+	}
+	rungroup.New(context.Background()).Go("watch", func(context.Context) error {
+		b.watch(ctx, failed)
+		return nil
+	})
+	return b, nil
+}
+
+// assemble creates the loop, the core and the bridges on an open store. Nothing runs yet.
+func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)) error {
+	headers, err := st.Headers()
+	if err != nil {
+		return err
+	}
+	b.store = st
+	b.loop = loop.New()
+	b.committer = store.NewCommitter(st, b.loop.Post)
+	b.committer.OnFatal = fatal
+	events := eventlog.New(b.log, b.loop)
+	b.events = events
+	o := settings.Broker(b.config, id, b.configuredURL())
+	o.Observe = events.Broker
+	o.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
+		return b.bridgeManager.EndOthers(from, links)
+	}
+	o.Dispatched = func() { b.hub.Flush() }
+	o.PeerSeen = func(peer message.BrokerID) { b.bridgeManager.Seen(peer) }
+	var storage broker.Storage = b.committer
+	if b.tempStore != nil {
+		overlay := b.tempStore.overlay(b.committer, b.loop.Post, fatal)
+		storage, o.Spool = overlay, overlay.Spool()
+	}
+	if err := o.ReadFacts(st, headers); err != nil {
+		return err
+	}
+	if a := b.config.Auth; a != nil {
+		if o.Authenticator, err = settings.Authenticator(a); err != nil {
+			return err
+		}
+	}
+	o.Authorizer = settings.Authorizer(b.config.Authorization)
+	b.group = rungroup.New(context.Background())
+	b.loops = rungroup.New(context.Background())
+	b.controls = rungroup.New(context.Background())
+	b.loop.Look() // opening the store took time
+	b.core = broker.New(b.loop, storage, headers, o)
+	b.loop.OnTurn(b.core.EndTurn)
+	b.hub = newHub(b.loop, o)
+	b.bridgeManager = bridge.NewHome(bridge.Config{
+		Local: b.core, Env: b.loop, Guarded: b.core.Guarded(),
+		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group}),
+		Observe: events.Bridge,
+		Selectors: func(text string) (bridge.Selector, error) {
+			sel, err := selector.Parse(text)
+			if err != nil {
+				return nil, err
+			}
+			return demandSelector{sel}, nil
+		},
+	})
+	b.localUser = func(n *config.Network) *message.Principal { return settings.LocalUser(n, o) }
+	return b.makeConnectors()
+}
+
+// demandSelector adapts a selector for bridges, which evaluate it on a message as it was sent.
+type demandSelector struct{ *selector.Selector }
+
+// Matches implements bridge.Selector.
+func (s demandSelector) Matches(m *message.Message) bool {
+	return s.Selector.Matches(message.View{Message: m})
+}
+
+// open starts the loop, the control socket and the ports.
+func (b *Broker) open() error {
+	b.loops.Go("loop", func(ctx context.Context) error {
+		b.loop.Run(ctx)
+		return nil
+	})
+	inside, err := b.listen()
+	if err != nil {
+		return err
+	}
+	b.publish()
+	b.openControl()
+	for _, l := range b.listeners {
+		l.Start()
+	}
+	inside.Start()
+	return nil
+}
+
+// openControl opens the control socket. If that fails, the broker runs without one.
+func (b *Broker) openControl() {
+	if b.options.NoControl {
+		return
+	}
+	server, socket, err := control.Listen(b.config.Name, b.DataFolder(), controlSubject{b})
+	if err != nil {
+		b.log.Warn("hopwire status, explain and stop will not find this broker", "error", err)
+		return
+	}
+	b.control = server
+	b.controls.Go("control", func(context.Context) error { return server.Serve(socket) })
+}
+
+// StartBridges starts the broker's network connectors, except those with autoStart=false.
+func (b *Broker) StartBridges() {
+	b.loop.Post(func() {
+		if b.stopBegun.Load() {
+			return
+		}
+		for _, p := range b.core.DoubtedPeers() {
+			b.bridgeManager.WatchDoubts(p, b.core.DoubtPatience(p))
+		}
+		for _, n := range b.networks {
+			b.autoStart(n)
+		}
+		if b.file != "" && b.config.CheckPeriod > 0 {
+			b.group.Go("file", b.watchFile)
+		}
+		b.log.Info("ready")
+	})
+}
+
+// Name returns the broker's name.
+func (b *Broker) Name() string { return b.config.Name }
+
+// DataFolder returns the store's directory, or "" if the broker has no store.
+func (b *Broker) DataFolder() string {
+	if b.config.Persistence.Memory {
+		return ""
+	}
+	return b.config.Persistence.Directory
+}
+
+// pid is reported in the status and the log.
+var pid = os.Getpid()

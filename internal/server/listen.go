@@ -1,0 +1,107 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
+	"hopwire/internal/front"
+	"hopwire/internal/link"
+	"hopwire/internal/manage"
+	"hopwire/internal/registry"
+	"hopwire/internal/transport"
+)
+
+// listener is the open port of a transportConnector.
+type listener struct {
+	*front.Listener
+	config *config.Transport
+}
+
+// address returns the configured address, with the actual port if that was 0.
+func (l *listener) address() string { return addressOf(l.config.URI, l.port()) }
+
+func (l *listener) port() string {
+	_, port, err := net.SplitHostPort(l.Addr())
+	if err != nil {
+		return l.config.URI.Port
+	}
+	return port
+}
+
+// addressOf returns a connector's address without options.
+func addressOf(u *config.URI, port string) string {
+	return u.Scheme + "://" + net.JoinHostPort(u.Host, cmp.Or(port, transport.DefaultPort))
+}
+
+// listen opens the ports, and returns the listener for connections from within the process.
+func (b *Broker) listen() (inside *front.Listener, err error) {
+	o := front.Options{Broker: b.core, Hub: b.hub, Group: b.group,
+		Peers: link.NewPeers(b.bridgeManager, b.log), Log: b.log}
+	for _, t := range configcheck.Opened(b.config) {
+		o.Name, o.URI, o.LinkStealing, o.Quota = t.Name, t.URI.Text(), t.LinkStealing, t.Quota
+		if o.Protocol, err = registry.Protocol(t.URI.Scheme); err != nil {
+			return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
+		}
+		l, err := front.Listen(o)
+		if err != nil {
+			if t.Name == t.URI.String() { // unnamed; the error begins with its address
+				return nil, fmt.Errorf("%s: connector %w", t.Pos, err)
+			}
+			return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
+		}
+		b.listeners = append(b.listeners, listener{l, t})
+	}
+	o.Name, o.URI, o.LinkStealing, o.Quota = "vm", "", false, nil
+	b.inside = transport.NewInside(b.config.Name)
+	o.Inside, o.Protocol = b.inside, registry.InProcess()
+	return front.Listen(o)
+}
+
+// configuredURL returns the URI of the first connector, before any port is open.
+func (b *Broker) configuredURL() string {
+	for _, t := range configcheck.Opened(b.config) {
+		return t.URI.String()
+	}
+	return "vm://" + b.config.Name
+}
+
+// Connectors returns the open transport connectors, in the order of the configuration.
+func (b *Broker) Connectors() []manage.Connector {
+	var out []manage.Connector
+	for _, l := range b.listeners {
+		out = append(out, manage.Connector{Name: l.config.Name, Address: l.address()})
+	}
+	return out
+}
+
+// URL returns the address of the broker's first transport connector, or "" if it has none.
+func (b *Broker) URL() string {
+	if len(b.listeners) == 0 {
+		return ""
+	}
+	return b.listeners[0].address()
+}
+
+// Dial connects to the broker from within its process, without a port.
+func (b *Broker) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	c, err := b.inside.Dial(ctx)
+	if errors.Is(err, net.ErrClosed) {
+		return nil, stoppedError{b.config.Name}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("broker %s: %w", b.config.Name, err)
+	}
+	return c, nil
+}
+
+// stoppedError is Dial's error for a broker that has stopped. It wraps net.ErrClosed.
+type stoppedError struct{ name string }
+
+func (e stoppedError) Error() string { return "broker " + e.name + " has stopped" }
+
+func (e stoppedError) Unwrap() error { return net.ErrClosed }

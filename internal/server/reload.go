@@ -1,0 +1,123 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker"
+	"hopwire/internal/config"
+	"hopwire/internal/message"
+)
+
+// virtualSettings are the parts of <broker> that define virtual destinations.
+var virtualSettings = []string{"destinationInterceptors", "useVirtualTopics", "useMirroredQueues",
+	"useTempMirroredQueues"}
+
+func isVirtualSetting(name string) bool { return slices.Contains(virtualSettings, name) }
+
+// reloader applies changes of the configuration file to a running broker
+// (runtimeConfigurationPlugin). Network connectors and virtual destinations can change; anything
+// else needs a restart.
+type reloader struct {
+	b         *Broker
+	last      *config.Broker // the last valid content of the file
+	lastError string         // the current error in the file, which is logged once
+}
+
+// watchFile rereads the file every checkPeriod until the broker stops.
+func (b *Broker) watchFile(ctx context.Context) error {
+	r := reloader{b: b, last: b.config}
+	for ticks := time.Tick(b.config.CheckPeriod); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticks:
+			r.check(ctx)
+		}
+	}
+}
+
+func (r *reloader) check(ctx context.Context) {
+	s, err := r.read()
+	if err != nil {
+		if r.lastError != err.Error() {
+			r.refuse("the broker runs on unchanged: " + err.Error())
+		}
+		r.lastError = err.Error()
+		return
+	}
+	b, old, now := r.b, r.last, s.config.Broker()
+	changed, fixed := old.Differences(now), r.lastError != ""
+	if r.last, r.lastError = now, ""; len(changed) == 0 && !fixed {
+		return
+	}
+	b.log.Info("configuration reloaded", "file", b.file, "changed", strings.Join(changed, ","))
+	for _, line := range s.Notices() {
+		b.log.Info("configuration notice", "notice", line)
+	}
+	if later := slices.DeleteFunc(b.config.Differences(now), func(name string) bool {
+		return name == "networkConnectors" || isVirtualSetting(name)
+	}); len(later) > 0 {
+		r.refuse("restart the broker to apply the change of " + strings.Join(later, ", "))
+	}
+	_, err = askLoop(ctx, b, func(_ string, done func(struct{}, error)) {
+		if slices.ContainsFunc(changed, isVirtualSetting) {
+			b.core.ChangeVirtual(now.Virtual)
+			b.events.Broker(broker.Event{Kind: broker.ByHand, By: b.file,
+				Text: "virtual destinations changed"})
+		}
+		b.replaceNetworks(without(old.Networks, now.Networks), without(now.Networks, old.Networks),
+			func(err error) { done(struct{}{}, err) })
+	})
+	if err != nil && !b.stopBegun.Load() {
+		r.refuse(err.Error())
+	}
+}
+
+// read loads and validates the file as a start would. It must still describe the same broker.
+func (r *reloader) read() (*Setup, error) {
+	c, err := config.LoadAgain(r.b.file, r.b.options.config())
+	if err != nil {
+		return nil, err
+	}
+	if name := c.Broker().Name; name != r.b.Name() {
+		return nil, errors.New("the file now configures another broker, " + name)
+	}
+	return newSetup(c, r.b.options)
+}
+
+func (r *reloader) refuse(what string) {
+	r.b.reloadFailures.Add(1)
+	r.b.log.Warn("configuration change not applied", "reason", string(message.NotReloaded),
+		"file", r.b.file, "what", what)
+}
+
+func without(all, others []*config.Network) []*config.Network {
+	return slices.DeleteFunc(slices.Clone(all),
+		func(n *config.Network) bool { return slices.ContainsFunc(others, n.Same) })
+}
+
+// replaceNetworks removes the connectors that left the file, and then starts the new ones. A new
+// connector replaces one of the same name that an operator added.
+func (b *Broker) replaceNetworks(left, came []*config.Network, done func(error)) {
+	var going []*networkConnector
+	for _, n := range b.networks {
+		namesake := func(c *config.Network) bool { return c.Name == n.Name }
+		if n.addedByOperator && slices.ContainsFunc(came, namesake) ||
+			!n.addedByOperator && slices.ContainsFunc(left, n.Same) {
+			going = append(going, n)
+			b.events.ConnectorChanged(n.Name, "removed", b.file)
+		}
+	}
+	forAll(going, b.removeNetwork, func() {
+		var errs []error
+		for _, c := range came {
+			_, err := b.addNetwork(c, b.file)
+			errs = append(errs, err)
+		}
+		done(errors.Join(errs...))
+	})
+}

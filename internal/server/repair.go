@@ -1,0 +1,59 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"hopwire/internal/broker"
+	"hopwire/internal/message"
+	"hopwire/internal/store/disk"
+)
+
+// Repair replaces a damaged store by a new one with everything that is still readable.
+func (s *Setup) Repair(ctx context.Context) (*disk.Repaired, error) {
+	dir := s.Folder()
+	if dir == "" {
+		return nil, fmt.Errorf("%w: broker %s is not persistent, so it has no store to"+
+			" repair", ErrRefused, s.Name())
+	}
+	if whole, err := filepath.Abs(dir); err == nil {
+		dir = whole
+	}
+	if owner := foreignOwner(dir); owner != "" {
+		return nil, fmt.Errorf("%w: store %s belongs to user %s, who could not open files created by"+
+			" root; repair it as that user: sudo -u %s hopwire repair %s", ErrRefused, dir, owner, owner,
+			s.File())
+	}
+	r, err := disk.Repair(ctx, disk.RepairOptions{Dir: dir,
+		Metas: append(broker.Metas(), metaBrokerID)})
+	if message.KindOf(err) == message.NotFound {
+		err = message.Errorf(message.NotFound, "store %s: not found; run hopwire repair in the broker's"+
+			" working directory, with the same ACTIVEMQ_DATA, ACTIVEMQ_BASE and -D options as hopwire"+
+			" start",
+			dir)
+	}
+	return r, err
+}
+
+// foreignOwner returns the owner of dir if this process runs as root and another user owns dir, and
+// otherwise "". That user could not open files that root creates there.
+func foreignOwner(dir string) string {
+	info, err := os.Stat(dir)
+	if err != nil || os.Geteuid() != 0 {
+		return ""
+	}
+	st, ok := info.Sys().(*syscall.Stat_t)
+	if !ok || st.Uid == 0 {
+		return ""
+	}
+	id := strconv.FormatUint(uint64(st.Uid), 10)
+	if u, err := user.LookupId(id); err == nil {
+		return u.Username
+	}
+	return "#" + id
+}

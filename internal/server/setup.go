@@ -1,0 +1,291 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
+	"hopwire/internal/manage"
+	"hopwire/internal/settings"
+	"hopwire/internal/store/disk"
+)
+
+// Version is Hopwire's version.
+const Version = "0.1.0"
+
+// ErrRefused is wrapped by the error for a configuration that would be unsafe to run, for example
+// because a security setting is not supported.
+var ErrRefused = errors.New("the configuration is refused")
+
+// Options has the fields of hopwire.Options, which documents them. The compiler keeps the two in
+// step, because package hopwire converts between them.
+type Options struct {
+	Compat               int
+	Defines              map[string]string
+	OneHop               bool
+	NoControl            bool
+	NoWait               bool
+	IgnoreSecurity       bool
+	IgnoreUnknownPlugins bool
+	StrictListeners      bool
+	AllowNewConnectors   bool
+	Position             int
+	Log                  *slog.Logger
+	OnWait               func(line string)
+}
+
+func (o Options) withDefaults() Options {
+	if o.Log == nil {
+		o.Log = slog.Default()
+	}
+	if o.OnWait == nil {
+		o.OnWait = func(string) {}
+	}
+	return o
+}
+
+// Setup is the validated configuration of one broker, ready to start.
+type Setup struct {
+	config  *config.Config
+	options Options
+	file    string   // absolute path for reloading; "" if parsed from a text
+	beside  []string // store directories of the brokers in this process
+}
+
+// Load reads a configuration file.
+func Load(path string, o Options) (*Setup, error) {
+	c, err := config.Load(path, o.config())
+	if err != nil {
+		return nil, err
+	}
+	s, err := newSetup(c, o)
+	if err == nil {
+		s.file = absolute(path)
+	}
+	return s, err
+}
+
+// Parse is like Load for a text.
+func Parse(path, text string, o Options) (*Setup, error) {
+	c, err := config.Parse(path, []byte(text), o.config())
+	if err != nil {
+		return nil, err
+	}
+	return newSetup(c, o)
+}
+
+func (o Options) config() config.Options {
+	return config.Options{Compat: o.Compat, Defines: o.Defines, OneHop: o.OneHop}
+}
+
+func newSetup(c *config.Config, o Options) (*Setup, error) {
+	if r := c.Refusals(o.IgnoreSecurity, o.IgnoreUnknownPlugins); len(r) > 0 {
+		lines := refusedSettings{ErrRefused.Error() + ":"}
+		for _, n := range r {
+			lines = append(lines, n.String())
+		}
+		return nil, append(lines, "(to start anyway, add "+strings.Join(overrides(r), " ")+")")
+	}
+	if err := settings.Check(c.Broker(), c.Compat); err != nil {
+		return nil, err
+	}
+	return &Setup{config: c, options: o.withDefaults()}, nil
+}
+
+// refusedSettings is an ErrRefused of several lines.
+type refusedSettings []string
+
+func (r refusedSettings) Error() string        { return strings.Join(r, "\n") }
+func (r refusedSettings) Is(target error) bool { return target == ErrRefused }
+
+// Unwrap returns one error for each line.
+func (r refusedSettings) Unwrap() []error {
+	lines := make([]error, len(r))
+	for i, l := range r {
+		lines[i] = errors.New(l)
+	}
+	return lines
+}
+
+// overrides returns the flags that would allow the refused settings.
+func overrides(refused []config.Notice) []string {
+	var out []string
+	for _, n := range refused {
+		flag := "--ignore-security"
+		if n.Kind == config.UnknownPlugin {
+			flag = "--ignore-unknown-plugins"
+		}
+		if !slices.Contains(out, flag) {
+			out = append(out, flag)
+		}
+	}
+	return out
+}
+
+// Folder returns the absolute path of the store's directory, or "" if the broker has no store.
+func (s *Setup) Folder() string { return configcheck.StoreDirectory(s.config.Broker()) }
+
+// Relative returns the store's directory as configured if that is a relative path, and otherwise
+// "".
+func (s *Setup) Relative() string {
+	if p := s.config.Broker().Persistence; !p.Memory && !filepath.IsAbs(p.Directory) {
+		return p.Directory
+	}
+	return ""
+}
+
+// InUse reports whether another broker, ActiveMQ or Hopwire, holds the lock of the store's
+// directory.
+func (s *Setup) InUse() bool {
+	dir := s.Folder()
+	if dir == "" {
+		return false
+	}
+	lock, err := os.Open(filepath.Join(dir, "lock"))
+	if err != nil { // it was never locked, or the start will report the problem
+		return false
+	}
+	defer lock.Close()
+	return disk.InUse(dir)
+}
+
+// Name returns the broker's name.
+func (s *Setup) Name() string { return s.config.Broker().Name }
+
+// File returns the path of the configuration file.
+func (s *Setup) File() string { return s.config.File }
+
+// Unused returns the names in Options.Defines that no placeholder uses, sorted.
+func (s *Setup) Unused() []string { return s.config.Unused }
+
+// Notices returns one line for each setting that has no effect or deserves attention.
+func (s *Setup) Notices() []string {
+	var lines []string
+	for _, n := range s.config.Notices {
+		lines = append(lines, n.String())
+	}
+	for _, f := range configcheck.UnsupportedDiscovery(s.config.Broker()) {
+		lines = append(lines, f.Line())
+	}
+	return lines
+}
+
+// Remark has the fields of hopwire.Remark, which documents them. The compiler keeps the two in
+// step, because package hopwire converts between them.
+type Remark struct {
+	Ignored bool
+	Text    string
+	Level   string
+}
+
+// Remarks returns the Notices with their severity, except those that Check also returns.
+func (s *Setup) Remarks() []Remark {
+	var out []Remark
+	for _, n := range s.config.Notices {
+		out = append(out, Remark{Ignored: n.Kind != config.Warning,
+			Text: n.Pos.String() + ": " + n.Message(), Level: string(configcheck.LevelOf(n))})
+	}
+	return out
+}
+
+// GuessedBase says which directory is assumed for ${activemq.base} and how to set another.
+func (s *Setup) GuessedBase() string {
+	base := s.config.GuessedBase
+	if base == "" {
+		return ""
+	}
+	text, fix := configcheck.GuessedBase(base)
+	return text + "; " + fix
+}
+
+// Compatibility says which ActiveMQ version's defaults apply, and lists the affected defaults.
+func (s *Setup) Compatibility() []string {
+	level := "defaults of ActiveMQ 5.17"
+	if s.config.Compat >= 6 {
+		level = "defaults of ActiveMQ 5.18 and later"
+	} else if !s.config.CompatGiven {
+		level += " (--compat=6 for later versions)"
+	}
+	return []string{level + ": " +
+		strings.Join(config.CompatDefaults(s.config.Compat), ", ")}
+}
+
+// Check returns the warnings that a start would log, one line each.
+func (s *Setup) Check() (warnings []string, err error) {
+	c := s.config.Broker()
+	for _, f := range append(configcheck.Broker(c), configcheck.Store(c, s.beside)...) {
+		if f.Rule == configcheck.OpenListener && s.options.StrictListeners {
+			return nil, fmt.Errorf("%w: %s (refused by --strict-listeners)", ErrRefused, f.Line())
+		}
+		warnings = append(warnings, f.Line())
+	}
+	return warnings, nil
+}
+
+// Connectors returns the transport connectors that the broker will open.
+func (s *Setup) Connectors() []manage.Connector {
+	var out []manage.Connector
+	for _, t := range configcheck.Opened(s.config.Broker()) {
+		out = append(out, manage.Connector{Name: t.Name, Address: addressOf(t.URI, t.URI.Port)})
+	}
+	return out
+}
+
+// Bridges returns the bridges that the broker will have at its start.
+func (s *Setup) Bridges() []manage.Bridge {
+	var out []manage.Bridge
+	c := s.config.Broker()
+	for _, n := range c.Networks {
+		if n.Agent != nil {
+			b := manage.Bridge{Name: n.Name, URI: n.URI.String(), State: manage.Discovering}
+			if !n.AutoStart {
+				b.State = bridge.Stopped.String()
+			}
+			out = append(out, b)
+		}
+		for _, l := range n.Links {
+			b := manage.Bridge{Name: n.Name, URI: l.Peers[0].URI.String(), Addresses: len(l.Peers)}
+			if !n.AutoStart {
+				b.State = bridge.Stopped.String()
+			}
+			out = append(out, b)
+		}
+	}
+	return append(out, unsupportedBridges(c)...)
+}
+
+// Routing returns the names of the network connectors that reach consumers at any distance between
+// Hopwire brokers.
+func (s *Setup) Routing() (names []string) {
+	for _, n := range configcheck.Routing(s.config.Broker()) {
+		names = append(names, n.Name)
+	}
+	return names
+}
+
+// Meets describes a port that the brokers of both setups need, or returns "".
+func (s *Setup) Meets(o *Setup) string {
+	return configcheck.SamePort(s.config.Broker(), o.config.Broker())
+}
+
+// Beside declares the brokers that run in the same process.
+func (s *Setup) Beside(others ...*Setup) {
+	for _, o := range others {
+		s.beside = append(s.beside, filepath.Clean(o.Folder()))
+	}
+}
+
+// absolute makes a path absolute, for readers in another working directory. "" stays "".
+func absolute(folder string) string {
+	if full, err := filepath.Abs(folder); folder != "" && err == nil {
+		return full
+	}
+	return folder
+}

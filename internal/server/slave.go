@@ -1,0 +1,168 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/control"
+	"hopwire/internal/message"
+	"hopwire/internal/rungroup"
+)
+
+// ErrStopped is wrapped by the error of Open if hopwire stop ended the broker while it waited as a
+// slave.
+var ErrStopped = errors.New("stopped while waiting as slave")
+
+// slave represents a broker while it waits for its store's lock, or for disk space. It then answers
+// on its own control socket, because the one in the store's directory belongs to the master.
+type slave struct {
+	setup  *Setup
+	log    *slog.Logger
+	ctx    context.Context //nolint:containedctx // of the wait, which Stop ends
+	cancel context.CancelCauseFunc
+	server *control.Server
+	group  *rungroup.Group
+
+	mu    sync.Mutex
+	line  string // describes the wait; "" if there is none
+	waits bool   // it waits for the lock
+	over  bool   // opening the store has succeeded or failed
+}
+
+func newSlave(ctx context.Context, s *Setup) *slave {
+	x := &slave{setup: s, log: s.options.Log.With("broker", s.Name())}
+	x.ctx, x.cancel = context.WithCancelCause(ctx)
+	return x
+}
+
+// wait begins the wait for the lock. line names the directory and its holder.
+func (x *slave) wait(line string) {
+	x.note(line, true) // before logging, because a reader of the log may ask at once
+	x.log.Info("waiting as slave", "folder", x.setup.Folder(), "what", line)
+	x.setup.options.OnWait(line)
+}
+
+// full records that the disk is full, which makes a store wait while it opens. It may be called on
+// any goroutine.
+func (x *slave) full(line string) {
+	x.note(line, false)
+	x.log.Error(line)
+}
+
+// note records the reason for waiting and opens the control socket, unless the wait is over.
+func (x *slave) note(line string, forFolder bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.over {
+		return
+	}
+	x.line, x.waits = line, x.waits || forFolder
+	if x.server == nil {
+		x.listen()
+	}
+}
+
+func (x *slave) waitsFor() string {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.line
+}
+
+func (x *slave) listen() {
+	server, socket, err := control.Listen(x.setup.Name(), "", x)
+	if err != nil {
+		x.log.Warn("hopwire status will not list this slave", "error", err)
+		return
+	}
+	x.server, x.group = server, rungroup.New(context.Background())
+	x.group.Go("control of a slave", func(context.Context) error { return server.Serve(socket) })
+}
+
+// end closes the slave's control socket, logs the outcome of the wait and returns err.
+func (x *slave) end(err error) error {
+	defer x.cancel(nil)
+	x.mu.Lock()
+	x.over = true
+	server := x.server
+	x.mu.Unlock()
+	if server != nil {
+		_ = runPhase(func(ctx context.Context) error { server.Close(ctx); return nil })
+		if lost := x.group.Wait(); lost != nil {
+			x.log.Warn("the slave's control socket failed", "error", lost)
+		}
+	}
+	switch {
+	case x.waits && err == nil:
+		x.log.Info("took over", "folder", x.setup.Folder())
+	case x.waits:
+		why := err
+		if cause := context.Cause(x.ctx); cause != nil {
+			why = cause // the log already names the lock's holder
+		}
+		x.log.Info("stopped while waiting as slave", "folder", x.setup.Folder(), "why", why.Error())
+	}
+	return err
+}
+
+func (x *slave) errNotStarted() error {
+	return message.Errorf(message.Unavailable, "the broker has not started yet: %s", x.waitsFor())
+}
+
+// Presence implements manage.Subject.
+func (x *slave) Presence() *manage.Presence { return &manage.Presence{Waits: x.waitsFor()} }
+
+// Status implements manage.Subject.
+func (x *slave) Status(context.Context) (*manage.Status, error) {
+	return &manage.Status{Broker: x.setup.Name(), Version: Version, PID: pid,
+		Position: x.setup.options.Position, DataFolder: absolute(x.setup.Folder()),
+		Waits: x.waitsFor()}, nil
+}
+
+// Explain implements manage.Subject.
+func (x *slave) Explain(context.Context, string, string) (*manage.Explanation, error) {
+	return nil, x.errNotStarted()
+}
+
+// Decide implements manage.Subject.
+func (x *slave) Decide(context.Context, string, bool) error {
+	return x.errNotStarted()
+}
+
+// Steer implements manage.Subject.
+func (x *slave) Steer(context.Context, string, string) ([]string, error) {
+	return nil, x.errNotStarted()
+}
+
+// Purge implements manage.Subject.
+func (x *slave) Purge(context.Context, string) (*manage.Purged, error) {
+	return nil, x.errNotStarted()
+}
+
+// Remove implements manage.Subject.
+func (x *slave) Remove(context.Context, string) (*manage.Removed, error) {
+	return nil, x.errNotStarted()
+}
+
+// AdoptDurable implements manage.Subject.
+func (x *slave) AdoptDurable(context.Context, string, string, string) (*manage.Adopted, error) {
+	return nil, x.errNotStarted()
+}
+
+// RemoveDurable implements manage.Subject.
+func (x *slave) RemoveDurable(context.Context, string, string) (*manage.Removed, error) {
+	return nil, x.errNotStarted()
+}
+
+// Stop implements manage.Subject.
+func (x *slave) Stop() { x.cancel(stopRequestError{}) }
+
+// stopRequestError ends a wait at the request of hopwire stop.
+type stopRequestError struct{}
+
+func (stopRequestError) Error() string { return "requested by hopwire stop" }
+
+// Is makes it an ErrStopped.
+func (stopRequestError) Is(target error) bool { return target == ErrStopped }

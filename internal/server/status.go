@@ -1,0 +1,189 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/broker"
+	"hopwire/internal/config"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/internal/session"
+)
+
+// Bridges returns the state of the bridges.
+func (b *Broker) Bridges() []manage.Bridge {
+	ctx, cancel := context.WithTimeout(context.Background(), phaseTimeout)
+	defer cancel()
+	var out []manage.Bridge
+	if !b.loop.Call(ctx, func() { out = b.bridges() }) {
+		return nil // the loop may still write to out
+	}
+	return out
+}
+
+// bridges runs on the loop.
+func (b *Broker) bridges() []manage.Bridge {
+	out := b.discoveryRows()
+	for _, c := range b.visibleBridges() {
+		out = append(out, manage.FromBridge(c.Status(), b.loop.Mono()))
+	}
+	out = append(out, unsupportedBridges(b.config)...)
+	for _, a := range b.bridgeManager.Accepted() {
+		out = append(out, manage.FromBridge(a.Status(), b.loop.Mono()))
+	}
+	for _, a := range b.bridgeManager.Away() {
+		out = append(out, manage.FromBridge(a.Status(), b.loop.Mono()))
+	}
+	return out
+}
+
+// Status returns a snapshot of the broker.
+func (b *Broker) Status(ctx context.Context) (*manage.Status, error) {
+	s := &manage.Status{Version: Version, PID: pid, Compat: b.compat,
+		DataFolder: absolute(b.DataFolder()), Position: b.options.Position,
+		UptimeMs: time.Since(b.started).Milliseconds()}
+	for _, l := range b.listeners {
+		s.Connectors = append(s.Connectors, manage.Connector{Name: l.config.Name,
+			Address: l.address()})
+	}
+	var core broker.Status
+	var f session.FrameStats
+	var orphans []bridge.Orphan
+	bridgeReasons := map[int][]string{}
+	if !b.loop.Call(ctx, func() {
+		core, f, s.Bridges = b.core.Status(), b.hub.FrameStats(), b.bridges()
+		orphans = b.bridgeManager.Orphans()
+		for i := range core.Destinations {
+			if d := &core.Destinations[i]; slices.Contains(d.Waits, message.NoConsumer) {
+				bridgeReasons[i] = b.bridgeReasons(d.Name)
+			}
+		}
+	}) {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		return nil, b.errStopped()
+	}
+	s.FromBroker(core, b.serverReasons(f))
+	s.MarkOrphans(orphans)
+	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
+	for i, waits := range bridgeReasons {
+		s.Destinations[i].Waits = append(s.Destinations[i].Waits, waits...)
+	}
+	return s, nil
+}
+
+// Explain says why the messages of a queue wait.
+func (b *Broker) Explain(ctx context.Context, queue, id string) (*manage.Explanation, error) {
+	name, err := parseName(queue)
+	if err != nil {
+		return nil, err
+	}
+	var wanted *message.MessageID
+	if id != "" {
+		m := message.ParseMessageID(id)
+		wanted = &m
+	}
+	answer := make(chan *broker.Explanation, 1)
+	ways := make(chan []manage.ExplanationOfWay, 1)
+	ok := b.loop.Post(func() {
+		ways <- b.explainBridges(name)
+		b.core.Explain(name, wanted, func(e *broker.Explanation) { answer <- e })
+	})
+	if !ok {
+		return nil, b.errStopped()
+	}
+	select {
+	case e := <-answer:
+		if e == nil || wanted != nil && !e.Found {
+			what := name.String()
+			if wanted != nil {
+				what = "message " + id + " on " + what
+			}
+			return nil, message.Errorf(message.NotFound, "broker %s has no %s", b.config.Name, what)
+		}
+		x := manage.FromExplanation(b.config.Name, e)
+		x.Ways = <-ways
+		return x, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-b.done:
+		return nil, b.errStopped()
+	}
+}
+
+// bridgeReasons returns the distinct reasons why bridges forward nothing from a destination:
+// temporary ones first, then those that the configuration causes. It runs on the loop.
+func (b *Broker) bridgeReasons(name message.Destination) []string {
+	var passing, lasting []string
+	for _, w := range b.explainBridges(name) {
+		to := &passing
+		switch message.Reason(w.Reason) {
+		case message.Excluded, message.NotIncluded, message.SelfConnect, message.TTLConsumer:
+			to = &lasting
+		}
+		if !slices.Contains(*to, w.Reason) {
+			*to = append(*to, w.Reason)
+		}
+	}
+	return append(passing, lasting...)
+}
+
+// explainBridges explains each bridge that forwards nothing from a destination. It runs on the
+// loop.
+func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOfWay {
+	out := b.explainDiscovery()
+	add := func(which string, r message.Reason, said string, st bridge.Status) {
+		w := manage.ExplanationOfWay{Bridge: which, Reason: string(r)}
+		switch r {
+		case "":
+			return
+		case message.AccessDenied, message.RemoteDenied, message.DemandUnseen, message.TTLConsumer:
+			w.Text = said
+		}
+		if x := manage.FromBridge(st, b.loop.Mono()); r == message.BridgeDown ||
+			st.State == bridge.Backoff {
+			w.State, w.Error, w.Attempt, w.NextTryMs = x.State, x.Error, x.Attempt, x.NextTryMs
+			w.SinceMs = x.SinceMs
+		}
+		out = append(out, w)
+	}
+	for _, c := range b.visibleBridges() {
+		s := c.Status()
+		add(s.Name+" to "+s.URI, c.Explain(name), c.Said(name), s)
+	}
+	for _, a := range b.bridgeManager.Accepted() {
+		s := a.Status()
+		add(s.Name+" of "+s.Peer.Name, a.Explain(name), a.Said(name), s)
+	}
+	for _, a := range b.bridgeManager.Away() {
+		s := a.Status()
+		add(s.Name+" of "+s.Peer.Name, a.Explain(name), "", s)
+	}
+	return out
+}
+
+// serverReasons returns the counters of reason codes that arise outside the core.
+func (b *Broker) serverReasons(f session.FrameStats) map[message.Reason]int64 {
+	refused := int64(0)
+	for _, l := range b.listeners {
+		refused += l.Refused()
+	}
+	return map[message.Reason]int64{message.FrameMemory: f.Waited, message.FrameSlow: f.Slow,
+		message.ConnectionLimit: refused, message.DiscoveryFailed: b.announceFailures.Load(),
+		message.NotReloaded: b.reloadFailures.Load()}
+}
+
+// unsupportedBridges returns a status row for each network connector that Hopwire does not support.
+func unsupportedBridges(c *config.Broker) (out []manage.Bridge) {
+	for _, u := range c.Unserved {
+		out = append(out, manage.Bridge{Name: cmp.Or(u.Name, u.URI), URI: u.URI,
+			State: manage.NotHonoured, Error: fmt.Sprintf("line %d: %s", u.Pos.Line, u.Why)})
+	}
+	return out
+}

@@ -1,0 +1,163 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"hopwire/internal/message"
+)
+
+// phaseTimeout limits each phase of a clean stop.
+const phaseTimeout = 10 * time.Second
+
+// failedTimeout is how long pending writes are awaited after the store or the temp store has
+// failed. The other of the two has finished by then.
+const failedTimeout = 2 * time.Second
+
+// Stop begins a clean stop and returns at once.
+func (b *Broker) Stop() { b.requestStop("asked to by the program") }
+
+// Wait blocks until the broker has stopped.
+func (b *Broker) Wait() error {
+	<-b.done
+	return b.err
+}
+
+// watch waits for a reason to stop, and then shuts the broker down.
+func (b *Broker) watch(ctx context.Context, failed <-chan error) {
+	var err error
+	select {
+	case <-ctx.Done():
+		b.log.Info("stopping", "why", context.Cause(ctx).Error())
+	case why := <-b.stopping:
+		b.log.Info("stopping", "why", why)
+	case err = <-failed:
+		err = fmt.Errorf("the store failed: %w", err)
+		b.log.Error("stopping", "why", err.Error())
+	}
+	b.shutdown(err)
+}
+
+// errStopped is the error for a request to a broker that has stopped.
+func (b *Broker) errStopped() error {
+	return message.Errorf(message.Unavailable, "broker %s has stopped", b.config.Name)
+}
+
+// shutdown stops the broker in the phases that the package comment lists. cause is the failure of
+// the store or the temp store, or nil for a clean stop.
+func (b *Broker) shutdown(cause error) {
+	b.stopBegun.Store(true)
+	if b.withdraw != nil {
+		b.withdraw()
+	}
+	for _, l := range b.listeners {
+		l.Close()
+	}
+	if b.inside != nil {
+		_ = b.inside.Close() // it never fails
+	}
+	failed := cause
+	if cause == nil {
+		cause = errors.Join(runPhase(b.stopBridges), b.stopCore(), runPhase(b.hub.Flushed))
+	}
+	b.group.Stop()
+	timeout := phaseTimeout
+	if failed != nil {
+		timeout = failedTimeout
+	}
+	errs := []error{cause, b.group.Wait(), within(timeout, b.committer.Close)}
+	b.loops.Stop()
+	errs = append(errs, b.loops.Wait(), b.store.Close())
+	if err := b.tempStore.remove(); err != nil {
+		b.log.Warn("the temp store could not be removed; the next start removes it", "error", err)
+	}
+	b.events.Flush()
+	if b.control != nil {
+		_ = runPhase(func(ctx context.Context) error { b.control.Close(ctx); return nil })
+	}
+	b.err = errors.Join(append(errs, b.controls.Wait())...)
+	if failed != nil {
+		b.err = failed // the other errors are its consequences
+	}
+	b.log.Info("stopped")
+	close(b.done)
+}
+
+// runPhase runs one phase of a stop with phaseTimeout.
+func runPhase(phase func(context.Context) error) error { return within(phaseTimeout, phase) }
+
+func within(most time.Duration, phase func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), most)
+	defer cancel()
+	return phase(ctx)
+}
+
+// stopper is an outbound or an accepted bridge.
+type stopper interface{ Stop(done func()) }
+
+// stopBridges stops all bridges and waits for their peers' answers.
+func (b *Broker) stopBridges(ctx context.Context) error {
+	return b.onLoop(ctx, "not all peers confirmed their messages", func(done func()) {
+		b.core.LeaveCluster()
+		var all []stopper
+		for _, c := range b.connectors {
+			all = append(all, c)
+		}
+		for _, a := range b.bridgeManager.Accepted() {
+			all = append(all, a)
+		}
+		forAll(all, stopper.Stop, done)
+	})
+}
+
+// stopCore disconnects the clients and makes the last writes durable. Each of the core's phases has
+// its own timeout.
+func (b *Broker) stopCore() error {
+	next, done := make(chan struct{}, 1), make(chan struct{})
+	b.loop.Post(func() {
+		b.core.Stop(func() {
+			select {
+			case next <- struct{}{}:
+			default: // the previous signal is still pending
+			}
+		}, func() { close(done) })
+	})
+	if !awaitPhases(next, done) {
+		return b.errTimeout("not all pending writes and answers were completed")
+	}
+	return nil
+}
+
+// awaitPhases waits for done. Each signal on next begins another phase. It reports false if a phase
+// exceeds phaseTimeout.
+func awaitPhases(next, done <-chan struct{}) bool {
+	for {
+		select {
+		case <-next:
+		case <-done:
+			return true
+		case <-time.After(phaseTimeout):
+			return false
+		}
+	}
+}
+
+// errTimeout is the error of a phase that exceeded phaseTimeout.
+func (b *Broker) errTimeout(what string) error {
+	return fmt.Errorf("%s within %s", what, phaseTimeout)
+}
+
+// onLoop runs a phase of a stop on the loop and waits until it calls done. If ctx ends first, the
+// error has the text otherwise.
+func (b *Broker) onLoop(ctx context.Context, otherwise string, phase func(done func())) error {
+	done := make(chan struct{})
+	b.loop.Post(func() { phase(func() { close(done) }) })
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return b.errTimeout(otherwise)
+	}
+}

@@ -1,0 +1,120 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/broker"
+	"hopwire/internal/config"
+	"hopwire/internal/message"
+	"hopwire/internal/persistence"
+	"hopwire/internal/registry"
+	"hopwire/internal/settings"
+	"hopwire/internal/store"
+)
+
+// metaBrokerID is the name of the store metadata that holds the broker's id.
+const metaBrokerID = "brokerId"
+
+// openStore opens the broker's store, waiting as a slave if necessary, and returns it with the
+// broker's id.
+func (s *Setup) openStore(ctx context.Context, c *config.Broker,
+	fatal func(error)) (store.Store, message.BrokerID, error) {
+	fresh := newBrokerID(time.Now())
+	if c.ID != "" {
+		fresh = message.BrokerID(c.ID)
+	}
+	open, err := registry.Store(c.Persistence.Adapter())
+	if err != nil {
+		return nil, "", err
+	}
+	slave := newSlave(ctx, s)
+	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.Folder(),
+		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
+		Log: s.options.Log, OnWait: slave.wait, OnFull: slave.full, OnFatal: fatal})
+	err = slave.end(err)
+	if err != nil {
+		return nil, "", err
+	}
+	if c.Persistence.Memory {
+		return st, fresh, nil // it is empty, and keeps nothing for the next start
+	}
+	if c.DeleteAllMessagesOnStartup {
+		err = deleteAll(st)
+	}
+	id := fresh
+	if err == nil {
+		id, err = keepID(st, fresh, c.ID != "")
+	}
+	if err != nil {
+		if errors.Is(err, ErrRefused) {
+			err = fmt.Errorf("%s: %w", c.Pos, err)
+		}
+		return nil, "", errors.Join(err, st.Close())
+	}
+	return st, id, nil
+}
+
+// keepID returns the broker id that the store has, or stores fresh in a new store or if the id is
+// configured. It refuses to change the id of a store with destinations: their duplicate-detection
+// records and forward marks depend on how often the broker's own id is in a message's path. Those
+// records cannot be listed without knowing their peers, so any destination counts.
+func keepID(st store.Store, fresh message.BrokerID, configured bool) (message.BrokerID, error) {
+	old, err := st.Meta(metaBrokerID)
+	if err != nil {
+		return "", err
+	}
+	if old != nil && !configured {
+		return message.BrokerID(old), nil
+	}
+	if string(old) == string(fresh) {
+		return fresh, nil
+	}
+	if old != nil {
+		switch headers, err := st.Headers(); {
+		case err != nil:
+			return "", err
+		case len(headers) > 0:
+			return "", fmt.Errorf("%w: brokerId is %s, but the store belongs to %s and has"+
+				" destinations (%d): under another id their messages could be delivered twice; restore or"+
+				" remove brokerId, or use an empty data directory",
+				ErrRefused, fresh, old, len(headers))
+		}
+	}
+	return fresh, st.Apply([]*store.Batch{{Ops: []store.Op{
+		{Kind: store.PutMeta, Name: metaBrokerID, Value: []byte(fresh)}}}})
+}
+
+// deleteAll removes all destinations of a store, for deleteAllMessagesOnStartup.
+func deleteAll(st store.Store) error {
+	headers, err := st.Headers()
+	if err != nil || len(headers) == 0 {
+		return err
+	}
+	next, err := broker.NextDest(st)
+	if err != nil {
+		return err
+	}
+	return st.Apply([]*store.Batch{{Ops: broker.DropAll(headers, next)}})
+}
+
+// brokerIDs counts the ids that this process has made.
+var brokerIDs atomic.Uint32
+
+// newBrokerID makes an id in ActiveMQ's form, ID:host-port-time-instance:1; it is kept in the
+// store. Apache.NMS builds a GUID from the four numbers, and needs the port to fit 31 bits and the
+// instance 15. The port is a random number here: it separates processes that have the same host
+// name and start in the same millisecond.
+func newBrokerID(now time.Time) message.BrokerID {
+	host, err := os.Hostname()
+	if err != nil || host == "" {
+		host = "localhost"
+	}
+	return message.BrokerID(fmt.Sprintf("ID:%s-%d-%d-%d:1", host, rand.Int32(), now.UnixMilli(),
+		(brokerIDs.Add(1)-1)%(1<<15)))
+}

@@ -1,0 +1,60 @@
+package hopwire
+
+import "hopwire/internal/manage"
+
+// The types of Broker.Status and Broker.Explain. hopwire status --json prints the same values, and
+// docs/reference/status-json.md describes every field. Times are in milliseconds, and sizes count
+// messages unless their name ends in Bytes. To list the fields of a type, run for example
+//
+// go doc hopwire/internal/manage.Status
+type (
+	// Status is a snapshot of a broker; see Broker.Status.
+	Status = manage.Status
+	// List is a slice that is [] rather than null in JSON when it is empty.
+	List[T any] = manage.List[T]
+	// Totals are a broker's counters since its start.
+	Totals = manage.Totals
+	// ReasonCount is how often something was refused, dropped or suppressed for one reason.
+	ReasonCount = manage.ReasonCount
+	// Connector is a transport connector whose port is open.
+	Connector = manage.Connector
+	// Destination is a queue or topic, with its counters and users.
+	Destination = manage.Destination
+	// Subscription is a durable subscription.
+	Subscription = manage.Subscription
+	// Transaction is a prepared XA branch.
+	Transaction = manage.Transaction
+
+	// Bridge is a network bridge; see Broker.Bridges and Setup.Bridges.
+	Bridge = manage.Bridge
+	// Demand is a bridge's subscription to one destination.
+	Demand = manage.Demand
+	// Parked is a destination that a bridge has paused because the peer refuses its messages.
+	Parked = manage.Parked
+	// Incoming is a one-way bridge from a peer to this broker.
+	Incoming = manage.Incoming
+
+	// Explanation says why the messages of a queue wait; see Broker.Explain.
+	Explanation = manage.Explanation
+	// ExplanationRow is one reason, with the number of messages to which it applies.
+	ExplanationRow = manage.ExplanationRow
+	// Oldest is the oldest message of an ExplanationRow.
+	Oldest = manage.Oldest
+	// ExplanationOfWay says why a bridge forwards nothing from the queue.
+	ExplanationOfWay = manage.ExplanationOfWay
+	// Refusal is an access to a destination that was denied to a user.
+	Refusal = manage.Refusal
+
+	// Purged is the result of Broker.Purge.
+	Purged = manage.Purged
+	// Adopted is the result of Broker.AdoptDurable.
+	Adopted = manage.Adopted
+	// Removed is the result of Broker.Remove and Broker.RemoveDurable.
+	Removed = manage.Removed
+)
+
+// NotHonoured is the State of a Bridge whose kind of network connector is not supported.
+const NotHonoured = manage.NotHonoured
+
+// Discovering is the State of the Bridge that represents a connector with a discovery agent.
+const Discovering = manage.Discovering
