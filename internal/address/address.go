@@ -1,10 +1,9 @@
-// Package address takes the URIs apart by which brokers are reached: scheme://host:port?options,
-// and lists of them, scheme:(uri,uri)?options. Which schemes, options and lists there are is known
-// to who calls it.
+// Package address parses the URIs of brokers, scheme://host:port?options, and lists of them,
+// scheme:(uri,uri)?options. The caller decides which schemes, options and lists are valid.
 //
-// No error shows what may be secret. In a password the characters that take URIs and lists apart
-// are written in hexadecimal: / is %2F, and so are , ( ) ? and @. Where they are not, what stands
-// before an @, or where a port should be, is taken for a secret; digits that may be a port are not.
+// Errors never show text that may be secret. In a password, the delimiters / , ( ) ? and @ must be
+// percent-encoded. In case they are not, any text before an @, or other than digits in the place of
+// a port, is treated as secret.
 package address
 
 import (
@@ -12,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -19,19 +19,19 @@ import (
 // Address is one URI.
 type Address struct {
 	Scheme string // lower case
-	Host   string // without the brackets of IPv6; "" when the URI has none
-	Port   string // from 0 to 65535; "" when the URI has none
-	Path   string // behind the host, with its "/"; behind the scheme where there is no "//"
+	Host   string // without IPv6 brackets; "" if there is none
+	Port   string // from 0 to 65535; "" if there is none
+	Path   string // after the host, with its "/"; after the scheme if Bare
 	Query  string // the options, as written
-	Bare   bool   // no "//" behind the scheme
-	User   bool   // a user stands before the host; nobody reads it
+	Bare   bool   // no "//" follows the scheme
+	User   bool   // user information precedes the host; it is ignored
 }
 
 var errSeveral = errors.New("only one address is allowed here; put several in a list, as in" +
 	" failover:(tcp://a:61616,tcp://b:61616)")
 
-// Split takes a URI apart that is no list. The error says what is wrong and what to write, and
-// leaves it to the caller to show the URI (see Shown).
+// Split parses a URI that is not a list. The error says what is wrong and how to fix it, but does
+// not contain the URI: use Shown for that.
 func Split(text string) (Address, error) {
 	text, query, _ := strings.Cut(strings.TrimSpace(text), "?")
 	a := Address{Query: query}
@@ -42,9 +42,9 @@ func Split(text string) (Address, error) {
 	_, notPort := strconv.Atoi(rest)
 	switch {
 	case text == "":
-		return a, wrong("the address is empty")
+		return a, syntaxError("the address is empty")
 	case !found || !IsScheme(scheme) || notPort == nil:
-		return a, wrong("the scheme is missing")
+		return a, syntaxError("the scheme is missing")
 	}
 	a.Scheme = strings.ToLower(scheme)
 	host, found := strings.CutPrefix(rest, "//")
@@ -55,11 +55,11 @@ func Split(text string) (Address, error) {
 	given := host
 	host, a.Path = authority(given)
 	a.User = !strings.HasPrefix(given, host+a.Path)
-	return a, a.read(host)
+	return a, a.setHostPort(host)
 }
 
-// authority takes apart what follows the //: host:port and the path. A user before them no broker
-// reads. Its password may have a slash, if what is before that cannot be a host.
+// authority splits the text after "//" into host:port and path, and drops any user information. A
+// slash is taken as part of a password if the text before it cannot be a host.
 func authority(text string) (host, path string) {
 	host = text
 	if i := strings.IndexByte(text, '/'); i >= 0 {
@@ -74,25 +74,25 @@ func authority(text string) (host, path string) {
 	return host, path
 }
 
-// isHost reports whether a text may be host:port, or a host.
+// isHost reports whether text is a valid host or host:port.
 func isHost(text string) bool {
 	var a Address
-	return a.read(text) == nil
+	return a.setHostPort(text) == nil
 }
 
-// Reachable is the error of a URI that leads to no host.
+// Reachable returns an error if the URI has no host.
 func (a Address) Reachable() error {
 	switch {
 	case a.Bare:
-		return wrong("// is missing after %s:", a.Scheme)
+		return syntaxError("// is missing after %s:", a.Scheme)
 	case a.Host == "":
-		return wrong("the host is missing")
+		return syntaxError("the host is missing")
 	}
 	return nil
 }
 
-// read takes host:port, which may be missing.
-func (a *Address) read(text string) error {
+// setHostPort parses host:port. Both parts are optional.
+func (a *Address) setHostPort(text string) error {
 	host, port, err := net.SplitHostPort(text)
 	switch {
 	case err == nil:
@@ -100,29 +100,29 @@ func (a *Address) read(text string) error {
 	case strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]"):
 		a.Host = text[1 : len(text)-1]
 	case strings.ContainsAny(text, "[]"):
-		return wrong("the brackets do not match (an IPv6 address looks like [::1]:61616)")
+		return syntaxError("the brackets do not match (an IPv6 address looks like [::1]:61616)")
 	case strings.Contains(text, ","):
 		return errSeveral
 	case strings.Count(text, ":") > 1:
-		return wrong("an IPv6 address needs brackets, as in tcp://[::1]:61616")
+		return syntaxError("an IPv6 address needs brackets, as in tcp://[::1]:61616")
 	default:
 		a.Host = text
 	}
 	if a.Port != "" || err == nil {
 		n, err := strconv.Atoi(a.Port)
 		if err != nil || n < 0 || n > 65535 {
-			return wrong("%s is not a port from 0 to 65535", shownPort(a.Port))
+			return syntaxError("%s is not a port from 0 to 65535", shownPort(a.Port))
 		}
 		a.Port = strconv.Itoa(n)
 	}
 	if strings.ContainsAny(a.Host, " \t\r\n\"'<>\\,;()") {
-		return wrong("%q is not a host name", a.Host)
+		return syntaxError("%q is not a host name", a.Host)
 	}
 	return nil
 }
 
-// shownPort is what stands where a port should, as errors show it: it may be of a password that is
-// not written as it should be.
+// shownPort describes an invalid port for an error. It shows only digits, because other text may be
+// part of an unescaped password.
 func shownPort(text string) string {
 	if isNumber(text) {
 		return strconv.Quote(text)
@@ -130,14 +130,14 @@ func shownPort(text string) string {
 	return "the text after the host's colon"
 }
 
-// isNumber reports whether a text has digits alone.
+// isNumber reports whether text has only digits.
 func isNumber(text string) bool { return strings.Trim(text, "0123456789") == "" }
 
-func wrong(format string, args ...any) error {
+func syntaxError(format string, args ...any) error {
 	return fmt.Errorf(format+"; use tcp://host:port", args...)
 }
 
-// IsScheme reports whether a text may be a URI's scheme, in either case.
+// IsScheme reports whether s is a valid URI scheme, in any letter case.
 func IsScheme(s string) bool {
 	for i, r := range strings.ToLower(s) {
 		if (r < 'a' || r > 'z') && (i == 0 || !strings.ContainsRune("0123456789+-.", r)) {
@@ -147,12 +147,12 @@ func IsScheme(s string) bool {
 	return s != ""
 }
 
-// IsList reports whether what follows a scheme is a list in parentheses.
+// IsList reports whether the text after a scheme is a list in parentheses.
 func IsList(rest string) bool { return strings.HasPrefix(strings.TrimPrefix(rest, "//"), "(") }
 
-// Members takes a list apart that follows a scheme: "(a,b)?options", or "a,b", whose last member
-// has the options. Members may be lists; empty ones are left out. tail is what stands behind the
-// parentheses.
+// Members splits the list that follows a scheme: "(a,b)?options", or "a,b", where options belong to
+// the last member. Members may be lists themselves, and empty ones are skipped. tail is the text
+// after the parentheses.
 func Members(rest string) (members []string, tail string, err error) {
 	list := strings.TrimPrefix(rest, "//")
 	if strings.HasPrefix(list, "(") {
@@ -188,7 +188,7 @@ func Members(rest string) (members []string, tail string, err error) {
 	return members, tail, nil
 }
 
-// Closing gives the index of the ) that matches the ( at 0, -1 without one.
+// Closing returns the index of the ")" that matches the "(" at index 0, or -1.
 func Closing(s string) int {
 	depth := 0
 	for i := range len(s) {
@@ -207,7 +207,7 @@ func Closing(s string) int {
 var errPercent = errors.New("% must be followed by two hexadecimal digits; write %25 for a " +
 	"percent sign")
 
-// Path decodes the path of a URI, as Java does: a plus is one.
+// Path decodes the path of a URI. As in Java, "+" stays a plus sign.
 func Path(text string) (string, error) {
 	path, err := url.PathUnescape(text)
 	if err != nil {
@@ -219,9 +219,8 @@ func Path(text string) (string, error) {
 // Option is one option of a URI, decoded.
 type Option struct{ Name, Value string }
 
-// Options decodes a query in the order written, as ActiveMQ does: an ampersand separates, a plus is
-// a blank, an option without "=" has the value "". An ampersand may be written as XML does, also
-// twice over.
+// Options decodes a query in its written order, as ActiveMQ does: "&" separates, "+" is a space,
+// and an option without "=" has the value "". The separator may also be written "&amp;".
 func Options(query string) ([]Option, error) {
 	var out []Option
 	for i, pair := range strings.Split(query, "&") {
@@ -239,4 +238,67 @@ func Options(query string) ([]Option, error) {
 		out = append(out, Option{plain, value})
 	}
 	return out, nil
+}
+
+// listStart matches the beginning of a list.
+var listStart = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]*:\(`)
+
+// hostPort matches a host with an optional numeric port, or an IPv6 address even without brackets.
+var hostPort = regexp.MustCompile(
+	`^([^:]*(:[0-9]*)?|[0-9a-fA-F:.]*|\[[0-9a-fA-F:.]*(%[0-9A-Za-z]+)?\]?(:[0-9]*)?)$`)
+
+// Shown returns a URI, or a list of them, without the parts that may be secret, for use in
+// messages. It removes options and any text before an "@", and replaces a non-numeric port by
+// "...".
+func Shown(uri string) string {
+	var out strings.Builder
+	zone, _, _ := strings.Cut(uri, "//")
+	if at := strings.LastIndexByte(zone, '@'); at >= 0 { // a URI without its scheme
+		out.WriteString(listStart.FindString(uri))
+		uri = uri[at+1:]
+	}
+	for uri != "" {
+		i := strings.IndexByte(uri, '?')
+		if j := strings.Index(uri, "//"); j >= 0 && (i < 0 || j < i) {
+			out.WriteString(uri[:j+2])
+			var host string
+			host, uri = shownHost(uri[j+2:])
+			out.WriteString(host)
+			continue
+		}
+		if i < 0 {
+			out.WriteString(uri)
+			break
+		}
+		out.WriteString(uri[:i])
+		if uri = uri[i:]; strings.ContainsAny(uri, "),") {
+			uri = uri[strings.IndexAny(uri, "),"):]
+		} else {
+			uri = ""
+		}
+	}
+	return out.String()
+}
+
+// shownHost returns the displayable host:port at the start of the text after "//", and the rest.
+func shownHost(text string) (host, rest string) {
+	zone, _, _ := strings.Cut(text, "//") // the next URI has its own host
+	before, _, _ := strings.Cut(zone, "?")
+	at := strings.LastIndexByte(before, '@')
+	if at < 0 && !hostPort.MatchString(untilAny(before, "/(),")) {
+		at = strings.LastIndexByte(zone, '@') // the "?" is part of the password
+	}
+	text = text[at+1:]
+	if host = untilAny(text, "/(),?"); hostPort.MatchString(host) {
+		return host, text[len(host):]
+	}
+	return untilAny(host, ":") + ":...", text[len(untilAny(text, "),?")):]
+}
+
+// untilAny returns the text before the first of chars.
+func untilAny(text, chars string) string {
+	if i := strings.IndexAny(text, chars); i >= 0 {
+		return text[:i]
+	}
+	return text
 }

@@ -1,6 +1,6 @@
 // Package discovery finds the addresses of other brokers, by ActiveMQ's multicast protocol or in
-// the DNS, and makes this broker's own known. It makes no bridges: an Agent tells what it sees, and
-// never gives up.
+// the DNS, and announces this broker's address. An [Agent] only reports the addresses that it sees,
+// and retries for ever after a failure. Package server creates the bridges.
 package discovery
 
 import (
@@ -9,37 +9,37 @@ import (
 	"time"
 )
 
-// MaxPeers bounds the addresses that one agent keeps.
+// MaxPeers limits the addresses that one agent keeps.
 const MaxPeers = 256
 
 // Agent looks for brokers.
 type Agent interface {
-	// Watch calls tell whenever the view has changed, until the context ends.
-	Watch(ctx context.Context, tell func(View))
+	// Watch calls report whenever the view has changed, until ctx ends.
+	Watch(ctx context.Context, report func(View))
 }
 
-// View is what an agent knows at one moment.
+// View is an agent's current knowledge.
 type View struct {
 	Peers   []string // scheme://host:port, sorted; len(Peers) <= MaxPeers
-	Trouble string   // why it cannot look now; Peers are those that it saw last
-	Refused int64    // announcements and addresses that were not taken, since Watch began
-	Why     string   // of the last of them
+	Failure string   // the current failure; Peers are then the last known ones
+	Refused int64    // announcements and addresses rejected since Watch began
+	Why     string   // the reason for the last rejection
 }
 
 func (v *View) refuse(why string) { v.Refused, v.Why = v.Refused+1, why }
 
-// changes gives a tell that passes on only what differs from the view before.
-func changes(tell func(View)) func(View) {
+// onlyChanges wraps report so that it is called only for a view that differs from the previous one.
+func onlyChanges(report func(View)) func(View) {
 	var last View
 	return func(v View) {
-		if v.Trouble != last.Trouble || v.Refused != last.Refused || !slices.Equal(v.Peers, last.Peers) {
+		if v.Failure != last.Failure || v.Refused != last.Refused || !slices.Equal(v.Peers, last.Peers) {
 			last = v
-			tell(v)
+			report(v)
 		}
 	}
 }
 
-// every calls f at once, and again each time that d has passed, until the context ends.
+// every calls f at once and then every d, until ctx ends.
 func every(ctx context.Context, d time.Duration, f func()) {
 	tick := time.NewTicker(d)
 	defer tick.Stop()

@@ -39,12 +39,12 @@ var datagrams = map[string]string{
 	head + "failover:(tcp://a:1,tcp://b:1)":   "[] 1",
 }
 
-func newRoster() *roster { return &roster{group: "g", heard: map[string]time.Time{}} }
+func newRoster() *roster { return &roster{group: "g", lastSeen: map[string]time.Time{}} }
 
 func after(datagram string) View {
 	r := newRoster()
-	r.hear(datagram, nil, time.Time{})
-	return r.since(time.Time{})
+	r.record(datagram, nil, time.Time{})
+	return r.expire(time.Time{})
 }
 
 func TestOfADatagramOnlyAnAddressIsTaken(t *testing.T) {
@@ -70,15 +70,15 @@ func FuzzDatagram(f *testing.F) {
 func TestARosterIsBoundedAndForgetsTheSilentAndTheDead(t *testing.T) {
 	r, first, later := newRoster(), time.Unix(1, 0), time.Unix(9, 0)
 	for i := range 10_000 {
-		r.hear(fmt.Sprint(head, "tcp://a:", i+1), nil, first)
+		r.record(fmt.Sprint(head, "tcp://a:", i+1), nil, first)
 	}
-	if v := r.since(first); len(v.Peers) != MaxPeers || v.Refused != 10_000-MaxPeers {
+	if v := r.expire(first); len(v.Peers) != MaxPeers || v.Refused != 10_000-MaxPeers {
 		t.Errorf("%d peers, %d refused", len(v.Peers), v.Refused)
 	}
-	r.hear(head+"tcp://a:1", nil, later)
-	r.hear(head+"tcp://a:2", nil, later)
-	r.hear(string(datagram("g", dead, "tcp://a:2")), nil, later)
-	if v := r.since(later); fmt.Sprint(v.Peers) != "[tcp://a:1]" {
+	r.record(head+"tcp://a:1", nil, later)
+	r.record(head+"tcp://a:2", nil, later)
+	r.record(string(datagram("g", dead, "tcp://a:2")), nil, later)
+	if v := r.expire(later); fmt.Sprint(v.Peers) != "[tcp://a:1]" {
 		t.Errorf("%v are left", v.Peers)
 	}
 }
@@ -101,7 +101,7 @@ func watched(t *testing.T, a Agent) (sees func(peers, words string)) {
 		wait.For(t, time.Minute, peers+" "+words, func() (string, bool) {
 			v := last.Load()
 			return fmt.Sprint(v), strings.Join(v.Peers, " ") == peers &&
-				strings.Contains(v.Trouble+v.Why, words)
+				strings.Contains(v.Failure+v.Why, words)
 		})
 	}
 }
@@ -137,7 +137,7 @@ func TestADatagramThatIsTooLongOrNotSentToTheGroupIsRefused(t *testing.T) {
 		if _, err = socket.WriteTo([]byte(c.text), socket.LocalAddr()); err == nil {
 			err = receive(conn, net.ParseIP(c.group), make([]byte, datagramBytes), r)
 		}
-		if err != nil || len(r.heard) > 0 || !strings.Contains(r.view.Why, c.want) {
+		if err != nil || len(r.lastSeen) > 0 || !strings.Contains(r.view.Why, c.want) {
 			t.Errorf("want %s: %+v, %v", c.want, r, err)
 		}
 	}

@@ -11,22 +11,22 @@ import (
 	"time"
 )
 
-// lookupTime bounds one question to the DNS.
-const lookupTime = 10 * time.Second
+// lookupTimeout limits one DNS lookup.
+const lookupTimeout = 10 * time.Second
 
-// DNS finds brokers behind one name, as that of a headless service of Kubernetes.
+// DNS finds the brokers behind one name, such as a headless service in Kubernetes.
 type DNS struct {
 	Name     string
-	Port     string        // of each A and AAAA record; "" asks for SRV records, which have their own
-	Interval time.Duration // between two questions; more than 0
+	Port     string        // for A and AAAA records; "" looks up SRV records, which have ports
+	Interval time.Duration // between lookups; must be positive
 	Resolver *net.Resolver // nil is the system's
 }
 
-// Watch implements Agent. A name that does not exist has no brokers; while the DNS fails, those of
-// its last answer stay.
-func (d DNS) Watch(ctx context.Context, tell func(View)) {
+// Watch implements Agent. A name that does not exist has no brokers. While the DNS fails, the
+// brokers of its last answer are kept.
+func (d DNS) Watch(ctx context.Context, report func(View)) {
 	var v View
-	tell = changes(tell)
+	report = onlyChanges(report)
 	every(ctx, d.Interval, func() {
 		peers, err := d.lookup(ctx, true)
 		if err != nil && !notFound(err) {
@@ -44,13 +44,13 @@ func (d DNS) Watch(ctx context.Context, tell func(View)) {
 		}
 		switch {
 		case err == nil:
-			v.Peers, v.Trouble = peers, ""
+			v.Peers, v.Failure = peers, ""
 		case notFound(err):
-			v.Peers, v.Trouble = nil, "the DNS has no record of "+d.Name
+			v.Peers, v.Failure = nil, "the DNS has no record of "+d.Name
 		default:
-			v.Peers, v.Trouble = peers, err.Error()
+			v.Peers, v.Failure = peers, err.Error()
 		}
-		tell(v)
+		report(v)
 	})
 }
 
@@ -67,13 +67,13 @@ func (d DNS) lookup(ctx context.Context, strict bool) (peers []string, err error
 	if d.Resolver != nil {
 		resolver.PreferGo, resolver.Dial = d.Resolver.PreferGo, d.Resolver.Dial
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	if d.Port == "" {
 		var records []*net.SRV
 		_, records, err = resolver.LookupSRV(ctx, "", "", d.Name)
 		for _, r := range records {
-			if host := strings.TrimSuffix(r.Target, "."); host != "" { // "." says: no such service
+			if host := strings.TrimSuffix(r.Target, "."); host != "" { // "." means no such service
 				peers = append(peers, "tcp://"+net.JoinHostPort(host, strconv.Itoa(int(r.Port))))
 			}
 		}

@@ -14,36 +14,36 @@ import (
 )
 
 const (
-	missedMost    = 10 // announcements of a broker before it is forgotten, as in ActiveMQ
+	maxMissed     = 10 // missed announcements after which a broker is forgotten, as in ActiveMQ
 	datagramBytes = 8192
 )
 
-// Multicast is a group of brokers that announce themselves as ActiveMQ's do.
+// Multicast is a group of brokers that announce themselves with ActiveMQ's protocol.
 type Multicast struct {
-	Address    string        // host:port, of IPv4
+	Address    string        // IPv4 host:port
 	Group      string        // the name that its brokers share
-	Interval   time.Duration // between two announcements; more than 0
+	Interval   time.Duration // between announcements; must be positive
 	TimeToLive int           // of datagrams: 1 stays in the subnet
-	NoLoopback bool          // this machine does not hear what it sends
-	// SendOn and JoinOn are network interfaces, by name or by an address. One stands for both;
-	// without any the system's routes choose, or else the first interface that is up.
+	NoLoopback bool          // this machine does not receive its own datagrams
+	// SendOn and JoinOn are network interfaces, by name or address. If only one is set, it serves for
+	// both. If neither is, the routing table decides, or else the first interface that is up is used.
 	SendOn, JoinOn string
 }
 
-// Watch implements Agent. It tells at most once in an Interval, however many datagrams come.
-func (m Multicast) Watch(ctx context.Context, tell func(View)) {
-	r := &roster{group: m.Group, heard: map[string]time.Time{}}
-	tell = changes(tell)
+// Watch implements Agent. It reports at most once per Interval, however many datagrams arrive.
+func (m Multicast) Watch(ctx context.Context, report func(View)) {
+	r := &roster{group: m.Group, lastSeen: map[string]time.Time{}}
+	report = onlyChanges(report)
 	every(ctx, m.Interval, func() {
-		if err := m.listen(ctx, r, tell); ctx.Err() == nil {
-			r.view.Trouble = err.Error()
-			tell(r.view)
+		if err := m.listen(ctx, r, report); ctx.Err() == nil {
+			r.view.Failure = err.Error()
+			report(r.view)
 		}
 	})
 }
 
 // listen reads the group until that fails or the context ends.
-func (m Multicast) listen(ctx context.Context, r *roster, tell func(View)) error {
+func (m Multicast) listen(ctx context.Context, r *roster, report func(View)) error {
 	group, on, err := m.resolve(cmp.Or(m.JoinOn, m.SendOn))
 	if err != nil {
 		return err
@@ -55,8 +55,8 @@ func (m Multicast) listen(ctx context.Context, r *roster, tell func(View)) error
 	defer socket.Close()
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
 	conn := ipv4.NewPacketConn(socket)
-	_ = conn.SetControlMessage(ipv4.FlagDst, true) // a system without it tells no destinations
-	r.view.Trouble = ""
+	_ = conn.SetControlMessage(ipv4.FlagDst, true) // where unsupported, the destination is not checked
+	r.view.Failure = ""
 	buf := make([]byte, datagramBytes)
 	for {
 		began := time.Now()
@@ -67,26 +67,26 @@ func (m Multicast) listen(ctx context.Context, r *roster, tell func(View)) error
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return err
 		}
-		tell(r.since(began.Add(-missedMost * m.Interval)))
+		report(r.expire(began.Add(-maxMissed * m.Interval)))
 	}
 }
 
-// receive reads one datagram. The port gets those of other groups' addresses, too, and those that
-// are sent to this machine alone, from however far.
+// receive reads one datagram. The socket also gets datagrams for other multicast addresses, and
+// unicast ones from any distance, so the destination is checked.
 func receive(conn *ipv4.PacketConn, group net.IP, buf []byte, r *roster) error {
 	n, about, from, err := conn.ReadFrom(buf)
 	switch {
 	case err != nil:
 	case about == nil || about.Dst.Equal(group):
-		r.hear(string(buf[:n]), from, time.Now())
+		r.record(string(buf[:n]), from, time.Now())
 	case !about.Dst.IsMulticast():
 		r.view.refuse(fmt.Sprintf("a datagram from %v was not sent to the multicast group", from))
 	}
 	return err
 }
 
-// Announce says in each Interval that a broker is at uri, and at the context's end that it is not
-// any more. failed is called when sending begins to fail.
+// Announce sends an "alive" datagram for uri every Interval, and a "dead" one when ctx ends. failed
+// is called when sending begins to fail.
 func (m Multicast) Announce(ctx context.Context, uri string, failed func(error)) {
 	var last error
 	every(ctx, m.Interval, func() {
@@ -96,10 +96,10 @@ func (m Multicast) Announce(ctx context.Context, uri string, failed func(error))
 		}
 		last = err
 	})
-	_ = m.send(datagram(m.Group, dead, uri)) // silence says the same, a little later
+	_ = m.send(datagram(m.Group, dead, uri)) // if it is lost, peers time out instead
 }
 
-// send uses a socket of its own each time, and so follows interfaces that come and go.
+// send opens a new socket each time, so that it follows changes of the interfaces.
 func (m Multicast) send(data []byte) error {
 	group, on, err := m.resolve(cmp.Or(m.SendOn, m.JoinOn))
 	if err != nil {
@@ -121,7 +121,7 @@ func (m Multicast) send(data []byte) error {
 	return err
 }
 
-// resolve gives the group's address, and the interface of a name or address. For "" the
+// resolve returns the group's address, and the interface with the given name or address. For "" the
 // interface is nil if the system has a route to the group.
 func (m Multicast) resolve(name string) (*net.UDPAddr, *net.Interface, error) {
 	group, err := net.ResolveUDPAddr("udp4", m.Address)

@@ -9,18 +9,19 @@ import (
 	"strings"
 )
 
-// Published is a publishedAddressPolicy: which address others are told of a listener.
+// Published is a publishedAddressPolicy. It determines the address under which a listener is
+// advertised.
 type Published struct {
-	Strategy     string            // IPADDRESS, HOSTNAME or FQDN; any other leaves the host
-	Query        string            // options behind the address
-	Hosts, Ports map[string]string // what is told instead of what the strategy gives
+	Strategy     string            // IPADDRESS, HOSTNAME or FQDN; any other keeps the host
+	Query        string            // options to append
+	Hosts, Ports map[string]string // replacements for the strategy's result
 }
 
-// URI is the address to tell. A host that stands for every address is the machine's name. With an
-// error the strategy could not be followed, and the URI is what can be told without it.
+// URI returns the address to advertise. A wildcard host becomes the machine's name. If the strategy
+// fails, URI returns the error and the address without the strategy.
 func (p Published) URI(ctx context.Context, r *net.Resolver, scheme, host, port string,
 ) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	if net.ParseIP(host).IsUnspecified() {
 		if name, err := os.Hostname(); err == nil {

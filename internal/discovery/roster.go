@@ -13,8 +13,8 @@ import (
 	"hopwire/internal/address"
 )
 
-// A datagram is GROUP.ActiveMQ-4.alive.%NAME%URI, or the same with dead. ActiveMQ writes localhost
-// for each name and acts on none.
+// A datagram is GROUP.ActiveMQ-4.alive.%NAME%URI, or the same with "dead". ActiveMQ always sends
+// localhost as the name, and ignores it.
 const (
 	protocol = ".ActiveMQ-4."
 	alive    = "alive."
@@ -27,9 +27,9 @@ func datagram(group, state, uri string) []byte {
 
 var hostForm = regexp.MustCompile(`^[\w.:-]{1,253}$`)
 
-// announced reads what follows the protocol's name. Anybody may have sent it: of its URI only
-// scheme, host and port are taken.
-func announced(text string) (state, peer string, err error) {
+// parseAnnouncement parses the text after the protocol's name. The sender is not authenticated, so
+// only the URI's scheme, host and port are used.
+func parseAnnouncement(text string) (state, peer string, err error) {
 	parts := strings.SplitN(text, "%", 3)
 	if len(parts) != 3 || parts[0] != alive && parts[0] != dead {
 		return "", "", errors.New(`it is neither an "alive" nor a "dead" announcement of an address`)
@@ -44,45 +44,45 @@ func announced(text string) (state, peer string, err error) {
 	return parts[0], a.Scheme + "://" + net.JoinHostPort(a.Host, a.Port), nil
 }
 
-// roster is who was heard in a group, and when last.
+// roster records when each broker of a group last announced itself.
 type roster struct {
-	group string
-	heard map[string]time.Time
-	view  View
+	group    string
+	lastSeen map[string]time.Time
+	view     View
 }
 
-// hear takes one datagram.
-func (r *roster) hear(text string, from net.Addr, now time.Time) {
-	if err := r.take(text, now); err != nil {
+// record processes one datagram.
+func (r *roster) record(text string, from net.Addr, now time.Time) {
+	if err := r.apply(text, now); err != nil {
 		r.view.refuse(fmt.Sprintf("datagram %.100q from %v: %v", text, from, err))
 	}
 }
 
-func (r *roster) take(text string, now time.Time) error {
+func (r *roster) apply(text string, now time.Time) error {
 	rest, ours := strings.CutPrefix(text, r.group+protocol)
 	if !ours {
 		if strings.Contains(text, protocol) {
-			return nil // groups share the address
+			return nil // another group on the same address
 		}
 		return errors.New("it is not a broker announcement")
 	}
-	state, peer, err := announced(rest)
-	switch _, known := r.heard[peer]; {
+	state, peer, err := parseAnnouncement(rest)
+	switch _, known := r.lastSeen[peer]; {
 	case err != nil:
 		return err
 	case state == dead:
-		delete(r.heard, peer)
-	case !known && len(r.heard) >= MaxPeers:
+		delete(r.lastSeen, peer)
+	case !known && len(r.lastSeen) >= MaxPeers:
 		return fmt.Errorf("the group has reached the limit of %d brokers", MaxPeers)
 	default:
-		r.heard[peer] = now
+		r.lastSeen[peer] = now
 	}
 	return nil
 }
 
-// since forgets who was not heard since then, and gives the view.
-func (r *roster) since(then time.Time) View {
-	maps.DeleteFunc(r.heard, func(_ string, at time.Time) bool { return at.Before(then) })
-	r.view.Peers = slices.Sorted(maps.Keys(r.heard))
+// expire forgets the brokers that have been silent since then, and returns the view.
+func (r *roster) expire(then time.Time) View {
+	maps.DeleteFunc(r.lastSeen, func(_ string, at time.Time) bool { return at.Before(then) })
+	r.view.Peers = slices.Sorted(maps.Keys(r.lastSeen))
 	return r.view
 }

@@ -1,11 +1,9 @@
 // Package eventlog turns the events of the core and of the bridges into log lines.
 //
 // A failure that repeats for days must not fill the disk, and must not go unreported either. So
-// after
-// a line is written, similar lines are held back for a quiet time. Then the last of them is
-// written,
-// with the number of others in the attribute sinceLastLine. Debug lines and operator actions are
-// never held back.
+// after a line is written, similar lines are held back for a quiet time. Then the last of them is
+// written, with the number of others in the attribute sinceLastLine. Debug lines and operator
+// actions are never held back.
 package eventlog
 
 import (
@@ -70,8 +68,7 @@ type eventKey struct {
 // heldLine is the state of one key during its quiet time.
 type heldLine struct {
 	quiet        time.Duration
-	timer        loop.Timer // fires at the end of the quiet time,
-		or when a flapping bridge has settled
+	timer        loop.Timer // ends the quiet time, or reports a settled bridge
 	end          int64      // wall time at which the quiet time ends
 	n            int64      // lines held back in it
 	last         line       // the last of those

@@ -11,8 +11,7 @@ import (
 )
 
 // Conn is an accepted connection, and the session.Handler that joins it to the broker. It belongs
-// to
-// the loop.
+// to the loop.
 type Conn struct {
 	Options *Options // the listener's; read-only
 	Session *session.Session

@@ -29,8 +29,8 @@ type Options struct {
 	Name     string // of the transport connector; the default is its URI
 	URI      string // with options
 	Protocol Protocol
-	// Inside, if set, is listened on instead of the URI's port.
-	Inside *transport.Inside
+	// InProcess, if set, is listened on instead of the URI's port.
+	InProcess *transport.InProcess
 	// LinkStealing lets a client reconnect under its client id, which closes its old connection.
 	LinkStealing bool
 	Quota        *message.Quota // per connection; nil is none
@@ -46,10 +46,8 @@ type Options struct {
 // Peers starts the accepting half of duplex bridges. Package link implements it.
 type Peers interface {
 	// Adopt starts a bridge on the session of a peer that has logged in. It runs on the loop. From
-	// then
-	// on receive gets the peer's commands, and down is called once when the connection ends. The
-	// bridge
-	// ends the connection by closing the session.
+	// then on receive gets the peer's commands, and down is called once when the connection ends. The
+	// bridge ends the connection by closing the session.
 	Adopt(s *session.Session, info *message.BrokerInfo, as message.Principal) (
 		receive func(message.Command), down func(error), err error)
 }
@@ -88,8 +86,8 @@ func Listen(o Options) (*Listener, error) {
 }
 
 func (o *Options) listen() (*transport.Listener, error) {
-	if o.Inside != nil {
-		return transport.ListenInside(o.Inside, o.Log), nil
+	if o.InProcess != nil {
+		return transport.ListenInProcess(o.InProcess, o.Log), nil
 	}
 	return transport.Listen(o.URI, o.Log)
 }

@@ -1,29 +1,38 @@
-// Package loop is where the core meets time and order: everything that touches a broker's state is
-// run by one goroutine at a time, event by event, and a turn ends when it has done a slice of work.
+// Package loop is the event loop that owns a broker's state. Events run one at a time and in order,
+// so the core needs no locks. The core sees only [Env]. [Loop] implements it with the real clock,
+// and the simulation has its own implementation.
 //
-// The core sees only Env. Loop implements it over the real clock; the simulation has its own.
+// Events come from [Loop.Post]: a batch of decoded commands, a finished commit, a page that was
+// read, a request on the control socket. One iteration runs up to 1,000 events, or those that it
+// can begin within 1 ms. Then the [Loop.OnTurn] hooks dispatch the queues, hand one batch to the
+// store and wake the writers. So a hundred commands from one read cost one dispatch, one commit and
+// one write.
+//
+// Under load the loop runs on its own goroutine. When it is idle, a reader runs its batch itself
+// with [Loop.Do], while the data is still in its CPU's cache.
+//
+// An event must never block. Slow work is requested with a callback that runs on the loop later.
 package loop
 
 import "time"
 
-// Env is all that the core may know of the world outside: two clocks, timers, later slices of its
-// own work, and a source of chance. All its methods are called on the loop, and all functions
-// given to it run on the loop.
+// Env is the core's only access to time and randomness. Its methods must be called on the loop, and
+// the functions passed to it run there.
 type Env interface {
-	// Wall is the time of day in ms since the epoch. It may jump in both directions. Both clocks
-	// stand still while an event runs, unless it looks.
+	// Wall returns the time in ms since the epoch. It may jump in both directions. Both clocks stand
+	// still during an event, unless Look is called.
 	Wall() int64
-	// Mono is the time since the loop began. It never goes back and never jumps.
+	// Mono returns the time since the loop began. It never goes back and never jumps.
 	Mono() time.Duration
-	// Look sets the clocks and gives Mono, for long work that has to end in time.
+	// Look refreshes both clocks and returns Mono. Long work calls it to check its time budget.
 	Look() time.Duration
-	// After runs f once, d from now on the monotonic clock, unless the timer is stopped before.
+	// After runs f once after d, by the monotonic clock, unless the timer is stopped first.
 	After(d time.Duration, f func()) Timer
-	// Soon runs f later, behind everything that waits now: the next slice of long work.
+	// Soon runs f after all events that are queued now. Long work uses it to continue in steps.
 	Soon(f func())
-	// Rand gives 64 random bits.
+	// Rand returns 64 random bits.
 	Rand() uint64
 }
 
-// Timer is a pending After. Stop is idempotent; f does not run after it.
+// Timer is a pending After. Stop is idempotent, and f does not run after it.
 type Timer interface{ Stop() }

@@ -8,39 +8,38 @@ import (
 	"time"
 )
 
-// Limits of the events of one turn. A turn that reaches one of them ends after the event that
-// reached it, so that out-boxes are flushed and batches committed.
+// Limits of one iteration. When an event reaches one of them, the iteration ends, so that output is
+// flushed and writes are committed.
 const (
-	turnEvents = 1000
-	turnTime   = time.Millisecond
+	maxEvents        = 1000
+	maxIterationTime = time.Millisecond
 )
 
-// Loop runs events one after another, one goroutine at a time: that of Run, or one that called Do
-// while nothing ran. Post may be called from any goroutine; everything else but Do and Call only
-// on the loop.
+// Loop runs events one at a time, on the goroutine of Run or, when idle, on one that calls Do.
+// Post, Do and Call may be used from other goroutines; all other methods only on the loop.
 type Loop struct {
 	start time.Time
-	wake  chan struct{} // capacity 1: Run has something to look at
+	wake  chan struct{} // capacity 1; signals work for Run
 
 	mu     sync.Mutex
 	posted []func()
 	closed bool
-	busy   bool          // somebody runs a turn: what follows up to rnd is theirs
-	wanted bool          // Run waits for busy to end
-	alarm  time.Duration // when Run wakes by itself; valid while it waits
+	busy   bool          // a goroutine is running events, and owns the fields from ready on
+	wanted bool          // Run is waiting for busy to end
+	alarm  time.Duration // when Run's timer fires; valid while Run waits
 
-	ready  []func() // taken over from posted, not yet run: ready[next:]; empty unless busy
-	next   int
-	timers timerHeap
-	order  uint64 // number of timers made: equal times run in the order of their making
-	onTurn []func()
-	putOff int           // calls of Soon since the end of the turn began
-	mono   time.Duration // the clocks as they were last looked at
-	wall   int64
-	rnd    *rand.Rand
+	ready    []func() // events taken from posted; ready[next:] have not run yet
+	next     int
+	timers   timerHeap
+	order    uint64 // timers created so far; those with equal times run in this order
+	onTurn   []func()
+	deferred int           // calls of Soon since the OnTurn hooks last began
+	mono     time.Duration // the clocks as of the last Look
+	wall     int64
+	rnd      *rand.Rand
 }
 
-// New makes a loop whose monotonic clock begins now.
+// New returns a loop whose monotonic clock starts now.
 func New() *Loop {
 	now := time.Now()
 	return &Loop{
@@ -52,8 +51,7 @@ func New() *Loop {
 	}
 }
 
-// Post hands an event to the loop. It reports false when the loop has ended; the event is then
-// dropped.
+// Post queues an event. If the loop has ended, it drops the event and reports false.
 func (l *Loop) Post(f func()) bool {
 	l.mu.Lock()
 	if l.closed {
@@ -61,18 +59,17 @@ func (l *Loop) Post(f func()) bool {
 		return false
 	}
 	l.posted = append(l.posted, f)
-	rouse := len(l.posted) == 1 && !l.busy
+	wake := len(l.posted) == 1 && !l.busy
 	l.mu.Unlock()
-	if rouse {
-		l.rouse()
+	if wake {
+		l.wakeRun()
 	}
 	return true
 }
 
-// Do is Post by a goroutine that has time: when nothing runs or waits, f and what is posted
-// meanwhile run before Do returns, on the caller's goroutine: for one turn, and another if its end
-// puts something off. That saves waking a goroutine. It must not be called on the loop, nor with a
-// lock held that an event takes.
+// Do is like Post, but if the loop is idle it runs f on the caller's goroutine, which saves waking
+// another. It runs one iteration, and a second one if the hooks deferred work with Soon. It must
+// not be called on the loop, nor while holding a lock that an event takes.
 func (l *Loop) Do(f func()) bool {
 	l.mu.Lock()
 	if l.busy || l.next < len(l.ready) || len(l.posted) > 0 {
@@ -82,31 +79,31 @@ func (l *Loop) Do(f func()) bool {
 	l.busy = true
 	l.mu.Unlock()
 	l.ready, l.next = append(l.ready[:0], f), 0
-	l.turn()
-	if l.putOff > 0 {
-		l.turn()
+	l.iterate()
+	if l.deferred > 0 {
+		l.iterate()
 	}
 	l.mu.Lock()
 	l.busy = false
-	// What is left is for Run: the caller has work of its own.
-	rouse := l.wanted || l.next < len(l.ready) || len(l.posted) > 0 || l.nextTimer() < l.alarm
+	// Leave the rest to Run, because the caller has its own work.
+	wake := l.wanted || l.next < len(l.ready) || len(l.posted) > 0 || l.nextTimer() < l.alarm
 	l.mu.Unlock()
-	if rouse {
-		l.rouse()
+	if wake {
+		l.wakeRun()
 	}
 	return true
 }
 
-// rouse makes Run look.
-func (l *Loop) rouse() {
+// wakeRun signals Run that there may be work.
+func (l *Loop) wakeRun() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
 	}
 }
 
-// Call posts f and waits until it ran. It reports false when the loop ended before, or ctx did;
-// f may still run in the second case. It must not be called on the loop.
+// Call posts f and waits until it has run. It reports false if the loop or ctx ended first; in the
+// second case f may still run. It must not be called on the loop.
 func (l *Loop) Call(ctx context.Context, f func()) bool {
 	done := make(chan struct{})
 	if !l.Post(func() { f(); close(done) }) {
@@ -120,10 +117,10 @@ func (l *Loop) Call(ctx context.Context, f func()) bool {
 	}
 }
 
-// OnTurn adds f to what runs at the end of each turn, in the order of adding.
+// OnTurn registers a hook that runs at the end of each iteration, after those registered earlier.
 func (l *Loop) OnTurn(f func()) { l.onTurn = append(l.onTurn, f) }
 
-// Run runs events until ctx ends; what was posted before that is run first.
+// Run runs events until ctx ends. Events that were posted before that still run.
 func (l *Loop) Run(ctx context.Context) {
 	wait := time.NewTimer(never)
 	defer wait.Stop()
@@ -132,14 +129,14 @@ func (l *Loop) Run(ctx context.Context) {
 	l.mu.Unlock()
 	for done := ctx.Done(); ; {
 		until := never
-		if l.claim() {
-			for since := l.Look(); l.turn(); {
-				if now := l.Look(); now-since > turnTime {
+		if l.acquire() {
+			for since := l.Look(); l.iterate(); {
+				if now := l.Look(); now-since > maxIterationTime {
 					since = now
-					announce()
+					wakeSysmon()
 				}
 			}
-			if l.settle(ctx.Err() != nil) {
+			if l.release(ctx.Err() != nil) {
 				return
 			}
 			until = l.alarm - time.Since(l.start)
@@ -154,8 +151,9 @@ func (l *Loop) Run(ctx context.Context) {
 	}
 }
 
-// claim makes the next turns Run's; false means that Do runs one and will rouse Run after it.
-func (l *Loop) claim() bool {
+// acquire lets Run take over the loop. It reports false if Do is running events; Do then wakes Run
+// when it is done.
+func (l *Loop) acquire() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.wanted = l.busy
@@ -163,13 +161,13 @@ func (l *Loop) claim() bool {
 	return !l.wanted
 }
 
-// settle ends Run's turns. When the loop is to end it closes it for posts, unless something came
-// in between, and reports that.
-func (l *Loop) settle(ending bool) (ended bool) {
+// release gives up Run's hold on the loop. If ending is set and no event is queued, it closes the
+// loop and reports true.
+func (l *Loop) release(ending bool) (ended bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.posted) > 0 {
-		l.rouse()
+		l.wakeRun()
 	} else if ending {
 		l.closed = true
 		return true
@@ -179,39 +177,39 @@ func (l *Loop) settle(ending bool) (ended bool) {
 	return false
 }
 
-// turn runs one turn; false means there was nothing to do.
-func (l *Loop) turn() bool {
+// iterate runs one iteration, and reports false if there was no event.
+func (l *Loop) iterate() bool {
 	began := l.Look()
 	n := 0
-	for n < turnEvents {
+	for n < maxEvents {
 		f := l.take()
 		if f == nil {
 			break
 		}
 		f()
-		if n++; l.Look()-began >= turnTime {
+		if n++; l.Look()-began >= maxIterationTime {
 			break
 		}
 	}
 	if n == 0 {
 		return false
 	}
-	l.putOff = 0
+	l.deferred = 0
 	for _, f := range l.onTurn {
 		f()
 	}
 	return true
 }
 
-// Calm reports, at the end of a turn, whether nothing waits behind it but what its end has put
-// off: who has a little more to do may as well do it at once.
-func (l *Loop) Calm() bool {
+// Idle reports, to an OnTurn hook, whether no events are queued except those that the hooks have
+// deferred. The hook can then do small work itself without delaying anything.
+func (l *Loop) Idle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.next == len(l.ready) && len(l.posted) == l.putOff
+	return l.next == len(l.ready) && len(l.posted) == l.deferred
 }
 
-// take gives the next event: a due timer first, then what was posted.
+// take returns the next event: a due timer if there is one, and otherwise a posted event.
 func (l *Loop) take() func() {
 	if len(l.timers) > 0 && l.timers[0].at <= l.mono {
 		t := heap.Pop(&l.timers).(*timer)
@@ -233,10 +231,10 @@ func (l *Loop) take() func() {
 	return f
 }
 
-// never is longer than a loop lives.
+// never is longer than any loop runs.
 const never = time.Duration(1<<63 - 1)
 
-// nextTimer is when the first timer is due.
+// nextTimer returns when the earliest timer is due.
 func (l *Loop) nextTimer() time.Duration {
 	if len(l.timers) == 0 {
 		return never
@@ -262,7 +260,7 @@ func (l *Loop) Rand() uint64 { return l.rnd.Uint64() }
 
 // Soon implements Env.
 func (l *Loop) Soon(f func()) {
-	l.putOff++
+	l.deferred++
 	l.Post(f)
 }
 

@@ -57,14 +57,14 @@ func TestALongTurnEndsBeforeAllEventsRan(t *testing.T) {
 		l := New()
 		turns, events := 0, 0
 		l.OnTurn(func() { turns++ })
-		for range 2*turnEvents + 1 {
+		for range 2*maxEvents + 1 {
 			l.Post(func() { events++ })
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		l.Run(ctx)
-		if turns != 3 || events != 2*turnEvents+1 {
-			t.Errorf("%d turns, %d events; want 3, %d", turns, events, 2*turnEvents+1)
+		if turns != 3 || events != 2*maxEvents+1 {
+			t.Errorf("%d turns, %d events; want 3, %d", turns, events, 2*maxEvents+1)
 		}
 	})
 }
@@ -75,7 +75,8 @@ func TestATurnEndsAfterTheEventThatReachedItsTime(t *testing.T) {
 		var turns []int
 		events := 0
 		l.OnTurn(func() { turns, events = append(turns, events), 0 })
-		for _, d := range []time.Duration{turnTime, 0, 0, 7 * turnTime, turnTime / 2, turnTime / 2} {
+		for _, d := range []time.Duration{maxIterationTime, 0, 0, 7 * maxIterationTime,
+			maxIterationTime / 2, maxIterationTime / 2} {
 			l.Post(func() {
 				time.Sleep(d) // a dear event
 				events++
@@ -175,14 +176,14 @@ func TestDoRunsOneTurnAndLeavesTheRestToRun(t *testing.T) {
 			}
 		})
 		l.Do(func() {
-			for range 2 * turnEvents {
+			for range 2 * maxEvents {
 				l.Post(func() { events++ })
 			}
 		})
 		close(returned)
 		synctest.Wait()
-		if turns != 3 || events != 2*turnEvents {
-			t.Errorf("%d turns, %d events; want 3, %d", turns, events, 2*turnEvents)
+		if turns != 3 || events != 2*maxEvents {
+			t.Errorf("%d turns, %d events; want 3, %d", turns, events, 2*maxEvents)
 		}
 	})
 }
@@ -208,9 +209,9 @@ func TestALoopIsCalmWhenNothingWaitsBehindATurn(t *testing.T) {
 		l := run(t)
 		synctest.Wait()
 		var calm []bool
-		l.OnTurn(func() { calm = append(calm, l.Calm()) })
+		l.OnTurn(func() { calm = append(calm, l.Idle()) })
 		l.Do(func() {
-			for range turnEvents { // one more than the turn takes
+			for range maxEvents { // one more than the turn takes
 				l.Post(func() {})
 			}
 		})
@@ -230,7 +231,7 @@ func TestWhatTheEndOfATurnPutsOffWakesNobody(t *testing.T) {
 			if len(calm) == 0 {
 				l.Soon(func() {})
 			}
-			calm = append(calm, l.Calm())
+			calm = append(calm, l.Idle())
 		})
 		l.Do(func() {})
 		if want := []bool{true, true}; !slices.Equal(calm, want) {

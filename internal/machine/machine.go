@@ -1,4 +1,5 @@
-// Package machine tells what the process may use of the machine that it runs on.
+// Package machine finds out how much memory the process may use: that of the machine, or the limit
+// of its cgroup.
 package machine
 
 import (
@@ -13,21 +14,21 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// Memory is what the process may take.
+// Memory is the memory available to the process.
 type Memory struct {
-	Bytes  int64 // 0 when it cannot be told
-	Cgroup bool  // it is the limit of a container or service, which is less than the machine has
+	Bytes  int64 // 0 if unknown
+	Cgroup bool  // Bytes is a container's or service's limit, below the machine's memory
 }
 
-// Available gives the memory as it was at the first call.
+// Available returns the available memory, as determined at the first call.
 var Available = sync.OnceValue(func() Memory {
-	return least(memlimit.FromSystem, memlimit.FromCgroup, memoryHigh(os.DirFS("/")))
+	return smallest(memlimit.FromSystem, memlimit.FromCgroup, memoryHigh(os.DirFS("/")))
 })
 
-func least(system memlimit.Provider, cgroup ...memlimit.Provider) Memory {
-	m := Memory{Bytes: known(system)}
+func smallest(system memlimit.Provider, cgroup ...memlimit.Provider) Memory {
+	m := Memory{Bytes: limitOf(system)}
 	for _, p := range cgroup {
-		if limit := known(p); limit > 0 && (m.Bytes == 0 || limit < m.Bytes) {
+		if limit := limitOf(p); limit > 0 && (m.Bytes == 0 || limit < m.Bytes) {
 			m = Memory{Bytes: limit, Cgroup: true}
 		}
 	}
@@ -60,8 +61,8 @@ func memoryHigh(root fs.FS) memlimit.Provider {
 	}
 }
 
-// known gives 0 where there is no limit, or none can be read.
-func known(p memlimit.Provider) int64 {
+// limitOf returns a provider's limit, or 0 if there is none or it cannot be read.
+func limitOf(p memlimit.Provider) int64 {
 	n, err := p()
 	if err != nil || n > math.MaxInt64 {
 		return 0
@@ -69,15 +70,16 @@ func known(p memlimit.Provider) int64 {
 	return int64(n)
 }
 
-// Buffers have their full sizes from roomyBytes on, and are halved shrinkMost times at most.
+// Buffers have their full size from fullSizeBytes of memory on, and are halved at most maxShrink
+// times.
 const (
-	roomyBytes = 2 << 30
-	shrinkMost = 4
+	fullSizeBytes = 2 << 30
+	maxShrink     = 4
 )
 
-// Shrink is how often the sizes of buffers are to be halved so that they fit, from 0 to 4.
+// Shrink returns how often buffer sizes should be halved to fit this memory, from 0 to 4.
 func (m Memory) Shrink() (times uint) {
-	for m.Bytes > 0 && m.Bytes<<times < roomyBytes && times < shrinkMost {
+	for m.Bytes > 0 && m.Bytes<<times < fullSizeBytes && times < maxShrink {
 		times++
 	}
 	return times

@@ -19,7 +19,7 @@ func TestACgroupCountsWhereItHasLessThanTheMachine(t *testing.T) {
 		{none, memlimit.Limit(2), Memory{2, true}},
 		{none, memlimit.Limit(1 << 63), Memory{}},
 	} {
-		if got := least(c.system, c.cgroup); got != c.want {
+		if got := smallest(c.system, c.cgroup); got != c.want {
 			t.Errorf("row %d: %+v, want %+v", i, got, c.want)
 		}
 	}
@@ -53,7 +53,7 @@ func TestTheLowestMemoryHighOfTheCgroupAndItsAncestorsCounts(t *testing.T) {
 
 			"sys/fs/cgroup/system.slice/hopwire.service/memory.high": {Data: []byte(c.unit)},
 		}
-		if got := least(memlimit.Limit(8), memlimit.Limit(6), memoryHigh(root)); got != c.want {
+		if got := smallest(memlimit.Limit(8), memlimit.Limit(6), memoryHigh(root)); got != c.want {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

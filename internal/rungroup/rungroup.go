@@ -1,6 +1,5 @@
-// Package rungroup starts goroutines by name, stops them by their context and waits for all of
-// them. Everything in Hopwire that runs beside the loop runs in a group, so that a person can ask
-// what lives and a test can ask that nothing does.
+// Package rungroup starts named goroutines, stops them through their context and waits for them.
+// Every goroutine of a broker runs in a group, so that tests can check that none is left.
 package rungroup
 
 import (
@@ -12,23 +11,23 @@ import (
 	"sync"
 )
 
-// Group is a set of running goroutines. Make it with New.
+// Group is a set of running goroutines. Create it with New.
 type Group struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
 	mu      sync.Mutex
-	idle    sync.Cond // total fell to 0
+	idle    sync.Cond // signalled when total drops to 0
 	running map[string]int
 	total   int
 	errs    []error
 	ended   bool
 }
 
-// keptErrors is how many errors Wait gives at most.
-const keptErrors = 10
+// maxErrors limits the errors that Wait returns.
+const maxErrors = 10
 
-// New makes a group that stops when ctx ends or Stop is called.
+// New returns a group that stops when ctx ends or Stop is called.
 func New(ctx context.Context) *Group {
 	g := &Group{running: map[string]int{}}
 	g.ctx, g.cancel = context.WithCancel(ctx)
@@ -36,12 +35,12 @@ func New(ctx context.Context) *Group {
 	return g
 }
 
-// Context is what the group's goroutines get. It ends with the group.
+// Context returns the context of the group's goroutines. It ends when the group stops.
 func (g *Group) Context() context.Context { return g.ctx }
 
-// Go runs f on its own goroutine. An error other than context.Canceled stops the whole group and
-// is given by Wait, with the name before it: what may fail alone returns nil. It reports false,
-// and f does not run, when the group was stopped before.
+// Go runs f on a new goroutine. An error other than context.Canceled stops the whole group, and
+// Wait returns it prefixed with name; so a goroutine that may fail on its own must return nil. If
+// the group has stopped, Go reports false and does not run f.
 func (g *Group) Go(name string, f func(ctx context.Context) error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -58,7 +57,7 @@ func (g *Group) Go(name string, f func(ctx context.Context) error) bool {
 	return true
 }
 
-// errUnfinished is the end of a goroutine by runtime.Goexit.
+// errUnfinished is the result of a goroutine that called runtime.Goexit.
 var errUnfinished = errors.New("it ended without returning")
 
 func (g *Group) done(name string, err error) {
@@ -68,7 +67,7 @@ func (g *Group) done(name string, err error) {
 		delete(g.running, name)
 	}
 	if err != nil && !errors.Is(err, context.Canceled) {
-		if len(g.errs) < keptErrors {
+		if len(g.errs) < maxErrors {
 			g.errs = append(g.errs, fmt.Errorf("%s: %w", name, err))
 		}
 		g.cancel()
@@ -81,8 +80,8 @@ func (g *Group) done(name string, err error) {
 // Stop ends the group's context; it does not wait.
 func (g *Group) Stop() { g.cancel() }
 
-// Wait waits until no goroutine runs and gives the first errors. A group that was stopped starts
-// nothing after Wait returned.
+// Wait blocks until no goroutine runs, and returns the first errors. Once it has returned, a
+// stopped group starts no more goroutines.
 func (g *Group) Wait() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -93,8 +92,8 @@ func (g *Group) Wait() error {
 	return errors.Join(g.errs...)
 }
 
-// Running names what runs, each with its number when there are several of a name: "accept",
-// "link x2".
+// Running returns the names of the running goroutines, with a count where several share one:
+// "accept", "link x2".
 func (g *Group) Running() []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

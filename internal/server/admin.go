@@ -19,7 +19,7 @@ type outcome[T any] struct {
 // for the log.
 func askLoop[T any](ctx context.Context, b *Broker, do func(by string, done func(T, error)),
 ) (value T, err error) {
-	by := manage.AskedBy(ctx)
+	by := manage.Operator(ctx)
 	answer := make(chan outcome[T], 1)
 	if !b.loop.Post(func() { do(by, func(value T, err error) { answer <- outcome[T]{value, err} }) }) {
 		return value, b.errStopped()

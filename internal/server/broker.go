@@ -46,7 +46,7 @@ type Broker struct {
 	controls   *rungroup.Group // the control socket, which outlives everything
 	hub        *session.Hub
 	listeners  []listener
-	inside     *transport.Inside // connections from within the process
+	inProcess  *transport.InProcess // connections from within the process
 	networks   []*networkConnector
 	connectors []*bridgeConnector // the bridges of networks
 	localUser  func(*config.Network) *message.Principal
@@ -201,7 +201,7 @@ func (b *Broker) open() error {
 		b.loop.Run(ctx)
 		return nil
 	})
-	inside, err := b.listen()
+	inProcess, err := b.listen()
 	if err != nil {
 		return err
 	}
@@ -210,7 +210,7 @@ func (b *Broker) open() error {
 	for _, l := range b.listeners {
 		l.Start()
 	}
-	inside.Start()
+	inProcess.Start()
 	return nil
 }
 

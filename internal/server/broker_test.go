@@ -55,7 +55,7 @@ func TestWhatDoesNotStartByItselfStaysClosedAndStopped(t *testing.T) {
 	b := run(t, `persistent="false"`, `<transportConnectors>
 		<transportConnector name="shut" uri="tcp://`+address+`" autoStart="false"/>
 		<transportConnector name="open" uri="tcp://127.0.0.1:0"/>
-	</transportConnectors>`+networkConnectorXML(`name="still" autoStart="false"
+	</transportConnectors>`+networkXML(`name="still" autoStart="false"
 		uri="static:(tcp://127.0.0.1:1?wireFormat.version=9)"`, ""), Options{Compat: 6})
 	if c, err := net.Dial("tcp", address); err == nil {
 		c.Close()
@@ -76,7 +76,7 @@ func TestWhatDoesNotStartByItselfStaysClosedAndStopped(t *testing.T) {
 func TestBothThatDoNotStartAreNoticed(t *testing.T) {
 	s, err := Load(file(t, "", `<transportConnectors>
 		<transportConnector name="shut" uri="tcp://127.0.0.1:0" autoStart="false"/>
-	</transportConnectors>`+networkConnectorXML(`name="still" autoStart="false" uri="static:(tcp://h:1)"`, "")),
+	</transportConnectors>`+networkXML(`name="still" autoStart="false" uri="static:(tcp://h:1)"`, "")),
 		Options{Compat: 6})
 	if err != nil {
 		t.Fatal(err)

@@ -65,7 +65,7 @@ func (b *Broker) makeBridge(n *networkConnector, l config.Link) (*bridgeConnecto
 		c.addresses[p.URI.Text()] = p.URI.String()
 	}
 	c.options.As = n.as
-	c.options.URIs = settings.InTurn(l, c.options.URIs)
+	c.options.URIs = settings.DialOrder(l, c.options.URIs)
 	var err error
 	if c.Connector, err = b.bridgeManager.Connector(c.options); err != nil {
 		return nil, fmt.Errorf("%s: networkConnector %s: %w", n.Pos, n.Name, err)

@@ -55,9 +55,9 @@ func (b *Broker) discover(n *networkConnector) {
 // applyDiscovery creates and retires a connector's bridges to match the agent's current view.
 func (b *Broker) applyDiscovery(n *networkConnector, v discovery.View) {
 	s := &n.discovery
-	if v.Trouble != "" && v.Trouble != s.view.Trouble {
+	if v.Failure != "" && v.Failure != s.view.Failure {
 		s.failures++
-		b.events.Discovery(n.Name, message.DiscoveryFailed, v.Trouble)
+		b.events.Discovery(n.Name, message.DiscoveryFailed, v.Failure)
 	}
 	if v.Refused > s.view.Refused {
 		b.events.Discovery(n.Name, message.DiscoveryRefused, v.Why)
@@ -112,7 +112,7 @@ func (b *Broker) discoveryRows() (out []manage.Bridge) {
 		row := manage.Bridge{Name: n.Name, URI: n.URI.String(), State: bridge.Stopped.String(),
 			Duplex: n.Duplex}
 		if n.started {
-			row.State, row.Error = manage.Discovering, cmp.Or(s.view.Trouble, s.view.Why)
+			row.State, row.Error = manage.Discovering, cmp.Or(s.view.Failure, s.view.Why)
 			row.Found = len(slices.DeleteFunc(b.bridgesOf(n), (*bridgeConnector).Needless))
 			row.SinceMs = (b.loop.Mono() - s.since).Milliseconds()
 		}

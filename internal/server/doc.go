@@ -2,14 +2,12 @@
 // public package hopwire, whose types and methods have the same names and the full documentation.
 //
 // The core (packages broker and bridge) does no I/O. This package connects it to the world: it
-// opens
-// the store and the temp store, runs the loop, and owns the listeners, the network connectors,
-// discovery, the control socket and the reloading of the file. Package registry chooses the
-// protocols and the store.
+// opens the store and the temp store, runs the loop, and owns the listeners, the network
+// connectors, discovery, the control socket and the reloading of the file. Package registry chooses
+// the protocols and the store.
 //
 // Exported methods may be called from any goroutine; they post their work to the loop. The core,
-// the
-// bridge manager, the network connectors and the event log may be used only on the loop.
+// the bridge manager, the network connectors and the event log may be used only on the loop.
 //
 // # Start
 //
@@ -17,8 +15,7 @@
 //  2. [Setup.Open] opens the store, waiting as a slave if another broker holds it.
 //  3. It creates the core and the bridge manager, starts the loop and opens the ports.
 //  4. [Broker.StartBridges] starts the network connectors. It is a separate step, so that all
-// brokers
-//     of a process listen before any of them dials.
+//     brokers of a process listen before any of them dials.
 //
 // A bridge then runs until an operator stops it, its maxReconnectAttempts are used up, or its
 // connector is removed from a file that is reloaded.

@@ -31,7 +31,7 @@ func load(t *testing.T, attributes, content string) (*Setup, error) {
 	return Load(file(t, attributes, content), Options{Log: slog.New(slog.DiscardHandler)})
 }
 
-func networkConnectorXML(attributes, content string) string {
+func networkXML(attributes, content string) string {
 	return `<networkConnectors><networkConnector ` + attributes + `>` + content +
 		`</networkConnector></networkConnectors>`
 }

@@ -39,7 +39,7 @@ func addressOf(u *config.URI, port string) string {
 }
 
 // listen opens the ports, and returns the listener for connections from within the process.
-func (b *Broker) listen() (inside *front.Listener, err error) {
+func (b *Broker) listen() (inProcess *front.Listener, err error) {
 	o := front.Options{Broker: b.core, Hub: b.hub, Group: b.group,
 		Peers: link.NewPeers(b.bridgeManager, b.log), Log: b.log}
 	for _, t := range configcheck.Opened(b.config) {
@@ -57,8 +57,8 @@ func (b *Broker) listen() (inside *front.Listener, err error) {
 		b.listeners = append(b.listeners, listener{l, t})
 	}
 	o.Name, o.URI, o.LinkStealing, o.Quota = "vm", "", false, nil
-	b.inside = transport.NewInside(b.config.Name)
-	o.Inside, o.Protocol = b.inside, registry.InProcess()
+	b.inProcess = transport.NewInProcess(b.config.Name)
+	o.InProcess, o.Protocol = b.inProcess, registry.InProcess()
 	return front.Listen(o)
 }
 
@@ -89,7 +89,7 @@ func (b *Broker) URL() string {
 
 // Dial connects to the broker from within its process, without a port.
 func (b *Broker) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	c, err := b.inside.Dial(ctx)
+	c, err := b.inProcess.Dial(ctx)
 	if errors.Is(err, net.ErrClosed) {
 		return nil, stoppedError{b.config.Name}
 	}

@@ -20,7 +20,7 @@ import (
 // bridgeOptions are those of the only bridge of a networkConnector.
 func bridgeOptions(t *testing.T, attributes, content string) bridge.Options {
 	t.Helper()
-	s, err := load(t, "", networkConnectorXML(attributes, content))
+	s, err := load(t, "", networkXML(attributes, content))
 	if err != nil {
 		t.Fatalf("%s: %v", attributes, err)
 	}
@@ -154,7 +154,7 @@ func TestAShuffledListKeepsItsAddresses(t *testing.T) {
 			}
 			l.Peers = append(l.Peers, config.Peer{URI: u})
 		}
-		uris := settings.InTurn(l, []string{"tcp://a:1", "tcp://b:1", "tcp://c:1"})
+		uris := settings.DialOrder(l, []string{"tcp://a:1", "tcp://b:1", "tcp://c:1"})
 		first[uris[0]] = true
 		if slices.Sort(uris); strings.Join(uris, " ") != "tcp://a:1 tcp://b:1 tcp://c:1" {
 			t.Fatalf("the list became %q", uris)
@@ -163,22 +163,23 @@ func TestAShuffledListKeepsItsAddresses(t *testing.T) {
 	if len(first) != 3 { // by chance once in 10^17 runs
 		t.Errorf("first was only ever one of %v", first)
 	}
-	if got := settings.InTurn(config.Link{}, []string{"b", "a", "c"}); strings.Join(got, "") != "bac" {
+	got := settings.DialOrder(config.Link{}, []string{"b", "a", "c"})
+	if strings.Join(got, "") != "bac" {
 		t.Errorf("randomize=false: %q", got)
 	}
 }
 
 func TestWhatCannotStartIsRefusedWithItsPlace(t *testing.T) {
-	uri := func(u string) string { return networkConnectorXML(`uri="`+u+`"`, "") }
+	uri := func(u string) string { return networkXML(`uri="`+u+`"`, "") }
 	listener := func(u string) string {
 		return `<transportConnectors><transportConnector name="t" uri="` + u + `"/></transportConnectors>`
 	}
 	for content, want := range map[string]string{
-		networkConnectorXML(`uri="static:(tcp://h:1)" prefetchSize="3000000000"`, ""): "prefetchSize",
-		networkConnectorXML(`uri="static:(tcp://h:1)" inDoubtTimeout="0"`, ""):        "inDoubtTimeout",
-		networkConnectorXML(`uri="static:(tcp://h:1)" inDoubtTimeout="-2"`, ""):       "inDoubtTimeout",
-		networkConnectorXML(`uri="static:(tcp://h:1)" name=""`, ""):                   "name",
-		uri("static:(tcp://h:1)?initialReconnectDelay=0"):                             "initialReconnectDelay",
+		networkXML(`uri="static:(tcp://h:1)" prefetchSize="3000000000"`, ""): "prefetchSize",
+		networkXML(`uri="static:(tcp://h:1)" inDoubtTimeout="0"`, ""):        "inDoubtTimeout",
+		networkXML(`uri="static:(tcp://h:1)" inDoubtTimeout="-2"`, ""):       "inDoubtTimeout",
+		networkXML(`uri="static:(tcp://h:1)" name=""`, ""):                   "name",
+		uri("static:(tcp://h:1)?initialReconnectDelay=0"):                    "initialReconnectDelay",
 		uri("static:(tcp://h:1?wireFormat.cacheEnabled=true&amp;" +
 			"wireFormat.cacheSize=9)"): "cacheSize",
 		uri("static:(tcp://h:1?soTimeout=-1)"):       "soTimeout",
@@ -194,7 +195,7 @@ func TestWhatCannotStartIsRefusedWithItsPlace(t *testing.T) {
 	for _, fine := range []string{
 		uri("static:(tcp://h:1)?initialReconnectDelay=60000"),
 		uri("static:(tcp://h:1)?maxReconnectDelay=500"),
-		networkConnectorXML(`uri="static:(tcp://h:1)" advisoryAckPercentage="0"`, ""),
+		networkXML(`uri="static:(tcp://h:1)" advisoryAckPercentage="0"`, ""),
 		listener("tcp://h:1?wireFormat.sizePrefixDisabled=true"),
 		listener("tcp://h:1?wireFormat.maxFrameSize=64mb"),
 	} {

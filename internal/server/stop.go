@@ -55,8 +55,8 @@ func (b *Broker) shutdown(cause error) {
 	for _, l := range b.listeners {
 		l.Close()
 	}
-	if b.inside != nil {
-		_ = b.inside.Close() // it never fails
+	if b.inProcess != nil {
+		_ = b.inProcess.Close() // it never fails
 	}
 	failed := cause
 	if cause == nil {

@@ -10,8 +10,7 @@ import (
 const maxKeptCommands = 1024
 
 // Batch is the commands of one socket read, which the loop handles as one event. A Reader may use
-// it
-// only during its call of ReadBatch.
+// it only during its call of ReadBatch.
 type Batch struct {
 	s           *Session
 	cmds        []message.Command

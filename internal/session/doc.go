@@ -25,14 +25,11 @@
 // # Back-pressure
 //
 // [Session.Room] stops deliveries to a peer that reads slowly, and [Session.Hold] stops reading
-// from
-// a peer that sends too fast. Large incoming frames share one memory budget per hub.
+// from a peer that sends too fast. Large incoming frames share one memory budget per hub.
 //
 // # Before login
 //
 // A guarded session must log in within its timeout, may have [PreLoginLimit] bytes of queued
-// output,
-// and is read one batch at a time. Its codec must keep frames small while [Stream.Trusted] is
-// false.
-// The one exception is [Stream.ReserveBeforeLogin], whose memory all sessions share.
+// output, and is read one batch at a time. Its codec must keep frames small while [Stream.Trusted]
+// is false. The one exception is [Stream.ReserveBeforeLogin], whose memory all sessions share.
 package session

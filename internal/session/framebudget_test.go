@@ -18,7 +18,7 @@ func newReserver(r *frameBudget) (b *frameReserver, gone chan struct{}, failed *
 	gone, failed = make(chan struct{}), new(error)
 	return &frameReserver{budget: r, conn: transport.Wrap(near, transport.DefaultOptions()),
 		connClosed: gone,
-		fail: func(err error) { *failed = err; close(gone) }}, gone, failed
+		fail:       func(err error) { *failed = err; close(gone) }}, gone, failed
 }
 
 const mib = 1 << 20

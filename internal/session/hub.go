@@ -44,7 +44,7 @@ func (h *Hub) Flush() {
 	if len(h.dirty) == 0 {
 		return
 	}
-	inline := len(h.dirty) <= inlineSessions && h.loop.Calm()
+	inline := len(h.dirty) <= inlineSessions && h.loop.Idle()
 	// Deliveries go before responses, because one write takes as long as the rest of a message's path
 	// through the broker.
 	for _, s := range h.dirty {

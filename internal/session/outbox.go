@@ -97,7 +97,9 @@ func (s *Session) Room() bool {
 }
 
 // queuedBytes returns the unsent bytes of a traffic class.
-func (s *Session) queuedBytes(of trafficClass) int64 { return s.unsent[of].Load() + s.pendingBytes[of] }
+func (s *Session) queuedBytes(of trafficClass) int64 {
+	return s.unsent[of].Load() + s.pendingBytes[of]
+}
 
 // publishBytes adds the bytes queued in this loop iteration to the counter that is shared with the
 // writer. Doing so once for many items avoids contention between the two CPUs.

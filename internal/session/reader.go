@@ -117,7 +117,7 @@ func (s *Session) post(b *Batch) bool {
 		}
 	}
 	if pause {
-		s.conn.Rest(tricklePause)
+		s.conn.Pause(tricklePause)
 	}
 	return true
 }

@@ -75,8 +75,7 @@ type Config struct {
 }
 
 // Session is one connection. Except for Start, its methods must be called on the loop. It
-// implements
-// broker.Outbox and bridge.Link.
+// implements broker.Outbox and bridge.Link.
 type Session struct {
 	cfg  Config
 	conn *transport.Conn

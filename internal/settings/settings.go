@@ -1,5 +1,5 @@
-// Package settings turns what a configuration file says into the options of the core and of its
-// bridges. A running broker and a simulated one get theirs from here.
+// Package settings converts a configuration into the options of the core and of its bridges, and
+// validates them. Real and simulated brokers both get their options here.
 package settings
 
 import (
@@ -19,18 +19,18 @@ import (
 	"hopwire/internal/wire"
 )
 
-// Memory that messages may take when the configuration gives a share of the Java heap or nothing:
-// ActiveMQ's usual heap of 1 GiB stands for it, within a quarter of the memory there is.
+// A memory limit may be a percentage of the Java heap. ActiveMQ's usual heap of 1 GiB stands in for
+// that heap, up to a quarter of the available memory.
 const (
 	NominalHeapBytes  = 1 << 30
 	memoryShare       = 4
 	fallbackDiskBytes = 100 << 30
-	// residentBytes is what messages take before durable ones that wait are in the store alone: a
-	// page is read back faster than it is consumed.
+	// residentBytes is the message memory above which waiting persistent messages are kept only in the
+	// store. That is enough, because a page is read back faster than it is consumed.
 	residentBytes = 64 << 20
 )
 
-// Broker gives the core's options for a broker of a configuration.
+// Broker returns the core's options for a configured broker.
 func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 	o := broker.Options{
 		Name:              c.Name,
@@ -82,7 +82,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 	return o
 }
 
-// NominalHeap is what stands for the Java heap on this machine, in bytes.
+// NominalHeap returns the bytes that stand in for the Java heap on this machine.
 func NominalHeap() int64 {
 	if m := machine.Available().Bytes; m > 0 {
 		return min(NominalHeapBytes, m/memoryShare)
@@ -90,7 +90,7 @@ func NominalHeap() int64 {
 	return NominalHeapBytes
 }
 
-// StoreLimit is how many bytes the store may take, 0 for any number.
+// StoreLimit returns storeUsage in bytes; 0 is no limit.
 func StoreLimit(c *config.Broker) int64 {
 	l := c.Usage.Store
 	if l.Percent == 0 || l.Total > 0 || c.Persistence.Memory {
@@ -99,7 +99,7 @@ func StoreLimit(c *config.Broker) int64 {
 	return limit(l, cmp.Or(disk.Capacity(c.Persistence.Directory), fallbackDiskBytes))
 }
 
-// TempLimit is how many bytes the spool may take of its disk, 0 for any number.
+// TempLimit returns tempUsage in bytes; 0 is no limit.
 func TempLimit(c *config.Broker) int64 {
 	l := c.Usage.Temp
 	if l.Percent == 0 || l.Total > 0 || c.Persistence.Memory {
@@ -108,7 +108,7 @@ func TempLimit(c *config.Broker) int64 {
 	return limit(l, cmp.Or(disk.Capacity(c.Persistence.SpoolDirectory), fallbackDiskBytes))
 }
 
-// MemoryLimit is memoryUsage in bytes. The default gives way where there is little memory.
+// MemoryLimit returns memoryUsage in bytes. The default is capped at heap, for small machines.
 func MemoryLimit(l config.Limit, heap int64) int64 {
 	if l.Default {
 		return min(l.Bytes, heap)
@@ -123,8 +123,8 @@ func limit(l config.Limit, whole int64) int64 {
 	return l.Bytes
 }
 
-// Connector gives the options of one bridge of a networkConnector. A connector with several
-// peers makes a bridge for each; they share the name, as ActiveMQ's do.
+// Connector returns the options of one bridge of a networkConnector. A connector with several peers
+// has a bridge for each, and as in ActiveMQ they share its name.
 func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	o := bridge.DefaultOptions(compat)
 	o.Name = n.Name
@@ -174,8 +174,8 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	return o
 }
 
-// InTurn gives the order in which a link's addresses are tried.
-func InTurn(l config.Link, uris []string) []string {
+// DialOrder returns uris in the order in which a link tries them. It may shuffle them in place.
+func DialOrder(l config.Link, uris []string) []string {
 	if l.Randomize {
 		rand.Shuffle(len(uris), func(i, j int) { uris[i], uris[j] = uris[j], uris[i] })
 	}
@@ -251,7 +251,7 @@ func checkPeer(u *config.URI) error {
 	return err
 }
 
-// Authenticator is the broker's for a simpleAuthenticationPlugin.
+// Authenticator returns the authenticator for a simpleAuthenticationPlugin.
 func Authenticator(a *config.SimpleAuth) (broker.Authenticator, error) {
 	o := security.SimpleOptions{AnonymousAccessAllowed: a.Anonymous,
 		AnonymousUser: a.AnonymousUser, AnonymousGroup: a.AnonymousGroup}

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/security"
 )
 
-// Authorizer is the broker's for an authorizationPlugin; nil without one.
+// Authorizer returns the authorizer for an authorizationPlugin, or nil if a is nil.
 func Authorizer(a *config.Authorization) broker.Authorizer {
 	if a == nil {
 		return nil
@@ -27,15 +27,15 @@ func rightsOf(r *config.Rights) *security.Rights {
 	return &security.Rights{Read: r.Read, Write: r.Write, Admin: r.Admin}
 }
 
-// LocalUser is who a networkConnector's bridges are at their own broker, whose rights bound what
-// crosses them; nil where there is no authorization. One that the broker does not know has no right
-// that is not everybody's.
+// LocalUser returns the user as which a networkConnector's bridges act on their own broker. That
+// user's rights limit what crosses them. It returns nil if there is no authorization. An unknown
+// user has only the rights that everybody has.
 func LocalUser(n *config.Network, o broker.Options) *message.Principal {
 	switch {
 	case o.Authorizer == nil:
 		return nil
 	case o.Authenticator == nil:
-		return &message.Principal{} // nobody is known, and nobody has a right
+		return &message.Principal{} // without authentication nobody has any right
 	}
 	p, err := o.Authenticator.Authenticate(n.UserName, n.Password)
 	if err != nil {

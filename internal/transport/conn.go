@@ -11,28 +11,28 @@ import (
 	"hopwire/internal/message"
 )
 
-// Conn is a socket that counts what passes, for the inactivity monitor, and knows its options.
+// Conn is a connection with its options. It counts reads and writes for the inactivity monitor.
 type Conn struct {
 	net.Conn
 	opt    Options
 	reads  atomic.Uint64
 	writes atomic.Uint64
-	held   atomic.Int32 // how often it is held
+	held   atomic.Int32 // calls of Hold(true) not yet undone
 
 	closing sync.Once
-	release func() // gives its place in the listener back; may be nil
+	release func() // frees its place in the listener; may be nil
 
-	direct direct
+	raw rawIO
 
 	mu    sync.Mutex
 	watch *time.Timer
 	ended bool
 }
 
-// Wrap makes a Conn of any connection; a TCP socket gets its options.
+// Wrap returns a Conn for any connection, and applies the socket options if it is a *net.TCPConn.
 func Wrap(c net.Conn, o Options) *Conn {
 	if t, ok := c.(*net.TCPConn); ok {
-		// A socket whose options cannot be set still works; a dead one shows at the first read.
+		// A socket works without its options, and a dead one fails at the first read.
 		_ = t.SetNoDelay(o.TCPNoDelay)
 		_ = t.SetKeepAlive(o.KeepAlive)
 		if o.SoLinger >= 0 {
@@ -44,15 +44,15 @@ func Wrap(c net.Conn, o Options) *Conn {
 		}
 	}
 	conn := &Conn{Conn: c, opt: o}
-	conn.direct.init(c)
+	conn.raw.init(c)
 	return conn
 }
 
-// Options are what the socket was made with.
+// Options returns the connection's options.
 func (c *Conn) Options() Options { return c.opt }
 
-// Remote is the peer's address for messages, as ActiveMQ writes it: "tcp://host:port", or
-// "vm://name#1" of one in this process.
+// Remote returns the peer's address in ActiveMQ's form: "tcp://host:port", or "vm://name#1" for a
+// connection within the process.
 func (c *Conn) Remote() string {
 	if a := c.RemoteAddr(); a != nil {
 		return a.Network() + "://" + a.String()
@@ -65,24 +65,24 @@ func (c *Conn) Read(p []byte) (int, error) {
 	if c.opt.SoTimeout > 0 {
 		_ = c.SetReadDeadline(time.Now().Add(c.opt.SoTimeout))
 	}
-	n, err := c.direct.read(c.Conn, p)
+	n, err := c.raw.read(c.Conn, p)
 	if n > 0 {
 		c.reads.Add(1)
 	}
 	return n, err
 }
 
-// restBytes may gather during a Rest without waking the process; a socket's buffer has more.
-const restBytes = 32 << 10
+// pauseBytes may accumulate during Pause without waking the process. A socket's buffer is larger.
+const pauseBytes = 32 << 10
 
-// Rest is for the reader: it lets what comes gather for a time.
-func (c *Conn) Rest(d time.Duration) {
-	if !c.direct.able() { // no wake-up of the process to save
+// Pause sleeps for d while input accumulates in the socket. Only the reader may call it.
+func (c *Conn) Pause(d time.Duration) {
+	if !c.raw.available() { // there is no wake-up to save
 		return
 	}
-	c.direct.wakeAt(restBytes)
+	c.raw.setLowWater(pauseBytes)
 	time.Sleep(d)
-	c.direct.wakeAt(1)
+	c.raw.setLowWater(1)
 }
 
 // Write implements net.Conn.
@@ -94,9 +94,9 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// writeNow writes what can be written without waiting, and gives how much that was.
+// writeNow writes as much of p as it can without blocking, and returns that length.
 func (c *Conn) writeNow(p []byte) int {
-	n := c.direct.write(p)
+	n := c.raw.write(p)
 	if n > 0 {
 		c.writes.Add(1)
 	}
@@ -121,14 +121,15 @@ func (c *Conn) Close() error {
 	return err
 }
 
-// CloseWrite tells the peer that nothing more comes, where the connection can say so.
+// CloseWrite half-closes the connection, and reports false if that fails or is not supported.
 func (c *Conn) CloseWrite() bool {
 	t, ok := c.Conn.(interface{ CloseWrite() error })
 	return ok && t.CloseWrite() == nil
 }
 
-// Hold tells the monitor that nobody reads at present: the peer's silence says nothing, but that of
-// its machine to what is written does. Who calls it with true calls it with false later.
+// Hold(true) informs the inactivity monitor that the connection is deliberately not being read. The
+// monitor then watches TCP acknowledgements instead of input. Each call must be undone by
+// Hold(false).
 func (c *Conn) Hold(on bool) {
 	if on {
 		c.held.Add(1)
@@ -137,22 +138,24 @@ func (c *Conn) Hold(on bool) {
 	}
 }
 
-// checksPerSilence is how often in one time of silence the monitor looks.
+// checksPerSilence is how often the monitor checks during one inactivity period.
 const checksPerSilence = 3
 
-// Watch starts the inactivity monitor (OpenWire's, ActiveMQ's maxInactivityDuration): three times
-// within each silence it calls keepAlive when nothing was written since it last looked; and silent,
-// once, when nothing was read for a whole silence. ActiveMQ begins to look after delay, and sends
-// its first keep-alive at the second look: nobody is silent before the third. Both are
-// called on a goroutine of the timer and must not block. A silence of 0 watches nothing. While the
-// connection is held, silent is called when the peer's machine acknowledged nothing for that long.
+// Watch starts the inactivity monitor, ActiveMQ's maxInactivityDuration. It checks three times per
+// silence, and calls keepAlive if nothing was written since the last check. It calls silent once if
+// nothing was read for a whole silence or, while the connection is held, if the peer's TCP stack
+// acknowledged nothing for that long. Both run on a timer's goroutine and must not block. A silence
+// of 0 disables the monitor.
+//
+// ActiveMQ starts its checks after delay and sends its first keep-alive at the second one, so no
+// peer counts as silent before the third.
 func (c *Conn) Watch(silence, delay time.Duration, keepAlive func(), silent func(error)) {
 	if silence <= 0 || !c.opt.InactivityMonitor {
 		return
 	}
 	every := max(silence/checksPerSilence, time.Millisecond)
 	w := &watcher{
-		c: c, silence: silence, every: every, silent: silent, heard: time.Now(),
+		c: c, silence: silence, every: every, silent: silent, lastRead: time.Now(),
 		reads: c.reads.Load(), writes: c.writes.Load(), grace: time.Now().Add(delay + 2*every),
 	}
 	if c.opt.SendKeepAlive {
@@ -166,26 +169,26 @@ func (c *Conn) Watch(silence, delay time.Duration, keepAlive func(), silent func
 }
 
 type watcher struct {
-	c              *Conn
-	silence, every time.Duration
-	keepAlive      func()
-	silent         func(error)
-	reads, writes  uint64
-	heard, grace   time.Time
+	c               *Conn
+	silence, every  time.Duration
+	keepAlive       func()
+	silent          func(error)
+	reads, writes   uint64
+	lastRead, grace time.Time
 }
 
 func (w *watcher) check() {
 	now := time.Now()
 	switch n := w.c.reads.Load(); {
 	case n != w.reads:
-		w.reads, w.heard = n, now
+		w.reads, w.lastRead = n, now
 	case w.c.held.Load() > 0:
-		since, _ := unanswered(w.c.Conn)
-		if at := now.Add(-since); at.After(w.heard) {
-			w.heard = at
+		since, _ := unackedFor(w.c.Conn)
+		if at := now.Add(-since); at.After(w.lastRead) {
+			w.lastRead = at
 		}
 	}
-	if now.Sub(w.heard) >= w.silence && !now.Before(w.grace) {
+	if now.Sub(w.lastRead) >= w.silence && !now.Before(w.grace) {
 		w.silent(message.Errorf(message.Unavailable,
 			"no data received for %v (maxInactivityDuration)", w.silence))
 		return
@@ -193,7 +196,7 @@ func (w *watcher) check() {
 	if n := w.c.writes.Load(); n != w.writes {
 		w.writes = n
 	} else if w.keepAlive != nil {
-		w.writes++ // its own write does not count
+		w.writes++ // the keep-alive itself does not count as traffic
 		w.keepAlive()
 	}
 	w.c.mu.Lock()
@@ -203,9 +206,9 @@ func (w *watcher) check() {
 	}
 }
 
-// writePatiently writes all of p and gives up when the peer takes not one byte for the stall
-// timeout.
-func (c *Conn) writePatiently(p []byte, armed *time.Time) error {
+// writeBlocking writes all of p. It fails if the peer accepts no byte for Options.StallTimeout.
+// armed is when the write deadline was last set.
+func (c *Conn) writeBlocking(p []byte, armed *time.Time) error {
 	stall := c.opt.StallTimeout
 	for {
 		if now := time.Now(); now.Sub(*armed) > stall/8 {

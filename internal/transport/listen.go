@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -14,11 +15,11 @@ import (
 	"hopwire/internal/message"
 )
 
-// Waits after a failed accept, and how often it is reported.
+// The pauses after a failed accept, and how often a failure is logged.
 const (
-	acceptPauseFirst = 50 * time.Millisecond
-	acceptPauseMost  = time.Second
-	reportEvery      = time.Minute
+	minAcceptPause = 50 * time.Millisecond
+	maxAcceptPause = time.Second
+	reportEvery    = time.Minute
 )
 
 // Listener accepts connections for one transport connector.
@@ -29,12 +30,12 @@ type Listener struct {
 	log  *slog.Logger
 	open atomic.Int64
 
-	files          func() uint64 // the limit of open files; 0 is none
+	files          func() uint64 // returns the limit of open files; 0 is none
 	refused        atomic.Int64
 	reported, full time.Time
 }
 
-// Listen opens the port of a connector's URI; port 0 takes any free one. log may be nil.
+// Listen opens the port of a connector's URI. Port 0 selects a free one. log may be nil.
 func Listen(text string, log *slog.Logger) (*Listener, error) {
 	u, err := ParseListenURI(text)
 	if err != nil {
@@ -47,12 +48,12 @@ func Listen(text string, log *slog.Logger) (*Listener, error) {
 	l, err := net.Listen("tcp", u.Address())
 	if err != nil {
 		return nil, &message.Error{Kind: message.Unavailable, Cause: err,
-			Text: u.String() + ": " + reason(err, 0) + refused(u, err)}
+			Text: u.String() + ": " + reason(err, 0) + listenHint(u, err)}
 	}
 	return NewListener(l, u, o, log), nil
 }
 
-// NewListener makes a Listener of any that net knows.
+// NewListener returns a Listener for any net.Listener. log may be nil.
 func NewListener(l net.Listener, u URI, o Options, log *slog.Logger) *Listener {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -60,23 +61,24 @@ func NewListener(l net.Listener, u URI, o Options, log *slog.Logger) *Listener {
 	return &Listener{uri: u, opt: o, l: l, log: log, files: OpenFileLimit}
 }
 
-// Addr is the address that is listened at.
+// Addr returns the listening address.
 func (l *Listener) Addr() net.Addr { return l.l.Addr() }
 
-// Options are those of the URI.
+// Options returns the options of the URI.
 func (l *Listener) Options() Options { return l.opt }
 
-// Open is the number of connections now.
+// Open returns the number of open connections.
 func (l *Listener) Open() int { return int(l.open.Load()) }
 
-// Refused is how many connections were refused, as there were too many.
+// Refused returns how many connections were refused because there were too many.
 func (l *Listener) Refused() int64 { return l.refused.Load() }
 
-// Close ends Serve. Connections stay.
+// Close ends Serve. Open connections continue.
 func (l *Listener) Close() error { return l.l.Close() }
 
-// Serve accepts until ctx ends or Close is called and hands each connection to handle, which must
-// not block and from then on has to close it. Running out of open files is waited out.
+// Serve accepts connections until ctx ends or Close is called. It passes each to handle, which must
+// not block and must eventually close it. If the process runs out of open files, Serve waits and
+// retries.
 func (l *Listener) Serve(ctx context.Context, handle func(*Conn)) error {
 	defer context.AfterFunc(ctx, func() { l.l.Close() })()
 	pause := time.Duration(0)
@@ -93,7 +95,7 @@ func (l *Listener) Serve(ctx context.Context, handle func(*Conn)) error {
 		if errors.Is(err, syscall.ECONNABORTED) {
 			continue
 		}
-		pause = min(max(2*pause, acceptPauseFirst), acceptPauseMost)
+		pause = min(max(2*pause, minAcceptPause), maxAcceptPause)
 		l.report(err, pause)
 		wait := time.NewTimer(pause)
 		select {
@@ -140,7 +142,7 @@ func (l *Listener) admit(c net.Conn, handle func(*Conn)) {
 	handle(conn)
 }
 
-// refuse ends a connection that is one too many.
+// refuse closes a connection that exceeds a limit.
 func (l *Listener) refuse(c net.Conn, why string, limits ...any) {
 	l.open.Add(-1)
 	l.refused.Add(1)
@@ -152,8 +154,8 @@ func (l *Listener) refuse(c net.Conn, why string, limits ...any) {
 	c.Close()
 }
 
-// Dial connects to a broker's URI. It is bounded by connectionTimeout and ctx. The error of a
-// connection that cannot be made is the reason alone; the caller knows the address.
+// Dial connects to a broker's URI, within connectionTimeout and ctx. A connection error contains
+// only the reason, because the caller knows the address.
 func Dial(ctx context.Context, text string) (*Conn, error) {
 	u, err := ParseURI(text)
 	if err != nil {
@@ -175,8 +177,8 @@ func Dial(ctx context.Context, text string) (*Conn, error) {
 	return Wrap(c, o), nil
 }
 
-// InWords is an error of package net without the address and the steps that it repeats. timeout is
-// the time that a connection had to be made.
+// Simplify reduces an error of package net to its reason, without the address and the operation.
+// timeout is the connection timeout that applied.
 func InWords(err error, timeout time.Duration) error {
 	if err == nil {
 		return nil
@@ -201,4 +203,68 @@ func reason(err error, timeout time.Duration) string {
 		return op.Err.Error()
 	}
 	return err.Error()
+}
+
+// maxOwnAddresses limits the addresses of this machine that an error lists.
+const maxOwnAddresses = 8
+
+// listenHint returns advice about a port that cannot be opened: the process that holds it, or the
+// addresses of this machine. It returns "" if it has none.
+func listenHint(u URI, err error) string {
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		if who := portHolder(u.Port); who != "" {
+			return "; " + who + " is using it"
+		}
+		return "; to find the process, run as root: ss -ltnp 'sport = :" + u.Port + "'"
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		if own := ownAddresses(); len(own) > 0 {
+			return "; the addresses of this machine are " + strings.Join(own, ", ")
+		}
+	}
+	return ""
+}
+
+// ownAddresses returns the addresses of this machine's interfaces.
+func ownAddresses() (own []string) {
+	all, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil
+	}
+	for _, a := range all {
+		if n, ok := a.(*net.IPNet); ok && !n.IP.IsLinkLocalUnicast() && len(own) < maxOwnAddresses {
+			own = append(own, n.IP.String())
+		}
+	}
+	return own
+}
+
+// Listeners leave a quarter of the limit of open files for the store, the temp store, the control
+// socket, bridges and connections that are being refused. The share is larger for small limits.
+const (
+	reserveShare = 4
+	minReserve   = 256
+	maxReserve   = 2200
+)
+
+// ReservedFiles returns how many of limit open files the listeners leave free. A connection that
+// would use one of them is refused at once.
+func ReservedFiles(limit uint64) uint64 {
+	return min(max(limit/reserveShare, min(limit/2, minReserve)), maxReserve)
+}
+
+// leavesTooFew reports whether c uses one of the reserved files. The system assigns the lowest free
+// descriptor, so its number is the count of open files.
+func leavesTooFew(c net.Conn, limit uint64) bool {
+	x, ok := c.(syscall.Conn)
+	if !ok || limit == 0 {
+		return false
+	}
+	raw, err := x.SyscallConn()
+	if err != nil {
+		return false
+	}
+	few := false
+	err = raw.Control(func(fd uintptr) { few = uint64(fd) >= limit-ReservedFiles(limit) })
+	return err == nil && few
 }

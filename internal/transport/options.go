@@ -11,10 +11,44 @@ import (
 	"hopwire/internal/message"
 )
 
-// ParseOptions reads a URI's options. Options of an accepted socket may carry ActiveMQ's prefix
-// "transport."; "socket." means the same on the side that dials. Names that change nothing here,
-// such as backlog (the system's limit counts) and thread settings, are accepted; other unknown
-// ones are listed in Ignored. A value of the wrong form is an error.
+// Options are the connection settings of a URI; see ParseOptions.
+type Options struct {
+	MaximumConnections int           // of a listener; 0 is no limit
+	ConnectionTimeout  time.Duration // to connect, and for the handshake; default 30 s
+	SoTimeout          time.Duration // read timeout; 0 is none
+	StallTimeout       time.Duration // soWriteTimeout: time without write progress; default 5 min
+	SoLinger           int           // seconds; -1 is the system's default
+	SocketBufferBytes  int           // for both directions; 0 is the system's default
+	TCPNoDelay         bool          // default true
+	KeepAlive          bool          // TCP keep-alive
+	InactivityMonitor  bool          // useInactivityMonitor, default true
+	SendKeepAlive      bool          // useKeepAlive, default true
+
+	// WireFormat are the wireFormat.* options, without the prefix.
+	WireFormat map[string]string
+	// Ignored are the names of unknown options, sorted.
+	Ignored []string
+}
+
+// Defaults of Options.
+const (
+	DefaultConnectionTimeout = 30 * time.Second
+	DefaultStallTimeout      = 5 * time.Minute
+)
+
+// DefaultOptions returns the options of a URI that sets none.
+func DefaultOptions() Options {
+	return Options{
+		ConnectionTimeout: DefaultConnectionTimeout, StallTimeout: DefaultStallTimeout,
+		SoLinger: -1, TCPNoDelay: true, InactivityMonitor: true, SendKeepAlive: true,
+		WireFormat: map[string]string{},
+	}
+}
+
+// ParseOptions parses a URI's options. They may have ActiveMQ's prefixes: "transport." on a
+// listener and "socket." on the dialling side. Known options without an effect here, such as
+// backlog and thread settings, are accepted. Unknown ones are listed in Ignored. An invalid value
+// is an error.
 func ParseOptions(u URI) (Options, error) {
 	o := DefaultOptions()
 	for name, value := range u.Options {
@@ -23,7 +57,7 @@ func ParseOptions(u URI) (Options, error) {
 			continue
 		}
 		if inactivity[name] {
-			// ActiveMQ lets a server's own options of these names set the hello's.
+			// ActiveMQ accepts these on a connector without the prefix wireFormat.
 			if _, set := u.Options["wireFormat."+name]; !set {
 				o.WireFormat[name] = value
 			}
@@ -32,7 +66,7 @@ func ParseOptions(u URI) (Options, error) {
 		short := strings.TrimPrefix(strings.TrimPrefix(name, "transport."), "socket.")
 		known, allowed := o.set(short, value)
 		switch {
-		case !known && strings.HasPrefix(name, "socket."): // of TLS
+		case !known && strings.HasPrefix(name, "socket."): // a TLS option
 		case !known:
 			o.Ignored = append(o.Ignored, name)
 		case allowed != "":
@@ -49,7 +83,7 @@ var inactivity = map[string]bool{
 	"maxInactivityDurationInitalDelay": true, "minmumWireFormatVersion": true,
 }
 
-// harmless are options of ActiveMQ that steer what does not exist here.
+// harmless are ActiveMQ's options for mechanisms that Hopwire does not have.
 var harmless = map[string]bool{
 	"backlog": true, "useQueueForAccept": true, "trace": true,
 	"daemon": true, "stackSize": true, "ioBufferSize": true, "closeAsync": true,
@@ -60,12 +94,12 @@ var harmless = map[string]bool{
 	"readCheckTime": true, "writeCheckTime": true, "initialDelayTime": true,
 	"connectAttemptTimeout": true,
 	"minReconnectDelay":     true, "http.": true, "jetty.": true,
-	// Of TLS, which tcp does not have; package config says so at start.
+	// TLS options, which tcp does not use; package config reports them.
 	"wantClientAuth": true, "enabledCipherSuites": true, "enabledProtocols": true,
 	"verifyHostName": true,
 }
 
-// set gives an option its value, or says what it takes; allowed is "" when it took this one.
+// set applies one option. If the value is invalid, allowed describes the valid ones.
 func (o *Options) set(name, value string) (known bool, allowed string) {
 	switch name {
 	case "maximumConnections":
@@ -99,7 +133,8 @@ func (o *Options) set(name, value string) (known bool, allowed string) {
 	return harmless[name], ""
 }
 
-// number reads a number, or says which it may be; one above high is high.
+// number parses a number of at least low and clamps it to high. It returns "" or a description of
+// the allowed values.
 func number(text string, to *int, low, high int) (allowed string) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < int64(low) {

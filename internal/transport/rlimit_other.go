@@ -2,8 +2,8 @@
 
 package transport
 
-// RaiseOpenFiles does nothing where open files are not limited in this way.
+// RaiseOpenFiles does nothing on this system.
 func RaiseOpenFiles() (limit uint64, err error) { return 0, nil }
 
-// OpenFileLimit is 0: not known.
+// OpenFileLimit returns 0, for unknown.
 func OpenFileLimit() uint64 { return 0 }

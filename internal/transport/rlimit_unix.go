@@ -4,8 +4,8 @@ package transport
 
 import "syscall"
 
-// RaiseOpenFiles raises the process's limit of open files to what the system allows it and gives
-// the limit. Each connection needs one.
+// RaiseOpenFiles raises the process's soft limit of open files to the hard limit, and returns the
+// resulting limit. Each connection needs one file.
 func RaiseOpenFiles() (limit uint64, err error) {
 	var r syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r); err != nil {
@@ -22,7 +22,7 @@ func RaiseOpenFiles() (limit uint64, err error) {
 	return r.Cur, nil
 }
 
-// OpenFileLimit is the process's limit of open files, 0 when it is not known.
+// OpenFileLimit returns the process's limit of open files, or 0 if it is unknown.
 func OpenFileLimit() uint64 {
 	var r syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r) != nil {

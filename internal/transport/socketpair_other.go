@@ -4,7 +4,7 @@ package transport
 
 import "net"
 
-// socketPair gives the two ends of a connection within the process.
+// socketPair returns the two ends of a connection within the process.
 func socketPair() (a, b net.Conn, err error) {
 	a, b = net.Pipe()
 	return a, b, nil

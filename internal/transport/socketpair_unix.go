@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// socketPair gives the two ends of a connection within the process: sockets without a name, so that
-// each end may write while the other does not read, as over TCP.
+// socketPair returns the two ends of a connection within the process. Unlike net.Pipe, sockets have
+// buffers, so each end can write while the other does not read, as over TCP.
 func socketPair() (a, b net.Conn, err error) {
 	syscall.ForkLock.RLock()
 	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
@@ -35,9 +35,9 @@ func socketPair() (a, b net.Conn, err error) {
 	return a, b, nil
 }
 
-// connOf takes over a socket.
+// connOf converts a socket's descriptor into a net.Conn, and closes the descriptor.
 func connOf(fd int) (net.Conn, error) {
 	f := os.NewFile(uintptr(fd), "socketpair")
-	defer f.Close() // the connection has a descriptor of its own
+	defer f.Close() // the connection has a duplicate
 	return net.FileConn(f)
 }

@@ -6,54 +6,54 @@ import (
 )
 
 const (
-	// flushBytes is how much is collected at most before it is written.
+	// flushBytes is how much output is collected for one write.
 	flushBytes = 128 << 10
-	// keptBytes is the largest buffer that is used again by other connections.
-	keptBytes = 256 << 10
+	// maxPooledBytes is the largest buffer that is returned to the pool.
+	maxPooledBytes = 256 << 10
 )
 
 var buffers = sync.Pool{New: func() any { return &buffer{make([]byte, 0, 16<<10)} }}
 
 type buffer struct{ b []byte }
 
-// Writer is the writing side of a connection: one goroutine, in Run, that writes what Fill gives
-// whenever it is woken. Idle it holds no memory.
+// Writer is the writing side of a connection. Its goroutine, in Run, writes the output of a fill
+// function whenever it is woken. An idle Writer holds no buffer.
 type Writer struct {
 	conn *Conn
 	wake chan struct{}
 	fill func(b []byte, limit int) (full []byte, more bool, err error)
 
-	apart []piece // of what fill gives; its own while it runs
+	apart []piece // added by the current call of fill
 
-	mu    sync.Mutex // held while anything is filled or written
-	armed time.Time  // when the write deadline was set
-	begun bool       // Run has come; what it writes first is in rest
-	rest  []byte     // to be written before anything else
-	more  []piece    // of rest
-	err   error      // fill's, to be told after rest
+	mu         sync.Mutex // held while filling or writing
+	armed      time.Time  // when the write deadline was set
+	begun      bool       // Run has started, and put its first bytes in rest
+	rest       []byte     // to be written before anything else
+	restPieces []piece    // pieces within rest
+	err        error      // from fill; returned once rest is written
 }
 
-// ApartBytes is the size from which something should be given to Apart.
+// ApartBytes is the size from which a body should be passed to Apart rather than copied.
 const ApartBytes = flushBytes
 
-// piece is written behind so many bytes of what fill gave.
+// piece is a slice to write at an offset of fill's output.
 type piece struct {
 	at int
 	b  []byte
 }
 
-// Apart is for fill: where it has come to at bytes of its answer, b is written before what follows,
-// from where it is. Nobody may change b any more.
+// Apart is called by fill to have b written, without copying, at offset at of its output. b must
+// not change afterwards.
 func (w *Writer) Apart(at int, b []byte) { w.apart = append(w.apart, piece{at, b}) }
 
-// NewWriter makes a writer. fill appends what waits to b, about limit bytes at most, and tells
-// whether something is left; it runs on one goroutine at a time, the writer's or one that calls
-// Flush. An empty answer without more ends a round.
+// NewWriter returns a writer. fill appends up to about limit bytes of pending output to b, and
+// reports whether more is pending. It runs on one goroutine at a time: the writer's, or one that
+// calls Flush.
 func NewWriter(c *Conn, fill func(b []byte, limit int) ([]byte, bool, error)) *Writer {
 	return &Writer{conn: c, wake: make(chan struct{}, 1), fill: fill}
 }
 
-// Wake makes the writer ask for what waits. It may be called from any goroutine.
+// Wake makes the writer call fill. It may be called from any goroutine.
 func (w *Writer) Wake() {
 	select {
 	case w.wake <- struct{}{}:
@@ -61,12 +61,12 @@ func (w *Writer) Wake() {
 	}
 }
 
-// Flush writes what waits on the caller's goroutine, as far as the socket takes it without
-// waiting, and wakes the writer for the rest. It never blocks. Where little waits and little else
-// is to be done it saves the wake-up, which costs more than the write.
+// Flush writes pending output on the caller's goroutine, as far as the socket accepts it, and wakes
+// the writer for the rest. It never blocks. For small output this saves a wake-up, which costs more
+// than the write.
 func (w *Writer) Flush() {
-	if !w.conn.direct.able() || !w.mu.TryLock() {
-		w.Wake() // the writer is at it, and may have looked before this came
+	if !w.conn.raw.available() || !w.mu.TryLock() {
+		w.Wake() // the writer is busy, and may have missed the new output
 		return
 	}
 	defer w.mu.Unlock()
@@ -78,15 +78,15 @@ func (w *Writer) Flush() {
 	defer buf.release()
 	var more bool
 	buf.b, more, w.err = w.fill(buf.b[:0], flushBytes)
-	if len(w.apart) > 0 { // large: it is the writer's
-		w.more, w.apart = w.apart, nil
+	if len(w.apart) > 0 { // large output is left to the writer
+		w.restPieces, w.apart = w.apart, nil
 		w.rest, buf.b = buf.b, nil
 		w.Wake()
 		return
 	}
 	n := w.conn.writeNow(buf.b)
-	if n < len(buf.b) && cap(buf.b) > keptBytes {
-		w.rest, buf.b = buf.b[n:], nil // large: it is not copied, and not used again anyway
+	if n < len(buf.b) && cap(buf.b) > maxPooledBytes {
+		w.rest, buf.b = buf.b[n:], nil // too large for the pool, so keep it instead of copying
 	} else {
 		w.rest = append(w.rest, buf.b[n:]...)
 	}
@@ -95,13 +95,13 @@ func (w *Writer) Flush() {
 	}
 }
 
-// Run writes until done is closed or something fails. first is written before anything else.
+// Run writes first and then the output of fill, until done is closed or an error occurs.
 func (w *Writer) Run(done <-chan struct{}, first []byte) error {
 	w.mu.Lock()
 	w.begun, w.rest = true, first
 	w.mu.Unlock()
 	for {
-		if err := w.round(); err != nil {
+		if err := w.drain(); err != nil {
 			return err
 		}
 		select {
@@ -112,15 +112,15 @@ func (w *Writer) Run(done <-chan struct{}, first []byte) error {
 	}
 }
 
-// round writes all that waits.
-func (w *Writer) round() error {
+// drain writes all pending output.
+func (w *Writer) drain() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.rest) > 0 {
-		if err := w.writeAll(w.rest, w.more); err != nil {
+		if err := w.writeAll(w.rest, w.restPieces); err != nil {
 			return err
 		}
-		w.rest, w.more = nil, nil
+		w.rest, w.restPieces = nil, nil
 	}
 	if w.err != nil {
 		return w.err
@@ -143,7 +143,7 @@ func (w *Writer) round() error {
 	return nil
 }
 
-// writeAll writes b with pieces in it.
+// writeAll writes b, with the pieces inserted at their offsets.
 func (w *Writer) writeAll(b []byte, pieces []piece) error {
 	done := 0
 	for _, p := range pieces {
@@ -162,11 +162,11 @@ func (w *Writer) write(b []byte) error {
 	if b = b[w.conn.writeNow(b):]; len(b) == 0 {
 		return nil
 	}
-	return w.conn.writePatiently(b, &w.armed)
+	return w.conn.writeBlocking(b, &w.armed)
 }
 
 func (b *buffer) release() {
-	if b.b != nil && cap(b.b) <= keptBytes {
+	if b.b != nil && cap(b.b) <= maxPooledBytes {
 		b.b = b.b[:0]
 		buffers.Put(b)
 	}

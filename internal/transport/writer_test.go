@@ -89,7 +89,7 @@ func begin(t *testing.T, w *Writer, far net.Conn) {
 
 func TestAFlushWritesWithoutTheWriter(t *testing.T) {
 	c, far := pair(t)
-	if !c.direct.able() {
+	if !c.raw.available() {
 		t.Skip("this system does not write directly")
 	}
 	n := &numbers{}
@@ -128,7 +128,7 @@ func TestAFlushToAFullSocketLeavesTheRestToTheWriter(t *testing.T) {
 
 func TestAFlushDoesNotOvertakeTheRest(t *testing.T) {
 	c, far := pair(t)
-	if !c.direct.able() {
+	if !c.raw.available() {
 		t.Skip("this system does not write directly")
 	}
 	n := &numbers{}
@@ -145,7 +145,7 @@ func TestAFlushDoesNotOvertakeTheRest(t *testing.T) {
 	}
 	n.add(10)
 	w.Flush() // there is room again
-	if err := w.round(); err != nil {
+	if err := w.drain(); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.ReadFull(far, got[begun:]); err != nil {

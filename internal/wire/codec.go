@@ -160,8 +160,7 @@ func (r *reader) skip(b *session.Batch, big *openwire.FrameTooBigError) error {
 }
 
 // keepList reads a frame that exceeds the limit before login, if it is the announced list of
-// durable
-// subscribers. Any other such frame is an error.
+// durable subscribers. Any other such frame is an error.
 func (r *reader) keepList(big *openwire.FrameTooBigError) error {
 	refuse := func(more string) error {
 		return message.Errorf(message.Limit, "%w, and a frame of %d bytes exceeds the limit of %d"+

@@ -7,42 +7,42 @@ import (
 	"hopwire/openwire"
 )
 
-// Decoder turns the frames of one direction of a connection into commands. It is not shared
-// between goroutines.
+// Decoder turns the incoming frames of one connection into commands. It is not safe for concurrent
+// use.
 type Decoder struct {
 	d       *openwire.Decoder
-	fast    *fastpath.Decoder // nil where the format has no short way
+	fast    *fastpath.Decoder // nil if the format has no fast path
 	version int
 
 	msg      openwire.Message
 	ack      openwire.MessageAck
-	names    names
-	paths    paths
-	clusters paths
+	names    destinationCache
+	paths    pathCache
+	clusters pathCache
 }
 
-// NewDecoder makes a decoder for what the hellos agreed on.
+// NewDecoder returns a decoder for a negotiated format.
 func NewDecoder(f openwire.Format) *Decoder {
 	d := &Decoder{d: openwire.NewDecoder(f), version: f.Version}
-	if fastpath.Speaks(f) {
+	if fastpath.Supports(f) {
 		d.fast = new(fastpath.Decoder)
 	}
 	return d
 }
 
-// Decode turns a frame without its size prefix into a command that owns its memory: it may keep
-// frame itself only when that is longer than openwire.LargeFrame. Errors are
-// *openwire.ProtocolError and final.
+// Decode turns a frame, without its size prefix, into a command. The command refers to frame only
+// if that is longer than openwire.LargeFrame. An error is an *openwire.ProtocolError, after which
+// the decoder is unusable.
 func (d *Decoder) Decode(frame []byte) (message.Command, error) { return d.decode(frame, nil) }
 
-// decode is Decode, but an acknowledgement is in the memory of others and ends with them.
-func (d *Decoder) decode(frame []byte, of *session.Acks) (message.Command, error) {
+// decode is like Decode, but places an acknowledgement in acks.
+func (d *Decoder) decode(frame []byte, acks *session.Acks) (message.Command, error) {
 	if len(frame) > 0 {
 		switch t := frame[0]; {
 		case t >= openwire.TypeMessage && t <= openwire.TypeBlobMessage:
 			return d.message(frame)
 		case t == openwire.TypeMessageAck:
-			return d.acknowledgement(frame, of.Next())
+			return d.acknowledgement(frame, acks.Next())
 		case t == openwire.TypeResponse && d.fast != nil:
 			if r := new(message.Response); d.fast.Response(frame, r) {
 				return r, nil
@@ -53,7 +53,7 @@ func (d *Decoder) decode(frame []byte, of *session.Acks) (message.Command, error
 	if err != nil {
 		return nil, err
 	}
-	return d.decoded(x), nil
+	return d.commandIn(x), nil
 }
 
 func (d *Decoder) message(frame []byte) (message.Command, error) {
@@ -63,10 +63,11 @@ func (d *Decoder) message(frame []byte) (message.Command, error) {
 			return nil, err
 		}
 		d.messageIn(&d.msg, m)
-		d.msg.Content, d.msg.MarshalledProperties = nil, nil // or an idle connection keeps the frame
+		// so that an idle connection does not keep the frame
+		d.msg.Content, d.msg.MarshalledProperties = nil, nil
 	}
-	if len(frame) <= openwire.LargeFrame { // a larger one has memory of its own
-		own(m)
+	if len(frame) <= openwire.LargeFrame { // a larger frame has its own memory
+		copyBody(m)
 	}
 	return m, nil
 }
@@ -100,23 +101,23 @@ func (d *Decoder) ackIn(x *openwire.MessageAck, into *message.MessageAck) *messa
 	return into
 }
 
-// opaque is a structure that has no noun of its own, on its way through.
+// opaque carries a nested OpenWire structure that package message has no type for.
 type opaque struct {
 	message.Header
 	x openwire.DataStructure
 }
 
-// nestedIn translates what a message or an answer carries.
+// nestedIn translates the structure inside a message or a response.
 func nestedIn(d *Decoder, x openwire.DataStructure) message.Command {
-	c := d.decoded(x)
+	c := d.commandIn(x)
 	if _, no := c.(*message.Unknown); no {
 		return &opaque{x: x}
 	}
 	return c
 }
 
-// decoded translates a structure; what has no noun becomes Unknown.
-func (d *Decoder) decoded(x openwire.DataStructure) message.Command {
+// commandIn translates a structure. One that package message has no type for becomes Unknown.
+func (d *Decoder) commandIn(x openwire.DataStructure) message.Command {
 	switch x := x.(type) {
 	case *openwire.Message:
 		return d.messageIn(x, new(message.Message))
@@ -158,14 +159,14 @@ func (d *Decoder) decoded(x openwire.DataStructure) message.Command {
 	case *openwire.ControlCommand:
 		return &message.ControlCommand{Header: headIn(&x.BaseCommand), Command: x.Command}
 	}
-	if c := d.decodedAnswer(x); c != nil {
+	if c := d.responseIn(x); c != nil {
 		return c
 	}
-	return d.decodedInfo(x)
+	return d.infoIn(x)
 }
 
-// decodedAnswer translates answers and errors, nil for anything else.
-func (d *Decoder) decodedAnswer(x openwire.DataStructure) message.Command {
+// responseIn translates responses and errors, and returns nil for anything else.
+func (d *Decoder) responseIn(x openwire.DataStructure) message.Command {
 	switch x := x.(type) {
 	case *openwire.Response:
 		return &message.Response{Header: headIn(&x.BaseCommand), Correlation: x.CorrelationID}
@@ -213,8 +214,8 @@ func (d *Decoder) decodedAnswer(x openwire.DataStructure) message.Command {
 	return nil
 }
 
-// decodedInfo translates what opens, closes and steers.
-func (d *Decoder) decodedInfo(x openwire.DataStructure) message.Command {
+// infoIn translates the commands that create, remove and control objects.
+func (d *Decoder) infoIn(x openwire.DataStructure) message.Command {
 	switch x := x.(type) {
 	case *openwire.ConnectionInfo:
 		return connectionInfoIn(x)
@@ -321,22 +322,22 @@ func (d *Decoder) consumerInfoIn(x *openwire.ConsumerInfo) *message.ConsumerInfo
 			Broker:     brokerIn(f.NetworkBrokerID),
 			MessageTTL: f.MessageTTL, ConsumerTTL: f.ConsumerTTL,
 		}
-		if d.version < filterTTLs {
+		if d.version < twoTTLsVersion {
 			c.Filter.MessageTTL, c.Filter.ConsumerTTL = f.NetworkTTL, f.NetworkTTL
 		}
 	}
 	return c
 }
 
-// filterTTLs is the version from which a network filter has two TTLs instead of one.
-const filterTTLs = 10
+// twoTTLsVersion is the first version whose network filter has two TTLs instead of one.
+const twoTTLsVersion = 10
 
 func (d *Decoder) removeIn(x *openwire.RemoveInfo) message.Command {
 	c := &message.RemoveInfo{
 		Header:        headIn(&x.BaseCommand),
 		LastDelivered: x.LastDeliveredSequenceID,
 	}
-	if d.version < lastDelivered {
+	if d.version < lastDeliveredVersion {
 		c.LastDelivered = message.LastDeliveredUnknown
 	}
 	switch id := x.ObjectID.(type) {
@@ -352,8 +353,8 @@ func (d *Decoder) removeIn(x *openwire.RemoveInfo) message.Command {
 	return c
 }
 
-// lastDelivered is the version from which RemoveInfo says what was delivered.
-const lastDelivered = 5
+// lastDeliveredVersion is the first version whose RemoveInfo has the last delivered sequence.
+const lastDeliveredVersion = 5
 
 func brokerInfoIn(x *openwire.BrokerInfo) *message.BrokerInfo {
 	c := &message.BrokerInfo{
@@ -378,7 +379,7 @@ func brokerInfoIn(x *openwire.BrokerInfo) *message.BrokerInfo {
 	return c
 }
 
-// head decodes the beginning of a message frame up to its body; nil when it is no message.
+// head decodes the start of a message frame, up to its body. It returns nil for any other frame.
 func (d *Decoder) head(begin []byte) *message.Message {
 	if !d.d.DecodeHead(begin, &d.msg) {
 		return nil

@@ -9,8 +9,7 @@
 // structures, so a message costs two allocations on the way in (the struct, and its bytes in one
 // piece) and none on the way out. Ordinary messages, acknowledgements and responses in the loose
 // encoding take the hand-written package fastpath. Everything else uses the general codec, and
-// tests
-// hold both to the same result.
+// tests hold both to the same result.
 //
 // A message leaves the broker byte for byte as it arrived. Message.Empty records the details that
 // its other fields cannot express, such as a string that is empty rather than null. As in ActiveMQ,
@@ -20,8 +19,7 @@
 //
 // A connection uses the features that both sides offer. Hopwire offers the loose encoding without
 // object cache: it is the cheapest to encode and decode, frames are the same for every receiver,
-// and
-// skipping a frame cannot corrupt a cache. A connector can offer more with
+// and skipping a frame cannot corrupt a cache. A connector can offer more with
 // wireFormat.tightEncodingEnabled=true and wireFormat.cacheEnabled=true. Frames are then about 200
 // bytes smaller and cost more CPU, which pays on slow links. Stack traces are never offered.
 //

@@ -10,31 +10,30 @@ import (
 	"hopwire/openwire"
 )
 
-// Encoder turns commands into the frames of one direction of a connection. It is not shared
-// between goroutines.
+// Encoder turns commands into the outgoing frames of one connection. It implements session.Encoder,
+// and is not safe for concurrent use.
 type Encoder struct {
 	e     *openwire.Encoder
-	fast  *fastpath.Encoder // nil where the format has no short way
+	fast  *fastpath.Encoder // nil if the format has no fast path
 	s     scratch
 	apart func(at int, b []byte) // may be nil
 
 	jakarta bool // see needsJakartaNames
 }
 
-// NewEncoder makes an encoder for what the hellos agreed on.
+// NewEncoder returns an encoder for a negotiated format.
 func NewEncoder(f openwire.Format) *Encoder {
 	e := &Encoder{e: openwire.NewEncoder(f)}
-	if fastpath.Speaks(f) {
+	if fastpath.Supports(f) {
 		e.fast = &fastpath.Encoder{MaxFrameBytes: f.MaxFrameSize, MaxFieldBytes: transport.ApartBytes - 1}
 	}
 	return e
 }
 
-// SetApart has bodies that are long enough written from where they are: apart is told where in what
-// Append and AppendDelivery give they belong.
+// SetApart makes the encoder pass large bodies to apart instead of copying them. at is the body's
+// offset in the encoded output.
 func (e *Encoder) SetApart(apart func(at int, b []byte)) { e.apart = apart }
 
-// append appends a frame.
 func (e *Encoder) append(dst []byte, x openwire.DataStructure) ([]byte, error) {
 	if e.apart == nil {
 		return e.e.Append(dst, x)
@@ -43,7 +42,8 @@ func (e *Encoder) append(dst []byte, x openwire.DataStructure) ([]byte, error) {
 	for _, c := range cuts {
 		e.apart(c.At, c.Bytes)
 	}
-	e.s.msg.Content, e.s.msg.MarshalledProperties = nil, nil // or a large body stays for good
+	// so that the scratch message does not keep a large body
+	e.s.msg.Content, e.s.msg.MarshalledProperties = nil, nil
 	return dst, err
 }
 
@@ -58,7 +58,7 @@ func (e *Encoder) Append(dst []byte, c message.Command) ([]byte, error) {
 		}
 		return e.append(dst, e.s.message(m))
 	}
-	x := encoded(c)
+	x := commandOut(c)
 	if x == nil {
 		return dst, fmt.Errorf("%T cannot be encoded in OpenWire", c)
 	}
@@ -91,7 +91,7 @@ func (e *Encoder) AppendDelivery(dst []byte, to message.ConsumerID, from message
 	return e.append(dst, &s.dispatch)
 }
 
-// AppendResponse appends a plain answer.
+// AppendResponse appends a success response without data.
 func (e *Encoder) AppendResponse(dst []byte, correlation int32) ([]byte, error) {
 	e.s.response = openwire.Response{CorrelationID: correlation}
 	return e.e.Append(dst, &e.s.response)
@@ -101,7 +101,7 @@ func headOut(h *message.Header) openwire.BaseCommand {
 	return openwire.BaseCommand{CommandID: h.CommandID, ResponseRequired: h.ResponseRequired}
 }
 
-// nestedOut translates what a message or an answer carries.
+// nestedOut translates the command inside a message or a response.
 func nestedOut(c message.Command) openwire.DataStructure {
 	switch c := c.(type) {
 	case *opaque:
@@ -109,11 +109,11 @@ func nestedOut(c message.Command) openwire.DataStructure {
 	case *message.Message:
 		return new(scratch).message(c)
 	}
-	return encoded(c)
+	return commandOut(c)
 }
 
-// encoded translates a command; nil for one that is never sent.
-func encoded(c message.Command) openwire.DataStructure {
+// commandOut translates a command. It returns nil for one that OpenWire cannot carry.
+func commandOut(c message.Command) openwire.DataStructure {
 	switch c := c.(type) {
 	case *message.Response:
 		return responseOut(c)
@@ -163,11 +163,11 @@ func encoded(c message.Command) openwire.DataStructure {
 			Empty: openwire.EmptyControlCommandCommand,
 		}
 	}
-	return encodedInfo(c)
+	return infoOut(c)
 }
 
-// encodedInfo translates what opens, closes and steers.
-func encodedInfo(c message.Command) openwire.DataStructure {
+// infoOut translates the commands that create, remove and control objects.
+func infoOut(c message.Command) openwire.DataStructure {
 	switch c := c.(type) {
 	case *message.ConnectionInfo:
 		return connectionInfoOut(c)
@@ -209,7 +209,7 @@ func encodedInfo(c message.Command) openwire.DataStructure {
 			Exit: c.Exit, FaultTolerant: c.FaultTolerant, Resume: c.Resume, Suspend: c.Suspend,
 			ConnectedBrokers: c.ConnectedBrokers, ReconnectTo: c.ReconnectTo,
 			RebalanceConnection: c.RebalanceConnection, Token: c.Token,
-			// Clients want these two empty rather than null.
+			// Clients need these two to be empty rather than null.
 			Empty: openwire.EmptyConnectionControlConnectedBrokers |
 				openwire.EmptyConnectionControlReconnectTo,
 		}

@@ -90,7 +90,7 @@ func TestWhatIsUsualTakesTheShortWay(t *testing.T) {
 
 func TestBothWaysAgreeOnTheVectors(t *testing.T) {
 	vectors(t, func(v vector) {
-		if fastpath.Speaks(v.format()) {
+		if fastpath.Supports(v.format()) {
 			newWays(v.format()).agree(t, v.frame(t)[4:])
 		}
 	})

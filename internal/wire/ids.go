@@ -7,16 +7,16 @@ import (
 	"hopwire/openwire"
 )
 
-// What the wire can say and a plain text cannot. Neither value can come from the wire: it is no
-// UTF-8.
+// Placeholders for wire values that a Go string cannot express. They are not valid UTF-8, so they
+// never arrive from a peer.
 const (
 	// missingBroker is a null in a broker path.
 	missingBroker message.BrokerID = "\xff"
-	// emptyConnection is a connection id that is empty; "" is null.
+	// emptyConnection is an empty connection id; "" stands for null.
 	emptyConnection message.ConnectionID = "\xff"
 )
 
-// textIn gives the connection id that ids of all kinds begin with.
+// textIn translates the connection id with which every id begins.
 func textIn(value string, empty openwire.EmptyStrings) message.ConnectionID {
 	if empty != 0 {
 		return emptyConnection
@@ -24,7 +24,7 @@ func textIn(value string, empty openwire.EmptyStrings) message.ConnectionID {
 	return message.ConnectionID(value)
 }
 
-// textOut is the reverse. Connection ids are the first string of every id.
+// textOut is the reverse of textIn.
 func textOut(c message.ConnectionID) (value string, empty openwire.EmptyStrings) {
 	if c == emptyConnection {
 		return "", openwire.EmptyConnectionIdValue
@@ -62,7 +62,7 @@ func pathIn(xs []*openwire.BrokerId) []message.BrokerID {
 
 func pathOut(ids []message.BrokerID) []*openwire.BrokerId { return new(scratchPath).out(ids) }
 
-// emptyPath tells no path from one of length 0.
+// emptyPath distinguishes a null path from one of length 0.
 func emptyPath(path []message.BrokerID) []*openwire.BrokerId {
 	if path == nil {
 		return nil
@@ -162,7 +162,8 @@ func messageIDIn(x *openwire.MessageId) message.MessageID {
 	}
 }
 
-// messageIDOut writes a foreign id, which has only a text, with a producer of nulls, as Java does.
+// messageIDOut translates a message id. A foreign id has only a text, and gets a producer id with
+// null fields, as in ActiveMQ.
 func messageIDOut(id message.MessageID) *openwire.MessageId {
 	if id == (message.MessageID{}) {
 		return nil
@@ -203,8 +204,8 @@ func transactionOut(id message.TransactionID) openwire.TransactionId {
 	return &openwire.LocalTransactionId{Value: id.Value, ConnectionID: connectionOut(id.Connection)}
 }
 
-// destinationIn cuts client options off the name, as ActiveMQ does. A composite's members may each
-// carry some.
+// destinationIn splits the client's options off the name, as ActiveMQ does. Each member of a
+// composite destination may have some.
 func destinationIn(x *openwire.Destination) (d message.Destination, options string) {
 	if x == nil {
 		return message.Destination{}, ""

@@ -5,8 +5,8 @@ import (
 	"hopwire/openwire"
 )
 
-// Bits of Message.Empty beside those of the codec, which are the lower six: structures that are
-// there although all in them is null or zero, and a text that is empty and not null.
+// Bits of Message.Empty above the codec's six. Each marks a structure that is present although all
+// its fields are null or zero, or a string that is empty rather than null.
 const (
 	codecBits        uint16 = 1<<6 - 1
 	nullsProducer    uint16 = 1 << (5 + iota) // producerId
@@ -18,7 +18,7 @@ const (
 	nullsTarget                               // targetConsumerId
 )
 
-// messageIn makes m the house's form of x, with which it shares content and properties.
+// messageIn translates x into m. The two share their content and properties.
 func (d *Decoder) messageIn(x *openwire.Message, m *message.Message) *message.Message {
 	*m = message.Message{
 		Header:              headIn(&x.BaseCommand),
@@ -75,7 +75,7 @@ func (d *Decoder) rareIn(x *openwire.Message) message.Rare {
 	return r
 }
 
-// nulls notes the structures that a zero value would lose.
+// nulls returns the bits for structures that are present but would translate to a zero value.
 func nulls(x *openwire.Message) (bits uint16) {
 	if p := x.ProducerID; p != nil && producerIn(p) == (message.ProducerID{}) {
 		bits |= nullsProducer
@@ -103,8 +103,8 @@ func nulls(x *openwire.Message) (bits uint16) {
 	return bits
 }
 
-// own copies content and properties of a message out of the read buffer, into one piece.
-func own(m *message.Message) {
+// copyBody copies a message's content and properties out of the read buffer, into one allocation.
+func copyBody(m *message.Message) {
 	n, p := len(m.Content), len(m.Properties)
 	if n+p == 0 {
 		if m.Content != nil {
@@ -117,7 +117,7 @@ func own(m *message.Message) {
 	}
 	content := m.Content
 	both := make([]byte, n+p)
-	copy(both, content) // right behind make, of a plain variable: so that part is not cleared first
+	copy(both, content) // the compiler omits zeroing if copy of a plain variable follows make
 	copy(both[n:], m.Properties)
 	if m.Content != nil {
 		m.Content = both[:n:n]
@@ -127,9 +127,9 @@ func own(m *message.Message) {
 	}
 }
 
-// names remembers the last destinations by the decoder's pointers, which it gives again for equal
-// ones.
-type names struct {
+// destinationCache holds the last translated destinations. The codec returns the same pointer for
+// equal destinations, so that is the key.
+type destinationCache struct {
 	last [4]struct {
 		x *openwire.Destination
 		d message.Destination
@@ -137,7 +137,7 @@ type names struct {
 	next uint8
 }
 
-func (n *names) in(x *openwire.Destination) message.Destination {
+func (n *destinationCache) in(x *openwire.Destination) message.Destination {
 	if x == nil {
 		return message.Destination{}
 	}
@@ -152,13 +152,13 @@ func (n *names) in(x *openwire.Destination) message.Destination {
 	return e.d
 }
 
-// paths does the same for broker paths; they are immutable on both sides.
-type paths struct {
+// pathCache does the same for broker paths, which are immutable on both sides.
+type pathCache struct {
 	x []*openwire.BrokerId
 	d []message.BrokerID
 }
 
-func (p *paths) in(x []*openwire.BrokerId) []message.BrokerID {
+func (p *pathCache) in(x []*openwire.BrokerId) []message.BrokerID {
 	if len(x) == 0 {
 		return pathIn(x)
 	}
@@ -168,7 +168,7 @@ func (p *paths) in(x []*openwire.BrokerId) []message.BrokerID {
 	return p.d
 }
 
-// scratch is what a message is turned into for the encoder, which keeps nothing of it.
+// scratch holds reusable OpenWire structures. The codec keeps no reference to them.
 type scratch struct {
 	msg               openwire.Message
 	id                openwire.MessageId
@@ -258,15 +258,15 @@ func consumerTo(x *openwire.ConsumerId, id message.ConsumerID, nulls bool) *open
 	return x
 }
 
-// nothing is what most messages have of what few have.
-var nothing message.Rare
+// noRare stands in for a nil Message.Rare.
+var noRare message.Rare
 
-// message fills the scratch message; it holds until the next call.
+// message translates m into the scratch message, which is valid until the next call.
 func (s *scratch) message(m *message.Message) *openwire.Message {
 	is := func(bit uint16) bool { return m.Empty&bit != 0 }
-	few := m.Rare
-	if few == nil {
-		few = &nothing
+	rare := m.Rare
+	if rare == nil {
+		rare = &noRare
 	}
 	s.msg = openwire.Message{
 		BaseCommand:               headOut(&m.Header),
@@ -276,7 +276,7 @@ func (s *scratch) message(m *message.Message) *openwire.Message {
 		TransactionID:             s.tx.out(m.Transaction, is(nullsTransaction)),
 		OriginalDestination:       destinationTo(&s.orig, m.OriginalDestination),
 		MessageID:                 s.messageID(m),
-		OriginalTransactionID:     s.otx.out(few.OriginalTransaction, is(nullsOriginal)),
+		OriginalTransactionID:     s.otx.out(rare.OriginalTransaction, is(nullsOriginal)),
 		GroupID:                   m.GroupID,
 		GroupSequence:             m.GroupSequence,
 		CorrelationID:             m.CorrelationID,
@@ -288,7 +288,7 @@ func (s *scratch) message(m *message.Message) *openwire.Message {
 		JMSType:                   m.Type,
 		Content:                   m.Content,
 		MarshalledProperties:      m.Properties,
-		TargetConsumerID:          consumerTo(&s.target, few.TargetConsumer, is(nullsTarget)),
+		TargetConsumerID:          consumerTo(&s.target, rare.TargetConsumer, is(nullsTarget)),
 		Compressed:                m.Compressed,
 		RedeliveryCounter:         m.RedeliveryCounter,
 		BrokerPath:                s.path.out(m.BrokerPath),
@@ -296,7 +296,7 @@ func (s *scratch) message(m *message.Message) *openwire.Message {
 		UserID:                    m.UserID,
 		ReceivedByDFBridge:        m.ReceivedByDFBridge,
 		Droppable:                 m.Droppable,
-		Cluster:                   s.cluster.out(few.Cluster),
+		Cluster:                   s.cluster.out(rare.Cluster),
 		BrokerInTime:              m.BrokerInTime,
 		BrokerOutTime:             m.BrokerOutTime,
 		JMSXGroupFirstForConsumer: m.GroupFirst,
@@ -308,7 +308,7 @@ func (s *scratch) message(m *message.Message) *openwire.Message {
 	if m.Data != nil {
 		s.msg.DataStructure = nestedOut(m.Data)
 	}
-	if x := few.Blob; x != nil {
+	if x := rare.Blob; x != nil {
 		s.msg.RemoteBlobURL, s.msg.MIMEType = x.URL, x.MIMEType
 		s.msg.DeletedByBroker = x.DeletedByBroker
 	}

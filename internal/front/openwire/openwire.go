@@ -3,19 +3,16 @@
 //
 // When a peer asks for a duplex bridge, its connection stays registered with the broker, client id
 // included, but its commands go to the bridge that front.Peers starts. The connection and the
-// bridge
-// end together.
+// bridge end together.
 //
 // # Messages above the frame limit
 //
 // After the login, a frame above wireFormat.maxFrameSize is skipped rather than stored. The send
 // fails with an exception that names both sizes, or with a ConnectionError if it asked for no
 // response, and its transaction can only roll back. So a failover client sees the error once
-// instead
-// of resending the message on every new connection. If the object cache is enabled, the connection
-// closes after the response. A message that exceeds a consumer's own limit is dead-lettered with
-// the
-// cause.
+// instead of resending the message on every new connection. If the object cache is enabled, the
+// connection closes after the response. A message that exceeds a consumer's own limit is
+// dead-lettered with the cause.
 package openwire
 
 import (

@@ -17,10 +17,10 @@ import (
 	"hopwire/internal/message"
 )
 
-// Client speaks to one broker.
+// Client sends requests to one broker's control socket.
 type Client struct {
 	Name  string
-	PID   int // of its process, 0 when that is not known
+	PID   int // of the broker's process; 0 if unknown
 	http  http.Client
 	path  string
 	owner int // the user that must be listening on the socket, or anyUser
@@ -29,7 +29,7 @@ type Client struct {
 // anyUser turns off the check of who listens on a socket.
 const anyUser = -1
 
-// Dial makes a client for a socket; nothing is connected before the first call.
+// Dial returns a client for a socket. It does not connect until the first request.
 func Dial(name, socket string) *Client {
 	c := &Client{Name: name, path: socket, owner: anyUser}
 	c.http.Transport = &http.Transport{
@@ -61,8 +61,8 @@ func (c *Client) connect(ctx context.Context) (net.Conn, error) {
 	return conn, nil
 }
 
-// reach connects and hangs up.
-func (c *Client) reach(ctx context.Context) error {
+// probe connects and disconnects.
+func (c *Client) probe(ctx context.Context) error {
 	conn, err := c.connect(ctx)
 	if err != nil {
 		return err
@@ -70,25 +70,25 @@ func (c *Client) reach(ctx context.Context) error {
 	return conn.Close()
 }
 
-// gone reports whether an error of reach says that nobody listens there any more.
+// gone reports whether an error of probe means that nothing listens on the socket.
 func gone(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, os.ErrNotExist)
 }
 
-// How long a broker may take to say that it is there, which needs neither its loop nor its disk,
-// and to answer what needs both.
+// Timeouts for a ping, which needs neither the broker's loop nor its disk, and for a query that
+// needs both.
 const (
-	answerTime = 2 * time.Second
-	lookTime   = 30 * time.Second
+	pingTimeout  = 2 * time.Second
+	queryTimeout = 30 * time.Second
 )
 
-// Ping asks whether the broker's process answers at all.
+// Ping checks whether the broker's process answers at all.
 func (c *Client) Ping(ctx context.Context) (*manage.Presence, error) {
-	return within[manage.Presence](ctx, c, answerTime, "/ping", "its process is paused or hung")
+	return get[manage.Presence](ctx, c, pingTimeout, "/ping", "its process is paused or hung")
 }
 
-// within asks and gives up after a time; why is then the likely reason.
-func within[T any](ctx context.Context, c *Client, most time.Duration, path, why string,
+// get sends a query with a timeout. why is the likely cause of a timeout, for the error.
+func get[T any](ctx context.Context, c *Client, most time.Duration, path, why string,
 ) (*T, error) {
 	bounded, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
@@ -100,28 +100,28 @@ func within[T any](ctx context.Context, c *Client, most time.Duration, path, why
 	return answer, err
 }
 
-// tooBusy is why a broker that is there does not tell more.
+// tooBusy explains a timeout of a broker that answers pings.
 const tooBusy = "the process is alive, but the broker is stuck or very slow; see its log"
 
-// Status asks how the broker stands.
+// Status returns the broker's status.
 func (c *Client) Status(ctx context.Context) (*manage.Status, error) {
-	return within[manage.Status](ctx, c, lookTime, "/status", tooBusy)
+	return get[manage.Status](ctx, c, queryTimeout, "/status", tooBusy)
 }
 
-// Explain asks why a queue's messages, or one, are where they are.
+// Explain says why the messages of a queue wait, or only the message id if that is not "".
 func (c *Client) Explain(ctx context.Context, queue, id string) (*manage.Explanation, error) {
 	q := url.Values{"queue": {queue}}
 	if id != "" {
 		q.Set("message", id)
 	}
-	return within[manage.Explanation](ctx, c, lookTime, "/explain?"+q.Encode(), tooBusy)
+	return get[manage.Explanation](ctx, c, queryTimeout, "/explain?"+q.Encode(), tooBusy)
 }
 
 // Decide commits or rolls back a prepared transaction.
 func (c *Client) Decide(ctx context.Context, xid string, commit bool) error {
 	outcome := "rollback"
 	if commit {
-		outcome = commits
+		outcome = outcomeCommit
 	}
 	q := url.Values{"xid": {xid}, "outcome": {outcome}}
 	_, err := call[struct{}](ctx, c, http.MethodPost, "/decide?"+q.Encode())
@@ -138,26 +138,26 @@ func (c *Client) Steer(ctx context.Context, action, what string) ([]string, erro
 	return *notices, nil
 }
 
-// Purge drops what waits in a queue and nobody has. It takes as long as that takes.
+// Purge deletes the waiting messages of a queue. It has no timeout of its own.
 func (c *Client) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
 	q := url.Values{"queue": {queue}}
 	return call[manage.Purged](ctx, c, http.MethodPost, "/purge?"+q.Encode())
 }
 
-// Remove deletes a destination that nobody uses.
+// Remove deletes a destination that is not in use.
 func (c *Client) Remove(ctx context.Context, destination string) (*manage.Removed, error) {
 	q := url.Values{"destination": {destination}}
 	return call[manage.Removed](ctx, c, http.MethodPost, "/remove?"+q.Encode())
 }
 
-// AdoptDurable has a bridge forward an orphaned durable subscription.
+// AdoptDurable makes a bridge forward an orphaned network durable subscription.
 func (c *Client) AdoptDurable(ctx context.Context, clientID, name, peer string,
 ) (*manage.Adopted, error) {
 	q := url.Values{"client": {clientID}, "name": {name}, "peer": {peer}}
 	return call[manage.Adopted](ctx, c, http.MethodPost, "/adopt-durable?"+q.Encode())
 }
 
-// RemoveDurable ends a durable subscription whose consumer is away.
+// RemoveDurable deletes a durable subscription whose subscriber is offline.
 func (c *Client) RemoveDurable(ctx context.Context, clientID, name string,
 ) (*manage.Removed, error) {
 	q := url.Values{"client": {clientID}, "name": {name}}
@@ -192,7 +192,7 @@ func call[T any](ctx context.Context, c *Client, method, path string) (*T, error
 		if json.NewDecoder(resp.Body).Decode(&f) != nil || f.Error == "" {
 			f.Error = resp.Status
 		}
-		if strings.HasPrefix(f.Error, "broker "+c.Name+" ") { // it names the broker itself
+		if strings.HasPrefix(f.Error, "broker "+c.Name+" ") { // the text already names the broker
 			return nil, message.Errorf(kinds[f.Kind], "%s", f.Error)
 		}
 		return nil, message.Errorf(kinds[f.Kind], "broker %s: %s", c.Name, f.Error)
@@ -208,7 +208,7 @@ func call[T any](ctx context.Context, c *Client, method, path string) (*T, error
 func (c *Client) AwaitEnd(ctx context.Context) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for !gone(c.reach(ctx)) {
+	for !gone(c.probe(ctx)) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

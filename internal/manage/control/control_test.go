@@ -46,7 +46,7 @@ func (s *subject) Decide(_ context.Context, xid string, commit bool) error {
 }
 
 func (s *subject) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
-	s.by = manage.AskedBy(ctx)
+	s.by = manage.Operator(ctx)
 	if queue != "a b" {
 		return nil, message.Errorf(message.NotFound, "broker b has no %s", queue)
 	}
@@ -146,7 +146,7 @@ func TestTheSocketIsForItsOwnerAlone(t *testing.T) {
 
 func TestABrokerThatWasKilledLeavesTheList(t *testing.T) {
 	_, _ = serve(t)
-	dir, err := listFolder()
+	dir, err := ensureRegistry()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +201,7 @@ func TestTheKindOfAnErrorReachesWhoAsked(t *testing.T) {
 
 func TestWhatIsNoEntryOfTheListIsLeftAlone(t *testing.T) {
 	serve(t)
-	dir, err := listFolder()
+	dir, err := ensureRegistry()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func identify(ctx context.Context, socket string) *Client {
 		return nil
 	}
 	c := Dial(filepath.Dir(socket), socket)
-	if gone(c.reach(ctx)) {
+	if gone(c.probe(ctx)) {
 		return nil
 	}
 	if _, err := c.Ping(ctx); err != nil {

@@ -10,16 +10,16 @@ import (
 	"syscall"
 )
 
-// Other is a broker of another user of this machine, as far as this one can see; or all there may
-// be of a user whose list it may not read.
+// Other is a broker that another user runs on this machine, or stands for all of that user's
+// brokers if their registry is not readable.
 type Other struct {
 	UID  int
-	Name string // "" when the list may not be read
+	Name string // "" if the registry is not readable
 	PID  int
 }
 
-// Others gives the brokers of other users whose lists stand beside this user's. Nothing is asked of
-// them, and what another user wrote is not believed further than that a process is there.
+// Others returns the brokers in other users' registries. It does not contact them, and trusts an
+// entry only as far as checking that its process exists.
 func Others() []Other {
 	out := others(os.TempDir(), os.Getuid())
 	owner, ok := accessible(serviceRegistry)
@@ -32,7 +32,7 @@ func Others() []Other {
 func others(dir string, self int) (out []Other) {
 	lists, err := filepath.Glob(filepath.Join(dir, "hopwire-*"))
 	if err != nil {
-		return nil // the pattern is right
+		return nil // the pattern is valid
 	}
 	for _, list := range lists {
 		uid, err := strconv.Atoi(strings.TrimPrefix(filepath.Base(list), "hopwire-"))

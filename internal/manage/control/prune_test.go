@@ -39,7 +39,7 @@ func deadPID(t *testing.T) int {
 
 func TestAKilledBrokersSocketGoesWithItsEntryAndNothingElseDoes(t *testing.T) {
 	serve(t)
-	dir, err := listFolder()
+	dir, err := ensureRegistry()
 	if err != nil {
 		t.Fatal(err)
 	}

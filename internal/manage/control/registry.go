@@ -23,15 +23,15 @@ const RegistryVariable = "HOPWIRE_RUNTIME_DIR"
 // serviceRegistry is the registry of the packaged service.
 var serviceRegistry = "/run/hopwire"
 
-// ListFolder is the user's registry of running brokers: one file for each, named NAME.PID, that
-// holds the path of its socket.
+// RegistryDir returns the user's registry of running brokers. It has one file for each, named
+// NAME.PID, that holds the path of its socket.
 func ListFolder() string {
 	return cmp.Or(os.Getenv(RegistryVariable),
 		filepath.Join(os.TempDir(), "hopwire-"+strconv.Itoa(os.Getuid())))
 }
 
-// listFolder creates the user's registry if needed, and checks that it is private.
-func listFolder() (string, error) {
+// ensureRegistry creates the user's registry if needed, and checks that it is private.
+func ensureRegistry() (string, error) {
 	dir := ListFolder()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		why := err
@@ -89,7 +89,7 @@ func entryName(name string) string {
 func Running(ctx context.Context) ([]*Client, error) {
 	registries := []string{ListFolder()}
 	if _, ok := accessible(registries[0]); !ok || os.Getenv(RegistryVariable) == "" {
-		if _, err := listFolder(); err != nil {
+		if _, err := ensureRegistry(); err != nil {
 			return nil, err
 		}
 	}
@@ -132,7 +132,7 @@ func registered(ctx context.Context, dir string) (out []*Client, err error) {
 		if !own {
 			c.owner = owner
 		}
-		stale := seen[c.path] || gone(c.reach(ctx))
+		stale := seen[c.path] || gone(c.probe(ctx))
 		seen[c.path] = true
 		switch {
 		case ctx.Err() != nil:
@@ -166,10 +166,10 @@ func readEntry(dir string, e os.DirEntry) *Client {
 	return c
 }
 
-// sweep removes the sockets that killed brokers have left in the list's folder, which is this
-// user's alone: those of our form of name, NAME.PID.sock, on which nobody listens and whose process
-// is gone. Only both together say so: a process of another namespace is not seen and listens, and
-// one that starts has its socket a moment before it listens.
+// sweep removes the sockets (NAME.PID.sock) that killed brokers left in this user's registry. A
+// socket is stale only if nothing listens on it and its process is gone. Neither suffices alone: a
+// process in another PID namespace is invisible but listens, and a starting broker creates its
+// socket just before it listens.
 func sweep(ctx context.Context, dir string, entries []os.DirEntry) {
 	for _, e := range entries {
 		name, is := strings.CutSuffix(e.Name(), ".sock")
@@ -179,13 +179,13 @@ func sweep(ctx context.Context, dir string, entries []os.DirEntry) {
 			continue
 		}
 		path := filepath.Join(dir, e.Name())
-		if gone(Dial("", path).reach(ctx)) {
+		if gone(Dial("", path).probe(ctx)) {
 			os.Remove(path)
 		}
 	}
 }
 
-// pidOf gives the process that an entry of the list is of, and whether it is one.
+// pidOf returns the process id of a registry entry, and whether the file is an entry.
 func pidOf(e os.DirEntry) (pid int, ours bool) {
 	pid, err := strconv.Atoi(strings.TrimPrefix(filepath.Ext(e.Name()), "."))
 	return pid, err == nil && pid > 0 && e.Type().IsRegular()

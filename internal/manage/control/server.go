@@ -21,7 +21,7 @@ import (
 	"hopwire/internal/rungroup"
 )
 
-// Server answers for one broker.
+// Server serves the control socket of one broker.
 type Server struct {
 	http     http.Server
 	socket   string // an absolute path
@@ -33,18 +33,18 @@ type Server struct {
 	closed bool
 }
 
-// Listen opens the socket for a broker whose data is in folder ("" for none), and adds the broker
-// to the registry. Serve answers.
-func Listen(name, folder string, subject manage.Subject) (*Server, net.Listener, error) {
-	registry, err := listFolder()
+// Listen opens the socket of a broker whose store is in dir ("" for none), and adds the broker to
+// the registry. Requests are answered once Serve is called.
+func Listen(name, dir string, subject manage.Subject) (*Server, net.Listener, error) {
+	registry, err := ensureRegistry()
 	if err != nil {
 		return nil, nil, err
 	}
 	s := &Server{registry: registry, entry: filepath.Join(registry, entryName(name))}
-	if s.socket, err = socketPath(name, folder, registry); err != nil {
+	if s.socket, err = socketPath(name, dir, registry); err != nil {
 		return nil, nil, err
 	}
-	os.Remove(s.socket) // a socket left by a process that was killed; the store's lock guards us
+	os.Remove(s.socket) // left by a killed process; the store's lock excludes a live one
 	l, err := s.listen()
 	if err != nil {
 		return nil, nil, err
@@ -55,7 +55,7 @@ func Listen(name, folder string, subject manage.Subject) (*Server, net.Listener,
 	}
 	s.http = http.Server{Handler: handler(subject), ReadHeaderTimeout: 10 * time.Second,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return manage.WithAsker(ctx, asker(c))
+			return manage.WithOperator(ctx, operator(c))
 		}}
 	return s, l, nil
 }
@@ -72,7 +72,7 @@ func (s *Server) listen() (net.Listener, error) {
 		return nil, message.Errorf(message.Unavailable,
 			"cannot open the control socket %s: %w", s.socket, err)
 	}
-	// The next broker of the folder may have put its own there when this one closes.
+	// By the time this server closes, the directory's next broker may have created its own socket.
 	l.SetUnlinkOnClose(false)
 	if err = os.Chmod(s.socket, 0o600); err == nil {
 		s.opened, err = os.Lstat(s.socket)
@@ -183,7 +183,7 @@ func handler(subject manage.Subject) http.Handler {
 	})
 	mux.HandleFunc("POST /decide", func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
-		err := subject.Decide(r.Context(), q.Get("xid"), q.Get("outcome") == commits)
+		err := subject.Decide(r.Context(), q.Get("xid"), q.Get("outcome") == outcomeCommit)
 		reply(w, struct{}{}, err)
 	})
 	mux.HandleFunc("POST /connector", func(w http.ResponseWriter, r *http.Request) {
@@ -216,8 +216,8 @@ func handler(subject manage.Subject) http.Handler {
 	return mux
 }
 
-// commits is the outcome of a transaction that is not a rollback.
-const commits = "commit"
+// outcomeCommit is the value of the parameter outcome that commits; any other rolls back.
+const outcomeCommit = "commit"
 
 // failure is the JSON of an error.
 type failure struct {
@@ -225,14 +225,14 @@ type failure struct {
 	Kind  string `json:"kind,omitempty"` // one of kinds; "" for any other
 }
 
-// kinds are the kinds of errors that whoever asks can act on.
+// kinds are the error kinds that a client can act on, by their JSON names.
 var kinds = map[string]message.ErrorKind{
 	"notFound": message.NotFound, "unavailable": message.Unavailable, "denied": message.Denied,
 	"illegalState": message.IllegalState,
 }
 
-// fail is an error as an answer.
-func fail(err error) (code int, f failure) {
+// failureOf returns the HTTP status and body for an error.
+func failureOf(err error) (code int, f failure) {
 	code, f.Error = http.StatusInternalServerError, err.Error()
 	for name, kind := range kinds {
 		if kind == message.KindOf(err) {
@@ -252,9 +252,9 @@ func reply(w http.ResponseWriter, v any, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	if err != nil {
 		var code int
-		code, v = fail(err)
+		code, v = failureOf(err)
 		w.WriteHeader(code)
 	}
-	// The reader of the answer sees a cut connection when this fails; nobody else can be told.
+	// If this fails, the client sees a truncated response, and there is nobody else to inform.
 	_ = json.NewEncoder(w).Encode(v)
 }

@@ -22,12 +22,12 @@ const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
 // socketPath returns the absolute path of a broker's socket: in its data directory, or in the
 // registry if it has none.
-func socketPath(name, folder, registry string) (string, error) {
-	if folder != "" {
-		if err := os.MkdirAll(folder, 0o755); err != nil {
+func socketPath(name, dir, registry string) (string, error) {
+	if dir != "" {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return "", err
 		}
-		return filepath.Abs(filepath.Join(folder, socketName))
+		return filepath.Abs(filepath.Join(dir, socketName))
 	}
 	path := filepath.Join(registry, entryName(name)+".sock")
 	if len(path) > maxSocketPath {
@@ -66,8 +66,8 @@ func shortPath(socket string) (path string, release func(), err error) {
 	return path, release, nil
 }
 
-// asker names the user and the process at the other end of a connection, or returns "".
-func asker(c net.Conn) string {
+// operator names the user and the process at the other end of a connection, or returns "".
+func operator(c net.Conn) string {
 	uid, pid, known := peer(c)
 	if !known {
 		return ""

@@ -10,32 +10,32 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// Decoder reads the frames of one direction of a connection; its zero value is ready. Names that
-// come again are the same strings again.
+// Decoder decodes the incoming frames of one connection. The zero value is ready to use. It interns
+// names, so a repeated name does not allocate.
 type Decoder struct {
 	frame    []byte
 	at       int
 	declined bool
 
-	last struct { // what each field said in the frame before
+	last struct { // the value of each field in the previous frame
 		sender, origin, consumer, transaction string
 		destination, original, reply          string
 		group, jmsType, user                  string
 	}
-	path  []message.BrokerID // the last; immutable
-	rare  *message.Rare      // likewise
-	names *[keptNames]string // by a hash; made when a field first says something else than before
+	path  []message.BrokerID // the previous broker path; immutable
+	rare  *message.Rare      // the previous one; immutable
+	names *[keptNames]string // interned by hash; allocated when a field first changes
 }
 
-// What a decoder keeps: so many names, of so many bytes, and a broker path of so many brokers.
+// Limits of the decoder's caches: the number of names, a name's length and a path's length.
 const (
 	keptNames     = 128
 	keptNameBytes = 128
 	keptPath      = 16
 )
 
-// Message fills m, which is all zero, from a frame without its size prefix. Content and Properties
-// alias the frame. False declines the frame; m holds nothing of use then.
+// Message fills the zero value m from a frame without its size prefix. Content and Properties alias
+// the frame. If it reports false, the frame needs the general decoder and m is garbage.
 func (d *Decoder) Message(frame []byte, m *message.Message) bool {
 	m.Body = message.Body(d.begin(frame, &m.Header))
 	d.require(m.Body >= message.PlainBody && m.Body < message.BlobBody)
@@ -48,7 +48,7 @@ func (d *Decoder) Message(frame []byte, m *message.Message) bool {
 	d.require(d.flag())
 	m.BrokerSequence = d.messageID(&m.ID)
 	if d.flag() {
-		m.Rare = d.begunIn(d.transaction())
+		m.Rare = d.originalTransaction(d.transaction())
 	}
 	if d.flag() {
 		m.GroupID = d.name(&d.last.group)
@@ -88,7 +88,7 @@ func (d *Decoder) Message(frame []byte, m *message.Message) bool {
 	return d.end()
 }
 
-// Ack is Message for an acknowledgement.
+// Ack is like Message for an acknowledgement.
 func (d *Decoder) Ack(frame []byte, a *message.MessageAck) bool {
 	d.require(d.begin(frame, &a.Header) == openwire.TypeMessageAck)
 	a.Destination = d.destination(&d.last.destination)
@@ -111,7 +111,7 @@ func (d *Decoder) Ack(frame []byte, a *message.MessageAck) bool {
 	return d.end()
 }
 
-// Response is Message for an answer without data.
+// Response is like Message for a response without data.
 func (d *Decoder) Response(frame []byte, r *message.Response) bool {
 	d.require(d.begin(frame, &r.Header) == openwire.TypeResponse)
 	r.Correlation = d.int32()
@@ -132,9 +132,9 @@ func (d *Decoder) end() bool {
 	return !d.declined
 }
 
-// require declines the frame unless something is so. Reading goes on, within the frame.
-func (d *Decoder) require(so bool) {
-	if !so {
+// require declines the frame unless ok is true. Decoding continues, within the frame's bounds.
+func (d *Decoder) require(ok bool) {
+	if !ok {
 		d.declined = true
 	}
 }
@@ -177,7 +177,7 @@ func (d *Decoder) int64() int64 {
 	return 0
 }
 
-// take gives the next n bytes; n may be a lie of the peer.
+// take returns the next n bytes. n comes from the peer and may be invalid.
 func (d *Decoder) take(n int) []byte {
 	if b := d.frame[d.at:]; uint(n) <= uint(len(b)) {
 		d.at += n
@@ -194,10 +194,10 @@ func (d *Decoder) bytes() []byte {
 	return d.take(int(d.int32()))
 }
 
-// raw gives the bytes of a text.
+// raw returns the bytes of a string.
 func (d *Decoder) raw() []byte { return d.take(d.uint16()) }
 
-// text gives "" of one that is not usual.
+// text converts a non-empty ASCII string, and declines any other.
 func (d *Decoder) text(raw []byte) string {
 	if d.declined {
 		return ""
@@ -209,7 +209,7 @@ func (d *Decoder) text(raw []byte) string {
 	return ""
 }
 
-// name reads a text that is likely what its field said last.
+// name reads a string that probably equals the field's previous value.
 func (d *Decoder) name(last *string) string {
 	raw := d.take(d.uint16())
 	if len(raw) > 0 && *last == string(raw) {
@@ -218,7 +218,7 @@ func (d *Decoder) name(last *string) string {
 	return d.otherName(raw, last)
 }
 
-// seed makes the places of names unknown to peers.
+// seed keeps peers from choosing names that collide.
 var seed = maphash.MakeSeed()
 
 func (d *Decoder) otherName(raw []byte, last *string) string {
@@ -240,7 +240,7 @@ func (d *Decoder) otherName(raw []byte, last *string) string {
 	return *last
 }
 
-// newName declines a question mark: behind it a destination's name has options.
+// newName declines a name with "?", which would introduce a destination's options.
 func (d *Decoder) newName(raw []byte) string {
 	s := d.text(raw)
 	if strings.Contains(s, "?") {
@@ -250,7 +250,7 @@ func (d *Decoder) newName(raw []byte) string {
 	return s
 }
 
-// connection reads the type of an id, and the connection that each begins with.
+// connection reads an id's type and the connection id with which every id begins.
 func (d *Decoder) connection(typeID byte, last *string) message.ConnectionID {
 	d.require(d.uint16() == int(typeID)<<8|present)
 	return message.ConnectionID(d.name(last))
@@ -288,8 +288,8 @@ func (d *Decoder) transaction() (id message.TransactionID) {
 	return id
 }
 
-// begunIn gives what the messages share that were first sent in one transaction.
-func (d *Decoder) begunIn(id message.TransactionID) *message.Rare {
+// originalTransaction returns a value that all messages of one original transaction share.
+func (d *Decoder) originalTransaction(id message.TransactionID) *message.Rare {
 	d.require(len(id.Connection) <= keptNameBytes)
 	if !d.declined && (d.rare == nil || d.rare.OriginalTransaction != id) {
 		d.rare = &message.Rare{OriginalTransaction: id}
@@ -297,7 +297,7 @@ func (d *Decoder) begunIn(id message.TransactionID) *message.Rare {
 	return d.rare
 }
 
-// brokerPath gives a path without spare capacity: who appends to it copies it.
+// brokerPath returns a shared path. It has no spare capacity, so appending to it copies it.
 func (d *Decoder) brokerPath() []message.BrokerID {
 	n := d.uint16()
 	if d.require(n > 0 && n <= keptPath); d.declined {

@@ -1,24 +1,27 @@
-// Package fastpath is the short way between bytes and the nouns of package message, for the frames
-// that there are millions of: messages, their dispatches and acknowledgements, in the loose
-// encoding without object cache from version 10 on. That is what Hopwire's hello offers, and so
-// what nearly every connection speaks.
+// Package fastpath encodes and decodes the frequent OpenWire frames by hand, directly between bytes
+// and the types of package message: messages, dispatches, acknowledgements and plain responses. The
+// general codec and its intermediate structures would take over a third of a message's CPU time.
 //
-// It knows only what is usual: texts of ASCII that are not empty, ids that name a connection, local
-// transactions, no nested command, no blob. Anything else, and anything wrong, it declines, and
-// package openwire has the word. So it has no errors of its own, and one rule, which the tests of
-// package wire hold it to with all golden vectors and by fuzzing: what it does not decline comes
-// out exactly as by the long way. The order of the fields is that of openwire/spec.
+// It supports the loose encoding without object cache, from version 10 on. Hopwire's handshake
+// offers that, so nearly every connection uses it. It handles only the common case: non-empty ASCII
+// strings, ids with a connection id, local transactions, no nested command and no blob. It declines
+// anything else, including invalid input, and package openwire then decides. So it has no errors of
+// its own.
+//
+// Its one rule is that a frame it accepts gives exactly the result of the general codec. The tests
+// of package wire check that with all golden vectors and by fuzzing. The field order is that of
+// openwire/spec.
 package fastpath
 
 import "hopwire/openwire"
 
-// oldest is the first version whose messages and acknowledgements have the fields of the newest.
-const oldest = 10
+// minVersion is the first version whose messages and acknowledgements have today's fields.
+const minVersion = 10
 
-// Speaks reports whether frames of the format can take the short way.
-func Speaks(f openwire.Format) bool { return !f.Tight && !f.Cache && f.Version >= oldest }
+// Supports reports whether frames of a format can use this package.
+func Supports(f openwire.Format) bool { return !f.Tight && !f.Cache && f.Version >= minVersion }
 
-// In front of whatever may be null is a byte that says whether it is.
+// Values of the marker byte before each nullable field.
 const (
 	null    = 0
 	present = 1

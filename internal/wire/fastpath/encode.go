@@ -9,23 +9,24 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// Encoder writes the frames of one direction of a connection.
+// Encoder encodes the outgoing frames of one connection.
 type Encoder struct {
 	// MaxFrameBytes is the peer's limit, without the size prefix; 0 or less is none.
 	MaxFrameBytes int64
-	// MaxFieldBytes is how long a body, or properties, may be to be copied into a frame.
+	// MaxFieldBytes is the longest body or properties that are copied into a frame.
 	MaxFieldBytes int
 
 	declined bool
 }
 
-// Message appends the frame of a message with its size prefix. False declines it, and gives dst.
+// Message appends a message's frame with its size prefix. If it declines the message, it returns
+// dst and false.
 func (e *Encoder) Message(dst []byte, m *message.Message) ([]byte, bool) {
 	return e.end(dst, e.message(e.begin(dst), m, m.BrokerOutTime))
 }
 
-// Dispatch is Message for a message on its way to a consumer. outTime (ms since the epoch) becomes
-// its brokerOutTime.
+// Dispatch is like Message for a delivery to a consumer. outTime, in ms since the epoch, becomes
+// the message's brokerOutTime.
 func (e *Encoder) Dispatch(dst []byte, to message.ConsumerID, from message.Destination,
 	m *message.Message, redelivery int32, outTime int64,
 ) ([]byte, bool) {
@@ -53,8 +54,9 @@ func (e *Encoder) end(dst, b []byte) ([]byte, bool) {
 	return b, true
 }
 
-// usual reports whether a message has nothing but what message writes; texts are looked at there.
-func (e *Encoder) usual(m *message.Message) bool {
+// supports reports whether m has only fields that this encoder writes. Strings are checked as they
+// are written.
+func (e *Encoder) supports(m *message.Message) bool {
 	if r := m.Rare; r != nil && (r.Cluster != nil || r.TargetConsumer != message.ConsumerID{}) {
 		return false
 	}
@@ -64,7 +66,7 @@ func (e *Encoder) usual(m *message.Message) bool {
 }
 
 func (e *Encoder) message(b []byte, m *message.Message, outTime int64) []byte {
-	if !e.usual(m) {
+	if !e.supports(m) {
 		e.declined = true
 		return b
 	}
@@ -113,7 +115,7 @@ func (e *Encoder) optional(b []byte, s string) []byte {
 	return e.text(b, s)
 }
 
-// named begins a structure whose first field is a text.
+// named begins a structure whose first field is a string.
 func (e *Encoder) named(b []byte, typeID byte, name string) []byte {
 	return e.text(append(b, present, typeID), name)
 }

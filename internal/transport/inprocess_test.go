@@ -9,10 +9,10 @@ import (
 )
 
 // inside serves a listener without a port and gives what it accepts.
-func inside(t *testing.T) (*Inside, <-chan *Conn) {
+func inside(t *testing.T) (*InProcess, <-chan *Conn) {
 	t.Helper()
-	i, accepted := NewInside("shop"), make(chan *Conn, 8)
-	l := ListenInside(i, nil)
+	i, accepted := NewInProcess("shop"), make(chan *Conn, 8)
+	l := ListenInProcess(i, nil)
 	done := make(chan error, 1)
 	go func() { done <- l.Serve(t.Context(), func(c *Conn) { accepted <- c }) }()
 	t.Cleanup(func() {
@@ -55,7 +55,7 @@ func TestInsideEachEndMayWriteWhileTheOtherDoesNotRead(t *testing.T) {
 }
 
 func TestInsideADialEndsWithItsContextOrTheListener(t *testing.T) {
-	i := NewInside("nobody accepts")
+	i := NewInProcess("nobody accepts")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := i.Dial(ctx); !errors.Is(err, context.Canceled) {

@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unanswered tells for how long the peer's machine has acknowledged nothing, 0 when nothing waits
-// for it to. A machine that is there acknowledges what was sent, or the question whether there is
-// room, whatever its program reads. ok is false where that is not known.
-func unanswered(c net.Conn) (since time.Duration, ok bool) {
+// unackedFor returns how long the peer's TCP stack has acknowledged nothing, or 0 if no
+// acknowledgement is outstanding. A live machine acknowledges data and window probes even if its
+// program does not read. ok is false if this is unknown.
+func unackedFor(c net.Conn) (since time.Duration, ok bool) {
 	t, ok := c.(*net.TCPConn)
 	if !ok {
 		return 0, false

@@ -2,5 +2,5 @@
 
 package transport
 
-// portHolder names the process that listens on a port; here nobody tells.
+// portHolder is available only on Linux.
 func portHolder(string) string { return "" }

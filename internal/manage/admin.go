@@ -7,20 +7,20 @@ import (
 	"hopwire/internal/broker"
 )
 
-type askerKey struct{}
+type operatorKey struct{}
 
-// WithAsker tells who asks, for the log: a user and a process.
-func WithAsker(ctx context.Context, who string) context.Context {
-	return context.WithValue(ctx, askerKey{}, who)
+// WithOperator records in ctx the user and process that made a request, for the log.
+func WithOperator(ctx context.Context, who string) context.Context {
+	return context.WithValue(ctx, operatorKey{}, who)
 }
 
-// AskedBy is who asks; "" when that is not known.
-func AskedBy(ctx context.Context) string {
-	who, _ := ctx.Value(askerKey{}).(string)
+// Operator returns the value set by WithOperator, or "".
+func Operator(ctx context.Context) string {
+	who, _ := ctx.Value(operatorKey{}).(string)
 	return who
 }
 
-// What Subject.Steer does to a network connector.
+// The actions of Subject.Steer.
 const (
 	StartConnector  = "start"
 	StopConnector   = "stop"
@@ -28,41 +28,41 @@ const (
 	RemoveConnector = "remove"
 )
 
-// Purged is what became of a queue that was purged, and what stays as somebody has it.
+// Purged is the result of purging a queue: the messages that were dropped, and those that stay.
 type Purged struct {
 	Dropped    int64 `json:"dropped"`
-	InFlight   int64 `json:"inFlight"`   // delivered, or on their way there
+	InFlight   int64 `json:"inFlight"`   // delivered and not yet acknowledged
 	Transacted int64 `json:"transacted"` // in open and prepared transactions
 	InDoubt    int64 `json:"inDoubt"`    // a peer may have them
 	Parked     int   `json:"parkedSends"`
 }
 
-// Removed is what went with a destination or durable subscription that was removed.
+// Removed is the result of removing a destination or a durable subscription.
 type Removed struct {
 	Dropped int64  `json:"dropped"`
-	InDoubt int64  `json:"inDoubt"` // of Dropped: a peer may have them
+	InDoubt int64  `json:"inDoubt"` // the part of Dropped that a peer may have
 	Remark  string `json:"remark,omitempty"`
 }
 
-// FromPurged gives what the core tells of a purge its outer form.
+// FromPurged converts the core's result of a purge.
 func FromPurged(p broker.Purged) *Purged {
 	return &Purged{Dropped: p.Dropped, InFlight: p.InFlight, Transacted: p.Transacted,
 		InDoubt: p.InDoubt, Parked: p.Parked}
 }
 
-// FromRemoved gives what the core tells of a removal its outer form.
+// FromRemoved converts the core's result of a removal.
 func FromRemoved(r broker.Removed) *Removed {
 	return &Removed{Dropped: r.Dropped, InDoubt: r.InDoubt, Remark: r.Remark}
 }
 
-// Adopted is who forwards an orphaned durable subscription of a bridge from now on.
+// Adopted names the bridge that now forwards an orphaned network durable subscription.
 type Adopted struct {
-	Size      int64  `json:"size"` // messages that it keeps
+	Size      int64  `json:"size"` // messages in the subscription
 	Connector string `json:"connector"`
 	Peer      string `json:"peer"`
 }
 
-// MarkOrphans says of the subscriptions that are orphans why they are.
+// MarkOrphans sets Subscription.Orphaned for the given orphans.
 func (s *Status) MarkOrphans(orphans []bridge.Orphan) {
 	why := map[[2]string]string{}
 	for i := range orphans {
