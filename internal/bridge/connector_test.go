@@ -500,7 +500,7 @@ func TestTheNetworkDurablesOfARemovedConnectorAreReportedAsOrphans(t *testing.T)
 	w := newWorld(t, nil)
 	w.local.durables = []network.Proxy{{DurableKey: network.DurableKey{Name: "NC-DS_netA_T"},
 		Topic: message.Destination{Kind: message.Topic, Name: "T"},
-		Terms: network.Terms{Connector: "nc1", Peer: "netB"}}}
+		Terms: network.DurableMetadata{Connector: "nc1", Peer: "netB"}}}
 	w.c.Remove(func() {})
 	w.env.advance(orphanWait)
 	if e := w.events[len(w.events)-1]; e.Kind != ProxyOrphaned {

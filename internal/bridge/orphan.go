@@ -21,10 +21,14 @@ const (
 // orphanAway is how long an inbound or discovered peer is expected to return.
 const orphanAway = time.Hour
 
+// Proxy is the name under which Orphan embeds its subscription. The public API reaches Orphan, so
+// the field keeps its released name.
+type Proxy = network.Proxy
+
 // Orphan is a network durable subscription that no bridge will forward under the current
 // configuration.
 type Orphan struct {
-	network.Proxy
+	Proxy
 	Why string
 }
 

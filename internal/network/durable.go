@@ -36,7 +36,7 @@ type DurableKey struct {
 	Name     string `json:"name"`
 }
 
-// IsNetworkDurable reports whether the subscription has the name of a network durable.
+// IsProxy reports whether the subscription has the name of a network durable.
 func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, ProxyPrefix) }
 
 // String describes the subscription for operators.
@@ -53,10 +53,15 @@ type Proxy struct {
 	Since  time.Duration // when Linked last changed, or the broker started; monotonic
 }
 
+// Terms is the name under which NetworkDurable embeds its metadata. The public API reaches the types
+// of this file through bridge.Orphan, so their exported fields and methods keep their released
+// names.
+type Terms = DurableMetadata
+
 // DurableMetadata is the stored information that a network durable needs while it has no link. It
 // is zero for a subscription that a client created under a network durable's name, until a bridge
 // takes that over.
-type Terms struct {
+type DurableMetadata struct {
 	Connector string `json:"connector"`
 	// Unlisted means that no local connector names the peer: it connected to us or was discovered.
 	Unlisted bool             `json:"unlisted,omitempty"`
@@ -71,12 +76,12 @@ type Terms struct {
 	Subscribers []DurableKey `json:"subscribers,omitempty"`
 	// Routed means that a message's targets apply instead of MessageTTL.
 	Routed bool `json:"routed,omitempty"`
-	// Routes lead to the brokers beyond the peer for which messages are kept. Their paths exclude the
-	// peer.
+	// Ways are the durable routes to the brokers beyond the peer for which messages are kept. Their
+	// paths exclude the peer.
 	Ways []Way `json:"ways,omitempty"`
 	// Relays means that the subscription serves, or once served, subscribers beyond the peer.
 	Relays bool `json:"relays,omitempty"`
-	// OwnVirtual is as in RemoteDemand, for the peer's own subscribers.
+	// Ruled is RemoteDemand.OwnVirtual for the peer's own subscribers.
 	Ruled bool `json:"ruled,omitempty"`
 	// Bypassed means that messages for the peer itself take another route if there is one.
 	Bypassed bool `json:"bypassed,omitempty"`
@@ -84,12 +89,12 @@ type Terms struct {
 	Unaddressed uint64 `json:"unaddressed,omitempty"`
 	// Closed means that the subscription takes no new messages and is removed when it is empty.
 	Closed bool `json:"closed,omitempty"`
-	// AdoptedBy is the client id of the adopting bridge.
+	// Heir is the client id of the adopting bridge.
 	Heir string `json:"heir,omitempty"`
 }
 
 // Direct reports whether the peer has subscribers of its own.
-func (t *Terms) Direct() bool { return len(t.Path) == 0 }
+func (t *DurableMetadata) Direct() bool { return len(t.Path) == 0 }
 
 // durableRoutesProperty carries the durable routes in a network durable's advisory, as JSON.
 const durableRoutesProperty = "hopwireWays"
@@ -99,7 +104,7 @@ const durableRoutesProperty = "hopwireWays"
 type Way struct {
 	// Path begins with the subscribers' broker and is never empty.
 	Path []message.BrokerID `json:"path"`
-	// OwnVirtual is as in RemoteDemand.
+	// Ruled is RemoteDemand.OwnVirtual for that broker.
 	Ruled bool `json:"ruled,omitempty"`
 }
 
@@ -109,9 +114,9 @@ func (w Way) Origin() message.BrokerID { return w.Path[0] }
 // Equal reports whether two routes are the same.
 func (w Way) Equal(o Way) bool { return w.Ruled == o.Ruled && slices.Equal(w.Path, o.Path) }
 
-// AllRoutes returns the durable routes of a routed network durable, both to its peer and beyond.
+// AllWays returns the durable routes of a routed network durable, both to its peer and beyond.
 // Each path ends with the peer.
-func (t *Terms) AllWays() (all []Way) {
+func (t *DurableMetadata) AllWays() (all []Way) {
 	if !t.Routed || t.Closed {
 		return nil
 	}
@@ -125,7 +130,7 @@ func (t *Terms) AllWays() (all []Way) {
 }
 
 // Properties returns the advisory properties that carry the durable routes.
-func (t *Terms) Properties() []message.Property {
+func (t *DurableMetadata) Properties() []message.Property {
 	if !t.Routed {
 		return nil
 	}

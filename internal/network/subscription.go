@@ -26,7 +26,7 @@ type Subscription struct {
 	As *message.Principal
 	// Durable, if not nil, makes this the consumer of the network durable that Info names, and
 	// supplies its metadata.
-	Proxy *Terms
+	Proxy *DurableMetadata
 	// Successor, if not 0, makes this the consumer of the unused durable subscription that Info names.
 	// Its messages go only to the peer's subscription with this number (SuccessorProperty).
 	Successor int64

@@ -25,8 +25,8 @@ type durableState struct {
 	placeholder message.ConsumerID // id of the placeholder member; zero if there is none
 	// the subscribers that the placeholder represents, if known by name
 	remembered    []network.DurableKey
-	closed        bool           // no member is left; it is removed when empty
-	adopted       *network.Terms // metadata of an adopted orphan, which stays closed; otherwise nil
+	closed        bool                     // no member is left; it is removed when empty
+	adopted       *network.DurableMetadata // metadata of an adopted orphan, which stays closed; otherwise nil
 	updatePending bool
 	routes        []network.Way // as in the metadata
 	relays        bool          // as in the metadata
@@ -144,12 +144,12 @@ func (s *Session) attachDurable(d *demandSub, sub *network.Subscription) {
 	sub.Proxy = new(s.metadata(d))
 }
 
-func (s *Session) linkMetadata(path []message.BrokerID) network.Terms {
-	return network.Terms{Connector: s.opts.Name, Unlisted: s.accepted || s.opts.Discovered,
+func (s *Session) linkMetadata(path []message.BrokerID) network.DurableMetadata {
+	return network.DurableMetadata{Connector: s.opts.Name, Unlisted: s.accepted || s.opts.Discovered,
 		Peer: s.peer.ID, PeerName: s.peer.Name, Path: path, MessageTTL: s.opts.MessageTTL}
 }
 
-func (s *Session) metadata(d *demandSub) network.Terms {
+func (s *Session) metadata(d *demandSub) network.DurableMetadata {
 	if t := d.stored.adopted; t != nil {
 		return *t
 	}

@@ -66,7 +66,7 @@ type Durables interface {
 	Proxy(k network.DurableKey) (network.Proxy, bool)
 	// SetDurableMetadata stores the metadata of a network durable. A changed path is advertised to
 	// Hopwire peers.
-	SetTerms(k network.DurableKey, t network.Terms)
+	SetTerms(k network.DurableKey, t network.DurableMetadata)
 	// RemoveNetworkDurable removes a network durable that has no consumer, with its messages.
 	EndProxy(k network.DurableKey, why string)
 	// Subscribers lists the durable subscriptions for a peer with syncDurableSubs, except the network
