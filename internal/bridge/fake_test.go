@@ -273,8 +273,12 @@ func (h *fakeLocal) take() []string {
 	return l
 }
 
-func (h *fakeLocal) Proxies() []network.Proxy                           { return h.durables }
-func (*fakeLocal) Proxy(network.DurableKey) (network.Proxy, bool)       { return network.Proxy{}, false }
+func (h *fakeLocal) Proxies() []network.Proxy { return h.durables }
+
+func (*fakeLocal) Proxy(network.DurableKey) (network.Proxy, bool) {
+	return network.Proxy{}, false
+}
+
 func (*fakeLocal) SetTerms(network.DurableKey, network.DurableMetadata) {}
 func (*fakeLocal) EndProxy(network.DurableKey, string)                  {}
 func (*fakeLocal) LeftBehind(*message.ConsumerInfo) (_, _ bool)         { return false, false }

@@ -19,8 +19,8 @@ import (
 	"hopwire/internal/rungroup"
 	"hopwire/internal/settings"
 	"hopwire/internal/sim/check"
+	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/internal/sim/swarm"
 	"hopwire/internal/terminal"
 )
 
@@ -95,7 +95,7 @@ func (c *simCommand) mistake() string {
 		return "--seeds must be at least 1; it and --from may be at most " + strconv.Itoa(math.MaxInt32)
 	}
 	for _, q := range c.Queue {
-		if !swarm.Usable(q) {
+		if !generate.Usable(q) {
 			return fmt.Sprintf("--queue %q: give the plain name of one queue", q)
 		}
 	}
@@ -126,7 +126,7 @@ func (c *simCommand) replay(out io.Writer) (verdict error) {
 		if err != nil {
 			return fileError{err}
 		}
-		played := swarm.Play(swarm.Story{string(text)}, o)
+		played := generate.Play(generate.Story{string(text)}, o)
 		printLines(out, played.Printed)
 		if played.Mistake != nil {
 			return fileError{fmt.Errorf("%s: %w", file, played.Mistake)}
@@ -145,9 +145,9 @@ func printLines(out io.Writer, text string) {
 }
 
 func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
-	search := swarm.Search{First: c.From, Seeds: c.Seeds, Options: script.Options{Load: c.load}}
+	search := generate.Search{First: c.From, Seeds: c.Seeds, Options: script.Options{Load: c.load}}
 	if c.Topology {
-		if search.Given, err = swarm.NewTopology(c.Files, c.Host, search.Options); err != nil {
+		if search.Given, err = generate.NewTopology(c.Files, c.Host, search.Options); err != nil {
 			return fileError{err}
 		}
 		if search.Given.Strands = c.AllowStranded; len(c.Queue) > 0 {
@@ -166,7 +166,7 @@ func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 			return err
 		}
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(swarm.GCPercent))
+	defer debug.SetGCPercent(debug.SetGCPercent(generate.GCPercent))
 	began := time.Now()
 	r := search.Run(ctx)
 	terminal.Fprintf(out, "%s from seed %d: %s, %v of simulated time, in %v\n",
@@ -188,7 +188,7 @@ func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 }
 
 // printNetwork prints which parts of the files are simulated and which are not.
-func (c *simCommand) printNetwork(out io.Writer, t *swarm.Topology) error {
+func (c *simCommand) printNetwork(out io.Writer, t *generate.Topology) error {
 	for _, file := range c.Files {
 		terminal.Fprintf(out, "broker %s: %s\n", c.read[file].Broker().Name, file)
 		for _, n := range c.read[file].Notices {
@@ -235,7 +235,7 @@ var strandedFixes = map[message.Reason]string{
 	message.TTLMessage: "raise networkTTL to let messages go on",
 }
 
-func printFinding(out io.Writer, f swarm.Finding) {
+func printFinding(out io.Writer, f generate.Finding) {
 	terminal.Fprintf(out, "\n# %s in %s; seed %d, minimised (replay it with hopwire sim FILE):\n",
 		f.Kind,
 		plural.Of(len(f.Seeds), "run"), f.Seed)

@@ -53,9 +53,9 @@ type Proxy struct {
 	Since  time.Duration // when Linked last changed, or the broker started; monotonic
 }
 
-// Terms is the name under which NetworkDurable embeds its metadata. The public API reaches the types
-// of this file through bridge.Orphan, so their exported fields and methods keep their released
-// names.
+// Terms is the name under which NetworkDurable embeds its metadata. The public API reaches the
+// types of this file through bridge.Orphan, so their exported fields and methods keep their
+// released names.
 type Terms = DurableMetadata
 
 // DurableMetadata is the stored information that a network durable needs while it has no link. It

@@ -10,13 +10,13 @@ import (
 
 	"hopwire/internal/sim"
 	"hopwire/internal/sim/check"
+	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/internal/sim/swarm"
 	"hopwire/test/need"
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(swarm.GCPercent)
+	debug.SetGCPercent(generate.GCPercent)
 	m.Run()
 }
 
@@ -44,7 +44,7 @@ func seeds(t *testing.T) (first, count uint64) {
 }
 
 func TestGuaranteesHoldForEverySeed(t *testing.T) {
-	var s swarm.Search
+	var s generate.Search
 	s.First, s.Seeds = seeds(t)
 	r := s.Run(t.Context())
 	t.Logf("%d seeds, %d messages, %d spilled, %v simulated", r.Played, r.Messages, r.Spilled, r.Time)
@@ -61,12 +61,13 @@ func TestGuaranteesHoldForEverySeed(t *testing.T) {
 }
 
 func TestAStoryIsTheSameWhenItIsPrintedAndPlayedAgain(t *testing.T) {
-	trace := func(s swarm.Story) (lines []string) {
-		swarm.Play(s, script.Options{Trace: func(l string) { lines = append(lines, l) }})
+	trace := func(s generate.Story) (lines []string) {
+		generate.Play(s, script.Options{Trace: func(l string) { lines = append(lines, l) }})
 		return append(lines, "the end")
 	}
 	for seed := uint64(1); seed <= 20; seed++ {
-		a, b := trace(swarm.Draw(seed).Story()), trace(swarm.Story{swarm.Draw(seed).Story().String()})
+		a, b := trace(generate.Draw(seed).Story()),
+			trace(generate.Story{generate.Draw(seed).Story().String()})
 		for i := range a {
 			if a[i] != b[i] {
 				t.Fatalf("seed %d differs at line %d:\n%s\n%s", seed, i, a[i], b[i])
@@ -76,32 +77,33 @@ func TestAStoryIsTheSameWhenItIsPrintedAndPlayedAgain(t *testing.T) {
 }
 
 const (
-	breaking = swarm.Cuts | swarm.Mutes | swarm.Hop
-	crashing = swarm.Crashes | swarm.SlowDisks
+	breaking = generate.Cuts | generate.Mutes | generate.Hop
+	crashing = generate.Crashes | generate.SlowDisks
 )
 
 // shown lists, for each planted fault, the violation that reveals it and the features that a story
 // needs for that.
 var shown = map[string]struct {
 	as check.Kind
-	by swarm.Feature
+	by generate.Feature
 }{
-	"timers get lost":                                 {check.Stuck, swarm.Throttled},
-	"a bridge's wake gets lost":                       {check.Stuck, swarm.Selectors | swarm.Hop},
+	"timers get lost": {check.Stuck, generate.Throttled},
+	"a bridge's wake gets lost": {check.Stuck,
+		generate.Selectors | generate.Hop},
 	"messages in doubt are never listed":              {check.Stuck, breaking},
 	"all messages in doubt count as taken":            {check.Lost, breaking},
-	"a peer is answered before the message is stored": {check.Lost, crashing | swarm.Duplex},
+	"a peer is answered before the message is stored": {check.Lost, crashing | generate.Duplex},
 	"the disk lies about its sync":                    {check.Lost, crashing},
 	"messages in doubt are offered to others":         {check.Twice, breaking},
-	"every query is answered with unknown":            {check.Twice, breaking | swarm.Duplex},
+	"every query is answered with unknown":            {check.Twice, breaking | generate.Duplex},
 	"dedup records are forgotten at a restart":        {check.Twice, breaking | crashing},
 	"a cancelled put drops its dedup record":          {check.Twice, breaking | crashing},
-	"producer sequences are forgotten at a restart":   {check.Twice, crashing | swarm.Resend},
-	"acknowledgements by message id come late":        {check.Lost, swarm.Replay | swarm.Hop},
-	"every third arrival is late":                     {check.Disorder, swarm.Duplex},
-	"a bridge does not look at the path":              {check.Circling, swarm.Hop},
+	"producer sequences are forgotten at a restart":   {check.Twice, crashing | generate.Resend},
+	"acknowledgements by message id come late":        {check.Lost, generate.Replay | generate.Hop},
+	"every third arrival is late":                     {check.Disorder, generate.Duplex},
+	"a bridge does not look at the path":              {check.Circling, generate.Hop},
 	"the delivered mark is lost in a crash":           {check.Unmarked, crashing},
-	"a peer hides that it was killed":                 {check.Unmarked, crashing | swarm.Duplex},
+	"a peer hides that it was killed":                 {check.Unmarked, crashing | generate.Duplex},
 	"sequences are used again after a crash":          {check.Misbehave, crashing},
 }
 
@@ -109,11 +111,11 @@ var shown = map[string]struct {
 const hideSeeds = 5000
 
 // find plays small stories until one shows a planted fault.
-func find(t *testing.T, name string) (swarm.Story, check.Violation) {
+func find(t *testing.T, name string) (generate.Story, check.Violation) {
 	for seed := uint64(1); seed <= hideSeeds; seed++ {
-		p := swarm.Draw(seed)
+		p := generate.Draw(seed)
 		p.Features, p.Brokers, p.Queues, p.Length = shown[name].by, 2, 1, 5*time.Second
-		for _, v := range swarm.Play(p.Story(), script.Options{Fault: sim.Planted[name]}).Violations {
+		for _, v := range generate.Play(p.Story(), script.Options{Fault: sim.Planted[name]}).Violations {
 			if v.Kind == shown[name].as {
 				t.Logf("seed %d: %.100s", seed, v)
 				return p.Story(), v
@@ -132,7 +134,7 @@ func TestCheckersFindPlantedFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			story, _ := find(t, name)
-			if found := swarm.Play(story, script.Options{}).Violations; len(found) > 0 {
+			if found := generate.Play(story, script.Options{}).Violations; len(found) > 0 {
 				t.Errorf("without the fault: %s", found[0])
 			}
 		})
@@ -143,7 +145,7 @@ func TestAFailureShrinksToAShortScriptThatShowsIt(t *testing.T) {
 	const fault = "all messages in doubt count as taken"
 	long, v := find(t, fault)
 	faulty := script.Options{Fault: sim.Planted[fault]}
-	short := swarm.Shrink(t.Context(), long, v, faulty)
+	short := generate.Shrink(t.Context(), long, v, faulty)
 	if t.Logf("of %d commands:\n%s", len(long), short); len(short) > 20 {
 		t.Errorf("%d commands are left", len(short))
 	}

@@ -9,8 +9,8 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/sim/check"
+	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/internal/sim/swarm"
 	"hopwire/internal/topology"
 )
 
@@ -99,7 +99,7 @@ func compare(t *testing.T, files []string, oneHop, onlyToLast bool) (long int) {
 		configs[name], names = c, append(names, name)
 		members = append(members, topology.Member{File: name, Broker: c.Broker()})
 	}
-	simulated, err := swarm.NewTopology(names, nil, script.Options{
+	simulated, err := generate.NewTopology(names, nil, script.Options{
 		Load: func(path string) (*config.Config, error) { return configs[path], nil }})
 	if err != nil {
 		t.Fatal(err)

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"hopwire/internal/sim/check"
+	"hopwire/internal/sim/generate"
 	"hopwire/internal/sim/script"
-	"hopwire/internal/sim/swarm"
 	"hopwire/test/need"
 )
 
@@ -103,7 +103,7 @@ func build(t *testing.T, faults []fault) (binary string) {
 }
 
 func violations(seed uint64) []check.Violation {
-	return swarm.Play(swarm.Draw(seed).Story(), script.Options{}).Violations
+	return generate.Play(generate.Draw(seed).Story(), script.Options{}).Violations
 }
 
 // TestMain prints, where a fault is on, the first seed that shows it, and as what.
@@ -112,7 +112,7 @@ func TestMain(m *testing.M) {
 		m.Run()
 		return
 	}
-	debug.SetGCPercent(swarm.GCPercent)
+	debug.SetGCPercent(generate.GCPercent)
 	for seed := uint64(1); seed <= hideSeeds; seed++ {
 		if found := violations(seed); len(found) > 0 {
 			fmt.Printf("%d %q", seed, found[0].Kind)
@@ -126,7 +126,7 @@ func TestTheSimulationFindsEachFault(t *testing.T) {
 	faults := readFaults(t)
 	binary := build(t, faults)
 	rows := make([]string, len(faults))
-	swarm.Sweep(t.Context(), 0, uint64(len(faults)), func(i uint64) {
+	generate.Sweep(t.Context(), 0, uint64(len(faults)), func(i uint64) {
 		t.Run(faults[i].name, func(t *testing.T) { rows[i] = faults[i].find(t, binary) })
 	})
 	fmt.Print(strings.Join(rows, ""))

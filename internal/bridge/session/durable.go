@@ -26,7 +26,7 @@ type durableState struct {
 	// the subscribers that the placeholder represents, if known by name
 	remembered    []network.DurableKey
 	closed        bool                     // no member is left; it is removed when empty
-	adopted       *network.DurableMetadata // metadata of an adopted orphan, which stays closed; otherwise nil
+	adopted       *network.DurableMetadata // set for an adopted orphan, which stays closed
 	updatePending bool
 	routes        []network.Way // as in the metadata
 	relays        bool          // as in the metadata

@@ -5,7 +5,7 @@
 // seed can be printed, edited and played again. A seed first determines a [Plan], which enables a
 // random subset of features and faults. Leaving the others out entirely (swarm testing) keeps one
 // fault from hiding the effects of another.
-package swarm
+package generate
 
 import (
 	"math/rand/v2"
