@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// internals are the packages of ours that a file imports and a user's module cannot.
+// internals returns the names of the internal packages that a file imports.
 func internals(f *ast.File) map[string]bool {
 	out := map[string]bool{}
 	for _, i := range f.Imports {
@@ -21,8 +21,8 @@ func internals(f *ast.File) map[string]bool {
 	return out
 }
 
-// A program that uses the package can name all that its functions take and give.
-func TestWhatIsPublicNamesNothingInternal(t *testing.T) {
+// A program must be able to name every parameter and result type of the public API.
+func TestThePublicAPINamesNoInternalType(t *testing.T) {
 	aliases := map[string]bool{}
 	for _, f := range sources(t, ".") {
 		inside := internals(f)

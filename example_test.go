@@ -10,7 +10,7 @@ import (
 	"hopwire/client"
 )
 
-// must gives what a call gave, and ends the program with its error.
+// must returns v, or panics with err.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -38,8 +38,7 @@ func ExampleEmbed() {
 	// Output: two cups
 }
 
-// Two brokers of one program, linked as their files would: the shop dials the hub at the port that
-// it got.
+// Two brokers in one program: the shop's network connector dials the port that the hub was given.
 func ExampleParse() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

@@ -60,8 +60,8 @@ func roundTrip(ctx context.Context, t *testing.T, b *Broker) {
 	}
 }
 
-// An embedded broker is there, used and gone again in a few milliseconds: a test may have its own.
-// The limit is ten times looser than what is promised.
+// Starting, using and stopping an embedded broker takes a few milliseconds, so that each test can
+// have its own. The limit here is ten times the promise.
 func TestAnEmbeddedBrokerStartsAndEndsAtOnceAndLeavesNothing(t *testing.T) {
 	ctx := t.Context()
 	end(t, embed(ctx, t, "warm"))
@@ -118,7 +118,7 @@ func TestAnEmbeddedBrokerNeedsAName(t *testing.T) {
 	}
 }
 
-func TestAnEmbeddedBrokersNameIsTakenAsThatOfAFile(t *testing.T) {
+func TestAnEmbeddedBrokersNameIsSanitizedAsInAFile(t *testing.T) {
 	b := embed(t.Context(), t, `a<b>&"c" 'd'`)
 	defer end(t, b)
 	if b.Name() != "a_b___c___d_" || b.URL() != "" || len(b.Connectors()) > 0 {

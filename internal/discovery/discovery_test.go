@@ -47,7 +47,7 @@ func after(datagram string) View {
 	return r.expire(time.Time{})
 }
 
-func TestOfADatagramOnlyAnAddressIsTaken(t *testing.T) {
+func TestOnlyTheAddressOfADatagramIsUsed(t *testing.T) {
 	for text, want := range datagrams {
 		if v := after(text); fmt.Sprint(v.Peers, v.Refused) != want {
 			t.Errorf("%q: %+v, want peers and refusals %s", text, v, want)
@@ -91,7 +91,7 @@ func beside(t *testing.T, f func(context.Context)) (stop func()) {
 	return g.Stop
 }
 
-// watched runs an agent; sees waits for its peers, and for words of its complaints.
+// watched runs an agent. sees waits for the given peers and for a text in the agent's errors.
 func watched(t *testing.T, a Agent) (sees func(peers, words string)) {
 	var last atomic.Pointer[View]
 	last.Store(&View{})
@@ -106,7 +106,7 @@ func watched(t *testing.T, a Agent) (sees func(peers, words string)) {
 	}
 }
 
-func TestWhoIsAnnouncedIsSeenUntilThatEnds(t *testing.T) {
+func TestABrokerIsSeenWhileItIsAnnounced(t *testing.T) {
 	group, device := need.Multicast(t)
 	m := Multicast{Address: group.String(), Group: "g", Interval: 10 * time.Millisecond,
 		SendOn: "127.0.0.1", JoinOn: device}
@@ -143,12 +143,12 @@ func TestADatagramThatIsTooLongOrNotSentToTheGroupIsRefused(t *testing.T) {
 	}
 }
 
-func TestAnInterfaceThatIsNotThereIsTold(t *testing.T) {
+func TestAMissingInterfaceIsReported(t *testing.T) {
 	m := Multicast{Address: "239.255.2.3:6155", Interval: time.Second, SendOn: "203.0.113.9"}
 	watched(t, m)("", "no network interface 203.0.113.9")
 }
 
-// records are what a name server says to every question.
+// records are a name server's answer to every query.
 type records struct {
 	code dnsmessage.RCode
 	of   map[dnsmessage.Type][]dnsmessage.ResourceBody

@@ -79,7 +79,7 @@ func state(s bridge.State, text string) bridge.Event {
 		Text: text}
 }
 
-func TestDeadPeerIsToldLessAndLess(t *testing.T) {
+func TestADeadPeerIsLoggedLessAndLess(t *testing.T) {
 	l, clock, lines := logged()
 	for range 60 * 12 { // twelve hours, a try each minute
 		l.Bridge(state(bridge.Connecting, ""))
@@ -99,7 +99,7 @@ func TestDeadPeerIsToldLessAndLess(t *testing.T) {
 	}
 }
 
-func TestABridgeThatBeginsOrCeasesToRunIsToldAtOnce(t *testing.T) {
+func TestABridgeThatGoesUpOrDownIsLoggedAtOnce(t *testing.T) {
 	l, clock, lines := logged()
 	for n := range 300 {
 		for _, s := range []bridge.State{bridge.Running, bridge.Backoff, bridge.Degraded,
@@ -121,9 +121,9 @@ func TestABridgeThatBeginsOrCeasesToRunIsToldAtOnce(t *testing.T) {
 	}
 }
 
-// A link that flaps for days must not fill a disk, and none of it is forgotten. When it ends, how
-// the bridge stands is told soon, and what it does then is told at once again.
-func TestABridgeThatFlapsIsToldLessAndLess(t *testing.T) {
+// A link that flaps for days must not fill the disk, yet every event is counted. When the flapping
+// ends, the final state is logged soon, and later changes at once again.
+func TestABridgeThatFlapsIsLoggedLessAndLess(t *testing.T) {
 	for _, cycle := range []time.Duration{2 * time.Second, 20 * time.Second, 80 * time.Second} {
 		l, clock, lines := logged()
 		began := clock.now
@@ -160,7 +160,7 @@ func TestABridgeThatFlapsIsToldLessAndLess(t *testing.T) {
 	}
 }
 
-// countEvents counts the events that lines are about.
+// countEvents returns the number of events that the lines stand for.
 func countEvents(t *testing.T, lines []string) int {
 	t.Helper()
 	reported := len(lines)
@@ -200,7 +200,7 @@ func TestEveryLineAboutABridgeSaysWhatHappened(t *testing.T) {
 	}
 }
 
-func TestBridgesOfOneConnectorAreToldApart(t *testing.T) {
+func TestBridgesOfOneConnectorAreLoggedSeparately(t *testing.T) {
 	l, _, lines := logged()
 	other := state(bridge.Backoff, "refused")
 	other.URI = "tcp://c"
@@ -211,7 +211,7 @@ func TestBridgesOfOneConnectorAreToldApart(t *testing.T) {
 	}
 }
 
-func TestWhichBridgeOfANameIsStoppedIsTold(t *testing.T) {
+func TestAStoppedBridgeIsLoggedWithItsAddress(t *testing.T) {
 	l, _, lines := logged()
 	l.Bridge(bridge.Event{Kind: bridge.StateChanged, State: bridge.Stopped, Connector: "c",
 		URI: "tcp://u:p@a:1?x=y"})
@@ -221,7 +221,7 @@ func TestWhichBridgeOfANameIsStoppedIsTold(t *testing.T) {
 	}
 }
 
-// Every event is in a line or in its count, whatever there is of them.
+// Every event appears as a line or in a line's count, however many there are.
 func TestHeldLinesAreCountedAndNoneIsForgotten(t *testing.T) {
 	queue := func(n int) message.Destination {
 		return message.Destination{Kind: message.Queue, Name: fmt.Sprint("q", n)}
@@ -269,7 +269,7 @@ func TestHeldLinesAreCountedAndNoneIsForgotten(t *testing.T) {
 	}
 }
 
-func TestWhatIsDoneByHandIsNeverHeldBack(t *testing.T) {
+func TestOperatorActionsAreNeverHeldBack(t *testing.T) {
 	l, clock, lines := logged()
 	for range 3 {
 		l.Broker(broker.Event{Kind: broker.ByHand, Reason: message.Purged, By: "user root, pid 7",
@@ -290,7 +290,7 @@ func refusal(of string, n int) broker.Event {
 		Text: fmt.Sprint(of, ", try ", n)}
 }
 
-func TestWhoIsRefusedHidesNobodyElse(t *testing.T) {
+func TestOneRefusedUserDoesNotHideAnother(t *testing.T) {
 	l, clock, lines := logged()
 	for n := range 5 {
 		for _, of := range []string{"admin", "shop", "link"} {
@@ -323,7 +323,7 @@ func TestWhoIsRefusedHidesNobodyElse(t *testing.T) {
 	}
 }
 
-func TestWhatIsHeldBackIsWrittenAtTheEnd(t *testing.T) {
+func TestFlushWritesTheHeldLines(t *testing.T) {
 	l, clock, lines := logged()
 	for n := range 3 {
 		for _, of := range []string{"b", "a"} {

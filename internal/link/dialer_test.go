@@ -20,7 +20,7 @@ import (
 	"hopwire/openwire"
 )
 
-// rig is a dialer in a bubble of fake time, whose connections are pipes.
+// rig is a dialer under synctest's fake clock, whose connections are pipes.
 type rig struct {
 	t      *testing.T
 	loop   *loop.Loop
@@ -94,7 +94,7 @@ func (r *rig) dial(uri string) (giveUp func()) {
 	return giveUp
 }
 
-// ends is told of an end.
+// ends records the end of a link.
 func (r *rig) ends(err error) {
 	r.down = append(r.down, err)
 	r.over <- struct{}{}
@@ -110,13 +110,13 @@ func (r *rig) endsWithin(most time.Duration) {
 	}
 }
 
-// swallow reads whatever comes.
+// swallow reads and discards the link's output.
 func (r *rig) swallow() {
 	far := r.far
 	go func() { _, _ = io.Copy(io.Discard, far) }()
 }
 
-// greet says the peer's hello and goes on reading.
+// greet sends the peer's handshake and keeps reading.
 func (r *rig) greet() {
 	r.t.Helper()
 	hello, err := openwire.NewHello(12, openwire.DefaultHelloOptions())
@@ -192,7 +192,7 @@ func TestAPeerThatSpeaksNonsenseEndsTheLink(t *testing.T) {
 	})
 }
 
-func TestTheWebIsNoBroker(t *testing.T) {
+func TestAnHTTPServerIsRecognised(t *testing.T) {
 	inBubble(t, nil, func(r *rig) {
 		r.dial("tcp://peer:61616")
 		r.swallow()
@@ -280,7 +280,7 @@ func TestAMessageAboveTheUrisLimitIsHandedOn(t *testing.T) {
 }
 
 func TestManyFailedRoundsLeaveNothingBehind(t *testing.T) {
-	// goleak looks at the end of all tests; the bubble would not end either.
+	// A leak fails goleak after all tests, and would keep the bubble from ending.
 	for range 100 {
 		inBubble(t, nil, func(r *rig) {
 			r.dial("tcp://peer:61616")

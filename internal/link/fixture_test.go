@@ -45,11 +45,11 @@ type testBroker struct {
 
 func newTestBroker(t testing.TB, name string) *testBroker {
 	t.Helper()
-	return newHouseAt(t, name, "")
+	return newTestBrokerAt(t, name, "")
 }
 
-// newHouseAt makes a house whose connector's URI has options.
-func newHouseAt(t testing.TB, name, options string) *testBroker {
+// newTestBrokerAt starts a broker whose connector's URI has options.
+func newTestBrokerAt(t testing.TB, name, options string) *testBroker {
 	t.Helper()
 	h := &testBroker{t: t, name: name, loop: loop.New()}
 	group := rungroup.New(context.Background())
@@ -125,7 +125,7 @@ func (h *testBroker) until(what string, holds func() bool) {
 	}
 }
 
-// connect starts a connector to uri, which may be a house's address.
+// connect starts a network connector to uri.
 func (h *testBroker) connect(uri string, change func(*bridge.Options)) {
 	h.t.Helper()
 	o := bridge.DefaultOptions(5)
@@ -153,7 +153,7 @@ func (h *testBroker) until4(state bridge.State) {
 		func() bool { return h.connector.Status().State == state })
 }
 
-// user is a client over a session of its own, on a loop of its own.
+// user is a client with its own session and loop.
 type user struct {
 	t    testing.TB
 	id   message.ConnectionID

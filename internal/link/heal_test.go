@@ -11,7 +11,7 @@ import (
 	"hopwire/openwire"
 )
 
-// flaky listens before a broker and spoils the first connections.
+// flaky is a proxy in front of a broker that breaks the first connections.
 func flaky(t *testing.T, target string, spoil ...func(net.Conn)) (uri string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -68,8 +68,7 @@ func sayHello(c net.Conn) {
 	_, _ = c.Write(frame)
 }
 
-// TestABridgeHealsAfterHalfHandshakes is bug B032: whatever the remote does half, the bridge tries
-// again until it is whole.
+// Wherever the peer abandons the handshake, the bridge retries until it succeeds (bug B032).
 func TestABridgeHealsAfterHalfHandshakes(t *testing.T) {
 	a, b := newTestBroker(t, "a"), newTestBroker(t, "b")
 	uri := flaky(t, b.listener.Addr(),
@@ -92,10 +91,10 @@ func TestABridgeHealsAfterHalfHandshakes(t *testing.T) {
 	}
 }
 
-// TestABigMessageStaysAndTheRestCrosses: the peer's limit is known from its hello; what is
-// larger stays, with its reason, and the rest crosses.
+// The handshake gives the peer's frame limit. A larger message stays, with a reason code, and the
+// others are forwarded.
 func TestABigMessageStaysAndTheRestCrosses(t *testing.T) {
-	a, b := newTestBroker(t, "a"), newHouseAt(t, "b", "?wireFormat.maxFrameSize=20000")
+	a, b := newTestBroker(t, "a"), newTestBrokerAt(t, "b", "?wireFormat.maxFrameSize=20000")
 	a.connect(b.uri(), nil)
 	a.until4(bridge.Running)
 	q := queue("orders")

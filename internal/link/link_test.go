@@ -85,8 +85,9 @@ func TestAHopwirePeerIsKnown(t *testing.T) {
 	})
 }
 
-// A broker that loses its link to another of its name hears why, whichever kind its bridge is.
-func TestWhoLosesItsLinkToANamesakeIsToldWhy(t *testing.T) {
+// A broker whose link is taken over by another broker of its name learns why, for any kind of
+// bridge.
+func TestABrokerLearnsThatAnotherOfItsNameTookItsLink(t *testing.T) {
 	for _, duplex := range []bool{false, true} {
 		hub, one, two := newTestBroker(t, "hub"), newTestBroker(t, "shop+1"), newTestBroker(t, "shop+2")
 		change := func(o *bridge.Options) { o.Name, o.Duplex = "up", duplex }
@@ -105,7 +106,7 @@ func TestWhoLosesItsLinkToANamesakeIsToldWhy(t *testing.T) {
 	}
 }
 
-func TestABrokerOfItsHubsNameIsTold(t *testing.T) {
+func TestABrokerWithItsHubsNameIsReported(t *testing.T) {
 	hub, shop := newTestBroker(t, "hub"), newTestBroker(t, "hub+2")
 	shop.connect(hub.uri(), nil)
 	shop.until("it is counted", func() bool {

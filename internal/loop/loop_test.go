@@ -34,7 +34,7 @@ func TestEventsRunInTheOrderOfTheirPosting(t *testing.T) {
 	})
 }
 
-func TestATurnEndsOnceForAllItsEvents(t *testing.T) {
+func TestTheHooksRunOnceForAllEventsOfAnIteration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New()
 		var log []string
@@ -52,7 +52,7 @@ func TestATurnEndsOnceForAllItsEvents(t *testing.T) {
 	})
 }
 
-func TestALongTurnEndsBeforeAllEventsRan(t *testing.T) {
+func TestALongIterationEndsBeforeAllEventsRan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New()
 		turns, events := 0, 0
@@ -69,7 +69,7 @@ func TestALongTurnEndsBeforeAllEventsRan(t *testing.T) {
 	})
 }
 
-func TestATurnEndsAfterTheEventThatReachedItsTime(t *testing.T) {
+func TestAnIterationEndsAfterTheEventThatReachedItsTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New()
 		var turns []int
@@ -164,7 +164,7 @@ func TestDoWaitsInLineWhereSomethingRuns(t *testing.T) {
 	})
 }
 
-func TestDoRunsOneTurnAndLeavesTheRestToRun(t *testing.T) {
+func TestDoRunsOneIterationAndLeavesTheRestToRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := run(t)
 		synctest.Wait()
@@ -204,7 +204,7 @@ func TestATimerThatDoSetsRunsAtItsTime(t *testing.T) {
 	})
 }
 
-func TestALoopIsCalmWhenNothingWaitsBehindATurn(t *testing.T) {
+func TestALoopIsIdleWhenNoEventIsQueued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := run(t)
 		synctest.Wait()
@@ -222,7 +222,7 @@ func TestALoopIsCalmWhenNothingWaitsBehindATurn(t *testing.T) {
 	})
 }
 
-func TestWhatTheEndOfATurnPutsOffWakesNobody(t *testing.T) {
+func TestWorkDeferredByAHookWakesNoGoroutine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := run(t)
 		synctest.Wait()
@@ -240,7 +240,7 @@ func TestWhatTheEndOfATurnPutsOffWakesNobody(t *testing.T) {
 	})
 }
 
-func TestALoopDoesNotEndWithinATurnOfDo(t *testing.T) {
+func TestALoopDoesNotEndWhileDoRunsIt(t *testing.T) {
 	for _, more := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
 			l := New()

@@ -12,9 +12,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// What others refused stands among the core's reasons, the most first; the core's own counts are
-// not touched.
-func TestReasonsOfOthersStandAmongTheCores(t *testing.T) {
+// Counters from outside the core are merged with the core's, largest first, without changing those.
+func TestOtherReasonsAreMergedWithTheCores(t *testing.T) {
 	core := map[message.Reason]int64{message.Expired: 3, message.Unsubscribed: 0, message.Poisoned: 1}
 	var s Status
 	s.FromBroker(broker.Status{Counts: broker.Counts{Reasons: core}},
@@ -25,7 +24,7 @@ func TestReasonsOfOthersStandAmongTheCores(t *testing.T) {
 	}
 }
 
-func TestWhoHasNoNameNeedsOneBeforeARight(t *testing.T) {
+func TestAnAnonymousClientMustLogInBeforeItGetsARight(t *testing.T) {
 	for user, of := range map[string]map[string]string{
 		"":    {"bridge to hub": "set userName on the networkConnector", "client c": "connect with the"},
 		"net": {"bridge to hub": "grant the permission", "client c": "grant the permission"},
@@ -40,7 +39,7 @@ func TestWhoHasNoNameNeedsOneBeforeARight(t *testing.T) {
 	}
 }
 
-func TestARefusalTellsTheGroupsThatTheUserHasAndThoseThatWouldDo(t *testing.T) {
+func TestARefusalListsTheUsersGroupsAndThePermittedOnes(t *testing.T) {
 	const right = "grant the permission in this broker's authorizationMap; "
 	for _, c := range []struct {
 		r    broker.Refusal
@@ -61,7 +60,7 @@ func TestARefusalTellsTheGroupsThatTheUserHasAndThoseThatWouldDo(t *testing.T) {
 	}
 }
 
-// wantLists looks for each list that a value may have in what it is as JSON.
+// wantLists checks that every list of a value appears in its JSON.
 func wantLists(t *testing.T, v any) {
 	t.Helper()
 	text, err := json.Marshal(v)

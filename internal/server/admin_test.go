@@ -47,7 +47,7 @@ func TestANameHasNoOptions(t *testing.T) {
 	}
 }
 
-// Who asks is in another folder than the broker was started in.
+// The status is read from other working directories, so the path must be absolute.
 func TestTheDataFolderIsTheSameFromEverywhere(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	t.Chdir(t.TempDir())

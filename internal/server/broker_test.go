@@ -21,7 +21,7 @@ import (
 	"hopwire/test/wait"
 )
 
-func TestPortZeroIsAnyFreePortAndIsTold(t *testing.T) {
+func TestPortZeroSelectsAFreePortAndReportsIt(t *testing.T) {
 	b := run(t, `persistent="false"`, `<transportConnectors>
 		<transportConnector name="a" uri="tcp://127.0.0.1:0"/>
 		<transportConnector name="b" uri="nio://127.0.0.1:0?maximumConnections=9"/>
@@ -45,7 +45,7 @@ func TestPortZeroIsAnyFreePortAndIsTold(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotStartByItselfStaysClosedAndStopped(t *testing.T) {
+func TestConnectorsWithoutAutoStartStayClosedAndStopped(t *testing.T) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -73,7 +73,7 @@ func TestWhatDoesNotStartByItselfStaysClosedAndStopped(t *testing.T) {
 	}
 }
 
-func TestBothThatDoNotStartAreNoticed(t *testing.T) {
+func TestConnectorsWithoutAutoStartGetANotice(t *testing.T) {
 	s, err := Load(file(t, "", `<transportConnectors>
 		<transportConnector name="shut" uri="tcp://127.0.0.1:0" autoStart="false"/>
 	</transportConnectors>`+networkXML(`name="still" autoStart="false" uri="static:(tcp://h:1)"`, "")),
@@ -144,7 +144,7 @@ func TestAnAddressIsShownAsTheFileSaysItWithTheRealPort(t *testing.T) {
 	}
 }
 
-func TestAConnectorThatNeverConnectsIsAWarningAndABridgeThatIsNotHonoured(t *testing.T) {
+func TestAnUnsupportedConnectorIsLoggedAndListed(t *testing.T) {
 	var log strings.Builder
 	b := run(t, `persistent="false"`, `<transportConnectors>
 		<transportConnector name="told" uri="tcp://127.0.0.1:0" discoveryUri="zeroconf://default"/>
@@ -175,7 +175,7 @@ func TestAConnectorThatNeverConnectsIsAWarningAndABridgeThatIsNotHonoured(t *tes
 	}
 }
 
-func TestWhatKahaDBLeftIsCounted(t *testing.T) {
+func TestLeftoverKahaDBJournalsAreCounted(t *testing.T) {
 	dir := t.TempDir()
 	for n, want := range []string{"", "1 KahaDB journal (2 KiB)", "2 KahaDB journals (4 KiB)"} {
 		if n > 0 {
@@ -192,7 +192,7 @@ func TestWhatKahaDBLeftIsCounted(t *testing.T) {
 	}
 }
 
-func TestABridgeThatIsDownTellsExplainWhyAndWhenItTriesAgain(t *testing.T) {
+func TestExplainShowsWhyABridgeIsDownAndItsNextTry(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -221,7 +221,6 @@ func TestABridgeThatIsDownTellsExplainWhyAndWhenItTriesAgain(t *testing.T) {
 	}
 }
 
-// Who is one connection too many is counted.
 func TestConnectionsThatAreRefusedAreCounted(t *testing.T) {
 	b := run(t, `persistent="false"`, `<transportConnectors><transportConnector`+
 		` uri="tcp://127.0.0.1:0?maximumConnections=1"/></transportConnectors>`,
@@ -247,8 +246,8 @@ func TestConnectionsThatAreRefusedAreCounted(t *testing.T) {
 	})
 }
 
-// Whose context ends is not told that the broker has.
-func TestAStatusThatIsTooLateSaysSo(t *testing.T) {
+// A cancelled context is reported as such, not as a stopped broker.
+func TestStatusReportsACancelledContext(t *testing.T) {
 	b, err := Embed(t.Context(), "b", Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -268,7 +267,7 @@ func TestAStatusThatIsTooLateSaysSo(t *testing.T) {
 	}
 }
 
-// A program that says nothing of a log hears of what is wrong alone.
+// Without Options.Log, only warnings and errors are logged.
 func TestAnEmbeddedBrokerIsQuietWithoutALog(t *testing.T) {
 	var out strings.Builder
 	was := slog.Default()
@@ -285,8 +284,8 @@ func TestAnEmbeddedBrokerIsQuietWithoutALog(t *testing.T) {
 	}
 }
 
-// What is told once is not told again by who passes it on.
-func TestAPortThatIsTakenIsToldOnce(t *testing.T) {
+// The error names the address and the cause once, however often it is wrapped.
+func TestAPortInUseIsReportedOnce(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -315,7 +314,7 @@ func TestAPortThatIsTakenIsToldOnce(t *testing.T) {
 	}
 }
 
-func TestASlaveThatIsStoppedSaysWhyAlone(t *testing.T) {
+func TestAStoppedSlaveLogsOnlyTheReason(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	path := file(t, `dataDirectory="`+t.TempDir()+`"`, "")
 	holder, err := Load(path, Options{NoControl: true, Log: slog.New(slog.DiscardHandler)})

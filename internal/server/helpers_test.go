@@ -36,7 +36,7 @@ func networkXML(attributes, content string) string {
 		`</networkConnector></networkConnectors>`
 }
 
-// named is a broker of a name whose store is below a folder.
+// named returns the setup of a broker with that name and dataDirectory.
 func named(t *testing.T, name, data, content string) *Setup {
 	t.Helper()
 	text := `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="` + name +
@@ -49,7 +49,7 @@ func named(t *testing.T, name, data, content string) *Setup {
 	return s
 }
 
-// warnings are what a start would begin with.
+// warnings returns the result of Check as one text.
 func warnings(t *testing.T, s *Setup) string {
 	t.Helper()
 	lines, err := s.Check()

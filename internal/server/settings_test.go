@@ -17,7 +17,7 @@ import (
 	"hopwire/internal/wire"
 )
 
-// bridgeOptions are those of the only bridge of a networkConnector.
+// bridgeOptions returns the options of a networkConnector's only bridge.
 func bridgeOptions(t *testing.T, attributes, content string) bridge.Options {
 	t.Helper()
 	s, err := load(t, "", networkXML(attributes, content))
@@ -28,7 +28,7 @@ func bridgeOptions(t *testing.T, attributes, content string) bridge.Options {
 	return settings.Connector(n, n.Links[0], s.config.Compat)
 }
 
-// other is a value that is valid and not the default.
+// other returns a valid value that is not the default.
 func other(a *schema.Attribute) string {
 	switch {
 	case a.Type == schema.Bool && a.Default == "true":
@@ -50,11 +50,11 @@ func other(a *schema.Attribute) string {
 	return "7"
 }
 
-func TestWhatIsHonouredOnANetworkConnectorReachesTheBridge(t *testing.T) {
+func TestSupportedConnectorSettingsReachTheBridge(t *testing.T) {
 	const uri = `uri="static:(tcp://h:1)`
 	elsewhere := map[string]string{
 		"uri":       "it is where the bridge leads",
-		"autoStart": "TestWhatDoesNotStartByItselfStaysClosedAndStopped",
+		"autoStart": "TestConnectorsWithoutAutoStartStayClosedAndStopped",
 	}
 	base := bridgeOptions(t, uri+`"`, "")
 	same := func(attributes, content string) bool {
@@ -92,7 +92,7 @@ func TestWhatIsHonouredOnANetworkConnectorReachesTheBridge(t *testing.T) {
 	}
 }
 
-func TestWhatIsHonouredInAURIChangesTheConnection(t *testing.T) {
+func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 	type effect struct {
 		socket transport.Options
 		offer  wire.Offer
@@ -169,7 +169,7 @@ func TestAShuffledListKeepsItsAddresses(t *testing.T) {
 	}
 }
 
-func TestWhatCannotStartIsRefusedWithItsPlace(t *testing.T) {
+func TestInvalidSettingsAreRefusedWithTheirPosition(t *testing.T) {
 	uri := func(u string) string { return networkXML(`uri="`+u+`"`, "") }
 	listener := func(u string) string {
 		return `<transportConnectors><transportConnector name="t" uri="` + u + `"/></transportConnectors>`
@@ -206,7 +206,7 @@ func TestWhatCannotStartIsRefusedWithItsPlace(t *testing.T) {
 }
 
 // In ActiveMQ a usage of limit 0 is never full, and percentOfJvmHeap="0" sets no limit.
-func TestAUsageOfNothingIsNoLimit(t *testing.T) {
+func TestAUsageLimitOfZeroIsNoLimit(t *testing.T) {
 	for _, attribute := range []string{`limit="0"`, `percentLimit="0"`, `percentOfJvmHeap="0"`} {
 		for _, name := range []string{"memoryUsage", "storeUsage"} {
 			if strings.Contains(attribute, "percent") &&
@@ -229,7 +229,7 @@ func TestAUsageOfNothingIsNoLimit(t *testing.T) {
 	}
 }
 
-func TestAPercentageOfTheStoreIsOfItsDiskUnlessTotalSaysOfWhat(t *testing.T) {
+func TestAStorePercentageIsOfTheDiskOrOfTotal(t *testing.T) {
 	usage := func(attributes string) string {
 		return `<systemUsage><systemUsage><storeUsage><storeUsage ` + attributes + `/></storeUsage>` +
 			`</systemUsage></systemUsage>`
@@ -258,8 +258,8 @@ func TestAPercentageOfTheStoreIsOfItsDiskUnlessTotalSaysOfWhat(t *testing.T) {
 	}
 }
 
-// More connections than the limit of open files has room for are told when the file says how many.
-func TestMoreConnectionsThanOpenFilesAreTold(t *testing.T) {
+// The warning needs maximumConnections on every connector.
+func TestMoreConnectionsThanOpenFilesCauseAWarning(t *testing.T) {
 	connectors := func(uris ...string) string {
 		text := ""
 		for _, u := range uris {
@@ -292,7 +292,7 @@ func TestMoreConnectionsThanOpenFilesAreTold(t *testing.T) {
 	}
 }
 
-// The stores and spools of a process leave some of what is kept from listeners to others.
+// The stores and temp stores of a process together stay within the reserved files.
 func TestStoresOfAProcessShareTheOpenFiles(t *testing.T) {
 	for _, limit := range []uint64{1024, 4096, 65536, 1 << 20} {
 		for _, brokers := range []int{0, 1, 2, 3, 5} {
@@ -305,7 +305,7 @@ func TestStoresOfAProcessShareTheOpenFiles(t *testing.T) {
 	}
 }
 
-func TestOnlyTheDefaultMemoryLimitGivesWayToASmallMachine(t *testing.T) {
+func TestOnlyTheDefaultMemoryLimitShrinksOnASmallMachine(t *testing.T) {
 	for text, want := range map[string]int64{"": 64 << 20, `limit="1 gb"`: 1 << 30} {
 		file, err := config.Parse("f.xml", []byte(`<broker><systemUsage><systemUsage><memoryUsage>`+
 			`<memoryUsage `+text+`/></memoryUsage></systemUsage></systemUsage></broker>`), config.Options{})

@@ -13,7 +13,7 @@ import (
 	"hopwire/test/need"
 )
 
-func TestAGuessedBaseIsTold(t *testing.T) {
+func TestAGuessedBaseIsReported(t *testing.T) {
 	for _, c := range []struct {
 		folder, value string
 		env, define   string
@@ -67,7 +67,7 @@ func TestTheBaseOfADebianInstanceIsNamed(t *testing.T) {
 	}
 }
 
-func TestABridgeToItsOwnListenerIsTold(t *testing.T) {
+func TestABridgeToItsOwnListenerIsReported(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func TestABridgeToItsOwnListenerIsTold(t *testing.T) {
 	}
 }
 
-func TestAFolderThatIsRelativeOrInUseIsTold(t *testing.T) {
+func TestARelativeOrLockedStoreDirectoryIsReported(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	t.Chdir(t.TempDir())
 	s, err := load(t, `dataDirectory="data"`, "")
@@ -123,7 +123,7 @@ func TestAFolderThatIsRelativeOrInUseIsTold(t *testing.T) {
 	}
 }
 
-func TestALimitAboveWhatTheDiskHasIsTold(t *testing.T) {
+func TestALimitAboveTheFreeSpaceIsReported(t *testing.T) {
 	for limit, above := range map[string]bool{"8000000 gb": true, "1 b": false, "0": false} {
 		s, err := load(t, `dataDirectory="`+t.TempDir()+`"`, `<systemUsage><systemUsage><storeUsage>`+
 			`<storeUsage limit="`+limit+`"/></storeUsage><tempUsage><tempUsage limit="`+limit+
@@ -137,8 +137,8 @@ func TestALimitAboveWhatTheDiskHasIsTold(t *testing.T) {
 	}
 }
 
-// A broker that gets another name gets another folder: the messages of the old one seem lost.
-func TestANewFolderBesideThoseOfOtherNamesIsTold(t *testing.T) {
+// A renamed broker gets a new store directory, so its old messages seem lost.
+func TestANewStoreBesideAnUnusedOneIsReported(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	data := t.TempDir()
 	setup := func(name, content string) *Setup { return named(t, name, data, content) }
@@ -203,8 +203,8 @@ func TestANewFolderBesideThoseOfOtherNamesIsTold(t *testing.T) {
 	}
 }
 
-// Where some brokers of a folder run, one more is no other that was renamed.
-func TestANewFolderBesideRunningBrokersIsNoRenamedOne(t *testing.T) {
+// If brokers in the same data directory are running, a new one is not taken for a renamed one.
+func TestANewStoreBesideRunningBrokersIsNotReported(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	data := t.TempDir()
 	for _, name := range []string{"away", "runs"} {
@@ -223,15 +223,15 @@ func TestANewFolderBesideRunningBrokersIsNoRenamedOne(t *testing.T) {
 	}
 }
 
-// lenient gives every right.
+// lenient grants every right.
 type lenient struct{}
 
 func (lenient) May(*message.Principal, broker.Right, message.Destination) bool { return true }
 
 func (lenient) Groups(broker.Right, message.Destination) []string { return nil }
 
-// Without authentication nobody is known, and a bridge has as few rights as a client.
-func TestABridgeIsBoundWithoutAuthenticationToo(t *testing.T) {
+// Without authentication a bridge has as few rights as a client.
+func TestAuthorizationLimitsABridgeWithoutAuthenticationToo(t *testing.T) {
 	n := &config.Network{UserName: "net"}
 	if p := settings.LocalUser(n, broker.Options{}); p != nil {
 		t.Errorf("without authorization it is %+v", p)
@@ -241,8 +241,8 @@ func TestABridgeIsBoundWithoutAuthenticationToo(t *testing.T) {
 	}
 }
 
-// What the log warns of from the file alone is told without a start.
-func TestABridgeThatItsOwnBrokerDoesNotKnowIsTold(t *testing.T) {
+// Check reports this from the file alone, without a start.
+func TestABridgeUserUnknownToItsOwnBrokerIsReported(t *testing.T) {
 	const authorization = `<authorizationPlugin><map><authorizationMap><authorizationEntries>` +
 		`<authorizationEntry queue=">" read="g" write="g" admin="g"/></authorizationEntries>` +
 		`</authorizationMap></map></authorizationPlugin>`

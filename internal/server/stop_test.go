@@ -18,7 +18,7 @@ import (
 	"hopwire/test/need"
 )
 
-// restartable is a broker on disk that can be started again and again, at one address.
+// restartable returns a function that starts a persistent broker, always at the same address.
 func restartable(t *testing.T) (start func() (*Broker, error), url string) {
 	t.Helper()
 	t.Setenv("TMPDIR", need.ShortDir(t))
@@ -39,9 +39,9 @@ func restartable(t *testing.T) (start func() (*Broker, error), url string) {
 	}, url
 }
 
-// What a clean stop finds on its way to the disk is answered, so that producers that fail over do
-// not send it again.
-func TestACleanStopDoublesNothing(t *testing.T) {
+// A clean stop confirms the sends that are being written, so that failover producers do not resend
+// them.
+func TestACleanStopCausesNoDuplicates(t *testing.T) {
 	start, url := restartable(t)
 	b, err := start()
 	if err != nil {
@@ -100,8 +100,8 @@ func TestACleanStopDoublesNothing(t *testing.T) {
 	end(t, b)
 }
 
-// Who waits for the end of a broker may start it again at once.
-func TestTheControlSocketGoesLast(t *testing.T) {
+// Once the control socket has closed, the broker can be started again at once.
+func TestTheControlSocketClosesLast(t *testing.T) {
 	start, _ := restartable(t)
 	for range 10 {
 		b, err := start()
@@ -129,7 +129,7 @@ func TestTheControlSocketGoesLast(t *testing.T) {
 	}
 }
 
-func TestABrokerWithoutAPlaceOnTheListRuns(t *testing.T) {
+func TestABrokerRunsWithoutTheRegistry(t *testing.T) {
 	start, _ := restartable(t)
 	list := filepath.Join(os.TempDir(), fmt.Sprint("hopwire-", os.Getuid()))
 	if err := os.Symlink(t.TempDir(), list); err != nil {
@@ -143,8 +143,8 @@ func TestABrokerWithoutAPlaceOnTheListRuns(t *testing.T) {
 	end(t, b)
 }
 
-// A disk that is slow in one phase of a stop takes nothing of the time of the others.
-func TestEachPhaseOfAStopHasItsTime(t *testing.T) {
+// A slow phase of a stop does not use up the time of the others.
+func TestEachPhaseOfAStopHasItsOwnTimeout(t *testing.T) {
 	for _, c := range []struct {
 		phases []time.Duration
 		want   bool
@@ -169,7 +169,7 @@ func TestEachPhaseOfAStopHasItsTime(t *testing.T) {
 	}
 }
 
-func TestRefusedLoginsAreInTheLogAllWhenTheBrokerStops(t *testing.T) {
+func TestAllRefusedLoginsAreLoggedWhenTheBrokerStops(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	var log strings.Builder
 	s, err := Load(file(t, `persistent="false"`, `<plugins><simpleAuthenticationPlugin><users>

@@ -22,9 +22,8 @@ import (
 	"hopwire/test/wait"
 )
 
-// What the store still has of an emptied destination, as the expirations of its messages, must name
-// none of a new one.
-func TestEmptiedStoreGivesNoNumberAgain(t *testing.T) {
+// Leftovers of a deleted destination, such as its expiry index, must not apply to a new one.
+func TestAnEmptiedStoreReusesNoDestinationID(t *testing.T) {
 	st := mem.New()
 	apply := func(ops ...store.Op) {
 		t.Helper()
@@ -82,8 +81,8 @@ func TestNewBrokerIDsAreUniqueAndHaveTheNumbersThatNMSParses(t *testing.T) {
 	}
 }
 
-// A broker whose store or spool loses its folder ends, and soon: nothing that waits for the disk
-// then is waited for.
+// If the store or the temp store loses its directory, the broker stops without waiting for the
+// disk.
 func TestAFailureOfTheDiskEndsTheBrokerSoon(t *testing.T) {
 	for _, c := range []struct{ name, folder string }{
 		{"the spool", "tmp/b.hopwire"}, {"the store", "data"},
@@ -121,7 +120,7 @@ func TestAFailureOfTheDiskEndsTheBrokerSoon(t *testing.T) {
 	}
 }
 
-// flood sends until the broker ends, and counts.
+// flood sends and counts messages until the broker stops.
 func flood(ctx context.Context, b *Broker, durable bool, sent *atomic.Int64) {
 	conn, err := client.Dial(ctx, "tcp://b", client.WithDialer(b.Dial))
 	if err != nil {

@@ -20,12 +20,12 @@ import (
 	"hopwire/test/wait"
 )
 
-// narrow is 1 MiB for messages.
+// narrow limits the memory for messages to 1 MiB.
 const narrow = `<systemUsage><systemUsage><memoryUsage><memoryUsage limit="1 mb"/></memoryUsage>
 	<tempUsage><tempUsage limit="64 mb"/></tempUsage></systemUsage></systemUsage>`
 
-// floods sends 400 messages of 10 KB that are not persistent, or as many as go in a while, and
-// gives the status when all are there, or some wait.
+// floods sends up to 400 non-persistent messages of 10 KB. It returns the status once all have
+// arrived or, unless all is set, once a send is blocked.
 func floods(t *testing.T, b *Broker, all bool) *manage.Status {
 	t.Helper()
 	timeout := 2 * time.Second
@@ -64,8 +64,8 @@ func floods(t *testing.T, b *Broker, all bool) *manage.Status {
 	return st
 }
 
-// The spool is where the file says, bounded as it says, and nobody else's.
-func TestTheSpoolIsWhereTheFileSays(t *testing.T) {
+// The temp store has the configured directory and limit, and is deleted at the start and the stop.
+func TestTheTempStoreIsWhereTheFileSays(t *testing.T) {
 	for _, c := range []struct{ attributes, content, where string }{
 		{``, ``, "data/b/tmp_storage"},
 		{`tmpDataDirectory="%s/elsewhere"`, ``, "elsewhere"},
@@ -108,8 +108,8 @@ func TestTheSpoolIsWhereTheFileSays(t *testing.T) {
 	}
 }
 
-// A broker whose spool's folder another one uses goes without, and says so.
-func TestAFolderThatIsInUseIsNoSpool(t *testing.T) {
+// If another broker uses the temp store's directory, this one runs without and logs that.
+func TestALockedDirectoryDisablesTheTempStore(t *testing.T) {
 	dir := t.TempDir()
 	other := disk.NewSpool(disk.Options{Dir: filepath.Join(dir, "b.hopwire")})
 	q := message.Destination{Kind: message.Queue, Name: "q"}
@@ -128,8 +128,8 @@ func TestAFolderThatIsInUseIsNoSpool(t *testing.T) {
 	}
 }
 
-// goesWithout runs a broker whose spool would be in a folder: it says in one line why it has none,
-// and its sends wait.
+// goesWithout runs a broker whose temp store would be in dir. It expects one log line with the
+// reason why there is none, and blocked sends.
 func goesWithout(t *testing.T, dir, why string) {
 	t.Helper()
 	var log bytes.Buffer
@@ -148,8 +148,8 @@ func goesWithout(t *testing.T, dir, why string) {
 	}
 }
 
-// A folder of somebody else's is not wiped: the broker says so in one line and goes without.
-func TestAFolderOfSomebodyElseIsNoSpool(t *testing.T) {
+// A directory with foreign files is not wiped: the broker logs one line and runs without it.
+func TestADirectoryWithForeignFilesDisablesTheTempStore(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "b.hopwire", "sub", "file")
 	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600))

@@ -13,8 +13,8 @@ import (
 	"hopwire/openwire"
 )
 
-// finishing has a session that was given an answer and is finished, over a connection that can
-// say that this side has ended.
+// finishing runs f with a session that has one queued response and is finished, on a connection
+// that supports half-close.
 func finishing(t *testing.T, f func(b *fixture, far *far)) {
 	t.Helper()
 	inBubbleOver(t, &atomic.Bool{}, false, nil, func(b *fixture) {
@@ -31,16 +31,16 @@ func finishing(t *testing.T, f func(b *fixture, far *far)) {
 	})
 }
 
-// heard is what came, and why the session is down, as the loop has it.
+// heard returns the received commands and the errors passed to Down.
 func (b *fixture) heard() (got []message.Command, down []error) {
 	b.on(func() { got, down = slices.Clone(b.got), slices.Clone(b.down) })
 	return got, down
 }
 
-// acknowledge sends what needs no answer.
+// acknowledge sends a command that needs no response.
 func (f *far) acknowledge() { f.send(&openwire.MessageAck{}) }
 
-func TestAFinishedSessionSaysTheEndAndStillReceives(t *testing.T) {
+func TestAFinishedSessionHalfClosesAndStillReceives(t *testing.T) {
 	finishing(t, func(b *fixture, f *far) {
 		synctest.Wait()
 		if b.half.Load() {
@@ -72,8 +72,7 @@ func TestAFinishedSessionSaysTheEndAndStillReceives(t *testing.T) {
 	})
 }
 
-// A peer that reads has the time of closeLinger to close, one that does not read that of
-// closeTimeout to read.
+// A peer has closeTimeout to read the remaining output, and then closeLinger to close.
 func TestAFinishedSessionWaitsForItsPeerOnlySoLong(t *testing.T) {
 	for reads, patience := range map[bool]time.Duration{true: session.CloseLinger,
 		false: session.CloseTimeout} {
@@ -95,7 +94,7 @@ func TestAFinishedSessionWaitsForItsPeerOnlySoLong(t *testing.T) {
 	}
 }
 
-func TestACloseBehindAFinishEndsAtOnce(t *testing.T) {
+func TestACloseAfterAFinishEndsAtOnce(t *testing.T) {
 	finishing(t, func(b *fixture, f *far) {
 		f.listen()
 		b.on(func() { b.s.Close("enough") })
@@ -112,8 +111,7 @@ func TestACloseBehindAFinishEndsAtOnce(t *testing.T) {
 	})
 }
 
-// Where the end of one side cannot be said, the whole connection ends with it.
-func TestAFinishedSessionEndsWhereHalfCannot(t *testing.T) {
+func TestAFinishedSessionClosesIfItCannotHalfClose(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
@@ -128,7 +126,7 @@ func TestAFinishedSessionEndsWhereHalfCannot(t *testing.T) {
 	})
 }
 
-func TestTheHubWaitsForWhatClosedSessionsWrite(t *testing.T) {
+func TestTheHubWaitsForTheOutputOfClosedSessions(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		ctx, cancel := context.WithCancel(context.Background()) // that of the test is of no bubble

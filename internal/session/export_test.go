@@ -30,7 +30,7 @@ func (h *Hub) OtherFrame() (frame FrameBudget, release func()) {
 	return r, func() { h.frames.release(r.detach()) }
 }
 
-func TestAnItemIsCountedForWhatItCosts(t *testing.T) {
+func TestTheEstimatesCoverTheSizeOfItems(t *testing.T) {
 	if size := 2 * unsafe.Sizeof(item{}); itemBytes < size {
 		t.Errorf("an item takes %d bytes in a growing list and is counted as %d", size, itemBytes)
 	}

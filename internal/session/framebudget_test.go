@@ -12,7 +12,8 @@ import (
 	"hopwire/internal/transport"
 )
 
-// newReserver makes a reader of large frames; gone is its end, and failed why it was ended.
+// newReserver returns one connection's view of the budget. Closing gone ends the connection, and
+// failed is the error with which the budget closed it.
 func newReserver(r *frameBudget) (b *frameReserver, gone chan struct{}, failed *error) {
 	near, _ := net.Pipe()
 	gone, failed = make(chan struct{}), new(error)
@@ -58,8 +59,8 @@ func TestManyLargeFramesAtOnceTakeTheLimitAndOneFrameAndAllArrive(t *testing.T) 
 	})
 }
 
-// What holds much has to arrive the faster, and what is small waits for none of it.
-func TestFramesThatHardlyArriveKeepNobodyForLong(t *testing.T) {
+// A frame that holds more memory must arrive faster, and small frames never wait for it.
+func TestSlowFramesDoNotBlockOthersForLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 100 * mib
 		r := &frameBudget{limit: 256 * mib}
@@ -104,7 +105,7 @@ func TestFramesThatHardlyArriveKeepNobodyForLong(t *testing.T) {
 	})
 }
 
-// Frames beside the line have a part of the limit, and wait in line when that is taken.
+// The pool for small frames is a share of the limit. When it is used up, they use the main pool.
 func TestManySmallFramesHaveABound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &frameBudget{limit: 8 * mib}
@@ -120,8 +121,8 @@ func TestManySmallFramesHaveABound(t *testing.T) {
 	})
 }
 
-// Whose first bytes are few takes no memory of the small frames, and they do not wait for it.
-func TestALargeFrameTakesNothingBesideTheLine(t *testing.T) {
+// A large frame does not use the pool for small frames, even for a small first request.
+func TestALargeFrameDoesNotUseTheSmallPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const frame = 64 * mib
 		r := &frameBudget{limit: 100 * mib}
@@ -157,8 +158,8 @@ func TestALargeFrameTakesNothingBesideTheLine(t *testing.T) {
 	})
 }
 
-// A frame that began in line goes on beside it, and gives each part back where it is of.
-func TestASmallFrameMayHavePartsInLineAndBeside(t *testing.T) {
+// A frame may hold memory of both pools, and returns each part to its own.
+func TestASmallFrameMayUseBothPools(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &frameBudget{limit: 8 * mib}
 		var beside []*frameReserver
@@ -189,8 +190,8 @@ func TestASmallFrameMayHavePartsInLineAndBeside(t *testing.T) {
 	})
 }
 
-// trickle has a frame that was given its memory come at some bytes a second until its connection
-// ends or stop is closed, and gives the memory back.
+// trickle receives a frame at bytes per second until its connection ends or stop is closed, and
+// then releases its memory.
 func trickle(b *frameReserver, gone, stop chan struct{}, bytes int) {
 	for {
 		select {
@@ -205,9 +206,9 @@ func trickle(b *frameReserver, gone, stop chan struct{}, bytes int) {
 	}
 }
 
-// TestASlowFrameBesideTheLineEndsForThoseAloneThatWaitForThat has large frames wait in line, and
-// then a small one for what slow ones have beside it.
-func TestASlowFrameBesideTheLineEndsForThoseAloneThatWaitForThat(t *testing.T) {
+// First large frames wait for the main pool, which does not concern the slow frame. Then a small
+// frame waits for the memory that the slow one holds.
+func TestASlowSmallFrameIsClosedOnlyIfSmallFramesWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const small = 600 << 10
 		r, stop := &frameBudget{limit: 3 * mib}, make(chan struct{})
@@ -251,7 +252,7 @@ func TestASlowFrameBesideTheLineEndsForThoseAloneThatWaitForThat(t *testing.T) {
 	})
 }
 
-func TestAConnectionThatDiesGivesItsRoomBack(t *testing.T) {
+func TestALostConnectionReleasesItsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &frameBudget{limit: 10 * mib}
 		holder, _, _ := newReserver(r)
@@ -295,7 +296,7 @@ func TestAConnectionThatDiesGivesItsRoomBack(t *testing.T) {
 	})
 }
 
-func TestAFrameThatHardlyArrivesEndsWhenOthersWaitForItsRoom(t *testing.T) {
+func TestASlowFrameIsClosedWhenOthersWaitForItsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &frameBudget{limit: 10 * mib}
 		trickle := func(bytes int) (b *frameReserver, failed *error) {

@@ -46,7 +46,7 @@ func TestALoginStopsTheClock(t *testing.T) {
 	})
 }
 
-// TestHelloThenNeverReadsCostsLittle floods a session with questions whose answers nobody takes.
+// The peer floods the session with requests and never reads the responses.
 func TestHelloThenNeverReadsCostsLittle(t *testing.T) {
 	inBubble(t, false, guarded, func(b *fixture) {
 		f := b.hello(nil)
@@ -68,8 +68,7 @@ func TestHelloThenNeverReadsCostsLittle(t *testing.T) {
 	})
 }
 
-// TestRefusalsBeforeTheLoginAreCountedWithTheirTexts is the same for answers that repeat what the
-// stranger wrote.
+// Error responses may repeat the peer's input, so their texts count against the limit.
 func TestRefusalsBeforeTheLoginAreCountedWithTheirTexts(t *testing.T) {
 	inBubble(t, false, guarded, func(b *fixture) {
 		b.hello(nil)

@@ -39,7 +39,7 @@ func TestAClientThatDoesNotTranslateGetsJakartaExceptions(t *testing.T) {
 	}
 }
 
-func TestOneLargeListOfSubscribersWaitsForTheLoginWhileThereIsRoom(t *testing.T) {
+func TestOneLargeSubscriberListIsKeptUntilTheLogin(t *testing.T) {
 	list := &openwire.BrokerSubscriptionInfo{}
 	for range 5000 {
 		list.SubscriptionInfos = append(list.SubscriptionInfos, &openwire.ConsumerInfo{})

@@ -49,8 +49,8 @@ func TestAPeerThatDoesNotReadHasNoRoomUntilHalfOfItIsFree(t *testing.T) {
 	})
 }
 
-// What is given back at the end of a session is told as redelivered when Written counts it. So what
-// it does not count must never arrive, however long the writer still has to send.
+// When a session ends, a message is marked as redelivered only if Written counted it. So an
+// uncounted one must never arrive, however long the writer keeps sending.
 func TestACutEndsDeliveriesThatAreNotWritten(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
@@ -86,8 +86,7 @@ func TestACutEndsDeliveriesThatAreNotWritten(t *testing.T) {
 	})
 }
 
-// TestALargeDeliveryIsWrittenFromWhereItIs bounds what is allocated for one beside the message.
-func TestALargeDeliveryIsWrittenFromWhereItIs(t *testing.T) {
+func TestALargeDeliveryIsNotCopied(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		b.hello(nil)
 		const size, times = 8 << 20, 4

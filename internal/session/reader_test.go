@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/message"
 )
 
-func TestAReaderRestsOnlyOnAcknowledgementsThatNothingWaitsFor(t *testing.T) {
+func TestAReaderPausesOnlyForAcksThatDelayNothing(t *testing.T) {
 	ack := []message.Command{&message.MessageAck{}}
 	asking := &message.MessageAck{}
 	asking.ResponseRequired = true

@@ -24,7 +24,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fixture is a session in a bubble of fake time, with the other end of its pipe.
+// fixture is a session under synctest's fake clock, with the other end of its pipe.
 type fixture struct {
 	t     *testing.T
 	loop  *loop.Loop
@@ -52,7 +52,7 @@ func (h holding) Receive(c message.Command) {
 	h.s.Hold(true)
 }
 
-// halfOpen is an end of a pipe that can say that nothing more comes.
+// halfOpen is an end of a pipe that supports half-close.
 type halfOpen struct {
 	net.Conn
 	ended *atomic.Bool
@@ -65,15 +65,14 @@ func (h halfOpen) CloseWrite() error {
 
 type setting func(*session.Config, *transport.Options)
 
-// inBubble runs f with a session that has started; f speaks for the peer. The loop runs unless
-// stalled.
+// inBubble runs f, which plays the peer, with a started session. The loop runs unless stalled is
+// set.
 func inBubble(t *testing.T, stalled bool, set setting, f func(b *fixture)) {
 	t.Helper()
 	inBubbleOver(t, nil, stalled, set, f)
 }
 
-// inBubbleOver is inBubble over a connection that notes in half, if there is one, that this side
-// has ended.
+// inBubbleOver is like inBubble. If half is not nil, the connection records a half-close in it.
 func inBubbleOver(t *testing.T, half *atomic.Bool, stalled bool, set setting, f func(b *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
@@ -120,7 +119,7 @@ func inBubbleOver(t *testing.T, half *atomic.Bool, stalled bool, set setting, f 
 // on runs f on the loop.
 func (b *fixture) on(f func()) { b.loop.Call(context.Background(), f) }
 
-// hello answers the hello and gives the peer's codec; everything it sends is read from then on.
+// hello completes the handshake and returns the peer.
 func (b *fixture) hello(change func(*openwire.HelloOptions)) *far {
 	b.t.Helper()
 	o := openwire.DefaultHelloOptions()
@@ -153,7 +152,7 @@ func (b *fixture) hello(change func(*openwire.HelloOptions)) *far {
 	return &far{b: b, r: r, e: openwire.NewEncoder(f), d: openwire.NewDecoder(f)}
 }
 
-// far is the peer after its hello.
+// far is the peer after the handshake.
 type far struct {
 	b     *fixture
 	r     *openwire.FrameReader
@@ -208,10 +207,10 @@ func (f *far) kinds() string {
 	return strings.Join(s, " ")
 }
 
-// swallow reads whatever comes.
+// swallow reads and discards the session's output.
 func (b *fixture) swallow() { go func() { _, _ = io.Copy(io.Discard, b.far) }() }
 
-// ended holds the end to a text.
+// ended expects that the session has ended with an error that contains want.
 func (b *fixture) ended(want string) {
 	b.t.Helper()
 	synctest.Wait()
@@ -336,7 +335,7 @@ func TestAPingIsAnsweredWithItsNumberAndAnAnswerIsPassedOn(t *testing.T) {
 	})
 }
 
-func TestAPeerThatVanishesInsideACommandIsToldSo(t *testing.T) {
+func TestAnEndInsideACommandIsAnUnexpectedEOF(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
@@ -369,7 +368,7 @@ func TestAFrameInPiecesIsOneCommand(t *testing.T) {
 	})
 }
 
-func TestWhatOneTurnSendsIsOneWrite(t *testing.T) {
+func TestTheOutputOfOneIterationIsOneWrite(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
@@ -417,7 +416,7 @@ func TestAPeerThatTakesALittleIsNotGivenUp(t *testing.T) {
 	})
 }
 
-func TestTheReaderIsAheadOfTheLoopByItsCreditOnly(t *testing.T) {
+func TestTheReaderIsAheadOfTheLoopByAFewBatchesOnly(t *testing.T) {
 	inBubble(t, true, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
@@ -437,7 +436,7 @@ func TestTheReaderIsAheadOfTheLoopByItsCreditOnly(t *testing.T) {
 	})
 }
 
-func TestCloseSendsWhatWaitsAndTellsAtOnce(t *testing.T) {
+func TestCloseSendsQueuedOutputAndReportsDownAtOnce(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		b.on(func() {
@@ -467,7 +466,7 @@ func TestACloseThatNobodyReadsEndsAfterFiveSeconds(t *testing.T) {
 	})
 }
 
-func TestAStrangerToTheLoginMaySendSmallFramesOnly(t *testing.T) {
+func TestOnlySmallFramesAreAllowedBeforeTheLogin(t *testing.T) {
 	guard := func(c *session.Config, _ *transport.Options) { c.Guarded = true }
 	big := &openwire.Message{Type: openwire.TypeBytesMessage, Content: make([]byte, 100<<10)}
 	inBubble(t, false, guard, func(b *fixture) {
@@ -489,7 +488,7 @@ func TestAStrangerToTheLoginMaySendSmallFramesOnly(t *testing.T) {
 	})
 }
 
-func TestAMessageAboveTheLimitIsToldAndTheSessionGoesOn(t *testing.T) {
+func TestAnOversizedMessageIsReportedAndTheSessionContinues(t *testing.T) {
 	small := func(c *session.Config, _ *transport.Options) {
 		offer := wire.DefaultOffer()
 		offer.FrameLimit = 1000
@@ -513,8 +512,8 @@ func TestAMessageAboveTheLimitIsToldAndTheSessionGoesOn(t *testing.T) {
 	})
 }
 
-// TestAHeldPeerIsReadNoFurther holds it when the first of many messages comes: of small ones one
-// more batch is read, of large ones none.
+// The peer is held at the first of many messages. One more batch of small messages is read, and
+// none of large ones.
 func TestAHeldPeerIsReadNoFurther(t *testing.T) {
 	for size, want := range map[int]int{100: 2, 2 * mib: 1} {
 		set := func(c *session.Config, _ *transport.Options) {
@@ -565,9 +564,8 @@ func TestTheReaderIsAheadOfTheLoopByOneLargeFrameOnly(t *testing.T) {
 	})
 }
 
-// TestALargeFrameWithoutRoomWaitsAndItsPeerIsNotGivenUp has another frame hold the room for longer
-// than the time of silence.
-func TestALargeFrameWithoutRoomWaitsAndItsPeerIsNotGivenUp(t *testing.T) {
+// Other frames hold the budget for longer than the inactivity timeout.
+func TestAFrameThatWaitsForMemoryIsNotInactivity(t *testing.T) {
 	set := func(c *session.Config, _ *transport.Options) { c.Hub.LimitFrames(mib) }
 	inBubble(t, false, set, func(b *fixture) {
 		f := b.hello(nil)

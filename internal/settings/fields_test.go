@@ -37,7 +37,7 @@ func sources(t *testing.T, dirs ...string) []*ast.File {
 	return out
 }
 
-// reads are the names X that the files use as something.X, other than to assign to it.
+// reads returns the names X that the files use as something.X, other than to assign to it.
 func reads(files []*ast.File) map[string]bool {
 	out := map[string]bool{}
 	for _, f := range files {
@@ -61,7 +61,7 @@ func reads(files []*ast.File) map[string]bool {
 	return out
 }
 
-// fedBy are the texts in the expressions that give each field its value.
+// fedBy returns, for each field, the string literals in the expressions assigned to it.
 func fedBy(files []*ast.File) map[string][]string {
 	out := map[string][]string{}
 	texts := func(field string, value ast.Node) {
@@ -94,7 +94,7 @@ func fedBy(files []*ast.File) map[string][]string {
 	return out
 }
 
-// honoured are the settings that the reference calls so somewhere, by name.
+// honoured returns the names of the settings that the schema marks as supported anywhere.
 func honoured() map[string]bool {
 	out := map[string]bool{}
 	note := func(name string, s schema.Status) {
@@ -113,14 +113,13 @@ func honoured() map[string]bool {
 	return out
 }
 
-// namesakes are fields of settings that are not honoured, with the name of another that is.
+// namesakes are fields of unsupported settings that share their name with a supported one.
 var namesakes = map[string]string{
 	"policy.Groups.CacheSize": "cacheSize",
 }
 
-// A setting that the reference calls honoured is acted on: the field it is read into is used by
-// somebody.
-func TestFieldsOfHonouredSettingsAreRead(t *testing.T) {
+// A setting that the reference calls supported must have an effect: some code reads its field.
+func TestFieldsOfSupportedSettingsAreRead(t *testing.T) {
 	says := honoured()
 	for _, c := range []struct {
 		structs []any

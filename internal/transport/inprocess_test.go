@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// inside serves a listener without a port and gives what it accepts.
+// inside serves an in-process listener and returns the connections that it accepts.
 func inside(t *testing.T) (*InProcess, <-chan *Conn) {
 	t.Helper()
 	i, accepted := NewInProcess("shop"), make(chan *Conn, 8)
@@ -24,7 +24,7 @@ func inside(t *testing.T) (*InProcess, <-chan *Conn) {
 	return i, accepted
 }
 
-func TestInsideEachEndMayWriteWhileTheOtherDoesNotRead(t *testing.T) {
+func TestInProcessEachEndMayWriteWhileTheOtherDoesNotRead(t *testing.T) {
 	i, accepted := inside(t)
 	for n, want := range []string{"vm://shop#1", "vm://shop#2"} {
 		c, err := i.Dial(t.Context())
@@ -54,7 +54,7 @@ func TestInsideEachEndMayWriteWhileTheOtherDoesNotRead(t *testing.T) {
 	}
 }
 
-func TestInsideADialEndsWithItsContextOrTheListener(t *testing.T) {
+func TestInProcessADialEndsWithItsContextOrTheListener(t *testing.T) {
 	i := NewInProcess("nobody accepts")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -70,7 +70,7 @@ func TestInsideADialEndsWithItsContextOrTheListener(t *testing.T) {
 	}
 }
 
-func TestInsideOneDirectionMayEndBeforeTheOther(t *testing.T) {
+func TestInProcessConnectionsSupportHalfClose(t *testing.T) {
 	i, accepted := inside(t)
 	c, err := i.Dial(t.Context())
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// script is a listener that gives errors and connections in turn.
+// script is a listener that returns a given sequence of errors and connections.
 type script struct {
 	turns  chan any
 	closed chan struct{}
@@ -51,9 +51,9 @@ func (s *script) Accept() (net.Conn, error) {
 func (s *script) Close() error   { s.once.Do(func() { close(s.closed) }); return nil }
 func (s *script) Addr() net.Addr { return &net.TCPAddr{} }
 
-// TestRunningOutOfFilesIsToldAndWaitedOut: accept meets EMFILE; the line says what to raise, once,
-// and the next connection is served.
-func TestRunningOutOfFilesIsToldAndWaitedOut(t *testing.T) {
+// Accept fails with EMFILE. One log line says which limit to raise, and the next connection is
+// served.
+func TestRunningOutOfFilesIsLoggedAndRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
@@ -134,7 +134,7 @@ func TestAnIdleWriterHoldsNoBufferAndABusyOneWritesInPieces(t *testing.T) {
 	})
 }
 
-func TestAPortThatIsTakenIsToldWithWhoHasIt(t *testing.T) {
+func TestAPortInUseIsReportedWithItsProcess(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -148,7 +148,7 @@ func TestAPortThatIsTakenIsToldWithWhoHasIt(t *testing.T) {
 	}
 }
 
-func TestAnAddressOfAnotherMachineIsToldWithThoseOfThis(t *testing.T) {
+func TestAForeignAddressIsReportedWithTheLocalOnes(t *testing.T) {
 	_, err := Listen("tcp://192.0.2.1:0", nil)
 	const want = "tcp://192.0.2.1:0: cannot assign requested address; the addresses of this machine" +
 		" are 127.0.0.1"
@@ -166,8 +166,8 @@ func TestListenersLeaveAPartOfTheOpenFiles(t *testing.T) {
 	}
 }
 
-// Connections that would take what is left of the open files are refused and counted; when others
-// have ended there is room again.
+// Connections that would use the reserved files are refused and counted. Once others have closed,
+// new ones are accepted again.
 func TestConnectionsLeaveFilesToOthers(t *testing.T) {
 	var log bytes.Buffer
 	l, err := Listen("tcp://127.0.0.1:0", slog.New(slog.NewTextHandler(&log, nil)))
@@ -228,7 +228,7 @@ func TestConnectionsLeaveFilesToOthers(t *testing.T) {
 	}
 }
 
-// isRefused waits until a new connection is served, or is one more that is refused.
+// isRefused waits until a new connection is either served or refused.
 func (l *Listener) isRefused(t *testing.T, c net.Conn, served chan *Conn, were int64,
 ) (is bool, now int64) {
 	t.Helper()

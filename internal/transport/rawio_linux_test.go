@@ -13,8 +13,8 @@ import (
 	"hopwire/internal/loop"
 )
 
-// TestABusyLoopDoesNotKeepSocketsWaiting: on one CPU only the scheduler's monitor takes it from a
-// goroutine that does not wait, and the monitor sleeps until a system call wakes it.
+// On one CPU only the scheduler's monitor thread preempts a goroutine that never waits, and that
+// thread sleeps until a system call wakes it.
 func TestABusyLoopDoesNotKeepSocketsWaiting(t *testing.T) {
 	const busy = time.Second
 	if os.Getenv("TRANSPORT_TEST_BUSY") != "" {
@@ -67,8 +67,8 @@ func TestABusyLoopDoesNotKeepSocketsWaiting(t *testing.T) {
 	}
 }
 
-// beBusy accepts two connections. A byte on the first makes a loop busy for a while, in slices; one
-// on the second is answered.
+// beBusy accepts two connections. A byte on the first keeps a loop busy for a while, in small
+// events. A byte on the second is answered.
 func beBusy(t *testing.T, busy time.Duration) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func TestReadsEndAsTheSocketsOwn(t *testing.T) {
+func TestRawReadsFailLikeOrdinaryOnes(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		end  func(near *Conn, far *net.TCPConn) error

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tcpPair gives both ends of a TCP connection.
+// tcpPair returns both ends of a TCP connection.
 func tcpPair(t *testing.T) (near, far *net.TCPConn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -28,8 +28,7 @@ func tcpPair(t *testing.T) (near, far *net.TCPConn) {
 	return a.(*net.TCPConn), b.(*net.TCPConn)
 }
 
-// vanish makes the machine at that end deaf and dumb on this connection: nothing that comes in is
-// seen, so nothing is answered.
+// vanish makes that end drop all incoming packets, so that it acknowledges nothing.
 func vanish(t *testing.T, c *net.TCPConn) {
 	t.Helper()
 	raw, err := c.SyscallConn()
@@ -45,7 +44,7 @@ func vanish(t *testing.T, c *net.TCPConn) {
 	}
 }
 
-// watched is a connection that is held, with keep-alives of one byte.
+// watched starts the monitor on a held connection, with keep-alives of one byte.
 func watched(t *testing.T, near *net.TCPConn, silence time.Duration) (c *Conn, dead chan error) {
 	c = Wrap(near, DefaultOptions())
 	dead = make(chan error, 1)

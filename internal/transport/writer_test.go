@@ -32,7 +32,7 @@ func pair(t *testing.T) (*Conn, net.Conn) {
 	return c, far
 }
 
-// numbers is what a writer has to send: counting numbers, of which some wait.
+// numbers is a writer's source: consecutive numbers, some of them pending.
 type numbers struct {
 	mu            sync.Mutex
 	waiting, next int
@@ -197,7 +197,7 @@ func TestFlushesAndWakesKeepTheOrder(t *testing.T) {
 	count(t, far, 0, times)
 }
 
-func TestAFlushTellsTheWriterOfTheEnd(t *testing.T) {
+func TestAFlushPassesItsErrorToTheWriter(t *testing.T) {
 	c, far := pair(t)
 	full := false
 	w := NewWriter(c, func(b []byte, _ int) ([]byte, bool, error) {
@@ -224,9 +224,9 @@ func TestAFlushTellsTheWriterOfTheEnd(t *testing.T) {
 	}
 }
 
-// TestWhatIsApartIsWrittenInItsPlace has every third number written apart, by the writer and by a
-// flush that must leave it to the writer.
-func TestWhatIsApartIsWrittenInItsPlace(t *testing.T) {
+// Every third number is passed to Apart, both by the writer and by a Flush, which must leave it to
+// the writer.
+func TestPiecesAreWrittenAtTheirOffsets(t *testing.T) {
 	c, far := pair(t)
 	n := &numbers{}
 	var w *Writer

@@ -89,9 +89,8 @@ func TestAnAckCostsNoAllocation(t *testing.T) {
 	}
 }
 
-// The memory of a batch's acknowledgements is used again by others: each of a batch has its own,
-// and what comes next has nothing of it.
-func TestAcksOfABatchAreApart(t *testing.T) {
+// Acknowledgements are pooled. Each one of a batch is distinct, and a reused one is zeroed.
+func TestAcksOfABatchAreDistinct(t *testing.T) {
 	var of session.Acks
 	for round := range 2 {
 		var all []*message.MessageAck

@@ -8,7 +8,7 @@ import (
 	"hopwire/openwire"
 )
 
-func TestWhatCannotBeSentSaysWhetherItWasTheSize(t *testing.T) {
+func TestUnsendableSaysWhetherTheSizeWasTheCause(t *testing.T) {
 	m := &message.Message{}
 	m.CommandID = 7
 	for _, c := range []struct {

@@ -10,7 +10,7 @@ import (
 	"hopwire/openwire"
 )
 
-// ways are both ways through the codec, of one connection: what a frame leaves behind counts too.
+// ways is one connection's codec with and without the fast path. Both keep state between frames.
 type ways struct {
 	shortIn, longIn   *Decoder
 	shortOut, longOut *Encoder
@@ -22,7 +22,7 @@ func newWays(f openwire.Format) ways {
 	return w
 }
 
-// agree takes a frame in by both ways, and a message out again.
+// agree decodes a frame by both paths, encodes a message again, and compares the results.
 func (w ways) agree(t *testing.T, frame []byte) {
 	t.Helper()
 	got, err := w.shortIn.Decode(frame)
@@ -46,7 +46,7 @@ func (w ways) agree(t *testing.T, frame []byte) {
 
 var newest = openwire.Format{Version: openwire.MaxVersion}
 
-// usualFrames have everything that the short way knows, no two fields alike.
+// usualFrames use every field that the fast path supports, each with a distinct value.
 func usualFrames(t testing.TB) (frames [][]byte) {
 	head := message.Header{CommandID: 1, ResponseRequired: true}
 	id := message.MessageID{Sequence: 2,
@@ -75,7 +75,7 @@ func usualFrames(t testing.TB) (frames [][]byte) {
 	return frames
 }
 
-func TestWhatIsUsualTakesTheShortWay(t *testing.T) {
+func TestCommonFramesTakeTheFastPath(t *testing.T) {
 	frames, w := usualFrames(t), newWays(newest)
 	var m message.Message
 	d, e := w.shortIn.fast, w.shortOut.fast
@@ -88,7 +88,7 @@ func TestWhatIsUsualTakesTheShortWay(t *testing.T) {
 	}
 }
 
-func TestBothWaysAgreeOnTheVectors(t *testing.T) {
+func TestBothPathsAgreeOnTheVectors(t *testing.T) {
 	vectors(t, func(v vector) {
 		if fastpath.Supports(v.format()) {
 			newWays(v.format()).agree(t, v.frame(t)[4:])
@@ -96,7 +96,7 @@ func TestBothWaysAgreeOnTheVectors(t *testing.T) {
 	})
 }
 
-func TestBothWaysAgreeWhicheverByteIsAnother(t *testing.T) {
+func TestBothPathsAgreeWhicheverByteIsChanged(t *testing.T) {
 	w := newWays(newest)
 	for _, frame := range usualFrames(t) {
 		w.agree(t, append(bytes.Clone(frame), 0))
@@ -110,7 +110,7 @@ func TestBothWaysAgreeWhicheverByteIsAnother(t *testing.T) {
 	}
 }
 
-func TestBothWaysAgreeAtThePeersLimit(t *testing.T) {
+func TestBothPathsAgreeAtThePeersLimit(t *testing.T) {
 	frame := usualFrames(t)[0]
 	for over := -1; over < 60; over++ {
 		f := newest

@@ -118,9 +118,8 @@ func emptyUserName(c message.Command) bool {
 	return ok && info.UserName == "" && info.Password != ""
 }
 
-// TestCommandsComeBackAsTheyWere holds the translation of commands to the codec's data: a command
-// that went to package message and back has the same fields, but for strings that are empty where
-// they were null, or the reverse.
+// A command that is translated to package message and back has the same fields, except that empty
+// and null strings may be exchanged.
 func TestCommandsComeBackAsTheyWere(t *testing.T) {
 	seen := map[byte]int{}
 	vectors(t, func(v vector) {
@@ -152,8 +151,8 @@ func TestCommandsComeBackAsTheyWere(t *testing.T) {
 	}
 }
 
-// partial are the types of which something is not kept, since nobody asks for it: the broker
-// sequence of ids in acks and pulls, and what is no transaction in an array.
+// partial are the types that lose unused data: the broker sequence of ids in acks and pulls, and
+// array elements that are not transaction ids.
 var partial = map[byte]bool{
 	openwire.TypeMessageAck: true, openwire.TypeMessagePull: true,
 	openwire.TypeDataArrayResponse: true,

@@ -56,7 +56,7 @@ func (l *lines) String() string {
 	return l.b.String()
 }
 
-// options are the query of the connector's URI.
+// newTestBroker starts a broker. options are the query of its connector's URI.
 func newTestBroker(t testing.TB, options string, change func(*broker.Options)) *testBroker {
 	t.Helper()
 	h := &testBroker{t: t, loop: loop.New(), group: rungroup.New(context.Background())}
@@ -106,7 +106,7 @@ func (h *testBroker) ask(f func()) {
 	}
 }
 
-// until asks on the loop again and again until it holds.
+// until polls on the loop until the condition holds.
 func (h *testBroker) until(what string, holds func() bool) {
 	h.t.Helper()
 	for end := time.Now().Add(timeout); ; {
@@ -123,7 +123,7 @@ func (h *testBroker) until(what string, holds func() bool) {
 
 const timeout = 10 * time.Second
 
-// client speaks OpenWire by the codec alone.
+// client uses OpenWire through the bare codec.
 type client struct {
 	t      testing.TB
 	c      net.Conn
@@ -206,7 +206,7 @@ func (c *client) send(xs ...openwire.DataStructure) {
 	c.write(b)
 }
 
-// next gives the next structure that is no sign of life; nil at the end of the connection.
+// next returns the next structure other than a keep-alive, or nil at the end of the connection.
 func (c *client) next() openwire.DataStructure {
 	c.t.Helper()
 	for {
@@ -249,7 +249,7 @@ func base(id int32, answer bool) openwire.BaseCommand {
 	return openwire.BaseCommand{CommandID: id, ResponseRequired: answer}
 }
 
-// open logs in as connection id and opens a session and a producer, numbers 1.
+// open logs in as connection id, and opens session 1 and producer 1.
 func (c *client) open(id string) {
 	c.t.Helper()
 	await[*openwire.BrokerInfo](c)

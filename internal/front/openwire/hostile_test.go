@@ -26,7 +26,7 @@ func unhex(t testing.TB, s string) []byte {
 	return b
 }
 
-// knock connects, says something and waits for the end.
+// knock connects, sends some bytes and waits until the broker closes.
 func (h *testBroker) knock(say []byte) {
 	h.t.Helper()
 	c, err := net.Dial("tcp", h.listener.Addr())
@@ -38,14 +38,14 @@ func (h *testBroker) knock(say []byte) {
 	if _, err := c.Write(say); err != nil {
 		h.t.Fatal(err)
 	}
-	// A reset is an end, too: the broker closes without reading all.
+	// A reset counts too: the broker closes without reading everything.
 	_, err = io.Copy(io.Discard, c)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		h.t.Fatalf("%.20q: the connection stays open", say)
 	}
 }
 
-func TestStrangersAreNamedOncePerSourceAndHour(t *testing.T) {
+func TestForeignProtocolsAreLoggedOncePerSourceAndHour(t *testing.T) {
 	for _, c := range []struct{ say, want string }{
 		{"GET / HTTP/1.1\r\n\r\n", "HTTP on the OpenWire port"},
 		{"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS on a plain port"},
@@ -80,7 +80,7 @@ func TestASourceIsNamedOnceForEachReason(t *testing.T) {
 	}
 }
 
-func TestWhoConnectsAndLeavesIsNotInTheLog(t *testing.T) {
+func TestAConnectionThatSendsNothingIsNotLogged(t *testing.T) {
 	h := newTestBroker(t, "", nil)
 	for range 3 {
 		c, err := net.Dial("tcp", h.listener.Addr())
@@ -96,7 +96,7 @@ func TestWhoConnectsAndLeavesIsNotInTheLog(t *testing.T) {
 	}
 }
 
-// lies are hellos that claim more than they have, and one with another magic.
+// lies are handshakes that claim more bytes than they have, and one with a wrong magic.
 var lies = []string{
 	"00 00 00 12 01 41 63 74 69 76 65 4D 51 00 00 00 0C 01 7F FF FF F0",
 	"00 00 00 16 01 41 63 74 69 76 65 4D 51 00 00 00 0C 01 00 00 00 04 7F FF FF F0",
@@ -111,12 +111,12 @@ func TestLyingHellosAreRefused(t *testing.T) {
 	}
 }
 
-// TestAThousandLyingHellosAreHarmless holds a connection that has not logged in to 64 KiB.
+// A connection that has not logged in may cost at most 64 KiB.
 func TestAThousandLyingHellosAreHarmless(t *testing.T) {
 	const n, most = 1000, 64 << 10
 	h := newTestBroker(t, "", nil)
 	before := heap()
-	// Each claims a hello of 64 KiB, the largest that is read, and sends the half of it.
+	// Each claims a handshake of 64 KiB, the largest allowed, and sends half of it.
 	half := append([]byte{0, 1, 0, 0, 1}, make([]byte, 30<<10)...)
 	conns := make([]net.Conn, n)
 	for i := range conns {
@@ -142,7 +142,7 @@ func TestAThousandLyingHellosAreHarmless(t *testing.T) {
 	h.until("all are gone", func() bool { return h.listener.Open() == 0 })
 }
 
-// heap gives the bytes in use, stacks included.
+// heap returns the bytes in use, including stacks.
 func heap() int64 {
 	runtime.GC()
 	var m runtime.MemStats
@@ -171,7 +171,7 @@ func TestAThousandIdleClientsCostLittle(t *testing.T) {
 	await[*openwire.Response](clients[n-1])
 }
 
-func TestMaximumConnectionsAreHeld(t *testing.T) {
+func TestMaximumConnectionsIsEnforced(t *testing.T) {
 	h := newTestBroker(t, "?maximumConnections=2", nil)
 	a := h.dial(clientHello(t, nil))
 	h.dial(clientHello(t, nil))

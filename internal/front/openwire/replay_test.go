@@ -50,7 +50,7 @@ func (c captured) frame(t *testing.T) []byte {
 	return b[4:]
 }
 
-// gist is what of a command from the broker must be as it was recorded.
+// gist returns the parts of a broker's command that must match the recording.
 func gist(x openwire.DataStructure) string {
 	switch x := x.(type) {
 	case *openwire.Response:
@@ -78,10 +78,9 @@ func gist(x openwire.DataStructure) string {
 	return openwire.TypeName(x.TypeID())
 }
 
-// TestRecordedClientsHearWhatActiveMQTold plays the client's side of recorded conversations, in
-// step with the broker's side, and compares what comes back, as sets: the order of answers and
-// deliveries is free.
-func TestRecordedClientsHearWhatActiveMQTold(t *testing.T) {
+// The test plays the client's side of recorded conversations and compares the broker's output with
+// ActiveMQ's. It compares sets, because responses and deliveries may come in any order.
+func TestRecordedClientsGetActiveMQsResponses(t *testing.T) {
 	for _, name := range []string{
 		"client-basic", "client-basic-v6", "client-basic-loose-nocache",
 		"client-ack", "client-browse", "client-tx", "client-pull", "client-optack",

@@ -70,7 +70,7 @@ func (s *subject) RemoveDurable(_ context.Context, client, name string) (*manage
 
 func (s *subject) Stop() { close(s.stopped) }
 
-// serve runs the control socket of a broker named b in a folder and list of its own.
+// serve runs the control socket of a broker named b, with its own data directory and registry.
 func serve(t *testing.T) (*subject, string) {
 	t.Helper()
 	t.Setenv("TMPDIR", need.ShortDir(t))
@@ -144,7 +144,7 @@ func TestTheSocketIsForItsOwnerAlone(t *testing.T) {
 	}
 }
 
-func TestABrokerThatWasKilledLeavesTheList(t *testing.T) {
+func TestAKilledBrokerLeavesTheRegistry(t *testing.T) {
 	_, _ = serve(t)
 	dir, err := ensureRegistry()
 	if err != nil {
@@ -162,7 +162,7 @@ func TestABrokerThatWasKilledLeavesTheList(t *testing.T) {
 	}
 }
 
-func TestAnImpatientCallerTakesNobodyOffTheList(t *testing.T) {
+func TestACancelledCallRemovesNoRegistryEntry(t *testing.T) {
 	_, _ = serve(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -174,14 +174,14 @@ func TestAnImpatientCallerTakesNobodyOffTheList(t *testing.T) {
 	}
 }
 
-// busy answers nothing of what needs its work.
+// busy is a broker whose loop never answers.
 type busy struct{ subject }
 
 func (*busy) Explain(context.Context, string, string) (*manage.Explanation, error) {
 	return nil, message.Errorf(message.Unavailable, "it does not run yet")
 }
 
-func TestTheKindOfAnErrorReachesWhoAsked(t *testing.T) {
+func TestTheKindOfAnErrorReachesTheClient(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	server, l, err := Listen("b", t.TempDir(), &busy{})
 	if err != nil {
@@ -199,7 +199,7 @@ func TestTheKindOfAnErrorReachesWhoAsked(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoEntryOfTheListIsLeftAlone(t *testing.T) {
+func TestOtherFilesInTheRegistryAreLeftAlone(t *testing.T) {
 	serve(t)
 	dir, err := ensureRegistry()
 	if err != nil {
@@ -224,7 +224,7 @@ func TestWhatIsNoEntryOfTheListIsLeftAlone(t *testing.T) {
 	}
 }
 
-func TestAFolderThatIsTooDeepForASocketIsNamed(t *testing.T) {
+func TestADirectoryThatIsTooDeepForASocketIsNamed(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(need.ShortDir(t), strings.Repeat("d", 90)))
 	if err := os.Mkdir(os.TempDir(), 0o700); err != nil {
 		t.Fatal(err)
@@ -238,7 +238,7 @@ func TestAFolderThatIsTooDeepForASocketIsNamed(t *testing.T) {
 	}
 }
 
-func TestAListThatAnotherMayHaveMadeIsNotUsed(t *testing.T) {
+func TestARegistryThatIsNotPrivateIsNotUsed(t *testing.T) {
 	for what, make := range map[string]func(list string) error{
 		"a link": func(list string) error { return os.Symlink(t.TempDir(), list) },
 		"open":   func(list string) error { return os.Mkdir(list, 0o755) },
@@ -303,7 +303,7 @@ func TestALongNameHasASocket(t *testing.T) {
 	}
 }
 
-func TestWhatIsDoneByHandIsAskedAndAnswered(t *testing.T) {
+func TestOperatorActionsReachTheBrokerAndAreAnswered(t *testing.T) {
 	s, _ := serve(t)
 	c := running(t)[0]
 	want := manage.Purged{Dropped: 7, InDoubt: 2}

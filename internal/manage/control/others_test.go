@@ -10,9 +10,9 @@ import (
 	"hopwire/test/need"
 )
 
-// Lists of other users tell what their brokers are called; those that are not their user's, and
-// entries of processes that are gone, tell nothing.
-func TestBrokersOfOtherUsersAreSeenWhereTheirListsMayBeRead(t *testing.T) {
+// Other users' registries give the names of their brokers. A registry with the wrong owner, and the
+// entry of a process that has exited, are ignored.
+func TestOtherUsersBrokersAreSeenIfTheirRegistryIsReadable(t *testing.T) {
 	need.Root(t)
 	dir := t.TempDir()
 	for folder, owner := range map[string]int{"hopwire-7": 7, "hopwire-8": 9, "hopwire-x": 7,

@@ -27,7 +27,7 @@ func socketAt(t *testing.T, path string, live bool) {
 	l.Close()
 }
 
-// deadPID is that of a process which has ended.
+// deadPID returns the id of a process that has exited.
 func deadPID(t *testing.T) int {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], "-test.run=NONE")
