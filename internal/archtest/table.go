@@ -19,7 +19,7 @@ var imports = map[string][]string{
 		"openwire", "openwire/...", "internal/address", "internal/transport", "internal/rungroup",
 	},
 
-	"internal/machine":    {},
+	"internal/memlimit":   {},
 	"internal/message":    {"openwire/primitive"},
 	"internal/address":    {},
 	"internal/discovery":  {"internal/address"},
@@ -86,7 +86,7 @@ var imports = map[string][]string{
 		"internal/config/...",
 	},
 	"internal/settings": {
-		"internal/config", "internal/broker", "internal/bridge", "internal/machine", "internal/message",
+		"internal/config", "internal/broker", "internal/bridge", "internal/memlimit", "internal/message",
 		"internal/policy", "internal/security", "internal/store/disk", "internal/transport",
 		"internal/wire",
 	},

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hopwire"
-	"hopwire/internal/machine"
+	"hopwire/internal/memlimit"
 	"hopwire/internal/plural"
 )
 
@@ -48,7 +48,7 @@ func ballast() []byte {
 // heapLimit returns the soft limit for the Go heap and the reason for it, or 0 for no limit. It is
 // the sum of the brokers' memory limits if all have one, capped at heapPercent of the available
 // memory.
-func heapLimit(brokers []int64, m machine.Memory) (bytes int64, why string) {
+func heapLimit(brokers []int64, m memlimit.Memory) (bytes int64, why string) {
 	if !slices.Contains(brokers, 0) {
 		for _, n := range brokers {
 			bytes += n
@@ -75,7 +75,7 @@ func tuneRuntime(setups []*hopwire.Setup, ballast []byte) string {
 	limit := "off"
 	if given := os.Getenv("GOMEMLIMIT"); given != "" {
 		limit = given
-	} else if n, why := heapLimit(brokers, machine.Available()); n > 0 {
+	} else if n, why := heapLimit(brokers, memlimit.Available()); n > 0 {
 		debug.SetMemoryLimit(n + int64(len(ballast)))
 		limit = plural.Bytes(n) + " (" + why + ")"
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/machine"
+	"hopwire/internal/memlimit"
 )
 
 func TestMemoryIsReturnedWhenIdleAfterABurst(t *testing.T) {
@@ -98,18 +98,18 @@ func residentBytes(t *testing.T) int64 {
 }
 
 func TestTheHeapLimitFollowsBrokerLimitsAndAvailableMemory(t *testing.T) {
-	box, host := machine.Memory{Bytes: 1000, Cgroup: true}, machine.Memory{Bytes: 1000}
+	box, host := memlimit.Memory{Bytes: 1000, Cgroup: true}, memlimit.Memory{Bytes: 1000}
 	for _, c := range []struct {
 		brokers []int64
-		memory  machine.Memory
+		memory  memlimit.Memory
 		want    int64
 		why     string
 	}{
 		{[]int64{300, 400}, box, 700, "from memoryUsage"},
 		{[]int64{500, 400}, box, 800, "80 % of the cgroup's 1000 B"},
 		{[]int64{300, 0}, host, 800, "80 % of the machine's 1000 B"},
-		{[]int64{300}, machine.Memory{}, 300, "from memoryUsage"},
-		{[]int64{0}, machine.Memory{}, 0, "from memoryUsage"},
+		{[]int64{300}, memlimit.Memory{}, 300, "from memoryUsage"},
+		{[]int64{0}, memlimit.Memory{}, 0, "from memoryUsage"},
 	} {
 		if got, why := heapLimit(c.brokers, c.memory); got != c.want || why != c.why {
 			t.Errorf("%+v: %d, %s", c, got, why)

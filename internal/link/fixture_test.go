@@ -54,7 +54,7 @@ func newTestBrokerAt(t testing.TB, name, options string) *testBroker {
 	h := &testBroker{t: t, name: name, loop: loop.New()}
 	group := rungroup.New(context.Background())
 	committer := store.NewCommitter(mem.New(), h.loop.Post)
-	own, _, twin := strings.Cut(name, "+") // what is behind + tells brokers of one name apart
+	own, _, twin := strings.Cut(name, "+") // the suffix distinguishes brokers of one name
 	o := broker.Options{Name: own, Persistent: true, Advisories: true}
 	if twin {
 		o.ID = message.BrokerID("ID:" + name)

@@ -8,7 +8,7 @@ import (
 	"log/slog"
 
 	"hopwire/internal/config"
-	"hopwire/internal/machine"
+	"hopwire/internal/memlimit"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/mem"
@@ -39,7 +39,7 @@ type Params struct {
 func Disk(ctx context.Context, p Params) (store.Store, error) {
 	st, err := disk.Open(ctx, disk.Options{
 		Dir: p.Dir, LimitBytes: p.LimitBytes, MaxOpenFiles: p.MaxOpenFiles, NoWait: p.NoWait,
-		LockKeepAlive: p.Config.LockKeepAlive, Shrink: machine.Available().Shrink(),
+		LockKeepAlive: p.Config.LockKeepAlive, Shrink: memlimit.Available().Shrink(),
 		OnWait: p.OnWait, OnFull: p.OnFull, OnFatal: p.OnFatal,
 		OnRoom:    func() { p.Log.Warn("the store has space again") },
 		OnWarning: func(line string) { p.Log.Warn(line) },

@@ -103,7 +103,7 @@ func TestAFailureOfTheDiskEndsTheBrokerSoon(t *testing.T) {
 		go flood(t.Context(), b, c.folder == "data", sent)
 		gone := filepath.Join(dir, filepath.FromSlash(c.folder))
 		wait.For(t, 30*time.Second, "messages, and their folder", func() (string, bool) {
-			_, err := os.Stat(filepath.Join(gone, "db")) // the spool makes its own when it is needed
+			_, err := os.Stat(filepath.Join(gone, "db")) // the temp store creates it on demand
 			return fmt.Sprint(sent.Load(), " sent; ", err), sent.Load() > 300 && err == nil
 		})
 		if err := os.RemoveAll(gone); err != nil {

@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
 	"hopwire/internal/config"
-	"hopwire/internal/machine"
+	"hopwire/internal/memlimit"
 	"hopwire/internal/message"
 	"hopwire/internal/registry"
 	"hopwire/internal/security"
@@ -43,9 +43,9 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		TimeStamping:      c.TimeStamping,
 		Policies:          &c.Policy,
 		MemoryLimitBytes:  MemoryLimit(c.Usage.Memory, NominalHeap()),
-		Shrink:            machine.Available().Shrink(),
+		Shrink:            memlimit.Available().Shrink(),
 		AckLinger:         broker.UsualAckLinger,
-		ResidentBytes:     residentBytes >> machine.Available().Shrink(),
+		ResidentBytes:     residentBytes >> memlimit.Available().Shrink(),
 		StoreLimitBytes:   StoreLimit(c),
 		TempLimitBytes:    TempLimit(c),
 		SendFailIfNoSpace: c.Usage.FailIfNoSpace,
@@ -84,7 +84,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 
 // NominalHeap returns the bytes that stand in for the Java heap on this machine.
 func NominalHeap() int64 {
-	if m := machine.Available().Bytes; m > 0 {
+	if m := memlimit.Available().Bytes; m > 0 {
 		return min(NominalHeapBytes, m/memoryShare)
 	}
 	return NominalHeapBytes

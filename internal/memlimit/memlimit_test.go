@@ -1,23 +1,23 @@
-package machine
+package memlimit
 
 import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
+	automem "github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 func TestACgroupCountsWhereItHasLessThanTheMachine(t *testing.T) {
-	none := func() (uint64, error) { return 0, memlimit.ErrNoLimit }
+	none := func() (uint64, error) { return 0, automem.ErrNoLimit }
 	for i, c := range []struct {
-		system, cgroup memlimit.Provider
+		system, cgroup automem.Provider
 		want           Memory
 	}{
-		{memlimit.Limit(8), memlimit.Limit(2), Memory{2, true}},
-		{memlimit.Limit(8), memlimit.Limit(9), Memory{8, false}},
-		{memlimit.Limit(8), none, Memory{8, false}},
-		{none, memlimit.Limit(2), Memory{2, true}},
-		{none, memlimit.Limit(1 << 63), Memory{}},
+		{automem.Limit(8), automem.Limit(2), Memory{2, true}},
+		{automem.Limit(8), automem.Limit(9), Memory{8, false}},
+		{automem.Limit(8), none, Memory{8, false}},
+		{none, automem.Limit(2), Memory{2, true}},
+		{none, automem.Limit(1 << 63), Memory{}},
 	} {
 		if got := smallest(c.system, c.cgroup); got != c.want {
 			t.Errorf("row %d: %+v, want %+v", i, got, c.want)
@@ -53,7 +53,7 @@ func TestTheLowestMemoryHighOfTheCgroupAndItsAncestorsCounts(t *testing.T) {
 
 			"sys/fs/cgroup/system.slice/hopwire.service/memory.high": {Data: []byte(c.unit)},
 		}
-		if got := smallest(memlimit.Limit(8), memlimit.Limit(6), memoryHigh(root)); got != c.want {
+		if got := smallest(automem.Limit(8), automem.Limit(6), memoryHigh(root)); got != c.want {
 			t.Errorf("%+v: got %+v", c, got)
 		}
 	}

@@ -1,6 +1,6 @@
-// Package machine finds out how much memory the process may use: that of the machine, or the limit
+// Package memlimit finds out how much memory the process may use: that of the machine, or the limit
 // of its cgroup.
-package machine
+package memlimit
 
 import (
 	"io/fs"
@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
+	automem "github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 // Memory is the memory available to the process.
@@ -22,10 +22,10 @@ type Memory struct {
 
 // Available returns the available memory, as determined at the first call.
 var Available = sync.OnceValue(func() Memory {
-	return smallest(memlimit.FromSystem, memlimit.FromCgroup, memoryHigh(os.DirFS("/")))
+	return smallest(automem.FromSystem, automem.FromCgroup, memoryHigh(os.DirFS("/")))
 })
 
-func smallest(system memlimit.Provider, cgroup ...memlimit.Provider) Memory {
+func smallest(system automem.Provider, cgroup ...automem.Provider) Memory {
 	m := Memory{Bytes: limitOf(system)}
 	for _, p := range cgroup {
 		if limit := limitOf(p); limit > 0 && (m.Bytes == 0 || limit < m.Bytes) {
@@ -37,7 +37,7 @@ func smallest(system memlimit.Provider, cgroup ...memlimit.Provider) Memory {
 
 // memoryHigh provides the lowest memory.high (systemd's MemoryHigh) of the process's cgroup and its
 // ancestors. Above it the kernel throttles the process. Only cgroup v2 has that limit.
-func memoryHigh(root fs.FS) memlimit.Provider {
+func memoryHigh(root fs.FS) automem.Provider {
 	return func() (lowest uint64, err error) {
 		groups, err := fs.ReadFile(root, "proc/self/cgroup")
 		if err != nil {
@@ -45,7 +45,7 @@ func memoryHigh(root fs.FS) memlimit.Provider {
 		}
 		_, group, found := strings.Cut("\n"+string(groups), "\n0::")
 		if !found {
-			return 0, memlimit.ErrNoLimit
+			return 0, automem.ErrNoLimit
 		}
 		group, _, _ = strings.Cut(group, "\n")
 		for group = path.Clean("/" + group); ; group = path.Dir(group) {
@@ -62,7 +62,7 @@ func memoryHigh(root fs.FS) memlimit.Provider {
 }
 
 // limitOf returns a provider's limit, or 0 if there is none or it cannot be read.
-func limitOf(p memlimit.Provider) int64 {
+func limitOf(p automem.Provider) int64 {
 	n, err := p()
 	if err != nil || n > math.MaxInt64 {
 		return 0
