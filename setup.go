@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"hopwire/internal/server"
-	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 )
 
 // Setup is the validated configuration of one broker, ready to start. Load and Parse return it.
@@ -127,7 +127,7 @@ func (s *Setup) Limits() Limits { return Limits(s.impl.Limits()) }
 func (s *Setup) MemoryBytes() int64 { return s.impl.MemoryBytes() }
 
 // Repaired is the result of Setup.Repair.
-type Repaired = disk.Repaired
+type Repaired = repair.Report
 
 // Repair replaces a damaged store by a new one with everything that is still readable. The damaged
 // store is kept in a directory that Repaired names. An undamaged store is left unchanged. The

@@ -73,9 +73,14 @@ var imports = map[string][]string{
 	"internal/store/...": {"internal/store", "internal/message", "internal/rungroup"},
 	"internal/store/disk": {
 		"internal/store/disk/...", "internal/store", "internal/message", "internal/rungroup",
+		"internal/store/record",
 	},
-	"internal/store/disk/files":   {},
-	"internal/store/disk/patient": {"internal/store/disk/files", "internal/rungroup"},
+	"internal/store/disk/integrity": {},
+	"internal/store/disk/retryfs":   {"internal/store/disk/integrity", "internal/rungroup"},
+	"internal/store/disk/repair": {
+		"internal/store/disk", "internal/store/disk/...", "internal/store/record", "internal/store",
+		"internal/message", "internal/rungroup",
+	},
 
 	"internal/config": {
 		"internal/policy", "internal/message", "internal/properties", "internal/address",

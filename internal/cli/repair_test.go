@@ -9,7 +9,7 @@ import (
 
 	"hopwire"
 	"hopwire/internal/store"
-	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 )
@@ -75,21 +75,21 @@ func TestADamagedStoreIsRepairedByItsFile(t *testing.T) {
 
 // An unknown number is not reported as zero.
 func TestARepairDoesNotCountWhatIsNotKnown(t *testing.T) {
-	of := func(copied, lost int64, made bool) disk.RepairedDestination {
-		return disk.RepairedDestination{Header: store.Header{}, Copied: copied, Lost: lost, Made: made}
+	of := func(copied, lost int64, made bool) repair.Destination {
+		return repair.Destination{Header: store.Header{}, Copied: copied, Lost: lost, Made: made}
 	}
 	for want, r := range map[string]*hopwire.Repaired{
 		"total: 3 messages copied, 0 could not be read": {Others: []string{"x"},
-			Destinations: []disk.RepairedDestination{of(3, 0, false)}},
+			Destinations: []repair.Destination{of(3, 0, false)}},
 		"total: 3 messages copied, 2 could not be read": {
-			Destinations: []disk.RepairedDestination{of(3, 2, false)}},
+			Destinations: []repair.Destination{of(3, 2, false)}},
 		"total: 3 messages copied, an unknown number could not be read": {
-			Destinations: []disk.RepairedDestination{of(3, -1, true)}},
+			Destinations: []repair.Destination{of(3, -1, true)}},
 		"total: 0 messages copied, an unknown number could not be read": {Cut: true},
 		"total: 4 messages copied, 2 or more could not be read": {Cut: true,
-			Destinations: []disk.RepairedDestination{of(3, 2, false), of(1, 0, false)}},
+			Destinations: []repair.Destination{of(3, 2, false), of(1, 0, false)}},
 		"total: 7 messages copied, 403 or more could not be read": {Dropped: 400,
-			Destinations: []disk.RepairedDestination{{Copied: 7, Lost: 3, More: true}}},
+			Destinations: []repair.Destination{{Copied: 7, Lost: 3, More: true}}},
 	} {
 		r.Kept = "db.damaged-x"
 		var out strings.Builder

@@ -11,11 +11,11 @@ import (
 
 	"hopwire/internal/broker"
 	"hopwire/internal/message"
-	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 )
 
 // Repair replaces a damaged store by a new one with everything that is still readable.
-func (s *Setup) Repair(ctx context.Context) (*disk.Repaired, error) {
+func (s *Setup) Repair(ctx context.Context) (*repair.Report, error) {
 	dir := s.Folder()
 	if dir == "" {
 		return nil, fmt.Errorf("%w: broker %s is not persistent, so it has no store to"+
@@ -29,7 +29,7 @@ func (s *Setup) Repair(ctx context.Context) (*disk.Repaired, error) {
 			" root; repair it as that user: sudo -u %s hopwire repair %s", ErrRefused, dir, owner, owner,
 			s.File())
 	}
-	r, err := disk.Repair(ctx, disk.RepairOptions{Dir: dir,
+	r, err := repair.Run(ctx, repair.Options{Dir: dir,
 		Metas: append(broker.Metas(), metaBrokerID)})
 	if message.KindOf(err) == message.NotFound {
 		err = message.Errorf(message.NotFound, "store %s: not found; run hopwire repair in the broker's"+

@@ -29,7 +29,7 @@ func TestALargeBodyTakesLittleMoreThanOnceInTheStore(t *testing.T) {
 	for i := range m.Content {
 		m.Content[i] = byte(rand.IntN(256))
 	}
-	allocated := func(what string, most float64, f func() error) {
+	allocated := func(what string, limit float64, f func() error) {
 		t.Helper()
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -39,8 +39,8 @@ func TestALargeBodyTakesLittleMoreThanOnceInTheStore(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		got := float64(after.TotalAlloc-before.TotalAlloc) / size
 		t.Logf("%s: %.2f times its size", what, got)
-		if got > most {
-			t.Errorf("%s a body allocates %.2f times its size, want %.2f at most", what, got, most)
+		if got > limit {
+			t.Errorf("%s a body allocates %.2f times its size, want %.2f at most", what, got, limit)
 		}
 	}
 	put := &store.Batch{Bytes: m.Size(), Ops: []store.Op{queueHeader(2),

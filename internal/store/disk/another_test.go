@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
 )
 
@@ -38,7 +39,7 @@ func TestAnotherListOrLogIsNotTakenForTheOneThatWas(t *testing.T) {
 			!strings.Contains(err.Error(), "run hopwire repair FILE") {
 			t.Errorf("%s: %d messages, %v", c.file, n, err)
 		}
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 		if err != nil || !r.Cut || !strings.Contains(strings.Join(r.Others, "\n"), " is the wrong file") {
 			t.Errorf("%s: the repair says %+v, %v", c.file, r, err)
 		}
@@ -142,7 +143,7 @@ func TestATableIsNotTakenForAnother(t *testing.T) {
 			!strings.Contains(err.Error(), "run hopwire repair FILE") {
 			t.Errorf("%s: %d messages, %v", c.name, n, err)
 		}
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 		if err != nil || !strings.Contains(strings.Join(r.Others, "\n"), c.want) {
 			t.Errorf("%s: the repair says %+v, %v", c.name, r, err)
 		}

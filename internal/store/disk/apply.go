@@ -11,6 +11,8 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 )
 
 const (
@@ -18,71 +20,71 @@ const (
 	maxTime = math.MaxInt64
 )
 
-// applier turns batches into one pebble batch. It lives as long as the store and keeps its
-// scratch space between calls.
+// applier translates the batches of one Apply into one pebble batch. It lives as long as the store,
+// so that its buffers are reused.
 type applier struct {
 	s      *Store
 	b      *pebble.Batch
-	work   map[store.DestID]*work
-	order  []*work // the values of work, as they came
-	put    []*work // to which the current batch put messages or references
-	refs   bool    // the current batch put references
-	format int     // what is put needs it
+	writes map[store.DestID]*destWrite
+	order  []*destWrite // the values of writes, in order of first use
+	putTo  []*destWrite // destinations to which the current batch put messages or references
+	refs   bool         // the current batch put references
+	format int          // the lowest store format that can hold these writes
 
-	removed int64 // about the size of what is deleted
-	swept   []store.ExpiredRef
-	cuts    []cut
+	removed      int64 // estimated bytes of the deleted messages
+	sweptOrphans []store.ExpiredRef
+	ranges       []deletedRange
 
 	released []span // references to these sequences are deleted
 
-	remembered remembered
-	key        []byte
-	stop       []byte
-	value      []byte
-	head       []byte
+	windowCache windowCache
+	key         []byte
+	stop        []byte
+	value       []byte
+	head        []byte
 }
 
-// work is what one Apply does to one destination.
-type work struct {
-	id       store.DestID
-	d        *dest
-	head     store.Seq // as d's, changed by the headers put
-	reserved store.Seq
-	header   bool
-	role     role
-	terms    *terms
-	dropped  bool
-	deleted  []store.Seq
-	logged   []store.Seq          // of a log: what this Apply put
-	pieces   map[store.Seq]uint64 // how many pieces the bodies have that this Apply put in some
-	putLo    store.Seq            // the current batch put sequences in [putLo, putHi)
-	putHi    store.Seq
-	drops    []message.BrokerID                      // peers of which receipts were dropped
-	numbers  map[message.ProducerID]*message.Numbers // nil: there are none
-	numbered []message.ProducerID                    // whose numbers changed
+// destWrite collects the changes that one Apply makes to one destination.
+type destWrite struct {
+	id         store.DestID
+	d          *destState
+	head       store.Seq // starts as d.head and follows the headers that are put
+	reserved   store.Seq
+	header     bool
+	role       record.Role
+	definition *record.Definition
+	dropped    bool
+	deleted    []store.Seq
+	logged     []store.Seq          // for a topic log: the messages that this Apply put
+	pieces     map[store.Seq]uint64 // piece counts of the large bodies that this Apply put
+	putLo      store.Seq            // the current batch put sequences in [putLo, putHi)
+	putHi      store.Seq
+	drops      []message.BrokerID                      // peers whose dedup records were dropped
+	windows    map[message.ProducerID]*message.Numbers // a nil value deletes the producer's window
+	producers  []message.ProducerID                    // the keys of windows, in order of first use
 }
 
-// batchMost keeps a batch well below the 4 GiB at which pebble panics.
-const batchMost int64 = 3 << 30
+// maxBatchBytes keeps a batch well below the 4 GiB at which pebble panics.
+const maxBatchBytes int64 = 3 << 30
 
 // Apply implements store.Store.
 func (s *Store) Apply(batches []*store.Batch) error {
-	if err := s.begin(); err != nil {
+	if err := s.acquireDB(); err != nil {
 		return err
 	}
-	defer s.end()
-	s.putting.Lock()
-	defer s.putting.Unlock()
+	defer s.releaseDB()
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
 	size, puts := int64(0), slices.ContainsFunc(batches, (*store.Batch).Puts)
 	for _, b := range batches {
 		size += b.Bytes
 	}
-	if size > batchMost {
+	if size > maxBatchBytes {
 		return message.Errorf(message.Limit, "store %s: one write holds %d bytes of messages, but the"+
-			" limit is %d; restart the broker to discard it", s.opts.Dir, size, batchMost)
+			" limit is %d; restart the broker to discard it", s.opts.Dir, size, maxBatchBytes)
 	}
 	if puts && s.opts.Volatile {
-		if err := s.inWriter(func() error { return s.keepPace(size) }); err != nil {
+		if err := s.onWriter(func() error { return s.throttle(size) }); err != nil {
 			return err
 		}
 	}
@@ -94,87 +96,88 @@ func (s *Store) Apply(batches []*store.Batch) error {
 	}
 	a := &s.apply
 	b := s.db.NewBatchWithSize(s.batchSize(batches),
-		pebble.WithMaxRetainedSizeBytes(s.keptBatchBytes()))
-	a.b, a.work = b, map[store.DestID]*work{}
-	a.order, a.put, a.swept, a.format = a.order[:0], a.put[:0], a.swept[:0], formatFirst
-	a.cuts, a.released = a.cuts[:0], a.released[:0]
+		pebble.WithMaxRetainedSizeBytes(s.maxReusedBatchBytes()))
+	a.b, a.writes = b, map[store.DestID]*destWrite{}
+	a.order, a.putTo, a.sweptOrphans, a.format = a.order[:0], a.putTo[:0], a.sweptOrphans[:0],
+		formatQueues
+	a.ranges, a.released = a.ranges[:0], a.released[:0]
 	a.removed = 0
 	err := a.add(batches)
 	if err == nil {
-		s.bulk.judge()
+		s.splitter.updateBorders()
 		s.space.Wrote(int64(b.Len()))
 		s.applying.Store(true)
-		err = s.inWriter(func() error {
+		err = s.onWriter(func() error {
 			if err := s.raiseFormat(a.format); err != nil {
 				return err
 			}
-			return s.db.Apply(b, s.durably())
+			return s.db.Apply(b, s.writeOptions())
 		})
 		if s.hasFailed() {
-			return s.failure // and the batch is left to pebble, which may still be at it
+			return s.failure // pebble may still be using the batch, so it is not closed
 		}
 		s.applying.Store(false)
 	}
 	if err == nil {
 		a.publish()
-		a.rememberNumbers()
+		a.cacheWindows()
 	}
-	_ = b.Close() // only gives memory back
+	_ = b.Close() // only frees memory
 	return err
 }
 
-// keepPace has what puts to a volatile store wait while the disk is behind: pebble lets so many
-// memtables wait that removals go on.
-func (s *Store) keepPace(size int64) error {
-	most := memTables * uint64(s.opts.MemTableBytes)
-	for s.db.Metrics().MemTable.Size >= most && !s.space.Refuses(size) {
+// throttle delays puts to a volatile store while the disk is behind. Pebble itself would not,
+// because it is allowed a long queue of memtables so that deletes still work on a full disk.
+func (s *Store) throttle(size int64) error {
+	limit := memTables * uint64(s.opts.MemTableBytes)
+	for s.db.Metrics().MemTable.Size >= limit && !s.space.Refuses(size) {
 		select {
 		case <-s.failed:
 			return s.failure
-		case <-time.After(paceLook):
+		case <-time.After(throttlePoll):
 		}
 	}
 	return nil
 }
 
-// paceLook is how long is between two looks whether the disk goes on.
-const paceLook = 5 * time.Millisecond
+// throttlePoll is how often throttle checks whether the disk has caught up.
+const throttlePoll = 5 * time.Millisecond
 
-// durably is how batches are written.
-func (s *Store) durably() *pebble.WriteOptions {
+// writeOptions syncs every batch, unless the store is volatile.
+func (s *Store) writeOptions() *pebble.WriteOptions {
 	if s.opts.Volatile {
 		return pebble.NoSync
 	}
 	return pebble.Sync
 }
 
-// batchSize is about the size of the pebble batch, so that large messages are not copied again and
-// again while it grows. One whose memory is kept is rounded up, so that the next ones fit.
+// batchSize estimates the size of the pebble batch, so that large messages are not copied
+// repeatedly while it grows. A batch whose memory is reused is rounded up, so that the next ones
+// fit.
 func (s *Store) batchSize(batches []*store.Batch) int {
-	size := int64(opSize) // pebble needs room for its header, in an empty one too
+	size := int64(opOverheadBytes) // even an empty batch has a header
 	for _, b := range batches {
 		for i := range b.Ops {
-			size += opSize
+			size += opOverheadBytes
 			if m := b.Ops[i].Message; m != nil {
 				size += int64(len(m.Properties) + len(m.Content))
 			}
 		}
 	}
-	size = min(size+size>>opShare, mostBatch)
-	return max(int(size), min(1<<bits.Len64(uint64(size)), s.keptBatchBytes()))
+	size = min(size+size>>pieceKeyShift, maxPreallocBytes)
+	return max(int(size), min(1<<bits.Len64(uint64(size)), s.maxReusedBatchBytes()))
 }
 
-// keptBatchBytes is the largest batch whose memory serves the next: pebble keeps a larger one as a
-// memtable of its own.
-func (s *Store) keptBatchBytes() int { return int(s.opts.MemTableBytes / 2) }
+// maxReusedBatchBytes is the size of the largest batch whose memory can be reused. Pebble keeps a
+// larger batch as a memtable of its own.
+func (s *Store) maxReusedBatchBytes() int { return int(s.opts.MemTableBytes / 2) }
 
-// opSize is about what the keys and small values of an operation take; a part of 2^opShare of the
-// bytes is room for the keys of pieces. mostBatch is the largest batch that memory is made for at
-// once.
+// Constants of the estimate in batchSize. An operation's keys and small values take about
+// opOverheadBytes, and the keys of body pieces take 1/2^pieceKeyShift of the bodies.
 const (
-	opSize    = 200
-	opShare   = 12
-	mostBatch = 1 << 30
+	opOverheadBytes  = 200
+	pieceKeyShift    = 12
+	maxPreallocBytes = 1 << 30
 )
 
 // add fills the pebble batch.
@@ -191,7 +194,7 @@ func (a *applier) add(batches []*store.Batch) error {
 			return err
 		}
 	}
-	if err := a.cutExpirations(); err != nil {
+	if err := a.deleteRangeExpirations(); err != nil {
 		return err
 	}
 	for _, w := range a.order {
@@ -201,41 +204,41 @@ func (a *applier) add(batches []*store.Batch) error {
 		if err := a.remove(w); err != nil {
 			return err
 		}
-		a.dropReceipts(w)
-		a.writeNumbers(w)
+		a.writeDedupLows(w)
+		a.writeWindows(w)
 	}
 	return nil
 }
 
-// setRoles learns what the destinations are of which a batch puts the first header: the header may
-// come last.
+// setRoles finds the roles of the destinations that a batch creates. It runs first, because a
+// header may follow the destination's messages in the batch.
 func (a *applier) setRoles(b *store.Batch) {
 	for i := range b.Ops {
 		op := &b.Ops[i]
 		if op.Kind != store.PutHeader {
 			continue
 		}
-		if w := a.of(op.Header.ID); !w.header {
-			w.role = roleOf(op.Header)
+		if w := a.writeFor(op.Header.ID); !w.header {
+			w.role = record.RoleOf(op.Header)
 		}
 	}
 }
 
-// of gives the work on a destination, which is made known to readers: when they find its records
-// they must find it, too.
-func (a *applier) of(id store.DestID) *work {
-	w := a.work[id]
+// writeFor returns the pending changes of a destination. A new destination is registered at once,
+// because a reader that finds its records must also find its state.
+func (a *applier) writeFor(id store.DestID) *destWrite {
+	w := a.writes[id]
 	if w == nil {
 		a.s.mu.Lock()
 		d := a.s.dests[id]
 		if d == nil {
-			d = &dest{loaded: true}
+			d = &destState{loaded: true}
 			a.s.dests[id] = d
 		}
 		a.s.mu.Unlock()
-		w = &work{id: id, d: d, head: d.head, reserved: d.reserved, header: d.header,
-			role: d.role, terms: d.terms}
-		a.work[id] = w
+		w = &destWrite{id: id, d: d, head: d.head, reserved: d.reserved, header: d.header,
+			role: d.role, definition: d.definition}
+		a.writes[id] = w
 		a.order = append(a.order, w)
 	}
 	return w
@@ -257,29 +260,29 @@ func (a *applier) op(op *store.Op) error {
 	case store.DeleteMessage:
 		return a.deleteMessage(op)
 	case store.SetRedelivery:
-		w := a.of(op.Dest)
+		w := a.writeFor(op.Dest)
 		a.s.notePut(op.Dest, op.Seq)
 		a.s.mu.Lock()
-		w.d.facts.add(op.Seq)
+		w.d.redeliveries.add(op.Seq)
 		a.s.mu.Unlock()
-		a.key = seqKey(a.key[:0], kindFacts, op.Dest, op.Seq)
+		a.key = keys.Seq(a.key[:0], keys.KindRedelivery, op.Dest, op.Seq)
 		a.value = binary.AppendUvarint(a.value[:0], uint64(uint32(op.Count)))
 		a.set(a.key, a.value)
 	case store.PutReceipt:
-		return a.putReceipt(op)
+		return a.putDedup(op)
 	case store.DropReceipts:
-		return a.noteDrop(op)
+		return a.raiseDedupLow(op)
 	case store.PutNumber:
-		return a.putNumber(op)
+		return a.putProducerSeq(op)
 	case store.DropNumbers:
-		a.dropNumbers(op)
+		a.dropWindow(op)
 	case store.DeleteRange:
 		return a.deleteRange(op)
 	case store.PutMeta:
 		if op.Value == nil {
-			a.delete(metaKey(op.Name))
+			a.delete(keys.Meta(op.Name))
 		} else {
-			a.set(metaKey(op.Name), op.Value)
+			a.set(keys.Meta(op.Name), op.Value)
 		}
 	default:
 		return message.Errorf(message.Internal, "store: unknown operation %d", op.Kind)
@@ -287,94 +290,94 @@ func (a *applier) op(op *store.Op) error {
 	return nil
 }
 
-// set, delete and the others cannot fail on a batch that is not indexed.
+// set, delete and rangeDelete ignore errors: a batch that is not indexed returns none.
 func (a *applier) set(key, value []byte)         { _ = a.b.Set(key, value, nil) }
 func (a *applier) delete(key []byte)             { _ = a.b.Delete(key, nil) }
 func (a *applier) rangeDelete(start, end []byte) { _ = a.b.DeleteRange(start, end, nil) }
 
-// needs notes that what is put needs a format.
-func (a *applier) needs(format int) { a.format = max(a.format, format) }
+// requireFormat records that the batch needs at least this store format.
+func (a *applier) requireFormat(format int) { a.format = max(a.format, format) }
 
 func (a *applier) putHeader(h *store.Header) error {
-	w := a.of(h.ID)
-	if err := a.putTerms(w, h); err != nil {
+	w := a.writeFor(h.ID)
+	if err := a.putDefinition(w, h); err != nil {
 		return err
 	}
-	if w.header && (w.role == prepared || h.Prepared != nil) {
+	if w.header && (w.role == record.RolePrepared || h.Prepared != nil) {
 		return message.Errorf(message.Internal,
 			"store: destination %d is a prepared transaction and cannot get a second header", h.ID)
 	}
 	w.header, w.head, w.reserved = true, h.Head, h.Reserved
-	a.s.tidier.live.Add(w.d.weigh(h))
+	a.s.compactor.live.Add(w.d.updateSize(h))
 	switch {
 	case h.Prepared != nil && !h.Prepared.ID.XA:
-		a.needs(formatSixth)
-	case w.role == prepared:
-		a.needs(formatThird)
-	case w.role == subscription || h.DeliveredBelow > 0:
-		a.needs(formatSecond)
+		a.requireFormat(formatLargeTx)
+	case w.role == record.RolePrepared:
+		a.requireFormat(formatPrepared)
+	case w.role == record.RoleSubscription || h.DeliveredBelow > 0:
+		a.requireFormat(formatTopics)
 	}
-	a.key = destKey(a.key[:0], kindHeader, h.ID)
-	a.value = appendHeader(a.value[:0], h)
+	a.key = keys.Dest(a.key[:0], keys.KindHeader, h.ID)
+	a.value = record.AppendHeader(a.value[:0], h)
 	a.set(a.key, a.value)
 	return nil
 }
 
 func (a *applier) putMessage(op *store.Op) {
-	w, m := a.of(op.Dest), op.Message
+	w, m := a.writeFor(op.Dest), op.Message
 	a.notePut(w, op.Seq)
-	if w.role == log {
-		a.needs(formatSecond)
+	if w.role == record.RoleLog {
+		a.requireFormat(formatTopics)
 		w.logged = append(w.logged, op.Seq)
 	}
 	size := len(m.Properties) + len(m.Content)
-	inline, where := 0, uint64(0)
+	inline, where := 0, record.Inline
 	switch {
 	case size > a.s.opts.PieceBytes:
-		where = flagPieces
+		where = record.Pieces
 		a.putPieces(w, op, size)
-		a.s.bulk.add(shelf{kindPiece, op.Dest}, size)
+		a.s.splitter.add(keyPrefix{keys.KindPiece, op.Dest}, size)
 	case size > a.s.opts.InlineBytes:
-		where = flagBodyApart
+		where = record.Separate
 		w.d.bodies.add(op.Seq)
-		body := a.b.SetDeferred(seqKeySize, size)
-		seqKey(body.Key[:0], kindBody, op.Dest, op.Seq)
+		body := a.b.SetDeferred(keys.SeqSize, size)
+		keys.Seq(body.Key[:0], keys.KindBody, op.Dest, op.Seq)
 		copy(body.Value[copy(body.Value, m.Properties):], m.Content)
 		_ = body.Finish()
-		a.s.bulk.add(shelf{kindBody, op.Dest}, size)
+		a.s.splitter.add(keyPrefix{keys.KindBody, op.Dest}, size)
 	default:
 		inline = size
 	}
-	a.value, a.head = appendRecord(a.value[:0], a.head, m, where)
-	rec := a.b.SetDeferred(seqKeySize, len(a.value)+inline)
-	seqKey(rec.Key[:0], kindMessage, op.Dest, op.Seq)
+	a.value, a.head = record.AppendMessage(a.value[:0], a.head, m, where)
+	rec := a.b.SetDeferred(keys.SeqSize, len(a.value)+inline)
+	keys.Seq(rec.Key[:0], keys.KindMessage, op.Dest, op.Seq)
 	n := copy(rec.Value, a.value)
-	if where == 0 {
+	if where == record.Inline {
 		n += copy(rec.Value[n:], m.Properties)
 		copy(rec.Value[n:], m.Content)
 	}
 	_ = rec.Finish()
-	a.s.bulk.add(shelf{kindMessage, op.Dest}, len(a.value)+inline)
-	if w.role != log && w.role != prepared && !op.Lasts {
+	a.s.splitter.add(keyPrefix{keys.KindMessage, op.Dest}, len(a.value)+inline)
+	if w.role != record.RoleLog && w.role != record.RolePrepared && !op.Lasts {
 		a.putExpiration(op, m.Expiration)
 	}
 }
 
 func (a *applier) putReference(op *store.Op) {
-	a.notePut(a.of(op.Dest), op.Seq)
+	a.notePut(a.writeFor(op.Dest), op.Seq)
 	a.refs = true
-	a.needs(formatSecond)
-	a.key = seqKey(a.key[:0], kindMessage, op.Dest, op.Seq)
-	a.value = appendReference(a.value[:0], op.Source)
+	a.requireFormat(formatTopics)
+	a.key = keys.Seq(a.key[:0], keys.KindMessage, op.Dest, op.Seq)
+	a.value = record.AppendReference(a.value[:0], op.Source)
 	a.set(a.key, a.value)
 	a.putExpiration(op, op.Expiration)
 }
 
-func (a *applier) notePut(w *work, seq store.Seq) {
+func (a *applier) notePut(w *destWrite, seq store.Seq) {
 	a.s.notePut(w.id, seq)
 	if w.putLo == w.putHi {
 		w.putLo, w.putHi = seq, seq+1
-		a.put = append(a.put, w)
+		a.putTo = append(a.putTo, w)
 	}
 	w.putLo, w.putHi = min(w.putLo, seq), max(w.putHi, seq+1)
 }
@@ -387,43 +390,131 @@ func (a *applier) putExpiration(op *store.Op, t int64) {
 	a.s.expLow = min(a.s.expLow, t)
 	a.s.putLow = min(a.s.putLow, t)
 	a.s.mu.Unlock()
-	a.key = expiryKey(a.key[:0], store.ExpiredRef{Dest: op.Dest, Seq: op.Seq, Expiration: t})
+	a.key = keys.Expiry(a.key[:0], store.ExpiredRef{Dest: op.Dest, Seq: op.Seq, Expiration: t})
 	a.set(a.key, nil)
 }
 
 func (a *applier) deleteMessage(op *store.Op) error {
-	w := a.of(op.Dest)
-	if w.role == log || w.role == prepared {
+	w := a.writeFor(op.Dest)
+	if w.role == record.RoleLog || w.role == record.RolePrepared {
 		return message.Errorf(message.Internal,
 			"store: message %d of topic log or prepared transaction %d cannot be deleted"+
 				" individually", op.Seq, op.Dest)
 	}
 	w.deleted = append(w.deleted, op.Seq)
 	a.noteReleased(w, op.Seq, op.Seq+1)
-	a.removed += max(1, w.d.mean)
+	a.removed += max(1, w.d.meanBytes)
 	if op.Expiration != 0 {
-		a.key = expiryKey(a.key[:0],
+		a.key = keys.Expiry(a.key[:0],
 			store.ExpiredRef{Dest: op.Dest, Seq: op.Seq, Expiration: op.Expiration})
 		a.delete(a.key)
 	}
 	return nil
 }
 
-// publish makes what was committed known to the readers.
+// publish makes the committed changes visible to readers.
 func (a *applier) publish() {
 	s := a.s
-	s.tidier.deleted(a.removed) // a flush that begins from now on has it
+	s.compactor.deleted(a.removed) // any flush that starts from now on includes these deletes
 	s.reclaimer.release(a.released)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, w := range a.order {
 		w.d.head, w.d.reserved, w.d.header, w.d.role = w.head, w.reserved, w.header, w.role
-		w.d.terms = w.terms
+		w.d.definition = w.definition
 		if w.dropped {
 			delete(s.dests, w.id)
 		}
 	}
-	for _, r := range a.swept {
+	for _, r := range a.sweptOrphans {
 		delete(s.orphans, r)
 	}
+}
+
+// checkNew asserts that no earlier Apply wrote the key of this message or reference.
+func (a *applier) checkNew(op *store.Op) error {
+	if !invariants {
+		return nil
+	}
+	old, err := a.s.get(a.s.db, keys.Seq(nil, keys.KindMessage, op.Dest, op.Seq))
+	if err == nil && old != nil {
+		err = message.Errorf(message.Internal,
+			"store: message %d of destination %d was put twice", op.Seq, op.Dest)
+	}
+	return err
+}
+
+// checkPuts validates the puts of a batch against the headers as they stand at the end of the
+// batch.
+func (a *applier) checkPuts(b *store.Batch) error {
+	fits := !a.refs
+	for _, w := range a.putTo {
+		fits = fits && w.header && w.putLo >= w.head && w.putHi <= w.reserved &&
+			w.role != record.RoleSubscription
+		w.putLo, w.putHi = 0, 0
+	}
+	a.putTo, a.refs = a.putTo[:0], false
+	if fits {
+		return nil
+	}
+	for i := range b.Ops {
+		op := &b.Ops[i]
+		if !op.Puts() {
+			continue
+		}
+		if err := a.checkPut(op); err != nil && !slices.ContainsFunc(b.Ops[i:], removes(op)) {
+			return err
+		}
+	}
+	return nil
+}
+
+// removes returns a predicate for the operations that delete the message of put.
+func removes(put *store.Op) func(store.Op) bool {
+	return func(op store.Op) bool {
+		return op.Dest == put.Dest && (op.Kind == store.DropDestination ||
+			op.Kind == store.DeleteMessage && op.Seq == put.Seq ||
+			op.Kind == store.DeleteRange && op.Seq <= put.Seq && put.Seq < op.To)
+	}
+}
+
+func (a *applier) checkPut(op *store.Op) error {
+	w := a.writes[op.Dest]
+	if !w.header || op.Seq < w.head || op.Seq >= w.reserved {
+		return message.Errorf(message.Internal,
+			"store: message %d put to destination %d outside of head %d and reserved %d",
+			op.Seq, op.Dest, w.head, w.reserved)
+	}
+	if (w.role == record.RoleSubscription) != (op.Kind == store.PutReference) {
+		return message.Errorf(message.Internal,
+			"store: %d put to destination %d: messages go to queues and logs, references to"+
+				" subscriptions", op.Seq, op.Dest)
+	}
+	if op.Kind == store.PutReference && !a.hasLogged(op.Source, op.Seq) {
+		return message.Errorf(message.Internal,
+			"store: reference %d put to destination %d: destination %d is not a topic log with that message",
+			op.Seq, op.Dest, op.Source)
+	}
+	return nil
+}
+
+// hasLogged reports whether seq is in the range of the topic log id. With the invariants tag it
+// also checks that the message exists.
+func (a *applier) hasLogged(id store.DestID, seq store.Seq) bool {
+	w := a.writes[id]
+	if w == nil {
+		d := a.s.dests[id] // no lock: only Apply changes the map
+		if d == nil {
+			return false
+		}
+		w = &destWrite{head: d.head, reserved: d.reserved, header: d.header, role: d.role}
+	}
+	if !w.header || w.role != record.RoleLog || seq < w.head || seq >= w.reserved {
+		return false
+	}
+	if !invariants || slices.Contains(w.logged, seq) {
+		return true
+	}
+	rec, err := a.s.get(a.s.db, keys.Seq(nil, keys.KindMessage, id, seq))
+	return err == nil && rec != nil
 }

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 )
 
 // A block of a small table that is damaged hides what a large table below has between its first
@@ -38,12 +39,12 @@ func TestARepairTakesWhatADamagedBlockHides(t *testing.T) {
 		b[30] ^= 0x55 // in the first block, which has all of them
 		return b
 	})
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: to, Metas: repairMetas})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: to, Metas: repairMetas})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if told := strings.Join(r.Others, "; "); !strings.Contains(told, "delivered again") {
-		t.Errorf("told: %s", told)
+	if report := strings.Join(r.Others, "; "); !strings.Contains(report, "delivered again") {
+		t.Errorf("told: %s", report)
 	}
 	s, err := disk.Open(context.Background(), quiet(to))
 	if err != nil {
@@ -103,7 +104,7 @@ func repaired(t *testing.T, f *folder) {
 		b[30] ^= 0x55
 		return b
 	})
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir, Metas: repairMetas})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir, Metas: repairMetas})
 	if err != nil {
 		t.Fatal(err)
 	}

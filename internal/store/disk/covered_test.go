@@ -91,8 +91,8 @@ func TestAnEmptiedStoreBesideDamageTakesLittle(t *testing.T) {
 			}
 			empty(f, count, c.apart)
 			// The damaged table, the one that has the headers beside messages, and the logs.
-			most := 2*int64(len(f.kept[table])) + 2<<20
-			soon(t, f.s, "the room is free", func() bool { return f.s.Space().UsedBytes < most })
+			limit := 2*int64(len(f.kept[table])) + 2<<20
+			soon(t, f.s, "the room is free", func() bool { return f.s.Space().UsedBytes < limit })
 			t.Logf("%d bytes are used of %d, %d compactions stay, %d were let go",
 				f.s.Space().UsedBytes, c.limit, disk.Stays(f.s), disk.Canceled(f.s))
 			soon(t, f.s, "it rests", func() bool { return rests(f.s) })

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
 )
 
 // Ranges that are deleted by one Apply cost one look at the expirations of all that there is: a
@@ -53,7 +54,7 @@ func TestRangesAreDeletedByOneLookAtExpirations(t *testing.T) {
 	}
 	left := map[store.Seq]bool{}
 	for key := range s.keys(t) {
-		if r, ok := parseExpiry([]byte(key)); ok {
+		if r, ok := keys.ParseExpiry([]byte(key)); ok {
 			left[r.Seq] = true
 		}
 	}

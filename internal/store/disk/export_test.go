@@ -9,17 +9,18 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"hopwire/internal/store"
-	"hopwire/internal/store/disk/files"
+	"hopwire/internal/store/disk/integrity"
+	"hopwire/internal/store/disk/keys"
 )
 
 // SetRaw writes a record behind the store's back.
 func SetRaw(s *Store, kind byte, id store.DestID, seq store.Seq, value []byte) error {
-	return s.db.Set(seqKey(nil, kind, id, seq), value, pebble.Sync)
+	return s.db.Set(keys.Seq(nil, kind, id, seq), value, pebble.Sync)
 }
 
 // SetHeader writes a header, or what is to be taken for one.
 func SetHeader(s *Store, id store.DestID, value []byte) error {
-	return s.db.Set(destKey(nil, kindHeader, id), value, pebble.Sync)
+	return s.db.Set(keys.Dest(nil, keys.KindHeader, id), value, pebble.Sync)
 }
 
 // Snap takes a snapshot, as reads do.
@@ -34,12 +35,12 @@ func Settle(s *Store) error {
 }
 
 // Hold has no compaction begin any more.
-func Hold(s *Store) { s.schedule.Hold(true) }
+func Hold(s *Store) { s.scheduler.Hold(true) }
 
 // Heap gives how many compactions failed, and how many tables a read may look into.
 func Heap(s *Store) (fails int64, amp int) {
 	m := s.db.Metrics()
-	return s.schedule.Failures(), m.ReadAmp()
+	return s.scheduler.Failures(), m.ReadAmp()
 }
 
 // Levels tells what the levels hold.
@@ -52,12 +53,12 @@ func Chunks(b []byte) (at int) {
 	if b[6] >= 5 { // a log's
 		num = binary.LittleEndian.Uint32(b[7:])
 	}
-	to, _, _ := files.SoundTo(bytes.NewReader(b), num, int64(len(b))) // memory gives no errors
+	to, _, _ := integrity.IntactTo(bytes.NewReader(b), num, int64(len(b))) // memory gives no errors
 	return int(to)
 }
 
 // Stays gives how many compactions stay at damage.
-func Stays(s *Store) int { return s.fs.Suspects.Stays() }
+func Stays(s *Store) int { return s.fs.Damaged.Stalled() }
 
 // Canceled gives how many compactions were let go.
 func Canceled(s *Store) int64 { return s.db.Metrics().Compact.CancelledCount }

@@ -6,21 +6,21 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hopwire/internal/store/disk/files"
+	"hopwire/internal/store/disk/integrity"
 )
 
 func TestOnlyALastingReadErrorStopsTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Store{failed: make(chan struct{})}
-		bad := &files.UnreadableError{Path: "000005.sst", Err: syscall.EIO}
+		bad := &integrity.UnreadableError{Path: "000005.sst", Err: syscall.EIO}
 		for range 100 {
-			s.metUnreadable(bad)
+			s.onUnreadable(bad)
 		}
 		if s.hasFailed() {
 			t.Fatalf("a burst of failures stopped the store: %v", s.failure)
 		}
 		<-time.After(unreadableTime)
-		if s.metUnreadable(bad); !s.hasFailed() {
+		if s.onUnreadable(bad); !s.hasFailed() {
 			t.Error("the store goes on")
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
 )
 
@@ -50,7 +51,7 @@ func TestWhatNoRepairMadeIsKept(t *testing.T) {
 				t.Fatal(err)
 			}
 			write(at, c.files...)
-			_, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+			_, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 			if c.kept {
 				if message.KindOf(err) != message.Limit || !strings.Contains(err.Error(), folder) {
 					t.Errorf("%s in %s: a repair says %v", c.name, folder, err)
@@ -64,17 +65,17 @@ func TestWhatNoRepairMadeIsKept(t *testing.T) {
 				t.Fatal(err)
 			}
 			write(at, c.files...)
-			told := ""
+			report := ""
 			s, err := disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true,
-				OnWarning: func(line string) { told += line }})
+				OnWarning: func(line string) { report += line }})
 			if err != nil {
 				t.Fatal(err)
 			}
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if c.kept != strings.Contains(told, at+" contains a file that may not come from a repair") {
-				t.Errorf("%s in %s: a start tells %q", c.name, folder, told)
+			if c.kept != strings.Contains(report, at+" contains a file that may not come from a repair") {
+				t.Errorf("%s in %s: a start tells %q", c.name, folder, report)
 			}
 			for _, name := range c.files {
 				if _, err := os.Stat(filepath.Join(at, name)); c.kept != (err == nil) {
@@ -89,7 +90,7 @@ func TestWhatNoRepairMadeIsKept(t *testing.T) {
 func TestARepairLeavesNoMark(t *testing.T) {
 	dir := killed(t, 10)
 	change(t, inDB(t, dir, "known"), nil)
-	if _, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir}); err != nil {
+	if _, err := repair.Run(t.Context(), repair.Options{Dir: dir}); err != nil {
 		t.Fatal(err)
 	}
 	entries, err := os.ReadDir(filepath.Join(dir, "db"))
@@ -113,12 +114,12 @@ func TestTablesBehindALinkAreNotRepairedElsewhere(t *testing.T) {
 	if n, err := countIn(t, dir); err != nil || n != 110 {
 		t.Errorf("%d messages, %v", n, err)
 	}
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 	if err != nil || r.Kept != "" {
 		t.Errorf("without damage: %+v, %v", r, err)
 	}
 	change(t, inDB(t, dir, "known"), nil)
-	_, err = disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+	_, err = repair.Run(t.Context(), repair.Options{Dir: dir})
 	if message.KindOf(err) != message.Limit ||
 		!strings.Contains(err.Error(), "db is a symbolic link to "+there) {
 		t.Errorf("%v", err)
@@ -139,7 +140,7 @@ func TestARepairMarksABranchThatIsNotWhole(t *testing.T) {
 	f.damage(500)
 	f.close()
 	for range 2 {
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
 		if err != nil || len(r.Destinations) != 1 {
 			t.Fatalf("%+v, %v", r, err)
 		}

@@ -9,44 +9,44 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"hopwire/internal/message"
-	"hopwire/internal/store/disk/files"
+	"hopwire/internal/store/disk/integrity"
 )
 
-// The formats of a folder. It begins with the first, and is raised by the first Apply that puts
-// what programs of the last cannot read: to the second by a message of a log, a subscription, or a
-// header that tells what clients may have had (DeliveredBelow), to the third by a prepared branch,
-// to the fourth by the numbers of a producer, to the fifth by a body in pieces, to the sixth by a
-// piece of a large transaction. Until then an older program may have it back.
+// The store formats. A directory starts at format 1. The first Apply that writes a record which
+// older versions would misread raises the format, so until then a downgrade is possible. The
+// package comment lists the records that need each format.
 const (
-	formatFirst  = 1
-	formatSecond = 2
-	formatThird  = 3
-	formatFourth = 4
-	formatFifth  = 5
-	formatSixth  = 6
-	formatNewest = formatSixth
+	formatQueues   = 1
+	formatTopics   = 2
+	formatPrepared = 3
+	formatWindows  = 4
+	formatPieces   = 5
+	formatLargeTx  = 6
+	formatNewest   = formatLargeTx
 )
 
 const (
-	formatName = "format" // the file that tells the format of the folder
+	formatName = "format" // the file that holds the directory's format
 	formatLine = "hopwire store "
 )
 
-// checkFormat gives the format of a folder. It refuses the one of a newer program, and marks a new
-// one. The format is marked when there is a note beside pebble's files: a folder that has the one
-// without the other has lost what was in it.
+// checkFormat returns the format of a directory. It refuses a format from a newer version, and
+// initializes an empty directory.
+//
+// The format file is written after the ledger. So a directory that has the format file but no
+// ledger has lost its content.
 func checkFormat(fs vfs.FS, dir string) (int, error) {
-	has, err := files.Has(fs, dir)
+	has, err := integrity.ContentOf(fs, dir)
 	if err != nil {
 		return 0, message.Errorf(message.Unavailable, "store %s: %w", dir, err)
 	}
 	name := fs.PathJoin(dir, formatName)
-	f, err := files.Open(fs, name)
-	if files.Missing(err) {
-		if has == files.OfPebble {
-			return 0, badFormat(dir, "is missing beside "+files.DB)
+	f, err := integrity.Open(fs, name)
+	if integrity.Missing(err) {
+		if has == integrity.Database {
+			return 0, badFormat(dir, "is missing beside "+integrity.DB)
 		}
-		return formatFirst, begin(fs, dir)
+		return formatQueues, initDirectory(fs, dir)
 	}
 	if err != nil {
 		return 0, message.Errorf(message.Unavailable, "store %s: %w", dir, err)
@@ -59,7 +59,7 @@ func checkFormat(fs vfs.FS, dir string) (int, error) {
 	var n int
 	line := strings.TrimSpace(string(text))
 	if _, err := fmt.Sscanf(line, formatLine+"%d", &n); err != nil {
-		if has != files.OfPebble {
+		if has != integrity.Database {
 			return 0, message.Errorf(message.Corrupt, "store %s: the file %s contains %q: this is not a"+
 				" Hopwire store",
 				dir, formatName, line)
@@ -71,11 +71,11 @@ func checkFormat(fs vfs.FS, dir string) (int, error) {
 			"store %s: it has format %d, but this version reads formats up to %d: use a newer Hopwire",
 			dir, n, formatNewest)
 	}
-	if has == files.Nothing {
+	if has == integrity.Nothing {
 		return 0, message.Errorf(message.Corrupt, "store %s: %s is empty or missing, but the file %s"+
 			" shows that a store existed here: restore it from a backup, or remove %s to start with an"+
 			" empty store",
-			dir, files.DB, formatName, formatName)
+			dir, integrity.DB, formatName, formatName)
 	}
 	return n, nil
 }
@@ -85,36 +85,24 @@ func badFormat(dir, what string) error {
 		" recreate it", dir, formatName, what)
 }
 
-// begin marks a new folder.
-func begin(fs vfs.FS, dir string) error {
-	db := fs.PathJoin(dir, files.DB)
-	err := files.MakeDir(fs, db)
+// initDirectory creates the ledger and the format file of a new store.
+func initDirectory(fs vfs.FS, dir string) error {
+	db := fs.PathJoin(dir, integrity.DB)
+	err := integrity.MakeDir(fs, db)
 	if err == nil {
-		var k *files.Known
-		if k, err = files.OpenKnown(fs, db, files.Note{}); err == nil {
+		var k *integrity.Ledger
+		if k, err = integrity.OpenLedger(fs, db, integrity.LedgerState{}); err == nil {
 			err = k.Close()
 		}
 	}
 	if err != nil {
 		return message.Errorf(message.Unavailable, "store %s: cannot create it: %w", dir, err)
 	}
-	return writeFormat(fs, dir, formatFirst)
+	return writeFormat(fs, dir, formatQueues)
 }
 
-// mendFormat makes the format of a folder anew that has a store and no format that makes sense. It
-// is the newest: which it was is not known, and an older program may not read it.
-func mendFormat(fs vfs.FS, dir string) (n int, told string, err error) {
-	n, err = checkFormat(fs, dir)
-	if has, no := files.Has(fs, dir); message.KindOf(err) != message.Corrupt || no != nil ||
-		has != files.OfPebble {
-		return n, "", err
-	}
-	return formatNewest, "the file " + formatName + " was damaged or missing, and has been recreated",
-		writeFormat(fs, dir, formatNewest)
-}
-
-// raiseFormat keeps older programs from a folder in which they would misread what is to come. It
-// runs in the writer.
+// raiseFormat keeps older versions from opening the directory, before records that they would
+// misread are written. It runs on the writer goroutine.
 func (s *Store) raiseFormat(n int) error {
 	if s.format >= n {
 		return nil
@@ -140,7 +128,7 @@ func writeFormat(fs vfs.FS, dir string, n int) error {
 		if err := fs.Rename(name+".new", name); err != nil {
 			return err
 		}
-		return files.SyncDir(fs, dir)
+		return integrity.SyncDir(fs, dir)
 	}
 	if err := write(); err != nil {
 		return message.Errorf(message.Unavailable, "store %s: cannot write its format: %w", dir, err)

@@ -13,6 +13,8 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 )
 
 var errNewerFolder = errors.New("the folder is of a newer program")
@@ -155,7 +157,7 @@ func TestAFolderOfFormatOneIsRead(t *testing.T) {
 		t.Fatal("the frozen decoder is not what it was")
 	}
 	for i, rec := range [][]byte{old, append(old[:12:12], 9)} {
-		key := binary.BigEndian.AppendUint64([]byte{kindHeader}, uint64(i+1))
+		key := binary.BigEndian.AppendUint64([]byte{keys.KindHeader}, uint64(i+1))
 		if err := s.db.Set(key, rec, pebble.Sync); err != nil {
 			t.Fatal(err)
 		}
@@ -181,7 +183,7 @@ func TestAFolderOfFormatOneIsRead(t *testing.T) {
 
 func TestTheFormatOfABranchKeepsWhatIsKnownOfItsPieces(t *testing.T) {
 	for _, want := range []store.Prepared{{}, {Ahead: 7}, {Resent: true}, {Lost: 2, Ahead: 3}} {
-		h, err := decodePrepared(1, appendPrepared(nil, &store.Header{Prepared: &want}))
+		h, err := record.DecodeHeader(1, record.AppendHeader(nil, &store.Header{Prepared: &want}))
 		if err != nil || !reflect.DeepEqual(*h.Prepared, want) {
 			t.Errorf("%+v is read as %+v, %v", want, h.Prepared, err)
 		}

@@ -10,6 +10,8 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 	"hopwire/internal/store/storetest"
 )
 
@@ -32,20 +34,20 @@ func (s *Store) keys(t *testing.T) map[string]bool {
 // there are.
 func (s *Store) checkReferences(t *testing.T) (n int) {
 	t.Helper()
-	keys := s.keys(t)
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{kindMessage},
-		UpperBound: []byte{kindMessage + 1}})
+	stored := s.keys(t)
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keys.KindMessage},
+		UpperBound: []byte{keys.KindMessage + 1}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer it.Close()
 	for ok := it.First(); ok; ok = it.Next() {
-		if !isReference(it.Value()) {
+		if !record.IsReference(it.Value()) {
 			continue
 		}
-		source, err := decodeReference(it.Value())
-		to := seqKey(nil, kindMessage, source, seqOf(it.Key()))
-		if err != nil || !keys[string(to)] {
+		source, err := record.DecodeReference(it.Value())
+		to := keys.Seq(nil, keys.KindMessage, source, keys.SeqOf(it.Key()))
+		if err != nil || !stored[string(to)] {
 			t.Fatalf("%q is a reference to %q, which is not there: %v", it.Key(), to, err)
 		}
 		n++
@@ -88,41 +90,42 @@ func TestNoRecordOutlivesItsMessage(t *testing.T) {
 			t.Fatal(err)
 		}
 		looked += s.checkReferences(t)
-		keys := s.keys(t)
-		for key := range keys {
+		stored := s.keys(t)
+		for key := range stored {
 			kinds[key[0]]++
 			var of string
 			switch key[0] {
-			case kindBody, kindFacts, kindCount:
+			case keys.KindBody, keys.KindRedelivery, keys.KindPieceCount:
 				of = key[1:]
-			case kindPiece:
-				of = key[1:seqKeySize]
-			case kindExpiry:
+			case keys.KindPiece:
+				of = key[1:keys.SeqSize]
+			case keys.KindExpiry:
 				of = key[9:]
-			case kindReceipt, kindMark, kindNumbers, kindTerms:
-				if !keys[string(kindHeader)+key[1:destKeySize]] {
+			case keys.KindDedup, keys.KindDedupLow, keys.KindWindow, keys.KindDefinition:
+				if !stored[string(keys.KindHeader)+key[1:keys.DestSize]] {
 					t.Fatalf("seed %d: %q is left of a dropped destination", seed, key)
 				}
 				continue
 			default:
 				continue
 			}
-			if !keys[string(kindMessage)+of] {
+			if !stored[string(keys.KindMessage)+of] {
 				t.Fatalf("seed %d: %q is left of a message that is gone", seed, key)
 			}
 		}
 		if err := s.db.Compact(context.Background(), []byte{0}, []byte{255}, false); err != nil {
 			t.Fatal(err)
 		}
-		if got := s.keys(t); len(got) != len(keys) {
-			t.Fatalf("seed %d: %d keys before compaction, %d after", seed, len(keys), len(got))
+		if got := s.keys(t); len(got) != len(stored) {
+			t.Fatalf("seed %d: %d keys before compaction, %d after", seed, len(stored), len(got))
 		}
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, kind := range []byte{kindBody, kindPiece, kindCount, kindFacts, kindExpiry, kindReceipt,
-		kindMark, kindNumbers, kindTerms} {
+	for _, kind := range []byte{keys.KindBody, keys.KindPiece, keys.KindPieceCount,
+		keys.KindRedelivery, keys.KindExpiry, keys.KindDedup,
+		keys.KindDedupLow, keys.KindWindow, keys.KindDefinition} {
 		if kinds[kind] == 0 {
 			t.Errorf("no %c record was there to be looked at", kind)
 		}
@@ -141,13 +144,13 @@ func TestALogsMessagesAreRemovedBelowItsHead(t *testing.T) {
 		merged      int // batches an Apply
 		most        int // messages left below the head
 	}{
-		{"dense", 100, 1, 1, rangeSize},
-		{"with holes", 100, 50, 1, rangeSize / 50},
-		{"with holes, put and ended at once", 100, 50, 40, rangeSize / 50},
-		{"large", 2000, 1, 1, apartSize},
+		{"dense", 100, 1, 1, minTombstoneRange},
+		{"with holes", 100, 50, 1, minTombstoneRange / 50},
+		{"with holes, put and ended at once", 100, 50, 40, minTombstoneRange / 50},
+		{"large", 2000, 1, 1, minLargeRange},
 		{"large with holes", 2000, 50, 1, 1},
 		{"large with holes, put and ended at once", 2000, 50, 40, 1},
-		{"in pieces", 7000, 1, 1, apartSize},
+		{"in pieces", 7000, 1, 1, minLargeRange},
 		{"in pieces, with holes, put and ended at once", 7000, 50, 40, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -172,11 +175,12 @@ func TestALogsMessagesAreRemovedBelowItsHead(t *testing.T) {
 				for key := range s.keys(t) {
 					left[key[0]]++
 				}
-				if n := left[kindMessage]; n > c.most+10 {
+				if n := left[keys.KindMessage]; n > c.most+10 {
 					t.Fatalf("after %d messages %d are left, want at most %d below the head", i, n, c.most)
 				}
-				if n := max(left[kindBody], left[kindCount], left[kindPiece]/3); n > left[kindMessage] ||
-					left[kindExpiry] > 0 {
+				if n := max(left[keys.KindBody], left[keys.KindPieceCount],
+					left[keys.KindPiece]/3); n > left[keys.KindMessage] ||
+					left[keys.KindExpiry] > 0 {
 					t.Fatalf("after %d messages %v records are left", i, left)
 				}
 			}
@@ -212,7 +216,7 @@ func TestRemovedRowsAreLaidUnderRangesOnce(t *testing.T) {
 			[]laid{{10, 300}, {300, 600}}},
 		{"a gap begins a new row", [][2]store.Seq{{10, 200}, {201, 400}}, nil},
 	} {
-		d := &dest{}
+		d := &destState{}
 		var got []laid
 		for _, r := range c.rows {
 			if lo, hi := d.removed(r[0], r[1]); lo < hi {
@@ -229,7 +233,7 @@ func TestRemovedRowsAreLaidUnderRangesOnce(t *testing.T) {
 			}
 		}
 	}
-	d := &dest{}
+	d := &destState{}
 	for i := range store.Seq(1000) { // scattered removals
 		d.removed(i*10, i*10+1)
 	}

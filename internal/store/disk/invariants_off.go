@@ -2,5 +2,5 @@
 
 package disk
 
-// invariants turns on checks that cost a read per write: build with -tags invariants.
+// invariants enables checks that cost a read per write. Build with -tags invariants.
 const invariants = false

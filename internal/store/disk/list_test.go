@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
 )
 
@@ -35,7 +36,7 @@ func TestARepairNeedsNoListOfTheTables(t *testing.T) {
 	} {
 		dir := killed(t, 300)
 		change(t, inDB(t, dir, c.file), c.change)
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
@@ -51,7 +52,7 @@ func TestARepairNeedsNoListOfTheTables(t *testing.T) {
 			!r.Destinations[0].Made {
 			t.Errorf("%s: the headers are %+v, told as %+v", c.name, h, r.Destinations)
 		}
-		if again, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir}); err != nil ||
+		if again, err := repair.Run(t.Context(), repair.Options{Dir: dir}); err != nil ||
 			again.Kept != "" {
 			t.Errorf("%s: again: %+v, %v", c.name, again, err)
 		}
@@ -76,7 +77,7 @@ func TestATableOfAnotherLengthIsReadAsFarAsItGoes(t *testing.T) {
 		if n, err := countIn(t, dir); message.KindOf(err) != message.Corrupt {
 			t.Errorf("%s: %d messages, %v", c.name, n, err)
 		}
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 		if err != nil || len(r.Destinations) != 1 {
 			t.Errorf("%s: %+v, %v", c.name, r, err)
 			continue
@@ -124,7 +125,7 @@ func TestASecondDamagedBlockTakesNoMoreThanItHas(t *testing.T) {
 	small := inDB(t, f.dir, "*.sst")
 	change(t, small, func(b []byte) []byte { b[30] ^= 0x55; return b })
 	change(t, large, func(b []byte) []byte { b[len(b)/10] ^= 0x55; return b })
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,8 +134,8 @@ func TestASecondDamagedBlockTakesNoMoreThanItHas(t *testing.T) {
 		!r.Destinations[0].Made {
 		t.Errorf("%d messages, %v, told as %+v", n, err, r)
 	}
-	if told := strings.Join(r.Others, "\n"); strings.Contains(told, "receipts") {
-		t.Errorf("a store that never had a peer may have lost receipts: %s", told)
+	if report := strings.Join(r.Others, "\n"); strings.Contains(report, "receipts") {
+		t.Errorf("a store that never had a peer may have lost receipts: %s", report)
 	}
 }
 
@@ -150,7 +151,7 @@ func TestARepairTakesNoHeaderThatMakesNoSense(t *testing.T) {
 	}
 	f.close()
 	change(t, inDB(t, f.dir, "*.sst"), func(b []byte) []byte { b[len(b)/2] ^= 0x55; return b })
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +191,7 @@ func TestADamagedBlockHidesNoTerms(t *testing.T) {
 		refs(3, 1001, 1002), refs(5, 1001, 1002)))
 	f.close()
 	change(t, inDB(t, f.dir, "*.sst"), func(b []byte) []byte { b[30] ^= 0x55; return b })
-	if _, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir}); err != nil {
+	if _, err := repair.Run(t.Context(), repair.Options{Dir: f.dir}); err != nil {
 		t.Fatal(err)
 	}
 	s, err := disk.Open(context.Background(), disk.Options{Dir: f.dir, NoWait: true})
@@ -220,7 +221,7 @@ func TestADestinationOfWhichMessagesComeAgainIsNotToldAsWhole(t *testing.T) {
 	f.apply([]store.Op{header(1, message.Queue, 3001, 500)}) // 500 - 2 + 2
 	f.close()
 	change(t, small, func(b []byte) []byte { b[30] ^= 0x55; return b })
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
 	if err != nil || len(r.Destinations) != 1 || !r.Destinations[0].More {
 		t.Errorf("%+v, %v", r, err)
 	}
@@ -264,7 +265,7 @@ func TestARepairReadsTablesOfTwoRecordsOfAKey(t *testing.T) {
 				b[(at+len(b))%len(b)] ^= 0x55
 				return b
 			})
-			r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+			r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 			n, no := countIn(t, dir)
 			if err != nil || no != nil || n < 300 || at < 0 && n != 400 {
 				t.Errorf("%d more, byte %d: %d messages, %v, %v; %+v", more, at, n, err, no, r.Others)
@@ -291,7 +292,7 @@ func TestNoEmptyStoreIsMadeOfWhatIsLeft(t *testing.T) {
 		if _, err := countIn(t, dir); message.KindOf(err) != message.Corrupt {
 			t.Errorf("%s alone: a start gives %v", left, err)
 		}
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 		if message.KindOf(err) != message.Corrupt || r.Kept != "" {
 			t.Errorf("%s alone: %+v, %v", left, r, err)
 		}

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"hopwire/internal/message"
-	"hopwire/internal/store/disk/files"
+	"hopwire/internal/store/disk/integrity"
 )
 
-// acquire takes the folder's lock, waiting for it unless NoWait is set.
+// acquire takes the directory's lock, waiting for it unless NoWait is set.
 func (o *Options) acquire(ctx context.Context) (io.Closer, error) {
 	waited := false
 	for {
@@ -25,7 +25,7 @@ func (o *Options) acquire(ctx context.Context) (io.Closer, error) {
 		if err == nil {
 			return lock, nil
 		}
-		if !errors.Is(err, files.ErrInUse) {
+		if !errors.Is(err, integrity.ErrInUse) {
 			return nil, message.Errorf(message.Unavailable, "store %s: cannot lock it: %w", o.Dir, err)
 		}
 		if holder == "" {
@@ -59,7 +59,7 @@ func (o *Options) outlastHolder(ctx context.Context, lock io.Closer) error {
 	case <-time.After(o.LockKeepAlive):
 		return nil
 	case <-ctx.Done():
-		_ = lock.Close() // nothing was written under it
+		_ = lock.Close() // nothing was written under the lock
 		return message.Errorf(message.Unavailable, "store %s: %w", o.Dir, context.Cause(ctx))
 	}
 }
@@ -67,7 +67,7 @@ func (o *Options) outlastHolder(ctx context.Context, lock io.Closer) error {
 // keepLockAlive stops the store when it has lost its lock. On a network file system that can happen
 // without any error, and a slave then takes over the same files.
 func (s *Store) keepLockAlive(ctx context.Context) error {
-	lock, ok := s.lock.(*files.Held)
+	lock, ok := s.lock.(*integrity.Held)
 	if !ok || s.opts.LockKeepAlive <= 0 {
 		return nil
 	}
@@ -87,24 +87,25 @@ func (s *Store) keepLockAlive(ctx context.Context) error {
 	}
 }
 
-// tryLock gives the lock, or files.ErrInUse with the holder as far as it is known.
+// tryLock takes the lock without waiting. If it is held, tryLock returns integrity.ErrInUse and the
+// holder, if known.
 func (o *Options) tryLock() (lock io.Closer, holder string, err error) {
 	if o.FS == nil {
-		return files.Lock(o.Dir)
+		return integrity.Lock(o.Dir)
 	}
-	lock, err = o.FS.Lock(o.FS.PathJoin(o.Dir, files.LockName))
+	lock, err = o.FS.Lock(o.FS.PathJoin(o.Dir, integrity.LockName))
 	if err != nil {
-		return nil, "", files.ErrInUse
+		return nil, "", integrity.ErrInUse
 	}
 	return lock, "", nil
 }
 
-// Exists reports whether a folder has a store of Hopwire.
+// Exists reports whether a directory contains a Hopwire store.
 func Exists(dir string) bool {
 	text, err := os.ReadFile(filepath.Join(dir, formatName))
 	return err == nil && strings.HasPrefix(string(text), formatLine)
 }
 
-// InUse reports whether somebody has a folder's lock. It takes the lock from nobody and writes
-// nothing; a folder that cannot be looked at counts as in use.
-func InUse(dir string) bool { return files.Locked(filepath.Join(dir, files.LockName)) }
+// InUse reports whether a process holds a directory's lock. It does not disturb the holder and
+// writes nothing. A directory that cannot be inspected counts as in use.
+func InUse(dir string) bool { return integrity.Locked(filepath.Join(dir, integrity.LockName)) }

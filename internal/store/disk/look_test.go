@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 )
 
 // killed makes a store that has messages in a table, which the last record of its manifest names,
@@ -194,7 +195,7 @@ func TestAStoreWithoutItsNoteIsDamaged(t *testing.T) {
 				t.Errorf("%s: %d messages, %v", c.name, n, err)
 			}
 		}
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 		if err != nil || !r.Cut || r.Kept == "" ||
 			!strings.Contains(strings.Join(r.Others, "\n"), "lost writes at the end of the last"+
 				" write-ahead log") {
@@ -269,7 +270,7 @@ func TestTheFormatAndTheTablesBelongTogether(t *testing.T) {
 				t.Errorf("%s: %d messages, %v", c.name, n, err)
 			}
 		}
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 		if !c.cured {
 			if err == nil {
 				t.Errorf("%s: a repair says %+v", c.name, r)
@@ -332,9 +333,10 @@ func TestARepairNeedsNoNote(t *testing.T) {
 			!strings.Contains(err.Error(), "run hopwire repair FILE") {
 			t.Errorf("%q: %d messages, %v", c.want, n, err)
 		}
-		told, err := disk.Repair(context.Background(), disk.RepairOptions{Dir: dir})
-		if err != nil || told.Cut != c.cut || !strings.Contains(strings.Join(told.Others, "\n"), c.want) {
-			t.Errorf("%q: the repair says %+v, %v", c.want, told, err)
+		report, err := repair.Run(context.Background(), repair.Options{Dir: dir})
+		if err != nil || report.Cut != c.cut || !strings.Contains(strings.Join(report.Others, "\n"),
+			c.want) {
+			t.Errorf("%q: the repair says %+v, %v", c.want, report, err)
 		}
 		if n, err := countIn(t, dir); err != nil || n != 400 {
 			t.Errorf("%q: %d messages after it, %v", c.want, n, err)
@@ -380,9 +382,9 @@ func TestALogThatTablesHaveMayBeDamaged(t *testing.T) {
 		if n, err := countIn(t, dir); err != nil || n != 100 {
 			t.Errorf("%d messages, %v", n, err)
 		}
-		told, err := disk.Repair(context.Background(), disk.RepairOptions{Dir: again})
-		if err != nil || told.Kept != "" {
-			t.Errorf("a repair finds %+v, %v", told, err)
+		report, err := repair.Run(context.Background(), repair.Options{Dir: again})
+		if err != nil || report.Kept != "" {
+			t.Errorf("a repair finds %+v, %v", report, err)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
 )
 
 // What is put where nothing was found, before it is dropped, stays: a message that waited for room
@@ -32,19 +33,19 @@ func TestWhatIsPutMeanwhileIsNotDropped(t *testing.T) {
 		Count: 3}}}}); err != nil {
 		t.Fatal(err)
 	}
-	var ranges []coveredRange
+	var ranges []emptyRange
 	for _, kind := range []byte(messageKinds) {
 		for _, r := range [][2]store.Seq{{1, 51}, {60, 100}, {900, 901}, {55, 56}} {
-			ranges = append(ranges, coveredRange{from: seqKey(nil, kind, 1, r[0]),
-				to: seqKey(nil, kind, 1, r[1])})
+			ranges = append(ranges, emptyRange{from: keys.Seq(nil, kind, 1, r[0]),
+				to: keys.Seq(nil, kind, 1, r[1])})
 		}
 	}
 	before := s.keys(t)
 	for _, id := range []store.DestID{0, 2} {
-		ranges = append(ranges, coveredRange{from: destKey(nil, kindMessage, id),
-			to: destKey(nil, kindMessage, id+1)})
+		ranges = append(ranges, emptyRange{from: keys.Dest(nil, keys.KindMessage, id),
+			to: keys.Dest(nil, keys.KindMessage, id+1)})
 	}
-	if laid, err := s.layOver(context.Background(), ranges); err != nil || !laid {
+	if laid, err := s.deleteEmptyRanges(context.Background(), ranges); err != nil || !laid {
 		t.Fatal(laid, err)
 	}
 	after := s.keys(t)

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 )
 
 // A prepared branch that acknowledged what is lost names it no more: its end would take it off the
@@ -26,7 +27,7 @@ func TestAPreparedBranchNamesNothingThatARepairLost(t *testing.T) {
 	}
 	f.damage(500)
 	f.close()
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
 	if err != nil || r.Kept == "" ||
 		!strings.Contains(strings.Join(r.Others, "\n"), "will complete without them: 1") {
 		t.Fatalf("%+v, %v", r, err)
@@ -87,12 +88,12 @@ func manyHeaders(t *testing.T) (f *folder) {
 // from now on. That destinations without messages are lost is told.
 func TestARepairKeepsASubscriptionThatHasNoMessages(t *testing.T) {
 	f := manyHeaders(t)
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
 	if err != nil || !strings.Contains(strings.Join(r.Others, "\n"),
 		"empty destinations may be lost") {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	if !slices.ContainsFunc(r.Destinations, func(d disk.RepairedDestination) bool {
+	if !slices.ContainsFunc(r.Destinations, func(d repair.Destination) bool {
 		return d.Name() == "durable subscription n of c" && d.Made && d.Copied == 0 && d.Lost == -1
 	}) {
 		t.Errorf("of the subscription it is told %+v", r.Destinations)
@@ -151,7 +152,7 @@ func TestARepairLeavesOneDestinationOfAName(t *testing.T) {
 				return b
 			})
 		}
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
 		if err != nil || !strings.Contains(strings.Join(r.Others, "\n"), "queue://d was removed and"+
 			" created again, but the record of the removal is lost; messages from before the removal, not"+
 			" copied: 10") || r.Cut != drops ||
@@ -176,15 +177,15 @@ func TestALostPartOfTheLogMayHaveBeenReceipts(t *testing.T) {
 	if err := os.Remove(inDB(t, dir, "*.log")); err != nil {
 		t.Fatal(err)
 	}
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 	if err != nil || !r.Cut {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	told := strings.Join(r.Others, "\n")
+	report := strings.Join(r.Others, "\n")
 	for _, want := range []string{"acknowledgements", "records of peers", "records of producers",
 		"redelivery counts", "empty destinations", "prepared transactions"} {
-		if !strings.Contains(told, want) {
-			t.Errorf("it is not told of %s: %s", want, told)
+		if !strings.Contains(report, want) {
+			t.Errorf("it is not told of %s: %s", want, report)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
 )
 
@@ -47,7 +48,7 @@ func TestARepairTakesWhatLogAndManifestStillHave(t *testing.T) {
 		if _, err := countIn(t, dir); message.KindOf(err) != message.Corrupt {
 			t.Errorf("%s: open before the repair: %v", c.name, err)
 		}
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
@@ -60,7 +61,7 @@ func TestARepairTakesWhatLogAndManifestStillHave(t *testing.T) {
 		if len(r.Destinations) != 1 || r.Destinations[0].Copied != int64(n) {
 			t.Errorf("%s: %d messages, told as %+v", c.name, n, r.Destinations)
 		}
-		if r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir}); err != nil || r.Kept != "" {
+		if r, err := repair.Run(t.Context(), repair.Options{Dir: dir}); err != nil || r.Kept != "" {
 			t.Errorf("%s: again: %+v, %v", c.name, r, err)
 		}
 	}
@@ -85,7 +86,7 @@ func TestARepairGivesNoSequenceTwice(t *testing.T) {
 		b[i] ^= 0x55
 		return b
 	})
-	if _, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir}); err != nil {
+	if _, err := repair.Run(t.Context(), repair.Options{Dir: f.dir}); err != nil {
 		t.Fatal(err)
 	}
 	f.open()

@@ -12,6 +12,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
 )
 
 func numberOf(connection string, n int64) *store.Batch {
@@ -38,11 +39,11 @@ func TestNumbersThatCannotBeReadStopNoOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = openMem(t, fs)
-	key := numbersKey(nil, 1, message.ProducerID{Connection: "damaged"})
+	key := keys.Window(nil, 1, message.ProducerID{Connection: "damaged"})
 	if err := s.db.Set(key, []byte{1, 0, 1}, pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
-	odd := append(destKey(nil, kindNumbers, 1), 200)
+	odd := append(keys.Dest(nil, keys.KindWindow, 1), 200)
 	if err := s.db.Set(odd, []byte{1, 2, 1}, pebble.Sync); err != nil {
 		t.Fatal(err)
 	}

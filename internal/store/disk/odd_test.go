@@ -1,5 +1,3 @@
-//go:build unix
-
 package disk_test
 
 import (
@@ -12,7 +10,7 @@ import (
 	"time"
 
 	"hopwire/internal/message"
-	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
 )
 
@@ -42,26 +40,26 @@ func TestWhatIsNoFileIsAMissingFile(t *testing.T) {
 			if err := replace(name); err != nil {
 				t.Fatal(err)
 			}
-			tell := "db/" + filepath.Base(name) + " is " + what
+			due := "db/" + filepath.Base(name) + " is " + what
 			done := make(chan struct{})
 			go func() {
 				select {
 				case <-done:
 				case <-time.After(time.Minute):
-					panic(tell + ": it is waited for")
+					panic(due + ": it is waited for")
 				}
 			}()
 			n, err := countIn(t, dir)
-			if message.KindOf(err) != message.Corrupt || !strings.Contains(err.Error(), tell) ||
+			if message.KindOf(err) != message.Corrupt || !strings.Contains(err.Error(), due) ||
 				!strings.Contains(err.Error(), "run hopwire repair FILE") {
-				t.Errorf("%s: %d messages, %v", tell, n, err)
+				t.Errorf("%s: %d messages, %v", due, n, err)
 			}
-			r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir})
-			if err != nil || r.Kept == "" || !strings.Contains(strings.Join(r.Others, "\n"), tell) {
-				t.Errorf("%s: the repair says %+v, %v", tell, r, err)
+			r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
+			if err != nil || r.Kept == "" || !strings.Contains(strings.Join(r.Others, "\n"), due) {
+				t.Errorf("%s: the repair says %+v, %v", due, r, err)
 			}
 			if n, err := countIn(t, dir); err != nil || n < c.least || n > c.most {
-				t.Errorf("%s: %d messages after it, %v", tell, n, err)
+				t.Errorf("%s: %d messages after it, %v", due, n, err)
 			}
 			close(done)
 		}

@@ -9,77 +9,77 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"hopwire/internal/message"
-	"hopwire/internal/store/disk/patient"
+	"hopwire/internal/store/disk/retryfs"
 )
 
-// Options says where a store lives and how it behaves. The functions may be nil; they are called
-// from any goroutine and must return soon.
+// Options configures a store. The callbacks may be nil. They are called from any goroutine and must
+// return quickly.
 type Options struct {
-	Dir string // the folder; it is made when missing
+	Dir string // the store's directory; it is created if missing
 
-	// NoWait makes Open fail with an Unavailable error when the folder is in use. Otherwise Open
-	// waits until it is free or its context ends, and calls OnWait once with a line that names
-	// the holder.
+	// NoWait makes Open fail with an Unavailable error if the directory is in use. Otherwise Open
+	// calls OnWait once, with a line that names the holder, and waits until the directory is free or
+	// the context ends.
 	NoWait bool
 	OnWait func(line string)
 
 	// LockKeepAlive is how often the open store checks that it still holds its lock; 0 is never. A
-	// lost lock is fatal. An Open that had to wait for the lock waits this long once more, so that
-	// the previous holder has noticed. It has no effect with FS.
+	// lost lock is fatal. An Open that had to wait for the lock waits this much longer, so that the
+	// previous holder has noticed. It has no effect if FS is set.
 	LockKeepAlive time.Duration
 
-	// ReserveBytes is the free space of the file system below which the store is Full. Default
-	// 64 MiB or an eighth of the file system, whichever is smaller; negative is none. Removals and
-	// what was on its way live on it: it must hold several memtables.
+	// ReserveBytes is the free disk space below which the store reports Full. The default is 64 MiB or
+	// an eighth of the file system, whichever is smaller; negative means none. Deletes and writes that
+	// are already under way use the reserve, so it must hold several memtables.
 	ReserveBytes int64
 
-	// Volatile makes a store that lasts as long as it is open: nothing is logged or synced, and what
-	// Apply wrote is there for reads alone. Open wants a folder without a store then; RemoveAll ends
-	// what is left of one.
+	// Volatile makes a store whose content lasts only while it is open: it has no write-ahead log and
+	// syncs nothing. The directory must not already contain a database.
 	Volatile bool
 
-	// LimitBytes is how much the store is to take at most, 0 when nothing is said. Who puts more is
-	// not refused; near it, what deleted messages took is freed at once.
+	// LimitBytes is the size that the store should not exceed; 0 is no limit. The store does not
+	// enforce it, but frees the space of deleted messages promptly when it is close.
 	LimitBytes int64
 
-	// OnFull is called when not one more byte can be written, so that all writes wait, OnRoom
-	// when they go on. Being below the reserve is not told here but by Space.
+	// OnFull is called when the disk has no space at all and every write is blocked, and OnSpace when
+	// writes continue. Free space below the reserve is reported by Store.Space instead.
 	OnFull func(line string)
 	OnRoom func()
 
-	// OnFatal is called once, with an error after which nothing can be made durable any more: a
-	// failed write or sync. The process is to end; Apply and Close only give the error.
+	// OnFatal is called once, after an error such as a failed write or sync, when nothing can be made
+	// durable any more. The process should exit. Apply and Close return the same error.
 	OnFatal func(error)
 
-	// OnWarning is called with one line about trouble that does not end the store.
+	// OnWarning is called with one line about a problem that does not stop the store.
 	OnWarning func(line string)
 
-	// MemTableBytes is 1 MiB to 64 MiB; the disk holds 5 to 7 times that. Default 16 MiB, or if less
-	// the 64th part of the file system or the 16th part of LimitBytes.
+	// MemTableBytes is 1 MiB to 64 MiB; the store takes 5 to 7 times as much disk space. The default
+	// is the smallest of 16 MiB, 1/64 of the file system and 1/16 of LimitBytes.
 	MemTableBytes int64
-	CacheBytes    int64         // of decompressed blocks, default 32 MiB
-	MaxOpenFiles  int           // of tables, about; default 1000
-	InlineBytes   int           // larger bodies get a record of their own; default 4096
-	PieceBytes    int           // still larger ones get one for each so many bytes; default 192 KiB
-	Poll          time.Duration // how often space, and a lock, is looked at; default 500 ms
+	CacheBytes    int64 // cache of decompressed blocks; default 32 MiB
+	MaxOpenFiles  int   // approximate limit of open tables; default 1000
+	InlineBytes   int   // a larger body gets a record of its own; default 4096
+	// a larger body is split into pieces of at most this size; default 192 KiB
+	PieceBytes int
+	Poll       time.Duration // how often free space and a held lock are checked; default 500 ms
 
-	// Shrink is how often the defaults of MemTableBytes and CacheBytes are halved, 4 at most.
+	// Shrink is how many times the defaults of MemTableBytes and CacheBytes are halved, at most 4.
 	Shrink uint
 
-	// FS is where files are, nil for the operating system's. Tests put their own here; the
-	// folder's lock is then the one of FS.
+	// FS is the file system; nil is the operating system's. Tests set it, and the directory is then
+	// locked through FS.
 	FS vfs.FS
 }
 
 const (
 	defaultMemTable = 16 << 20
-	// defaultPiece makes blocks of tables whose memory pebble uses again: those below 256 KiB.
+	// defaultPiece keeps table blocks below 256 KiB, up to which pebble reuses their memory.
 	defaultPiece = 192 << 10
 )
 
-// fit makes the default memtable smaller on a small file system, which has to hold its logs, and
-// under a small limit, which they count towards.
-func (o *Options) fit(fs vfs.FS) {
+// fitMemTable shrinks the default memtable on a small file system or under a small limit, because
+// the write-ahead logs count towards both.
+func (o *Options) fitMemTable(fs vfs.FS) {
 	if o.MemTableBytes != defaultMemTable>>o.Shrink {
 		return
 	}
@@ -117,7 +117,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// name is what messages call the store.
+// name returns the store's name for errors and warnings.
 func (o *Options) name() string {
 	if o.Volatile {
 		return "temp store " + o.Dir
@@ -125,13 +125,13 @@ func (o *Options) name() string {
 	return "store " + o.Dir
 }
 
-// space gives what is about the store's room.
-func (o *Options) space(fail func(error)) patient.Options {
-	return patient.Options{Dir: o.Dir, ReserveBytes: o.ReserveBytes, LimitBytes: o.LimitBytes,
-		Volatile: o.Volatile, Poll: o.Poll, OnFull: o.OnFull, OnRoom: o.OnRoom, Fail: fail}
+// spaceOptions returns the options of the space monitor.
+func (o *Options) spaceOptions(fail func(error)) retryfs.Options {
+	return retryfs.Options{Dir: o.Dir, ReserveBytes: o.ReserveBytes, LimitBytes: o.LimitBytes,
+		Volatile: o.Volatile, Poll: o.Poll, OnFull: o.OnFull, OnSpace: o.OnRoom, Fail: fail}
 }
 
-// Validate names the first field that makes no sense.
+// Validate returns an error that names the first invalid field.
 func (o Options) Validate() error {
 	o = o.withDefaults()
 	switch {
@@ -147,10 +147,11 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// Capacity is the size in bytes of the disk that a folder is, or will be, on; 0 when nobody knows.
+// Capacity returns the size in bytes of the file system on which dir is or would be created, or 0
+// if it is unknown.
 func Capacity(dir string) int64 { return int64(min(diskOf(dir).TotalBytes, 1<<62)) }
 
-// Free is how many bytes of it are free; 0 when there are none, or nobody knows.
+// Free returns the free bytes of that file system, or 0 if they are unknown.
 func Free(dir string) int64 { return int64(min(diskOf(dir).AvailBytes, 1<<62)) }
 
 func diskOf(dir string) vfs.DiskUsage {

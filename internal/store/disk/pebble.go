@@ -8,23 +8,24 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 
-	"hopwire/internal/store/disk/files"
-	"hopwire/internal/store/disk/patient"
+	"hopwire/internal/store/disk/integrity"
+	"hopwire/internal/store/disk/retryfs"
 )
 
-// stopWritesAt is at how many tables that lie over each other in level 0 writes wait for
-// compactions. Those that such a one has that stays at damage are among them.
+// stopWritesAt is the number of overlapping tables in level 0 at which writes wait for compactions.
+// It is high because it includes the tables of compactions that are stalled at damage.
 const stopWritesAt = 200
 
-// How many memtables may wait for the disk before changes do. A volatile store has no ballast, and
-// on a full disk its changes are removals, as what puts is refused: a million take about 100 MiB.
+// The number of memtables that may wait for a flush before writes block. A volatile store needs
+// many: it has no ballast, so on a full disk its deletes must fit in memory. A million deletes take
+// about 100 MiB.
 const (
 	memTables         = 4
 	volatileMemTables = 256
 )
 
-// pebbleOptions are the rules of the package comment as pebble knows them.
-func (s *Store) pebbleOptions(fs patient.FS) *pebble.Options {
+// pebbleOptions configures pebble as the package comment describes.
+func (s *Store) pebbleOptions(fs retryfs.FS) *pebble.Options {
 	fs.LogBytes = 2 * s.opts.MemTableBytes
 	o := &pebble.Options{
 		DisableWAL:                  s.opts.Volatile,
@@ -37,22 +38,22 @@ func (s *Store) pebbleOptions(fs patient.FS) *pebble.Options {
 		L0CompactionThreshold:       4,
 		L0StopWritesThreshold:       stopWritesAt,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
-		FlushDelayDeleteRange:       10 * time.Second, // so that deleted messages free the disk
+		FlushDelayDeleteRange:       10 * time.Second, // so that deleted messages free disk space
 		Logger:                      logger{s},
 		EventListener:               s.listener(),
 	}
 	if s.opts.Volatile {
 		o.MemTableStopWritesThreshold = volatileMemTables
 	}
-	o.Experimental.CompactionScheduler = s.schedule
-	o.Experimental.SpanPolicyFunc = s.bulk.tableEnd
+	o.Experimental.CompactionScheduler = s.scheduler
+	o.Experimental.SpanPolicyFunc = s.splitter.tableEnd
 	o.Local.ReadaheadConfig = objstorageprovider.NewReadaheadConfig()
 	o.Local.ReadaheadConfig.Set(objstorageprovider.FadviseSequential,
 		objstorageprovider.SysReadahead)
 	for i := range o.Levels {
 		o.Levels[i].BlockSize = 16 << 10
-		// A block that has some hundred bytes ends before what would make it larger than that, so
-		// that damage to a large record takes no others.
+		// End a block early rather than let a large record join it, so that damage to a large record does
+		// not take small ones with it.
 		o.Levels[i].BlockSizeThreshold = 1
 	}
 	return o
@@ -61,50 +62,51 @@ func (s *Store) pebbleOptions(fs patient.FS) *pebble.Options {
 func (s *Store) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		FlushEnd: func(i pebble.FlushInfo) {
-			if s.bulk.flushed(i); s.opts.Volatile {
-				s.space.LookSoon() // only now do its writes count as used
+			if s.splitter.flushed(i); s.opts.Volatile {
+				s.space.RefreshSoon() // a volatile store's writes count as used only now
 			}
 		},
 		BackgroundError: func(err error) {
 			switch {
-			case errors.Is(err, pebble.ErrClosed) || errors.Is(err, patient.ErrNoSpare):
+			case errors.Is(err, pebble.ErrClosed) || errors.Is(err, retryfs.ErrNoSpare):
 			case pebble.IsCorruptionError(err):
-				s.schedule.MetDamage()
-				s.damaged(err)
-			case errors.As(err, new(*files.UnreadableError)):
-				s.metUnreadable(err)
+				s.scheduler.MetDamage()
+				s.warnDamaged(err)
+			case errors.As(err, new(*integrity.UnreadableError)):
+				s.onUnreadable(err)
 			default:
-				s.seldom("background work failed and will be retried", saying(err.Error()))
+				s.warnThrottled("background work failed and will be retried", text(err.Error()))
 			}
 		},
-		// Without this pebble takes a damaged table that a read meets for the end of the process.
-		// The read gets the error.
+		// Without this handler, pebble exits the process when a read meets a damaged table. With it, the
+		// read returns the error.
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
-			s.fs.Suspects.Add(i.Path)
-			s.seldom("data is damaged", i)
+			s.fs.Damaged.Add(i.Path)
+			s.warnThrottled("data is damaged", i)
 		},
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
 			if s.opts.Volatile {
-				return // its tables in memory are small, and who writes to it waits for it
+				return // normal there: its memtables are small, and its writer expects to wait
 			}
-			s.seldom("writes are waiting for the disk to catch up", saying(i.Reason))
+			s.warnThrottled("writes are waiting for the disk to catch up", text(i.Reason))
 		},
 	}
 }
 
-// damaged tells of a table that cannot be compacted.
-func (s *Store) damaged(err error) {
-	s.seldom("a table is damaged: the damaged part cannot be read and takes disk space until the"+
+// warnDamaged reports a table that cannot be compacted.
+func (s *Store) warnDamaged(err error) {
+	s.warnThrottled("a table is damaged: the damaged part cannot be read and takes disk space"+
+		" until the"+
 		" store is repaired; stop the broker when convenient and run hopwire repair FILE",
-		saying(err.Error()))
+		text(err.Error()))
 }
 
-// saying is a text.
-type saying string
+// text is a string that implements fmt.Stringer.
+type text string
 
-func (t saying) String() string { return string(t) }
+func (t text) String() string { return string(t) }
 
-// logger takes what pebble says.
+// logger receives pebble's log output.
 type logger struct{ s *Store }
 
 // Infof implements pebble.Logger.
@@ -112,11 +114,11 @@ func (logger) Infof(string, ...any) {}
 
 // Errorf implements pebble.Logger.
 func (l logger) Errorf(format string, args ...any) {
-	l.s.seldom("pebble", saying(fmt.Sprintf(format, args...)))
+	l.s.warnThrottled("pebble", text(fmt.Sprintf(format, args...)))
 }
 
-// Fatalf implements pebble.Logger: pebble cannot go on. If this returned, pebble would, and
-// confirm writes that it lost; so the calling goroutine ends here and the store with it.
+// Fatalf implements pebble.Logger. It fails the store and blocks the calling goroutine forever: if
+// it returned, pebble would continue and confirm writes that it has lost.
 func (l logger) Fatalf(format string, args ...any) {
 	l.s.fail(fmt.Errorf(format, args...))
 	select {}

@@ -4,32 +4,33 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 )
 
-// Pebble holds a value several times in memory while it writes and reads tables: a body that is one
-// value of 100 MiB takes 400 MiB more. In pieces it takes some of them. Pieces of a body are of one
-// size but for a few bytes: a small one would share a block with the first of the next message, and
-// damage to it would take both.
+// Pebble holds several copies of a value in memory while it writes and reads tables, so a body of
+// 100 MiB in one value takes another 400 MiB. Large bodies are therefore split into pieces. The
+// pieces of a body have almost equal sizes: a small last piece would share a block with the next
+// message, and damage to that block would take both messages.
 
-// putPieces puts properties and body of a message in pieces of PieceBytes at most, and their
-// number.
-func (a *applier) putPieces(w *work, op *store.Op, size int) {
-	a.needs(formatFifth)
+// putPieces writes the properties and content of a message in pieces of at most PieceBytes, and a
+// record with the number of pieces.
+func (a *applier) putPieces(w *destWrite, op *store.Op, size int) {
+	a.requireFormat(formatPieces)
 	w.d.pieces.add(op.Seq)
-	most := a.s.opts.PieceBytes
-	count := (size + most - 1) / most
-	most = (size + count - 1) / count
+	limit := a.s.opts.PieceBytes
+	count := (size + limit - 1) / limit
+	limit = (size + count - 1) / count
 	n := uint64(0)
 	props, content := op.Message.Properties, op.Message.Content
 	for left := size; left > 0; n++ {
-		rec := a.b.SetDeferred(pieceKeySize, min(left, most))
-		pieceKey(rec.Key[:0], op.Dest, op.Seq, n)
+		rec := a.b.SetDeferred(keys.PieceSize, min(left, limit))
+		keys.Piece(rec.Key[:0], op.Dest, op.Seq, n)
 		of := copy(rec.Value, props)
 		more := copy(rec.Value[of:], content)
 		props, content = props[of:], content[more:]
@@ -40,23 +41,23 @@ func (a *applier) putPieces(w *work, op *store.Op, size int) {
 		w.pieces = map[store.Seq]uint64{}
 	}
 	w.pieces[op.Seq] = n
-	a.key = seqKey(a.key[:0], kindCount, op.Dest, op.Seq)
+	a.key = keys.Seq(a.key[:0], keys.KindPieceCount, op.Dest, op.Seq)
 	a.value = binary.AppendUvarint(a.value[:0], n)
 	a.set(a.key, a.value)
 }
 
-// mayHavePieces reports whether any body of the folder was ever put in pieces.
-func (a *applier) mayHavePieces() bool { return max(a.s.format, a.format) >= formatFifth }
+// mayHavePieces reports whether the store has ever held a body in pieces.
+func (a *applier) mayHavePieces() bool { return max(a.s.format, a.format) >= formatPieces }
 
-// removePieces removes the pieces that a message may have.
-func (a *applier) removePieces(w *work, seq store.Seq) error {
+// removePieces deletes the pieces of a message, if it has any.
+func (a *applier) removePieces(w *destWrite, seq store.Seq) error {
 	n, here := w.pieces[seq]
 	if !here {
 		var err error
 		switch n, err = a.s.countPieces(w.id, seq); {
-		case message.KindOf(err) == message.Corrupt: // whatever there is
-			for _, kind := range []byte{kindPiece, kindCount} {
-				a.key, a.stop = seqKey(a.key[:0], kind, w.id, seq), seqKey(a.stop[:0], kind, w.id, seq+1)
+		case message.KindOf(err) == message.Corrupt: // the count is lost: delete by range
+			for _, kind := range []byte{keys.KindPiece, keys.KindPieceCount} {
+				a.key, a.stop = keys.Seq(a.key[:0], kind, w.id, seq), keys.Seq(a.stop[:0], kind, w.id, seq+1)
 				a.rangeDelete(a.key, a.stop)
 			}
 			return nil
@@ -65,58 +66,53 @@ func (a *applier) removePieces(w *work, seq store.Seq) error {
 		}
 	}
 	for i := range n {
-		a.key = pieceKey(a.key[:0], w.id, seq, i)
+		a.key = keys.Piece(a.key[:0], w.id, seq, i)
 		a.delete(a.key)
 	}
-	a.key = seqKey(a.key[:0], kindCount, w.id, seq)
+	a.key = keys.Seq(a.key[:0], keys.KindPieceCount, w.id, seq)
 	a.delete(a.key)
 	return nil
 }
 
-// countPieces gives how many pieces a message has, 0 for one that has none.
+// countPieces returns the number of pieces of a message, 0 if it has none.
 func (s *Store) countPieces(id store.DestID, seq store.Seq) (uint64, error) {
-	rec, err := s.get(s.db, seqKey(nil, kindCount, id, seq))
+	rec, err := s.get(s.db, keys.Seq(nil, keys.KindPieceCount, id, seq))
 	if err != nil || rec == nil {
 		return 0, err
 	}
-	n, ok := pieceCount(rec)
+	n, ok := record.DecodePieceCount(rec)
 	if !ok {
 		return 0, s.corrupt(fmt.Sprintf("the pieces of message %d of destination %d", seq, id),
-			errRecord)
+			record.ErrMalformed)
 	}
 	return n, nil
 }
 
-func pieceCount(rec []byte) (n uint64, ok bool) {
-	n, err := uvarintValue(rec)
-	return n, err == nil && n > 0 && n <= math.MaxUint32
-}
-
-// pieces reads properties and body of a message that has them in pieces, nil when they are not all
-// there. The last piece is read first: what the message's record says of the size may be damage.
+// pieces reads a body that is stored in pieces. It returns nil if a piece is missing. The size want
+// comes from a record that may be damaged, so it is trusted only after the last piece was found.
 func (p *pager) pieces(id store.DestID, seq store.Seq, want uint64) ([]byte, error) {
-	rec, err := p.s.get(p.snap, seqKey(nil, kindCount, id, seq))
+	rec, err := p.s.get(p.snap, keys.Seq(nil, keys.KindPieceCount, id, seq))
 	if err != nil || rec == nil {
 		return nil, err
 	}
-	n, ok := pieceCount(rec)
+	n, ok := record.DecodePieceCount(rec)
 	if !ok {
 		return nil, nil
 	}
-	last, err := p.s.get(p.snap, pieceKey(nil, id, seq, n-1))
+	last, err := p.s.get(p.snap, keys.Piece(nil, id, seq, n-1))
 	if err != nil || last == nil {
 		return nil, err
 	}
 	var body []byte
 	for i := range n - 1 {
-		value, done, err := p.snap.Get(pieceKey(nil, id, seq, i))
+		value, done, err := p.snap.Get(keys.Piece(nil, id, seq, i))
 		if errors.Is(err, pebble.ErrNotFound) {
 			return nil, nil
 		}
 		if err != nil {
 			return nil, p.s.readError(err)
 		}
-		// All but the last are of one size.
+		// All pieces but the last have the same size.
 		if body == nil && want-uint64(len(value)) <= n*uint64(len(value)) {
 			body = make([]byte, 0, want)
 		}

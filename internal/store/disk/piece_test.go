@@ -10,6 +10,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
 )
 
 func queueHeader(reserved store.Seq) store.Op {
@@ -73,7 +74,7 @@ func TestABodyInPiecesIsReadAsItWasPut(t *testing.T) {
 	applyOps(t, s, queueHeader(101), store.Op{Kind: store.PutMessage, Dest: 1, Seq: 100,
 		Message: want[len(want)-1]}, store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: 100})
 	for key := range s.keys(t) {
-		if key[0] != kindHeader {
+		if key[0] != keys.KindHeader {
 			t.Errorf("%q is left", key)
 		}
 	}
@@ -85,8 +86,8 @@ func TestABodyInPiecesIsReadAsItWasPut(t *testing.T) {
 func TestAMessageThatLacksAPieceIsDamagedAndTheOthersAreNot(t *testing.T) {
 	m := &message.Message{Content: make([]byte, 9500)}
 	for name, key := range map[string][]byte{
-		"count": seqKey(nil, kindCount, 1, 2), "first": pieceKey(nil, 1, 2, 0),
-		"inner": pieceKey(nil, 1, 2, 2), "last": pieceKey(nil, 1, 2, 3),
+		"count": keys.Seq(nil, keys.KindPieceCount, 1, 2), "first": keys.Piece(nil, 1, 2, 0),
+		"inner": keys.Piece(nil, 1, 2, 2), "last": keys.Piece(nil, 1, 2, 3),
 	} {
 		s := openMem(t, vfs.NewMem())
 		applyOps(t, s, queueHeader(4),
@@ -113,7 +114,7 @@ func TestWhatPiecesAreLeftOfADamagedCountGoesWithItsMessage(t *testing.T) {
 	m := &message.Message{Content: make([]byte, 9500)}
 	applyOps(t, s, queueHeader(3), store.Op{Kind: store.PutMessage, Dest: 1, Seq: 1, Message: m},
 		store.Op{Kind: store.PutMessage, Dest: 1, Seq: 2, Message: m})
-	if err := s.db.Set(seqKey(nil, kindCount, 1, 1), []byte{0}, pebble.Sync); err != nil {
+	if err := s.db.Set(keys.Seq(nil, keys.KindPieceCount, 1, 1), []byte{0}, pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
 	applyOps(t, s, store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: 1})
@@ -121,7 +122,7 @@ func TestWhatPiecesAreLeftOfADamagedCountGoesWithItsMessage(t *testing.T) {
 	for key := range s.keys(t) {
 		left[key[0]]++
 	}
-	if left[kindPiece] != 4 || left[kindCount] != 1 || left[kindMessage] != 1 {
+	if left[keys.KindPiece] != 4 || left[keys.KindPieceCount] != 1 || left[keys.KindMessage] != 1 {
 		t.Errorf("%v records are left of the other message", left)
 	}
 	if err := s.Close(); err != nil {

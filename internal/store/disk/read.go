@@ -11,7 +11,9 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
-	"hopwire/internal/store/disk/files"
+	"hopwire/internal/store/disk/integrity"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 )
 
 func (s *Store) readError(err error) error {
@@ -22,26 +24,26 @@ func (s *Store) readError(err error) error {
 	if pebble.IsCorruptionError(err) {
 		kind = message.Corrupt
 	}
-	if bad := new(files.UnreadableError); errors.As(err, &bad) {
+	if bad := new(integrity.UnreadableError); errors.As(err, &bad) {
 		return message.Errorf(kind, "%s: %w", s.opts.name(), s.withRemedy(bad))
 	}
 	return message.Errorf(kind, "%s: cannot read: %w", s.opts.name(), oneLine{err})
 }
 
-// oneLine is an error of pebble's, whose text may have many.
+// oneLine wraps a pebble error so that its text has a single line.
 type oneLine struct{ err error }
 
-func (e oneLine) Error() string { return oneLined(e.err.Error()) }
+func (e oneLine) Error() string { return toOneLine(e.err.Error()) }
 func (e oneLine) Unwrap() error { return e.err }
 
-func oneLined(text string) string { return strings.Join(strings.Fields(text), " ") }
+func toOneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func (s *Store) corrupt(what string, err error) error {
 	return message.Errorf(message.Corrupt, "store %s: the record of %s is damaged: %w",
 		s.opts.Dir, what, err)
 }
 
-// loadHeaders is all that is read at start.
+// loadHeaders reads the headers, which is all that Open reads.
 func (s *Store) loadHeaders() error {
 	headers, err := s.headers()
 	if message.KindOf(err) == message.Corrupt {
@@ -50,11 +52,11 @@ func (s *Store) loadHeaders() error {
 			" backup", err)
 	}
 	for _, h := range headers {
-		d := &dest{header: true, role: roleOf(&h), head: h.Head, reserved: h.Reserved,
-			terms: termsOf(&h)}
-		s.tidier.live.Add(d.weigh(&h))
-		if d.role != log { // of which nobody knows how far it was removed
-			d.laid = h.Head
+		d := &destState{header: true, role: record.RoleOf(&h), head: h.Head, reserved: h.Reserved,
+			definition: record.DefinitionOf(&h)}
+		s.compactor.live.Add(d.updateSize(&h))
+		if d.role != record.RoleLog { // how far a topic log was deleted is not stored
+			d.deletedBelow = h.Head
 		}
 		s.dests[h.ID] = d
 	}
@@ -63,10 +65,10 @@ func (s *Store) loadHeaders() error {
 
 // Headers implements store.Store.
 func (s *Store) Headers() ([]store.Header, error) {
-	if err := s.begin(); err != nil {
+	if err := s.acquireDB(); err != nil {
 		return nil, err
 	}
-	defer s.end()
+	defer s.releaseDB()
 	return s.headers()
 }
 
@@ -74,26 +76,26 @@ func (s *Store) headers() (out []store.Header, err error) {
 	snap := s.db.NewSnapshot()
 	defer snap.Close()
 	it, err := snap.NewIter(&pebble.IterOptions{
-		LowerBound: []byte{kindHeader}, UpperBound: []byte{kindHeader + 1}})
+		LowerBound: []byte{keys.KindHeader}, UpperBound: []byte{keys.KindHeader + 1}})
 	if err != nil {
 		return nil, s.readError(err)
 	}
 	defer it.Close()
 	for ok := it.First(); ok; ok = it.Next() {
 		key := it.Key()
-		if len(key) != destKeySize {
-			return nil, s.corrupt(fmt.Sprintf("the key %q", key), errRecord)
+		if len(key) != keys.DestSize {
+			return nil, s.corrupt(fmt.Sprintf("the key %q", key), record.ErrMalformed)
 		}
 		id := store.DestID(binary.BigEndian.Uint64(key[1:]))
 		value, err := it.ValueAndErr()
 		if err != nil {
 			return nil, s.readError(err)
 		}
-		h, err := decodeHeader(id, value)
+		h, err := record.DecodeHeader(id, value)
 		if err != nil {
 			return nil, s.corrupt(fmt.Sprintf("destination %d", id), err)
 		}
-		if err := s.joinTerms(snap, &h); err != nil {
+		if err := s.loadDefinition(snap, &h); err != nil {
 			return nil, err
 		}
 		out = append(out, h)
@@ -106,14 +108,14 @@ func (s *Store) headers() (out []store.Header, err error) {
 
 // Meta implements store.Store.
 func (s *Store) Meta(name string) ([]byte, error) {
-	if err := s.begin(); err != nil {
+	if err := s.acquireDB(); err != nil {
 		return nil, err
 	}
-	defer s.end()
-	return s.get(s.db, metaKey(name))
+	defer s.releaseDB()
+	return s.get(s.db, keys.Meta(name))
 }
 
-// get gives a copy of a value, nil when there is none.
+// get returns a copy of a value, or nil if the key does not exist.
 func (s *Store) get(from pebble.Reader, key []byte) ([]byte, error) {
 	value, done, err := from.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -126,19 +128,20 @@ func (s *Store) get(from pebble.Reader, key []byte) ([]byte, error) {
 	return append(make([]byte, 0, len(value)), value...), nil
 }
 
-// Page implements store.Store. It never looks below the destination's head, where tombstones lie.
+// Page implements store.Store. It never reads below the destination's head, where the tombstones
+// are.
 func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
-	if err := s.begin(); err != nil {
+	if err := s.acquireDB(); err != nil {
 		return nil, err
 	}
-	defer s.end()
+	defer s.releaseDB()
 	s.mu.RLock()
 	d := s.dests[r.Dest]
 	var head store.Seq
-	var facts, isLog bool
+	var redeliveries, isLog bool
 	if d != nil {
-		head, isLog = d.head, d.role == log
-		facts = !d.loaded || d.facts.meets(r.From, r.To)
+		head, isLog = d.head, d.role == record.RoleLog
+		redeliveries = !d.loaded || d.redeliveries.overlaps(r.From, r.To)
 	}
 	s.mu.RUnlock()
 	r.From = max(r.From, head)
@@ -149,61 +152,61 @@ func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 	defer snap.Close()
 	p := &pager{s: s, snap: snap, r: r}
 	if isLog {
-		if err := p.raiseFrom(); err != nil {
+		if err := p.startAtHead(); err != nil {
 			return nil, err
 		}
 	}
-	if err := p.open(facts); err != nil {
+	if err := p.open(redeliveries); err != nil {
 		return nil, err
 	}
 	out, err := p.read()
-	if err == nil && p.senseless > 0 {
+	if err == nil && p.undecodable > 0 {
 		err = p.findExpirations(out)
 	}
 	return out, errors.Join(err, p.close())
 }
 
-// pager reads one page from a snapshot, so that what belongs together is there together.
+// pager reads one page. It uses a snapshot, so that the records of a message are consistent.
 type pager struct {
-	s     *Store
-	snap  *pebble.Snapshot
-	r     store.PageRequest
-	msgs  *pebble.Iterator
-	facts *pebble.Iterator // nil when there are none, or no more
-	logs  []logIter        // of a subscription
-	key   []byte           // scratch
+	s            *Store
+	snap         *pebble.Snapshot
+	r            store.PageRequest
+	msgs         *pebble.Iterator
+	redeliveries *pebble.Iterator // nil if there are no more redelivery records
+	logs         []logIter        // for a subscription: iterators over its topic logs
+	key          []byte           // scratch
 
-	senseless int  // messages whose records make no sense
-	uncounted bool // facts are damaged: who had what is not known
+	undecodable int  // the number of messages whose record cannot be decoded
+	countsLost  bool // the redelivery records are damaged, so every message counts as redelivered
 }
 
-func (p *pager) open(facts bool) (err error) {
-	if p.msgs, err = p.iter(kindMessage, p.r.From); err != nil || !facts {
+func (p *pager) open(redeliveries bool) (err error) {
+	if p.msgs, err = p.iter(keys.KindMessage, p.r.From); err != nil || !redeliveries {
 		return err
 	}
-	if p.facts, err = p.iter(kindFacts, p.r.From); err != nil {
+	if p.redeliveries, err = p.iter(keys.KindRedelivery, p.r.From); err != nil {
 		return errors.Join(err, p.msgs.Close())
 	}
-	if !p.facts.First() {
-		return p.endFacts()
+	if !p.redeliveries.First() {
+		return p.closeRedeliveries()
 	}
 	return nil
 }
 
-// endFacts is called when there are no more facts, or they cannot be read.
-func (p *pager) endFacts() error {
-	err := p.facts.Close()
-	p.facts = nil
+// closeRedeliveries is called when the redelivery records end or cannot be read.
+func (p *pager) closeRedeliveries() error {
+	err := p.redeliveries.Close()
+	p.redeliveries = nil
 	if pebble.IsCorruptionError(err) {
-		p.uncounted, err = true, nil
+		p.countsLost, err = true, nil
 	}
 	return err
 }
 
 func (p *pager) iter(kind byte, from store.Seq) (*pebble.Iterator, error) {
 	it, err := p.snap.NewIter(&pebble.IterOptions{
-		LowerBound: seqKey(nil, kind, p.r.Dest, from),
-		UpperBound: seqKey(nil, kind, p.r.Dest, p.r.To)})
+		LowerBound: keys.Seq(nil, kind, p.r.Dest, from),
+		UpperBound: keys.Seq(nil, kind, p.r.Dest, p.r.To)})
 	if err != nil {
 		return nil, p.s.readError(err)
 	}
@@ -214,8 +217,8 @@ func (p *pager) close() (err error) {
 	if p.msgs != nil {
 		err = p.msgs.Close()
 	}
-	if p.facts != nil {
-		err = errors.Join(err, p.facts.Close())
+	if p.redeliveries != nil {
+		err = errors.Join(err, p.redeliveries.Close())
 	}
 	for _, l := range p.logs {
 		err = errors.Join(err, l.Close())
@@ -233,20 +236,20 @@ func (p *pager) read() (out []store.Stored, err error) {
 		st := store.Stored{Seq: from}
 		switch {
 		case ok:
-			st.Seq = seqOf(p.msgs.Key())
-			if err = p.take(&st); err == nil && st.Message != nil {
+			st.Seq = keys.SeqOf(p.msgs.Key())
+			if err = p.readCurrent(&st); err == nil && st.Message != nil {
 				size += st.Message.Size()
 			}
 		case pebble.IsCorruptionError(p.msgs.Error()):
-			err = p.skip(&st)
+			err = p.skipDamage(&st)
 		default:
-			return out, nil // what else the iterator has to tell it tells when it is closed
+			return out, nil // close returns any other error of the iterator
 		}
 		if err != nil {
 			return nil, err
 		}
 		if out == nil {
-			out = make([]store.Stored, 0, p.expected(size))
+			out = make([]store.Stored, 0, p.expectedCount(size))
 		}
 		out = append(out, st)
 		from = st.Next()
@@ -262,23 +265,23 @@ func (p *pager) read() (out []store.Stored, err error) {
 	}
 }
 
-// expected is how many messages the page has if all are as large as its first.
-func (p *pager) expected(size int64) int64 {
+// expectedCount estimates the length of the page from the size of its first message.
+func (p *pager) expectedCount(size int64) int64 {
 	if size == 0 {
 		return 1
 	}
-	n := min(p.r.Bytes/size+1, int64(min(p.r.To-p.r.From, expectedMost)))
+	n := min(p.r.Bytes/size+1, int64(min(p.r.To-p.r.From, maxPrealloc)))
 	if p.r.Count > 0 {
 		return min(n, int64(p.r.Count))
 	}
 	return n
 }
 
-// expectedMost is for how many messages memory is made before they are read.
-const expectedMost = 1024
+// maxPrealloc is the largest page for which memory is allocated in advance.
+const maxPrealloc = 1024
 
-// take reads what the iterator of messages is at.
-func (p *pager) take(st *store.Stored) error {
+// readCurrent reads the message at the iterator's position into st.
+func (p *pager) readCurrent(st *store.Stored) error {
 	value, err := p.msgs.ValueAndErr()
 	if err == nil {
 		st.Damage, err = p.fill(st, value)
@@ -293,17 +296,17 @@ func (p *pager) take(st *store.Stored) error {
 	}
 	st.Message, st.Redelivery = nil, 0
 	if pebble.IsCorruptionError(st.Damage) {
-		st.To = st.Seq + 1 // the record is there, in a block that may be read once more
+		st.To = st.Seq + 1 // the block is damaged, and a later read may succeed
 	} else {
-		p.senseless++
+		p.undecodable++
 	}
 	return nil
 }
 
-// fill reads the message and its facts. Damage is of this message alone; after an error nothing can
-// be read.
+// fill reads a message and its redelivery count. damage concerns only this message, while err ends
+// the page.
 func (p *pager) fill(st *store.Stored, value []byte) (damage, err error) {
-	if isReference(value) {
+	if record.IsReference(value) {
 		st.Message, damage, err = p.resolve(st.Seq, value)
 	} else {
 		st.Message, damage, err = p.message(p.r.Dest, st.Seq, value)
@@ -313,11 +316,11 @@ func (p *pager) fill(st *store.Stored, value []byte) (damage, err error) {
 	}
 	st.Redelivery, err = p.redelivery(st.Seq)
 	switch {
-	case errors.Is(err, errRecord):
+	case errors.Is(err, record.ErrMalformed):
 		return p.damaged(p.r.Dest, st.Seq, err), nil
 	case err != nil:
 		return nil, p.s.readError(err)
-	case p.uncounted:
+	case p.countsLost:
 		st.Redelivery = 1
 	}
 	return nil, nil
@@ -327,14 +330,14 @@ func (p *pager) damaged(id store.DestID, seq store.Seq, err error) error {
 	return p.s.corrupt(fmt.Sprintf("message %d of destination %d", seq, id), err)
 }
 
-// message reads a message from its record.
+// message decodes a message record, and reads its body if that is stored separately.
 func (p *pager) message(id store.DestID, seq store.Seq, rec []byte) (m *message.Message,
 	damage, err error) {
-	m, damage = decodeMessage(rec, func(want uint64) (body []byte, missing error) {
+	m, damage = record.DecodeMessage(rec, func(want uint64) (body []byte, missing error) {
 		if want > 0 {
 			body, err = p.pieces(id, seq, want)
 		} else {
-			body, err = p.s.get(p.snap, seqKey(nil, kindBody, id, seq))
+			body, err = p.s.get(p.snap, keys.Seq(nil, keys.KindBody, id, seq))
 		}
 		if body == nil {
 			missing = errNoBody
@@ -342,7 +345,7 @@ func (p *pager) message(id store.DestID, seq store.Seq, rec []byte) (m *message.
 		return body, missing
 	})
 	switch {
-	case message.KindOf(err) == message.Corrupt: // of the block that has this body
+	case message.KindOf(err) == message.Corrupt: // the block with the body is damaged
 		return nil, p.damaged(id, seq, err), nil
 	case err != nil:
 		return nil, nil, err
@@ -354,49 +357,29 @@ func (p *pager) message(id store.DestID, seq store.Seq, rec []byte) (m *message.
 
 var errNoBody = errors.New("its body is missing")
 
-// redelivery gives the count of a message; it is asked in ascending order.
+// redelivery returns the redelivery count of a message. Calls must be in ascending order.
 func (p *pager) redelivery(seq store.Seq) (int32, error) {
-	for p.facts != nil {
-		switch at := seqOf(p.facts.Key()); {
+	for p.redeliveries != nil {
+		switch at := keys.SeqOf(p.redeliveries.Key()); {
 		case at > seq:
 			return 0, nil
 		case at == seq:
-			value, err := p.facts.ValueAndErr()
+			value, err := p.redeliveries.ValueAndErr()
 			if err != nil && pebble.IsCorruptionError(err) {
-				return 0, p.endFacts()
+				return 0, p.closeRedeliveries()
 			}
 			if err != nil {
 				return 0, err
 			}
-			n, err := uvarintValue(value)
+			n, err := record.DecodeUvarint(value)
 			if err == nil && n > math.MaxUint32 {
-				err = errRecord
+				err = record.ErrMalformed
 			}
 			return int32(uint32(n)), err
 		}
-		if !p.facts.Next() {
-			return 0, p.endFacts()
+		if !p.redeliveries.Next() {
+			return 0, p.closeRedeliveries()
 		}
 	}
 	return 0, nil
-}
-
-// receiptBounds are those of the receipts of a peer from low on.
-func receiptBounds(id store.DestID, peer message.BrokerID, low uint64) *pebble.IterOptions {
-	return &pebble.IterOptions{LowerBound: receiptKey(nil, id, peer, low),
-		UpperBound: pastPeer(kindReceipt, id, peer)}
-}
-
-// mark gives the number below which a peer's receipts are dropped.
-func (s *Store) mark(from pebble.Reader, id store.DestID, peer message.BrokerID) (uint64, error) {
-	value, err := s.get(from, peerKey(nil, kindMark, id, peer))
-	if err != nil || value == nil {
-		return 0, err
-	}
-	low, err := uvarintValue(value)
-	if err != nil {
-		return 0, s.corrupt(fmt.Sprintf("the duplicate detection of destination %d and peer"+
-			" %s", id, peer), err)
-	}
-	return low, nil
 }

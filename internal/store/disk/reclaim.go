@@ -12,6 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 )
 
 // A topic log's head stops at the oldest message that a subscription needs. The reclaimer deletes
@@ -26,10 +28,10 @@ import (
 const (
 	// windowSeqs is how many sequences are examined in one step.
 	windowSeqs = 1 << 14
-	// reclaimLooks is the number of looks between two passes while space is plentiful. Subscribers
+	// reclaimTicks is the number of ticks between two passes while space is plentiful. Subscribers
 	// that keep up have moved the head past most candidates by then.
-	reclaimLooks = 10
-	// reclaimTime is how long a pass works during one look at most.
+	reclaimTicks = 10
+	// reclaimTime is how long a pass works during one tick at most.
 	reclaimTime = 2 * time.Second
 	// fruitlessTime is how much of that may go into windows without garbage while space is plentiful.
 	fruitlessTime = 25 * time.Millisecond
@@ -44,9 +46,9 @@ type reclaimer struct {
 	released []span // references were deleted here since the current pass began
 	merged   int    // len(released) after it was last merged
 
-	// These belong to the goroutine that tidies.
+	// Only compactLoop uses these.
 	pass  []span // what is left of the current pass, ascending
-	looks int    // since the current pass began
+	ticks int    // since the current pass began
 }
 
 // release notes that references to these sequences were deleted.
@@ -69,7 +71,7 @@ func (r *reclaimer) release(seqs []span) {
 func (r *reclaimer) beginPass() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.pass, r.released, r.merged, r.looks = mergeNear(r.released), nil, 0, 0
+	r.pass, r.released, r.merged, r.ticks = mergeNear(r.released), nil, 0, 0
 }
 
 // appendNear appends a span, or widens the last one if the two are less than a window apart. That
@@ -95,10 +97,10 @@ func mergeNear(list []span) []span {
 	return out
 }
 
-// reclaim does one look's share of the work.
+// reclaim does one tick's share of the work.
 func (s *Store) reclaim(ctx context.Context) {
 	r, short := &s.reclaimer, s.space.Short()
-	if r.looks++; len(r.pass) == 0 && (short || r.looks >= reclaimLooks) {
+	if r.ticks++; len(r.pass) == 0 && (short || r.ticks >= reclaimTicks) {
 		r.beginPass()
 	}
 	began, fruitless := time.Now(), time.Duration(0)
@@ -108,7 +110,7 @@ func (s *Store) reclaim(ctx context.Context) {
 		found, err := s.reclaimStep(ctx)
 		if err != nil {
 			if ctx.Err() == nil && !s.hasFailed() {
-				s.seldom("cannot delete consumed topic messages yet, will retry", saying(err.Error()))
+				s.warnThrottled("cannot delete consumed topic messages yet, will retry", text(err.Error()))
 			}
 			return
 		}
@@ -166,17 +168,19 @@ type unreferenced struct {
 
 // openWindow takes the view. No Apply runs meanwhile, so the heads in memory match the iterator.
 func (s *Store) openWindow(w *window) (err error) {
-	s.putting.Lock()
-	defer s.putting.Unlock()
-	for id, d := range s.dests { // changed by Apply only
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
+	for id, d := range s.dests { // no lock: only Apply changes the map
 		switch {
-		case d.role == subscription && d.head < w.seqs.hi:
+		case d.role == record.RoleSubscription && d.head < w.seqs.hi:
 			w.subscriptions = append(w.subscriptions, seqRange{id, w.seqs.from(d.head)})
-		case d.role != log || d.laid >= d.reserved || !w.all.meets(d.laid, d.reserved):
-		case d.laid >= w.seqs.hi:
-			w.next = min(w.next, d.laid)
+		case d.role != record.RoleLog || d.deletedBelow >= d.reserved || !w.all.overlaps(d.deletedBelow,
+			d.reserved):
+		case d.deletedBelow >= w.seqs.hi:
+			w.next = min(w.next, d.deletedBelow)
 		default:
-			w.logs = append(w.logs, seqRange{id, span{max(d.laid, w.all.lo), min(d.reserved, w.all.hi)}})
+			w.logs = append(w.logs, seqRange{id, span{max(d.deletedBelow, w.all.lo), min(d.reserved,
+				w.all.hi)}})
 		}
 	}
 	if len(w.logs) == 0 {
@@ -207,7 +211,8 @@ func (w *window) search() error {
 
 // bound limits the iterator to a range.
 func (w *window) bound(r seqRange) {
-	w.it.SetBounds(seqKey(nil, kindMessage, r.id, r.lo), seqKey(nil, kindMessage, r.id, r.hi))
+	w.it.SetBounds(keys.Seq(nil, keys.KindMessage, r.id, r.lo), keys.Seq(nil, keys.KindMessage, r.id,
+		r.hi))
 }
 
 // mark notes each sequence that has a reference. One counter serves all logs, so it does not matter
@@ -216,7 +221,7 @@ func (w *window) mark() error {
 	for _, r := range w.subscriptions {
 		w.bound(r)
 		for ok := w.it.First(); ok; ok = w.it.Next() {
-			if seq := seqOf(w.it.Key()); w.seqs.has(seq) {
+			if seq := keys.SeqOf(w.it.Key()); w.seqs.has(seq) {
 				w.referenced[(seq-w.seqs.lo)/64] |= 1 << ((seq - w.seqs.lo) % 64)
 			}
 		}
@@ -241,12 +246,12 @@ func (w *window) sweep(r seqRange) error {
 	w.bound(r)
 	var key []byte
 	seek := func(seq store.Seq) bool {
-		key = seqKey(key[:0], kindMessage, r.id, w.nextUnmarked(seq))
+		key = keys.Seq(key[:0], keys.KindMessage, r.id, w.nextUnmarked(seq))
 		return w.it.SeekGE(key)
 	}
 	inRun := false
 	for ok := seek(r.lo); ok; {
-		switch seq := seqOf(w.it.Key()); {
+		switch seq := keys.SeqOf(w.it.Key()); {
 		case seq >= w.seqs.hi:
 			w.next = min(w.next, seq)
 			return nil
@@ -269,15 +274,15 @@ func (w *window) sweep(r seqRange) error {
 // size estimates the bytes that the message at the iterator takes, including a separate body.
 func (w *window) size() int64 {
 	rec, _ := w.it.ValueAndErr() // a message that cannot be read is garbage all the same
-	_, _, props, content, inline, _ := decodeFront(rec)
-	return int64(len(rec)-len(inline)) + int64(min(props+content, math.MaxUint32))
+	p, _ := record.DecodePrefix(rec)
+	return int64(len(rec)-len(p.Rest)) + int64(min(p.BodySize(), math.MaxUint32))
 }
 
 // deleteUnreferenced deletes the garbage of a window. The write is not synced: the pass after the
 // next open repeats whatever a crash undoes.
 func (s *Store) deleteUnreferenced(ctx context.Context, garbage []unreferenced) error {
-	s.putting.Lock()
-	defer s.putting.Unlock()
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
 	puts := s.puts
 	s.puts = nil
 	if len(garbage) == 0 {
@@ -289,7 +294,7 @@ func (s *Store) deleteUnreferenced(ctx context.Context, garbage []unreferenced) 
 		if d == nil { // dropped meanwhile
 			continue
 		}
-		if err := a.removeRun(&work{id: run.log, d: d}, run.seqs, puts[run.log]); err != nil {
+		if err := a.removeRun(&destWrite{id: run.log, d: d}, run.seqs, puts[run.log]); err != nil {
 			return errors.Join(err, a.b.Close())
 		}
 		bytes += run.bytes
@@ -297,18 +302,18 @@ func (s *Store) deleteUnreferenced(ctx context.Context, garbage []unreferenced) 
 	if err := s.applyInBackground(ctx, a.b); err != nil {
 		return err
 	}
-	s.tidier.deleted(bytes)
+	s.compactor.deleted(bytes)
 	return a.b.Close()
 }
 
 // removeRun removes messages that followed each other in a log. A long run gets a range tombstone,
 // unless a message may have been put between them since.
-func (a *applier) removeRun(w *work, seqs []store.Seq, put span) error {
-	if err := a.load(w.id, w.d); err != nil {
+func (a *applier) removeRun(w *destWrite, seqs []store.Seq, put span) error {
+	if err := a.loadSpans(w.id, w.d); err != nil {
 		return err
 	}
-	if lo, hi := seqs[0], seqs[len(seqs)-1]+1; len(seqs) >= fewSize && !put.meets(lo, hi) {
-		a.lay(w.id, w.d, lo, hi)
+	if lo, hi := seqs[0], seqs[len(seqs)-1]+1; len(seqs) >= maxPointDeletes && !put.overlaps(lo, hi) {
+		a.removeRange(w.id, w.d, lo, hi)
 		return nil
 	}
 	for _, seq := range seqs {
@@ -320,8 +325,8 @@ func (a *applier) removeRun(w *work, seqs []store.Seq, put span) error {
 }
 
 // noteReleased notes for the reclaimer that a subscription's references in a span are deleted.
-func (a *applier) noteReleased(w *work, lo, hi store.Seq) {
-	if w.role == subscription && lo < hi {
+func (a *applier) noteReleased(w *destWrite, lo, hi store.Seq) {
+	if w.role == record.RoleSubscription && lo < hi {
 		a.released = appendNear(a.released, span{lo, hi})
 	}
 }

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 	"hopwire/internal/store/storetest"
 	"hopwire/test/wait"
 )
@@ -16,7 +19,7 @@ import (
 // stopTidying stops the background work of a store, so that the test can do it step by step.
 func (s *Store) stopTidying(t *testing.T) {
 	t.Helper()
-	s.still()
+	s.stopBackground()
 	s.space.Halt()
 	if err := s.watch.Wait(); err != nil {
 		t.Fatal(err)
@@ -40,8 +43,8 @@ func (s *Store) reclaimAll(t *testing.T) {
 func (s *Store) seqsOf(t *testing.T, id store.DestID) (seqs []store.Seq) {
 	t.Helper()
 	for key := range s.keys(t) {
-		if key[0] == kindMessage && destOf([]byte(key)) == id {
-			seqs = append(seqs, seqOf([]byte(key)))
+		if strings.HasPrefix(key, string(keys.Dest(nil, keys.KindMessage, id))) {
+			seqs = append(seqs, keys.SeqOf([]byte(key)))
 		}
 	}
 	slices.Sort(seqs)
@@ -155,7 +158,7 @@ func TestAMessagePutAmongGarbageDuringAPassStays(t *testing.T) {
 	defer s.Close()
 	s.stopTidying(t)
 	ops := topicHeaders()
-	for i := range store.Seq(2 * fewSize) {
+	for i := range store.Seq(2 * maxPointDeletes) {
 		ops = append(ops, published(2+2*i, 10)...)
 	}
 	s.mustApply(t, ops...)
@@ -189,13 +192,13 @@ func TestReclaimingLeavesExactlyTheReferencedMessages(t *testing.T) {
 		references += s.checkReferences(t)
 		var needed []store.Seq
 		for id, d := range s.dests {
-			if d.role == subscription {
+			if d.role == record.RoleSubscription {
 				needed = append(needed, s.seqsOf(t, id)...)
 			}
 		}
 		for id, d := range s.dests {
 			for _, seq := range s.seqsOf(t, id) {
-				if d.role == log && !slices.Contains(needed, seq) {
+				if d.role == record.RoleLog && !slices.Contains(needed, seq) {
 					t.Fatalf("seed %d: message %d of log %d has no reference", seed, seq, id)
 				}
 			}

@@ -1,9 +1,7 @@
 package disk
 
 import (
-	"encoding/binary"
 	"errors"
-	"maps"
 	"math"
 	"slices"
 
@@ -11,30 +9,33 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 )
 
-// remove writes the tombstones of the messages that an Apply removed from a destination.
-func (a *applier) remove(w *work) error {
+// remove writes the tombstones for the messages that an Apply deleted from a destination.
+func (a *applier) remove(w *destWrite) error {
 	d := w.d
-	if w.role == log {
-		return a.removeBelow(w)
+	if w.role == record.RoleLog {
+		return a.removeBelowHead(w)
 	}
-	// The sequences of a subscription have holes: its head may rise far over few references.
-	d.gone += len(w.deleted)
-	risen := w.head >= d.laid+rangeSize && (w.role != subscription || d.gone >= rangeSize)
+	// A subscription's sequences are sparse: its head can advance far over few references.
+	d.refsDeleted += len(w.deleted)
+	risen := w.head >= d.deletedBelow+minTombstoneRange && (w.role != record.RoleSubscription ||
+		d.refsDeleted >= minTombstoneRange)
 	if len(w.deleted) == 0 && !risen {
 		return nil
 	}
-	if err := a.load(w.id, d); err != nil {
+	if err := a.loadSpans(w.id, d); err != nil {
 		return err
 	}
 	if risen {
-		a.lay(w.id, d, d.laid, w.head)
+		a.removeRange(w.id, d, d.deletedBelow, w.head)
 		d.raise(w.head)
 	}
 	slices.Sort(w.deleted)
 	seqs := slices.Compact(w.deleted)
-	first, _ := slices.BinarySearch(seqs, d.laid)
+	first, _ := slices.BinarySearch(seqs, d.deletedBelow)
 	seqs = seqs[first:]
 	for len(seqs) > 0 {
 		n := 1
@@ -43,9 +44,9 @@ func (a *applier) remove(w *work) error {
 		}
 		row := seqs[:n]
 		seqs = seqs[n:]
-		// A range laid now covers the whole row: its own tombstones are not needed.
+		// A range tombstone written now covers this whole row, so it needs no point deletes.
 		if lo, hi := d.removed(row[0], row[n-1]+1); lo < hi {
-			a.lay(w.id, d, lo, hi)
+			a.removeRange(w.id, d, lo, hi)
 			continue
 		}
 		for _, seq := range row {
@@ -57,21 +58,21 @@ func (a *applier) remove(w *work) error {
 	return nil
 }
 
-// removeBelow removes what a log has below its head, now and then: while it waits it cannot be
-// seen, and takes less than the space of rangeSize small, or apartSize large, messages.
-func (a *applier) removeBelow(w *work) error {
+// removeBelowHead deletes the messages below a topic log's head, in batches. Until then they are
+// invisible, and amount to fewer than minTombstoneRange small or minLargeRange large messages.
+func (a *applier) removeBelowHead(w *destWrite) error {
 	d := w.d
-	if w.head < d.laid+apartSize {
+	if w.head < d.deletedBelow+minLargeRange {
 		return nil
 	}
-	if err := a.load(w.id, d); err != nil {
+	if err := a.loadSpans(w.id, d); err != nil {
 		return err
 	}
-	if w.head < d.laid+rangeSize && !d.bodies.meets(d.laid, w.head) &&
-		!d.pieces.meets(d.laid, w.head) {
+	if w.head < d.deletedBelow+minTombstoneRange && !d.bodies.overlaps(d.deletedBelow, w.head) &&
+		!d.pieces.overlaps(d.deletedBelow, w.head) {
 		return nil
 	}
-	seqs, few, err := a.below(w)
+	seqs, few, err := a.belowHead(w)
 	if err != nil {
 		return err
 	}
@@ -82,50 +83,52 @@ func (a *applier) removeBelow(w *work) error {
 			}
 		}
 	} else {
-		a.lay(w.id, d, d.laid, w.head)
+		a.removeRange(w.id, d, d.deletedBelow, w.head)
 	}
 	d.raise(w.head)
 	return nil
 }
 
-// below gives the messages of a log that are to be removed, if they are few: since one counter
-// serves all topics, they may be, and a range tombstone is no cheaper than some of the others.
-func (a *applier) below(w *work) (seqs []store.Seq, few bool, err error) {
+// belowHead returns the messages below a topic log's head, if there are few. That is common,
+// because all topics share one sequence counter, and a few point deletes are cheaper than a range
+// tombstone.
+func (a *applier) belowHead(w *destWrite) (seqs []store.Seq, few bool, err error) {
 	for _, seq := range w.logged {
 		if seq < w.head {
 			seqs = append(seqs, seq)
 		}
 	}
 	it, err := a.s.db.NewIter(&pebble.IterOptions{
-		LowerBound: seqKey(nil, kindMessage, w.id, w.d.laid),
-		UpperBound: seqKey(nil, kindMessage, w.id, w.head)})
+		LowerBound: keys.Seq(nil, keys.KindMessage, w.id, w.d.deletedBelow),
+		UpperBound: keys.Seq(nil, keys.KindMessage, w.id, w.head)})
 	if err != nil {
 		return nil, false, a.s.readError(err)
 	}
-	for ok := len(seqs) < fewSize && it.First(); ok && len(seqs) < fewSize; ok = it.Next() {
-		seqs = append(seqs, seqOf(it.Key()))
+	for ok := len(seqs) < maxPointDeletes && it.First(); ok &&
+		len(seqs) < maxPointDeletes; ok = it.Next() {
+		seqs = append(seqs, keys.SeqOf(it.Key()))
 	}
 	err = it.Close()
 	switch {
-	case pebble.IsCorruptionError(err): // whatever there is
+	case pebble.IsCorruptionError(err): // they cannot be listed: delete by range
 		return nil, false, nil
 	case err != nil:
 		return nil, false, a.s.readError(err)
 	}
-	return seqs, len(seqs) < fewSize, nil
+	return seqs, len(seqs) < maxPointDeletes, nil
 }
 
-// removeOne removes all that is kept of a message.
-func (a *applier) removeOne(w *work, seq store.Seq) error {
+// removeOne deletes all records of a message.
+func (a *applier) removeOne(w *destWrite, seq store.Seq) error {
 	d := w.d
-	a.key = seqKey(a.key[:0], kindMessage, w.id, seq)
+	a.key = keys.Seq(a.key[:0], keys.KindMessage, w.id, seq)
 	a.delete(a.key)
 	if d.bodies.has(seq) {
-		a.key[0] = kindBody
+		a.key[0] = keys.KindBody
 		a.delete(a.key)
 	}
-	if d.facts.has(seq) {
-		a.key[0] = kindFacts
+	if d.redeliveries.has(seq) {
+		a.key[0] = keys.KindRedelivery
 		a.delete(a.key)
 	}
 	if d.pieces.has(seq) {
@@ -134,229 +137,158 @@ func (a *applier) removeOne(w *work, seq store.Seq) error {
 	return nil
 }
 
-// lay lays a range tombstone over all that is kept of the messages in [lo, hi).
-func (a *applier) lay(id store.DestID, d *dest, lo, hi store.Seq) {
-	a.key, a.stop = seqKey(a.key[:0], kindMessage, id, lo), seqKey(a.stop[:0], kindMessage, id, hi)
+// removeRange writes range tombstones over all records of the messages in [lo, hi).
+func (a *applier) removeRange(id store.DestID, d *destState, lo, hi store.Seq) {
+	a.key, a.stop = keys.Seq(a.key[:0], keys.KindMessage, id, lo), keys.Seq(a.stop[:0],
+		keys.KindMessage, id, hi)
 	a.rangeDelete(a.key, a.stop)
-	if d.bodies.meets(lo, hi) {
-		a.key[0], a.stop[0] = kindBody, kindBody
+	if d.bodies.overlaps(lo, hi) {
+		a.key[0], a.stop[0] = keys.KindBody, keys.KindBody
 		a.rangeDelete(a.key, a.stop)
 	}
-	if d.facts.meets(lo, hi) {
-		a.key[0], a.stop[0] = kindFacts, kindFacts
+	if d.redeliveries.overlaps(lo, hi) {
+		a.key[0], a.stop[0] = keys.KindRedelivery, keys.KindRedelivery
 		a.rangeDelete(a.key, a.stop)
 	}
-	if d.pieces.meets(lo, hi) {
-		for _, kind := range []byte{kindCount, kindPiece} {
+	if d.pieces.overlaps(lo, hi) {
+		for _, kind := range []byte{keys.KindPieceCount, keys.KindPiece} {
 			a.key[0], a.stop[0] = kind, kind
 			a.rangeDelete(a.key, a.stop)
 		}
 	}
 }
 
-// load finds out which messages of a destination, known since the open, may have a body or facts
-// of their own. Six seeks, once.
-func (a *applier) load(id store.DestID, d *dest) error {
+// loadSpans finds out which messages from before Open may have a separate body, pieces or a
+// redelivery record. It costs six seeks, once per destination.
+func (a *applier) loadSpans(id store.DestID, d *destState) error {
 	if d.loaded {
 		return nil
 	}
-	bodies, err := a.s.spanOf(kindBody, id, d.laid)
+	bodies, err := a.s.spanOf(keys.KindBody, id, d.deletedBelow)
 	if err != nil {
 		return err
 	}
-	facts, err := a.s.spanOf(kindFacts, id, d.laid)
+	redeliveries, err := a.s.spanOf(keys.KindRedelivery, id, d.deletedBelow)
 	if err != nil {
 		return err
 	}
 	var pieces span
 	if a.mayHavePieces() {
-		if pieces, err = a.s.spanOf(kindCount, id, d.laid); err != nil {
+		if pieces, err = a.s.spanOf(keys.KindPieceCount, id, d.deletedBelow); err != nil {
 			return err
 		}
 	}
 	a.s.mu.Lock()
 	defer a.s.mu.Unlock()
 	d.bodies.join(bodies)
-	d.facts.join(facts)
+	d.redeliveries.join(redeliveries)
 	d.pieces.join(pieces)
 	d.loaded = true
 	return nil
 }
 
-// spanOf gives the span of the sequences, from a first on, that have a record of a kind.
+// spanOf returns the span of the sequences, starting at from, that have a record of this kind.
 func (s *Store) spanOf(kind byte, id store.DestID, from store.Seq) (p span, err error) {
 	it, err := s.db.NewIter(&pebble.IterOptions{
-		LowerBound: seqKey(nil, kind, id, from), UpperBound: destKey(nil, kind, id+1)})
+		LowerBound: keys.Seq(nil, kind, id, from), UpperBound: keys.Dest(nil, kind, id+1)})
 	if err != nil {
 		return p, s.readError(err)
 	}
 	if it.First() {
-		p.add(seqOf(it.Key()))
+		p.add(keys.SeqOf(it.Key()))
 	}
-	err = it.Error() // which the next step would forget
+	err = it.Error() // the next seek would clear it
 	if it.Last() {
-		p.add(seqOf(it.Key()))
+		p.add(keys.SeqOf(it.Key()))
 	}
 	err = errors.Join(err, it.Close())
 	switch {
 	case pebble.IsCorruptionError(err):
-		return span{from, math.MaxUint64}, nil // any may have one
+		return span{from, math.MaxUint64}, nil // any sequence may have one
 	case err != nil:
 		return p, s.readError(err)
 	}
 	return p, nil
 }
 
-// drop removes a destination with all that it has. Its expirations cannot be named by a range;
-// they are found as orphans later.
+// drop deletes a destination with all its records. Its expiry keys do not form a range, so they are
+// deleted later as orphans.
 func (a *applier) drop(id store.DestID) error {
-	w := a.of(id)
+	w := a.writeFor(id)
 	w.dropped, w.header, w.deleted = true, false, nil
 	a.noteReleased(w, w.d.head, max(w.d.reserved, w.reserved))
 	a.removed += max(1, w.d.bytes)
-	a.s.tidier.live.Add(-w.d.bytes)
+	a.s.compactor.live.Add(-w.d.bytes)
 	bytes := w.d.bytes
 	w.d.bytes = 0
-	if w.role == prepared {
+	if w.role == record.RolePrepared {
 		return a.dropPrepared(w, bytes)
 	}
-	kinds := []byte{kindMessage, kindBody, kindFacts, kindReceipt, kindMark, kindNumbers}
+	kinds := []byte{keys.KindMessage, keys.KindBody, keys.KindRedelivery, keys.KindDedup,
+		keys.KindDedupLow, keys.KindWindow}
 	if a.mayHavePieces() {
-		kinds = append(kinds, kindCount, kindPiece)
+		kinds = append(kinds, keys.KindPieceCount, keys.KindPiece)
 	}
 	for _, kind := range kinds {
-		a.key, a.stop = destKey(a.key[:0], kind, id), destKey(a.stop[:0], kind, id+1)
+		a.key, a.stop = keys.Dest(a.key[:0], kind, id), keys.Dest(a.stop[:0], kind, id+1)
 		a.rangeDelete(a.key, a.stop)
 	}
-	a.delete(destKey(a.key[:0], kindHeader, id))
-	a.dropTerms(w)
+	a.delete(keys.Dest(a.key[:0], keys.KindHeader, id))
+	a.dropDefinition(w)
 	return nil
 }
 
-// sweepOrphans removes expirations of destinations that are no more.
-func (a *applier) sweepOrphans() {
-	a.s.mu.RLock()
-	for r := range a.s.orphans {
-		a.swept = append(a.swept, r)
-	}
-	a.s.mu.RUnlock()
-	for _, r := range a.swept {
-		a.key = expiryKey(a.key[:0], r)
-		a.delete(a.key)
-	}
+// deletedRange is a range of messages that an Apply deletes, including those that the same Apply
+// put earlier.
+type deletedRange struct {
+	dest     store.DestID
+	from, to store.Seq
+	before   uint32 // the number of operations that precede it in the pebble batch
 }
 
-// receiptsOf gives what is remembered of a peer's receipts, reading it at the first time.
-func (a *applier) receiptsOf(w *work, peer message.BrokerID) (*receipts, error) {
-	if p := w.d.peers[peer]; p != nil {
-		return p, nil
-	}
-	low, err := a.s.mark(a.s.db, w.id, peer)
-	blind := pebble.IsCorruptionError(err)
-	if err != nil && !blind {
-		return nil, err
-	}
-	p := &receipts{low: low, next: low}
-	it, err := a.s.db.NewIter(receiptBounds(w.id, peer, low))
-	if err != nil {
-		return nil, a.s.readError(err)
-	}
-	if it.Last() {
-		key := it.Key()
-		p.next = binary.BigEndian.Uint64(key[len(key)-8:]) + 1
-	}
-	err = it.Close()
-	p.base = max(1, p.next)
-	if p.blind = blind || pebble.IsCorruptionError(err); err != nil && !p.blind {
-		return nil, a.s.readError(err)
-	}
-	if w.d.peers == nil {
-		w.d.peers = map[message.BrokerID]*receipts{}
-	}
-	w.d.peers[peer] = p
-	return p, nil
+func (c deletedRange) has(r store.ExpiredRef) bool {
+	return r.Dest == c.dest && r.Seq >= c.from && r.Seq < c.to
 }
 
-func (a *applier) putReceipt(op *store.Op) error {
-	w := a.of(op.Dest)
-	p, err := a.receiptsOf(w, op.Peer)
-	if err != nil {
-		return err
-	}
-	if !p.take(op.Receipt.N) && !p.blind {
+// deleteRange removes messages, readable or not.
+func (a *applier) deleteRange(op *store.Op) error {
+	w := a.writeFor(op.Dest)
+	if w.role == record.RoleLog || w.role == record.RolePrepared {
 		return message.Errorf(message.Internal,
-			"store: duplicate-detection record %d of destination %d and peer %s was already written or"+
-				" deleted",
-			op.Receipt.N, op.Dest, op.Peer)
+			"store: messages of topic log or prepared transaction %d cannot be deleted"+
+				" individually", op.Dest)
 	}
-	a.key = receiptKey(a.key[:0], op.Dest, op.Peer, op.Receipt.N)
-	a.set(a.key, op.Receipt.Key[:])
-	return nil
-}
-
-// take reports whether a number may be put, and notes that it is.
-func (p *receipts) take(n uint64) bool {
-	if _, put := p.put[n]; put || n < p.base {
-		return false
-	}
-	p.next = max(p.next, n+1)
-	if n == p.base {
-		p.raise(n + 1)
-		return true
-	}
-	if p.put == nil {
-		p.put = map[uint64]struct{}{}
-	}
-	p.put[n] = struct{}{}
-	return true
-}
-
-// raise lets no number below one come any more.
-func (p *receipts) raise(n uint64) {
-	if n > p.base+1 {
-		maps.DeleteFunc(p.put, func(put uint64, _ struct{}) bool { return put < n })
-	}
-	for p.base = max(p.base, n); ; p.base++ {
-		if _, put := p.put[p.base]; !put {
-			return
-		}
-		delete(p.put, p.base)
-	}
-}
-
-// noteDrop raises a peer's mark; it is written once for all drops of an Apply.
-func (a *applier) noteDrop(op *store.Op) error {
-	w := a.of(op.Dest)
-	p, err := a.receiptsOf(w, op.Peer)
-	if err != nil {
-		return err
-	}
-	low := op.Receipt.N
-	if !p.blind {
-		low = min(low, p.next)
-	}
-	if low <= p.low {
+	if op.Seq >= op.To {
 		return nil
 	}
-	p.low = low
-	p.raise(low)
-	if !slices.Contains(w.drops, op.Peer) {
-		w.drops = append(w.drops, op.Peer)
+	if err := a.loadSpans(w.id, w.d); err != nil {
+		return err
 	}
+	a.removeRange(w.id, w.d, op.Seq, op.To)
+	a.noteReleased(w, op.Seq, op.To)
+	a.ranges = append(a.ranges, deletedRange{op.Dest, op.Seq, op.To, a.b.Count()})
 	return nil
 }
 
-func (a *applier) dropReceipts(w *work) {
-	for _, peer := range w.drops {
-		p := w.d.peers[peer]
-		a.key = peerKey(a.key[:0], kindMark, w.id, peer)
-		a.value = binary.AppendUvarint(a.value[:0], p.low)
-		a.set(a.key, a.value)
-		if p.low-p.laid >= rangeSize {
-			a.key = receiptKey(a.key[:0], w.id, peer, p.laid)
-			a.stop = receiptKey(a.stop[:0], w.id, peer, p.low)
-			a.rangeDelete(a.key, a.stop)
-			p.laid = p.low
-		}
+// minTombstoneBytes is the size from which a branch is worth a range tombstone, which frees tables
+// without a compaction.
+const minTombstoneBytes = 1 << 20
+
+// dropPrepared deletes a branch. A small one is deleted key by key, because branches are frequent
+// and every read has to go through all range tombstones of the memtable.
+func (a *applier) dropPrepared(w *destWrite, bytes int64) error {
+	if err := a.loadSpans(w.id, w.d); err != nil {
+		return err
 	}
+	if w.reserved <= maxPointDeletes && bytes < minTombstoneBytes {
+		for seq := store.Seq(1); seq < w.reserved; seq++ {
+			if err := a.removeOne(w, seq); err != nil {
+				return err
+			}
+		}
+	} else {
+		a.removeRange(w.id, w.d, 1, w.reserved)
+	}
+	a.delete(keys.Dest(a.key[:0], keys.KindHeader, w.id))
+	return nil
 }

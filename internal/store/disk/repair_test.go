@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
 )
 
@@ -224,7 +225,7 @@ func TestARepairKeepsWhatCanBeRead(t *testing.T) {
 			at = (float64(i-all) + 0.5) / finer / 4
 		}
 		to := copyOf(t, dir, at)
-		got, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: to, Metas: repairMetas})
+		got, err := repair.Run(t.Context(), repair.Options{Dir: to, Metas: repairMetas})
 		if err != nil {
 			t.Fatal(i, err)
 		}
@@ -241,7 +242,7 @@ func TestARepairKeepsWhatCanBeRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		compareRepaired(t, fmt.Sprintf("place %d: ", i), before, after, got, lost)
-		again, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: to, Metas: repairMetas})
+		again, err := repair.Run(t.Context(), repair.Options{Dir: to, Metas: repairMetas})
 		if err != nil || again.Kept != "" {
 			t.Errorf("a second repair: %+v %v", again, err)
 		}
@@ -268,13 +269,13 @@ func TestARepairTakesANameThatIsFree(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: to, Metas: repairMetas})
+	got, err := repair.Run(t.Context(), repair.Options{Dir: to, Metas: repairMetas})
 	if err != nil || !strings.HasSuffix(got.Kept, "-2") {
 		t.Errorf("what was there is in %q: %v", got.Kept, err)
 	}
 }
 
-func compareRepaired(t *testing.T, at string, before, after *contents, told *disk.Repaired,
+func compareRepaired(t *testing.T, at string, before, after *contents, report *repair.Report,
 	lost map[string]int,
 ) {
 	t.Helper()
@@ -309,7 +310,7 @@ func compareRepaired(t *testing.T, at string, before, after *contents, told *dis
 			t.Errorf("%sof %d %d are lost by one block", at, id, missing)
 		}
 		made := is.Reserved != was.Reserved
-		for _, d := range told.Destinations {
+		for _, d := range report.Destinations {
 			if d.Header.ID == id && id != 2 && (d.Copied != int64(n) || d.Lost != int64(missing) &&
 				!made) {
 				t.Errorf("%sof %s %d are copied and %d lost, told as %d and %d", at, d.Name(), n, missing,
@@ -338,7 +339,7 @@ func compareRepaired(t *testing.T, at string, before, after *contents, told *dis
 		}
 		compareReceipts(t, at, before.receipts[id], after.receipts[id], lost)
 	}
-	compareOthers(t, at, before, after, told, lost)
+	compareOthers(t, at, before, after, report, lost)
 }
 
 // acknowledged gives a branch as it was but for what of its acknowledged messages is not there.
@@ -354,7 +355,7 @@ func acknowledged(was *store.Prepared, after *contents) *store.Prepared {
 }
 
 // compareOthers compares expirations and facts.
-func compareOthers(t *testing.T, at string, before, after *contents, told *disk.Repaired,
+func compareOthers(t *testing.T, at string, before, after *contents, report *repair.Report,
 	lost map[string]int,
 ) {
 	t.Helper()
@@ -370,7 +371,7 @@ func compareOthers(t *testing.T, at string, before, after *contents, told *disk.
 	}
 	if !maps.Equal(before.metas, after.metas) {
 		lost["metas"]++
-		if len(told.Others) == 0 {
+		if len(report.Others) == 0 {
 			t.Errorf("%sthe facts %v became %v, untold", at, before.metas, after.metas)
 		}
 	}
@@ -408,7 +409,7 @@ func TestARepairFindsWhatLiesBesideDamage(t *testing.T) {
 			continue
 		}
 		to := copyOf(t, f.dir, (float64(i)+0.5)/50)
-		r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: to})
+		r, err := repair.Run(t.Context(), repair.Options{Dir: to})
 		if err != nil {
 			t.Fatal(err)
 		}

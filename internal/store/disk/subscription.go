@@ -3,99 +3,166 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
 )
 
-// terms are what a subscription has in all its headers. They may be long, so they have a record of
-// their own, which is written with the first header: nearly every batch writes a header again.
-type terms struct {
-	destination  message.Destination
-	subscription store.Subscription
-}
-
-// termsOf gives the terms in a header, nil of what is no subscription.
-func termsOf(h *store.Header) *terms {
-	if h.Subscription == nil {
-		return nil
-	}
-	return &terms{h.Destination, *h.Subscription}
-}
-
-// has reports whether a header says the same; nil are the terms of what is no subscription.
-func (t *terms) has(h *store.Header) bool {
-	if t == nil || h.Subscription == nil {
-		return t == nil && h.Subscription == nil
-	}
-	return t.destination == h.Destination && t.subscription == *h.Subscription
-}
-
-// putTerms writes the terms with the first header of a subscription, and holds the others to them.
-func (a *applier) putTerms(w *work, h *store.Header) error {
+// putDefinition writes the definition with a subscription's first header, and checks that later
+// headers do not change it.
+func (a *applier) putDefinition(w *destWrite, h *store.Header) error {
 	if w.header {
-		if !w.terms.has(h) {
+		if !w.definition.Matches(h) {
 			return message.Errorf(message.Internal,
 				"store: a header of destination %d changes the definition of its subscription", h.ID)
 		}
 		return nil
 	}
-	if w.terms = termsOf(h); w.terms == nil {
+	if w.definition = record.DefinitionOf(h); w.definition == nil {
 		return nil
 	}
-	a.key = destKey(a.key[:0], kindTerms, h.ID)
-	a.value = appendTerms(a.value[:0], w.terms)
+	a.key = keys.Dest(a.key[:0], keys.KindDefinition, h.ID)
+	a.value = record.AppendDefinition(a.value[:0], w.definition)
 	a.set(a.key, a.value)
 	return nil
 }
 
-// dropTerms removes the record of the terms.
-func (a *applier) dropTerms(w *work) {
-	if w.terms != nil {
-		a.delete(destKey(a.key[:0], kindTerms, w.id))
-		w.terms = nil
+// dropDefinition deletes the record of a subscription's definition.
+func (a *applier) dropDefinition(w *destWrite) {
+	if w.definition != nil {
+		a.delete(keys.Dest(a.key[:0], keys.KindDefinition, w.id))
+		w.definition = nil
 	}
 }
 
-var errNoTerms = errors.New("it is missing")
+var errNoDefinition = errors.New("it is missing")
 
-// joinTerms completes the header of a subscription.
-func (s *Store) joinTerms(from pebble.Reader, h *store.Header) error {
+// loadDefinition completes a subscription's header. It does nothing for other headers.
+func (s *Store) loadDefinition(from pebble.Reader, h *store.Header) error {
 	if h.Subscription == nil {
 		return nil
 	}
-	rec, err := s.get(from, destKey(nil, kindTerms, h.ID))
+	rec, err := s.get(from, keys.Dest(nil, keys.KindDefinition, h.ID))
 	if err != nil {
 		return err
 	}
-	t, err := decodeTerms(rec)
+	t, err := record.DecodeDefinition(rec)
 	if rec == nil {
-		err = errNoTerms
+		err = errNoDefinition
 	}
 	if err != nil {
 		return s.corrupt(fmt.Sprintf("the definition of subscription %d", h.ID), err)
 	}
-	h.Destination, *h.Subscription = t.destination, t.subscription
+	h.Destination, *h.Subscription = t.Destination, t.Subscription
 	return nil
 }
 
-// A record of terms is version, destination, ClientID, Name, Selector and NoLocal.
-func appendTerms(b []byte, t *terms) []byte {
-	s := &t.subscription
-	b = appendDestination(append(b, recordVersion), t.destination)
-	b = appendText(appendText(appendText(b, s.ClientID), s.Name), s.Selector)
-	return append(b, boolByte(s.NoLocal))
+// logIter iterates over a topic log while a page of a subscription is read.
+type logIter struct {
+	source store.DestID
+	*pebble.Iterator
 }
 
-func decodeTerms(rec []byte) (t terms, err error) {
-	if len(rec) == 0 || rec[0] != recordVersion {
-		return t, errVersion(rec, recordVersion)
+// maxLogIters bounds the number of log iterators of one page.
+const maxLogIters = 64
+
+// resolve returns the message that a reference points to. Calls are in ascending order, so the log
+// iterators advance in step with the references.
+func (p *pager) resolve(seq store.Seq, ref []byte) (m *message.Message, damage, err error) {
+	source, damage := record.DecodeReference(ref)
+	if damage != nil {
+		return nil, p.damaged(p.r.Dest, seq, damage), nil
 	}
-	r := reader{s: string(rec[1:])}
-	t.destination = r.destination()
-	t.subscription = store.Subscription{ClientID: r.text(), Name: r.text(), Selector: r.text(),
-		NoLocal: r.bool()}
-	return t, r.end()
+	rec, err := p.logRecord(source, seq)
+	switch {
+	case err != nil && pebble.IsCorruptionError(err):
+		return nil, p.damaged(source, seq, err), nil
+	case err != nil:
+		return nil, nil, err
+	}
+	if rec == nil {
+		return nil, message.Errorf(message.Corrupt,
+			"store %s: reference %d of destination %d points to a message that destination %d does not have",
+			p.s.opts.Dir, seq, p.r.Dest, source), nil
+	}
+	return p.message(source, seq, rec)
+}
+
+// logRecord returns a topic log's record at seq, or nil if there is none. The result is valid until
+// the next call. It tries the log's next record before it seeks, because most subscriptions take
+// most messages.
+func (p *pager) logRecord(source store.DestID, seq store.Seq) ([]byte, error) {
+	p.key = keys.Seq(p.key[:0], keys.KindMessage, source, seq)
+	it, err := p.logIterator(source)
+	switch {
+	case err != nil:
+		return nil, err
+	case it == nil:
+		return p.s.get(p.snap, p.key)
+	}
+	if !it.Valid() || !it.Next() || keys.SeqOf(it.Key()) < seq {
+		it.SeekGE(p.key)
+	}
+	if !it.Valid() || keys.SeqOf(it.Key()) != seq {
+		if err := it.Error(); err != nil {
+			p.dropLogIter(source)
+			return nil, p.s.readError(err)
+		}
+		return nil, nil
+	}
+	rec, err := it.ValueAndErr()
+	if err != nil {
+		return nil, p.s.readError(err)
+	}
+	return rec, nil
+}
+
+// dropLogIter closes a log iterator that has met damage. The next reference opens a new one.
+func (p *pager) dropLogIter(source store.DestID) {
+	p.logs = slices.DeleteFunc(p.logs, func(l logIter) bool {
+		if l.source == source {
+			_ = l.Close() // the caller has its error
+		}
+		return l.source == source
+	})
+}
+
+// logIterator returns the iterator of a topic log, opening it at p.key if necessary. It returns nil
+// if the page already has maxLogIters.
+func (p *pager) logIterator(source store.DestID) (*pebble.Iterator, error) {
+	for _, l := range p.logs {
+		if l.source == source {
+			return l.Iterator, nil
+		}
+	}
+	if len(p.logs) == maxLogIters {
+		return nil, nil
+	}
+	it, err := p.snap.NewIter(&pebble.IterOptions{LowerBound: p.key,
+		UpperBound: keys.Seq(nil, keys.KindMessage, source, p.r.To)})
+	if err != nil {
+		return nil, p.s.readError(err)
+	}
+	p.logs = append(p.logs, logIter{source, it})
+	return it, nil
+}
+
+// startAtHead starts a page of a topic log at the head that the snapshot has. Messages below the
+// head are deleted lazily and may still exist.
+func (p *pager) startAtHead() error {
+	rec, err := p.s.get(p.snap, keys.Dest(nil, keys.KindHeader, p.r.Dest))
+	if err != nil || rec == nil {
+		return err
+	}
+	h, err := record.DecodeHeader(p.r.Dest, rec)
+	if err != nil {
+		return p.s.corrupt(fmt.Sprintf("destination %d", p.r.Dest), err)
+	}
+	p.r.From = max(p.r.From, h.Head)
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
 )
 
 // TestALongSelectorIsWrittenOnce puts the header of a subscription again and again, as each batch
@@ -64,7 +65,7 @@ func TestASubscriptionWithoutItsTermsIsCorrupt(t *testing.T) {
 			{Kind: store.PutHeader, Header: h}}}}); err != nil {
 			t.Fatal(err)
 		}
-		key := destKey(nil, kindTerms, 7)
+		key := keys.Dest(nil, keys.KindDefinition, 7)
 		err := s.db.Delete(key, pebble.Sync)
 		if c.rec != nil {
 			err = s.db.Set(key, c.rec, pebble.Sync)

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
 )
 
@@ -77,7 +78,7 @@ func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 	ops := 0
 	var mu sync.Mutex
 	random := rand.New(rand.NewPCG(1, 1))
-	o := disk.RepairOptions{Dir: dir, FS: errorfs.Wrap(mem, errorfs.InjectorFunc(
+	o := repair.Options{Dir: dir, FS: errorfs.Wrap(mem, errorfs.InjectorFunc(
 		func(op errorfs.Op) error {
 			if op.Kind.ReadOrWrite() != errorfs.OpIsWrite {
 				return nil
@@ -94,7 +95,7 @@ func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 			}
 			return nil
 		}))}
-	if r, err := disk.Repair(t.Context(), o); err != nil || r.Kept == "" {
+	if r, err := repair.Run(t.Context(), o); err != nil || r.Kept == "" {
 		t.Fatal(r, err)
 	}
 	clones = append(clones, mem.CrashClone(vfs.CrashCloneCfg{}))
@@ -130,7 +131,7 @@ func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 		for step := range 20 {
 			mem := clone(base)
 			n := 0
-			o := disk.RepairOptions{Dir: dir, FS: errorfs.Wrap(mem, errorfs.InjectorFunc(
+			o := repair.Options{Dir: dir, FS: errorfs.Wrap(mem, errorfs.InjectorFunc(
 				func(op errorfs.Op) error {
 					if op.Kind != kind || strings.Contains(op.Path, "db.new/") {
 						return nil
@@ -140,7 +141,7 @@ func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 					}
 					return nil
 				}))}
-			_, err := disk.Repair(t.Context(), o)
+			_, err := repair.Run(t.Context(), o)
 			if n <= step {
 				if err != nil || step < 3 {
 					t.Fatal(kind, step, n, err)
@@ -159,7 +160,7 @@ func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 				t.Fatalf("%v %d: %d read, %d counted; there is %s", kind, step, read, count, names)
 			}
 			o.FS = mem
-			if _, err := disk.Repair(t.Context(), o); err != nil {
+			if _, err := repair.Run(t.Context(), o); err != nil {
 				t.Fatal(err)
 			}
 			if read, count, _ := looked(t, mem); read != readable || count != int64(readable) {
@@ -173,9 +174,9 @@ func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 func TestARepairRefusesWhatItCannotDo(t *testing.T) {
 	mem, _ := small(t)
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 20, TotalBytes: 1 << 30})
-	o := disk.RepairOptions{Dir: dir, FS: mem}
+	o := repair.Options{Dir: dir, FS: mem}
 	before, _ := mem.List(dir)
-	_, err := disk.Repair(t.Context(), o)
+	_, err := repair.Run(t.Context(), o)
 	if message.KindOf(err) != message.Limit || !strings.Contains(err.Error(), "MiB are free") {
 		t.Error("without room:", err)
 	}
@@ -184,15 +185,15 @@ func TestARepairRefusesWhatItCannotDo(t *testing.T) {
 	}
 	f := newFolder(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
-	_, err = disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+	_, err = repair.Run(t.Context(), repair.Options{Dir: f.dir})
 	if message.KindOf(err) != message.Unavailable || !strings.Contains(err.Error(), "stop it first") {
 		t.Error("in use:", err)
 	}
 	f.close()
-	if r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir}); err != nil || r.Kept != "" {
+	if r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir}); err != nil || r.Kept != "" {
 		t.Error("undamaged:", r, err)
 	}
-	_, err = disk.Repair(t.Context(), disk.RepairOptions{Dir: t.TempDir()})
+	_, err = repair.Run(t.Context(), repair.Options{Dir: t.TempDir()})
 	if message.KindOf(err) != message.NotFound {
 		t.Error("none:", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 	"hopwire/test/need"
 )
 
@@ -52,7 +53,7 @@ func notShort(t *testing.T) {
 }
 
 // damaged copies a store, with bytes of a table turned, and repairs it.
-func damaged(t *testing.T, dir, table string, places ...int) (*disk.Repaired, *contents) {
+func damaged(t *testing.T, dir, table string, places ...int) (*repair.Report, *contents) {
 	t.Helper()
 	to := snapshot(t, dir)
 	change(t, filepath.Join(to, "db", table), func(b []byte) []byte {
@@ -61,7 +62,7 @@ func damaged(t *testing.T, dir, table string, places ...int) (*disk.Repaired, *c
 		}
 		return b
 	})
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: to, Metas: repairMetas})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: to, Metas: repairMetas})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,12 +191,12 @@ func TestARepairEndsDamageThatNothingReads(t *testing.T) {
 	f.apply([]store.Op{{Kind: store.DeleteRange, Dest: 1, Seq: from, To: to},
 		header(1, message.Queue, 3000, 2000-int(to-from))})
 	f.close()
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
 	if err != nil || r.Kept == "" || len(r.Destinations) != 1 || r.Destinations[0].Lost != 0 ||
 		r.Destinations[0].Copied != 2000-int64(to-from) {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	if r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir}); err != nil || r.Kept != "" {
+	if r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir}); err != nil || r.Kept != "" {
 		t.Errorf("again: %+v, %v", r, err)
 	}
 	f.open()
@@ -235,14 +236,14 @@ func TestARepairThatIsInterruptedEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var reads atomic.Int64
-	const soon, most = 60, 50
+	const soon, limit = 60, 50
 	fs := watched{vfs.Default, func() {
 		if reads.Add(1) == soon {
 			cancel()
 		}
 	}}
-	r, err := disk.Repair(ctx, disk.RepairOptions{Dir: dir, FS: fs})
-	if !errors.Is(err, context.Canceled) || reads.Load() > soon+most {
+	r, err := repair.Run(ctx, repair.Options{Dir: dir, FS: fs})
+	if !errors.Is(err, context.Canceled) || reads.Load() > soon+limit {
 		t.Errorf("%d reads, %v; %+v", reads.Load(), err, r)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "db.new")); !os.IsNotExist(err) {

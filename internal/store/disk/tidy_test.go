@@ -85,7 +85,7 @@ func TestWhatWasWrittenIsUsedAtOnce(t *testing.T) {
 func TestAStoreThatIsNearItsLimitIsNotFlushedAtEachLook(t *testing.T) {
 	need.Slow(t)
 	const live, size, each = 4000, 10_000, 100
-	looks := int64(rounds(1200, 200))
+	ticks := int64(rounds(1200, 200))
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, LimitBytes: live * size,
 		Poll: time.Hour, ReserveBytes: -1, MemTableBytes: 15 << 20})
 	if err != nil {
@@ -125,9 +125,9 @@ func TestAStoreThatIsNearItsLimitIsNotFlushedAtEachLook(t *testing.T) {
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &before)
 	was := s.db.Metrics()
 	reading := time.Duration(0)
-	for n := range looks {
+	for n := range ticks {
 		apply(each, 1000, each)
-		s.tidyUp(t.Context())
+		s.compactOrFlush(t.Context())
 		if n%10 == 0 {
 			began := time.Now()
 			if _, err := s.Page(store.PageRequest{Dest: 1, From: 1, To: 1 << 40, Count: 200}); err != nil {
@@ -145,9 +145,9 @@ func TestAStoreThatIsNearItsLimitIsNotFlushedAtEachLook(t *testing.T) {
 	t.Logf("%d flushes, %d MiB flushed, %d MiB compacted, %d tables, a page %v, CPU %v",
 		is.Flush.Count-was.Flush.Count, (total.TableBytesFlushed-old.TableBytesFlushed)>>20,
 		(total.TableBytesCompacted-old.TableBytesCompacted)>>20, total.TablesCount,
-		reading/time.Duration(looks/10), cpu(&after)-cpu(&before))
-	if n := is.Flush.Count - was.Flush.Count; n > looks/20 {
-		t.Errorf("%d flushes in %d looks", n, looks)
+		reading/time.Duration(ticks/10), cpu(&after)-cpu(&before))
+	if n := is.Flush.Count - was.Flush.Count; n > ticks/20 {
+		t.Errorf("%d flushes in %d looks", n, ticks)
 	}
 }
 
@@ -172,21 +172,21 @@ func fill(b []byte, seed byte) {
 }
 
 func TestACompactionWithoutRoomWaitsLongerEachTimeOrForAChange(t *testing.T) {
-	once := misfit{}.again(100, 10)
+	once := noSpaceBackoff{}.next(100, 10)
 	for _, c := range []struct {
-		last       misfit
+		last       noSpaceBackoff
 		looks      int
 		live, free int64
 		want       bool
 	}{
-		{misfit{}, 0, 100, 0, false},
-		{once, tidyLooks, 100, 10, true},
-		{once, 2 * tidyLooks, 100, 10, false},
-		{once.again(100, 10), 2 * tidyLooks, 100, 10, true},
+		{noSpaceBackoff{}, 0, 100, 0, false},
+		{once, maxWaitTicks, 100, 10, true},
+		{once, 2 * maxWaitTicks, 100, 10, false},
+		{once.next(100, 10), 2 * maxWaitTicks, 100, 10, true},
 		{once, 1, 70, 10, false},
 		{once, 1, 100, 30, false},
 	} {
-		if got := c.last.bars(c.looks, c.live, c.free); got != c.want {
+		if got := c.last.blocks(c.looks, c.live, c.free); got != c.want {
 			t.Errorf("%+v: barred is %v", c, got)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 )
 
 // badSector is a disk that fails every read of one byte of one file.
@@ -88,7 +89,7 @@ func TestAnUnreadableSectorOfATableStopsTheStoreAndIsLostInARepair(t *testing.T)
 	// A failed store keeps its lock until the process exits.
 	dir := snapshot(t, f.dir)
 	bad.path = filepath.Join(dir, "db", filepath.Base(bad.path))
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: dir, FS: bad})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: dir, FS: bad})
 	if err != nil || len(r.Destinations) != 1 {
 		t.Fatalf("%+v, %v", r, err)
 	}
@@ -116,7 +117,7 @@ func TestAnUnreadableSectorOfALogRefusesTheStartAndIsLostInARepair(t *testing.T)
 	bad := badSector{vfs.Default, inDB(t, f.dir, "*.log"), 50_000}
 	_, err := disk.Open(t.Context(), disk.Options{Dir: f.dir, NoWait: true, FS: bad})
 	namesFileAndRepair(t, err, bad.path)
-	r, err := disk.Repair(t.Context(), disk.RepairOptions{Dir: f.dir, FS: bad})
+	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir, FS: bad})
 	if err != nil || len(r.Destinations) != 1 {
 		t.Fatalf("%+v, %v", r, err)
 	}

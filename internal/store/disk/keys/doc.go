@@ -1,0 +1,19 @@
+// Package keys defines the keys of the disk store's records in pebble. Package record encodes most
+// of the values.
+//
+// A key starts with one byte for its kind. Numbers are 8 bytes, big-endian. dest and seq identify
+// a message. Only the records marked * are ever overwritten.
+//
+//	h dest          * header; a prepared branch's includes its acknowledgements and is written once
+//	s dest            definition of a subscription: destination, names, selector
+//	m dest seq        message, with its body if that is small; in a subscription, a reference
+//	b dest seq        body of a message that is larger than Options.InlineBytes
+//	p dest seq n      piece n (4 bytes) of a body that is larger than Options.PieceBytes
+//	c dest seq        number of pieces
+//	d dest seq      * redelivery count
+//	e time dest seq   expiration, in ms since the epoch; not for topic logs and prepared branches
+//	R dest peer n     dedup record
+//	q dest peer     * low-water mark, below which the peer's dedup records are dropped
+//	n dest producer * sequence window of a producer
+//	M name          * store metadata
+package keys

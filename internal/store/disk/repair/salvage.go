@@ -1,0 +1,431 @@
+package repair
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+	"hopwire/internal/store/disk/integrity"
+	"hopwire/internal/store/disk/keys"
+	"hopwire/internal/store/record"
+)
+
+// Pebble's iterators stop at damage, so a repair does not use them on the old database. It scans
+// the tables one by one and merges their intact blocks with the write-ahead logs. A lost block
+// therefore hides nothing else. But the records that it replaced or deleted reappear, which the
+// report says.
+
+// kinds lists all kinds of keys, in key order.
+var kinds = []byte{keys.KindMeta, keys.KindDedup, keys.KindBody, keys.KindPieceCount,
+	keys.KindRedelivery, keys.KindExpiry, keys.KindHeader,
+	keys.KindMessage, keys.KindWindow, keys.KindPiece, keys.KindDedupLow, keys.KindDefinition}
+
+// lostSpan is the key range of a lost block. newest is the highest pebble sequence number in its
+// table.
+type lostSpan struct {
+	integrity.Span
+	newest uint64
+}
+
+// lostTable is a table whose index or footer is damaged.
+type lostTable struct {
+	name   string
+	lo, hi []byte // its first and last key
+	bytes  int64  // in blocks that were not found
+	whole  bool   // all its records were found
+}
+
+const tableSuffix = ".sst"
+
+// scan finds the tables and write-ahead logs of the store and checks each. It reports whether
+// anything is damaged.
+func (r *repairer) scan() (damaged bool, err error) {
+	if r.salvager, err = integrity.NewSalvager(r.ctx); err != nil {
+		return false, r.error(err)
+	}
+	from, err := r.openOld()
+	if err != nil {
+		return false, err
+	}
+	if from == nil {
+		return true, r.scanUnlisted()
+	}
+	defer func() { err = errors.Join(err, from.Close()) }()
+	levels, err := from.SSTables()
+	if err != nil {
+		return false, r.error(err)
+	}
+	for _, t := range r.listedTables(levels) {
+		bad, err := r.scanTable(t)
+		if err != nil {
+			return false, r.error(err)
+		}
+		damaged = damaged || bad
+	}
+	r.logs = r.old.Logs()
+	if !damaged && len(r.report.Others) == 0 {
+		return r.hasDuplicateNames(from)
+	}
+	return true, nil
+}
+
+// scanUnlisted uses every table and log in the directory, because the manifest is unusable. These
+// may include obsolete tables, whose records can seem newer than they are: pebble zeroes the
+// sequence numbers in the lowest level.
+func (r *repairer) scanUnlisted() error {
+	r.unlisted = true
+	names, err := r.old.List(r.path(integrity.DB))
+	if err != nil {
+		return r.error(err)
+	}
+	slices.SortFunc(names, func(a, b string) int {
+		return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) // numerically
+	})
+	for _, name := range names {
+		path := r.fs.PathJoin(r.path(integrity.DB), name)
+		switch {
+		case strings.HasSuffix(name, ".log"):
+			r.logs = append(r.logs, path)
+		case strings.HasSuffix(name, tableSuffix):
+			if _, err := r.scanTable(integrity.Table{Path: path}); err != nil {
+				return r.error(err)
+			}
+		}
+	}
+	if len(r.tables)+len(r.logs) == 0 {
+		return message.Errorf(message.Corrupt, "store %s: it has no table and no write-ahead log, so"+
+			" nothing can be copied: restore the directory from a backup", r.o.Dir)
+	}
+	r.report.Others = append(r.report.Others, fmt.Sprintf("the manifest is incomplete, so all tables"+
+		" (%d) and write-ahead logs (%d) in the directory were used; consumed or removed messages may"+
+		" be delivered again", len(r.tables), len(r.logs)))
+	return nil
+}
+
+// scanTable checks a table, and hides its damaged blocks from later reads.
+func (r *repairer) scanTable(t integrity.Table) (damaged bool, err error) {
+	file, err := r.old.Open(t.Path)
+	if err != nil {
+		return false, err
+	}
+	bad, tailless, err := r.salvager.Check(r.ctx, file, t.Path)
+	switch {
+	case err != nil:
+	case tailless:
+		err = r.rebuildTail(t)
+	case bad:
+		err = r.hideDamagedBlocks(t)
+	}
+	if err == nil && t.Lo == nil {
+		t, err = r.salvager.Bounds(r.ctx, r.old, t.Path)
+	}
+	r.tables = append(r.tables, t)
+	return bad || tailless, err
+}
+
+// hideDamagedBlocks gives a table an index that omits its damaged blocks.
+func (r *repairer) hideDamagedBlocks(t integrity.Table) error {
+	file, err := r.old.Open(t.Path)
+	if err != nil {
+		return err
+	}
+	if t.Lo == nil { // its range is unknown
+		t.Lo, t.Hi, t.Newest = []byte{0}, []byte{0xff}, math.MaxUint64
+	}
+	tail, lost, err := r.salvager.Without(r.ctx, file, t.Lo, t.Hi)
+	if err != nil {
+		return err
+	}
+	r.old.ShowTail(t.Path, tail)
+	for _, span := range lost {
+		r.loseSpan(span, t.Newest)
+	}
+	return nil
+}
+
+// loseSpan records a range of lost keys, with the highest sequence number that they can have.
+func (r *repairer) loseSpan(span integrity.Span, newest uint64) {
+	r.lost = append(r.lost, lostSpan{span, newest})
+	slices.SortFunc(r.lost, func(a, b lostSpan) int { return bytes.Compare(a.Lo, b.Lo) })
+}
+
+// rebuildTail gives a table a new index and footer.
+func (r *repairer) rebuildTail(t integrity.Table) error {
+	data, err := integrity.Read(r.fs, t.Path)
+	if err != nil {
+		return err
+	}
+	tail, err := r.salvager.RebuildTail(r.ctx, data, t.Hi)
+	if err != nil {
+		return err
+	}
+	lost := lostTable{name: r.fs.PathBase(t.Path), lo: t.Lo, hi: t.Hi, bytes: tail.Lost,
+		whole: tail.Complete}
+	r.tailless = append(r.tailless, lost)
+	// any of its keys may be lost
+	if r.report.Cut = r.report.Cut || !lost.whole; !lost.whole && t.Lo != nil {
+		r.loseSpan(integrity.Span{Lo: t.Lo, Hi: append(bytes.Clone(t.Hi), 0)}, t.Newest)
+	}
+	r.old.ShowTail(t.Path, tail.Bytes)
+	return nil
+}
+
+// hasDuplicateNames reports whether two destinations have the same name.
+func (r *repairer) hasDuplicateNames(from pebble.Reader) (bool, error) {
+	headers, _, err := r.readHeaders(from)
+	return len(store.Older(maps.Values(headers))) > 0, err
+}
+
+// readHeaders reads all headers. Those with an undecodable record or definition are returned in
+// undecodable.
+func (r *repairer) readHeaders(from pebble.Reader) (headers map[store.DestID]store.Header,
+	undecodable []store.DestID, err error) {
+	headers = map[store.DestID]store.Header{}
+	it, err := from.NewIter(&pebble.IterOptions{LowerBound: []byte{keys.KindHeader},
+		UpperBound: []byte{keys.KindHeader + 1}})
+	if err != nil {
+		return nil, nil, err
+	}
+	for ok := it.First(); ok && err == nil; ok = it.Next() {
+		if len(it.Key()) != keys.DestSize {
+			continue
+		}
+		id := destOf(it.Key())
+		h, no := record.DecodeHeader(id, it.Value())
+		if no == nil {
+			no = r.store.LoadDefinition(from, &h)
+		}
+		switch {
+		case no == nil:
+			headers[id] = h
+		case message.KindOf(no) == message.Unavailable:
+			err = no
+		default:
+			undecodable = append(undecodable, id)
+		}
+	}
+	return headers, undecodable, errors.Join(err, it.Close())
+}
+
+// copy copies all records from intact blocks and logs, and then reads the headers.
+func (r *repairer) copy() error {
+	r.counts, r.stale = map[store.DestID]int64{}, map[store.DestID]bool{}
+	r.unsure, r.has = map[store.DestID]bool{}, map[byte]bool{}
+	r.unsureSeqs = map[store.DestID]spans{}
+	metas := map[string]bool{}
+	lost := sweep{rest: r.lost}
+	err := r.salvager.Merge(r.ctx, r.old, r.tables, r.logs, func(key, value []byte, seq uint64) error {
+		older := lost.at(key, seq)
+		r.has[key[0]] = true
+		switch {
+		case key[0] == keys.KindMessage && len(key) == keys.SeqSize:
+			r.counts[destOf(key)]++
+			if older {
+				r.unsure[destOf(key)] = true
+				r.unsureSeqs[destOf(key)] = r.unsureSeqs[destOf(key)].with(keys.SeqOf(key))
+			}
+		case key[0] == keys.KindHeader && len(key) == keys.DestSize:
+			r.stale[destOf(key)] = older || r.unlisted
+		case key[0] == keys.KindHeader, key[0] == keys.KindDefinition && len(key) != keys.DestSize:
+			return nil // a malformed key is dropped
+		case key[0] == keys.KindMeta:
+			metas[string(key)] = !older && !r.unlisted
+		}
+		return r.put(key, value)
+	})
+	if err != nil {
+		return err
+	}
+	for _, name := range r.o.Metas {
+		key := keys.Meta(name)
+		hidden := (&sweep{rest: r.lost}).at(key, 0)
+		if there, has := metas[string(key)]; !there && (hidden || has) {
+			r.report.Others = append(r.report.Others, "the metadata entry"+
+				" "+name+" is unreadable or out of date")
+		}
+	}
+	if err := r.write(1); err != nil {
+		return err
+	}
+	var undecodable []store.DestID
+	if r.headers, undecodable, err = r.readHeaders(r.to); err != nil {
+		return err
+	}
+	for _, id := range undecodable {
+		if err := r.b.Delete(keys.Dest(nil, keys.KindHeader, id), nil); err != nil {
+			return err
+		}
+	}
+	return r.write(1)
+}
+
+// spans is a set of sequences, as ascending ranges.
+type spans []span
+
+// span is the range of sequences [lo, hi).
+type span struct{ lo, hi store.Seq }
+
+// with adds a sequence that is higher than all in the set.
+func (s spans) with(seq store.Seq) spans {
+	if n := len(s); n > 0 && s[n-1].hi == seq {
+		s[n-1].hi = seq + 1
+		return s
+	}
+	return append(s, span{lo: seq, hi: seq + 1})
+}
+
+func (s spans) has(seq store.Seq) bool {
+	_, found := slices.BinarySearchFunc(s, seq, func(one span, seq store.Seq) int {
+		switch {
+		case one.hi <= seq:
+			return -1
+		case one.lo > seq:
+			return 1
+		}
+		return 0
+	})
+	return found
+}
+
+// sweep matches ascending keys against lost spans that are sorted by their first key.
+type sweep struct{ rest, open []lostSpan }
+
+// at reports whether a lost block may have held a newer record for a key.
+func (w *sweep) at(key []byte, seq uint64) (newer bool) {
+	for len(w.rest) > 0 && bytes.Compare(w.rest[0].Lo, key) <= 0 {
+		w.open = append(w.open, w.rest[0])
+		w.rest = w.rest[1:]
+	}
+	w.open = slices.DeleteFunc(w.open, func(s lostSpan) bool { return bytes.Compare(s.Hi, key) <= 0 })
+	return slices.ContainsFunc(w.open, func(s lostSpan) bool { return s.newest >= seq })
+}
+
+// mayHaveLost reports whether a record of one of the kinds may be lost. A lost span that merely
+// crosses a kind of which no record survives is assumed to have held none.
+func (r *repairer) mayHaveLost(kinds ...byte) bool {
+	return r.report.Cut || slices.ContainsFunc(kinds, func(kind byte) bool {
+		return slices.ContainsFunc(r.lost, func(s lostSpan) bool {
+			return s.Lo[0] == kind || s.Hi[0] == kind || s.Lo[0] < kind && kind < s.Hi[0] && r.has[kind]
+		})
+	})
+}
+
+// reportLostBlocks reports lost blocks, and tables with a damaged index or footer.
+func (r *repairer) reportLostBlocks() {
+	if r.unsureCopied > 0 {
+		r.report.Others = append(r.report.Others,
+			fmt.Sprintf("messages copied whose acknowledgements may"+
+				" have been in damaged blocks: %d; any that were already consumed will be delivered"+
+				" again", r.unsureCopied))
+	}
+	for _, t := range r.tailless {
+		what := "all of its blocks were found"
+		if !t.whole {
+			what = fmt.Sprintf("%d bytes of it could not be read", max(0, t.bytes))
+			if t.lo != nil {
+				what += "; its records are from " + r.describeKey(t.lo) + " to " + r.describeKey(t.hi)
+			}
+			what += ": some of these may be lost, and messages that they deleted may be delivered again"
+		}
+		r.report.Others = append(r.report.Others, fmt.Sprintf(
+			"%s/%s: its index or footer is damaged; %s", integrity.DB, t.name, what))
+	}
+}
+
+// describeKey says what a key belongs to, for the report.
+func (r *repairer) describeKey(key []byte) string {
+	what := map[byte]string{keys.KindMeta: "metadata",
+		keys.KindDedup: "peer duplicate-detection records of" +
+			" ", keys.KindDedupLow: "peer duplicate-detection records of ",
+		keys.KindExpiry: "expirations", keys.KindHeader: "the header of ", keys.KindWindow: "producer" +
+			" duplicate-detection records of ",
+		keys.KindDefinition: "the definition of "}[key[0]]
+	switch {
+	case key[0] == keys.KindMeta || key[0] == keys.KindExpiry:
+		return what
+	case what == "":
+		what = fmt.Sprintf("message %d of ", seqOfPrefix(key))
+	}
+	if h, known := r.headers[destOf(key)]; known {
+		return what + nameOf(&h)
+	}
+	return what + "a destination whose name is lost"
+}
+
+// destOf returns the destination of a key, which may be truncated.
+func destOf(key []byte) store.DestID {
+	var wide [8]byte
+	if len(key) > 0 {
+		copy(wide[:], key[1:])
+	}
+	return store.DestID(binary.BigEndian.Uint64(wide[:]))
+}
+
+// seqOfPrefix returns the sequence of a key, which may be truncated.
+func seqOfPrefix(key []byte) store.Seq {
+	var wide [8]byte
+	if len(key) > keys.DestSize {
+		copy(wide[:], key[keys.DestSize:])
+	}
+	return store.Seq(binary.BigEndian.Uint64(wide[:]))
+}
+
+// listedTables returns the tables of the manifest, oldest first. A table that is stored under
+// another table's name is used in its proper place. A table that matches no entry is skipped, and
+// the keys of the entry are recorded as lost.
+func (r *repairer) listedTables(levels [][]pebble.SSTableInfo) (out []integrity.Table) {
+	ends := integrity.NewBoundsChecker()
+	var wrong []int
+	for _, level := range slices.Backward(levels) { // higher levels are newer
+		for i := range level {
+			t := &level[i]
+			path := r.fs.PathJoin(r.path(integrity.DB), integrity.TableName(t))
+			if !t.Virtual && ends.Mismatch(r.ctx, r.old, path, t.Smallest, t.Largest) {
+				wrong = append(wrong, len(out))
+			}
+			out = append(out, integrity.Table{Path: path, Lo: t.Smallest.UserKey, Hi: t.Largest.UserKey,
+				Newest: uint64(t.LargestSeqNum)})
+		}
+	}
+	missing := map[string]bool{}
+	paths := map[int]string{} // the real files of the entries in wrong
+	for _, place := range wrong {
+		path := out[place].Path
+		lo, hi := ends.Bounds(r.ctx, r.old, path)
+		of := slices.IndexFunc(wrong, func(i int) bool {
+			return lo != nil && hi != nil && bytes.Equal(lo.UserKey, out[i].Lo) &&
+				bytes.Equal(hi.UserKey, out[i].Hi)
+		})
+		what := "; it is skipped"
+		if of >= 0 && paths[wrong[of]] == "" {
+			paths[wrong[of]] = path
+			what = "; it is used as " + r.fs.PathBase(out[wrong[of]].Path)
+		}
+		r.report.Others = append(r.report.Others, fmt.Sprintf("%s/%s %s%s", integrity.DB,
+			r.fs.PathBase(path),
+			integrity.WrongTable, what))
+	}
+	for _, place := range wrong {
+		t := &out[place]
+		if path := paths[place]; path != "" {
+			t.Path = path
+			continue
+		}
+		r.report.Others = append(r.report.Others, fmt.Sprintf("the contents of %s/%s are lost",
+			integrity.DB,
+			r.fs.PathBase(t.Path)))
+		missing[t.Path] = true
+		r.loseSpan(integrity.Span{Lo: t.Lo, Hi: append(bytes.Clone(t.Hi), 0)}, t.Newest)
+	}
+	return slices.DeleteFunc(out, func(t integrity.Table) bool { return missing[t.Path] })
+}

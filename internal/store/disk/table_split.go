@@ -1,0 +1,93 @@
+package disk
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"hopwire/internal/store"
+	"hopwire/internal/store/disk/keys"
+)
+
+// A backlog grows only at its end, so its tables need not overlap and pebble need not rewrite them.
+// But a table that also holds a header, or the end of another backlog, spans all keys in between.
+// So tables are split at the borders of the key prefixes that receive bulk writes. They are split
+// nowhere else: one table for each of a thousand queues would cost more than it saves.
+//
+// A backlog that directly precedes frequently changed records (producer windows; for separate
+// bodies, headers) is still rewritten once, because pebble compacts its tables along with those.
+
+// bulkShare defines bulk writes: a key prefix that receives at least 1/bulkShare of all bytes.
+const bulkShare = 32
+
+// keyPrefix identifies the records of one kind in one destination.
+type keyPrefix struct {
+	kind byte
+	dest store.DestID
+}
+
+// tableSplitter chooses the keys at which tables end. It chooses again after every windowBytes of
+// writes.
+type tableSplitter struct {
+	windowBytes int64
+
+	// Only Apply uses these. sum is the total of put.
+	put map[keyPrefix]int64
+	sum int64
+
+	mu      sync.Mutex
+	borders [][]byte // ascending; len(borders) <= 2*bulkShare
+	flushes int      // since the borders were chosen
+}
+
+// add counts bytes that are written under a prefix.
+func (b *tableSplitter) add(to keyPrefix, size int) {
+	if b.put == nil {
+		b.put = map[keyPrefix]int64{}
+	}
+	b.put[to] += int64(size)
+	b.sum += int64(size)
+}
+
+// updateBorders chooses new borders if a full window has been written.
+func (b *tableSplitter) updateBorders() {
+	if b.sum < b.windowBytes {
+		return
+	}
+	var borders [][]byte
+	for s, size := range b.put {
+		if size*bulkShare >= b.sum {
+			borders = append(borders, keys.Dest(nil, s.kind, s.dest), keys.Dest(nil, s.kind, s.dest+1))
+		}
+	}
+	slices.SortFunc(borders, bytes.Compare)
+	b.put, b.sum = nil, 0
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.borders, b.flushes = borders, 0
+}
+
+// flushed drops the borders once every memtable that may hold the bulk writes has been flushed.
+// Otherwise a trickle of writes would keep creating tiny tables.
+func (b *tableSplitter) flushed(pebble.FlushInfo) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.flushes++; b.flushes >= memTables {
+		b.borders = nil
+	}
+}
+
+// tableEnd is a pebble.SpanPolicyFunc. It returns the key before which a table that starts at first
+// must end.
+func (b *tableSplitter) tableEnd(first []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, border := range b.borders {
+		if bytes.Compare(border, first) > 0 {
+			return pebble.SpanPolicy{}, border, nil
+		}
+	}
+	return pebble.SpanPolicy{}, nil, nil
+}

@@ -1,0 +1,81 @@
+package disk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"hopwire/internal/message"
+	"hopwire/internal/store/disk/integrity"
+)
+
+// remedy ends every error about damage that prevents opening a store.
+const remedy = "run hopwire repair FILE to keep the readable data, or restore the directory from" +
+	" a backup"
+
+// damagedStore returns the error for a store that needs a repair before it can be opened.
+func damagedStore(dir, what string) error {
+	return message.Errorf(message.Corrupt, "store %s: %s; nothing was changed: %s", dir, what, remedy)
+}
+
+// verifyFiles checks pebble's files against the ledger and returns the ledger's state.
+func (s *Store) verifyFiles(fs vfs.FS, db string) (integrity.LedgerState, error) {
+	ledger, bad, err := integrity.Verify(fs, db)
+	if err != nil {
+		return integrity.LedgerState{}, message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir,
+			err)
+	}
+	if bad != "" {
+		return integrity.LedgerState{}, damagedStore(s.opts.Dir, bad)
+	}
+	if name, why := integrity.BadOptions(fs, db); why != nil {
+		s.warn(fmt.Sprintf("%s/%s is damaged and will be recreated: %s", integrity.DB, name,
+			toOneLine(why.Error())))
+		if err := fs.Remove(fs.PathJoin(db, name)); err != nil {
+			return integrity.LedgerState{}, message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir,
+				err)
+		}
+	}
+	return ledger, nil
+}
+
+// openError explains an error of pebble.Open.
+func (s *Store) openError(err error) error {
+	if errors.As(err, new(*integrity.UnreadableError)) {
+		return s.readError(err)
+	}
+	if integrity.LacksTable(err) {
+		return damagedStore(s.opts.Dir, "a table is missing or has the wrong size, and only a backup"+
+			" has its contents: "+oneLine{err}.Error())
+	}
+	if integrity.IsDamage(err) {
+		return damagedStore(s.opts.Dir, "the files in db are damaged: "+oneLine{err}.Error())
+	}
+	return message.Errorf(message.Unavailable, "store %s: cannot open it: %w", s.opts.Dir, err)
+}
+
+// checkTables refuses a store in which a table has been replaced by another one. All its checksums
+// would be right, yet it would hide, lose and resurrect messages.
+func (s *Store) checkTables(ctx context.Context, fs vfs.FS, dir string) error {
+	levels, err := s.db.SSTables()
+	if err != nil {
+		return s.openError(err)
+	}
+	var tables []pebble.SSTableInfo
+	for _, level := range levels {
+		tables = append(tables, level...)
+	}
+	ends := integrity.NewBoundsChecker()
+	for i := range tables {
+		t := &tables[i]
+		if !t.Virtual && ends.Mismatch(ctx, fs, fs.PathJoin(dir, integrity.TableName(t)), t.Smallest,
+			t.Largest) {
+			return message.Errorf(message.Corrupt, "store %s: %s/%s %s; nothing was removed: %s",
+				s.opts.Dir, integrity.DB, integrity.TableName(t), integrity.WrongTable, remedy)
+		}
+	}
+	return nil
+}
