@@ -13,6 +13,7 @@ linters:
   default: none
   enable:
     - bodyclose
+    - depguard
     - errcheck
     - errorlint
     - forbidigo
@@ -33,6 +34,132 @@ linters:
     - unused
     - usestdlibvars
   settings:
+    depguard:
+      # The layers of the module, from the bottom up. A rule lists the packages of this module that
+      # its files may import; a name also allows the packages below it unless it ends in $. Tests
+      # may import anything. internal/archtest checks that every package has a rule.
+      rules:
+        leaves: &layer
+          list-mode: lax
+          deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
+          files: ["!$test", "${config-path}/{openwire/primitive,internal/selector/xpath}/**",
+            "${config-path}/internal/{address,archtest,memlimit,plural,properties}/**",
+            "${config-path}/internal/{rungroup,terminal}/**"]
+        codec:
+          <<: *layer
+          files: ["!$test", "${config-path}/openwire/**"]
+          allow: [hopwire/openwire]
+        client:
+          <<: *layer
+          files: ["!$test", "${config-path}/client/**"]
+          allow: [hopwire/openwire, hopwire/internal/address, hopwire/internal/rungroup,
+            hopwire/internal/transport]
+        message:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/message/**"]
+          allow: [hopwire/openwire/primitive]
+        values:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/{loop,network,policy,selector}/**"]
+          allow: [hopwire/internal/message, hopwire/internal/selector/xpath]
+        store:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/store/**"]
+          allow: [hopwire/internal/store, hopwire/internal/message, hopwire/internal/rungroup]
+        # The core. A broker and its bridges do not import each other: they share package network.
+        broker:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/broker/**"]
+          allow: [hopwire/internal/broker, hopwire/internal/store$, hopwire/internal/loop,
+            hopwire/internal/message, hopwire/internal/network, hopwire/internal/plural,
+            hopwire/internal/policy, hopwire/internal/selector]
+        broker-state-machines:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/broker/{audit,cluster,queue,usage,virtual}/**",
+            "${config-path}/internal/broker/{inflight,recovery,window,recall}/**"]
+          allow: [hopwire/internal/loop, hopwire/internal/message, hopwire/internal/policy,
+            hopwire/internal/selector]
+        bridge:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/bridge/**"]
+          allow: [hopwire/internal/bridge, hopwire/internal/loop, hopwire/internal/message,
+            hopwire/internal/network, hopwire/internal/policy, hopwire/internal/properties,
+            hopwire/internal/selector]
+        sockets:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/{transport,discovery}/**"]
+          allow: [hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
+            hopwire/internal/rungroup]
+        # A session knows no protocol and no broker.
+        session:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/session/**"]
+          allow: [hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
+            hopwire/internal/transport]
+        wire:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/wire/**"]
+          allow: [hopwire/openwire, hopwire/internal/wire, hopwire/internal/session,
+            hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
+            hopwire/internal/transport]
+        fronts:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/front/**"]
+          allow: [hopwire/openwire, hopwire/internal/front, hopwire/internal/broker$,
+            hopwire/internal/wire, hopwire/internal/session, hopwire/internal/loop,
+            hopwire/internal/message, hopwire/internal/rungroup, hopwire/internal/transport]
+        link:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/link/**"]
+          allow: [hopwire/openwire, hopwire/internal/bridge, hopwire/internal/wire,
+            hopwire/internal/session, hopwire/internal/address, hopwire/internal/loop,
+            hopwire/internal/message, hopwire/internal/rungroup, hopwire/internal/transport]
+        security:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/security/**"]
+          allow: [hopwire/internal/broker, hopwire/internal/loop, hopwire/internal/message,
+            hopwire/internal/policy, hopwire/internal/rungroup]
+        observers:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
+          allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
+            hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
+            hopwire/internal/rungroup]
+        config:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/config/**"]
+          allow: [hopwire/internal/config/, hopwire/internal/address, hopwire/internal/discovery,
+            hopwire/internal/message, hopwire/internal/policy, hopwire/internal/properties,
+            hopwire/internal/selector]
+        # These turn a configuration into the options, stores and fronts of one broker.
+        settings:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/{persistence,registry,settings}/**"]
+          allow: [hopwire/internal/config$, hopwire/internal/broker, hopwire/internal/bridge,
+            hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
+            hopwire/internal/registry, hopwire/internal/memlimit, hopwire/internal/message,
+            hopwire/internal/policy, hopwire/internal/security, hopwire/internal/transport,
+            hopwire/internal/wire]
+        check:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]
+          allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
+            hopwire/internal/store/disk, hopwire/internal/address, hopwire/internal/discovery,
+            hopwire/internal/message, hopwire/internal/network, hopwire/internal/plural,
+            hopwire/internal/policy]
+        # The wiring may import everything except the tools above it.
+        wiring:
+          list-mode: lax
+          files: ["!$test", "${config-path}/*.go", "${config-path}/internal/server/**"]
+          deny: [{pkg: hopwire/internal/cli}, {pkg: hopwire/internal/sim}]
+        tools:
+          list-mode: lax
+          files: ["!$test", "${config-path}/internal/{cli,sim}/**", "${config-path}/test/**"]
+          deny: [{pkg: hopwire/cmd}]
+        main:
+          <<: *layer
+          files: ["!$test", "${config-path}/cmd/**"]
+          allow: [hopwire/internal/cli$]
     errcheck:
       # Closing something that was only read, or is abandoned anyway, has nothing to report.
       exclude-functions:

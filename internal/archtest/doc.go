@@ -5,7 +5,8 @@
 //     does no I/O, reads no clock, and has no locks, channels or global random numbers.
 //   - Goroutines are started through internal/rungroup, which names and stops them.
 //   - Tests do not sleep.
-//   - A package has at most 6,000 lines of source, a package comment and a meaningful name.
+//   - A package has at most 6,000 lines of source, a package comment, a meaningful name and a
+//     depguard rule.
 //   - Every direct dependency is listed in DEPENDENCIES.md.
 //
 // The imports between packages and the length of lines and functions are checked by make lint; see

@@ -3,14 +3,26 @@ package archtest
 import (
 	"go/ast"
 	"go/token"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// coreImports are packages that the core may not import, nor anything below them.
+// core is the part of the broker that reaches the outside only through its event loop. This is what
+// makes it deterministic in the simulation.
+var core = []string{"internal/broker/...", "internal/bridge/...", "internal/network/..."}
+
+// mayStartGoroutines lists the packages that may contain a go statement.
+var mayStartGoroutines = []string{"internal/rungroup", "internal/loop", "test/..."}
+
+// loopNames are the names of package loop that the packages below internal/broker may use.
+var loopNames = []string{"Env", "Timer"}
+
+// coreImports are forbidden in the core, with their subpackages.
 var coreImports = []string{"net", "os", "log", "syscall", "context", "sync/atomic"}
 
-// coreNames are the names that the core may not use of packages it may import otherwise.
+// coreNames are forbidden in the core, although their packages are allowed.
 var coreNames = map[string][]string{
 	"time": {
 		"Now", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker", "Since", "Until",
@@ -18,15 +30,15 @@ var coreNames = map[string][]string{
 	"sync": {"Mutex", "RWMutex", "Locker", "Cond", "WaitGroup", "Map"},
 }
 
-// randMakers are what is left of math/rand without its global source.
-var randMakers = []string{
+// seededRand lists the names of math/rand that do not use the global source.
+var seededRand = []string{
 	"Rand", "Source", "Source64", "New", "NewSource", "NewPCG", "PCG", "NewChaCha8", "ChaCha8",
 	"Zipf", "NewZipf",
 }
 
-// checkCore holds internal/broker and internal/bridge to events in, effects out.
+// checkCore checks that the core has no I/O, clock, lock, channel or global randomness.
 func (c *checker) checkCore(p *pkg, f *file) {
-	if f.test || !inCore(p.path) {
+	if f.test || !matches(core, p.path) {
 		return
 	}
 	local := map[string]string{}
@@ -44,7 +56,7 @@ func (c *checker) checkCore(p *pkg, f *file) {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
 			if x, ok := n.X.(*ast.Ident); ok {
-				c.checkCoreName(n, local[x.Name])
+				c.checkCoreName(p, n, local[x.Name])
 			}
 		case *ast.ChanType, *ast.SendStmt, *ast.SelectStmt:
 			c.found(n.Pos(), "the core may not use channels; it runs on one loop: post an event")
@@ -57,23 +69,28 @@ func (c *checker) checkCore(p *pkg, f *file) {
 	})
 }
 
-func (c *checker) checkCoreName(n *ast.SelectorExpr, from string) {
+func (c *checker) checkCoreName(p *pkg, n *ast.SelectorExpr, from string) {
 	name := n.Sel.Name
 	switch {
 	case slices.Contains(coreNames[from], name):
 		c.found(n.Pos(), "the core may not use %s.%s; it has one owner and takes time from loop.Env",
 			from, name)
+	case from == "hopwire/internal/loop" && strings.HasPrefix(p.path, "internal/broker/"):
+		if !slices.Contains(loopNames, name) {
+			c.found(n.Pos(), "a part of the broker may use only %s of package loop, not %s",
+				strings.Join(loopNames, ", "), name)
+		}
 	case from == "math/rand" || from == "math/rand/v2":
-		if !slices.Contains(randMakers, name) {
+		if !slices.Contains(seededRand, name) {
 			c.found(n.Pos(), "the core may not use the global %s.%s; take loop.Env's source",
 				from, name)
 		}
 	}
 }
 
-// checkGo asks that goroutines are started by name through the run group.
+// checkGo checks that goroutines are started through package rungroup.
 func (c *checker) checkGo(p *pkg, f *file) {
-	if f.test || fits(goers, p.path) {
+	if f.test || matches(mayStartGoroutines, p.path) {
 		return
 	}
 	ast.Inspect(f.ast, func(n ast.Node) bool {
@@ -107,4 +124,37 @@ func (c *checker) checkSleep(p *pkg, f *file) {
 		}
 		return true
 	})
+}
+
+// checkGenerated stands in for depguard, which skips generated files. All generated code belongs to
+// the OpenWire codec.
+func (c *checker) checkGenerated(f *file) {
+	for _, spec := range f.ast.Imports {
+		name := importPath(spec)
+		if matches([]string{"hopwire/..."}, name) && name != "hopwire/openwire/primitive" {
+			c.found(spec.Pos(), "generated code may not import %s", name)
+		}
+	}
+}
+
+func importPath(spec *ast.ImportSpec) string {
+	name, err := strconv.Unquote(spec.Path.Value)
+	if err != nil {
+		return spec.Path.Value
+	}
+	return name
+}
+
+// localName returns the name under which a file uses an import. It skips a version suffix such as
+// /v2.
+func localName(spec *ast.ImportSpec) string {
+	if spec.Name != nil {
+		return spec.Name.Name
+	}
+	name := importPath(spec)
+	base := path.Base(name)
+	if len(base) > 1 && base[0] == 'v' && strings.Trim(base[1:], "0123456789") == "" {
+		base = path.Base(path.Dir(name))
+	}
+	return base
 }

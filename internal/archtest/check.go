@@ -15,7 +15,7 @@ import (
 // Finding is one broken rule.
 type Finding struct {
 	File string // slash-separated path below the module's root
-	Line int    // from 1; 0 for the file or folder as a whole
+	Line int    // from 1; 0 for a whole file or directory
 	Text string // what is wrong and what to do, one line
 }
 
@@ -32,30 +32,34 @@ type file struct {
 	ast   *ast.File
 }
 
-// pkg is one folder with Go files, the external test package included.
+// pkg is one directory with Go files, including its external tests.
 type pkg struct {
 	path  string // below the module, "." for the root
 	files []*file
 	doc   string // package comments, joined
 }
 
-// checker collects what is found in a tree.
+// checker collects the findings for one module.
 type checker struct {
 	set      *token.FileSet
+	layered  []string // patterns of the packages that have a depguard rule
 	packages []*pkg
 	findings []Finding
 }
 
-// Check runs every rule over a module's tree and returns what it found, in the order of the files.
-// An error says that the tree could not be read or a file did not parse.
+// Check applies every rule to a module and returns the findings, by package. It fails if a file
+// cannot be read or parsed.
 func Check(tree fs.FS) ([]Finding, error) {
-	c := &checker{set: token.NewFileSet()}
+	layered, err := layeredPackages(tree)
+	if err != nil {
+		return nil, err
+	}
+	c := &checker{set: token.NewFileSet(), layered: layered}
 	if err := c.load(tree); err != nil {
 		return nil, err
 	}
 	for _, p := range c.packages {
-		c.checkPlace(p)
-		c.checkSize(p)
+		c.checkPackage(p)
 		for _, f := range p.files {
 			c.checkFile(p, f)
 		}
@@ -68,16 +72,15 @@ func Check(tree fs.FS) ([]Finding, error) {
 
 func (c *checker) checkFile(p *pkg, f *file) {
 	if f.gen {
-		c.checkImports(p, f)
+		c.checkGenerated(f)
 		return
 	}
-	c.checkImports(p, f)
 	c.checkGo(p, f)
 	c.checkCore(p, f)
 	c.checkSleep(p, f)
 }
 
-// load parses all Go files below the root, nested modules and testdata left out.
+// load parses all Go files below the root, except in nested modules and testdata.
 func (c *checker) load(tree fs.FS) error {
 	byPath := map[string]*pkg{}
 	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
@@ -93,26 +96,26 @@ func (c *checker) load(tree fs.FS) error {
 		if !strings.HasSuffix(name, ".go") {
 			return nil
 		}
-		folder := path.Dir(name)
-		if byPath[folder] == nil {
-			byPath[folder] = &pkg{path: folder}
-			c.packages = append(c.packages, byPath[folder])
+		dir := path.Dir(name)
+		if byPath[dir] == nil {
+			byPath[dir] = &pkg{path: dir}
+			c.packages = append(c.packages, byPath[dir])
 		}
-		return c.parse(tree, byPath[folder], name)
+		return c.parse(tree, byPath[dir], name)
 	})
 	slices.SortFunc(c.packages, func(a, b *pkg) int { return strings.Compare(a.path, b.path) })
 	return err
 }
 
-func skipped(tree fs.FS, folder string) bool {
-	base := path.Base(folder)
+func skipped(tree fs.FS, dir string) bool {
+	base := path.Base(dir)
 	if strings.HasPrefix(base, ".") || strings.HasPrefix(base, "_") {
 		return true
 	}
 	if base == "testdata" || base == "node_modules" {
 		return true
 	}
-	_, err := fs.Stat(tree, path.Join(folder, "go.mod"))
+	_, err := fs.Stat(tree, path.Join(dir, "go.mod"))
 	return err == nil
 }
 
@@ -139,7 +142,7 @@ func (c *checker) parse(tree fs.FS, p *pkg, name string) error {
 	return nil
 }
 
-// found notes a broken rule at a place in the source.
+// found records a finding at a source position.
 func (c *checker) found(at token.Pos, format string, args ...any) {
 	place := c.set.Position(at)
 	c.foundIn(place.Filename, place.Line, format, args...)
