@@ -14,7 +14,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// shared is what a command writes while somebody reads it.
+// shared is a command's output that a test can read while the command runs.
 type shared struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -32,7 +32,7 @@ func (s *shared) String() string {
 	return s.text.String()
 }
 
-// until waits for what a pattern fits.
+// until waits for output that matches a pattern.
 func (s *shared) until(t *testing.T, pattern string) {
 	t.Helper()
 	wait.For(t, 20*time.Second, pattern, func() (string, bool) {
@@ -40,7 +40,7 @@ func (s *shared) until(t *testing.T, pattern string) {
 	})
 }
 
-// A command that waits for a broker says so, and why, and when there is one.
+// A command reports that it is waiting for a broker and why, and again when it has connected.
 func TestWaitingForABrokerIsReported(t *testing.T) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -171,7 +171,7 @@ func TestManySubscriptionsInOneStateAreSummedUp(t *testing.T) {
 	}
 }
 
-// answers is a broker with one queue that answers, or does not.
+// answers is a broker with one queue, which may be unresponsive.
 type answers struct {
 	manage.Subject
 	name   string

@@ -65,7 +65,7 @@ func TestARefusedLoginNamesItsOptions(t *testing.T) {
 	}
 }
 
-// As of a shell's variable that is not set.
+// An unset shell variable gives an empty name.
 func TestAnEmptyNameIsNoDestination(t *testing.T) {
 	for _, verb := range []string{"producer", "consumer", "browse", "explain", "purge"} {
 		expect(t, exitUsage, `^hopwire: the destination name is empty\n`, verb, "")

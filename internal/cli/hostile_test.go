@@ -14,10 +14,11 @@ import (
 	"hopwire/test/need"
 )
 
-// hostile is a name that a client may give: colours, a window's title, a row of its own.
+// hostile is a name with control characters that set colours and the window's title, and forge a
+// line.
 const hostile = "ESC\x1b[31mRED\x1b]0;title\a\u009b31m\u202e\nqueue://forged  9  9"
 
-// quiet fails when a command printed what a terminal obeys, or a line that the name made.
+// quiet fails if the output has a control character or a forged line.
 func quiet(t *testing.T, what, printed string) {
 	t.Helper()
 	for line := range strings.SplitSeq(printed, "\n") {

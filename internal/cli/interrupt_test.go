@@ -17,8 +17,8 @@ import (
 	"hopwire/test/wait"
 )
 
-// endless keeps a producer going however slow the test is: a signal that finds no command ends all
-// tests.
+// endless keeps a producer running however slow the test is. A signal that arrives after the
+// command has exited would kill the test process.
 const endless = "--messageCount=1000000"
 
 // A command that Ctrl-C ends says in one line what it had done.

@@ -69,7 +69,7 @@ func opened(t *testing.T, file string) (n int) {
 	return n
 }
 
-// pipe is a file that somebody holds open, and writes nothing to.
+// pipe is a pipe that is held open but never written to.
 func pipe(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "pipe")

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The runtime makes zeros of memory that was in use before: that must not stay resident.
+// The runtime zeroes reused pages, which must not leave them resident.
 func TestTheBallastIsNotResident(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")

@@ -12,7 +12,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// play runs a command line and gives what it printed and its exit code.
+// play runs a command line and returns its output and exit code.
 func play(t *testing.T, args ...string) (string, int) {
 	t.Helper()
 	var out wait.Output
@@ -20,7 +20,7 @@ func play(t *testing.T, args ...string) (string, int) {
 	return out.String(), code
 }
 
-// expect runs a command line that must print what a pattern fits.
+// expect runs a command line whose output must match a pattern.
 func expect(t *testing.T, code int, pattern string, args ...string) {
 	t.Helper()
 	out, got := play(t, args...)

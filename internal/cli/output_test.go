@@ -10,7 +10,7 @@ import (
 	"hopwire/test/need"
 )
 
-// full is a file that takes nothing.
+// full is a writer that always fails.
 func full(t *testing.T) *os.File {
 	t.Helper()
 	f, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)

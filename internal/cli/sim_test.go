@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// simulate runs hopwire sim, and holds it to an exit code and to parts of what it says.
+// simulate runs hopwire sim, and checks its exit code and parts of its output.
 func simulate(t *testing.T, args string, code int, says ...string) string {
 	t.Helper()
 	var out, errOut strings.Builder

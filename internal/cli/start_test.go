@@ -70,7 +70,7 @@ func TestABrokerThatFailsIsWhyTheOthersOfItsProcessStop(t *testing.T) {
 	}
 }
 
-// A service manager hears that the ports are open, and not before.
+// The service manager is notified only after the ports are open.
 func TestTheServiceManagerIsNotifiedOfTheStart(t *testing.T) {
 	dir := need.ShortDir(t)
 	t.Setenv("TMPDIR", dir)
@@ -250,7 +250,7 @@ func TestCommandsOfActiveMQNameOursInstead(t *testing.T) {
 	expect(t, exitUsage, `unknown command frob|unexpected argument frob`, "frob")
 }
 
-// Two that would listen on one port are found before any of them starts.
+// Two listeners on one port are detected before any broker starts.
 func TestTwoListenersOfOnePortAreFound(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name string, uris ...string) string {
@@ -301,7 +301,7 @@ func TestAConnectorWithoutANameIsItsAddress(t *testing.T) {
 	}
 }
 
-// An error with the stack of its making in its long form is one line in the log.
+// An error with a stack trace is still one line in the log.
 func TestAnErrorInTheLogIsOneLine(t *testing.T) {
 	var out strings.Builder
 	slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{ReplaceAttr: errorAsText})).
@@ -343,7 +343,7 @@ func TestADurableConsumerOfAQueueIsAWrongCommandLine(t *testing.T) {
 		"--brokerUrl", "tcp://127.0.0.1:1", "--durable", "--clientId", "me", "queue://q")
 }
 
-// A definition is of use when one of the files has it.
+// A definition counts as used if any of the files uses it.
 func TestAnUnusedDefinitionIsReported(t *testing.T) {
 	var files []string
 	for _, name := range []string{"here", "there"} {

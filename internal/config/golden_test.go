@@ -36,8 +36,8 @@ func testOptions() Options {
 	}
 }
 
-// dump writes what in v differs from def, a line for each field, in the order of the declaration.
-// Types with a default of their own are held against that.
+// dump writes the fields of v that differ from def, one per line in declaration order. A type with
+// its own default is compared with that.
 func dump(b *strings.Builder, indent, name string, v, def reflect.Value, own defaults) {
 	if v.Kind() == reflect.Pointer {
 		if v.IsNil() {
@@ -130,7 +130,8 @@ func dumpOptions(options []Option) string {
 	return s
 }
 
-// becomes is what a file becomes: the problems, the notices, and the brokers if it is accepted.
+// becomes returns the result of reading a file: the problems, the notices and, if it is accepted,
+// the brokers.
 func becomes(path string, opts Options, own defaults) string {
 	c, problems := Inspect(path, opts)
 	var b strings.Builder

@@ -92,7 +92,7 @@ func TestAUserInAUriIsWarnedOf(t *testing.T) {
 	}
 }
 
-// So it is with every attribute of the schema on every element, and with every element in each.
+// This holds for every attribute and element of the schema, in every element.
 func TestEveryKnownNameGetsAHintWhenMisplaced(t *testing.T) {
 	for _, on := range schema.Elements() {
 		for _, e := range schema.Elements() {

@@ -85,8 +85,8 @@ var placeholderBeans = []struct{ beans, port, told string }{
 		`<bean BEAN p:properties-ref="x"/>`, "61616", "cannot be read from bean x"},
 }
 
-// What a placeholder has is what ActiveMQ 5.17.2 has of the same beans, A being a file with 61777
-// and B one with 61888, or a notice says what was not read.
+// A placeholder gets the same value as in ActiveMQ 5.17.2, or a notice names the source that was
+// not read. File A has 61777 and file B 61888.
 func TestPlaceholdersHaveWhatBeansSay(t *testing.T) {
 	dir := t.TempDir()
 	a, b := filepath.Join(dir, "a.properties"), filepath.Join(dir, "b.properties")

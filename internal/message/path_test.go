@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A folded path answers as the long one would.
+// Queries give the same results for a folded path as for the unfolded one.
 func TestPathOfAnyLengthStaysShortAndKeepsItsCounts(t *testing.T) {
 	names := []BrokerID{"ID:a", "ID:a:1", "ID:b", "b x", "c x0", "d x07", "x", " x3"}
 	rapid.Check(t, func(t *rapid.T) {

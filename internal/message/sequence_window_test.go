@@ -9,9 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestNumbersAreKnownWithinTheirWindow holds a window to a plain set, also after its record was
-// written and read, and after it was joined to one of another depth: from zero on, and up to the
-// highest number that there is.
+// A window is compared with a plain set, also after it was stored and parsed, and after a Join with
+// another depth. The numbers range from zero to the largest int64.
 func TestNumbersAreKnownWithinTheirWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		base := rapid.SampledFrom([]int64{0, math.MaxInt64}).Draw(t, "base")
@@ -52,7 +51,7 @@ func TestNumbersAreKnownWithinTheirWindow(t *testing.T) {
 	})
 }
 
-// drawNumbers uses numbers that are near a base, and gives what is known of them.
+// drawNumbers adds numbers near a base, and returns those that the window must know.
 func drawNumbers(t *rapid.T, base int64) (w *Numbers, used map[int64]bool, high int64) {
 	depth := int64(64 * rapid.IntRange(1, 3).Draw(t, "depth"))
 	w, used, high = NewNumbers(int(depth)), map[int64]bool{}, -1
@@ -87,8 +86,7 @@ func TestTheLargestSequenceNumberCanBeStored(t *testing.T) {
 	}
 }
 
-// One number far beyond the others must not keep those that follow from being known, nor make them
-// known that were not used.
+// One outlier must not cause false negatives or false positives for the numbers that follow.
 func TestNumbersThatFallFarBeginANewCount(t *testing.T) {
 	for _, high := range []int64{FallMost + 128, 1 << 62, math.MaxInt64} {
 		w := NewNumbers(128)

@@ -71,7 +71,7 @@ func grow(elements []string, depth int) []string {
 	return all
 }
 
-// literal reports whether a pattern has a ">" that is none, since more than wildcards follows.
+// literal reports whether a pattern has a ">" that is literal because other elements follow it.
 func literal(pattern string) bool {
 	for strings.HasSuffix(pattern, ".>") {
 		pattern = strings.TrimSuffix(pattern, ".>")

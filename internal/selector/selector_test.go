@@ -57,7 +57,7 @@ func message(t *testing.T) fields {
 	return m
 }
 
-// divergences are the rows of testdata/activemq.golden where we mean to answer something else.
+// divergences are the rows of testdata/activemq.golden where Hopwire deliberately differs.
 var divergences = map[string]string{
 	// Numbers of any widths compare; ActiveMQ only widens the left side for some pairs.
 	"5 = b":   "true",
@@ -78,7 +78,7 @@ var divergences = map[string]string{
 	// The last line of a selector may be a comment without a line end.
 	"i=5--comment": "true",
 	"i --5":        "false",
-	// A pattern that is none is found when the selector is read.
+	// An invalid regular expression is rejected by Parse.
 	"REGEX('(', s)": "invalid",
 	// Conversion works on either side.
 	"convert_string_expressions:t = 'true'": "true",
