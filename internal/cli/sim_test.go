@@ -82,7 +82,7 @@ func TestSimReportsAConnectorThatItLeavesOut(t *testing.T) {
 
 func TestSimPrintsASeedAsAScript(t *testing.T) {
 	story := simFile(t, "7.txt", simulate(t, "--from 7 --story", exitDone, "world seed=7"))
-	simulate(t, "--trace "+story, exitDone, "a: starts", "the promises hold")
+	simulate(t, "--trace "+story, exitDone, "a: starts", "the guarantees hold")
 }
 
 func TestSimNamesWhatIsWrongInAScript(t *testing.T) {

@@ -149,7 +149,7 @@ func TestAFailureShrinksToAShortScriptThatShowsIt(t *testing.T) {
 	if t.Logf("of %d commands:\n%s", len(long), short); len(short) > 20 {
 		t.Errorf("%d commands are left", len(short))
 	}
-	for want, o := range map[string]script.Options{"lost at": faulty, "the promises hold": {}} {
+	for want, o := range map[string]script.Options{"lost at": faulty, "the guarantees hold": {}} {
 		if got, err := script.New(o).Play(short.String()); err != nil || !strings.HasPrefix(got, want) {
 			t.Errorf("it prints %q, %v; want %q", got, err, want)
 		}

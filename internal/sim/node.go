@@ -153,7 +153,7 @@ func (n *Node) Capacity(capacityBytes, reserveBytes int64) {
 // TempStoreCapacity limits the size of the temp store's disk; 0 means no limit.
 func (n *Node) TempStoreCapacity(capacityBytes, reserveBytes int64) {
 	if n.tempStore != nil {
-		n.w.trace("%s: spool limited to %d bytes", n.cfg.Name, capacityBytes)
+		n.w.trace("%s: temp store limited to %d bytes", n.cfg.Name, capacityBytes)
 		n.tempStore.store.SetCapacity(capacityBytes, reserveBytes)
 	}
 }

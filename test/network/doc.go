@@ -1,127 +1,151 @@
-// Package network holds the network scripts: what a network of brokers does, written so that
-// people can read it, with the transcript inside. They are the reference for behaviour. A file is
-// one rule and has the number of its scenario: n001.txt is N001 of the catalogue (claims about
-// networks of brokers), b026.txt is B026 (what people reported). Where a catalogue's text and the
-// design of Hopwire differ, the design holds, and the file's comment says so. From n800 on are
-// rules of our own, which are in no catalogue.
+// Package network holds the network scripts. Each script sets up a network of brokers, acts on it,
+// and contains the expected output, so the scripts are the readable reference for behaviour.
 //
-// Everything runs in the simulated world of package sim: the brokers and bridges are the real
-// ones, time and connections are not. A script of an hour takes milliseconds, and always gives the
-// same transcript. "go test ./test/network -rewrite" writes the transcripts anew; read the
-// difference before you believe it.
+// A file tests one rule and is named for its scenario. n001.txt is N001 of the catalogue of
+// ActiveMQ's network behaviour, and b026.txt is B026, a problem that users have reported. Where
+// Hopwire deliberately differs from the catalogue, the file's comment says so. Numbers from n800 on
+// are Hopwire's own rules.
 //
-// # The language
+// The scripts run in the simulated world of package sim: brokers and bridges are the real code,
+// while time and connections are simulated. An hour of simulated time takes milliseconds, and the
+// output is always the same. "go test ./test/network -rewrite" regenerates the expected output;
+// review the diff before you commit it.
 //
-// Package internal/sim/script plays it, and says how a verb is added.
+// # Syntax
 //
-// A block is some commands, a line of four dashes, and what they print. Blocks are separated by an
-// empty line; "#" begins a comment. Most commands print nothing. Messages are named m0, m1 … in
-// the order in which the script sends them; "m0-m8/2" is m0 m2 m4 m6 m8. Destinations are queues
-// unless they begin with topic://.
+// A block consists of commands, a line of four dashes, and the output of those commands. An empty
+// line separates blocks, and "#" begins a comment. Most commands print nothing.
 //
-// Brokers and links:
+// Messages are named m0, m1 … in the order in which they are sent; "m0-m8/2" means m0 m2 m4 m6 m8.
+// A destination is a queue unless it begins with topic://. Below, "·" separates commands that share
+// a description. Package internal/sim/script plays the language and explains how to add a command.
+//
+// # Brokers and links
 //
 //	broker a [activemq] [volatile] [advisories=false] [replay] [delay=3s] [selectorAware]
-//	         [audit=false] [rate=100] [per=1s] [memory=200000] [memory=Q2:200000] [spool]
-//	         [gc=60s] [gcNetworks]
-//	         [rights=(net:rw:OPEN.>,net:r:topic://ActiveMQ.Advisory.>)]
-//	    starts a broker; the options are those of a policy for all its destinations, activemq makes
-//	    it behave toward its peers as if it were no Hopwire broker; gc removes destinations that
-//	    nobody uses for that time, with gcNetworks those that bridges alone consume; with rights a
-//	    user named there may read, write and administer no more than they say (a connector's users
-//	    are its userName at home and its remoteUserName at the peer)
+//	         [audit=false] [rate=100] [per=1s] [memory=200000] [memory=Q2:200000] [tempStore]
+//	         [gc=60s] [gcNetworks] [rights=(net:rw:OPEN.>,net:r:topic://ActiveMQ.Advisory.>)]
+//	    Starts a broker. Policy options apply to all its destinations. activemq makes it behave
+//	    toward its peers like ActiveMQ, and volatile makes it non-persistent. gc removes
+//	    destinations that are unused for that time, and gcNetworks also those that only bridges
+//	    consume. rights limits the listed users to read, write and admin on the given patterns. A
+//	    connector acts as its userName locally and as its remoteUserName on the peer.
 //	broker a [compat=6] [rejectDurableConsumers=true] [policy.maxPageSize=10] …
 //	  <destinationInterceptors>…
-//	    any other option is an attribute of <broker>, with "policy." of the policyEntry for all
-//	    destinations; lines below that begin with < stand inside <broker>, where tcp://b:61616 leads
-//	    to broker b; a setting that is not honoured is a mistake
-//	link a->b [name=nc] [conduit=false] [decrease=true] [dynamic=(x,y)] [static=(x)] …
-//	    a connector on a; the options are the attributes of networkConnector, some have short names
+//	    Any other option is an attribute of <broker> or, with "policy.", of the default
+//	    policyEntry. Following lines that begin with < are placed inside <broker>; there,
+//	    tcp://b:61616 leads to broker b. An unsupported setting is an error.
+//	link a->b [name=nc] [conduit=false] [decrease=true] [dynamic=(x,y)] [static=(x)] [ttl=2] …
+//	    Adds a connector to a. The options are networkConnector attributes, some abbreviated.
 //	link a=b …
-//	    a duplex connector on a
+//	    Adds a duplex connector to a.
 //	reconfigure a [live] …
-//	    restarts a broker with other settings, written as for broker; its connectors stay; with live
-//	    it runs on, and its virtual destinations alone change
+//	    Restarts a broker with new settings, written as for broker; its connectors stay. With
+//	    live, the broker keeps running and only its virtual destinations change.
+//	unlink a
+//	    Removes a's connectors from its next start on; link adds new ones.
 //	grant b net:w:SECRET.>
-//	    one right more, from the broker's next start
-//	crash a [noticed=30s] · restart a · stop a · start a
-//	    crash loses what the disk had not synced; with noticed also what was on its way; restart is
-//	    crash and start
-//	clock a ahead=-1h · lock a · unlock a
-//	    sets its time of day; a locked broker refuses the user "bridge"
-//	disk a full · disk a free · disk a slow=50ms · disk a unreadable=30 (percent of reads)
-//	cut a-b [noticed=30s] · heal a-b · clog a->b · stall a->b [for=1s]
-//	    cut loses what is on its way, and each side notices within the time (at once without one);
-//	    clog holds back one direction until heal; stall the connection that a made to b, for a while
-//	reset a-b [noticed=30s] · linger a->b [for=1s]
-//	    reset is cut and heal at once; with linger a gives its connections up, and what it sent
-//	    arrives that much later
+//	    Adds a right, from the broker's next start on.
 //
-// Applications:
+// # Faults
 //
-//	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [ack=client|manual|individual]
-//	    [durable=name] [batch=10] [work=20ms] [max=5] [reply] [user=u] [password=p]
-//	    [exclusive] [priority=5]
-//	    a consumer with a connection of its own; with max the application stops after so many
-//	    messages and keeps what it was sent beyond that until it is closed; with reply it answers
-//	    requests
+//	crash a [noticed=30s] · start a · restart a · stop a [for=2s]
+//	    crash loses unsynced writes. With noticed it also loses commands in transit, and peers
+//	    notice within that time. restart is crash and start. stop is a clean shutdown; with for,
+//	    the broker starts again after that time.
+//	clock a ahead=-1h
+//	    Sets the skew of the broker's wall clock.
+//	lock a · unlock a
+//	    A locked broker refuses the login of the user "bridge".
+//	disk a full · disk a room=10000 · disk a free · disk a slow=50ms · disk a unreadable=30
+//	    room leaves that many bytes free. unreadable fails that percentage of reads.
+//	cut a-b [noticed=30s] · mute a->b [noticed=30s] · clog a->b · heal a-b
+//	    cut breaks the connections and loses commands in transit; each side notices within the
+//	    given time, by default at once. mute breaks one direction only. clog holds one direction
+//	    back without loss. All three last until heal.
+//	reset a-b [noticed=30s]
+//	    Is cut followed at once by heal.
+//	stall a->b [for=1s]
+//	    Delays the connections that a made to b.
+//	linger a->b [for=1s]
+//	    a abandons its connections, and its last commands arrive that much later.
+//	pause a-b [for=1s]
+//	    Stops the connectors between two brokers, and starts them again.
+//
+// # Applications
+//
+//	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [durable=name] [batch=10]
+//	    [ack=client|manual|individual|transacted] [work=20ms] [max=5] [reply] [stays]
+//	    [exclusive] [priority=5] [user=u] [password=p]
+//	    Opens a consumer on its own connection. With max, it stops handling messages after that
+//	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
+//	    and with stays it reconnects whenever it loses its connection.
+//	ack CB1 [n=5] · close CB1 · kill CB1 [noticed=5s]
+//	failover CB1 a [noticed=5s]
+//	    Breaks the consumer's connection and reconnects it to a broker under the same ids.
+//	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100] [priority=9]
+//	    [group=g] [groupSeq=-1] [expires=5s] [commit|rollback] [as P1] [failover] [user=u]
+//	    [password=p]
+//	    Sends messages without waiting for each confirmation. They are persistent unless volatile.
+//	    type is the JMSType, and any unknown option becomes a property.
 //	ask a q.requests as CA [n=3] [volatile]
-//	    sends requests; what got tells of the application are the answers, which have names, too
-//	converse a q.requests as CA [n=3] [topic] [wait=1s]
-//	    asks one after the other, each time with a new temporary queue or topic, which it removes
+//	    Sends requests. got then lists the replies, which are named like other messages.
+//	converse a q.requests as CA [n=3] [topic] [wait=1s] [tries]
+//	    Sends requests one at a time, each with a new temporary queue or topic that it deletes
+//	    afterwards. With tries, the command is skipped while the broker is down.
 //	watch a topic://ActiveMQ.Advisory.Queue as W [show=(property,…)]
-//	    prints each message when it comes
+//	    Prints each message when it arrives.
 //	make a q.orders · delete a q.orders
-//	close CB1 · kill CB1 [noticed=5s] · ack CB1 [n=5]
-//	failover CB1 a [noticed=5s]   is killed, and comes to a broker under the ids that it had
-//	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100]
-//	    [priority=9] [group=g] [groupSeq=-1] [expires=5s] [commit|rollback] [as P1] [failover]
-//	    [user=u] [password=p]
-//	    sends persistent messages, type is their JMSType, and waits for no confirmation before the
-//	    next; what is not known as an option becomes a property
+//	unsubscribe b as CB1 durable=name [tries]
+//	    With tries, the command does nothing if the broker is down or refuses.
+//	adopt a CLIENT NAME [peer=b] · drop a CLIENT NAME
+//	    Act like hopwire adopt-durable and hopwire remove-durable.
 //
-// Promises:
+// # Time and queries
 //
-//	promises        from here on checkers watch: nothing stuck, lost, twice or in circles
-//	settle [at=b]   ends faults and consumers, has everything consumed, and prints the verdict
-//	promises [ordered] [kept=(topic://T)] · settle at=b [all] [connected]
-//	    promise more: the order of each producer; that a durable subscription, or a queue behind a
-//	    virtual destination, which had a message from a broker before misses none from there; that
-//	    nothing is stranded away from b; that a way leads to b from every broker
-//
-// What drawn stories (docs/simulation.md) use beside all that:
-//
-//	world [seed=7] [jitter=20ms] [diskJitter=5ms] [turn=3] [flying=40] [xa] [trusted]
-//	    comes first: how much later commands and writes may be, the events of a turn, the messages
-//	    that fill a connection; transactions have two phases; applications have all rights
-//	broker a file=(conf/activemq.xml) [hosts=(10.0.0.7)] · broker a activemq [forgets] [ackLag=5ms]
-//	    forgets loses its receipts at a start; what comes back within ackLag is deleted
-//	mute a->b [noticed=30s] · stop a for=2s · disk a room=10000
-//	    cuts one direction until heal; starts again by itself; leaves so many bytes
-//	sub b q.orders as CB1 stays     connects again whenever it has to
-//	pause a-b [for=1s]              stops the connectors between them, and starts them again
-//	converse … tries · unsubscribe … tries   do nothing where the broker is away, or refuses
-//
-// Durable subscriptions:
-//
-//	unsubscribe b as CB1 durable=name
-//	durables a [memory]   those of a broker, and its orphans
-//	proxies [topic://T]   how many each broker has for its bridges
-//	unlink a              it starts without its connectors from now on; link gives it others
-//	adopt a CLIENT NAME [peer=b] · drop a CLIENT NAME   as hopwire adopt-durable and remove-durable
-//
-// Time and questions:
-//
-//	run 3s
-//	got CA CB1      what applications got, in order
-//	count · redelivered · ordered · rate [per=1s]   the same, shorter; without names: of all
-//	unique · longest   how many different messages all got, and over how many brokers at most
+//	run 3s                     advances the time
+//	got CA CB1                 the messages that applications received, in order
+//	count · redelivered · ordered · rate [per=1s]
+//	                           summaries of the same; without names, for all applications
+//	unique                     how many distinct messages all applications received
+//	longest                    the longest broker path of a received message
 //	state a q.orders [received]
 //	browse a q.orders
 //	explain a q.orders
-//	links           all connectors and what they carried
-//	temps · holds   of each broker: its temporary destinations; whether messages take memory
-//	demand a q.orders   the ways to its consumers that the bridges of a know
-//	spooled a       how many messages went to its spool
-//	captured a->b [ConsumerInfo]   commands that crossed since the link began
+//	links                      all connectors, with their message counts
+//	demand a q.orders          the demand that a's bridges have for a destination
+//	durables a [memory]        a broker's durable subscriptions and orphans
+//	networkDurables [topic://T]
+//	                           the number of network durable subscriptions of each broker
+//	temps                      the number of temporary destinations of each broker
+//	inMemory                   whether each broker holds messages in memory
+//	spilled a                  how many messages went to a's temp store
+//	captured a->b [ConsumerInfo]
+//	                           the commands that a has sent to b
+//
+// # Checking the guarantees
+//
+//	guarantees [ordered] [kept=(topic://T)]
+//	    Starts the checkers: no message may be stuck, lost, duplicated or circling. ordered also
+//	    requires each producer's order. kept requires that a durable subscription, or a queue
+//	    behind a virtual destination, which has received a message from a broker misses no later
+//	    one from there.
+//	settle [at=b] [all] [connected]
+//	    Ends the faults, closes the consumers, consumes all messages and prints the result. With
+//	    at, the only consumers are at first on b. all requires that no message is stranded away
+//	    from b, and connected that every broker has a route to b.
+//
+// # Commands of generated scripts
+//
+// The scripts that hopwire sim generates (docs/simulation.md) also use these:
+//
+//	world [seed=7] [jitter=20ms] [diskJitter=5ms] [turn=3] [flying=40] [xa] [trusted]
+//	    Must come first. jitter and diskJitter are the largest random delays of commands and
+//	    writes. turn limits the events per loop iteration, and flying the messages in transit on a
+//	    connection. xa makes transactions two-phase, and trusted gives applications all rights.
+//	broker a file=(conf/activemq.xml) [hosts=(10.0.0.7)]
+//	    Starts a broker from a configuration file; hosts are further addresses of it.
+//	broker a activemq [forgets] [ackLag=5ms]
+//	    With forgets, the broker loses its dedup records at a restart. With ackLag, it deletes a
+//	    message that returns within that time of leaving.
 package network

@@ -39,12 +39,13 @@ func TestN115AThousandSubscribersOfAHundredTopicsAreSynced(t *testing.T) {
 		for i := range 1000 {
 			s.add("sub b topic://T.%d as C%d durable=s", i/10, i)
 		}
-		s.add("run 2s; proxies; crash a")
+		s.add("run 2s; networkDurables; crash a")
 		for i := range 100 {
 			s.add("unsubscribe b as C%d durable=s", i)
 		}
-		s.add("run 2s; restart b; start a; run 2s; proxies; proxies topic://T.9")
-		s.prints(t, "proxies: a=100 b=0\nproxies: a=90 b=0\nproxies topic://T.9: a=0 b=0\n")
+		s.add("run 2s; restart b; start a; run 2s; networkDurables; networkDurables topic://T.9")
+		s.prints(t, "networkDurables: a=100 b=0\nnetworkDurables: a=90 b=0\n"+
+			"networkDurables topic://T.9: a=0 b=0\n")
 	}
 }
 
@@ -77,8 +78,8 @@ func TestDurableSubscribersGetEachMessageOnceWhateverIsCutOrKilled(t *testing.T)
 		for _, at := range "bcd" {
 			s.add("unsubscribe %c as %c durable=s", at, at-'a'+'A')
 		}
-		s.add("run 10s; proxies")
-		s.prints(t, "B"+all+"C"+all+"D"+all+"proxies: a=0 b=0 c=0 d=0\n")
+		s.add("run 10s; networkDurables")
+		s.prints(t, "B"+all+"C"+all+"D"+all+"networkDurables: a=0 b=0 c=0 d=0\n")
 	}
 }
 
@@ -108,8 +109,8 @@ func TestN223ARefusedLoginIsOneFailureWhateverTheNumberOfNetworkDurables(t *test
 		s.add("sub b topic://%s as C%d durable=s", strings.Join(topics, ","), i)
 	}
 	s.add("run 2s; crash a; run 1s; sub b topic://X as F1_a_outbound durable=s; run 1s")
-	s.add("start a; run 500ms; proxies")
-	s.prints(t, "proxies: a=5000 b=0\n")
+	s.add("start a; run 500ms; networkDurables")
+	s.prints(t, "networkDurables: a=5000 b=0\n")
 	st := s.played.World().Node("a").Connectors()[0].Status()
 	if len(st.Counts) != 1 || st.Counts[0].Reason != message.BridgeDown || st.Counts[0].N != 1 ||
 		!strings.Contains(st.Error, "already connected") {
@@ -136,10 +137,10 @@ func TestASubscriberThatIsFollowedLosesNothing(t *testing.T) {
 				'a'+at, 'a'+(at+1+r.IntN(2))%3)
 			s.add("run %dms", 500+r.IntN(3000))
 		}
-		s.add("close C; run 1s; sub a topic://T as C durable=s; run 5m; unique; proxies")
+		s.add("close C; run 1s; sub a topic://T as C durable=s; run 5m; unique; networkDurables")
 		got, err := script.New(script.Options{}).Play(s.String())
 		if err != nil || !strings.Contains(got, fmt.Sprint(rounds*each, " different")) ||
-			!strings.Contains(got, "proxies: a=0 ") {
+			!strings.Contains(got, "networkDurables: a=0 ") {
 			t.Fatalf("%s----\n%s%v", &s, got, err)
 		}
 	}

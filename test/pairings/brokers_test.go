@@ -19,7 +19,7 @@ import (
 )
 
 // engine controls one broker. The commands "start" and "link" take an XML element and "stop" takes
-// nothing. "temps", "proxies" (network durables) and "size" (of a queue) return a count.
+// nothing. "temps", "networkDurables" and "size" (of a queue) return a count.
 type engine func(word, argument string) (int, error)
 
 // hopwireEngine runs a Hopwire broker in this process.
@@ -60,7 +60,7 @@ func countIn(s *hopwire.Status, what, queue string) (n int) {
 		}
 	}
 	for _, d := range s.Subscriptions {
-		if what == "proxies" && strings.HasPrefix(d.Name, "NC-DS_") {
+		if what == "networkDurables" && strings.HasPrefix(d.Name, "NC-DS_") {
 			n++
 		}
 	}

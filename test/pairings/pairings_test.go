@@ -43,12 +43,12 @@ var verbs = map[string]func(*play, command){
 	"delete": (*play).delete,
 
 	"got": (*play).got, "count": (*play).got, "unique": (*play).got, "state": (*play).size,
-	"browse": (*play).size, "temps": ofEach("temps"), "proxies": ofEach("proxies"),
-	"durables": ofEach("proxies"),
+	"browse": (*play).size, "temps": ofEach("temps"), "networkDurables": ofEach("networkDurables"),
+	"durables": ofEach("networkDurables"),
 }
 
 // skippedQueries are queries that ActiveMQ cannot answer, or whose result depends on real time.
-var skippedQueries = strings.Fields("links explain captured demand holds spooled longest rate" +
+var skippedQueries = strings.Fields("links explain captured demand inMemory spilled longest rate" +
 	" ordered" +
 	" redelivered")
 

@@ -23,7 +23,7 @@ type Kind string
 const (
 	Stuck     Kind = "stuck"        // a message could be delivered but is not
 	Stranded  Kind = "stranded"     // the configuration let a message go to a dead end
-	NoRoute   Kind = "no way"       // no route leads to a consumer, even without faults
+	NoRoute   Kind = "no route"     // no route leads to a consumer, even without faults
 	Lost      Kind = "lost"         // a confirmed message is nowhere
 	Twice     Kind = "twice"        // a message arrived again after it was consumed
 	Unmarked  Kind = "unmarked"     // a message arrived again without the redelivered flag

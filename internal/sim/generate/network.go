@@ -112,7 +112,7 @@ func (t *generator) paths(path []string, hops int) (n int) {
 
 func (t *generator) brokerOptions() string {
 	return when(t.has(Replay), "replay delay=%v", t.millis(0, 0, 0, 10, 500, 3000)) +
-		when(t.has(Selectors), "selectorAware") + when(t.has(TempStore), "spool") +
+		when(t.has(Selectors), "selectorAware") + when(t.has(TempStore), "tempStore") +
 		when(t.has(Throttled), "rate=%d per=%v", pick(t.dice, 3, 20), t.millis(100, 1000)) +
 		when(t.has(LowMemory), "%s=%d", pick(t.dice, "memory", "policy.memoryLimit"),
 			pick(t.dice, 15_000, 30_000, 100_000)) +

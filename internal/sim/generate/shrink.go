@@ -67,7 +67,7 @@ func (s *shrinker) try(story Story) bool {
 // isFixed reports whether a command must stay unchanged.
 func (s *shrinker) isFixed(command string) bool {
 	verb, _, _ := strings.Cut(command, " ")
-	return verb == "promises" || verb == "settle" || s.keepNetwork && (verb == "broker" ||
+	return verb == "guarantees" || verb == "settle" || s.keepNetwork && (verb == "broker" ||
 		verb == "link") ||
 		strings.Contains(command, " file=")
 }

@@ -51,7 +51,7 @@ func (p Plan) Story() Story {
 	t.applications()
 	t.faults()
 	ordered := p.Given == nil && !p.has(reordering) && p.Consumers == 1 && t.tree()
-	t.add("promises%s%s", when(ordered, "ordered"),
+	t.add("guarantees%s%s", when(ordered, "ordered"),
 		when(len(t.kept) > 0, "kept=(%s)", strings.Join(t.kept, ",")))
 	slices.SortStableFunc(t.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 	now := time.Duration(0)

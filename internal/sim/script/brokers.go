@@ -27,8 +27,9 @@ func (s *Script) running(name string) (*sim.Node, error) {
 }
 
 func (s *Script) broker(l line) error {
-	c := sim.NodeConfig{Name: l.word(0), ActiveMQ: l.has("activemq"), TempStore: l.has("spool"),
-		Forgets: l.has("forgets"), AckLag: l.time("ackLag", 0), Fault: s.opt.Fault,
+	c := sim.NodeConfig{Name: l.word(0), ActiveMQ: l.has("activemq"),
+		TempStore: l.has("tempStore") || l.has("spool"), // "spool" is its former name
+		Forgets:   l.has("forgets"), AckLag: l.time("ackLag", 0), Fault: s.opt.Fault,
 		Hosts: strings.Split(l.option("hosts", ""), ",")}
 	if c.Name == "" || s.w.Node(c.Name) != nil {
 		return errors.New("a broker needs a unique name")

@@ -55,7 +55,7 @@ func (s *Script) networkDurables(l line) error {
 		}
 		counts = append(counts, fmt.Sprint(n.Name(), "=", count))
 	}
-	s.printf("%s: %s", strings.TrimSpace("proxies "+topic), strings.Join(counts, " "))
+	s.printf("%s: %s", strings.TrimSpace("networkDurables "+topic), strings.Join(counts, " "))
 	return nil
 }
 

@@ -28,7 +28,7 @@ func (s *Script) world(l line) error {
 // guarantees starts the checkers.
 func (s *Script) guarantees(l line) error {
 	if s.monitor != nil {
-		return errors.New("the promises are already being checked")
+		return errors.New("the guarantees are already being checked")
 	}
 	t := check.Extras{Ordered: l.has("ordered")}
 	for name := range strings.SplitSeq(l.option("kept", ""), ",") {
@@ -41,7 +41,7 @@ func (s *Script) guarantees(l line) error {
 // settle ends the faults, closes the consumers, drains all messages and prints the result.
 func (s *Script) settle(l line) (err error) {
 	if s.monitor == nil {
-		return errors.New(`"promises" must come first, before the faults`)
+		return errors.New(`"guarantees" must come first, before the faults`)
 	}
 	e := check.SettleOptions{All: l.has("all"), Connected: l.has("connected")}
 	if name := l.option("at", ""); name != "" {
@@ -66,7 +66,7 @@ func (s *Script) settle(l line) (err error) {
 		s.printf("%s", v)
 	}
 	if len(s.Violations()) == 0 {
-		s.printf("the promises hold")
+		s.printf("the guarantees hold")
 	}
 	return nil
 }

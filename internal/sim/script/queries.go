@@ -136,7 +136,7 @@ func (s *Script) state(l line) error {
 			continue
 		}
 		s.printf("size=%d inflight=%d consumers=%d networks=%d enqueued=%d dequeued=%d forwarded=%d"+
-			" duplicates=%d parked=%d", d.Size, d.InFlight, d.Consumers, d.Networks,
+			" duplicates=%d blocked=%d", d.Size, d.InFlight, d.Consumers, d.Networks,
 			d.Counts.Enqueued, d.Counts.Dequeued, d.Counts.Forwarded, d.Counts.Duplicates, d.Parked)
 		if hops {
 			s.printf("  received=%d", d.Counts.Received)
@@ -235,7 +235,7 @@ func (s *Script) spilled(l line) error {
 	if err != nil {
 		return err
 	}
-	s.printf("%d spooled", n.Spilled())
+	s.printf("%d spilled", n.Spilled())
 	return nil
 }
 
@@ -255,7 +255,7 @@ func (s *Script) linksOf(n *sim.Node) {
 		s.printf("%s %s %s forwarded=%d received=%d", n.Name(), st.Name, st.State, st.Forwarded,
 			st.Received)
 		for _, p := range st.Parked {
-			s.printf("  parked %s %s", p.Destination.Name, p.Reason)
+			s.printf("  suspended %s %s", p.Destination.Name, p.Reason)
 		}
 		if st.Unseen != "" {
 			s.printf("  %s", st.Unseen)

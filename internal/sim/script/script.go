@@ -7,6 +7,7 @@
 package script
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -20,64 +21,68 @@ import (
 
 // verbs maps each command word to its implementation.
 var verbs = map[string]func(*Script, line) error{
-	"ack":         (*Script).ack,
-	"adopt":       (*Script).orphan,
-	"ask":         (*Script).ask,
-	"broker":      (*Script).broker,
-	"browse":      (*Script).browse,
-	"captured":    (*Script).capturedBetween,
-	"clock":       (*Script).clock,
-	"clog":        (*Script).clog,
-	"close":       (*Script).close,
-	"converse":    (*Script).converse,
-	"count":       (*Script).count,
-	"crash":       (*Script).crash,
-	"cut":         (*Script).cut,
-	"delete":      (*Script).delete,
-	"demand":      (*Script).demand,
-	"disk":        (*Script).disk,
-	"drop":        (*Script).orphan,
-	"durables":    (*Script).durables,
-	"explain":     (*Script).explain,
-	"got":         (*Script).got,
-	"grant":       (*Script).grant,
-	"heal":        (*Script).heal,
-	"holds":       (*Script).inMemory,
-	"kill":        (*Script).kill,
-	"failover":    (*Script).failOver,
-	"linger":      (*Script).linger,
-	"link":        (*Script).link,
-	"links":       (*Script).links,
-	"lock":        (*Script).lock,
-	"longest":     (*Script).longest,
-	"make":        (*Script).make,
-	"mute":        (*Script).mute,
-	"ordered":     (*Script).ordered,
-	"pause":       (*Script).pause,
-	"promises":    (*Script).guarantees,
-	"proxies":     (*Script).networkDurables,
-	"rate":        (*Script).rate,
-	"reconfigure": (*Script).reconfigure,
-	"redelivered": (*Script).redelivered,
-	"reset":       (*Script).reset,
-	"restart":     (*Script).restart,
-	"run":         (*Script).run,
-	"send":        (*Script).send,
-	"settle":      (*Script).settle,
-	"spooled":     (*Script).spilled,
-	"stall":       (*Script).stall,
-	"start":       (*Script).start,
-	"state":       (*Script).state,
-	"stop":        (*Script).stop,
-	"sub":         (*Script).sub,
-	"temps":       (*Script).temps,
-	"unique":      (*Script).unique,
-	"unlink":      (*Script).unlink,
-	"unlock":      (*Script).unlock,
-	"unsubscribe": (*Script).unsubscribe,
-	"watch":       (*Script).watch,
-	"world":       (*Script).world,
+	"ack":             (*Script).ack,
+	"adopt":           (*Script).orphan,
+	"ask":             (*Script).ask,
+	"broker":          (*Script).broker,
+	"browse":          (*Script).browse,
+	"captured":        (*Script).capturedBetween,
+	"clock":           (*Script).clock,
+	"clog":            (*Script).clog,
+	"close":           (*Script).close,
+	"converse":        (*Script).converse,
+	"count":           (*Script).count,
+	"crash":           (*Script).crash,
+	"cut":             (*Script).cut,
+	"delete":          (*Script).delete,
+	"demand":          (*Script).demand,
+	"disk":            (*Script).disk,
+	"drop":            (*Script).orphan,
+	"durables":        (*Script).durables,
+	"explain":         (*Script).explain,
+	"failover":        (*Script).failOver,
+	"got":             (*Script).got,
+	"grant":           (*Script).grant,
+	"guarantees":      (*Script).guarantees,
+	"heal":            (*Script).heal,
+	"inMemory":        (*Script).inMemory,
+	"kill":            (*Script).kill,
+	"linger":          (*Script).linger,
+	"link":            (*Script).link,
+	"links":           (*Script).links,
+	"lock":            (*Script).lock,
+	"longest":         (*Script).longest,
+	"make":            (*Script).make,
+	"mute":            (*Script).mute,
+	"networkDurables": (*Script).networkDurables,
+	"ordered":         (*Script).ordered,
+	"pause":           (*Script).pause,
+	"rate":            (*Script).rate,
+	"reconfigure":     (*Script).reconfigure,
+	"redelivered":     (*Script).redelivered,
+	"reset":           (*Script).reset,
+	"restart":         (*Script).restart,
+	"run":             (*Script).run,
+	"send":            (*Script).send,
+	"settle":          (*Script).settle,
+	"spilled":         (*Script).spilled,
+	"stall":           (*Script).stall,
+	"start":           (*Script).start,
+	"state":           (*Script).state,
+	"stop":            (*Script).stop,
+	"sub":             (*Script).sub,
+	"temps":           (*Script).temps,
+	"unique":          (*Script).unique,
+	"unlink":          (*Script).unlink,
+	"unlock":          (*Script).unlock,
+	"unsubscribe":     (*Script).unsubscribe,
+	"watch":           (*Script).watch,
+	"world":           (*Script).world,
 }
+
+// formerVerbs maps old command words to the current ones, so that saved scripts still run.
+var formerVerbs = map[string]string{"holds": "inMemory", "promises": "guarantees",
+	"proxies": "networkDurables", "spooled": "spilled"}
 
 // Script is the state of one running script.
 type Script struct {
@@ -174,7 +179,7 @@ func (s *Script) Play(text string) (string, error) {
 }
 
 func (s *Script) do(l line) error {
-	verb := verbs[l.cmd]
+	verb := verbs[cmp.Or(formerVerbs[l.cmd], l.cmd)]
 	if verb == nil {
 		return errors.New("unknown command")
 	}

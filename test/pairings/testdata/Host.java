@@ -66,7 +66,7 @@ public class Host {
             return regions.getTempQueueRegion().getDestinationMap().size()
                 + regions.getTempTopicRegion().getDestinationMap().size();
         }
-        if (what.equals("proxies")) {
+        if (what.equals("networkDurables")) {
             return ((TopicRegion) regions.getTopicRegion()).getDurableSubscriptions().keySet().stream()
                 .filter(key -> key.getSubscriptionName().startsWith("NC-DS_")).count();
         }
