@@ -6,7 +6,7 @@ import "hopwire/internal/manage"
 // docs/reference/status-json.md describes every field. Times are in milliseconds, and sizes count
 // messages unless their name ends in Bytes. To list the fields of a type, run for example
 //
-// go doc hopwire/internal/manage.Status
+//	go doc hopwire/internal/manage.Status
 type (
 	// Status is a snapshot of a broker; see Broker.Status.
 	Status = manage.Status

@@ -84,7 +84,7 @@ func (*lineCodec) AppendResponse(dst []byte, _ int32) ([]byte, error) {
 
 func (*lineCodec) Append(dst []byte, c message.Command) ([]byte, error) {
 	if r, ok := c.(*message.Response); ok && r.Exception != nil {
-		return fmt.Appendf(dst, "ERROR %d\n", r.Exception.Kind), nil
+		dst = fmt.Appendf(dst, "ERROR %d\n", r.Exception.Kind)
 	}
 	return dst, nil
 }

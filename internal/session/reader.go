@@ -122,7 +122,7 @@ func (s *Session) post(b *Batch) bool {
 	return true
 }
 
-// Hold(true) stops reading from the peer until Hold(false). Batches that were already read still
+// Hold stops reading from the peer while on is true. Batches that were already read still
 // arrive, and at most one more. Meanwhile a lost peer is detected by a failed write, or by the
 // inactivity monitor when its machine stops acknowledging.
 func (s *Session) Hold(on bool) {

@@ -127,7 +127,7 @@ func (c *Conn) CloseWrite() bool {
 	return ok && t.CloseWrite() == nil
 }
 
-// Hold(true) informs the inactivity monitor that the connection is deliberately not being read. The
+// Hold informs the inactivity monitor that the connection is deliberately not being read. The
 // monitor then watches TCP acknowledgements instead of input. Each call must be undone by
 // Hold(false).
 func (c *Conn) Hold(on bool) {
