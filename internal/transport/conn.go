@@ -128,7 +128,7 @@ func (c *Conn) CloseWrite() bool {
 }
 
 // Hold informs the inactivity monitor that the connection is deliberately not being read. The
-// monitor then watches TCP acknowledgements instead of input. Each call must be undone by
+// monitor then watches TCP acknowledgements instead of input. Hold(true) must be undone by
 // Hold(false).
 func (c *Conn) Hold(on bool) {
 	if on {
