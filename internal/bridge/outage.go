@@ -21,7 +21,7 @@ type outage struct {
 	timeout  time.Duration // the longest inDoubtTimeout of those links, or NeverTimeout
 	name     string        // of the last connector; "" if the outage predates this process
 	endpoint string        // see endpointOf; "" if the outage predates this process
-	run      int64         // the peer's run id on those links; 0 if unknown, or SeveralRuns
+	run      int64         // the peer's run id on those links; 0 if unknown, or session.SeveralRuns
 	timer    loop.Timer    // fires at since+timeout
 }
 

@@ -197,8 +197,7 @@ func ParseTalk(text string) (Talk, error) {
 func parsePathHashes(text string, keys []DoubtKey) error {
 	if len(text) != len(keys)*pathHashChars {
 		return message.Errorf(message.Protocol, "control command: %d digits of path hashes for %d"+
-			" keys",
-			len(text), len(keys))
+			" keys", len(text), len(keys))
 	}
 	for i := range keys {
 		hash, err := strconv.ParseUint(text[i*pathHashChars:][:pathHashChars], 16, 32)

@@ -219,8 +219,7 @@ func (s *Session) reportNoDemand(c *message.ConsumerInfo, why message.Reason) {
 		s.counters.ignore(why)
 	case c.Destination.IsAdvisory():
 		s.reportInvalid("the peer advertises a consumer of %.100q, but advisory topics are not"+
-			" forwarded on demand",
-			c.Destination.Name)
+			" forwarded on demand", c.Destination.Name)
 	default:
 		s.reportInvalid("the peer's route to %.100q is ignored: its path has a broker twice, a broker"+
 			" without an id, or more than %d brokers", c.Destination.Name, demand.MaxDistance)

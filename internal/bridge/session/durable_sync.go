@@ -40,7 +40,7 @@ func (s *Session) onDurableSubscriber(c *message.ConsumerInfo, remote network.Be
 }
 
 // linkSuffix matches the part of a bridge's connection id that changes with each link:
-// HOME->PEER-port-time-n.
+// LOCAL->PEER-port-time-n.
 var linkSuffix = regexp.MustCompile(`(->.*)-\d+-\d+-[\d:]+$`)
 
 // withBridgeClientID gives a network durable of an ActiveMQ peer a client id that distinguishes it
@@ -57,7 +57,7 @@ func (s *Session) withBridgeClientID(c *message.ConsumerInfo) *message.ConsumerI
 }
 
 // onUnsubscribe handles the removal of a durable subscription on the peer. ActiveMQ reports the
-// removal of a network durable under its real client id, CONNECTOR_PEER_inbound_HOME. Either name
+// removal of a network durable under its real client id, CONNECTOR_PEER_inbound_LOCAL. Either name
 // may contain the separator, so every split is tried.
 func (s *Session) onUnsubscribe(k network.DurableKey) {
 	s.forgetDurableRoutes(k)

@@ -27,8 +27,7 @@ func (d *demandSub) Deliver(x network.Delivery) (more bool) {
 	d.setTargets(m)
 	// Advisories are recognised by destination, because any client can set JMSType to "Advisory".
 	ask := !m.Destination.IsAdvisory() && (m.Persistent || s.opts.AlwaysSyncSend ||
-		!s.loginConfirmed ||
-		!d.accepted && !d.Dest.IsPattern())
+		!s.loginConfirmed || !d.accepted && !d.Dest.IsPattern())
 	m.ResponseRequired = ask
 	id := s.send(m)
 	if !ask {

@@ -212,8 +212,7 @@ func (s *Session) onKnown(t network.Talk) {
 	}
 	if len(t.Known) != a.asked {
 		s.Fail(message.Protocol, "asked the peer about %d messages in doubt and got %d answers",
-			a.asked,
-			len(t.Known))
+			a.asked, len(t.Known))
 		return
 	}
 	s.group.outages.Responded(s.peer.ID)
@@ -328,8 +327,7 @@ func (s *Session) finishReclaim(t network.Talk) {
 	asked := s.reclaim.asked
 	if len(t.Known) != len(asked) {
 		s.Fail(message.Protocol, "asked the peer about %d forwarded messages and got %d answers",
-			len(asked),
-			len(t.Known))
+			len(asked), len(t.Known))
 		return
 	}
 	var ended []*demandSub

@@ -80,8 +80,8 @@ func (s *Session) companions(topic message.Destination) iter.Seq[*demandSub] {
 // user's rights may narrow it.
 func (d *demandSub) leads(topic message.Destination, arrived time.Duration) bool {
 	for x := range d.session.companions(topic) {
-		if x.State != demand.Active || x.Durable || x.since >= arrived || !policy.Matches(x.Dest,
-			topic) ||
+		if x.State != demand.Active || x.Durable || x.since >= arrived ||
+			!policy.Matches(x.Dest, topic) ||
 			x.Dest.IsPattern() && x.session.localUser() != d.session.localUser() {
 			continue
 		}

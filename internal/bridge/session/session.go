@@ -601,6 +601,5 @@ func (s *Session) onRepeatedBrokerInfo(info *message.BrokerInfo) {
 		return
 	}
 	s.reportInvalid("the peer sent a second BrokerInfo, as %.100q (%.100q); it is still treated as %s",
-		info.Name,
-		info.ID, s.peer.ID)
+		info.Name, info.ID, s.peer.ID)
 }

@@ -82,9 +82,8 @@ func (s *Session) onMemberAdded(empty []*demandSub, id message.ConsumerID) {
 		switch d.State {
 		case demand.Draining:
 			s.revive(d)
-		case demand.Waiting, demand.Suppressed,
-			demand.Refused: // another bridge may not serve the new consumer
-			s.open(d)
+		case demand.Waiting, demand.Suppressed, demand.Refused:
+			s.open(d) // the bridge that suppressed d may not serve the new consumer
 		default:
 			d.Widened = d.Widened || d.Overlaps
 			s.wakeIfWidened(d)
@@ -152,6 +151,8 @@ func (s *Session) open(d *demandSub) {
 	}
 }
 
+// subscribe opens the network subscription of d, unless a better route or another bridge serves its
+// consumers.
 func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	if !s.group.offer(d) {
 		if d.State != demand.Suppressed {
@@ -177,15 +178,14 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	d.State, d.since, d.Widened = demand.Active, now, false
 	sub := &network.Subscription{Info: info, Peer: s.peer.ID, Filter: d, Sink: d, Behind: d.described,
 		Hopwire: s.hello.HopwireLevel > 0, Ahead: s.opts.ForwardAhead, Renewed: d.Renewed,
-		As:     s.principal,
-		Static: d.IsStatic(), Weighted: d.weighted(), Run: s.soleRun()}
+		As: s.principal, Static: d.IsStatic(), Weighted: d.weighted(), Run: s.soleRun()}
 	if d.usesTargets() {
 		sub.Addresser = d
 	}
 	if d.Durable {
 		s.attachDurable(d, sub)
 	}
-	// after a restart, no configured connector supplies this timeout
+	// After a restart, no configured connector would supply this timeout.
 	if s.accepted || s.opts.Discovered {
 		sub.Patience = s.opts.InDoubtTimeout
 	}

@@ -11,8 +11,7 @@ import (
 // any session, with at least the given priority, or with a higher one if above is set.
 func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
 	if !d.session.opts.SuppressesDuplicates(d.Dest) && !g.local.BestWayOnly(d.Dest) ||
-		len(d.Members) == 0 ||
-		d.neverSuppressed() {
+		len(d.Members) == 0 || d.neverSuppressed() {
 		return false
 	}
 	if above {
@@ -57,9 +56,8 @@ func (g *Group) suppressDuplicates(d *demandSub) {
 	for _, s := range g.sessions {
 		for _, x := range slices.Clone(s.table.OfDestination(d.Dest)) {
 			shorter := d.Dest.IsQueue() && len(d.path) < len(x.path)
-			if x.State == demand.Active && (shorter || x.priority < d.priority &&
-				len(d.path) <= len(x.path)) &&
-				g.isDuplicate(x, x.priority, !shorter) {
+			preferred := x.priority < d.priority && len(d.path) <= len(x.path)
+			if x.State == demand.Active && (shorter || preferred) && g.isDuplicate(x, x.priority, !shorter) {
 				s.beginClose(x, demand.Yielding)
 			}
 		}

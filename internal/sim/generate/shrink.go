@@ -67,9 +67,8 @@ func (s *shrinker) try(story Story) bool {
 // isFixed reports whether a command must stay unchanged.
 func (s *shrinker) isFixed(command string) bool {
 	verb, _, _ := strings.Cut(command, " ")
-	return verb == "guarantees" || verb == "settle" || s.keepNetwork && (verb == "broker" ||
-		verb == "link") ||
-		strings.Contains(command, " file=")
+	return verb == "guarantees" || verb == "settle" ||
+		s.keepNetwork && (verb == "broker" || verb == "link") || strings.Contains(command, " file=")
 }
 
 // dropCommands tries to remove each run of size commands. The remaining commands keep their times.
