@@ -223,8 +223,8 @@ func (h *fakeLocal) Resolve(peer message.BrokerID, refs []message.CopyRef,
 	h.note("%s %s", names[how], strings.Join(seqs, " "))
 }
 
-func (h *fakeLocal) Known(from network.Asker, links []message.ConnectionID, keys []network.DoubtKey,
-	done func([]bool, bool)) {
+func (h *fakeLocal) Known(from network.Asker, links []message.ConnectionID,
+	keys []network.DoubtKey, done func([]bool, bool)) {
 	h.links, h.asker = links, from
 	out := make([]bool, len(keys))
 	for i, k := range keys {
@@ -281,8 +281,9 @@ func (*fakeLocal) Proxy(network.DurableKey) (network.Proxy, bool) {
 
 func (*fakeLocal) SetTerms(network.DurableKey, network.DurableMetadata) {}
 func (*fakeLocal) EndProxy(network.DurableKey, string)                  {}
-func (*fakeLocal) LeftBehind(*message.ConsumerInfo) (_, _ bool)         { return false, false }
-func (*fakeLocal) EndHandover(message.ConsumerID)                       {}
+
+func (*fakeLocal) LeftBehind(*message.ConsumerInfo) (_, _ bool) { return false, false }
+func (*fakeLocal) EndHandover(message.ConsumerID)               {}
 
 func (*fakeLocal) Subscribers(network.Peer) *message.BrokerSubscriptionInfo {
 	return &message.BrokerSubscriptionInfo{}

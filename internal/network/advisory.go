@@ -25,7 +25,8 @@ func TellsDemand(topic message.Destination) bool {
 // IsBridgeAdvisory reports whether bridges act on a topic's advisories themselves. Such advisories
 // describe one broker only and are never forwarded.
 func Interpreted(topic message.Destination) bool {
-	return TellsDemand(topic) || topic.Name == TempQueueAdvisory || topic.Name == TempTopicAdvisory
+	return TellsDemand(topic) ||
+		topic.Name == TempQueueAdvisory || topic.Name == TempTopicAdvisory
 }
 
 // Properties of a consumer advisory that carry RemoteDemand, in addition to SelectorsProperty.

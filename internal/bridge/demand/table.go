@@ -221,7 +221,8 @@ func (t *Table[E]) removePredecessor(c *message.ConsumerInfo) (empty []E) {
 }
 
 // enter makes a consumer a member of a demand for one destination.
-func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.Behind, dest message.Destination) {
+func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.Behind,
+	dest message.Destination) {
 	subscriber := dest.Kind == message.Topic && c.SubscriptionName != ""
 	alone, durable := !t.merges(c, dest), subscriber || t.Options.ForcesDurable(dest)
 	var origin message.BrokerID

@@ -62,8 +62,8 @@ func (s *Session) restoreDurables() {
 		case own && why == "":
 			s.restore(&p)
 		case own && s.opts.SyncDurableSubs:
-			local.EndProxy(p.DurableKey, "network connector "+s.opts.Name+" no longer includes its"+
-				" topic")
+			local.EndProxy(p.DurableKey,
+				"network connector "+s.opts.Name+" no longer includes its topic")
 		case p.Heir == clientID && why == "":
 			s.inherit(&p)
 		}

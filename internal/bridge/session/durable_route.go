@@ -82,7 +82,8 @@ func (s *Session) forgetDurableRoutes(k network.DurableKey) {
 
 // offeredRoutes returns the peer's best durable route to each broker, ignoring routes through this
 // broker.
-func (s *Session) offeredRoutes(topic message.Destination) map[message.BrokerID]network.Way {
+func (s *Session) offeredRoutes(
+	topic message.Destination) map[message.BrokerID]network.Way {
 	best := map[message.BrokerID]network.Way{}
 	for _, routes := range s.durables.advertised.by[topic] {
 		for _, w := range routes {
@@ -293,7 +294,8 @@ func (c *routePlan) apply() {
 		if p.Size > 0 {
 			c.unsettled = true
 		} else {
-			c.group.local.EndProxy(p.DurableKey, "no route leads through "+p.PeerName+" any more")
+			c.group.local.EndProxy(p.DurableKey,
+				"no route leads through "+p.PeerName+" any more")
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 type resolution struct {
 	id         uint64
 	after      message.CopyRef
-	page       []network.Doubt // read and not yet answered; the first asked entries are being queried
+	page       []network.Doubt // not yet answered; page[:asked] is being queried
 	asked      int
 	known      int
 	total      int
@@ -38,7 +38,8 @@ func (s *Session) resolve() {
 		a.begun, a.generation = true, s.group.outages.Generation()
 	}
 	s.setDeadline(queryTimeout, "this broker did not list its messages in doubt")
-	s.group.local.InDoubt(s.peer.ID, a.after, network.MaxTalkKeys, func(page []network.Doubt) {
+	const limit = network.MaxTalkKeys
+	s.group.local.InDoubt(s.peer.ID, a.after, limit, func(page []network.Doubt) {
 		if s.phase != Resolving {
 			return
 		}

@@ -399,9 +399,10 @@ func (s *Session) warnOfMirror() {
 			ours, theirs = theirs, ours
 		}
 		s.counters.Add(message.DuplexMirror)
-		s.report(Event{Kind: Mirrored, Reason: message.DuplexMirror, Text: "network connector " + ours +
-			" connects to " + s.peer.Name + ", whose duplex connector " + theirs + " already forwards" +
-			" in that direction; remove one of the two, or turn duplex off on the peer"})
+		s.report(Event{Kind: Mirrored, Reason: message.DuplexMirror,
+			Text: "network connector " + ours + " connects to " + s.peer.Name +
+				", whose duplex connector " + theirs + " already forwards in that direction;" +
+				" remove one of the two, or turn duplex off on the peer"})
 		return
 	}
 }

@@ -176,7 +176,8 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	d.described = d.description()
 	d.window = min(initialWindow, int(s.opts.PrefetchSize))
 	d.State, d.since, d.Widened = demand.Active, now, false
-	sub := &network.Subscription{Info: info, Peer: s.peer.ID, Filter: d, Sink: d, Behind: d.described,
+	sub := &network.Subscription{Info: info, Peer: s.peer.ID, Filter: d, Sink: d,
+		Behind:  d.described,
 		Hopwire: s.hello.HopwireLevel > 0, Ahead: s.opts.ForwardAhead, Renewed: d.Renewed,
 		As: s.principal, Static: d.IsStatic(), Weighted: d.weighted(), Run: s.soleRun()}
 	if d.usesTargets() {
