@@ -1,0 +1,191 @@
+package released
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire"
+	"hopwire/client"
+	"hopwire/openwire/primitive"
+)
+
+func TestABrokerDeliversEverythingInAReleasedStore(t *testing.T) {
+	// Each store has the content of the one before it, plus what its own step checks.
+	steps := []func(*testBroker){
+		checkQueues,
+		checkSubscriptions,
+		func(b *testBroker) {
+			b.expectQueue("xa.in", "left")
+			b.expectQueue("xa.out")
+			b.commit(2, 1)
+			b.expectQueue("xa.out", []byte("one"), []byte("two"))
+			b.expectQueue("xa.in")
+		},
+		func(b *testBroker) { b.expectQueue("failover", "once") },
+		func(b *testBroker) { b.expectQueue("large", body(400_000)) },
+		func(b *testBroker) {
+			b.expectQueue("xa.large")
+			b.commit(9, 0)
+			var want []any
+			for i := range 9 {
+				want = append(want, []byte(strings.Repeat(fmt.Sprint(i), 1<<20)))
+			}
+			b.expectQueue("xa.large", want...)
+		},
+	}
+	for i := range steps {
+		t.Run(archives[i], func(t *testing.T) {
+			t.Parallel()
+			b := start(t, unpack(t, archives[i]), "a", "", "reader")
+			for _, step := range steps[:i+1] {
+				step(b)
+			}
+		})
+	}
+}
+
+func checkQueues(b *testBroker) {
+	got := b.expectQueue("orders", "first", "expires", primitive.Map{{Key: "n", Value: int32(3)}}, body(5000))
+	m := got[0]
+	region, _ := m.Property("region")
+	fields := fmt.Sprintln(m.CorrelationID, m.Type, m.ReplyTo.PhysicalName, m.GroupID,
+		m.GroupSequence, m.Priority, m.Persistent, region, m.Redelivered())
+	if want := "c-1 order replies g 1 7 true north false\n"; fields != want {
+		b.t.Errorf("the first message has %q, want %q", fields, want)
+	}
+	if ttl := got[1].Expiration.Sub(got[1].Timestamp); ttl != 200*365*24*time.Hour {
+		b.t.Errorf("the time to live is %v, want 200 years", ttl)
+	}
+}
+
+func checkSubscriptions(b *testBroker) {
+	b.expect(client.Topic("prices"), []any{"price 5", "price 20"}, client.WithDurable("all"))
+	b.expect(client.Topic("prices.>"), []any{"price 20"}, client.WithDurable("high"),
+		client.WithSelector("price > 10"))
+	if m := b.expectQueue("work", "retried")[0]; !m.Redelivered() {
+		b.t.Error("the message that was rolled back is not marked as redelivered")
+	}
+}
+
+func TestANetworkContinuesFromReleasedStores(t *testing.T) {
+	t.Parallel()
+	data := unpack(t, "network")
+	c := start(t, data, "c", "", "far")
+	b := start(t, data, "b", c.URL(), "near")
+	a := start(t, data, "a", b.URL(), "producer")
+	// Broker a held these two for the subscriber on c, in a network durable subscription.
+	c.receive(c.consumer(client.Topic("news"), client.WithDurable("news")), "news 1", "news 2")
+	b.expectQueue("forwarded", "from a")
+	a.expectQueue("forwarded")
+}
+
+// testBroker is a running broker with one client.
+type testBroker struct {
+	*hopwire.Broker
+	t       *testing.T
+	ctx     context.Context
+	session *client.Session
+}
+
+// start starts a broker on its store below data, with a bridge to peer unless that is "".
+func start(t *testing.T, data, name, peer, clientID string) *testBroker {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	t.Cleanup(cancel)
+	if peer != "" {
+		peer = `<networkConnectors><networkConnector name="next" uri="static:(` + peer +
+			`)"/></networkConnectors>`
+	}
+	config := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName=%q>%s
+		<persistenceAdapter><kahaDB directory=%q/></persistenceAdapter>
+		<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>
+		</broker>`, name, peer, filepath.Join(data, name))
+	setup, err := hopwire.Parse(filepath.Join(data, name+".xml"), config,
+		hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	check(t, err)
+	b, err := setup.Start(ctx)
+	check(t, err)
+	t.Cleanup(func() {
+		b.Stop()
+		check(t, b.Wait())
+	})
+	conn, err := client.Dial(ctx, b.URL(), client.WithClientID(clientID))
+	check(t, err)
+	t.Cleanup(func() { check(t, conn.Close(ctx)) })
+	session, err := conn.Session(ctx, client.AutoAck)
+	check(t, err)
+	return &testBroker{Broker: b, t: t, ctx: ctx, session: session}
+}
+
+func (b *testBroker) consumer(d *client.Destination, o ...client.ConsumerOption) *client.Consumer {
+	b.t.Helper()
+	k, err := b.session.Consumer(b.ctx, d, o...)
+	check(b.t, err)
+	return k
+}
+
+// receive checks the bodies of a consumer's next messages.
+func (b *testBroker) receive(k *client.Consumer, bodies ...any) (got []*client.Message) {
+	b.t.Helper()
+	for i, want := range bodies {
+		m, err := k.Receive(b.ctx)
+		check(b.t, err)
+		body, err := m.Body()
+		check(b.t, err)
+		if !reflect.DeepEqual(body, want) {
+			b.t.Fatalf("message %d of %v is %.40q, want %.40q", i, k.Destination(), body, want)
+		}
+		got = append(got, m)
+	}
+	return got
+}
+
+// expect consumes a destination and checks that it had exactly these bodies. To see that nothing
+// else follows without waiting, it sends a last message itself.
+func (b *testBroker) expect(d *client.Destination, bodies []any,
+	o ...client.ConsumerOption) []*client.Message {
+	b.t.Helper()
+	k := b.consumer(d, o...)
+	got := b.receive(k, bodies...)
+	to, last := d, client.NewText("last")
+	if d.PhysicalName == "prices.>" {
+		to = client.Topic("prices.last")
+		check(b.t, last.SetProperty("price", int32(99)))
+	}
+	p, err := b.session.Producer(b.ctx, to)
+	check(b.t, err)
+	check(b.t, p.Send(b.ctx, last))
+	b.receive(k, "last")
+	check(b.t, k.Close())
+	return got
+}
+
+func (b *testBroker) expectQueue(name string, bodies ...any) []*client.Message {
+	b.t.Helper()
+	return b.expect(client.Queue(name), bodies)
+}
+
+// commit commits the prepared branch that has so many sends and acknowledgements.
+func (b *testBroker) commit(sends int64, acks int) {
+	b.t.Helper()
+	status, err := b.Status(b.ctx)
+	check(b.t, err)
+	for _, tx := range status.Transactions {
+		if tx.Sends == sends && tx.Acks == acks {
+			check(b.t, b.Decide(b.ctx, tx.ID, true))
+			return
+		}
+	}
+	b.t.Fatalf("no branch with %d sends and %d acks in %+v", sends, acks, status.Transactions)
+}
+
+// body is the content of the large messages, as in write/main.go.
+func body(size int) []byte {
+	return []byte(strings.Repeat("<", size/2) + strings.Repeat(">", size/2))
+}
