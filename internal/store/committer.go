@@ -9,46 +9,45 @@ import (
 	"hopwire/internal/rungroup"
 )
 
-// Limits of one Apply: batches are merged until one of them is reached.
+// Batches are merged into one Apply until one of these limits is reached.
 const (
 	applyBatches = 1000
 	applyBytes   = 8 << 20
 )
 
-// Committer stands between a broker's loop and its Store: it takes batches and reads from the
-// loop without ever holding it, merges the batches of many turns into one sync, and answers
-// through post. One goroutine commits, another reads.
+// Committer connects a broker's loop to its Store. It accepts batches and reads without blocking
+// the loop, merges the waiting batches into one sync, and posts the results back to the loop. One
+// goroutine commits and another reads.
 //
-// The answers to commits come in the order of the commits. A batch that the store has no room for
-// is answered with an error of kind Limit and is not there; whoever handed it over decides what to
-// do, and has all that was handed over behind it back as well. A read sees every batch that was
-// committed before the read was asked for and not refused, and its answer comes after theirs.
-// Nothing is answered with success that is not durable.
+// Commits are answered in order, and success always means durable. A batch for which the store has
+// no space is not applied and gets a Limit error. So do all batches that were committed after it,
+// because they may depend on it, and the caller decides what to do. A read sees every batch that
+// was committed before it and not refused, and is answered after those batches.
 //
 // All methods may be called from any goroutine.
 type Committer struct {
-	// OnFatal is called once, through post, with the error after which nothing is acknowledged any
-	// more. It may be nil, and is set before the first use.
+	// OnFatal is called once, through post, with the error after which no commit is confirmed any
+	// more. It may be nil. Set it before the first use.
 	OnFatal func(error)
 
 	store Store
 	post  func(func()) bool
 	run   *rungroup.Group
 
-	// Each who waits has a condition of its own, so that a commit wakes nobody else.
+	// Each waiter has its own condition, so that a commit wakes only the committing goroutine.
 	toCommit, toRead, toClose sync.Cond
 
 	mu       sync.Mutex
 	started  bool
 	running  int   // goroutines
-	closing  bool  // nothing more is taken
-	stopped  bool  // goroutines are to end, whatever waits
-	refusing bool  // a refusal was posted and not heard: nothing is applied meanwhile
-	fatal    error // nothing is applied any more
+	closing  bool  // no new work is accepted
+	stopped  bool  // the goroutines must exit, even if work is waiting
+	refusing bool  // a refusal is on its way to the loop; nothing is applied until it arrives
+	fatal    error // once set, nothing is applied any more
 	commits  []commit
 	reads    []read
-	handed   uint64 // batches ever handed over
-	applied  uint64 // of these, applied; handed - applied == len(commits) + those in Apply
+	handed   uint64 // batches ever passed to Commit
+	applied  uint64 // batches applied or refused; the rest is in commits or in Apply
 }
 
 type commit struct {
@@ -57,31 +56,31 @@ type commit struct {
 }
 
 type read struct {
-	after uint64        // waits until so many batches are applied
-	do    func() func() // reads, and gives what is to be posted
+	after uint64        // the read waits until applied has reached this
+	do    func() func() // reads, and returns the callback to post
 	fail  func(error)
 }
 
-// NewCommitter makes a committer. post hands a function to the loop; it reports false when the
-// loop has ended.
+// NewCommitter returns a Committer for s. post runs a function on the loop, and returns false if
+// the loop has ended.
 func NewCommitter(s Store, post func(func()) bool) *Committer {
 	c := &Committer{store: s, post: post,
-		run: rungroup.New(context.Background())} // Close ends it
+		run: rungroup.New(context.Background())} // Close stops it
 	c.toCommit.L, c.toRead.L, c.toClose.L = &c.mu, &c.mu, &c.mu
 	return c
 }
 
-// Commit hands a batch over; done runs when it is durable, or with a Limit error when it was
-// refused. The batch must not be changed before that. After Close, done gets an Unavailable error;
-// after a fatal error it is never called.
+// Commit queues a batch. done runs when the batch is durable, or with a Limit error if it was
+// refused. Until then the batch must not be modified. After Close, done gets an Unavailable error.
+// After a fatal error, it is never called.
 func (c *Committer) Commit(b *Batch, done func(error)) {
-	if !c.hand(commit{b, done}) {
+	if !c.enqueue(commit{b, done}) {
 		c.post(func() { done(errClosed()) })
 	}
 }
 
-// hand reports false when nothing more is taken.
-func (c *Committer) hand(w commit) bool {
+// enqueue returns false if the Committer is closing. After a fatal error it drops the batch.
+func (c *Committer) enqueue(w commit) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closing || c.fatal != nil {
@@ -96,26 +95,26 @@ func (c *Committer) hand(w commit) bool {
 
 // Page reads a page.
 func (c *Committer) Page(r PageRequest, done func([]Stored, error)) {
-	ask(c, done, func() ([]Stored, error) { return c.store.Page(r) })
+	queueRead(c, done, func() ([]Stored, error) { return c.store.Page(r) })
 }
 
-// Receipts reads the receipts of a destination.
+// Dedup reads the duplicate-detection state of a destination.
 func (c *Committer) Receipts(dest DestID, done func(Receipts, error)) {
-	ask(c, done, func() (Receipts, error) { return c.store.Receipts(dest) })
+	queueRead(c, done, func() (Receipts, error) { return c.store.Receipts(dest) })
 }
 
-// Expired reads what expired before a time (ms since the epoch), behind after if that is not nil.
+// Expired reads the expired messages; see Store.Expired.
 func (c *Committer) Expired(after *ExpiredRef, before int64, limit int,
 	done func([]ExpiredRef, error)) {
-	ask(c, done, func() ([]ExpiredRef, error) { return c.store.Expired(after, before, limit) })
+	queueRead(c, done, func() ([]ExpiredRef, error) { return c.store.Expired(after, before, limit) })
 }
 
-// Space tells what room the store has.
+// Space returns the store's size and free space.
 func (c *Committer) Space() Space { return c.store.Space() }
 
-// Close takes nothing more and waits until everything handed over is durable and answered. When
-// ctx ends first, or after a fatal error, it gives up and tells how many batches were not written.
-// The store stays open.
+// Close stops accepting work, and waits until all queued batches are durable and answered. If ctx
+// ends first, or after a fatal error, it returns an error with the number of unwritten batches. It
+// does not close the store.
 func (c *Committer) Close(ctx context.Context) error {
 	defer context.AfterFunc(ctx, c.wake)()
 	c.mu.Lock()
@@ -139,14 +138,14 @@ func (c *Committer) Close(ctx context.Context) error {
 	return nil
 }
 
-// wake makes what waits look again.
+// wake makes all waiters check their condition again.
 func (c *Committer) wake() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.wakeAll()
 }
 
-// wakeAll is wake when c.mu is held.
+// wakeAll is wake for a caller that holds c.mu.
 func (c *Committer) wakeAll() {
 	c.toCommit.Signal()
 	c.toRead.Signal()
@@ -158,8 +157,8 @@ func errClosed() error {
 		" stopping")
 }
 
-// ask queues a read whose answer goes to done.
-func ask[T any](c *Committer, done func(T, error), do func() (T, error)) {
+// queueRead queues a read whose result goes to done.
+func queueRead[T any](c *Committer, done func(T, error), do func() (T, error)) {
 	fail := func(err error) {
 		var none T
 		c.post(func() { done(none, err) })
@@ -168,13 +167,13 @@ func ask[T any](c *Committer, done func(T, error), do func() (T, error)) {
 		v, err := do()
 		return func() { done(v, err) }
 	}}
-	if !c.handRead(r) {
+	if !c.enqueueRead(r) {
 		fail(errClosed())
 	}
 }
 
-// handRead reports false when nothing more is taken.
-func (c *Committer) handRead(r read) bool {
+// enqueueRead returns false if the Committer is closing.
+func (c *Committer) enqueueRead(r read) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closing {
@@ -187,17 +186,17 @@ func (c *Committer) handRead(r read) bool {
 	return true
 }
 
-// start starts the goroutines at the first use; c.mu is held.
+// start starts the goroutines on first use. The caller holds c.mu.
 func (c *Committer) start() {
 	if !c.started {
 		c.started = true
-		c.begin("store commit", c.commitAll)
-		c.begin("store read", c.readAll)
+		c.spawn("store commit", c.commitLoop)
+		c.spawn("store read", c.readLoop)
 	}
 }
 
-// begin starts a goroutine; c.mu is held.
-func (c *Committer) begin(name string, f func()) {
+// spawn starts a goroutine. The caller holds c.mu.
+func (c *Committer) spawn(name string, f func()) {
 	c.running++
 	c.run.Go(name, func(context.Context) error {
 		f()
@@ -209,8 +208,8 @@ func (c *Committer) begin(name string, f func()) {
 	})
 }
 
-// commitAll is the committing goroutine.
-func (c *Committer) commitAll() {
+// commitLoop is the committing goroutine.
+func (c *Committer) commitLoop() {
 	var batches []*Batch
 	for {
 		work := c.take()
@@ -236,7 +235,8 @@ func (c *Committer) commitAll() {
 	}
 }
 
-// take waits for work and takes what goes into one Apply; none means that all is done.
+// take waits for commits and returns those for one Apply. It returns none when the goroutine should
+// exit.
 func (c *Committer) take() []commit {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -259,8 +259,8 @@ func (c *Committer) take() []commit {
 	return work
 }
 
-// apply applies the batches and gives how many were. When there is no room for all, what comes
-// before the first that puts is applied alone; it may make room.
+// apply applies the batches and returns how many succeeded. If there is no space for all, it first
+// applies the leading batches without puts on their own, because they may free space.
 func (c *Committer) apply(batches []*Batch) (n int, err error) {
 	for n < len(batches) {
 		err := c.store.Apply(batches[n:])
@@ -282,8 +282,8 @@ func (c *Committer) apply(batches []*Batch) (n int, err error) {
 	return n, nil
 }
 
-// refuse gives back batches that there is no room for, and everything handed over before the caller
-// heard of it: what follows may build on them.
+// refuse fails the batches for which there is no space, and all that are committed before the loop
+// learns of it, because those may depend on them.
 func (c *Committer) refuse(work []commit, err error) {
 	c.mu.Lock()
 	c.refusing = true
@@ -305,7 +305,7 @@ func (c *Committer) refuse(work []commit, err error) {
 	}
 }
 
-// settle takes answered commits off the books; c.mu is held.
+// settle counts answered commits, which may release waiting reads. The caller holds c.mu.
 func (c *Committer) settle(n int) {
 	c.applied += uint64(n)
 	if len(c.reads) > 0 {
@@ -313,7 +313,7 @@ func (c *Committer) settle(n int) {
 	}
 }
 
-// answer posts the answers to applied commits and lets the reads behind them go.
+// answer posts the success of applied commits, and then releases the reads that waited for them.
 func (c *Committer) answer(work []commit) {
 	c.post(func() {
 		for _, w := range work {
@@ -336,8 +336,8 @@ func (c *Committer) fail(err error) {
 	}
 }
 
-// readAll is the reading goroutine.
-func (c *Committer) readAll() {
+// readLoop is the reading goroutine.
+func (c *Committer) readLoop() {
 	for {
 		r, err := c.nextRead()
 		switch {
@@ -351,8 +351,8 @@ func (c *Committer) readAll() {
 	}
 }
 
-// nextRead waits for a read and for the batches before it. A read without do says that all is
-// done; an error, that the batches will never be applied.
+// nextRead waits for a read and for the batches before it. A read with a nil do means that the
+// goroutine should exit. An error means that those batches will never be applied.
 func (c *Committer) nextRead() (read, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -363,7 +363,7 @@ func (c *Committer) nextRead() (read, error) {
 		c.toRead.Wait()
 	}
 	r := c.reads[0]
-	defer func() { // while it waits it is among them, for settle
+	defer func() { // it stays in c.reads while it waits, so that settle signals
 		c.reads[0] = read{}
 		c.reads = c.reads[1:]
 	}()

@@ -84,7 +84,7 @@ func closeAll(t *testing.T, c *store.Committer) {
 	}
 }
 
-func TestBatchesOfManyTurnsShareOneApply(t *testing.T) {
+func TestWaitingBatchesShareOneApply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, l := newGate(), &inOrder{}
 		c := store.NewCommitter(g, l.post)
@@ -150,7 +150,7 @@ func TestAReadSeesTheCommitsBeforeItAndAnswersAfterThem(t *testing.T) {
 	})
 }
 
-func TestAFullStoreGivesPutsBackAndWhatIsBehindThem(t *testing.T) {
+func TestAFullStoreRefusesAPutAndAllLaterBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, l := newGate(), &inOrder{}
 		c := store.NewCommitter(g, l.post)
@@ -179,7 +179,7 @@ func TestAFullStoreGivesPutsBackAndWhatIsBehindThem(t *testing.T) {
 	})
 }
 
-func TestCommitsMadeBeforeARefusalWasHeardAreRefusedToo(t *testing.T) {
+func TestCommitsMadeBeforeARefusalArrivesAreRefusedToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := mem.New(), &inOrder{}
 		var late []func()
@@ -232,7 +232,7 @@ func TestAFatalErrorIsReportedOnceAndNothingIsAcknowledgedAfterIt(t *testing.T) 
 	})
 }
 
-func TestCloseGivesUpWithItsContextAndTellsWhatIsLost(t *testing.T) {
+func TestCloseGivesUpWithItsContextAndCountsLostBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, l := newGate(), &inOrder{}
 		c := store.NewCommitter(g, l.post)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Backend is a store as a loop sees it: everything answers later, on the loop. A read sees every
-// batch that was committed before the call. Committer is one.
+// Backend is the asynchronous view of a store that a broker's loop uses. All callbacks run later,
+// on the loop. A read sees every batch that was committed before the call. Committer implements it.
 type Backend interface {
 	Commit(b *Batch, done func(error))
 	Page(r PageRequest, done func([]Stored, error))
@@ -15,33 +15,33 @@ type Backend interface {
 	Space() Space
 }
 
-// Overlay lays a spool over a store: who reads finds the messages of both, in the order of their
-// sequences, and those of the spool marked. A sequence is in one of them at most. What is committed
-// to the Overlay goes to the store, what is committed to Spool to the spool.
+// Overlay combines the temp store with the store. Reads return the messages of both in sequence
+// order, with those of the temp store marked as Spilled. A sequence is in at most one of them.
+// Overlay.Commit writes to the store, and Temp().Commit to the temp store.
 //
-// The spool is read when the store has answered, so that what is seen of it is of a later moment.
-// That is sound where a page is of sequences that are in no memory when it is asked for: their
-// records are there by then, in one or the other, and may only be gone since.
+// The temp store is read after the store has answered, so it is seen at a later moment. That is
+// safe because a page is requested only for sequences that are not in memory. Their records already
+// exist in one of the two, and can only have been deleted since.
 //
-// All methods run on the loop. A spool that was never written to is never asked.
+// All methods run on the loop. The temp store is not read until something has been written to it.
 type Overlay struct {
 	Backend
-	spool Backend
-	dests map[DestID]bool // that have something in the spool, or had
+	temp  Backend
+	dests map[DestID]bool // destinations that have a header in the temp store
 }
 
-// NewOverlay lays a spool over a store.
-func NewOverlay(store, spool Backend) *Overlay {
-	return &Overlay{Backend: store, spool: spool, dests: map[DestID]bool{}}
+// NewOverlay combines a store and a temp store.
+func NewOverlay(store, temp Backend) *Overlay {
+	return &Overlay{Backend: store, temp: temp, dests: map[DestID]bool{}}
 }
 
-// Spool is what is written to the spool.
+// Temp returns the writer of the temp store.
 func (o *Overlay) Spool() *Spool { return (*Spool)(o) }
 
-// Spool is the writer's side of an Overlay's spool.
+// TempWriter writes to the temp store of an Overlay.
 type Spool Overlay
 
-// Commit hands a batch over, as Backend's.
+// Commit queues a batch for the temp store; see Committer.Commit.
 func (s *Spool) Commit(b *Batch, done func(error)) {
 	for i := range b.Ops {
 		switch op := &b.Ops[i]; op.Kind {
@@ -51,14 +51,14 @@ func (s *Spool) Commit(b *Batch, done func(error)) {
 			delete(s.dests, op.Dest)
 		}
 	}
-	s.spool.Commit(b, done)
+	s.temp.Commit(b, done)
 }
 
-// Space tells what room the spool has.
-func (s *Spool) Space() Space { return s.spool.Space() }
+// Space returns the temp store's size and free space.
+func (s *Spool) Space() Space { return s.temp.Space() }
 
-// Page implements Backend. A page ends where that of the store does, or that of the spool, though
-// there may be room for more.
+// Page implements Backend. The result ends where the page of either store ends, even if the request
+// would allow more.
 func (o *Overlay) Page(r PageRequest, done func([]Stored, error)) {
 	if !o.dests[r.Dest] {
 		o.Backend.Page(r, done)
@@ -70,34 +70,34 @@ func (o *Overlay) Page(r PageRequest, done func([]Stored, error)) {
 			return
 		}
 		rest := r
-		rest.To = end(stored, r.To)
-		o.spool.Page(rest, func(spooled []Stored, err error) {
+		rest.To = pageEnd(stored, r.To)
+		o.temp.Page(rest, func(spilled []Stored, err error) {
 			if err != nil {
 				done(nil, err)
 				return
 			}
-			done(merge(stored, spooled, r), nil)
+			done(merge(stored, spilled, r), nil)
 		})
 	})
 }
 
-// end is where a page ends: only an empty one tells that nothing follows.
-func end(page []Stored, to Seq) Seq {
+// pageEnd returns the sequence up to which a page is complete. Only an empty page covers the whole
+// requested range.
+func pageEnd(page []Stored, to Seq) Seq {
 	if len(page) == 0 {
 		return to
 	}
 	return page[len(page)-1].Next()
 }
 
-// merge gives what is in both pages up to the end of the one that ends first, within the limits of
-// the request.
-func merge(stored, spooled []Stored, r PageRequest) []Stored {
-	m := merging{r: r, from: r.From, to: min(end(stored, r.To), end(spooled, r.To)),
-		out: make([]Stored, 0, len(stored)+len(spooled))}
-	for i := range spooled {
-		spooled[i].Spooled = true
+// merge merges two pages up to the end of the shorter one, within the limits of the request.
+func merge(stored, spilled []Stored, r PageRequest) []Stored {
+	m := pageMerger{r: r, from: r.From, to: min(pageEnd(stored, r.To), pageEnd(spilled, r.To)),
+		out: make([]Stored, 0, len(stored)+len(spilled))}
+	for i := range spilled {
+		spilled[i].Spooled = true
 	}
-	messages := [2][]Stored{m.split(stored), m.split(spooled)}
+	messages := [2][]Stored{m.split(stored), m.split(spilled)}
 	slices.SortFunc(m.ranges, func(a, b Stored) int { return cmp.Compare(a.Seq, b.Seq) })
 	for {
 		list := &messages[0]
@@ -107,26 +107,26 @@ func merge(stored, spooled []Stored, r PageRequest) []Stored {
 		if len(*list) == 0 || (*list)[0].Seq >= m.to {
 			break
 		}
-		m.unreadable((*list)[0].Seq)
+		m.addUnreadable((*list)[0].Seq)
 		m.add((*list)[0])
 		*list = (*list)[1:]
 	}
-	m.unreadable(m.to)
+	m.addUnreadable(m.to)
 	return m.out
 }
 
-// merging is a page that is made of two.
-type merging struct {
+// pageMerger builds one page from two.
+type pageMerger struct {
 	r        PageRequest
-	from, to Seq      // what is left of the range
-	ranges   []Stored // that cannot be read and are not behind from
+	from, to Seq      // the remaining range
+	ranges   []Stored // unreadable ranges that end after from
 	out      []Stored
 	size     int64
 	full     bool
 }
 
-// split takes the ranges that cannot be read out of a page, and gives the rest.
-func (m *merging) split(page []Stored) []Stored {
+// split moves the unreadable ranges of a page to m.ranges, and returns its messages.
+func (m *pageMerger) split(page []Stored) []Stored {
 	if !slices.ContainsFunc(page, func(s Stored) bool { return s.To > 0 }) {
 		return page
 	}
@@ -141,15 +141,15 @@ func (m *merging) split(page []Stored) []Stored {
 	return rest
 }
 
-// unreadable adds what cannot be read below a sequence, where one page can tell of a message what
-// the other cannot.
-func (m *merging) unreadable(to Seq) {
+// addUnreadable adds the parts of the unreadable ranges that lie below a sequence. A range is cut
+// where the other page has a message.
+func (m *pageMerger) addUnreadable(to Seq) {
 	for i := 0; i < len(m.ranges) && m.ranges[i].Seq < to; {
 		s := m.ranges[i]
 		if s.To <= to {
 			m.ranges = slices.Delete(m.ranges, i, i+1)
 		} else {
-			i++ // the rest of it is behind
+			i++ // the range continues after to
 		}
 		if s.Seq, s.To = max(s.Seq, m.from), min(s.To, to); s.Seq < s.To {
 			m.add(s)
@@ -157,8 +157,8 @@ func (m *merging) unreadable(to Seq) {
 	}
 }
 
-// add adds what is next, unless the page is full.
-func (m *merging) add(s Stored) {
+// add appends an element, unless the page is full.
+func (m *pageMerger) add(s Stored) {
 	if m.full {
 		return
 	}
@@ -182,12 +182,12 @@ func (o *Overlay) Expired(after *ExpiredRef, before int64, limit int,
 			done(nil, err)
 			return
 		}
-		o.spool.Expired(after, before, limit, func(spooled []ExpiredRef, err error) {
+		o.temp.Expired(after, before, limit, func(spilled []ExpiredRef, err error) {
 			if err != nil {
 				done(nil, err)
 				return
 			}
-			all := slices.Concat(stored, spooled)
+			all := slices.Concat(stored, spilled)
 			slices.SortFunc(all, func(a, b ExpiredRef) int {
 				return cmp.Or(cmp.Compare(a.Expiration, b.Expiration), cmp.Compare(a.Dest, b.Dest),
 					cmp.Compare(a.Seq, b.Seq))

@@ -159,7 +159,7 @@ func TestAnOverlayReadsBothInOneOrder(t *testing.T) {
 	})
 }
 
-func TestAnOverlayFindsWhatExpiredInBoth(t *testing.T) {
+func TestAnOverlayFindsExpiredMessagesInBoth(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPair()
 		var ops [2][]store.Op
@@ -196,7 +196,7 @@ func TestAnOverlayFindsWhatExpiredInBoth(t *testing.T) {
 	})
 }
 
-func TestASpoolThatHasNothingIsNotAsked(t *testing.T) {
+func TestAnEmptyTempStoreIsNotRead(t *testing.T) {
 	p := newPair()
 	read := func(want int) {
 		t.Helper()

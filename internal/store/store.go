@@ -1,15 +1,3 @@
-// Package store says what a broker asks of its store, and nothing of how: ordered batches that
-// survive a crash as a prefix, pages of messages, and a few small facts. Package storetest holds
-// every implementation to it.
-//
-// A message of a topic is kept once, in the topic's log. Each durable subscription is a destination
-// of its own, whose messages are references to those of one or, when it subscribes to a pattern,
-// several logs. Sequences of a log and of its subscriptions are the same numbers: message and
-// reference have one sequence. They have holes, since one counter serves all topics. A store
-// deletes a log's message by itself, at once or later, when a batch ends without a reference to it.
-//
-// A Store is driven by one Committer, which merges the batches of many turns into one sync and
-// answers on the broker's loop.
 package store
 
 import (
@@ -18,56 +6,57 @@ import (
 	"hopwire/internal/message"
 )
 
-// DestID names a destination inside a store. It is never reused.
+// DestID identifies a destination within a store. It is never reused.
 type DestID uint64
 
-// Seq is a message's place in its destination. It is never reused; 0 is none.
+// Seq is a message's position in its destination. It is never reused; 0 means none.
 type Seq uint64
 
-// Header is what is kept of a destination beside its messages; start-up reads headers only.
-// Every stored sequence is >= Head and < Reserved.
+// Header is the stored state of a destination, apart from its messages. A starting broker reads
+// only the headers. Every stored sequence is >= Head and < Reserved.
 type Header struct {
 	ID          DestID
 	Destination message.Destination
-	// Subscription makes the destination a subscription, and Destination what it subscribes to: a
-	// topic, a pattern or a composite of topics. It is nil for queues and logs. It, and Destination
-	// beside it, are the same in all headers of an id, else Apply refuses (Internal): they are
-	// written once. Of queues and logs the kind of Destination is the same.
+	// Subscription is set for a durable subscription, and nil for queues and topic logs. Destination
+	// is then the subscribed topic, pattern or composite. Both are written once and must be the same
+	// in all headers of an ID, or Apply fails with an Internal error. For queues and topic logs, the
+	// kind of Destination must not change.
 	Subscription *Subscription
-	// Prepared makes the destination the keeper of what a prepared XA branch sent: messages that
-	// nobody sees, from sequence 1 on without holes. Destination is zero then. Header and messages
-	// are put in one batch, once, and end with DropDestination.
+	// Prepared is set for a hidden destination that holds the sends of a prepared XA branch, with
+	// consecutive sequences from 1. Destination is then zero. The header and the messages are put
+	// once, in one batch, and are removed by DropDestination.
 	Prepared *Prepared
-	Reserved Seq // sequences below it may have been given out; raised in blocks
-	// Head of a log does not fall. The messages below it are gone, and no reference to them is left.
+	Reserved Seq // sequences below it may have been assigned; raised in blocks
+	// The Head of a topic log never decreases. The messages below it are deleted, and no reference to
+	// them remains.
 	Head Seq
-	// Count and Bytes are of the stored messages, of a subscription of the references and the
-	// messages that they are to. Of a log nobody looks at them.
+	// Count and Bytes describe the stored messages; for a subscription, the referenced ones. They are
+	// unused for a topic log.
 	Count int64
 	Bytes int64
-	// ForwardedBelow holds, per peer broker, a sequence such that no message at or above it was
-	// ever handed to a link to that peer. Under a name that no peer has, the broker notes whether
-	// there was a bridge at all.
+	// ForwardedBelow holds a high-water mark per peer: no message at or above it was ever handed to a
+	// link to that peer. Under a reserved name, the broker records whether there was any bridge.
 	ForwardedBelow map[message.BrokerID]Seq
-	// DeliveredBelow is a sequence such that no message at or above it was ever given to a client.
+	// DeliveredBelow is a high-water mark: no message at or above it was ever delivered to a client.
 	DeliveredBelow Seq
 }
 
-// Prepared is an XA branch that was prepared: until its outcome is known nobody sees what it sent,
-// and nobody but it has what it acknowledged.
+// Prepared is a prepared XA branch. Until it completes, its sends are invisible and the messages
+// that it acknowledged are not delivered to anyone else.
 type Prepared struct {
 	ID   message.TransactionID
-	Time int64 // when it was prepared; ms since the epoch
+	Time int64 // when it was prepared, in ms since the epoch
 	Acks []AckRef
-	Lost int64 // messages of what it sent that a repair could not read: it is not to be committed
-	// Ahead is how many more messages it sent. They are in pieces: branches whose ids are no xids.
+	Lost int64 // sent messages that a repair could not read; such a branch must not commit
+	// Ahead is the number of further sends that a large transaction has spilled into chunks. A chunk
+	// is stored as a branch whose ID is not an xid.
 	Ahead int64
-	// Resent says that a client that had failed over sent some of its messages.
+	// Resent means that some of the messages were sent by a client after a failover.
 	Resent bool
 }
 
-// AckRef names a stored message of a queue, or a reference, that a prepared branch acknowledged,
-// and what is needed to end it without reading it.
+// AckRef identifies a queue message or a reference that a prepared branch acknowledged. It has
+// everything that is needed to remove the message without reading it.
 type AckRef struct {
 	Dest       DestID
 	Seq        Seq
@@ -76,14 +65,14 @@ type AckRef struct {
 	Redelivery int32
 }
 
-// Name is what no two headers of a store have in common.
+// Name is the identity of a destination, which is unique within a store.
 type Name struct {
-	Destination            message.Destination // of a queue or log
+	Destination            message.Destination // of a queue or topic log
 	ClientID, Subscription string
 	Prepared               message.TransactionID
 }
 
-// Name gives what no other header has.
+// Name returns the identity of the destination.
 func (h *Header) Name() Name {
 	switch {
 	case h.Prepared != nil:
@@ -94,8 +83,8 @@ func (h *Header) Name() Name {
 	return Name{Destination: h.Destination}
 }
 
-// Older gives those of a store's headers that have the name of a newer one. There is none in a
-// store unless it was repaired by an older version, or what tells that it was removed is lost.
+// Older returns the destinations that have the same Name as a newer one. A store has none, unless
+// an older version repaired it or the record of a removal was lost.
 func Older(headers iter.Seq[Header]) map[DestID]bool {
 	newest, older := map[Name]DestID{}, map[DestID]bool{}
 	for h := range headers {
@@ -108,12 +97,13 @@ func Older(headers iter.Seq[Header]) map[DestID]bool {
 	return older
 }
 
-// IsLog reports whether the destination keeps the messages of a topic for its subscriptions.
+// IsLog reports whether the destination is a topic log, which holds the messages of a topic for its
+// subscriptions.
 func (h *Header) IsLog() bool {
 	return h.Destination.Kind == message.Topic && h.Subscription == nil && h.Prepared == nil
 }
 
-// Subscription says whose a durable subscription is and what it takes.
+// Subscription identifies a durable subscription and the messages that it selects.
 type Subscription struct {
 	ClientID string
 	Name     string
@@ -121,130 +111,131 @@ type Subscription struct {
 	NoLocal  bool
 }
 
-// Key is the identity under which a receipt remembers an arrival.
+// Key identifies a message in a dedup record.
 type Key = message.ReceiptKey
 
-// Receipt remembers that an arrival from a peer was taken. N orders the receipts of one
-// (destination, peer), from 1 on, and is never reused. They need not be put in this order: one may
-// wait for room that others do not need.
+// DedupRecord records that a message from a peer was accepted. N numbers the records of one
+// destination and peer from 1, and is never reused. Records may be put out of order, because one
+// send may wait for space while later ones do not.
 type Receipt struct {
 	N   uint64
 	Key Key
 }
 
-// PeerReceipts are the receipts of one (destination, peer).
+// PeerDedup holds the dedup records of one destination and peer.
 type PeerReceipts struct {
 	Peer message.BrokerID
-	Next uint64    // no receipt at or above it was ever put; also of receipts that were all dropped
-	List []Receipt // ascending by N, all N < Next
+	Next uint64    // above every N that was ever put, even if all records were dropped
+	List []Receipt // ascending by N
 }
 
-// Receipts are what tells that something was here before.
+// DedupState is the stored state by which a destination recognizes duplicates.
 type Receipts struct {
 	Peers     []PeerReceipts
 	Producers []ProducerNumbers
-	// Damage says, with kind Corrupt, that some cannot be read, which need not be of those in Peers.
-	// From is a number then that no receipt of any peer has reached: the next ones begin there.
+	// Damage is a Corrupt error if some records cannot be read, possibly of peers that are missing
+	// from Peers. From is then higher than any N of any peer, and new records must start there.
 	Damage error
 	From   uint64
 }
 
-// ProducerNumbers are the numbers that one producer used of a destination.
+// ProducerWindow holds the sequence numbers that one producer has used in a destination.
 type ProducerNumbers struct {
 	Producer message.ProducerID
 	Numbers  *message.Numbers
-	// Damage says, with kind Corrupt, why the record cannot be read. It is nil iff Numbers is not.
-	// The producer is zero when its name cannot be read either. A PutNumber begins anew.
+	// Damage is a Corrupt error if the record cannot be read, and exactly then the window is nil.
+	// Producer is zero if the key is unreadable too. A PutProducerSeq starts a new window.
 	Damage error
 }
 
-// Stored is one message as a page read gives it, of a reference the message that it is to. Of a
-// Message everything is kept but its command Header and Data; empty and nil BrokerPath and Cluster
-// are the same.
+// Stored is one element of a page: a message, or a report of damage. A reference is resolved to its
+// message. A store keeps every field of a message except Header and Data, and does not distinguish
+// an empty BrokerPath or Cluster from nil.
 type Stored struct {
 	Seq Seq
-	// To makes it no message but a range, Seq <= seq < To, of which nothing can be read: Damage says
-	// why. Which of its sequences are stored is not known, nor whether any is. A later read may
-	// succeed: nothing of it is gone. It is 0 of a message.
+	// To is 0 for a message. Otherwise this element is the unreadable range Seq <= seq < To, and
+	// Damage says why. It is unknown which of these sequences exist, if any. Nothing has been deleted,
+	// so a later read may succeed.
 	To         Seq
-	Redelivery int32 // 0 when there is a Damage
+	Redelivery int32 // 0 if Damage is set
 	Message    *message.Message
-	// Damage says, with kind Corrupt, why the message cannot be read: its record makes no sense, or
-	// the log does not have what the reference is to. It is nil iff Message is not; the rest of the
-	// page is as it would be without it, and the message can be deleted as any other.
+	// Damage is a Corrupt error if the message cannot be read, because its record is malformed or its
+	// reference is dangling. Exactly then Message is nil. The rest of the page is not affected, and
+	// the message can be deleted like any other.
 	Damage error
-	// Expiration is, when there is a Damage, what DeleteMessage wants: under which the message is
-	// kept, 0 for none. That is looked for: it is in no record that names the message first.
+	// Expiration is set only together with Damage. It is the value that DeleteMessage needs, 0 for
+	// none. The store has to search for it, because expirations are indexed by time.
 	Expiration int64
-	// Spooled says that it is of the spool (Overlay), message, damage or range; no store sets it.
+	// Spilled marks an element that comes from the temp store. Only Overlay sets it.
 	Spooled bool
 }
 
-// Next is where the rest of a page begins that ends with s.
+// Next returns the sequence at which to continue after a page that ends with s.
 func (s *Stored) Next() Seq { return max(s.Seq+1, s.To) }
 
-// OpKind is the kind of one Op.
+// OpKind is the kind of an Op.
 type OpKind uint8
 
-// The kinds of Op, with the fields each uses.
+// The kinds of Op, with the fields that each uses.
 const (
 	Nothing         OpKind = iota // has no effect
 	PutHeader                     // Header
-	DropDestination               // Dest: header, messages, receipts, all; the id is not used again
-	// PutMessage uses Dest, Seq, Message, Lasts: a key is written once; not to a subscription.
+	DropDestination               // Dest: deletes its header and all records; the ID is not reused
+	// PutMessage uses Dest, Seq, Message and NoExpiry. Each sequence is written only once. Dest must
+	// not be a subscription.
 	PutMessage
-	// DeleteMessage uses Dest, Seq, Expiration (exactly the message's; 0 of one that Lasts). It is
-	// not of a log, nor of a prepared branch.
+	// DeleteMessage uses Dest, Seq and Expiration, which must be exactly the message's, or 0 if it was
+	// put with NoExpiry. Dest must not be a topic log or a prepared branch.
 	DeleteMessage
-	SetRedelivery // Dest, Seq, Count: of a stored message or reference
-	// PutReceipt uses Dest, Peer, Receipt. It is refused (Internal) unless N is new: not put before,
-	// below no number that was dropped, nor below Next as it was when the store was opened.
+	SetRedelivery // Dest, Seq, Count: for a stored message or reference
+	// PutDedup uses Dest, Peer and Dedup. It fails with an Internal error if N was put before, is
+	// below a dropped number, or is below Next as it was when the store was opened.
 	PutReceipt
-	DropReceipts // Dest, Peer: all with N < Receipt.N
+	DropReceipts // Dest, Peer, Dedup: drops all records below Dedup.N
 	PutMeta      // Name, Value; a nil Value deletes
-	// PutReference uses Dest, Seq, Source, Expiration: message Seq of the subscription Dest is the
-	// one that the log Source has at Seq. That message is put in the same batch, or had a reference
-	// when the batch began. A key is written once. A log is dropped with, or after, all references
-	// to it.
+	// PutReference uses Dest, Seq, Source and Expiration. It adds message Seq of the topic log Source
+	// to the subscription Dest. That message must be put in the same batch, or have had a reference
+	// when the batch began. Each sequence is written only once. A topic log is dropped together with,
+	// or after, all references to it.
 	PutReference
-	// PutNumber uses Dest, ID, Count: the number of the message joins those that its producer used of
-	// Dest, of which as many as Count are kept. One record is written for all of an Apply.
+	// PutProducerSeq uses Dest, ID and Count. It adds the message's sequence number to its producer's
+	// window, which keeps Count numbers. The window is written once per Apply.
 	PutNumber
-	DropNumbers // Dest, ID: all of its producer
-	// DeleteRange deletes Seq <= seq < To of Dest, whether they can be read or not, with what else is
-	// kept of them. It is not of a log, nor of a prepared branch.
+	DropNumbers // Dest, ID: deletes the window of the producer
+	// DeleteRange uses Dest, Seq and To. It deletes the messages Seq <= seq < To with all their
+	// records, whether they are readable or not. Dest must not be a topic log or a prepared branch.
 	DeleteRange
 )
 
-// Op is one change. Only the fields its kind names are set.
+// Op is one change. Only the fields that its kind uses are set.
 type Op struct {
 	Kind    OpKind
 	Dest    DestID
 	Seq     Seq
 	To      Seq
-	Source  DestID           // a log
-	Message *message.Message // not changed by anybody after it was handed over
-	// Lasts: whatever the message's expiration, Expired does not give it. A repair does not know of
-	// that, so it is for what does not outlive the process.
+	Source  DestID           // a topic log
+	Message *message.Message // must not be modified afterwards
+	// NoExpiry keeps the message out of Expired, whatever its expiration. A repair does not preserve
+	// this, so it is only for messages that do not outlive the process.
 	Lasts      bool
-	Header     *Header // is not kept: it is one of those of its batch
-	Expiration int64   // ms since the epoch, 0 never
+	Header     *Header // a store copies it, because the batch's memory is reused
+	Expiration int64   // ms since the epoch; 0 is never
 	Count      int32
 	Peer       message.BrokerID
 	Receipt    Receipt
-	ID         *message.MessageID // may be part of a message; is not changed
+	ID         *message.MessageID // may point into a message; must not be modified
 	Name       string
 	Value      []byte
 }
 
-// Batch is what one turn changes. After a crash either all of its changes are there or none, and
-// none without all batches before it.
+// Batch is an atomic group of changes. After a crash, either all or none of its changes exist, and
+// a batch exists only if all earlier ones do.
 type Batch struct {
 	Ops   []Op
-	Bytes int64 // of the messages put, for turn and commit limits
+	Bytes int64 // size of the messages that are put, for limits on batches and commits
 }
 
-// Puts reports whether the batch puts a message or a reference: only such a batch is refused when
+// Puts reports whether the batch puts a message or a reference. Only such a batch is refused when
 // space is low.
 func (b *Batch) Puts() bool {
 	for i := range b.Ops {
@@ -258,10 +249,10 @@ func (b *Batch) Puts() bool {
 // Puts reports whether the operation puts a message or a reference.
 func (o *Op) Puts() bool { return o.Kind == PutMessage || o.Kind == PutReference }
 
-// PageRequest asks for stored messages of one destination in ascending sequence, From <= seq < To.
-// A page ends with the message that is its Count-th or that brings the sum of message sizes to
-// Bytes; zero sets no such limit. A message, or a range, that cannot be read counts as one of no
-// size. An empty page says that there is nothing in the range.
+// PageRequest asks for the stored messages of one destination with From <= seq < To, in ascending
+// order. A page ends with its Count-th element, or with the message that brings its size to Bytes;
+// zero means no limit. An unreadable message or range counts as one element of size 0. Only an
+// empty page shows that the range has no more messages.
 type PageRequest struct {
 	Dest  DestID
 	From  Seq
@@ -270,49 +261,48 @@ type PageRequest struct {
 	Bytes int64
 }
 
-// ExpiredRef names a stored message of a queue, or a reference, whose time is over.
+// ExpiredRef identifies a queue message or a reference that has expired.
 type ExpiredRef struct {
 	Dest       DestID
 	Seq        Seq
 	Expiration int64
 }
 
-// Space tells how much a store holds and whether it can take more. Full means that only batches
-// that put nothing are wanted: the free space is below the reserve. What was under way when it
-// became so is still taken from the reserve's upper half; below half of it Apply refuses puts.
+// Space describes a store's size and free space. Full means that the free space is below the
+// reserve, and the broker should stop putting messages. Writes that are already under way may use
+// the upper half of the reserve. Below that, Apply refuses puts.
 type Space struct {
 	UsedBytes    int64
-	FreeBytes    int64 // -1 when nobody knows
+	FreeBytes    int64 // -1 if unknown
 	ReserveBytes int64
 	Full         bool
 }
 
-// Store is one broker's store. Apply and the reads may run at the same time on two goroutines;
-// Apply itself is called by one.
+// Store is the storage of one broker. One goroutine calls Apply, and another may read at the same
+// time.
 type Store interface {
-	// Headers gives all destinations, in the order of their ids. Called once, at start.
+	// Headers returns all destinations, ordered by ID. The broker calls it once, at start.
 	Headers() ([]Header, error)
-	// Meta gives a small fact, nil when there is none.
+	// Meta returns a metadata entry, or nil if there is none.
 	Meta(name string) ([]byte, error)
-	// Apply makes the batches durable, in order, with one sync. It keeps nothing of them but messages,
-	// as their memory is used again. When it fails with an error of
-	// kind message.Limit nothing of the batches is there and the call may be repeated; after any
-	// other error the process must not go on. A put is refused (Internal) unless its destination
-	// has a header at the end of its batch with Head <= seq < Reserved.
+	// Apply makes the batches durable, in order, with one sync. It may keep the messages but nothing
+	// else, because the memory of the batches is reused.
+	//
+	// After an error of kind message.Limit, nothing was applied and the call may be repeated. After
+	// any other error the process must stop. A put fails with an Internal error unless, at the end of
+	// its batch, its destination has a header with Head <= seq < Reserved.
 	Apply(batches []*Batch) error
-	// Page reads messages; it sees every batch that was applied before the call.
+	// Page reads messages. It sees every batch that was applied before the call.
 	Page(r PageRequest) ([]Stored, error)
-	// Receipts gives the receipts of a destination: of every peer of which one was ever put, also
-	// when all were dropped since, in the order of their names; and of producers, in the order of
-	// their ids.
+	// Dedup returns the duplicate-detection state of a destination. Peers lists every peer that ever
+	// had a record, even if all were dropped, ordered by name. Producers is ordered by id.
 	Receipts(dest DestID) (Receipts, error)
-	// Expired gives stored messages whose expiration is before the time (ms since the epoch),
-	// in the order of expiration, destination and sequence, at most limit: from the first on, or
-	// behind after when it is not nil. References are among them, the messages of logs and of
-	// prepared branches are not.
+	// Expired returns up to limit messages that expire earlier than before (ms since the epoch),
+	// ordered by expiration, destination and sequence. If after is not nil, the result starts after
+	// it. It includes references, but not the messages of topic logs or prepared branches.
 	Expired(after *ExpiredRef, before int64, limit int) ([]ExpiredRef, error)
-	// Space tells what room there is. It may be called from any goroutine at any time.
+	// Space returns the store's size and free space. Any goroutine may call it at any time.
 	Space() Space
-	// Close ends the store; everything applied is there at the next open.
+	// Close closes the store. Everything that was applied is there when it is opened again.
 	Close() error
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Of each name the newest is left, in whatever order they come.
-func TestOlderOnesOfANameAreFound(t *testing.T) {
+func TestOlderFindsSupersededDestinations(t *testing.T) {
 	named := func(id store.DestID, name string) store.Header {
 		return store.Header{ID: id, Destination: message.Destination{Kind: message.Queue, Name: name}}
 	}

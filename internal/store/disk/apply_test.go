@@ -8,7 +8,7 @@ import (
 	"hopwire/internal/store"
 )
 
-func TestABatchTakesTheMemoryOfTheOneBefore(t *testing.T) {
+func TestABatchReusesTheMemoryOfTheLast(t *testing.T) {
 	l := newBacklogs(t, 1, defaultMemTable)
 	// It is refused when it is filled, so that logs and memtables are no part of what is counted.
 	b := l.batch(3, 1<<20)

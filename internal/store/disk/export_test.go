@@ -23,22 +23,22 @@ func SetHeader(s *Store, id store.DestID, value []byte) error {
 	return s.db.Set(keys.Dest(nil, keys.KindHeader, id), value, pebble.Sync)
 }
 
-// Snap takes a snapshot, as reads do.
-func Snap(s *Store) interface{ Close() error } { return s.db.NewSnapshot() }
+// Snapshot takes a snapshot, as reads do.
+func Snapshot(s *Store) interface{ Close() error } { return s.db.NewSnapshot() }
 
 // Flush writes what is in memory to tables.
 func Flush(s *Store) error { return s.db.Flush() }
 
-// Settle brings all into the lowest level.
-func Settle(s *Store) error {
+// CompactAll brings all into the lowest level.
+func CompactAll(s *Store) error {
 	return errors.Join(s.db.Flush(), s.db.Compact(context.Background(), []byte{0}, []byte{255}, false))
 }
 
-// Hold has no compaction begin any more.
-func Hold(s *Store) { s.scheduler.Hold(true) }
+// HoldCompactions has no compaction begin any more.
+func HoldCompactions(s *Store) { s.scheduler.Hold(true) }
 
-// Heap gives how many compactions failed, and how many tables a read may look into.
-func Heap(s *Store) (fails int64, amp int) {
+// CompactionHealth gives how many compactions failed, and how many tables a read may look into.
+func CompactionHealth(s *Store) (fails int64, amp int) {
 	m := s.db.Metrics()
 	return s.scheduler.Failures(), m.ReadAmp()
 }
@@ -46,9 +46,9 @@ func Heap(s *Store) (fails int64, amp int) {
 // Levels tells what the levels hold.
 func Levels(s *Store) string { return s.db.Metrics().String() }
 
-// Chunks gives how much of a log or manifest is chunks of its own, before what a log that was used
+// ChunkBytes gives how much of a log or manifest is chunks of its own, before what a log that was used
 // again has of its last use.
-func Chunks(b []byte) (at int) {
+func ChunkBytes(b []byte) (at int) {
 	num := uint32(0)
 	if b[6] >= 5 { // a log's
 		num = binary.LittleEndian.Uint32(b[7:])
@@ -57,8 +57,8 @@ func Chunks(b []byte) (at int) {
 	return int(to)
 }
 
-// Stays gives how many compactions stay at damage.
-func Stays(s *Store) int { return s.fs.Damaged.Stalled() }
+// Stalled gives how many compactions stay at damage.
+func Stalled(s *Store) int { return s.fs.Damaged.Stalled() }
 
 // Canceled gives how many compactions were let go.
 func Canceled(s *Store) int64 { return s.db.Metrics().Compact.CancelledCount }

@@ -73,9 +73,9 @@ func eventually(t *testing.T, what string, ok func() bool) {
 
 func writes(op errorfs.Op) bool { return op.Kind.ReadOrWrite() == errorfs.OpIsWrite }
 
-// TestPutsLeaveRoomForTheLogs fills a disk between two looks at it: what is in the logs must fit a
+// TestPutsLeaveSpaceForTheWriteAheadLogs fills a disk between two looks at it: what is in the logs must fit a
 // second time, or neither a flush nor a start finds room.
-func TestPutsLeaveRoomForTheLogs(t *testing.T) {
+func TestPutsLeaveSpaceForTheWriteAheadLogs(t *testing.T) {
 	d := newFaultyDisk()
 	d.opts.Poll, d.opts.MemTableBytes = time.Hour, 64<<20
 	const room = 10 << 20
@@ -164,7 +164,7 @@ func TestNoSpaceMakesWritesWaitAndGivesTheBallastBack(t *testing.T) {
 	}
 }
 
-func TestAFailedWriteOrSyncEndsTheStore(t *testing.T) {
+func TestAFailedWriteOrSyncStopsTheStore(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		kind errorfs.OpKind
@@ -275,7 +275,7 @@ func TestACloseOnAFullDiskLeavesItsTablesToTheNextStart(t *testing.T) {
 }
 
 // An open that waits for space ends with its context.
-func TestAnOpenThatWaitsForSpaceCanBeEnded(t *testing.T) {
+func TestAnOpenThatWaitsForSpaceCanBeCancelled(t *testing.T) {
 	d := newFaultyDisk()
 	d.set(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileWrite && strings.Contains(op.Path, "/db/") {
@@ -437,3 +437,34 @@ func TestAReadThatFailsIsNoDamage(t *testing.T) {
 }
 
 var _ store.Store = (*disk.Store)(nil)
+
+// That no file can be opened ends a store, and is not said to be the disk's fault.
+func TestALimitOfOpenFilesIsNoFailureOfTheDisk(t *testing.T) {
+	for no, want := range map[syscall.Errno]string{
+		syscall.EMFILE: "the limit of open files is reached", syscall.EIO: "the disk failed",
+	} {
+		d := newFaultyDisk()
+		s := d.open(t)
+		l := newLoader(s)
+		d.set(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpReuseForWrite {
+				return no
+			}
+			return nil
+		})
+		var err error
+		for n := 0; err == nil && n < 100; n++ {
+			err = l.put(100)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) ||
+			want != "the disk failed" && strings.Contains(err.Error(), "disk failed") {
+			t.Errorf("%v: Apply gives %v, want %q", no, err, want)
+		}
+		if err := <-d.fatal; !strings.Contains(err.Error(), want) {
+			t.Errorf("%v: fatal is %v, want %q", no, err, want)
+		}
+		if err := s.Close(); err == nil || errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("%v: close gives %v", no, err)
+		}
+	}
+}

@@ -81,8 +81,8 @@ func firstHeader(rec []byte) bool {
 	return good && len(rec) == 0
 }
 
-// TestAnOlderProgramReadsAFolderOrIsToldThatItIsNewer: it never takes it for a damaged one.
-func TestAnOlderProgramReadsAFolderOrIsToldThatItIsNewer(t *testing.T) {
+// TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer: it never takes it for a damaged one.
+func TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer(t *testing.T) {
 	head := func(kind message.Kind, change func(*store.Header)) []store.Op {
 		h := &store.Header{ID: 1, Head: 1, Reserved: 10,
 			Destination: message.Destination{Kind: kind, Name: "d"}}
@@ -147,9 +147,9 @@ func TestAnOlderProgramReadsAFolderOrIsToldThatItIsNewer(t *testing.T) {
 	}
 }
 
-// TestAFolderOfFormatOneIsRead takes records that a program of format 1 wrote, and one of those
+// TestAStoreOfFormatOneIsRead takes records that a program of format 1 wrote, and one of those
 // that came after it and did not raise the format for what clients had.
-func TestAFolderOfFormatOneIsRead(t *testing.T) {
+func TestAStoreOfFormatOneIsRead(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openMem(t, fs)
 	old := []byte{1, 1, 1, 'q', 10, 2, 6, 8, 1, 1, 'p', 5}
@@ -181,7 +181,7 @@ func TestAFolderOfFormatOneIsRead(t *testing.T) {
 	}
 }
 
-func TestTheFormatOfABranchKeepsWhatIsKnownOfItsPieces(t *testing.T) {
+func TestABranchRecordKeepsItsExtraFields(t *testing.T) {
 	for _, want := range []store.Prepared{{}, {Ahead: 7}, {Resent: true}, {Lost: 2, Ahead: 3}} {
 		h, err := record.DecodeHeader(1, record.AppendHeader(nil, &store.Header{Prepared: &want}))
 		if err != nil || !reflect.DeepEqual(*h.Prepared, want) {

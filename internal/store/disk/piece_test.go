@@ -109,7 +109,7 @@ func TestAMessageThatLacksAPieceIsDamagedAndTheOthersAreNot(t *testing.T) {
 }
 
 // A message whose count of pieces makes no sense takes all that is there of it along.
-func TestWhatPiecesAreLeftOfADamagedCountGoesWithItsMessage(t *testing.T) {
+func TestPiecesAreDeletedEvenIfTheirCountIsDamaged(t *testing.T) {
 	s := openMem(t, vfs.NewMem())
 	m := &message.Message{Content: make([]byte, 9500)}
 	applyOps(t, s, queueHeader(3), store.Op{Kind: store.PutMessage, Dest: 1, Seq: 1, Message: m},

@@ -225,7 +225,7 @@ func TestAStoreAtItsLimitFreesATenthThatIsConsumed(t *testing.T) {
 	for seq := range store.Seq(count) {
 		s.mustApply(t, published(seq+1, size, slowOne)...)
 	}
-	if err := Settle(s); err != nil {
+	if err := CompactAll(s); err != nil {
 		t.Fatal(err)
 	}
 	before := s.tableBytes()

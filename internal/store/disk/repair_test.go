@@ -149,7 +149,7 @@ func everything(t *testing.T) (dir string, before *contents) {
 		slices.Concat(large, pieces), queue[400:], receiptsAndMore(h)} {
 		f.apply(ops)
 	}
-	if err := disk.Settle(f.s); err != nil {
+	if err := disk.CompactAll(f.s); err != nil {
 		t.Fatal(err)
 	}
 	before = contentsOf(t, f.s)
@@ -211,7 +211,7 @@ func copyOf(t *testing.T, dir string, at float64) string {
 
 // A store of which a block is damaged, wherever, is repaired: it has all that is in no such block,
 // and fits together.
-func TestARepairKeepsWhatCanBeRead(t *testing.T) {
+func TestARepairKeepsEverythingReadable(t *testing.T) {
 	need.Slow(t)
 	dir, before := everything(t)
 	lost := map[string]int{}
@@ -392,12 +392,12 @@ func compareReceipts(t *testing.T, at string, a, b store.Receipts, lost map[stri
 
 // A damaged block of an old table takes nothing that lies in a newer one, though between its keys:
 // messages that came later, and headers as they were written last.
-func TestARepairFindsWhatLiesBesideDamage(t *testing.T) {
+func TestARepairFindsRecordsNextToDamage(t *testing.T) {
 	need.Slow(t)
 	f := newFolder(t)
 	old := []store.Op{header(1, message.Queue, 301, 300), header(2, message.Queue, 301, 300)}
 	f.apply(slices.Concat(old, puts(1, 1, 301, 1, nil), puts(2, 1, 301, 1, nil)))
-	if err := disk.Settle(f.s); err != nil {
+	if err := disk.CompactAll(f.s); err != nil {
 		t.Fatal(err)
 	}
 	f.apply(append(puts(1, 301, 501, 1, nil), header(1, message.Queue, 501, 500),

@@ -53,7 +53,7 @@ func TestALongSelectorIsWrittenOnce(t *testing.T) {
 	}
 }
 
-func TestASubscriptionWithoutItsTermsIsCorrupt(t *testing.T) {
+func TestASubscriptionWithoutItsDefinitionIsCorrupt(t *testing.T) {
 	for _, c := range []struct {
 		rec  []byte
 		want string

@@ -8,11 +8,11 @@ import (
 	"hopwire/internal/store"
 )
 
-// damage is a range of sequences, from <= seq < to.
+// damage is the range of sequences [from, to).
 type damage struct{ from, to store.Seq }
 
-// Damage makes sequences of a destination, from <= seq < to, such that no page can read them: with
-// its messages, or what references are to. They are there all the same, until Repair or for good.
+// Damage makes the sequences from <= seq < to of a destination unreadable, directly and through
+// references. The messages are not deleted, and Repair makes them readable again.
 func (s *Store) Damage(id store.DestID, from, to store.Seq) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -24,7 +24,7 @@ func (s *Store) Damage(id store.DestID, from, to store.Seq) {
 	s.damage[id] = list
 }
 
-// Repair takes all damage back.
+// Repair undoes all calls of Damage.
 func (s *Store) Repair() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -37,7 +37,7 @@ func (s *Store) damaged(id store.DestID, seq store.Seq) bool {
 	})
 }
 
-// page is that of what can be read, with what cannot in its place.
+// page reads a page, with unreadable ranges in the place of damaged messages.
 func (s *Store) page(r store.PageRequest) (out []store.Stored) {
 	if len(s.damage) == 0 {
 		return s.now.page(r)
@@ -63,7 +63,7 @@ func (s *Store) page(r store.PageRequest) (out []store.Stored) {
 			if st.Message != nil {
 				size += st.Message.Size()
 			}
-			out = append(out, s.referred(r.Dest, st))
+			out = append(out, s.checkSource(r.Dest, st))
 		}
 		if r.Count > 0 && len(out) >= r.Count || r.Bytes > 0 && size >= r.Bytes {
 			break
@@ -78,8 +78,8 @@ func (s *Store) page(r store.PageRequest) (out []store.Stored) {
 	return out
 }
 
-// referred gives a message as it is read: one that is a reference may be to a damaged one.
-func (s *Store) referred(id store.DestID, st store.Stored) store.Stored {
+// checkSource returns st, or an unreadable range if it is a reference to a damaged message.
+func (s *Store) checkSource(id store.DestID, st store.Stored) store.Stored {
 	if e := s.now.dests[id].msgs.get(st.Seq); e.ref != nil && s.damaged(e.ref.source, st.Seq) {
 		return unreadable(e.ref.source, st.Seq, st.Seq+1)
 	}
@@ -91,7 +91,7 @@ func unreadable(id store.DestID, from, to store.Seq) store.Stored {
 		"store: messages %d to %d of destination %d are damaged", from, to-1, id)}
 }
 
-// removeRange removes what is there of a range.
+// removeRange deletes the messages of a range.
 func (s *state) removeRange(op *store.Op) error {
 	d := s.dests[op.Dest]
 	if d == nil {

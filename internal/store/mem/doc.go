@@ -1,7 +1,7 @@
-// Package mem is the store that keeps everything in memory: the store of persistent="false", the
-// store of the simulation, and the oracle that other stores are held to.
+// Package mem implements store.Store in memory. It is the store of persistent="false" and of the
+// simulation.
 //
-// Messages are kept as the pointers they were put as, since nobody changes them. A store made by
-// NewUnsynced has a disk's weakness: what Apply took is visible at once but durable only after
-// Sync, and CrashClone gives the store that a crash leaves behind.
+// Messages are kept as pointers, because they are never modified. A store from NewUnsynced behaves
+// like a disk: an applied batch is visible at once but durable only after Sync, and CrashClone
+// returns the store that a crash would leave.
 package mem

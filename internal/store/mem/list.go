@@ -8,22 +8,22 @@ import (
 	"hopwire/internal/store"
 )
 
-// entry is one message or reference; with neither it is the place of a removed one.
+// entry is a message or a reference. With neither, it is the slot of a removed one.
 type entry struct {
 	seq        store.Seq
 	redelivery int32
-	lasts      bool  // as store.Op's
-	references int32 // to this message of a log
+	noExpiry   bool  // see store.Op
+	references int32 // to this message of a topic log
 	msg        *message.Message
 	ref        *reference
 }
 
-// reference is what a subscription keeps of a message. It is not changed.
+// reference is a subscription's pointer to a message. It is immutable.
 type reference struct {
 	source     store.DestID
 	expiration int64
 	size       int64 // of the message
-	counted    bool  // among the references of the message
+	counted    bool  // it is included in the message's reference count
 }
 
 func (e *entry) live() bool { return e.msg != nil || e.ref != nil }
@@ -38,31 +38,31 @@ func (e *entry) size() int64 {
 	return 0
 }
 
-// list holds the messages of a destination in ascending sequence. Messages come mostly at the end
-// and go mostly at the front; both are O(1), the rest is a binary search.
+// list holds the messages of a destination in ascending order. Appending and removing at the front,
+// the usual cases, are O(1). Everything else needs a binary search.
 //
-// Invariant: live == number of live entries; entries[head:] begins with one.
+// live is the number of live entries, and entries[head] is live unless the list is empty.
 type list struct {
 	entries []entry
 	head    int
 	live    int
-	bytes   int64 // sum of the sizes of the live entries
+	bytes   int64 // total size of the live entries
 }
 
-// find gives the index of the first entry at or above seq.
+// find returns the index of the first entry at or above seq.
 func (l *list) find(seq store.Seq) int {
 	n := len(l.entries) - l.head
 	if n == 0 || seq <= l.entries[l.head].seq {
 		return l.head
 	}
-	// Sequences are nearly dense: the guess is right unless something was put out of order.
+	// Sequences are nearly dense, so try the direct index first.
 	if d := seq - l.entries[l.head].seq; d < store.Seq(n) && l.entries[l.head+int(d)].seq == seq {
 		return l.head + int(d)
 	}
 	return l.head + sort.Search(n, func(i int) bool { return l.entries[l.head+i].seq >= seq })
 }
 
-// get gives the live entry of a sequence, or nil.
+// get returns the live entry of a sequence, or nil.
 func (l *list) get(seq store.Seq) *entry {
 	i := l.find(seq)
 	if i == len(l.entries) || l.entries[i].seq != seq || !l.entries[i].live() {
@@ -71,7 +71,7 @@ func (l *list) get(seq store.Seq) *entry {
 	return &l.entries[i]
 }
 
-// put adds an entry; false means that its key was written before.
+// put adds an entry. It returns false if the sequence was written before.
 func (l *list) put(e entry) bool {
 	seq := e.seq
 	if n := len(l.entries); n == 0 || l.entries[n-1].seq < seq {
@@ -88,7 +88,7 @@ func (l *list) put(e entry) bool {
 	return true
 }
 
-// remove takes an entry out and gives it; what is not there gives one that is not live.
+// remove removes an entry and returns it. For a missing one it returns an entry that is not live.
 func (l *list) remove(seq store.Seq) entry {
 	e := l.get(seq)
 	if e == nil {
@@ -102,8 +102,8 @@ func (l *list) remove(seq store.Seq) entry {
 	return was
 }
 
-// raise takes out everything below a sequence and gives the sum of the sizes.
-func (l *list) raise(to store.Seq) (bytes int64) {
+// removeBelow removes all entries below a sequence and returns their total size.
+func (l *list) removeBelow(to store.Seq) (bytes int64) {
 	for i := l.head; i < len(l.entries) && l.entries[i].seq < to; i++ {
 		e := &l.entries[i]
 		if e.live() {
@@ -117,7 +117,7 @@ func (l *list) raise(to store.Seq) (bytes int64) {
 	return bytes
 }
 
-// trim restores the invariant after entries were taken out.
+// trim advances head after a removal, and compacts the list if most slots are empty.
 func (l *list) trim() {
 	for l.head < len(l.entries) && !l.entries[l.head].live() {
 		l.head++
@@ -127,7 +127,7 @@ func (l *list) trim() {
 	}
 }
 
-// compact drops the places of removed entries.
+// compact drops the slots of removed entries.
 func (l *list) compact() {
 	kept := l.entries[:0]
 	for _, e := range l.entries[l.head:] {

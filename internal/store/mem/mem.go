@@ -13,28 +13,27 @@ import (
 // Store is a store in memory. All its methods may be called from any goroutine.
 type Store struct {
 	mu     sync.Mutex
-	now    *state // all that was applied
+	now    *state // everything that was applied
 	closed bool
 
-	// Only of a store made by NewUnsynced: what is durable, and the batches applied since.
-	// now == durable + unsynced.
+	// Only for NewUnsynced: the durable state, and the batches that were applied since.
 	durable  *state
 	unsynced []*store.Batch
 
 	capacity int64 // bytes; 0 is no limit
 	reserve  int64
 	fault    func([]*store.Batch) error
-	damage   map[store.DestID][]damage // in order
+	damage   map[store.DestID][]damage // sorted by from
 }
 
-// New makes an empty store in which everything applied is durable at once.
+// New returns an empty store in which every applied batch is durable at once.
 func New() *Store { return &Store{now: newState()} }
 
-// NewUnsynced makes an empty store in which batches are durable only after Sync. Batches must not
-// be changed before that.
+// NewUnsynced returns an empty store in which batches are durable only after Sync. Until then they
+// must not be modified.
 func NewUnsynced() *Store { return &Store{now: newState(), durable: newState()} }
 
-// Unsynced gives the number of batches that were applied and are not durable.
+// Unsynced returns the number of batches that are applied but not durable.
 func (s *Store) Unsynced() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,13 +46,13 @@ func (s *Store) Sync(n int) {
 	defer s.mu.Unlock()
 	n = min(n, len(s.unsynced))
 	for _, b := range s.unsynced[:n] {
-		_ = s.durable.apply(b) // did not fail when it was applied to now
+		_ = s.durable.apply(b) // it already succeeded on s.now
 	}
 	s.unsynced = slices.Delete(s.unsynced, 0, n)
 }
 
-// CrashClone gives the store that is there after a crash now in which, beside what is durable,
-// the first keep unsynced batches survived by luck. The store itself is not touched.
+// CrashClone returns the store that a crash would leave if the first keep unsynced batches happened
+// to survive. It does not change s.
 func (s *Store) CrashClone(keep int) *Store {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,15 +71,15 @@ func (s *Store) CrashClone(keep int) *Store {
 	return c
 }
 
-// SetCapacity limits the store to a number of bytes of messages; 0 is no limit. Within reserve of
-// it the store is Full, within half of reserve it refuses puts.
+// SetCapacity limits the total size of the messages; 0 is no limit. With less than reserve bytes
+// free the store is Full, and with less than half of that it refuses puts.
 func (s *Store) SetCapacity(capacity, reserve int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.capacity, s.reserve = capacity, reserve
 }
 
-// SetFault makes Apply ask f first; when f gives an error, Apply fails with it and does nothing.
+// SetFault makes Apply call f first. If f returns an error, Apply returns it and changes nothing.
 func (s *Store) SetFault(f func([]*store.Batch) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,7 +90,7 @@ func (s *Store) SetFault(f func([]*store.Batch) error) {
 func (s *Store) Apply(batches []*store.Batch) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.open(); err != nil {
+	if err := s.checkOpen(); err != nil {
 		return err
 	}
 	if s.fault != nil {
@@ -119,7 +118,7 @@ func (s *Store) Apply(batches []*store.Batch) error {
 	return nil
 }
 
-func (s *Store) open() error {
+func (s *Store) checkOpen() error {
 	if s.closed {
 		return message.Errorf(message.Unavailable, "store: it is closed")
 	}
@@ -130,44 +129,44 @@ func (s *Store) open() error {
 func (s *Store) Headers() ([]store.Header, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now.headers(), s.open()
+	return s.now.headers(), s.checkOpen()
 }
 
 // Meta implements store.Store.
 func (s *Store) Meta(name string) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return bytes.Clone(s.now.meta[name]), s.open()
+	return bytes.Clone(s.now.meta[name]), s.checkOpen()
 }
 
 // Page implements store.Store.
 func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.open(); err != nil {
+	if err := s.checkOpen(); err != nil {
 		return nil, err
 	}
 	return s.page(r), nil
 }
 
-// Receipts implements store.Store.
+// Dedup implements store.Store.
 func (s *Store) Receipts(id store.DestID) (out store.Receipts, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d := s.now.dests[id]
 	if d == nil {
-		return out, s.open()
+		return out, s.checkOpen()
 	}
-	for _, peer := range slices.Sorted(maps.Keys(d.receipts)) {
-		p := d.receipts[peer].PeerReceipts
+	for _, peer := range slices.Sorted(maps.Keys(d.dedup)) {
+		p := d.dedup[peer].PeerReceipts
 		p.List = slices.Clone(p.List)
 		out.Peers = append(out.Peers, p)
 	}
-	for _, producer := range slices.SortedFunc(maps.Keys(d.numbers), message.ProducerID.Compare) {
+	for _, producer := range slices.SortedFunc(maps.Keys(d.windows), message.ProducerID.Compare) {
 		out.Producers = append(out.Producers, store.ProducerNumbers{Producer: producer,
-			Numbers: d.numbers[producer].Clone()})
+			Numbers: d.windows[producer].Clone()})
 	}
-	return out, s.open()
+	return out, s.checkOpen()
 }
 
 // Expired implements store.Store.
@@ -175,7 +174,7 @@ func (s *Store) Expired(after *store.ExpiredRef, before int64,
 	limit int) ([]store.ExpiredRef, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now.expired(after, before, limit), s.open()
+	return s.now.expired(after, before, limit), s.checkOpen()
 }
 
 // Space implements store.Store.
@@ -190,9 +189,9 @@ func (s *Store) Space() store.Space {
 	return sp
 }
 
-// Check tells the first destination whose header does not agree with its messages, or whose first
-// reference is to a message that is missing, O(number of destinations). The simulation asks it
-// after each batch.
+// Check returns an error for the first destination whose header disagrees with its messages, or
+// whose first reference is dangling. It takes O(destinations). The simulation calls it after each
+// batch.
 func (s *Store) Check() (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -210,7 +209,7 @@ func (s *state) check(d *dest) error {
 	if h == nil {
 		return nil
 	}
-	repaired := h.Prepared != nil && h.Prepared.Lost > 0 // its header says what there was
+	repaired := h.Prepared != nil && h.Prepared.Lost > 0 // its header still counts the lost messages
 	if !h.IsLog() && !repaired && (int64(l.live) != h.Count || l.bytes != h.Bytes) {
 		return message.Errorf(message.Internal,
 			"store: header of %s says %d messages and %d bytes, stored are %d and %d",
@@ -231,8 +230,7 @@ func (s *state) check(d *dest) error {
 	return nil
 }
 
-// Close implements store.Store. What was stored is gone with the Store; CrashClone before it
-// gives a copy to go on with.
+// Close implements store.Store. To continue with the content, call CrashClone first.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -109,8 +109,8 @@ func TestCheckFindsWrongHeaders(t *testing.T) {
 	}
 }
 
-// TestALogGivesItsBytesBack ends a message by its reference, one by the head, and one with its log.
-func TestALogGivesItsBytesBack(t *testing.T) {
+// TestATopicLogFreesItsBytes ends a message by its reference, one by the head, and one with its log.
+func TestATopicLogFreesItsBytes(t *testing.T) {
 	s := mem.New()
 	log := func(head store.Seq) store.Op {
 		return store.Op{Kind: store.PutHeader, Header: &store.Header{ID: 1, Head: head, Reserved: 10,

@@ -2,7 +2,7 @@ package mem
 
 import "hopwire/internal/store"
 
-// logged names a message of a topic's log.
+// logged identifies a message of a topic log.
 type logged struct {
 	log store.DestID
 	seq store.Seq

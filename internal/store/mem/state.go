@@ -9,30 +9,30 @@ import (
 	"hopwire/internal/store"
 )
 
-// dest is all that is kept of one destination.
+// dest is the stored state of one destination.
 type dest struct {
 	header   *store.Header // nil until put
-	log      bool          // known from the begin of the batch that puts the first header
-	prepared bool          // likewise: it keeps what a prepared branch sent
+	log      bool          // set at the start of the batch that puts the first header
+	prepared bool          // likewise; it holds the sends of a prepared branch
 	msgs     list
-	receipts map[message.BrokerID]*receipts
-	numbers  map[message.ProducerID]*message.Numbers
+	dedup    map[message.BrokerID]*peerDedup
+	windows  map[message.ProducerID]*message.Numbers
 }
 
-// receipts are those of one peer.
-type receipts struct {
+// peerDedup holds the dedup records of one peer.
+type peerDedup struct {
 	store.PeerReceipts
-	low uint64 // none is put below it
+	low uint64 // no record may be put below it
 }
 
-// state is what a store holds at one moment.
+// state is the content of a store at one moment.
 type state struct {
 	dests map[store.DestID]*dest
 	meta  map[string][]byte
-	used  int64 // sum of the sizes of the messages
+	used  int64 // total size of the messages
 
-	// expiring holds every stored message that expires, and removed ones until they are swept.
-	// The first sorted entries are in order.
+	// expiring lists every stored message that expires, and removed ones until the next sweep. Its
+	// first sorted entries are in order.
 	expiring []store.ExpiredRef
 	sorted   int
 	removed  int
@@ -54,7 +54,7 @@ func (s *state) dest(id store.DestID) *dest {
 	return d
 }
 
-// apply carries out one batch.
+// apply applies one batch.
 func (s *state) apply(b *store.Batch) error {
 	for i := range b.Ops {
 		if op := &b.Ops[i]; op.Kind == store.PutHeader {
@@ -89,7 +89,7 @@ func (s *state) op(op *store.Op) error {
 	case store.DropDestination:
 		s.drop(op.Dest)
 	case store.PutMessage:
-		return s.put(op, entry{seq: op.Seq, msg: op.Message, lasts: op.Lasts})
+		return s.put(op, entry{seq: op.Seq, msg: op.Message, noExpiry: op.Lasts})
 	case store.PutReference:
 		return s.put(op, entry{seq: op.Seq,
 			ref: &reference{source: op.Source, expiration: op.Expiration}})
@@ -104,14 +104,14 @@ func (s *state) op(op *store.Op) error {
 	case store.DeleteRange:
 		return s.removeRange(op)
 	case store.PutReceipt:
-		return s.putReceipt(op)
+		return s.putDedup(op)
 	case store.DropReceipts:
-		s.dropReceipts(op)
+		s.dropDedup(op)
 	case store.PutNumber:
-		s.putNumber(op)
+		s.putProducerSeq(op)
 	case store.DropNumbers:
 		if d := s.dests[op.Dest]; d != nil {
-			delete(d.numbers, op.ID.Producer)
+			delete(d.windows, op.ID.Producer)
 		}
 	case store.PutMeta:
 		if op.Value == nil {
@@ -125,24 +125,24 @@ func (s *state) op(op *store.Op) error {
 	return nil
 }
 
-// putHeader puts a header; a log's messages below its head are gone with it.
+// putHeader puts a header. For a topic log, it also deletes the messages below the head.
 func (s *state) putHeader(h *store.Header) error {
 	d := s.dest(h.ID)
-	if d.header != nil && !sameTerms(d.header, h) {
+	if d.header != nil && !sameDefinition(d.header, h) {
 		return message.Errorf(message.Internal,
 			"store: a header of destination %d changes its subscription or prepared transaction", h.ID)
 	}
-	kept := *h // it may be one of many of its batch
+	kept := *h // h points into memory that the batch reuses
 	d.header = &kept
 	if d.log {
-		s.used -= d.msgs.raise(h.Head)
+		s.used -= d.msgs.removeBelow(h.Head)
 	}
 	return nil
 }
 
-// sameTerms reports whether two headers are of the same subscription, or of none. That of a branch
-// is put once.
-func sameTerms(a, b *store.Header) bool {
+// sameDefinition reports whether b may replace a: both have the same subscription, or none. The
+// header of a prepared branch is never replaced.
+func sameDefinition(a, b *store.Header) bool {
 	if a.Prepared != nil || b.Prepared != nil {
 		return false
 	}
@@ -171,19 +171,19 @@ func (s *state) put(op *store.Op, e entry) error {
 	return nil
 }
 
-// expiration gives the expiration under which an entry is kept, 0 for none.
+// expiration returns the time under which an entry is indexed, or 0.
 func (d *dest) expiration(e *entry) int64 {
 	switch {
 	case e.ref != nil:
 		return e.ref.expiration
-	case e.msg != nil && !d.log && !d.prepared && !e.lasts:
+	case e.msg != nil && !d.log && !d.prepared && !e.noExpiry:
 		return e.msg.Expiration
 	}
 	return 0
 }
 
-// checkPut holds a put to the header that its batch left. What the batch itself removed again,
-// alone or with its destination, is free.
+// checkPut validates a put against the header at the end of its batch. A message that the same
+// batch has deleted again is not checked.
 func (s *state) checkPut(op *store.Op) error {
 	d := s.dests[op.Dest]
 	if d == nil || !d.log && d.msgs.get(op.Seq) == nil {
@@ -203,7 +203,7 @@ func (s *state) checkPut(op *store.Op) error {
 	return nil
 }
 
-// fits reports whether a sequence put to a destination is one of those that its header allows.
+// fits returns an error unless the destination's header allows seq.
 func (d *dest) fits(id store.DestID, seq store.Seq) error {
 	h := d.header
 	if h == nil {
@@ -218,7 +218,7 @@ func (d *dest) fits(id store.DestID, seq store.Seq) error {
 	return nil
 }
 
-// resolve finds the message that a new reference is to.
+// resolve links a new reference to its message.
 func (s *state) resolve(d *dest, op *store.Op) error {
 	m := s.logged(op.Source, op.Seq)
 	if m == nil {
@@ -234,7 +234,7 @@ func (s *state) resolve(d *dest, op *store.Op) error {
 	return nil
 }
 
-// logged gives the message that a log has at a sequence, or nil.
+// logged returns a topic log's message at seq, or nil.
 func (s *state) logged(id store.DestID, seq store.Seq) *message.Message {
 	if d := s.dests[id]; d != nil && d.log {
 		if e := d.msgs.get(seq); e != nil {
@@ -294,15 +294,15 @@ func (s *state) drop(id store.DestID) {
 	s.sweep()
 }
 
-func (s *state) putReceipt(op *store.Op) error {
+func (s *state) putDedup(op *store.Op) error {
 	d := s.dest(op.Dest)
-	if d.receipts == nil {
-		d.receipts = map[message.BrokerID]*receipts{}
+	if d.dedup == nil {
+		d.dedup = map[message.BrokerID]*peerDedup{}
 	}
-	p := d.receipts[op.Peer]
+	p := d.dedup[op.Peer]
 	if p == nil {
-		p = &receipts{PeerReceipts: store.PeerReceipts{Peer: op.Peer}}
-		d.receipts[op.Peer] = p
+		p = &peerDedup{PeerReceipts: store.PeerReceipts{Peer: op.Peer}}
+		d.dedup[op.Peer] = p
 	}
 	i, put := p.find(op.Receipt.N)
 	if put || op.Receipt.N < max(1, p.low) {
@@ -315,31 +315,31 @@ func (s *state) putReceipt(op *store.Op) error {
 	return nil
 }
 
-// find gives the index of the first receipt whose number is at least n, and whether that is it.
-func (p *receipts) find(n uint64) (int, bool) {
+// find returns the index of the first record whose number is at least n, and whether it is n.
+func (p *peerDedup) find(n uint64) (int, bool) {
 	return slices.BinarySearchFunc(p.List, n,
 		func(r store.Receipt, n uint64) int { return cmp.Compare(r.N, n) })
 }
 
-func (s *state) dropReceipts(op *store.Op) {
+func (s *state) dropDedup(op *store.Op) {
 	d := s.dests[op.Dest]
-	if d == nil || d.receipts[op.Peer] == nil {
+	if d == nil || d.dedup[op.Peer] == nil {
 		return
 	}
-	p := d.receipts[op.Peer]
+	p := d.dedup[op.Peer]
 	i, _ := p.find(op.Receipt.N)
 	p.List, p.low = p.List[i:], max(p.low, min(op.Receipt.N, p.Next))
 }
 
-func (s *state) putNumber(op *store.Op) {
+func (s *state) putProducerSeq(op *store.Op) {
 	d := s.dest(op.Dest)
-	if d.numbers == nil {
-		d.numbers = map[message.ProducerID]*message.Numbers{}
+	if d.windows == nil {
+		d.windows = map[message.ProducerID]*message.Numbers{}
 	}
-	d.numbers[op.ID.Producer] = d.numbers[op.ID.Producer].With(op.ID.Sequence, int(op.Count))
+	d.windows[op.ID.Producer] = d.windows[op.ID.Producer].With(op.ID.Sequence, int(op.Count))
 }
 
-// sweep forgets removed messages in expiring once they are the greater part.
+// sweep drops the removed messages from s.expiring once they are the majority.
 func (s *state) sweep() {
 	if s.removed <= 64 || s.removed <= len(s.expiring)/2 {
 		return
@@ -421,7 +421,7 @@ func (s *state) page(r store.PageRequest) []store.Stored {
 	return out
 }
 
-// dangling is the error of a reference to a message that is missing.
+// dangling returns the error for a reference to a missing message.
 func (d *dest) dangling(id store.DestID, e *entry) error {
 	return message.Errorf(message.Corrupt,
 		"store: reference %d of destination %d points to a message that destination %d does not have",
@@ -450,10 +450,10 @@ func (s *state) headers() []store.Header {
 	return out
 }
 
-// opened notes that a store begins with what is there.
+// opened applies the rule for a reopened store: no dedup record may be put below Next.
 func (s *state) opened() {
 	for _, d := range s.dests {
-		for _, p := range d.receipts {
+		for _, p := range d.dedup {
 			p.low = p.Next
 		}
 	}
@@ -470,18 +470,18 @@ func (s *state) clone() *state {
 	}
 	for id, d := range s.dests {
 		cd := &dest{header: d.header, log: d.log, prepared: d.prepared, msgs: d.msgs.clone()}
-		if d.receipts != nil {
-			cd.receipts = make(map[message.BrokerID]*receipts, len(d.receipts))
-			for peer, p := range d.receipts {
+		if d.dedup != nil {
+			cd.dedup = make(map[message.BrokerID]*peerDedup, len(d.dedup))
+			for peer, p := range d.dedup {
 				c := *p
 				c.List = slices.Clone(p.List)
-				cd.receipts[peer] = &c
+				cd.dedup[peer] = &c
 			}
 		}
-		if d.numbers != nil {
-			cd.numbers = make(map[message.ProducerID]*message.Numbers, len(d.numbers))
-			for producer, w := range d.numbers {
-				cd.numbers[producer] = w.Clone()
+		if d.windows != nil {
+			cd.windows = make(map[message.ProducerID]*message.Numbers, len(d.windows))
+			for producer, w := range d.windows {
+				cd.windows[producer] = w.Clone()
 			}
 		}
 		c.dests[id] = cd

@@ -127,7 +127,7 @@ func FuzzDecodeHeader(f *testing.F) {
 	})
 }
 
-func TestDamagedTermsAreAnError(t *testing.T) {
+func TestADamagedDefinitionIsAnError(t *testing.T) {
 	want := Definition{message.Destination{Kind: message.Topic, Name: "t.>"},
 		store.Subscription{ClientID: "c", Name: "n", Selector: "a > 1", NoLocal: true}}
 	rec := AppendDefinition(nil, &want)

@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -10,7 +11,8 @@ import (
 	"hopwire/internal/store"
 )
 
-// queue gives a batch that makes destination 1 with messages of the sizes given, from sequence 10.
+// queue returns a batch that creates destination 1 with messages of the given sizes, from sequence
+// 10.
 func queue(sizes ...int) *store.Batch {
 	b := &store.Batch{}
 	h := &store.Header{ID: 1, Head: 10, Reserved: 100,
@@ -102,9 +104,9 @@ func putsNeedHeader(t *testing.T, fresh func() World) {
 	}
 }
 
-// receiptNumbersAreNew puts receipts of a peer out of order, drops all, with more than there are,
-// and puts on.
-func receiptNumbersAreNew(t *testing.T, w World) {
+// dedupNumbersAreUnique puts a peer's dedup records out of order, drops them with a number above
+// the highest, and puts more.
+func dedupNumbersAreUnique(t *testing.T, w World) {
 	put := func(n uint64) *store.Batch {
 		return &store.Batch{Ops: []store.Op{{Kind: store.PutReceipt, Dest: 1, Peer: "p",
 			Receipt: store.Receipt{N: n}}}}
@@ -123,25 +125,25 @@ func receiptNumbersAreNew(t *testing.T, w World) {
 	}
 	apply(t, s, put(4), put(1))
 	refused(s, 4)
-	receipts, err := s.Receipts(1)
+	dedup, err := s.Receipts(1)
 	var order []uint64
-	for _, r := range receipts.Peers[0].List {
+	for _, r := range dedup.Peers[0].List {
 		order = append(order, r.N)
 	}
 	if want := []uint64{1, 2, 3, 4, 5, 7}; err != nil || !slices.Equal(order, want) ||
-		receipts.Peers[0].Next != 8 {
-		t.Errorf("receipts %v, next %d, %v; want %v, next 8", order, receipts.Peers[0].Next, err, want)
+		dedup.Peers[0].Next != 8 {
+		t.Errorf("receipts %v, next %d, %v; want %v, next 8", order, dedup.Peers[0].Next, err, want)
 	}
 	closeStore(t, s)
 	s = open(t, w)
-	refused(s, 6) // passed over before
+	refused(s, 6) // skipped before the reopen
 	apply(t, s, put(10), &store.Batch{Ops: []store.Op{
 		{Kind: store.DropReceipts, Dest: 1, Peer: "p", Receipt: store.Receipt{N: 700}},
 		{Kind: store.DropReceipts, Dest: 1, Peer: "never", Receipt: store.Receipt{N: 700}}}})
 	closeStore(t, s)
 	s = open(t, w)
-	receipts, err = s.Receipts(1)
-	got := receipts.Peers
+	dedup, err = s.Receipts(1)
+	got := dedup.Peers
 	if err != nil || len(got) != 1 || got[0].Peer != "p" || got[0].Next != 11 || len(got[0].List) > 0 {
 		t.Errorf("after all were dropped: %+v, %v; want nothing of p, next 11", got, err)
 	}
@@ -155,8 +157,8 @@ func receiptNumbersAreNew(t *testing.T, w World) {
 	closeStore(t, s)
 }
 
-// lastsIsNotExpired looks that a message that lasts is in pages alone, whatever its expiration.
-func lastsIsNotExpired(t *testing.T, s store.Store) {
+// noExpiryIsNotExpired checks that a message put with NoExpiry appears in pages but not in Expired.
+func noExpiryIsNotExpired(t *testing.T, s store.Store) {
 	b := queue()
 	b.Ops[0].Header.Count = 2
 	for seq := range store.Seq(2) {
@@ -187,7 +189,7 @@ func lastsIsNotExpired(t *testing.T, s store.Store) {
 	closeStore(t, s)
 }
 
-func closedAnswersNothing(t *testing.T, s store.Store) {
+func closedFailsEveryCall(t *testing.T, s store.Store) {
 	apply(t, s, queue(1, 2))
 	closeStore(t, s)
 	_, err1 := s.Page(store.PageRequest{Dest: 1, To: 100})
@@ -202,8 +204,9 @@ func closedAnswersNothing(t *testing.T, s store.Store) {
 	_ = s.Space()
 }
 
-// readsSeeWholeBatches moves a window of width messages through a queue, one put and one removed
-// in each batch, while others read: a page must be a window, with bodies and counts in place.
+// readsSeeWholeBatches moves a window of messages through a queue, with one put and one delete per
+// batch, while other goroutines read. Every page must be a complete window, with its bodies and
+// redelivery counts.
 func readsSeeWholeBatches(t *testing.T, s store.Store) {
 	const width, steps = 20, 2000
 	step := func(seq store.Seq) *store.Batch {
@@ -234,7 +237,7 @@ func readsSeeWholeBatches(t *testing.T, s store.Store) {
 	closeStore(t, s)
 }
 
-// whileReading does something while a reader for each of the destinations looks for windows.
+// whileReading runs do while one reader per destination checks that each page is a window.
 func whileReading(t *testing.T, s store.Store, dests []store.DestID, width int, do func()) {
 	done := make(chan bool)
 	var wait sync.WaitGroup
@@ -278,4 +281,61 @@ func isWindow(s store.Store, id store.DestID, width int) error {
 		return err
 	}
 	return nil
+}
+
+// branchesAreWhole checks that prepared branches of several sizes survive a reopen, cannot be
+// changed, and are dropped completely.
+func branchesAreWhole(t *testing.T, w World) {
+	s := open(t, w)
+	var want []store.Header
+	for i, n := range []int{0, 3, 200} {
+		h := store.Header{ID: store.DestID(i + 1), Head: 1, Reserved: store.Seq(n + 1),
+			Prepared: &store.Prepared{Time: 7, ID: message.TransactionID{XA: true, FormatID: int32(i),
+				Global: "g", Branch: "b"}, Acks: []store.AckRef{{Dest: 9, Seq: 8, Expiration: -7,
+				Size: 6, Redelivery: 5}}}}
+		b := &store.Batch{}
+		for seq := range n {
+			m := &message.Message{Expiration: 1, Content: make([]byte, seq%2*10_000)}
+			h.Count, h.Bytes = h.Count+1, h.Bytes+m.Size()
+			b.Ops = append(b.Ops, store.Op{Kind: store.PutMessage, Dest: h.ID,
+				Seq: store.Seq(seq + 1), Message: m})
+		}
+		b.Ops = append(b.Ops, store.Op{Kind: store.PutHeader, Header: &h})
+		apply(t, s, b)
+		again := h
+		for _, op := range []store.Op{{Kind: store.PutHeader, Header: &again},
+			{Kind: store.DeleteMessage, Dest: h.ID, Seq: 1, Expiration: 1}} {
+			if err := s.Apply([]*store.Batch{{Ops: []store.Op{op}}}); message.KindOf(err) !=
+				message.Internal || err == nil {
+				t.Errorf("%+v: %v, want an Internal error", op, err)
+			}
+		}
+		want = append(want, h)
+	}
+	closeStore(t, s)
+	s = open(t, w)
+	got, err := s.Headers()
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Fatalf("headers are %+v, %v\nwant %+v", got, err, want)
+	}
+	if refs, err := s.Expired(nil, 1<<60, 10); err != nil || len(refs) != 0 {
+		t.Errorf("messages of branches expire: %v, %v", refs, err)
+	}
+	for _, h := range want {
+		page, err := s.Page(store.PageRequest{Dest: h.ID, To: 1 << 60})
+		if err != nil || int64(len(page)) != h.Count {
+			t.Errorf("branch %d has %d messages, %v, want %d", h.ID, len(page), err, h.Count)
+		}
+		apply(t, s, &store.Batch{Ops: []store.Op{{Kind: store.DropDestination, Dest: h.ID}}})
+		if page, err := s.Page(store.PageRequest{Dest: h.ID, To: 1 << 60}); err != nil ||
+			len(page) != 0 {
+			t.Errorf("%d messages are left of branch %d, %v", len(page), h.ID, err)
+		}
+	}
+	closeStore(t, s)
+	s = open(t, w)
+	if got, err := s.Headers(); err != nil || len(got) != 0 {
+		t.Errorf("branches are left: %+v, %v", got, err)
+	}
+	closeStore(t, s)
 }

@@ -1,5 +1,7 @@
-// Package storetest holds every store to the contract of package store: random operations
-// against a model, reopening, a crash at every point where bytes reach the disk, full and freed
-// again. A store's own test calls Run with a World: a place in which the store lives, crashes and
+// Package storetest is the conformance suite for implementations of store.Store. It compares random
+// operations with a model, reopens the store, crashes it wherever bytes reach the disk, and fills
+// and frees its space.
+//
+// A store's test calls Run with a World, the environment in which that store is opened, crashes and
 // runs out of space.
 package storetest

@@ -6,10 +6,10 @@ import (
 	"hopwire/internal/message"
 )
 
-// Message makes a random message in which every field that a store keeps may be set. Large allows
-// bodies of some kilobytes. Properties and Content have no spare capacity.
+// Message returns a random message in which any stored field may be set. large allows bodies of
+// several kilobytes. Properties and Content have no spare capacity.
 func Message(r *rand.Rand, large bool) *message.Message {
-	g := gen{r}
+	g := fieldGen{r}
 	m := &message.Message{
 		ID: message.MessageID{Producer: g.producer(), Sequence: g.number(),
 			Text: g.rarely("ID:foreign")},
@@ -40,30 +40,30 @@ func Message(r *rand.Rand, large bool) *message.Message {
 		Properties:          g.bytes(50),
 		BrokerPath:          g.path(),
 	}
-	few := message.Rare{OriginalTransaction: g.transaction(), Cluster: g.path()}
+	extra := message.Rare{OriginalTransaction: g.transaction(), Cluster: g.path()}
 	m.Empty = uint16(len(m.Properties) % 4)
 	if g.yes() {
 		m.Expiration = expireFrom + r.Int64N(expireSpan)
 	}
 	if r.IntN(10) == 0 {
-		few.TargetConsumer = message.ConsumerID{Connection: "ID:c", Session: 1, Value: g.number()}
+		extra.TargetConsumer = message.ConsumerID{Connection: "ID:c", Session: 1, Value: g.number()}
 	}
 	if r.IntN(20) == 0 {
-		few.Blob = &message.Blob{URL: "http://x/", MIMEType: g.rarely("text/plain"),
+		extra.Blob = &message.Blob{URL: "http://x/", MIMEType: g.rarely("text/plain"),
 			DeletedByBroker: g.yes()}
 	}
-	m.SetRare(few)
+	m.SetRare(extra)
 	if large && r.IntN(4) == 0 {
 		m.Content = g.bytes(12000)
 	}
 	return m
 }
 
-type gen struct{ r *rand.Rand }
+type fieldGen struct{ r *rand.Rand }
 
-func (g gen) yes() bool { return g.r.IntN(2) == 0 }
+func (g fieldGen) yes() bool { return g.r.IntN(2) == 0 }
 
-func (g gen) number() int64 {
+func (g fieldGen) number() int64 {
 	switch g.r.IntN(4) {
 	case 0:
 		return 0
@@ -75,14 +75,14 @@ func (g gen) number() int64 {
 	return g.r.Int64()
 }
 
-func (g gen) rarely(s string) string {
+func (g fieldGen) rarely(s string) string {
 	if g.r.IntN(4) > 0 {
 		return ""
 	}
 	return s
 }
 
-func (g gen) bytes(most int) []byte {
+func (g fieldGen) bytes(most int) []byte {
 	if g.r.IntN(5) == 0 {
 		return nil
 	}
@@ -93,18 +93,18 @@ func (g gen) bytes(most int) []byte {
 	return b
 }
 
-func (g gen) producer() message.ProducerID {
+func (g fieldGen) producer() message.ProducerID {
 	return message.ProducerID{Connection: "ID:host-41234-1-1:1", Session: g.number(), Value: 1}
 }
 
-func (g gen) dest() message.Destination {
+func (g fieldGen) dest() message.Destination {
 	if g.yes() {
 		return message.Destination{}
 	}
 	return message.Destination{Kind: message.Kind(1 + g.r.IntN(4)), Name: "some.name"}
 }
 
-func (g gen) transaction() message.TransactionID {
+func (g fieldGen) transaction() message.TransactionID {
 	switch g.r.IntN(6) {
 	case 0:
 		return message.TransactionID{Connection: "ID:t", Value: g.number()}
@@ -115,7 +115,7 @@ func (g gen) transaction() message.TransactionID {
 	return message.TransactionID{}
 }
 
-func (g gen) path() []message.BrokerID {
+func (g fieldGen) path() []message.BrokerID {
 	var p []message.BrokerID
 	for range g.r.IntN(3) {
 		p = append(p, message.BrokerID("ID:broker"))

@@ -13,26 +13,26 @@ import (
 	"hopwire/internal/store"
 )
 
-// model is the simplest thing that obeys the contract.
+// model is the simplest implementation of the contract.
 type model struct {
 	dests map[store.DestID]*modelDest
 	meta  map[string][]byte
 }
 
 type modelDest struct {
-	header   *store.Header
-	msgs     map[store.Seq]modelMsg
-	receipts map[message.BrokerID]store.PeerReceipts
-	numbers  map[message.ProducerID]modelNumbers
+	header  *store.Header
+	msgs    map[store.Seq]modelMsg
+	dedup   map[message.BrokerID]store.PeerReceipts
+	windows map[message.ProducerID]modelWindow
 }
 
-// modelNumbers are all numbers that a producer ever used, and of how many the store was to know.
-type modelNumbers struct {
+// modelWindow holds the sequence numbers in a producer's window, and the window's size.
+type modelWindow struct {
 	used  []int64
 	depth int64
 }
 
-// modelMsg is a message, or a reference to the one that source has.
+// modelMsg is a message, or a reference to one in the topic log source.
 type modelMsg struct {
 	message    *message.Message
 	source     store.DestID
@@ -48,8 +48,8 @@ func (m *model) dest(id store.DestID) *modelDest {
 	d := m.dests[id]
 	if d == nil {
 		d = &modelDest{msgs: map[store.Seq]modelMsg{},
-			receipts: map[message.BrokerID]store.PeerReceipts{},
-			numbers:  map[message.ProducerID]modelNumbers{}}
+			dedup:   map[message.BrokerID]store.PeerReceipts{},
+			windows: map[message.ProducerID]modelWindow{}}
 		m.dests[id] = d
 	}
 	return d
@@ -86,24 +86,24 @@ func (m *model) apply(b *store.Batch) {
 			d.msgs[op.Seq] = s
 		case store.PutReceipt:
 			d := m.dest(op.Dest)
-			p := d.receipts[op.Peer]
+			p := d.dedup[op.Peer]
 			p.Peer, p.Next = op.Peer, max(p.Next, op.Receipt.N+1)
 			p.List = append(slices.Clone(p.List), op.Receipt)
 			slices.SortFunc(p.List, func(a, b store.Receipt) int { return cmp.Compare(a.N, b.N) })
-			d.receipts[op.Peer] = p
+			d.dedup[op.Peer] = p
 		case store.DropReceipts:
 			d := m.dest(op.Dest)
-			if p, ok := d.receipts[op.Peer]; ok {
+			if p, ok := d.dedup[op.Peer]; ok {
 				p.List = slices.DeleteFunc(slices.Clone(p.List),
 					func(r store.Receipt) bool { return r.N < op.Receipt.N })
-				d.receipts[op.Peer] = p
+				d.dedup[op.Peer] = p
 			}
 		case store.PutNumber:
 			d := m.dest(op.Dest)
-			n := d.numbers[op.ID.Producer]
-			d.numbers[op.ID.Producer] = n.with(op.ID.Sequence, int64(op.Count))
+			n := d.windows[op.ID.Producer]
+			d.windows[op.ID.Producer] = n.with(op.ID.Sequence, int64(op.Count))
 		case store.DropNumbers:
-			delete(m.dest(op.Dest).numbers, op.ID.Producer)
+			delete(m.dest(op.Dest).windows, op.ID.Producer)
 		case store.PutMeta:
 			m.meta[op.Name] = op.Value
 			if op.Value == nil {
@@ -113,7 +113,7 @@ func (m *model) apply(b *store.Batch) {
 	}
 }
 
-// reclaim deletes the messages of logs that have no reference. It follows each batch.
+// reclaim deletes the messages of topic logs that have no reference. It runs after each batch.
 func (m *model) reclaim() {
 	referenced := map[store.Seq]bool{}
 	for _, d := range m.dests {
@@ -128,10 +128,10 @@ func (m *model) reclaim() {
 	}
 }
 
-// ids gives the destinations in order.
+// ids returns the destinations in order.
 func (m *model) ids() []store.DestID { return slices.Sorted(maps.Keys(m.dests)) }
 
-// stored gives the messages of a destination in order, of references what they are to.
+// stored returns the messages of a destination in order, with references resolved.
 func (m *model) stored(id store.DestID) []store.Stored {
 	var out []store.Stored
 	for seq, e := range m.dests[id].msgs {
@@ -145,7 +145,7 @@ func (m *model) stored(id store.DestID) []store.Stored {
 	return out
 }
 
-// page is the contract of PageRequest, word for word; stored is in order.
+// page implements PageRequest literally. stored must be in order.
 func page(stored []store.Stored, r store.PageRequest) []store.Stored {
 	var out []store.Stored
 	var size int64
@@ -184,7 +184,7 @@ func (m *model) expired(before int64) []store.ExpiredRef {
 	return out
 }
 
-// verify compares everything that a store can be asked with the model.
+// verify compares the result of every read with the model.
 func (m *model) verify(s store.Store, r *rand.Rand) error {
 	if err := m.verifyHeaders(s); err != nil {
 		return err
@@ -293,17 +293,17 @@ func (m *model) verifyDest(s store.Store, r *rand.Rand, id store.DestID) error {
 		return fmt.Errorf("Receipts(%d): %w", id, err)
 	}
 	var want []store.PeerReceipts
-	for _, peer := range slices.Sorted(maps.Keys(m.dests[id].receipts)) {
-		want = append(want, m.dests[id].receipts[peer])
+	for _, peer := range slices.Sorted(maps.Keys(m.dests[id].dedup)) {
+		want = append(want, m.dests[id].dedup[peer])
 	}
-	if !slices.EqualFunc(got.Peers, want, sameReceipts) {
+	if !slices.EqualFunc(got.Peers, want, sameDedup) {
 		return fmt.Errorf("Receipts(%d) = %v, want %v", id, got, want)
 	}
-	return m.verifyNumbers(got.Producers, id)
+	return m.verifyWindows(got.Producers, id)
 }
 
-// withUnreclaimed adds to the messages of a log those of a page that have no reference and are not
-// below the head: a store may delete them late.
+// withUnreclaimed adds to a topic log's messages those of a page that have no reference but are not
+// below the head. A store may delete these late.
 func (m *model) withUnreclaimed(id store.DestID, stored, got []store.Stored) []store.Stored {
 	d := m.dests[id]
 	if d.header == nil || !d.header.IsLog() {
@@ -319,7 +319,7 @@ func (m *model) withUnreclaimed(id store.DestID, stored, got []store.Stored) []s
 	return all
 }
 
-func sameReceipts(a, b store.PeerReceipts) bool {
+func sameDedup(a, b store.PeerReceipts) bool {
 	return a.Peer == b.Peer && a.Next == b.Next && slices.Equal(a.List, b.List)
 }
 
@@ -343,7 +343,7 @@ func samePage(got, want []store.Stored) error {
 	return nil
 }
 
-// SameMessage tells the first field in which two messages differ, leaving out what no store keeps.
+// SameMessage returns an error that names the first stored field in which two messages differ.
 func SameMessage(got, want *message.Message) error {
 	if got == want || reflect.DeepEqual(got, want) {
 		return nil

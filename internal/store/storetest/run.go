@@ -3,6 +3,7 @@ package storetest
 import (
 	"math/rand/v2"
 	"strconv"
+	"sync"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -11,42 +12,42 @@ import (
 	"hopwire/internal/store"
 )
 
-// World is where a store lives. All methods are for one goroutine, but for what Watch says.
+// World is the environment of a store under test. One goroutine calls its methods, except as noted.
 type World interface {
-	// Open opens the store on what is there. Before it the last one is closed.
+	// Open opens the store on the existing data. The previous store has been closed.
 	Open() (store.Store, error)
-	// Watch makes the open store call f at each point inside Apply at which a crash could
-	// happen, from any goroutine, at least once between the begin and the return of an Apply.
+	// Watch makes the open store call f at each point in Apply at which a crash could happen, at least
+	// once per Apply. f may be called from any goroutine.
 	Watch(f func())
-	// Crash gives a world as a crash at this moment may leave it. It may be called inside f.
+	// Crash returns a world in a state that a crash at this moment could leave. f may call it.
 	Crash(r *rand.Rand) World
-	// SetFull makes space run out, so far that puts are refused, or be there again; it returns
-	// when the open store knows.
+	// SetFull uses up so much space that puts are refused, or frees it again. It returns when the open
+	// store has noticed.
 	SetFull(full bool)
 }
 
-// Run holds the stores of the worlds that fresh makes to the contract.
+// Run checks a durable store against the whole contract. fresh returns a new, empty world.
 func Run(t *testing.T, fresh func() World) {
 	t.Run("what was applied is read, also after reopening", func(t *testing.T) {
 		rapid.Check(t, func(t *rapid.T) { readsWhatWasApplied(t, fresh()) })
 	})
-	t.Run("a crash leaves a prefix that holds all that was confirmed", func(t *testing.T) {
+	t.Run("a crash leaves a prefix with every confirmed batch", func(t *testing.T) {
 		rapid.Check(t, func(t *rapid.T) { crashLeavesPrefix(t, fresh()) })
 	})
 	t.Run("a full store refuses puts whole and takes deletes", func(t *testing.T) {
 		rapid.Check(t, func(t *rapid.T) { fullRefusesPuts(t, fresh()) })
 	})
 	runOpen(t, fresh)
-	t.Run("a put to a topic that does not fit is refused", func(t *testing.T) {
-		topicPutsAreHeld(t, fresh)
+	t.Run("an invalid put to a topic is refused", func(t *testing.T) {
+		topicPutsAreValidated(t, fresh)
 	})
-	t.Run("a reference without its message is told of and stops no other", func(t *testing.T) {
-		danglingIsTold(t, fresh())
+	t.Run("a dangling reference is reported and affects no other", func(t *testing.T) {
+		danglingIsReported(t, fresh())
 	})
-	t.Run("a subscription stays what it was made", func(t *testing.T) {
-		termsAreKept(t, fresh)
+	t.Run("a subscription's definition cannot change", func(t *testing.T) {
+		definitionIsImmutable(t, fresh)
 	})
-	t.Run("a prepared branch is put once and ends whole", func(t *testing.T) {
+	t.Run("a prepared branch is put once and dropped whole", func(t *testing.T) {
 		branchesAreWhole(t, fresh())
 	})
 	t.Run("a pattern reads many logs", func(t *testing.T) {
@@ -55,24 +56,24 @@ func Run(t *testing.T, fresh func() World) {
 	t.Run("a read of a topic beside Apply sees whole batches", func(t *testing.T) {
 		topicReadsSeeWholeBatches(t, open(t, fresh()))
 	})
-	t.Run("a number of a receipt is not given twice", func(t *testing.T) {
-		receiptNumbersAreNew(t, fresh())
+	t.Run("a dedup number cannot be used twice", func(t *testing.T) {
+		dedupNumbersAreUnique(t, fresh())
 	})
-	t.Run("numbers of producers go on after a restart", func(t *testing.T) {
-		numbersGoOn(t, fresh())
+	t.Run("producer windows survive a restart", func(t *testing.T) {
+		windowsSurviveReopen(t, fresh())
 	})
 }
 
-// RunVolatile holds stores to what the contract says while they are open; what is there after that
-// does not count.
+// RunVolatile checks the part of the contract that applies to a store whose content is lost when it
+// is closed.
 func RunVolatile(t *testing.T, fresh func() World) {
 	t.Run("what was applied is read", func(t *testing.T) {
-		rapid.Check(t, func(t *rapid.T) { readsWhatIsThere(t, fresh()) })
+		rapid.Check(t, func(t *rapid.T) { readsWhileOpen(t, fresh()) })
 	})
 	runOpen(t, fresh)
 }
 
-// runOpen holds stores to what all of them do while they are open.
+// runOpen runs the cases that need no reopen.
 func runOpen(t *testing.T, fresh func() World) {
 	t.Helper()
 	t.Run("a page ends at its bounds and holds at least one", func(t *testing.T) {
@@ -84,16 +85,16 @@ func runOpen(t *testing.T, fresh func() World) {
 	t.Run("a put outside of its header is refused", func(t *testing.T) {
 		putsNeedHeader(t, fresh)
 	})
-	t.Run("a closed store answers nothing", func(t *testing.T) {
-		closedAnswersNothing(t, open(t, fresh()))
+	t.Run("a closed store fails every call", func(t *testing.T) {
+		closedFailsEveryCall(t, open(t, fresh()))
 	})
-	t.Run("what lasts is not told of as expired", func(t *testing.T) {
-		lastsIsNotExpired(t, open(t, fresh()))
+	t.Run("a NoExpiry message is not reported as expired", func(t *testing.T) {
+		noExpiryIsNotExpired(t, open(t, fresh()))
 	})
 }
 
-// readsWhatIsThere applies batches, now and then to a full store, and reads.
-func readsWhatIsThere(t *rapid.T, w World) {
+// readsWhileOpen applies batches, sometimes to a full store, and verifies the reads.
+func readsWhileOpen(t *rapid.T, w World) {
 	k := draw(t)
 	s := open(t, w)
 	for range rapid.IntRange(1, 15).Draw(t, "applies") {
@@ -117,7 +118,7 @@ func readsWhatIsThere(t *rapid.T, w World) {
 	closeStore(t, s)
 }
 
-// fataler is testing.T and rapid.T.
+// fataler is the common part of testing.T and rapid.T.
 type fataler interface {
 	Helper()
 	Fatal(...any)
@@ -154,7 +155,7 @@ func verify(t fataler, m *model, s store.Store, r *rand.Rand) {
 	}
 }
 
-func draw(t *rapid.T) *maker { return newMaker(rapid.Uint64().Draw(t, "seed")) }
+func draw(t *rapid.T) *generator { return newGenerator(rapid.Uint64().Draw(t, "seed")) }
 
 func readsWhatWasApplied(t *rapid.T, w World) {
 	k := draw(t)
@@ -171,7 +172,7 @@ func readsWhatWasApplied(t *rapid.T, w World) {
 		case 1:
 			closeStore(t, s)
 			s = open(t, w)
-			clear(k.left)
+			clear(k.skipped)
 		}
 	}
 	verify(t, k.m, s, k.r)
@@ -181,7 +182,7 @@ func readsWhatWasApplied(t *rapid.T, w World) {
 	closeStore(t, s)
 }
 
-// crashed is a world after a crash; the batches in it are at least confirmed and at most handed.
+// crashed is a world after a crash. It must contain at least confirmed and at most handed batches.
 type crashed struct {
 	world             World
 	confirmed, handed int
@@ -211,24 +212,24 @@ func crashLeavesPrefix(t *rapid.T, w World) {
 	snap.stop()
 	for _, c := range all {
 		s := open(t, c.world)
-		n := marked(t, s)
+		n := batchCount(t, s)
 		if n < c.confirmed || n > c.handed {
 			t.Fatalf("%d batches survived the crash, %d were confirmed, %d handed over",
 				n, c.confirmed, c.handed)
 		}
 		verify(t, k.modelAfter(n), s, k.r)
-		k2 := *k // the store goes on from there
+		k2 := *k // the recovered store must accept further batches
 		k2.m, k2.made = k.modelAfter(n), k.made[:n:n]
-		k2.left = map[string][]uint64{}
+		k2.skipped = map[string][]uint64{}
 		apply(t, s, k2.batch())
 		verify(t, k2.m, s, k.r)
 		closeStore(t, s)
 	}
 }
 
-func marked(t fataler, s store.Store) int {
+func batchCount(t fataler, s store.Store) int {
 	t.Helper()
-	v, err := s.Meta(mark)
+	v, err := s.Meta(batchCountMeta)
 	if err != nil {
 		t.Fatal("mark:", err)
 	}
@@ -273,3 +274,35 @@ func fullRefusesPuts(t *rapid.T, w World) {
 	verify(t, k.m, s, k.r)
 	closeStore(t, s)
 }
+
+// sampler picks a few of the crash points that a world offers: every (skip+1)-th, up to four. That
+// keeps one run short, while many runs with different skips reach every kind of point.
+type sampler struct {
+	mu      sync.Mutex
+	take    func()
+	points  int
+	taken   int
+	skip    int
+	stopped bool
+}
+
+func newSampler(take func(), skip int) *sampler { return &sampler{take: take, skip: skip} }
+
+func (s *sampler) point() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.points++
+	if s.stopped || s.taken >= 4 || s.points%(s.skip+1) != 0 {
+		return
+	}
+	s.taken++
+	s.take()
+}
+
+func (s *sampler) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+func (s *sampler) stop() { s.locked(func() { s.stopped = true }) }

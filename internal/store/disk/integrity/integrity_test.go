@@ -32,7 +32,7 @@ func manifest(t *testing.T, sizes ...int) []byte {
 	return out.Bytes()
 }
 
-func TestOneTurnedBitIsFoundWhereverItIs(t *testing.T) {
+func TestOneFlippedBitIsCorrectedWhereverItIs(t *testing.T) {
 	data := manifest(t, 100, 40_000, 1, 3000)
 	for at := 0; at < len(data); at += 97 {
 		bad := bytes.Clone(data)
@@ -62,7 +62,7 @@ func turnsNothing(m *logFixer) bool {
 
 // Of two notes the later counts, and when it was cut off the other. What was durable and cannot be
 // read is damage.
-func TestANoteThatWasCutOffIsNoDamage(t *testing.T) {
+func TestATornLedgerWriteIsNotDamage(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := MakeDir(fs, "db"); err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func TestANoteThatWasCutOffIsNoDamage(t *testing.T) {
 }
 
 // What an older program noted is a note: without checksums, and without a turn.
-func TestANoteOfAnOlderProgramIsRead(t *testing.T) {
+func TestALedgerOfAnOlderVersionIsRead(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := MakeDir(fs, "db"); err != nil {
 		t.Fatal(err)

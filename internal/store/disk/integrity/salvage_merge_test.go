@@ -133,7 +133,7 @@ func TestMergeReadsWhatTheDatabaseReads(t *testing.T) {
 
 // A log whose writes the tables have may have keys whose ends are compacted away: they do not come
 // again.
-func TestMergePassesOverWhatTablesHaveOfALog(t *testing.T) {
+func TestMergeSkipsLogEntriesThatAreFlushed(t *testing.T) {
 	fs := vfs.NewMem()
 	db, err := pebble.Open("db", &pebble.Options{FS: fs, FormatMajorVersion: pebble.FormatNewest,
 		DisableAutomaticCompactions: true})

@@ -124,7 +124,7 @@ func mergedIn(t *testing.T, fs vfs.FS, p *Salvager, at Table, data []byte) map[s
 // Where the newest record of a key is in a damaged block and an older one behind it is not, the
 // older one is given, with its value, and the key is among those of which a newer record may be
 // lost. All else is as it was.
-func TestAnOlderRecordIsGivenForOneThatIsLost(t *testing.T) {
+func TestAnOlderRecordReplacesALostOne(t *testing.T) {
 	const count = 2000
 	p, err := NewSalvager(t.Context())
 	if err != nil {
@@ -201,7 +201,7 @@ func isMended(t *testing.T, p *Salvager, at Table, bad []byte, l *sstable.Layout
 
 // Damage where the values of older records are takes nothing else, and where the disk cannot read
 // them they are not looked at for nothing.
-func TestDamageToOlderValuesKeepsNobodyFromTheOthers(t *testing.T) {
+func TestDamagedValueBlocksHideNoOtherRecords(t *testing.T) {
 	p, err := NewSalvager(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ func (l leaving) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: l.free}, nil
 }
 
-func TestRoomIsMadeWhenTheDiskLacksIt(t *testing.T) {
+func TestSpaceIsFreedWhenTheDiskIsNearlyFull(t *testing.T) {
 	for _, c := range []struct {
 		free           uint64
 		put            int64
@@ -34,7 +34,7 @@ func TestRoomIsMadeWhenTheDiskLacksIt(t *testing.T) {
 	}
 }
 
-func TestALogThatIsTooLargeIsNotWrittenOver(t *testing.T) {
+func TestAnOversizedLogIsNotReused(t *testing.T) {
 	for size, want := range map[int]int64{100: 100, 101: 0} {
 		fs := FailFast(vfs.NewMem(), func(err error) { t.Fatal(err) })
 		fs.LogBytes = 100
@@ -53,7 +53,7 @@ func TestALogThatIsTooLargeIsNotWrittenOver(t *testing.T) {
 }
 
 // Each flush lays a table over the others, and a full disk compacts none.
-func TestFlushesThatMakeNoRoomBecomeRare(t *testing.T) {
+func TestFlushesThatFreeNothingBecomeRare(t *testing.T) {
 	for name, c := range map[string]struct {
 		free      uint64
 		put, logs int64

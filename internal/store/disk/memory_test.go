@@ -16,9 +16,9 @@ import (
 	"hopwire/test/need"
 )
 
-// TestALargeBodyTakesLittleMoreThanOnceInTheStore bounds what is allocated for a body beside it:
+// TestALargeBodyIsNotCopiedRepeatedly bounds what is allocated for a body beside it:
 // the batch and pebble's log, each once, nothing of its size for tables, and once what is read.
-func TestALargeBodyTakesLittleMoreThanOnceInTheStore(t *testing.T) {
+func TestALargeBodyIsNotCopiedRepeatedly(t *testing.T) {
 	need.Slow(t)
 	const size = 64 << 20
 	s, err := Open(context.Background(), Options{Dir: t.TempDir(), NoWait: true, ReserveBytes: -1})

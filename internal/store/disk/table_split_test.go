@@ -75,7 +75,7 @@ func TestABacklogIsNotWrittenAgainAndAgain(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotComeInBulkSharesItsTables(t *testing.T) {
+func TestSmallBacklogsShareTheirTables(t *testing.T) {
 	tables := func(l *backlogs) uint64 { return l.db.Metrics().Levels[0].TablesFlushed }
 	for name, queues := range map[string]store.DestID{"a trickle": 4, "many queues": 128} {
 		l := newBacklogs(t, queues, 1<<20)

@@ -16,7 +16,7 @@ func header(id store.DestID, kind message.Kind, sub *store.Subscription) *store.
 
 func putHeader(h *store.Header) store.Op { return store.Op{Kind: store.PutHeader, Header: h} }
 
-// topic gives a batch with the log 1 and the subscription 2.
+// topic returns a batch that creates topic log 1 and subscription 2.
 func topic() *store.Batch {
 	return &store.Batch{Ops: []store.Op{putHeader(header(1, message.Topic, nil)),
 		putHeader(header(2, message.Topic, &store.Subscription{ClientID: "c", Name: "s"}))}}
@@ -26,8 +26,8 @@ func reference(id store.DestID, seq store.Seq, log store.DestID) store.Op {
 	return store.Op{Kind: store.PutReference, Dest: id, Seq: seq, Source: log}
 }
 
-// danglingIsTold drops a log to which references are left, which no broker does.
-func danglingIsTold(t *testing.T, w World) {
+// danglingIsReported drops a topic log that still has references, which no broker does.
+func danglingIsReported(t *testing.T, w World) {
 	s := open(t, w)
 	b := topic()
 	b.Ops = append(b.Ops, putHeader(header(3, message.Topic, nil)))
@@ -78,7 +78,8 @@ func danglingIsTold(t *testing.T, w World) {
 	closeStore(t, s)
 }
 
-// checkDangling looks at one message of the subscription 2; if not good its log 1 is gone.
+// checkDangling checks one message of subscription 2. If good is false, its topic log 1 was
+// dropped.
 func checkDangling(t *testing.T, st store.Stored, good bool) {
 	t.Helper()
 	if good {
@@ -95,7 +96,7 @@ func checkDangling(t *testing.T, st store.Stored, good bool) {
 	}
 }
 
-func topicPutsAreHeld(t *testing.T, fresh func() World) {
+func topicPutsAreValidated(t *testing.T, fresh func() World) {
 	msg := func(id store.DestID, seq store.Seq) store.Op {
 		return store.Op{Kind: store.PutMessage, Dest: id, Seq: seq,
 			Message: &message.Message{Expiration: 7}}
@@ -137,8 +138,8 @@ func topicPutsAreHeld(t *testing.T, fresh func() World) {
 	}
 }
 
-// termsAreKept puts a second header that agrees with the first, or does not.
-func termsAreKept(t *testing.T, fresh func() World) {
+// definitionIsImmutable puts a second header that does or does not agree with the first.
+func definitionIsImmutable(t *testing.T, fresh func() World) {
 	for _, c := range []struct {
 		name   string
 		id     store.DestID
@@ -178,8 +179,8 @@ func termsAreKept(t *testing.T, fresh func() World) {
 	}
 }
 
-// patternReadsManyLogs gives one subscription the messages of more logs than a store would read
-// side by side, in turn and in rows.
+// patternReadsManyLogs gives one subscription messages from more topic logs than a store keeps
+// iterators for, first interleaved and then in runs.
 func patternReadsManyLogs(t *testing.T, w World) {
 	const logs, all = 70, 600
 	s := open(t, w)
@@ -236,8 +237,8 @@ func patternReadsManyLogs(t *testing.T, w World) {
 	closeStore(t, s)
 }
 
-// topicReadsSeeWholeBatches moves a window of width messages through a log and two subscriptions
-// while others read.
+// topicReadsSeeWholeBatches moves a window of messages through a topic log and two subscriptions
+// while other goroutines read.
 func topicReadsSeeWholeBatches(t *testing.T, s store.Store) {
 	const width, steps = 20, 700
 	step := func(seq store.Seq) *store.Batch {

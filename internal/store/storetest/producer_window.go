@@ -14,21 +14,22 @@ var producers = []message.ProducerID{{}, {Connection: "a", Session: -1, Value: 1
 	{Connection: "a", Session: 1, Value: 1}, {Connection: "a", Session: 1, Value: 2},
 	{Connection: "ab", Session: 1, Value: 1}}
 
-// with is the numbers and one more: of those below the window nothing is known from then on.
-func (n modelNumbers) with(number, depth int64) modelNumbers {
+// with returns the window after a number is added. Numbers that fall below the window are
+// forgotten.
+func (n modelWindow) with(number, depth int64) modelWindow {
 	used := append(slices.Clone(n.used), number)
 	high := slices.Max(used)
 	if high-number > message.FallMost {
-		return modelNumbers{depth: depth, used: []int64{number}}
+		return modelWindow{depth: depth, used: []int64{number}}
 	}
-	return modelNumbers{depth: depth, used: slices.DeleteFunc(used, func(x int64) bool {
+	return modelWindow{depth: depth, used: slices.DeleteFunc(used, func(x int64) bool {
 		return high-x >= depth
 	})}
 }
 
-// number lets a producer use numbers: mostly the next ones, sometimes an earlier one or a later,
-// and rarely one of another count.
-func (k *maker) number(b *store.Batch, id store.DestID, n int) {
+// producerSeqs adds n sequence numbers of one producer: mostly consecutive, sometimes out of order,
+// and rarely far away.
+func (k *generator) producerSeqs(b *store.Batch, id store.DestID, n int) {
 	p := producers[k.r.IntN(len(producers))]
 	depth := int64(64)
 	if k.r.IntN(5) == 0 {
@@ -36,7 +37,7 @@ func (k *maker) number(b *store.Batch, id store.DestID, n int) {
 	}
 	for range n {
 		high := int64(-1)
-		if used := k.m.dests[id].numbers[p].used; len(used) > 0 {
+		if used := k.m.dests[id].windows[p].used; len(used) > 0 {
 			high = slices.Max(used)
 		}
 		next := high + 1
@@ -51,13 +52,13 @@ func (k *maker) number(b *store.Batch, id store.DestID, n int) {
 	}
 }
 
-func (k *maker) dropNumbers(b *store.Batch, id store.DestID) {
+func (k *generator) dropWindow(b *store.Batch, id store.DestID) {
 	k.add(b, store.Op{Kind: store.DropNumbers, Dest: id,
 		ID: &message.MessageID{Producer: producers[k.r.IntN(len(producers))]}})
 }
 
-func (m *model) verifyNumbers(got []store.ProducerNumbers, id store.DestID) error {
-	all := m.dests[id].numbers
+func (m *model) verifyWindows(got []store.ProducerNumbers, id store.DestID) error {
+	all := m.dests[id].windows
 	want := slices.SortedFunc(maps.Keys(all), message.ProducerID.Compare)
 	if !slices.EqualFunc(got, want, func(g store.ProducerNumbers, p message.ProducerID) bool {
 		return g.Producer == p
@@ -81,8 +82,8 @@ func (m *model) verifyNumbers(got []store.ProducerNumbers, id store.DestID) erro
 	return nil
 }
 
-// numbersGoOn uses numbers in several lives of a store.
-func numbersGoOn(t *testing.T, w World) {
+// windowsSurviveReopen changes a producer's window, and reopens the store after each change.
+func windowsSurviveReopen(t *testing.T, w World) {
 	p := message.ProducerID{Connection: "c", Session: 1, Value: 1}
 	op := func(kind store.OpKind, n int64) store.Op {
 		return store.Op{Kind: kind, Dest: 1, Count: 64, ID: &message.MessageID{Producer: p, Sequence: n}}
@@ -106,8 +107,8 @@ func numbersGoOn(t *testing.T, w World) {
 		apply(t, s, queue(), &store.Batch{Ops: c.ops})
 		closeStore(t, s)
 		s = open(t, w)
-		receipts, err := s.Receipts(1)
-		got := receipts.Producers
+		dedup, err := s.Receipts(1)
+		got := dedup.Producers
 		closeStore(t, s)
 		if last := c.ops[len(c.ops)-1].Kind; err != nil || (len(got) == 1) != (last == store.PutNumber) {
 			t.Fatalf("%d: %v, %v", i, got, err)

@@ -16,133 +16,6 @@ import (
 	"hopwire/test/need"
 )
 
-// folder is a store in a folder whose tables are damaged while it is closed.
-type folder struct {
-	t    *testing.T
-	dir  string
-	s    *disk.Store
-	kept map[string][]byte // tables as they were
-	o    disk.Options      // without the folder
-}
-
-func newFolder(t *testing.T) *folder {
-	f := &folder{t: t, dir: t.TempDir(), kept: map[string][]byte{}}
-	f.open()
-	return f
-}
-
-func (f *folder) open() {
-	f.t.Helper()
-	f.o.Dir, f.o.NoWait = f.dir, true
-	s, err := disk.Open(context.Background(), f.o)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	f.s = s
-	f.t.Cleanup(func() { _ = s.Close() })
-}
-
-func (f *folder) close() {
-	f.t.Helper()
-	if err := f.s.Close(); err != nil {
-		f.t.Fatal(err)
-	}
-}
-
-// apply applies operations and brings them into a table.
-func (f *folder) apply(ops []store.Op) {
-	f.t.Helper()
-	if err := f.s.Apply([]*store.Batch{{Ops: ops}}); err != nil {
-		f.t.Fatal(err)
-	}
-	if err := disk.Flush(f.s); err != nil {
-		f.t.Fatal(err)
-	}
-}
-
-// settleAndHold compacts everything into the lowest level and then stops compactions, so that each
-// later apply leaves exactly one table, which stays where it is.
-func (f *folder) settleAndHold() {
-	f.t.Helper()
-	if err := disk.Settle(f.s); err != nil {
-		f.t.Fatal(err)
-	}
-	disk.Hold(f.s)
-}
-
-// damage closes the store, turns a byte at each of the places of its largest table, in thousandths
-// of it, and opens the store again.
-func (f *folder) damage(places ...int) {
-	f.t.Helper()
-	f.close()
-	tables, err := filepath.Glob(filepath.Join(f.dir, "db", "*.sst"))
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	var data []byte
-	name := ""
-	for _, table := range tables {
-		b, err := os.ReadFile(table)
-		if err != nil {
-			f.t.Fatal(err)
-		}
-		if len(b) > len(data) {
-			data, name = b, table
-		}
-	}
-	f.kept[name] = append([]byte(nil), data...)
-	for _, p := range places {
-		data[len(data)*p/1000] ^= 0x55
-	}
-	if err := os.WriteFile(name, data, 0o600); err != nil {
-		f.t.Fatal(err)
-	}
-	f.open()
-}
-
-// repair puts the tables back as they were.
-func (f *folder) repair() {
-	f.t.Helper()
-	f.close()
-	for name, data := range f.kept {
-		if err := os.WriteFile(name, data, 0o600); err != nil {
-			f.t.Fatal(err)
-		}
-	}
-	f.open()
-}
-
-// all reads a destination page by page; each sequence below to is read, or in a range.
-func (f *folder) all(id store.DestID, to store.Seq) (messages map[store.Seq]store.Stored,
-	ranges []store.Stored) {
-	f.t.Helper()
-	messages = map[store.Seq]store.Stored{}
-	for from := store.Seq(1); from < to; {
-		page, err := f.s.Page(store.PageRequest{Dest: id, From: from, To: to, Count: 100})
-		if err != nil {
-			f.t.Fatalf("from %d: %v", from, err)
-		}
-		if len(page) == 0 {
-			break
-		}
-		for _, st := range page {
-			switch {
-			case st.Seq < from:
-				f.t.Fatalf("%d comes behind %d", st.Seq, from-1)
-			case st.To == 0 && st.Message != nil:
-				messages[st.Seq] = st
-			case st.To > st.Seq && st.To <= to && st.Message == nil &&
-				message.KindOf(st.Damage) == message.Corrupt:
-				ranges = append(ranges, st)
-			default:
-				f.t.Fatalf("a page has %+v", st)
-			}
-			from = st.Next()
-		}
-	}
-	return messages, ranges
-}
-
 // covered reports whether a sequence is in one of the ranges.
 func covered(ranges []store.Stored, seq store.Seq) bool {
 	for _, r := range ranges {
@@ -179,7 +52,7 @@ func puts(id store.DestID, from, to store.Seq, step store.Seq, change func(*mess
 
 // Of a queue of small messages those in damaged blocks are not read, and only they; with natural
 // holes, at the begin and at the end. What a read cannot give is there when the table is whole.
-func TestADamagedBlockOfSmallMessagesTakesNoOthers(t *testing.T) {
+func TestADamagedBlockOfSmallMessagesAffectsNoOthers(t *testing.T) {
 	notShort(t)
 	const to = 2001
 	for _, c := range []struct {
@@ -228,7 +101,7 @@ func TestADamagedBlockOfSmallMessagesTakesNoOthers(t *testing.T) {
 
 // A body that is larger than a piece shares no block with another, whatever is left for its last
 // piece.
-func TestADamagedBlockOfALargeBodyTakesThatAlone(t *testing.T) {
+func TestADamagedBlockOfALargeBodyAffectsOnlyThatMessage(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
 	for _, size := range []int{196_700, 200_000} {
@@ -248,7 +121,7 @@ func TestADamagedBlockOfALargeBodyTakesThatAlone(t *testing.T) {
 
 // Of a subscription its references that can be read are read, and of its topic's log what they are
 // to: both are damaged in turn.
-func TestADamagedBlockOfATopicTakesNoOthers(t *testing.T) {
+func TestADamagedBlockOfATopicAffectsNoOthers(t *testing.T) {
 	const to = 4001
 	for _, of := range []string{"log", "references"} {
 		f := newFolder(t)
@@ -294,7 +167,7 @@ func TestADamagedBlockOfATopicTakesNoOthers(t *testing.T) {
 }
 
 // Receipts and numbers on both sides of damage are read, and it is told; new ones can be written.
-func TestDamageAmongReceiptsTakesNoOthers(t *testing.T) {
+func TestDamageAmongDedupRecordsAffectsNoOthers(t *testing.T) {
 	f := newFolder(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	var ops []store.Op
@@ -337,7 +210,7 @@ func TestDamageAmongReceiptsTakesNoOthers(t *testing.T) {
 }
 
 // A number is put where those before it cannot be read, too: the store goes on.
-func TestANumberGoesWhereThoseBeforeItCannotBeRead(t *testing.T) {
+func TestAnUnreadableProducerWindowStartsAnew(t *testing.T) {
 	notShort(t)
 	f := newFolder(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
@@ -379,7 +252,7 @@ func TestANumberGoesWhereThoseBeforeItCannotBeRead(t *testing.T) {
 }
 
 // What nobody can go on without is one line at the start, which says what to do.
-func TestDamageThatNothingCanBeReadWithoutIsOneLine(t *testing.T) {
+func TestDamagedHeadersFailOpenWithOneLine(t *testing.T) {
 	f := newFolder(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	f.close()
@@ -435,4 +308,102 @@ func TestDamageAmongExpirationsHidesNoOthers(t *testing.T) {
 	if len(found) < 1000 || len(found) == to-1 || !found[to-1] {
 		t.Errorf("%d of %d are found; the last one: %v", len(found), to-1, found[to-1])
 	}
+}
+
+// Bytes turn on the disk below the bodies of some messages: those are lost, and told so; the others
+// are read, all can be removed, and the log is not flooded.
+func TestADamagedBlockAffectsOnlyTheBodiesInIt(t *testing.T) {
+	const count, size, piece = 40, 20_000, 3_000
+	dir := t.TempDir()
+	warnings := 0
+	reopen := func() *disk.Store {
+		s, err := disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true,
+			PieceBytes: piece, OnWarning: func(string) { warnings++ }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	s := reopen()
+	ops := []store.Op{{Kind: store.PutHeader, Header: &store.Header{ID: 1, Head: 1, Reserved: 100,
+		Count: count, Destination: message.Destination{Kind: message.Queue, Name: "q"}}}}
+	random := rand.NewChaCha8([32]byte{1})
+	for i := range count {
+		m := &message.Message{Content: make([]byte, size)}
+		_, _ = random.Read(m.Content)
+		ops = append(ops, store.Op{Kind: store.PutMessage, Dest: 1, Seq: store.Seq(i + 1), Message: m})
+	}
+	if err := s.Apply([]*store.Batch{{Ops: ops}}); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // what opens a store brings its log into a table
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		s = reopen()
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	damaged := damage(t, dir, 5*size)
+	warnings = 0
+	s = reopen()
+	defer s.Close()
+	for range 3 {
+		page, err := s.Page(store.PageRequest{Dest: 1, From: 1, To: 100})
+		if err != nil || len(page) != count {
+			t.Fatalf("%d of %d are read: %v", len(page), count, err)
+		}
+		lost := 0
+		for _, st := range page {
+			if st.Damage != nil {
+				lost++
+			} else if len(st.Message.Content) != size {
+				t.Errorf("message %d has %d bytes", st.Seq, len(st.Message.Content))
+			}
+		}
+		if lost == 0 || lost > 2*damaged { // a block may have the end of one and the begin of another
+			t.Errorf("%d messages are lost by %d bytes", lost, damaged)
+		}
+	}
+	if warnings > 1 {
+		t.Errorf("%d warnings of one thing", warnings)
+	}
+	ops = ops[:0]
+	for i := range count {
+		ops = append(ops, store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: store.Seq(i + 1)})
+	}
+	if err := s.Apply([]*store.Batch{{Ops: ops}}); err != nil {
+		t.Fatal(err)
+	}
+	if page, err := s.Page(store.PageRequest{Dest: 1, From: 1, To: 100}); err != nil || len(page) > 0 {
+		t.Errorf("%d are left: %v", len(page), err)
+	}
+}
+
+// damage turns a byte in each of the store's large tables, up to four, and gives in how many.
+func damage(t *testing.T, dir string, large int) (damaged int) {
+	t.Helper()
+	tables, err := filepath.Glob(filepath.Join(dir, "db", "*.sst"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, table := range tables {
+		data, err := os.ReadFile(table)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(data) < large || damaged == 4 {
+			continue // of the rest, not of bodies
+		}
+		data[len(data)/2] ^= 0x55
+		damaged++
+		if err := os.WriteFile(table, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if damaged == 0 {
+		t.Fatal("no table has the bodies")
+	}
+	return damaged
 }

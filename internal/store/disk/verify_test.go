@@ -9,12 +9,15 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/store/disk/repair"
+	"hopwire/test/need"
 )
 
 // killed makes a store that has messages in a table, which the last record of its manifest names,
@@ -42,32 +45,6 @@ func killedOf(t *testing.T, more, size int) string {
 	return snapshot(t, f.dir)
 }
 
-// inDB gives the last file of pebble's that a pattern finds.
-func inDB(t *testing.T, dir, pattern string) string {
-	t.Helper()
-	names, err := filepath.Glob(filepath.Join(dir, "db", pattern))
-	if err != nil || len(names) == 0 {
-		t.Fatal(pattern, names, err)
-	}
-	return names[len(names)-1]
-}
-
-// change changes a file, or removes it when nothing says to what.
-func change(t *testing.T, name string, f func(b []byte) []byte) {
-	t.Helper()
-	b, err := os.ReadFile(name)
-	switch {
-	case err != nil:
-	case f == nil:
-		err = os.Remove(name)
-	default:
-		err = os.WriteFile(name, f(b), 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // countIn opens a store and gives how many messages it has.
 func countIn(t *testing.T, dir string) (int, error) {
 	t.Helper()
@@ -82,7 +59,7 @@ func countIn(t *testing.T, dir string) (int, error) {
 
 // What was durable and is not there any more as it was keeps the store from being opened, and
 // nothing is deleted: pebble takes it for a write that was cut off, and the tables for remains.
-func TestAnOpenRefusesWhatIsNotAsItWasSynced(t *testing.T) {
+func TestOpenRefusesFilesThatDifferFromTheLedger(t *testing.T) {
 	cut := func(n int) func(b []byte) []byte {
 		return func(b []byte) []byte { return b[:len(b)*n/10] }
 	}
@@ -90,7 +67,7 @@ func TestAnOpenRefusesWhatIsNotAsItWasSynced(t *testing.T) {
 	early := func(b []byte) []byte { b[20] ^= 4; return b }
 	zero := func(b []byte) []byte { return make([]byte, len(b)) }
 	at := func(thousandths int) func(b []byte) []byte {
-		return func(b []byte) []byte { b[disk.Chunks(b)*thousandths/1000] ^= 4; return b }
+		return func(b []byte) []byte { b[disk.ChunkBytes(b)*thousandths/1000] ^= 4; return b }
 	}
 	for _, c := range []struct {
 		file, want string
@@ -109,7 +86,7 @@ func TestAnOpenRefusesWhatIsNotAsItWasSynced(t *testing.T) {
 		{"*.log", "is damaged at byte ", at(600)},
 		{"*.log", "is damaged at byte ", at(970)},
 		{"*.log", "is damaged at byte ", at(999)},
-		{"*.log", "has ", func(b []byte) []byte { return b[:disk.Chunks(b)-1] }},
+		{"*.log", "has ", func(b []byte) []byte { return b[:disk.ChunkBytes(b)-1] }},
 		{"*.sst", "file does not exist", nil},
 		{"*.sst", "size mismatch", cut(9)},
 		{"marker.format-version.*", "", nil},
@@ -133,7 +110,7 @@ func TestAnOpenRefusesWhatIsNotAsItWasSynced(t *testing.T) {
 }
 
 // A write that was being made when the power went is cut off, and the store opens.
-func TestAnOpenTakesWhatWasCutOff(t *testing.T) {
+func TestOpenAcceptsATornWrite(t *testing.T) {
 	for _, c := range []struct {
 		file string
 		more []byte
@@ -155,7 +132,7 @@ func TestAnOpenTakesWhatWasCutOff(t *testing.T) {
 
 // A note that is missing, damaged, or of before what is there is damage like any other: without it
 // nobody knows whether the last writes are there.
-func TestAStoreWithoutItsNoteIsDamaged(t *testing.T) {
+func TestAStoreWithoutItsLedgerIsDamaged(t *testing.T) {
 	older := killed(t, 10)
 	old, err := os.ReadFile(inDB(t, older, "known"))
 	if err != nil {
@@ -209,7 +186,7 @@ func TestAStoreWithoutItsNoteIsDamaged(t *testing.T) {
 
 // Each bit of a note that turned is seen, as long as the process ended alone, or the slot is the
 // older one.
-func TestATurnedBitOfTheNewestNoteIsDamage(t *testing.T) {
+func TestAFlippedBitInTheNewestLedgerSlotIsDamage(t *testing.T) {
 	dir := killed(t, 10)
 	name := inDB(t, dir, "known")
 	b, err := os.ReadFile(name)
@@ -288,7 +265,7 @@ func TestTheFormatAndTheTablesBelongTogether(t *testing.T) {
 
 // A note that is none, or of another copy, and markers that are gone, are told in a line, and a
 // repair reads what the tables and logs have.
-func TestARepairNeedsNoNote(t *testing.T) {
+func TestARepairNeedsNoLedger(t *testing.T) {
 	rm := func(dir, pattern string) {
 		if err := os.RemoveAll(inDB(t, dir, pattern)); err != nil {
 			t.Fatal(err)
@@ -345,7 +322,7 @@ func TestARepairNeedsNoNote(t *testing.T) {
 }
 
 // A log whose writes are in tables is needed by nobody.
-func TestALogThatTablesHaveMayBeDamaged(t *testing.T) {
+func TestAFlushedLogMayBeDamaged(t *testing.T) {
 	early := func(b []byte) []byte { b[20] ^= 4; return b }
 	for _, how := range []func(b []byte) []byte{nil, early, func(b []byte) []byte { return b[:10] }} {
 		f := newFolder(t)
@@ -385,6 +362,58 @@ func TestALogThatTablesHaveMayBeDamaged(t *testing.T) {
 		report, err := repair.Run(context.Background(), repair.Options{Dir: again})
 		if err != nil || report.Kept != "" {
 			t.Errorf("a repair finds %+v, %v", report, err)
+		}
+	}
+}
+
+// What is no file in the place of one is damage as a file that is missing is: nobody waits for it,
+// and a repair takes all that is not in it.
+func TestAnIrregularFileCountsAsMissing(t *testing.T) {
+	need.Slow(t)
+	notShort(t)
+	pipe := func(name string) error {
+		return errors.Join(os.Remove(name), syscall.Mkfifo(name, 0o600))
+	}
+	folder := func(name string) error {
+		return errors.Join(os.Remove(name), os.MkdirAll(filepath.Join(name, "in"), 0o700))
+	}
+	for _, c := range []struct {
+		file        string
+		least, most int
+	}{{"*.sst", 200, 399}, {"*.log", 200, 399}, {"MANIFEST-*", 400, 400}, {"OPTIONS-*", 400, 400},
+		{"known", 400, 400}, {"marker.manifest.*", 400, 400}, {"marker.format-version.*", 400, 400}} {
+		for _, what := range []string{"a pipe", "a directory"} {
+			dir := killed(t, 300)
+			name := inDB(t, dir, c.file)
+			replace := pipe
+			if what == "a directory" {
+				replace = folder
+			}
+			if err := replace(name); err != nil {
+				t.Fatal(err)
+			}
+			due := "db/" + filepath.Base(name) + " is " + what
+			done := make(chan struct{})
+			go func() {
+				select {
+				case <-done:
+				case <-time.After(time.Minute):
+					panic(due + ": it is waited for")
+				}
+			}()
+			n, err := countIn(t, dir)
+			if message.KindOf(err) != message.Corrupt || !strings.Contains(err.Error(), due) ||
+				!strings.Contains(err.Error(), "run hopwire repair FILE") {
+				t.Errorf("%s: %d messages, %v", due, n, err)
+			}
+			r, err := repair.Run(t.Context(), repair.Options{Dir: dir})
+			if err != nil || r.Kept == "" || !strings.Contains(strings.Join(r.Others, "\n"), due) {
+				t.Errorf("%s: the repair says %+v, %v", due, r, err)
+			}
+			if n, err := countIn(t, dir); err != nil || n < c.least || n > c.most {
+				t.Errorf("%s: %d messages after it, %v", due, n, err)
+			}
+			close(done)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestAPreparedBranchNamesNothingThatARepairLost(t *testing.T) {
 		store.Op{Kind: store.PutHeader, Header: &store.Header{ID: 5, Head: 1, Reserved: 1,
 			Prepared: &store.Prepared{ID: message.TransactionID{XA: true, Global: "g", Branch: "b"},
 				Acks: acks}}}))
-	if err := disk.Settle(f.s); err != nil {
+	if err := disk.CompactAll(f.s); err != nil {
 		t.Fatal(err)
 	}
 	f.damage(500)
@@ -76,7 +76,7 @@ func manyHeaders(t *testing.T) (f *folder) {
 	f.apply(append(ops, puts(1, 1, 2, 1, func(m *message.Message) {
 		m.Destination = message.Destination{Kind: message.Queue, Name: "d"}
 	})...))
-	if err := disk.Settle(f.s); err != nil {
+	if err := disk.CompactAll(f.s); err != nil {
 		t.Fatal(err)
 	}
 	f.close()
@@ -172,7 +172,7 @@ func TestARepairLeavesOneDestinationOfAName(t *testing.T) {
 }
 
 // What a gap in the log has may be anything: it is told of what may come twice.
-func TestALostPartOfTheLogMayHaveBeenReceipts(t *testing.T) {
+func TestALostPartOfTheLogMayHaveHeldDedupRecords(t *testing.T) {
 	dir := killed(t, 300)
 	if err := os.Remove(inDB(t, dir, "*.log")); err != nil {
 		t.Fatal(err)

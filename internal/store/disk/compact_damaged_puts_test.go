@@ -13,7 +13,7 @@ import (
 
 // What is put where nothing was found, before it is dropped, stays: a message that waited for room
 // comes with an old sequence.
-func TestWhatIsPutMeanwhileIsNotDropped(t *testing.T) {
+func TestMessagesPutWhileTablesAreDroppedStay(t *testing.T) {
 	s := openMem(t, vfs.NewMem())
 	t.Cleanup(func() { _ = s.Close() })
 	put := func(seq store.Seq) []*store.Batch {

@@ -17,7 +17,7 @@ import (
 
 // A list of tables, or a log, that is whole and is not the one that was there is damage: it is of
 // another store, or an older one of the same. A repair does not take what it says.
-func TestAnotherListOrLogIsNotTakenForTheOneThatWas(t *testing.T) {
+func TestAForeignManifestOrLogIsDetected(t *testing.T) {
 	another := func(file string) func(b []byte) []byte {
 		return func([]byte) []byte {
 			b, err := os.ReadFile(inDB(t, killedOf(t, 320, 1001), file))
@@ -50,7 +50,7 @@ func TestAnotherListOrLogIsNotTakenForTheOneThatWas(t *testing.T) {
 }
 
 // An older list of the tables in the place of the newest, as long as it.
-func TestAnOlderListOfTheTablesIsNotTakenForTheNewest(t *testing.T) {
+func TestAnOlderManifestIsDetected(t *testing.T) {
 	f := newFolder(t)
 	f.apply(append(puts(1, 1, 101, 1, nil), header(1, message.Queue, 1001, 100)))
 	old, err := os.ReadFile(inDB(t, f.dir, "MANIFEST-*"))
@@ -59,7 +59,7 @@ func TestAnOlderListOfTheTablesIsNotTakenForTheNewest(t *testing.T) {
 	}
 	f.close()
 	f.open()
-	if err := disk.Settle(f.s); err != nil {
+	if err := disk.CompactAll(f.s); err != nil {
 		t.Fatal(err)
 	}
 	dir := snapshot(t, f.dir)
@@ -76,7 +76,7 @@ func TestAnOlderListOfTheTablesIsNotTakenForTheNewest(t *testing.T) {
 func twins(t *testing.T, content byte) (dir string, tables [2]string, ids [2]store.DestID) {
 	t.Helper()
 	f := newFolder(t)
-	disk.Hold(f.s)
+	disk.HoldCompactions(f.s)
 	for id := store.DestID(1); id < 40; id++ {
 		h := header(id, message.Queue, 1001, 100)
 		h.Header.Destination.Name = string(rune('A' + id))
@@ -108,7 +108,7 @@ func twins(t *testing.T, content byte) (dir string, tables [2]string, ids [2]sto
 // Two tables that changed their places, and one of another store, are refused, though each is whole
 // and has the length that the list says. A repair puts the ones in their places, and leaves the
 // other out.
-func TestATableIsNotTakenForAnother(t *testing.T) {
+func TestAnExchangedTableIsDetected(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
 	swap := func(a, b string) error {

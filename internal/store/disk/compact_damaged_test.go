@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -32,7 +33,7 @@ func backlog(t *testing.T, count store.Seq, o disk.Options) (f *folder, table st
 			t.Fatal(err)
 		}
 	}
-	if err := disk.Settle(f.s); err != nil {
+	if err := disk.CompactAll(f.s); err != nil {
 		t.Fatal(err)
 	}
 	f.close()
@@ -64,7 +65,7 @@ func left(head, count store.Seq, n int) store.Op {
 // Beside damage that nobody knew of, an emptied store takes little more than the damaged table: in
 // whatever order the messages went, near the limit and without one, and when a compaction stays
 // that has all tables. It comes to rest then, and more can be written.
-func TestAnEmptiedStoreBesideDamageTakesLittle(t *testing.T) {
+func TestAnEmptiedStoreWithDamageFreesItsSpace(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
 	const count = 20_000
@@ -86,15 +87,15 @@ func TestAnEmptiedStoreBesideDamageTakesLittle(t *testing.T) {
 			if c.stays {
 				f.apply([]store.Op{{Kind: store.DeleteMessage, Dest: 1, Seq: 1},
 					{Kind: store.DeleteMessage, Dest: 1, Seq: count}, left(1, count, count-2)})
-				go func() { _ = disk.Settle(f.s) }()
-				soon(t, f.s, "a compaction stays", func() bool { return disk.Stays(f.s) > 0 })
+				go func() { _ = disk.CompactAll(f.s) }()
+				soon(t, f.s, "a compaction stays", func() bool { return disk.Stalled(f.s) > 0 })
 			}
 			empty(f, count, c.apart)
 			// The damaged table, the one that has the headers beside messages, and the logs.
 			limit := 2*int64(len(f.kept[table])) + 2<<20
 			soon(t, f.s, "the room is free", func() bool { return f.s.Space().UsedBytes < limit })
 			t.Logf("%d bytes are used of %d, %d compactions stay, %d were let go",
-				f.s.Space().UsedBytes, c.limit, disk.Stays(f.s), disk.Canceled(f.s))
+				f.s.Space().UsedBytes, c.limit, disk.Stalled(f.s), disk.Canceled(f.s))
 			soon(t, f.s, "it rests", func() bool { return rests(f.s) })
 			for range 10 {
 				f.apply(append(puts(1, 5*count, 5*count+10, 1, nil), left(1, 5*count, 10)))
@@ -143,9 +144,9 @@ func rests(s *disk.Store) bool {
 	}
 	const while = 500 * time.Millisecond
 	began, had, was := time.Now(), cpu(), disk.Canceled(s)
-	fails, _ := disk.Heap(s)
+	fails, _ := disk.CompactionHealth(s)
 	<-time.After(while)
-	now, _ := disk.Heap(s)
+	now, _ := disk.CompactionHealth(s)
 	return disk.Canceled(s)-was <= 1 && now-fails <= 1 && cpu()-had < time.Since(began)/4
 }
 
@@ -161,7 +162,7 @@ func soon(t *testing.T, s *disk.Store, what string, is func() bool) {
 
 // Of what is there nothing goes with the tables that are dropped beside damage: neither what can be
 // read, nor what can be read again later.
-func TestWhatIsDroppedBesideDamageIsNobodys(t *testing.T) {
+func TestOnlyDeletedMessagesAreDroppedBesideDamage(t *testing.T) {
 	const count, every = 20_000, 10_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, Poll: 50 * time.Millisecond,
 		ReserveBytes: -1})
@@ -183,7 +184,7 @@ func TestWhatIsDroppedBesideDamageIsNobodys(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	go func() { _ = disk.Settle(f.s) }()
+	go func() { _ = disk.CompactAll(f.s) }()
 	soon(t, f.s, "the room is free", func() bool { return f.s.Space().UsedBytes < count*1000*3/4 })
 	check := func(damaged bool) {
 		t.Helper()
@@ -227,13 +228,13 @@ func remove(f *folder, first, count, step store.Seq) {
 
 // A compaction that stays at damage, behind messages that were removed one by one, ends with the
 // store, and not the process.
-func TestACloseBesideDamageEndsNoProcess(t *testing.T) {
+func TestClosingADamagedStoreDoesNotExitTheProcess(t *testing.T) {
 	const count = 20_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, ReserveBytes: -1})
 	remove(f, 1, count, 2)
 	remove(f, 2, count, 2)
-	go func() { _ = disk.Settle(f.s) }()
-	soon(t, f.s, "a compaction stays", func() bool { return disk.Stays(f.s) > 0 })
+	go func() { _ = disk.CompactAll(f.s) }()
+	soon(t, f.s, "a compaction stays", func() bool { return disk.Stalled(f.s) > 0 })
 	f.close()
 	f.open()
 	f.close()
@@ -277,10 +278,10 @@ func (f failingHeader) ReadAt(b []byte, at int64) (int, error) {
 }
 
 // An open that fails while a compaction stays at damage comes back, and the folder is free.
-func TestAnOpenThatFailsBesideDamageComesBack(t *testing.T) {
+func TestAFailingOpenOfADamagedStoreReturns(t *testing.T) {
 	const count = 20_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, ReserveBytes: -1})
-	disk.Hold(f.s)
+	disk.HoldCompactions(f.s)
 	const tables = 4 // over each other, enough for a compaction
 	for first := store.Seq(1); first <= tables; first++ {
 		remove(f, first, count, tables)
@@ -313,4 +314,106 @@ func TestAnOpenThatFailsBesideDamageComesBack(t *testing.T) {
 	}
 	f.open()
 	f.close()
+}
+
+// twoTables makes a store of a queue with 6,000 messages, of which half lie in a table of the
+// lowest level and half in one of level 0, turns a byte of each of the two, and opens it.
+func twoTables(t *testing.T) (*disk.Store, *atomic.Int32) {
+	t.Helper()
+	var warnings atomic.Int32
+	o := disk.Options{Dir: t.TempDir(), NoWait: true, MemTableBytes: 1 << 20,
+		OnWarning: func(string) { warnings.Add(1) }}
+	open := func() *disk.Store {
+		s, err := disk.Open(context.Background(), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	s := open()
+	for _, half := range []struct {
+		from, to store.Seq
+		settle   func(*disk.Store) error
+	}{{1, 3001, disk.CompactAll}, {3001, 6001, disk.Flush}} {
+		err := s.Apply([]*store.Batch{{Ops: append(puts(1, half.from, half.to, 1, nil),
+			header(1, message.Queue, 1_000_000, int(half.to-1)))}})
+		if err == nil {
+			err = half.settle(s)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	tables, err := filepath.Glob(filepath.Join(o.Dir, "db", "*.sst"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	damaged := 0
+	for _, table := range tables {
+		data, err := os.ReadFile(table)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(data) < 1<<19 {
+			continue
+		}
+		data[len(data)/2] ^= 0x55
+		damaged++
+		if err := os.WriteFile(table, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if damaged < 2 {
+		t.Fatal(damaged, "tables are damaged of", tables)
+	}
+	return open(), &warnings
+}
+
+// Beside damaged tables, in level 0 and below it, as much can be written and consumed as ever. They
+// are not tried again and again, and what comes is compacted.
+func TestDamagedTablesStopNoWrites(t *testing.T) {
+	need.Slow(t)
+	s, warnings := twoTables(t)
+	end := make(chan error, 1)
+	go func() { end <- putAndDelete(s, 100<<20) }()
+	select {
+	case err := <-end:
+		if err != nil {
+			t.Fatal(err)
+		}
+	case <-time.After(time.Minute):
+		t.Fatal("writes wait for ever:", disk.Levels(s))
+	}
+	fails, amp := disk.CompactionHealth(s)
+	if fails > 10 || amp > 15 || warnings.Load() > 10 {
+		t.Errorf("%d compactions failed, a read looks into %d tables, %d warnings: %s", fails, amp,
+			warnings.Load(), disk.Levels(s))
+	}
+	if err := s.Close(); err != nil { // what stays is let go
+		t.Fatal(err)
+	}
+}
+
+// putAndDelete puts so many bytes of messages to destination 1 and deletes nearly all.
+func putAndDelete(s *disk.Store, bytes int) error {
+	l := newLoader(s)
+	l.next, l.h.Head, l.h.Count, l.h.Reserved = 6001, 1, 6000, 1_000_000
+	for size := 0; size < bytes; size += 100 << 10 {
+		if err := l.put(100); err != nil {
+			return err
+		}
+		b := &store.Batch{}
+		for seq := l.next - 100; seq < l.next-5; seq++ {
+			b.Ops = append(b.Ops, store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: seq})
+		}
+		l.h.Count -= 95
+		l.header(b)
+		if err := s.Apply([]*store.Batch{b}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

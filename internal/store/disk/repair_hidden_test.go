@@ -16,7 +16,7 @@ import (
 
 // A block of a small table that is damaged hides what a large table below has between its first
 // key and its last: a repair takes that, but for what another whole block ends.
-func TestARepairTakesWhatADamagedBlockHides(t *testing.T) {
+func TestARepairRecoversRecordsBelowADamagedBlock(t *testing.T) {
 	f := newFolder(t)
 	named := func(m *message.Message) {
 		m.Destination = message.Destination{Kind: message.Queue, Name: "d"}
@@ -124,7 +124,7 @@ func repaired(t *testing.T, f *folder) {
 }
 
 // Of what two whole tables have of a record that is written again the later counts.
-func TestOfWhatADamagedBlockHidesTheNewestIsTaken(t *testing.T) {
+func TestARepairRecoversTheNewestRecordBelowADamagedBlock(t *testing.T) {
 	f, large := newInPieces(t)
 	f.apply(delivered(4, 6))    // above the last
 	f.apply(delivered(7, 3, 8)) // and above that
@@ -136,7 +136,7 @@ func TestOfWhatADamagedBlockHidesTheNewestIsTaken(t *testing.T) {
 }
 
 // Pieces are in no list of keys, whether the header of their destination can be read or not.
-func TestPiecesThatADamagedBlockHidesAreTaken(t *testing.T) {
+func TestARepairRecoversPiecesBelowADamagedBlock(t *testing.T) {
 	f, _ := newInPieces(t)
 	for _, kind := range []byte("pq") { // before all pieces, and behind them
 		if err := disk.SetRaw(f.s, kind, 1, 0, []byte("x")); err != nil {

@@ -11,10 +11,10 @@ import (
 	"hopwire/test/need"
 )
 
-// TestWhatIsDeletedIsFreeWhenTheLimitIsNear writes nothing after the last message is gone: nothing
+// TestDeletedMessagesAreFreedNearTheLimit writes nothing after the last message is gone: nothing
 // that pebble does by itself frees what they took. So much was written that all the logs that
 // pebble keeps for it wait to be written over.
-func TestWhatIsDeletedIsFreeWhenTheLimitIsNear(t *testing.T) {
+func TestDeletedMessagesAreFreedNearTheLimit(t *testing.T) {
 	need.Slow(t)
 	const count, size, limit = 1000, 100_000, 8 << 20
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, LimitBytes: limit,
@@ -57,7 +57,7 @@ func TestWhatIsDeletedIsFreeWhenTheLimitIsNear(t *testing.T) {
 }
 
 // What was written counts before the folder is looked at again.
-func TestWhatWasWrittenIsUsedAtOnce(t *testing.T) {
+func TestWritesCountAsUsedAtOnce(t *testing.T) {
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, Poll: time.Hour,
 		ReserveBytes: -1})
 	if err != nil {
@@ -80,9 +80,9 @@ func TestWhatWasWrittenIsUsedAtOnce(t *testing.T) {
 	}
 }
 
-// TestAStoreThatIsNearItsLimitIsNotFlushedAtEachLook keeps it there with messages that live, and
+// TestAStoreNearItsLimitIsNotFlushedAtEveryTick keeps it there with messages that live, and
 // has others come and go beside them.
-func TestAStoreThatIsNearItsLimitIsNotFlushedAtEachLook(t *testing.T) {
+func TestAStoreNearItsLimitIsNotFlushedAtEveryTick(t *testing.T) {
 	need.Slow(t)
 	const live, size, each = 4000, 10_000, 100
 	ticks := int64(rounds(1200, 200))
@@ -171,7 +171,7 @@ func fill(b []byte, seed byte) {
 	}
 }
 
-func TestACompactionWithoutRoomWaitsLongerEachTimeOrForAChange(t *testing.T) {
+func TestACompactionWithoutSpaceBacksOff(t *testing.T) {
 	once := noSpaceBackoff{}.next(100, 10)
 	for _, c := range []struct {
 		last       noSpaceBackoff

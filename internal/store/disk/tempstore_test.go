@@ -42,7 +42,7 @@ func pageOf(t *testing.T, s store.Store, want int) {
 }
 
 // A spool has a folder from the first put on, until it is closed.
-func TestASpoolIsThereWhileItIsUsed(t *testing.T) {
+func TestATempStoreExistsOnlyWhileItIsUsed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "tmp", "b.hopwire")
 	there := func(want bool) {
 		t.Helper()
@@ -82,7 +82,7 @@ func TestASpoolIsThereWhileItIsUsed(t *testing.T) {
 }
 
 // What a killed broker left is removed; what somebody uses is not.
-func TestASpoolClearsWhatIsLeft(t *testing.T) {
+func TestATempStoreClearsTheFilesOfAnEarlierRun(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "b.hopwire")
 	if err := os.MkdirAll(filepath.Join(dir, "db"), 0o700); err != nil {
 		t.Fatal(err)
@@ -112,7 +112,7 @@ func TestASpoolClearsWhatIsLeft(t *testing.T) {
 }
 
 // What is in the folder and no spool's stays, and nothing is spooled there.
-func TestASpoolTouchesNothingThatIsNotItsOwn(t *testing.T) {
+func TestATempStoreTouchesNoForeignFiles(t *testing.T) {
 	for _, c := range []struct {
 		files []string
 		says  string
@@ -160,7 +160,7 @@ func TestASpoolTouchesNothingThatIsNotItsOwn(t *testing.T) {
 
 // A spool's folder may be a mount of its own: what the file system has in it is left, and it cannot
 // be removed itself.
-func TestASpoolMayHaveAMountOfItsOwn(t *testing.T) {
+func TestATempStoreMayBeAMountPoint(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		files []string // in the folder before
@@ -209,7 +209,7 @@ func TestASpoolMayHaveAMountOfItsOwn(t *testing.T) {
 }
 
 // A file that somebody puts into a spool's folder outlives it.
-func TestASpoolsEndLeavesWhatIsNotItsOwn(t *testing.T) {
+func TestClosingATempStoreLeavesForeignFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "b.hopwire")
 	s := disk.NewSpool(disk.Options{Dir: dir})
 	if err := s.Apply([]*store.Batch{spooled(1, 1)}); err != nil {
@@ -229,7 +229,7 @@ func TestASpoolsEndLeavesWhatIsNotItsOwn(t *testing.T) {
 
 // It leaves much more of its disk free than a store does, also before it is made, and what it
 // refuses it takes when there is room.
-func TestASpoolLeavesRoom(t *testing.T) {
+func TestATempStoreLeavesItsReserveFree(t *testing.T) {
 	fs := vfs.NewMem()
 	usage := func(free uint64) {
 		fs.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: free, TotalBytes: 100 << 30})
@@ -267,7 +267,7 @@ func TestASpoolLeavesRoom(t *testing.T) {
 }
 
 // A write that fails ends the spool, as it does a store; what fills is waited for.
-func TestAFailingDiskEndsASpool(t *testing.T) {
+func TestAFailingDiskStopsATempStore(t *testing.T) {
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
 	var broken atomic.Bool
@@ -299,7 +299,7 @@ func TestAFailingDiskEndsASpool(t *testing.T) {
 }
 
 // What is being made while the broker stops is not left.
-func TestASpoolThatIsBeingMadeIsRemoved(t *testing.T) {
+func TestATempStoreClosedDuringCreationIsRemoved(t *testing.T) {
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
 	begun, goOn := make(chan struct{}), make(chan struct{})
@@ -340,7 +340,7 @@ func errorOf(s *disk.Spool) error {
 }
 
 // A disk that does not answer keeps nobody from closing a spool.
-func TestADiskThatHangsKeepsNoSpool(t *testing.T) {
+func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 	need.Slow(t)
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
@@ -431,7 +431,7 @@ func TestAVolatileStoreSyncsNothing(t *testing.T) {
 }
 
 // A full disk, whoever filled it, keeps nobody from reading and removing what is spooled.
-func TestASpoolIsEmptiedOnAFullDisk(t *testing.T) {
+func TestATempStoreCanBeEmptiedOnAFullDisk(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
 	const count, each = 500_000, 10
@@ -484,4 +484,34 @@ func TestASpoolIsEmptiedOnAFullDisk(t *testing.T) {
 	pageOf(t, s, 0)
 	full.Store(false)
 	_ = s.Close() // what waited may not know yet that there is room
+}
+
+func TestALinkedTempStoreDirectoryIsEmptiedAndKept(t *testing.T) {
+	link := filepath.Join(t.TempDir(), "spool")
+	if err := os.Symlink(t.TempDir(), link); err != nil {
+		t.Fatal(err)
+	}
+	p := disk.NewSpool(disk.Options{Dir: link})
+	if err := errors.Join(p.Clear(), p.Apply([]*store.Batch{spooled(1, 10)}), p.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := os.ReadDir(link); err != nil || len(left) > 0 {
+		t.Errorf("behind the link: %v, %v", left, err)
+	}
+}
+
+// Twice the limit is written, and takes almost nothing on the disk.
+func TestATempStoreCountsWhatItTakesOnDisk(t *testing.T) {
+	const limit, size = 2 << 20, 100_000
+	p := disk.NewSpool(disk.Options{Dir: filepath.Join(t.TempDir(), "s"), LimitBytes: limit,
+		ReserveBytes: -1, Poll: time.Hour})
+	defer p.Close()
+	ops := puts(1, 1, 2*limit/size, 1, func(m *message.Message) { m.Content = make([]byte, size) })
+	ops = append(ops, header(1, message.Queue, 3000, len(ops)))
+	if err := p.Apply([]*store.Batch{{Ops: ops}}); err != nil {
+		t.Fatal(err)
+	}
+	if used := p.Space().UsedBytes; used >= limit/2 {
+		t.Errorf("%d of %d bytes are said to be used", used, limit)
+	}
 }

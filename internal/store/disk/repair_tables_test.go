@@ -156,7 +156,7 @@ func TestTheBlocksOfATableAreFoundWithoutItsIndex(t *testing.T) {
 
 // What was in a table that has lost blocks leaves no trace but what belongs to it: messages without
 // their bodies, or expirations, are no messages and have none.
-func TestARepairMakesWholeWhatATableWithoutTailHad(t *testing.T) {
+func TestARepairRecoversATableWithoutItsTail(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
 	dir, before := everything(t)
@@ -181,7 +181,7 @@ func TestARepairMakesWholeWhatATableWithoutTailHad(t *testing.T) {
 }
 
 // Damage under a range tombstone is met by no read, but by compactions.
-func TestARepairEndsDamageThatNothingReads(t *testing.T) {
+func TestARepairRemovesDamageThatNoReadReaches(t *testing.T) {
 	f := newFolder(t)
 	f.apply(append(puts(1, 1, 2001, 1, nil), header(1, message.Queue, 3000, 2000)))
 	f.settleAndHold()
@@ -200,7 +200,7 @@ func TestARepairEndsDamageThatNothingReads(t *testing.T) {
 		t.Errorf("again: %+v, %v", r, err)
 	}
 	f.open()
-	if err := disk.Settle(f.s); err != nil {
+	if err := disk.CompactAll(f.s); err != nil {
 		t.Error(err)
 	}
 }

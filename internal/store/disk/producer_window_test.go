@@ -23,9 +23,9 @@ func numberOf(connection string, n int64) *store.Batch {
 			Producer: message.ProducerID{Connection: message.ConnectionID(connection)}}}}}
 }
 
-// TestNumbersThatCannotBeReadStopNoOthers: they are told of, and begin anew when the producer goes
+// TestAnUnreadableWindowAffectsNoOthers: they are told of, and begin anew when the producer goes
 // on.
-func TestNumbersThatCannotBeReadStopNoOthers(t *testing.T) {
+func TestAnUnreadableWindowAffectsNoOthers(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openMem(t, fs)
 	number := func(connection string, n int64) {
@@ -88,7 +88,7 @@ func many(n int, number int64) *store.Batch {
 	return b
 }
 
-func TestNumbersThatAreHeldBetweenAppliesAreBounded(t *testing.T) {
+func TestTheWindowCacheIsBounded(t *testing.T) {
 	s := openMem(t, vfs.NewMem())
 	heap := func() int64 {
 		runtime.GC()
@@ -114,7 +114,7 @@ func TestNumbersThatAreHeldBetweenAppliesAreBounded(t *testing.T) {
 
 // What is remembered of a destination that was dropped, of a producer that was forgotten or of a
 // batch that was refused is not taken for what the store has.
-func TestNumbersThatAreRememberedAreThoseOfTheStore(t *testing.T) {
+func TestCachedWindowsEqualTheStoredOnes(t *testing.T) {
 	s := openMem(t, vfs.NewMem())
 	p := message.ProducerID{Connection: "p"}
 	apply := func(fine bool, ops ...store.Op) {
