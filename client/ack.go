@@ -13,7 +13,7 @@ import (
 
 // run is the goroutine of a consumer with a handler.
 func (k *Consumer) run(ctx context.Context, h Handler) error {
-	c, me := k.session.conn, goroutine()
+	c, me := k.session.conn, goroutineID()
 	c.mu.Lock()
 	c.handlers[me] = k.session
 	c.mu.Unlock()
@@ -24,7 +24,7 @@ func (k *Consumer) run(ctx context.Context, h Handler) error {
 	}()
 	for {
 		m, err := k.receive(ctx, false)
-		over := m == nil && (ctx.Err() != nil || k.isOver())
+		over := m == nil && (ctx.Err() != nil || k.isClosed())
 		if over {
 			if errors.Is(err, ErrSlowConsumer) {
 				k.report(err)
@@ -37,39 +37,39 @@ func (k *Consumer) run(ctx context.Context, h Handler) error {
 		if m == nil {
 			continue
 		}
-		k.session.turn.Lock()
+		k.session.handlerMu.Lock()
 		err = k.handled(m, h(ctx, m))
-		k.session.turn.Unlock()
-		if err != nil && !k.isOver() {
+		k.session.handlerMu.Unlock()
+		if err != nil && !k.isClosed() {
 			k.report(err)
 		}
 	}
 }
 
-// handled acknowledges or redelivers after the handler.
+// handled acknowledges or redelivers a message after its handler has returned.
 func (k *Consumer) handled(m *Message, failed error) error {
 	s := k.session
 	var err error
 	if failed != nil && s.mode == Transacted {
-		err = s.Rollback(context.Background()) // ends with the connection at the latest
+		err = s.Rollback(context.Background()) // returns at the latest when the connection ends
 	}
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
-	err = errors.Join(err, k.judgeLocked(m, failed))
+	err = errors.Join(err, k.applyResultLocked(m, failed))
 	k.handling = false
 	s.handling--
-	wakeAll(&s.quiet)
-	return errors.Join(err, k.settleLocked())
+	wakeAll(&s.handlerDone)
+	return errors.Join(err, k.removeIfIdleLocked())
 }
 
-// judgeLocked does with a message what the handler decided, except in a transaction.
-func (k *Consumer) judgeLocked(m *Message, failed error) error {
+// applyResultLocked acts on a handler's result, except in a transacted session.
+func (k *Consumer) applyResultLocked(m *Message, failed error) error {
 	s := k.session
 	if s.mode == Transacted {
 		return nil
 	}
-	if k.goneLocked() || !slices.Contains(k.delivered, m.delivery) {
-		return nil // closed, or the handler did it itself
+	if k.endedLocked() || !slices.Contains(k.delivered, m.delivery) {
+		return nil // the consumer is closed, or the handler has acknowledged or recovered
 	}
 	one := []*delivery{m.delivery}
 	switch {
@@ -78,12 +78,12 @@ func (k *Consumer) judgeLocked(m *Message, failed error) error {
 	case failed != nil:
 		return k.redeliverLocked(one, time.Now())
 	case s.mode == AutoAck || s.mode == DupsOKAck:
-		return k.autoLocked(m.delivery)
+		return k.autoAckLocked(m.delivery)
 	}
 	return nil
 }
 
-func (k *Consumer) isOver() bool {
+func (k *Consumer) isClosed() bool {
 	k.session.conn.mu.Lock()
 	defer k.session.conn.mu.Unlock()
 	return k.err != nil || k.closing
@@ -95,8 +95,8 @@ func (k *Consumer) report(err error) {
 	k.session.conn.reportLocked(err)
 }
 
-// place is where a message was received, for the audit.
-func (d *delivery) place() auditKey {
+// auditKey identifies the message and the destination or subscription on which it arrived.
+func (d *delivery) auditKey() auditKey {
 	key := auditKey{message: d.key, place: FormatDestination(d.destination)}
 	if name := d.consumer.info.SubscriptionName; name != "" {
 		key.place += "?" + name
@@ -104,19 +104,19 @@ func (d *delivery) place() auditKey {
 	return key
 }
 
-// rememberLocked keeps for the time after a failover that a message was consumed. A topic sends
-// again only to durable subscriptions.
+// rememberLocked records that a message was consumed, so that a resend after a failover is
+// recognized. For topics that matters only to durable subscriptions.
 func (k *Consumer) rememberLocked(d *delivery) {
 	c := k.session.conn
 	if c.target.failover == nil || k.info.Browser ||
 		isTopic(d.destination) && k.info.SubscriptionName == "" {
 		return
 	}
-	c.audit.add(d.place(), d.epoch)
+	c.audit.add(d.auditKey(), d.epoch)
 	if d.epoch == c.epoch {
 		return
 	}
-	// It was dispatched on an older link: it may be in the queue for the second time.
+	// It was dispatched on an older link, so its resend may already be in the queue.
 	for i, again := range k.queue {
 		if again.key == d.key {
 			k.queue = slices.Delete(k.queue, i, i+1)
@@ -128,10 +128,10 @@ func (k *Consumer) rememberLocked(d *delivery) {
 	}
 }
 
-// consumedLocked acknowledges deliveries for good.
+// consumedLocked sends the final acknowledgement of deliveries.
 func (k *Consumer) consumedLocked(ds []*delivery, kind byte) error {
 	ds = slices.Clone(ds)
-	k.takenLocked(ds)
+	k.removeDeliveredLocked(ds)
 	err := k.ackLocked(ds, kind, nil, nil)
 	for _, d := range ds {
 		k.rememberLocked(d)
@@ -139,8 +139,8 @@ func (k *Consumer) consumedLocked(ds []*delivery, kind byte) error {
 	return err
 }
 
-// takenLocked removes deliveries from those that wait for their acknowledgement.
-func (k *Consumer) takenLocked(ds []*delivery) {
+// removeDeliveredLocked removes deliveries from those that await an acknowledgement.
+func (k *Consumer) removeDeliveredLocked(ds []*delivery) {
 	k.extended = max(k.extended-len(ds), 0)
 	if len(ds) == len(k.delivered) {
 		k.delivered = nil
@@ -151,8 +151,8 @@ func (k *Consumer) takenLocked(ds []*delivery) {
 	})
 }
 
-// ackLocked acknowledges those of the deliveries that the broker knows of, that is, which came over
-// the present link.
+// ackLocked acknowledges the deliveries that arrived on the current link. The broker does not know
+// the others.
 func (k *Consumer) ackLocked(ds []*delivery, kind byte, tx openwire.TransactionId,
 	cause *openwire.Throwable,
 ) error {
@@ -169,8 +169,8 @@ func (k *Consumer) ackLocked(ds []*delivery, kind byte, tx openwire.TransactionI
 	return k.writeAcksLocked(fresh, kind, tx, cause)
 }
 
-// writeAcksLocked writes as few acknowledgements as possible: the broker takes a range only if it
-// is whole in the order of its dispatches.
+// writeAcksLocked writes as few acknowledgements as possible. The broker accepts a range only if it
+// is contiguous in dispatch order.
 func (k *Consumer) writeAcksLocked(ds []*delivery, kind byte, tx openwire.TransactionId,
 	cause *openwire.Throwable,
 ) error {
@@ -202,7 +202,7 @@ func (k *Consumer) writeAcksLocked(ds []*delivery, kind byte, tx openwire.Transa
 	return nil
 }
 
-// extendLocked tells the broker, when half of the prefetch was delivered, that it may send more.
+// extendLocked lets the broker send more, once half of the prefetch has been delivered.
 func (k *Consumer) extendLocked() error {
 	c := k.session.conn
 	fresh := make([]*delivery, 0, len(k.delivered))
@@ -225,9 +225,9 @@ func (k *Consumer) txLocked() openwire.TransactionId {
 	return k.session.tx.id
 }
 
-// unfitLocked disposes of a message that must not be delivered any more: expired, or redelivered
-// too often.
-func (k *Consumer) unfitLocked(d *delivery, now time.Time) (bool, error) {
+// discardUndeliverableLocked disposes of a message that has expired or was redelivered too often,
+// and reports whether it did.
+func (k *Consumer) discardUndeliverableLocked(d *delivery, now time.Time) (bool, error) {
 	if k.info.Browser {
 		return false, nil
 	}
@@ -243,7 +243,7 @@ func (k *Consumer) unfitLocked(d *delivery, now time.Time) (bool, error) {
 	return false, nil
 }
 
-// poisonLocked gives a message up to the dead letter queue.
+// poisonLocked asks the broker to dead-letter a message.
 func (k *Consumer) poisonLocked(d *delivery) error {
 	r := k.session.conn.settings.redelivery
 	return k.ackLocked([]*delivery{d}, openwire.AckPoison, nil, &openwire.Throwable{
@@ -253,8 +253,8 @@ func (k *Consumer) poisonLocked(d *delivery) error {
 	})
 }
 
-// redeliverLocked puts deliveries back to the front of the queue, or gives them up. Those of an
-// older link are the broker's business.
+// redeliverLocked puts deliveries back at the front of the queue, or dead-letters them. It skips
+// those from an older link, which the broker resends.
 func (k *Consumer) redeliverLocked(ds []*delivery, now time.Time) error {
 	c := k.session.conn
 	r := c.settings.redelivery
@@ -263,8 +263,8 @@ func (k *Consumer) redeliverLocked(ds []*delivery, now time.Time) error {
 	k.delivered = slices.DeleteFunc(k.delivered, func(d *delivery) bool {
 		return slices.Contains(ds, d)
 	})
-	// The broker's extension stays until the final acknowledgement; what comes again must not
-	// extend it twice.
+	// The broker keeps the prefetch extension until the final acknowledgement, so a redelivery must
+	// not extend it again.
 	k.extended = min(k.extended, held)
 	var back []*delivery
 	var err error

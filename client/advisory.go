@@ -6,12 +6,12 @@ import (
 	"hopwire/openwire"
 )
 
-// Advisory is what advisory topics are about. Brokers tell there what happens to them; consume from
-// the topic and look at Message.Structure and the properties (consumerCount, producerCount,
-// originBrokerName ...).
+// Advisory is a kind of advisory topic, on which a broker reports its events. Consume from the
+// topic, and read Message.Structure and the properties (consumerCount, producerCount,
+// originBrokerName and others).
 type Advisory string
 
-// The advisories about a broker as a whole, see Topic.
+// The advisories about a broker as a whole; see Topic.
 const (
 	AdvisoryConnection    Advisory = "Connection"    // ConnectionInfo, RemoveInfo
 	AdvisoryQueue         Advisory = "Queue"         // DestinationInfo
@@ -22,8 +22,8 @@ const (
 	AdvisoryNetworkBridge Advisory = "NetworkBridge" // BrokerInfo
 )
 
-// The advisories about a destination, see For. All but the first two carry the message concerned,
-// and need an option of the broker's policy.
+// The advisories about a destination; see For. All but the first two carry the message concerned,
+// and must be enabled in the broker's policy.
 const (
 	AdvisoryConsumer   Advisory = "Consumer" // ConsumerInfo, RemoveInfo
 	AdvisoryProducer   Advisory = "Producer" // ProducerInfo, RemoveInfo
@@ -41,10 +41,10 @@ const (
 
 const advisoryPrefix = "ActiveMQ.Advisory."
 
-// Topic is the topic of an advisory about the broker.
+// Topic returns the topic of an advisory about the broker.
 func (a Advisory) Topic() *Destination { return Topic(advisoryPrefix + string(a)) }
 
-// For is the topic of an advisory about one destination, or about all that a pattern fits.
+// For returns the topic of an advisory about one destination, or about all that match a pattern.
 func (a Advisory) For(d *Destination) *Destination {
 	family := ".Queue."
 	if isTopic(d) {
@@ -61,7 +61,7 @@ func (a Advisory) For(d *Destination) *Destination {
 	return Topic(advisoryPrefix + string(a) + family + name)
 }
 
-// IsAdvisory tells whether a destination is an advisory topic.
+// IsAdvisory reports whether a destination is an advisory topic.
 func IsAdvisory(d *Destination) bool {
 	return d != nil && d.Type == openwire.TypeTopic &&
 		strings.HasPrefix(d.PhysicalName, advisoryPrefix)

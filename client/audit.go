@@ -5,11 +5,11 @@ import "hopwire/openwire"
 // auditDepth is how many acknowledged messages a connection remembers.
 const auditDepth = 8192
 
-// messageKey is what makes two message ids equal.
+// messageKey is the comparable form of a message id.
 type messageKey struct {
 	producer openwire.ProducerId
 	sequence int64
-	text     string // of foreign ids, which have no producer
+	text     string // for foreign ids, which have no producer
 }
 
 func keyOf(id *openwire.MessageId) messageKey {
@@ -27,15 +27,15 @@ func keyOf(id *openwire.MessageId) messageKey {
 	return key
 }
 
-// auditKey is a message at the place where it was received: copies of one message on
-// other destinations, or in other subscriptions of a topic, are messages of their own.
+// auditKey identifies a message together with where it was received. The same message on another
+// destination, or in another subscription of a topic, is not a duplicate.
 type auditKey struct {
 	message messageKey
 	place   string
 }
 
-// audit remembers the last messages that were acknowledged and on which link, because a lost link
-// may have lost their acknowledgement too. Only with failover anything is put into it.
+// audit remembers the last acknowledged messages and their link, because a lost link may have lost
+// their acknowledgements. It is used only with failover.
 type audit struct {
 	epochs map[auditKey]int
 	ring   []auditKey
@@ -58,8 +58,8 @@ func (a *audit) add(key auditKey, epoch int) {
 	a.epochs[key] = epoch
 }
 
-// duplicate tells whether a message that arrives on the link of an epoch was acknowledged on an
-// older one. On the same link a broker sends a message again only because somebody wants it so.
+// duplicate reports whether a message that arrives on the link of this epoch was acknowledged on an
+// older one. On the same link, a broker resends a message only on purpose.
 func (a *audit) duplicate(key auditKey, epoch int) bool {
 	then, known := a.epochs[key]
 	return known && then < epoch

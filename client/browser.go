@@ -8,12 +8,12 @@ import (
 	"hopwire/openwire"
 )
 
-// Browser looks at the messages of a queue without taking them.
+// Browser reads the messages of a queue without consuming them.
 type Browser struct{ consumer *Consumer }
 
-// Browser starts to browse a queue; a topic is an error. It sees the messages that are there about
-// now, as far as the broker's limits for browsers allow. Of the consumer options WithSelector and
-// WithPrefetchSize make sense.
+// Browser starts browsing a queue; a topic is an error. The browser sees roughly the messages that
+// the queue holds now, within the broker's limits for browsers. The useful options are WithSelector
+// and WithPrefetchSize.
 func (s *Session) Browser(ctx context.Context, queue *Destination, opts ...ConsumerOption,
 ) (*Browser, error) {
 	k, err := s.newConsumer(queue, true, opts)
@@ -25,7 +25,7 @@ func (s *Session) Browser(ctx context.Context, queue *Destination, opts ...Consu
 			FormatDestination(k.info.Destination))
 	}
 	if k.info.PrefetchSize == 0 {
-		k.info.PrefetchSize = 1 // a browser is never asked for by pulls
+		k.info.PrefetchSize = 1 // a browser cannot pull
 	}
 	if err := k.register(ctx); err != nil {
 		return nil, err
@@ -33,8 +33,8 @@ func (s *Session) Browser(ctx context.Context, queue *Destination, opts ...Consu
 	return &Browser{k}, nil
 }
 
-// Next waits for the next message; io.EOF after the last. When the connection was replaced
-// meanwhile it fails with ErrInterrupted: browse again.
+// Next waits for the next message, and returns io.EOF after the last. After a failover it returns
+// ErrInterrupted: start a new browser.
 func (b *Browser) Next(ctx context.Context) (*Message, error) {
 	k := b.consumer
 	for {
@@ -71,19 +71,19 @@ func (b *Browser) take() (m *Message, over bool, err error) {
 	return d.received(), false, err
 }
 
-// Cut reports, after io.EOF, whether there are messages that the browser would have seen if it were
-// not for the maxBrowsePageSize of the queue's policy. It is not known of brokers but Hopwire, nor
-// when none of the next 1,000 messages is one and the queue has more.
+// Cut reports, after io.EOF, whether the queue's maxBrowsePageSize kept matching messages from the
+// browser. known is false for brokers other than Hopwire, and if none of the next 1,000 messages
+// matches but the queue has more.
 func (b *Browser) Cut() (cut, known bool) {
 	k := b.consumer
 	c := k.session.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return k.cut == cutPage, k.nulls > 0 && c.link != nil && c.link.own && k.cut <= cutPage
+	return k.cut == cutPage, k.nulls > 0 && c.link != nil && c.link.isHopwire && k.cut <= cutPage
 }
 
-// MayBeCut reports, after io.EOF, that a Hopwire broker stopped looking for a message beyond the
-// maxBrowsePageSize before it found one or came to the queue's end.
+// MayBeCut reports, after io.EOF, that a Hopwire broker gave up searching beyond maxBrowsePageSize
+// before it found a matching message or reached the end of the queue.
 func (b *Browser) MayBeCut() bool {
 	k := b.consumer
 	c := k.session.conn
@@ -92,7 +92,8 @@ func (b *Browser) MayBeCut() bool {
 	return k.cut > cutPage
 }
 
-// cutPage is what the end of a browser's page says when there is more; above it, there may be.
+// cutPage is the value in a browser's final dispatch that means "there are more messages". A higher
+// value means "there may be more".
 const cutPage = 1
 
 // Close ends browsing.

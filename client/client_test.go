@@ -70,7 +70,7 @@ func TestASilentBrokerIsGivenUp(t *testing.T) {
 	case <-bound(t).Done():
 		t.Fatal("the connection goes on")
 	}
-	if err := c.Err(); !errors.Is(err, errQuiet) {
+	if err := c.Err(); !errors.Is(err, errInactive) {
 		t.Fatalf("failed by %v", err)
 	}
 }

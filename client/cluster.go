@@ -12,41 +12,42 @@ import (
 	"hopwire/openwire"
 )
 
-// partingTime is how long a broker may take to read the last of a connection that moves.
-const partingTime = 5 * time.Second
+// moveTimeout is how long the old broker may take to read the rest of a connection that moves.
+const moveTimeout = 5 * time.Second
 
 var errMoved = errors.New("the broker asked its client to move")
 
-// cluster is what brokers told of each other. It belongs to the goroutine that reads the link.
+// cluster holds the addresses that brokers have advertised. Only the goroutine that reads the link
+// uses it.
 type cluster struct {
-	told   []endpoint
-	moveTo []endpoint // the one that the connection is asked to move to, or none
+	advertised []endpoint
+	moveTo     []endpoint // the broker that the connection is asked to move to, if any
 }
 
-// steered takes a broker's list of brokers, and its wish that the connection move. The same brokers
-// as before move nobody: the one that clients were sent to would send a part of them back.
-func (c *Conn) steered(l *link, x *openwire.ConnectionControl) {
+// onConnectionControl handles a broker's list of brokers and its request to move. An unchanged list
+// never causes a move: otherwise the broker that clients were sent to would send some of them back.
+func (c *Conn) onConnectionControl(l *link, x *openwire.ConnectionControl) {
 	f := c.target.failover
 	if f == nil {
 		return
 	}
-	if list := c.target.named(x.ConnectedBrokers); f.updates && len(list) > 0 {
-		if old := c.cluster.told; len(old) != len(list) || len(union(old, list)) != len(list) {
+	if list := c.target.parseAdvertised(x.ConnectedBrokers); f.updates && len(list) > 0 {
+		if old := c.cluster.advertised; len(old) != len(list) || len(union(old, list)) != len(list) {
 			c.cluster.moveTo = nil
 			if x.RebalanceConnection && list[0].addr != l.addr {
 				c.cluster.moveTo = list[:1]
 			}
 		}
-		c.cluster.told = list
+		c.cluster.advertised = list
 	}
-	if to := c.target.named(x.ReconnectTo); f.redirects && len(to) > 0 {
+	if to := c.target.parseAdvertised(x.ReconnectTo); f.redirects && len(to) > 0 {
 		c.cluster.moveTo = to[:1]
 	}
 }
 
-// named gives the brokers of a list that this client can talk to. Their options are those that the
-// application gave for that address, or else for its first.
-func (t *target) named(list string) (out []endpoint) {
+// parseAdvertised returns the brokers of a list that this client can connect to. Each gets the
+// options that the URI gives for that address, or else those of its first address.
+func (t *target) parseAdvertised(list string) (out []endpoint) {
 	for uri := range strings.SplitSeq(list, ",") {
 		u, err := address.Split(uri)
 		if err != nil || u.Scheme != "tcp" && u.Scheme != "nio" || u.Host == "" || u.Port == "" {
@@ -66,7 +67,7 @@ func indexOf(list []endpoint, addr string) int {
 	return slices.IndexFunc(list, func(e endpoint) bool { return e.addr == addr })
 }
 
-// union is a new list of a, and of those of b whose addresses a has not.
+// union returns a new list with a, followed by the addresses of b that are not in a.
 func union(a, b []endpoint) []endpoint {
 	out := slices.Clone(a)
 	for _, e := range b {
@@ -77,9 +78,9 @@ func union(a, b []endpoint) []endpoint {
 	return out
 }
 
-// round gives the brokers in the order of one attempt.
-func (c *Conn) round() []endpoint {
-	order := union(c.cluster.told, c.target.endpoints)
+// connectOrder returns the brokers in the order of one connection attempt.
+func (c *Conn) connectOrder() []endpoint {
+	order := union(c.cluster.advertised, c.target.endpoints)
 	if c.target.failover.randomize {
 		rand.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	}
@@ -87,23 +88,23 @@ func (c *Conn) round() []endpoint {
 	return order
 }
 
-// part leaves a link for another if no send is lost or doubled by that now, and reports whether it
-// did. The broker closes its side when it has read all that was sent.
-func (c *Conn) part(l *link) bool {
+// leaveForMove gives up a link if that cannot lose or duplicate a send now, and reports whether it
+// did. The broker closes its side when it has read everything.
+func (c *Conn) leaveForMove(l *link) bool {
 	c.mu.Lock()
 	free := !c.boundLocked() && c.interruptLocked(l, errMoved)
 	c.mu.Unlock()
 	if !free {
 		return false
 	}
-	defer time.AfterFunc(partingTime, func() { l.close(errMoved) }).Stop()
+	defer time.AfterFunc(moveTimeout, func() { l.close(errMoved) }).Stop()
 	for err := l.add(&openwire.ShutdownInfo{}); err == nil; {
 		_, err = l.next()
 	}
 	return true
 }
 
-// boundLocked reports whether the connection has something that only its broker can finish.
+// boundLocked reports whether the connection has state that only its current broker can complete.
 func (c *Conn) boundLocked() bool {
 	return c.closing || len(c.pending) > 0 || len(c.temps) > 0 ||
 		slices.ContainsFunc(c.sessions, func(s *Session) bool {

@@ -22,61 +22,65 @@ type Conn struct {
 	cluster  cluster
 	id       *openwire.ConnectionId
 	info     *openwire.ConnectionInfo
-	done     chan struct{}   // closed when the connection is over
+	done     chan struct{}   // closed when the connection has ended
 	tasks    *rungroup.Group // supervisor and handlers
 	calls    *rungroup.Group // the goroutine for callbacks
 
-	mu        sync.Mutex    // guards what follows and everything in sessions, producers, consumers
-	link      *link         // nil while there is none
-	up        chan struct{} // closed when link is there
-	epoch     int           // counts links; what was dispatched on an older one is stale
-	closing   bool          // Close was called
-	ending    bool          // and the connection was removed at the broker
-	err       error         // why the connection is over
-	broker    *openwire.BrokerInfo
-	commands  int32
-	nextTemp  int64
-	nextTx    int64
-	nextID    int64 // of sessions
-	pending   map[int32]*call
-	sessions  []*Session
-	consumers map[openwire.ConsumerId]*Consumer
-	producers map[openwire.ProducerId]*Producer
-	temps     []*openwire.DestinationInfo
-	audit     audit
-	events    []func()
-	eventKick chan struct{}
-	caller    string              // the goroutine for callbacks
-	handlers  map[string]*Session // goroutines of handlers
+	// guards the fields below, and the state of sessions, producers and consumers
+	mu         sync.Mutex
+	link       *link         // nil while disconnected
+	up         chan struct{} // closed when link is set
+	epoch      int           // counts links; a delivery from an older one is stale
+	closing    bool          // Close was called
+	ending     bool          // Close has also removed the connection at the broker
+	err        error         // why the connection has ended
+	broker     *openwire.BrokerInfo
+	commands   int32
+	nextTemp   int64
+	nextTx     int64
+	nextID     int64 // of sessions
+	pending    map[int32]*call
+	sessions   []*Session
+	consumers  map[openwire.ConsumerId]*Consumer
+	producers  map[openwire.ProducerId]*Producer
+	temps      []*openwire.DestinationInfo
+	audit      audit
+	events     []func()
+	eventKick  chan struct{}
+	callbackID string              // the id of the callback goroutine
+	handlers   map[string]*Session // by the id of a handler's goroutine
 }
 
-// call is a command that waits for its answer. done is called once with mu held.
+// call is a command that waits for its response. done is called once, with Conn.mu held.
 type call struct {
 	cmd  openwire.Command
 	kind callKind
-	open func() error // why who sent it is closed; nil if only the connection sends such commands
+	open func() error // returns an error once its sender is closed; nil if it cannot be
 	done func(answer openwire.DataStructure, err error)
 }
 
-// callKind is what happens to a call when the connection is replaced.
+// callKind says what a failover does to a pending call.
 type callKind int
 
 const (
-	callAgain    callKind = iota // it is sent again
-	callDoubt                    // a commit: nobody knows
-	callNeedless                 // the end of the old connection did it
+	callRepeat  callKind = iota // it is sent again
+	callInDoubt                 // a commit: it fails as in doubt
+	callImplied                 // losing the link had the same effect, so it succeeds
 )
 
 var connCount atomic.Int64
 
-// Dial connects to uri, which is tcp://host:port or failover:(tcp://a,tcp://b), with ActiveMQ's
-// options after '?': wireFormat.*, jms.*, and for failover initialReconnectDelay,
+// Dial connects to uri, which is tcp://host:port or failover:(tcp://a,tcp://b). ctx bounds only the
+// connecting.
+//
+// ActiveMQ's options may follow a '?': wireFormat.*, jms.*, and for failover initialReconnectDelay,
 // maxReconnectDelay, maxReconnectAttempts, startupMaxReconnectAttempts, randomize, timeout,
 // backOffMultiplier, useExponentialBackOff, updateURIsSupported and reconnectSupported. An unknown
-// option is an error. In a value, as in a password before an @, the characters / , ( ) ? and @ are
-// written in hexadecimal, as %2F. The context bounds the connecting only. errors.Is(err,
-// ErrUnavailable) means that no broker could be reached, a *BrokerError that one refused the
-// connection; if the context ended first, errors.Is finds its error.
+// option is an error. In a value, and in a password before an @, the characters / , ( ) ? and @
+// must be percent-encoded, as in %2F.
+//
+// The error wraps ErrUnavailable if no broker could be reached, a *BrokerError if one refused the
+// connection, and the context's error if ctx ended first.
 func Dial(ctx context.Context, uri string, opts ...Option) (*Conn, error) {
 	t, err := parseURI(uri)
 	if err != nil {
@@ -116,14 +120,14 @@ func Dial(ctx context.Context, uri string, opts ...Option) (*Conn, error) {
 	c.link = l
 	close(c.up)
 	c.tasks.Go("supervise", func(ctx context.Context) error { return c.supervise(ctx, l) })
-	c.calls.Go("call back", func(context.Context) error { return c.callBack() })
+	c.calls.Go("call back", func(context.Context) error { return c.callbackLoop() })
 	return c, nil
 }
 
-// ClientID is the client id that the broker knows the connection by.
+// ClientID returns the client id under which the broker knows the connection.
 func (c *Conn) ClientID() string { return c.info.ClientID }
 
-// BrokerName is the name of the broker that the connection leads to, "" if it has not said.
+// BrokerName returns the name of the connected broker, or "" if it has not sent one.
 func (c *Conn) BrokerName() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,7 +137,7 @@ func (c *Conn) BrokerName() string {
 	return c.broker.BrokerName
 }
 
-// Addr is the host:port of the broker that the connection leads to, "" while there is none.
+// Addr returns the host:port of the connected broker, or "" while disconnected.
 func (c *Conn) Addr() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -143,33 +147,35 @@ func (c *Conn) Addr() string {
 	return c.link.addr
 }
 
-// Done is closed when the connection is over.
+// Done returns a channel that is closed when the connection has ended.
 func (c *Conn) Done() <-chan struct{} { return c.done }
 
-// Err is why the connection is over: ErrClosed after Close; nil while it is not.
+// Err returns why the connection has ended, which is ErrClosed after Close. It returns nil before
+// that.
 func (c *Conn) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err
 }
 
-// Close closes all sessions, takes leave from the broker and waits for the connection's goroutines,
-// handlers included. When the context is done first, the connection is cut and its error
-// returned; a handler that still runs is not waited for. A second Close only waits. Called by a
-// message handler of the connection it does nothing and returns ErrOwnHandler; the error and state
-// handlers may call it, and are not waited for then.
+// Close closes all sessions, disconnects from the broker, and waits for the connection's
+// goroutines, including handlers. If ctx ends first, Close cuts the connection, stops waiting and
+// returns the context's error. A second Close only waits.
+//
+// Called from a message handler of this connection, Close does nothing and returns ErrOwnHandler.
+// The error and state handlers may call it, and are then not waited for.
 func (c *Conn) Close(ctx context.Context) error {
-	me := goroutine()
+	me := goroutineID()
 	c.mu.Lock()
 	if c.handlers[me] != nil {
 		c.mu.Unlock()
 		return fmt.Errorf("closing the connection: %w", ErrOwnHandler)
 	}
 	groups := []*rungroup.Group{c.tasks, c.calls}
-	if c.caller == me {
+	if c.callbackID == me {
 		groups = groups[:1]
 	}
-	over := c.closing || c.goneLocked()
+	over := c.closing || c.endedLocked()
 	if over {
 		c.mu.Unlock()
 		return wait(ctx, groups)
@@ -181,7 +187,7 @@ func (c *Conn) Close(ctx context.Context) error {
 	for _, s := range sessions {
 		err = errors.Join(err, s.Close(ctx))
 	}
-	err = errors.Join(err, c.leave(ctx))
+	err = errors.Join(err, c.disconnect(ctx))
 	c.mu.Lock()
 	c.failLocked(ErrClosed)
 	c.mu.Unlock()
@@ -191,7 +197,7 @@ func (c *Conn) Close(ctx context.Context) error {
 	return err
 }
 
-// wait waits until nothing of the groups runs; what ended it was reported by the handlers.
+// wait waits for all goroutines of the groups. Their errors have already gone to the handlers.
 func wait(ctx context.Context, groups []*rungroup.Group) error {
 	ended := make(chan struct{})
 	rungroup.New(context.Background()).Go("wait", func(context.Context) error {
@@ -209,24 +215,24 @@ func wait(ctx context.Context, groups []*rungroup.Group) error {
 	}
 }
 
-// goroutine names the goroutine that calls it, so that a call which would wait for itself is
-// known: handlers give the package no other sign of who calls.
-func goroutine() string {
+// goroutineID identifies the calling goroutine. It is the only way to detect a handler that makes a
+// call which would wait for that handler.
+func goroutineID() string {
 	text := make([]byte, 64)
 	text = text[:runtime.Stack(text, false)]
 	name, _, _ := bytes.Cut(text, []byte(" ["))
 	return string(name)
 }
 
-// leave removes the connection at the broker, if there is a link, and closes the link.
-func (c *Conn) leave(ctx context.Context) error {
+// disconnect removes the connection at the broker, if there is a link, and closes the link.
+func (c *Conn) disconnect(ctx context.Context) error {
 	answer := make(chan error, 1)
 	c.mu.Lock()
 	l := c.link
 	_, err := c.callLocked(&openwire.RemoveInfo{
 		ObjectID: c.id, LastDeliveredSequenceID: -1,
-	}, callNeedless, func(_ openwire.DataStructure, err error) { answer <- err })
-	// The broker refuses what comes behind that, so it is to be the last: sessions that were opened
+	}, callImplied, func(_ openwire.DataStructure, err error) { answer <- err })
+	// The broker refuses any later command, so this must be the last. Sessions that were opened
 	// meanwhile end with it.
 	c.ending = true
 	for _, s := range c.sessions {
@@ -245,7 +251,7 @@ func (c *Conn) leave(ctx context.Context) error {
 		}
 	}
 	if errors.Is(err, ErrClosed) {
-		return nil // the link was lost meanwhile, which ends the connection as well
+		return nil // the link was lost meanwhile, which also ends the connection
 	}
 	if err == nil {
 		if err = l.add(&openwire.ShutdownInfo{}); err == nil {
@@ -255,7 +261,7 @@ func (c *Conn) leave(ctx context.Context) error {
 	return err
 }
 
-// failLocked ends the connection for good.
+// failLocked ends the connection permanently.
 func (c *Conn) failLocked(err error) {
 	if c.err != nil {
 		return
@@ -263,7 +269,7 @@ func (c *Conn) failLocked(err error) {
 	c.err = err
 	for id, k := range c.pending {
 		delete(c.pending, id)
-		if k.kind == callDoubt {
+		if k.kind == callInDoubt {
 			k.done(nil, fmt.Errorf("%w: %w", ErrInDoubt, err))
 		} else {
 			k.done(nil, err)
@@ -287,23 +293,23 @@ func (c *Conn) failLocked(err error) {
 	}
 }
 
-// reportLocked tells the error handler.
+// reportLocked passes an error to the error handler.
 func (c *Conn) reportLocked(err error) {
 	if h := c.settings.onError; h != nil {
 		c.postLocked(func() { h(err) })
 	}
 }
 
-// postLocked has a function of the program called by the goroutine for that, in order.
+// postLocked queues a function for the callback goroutine, which runs them in order.
 func (c *Conn) postLocked(f func()) {
 	c.events = append(c.events, f)
 	signal(c.eventKick)
 }
 
-// callBack is the goroutine that calls the program's functions.
-func (c *Conn) callBack() error {
+// callbackLoop is the goroutine that calls the program's callbacks.
+func (c *Conn) callbackLoop() error {
 	c.mu.Lock()
-	c.caller = goroutine()
+	c.callbackID = goroutineID()
 	c.mu.Unlock()
 	for {
 		over := false
@@ -330,8 +336,8 @@ func (c *Conn) callBack() error {
 	}
 }
 
-// withLink calls f with mu held as soon as there is a link with room; it waits for that as long as
-// the context and failover's option timeout allow.
+// withLink calls f, with c.mu held, as soon as there is a link with buffer space. It waits as long
+// as ctx and the failover option timeout allow.
 func (c *Conn) withLink(ctx context.Context, f func(*link) error) error {
 	var late <-chan time.Time
 	if t := c.target.failover; t != nil && t.timeout > 0 {
@@ -345,24 +351,24 @@ func (c *Conn) withLink(ctx context.Context, f func(*link) error) error {
 		}
 		c.mu.Lock()
 		if c.err != nil || c.ending {
-			err := c.overLocked()
+			err := c.endErrorLocked()
 			c.mu.Unlock()
 			return err
 		}
-		if l := c.link; l != nil && l.why(nil) != nil {
+		if l := c.link; l != nil && l.causeOr(nil) != nil {
 			c.interruptLocked(l, lost(l, nil))
 			c.mu.Unlock()
 			continue
 		}
 		l, up := c.link, c.up
-		if l != nil && l.hasRoom() {
+		if l != nil && l.hasSpace() {
 			err := f(l)
 			c.mu.Unlock()
 			return err
 		}
 		c.mu.Unlock()
 		if l != nil {
-			if err := l.waitRoom(ctx); err != nil {
+			if err := l.waitForSpace(ctx); err != nil {
 				return err
 			}
 			continue
@@ -378,21 +384,21 @@ func (c *Conn) withLink(ctx context.Context, f func(*link) error) error {
 	}
 }
 
-// goneLocked tells whether the connection is over.
-func (c *Conn) goneLocked() bool { return c.err != nil }
+// endedLocked reports whether the connection has ended.
+func (c *Conn) endedLocked() bool { return c.err != nil }
 
-// overLocked is the error of a call on a connection that is over.
-func (c *Conn) overLocked() error {
+// endErrorLocked returns the error for a call on a connection that has ended.
+func (c *Conn) endErrorLocked() error {
 	if c.err != nil {
 		return c.err
 	}
 	return ErrClosed
 }
 
-// sendLocked writes a command that is not answered; without a link it does nothing.
+// sendLocked writes a command that gets no response. Without a link it does nothing.
 func (c *Conn) sendLocked(cmd openwire.Command) error {
 	if c.ending {
-		return c.overLocked()
+		return c.endErrorLocked()
 	}
 	c.commands++
 	cmd.Base().CommandID = c.commands
@@ -402,7 +408,7 @@ func (c *Conn) sendLocked(cmd openwire.Command) error {
 	return c.link.add(cmd)
 }
 
-// callLocked writes a command that is answered.
+// callLocked writes a command that gets a response.
 func (c *Conn) callLocked(cmd openwire.Command, kind callKind,
 	done func(openwire.DataStructure, error),
 ) (*call, error) {
@@ -415,9 +421,9 @@ func (c *Conn) callLocked(cmd openwire.Command, kind callKind,
 	return k, nil
 }
 
-// request sends a command and waits for its answer. open and changed are called with mu held, if
-// they are not nil: open before the command is written, and before it is written again, and what is
-// closed writes nothing; changed when it is written.
+// request sends a command and waits for its response. open and changed may be nil, and are called
+// with c.mu held. open is called before each write of the command, and cancels it by returning an
+// error. changed is called once the command is written.
 func (c *Conn) request(ctx context.Context, cmd openwire.Command, open func() error,
 	changed func(),
 ) (openwire.DataStructure, error) {
@@ -432,7 +438,7 @@ func (c *Conn) request(ctx context.Context, cmd openwire.Command, open func() er
 				return err
 			}
 		}
-		k, err := c.callLocked(cmd, callAgain, func(answer openwire.DataStructure, err error) {
+		k, err := c.callLocked(cmd, callRepeat, func(answer openwire.DataStructure, err error) {
 			if err == nil {
 				err = answerError(answer)
 			}
@@ -461,12 +467,81 @@ func (c *Conn) request(ctx context.Context, cmd openwire.Command, open func() er
 	}
 }
 
-// undoLocked takes back what a request asked for that failed although it was written, unless the
-// broker refused it. Without a link there is nothing to take back: it is not asked for again. Nor
-// is there behind the end of the connection, which takes back all.
+// undoLocked sends cmd to undo a request that failed after it was written. That is unnecessary if
+// the broker refused the request, if there is no link (the request is not repeated), or if the
+// connection is being removed.
 func (c *Conn) undoLocked(cause error, cmd openwire.Command) error {
 	if _, refused := errors.AsType[*BrokerError](cause); refused || c.link == nil || c.ending {
 		return nil
 	}
 	return c.sendLocked(cmd)
+}
+
+// dispatch handles one command from the broker; an error ends the link.
+func (c *Conn) dispatch(l *link, cmd openwire.DataStructure) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch x := cmd.(type) {
+	case *openwire.MessageDispatch:
+		if x.ConsumerID == nil {
+			return fmt.Errorf("MessageDispatch without a consumer")
+		}
+		if k := c.consumers[*x.ConsumerID]; k != nil {
+			return k.onDispatchLocked(x)
+		}
+	case *openwire.Response:
+		c.answerLocked(x.CorrelationID, x)
+	case *openwire.ExceptionResponse:
+		c.answerLocked(x.CorrelationID, x)
+	case *openwire.DataResponse:
+		c.answerLocked(x.CorrelationID, x)
+	case *openwire.DataArrayResponse:
+		c.answerLocked(x.CorrelationID, x)
+	case *openwire.IntegerResponse:
+		c.answerLocked(x.CorrelationID, x)
+	case *openwire.ProducerAck:
+		if x.ProducerID != nil {
+			if p := c.producers[*x.ProducerID]; p != nil {
+				p.acceptedLocked(int64(x.Size))
+			}
+		}
+	case *openwire.ConnectionError:
+		c.reportLocked(brokerError(x.Exception))
+	case *openwire.KeepAliveInfo:
+		if x.ResponseRequired {
+			return l.add(&openwire.KeepAliveInfo{})
+		}
+	case *openwire.ConsumerControl:
+		c.controlLocked(x)
+	case *openwire.ConnectionControl:
+		c.onConnectionControl(l, x)
+	case *openwire.BrokerInfo:
+		c.broker = x
+	}
+	return nil
+}
+
+func (c *Conn) answerLocked(id int32, answer openwire.DataStructure) {
+	if k := c.pending[id]; k != nil {
+		delete(c.pending, id)
+		k.done(answer, nil)
+	}
+}
+
+// controlLocked obeys a broker that closes a consumer or changes its prefetch.
+func (c *Conn) controlLocked(x *openwire.ConsumerControl) {
+	if x.ConsumerID == nil {
+		return
+	}
+	k := c.consumers[*x.ConsumerID]
+	if k == nil {
+		return
+	}
+	if x.Close {
+		k.abortLocked()
+		return
+	}
+	info := *k.info
+	info.PrefetchSize = x.Prefetch
+	k.info = &info
 }

@@ -11,18 +11,18 @@ import (
 	"hopwire/openwire"
 )
 
-// consumerOptions are what a ConsumerOption changes.
+// consumerOptions holds the settings that a ConsumerOption changes.
 type consumerOptions struct {
 	info        *openwire.ConsumerInfo
 	prefetch    int32
 	prefetchSet bool
 }
 
-// ConsumerOption says how a consumer receives. It counts before the same option in the
-// destination's name.
+// ConsumerOption configures a consumer. It overrides the same option in the destination's name.
 type ConsumerOption func(*consumerOptions)
 
-// WithPrefetchSize is how many messages the broker may send ahead; 0 is pull.
+// WithPrefetchSize sets how many messages the broker may send ahead. With 0, each Receive pulls one
+// message.
 func WithPrefetchSize(n int32) ConsumerOption {
 	return func(o *consumerOptions) { o.prefetch, o.prefetchSet = n, true }
 }
@@ -32,8 +32,8 @@ func WithSelector(selector string) ConsumerOption {
 	return func(o *consumerOptions) { o.info.Selector = selector }
 }
 
-// WithPriority is the consumer's priority, -128 to 127, 0 by default. The broker prefers consumers
-// of higher priority while they have room.
+// WithPriority sets the consumer's priority, from -128 to 127; the default is 0. The broker prefers
+// consumers of higher priority until their prefetch is full.
 func WithPriority(p int8) ConsumerOption {
 	return func(o *consumerOptions) { o.info.Priority = p }
 }
@@ -41,45 +41,45 @@ func WithPriority(p int8) ConsumerOption {
 // WithNoLocal does not receive messages that were sent over the same connection.
 func WithNoLocal() ConsumerOption { return func(o *consumerOptions) { o.info.NoLocal = true } }
 
-// WithExclusive asks for all messages of a queue.
+// WithExclusive asks to be the only consumer that receives a queue's messages.
 func WithExclusive() ConsumerOption { return func(o *consumerOptions) { o.info.Exclusive = true } }
 
-// WithRetroactive asks for messages that a topic had before, as far as the broker keeps them.
+// WithRetroactive asks for a topic's earlier messages, as far as the broker has kept them.
 func WithRetroactive() ConsumerOption {
 	return func(o *consumerOptions) { o.info.Retroactive = true }
 }
 
-// WithDurable makes or continues a topic's durable subscription under a name. The connection needs
-// a client id (WithClientID, or jms.clientID in the URI), which stays the same.
+// WithDurable creates or resumes a durable subscription to a topic. The connection needs a client
+// id that stays the same between runs (WithClientID, or jms.clientID in the URI).
 func WithDurable(name string) ConsumerOption {
 	return func(o *consumerOptions) { o.info.SubscriptionName = name }
 }
 
-// Handler is called with each message of a consumer. When it returns an error in a mode other than
-// Transacted, the message is delivered again by the redelivery policy; in a transacted session the
-// transaction is rolled back. In the modes ClientAck and IndividualAck the handler acknowledges
-// itself. The context ends with the connection.
+// Handler is called with each message of a consumer. If it returns an error, a transacted session
+// rolls back, and any other session redelivers the message according to the redelivery policy. In
+// the modes ClientAck and IndividualAck, the handler must call Message.Ack. ctx ends with the
+// connection.
 type Handler func(ctx context.Context, m *Message) error
 
 // Consumer receives messages.
 type Consumer struct {
 	session *Session
-	wake    chan struct{} // something changed for those who wait
+	wake    chan struct{} // signals waiters that something has changed
 	closed  chan struct{}
 
 	// Guarded by conn.mu.
 	info      *openwire.ConsumerInfo
 	queue     []*delivery           // not yet delivered
-	delivered []*delivery           // the program has them; not acknowledged
-	sequence  int64                 // of arrivals on this link
-	extended  int                   // of delivered, how many a DELIVERED ack told the broker
-	last      int64                 // broker's sequence of the last message delivered, -1 if none
-	until     time.Time             // nothing is delivered before, because of a redelivery
-	pull      *openwire.MessagePull // on its way, prefetch 0 only
-	cut       int32                 // of a browser: whether the broker has more than it may see
-	nulls     int                   // empty dispatches: ends of pulls, end of a browser
-	handling  bool                  // its handler has a message
-	closing   bool                  // closed by the program, and perhaps not at the broker yet
+	delivered []*delivery           // given to the program and not acknowledged
+	sequence  int64                 // counts the arrivals on the current link
+	extended  int                   // how many of delivered a DELIVERED ack has covered
+	last      int64                 // the broker's sequence of the last delivery; -1 if none
+	until     time.Time             // the redelivery delay: nothing is delivered before then
+	pull      *openwire.MessagePull // the outstanding pull; only with prefetch 0
+	cut       int32                 // for a browser; see cutPage
+	nulls     int                   // counts empty dispatches, which end a pull or a browse
+	handling  bool                  // its handler is running
+	closing   bool                  // closed by the program, but perhaps not yet at the broker
 	err       error                 // why it is closed
 }
 
@@ -90,13 +90,13 @@ type delivery struct {
 	destination *Destination
 	key         messageKey
 	counter     int32 // redeliveries so far
-	epoch       int   // of the link it came over
-	sequence    int64 // of its arrival on that link, per consumer
+	epoch       int   // of the link on which it arrived
+	sequence    int64 // its position among the consumer's arrivals on that link
 }
 
-// Consumer makes a consumer of messages of d, which may be a pattern or a list. The options
-// consumer.prefetchSize, maximumPendingMessageLimit, noLocal, dispatchAsync, retroactive,
-// selector, exclusive and priority may be given after '?' in the name; another is an error.
+// Consumer creates a consumer for d, which may be a pattern or a list. The name may have options
+// after a '?': consumer.prefetchSize, maximumPendingMessageLimit, noLocal, dispatchAsync,
+// retroactive, selector, exclusive and priority. Any other option is an error.
 func (s *Session) Consumer(ctx context.Context, d *Destination, opts ...ConsumerOption,
 ) (*Consumer, error) {
 	k, err := s.newConsumer(d, false, opts)
@@ -109,7 +109,7 @@ func (s *Session) Consumer(ctx context.Context, d *Destination, opts ...Consumer
 	return k, nil
 }
 
-// Consume makes a consumer that calls a handler, by a goroutine of its own.
+// Consume creates a consumer that calls h for each message, on a goroutine of its own.
 func (s *Session) Consume(ctx context.Context, d *Destination, h Handler, opts ...ConsumerOption,
 ) (*Consumer, error) {
 	k, err := s.Consumer(ctx, d, opts...)
@@ -200,20 +200,21 @@ func (k *Consumer) register(ctx context.Context) error {
 	return err
 }
 
-// Destination is what the consumer receives from.
+// Destination returns the destination that the consumer receives from.
 func (k *Consumer) Destination() *Destination {
 	k.session.conn.mu.Lock()
 	defer k.session.conn.mu.Unlock()
 	return k.info.Destination
 }
 
-// Receive waits for the next message. Messages of a consumer that has a handler go to either.
+// Receive waits for the next message. If the consumer has a handler, each message goes either to
+// Receive or to the handler.
 func (k *Consumer) Receive(ctx context.Context) (*Message, error) {
 	return k.receive(ctx, true)
 }
 
-// ReceiveNoWait returns a message that is there, or nil. With prefetch 0 it asks the broker and
-// waits for its answer.
+// ReceiveNoWait returns a message that has already arrived, or nil. With prefetch 0 it asks the
+// broker and waits for the answer.
 func (k *Consumer) ReceiveNoWait(ctx context.Context) (*Message, error) {
 	if k.pulls() {
 		return k.pullOnce(ctx)
@@ -230,7 +231,7 @@ func (k *Consumer) receive(ctx context.Context, ack bool) (*Message, error) {
 		if m != nil || err != nil {
 			return m, err
 		}
-		if err := k.ask(ctx); err != nil {
+		if err := k.pullIfNeeded(ctx); err != nil {
 			return nil, err
 		}
 		if err := k.await(ctx); err != nil {
@@ -239,7 +240,7 @@ func (k *Consumer) receive(ctx context.Context, ack bool) (*Message, error) {
 	}
 }
 
-// await waits until something may have come, or a redelivery is due.
+// await waits until a message may have arrived, or a redelivery is due.
 func (k *Consumer) await(ctx context.Context) error {
 	c := k.session.conn
 	c.mu.Lock()
@@ -260,7 +261,7 @@ func (k *Consumer) await(ctx context.Context) error {
 	return nil
 }
 
-// take hands out the first message of the queue; nil if there is none.
+// take delivers the first message of the queue, or returns nil.
 func (k *Consumer) take(ack bool) (*Message, error) {
 	c := k.session.conn
 	c.mu.Lock()
@@ -277,7 +278,7 @@ func (k *Consumer) take(ack bool) (*Message, error) {
 	switch k.session.mode {
 	case AutoAck, DupsOKAck:
 		if ack {
-			err = k.autoLocked(d)
+			err = k.autoAckLocked(d)
 		}
 	case ClientAck, IndividualAck, Transacted:
 		err = k.extendLocked()
@@ -285,8 +286,8 @@ func (k *Consumer) take(ack bool) (*Message, error) {
 	return m, err
 }
 
-// autoLocked acknowledges what the program is done with: at once, or in batches with DupsOKAck.
-func (k *Consumer) autoLocked(d *delivery) error {
+// autoAckLocked acknowledges a processed message: at once, or in batches with DupsOKAck.
+func (k *Consumer) autoAckLocked(d *delivery) error {
 	if k.session.mode == AutoAck {
 		return k.consumedLocked([]*delivery{d}, openwire.AckStandard)
 	}
@@ -296,7 +297,7 @@ func (k *Consumer) autoLocked(d *delivery) error {
 	return k.consumedLocked(k.delivered, openwire.AckStandard)
 }
 
-// takeLocked moves the first message that is fit to be delivered from queue to delivered.
+// takeLocked moves the first deliverable message from queue to delivered.
 func (k *Consumer) takeLocked(now time.Time) (*delivery, error) {
 	if k.err != nil {
 		return nil, k.err
@@ -313,11 +314,11 @@ func (k *Consumer) takeLocked(now time.Time) (*delivery, error) {
 		if k.queue = k.queue[1:]; len(k.queue) > 0 {
 			signal(k.wake)
 		}
-		unfit, err := k.unfitLocked(d, now)
+		discarded, err := k.discardUndeliverableLocked(d, now)
 		if err != nil {
 			return nil, err
 		}
-		if unfit {
+		if discarded {
 			continue
 		}
 		k.delivered = append(k.delivered, d)
@@ -329,8 +330,8 @@ func (k *Consumer) takeLocked(now time.Time) (*delivery, error) {
 	return nil, nil
 }
 
-// arriveLocked takes a dispatch.
-func (k *Consumer) arriveLocked(x *openwire.MessageDispatch) error {
+// onDispatchLocked handles a MessageDispatch.
+func (k *Consumer) onDispatchLocked(x *openwire.MessageDispatch) error {
 	c := k.session.conn
 	k.pull = nil
 	if x.Message == nil {
@@ -353,28 +354,28 @@ func (k *Consumer) arriveLocked(x *openwire.MessageDispatch) error {
 		signal(k.wake)
 		return nil
 	}
-	if c.audit.duplicate(d.place(), c.epoch) {
-		c.audit.add(d.place(), c.epoch)
-		signal(k.wake) // who pulled has to pull again
+	if c.audit.duplicate(d.auditKey(), c.epoch) {
+		c.audit.add(d.auditKey(), c.epoch)
+		signal(k.wake) // a waiting Receive has to pull again
 		return k.writeAcksLocked([]*delivery{d}, openwire.AckStandard, nil, nil)
 	}
 	for _, held := range k.delivered {
 		if held.epoch < c.epoch && held.key == d.key {
 			held.epoch, held.sequence, held.message = d.epoch, d.sequence, d.message
-			wakeAll(&k.session.moved)
+			wakeAll(&k.session.resent)
 			signal(k.wake)
 			return nil
 		}
 	}
 	if k.closing {
-		return nil // the broker gets it back when the consumer is removed
+		return nil // the broker takes it back when the consumer is removed
 	}
 	k.queue = append(k.queue, d)
 	signal(k.wake)
 	return nil
 }
 
-// interruptLocked drops what the lost link brought; the broker sends it again.
+// interruptLocked drops the messages from a lost link. The broker sends them again.
 func (k *Consumer) interruptLocked() {
 	k.queue, k.sequence, k.extended = nil, 0, 0
 	k.until = time.Time{}
@@ -383,32 +384,33 @@ func (k *Consumer) interruptLocked() {
 	}
 }
 
-// Close removes the consumer. Messages that it did not deliver go back to the broker, and those
-// delivered and not acknowledged too, except that the ones of a transaction stay until its end.
-// A handler that runs is not waited for; its message still counts as it decides.
+// Close removes the consumer. Its undelivered and unacknowledged messages go back to the broker,
+// except that those of a transaction stay until the transaction ends. Close does not wait for a
+// running handler, whose result still decides about its message.
 func (k *Consumer) Close() error {
 	c := k.session.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if k.goneLocked() || k.closing {
+	if k.endedLocked() || k.closing {
 		return nil
 	}
 	k.closeLocked()
-	return k.settleLocked()
+	return k.removeIfIdleLocked()
 }
 
-// settleLocked removes a closed consumer at the broker as soon as nothing holds it any more.
-func (k *Consumer) settleLocked() error {
+// removeIfIdleLocked removes a closed consumer at the broker once no handler or transaction holds
+// its messages.
+func (k *Consumer) removeIfIdleLocked() error {
 	if !k.closing || k.handling || k.session.mode == Transacted && len(k.delivered) > 0 {
 		return nil
 	}
 	return k.finishLocked()
 }
 
-// goneLocked tells whether the broker no longer knows the consumer.
-func (k *Consumer) goneLocked() bool { return k.err != nil }
+// endedLocked reports whether the broker no longer knows the consumer.
+func (k *Consumer) endedLocked() bool { return k.err != nil }
 
-// closeLocked ends receiving.
+// closeLocked stops delivery.
 func (k *Consumer) closeLocked() {
 	if k.err == nil && !k.closing {
 		k.closing = true
@@ -418,11 +420,11 @@ func (k *Consumer) closeLocked() {
 }
 
 // finishLocked removes the consumer at the broker.
-func (k *Consumer) finishLocked() error { return k.leaveLocked(ErrClosed) }
+func (k *Consumer) finishLocked() error { return k.removeLocked(ErrClosed) }
 
-// leaveLocked is finishLocked for a reason.
-func (k *Consumer) leaveLocked(why error) error {
-	if k.goneLocked() {
+// removeLocked is finishLocked with the error that later calls return.
+func (k *Consumer) removeLocked(why error) error {
+	if k.endedLocked() {
 		return nil
 	}
 	var err error
@@ -443,8 +445,8 @@ func (k *Consumer) leaveLocked(why error) error {
 	return err
 }
 
-// abortLocked closes a consumer because the broker asks for it. What a transaction received by it
-// goes to others, so that only a rollback is left.
+// abortLocked closes a consumer at the broker's request. The messages that it received in a
+// transaction go to other consumers, so that transaction can only roll back.
 func (k *Consumer) abortLocked() {
 	s := k.session
 	err := fmt.Errorf("consumer of %s: %w: %w", FormatDestination(k.info.Destination), ErrClosed,
@@ -452,12 +454,12 @@ func (k *Consumer) abortLocked() {
 	if s.mode == Transacted {
 		s.lost += len(k.delivered)
 	}
-	if err := k.leaveLocked(err); err != nil {
+	if err := k.removeLocked(err); err != nil {
 		s.conn.reportLocked(err)
 	}
 }
 
-// forgetLocked ends a consumer without telling the broker.
+// forgetLocked ends a consumer without notifying the broker.
 func (k *Consumer) forgetLocked(err error) {
 	k.session.consumers = slices.DeleteFunc(k.session.consumers, func(x *Consumer) bool {
 		return x == k
@@ -474,5 +476,70 @@ func (k *Consumer) endLocked(err error) {
 	k.queue = nil
 	if !k.closing {
 		close(k.closed)
+	}
+}
+
+// pulls reports whether the consumer has prefetch 0.
+func (k *Consumer) pulls() bool {
+	k.session.conn.mu.Lock()
+	defer k.session.conn.mu.Unlock()
+	return k.info.PrefetchSize == 0
+}
+
+// pullIfNeeded pulls a message if the consumer has prefetch 0 and no pull is outstanding.
+func (k *Consumer) pullIfNeeded(ctx context.Context) error {
+	if !k.pulls() {
+		return nil
+	}
+	timeout := int64(0)
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = max(time.Until(deadline).Milliseconds(), 1)
+	}
+	return k.session.conn.withLink(ctx, func(*link) error {
+		if k.pull != nil || len(k.queue) > 0 || k.endedLocked() {
+			return nil
+		}
+		return k.pullLocked(timeout)
+	})
+}
+
+func (k *Consumer) pullLocked(timeout int64) error {
+	pull := &openwire.MessagePull{
+		ConsumerID: k.info.ConsumerID, Destination: k.info.Destination, Timeout: timeout,
+	}
+	if err := k.session.conn.sendLocked(pull); err != nil {
+		return err
+	}
+	k.pull = pull
+	return nil
+}
+
+// pullOnce pulls a message that the broker has now, without waiting for a new one.
+func (k *Consumer) pullOnce(ctx context.Context) (*Message, error) {
+	c := k.session.conn
+	nulls, asked := 0, false
+	for {
+		m, err := k.take(true)
+		if m != nil || err != nil {
+			return m, err
+		}
+		over := false
+		err = c.withLink(ctx, func(*link) error {
+			if asked && (k.pull == nil || k.nulls != nulls) {
+				over = len(k.queue) == 0
+				return nil
+			}
+			if asked || k.endedLocked() {
+				return nil
+			}
+			asked, nulls = true, k.nulls
+			return k.pullLocked(-1)
+		})
+		if over || err != nil {
+			return nil, err
+		}
+		if err := k.await(ctx); err != nil {
+			return nil, err
+		}
 	}
 }

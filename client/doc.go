@@ -1,4 +1,4 @@
-// Package client is an OpenWire client: it talks to Hopwire and to ActiveMQ 5 and 6.
+// Package client is an OpenWire client: it works with Hopwire and with ActiveMQ 5 and 6.
 //
 //	conn, err := client.Dial(ctx, "failover:(tcp://a:61616,tcp://b:61616)")
 //	session, err := conn.Session(ctx, client.AutoAck)
@@ -7,53 +7,51 @@
 //	consumer, err := session.Consumer(ctx, client.Queue("ORDERS"))
 //	message, err := consumer.Receive(ctx)
 //
-// # What a nil error means
+// # When a send is confirmed
 //
-// Send of a persistent message outside a transaction returns after the broker has confirmed it.
-// Non-persistent messages and those of a transaction are written without asking for a confirmation;
-// what goes wrong with them is told to the error handler, or by Commit. SendAsync asks for one and
-// calls back.
+// For a persistent message outside a transaction, Send returns after the broker has confirmed it.
+// Non-persistent and transacted messages are written without a confirmation. Their errors go to the
+// error handler, or are returned by Commit. SendAsync asks for a confirmation and calls back.
 //
 // # Failover
 //
-// With a failover: address a lost connection is replaced by another one, which gets the sessions,
-// producers, consumers, temporary destinations and open transactions of the old one, and every
-// request that waits for an answer, under its old command id so that the broker knows a repeated
-// message. Calls wait meanwhile as long as their context, or the option timeout, allows. Messages
-// that were delivered and not acknowledged come again: one that the program acknowledged in the
-// meantime is recognised by its id and acknowledged without being shown twice; one that it still
-// holds is taken over, so that its acknowledgement counts. A commit whose answer was lost
-// returns ErrInDoubt: it may have taken place. A transaction whose received messages
-// did not come again is rolled back with ErrRolledBack.
+// With a failover: URI, a lost connection is replaced. The client restores its sessions, producers,
+// consumers, temporary destinations and open transactions. It repeats each unanswered request under
+// its old command id, so that the broker recognizes a resent message. Meanwhile calls wait, as long
+// as their context and the option timeout allow.
 //
-// Brokers with updateClusterClients name others, which are tried beside those of the address. When
-// one asks its client to move (rebalanceClusterClients), the connection is replaced in the same
-// way, at a moment when it has no unanswered request, open transaction, browser or temporary
+// The broker resends the messages that were delivered but not acknowledged, and the program sees
+// none of them twice. If it has acknowledged one in the meantime, the client acknowledges the
+// resend. If it still holds one, its later acknowledgement applies to the resend.
+//
+// A commit whose response was lost returns ErrInDoubt: it may have happened. A transaction whose
+// received messages are not resent is rolled back with ErrRolledBack.
+//
+// A broker with updateClusterClients advertises other brokers, which are tried in addition to those
+// in the URI. If it asks the client to move (rebalanceClusterClients), the connection is replaced
+// in the same way, as soon as it has no unanswered request, open transaction, browser or temporary
 // destination. updateURIsSupported=false turns both off.
 //
 // # Redelivery and lost links
 //
-// Redelivery.Maximum is compared with what the broker counts, as ActiveMQ's JMS client does: not
-// calls of a handler but deliveries that ended without an acknowledgement, of which a lost link is
-// one for every message that was sent ahead, shown to the program or not. A handler that fails
-// while links are lost again and again so has fewer tries than Maximum. A small prefetch
-// (WithPrefetchSize) lets a lost link count for fewer messages, and Maximum -1 counts nothing.
+// As in ActiveMQ's JMS client, Redelivery.Maximum is compared with the broker's count of
+// deliveries that ended without an acknowledgement, not with the calls of a handler. A lost link
+// counts once for every prefetched message, even if the program never saw it. So if links are lost
+// repeatedly, a failing handler gets fewer attempts than Maximum. A small prefetch
+// (WithPrefetchSize) limits the number of affected messages, and a Maximum of -1 removes the limit.
 //
 // # Slow consumers
 //
-// A broker with a slowConsumerStrategy ends consumers that it finds slow. Receive returns
-// ErrSlowConsumer then; of a consumer with a handler the error handler is told. What it had goes to
-// others, that which the program has seen as redelivered. In a transacted session the Commit
-// of what it had received rolls back and returns ErrRolledBack. Another consumer can be made at
-// once, of the same durable subscription, too.
+// A broker with a slowConsumerStrategy closes consumers that it finds slow. Receive then returns
+// ErrSlowConsumer; for a consumer with a handler, that error goes to the error handler. The
+// consumer's messages go to other consumers, marked as redelivered if the program has seen them. A
+// transaction that had received some of them fails to commit with ErrRolledBack. A new consumer can
+// be created at once, even for the same durable subscription.
 //
 // # Concurrency
 //
-// All methods of Conn, Session, Producer, Consumer, Browser and Requester may be called from
-// several goroutines. A Message belongs to one goroutine at a time. Functions given to the package
-// (handlers, confirmations) may call it; Session.Close and Conn.Close, which wait for message
-// handlers, return ErrOwnHandler to them.
+// All methods of Conn, Session, Producer, Consumer, Browser and Requester are safe for concurrent
+// use. A Message belongs to one goroutine at a time. Handlers and confirmation callbacks may call
+// the package. The exceptions are Session.Close and Conn.Close, which wait for message handlers and
+// therefore return ErrOwnHandler to them.
 package client
-
-// It has a little over 4,000 lines: connection, sessions and failover are one state under one lock,
-// which a split would have to export.

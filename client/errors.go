@@ -11,41 +11,42 @@ import (
 	"hopwire/openwire"
 )
 
-// The errors that a program can act on; errors.Is finds them.
+// The errors that a program can act on. Test for them with errors.Is.
 var (
-	// ErrClosed is a call on something that was closed.
+	// ErrClosed is returned by a call on something that was closed.
 	ErrClosed = errors.New("closed")
-	// ErrUnavailable means that no broker could be reached, or that the connection to it was lost
-	// and there is none to replace it.
+	// ErrUnavailable means that no broker could be reached, or that the connection was lost and cannot
+	// be replaced.
 	ErrUnavailable = errors.New("broker unavailable")
-	// ErrInDoubt is a commit whose answer was lost: it may or may not have taken place. The
-	// transaction is over for the client; what was not committed comes again.
+	// ErrInDoubt means that the response to a commit was lost, so the commit may or may not have
+	// happened. The transaction is over for the client. If it was not committed, its received messages
+	// are delivered again.
 	ErrInDoubt = errors.New("commit in doubt")
-	// ErrRolledBack is a commit that could not be, and was rolled back.
+	// ErrRolledBack means that a transaction could not be committed and was rolled back.
 	ErrRolledBack = errors.New("transaction rolled back")
-	// ErrCommittedInPart is a commit that took place, but without some of the messages sent, which
-	// the broker could not read from its store. To repeat it would send the others twice.
+	// ErrCommittedInPart means that a transaction was committed without some of its sent messages,
+	// which the broker could not read from its store. Repeating it would send the others twice.
 	ErrCommittedInPart = errors.New("transaction committed in part")
-	// ErrOwnHandler is a call by a handler that would wait for that handler: let it return first,
-	// or make the call on another goroutine.
+	// ErrOwnHandler means that a handler made a call that would wait for that same handler. Make the
+	// call after the handler returns, or on another goroutine.
 	ErrOwnHandler = errors.New("called by a handler that it would wait for")
-	// ErrSlowConsumer ends a consumer that the broker closed because it was slow. What it had goes to
-	// others.
+	// ErrSlowConsumer ends a consumer that the broker closed for being slow. Its messages go to other
+	// consumers.
 	ErrSlowConsumer = errors.New("the broker closed it as a slow consumer (slowConsumerStrategy)")
-	// ErrInterrupted ends a browser whose connection was replaced.
+	// ErrInterrupted ends a browser after a failover.
 	ErrInterrupted = errors.New("interrupted by a lost connection")
 )
 
-// BrokerError is what a broker answered instead of doing what it was asked.
+// BrokerError is an exception with which a broker refused a request.
 type BrokerError struct {
-	// Class is the Java class of the exception, e.g. "javax.jms.InvalidClientIDException"; ActiveMQ 6
-	// says "jakarta.jms." instead of "javax.jms.".
+	// Class is the Java class of the exception, such as "javax.jms.InvalidClientIDException". ActiveMQ
+	// 6 uses "jakarta.jms." instead of "javax.jms.".
 	Class   string
 	Message string
 }
 
-// Error is the broker's message, or the class if it sent none. The exception about a destination
-// that is not there has no text but its name.
+// Error returns the broker's message, or the class if there is none. It adds an explanation to the
+// exception for a missing destination, whose message is only the name.
 func (e *BrokerError) Error() string {
 	switch {
 	case e.Message == "":
@@ -58,8 +59,8 @@ func (e *BrokerError) Error() string {
 	return "broker: no such destination: " + e.Message
 }
 
-// Is finds ErrRolledBack and ErrCommittedInPart in a broker's own words for them. ActiveMQ refuses
-// even a local commit with an XAException, whose text ends with its code: 100 is XA_RBROLLBACK.
+// Is recognizes ErrRolledBack and ErrCommittedInPart in the broker's exception. ActiveMQ refuses
+// even a local commit with an XAException, whose text ends with its code; 100 is XA_RBROLLBACK.
 func (e *BrokerError) Is(target error) bool {
 	if target == ErrCommittedInPart {
 		id, _, found := strings.Cut(e.Message, " is committed in part: ")
@@ -76,7 +77,7 @@ func brokerError(t *openwire.Throwable) error {
 	return &BrokerError{Class: t.Class, Message: t.Message}
 }
 
-// answerError is the error of a response, nil if it is none.
+// answerError returns the error in a response, or nil.
 func answerError(answer openwire.DataStructure) error {
 	if x, ok := answer.(*openwire.ExceptionResponse); ok {
 		return brokerError(x.Exception)
@@ -84,25 +85,26 @@ func answerError(answer openwire.DataStructure) error {
 	return nil
 }
 
-// unavailable marks an error of the network.
+// unavailable wraps a network error in ErrUnavailable.
 func unavailable(addr string, err error) error {
-	return fmt.Errorf("%s: %w: %w", addr, ErrUnavailable, inWords(err))
+	return fmt.Errorf("%s: %w: %w", addr, ErrUnavailable, describe(err))
 }
 
-// inWords is an error of a connection that was made, without what package net repeats.
-func inWords(err error) error {
-	//nolint:errorlint // what is wrapped has words of its own
+// describe rewords an error of an established connection, without the addresses that package net
+// repeats.
+func describe(err error) error {
+	//nolint:errorlint // a wrapped error already has its own wording
 	if _, is := err.(*net.OpError); is || err == io.EOF || err == io.ErrUnexpectedEOF {
 		return transport.InWords(err, 0)
 	}
 	if s, is := errors.AsType[*openwire.StrangerError](err); is {
-		return &noBroker{s}
+		return &notBrokerError{s}
 	}
 	return err
 }
 
-// noBroker is a peer that was dialled and speaks another protocol.
-type noBroker struct{ stranger *openwire.StrangerError }
+// notBrokerError means that the dialled peer speaks another protocol.
+type notBrokerError struct{ cause *openwire.StrangerError }
 
-func (e *noBroker) Error() string { return e.stranger.Answer() }
-func (e *noBroker) Unwrap() error { return e.stranger }
+func (e *notBrokerError) Error() string { return e.cause.Answer() }
+func (e *notBrokerError) Unwrap() error { return e.cause }

@@ -11,8 +11,8 @@ import (
 	"hopwire/openwire"
 )
 
-// establish opens a link to one of the brokers: one try without failover, else as many as the
-// options allow.
+// establish opens a link to one of the brokers. Without failover it tries once, and otherwise as
+// often as the options allow.
 func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 	f := c.target.failover
 	if f == nil {
@@ -25,7 +25,7 @@ func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 	delay := f.initialDelay
 	var last error
 	for attempt := 1; ; attempt++ {
-		for _, e := range c.round() {
+		for _, e := range c.connectOrder() {
 			l, err := c.connect(ctx, e, again)
 			if err == nil {
 				return l, nil
@@ -33,8 +33,8 @@ func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 			if _, refused := errors.AsType[*BrokerError](err); refused && !again {
 				return nil, err
 			}
-			if over := ended(ctx); over != nil {
-				if !errors.Is(err, over) { // it failed by itself when the time was over
+			if over := contextErr(ctx); over != nil {
+				if !errors.Is(err, over) { // the attempt failed for its own reason just as ctx ended
 					last, err = err, over
 				}
 				if last != nil {
@@ -43,7 +43,7 @@ func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 				return nil, err
 			}
 			last = err
-			c.tellRetry(err, again)
+			c.reportRetry(err, again)
 		}
 		if limit >= 0 && attempt >= max(limit, 1) {
 			return nil, fmt.Errorf("gave up after attempt %d: %w", attempt, last)
@@ -57,8 +57,9 @@ func (c *Conn) establish(ctx context.Context, again bool) (*link, error) {
 	}
 }
 
-// tellRetry tells the handler of a failed try. Nothing calls back before Dial returns but Dial.
-func (c *Conn) tellRetry(err error, again bool) {
+// reportRetry passes a failed attempt to the retry handler. During Dial the callback goroutine does
+// not exist yet, so the handler is called directly.
+func (c *Conn) reportRetry(err error, again bool) {
 	h := c.settings.onRetry
 	switch {
 	case h == nil:
@@ -109,15 +110,15 @@ func (c *Conn) supervise(ctx context.Context, l *link) error {
 	}
 }
 
-// lost is the error of a link that ended.
+// lost returns the error for a link that has ended.
 func lost(l *link, err error) error {
-	return unavailable(l.addr, fmt.Errorf("connection lost: %w", inWords(l.why(err))))
+	return unavailable(l.addr, fmt.Errorf("connection lost: %w", describe(l.causeOr(err))))
 }
 
-// read handles what comes until the link ends.
+// read handles incoming commands until the link ends.
 func (c *Conn) read(l *link) error {
 	for {
-		if c.cluster.moveTo != nil && c.part(l) {
+		if c.cluster.moveTo != nil && c.leaveForMove(l) {
 			return errMoved
 		}
 		cmd, err := l.next()
@@ -130,7 +131,7 @@ func (c *Conn) read(l *link) error {
 	}
 }
 
-// interruptLocked takes note that a link is lost; false means that it will not be replaced.
+// interruptLocked handles the loss of a link. It returns false if the link will not be replaced.
 func (c *Conn) interruptLocked(l *link, err error) bool {
 	if c.err != nil {
 		return false
@@ -143,20 +144,20 @@ func (c *Conn) interruptLocked(l *link, err error) bool {
 		return false
 	}
 	if c.link != l {
-		return true // it was noticed before
+		return true // already handled
 	}
 	c.link = nil
 	c.up = make(chan struct{})
 	c.epoch++
 	for id, k := range c.pending {
 		switch k.kind {
-		case callDoubt:
+		case callInDoubt:
 			delete(c.pending, id)
 			k.done(nil, fmt.Errorf("%w: %w", ErrInDoubt, err))
-		case callNeedless:
+		case callImplied:
 			delete(c.pending, id)
 			k.done(&openwire.Response{CorrelationID: id}, nil)
-		case callAgain:
+		case callRepeat:
 		}
 	}
 	for _, s := range c.sessions {
@@ -168,7 +169,7 @@ func (c *Conn) interruptLocked(l *link, err error) bool {
 	return true
 }
 
-// resume gives a new link everything that the old one had; false means that the connection was
+// resume restores the connection's state on a new link. It returns false if the connection was
 // closed meanwhile.
 func (c *Conn) resume(l *link) bool {
 	c.mu.Lock()
@@ -189,8 +190,8 @@ func (c *Conn) resume(l *link) bool {
 	return true
 }
 
-// restoreLocked lists, in the order of ActiveMQ's clients, what a new link is told after the
-// ConnectionInfo, all with the command ids they had.
+// restoreLocked returns the commands that follow the ConnectionInfo on a new link, in the order
+// that ActiveMQ's clients use and with their original command ids.
 func (c *Conn) restoreLocked() []openwire.Command {
 	var out []openwire.Command
 	for _, t := range c.temps {
@@ -229,7 +230,7 @@ func (c *Conn) restoreLocked() []openwire.Command {
 			continue
 		}
 		if k.open != nil {
-			if err := k.open(); err != nil { // the new link knows nothing of what sent it
+			if err := k.open(); err != nil { // its sender is closed and is not restored
 				delete(c.pending, id)
 				k.done(nil, err)
 				continue

@@ -12,9 +12,9 @@ import (
 	"hopwire/openwire"
 )
 
-// connect opens a link to one broker: TCP, hellos, and the connection's ConnectionInfo, whose
-// answer it awaits. A *BrokerError means that the broker refused the connection; the end of the
-// context is its own error and tells nothing of the broker.
+// connect opens a link to one broker: it dials, exchanges the hellos, and sends the ConnectionInfo
+// and waits for the response. A *BrokerError means that the broker refused the connection. If ctx
+// ends, the error is the context's and says nothing about the broker.
 func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, error) {
 	asked := ctx
 	if e.connectTimeout > 0 {
@@ -23,18 +23,18 @@ func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, erro
 		defer cancel()
 	}
 	conn, err := c.dial(ctx, e)
-	if end := ended(asked); err != nil && end != nil {
+	if end := contextErr(asked); err != nil && end != nil {
 		return nil, fmt.Errorf("%s: %w", e.addr, end)
 	}
 	if err != nil {
 		return nil, unavailable(e.addr, transport.InWords(err, e.connectTimeout))
 	}
-	// Whatever blocks below ends when the context does.
+	// Closing the socket unblocks everything below when the context ends.
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	l, err := c.greet(conn, e)
+	l, err := c.exchangeHellos(conn, e)
 	if err == nil {
 		l.start(e.monitor)
-		err = c.introduce(l, again)
+		err = c.login(l, again)
 	}
 	if !stop() && err == nil {
 		err = ctx.Err()
@@ -44,15 +44,15 @@ func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, erro
 	}
 	conn.Close()
 	if l != nil {
-		err = l.why(err)
+		err = l.causeOr(err)
 		l.end(err)
 	}
-	if end := ended(asked); end != nil {
+	if end := contextErr(asked); end != nil {
 		return nil, fmt.Errorf("%s: %w", e.addr, end)
 	}
 	if ctx.Err() != nil {
 		err = transport.InWords(ctx.Err(), e.connectTimeout)
-		if l == nil || l.enc == nil { // a broker says hello as soon as it is dialled
+		if l == nil || l.enc == nil { // a broker sends its hello as soon as it accepts
 			err = fmt.Errorf("%w; is that an OpenWire port? ActiveMQ's is usually 61616", err)
 		}
 	}
@@ -62,9 +62,9 @@ func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, erro
 	return nil, unavailable(e.addr, err)
 }
 
-// ended is why a context ended. A dialer that has its deadline may fail by it a moment before it
-// does.
-func ended(ctx context.Context) error {
+// contextErr is ctx.Err, but also checks the deadline: a dialer may fail at the deadline just
+// before the context reports it.
+func contextErr(ctx context.Context) error {
 	if deadline, ok := ctx.Deadline(); ok && ctx.Err() == nil && !time.Now().Before(deadline) {
 		return context.DeadlineExceeded
 	}
@@ -82,8 +82,8 @@ func (c *Conn) dial(ctx context.Context, e endpoint) (net.Conn, error) {
 	return dialer.DialContext(ctx, "tcp", e.addr)
 }
 
-// greet exchanges the hellos.
-func (c *Conn) greet(conn net.Conn, e endpoint) (*link, error) {
+// exchangeHellos negotiates the wire format.
+func (c *Conn) exchangeHellos(conn net.Conn, e endpoint) (*link, error) {
 	hello, err := openwire.NewHello(e.version, e.hello)
 	if err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func (c *Conn) greet(conn net.Conn, e endpoint) (*link, error) {
 		tasks: rungroup.New(context.Background()),
 	}
 	l.frames = openwire.NewFrameReader(l)
-	// Both sides send at once: on a pipe without a buffer our write needs the peer to read.
+	// Both sides write first, and on an unbuffered pipe a write blocks until the peer reads.
 	written := make(chan error, 1)
 	l.tasks.Go("greet", func(context.Context) error {
 		_, err := conn.Write(out)
@@ -120,7 +120,7 @@ func (c *Conn) greet(conn net.Conn, e endpoint) (*link, error) {
 		return l, err
 	}
 	if theirs, err := peer.Options(); err == nil {
-		l.own = theirs.ProviderName == e.hello.ProviderName
+		l.isHopwire = theirs.ProviderName == e.hello.ProviderName
 	}
 	limit := int64(0)
 	if e.hello.MaxFrameSizeEnabled {
@@ -132,13 +132,13 @@ func (c *Conn) greet(conn net.Conn, e endpoint) (*link, error) {
 			return l, err
 		}
 	}
-	l.heard.Store(time.Now().UnixNano())
+	l.lastRead.Store(time.Now().UnixNano())
 	l.enc, l.dec = openwire.NewEncoder(l.format), openwire.NewDecoder(l.format)
 	return l, nil
 }
 
-// introduce sends the ConnectionInfo and handles what comes until its answer.
-func (c *Conn) introduce(l *link, again bool) error {
+// login sends the ConnectionInfo, and handles incoming commands until its response arrives.
+func (c *Conn) login(l *link, again bool) error {
 	info := *c.info
 	if again {
 		info.FailoverReconnect = true
@@ -168,7 +168,7 @@ func (c *Conn) introduce(l *link, again bool) error {
 			return brokerError(x.Exception)
 		case *openwire.KeepAliveInfo, *openwire.WireFormatInfo:
 		case *openwire.ConnectionControl:
-			c.steered(l, x)
+			c.onConnectionControl(l, x)
 		case *openwire.BrokerInfo:
 			c.mu.Lock()
 			c.broker = x

@@ -13,48 +13,48 @@ import (
 	"hopwire/openwire"
 )
 
-// roomBytes is how much may wait to be written before callers have to wait.
-const roomBytes = 1 << 20
+// maxBufferBytes is how much may wait to be written before callers block.
+const maxBufferBytes = 1 << 20
 
-// errQuiet is the end of a link on which nothing was heard for too long.
-var errQuiet = errors.New("nothing received for longer than wireFormat.maxInactivityDuration")
+// errInactive closes a link that has received nothing for too long.
+var errInactive = errors.New("nothing received for longer than wireFormat.maxInactivityDuration")
 
-// link is one TCP connection after its hellos. Reading belongs to one goroutine.
+// link is one TCP connection to a broker. Only one goroutine reads from it.
 type link struct {
-	addr   string
-	conn   net.Conn
-	format openwire.Format
-	own    bool // the peer is a Hopwire broker
-	frames *openwire.FrameReader
-	dec    *openwire.Decoder
-	batch  [][]byte // frames read and not decoded yet
+	addr      string
+	conn      net.Conn
+	format    openwire.Format
+	isHopwire bool // the peer is a Hopwire broker
+	frames    *openwire.FrameReader
+	dec       *openwire.Decoder
+	batch     [][]byte // frames that are read but not yet decoded
 
-	heard  atomic.Int64 // Unix nanoseconds of the last byte received
-	sent   atomic.Bool  // something was written since the last look of the monitor
-	kick   chan struct{}
-	closed chan struct{}
-	once   sync.Once
-	tasks  *rungroup.Group // the writer and the monitor
+	lastRead atomic.Int64 // Unix nanoseconds of the last byte received
+	sent     atomic.Bool  // something was written since the monitor's last tick
+	kick     chan struct{}
+	closed   chan struct{}
+	once     sync.Once
+	tasks    *rungroup.Group // the writer and the monitor
 
-	mu    sync.Mutex // guards what follows; nothing else is locked under it
+	mu    sync.Mutex // guards the fields below; no other lock is taken under it
 	enc   *openwire.Encoder
 	buf   []byte        // to be written
 	busy  bool          // a write is under way
-	room  chan struct{} // closed when buf has become small; nil if nobody waits
-	idle  chan struct{} // closed when all is written; nil if nobody waits
+	space chan struct{} // closed when buf has space again; nil if nobody waits
+	idle  chan struct{} // closed when everything is written; nil if nobody waits
 	cause error         // why the link was closed
 }
 
-// Read notes when bytes arrive, for the monitor; the frame reader reads through it.
+// Read records when bytes arrive, for the inactivity monitor. The frame reader reads through it.
 func (l *link) Read(p []byte) (int, error) {
 	n, err := l.conn.Read(p)
 	if n > 0 {
-		l.heard.Store(time.Now().UnixNano())
+		l.lastRead.Store(time.Now().UnixNano())
 	}
 	return n, err
 }
 
-// start runs the writer and, if silence is to be noticed, the monitor.
+// start starts the writer and, if requested, the inactivity monitor.
 func (l *link) start(monitor bool) {
 	l.tasks.Go("write", func(context.Context) error { return l.write() })
 	if monitor && l.format.Inactivity > 0 {
@@ -62,18 +62,18 @@ func (l *link) start(monitor bool) {
 	}
 }
 
-// end closes the link and waits until nothing of it runs.
+// end closes the link and waits for its goroutines.
 func (l *link) end(cause error) {
 	l.close(cause)
-	_ = l.tasks.Wait() // what ended them is the link's cause
+	_ = l.tasks.Wait() // their error is the link's cause
 }
 
-// close ends the link; the first cause counts.
+// close closes the link. Only the first cause is kept.
 func (l *link) close(cause error) {
 	l.once.Do(func() {
 		l.mu.Lock()
 		l.cause = cause
-		wakeAll(&l.room)
+		wakeAll(&l.space)
 		wakeAll(&l.idle)
 		l.mu.Unlock()
 		close(l.closed)
@@ -82,8 +82,8 @@ func (l *link) close(cause error) {
 	})
 }
 
-// why is the cause of the end, or the error that a read ended with.
-func (l *link) why(err error) error {
+// causeOr returns why the link was closed, or err if it is open.
+func (l *link) causeOr(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.cause != nil {
@@ -99,12 +99,12 @@ func wakeAll(waiters *chan struct{}) {
 	}
 }
 
-// add encodes a command to be written. On a dead link it does nothing: the command shares the
-// fate of what was written just before. An error means that this command cannot be sent.
+// add encodes a command for writing. On a closed link it drops the command, like those that were
+// written just before the failure. An error means that this command cannot be encoded.
 func (l *link) add(cmd openwire.Command) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.deadLocked() {
+	if l.closedLocked() {
 		return nil
 	}
 	buf, err := l.enc.Append(l.buf, cmd)
@@ -116,42 +116,42 @@ func (l *link) add(cmd openwire.Command) error {
 	return nil
 }
 
-// hasRoom tells whether little enough waits to be written.
-func (l *link) hasRoom() bool {
+// hasSpace reports whether the write buffer is below its limit.
+func (l *link) hasSpace() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.roomLocked()
+	return l.hasSpaceLocked()
 }
 
-func (l *link) roomLocked() bool { return l.deadLocked() || len(l.buf) < roomBytes }
+func (l *link) hasSpaceLocked() bool { return l.closedLocked() || len(l.buf) < maxBufferBytes }
 
-// deadLocked tells whether the link was closed.
-func (l *link) deadLocked() bool { return l.cause != nil }
+// closedLocked reports whether the link was closed.
+func (l *link) closedLocked() bool { return l.cause != nil }
 
-// waitRoom waits until hasRoom may have become true.
-func (l *link) waitRoom(ctx context.Context) error {
+// waitForSpace waits until hasSpace may have become true.
+func (l *link) waitForSpace(ctx context.Context) error {
 	l.mu.Lock()
-	if l.roomLocked() {
+	if l.hasSpaceLocked() {
 		l.mu.Unlock()
 		return nil
 	}
-	if l.room == nil {
-		l.room = make(chan struct{})
+	if l.space == nil {
+		l.space = make(chan struct{})
 	}
-	room := l.room
+	space := l.space
 	l.mu.Unlock()
 	select {
-	case <-room:
+	case <-space:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// flush waits until all that was added is written.
+// flush waits until all added commands are written.
 func (l *link) flush(ctx context.Context) error {
 	l.mu.Lock()
-	if l.deadLocked() || len(l.buf) == 0 && !l.busy {
+	if l.closedLocked() || len(l.buf) == 0 && !l.busy {
 		l.mu.Unlock()
 		return nil
 	}
@@ -168,7 +168,7 @@ func (l *link) flush(ctx context.Context) error {
 	}
 }
 
-// write is the goroutine that writes what waits, all of it at once.
+// write is the writer goroutine. It writes the whole buffer at once.
 func (l *link) write() error {
 	var spare []byte
 	for {
@@ -181,7 +181,7 @@ func (l *link) write() error {
 		out := l.buf
 		l.buf, spare = spare[:0], nil
 		l.busy = true
-		wakeAll(&l.room)
+		wakeAll(&l.space)
 		l.mu.Unlock()
 		if len(out) > 0 {
 			l.sent.Store(true)
@@ -196,14 +196,13 @@ func (l *link) write() error {
 			wakeAll(&l.idle)
 		}
 		l.mu.Unlock()
-		if cap(out) <= 2*roomBytes {
+		if cap(out) <= 2*maxBufferBytes {
 			spare = out
 		}
 	}
 }
 
-// watch is the goroutine that keeps the peer from finding us silent and closes the link when the
-// peer is.
+// watch is the inactivity monitor. It sends keep-alives, and closes the link if the peer is silent.
 func (l *link) watch() error {
 	quiet := l.format.Inactivity
 	first := time.NewTimer(l.format.InitialDelay)
@@ -227,14 +226,14 @@ func (l *link) watch() error {
 		case <-l.closed:
 			return nil
 		}
-		if !early && time.Since(time.Unix(0, l.heard.Load())) > quiet {
-			l.close(fmt.Errorf("%w (%v)", errQuiet, quiet))
+		if !early && time.Since(time.Unix(0, l.lastRead.Load())) > quiet {
+			l.close(fmt.Errorf("%w (%v)", errInactive, quiet))
 			return nil
 		}
 	}
 }
 
-// next decodes the next command, waiting for it.
+// next waits for the next command and decodes it.
 func (l *link) next() (openwire.DataStructure, error) {
 	for len(l.batch) == 0 {
 		batch, err := l.frames.ReadBatch()
@@ -248,7 +247,7 @@ func (l *link) next() (openwire.DataStructure, error) {
 	return l.dec.Decode(frame)
 }
 
-// signal wakes the one who waits on a channel of capacity 1.
+// signal wakes the waiter on a channel of capacity 1, without blocking.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -9,13 +9,13 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// inflateLimit bounds in bytes what a compressed body may grow to, as in ActiveMQ 6.3.
+// inflateLimit is the largest size in bytes of a decompressed body, as in ActiveMQ 6.3.
 const inflateLimit = 100 << 20
 
-// Message is a message to send or one that was received. Send fills in ID, Destination, Persistent,
-// Priority, Timestamp and Expiration, as in JMS: what they held is not read. Say them by the
-// producer, To, Persistent, NonPersistent, Priority, TTL and NoTimestamp. The same Message may be
-// sent again, and so may one that was received.
+// Message is a message to send, or one that was received. As in JMS, Send overwrites ID,
+// Destination, Persistent, Priority, Timestamp and Expiration. To set them, use the producer's
+// destination and the options To, Persistent, NonPersistent, Priority, TTL and NoTimestamp. A
+// Message may be sent repeatedly, and a received one may be sent on.
 type Message struct {
 	ID            string // JMSMessageID
 	Destination   *Destination
@@ -24,60 +24,61 @@ type Message struct {
 	Type          string // JMSType
 	GroupID       string // JMSXGroupID; messages of a group go to one consumer
 	GroupSequence int32  // JMSXGroupSeq
-	UserID        string // JMSXUserID, filled in by brokers that do so
+	UserID        string // JMSXUserID, if the broker sets it
 	Persistent    bool
 	Priority      int       // 0 to 9
-	Timestamp     time.Time // when it was sent; zero if the sender did not say
+	Timestamp     time.Time // when it was sent; zero if the sender set none
 	Expiration    time.Time // zero is never
 	DeliveryCount int       // JMSXDeliveryCount: 1 at the first delivery
 
 	wire       openwire.Message // type, body and properties
 	properties primitive.Map
-	changed    bool // properties are not in wire
+	changed    bool // properties has changes that wire lacks
 	delivery   *delivery
 }
 
-// NewText makes a text message.
+// NewText returns a text message.
 func NewText(text string) *Message {
 	m := new(Message)
 	m.wire.SetText(text)
 	return m
 }
 
-// NewBytes makes a bytes message; it keeps b.
+// NewBytes returns a bytes message. It does not copy b.
 func NewBytes(b []byte) *Message {
 	m := new(Message)
 	m.wire.SetBytes(b)
 	return m
 }
 
-// NewMap makes a map message. An int becomes an int32, or an int64 where that is too small. An
-// error names a value that is of no primitive type.
+// NewMap returns a map message. An int becomes an int32, or an int64 if it does not fit. A value
+// that is not of a primitive type is an error.
 func NewMap(body primitive.Map) (*Message, error) {
 	m := new(Message)
-	if err := m.wire.SetMap(sized(body).(primitive.Map)); err != nil {
+	if err := m.wire.SetMap(sizeInts(body).(primitive.Map)); err != nil {
 		return nil, err
 	}
 	return m, nil
 }
 
-// NewStream makes a stream message, of values as NewMap takes them.
+// NewStream returns a stream message. It accepts the same values as NewMap.
 func NewStream(body primitive.List) (*Message, error) {
 	m := new(Message)
-	if err := m.wire.SetStream(sized(body).(primitive.List)); err != nil {
+	if err := m.wire.SetStream(sizeInts(body).(primitive.List)); err != nil {
 		return nil, err
 	}
 	return m, nil
 }
 
-// NewObject makes an object message of a Java serialization stream; it keeps b.
+// NewObject returns an object message whose body is a Java serialization stream. It does not copy
+// b.
 func NewObject(b []byte) *Message {
 	m := new(Message)
 	m.wire.SetObject(b)
 	return m
 }
 
-// NewEmpty makes a message without a body.
+// NewEmpty returns a message without a body.
 func NewEmpty() *Message {
 	return &Message{wire: openwire.Message{Type: openwire.TypeMessage}}
 }
@@ -100,7 +101,7 @@ func (m *Message) Body() (any, error) {
 	return nil, nil
 }
 
-// Text is the body of a text message; another type is an error.
+// Text returns the body of a text message, and an error for any other type.
 func (m *Message) Text() (string, error) {
 	body, err := m.Body()
 	text, ok := body.(string)
@@ -110,10 +111,10 @@ func (m *Message) Text() (string, error) {
 	return text, err
 }
 
-// Kind is the protocol's name of the message's type, e.g. "ActiveMQTextMessage".
+// Kind returns the protocol's name of the message type, such as "ActiveMQTextMessage".
 func (m *Message) Kind() string { return openwire.TypeName(m.wire.Type) }
 
-// String is the message in a few words, without what is in it.
+// String describes the message briefly, without its content.
 func (m *Message) String() string {
 	text := m.Kind()
 	if m.ID != "" {
@@ -125,18 +126,19 @@ func (m *Message) String() string {
 	return text
 }
 
-// OriginalDestination is where the message was sent before a broker put it elsewhere, as into a
-// dead letter queue; nil if it was not.
+// OriginalDestination returns where the message was sent before a broker moved it, for example to a
+// dead letter queue. It returns nil if the message was not moved.
 func (m *Message) OriginalDestination() *Destination { return m.wire.OriginalDestination }
 
-// Redelivered tells whether the message may have been delivered before.
+// Redelivered reports whether the message may have been delivered before.
 func (m *Message) Redelivered() bool { return m.DeliveryCount > 1 }
 
-// Structure is what an advisory message is about, e.g. a *openwire.ConsumerInfo; nil for others.
+// Structure returns the subject of an advisory message, such as a *openwire.ConsumerInfo, and nil
+// for other messages.
 func (m *Message) Structure() openwire.DataStructure { return m.wire.DataStructure }
 
-// Properties are all properties, in the order of the wire. Their values are nil, bool, int8, int16,
-// int32, int64, float32, float64 and string.
+// Properties returns all properties in wire order. Their values are nil, bool, int8, int16, int32,
+// int64, float32, float64 or string.
 func (m *Message) Properties() (primitive.Map, error) {
 	if m.changed || m.properties != nil {
 		return m.properties, nil
@@ -146,7 +148,7 @@ func (m *Message) Properties() (primitive.Map, error) {
 	return p, err
 }
 
-// Property is one property; ok is false if there is none of the name.
+// Property returns one property, and whether it exists.
 func (m *Message) Property(name string) (value any, ok bool) {
 	if m.changed || m.properties != nil {
 		return m.properties.Get(name)
@@ -154,13 +156,13 @@ func (m *Message) Property(name string) (value any, ok bool) {
 	return m.wire.Property(name)
 }
 
-// SetProperty sets a property to a value of a type that Properties names, or to an int. Names that
-// begin with JMS are fields of Message instead.
+// SetProperty sets a property. The value is an int or has one of the types listed at Properties.
+// JMS headers are fields of Message, not properties.
 func (m *Message) SetProperty(name string, value any) error {
 	if _, err := m.Properties(); err != nil {
 		return err
 	}
-	value = sized(value)
+	value = sizeInts(value)
 	if _, err := primitive.AppendValue(nil, value); err != nil {
 		return fmt.Errorf("property %s: %w", name, err)
 	}
@@ -169,9 +171,9 @@ func (m *Message) SetProperty(name string, value any) error {
 	return nil
 }
 
-// sized gives a value with each int in it, which the wire does not have, as an int32 or int64. What
-// it is given stays as it is.
-func sized(value any) any {
+// sizeInts returns a copy of value in which each int, a type that OpenWire lacks, is an int32 or
+// int64.
+func sizeInts(value any) any {
 	switch v := value.(type) {
 	case int:
 		if v >= math.MinInt32 && v <= math.MaxInt32 {
@@ -181,23 +183,23 @@ func sized(value any) any {
 	case primitive.Map:
 		out := make(primitive.Map, len(v))
 		for i, e := range v {
-			out[i] = primitive.Entry{Key: e.Key, Value: sized(e.Value)}
+			out[i] = primitive.Entry{Key: e.Key, Value: sizeInts(e.Value)}
 		}
 		return out
 	case primitive.List:
 		out := make(primitive.List, len(v))
 		for i, x := range v {
-			out[i] = sized(x)
+			out[i] = sizeInts(x)
 		}
 		return out
 	}
 	return value
 }
 
-// Ack acknowledges a received message: in a session of mode IndividualAck this one, of mode
-// ClientAck all that the session delivered so far. In other modes it does nothing. The
-// acknowledgement is not answered. If the connection was replaced since and the broker has not
-// dispatched the message again yet, it will not be delivered again when that happens.
+// Ack acknowledges a received message. With IndividualAck it acknowledges only this message, with
+// ClientAck all that the session has delivered so far, and in other modes it does nothing. The
+// broker does not confirm an acknowledgement. If a failover has happened since the delivery, the
+// broker's resend of the message is suppressed.
 func (m *Message) Ack() error {
 	if m.delivery == nil {
 		return fmt.Errorf("ack: the message was not received by a consumer")
@@ -216,7 +218,7 @@ func (m *Message) Ack() error {
 				return k.consumedLocked([]*delivery{d}, openwire.AckIndividual)
 			}
 		}
-		return nil // it was acknowledged, or recovered
+		return nil // already acknowledged or recovered
 	case ClientAck:
 		for _, other := range s.consumers {
 			if err := other.consumedLocked(other.delivered, openwire.AckStandard); err != nil {
@@ -228,7 +230,7 @@ func (m *Message) Ack() error {
 	return nil
 }
 
-// received makes the program's view of a delivery.
+// received returns the Message that the program sees for a delivery.
 func (d *delivery) received() *Message {
 	w := d.message
 	m := &Message{
@@ -247,7 +249,7 @@ func (d *delivery) received() *Message {
 	return m
 }
 
-// formatID is the text form of a message id.
+// formatID returns the text form of a message id.
 func formatID(id *openwire.MessageId) string {
 	if id == nil {
 		return ""

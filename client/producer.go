@@ -11,10 +11,10 @@ import (
 	"hopwire/openwire"
 )
 
-// defaultWindow is how many messages SendAsync has under way at most.
+// defaultWindow is the default limit of unconfirmed SendAsync messages.
 const defaultWindow = 1000
 
-// sendOptions are what a SendOption changes.
+// sendOptions holds the settings that a SendOption changes.
 type sendOptions struct {
 	to          *Destination
 	transient   bool
@@ -22,26 +22,26 @@ type sendOptions struct {
 	ttl         time.Duration
 	window      int
 	windowBytes int32
-	windowed    bool // one of both is given
+	windowed    bool // window or windowBytes was set
 	noTimestamp bool
 	err         error
 }
 
-// SendOption says how messages are sent: given to Session.Producer for all of them, given to Send
-// for one.
+// SendOption configures sending. Pass it to Session.Producer for all messages, or to Send for one.
 type SendOption func(*sendOptions)
 
-// To is the destination of a message of a producer that has none itself. The Destination of the
-// Message is none: it says where the message was sent last.
+// To sets the destination of a message, for a producer that has none. Message.Destination is not
+// used for that: it only records where the message was last sent.
 func To(d *Destination) SendOption { return func(o *sendOptions) { o.to = d } }
 
-// Persistent sends messages that survive the broker's end; this is the default.
+// Persistent sends messages that survive a restart of the broker. This is the default.
 func Persistent() SendOption { return func(o *sendOptions) { o.transient = false } }
 
-// NonPersistent sends messages that end with the broker, and does not wait for confirmations.
+// NonPersistent sends messages that are lost when the broker stops, and does not wait for
+// confirmations.
 func NonPersistent() SendOption { return func(o *sendOptions) { o.transient = true } }
 
-// Priority is 0 to 9, 4 by default.
+// Priority sets the message priority, from 0 to 9; the default is 4.
 func Priority(p int) SendOption {
 	return func(o *sendOptions) {
 		if p < 0 || p > 9 {
@@ -51,7 +51,7 @@ func Priority(p int) SendOption {
 	}
 }
 
-// TTL is the time after which a message expires; 0, the default, is never.
+// TTL sets the time after which a message expires. The default, 0, is never.
 func TTL(d time.Duration) SendOption {
 	return func(o *sendOptions) {
 		if d < 0 {
@@ -61,11 +61,11 @@ func TTL(d time.Duration) SendOption {
 	}
 }
 
-// NoTimestamp leaves the timestamp of messages to the broker; such messages do not expire.
+// NoTimestamp leaves the timestamp to the broker. Such messages do not expire.
 func NoTimestamp() SendOption { return func(o *sendOptions) { o.noTimestamp = true } }
 
-// Window is how many messages of SendAsync may be unconfirmed, 1000 by default, at least 1. It is
-// for Session.Producer only.
+// Window sets how many SendAsync messages may be unconfirmed: at least 1, and 1000 by default. It
+// is only valid for Session.Producer.
 func Window(messages int) SendOption {
 	return func(o *sendOptions) {
 		if messages < 1 {
@@ -75,8 +75,8 @@ func Window(messages int) SendOption {
 	}
 }
 
-// WindowBytes is how many bytes of messages that are sent without confirmation a broker lets a
-// producer have under way; 0, the default, is no limit. It is for Session.Producer only.
+// WindowBytes limits the bytes of unconfirmed sends that the broker has not yet accepted
+// (ActiveMQ's producer window). The default, 0, is no limit. It is only valid for Session.Producer.
 func WindowBytes(n int32) SendOption {
 	return func(o *sendOptions) {
 		if n < 0 {
@@ -93,17 +93,17 @@ type Producer struct {
 	defaults sendOptions
 
 	// Guarded by conn.mu.
-	sequence int64
-	underWay int           // messages of SendAsync without confirmation
-	unheard  int           // and those whose confirmation the program has not heard of
-	bytes    int64         // sent and not acknowledged by ProducerAck
-	lost     int           // how often bytes were forgotten with a link
-	progress chan struct{} // closed when underWay or bytes fall; nil if nobody waits
-	err      error         // why it is closed
+	sequence    int64
+	unconfirmed int           // SendAsync messages that the broker has not confirmed
+	unreported  int           // those, plus the ones whose callback has not yet returned
+	bytes       int64         // sent and not yet covered by a ProducerAck
+	resets      int           // how often a lost link has reset bytes
+	progress    chan struct{} // closed when a counter falls; nil if nobody waits
+	err         error         // why it is closed
 }
 
-// Producer makes a producer of messages to d; nil if each message says by To where it goes. The
-// name may carry the options ?producer.windowSize= and ?producer.dispatchAsync=.
+// Producer creates a producer for d. If d is nil, each send needs the option To. The name may have
+// the options ?producer.windowSize= and ?producer.dispatchAsync=.
 func (s *Session) Producer(ctx context.Context, d *Destination, opts ...SendOption,
 ) (*Producer, error) {
 	p := &Producer{session: s, defaults: sendOptions{priority: 4, window: defaultWindow}}
@@ -113,7 +113,7 @@ func (s *Session) Producer(ctx context.Context, d *Destination, opts ...SendOpti
 	if p.defaults.err != nil {
 		return nil, p.defaults.err
 	}
-	p.defaults.windowed = false // of a send it would be
+	p.defaults.windowed = false // so that options detects a window passed to Send
 	p.info = &openwire.ProducerInfo{
 		DispatchAsync: s.conn.settings.dispatchAsync, WindowSize: p.defaults.windowBytes,
 	}
@@ -154,8 +154,8 @@ func (p *Producer) readOptions(d *Destination) (*Destination, error) {
 		return nil, err
 	}
 	err = apply(query, map[string]setter{
-		"producer.windowSize":    number32(&p.info.WindowSize),
-		"producer.dispatchAsync": truth(&p.info.DispatchAsync),
+		"producer.windowSize":    setInt32(&p.info.WindowSize),
+		"producer.dispatchAsync": setBool(&p.info.DispatchAsync),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", FormatDestination(plain), err)
@@ -163,9 +163,9 @@ func (p *Producer) readOptions(d *Destination) (*Destination, error) {
 	return plain, nil
 }
 
-// Send sends a message. Persistent ones outside a transaction are confirmed by the broker before
-// Send returns; if the context ends before, the message may have been taken or not. Others are
-// written, and trouble with them is told to the error handler or by Commit.
+// Send sends a message. For a persistent message outside a transaction, it returns when the broker
+// has confirmed it; if ctx ends first, the broker may or may not have the message. Other messages
+// are only written, and their errors go to the error handler or are returned by Commit.
 func (p *Producer) Send(ctx context.Context, m *Message, opts ...SendOption) error {
 	s := p.session
 	c := s.conn
@@ -183,18 +183,19 @@ func (p *Producer) Send(ctx context.Context, m *Message, opts ...SendOption) err
 		ctx, cancel = context.WithTimeout(ctx, t)
 		defer cancel()
 	}
-	w, err := p.make(m, o)
+	w, err := p.toCommand(m, o)
 	if err != nil {
 		return err
 	}
-	_, err = c.request(ctx, w, p.whyClosedLocked, nil)
+	_, err = c.request(ctx, w, p.closeErrLocked, nil)
 	return err
 }
 
-// SendAsync sends a message and has confirmed called, by a goroutine of the connection and in the
-// order of the confirmations, when the broker has taken or refused it. It waits while the window
-// is full. confirmed may be nil; Flush then tells nothing of failures. In a transaction the
-// confirmation means that the broker has the message, not that it is committed.
+// SendAsync sends a message without waiting for its confirmation, but blocks while the window is
+// full. confirmed is called when the broker has accepted or refused the message, on a goroutine of
+// the connection and in the order of the confirmations. If it is nil, failures are not reported,
+// not even by Flush. In a transaction, a confirmation means that the broker has the message, not
+// that it is committed.
 func (p *Producer) SendAsync(ctx context.Context, m *Message, confirmed func(error),
 	opts ...SendOption,
 ) error {
@@ -202,20 +203,20 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, confirmed func(err
 	if err != nil {
 		return err
 	}
-	if err := p.await(ctx, func() bool { return p.underWay < p.defaults.window }, func() {
-		p.underWay++
-		p.unheard++
+	if err := p.await(ctx, func() bool { return p.unconfirmed < p.defaults.window }, func() {
+		p.unconfirmed++
+		p.unreported++
 	}); err != nil {
 		return err
 	}
 	c := p.session.conn
-	w, err := p.make(m, o)
+	w, err := p.toCommand(m, o)
 	if err == nil {
 		err = c.withLink(ctx, func(*link) error {
 			if err := p.enlistLocked(w); err != nil {
 				return err
 			}
-			k, err := c.callLocked(w, callAgain, func(answer openwire.DataStructure, err error) {
+			k, err := c.callLocked(w, callRepeat, func(answer openwire.DataStructure, err error) {
 				if err == nil {
 					err = answerError(answer)
 				}
@@ -224,9 +225,9 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, confirmed func(err
 			if err != nil {
 				return err
 			}
-			k.open = p.whyClosedLocked
+			k.open = p.closeErrLocked
 			if p.session.mode == Transacted {
-				p.session.noteLocked(w)
+				p.session.recordLocked(w)
 			}
 			return nil
 		})
@@ -239,12 +240,12 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, confirmed func(err
 	return err
 }
 
-// confirmedLocked makes room in the window and tells the program.
+// confirmedLocked frees a place in the window and queues the program's callback.
 func (p *Producer) confirmedLocked(confirmed func(error), err error) {
-	p.underWay--
+	p.unconfirmed--
 	wakeAll(&p.progress)
 	if confirmed == nil {
-		p.unheard--
+		p.unreported--
 		return
 	}
 	c := p.session.conn
@@ -252,22 +253,22 @@ func (p *Producer) confirmedLocked(confirmed func(error), err error) {
 		confirmed(err)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		p.unheard--
+		p.unreported--
 		wakeAll(&p.progress)
 	})
 }
 
-// Flush waits until every message of SendAsync is confirmed or refused, and the program was told.
-// Called by a confirmation or a handler of errors or states, behind which others are told, it does
-// not wait for these.
+// Flush waits until every SendAsync message is confirmed or refused, and its callback has returned.
+// Called from a confirmation, error or state callback, it does not wait for the callbacks that are
+// queued behind that one.
 func (p *Producer) Flush(ctx context.Context) error {
-	c, me := p.session.conn, goroutine()
+	c, me := p.session.conn, goroutineID()
 	return p.await(ctx, func() bool {
-		return p.unheard == 0 || p.underWay == 0 && c.caller == me
+		return p.unreported == 0 || p.unconfirmed == 0 && c.callbackID == me
 	}, func() {})
 }
 
-// await waits until a condition holds, and then does something under the same lock.
+// await waits until holds returns true, and calls then without releasing the lock.
 func (p *Producer) await(ctx context.Context, holds func() bool, then func()) error {
 	c := p.session.conn
 	for {
@@ -295,9 +296,9 @@ func (p *Producer) await(ctx context.Context, holds func() bool, then func()) er
 	}
 }
 
-// write sends without confirmation.
+// write sends a message without asking for a confirmation.
 func (p *Producer) write(ctx context.Context, m *Message, o sendOptions) error {
-	w, err := p.make(m, o)
+	w, err := p.toCommand(m, o)
 	if err != nil {
 		return err
 	}
@@ -314,7 +315,7 @@ func (p *Producer) write(ctx context.Context, m *Message, o sendOptions) error {
 			return err
 		}
 		if p.session.mode == Transacted {
-			p.session.noteLocked(w)
+			p.session.recordLocked(w)
 		}
 		return nil
 	})
@@ -324,7 +325,8 @@ func (p *Producer) write(ctx context.Context, m *Message, o sendOptions) error {
 	return err
 }
 
-// takeWindow waits for room in the window and takes it; giveBack is for what was not sent.
+// takeWindow waits for space in the producer window and takes it. Call giveBack if the message is
+// not sent.
 func (p *Producer) takeWindow(ctx context.Context, bytes int64) (giveBack func(), err error) {
 	window := int64(p.info.WindowSize)
 	if window <= 0 {
@@ -334,21 +336,21 @@ func (p *Producer) takeWindow(ctx context.Context, bytes int64) (giveBack func()
 	lost := 0
 	err = p.await(ctx, func() bool { return p.bytes < window }, func() {
 		p.bytes += bytes
-		lost = p.lost
+		lost = p.resets
 	})
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if p.lost == lost { // else it went with the link
+		if p.resets == lost { // otherwise a lost link has already reset the window
 			p.acceptedLocked(bytes)
 		}
 	}, err
 }
 
-// whyClosedLocked is nil while the producer is open.
-func (p *Producer) whyClosedLocked() error { return p.err }
+// closeErrLocked returns nil while the producer is open.
+func (p *Producer) closeErrLocked() error { return p.err }
 
-// enlistLocked puts a message into the session's transaction if it has one.
+// enlistLocked adds a message to the session's transaction, if the session is transacted.
 func (p *Producer) enlistLocked(w *openwire.Message) error {
 	if p.err != nil {
 		return p.err
@@ -385,8 +387,8 @@ func (p *Producer) options(opts []SendOption) (sendOptions, error) {
 	return o, nil
 }
 
-// make turns the program's message into a command and fills in what sending adds to it.
-func (p *Producer) make(m *Message, o sendOptions) (*openwire.Message, error) {
+// toCommand builds the command for a message, and sets the fields that Send fills in.
+func (p *Producer) toCommand(m *Message, o sendOptions) (*openwire.Message, error) {
 	w := m.wire
 	if m.changed {
 		if err := w.SetProperties(m.properties); err != nil {
@@ -467,13 +469,13 @@ func (p *Producer) endLocked(err error) {
 	wakeAll(&p.progress)
 }
 
-// interruptLocked forgets acknowledgements that will not come any more.
+// interruptLocked resets the window: the lost link's ProducerAcks will not arrive.
 func (p *Producer) interruptLocked() {
-	p.lost++
+	p.resets++
 	p.acceptedLocked(p.bytes)
 }
 
-// acceptedLocked notes that the broker has taken messages of so many bytes.
+// acceptedLocked records that the broker has accepted this many bytes.
 func (p *Producer) acceptedLocked(size int64) {
 	p.bytes = max(p.bytes-size, 0)
 	wakeAll(&p.progress)

@@ -18,7 +18,7 @@ type Requester struct {
 	waiting map[string]chan *Message
 }
 
-// Requester makes a requester.
+// Requester creates a requester with its own session and temporary queue.
 func (c *Conn) Requester(ctx context.Context) (*Requester, error) {
 	s, err := c.Session(ctx, AutoAck)
 	if err != nil {
@@ -42,8 +42,8 @@ func (c *Conn) Requester(ctx context.Context) (*Requester, error) {
 	return r, nil
 }
 
-// Do sends a request and waits for the reply. It sets the request's ReplyTo and CorrelationID.
-// After a failover, replies that the old broker had are lost: give the context a deadline.
+// Do sends a request and waits for the reply. It sets the request's ReplyTo and CorrelationID. A
+// failover loses the replies that the old broker held, so give ctx a deadline.
 func (r *Requester) Do(ctx context.Context, to *Destination, request *Message, opts ...SendOption,
 ) (*Message, error) {
 	reply := make(chan *Message, 1)
@@ -73,7 +73,7 @@ func (r *Requester) Do(ctx context.Context, to *Destination, request *Message, o
 	}
 }
 
-// reply hands a reply to the one who waits for it; others came too late.
+// reply passes a reply to the Do that waits for it, and drops late ones.
 func (r *Requester) reply(_ context.Context, m *Message) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -90,8 +90,8 @@ func (r *Requester) Close(ctx context.Context) error {
 	return errors.Join(err, r.session.conn.DeleteTemp(ctx, r.replyTo))
 }
 
-// Reply sends the reply to a request where the request wants it, with the request's correlation id,
-// or its message id if it has none. The producer must be one without a destination.
+// Reply sends a reply to the request's ReplyTo, with the request's correlation id or, if it has
+// none, its message id. The producer must have no destination of its own.
 func (p *Producer) Reply(ctx context.Context, request, reply *Message, opts ...SendOption) error {
 	if request.ReplyTo == nil {
 		return fmt.Errorf("reply: message %s names no destination for replies", request.ID)

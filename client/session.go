@@ -11,25 +11,24 @@ import (
 	"hopwire/openwire"
 )
 
-// AckMode is when received messages count as consumed.
+// AckMode determines when received messages are acknowledged.
 type AckMode int
 
 // The modes of a session.
 const (
-	// AutoAck acknowledges each message when Receive returns it or its handler returned nil.
+	// AutoAck acknowledges each message when Receive returns it or its handler returns nil.
 	AutoAck AckMode = iota
-	// ClientAck acknowledges by Message.Ack everything that the session delivered so far.
+	// ClientAck makes Message.Ack acknowledge everything that the session has delivered so far.
 	ClientAck
-	// DupsOKAck is AutoAck that acknowledges several messages at once; after a failure more of them
-	// come again.
+	// DupsOKAck is like AutoAck but acknowledges in batches, so a failure causes more redeliveries.
 	DupsOKAck
-	// IndividualAck acknowledges by Message.Ack that message alone.
+	// IndividualAck makes Message.Ack acknowledge only that message.
 	IndividualAck
-	// Transacted sends and acknowledges by Commit, and takes both back by Rollback.
+	// Transacted makes sends and acknowledgements take effect at Commit. Rollback undoes both.
 	Transacted
 )
 
-// String is the name that ActiveMQ's command line uses.
+// String returns the name that ActiveMQ's command line uses.
 func (m AckMode) String() string {
 	names := [...]string{
 		"AUTO_ACKNOWLEDGE", "CLIENT_ACKNOWLEDGE", "DUPS_OK_ACKNOWLEDGE", "INDIVIDUAL_ACKNOWLEDGE",
@@ -41,24 +40,23 @@ func (m AckMode) String() string {
 	return names[m]
 }
 
-// Session is a series of sends and receives with one way of acknowledging. Its handlers run one at
-// a time.
+// Session groups producers and consumers that share an AckMode. Its handlers run one at a time.
 type Session struct {
-	conn *Conn
-	mode AckMode
-	info *openwire.SessionInfo
-	turn sync.Mutex // held while a handler runs
+	conn      *Conn
+	mode      AckMode
+	info      *openwire.SessionInfo
+	handlerMu sync.Mutex // held while a handler runs
 
 	// Guarded by conn.mu.
-	producers []*Producer
-	consumers []*Consumer
-	nextChild int64
-	tx        *transaction  // nil until something was sent or acknowledged
-	lost      int           // received in the transaction by consumers that the broker ended
-	handling  int           // handlers that have a message, of consumers that are gone, too
-	moved     chan struct{} // closed when a stale delivery was taken over; nil if nobody waits
-	quiet     chan struct{} // closed when a handler returns; nil if nobody waits
-	err       error         // why it is closed
+	producers   []*Producer
+	consumers   []*Consumer
+	nextChild   int64
+	tx          *transaction  // nil until something was sent or acknowledged
+	lost        int           // messages in the transaction whose consumer the broker has closed
+	handling    int           // running handlers, including those of closed consumers
+	resent      chan struct{} // closed when the broker resends a stale delivery; nil if nobody waits
+	handlerDone chan struct{} // closed when a handler returns; nil if nobody waits
+	err         error         // why it is closed
 }
 
 // Session opens a session.
@@ -84,14 +82,14 @@ func (c *Conn) Session(ctx context.Context, mode AckMode) (*Session, error) {
 	return s, nil
 }
 
-// Mode is how the session acknowledges.
+// Mode returns the session's AckMode.
 func (s *Session) Mode() AckMode { return s.mode }
 
-// Close closes the session's consumers and producers. An open transaction is rolled back. Close
-// waits for handlers that run, as long as the context allows; called by one of them it does nothing
-// and returns ErrOwnHandler.
+// Close closes the session's consumers and producers, and rolls back an open transaction. It waits
+// for running handlers until ctx ends. Called from one of these handlers, it does nothing and
+// returns ErrOwnHandler.
 func (s *Session) Close(ctx context.Context) error {
-	c, me := s.conn, goroutine()
+	c, me := s.conn, goroutineID()
 	c.mu.Lock()
 	if c.handlers[me] == s {
 		c.mu.Unlock()
@@ -102,15 +100,15 @@ func (s *Session) Close(ctx context.Context) error {
 		return nil
 	}
 	c.mu.Unlock()
-	err := s.hush(ctx)
+	err := s.stopConsumers(ctx)
 	c.mu.Lock()
 	producers := slices.Clone(s.producers)
 	consumers := slices.Clone(s.consumers)
 	open := s.tx != nil
 	c.mu.Unlock()
 	if open {
-		lost := s.abandon(ctx)
-		if _, gone := errors.AsType[*BrokerError](lost); !gone { // else it was rolled back before
+		lost := s.rollbackAtBroker(ctx)
+		if _, gone := errors.AsType[*BrokerError](lost); !gone { // otherwise it was already rolled back
 			err = errors.Join(err, lost)
 		}
 	}
@@ -128,7 +126,7 @@ func (s *Session) Close(ctx context.Context) error {
 	if s.err != nil {
 		return err
 	}
-	if tx := s.tx; tx != nil { // a send beside the closing began it
+	if tx := s.tx; tx != nil { // begun by a concurrent send
 		s.tx = nil
 		err = errors.Join(err, c.sendLocked(&openwire.TransactionInfo{
 			ConnectionID: c.id, TransactionID: tx.id, Type: openwire.TransactionRollback,
@@ -142,8 +140,8 @@ func (s *Session) Close(ctx context.Context) error {
 	return err
 }
 
-// hush ends receiving and waits for the handlers that run.
-func (s *Session) hush(ctx context.Context) error {
+// stopConsumers stops delivery and waits for the running handlers.
+func (s *Session) stopConsumers(ctx context.Context) error {
 	c := s.conn
 	for {
 		c.mu.Lock()
@@ -151,10 +149,10 @@ func (s *Session) hush(ctx context.Context) error {
 		for _, k := range s.consumers {
 			k.closeLocked()
 		}
-		if busy && s.quiet == nil {
-			s.quiet = make(chan struct{})
+		if busy && s.handlerDone == nil {
+			s.handlerDone = make(chan struct{})
 		}
-		quiet := s.quiet
+		quiet := s.handlerDone
 		c.mu.Unlock()
 		if !busy {
 			return nil
@@ -169,15 +167,15 @@ func (s *Session) hush(ctx context.Context) error {
 	}
 }
 
-// endLocked ends everything in the session without telling the broker.
+// endLocked ends everything in the session without notifying the broker.
 func (s *Session) endLocked(err error) {
 	if s.err != nil {
 		return
 	}
 	s.err = err
-	if s.moved != nil {
-		close(s.moved)
-		s.moved = nil
+	if s.resent != nil {
+		close(s.resent)
+		s.resent = nil
 	}
 	for _, k := range s.consumers {
 		k.endLocked(err)
@@ -187,9 +185,9 @@ func (s *Session) endLocked(err error) {
 	}
 }
 
-// interruptLocked makes everything that was dispatched stale.
+// interruptLocked handles the loss of the link.
 func (s *Session) interruptLocked() {
-	for _, k := range slices.Clone(s.consumers) { // a browser ends
+	for _, k := range slices.Clone(s.consumers) { // a browser removes itself
 		k.interruptLocked()
 	}
 	for _, p := range s.producers {
@@ -197,7 +195,7 @@ func (s *Session) interruptLocked() {
 	}
 }
 
-// deliveredLocked are all deliveries that the program has and that are not acknowledged.
+// deliveredLocked returns all deliveries that the program has not acknowledged.
 func (s *Session) deliveredLocked() []*delivery {
 	var all []*delivery
 	for _, k := range s.consumers {
@@ -206,9 +204,8 @@ func (s *Session) deliveredLocked() []*delivery {
 	return all
 }
 
-// Recover delivers again, after the delay of the redelivery policy, what the session delivered and
-// the program has not acknowledged. It is for ClientAck and IndividualAck; a transacted session
-// has Rollback.
+// Recover redelivers the session's unacknowledged messages, after the delay of the redelivery
+// policy. It is for ClientAck and IndividualAck; a transacted session uses Rollback.
 func (s *Session) Recover() error {
 	c := s.conn
 	c.mu.Lock()
@@ -222,7 +219,7 @@ func (s *Session) Recover() error {
 	return s.redeliverLocked(s.deliveredLocked())
 }
 
-// redeliverLocked puts deliveries back to the front of their consumers' queues.
+// redeliverLocked puts deliveries back at the front of their consumers' queues.
 func (s *Session) redeliverLocked(ds []*delivery) error {
 	var err error
 	for _, k := range s.consumers {

@@ -6,38 +6,38 @@ import (
 	"time"
 )
 
-// Prefetch is how many messages a broker may send ahead to a consumer that has not acknowledged
-// them, by kind of consumer. 0 is pull: each Receive asks the broker for one message.
+// Prefetch is how many unacknowledged messages a broker may send to a consumer, by kind of
+// consumer. With 0, each Receive pulls one message.
 type Prefetch struct {
-	Queue   int32 // 1000
-	Topic   int32 // 32767
-	Browser int32 // 500
-	Durable int32 // 100
+	Queue   int32 // default 1000
+	Topic   int32 // default 32767
+	Browser int32 // default 500
+	Durable int32 // default 100
 }
 
-// Redelivery is what happens with a message after a rollback, a Recover, or an error of a handler.
-// The client keeps the message and delivers it again after a delay; once it was redelivered Maximum
-// times, lost links included, the broker is told to take it to the dead letter queue.
+// Redelivery is the policy for a message after a rollback, a Recover or a handler's error. The
+// client keeps the message and delivers it again after a delay. After Maximum redeliveries,
+// including those caused by lost links, it asks the broker to dead-letter the message.
 type Redelivery struct {
-	Maximum     int           // redeliveries before the dead letter queue, 6; -1 is no limit
-	Initial     time.Duration // before the first redelivery, 1 s; 0 is at once
-	Delay       time.Duration // before the others; 0 is as Initial
-	MaxDelay    time.Duration // bound of exponential delays; 0 or less is none
-	Exponential bool          // each delay is the one before times Multiplier
-	Multiplier  float64       // 5
+	Maximum     int           // redeliveries before the dead letter queue; default 6, -1 is no limit
+	Initial     time.Duration // delay of the first redelivery; default 1 s, 0 is none
+	Delay       time.Duration // delay of later redeliveries; 0 means Initial
+	MaxDelay    time.Duration // limit of exponential delays; 0 or less is none
+	Exponential bool          // each delay is the previous one times Multiplier
+	Multiplier  float64       // default 5
 }
 
-// DefaultRedelivery is ActiveMQ's redelivery policy.
+// DefaultRedelivery returns ActiveMQ's default redelivery policy.
 func DefaultRedelivery() Redelivery {
 	return Redelivery{Maximum: 6, Initial: time.Second, Multiplier: 5}
 }
 
-// exceeds tells whether a message that was redelivered so often is given up.
+// exceeds reports whether a message with this many redeliveries is dead-lettered.
 func (r Redelivery) exceeds(counter int32) bool {
 	return r.Maximum >= 0 && int(counter) > r.Maximum
 }
 
-// delay is the time before the nth redelivery, n counts from 1.
+// delay returns the delay before redelivery number n, counted from 1.
 func (r Redelivery) delay(n int32) time.Duration {
 	steady := r.Delay
 	if steady <= 0 {
@@ -59,23 +59,23 @@ func (r Redelivery) delay(n int32) time.Duration {
 	return d
 }
 
-// State is what happened to a connection.
+// State is a change in the state of a connection.
 type State int
 
-// The states that a state handler hears of.
+// The states that are passed to the state handler.
 const (
 	Interrupted State = iota // lost, and being replaced
 	Resumed                  // replaced, with everything restored
-	Failed                   // lost for good
+	Failed                   // lost permanently
 )
 
-// String names the state.
+// String returns the name of the state.
 func (s State) String() string { return [...]string{"interrupted", "resumed", "failed"}[s] }
 
 // DialFunc opens a connection to a broker's host:port.
 type DialFunc func(ctx context.Context, addr string) (net.Conn, error)
 
-// settings are what URI options and Options say.
+// settings holds the values from the URI and the Options.
 type settings struct {
 	user, password string
 	clientID       string
@@ -101,15 +101,16 @@ func defaultSettings() settings {
 	}
 }
 
-// Option changes how Dial connects; it counts before an option of the same meaning in the URI.
+// Option configures Dial. It overrides an option of the same meaning in the URI.
 type Option func(*settings)
 
-// WithLogin gives the user name and password of the connection.
+// WithLogin sets the user name and password of the connection.
 func WithLogin(user, password string) Option {
 	return func(s *settings) { s.user, s.password = user, password }
 }
 
-// WithClientID gives the connection a client id; durable subscriptions need one. It must be unused.
+// WithClientID sets the client id, which durable subscriptions need. No other connection may be
+// using it.
 func WithClientID(id string) Option { return func(s *settings) { s.clientID = id } }
 
 // WithPrefetch replaces the default prefetch of consumers.
@@ -124,20 +125,21 @@ func WithCompression() Option { return func(s *settings) { s.compress = true } }
 // WithDialer replaces how TCP connections are opened, for TLS or a tunnel.
 func WithDialer(dial DialFunc) Option { return func(s *settings) { s.dial = dial } }
 
-// WithErrorHandler is told what the broker reports without having been asked (ConnectionError),
-// such as a failed send without confirmation, and why the connection failed for good.
+// WithErrorHandler sets the function that receives errors that no call returns: a broker's
+// ConnectionError, such as for a failed unconfirmed send, and the reason why the connection failed
+// permanently.
 func WithErrorHandler(handle func(error)) Option {
 	return func(s *settings) { s.onError = handle }
 }
 
-// WithStateHandler is told when the connection is interrupted, resumed or failed; the error is the
-// cause, nil for Resumed.
+// WithStateHandler sets the function that is called when the connection is interrupted, resumed or
+// failed. The error is the cause, and nil for Resumed.
 func WithStateHandler(handle func(State, error)) Option {
 	return func(s *settings) { s.onState = handle }
 }
 
-// WithRetryHandler is told why a try to connect failed, of each address, while failover goes on
-// trying: by Dial before it returns, later while the connection is interrupted.
+// WithRetryHandler sets the function that receives the error of each failed connection attempt, per
+// address, while failover keeps trying: during Dial, and later while the connection is interrupted.
 func WithRetryHandler(handle func(error)) Option {
 	return func(s *settings) { s.onRetry = handle }
 }

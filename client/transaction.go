@@ -9,18 +9,18 @@ import (
 	"hopwire/openwire"
 )
 
-// takeOverTime is how long Commit waits after a failover for the broker to send the transaction's
-// messages again.
-const takeOverTime = 2 * time.Second
+// resendTimeout is how long Commit waits after a failover for the broker to resend the
+// transaction's messages.
+const resendTimeout = 2 * time.Second
 
-// transaction is what a session has in progress.
+// transaction is a session's open transaction.
 type transaction struct {
 	id     *openwire.LocalTransactionId
 	log    []openwire.Command // BEGIN and the messages sent; kept with failover only
 	closed []*Producer        // producers of messages in log that were closed meanwhile
 }
 
-// replay is what a new link must be told of the transaction.
+// replay returns the commands that restore the transaction on a new link.
 func (t *transaction) replay() []openwire.Command {
 	var out []openwire.Command
 	for _, p := range t.closed {
@@ -35,14 +35,14 @@ func (t *transaction) replay() []openwire.Command {
 	return out
 }
 
-// noteLocked keeps a command for replay.
-func (s *Session) noteLocked(cmd openwire.Command) {
+// recordLocked keeps a command for replay.
+func (s *Session) recordLocked(cmd openwire.Command) {
 	if s.conn.target.failover != nil {
 		s.tx.log = append(s.tx.log, cmd)
 	}
 }
 
-// beginLocked makes sure that there is a transaction.
+// beginLocked begins a transaction unless one is open.
 func (s *Session) beginLocked() error {
 	if s.tx != nil {
 		return nil
@@ -57,21 +57,27 @@ func (s *Session) beginLocked() error {
 		return err
 	}
 	s.tx = tx
-	s.noteLocked(begin)
+	s.recordLocked(begin)
 	return nil
 }
 
-// Commit makes the broker accept what the session sent and take away what it received since the
-// last Commit or Rollback. ErrInDoubt: the answer was lost. ErrRolledBack: after a failover the
-// messages received did not all come again, the broker ended a consumer that had received some
-// as slow, or a send or acknowledgement failed there; nothing of the transaction holds.
-// ErrCommittedInPart: it holds, but for some of what was sent. Another error means that the broker
-// refused; the messages received are delivered again.
+// Commit commits the messages that the session has sent and received since the last Commit or
+// Rollback.
+//
+// ErrInDoubt means that the response was lost. ErrCommittedInPart means that the transaction is
+// committed without some of its sends.
+//
+// ErrRolledBack means that nothing was committed. That happens if the broker did not resend all
+// received messages after a failover, if it closed one of the transaction's consumers as slow, or
+// if a send or acknowledgement failed there.
+//
+// Any other error means that the broker refused the commit, and the received messages are delivered
+// again.
 func (s *Session) Commit(ctx context.Context) error {
 	if s.mode != Transacted {
 		return fmt.Errorf("commit: the session's mode is %v", s.mode)
 	}
-	if err := s.awaitTakeOver(ctx); err != nil {
+	if err := s.awaitResends(ctx); err != nil {
 		return err
 	}
 	c := s.conn
@@ -124,12 +130,12 @@ func (s *Session) commitLocked(ds []*delivery, results chan<- error) error {
 		if err := k.ackLocked(k.delivered, openwire.AckStandard, tx.id, nil); err != nil {
 			return err
 		}
-		k.takenLocked(k.delivered)
+		k.removeDeliveredLocked(k.delivered)
 	}
 	commit := &openwire.TransactionInfo{
 		ConnectionID: c.id, TransactionID: tx.id, Type: openwire.TransactionCommitOnePhase,
 	}
-	_, err := c.callLocked(commit, callDoubt, func(answer openwire.DataStructure, err error) {
+	_, err := c.callLocked(commit, callInDoubt, func(answer openwire.DataStructure, err error) {
 		if err == nil {
 			err = answerError(answer)
 		}
@@ -152,7 +158,7 @@ func (s *Session) commitLocked(ds []*delivery, results chan<- error) error {
 // finishLocked removes the consumers that were closed during the transaction.
 func (s *Session) finishLocked() {
 	for _, k := range append([]*Consumer(nil), s.consumers...) {
-		if err := k.settleLocked(); err != nil {
+		if err := k.removeIfIdleLocked(); err != nil {
 			s.conn.reportLocked(err)
 		}
 	}
@@ -168,27 +174,27 @@ func countStale(ds []*delivery, epoch int) int {
 	return n
 }
 
-// awaitTakeOver gives the broker time to dispatch again, after a failover, what the program already
-// holds.
-func (s *Session) awaitTakeOver(ctx context.Context) error {
-	timer := time.NewTimer(takeOverTime)
+// awaitResends gives the broker time, after a failover, to dispatch again the messages that the
+// program already holds.
+func (s *Session) awaitResends(ctx context.Context) error {
+	timer := time.NewTimer(resendTimeout)
 	defer timer.Stop()
 	for {
 		stale := 0
-		var moved chan struct{}
+		var resent chan struct{}
 		err := s.conn.withLink(ctx, func(*link) error {
 			stale = countStale(s.deliveredLocked(), s.conn.epoch)
-			if stale > 0 && s.moved == nil {
-				s.moved = make(chan struct{})
+			if stale > 0 && s.resent == nil {
+				s.resent = make(chan struct{})
 			}
-			moved = s.moved
+			resent = s.resent
 			return s.err
 		})
 		if err != nil || stale == 0 {
 			return err
 		}
 		select {
-		case <-moved:
+		case <-resent:
 		case <-timer.C:
 			return nil
 		case <-ctx.Done():
@@ -197,13 +203,13 @@ func (s *Session) awaitTakeOver(ctx context.Context) error {
 	}
 }
 
-// Rollback takes back what the session sent, and delivers again what it received since the last
-// Commit or Rollback, after the delay of the redelivery policy.
+// Rollback discards the messages that the session has sent since the last Commit or Rollback, and
+// redelivers those that it has received, after the delay of the redelivery policy.
 func (s *Session) Rollback(ctx context.Context) error {
 	if s.mode != Transacted {
 		return fmt.Errorf("rollback: the session's mode is %v", s.mode)
 	}
-	if err := s.abandon(ctx); err != nil {
+	if err := s.rollbackAtBroker(ctx); err != nil {
 		return err
 	}
 	s.conn.mu.Lock()
@@ -217,9 +223,9 @@ func (s *Session) Rollback(ctx context.Context) error {
 	return err
 }
 
-// abandon rolls back at the broker. Without a link there is nothing to do: the broker rolled back
-// when it lost the connection.
-func (s *Session) abandon(ctx context.Context) error {
+// rollbackAtBroker sends the rollback. Without a link there is nothing to do: the broker rolled
+// back when it lost the connection.
+func (s *Session) rollbackAtBroker(ctx context.Context) error {
 	c := s.conn
 	c.mu.Lock()
 	if s.err != nil {
@@ -235,7 +241,7 @@ func (s *Session) abandon(ctx context.Context) error {
 	results := make(chan error, 1)
 	_, err := c.callLocked(&openwire.TransactionInfo{
 		ConnectionID: c.id, TransactionID: tx.id, Type: openwire.TransactionRollback,
-	}, callNeedless, func(answer openwire.DataStructure, err error) {
+	}, callImplied, func(answer openwire.DataStructure, err error) {
 		if err == nil {
 			err = answerError(answer)
 		}

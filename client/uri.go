@@ -15,17 +15,17 @@ import (
 	"hopwire/openwire"
 )
 
-// endpoint is one broker's address and how to talk to it.
+// endpoint is one broker's address and connection options.
 type endpoint struct {
 	addr           string // host:port
 	hello          openwire.HelloOptions
 	version        int
 	connectTimeout time.Duration
 	keepAlive      bool // TCP keep-alive
-	monitor        bool // watch for silence
+	monitor        bool // run the inactivity monitor
 }
 
-// failover is how lost connections are replaced.
+// failover holds the options of a failover: URI.
 type failover struct {
 	initialDelay    time.Duration
 	maxDelay        time.Duration
@@ -35,19 +35,19 @@ type failover struct {
 	timeout         time.Duration // how long calls wait for a connection; 0 or less is no limit
 	multiplier      float64
 	exponential     bool
-	updates         bool // brokers may name others
-	redirects       bool // a broker may say where to connect
+	updates         bool // accept the addresses that brokers advertise
+	redirects       bool // follow a broker's request to reconnect elsewhere
 }
 
-// target is what a URI says.
+// target is a parsed URI.
 type target struct {
 	uri       string
 	endpoints []endpoint
-	failover  *failover // nil: one connection, and its loss is final
+	failover  *failover // nil if a lost connection is not replaced
 	settings  settings
 }
 
-// setter gives an option its value.
+// setter parses an option's value and stores it.
 type setter func(value string) error
 
 func parseURI(uri string) (*target, error) {
@@ -80,16 +80,16 @@ func (t *target) parseFailover(rest string) error {
 	}
 	f := t.failover
 	options := t.jmsOptions()
-	options["initialReconnectDelay"] = milliseconds(&f.initialDelay)
-	options["maxReconnectDelay"] = milliseconds(&f.maxDelay)
-	options["maxReconnectAttempts"] = number(&f.maxAttempts)
-	options["startupMaxReconnectAttempts"] = number(&f.startupAttempts)
-	options["randomize"] = truth(&f.randomize)
-	options["timeout"] = milliseconds(&f.timeout)
-	options["backOffMultiplier"] = decimal(&f.multiplier)
-	options["useExponentialBackOff"] = truth(&f.exponential)
-	options["updateURIsSupported"] = truth(&f.updates)
-	options["reconnectSupported"] = truth(&f.redirects)
+	options["initialReconnectDelay"] = setMillis(&f.initialDelay)
+	options["maxReconnectDelay"] = setMillis(&f.maxDelay)
+	options["maxReconnectAttempts"] = setInt(&f.maxAttempts)
+	options["startupMaxReconnectAttempts"] = setInt(&f.startupAttempts)
+	options["randomize"] = setBool(&f.randomize)
+	options["timeout"] = setMillis(&f.timeout)
+	options["backOffMultiplier"] = setFloat(&f.multiplier)
+	options["useExponentialBackOff"] = setBool(&f.exponential)
+	options["updateURIsSupported"] = setBool(&f.updates)
+	options["reconnectSupported"] = setBool(&f.redirects)
 	if err := apply(query, options); err != nil {
 		return err
 	}
@@ -121,21 +121,21 @@ func (t *target) parseTCP(uri string) error {
 	e.hello.Host = u.Host
 	options := t.jmsOptions()
 	h := &e.hello
-	options["wireFormat.tightEncodingEnabled"] = truth(&h.TightEncodingEnabled)
-	options["wireFormat.cacheEnabled"] = truth(&h.CacheEnabled)
-	options["wireFormat.cacheSize"] = number32(&h.CacheSize)
-	options["wireFormat.stackTraceEnabled"] = truth(&h.StackTraceEnabled)
-	options["wireFormat.tcpNoDelayEnabled"] = truth(&h.TCPNoDelayEnabled)
-	options["wireFormat.maxInactivityDuration"] = milliseconds(&h.MaxInactivityDuration)
-	options["wireFormat.maxInactivityDurationInitalDelay"] = milliseconds(
+	options["wireFormat.tightEncodingEnabled"] = setBool(&h.TightEncodingEnabled)
+	options["wireFormat.cacheEnabled"] = setBool(&h.CacheEnabled)
+	options["wireFormat.cacheSize"] = setInt32(&h.CacheSize)
+	options["wireFormat.stackTraceEnabled"] = setBool(&h.StackTraceEnabled)
+	options["wireFormat.tcpNoDelayEnabled"] = setBool(&h.TCPNoDelayEnabled)
+	options["wireFormat.maxInactivityDuration"] = setMillis(&h.MaxInactivityDuration)
+	options["wireFormat.maxInactivityDurationInitalDelay"] = setMillis(
 		&h.MaxInactivityDurationInitialDelay)
-	options["wireFormat.maxFrameSize"] = number64(&h.MaxFrameSize)
-	options["wireFormat.maxFrameSizeEnabled"] = truth(&h.MaxFrameSizeEnabled)
-	options["wireFormat.version"] = number(&e.version)
-	options["wireFormat.host"] = word(&h.Host)
-	options["connectionTimeout"] = milliseconds(&e.connectTimeout)
-	options["keepAlive"] = truth(&e.keepAlive)
-	options["useInactivityMonitor"] = truth(&e.monitor)
+	options["wireFormat.maxFrameSize"] = setInt64(&h.MaxFrameSize)
+	options["wireFormat.maxFrameSizeEnabled"] = setBool(&h.MaxFrameSizeEnabled)
+	options["wireFormat.version"] = setInt(&e.version)
+	options["wireFormat.host"] = setString(&h.Host)
+	options["connectionTimeout"] = setMillis(&e.connectTimeout)
+	options["keepAlive"] = setBool(&e.keepAlive)
+	options["useInactivityMonitor"] = setBool(&e.monitor)
 	if err := apply(u.Query, options); err != nil {
 		return err
 	}
@@ -149,41 +149,41 @@ func (t *target) parseTCP(uri string) error {
 	return nil
 }
 
-// jmsOptions are the options of the connection itself.
+// jmsOptions returns the options of the connection itself.
 func (t *target) jmsOptions() map[string]setter {
 	s := &t.settings
 	p, r := &s.prefetch, &s.redelivery
 	const prefetch, redelivery = "jms.prefetchPolicy.", "jms.redeliveryPolicy."
 	return map[string]setter{
-		"jms.userName":                    word(&s.user),
-		"jms.password":                    word(&s.password),
-		"jms.clientID":                    word(&s.clientID),
-		"jms.useAsyncSend":                truth(&s.asyncSend),
-		"jms.alwaysSyncSend":              truth(&s.alwaysSync),
-		"jms.useCompression":              truth(&s.compress),
-		"jms.dispatchAsync":               truth(&s.dispatchAsync),
-		"jms.exclusiveConsumer":           truth(&s.exclusive),
-		"jms.sendTimeout":                 milliseconds(&s.sendTimeout),
-		prefetch + "queuePrefetch":        number32(&p.Queue),
-		prefetch + "topicPrefetch":        number32(&p.Topic),
-		prefetch + "queueBrowserPrefetch": number32(&p.Browser),
-		prefetch + "durableTopicPrefetch": number32(&p.Durable),
+		"jms.userName":                    setString(&s.user),
+		"jms.password":                    setString(&s.password),
+		"jms.clientID":                    setString(&s.clientID),
+		"jms.useAsyncSend":                setBool(&s.asyncSend),
+		"jms.alwaysSyncSend":              setBool(&s.alwaysSync),
+		"jms.useCompression":              setBool(&s.compress),
+		"jms.dispatchAsync":               setBool(&s.dispatchAsync),
+		"jms.exclusiveConsumer":           setBool(&s.exclusive),
+		"jms.sendTimeout":                 setMillis(&s.sendTimeout),
+		prefetch + "queuePrefetch":        setInt32(&p.Queue),
+		prefetch + "topicPrefetch":        setInt32(&p.Topic),
+		prefetch + "queueBrowserPrefetch": setInt32(&p.Browser),
+		prefetch + "durableTopicPrefetch": setInt32(&p.Durable),
 		prefetch + "all": func(value string) error {
 			var all int32
-			err := number32(&all)(value)
+			err := setInt32(&all)(value)
 			*p = Prefetch{all, all, all, all}
 			return err
 		},
-		redelivery + "maximumRedeliveries":    number(&r.Maximum),
-		redelivery + "initialRedeliveryDelay": milliseconds(&r.Initial),
-		redelivery + "redeliveryDelay":        milliseconds(&r.Delay),
-		redelivery + "maximumRedeliveryDelay": milliseconds(&r.MaxDelay),
-		redelivery + "useExponentialBackOff":  truth(&r.Exponential),
-		redelivery + "backOffMultiplier":      decimal(&r.Multiplier),
+		redelivery + "maximumRedeliveries":    setInt(&r.Maximum),
+		redelivery + "initialRedeliveryDelay": setMillis(&r.Initial),
+		redelivery + "redeliveryDelay":        setMillis(&r.Delay),
+		redelivery + "maximumRedeliveryDelay": setMillis(&r.MaxDelay),
+		redelivery + "useExponentialBackOff":  setBool(&r.Exponential),
+		redelivery + "backOffMultiplier":      setFloat(&r.Multiplier),
 	}
 }
 
-// apply sets the options of a query; one that is not known is an error.
+// apply sets the options of a query. An unknown option is an error.
 func apply(query string, options map[string]setter) error {
 	given, err := address.Options(query)
 	if err != nil {
@@ -192,7 +192,8 @@ func apply(query string, options map[string]setter) error {
 	for _, o := range given {
 		set, ok := options[o.Name]
 		if !ok {
-			return fmt.Errorf("unknown option %s; known options are %s", o.Name, alike(o.Name, options))
+			return fmt.Errorf("unknown option %s; known options are %s", o.Name, similarOptions(o.Name,
+				options))
 		}
 		if err := set(o.Value); err != nil {
 			return fmt.Errorf("option %s: %w", o.Name, err)
@@ -201,8 +202,9 @@ func apply(query string, options map[string]setter) error {
 	return nil
 }
 
-// alike lists the known options that share the most of a name's dotted prefix.
-func alike(key string, options map[string]setter) string {
+// similarOptions lists the known options with the same dotted prefix as key, or else the general
+// ones.
+func similarOptions(key string, options map[string]setter) string {
 	prefix := key[:strings.LastIndexByte(key, '.')+1]
 	var same, plain []string
 	for name := range options {
@@ -221,11 +223,11 @@ func alike(key string, options map[string]setter) string {
 	return strings.Join(same, ", ")
 }
 
-func word(to *string) setter {
+func setString(to *string) setter {
 	return func(value string) error { *to = value; return nil }
 }
 
-func truth(to *bool) setter {
+func setBool(to *bool) setter {
 	return func(value string) error {
 		b, err := strconv.ParseBool(strings.ToLower(value))
 		if err != nil {
@@ -236,8 +238,8 @@ func truth(to *bool) setter {
 	}
 }
 
-// whole reads a whole number of so many bits.
-func whole(value string, bits int) (int64, error) {
+// parseInt parses an integer of the given size.
+func parseInt(value string, bits int) (int64, error) {
 	n, err := strconv.ParseInt(value, 10, bits)
 	if err != nil {
 		return 0, fmt.Errorf("%q is not a whole number of %d bits", value, bits)
@@ -245,27 +247,27 @@ func whole(value string, bits int) (int64, error) {
 	return n, nil
 }
 
-func number(to *int) setter {
+func setInt(to *int) setter {
 	return func(value string) error {
-		n, err := whole(value, strconv.IntSize)
+		n, err := parseInt(value, strconv.IntSize)
 		*to = int(n)
 		return err
 	}
 }
 
-func number32(to *int32) setter {
+func setInt32(to *int32) setter {
 	return func(value string) error {
-		n, err := whole(value, 32)
+		n, err := parseInt(value, 32)
 		*to = int32(n)
 		return err
 	}
 }
 
-func number64(to *int64) setter {
-	return func(value string) (err error) { *to, err = whole(value, 64); return err }
+func setInt64(to *int64) setter {
+	return func(value string) (err error) { *to, err = parseInt(value, 64); return err }
 }
 
-func decimal(to *float64) setter {
+func setFloat(to *float64) setter {
 	return func(value string) error {
 		f, err := strconv.ParseFloat(value, 64)
 		if err != nil {
@@ -276,7 +278,7 @@ func decimal(to *float64) setter {
 	}
 }
 
-func milliseconds(to *time.Duration) setter {
+func setMillis(to *time.Duration) setter {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 64)
 		switch {
