@@ -263,7 +263,7 @@ func (x *Message) decode(d *Decoder) {
 	x.OriginalDestination = d.cachedDestination()
 	x.MessageID = d.nestedMessageId()
 	x.OriginalTransactionID = d.cachedTransactionId()
-	x.GroupID = d.name(&empty, EmptyMessageGroupID)
+	x.GroupID = d.internedString(&empty, EmptyMessageGroupID)
 	x.GroupSequence = d.int32()
 	x.CorrelationID = d.string(&empty, EmptyMessageCorrelationID)
 	x.Persistent = d.flag()
@@ -271,7 +271,7 @@ func (x *Message) decode(d *Decoder) {
 	x.Priority = int8(d.byte())
 	x.ReplyTo = d.nestedDestination()
 	x.Timestamp = d.int64()
-	x.JMSType = d.name(&empty, EmptyMessageJMSType)
+	x.JMSType = d.internedString(&empty, EmptyMessageJMSType)
 	x.Content = d.payload()
 	x.MarshalledProperties = d.payload()
 	x.DataStructure = d.nestedAny()
@@ -280,7 +280,7 @@ func (x *Message) decode(d *Decoder) {
 	x.RedeliveryCounter = d.int32()
 	x.BrokerPath = d.arrayBrokerId()
 	x.Arrival = d.int64()
-	x.UserID = d.name(&empty, EmptyMessageUserID)
+	x.UserID = d.internedString(&empty, EmptyMessageUserID)
 	x.ReceivedByDFBridge = d.flag()
 	if d.version >= 2 {
 		x.Droppable = d.flag()
@@ -434,7 +434,7 @@ func (x *BrokerSubscriptionInfo) decode(d *Decoder) {
 
 func (x *Destination) decode(d *Decoder) {
 	var empty EmptyStrings
-	x.PhysicalName = d.name(&empty, EmptyDestinationPhysicalName)
+	x.PhysicalName = d.internedString(&empty, EmptyDestinationPhysicalName)
 	x.Empty = empty
 }
 
@@ -462,20 +462,20 @@ func (x *XATransactionId) decode(d *Decoder) {
 
 func (x *ConnectionId) decode(d *Decoder) {
 	var empty EmptyStrings
-	x.Value = d.name(&empty, EmptyConnectionIdValue)
+	x.Value = d.internedString(&empty, EmptyConnectionIdValue)
 	x.Empty = empty
 }
 
 func (x *SessionId) decode(d *Decoder) {
 	var empty EmptyStrings
-	x.ConnectionID = d.name(&empty, EmptySessionIdConnectionID)
+	x.ConnectionID = d.internedString(&empty, EmptySessionIdConnectionID)
 	x.Value = d.int64()
 	x.Empty = empty
 }
 
 func (x *ConsumerId) decode(d *Decoder) {
 	var empty EmptyStrings
-	x.ConnectionID = d.name(&empty, EmptyConsumerIdConnectionID)
+	x.ConnectionID = d.internedString(&empty, EmptyConsumerIdConnectionID)
 	x.SessionID = d.int64()
 	x.Value = d.int64()
 	x.Empty = empty
@@ -483,7 +483,7 @@ func (x *ConsumerId) decode(d *Decoder) {
 
 func (x *ProducerId) decode(d *Decoder) {
 	var empty EmptyStrings
-	x.ConnectionID = d.name(&empty, EmptyProducerIdConnectionID)
+	x.ConnectionID = d.internedString(&empty, EmptyProducerIdConnectionID)
 	x.Value = d.int64()
 	x.SessionID = d.int64()
 	x.Empty = empty
@@ -491,6 +491,6 @@ func (x *ProducerId) decode(d *Decoder) {
 
 func (x *BrokerId) decode(d *Decoder) {
 	var empty EmptyStrings
-	x.Value = d.name(&empty, EmptyBrokerIdValue)
+	x.Value = d.internedString(&empty, EmptyBrokerIdValue)
 	x.Empty = empty
 }

@@ -20,15 +20,15 @@ type Decoder struct {
 	bits  []byte // boolean stream, tight only
 	bit   int
 	depth int
-	alias bool // payloads of the frame itself need not be copied
+	alias bool // top-level payloads may alias the frame
 	err   error
 
-	table     []DataStructure // object cache; nil is a slot never filled
+	table     []DataStructure // the object cache; nil is an unused slot
 	tableSize int
 	known     known
 	strings   stringTable
 	paths     pathTable
-	spare     [2]*MessageId // of the caller's scratch structure, to fill again
+	spare     [2]*MessageId // the ids of the caller's scratch structure, for reuse
 }
 
 // NewDecoder returns a decoder with an empty object cache.
@@ -41,8 +41,8 @@ func NewDecoder(f Format) *Decoder {
 	return d
 }
 
-// Decode decodes one frame without its size prefix. The result does not alias frame. Every error
-// is a *ProtocolError and final: the object cache may be out of step.
+// Decode decodes one frame without its size prefix. The result does not alias frame. Every error is
+// a *ProtocolError and ends the connection, because the object cache may be out of step.
 func (d *Decoder) Decode(frame []byte) (DataStructure, error) {
 	if len(frame) == 0 {
 		return nil, &ProtocolError{Reason: "empty frame"}
@@ -59,10 +59,10 @@ func (d *Decoder) Decode(frame []byte) (DataStructure, error) {
 	return s, nil
 }
 
-// DecodeMessage decodes a frame of a message type into a structure that its caller owns and uses
-// again. Content and MarshalledProperties alias frame; into.MessageID is filled again where it
-// was not nil. Nothing is allocated when the ids, destinations and repeated strings were seen
-// before. After an error into holds nothing of use.
+// DecodeMessage decodes a message frame into a structure that the caller reuses. Content and
+// MarshalledProperties alias frame, and a non-nil into.MessageID is overwritten in place. Nothing
+// is allocated if the ids, destinations and repeated strings were seen before. After an error, the
+// content of into is undefined.
 func (d *Decoder) DecodeMessage(frame []byte, into *Message) error {
 	if len(frame) == 0 || !isMessage(frame[0]) {
 		return &ProtocolError{Reason: "frame is not a message"}
@@ -76,9 +76,9 @@ func (d *Decoder) DecodeMessage(frame []byte, into *Message) error {
 	return d.end()
 }
 
-// DecodeHead decodes what comes before the body of a message frame of which only the beginning is
-// there: command id, ids, destinations, transaction. It reports false when the frame is no message.
-// After it, an object cache may be out of step: only a decoder without one can go on.
+// DecodeHead decodes the fields before the body from the beginning of a truncated message frame:
+// command id, ids, destinations and transaction. It returns false if the frame is not a message.
+// Afterwards the object cache may be out of step, so only a decoder without one can continue.
 func (d *Decoder) DecodeHead(begin []byte, into *Message) bool {
 	if len(begin) == 0 || !isMessage(begin[0]) {
 		return false
@@ -87,12 +87,12 @@ func (d *Decoder) DecodeHead(begin []byte, into *Message) bool {
 	d.begin(begin)
 	into.Type = begin[0]
 	into.decode(d)
-	_ = d.end() // it ends too early, of course
+	_ = d.end() // the frame is known to be truncated
 	return true
 }
 
-// DecodeAck decodes a MessageAck frame into a structure that its caller owns and uses again, as
-// DecodeMessage does: FirstMessageID and LastMessageID are filled again.
+// DecodeAck decodes a MessageAck frame into a structure that the caller reuses, like DecodeMessage.
+// FirstMessageID and LastMessageID are overwritten in place.
 func (d *Decoder) DecodeAck(frame []byte, into *MessageAck) error {
 	if len(frame) == 0 || frame[0] != TypeMessageAck {
 		return &ProtocolError{Reason: "frame is not a MessageAck"}
@@ -113,7 +113,7 @@ func (d *Decoder) begin(frame []byte) {
 	case since > d.version:
 		d.fail("the type needs version %d, agreed is %d", since, d.version)
 	default:
-		d.bitsOfFrame()
+		d.readFlags()
 	}
 }
 
@@ -129,7 +129,7 @@ func (d *Decoder) end() error {
 	return err
 }
 
-// fail keeps the first error and makes all that is read after it fail at once.
+// fail records the first error, and makes all later reads fail at once.
 func (d *Decoder) fail(format string, args ...any) {
 	if d.err == nil {
 		d.err = &ProtocolError{d.buf[0], d.pos, fmt.Sprintf(format, args...)}
@@ -139,8 +139,8 @@ func (d *Decoder) fail(format string, args ...any) {
 
 func (d *Decoder) short() { d.fail("frame ends too early") }
 
-// bitsOfFrame reads the boolean stream in front of the data.
-func (d *Decoder) bitsOfFrame() {
+// readFlags reads the boolean stream that precedes the data in the tight encoding.
+func (d *Decoder) readFlags() {
 	if !d.tight {
 		return
 	}
@@ -230,7 +230,8 @@ func (d *Decoder) int64() int64 {
 	return 0
 }
 
-// take returns the next n bytes of the frame itself; n may be a lie of the peer.
+// take returns the next n bytes of the frame, without copying. n comes from the peer and is
+// checked.
 func (d *Decoder) take(n int) []byte {
 	p := d.pos
 	if n < 0 || n > len(d.buf)-p {
@@ -243,7 +244,7 @@ func (d *Decoder) take(n int) []byte {
 
 func (d *Decoder) raw(into []byte) { copy(into, d.take(len(into))) }
 
-// bytes reads a nullable byte array; the empty one is not nil.
+// bytes reads a nullable byte array. An empty array is not nil.
 func (d *Decoder) bytes() []byte {
 	if !d.flag() {
 		return nil
@@ -254,7 +255,7 @@ func (d *Decoder) bytes() []byte {
 	return out
 }
 
-// payload is bytes, but of a message decoded into scratch memory it aliases the frame.
+// payload is like bytes, but aliases the frame during DecodeMessage.
 func (d *Decoder) payload() []byte {
 	if !d.alias || d.depth > 0 {
 		return d.bytes()
@@ -265,7 +266,7 @@ func (d *Decoder) payload() []byte {
 	return d.take(int(d.int32()))
 }
 
-// rawString reads a string's bytes; ascii means that they are Latin-1, not modified UTF-8.
+// rawString reads a string's bytes. ascii means that they are Latin-1, not modified UTF-8.
 func (d *Decoder) rawString() (raw []byte, ascii bool) {
 	ascii = d.tight && d.flag()
 	n := int(d.uint16())
@@ -297,7 +298,7 @@ func latin1(raw []byte) string {
 	return string(runes)
 }
 
-// string reads a nullable string and notes in empty that it is "" and not null.
+// string reads a nullable string. If it is "" rather than null, it sets bit in empty.
 func (d *Decoder) string(empty *EmptyStrings, bit EmptyStrings) string {
 	if !d.flag() {
 		return ""
@@ -310,8 +311,8 @@ func (d *Decoder) string(empty *EmptyStrings, bit EmptyStrings) string {
 	return d.text(raw, ascii)
 }
 
-// name is string for values that repeat: the same bytes give the same string again.
-func (d *Decoder) name(empty *EmptyStrings, bit EmptyStrings) string {
+// internedString is like string, for values that repeat: equal bytes return the same string.
+func (d *Decoder) internedString(empty *EmptyStrings, bit EmptyStrings) string {
 	if !d.flag() {
 		return ""
 	}

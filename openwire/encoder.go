@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxDepth       = 32    // structures inside structures, both directions
+	maxDepth       = 32    // of nested structures, for encoding and decoding
 	maxLooseString = 65535 // encoded bytes
 	maxTightString = 32766
 	frameHead      = 5 // size prefix and type byte
@@ -24,8 +24,8 @@ type Encoder struct {
 	limit   int64
 
 	buf   []byte // the caller's slice while Append runs
-	apart int    // byte fields from this length on are not copied; 0 is none
-	cuts  []Cut  // those of the frame
+	apart int    // byte fields of at least this length are not copied; 0 copies all
+	cuts  []Cut  // the fields that were not copied
 	bits  []byte // boolean stream of the frame, tight only
 	nbit  int
 	depth int
@@ -33,8 +33,8 @@ type Encoder struct {
 	err   error
 	sent  sendCache
 
-	// guess is the length of the boolean stream that a frame of this type had last time: where
-	// it is right the data need not move.
+	// guess is the length of the boolean stream in the last frame of each type. If it is right again,
+	// the data does not have to be moved.
 	guess [256]uint16
 }
 
@@ -46,9 +46,9 @@ func NewEncoder(f Format) *Encoder {
 	return e
 }
 
-// Append appends one whole frame with its 4-byte size. On error dst comes back unchanged and the
-// object cache is as before, so the connection stays usable: an *EncodeError, or a
-// *FrameTooBigError when the frame is over the format's MaxFrameSize.
+// Append appends one frame with its 4-byte size. On error, dst and the object cache are unchanged,
+// so the connection stays usable. The error is an *EncodeError, or a *FrameTooBigError if the frame
+// exceeds the format's MaxFrameSize.
 func (e *Encoder) Append(dst []byte, x DataStructure) ([]byte, error) {
 	s, ok := x.(structure)
 	if !ok || s.isNil() {
@@ -72,14 +72,14 @@ func (e *Encoder) Append(dst []byte, x DataStructure) ([]byte, error) {
 	return buf, nil
 }
 
-// Cut is a byte field that belongs into a frame at a place and was not copied there.
+// Cut is a byte field that AppendApart left out of a frame.
 type Cut struct {
-	At    int // in the slice that AppendApart gave, ascending: so much of it comes before
+	At    int // its offset in the slice that AppendApart returned; ascending
 	Bytes []byte
 }
 
-// AppendApart is Append, but byte fields of length from and more are left out: the frame is what
-// was appended with the cuts put in.
+// AppendApart is like Append, but does not copy byte fields of length from or more. The complete
+// frame is the appended bytes with each Cut inserted at its offset.
 func (e *Encoder) AppendApart(dst []byte, x DataStructure, from int) ([]byte, []Cut, error) {
 	e.apart = max(from, 1)
 	dst, err := e.Append(dst, x)
@@ -99,14 +99,14 @@ func (e *Encoder) begin(dst []byte, t byte) {
 	e.buf = dst
 	e.buf = append(e.buf, 0, 0, 0, 0, t)
 	if e.tight {
-		for n := bitsHead(int(e.guess[t])); n > 0; n-- {
+		for n := flagsSize(int(e.guess[t])); n > 0; n-- {
 			e.buf = append(e.buf, 0)
 		}
 	}
 }
 
-// bitsHead is the number of bytes of a boolean stream of n bytes with its length.
-func bitsHead(n int) int {
+// flagsSize returns the size of a boolean stream of n bytes, including its length prefix.
+func flagsSize(n int) int {
 	switch {
 	case n < 64:
 		return n + 1
@@ -116,7 +116,7 @@ func bitsHead(n int) int {
 	return n + 3
 }
 
-// finish puts the boolean stream before the data and the size before all.
+// finish writes the boolean stream and the size in front of the data.
 func (e *Encoder) finish(start int) {
 	if e.tight {
 		if len(e.bits) > math.MaxInt16 {
@@ -142,7 +142,7 @@ func (e *Encoder) finish(start int) {
 
 func (e *Encoder) placeBits(at int) {
 	n := len(e.bits)
-	have, need := bitsHead(int(e.guess[e.typ])), bitsHead(n)
+	have, need := flagsSize(int(e.guess[e.typ])), flagsSize(n)
 	if have != need {
 		end := len(e.buf)
 		for i := have; i < need; i++ {
@@ -174,7 +174,7 @@ func (e *Encoder) fail(format string, args ...any) {
 	}
 }
 
-// check refuses types that the agreed version does not have.
+// check refuses a type that the negotiated version does not have.
 func (e *Encoder) check(t byte) {
 	switch since := int(typeSince[t]); {
 	case since == 0:
@@ -235,7 +235,7 @@ func (e *Encoder) int64(v int64) {
 	}
 }
 
-// string writes a nullable string; "" is null unless present.
+// string writes a nullable string. "" is written as null unless present is set.
 func (e *Encoder) string(s string, present bool) {
 	if s == "" && !present {
 		e.flag(false)
@@ -280,7 +280,7 @@ func (e *Encoder) bytes(b []byte) {
 	}
 }
 
-// open writes what precedes the fields of a nested structure; its caller lowers depth after.
+// open writes the header of a nested structure. The caller decrements depth after the fields.
 func (e *Encoder) open(t byte) bool {
 	e.flag(true)
 	if e.depth >= maxDepth {
@@ -296,7 +296,7 @@ func (e *Encoder) open(t byte) bool {
 	return true
 }
 
-// count writes the head of an array; false when there is nothing more to write.
+// count writes the header of an array, and reports whether the elements should follow.
 func (e *Encoder) count(n int, null bool) bool {
 	e.flag(!null)
 	if null {
@@ -340,7 +340,7 @@ func (e *Encoder) require(ok bool, t byte, kind string) {
 	}
 }
 
-// checkKind refuses a Type that does not belong to its struct.
+// checkKind refuses a Type field that does not match its struct.
 func (e *Encoder) checkKind(s structure) {
 	switch x := s.(type) {
 	case *Message:

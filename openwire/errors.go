@@ -2,11 +2,11 @@ package openwire
 
 import "fmt"
 
-// ProtocolError says what a peer sent wrong. The connection cannot go on after it, as its object
-// cache may be out of step.
+// ProtocolError describes malformed data from a peer. The connection cannot continue, because its
+// object cache may be out of step.
 type ProtocolError struct {
-	Type   byte   // type id of the frame, 0 when not known
-	Offset int    // byte of the frame, size prefix not counted
+	Type   byte   // type id of the frame; 0 if unknown
+	Offset int    // in the frame, not counting the size prefix
 	Reason string // one clause
 }
 
@@ -30,14 +30,14 @@ func (e *EncodeError) Error() string {
 	return fmt.Sprintf("OpenWire %s cannot be sent: %s", typeNames[e.Type], e.Reason)
 }
 
-// FrameTooBigError is a frame above the limit, read or to be sent. Sizes are in bytes without the
-// size prefix.
+// FrameTooBigError reports a received or outgoing frame that exceeds the limit. Sizes are in bytes,
+// without the size prefix.
 type FrameTooBigError struct {
 	Size, Limit int64
 	Sending     bool // refused before it was sent; the connection stays usable
 }
 
-// Error gives both sizes in one line, and the option to raise when reading.
+// Error names both sizes and, for a received frame, the option to raise.
 func (e *FrameTooBigError) Error() string {
 	if e.Sending {
 		return fmt.Sprintf("OpenWire frame of %d bytes is over the agreed maxFrameSize of %d",
@@ -47,13 +47,13 @@ func (e *FrameTooBigError) Error() string {
 		"raise its wireFormat.maxFrameSize to accept such frames", e.Size, e.Limit)
 }
 
-// StrangerError is a peer that speaks another protocol on an OpenWire port.
+// StrangerError reports a peer that speaks another protocol than OpenWire.
 type StrangerError struct {
-	Protocol string // "HTTP", "TLS", "STOMP", "AMQP" or "MQTT"; "" when it is some other text
-	Text     string // how that text begins
+	Protocol string // "HTTP", "TLS", "STOMP", "AMQP" or "MQTT"; "" for other text
+	Text     string // the beginning of that other text
 }
 
-// Error is "HTTP on the OpenWire port" or "TLS on a plain port".
+// Error describes an accepted connection, as in "HTTP on the OpenWire port".
 func (e *StrangerError) Error() string {
 	switch e.Protocol {
 	case "TLS":
@@ -64,7 +64,7 @@ func (e *StrangerError) Error() string {
 	return e.Protocol + " on the OpenWire port"
 }
 
-// Answer tells the same of a peer that was dialled: the port is the wrong one.
+// Answer describes the same for a peer that was dialled, where it means a wrong port.
 func (e *StrangerError) Answer() string {
 	switch e.Protocol {
 	case "TLS":

@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// Format is what two hellos agree on; both directions use it after the hellos.
+// Format is the wire format that two hellos negotiate. Both directions use it after the hellos.
 type Format struct {
 	Version      int           // 1..MaxVersion
 	Tight        bool          // tight encoding, else loose
 	Cache        bool          // object cache
-	CacheSize    int           // slots of the object cache; 0 = 16383
+	CacheSize    int           // slots of the object cache; 0 means 16383
 	StackTrace   bool          // throwables carry stack and cause
-	MaxFrameSize int64         // bytes of a frame without its size prefix; 0 = none agreed
+	MaxFrameSize int64         // in bytes, without the size prefix; 0 is no limit
 	TCPNoDelay   bool          // both sides ask for TCP_NODELAY
-	Inactivity   time.Duration // silence that ends the connection; 0 = no monitor
+	Inactivity   time.Duration // silence that ends the connection; 0 disables the monitor
 	InitialDelay time.Duration // before the first check for silence
 }
 
-// Negotiate finds what both hellos allow: the lower version, cache size, frame limit and
-// durations, and only what both enable. It fails with one line when the peer's version is 0 or
-// less, an option has a wrong type, or both want frames without size.
+// Negotiate returns the format that both hellos allow: the lower version, cache size, frame limit
+// and durations, and only the features that both enable. It fails if the peer's version is 0 or
+// less, an option has the wrong type, or both sides ask for frames without a size prefix.
 func Negotiate(local, peer *WireFormatInfo) (Format, error) {
 	if peer.Version < 1 {
 		return Format{}, helloError(fmt.Sprintf(
@@ -56,8 +56,8 @@ func Negotiate(local, peer *WireFormatInfo) (Format, error) {
 	}, nil
 }
 
-// RequireVersion is the check of a connector's wireFormat.minmumWireFormatVersion against the
-// version that the peer announced; minimum 0 allows all.
+// RequireVersion checks the peer's version against a connector's wireFormat.minmumWireFormatVersion
+// (ActiveMQ's spelling). A minimum of 0 allows all.
 func RequireVersion(peer *WireFormatInfo, minimum int) error {
 	if int(peer.Version) >= minimum {
 		return nil
@@ -66,7 +66,7 @@ func RequireVersion(peer *WireFormatInfo, minimum int) error {
 		"lower wireFormat.minmumWireFormatVersion to allow it", peer.Version, minimum))
 }
 
-// agreedCacheSize is the lower of the two; either side's 0, or absence, means 16383 for both.
+// agreedCacheSize returns the lower size. If either side sends 0 or none, both use 16383.
 func agreedCacheSize(a, b int32) int {
 	if a <= 0 || b <= 0 {
 		return defaultCacheSize

@@ -10,72 +10,76 @@ import (
 )
 
 const (
-	// LargeFrame is the size in bytes above which a frame gets memory of its own.
+	// LargeFrame is the size in bytes above which a frame gets its own memory.
 	LargeFrame = 32 << 10
 
-	smallBuffer = 4 << 10
-	largeBuffer = 64 << 10 // holds any frame that is not large
-	largeStep   = 1 << 20  // first piece of a large frame's memory, at most; its size may be a lie
-	largeGrowth = 4        // by which it grows when it is full: what it outgrew is garbage
-	calmReads   = 64       // reads that leave the buffer nearly empty before it shrinks
+	smallBuffer      = 4 << 10
+	largeBuffer      = 64 << 10 // holds any frame that is not large
+	largeStep        = 1 << 20  // at most this is allocated at first: the size may be false
+	largeGrowth      = 4        // factor by which a large frame's memory grows
+	shrinkAfterReads = 64       // nearly empty reads after which the buffer shrinks
 )
 
-// FrameReader cuts a byte stream into frames. Its buffer grows from 4 to 64 KiB with the traffic
+// FrameReader splits a byte stream into frames. Its buffer grows from 4 to 64 KiB with the traffic,
 // and shrinks again.
 type FrameReader struct {
-	r     io.Reader
-	limit int64
-	room  FrameRoom // may be nil
-	open  bool      // the hello is done
-	begun bool      // a frame was returned
+	r         io.Reader
+	limit     int64
+	room      FrameRoom // may be nil
+	helloDone bool      // the hello is done
+	begun     bool      // a frame was returned
 
 	buf        []byte
 	start, end int    // unread bytes of buf
-	large      []byte // a large frame so far
-	largeSize  int    // its whole size; 0 when none is on the way
+	large      []byte // the part of a large frame that has been read
+	largeSize  int    // its full size; 0 if no large frame is being read
 	frames     [][]byte
-	calm       int
-	err        error // of the last read, after its data is used up
+	quietReads int
+	err        error // of the last read; returned once its data is used up
 }
 
-// NewFrameReader returns a reader that is before the hello: it returns one frame a batch, refuses
-// frames above HelloLimit, and recognises peers that speak another protocol.
+// NewFrameReader returns a reader that expects the hello. Until SetLimit is called, it returns one
+// frame per batch, refuses frames above HelloLimit, and recognizes peers that speak another
+// protocol.
 func NewFrameReader(r io.Reader) *FrameReader {
 	return &FrameReader{r: r, limit: HelloLimit, buf: make([]byte, smallBuffer)}
 }
 
-// SetLimit ends the time before the hello: frames up to limit bytes, size prefix not counted, are
-// read from here on; 0 or less is no limit but that of the 4-byte size.
+// SetLimit ends the hello phase, and sets the largest frame size in bytes, without the size prefix.
+// With 0 or less, only the 4-byte size limits a frame.
 func (f *FrameReader) SetLimit(limit int64) {
 	if limit <= 0 || limit > math.MaxInt32 {
 		limit = math.MaxInt32
 	}
-	f.limit, f.open = limit, true
+	f.limit, f.helloDone = limit, true
 }
 
-// FrameRoom bounds the memory that large frames take while they are read.
+// FrameRoom limits the memory that large frames take while they are read.
 type FrameRoom interface {
-	// Take is asked for n more bytes before the memory of a large frame, which is of size bytes in
-	// all, is made or grows. It may wait. An error ends the reading.
+	// Take is called before n more bytes are allocated for a large frame whose full size is size. It
+	// may block. An error ends the reading.
 	Take(n, size int) error
-	// Came tells that n bytes of the frame were read.
+	// Came reports that n more bytes of the frame were read.
 	Came(n int)
 }
 
-// SetRoom has the reader ask for the memory of frames above LargeFrame. What it was given is the
-// memory of the first frame of the next batch, and belongs to who takes that, or to nobody any more
-// after an error. A large frame that came by one read of 64 KiB with others is not asked for.
+// SetRoom makes the reader ask r before it allocates memory for a frame above LargeFrame. The
+// granted memory is that of the first frame of the next batch, and passes to the caller with that
+// frame. After an error it is unused. A large frame that arrives complete within one read of 64 KiB
+// is not asked for.
 func (f *FrameReader) SetRoom(r FrameRoom) { f.room = r }
 
-// ReadBatch waits for a frame and returns it with all others that the same read of the stream
-// completed, without their size prefixes. They are valid until the next call; frames longer than
-// LargeFrame have their own memory, which the caller may keep. Errors: io.EOF between frames,
-// io.ErrUnexpectedEOF inside one, *FrameTooBigError, *StrangerError, *ProtocolError, or the
-// stream's own. An error comes only after the frames before it.
+// ReadBatch waits for a frame, and returns it with all others that the same read completed, without
+// their size prefixes. The frames are valid until the next call, except that the caller may keep
+// one that is longer than LargeFrame.
+//
+// An error is returned only after the frames before it. It is io.EOF between frames,
+// io.ErrUnexpectedEOF within one, a *FrameTooBigError, *StrangerError or *ProtocolError, or the
+// stream's own error.
 func (f *FrameReader) ReadBatch() ([][]byte, error) {
 	f.frames = f.frames[:0]
 	for {
-		err := f.cut()
+		err := f.split()
 		if len(f.frames) > 0 {
 			f.begun = true
 			return f.frames, nil
@@ -92,8 +96,8 @@ func (f *FrameReader) ReadBatch() ([][]byte, error) {
 	}
 }
 
-// cut collects the whole frames that are buffered.
-func (f *FrameReader) cut() error {
+// split collects the complete frames in the buffer.
+func (f *FrameReader) split() error {
 	if f.largeSize > 0 {
 		if len(f.large) < f.largeSize {
 			return nil
@@ -101,7 +105,7 @@ func (f *FrameReader) cut() error {
 		f.frames = append(f.frames, f.large)
 		f.large, f.largeSize = nil, 0
 	}
-	for f.end-f.start >= 4 && (f.open || len(f.frames) == 0) {
+	for f.end-f.start >= 4 && (f.helloDone || len(f.frames) == 0) {
 		size := int64(int32(binary.BigEndian.Uint32(f.buf[f.start:])))
 		if err := f.checkSize(size); err != nil {
 			return err
@@ -132,7 +136,7 @@ func (f *FrameReader) checkSize(size int64) error {
 		return nil
 	}
 	if !f.begun {
-		if p := stranger(f.buf[f.start:f.end]); p != "" {
+		if p := detectProtocol(f.buf[f.start:f.end]); p != "" {
 			return &StrangerError{Protocol: p}
 		}
 		if text := textOf(f.buf[f.start:f.end]); text != "" {
@@ -148,8 +152,8 @@ func (f *FrameReader) checkSize(size int64) error {
 func (f *FrameReader) beginLarge(size int) error {
 	have := f.buf[f.start+4 : f.end]
 	first := min(size, max(LargeFrame, len(have)))
-	if f.open {
-		first = max(grown(size, largeStep), len(have))
+	if f.helloDone {
+		first = max(nextCapacity(size, largeStep), len(have))
 	}
 	if err := f.take(first, size); err != nil {
 		return err
@@ -157,14 +161,14 @@ func (f *FrameReader) beginLarge(size int) error {
 	f.largeSize = size
 	f.large = append(make([]byte, 0, first), have...)
 	f.start, f.end = 0, 0
-	f.came(len(have))
+	f.progress(len(have))
 	return nil
 }
 
-// grown is what the memory of a large frame grows to, most at the most: in steps that end at its
-// size, so that what it outgrows is a third of that.
-func grown(size, most int) int {
-	for size > most {
+// nextCapacity returns the next capacity for a large frame, at most limit. The steps end exactly at
+// the frame's size, so all discarded buffers together take a third of that.
+func nextCapacity(size, limit int) int {
+	for size > limit {
 		size = (size + largeGrowth - 1) / largeGrowth
 	}
 	return size
@@ -177,13 +181,13 @@ func (f *FrameReader) take(n, size int) error {
 	return f.room.Take(n, size)
 }
 
-func (f *FrameReader) came(n int) {
+func (f *FrameReader) progress(n int) {
 	if f.room != nil {
 		f.room.Came(n)
 	}
 }
 
-// read reads once, into the large frame or the buffer. Its error is not the stream's.
+// read reads once, into the large frame or the buffer. It leaves the stream's error in f.err.
 func (f *FrameReader) read() error {
 	if f.largeSize > 0 {
 		return f.readLarge()
@@ -193,16 +197,16 @@ func (f *FrameReader) read() error {
 	f.end += n
 	f.err = err
 	if f.end == len(f.buf) || f.end > len(f.buf)/4 {
-		f.calm = 0
+		f.quietReads = 0
 	} else {
-		f.calm++
+		f.quietReads++
 	}
 	return nil
 }
 
 func (f *FrameReader) readLarge() error {
 	if len(f.large) == cap(f.large) {
-		to := grown(f.largeSize, largeGrowth*cap(f.large))
+		to := nextCapacity(f.largeSize, largeGrowth*cap(f.large))
 		if err := f.take(to-cap(f.large), f.largeSize); err != nil {
 			return err
 		}
@@ -213,19 +217,19 @@ func (f *FrameReader) readLarge() error {
 	n, err := f.r.Read(f.large[len(f.large):min(cap(f.large), f.largeSize)])
 	f.large = f.large[:len(f.large)+n]
 	f.err = err
-	f.came(n)
+	f.progress(n)
 	return nil
 }
 
-// fit moves what is left to the front, into a buffer whose size follows the traffic.
+// fit moves the unread bytes to the front of a buffer whose size follows the traffic.
 func (f *FrameReader) fit() {
 	left := f.end - f.start
 	size := len(f.buf)
 	switch {
 	case f.end == size && size < largeBuffer:
 		size *= 2
-	case f.calm >= calmReads && size > smallBuffer && left <= size/4:
-		size, f.calm = size/2, 0
+	case f.quietReads >= shrinkAfterReads && size > smallBuffer && left <= size/4:
+		size, f.quietReads = size/2, 0
 	}
 	to := f.buf
 	if size != len(f.buf) {
@@ -242,16 +246,16 @@ func (f *FrameReader) ended() error {
 	return f.err
 }
 
-// stranger names the protocol that b is the beginning of, "" when it is none of the usual ones.
-func stranger(b []byte) string {
-	if len(b) >= 2 && (b[0] == 0x16 || b[0] == 0x15) && b[1] == 3 { // a hello, or an alert
+// detectProtocol returns the well-known protocol that b starts with, or "".
+func detectProtocol(b []byte) string {
+	if len(b) >= 2 && (b[0] == 0x16 || b[0] == 0x15) && b[1] == 3 { // a handshake or an alert
 		return "TLS"
 	}
 	if b[0] == 0x10 && (bytes.Contains(b[:min(len(b), 12)], []byte("MQTT")) ||
 		bytes.Contains(b[:min(len(b), 12)], []byte("MQIsdp"))) {
 		return "MQTT"
 	}
-	for _, s := range strangers {
+	for _, s := range protocolPrefixes {
 		if bytes.HasPrefix(b, []byte(s.start)) {
 			return s.protocol
 		}
@@ -259,10 +263,10 @@ func stranger(b []byte) string {
 	return ""
 }
 
-// textShown is how much of a text a message shows, in bytes.
+// textShown is how many bytes of unknown text an error quotes.
 const textShown = 32
 
-// textOf returns the first line of what begins with four characters of text, "" when b does not.
+// textOf returns the first line of b if it starts with four characters of text, and otherwise "".
 func textOf(b []byte) string {
 	line := b[:min(len(b), textShown)]
 	for i, c := range line {
@@ -279,18 +283,19 @@ func textOf(b []byte) string {
 	return string(bytes.TrimSpace(line))
 }
 
-// strangers are how other protocols begin; as a size, each is far above HelloLimit.
-var strangers = []struct{ start, protocol string }{
+// protocolPrefixes are the first bytes of other protocols. Read as a size, each is far above
+// HelloLimit.
+var protocolPrefixes = []struct{ start, protocol string }{
 	{"CONNECT\n", "STOMP"}, {"CONNECT\r", "STOMP"}, {"STOM", "STOMP"}, {"AMQP", "AMQP"},
 	{"GET ", "HTTP"}, {"POST", "HTTP"}, {"PUT ", "HTTP"}, {"HEAD", "HTTP"}, {"OPTI", "HTTP"},
 	{"DELE", "HTTP"}, {"CONN", "HTTP"}, {"TRAC", "HTTP"}, {"PATC", "HTTP"}, {"PRI ", "HTTP"},
 }
 
-// skipHead is how many bytes of a frame Skip gives.
+// skipHead is how many bytes of a frame Skip returns.
 const skipHead = 8 << 10
 
-// Skip reads over the frame that ReadBatch refused with a *FrameTooBigError, without keeping it,
-// and returns its first bytes, at most 8 KiB, size prefix not counted. ReadBatch goes on behind it.
+// Skip discards the frame that ReadBatch refused with a *FrameTooBigError, and returns up to its
+// first 8 KiB, without the size prefix. ReadBatch then continues with the next frame.
 func (f *FrameReader) Skip() (head []byte, err error) {
 	left := int64(int32(binary.BigEndian.Uint32(f.buf[f.start:])))
 	f.start += 4

@@ -8,8 +8,7 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// HelloLimit is the size in bytes of the largest frame accepted before a FrameReader is told that
-// the hello is done.
+// HelloLimit is the largest frame size in bytes that a FrameReader accepts before SetLimit.
 const HelloLimit = 64 << 10
 
 // helloLimits bound the options of a hello, as ActiveMQ 6.3 does.
@@ -17,8 +16,9 @@ var helloLimits = primitive.Limits{Entries: 64, ValueBytes: 512, Flat: true}
 
 var magic = [8]byte([]byte("ActiveMQ"))
 
-// HelloOptions are the options of a hello. A missing option is false, 0 or "". The names on the
-// wire are ActiveMQ's, "MaxInactivityDurationInitalDelay" included; their types are binding.
+// HelloOptions are the options of a hello (WireFormatInfo). A missing option is false, 0 or "".
+// Their names and types on the wire are ActiveMQ's, including the misspelt
+// "MaxInactivityDurationInitalDelay".
 type HelloOptions struct {
 	TightEncodingEnabled bool
 	CacheEnabled         bool
@@ -27,10 +27,10 @@ type HelloOptions struct {
 	TCPNoDelayEnabled    bool
 	SizePrefixDisabled   bool // not supported: Negotiate fails when both sides want it
 
-	MaxInactivityDuration             time.Duration // whole milliseconds, 0 = no monitor
+	MaxInactivityDuration             time.Duration // whole milliseconds; 0 disables the monitor
 	MaxInactivityDurationInitialDelay time.Duration // whole milliseconds
 
-	MaxFrameSize        int64 // bytes, 0 = not said
+	MaxFrameSize        int64 // in bytes; 0 if not set
 	MaxFrameSizeEnabled bool
 
 	Host            string // the host a client dialled
@@ -38,11 +38,11 @@ type HelloOptions struct {
 	ProviderVersion string
 	PlatformDetails string
 
-	Extra primitive.Map // options of other names
+	Extra primitive.Map // all other options
 }
 
-// DefaultHelloOptions are ActiveMQ's defaults, except that stack traces are not offered: once
-// agreed, every exception must carry one.
+// DefaultHelloOptions returns ActiveMQ's defaults, except that stack traces are not offered: if
+// they are negotiated, every exception must carry one.
 func DefaultHelloOptions() HelloOptions {
 	return HelloOptions{
 		TightEncodingEnabled:              true,
@@ -58,7 +58,7 @@ func DefaultHelloOptions() HelloOptions {
 	}
 }
 
-// NewHello makes the hello of a side that speaks up to version. Strings that are "" are left out.
+// NewHello returns the hello of a side that speaks up to version. Empty strings are omitted.
 func NewHello(version int, o HelloOptions) (*WireFormatInfo, error) {
 	if o.CacheEnabled && o.CacheSize > 0 && o.CacheSize < cacheSlack {
 		return nil, fmt.Errorf("hello: CacheSize %d would hang a Java peer; use 0 or at least %d",
@@ -93,14 +93,14 @@ func NewHello(version int, o HelloOptions) (*WireFormatInfo, error) {
 	return &WireFormatInfo{Magic: magic, Version: int32(version), MarshalledProperties: raw}, nil
 }
 
-// AppendFrame appends the hello as a frame; it is always loose, whatever is agreed later.
+// AppendFrame appends the hello as a frame. A hello always uses the loose encoding.
 func (x *WireFormatInfo) AppendFrame(dst []byte) ([]byte, error) {
 	return NewEncoder(Format{Version: 1}).Append(dst, x)
 }
 
-// DecodeHello decodes a connection's first frame, without its size prefix, and checks its magic
-// and its options: at most 64, keys and values up to 512 bytes, of the right types. Lengths that
-// lie are refused before anything is allocated. Errors are *ProtocolError.
+// DecodeHello decodes a connection's first frame, without its size prefix. It checks the magic and
+// the options: at most 64, of the right types, with keys and values of up to 512 bytes. False
+// lengths are refused before anything is allocated. Every error is a *ProtocolError.
 func DecodeHello(frame []byte) (*WireFormatInfo, error) {
 	if len(frame) == 0 || frame[0] != TypeWireFormatInfo {
 		name := "something else"
@@ -176,7 +176,7 @@ func (x *WireFormatInfo) Options() (HelloOptions, error) {
 	return o, nil
 }
 
-// textOption takes null for "".
+// textOption accepts a string, and null as "".
 func textOption(v any) (s string, ok bool) {
 	if v == nil {
 		return "", true
@@ -189,7 +189,7 @@ func helloError(reason string) error {
 	return &ProtocolError{TypeWireFormatInfo, 0, reason}
 }
 
-// millis turns milliseconds of a peer into a duration from 0 to the longest there is.
+// millis converts a peer's milliseconds, clamped to the non-negative range of time.Duration.
 func millis(ms int64) time.Duration {
 	return time.Duration(min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 }

@@ -6,8 +6,8 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// Body returns the content uncompressed, at most limit bytes of it; content that was not
-// compressed is returned as it is. Nil is a message without a body.
+// Body returns the content, decompressed to at most limit bytes. Uncompressed content is returned
+// as it is, and nil means that the message has no body.
 func (m *Message) Body(limit int64) ([]byte, error) {
 	switch {
 	case !m.Compressed:
@@ -31,7 +31,7 @@ func (m *Message) Compress() {
 	}
 }
 
-// body is Body of a message that must have type t.
+// body is Body for a message that must have type t.
 func (m *Message) body(t byte, limit int64) ([]byte, error) {
 	if m.Type != t {
 		return nil, fmt.Errorf("a %s is not a %s", typeNames[m.Type], typeNames[t])
@@ -75,10 +75,10 @@ func (m *Message) Object(limit int64) ([]byte, error) { return m.body(TypeObject
 // SetText makes m a text message.
 func (m *Message) SetText(s string) { m.setBody(TypeTextMessage, primitive.AppendText(nil, s)) }
 
-// SetBytes makes m a bytes message that keeps b.
+// SetBytes makes m a bytes message. It does not copy b.
 func (m *Message) SetBytes(b []byte) { m.setBody(TypeBytesMessage, b) }
 
-// SetObject makes m an object message that keeps a Java serialization stream.
+// SetObject makes m an object message with a Java serialization stream. It does not copy b.
 func (m *Message) SetObject(b []byte) { m.setBody(TypeObjectMessage, b) }
 
 // SetMap makes m a map message; an empty map has no content.
@@ -99,7 +99,7 @@ func (m *Message) SetStream(list primitive.List) error {
 	return err
 }
 
-// SetBlob makes m a blob message: the body is elsewhere, at url.
+// SetBlob makes m a blob message, whose body is at url.
 func (m *Message) SetBlob(url, mimeType string, deletedByBroker bool) {
 	m.setBody(TypeBlobMessage, nil)
 	m.RemoteBlobURL, m.MIMEType, m.DeletedByBroker = url, mimeType, deletedByBroker

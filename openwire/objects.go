@@ -1,11 +1,12 @@
 package openwire
 
-// cachedNull stands in the object cache for a null that was cached.
+// cachedNull represents a null in the object cache.
 type cachedNull struct{}
 
 func (cachedNull) TypeID() byte { return 0 }
 
-// cachedAny reads a cached field: a reference, or a structure and the index to keep it under.
+// cachedAny reads a cached field: either an index, or a structure and the index under which to
+// cache it.
 func (d *Decoder) cachedAny() DataStructure {
 	if !d.cache {
 		return d.nestedAny()
@@ -50,7 +51,7 @@ func (d *Decoder) wrongKind(t byte, want string) {
 	d.fail("%s where a %s belongs", typeNames[t], want)
 }
 
-// descend counts one level of nesting; the caller lowers depth after.
+// descend enters one level of nesting. The caller decrements depth afterwards.
 func (d *Decoder) descend() bool {
 	if d.depth >= maxDepth {
 		d.fail("structures nest deeper than %d", maxDepth)
@@ -60,8 +61,8 @@ func (d *Decoder) descend() bool {
 	return true
 }
 
-// openAny reads what precedes the fields of a nested structure; false when it is null. The caller
-// lowers depth after the structure.
+// openAny reads the header of a nested structure, and returns false if it is null. The caller
+// decrements depth after the fields.
 func (d *Decoder) openAny() (t byte, ok bool) {
 	if !d.flag() {
 		return 0, false
@@ -147,7 +148,7 @@ func (d *Decoder) bodyMessage(t byte) *Message {
 	return x
 }
 
-// bodyMessageId fills the scratch structure's id again when there is one.
+// bodyMessageId decodes a MessageId, into one of the caller's spare ids if there is one.
 func (d *Decoder) bodyMessageId() *MessageId {
 	x := d.spare[0]
 	if x == nil {
@@ -164,15 +165,15 @@ func (d *Decoder) bodyMessageId() *MessageId {
 	return x
 }
 
-// outerBits is what a nested structure in pre-marshalled form hides meanwhile.
+// outerBits saves the outer boolean stream while a pre-marshalled nested structure is read.
 type outerBits struct {
 	bits []byte
 	bit  int
-	end  int // where the form must end; 0 when there is none
+	end  int // where that structure must end; 0 if it is not pre-marshalled
 }
 
 // enter reads the bit of a nested marshal-aware structure and, if a pre-marshalled form follows,
-// its head; leave goes back to the outer flags. No known peer writes that form.
+// its header. leave returns to the outer flags. No known peer writes that form.
 func (d *Decoder) enter(t byte) (outer outerBits) {
 	if !d.tight || d.depth == 0 || !d.flag() {
 		return outerBits{}
@@ -186,7 +187,7 @@ func (d *Decoder) enter(t byte) (outer outerBits) {
 	if got := d.byte(); got != t {
 		d.wrongKind(got, typeNames[t])
 	}
-	d.bitsOfFrame()
+	d.readFlags()
 	return outer
 }
 
@@ -201,7 +202,8 @@ func (d *Decoder) leave(outer outerBits) {
 	d.bits, d.bit = outer.bits, outer.bit
 }
 
-// count reads the head of an array; false when it is null. An element takes at least a flag.
+// count reads the header of an array, and returns false if it is null. Each element takes at least
+// one flag, which bounds the count.
 func (d *Decoder) count() (n int, ok bool) {
 	if !d.flag() {
 		return 0, false
@@ -218,7 +220,7 @@ func (d *Decoder) count() (n int, ok bool) {
 	return n, d.err == nil
 }
 
-// arrayBrokerId gives equal broker paths as one slice without spare capacity.
+// arrayBrokerId reads a broker path. Equal paths share one slice without spare capacity.
 func (d *Decoder) arrayBrokerId() []*BrokerId {
 	n, ok := d.count()
 	if !ok {

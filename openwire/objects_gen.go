@@ -792,7 +792,7 @@ func (d *Decoder) bodyBrokerId() *BrokerId {
 	return d.known.brokerId.share(&x)
 }
 
-// structure decodes what follows type byte t; nil when there is no such type.
+// structure decodes a structure of type t. It returns nil for an unknown type.
 func (d *Decoder) structure(t byte) structure {
 	switch t {
 	case TypeWireFormatInfo:
@@ -896,7 +896,7 @@ func (d *Decoder) structure(t byte) structure {
 	return nil
 }
 
-// known holds the structures seen last on the connection, to hand out again.
+// known interns the structures that the connection has used recently.
 type known struct {
 	brokerId           recent[BrokerId]
 	connectionId       recent[ConnectionId]

@@ -6,14 +6,14 @@ import (
 )
 
 const (
-	// defaultCacheSize holds when a peer announces 0 or nothing.
+	// defaultCacheSize applies when a peer announces 0 or no size.
 	defaultCacheSize = 16383
-	// cacheSlack is how many slots are kept free before each command; a cache that is smaller
-	// cannot be used by this rule, so nothing is stored in it.
+	// cacheSlack is how many slots are freed before each command. A smaller cache cannot follow this
+	// rule, so nothing is stored in it.
 	cacheSlack = 100
 )
 
-// keyKind tells apart the structures that are cached; a destination's kind depends on its type.
+// keyKind distinguishes the cached structures. Each destination type has its own kind.
 type keyKind uint8
 
 const (
@@ -84,7 +84,7 @@ func (x *XATransactionId) cacheKey() cacheKey {
 	return k
 }
 
-// keyOf is the key of a structure in a field of interface type.
+// keyOf returns the key of a structure in a field of interface type.
 func (e *Encoder) keyOf(x DataStructure) cacheKey {
 	if x == nil {
 		return cacheKey{}
@@ -114,18 +114,18 @@ func (e *Encoder) keyOf(x DataStructure) cacheKey {
 	return cacheKey{}
 }
 
-// sendCache is the object cache of a sender. It chooses indexes as Java does: counting up and
-// wrapping, the outer structure before its inner ones in the loose encoding and after them in the
-// tight one.
+// sendCache is the sender's object cache. It assigns indexes as ActiveMQ does: ascending and
+// wrapping around. An outer structure gets its index before its inner ones in the loose encoding,
+// and after them in the tight one.
 type sendCache struct {
-	size  int              // slots agreed; below cacheSlack nothing is stored
-	slots []cacheKey       // by index, grown as needed; a dropped slot is the zero key
-	index map[cacheKey]int // known structures
-	next  int              // index of the next new structure
-	evict int              // next slot to drop
-	memo  [keyKinds]memo   // last hit of each kind
-	undo  []overwritten    // what this command stored, for rollback
-	was   int              // next when this command began
+	size        int              // negotiated slots; below cacheSlack nothing is stored
+	slots       []cacheKey       // by index, grown as needed; a dropped slot is the zero key
+	index       map[cacheKey]int // known structures
+	next        int              // index of the next new structure
+	evict       int              // next slot to drop
+	memo        [keyKinds]memo   // last hit of each kind
+	undo        []overwritten    // the slots that this command changed, for rollback
+	nextAtBegin int              // next at the start of this command
 }
 
 type memo struct {
@@ -137,7 +137,7 @@ type memo struct {
 type overwritten struct {
 	index int
 	old   cacheKey
-	live  bool // old was known under index
+	live  bool // old was cached under index
 }
 
 func (c *sendCache) init(size int) {
@@ -148,14 +148,14 @@ func (c *sendCache) init(size int) {
 	c.index = map[cacheKey]int{}
 }
 
-// begin makes room before a command: at least cacheSlack slots are free after it.
+// begin frees at least cacheSlack slots before a command.
 func (c *sendCache) begin() {
-	c.undo, c.was = c.undo[:0], c.next
+	c.undo, c.nextAtBegin = c.undo[:0], c.next
 	if c.size < cacheSlack {
 		return
 	}
 	for len(c.index) > c.size-cacheSlack {
-		var old cacheKey // dropping a slot never used drops null, as in Java
+		var old cacheKey // evicting an unused slot evicts null, as in ActiveMQ
 		if c.evict < len(c.slots) {
 			old, c.slots[c.evict] = c.slots[c.evict], old
 		}
@@ -176,7 +176,7 @@ func (c *sendCache) find(key *cacheKey) (index int, ok bool) {
 	return index, ok
 }
 
-// add gives a structure an index, -1 when the cache cannot hold any.
+// add assigns an index to a structure. It returns -1 if the cache is too small to use.
 func (c *sendCache) add(key *cacheKey) int {
 	if c.size < cacheSlack {
 		return -1
@@ -199,7 +199,7 @@ func (c *sendCache) add(key *cacheKey) int {
 	return i
 }
 
-// rollback forgets what the failed command stored: the peer never saw it.
+// rollback undoes the additions of a failed command, which the peer never saw.
 func (c *sendCache) rollback() {
 	for _, o := range slices.Backward(c.undo) {
 		delete(c.index, c.slots[o.index])
@@ -212,11 +212,11 @@ func (c *sendCache) rollback() {
 		c.memo = [keyKinds]memo{}
 		c.undo = c.undo[:0]
 	}
-	c.next = c.was
+	c.next = c.nextAtBegin
 }
 
-// reference writes the head of a cached field: the index alone when the structure is known. If
-// not, the caller writes the structure and then calls store with at.
+// reference writes the header of a cached field, which is only the index if the structure is
+// cached. Otherwise the caller writes the structure and then calls store with at.
 func (e *Encoder) reference(key *cacheKey) (at int, known bool) {
 	if index, ok := e.sent.find(key); ok {
 		e.flag(false)
@@ -233,7 +233,7 @@ func (e *Encoder) reference(key *cacheKey) (at int, known bool) {
 	return at, false
 }
 
-// store gives the structure written since reference its index, in the tight encoding.
+// store assigns the index of the structure written since reference, in the tight encoding.
 func (e *Encoder) store(key *cacheKey, at int) {
 	if at < 0 {
 		return

@@ -3,13 +3,13 @@ package openwire
 // MaxVersion is the newest version of the protocol that the codec speaks; 1 is the oldest.
 const MaxVersion = 12
 
-// DataStructure is anything with a type id: a command, an id, a destination. Only pointers to the
-// structs of this package implement what an Encoder accepts.
+// DataStructure is anything with a type id: a command, an id or a destination. An Encoder accepts
+// only pointers to the structs of this package.
 type DataStructure interface {
 	TypeID() byte
 }
 
-// Command is a structure that is sent by itself and may be answered.
+// Command is a structure that is sent as a frame and may get a response.
 type Command interface {
 	DataStructure
 	Base() *BaseCommand
@@ -24,7 +24,7 @@ type TransactionId interface {
 func (*LocalTransactionId) transactionID() {}
 func (*XATransactionId) transactionID()    {}
 
-// BaseCommand is what all commands start with.
+// BaseCommand holds the first fields of every command.
 type BaseCommand struct {
 	CommandID        int32 // chosen by the sender; a Response repeats it as CorrelationID
 	ResponseRequired bool
@@ -33,10 +33,10 @@ type BaseCommand struct {
 // Base returns the command's id and flag for reading and writing.
 func (b *BaseCommand) Base() *BaseCommand { return b }
 
-// EmptyStrings has a bit for each string of a structure that is "" but not null.
+// EmptyStrings has a bit for each string of a structure that is "" rather than null.
 type EmptyStrings uint8
 
-// structure is what the generated code gives every struct.
+// structure is the interface that the generated code implements for every struct.
 type structure interface {
 	DataStructure
 	encode(*Encoder)
@@ -50,7 +50,7 @@ const TypeNull byte = 0
 // NullCommand is the frame of type 0 without a body; nothing sends it in practice.
 type NullCommand struct{}
 
-// TypeID is TypeNull.
+// TypeID returns TypeNull.
 func (*NullCommand) TypeID() byte { return TypeNull }
 
 func (*NullCommand) encode(*Encoder) {}
@@ -62,8 +62,8 @@ const (
 	AckDelivered   byte = 0 // received, not yet consumed
 	AckPoison      byte = 1 // given up after too many redeliveries
 	AckStandard    byte = 2 // consumed, all up to LastMessageID
-	AckRedelivered byte = 3 // rolled back in the client, comes again
-	AckIndividual  byte = 4 // consumed, this one alone
+	AckRedelivered byte = 3 // rolled back in the client, which redelivers it
+	AckIndividual  byte = 4 // consumed, only this message
 	AckUnmatched   byte = 5 // inside a broker only: failed a durable subscription's selector
 	AckExpired     byte = 6 // expired in the client
 )
@@ -89,5 +89,5 @@ const (
 func isMessage(t byte) bool     { return t >= TypeMessage && t <= TypeBlobMessage }
 func isDestination(t byte) bool { return t >= TypeQueue && t <= TypeTempTopic }
 
-// TypeName is the protocol's name of a type id, or "" when there is none.
+// TypeName returns the protocol's name of a type id, or "" if it is unknown.
 func TypeName(t byte) string { return typeNames[t] }

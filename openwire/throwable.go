@@ -6,11 +6,11 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// Throwable is an exception as it travels: its Java class name and message, and where both sides
-// agreed to StackTraceEnabled its stack and cause.
+// Throwable is a Java exception on the wire: its class name and message and, if both sides set
+// StackTraceEnabled, its stack and cause.
 type Throwable struct {
 	Class     string // e.g. "javax.jms.InvalidClientIDException"
-	Message   string // cut to what a string may hold when sent
+	Message   string // truncated when sent if it is too long for a string
 	NoMessage bool   // the message is null; old Java clients fail on it, so never send it
 	Stack     []StackElement
 	Cause     *Throwable
@@ -22,7 +22,8 @@ type StackElement struct {
 	Line                int32
 }
 
-// messageBytes is where an exception's message is cut, below the limit of a tight string.
+// messageBytes is the length above which an exception's message is truncated. It is below the limit
+// of a tight string.
 const messageBytes = 32000
 
 func (e *Encoder) throwable(x *Throwable) {
@@ -36,7 +37,7 @@ func (e *Encoder) throwable(x *Throwable) {
 	}
 	defer func() { e.depth-- }()
 	e.string(x.Class, true)
-	e.string(cut(x.Message), !x.NoMessage)
+	e.string(truncate(x.Message), !x.NoMessage)
 	if !e.stack {
 		return
 	}
@@ -51,8 +52,8 @@ func (e *Encoder) throwable(x *Throwable) {
 	e.throwable(x.Cause)
 }
 
-// cut shortens a message that no string could hold.
-func cut(s string) string {
+// truncate shortens a message that is too long for a string.
+func truncate(s string) string {
 	if len(s) <= messageBytes/2 || primitive.ModifiedLen(s) <= messageBytes {
 		return s
 	}

@@ -2,7 +2,7 @@
 
 package openwire
 
-// The type ids of the structures that are sent.
+// The type ids of the concrete structures.
 const (
 	TypeWireFormatInfo              byte = 1
 	TypeBrokerInfo                  byte = 2
@@ -63,7 +63,7 @@ const (
 	TypeBrokerId                    byte = 124
 )
 
-// typeNames and typeSince give each type its protocol name and its first version.
+// typeNames and typeSince hold the protocol name and first version of each type.
 var typeNames = [256]string{
 	TypeWireFormatInfo:              "WireFormatInfo",
 	TypeBrokerInfo:                  "BrokerInfo",
@@ -184,19 +184,19 @@ var typeSince = [256]uint8{
 	TypeBrokerId:                    1,
 }
 
-// WireFormatInfo is structure 1 of the protocol, there since version 1.
+// WireFormatInfo is the OpenWire structure with type id 1, since version 1.
 type WireFormatInfo struct {
 	Magic                [8]byte
 	Version              int32
 	MarshalledProperties []byte
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *WireFormatInfo) TypeID() byte { return TypeWireFormatInfo }
 
 func (x *WireFormatInfo) isNil() bool { return x == nil }
 
-// BrokerInfo is structure 2 of the protocol, there since version 1.
+// BrokerInfo is the OpenWire structure with type id 2, since version 1.
 type BrokerInfo struct {
 	BaseCommand
 	BrokerID                   *BrokerId
@@ -211,7 +211,7 @@ type BrokerInfo struct {
 	ConnectionID               int64        // since version 2
 	BrokerUploadURL            string       // since version 3
 	NetworkProperties          string       // since version 3
-	Empty                      EmptyStrings // which of the strings that are "" are not null
+	Empty                      EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of BrokerInfo.Empty.
@@ -222,12 +222,12 @@ const (
 	EmptyBrokerInfoNetworkProperties EmptyStrings = 1 << 3
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *BrokerInfo) TypeID() byte { return TypeBrokerInfo }
 
 func (x *BrokerInfo) isNil() bool { return x == nil }
 
-// ConnectionInfo is structure 3 of the protocol, there since version 1.
+// ConnectionInfo is the OpenWire structure with type id 3, since version 1.
 type ConnectionInfo struct {
 	BaseCommand
 	ConnectionID          *ConnectionId
@@ -241,7 +241,7 @@ type ConnectionInfo struct {
 	FaultTolerant         bool         // since version 6
 	FailoverReconnect     bool         // since version 6
 	ClientIP              string       // since version 8
-	Empty                 EmptyStrings // which of the strings that are "" are not null
+	Empty                 EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of ConnectionInfo.Empty.
@@ -252,23 +252,23 @@ const (
 	EmptyConnectionInfoClientIP EmptyStrings = 1 << 3
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ConnectionInfo) TypeID() byte { return TypeConnectionInfo }
 
 func (x *ConnectionInfo) isNil() bool { return x == nil }
 
-// SessionInfo is structure 4 of the protocol, there since version 1.
+// SessionInfo is the OpenWire structure with type id 4, since version 1.
 type SessionInfo struct {
 	BaseCommand
 	SessionID *SessionId
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *SessionInfo) TypeID() byte { return TypeSessionInfo }
 
 func (x *SessionInfo) isNil() bool { return x == nil }
 
-// ConsumerInfo is structure 5 of the protocol, there since version 1.
+// ConsumerInfo is the OpenWire structure with type id 5, since version 1.
 type ConsumerInfo struct {
 	BaseCommand
 	ConsumerID                 *ConsumerId
@@ -290,7 +290,7 @@ type ConsumerInfo struct {
 	OptimizedAcknowledge       bool
 	NoRangeAcks                bool
 	NetworkConsumerPath        []*ConsumerId // since version 4
-	Empty                      EmptyStrings  // which of the strings that are "" are not null
+	Empty                      EmptyStrings  // marks the strings that are "" rather than null
 }
 
 // The bits of ConsumerInfo.Empty.
@@ -300,12 +300,12 @@ const (
 	EmptyConsumerInfoSubscriptionName EmptyStrings = 1 << 2
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ConsumerInfo) TypeID() byte { return TypeConsumerInfo }
 
 func (x *ConsumerInfo) isNil() bool { return x == nil }
 
-// ProducerInfo is structure 6 of the protocol, there since version 1.
+// ProducerInfo is the OpenWire structure with type id 6, since version 1.
 type ProducerInfo struct {
 	BaseCommand
 	ProducerID    *ProducerId
@@ -315,12 +315,12 @@ type ProducerInfo struct {
 	WindowSize    int32 // since version 3
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ProducerInfo) TypeID() byte { return TypeProducerInfo }
 
 func (x *ProducerInfo) isNil() bool { return x == nil }
 
-// TransactionInfo is structure 7 of the protocol, there since version 1.
+// TransactionInfo is the OpenWire structure with type id 7, since version 1.
 type TransactionInfo struct {
 	BaseCommand
 	ConnectionID  *ConnectionId
@@ -328,12 +328,12 @@ type TransactionInfo struct {
 	Type          byte
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *TransactionInfo) TypeID() byte { return TypeTransactionInfo }
 
 func (x *TransactionInfo) isNil() bool { return x == nil }
 
-// DestinationInfo is structure 8 of the protocol, there since version 1.
+// DestinationInfo is the OpenWire structure with type id 8, since version 1.
 type DestinationInfo struct {
 	BaseCommand
 	ConnectionID  *ConnectionId
@@ -343,18 +343,18 @@ type DestinationInfo struct {
 	BrokerPath    []*BrokerId
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *DestinationInfo) TypeID() byte { return TypeDestinationInfo }
 
 func (x *DestinationInfo) isNil() bool { return x == nil }
 
-// RemoveSubscriptionInfo is structure 9 of the protocol, there since version 1.
+// RemoveSubscriptionInfo is the OpenWire structure with type id 9, since version 1.
 type RemoveSubscriptionInfo struct {
 	BaseCommand
 	ConnectionID     *ConnectionId
 	SubscriptionName string
 	ClientID         string
-	Empty            EmptyStrings // which of the strings that are "" are not null
+	Empty            EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of RemoveSubscriptionInfo.Empty.
@@ -363,48 +363,48 @@ const (
 	EmptyRemoveSubscriptionInfoClientID         EmptyStrings = 1 << 1
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *RemoveSubscriptionInfo) TypeID() byte { return TypeRemoveSubscriptionInfo }
 
 func (x *RemoveSubscriptionInfo) isNil() bool { return x == nil }
 
-// KeepAliveInfo is structure 10 of the protocol, there since version 1.
+// KeepAliveInfo is the OpenWire structure with type id 10, since version 1.
 type KeepAliveInfo struct {
 	BaseCommand
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *KeepAliveInfo) TypeID() byte { return TypeKeepAliveInfo }
 
 func (x *KeepAliveInfo) isNil() bool { return x == nil }
 
-// ShutdownInfo is structure 11 of the protocol, there since version 1.
+// ShutdownInfo is the OpenWire structure with type id 11, since version 1.
 type ShutdownInfo struct {
 	BaseCommand
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ShutdownInfo) TypeID() byte { return TypeShutdownInfo }
 
 func (x *ShutdownInfo) isNil() bool { return x == nil }
 
-// RemoveInfo is structure 12 of the protocol, there since version 1.
+// RemoveInfo is the OpenWire structure with type id 12, since version 1.
 type RemoveInfo struct {
 	BaseCommand
 	ObjectID                DataStructure
 	LastDeliveredSequenceID int64 // since version 5
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *RemoveInfo) TypeID() byte { return TypeRemoveInfo }
 
 func (x *RemoveInfo) isNil() bool { return x == nil }
 
-// ControlCommand is structure 14 of the protocol, there since version 1.
+// ControlCommand is the OpenWire structure with type id 14, since version 1.
 type ControlCommand struct {
 	BaseCommand
 	Command string
-	Empty   EmptyStrings // which of the strings that are "" are not null
+	Empty   EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of ControlCommand.Empty.
@@ -412,34 +412,34 @@ const (
 	EmptyControlCommandCommand EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ControlCommand) TypeID() byte { return TypeControlCommand }
 
 func (x *ControlCommand) isNil() bool { return x == nil }
 
-// FlushCommand is structure 15 of the protocol, there since version 1.
+// FlushCommand is the OpenWire structure with type id 15, since version 1.
 type FlushCommand struct {
 	BaseCommand
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *FlushCommand) TypeID() byte { return TypeFlushCommand }
 
 func (x *FlushCommand) isNil() bool { return x == nil }
 
-// ConnectionError is structure 16 of the protocol, there since version 1.
+// ConnectionError is the OpenWire structure with type id 16, since version 1.
 type ConnectionError struct {
 	BaseCommand
 	Exception    *Throwable
 	ConnectionID *ConnectionId
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ConnectionError) TypeID() byte { return TypeConnectionError }
 
 func (x *ConnectionError) isNil() bool { return x == nil }
 
-// ConsumerControl is structure 17 of the protocol, there since version 1.
+// ConsumerControl is the OpenWire structure with type id 17, since version 1.
 type ConsumerControl struct {
 	BaseCommand
 	Destination *Destination // since version 6
@@ -451,12 +451,12 @@ type ConsumerControl struct {
 	Stop        bool // since version 2
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ConsumerControl) TypeID() byte { return TypeConsumerControl }
 
 func (x *ConsumerControl) isNil() bool { return x == nil }
 
-// ConnectionControl is structure 18 of the protocol, there since version 1.
+// ConnectionControl is the OpenWire structure with type id 18, since version 1.
 type ConnectionControl struct {
 	BaseCommand
 	Close               bool
@@ -468,7 +468,7 @@ type ConnectionControl struct {
 	ReconnectTo         string       // since version 6
 	RebalanceConnection bool         // since version 6
 	Token               []byte       // since version 8
-	Empty               EmptyStrings // which of the strings that are "" are not null
+	Empty               EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of ConnectionControl.Empty.
@@ -477,24 +477,24 @@ const (
 	EmptyConnectionControlReconnectTo      EmptyStrings = 1 << 1
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ConnectionControl) TypeID() byte { return TypeConnectionControl }
 
 func (x *ConnectionControl) isNil() bool { return x == nil }
 
-// ProducerAck is structure 19 of the protocol, there since version 3.
+// ProducerAck is the OpenWire structure with type id 19, since version 3.
 type ProducerAck struct {
 	BaseCommand
 	ProducerID *ProducerId // since version 3
 	Size       int32       // since version 3
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ProducerAck) TypeID() byte { return TypeProducerAck }
 
 func (x *ProducerAck) isNil() bool { return x == nil }
 
-// MessagePull is structure 20 of the protocol, there since version 2.
+// MessagePull is the OpenWire structure with type id 20, since version 2.
 type MessagePull struct {
 	BaseCommand
 	ConsumerID    *ConsumerId  // since version 2
@@ -502,7 +502,7 @@ type MessagePull struct {
 	Timeout       int64        // since version 2
 	CorrelationID string       // since version 3
 	MessageID     *MessageId   // since version 3
-	Empty         EmptyStrings // which of the strings that are "" are not null
+	Empty         EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of MessagePull.Empty.
@@ -510,12 +510,12 @@ const (
 	EmptyMessagePullCorrelationID EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *MessagePull) TypeID() byte { return TypeMessagePull }
 
 func (x *MessagePull) isNil() bool { return x == nil }
 
-// MessageDispatch is structure 21 of the protocol, there since version 1.
+// MessageDispatch is the OpenWire structure with type id 21, since version 1.
 type MessageDispatch struct {
 	BaseCommand
 	ConsumerID        *ConsumerId
@@ -524,12 +524,12 @@ type MessageDispatch struct {
 	RedeliveryCounter int32
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *MessageDispatch) TypeID() byte { return TypeMessageDispatch }
 
 func (x *MessageDispatch) isNil() bool { return x == nil }
 
-// MessageAck is structure 22 of the protocol, there since version 1.
+// MessageAck is the OpenWire structure with type id 22, since version 1.
 type MessageAck struct {
 	BaseCommand
 	Destination    *Destination
@@ -542,7 +542,7 @@ type MessageAck struct {
 	PoisonCause    *Throwable // since version 7
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *MessageAck) TypeID() byte { return TypeMessageAck }
 
 func (x *MessageAck) isNil() bool { return x == nil }
@@ -584,7 +584,7 @@ type Message struct {
 	RemoteBlobURL             string       // blob messages only
 	MIMEType                  string       // blob messages only
 	DeletedByBroker           bool         // blob messages only
-	Empty                     EmptyStrings // which of the strings that are "" are not null
+	Empty                     EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of Message.Empty.
@@ -597,75 +597,75 @@ const (
 	EmptyMessageMIMEType      EmptyStrings = 1 << 5
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *Message) TypeID() byte { return x.Type }
 
 func (x *Message) isNil() bool { return x == nil }
 
-// Response is structure 30 of the protocol, there since version 1.
+// Response is the OpenWire structure with type id 30, since version 1.
 type Response struct {
 	BaseCommand
 	CorrelationID int32
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *Response) TypeID() byte { return TypeResponse }
 
 func (x *Response) isNil() bool { return x == nil }
 
-// ExceptionResponse is structure 31 of the protocol, there since version 1.
+// ExceptionResponse is the OpenWire structure with type id 31, since version 1.
 type ExceptionResponse struct {
 	BaseCommand
 	CorrelationID int32
 	Exception     *Throwable
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ExceptionResponse) TypeID() byte { return TypeExceptionResponse }
 
 func (x *ExceptionResponse) isNil() bool { return x == nil }
 
-// DataResponse is structure 32 of the protocol, there since version 1.
+// DataResponse is the OpenWire structure with type id 32, since version 1.
 type DataResponse struct {
 	BaseCommand
 	CorrelationID int32
 	Data          DataStructure
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *DataResponse) TypeID() byte { return TypeDataResponse }
 
 func (x *DataResponse) isNil() bool { return x == nil }
 
-// DataArrayResponse is structure 33 of the protocol, there since version 1.
+// DataArrayResponse is the OpenWire structure with type id 33, since version 1.
 type DataArrayResponse struct {
 	BaseCommand
 	CorrelationID int32
 	Data          []DataStructure
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *DataArrayResponse) TypeID() byte { return TypeDataArrayResponse }
 
 func (x *DataArrayResponse) isNil() bool { return x == nil }
 
-// IntegerResponse is structure 34 of the protocol, there since version 1.
+// IntegerResponse is the OpenWire structure with type id 34, since version 1.
 type IntegerResponse struct {
 	BaseCommand
 	CorrelationID int32
 	Result        int32
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *IntegerResponse) TypeID() byte { return TypeIntegerResponse }
 
 func (x *IntegerResponse) isNil() bool { return x == nil }
 
-// DiscoveryEvent is structure 40 of the protocol, there since version 1.
+// DiscoveryEvent is the OpenWire structure with type id 40, since version 1.
 type DiscoveryEvent struct {
 	ServiceName string
 	BrokerName  string
-	Empty       EmptyStrings // which of the strings that are "" are not null
+	Empty       EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of DiscoveryEvent.Empty.
@@ -674,12 +674,12 @@ const (
 	EmptyDiscoveryEventBrokerName  EmptyStrings = 1 << 1
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *DiscoveryEvent) TypeID() byte { return TypeDiscoveryEvent }
 
 func (x *DiscoveryEvent) isNil() bool { return x == nil }
 
-// JournalTopicAck is structure 50 of the protocol, there since version 1.
+// JournalTopicAck is the OpenWire structure with type id 50, since version 1.
 type JournalTopicAck struct {
 	Destination       *Destination
 	MessageID         *MessageId
@@ -687,7 +687,7 @@ type JournalTopicAck struct {
 	SubscriptionName  string
 	ClientID          string
 	TransactionID     TransactionId
-	Empty             EmptyStrings // which of the strings that are "" are not null
+	Empty             EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of JournalTopicAck.Empty.
@@ -696,26 +696,26 @@ const (
 	EmptyJournalTopicAckClientID         EmptyStrings = 1 << 1
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *JournalTopicAck) TypeID() byte { return TypeJournalTopicAck }
 
 func (x *JournalTopicAck) isNil() bool { return x == nil }
 
-// JournalQueueAck is structure 52 of the protocol, there since version 1.
+// JournalQueueAck is the OpenWire structure with type id 52, since version 1.
 type JournalQueueAck struct {
 	Destination *Destination
 	MessageAck  *MessageAck
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *JournalQueueAck) TypeID() byte { return TypeJournalQueueAck }
 
 func (x *JournalQueueAck) isNil() bool { return x == nil }
 
-// JournalTrace is structure 53 of the protocol, there since version 1.
+// JournalTrace is the OpenWire structure with type id 53, since version 1.
 type JournalTrace struct {
 	Message string
-	Empty   EmptyStrings // which of the strings that are "" are not null
+	Empty   EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of JournalTrace.Empty.
@@ -723,24 +723,24 @@ const (
 	EmptyJournalTraceMessage EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *JournalTrace) TypeID() byte { return TypeJournalTrace }
 
 func (x *JournalTrace) isNil() bool { return x == nil }
 
-// JournalTransaction is structure 54 of the protocol, there since version 1.
+// JournalTransaction is the OpenWire structure with type id 54, since version 1.
 type JournalTransaction struct {
 	TransactionID TransactionId
 	Type          byte
 	WasPrepared   bool
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *JournalTransaction) TypeID() byte { return TypeJournalTransaction }
 
 func (x *JournalTransaction) isNil() bool { return x == nil }
 
-// SubscriptionInfo is structure 55 of the protocol, there since version 1.
+// SubscriptionInfo is the OpenWire structure with type id 55, since version 1.
 type SubscriptionInfo struct {
 	ClientID              string
 	Destination           *Destination
@@ -748,7 +748,7 @@ type SubscriptionInfo struct {
 	SubscriptionName      string
 	SubscribedDestination *Destination // since version 3
 	NoLocal               bool         // since version 11
-	Empty                 EmptyStrings // which of the strings that are "" are not null
+	Empty                 EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of SubscriptionInfo.Empty.
@@ -758,46 +758,46 @@ const (
 	EmptySubscriptionInfoSubscriptionName EmptyStrings = 1 << 2
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *SubscriptionInfo) TypeID() byte { return TypeSubscriptionInfo }
 
 func (x *SubscriptionInfo) isNil() bool { return x == nil }
 
-// PartialCommand is structure 60 of the protocol, there since version 1.
+// PartialCommand is the OpenWire structure with type id 60, since version 1.
 type PartialCommand struct {
 	CommandID int32
 	Data      []byte
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *PartialCommand) TypeID() byte { return TypePartialCommand }
 
 func (x *PartialCommand) isNil() bool { return x == nil }
 
-// LastPartialCommand is structure 61 of the protocol, there since version 1.
+// LastPartialCommand is the OpenWire structure with type id 61, since version 1.
 type LastPartialCommand struct {
 	CommandID int32
 	Data      []byte
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *LastPartialCommand) TypeID() byte { return TypeLastPartialCommand }
 
 func (x *LastPartialCommand) isNil() bool { return x == nil }
 
-// ReplayCommand is structure 65 of the protocol, there since version 1.
+// ReplayCommand is the OpenWire structure with type id 65, since version 1.
 type ReplayCommand struct {
 	BaseCommand
 	FirstNakNumber int32
 	LastNakNumber  int32
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ReplayCommand) TypeID() byte { return TypeReplayCommand }
 
 func (x *ReplayCommand) isNil() bool { return x == nil }
 
-// MessageDispatchNotification is structure 90 of the protocol, there since version 1.
+// MessageDispatchNotification is the OpenWire structure with type id 90, since version 1.
 type MessageDispatchNotification struct {
 	BaseCommand
 	ConsumerID         *ConsumerId
@@ -806,12 +806,12 @@ type MessageDispatchNotification struct {
 	MessageID          *MessageId
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *MessageDispatchNotification) TypeID() byte { return TypeMessageDispatchNotification }
 
 func (x *MessageDispatchNotification) isNil() bool { return x == nil }
 
-// NetworkBridgeFilter is structure 91 of the protocol, there since version 1.
+// NetworkBridgeFilter is the OpenWire structure with type id 91, since version 1.
 type NetworkBridgeFilter struct {
 	NetworkTTL      int32 // up to version 9
 	NetworkBrokerID *BrokerId
@@ -819,18 +819,18 @@ type NetworkBridgeFilter struct {
 	ConsumerTTL     int32 // since version 10
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *NetworkBridgeFilter) TypeID() byte { return TypeNetworkBridgeFilter }
 
 func (x *NetworkBridgeFilter) isNil() bool { return x == nil }
 
-// BrokerSubscriptionInfo is structure 92 of the protocol, there since version 12.
+// BrokerSubscriptionInfo is the OpenWire structure with type id 92, since version 12.
 type BrokerSubscriptionInfo struct {
 	BaseCommand
 	BrokerID          *BrokerId       // since version 12
 	BrokerName        string          // since version 12
 	SubscriptionInfos []*ConsumerInfo // since version 12
-	Empty             EmptyStrings    // which of the strings that are "" are not null
+	Empty             EmptyStrings    // marks the strings that are "" rather than null
 }
 
 // The bits of BrokerSubscriptionInfo.Empty.
@@ -838,7 +838,7 @@ const (
 	EmptyBrokerSubscriptionInfoBrokerName EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *BrokerSubscriptionInfo) TypeID() byte { return TypeBrokerSubscriptionInfo }
 
 func (x *BrokerSubscriptionInfo) isNil() bool { return x == nil }
@@ -847,7 +847,7 @@ func (x *BrokerSubscriptionInfo) isNil() bool { return x == nil }
 type Destination struct {
 	Type         byte
 	PhysicalName string
-	Empty        EmptyStrings // which of the strings that are "" are not null
+	Empty        EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of Destination.Empty.
@@ -855,18 +855,18 @@ const (
 	EmptyDestinationPhysicalName EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *Destination) TypeID() byte { return x.Type }
 
 func (x *Destination) isNil() bool { return x == nil }
 
-// MessageId is structure 110 of the protocol, there since version 1.
+// MessageId is the OpenWire structure with type id 110, since version 1.
 type MessageId struct {
 	TextView           string // since version 10
 	ProducerID         *ProducerId
 	ProducerSequenceID int64
 	BrokerSequenceID   int64
-	Empty              EmptyStrings // which of the strings that are "" are not null
+	Empty              EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of MessageId.Empty.
@@ -874,38 +874,38 @@ const (
 	EmptyMessageIdTextView EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *MessageId) TypeID() byte { return TypeMessageId }
 
 func (x *MessageId) isNil() bool { return x == nil }
 
-// LocalTransactionId is structure 111 of the protocol, there since version 1.
+// LocalTransactionId is the OpenWire structure with type id 111, since version 1.
 type LocalTransactionId struct {
 	Value        int64
 	ConnectionID *ConnectionId
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *LocalTransactionId) TypeID() byte { return TypeLocalTransactionId }
 
 func (x *LocalTransactionId) isNil() bool { return x == nil }
 
-// XATransactionId is structure 112 of the protocol, there since version 1.
+// XATransactionId is the OpenWire structure with type id 112, since version 1.
 type XATransactionId struct {
 	FormatID            int32
 	GlobalTransactionID []byte
 	BranchQualifier     []byte
 }
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *XATransactionId) TypeID() byte { return TypeXATransactionId }
 
 func (x *XATransactionId) isNil() bool { return x == nil }
 
-// ConnectionId is structure 120 of the protocol, there since version 1.
+// ConnectionId is the OpenWire structure with type id 120, since version 1.
 type ConnectionId struct {
 	Value string
-	Empty EmptyStrings // which of the strings that are "" are not null
+	Empty EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of ConnectionId.Empty.
@@ -913,16 +913,16 @@ const (
 	EmptyConnectionIdValue EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ConnectionId) TypeID() byte { return TypeConnectionId }
 
 func (x *ConnectionId) isNil() bool { return x == nil }
 
-// SessionId is structure 121 of the protocol, there since version 1.
+// SessionId is the OpenWire structure with type id 121, since version 1.
 type SessionId struct {
 	ConnectionID string
 	Value        int64
-	Empty        EmptyStrings // which of the strings that are "" are not null
+	Empty        EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of SessionId.Empty.
@@ -930,17 +930,17 @@ const (
 	EmptySessionIdConnectionID EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *SessionId) TypeID() byte { return TypeSessionId }
 
 func (x *SessionId) isNil() bool { return x == nil }
 
-// ConsumerId is structure 122 of the protocol, there since version 1.
+// ConsumerId is the OpenWire structure with type id 122, since version 1.
 type ConsumerId struct {
 	ConnectionID string
 	SessionID    int64
 	Value        int64
-	Empty        EmptyStrings // which of the strings that are "" are not null
+	Empty        EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of ConsumerId.Empty.
@@ -948,17 +948,17 @@ const (
 	EmptyConsumerIdConnectionID EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ConsumerId) TypeID() byte { return TypeConsumerId }
 
 func (x *ConsumerId) isNil() bool { return x == nil }
 
-// ProducerId is structure 123 of the protocol, there since version 1.
+// ProducerId is the OpenWire structure with type id 123, since version 1.
 type ProducerId struct {
 	ConnectionID string
 	Value        int64
 	SessionID    int64
-	Empty        EmptyStrings // which of the strings that are "" are not null
+	Empty        EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of ProducerId.Empty.
@@ -966,15 +966,15 @@ const (
 	EmptyProducerIdConnectionID EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *ProducerId) TypeID() byte { return TypeProducerId }
 
 func (x *ProducerId) isNil() bool { return x == nil }
 
-// BrokerId is structure 124 of the protocol, there since version 1.
+// BrokerId is the OpenWire structure with type id 124, since version 1.
 type BrokerId struct {
 	Value string
-	Empty EmptyStrings // which of the strings that are "" are not null
+	Empty EmptyStrings // marks the strings that are "" rather than null
 }
 
 // The bits of BrokerId.Empty.
@@ -982,7 +982,7 @@ const (
 	EmptyBrokerIdValue EmptyStrings = 1 << 0
 )
 
-// TypeID is the type byte of the wire.
+// TypeID returns the structure's type id on the wire.
 func (x *BrokerId) TypeID() byte { return TypeBrokerId }
 
 func (x *BrokerId) isNil() bool { return x == nil }

@@ -10,11 +10,11 @@ import (
 	"math"
 )
 
-// ErrInflateLimit is wrapped by the error of a body that inflates to more than the limit given.
+// ErrInflateLimit is wrapped by the error for a body that inflates to more than the given limit.
 var ErrInflateLimit = errors.New("compressed body is larger than the limit")
 
-// Text decodes a text body: a 4-byte length and modified UTF-8. Nil content is null text, which
-// this returns as "" like the empty text; who must tell them apart looks at the content.
+// Text decodes a text body: a 4-byte length and modified UTF-8. Nil content is null text, which is
+// returned as "" like the empty text. To distinguish them, check the content.
 func Text(content []byte) (string, error) {
 	if content == nil {
 		return "", nil
@@ -30,8 +30,8 @@ func AppendText(dst []byte, s string) []byte {
 	return AppendModified(dst, s)
 }
 
-// Inflate undoes the compression of a text, map, object or stream body: the content is one zlib
-// stream. More than limit bytes are refused before they are held; nil content stays nil.
+// Inflate decompresses a text, map, object or stream body, which is one zlib stream. It stops as
+// soon as the result exceeds limit bytes. Nil content stays nil.
 func Inflate(content []byte, limit int64) ([]byte, error) {
 	if content == nil {
 		return nil, nil
@@ -50,8 +50,8 @@ func Inflate(content []byte, limit int64) ([]byte, error) {
 	return out, nil
 }
 
-// InflateBytes undoes the compression of a bytes body: a 4-byte length before the zlib stream. The
-// stream may inflate to more, as Java deflates its whole buffer: only the declared length counts.
+// InflateBytes decompresses a bytes body, which is a 4-byte length and a zlib stream. Only the
+// declared length counts: the stream may hold more, because Java deflates its whole buffer.
 func InflateBytes(content []byte, limit int64) ([]byte, error) {
 	if content == nil {
 		return nil, nil
@@ -85,7 +85,7 @@ func Deflate(content []byte) []byte {
 	return deflate(nil, content)
 }
 
-// DeflateBytes compresses a bytes body, its length before it; nil stays nil.
+// DeflateBytes compresses a bytes body and prefixes its length; nil stays nil.
 func DeflateBytes(content []byte) []byte {
 	if content == nil {
 		return nil
@@ -93,7 +93,7 @@ func DeflateBytes(content []byte) []byte {
 	return deflate(binary.BigEndian.AppendUint32(nil, uint32(len(content))), content)
 }
 
-// deflate cannot fail: a bytes.Buffer takes all that is written.
+// deflate cannot fail, because it writes to memory.
 func deflate(head, content []byte) []byte {
 	out := bytes.NewBuffer(head)
 	z := zlib.NewWriter(out)

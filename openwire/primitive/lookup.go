@@ -1,8 +1,8 @@
 package primitive
 
-// LookupProperty finds one key of an encoded primitive map and decodes only its value; ok is false
-// when the key is absent or the data before it is malformed. Of a repeated key the last counts, so
-// the whole map is walked, but nothing except the value is allocated.
+// LookupProperty finds one key in an encoded primitive map and decodes only its value. ok is false
+// if the key is absent or the data before it is malformed. If a key is repeated the last one wins,
+// so the whole map is scanned, but only the value is allocated.
 func LookupProperty(raw []byte, key string) (value any, ok bool) {
 	if len(raw) == 0 {
 		return nil, false
@@ -34,13 +34,13 @@ func sameKey(name []byte, key string) bool {
 	return err == nil && s == key
 }
 
-// fixed is the payload size of the value codes that have one.
-var fixed = [...]int{
+// fixedSize is the payload size of the codes that have a fixed one.
+var fixedSize = [...]int{
 	CodeNull: 0, CodeBool: 1, CodeByte: 1, CodeChar: 2, CodeShort: 2, CodeInt: 4, CodeLong: 8,
 	CodeDouble: 8, CodeFloat: 4,
 }
 
-// skip passes one value without decoding it.
+// skip advances over one value without decoding it.
 func (r *reader) skip() {
 	switch code := Code(r.uint8()); code {
 	case CodeString:
@@ -54,11 +54,11 @@ func (r *reader) skip() {
 	case CodeMap, CodeList:
 		r.skipNested(code)
 	default:
-		if int(code) >= len(fixed) {
+		if int(code) >= len(fixedSize) {
 			r.fail("unknown value type")
 			return
 		}
-		r.take(fixed[code])
+		r.take(fixedSize[code])
 	}
 }
 

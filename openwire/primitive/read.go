@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// reader walks encoded primitive data; the first error sticks and empties it.
+// reader decodes primitive data. After the first error it keeps that error and reads nothing.
 type reader struct {
 	raw    []byte
 	pos    int
@@ -59,7 +59,7 @@ func (r *reader) int64() int64 {
 	return 0
 }
 
-// block takes n bytes within the value limit; n comes from the data and may be a lie.
+// block takes n bytes. n comes from the data, so it is checked against the input and the limit.
 func (r *reader) block(n int) []byte {
 	switch {
 	case n < 0:
@@ -146,7 +146,7 @@ func (r *reader) nested(code Code) any {
 	return list
 }
 
-// count reads a count of elements of at least size bytes; -1 is null.
+// count reads the number of elements that take at least size bytes each; -1 is null.
 func (r *reader) count(size int) int {
 	n := int(r.int32())
 	switch {
@@ -163,7 +163,7 @@ func (r *reader) count(size int) int {
 	return n
 }
 
-// indexFrom is the number of entries from which a repeated key is looked for through an index.
+// indexFrom is the number of entries from which repeated keys are found through an index.
 const indexFrom = 16
 
 func (r *reader) entries() Map {

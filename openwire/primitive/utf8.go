@@ -12,7 +12,7 @@ var errUTF8 = errors.New("malformed modified UTF-8")
 func ASCII(s string) bool {
 	const ones, highs = 0x0101010101010101, 0x8080808080808080
 	for ; len(s) >= 8; s = s[8:] {
-		// One less than a NUL has the high bit, too.
+		// Subtracting one sets the high bit of a NUL byte too.
 		if w := binary.LittleEndian.Uint64([]byte(s[:8])); (w|(w-ones))&highs != 0 {
 			return false
 		}
@@ -41,10 +41,10 @@ func asciiBytes(b []byte) bool {
 	return true
 }
 
-// UTF8 turns modified UTF-8 (Java's DataOutput.writeUTF form) into a Go string. A surrogate pair
-// becomes one four-byte character; an unpaired surrogate is kept as its own three bytes, which is
-// not valid UTF-8 but survives AppendModified unchanged. Four-byte sequences and broken
-// continuations are errors.
+// UTF8 converts modified UTF-8 (the form of Java's DataOutput.writeUTF) to a Go string. A surrogate
+// pair becomes one four-byte character. An unpaired surrogate keeps its three bytes, which are not
+// valid UTF-8 but survive AppendModified unchanged. Four-byte sequences and broken continuations
+// are errors.
 func UTF8(b []byte) (string, error) {
 	if asciiBytes(b) {
 		return string(b), nil
@@ -98,8 +98,8 @@ func appendUnit(out []byte, unit rune) []byte {
 	return utf8.AppendRune(out, unit)
 }
 
-// rune3 decodes the next character of s, also a surrogate in three bytes; a byte that starts no
-// character is U+FFFD of length 1.
+// rune3 decodes the next character of s, and accepts a three-byte surrogate. An invalid byte is
+// U+FFFD with length 1.
 func rune3(s string) (r rune, n int) {
 	r, n = utf8.DecodeRuneInString(s)
 	if r == utf8.RuneError && n == 1 && len(s) >= 3 &&
@@ -109,7 +109,7 @@ func rune3(s string) (r rune, n int) {
 	return r, n
 }
 
-// ModifiedLen is the number of bytes of s in modified UTF-8.
+// ModifiedLen returns the length of s in modified UTF-8, in bytes.
 func ModifiedLen(s string) int {
 	total := 0
 	for len(s) > 0 {

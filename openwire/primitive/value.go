@@ -30,7 +30,8 @@ const (
 	bigStringUnits = 8191
 )
 
-// Char is a Java char: one UTF-16 code unit, so that it stays apart from a short.
+// Char is a Java char, one UTF-16 code unit. It is a type of its own to distinguish it from a
+// short.
 type Char uint16
 
 // Entry is one key and its value. The value is one of nil, bool, int8, Char, int16, int32, int64,
@@ -40,11 +41,11 @@ type Entry struct {
 	Value any
 }
 
-// Map is a primitive map in the order of the wire. A key occurs once; a repeated key on the wire
-// takes the place of the first and the value of the last.
+// Map is a primitive map in wire order. Keys are unique: a key that is repeated on the wire has the
+// position of its first occurrence and the value of its last.
 type Map []Entry
 
-// Get looks a key up.
+// Get returns the value of a key.
 func (m Map) Get(key string) (value any, ok bool) {
 	for i := range m {
 		if m[i].Key == key {
@@ -54,7 +55,7 @@ func (m Map) Get(key string) (value any, ok bool) {
 	return nil, false
 }
 
-// Set gives a key a value, at its old place or at the end.
+// Set replaces the value of a key, or appends the key if it is new.
 func (m *Map) Set(key string, value any) {
 	for i := range *m {
 		if (*m)[i].Key == key {
@@ -65,22 +66,22 @@ func (m *Map) Set(key string, value any) {
 	*m = append(*m, Entry{key, value})
 }
 
-// List is a list of values, as Entry.Value.
+// List is a list of values of the types that an Entry can have.
 type List []any
 
-// Error says what is wrong with encoded primitive data and where.
+// Error describes malformed primitive data.
 type Error struct {
 	Offset int    // byte offset in the data given
 	Reason string // one clause
 }
 
-// Error is one line.
+// Error returns the offset and the reason in one line.
 func (e *Error) Error() string {
 	return fmt.Sprintf("primitive data at byte %d: %s", e.Offset, e.Reason)
 }
 
-// Limits bound what a reader accepts; a zero field is no limit of its own, except that nesting is
-// never deeper than MaxDepth.
+// Limits restricts the data that a reader accepts. A zero field means no limit, but nesting is
+// always limited to MaxDepth.
 type Limits struct {
 	Entries    int  // entries of a map
 	ValueBytes int  // encoded bytes of a key, string or byte array

@@ -6,8 +6,9 @@ import (
 	"math"
 )
 
-// AppendMap appends m as a primitive map; a nil Map is the null map (count -1). On error, a key
-// over 65535 encoded bytes or a value of no primitive type, dst is returned unchanged.
+// AppendMap appends m as a primitive map; a nil Map is the null map (count -1). A key of over 65535
+// encoded bytes, or a value that is not of a primitive type, is an error, and dst is then returned
+// unchanged.
 func AppendMap(dst []byte, m Map) ([]byte, error) {
 	out, err := appendMap(dst, m, 0)
 	if err != nil {

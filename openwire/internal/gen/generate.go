@@ -45,13 +45,13 @@ func (p *printer) f(format string, args ...any) { fmt.Fprintf(&p.Buffer, format,
 
 // writeTypes writes the type ids, the structs and their small methods.
 func writeTypes(p *printer, all []structure, spec Spec) {
-	p.f("// The type ids of the structures that are sent.\nconst (\n")
+	p.f("// The type ids of the concrete structures.\nconst (\n")
 	for _, t := range spec.Types {
 		if !t.Abstract {
 			p.f("\t%s byte = %d\n", typeConst(t.Name), t.TypeID)
 		}
 	}
-	p.f(")\n\n// typeNames and typeSince give each type its protocol name and its first version.\n")
+	p.f(")\n\n// typeNames and typeSince hold the protocol name and first version of each type.\n")
 	p.f("var typeNames = [256]string{\n")
 	for _, t := range spec.Types {
 		if !t.Abstract {
@@ -79,7 +79,7 @@ func writeStruct(p *printer, s structure) {
 		p.f("// Destination is a queue or topic, temporary or not, types %d to %d; Type says which.\n",
 			firstDestinationType, lastDestinationType)
 	default:
-		p.f("// %s is structure %d of the protocol, there since version %d.\n", s.name, s.typeID,
+		p.f("// %s is the OpenWire structure with type id %d, since version %d.\n", s.name, s.typeID,
 			s.since)
 	}
 	p.f("type %s struct {\n", s.name)
@@ -97,7 +97,7 @@ func writeStruct(p *printer, s structure) {
 		}
 	}
 	if len(texts) > 0 {
-		p.f("\tEmpty EmptyStrings // which of the strings that are \"\" are not null\n")
+		p.f("\tEmpty EmptyStrings // marks the strings that are \"\" rather than null\n")
 	}
 	p.f("}\n\n")
 	if len(texts) > 0 {
@@ -111,12 +111,12 @@ func writeStruct(p *printer, s structure) {
 	if s.typeID == 0 {
 		id = "x.Type"
 	}
-	p.f("// TypeID is the type byte of the wire.\n")
+	p.f("// TypeID returns the structure's type id on the wire.\n")
 	p.f("func (x *%s) TypeID() byte { return %s }\n\n", s.name, id)
 	p.f("func (x *%s) isNil() bool { return x == nil }\n\n", s.name)
 }
 
-// own are the fields that are not in the embedded BaseCommand.
+// own returns the fields that are not in the embedded BaseCommand.
 func (s structure) own() []field {
 	if !s.base {
 		return s.fields
@@ -144,7 +144,7 @@ func remark(f field) string {
 
 func emptyConst(f field) string { return "Empty" + f.owner + f.goName }
 
-// conditions are the version and type tests around one field, "" when it is always there.
+// conditions returns the version and type tests around a field, or "" if it is always present.
 func conditions(s structure, f field, coder string) string {
 	var tests []string
 	if f.blob {
@@ -159,7 +159,7 @@ func conditions(s structure, f field, coder string) string {
 	return strings.Join(tests, " && ")
 }
 
-// fields prints one statement a field, neighbours with the same condition under one test.
+// fields prints one statement per field. Adjacent fields with the same condition share one test.
 func (p *printer) fields(s structure, coder string, statement func(field) string) {
 	open := ""
 	for _, f := range s.fields {
@@ -250,7 +250,7 @@ func decodeStatement(f field) string {
 	case "string":
 		read := "string"
 		if interned[f.owner] || interned[f.owner+"."+f.Name] {
-			read = "name"
+			read = "internedString"
 		}
 		call = fmt.Sprintf("%s(&empty, %s)", read, emptyConst(f))
 	case "bytes":

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// manyTypes are the elements whose type byte is not known beforehand; the codec's hand-written
-// part has their nested functions.
+// manyTypes are the field types that can have several type bytes. Their nested functions are
+// written by hand.
 var manyTypes = []string{"Any", "TransactionId", "Destination", "Message"}
 
-// shared are the small immutable structures of which the decoder keeps and hands out one copy.
+// shared are the small immutable structures that the decoder interns.
 var shared = []string{"BrokerId", "ConnectionId", "SessionId", "ConsumerId", "ProducerId",
 	"LocalTransactionId", "Destination"}
 
-// writeObjects writes the functions by which fields hold structures: nested, cached, array.
+// writeObjects writes the functions for fields that hold structures: nested, cached and array.
 func writeObjects(p *printer, all []structure, _ Spec) {
 	nested, cached, array := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, s := range all {
@@ -114,7 +114,7 @@ func writeArray(p *printer, name string) {
 
 `, name, goType)
 	if name == "BrokerId" {
-		return // decoded by hand: equal broker paths are one slice
+		return // decoded by hand, so that equal broker paths share a slice
 	}
 	p.f(`func (d *Decoder) array%[1]s() []%[2]s {
 	n, ok := d.count()
@@ -131,12 +131,13 @@ func writeArray(p *printer, name string) {
 `, name, goType)
 }
 
-// writeBodies writes for each structure the decoding after its type byte, and the choice by type.
+// writeBodies writes, for each structure, the function that decodes it after its type byte, and the
+// switch over all types.
 func writeBodies(p *printer, all []structure) {
 	for _, s := range all {
 		switch {
 		case s.name == "Message" || s.name == "MessageId":
-			// hand-written: reuse of the caller's memory, the marshal-aware bit
+			// Written by hand, to reuse the caller's memory and to read the marshal-aware bit.
 		case s.name == "Destination":
 			p.f("func (d *Decoder) bodyDestination(t byte) *Destination {\n")
 			p.f("\tx := Destination{Type: t}\n\tx.decode(d)\n\treturn d.known.%s.share(&x)\n}\n\n",
@@ -155,7 +156,7 @@ func writeBodies(p *printer, all []structure) {
 			p.f("\treturn x\n}\n\n")
 		}
 	}
-	p.f("// structure decodes what follows type byte t; nil when there is no such type.\n")
+	p.f("// structure decodes a structure of type t. It returns nil for an unknown type.\n")
 	p.f("func (d *Decoder) structure(t byte) structure {\n\tswitch t {\n")
 	for _, s := range all {
 		switch s.name {
@@ -167,7 +168,7 @@ func writeBodies(p *printer, all []structure) {
 	p.f("\tcase TypeQueue, TypeTopic, TypeTempQueue, TypeTempTopic:\n")
 	p.f("\t\treturn d.bodyDestination(t)\n\t}\n")
 	p.f("\tif isMessage(t) {\n\t\treturn d.bodyMessage(t)\n\t}\n\treturn nil\n}\n\n")
-	p.f("// known holds the structures seen last on the connection, to hand out again.\n")
+	p.f("// known interns the structures that the connection has used recently.\n")
 	p.f("type known struct {\n")
 	for _, name := range shared {
 		p.f("\t%s recent[%s]\n", strings.ToLower(name[:1])+name[1:], name)

@@ -26,7 +26,7 @@ type Type struct {
 	Fields        []Field  `json:"fields"`
 }
 
-// Field is one field in wire order; Until is 0 when it is still there.
+// Field is one field of a structure. Until is its last version, or 0 if it still exists.
 type Field struct {
 	Name       string `json:"name"`
 	Wire       string `json:"wire"`
@@ -46,7 +46,7 @@ const (
 // structure is one Go struct to generate.
 type structure struct {
 	name   string
-	typeID int // 0 for Message and Destination, whose Type field says it
+	typeID int // 0 for Message and Destination, which have a Type field
 	since  int
 	base   bool // embeds BaseCommand
 	aware  bool
@@ -61,8 +61,8 @@ type field struct {
 	blob   bool   // only in blob messages
 }
 
-// load parses the spec and folds it into the Go structs: the seven messages are one, as are the
-// four destinations.
+// load parses the spec and maps it to Go structs. The seven message types share one struct, and so
+// do the four destination types.
 func load(raw []byte) ([]structure, Spec, error) {
 	var spec Spec
 	if err := json.Unmarshal(raw, &spec); err != nil {
@@ -129,7 +129,7 @@ func newField(owner, declared string, f Field) field {
 	return g
 }
 
-// element is the name under which the codec's functions for an object type go.
+// element returns the name that the codec's functions use for an object type.
 func element(objectType string) string {
 	switch objectType {
 	case "ActiveMQDestination":
@@ -150,7 +150,7 @@ func objectType(t string) string {
 	return "*" + element(t)
 }
 
-// fieldNames are the Go names that the rule of goName does not give.
+// fieldNames are the exceptions to the rule in goName.
 var fieldNames = map[string]string{
 	"brokerUploadUrl": "BrokerUploadURL", "remoteBlobUrl": "RemoteBlobURL",
 	"clientIp": "ClientIP", "mimeType": "MIMEType",

@@ -1,4 +1,5 @@
-// Command cmd rewrites the *_gen.go files of package openwire; it runs in the package's folder.
+// Command cmd regenerates the *_gen.go files of package openwire. Run it in that package's
+// directory.
 package main
 
 import (

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// recent keeps the last few structures of one type, so that a connection which names the same
-// ids again and again gets the same pointers again.
+// recent interns the last few structures of one type, so that ids which a connection repeats are
+// not allocated again.
 type recent[T comparable] struct {
 	last [8]*T
 	next uint8
 }
 
-// share returns an equal structure seen before, or a copy of x that it keeps.
+// share returns an equal structure that was seen before, or keeps and returns a copy of x.
 func (r *recent[T]) share(x *T) *T {
 	for _, p := range r.last {
 		if p == nil {
@@ -29,23 +29,23 @@ func (r *recent[T]) share(x *T) *T {
 	return p
 }
 
-// internBytes is the longest string worth keeping.
+// internBytes is the length of the longest string that is interned.
 const internBytes = 128
 
-// seed makes the places of strings in the table unknown to peers.
+// seed keeps peers from predicting the buckets of strings.
 var seed = maphash.MakeSeed()
 
-// stringTable keeps ASCII strings by a hash of their bytes, eight at each place: the dozen names of
-// a message must not push each other out, wherever the hash puts them.
+// stringTable interns ASCII strings. Each bucket holds eight, so that the dozen names of a message
+// do not evict each other even if their hashes collide.
 type stringTable [8][8]string
 
-func (t *stringTable) place(raw []byte) *[8]string {
+func (t *stringTable) bucket(raw []byte) *[8]string {
 	return &t[maphash.Bytes(seed, raw)%uint64(len(t))]
 }
 
-// find moves what it finds one forward, so that what is used often stays.
+// find looks up a string, and moves it one place forward so that frequent ones stay.
 func (t *stringTable) find(raw []byte) (s string, ok bool) {
-	p := t.place(raw)
+	p := t.bucket(raw)
 	for i := range p {
 		if p[i] != string(raw) {
 			continue
@@ -59,14 +59,14 @@ func (t *stringTable) find(raw []byte) (s string, ok bool) {
 	return "", false
 }
 
-// keep stores s, whose bytes are raw, in place of the last one.
+// keep stores s, whose bytes are raw, and evicts the last string of its bucket.
 func (t *stringTable) keep(raw []byte, s string) {
-	p := t.place(raw)
+	p := t.bucket(raw)
 	copy(p[1:], p[:])
 	p[0] = s
 }
 
-// pathTable keeps the last few broker paths.
+// pathTable interns the last few broker paths.
 type pathTable struct {
 	last [4][]*BrokerId
 	next uint8
@@ -78,7 +78,7 @@ func (t *pathTable) share(path []*BrokerId) []*BrokerId {
 			return p
 		}
 	}
-	p := make([]*BrokerId, len(path)) // exact: an append by its user copies it
+	p := make([]*BrokerId, len(path)) // no spare capacity, so that a caller's append copies it
 	copy(p, path)
 	t.last[t.next&3] = p
 	t.next++
