@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/store/mem"
 )
 
-// gate is a store whose Apply waits for the gate to open, and counts.
+// gate is a store whose Apply waits until the gate opens, and counts its calls.
 type gate struct {
 	*mem.Store
 	open    chan struct{}
@@ -33,7 +33,7 @@ func (g *gate) Apply(batches []*store.Batch) error {
 	return g.Store.Apply(batches)
 }
 
-// inOrder is a loop that runs what is posted under one lock.
+// inOrder is a loop that runs posted functions under one lock.
 type inOrder struct {
 	mu  sync.Mutex
 	log []string

@@ -13,7 +13,7 @@ import (
 	"hopwire/internal/store/mem"
 )
 
-// atOnce answers within the call.
+// atOnce is a Backend that answers before the call returns.
 type atOnce struct {
 	*mem.Store
 	err   error // of reads
@@ -39,7 +39,7 @@ func (a *atOnce) Expired(after *store.ExpiredRef, before int64, n int,
 	done(refs, errors.Join(err, a.err))
 }
 
-// pair is a store, a spool and both as one.
+// pair is a store, a temp store and their overlay.
 type pair struct {
 	stored, spooled *atOnce
 	*store.Overlay
@@ -69,8 +69,8 @@ func must(err error) {
 	}
 }
 
-// told is a page in words: of a range every sequence.
-func told(page []store.Stored) (out []string) {
+// describePage describes a page, listing each sequence of an unreadable range.
+func describePage(page []store.Stored) (out []string) {
 	for _, s := range page {
 		for seq := s.Seq; seq < s.Next(); seq++ {
 			switch {
@@ -113,12 +113,12 @@ func (p *pair) readAll(t *rapid.T, r store.PageRequest) (out []string) {
 		if r.Count > 0 && len(page) > r.Count {
 			t.Fatalf("%d entries, and %d were wanted", len(page), r.Count)
 		}
-		out = append(out, told(page)...)
+		out = append(out, describePage(page)...)
 	}
 }
 
-// What is in the one or the other comes once, in order, whatever the limits are and whatever part
-// of either cannot be read.
+// Each message of either store is returned once and in order, for any limits and any unreadable
+// ranges.
 func TestAnOverlayReadsBothInOneOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPair()

@@ -9,7 +9,7 @@ import (
 	"hopwire/internal/store"
 )
 
-// Of each name the newest is left, in whatever order they come.
+// Only the newest destination of each name is kept, in any input order.
 func TestOlderFindsSupersededDestinations(t *testing.T) {
 	named := func(id store.DestID, name string) store.Header {
 		return store.Header{ID: id, Destination: message.Destination{Kind: message.Queue, Name: name}}

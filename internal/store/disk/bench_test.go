@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/store/disk"
 )
 
-// body gives half-compressible bytes.
+// body returns bytes that compress to about half.
 func body(r *rand.Rand, n int) []byte {
 	b := make([]byte, n)
 	for i := range n / 2 {
@@ -70,7 +70,7 @@ func (l *loader) put(n int) error {
 	return l.s.Apply([]*store.Batch{b})
 }
 
-// remove acknowledges the messages of a page that begins the queue.
+// remove acknowledges the messages of a page from the front of the queue.
 func (l *loader) remove(p []store.Stored) error {
 	b := &store.Batch{}
 	for _, st := range p {
@@ -332,7 +332,7 @@ func (l *topicLoader) put(n int) error {
 	return l.s.Apply([]*store.Batch{b})
 }
 
-// drain pages all subscriptions in side by side and removes what they have, n an Apply.
+// drain reads and deletes the messages of all subscriptions side by side, n per Apply.
 func (l *topicLoader) drain(n int) error {
 	for {
 		b := &store.Batch{}

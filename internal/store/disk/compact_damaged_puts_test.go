@@ -11,8 +11,8 @@ import (
 	"hopwire/internal/store/disk/keys"
 )
 
-// What is put where nothing was found, before it is dropped, stays: a message that waited for room
-// comes with an old sequence.
+// A message that is put into an empty range just before that range is dropped must stay. That
+// happens when a send waited for space and so has an old sequence.
 func TestMessagesPutWhileTablesAreDroppedStay(t *testing.T) {
 	s := openMem(t, vfs.NewMem())
 	t.Cleanup(func() { _ = s.Close() })

@@ -21,11 +21,11 @@ import (
 	"hopwire/test/need"
 )
 
-// backlog makes a store of count messages in tables of the lowest level, turns a byte in the middle
-// of one of them, and opens it.
-func backlog(t *testing.T, count store.Seq, o disk.Options) (f *folder, table string) {
+// backlog creates a store with count messages in tables of the lowest level, corrupts a byte in the
+// middle of one table, and opens the store.
+func backlog(t *testing.T, count store.Seq, o disk.Options) (f *testStore, table string) {
 	t.Helper()
-	f = &folder{t: t, dir: t.TempDir(), kept: map[string][]byte{}, o: o}
+	f = &testStore{t: t, dir: t.TempDir(), kept: map[string][]byte{}, o: o}
 	f.open()
 	for at := store.Seq(1); at < count; at += 1000 {
 		if err := f.s.Apply([]*store.Batch{{Ops: append(puts(1, at, at+1000, 1, nil),
@@ -55,16 +55,16 @@ func backlog(t *testing.T, count store.Seq, o disk.Options) (f *folder, table st
 	return f, table
 }
 
-// left is the header of a queue of which so many messages are left from a head on.
+// left returns the header of a queue that has n messages from head on.
 func left(head, count store.Seq, n int) store.Op {
 	h := header(1, message.Queue, 10*count, n)
 	h.Header.Head, h.Header.Bytes = head, int64(n)*2000
 	return h
 }
 
-// Beside damage that nobody knew of, an emptied store takes little more than the damaged table: in
-// whatever order the messages went, near the limit and without one, and when a compaction stays
-// that has all tables. It comes to rest then, and more can be written.
+// After a store with undiscovered damage is emptied, it takes little more space than the damaged
+// table. That holds for any order of deletes, with and without a limit, and when a stalled
+// compaction holds all tables. The store then becomes idle and accepts more writes.
 func TestAnEmptiedStoreWithDamageFreesItsSpace(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
@@ -107,7 +107,7 @@ func TestAnEmptiedStoreWithDamageFreesItsSpace(t *testing.T) {
 }
 
 // empty deletes all messages.
-func empty(f *folder, count store.Seq, apart bool) {
+func empty(f *testStore, count store.Seq, apart bool) {
 	f.t.Helper()
 	step, each := store.Seq(1), store.Seq(500)
 	if apart {
@@ -135,7 +135,7 @@ func empty(f *folder, count store.Seq, apart bool) {
 	}
 }
 
-// rests reports whether next to nothing happens for a while.
+// rests reports whether the store is nearly idle for a while.
 func rests(s *disk.Store) bool {
 	cpu := func() time.Duration {
 		var r syscall.Rusage
@@ -150,7 +150,7 @@ func rests(s *disk.Store) bool {
 	return disk.Canceled(s)-was <= 1 && now-fails <= 1 && cpu()-had < time.Since(began)/4
 }
 
-// soon waits until something is so.
+// soon waits for a condition.
 func soon(t *testing.T, s *disk.Store, what string, is func() bool) {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); !is(); runtime.Gosched() {
@@ -160,8 +160,8 @@ func soon(t *testing.T, s *disk.Store, what string, is func() bool) {
 	}
 }
 
-// Of what is there nothing goes with the tables that are dropped beside damage: neither what can be
-// read, nor what can be read again later.
+// Dropping tables next to damage loses no live message, neither readable ones nor those that may
+// become readable again.
 func TestOnlyDeletedMessagesAreDroppedBesideDamage(t *testing.T) {
 	const count, every = 20_000, 10_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, Poll: 50 * time.Millisecond,
@@ -211,8 +211,8 @@ func has(m map[store.Seq]store.Stored, seq store.Seq) bool {
 	return ok
 }
 
-// remove removes each so many-th message by itself, from one on.
-func remove(f *folder, first, count, step store.Seq) {
+// remove deletes every n-th message individually.
+func remove(f *testStore, first, count, step store.Seq) {
 	f.t.Helper()
 	const each = 500
 	for at := first; at <= count; at += step * each {
@@ -226,8 +226,8 @@ func remove(f *folder, first, count, step store.Seq) {
 	}
 }
 
-// A compaction that stays at damage, behind messages that were removed one by one, ends with the
-// store, and not the process.
+// Close ends a compaction that is stalled at damage behind point deletes, without pebble exiting
+// the process.
 func TestClosingADamagedStoreDoesNotExitTheProcess(t *testing.T) {
 	const count = 20_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, ReserveBytes: -1})
@@ -240,8 +240,7 @@ func TestClosingADamagedStoreDoesNotExitTheProcess(t *testing.T) {
 	f.close()
 }
 
-// failingHeaders is a file system on which the headers cannot be read once stays is closed, and
-// not before.
+// failingHeaders is a file system on which the headers become unreadable once stays is closed.
 type failingHeaders struct {
 	vfs.FS
 	stays chan struct{}
@@ -277,7 +276,7 @@ func (f failingHeader) ReadAt(b []byte, at int64) (int, error) {
 	return f.File.ReadAt(b, at)
 }
 
-// An open that fails while a compaction stays at damage comes back, and the folder is free.
+// An Open that fails while a compaction is stalled at damage returns, and releases the directory.
 func TestAFailingOpenOfADamagedStoreReturns(t *testing.T) {
 	const count = 20_000
 	f, _ := backlog(t, count, disk.Options{MemTableBytes: 1 << 20, ReserveBytes: -1})
@@ -316,8 +315,8 @@ func TestAFailingOpenOfADamagedStoreReturns(t *testing.T) {
 	f.close()
 }
 
-// twoTables makes a store of a queue with 6,000 messages, of which half lie in a table of the
-// lowest level and half in one of level 0, turns a byte of each of the two, and opens it.
+// twoTables creates a queue of 6,000 messages, half in a table of the lowest level and half in one
+// of level 0. It corrupts a byte of each table and opens the store.
 func twoTables(t *testing.T) (*disk.Store, *atomic.Int32) {
 	t.Helper()
 	var warnings atomic.Int32
@@ -372,8 +371,8 @@ func twoTables(t *testing.T) (*disk.Store, *atomic.Int32) {
 	return open(), &warnings
 }
 
-// Beside damaged tables, in level 0 and below it, as much can be written and consumed as ever. They
-// are not tried again and again, and what comes is compacted.
+// Damaged tables in level 0 and below do not limit writing and consuming. They are not retried in a
+// loop, and new writes are compacted.
 func TestDamagedTablesStopNoWrites(t *testing.T) {
 	need.Slow(t)
 	s, warnings := twoTables(t)
@@ -397,7 +396,7 @@ func TestDamagedTablesStopNoWrites(t *testing.T) {
 	}
 }
 
-// putAndDelete puts so many bytes of messages to destination 1 and deletes nearly all.
+// putAndDelete puts this many bytes of messages to destination 1 and deletes nearly all of them.
 func putAndDelete(s *disk.Store, bytes int) error {
 	l := newLoader(s)
 	l.next, l.h.Head, l.h.Count, l.h.Reserved = 6001, 1, 6000, 1_000_000

@@ -11,9 +11,8 @@ import (
 	"hopwire/test/need"
 )
 
-// TestDeletedMessagesAreFreedNearTheLimit writes nothing after the last message is gone: nothing
-// that pebble does by itself frees what they took. So much was written that all the logs that
-// pebble keeps for it wait to be written over.
+// Nothing is written after the last delete, so pebble alone would never free the space. Enough is
+// written before that all of pebble's write-ahead logs are waiting to be reused.
 func TestDeletedMessagesAreFreedNearTheLimit(t *testing.T) {
 	need.Slow(t)
 	const count, size, limit = 1000, 100_000, 8 << 20
@@ -56,7 +55,7 @@ func TestDeletedMessagesAreFreedNearTheLimit(t *testing.T) {
 	}
 }
 
-// What was written counts before the folder is looked at again.
+// Writes count as used before the next tick measures the store.
 func TestWritesCountAsUsedAtOnce(t *testing.T) {
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, Poll: time.Hour,
 		ReserveBytes: -1})
@@ -80,8 +79,7 @@ func TestWritesCountAsUsedAtOnce(t *testing.T) {
 	}
 }
 
-// TestAStoreNearItsLimitIsNotFlushedAtEveryTick keeps it there with messages that live, and
-// has others come and go beside them.
+// Live messages keep the store near its limit, while others are put and deleted.
 func TestAStoreNearItsLimitIsNotFlushedAtEveryTick(t *testing.T) {
 	need.Slow(t)
 	const live, size, each = 4000, 10_000, 100
@@ -151,8 +149,7 @@ func TestAStoreNearItsLimitIsNotFlushedAtEveryTick(t *testing.T) {
 	}
 }
 
-// rounds gives how often a test repeats itself: in a short run, which is one under the race
-// detector, less often.
+// rounds returns how often a test repeats. A short run, as under the race detector, repeats less.
 func rounds(all, short uint64) uint64 {
 	if testing.Short() {
 		return short
@@ -160,7 +157,7 @@ func rounds(all, short uint64) uint64 {
 	return all
 }
 
-// fill writes what does not get smaller when it is compressed.
+// fill writes incompressible messages.
 func fill(b []byte, seed byte) {
 	x := uint32(seed) + 1
 	for i := range b {

@@ -39,7 +39,7 @@ func (w *world) options() disk.Options {
 		FS: errorfs.Wrap(w.mem, errorfs.InjectorFunc(w.point))}
 }
 
-// point is asked before each operation on the disk.
+// point is called before each operation on the disk.
 func (w *world) point(op errorfs.Op) error {
 	if f := w.watch.Load(); f != nil && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
 		(*f)()

@@ -20,8 +20,8 @@ import (
 	"hopwire/test/need"
 )
 
-// reusing uses files again as the system does, by a rename: MemFS does it in one step, in which
-// nobody may clone it.
+// reusing recycles files by a rename, as the operating system does. MemFS does it in one step,
+// during which it cannot be cloned.
 type reusing struct {
 	vfs.FS
 	reused atomic.Int64
@@ -36,8 +36,8 @@ func (fs *reusing) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs
 	return fs.OpenReadWrite(name, c)
 }
 
-// A process that is killed, or a machine that loses its power, at any write leaves files that are
-// as it was noted: with logs that are used again, new manifests, and a start that is cut off, too.
+// A kill or a power failure at any write leaves files that match the ledger. That includes recycled
+// logs, new manifests, and an interrupted Open.
 func TestNoCrashLooksLikeDamage(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
@@ -47,8 +47,8 @@ func TestNoCrashLooksLikeDamage(t *testing.T) {
 	}
 }
 
-// crashEverywhere runs a store for a while, opens it as each of its writes may leave it, twice, and
-// gives it as it is while it runs.
+// crashEverywhere runs a store for a while, and opens the state after each of its writes twice. It
+// returns the state of the running store.
 func crashEverywhere(t *testing.T, mem *vfs.MemFS, l *loader) (killed *vfs.MemFS) {
 	t.Helper()
 	type crash struct {
@@ -117,7 +117,7 @@ func crashOptions(fs vfs.FS) disk.Options {
 		Poll: time.Hour, FS: fs}
 }
 
-// opensTwice opens a store that a crash left, and once more.
+// opensTwice opens a crashed store, and then opens it again.
 func opensTwice(mem *vfs.MemFS) error {
 	for range 2 {
 		s, err := disk.Open(context.Background(), crashOptions(roomy(mem)))
@@ -131,8 +131,8 @@ func opensTwice(mem *vfs.MemFS) error {
 	return nil
 }
 
-// The simulation's crashes keep or lose whole batches. So does the disk, wherever a write is torn:
-// cut off, with zeros or noise for its end, or with an end and no beginning.
+// The simulation assumes that a crash keeps or loses whole batches. The disk store does so for any
+// torn write: truncated, ending in zeros or noise, or missing its beginning.
 func TestATornWriteIsABatchThatIsLostWhole(t *testing.T) {
 	mem := roomy(vfs.NewCrashableMem())
 	s, err := disk.Open(t.Context(), crashOptions(mem))
@@ -161,7 +161,7 @@ func TestATornWriteIsABatchThatIsLostWhole(t *testing.T) {
 		if err = errors.Join(wrote, f.Close(), err); err != nil {
 			t.Fatalf("torn at byte %d: %v", len(parts[0]), err)
 		}
-		read, _ := (&folder{t: t, s: s}).all(1, 1001)
+		read, _ := (&testStore{t: t, s: s}).all(1, 1001)
 		if err := s.Close(); err != nil || len(read) != want {
 			t.Errorf("torn at byte %d: %d messages, want %d (%v)", len(parts[0]), len(read), want, err)
 		}

@@ -13,12 +13,12 @@ import (
 	"hopwire/internal/store/disk/keys"
 )
 
-// SetRaw writes a record behind the store's back.
+// SetRaw writes a record directly to pebble.
 func SetRaw(s *Store, kind byte, id store.DestID, seq store.Seq, value []byte) error {
 	return s.db.Set(keys.Seq(nil, kind, id, seq), value, pebble.Sync)
 }
 
-// SetHeader writes a header, or what is to be taken for one.
+// SetHeader writes arbitrary bytes as a header.
 func SetHeader(s *Store, id store.DestID, value []byte) error {
 	return s.db.Set(keys.Dest(nil, keys.KindHeader, id), value, pebble.Sync)
 }
@@ -26,28 +26,27 @@ func SetHeader(s *Store, id store.DestID, value []byte) error {
 // Snapshot takes a snapshot, as reads do.
 func Snapshot(s *Store) interface{ Close() error } { return s.db.NewSnapshot() }
 
-// Flush writes what is in memory to tables.
+// Flush writes the memtables to tables.
 func Flush(s *Store) error { return s.db.Flush() }
 
-// CompactAll brings all into the lowest level.
+// CompactAll moves everything into the lowest level.
 func CompactAll(s *Store) error {
 	return errors.Join(s.db.Flush(), s.db.Compact(context.Background(), []byte{0}, []byte{255}, false))
 }
 
-// HoldCompactions has no compaction begin any more.
+// HoldCompactions keeps new compactions from starting.
 func HoldCompactions(s *Store) { s.scheduler.Hold(true) }
 
-// CompactionHealth gives how many compactions failed, and how many tables a read may look into.
+// CompactionHealth returns the number of failed compactions and the read amplification.
 func CompactionHealth(s *Store) (fails int64, amp int) {
 	m := s.db.Metrics()
 	return s.scheduler.Failures(), m.ReadAmp()
 }
 
-// Levels tells what the levels hold.
+// Levels describes the content of the levels.
 func Levels(s *Store) string { return s.db.Metrics().String() }
 
-// ChunkBytes gives how much of a log or manifest is chunks of its own, before what a log that was used
-// again has of its last use.
+// ChunkBytes returns the length of a log or manifest without the leftovers of a recycled file.
 func ChunkBytes(b []byte) (at int) {
 	num := uint32(0)
 	if b[6] >= 5 { // a log's
@@ -57,8 +56,8 @@ func ChunkBytes(b []byte) (at int) {
 	return int(to)
 }
 
-// Stalled gives how many compactions stay at damage.
+// Stalled returns the number of compactions that are stalled at damage.
 func Stalled(s *Store) int { return s.fs.Damaged.Stalled() }
 
-// Canceled gives how many compactions were let go.
+// Canceled returns the number of cancelled compactions.
 func Canceled(s *Store) int64 { return s.db.Metrics().Compact.CancelledCount }

@@ -18,7 +18,7 @@ import (
 	"hopwire/internal/store/disk"
 )
 
-// faultyDisk fails what the fault says.
+// faultyDisk fails the operations for which its fault function returns an error.
 type faultyDisk struct {
 	mem   *vfs.MemFS
 	fault atomic.Pointer[func(errorfs.Op) error]
@@ -61,7 +61,7 @@ func (d *faultyDisk) open(t *testing.T) *disk.Store {
 	return s
 }
 
-// eventually waits for what another goroutine does within a millisecond or two.
+// eventually waits for something that another goroutine does within milliseconds.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	for end := time.Now().Add(10 * time.Second); !ok(); runtime.Gosched() {
@@ -73,8 +73,8 @@ func eventually(t *testing.T, what string, ok func() bool) {
 
 func writes(op errorfs.Op) bool { return op.Kind.ReadOrWrite() == errorfs.OpIsWrite }
 
-// TestPutsLeaveSpaceForTheWriteAheadLogs fills a disk between two looks at it: what is in the logs must fit a
-// second time, or neither a flush nor a start finds room.
+// The disk fills between two ticks. The content of the write-ahead logs must fit a second time, or
+// neither a flush nor a restart would have enough space.
 func TestPutsLeaveSpaceForTheWriteAheadLogs(t *testing.T) {
 	d := newFaultyDisk()
 	d.opts.Poll, d.opts.MemTableBytes = time.Hour, 64<<20
@@ -240,7 +240,7 @@ func TestCloseDoesNotWaitForSpace(t *testing.T) {
 	}
 }
 
-// What only waits for space at the end is in the logs: nothing is lost, and nothing failed.
+// Data whose flush still waits for space at Close is in the write-ahead logs, so nothing is lost.
 func TestACloseOnAFullDiskLeavesItsTablesToTheNextStart(t *testing.T) {
 	d := newFaultyDisk()
 	s := d.open(t)
@@ -402,7 +402,7 @@ func TestADamagedRecordIsNamedAndTheOthersAreRead(t *testing.T) {
 	}
 }
 
-// What the system cannot read is no damage: nobody knows what is there, and the next read may tell.
+// A failed read is not reported as damage, because the next read may succeed.
 func TestAReadThatFailsIsNoDamage(t *testing.T) {
 	d := newFaultyDisk()
 	s := d.open(t)
@@ -438,7 +438,7 @@ func TestAReadThatFailsIsNoDamage(t *testing.T) {
 
 var _ store.Store = (*disk.Store)(nil)
 
-// That no file can be opened ends a store, and is not said to be the disk's fault.
+// Running out of file descriptors stops the store, but the error does not blame the disk.
 func TestALimitOfOpenFilesIsNoFailureOfTheDisk(t *testing.T) {
 	for no, want := range map[syscall.Errno]string{
 		syscall.EMFILE: "the limit of open files is reached", syscall.EIO: "the disk failed",

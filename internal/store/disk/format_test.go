@@ -19,8 +19,8 @@ import (
 
 var errNewerFolder = errors.New("the folder is of a newer program")
 
-// firstProgram opens a folder as the programs did that know format 1 alone. It is frozen: it shares
-// nothing with the store, and changes with nothing.
+// firstProgram opens a store as the versions did that knew only format 1. It deliberately shares no
+// code with the store, and must not be changed.
 func firstProgram(fs vfs.FS, s *Store) error {
 	f, err := fs.Open(fs.PathJoin(s.opts.Dir, "format"))
 	if err != nil {
@@ -48,7 +48,7 @@ func firstProgram(fs vfs.FS, s *Store) error {
 }
 
 // firstHeader reports whether a record is a header of format 1: the version, kind and name, four
-// numbers, and as many names with a number as the next number says.
+// numbers, and a counted list of names with a number each.
 func firstHeader(rec []byte) bool {
 	good := len(rec) > 2 && rec[0] == 1 && rec[1] <= 4
 	number := func() int {
@@ -81,7 +81,7 @@ func firstHeader(rec []byte) bool {
 	return good && len(rec) == 0
 }
 
-// TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer: it never takes it for a damaged one.
+// An older version never mistakes a newer store for a damaged one.
 func TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer(t *testing.T) {
 	head := func(kind message.Kind, change func(*store.Header)) []store.Op {
 		h := &store.Header{ID: 1, Head: 1, Reserved: 10,
@@ -147,8 +147,8 @@ func TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer(t *testing.T) {
 	}
 }
 
-// TestAStoreOfFormatOneIsRead takes records that a program of format 1 wrote, and one of those
-// that came after it and did not raise the format for what clients had.
+// The records come from a version of format 1, and from a later one that wrote DeliveredBelow
+// without raising the format.
 func TestAStoreOfFormatOneIsRead(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openMem(t, fs)

@@ -57,8 +57,8 @@ func fileSizes(dir string) (map[string]int64, error) {
 	return sizes, err
 }
 
-// folder is a store in a folder whose tables are damaged while it is closed.
-type folder struct {
+// testStore is a store whose tables can be damaged while it is closed.
+type testStore struct {
 	t    *testing.T
 	dir  string
 	s    *disk.Store
@@ -66,13 +66,13 @@ type folder struct {
 	o    disk.Options      // without the folder
 }
 
-func newFolder(t *testing.T) *folder {
-	f := &folder{t: t, dir: t.TempDir(), kept: map[string][]byte{}}
+func newTestStore(t *testing.T) *testStore {
+	f := &testStore{t: t, dir: t.TempDir(), kept: map[string][]byte{}}
 	f.open()
 	return f
 }
 
-func (f *folder) open() {
+func (f *testStore) open() {
 	f.t.Helper()
 	f.o.Dir, f.o.NoWait = f.dir, true
 	s, err := disk.Open(context.Background(), f.o)
@@ -83,15 +83,15 @@ func (f *folder) open() {
 	f.t.Cleanup(func() { _ = s.Close() })
 }
 
-func (f *folder) close() {
+func (f *testStore) close() {
 	f.t.Helper()
 	if err := f.s.Close(); err != nil {
 		f.t.Fatal(err)
 	}
 }
 
-// apply applies operations and brings them into a table.
-func (f *folder) apply(ops []store.Op) {
+// apply applies operations and flushes them to a table.
+func (f *testStore) apply(ops []store.Op) {
 	f.t.Helper()
 	if err := f.s.Apply([]*store.Batch{{Ops: ops}}); err != nil {
 		f.t.Fatal(err)
@@ -103,7 +103,7 @@ func (f *folder) apply(ops []store.Op) {
 
 // settleAndHold compacts everything into the lowest level and then stops compactions, so that each
 // later apply leaves exactly one table, which stays where it is.
-func (f *folder) settleAndHold() {
+func (f *testStore) settleAndHold() {
 	f.t.Helper()
 	if err := disk.CompactAll(f.s); err != nil {
 		f.t.Fatal(err)
@@ -111,9 +111,9 @@ func (f *folder) settleAndHold() {
 	disk.HoldCompactions(f.s)
 }
 
-// damage closes the store, turns a byte at each of the places of its largest table, in thousandths
-// of it, and opens the store again.
-func (f *folder) damage(places ...int) {
+// damage closes the store, corrupts its largest table at the given positions (in thousandths of its
+// size), and opens the store again.
+func (f *testStore) damage(places ...int) {
 	f.t.Helper()
 	f.close()
 	tables, err := filepath.Glob(filepath.Join(f.dir, "db", "*.sst"))
@@ -141,8 +141,8 @@ func (f *folder) damage(places ...int) {
 	f.open()
 }
 
-// repair puts the tables back as they were.
-func (f *folder) repair() {
+// repair restores the original tables.
+func (f *testStore) repair() {
 	f.t.Helper()
 	f.close()
 	for name, data := range f.kept {
@@ -153,8 +153,8 @@ func (f *folder) repair() {
 	f.open()
 }
 
-// all reads a destination page by page; each sequence below to is read, or in a range.
-func (f *folder) all(id store.DestID, to store.Seq) (messages map[store.Seq]store.Stored,
+// all reads a destination page by page, and returns its messages and unreadable ranges below to.
+func (f *testStore) all(id store.DestID, to store.Seq) (messages map[store.Seq]store.Stored,
 	ranges []store.Stored) {
 	f.t.Helper()
 	messages = map[store.Seq]store.Stored{}
@@ -184,7 +184,7 @@ func (f *folder) all(id store.DestID, to store.Seq) (messages map[store.Seq]stor
 	return messages, ranges
 }
 
-// inDB gives the last file of pebble's that a pattern finds.
+// inDB returns the last file in pebble's directory that matches a pattern.
 func inDB(t *testing.T, dir, pattern string) string {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(dir, "db", pattern))
@@ -194,7 +194,7 @@ func inDB(t *testing.T, dir, pattern string) string {
 	return names[len(names)-1]
 }
 
-// change changes a file, or removes it when nothing says to what.
+// change rewrites a file with f, or removes it if f is nil.
 func change(t *testing.T, name string, f func(b []byte) []byte) {
 	t.Helper()
 	b, err := os.ReadFile(name)

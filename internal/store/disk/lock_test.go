@@ -36,7 +36,7 @@ func TestASecondOpenIsRefusedWithTheHolder(t *testing.T) {
 	}
 }
 
-// Who takes the lock file of a running broker for a remain of a dead one does not get the folder.
+// Deleting the lock file of a running broker, as if it were stale, does not free the directory.
 func TestALockOutlivesItsFile(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the folder itself is locked on linux")
@@ -113,7 +113,7 @@ func TestAWaitingOpenEndsWithItsContext(t *testing.T) {
 }
 
 // posixLocker takes the lock as Java's FileChannel.tryLock does, with a POSIX record lock on the
-// first byte, says so and holds it until its input ends; or says that it did not get it.
+// first byte. It prints whether it succeeded, and holds the lock until its input ends.
 const posixLocker = `
 import fcntl, sys
 f = open(sys.argv[1], "r+" if len(sys.argv) > 2 else "w+")
@@ -205,7 +205,6 @@ func TestTheFormatFileIsChecked(t *testing.T) {
 	}
 }
 
-// TestTheFirstSubscriptionRaisesTheFormat, unless something else raised it before it.
 func TestTheFirstSubscriptionRaisesTheFormat(t *testing.T) {
 	dir := t.TempDir()
 	format := func() string {

@@ -1,6 +1,6 @@
 //go:build !race && !invariants
 
-// With race or invariants pebble checks itself, and for that copies what it reads, at random.
+// With the tags race or invariants, pebble checks itself and makes random extra copies.
 
 package disk
 
@@ -16,8 +16,8 @@ import (
 	"hopwire/test/need"
 )
 
-// TestALargeBodyIsNotCopiedRepeatedly bounds what is allocated for a body beside it:
-// the batch and pebble's log, each once, nothing of its size for tables, and once what is read.
+// A large body is copied once into the batch, once into the write-ahead log and once when it is
+// read. Writing tables allocates nothing of its size.
 func TestALargeBodyIsNotCopiedRepeatedly(t *testing.T) {
 	need.Slow(t)
 	const size = 64 << 20

@@ -25,8 +25,8 @@ func applyOps(t *testing.T, s *Store, ops ...store.Op) {
 	}
 }
 
-// TestABodyInPiecesIsReadAsItWasPut puts bodies of every size about that of a piece, with and
-// without properties, and removes them again, also after the store was opened anew.
+// The bodies have every size around that of a piece, with and without properties. They are deleted
+// again, also after a reopen.
 func TestABodyInPiecesIsReadAsItWasPut(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openMem(t, fs)
@@ -108,7 +108,7 @@ func TestAMessageThatLacksAPieceIsDamagedAndTheOthersAreNot(t *testing.T) {
 	}
 }
 
-// A message whose count of pieces makes no sense takes all that is there of it along.
+// Deleting a message whose piece count is malformed deletes all its pieces.
 func TestPiecesAreDeletedEvenIfTheirCountIsDamaged(t *testing.T) {
 	s := openMem(t, vfs.NewMem())
 	m := &message.Message{Content: make([]byte, 9500)}

@@ -23,8 +23,7 @@ func numberOf(connection string, n int64) *store.Batch {
 			Producer: message.ProducerID{Connection: message.ConnectionID(connection)}}}}}
 }
 
-// TestAnUnreadableWindowAffectsNoOthers: they are told of, and begin anew when the producer goes
-// on.
+// The unreadable window is reported, and starts anew with the producer's next message.
 func TestAnUnreadableWindowAffectsNoOthers(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openMem(t, fs)
@@ -76,7 +75,7 @@ func TestAnUnreadableWindowAffectsNoOthers(t *testing.T) {
 	}
 }
 
-// many gives a batch in which each of n producers uses a number, and the window is a large one.
+// many returns a batch in which each of n producers adds a number to a large window.
 func many(n int, number int64) *store.Batch {
 	b := &store.Batch{}
 	for i := range n {
@@ -112,8 +111,8 @@ func TestTheWindowCacheIsBounded(t *testing.T) {
 	}
 }
 
-// What is remembered of a destination that was dropped, of a producer that was forgotten or of a
-// batch that was refused is not taken for what the store has.
+// The cache must not return the window of a dropped destination, a dropped producer or a refused
+// batch.
 func TestCachedWindowsEqualTheStoredOnes(t *testing.T) {
 	s := openMem(t, vfs.NewMem())
 	p := message.ProducerID{Connection: "p"}

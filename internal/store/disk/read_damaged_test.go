@@ -35,7 +35,7 @@ func header(id store.DestID, kind message.Kind, to store.Seq, count int) store.O
 		Count: int64(count), Destination: message.Destination{Kind: kind, Name: name}}}
 }
 
-// puts are messages of 1,000 bytes that do not compress.
+// puts returns operations that put incompressible messages of 1,000 bytes.
 func puts(id store.DestID, from, to store.Seq, step store.Seq, change func(*message.Message)) (
 	ops []store.Op) {
 	random := rand.NewChaCha8([32]byte{byte(id)})
@@ -50,8 +50,8 @@ func puts(id store.DestID, from, to store.Seq, step store.Seq, change func(*mess
 	return ops
 }
 
-// Of a queue of small messages those in damaged blocks are not read, and only they; with natural
-// holes, at the begin and at the end. What a read cannot give is there when the table is whole.
+// Exactly the messages in damaged blocks are unreadable, also with gaps in the sequences and with
+// damage at either end. They are readable again once the table is restored.
 func TestADamagedBlockOfSmallMessagesAffectsNoOthers(t *testing.T) {
 	notShort(t)
 	const to = 2001
@@ -68,7 +68,7 @@ func TestADamagedBlockOfSmallMessagesAffectsNoOthers(t *testing.T) {
 		{"the last", []int{985}, 1, 1},
 		{"with holes", []int{500, 700}, 5, 2},
 	} {
-		f := newFolder(t)
+		f := newTestStore(t)
 		f.apply([]store.Op{header(1, message.Queue, to, to-1)})
 		f.apply(puts(1, 1, to, c.step, nil))
 		f.damage(c.places...)
@@ -99,14 +99,13 @@ func TestADamagedBlockOfSmallMessagesAffectsNoOthers(t *testing.T) {
 	}
 }
 
-// A body that is larger than a piece shares no block with another, whatever is left for its last
-// piece.
+// A body in pieces shares no block with another, whatever the size of its last piece.
 func TestADamagedBlockOfALargeBodyAffectsOnlyThatMessage(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
 	for _, size := range []int{196_700, 200_000} {
 		for _, place := range []int{50, 335, 400} {
-			f := newFolder(t)
+			f := newTestStore(t)
 			f.apply(append(puts(1, 1, 4, 1, func(m *message.Message) { m.Content = noise(size) }),
 				header(1, message.Queue, 4, 3)))
 			f.damage(place)
@@ -119,12 +118,12 @@ func TestADamagedBlockOfALargeBodyAffectsOnlyThatMessage(t *testing.T) {
 	}
 }
 
-// Of a subscription its references that can be read are read, and of its topic's log what they are
-// to: both are damaged in turn.
+// The subscription's references and the topic log are damaged in turn. Everything outside the
+// damage is still read.
 func TestADamagedBlockOfATopicAffectsNoOthers(t *testing.T) {
 	const to = 4001
 	for _, of := range []string{"log", "references"} {
-		f := newFolder(t)
+		f := newTestStore(t)
 		sub := header(2, message.Topic, to, to-1)
 		sub.Header.Subscription = &store.Subscription{ClientID: "c", Name: "n"}
 		f.apply([]store.Op{header(1, message.Topic, to, to-1), sub})
@@ -166,9 +165,10 @@ func TestADamagedBlockOfATopicAffectsNoOthers(t *testing.T) {
 	}
 }
 
-// Receipts and numbers on both sides of damage are read, and it is told; new ones can be written.
+// Dedup records and producer windows on both sides of the damage are read, the damage is reported,
+// and new ones can be written.
 func TestDamageAmongDedupRecordsAffectsNoOthers(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	var ops []store.Op
 	random := rand.NewChaCha8([32]byte{7})
@@ -209,10 +209,10 @@ func TestDamageAmongDedupRecordsAffectsNoOthers(t *testing.T) {
 	}
 }
 
-// A number is put where those before it cannot be read, too: the store goes on.
+// A sequence number can be put even if the producer's stored window is unreadable.
 func TestAnUnreadableProducerWindowStartsAnew(t *testing.T) {
 	notShort(t)
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	const producers = 10_000
 	put := func(i int, n int64) store.Op {
@@ -251,9 +251,9 @@ func TestAnUnreadableProducerWindowStartsAnew(t *testing.T) {
 	}
 }
 
-// What nobody can go on without is one line at the start, which says what to do.
+// Damage that prevents a start yields a one-line error that says what to do.
 func TestDamagedHeadersFailOpenWithOneLine(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	f.close()
 	tables, err := filepath.Glob(filepath.Join(f.dir, "db", "*.sst"))
@@ -280,7 +280,7 @@ func TestDamagedHeadersFailOpenWithOneLine(t *testing.T) {
 // Expirations on both sides of damage are found.
 func TestDamageAmongExpirationsHidesNoOthers(t *testing.T) {
 	const to = 5001
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply([]store.Op{header(1, message.Queue, to, to-1)})
 	expiration := int64(0)
 	ops := puts(1, 1, to, 1, func(m *message.Message) {
@@ -310,8 +310,8 @@ func TestDamageAmongExpirationsHidesNoOthers(t *testing.T) {
 	}
 }
 
-// Bytes turn on the disk below the bodies of some messages: those are lost, and told so; the others
-// are read, all can be removed, and the log is not flooded.
+// Messages whose bodies are corrupted on the disk are reported as damaged. The others are read, all
+// can be deleted, and the log is not flooded.
 func TestADamagedBlockAffectsOnlyTheBodiesInIt(t *testing.T) {
 	const count, size, piece = 40, 20_000, 3_000
 	dir := t.TempDir()
@@ -381,7 +381,7 @@ func TestADamagedBlockAffectsOnlyTheBodiesInIt(t *testing.T) {
 	}
 }
 
-// damage turns a byte in each of the store's large tables, up to four, and gives in how many.
+// damage corrupts a byte in up to four of the store's large tables, and returns how many.
 func damage(t *testing.T, dir string, large int) (damaged int) {
 	t.Helper()
 	tables, err := filepath.Glob(filepath.Join(dir, "db", "*.sst"))

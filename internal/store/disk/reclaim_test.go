@@ -26,7 +26,7 @@ func (s *Store) stopTidying(t *testing.T) {
 	}
 }
 
-// reclaimAll finishes the current pass and makes one over what was released since.
+// reclaimAll finishes the current pass, and runs another over the sequences released since.
 func (s *Store) reclaimAll(t *testing.T) {
 	t.Helper()
 	for range 2 {

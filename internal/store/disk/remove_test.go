@@ -16,7 +16,7 @@ import (
 	"hopwire/internal/store/storetest"
 )
 
-// keys gives all keys that are visible in the database.
+// keys returns all visible keys of the database.
 func (s *Store) keys(t *testing.T) map[string]bool {
 	t.Helper()
 	it, err := s.db.NewIter(nil)
@@ -31,8 +31,7 @@ func (s *Store) keys(t *testing.T) map[string]bool {
 	return out
 }
 
-// checkReferences tells which reference is to a message that is not there, and gives how many
-// there are.
+// checkReferences reports dangling references, and returns the number of references.
 func (s *Store) checkReferences(t *testing.T) (n int) {
 	t.Helper()
 	stored := s.keys(t)
@@ -136,8 +135,8 @@ func TestNoRecordOutlivesItsMessage(t *testing.T) {
 	}
 }
 
-// TestALogsMessagesAreRemovedBelowItsHead raises a log's head by one message at a time: what is
-// left below it is little, whatever the messages, and also after the store was opened again.
+// The head of a topic log advances one message at a time. Few messages remain below it, whatever
+// their size, also after a reopen.
 func TestALogsMessagesAreRemovedBelowItsHead(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -243,8 +242,8 @@ func TestDeletedRunsGetOneRangeTombstone(t *testing.T) {
 	}
 }
 
-// Ranges that are deleted by one Apply cost one look at the expirations of all that there is: a
-// fifty of them take no more than some times what one does.
+// All range deletes of one Apply share one scan of the expirations, so fifty cost only a few times
+// as much as one.
 func TestRangeDeletesShareOneScanOfExpirations(t *testing.T) {
 	const others, ranges, times = 40_000, 50, 10
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, ReserveBytes: -1})
@@ -296,7 +295,7 @@ func TestRangeDeletesShareOneScanOfExpirations(t *testing.T) {
 	}
 }
 
-// An Apply that puts and deletes knows which came first; ranges may lie over each other.
+// Puts and range deletes in one Apply take effect in order, and the ranges may overlap.
 func TestARangeDeletesEarlierPutsOfItsApply(t *testing.T) {
 	s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, ReserveBytes: -1})
 	if err != nil {
@@ -330,7 +329,8 @@ func TestARangeDeletesEarlierPutsOfItsApply(t *testing.T) {
 	}
 }
 
-// Tables under a range are removed unread; a few tombstones are no reason for pebble to compact.
+// Tables under a range tombstone are removed unread, while a few point deletes would not make
+// pebble compact.
 func TestABranchOfFewLargeMessagesIsDroppedUnderARange(t *testing.T) {
 	for size, want := range map[int64]bool{100: false, 4 << 20: true} {
 		s, err := Open(t.Context(), Options{Dir: t.TempDir(), NoWait: true, ReserveBytes: -1})

@@ -14,10 +14,10 @@ import (
 	"hopwire/internal/store/disk/repair"
 )
 
-// A block of a small table that is damaged hides what a large table below has between its first
-// key and its last: a repair takes that, but for what another whole block ends.
+// A damaged block of a small table hides the records of a large table below it in the same key
+// range. A repair recovers them, unless an intact block deletes them.
 func TestARepairRecoversRecordsBelowADamagedBlock(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	named := func(m *message.Message) {
 		m.Destination = message.Destination{Kind: message.Queue, Name: "d"}
 	}
@@ -69,10 +69,10 @@ func TestARepairRecoversRecordsBelowADamagedBlock(t *testing.T) {
 	}
 }
 
-// newInPieces is a store whose table at the bottom has messages 1 to 9, each in two pieces, with
-// some counts of deliveries; nothing is compacted any more.
-func newInPieces(t *testing.T) (f *folder, large func(*message.Message)) {
-	f = newFolder(t)
+// newInPieces returns a store whose lowest table has messages 1 to 9, each in two pieces, and some
+// redelivery counts. Compactions are stopped.
+func newInPieces(t *testing.T) (f *testStore, large func(*message.Message)) {
+	f = newTestStore(t)
 	f.close()
 	f.o.InlineBytes, f.o.PieceBytes = 1000, 5000
 	f.open()
@@ -86,7 +86,7 @@ func newInPieces(t *testing.T) (f *folder, large func(*message.Message)) {
 	return f, large
 }
 
-// delivered sets how often messages 2 and on were delivered.
+// delivered sets the redelivery counts of the messages from 2 on.
 func delivered(times ...int32) (ops []store.Op) {
 	for i, n := range times {
 		ops = append(ops, store.Op{Kind: store.SetRedelivery, Dest: 1, Seq: store.Seq(i + 2), Count: n})
@@ -94,9 +94,9 @@ func delivered(times ...int32) (ops []store.Op) {
 	return ops
 }
 
-// repaired closes a store, damages the first block of its last table, repairs it, and holds
-// messages 1 to 7 to what they were.
-func repaired(t *testing.T, f *folder) {
+// repaired closes a store, damages the first block of its last table, repairs it, and checks that
+// messages 1 to 7 are unchanged.
+func repaired(t *testing.T, f *testStore) {
 	t.Helper()
 	before := contentsOf(t, f.s)
 	f.close()
@@ -123,7 +123,7 @@ func repaired(t *testing.T, f *folder) {
 	}
 }
 
-// Of what two whole tables have of a record that is written again the later counts.
+// If two intact tables have versions of a record, the newer one wins.
 func TestARepairRecoversTheNewestRecordBelowADamagedBlock(t *testing.T) {
 	f, large := newInPieces(t)
 	f.apply(delivered(4, 6))    // above the last
@@ -135,7 +135,7 @@ func TestARepairRecoversTheNewestRecordBelowADamagedBlock(t *testing.T) {
 	repaired(t, f)
 }
 
-// Pieces are in no list of keys, whether the header of their destination can be read or not.
+// Pieces are recovered whether or not the header of their destination is readable.
 func TestARepairRecoversPiecesBelowADamagedBlock(t *testing.T) {
 	f, _ := newInPieces(t)
 	for _, kind := range []byte("pq") { // before all pieces, and behind them

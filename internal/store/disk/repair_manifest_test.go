@@ -17,8 +17,8 @@ import (
 	"hopwire/test/need"
 )
 
-// Where the list of the tables is damaged all tables and logs are taken: nothing that they have is
-// lost, and that it was so is told.
+// With a damaged manifest, a repair uses all tables and logs, loses none of their records, and
+// reports this.
 func TestARepairNeedsNoManifest(t *testing.T) {
 	need.Slow(t)
 	cut := func(n int) func([]byte) []byte { return func(b []byte) []byte { return b[:n] } }
@@ -59,8 +59,8 @@ func TestARepairNeedsNoManifest(t *testing.T) {
 	}
 }
 
-// A table of another length than the list says keeps nobody from reading the list: nothing but what
-// that table has lost is lost, and how much that is, is known.
+// A table of the wrong length does not make the manifest unusable. Only its missing records are
+// lost, and they are counted.
 func TestATableOfAnotherLengthIsReadAsFarAsItGoes(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -91,7 +91,7 @@ func TestATableOfAnotherLengthIsReadAsFarAsItGoes(t *testing.T) {
 	}
 }
 
-// headersOf gives the headers of a store.
+// headersOf returns the headers of a store.
 func headersOf(t *testing.T, dir string) []store.Header {
 	t.Helper()
 	s, err := disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true})
@@ -105,10 +105,9 @@ func headersOf(t *testing.T, dir string) []store.Header {
 	return h
 }
 
-// A damaged block takes no more than it has, also when another table, of which a block is damaged
-// as well, has what it hides.
+// A damaged block loses only its own records, even if the table below it is damaged too.
 func TestASecondDamagedBlockLosesOnlyItsOwnRecords(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	named := func(m *message.Message) {
 		m.Destination = message.Destination{Kind: message.Queue, Name: "d"}
 		m.Content = noise(500)
@@ -139,9 +138,9 @@ func TestASecondDamagedBlockLosesOnlyItsOwnRecords(t *testing.T) {
 	}
 }
 
-// A header that makes no sense goes, and what it was of is told.
+// A malformed header is dropped, and the report says what it belonged to.
 func TestARepairDropsMalformedHeaders(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply(append(puts(1, 1, 101, 1, nil), header(1, message.Queue, 3001, 100)))
 	f.apply(append(puts(2, 1, 11, 1, nil), header(2, message.Queue, 3001, 10)))
 	if err := errors.Join(disk.SetHeader(f.s, 2, []byte("senseless")),
@@ -165,10 +164,10 @@ func TestARepairDropsMalformedHeaders(t *testing.T) {
 	}
 }
 
-// The terms of a durable subscription are written once; a damaged block of another table, between
-// the keys of which they are, takes neither them nor the subscription.
+// A subscription's definition is written once. A damaged block of a newer table that spans its key
+// loses neither the definition nor the subscription.
 func TestADamagedBlockHidesNoDefinition(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	topic := message.Destination{Kind: message.Topic, Name: "t"}
 	log := puts(2, 1, 401, 1, func(m *message.Message) { m.Destination = topic })
 	refs := func(id store.DestID, from, to store.Seq) (ops []store.Op) {
@@ -207,9 +206,9 @@ func TestADamagedBlockHidesNoDefinition(t *testing.T) {
 	}
 }
 
-// Messages that come again hide none that are lost: how many these are is not known then.
+// Messages that reappear must not mask lost ones, so the report says that more may be lost.
 func TestARepairReportsMessagesThatMayReappear(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	named := func(m *message.Message) {
 		m.Destination = message.Destination{Kind: message.Queue, Name: "d"}
 	}
@@ -227,11 +226,11 @@ func TestARepairReportsMessagesThatMayReappear(t *testing.T) {
 	}
 }
 
-// A table that was written while somebody read has two records of a key: the older one has its
-// value in a block of its own, to which nothing leads when another block is damaged.
+// A table that was flushed during a snapshot has two versions of a key. The older value is in a
+// value block, which cannot be located if the table's tail is damaged.
 func TestARepairReadsTablesOfTwoRecordsOfAKey(t *testing.T) {
 	for _, more := range []int{0, 3000} {
-		f := newFolder(t)
+		f := newTestStore(t)
 		headers := func(count int) (ops []store.Op) {
 			for id := range more + 1 {
 				h := store.Header{ID: store.DestID(id + 1), Reserved: 3001, Count: int64(count),
@@ -274,8 +273,8 @@ func TestARepairReadsTablesOfTwoRecordsOfAKey(t *testing.T) {
 	}
 }
 
-// Of a folder that has lost all tables and logs nothing is made: an empty store would be a silent
-// loss of all.
+// A directory that has lost all tables and logs is not repaired into an empty store, which would be
+// a silent loss.
 func TestRemainsOfAStoreDoNotOpenAsAnEmptyOne(t *testing.T) {
 	for _, left := range []string{"known", "marker.*", "OPTIONS-*", "MANIFEST-*"} {
 		dir := killed(t, 300)
@@ -302,7 +301,7 @@ func TestRemainsOfAStoreDoNotOpenAsAnEmptyOne(t *testing.T) {
 	}
 }
 
-// A repair opens what an open refuses, and takes what is before the damage and behind it.
+// A repair handles the damage that Open refuses, and keeps the writes before and after it.
 func TestARepairRecoversDamagedLogsAndManifests(t *testing.T) {
 	need.Slow(t)
 	flip := func(at int, by byte) func(b []byte) []byte {
@@ -358,9 +357,10 @@ func TestARepairRecoversDamagedLogsAndManifests(t *testing.T) {
 	}
 }
 
-// What is behind damage may have sequences that no header says are given: they are not given again.
+// Messages after the damage may have sequences that no surviving header reserves. These must not be
+// assigned again.
 func TestARepairReusesNoSequence(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	for i, ops := range [][]store.Op{puts(1, 1, 2, 1, nil),
 		{header(1, message.Queue, 1000, 1)}, puts(1, 500, 501, 1, nil)} {
@@ -387,7 +387,6 @@ func TestARepairReusesNoSequence(t *testing.T) {
 	}
 }
 
-// The options that pebble writes beside its tables are made anew when they make no sense.
 func TestADamagedOptionsFileIsRecreated(t *testing.T) {
 	for _, c := range []func(b []byte) []byte{
 		func(b []byte) []byte { return b[:len(b)/2+3] },

@@ -13,10 +13,10 @@ import (
 	"hopwire/internal/store/disk/repair"
 )
 
-// A prepared branch that acknowledged what is lost names it no more: its end would take it off the
-// count of the queue a second time.
+// A prepared branch drops its acknowledgement of a lost message. Otherwise completing it would
+// subtract the message from the queue's count a second time.
 func TestAPreparedBranchNamesNothingThatARepairLost(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	acks := []store.AckRef{{Dest: 1, Seq: 10}, {Dest: 1, Seq: 100}, {Dest: 1, Seq: 190}}
 	f.apply(append(puts(1, 1, 201, 1, nil), header(1, message.Queue, 1001, 200),
 		store.Op{Kind: store.PutHeader, Header: &store.Header{ID: 5, Head: 1, Reserved: 1,
@@ -58,11 +58,11 @@ func TestAPreparedBranchNamesNothingThatARepairLost(t *testing.T) {
 	}
 }
 
-// manyHeaders makes a store whose headers fill some blocks, and turns a byte of the first: the
-// headers there are lost, of a queue with messages, a topic, and a subscription without messages.
-func manyHeaders(t *testing.T) (f *folder) {
+// manyHeaders creates a store whose headers fill several blocks, and corrupts the first block. That
+// loses the headers of a queue with messages, a topic, and an empty subscription.
+func manyHeaders(t *testing.T) (f *testStore) {
 	t.Helper()
-	f = newFolder(t)
+	f = newTestStore(t)
 	sub := header(3, message.Topic, 1000, 0)
 	sub.Header.Subscription = &store.Subscription{ClientID: "c", Name: "n"}
 	ops := []store.Op{header(1, message.Queue, 1001, 1), header(2, message.Topic, 1000, 0), sub,
@@ -84,8 +84,8 @@ func manyHeaders(t *testing.T) (f *folder) {
 	return f
 }
 
-// A durable subscription that had got all there was is made anew of its terms: it gets what is sent
-// from now on. That destinations without messages are lost is told.
+// An empty durable subscription is rebuilt from its definition, and receives later messages. The
+// report says that empty destinations may be lost.
 func TestARepairKeepsASubscriptionThatHasNoMessages(t *testing.T) {
 	f := manyHeaders(t)
 	r, err := repair.Run(t.Context(), repair.Options{Dir: f.dir})
@@ -119,8 +119,8 @@ func TestARepairKeepsASubscriptionThatHasNoMessages(t *testing.T) {
 	}
 }
 
-// The removal of a queue is lost with a part of the log, and it was made anew meanwhile: the newer
-// one is left. Without damage two of a name are reason enough for a repair.
+// A queue was removed and created again, and the removal is lost with part of the log. The newer
+// queue is kept. Two destinations with one name trigger a repair even without other damage.
 func TestARepairLeavesOneDestinationOfAName(t *testing.T) {
 	named := func(m *message.Message) {
 		m.Destination = message.Destination{Kind: message.Queue, Name: "d"}
@@ -129,7 +129,7 @@ func TestARepairLeavesOneDestinationOfAName(t *testing.T) {
 	second := header(2, message.Queue, 1000, 5)
 	second.Header.Destination.Name = "d"
 	for _, drops := range []bool{true, false} {
-		f := newFolder(t)
+		f := newTestStore(t)
 		f.apply(append(puts(1, 1, 11, 1, named), header(1, message.Queue, 1000, 10)))
 		batches := [][]store.Op{append(puts(2, 1, 6, 1, named), second)}
 		if drops {
@@ -171,7 +171,7 @@ func TestARepairLeavesOneDestinationOfAName(t *testing.T) {
 	}
 }
 
-// What a gap in the log has may be anything: it is told of what may come twice.
+// A gap in the log may have held any record, so the report warns of duplicates.
 func TestALostPartOfTheLogMayHaveHeldDedupRecords(t *testing.T) {
 	dir := killed(t, 300)
 	if err := os.Remove(inDB(t, dir, "*.log")); err != nil {

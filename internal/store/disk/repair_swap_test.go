@@ -21,10 +21,10 @@ import (
 	"hopwire/test/need"
 )
 
-// small is a store in memory with one damaged block, and how many of its messages can be read.
+// small returns an in-memory store with one damaged block, and the number of its readable messages.
 func small(t *testing.T) (mem *vfs.MemFS, readable int) {
 	t.Helper()
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply(append(puts(1, 1, 301, 1, nil), header(1, message.Queue, 301, 300)))
 	f.damage(500)
 	got, _ := f.all(1, 301)
@@ -50,9 +50,9 @@ func roomy(mem *vfs.MemFS) *vfs.MemFS {
 	return mem
 }
 
-// looked opens a store and gives how many messages can be read, by its header too, and what lies in
-// its folder.
-func looked(t *testing.T, fs vfs.FS) (read int, count int64, names string) {
+// inspect opens a store. It returns the number of readable messages, the count in the header, and
+// the entries of its directory.
+func inspect(t *testing.T, fs vfs.FS) (read int, count int64, names string) {
 	t.Helper()
 	s, err := disk.Open(context.Background(), disk.Options{Dir: dir, NoWait: true, FS: fs})
 	if err != nil {
@@ -62,7 +62,7 @@ func looked(t *testing.T, fs vfs.FS) (read int, count int64, names string) {
 	if err != nil || len(headers) != 1 {
 		t.Fatal(headers, err)
 	}
-	got, _ := (&folder{t: t, s: s}).all(1, 301)
+	got, _ := (&testStore{t: t, s: s}).all(1, 301)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -73,8 +73,8 @@ func looked(t *testing.T, fs vfs.FS) (read int, count int64, names string) {
 	return len(got), headers[0].Count, strings.Join(list, " ")
 }
 
-// A machine that loses its power at any moment of a repair has the store as it was, or repaired,
-// and nothing of what was not ended.
+// After a power failure at any moment of a repair, the store is either unchanged or repaired, and
+// no partial files remain.
 func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 	mem, readable := small(t)
 	var clones []*vfs.MemFS
@@ -104,7 +104,7 @@ func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 	clones = append(clones, mem.CrashClone(vfs.CrashCloneCfg{}))
 	was, is := 0, 0
 	for i, mem := range clones {
-		read, count, names := looked(t, roomy(mem))
+		read, count, names := inspect(t, roomy(mem))
 		if read != readable || strings.Contains(names, "db.new") || strings.Contains(names, "ready") {
 			t.Fatalf("of %d, at %d: %d of %d are read; there is %s", len(clones), i, read, readable, names)
 		}
@@ -122,7 +122,7 @@ func TestARepairThatIsKilledLeavesAWholeStore(t *testing.T) {
 	}
 }
 
-// A repair that fails at a step of the swap says so, and leaves a whole store that can be repaired.
+// A repair that fails at any step of the swap reports it, and leaves a store that can be repaired.
 func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 	need.Slow(t)
 	base, readable := small(t)
@@ -158,7 +158,7 @@ func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 				t.Error("more than a line:", err)
 			}
 			mem = clone(mem) // the process ended: nobody has the lock
-			if read, count, names := looked(t, mem); read != readable ||
+			if read, count, names := inspect(t, mem); read != readable ||
 				count != 300 && count != int64(readable) {
 				t.Fatalf("%v %d: %d read, %d counted; there is %s", kind, step, read, count, names)
 			}
@@ -166,14 +166,14 @@ func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 			if _, err := repair.Run(t.Context(), o); err != nil {
 				t.Fatal(err)
 			}
-			if read, count, _ := looked(t, mem); read != readable || count != int64(readable) {
+			if read, count, _ := inspect(t, mem); read != readable || count != int64(readable) {
 				t.Fatalf("%v %d: after a second try %d read, %d counted", kind, step, read, count)
 			}
 		}
 	}
 }
 
-// What the disk has no room for is refused, and nothing is done; so is a store that is in use.
+// A repair is refused, without any change, if the disk is too full or the store is in use.
 func TestARepairRefusesWhatItCannotDo(t *testing.T) {
 	mem, _ := small(t)
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 20, TotalBytes: 1 << 30})
@@ -186,7 +186,7 @@ func TestARepairRefusesWhatItCannotDo(t *testing.T) {
 	if after, _ := mem.List(dir); len(after) != len(before) {
 		t.Error("without room there is", after, "where there was", before)
 	}
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	_, err = repair.Run(t.Context(), repair.Options{Dir: f.dir})
 	if message.KindOf(err) != message.Unavailable || !strings.Contains(err.Error(), "stop it first") {
@@ -202,8 +202,8 @@ func TestARepairRefusesWhatItCannotDo(t *testing.T) {
 	}
 }
 
-// What no repair made in the folder where one makes its tables is kept by starts and repairs, and
-// told of. What a repair made that was killed goes.
+// Foreign files in a repair's working directory are kept and reported, by Open and by a repair. The
+// files of a killed repair are deleted.
 func TestForeignFilesInARepairDirectoryAreKept(t *testing.T) {
 	need.Slow(t)
 	write := func(dir string, names ...string) {
@@ -273,7 +273,6 @@ func TestForeignFilesInARepairDirectoryAreKept(t *testing.T) {
 	}
 }
 
-// A repaired store has no mark of the repair.
 func TestARepairLeavesNoMark(t *testing.T) {
 	dir := killed(t, 10)
 	change(t, inDB(t, dir, "known"), nil)
@@ -288,7 +287,7 @@ func TestARepairLeavesNoMark(t *testing.T) {
 	}
 }
 
-// Tables that lie on another disk by a link are not repaired onto the disk of the link.
+// A database that is linked to another disk is not repaired onto the disk of the link.
 func TestTablesBehindALinkAreNotRepairedElsewhere(t *testing.T) {
 	dir := killed(t, 10)
 	db, there := filepath.Join(dir, "db"), filepath.Join(t.TempDir(), "there")
@@ -313,9 +312,9 @@ func TestTablesBehindALinkAreNotRepairedElsewhere(t *testing.T) {
 	}
 }
 
-// A prepared branch of which what it sent is lost says how much, after each repair.
+// A prepared branch that has lost messages records how many, and later repairs keep that.
 func TestARepairMarksAnIncompleteBranch(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	bytes, n := noise(200_000), 0
 	f.apply(append(puts(5, 1, 201, 1, func(m *message.Message) {
 		m.Content = bytes[n*1000:][:1000]

@@ -22,11 +22,11 @@ import (
 	"hopwire/test/need"
 )
 
-// layered makes a store with a large table, and above it a small one whose keys go from the first
-// to the last: headers, messages, their ends and a range tombstone.
+// layered creates a store with a large table, and above it a small one that spans all keys, with
+// headers, messages, deletes and a range tombstone.
 func layered(t *testing.T) (dir, large, small string, before *contents) {
 	t.Helper()
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply(slices.Concat([]store.Op{header(1, message.Queue, 3001, 500),
 		header(2, message.Queue, 3001, 500)}, puts(1, 1, 501, 1, nil), puts(2, 1, 501, 1, nil)))
 	f.settleAndHold()
@@ -43,8 +43,8 @@ func layered(t *testing.T) (dir, large, small string, before *contents) {
 	return f.dir, large, small, before
 }
 
-// notShort leaves out what one goroutine does often: the race detector, which a short run has on,
-// finds nothing in a minute of it.
+// notShort skips a long single-goroutine test in a short run, where the race detector would spend a
+// minute and find nothing.
 func notShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -52,7 +52,7 @@ func notShort(t *testing.T) {
 	}
 }
 
-// damaged copies a store, with bytes of a table turned, and repairs it.
+// damaged copies a store, corrupts bytes of one table, and repairs the copy.
 func damaged(t *testing.T, dir, table string, places ...int) (*repair.Report, *contents) {
 	t.Helper()
 	to := snapshot(t, dir)
@@ -79,14 +79,14 @@ func quiet(dir string) disk.Options {
 	return disk.Options{Dir: dir, NoWait: true, Poll: time.Hour}
 }
 
-// same reports whether a repaired store has all that it had. Headers were counted anew.
+// same reports whether a repaired store has its original content, ignoring the recounted headers.
 func same(a, b *contents) bool {
 	return reflect.DeepEqual(a.messages, b.messages) && reflect.DeepEqual(a.metas, b.metas) &&
 		len(a.headers) == len(b.headers)
 }
 
-// A byte turns in a small table above a large one, wherever: the large one is read all the same,
-// and of the small one what is in whole blocks. What is said to be whole is.
+// Wherever a byte of a small table above a large one is corrupted, the large table and the intact
+// blocks of the small one are recovered. A store that is reported as complete is complete.
 func TestASmallDamagedTableHidesNoOther(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
@@ -134,7 +134,7 @@ func TestASmallDamagedTableHidesNoOther(t *testing.T) {
 	}
 }
 
-// The index and footer of a large table lead to its blocks, and are not needed to find them.
+// The blocks of a large table are found without its index and footer.
 func TestTheBlocksOfATableAreFoundWithoutItsIndex(t *testing.T) {
 	notShort(t)
 	dir, large, _, before := layered(t)
@@ -154,8 +154,8 @@ func TestTheBlocksOfATableAreFoundWithoutItsIndex(t *testing.T) {
 	}
 }
 
-// What was in a table that has lost blocks leaves no trace but what belongs to it: messages without
-// their bodies, or expirations, are no messages and have none.
+// Lost blocks leave no inconsistent remains, such as messages without bodies or expirations without
+// messages.
 func TestARepairRecoversATableWithoutItsTail(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
@@ -180,9 +180,9 @@ func TestARepairRecoversATableWithoutItsTail(t *testing.T) {
 	t.Log(len(tables), lost)
 }
 
-// Damage under a range tombstone is met by no read, but by compactions.
+// No read reaches damage under a range tombstone, but compactions do.
 func TestARepairRemovesDamageThatNoReadReaches(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply(append(puts(1, 1, 2001, 1, nil), header(1, message.Queue, 3000, 2000)))
 	f.settleAndHold()
 	f.damage(500)
@@ -205,7 +205,7 @@ func TestARepairRemovesDamageThatNoReadReaches(t *testing.T) {
 	}
 }
 
-// watched tells of each read of a table.
+// watched reports each read of a table.
 type watched struct {
 	vfs.FS
 	read func()
@@ -229,7 +229,7 @@ func (f watchedFile) ReadAt(b []byte, at int64) (int, error) {
 	return f.File.ReadAt(b, at)
 }
 
-// A repair that nobody waits for any more ends.
+// A repair ends when its context is cancelled.
 func TestARepairThatIsInterruptedEnds(t *testing.T) {
 	dir, _, small, _ := layered(t)
 	change(t, filepath.Join(dir, "db", small), func(b []byte) []byte { b[100] ^= 0x55; return b })

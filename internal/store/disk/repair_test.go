@@ -22,7 +22,7 @@ import (
 
 var repairMetas = []string{"brokerId", "nextDest"}
 
-// contents is all that a store has.
+// contents is everything in a store.
 type contents struct {
 	headers  map[store.DestID]store.Header
 	messages map[store.DestID]map[store.Seq]store.Stored
@@ -41,7 +41,7 @@ func contentsOf(t *testing.T, s *disk.Store) *contents {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &folder{t: t, s: s}
+	f := &testStore{t: t, s: s}
 	for _, h := range headers {
 		c.headers[h.ID] = h
 		read, ranges := f.all(h.ID, h.Reserved)
@@ -77,18 +77,18 @@ func contentsOf(t *testing.T, s *disk.Store) *contents {
 	return c
 }
 
-// noise gives bytes that do not compress.
+// noise returns incompressible bytes.
 func noise(n int) []byte {
 	b := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{9}).Read(b)
 	return b
 }
 
-// everything makes a store that has a bit of everything, in several tables, and gives its folder
-// and what it has.
+// everything creates a store with every kind of record in several tables, and returns its directory
+// and content.
 func everything(t *testing.T) (dir string, before *contents) {
 	t.Helper()
-	f := newFolder(t)
+	f := newTestStore(t)
 	topic := message.Destination{Kind: message.Topic, Name: "t"}
 	size := func(ops []store.Op) (n int64) {
 		for _, op := range ops {
@@ -146,7 +146,7 @@ func everything(t *testing.T) (dir string, before *contents) {
 			Acks: []store.AckRef{{Dest: 1, Seq: 7}}}}}
 	f.apply(append(slices.Clip(branch), prepared))
 	for _, ops := range [][]store.Op{slices.Concat(queue[:400], log, refs),
-		slices.Concat(large, pieces), queue[400:], receiptsAndMore(h)} {
+		slices.Concat(large, pieces), queue[400:], dedupAndMore(h)} {
 		f.apply(ops)
 	}
 	if err := disk.CompactAll(f.s); err != nil {
@@ -157,8 +157,8 @@ func everything(t *testing.T) (dir string, before *contents) {
 	return f.dir, before
 }
 
-// receiptsAndMore are receipts, numbers of producers, and headers of empty queues.
-func receiptsAndMore(h func(store.DestID, message.Destination, store.Seq, []store.Op) store.Op) (
+// dedupAndMore returns dedup records, producer windows, and headers of empty queues.
+func dedupAndMore(h func(store.DestID, message.Destination, store.Seq, []store.Op) store.Op) (
 	ops []store.Op) {
 	random := rand.NewChaCha8([32]byte{7})
 	for n := range uint64(600) {
@@ -176,7 +176,7 @@ func receiptsAndMore(h func(store.DestID, message.Destination, store.Seq, []stor
 		Receipt: store.Receipt{N: 100}})
 }
 
-// copyOf copies a store's folder, with a byte of a table turned.
+// copyOf copies a store's directory and corrupts one byte of a table.
 func copyOf(t *testing.T, dir string, at float64) string {
 	t.Helper()
 	to := snapshot(t, dir)
@@ -209,8 +209,8 @@ func copyOf(t *testing.T, dir string, at float64) string {
 	return to
 }
 
-// A store of which a block is damaged, wherever, is repaired: it has all that is in no such block,
-// and fits together.
+// Whichever block is damaged, the repaired store has all records outside that block and is
+// consistent.
 func TestARepairKeepsEverythingReadable(t *testing.T) {
 	need.Slow(t)
 	dir, before := everything(t)
@@ -259,7 +259,7 @@ func TestARepairKeepsEverythingReadable(t *testing.T) {
 	}
 }
 
-// A second repair within a second keeps what was there beside what the first kept.
+// A second repair within the same second does not overwrite the files that the first one kept.
 func TestARepairTakesANameThatIsFree(t *testing.T) {
 	dir, _ := everything(t)
 	to := copyOf(t, dir, 0.3)
@@ -342,7 +342,7 @@ func compareRepaired(t *testing.T, at string, before, after *contents, report *r
 	compareOthers(t, at, before, after, report, lost)
 }
 
-// acknowledged gives a branch as it was but for what of its acknowledged messages is not there.
+// acknowledged returns a branch without its acknowledgements of lost messages.
 func acknowledged(was *store.Prepared, after *contents) *store.Prepared {
 	is := *was
 	is.Acks = nil
@@ -354,7 +354,7 @@ func acknowledged(was *store.Prepared, after *contents) *store.Prepared {
 	return &is
 }
 
-// compareOthers compares expirations and facts.
+// compareOthers compares expirations and metadata.
 func compareOthers(t *testing.T, at string, before, after *contents, report *repair.Report,
 	lost map[string]int,
 ) {
@@ -390,11 +390,11 @@ func compareReceipts(t *testing.T, at string, a, b store.Receipts, lost map[stri
 	}
 }
 
-// A damaged block of an old table takes nothing that lies in a newer one, though between its keys:
-// messages that came later, and headers as they were written last.
+// A damaged block of an old table loses nothing of a newer table in the same key range, such as
+// later messages and the latest headers.
 func TestARepairFindsRecordsNextToDamage(t *testing.T) {
 	need.Slow(t)
-	f := newFolder(t)
+	f := newTestStore(t)
 	old := []store.Op{header(1, message.Queue, 301, 300), header(2, message.Queue, 301, 300)}
 	f.apply(slices.Concat(old, puts(1, 1, 301, 1, nil), puts(2, 1, 301, 1, nil)))
 	if err := disk.CompactAll(f.s); err != nil {

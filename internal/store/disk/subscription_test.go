@@ -14,8 +14,8 @@ import (
 	"hopwire/internal/store/disk/keys"
 )
 
-// TestALongSelectorIsWrittenOnce puts the header of a subscription again and again, as each batch
-// does that touches it, also after the store was opened again.
+// The header of a subscription is put repeatedly, as by every batch that touches it, also after a
+// reopen.
 func TestALongSelectorIsWrittenOnce(t *testing.T) {
 	const length = 100_000
 	fs := vfs.NewMem()

@@ -51,7 +51,7 @@ func (l *backlogs) batch(n store.Seq, size int) *store.Batch {
 	return b
 }
 
-// commit applies a batch, and waits for the flush and the compactions that come of it.
+// commit applies a batch, and waits for the resulting flush and compactions.
 func (l *backlogs) commit(b *store.Batch) {
 	if err := l.Apply([]*store.Batch{b}); err != nil {
 		l.t.Fatal(err)

@@ -23,8 +23,9 @@ import (
 	"hopwire/test/need"
 )
 
-// spooled is a batch that puts a message, with the header that the spool of a broker has.
-func spooled(seq store.Seq, size int) *store.Batch {
+// tempPut returns a batch that puts a message, with the header that a broker uses in its temp
+// store.
+func tempPut(seq store.Seq, size int) *store.Batch {
 	q := message.Destination{Kind: message.Queue, Name: "q"}
 	m := &message.Message{Destination: q, Content: make([]byte, size)}
 	return &store.Batch{Bytes: m.Size(), Ops: []store.Op{
@@ -41,7 +42,7 @@ func pageOf(t *testing.T, s store.Store, want int) {
 	}
 }
 
-// A spool has a folder from the first put on, until it is closed.
+// The directory exists from the first put until Close.
 func TestATempStoreExistsOnlyWhileItIsUsed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "tmp", "b.hopwire")
 	there := func(want bool) {
@@ -62,7 +63,7 @@ func TestATempStoreExistsOnlyWhileItIsUsed(t *testing.T) {
 		}
 		there(false)
 		for i := range store.Seq(100) {
-			if err := s.Apply([]*store.Batch{spooled(i+1, 10_000)}); err != nil {
+			if err := s.Apply([]*store.Batch{tempPut(i+1, 10_000)}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -75,13 +76,13 @@ func TestATempStoreExistsOnlyWhileItIsUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 		there(false)
-		if err := s.Apply([]*store.Batch{spooled(1, 1)}); message.KindOf(err) != message.Unavailable {
+		if err := s.Apply([]*store.Batch{tempPut(1, 1)}); message.KindOf(err) != message.Unavailable {
 			t.Errorf("a closed spool takes something: %v", err)
 		}
 	}
 }
 
-// What a killed broker left is removed; what somebody uses is not.
+// The files of a killed broker are removed, but not those that are in use.
 func TestATempStoreClearsTheFilesOfAnEarlierRun(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "b.hopwire")
 	if err := os.MkdirAll(filepath.Join(dir, "db"), 0o700); err != nil {
@@ -96,13 +97,13 @@ func TestATempStoreClearsTheFilesOfAnEarlierRun(t *testing.T) {
 	if err := a.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Apply([]*store.Batch{spooled(1, 1)}); err != nil {
+	if err := a.Apply([]*store.Batch{tempPut(1, 1)}); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.Clear(); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("another's spool is cleared: %v", err)
 	}
-	if err := b.Apply([]*store.Batch{spooled(1, 1)}); message.KindOf(err) != message.Limit {
+	if err := b.Apply([]*store.Batch{tempPut(1, 1)}); message.KindOf(err) != message.Limit {
 		t.Errorf("two use one folder: %v", err)
 	}
 	pageOf(t, a, 1)
@@ -111,7 +112,7 @@ func TestATempStoreClearsTheFilesOfAnEarlierRun(t *testing.T) {
 	}
 }
 
-// What is in the folder and no spool's stays, and nothing is spooled there.
+// Foreign files in the directory stay, and no temp store is created there.
 func TestATempStoreTouchesNoForeignFiles(t *testing.T) {
 	for _, c := range []struct {
 		files []string
@@ -142,7 +143,7 @@ func TestATempStoreTouchesNoForeignFiles(t *testing.T) {
 			strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v is cleared: %v", c.files, err)
 		}
-		err = s.Apply([]*store.Batch{spooled(1, 1)})
+		err = s.Apply([]*store.Batch{tempPut(1, 1)})
 		if message.KindOf(err) != message.Limit && message.KindOf(err) != message.Unavailable {
 			t.Errorf("%v is spooled to: %v", c.files, err)
 		}
@@ -158,8 +159,8 @@ func TestATempStoreTouchesNoForeignFiles(t *testing.T) {
 	}
 }
 
-// A spool's folder may be a mount of its own: what the file system has in it is left, and it cannot
-// be removed itself.
+// The directory may be a mount point: lost+found is kept, and the directory itself cannot be
+// removed.
 func TestATempStoreMayBeAMountPoint(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -192,7 +193,7 @@ func TestATempStoreMayBeAMountPoint(t *testing.T) {
 				return nil
 			}))})
 		for _, do := range []func() error{s.Clear,
-			func() error { return s.Apply([]*store.Batch{spooled(1, 1)}) }, s.Close} {
+			func() error { return s.Apply([]*store.Batch{tempPut(1, 1)}) }, s.Close} {
 			if err := do(); err != nil {
 				t.Errorf("%s: %v", c.name, err)
 			}
@@ -208,11 +209,11 @@ func TestATempStoreMayBeAMountPoint(t *testing.T) {
 	}
 }
 
-// A file that somebody puts into a spool's folder outlives it.
+// A file that someone adds to the directory survives Close.
 func TestClosingATempStoreLeavesForeignFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "b.hopwire")
 	s := disk.NewSpool(disk.Options{Dir: dir})
-	if err := s.Apply([]*store.Batch{spooled(1, 1)}); err != nil {
+	if err := s.Apply([]*store.Batch{tempPut(1, 1)}); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "mine"), nil, 0o600); err != nil {
@@ -227,8 +228,8 @@ func TestClosingATempStoreLeavesForeignFiles(t *testing.T) {
 	}
 }
 
-// It leaves much more of its disk free than a store does, also before it is made, and what it
-// refuses it takes when there is room.
+// A temp store leaves much more of its disk free than a store does, also before it is created. It
+// accepts a refused put once there is space.
 func TestATempStoreLeavesItsReserveFree(t *testing.T) {
 	fs := vfs.NewMem()
 	usage := func(free uint64) {
@@ -239,7 +240,7 @@ func TestATempStoreLeavesItsReserveFree(t *testing.T) {
 		OnWarning: func(line string) { warned = append(warned, line) }})
 	usage(200 << 20)
 	for range 3 {
-		if err := s.Apply([]*store.Batch{spooled(1, 1)}); message.KindOf(err) != message.Limit {
+		if err := s.Apply([]*store.Batch{tempPut(1, 1)}); message.KindOf(err) != message.Limit {
 			t.Errorf("it is made without room: %v", err)
 		}
 	}
@@ -247,11 +248,11 @@ func TestATempStoreLeavesItsReserveFree(t *testing.T) {
 		t.Errorf("warned of %q", warned)
 	}
 	usage(1 << 30)
-	if err := s.Apply([]*store.Batch{spooled(1, 1)}); err != nil {
+	if err := s.Apply([]*store.Batch{tempPut(1, 1)}); err != nil {
 		t.Error(err)
 	}
 	usage(150 << 20)
-	if err := s.Apply([]*store.Batch{spooled(2, 1)}); message.KindOf(err) != message.Limit {
+	if err := s.Apply([]*store.Batch{tempPut(2, 1)}); message.KindOf(err) != message.Limit {
 		t.Errorf("it takes more without room: %v", err)
 	}
 	pageOf(t, s, 1)
@@ -266,7 +267,7 @@ func TestATempStoreLeavesItsReserveFree(t *testing.T) {
 	}
 }
 
-// A write that fails ends the spool, as it does a store; what fills is waited for.
+// A failed write stops a temp store, as it does a store. A full disk only makes it wait.
 func TestAFailingDiskStopsATempStore(t *testing.T) {
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
@@ -279,13 +280,13 @@ func TestAFailingDiskStopsATempStore(t *testing.T) {
 			}
 			return nil
 		}))})
-	if err := s.Apply([]*store.Batch{spooled(1, 1)}); err != nil {
+	if err := s.Apply([]*store.Batch{tempPut(1, 1)}); err != nil {
 		t.Fatal(err)
 	}
 	broken.Store(true)
 	var err error
 	for i := store.Seq(2); err == nil && i < 10_000; i++ { // its memory is written now and then
-		err = s.Apply([]*store.Batch{spooled(i, 10_000)})
+		err = s.Apply([]*store.Batch{tempPut(i, 10_000)})
 	}
 	if message.KindOf(err) != message.Unavailable {
 		t.Errorf("it fails with %v", err)
@@ -298,7 +299,7 @@ func TestAFailingDiskStopsATempStore(t *testing.T) {
 	}
 }
 
-// What is being made while the broker stops is not left.
+// A temp store that is being created while the broker stops is removed.
 func TestATempStoreClosedDuringCreationIsRemoved(t *testing.T) {
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
@@ -315,7 +316,7 @@ func TestATempStoreClosedDuringCreationIsRemoved(t *testing.T) {
 			return nil
 		}))})
 	put := make(chan error)
-	go func() { put <- s.Apply([]*store.Batch{spooled(1, 1)}) }()
+	go func() { put <- s.Apply([]*store.Batch{tempPut(1, 1)}) }()
 	<-begun
 	closed := make(chan error)
 	go func() { closed <- s.Close() }()
@@ -339,7 +340,6 @@ func errorOf(s *disk.Spool) error {
 	return err
 }
 
-// A disk that does not answer keeps nobody from closing a spool.
 func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 	need.Slow(t)
 	mem := vfs.NewMem()
@@ -353,7 +353,7 @@ func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 			}
 			return nil
 		}))})
-	if err := s.Apply([]*store.Batch{spooled(1, 1)}); err != nil {
+	if err := s.Apply([]*store.Batch{tempPut(1, 1)}); err != nil {
 		t.Fatal(err)
 	}
 	hangs.Store(true)
@@ -361,7 +361,7 @@ func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 	var at atomic.Int64
 	go func() {
 		for i := store.Seq(2); i < 10_000; i++ { // until its memory is to be written
-			if err := s.Apply([]*store.Batch{spooled(i, 10_000)}); err != nil {
+			if err := s.Apply([]*store.Batch{tempPut(i, 10_000)}); err != nil {
 				waits <- err
 				return
 			}
@@ -387,7 +387,7 @@ func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 	}
 }
 
-// Nothing of a volatile store is synced, and nothing is logged.
+// A volatile store syncs nothing and has no write-ahead log.
 func TestAVolatileStoreSyncsNothing(t *testing.T) {
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
@@ -413,7 +413,7 @@ func TestAVolatileStoreSyncsNothing(t *testing.T) {
 	}
 	opened.Store(true)
 	for i := range store.Seq(500) {
-		if err := s.Apply([]*store.Batch{spooled(i+1, 10_000)}); err != nil {
+		if err := s.Apply([]*store.Batch{tempPut(i+1, 10_000)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -430,7 +430,7 @@ func TestAVolatileStoreSyncsNothing(t *testing.T) {
 	}
 }
 
-// A full disk, whoever filled it, keeps nobody from reading and removing what is spooled.
+// A temp store can be read and emptied on a full disk, whoever filled it.
 func TestATempStoreCanBeEmptiedOnAFullDisk(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
@@ -492,7 +492,7 @@ func TestALinkedTempStoreDirectoryIsEmptiedAndKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := disk.NewSpool(disk.Options{Dir: link})
-	if err := errors.Join(p.Clear(), p.Apply([]*store.Batch{spooled(1, 10)}), p.Close()); err != nil {
+	if err := errors.Join(p.Clear(), p.Apply([]*store.Batch{tempPut(1, 10)}), p.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if left, err := os.ReadDir(link); err != nil || len(left) > 0 {

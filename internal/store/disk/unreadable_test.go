@@ -60,7 +60,7 @@ func namesFileAndRepair(t *testing.T, err error, path string) {
 
 func TestAnUnreadableSectorOfATableStopsTheStoreAndIsLostInARepair(t *testing.T) {
 	const count = 500
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply(append(puts(1, 1, count+1, 1, nil), header(1, message.Queue, 3000, count)))
 	if err := disk.Flush(f.s); err != nil {
 		t.Fatal(err)
@@ -106,7 +106,7 @@ func TestAnUnreadableSectorOfATableStopsTheStoreAndIsLostInARepair(t *testing.T)
 
 func TestAnUnreadableSectorOfALogRefusesTheStartAndIsLostInARepair(t *testing.T) {
 	const count = 200
-	f := newFolder(t)
+	f := newTestStore(t)
 	for seq := store.Seq(1); seq <= count; seq++ {
 		ops := append(puts(1, seq, seq+1, 1, nil), header(1, message.Queue, 3000, int(seq)))
 		if err := f.s.Apply([]*store.Batch{{Ops: ops}}); err != nil {

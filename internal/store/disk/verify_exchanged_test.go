@@ -15,8 +15,8 @@ import (
 	"hopwire/test/need"
 )
 
-// A list of tables, or a log, that is whole and is not the one that was there is damage: it is of
-// another store, or an older one of the same. A repair does not take what it says.
+// An intact manifest or log from another store, or from an older copy of this one, is damage. A
+// repair does not use it.
 func TestAForeignManifestOrLogIsDetected(t *testing.T) {
 	another := func(file string) func(b []byte) []byte {
 		return func([]byte) []byte {
@@ -49,9 +49,9 @@ func TestAForeignManifestOrLogIsDetected(t *testing.T) {
 	}
 }
 
-// An older list of the tables in the place of the newest, as long as it.
+// The current manifest is replaced by an older one of the same length.
 func TestAnOlderManifestIsDetected(t *testing.T) {
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply(append(puts(1, 1, 101, 1, nil), header(1, message.Queue, 1001, 100)))
 	old, err := os.ReadFile(inDB(t, f.dir, "MANIFEST-*"))
 	if err != nil {
@@ -71,11 +71,11 @@ func TestAnOlderManifestIsDetected(t *testing.T) {
 	}
 }
 
-// twins makes a store that has 100 messages of each of some queues in a table of its own, and gives
-// two tables of one length, with their queues.
+// twins creates a store in which each queue has 100 messages in a table of its own. It returns two
+// tables of the same length, and their queues.
 func twins(t *testing.T, content byte) (dir string, tables [2]string, ids [2]store.DestID) {
 	t.Helper()
-	f := newFolder(t)
+	f := newTestStore(t)
 	disk.HoldCompactions(f.s)
 	for id := store.DestID(1); id < 40; id++ {
 		h := header(id, message.Queue, 1001, 100)
@@ -105,9 +105,8 @@ func twins(t *testing.T, content byte) (dir string, tables [2]string, ids [2]sto
 	return "", tables, ids
 }
 
-// Two tables that changed their places, and one of another store, are refused, though each is whole
-// and has the length that the list says. A repair puts the ones in their places, and leaves the
-// other out.
+// Two swapped tables, and a table from another store, are refused although each is intact and has
+// the length in the manifest. A repair puts the swapped ones back and skips the foreign one.
 func TestAnExchangedTableIsDetected(t *testing.T) {
 	need.Slow(t)
 	notShort(t)
@@ -152,7 +151,7 @@ func TestAnExchangedTableIsDetected(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, want := range c.left {
-			got, damage := (&folder{t: t, s: s}).all(ids[i], 1001)
+			got, damage := (&testStore{t: t, s: s}).all(ids[i], 1001)
 			for _, m := range got {
 				if m.Message.Content[0] != 'x' {
 					t.Errorf("%s: a message of another store", c.name)

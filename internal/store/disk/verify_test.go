@@ -20,17 +20,17 @@ import (
 	"hopwire/test/need"
 )
 
-// killed makes a store that has messages in a table, which the last record of its manifest names,
-// and in its log, as a kill leaves it, and gives a copy of its folder.
+// killed returns the directory of a killed store. It has messages in its log, and in a table that
+// the last record of its manifest names.
 func killed(t *testing.T, more int) string {
 	t.Helper()
 	return killedOf(t, more, 1000)
 }
 
-// killedOf is killed with messages of a size in the log.
+// killedOf is killed with a given size for the messages in the log.
 func killedOf(t *testing.T, more, size int) string {
 	t.Helper()
-	f := newFolder(t)
+	f := newTestStore(t)
 	f.apply(append(puts(1, 1, 101, 1, func(m *message.Message) {
 		m.Content = append(m.Content, noise(size-1000)...)
 	}), header(1, message.Queue, 1001, 100)))
@@ -45,20 +45,20 @@ func killedOf(t *testing.T, more, size int) string {
 	return snapshot(t, f.dir)
 }
 
-// countIn opens a store and gives how many messages it has.
+// countIn opens a store and returns its number of messages.
 func countIn(t *testing.T, dir string) (int, error) {
 	t.Helper()
 	s, err := disk.Open(context.Background(), quiet(dir))
 	if err != nil {
 		return 0, err
 	}
-	f := &folder{t: t, s: s}
+	f := &testStore{t: t, s: s}
 	read, _ := f.all(1, 1001)
 	return len(read), s.Close()
 }
 
-// What was durable and is not there any more as it was keeps the store from being opened, and
-// nothing is deleted: pebble takes it for a write that was cut off, and the tables for remains.
+// If durable data is missing or changed, Open refuses and deletes nothing. Pebble alone would take
+// it for a torn write, and delete the tables as leftovers.
 func TestOpenRefusesFilesThatDifferFromTheLedger(t *testing.T) {
 	cut := func(n int) func(b []byte) []byte {
 		return func(b []byte) []byte { return b[:len(b)*n/10] }
@@ -109,7 +109,7 @@ func TestOpenRefusesFilesThatDifferFromTheLedger(t *testing.T) {
 	}
 }
 
-// A write that was being made when the power went is cut off, and the store opens.
+// A write that a power failure interrupted is discarded, and the store opens.
 func TestOpenAcceptsATornWrite(t *testing.T) {
 	for _, c := range []struct {
 		file string
@@ -130,8 +130,8 @@ func TestOpenAcceptsATornWrite(t *testing.T) {
 	}
 }
 
-// A note that is missing, damaged, or of before what is there is damage like any other: without it
-// nobody knows whether the last writes are there.
+// A missing, damaged or outdated ledger is damage, because lost writes cannot be detected without
+// it.
 func TestAStoreWithoutItsLedgerIsDamaged(t *testing.T) {
 	older := killed(t, 10)
 	old, err := os.ReadFile(inDB(t, older, "known"))
@@ -184,8 +184,8 @@ func TestAStoreWithoutItsLedgerIsDamaged(t *testing.T) {
 	}
 }
 
-// Each bit of a note that turned is seen, as long as the process ended alone, or the slot is the
-// older one.
+// Any flipped bit in the ledger is detected, provided that only the process ended, or it is in the
+// older slot and harmless.
 func TestAFlippedBitInTheNewestLedgerSlotIsDamage(t *testing.T) {
 	dir := killed(t, 10)
 	name := inDB(t, dir, "known")
@@ -213,7 +213,8 @@ func TestAFlippedBitInTheNewestLedgerSlotIsDamage(t *testing.T) {
 	}
 }
 
-// A folder that has a format and no tables has lost them; the format alone is made anew.
+// A directory with a format file but no tables has lost them. A lost format file alone can be
+// recreated.
 func TestTheFormatAndTheTablesBelongTogether(t *testing.T) {
 	write := func(text string) func(dir string) error {
 		return func(dir string) error {
@@ -263,8 +264,8 @@ func TestTheFormatAndTheTablesBelongTogether(t *testing.T) {
 	}
 }
 
-// A note that is none, or of another copy, and markers that are gone, are told in a line, and a
-// repair reads what the tables and logs have.
+// An invalid or foreign ledger, and missing markers, are reported in one line. A repair then reads
+// the tables and logs.
 func TestARepairNeedsNoLedger(t *testing.T) {
 	rm := func(dir, pattern string) {
 		if err := os.RemoveAll(inDB(t, dir, pattern)); err != nil {
@@ -321,11 +322,11 @@ func TestARepairNeedsNoLedger(t *testing.T) {
 	}
 }
 
-// A log whose writes are in tables is needed by nobody.
+// A log that has been flushed to tables is not needed.
 func TestAFlushedLogMayBeDamaged(t *testing.T) {
 	early := func(b []byte) []byte { b[20] ^= 4; return b }
 	for _, how := range []func(b []byte) []byte{nil, early, func(b []byte) []byte { return b[:10] }} {
-		f := newFolder(t)
+		f := newTestStore(t)
 		ops := slices.Concat([]store.Op{header(1, message.Queue, 1001, 100)}, puts(1, 1, 101, 1, nil))
 		if err := f.s.Apply([]*store.Batch{{Ops: ops}}); err != nil {
 			t.Fatal(err)
@@ -366,8 +367,8 @@ func TestAFlushedLogMayBeDamaged(t *testing.T) {
 	}
 }
 
-// What is no file in the place of one is damage as a file that is missing is: nobody waits for it,
-// and a repair takes all that is not in it.
+// A directory or pipe in the place of a file counts as a missing file. Nothing blocks on it, and a
+// repair keeps everything else.
 func TestAnIrregularFileCountsAsMissing(t *testing.T) {
 	need.Slow(t)
 	notShort(t)

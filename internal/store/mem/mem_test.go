@@ -109,7 +109,8 @@ func TestCheckFindsWrongHeaders(t *testing.T) {
 	}
 }
 
-// TestATopicLogFreesItsBytes ends a message by its reference, one by the head, and one with its log.
+// One message is freed by deleting its reference, one by advancing the head, and one by dropping
+// the log.
 func TestATopicLogFreesItsBytes(t *testing.T) {
 	s := mem.New()
 	log := func(head store.Seq) store.Op {

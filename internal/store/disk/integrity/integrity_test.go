@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// manifest makes records as a manifest has them.
+// manifest encodes records in the format of a manifest.
 func manifest(t *testing.T, sizes ...int) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -60,8 +60,8 @@ func turnsNothing(m *logFixer) bool {
 	return m.fixedBits == 0 && bytes.Equal(m.data, was)
 }
 
-// Of two notes the later counts, and when it was cut off the other. What was durable and cannot be
-// read is damage.
+// The newer of the two slots counts, or the older one if the newer is torn. A slot that was durable
+// and is unreadable is damage.
 func TestATornLedgerWriteIsNotDamage(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := MakeDir(fs, "db"); err != nil {
@@ -115,7 +115,7 @@ func TestATornLedgerWriteIsNotDamage(t *testing.T) {
 	}
 }
 
-// What an older program noted is a note: without checksums, and without a turn.
+// The ledger of an older version has no checksums, and no generation in its tail.
 func TestALedgerOfAnOlderVersionIsRead(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := MakeDir(fs, "db"); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// merged gives what Merge makes of a database's tables and of logs.
+// merged returns the result of Merge for a database's tables and logs.
 func merged(t *testing.T, fs vfs.FS, db *pebble.DB, logs []string) map[string]string {
 	t.Helper()
 	p, err := NewSalvager(t.Context())
@@ -47,7 +47,7 @@ func merged(t *testing.T, fs vfs.FS, db *pebble.DB, logs []string) map[string]st
 	return out
 }
 
-// contents gives what a database has.
+// contents returns all records of a database.
 func contents(t *testing.T, db *pebble.DB) map[string]string {
 	t.Helper()
 	it, err := db.NewIter(nil)
@@ -64,9 +64,8 @@ func contents(t *testing.T, db *pebble.DB) map[string]string {
 	return out
 }
 
-// Merge reads tables and logs as the database itself does: keys that are set and deleted, alone and
-// in ranges, in any order, over flushes and compactions. A log whose writes the tables have adds
-// nothing.
+// Merge reads the same as the database does, for random sets, deletes and range deletes across
+// flushes and compactions. A log that is already flushed adds nothing.
 func TestMergeReadsWhatTheDatabaseReads(t *testing.T) {
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -131,8 +130,7 @@ func TestMergeReadsWhatTheDatabaseReads(t *testing.T) {
 	}
 }
 
-// A log whose writes the tables have may have keys whose ends are compacted away: they do not come
-// again.
+// A flushed log may have keys whose tombstones have been compacted away. They must not reappear.
 func TestMergeSkipsLogEntriesThatAreFlushed(t *testing.T) {
 	fs := vfs.NewMem()
 	db, err := pebble.Open("db", &pebble.Options{FS: fs, FormatMajorVersion: pebble.FormatNewest,

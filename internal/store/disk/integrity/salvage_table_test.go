@@ -14,8 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// twice is a table with two records of each key: the newer ones begin with "n", the older ones, of
-// which the values are in blocks of their own, with "o".
+// twice is a table with two versions of each key. The newer values start with "n". The older ones
+// start with "o" and are in value blocks.
 func twice(t *testing.T, count int) (data []byte, at Table) {
 	t.Helper()
 	fs := vfs.NewMem()
@@ -61,7 +61,7 @@ func twice(t *testing.T, count int) (data []byte, at Table) {
 	return data, at
 }
 
-// valueOf is a value that is not compressed away.
+// valueOf returns an incompressible value.
 func valueOf(age string, i int) []byte {
 	b, random := []byte(age), rand.New(rand.NewPCG(uint64(i), uint64(age[0])))
 	for range 20 + i%50 {
@@ -92,7 +92,7 @@ func layoutOf(t *testing.T, p *Salvager, data []byte) (l *sstable.Layout, first,
 	return l, first, last
 }
 
-// mergedOf gives what Merge makes of one table with a tail.
+// mergedOf returns the result of Merge for one table with a rebuilt tail.
 func mergedOf(t *testing.T, p *Salvager, at Table, data, tail []byte) map[string]string {
 	t.Helper()
 	return mergedIn(t, vfs.NewMem(), p, at, append(bytes.Clone(data), tail...))
@@ -121,9 +121,8 @@ func mergedIn(t *testing.T, fs vfs.FS, p *Salvager, at Table, data []byte) map[s
 	return out
 }
 
-// Where the newest record of a key is in a damaged block and an older one behind it is not, the
-// older one is given, with its value, and the key is among those of which a newer record may be
-// lost. All else is as it was.
+// If the newest version of a key is in a damaged block and an older one is not, Merge returns the
+// older one, and the key is within a lost span. All other keys are unchanged.
 func TestAnOlderRecordReplacesALostOne(t *testing.T) {
 	const count = 2000
 	p, err := NewSalvager(t.Context())
@@ -179,8 +178,8 @@ func TestAnOlderRecordReplacesALostOne(t *testing.T) {
 	}
 }
 
-// isMended damages what leads to the blocks as well: they are found. Where nothing can tell any
-// more where older values are, nobody has that of the key.
+// isMended also damages the table's tail, so the blocks must be found by scanning. If the value
+// blocks cannot be located any more, the older versions are lost.
 func isMended(t *testing.T, p *Salvager, at Table, bad []byte, l *sstable.Layout,
 	want map[string]string, key string) {
 	t.Helper()
@@ -199,8 +198,8 @@ func isMended(t *testing.T, p *Salvager, at Table, bad []byte, l *sstable.Layout
 	}
 }
 
-// Damage where the values of older records are takes nothing else, and where the disk cannot read
-// them they are not looked at for nothing.
+// Damage in the value blocks affects no other record, and unreadable value blocks are not read
+// needlessly.
 func TestDamagedValueBlocksHideNoOtherRecords(t *testing.T) {
 	p, err := NewSalvager(t.Context())
 	if err != nil {

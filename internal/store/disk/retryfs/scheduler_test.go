@@ -22,8 +22,8 @@ func (w *wanting) Schedule(pebble.CompactionGrantHandle) bool {
 	return true
 }
 
-// A compaction that met damage, and is wanted again at once, is not begun at once; those that stay
-// at damage are not counted.
+// After a compaction has met damage, the next one does not start at once. Stalled compactions do
+// not count towards the limit.
 func TestCompactionsPauseAfterDamage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stalled atomic.Int64

@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// leaving is a disk with so many bytes free.
+// leaving is a disk with a fixed number of free bytes.
 type leaving struct {
 	vfs.FS
 	free uint64
@@ -52,7 +52,7 @@ func TestAnOversizedLogIsNotReused(t *testing.T) {
 	}
 }
 
-// Each flush lays a table over the others, and a full disk compacts none.
+// Each flush adds an overlapping table, and a full disk cannot compact them.
 func TestFlushesThatFreeNothingBecomeRare(t *testing.T) {
 	for name, c := range map[string]struct {
 		free      uint64
