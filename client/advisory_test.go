@@ -6,7 +6,7 @@ import (
 	"hopwire/openwire"
 )
 
-// What a policy asks for is told of temporary destinations under kinds of their own.
+// Advisories that a policy enables have their own topic names for temporary destinations.
 func TestAnAdvisoryIsOnTheTopicOfItsDestination(t *testing.T) {
 	temp := func(kind byte) *Destination { return &Destination{Type: kind, PhysicalName: "ID:x:1"} }
 	for _, c := range []struct {

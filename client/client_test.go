@@ -117,7 +117,7 @@ func TestABrokerMayCloseOrResizeAConsumer(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeEncodedFailsAloneAndTheConnectionGoesOn(t *testing.T) {
+func TestAnUnencodableCommandFailsAlone(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.uri())
 	_, q := p.produce(c, AutoAck)
@@ -147,7 +147,7 @@ func TestASendWhoseContextEndsReturns(t *testing.T) {
 	waitPending(t, c, 0)
 }
 
-func TestTheWindowBoundsWhatIsUnconfirmed(t *testing.T) {
+func TestTheWindowBoundsUnconfirmedSends(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.uri())
 	s := session(t, c, AutoAck)

@@ -32,7 +32,7 @@ func TestAClientMovesWhenItsSendIsAnswered(t *testing.T) {
 	b.accept().welcome(true)
 }
 
-func TestTheSameBrokersInAnotherOrderMoveNobody(t *testing.T) {
+func TestTheSameBrokersInAnotherOrderCauseNoMove(t *testing.T) {
 	a := newScript(t)
 	c, p := a.dialed(a.failover(""))
 	p.write(&openwire.ConnectionControl{ConnectedBrokers: a.uri() + ",tcp://h:1"},

@@ -13,7 +13,7 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// The end of the caller's context is no word about the broker.
+// The end of the caller's context is not reported as a problem of the broker.
 func TestTheEndOfTheContextIsTheErrorOfDial(t *testing.T) {
 	s := newScript(t) // it accepts nothing: whoever connects hears nothing
 	gone, cancel := context.WithCancel(t.Context())
@@ -51,7 +51,7 @@ func TestTheEndOfTheContextIsTheErrorOfDial(t *testing.T) {
 	}
 }
 
-// Whoever looks at a result and forgets its error finds nothing.
+// A constructor that fails returns no message, in case the caller ignores the error.
 func TestNothingIsMadeWithAnError(t *testing.T) {
 	s := newScript(t)
 	c, _ := s.dialed(s.uri())
@@ -86,7 +86,7 @@ func TestNothingIsMadeWithAnError(t *testing.T) {
 	}
 }
 
-func TestNoMessageIsMadeOfWhatItCannotHold(t *testing.T) {
+func TestAnInvalidBodyYieldsNoMessage(t *testing.T) {
 	wrong := struct{}{}
 	if m, err := NewMap(primitive.Map{{Key: "k", Value: wrong}}); m != nil || err == nil {
 		t.Errorf("a map gives %v, %v", m, err)
@@ -96,7 +96,8 @@ func TestNoMessageIsMadeOfWhatItCannotHold(t *testing.T) {
 	}
 }
 
-// Its subscription would be kept for ever under an id that no connection has again.
+// With a generated client id, the subscription would be kept forever under an id that no connection
+// has again.
 func TestADurableConsumerNeedsAClientID(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.uri())

@@ -12,7 +12,7 @@ import (
 	"hopwire/openwire"
 )
 
-// A connection that cannot be made says why in words, once, behind the address.
+// A failed connection attempt gives its reason once, in plain words, after the address.
 func TestAConnectionThatCannotBeMadeSaysWhyInWords(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -63,8 +63,9 @@ func TestAConnectionThatCannotBeMadeSaysWhyInWords(t *testing.T) {
 	}
 }
 
-// The peer's first bytes tell what the port is, and it is no option of a frame's size that helps.
-func TestAPortThatIsNoBrokersIsTold(t *testing.T) {
+// The peer's first bytes identify its protocol, and the error does not suggest raising the frame
+// size.
+func TestAPortOfAnotherProtocolIsReported(t *testing.T) {
 	for first, want := range map[string]string{
 		"HTTP/1.1 400 Busy\r\nServer: x\r\n": `text ("HTTP/1.1 400 Busy"): this is not an OpenWire port`,
 		"<!DOCTYPE html>\n":                  `text ("<!DOCTYPE html>"): this is not an OpenWire port`,
@@ -99,7 +100,7 @@ func TestAPortThatIsNoBrokersIsTold(t *testing.T) {
 	}
 }
 
-// What a broker answers about a destination that is not there is its name and nothing else.
+// For a missing destination, a broker's exception has only the name as its message.
 func TestARefusalSaysWhatIsWrong(t *testing.T) {
 	const gone = "org.apache.activemq.DestinationDoesNotExistException"
 	for _, c := range []struct{ class, text, want string }{
@@ -116,7 +117,7 @@ func TestARefusalSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// An option that means nothing where it is given is an error, and one that says what to do instead.
+// An option in the wrong place is an error that says what to do instead.
 func TestAnOptionThatHasNoEffectIsRefused(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.uri())

@@ -11,7 +11,7 @@ import (
 	"hopwire/openwire"
 )
 
-func TestAReplacedConnectionIsToldEverythingInOrderUnderTheOldIDs(t *testing.T) {
+func TestAFailoverRestoresEverythingInOrderUnderTheOldIDs(t *testing.T) {
 	b := newScript(t)
 	states := make(chan State, 10)
 	c, p := b.dialed(b.failover(""), WithStateHandler(func(s State, _ error) { states <- s }))
@@ -137,7 +137,7 @@ func failedOver(t *testing.T, mode AckMode) (
 	return c, s, k, got, p, expect[*openwire.ConsumerInfo](p)
 }
 
-func TestWhatWasAcknowledgedIsNotShownTwice(t *testing.T) {
+func TestAnAcknowledgedMessageIsNotDeliveredTwice(t *testing.T) {
 	_, _, k, _, p, info := failedOver(t, AutoAck)
 	p.deliver(info, 1, 2, 3)
 	if got := texts(t, k, 1); got[0] != "3" {
@@ -377,7 +377,7 @@ func waitPending(t *testing.T, c *Conn, n int) {
 	}
 }
 
-func TestWhatACommitInPartAcknowledgedDoesNotComeAgain(t *testing.T) {
+func TestAPartialCommitsAcknowledgementsHold(t *testing.T) {
 	b := newScript(t)
 	c, p := b.dialed(b.failover(""))
 	s := session(t, c, Transacted)

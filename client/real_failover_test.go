@@ -50,8 +50,8 @@ func playFailover(t *testing.T, kind broker.Kind) {
 	})
 }
 
-// interrupt ends the connections over a link. ActiveMQ is given time to forget the queue's
-// consumer: what it does when that comes again meanwhile depends on its threads.
+// interrupt cuts the connections over a link. ActiveMQ gets time to remove the queue's consumer,
+// because its handling of an earlier reconnect depends on thread timing.
 func interrupt(t *testing.T, b *broker.Broker, link *proxy.Proxy, queue string) {
 	if !b.Kind().Real() {
 		link.Break()

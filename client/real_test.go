@@ -14,15 +14,15 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// kinds are the brokers that the rules are played with.
+// kinds are the brokers against which the rules run.
 var kinds = []broker.Kind{broker.ActiveMQ, broker.Hopwire, broker.ActiveMQ6}
 
-// is reports whether the exception is of that class of JMS, by the name of either of its lines.
+// is reports whether the exception has this JMS class, in javax or jakarta.
 func (e *BrokerError) is(class string) bool {
 	return e.Class == "javax.jms."+class || e.Class == "jakarta.jms."+class
 }
 
-// TestAgainstRealBrokers plays the rules of a client, one queue or topic each.
+// TestAgainstRealBrokers checks each rule of a client on its own queue or topic.
 func TestAgainstRealBrokers(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(kind.String(), func(t *testing.T) { playRules(t, kind) })

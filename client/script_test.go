@@ -11,7 +11,7 @@ import (
 	"hopwire/openwire"
 )
 
-// script is a broker that does what a test says, one connection after another.
+// script is a broker that the test controls, one connection after another.
 type script struct {
 	t testing.TB
 	l net.Listener
@@ -69,7 +69,7 @@ func (s *script) accept(change ...func(*openwire.HelloOptions)) *peer {
 	return p
 }
 
-// read is the next command that is not a KeepAliveInfo.
+// read returns the next command that is not a KeepAliveInfo.
 func (p *peer) read() openwire.Command {
 	p.t.Helper()
 	for {
@@ -114,8 +114,8 @@ func (p *peer) answer(cmd openwire.Command) {
 	p.write(&openwire.Response{CorrelationID: cmd.Base().CommandID})
 }
 
-// welcome takes a connection up to its confirmed ConnectionInfo; after a failover it begins with a
-// ConnectionControl.
+// welcome accepts a connection and confirms its ConnectionInfo. After a failover, a
+// ConnectionControl comes first.
 func (p *peer) welcome(again bool) *openwire.ConnectionInfo {
 	p.t.Helper()
 	if again {
@@ -132,7 +132,7 @@ func (p *peer) welcome(again bool) *openwire.ConnectionInfo {
 	return info
 }
 
-// goodbye plays the broker at the end of a connection, whatever is removed before.
+// goodbye plays the broker while the client closes, accepting any removals.
 func (p *peer) goodbye() (removed []openwire.DataStructure) {
 	p.t.Helper()
 	for {
@@ -170,7 +170,7 @@ func (p *peer) deliver(to *openwire.ConsumerInfo, sequences ...int64) {
 	}
 }
 
-// ack reads an acknowledgement and writes it down: type, first-last, count.
+// ack reads an acknowledgement and formats it as type, first-last, count.
 func (p *peer) ack() string {
 	p.t.Helper()
 	a := expect[*openwire.MessageAck](p)
@@ -186,7 +186,7 @@ func (p *peer) ack() string {
 	return text
 }
 
-// dialed opens a connection to a script whose broker's end is played by the test meanwhile.
+// dialed opens a connection to a script, while the test plays the broker's end.
 func (s *script) dialed(uri string, opts ...Option) (*Conn, *peer) {
 	s.t.Helper()
 	type result struct {
@@ -218,7 +218,7 @@ func cut(c *Conn) {
 	_ = c.tasks.Wait()
 }
 
-// during runs what blocks until the broker's end did its part, and returns its error.
+// during runs a blocking call while the test plays the broker's part, and returns the call's error.
 func during(t testing.TB, blocks func() error, broker func()) error {
 	t.Helper()
 	done := make(chan error, 1)
@@ -252,7 +252,7 @@ func (p *peer) consume(s *Session, opts ...ConsumerOption) (*Consumer, *openwire
 	return p.making(func() (*Consumer, error) { return s.Consumer(bound(p.t), Queue("Q"), opts...) })
 }
 
-// busy makes a consumer whose handler is at its first message until goOn is closed.
+// busy creates a consumer whose handler blocks in its first message until goOn is closed.
 func (p *peer) busy(s *Session) (k *Consumer, info *openwire.ConsumerInfo, goOn chan struct{}) {
 	p.t.Helper()
 	began, goOn := make(chan struct{}), make(chan struct{})
@@ -268,7 +268,7 @@ func (p *peer) busy(s *Session) (k *Consumer, info *openwire.ConsumerInfo, goOn 
 	return k, info, goOn
 }
 
-// making has a consumer be made.
+// making starts the creation of a consumer.
 func (p *peer) making(f func() (*Consumer, error)) (made *Consumer, info *openwire.ConsumerInfo) {
 	p.t.Helper()
 	ok(p.t, during(p.t, func() (err error) {

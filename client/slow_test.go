@@ -10,7 +10,8 @@ import (
 	"hopwire/openwire"
 )
 
-// A consumer that is ended as slow says what the program has seen, and the session may go on.
+// A consumer that is closed as slow reports the last message that the program saw, and its session
+// continues.
 func TestASlowConsumerIsClosedAtTheBroker(t *testing.T) {
 	for mode := range Transacted {
 		b := newScript(t)
@@ -42,7 +43,7 @@ func TestASlowConsumerIsClosedAtTheBroker(t *testing.T) {
 	}
 }
 
-func TestASlowHandlersConsumerIsToldToTheErrorHandler(t *testing.T) {
+func TestASlowHandlersEndIsReportedToTheErrorHandler(t *testing.T) {
 	b := newScript(t)
 	reported := make(chan error, 1)
 	c, p := b.dialed(b.uri(), WithErrorHandler(func(err error) { reported <- err }))
@@ -64,8 +65,8 @@ func TestASlowHandlersConsumerIsToldToTheErrorHandler(t *testing.T) {
 	}
 }
 
-// What was received by a consumer that is ended as slow goes to others: what was sent for it is
-// taken back.
+// The messages of a consumer that is closed as slow go to others, so the transaction's sends are
+// rolled back.
 func TestATransactionOfASlowConsumerRollsBack(t *testing.T) {
 	for _, sends := range []bool{true, false} {
 		b := newScript(t)

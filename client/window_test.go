@@ -22,14 +22,14 @@ func interrupted(c *Conn) {
 	}
 }
 
-// over is a context that is done.
+// over returns a context that has ended.
 func over(t *testing.T) context.Context {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	return ctx
 }
 
-// windowed makes a producer with a window that one message more than fills.
+// windowed creates a producer whose window a single message overfills.
 func (p *peer) windowed(c *Conn) *Producer {
 	p.t.Helper()
 	s := session(p.t, c, AutoAck)
@@ -106,8 +106,8 @@ func TestAReceiveBesideAHandlerDoesNotHideTheHandler(t *testing.T) {
 	ok(t, <-closed)
 }
 
-// What the program gave up waiting for is not left at the broker until the connection ends.
-func TestWhatWasGivenUpIsRemoved(t *testing.T) {
+// If the program stops waiting for a request, its result is removed at the broker at once.
+func TestAnAbandonedRequestIsUndone(t *testing.T) {
 	s := newScript(t)
 	c, p := s.dialed(s.uri())
 	ses := session(t, c, AutoAck)

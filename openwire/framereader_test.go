@@ -15,7 +15,7 @@ func framed(size int, fill byte) []byte {
 	return append(b, bytes.Repeat([]byte{fill}, size)...)
 }
 
-// pieces gives the reader exactly what each read asked for, a piece a read.
+// pieces is a reader that returns one piece per read.
 type pieces [][]byte
 
 func (p *pieces) Read(b []byte) (int, error) {
@@ -180,7 +180,7 @@ func TestSizesAboveTheLimitAreRefusedBeforeMemoryIsTaken(t *testing.T) {
 	}
 }
 
-func TestStrangersOnThePortAreNamed(t *testing.T) {
+func TestOtherProtocolsOnThePortAreNamed(t *testing.T) {
 	for start, want := range map[string]string{
 		"GET / HTTP/1.1\r\n\r\n":                       "HTTP on the OpenWire port",
 		"OPTIONS * HTTP/1.1\r\n":                       "HTTP on the OpenWire port",

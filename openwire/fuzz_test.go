@@ -25,8 +25,8 @@ func fuzzMode(v vector) byte {
 	return mode
 }
 
-// FuzzDecode holds a decoder to no panic, bounded memory, and results that can be sent: what they
-// encode to decodes again and encodes to the same.
+// FuzzDecode checks that the decoder never panics, uses bounded memory, and returns structures that
+// survive encoding and decoding unchanged.
 func FuzzDecode(f *testing.F) {
 	for i, v := range vectorFile {
 		if v.Seq == 0 && len(v.Hex) < 4000 && i%7 == 0 {
@@ -74,7 +74,7 @@ func again(t *testing.T, f Format, x DataStructure) {
 	}
 }
 
-// FuzzHello holds the first frame of an unknown peer to no panic and little memory.
+// FuzzHello checks that the first frame of an unknown peer causes no panic and takes little memory.
 func FuzzHello(f *testing.F) {
 	local, err := NewHello(MaxVersion, DefaultHelloOptions())
 	if err != nil {
@@ -103,7 +103,7 @@ func FuzzHello(f *testing.F) {
 	})
 }
 
-// FuzzFrameReader holds the cutting of a stream to no panic and to the bytes of the stream.
+// FuzzFrameReader checks that splitting a stream never panics and returns the stream's bytes.
 func FuzzFrameReader(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x02ab\x00\x00\x00\x01c"))
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))

@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// TestALargeFrameTakesLittleMoreMemoryThanItsSize: its memory grows with what came of it, in steps
-// that end at its size.
+// The memory of a large frame grows as its bytes arrive, in steps that end at its size.
 func TestALargeFrameTakesLittleMoreMemoryThanItsSize(t *testing.T) {
 	for _, size := range []int{10 << 20, 17 << 20, 66 << 20} {
 		stream := append(binary.BigEndian.AppendUint32(nil, uint32(size)), make([]byte, size)...)
@@ -29,7 +28,7 @@ func TestALargeFrameTakesLittleMoreMemoryThanItsSize(t *testing.T) {
 	}
 }
 
-// roomCount is a FrameRoom that says no above a limit.
+// roomCount is a FrameRoom that refuses above a limit.
 type roomCount struct{ taken, came, limit, size int }
 
 func (r *roomCount) Take(n, size int) error {
@@ -68,8 +67,8 @@ func TestMemoryOfALargeFrameIsAskedForAsItsBytesArrive(t *testing.T) {
 	}
 }
 
-// TestWhatIsAppendedApartIsTheSameFrame puts the cuts in again.
-func TestWhatIsAppendedApartIsTheSameFrame(t *testing.T) {
+// Inserting the cuts yields the frame that Append writes.
+func TestAppendApartYieldsTheSameFrame(t *testing.T) {
 	for _, f := range benchFormats {
 		whole, apart := NewEncoder(f.f), NewEncoder(f.f)
 		for i, size := range []int{300_000, 0, 999, 1000, 1001, 5} {
@@ -101,7 +100,7 @@ func TestWhatIsAppendedApartIsTheSameFrame(t *testing.T) {
 	}
 }
 
-func TestALimitCountsWhatIsApart(t *testing.T) {
+func TestTheFrameLimitCountsTheCuts(t *testing.T) {
 	e := NewEncoder(Format{Version: MaxVersion, MaxFrameSize: 10_000})
 	x := sampleDispatch()
 	x.Message.Content = make([]byte, 10_000)

@@ -292,7 +292,7 @@ func TestAPreMarshalledNestedMessageIsUnderstood(t *testing.T) {
 	wantError(t, err, "pre-marshalled")
 }
 
-func TestWhatCannotBeSentIsRefused(t *testing.T) {
+func TestUnencodableStructuresAreRefused(t *testing.T) {
 	var none *Message
 	loop := &DataResponse{}
 	loop.Data = loop

@@ -168,7 +168,7 @@ func TestLimitsBoundEntriesValuesAndNesting(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoPrimitiveIsNotWritten(t *testing.T) {
+func TestANonPrimitiveValueIsNotWritten(t *testing.T) {
 	nested := List{}
 	for range MaxDepth + 1 {
 		nested = List{nested}
@@ -271,8 +271,8 @@ func TestTextBodiesMustHoldTheirLength(t *testing.T) {
 	}
 }
 
-// FuzzParseMap holds the reader to no panic, bounded memory, agreement with LookupProperty, and
-// to a result that encodes and parses to itself.
+// FuzzParseMap checks that the reader never panics, uses bounded memory, agrees with
+// LookupProperty, and returns maps that survive encoding and parsing unchanged.
 func FuzzParseMap(f *testing.F) {
 	for _, m := range []Map{every()[:10], every()[10:12], {}} {
 		raw, _ := AppendMap(nil, m)

@@ -51,7 +51,8 @@ func TestABrokerDeliversEverythingInAReleasedStore(t *testing.T) {
 }
 
 func checkQueues(b *testBroker) {
-	got := b.expectQueue("orders", "first", "expires", primitive.Map{{Key: "n", Value: int32(3)}}, body(5000))
+	got := b.expectQueue("orders", "first", "expires", primitive.Map{{Key: "n", Value: int32(3)}},
+		body(5000))
 	m := got[0]
 	region, _ := m.Property("region")
 	fields := fmt.Sprintln(m.CorrelationID, m.Type, m.ReplyTo.PhysicalName, m.GroupID,

@@ -195,7 +195,7 @@ func BenchmarkDrain(b *testing.B) {
 
 // TestBacklogOfAMillion loads, reopens, pages and drains 1,000,000 messages of 1 KiB and prints
 // the figures. It runs only with HOPWIRE_BACKLOG=1 (or another number of messages), takes a minute
-// and a gigabyte in the temporary folder. It fails when a reopen takes a second.
+// and a gigabyte in the temp directory. It fails if a reopen takes a second.
 func TestBacklogOfAMillion(t *testing.T) {
 	v := os.Getenv("HOPWIRE_BACKLOG")
 	if v == "" {

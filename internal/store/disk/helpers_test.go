@@ -63,7 +63,7 @@ type testStore struct {
 	dir  string
 	s    *disk.Store
 	kept map[string][]byte // tables as they were
-	o    disk.Options      // without the folder
+	o    disk.Options      // without Dir
 }
 
 func newTestStore(t *testing.T) *testStore {

@@ -231,7 +231,7 @@ func TestTheFirstSubscriptionRaisesTheFormat(t *testing.T) {
 	}
 	m := &message.Message{}
 	apply(h(1, message.Queue, nil), store.Op{Kind: store.PutMessage, Dest: 1, Seq: 5, Message: m})
-	apply(h(2, message.Topic, nil)) // for receipts of the topic alone
+	apply(h(2, message.Topic, nil)) // only for the topic's dedup records
 	if got := format(); got != "hopwire store 1\n" {
 		t.Errorf("without subscriptions the format is %q", got)
 	}

@@ -46,7 +46,7 @@ func TestARepairNeedsNoManifest(t *testing.T) {
 			!strings.Contains(strings.Join(r.Others, "\n"), "the manifest is incomplete") {
 			t.Errorf("%s: %d messages, %v; %+v", c.name, n, err, r)
 		}
-		// A newer header may be lost: no sequence is given twice, nor anything told as new.
+		// A newer header may be lost: no sequence is reused, and no message counts as new.
 		h := headersOf(t, dir)
 		if len(h) != 1 || h[0].Reserved <= 1<<20 || h[0].DeliveredBelow != h[0].Reserved ||
 			!r.Destinations[0].Made {

@@ -157,7 +157,7 @@ func TestARepairThatFailsLeavesAWholeStore(t *testing.T) {
 			if strings.Contains(err.Error(), "\n") {
 				t.Error("more than a line:", err)
 			}
-			mem = clone(mem) // the process ended: nobody has the lock
+			mem = clone(mem) // as after a process exit, which releases the lock
 			if read, count, names := inspect(t, mem); read != readable ||
 				count != 300 && count != int64(readable) {
 				t.Fatalf("%v %d: %d read, %d counted; there is %s", kind, step, read, count, names)

@@ -294,7 +294,7 @@ func (p *Spool) Page(r store.PageRequest) ([]store.Stored, error) {
 	return nil, err
 }
 
-// Receipts implements store.Store.
+// Dedup implements store.Store.
 func (p *Spool) Receipts(dest store.DestID) (store.Receipts, error) {
 	s, err := p.opened()
 	if s != nil {

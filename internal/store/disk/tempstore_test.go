@@ -164,7 +164,7 @@ func TestATempStoreTouchesNoForeignFiles(t *testing.T) {
 func TestATempStoreMayBeAMountPoint(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		files []string // in the folder before
+		files []string // in the directory before
 		left  []string
 	}{
 		{"empty", nil, nil},
@@ -483,7 +483,7 @@ func TestATempStoreCanBeEmptiedOnAFullDisk(t *testing.T) {
 	}
 	pageOf(t, s, 0)
 	full.Store(false)
-	_ = s.Close() // what waited may not know yet that there is room
+	_ = s.Close() // a waiting write may not have seen the free space yet
 }
 
 func TestALinkedTempStoreDirectoryIsEmptiedAndKept(t *testing.T) {

@@ -40,7 +40,7 @@ func main() {
 		stop(b)
 		format := must(os.ReadFile(filepath.Join(b.DataFolder(), "format")))
 		if want := fmt.Sprintf("hopwire store %d\n", i+1); string(format) != want {
-			log.Fatalf("the format is %q, want %q", format, want)
+			log.Panicf("the format is %q, want %q", format, want)
 		}
 		archive(single, filepath.Join(out, fmt.Sprintf("format%d.tar.gz", i+1)))
 	}

@@ -99,10 +99,10 @@ func (x *branch) nextFrame() []byte {
 func receive[T openwire.DataStructure](x *branch) T {
 	for {
 		switch command := must(x.decoder.Decode(x.nextFrame())).(type) {
-		case T:
-			return command
 		case *openwire.ExceptionResponse:
 			panic(command.Exception)
+		case T:
+			return command
 		}
 	}
 }

@@ -38,7 +38,7 @@ const (
 	ledgerName = "known"      // in pebble's directory
 	slotSize   = 4096         // two slots are written alternately, so that one is always intact
 	tailOffset = 2 * slotSize // the offset of the tail record
-	// its checksum, the log's number, durable length, generation, the log's checksum
+	// The tail has its checksum, the log's number, length, the generation and the log's CRC.
 	tailSize    = 32
 	oldTailSize = 20 // the tail record of older versions
 	ledgerLine  = "hopwire files "
@@ -47,7 +47,7 @@ const (
 	markerPrefix   = "marker.manifest."
 	logSuffix      = ".log"
 
-	// a log's entry is renewed when the log has doubled, and grown by at least this much
+	// A log's entry is renewed when the log has doubled, and grown by at least this much.
 	minLogGrowth = 64 << 10
 )
 

@@ -26,7 +26,7 @@ import (
 const (
 	tableFormat  = sstable.TableFormatPebblev6 // must match the store's pebble options
 	blockTrailer = 5                           // follows each block: its compression and its checksum
-	// the header size of a data block or a block of range tombstones
+	// The header size of a data block or a block of range tombstones.
 	dataHeader     = 4
 	uncompressed   = byte(block.NoCompressionIndicator)
 	maxCompression = byte(block.MinLZCompressionIndicator) // the highest compression indicator
