@@ -95,7 +95,7 @@ func unavailable(addr string, err error) error {
 func describe(err error) error {
 	//nolint:errorlint // a wrapped error already has its own wording
 	if _, is := err.(*net.OpError); is || err == io.EOF || err == io.ErrUnexpectedEOF {
-		return transport.InWords(err, 0)
+		return transport.Simplify(err, 0)
 	}
 	if s, is := errors.AsType[*openwire.StrangerError](err); is {
 		return &notBrokerError{s}

@@ -27,7 +27,7 @@ func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, erro
 		return nil, fmt.Errorf("%s: %w", e.addr, end)
 	}
 	if err != nil {
-		return nil, unavailable(e.addr, transport.InWords(err, e.connectTimeout))
+		return nil, unavailable(e.addr, transport.Simplify(err, e.connectTimeout))
 	}
 	// Closing the socket unblocks everything below when the context ends.
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
@@ -51,7 +51,7 @@ func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, erro
 		return nil, fmt.Errorf("%s: %w", e.addr, end)
 	}
 	if ctx.Err() != nil {
-		err = transport.InWords(ctx.Err(), e.connectTimeout)
+		err = transport.Simplify(ctx.Err(), e.connectTimeout)
 		if l == nil || l.enc == nil { // a broker sends its hello as soon as it accepts
 			err = fmt.Errorf("%w; is that an OpenWire port? ActiveMQ's is usually 61616", err)
 		}

@@ -12,7 +12,7 @@ import (
 // Acceptor is the accepting half of a duplex bridge. It lives as long as its connection; the
 // connector on the peer makes the next one.
 type Acceptor struct {
-	manager  *Home
+	manager  *Manager
 	key      string
 	opts     Options
 	session  *session.Session
@@ -25,7 +25,7 @@ type Acceptor struct {
 // Accept adopts a logged-in connection whose peer asked for a duplex bridge by sending info. The
 // accepting half starts at once. An existing connection of the same connector is closed first if it
 // belongs to the same user; if it belongs to another user, the new connection is refused.
-func (m *Home) Accept(l Link, hello Hello, info *message.BrokerInfo) (*Acceptor, error) {
+func (m *Manager) Accept(l Link, hello Hello, info *message.BrokerInfo) (*Acceptor, error) {
 	self := m.local.Info()
 	if info.ID == "" || info.ID == self.ID {
 		return nil, message.Errorf(message.Protocol,
@@ -140,10 +140,10 @@ func (a *Acceptor) Explain(d message.Destination) message.Reason {
 }
 
 // Accepted returns the live acceptors, oldest first.
-func (m *Home) Accepted() []*Acceptor { return slices.Clone(m.accepted) }
+func (m *Manager) Accepted() []*Acceptor { return slices.Clone(m.accepted) }
 
 // Detail returns an error text that supplements the reason code of Explain, or "".
-func (a *Acceptor) Said(d message.Destination) string { return a.session.Detail(d) }
+func (a *Acceptor) Detail(d message.Destination) string { return a.session.Detail(d) }
 
 // Limits on the number and age of remembered Away bridges.
 const (
@@ -171,7 +171,7 @@ func (a *Away) Explain(d message.Destination) message.Reason {
 
 // Away returns the lost inbound bridges, oldest first. A bridge is forgotten when its connector
 // reconnects, after maxAwayAge, or when there are more than maxAway.
-func (m *Home) Away() []*Away {
+func (m *Manager) Away() []*Away {
 	m.away = slices.DeleteFunc(m.away, func(a *Away) bool {
 		return m.env.Mono()-a.status.Since > maxAwayAge
 	})
@@ -179,9 +179,9 @@ func (m *Home) Away() []*Away {
 }
 
 // rememberAway records an inbound bridge that was lost.
-func (m *Home) rememberAway(a *Acceptor) {
+func (m *Manager) rememberAway(a *Acceptor) {
 	s := a.Status()
-	s.Since, s.InFlight, s.Silent, s.Demands, s.Parked = m.env.Mono(), 0, 0, nil, nil
+	s.Since, s.InFlight, s.Silent, s.Demands, s.Suspended = m.env.Mono(), 0, 0, nil, nil
 	m.forgetAway(s.Name, s.Peer.Name)
 	m.away = append(m.Away(), &Away{status: s, rules: options.NewRules(&a.opts)})
 	if n := len(m.away) - maxAway; n > 0 {
@@ -191,7 +191,7 @@ func (m *Home) rememberAway(a *Acceptor) {
 
 // forgetAway removes the record of a peer's connector. The peer is matched by name, because its id
 // may have changed.
-func (m *Home) forgetAway(connector, peer string) {
+func (m *Manager) forgetAway(connector, peer string) {
 	m.away = slices.DeleteFunc(m.away, func(a *Away) bool {
 		return a.status.Name == connector && a.status.Peer.Name == peer
 	})

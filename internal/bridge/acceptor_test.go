@@ -171,7 +171,7 @@ func TestAQueryListsAllLinksToThePeer(t *testing.T) {
 	w.local.inDoubt = inDoubtEntries(1)
 	_, l := accept(t, w, Hello{HopwireLevel: 1}, nil)
 	sent := l.take()
-	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
+	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil || len(ask.Links) != 1 || ask.Links[0] != sent[0].(*message.ConnectionInfo).ID {
 		t.Errorf("%+v %v", ask, err)
 	}
@@ -184,18 +184,18 @@ func TestAnAcceptorAnswersQueriesAndSendsItsOwn(t *testing.T) {
 	w.local.known[mine[1].Key.Key] = true
 	a, l := accept(t, w, Hello{HopwireLevel: 1, As: message.Principal{User: "u"}}, nil)
 	sent := l.take()
-	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
+	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil || len(ask.Keys) != 1 || a.Status().State != Resolving {
 		t.Fatalf("%+v %v", ask, err)
 	}
-	their := network.Talk{Kind: network.Ask, ID: 5, Keys: []network.DoubtKey{mine[0].Key,
+	their := network.Control{Kind: network.Ask, ID: 5, Keys: []network.InDoubtKey{mine[0].Key,
 		mine[1].Key}}
 	a.Receive(&message.ControlCommand{Command: their.Encode()})
 	same(t, "answer", shorts(l.take()), []string{"6 ControlCommand hopwire/1 known 5 01"})
 	if from := w.local.asker; from.User != "u" || from.Ours || from.Peer != a.session.Peer().ID {
 		t.Errorf("asked by %+v", from)
 	}
-	a.Receive(&message.ControlCommand{Command: network.Talk{Kind: network.Known, ID: ask.ID,
+	a.Receive(&message.ControlCommand{Command: network.Control{Kind: network.Known, ID: ask.ID,
 		Known: []bool{true}}.Encode()})
 	if a.Status().State != Running {
 		t.Errorf("state %v", a.Status().State)
@@ -225,7 +225,7 @@ func TestExcludedDestinationsAreAlsoRefusedInbound(t *testing.T) {
 func TestBridgesThatMirrorEachOtherAreReported(t *testing.T) {
 	mirrored := func(w *world) (n int) {
 		for _, e := range w.events {
-			if e.Kind == Mirrored && e.Reason == message.DuplexMirror {
+			if e.Kind == DuplexMirror && e.Reason == message.DuplexMirror {
 				n++
 			}
 		}
@@ -238,7 +238,7 @@ func TestBridgesThatMirrorEachOtherAreReported(t *testing.T) {
 	}
 	a, _ := accept(t, w, Hello{}, nil)
 	if got := a.Status().Counts; mirrored(w) != 1 || len(got) != 1 ||
-		got[0] != (Count{message.DuplexMirror, 1}) {
+		got[0] != (Count{Reason: message.DuplexMirror, N: 1}) {
 		t.Errorf("the peer's came second: %d warnings, %v", mirrored(w), got)
 	}
 	w.dial.down(nil)
@@ -280,7 +280,7 @@ func TestADuplexLinkOfAnotherUserStays(t *testing.T) {
 			t.Errorf("a link of %s: the old one ended %v, %v", c.user, ended, err)
 		}
 		if !c.ends && (message.KindOf(err) != message.Denied ||
-			!slices.Contains(a.Status().Counts, Count{message.LoginRefused, 1})) {
+			!slices.Contains(a.Status().Counts, Count{Reason: message.LoginRefused, N: 1})) {
 			t.Errorf("%v, counts %v", err, a.Status().Counts)
 		}
 	}

@@ -42,7 +42,7 @@ func TestAnAbortedAdvisoryConsumerIsReopened(t *testing.T) {
 	}
 	w.local.sub(t, "queue://Q")
 	w.state(Running)
-	if counts := w.c.Status().Counts; !slices.Contains(counts, Count{message.SlowConsumer, 3}) {
+	if counts := w.c.Status().Counts; !slices.Contains(counts, Count{Reason: message.SlowConsumer, N: 3}) {
 		t.Errorf("counts %v", counts)
 	}
 	for _, other := range []*message.ConsumerControl{{Consumer: w.link.advisories, Prefetch: 5},
@@ -83,7 +83,7 @@ func TestARefusedAdvisoryConsumerIsRetried(t *testing.T) {
 		filter) {
 		t.Errorf("status says %q", got)
 	}
-	if r, said := w.c.Explain(queue("Q")), w.c.Said(queue("Q")); r != message.DemandUnseen ||
+	if r, said := w.c.Explain(queue("Q")), w.c.Detail(queue("Q")); r != message.DemandUnseen ||
 		!strings.Contains(said, "User b") {
 		t.Errorf("explained as %s %q", r, said)
 	}
@@ -102,7 +102,7 @@ func TestARefusedAdvisoryConsumerIsRetried(t *testing.T) {
 	if !slices.Equal(at, []int{1, 2, 4, 8, 16, 32, 60, 60}) {
 		t.Errorf("asked after %v s", at)
 	}
-	if !slices.Contains(w.c.Status().Counts, Count{message.RemoteDenied, 9}) {
+	if !slices.Contains(w.c.Status().Counts, Count{Reason: message.RemoteDenied, N: 9}) {
 		t.Errorf("counts %v", w.c.Status().Counts)
 	}
 	w.state(Degraded)
@@ -142,11 +142,11 @@ func TestALocallyDeniedSubscriptionIsRetriedAndExplained(t *testing.T) {
 	if e := w.events[len(w.events)-1]; e.Kind != DemandRefused || e.Reason != message.AccessDenied {
 		t.Errorf("event %+v", e)
 	}
-	if r, said := w.c.Explain(queue("S")), w.c.Said(queue("S")); r != message.AccessDenied ||
+	if r, said := w.c.Explain(queue("S")), w.c.Detail(queue("S")); r != message.AccessDenied ||
 		said != w.local.refuse.Error() {
 		t.Errorf("explained as %s %q", r, said)
 	}
-	if !slices.Contains(w.c.Status().Counts, Count{message.AccessDenied, 1}) {
+	if !slices.Contains(w.c.Status().Counts, Count{Reason: message.AccessDenied, N: 1}) {
 		t.Errorf("counts %v", w.c.Status().Counts)
 	}
 	w.local.refuse = nil

@@ -42,14 +42,14 @@ const (
 	ForwardRefused    = session.ForwardRefused
 	ArrivalRefused    = session.ArrivalRefused
 	ForwardPoisoned   = session.ForwardPoisoned
-	DoubtsResolved    = session.DoubtsResolved
-	DoubtsReleased    = session.DoubtsReleased
+	InDoubtResolved   = session.InDoubtResolved
+	InDoubtReleased   = session.InDoubtReleased
 	Dropped           = session.Dropped
-	ProxyOrphaned     = session.ProxyOrphaned
+	DurableOrphaned   = session.DurableOrphaned
 	AdvisoriesAborted = session.AdvisoriesAborted
 	Skewed            = session.Skewed
-	Disbelieved       = session.Disbelieved
-	Mirrored          = session.Mirrored
+	InvalidData       = session.InvalidData
+	DuplexMirror      = session.DuplexMirror
 	SameName          = session.SameName
 )
 

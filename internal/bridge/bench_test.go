@@ -22,8 +22,8 @@ func BenchmarkForward(b *testing.B) {
 	w.link.take()
 	b.ReportAllocs()
 	for n := 0; b.Loop(); n++ {
-		s.Filter.Verdict(c)
-		x.Ref = message.CopyRef{Destination: m.Destination, Seq: uint64(n)}
+		s.Filter.Decide(c)
+		x.Ref = message.EntryRef{Destination: m.Destination, Seq: uint64(n)}
 		s.Sink.Deliver(x)
 		if n%batch == batch-1 {
 			for _, c := range w.link.take() {

@@ -48,7 +48,7 @@ func TestB035ExpirationsMoveWithThePeersClock(t *testing.T) {
 		w.consume(1, "Q")
 		first := w.moved()
 		w.env.advance(tick)
-		answer := network.TellTime(w.env.Wall() + c.answer)
+		answer := network.TimeReply(w.env.Wall() + c.answer)
 		w.env.advance(c.late)
 		w.dial.receive(&message.ControlCommand{Command: answer})
 		shown, then := w.c.Status().ClockAheadMs, w.moved()

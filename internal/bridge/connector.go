@@ -16,7 +16,7 @@ const dialTimeout = 40 * time.Second
 
 // Connector keeps a bridge to one peer alive: it dials, backs off and dials again until Stop.
 type Connector struct {
-	manager      *Home
+	manager      *Manager
 	opts         Options
 	state        State
 	errs         []string // the last failure of each URI; cleared when a link runs
@@ -39,7 +39,7 @@ type Connector struct {
 }
 
 // Connector validates the options and adds a connector, which does nothing until Start.
-func (m *Home) Connector(o Options) (*Connector, error) {
+func (m *Manager) Connector(o Options) (*Connector, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (m *Home) Connector(o Options) (*Connector, error) {
 
 // PeerConnected reports that a peer has just connected to this broker. Connectors that are backing
 // off from that peer dial at once.
-func (m *Home) Seen(peer message.BrokerID) {
+func (m *Manager) PeerConnected(peer message.BrokerID) {
 	for _, c := range m.connectors {
 		if c.state == Backoff && c.lastPeer == peer && c.redundant == "" {
 			c.dial()
@@ -138,7 +138,7 @@ func (c *Connector) enterWith(s State, why string) {
 	if c.exhausted() {
 		e.Reason = message.GaveUp
 	}
-	if !c.Needless() {
+	if !c.Redundant() {
 		c.manager.observe(e)
 	}
 }
@@ -366,7 +366,7 @@ func (c *Connector) Explain(d message.Destination) message.Reason {
 }
 
 // Detail returns an error text that supplements the reason code of Explain, or "".
-func (c *Connector) Said(d message.Destination) string {
+func (c *Connector) Detail(d message.Destination) string {
 	if c.session != nil {
 		return c.session.Detail(d)
 	}
@@ -400,10 +400,10 @@ func (c *Connector) Keep() { c.retired = nil }
 
 // Redundant reports whether the connector has a discovered address that needs no bridge: this
 // broker's own, or a second address of a peer. That is normal and is not reported.
-func (c *Connector) Needless() bool { return c.opts.Discovered && c.redundant != "" }
+func (c *Connector) Redundant() bool { return c.opts.Discovered && c.redundant != "" }
 
 // dialStandbys dials the connectors that were on standby for a session that has ended.
-func (m *Home) dialStandbys(s *session.Session) {
+func (m *Manager) dialStandbys(s *session.Session) {
 	for _, c := range m.connectors {
 		if c.state == Backoff && c.redundant == message.SamePeer && c.lastPeer == s.Peer().ID {
 			c.dial()

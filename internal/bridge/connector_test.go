@@ -79,7 +79,7 @@ func TestStatusShowsTheLastErrorOfEachAddress(t *testing.T) {
 	if got := w.c.Status().Error; got != "m: bad password; s: refused" {
 		t.Errorf("status says %q", got)
 	}
-	if got := w.c.Said(message.Destination{Kind: message.Queue, Name: "Q"}); !strings.Contains(got,
+	if got := w.c.Detail(message.Destination{Kind: message.Queue, Name: "Q"}); !strings.Contains(got,
 		"m: bad password") {
 		t.Errorf("explain says %q", got)
 	}
@@ -226,7 +226,7 @@ func TestSelfConnectWaitsTheLongest(t *testing.T) {
 	w.state(Backoff)
 	s := w.c.Status()
 	if w.waitOf() < 22*time.Second || !strings.Contains(s.Error, "SELF_CONNECT") ||
-		!slices.Contains(s.Counts, Count{message.SelfConnect, 1}) {
+		!slices.Contains(s.Counts, Count{Reason: message.SelfConnect, N: 1}) {
 		t.Errorf("wait %v, status %+v", w.waitOf(), s)
 	}
 	if len(w.link.take()) != 0 {
@@ -425,11 +425,11 @@ func TestAPeerThatConnectsIsTriedAtOnce(t *testing.T) {
 	}
 	w.state(Backoff)
 	dials := len(w.dialer.dials)
-	w.c.manager.Seen("ID:somebody else")
+	w.c.manager.PeerConnected("ID:somebody else")
 	if len(w.dialer.dials) != dials {
 		t.Error("another peer's coming was taken for this one's")
 	}
-	w.c.manager.Seen(w.c.lastPeer)
+	w.c.manager.PeerConnected(w.c.lastPeer)
 	if len(w.dialer.dials) != dials+1 {
 		t.Error("the peer is back and was not tried")
 	}
@@ -461,14 +461,14 @@ func TestASecondAddressOfAPeerStandsByForTheFirst(t *testing.T) {
 	first := w.dial
 	w.c, _ = w.manager.Connector(w.c.opts)
 	w.connect(Hello{})
-	if r := w.c.Explain(text("q", 1).Destination); r != message.SamePeer || !w.c.Needless() ||
+	if r := w.c.Explain(text("q", 1).Destination); r != message.SamePeer || !w.c.Redundant() ||
 		len(w.link.sent) > 0 {
 		t.Fatalf("the second is %q and has sent %v", r, shorts(w.link.sent))
 	}
 	first.down(nil)
 	w.state(Connecting)
 	w.connect(Hello{})
-	if w.state(Running); w.c.Needless() {
+	if w.state(Running); w.c.Redundant() {
 		t.Error("the only link is called needless")
 	}
 }
@@ -491,19 +491,19 @@ func TestTheBrokerKeepsTheInDoubtTimeoutOfADiscoveredPeer(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.Discovered, o.InDoubtTimeout = true, NeverTimeout })
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "Q")
-	if got := w.local.sub(t, "queue://Q").Patience; got != NeverTimeout {
+	if got := w.local.sub(t, "queue://Q").InDoubtTimeout; got != NeverTimeout {
 		t.Errorf("got %v", got)
 	}
 }
 
 func TestTheNetworkDurablesOfARemovedConnectorAreReportedAsOrphans(t *testing.T) {
 	w := newWorld(t, nil)
-	w.local.durables = []network.Proxy{{DurableKey: network.DurableKey{Name: "NC-DS_netA_T"},
+	w.local.durables = []network.NetworkDurable{{DurableKey: network.DurableKey{Name: "NC-DS_netA_T"},
 		Topic: message.Destination{Kind: message.Topic, Name: "T"},
 		Terms: network.DurableMetadata{Connector: "nc1", Peer: "netB"}}}
 	w.c.Remove(func() {})
 	w.env.advance(orphanWait)
-	if e := w.events[len(w.events)-1]; e.Kind != ProxyOrphaned {
+	if e := w.events[len(w.events)-1]; e.Kind != DurableOrphaned {
 		t.Errorf("the last event is %+v", e)
 	}
 }
@@ -526,7 +526,7 @@ func behaviour(t *testing.T, attributes string) string {
 	s := w.local.sub(t, "queue://Q")
 	calls := append(shorts(w.link.sent), fmt.Sprintf("priority=%d window=%d ahead=%t",
 		s.Info.Priority,
-		s.Info.PrefetchSize, s.Ahead))
+		s.Info.PrefetchSize, s.ForwardAhead))
 	login := w.link.sent[1].(*message.ConnectionInfo)
 	w.dial.down(nil)
 	w.env.advance(w.c.delay)

@@ -161,8 +161,8 @@ func TestTopicMessageCrossesOnceForOverlappingDemand(t *testing.T) {
 	w.consume(2, "topic://a.>")
 	verdicts := func(dest string, arrived time.Duration) string {
 		c := candidate{m: text("topic://"+dest, 1), arrived: arrived}
-		return string(w.local.sub(t, "topic://a.b").Filter.Verdict(c).Reason) + "/" +
-			string(w.local.sub(t, "topic://a.>").Filter.Verdict(c).Reason)
+		return string(w.local.sub(t, "topic://a.b").Filter.Decide(c).Reason) + "/" +
+			string(w.local.sub(t, "topic://a.>").Filter.Decide(c).Reason)
 	}
 	if got := verdicts("a.b", 5*time.Second); got != "/DUPLICATE" {
 		t.Errorf("both have it: %s", got)
@@ -328,7 +328,7 @@ func TestADrainingTopicSubscriptionSendsItsBacklog(t *testing.T) {
 	s := w.local.sub(t, "topic://T")
 	w.deliver("topic://T", 1, text("topic://T", 1))
 	w.unconsume(1)
-	if got := s.Filter.Verdict(candidate{m: text("topic://T", 3)}); got.Reason != message.NoDemand {
+	if got := s.Filter.Decide(candidate{m: text("topic://T", 3)}); got.Reason != message.NoDemand {
 		t.Errorf("a new message: %+v", got)
 	}
 	w.deliver("topic://T", 2, text("topic://T", 2))
@@ -440,7 +440,7 @@ func TestRefusedSubscriptionIsTriedAgain(t *testing.T) {
 	if got := w.c.Explain(queue("Q")); got != message.DemandRefused {
 		t.Errorf("explained by %s", got)
 	}
-	want := []Count{{message.DemandRefused, 1}}
+	want := []Count{{Reason: message.DemandRefused, N: 1}}
 	if got := w.c.Status().Counts; !slices.Equal(got, want) {
 		t.Errorf("counts %v, want %v", got, want)
 	}

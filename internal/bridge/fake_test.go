@@ -105,10 +105,10 @@ type fakeLocal struct {
 	subs    map[message.ConsumerID]*network.Subscription
 	log     []string
 	refuse  error
-	inDoubt []network.Doubt
+	inDoubt []network.InDoubtEntry
 	// inDoubtPeer is the peer toward which inDoubt applies; "" means every peer.
 	inDoubtPeer message.BrokerID
-	known       map[message.ReceiptKey]bool
+	known       map[message.DedupKey]bool
 	restarted   bool                   // clients may have seen the unknown messages
 	links       []message.ConnectionID // of the last Known
 	asker       network.Asker
@@ -116,7 +116,7 @@ type fakeLocal struct {
 	dones       []func(error)
 	hold        bool // Receive does not call done
 	failure     []*message.Message
-	durables    []network.Proxy
+	durables    []network.NetworkDurable
 	idle        bool // for benchmarks: record nothing about messages
 }
 
@@ -125,7 +125,7 @@ func newFakeLocal(name string) *fakeLocal {
 		info: message.BrokerInfo{ID: message.BrokerID("ID:" + name), Name: name,
 			URL: "tcp://" + name + ":61616"},
 		subs:  map[message.ConsumerID]*network.Subscription{},
-		known: map[message.ReceiptKey]bool{},
+		known: map[message.DedupKey]bool{},
 	}
 }
 
@@ -150,14 +150,14 @@ func (h *fakeLocal) Ready(id message.ConsumerID) {
 	}
 }
 
-func (h *fakeLocal) Describe(id message.ConsumerID, b network.Behind) {
+func (h *fakeLocal) Describe(id message.ConsumerID, b network.RemoteDemand) {
 	if h.subs[id].Selectors != b.Selectors {
 		h.note("selectors %v %s", h.name(id), strings.ReplaceAll(string(b.Selectors), "\n", " "))
 	}
-	h.subs[id].Behind = b
+	h.subs[id].RemoteDemand = b
 }
 
-func (h *fakeLocal) BestWayOnly(message.Destination) bool { return false }
+func (h *fakeLocal) BestRouteOnly(message.Destination) bool { return false }
 
 func (h *fakeLocal) Seniority(_ *message.ConsumerInfo, _ message.Destination, given int64) int64 {
 	return given
@@ -179,7 +179,7 @@ func (h *fakeLocal) Unsubscribe(id message.ConsumerID) {
 
 var settlementNames = [...]string{"acked", "returned", "redelivered", "doubted", "poisoned"}
 
-func (h *fakeLocal) Settle(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
+func (h *fakeLocal) Settle(id message.ConsumerID, refs []message.EntryRef, how network.Settlement) {
 	if h.idle {
 		return
 	}
@@ -201,9 +201,9 @@ func (h *fakeLocal) Receive(m *message.Message, from network.Peer, done func(err
 	done(nil)
 }
 
-func (h *fakeLocal) InDoubt(peer message.BrokerID, after message.CopyRef, limit int,
-	done func([]network.Doubt)) {
-	var page []network.Doubt
+func (h *fakeLocal) InDoubt(peer message.BrokerID, after message.EntryRef, limit int,
+	done func([]network.InDoubtEntry)) {
+	var page []network.InDoubtEntry
 	for _, d := range h.inDoubt {
 		if (h.inDoubtPeer == "" || h.inDoubtPeer == peer) && d.Ref.Seq > after.Seq && len(page) < limit {
 			page = append(page, d)
@@ -212,19 +212,19 @@ func (h *fakeLocal) InDoubt(peer message.BrokerID, after message.CopyRef, limit 
 	done(page)
 }
 
-func (h *fakeLocal) Resolve(peer message.BrokerID, refs []message.CopyRef,
+func (h *fakeLocal) Resolve(peer message.BrokerID, refs []message.EntryRef,
 	how network.Resolution) {
 	names := [...]string{"was-taken", "was-not-taken", "never-learned", "maybe-seen"}
 	var seqs []string
 	for _, r := range refs {
 		seqs = append(seqs, fmt.Sprint(r.Seq))
-		h.inDoubt = slices.DeleteFunc(h.inDoubt, func(d network.Doubt) bool { return d.Ref == r })
+		h.inDoubt = slices.DeleteFunc(h.inDoubt, func(d network.InDoubtEntry) bool { return d.Ref == r })
 	}
 	h.note("%s %s", names[how], strings.Join(seqs, " "))
 }
 
 func (h *fakeLocal) Known(from network.Asker, links []message.ConnectionID,
-	keys []network.DoubtKey, done func([]bool, bool)) {
+	keys []network.InDoubtKey, done func([]bool, bool)) {
 	h.links, h.asker = links, from
 	out := make([]bool, len(keys))
 	for i, k := range keys {
@@ -273,14 +273,14 @@ func (h *fakeLocal) take() []string {
 	return l
 }
 
-func (h *fakeLocal) Proxies() []network.Proxy { return h.durables }
+func (h *fakeLocal) NetworkDurables() []network.NetworkDurable { return h.durables }
 
-func (*fakeLocal) Proxy(network.DurableKey) (network.Proxy, bool) {
-	return network.Proxy{}, false
+func (*fakeLocal) NetworkDurable(network.DurableKey) (network.NetworkDurable, bool) {
+	return network.NetworkDurable{}, false
 }
 
-func (*fakeLocal) SetTerms(network.DurableKey, network.DurableMetadata) {}
-func (*fakeLocal) EndProxy(network.DurableKey, string)                  {}
+func (*fakeLocal) SetDurableMetadata(network.DurableKey, network.DurableMetadata) {}
+func (*fakeLocal) RemoveNetworkDurable(network.DurableKey, string)                {}
 
 func (*fakeLocal) LeftBehind(*message.ConsumerInfo) (_, _ bool) { return false, false }
 func (*fakeLocal) EndHandover(message.ConsumerID)               {}
@@ -357,7 +357,7 @@ type world struct {
 	env     *fakeEnv
 	local   *fakeLocal
 	dialer  *fakeDialer
-	manager *Home
+	manager *Manager
 	c       *Connector
 	events  []Event
 	link    *fakeLink
@@ -368,7 +368,7 @@ var peerInfo = message.BrokerInfo{ID: "ID:netB", Name: "netB", URL: "tcp://netB:
 
 func newWorld(t *testing.T, change func(*Options)) *world {
 	w := &world{t: t, env: &fakeEnv{}, local: newFakeLocal("netA"), dialer: &fakeDialer{}}
-	w.manager = NewHome(Config{Local: w.local, Env: w.env, Dialer: w.dialer,
+	w.manager = NewManager(Config{Local: w.local, Env: w.env, Dialer: w.dialer,
 		Observe:   func(e Event) { w.events = append(w.events, e) },
 		Selectors: fakeSelectors})
 	o := DefaultOptions(5)
@@ -457,7 +457,7 @@ func (w *world) deliver(dest string, seq uint64, m *message.Message) {
 	s := w.local.sub(w.t, dest)
 	s.Filter.Took(m.Destination, network.Replay{}, w.env.Mono())
 	s.Sink.Deliver(network.Delivery{Consumer: s.Info.ID, Message: m,
-		Ref:   message.CopyRef{Destination: m.Destination, Seq: seq},
+		Ref:   message.EntryRef{Destination: m.Destination, Seq: seq},
 		Topic: m.Destination.IsTopic()})
 	w.env.settle()
 }

@@ -58,38 +58,38 @@ var verdictCases = []struct {
 	dest  string // the remote consumer's
 	ttl   int32
 	c     candidate
-	want  message.Verdict
+	want  message.Decision
 }{
 	{"N001 a fresh message crosses", amq, "queue://Q", 1, candidate{m: text("Q", 1)},
-		message.Verdict{}},
+		message.Decision{}},
 	{"message TTL is the number of hops", amq, "queue://Q", 1,
 		candidate{m: pathed("Q", "ID:netC")}, message.Refused(message.TTLMessage)},
 	{"TTL 2 allows a second hop", amq, "queue://Q", 2, candidate{m: pathed("Q", "ID:netC")},
-		message.Verdict{}},
+		message.Decision{}},
 	{"TTL -1 is no limit", amq, "queue://Q", -1,
-		candidate{m: pathed("Q", "1", "2", "3", "4")}, message.Verdict{}},
+		candidate{m: pathed("Q", "1", "2", "3", "4")}, message.Decision{}},
 	{"on topics TTL discards", amq, "topic://T", 1,
 		candidate{m: pathed("topic://T", "ID:netC")},
-		message.Verdict{Outcome: message.Discard, Reason: message.TTLMessage}},
+		message.Decision{Outcome: message.Discard, Reason: message.TTLMessage}},
 	{"on topics a visited peer discards", amq, "topic://T", 5,
 		candidate{m: pathed("topic://T", netB), replay: on},
-		message.Verdict{Outcome: message.Discard, Reason: message.AlreadyVisited}},
+		message.Decision{Outcome: message.Discard, Reason: message.AlreadyVisited}},
 	{"N030 no replay by default", hop, "queue://Q", 1, candidate{m: pathed("Q", netB)},
 		message.Refused(message.ReplayOff)},
 	{"N031 replay when there are no consumers, whatever the TTL", hop, "queue://Q", 1,
-		candidate{m: pathed("Q", "x", netB), replay: on}, message.Verdict{}},
+		candidate{m: pathed("Q", "x", netB), replay: on}, message.Decision{}},
 	{"replay waits for local consumers to go", hop, "queue://Q", 1,
 		candidate{m: pathed("Q", netB), replay: on, consumer: true},
-		message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
+		message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers,
 			Reason: message.LocalConsumerPresent}},
 	{"B028d a consumer that does not match is none when selectorAware", hop, "queue://Q", 1,
-		candidate{m: pathed("Q", netB), replay: aware, consumer: true}, message.Verdict{}},
+		candidate{m: pathed("Q", netB), replay: aware, consumer: true}, message.Decision{}},
 	{"N040 replayDelay counts from arrival and wakes by itself", hop, "queue://Q", 1,
 		candidate{m: pathed("Q", netB), replay: delayed, arrived: 2 * sec, now: 3 * sec},
 		message.RefusedUntil(message.ReplayDelay, 5*sec)},
 	{"after the delay it goes", hop, "queue://Q", 1,
 		candidate{m: pathed("Q", netB), replay: delayed, arrived: 2 * sec, now: 5 * sec},
-		message.Verdict{}},
+		message.Decision{}},
 	{"the delay doubles with each return", hop, "queue://Q", 1,
 		candidate{m: pathed("Q", netB, "x", netB), replay: delayed, arrived: 0, now: 3 * sec},
 		message.RefusedUntil(message.ReplayDelay, 6*sec)},
@@ -98,11 +98,11 @@ var verdictCases = []struct {
 		message.RefusedUntil(message.ReplayDelay, 11*sec)},
 	{"and after five even without a keep-alive", amq, "queue://Q", 1,
 		candidate{m: pathed("Q", netB), replay: on, arrived: 10 * sec, now: 15 * sec},
-		message.Verdict{}},
+		message.Decision{}},
 	{"B036 a frame the peer does not take stays", Hello{MaxFrame: 4000}, "queue://Q", 1,
 		candidate{m: sized("Q", 3000)}, message.Refused(message.FrameTooBig)},
 	{"and a smaller one goes", Hello{MaxFrame: 8000}, "queue://Q", 1,
-		candidate{m: sized("Q", 3000)}, message.Verdict{}},
+		candidate{m: sized("Q", 3000)}, message.Decision{}},
 	{"a wide subscription carries nothing excluded", amq, "queue://>", 1,
 		candidate{m: text("no.1", 1)}, message.Refused(message.Excluded)},
 }
@@ -115,7 +115,7 @@ func TestFilterDecisions(t *testing.T) {
 		})
 		w.connect(c.hello)
 		w.consume(1, c.dest)
-		if got := w.local.sub(t, c.dest).Filter.Verdict(c.c); got != c.want {
+		if got := w.local.sub(t, c.dest).Filter.Decide(c.c); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 	}
@@ -135,9 +135,9 @@ func TestReturnToActiveMQWaitsForAKeepAliveRoundTrip(t *testing.T) {
 	w.consume(1, "Q")
 	f := w.local.sub(t, "queue://Q").Filter
 	c := candidate{m: pathed("Q", netB), replay: network.Replay{WhenNoConsumers: true}}
-	ask := func() message.Verdict {
+	ask := func() message.Decision {
 		c.now = w.env.Mono()
-		return f.Verdict(c)
+		return f.Decide(c)
 	}
 	w.link.take()
 	ask()
@@ -176,7 +176,7 @@ func TestRateLimitClosesTheGateUntilTheWindowEnds(t *testing.T) {
 		RateDuration: 2 * time.Second}}
 	for at := range 3 {
 		c.now = time.Duration(at) * 100 * time.Millisecond
-		if v := f.Verdict(c); v.Outcome != message.Deliver {
+		if v := f.Decide(c); v.Outcome != message.Deliver {
 			t.Fatalf("message %d: %+v", at, v)
 		}
 		f.Took(queue("Q"), c.replay, c.now)
@@ -185,7 +185,7 @@ func TestRateLimitClosesTheGateUntilTheWindowEnds(t *testing.T) {
 	if got := f.Gate(c.now); got != want {
 		t.Errorf("gate %+v, want %+v", got, want)
 	}
-	if got := f.Verdict(c); got != want {
+	if got := f.Decide(c); got != want {
 		t.Errorf("verdict %+v, want %+v", got, want)
 	}
 	if got := f.Gate(2 * time.Second); got.Outcome != message.Deliver {
@@ -205,7 +205,7 @@ func TestTheRateLimitOfOneDestinationDoesNotDelayOthers(t *testing.T) {
 	free := candidate{m: text("free", 1)}
 	reason := func(c candidate, at time.Duration) message.Reason {
 		c.now = at
-		return f.Verdict(c).Reason
+		return f.Decide(c).Reason
 	}
 	for _, c := range []candidate{slow, quick, free} {
 		f.Took(c.m.Destination, c.replay, 0)
@@ -251,26 +251,26 @@ func TestB026SelectorsOfRemoteConsumersKeepMessagesHome(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		second func() *message.ConsumerInfo
-		want   message.Verdict
+		want   message.Decision
 	}{
 		{"alone", nil, message.Refused(message.SelectorNoMatch)},
 		{"one without selector", func() *message.ConsumerInfo { return consumer(2, "Q") },
-			message.Verdict{}},
+			message.Decision{}},
 		{"one that takes blue", func() *message.ConsumerInfo {
 			x := consumer(2, "Q")
 			x.Selector = "color=blue"
 			return x
-		}, message.Verdict{}},
+		}, message.Decision{}},
 		{"one that reads what the peer changes", func() *message.ConsumerInfo {
 			x := consumer(2, "Q")
 			x.Selector = "JMSRedelivered=true"
 			return x
-		}, message.Verdict{}},
+		}, message.Decision{}},
 		{"one that does not parse", func() *message.ConsumerInfo {
 			x := consumer(2, "Q")
 			x.Selector = "???"
 			return x
-		}, message.Verdict{}},
+		}, message.Decision{}},
 	} {
 		w := newWorld(t, nil)
 		w.connect(Hello{})
@@ -280,13 +280,13 @@ func TestB026SelectorsOfRemoteConsumersKeepMessagesHome(t *testing.T) {
 			w.advise("Consumer.Queue.Q", c.second())
 		}
 		f := w.local.sub(t, "queue://Q").Filter
-		if got := f.Verdict(candidate{m: blue}); got != c.want {
+		if got := f.Decide(candidate{m: blue}); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 		if c.second != nil {
 			same(t, "a wider demand looks again", w.local.take()[:1], []string{"wake queue://Q"})
 			w.unconsume(2)
-			if got := f.Verdict(candidate{m: blue}); got.Reason != message.SelectorNoMatch {
+			if got := f.Decide(candidate{m: blue}); got.Reason != message.SelectorNoMatch {
 				t.Errorf("%s gone: %+v", c.name, got)
 			}
 		}
@@ -319,7 +319,7 @@ func TestReachIsJudgedOnlyWherePathsAreShort(t *testing.T) {
 		w.advise("Consumer.Queue.Q", far)
 		path := slices.Repeat([]message.BrokerID{peerInfo.ID}, c.message)
 		path[0] = "ID:origin"
-		v := w.local.sub(t, "queue://Q").Filter.Verdict(candidate{m: pathed("queue://Q", path...),
+		v := w.local.sub(t, "queue://Q").Filter.Decide(candidate{m: pathed("queue://Q", path...),
 			replay: delayed})
 		if v.Reason != c.want {
 			t.Errorf("%+v: %+v", c, v)
@@ -334,7 +334,7 @@ func TestDecidingForANeighbourAllocatesNothing(t *testing.T) {
 		w.consume(int64(i), dest)
 		s, c := w.local.sub(t, dest), &candidate{m: text(dest, 1)}
 		n := testing.AllocsPerRun(1000, func() {
-			if s.Filter.Verdict(c).Outcome != message.Deliver ||
+			if s.Filter.Decide(c).Outcome != message.Deliver ||
 				s.Addresser != nil && s.Addresser.Targets(c.m, 0) != nil {
 				t.Fatalf("%s does not cross plainly", dest)
 			}

@@ -29,7 +29,7 @@ func TestAForwardedMessageKeepsItsIdentity(t *testing.T) {
 	}
 	sent := w.link.take()
 	got := sent[len(sent)-1].(*message.Message)
-	if got.ID != m.ID || !got.Transaction.IsZero() || got.Few().OriginalTransaction != m.Transaction ||
+	if got.ID != m.ID || !got.Transaction.IsZero() || got.Extras().OriginalTransaction != m.Transaction ||
 		got.OriginalDestination != m.OriginalDestination ||
 		got.Producer != (message.ProducerID{Connection: w.link.conn, Session: 1, Value: 1}) {
 		t.Errorf("forwarded %+v", got)
@@ -88,7 +88,7 @@ func TestRefusedOneWayForwardKeepsTheLink(t *testing.T) {
 			w.dial.receive(&message.ConnectionError{Exception: &c.x})
 		}
 		w.state(Running)
-		if got := w.c.Status().Counts; !slices.Contains(got, Count{c.want, 3}) {
+		if got := w.c.Status().Counts; !slices.Contains(got, Count{Reason: c.want, N: 3}) {
 			t.Errorf("%s: counts %v", c.x.Class, got)
 		}
 		if e := w.events[len(w.events)-1]; e.Kind != ForwardRefused || e.Reason != c.want {
@@ -197,8 +197,8 @@ func TestARefusedForwardSuspendsOnlyItsDestination(t *testing.T) {
 		w.consume(1, "Q")
 		w.consume(2, "R")
 		w.local.take()
-		verdict := func(dest string) message.Verdict {
-			return w.local.sub(t, "queue://"+dest).Filter.Verdict(
+		verdict := func(dest string) message.Decision {
+			return w.local.sub(t, "queue://"+dest).Filter.Decide(
 				candidate{m: text(dest, 1), now: w.env.Mono()})
 		}
 		var waits []string
@@ -247,10 +247,10 @@ func TestMessageThatCannotBeSentWaitsAlone(t *testing.T) {
 		w.answerAll(&message.Throwable{Class: want.Class(), Message: "no"})
 		same(t, "local broker", w.local.take(), []string{"returned queue://Q 1"})
 		f := w.local.sub(t, "queue://Q").Filter
-		if v := f.Verdict(candidate{m: text("Q", 1)}); v != message.Refused(want) {
+		if v := f.Decide(candidate{m: text("Q", 1)}); v != message.Refused(want) {
 			t.Errorf("%s: the message itself: %+v", want, v)
 		}
-		if v := f.Verdict(candidate{m: text("Q", 2)}); v.Outcome != message.Deliver {
+		if v := f.Decide(candidate{m: text("Q", 2)}); v.Outcome != message.Deliver {
 			t.Errorf("%s: the one behind it: %+v", want, v)
 		}
 		if e := w.events[len(w.events)-1]; e.Kind != ForwardRefused || e.Reason != want {
@@ -259,7 +259,7 @@ func TestMessageThatCannotBeSentWaitsAlone(t *testing.T) {
 		w.dial.receive(&message.Response{Correlation: 999,
 			Exception: &message.Throwable{Class: want.Class()}})
 		s := w.c.Status()
-		if s.Late != 0 || !slices.Contains(s.Counts, Count{want, 2}) {
+		if s.Late != 0 || !slices.Contains(s.Counts, Count{Reason: want, N: 2}) {
 			t.Errorf("a one-way message: late %d, counts %v", s.Late, s.Counts)
 		}
 		w.state(Running)
@@ -417,7 +417,7 @@ func TestAMessageAboveOurLimitIsCountedAtBothEnds(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
-		if n := counts(); len(n) != 1 || n[0] != (Count{message.FrameTooBig, 1}) {
+		if n := counts(); len(n) != 1 || n[0] != (Count{Reason: message.FrameTooBig, N: 1}) {
 			t.Errorf("%s: counts %v", c.name, n)
 		}
 		e := w.events[len(w.events)-1]
@@ -433,7 +433,7 @@ func TestALossReportedByThePeerIsCountedWithItsReason(t *testing.T) {
 	w.consume(1, "Q")
 	w.dial.receive(&message.ConnectionError{Exception: &message.Throwable{
 		Class: message.FrameTooBig.Class(), Message: "too big"}})
-	if got := w.c.Status().Counts; !slices.Contains(got, Count{message.FrameTooBig, 1}) {
+	if got := w.c.Status().Counts; !slices.Contains(got, Count{Reason: message.FrameTooBig, N: 1}) {
 		t.Errorf("counts %v", got)
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"hopwire/internal/network"
 )
 
-func inDoubtEntries(n int) []network.Doubt {
-	var out []network.Doubt
+func inDoubtEntries(n int) []network.InDoubtEntry {
+	var out []network.InDoubtEntry
 	for i := range n {
-		d := network.Doubt{Ref: message.CopyRef{Destination: queue("Q"), Seq: uint64(i + 1)}}
+		d := network.InDoubtEntry{Ref: message.EntryRef{Destination: queue("Q"), Seq: uint64(i + 1)}}
 		d.Key.Destination = queue("Q")
 		d.Key.Key[0], d.Key.Key[1] = byte(i), byte(i>>8)
 		out = append(out, d)
@@ -45,7 +45,7 @@ func TestB037AHopwirePeerIsQueriedBeforeForwardingResumes(t *testing.T) {
 	for w.c.Status().State == Resolving && rounds < 10 {
 		rounds++
 		sent := w.link.take()
-		ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
+		ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 		if err != nil || ask.Kind != network.Ask {
 			t.Fatalf("round %d: %v %v", rounds, ask, err)
 		}
@@ -53,7 +53,7 @@ func TestB037AHopwirePeerIsQueriedBeforeForwardingResumes(t *testing.T) {
 		for i := range known {
 			known[i] = rounds == 1 && i < 2
 		}
-		reply := network.Talk{Kind: network.Known, ID: ask.ID, Known: known}
+		reply := network.Control{Kind: network.Known, ID: ask.ID, Known: known}
 		w.dial.receive(&message.ControlCommand{Command: reply.Encode()})
 	}
 	w.state(Running)
@@ -78,12 +78,12 @@ func TestMessagesThatAKilledPeerMayHaveDeliveredReturnAsSeen(t *testing.T) {
 	w.connect(Hello{HopwireLevel: 1})
 	w.state(Resolving)
 	sent := w.link.take()
-	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
+	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil || !ask.Seen {
 		t.Fatalf("%+v %v, want a question that says it reads the word", ask, err)
 	}
 	w.local.take()
-	w.dial.receive(&message.ControlCommand{Command: network.Talk{Kind: network.Known, ID: ask.ID,
+	w.dial.receive(&message.ControlCommand{Command: network.Control{Kind: network.Known, ID: ask.ID,
 		Known: []bool{false}, Seen: true}.Encode()})
 	if log := w.local.take(); len(log) == 0 || log[0] != "maybe-seen 1" {
 		t.Errorf("%q", log)
@@ -145,8 +145,8 @@ func TestTheSeenFlagIsSentOnlyToPeersThatUnderstandIt(t *testing.T) {
 		w.connect(Hello{HopwireLevel: 1})
 		w.local.restarted = true
 		w.link.take()
-		w.dial.receive(&message.ControlCommand{Command: network.Talk{Kind: network.Ask, ID: 5,
-			Keys: []network.DoubtKey{{Destination: queue("Q")}}, Seen: reads}.Encode()})
+		w.dial.receive(&message.ControlCommand{Command: network.Control{Kind: network.Ask, ID: 5,
+			Keys: []network.InDoubtKey{{Destination: queue("Q")}}, Seen: reads}.Encode()})
 		want := "known 5 0"
 		if reads {
 			want += " seen"
@@ -170,7 +170,7 @@ func TestMessagesInDoubtAreReleasedWhenThePeerStaysDown(t *testing.T) {
 	w.env.advance(time.Millisecond)
 	same(t, "after", w.local.take(), []string{"never-learned 1"})
 	last := w.events[len(w.events)-1]
-	if last.Kind != DoubtsReleased || last.Count != 1 {
+	if last.Kind != InDoubtReleased || last.Count != 1 {
 		t.Errorf("event %+v", last)
 	}
 }
@@ -188,21 +188,21 @@ func (w *world) lose() {
 // answerUnknown answers the last query: the peer has none of the messages.
 func (w *world) answerUnknown() {
 	sent := w.link.take()
-	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
+	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.dial.receive(&message.ControlCommand{Command: network.Talk{Kind: network.Known, ID: ask.ID,
+	w.dial.receive(&message.ControlCommand{Command: network.Control{Kind: network.Known, ID: ask.ID,
 		Known: make([]bool, len(ask.Keys))}.Encode()})
 }
 
 func (w *world) answerQuery(known bool) {
 	sent := w.link.take()
-	ask, err := network.ParseTalk(sent[len(sent)-1].(*message.ControlCommand).Command)
+	ask, err := network.ParseControl(sent[len(sent)-1].(*message.ControlCommand).Command)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	w.dial.receive(&message.ControlCommand{Command: network.Talk{Kind: network.Known, ID: ask.ID,
+	w.dial.receive(&message.ControlCommand{Command: network.Control{Kind: network.Known, ID: ask.ID,
 		Known: []bool{known}}.Encode()})
 }
 
@@ -241,7 +241,7 @@ func TestTheInDoubtTimeoutCountsFromThePeersLastAnswer(t *testing.T) {
 		w.lose()
 		w.env.advance(2 * time.Second)
 		if w.local.inDoubt = inDoubtEntries(1); c.answer {
-			w.local.inDoubt = inDoubtEntries(network.MaxTalkKeys + 1)
+			w.local.inDoubt = inDoubtEntries(network.MaxControlKeys + 1)
 		}
 		w.connect(Hello{HopwireLevel: 1})
 		w.env.advance(c.linked - time.Millisecond)
@@ -461,7 +461,7 @@ func TestAfterARestartTheLongestKnownInDoubtTimeoutApplies(t *testing.T) {
 		{[]time.Duration{time.Hour}, NeverTimeout, 0},
 	} {
 		w := newWorld(t, nil)
-		w.manager = NewHome(Config{Local: w.local, Env: w.env, Dialer: w.dialer})
+		w.manager = NewManager(Config{Local: w.local, Env: w.env, Dialer: w.dialer})
 		for _, d := range c.connectors {
 			o := w.c.opts
 			o.InDoubtTimeout = d
@@ -470,7 +470,7 @@ func TestAfterARestartTheLongestKnownInDoubtTimeoutApplies(t *testing.T) {
 			}
 		}
 		w.local.inDoubt = inDoubtEntries(3)
-		w.manager.WatchDoubts(netB, c.told)
+		w.manager.WatchInDoubt(netB, c.told)
 		limit := c.want
 		if limit == 0 {
 			limit = 3 * time.Hour
@@ -501,7 +501,7 @@ func TestAnActiveMQPeerIsNotQueried(t *testing.T) {
 }
 
 // reclaiming returns a forwarded message whose consumer has left, and the query about it.
-func reclaiming(t *testing.T) (w *world, m *message.Message, ask network.Talk) {
+func reclaiming(t *testing.T) (w *world, m *message.Message, ask network.Control) {
 	w = newWorld(t, func(o *Options) { o.MessageTTL = 5 })
 	w.connect(Hello{HopwireLevel: 1})
 	w.consume(1, "queue://Q")
@@ -512,7 +512,7 @@ func reclaiming(t *testing.T) (w *world, m *message.Message, ask network.Talk) {
 	w.env.advance(reclaimWait)
 	for _, c := range w.link.take() {
 		if c, is := c.(*message.ControlCommand); is {
-			if talk, err := network.ParseTalk(c.Command); err == nil && talk.Kind == network.Ask {
+			if talk, err := network.ParseControl(c.Command); err == nil && talk.Kind == network.Ask {
 				return w, m, talk
 			}
 		}
@@ -525,9 +525,9 @@ func reclaiming(t *testing.T) (w *world, m *message.Message, ask network.Talk) {
 // has forwarded and that will be dropped in favour of this one.
 func TestAReclaimQueryCarriesThePathHash(t *testing.T) {
 	w, m, ask := reclaiming(t)
-	want := []network.DoubtKey{{Destination: m.Destination,
-		Key: message.Receipt(m, m.Destination, m.BrokerPath, peerInfo.ID),
-		Way: message.Way(m.BrokerPath[:1], string(w.local.info.ID))}}
+	want := []network.InDoubtKey{{Destination: m.Destination,
+		Key:      message.NewDedupKey(m, m.Destination, m.BrokerPath, peerInfo.ID),
+		PathHash: message.PathHash(m.BrokerPath[:1], string(w.local.info.ID))}}
 	if !slices.Equal(ask.Keys, want) {
 		t.Errorf("asked about %v, want %v", ask.Keys, want)
 	}
@@ -547,7 +547,7 @@ func TestARefusedForwardStaysPendingUntilItsReclaimQueryIsAnswered(t *testing.T)
 		Exception: &message.Throwable{Class: "javax.jms.ResourceAllocationException"}}) {
 		t.Error("it is free by the refusal")
 	}
-	known := network.Talk{Kind: network.Known, ID: ask.ID, Known: []bool{false}}
+	known := network.Control{Kind: network.Known, ID: ask.ID, Known: []bool{false}}
 	if !settles(&message.ControlCommand{Command: known.Encode()}) {
 		t.Error("it is not free by the answer")
 	}

@@ -18,7 +18,7 @@ func (w *world) advertiseRoute(n int64, others int, path ...message.BrokerID) {
 	c.NetworkSubscription, c.BrokerPath = true, path
 	c.Filter = &message.NetworkFilter{MessageTTL: -7, ConsumerTTL: math.MinInt32}
 	m := advisoryMessage("Consumer.Queue.FAR", c)
-	behind := network.Behind{Routed: true, Others: others}
+	behind := network.RemoteDemand{Routed: true, Others: others}
 	if err := m.SetProperties(behind.Properties()...); err != nil {
 		w.t.Fatal(err)
 	}
@@ -58,9 +58,9 @@ func TestInvalidDataFromAPeerIsCountedAndLeavesNoState(t *testing.T) {
 			}
 			s, last := w.c.Status(), w.events[len(w.events)-1].Text
 			each := func(c Count) bool { return c.N == 100 }
-			if !slices.ContainsFunc(append(s.Counts, s.Passed...), each) ||
+			if !slices.ContainsFunc(append(s.Counts, s.Ignored...), each) ||
 				!strings.Contains(last, c.line) || len(last) > 400 {
-				t.Errorf("counts %v %v, the last line %q", s.Counts, s.Passed, last)
+				t.Errorf("counts %v %v, the last line %q", s.Counts, s.Ignored, last)
 			}
 			if n := w.c.session.Status().Consumers; n != 1 || w.manager.sessions.RouteCount() != 1 {
 				t.Errorf("%d consumers and %d routes are kept", n, w.manager.sessions.RouteCount())
@@ -130,12 +130,12 @@ func TestNormalOperationCountsNoRefusals(t *testing.T) {
 	w.dial.receive(&message.MessageDispatch{Message: text("Q", 1),
 		Consumer: message.ConsumerID{Connection: "gone"}})
 	s := w.c.Status()
-	want := []Count{{message.NotTarget, 2}, {message.TTLConsumer, 2}}
-	if len(s.Counts) != 0 || !slices.Equal(s.Passed, want) {
-		t.Errorf("refused %v, passed over %v", s.Counts, s.Passed)
+	want := []Count{{Reason: message.NotTarget, N: 2}, {Reason: message.TTLConsumer, N: 2}}
+	if len(s.Counts) != 0 || !slices.Equal(s.Ignored, want) {
+		t.Errorf("refused %v, passed over %v", s.Counts, s.Ignored)
 	}
 	w.dial.receive(text("Q", 1))
-	if s := w.c.Status(); !slices.Equal(s.Counts, []Count{{message.NotTarget, 1}}) {
+	if s := w.c.Status(); !slices.Equal(s.Counts, []Count{{Reason: message.NotTarget, N: 1}}) {
 		t.Errorf("a message over a link that is not duplex: %v", s.Counts)
 	}
 }

@@ -30,7 +30,7 @@ type Dialer interface {
 
 // Manager owns all bridges of one broker. Its methods, and those of its connectors and acceptors,
 // must be called on the broker's loop.
-type Home struct {
+type Manager struct {
 	local   Local
 	env     loop.Env
 	dialer  Dialer
@@ -45,8 +45,8 @@ type Home struct {
 }
 
 // NewManager returns a manager without bridges.
-func NewHome(c Config) *Home {
-	m := &Home{local: c.Local, env: c.Env, dialer: c.Dialer, observe: c.Observe}
+func NewManager(c Config) *Manager {
+	m := &Manager{local: c.Local, env: c.Env, dialer: c.Dialer, observe: c.Observe}
 	if m.observe == nil {
 		m.observe = func(Event) {}
 	}
@@ -62,17 +62,17 @@ func NewHome(c Config) *Home {
 
 // EndOthers ends the duplex links with a peer whose connection is not among links, because the peer
 // has abandoned them. It returns how many it left open because they belong to another user.
-func (m *Home) EndOthers(from network.Asker, links []message.ConnectionID) (left int) {
+func (m *Manager) EndOthers(from network.Asker, links []message.ConnectionID) (left int) {
 	return m.sessions.EndOthers(from, links)
 }
 
-func (m *Home) onSessionEvent(s *session.Session, e session.Event) {
+func (m *Manager) onSessionEvent(s *session.Session, e session.Event) {
 	m.report(s, Event{Kind: e.Kind, Destination: e.Destination, Reason: e.Reason, Text: e.Text,
 		Count: e.Count})
 }
 
 // report adds the connector and peer of a session to an event, and passes it to the observer.
-func (m *Home) report(s *session.Session, e Event) {
+func (m *Manager) report(s *session.Session, e Event) {
 	e.Connector, e.Peer, e.PeerName = s.Options().Name, s.Peer().ID, s.Peer().Name
 	if !s.Accepted() {
 		e.URI = s.Options().URIs[0]

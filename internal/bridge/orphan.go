@@ -23,7 +23,7 @@ const orphanAway = time.Hour
 
 // Proxy is the name under which Orphan embeds its subscription. The public API reaches Orphan, so
 // the field keeps its released name.
-type Proxy = network.Proxy
+type Proxy = network.NetworkDurable
 
 // Orphan is a network durable subscription that no bridge will forward under the current
 // configuration.
@@ -33,8 +33,8 @@ type Orphan struct {
 }
 
 // Orphans returns all orphans, oldest first.
-func (m *Home) Orphans() (all []Orphan) {
-	for _, p := range m.local.Proxies() {
+func (m *Manager) Orphans() (all []Orphan) {
+	for _, p := range m.local.NetworkDurables() {
 		if why := m.orphans.Reason(&p); why != "" {
 			all = append(all, Orphan{p, why})
 		}
@@ -45,8 +45,8 @@ func (m *Home) Orphans() (all []Orphan) {
 // Adopt makes a running bridge forward an orphan's messages and represent its subscribers. The
 // orphan is removed once it is empty. peer names the broker to forward to; "" means the same as
 // before. Adopt returns the orphan with its new connector and peer.
-func (m *Home) Adopt(k network.DurableKey, peer string) (network.Proxy, error) {
-	p, _ := m.local.Proxy(k)
+func (m *Manager) Adopt(k network.DurableKey, peer string) (network.NetworkDurable, error) {
+	p, _ := m.local.NetworkDurable(k)
 	if m.orphans.Reason(&p) == "" {
 		return p, message.Errorf(message.IllegalState,
 			"durable subscription %s is not an orphaned network durable subscription; hopwire status"+
@@ -65,12 +65,12 @@ func (m *Home) Adopt(k network.DurableKey, peer string) (network.Proxy, error) {
 
 // orphans detects orphans and reports them periodically. It implements session.Orphans.
 type orphans struct {
-	manager *Home
+	manager *Manager
 	timer   loop.Timer
 }
 
 // Reason returns why a network durable is an orphan, or "" if it may only be waiting for its link.
-func (o *orphans) Reason(p *network.Proxy) string {
+func (o *orphans) Reason(p *network.NetworkDurable) string {
 	m := o.manager
 	if p.Linked || p.Peer == "" {
 		return ""
@@ -126,12 +126,12 @@ func (o *orphans) watch(wait time.Duration) {
 		o.timer.Stop()
 		o.timer = nil
 	}
-	if len(m.local.Proxies()) == 0 {
+	if len(m.local.NetworkDurables()) == 0 {
 		return
 	}
 	o.timer = m.env.After(wait, func() {
 		for _, x := range m.Orphans() {
-			m.observe(Event{Kind: ProxyOrphaned, Reason: message.Orphaned, Connector: x.Connector,
+			m.observe(Event{Kind: DurableOrphaned, Reason: message.Orphaned, Connector: x.Connector,
 				Peer: x.Peer, PeerName: x.PeerName, Destination: x.Topic, Count: int(x.Size),
 				Text: fmt.Sprintf("%s has %d pending for %s, but %s; forward the messages with hopwire"+
 					" adopt-durable, or delete them with hopwire remove-durable",

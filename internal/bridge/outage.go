@@ -51,7 +51,7 @@ func (o *outages) LinkEnded(s *session.Session, fresh bool) {
 		}
 	}
 	if fresh || x.timeout == 0 {
-		x.timeout = network.LongerPatience(x.timeout, s.Options().InDoubtTimeout)
+		x.timeout = network.LongerTimeout(x.timeout, s.Options().InDoubtTimeout)
 	}
 	x.name, x.endpoint = s.Options().Name, endpointOf(s)
 	o.schedule(s.Peer().ID, x)
@@ -125,15 +125,15 @@ func (o *outages) querying(peer message.BrokerID) bool {
 func (o *outages) release(peer message.BrokerID, why string) {
 	x := o.of(peer)
 	o.End(peer)
-	o.releasePage(peer, Event{Kind: DoubtsReleased, Connector: x.name, Peer: peer, Text: why,
-		Reason: message.InDoubt}, message.CopyRef{})
+	o.releasePage(peer, Event{Kind: InDoubtReleased, Connector: x.name, Peer: peer, Text: why,
+		Reason: message.InDoubt}, message.EntryRef{})
 }
 
 // releasePage releases one page after another, and stops if a session begins to query the peer.
-func (o *outages) releasePage(peer message.BrokerID, e Event, after message.CopyRef) {
-	o.local.InDoubt(peer, after, network.MaxTalkKeys, func(page []network.Doubt) {
+func (o *outages) releasePage(peer message.BrokerID, e Event, after message.EntryRef) {
+	o.local.InDoubt(peer, after, network.MaxControlKeys, func(page []network.InDoubtEntry) {
 		if len(page) > 0 && !o.querying(peer) {
-			o.local.Resolve(peer, network.RefsOf(page), network.NeverLearned)
+			o.local.Resolve(peer, network.RefsOf(page), network.Unconfirmed)
 			e.Count += len(page)
 			o.releasePage(peer, e, page[len(page)-1].Ref)
 			return
@@ -176,14 +176,14 @@ func endpointOf(s *session.Session) string {
 // WatchInDoubt begins the outage of a peer toward which messages were in doubt when the broker
 // started. stored is the inDoubtTimeout that the peer's duplex connectors sent, or 0. The connector
 // that led to the peer is no longer known, so the longest timeout of all connectors applies.
-func (m *Home) WatchDoubts(peer message.BrokerID, stored time.Duration) {
+func (m *Manager) WatchInDoubt(peer message.BrokerID, stored time.Duration) {
 	x := m.outages.of(peer)
 	for _, c := range m.connectors {
-		stored = network.LongerPatience(stored, c.opts.InDoubtTimeout)
+		stored = network.LongerTimeout(stored, c.opts.InDoubtTimeout)
 	}
 	if stored == 0 {
 		stored = options.DefaultInDoubtTimeout
 	}
-	x.timeout = network.LongerPatience(x.timeout, stored)
+	x.timeout = network.LongerTimeout(x.timeout, stored)
 	m.outages.schedule(peer, x)
 }

@@ -39,7 +39,7 @@ func TestABridgesSubscriptionStandsForTheSelectorsBehindIt(t *testing.T) {
 		t.Helper()
 		same(t, step, w.local.take(), updates)
 		for color, want := range map[string]message.Reason{"red": red, "blue": blue} {
-			if got := f.Verdict(colored(color)); got.Reason != want {
+			if got := f.Decide(colored(color)); got.Reason != want {
 				t.Errorf("%s: %s: %+v, want %q", step, color, got, want)
 			}
 		}
@@ -70,7 +70,7 @@ func TestActiveMQAdvertisesTheSelectorOfOneConsumerOnly(t *testing.T) {
 		x.Selector = c.info // set when it is not a conduit
 		w.advise("Consumer.Queue.Q", x)
 		w.behind(1, x.BrokerPath, c.advisory) // ActiveMQ never sends this property
-		v := w.local.sub(t, "queue://Q").Filter.Verdict(colored("blue"))
+		v := w.local.sub(t, "queue://Q").Filter.Decide(colored("blue"))
 		if believed := v.Reason == message.SelectorNoMatch; believed != (c.info != "") {
 			t.Errorf("%+v: %+v", c, v)
 		}
@@ -150,14 +150,14 @@ func TestNoMessageIsSentTowardABrokerThatItHasVisited(t *testing.T) {
 	} {
 		m := colored("red", c.path...)
 		m.replay.WhenNoConsumers = c.replay
-		if got := f.Verdict(m); got.Reason != c.want {
+		if got := f.Decide(m); got.Reason != c.want {
 			t.Errorf("path %v, replay %v: %+v", c.path, c.replay, got)
 		}
 	}
 	w.consume(2, "Q")
 	same(t, "a consumer on the peer", w.local.take()[:1], []string{"wake queue://Q"})
 	f = w.local.sub(t, "queue://Q").Filter
-	if got := f.Verdict(colored("red", "ID:netC")); got.Reason != "" {
+	if got := f.Decide(colored("red", "ID:netC")); got.Reason != "" {
 		t.Errorf("%+v", got)
 	}
 }

@@ -53,9 +53,9 @@ type Status struct {
 	Received  int64
 	Late      int64
 	Counts    []Count
-	Passed    []Count // commands and advisories that were ignored, which is normal
+	Ignored   []Count // commands and advisories that were ignored, which is normal
 	Demands   []DemandRow
-	Parked    []Suspended
+	Suspended []Suspended
 
 	ClockAheadMs int64 // skew of the peer's clock; 0 if below a second or unknown
 }
@@ -65,13 +65,13 @@ func (s *Status) addSession(from *session.Session) {
 	s.Peer, s.Hopwire, s.Duplex = *from.Peer(), from.Hello().HopwireLevel > 0, now.Duplex
 	s.Accepted, s.InFlight, s.InDoubt = from.Accepted(), now.InFlight, now.InDoubt
 	s.Unseen, s.Silent, s.ClockAheadMs = from.Degraded(), now.Silent, now.ClockAheadMs
-	s.Demands, s.Parked = now.Demands, now.Suspended
+	s.Demands, s.Suspended = now.Demands, now.Suspended
 }
 
 func (s *Status) addCounters(c *session.Counters) {
 	t := c.Totals()
 	s.Forwarded, s.Answered, s.Received, s.Late = t.Forwarded, t.Answered, t.Received, t.Late
-	s.Counts, s.Passed = t.ByReason, t.Ignored
+	s.Counts, s.Ignored = t.ByReason, t.Ignored
 }
 
 // Event is an occurrence on a bridge, for logs and metrics.

@@ -99,7 +99,7 @@ func (s *consumer) overdue(e *policy.Entry) (d *destination, why string) {
 		return nil, ""
 	}
 	o, now := &e.SlowConsumer, s.b.env.Mono()
-	held := s.window.Len() + s.inFlight - s.window.Apart()
+	held := s.window.Len() + s.inFlight - s.window.Exempt()
 	if o.Kind == policy.AbortSlowAck {
 		late := now - s.lastAck
 		if o.MaxTimeSinceLastAck < 0 || late <= o.MaxTimeSinceLastAck ||

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 
+	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/window"
 	"hopwire/internal/message"
 )
 
@@ -113,7 +113,7 @@ func consumes(a *message.MessageAck) bool {
 }
 
 // take does what the acknowledgement says with the entries it names.
-func (s *consumer) take(a *message.MessageAck, r window.Range) {
+func (s *consumer) take(a *message.MessageAck, r inflight.Range) {
 	switch a.Type {
 	case message.DeliveredAck:
 		s.window.MarkDelivered(r, int(a.Count))
@@ -121,7 +121,7 @@ func (s *consumer) take(a *message.MessageAck, r window.Range) {
 		return
 	case message.PoisonAck:
 		cause := poisonCause(a)
-		s.window.Take(r, func(e *window.Entry[*queue.Copy]) {
+		s.window.Take(r, func(e *inflight.Entry[*queue.Entry]) {
 			s.heard(e)
 			if e.Ref == nil {
 				s.b.spoiled(e.Destination, a, 1)
@@ -132,14 +132,14 @@ func (s *consumer) take(a *message.MessageAck, r window.Range) {
 			}
 		})
 	case message.ExpiredAck:
-		s.window.Take(r, func(e *window.Entry[*queue.Copy]) {
+		s.window.Take(r, func(e *inflight.Entry[*queue.Entry]) {
 			s.heard(e)
 			if d := s.home(e.Destination, e.Ref); d != nil {
 				s.b.expire(d, e.Ref)
 			}
 		})
 	case message.StandardAck, message.IndividualAck:
-		s.window.Take(r, func(e *window.Entry[*queue.Copy]) {
+		s.window.Take(r, func(e *inflight.Entry[*queue.Entry]) {
 			s.counts.acked++
 			s.heard(e)
 			if d := s.home(e.Destination, e.Ref); d != nil {
@@ -170,7 +170,7 @@ func (b *Broker) spoiled(topic message.Destination, a *message.MessageAck, n int
 
 // heard counts what is done with of a topic's messages that are in the window, as the consumer has
 // queues, too: there is no copy of them.
-func (s *consumer) heard(e *window.Entry[*queue.Copy]) {
+func (s *consumer) heard(e *inflight.Entry[*queue.Entry]) {
 	if e.Ref != nil {
 		return
 	}
@@ -182,7 +182,7 @@ func (s *consumer) heard(e *window.Entry[*queue.Copy]) {
 
 // consume removes a copy that was consumed; whoever waits for its message to be safe need not wait
 // for its record.
-func (b *Broker) consume(d *destination, c *queue.Copy) {
+func (b *Broker) consume(d *destination, c *queue.Entry) {
 	a, _ := c.Arrival.(*arrival)
 	b.settle(d, c)
 	if a != nil {
@@ -191,8 +191,8 @@ func (b *Broker) consume(d *destination, c *queue.Copy) {
 }
 
 // settle removes a copy and its record.
-func (b *Broker) settle(d *destination, c *queue.Copy) {
-	if c.Ended() {
+func (b *Broker) settle(d *destination, c *queue.Entry) {
+	if c.Removed() {
 		panic("broker: copy " + strconv.FormatUint(c.Seq, 10) + " of " + d.name.String() +
 			" ends twice")
 	}
@@ -221,9 +221,9 @@ func appendOnce[T comparable](list []T, s T) []T {
 
 // home gives the queue that has the copy out; none when it was removed since, even if there is a
 // new one of that name.
-func (b *Broker) home(name message.Destination, c *queue.Copy) *destination {
+func (b *Broker) home(name message.Destination, c *queue.Entry) *destination {
 	d := b.find(name)
-	if c == nil || d == nil || d.queue == nil || d.queue.Outstanding(c.Seq) != c {
+	if c == nil || d == nil || d.queue == nil || d.queue.HeldEntry(c.Seq) != c {
 		return nil
 	}
 	return d

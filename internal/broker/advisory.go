@@ -78,7 +78,7 @@ func (b *Broker) listeners(topic message.Destination) []*consumer {
 // told of it when any name is in both its filter and the pattern; ActiveMQ compares the topic's
 // name, so that a consumer of "wc.>" is not seen by a bridge that includes "wc.foo".
 func wideDemand(topic message.Destination) bool {
-	return topic.IsPattern() && network.TellsDemand(topic)
+	return topic.IsPattern() && network.IsDemandAdvisory(topic)
 }
 
 // replyDemand reports whether an advisory topic may tell of a consumer of a temporary destination.
@@ -217,7 +217,7 @@ func advisoryName(name string) string {
 
 func (b *Broker) adviseConsumer(s *consumer, gone bool) {
 	b.adviseSubscription(s.info, gone,
-		append(network.Behind{Since: s.seniority}.Properties(), s.successorProperties()...)...)
+		append(network.RemoteDemand{Since: s.seniority}.Properties(), s.successorProperties()...)...)
 }
 
 // adviseSubscription tells of a consumer, a client's or a bridge's.
@@ -246,7 +246,7 @@ func comesOrGoes(info *message.ConsumerInfo, gone bool) message.Command {
 func (b *Broker) consumerProperties(info *message.ConsumerInfo) []message.Property {
 	props := b.consumerCountProperty(info.Destination)
 	if !info.NetworkSubscription {
-		return append(props, network.Behind{Ruled: b.ruled(info.Destination)}.Properties()...)
+		return append(props, network.RemoteDemand{OwnVirtual: b.ruled(info.Destination)}.Properties()...)
 	}
 	if s := b.subscriptions[subscriptionKey{info.ClientID, info.SubscriptionName}]; s != nil {
 		return append(props, s.terms.Properties()...)
@@ -330,7 +330,7 @@ func (a *advisories) replay(s *consumer) {
 			return
 		}
 		m := b.advisory(topic, data, props)
-		m.SetRare(message.Rare{TargetConsumer: s.info.ID})
+		m.SetExtra(message.Extra{TargetConsumer: s.info.ID})
 		s.publish(nil, topic, m)
 	}
 	b.existing(tell)

@@ -86,8 +86,8 @@ func TestOnlyHopwirePeersAreToldOfOtherSelectors(t *testing.T) {
 		return [4]int{len(listener.got), len(peer.got), len(duplex.got), len(activemq.got)}
 	}
 	before := counts()
-	h.b.Describe(q, network.Behind{Selectors: `"a=1"`})
-	h.b.Describe(q, network.Behind{Selectors: `"a=1"`})
+	h.b.Describe(q, network.RemoteDemand{Selectors: `"a=1"`})
+	h.b.Describe(q, network.RemoteDemand{Selectors: `"a=1"`})
 	after := counts()
 	for i, want := range [4]int{0, 1, 1, 0} {
 		if got := after[i] - before[i]; got != want {

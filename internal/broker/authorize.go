@@ -58,8 +58,8 @@ type rights struct {
 // decided has a bit for each right.
 type decided struct{ asked, given uint8 }
 
-// Guarded reports whether users are held to rights.
-func (b *Broker) Guarded() bool { return b.opt.Authorizer != nil }
+// HasAuthorizer reports whether users are held to rights.
+func (b *Broker) HasAuthorizer() bool { return b.opt.Authorizer != nil }
 
 // rightsOf gives what decides for a user; nil without an authorizer.
 func (b *Broker) rightsOf(p message.Principal, who string) *rights {
@@ -97,7 +97,7 @@ func (r *rights) may(right Right, d message.Destination) bool {
 func (r *rights) given(right Right, d message.Destination) bool {
 	names := []message.Destination{d}
 	if r.b.isWildQueue(d) {
-		names = policy.Strangers(d)
+		names = policy.Probes(d)
 	}
 	return !slices.ContainsFunc(names, func(name message.Destination) bool {
 		return !r.b.opt.Authorizer.May(&r.user, right, name)

@@ -455,8 +455,8 @@ func TestABridgeIsBoundByItsUsersRights(t *testing.T) {
 // takeAll is a bridge's filter and sink that takes all.
 type takeAll struct{}
 
-func (takeAll) Gate(time.Duration) message.Verdict                      { return message.Verdict{} }
-func (takeAll) Verdict(network.Candidate) message.Verdict               { return message.Verdict{} }
+func (takeAll) Gate(time.Duration) message.Decision                     { return message.Decision{} }
+func (takeAll) Decide(network.Candidate) message.Decision               { return message.Decision{} }
 func (takeAll) Took(message.Destination, network.Replay, time.Duration) {}
 func (takeAll) Deliver(network.Delivery) bool                           { return true }
 

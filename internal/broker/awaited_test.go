@@ -205,7 +205,7 @@ func TestWhatWaitedAsItsProducerWasClosedIsNotAwaited(t *testing.T) {
 		}
 		h.connect("o", "o", "", nil).produce("o", queueQ, 1)
 		h.wantNumbers(queueQ)
-		if got := slices.Collect(h.b.find(queueQ).producers.Awaited()); len(got) != 0 ||
+		if got := slices.Collect(h.b.find(queueQ).producers.Resenders()); len(got) != 0 ||
 			len(h.b.awaited) != 0 {
 			t.Errorf("%s: awaited are %v, %v", how, got, h.b.awaited)
 		}

@@ -189,7 +189,7 @@ func (q *backlog) spill(c *choice, need, page int64) (found int64) {
 		switch {
 		case q.b.spool.takes(it.dest):
 			p := &spoolPut{dest: q.dest, of: q, size: it.m.Size(),
-				copy: &queue.Copy{Seq: uint64(seq), Message: it.m}}
+				copy: &queue.Entry{Seq: uint64(seq), Message: it.m}}
 			q.onTheirWay = append(q.onTheirWay, onItsWay{seq, p})
 			c.puts, c.size = append(c.puts, p), c.size+p.size
 			found += p.size
@@ -280,7 +280,7 @@ func (q *backlog) read() {
 	q.reading = true
 	dest, to := q.dest, q.end
 	q.b.journal.storage.Page(store.PageRequest{Dest: dest.id, From: q.first, To: to,
-		Count: queue.PageCopies, Bytes: q.page}, func(page []store.Stored, err error) {
+		Count: queue.PageEntries, Bytes: q.page}, func(page []store.Stored, err error) {
 		switch {
 		case dest.gone:
 		case err != nil:

@@ -132,7 +132,7 @@ func TestAMessageThatWaitsInTheSpoolIsExplained(t *testing.T) {
 		if n > last-q.records && n <= last {
 			spooled = 1
 		}
-		if !x.Found || len(x.Rows) != 1 || x.Rows[0].Count != 1 || x.Spooled != spooled ||
+		if !x.Found || len(x.Rows) != 1 || x.Rows[0].Count != 1 || x.Spilled != spooled ||
 			x.Rows[0].Oldest.ID.Sequence != n || x.Rows[0].Reason != message.WindowFull {
 			t.Errorf("message %d, with %d to %d in the spool: %+v", n, last-q.records+1, last, x)
 		}
@@ -172,7 +172,7 @@ func TestAMessageIsFoundOnItsWayOutOfTheSpool(t *testing.T) {
 			for range 50 {
 				h.turn()
 			}
-			if x == nil || x.Found == gone || x.Spooled > 0 || !gone && q.first < 3 {
+			if x == nil || x.Found == gone || x.Spilled > 0 || !gone && q.first < 3 {
 				t.Fatalf("gone %t, from %d on in the spool: %+v", gone, q.first, x)
 			}
 		}
@@ -191,7 +191,7 @@ func TestWhatWaitsForABridgeOfATopicIsExplained(t *testing.T) {
 	h.burst(tp, 1, 400, 0)
 	x := h.explain(tp)
 	if len(x.Rows) != 1 || x.Rows[0].Count != 398 || x.Rows[0].Reason != message.RemoteWindowFull ||
-		x.Rows[0].Who != "bridge to ID:a" || x.Spooled < 100 {
+		x.Rows[0].Who != "bridge to ID:a" || x.Spilled < 100 {
 		t.Errorf("explained as %+v", x)
 	}
 }

@@ -42,16 +42,16 @@ type Options struct {
 	// AckLinger is how long acknowledgements that ask for no answer may wait to share a sync with
 	// other changes; 0 is not at all. What a crash loses of them is delivered again, marked.
 	AckLinger time.Duration
-	// Spool is where messages of queues go that are not persistent while memory is short, up to
+	// TempStore is where messages of queues go that are not persistent while memory is short, up to
 	// TempLimitBytes (tempUsage; 0 is no limit); nil keeps them in memory. With a Spool the Storage
 	// reads what is spooled beside what is stored (store.Overlay).
-	Spool          SpoolStorage
+	TempStore      TempStorage
 	TempLimitBytes int64
 
 	AnonymousAdvisories bool // anonymousProducerAdvisorySupport
 	MonitorSplits       bool // monitorConnectionSplits
 
-	MakeTempsOnSend bool // allowTempAutoCreationOnSend
+	CreateTempsOnSend bool // allowTempAutoCreationOnSend
 	// GuardTemps lets only its own connection consume from a temporary destination, unless its policy
 	// has allowTempDestinationStealing, as with ActiveMQ 6.
 	GuardTemps bool
@@ -68,8 +68,8 @@ type Options struct {
 	// PurgePeriod is the time between two looks for destinations that nobody uses
 	// (schedulePeriodForDestinationPurge), 0 none; PurgeMost how many of them go at most in one
 	// (maxPurgedDestinationsPerSweep), 0 any number.
-	PurgePeriod time.Duration
-	PurgeMost   int
+	PurgePeriod       time.Duration
+	MaxPurgedPerSweep int
 
 	SendFailIfNoSpace bool // systemUsage sendFailIfNoSpace
 	// SendFailIfNoSpaceAfter is sendFailIfNoSpaceAfterTimeout; 0 waits for ever.
@@ -103,7 +103,7 @@ type Options struct {
 	// DoubtPatience is what DoubtPatience read from the store; default none.
 	DoubtPatience map[message.BrokerID]time.Duration
 	// ProxyTerms is what ProxyTerms read from the store; default none.
-	ProxyTerms map[store.DestID]network.Terms
+	ProxyTerms map[store.DestID]network.DurableMetadata
 	// PeerRuns is what ReadFacts read from the store; default none.
 	PeerRuns map[message.BrokerID]int64
 	// PeersSeen is what PeersSeen read from the store: the day since the epoch; default none.
@@ -158,7 +158,7 @@ type Authenticator interface {
 type Storage interface {
 	Commit(b *store.Batch, done func(error))
 	Page(r store.PageRequest, done func([]store.Stored, error))
-	Receipts(dest store.DestID, done func(store.Receipts, error))
+	Dedup(dest store.DestID, done func(store.DedupState, error))
 	Expired(after *store.ExpiredRef, before int64, limit int, done func([]store.ExpiredRef, error))
 	Space() store.Space
 }
@@ -298,9 +298,9 @@ func (b *Broker) Info() message.BrokerInfo {
 	return message.BrokerInfo{ID: b.opt.ID, Name: b.opt.Name, URL: b.opt.URL}
 }
 
-// EndTurn is called at the end of every turn of the loop: it delivers what can be delivered, hands
+// EndIteration is called at the end of every turn of the loop: it delivers what can be delivered, hands
 // the turn's batches to the store and the spool, and lets parked sends go on.
-func (b *Broker) EndTurn() {
+func (b *Broker) EndIteration() {
 	b.beat = b.env.Mono()
 	b.unpark()
 	b.dispatch()
@@ -320,10 +320,10 @@ func (b *Broker) dispatch() {
 	if len(b.dirty) == 0 || b.stopping() {
 		return
 	}
-	slice := queue.NewSlice(b.env)
+	slice := queue.NewBudget(b.env)
 	dirty := b.dirty
 	b.dirty = nil
-	for len(dirty) > 0 && !slice.Over() {
+	for len(dirty) > 0 && !slice.Exhausted() {
 		h := dirty[0]
 		dirty = dirty[1:]
 		h.dirty = false

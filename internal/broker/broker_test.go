@@ -179,9 +179,9 @@ func TestAPeersQuestionEndsLinksOfItsOwnUserOnly(t *testing.T) {
 	theirs := h.connect("l1", "nc_a_outbound", "u", peerNamed("a", "1"))
 	own := h.connect("l2", "x_outbound", "v", peerNamed("a", "1"))
 	g := h.connect("l3", "y_outbound", "v", peerNamed("a", "1"))
-	g.Handle(&message.ControlCommand{Command: network.Talk{Kind: network.Ask, ID: 1,
+	g.Handle(&message.ControlCommand{Command: network.Control{Kind: network.Ask, ID: 1,
 		Links: []message.ConnectionID{"l3"},
-		Keys:  []network.DoubtKey{{Destination: queueNamed("q")}}}.Encode()})
+		Keys:  []network.InDoubtKey{{Destination: queueNamed("q")}}}.Encode()})
 	h.turn()
 	if theirs.gone || !own.gone || g.gone {
 		t.Errorf("gone: %v, want the second alone", []bool{theirs.gone, own.gone, g.gone})
@@ -213,14 +213,14 @@ func TestReceiptsCoverThePeersWindow(t *testing.T) {
 	h.connect("c", "c", "", nil).produce("c", q, 1)
 	const prefetch = 5000
 	peer := network.Peer{ID: "ID:a", Name: "a", Hopwire: true, Prefetch: prefetch}
-	h.b.Known(overOurs(peer.ID), nil, []network.DoubtKey{{Destination: q}}, func([]bool, bool) {})
+	h.b.Known(overOurs(peer.ID), nil, []network.InDoubtKey{{Destination: q}}, func([]bool, bool) {})
 	h.turn()
-	var keys []network.DoubtKey
+	var keys []network.InDoubtKey
 	for n := range int64(2 * prefetch) {
 		m := &message.Message{Destination: q, Persistent: true, BrokerPath: []message.BrokerID{"ID:a"},
 			ID: message.MessageID{Producer: message.ProducerID{Connection: "x"}, Sequence: n}}
-		keys = append(keys, network.DoubtKey{Destination: q,
-			Key: message.Receipt(m, q, m.BrokerPath, "ID:b")})
+		keys = append(keys, network.InDoubtKey{Destination: q,
+			Key: message.NewDedupKey(m, q, m.BrokerPath, "ID:b")})
 		h.b.Receive(m, peer, func(err error) {
 			if err != nil {
 				t.Fatal(err)
@@ -275,7 +275,7 @@ func TestASendThatIsExpiredIsConfirmedWhenItsDeadLetterIsDurable(t *testing.T) {
 	m := g.mail("g", queueNamed("q"), 1)
 	m.Expiration, m.CommandID, m.ResponseRequired = 1, 500, true
 	g.Handle(m)
-	h.b.EndTurn()
+	h.b.EndIteration()
 	if g.answered(500) {
 		t.Error("it is confirmed before anything is durable")
 	}
@@ -291,7 +291,7 @@ func TestExplainNamesAReasonForAllThatIsThere(t *testing.T) {
 		h.b.Explain(q, nil, func(x *Explanation) {
 			for _, r := range x.Rows {
 				out[r.Reason] += r.Count
-				if r.Releases == "" {
+				if r.Remedy == "" {
 					t.Errorf("nothing releases %s", r.Reason)
 				}
 			}

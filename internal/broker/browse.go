@@ -13,8 +13,8 @@ type browse struct {
 	s     *consumer
 	todo  []*destination // todo[0] is walked through
 	named []*destination // that count it
-	view  *queue.View
-	next  []*queue.Copy // of todo[0], to be shown before the view goes on
+	view  *queue.Browser
+	next  []*queue.Entry // of todo[0], to be shown before the view goes on
 	total int
 	limit int   // 0 is none
 	cut   int32 // whether there is more than limit: one of the values that the end mark has
@@ -141,7 +141,7 @@ func (b *browse) walk() {
 			continue
 		}
 		if b.view == nil {
-			b.view = d.queue.View()
+			b.view = d.queue.Browse()
 		}
 		c, from, to := b.view.Next()
 		switch {
@@ -170,20 +170,20 @@ func (b *browse) goOn() {
 
 // wants reports whether the browser is to see the copy: not what was sent or acknowledged in a
 // transaction that is not over, or whose commit is on its way.
-func (b *browse) wants(c *queue.Copy) bool {
+func (b *browse) wants(c *queue.Entry) bool {
 	_, committing := c.Owner.(*transaction)
 	return !committing && c.Tx == nil && !c.Message.Expired(b.s.b.env.Wall()) &&
-		b.s.verdict(c.Message, c.Told()).Outcome == message.Deliver
+		b.s.verdict(c.Message, c.RedeliveryCount()).Outcome == message.Deliver
 }
 
-func (b *browse) show(d *destination, c *queue.Copy) {
+func (b *browse) show(d *destination, c *queue.Entry) {
 	b.total++
 	if b.s.topicMax == 0 {
 		b.pulls--
 	} else {
 		b.s.inFlight++
 	}
-	b.s.conn.deliver(b.s, d.name, c.Message, c.Told())
+	b.s.conn.deliver(b.s, d.name, c.Message, c.RedeliveryCount())
 }
 
 // page reads the stored copies that come next.
@@ -191,7 +191,7 @@ func (b *browse) page(d *destination, from, to uint64) {
 	b.read = true
 	view := b.view
 	b.s.b.spool.whenHandedOver(func() {
-		d.host.readStored(from, to, func(copies []*queue.Copy, complete uint64) {
+		d.host.readStored(from, to, func(copies []*queue.Entry, complete uint64) {
 			if b.done || b.view != view {
 				return
 			}
@@ -199,7 +199,7 @@ func (b *browse) page(d *destination, from, to uint64) {
 			if complete == from {
 				complete = to // unreadable: the browser sees the rest
 			}
-			b.view.Read(complete)
+			b.view.Advance(complete)
 			b.next = copies
 			b.walk()
 		})

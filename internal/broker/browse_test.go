@@ -105,7 +105,7 @@ func TestAPullWaitsForThePageAndAsksNoClock(t *testing.T) {
 	g.do(&message.ConsumerInfo{ID: id, Destination: q})
 	timers := len(h.timers)
 	g.Handle(&message.MessagePull{Consumer: id, Destination: q, Timeout: -1})
-	h.b.EndTurn()
+	h.b.EndIteration()
 	if len(h.timers) != timers {
 		t.Error("the pull polls")
 	}
@@ -170,7 +170,7 @@ func TestABrowserSeesNothingOfACommitThatIsOnItsWay(t *testing.T) {
 			p.walk(tx, prepare, "vote 0")
 		}
 		p.hand(&message.TransactionInfo{Connection: "p", ID: tx, Type: how})
-		for h.b.find(q).queue.OutCount() == 0 && h.step() {
+		for h.b.find(q).queue.HeldCount() == 0 && h.step() {
 		}
 		g.hand(&message.ConsumerInfo{ID: message.ConsumerID{Connection: "g", Session: 1},
 			Destination: q, PrefetchSize: 10, Browser: true})

@@ -41,12 +41,12 @@ func (b *Broker) Remove(name message.Destination, by string, done func(Removed, 
 	var out Removed
 	if d.queue != nil {
 		out.Dropped = d.queue.Len()
-		d.queue.EachOut(func(c *queue.Copy) {
-			if len(c.Doubts) > 0 {
+		d.queue.EachHeld(func(c *queue.Entry) {
+			if len(c.InDoubtPeers) > 0 {
 				out.InDoubt++
 			}
 		})
-		if n := d.queue.StoredOnly(); n > 0 && len(d.bootMarks) > 0 {
+		if n := d.queue.PagedOut(); n > 0 && len(d.bootMarks) > 0 {
 			out.Remark = strconv.FormatInt(n, 10) + " of them were not loaded from the store, and a" +
 				" peer may have received some"
 		}
@@ -101,7 +101,7 @@ func (b *Broker) RemoveSubscription(clientID, name, by string, done func(Removed
 }
 
 // Adopted tells that an orphaned proxy was given to a bridge by hand, when that is durable.
-func (b *Broker) Adopted(p *network.Proxy, by string, done func()) {
+func (b *Broker) Adopted(p *network.NetworkDurable, by string, done func()) {
 	b.journal.whenDurable(func() {
 		b.tell(Event{Kind: ByHand, Reason: message.Orphaned, Dest: p.Topic, By: by, Count: p.Size,
 			Text: "durable subscription " + p.String() + " adopted by connector " + p.Connector})

@@ -54,12 +54,12 @@ func (k *candidate) LocalConsumer(matching bool) bool {
 }
 
 func (n *netSub) verdict(d *destination, m *message.Message, redelivery int32,
-	arrived, now time.Duration) message.Verdict {
+	arrived, now time.Duration) message.Decision {
 	if !n.sub.Hopwire && d != nil && d.stores() { // a clock may have jumped before the start
 		arrived = max(arrived, d.resent, n.b.networks.began)
 	}
 	k := &n.b.networks.cand
 	*k = candidate{b: n.b, dest: d, m: m, redelivery: redelivery, arrived: arrived, now: now,
 		standbys: n.passesStandbys(d, m)}
-	return n.sub.Filter.Verdict(k)
+	return n.sub.Filter.Decide(k)
 }

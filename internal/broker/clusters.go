@@ -20,9 +20,9 @@ type clusters struct {
 	settling bool
 }
 
-// Publish sets the address that peers and clients are told, which is known when the ports are open,
+// Advertise sets the address that peers and clients are told, which is known when the ports are open,
 // and the transport connectors that tell their clients of other brokers, by name.
-func (b *Broker) Publish(url string, updating map[string]policy.Cluster) {
+func (b *Broker) Advertise(url string, updating map[string]policy.Cluster) {
 	b.opt.URL = url
 	b.clusters.lists = map[string]*cluster.List{}
 	for name, p := range updating {

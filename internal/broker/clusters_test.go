@@ -47,7 +47,7 @@ func TestFailoverClientsAreToldOfTheCluster(t *testing.T) {
 		{policy.Cluster{Filter: []*regexp.Regexp{regexp.MustCompile("c")}}, "new +b1 . +c1 .", "a a,c"},
 	} {
 		h := open(t, nil, func(*Options) {})
-		h.b.Publish("tcp://a", map[string]policy.Cluster{"clients": c.policy})
+		h.b.Advertise("tcp://a", map[string]policy.Cluster{"clients": c.policy})
 		var lists []string
 		for i, word := range strings.Fields(c.story) {
 			switch word {

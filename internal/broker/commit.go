@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/window"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 )
@@ -13,7 +13,7 @@ import (
 // committing is a copy of a transaction whose batch is on the way.
 type committing struct {
 	dest *destination
-	copy *queue.Copy
+	copy *queue.Entry
 }
 
 // commit lets an open transaction take effect. It waits for sends that are parked or being written
@@ -68,15 +68,15 @@ func (tx *transaction) enact(sends []*arrival, done func()) {
 				rest = append(rest, t)
 				t.dest.commits++
 				b.retain(t.dest, unmarked(t.m), nil, func(d *destination, m *message.Message,
-					seq uint64) *queue.Copy {
-					c := d.queue.ReserveAs(seq, m, b.env.Mono(), tx)
+					seq uint64) *queue.Entry {
+					c := d.queue.AddHeldAt(seq, m, b.env.Mono(), tx)
 					copies = append(copies, committing{d, c})
 					return c
 				})
 				return
 			}
 			t.dest.reserve(b)
-			reserved := t.dest.queue.Reserve(t.m, b.env.Mono(), tx)
+			reserved := t.dest.queue.AddHeld(t.m, b.env.Mono(), tx)
 			b.enqueued(t.dest, reserved, nil)
 			copies = append(copies, committing{t.dest, reserved})
 		})
@@ -117,7 +117,7 @@ func (tx *transaction) takeAcked() []committing {
 	b := tx.b
 	var acked []committing
 	for _, s := range tx.acks {
-		s.window.Commit(tx.id, func(e *window.Entry[*queue.Copy]) {
+		s.window.Commit(tx.id, func(e *inflight.Entry[*queue.Entry]) {
 			s.counts.acked++
 			s.heard(e)
 			d := s.home(e.Destination, e.Ref)
@@ -154,7 +154,7 @@ func (tx *transaction) committed(copies, acked []committing, rest []target) {
 
 // placeCommitted lets committed copies wait, queue by queue, as there may be many for one.
 func (b *Broker) placeCommitted(copies []committing) {
-	wait := map[*destination][]*queue.Copy{}
+	wait := map[*destination][]*queue.Entry{}
 	var order []*destination
 	for _, t := range copies {
 		if t.dest.gone {

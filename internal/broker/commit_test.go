@@ -13,7 +13,7 @@ func TestACommitWaitsForItsOwnBatchAlone(t *testing.T) {
 	g.sendTx(first, queueQ, 1)
 	g.sendTx(second, queueQ, 2)
 	n := g.hand(&message.TransactionInfo{ID: first, Type: message.CommitOnePhase})
-	h.b.EndTurn()
+	h.b.EndIteration()
 	g.hand(&message.TransactionInfo{ID: second, Type: message.CommitOnePhase})
 	if h.step(); g.answer(n) == nil {
 		t.Error("it is durable, and waits behind a later commit")
@@ -26,7 +26,7 @@ func TestACommitOnItsWayAtAStopIsAnswered(t *testing.T) {
 	m, tx := o.mail("o", queueNamed("x"), 1), g.begin("g", 1)
 	g.sendTx(tx, queueQ, 1)
 	n := g.hand(&message.TransactionInfo{ID: tx, Type: message.CommitOnePhase})
-	h.b.EndTurn()
+	h.b.EndIteration()
 	o.hand(m)
 	if h.stop(); g.answer(n) == nil {
 		t.Error("it is done and not answered")

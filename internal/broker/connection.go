@@ -124,7 +124,7 @@ func (b *Broker) Connect(out Outbox, r Remote, duplex func(*message.BrokerInfo))
 func (c *Connection) deliver(s *consumer, d message.Destination, m *message.Message,
 	redelivery int32) {
 	c.given++
-	if m.Rare != nil {
+	if m.Extra != nil {
 		m = forClient(m)
 	}
 	c.out.Deliver(s.info.ID, d, m, redelivery)

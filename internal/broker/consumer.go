@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/window"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/selector"
@@ -24,7 +24,7 @@ type consumer struct {
 	members  []message.Destination // of the destination, as written
 	mixed    bool                  // members are queues and topics: the window has both
 
-	window    *window.Window[*queue.Copy]
+	window    *inflight.Window[*queue.Entry]
 	slots     []consumerSlot
 	topics    []*destination
 	backlog   backlog
@@ -54,7 +54,7 @@ type consumer struct {
 
 type consumerSlot struct {
 	dest *destination
-	slot *queue.Slot
+	slot *queue.Cursor
 }
 
 // addConsumer opens a consumer and answers: before its first dispatch, but for a durable one, whose
@@ -139,7 +139,7 @@ func (c *Connection) newConsumer(info *message.ConsumerInfo) (*consumer, error) 
 func (s *consumer) begin() {
 	entry := s.b.opt.Policies.Find(s.members[0])
 	asked := int(s.info.PrefetchSize)
-	s.window = window.New[*queue.Copy](
+	s.window = inflight.New[*queue.Entry](
 		entry.Window(s.members[0], asked, s.info.SubscriptionName != "", s.info.Browser),
 		entry.Prefetch.Extension)
 	s.topicMax = s.window.Prefetch()
@@ -250,40 +250,40 @@ func (s *consumer) detach(d *destination) {
 }
 
 // Gate implements queue.Subscriber.
-func (s *consumer) Gate(time.Duration) message.Verdict {
-	if s.window.Room() == 0 {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+func (s *consumer) Gate(time.Duration) message.Decision {
+	if s.window.Capacity() == 0 {
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.WindowFull}
 	}
 	if !s.linked() {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.LinkFull}
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
 // linked reports whether the connection has room for more; what is pulled comes one at a time.
 func (s *consumer) linked() bool { return s.window.Prefetch() == 0 || s.conn.out.Room() }
 
-// Verdict implements queue.Subscriber.
-func (s *consumer) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
+// DecideEntry implements queue.Subscriber.
+func (s *consumer) DecideEntry(c *queue.Entry, now time.Duration) message.Decision {
 	if s.durable != nil { // it keeps what it wants
 		if !s.conn.rights.may(Read, c.Message.Destination) {
 			return message.Refused(message.AccessDenied) // kept when its user was not known
 		}
-		return message.Verdict{}
+		return message.Decision{}
 	}
 	if c.Message.GroupID != "" {
 		return s.groupVerdict(c, now)
 	}
-	return s.verdict(c.Message, c.Told())
+	return s.verdict(c.Message, c.RedeliveryCount())
 }
 
-func (s *consumer) verdict(m *message.Message, redelivery int32) message.Verdict {
+func (s *consumer) verdict(m *message.Message, redelivery int32) message.Decision {
 	if s.info.NoLocal && m.ID.Producer.Connection == s.conn.id {
 		return message.Refused(message.NoLocal)
 	}
-	if r := m.Rare; r != nil && r.TargetConsumer != (message.ConsumerID{}) &&
+	if r := m.Extra; r != nil && r.TargetConsumer != (message.ConsumerID{}) &&
 		r.TargetConsumer != s.info.ID {
 		return message.Refused(message.NotTarget)
 	}
@@ -291,11 +291,11 @@ func (s *consumer) verdict(m *message.Message, redelivery int32) message.Verdict
 		!s.selector.Matches(message.View{Message: m, Redelivery: redelivery}) {
 		return message.Refused(message.SelectorNoMatch)
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
 // Take implements queue.Subscriber.
-func (s *consumer) Take(c *queue.Copy) bool {
+func (s *consumer) Take(c *queue.Entry) bool {
 	c.Owner = s
 	d := s.destOf(c)
 	name := d.source(c.Message)
@@ -312,7 +312,7 @@ func (s *consumer) Take(c *queue.Copy) bool {
 		m = m.Clone()
 		m.GroupFirst = true
 	}
-	s.conn.deliver(s, name, m, c.Told())
+	s.conn.deliver(s, name, m, c.RedeliveryCount())
 	if s.pull != nil {
 		s.pull.answered()
 	}
@@ -326,7 +326,7 @@ func (s *consumer) Take(c *queue.Copy) bool {
 }
 
 // destOf finds the queue that the copy belongs to.
-func (s *consumer) destOf(c *queue.Copy) *destination {
+func (s *consumer) destOf(c *queue.Entry) *destination {
 	if len(s.slots) == 1 {
 		return s.slots[0].dest
 	}
@@ -341,7 +341,7 @@ func (s *consumer) dispatched(d *destination) {
 
 // ready tells all queues that the window has room.
 func (s *consumer) ready() {
-	if s.window.Room() == 0 {
+	if s.window.Capacity() == 0 {
 		return
 	}
 	if len(s.slots) > 0 {
@@ -409,9 +409,9 @@ func (s *consumer) giveBack(last int64) {
 	if last == message.LastDeliveredUnknown {
 		written = s.conn.out.Written()
 	}
-	back := map[*destination][]*queue.Copy{}
+	back := map[*destination][]*queue.Entry{}
 	var order []*destination
-	s.window.Each(func(e *window.Entry[*queue.Copy]) {
+	s.window.Each(func(e *inflight.Entry[*queue.Entry]) {
 		saw := seen && e.Number <= written
 		if e.Message.BrokerSequence == last {
 			seen = false
@@ -442,9 +442,9 @@ func (s *consumer) giveBack(last int64) {
 // giveBackOf returns what a transaction acknowledged and did not commit, of a consumer that is
 // ended or does not know. Of a topic's message nothing is returned; the client is done with it.
 func (s *consumer) giveBackOf(tx *transaction) {
-	back := map[*destination][]*queue.Copy{}
+	back := map[*destination][]*queue.Entry{}
 	var order []*destination
-	s.window.Commit(tx.id, func(e *window.Entry[*queue.Copy]) {
+	s.window.Commit(tx.id, func(e *inflight.Entry[*queue.Entry]) {
 		d := s.home(e.Destination, e.Ref)
 		if d == nil || e.Ref.Owner != any(tx) && e.Ref.Owner != any(s) {
 			return
@@ -468,7 +468,7 @@ func (s *consumer) giveBackOf(tx *transaction) {
 // holds reports whether the message with that broker sequence is in the window.
 func (s *consumer) holds(sequence int64) bool {
 	found := false
-	s.window.Each(func(e *window.Entry[*queue.Copy]) {
+	s.window.Each(func(e *inflight.Entry[*queue.Entry]) {
 		found = found || e.Message.BrokerSequence == sequence
 	})
 	return found

@@ -13,25 +13,25 @@ import (
 // rises over it. One that is read by several meanwhile ends once.
 func (h *queueHost) lose(s *store.Stored) {
 	b, d := h.b, h.dest
-	if !h.queue.Lose(uint64(s.Seq), s.Spooled) {
+	if !h.queue.DropUnreadable(uint64(s.Seq), s.Spilled) {
 		return
 	}
 	defer b.journal.leave(b.journal.enter())
 	what := "stored"
-	if s.Spooled {
+	if s.Spilled {
 		what = "non-persistent"
 		b.spool.lose(d, s)
 	} else {
 		b.journal.lose(d, s)
 	}
-	b.whenErased(s.Spooled, func() { h.queue.Erased(uint64(s.Seq)) })
+	b.whenErased(s.Spilled, func() { h.queue.RecordDeleted(uint64(s.Seq)) })
 	b.trouble(d, message.Unreadable, 1, "a "+what+" message is lost: "+s.Damage.Error())
 }
 
 // unreadable notes that stored messages cannot be read. They stay: a later read may find them, or a
 // copy of the folder that was made before.
 func (h *queueHost) unreadable(s *store.Stored) {
-	if !h.queue.Unreadable(uint64(s.Seq), uint64(s.To)) {
+	if !h.queue.MarkUnreadable(uint64(s.Seq), uint64(s.To)) {
 		return
 	}
 	h.b.trouble(h.dest, message.Unreadable, 1, fmt.Sprintf("the stored messages at %s cannot be"+
@@ -49,7 +49,7 @@ func sequences(from, to uint64) string {
 // miss takes messages off the books that were counted and are not there: what could not be read was
 // taken out of the store by hand.
 func (h *queueHost) miss() {
-	stored, spooled := h.queue.Missing()
+	stored, spooled := h.queue.TakeMissing()
 	if stored > 0 {
 		h.b.journal.writeOff(h.dest, stored)
 	}
@@ -98,7 +98,7 @@ func (b *Broker) dropDamageOf(topic *destination) (n int64, some bool) {
 		return 0, false
 	}
 	for _, h := range topic.shares {
-		if d := h.sub.dest; d.queue.Damage().Places > 0 {
+		if d := h.sub.dest; d.queue.Damage().Ranges > 0 {
 			some = true
 			dropped := d.host.dropDamage()
 			b.countDropped(d, message.Purged, dropped)
@@ -110,7 +110,7 @@ func (b *Broker) dropDamageOf(topic *destination) (n int64, some bool) {
 
 // damaged explains what cannot be read of a queue.
 func (e *explainer) damaged(x queue.Damage) {
-	if x.Places == 0 {
+	if x.Ranges == 0 {
 		return
 	}
 	row := e.row(message.Unreadable, e.nobody())
@@ -121,10 +121,10 @@ func (e *explainer) damaged(x queue.Damage) {
 
 func damageText(x queue.Damage) string {
 	text := "at " + sequences(x.From, x.To)
-	if x.Places > 1 {
-		text += fmt.Sprintf(", in %d places", x.Places)
+	if x.Ranges > 1 {
+		text += fmt.Sprintf(", in %d places", x.Ranges)
 	}
-	if !x.Sure {
+	if !x.Exact {
 		text += "; the exact number is known once the rest of the queue has been read"
 	}
 	return text

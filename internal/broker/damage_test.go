@@ -87,7 +87,7 @@ func TestDamageIsExplainedAndPurged(t *testing.T) {
 	if len(x.Rows) != 1 || x.Rows[0].Reason != message.Unreadable || x.Rows[0].Count != 11 ||
 		x.Rows[0].Remark != "at sequences 11 to 501, in 2 places" || x.Stored != 0 ||
 		!x.Rows[0].Oldest.Unknown ||
-		!strings.Contains(x.Rows[0].Releases, "hopwire purge") {
+		!strings.Contains(x.Rows[0].Remedy, "hopwire purge") {
 		t.Errorf("explained as %+v", x)
 	}
 	want := []message.Reason{message.Unreadable}
@@ -145,7 +145,7 @@ func TestDamageOfWhatIsGoneIsNone(t *testing.T) {
 	if len(b.got) != 20 {
 		t.Errorf("got %d", len(b.got))
 	}
-	if x := h.b.find(q).queue.Damage(); x.Places != 0 {
+	if x := h.b.find(q).queue.Damage(); x.Ranges != 0 {
 		t.Errorf("it is told of %+v", x)
 	}
 }

@@ -148,7 +148,7 @@ func deadCopy(source message.Destination, m *message.Message, target message.Des
 }
 
 // expire removes a copy whose time is over; it may go to the dead letter queue.
-func (b *Broker) expire(d *destination, c *queue.Copy) {
+func (b *Broker) expire(d *destination, c *queue.Entry) {
 	defer b.journal.leave(b.journal.enter())
 	b.countExpired(d, c.Message)
 	b.deadLetter(d, c.Message, expiredCause(c.Message), true)

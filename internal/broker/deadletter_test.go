@@ -172,7 +172,7 @@ func TestADeadLetterThatEndsSaysNothingOfItsFirstEnd(t *testing.T) {
 		p.do(m)
 		c.ack(id, queueNamed("q"), m.ID, message.PoisonAck, message.TransactionID{})
 		var dead *message.Message
-		h.b.find(queueNamed("ActiveMQ.DLQ")).queue.Walk(0, 9, func(c *queue.Copy) { dead = c.Message })
+		h.b.find(queueNamed("ActiveMQ.DLQ")).queue.Walk(0, 9, func(c *queue.Entry) { dead = c.Message })
 		if _, said := dead.Property("originalExpiration"); said != (ttl == 0) ||
 			(dead.Expiration != 0) != (ttl != 0) {
 			t.Errorf("ttl %v: original expiration told %v, expires at %d", ttl, said, dead.Expiration)

@@ -47,7 +47,7 @@ func (m *delivered) committed() {
 
 // Deliverable implements queue.Host: a crash must find the copy gone or below the durable mark.
 // Halfway to the mark it is raised, so that the copies that need it rarely wait.
-func (h *queueHost) Deliverable(s *queue.Slot, c *queue.Copy) bool {
+func (h *queueHost) Deliverable(s *queue.Cursor, c *queue.Entry) bool {
 	j, m := &h.b.journal, &h.dest.delivered
 	window := min(max(s.Sub.(*consumer).window.Prefetch(), deliveredLeast), deliveredMost)
 	if lead := max(uint64(window), m.lead); c.Seq+lead/2 >= m.below {
@@ -60,7 +60,7 @@ func (h *queueHost) Deliverable(s *queue.Slot, c *queue.Copy) bool {
 		return true
 	}
 	m.waited = true
-	j.whenDurable(h.queue.Known)
+	j.whenDurable(h.queue.ResumeDispatch)
 	return false
 }
 
@@ -85,9 +85,9 @@ func (b *Broker) clearDelivered() {
 // awaits has an arrival, if there is one, wait for a copy that is being stored. What a peer
 // forwards of a topic goes to no client ahead of the disk: nobody asks about it after a kill, and
 // it may come again by any route, so that nobody could mark it as redelivered.
-func (a *arrival) awaits(c *queue.Copy) {
+func (a *arrival) awaits(c *queue.Entry) {
 	if a != nil {
 		a.unsafe++
-		c.Arrival, c.Behind = a, a.peer != nil && a.wire.IsTopic()
+		c.Arrival, c.DeliverWhenDurable = a, a.peer != nil && a.wire.IsTopic()
 	}
 }

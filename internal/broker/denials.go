@@ -39,8 +39,8 @@ type Refusal struct {
 	Ago   time.Duration // since the last
 	// Groups are those that the user is in, Given those whose users may do it; "*" is everybody who
 	// is in one.
-	Groups, Given []string
-	Stranger      bool // nobody authenticates users here, so that nobody may do anything
+	Groups, Given   []string
+	NoAuthenticator bool // nobody authenticates users here, so that nobody may do anything
 }
 
 // add counts a refusal. For a new one, that whose last is longest ago is forgotten.
@@ -70,7 +70,7 @@ func (s *denials) of(d message.Destination, now time.Duration) (out []Refusal) {
 	for e := s.order.Front(); e != nil; e = e.Next() {
 		if x := e.Value.(*denial); policy.Matches(x.dest, d) {
 			out = append(out, Refusal{User: x.user, What: x.words + " " + x.dest.String(), Who: x.by.who,
-				Count: x.n, Ago: now - x.last, Groups: x.by.user.Groups, Stranger: x.by.stranger,
+				Count: x.n, Ago: now - x.last, Groups: x.by.user.Groups, NoAuthenticator: x.by.stranger,
 				Given: x.by.b.opt.Authorizer.Groups(x.right, x.dest)})
 		}
 	}

@@ -26,7 +26,7 @@ func TestTheLatestRefusalsAreKeptAndComeFirst(t *testing.T) {
 	if want := []string{"read from queue://Q 2", "write to queue://Q 1"}; !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
 	}
-	if r := h.explained(q).Refused[0]; !slices.Equal(r.Given, []string{"bob"}) || r.Stranger {
+	if r := h.explained(q).Refused[0]; !slices.Equal(r.Given, []string{"bob"}) || r.NoAuthenticator {
 		t.Errorf("%v have the right, want bob", r.Given)
 	}
 	_ = amy.rights.allow(making, q)

@@ -9,7 +9,7 @@ import (
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/recall"
+	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/usage"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
@@ -244,8 +244,8 @@ func (b *Broker) make(name message.Destination, id store.DestID) *destination {
 	b.dests.add(d)
 	b.joinVirtual(d)
 	b.order = append(b.order, d)
-	if name.IsTopic() && recall.Keeps(d.policy.Recovery) {
-		d.memory = recall.New(d.policy.Recovery)
+	if name.IsTopic() && recovery.Keeps(d.policy.Recovery) {
+		d.memory = recovery.New(d.policy.Recovery)
 	}
 	if name.Kind == message.Topic {
 		b.topics = append(b.topics, d)
@@ -264,7 +264,7 @@ func (b *Broker) newDestination(name message.Destination, id store.DestID,
 func (d *destination) makeQueue(b *Broker, first uint64) {
 	d.host = &queueHost{b: b, dest: d}
 	d.queue = queue.New(d.name, b.env, d.host, first)
-	d.queue.Follow(d.policy)
+	d.queue.SetPolicy(d.policy)
 	b.awaitGroups(d)
 	d.host.queue = d.queue
 }
@@ -401,11 +401,11 @@ func (h *queueHost) Wake(*queue.Queue) {
 }
 
 // Expire implements queue.Host.
-func (h *queueHost) Expire(_ *queue.Queue, c *queue.Copy) { h.b.expire(h.dest, c) }
+func (h *queueHost) Expire(_ *queue.Queue, c *queue.Entry) { h.b.expire(h.dest, c) }
 
 // ReadPage implements queue.Host.
 func (h *queueHost) ReadPage(_ *queue.Queue, from, to uint64) {
-	h.readStored(from, to, func(copies []*queue.Copy, complete uint64) {
+	h.readStored(from, to, func(copies []*queue.Entry, complete uint64) {
 		if h.dest.gone {
 			return
 		}
@@ -428,7 +428,7 @@ const readCopies = 512
 // readStored reads a page of stored copies and tells up to which sequence it is complete; no
 // progress means that it could not be read. It is read when the turn's batch was handed over, so
 // that it shows nothing that this turn removed. Of a queue that is gone meanwhile nothing is left.
-func (h *queueHost) readStored(from, to uint64, done func(c []*queue.Copy, complete uint64)) {
+func (h *queueHost) readStored(from, to uint64, done func(c []*queue.Entry, complete uint64)) {
 	h.b.journal.whenHandedOver(func() {
 		h.b.journal.storage.Page(store.PageRequest{Dest: h.dest.id, From: store.Seq(from),
 			To: store.Seq(to), Count: readCopies, Bytes: queue.PageBytes},
@@ -452,8 +452,8 @@ func (h *queueHost) readStored(from, to uint64, done func(c []*queue.Copy, compl
 
 // copies gives what can be read of a page. A message that makes no sense ends; what cannot be read
 // stays, and nobody waits for it.
-func (h *queueHost) copies(page []store.Stored) []*queue.Copy {
-	copies := make([]*queue.Copy, 0, len(page))
+func (h *queueHost) copies(page []store.Stored) []*queue.Entry {
+	copies := make([]*queue.Entry, 0, len(page))
 	for _, s := range page {
 		switch {
 		case s.To > 0:
@@ -463,11 +463,11 @@ func (h *queueHost) copies(page []store.Stored) []*queue.Copy {
 			h.lose(&s)
 			continue
 		}
-		c := &queue.Copy{Seq: uint64(s.Seq), Message: s.Message, Spooled: s.Spooled,
+		c := &queue.Entry{Seq: uint64(s.Seq), Message: s.Message, Spilled: s.Spilled,
 			Redelivery: max(s.Redelivery, s.Message.RedeliveryCounter),
 			Arrived:    h.b.arrivedBefore(s.Message)}
-		if !s.Spooled { // of what came since the broker's start nobody had anything before
-			c.Doubts, c.Suspect = h.dest.doubts(c.Seq), c.Seq < h.dest.delivered.boot
+		if !s.Spilled { // of what came since the broker's start nobody had anything before
+			c.InDoubtPeers, c.MaybeDelivered = h.dest.doubts(c.Seq), c.Seq < h.dest.delivered.boot
 		}
 		copies = append(copies, c)
 	}
@@ -475,7 +475,7 @@ func (h *queueHost) copies(page []store.Stored) []*queue.Copy {
 }
 
 // RaiseMark implements queue.Host.
-func (h *queueHost) RaiseMark(s *queue.Slot, seq uint64) {
+func (h *queueHost) RaiseMark(s *queue.Cursor, seq uint64) {
 	n := s.Sub.(*netSub)
 	h.b.raiseMark(h.dest, n.sub.Peer, seq, s)
 	h.b.keepRun(n.sub)

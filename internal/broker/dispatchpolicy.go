@@ -48,8 +48,8 @@ func (s *subscription) denied(m *message.Message) message.Reason {
 	return ""
 }
 
-// BestWayOnly implements bridge.Local.
-func (b *Broker) BestWayOnly(d message.Destination) bool {
+// BestRouteOnly implements bridge.Local.
+func (b *Broker) BestRouteOnly(d message.Destination) bool {
 	return d.IsTopic() && b.opt.Policies.Find(d).DispatchPolicy.Kind == policy.DispatchPriorityNetwork
 }
 
@@ -74,7 +74,7 @@ func (b *Broker) windowOf(info *message.ConsumerInfo) int {
 // movedHere reports whether all consumers behind the subscription have failed over to this broker,
 // which the peer has not noticed yet (monitorConnectionSplits).
 func (n *netSub) movedHere() bool {
-	r, ok := n.sub.Sink.(network.Roster)
+	r, ok := n.sub.Sink.(network.ConsumerSet)
 	return ok && r.All(func(id message.ConsumerID) bool {
 		c := n.b.connections[id.Connection]
 		return c != nil && c.consumers[id] != nil

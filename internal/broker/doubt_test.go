@@ -11,14 +11,14 @@ import (
 // bridgeEnd is the bridge's side of a network subscription: a filter that says yes unless verdict
 // says otherwise, and what was delivered.
 type bridgeEnd struct {
-	verdict func(network.Candidate) message.Verdict
+	verdict func(network.Candidate) message.Decision
 	asked   int
-	got     []message.CopyRef
+	got     []message.EntryRef
 	closed  string // why the broker closed it
 	full    bool   // wants no more
 }
 
-func (*bridgeEnd) Gate(time.Duration) message.Verdict { return message.Verdict{} }
+func (*bridgeEnd) Gate(time.Duration) message.Decision { return message.Decision{} }
 
 func (*bridgeEnd) Took(message.Destination, network.Replay, time.Duration) {}
 
@@ -29,10 +29,10 @@ func (e *bridgeEnd) Deliver(d network.Delivery) bool {
 	return !e.full
 }
 
-func (e *bridgeEnd) Verdict(c network.Candidate) message.Verdict {
+func (e *bridgeEnd) Decide(c network.Candidate) message.Decision {
 	e.asked++
 	if e.verdict == nil {
-		return message.Verdict{}
+		return message.Decision{}
 	}
 	return e.verdict(c)
 }
@@ -63,15 +63,15 @@ func (h *house) doubt(peer message.BrokerID, d message.Destination, n int64) {
 	if int64(len(e.got)) != n {
 		h.t.Fatalf("%d of %d were forwarded", len(e.got), n)
 	}
-	h.b.Settle(id, e.got, network.Doubted)
+	h.b.Settle(id, e.got, network.InDoubt)
 	h.b.Unsubscribe(id)
 	h.turn()
 }
 
 // page asks for one page of copies in doubt; nil when nobody answers.
-func (h *house) page(peer message.BrokerID, after message.CopyRef, limit int) *[]network.Doubt {
-	var got *[]network.Doubt
-	h.b.InDoubt(peer, after, limit, func(p []network.Doubt) { got = &p })
+func (h *house) page(peer message.BrokerID, after message.EntryRef, limit int) *[]network.InDoubtEntry {
+	var got *[]network.InDoubtEntry
+	h.b.InDoubt(peer, after, limit, func(p []network.InDoubtEntry) { got = &p })
 	h.turn()
 	return got
 }
@@ -82,7 +82,7 @@ func TestARoundAboutDoubtsGoesOnWhenItsQueueIsGone(t *testing.T) {
 		for _, q := range []string{"a", "b", "c"} {
 			h.doubt("ID:p", queueNamed(q), 2)
 		}
-		first := h.page("ID:p", message.CopyRef{}, 10)
+		first := h.page("ID:p", message.EntryRef{}, 10)
 		if first == nil || len(*first) != 2 || (*first)[0].Ref.Destination.Name != "a" {
 			t.Fatalf("the first page is %v", first)
 		}
@@ -108,7 +108,7 @@ func TestARoundAboutDoubtsEndsWhenTheQueueGoesWhileItsPageIsRead(t *testing.T) {
 	h.doubt("ID:p", q, 3)
 	h = open(t, h.disk, nil)
 	answers := 0
-	h.b.InDoubt("ID:p", message.CopyRef{}, 10, func([]network.Doubt) { answers++ })
+	h.b.InDoubt("ID:p", message.EntryRef{}, 10, func([]network.InDoubtEntry) { answers++ })
 	if err := h.b.removeDestination(h.b.find(q), true); err != nil {
 		t.Fatal(err)
 	}
@@ -123,8 +123,8 @@ func TestARoundAboutDoubtsOutlivesAReadThatFails(t *testing.T) {
 	h.doubt("ID:p", queueNamed("q"), 3)
 	h = open(t, h.disk, nil)
 	h.broken = 2
-	var page []network.Doubt
-	h.b.InDoubt("ID:p", message.CopyRef{}, 10, func(p []network.Doubt) { page = p })
+	var page []network.InDoubtEntry
+	h.b.InDoubt("ID:p", message.EntryRef{}, 10, func(p []network.InDoubtEntry) { page = p })
 	h.turn()
 	h.pass(3 * time.Second)
 	if len(page) != 3 {
@@ -138,19 +138,19 @@ func TestACopyInDoubtWithTwoPeersIsRedeliveredOnce(t *testing.T) {
 	q := queueNamed("q")
 	h.doubt("ID:p", q, 1)
 	d := h.b.find(q)
-	c := d.queue.OutOf(nil)[0]
-	c.Doubts = append(c.Doubts, "ID:r")
-	ref := []message.CopyRef{{Destination: q, Seq: c.Seq}}
-	h.b.Resolve("ID:p", ref, network.NeverLearned)
-	h.b.Resolve("ID:r", ref, network.NeverLearned)
+	c := d.queue.HeldBy(nil)[0]
+	c.InDoubtPeers = append(c.InDoubtPeers, "ID:r")
+	ref := []message.EntryRef{{Destination: q, Seq: c.Seq}}
+	h.b.Resolve("ID:p", ref, network.Unconfirmed)
+	h.b.Resolve("ID:r", ref, network.Unconfirmed)
 	h.turn()
 	if c.Redelivery != 1 || d.queue.Pending() != 1 {
 		t.Errorf("redelivery count %d, %d wait; want 1 and 1", c.Redelivery, d.queue.Pending())
 	}
 	e := &bridgeEnd{}
 	id := h.bridge("ID:p", q, e)
-	h.b.Settle(id, e.got, network.Doubted)
-	h.b.Resolve("ID:p", ref, network.NeverLearned)
+	h.b.Settle(id, e.got, network.InDoubt)
+	h.b.Resolve("ID:p", ref, network.Unconfirmed)
 	if c.Redelivery != 2 {
 		t.Errorf("redelivery count %d after another doubt, want 2", c.Redelivery)
 	}

@@ -52,7 +52,7 @@ func (b *Broker) finishDrain(p *producer) {
 	if by := p.conn.peer.ID; p.drains() && !p.dest.gone {
 		b.setDrains(p.dest, slices.DeleteFunc(b.opt.Drains[p.dest.name.Name],
 			func(id message.BrokerID) bool { return id == by || by == network.DrainPrefix }))
-		p.dest.queue.Reconsider()
+		p.dest.queue.ConsumersChanged()
 	}
 }
 

@@ -417,11 +417,11 @@ func (d *destination) source(m *message.Message) message.Destination {
 }
 
 // home gives the queue that has a copy of the consumer's out; none when it was removed since.
-func (s *consumer) home(name message.Destination, c *queue.Copy) *destination {
+func (s *consumer) home(name message.Destination, c *queue.Entry) *destination {
 	if s.durable == nil {
 		return s.b.home(name, c)
 	}
-	if d := s.durable.dest; !d.gone && d.queue.Outstanding(c.Seq) == c {
+	if d := s.durable.dest; !d.gone && d.queue.HeldEntry(c.Seq) == c {
 		return d
 	}
 	return nil

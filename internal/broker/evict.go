@@ -65,7 +65,7 @@ func (b *Broker) evictIdle() {
 	}
 	share := max(queue.PageBytes, e.idleStep/int64(max(1, len(b.order))))
 	for _, d := range b.order {
-		if q := d.queue; q != nil && len(q.Slots()) == 0 && q.ResidentBytes() > share {
+		if q := d.queue; q != nil && len(q.Cursors()) == 0 && q.ResidentBytes() > share {
 			b.freed(d, q.Evict(share, queue.PageBytes))
 		}
 	}
@@ -90,7 +90,7 @@ func (b *Broker) evict() {
 	began := b.env.Look()
 	share := max(queue.PageBytes, e.target/2/int64(max(1, len(b.order))))
 	for _, d := range b.order {
-		if d.queue == nil || d.queue.Leaving() == 0 || d.queue.ResidentBytes() <= share {
+		if d.queue == nil || d.queue.EvictableBytes() == 0 || d.queue.ResidentBytes() <= share {
 			continue
 		}
 		b.freed(d, d.queue.Evict(share, queue.PageBytes))
@@ -99,7 +99,7 @@ func (b *Broker) evict() {
 		if b.memory.Used() < e.target {
 			break
 		}
-		if d.queue != nil && d.queue.Leaving() > 0 && len(d.queue.Slots()) == 0 {
+		if d.queue != nil && d.queue.EvictableBytes() > 0 && len(d.queue.Cursors()) == 0 {
 			b.freed(d, d.queue.Evict(0, queue.PageBytes))
 		}
 	}

@@ -12,7 +12,7 @@ func TestWhatBecomesDurableMakesRoom(t *testing.T) {
 	h := open(t, nil, limited)
 	g := h.connect("g", "g", "", nil)
 	g.Handle(g.big("g", queueNamed("stored"), 1, 2<<20, true))
-	h.b.EndTurn() // nothing may leave
+	h.b.EndIteration() // nothing may leave
 	g.Handle(g.big("g", queueNamed("plain"), 2, 100, false))
 	if h.b.parkedBytes == 0 {
 		t.Fatal("the send does not wait")

@@ -58,8 +58,8 @@ func (b *Broker) exclusiveTrait(d *destination, info *message.ConsumerInfo,
 }
 
 // behind is what Hopwire peers learn about a client's consumer beside its ConsumerInfo.
-func (s *consumer) behind() network.Behind {
-	return network.Behind{Groups: s.buckets, Since: s.seniority}
+func (s *consumer) behind() network.RemoteDemand {
+	return network.RemoteDemand{Groups: s.buckets, Since: s.seniority}
 }
 
 // passesStandbys reports whether local consumers are no reason to keep a message from an exclusive

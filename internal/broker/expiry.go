@@ -55,7 +55,7 @@ type expirySearch struct {
 	now int64
 
 	dest store.DestID // what is in memory: goes on at this queue
-	at   queue.Cursor
+	at   queue.ScanPosition
 
 	after *store.ExpiredRef // what is stored: goes on behind it
 	refs  []store.ExpiredRef
@@ -75,13 +75,13 @@ func (s *expirySearch) memory() {
 	for i := b.from(s.dest); i < len(b.order); i++ {
 		d := b.order[i]
 		if d.id != s.dest {
-			s.dest, s.at = d.id, queue.Cursor{}
+			s.dest, s.at = d.id, queue.ScanPosition{}
 		}
 		if !d.expires() {
 			continue
 		}
-		var over []*queue.Copy
-		s.at, left, more = d.queue.Scan(s.at, left, func(c *queue.Copy) {
+		var over []*queue.Entry
+		s.at, left, more = d.queue.Scan(s.at, left, func(c *queue.Entry) {
 			if c.Message.Expired(s.now) {
 				over = append(over, c)
 			}
@@ -186,13 +186,13 @@ func (s *expirySearch) enter(id store.DestID) *destination {
 // of a copy that is not in memory.
 func (s *expirySearch) row(d *destination) (n int) {
 	first := s.refs[0]
-	if gap, ok := d.queue.Gap(uint64(first.Seq)); !ok || gap != uint64(first.Seq) {
+	if gap, ok := d.queue.NextPagedOut(uint64(first.Seq)); !ok || gap != uint64(first.Seq) {
 		return 0
 	}
 	for n = 1; n < len(s.refs); n++ {
 		r := s.refs[n]
 		if r.Dest != first.Dest || r.Seq-s.refs[n-1].Seq > expiryHole ||
-			r.Seq-first.Seq >= queue.PageCopies {
+			r.Seq-first.Seq >= queue.PageEntries {
 			break
 		}
 	}
@@ -201,7 +201,7 @@ func (s *expirySearch) row(d *destination) (n int) {
 
 // read ends the expired copies from <= sequence < to.
 func (s *expirySearch) read(d *destination, from, to store.Seq) {
-	through := d.queue.Aside()
+	through := d.queue.BeginSideRead()
 	s.b.journal.whenHandedOver(func() {
 		s.b.journal.storage.Page(store.PageRequest{Dest: d.id, From: from, To: to,
 			Bytes: queue.PageBytes},
@@ -226,9 +226,9 @@ func (s *expirySearch) read(d *destination, from, to store.Seq) {
 	})
 }
 
-func (s *expirySearch) expire(d *destination, copies []*queue.Copy) {
+func (s *expirySearch) expire(d *destination, copies []*queue.Entry) {
 	for _, c := range copies {
-		if c.Message.Expired(s.now) && len(c.Doubts) == 0 && d.queue.TakeStored(c, s) {
+		if c.Message.Expired(s.now) && len(c.InDoubtPeers) == 0 && d.queue.TakeStored(c, s) {
 			d.usage.Add(c.Message.Size())
 			s.take(d, c)
 		}
@@ -237,11 +237,11 @@ func (s *expirySearch) expire(d *destination, copies []*queue.Copy) {
 
 // take ends a copy that was taken from the store. Its record is there until the batch that ends it
 // is durable, which a full store makes late.
-func (s *expirySearch) take(d *destination, c *queue.Copy) {
+func (s *expirySearch) take(d *destination, c *queue.Entry) {
 	defer s.b.journal.leave(s.b.journal.enter())
-	spooled := c.Spooled
+	spooled := c.Spilled
 	s.b.expire(d, c)
-	s.b.whenErased(spooled, func() { d.queue.Erased(c.Seq) })
+	s.b.whenErased(spooled, func() { d.queue.RecordDeleted(c.Seq) })
 }
 
 // byID gives a destination by its number, nil when it is gone.

@@ -38,7 +38,7 @@ func TestExpiredMessagesThatAreOnlyStoredEndWithinAPeriod(t *testing.T) {
 	now := h.now
 	h = open(t, h.disk, policies)
 	h.now = now
-	h.b.InDoubt("ID:p", message.CopyRef{}, 1000, func([]network.Doubt) {})
+	h.b.InDoubt("ID:p", message.EntryRef{}, 1000, func([]network.InDoubtEntry) {})
 	h.turn()
 	h.pass(31 * time.Second)
 	for _, x := range []struct {
@@ -94,12 +94,12 @@ func TestExpiredMessagesInMemoryEndInSlices(t *testing.T) {
 func TestWhatExpiresWhileTheStoreIsFullIsDeadLetteredOnce(t *testing.T) {
 	h := open(t, nil, nil)
 	h.short(queueNamed("q"), 50)
-	h.short(queueNamed("r"), 9*queue.PageCopies)
+	h.short(queueNamed("r"), 9*queue.PageEntries)
 	now := h.now
 	h = open(t, h.disk, nil)
 	h.now = now
 	h.disk.SetCapacity(1, 1000)
-	const all = 50 + 9*queue.PageCopies
+	const all = 50 + 9*queue.PageEntries
 	for range 6 {
 		h.pass(time.Minute)
 		if err := h.b.Check(); err != nil {
@@ -112,7 +112,7 @@ func TestWhatExpiresWhileTheStoreIsFullIsDeadLetteredOnce(t *testing.T) {
 		t.Errorf("%d dead letters, %d expired, %d and %d left", n, h.b.counts.Expired,
 			q.queue.Len(), r.queue.Len())
 	}
-	if n := d.queue.Len(); n < 50 || n > 3*queue.PageCopies {
+	if n := d.queue.Len(); n < 50 || n > 3*queue.PageEntries {
 		t.Errorf("%d dead letters wait for the store", n)
 	}
 	// Whoever reads the queue now does not get what ended.

@@ -22,7 +22,7 @@ type Explanation struct {
 	// others do not count.
 	Stored       int64
 	StoredOldest Oldest
-	Spooled      int64  // messages that wait in the spool alone, whether in a row or not
+	Spilled      int64  // messages that wait in the spool alone, whether in a row or not
 	Found        bool   // the message asked for is here
 	Remark       string // about the destination as a whole; "" for nothing
 	// Refused is what users were refused here, which holds no message that is here.
@@ -37,10 +37,10 @@ type ExplainRow struct {
 	Selector string // likewise
 	Count    int64
 	Oldest   Oldest // of them; without an ID, all came before that
-	Releases string // what would release them
+	Remedy   string // what would release them
 	Remark   string // what the subscription has to say about it, or what holds memory; "" for nothing
 
-	last *queue.Copy // counted; a bridge may have several subscriptions
+	last *queue.Entry // counted; a bridge may have several subscriptions
 }
 
 // explainSlice is how many copies one slice of an explanation looks at.
@@ -100,13 +100,13 @@ type explainer struct {
 	rows    map[rowKey]*ExplainRow
 	found   bool
 	stored  int64
-	oldest  Oldest      // of stored
-	spooled int64       // messages in the spool alone
-	view    *queue.View // of what is in the store alone
-	first   *queue.Copy // of the queue, in the store alone
-	unread  bool        // a page could not be read
-	kept    []keptCopy  // what prepared branches keep of it, while a message is looked for
-	blind   int64       // messages that cannot be read, while a message is looked for
+	oldest  Oldest         // of stored
+	spooled int64          // messages in the spool alone
+	view    *queue.Browser // of what is in the store alone
+	first   *queue.Entry   // of the queue, in the store alone
+	unread  bool           // a page could not be read
+	kept    []keptCopy     // what prepared branches keep of it, while a message is looked for
+	blind   int64          // messages that cannot be read, while a message is looked for
 	done    func(*Explanation)
 	// foundFor is for whom of a topic the message asked for waits in memory.
 	foundFor any
@@ -132,7 +132,7 @@ func (e *explainer) slice() {
 		e.begin()
 		return
 	}
-	e.next = e.d.queue.Walk(e.next, explainSlice, func(c *queue.Copy) {
+	e.next = e.d.queue.Walk(e.next, explainSlice, func(c *queue.Entry) {
 		if e.id == nil || c.Message.ID == *e.id {
 			e.found = true
 			e.look(c)
@@ -144,8 +144,8 @@ func (e *explainer) slice() {
 	}
 	e.branches()
 	if e.id != nil && !e.found {
-		e.view = e.d.queue.View()
-		e.page(queue.PageCopies, e.inPage, e.inBranches)
+		e.view = e.d.queue.Browse()
+		e.page(queue.PageEntries, e.inPage, e.inBranches)
 		return
 	}
 	e.through()
@@ -158,9 +158,9 @@ func (e *explainer) through() {
 	} else if !e.found {
 		e.blind += x.Count
 	}
-	e.spooled += e.d.queue.SpooledOnly()
-	if n := e.d.queue.StoredOnly() - e.d.queue.Damage().Count; n > 0 && e.id == nil {
-		if len(e.d.queue.Slots()) == 0 {
+	e.spooled += e.d.queue.PagedOutSpilled()
+	if n := e.d.queue.PagedOut() - e.d.queue.Damage().Count; n > 0 && e.id == nil {
+		if len(e.d.queue.Cursors()) == 0 {
 			row := e.row(e.unserved(), e.nobody())
 			row.Count += n
 			row.Oldest.add(e.oldestStored())
@@ -191,26 +191,26 @@ func (e *explainer) nobody() string {
 }
 
 // inPage looks for the message in a page of what is in the store alone.
-func (e *explainer) inPage(page []*queue.Copy) {
+func (e *explainer) inPage(page []*queue.Entry) {
 	for _, c := range page {
 		if c.Message.ID != *e.id {
 			continue
 		}
 		e.found = true
-		if len(c.Doubts) > 0 {
-			e.add(message.InDoubt, "peer "+e.b.peerText(c.Doubts[0]), c)
+		if len(c.InDoubtPeers) > 0 {
+			e.add(message.InDoubt, "peer "+e.b.peerText(c.InDoubtPeers[0]), c)
 		} else {
 			e.look(c)
 		}
 		e.through()
 		return
 	}
-	e.page(queue.PageCopies, e.inPage, e.inBranches)
+	e.page(queue.PageEntries, e.inPage, e.inBranches)
 }
 
 // look finds what holds one copy.
-func (e *explainer) look(c *queue.Copy) {
-	if c.Out() {
+func (e *explainer) look(c *queue.Entry) {
+	if c.Held() {
 		reason, who := e.holder(c)
 		e.remark(e.add(reason, who, c), c.Owner)
 		return
@@ -219,11 +219,11 @@ func (e *explainer) look(c *queue.Copy) {
 		e.add(message.Expired, "", c)
 		return
 	}
-	if len(e.d.queue.Slots()) == 0 {
+	if len(e.d.queue.Cursors()) == 0 {
 		e.add(e.unserved(), e.nobody(), c)
 		return
 	}
-	e.d.queue.Refusals(c, func(s *queue.Slot, v message.Verdict) {
+	e.d.queue.Explain(c, func(s *queue.Cursor, v message.Decision) {
 		if v.Outcome == message.Refuse {
 			e.remark(e.add(v.Reason, who(s.Sub), c), s.Sub)
 		}
@@ -231,9 +231,9 @@ func (e *explainer) look(c *queue.Copy) {
 }
 
 // holder tells who has a copy that is out.
-func (e *explainer) holder(c *queue.Copy) (message.Reason, string) {
-	if len(c.Doubts) > 0 {
-		return message.InDoubt, "peer " + e.b.peerText(c.Doubts[0])
+func (e *explainer) holder(c *queue.Entry) (message.Reason, string) {
+	if len(c.InDoubtPeers) > 0 {
+		return message.InDoubt, "peer " + e.b.peerText(c.InDoubtPeers[0])
 	}
 	switch o := c.Owner.(type) {
 	case *transaction:
@@ -300,7 +300,7 @@ func (e *explainer) remark(row *ExplainRow, of any) {
 	}
 }
 
-func (e *explainer) add(r message.Reason, who string, c *queue.Copy) *ExplainRow {
+func (e *explainer) add(r message.Reason, who string, c *queue.Entry) *ExplainRow {
 	row := e.row(r, who)
 	if row.last == c {
 		return row
@@ -314,7 +314,7 @@ func (e *explainer) add(r message.Reason, who string, c *queue.Copy) *ExplainRow
 func (e *explainer) row(r message.Reason, who string) *ExplainRow {
 	k := rowKey{r, who}
 	if e.rows[k] == nil {
-		e.rows[k] = &ExplainRow{Reason: r, Who: who, Releases: e.releases(r, who)}
+		e.rows[k] = &ExplainRow{Reason: r, Who: who, Remedy: e.releases(r, who)}
 	}
 	return e.rows[k]
 }
@@ -401,11 +401,11 @@ func (e *explainer) finish() {
 // answer gives what was found.
 func (e *explainer) answer() {
 	x := &Explanation{Status: e.named.status(), Stored: e.stored, StoredOldest: e.oldest,
-		Spooled: e.spooled,
+		Spilled: e.spooled,
 		Found:   e.found, Remark: e.b.remarkOn(e.named)}
 	for _, h := range e.named.shares { // a topic has no copies itself
 		x.Status.Size += h.sub.dest.queue.Len()
-		x.Status.InFlight += h.sub.dest.queue.OutCount()
+		x.Status.InFlight += h.sub.dest.queue.HeldCount()
 	}
 	if e.blind > 0 && !e.found {
 		x.Remark = plural.Of(e.blind, "message") + " here cannot be read (CORRUPT), so the message" +

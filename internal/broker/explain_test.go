@@ -73,8 +73,8 @@ func TestWhatKeepsSendsFromTheStoreIsNamed(t *testing.T) {
 		g := h.connect("g", "g", "", nil)
 		g.Handle(g.mail("g", queueNamed("Q"), 1))
 		row := h.explain(queueNamed("Q")).Rows[0]
-		if row.Reason != message.StoreFull || !strings.HasSuffix(row.Releases, c.want) {
-			t.Errorf("%+v: %s released by %s, want %s", c, row.Reason, row.Releases, c.want)
+		if row.Reason != message.StoreFull || !strings.HasSuffix(row.Remedy, c.want) {
+			t.Errorf("%+v: %s released by %s, want %s", c, row.Reason, row.Remedy, c.want)
 		}
 		if s := h.b.Status(); s.StoreLimitBytes != c.limit {
 			t.Errorf("the status tells a limit of %d, not %d", s.StoreLimitBytes, c.limit)
@@ -168,15 +168,15 @@ func TestTheOldestOfTheStoreIsNotWhatWasReadMeanwhile(t *testing.T) {
 	for len(g.got) == 0 {
 		h.step()
 	}
-	for h.b.EndTurn(); len(h.jobs) == 0; h.b.EndTurn() {
+	for h.b.EndIteration(); len(h.jobs) == 0; h.b.EndIteration() {
 		h.step()
 	}
-	had := h.b.find(q).queue.StoredOnly()
+	had := h.b.find(q).queue.PagedOut()
 	var x *Explanation
 	h.b.Explain(q, nil, func(e *Explanation) { x = e })
 	h.turn()
 	o := x.StoredOldest
-	if has := h.b.find(q).queue.StoredOnly(); has >= had || o.Unknown ||
+	if has := h.b.find(q).queue.PagedOut(); has >= had || o.Unknown ||
 		o.ID.Sequence != 3*readCopies-has+1 {
 		t.Errorf("of %d in the store before, and %d now, the oldest is %+v", had, has, o)
 	}

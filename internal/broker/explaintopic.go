@@ -118,7 +118,7 @@ func (s *spoolLook) page() {
 		return
 	}
 	s.e.b.journal.storage.Page(store.PageRequest{Dest: s.dest.id, From: s.next, To: s.to,
-		Count: queue.PageCopies, Bytes: queue.PageBytes}, func(page []store.Stored, err error) {
+		Count: queue.PageEntries, Bytes: queue.PageBytes}, func(page []store.Stored, err error) {
 		switch {
 		case s.dest.gone:
 			s.then()

@@ -18,7 +18,7 @@ import (
 
 // fanOut is where the messages of a virtual destination may go.
 type fanOut struct {
-	copies []virtual.Copy
+	copies []virtual.Target
 	at     uint64 // the Version of the table that gave them
 }
 
@@ -52,7 +52,7 @@ func (b *Broker) removeMirror(name, queue message.Destination) {
 }
 
 // reachOf gives where a virtual destination's messages may stay, whatever selectors say.
-func (b *Broker) reachOf(d *destination) []virtual.Copy {
+func (b *Broker) reachOf(d *destination) []virtual.Target {
 	if f := d.fanOut; f.at != b.virtual.Version() {
 		f.copies, f.at = b.virtual.Reach(d.name), b.virtual.Version()
 	}
@@ -62,7 +62,7 @@ func (b *Broker) reachOf(d *destination) []virtual.Copy {
 // places gives the names under which something that is sent to a name on the wire may stay.
 func (b *Broker) places(wire message.Destination) (names []message.Destination) {
 	for _, name := range wire.Split() {
-		var copies []virtual.Copy
+		var copies []virtual.Target
 		switch d := b.find(name); {
 		case d == nil:
 			copies = b.virtual.Reach(name)
@@ -90,7 +90,7 @@ func (b *Broker) storesAt(name message.Destination) bool {
 // fansToStore reports whether a destination is virtual, and a copy may go to the store.
 func (b *Broker) fansToStore(d *destination) bool {
 	return d.fanOut != nil &&
-		slices.ContainsFunc(b.reachOf(d), func(c virtual.Copy) bool { return b.storesAt(c.To) })
+		slices.ContainsFunc(b.reachOf(d), func(c virtual.Target) bool { return b.storesAt(c.To) })
 }
 
 // tightest tells what room the sends of a class lack, and where.
@@ -144,7 +144,7 @@ func (b *Broker) sheds(by *policy.VirtualTopic, q *destination, k class) message
 }
 
 // feeds reports whether a queue of a virtual topic gets its copy, and counts it if not.
-func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
+func (b *Broker) feeds(c virtual.Target, m *message.Message) bool {
 	switch reason := b.starves(c, m); reason {
 	case "":
 		return true
@@ -158,7 +158,7 @@ func (b *Broker) feeds(c virtual.Copy, m *message.Message) bool {
 }
 
 // starves tells why the rule of a virtual topic gives a queue no copy; "" when it does.
-func (b *Broker) starves(c virtual.Copy, m *message.Message) message.Reason {
+func (b *Broker) starves(c virtual.Target, m *message.Message) message.Reason {
 	q, k := b.find(c.To), class(0)
 	if c.By.SelectorAware && !q.selects(m) && !b.selectors.Takes(c.To.Name, m) {
 		return message.SelectorNoMatch
@@ -177,8 +177,8 @@ func (b *Broker) forwardAdvisory(name string, data message.Command, props []mess
 	}
 	m := b.advisory(advisoryTopic(name), data, props)
 	b.env.Soon(func() { // what it tells of is not finished
-		sent := []virtual.Copy{{To: m.Destination}}
-		for _, c := range b.virtual.Resolve(m, sent, func(c virtual.Copy) bool { return b.feeds(c, m) }) {
+		sent := []virtual.Target{{To: m.Destination}}
+		for _, c := range b.virtual.Resolve(m, sent, func(c virtual.Target) bool { return b.feeds(c, m) }) {
 			if c.To.IsAdvisory() || b.stopping() {
 				continue
 			}

@@ -68,7 +68,7 @@ func TestAPeerThatForwardsTopicAndQueueUnsaidFeedsOnceAndIsWarnedOf(t *testing.T
 			if to == groupA {
 				m.OriginalDestination = virtualT
 			}
-			network.SetFed(m, []network.Fed{{Queue: groupB}}) // a client of ActiveMQ may write that
+			network.SetFedQueues(m, []network.FedQueue{{Queue: groupB}}) // a client of ActiveMQ may write that
 			h.b.Receive(m, network.Peer{ID: "x"}, func(error) {})
 			h.turn()
 		}

@@ -18,12 +18,12 @@ import (
 type feeding struct {
 	b      *Broker
 	m      *message.Message
-	fed    []network.Fed
+	fed    []network.FedQueue
 	before map[message.Destination]int // places in fed, of what other brokers fed
 }
 
 func (b *Broker) feedingOf(m *message.Message) feeding {
-	f := feeding{b: b, m: m, fed: network.FedOf(m)}
+	f := feeding{b: b, m: m, fed: network.FedQueues(m)}
 	if f.fed != nil {
 		f.before = make(map[message.Destination]int, len(f.fed))
 	}
@@ -34,7 +34,7 @@ func (b *Broker) feedingOf(m *message.Message) feeding {
 }
 
 // admits reports whether a queue of a virtual topic gets a copy here.
-func (f *feeding) admits(c virtual.Copy) bool {
+func (f *feeding) admits(c virtual.Target) bool {
 	b, m := f.b, f.m
 	if len(m.BrokerPath) == 0 {
 		return b.feeds(c, m)
@@ -59,22 +59,22 @@ func (f *feeding) admits(c virtual.Copy) bool {
 }
 
 // elsewhere reports whether a peer's message tells of a copy that does for this one, or one came.
-func (f *feeding) elsewhere(c virtual.Copy) (told, came bool) {
+func (f *feeding) elsewhere(c virtual.Target) (told, came bool) {
 	q, own := f.b.find(c.To), f.m.Clone()
 	own.Destination, own.OriginalDestination = c.To, c.Original
 	if i, ok := f.before[c.To]; ok && !q.leadsBeyond(f.fed[i].Reach, own) {
 		return true, false
 	}
 	return false, q.receipts != nil &&
-		q.receipts.Look(message.Receipt(own, c.To, own.BrokerPath, f.b.opt.ID)) != audit.Unknown
+		q.receipts.Lookup(message.NewDedupKey(own, c.To, own.BrokerPath, f.b.opt.ID)) != audit.Unknown
 }
 
 // foretellFed has what is relayed of a message name the queues that it feeds here, later in the
 // same event.
 func (b *Broker) foretellFed(d *destination, m *message.Message) {
 	f := b.feedingOf(m)
-	sent := []virtual.Copy{{To: d.name, Original: m.OriginalDestination}}
-	f.mark(target{d, m}, b.virtual.Resolve(m, sent, func(c virtual.Copy) bool {
+	sent := []virtual.Target{{To: d.name, Original: m.OriginalDestination}}
+	f.mark(target{d, m}, b.virtual.Resolve(m, sent, func(c virtual.Target) bool {
 		told, came := f.elsewhere(c)
 		return !told && !came && b.starves(c, m) == ""
 	}))
@@ -86,13 +86,13 @@ func (b *Broker) recallFed(d *destination, m *message.Message, detour int) {
 	if d.fanOut == nil {
 		return
 	}
-	all := network.FedOf(m)
+	all := network.FedQueues(m)
 	for _, c := range b.reachOf(d) {
 		if b.fedFromAfar.Has(&message.Message{ID: m.ID, Destination: c.To}) {
-			all = append(all, network.Fed{Queue: c.To, Reach: network.Anywhere, Detour: detour})
+			all = append(all, network.FedQueue{Queue: c.To, Reach: network.Anywhere, Detour: detour})
 		}
 	}
-	network.SetFed(m, all)
+	network.SetFedQueues(m, all)
 }
 
 // leadsBeyond reports whether a copy in the queue could go on to consumers that are out of reach
@@ -106,29 +106,29 @@ func (d *destination) leadsBeyond(r network.Reach, m *message.Message) bool {
 }
 
 // mark has a topic's copy that may cross a bridge name the queues that were fed.
-func (f *feeding) mark(t target, copies []virtual.Copy) {
-	var all []network.Fed
+func (f *feeding) mark(t target, copies []virtual.Target) {
+	var all []network.FedQueue
 	if d := t.dest; d.name.IsTopic() && (len(d.nets) > 0 ||
 		slices.ContainsFunc(d.shares, func(h *share) bool { return h.sub.terms.Peer != "" })) {
 		all = slices.Clip(f.fed)
 		for _, c := range copies {
 			if c.By != nil {
-				all = append(all, network.Fed{Queue: c.To, Reach: network.Anywhere})
+				all = append(all, network.FedQueue{Queue: c.To, Reach: network.Anywhere})
 			}
 		}
 	}
-	network.SetFed(t.m, all)
+	network.SetFedQueues(t.m, all)
 }
 
 // doubtFed takes from an arrival what it says of queues that its sender cannot bring copies to.
 func (a *arrival) doubtFed() {
-	if a.m.Rare == nil {
+	if a.m.Extra == nil {
 		return
 	}
 	if a.peer == nil || !a.peer.Hopwire || !a.b.opt.Advisories {
-		network.SetFed(a.m, nil)
+		network.SetFedQueues(a.m, nil)
 	} else if r := a.rights(); r != nil {
-		network.SetFed(a.m, slices.DeleteFunc(network.FedOf(a.m), func(f network.Fed) bool {
+		network.SetFedQueues(a.m, slices.DeleteFunc(network.FedQueues(a.m), func(f network.FedQueue) bool {
 			return !r.may(Write, f.Queue) || !r.may(Read, advisoryTopic("Consumer."+family(f.Queue)))
 		}))
 	}
@@ -136,9 +136,9 @@ func (a *arrival) doubtFed() {
 
 // forClient gives a message without the names of others' queues.
 func forClient(m *message.Message) *message.Message {
-	if network.HasFed(m) {
+	if network.HasFedQueues(m) {
 		m = m.Clone()
-		network.SetFed(m, nil)
+		network.SetFedQueues(m, nil)
 	}
 	return m
 }

@@ -24,7 +24,7 @@ const anyPeer message.BrokerID = "(any)"
 // openExit notes that a bridge may take the copies of a queue.
 func (b *Broker) openExit(d *destination, to *network.Subscription) {
 	x := exitAfter
-	if to.Ahead {
+	if to.ForwardAhead {
 		x = exitAhead
 	}
 	if x > d.exit && d.stores() {
@@ -38,7 +38,7 @@ func (b *Broker) openExit(d *destination, to *network.Subscription) {
 // that a peer brings: that of a queue does not when it may have left.
 func (d *destination) keptOwn(id message.MessageID) bool {
 	p := d.producers
-	return p != nil && p.Has(id) && !p.HasLeft(id) &&
+	return p != nil && p.Has(id) && !p.WasForwarded(id) &&
 		(d.bootExit == noExit || d.bootExit == exitAfter && !p.Restored(id.Producer))
 }
 
@@ -47,9 +47,9 @@ func (d *destination) keptOwn(id message.MessageID) bool {
 func wayOf(path []message.BrokerID, peer *network.Peer) uint32 {
 	last := len(path) - 1
 	if last < 0 || !peer.Hopwire {
-		return message.Way(path[:max(0, last)], peer.Name)
+		return message.PathHash(path[:max(0, last)], peer.Name)
 	}
-	return message.Way(path[:last], string(path[last]))
+	return message.PathHash(path[:last], string(path[last]))
 }
 
 // forwarded remembers that a copy is handed to a bridge. After a restart the receipts are read for
@@ -59,7 +59,7 @@ func (b *Broker) forwarded(d *destination, m *message.Message, to *network.Subsc
 	case d.sub != nil:
 	case len(m.BrokerPath) == 0:
 		if d.producers != nil {
-			d.producers.Left(m.ID)
+			d.producers.MarkForwarded(m.ID)
 		}
 	case d.receipts != nil:
 		b.left(d, m, to)
@@ -78,14 +78,14 @@ const revokedVisits = 16
 // takes them along: that broker drops it if it still has the message, which it then sends again.
 func (b *Broker) left(d *destination, m *message.Message, to *network.Subscription) {
 	visits := message.Visits(m.BrokerPath, b.opt.ID)
-	d.receipts.Left(message.ReceiptAfter(m, d.name, visits))
+	d.receipts.MarkForwarded(message.DedupKeyAfter(m, d.name, visits))
 	if to.Hopwire || d.gone || !message.Visited(m.BrokerPath, to.Peer) {
 		return
 	}
 	defer b.journal.leave(b.journal.enter())
 	for n := max(0, visits-revokedVisits); n <= visits; n++ {
-		d.receipts.Revoke(message.ReceiptAfter(m, d.name, n),
-			func(peer message.BrokerID, key message.ReceiptKey) {
+		d.receipts.Revoke(message.DedupKeyAfter(m, d.name, n),
+			func(peer message.BrokerID, key message.DedupKey) {
 				b.putReceipt(d, peer, key)
 				b.journal.whenDurable(func() { d.receipts.Confirm(key) })
 			})

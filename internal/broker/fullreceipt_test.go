@@ -91,7 +91,7 @@ func (k *resender) back() {
 	k.c.Handle(&message.RemoveInfo{Object: k.id, LastDelivered: message.LastDeliveredUnknown})
 	k.c.got = nil
 	k.id = k.c.consume("c", queueQ)
-	k.b.EndTurn()
+	k.b.EndIteration()
 }
 
 // next is the broker's next life, with room on the disk.
@@ -122,7 +122,7 @@ func TestWhatIsConsumedOfAFullDiskIsKnownAfterARestart(t *testing.T) {
 					k := resending(open(t, nil, nil), peer, false)
 					_, other := k.other()
 					k.sends(queueQ, 2)
-					k.b.EndTurn()
+					k.b.EndIteration()
 					if len(k.c.got) != 2 {
 						t.Fatal("it is not dispatched ahead")
 					}
@@ -173,7 +173,7 @@ func TestAReceiptWaitsForRoomWithWhatIsNotConsumed(t *testing.T) {
 		both, _ := message.ParseDestination("q,B", message.Queue)
 		k.sends(queueQ, 2)
 		k.sends(both, 3)
-		k.b.EndTurn()
+		k.b.EndIteration()
 		k.disk.SetCapacity(1, 1000)
 		k.turn()
 		k.pass(3 * time.Second)
@@ -213,7 +213,7 @@ func TestTheLaterOfTwoIsFreedFirst(t *testing.T) {
 			for n := range int64(3) {
 				k.sends(queueQ, n+2)
 			}
-			k.b.EndTurn()
+			k.b.EndIteration()
 			k.disk.SetCapacity(1, 1000)
 			k.turn()
 			n := k.consumes(3, "transaction")
@@ -254,7 +254,7 @@ func TestADeadLetterConsumedOfAFullDiskFreesItsOriginal(t *testing.T) {
 		dead := k.c.consume("c", queueDead)
 		k.other()
 		k.sends(queueQ, 2)
-		k.b.EndTurn()
+		k.b.EndIteration()
 		k.c.tells(k.id, k.c.got[1], message.PoisonAck, noTx)
 		k.disk.SetCapacity(1, 1000)
 		k.turn()
@@ -278,7 +278,7 @@ func TestWithTheLastOfAFullDiskConsumedEverythingIsDurable(t *testing.T) {
 	k := resending(open(t, nil, nil), true, false)
 	k.sends(queueQ, 2)
 	k.sends(queueQ, 3)
-	k.b.EndTurn()
+	k.b.EndIteration()
 	k.disk.SetCapacity(1, 1000)
 	k.turn()
 	all := false
@@ -309,7 +309,7 @@ func TestNumbersThatWaitForRoomGoWithTheirProducer(t *testing.T) {
 		k := resending(open(t, nil, nil), false, false)
 		k.other()
 		k.sends(queueQ, 2)
-		k.b.EndTurn()
+		k.b.EndIteration()
 		k.disk.SetCapacity(1, 1000)
 		k.turn()
 		k.p.do(&message.RemoveInfo{Object: producerP})
@@ -330,17 +330,17 @@ func TestAProducerPushedOutOfAFullDiskIsKnownWhenItComesAgain(t *testing.T) {
 	k := resending(h, false, false)
 	k.other()
 	k.sends(queueQ, 2)
-	k.b.EndTurn()
+	k.b.EndIteration()
 	k.disk.SetCapacity(1, 1000)
 	k.turn()
 	d := k.b.find(queueQ)
 	for n := range int64(3) {
 		x := message.ProducerID{Connection: "x", Value: n}
 		_, news := d.producers.Seen(message.MessageID{Producer: x}, true)
-		d.producers.Keep(x)
+		d.producers.MarkStored(x)
 		k.b.noteAwaited(d, x, news)
 	}
-	if d.producers.Kept(producerP) {
+	if d.producers.IsStored(producerP) {
 		t.Fatal("it was not pushed out")
 	}
 	k.space = func() store.Space { return store.Space{FreeBytes: -1} }
@@ -365,7 +365,7 @@ func TestTheEndOfAStoredOriginalGoesWithItsDeadLetter(t *testing.T) {
 	dead := k.c.consume("c", queueDead)
 	k.other()
 	k.c.tells(k.id, k.c.got[0], message.PoisonAck, noTx)
-	k.b.EndTurn()
+	k.b.EndIteration()
 	k.disk.SetCapacity(1, 1000)
 	k.turn()
 	k.c.tells(dead, k.c.got[2], message.StandardAck, noTx)

@@ -19,10 +19,10 @@ func (b *Broker) takeShortcut(d *destination, a *arrival) bool {
 		return false
 	}
 	var to []message.BrokerID
-	if slices.Contains(network.Targets(a.m), network.Everybody) {
+	if slices.Contains(network.Targets(a.m), network.AllBrokers) {
 		to = everybody
 	}
-	a.key = message.Receipt(a.m, a.wire, a.m.BrokerPath, b.opt.ID)
+	a.key = message.NewDedupKey(a.m, a.wire, a.m.BrokerPath, b.opt.ID)
 	b.duplicate(d, a)
 	b.goFurther(d, a, hops, to)
 	b.journal.whenDurableOf(b.keepersOf(a.wire), func() { a.answer(nil) })
@@ -37,7 +37,7 @@ func (b *Broker) goFurther(d *destination, a *arrival, told int, to []message.Br
 		return
 	}
 	hops := len(a.m.BrokerPath)
-	first, before := d.receipts.Came(a.key, hops)
+	first, before := d.receipts.ArrivedAgain(a.key, hops)
 	if first == 0 {
 		first, before = told, told
 	}
@@ -70,6 +70,6 @@ func (l *leg) shorten(hops, before int) {
 	}
 	l.to = []message.BrokerID{network.Shortcut(before + 1)}
 	if ttl == before+1 { // the other was not for them (keptTargets)
-		l.to = append(l.to, network.Everybody)
+		l.to = append(l.to, network.AllBrokers)
 	}
 }

@@ -121,7 +121,7 @@ func TestAStartLooksAtEachSubscriptionOnce(t *testing.T) {
 		list, h := headers(many, c.topics, c.of, c.count), quick(t, nil)
 		longest(t, c.what, limit, func() {
 			h.b = New(h, h, list, Options{Name: "b", ID: "ID:b", Persistent: true})
-			h.b.EndTurn()
+			h.b.EndIteration()
 		})
 	}
 }
@@ -136,7 +136,7 @@ func (h *house) stepped() (most time.Duration) {
 	h.answers = timed
 	defer func() { h.answers = nil }()
 	for {
-		timed(h.b.EndTurn)
+		timed(h.b.EndIteration)
 		switch {
 		case len(h.soon) > 0:
 			f := h.soon[0]
@@ -214,7 +214,7 @@ func TestQueuesThatOneMessageWakesDoNotDeliverInOneTurn(t *testing.T) {
 		return n
 	}
 	g.Handle(first)
-	h.b.EndTurn()
+	h.b.EndIteration()
 	if n := got(); n == 0 || n == many {
 		t.Errorf("%d of %d have it after a turn", n, many)
 	}

@@ -29,7 +29,7 @@ func (s *subscription) succeed() {
 		return
 	}
 	s.successor = &successor{}
-	s.dest.queue.EachPending(func(c *queue.Copy) bool {
+	s.dest.queue.EachPending(func(c *queue.Entry) bool {
 		s.successor.published.Add(c.Message)
 		return true
 	})
@@ -82,13 +82,13 @@ func (n *netSub) forSuccessor(m *message.Message) *message.Message {
 // isHanded reports whether a message is marked for a successor. No client may do that: the peer
 // would refuse it, and the destination's other messages would wait behind it.
 func isHanded(m *message.Message) bool {
-	return m.Rare != nil && m.Rare.TargetConsumer.Connection == successorConnection
+	return m.Extra != nil && m.Extra.TargetConsumer.Connection == successorConnection
 }
 
 func withTarget(m *message.Message, to message.ConsumerID) *message.Message {
-	r := m.Few()
+	r := m.Extras()
 	m, r.TargetConsumer = m.Clone(), to
-	m.SetRare(r)
+	m.SetExtra(r)
 	return m
 }
 
@@ -96,7 +96,7 @@ func withTarget(m *message.Message, to message.ConsumerID) *message.Message {
 func (b *Broker) takeHanded(topic *destination, a *arrival) outcome {
 	var h *share
 	for _, x := range topic.shares {
-		if x.sub.dest.id == store.DestID(a.m.Rare.TargetConsumer.Value) && x.sub.successor != nil {
+		if x.sub.dest.id == store.DestID(a.m.Extra.TargetConsumer.Value) && x.sub.successor != nil {
 			h = x
 		}
 	}

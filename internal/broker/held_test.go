@@ -22,7 +22,7 @@ func (h *house) stored(d message.Destination) []store.Stored {
 // late hands a command over, lets its batch go to the store and fills the store before it is there.
 func (g *guest) late(c message.Command) int32 {
 	n := g.hand(c)
-	g.h.b.EndTurn()
+	g.h.b.EndIteration()
 	g.h.disk.SetCapacity(1, 1000)
 	g.h.turn()
 	return n
@@ -153,7 +153,7 @@ func TestAStopLeavesTransactionsUnanswered(t *testing.T) {
 	h.turn()
 	late := p.big("p", q, 5, 10, true)
 	p.hand(p.mail("p", q, 4)) // on its way to the disk
-	h.b.EndTurn()
+	h.b.EndIteration()
 	p.stays, c.stays = true, true
 	h.b.Stop(func() {}, func() {})
 	h.pass(settleSilence)
@@ -246,7 +246,7 @@ func TestHeadersOfWhatWasHeldComeInTheOrderOfTheirDestinations(t *testing.T) {
 		for _, m := range mails {
 			p.hand(m)
 		}
-		h.b.EndTurn()
+		h.b.EndIteration()
 		h.disk.SetCapacity(1, 1000)
 		h.turn()
 		h.disk.SetCapacity(0, 0)
@@ -274,7 +274,7 @@ func TestACopyConsumedWhileItsRecordIsRefusedIsNotWritten(t *testing.T) {
 		m := g.mail("g", q, 1)
 		m.CommandID, m.ResponseRequired = 1000, true
 		g.Handle(m)
-		h.b.EndTurn()
+		h.b.EndIteration()
 		h.disk.SetCapacity(1, 1000)
 		if !c.inFlight {
 			h.turn()
@@ -282,7 +282,7 @@ func TestACopyConsumedWhileItsRecordIsRefusedIsNotWritten(t *testing.T) {
 		if c.redelivered { // the count is stored behind a put that is not
 			g.Handle(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnknown})
 			g.Handle(&message.ConsumerInfo{ID: id, Destination: q, PrefetchSize: 10})
-			h.b.EndTurn()
+			h.b.EndIteration()
 		}
 		g.Handle(&message.MessageAck{Destination: q, Consumer: id, Type: message.IndividualAck,
 			Last: m.ID, HasLast: true, Count: 1})
@@ -382,7 +382,7 @@ func TestWhatWasConsumedOfARefusedBatchIsOnItsWayNoMore(t *testing.T) {
 	m.CommandID, m.ResponseRequired = 1000, true
 	h.turn()
 	p.Handle(m)
-	h.b.EndTurn() // the batch is on its way
+	h.b.EndIteration() // the batch is on its way
 	h.disk.SetCapacity(1, 1000)
 	c.Handle(&message.MessageAck{Destination: q, Consumer: id, Type: message.IndividualAck,
 		Last: c.got[0], HasLast: true, Count: 1})

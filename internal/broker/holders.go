@@ -47,7 +47,7 @@ func (b *Broker) holders(d *destination) string {
 func (d *destination) holds(least int64) string {
 	bytes := map[string]int64{}
 	if d.queue != nil {
-		d.queue.EachOut(func(c *queue.Copy) { bytes[holderName(c.Owner)] += c.Message.Size() })
+		d.queue.EachHeld(func(c *queue.Entry) { bytes[holderName(c.Owner)] += c.Message.Size() })
 	} else {
 		of := func(who any, q *backlog) {
 			q.each(func(it backlogItem) {

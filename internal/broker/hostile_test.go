@@ -170,11 +170,11 @@ func (s stranger) command(got []message.MessageID) message.Command {
 			Name: "x", NetworkConnection: s.yes("network"), Duplex: s.yes("duplex"),
 			NetworkProperties: "prefetchSize=10\n"}
 	case 23:
-		talk := network.Talk{ID: 1, Kind: one(s, "talk", network.Ask, network.Known)}
+		talk := network.Control{ID: 1, Kind: one(s, "talk", network.Ask, network.Known)}
 		for range s.below(3, "keys") {
 			m := &message.Message{ID: s.id()}
-			talk.Keys = append(talk.Keys, network.DoubtKey{Destination: s.name(),
-				Key: message.Receipt(m, s.name(), s.path(), "ID:b")})
+			talk.Keys = append(talk.Keys, network.InDoubtKey{Destination: s.name(),
+				Key: message.NewDedupKey(m, s.name(), s.path(), "ID:b")})
 		}
 		return &message.ControlCommand{Command: one(s, "words", talk.Encode(), "hopwire/", "")}
 	case 24:
@@ -206,7 +206,7 @@ func crowd(h *house) ([]*guest, []message.ConnectionID) {
 func (s stranger) goOn(h *house) {
 	switch s.below(10, "then") {
 	case 0:
-		h.b.EndTurn()
+		h.b.EndIteration()
 	case 1:
 		h.pass(time.Second)
 	case 2, 3, 4, 5:
@@ -248,9 +248,9 @@ func (h *house) spoolBalance() error {
 	n := int64(0)
 	for _, d := range h.b.order {
 		if d.queue != nil {
-			n += d.queue.SpooledOnly()
-			d.queue.Walk(0, 1<<30, func(c *queue.Copy) {
-				if c.Spooled {
+			n += d.queue.PagedOutSpilled()
+			d.queue.Walk(0, 1<<30, func(c *queue.Entry) {
+				if c.Spilled {
 					n++
 				}
 			})
@@ -277,7 +277,7 @@ func TestNoSequenceOfCommandsEndsTheBroker(t *testing.T) {
 			o.Statistics = true
 			o.MemoryLimitBytes = 20_000
 			if rapid.Bool().Draw(rt, "spool") {
-				o.Spool = wantSpool{}
+				o.TempStore = wantSpool{}
 			}
 			if rapid.Bool().Draw(rt, "topics keep messages") {
 				keeping(last(5), nil)(o)
@@ -316,7 +316,7 @@ func TestNoSequenceOfCommandsEndsTheBroker(t *testing.T) {
 // conclude ends all prepared branches, half of them well.
 func (h *house) conclude() {
 	for i, tx := range h.b.transactions() {
-		h.b.Decide(tx.ID, i%2 == 0, "", func(error) {})
+		h.b.ForceXA(tx.ID, i%2 == 0, "", func(error) {})
 	}
 	h.turn()
 }

@@ -105,19 +105,19 @@ func (h *house) Page(r store.PageRequest, done func([]store.Stored, error)) {
 	})
 }
 
-func (h *house) Receipts(d store.DestID, done func(store.Receipts, error)) {
+func (h *house) Dedup(d store.DestID, done func(store.DedupState, error)) {
 	h.jobs = append(h.jobs, func() {
 		if err := h.unreadable(); err != nil {
-			done(store.Receipts{}, err)
+			done(store.DedupState{}, err)
 			return
 		}
 		if h.reads != nil {
 			h.reads()
 		}
-		r, err := h.disk.Receipts(d)
+		r, err := h.disk.Dedup(d)
 		for i, p := range r.Producers {
 			if p.Producer.Connection == h.odd {
-				r.Producers[i] = store.ProducerNumbers{Producer: p.Producer,
+				r.Producers[i] = store.ProducerWindow{Producer: p.Producer,
 					Damage: message.Errorf(message.Corrupt, "the numbers of %v are damaged", p.Producer)}
 			}
 		}
@@ -196,7 +196,7 @@ func (h *house) turn() {
 
 // step ends the turn and lets one thing happen that waits; false means that nothing did.
 func (h *house) step() bool {
-	h.b.EndTurn()
+	h.b.EndIteration()
 	var list *[]func()
 	switch {
 	case len(h.soon) > 0:

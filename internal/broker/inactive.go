@@ -123,7 +123,7 @@ func (s *sweep) askWhose(d *destination) {
 	b := s.b
 	goOn := func() { b.env.Soon(s.goOn) }
 	b.journal.whenHandedOver(func() {
-		b.journal.storage.Receipts(d.id, func(read store.Receipts, err error) {
+		b.journal.storage.Dedup(d.id, func(read store.DedupState, err error) {
 			switch {
 			case err != nil: // the next sweep asks again
 				s.next = d.id + 1
@@ -149,7 +149,7 @@ func (s *sweep) askWhose(d *destination) {
 // hasOf reports whether there are receipts of a peer.
 func (d *destination) hasOf(peer message.BrokerID) bool {
 	if d.receipts != nil {
-		return d.receipts.Of(peer)
+		return d.receipts.HasPeer(peer)
 	}
 	return slices.Contains(d.forwarders, peer)
 }
@@ -172,7 +172,7 @@ func (s *sweep) over(d *destination) bool {
 	if !d.name.IsTemp() && b.tookForwards(d) {
 		after = max(after, linkSettles)
 	}
-	most := b.opt.PurgeMost
+	most := b.opt.MaxPurgedPerSweep
 	return now-d.idleSince >= after && (most <= 0 || s.removed < most) &&
 		!b.keeps(d)
 }
@@ -211,7 +211,7 @@ func (b *Broker) tookForwards(d *destination) bool {
 		return false
 	}
 	for peer := range b.networks.seen {
-		if peer != nobody && d.receipts.Of(peer) {
+		if peer != nobody && d.receipts.HasPeer(peer) {
 			return true
 		}
 	}

@@ -280,7 +280,7 @@ func TestABridgeGetsWhatComesToADestinationMadeAgain(t *testing.T) {
 }
 
 func TestASweepRemovesNoMoreThanItMay(t *testing.T) {
-	h := open(t, nil, sweeps(func(o *Options, _ *policy.Entry) { o.PurgeMost = 2 }))
+	h := open(t, nil, sweeps(func(o *Options, _ *policy.Entry) { o.MaxPurgedPerSweep = 2 }))
 	for n := range 5 {
 		h.b.destination(queueNamed(fmt.Sprint("q", n)))
 	}
@@ -362,8 +362,8 @@ func TestADestinationStaysWhileItsReceiptsAreRead(t *testing.T) {
 	h.turn()
 	m := &message.Message{BrokerPath: []message.BrokerID{p.ID},
 		ID: message.MessageID{Producer: message.ProducerID{Connection: "x"}, Sequence: 1}}
-	key := network.DoubtKey{Destination: queueQ,
-		Key: message.Receipt(m, queueQ, m.BrokerPath, h.b.opt.ID)}
+	key := network.InDoubtKey{Destination: queueQ,
+		Key: message.NewDedupKey(m, queueQ, m.BrokerPath, h.b.opt.ID)}
 	h = open(t, h.disk, sweeps(nil))
 	h.b.Advise(network.Event{Peer: message.BrokerInfo{ID: p.ID}, Link: "x", Started: true,
 		Duplex: true})
@@ -374,7 +374,7 @@ func TestADestinationStaysWhileItsReceiptsAreRead(t *testing.T) {
 	h.b.destination(queueNamed("other"))
 	h.broken = 1 << 30
 	var answers []bool
-	h.b.Known(overOurs(p.ID), []message.ConnectionID{"x"}, []network.DoubtKey{key},
+	h.b.Known(overOurs(p.ID), []message.ConnectionID{"x"}, []network.InDoubtKey{key},
 		func(known []bool, _ bool) { answers = known })
 	h.pass(time.Minute)
 	if h.there("q") != [2]bool{true, false} || h.b.find(queueNamed("other")) != nil {

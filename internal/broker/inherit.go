@@ -43,7 +43,7 @@ func (s *subscription) inherit() (more bool) {
 				others[o.sub] = true
 				q := o.sub.dest.queue
 				i.rest = append(i.rest, heritage{o.sub, q.NextSeq()})
-				more = more || q.StoredOnly() > 0
+				more = more || q.PagedOut() > 0
 			}
 		}
 	}
@@ -51,8 +51,8 @@ func (s *subscription) inherit() (more bool) {
 		i.begin()
 		return true
 	}
-	var here, later []*queue.Copy
-	find := func(c *queue.Copy) bool {
+	var here, later []*queue.Entry
+	find := func(c *queue.Entry) bool {
 		switch tx, _ := c.Owner.(*transaction); {
 		case !i.first(c):
 		case tx != nil && tx.committing: // nobody gets it yet
@@ -63,10 +63,10 @@ func (s *subscription) inherit() (more bool) {
 		return true
 	}
 	for _, o := range i.rest {
-		o.of.dest.queue.EachOut(func(c *queue.Copy) { find(c) })
+		o.of.dest.queue.EachHeld(func(c *queue.Entry) { find(c) })
 		o.of.dest.queue.EachPending(find)
 	}
-	bySeq := func(x, y *queue.Copy) int { return cmp.Compare(x.Seq, y.Seq) }
+	bySeq := func(x, y *queue.Entry) int { return cmp.Compare(x.Seq, y.Seq) }
 	slices.SortFunc(here, bySeq)
 	i.take(here)
 	if len(later) > 0 {
@@ -81,7 +81,7 @@ func (s *subscription) inherit() (more bool) {
 }
 
 // first reports whether a copy is of a message for the subscription that was not seen before.
-func (i *inheritance) first(c *queue.Copy) bool {
+func (i *inheritance) first(c *queue.Entry) bool {
 	m := c.Message
 	o := origin{m.ID, m.Destination}
 	if !m.Persistent || i.seen[o] || i.of[m.Destination] == nil {
@@ -100,7 +100,7 @@ func (i *inheritance) begin() {
 // read takes in the next page, and goes on when that is durable.
 func (i *inheritance) read() {
 	o := i.rest[0]
-	o.of.dest.host.readStored(i.at, o.to, func(copies []*queue.Copy, complete uint64) {
+	o.of.dest.host.readStored(i.at, o.to, func(copies []*queue.Entry, complete uint64) {
 		if i.s.dest.gone {
 			return
 		}
@@ -110,7 +110,7 @@ func (i *inheritance) read() {
 				" store"})
 			complete = o.to
 		}
-		var fresh []*queue.Copy
+		var fresh []*queue.Entry
 		for _, c := range copies {
 			if i.first(c) {
 				fresh = append(fresh, c)
@@ -133,7 +133,7 @@ func (i *inheritance) next() {
 }
 
 // take puts messages into the subscription, as if they came now.
-func (i *inheritance) take(copies []*queue.Copy) {
+func (i *inheritance) take(copies []*queue.Entry) {
 	s, b := i.s, i.s.b
 	defer b.journal.leave(b.journal.enter())
 	for _, c := range copies {

@@ -22,7 +22,7 @@ func TestANewRetroactiveSubscriptionGetsWhatIsCommittedNoSooner(t *testing.T) {
 	n := p.hand(&message.TransactionInfo{Connection: "p", ID: tx, Type: commit1})
 	b.hand(&message.ConsumerInfo{ID: message.ConsumerID{Connection: "b", Session: 1, Value: 5},
 		Destination: topicNamed("T"), PrefetchSize: 10, SubscriptionName: "s", Retroactive: true})
-	h.b.EndTurn()
+	h.b.EndIteration()
 	h.disk.SetCapacity(1, 1000)
 	h.turn()
 	if got := numbers(b); p.answered(n) || got != "" && got != "1" {

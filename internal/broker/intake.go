@@ -27,7 +27,7 @@ func (n *intake) add(answers, size int64) { *n = intake{answers, n.since(answers
 
 // takeIn counts a send that has room. Who is to hear of a lack of it is read until there is one.
 func (b *Broker) takeIn(d *destination, a *arrival, k class) {
-	if k != stored || a.conn == nil || d.queue == nil || len(d.queue.Slots()) > 0 ||
+	if k != stored || a.conn == nil || d.queue == nil || len(d.queue.Cursors()) > 0 ||
 		b.failsForSpace(d) || b.opt.SendFailIfNoSpaceAfter > 0 ||
 		d.policy.Memory.SendFailIfNoSpaceAfter > 0 {
 		return

@@ -25,10 +25,10 @@ func TestWhoOutrunsTheDiskIsNotReadUntilTheStoreAnswers(t *testing.T) {
 		small := modest.big("m", q, 1, 100, true)
 		first, large := g.big("g", q, 2, 100, true), g.big("g", q, 3, intakeBytes, true)
 		g.Handle(first)
-		h.b.EndTurn()
+		h.b.EndIteration()
 		g.Handle(large)
 		modest.Handle(small)
-		h.b.EndTurn()
+		h.b.EndIteration()
 		if g.held != c.held || modest.held || h.b.parkedBytes > 0 {
 			t.Errorf("%s: who floods is held: %v, another: %v; %d bytes are parked", name, g.held,
 				modest.held, h.b.parkedBytes)

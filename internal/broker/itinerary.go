@@ -40,7 +40,7 @@ func (l *leg) targets() []message.BrokerID {
 	if l.stops {
 		return l.to
 	}
-	return append(slices.Clip(l.to), network.Passing)
+	return append(slices.Clip(l.to), network.TransitOnly)
 }
 
 // toward gives the leg to a peer; nil if no proxy keeps the message for that.
@@ -130,7 +130,7 @@ func (it *itinerary) consider(h *share, e *mailing) {
 	}
 	i := it.offer(h)
 	switch l := &it.legs[i]; {
-	case slices.Contains(e.to, network.Everybody):
+	case slices.Contains(e.to, network.AllBrokers):
 		if !message.Visited(e.m.BrokerPath, t.Peer) {
 			l.stops, l.to = true, everybody
 		}
@@ -188,9 +188,9 @@ func (it *itinerary) board(d *destination, m *message.Message, now time.Duration
 			continue
 		}
 		to := n.sub.Addresser.Targets(m, now)
-		l.asked, l.stops = true, l.stops || !slices.Contains(to, network.Passing)
+		l.asked, l.stops = true, l.stops || !slices.Contains(to, network.TransitOnly)
 		for _, id := range to {
-			if id != network.Passing && !it.serves(id) {
+			if id != network.TransitOnly && !it.serves(id) {
 				l.to = append(l.to, id)
 			}
 		}
@@ -208,7 +208,7 @@ func (k *deposit) keepLegs(it *itinerary, add adder) {
 	for i := range it.legs {
 		if l := &it.legs[i]; len(l.to) > 0 {
 			own := deposit{m: k.m.Clone(), a: k.a}
-			network.Consign(own.m, l.targets())
+			network.SetStoredTargets(own.m, l.targets())
 			own.keep(l.by, add)
 		}
 	}
@@ -239,14 +239,14 @@ func (n *netSub) address(d *destination, m *message.Message,
 		e.published = e.all
 		to = slices.DeleteFunc(to, n.b.plan(d, e).serves)
 	}
-	if len(to) == 1 && to[0] == network.Passing {
+	if len(to) == 1 && to[0] == network.TransitOnly {
 		return nil
 	}
 	return withTargets(m, to)
 }
 
 func withTargets(m *message.Message, to []message.BrokerID) *message.Message {
-	if len(to) > 0 || m.Rare != nil {
+	if len(to) > 0 || m.Extra != nil {
 		m = m.Clone()
 		network.SetTargets(m, to)
 	}

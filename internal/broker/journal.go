@@ -141,7 +141,7 @@ func (j *journal) add(x store.Op) {
 	switch x.Kind {
 	case store.PutMeta:
 		j.now.meta = append(j.now.meta, x)
-	case store.DropReceipts, store.DropNumbers:
+	case store.DropDedup, store.DropProducerWindow:
 		j.now.drops = append(j.now.drops, x)
 	default:
 		j.change(nil, nil, &x, 0)
@@ -155,16 +155,16 @@ func (j *journal) addIdle(x store.Op) {
 }
 
 // put stores a copy.
-func (j *journal) put(d *destination, c *queue.Copy) {
+func (j *journal) put(d *destination, c *queue.Entry) {
 	o := j.putAs(d, c, &store.Op{Kind: store.PutMessage, Dest: d.id, Seq: store.Seq(c.Seq),
 		Message: c.Message})
 	j.onItsWay(o.unit, o.size)
 }
 
-func (j *journal) putAs(d *destination, c *queue.Copy, x *store.Op) *op {
+func (j *journal) putAs(d *destination, c *queue.Entry, x *store.Op) *op {
 	o := j.change(nil, d, x, c.Message.Size())
 	o.copy = c
-	c.Stored, c.Put = true, o
+	c.Stored, c.PendingWrite = true, o
 	j.puts++
 	j.reserveSequence(c.Message.BrokerSequence)
 	d.stored++
@@ -190,9 +190,9 @@ func (j *journal) reserveSequence(n int64) {
 
 // remove deletes a copy's record. A record that was not handed over is cancelled; its receipt and
 // its sequence stay, and need no room.
-func (j *journal) remove(d *destination, c *queue.Copy) {
+func (j *journal) remove(d *destination, c *queue.Entry) {
 	if !c.Stored {
-		if c.Spooled || c.Put != nil {
+		if c.Spilled || c.PendingWrite != nil {
 			j.b.spool.remove(d, c)
 		}
 		return
@@ -212,7 +212,7 @@ func (j *journal) remove(d *destination, c *queue.Copy) {
 }
 
 // delete deletes a record; c is nil when it is durable.
-func (j *journal) delete(d *destination, c *queue.Copy, seq store.Seq, expiration, size int64) {
+func (j *journal) delete(d *destination, c *queue.Entry, seq store.Seq, expiration, size int64) {
 	j.ends(d, 1, size)
 	j.alter(d, c, &store.Op{Kind: store.DeleteMessage, Dest: d.id, Seq: seq,
 		Expiration: expiration}, size)
@@ -220,13 +220,13 @@ func (j *journal) delete(d *destination, c *queue.Copy, seq store.Seq, expiratio
 
 // alter adds a change of a copy's record, or of a durable one without c. A redelivery count goes
 // behind the put that was not handed over, into its unit, instead of the one that is there.
-func (j *journal) alter(d *destination, c *queue.Copy, x *store.Op, size int64) {
+func (j *journal) alter(d *destination, c *queue.Entry, x *store.Op, size int64) {
 	if put := unwritten(c); put != nil {
 		if put.count != nil {
 			j.off(put.count)
 		}
 		put.count = j.change(put.unit, d, x, size)
-	} else if o := j.change(nil, d, x, size); c != nil && c.Put != nil {
+	} else if o := j.change(nil, d, x, size); c != nil && c.PendingWrite != nil {
 		o.copy = c // its put may come back
 	}
 }
@@ -289,7 +289,7 @@ func (j *journal) lose(d *destination, s *store.Stored) {
 }
 
 // redelivered stores a copy's redelivery count.
-func (j *journal) redelivered(d *destination, c *queue.Copy) {
+func (j *journal) redelivered(d *destination, c *queue.Entry) {
 	if c.Stored {
 		j.alter(d, c, &store.Op{Kind: store.SetRedelivery, Dest: d.id, Seq: store.Seq(c.Seq),
 			Count: c.Redelivery}, 0)
@@ -382,7 +382,7 @@ func (j *journal) write(p *part) (bytes int64) {
 		u.place = handedOver
 		for _, o := range u.ops {
 			switch {
-			case o.off, o.Kind == store.PutNumber && !o.dest.producers.Kept(o.ID.Producer):
+			case o.off, o.Kind == store.PutProducerSeq && !o.dest.producers.IsStored(o.ID.Producer):
 				continue // of a number its producer is forgotten since
 			case o.Kind == store.PutMessage:
 				bytes += o.size
@@ -435,7 +435,7 @@ func (j *journal) committed(p *part) {
 // durable tells who waits for the copy that it puts.
 func (o *op) durable() {
 	c := o.copy
-	c.Put = nil
+	c.PendingWrite = nil
 	if o.dest.queue != nil {
 		o.dest.queue.Committed(c)
 	}

@@ -61,9 +61,9 @@ func BenchmarkJournal(b *testing.B) {
 		}},
 		{"queue/ended before", 0, func(l *load) {
 			l.send(1, noTx)
-			l.h.b.EndTurn() // is on its way
+			l.h.b.EndIteration() // is on its way
 			l.send(benchRound-1, noTx)
-			l.h.b.EndTurn()
+			l.h.b.EndIteration()
 			l.ack()
 			l.h.turn()
 		}},

@@ -65,7 +65,7 @@ func (e *explainer) inBranches() {
 				page[0].Message.ID == *e.id:
 				e.found, e.kept = true, nil
 				e.add(message.InTransaction, k.tx.who(),
-					&queue.Copy{Message: page[0].Message, Arrived: e.b.arrivedBefore(page[0].Message)})
+					&queue.Entry{Message: page[0].Message, Arrived: e.b.arrivedBefore(page[0].Message)})
 			}
 			e.inBranches()
 		})
@@ -81,7 +81,7 @@ func (b *Broker) keepers(d *destination) (by *transaction, n int64) {
 	if n = int64(len(kept)); n > 0 {
 		by = kept[0].tx
 	}
-	d.queue.EachOut(func(c *queue.Copy) {
+	d.queue.EachHeld(func(c *queue.Entry) {
 		if tx, ok := c.Tx.(*transaction); ok && !tx.open() {
 			if n++; by == nil || tx.number < by.number {
 				by = tx

@@ -39,7 +39,7 @@ func (b *Broker) hasReceipts(d *destination) bool {
 	}
 	topic := d.name.Kind == message.Topic
 	if !b.opt.Persistent || !d.stores() && !topic || topic && !d.headed {
-		d.receipts, d.loads.went = audit.NewReceipts(), nil // nothing was here before
+		d.receipts, d.loads.went = audit.NewRecords(), nil // nothing was here before
 		return true
 	}
 	return false

@@ -34,7 +34,7 @@ type logPut struct {
 }
 
 // adder puts a copy with a sequence into the queue of a subscription.
-type adder = func(*destination, *message.Message, uint64) *queue.Copy
+type adder = func(*destination, *message.Message, uint64) *queue.Entry
 
 // retain lets every durable subscription of a topic that wants the message have a copy, by way of
 // add: now waiting, or out until a transaction commits.
@@ -109,12 +109,12 @@ func (b *Broker) nextLogged(m *message.Message) uint64 {
 }
 
 // addLogged lets a copy wait.
-func (b *Broker) addLogged(d *destination, m *message.Message, seq uint64) *queue.Copy {
-	return d.queue.AddAs(seq, m, b.env.Mono())
+func (b *Broker) addLogged(d *destination, m *message.Message, seq uint64) *queue.Entry {
+	return d.queue.AddAt(seq, m, b.env.Mono())
 }
 
 // kept counts a subscription's new copy and stores its reference.
-func (b *Broker) kept(d *destination, c *queue.Copy, log *logPut, a *arrival) {
+func (b *Broker) kept(d *destination, c *queue.Entry, log *logPut, a *arrival) {
 	size := c.Message.Size()
 	d.usage.Add(size)
 	d.counts.Enqueued++
@@ -141,7 +141,7 @@ func (j *journal) log(d *destination, seq uint64, m *message.Message) *logPut {
 }
 
 // refer stores a subscription's copy as a reference, in the unit of the message.
-func (j *journal) refer(d *destination, c *queue.Copy, l *logPut) {
+func (j *journal) refer(d *destination, c *queue.Entry, l *logPut) {
 	l.refs++
 	j.putAs(d, c, &store.Op{Kind: store.PutReference, Dest: d.id, Seq: store.Seq(c.Seq),
 		Source: l.topic.id, Expiration: c.Message.Expiration}).log = l
@@ -150,7 +150,7 @@ func (j *journal) refer(d *destination, c *queue.Copy, l *logPut) {
 // trim looks where the stored copies begin that are not in memory: those that ended there were not
 // read one by one, and the logs keep their messages until that is known.
 func (h *queueHost) trim() {
-	from, ok := h.queue.Gap(0)
+	from, ok := h.queue.NextPagedOut(0)
 	if !ok || h.dest.gone || from > h.queue.OldestStored() {
 		return
 	}
@@ -164,7 +164,7 @@ func (h *queueHost) trim() {
 			if len(page) > 0 {
 				to = uint64(page[0].Seq)
 			}
-			h.queue.Absent(from, to)
+			h.queue.MarkAbsent(from, to)
 			h.b.journal.touch(h.dest)
 			for _, k := range h.dest.sub.keeps {
 				h.b.journal.look(k.log) // the references to it were removed before

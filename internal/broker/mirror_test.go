@@ -94,7 +94,7 @@ func TestMirrorStaysWhileSomebodyElseLeadsThere(t *testing.T) {
 	h.pass(3 * mirrorPatience)
 	h.mirrors(true, "with one of two links")
 	h.link("ID:l2", true, false)
-	e := &bridgeEnd{verdict: func(network.Candidate) message.Verdict {
+	e := &bridgeEnd{verdict: func(network.Candidate) message.Decision {
 		return message.Refused(message.SelectorNoMatch)
 	}}
 	id := message.ConsumerID{Connection: "n", Value: 1}

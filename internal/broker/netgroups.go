@@ -60,7 +60,7 @@ func (k *candidate) groupHome() (home message.BrokerID, known bool) {
 	}
 	for _, n := range d.nets {
 		if n.sub.Routed && message.Visits(k.m.BrokerPath, n.origin()) < groupVisits &&
-			!final(n.sub.Filter.Verdict(k)) {
+			!final(n.sub.Filter.Decide(k)) {
 			best.raise(n.origin(), &n.sub.Groups, bucket)
 		}
 	}
@@ -75,22 +75,22 @@ func (k *candidate) groupHome() (home message.BrokerID, known bool) {
 }
 
 // groupVerdict is that of a network subscription on a copy of a group, if its home decides.
-func (n *netSub) groupVerdict(d *destination, c *queue.Copy,
-	now time.Duration) (v message.Verdict, decided bool) {
+func (n *netSub) groupVerdict(d *destination, c *queue.Entry,
+	now time.Duration) (v message.Decision, decided bool) {
 	k := n.b.candidateOf(d, c, now)
 	switch home, known := k.groupHome(); {
 	case known && home == "":
 		return v, false
 	case known && home == n.origin():
-		return n.sub.Filter.Verdict(k), true
+		return n.sub.Filter.Decide(k), true
 	}
 	return untilConsumersChange(message.GroupElsewhere), true
 }
 
 // groupVerdict is that of a consumer on a copy of a group. An exclusive one leaves nothing to
 // bridges.
-func (s *consumer) groupVerdict(c *queue.Copy, now time.Duration) message.Verdict {
-	d, v := s.destOf(c), s.verdict(c.Message, c.Told())
+func (s *consumer) groupVerdict(c *queue.Entry, now time.Duration) message.Decision {
+	d, v := s.destOf(c), s.verdict(c.Message, c.RedeliveryCount())
 	if v.Outcome != message.Deliver || !d.leasesGroups() || d.exclusive(s.info) {
 		return v
 	}
@@ -114,7 +114,7 @@ func (s *consumer) holdGroup(group string) {
 		}
 		s.b.adviseBehind(s.info, s.behind())
 		for _, cs := range s.slots {
-			cs.dest.queue.Reconsider()
+			cs.dest.queue.ConsumersChanged()
 		}
 	})
 }
@@ -167,6 +167,6 @@ func (b *Broker) awaitGroups(d *destination) {
 
 func (d *destination) regroup() {
 	if !d.gone {
-		d.queue.Reconsider()
+		d.queue.ConsumersChanged()
 	}
 }

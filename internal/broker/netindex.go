@@ -35,7 +35,7 @@ func (x *netIndex) enter(n *netSub) {
 	x.made++
 	n.number = x.made
 	x.subs[n.sub.Info.ID] = n
-	x.patient[toldPatience{n.sub.Peer, n.sub.Patience}]++
+	x.patient[toldPatience{n.sub.Peer, n.sub.InDoubtTimeout}]++
 	if n.sub.Info.Destination.IsAdvisory() {
 		x.listening = append(x.listening, n)
 	}
@@ -50,7 +50,7 @@ func (x *netIndex) enter(n *netSub) {
 
 func (x *netIndex) leave(n *netSub) {
 	delete(x.subs, n.sub.Info.ID)
-	told := toldPatience{n.sub.Peer, n.sub.Patience}
+	told := toldPatience{n.sub.Peer, n.sub.InDoubtTimeout}
 	if x.patient[told]--; x.patient[told] == 0 {
 		delete(x.patient, told)
 	}

@@ -50,7 +50,7 @@ func (n *netSub) deliver(name message.Destination, m *message.Message) {
 	}
 	n.sub.Filter.Took(name, network.Replay{}, n.b.env.Mono()) // topics have no rate windows
 	n.hand(network.Delivery{Consumer: n.sub.Info.ID,
-		Ref:     message.CopyRef{Destination: name, Seq: n.refs},
+		Ref:     message.EntryRef{Destination: name, Seq: n.refs},
 		Message: m, Redelivery: m.RedeliveryCounter, Topic: true})
 	d := n.b.find(name)
 	if d != nil {

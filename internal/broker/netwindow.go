@@ -21,10 +21,10 @@ func (n *netSub) open() bool {
 }
 
 // Gate implements queue.Subscriber.
-func (n *netSub) Gate(now time.Duration) message.Verdict {
+func (n *netSub) Gate(now time.Duration) message.Decision {
 	v := n.sub.Filter.Gate(now)
 	if v.Outcome == message.Deliver && !n.room() {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.RemoteWindowFull}
 	}
 	return v
@@ -38,7 +38,7 @@ func (n *netSub) carries() {
 }
 
 // Claim implements queue.Claimer.
-func (n *netSub) Claim(*queue.Copy) bool {
+func (n *netSub) Claim(*queue.Entry) bool {
 	n.b.journal.hurry() // the copy crosses when it is durable
 	n.carries()
 	return n.room()
@@ -46,7 +46,7 @@ func (n *netSub) Claim(*queue.Copy) bool {
 
 // Unclaim implements queue.Claimer. The queues of a pattern share the window: if no Take follows,
 // nothing else would tell the others of its room.
-func (n *netSub) Unclaim(*queue.Copy) {
+func (n *netSub) Unclaim(*queue.Entry) {
 	if n.inFlight--; len(n.slots) > 1 && n.inFlight == n.window-1 {
 		n.b.env.Soon(n.resume)
 	}

@@ -96,7 +96,7 @@ func (b *Broker) Subscribe(s *network.Subscription) error {
 		return err
 	}
 	n.backlog.mayBeSpooled(n.members)
-	if s.Proxy != nil {
+	if s.Durable != nil {
 		if err := n.takeProxy(); err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func (n *netSub) attach(d *destination) {
 	}
 	n.b.openExit(d, n.sub)
 	slot := d.queue.Attach(n, queue.Traits{Priority: d.rank(n.sub.Info), Network: true,
-		Ahead: n.sub.Ahead, Mark: n.sub.Hopwire, Route: n.sub.Info.ID.Connection,
+		ForwardAhead: n.sub.ForwardAhead, UsesMark: n.sub.Hopwire, Link: n.sub.Info.ID.Connection,
 		Exclusive: n.b.exclusiveTrait(d, n.sub.Info, n.sub.Since)})
 	n.fit(consumerSlot{d, slot})
 	n.slots = append(n.slots, consumerSlot{d, slot})
@@ -201,7 +201,7 @@ func (b *Broker) Wake(id message.ConsumerID) {
 		for _, cs := range n.slots {
 			cs.slot.Rescan()
 			if cs.slot.Exclusive.On {
-				cs.dest.queue.Reconsider() // others have left messages to it
+				cs.dest.queue.ConsumersChanged() // others have left messages to it
 			}
 		}
 		n.drainBacklog()
@@ -239,7 +239,7 @@ func (b *Broker) Unsubscribe(id message.ConsumerID) {
 
 // giveBack puts what was delivered and not settled back in place.
 func (n *netSub) giveBack(d *destination) {
-	for _, c := range d.queue.OutOf(n) {
+	for _, c := range d.queue.HeldBy(n) {
 		d.queue.Place(c)
 	}
 }
@@ -249,7 +249,7 @@ func (n *netSub) orphan(d *destination) {
 	drop(&d.nets, n)
 	for _, cs := range n.slots {
 		if cs.dest == d {
-			n.inFlight -= len(d.queue.OutOf(n))
+			n.inFlight -= len(d.queue.HeldBy(n))
 			d.queue.Detach(cs.slot)
 			drop(&n.slots, cs)
 			n.b.env.Soon(n.resume)
@@ -259,13 +259,13 @@ func (n *netSub) orphan(d *destination) {
 	drop(&n.topics, d)
 }
 
-// Verdict implements queue.Subscriber.
-func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
+// DecideEntry implements queue.Subscriber.
+func (n *netSub) DecideEntry(c *queue.Entry, now time.Duration) message.Decision {
 	if n.proxy != nil {
 		if v := n.keptVerdict(c, now); v.Outcome == message.Refuse {
 			return v
 		}
-		return message.Verdict{} // Take ends what is discarded
+		return message.Decision{} // Take ends what is discarded
 	}
 	var d *destination
 	if len(n.slots) == 1 {
@@ -287,11 +287,11 @@ func (n *netSub) Verdict(c *queue.Copy, now time.Duration) message.Verdict {
 	if n.sub.Routed && len(c.Message.BrokerPath) > 0 {
 		return n.steer(d, c, now)
 	}
-	return n.verdict(d, c.Message, c.Told(), c.Arrived, now)
+	return n.verdict(d, c.Message, c.RedeliveryCount(), c.Arrived, now)
 }
 
 // Take implements queue.Subscriber.
-func (n *netSub) Take(c *queue.Copy) bool {
+func (n *netSub) Take(c *queue.Entry) bool {
 	n.b.see(n.sub.Peer)
 	c.Owner = n
 	if n.proxy != nil {
@@ -305,14 +305,14 @@ func (n *netSub) Take(c *queue.Copy) bool {
 	n.sub.Filter.Took(d.name, replayOf(d.policy), n.b.env.Mono())
 	n.b.forwarded(d, c.Message, n.sub)
 	n.hand(network.Delivery{Consumer: n.sub.Info.ID,
-		Ref:     message.CopyRef{Destination: d.name, Seq: c.Seq},
-		Message: c.Message, Redelivery: c.Told()})
+		Ref:     message.EntryRef{Destination: d.name, Seq: c.Seq},
+		Message: c.Message, Redelivery: c.RedeliveryCount()})
 	n.b.tellDispatched(d, n.sub.Info.ID, c.Message)
 	return n.room()
 }
 
 // Settle implements bridge.Local.
-func (b *Broker) Settle(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
+func (b *Broker) Settle(id message.ConsumerID, refs []message.EntryRef, how network.Settlement) {
 	n := b.networks.subs[id]
 	if n == nil {
 		return
@@ -331,7 +331,7 @@ func (b *Broker) Settle(id message.ConsumerID, refs []message.CopyRef, how netwo
 		if d == nil {
 			continue
 		}
-		if c := d.queue.Outstanding(r.Seq); c != nil && c.Owner == any(n) {
+		if c := d.queue.HeldEntry(r.Seq); c != nil && c.Owner == any(n) {
 			n.inFlight--
 			b.settleForward(n, d, c, how)
 		}
@@ -340,7 +340,7 @@ func (b *Broker) Settle(id message.ConsumerID, refs []message.CopyRef, how netwo
 	b.relieve()
 }
 
-func (b *Broker) settleForward(n *netSub, d *destination, c *queue.Copy, how network.Settlement) {
+func (b *Broker) settleForward(n *netSub, d *destination, c *queue.Entry, how network.Settlement) {
 	switch how {
 	case network.Acked:
 		d.counts.Forwarded++
@@ -352,8 +352,8 @@ func (b *Broker) settleForward(n *netSub, d *destination, c *queue.Copy, how net
 		c.Redelivery++
 		b.journal.redelivered(d, c)
 		d.queue.Place(c)
-	case network.Doubted:
-		c.Owner, c.Doubts = nil, append(c.Doubts, n.sub.Peer)
+	case network.InDoubt:
+		c.Owner, c.InDoubtPeers = nil, append(c.InDoubtPeers, n.sub.Peer)
 	case network.Poisoned:
 		defer b.journal.leave(b.journal.enter())
 		b.deadLetter(d, c.Message, "java.lang.Throwable: the peer "+

@@ -15,12 +15,12 @@ type narrow struct {
 	window, inFlight int
 }
 
-func (n *narrow) Gate(time.Duration) message.Verdict {
+func (n *narrow) Gate(time.Duration) message.Decision {
 	if n.inFlight >= n.window {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.RemoteWindowFull}
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 func (n *narrow) Took(message.Destination, network.Replay, time.Duration) { n.inFlight++ }
 
@@ -48,11 +48,11 @@ func TestAnswersOpenABridgesGateWithoutALookAtAllCopies(t *testing.T) {
 		g.produce("c", q, n)
 	}
 	e := &narrow{window: 10}
-	e.verdict = func(c network.Candidate) message.Verdict {
+	e.verdict = func(c network.Candidate) message.Decision {
 		if c.Message().ID.Sequence < many/2 {
 			return message.Refused(message.SelectorNoMatch)
 		}
-		return message.Verdict{}
+		return message.Decision{}
 	}
 	id := message.ConsumerID{Connection: "n", Value: 1}
 	if err := h.b.Subscribe(&network.Subscription{Peer: "ID:p", Filter: e, Sink: e,

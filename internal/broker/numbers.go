@@ -55,7 +55,7 @@ func (b *Broker) noteAwaited(d *destination, p message.ProducerID, news bool) {
 	if news {
 		b.awaited.add(p, d)
 	}
-	for _, f := range d.producers.Forgotten() {
+	for _, f := range d.producers.TakeEvicted() {
 		b.awaited.remove(f.Producer, d)
 		if f.Stored {
 			b.dropNumbers(d, f.Producer)
@@ -92,12 +92,12 @@ func (b *Broker) keepNumber(a *arrival) {
 	if d == nil || d.producers == nil || d.name.IsTemp() || !a.comesAgain() {
 		return
 	}
-	b.journal.change(nil, d, &store.Op{Kind: store.PutNumber, Dest: d.id, ID: &a.m.ID,
+	b.journal.change(nil, d, &store.Op{Kind: store.PutProducerSeq, Dest: d.id, ID: &a.m.ID,
 		Count: int32(d.producers.Depth())}, 0)
 	if !d.headed { // a topic whose messages are not stored has none else
 		b.journal.touch(d)
 	}
-	d.producers.Keep(a.m.ID.Producer)
+	d.producers.MarkStored(a.m.ID.Producer)
 }
 
 // unawait takes the destination, which is gone, from what is known of producers.
@@ -105,7 +105,7 @@ func (b *Broker) unawait(d *destination) {
 	if d.producers == nil {
 		return
 	}
-	for p := range d.producers.Awaited() {
+	for p := range d.producers.Resenders() {
 		b.awaited.remove(p, d)
 	}
 }
@@ -155,22 +155,22 @@ func (c *Connection) clientLeft() {
 
 // dropNumbers lets the store forget a producer, when it writes next.
 func (b *Broker) dropNumbers(d *destination, id message.ProducerID) {
-	b.journal.addIdle(store.Op{Kind: store.DropNumbers, Dest: d.id,
+	b.journal.addIdle(store.Op{Kind: store.DropProducerWindow, Dest: d.id,
 		ID: &message.MessageID{Producer: id}})
 }
 
 // restoreNumbers adds what the store has of one of a destination's producers.
-func (b *Broker) restoreNumbers(d *destination, p store.ProducerNumbers) {
+func (b *Broker) restoreNumbers(d *destination, p store.ProducerWindow) {
 	if p.Damage != nil {
 		b.loseNumbers(d, p)
 		return
 	}
-	b.noteAwaited(d, p.Producer, b.producersOf(d).Restore(p.Producer, p.Numbers))
+	b.noteAwaited(d, p.Producer, b.producersOf(d).Restore(p.Producer, p.Window))
 }
 
 // loseNumbers ends the record of a producer that cannot be read: what that sends again may be there
 // twice, the others go on.
-func (b *Broker) loseNumbers(d *destination, p store.ProducerNumbers) {
+func (b *Broker) loseNumbers(d *destination, p store.ProducerWindow) {
 	if p.Producer != (message.ProducerID{}) {
 		b.dropNumbers(d, p.Producer)
 	}

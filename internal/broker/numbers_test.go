@@ -31,14 +31,14 @@ func (h *house) killed() *house {
 // numbers gives of which producers the store has numbers of a destination, and which below 20.
 func (h *house) numbers(d message.Destination) (out []string) {
 	h.t.Helper()
-	r, err := h.disk.Receipts(h.b.find(d).id)
+	r, err := h.disk.Dedup(h.b.find(d).id)
 	if err != nil {
 		h.t.Fatal(err)
 	}
 	for _, p := range r.Producers {
 		text := string(p.Producer.Connection)
 		for n := range int64(20) {
-			if p.Numbers.Has(n) {
+			if p.Window.Has(n) {
 				text += fmt.Sprint(" ", n)
 			}
 		}
@@ -131,7 +131,7 @@ func TestANumberIsDurableWithItsMessage(t *testing.T) {
 			switch op.Kind {
 			case store.PutMessage:
 				puts[op.Message.ID.Sequence] = true
-			case store.PutNumber:
+			case store.PutProducerSeq:
 				numbers[op.ID.Sequence] = true
 			}
 		}
@@ -147,9 +147,9 @@ func TestANumberIsDurableWithItsMessage(t *testing.T) {
 	first := p.mail("p", queueQ, 2)
 	p.hand(first)
 	p.hand(p.mail("p", queueQ, 3))
-	h.b.EndTurn() // 2 and 3 are on their way
+	h.b.EndIteration() // 2 and 3 are on their way
 	n := p.hand(p.mail("p", queueQ, 4))
-	h.b.EndTurn()
+	h.b.EndIteration()
 	c.Handle(&message.MessageAck{Consumer: id, Destination: queueQ, Type: message.StandardAck,
 		First: c.got[0], Last: c.got[len(c.got)-1], HasFirst: true, HasLast: true,
 		Count: int32(len(c.got))})
@@ -241,7 +241,7 @@ func TestClientsThatDoNotFailOverCostNothing(t *testing.T) {
 	h.subscribe("s", "s", "T", nil).leave()
 	h.committing = func(b *store.Batch) {
 		for _, op := range b.Ops {
-			if op.Kind == store.PutNumber {
+			if op.Kind == store.PutProducerSeq {
 				t.Errorf("number %d is put", op.ID.Sequence)
 			}
 		}
@@ -414,7 +414,7 @@ func TestAResendOfAClientIsAnsweredWhenTheFirstIsDurable(t *testing.T) {
 	first := p.mail("p", queueQ, 2)
 	second := *first
 	p.hand(first)
-	h.b.EndTurn()
+	h.b.EndIteration()
 	p.Gone()
 	again := &guest{h: h}
 	again.Connection = h.b.Connect(again, Remote{Address: "test"}, nil)
@@ -423,7 +423,7 @@ func TestAResendOfAClientIsAnsweredWhenTheFirstIsDurable(t *testing.T) {
 	again.hand(&message.SessionInfo{ID: first.Producer.SessionID()})
 	again.hand(&message.ProducerInfo{ID: first.Producer})
 	n := again.hand(&second)
-	h.b.EndTurn()
+	h.b.EndIteration()
 	if h.b.counts.Duplicates != 1 || again.answered(n) {
 		t.Errorf("%d duplicates, want 1; it is answered: %v", h.b.counts.Duplicates, again.answered(n))
 	}

@@ -28,16 +28,16 @@ func (o *Oldest) add(x Oldest) {
 // of them, before the others are looked at: what is counted is of one moment then.
 func (e *explainer) readFirst() {
 	e.first, e.unread = nil, false
-	if e.id != nil || e.d.queue.StoredOnly() == 0 {
+	if e.id != nil || e.d.queue.PagedOut() == 0 {
 		e.slice()
 		return
 	}
-	e.view = e.d.queue.View()
+	e.view = e.d.queue.Browse()
 	e.page(1, e.isFirst, e.slice)
 }
 
-func (e *explainer) isFirst(copies []*queue.Copy) {
-	if len(copies) == 0 || !e.d.queue.InStore(copies[0].Seq) {
+func (e *explainer) isFirst(copies []*queue.Entry) {
+	if len(copies) == 0 || !e.d.queue.IsPagedOut(copies[0].Seq) {
 		e.page(1, e.isFirst, e.slice)
 		return
 	}
@@ -48,7 +48,7 @@ func (e *explainer) isFirst(copies []*queue.Copy) {
 // oldestStored is the oldest of the copies that are in the store alone, unless they changed
 // meanwhile.
 func (e *explainer) oldestStored() Oldest {
-	if e.first == nil || !e.d.queue.InStore(e.first.Seq) {
+	if e.first == nil || !e.d.queue.IsPagedOut(e.first.Seq) {
 		return Oldest{Unknown: true}
 	}
 	return Oldest{ID: e.first.Message.ID, Age: e.now - e.first.Arrived, Unknown: e.unread}
@@ -56,7 +56,7 @@ func (e *explainer) oldestStored() Oldest {
 
 // page gives each what can be read of the next page of what is in the store alone; end is called
 // when there is none.
-func (e *explainer) page(count int, each func([]*queue.Copy), end func()) {
+func (e *explainer) page(count int, each func([]*queue.Entry), end func()) {
 	from, to := e.view.NextStored()
 	if to == 0 {
 		end()
@@ -73,10 +73,10 @@ func (e *explainer) page(count int, each func([]*queue.Copy), end func()) {
 					e.begin()
 				case err != nil || len(page) == 0:
 					e.unread = e.unread || err != nil // told of where they are needed
-					e.view.Read(to)
+					e.view.Advance(to)
 					e.page(count, each, end)
 				default:
-					e.view.Read(uint64(page[len(page)-1].Next()))
+					e.view.Advance(uint64(page[len(page)-1].Next()))
 					each(e.d.host.copies(page))
 				}
 			})

@@ -121,7 +121,7 @@ func TestACrashLeavesALargeTransactionWholeOrNot(t *testing.T) {
 		for more := true; more; more = l.h.step() {
 			next := open(t, l.h.disk.CrashClone(0), limited)
 			for _, tx := range next.b.transactions() {
-				next.b.Decide(tx.ID, false, "", func(error) {})
+				next.b.ForceXA(tx.ID, false, "", func(error) {})
 			}
 			outcomes = append(outcomes, next.tookEffect(largeCount))
 			if l.answer(n) != nil && !outcomes[len(outcomes)-1] {

@@ -14,7 +14,7 @@ func TestAPageOfUsualMessagesEndsByItsBytes(t *testing.T) {
 	}
 	h.turn()
 	size := int64(0)
-	h.b.find(q).host.readStored(1, 1000, func(page []*queue.Copy, _ uint64) {
+	h.b.find(q).host.readStored(1, 1000, func(page []*queue.Entry, _ uint64) {
 		for _, c := range page {
 			size += c.Message.Size()
 		}

@@ -297,10 +297,10 @@ func (h *house) ended(why string, d message.Destination, r message.Reason, want 
 func TestWhatWaitedAndEndsIsCountedAndToldOf(t *testing.T) {
 	h, _, x := far(t)
 	topic := topicNamed("T")
-	keys := []network.DoubtKey{}
+	keys := []network.InDoubtKey{}
 	for _, a := range h.b.find(topic).parked[:3] {
-		keys = append(keys, network.DoubtKey{Destination: a.wire,
-			Key: message.Receipt(a.m, a.wire, a.m.BrokerPath, h.b.opt.ID)})
+		keys = append(keys, network.InDoubtKey{Destination: a.wire,
+			Key: message.NewDedupKey(a.m, a.wire, a.m.BrokerPath, h.b.opt.ID)})
 	}
 	known := []bool{true}
 	h.b.Known(overOurs("ID:x"), nil, keys, func(k []bool, _ bool) { known = k })

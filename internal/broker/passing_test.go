@@ -43,12 +43,12 @@ func passing(t *testing.T, to message.Destination) (b *Broker, pass func()) {
 			mail.ID.Sequence++
 			p.Handle(m)
 		}
-		h.b.EndTurn()
+		h.b.EndIteration()
 		for _, m := range c.got {
 			ack.First, ack.Last = m.ID, m.ID
 			c.Handle(&ack)
 		}
-		h.b.EndTurn()
+		h.b.EndIteration()
 		c.got = c.got[:0]
 	}
 }

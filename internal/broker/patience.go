@@ -46,9 +46,9 @@ func readByPeer[T ~int64](st Facts, name string) (map[message.BrokerID]T, error)
 	return out, nil
 }
 
-// DoubtPatience gives how long copies may be in doubt toward a peer, as it told the last time; 0
+// InDoubtTimeout gives how long copies may be in doubt toward a peer, as it told the last time; 0
 // when it did not.
-func (b *Broker) DoubtPatience(peer message.BrokerID) time.Duration {
+func (b *Broker) InDoubtTimeout(peer message.BrokerID) time.Duration {
 	return b.networks.patience[peer]
 }
 
@@ -56,13 +56,13 @@ func (b *Broker) DoubtPatience(peer message.BrokerID) time.Duration {
 // that are open. It is written before the first mark of a copy that goes to it. Peers that nothing
 // is marked for are left out.
 func (b *Broker) keepPatience(s *network.Subscription) {
-	known, told := b.networks.patience, s.Patience
+	known, told := b.networks.patience, s.InDoubtTimeout
 	for p := range b.networks.patient {
 		if p.peer == s.Peer {
-			told = network.LongerPatience(told, p.time)
+			told = network.LongerTimeout(told, p.time)
 		}
 	}
-	if s.Patience == 0 || !s.Hopwire || known[s.Peer] == told {
+	if s.InDoubtTimeout == 0 || !s.Hopwire || known[s.Peer] == told {
 		return
 	}
 	marked := map[message.BrokerID]bool{}

@@ -16,8 +16,8 @@ func (h *house) tells(peer message.BrokerID, patience time.Duration) {
 	id := message.ConsumerID{Connection: message.ConnectionID(peer), Value: int64(h.Rand())}
 	d := message.Destination{Kind: message.Queue, Name: id.String()}
 	if err := h.b.Subscribe(&network.Subscription{Peer: peer, Filter: e, Sink: e, Hopwire: true,
-		Patience: patience,
-		Info:     &message.ConsumerInfo{ID: id, Destination: d, PrefetchSize: 1000}}); err != nil {
+		InDoubtTimeout: patience,
+		Info:           &message.ConsumerInfo{ID: id, Destination: d, PrefetchSize: 1000}}); err != nil {
 		h.t.Fatal(err)
 	}
 	h.turn()
@@ -27,23 +27,23 @@ func (h *house) tells(peer message.BrokerID, patience time.Duration) {
 	if len(e.got) == 0 {
 		h.t.Fatal("nothing was forwarded")
 	}
-	h.b.Settle(id, e.got, network.Doubted)
+	h.b.Settle(id, e.got, network.InDoubt)
 	h.turn()
 }
 
 func TestWhatPeersToldOfTheirPatienceIsKeptOverARestart(t *testing.T) {
 	h := open(t, nil, nil)
-	h.tells("ID:a", network.ForEver)
+	h.tells("ID:a", network.NoTimeout)
 	h.tells("ID:b \"\n", time.Minute)
 	h.tells("ID:b \"\n", time.Second) // the first is open
 	h.tells("ID:c", 0)
 	got, err := DoubtPatience(h.disk)
-	want := map[message.BrokerID]time.Duration{"ID:a": network.ForEver, "ID:b \"\n": time.Minute}
+	want := map[message.BrokerID]time.Duration{"ID:a": network.NoTimeout, "ID:b \"\n": time.Minute}
 	if err != nil || !maps.Equal(got, want) {
 		t.Fatalf("the store has %v, %v", got, err)
 	}
 	h = open(t, h.disk, func(o *Options) { o.DoubtPatience = got })
-	if got := h.b.DoubtPatience("ID:a"); got != network.ForEver {
+	if got := h.b.InDoubtTimeout("ID:a"); got != network.NoTimeout {
 		t.Errorf("after a restart: %v", got)
 	}
 }

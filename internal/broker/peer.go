@@ -49,16 +49,16 @@ func (d *destination) stores() bool { return d.name.Kind == message.Queue }
 
 // knownOfPeer tells what is known of what a peer forwards, and gives it its key.
 func (b *Broker) knownOfPeer(d *destination, a *arrival) audit.State {
-	a.key = message.Receipt(a.m, a.wire, a.m.BrokerPath, b.opt.ID)
+	a.key = message.NewDedupKey(a.m, a.wire, a.m.BrokerPath, b.opt.ID)
 	if !d.name.IsTopic() {
 		a.way = wayOf(a.m.BrokerPath, a.peer)
 	}
 	switch {
-	case d.receipts.Look(a.key) != audit.Unknown:
+	case d.receipts.Lookup(a.key) != audit.Unknown:
 		return d.receipts.Covers(a.key, a.way)
 	case !message.Visited(a.m.BrokerPath, b.opt.ID) && d.keptOwn(a.m.ID),
 		d.fedByPeer && b.wasFed(d, a):
-		return audit.Claimed
+		return audit.Pending
 	}
 	return audit.Unknown
 }
@@ -69,7 +69,7 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	if isHanded(a.m) {
 		return b.takeHanded(d, a)
 	}
-	if a.m.Rare != nil && b.takeShortcut(d, a) {
+	if a.m.Extra != nil && b.takeShortcut(d, a) {
 		return finished
 	}
 	if d.name.IsTopic() && d.name == a.wire && len(network.Targets(a.m)) > 0 && b.relay(d, a) {
@@ -99,16 +99,16 @@ func (b *Broker) claimFromPeer(d *destination, a *arrival) outcome {
 	b.raiseForDetours(d, a)
 	b.claimReceipt(d, a)
 	if d.name.IsTopic() {
-		d.receipts.LetIn(a.key, b.sequence+1)
+		d.receipts.SetAdmitted(a.key, b.sequence+1)
 	}
 	return proceed
 }
 
 // claimReceipt keeps the receipt of an arrival that is new.
 func (b *Broker) claimReceipt(d *destination, a *arrival) {
-	peer, key := a.peer.ID, audit.Over(a.key, a.way)
+	peer, key := a.peer.ID, audit.WithPath(a.key, a.way)
 	if d.name.IsTopic() {
-		key = audit.After(a.key, len(a.m.BrokerPath))
+		key = audit.WithHops(a.key, len(a.m.BrokerPath))
 	}
 	if !b.isStored(d, a.m) {
 		d.receipts.Remember(peer, key)
@@ -126,16 +126,16 @@ func (b *Broker) claimReceipt(d *destination, a *arrival) {
 	}
 }
 
-func (b *Broker) putReceipt(d *destination, peer message.BrokerID, key message.ReceiptKey) {
-	b.journal.add(store.Op{Kind: store.PutReceipt, Dest: d.id, Peer: peer,
-		Receipt: store.Receipt{N: d.receipts.Claim(peer, key), Key: key}})
+func (b *Broker) putReceipt(d *destination, peer message.BrokerID, key message.DedupKey) {
+	b.journal.add(store.Op{Kind: store.PutDedup, Dest: d.id, Peer: peer,
+		Dedup: store.DedupRecord{N: d.receipts.AddPending(peer, key), Key: key}})
 	b.journal.touch(d)
 }
 
 // Known implements bridge.Local: it answers from durable receipts only, so what is on its way to
 // the store is waited for.
 func (b *Broker) Known(from network.Asker, links []message.ConnectionID,
-	keys []network.DoubtKey, done func(known []bool, seen bool)) {
+	keys []network.InDoubtKey, done func(known []bool, seen bool)) {
 	b.endOthers(from, links)
 	b.known(from.Peer, keys, done)
 }
@@ -169,7 +169,7 @@ func (b *Broker) endOthers(from network.Asker, links []message.ConnectionID) {
 	}
 }
 
-func (b *Broker) known(peer message.BrokerID, keys []network.DoubtKey,
+func (b *Broker) known(peer message.BrokerID, keys []network.InDoubtKey,
 	done func(known []bool, seen bool)) {
 	p := &network.Peer{ID: peer, Hopwire: true}
 	for _, k := range keys {
@@ -192,7 +192,7 @@ func (b *Broker) known(peer message.BrokerID, keys []network.DoubtKey,
 		known := make([]bool, len(keys))
 		for i, k := range keys {
 			d := b.find(k.Destination)
-			known[i] = d != nil && d.receipts != nil && d.receipts.Covers(k.Key, k.Way) == audit.Durable
+			known[i] = d != nil && d.receipts != nil && d.receipts.Covers(k.Key, k.PathHash) == audit.Durable
 		}
 		s := b.networks.seen[peer]
 		done(known, s == nil || !s.heard)
@@ -200,20 +200,20 @@ func (b *Broker) known(peer message.BrokerID, keys []network.DoubtKey,
 }
 
 // claimed reports whether the receipt of one of the arrivals is on its way to the store.
-func (b *Broker) claimed(keys []network.DoubtKey) bool {
-	return slices.ContainsFunc(keys, func(k network.DoubtKey) bool {
+func (b *Broker) claimed(keys []network.InDoubtKey) bool {
+	return slices.ContainsFunc(keys, func(k network.InDoubtKey) bool {
 		d := b.find(k.Destination)
-		return d != nil && d.receipts != nil && d.receipts.Covers(k.Key, k.Way) == audit.Claimed
+		return d != nil && d.receipts != nil && d.receipts.Covers(k.Key, k.PathHash) == audit.Pending
 	})
 }
 
 // forgetParked drops the peer's forwards that it asks about and that wait for space: it is told
 // that these never arrived, and may give them to others.
-func (b *Broker) forgetParked(peer message.BrokerID, keys []network.DoubtKey) {
+func (b *Broker) forgetParked(peer message.BrokerID, keys []network.InDoubtKey) {
 	if len(b.parked) == 0 {
 		return
 	}
-	asked := make(map[network.DoubtKey]bool, len(keys))
+	asked := make(map[network.InDoubtKey]bool, len(keys))
 	for _, k := range keys {
 		asked[k] = true
 	}
@@ -222,10 +222,10 @@ func (b *Broker) forgetParked(peer message.BrokerID, keys []network.DoubtKey) {
 			if !d.parks(a) || a.peer == nil || a.peer.ID != peer {
 				continue
 			}
-			k := network.DoubtKey{Destination: a.wire,
-				Key: message.Receipt(a.m, a.wire, a.m.BrokerPath, b.opt.ID)}
+			k := network.InDoubtKey{Destination: a.wire,
+				Key: message.NewDedupKey(a.m, a.wire, a.m.BrokerPath, b.opt.ID)}
 			byAnyWay := asked[k]
-			if k.Way = wayOf(a.m.BrokerPath, a.peer); byAnyWay || asked[k] {
+			if k.PathHash = wayOf(a.m.BrokerPath, a.peer); byAnyWay || asked[k] {
 				d.unpark(a)
 				a.answered = true // nobody waits for it
 				b.countDropped(d, message.TakenBack, 1)
@@ -238,7 +238,7 @@ func (b *Broker) forgetParked(peer message.BrokerID, keys []network.DoubtKey) {
 
 // raiseMark makes the destination's mark toward a peer durable above seq and opens the slot up to
 // it.
-func (b *Broker) raiseMark(d *destination, peer message.BrokerID, seq uint64, s *queue.Slot) {
+func (b *Broker) raiseMark(d *destination, peer message.BrokerID, seq uint64, s *queue.Cursor) {
 	if d.marks == nil {
 		d.marks = map[message.BrokerID]uint64{}
 	}
@@ -258,8 +258,8 @@ func (b *Broker) clearMarks() {
 			continue
 		}
 		doubted := map[message.BrokerID]bool{}
-		d.queue.EachOut(func(c *queue.Copy) {
-			for _, p := range c.Doubts {
+		d.queue.EachHeld(func(c *queue.Entry) {
+			for _, p := range c.InDoubtPeers {
 				doubted[p] = true
 			}
 			if n, ok := c.Owner.(*netSub); ok {
@@ -287,8 +287,8 @@ func (d *destination) doubts(seq uint64) []message.BrokerID {
 	return out
 }
 
-// DoubtedPeers gives the peers that may have copies since before the broker's start.
-func (b *Broker) DoubtedPeers() []message.BrokerID {
+// InDoubtPeers gives the peers that may have copies since before the broker's start.
+func (b *Broker) InDoubtPeers() []message.BrokerID {
 	seen := map[message.BrokerID]bool{}
 	var peers []message.BrokerID
 	for _, d := range b.order {
@@ -306,14 +306,14 @@ func (b *Broker) DoubtedPeers() []message.BrokerID {
 // pageEnd is the last copy that a page of copies in doubt named, and the number of its destination,
 // which tells where to go on when the destination is gone since, or is another of that name.
 type pageEnd struct {
-	ref message.CopyRef
+	ref message.EntryRef
 	id  store.DestID
 }
 
 // behind gives where a round about copies in doubt goes on: at the first destination whose number
 // is at least id, there behind seq. A reference that no page ended with begins anew when its
 // destination is gone: what was asked about before is not in doubt any more.
-func (b *Broker) behind(peer message.BrokerID, after message.CopyRef) (id store.DestID,
+func (b *Broker) behind(peer message.BrokerID, after message.EntryRef) (id store.DestID,
 	seq uint64) {
 	switch end, d := b.networks.pages[peer], b.find(after.Destination); {
 	case after.Destination.IsZero():
@@ -335,8 +335,8 @@ func (b *Broker) from(id store.DestID) int {
 }
 
 // InDoubt implements bridge.Local.
-func (b *Broker) InDoubt(peer message.BrokerID, after message.CopyRef, limit int,
-	done func([]network.Doubt)) {
+func (b *Broker) InDoubt(peer message.BrokerID, after message.EntryRef, limit int,
+	done func([]network.InDoubtEntry)) {
 	id, start := b.behind(peer, after)
 	for i := b.from(id); i < len(b.order); i++ {
 		d := b.order[i]
@@ -349,7 +349,7 @@ func (b *Broker) InDoubt(peer message.BrokerID, after message.CopyRef, limit int
 		}
 		// What is not in memory comes first where its sequences are lower.
 		mark := d.bootMarks[peer]
-		gap, isGap := d.queue.Gap(max(seq+1, d.bootAsked[peer]))
+		gap, isGap := d.queue.NextPagedOut(max(seq+1, d.bootAsked[peer]))
 		isGap = isGap && gap < mark
 		below := ^uint64(0)
 		if isGap {
@@ -365,7 +365,7 @@ func (b *Broker) InDoubt(peer message.BrokerID, after message.CopyRef, limit int
 		}
 		if isGap {
 			b.networks.whenLoaded(d, func() { b.InDoubt(peer, after, limit, done) })
-			d.queue.Want(gap)
+			d.queue.RequestPage(gap)
 			return
 		}
 		delete(d.bootMarks, peer)
@@ -376,9 +376,9 @@ func (b *Broker) InDoubt(peer message.BrokerID, after message.CopyRef, limit int
 
 // doubtsOf gives the copies of one queue in doubt toward the peer, after < sequence < below.
 func (b *Broker) doubtsOf(d *destination, peer message.BrokerID, after, below uint64,
-	limit int) []network.Doubt {
-	var copies []*queue.Copy
-	d.queue.EachOut(func(c *queue.Copy) {
+	limit int) []network.InDoubtEntry {
+	var copies []*queue.Entry
+	d.queue.EachHeld(func(c *queue.Entry) {
 		if c.Seq > after && c.Seq < below && doubted(c, peer) {
 			copies = append(copies, c)
 		}
@@ -387,33 +387,33 @@ func (b *Broker) doubtsOf(d *destination, peer message.BrokerID, after, below ui
 	if len(copies) > limit {
 		copies = copies[:limit]
 	}
-	out := make([]network.Doubt, 0, len(copies))
+	out := make([]network.InDoubtEntry, 0, len(copies))
 	for _, c := range copies {
 		var run int64
 		if c.Seq < d.bootMarks[peer] {
 			run = b.opt.PeerRuns[peer]
 		}
-		out = append(out, network.Doubt{
+		out = append(out, network.InDoubtEntry{
 			Run: run,
-			Ref: message.CopyRef{Destination: d.name, Seq: c.Seq},
+			Ref: message.EntryRef{Destination: d.name, Seq: c.Seq},
 			Key: network.KeyAt(peer, d.name, c.Message, b.opt.ID),
 		})
 	}
 	return out
 }
 
-func doubted(c *queue.Copy, peer message.BrokerID) bool {
-	return slices.Contains(c.Doubts, peer)
+func doubted(c *queue.Entry, peer message.BrokerID) bool {
+	return slices.Contains(c.InDoubtPeers, peer)
 }
 
 // Resolve implements bridge.Local.
-func (b *Broker) Resolve(peer message.BrokerID, refs []message.CopyRef, how network.Resolution) {
+func (b *Broker) Resolve(peer message.BrokerID, refs []message.EntryRef, how network.Resolution) {
 	for _, r := range refs {
 		d := b.find(r.Destination)
 		if d == nil {
 			continue
 		}
-		c := d.queue.Outstanding(r.Seq)
+		c := d.queue.HeldEntry(r.Seq)
 		if c == nil || !doubted(c, peer) {
 			continue
 		}
@@ -428,9 +428,9 @@ func (b *Broker) Resolve(peer message.BrokerID, refs []message.CopyRef, how netw
 				c.Redelivery = 1
 				b.journal.redelivered(d, c)
 			}
-		case network.NeverLearned:
-			if !c.Raised { // once, however many peers may have it
-				c.Raised = true
+		case network.Unconfirmed:
+			if !c.RedeliveryRaised { // once, however many peers may have it
+				c.RedeliveryRaised = true
 				c.Redelivery++
 				b.journal.redelivered(d, c)
 			}
@@ -439,7 +439,7 @@ func (b *Broker) Resolve(peer message.BrokerID, refs []message.CopyRef, how netw
 				Of: string(peer), Text: c.Message.ID.String() + " was forwarded to " + string(peer), Count: 1})
 		}
 		is := func(p message.BrokerID) bool { return p == peer }
-		if c.Doubts = slices.DeleteFunc(c.Doubts, is); len(c.Doubts) == 0 {
+		if c.InDoubtPeers = slices.DeleteFunc(c.InDoubtPeers, is); len(c.InDoubtPeers) == 0 {
 			d.queue.Place(c)
 		}
 	}

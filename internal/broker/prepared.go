@@ -95,9 +95,9 @@ func (tx *transaction) sendsLeft() int64 {
 	return tx.branch.stored + tx.overflow.len() + int64(len(tx.sends)) - tx.branch.lost
 }
 
-// Decide commits or rolls back a prepared branch that its transaction manager left behind; xid is
+// ForceXA commits or rolls back a prepared branch that its transaction manager left behind; xid is
 // as Status tells it, by who asked.
-func (b *Broker) Decide(xid string, commit bool, by string, done func(error)) {
+func (b *Broker) ForceXA(xid string, commit bool, by string, done func(error)) {
 	i := slices.IndexFunc(b.xa.prepared, func(tx *transaction) bool { return tx.id.String() == xid })
 	switch {
 	case i < 0:
@@ -264,7 +264,7 @@ func (x *branch) settleStored(b *Broker) {
 	}
 	for _, r := range x.refs {
 		d := b.byID(r.Dest)
-		if d == nil || !d.queue.EndWithheld(uint64(r.Seq)) {
+		if d == nil || !d.queue.RemoveWithheld(uint64(r.Seq)) {
 			continue
 		}
 		d.counts.Dequeued++
@@ -283,7 +283,7 @@ func (tx *transaction) revoke(over func()) {
 	x, b := tx.branch, tx.b
 	b.journal.apart(func() {
 		for _, r := range x.refs {
-			if d := b.byID(r.Dest); d != nil && d.queue.Withholds(uint64(r.Seq)) {
+			if d := b.byID(r.Dest); d != nil && d.queue.IsWithheld(uint64(r.Seq)) {
 				b.journal.add(store.Op{Kind: store.SetRedelivery, Dest: r.Dest, Seq: r.Seq,
 					Count: r.Redelivery + 1})
 			}
@@ -292,7 +292,7 @@ func (tx *transaction) revoke(over func()) {
 		b.journal.whenDurable(func() {
 			for _, r := range x.refs {
 				if d := b.byID(r.Dest); d != nil {
-					d.queue.Release(uint64(r.Seq))
+					d.queue.ReleaseWithheld(uint64(r.Seq))
 				}
 			}
 			tx.undo()

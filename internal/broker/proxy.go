@@ -26,7 +26,7 @@ const (
 
 // proxy is what a durable subscription has beside when it is a bridge's.
 type proxy struct {
-	terms     network.Terms
+	terms     network.DurableMetadata
 	link      *netSub    // nil while there is none
 	diversion *diversion // nil while it is in use
 	unsynced  int        // copies that the peer took and whose end may not be durable
@@ -40,8 +40,8 @@ func isProxy(h *store.Header) bool {
 }
 
 // ProxyTerms reads from a store what Options.ProxyTerms wants.
-func ProxyTerms(st Facts, headers []store.Header) (map[store.DestID]network.Terms, error) {
-	all := map[store.DestID]network.Terms{}
+func ProxyTerms(st Facts, headers []store.Header) (map[store.DestID]network.DurableMetadata, error) {
+	all := map[store.DestID]network.DurableMetadata{}
 	for i := range headers {
 		if !isProxy(&headers[i]) {
 			continue
@@ -52,7 +52,7 @@ func ProxyTerms(st Facts, headers []store.Header) (map[store.DestID]network.Term
 			return nil, err
 		}
 		// Without terms a proxy keeps everything, until its next link gives it new ones.
-		if t := (network.Terms{}); json.Unmarshal(text, &t) == nil {
+		if t := (network.DurableMetadata{}); json.Unmarshal(text, &t) == nil {
 			all[id] = t
 		}
 	}
@@ -63,13 +63,13 @@ func (s *subscription) durableKey() network.DurableKey {
 	return network.DurableKey{ClientID: s.key.clientID, Name: s.key.name}
 }
 
-func (s *subscription) asProxy() network.Proxy {
-	return network.Proxy{DurableKey: s.durableKey(), Terms: s.terms, Topic: s.dest.name,
+func (s *subscription) asProxy() network.NetworkDurable {
+	return network.NetworkDurable{DurableKey: s.durableKey(), Terms: s.terms, Topic: s.dest.name,
 		Size: s.dest.queue.Len(), Linked: s.link != nil, Since: s.since}
 }
 
-// Proxies implements bridge.Durables.
-func (b *Broker) Proxies() (all []network.Proxy) {
+// NetworkDurables implements bridge.Durables.
+func (b *Broker) NetworkDurables() (all []network.NetworkDurable) {
 	for _, s := range b.durables.list {
 		if s.durableKey().IsProxy() {
 			all = append(all, s.asProxy())
@@ -78,16 +78,16 @@ func (b *Broker) Proxies() (all []network.Proxy) {
 	return all
 }
 
-// Proxy implements bridge.Durables.
-func (b *Broker) Proxy(k network.DurableKey) (network.Proxy, bool) {
+// NetworkDurable implements bridge.Durables.
+func (b *Broker) NetworkDurable(k network.DurableKey) (network.NetworkDurable, bool) {
 	if s := b.subscriptions[subscriptionKey{k.ClientID, k.Name}]; s != nil {
 		return s.asProxy(), true
 	}
-	return network.Proxy{}, false
+	return network.NetworkDurable{}, false
 }
 
-// SetTerms implements bridge.Durables.
-func (b *Broker) SetTerms(k network.DurableKey, t network.Terms) {
+// SetDurableMetadata implements bridge.Durables.
+func (b *Broker) SetDurableMetadata(k network.DurableKey, t network.DurableMetadata) {
 	s := b.subscriptions[subscriptionKey{k.ClientID, k.Name}]
 	if s == nil {
 		return
@@ -100,15 +100,15 @@ func (b *Broker) SetTerms(k network.DurableKey, t network.Terms) {
 		info.BrokerPath, info.NetworkConsumerPath = message.AppendPath(t.Path, t.Peer), nil
 		n.sub.Info = &info
 	}
-	switch changed := !slices.EqualFunc(was, t.AllWays(), network.Way.Equal); {
+	switch changed := !slices.EqualFunc(was, t.AllWays(), network.DurableRoute.Equal); {
 	case n != nil && (moved || changed):
-		b.adviseBehind(n.sub.Info, n.sub.Behind)
+		b.adviseBehind(n.sub.Info, n.sub.RemoteDemand)
 	case changed:
-		b.adviseBehind(s.consumerInfo(), network.Behind{})
+		b.adviseBehind(s.consumerInfo(), network.RemoteDemand{})
 	}
 }
 
-func (s *subscription) setTerms(t *network.Terms) {
+func (s *subscription) setTerms(t *network.DurableMetadata) {
 	old := &s.terms
 	t.Unaddressed = old.Unaddressed
 	if old.Peer != "" && !old.Routed && old.MessageTTL != 1 && (t.Routed || t.Heir != old.Heir) {
@@ -122,8 +122,8 @@ func (s *subscription) setTerms(t *network.Terms) {
 	}
 }
 
-// EndProxy implements bridge.Durables.
-func (b *Broker) EndProxy(k network.DurableKey, why string) {
+// RemoveNetworkDurable implements bridge.Durables.
+func (b *Broker) RemoveNetworkDurable(k network.DurableKey, why string) {
 	if s := b.subscriptions[subscriptionKey{k.ClientID, k.Name}]; s != nil && !s.inUse() {
 		s.remove(message.Unsubscribed, "was removed: "+why)
 		b.adviseUnsubscribed(s)
@@ -144,7 +144,7 @@ func (n *netSub) takeProxy() error {
 		s = b.newSubscription(key, info.Destination, store.Subscription{}, b.nextDest)
 		b.nextDest++
 		b.journal.touch(s.dest)
-		if t := n.sub.Proxy; (info.Retroactive || s.dest.policy.AlwaysRetroactive) &&
+		if t := n.sub.Durable; (info.Retroactive || s.dest.policy.AlwaysRetroactive) &&
 			(t.Direct() || !t.Routed) {
 			s.recall(false)
 		}
@@ -154,7 +154,7 @@ func (n *netSub) takeProxy() error {
 		return message.Errorf(message.IllegalState, "the bridge needs durable subscription %s, which"+
 			" exists for %s; delete it with hopwire remove-durable", s, s.dest.name)
 	}
-	s.setTerms(n.sub.Proxy)
+	s.setTerms(n.sub.Durable)
 	s.reader = n.rights
 	n.forward(s)
 	return nil
@@ -165,7 +165,7 @@ func (n *netSub) forward(s *subscription) {
 	s.endDiversion()
 	s.link, s.since = n, n.b.env.Mono()
 	n.proxy, n.members = s, nil // topics reach it through the proxy alone
-	slot := s.dest.queue.Attach(n, queue.Traits{Network: true, Ahead: n.sub.Ahead})
+	slot := s.dest.queue.Attach(n, queue.Traits{Network: true, ForwardAhead: n.sub.ForwardAhead})
 	n.slots = append(n.slots, consumerSlot{s.dest, slot})
 }
 
@@ -210,18 +210,18 @@ func (d *destination) bridges() int {
 }
 
 // keptVerdict judges a copy of the proxy. It may have been kept under other terms and rights.
-func (n *netSub) keptVerdict(c *queue.Copy, now time.Duration) message.Verdict {
+func (n *netSub) keptVerdict(c *queue.Entry, now time.Duration) message.Decision {
 	if !n.rights.may(Read, c.Message.Destination) {
 		if n.sub.Successor != 0 {
 			return message.Refused(message.AccessDenied) // it is the subscriber's, not the bridge's
 		}
-		return message.Verdict{Outcome: message.Discard, Reason: message.AccessDenied}
+		return message.Decision{Outcome: message.Discard, Reason: message.AccessDenied}
 	}
-	return n.verdict(n.proxy.dest, c.Message, c.Told(), c.Arrived, now)
+	return n.verdict(n.proxy.dest, c.Message, c.RedeliveryCount(), c.Arrived, now)
 }
 
 // takeKept forwards a copy of the proxy, or ends one that can never cross.
-func (n *netSub) takeKept(c *queue.Copy) {
+func (n *netSub) takeKept(c *queue.Entry) {
 	b, d, m := n.b, n.proxy.dest, c.Message
 	if v := n.keptVerdict(c, b.env.Mono()); v.Outcome == message.Discard {
 		d.reasons[v.Reason]++
@@ -238,14 +238,14 @@ func (n *netSub) takeKept(c *queue.Copy) {
 	b.counts.Dispatched++
 	n.sub.Filter.Took(topic.name, network.Replay{}, b.env.Mono())
 	n.hand(network.Delivery{Consumer: n.sub.Info.ID, Topic: true,
-		Ref: message.CopyRef{Destination: topic.name, Seq: c.Seq}, Message: m, Redelivery: c.Told()})
+		Ref: message.EntryRef{Destination: topic.name, Seq: c.Seq}, Message: m, Redelivery: c.RedeliveryCount()})
 	b.tellDispatched(topic, n.sub.Info.ID, m)
 }
 
 // settleKept ends a delivery of the proxy.
-func (n *netSub) settleKept(r message.CopyRef, how network.Settlement) {
+func (n *netSub) settleKept(r message.EntryRef, how network.Settlement) {
 	b, s := n.b, n.proxy
-	c := s.dest.queue.Outstanding(r.Seq)
+	c := s.dest.queue.HeldEntry(r.Seq)
 	if c == nil || c.Owner != any(n) {
 		return
 	}

@@ -65,7 +65,7 @@ func (p *pull) nothing() {
 		return
 	}
 	for _, cs := range s.slots {
-		if cs.dest.queue.Undecided(cs.slot) {
+		if cs.dest.queue.MayDeliverLater(cs.slot) {
 			p.waits = cs.dest
 			cs.dest.pulls = append(cs.dest.pulls, p)
 			return
@@ -98,6 +98,6 @@ func (d *destination) dispatched() {
 }
 
 func (p *pull) cancel() {
-	p.s.window.Unpull()
+	p.s.window.CancelPull()
 	p.answered()
 }

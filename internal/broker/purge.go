@@ -52,7 +52,7 @@ func (b *Broker) Purge(name message.Destination, by string, done func(Purged, er
 		done(Purged{}, b.hasNo(name))
 		return
 	}
-	p := &purge{b: b, d: d, view: d.queue.View(), by: by, done: done}
+	p := &purge{b: b, d: d, view: d.queue.Browse(), by: by, done: done}
 	p.out.Transacted = d.queue.Withheld()
 	p.out.Parked = d.parkedCount()
 	b.purges = append(b.purges, p)
@@ -63,12 +63,12 @@ func (b *Broker) Purge(name message.Destination, by string, done func(Purged, er
 type purge struct {
 	b       *Broker
 	d       *destination
-	view    *queue.View
-	page    []*queue.Copy // read, and not looked at
-	through func()        // of page
-	clean   bool          // all of page was taken
-	from    uint64        // where page begins
-	to      uint64        // and what it is complete below
+	view    *queue.Browser
+	page    []*queue.Entry // read, and not looked at
+	through func()         // of page
+	clean   bool           // all of page was taken
+	from    uint64         // where page begins
+	to      uint64         // and what it is complete below
 	out     Purged
 	by      string // who asked
 	over    bool
@@ -99,7 +99,7 @@ func (p *purge) walk() {
 			c := p.page[0]
 			p.page = p.page[1:]
 			from := &stored
-			if c.Spooled {
+			if c.Spilled {
 				from = &spooled
 			}
 			if p.stored(c) {
@@ -126,20 +126,20 @@ func (p *purge) erased(spooled bool, list []uint64) {
 	if q := p.d.queue; len(list) > 0 {
 		p.b.whenErased(spooled, func() {
 			for _, seq := range list {
-				q.Erased(seq)
+				q.RecordDeleted(seq)
 			}
 		})
 	}
 }
 
 // look ends a copy in memory, or counts who has it.
-func (p *purge) look(c *queue.Copy) {
+func (p *purge) look(c *queue.Entry) {
 	_, sent := c.Owner.(*transaction)
 	switch {
-	case !c.Out():
+	case !c.Held():
 		p.b.consume(p.d, c)
 		p.out.Dropped++
-	case len(c.Doubts) > 0:
+	case len(c.InDoubtPeers) > 0:
 		p.out.InDoubt++
 	case sent || c.Tx != nil:
 		p.out.Transacted++
@@ -150,8 +150,8 @@ func (p *purge) look(c *queue.Copy) {
 
 // stored ends a copy that was read, unless it was brought to memory, or ended, meanwhile. It
 // reports whether it was taken from the store.
-func (p *purge) stored(c *queue.Copy) bool {
-	if len(c.Doubts) > 0 && p.d.queue.InStore(c.Seq) {
+func (p *purge) stored(c *queue.Entry) bool {
+	if len(c.InDoubtPeers) > 0 && p.d.queue.IsPagedOut(c.Seq) {
 		p.out.InDoubt++
 		p.clean = false
 		return false
@@ -172,7 +172,7 @@ func (p *purge) stored(c *queue.Copy) bool {
 // read reads the next page of what is in the store alone. What this turn removed of it is no more
 // among what is taken.
 func (p *purge) read(from, to uint64) {
-	through := p.d.queue.Aside()
+	through := p.d.queue.BeginSideRead()
 	p.b.journal.storage.Page(store.PageRequest{Dest: p.d.id, From: store.Seq(from),
 		To: store.Seq(to), Count: purgePageCopies, Bytes: purgePageBytes},
 		func(page []store.Stored, err error) {
@@ -199,9 +199,9 @@ func (p *purge) read(from, to uint64) {
 // turnPage leaves a page that was looked at.
 func (p *purge) turnPage() {
 	if p.clean {
-		p.d.queue.Absent(p.from, p.to)
+		p.d.queue.MarkAbsent(p.from, p.to)
 	}
-	p.view.Read(p.to)
+	p.view.Advance(p.to)
 	p.through()
 	p.through = nil
 }

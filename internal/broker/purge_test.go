@@ -224,7 +224,7 @@ func TestAPurgeThatTheStopCutsOffTellsWhatItDropped(t *testing.T) {
 		h.events = nil
 		ended := false
 		for h.b.Stop(func() {}, func() { ended = true }); !ended; {
-			h.b.EndTurn()
+			h.b.EndIteration()
 			list := &h.jobs // the store is fast
 			if len(h.jobs) == 0 {
 				list = &h.soon
@@ -270,8 +270,8 @@ func TestAPurgeMeetsWhatIsReadForAConsumerMeanwhile(t *testing.T) {
 	c := h.connect("c", "c", "", nil)
 	c.hand(&message.ConsumerInfo{ID: message.ConsumerID{Connection: "c", Session: 1},
 		Destination: q, PrefetchSize: 100})
-	h.b.EndTurn()
-	h.b.EndTurn() // its page is on the way
+	h.b.EndIteration()
+	h.b.EndIteration() // its page is on the way
 	if got := h.purge(q); got != (Purged{Dropped: 4000}) || len(c.got) > 0 {
 		t.Errorf("%+v and %d messages", got, len(c.got))
 	}

@@ -5,7 +5,7 @@ import (
 
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/recall"
+	"hopwire/internal/broker/recovery"
 	"hopwire/internal/message"
 )
 
@@ -19,23 +19,23 @@ const trimEvery = time.Second
 
 // retention is what a topic keeps for consumers that come later.
 type retention struct {
-	memory   *recall.Memory // nil while it has none
-	trimming bool           // a timer looks at the age of what memory has
+	memory   *recovery.Buffer // nil while it has none
+	trimming bool             // a timer looks at the age of what memory has
 }
 
 // remember has a topic keep a message as its policy says, and gives it as it is published: without
 // the mark of a retained one.
 func (b *Broker) remember(d *destination, m *message.Message) *message.Message {
-	marked := recall.Marked(m)
+	marked := recovery.Marked(m)
 	if d.memory == nil && !marked {
 		return m
 	}
 	if d.memory == nil {
-		d.memory = recall.New(d.policy.Recovery)
+		d.memory = recovery.New(d.policy.Recovery)
 	}
 	before := d.memory.Bytes()
 	if marked {
-		plain, image, err := recall.Unmark(m)
+		plain, image, err := recovery.Unmark(m)
 		if err != nil {
 			b.dropMany(d, message.NotEncodable, m.ID.String()+" is not retained: "+err.Error(), 1)
 			return m
@@ -52,8 +52,8 @@ func (b *Broker) remember(d *destination, m *message.Message) *message.Message {
 
 // unmarked gives a message as durable subscriptions keep it.
 func unmarked(m *message.Message) *message.Message {
-	if recall.Marked(m) {
-		if plain, _, err := recall.Unmark(m); err == nil {
+	if recovery.Marked(m) {
+		if plain, _, err := recovery.Unmark(m); err == nil {
 			return plain
 		}
 	}
@@ -152,7 +152,7 @@ func (b *Broker) recallable(d *destination, asks bool) bool {
 
 // eachKept gives what a topic keeps, the retained message first.
 func (d *destination) eachKept(give func(*message.Message)) {
-	if m := d.memory.Image(); m != nil {
+	if m := d.memory.Retained(); m != nil {
 		give(m)
 	}
 	for m := range d.memory.Kept() {
@@ -195,7 +195,7 @@ func (s *subscription) recall(inherits bool) {
 			continue
 		}
 		empty := !inherits && !has(d)
-		image := d.memory.Image()
+		image := d.memory.Retained()
 		d.eachKept(func(m *message.Message) {
 			if why := s.refuses(m); why != "" {
 				s.dest.reasons[why]++
@@ -215,11 +215,11 @@ func (s *subscription) recall(inherits bool) {
 // is not known, so that all count.
 func (s *subscription) has() func(*destination) bool {
 	q := s.dest.queue
-	if q.StoredOnly() > 0 {
+	if q.PagedOut() > 0 {
 		return func(*destination) bool { return true }
 	}
 	found := map[message.Destination]bool{}
-	q.EachPending(func(c *queue.Copy) bool {
+	q.EachPending(func(c *queue.Entry) bool {
 		found[c.Message.Destination] = true
 		return true
 	})
@@ -232,7 +232,7 @@ func (b *Broker) offerAgain(d *destination, a *arrival) bool {
 	if !d.name.IsTopic() || a.m.Expired(b.env.Wall()) {
 		return false
 	}
-	last, offered := d.receipts.LastIn(a.key), false
+	last, offered := d.receipts.Admitted(a.key), false
 	for _, s := range d.consumers {
 		if s.durable != nil || s.since < last || s.recalled != nil && s.recalled.Has(a.m.ID) {
 			continue
@@ -254,7 +254,7 @@ func (b *Broker) offerAgain(d *destination, a *arrival) bool {
 		n.publishOf(d, a.m, 0)
 	}
 	if offered {
-		d.receipts.LetIn(a.key, b.sequence)
+		d.receipts.SetAdmitted(a.key, b.sequence)
 	}
 	return offered
 }

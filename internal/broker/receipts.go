@@ -18,7 +18,7 @@ const (
 
 // history is what came to a destination before, of peers and of producers.
 type history struct {
-	receipts       *audit.Receipts // nil while they are not in memory
+	receipts       *audit.Records // nil while they are not in memory
 	producers      *audit.Producers
 	loads          loads
 	exit, bootExit exit // now, and before the start
@@ -50,7 +50,7 @@ func (b *Broker) loadReceipts(a *arrival) outcome {
 // raiseReceipts has more of a peer's receipts kept, which are here, if need be: it may have asked
 // before it sent, or have larger windows since.
 func (d *destination) raiseReceipts(peer *network.Peer) {
-	d.receipts.Raise(peer.ID, receiptLimit(d, peer))
+	d.receipts.RaiseLimit(peer.ID, receiptLimit(d, peer))
 }
 
 // receiptLimit gives how many receipts of the peer must be kept: twice what it may have in doubt.
@@ -84,21 +84,21 @@ func (b *Broker) raiseForDetours(d *destination, a *arrival) {
 	if len(b.durables.patterns) > 0 {
 		topics = len(b.topics)
 	}
-	d.receipts.Raise(a.peer.ID, receiptsMost/(topics*max(2, peers)))
+	d.receipts.RaiseLimit(a.peer.ID, receiptsMost/(topics*max(2, peers)))
 }
 
 // readReceipts reads the receipts of a destination, until it can.
 func (b *Broker) readReceipts(d *destination) {
 	b.journal.whenHandedOver(func() {
-		b.journal.storage.Receipts(d.id, func(read store.Receipts, err error) {
+		b.journal.storage.Dedup(d.id, func(read store.DedupState, err error) {
 			if err != nil && !d.gone {
 				b.unreadReceipts(d, err)
 				return
 			}
-			r := &restoring{b: b, d: d, read: read, receipts: audit.NewReceipts()}
-			r.receipts.TakeAsLeft(d.bootExit != noExit)
+			r := &restoring{b: b, d: d, read: read, receipts: audit.NewRecords()}
+			r.receipts.AssumeForwarded(d.bootExit != noExit)
 			if read.Damage != nil && !d.gone {
-				r.receipts.From(read.From)
+				r.receipts.StartAt(read.From)
 				b.loseReceipts(d, read.Damage)
 			}
 			r.slice()
@@ -110,8 +110,8 @@ func (b *Broker) readReceipts(d *destination) {
 type restoring struct {
 	b        *Broker
 	d        *destination
-	read     store.Receipts // what is left of it
-	receipts *audit.Receipts
+	read     store.DedupState // what is left of it
+	receipts *audit.Records
 }
 
 // What is restored in one turn: for so long, but no more than so many steps. The clock is looked at
@@ -131,7 +131,7 @@ func (r *restoring) slice() {
 			return
 		}
 	}
-	r.receipts.TakeAsLeft(r.d.bootExit == exitAhead)
+	r.receipts.AssumeForwarded(r.d.bootExit == exitAhead)
 	r.d.receipts = r.receipts
 	r.b.loaded(r.d)
 }
@@ -171,8 +171,8 @@ func (r *restoring) step() bool {
 
 func (b *Broker) dropReceipts(d *destination, peer message.BrokerID, below uint64) {
 	if b.opt.Persistent && !d.name.IsTemp() {
-		b.journal.add(store.Op{Kind: store.DropReceipts, Dest: d.id, Peer: peer,
-			Receipt: store.Receipt{N: below}})
+		b.journal.add(store.Op{Kind: store.DropDedup, Dest: d.id, Peer: peer,
+			Dedup: store.DedupRecord{N: below}})
 	}
 }
 

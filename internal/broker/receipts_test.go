@@ -35,7 +35,7 @@ func TestANumberOfAReceiptIsNotGivenAgainAfterARestart(t *testing.T) {
 	if h.receive(p, 5, true) != 1 {
 		t.Error("an arrival after the restart was not answered")
 	}
-	receipts, err := h.disk.Receipts(d.id)
+	receipts, err := h.disk.Dedup(d.id)
 	got := receipts.Peers
 	if err != nil || len(got) != 1 || len(got[0].List) != 1 || got[0].List[0].N != 6 {
 		t.Errorf("receipts %+v, %v; want number 6 alone", got, err)
@@ -236,7 +236,7 @@ func TestAResendToATopicIsAnsweredWhenTheFirstIsDurable(t *testing.T) {
 				answered[i] = true
 			})
 			for range 6 { // the receipts are read, the batch is on its way
-				h.b.EndTurn()
+				h.b.EndIteration()
 				if len(h.soon) > 0 {
 					h.soon[0]()
 					h.soon = h.soon[1:]

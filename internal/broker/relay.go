@@ -13,7 +13,7 @@ import (
 
 // Lists of targets that many messages share.
 var (
-	everybody = []message.BrokerID{network.Everybody}
+	everybody = []message.BrokerID{network.AllBrokers}
 	relayed   = []message.BrokerID{network.Relayed}
 )
 
@@ -22,7 +22,7 @@ var (
 // receipt of its own, as two copies for different brokers may meet.
 func (b *Broker) relay(d *destination, a *arrival) (passes bool) {
 	e := mailing{m: a.m.Clone(), to: network.Targets(a.m)}
-	passes = slices.Contains(e.to, network.Passing)
+	passes = slices.Contains(e.to, network.TransitOnly)
 	network.SetTargets(a.m, relayed)
 	b.stamp(&arrival{m: e.m, peer: a.peer})
 	if e.m.Expired(b.env.Wall()) {
@@ -40,9 +40,9 @@ func (b *Broker) relay(d *destination, a *arrival) (passes bool) {
 		b.strays(d, it, e)
 	}
 	if slices.ContainsFunc(it.legs, func(l leg) bool { return l.used() }) {
-		key := message.Receipt(e.m, a.wire, e.m.BrokerPath, b.opt.ID).For(e.to)
-		if d.receipts.Look(key) == audit.Unknown {
-			d.receipts.Raise(a.peer.ID, 2*receiptLimit(d, a.peer))
+		key := message.NewDedupKey(e.m, a.wire, e.m.BrokerPath, b.opt.ID).ForTargets(e.to)
+		if d.receipts.Lookup(key) == audit.Unknown {
+			d.receipts.RaiseLimit(a.peer.ID, 2*receiptLimit(d, a.peer))
 			b.claimReceipt(d, &arrival{m: e.m, peer: a.peer, key: key, answered: true})
 			k := deposit{m: unmarked(e.m)}
 			k.keepLegs(it, b.addLogged)
@@ -60,7 +60,7 @@ func wasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m
 // strays gives the targets to which neither a way nor a route leads to the proxies that follow a
 // TTL: a connector may have got that while the message waited. Else their subscribers are gone.
 func (b *Broker) strays(d *destination, it *itinerary, e mailing) {
-	seen := map[message.BrokerID]bool{network.Passing: true}
+	seen := map[message.BrokerID]bool{network.TransitOnly: true}
 	for _, n := range d.nets {
 		seen[n.origin()] = true
 	}
@@ -106,8 +106,8 @@ func (l *leg) widen(to []message.BrokerID) {
 
 // keptTargets gives the targets of a proxy's copy. What is kept under a TTL names nobody and is for
 // all durable subscribers behind the peer, also if their connectors route by now.
-func (s *subscription) keptTargets(c *queue.Copy) []message.BrokerID {
-	to, t := network.Consigned(c.Message), &s.terms
+func (s *subscription) keptTargets(c *queue.Entry) []message.BrokerID {
+	to, t := network.StoredTargets(c.Message), &s.terms
 	if to == nil && (c.Seq <= t.Unaddressed || !t.Routed && t.Relays &&
 		(t.MessageTTL < 0 || message.Brokers(c.Message.BrokerPath)+1 < int(t.MessageTTL))) {
 		return everybody
@@ -119,7 +119,7 @@ func (s *subscription) keptTargets(c *queue.Copy) []message.BrokerID {
 // route by another peer to the proxy of that.
 type diversion struct {
 	of       *subscription
-	slot     *queue.Slot
+	slot     *queue.Cursor
 	unsynced int64 // bytes that it moved and that may not be durable
 }
 
@@ -151,7 +151,7 @@ func (s *subscription) divert() {
 		s.diversion.slot.Rescan()
 	case t.Routed && (t.Relays || t.Bypassed) && !s.inUse():
 		s.diversion = &diversion{of: s}
-		s.diversion.slot = s.dest.queue.Attach(s.diversion, queue.Traits{Network: true, Ahead: true})
+		s.diversion.slot = s.dest.queue.Attach(s.diversion, queue.Traits{Network: true, ForwardAhead: true})
 		s.diversion.slot.Ungrouped = true
 	}
 }
@@ -164,45 +164,45 @@ func (s *subscription) endDiversion() {
 }
 
 // plan gives the itinerary that a copy would have now.
-func (v *diversion) plan(c *queue.Copy) *itinerary {
-	b, to := v.of.b, network.Consigned(c.Message)
-	if !slices.Contains(to, network.Passing) {
+func (v *diversion) plan(c *queue.Entry) *itinerary {
+	b, to := v.of.b, network.StoredTargets(c.Message)
+	if !slices.Contains(to, network.TransitOnly) {
 		to = append(slices.Clip(to), v.of.terms.Peer)
 	}
 	return b.plan(b.destination(c.Message.Destination), mailing{m: c.Message, to: to})
 }
 
 // Gate implements queue.Subscriber.
-func (v *diversion) Gate(time.Duration) message.Verdict {
+func (v *diversion) Gate(time.Duration) message.Decision {
 	if v.unsynced < diversionBytes {
-		return message.Verdict{}
+		return message.Decision{}
 	}
-	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: message.Rerouting}
+	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: message.Rerouting}
 }
 
-// Verdict implements queue.Subscriber. A copy that the peer may have, and would send on, waits for
+// DecideEntry implements queue.Subscriber. A copy that the peer may have, and would send on, waits for
 // it: its targets might get that one any time later. The peer itself knows what it has.
-func (v *diversion) Verdict(c *queue.Copy, _ time.Duration) message.Verdict {
+func (v *diversion) DecideEntry(c *queue.Entry, _ time.Duration) message.Decision {
 	s := v.of
 	to := s.keptTargets(c)
-	if len(to) > 0 && (c.Told() > c.Message.RedeliveryCounter || to[0] == network.Everybody) {
+	if len(to) > 0 && (c.RedeliveryCount() > c.Message.RedeliveryCounter || to[0] == network.AllBrokers) {
 		return message.Refused(message.BridgeDown)
 	}
 	it := v.plan(c)
 	for i := range it.legs {
 		if l := &it.legs[i]; l.by.sub.link != nil && l.by.sub.terms.Peer != s.terms.Peer && l.used() {
-			return message.Verdict{}
+			return message.Decision{}
 		}
 	}
 	return message.Refused(message.BridgeDown)
 }
 
 // Take implements queue.Subscriber.
-func (v *diversion) Take(c *queue.Copy) bool {
+func (v *diversion) Take(c *queue.Entry) bool {
 	s, b := v.of, v.of.b
 	defer b.journal.leave(b.journal.enter())
 	k := deposit{m: c.Message.Clone()}
-	k.m.RedeliveryCounter, k.m.BrokerSequence = c.Told(), 0 // the log gives it a new one
+	k.m.RedeliveryCounter, k.m.BrokerSequence = c.RedeliveryCount(), 0 // the log gives it a new one
 	network.SetTargets(k.m, nil)
 	k.a, _ = c.Arrival.(*arrival)
 	k.keepLegs(v.plan(c), b.addLogged)

@@ -22,14 +22,14 @@ func TestAPeerThatNamesManyBrokersDoesNotHoldTheLoop(t *testing.T) {
 	} {
 		h, e, topic := open(t, nil, nil), &bridgeEnd{}, topicNamed("T")
 		if err := h.b.Subscribe(&network.Subscription{Peer: "ID:p", Filter: e, Sink: e, Hopwire: true,
-			Proxy: &network.Terms{Peer: "ID:p", MessageTTL: 1 << 20, Relays: true},
+			Durable: &network.DurableMetadata{Peer: "ID:p", MessageTTL: 1 << 20, Relays: true},
 			Info: &message.ConsumerInfo{ID: message.ConsumerID{Connection: "n", Value: 1},
 				Destination: topic, PrefetchSize: 10, ClientID: "n",
-				SubscriptionName: network.ProxyPrefix + "T"}}); err != nil {
+				SubscriptionName: network.DurablePrefix + "T"}}); err != nil {
 			t.Fatal(err)
 		}
 		m := &message.Message{Destination: topic, BrokerPath: c.path}
-		network.SetTargets(m, append(slices.Clip(c.targets), network.Passing))
+		network.SetTargets(m, append(slices.Clip(c.targets), network.TransitOnly))
 		longest(t, name, 2*time.Second, func() {
 			h.b.Receive(m, network.Peer{ID: "ID:liar", Hopwire: true}, func(error) {})
 			h.turn()
@@ -37,8 +37,8 @@ func TestAPeerThatNamesManyBrokersDoesNotHoldTheLoop(t *testing.T) {
 		if len(e.got) != 1 {
 			t.Fatalf("%s: %d were forwarded", name, len(e.got))
 		}
-		kept := h.b.durables.list[0].dest.queue.Outstanding(e.got[0].Seq).Message
-		if got, want := len(network.Consigned(kept)), min(len(c.targets), len(many))+1; got != want {
+		kept := h.b.durables.list[0].dest.queue.HeldEntry(e.got[0].Seq).Message
+		if got, want := len(network.StoredTargets(kept)), min(len(c.targets), len(many))+1; got != want {
 			t.Errorf("%s: it goes on with %d targets, want %d", name, got, want)
 		}
 	}
@@ -47,7 +47,7 @@ func TestAPeerThatNamesManyBrokersDoesNotHoldTheLoop(t *testing.T) {
 func TestAShortcutIsForNoSubscriberThoughTheFirstCopyIsForgotten(t *testing.T) {
 	h := open(t, nil, nil)
 	a, answers := h.subscribe("a", "s", "T", nil), 0
-	for n, targets := range [][]message.BrokerID{{network.Shortcut(3), network.Passing}, nil} {
+	for n, targets := range [][]message.BrokerID{{network.Shortcut(3), network.TransitOnly}, nil} {
 		m := &message.Message{Destination: topicNamed("T"), Persistent: true,
 			BrokerPath: []message.BrokerID{"ID:o", "ID:p"}, ID: message.MessageID{Sequence: int64(n)}}
 		network.SetTargets(m, targets)

@@ -128,7 +128,7 @@ func (r *replies) explain(to message.Destination, id *message.MessageID,
 	x := &Explanation{Status: DestinationStatus{Name: to, Parked: len(waiting)}}
 	row := ExplainRow{Reason: message.TempUnseen, Who: "replies waiting for a peer to advertise" +
 		" the destination",
-		Releases: message.TempUnseen.Releases()}
+		Remedy: message.TempUnseen.Releases()}
 	for _, a := range waiting {
 		if id == nil || a.m.ID == *id {
 			row.Count++

@@ -204,7 +204,7 @@ func TestRepliesThatWaitAreShown(t *testing.T) {
 		return x
 	}
 	if x := explain(nil); x == nil || len(x.Rows) != 1 || x.Rows[0].Count != 2 ||
-		x.Rows[0].Reason != message.TempUnseen || x.Rows[0].Releases == "" {
+		x.Rows[0].Reason != message.TempUnseen || x.Rows[0].Remedy == "" {
 		t.Errorf("explained as %+v", x)
 	}
 	id := message.MessageID{Producer: g.mail("g", tempQueue, 0).Producer, Sequence: 2}

@@ -45,7 +45,7 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 		fed.mark(targets[i], copies)
 	}
 	spent := len(m.BrokerPath) > 0 && m.Destination.IsQueue() &&
-		!slices.ContainsFunc(copies, func(c virtual.Copy) bool { return c.To == m.Destination })
+		!slices.ContainsFunc(copies, func(c virtual.Target) bool { return c.To == m.Destination })
 	for _, t := range targets {
 		if spent {
 			t.setOut(anyWay)
@@ -59,7 +59,7 @@ func (b *Broker) resolve(m *message.Message, before store.DestID, f func(target)
 // copiesOf tells where a message stays. The members of a composite name get copies that have it as
 // their original destination; those that are virtual pass theirs on.
 func (b *Broker) copiesOf(m *message.Message, before store.DestID,
-	fed *feeding) (copies []virtual.Copy) {
+	fed *feeding) (copies []virtual.Target) {
 	original := m.OriginalDestination
 	if original.IsZero() && m.Destination.IsComposite() {
 		original = m.Destination
@@ -74,12 +74,12 @@ func (b *Broker) copiesOf(m *message.Message, before store.DestID,
 			d.stir() // it is in use, though nothing may stay
 			forwards = d
 		}
-		copies = append(copies, virtual.Copy{To: name, Original: original})
+		copies = append(copies, virtual.Target{To: name, Original: original})
 	}
 	if forwards == nil {
 		return copies
 	}
-	copies = b.virtual.Resolve(m, copies, func(c virtual.Copy) bool {
+	copies = b.virtual.Resolve(m, copies, func(c virtual.Target) bool {
 		return b.find(c.To).id < before && fed.admits(c)
 	})
 	if len(copies) == 0 {

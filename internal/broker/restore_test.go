@@ -28,17 +28,17 @@ func TestWhatCameBeforeComesBackInSlices(t *testing.T) {
 		batch := &store.Batch{}
 		for i := range producers {
 			for _, n := range []int64{3, 4000, 4500} {
-				batch.Ops = append(batch.Ops, store.Op{Kind: store.PutNumber, Dest: id, Count: depth,
+				batch.Ops = append(batch.Ops, store.Op{Kind: store.PutProducerSeq, Dest: id, Count: depth,
 					ID: &message.MessageID{Sequence: n,
 						Producer: message.ProducerID{Connection: message.ConnectionID(fmt.Sprint("c", i)),
 							Session: 1, Value: 1}}})
 			}
 		}
 		for i := range uint64(receipts) {
-			r := store.Receipt{N: i + 1}
+			r := store.DedupRecord{N: i + 1}
 			copy(r.Key[:], fmt.Sprint(i))
-			batch.Ops = append(batch.Ops, store.Op{Kind: store.PutReceipt, Dest: id, Peer: "ID:p",
-				Receipt: r})
+			batch.Ops = append(batch.Ops, store.Op{Kind: store.PutDedup, Dest: id, Peer: "ID:p",
+				Dedup: r})
 		}
 		if err := h.disk.Apply([]*store.Batch{batch}); err != nil {
 			t.Fatal(err)

@@ -98,7 +98,7 @@ func TestATurnEndsHoweverManyQueuesHaveMuchToLookAt(t *testing.T) {
 	last := h.b.find(name(queues - 1)).queue
 	for turns := 1; ; turns++ {
 		before := len(h.b.dirty)
-		h.b.EndTurn()
+		h.b.EndIteration()
 		if n := before - len(h.b.dirty); n > 2000/each {
 			t.Fatalf("one turn looked through %d queues with %d copies each", n, each)
 		}

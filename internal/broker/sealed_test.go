@@ -145,7 +145,7 @@ func TestALargeBranchAtAFullDiskIsRolledBackAndHoldsNothing(t *testing.T) {
 	for name, end := range map[string]func(large){
 		"prepare":    func(l large) { l.walk(l.tx, message.Prepare, "107") },
 		"collected":  func(l large) { l.walk(l.tx, rollback, "ok") },
-		"on its way": func(l large) { l.h.b.EndTurn(); l.walk(l.tx, rollback, "ok") },
+		"on its way": func(l large) { l.h.b.EndIteration(); l.walk(l.tx, rollback, "ok") },
 		"held":       func(l large) { l.h.turn(); l.walk(l.tx, rollback, "ok") },
 	} {
 		h := open(t, nil, nil)

@@ -21,7 +21,7 @@ func (h *house) later(d time.Duration) *house {
 // kept counts the receipts of a destination in the store.
 func (h *house) kept(d message.Destination) (n int) {
 	h.t.Helper()
-	list, err := h.disk.Receipts(h.b.find(d).id)
+	list, err := h.disk.Dedup(h.b.find(d).id)
 	if err != nil {
 		h.t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestMarksTowardPeersThatAreGoneEnd(t *testing.T) {
 	h.doubt("ID:x", queueQ, 3)
 	for after, want := range map[time.Duration]int{unseenDays * days: 1, (unseenDays + 1) * days: 0} {
 		again := h.later(after)
-		if n := len(again.b.DoubtedPeers()); n != want {
+		if n := len(again.b.InDoubtPeers()); n != want {
 			t.Errorf("%d peers are in doubt after %v, want %d", n, after, want)
 		}
 	}

@@ -25,7 +25,7 @@ type arrival struct {
 	peer     *network.Peer // set when it came over a bridge
 	done     func(error)   // a bridge's answer
 
-	key      message.ReceiptKey
+	key      message.DedupKey
 	way      uint32 // by which a peer brought it to a queue
 	keyed    bool
 	step     int
@@ -279,7 +279,7 @@ func (b *Broker) knownOfClient(d *destination, a *arrival, was bool) bool {
 	if was && (again || d.policy.EnableAudit && d.name.IsQueue()) {
 		return true
 	}
-	return again && d.receipts != nil && d.receipts.Look(message.Receipt(a.m, a.wire,
+	return again && d.receipts != nil && d.receipts.Lookup(message.NewDedupKey(a.m, a.wire,
 		a.m.BrokerPath, b.opt.ID)) != audit.Unknown
 }
 
@@ -357,7 +357,7 @@ func (b *Broker) stamp(a *arrival) outcome {
 // deliverSend resolves the names and puts a copy everywhere, in one batch.
 func (b *Broker) deliverSend(a *arrival) outcome {
 	if topic := a.wire; a.peer != nil && topic.IsAdvisory() && !topic.IsComposite() &&
-		!topic.IsPattern() && !network.Interpreted(topic) {
+		!topic.IsPattern() && !network.IsBridgeAdvisory(topic) {
 		b.spread(topic, b.listeners(topic), b.networks.advisory(topic), a.m)
 		a.settle()
 		return finished
@@ -409,7 +409,7 @@ func (b *Broker) late(d *destination, m *message.Message, a *arrival) bool {
 }
 
 // enqueued counts a new copy and stores it.
-func (b *Broker) enqueued(d *destination, c *queue.Copy, a *arrival) {
+func (b *Broker) enqueued(d *destination, c *queue.Entry, a *arrival) {
 	size := c.Message.Size()
 	d.usage.Add(size)
 	d.counts.Enqueued++
@@ -431,7 +431,7 @@ func (a *arrival) settle() {
 }
 
 // safe tells that a stored copy is durable, or was consumed.
-func (a *arrival) safe(c *queue.Copy) {
+func (a *arrival) safe(c *queue.Entry) {
 	if c.Arrival != any(a) {
 		return
 	}

@@ -20,7 +20,7 @@ func (s *consumer) slows(d *destination) {
 
 // full reports whether a consumer of queues is sent nothing more until it acknowledges something.
 func (s *consumer) full() bool {
-	return s.window != nil && s.browse == nil && s.window.Prefetch() > 0 && s.window.Room() == 0
+	return s.window != nil && s.browse == nil && s.window.Prefetch() > 0 && s.window.Capacity() == 0
 }
 
 // waitsLooks is how many copies of a queue are looked at, to see whether one waits for a consumer.
@@ -29,13 +29,13 @@ const waitsLooks = 100
 // waits reports whether a copy waits in a queue for the consumer, which has no room. Of what is in
 // the store alone it is known when the consumer takes everything.
 func (s *consumer) waits(at consumerSlot) bool {
-	some, unread := at.slot.Waits(waitsLooks)
+	some, unread := at.slot.HasPending(waitsLooks)
 	return some || unread && (s.durable != nil || s.selector == nil && !s.info.NoLocal)
 }
 
 // waits reports whether a copy waits in a queue for the bridge; one that is in the store alone may.
 func (n *netSub) waits(at consumerSlot) bool {
-	some, unread := at.slot.Waits(waitsLooks)
+	some, unread := at.slot.HasPending(waitsLooks)
 	return some || unread
 }
 

@@ -138,11 +138,11 @@ func TestABridgeIsLateForWhatItTakesAlone(t *testing.T) {
 			s.IgnoreNetworkConsumers = false
 		}))
 		e := &narrow{window: 2}
-		e.verdict = func(c network.Candidate) message.Verdict {
+		e.verdict = func(c network.Candidate) message.Decision {
 			if c.Message().ID.Sequence > takes {
 				return message.Refused(message.SelectorNoMatch)
 			}
-			return message.Verdict{}
+			return message.Decision{}
 		}
 		id, g := h.netSub(queueQ, e), h.connect("g", "g", "", nil)
 		for n := range int64(3) {
@@ -184,7 +184,7 @@ func TestWhatIsInTheStoreWaitsForWhoTakesEverything(t *testing.T) {
 		q.Detach(s.slots[0].slot)
 		q.Evict(0, 0)
 		s.slots[0].slot = q.Attach(s, queue.Traits{})
-		if n := q.StoredOnly(); n != 5 || s.waits(s.slots[0]) != c.want {
+		if n := q.PagedOut(); n != 5 || s.waits(s.slots[0]) != c.want {
 			t.Errorf("%s: %d are in the store alone, and some wait for it: %t", name, n, !c.want)
 		}
 		n := &netSub{b: h.b, sub: &network.Subscription{Filter: &bridgeEnd{}}}

@@ -185,7 +185,7 @@ func TestAConnectionThatHasSomethingToAcknowledgeIsReadWhileTheStoreIsFull(t *te
 	for _, m := range list {
 		g.Handle(m)
 	}
-	h.b.EndTurn()
+	h.b.EndIteration()
 	h.disk.SetCapacity(1, 1000)
 	h.turn()
 	g.flood(queueNamed("out"), true, message.TransactionID{})

@@ -3,8 +3,8 @@ package broker
 import (
 	"testing"
 
+	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/window"
 	"hopwire/internal/message"
 )
 
@@ -137,7 +137,7 @@ func TestCopiesOfACompositeAreToldApartByTheirSequences(t *testing.T) {
 // sequences are those that a consumer's client tells how far it came by.
 func (g *guest) sequences(id message.ConsumerID) []int64 {
 	var list []int64
-	g.consumers[id].window.Each(func(e *window.Entry[*queue.Copy]) {
+	g.consumers[id].window.Each(func(e *inflight.Entry[*queue.Entry]) {
 		list = append(list, e.Message.BrokerSequence)
 	})
 	return list

@@ -11,9 +11,9 @@ import (
 	"hopwire/internal/store"
 )
 
-// SpoolStorage is the spool as the broker's loop sees it: a second store, which is empty at start.
+// TempStorage is the spool as the broker's loop sees it: a second store, which is empty at start.
 // What Storage reads has what is spooled beside what is stored, as of store.Overlay.
-type SpoolStorage interface {
+type TempStorage interface {
 	Commit(b *store.Batch, done func(error))
 	Space() store.Space
 }
@@ -33,7 +33,7 @@ type SpoolStorage interface {
 // look each second whether something can be spooled by now.
 type spool struct {
 	b       *Broker
-	storage SpoolStorage // nil: there is none
+	storage TempStorage // nil: there is none
 
 	// target is how much memory messages take before some are spooled, next what they take before
 	// it is looked for some again; 0 is no bound, and at once.
@@ -74,7 +74,7 @@ type spoolOp struct {
 type spoolPut struct {
 	dest *destination
 	of   *backlog // whose copy it is; nil: a queue's
-	copy *queue.Copy
+	copy *queue.Entry
 	size int64
 	over bool // the copy ended meanwhile
 }
@@ -114,7 +114,7 @@ const (
 func newSpool(b *Broker) spool {
 	s := spool{b: b}
 	if b.opt.Persistent {
-		s.storage = b.opt.Spool
+		s.storage = b.opt.TempStore
 	}
 	s.target = b.opt.MemoryLimitBytes / 100 * spoolPercent
 	return s
@@ -222,13 +222,13 @@ func (s *spool) full() bool {
 }
 
 // remove deletes the record of a copy that ends, if there is one.
-func (s *spool) remove(d *destination, c *queue.Copy) {
-	if p, ok := c.Put.(*spoolPut); ok {
+func (s *spool) remove(d *destination, c *queue.Entry) {
+	if p, ok := c.PendingWrite.(*spoolPut); ok {
 		p.over = true
 		return
 	}
-	if c.Spooled {
-		c.Spooled = false
+	if c.Spilled {
+		c.Spilled = false
 		s.delete(d, store.Seq(c.Seq), c.Message.Expiration, c.Message.Size())
 	}
 }
@@ -376,7 +376,7 @@ func (s *spool) write(x *spoolBatch) []store.Op {
 		s.count1(p.dest, 1, p.size)
 		touch(p.dest)
 		ops = append(ops, store.Op{Kind: store.PutMessage, Dest: p.dest.id,
-			Seq: store.Seq(p.copy.Seq), Message: p.copy.Message, Lasts: p.of != nil})
+			Seq: store.Seq(p.copy.Seq), Message: p.copy.Message, NoExpiry: p.of != nil})
 	}
 	headers := make([]store.Header, len(touched))
 	for i, d := range touched {
@@ -418,15 +418,15 @@ func (s *spool) committed(x *spoolBatch) {
 		for ; i < len(x.puts) && x.puts[i].dest == d; i++ {
 			p := x.puts[i]
 			c := p.copy
-			c.Put = nil
+			c.PendingWrite = nil
 			switch {
 			case p.over:
 				s.delete(d, store.Seq(c.Seq), p.expiration(), p.size)
 			case !d.gone:
 				if q == nil {
-					d.queue.Spooled(c)
+					d.queue.MarkSpilled(c)
 				} else {
-					c.Spooled = true
+					c.Spilled = true
 				}
 				size += p.size
 				s.total++
@@ -466,7 +466,7 @@ func (s *spool) refused(x *spoolBatch, err error) {
 	}
 	for _, p := range x.puts {
 		s.count1(p.dest, -1, -p.size)
-		p.copy.Put = nil
+		p.copy.PendingWrite = nil
 		if q := p.of; q != nil && !p.over && !p.dest.gone {
 			q.onTheirWay = nil
 		}

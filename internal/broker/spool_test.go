@@ -15,16 +15,16 @@ import (
 )
 
 // wantSpool stands in Options for a spool in memory, which the house makes.
-type wantSpool struct{ SpoolStorage }
+type wantSpool struct{ TempStorage }
 
 // storage gives what the broker's storage is: the house, or that with a spool over it.
 func (h *house) storage(o *Options) Storage {
-	if _, wanted := o.Spool.(wantSpool); !wanted {
+	if _, wanted := o.TempStore.(wantSpool); !wanted {
 		return h
 	}
 	h.spool = mem.New()
 	overlay := store.NewOverlay(h, second{h})
-	o.Spool = overlay.Spool()
+	o.TempStore = overlay.Temp()
 	return overlay
 }
 
@@ -63,7 +63,7 @@ func (s second) Expired(after *store.ExpiredRef, before int64, n int,
 // spooling has 1 MiB for messages, and a spool.
 func spooling(o *Options) {
 	limited(o)
-	o.Spool = wantSpool{}
+	o.TempStore = wantSpool{}
 }
 
 // burst sends messages from..to to a queue, every n-th of them persistent, and wants answers.
@@ -139,7 +139,7 @@ func TestABurstIsSpooled(t *testing.T) {
 			t.Errorf("every %d: of the spool it is told %+v", every, x)
 		}
 		x := h.explain(q)
-		if n := h.b.find(q).queue.SpooledOnly(); x.Spooled != n || every != 1 && n < 100 {
+		if n := h.b.find(q).queue.PagedOutSpilled(); x.Spilled != n || every != 1 && n < 100 {
 			t.Errorf("every %d: explained as %+v, %d are in the spool alone", every, x, n)
 		}
 		h.drainsAll(q, numbered(1, 400, 0, 0), fmt.Sprintf("every %d", every))
@@ -188,7 +188,7 @@ func TestAQueueNearItsOwnLimitIsSpooled(t *testing.T) {
 				e := policy.NewEntry()
 				e.Memory.LimitBytes, e.Memory.ProducerFlowControl = 500_000, control
 				e.Memory.CursorHighWaterPercent = 40
-				o.Policies, o.Spool = &policy.Map{Default: e}, wantSpool{}
+				o.Policies, o.TempStore = &policy.Map{Default: e}, wantSpool{}
 			}), queueNamed("q")
 			h.burst(q, 1, 400, every)
 			if used := h.b.find(q).usage.Used(); used > 220_000 || h.b.spool.total == 0 {
@@ -250,7 +250,7 @@ func TestSendsWaitWhileTheSpoolIsFull(t *testing.T) {
 		}
 		x := h.explain(q)
 		if !slices.ContainsFunc(x.Rows, func(r ExplainRow) bool {
-			return r.Reason == message.TempFull && strings.Contains(r.Releases, releases[name])
+			return r.Reason == message.TempFull && strings.Contains(r.Remedy, releases[name])
 		}) || !h.b.Status().Spool.Full {
 			t.Errorf("%s: explained as %+v", name, x.Rows)
 		}
@@ -315,7 +315,7 @@ func (h *house) under(d message.Destination) *guest {
 			h.t.Fatal("nothing is spooled")
 		}
 		p.hand(p.big("under", d, i, 10_000, false))
-		h.b.EndTurn()
+		h.b.EndIteration()
 		for h.b.spool.batch == nil && h.step() {
 		}
 	}
@@ -328,15 +328,15 @@ func TestACopyMayEndOnItsWayToTheSpool(t *testing.T) {
 		h, q := open(t, nil, spooling), queueNamed("q")
 		h.under(q)
 		d := h.b.find(q)
-		var ended []*queue.Copy
-		d.queue.EachPending(func(c *queue.Copy) bool { ended = append(ended, c); return true })
+		var ended []*queue.Entry
+		d.queue.EachPending(func(c *queue.Entry) bool { ended = append(ended, c); return true })
 		if refused {
 			h.spool.SetCapacity(1, 1000)
 		}
 		for _, c := range ended {
 			h.b.consume(d, c)
 		}
-		h.b.EndTurn()
+		h.b.EndIteration()
 		h.turn()
 		h.spool.SetCapacity(0, 0)
 		h.pass(2 * time.Second)

@@ -105,9 +105,9 @@ func (c *choice) take(d *destination, need, page int64) int64 {
 	if need = min(need, spoolBytes-c.size); need <= 0 {
 		return 0
 	}
-	d.queue.Spoolable(page, func(x *queue.Copy) bool {
+	d.queue.EachSpillable(page, func(x *queue.Entry) bool {
 		p := &spoolPut{dest: d, copy: x, size: x.Message.Size()}
-		x.Put = p
+		x.PendingWrite = p
 		c.puts, c.size = append(c.puts, p), c.size+p.size
 		need -= p.size
 		return need > 0

@@ -117,7 +117,7 @@ func TestExpiredMessagesThatAreSpooledEnd(t *testing.T) {
 		}
 		p.do(m)
 	}
-	if h.b.find(q).queue.SpooledOnly() < 100 {
+	if h.b.find(q).queue.PagedOutSpilled() < 100 {
 		t.Fatal("too little is spooled")
 	}
 	h.pass(31 * time.Second)
@@ -165,7 +165,7 @@ func TestABridgeGetsWhatIsSpooled(t *testing.T) {
 	h.burst(q, 1, 400, 2)
 	e := &bridgeEnd{}
 	id := h.bridge("ID:p", q, e)
-	all := []message.CopyRef{}
+	all := []message.EntryRef{}
 	for len(e.got) > 0 {
 		got := e.got
 		e.got = nil
@@ -196,7 +196,7 @@ func TestDamageOfTheSpool(t *testing.T) {
 		h.burst(q, 1, 400, every)
 		h.unchecked = true
 		d := h.b.find(q)
-		from, _ := d.queue.Gap(300)
+		from, _ := d.queue.NextPagedOut(300)
 		h.spool.Damage(d.id, store.Seq(from), store.Seq(from+20))
 		got := h.drains(q)
 		want := numbered(1, 400, 300, 319)
@@ -325,7 +325,7 @@ func TestWhatIsSpooledComesOnce(t1 *testing.T) {
 	rapid.Check(t1, func(t *rapid.T) {
 		x := &errand{q: queueNamed("q"), expires: map[int64]bool{}, done: map[int64]bool{},
 			house: open(t1, nil, func(o *Options) {
-				o.Spool, o.MemoryLimitBytes = wantSpool{}, 100_000
+				o.TempStore, o.MemoryLimitBytes = wantSpool{}, 100_000
 				e := policy.NewEntry()
 				e.Memory.LimitBytes = rapid.SampledFrom([]int64{0, 0, 20_000, 90_000}).Draw(t, "limit")
 				o.Policies = &policy.Map{Default: e}
@@ -350,9 +350,9 @@ func TestWhatIsSpooledComesOnce(t1 *testing.T) {
 			},
 			"browse": func(*rapid.T) { x.browses() },
 			"": func(t *rapid.T) {
-				if d := x.b.find(x.q); d != nil && d.queue.SpooledOnly() > d.queue.StoredOnly() {
-					t.Fatalf("%d are in the spool alone of %d", d.queue.SpooledOnly(),
-						d.queue.StoredOnly())
+				if d := x.b.find(x.q); d != nil && d.queue.PagedOutSpilled() > d.queue.PagedOut() {
+					t.Fatalf("%d are in the spool alone of %d", d.queue.PagedOutSpilled(),
+						d.queue.PagedOut())
 				}
 			},
 		}

@@ -107,7 +107,7 @@ func TestWhatEndsWithARefusedBatchIsDeleted(t *testing.T) {
 	}
 	r.Handle(&message.MessageAck{Destination: q, Consumer: r.id, Type: message.IndividualAck,
 		Last: r.got[59], HasLast: true, Count: 1})
-	h.b.EndTurn()
+	h.b.EndIteration()
 	if x := h.b.spool.batch; x == nil || len(x.puts) == 0 || len(x.ops) == 0 {
 		t.Fatalf("the batch is %+v", x)
 	}

@@ -157,7 +157,7 @@ func TestListenersHearAllThatIsSpooledInOrder(t1 *testing.T) {
 	used := int64(0)
 	rapid.Check(t1, func(t *rapid.T) {
 		x := &theatre{expires: map[int64]bool{}, house: open(t1, nil, func(o *Options) {
-			o.Spool, o.MemoryLimitBytes = wantSpool{}, 100_000
+			o.TempStore, o.MemoryLimitBytes = wantSpool{}, 100_000
 			e := policy.NewEntry()
 			e.Memory.LimitBytes = rapid.SampledFrom([]int64{0, 0, 20_000, 90_000}).Draw(t, "limit")
 			kept := policy.NewEntry()
@@ -274,7 +274,7 @@ func TestASlowConsumerHoldsNoProducerOfATopic(t *testing.T) {
 		t.Errorf("%d bytes are in memory", used)
 	}
 	x := h.explain(topicNamed("t"))
-	if len(x.Rows) != 1 || x.Rows[0].Count != 399 || x.Spooled < 100 ||
+	if len(x.Rows) != 1 || x.Rows[0].Count != 399 || x.Spilled < 100 ||
 		x.Rows[0].Oldest.ID.Sequence != 2 {
 		t.Errorf("explained as %+v", x)
 	}
@@ -425,7 +425,7 @@ func (g *guest) emptyAnswers() (n int) {
 // policy gives it, too.
 func TestADurableSubscriptionEndsWithWhatIsSpooled(t *testing.T) {
 	h := open(t, nil, func(o *Options) {
-		o.Spool = wantSpool{}
+		o.TempStore = wantSpool{}
 		e := policy.NewEntry()
 		e.Memory.LimitBytes = 500_000
 		o.Policies = &policy.Map{Default: e}

@@ -183,16 +183,16 @@ func (b *Broker) brokerStatistics() []message.Property {
 // message counts once for each subscriber.
 func (d *destination) inFlight() (n int64) {
 	if d.queue != nil {
-		return int64(d.queue.OutCount())
+		return int64(d.queue.HeldCount())
 	}
 	for _, s := range d.consumers {
 		// A consumer has one count for all of its topics, which is reported with the first.
 		if s.durable == nil && s.topics[0] == d {
-			n += int64(s.inFlight + s.delivered + s.window.Apart())
+			n += int64(s.inFlight + s.delivered + s.window.Exempt())
 		}
 	}
 	for _, h := range d.shares {
-		h.sub.dest.queue.EachOut(func(c *queue.Copy) {
+		h.sub.dest.queue.EachHeld(func(c *queue.Entry) {
 			if c.Message.Destination == d.name {
 				n++
 			}

@@ -108,7 +108,7 @@ func (s *subscription) status() SubscriptionStatus {
 	return SubscriptionStatus{ClientID: s.key.clientID, Name: s.key.name,
 		Destination: s.dest.name, Selector: s.text, NoLocal: s.noLocal,
 		Since: s.b.env.Mono() - s.since, Size: s.dest.queue.Len(),
-		InFlight: s.dest.queue.OutCount(), Counts: s.dest.counts,
+		InFlight: s.dest.queue.HeldCount(), Counts: s.dest.counts,
 		Reasons: copyReasons(s.dest.reasons), Consumer: s.user(), Peer: s.terms.PeerName}
 }
 
@@ -118,7 +118,7 @@ func (d *destination) status() DestinationStatus {
 		Counts:  d.counts,
 		Reasons: copyReasons(d.reasons)}
 	if d.queue != nil {
-		s.Size, s.InFlight = d.queue.Len(), d.queue.OutCount()
+		s.Size, s.InFlight = d.queue.Len(), d.queue.HeldCount()
 	}
 	return s
 }

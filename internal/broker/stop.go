@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/window"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
@@ -129,7 +129,7 @@ func (c *Connection) owes() bool {
 	}
 	written := c.out.Written()
 	return slices.ContainsFunc(c.order, func(s *consumer) bool {
-		return s.browse == nil && s.window.Any(func(e *window.Entry[*queue.Copy]) bool {
+		return s.browse == nil && s.window.Any(func(e *inflight.Entry[*queue.Entry]) bool {
 			return e.Ref != nil && e.Number <= written
 		})
 	})

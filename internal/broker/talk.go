@@ -9,14 +9,14 @@ import (
 
 // talk answers what a Hopwire peer asks beside OpenWire.
 func (c *Connection) talk(cmd *message.ControlCommand) {
-	if !c.network || !c.peer.Hopwire || !c.opened || !network.IsTalk(cmd.Command) {
+	if !c.network || !c.peer.Hopwire || !c.opened || !network.IsControl(cmd.Command) {
 		return
 	}
-	if cmd.Command == network.AskTime {
-		c.out.Send(&message.ControlCommand{Command: network.TellTime(c.b.env.Wall())})
+	if cmd.Command == network.TimeRequest {
+		c.out.Send(&message.ControlCommand{Command: network.TimeReply(c.b.env.Wall())})
 		return
 	}
-	t, err := network.ParseTalk(cmd.Command)
+	t, err := network.ParseControl(cmd.Command)
 	if err != nil {
 		c.b.tell(Event{Kind: PeerWarning, Of: string(c.peer.ID), Text: c.peer.Name + ": " + err.Error()})
 		return
@@ -29,19 +29,19 @@ func (c *Connection) talk(cmd *message.ControlCommand) {
 	c.b.known(c.peer.ID, t.Keys, func(known []bool, seen bool) {
 		told = true
 		answered()
-		c.say(network.Talk{Kind: network.Known, ID: t.ID, Known: known, Seen: seen && t.Seen})
+		c.say(network.Control{Kind: network.Known, ID: t.ID, Known: known, Seen: seen && t.Seen})
 	})
 	if !told && t.Seen {
-		answered = network.SayLater(func(d time.Duration, f func()) { c.b.env.After(d, f) },
+		answered = network.RepeatLater(func(d time.Duration, f func()) { c.b.env.After(d, f) },
 			func() bool {
 				if c.opened {
-					c.say(network.Talk{Kind: network.Later, ID: t.ID})
+					c.say(network.Control{Kind: network.Later, ID: t.ID})
 				}
 				return c.opened
 			})
 	}
 }
 
-func (c *Connection) say(t network.Talk) {
+func (c *Connection) say(t network.Control) {
 	c.out.Send(&message.ControlCommand{Command: t.Encode()})
 }

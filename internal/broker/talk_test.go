@@ -9,10 +9,10 @@ import (
 )
 
 // heardTalk gives what the guest was told, by kind.
-func (g *guest) heardTalk(kind network.TalkKind) (out []network.Talk) {
+func (g *guest) heardTalk(kind network.ControlKind) (out []network.Control) {
 	for _, s := range g.sent {
 		if c, ok := s.(*message.ControlCommand); ok {
-			if t, err := network.ParseTalk(c.Command); err == nil && t.Kind == kind {
+			if t, err := network.ParseControl(c.Command); err == nil && t.Kind == kind {
 				out = append(out, t)
 			}
 		}
@@ -26,12 +26,12 @@ func TestAPeerIsToldLaterOfWhatWaitsForTheDiskAndAtOnceOfTheRest(t *testing.T) {
 	x := h.connect("x", "x", "", peerNamed("x", "10"))
 	x.produce("x", q, 1)
 	x.late(x.mail("x", q, 2)) // is held: the disk is full
-	key := func(n int64) network.DoubtKey {
+	key := func(n int64) network.InDoubtKey {
 		m := x.mail("x", q, n)
-		return network.DoubtKey{Destination: q, Key: message.Receipt(m, q, m.BrokerPath, h.b.opt.ID)}
+		return network.InDoubtKey{Destination: q, Key: message.NewDedupKey(m, q, m.BrokerPath, h.b.opt.ID)}
 	}
-	ask := func(id uint64, seen bool, keys ...network.DoubtKey) {
-		x.do(&message.ControlCommand{Command: network.Talk{Kind: network.Ask, ID: id, Keys: keys,
+	ask := func(id uint64, seen bool, keys ...network.InDoubtKey) {
+		x.do(&message.ControlCommand{Command: network.Control{Kind: network.Ask, ID: id, Keys: keys,
 			Seen: seen}.Encode()})
 	}
 	ask(1, true, key(1), key(9))

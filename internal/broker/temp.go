@@ -6,7 +6,7 @@ import "hopwire/internal/message"
 // the broker allows that. They are the sender's until the connection in their names announces them.
 // One that a bridge is about to tell of is waited for instead, unless a static list takes it.
 func (c *Connection) makeTemps(to message.Destination) {
-	if c == nil || !c.b.opt.MakeTempsOnSend || c.closed || testName(to) != nil {
+	if c == nil || !c.b.opt.CreateTempsOnSend || c.closed || testName(to) != nil {
 		return
 	}
 	for _, name := range to.Split() {
@@ -32,7 +32,7 @@ func (b *Broker) listed(name message.Destination) bool {
 // relayTemp is makeTemps for a reply that comes in over a bridge of ours, and leaves by a static
 // list.
 func (b *Broker) relayTemp(a *arrival) {
-	if a.conn == nil && a.peer != nil && b.opt.MakeTempsOnSend && a.wire.IsTemp() &&
+	if a.conn == nil && a.peer != nil && b.opt.CreateTempsOnSend && a.wire.IsTemp() &&
 		!a.wire.IsComposite() && testName(a.wire) == nil && b.listed(a.wire) &&
 		b.networks.rightsOf(b, a.peer.As, a.peer.ID).allow(making, a.wire) == nil {
 		b.demanded(a.wire, a.peer.ID).madeOnSend = true

@@ -60,7 +60,7 @@ func TestStoredTemporaryDestinationsAreDropped(t *testing.T) {
 }
 
 func TestASendMakesATemporaryDestinationWhereThatIsAllowed(t *testing.T) {
-	h := open(t, nil, func(o *Options) { o.MakeTempsOnSend = true })
+	h := open(t, nil, func(o *Options) { o.CreateTempsOnSend = true })
 	claimed := message.Destination{Kind: message.TempQueue, Name: "ID:o:1"}
 	left := message.Destination{Kind: message.TempQueue, Name: "ID:o:2"}
 	g := h.connect("g", "g", "", nil)

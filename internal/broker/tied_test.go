@@ -44,10 +44,10 @@ func TestWhatIsConsumedAheadIsConfirmedWithWhatConsumedIt(t *testing.T) {
 			filler, m := p.mail("p", queueNamed("filler"), 1), p.mail("p", queueQ, 2)
 			if when == "collected" {
 				p.hand(filler)
-				h.b.EndTurn()
+				h.b.EndIteration()
 			}
 			n := p.hand(m)
-			h.b.EndTurn()
+			h.b.EndIteration()
 			if len(c.got) != 1 {
 				t.Fatal("it is not dispatched ahead")
 			}
@@ -100,9 +100,9 @@ func TestADeadLetterConsumedAheadKeepsItsOriginal(t *testing.T) {
 	c.sendTx(tx, queueNamed("out"), 1)
 	m := p.mail("f", queueNamed("filler"), 1)
 	p.hand(m)
-	h.b.EndTurn() // on its way
+	h.b.EndIteration() // on its way
 	c.tells(id, c.got[0], message.PoisonAck, noTx)
-	h.b.EndTurn()
+	h.b.EndIteration()
 	if len(c.got) != 2 {
 		t.Fatal("the dead letter is not dispatched ahead")
 	}
@@ -128,7 +128,7 @@ func TestWhatATransactionWithoutSendsConsumedAheadNeedsNoRoom(t *testing.T) {
 	id := c.consume("c", queueQ)
 	tx := c.begin("c", 1)
 	n := p.hand(p.mail("p", queueQ, 1))
-	h.b.EndTurn()
+	h.b.EndIteration()
 	c.tells(id, c.got[0], message.StandardAck, tx)
 	commit := c.hand(commitOf(tx))
 	h.disk.SetCapacity(1, 1000)
@@ -150,9 +150,9 @@ func TestASendWhoseCopiesWereAllConsumedNeedsNoRoom(t *testing.T) {
 	tx := c.begin("c", 1)
 	both, filler := p.mail("f", queueNamed("A,B"), 2), p.mail("f", queueNamed("filler"), 1)
 	p.hand(filler)
-	h.b.EndTurn() // on its way
+	h.b.EndIteration() // on its way
 	n := p.hand(both)
-	h.b.EndTurn()
+	h.b.EndIteration()
 	if len(c.got) != 5 {
 		t.Fatal("it is not dispatched ahead")
 	}

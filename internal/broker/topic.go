@@ -59,9 +59,9 @@ func (s *consumer) publish(d *destination, name message.Destination, m *message.
 // topicRoom reports whether one more topic message can be delivered.
 func (s *consumer) topicRoom() bool {
 	if s.topicMax == 0 {
-		return s.window.Room() > 0
+		return s.window.Capacity() > 0
 	}
-	return (s.inFlight+s.window.Apart() < s.topicMax || s.tempWatch) && s.linked()
+	return (s.inFlight+s.window.Exempt() < s.topicMax || s.tempWatch) && s.linked()
 }
 
 // shedAdvisories makes the backlog small again.
@@ -92,13 +92,13 @@ func (s *consumer) deliver(d *destination, name message.Destination, m *message.
 		s.dispatched(d)
 	}
 	if s.mixed {
-		s.window.AddApart(nil, m, name, s.conn.given+1)
+		s.window.AddExempt(nil, m, name, s.conn.given+1)
 	} else {
 		if s.inFlight++; s.inFlight == 1 {
 			s.lastAck = s.b.beat
 		}
 		if s.topicMax == 0 {
-			s.window.Unpull()
+			s.window.CancelPull()
 		}
 	}
 	s.conn.deliver(s, name, m, m.RedeliveryCounter)

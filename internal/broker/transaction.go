@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/window"
 	"hopwire/internal/message"
 )
 
@@ -179,7 +179,7 @@ func (b *Broker) keep(a *arrival) outcome {
 
 // take makes a send part of the transaction.
 func (tx *transaction) take(a *arrival) {
-	a.m.BeginsIn(a.m.Transaction)
+	a.m.SetOriginalTransaction(a.m.Transaction)
 	tx.has(a.conn)
 	a.charged = a.b.wireDestination(a.wire)
 	a.before = a.b.nextDest
@@ -346,14 +346,14 @@ func process(id message.ConnectionID) string {
 }
 
 // hold marks a copy as acknowledged in the transaction. Of a topic's message there is none.
-func (tx *transaction) hold(e *window.Entry[*queue.Copy]) {
+func (tx *transaction) hold(e *inflight.Entry[*queue.Entry]) {
 	if e.Ref != nil {
 		e.Ref.Tx = tx
 	}
 }
 
 // letGo takes the mark back.
-func letGo(e *window.Entry[*queue.Copy]) {
+func letGo(e *inflight.Entry[*queue.Entry]) {
 	if e.Ref != nil {
 		e.Ref.Tx = nil
 	}

@@ -40,7 +40,7 @@ const (
 type op struct {
 	store.Op
 	dest *destination // whose header counts it, of a put or delete of a copy; of a number
-	copy *queue.Copy  // that it puts, or changes while its put is on its way
+	copy *queue.Entry // that it puts, or changes while its put is on its way
 	size int64        // of the message put or deleted
 	log  *logPut      // of the put of a topic's message, and of a reference to it
 	off  bool         // it was taken back, and is not written
@@ -99,11 +99,11 @@ func (p *part) changes() iter.Seq[*op] {
 }
 
 // unwritten gives the put of a copy's record that was not handed over, nil when there is none.
-func unwritten(c *queue.Copy) *op {
+func unwritten(c *queue.Entry) *op {
 	if c == nil {
 		return nil
 	}
-	if o, _ := c.Put.(*op); o != nil && o.unit.place != handedOver {
+	if o, _ := c.PendingWrite.(*op); o != nil && o.unit.place != handedOver {
 		return o
 	}
 	return nil

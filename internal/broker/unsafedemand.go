@@ -13,7 +13,7 @@ import (
 // bridge fails on such a consumer and again after each reconnect, so that it serves no queue.
 func (b *Broker) forActiveMQ(m *message.Message) *message.Message {
 	info, ok := m.Data.(*message.ConsumerInfo)
-	if !ok || !network.TellsDemand(m.Destination) {
+	if !ok || !network.IsDemandAdvisory(m.Destination) {
 		return m
 	}
 	members := info.Destination.Split()

@@ -33,7 +33,7 @@ func (b *Broker) ChangeVirtual(rules policy.Virtual) {
 	}
 	for _, s := range ruled {
 		if s.was != b.ruled(s.info.Destination) {
-			b.adviseBehind(s.info, network.Behind{})
+			b.adviseBehind(s.info, network.RemoteDemand{})
 		}
 	}
 	b.relieve()

@@ -51,8 +51,8 @@ func (b *Broker) ruled(name message.Destination) bool {
 func (b *Broker) tellShadows(tell teller, info *message.ConsumerInfo, gone bool) {
 	for name, in := range b.shadows(info) {
 		props := b.consumerCountProperty(in.Destination)
-		if n := b.networks.subs[info.ID]; n != nil && n.sub.Routed && !n.sub.Ruled {
-			props = append(props, network.Behind{Routed: true, Ruled: true}.Properties()...)
+		if n := b.networks.subs[info.ID]; n != nil && n.sub.Routed && !n.sub.OwnVirtual {
+			props = append(props, network.RemoteDemand{Routed: true, OwnVirtual: true}.Properties()...)
 		}
 		tell(name, comesOrGoes(in, gone), props...)
 	}

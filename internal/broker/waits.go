@@ -29,27 +29,27 @@ func (d *destination) waits(b *Broker, budget *int) []message.Reason {
 	counts := map[message.Reason]int{}
 	if n := min(waitsOfQueue, *budget); n > 0 {
 		e := &explainer{b: b, now: b.env.Mono(), d: d, rows: map[rowKey]*ExplainRow{}}
-		d.queue.Oldest(n, func(c *queue.Copy) {
-			*budget -= max(1, len(d.queue.Slots()))
+		d.queue.Oldest(n, func(c *queue.Entry) {
+			*budget -= max(1, len(d.queue.Cursors()))
 			e.look(c)
 		})
 		for k, row := range e.rows {
 			counts[k.reason] += int(row.Count)
 		}
 	}
-	if len(counts) == 0 && d.queue.Pending() > d.queue.Damage().Count && len(d.queue.Slots()) == 0 {
+	if len(counts) == 0 && d.queue.Pending() > d.queue.Damage().Count && len(d.queue.Cursors()) == 0 {
 		counts[message.NoConsumer]++
 	}
 	out := slices.SortedFunc(maps.Keys(counts), func(x, y message.Reason) int {
 		return cmp.Or(counts[y]-counts[x], cmp.Compare(x, y))
 	})
-	if d.queue.Damage().Places > 0 {
+	if d.queue.Damage().Ranges > 0 {
 		out = append(out, message.Unreadable)
 	}
 	if d.queue.Withheld() > 0 {
 		out = append(out, message.InTransaction)
 	}
-	if d.queue.Doubted() {
+	if d.queue.HasInDoubt() {
 		out = append(out, message.InDoubt)
 	}
 	return d.shutOut(out)
@@ -74,7 +74,7 @@ func (d *destination) shutOut(out []message.Reason) []message.Reason {
 // idles reports whether nothing is in a queue, or waits to come in.
 func (d *destination) idles() bool {
 	return (d.queue == nil || d.queue.Len()+d.queue.Withheld() == 0 &&
-		d.queue.Damage().Places == 0) && d.loads.sends+d.parkedCount()+d.pieces == 0
+		d.queue.Damage().Ranges == 0) && d.loads.sends+d.parkedCount()+d.pieces == 0
 }
 
 // nowLacks notes what a class that waits lacks, and tells of each thing once: it may go to and fro.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
+	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
-	"hopwire/internal/broker/window"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 )
@@ -403,7 +403,7 @@ func (j *journal) putBranch(x *branch, p *store.Prepared, sends []*arrival) {
 func (tx *transaction) ackRefs() (refs []store.AckRef, unwritten bool) {
 	tx.branch.acked = 0
 	for _, s := range tx.acks {
-		s.window.Each(func(e *window.Entry[*queue.Copy]) {
+		s.window.Each(func(e *inflight.Entry[*queue.Entry]) {
 			c := e.Ref
 			if c == nil || c.Tx != any(tx) {
 				return

@@ -61,7 +61,7 @@ func TestABranchThatIsNotWholeIsNotCommitted(t *testing.T) {
 	m := h.connect("m", "m", "", nil)
 	m.walk(xid(1), commit2, "-3", commit1, "-3")
 	var byHand error
-	h.b.Decide(xid(1).String(), true, "someone", func(err error) { byHand = err })
+	h.b.ForceXA(xid(1).String(), true, "someone", func(err error) { byHand = err })
 	h.turn()
 	if message.KindOf(byHand) != message.Corrupt || h.corrupt() == 0 {
 		t.Errorf("by hand: %v; told %d times", byHand, h.corrupt())

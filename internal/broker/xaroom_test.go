@@ -179,9 +179,9 @@ func TestPreparedBranchesAreTold(t *testing.T) {
 	}
 	var got []error
 	note := func(err error) { got = append(got, err) }
-	h.b.Decide("XID:none", true, "", note)
-	h.b.Decide(xid(1).String(), true, "", note)
-	h.b.Decide(xid(1).String(), true, "", note)
+	h.b.ForceXA("XID:none", true, "", note)
+	h.b.ForceXA(xid(1).String(), true, "", note)
+	h.b.ForceXA(xid(1).String(), true, "", note)
 	h.turn()
 	if len(got) != 3 || message.KindOf(got[0]) != message.NotFound ||
 		message.KindOf(got[1]) != message.IllegalState || got[2] != nil {
@@ -240,7 +240,7 @@ func TestABranchOverDamageStaysPrepared(t *testing.T) {
 			t.Fatalf("the commit is answered with %s", got)
 		}
 		var no error
-		h.b.Decide(tx.String(), true, "", func(err error) { no = err })
+		h.b.ForceXA(tx.String(), true, "", func(err error) { no = err })
 		h.turn()
 		if message.KindOf(no) != message.Corrupt || !strings.Contains(no.Error(), "hopwire repair FILE") {
 			t.Errorf("by hand: %v", no)

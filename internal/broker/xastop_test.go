@@ -33,7 +33,7 @@ func TestAStopAnswersTheOutcomeOfABranchOfBeforeTheStart(t *testing.T) {
 			}
 			n := m.hand(&message.TransactionInfo{Connection: "m", ID: xid(1), Type: how})
 			also := other.hand(&message.TransactionInfo{Connection: "o", ID: xid(1), Type: how})
-			h.b.EndTurn()
+			h.b.EndIteration()
 			if when == "after the silence" {
 				goOn := h.stalled()
 				h.pass(settleSilence + settleTick)
@@ -69,7 +69,7 @@ func TestACommitThatWaitsForAPrepareIsNotDoneAfterTheEnd(t *testing.T) {
 	g.walk(xid(1), begin, "ok")
 	g.sendTx(xid(1), queueQ, 1)
 	g.hand(&message.TransactionInfo{Connection: "g", ID: xid(1), Type: prepare})
-	h.b.EndTurn()
+	h.b.EndIteration()
 	n := m.hand(&message.TransactionInfo{Connection: "m", ID: xid(1), Type: commit2})
 	h.b.Stop(func() {}, func() {})
 	goOn := h.stalled()

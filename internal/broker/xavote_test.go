@@ -32,7 +32,7 @@ func TestWhatAPreparedBranchAcknowledgedCrossesNoBridgeBeforeItsRollbackIsDurabl
 	h.bridge("ID:peer", queueQ, e)
 	g.produce("g", queueQ, 2) // with it the mark toward the peer is durable
 	g.hand(&message.TransactionInfo{ID: xid(1), Type: message.Rollback})
-	if h.b.EndTurn(); len(e.got) != 1 {
+	if h.b.EndIteration(); len(e.got) != 1 {
 		t.Errorf("%d forwards while the rollback is on its way, want the other message", len(e.got))
 	}
 	if h.turn(); len(e.got) != 2 {

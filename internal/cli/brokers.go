@@ -97,7 +97,7 @@ func (f brokerFlag) find(ctx context.Context) (out []*localBroker, missing, err 
 		return nil, nil, message.Errorf(message.Unavailable,
 			"no broker is running for this user (looked in %s%s)%s; start one with hopwire start, or"+
 				" find one by its directory with --data-dir DIR",
-			control.ListFolder(), registryHint(), otherUsersHint(control.Others()))
+			control.RegistryDir(), registryHint(), otherUsersHint(control.Others()))
 	}
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
 		p, err := a.Ping(ctx)

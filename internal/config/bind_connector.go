@@ -54,7 +54,7 @@ func (b *builder) transport(n *bean) *Transport {
 	switch s := b.scheme(u, at); {
 	case s == nil:
 		return nil
-	case s.Status != schema.Honoured:
+	case s.Status != schema.Supported:
 		b.notOpened(at, name, u, s)
 		return nil
 	case u.Host == "":

@@ -48,7 +48,7 @@ func (b *builder) subject(n *bean) message.Destination {
 	var named []message.Destination
 	for _, name := range []string{"queue", "tempQueue", "tempTopic", "topic"} {
 		switch a := n.el.Attribute(name); {
-		case a == nil || a.Status != schema.Honoured:
+		case a == nil || a.Status != schema.Supported:
 		case a.Type == schema.Bool && n.bool(name):
 			named = append(named, message.Destination{Kind: destinationKinds[name], Name: ">"})
 		case a.Type == schema.Text && n.text(name) != "":

@@ -28,16 +28,16 @@ func TestSupportedSettingsAreBound(t *testing.T) {
 		if slices.Contains([]string{"server", "client", "transport.", "wireFormat."}, e.Name) {
 			continue // read by package transport, as a test of package hopwire shows
 		}
-		if e.Open || e.Status != schema.Honoured {
+		if e.Open || e.Status != schema.Supported {
 			continue
 		}
 		for _, a := range e.Attributes {
-			if a.Status == schema.Honoured && !strings.Contains(source.String(), `"`+a.Name+`"`) {
+			if a.Status == schema.Supported && !strings.Contains(source.String(), `"`+a.Name+`"`) {
 				t.Errorf("%s on <%s> is listed as supported but never read", a.Name, e.Name)
 			}
 		}
 		for _, p := range e.Properties {
-			if p.Status == schema.Honoured && acts(p) && !strings.Contains(source.String(),
+			if p.Status == schema.Supported && acts(p) && !strings.Contains(source.String(),
 				`"`+p.Name+`"`) {
 				t.Errorf("<%s> in <%s> is listed as supported but never read", p.Name, e.Name)
 			}
@@ -49,7 +49,7 @@ func TestSupportedSettingsAreBound(t *testing.T) {
 func acts(p schema.Property) bool {
 	return slices.ContainsFunc(p.Elements, func(name string) bool {
 		e := schema.ElementNamed(name)
-		return e != nil && e.Status == schema.Honoured &&
+		return e != nil && e.Status == schema.Supported &&
 			(len(e.Attributes) > 0 || len(e.Properties) == 0 || slices.ContainsFunc(e.Properties, acts))
 	})
 }

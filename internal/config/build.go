@@ -61,10 +61,10 @@ const seeReference = "remove it, or look up the name in docs/reference/configura
 
 // use reports a setting that is not supported, and returns whether its content counts.
 func (b *builder) use(at Pos, s schema.Status, what string, g schema.Gap) bool {
-	kind, text := NotHonoured, "%s is not supported"
+	kind, text := NotSupported, "%s is not supported"
 	switch s {
-	case schema.Honoured, schema.NoEffect:
-		return s == schema.Honoured
+	case schema.Supported, schema.NoEffect:
+		return s == schema.Supported
 	case schema.Refused:
 		b.Problem(at, text+": %s", what, g.Consequence).Fix("%s", g.Fix)
 		return false
@@ -261,7 +261,7 @@ func (b *builder) withoutOverridden(el *schema.Element,
 	}
 	last := make(map[*schema.Property]*spring.Node)
 	for _, c := range children {
-		if p := propertyOf(c); p != nil && p.Status == schema.Honoured && (p.List ||
+		if p := propertyOf(c); p != nil && p.Status == schema.Supported && (p.List ||
 			len(c.Children) > 0 || c.Get("ref") != "") {
 			last[p] = c
 		}

@@ -57,7 +57,7 @@ func (b *builder) unknownProperty(to *bean, s spring.Setting, what string) {
 			what).So("it would not be enforced").Fix("did you mean %s?", near)
 		return
 	}
-	b.Notice(s.Pos, NotHonoured, Risk, "unknown property %s", what).So("it has no effect").
+	b.Notice(s.Pos, NotSupported, Risk, "unknown property %s", what).So("it has no effect").
 		Fix("%s", b.attributeHint(to.el, s.Name))
 }
 
@@ -85,7 +85,7 @@ func (b *builder) reference(to *bean, name, id string, at Pos) {
 	switch {
 	case a == nil && p == nil:
 		b.attribute(to, name, "", at)
-	case p != nil && (a == nil || target != nil || a.Status == schema.Honoured):
+	case p != nil && (a == nil || target != nil || a.Status == schema.Supported):
 		if b.use(at, p.Status, what, p.Gap) {
 			b.follow(to, p, id, at)
 		}

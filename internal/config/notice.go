@@ -20,7 +20,7 @@ type (
 
 // The kinds of notices.
 const (
-	NotHonoured   = finding.NotHonoured
+	NotSupported  = finding.NotSupported
 	Warning       = finding.Warning
 	Restricting   = finding.Restricting
 	UnknownPlugin = finding.UnknownPlugin

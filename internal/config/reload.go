@@ -16,7 +16,7 @@ const minCheckPeriod = 100 * time.Millisecond
 func (b *builder) checkPeriod(plugin *bean) time.Duration {
 	period := plugin.millis("checkPeriod")
 	if period <= 0 {
-		b.Notice(plugin.pos, NotHonoured, Risk, "<%s> has no checkPeriod", plugin.el.Name).
+		b.Notice(plugin.pos, NotSupported, Risk, "<%s> has no checkPeriod", plugin.el.Name).
 			So("the file is never reloaded").Fix("set checkPeriod, in milliseconds")
 		return 0
 	}

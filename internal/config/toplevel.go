@@ -119,21 +119,21 @@ func (b *builder) besideBroker(n *spring.Node) {
 	case el != nil && !foreign && (el.Name == "queue" || el.Name == "topic") && n.Get("id") != "":
 		b.Harmless(n.Pos, "%s has no effect", what).So("the broker does not refer to it")
 	case el != nil && !foreign:
-		b.Notice(n.Pos, NotHonoured, Risk, "%s is outside <broker>, and nothing that is supported "+
+		b.Notice(n.Pos, NotSupported, Risk, "%s is outside <broker>, and nothing that is supported "+
 			"refers to it", what).So("it has no effect").
 			Fix("%s", cmp.Or(b.belongs(el.Name, nil, nil, false), "remove it"))
 	case n.Name == "commandAgent":
 		b.Unserved(n.Pos, "%s is not supported", what).
 			So("commands sent to the topic ActiveMQ.Agent get no reply").Fix("use the hopwire command")
 	case n.Name == "bean", foreign:
-		b.Notice(n.Pos, NotHonoured, Differs, "%s is not supported", what).
+		b.Notice(n.Pos, NotSupported, Differs, "%s is not supported", what).
 			So("Hopwire cannot run Java code, so whatever it does is missing").
 			Fix("check that the broker works without it, then remove it")
 	default:
 		near := b.suggest(n.Name, []string{"broker", "bean", "import"}, "")
 		fix := cmp.Or(b.belongs(n.Name, nil, nil, false), near, seeReference)
 		if n.NS == spring.BeansNS && !strings.Contains(near, "broker") {
-			b.Notice(n.Pos, NotHonoured, Risk, "unknown element %s in <beans>", what).So("it has no effect").
+			b.Notice(n.Pos, NotSupported, Risk, "unknown element %s in <beans>", what).So("it has no effect").
 				Fix("%s", fix)
 		} else {
 			b.Problem(n.Pos, "unknown element %s in <beans>", what).Fix("%s", fix)

@@ -132,7 +132,7 @@ func (u *URI) plain(text string) error {
 		return u.wrap(text, err)
 	}
 	s := schema.SchemeNamed(a.Scheme)
-	if a.Bare && s != nil && s.Status == schema.Honoured {
+	if a.Bare && s != nil && s.Status == schema.Supported {
 		return u.wrap(text, fmt.Errorf("// is missing after %s:; use %s://host:port", a.Scheme,
 			a.Scheme))
 	}
@@ -202,7 +202,7 @@ func (b *builder) validOption(a *schema.Attribute, value string, at Pos, what st
 	switch {
 	case err == nil:
 		b.noteUse(a, value, at, what)
-	case a.Status == schema.Restricts, a.Status == schema.Honoured && a.Type != schema.Bool &&
+	case a.Status == schema.Restricts, a.Status == schema.Supported && a.Type != schema.Bool &&
 		notANumber == nil:
 		b.Problem(at, "%s: %v", what, err).Fix("correct the value")
 	default:

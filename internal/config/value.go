@@ -28,7 +28,7 @@ func (b *builder) value(a *schema.Attribute, written string, at Pos, what string
 			b.Mute(at)
 			return "", false
 		}
-		if a.Status == schema.Honoured {
+		if a.Status == schema.Supported {
 			b.Notice(at, Warning, Differs, "%s: %v", what, err).So("%s is used", nearest).
 				Fix("set a value in that range")
 		}
@@ -58,7 +58,7 @@ func (b *builder) evaluate(a *schema.Attribute, value string, at Pos, what strin
 	// Falling back to a default would silently change the broker's name or its directories.
 	needed := a.Default != "" || strings.Contains(strings.ToLower(a.Name), "directory")
 	switch {
-	case a.Status != schema.Honoured && (err != nil || result.Null):
+	case a.Status != schema.Supported && (err != nil || result.Null):
 		if err != nil {
 			b.use(at, a.Status, what, a.Gap)
 		}

@@ -35,7 +35,7 @@ type testBroker struct {
 	name      string
 	loop      *loop.Loop
 	broker    *broker.Broker
-	home      *bridge.Home
+	home      *bridge.Manager
 	listener  *front.Listener
 	connector *bridge.Connector
 
@@ -60,9 +60,9 @@ func newTestBrokerAt(t testing.TB, name, options string) *testBroker {
 		o.ID = message.BrokerID("ID:" + name)
 	}
 	h.broker = broker.New(h.loop, committer, nil, o)
-	h.loop.OnTurn(h.broker.EndTurn)
+	h.loop.OnTurn(h.broker.EndIteration)
 	hub := session.NewHub(h.loop)
-	h.home = bridge.NewHome(bridge.Config{
+	h.home = bridge.NewManager(bridge.Config{
 		Local: h.broker, Env: h.loop,
 		Dialer: NewDialer(Options{Hub: hub, Group: group}),
 		Observe: func(e bridge.Event) {

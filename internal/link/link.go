@@ -17,12 +17,12 @@ var _ bridge.Link = (*session.Session)(nil)
 
 // Peers hands inbound duplex connections to a bridge manager. It implements front.Peers.
 type Peers struct {
-	home *bridge.Home
+	home *bridge.Manager
 	log  *slog.Logger
 }
 
 // NewPeers returns the Peers of a bridge manager. log may be nil.
-func NewPeers(home *bridge.Home, log *slog.Logger) *Peers {
+func NewPeers(home *bridge.Manager, log *slog.Logger) *Peers {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}

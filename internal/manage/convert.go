@@ -73,14 +73,14 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 			State: d.State, Members: d.Members, InFlight: d.InFlight, Taken: d.Taken,
 			Distance: d.Distance, Reason: string(d.Reason), Error: d.Failed})
 	}
-	for _, p := range b.Parked {
+	for _, p := range b.Suspended {
 		out.Parked = append(out.Parked, Parked{Destination: p.Destination.String(),
 			Reason: string(p.Reason), Text: p.Text, NextTryMs: max(p.Until-now, 0).Milliseconds()})
 	}
 	for _, c := range b.Counts {
 		out.Reasons = append(out.Reasons, ReasonCount{string(c.Reason), c.N})
 	}
-	for _, c := range b.Passed {
+	for _, c := range b.Ignored {
 		out.Passed = append(out.Passed, ReasonCount{string(c.Reason), c.N})
 	}
 	return out
@@ -89,11 +89,11 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 // FromExplanation converts the core's explanation. name is the broker's name.
 func FromExplanation(name string, e *broker.Explanation) *Explanation {
 	x := &Explanation{Broker: name, Destination: destination(&e.Status), StoredOnly: e.Stored,
-		Spooled: e.Spooled, Remark: e.Remark}
+		Spooled: e.Spilled, Remark: e.Remark}
 	for _, r := range e.Rows {
 		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who,
 			Address: r.Address, Selector: r.Selector, Count: r.Count,
-			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Releases,
+			SinceMs: r.Oldest.Age.Milliseconds(), Releases: r.Remedy,
 			Remark: r.Remark, Example: example(r.Oldest.ID), Unknown: r.Oldest.Unknown})
 	}
 	if o := e.StoredOldest; e.Stored > 0 {
@@ -144,7 +144,7 @@ func sortReasons(list []ReasonCount) {
 // before it can be granted anything.
 func rightFor(r *broker.Refusal) string {
 	switch {
-	case r.Stranger:
+	case r.NoAuthenticator:
 		return "add a simpleAuthenticationPlugin; without authentication no client has any permission"
 	case r.User != "":
 		return message.AccessDenied.Releases() + groupsFor(r)

@@ -50,7 +50,7 @@ func TestARefusalListsTheUsersGroupsAndThePermittedOnes(t *testing.T) {
 			right + "the user is in users, shops; groups with the permission: admins"},
 		{broker.Refusal{Given: []string{"*", "admins"}}, "connect with the name and password of a" +
 			" user that has the permission; groups with the permission: * (any), admins"},
-		{broker.Refusal{User: "u", Stranger: true, Given: []string{"*"}},
+		{broker.Refusal{User: "u", NoAuthenticator: true, Given: []string{"*"}},
 			"add a simpleAuthenticationPlugin; without authentication no client has any permission"},
 	} {
 		x := FromExplanation("b", &broker.Explanation{Refused: []broker.Refusal{c.r}}).Refused[0]

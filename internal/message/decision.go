@@ -24,7 +24,7 @@ const (
 )
 
 // Decision says whether one subscription takes one queue entry now. The zero value delivers.
-type Verdict struct {
+type Decision struct {
 	Outcome Outcome
 	Wake    Wake
 	Reason  Reason
@@ -32,16 +32,16 @@ type Verdict struct {
 }
 
 // Refused returns a refusal with WakeNever.
-func Refused(r Reason) Verdict { return Verdict{Outcome: Refuse, Reason: r} }
+func Refused(r Reason) Decision { return Decision{Outcome: Refuse, Reason: r} }
 
 // RefusedUntil returns a refusal that is retried at a time of the monotonic clock.
-func RefusedUntil(r Reason, at time.Duration) Verdict {
-	return Verdict{Outcome: Refuse, Wake: WakeAt, Reason: r, At: at}
+func RefusedUntil(r Reason, at time.Duration) Decision {
+	return Decision{Outcome: Refuse, Wake: WakeAt, Reason: r, At: at}
 }
 
 // EntryRef identifies a queue entry within a broker. Sequences are never reused, even after a
 // restart, unless the queue was removed before the restart and then created again.
-type CopyRef struct {
+type EntryRef struct {
 	Destination Destination
 	Seq         uint64
 }

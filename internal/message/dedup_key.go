@@ -9,16 +9,16 @@ import (
 // the destination on the wire, the original destination and the generation, which is the number of
 // earlier visits to this broker. A resend has the same key as the first arrival. A message that
 // comes back by replay has a new one.
-type ReceiptKey [16]byte
+type DedupKey [16]byte
 
 // NewDedupKey returns the key of m when it arrives at the broker self with the given path and wire
 // destination.
-func Receipt(m *Message, wire Destination, path []BrokerID, self BrokerID) ReceiptKey {
-	return ReceiptAfter(m, wire, Visits(path, self))
+func NewDedupKey(m *Message, wire Destination, path []BrokerID, self BrokerID) DedupKey {
+	return DedupKeyAfter(m, wire, Visits(path, self))
 }
 
 // DedupKeyAfter is NewDedupKey for a known number of earlier visits.
-func ReceiptAfter(m *Message, wire Destination, visits int) ReceiptKey {
+func DedupKeyAfter(m *Message, wire Destination, visits int) DedupKey {
 	buf := make([]byte, 0, 256)
 	text := func(s string) {
 		buf = binary.AppendUvarint(buf, uint64(len(s)))
@@ -35,25 +35,25 @@ func ReceiptAfter(m *Message, wire Destination, visits int) ReceiptKey {
 	text(m.OriginalDestination.Name)
 	buf = binary.AppendUvarint(buf, uint64(visits))
 	sum := sha256.Sum256(buf)
-	return ReceiptKey(sum[:16])
+	return DedupKey(sum[:16])
 }
 
 // ForTargets returns the key for relaying the same arrival to the given brokers.
-func (k ReceiptKey) For(targets []BrokerID) ReceiptKey {
+func (k DedupKey) ForTargets(targets []BrokerID) DedupKey {
 	buf := append(make([]byte, 0, 256), k[:]...)
 	for _, id := range targets {
 		buf = append(append(buf, id...), 0)
 	}
 	sum := sha256.Sum256(buf)
-	return ReceiptKey(sum[:16])
+	return DedupKey(sum[:16])
 }
 
 // PathHashBit is the highest bit of a path hash, and is always set.
-const WayBit = 1 << 30
+const PathHashBit = 1 << 30
 
 // PathHash distinguishes multipath duplicates, which have the same DedupKey. It hashes the brokers
 // that the message passed before the peer, and the peer's name.
-func Way(before []BrokerID, peer string) uint32 {
+func PathHash(before []BrokerID, peer string) uint32 {
 	way := uint32(2166136261) // FNV-1a, with a zero byte after each name
 	mix := func(name string) {
 		for i := range len(name) {
@@ -65,5 +65,5 @@ func Way(before []BrokerID, peer string) uint32 {
 		mix(string(id))
 	}
 	mix(peer)
-	return way%WayBit | WayBit
+	return way%PathHashBit | PathHashBit
 }

@@ -152,7 +152,7 @@ func (v View) extension(name string) (any, bool) {
 	case "JMSXUserID":
 		return text(m.UserID), true
 	case "JMSXProducerTXID":
-		if t := m.Few().OriginalTransaction; !t.IsZero() {
+		if t := m.Extras().OriginalTransaction; !t.IsZero() {
 			return t.String(), true
 		}
 		if !m.Transaction.IsZero() {

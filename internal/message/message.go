@@ -51,12 +51,12 @@ type Message struct {
 	Properties          []byte // marshalledProperties, a primitive map; nil is none
 	BrokerPath          []BrokerID
 	Data                Command // dataStructure; advisories only
-	Rare                *Rare   // nil if all its fields are zero
+	Extra               *Extra  // nil if all its fields are zero
 }
 
 // Extra holds rarely used fields, to keep Message small. Clones share it, so it must only be
 // changed through Message.SetExtra.
-type Rare struct {
+type Extra struct {
 	OriginalTransaction TransactionID
 	Cluster             []BrokerID
 	TargetConsumer      ConsumerID
@@ -64,31 +64,31 @@ type Rare struct {
 }
 
 // Extras returns the rarely used fields, which are zero if Extra is nil.
-func (m *Message) Few() Rare {
-	if m.Rare == nil {
-		return Rare{}
+func (m *Message) Extras() Extra {
+	if m.Extra == nil {
+		return Extra{}
 	}
-	return *m.Rare
+	return *m.Extra
 }
 
 // SetExtra replaces the rarely used fields without affecting clones.
-func (m *Message) SetRare(r Rare) {
-	m.Rare = nil
+func (m *Message) SetExtra(r Extra) {
+	m.Extra = nil
 	if !r.OriginalTransaction.IsZero() || r.Cluster != nil ||
 		r.TargetConsumer != (ConsumerID{}) || r.Blob != nil {
-		m.Rare = new(r) // &r would allocate on every call
+		m.Extra = new(r) // &r would allocate on every call
 	}
 }
 
 // SetOriginalTransaction records t as the message's original transaction, unless it already has
 // one.
-func (m *Message) BeginsIn(t TransactionID) {
+func (m *Message) SetOriginalTransaction(t TransactionID) {
 	if t.IsZero() {
 		return
 	}
-	if r := m.Few(); r.OriginalTransaction.IsZero() {
+	if r := m.Extras(); r.OriginalTransaction.IsZero() {
 		r.OriginalTransaction = t
-		m.SetRare(r)
+		m.SetExtra(r)
 	}
 }
 

@@ -71,19 +71,19 @@ func TestOnlyWildcardElementsMakeAPattern(t *testing.T) {
 func TestADedupKeyDistinguishesAResendFromAReplay(t *testing.T) {
 	q := Destination{Queue, "q"}
 	m := Message{ID: ParseMessageID("ID:p:1:1:1:7"), BrokerPath: []BrokerID{"a"}}
-	key := Receipt(&m, q, m.BrokerPath, "b")
+	key := NewDedupKey(&m, q, m.BrokerPath, "b")
 	same := m
 	same.RedeliveryCounter, same.BrokerInTime = 3, 99
-	if Receipt(&same, q, []BrokerID{"x", "a"}, "b") != key {
+	if NewDedupKey(&same, q, []BrokerID{"x", "a"}, "b") != key {
 		t.Error("a resend by another route has another key")
 	}
 	other := m
 	other.OriginalDestination = Destination{Topic, "t"}
-	for what, k := range map[string]ReceiptKey{
-		"a return":                     Receipt(&m, q, []BrokerID{"a", "b", "c"}, "b"),
-		"another destination":          Receipt(&m, Destination{Queue, "r"}, m.BrokerPath, "b"),
-		"a topic of the name":          Receipt(&m, Destination{Topic, "q"}, m.BrokerPath, "b"),
-		"another original destination": Receipt(&other, q, m.BrokerPath, "b"),
+	for what, k := range map[string]DedupKey{
+		"a return":                     NewDedupKey(&m, q, []BrokerID{"a", "b", "c"}, "b"),
+		"another destination":          NewDedupKey(&m, Destination{Queue, "r"}, m.BrokerPath, "b"),
+		"a topic of the name":          NewDedupKey(&m, Destination{Topic, "q"}, m.BrokerPath, "b"),
+		"another original destination": NewDedupKey(&other, q, m.BrokerPath, "b"),
 	} {
 		if k == key {
 			t.Errorf("%s has the same key", what)
@@ -124,17 +124,17 @@ func TestAMapMessageHoldsItsEntries(t *testing.T) {
 
 func TestSetExtraDoesNotAffectClones(t *testing.T) {
 	m := &Message{}
-	m.SetRare(Rare{TargetConsumer: ConsumerID{Connection: "c"}})
+	m.SetExtra(Extra{TargetConsumer: ConsumerID{Connection: "c"}})
 	c := m.Clone()
-	c.BeginsIn(TransactionID{Connection: "c", Value: 1})
-	c.BeginsIn(TransactionID{Connection: "c", Value: 2})
-	if got := c.Few(); got.OriginalTransaction.Value != 1 || got.TargetConsumer.Connection != "c" {
+	c.SetOriginalTransaction(TransactionID{Connection: "c", Value: 1})
+	c.SetOriginalTransaction(TransactionID{Connection: "c", Value: 2})
+	if got := c.Extras(); got.OriginalTransaction.Value != 1 || got.TargetConsumer.Connection != "c" {
 		t.Errorf("the clone has %+v", got)
 	}
-	if got := m.Few(); !got.OriginalTransaction.IsZero() || got.TargetConsumer.Connection != "c" {
+	if got := m.Extras(); !got.OriginalTransaction.IsZero() || got.TargetConsumer.Connection != "c" {
 		t.Errorf("the first has %+v", got)
 	}
-	if m.SetRare(Rare{}); m.Rare != nil {
-		t.Errorf("of nothing there is %+v", m.Rare)
+	if m.SetExtra(Extra{}); m.Extra != nil {
+		t.Errorf("of nothing there is %+v", m.Extra)
 	}
 }

@@ -52,11 +52,11 @@ func TestPathIsPlainUntilItIsLong(t *testing.T) {
 // A message that comes back is another arrival, however often it did: replay goes on for ever.
 func TestEachReplayHasItsOwnDedupKey(t *testing.T) {
 	m := &Message{ID: MessageID{Producer: ProducerID{Connection: "p"}, Sequence: 1}}
-	seen := map[ReceiptKey]bool{}
+	seen := map[DedupKey]bool{}
 	var path []BrokerID
 	for n := range 5000 {
 		path = AppendPath(AppendPath(path, "ID:a"), "ID:b")
-		key := Receipt(m, Destination{Kind: Queue, Name: "Q"}, path, "ID:a")
+		key := NewDedupKey(m, Destination{Kind: Queue, Name: "Q"}, path, "ID:a")
 		if seen[key] {
 			t.Fatalf("return %d has the key of an earlier one; path %q", n, path)
 		}

@@ -12,41 +12,41 @@ const maxDepth = 1 << 20
 
 // MaxSequenceDrop is how far below the highest number a resend can be. It exceeds what a client can
 // send without a response, so a lower number means that the producer has restarted its count.
-const FallMost = 1 << 20
+const MaxSequenceDrop = 1 << 20
 
 // SequenceWindow records which sequence numbers one producer has used, from the highest down to a
 // fixed depth. Older numbers are unknown. A drop of more than MaxSequenceDrop resets the window, so
 // that a producer which restarts its count loses no message.
-type Numbers struct {
+type SequenceWindow struct {
 	high int64    // -1 if empty
 	bits []uint64 // number n is bit n % depth
 }
 
 // NewSequenceWindow returns an empty window, with depth rounded up to a multiple of 64.
-func NewNumbers(depth int) *Numbers {
-	return &Numbers{high: -1, bits: make([]uint64, words(depth))}
+func NewSequenceWindow(depth int) *SequenceWindow {
+	return &SequenceWindow{high: -1, bits: make([]uint64, words(depth))}
 }
 
 func words(depth int) int { return (min(max(1, depth), maxDepth) + 63) / 64 }
 
 // Depth returns how many numbers the window covers.
-func (w *Numbers) Depth() int { return 64 * len(w.bits) }
+func (w *SequenceWindow) Depth() int { return 64 * len(w.bits) }
 
-func (w *Numbers) depth() int64 { return int64(w.Depth()) }
+func (w *SequenceWindow) depth() int64 { return int64(w.Depth()) }
 
 // Has reports whether a number was used. It returns false for numbers below the window.
-func (w *Numbers) Has(n int64) bool {
+func (w *SequenceWindow) Has(n int64) bool {
 	return n >= 0 && n <= w.high && w.high-n < w.depth() &&
 		w.bits[n%w.depth()/64]&(1<<(n%64)) != 0
 }
 
 // Add records a non-negative number and reports whether it was already there.
-func (w *Numbers) Add(n int64) (was bool) {
+func (w *SequenceWindow) Add(n int64) (was bool) {
 	depth := w.depth()
 	switch {
 	case n > w.high:
 		w.raise(n)
-	case w.high-n > FallMost:
+	case w.high-n > MaxSequenceDrop:
 		clear(w.bits)
 		w.high = n
 	case w.high-n >= depth:
@@ -59,7 +59,7 @@ func (w *Numbers) Add(n int64) (was bool) {
 }
 
 // raise moves the top of the window to n without recording n.
-func (w *Numbers) raise(n int64) {
+func (w *SequenceWindow) raise(n int64) {
 	from := max(w.high, n-w.depth()) + 1
 	for i := from / 64; i <= n/64; i++ {
 		w.bits[i%int64(len(w.bits))] &^= within(i, from, n)
@@ -81,12 +81,12 @@ func within(i, from, to int64) uint64 {
 }
 
 // low returns the lowest number of the window.
-func (w *Numbers) low() int64 { return max(0, w.high-w.depth()+1) }
+func (w *SequenceWindow) low() int64 { return max(0, w.high-w.depth()+1) }
 
 // Join merges an earlier window of the same producer into w. It does nothing if the producer has
 // since restarted its count.
-func (w *Numbers) Join(o *Numbers) {
-	if w.high >= 0 && o.high-w.high > FallMost {
+func (w *SequenceWindow) Join(o *SequenceWindow) {
+	if w.high >= 0 && o.high-w.high > MaxSequenceDrop {
 		return
 	}
 	if o.high > w.high {
@@ -100,11 +100,11 @@ func (w *Numbers) Join(o *Numbers) {
 
 // Fit returns w if it has the given depth, and otherwise a new window of that depth with the same
 // numbers. A nil window is empty.
-func (w *Numbers) Fit(depth int) *Numbers {
+func (w *SequenceWindow) Fit(depth int) *SequenceWindow {
 	if w != nil && len(w.bits) == words(depth) {
 		return w
 	}
-	fit := NewNumbers(depth)
+	fit := NewSequenceWindow(depth)
 	if w != nil {
 		fit.Join(w)
 	}
@@ -112,17 +112,19 @@ func (w *Numbers) Fit(depth int) *Numbers {
 }
 
 // With is Fit followed by Add.
-func (w *Numbers) With(n int64, depth int) *Numbers {
+func (w *SequenceWindow) With(n int64, depth int) *SequenceWindow {
 	w = w.Fit(depth)
 	w.Add(n)
 	return w
 }
 
 // Clone returns a deep copy.
-func (w *Numbers) Clone() *Numbers { return &Numbers{high: w.high, bits: slices.Clone(w.bits)} }
+func (w *SequenceWindow) Clone() *SequenceWindow {
+	return &SequenceWindow{high: w.high, bits: slices.Clone(w.bits)}
+}
 
 // run returns the length of the run of equal bits from n downwards.
-func (w *Numbers) run(n int64) (length int64) {
+func (w *SequenceWindow) run(n int64) (length int64) {
 	used, depth, low := w.Has(n), w.depth(), w.low()
 	for n-length >= low {
 		m := n - length
@@ -144,7 +146,7 @@ func (w *Numbers) run(n int64) (length int64) {
 // and then the lengths of the alternating runs of used and unused numbers, from the highest down to
 // the lowest used one. A window without gaps takes three to five bytes. If the runs would be larger
 // than the bitmap, a zero and the bitmap are written instead.
-func (w *Numbers) Append(b []byte) []byte {
+func (w *SequenceWindow) Append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(w.bits)))
 	b = binary.AppendUvarint(b, uint64(w.high)+1) // at most 1 << 63
 	runs := len(b)
@@ -165,7 +167,7 @@ func (w *Numbers) Append(b []byte) []byte {
 }
 
 // ParseSequenceWindow parses the output of Append. Its error has the kind Corrupt.
-func ParseNumbers(rec []byte) (*Numbers, error) {
+func ParseSequenceWindow(rec []byte) (*SequenceWindow, error) {
 	if w := parseWindow(rec); w != nil {
 		return w, nil
 	}
@@ -173,7 +175,7 @@ func ParseNumbers(rec []byte) (*Numbers, error) {
 }
 
 // parseWindow returns nil for an invalid record.
-func parseWindow(rec []byte) *Numbers {
+func parseWindow(rec []byte) *SequenceWindow {
 	next := func() uint64 {
 		n, size := binary.Uvarint(rec)
 		if size <= 0 {
@@ -187,7 +189,7 @@ func parseWindow(rec []byte) *Numbers {
 	if words == 0 || words > maxDepth/64 || above > math.MaxInt64+1 {
 		return nil
 	}
-	w := &Numbers{high: int64(above - 1), bits: make([]uint64, words)}
+	w := &SequenceWindow{high: int64(above - 1), bits: make([]uint64, words)}
 	if len(rec) > 0 && rec[0] == 0 {
 		if rec = rec[1:]; len(rec) != 8*len(w.bits) || w.high < 0 {
 			return nil

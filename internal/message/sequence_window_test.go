@@ -19,7 +19,7 @@ func TestNumbersAreKnownWithinTheirWindow(t *testing.T) {
 		if most := 1 + 2 + 9 + 8*w.Depth()/64 + 1; len(rec) > most {
 			t.Fatalf("the record has %d bytes, most is %d", len(rec), most)
 		}
-		read, err := ParseNumbers(rec[1:])
+		read, err := ParseSequenceWindow(rec[1:])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -52,9 +52,9 @@ func TestNumbersAreKnownWithinTheirWindow(t *testing.T) {
 }
 
 // drawNumbers adds numbers near a base, and returns those that the window must know.
-func drawNumbers(t *rapid.T, base int64) (w *Numbers, used map[int64]bool, high int64) {
+func drawNumbers(t *rapid.T, base int64) (w *SequenceWindow, used map[int64]bool, high int64) {
 	depth := int64(64 * rapid.IntRange(1, 3).Draw(t, "depth"))
-	w, used, high = NewNumbers(int(depth)), map[int64]bool{}, -1
+	w, used, high = NewSequenceWindow(int(depth)), map[int64]bool{}, -1
 	back := rapid.Int64Range(0, 2*depth).Draw(t, "back")
 	ahead := rapid.Int64Range(1, 2*depth).Draw(t, "ahead")
 	at := base - min(base, rapid.Int64Range(0, 500).Draw(t, "below")) - 1
@@ -72,14 +72,14 @@ func drawNumbers(t *rapid.T, base int64) (w *Numbers, used map[int64]bool, high 
 }
 
 func TestTheLargestSequenceNumberCanBeStored(t *testing.T) {
-	w := NewNumbers(64)
+	w := NewSequenceWindow(64)
 	w.Add(3)
 	w.Add(math.MaxInt64)
-	read, err := ParseNumbers(w.Append(nil))
+	read, err := ParseSequenceWindow(w.Append(nil))
 	if err != nil || !read.Has(math.MaxInt64) || read.Has(3) || read.Has(math.MaxInt64-1) {
 		t.Errorf("it is read as %v, %v", read, err)
 	}
-	w = NewNumbers(128)
+	w = NewSequenceWindow(128)
 	w.Join(read)
 	if !w.Has(math.MaxInt64) || w.Has(math.MaxInt64-64) || w.Add(math.MaxInt64-127) {
 		t.Errorf("it is joined as %v", w)
@@ -88,8 +88,8 @@ func TestTheLargestSequenceNumberCanBeStored(t *testing.T) {
 
 // One outlier must not cause false negatives or false positives for the numbers that follow.
 func TestNumbersThatFallFarBeginANewCount(t *testing.T) {
-	for _, high := range []int64{FallMost + 128, 1 << 62, math.MaxInt64} {
-		w := NewNumbers(128)
+	for _, high := range []int64{MaxSequenceDrop + 128, 1 << 62, math.MaxInt64} {
+		w := NewSequenceWindow(128)
 		w.Add(5)
 		w.Add(high)
 		before := w.Clone()
@@ -98,7 +98,7 @@ func TestNumbersThatFallFarBeginANewCount(t *testing.T) {
 				t.Errorf("behind %d: %d was there, or is not", high, n)
 			}
 		}
-		read, err := ParseNumbers(w.Append(nil))
+		read, err := ParseSequenceWindow(w.Append(nil))
 		if err != nil || !read.Has(1) || !read.Has(7) || !read.Has(9) || read.Has(5) || read.Has(high) {
 			t.Errorf("behind %d: it is read as %v, %v", high, read, err)
 		}
@@ -109,15 +109,15 @@ func TestNumbersThatFallFarBeginANewCount(t *testing.T) {
 			t.Errorf("and back to %d it is %v", high, w)
 		}
 	}
-	w := NewNumbers(64)
-	w.Add(FallMost + 8)
-	if w.Add(8) || w.Has(8) || !w.Has(FallMost+8) {
+	w := NewSequenceWindow(64)
+	w.Add(MaxSequenceDrop + 8)
+	if w.Add(8) || w.Has(8) || !w.Has(MaxSequenceDrop+8) {
 		t.Errorf("a resend that is older than the window ends it: %v", w)
 	}
 }
 
 func TestTheUsualNumbersTakeFewBytes(t *testing.T) {
-	w := NewNumbers(2048)
+	w := NewSequenceWindow(2048)
 	for n := range int64(1_000_000) {
 		w.Add(n + 1)
 	}
@@ -131,12 +131,12 @@ func TestADamagedRecordOfNumbersIsRefused(t *testing.T) {
 		"\x01\x05\x06", "\x01\x05\x01\x00", "\x01\x05\x00\x00",
 		"\x01\x05\x00\x00\x00\x00\x00\x00\x00\x00\x00",
 		"\x01\x81\x80\x80\x80\x80\x80\x80\x80\x80\x01\x01", "\xff\xff\xff\xff\x0f\x05\x01"} {
-		if w, err := ParseNumbers([]byte(rec)); KindOf(err) != Corrupt {
+		if w, err := ParseSequenceWindow([]byte(rec)); KindOf(err) != Corrupt {
 			t.Errorf("%x is read as %v, %v", rec, w, err)
 		}
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		w, err := ParseNumbers(rapid.SliceOfN(rapid.Byte(), 0, 30).Draw(t, "record"))
+		w, err := ParseSequenceWindow(rapid.SliceOfN(rapid.Byte(), 0, 30).Draw(t, "record"))
 		if err == nil {
 			w.Add(5)
 			_ = w.Append(nil)

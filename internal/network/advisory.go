@@ -17,15 +17,15 @@ const (
 )
 
 // IsDemandAdvisory reports whether an advisory topic is about consumers.
-func TellsDemand(topic message.Destination) bool {
+func IsDemandAdvisory(topic message.Destination) bool {
 	return strings.HasPrefix(topic.Name, ConsumerAdvisory) ||
 		strings.HasPrefix(topic.Name, VirtualAdvisory)
 }
 
 // IsBridgeAdvisory reports whether bridges act on a topic's advisories themselves. Such advisories
 // describe one broker only and are never forwarded.
-func Interpreted(topic message.Destination) bool {
-	return TellsDemand(topic) ||
+func IsBridgeAdvisory(topic message.Destination) bool {
+	return IsDemandAdvisory(topic) ||
 		topic.Name == TempQueueAdvisory || topic.Name == TempTopicAdvisory
 }
 
@@ -47,7 +47,7 @@ const maxSince = 1 << 62
 // RemoteDemand describes the consumers behind a subscription. Hopwire peers receive it with the
 // subscription's advisory. The zero value is one consumer without a selector, which is what
 // advisories of other brokers amount to.
-type Behind struct {
+type RemoteDemand struct {
 	Selectors Selectors
 	// Others is the number of consumers besides the first.
 	Others int
@@ -56,7 +56,7 @@ type Behind struct {
 	Routed bool
 	// OwnVirtual means that the consumers' broker feeds them through virtual destinations of its own,
 	// so other brokers need not.
-	Ruled bool
+	OwnVirtual bool
 	// Groups holds the buckets in which the consumers own message groups (networkGroupLease).
 	Groups Buckets
 	// Since orders the exclusive consumers of a network: lower is older. It is 0 for other consumers.
@@ -64,7 +64,7 @@ type Behind struct {
 }
 
 // Properties returns the advisory properties that encode the value.
-func (b Behind) Properties() []message.Property {
+func (b RemoteDemand) Properties() []message.Property {
 	props := b.Selectors.Properties()
 	if b.Others > 0 {
 		props = append(props, message.Property{Name: consumersProperty, Value: int32(b.Others + 1)})
@@ -72,7 +72,7 @@ func (b Behind) Properties() []message.Property {
 	if b.Routed {
 		props = append(props, message.Property{Name: routedProperty, Value: true})
 	}
-	if b.Ruled {
+	if b.OwnVirtual {
 		props = append(props, message.Property{Name: ownVirtualProperty, Value: true})
 	}
 	if b.Groups != (Buckets{}) {
@@ -85,20 +85,20 @@ func (b Behind) Properties() []message.Property {
 }
 
 // RemoteDemandOf decodes the properties of an advisory. Invalid values count as absent.
-func BehindOf(advisory *message.Message) Behind {
+func RemoteDemandOf(advisory *message.Message) RemoteDemand {
 	var groups Buckets
 	copy(groups[:], property[[]byte](advisory, groupsProperty))
 	since := property[int64](advisory, sinceProperty)
 	if since < 0 || since > maxSince {
 		since = 0
 	}
-	return Behind{
-		Since:     since,
-		Groups:    groups,
-		Selectors: Selectors(property[string](advisory, SelectorsProperty)),
-		Others:    min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,
-		Ruled:     property[bool](advisory, ownVirtualProperty),
-		Routed:    property[bool](advisory, routedProperty),
+	return RemoteDemand{
+		Since:      since,
+		Groups:     groups,
+		Selectors:  Selectors(property[string](advisory, SelectorsProperty)),
+		Others:     min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,
+		OwnVirtual: property[bool](advisory, ownVirtualProperty),
+		Routed:     property[bool](advisory, routedProperty),
 	}
 }
 

@@ -12,13 +12,13 @@ import (
 )
 
 // ControlKind is the kind of a Control.
-type TalkKind uint8
+type ControlKind uint8
 
 // The kinds of control commands.
 const (
 	// Ask queries which of Keys the peer has stored durably. The peer first closes the asker's
 	// connections that are not among Links, and then sends Known with the same ID.
-	Ask TalkKind = iota + 1
+	Ask ControlKind = iota + 1
 	// Known answers an Ask with one flag per key, in the same order.
 	Known
 	// Later means that the answer to an Ask is delayed, because the messages are not on disk yet. It
@@ -30,7 +30,7 @@ const (
 const LaterEvery = 10 * time.Second
 
 // RepeatLater calls say every LaterEvery, until answered is called or say returns false.
-func SayLater(after func(time.Duration, func()), say func() bool) (answered func()) {
+func RepeatLater(after func(time.Duration, func()), say func() bool) (answered func()) {
 	over := false
 	var again func()
 	again = func() {
@@ -56,11 +56,11 @@ var controlWords = [...]string{Ask: "ask", Known: "known", Later: "later"}
 // The first line of an Ask or a Known may end with the word "seen" (see Seen). Before that word, an
 // Ask may have "ways=" and a path hash of eight hexadecimal digits for each key; older brokers
 // ignore it. Keys are unpadded URL base64, 22 characters each.
-type Talk struct {
-	Kind  TalkKind
+type Control struct {
+	Kind  ControlKind
 	ID    uint64
 	Links []message.ConnectionID // the asker's connections on the peer; empty closes none
-	Keys  []DoubtKey
+	Keys  []InDoubtKey
 	Known []bool
 	// Seen, in an Ask, means that the asker understands Seen in the answer. In a Known it means that a
 	// client may have received an unknown message before the peer was killed.
@@ -69,8 +69,8 @@ type Talk struct {
 
 // Limits of one Control. OpenWire stores the length of a string in 16 bits.
 const (
-	MaxTalkKeys     = 500
-	MaxTalkLinks    = 64
+	MaxControlKeys  = 500
+	MaxControlLinks = 64
 	maxControlBytes = 60_000
 	linkWord        = "link "
 	seenWord        = "seen"
@@ -86,7 +86,7 @@ var kindWords = [...]string{message.Queue: "queue", message.Topic: "topic",
 
 // KeysThatFit returns how many leading keys fit in one Control beside the links: at least one, at
 // most MaxControlKeys.
-func FitsTalk(links []message.ConnectionID, keys []DoubtKey) int {
+func KeysThatFit(links []message.ConnectionID, keys []InDoubtKey) int {
 	size := 64
 	for _, l := range links {
 		size += len(strconv.QuoteToASCII(string(l))) + len(linkWord) + 1
@@ -96,7 +96,7 @@ func FitsTalk(links []message.ConnectionID, keys []DoubtKey) int {
 			size += len(strconv.QuoteToASCII(k.Destination.Name)) + 16
 		}
 		size += keyChars + pathHashChars
-		if i > 0 && (i == MaxTalkKeys || size > maxControlBytes) {
+		if i > 0 && (i == MaxControlKeys || size > maxControlBytes) {
 			return i
 		}
 	}
@@ -109,11 +109,11 @@ func LinksFit(links []message.ConnectionID) bool {
 	for _, l := range links {
 		size += len(strconv.QuoteToASCII(string(l)))
 	}
-	return len(links) <= MaxTalkLinks && size < maxControlBytes/4
+	return len(links) <= MaxControlLinks && size < maxControlBytes/4
 }
 
 // Encode returns the text of the command.
-func (t Talk) Encode() string {
+func (t Control) Encode() string {
 	var b strings.Builder
 	b.WriteString(controlPrefix + controlVersion + " " + controlWords[t.Kind] + " ")
 	b.WriteString(strconv.FormatUint(t.ID, 10))
@@ -123,10 +123,10 @@ func (t Talk) Encode() string {
 			b.WriteByte("01"[boolIndex(k)])
 		}
 	}
-	if slices.ContainsFunc(t.Keys, func(k DoubtKey) bool { return k.Way != 0 }) {
+	if slices.ContainsFunc(t.Keys, func(k InDoubtKey) bool { return k.PathHash != 0 }) {
 		b.WriteString(" " + pathHashesWord)
 		for _, k := range t.Keys {
-			fmt.Fprintf(&b, "%0*x", pathHashChars, k.Way)
+			fmt.Fprintf(&b, "%0*x", pathHashChars, k.PathHash)
 		}
 	}
 	if t.Seen {
@@ -154,27 +154,27 @@ func boolIndex(b bool) int {
 
 // IsControl reports whether the text of a ControlCommand belongs to any version of the Hopwire
 // protocol.
-func IsTalk(text string) bool { return strings.HasPrefix(text, controlPrefix) }
+func IsControl(text string) bool { return strings.HasPrefix(text, controlPrefix) }
 
 // ParseControl decodes the text of a ControlCommand. Errors have kind message.Protocol.
-func ParseTalk(text string) (Talk, error) {
+func ParseControl(text string) (Control, error) {
 	head, rest, _ := strings.Cut(text, "\n")
 	f := strings.Split(head, " ")
 	if len(f) < 3 || f[0] != controlPrefix+controlVersion {
-		return Talk{}, message.Errorf(message.Protocol,
+		return Control{}, message.Errorf(message.Protocol,
 			"control command: %.40q is not part of version %s of the Hopwire bridge protocol",
 			head, controlVersion)
 	}
 	id, err := strconv.ParseUint(f[2], 10, 64)
 	if err != nil {
-		return Talk{}, message.Errorf(message.Protocol, "control command: id %.40q: %w", f[2], err)
+		return Control{}, message.Errorf(message.Protocol, "control command: id %.40q: %w", f[2], err)
 	}
-	t := Talk{ID: id, Seen: len(f) > 3 && f[len(f)-1] == seenWord}
+	t := Control{ID: id, Seen: len(f) > 3 && f[len(f)-1] == seenWord}
 	switch f[1] {
 	case "known":
 		t.Kind = Known
 		if len(f) != 4 && (len(f) != 5 || !t.Seen) {
-			return Talk{}, message.Errorf(message.Protocol, `control command: "known" has no flags`)
+			return Control{}, message.Errorf(message.Protocol, `control command: "known" has no flags`)
 		}
 		t.Known, err = parseFlags(f[3])
 	case "later":
@@ -194,7 +194,7 @@ func ParseTalk(text string) (Talk, error) {
 }
 
 // parsePathHashes sets the path hash of each key.
-func parsePathHashes(text string, keys []DoubtKey) error {
+func parsePathHashes(text string, keys []InDoubtKey) error {
 	if len(text) != len(keys)*pathHashChars {
 		return message.Errorf(message.Protocol, "control command: %d digits of path hashes for %d"+
 			" keys", len(text), len(keys))
@@ -204,15 +204,15 @@ func parsePathHashes(text string, keys []DoubtKey) error {
 		if err != nil {
 			return message.Errorf(message.Protocol, "control command: path hash: %w", err)
 		}
-		keys[i].Way = uint32(hash)
+		keys[i].PathHash = uint32(hash)
 	}
 	return nil
 }
 
 func parseFlags(text string) ([]bool, error) {
-	if len(text) > MaxTalkKeys {
+	if len(text) > MaxControlKeys {
 		return nil, message.Errorf(message.Protocol,
-			"control command: %d flags, the limit is %d", len(text), MaxTalkKeys)
+			"control command: %d flags, the limit is %d", len(text), MaxControlKeys)
 	}
 	out := make([]bool, len(text))
 	for i := range len(text) {
@@ -230,7 +230,7 @@ func parseLinks(text string) ([]message.ConnectionID, string, error) {
 	for strings.HasPrefix(text, linkWord) {
 		line, rest, _ := strings.Cut(text, "\n")
 		id, err := strconv.Unquote(line[len(linkWord):])
-		if err != nil || id == "" || len(out) == MaxTalkLinks {
+		if err != nil || id == "" || len(out) == MaxControlLinks {
 			return nil, "", message.Errorf(message.Protocol, "control command: invalid line %.40q", line)
 		}
 		out, text = append(out, message.ConnectionID(id)), rest
@@ -238,19 +238,19 @@ func parseLinks(text string) ([]message.ConnectionID, string, error) {
 	return out, text, nil
 }
 
-func parseKeys(text string) ([]DoubtKey, error) {
-	var out []DoubtKey
+func parseKeys(text string) ([]InDoubtKey, error) {
+	var out []InDoubtKey
 	for line := range strings.SplitSeq(text, "\n") {
 		d, keys, ok := parseKeyLine(line)
 		if !ok || keys == "" || len(keys)%keyChars != 0 {
 			return nil, message.Errorf(message.Protocol, "control command: invalid line %.40q", line)
 		}
-		if len(out)+len(keys)/keyChars > MaxTalkKeys {
+		if len(out)+len(keys)/keyChars > MaxControlKeys {
 			return nil, message.Errorf(message.Protocol,
-				"control command: more than %d keys", MaxTalkKeys)
+				"control command: more than %d keys", MaxControlKeys)
 		}
 		for ; keys != ""; keys = keys[keyChars:] {
-			k := DoubtKey{Destination: d}
+			k := InDoubtKey{Destination: d}
 			raw, err := base64.RawURLEncoding.DecodeString(keys[:keyChars])
 			if err != nil || len(raw) != len(k.Key) {
 				return nil, message.Errorf(message.Protocol,
@@ -288,14 +288,14 @@ func parseKeyLine(line string) (d message.Destination, keys string, ok bool) {
 
 // TimeRequest is the text of a ControlCommand that asks a Hopwire peer for its time. It is sent
 // only to a peer whose handshake included a clock, and is answered at once with TimeReply.
-const AskTime = controlPrefix + controlVersion + " time"
+const TimeRequest = controlPrefix + controlVersion + " time"
 
 // TimeReply returns the answer to TimeRequest; wall is in Unix milliseconds.
-func TellTime(wall int64) string { return AskTime + " " + strconv.FormatInt(wall, 10) }
+func TimeReply(wall int64) string { return TimeRequest + " " + strconv.FormatInt(wall, 10) }
 
 // ParseTimeReply decodes a TimeReply.
-func ToldTime(text string) (wall int64, ok bool) {
-	number, ok := strings.CutPrefix(text, AskTime+" ")
+func ParseTimeReply(text string) (wall int64, ok bool) {
+	number, ok := strings.CutPrefix(text, TimeRequest+" ")
 	if !ok {
 		return 0, false
 	}

@@ -12,7 +12,7 @@ import (
 
 // DurablePrefix begins the name of every network durable subscription: NC-DS_BROKER_TOPIC, as in
 // ActiveMQ.
-const ProxyPrefix = "NC-DS_"
+const DurablePrefix = "NC-DS_"
 
 // Offline is the connection id of a consumer that represents an offline durable subscriber, as in
 // ActiveMQ.
@@ -37,14 +37,14 @@ type DurableKey struct {
 }
 
 // IsProxy reports whether the subscription has the name of a network durable.
-func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, ProxyPrefix) }
+func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, DurablePrefix) }
 
 // String describes the subscription for operators.
 func (k DurableKey) String() string { return k.Name + " of client " + k.ClientID }
 
 // NetworkDurable is a durable subscription that a bridge holds on the local broker for the durable
 // subscribers of a topic at or beyond its peer. It keeps their messages while the link is down.
-type Proxy struct {
+type NetworkDurable struct {
 	DurableKey
 	Terms
 	Topic  message.Destination
@@ -78,7 +78,7 @@ type DurableMetadata struct {
 	Routed bool `json:"routed,omitempty"`
 	// Ways are the durable routes to the brokers beyond the peer for which messages are kept. Their
 	// paths exclude the peer.
-	Ways []Way `json:"ways,omitempty"`
+	Ways []DurableRoute `json:"ways,omitempty"`
 	// Relays means that the subscription serves, or once served, subscribers beyond the peer.
 	Relays bool `json:"relays,omitempty"`
 	// Ruled is RemoteDemand.OwnVirtual for the peer's own subscribers.
@@ -101,7 +101,7 @@ const durableRoutesProperty = "hopwireWays"
 
 // DurableRoute is a path to a broker with durable subscribers. Unlike a live route, it is stored
 // and outlives links.
-type Way struct {
+type DurableRoute struct {
 	// Path begins with the subscribers' broker and is never empty.
 	Path []message.BrokerID `json:"path"`
 	// Ruled is RemoteDemand.OwnVirtual for that broker.
@@ -109,22 +109,24 @@ type Way struct {
 }
 
 // Origin returns the subscribers' broker.
-func (w Way) Origin() message.BrokerID { return w.Path[0] }
+func (w DurableRoute) Origin() message.BrokerID { return w.Path[0] }
 
 // Equal reports whether two routes are the same.
-func (w Way) Equal(o Way) bool { return w.Ruled == o.Ruled && slices.Equal(w.Path, o.Path) }
+func (w DurableRoute) Equal(o DurableRoute) bool {
+	return w.Ruled == o.Ruled && slices.Equal(w.Path, o.Path)
+}
 
 // AllWays returns the durable routes of a routed network durable, both to its peer and beyond.
 // Each path ends with the peer.
-func (t *DurableMetadata) AllWays() (all []Way) {
+func (t *DurableMetadata) AllWays() (all []DurableRoute) {
 	if !t.Routed || t.Closed {
 		return nil
 	}
 	if t.Direct() {
-		all = append(all, Way{[]message.BrokerID{t.Peer}, t.Ruled})
+		all = append(all, DurableRoute{[]message.BrokerID{t.Peer}, t.Ruled})
 	}
 	for _, w := range t.Ways {
-		all = append(all, Way{message.AppendPath(w.Path, t.Peer), w.Ruled})
+		all = append(all, DurableRoute{message.AppendPath(w.Path, t.Peer), w.Ruled})
 	}
 	return all
 }
@@ -140,9 +142,9 @@ func (t *DurableMetadata) Properties() []message.Property {
 
 // DurableRoutesOf decodes the advisory of a network durable, and reports whether that uses routing.
 // Invalid values count as absent.
-func WaysOf(advisory *message.Message) (routes []Way, routed bool) {
+func DurableRoutesOf(advisory *message.Message) (routes []DurableRoute, routed bool) {
 	if json.Unmarshal(property[[]byte](advisory, durableRoutesProperty), &routes) != nil {
 		return nil, false
 	}
-	return slices.DeleteFunc(routes, func(w Way) bool { return len(w.Path) == 0 }), true
+	return slices.DeleteFunc(routes, func(w DurableRoute) bool { return len(w.Path) == 0 }), true
 }

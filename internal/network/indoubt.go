@@ -7,12 +7,12 @@ import (
 )
 
 // NoTimeout, as an in-doubt timeout, keeps messages in doubt until the peer has answered.
-const ForEver time.Duration = -1
+const NoTimeout time.Duration = -1
 
 // LongerTimeout returns the longer of two in-doubt timeouts.
-func LongerPatience(a, b time.Duration) time.Duration {
-	if a == ForEver || b == ForEver {
-		return ForEver
+func LongerTimeout(a, b time.Duration) time.Duration {
+	if a == NoTimeout || b == NoTimeout {
+		return NoTimeout
 	}
 	return max(a, b)
 }
@@ -35,16 +35,16 @@ type Resolution uint8
 
 // The resolutions.
 const (
-	WasTaken     Resolution = iota // the peer has it: remove it
-	WasNotTaken                    // the peer does not have it: put it back, count unchanged
-	NeverLearned                   // no answer in time: put it back, count raised
-	MaybeSeen                      // like WasNotTaken, but a client may have received it: count 1
+	WasTaken    Resolution = iota // the peer has it: remove it
+	WasNotTaken                   // the peer does not have it: put it back, count unchanged
+	Unconfirmed                   // no answer in time: put it back, count raised
+	MaybeSeen                     // like WasNotTaken, but a client may have received it: count 1
 )
 
 // InDoubtEntry is a queue entry in doubt, with the key by which the peer knows it.
-type Doubt struct {
-	Ref message.CopyRef
-	Key DoubtKey
+type InDoubtEntry struct {
+	Ref message.EntryRef
+	Key InDoubtKey
 	// Run is the last Subscription.Run stored before this broker started, if the entry has been in
 	// doubt since then; otherwise 0.
 	Run int64
@@ -52,24 +52,24 @@ type Doubt struct {
 
 // InDoubtKey identifies a forwarded message on the peer, by its destination there and its dedup
 // key.
-type DoubtKey struct {
+type InDoubtKey struct {
 	Destination message.Destination
-	Key         message.ReceiptKey
-	Way         uint32 // distinguishes multipath duplicates; 0 if the asker sends none
+	Key         message.DedupKey
+	PathHash    uint32 // distinguishes multipath duplicates; 0 if the asker sends none
 }
 
 // KeyAt returns the key of a message that broker self forwards to destination d on a peer.
 func KeyAt(peer message.BrokerID, d message.Destination, m *message.Message,
-	self message.BrokerID) DoubtKey {
+	self message.BrokerID) InDoubtKey {
 	path := message.AppendPath(m.BrokerPath, self)
 	last := len(path) - 1 // not self if the path is folded
-	return DoubtKey{Destination: d, Key: message.Receipt(m, d, path, peer),
-		Way: message.Way(path[:last], string(path[last]))}
+	return InDoubtKey{Destination: d, Key: message.NewDedupKey(m, d, path, peer),
+		PathHash: message.PathHash(path[:last], string(path[last]))}
 }
 
 // RefsOf returns the references of the given entries.
-func RefsOf(entries []Doubt) []message.CopyRef {
-	refs := make([]message.CopyRef, len(entries))
+func RefsOf(entries []InDoubtEntry) []message.EntryRef {
+	refs := make([]message.EntryRef, len(entries))
 	for i, e := range entries {
 		refs[i] = e.Ref
 	}

@@ -14,7 +14,7 @@ type Subscription struct {
 	Filter Filter                // consulted for every message, before the window is charged
 	Sink   Sink
 	// RemoteDemand is advertised to Hopwire peers.
-	Behind
+	RemoteDemand
 	// Addresser is set for a topic on a routed link.
 	Addresser Addresser
 	// Weighted gives the subscription one round-robin share of a queue per consumer behind it.
@@ -26,20 +26,20 @@ type Subscription struct {
 	As *message.Principal
 	// Durable, if not nil, makes this the consumer of the network durable that Info names, and
 	// supplies its metadata.
-	Proxy *DurableMetadata
+	Durable *DurableMetadata
 	// Successor, if not 0, makes this the consumer of the unused durable subscription that Info names.
 	// Its messages go only to the peer's subscription with this number (SuccessorProperty).
 	Successor int64
 	// Static means that the subscription comes from the configuration and not from consumers.
 	Static bool
 	// ForwardAhead delivers persistent messages before they are on disk.
-	Ahead bool
+	ForwardAhead bool
 	// Renewed means that the subscription replaces one for the same consumers, which have therefore
 	// already had their subscription recovery.
 	Renewed bool
 	// InDoubtTimeout, if not 0, is stored by the broker for its next start. It is set when no
 	// configured connector would supply the value.
-	Patience time.Duration
+	InDoubtTimeout time.Duration
 	// Run is the peer's run id, or a value that no broker uses if another run of the peer may hold
 	// unsettled messages. 0 means unknown.
 	Run int64
@@ -67,7 +67,7 @@ type Namer interface {
 }
 
 // ConsumerSet is an optional interface of a Sink that knows its consumers' ids.
-type Roster interface {
+type ConsumerSet interface {
 	// All reports whether every remote consumer matches. If so, the next new consumer causes a rescan.
 	All(such func(message.ConsumerID) bool) bool
 }
@@ -82,7 +82,7 @@ type Remarker interface {
 // settled.
 type Delivery struct {
 	Consumer   message.ConsumerID
-	Ref        message.CopyRef
+	Ref        message.EntryRef
 	Message    *message.Message // shared: Clone before changing
 	Redelivery int32
 	Topic      bool
@@ -93,9 +93,9 @@ type Delivery struct {
 type Filter interface {
 	// Gate is called once per loop iteration, before any message is examined. A refusal excludes the
 	// whole subscription from dispatch until its retry trigger fires.
-	Gate(now time.Duration) message.Verdict
+	Gate(now time.Duration) message.Decision
 	// Decide decides for one message.
-	Verdict(c Candidate) message.Verdict
+	Decide(c Candidate) message.Decision
 	// Took reports that a message of dest was handed to the sink, for rate limits. p is the
 	// destination's policy.
 	Took(dest message.Destination, p Replay, now time.Duration)
@@ -129,7 +129,7 @@ const (
 	Acked       Settlement = iota // the peer has it: remove it
 	Returned                      // it never arrived: put it back, redelivery count unchanged
 	Redelivered                   // it may have arrived: put it back, redelivery count raised
-	Doubted                       // it may have arrived: hold it until the peer answers a query
+	InDoubt                       // it may have arrived: hold it until the peer answers a query
 	Poisoned                      // it cannot be forwarded: dead-letter it
 )
 

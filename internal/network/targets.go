@@ -12,9 +12,9 @@ import (
 // Markers among the targets of a topic message. They are not broker ids.
 const (
 	// TransitOnly means that the message is not meant for the broker that receives it.
-	Passing message.BrokerID = "<passing"
+	TransitOnly message.BrokerID = "<passing"
 	// AllBrokers stands for every broker with durable subscribers that the message has not visited.
-	Everybody message.BrokerID = "<everybody"
+	AllBrokers message.BrokerID = "<everybody"
 	// Relayed replaces targets that have been handled. It is never sent.
 	Relayed message.BrokerID = "<relayed"
 	// storedMarker begins the targets that a network durable stores with a message. It is never sent.
@@ -47,12 +47,12 @@ func ShortcutOf(m *message.Message) int {
 
 // SetStoredTargets sets the targets with which a stored message will leave this broker. The message
 // must not be shared.
-func Consign(m *message.Message, to []message.BrokerID) {
+func SetStoredTargets(m *message.Message, to []message.BrokerID) {
 	SetTargets(m, append([]message.BrokerID{storedMarker}, to...))
 }
 
 // StoredTargets returns the targets set by SetStoredTargets, or nil.
-func Consigned(m *message.Message) []message.BrokerID {
+func StoredTargets(m *message.Message) []message.BrokerID {
 	targets, _ := cluster(m)
 	if len(targets) < 2 || targets[0] != storedMarker {
 		return nil
@@ -65,7 +65,7 @@ func Consigned(m *message.Message) []message.BrokerID {
 // stored in the cluster field, which ActiveMQ does not use. A value written there by a client is
 // ignored.
 func Targets(m *message.Message) []message.BrokerID {
-	if m.Rare == nil || len(m.BrokerPath) == 0 {
+	if m.Extra == nil || len(m.BrokerPath) == 0 {
 		return nil
 	}
 	targets, _ := cluster(m)
@@ -74,11 +74,11 @@ func Targets(m *message.Message) []message.BrokerID {
 
 // SetTargets replaces the targets of a message, which must not be shared.
 func SetTargets(m *message.Message, to []message.BrokerID) {
-	if m.Rare != nil || to != nil {
-		r := m.Few()
+	if m.Extra != nil || to != nil {
+		r := m.Extras()
 		_, fed := cluster(m)
 		r.Cluster = append(slices.Clip(to), fed...)
-		m.SetRare(r)
+		m.SetExtra(r)
 	}
 }
 
@@ -93,7 +93,7 @@ type Addresser interface {
 // FedQueue records, in a virtual topic's message, that a broker on its path has already put a copy
 // into a queue, and that bridges carry that copy to the queue's consumers. Feeding the queue again
 // would duplicate the message.
-type Fed struct {
+type FedQueue struct {
 	Queue message.Destination
 	Reach Reach
 	// Detour is how many more hops that copy has made than this message, which is its Shortcut.
@@ -139,10 +139,10 @@ const (
 
 // cluster splits the message's cluster field into targets and fed queues.
 func cluster(m *message.Message) (targets, fed []message.BrokerID) {
-	if m.Rare == nil {
+	if m.Extra == nil {
 		return nil, nil
 	}
-	all := m.Rare.Cluster
+	all := m.Extra.Cluster
 	switch i := slices.IndexFunc(all, func(id message.BrokerID) bool {
 		return strings.HasPrefix(string(id), fedPrefix)
 	}); i {
@@ -156,20 +156,20 @@ func cluster(m *message.Message) (targets, fed []message.BrokerID) {
 }
 
 // HasFedQueues reports whether a message lists fed queues.
-func HasFed(m *message.Message) bool {
+func HasFedQueues(m *message.Message) bool {
 	_, fed := cluster(m)
 	return fed != nil
 }
 
 // FedQueues returns the fed queues of a message, skipping invalid entries.
-func FedOf(m *message.Message) (all []Fed) {
+func FedQueues(m *message.Message) (all []FedQueue) {
 	_, fed := cluster(m)
 	for _, text := range fed {
 		number, name, _ := strings.Cut(strings.TrimPrefix(string(text), fedPrefix), " ")
 		number, more, _ := strings.Cut(number, "+")
 		detour, _ := strconv.ParseUint(more, 10, 15) // as in ShortcutOf
 		if n, err := strconv.Atoi(number); err == nil && name != "" {
-			all = append(all, Fed{message.Destination{Kind: message.Queue, Name: name}, Reach(n),
+			all = append(all, FedQueue{message.Destination{Kind: message.Queue, Name: name}, Reach(n),
 				int(detour)})
 		}
 	}
@@ -177,11 +177,11 @@ func FedOf(m *message.Message) (all []Fed) {
 }
 
 // SetFedQueues replaces the fed queues of a message, which must not be shared.
-func SetFed(m *message.Message, all []Fed) {
-	if len(all) == 0 && !HasFed(m) {
+func SetFedQueues(m *message.Message, all []FedQueue) {
+	if len(all) == 0 && !HasFedQueues(m) {
 		return
 	}
-	r, size := m.Few(), 0
+	r, size := m.Extras(), 0
 	targets, _ := cluster(m)
 	r.Cluster = slices.Clip(targets)
 	for _, f := range all {
@@ -198,5 +198,5 @@ func SetFed(m *message.Message, all []Fed) {
 		}
 		r.Cluster = append(r.Cluster, message.BrokerID(text))
 	}
-	m.SetRare(r)
+	m.SetExtra(r)
 }

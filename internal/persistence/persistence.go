@@ -41,7 +41,7 @@ func Disk(ctx context.Context, p Params) (store.Store, error) {
 		Dir: p.Dir, LimitBytes: p.LimitBytes, MaxOpenFiles: p.MaxOpenFiles, NoWait: p.NoWait,
 		LockKeepAlive: p.Config.LockKeepAlive, Shrink: memlimit.Available().Shrink(),
 		OnWait: p.OnWait, OnFull: p.OnFull, OnFatal: p.OnFatal,
-		OnRoom:    func() { p.Log.Warn("the store has space again") },
+		OnSpace:   func() { p.Log.Warn("the store has space again") },
 		OnWarning: func(line string) { p.Log.Warn(line) },
 	})
 	if err != nil {

@@ -77,7 +77,7 @@ func Covers(wide, narrow message.Destination) bool {
 // Probes returns one name of each length, up to 64 extra elements, that the pattern matches. Each
 // wildcard is replaced by a character that XML cannot contain, so configured patterns that match
 // all the probes cover the pattern.
-func Strangers(pattern message.Destination) []message.Destination {
+func Probes(pattern message.Destination) []message.Destination {
 	const unnamed, deep = "\x00", 64
 	elems, more := strings.Split(pattern.Name, "."), 0
 	for len(elems) > 0 && elems[len(elems)-1] == ">" {

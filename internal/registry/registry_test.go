@@ -10,7 +10,7 @@ import (
 func TestASchemeHasAProtocolExactlyIfTheSchemaSupportsIt(t *testing.T) {
 	supported := 0
 	for _, s := range schema.Schemes() {
-		want := s.Status == schema.Honoured && s.Bind
+		want := s.Status == schema.Supported && s.Bind
 		if _, err := Protocol(s.Name); (err == nil) != want {
 			t.Errorf("%s: supported by the schema: %t; in the registry: %v", s.Name, want, err)
 		}

@@ -37,7 +37,7 @@ func askLoop[T any](ctx context.Context, b *Broker, do func(by string, done func
 // Decide commits or rolls back a prepared XA transaction without its transaction manager.
 func (b *Broker) Decide(ctx context.Context, xid string, commit bool) error {
 	_, err := askLoop(ctx, b, func(by string, done func(struct{}, error)) {
-		b.core.Decide(xid, commit, by, func(err error) { done(struct{}{}, err) })
+		b.core.ForceXA(xid, commit, by, func(err error) { done(struct{}{}, err) })
 	})
 	return err
 }

@@ -39,7 +39,7 @@ type Broker struct {
 	committer     *store.Committer
 	tempStore     *tempStore // nil if there is none
 	core          *broker.Broker
-	bridgeManager *bridge.Home
+	bridgeManager *bridge.Manager
 
 	group      *rungroup.Group // links, listeners and connections
 	loops      *rungroup.Group // the loop, which outlives group
@@ -149,11 +149,11 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		return b.bridgeManager.EndOthers(from, links)
 	}
 	o.Dispatched = func() { b.hub.Flush() }
-	o.PeerSeen = func(peer message.BrokerID) { b.bridgeManager.Seen(peer) }
+	o.PeerSeen = func(peer message.BrokerID) { b.bridgeManager.PeerConnected(peer) }
 	var storage broker.Storage = b.committer
 	if b.tempStore != nil {
 		overlay := b.tempStore.overlay(b.committer, b.loop.Post, fatal)
-		storage, o.Spool = overlay, overlay.Spool()
+		storage, o.TempStore = overlay, overlay.Temp()
 	}
 	if err := o.ReadFacts(st, headers); err != nil {
 		return err
@@ -169,10 +169,10 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.controls = rungroup.New(context.Background())
 	b.loop.Look() // opening the store took time
 	b.core = broker.New(b.loop, storage, headers, o)
-	b.loop.OnTurn(b.core.EndTurn)
+	b.loop.OnTurn(b.core.EndIteration)
 	b.hub = newHub(b.loop, o)
-	b.bridgeManager = bridge.NewHome(bridge.Config{
-		Local: b.core, Env: b.loop, Guarded: b.core.Guarded(),
+	b.bridgeManager = bridge.NewManager(bridge.Config{
+		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(),
 		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group}),
 		Observe: events.Bridge,
 		Selectors: func(text string) (bridge.Selector, error) {
@@ -234,8 +234,8 @@ func (b *Broker) StartBridges() {
 		if b.stopBegun.Load() {
 			return
 		}
-		for _, p := range b.core.DoubtedPeers() {
-			b.bridgeManager.WatchDoubts(p, b.core.DoubtPatience(p))
+		for _, p := range b.core.InDoubtPeers() {
+			b.bridgeManager.WatchInDoubt(p, b.core.InDoubtTimeout(p))
 		}
 		for _, n := range b.networks {
 			b.autoStart(n)

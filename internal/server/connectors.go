@@ -81,7 +81,7 @@ func (b *Broker) bridgesOf(n *networkConnector) []*bridgeConnector {
 
 // visibleBridges returns the outbound bridges that status and explain show.
 func (b *Broker) visibleBridges() []*bridgeConnector {
-	return slices.DeleteFunc(slices.Clone(b.connectors), (*bridgeConnector).Needless)
+	return slices.DeleteFunc(slices.Clone(b.connectors), (*bridgeConnector).Redundant)
 }
 
 func (b *Broker) forget(c *bridgeConnector) {

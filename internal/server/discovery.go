@@ -113,7 +113,7 @@ func (b *Broker) discoveryRows() (out []manage.Bridge) {
 			Duplex: n.Duplex}
 		if n.started {
 			row.State, row.Error = manage.Discovering, cmp.Or(s.view.Failure, s.view.Why)
-			row.Found = len(slices.DeleteFunc(b.bridgesOf(n), (*bridgeConnector).Needless))
+			row.Found = len(slices.DeleteFunc(b.bridgesOf(n), (*bridgeConnector).Redundant))
 			row.SinceMs = (b.loop.Mono() - s.since).Milliseconds()
 		}
 		row.Reasons = slices.DeleteFunc([]manage.ReasonCount{
@@ -159,7 +159,7 @@ func (b *Broker) publish() {
 			b.announce(ctx, t, uri)
 		}
 	}
-	b.loop.Post(func() { b.core.Publish(cmp.Or(first, b.configuredURL()), updating) })
+	b.loop.Post(func() { b.core.Advertise(cmp.Or(first, b.configuredURL()), updating) })
 }
 
 func (b *Broker) announce(ctx context.Context, t *config.Transport, uri string) {

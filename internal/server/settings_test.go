@@ -69,14 +69,14 @@ func TestSupportedConnectorSettingsReachTheBridge(t *testing.T) {
 		if a.Name == "discoveryURI" {
 			attributes = `discoveryURI="static:(tcp://other:1)"`
 		}
-		if honoured := a.Status == schema.Honoured; same(attributes, "") == honoured {
+		if honoured := a.Status == schema.Supported; same(attributes, "") == honoured {
 			t.Errorf("%s is called %s, but that it is set changes the bridge: %t", a.Name, a.Status,
 				!honoured)
 		}
 	}
 	for _, p := range el.Properties {
 		content := fmt.Sprintf(`<%s><queue physicalName="q"/></%[1]s>`, p.Name)
-		if p.Status == schema.Honoured && same(uri+`"`, content) {
+		if p.Status == schema.Supported && same(uri+`"`, content) {
 			t.Errorf("<%s> is called honoured and does not change the bridge", p.Name)
 		}
 	}
@@ -85,7 +85,7 @@ func TestSupportedConnectorSettingsReachTheBridge(t *testing.T) {
 			a.Name, a.Type = "discovered.soTimeout", schema.Millis
 		}
 		attributes := fmt.Sprintf(`%s?%s=%s"`, uri, a.Name, other(&a))
-		if honoured := a.Status == schema.Honoured; same(attributes, "") == honoured {
+		if honoured := a.Status == schema.Supported; same(attributes, "") == honoured {
 			t.Errorf("%s of static: is called %s, but that it is set changes the bridge: %t", a.Name,
 				a.Status, !honoured)
 		}
@@ -129,11 +129,11 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 				t.Errorf("%s of a peer: the reader accepts it and dialling does not", name)
 			}
 			set.socket.Ignored = nil
-			if honoured := a.Status == schema.Honoured; reflect.DeepEqual(base, set) == honoured {
+			if honoured := a.Status == schema.Supported; reflect.DeepEqual(base, set) == honoured {
 				t.Errorf("%s%s (%s) is called %s, but that it is set changes the connection: %t", prefix,
 					name, place, a.Status, !honoured)
 			}
-			if a.Status != schema.Honoured || a.Default == "" || a.Name == "maximumConnections" {
+			if a.Status != schema.Supported || a.Default == "" || a.Name == "maximumConnections" {
 				continue
 			}
 			if def := of("tcp://h:1?" + prefix + name + "=" + a.Default); !reflect.DeepEqual(base, def) {

@@ -155,11 +155,11 @@ func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOf
 	}
 	for _, c := range b.visibleBridges() {
 		s := c.Status()
-		add(s.Name+" to "+s.URI, c.Explain(name), c.Said(name), s)
+		add(s.Name+" to "+s.URI, c.Explain(name), c.Detail(name), s)
 	}
 	for _, a := range b.bridgeManager.Accepted() {
 		s := a.Status()
-		add(s.Name+" of "+s.Peer.Name, a.Explain(name), a.Said(name), s)
+		add(s.Name+" of "+s.Peer.Name, a.Explain(name), a.Detail(name), s)
 	}
 	for _, a := range b.bridgeManager.Away() {
 		s := a.Status()

@@ -12,7 +12,7 @@ import (
 // tempStore holds non-persistent messages while memory is short. Its files exist from the first
 // such message until the broker stops.
 type tempStore struct {
-	*disk.Spool
+	*disk.TempStore
 	committer *store.Committer
 }
 
@@ -23,11 +23,11 @@ func (s *Setup) openTempStore(c *config.Broker, fatal func(error)) *tempStore {
 		return nil
 	}
 	log := s.options.Log
-	p := disk.NewSpool(disk.Options{
+	p := disk.NewTempStore(disk.Options{
 		Dir:        absolute(c.Persistence.Spool(c.Name)),
 		LimitBytes: settings.TempLimit(c), OnFatal: fatal, MaxOpenFiles: s.tableFiles(),
 		OnFull:    func(line string) { log.Error(line) },
-		OnRoom:    func() { log.Warn("the temp store has space again") },
+		OnSpace:   func() { log.Warn("the temp store has space again") },
 		OnWarning: func(line string) { log.Warn(line) },
 	})
 	if err := p.Clear(); err != nil {
@@ -35,7 +35,7 @@ func (s *Setup) openTempStore(c *config.Broker, fatal func(error)) *tempStore {
 			" memoryUsage", "error", err)
 		return nil
 	}
-	return &tempStore{Spool: p}
+	return &tempStore{TempStore: p}
 }
 
 // overlay combines the store and the temp store into the core's storage.

@@ -111,7 +111,7 @@ func TestTheTempStoreIsWhereTheFileSays(t *testing.T) {
 // If another broker uses the temp store's directory, this one runs without and logs that.
 func TestALockedDirectoryDisablesTheTempStore(t *testing.T) {
 	dir := t.TempDir()
-	other := disk.NewSpool(disk.Options{Dir: filepath.Join(dir, "b.hopwire")})
+	other := disk.NewTempStore(disk.Options{Dir: filepath.Join(dir, "b.hopwire")})
 	q := message.Destination{Kind: message.Queue, Name: "q"}
 	if err := other.Apply([]*store.Batch{{Ops: []store.Op{
 		{Kind: store.PutMessage, Dest: 1, Seq: 1, Message: &message.Message{Destination: q}},

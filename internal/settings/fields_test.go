@@ -98,7 +98,7 @@ func fedBy(files []*ast.File) map[string][]string {
 func honoured() map[string]bool {
 	out := map[string]bool{}
 	note := func(name string, s schema.Status) {
-		if s == schema.Honoured {
+		if s == schema.Supported {
 			out[name] = true
 		}
 	}

@@ -52,8 +52,8 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		Predeclared:       c.Destinations,
 		Virtual:           c.Virtual,
 
-		MakeTempsOnSend: c.MakeTempsOnSend,
-		GuardTemps:      c.GuardTemps,
+		CreateTempsOnSend: c.MakeTempsOnSend,
+		GuardTemps:        c.GuardTemps,
 
 		AnonymousAdvisories: c.AnonymousAdvisories,
 		MonitorSplits:       c.MonitorSplits,
@@ -67,8 +67,8 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		OfflineDurableTimeout:  c.OfflineDurableTimeout,
 		OfflineDurableCheck:    c.OfflineDurableCheck,
 
-		PurgePeriod: c.PurgePeriod,
-		PurgeMost:   c.PurgeMost,
+		PurgePeriod:       c.PurgePeriod,
+		MaxPurgedPerSweep: c.PurgeMost,
 	}
 	switch c.Persistence.PurgeRecoveredXA {
 	case "COMMIT":

@@ -17,9 +17,9 @@ import (
 // forgetful is the storage of a broker that keeps its audit only in memory (NodeConfig.Forgets).
 type forgetful struct{ broker.Storage }
 
-// Receipts implements broker.Storage.
-func (s forgetful) Receipts(d store.DestID, done func(store.Receipts, error)) {
-	s.Storage.Receipts(d, func(r store.Receipts, err error) {
+// Dedup implements broker.Storage.
+func (s forgetful) Dedup(d store.DestID, done func(store.DedupState, error)) {
+	s.Storage.Dedup(d, func(r store.DedupState, err error) {
 		for i := range r.Peers {
 			r.Peers[i].List = nil
 		}

@@ -186,9 +186,9 @@ func (s *storage) Page(r store.PageRequest, done func([]store.Stored, error)) {
 	read(s, func() ([]store.Stored, error) { return s.disk.store.Page(r) }, done)
 }
 
-// Receipts implements broker.Storage.
-func (s *storage) Receipts(dest store.DestID, done func(store.Receipts, error)) {
-	read(s, func() (store.Receipts, error) { return s.disk.store.Receipts(dest) }, done)
+// Dedup implements broker.Storage.
+func (s *storage) Dedup(dest store.DestID, done func(store.DedupState, error)) {
+	read(s, func() (store.DedupState, error) { return s.disk.store.Dedup(dest) }, done)
 }
 
 // Expired implements broker.Storage.

@@ -108,18 +108,18 @@ func TestAResentMessageIsConsumedOnce(t *testing.T) {
 		return &store.Batch{Bytes: b.Bytes, Ops: slices.DeleteFunc(slices.Clone(b.Ops),
 			func(op store.Op) bool { return !keep(op) })}
 	}
-	isNumber := func(op store.Op) bool { return op.Kind == store.PutNumber }
+	isNumber := func(op store.Op) bool { return op.Kind == store.PutProducerSeq }
 	for name, fault := range map[string]*PlantedFault{
 		"numbers are forgotten at a restart": {
 			Store: func(_ *FaultContext, s broker.Storage) broker.Storage {
 				return faultyStorage{Storage: s, receipts: func(_ store.DestID,
-					done func(store.Receipts, error)) {
-					s.Receipts(0, done)
+					done func(store.DedupState, error)) {
+					s.Dedup(0, done)
 				}}
 			}},
 		"a cancelled put takes its number along": commitPlant(
 			func(s broker.Storage, b *store.Batch, done func(error)) {
-				dropOfCancelled(b, store.PutNumber)
+				dropOfCancelled(b, store.PutProducerSeq)
 				s.Commit(b, done)
 			}),
 		"a number is durable before its message": commitPlant(

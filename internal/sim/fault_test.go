@@ -18,7 +18,7 @@ const plantedSeeds = 400
 type faultyStorage struct {
 	broker.Storage
 	commit   func(b *store.Batch, done func(error))
-	receipts func(d store.DestID, done func(store.Receipts, error))
+	receipts func(d store.DestID, done func(store.DedupState, error))
 }
 
 func (s faultyStorage) Commit(b *store.Batch, done func(error)) {
@@ -29,24 +29,24 @@ func (s faultyStorage) Commit(b *store.Batch, done func(error)) {
 	s.Storage.Commit(b, done)
 }
 
-func (s faultyStorage) Receipts(d store.DestID, done func(store.Receipts, error)) {
+func (s faultyStorage) Dedup(d store.DestID, done func(store.DedupState, error)) {
 	if s.receipts != nil {
 		s.receipts(d, done)
 		return
 	}
-	s.Storage.Receipts(d, done)
+	s.Storage.Dedup(d, done)
 }
 
 // faultyLocal is a local broker with some methods replaced.
 type faultyLocal struct {
 	*broker.Broker
-	settle func(id message.ConsumerID, refs []message.CopyRef, how network.Settlement)
-	known  func(peer message.BrokerID, keys []network.DoubtKey,
+	settle func(id message.ConsumerID, refs []message.EntryRef, how network.Settlement)
+	known  func(peer message.BrokerID, keys []network.InDoubtKey,
 		done func([]bool, bool)) bool
 	receive func(m *message.Message, from network.Peer, done func(error))
 	wake    func(id message.ConsumerID)
-	inDoubt func(done func([]network.Doubt))
-	resolve func(peer message.BrokerID, refs []message.CopyRef, how network.Resolution)
+	inDoubt func(done func([]network.InDoubtEntry))
+	resolve func(peer message.BrokerID, refs []message.EntryRef, how network.Resolution)
 
 	subscribe func(s *network.Subscription) error
 }
@@ -58,7 +58,7 @@ func (f *faultyLocal) Subscribe(s *network.Subscription) error {
 	return f.Broker.Subscribe(s)
 }
 
-func (f *faultyLocal) Settle(id message.ConsumerID, refs []message.CopyRef,
+func (f *faultyLocal) Settle(id message.ConsumerID, refs []message.EntryRef,
 	how network.Settlement) {
 	if f.settle != nil {
 		f.settle(id, refs, how)
@@ -68,7 +68,7 @@ func (f *faultyLocal) Settle(id message.ConsumerID, refs []message.CopyRef,
 }
 
 func (f *faultyLocal) Known(from network.Asker, links []message.ConnectionID,
-	keys []network.DoubtKey, done func([]bool, bool)) {
+	keys []network.InDoubtKey, done func([]bool, bool)) {
 	if f.known == nil || !f.known(from.Peer, keys, done) {
 		f.Broker.Known(from, links, keys, done)
 	}
@@ -90,8 +90,8 @@ func (f *faultyLocal) Wake(id message.ConsumerID) {
 	f.Broker.Wake(id)
 }
 
-func (f *faultyLocal) InDoubt(p message.BrokerID, after message.CopyRef, limit int,
-	done func([]network.Doubt)) {
+func (f *faultyLocal) InDoubt(p message.BrokerID, after message.EntryRef, limit int,
+	done func([]network.InDoubtEntry)) {
 	if f.inDoubt != nil {
 		f.inDoubt(done)
 		return
@@ -99,7 +99,7 @@ func (f *faultyLocal) InDoubt(p message.BrokerID, after message.CopyRef, limit i
 	f.Broker.InDoubt(p, after, limit, done)
 }
 
-func (f *faultyLocal) Resolve(p message.BrokerID, refs []message.CopyRef,
+func (f *faultyLocal) Resolve(p message.BrokerID, refs []message.EntryRef,
 	how network.Resolution) {
 	if f.resolve != nil {
 		f.resolve(p, refs, how)
@@ -164,8 +164,8 @@ func dedupRecordsAhead(_ *FaultContext, s broker.Storage) broker.Storage {
 	return faultyStorage{Storage: s, commit: func(b *store.Batch, done func(error)) {
 		rest, receipts := &store.Batch{Bytes: b.Bytes}, &store.Batch{}
 		for _, op := range b.Ops {
-			if op.Kind == store.PutReceipt {
-				if ahead[place{op.Dest, op.Peer, op.Receipt.N}] {
+			if op.Kind == store.PutDedup {
+				if ahead[place{op.Dest, op.Peer, op.Dedup.N}] {
 					continue
 				}
 				receipts.Ops = append(receipts.Ops, op)
@@ -175,7 +175,7 @@ func dedupRecordsAhead(_ *FaultContext, s broker.Storage) broker.Storage {
 		s.Commit(rest, func(err error) {
 			if message.KindOf(err) == message.Limit {
 				for _, op := range receipts.Ops {
-					ahead[place{op.Dest, op.Peer, op.Receipt.N}] = true
+					ahead[place{op.Dest, op.Peer, op.Dedup.N}] = true
 				}
 				s.Commit(receipts, func(error) {})
 			}
@@ -187,13 +187,13 @@ func dedupRecordsAhead(_ *FaultContext, s broker.Storage) broker.Storage {
 // lateAcks applies each peer acknowledgement again a second later, by message id. As on an ActiveMQ
 // broker, that deletes a message which has returned meanwhile.
 func lateAcks(l *FaultContext, f *faultyLocal) {
-	ids := map[message.CopyRef]message.MessageID{}
+	ids := map[message.EntryRef]message.MessageID{}
 	f.subscribe = func(s *network.Subscription) error {
 		wrapped := *s
 		wrapped.Sink = recorder{s.Sink, ids}
 		return f.Broker.Subscribe(&wrapped)
 	}
-	f.settle = func(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
+	f.settle = func(id message.ConsumerID, refs []message.EntryRef, how network.Settlement) {
 		f.Broker.Settle(id, refs, how)
 		for _, r := range refs {
 			if how == network.Acked && r.Destination.Kind == message.Queue {
@@ -208,7 +208,7 @@ func lateAcks(l *FaultContext, f *faultyLocal) {
 // recorder remembers the message id of each forwarded entry.
 type recorder struct {
 	network.Sink
-	ids map[message.CopyRef]message.MessageID
+	ids map[message.EntryRef]message.MessageID
 }
 
 func (r recorder) Deliver(d network.Delivery) bool {
@@ -219,10 +219,10 @@ func (r recorder) Deliver(d network.Delivery) bool {
 // blind is a filter that lets every message return to a visited broker.
 type blind struct{ network.Filter }
 
-func (b blind) Verdict(c network.Candidate) message.Verdict {
-	v := b.Filter.Verdict(c)
+func (b blind) Decide(c network.Candidate) message.Decision {
+	v := b.Filter.Decide(c)
 	if v.Reason == message.ReplayOff {
-		return message.Verdict{}
+		return message.Decision{}
 	}
 	return v
 }
@@ -252,7 +252,7 @@ func takeAway(b *broker.Broker, d message.Destination, id message.MessageID) {
 	g.conn.Handle(&message.SessionInfo{ID: message.SessionID{Connection: conn, Value: 1}})
 	g.conn.Handle(&message.ConsumerInfo{ID: message.ConsumerID{Connection: conn, Session: 1},
 		Destination: d, PrefetchSize: 1, Selector: "JMSMessageID='" + id.String() + "'"})
-	b.EndTurn()
+	b.EndIteration()
 	g.conn.Gone()
 }
 
@@ -265,10 +265,10 @@ var Planted = map[string]*PlantedFault{
 		f.wake = func(message.ConsumerID) {}
 	}),
 	"messages in doubt are never listed": localPlant(func(_ *FaultContext, f *faultyLocal) {
-		f.inDoubt = func(done func([]network.Doubt)) { done(nil) }
+		f.inDoubt = func(done func([]network.InDoubtEntry)) { done(nil) }
 	}),
 	"all messages in doubt count as taken": localPlant(func(_ *FaultContext, f *faultyLocal) {
-		f.resolve = func(p message.BrokerID, refs []message.CopyRef, _ network.Resolution) {
+		f.resolve = func(p message.BrokerID, refs []message.EntryRef, _ network.Resolution) {
 			f.Broker.Resolve(p, refs, network.WasTaken)
 		}
 	}),
@@ -285,15 +285,15 @@ var Planted = map[string]*PlantedFault{
 			done(nil)
 		}),
 	"messages in doubt are offered to others": localPlant(func(_ *FaultContext, f *faultyLocal) {
-		f.settle = func(id message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
-			if how == network.Doubted {
+		f.settle = func(id message.ConsumerID, refs []message.EntryRef, how network.Settlement) {
+			if how == network.InDoubt {
 				how = network.Returned
 			}
 			f.Broker.Settle(id, refs, how)
 		}
 	}),
 	"every query is answered with unknown": localPlant(func(_ *FaultContext, f *faultyLocal) {
-		f.known = func(_ message.BrokerID, keys []network.DoubtKey, done func([]bool, bool)) bool {
+		f.known = func(_ message.BrokerID, keys []network.InDoubtKey, done func([]bool, bool)) bool {
 			done(make([]bool, len(keys)), false)
 			return true
 		}
@@ -301,8 +301,8 @@ var Planted = map[string]*PlantedFault{
 	"dedup records are forgotten at a restart": {
 		Store: func(_ *FaultContext, s broker.Storage) broker.Storage {
 			return faultyStorage{Storage: s, receipts: func(d store.DestID,
-				done func(store.Receipts, error)) {
-				s.Receipts(d, func(r store.Receipts, err error) {
+				done func(store.DedupState, error)) {
+				s.Dedup(d, func(r store.DedupState, err error) {
 					for i := range r.Peers {
 						r.Peers[i].List = nil
 					}
@@ -312,14 +312,14 @@ var Planted = map[string]*PlantedFault{
 		}},
 	"a cancelled put drops its dedup record": commitPlant(
 		func(s broker.Storage, b *store.Batch, done func(error)) {
-			dropOfCancelled(b, store.PutReceipt)
+			dropOfCancelled(b, store.PutDedup)
 			s.Commit(b, done)
 		}),
 	"producer sequences are forgotten at a restart": {
 		Store: func(_ *FaultContext, s broker.Storage) broker.Storage {
 			return faultyStorage{Storage: s, receipts: func(d store.DestID,
-				done func(store.Receipts, error)) {
-				s.Receipts(d, func(r store.Receipts, err error) {
+				done func(store.DedupState, error)) {
+				s.Dedup(d, func(r store.DedupState, err error) {
 					r.Producers = nil
 					done(r, err)
 				})
@@ -353,7 +353,7 @@ var Planted = map[string]*PlantedFault{
 			return h
 		}},
 	"a peer hides that it was killed": ofOneRun(localPlant(func(_ *FaultContext, f *faultyLocal) {
-		f.known = func(peer message.BrokerID, keys []network.DoubtKey, done func([]bool, bool)) bool {
+		f.known = func(peer message.BrokerID, keys []network.InDoubtKey, done func([]bool, bool)) bool {
 			f.Broker.Known(network.Asker{Peer: peer, Ours: true}, nil, keys,
 				func(known []bool, _ bool) { done(known, false) })
 			return true

@@ -66,7 +66,7 @@ type process struct {
 	env        *env
 	storage    *storage
 	core       *broker.Broker
-	bridges    *bridge.Home
+	bridges    *bridge.Manager
 	connectors []*bridge.Connector
 	ends       []*end
 }
@@ -99,7 +99,7 @@ func (n *Node) Core() *broker.Broker {
 }
 
 // Bridges returns the running broker's bridge manager, or nil while it is down.
-func (n *Node) Bridges() *bridge.Home {
+func (n *Node) Bridges() *bridge.Manager {
 	if n.process == nil {
 		return nil
 	}
@@ -206,23 +206,23 @@ func (n *Node) Start() {
 	options.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return l.bridges.EndOthers(from, links)
 	}
-	options.PeerSeen = func(peer message.BrokerID) { l.bridges.Seen(peer) }
+	options.PeerSeen = func(peer message.BrokerID) { l.bridges.PeerConnected(peer) }
 	n.cfg.Rights.apply(&options)
 	disk = n.addTempStore(disk, l, &options)
 	l.core = broker.New(clock, disk, headers, options)
 	l.env.end = func() {
-		l.core.EndTurn()
+		l.core.EndIteration()
 		if !l.core.Lingers() {
 			l.storage.idle()
 		}
 	}
-	l.bridges = bridge.NewHome(bridge.Config{Local: local(l.core), Env: clock, Dialer: l,
-		Observe: l.observeBridge, Selectors: parseSelector, Guarded: l.core.Guarded()})
+	l.bridges = bridge.NewManager(bridge.Config{Local: local(l.core), Env: clock, Dialer: l,
+		Observe: l.observeBridge, Selectors: parseSelector, Guarded: l.core.HasAuthorizer()})
 	for _, o := range n.connectors {
 		l.connector(o)
 	}
-	for _, peer := range l.core.DoubtedPeers() {
-		l.bridges.WatchDoubts(peer, l.core.DoubtPatience(peer))
+	for _, peer := range l.core.InDoubtPeers() {
+		l.bridges.WatchInDoubt(peer, l.core.InDoubtTimeout(peer))
 	}
 }
 
@@ -234,7 +234,7 @@ func (n *Node) addTempStore(under broker.Storage, l *process, o *broker.Options)
 	n.tempStore = &Disk{rnd: n.disk.rnd, store: mem.New(), slow: n.disk.slow,
 		failPercent: n.disk.failPercent}
 	overlay := store.NewOverlay(under, &storage{env: l.env, disk: n.tempStore})
-	o.Spool = overlay.Spool()
+	o.TempStore = overlay.Temp()
 	return overlay
 }
 

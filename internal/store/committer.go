@@ -99,8 +99,8 @@ func (c *Committer) Page(r PageRequest, done func([]Stored, error)) {
 }
 
 // Dedup reads the duplicate-detection state of a destination.
-func (c *Committer) Receipts(dest DestID, done func(Receipts, error)) {
-	queueRead(c, done, func() (Receipts, error) { return c.store.Receipts(dest) })
+func (c *Committer) Dedup(dest DestID, done func(DedupState, error)) {
+	queueRead(c, done, func() (DedupState, error) { return c.store.Dedup(dest) })
 }
 
 // Expired reads the expired messages; see Store.Expired.

@@ -10,7 +10,7 @@ import (
 type Backend interface {
 	Commit(b *Batch, done func(error))
 	Page(r PageRequest, done func([]Stored, error))
-	Receipts(dest DestID, done func(Receipts, error))
+	Dedup(dest DestID, done func(DedupState, error))
 	Expired(after *ExpiredRef, before int64, limit int, done func([]ExpiredRef, error))
 	Space() Space
 }
@@ -36,13 +36,13 @@ func NewOverlay(store, temp Backend) *Overlay {
 }
 
 // Temp returns the writer of the temp store.
-func (o *Overlay) Spool() *Spool { return (*Spool)(o) }
+func (o *Overlay) Temp() *TempWriter { return (*TempWriter)(o) }
 
 // TempWriter writes to the temp store of an Overlay.
-type Spool Overlay
+type TempWriter Overlay
 
 // Commit queues a batch for the temp store; see Committer.Commit.
-func (s *Spool) Commit(b *Batch, done func(error)) {
+func (s *TempWriter) Commit(b *Batch, done func(error)) {
 	for i := range b.Ops {
 		switch op := &b.Ops[i]; op.Kind {
 		case PutHeader:
@@ -55,7 +55,7 @@ func (s *Spool) Commit(b *Batch, done func(error)) {
 }
 
 // Space returns the temp store's size and free space.
-func (s *Spool) Space() Space { return s.temp.Space() }
+func (s *TempWriter) Space() Space { return s.temp.Space() }
 
 // Page implements Backend. The result ends where the page of either store ends, even if the request
 // would allow more.
@@ -95,7 +95,7 @@ func merge(stored, spilled []Stored, r PageRequest) []Stored {
 	m := pageMerger{r: r, from: r.From, to: min(pageEnd(stored, r.To), pageEnd(spilled, r.To)),
 		out: make([]Stored, 0, len(stored)+len(spilled))}
 	for i := range spilled {
-		spilled[i].Spooled = true
+		spilled[i].Spilled = true
 	}
 	messages := [2][]Stored{m.split(stored), m.split(spilled)}
 	slices.SortFunc(m.ranges, func(a, b Stored) int { return cmp.Compare(a.Seq, b.Seq) })

@@ -28,8 +28,8 @@ func (a *atOnce) Page(r store.PageRequest, done func([]store.Stored, error)) {
 	done(page, errors.Join(err, a.err))
 }
 
-func (a *atOnce) Receipts(d store.DestID, done func(store.Receipts, error)) {
-	done(a.Store.Receipts(d))
+func (a *atOnce) Dedup(d store.DestID, done func(store.DedupState, error)) {
+	done(a.Store.Dedup(d))
 }
 
 func (a *atOnce) Expired(after *store.ExpiredRef, before int64, n int,
@@ -77,7 +77,7 @@ func describePage(page []store.Stored) (out []string) {
 			case s.To > 0:
 				out = append(out, fmt.Sprint(seq, " unreadable"))
 			default:
-				out = append(out, fmt.Sprint(seq, " spooled ", s.Spooled))
+				out = append(out, fmt.Sprint(seq, " spooled ", s.Spilled))
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func TestAnOverlayReadsBothInOneOrder(t *testing.T) {
 			ops[w] = append(ops[w], placed(store.Seq(i+1), rapid.IntRange(0, 3000).Draw(t, "size"), 0))
 		}
 		p.Commit(batchOf(ops[1]...), must)
-		p.Spool().Commit(batchOf(ops[2]...), must)
+		p.Temp().Commit(batchOf(ops[2]...), must)
 		unread := [3][last + 2]bool{}
 		for range rapid.IntRange(0, 3).Draw(t, "damages") {
 			from := rapid.IntRange(1, last).Draw(t, "from")
@@ -169,7 +169,7 @@ func TestAnOverlayFindsExpiredMessagesInBoth(t *testing.T) {
 			ops[w] = append(ops[w], placed(store.Seq(i+1), 1, rapid.Int64Range(1, 10).Draw(t, "time")))
 		}
 		p.Commit(batchOf(ops[0]...), must)
-		p.Spool().Commit(batchOf(ops[1]...), must)
+		p.Temp().Commit(batchOf(ops[1]...), must)
 		limit := rapid.IntRange(1, 9).Draw(t, "limit")
 		var after *store.ExpiredRef
 		seen := map[store.Seq]bool{}
@@ -210,9 +210,9 @@ func TestAnEmptyTempStoreIsNotRead(t *testing.T) {
 	}
 	p.Commit(batchOf(placed(1, 1, 0)), must)
 	read(0)
-	p.Spool().Commit(batchOf(placed(2, 1, 0)), must)
+	p.Temp().Commit(batchOf(placed(2, 1, 0)), must)
 	read(2)
-	p.Spool().Commit(&store.Batch{Ops: []store.Op{{Kind: store.DropDestination, Dest: 1}}}, must)
+	p.Temp().Commit(&store.Batch{Ops: []store.Op{{Kind: store.DropDestination, Dest: 1}}}, must)
 	read(2)
 }
 
@@ -220,7 +220,7 @@ func TestAnErrorOfEitherFailsTheRead(t *testing.T) {
 	for i := range 2 {
 		p := newPair()
 		p.Commit(batchOf(placed(1, 1, 0)), must)
-		p.Spool().Commit(batchOf(placed(2, 1, 5)), must)
+		p.Temp().Commit(batchOf(placed(2, 1, 5)), must)
 		[]*atOnce{p.stored, p.spooled}[i].err = errors.New("it cannot be read")
 		p.Page(store.PageRequest{Dest: 1, To: 100}, func(page []store.Stored, err error) {
 			if err == nil || page != nil {

@@ -112,27 +112,27 @@ type Subscription struct {
 }
 
 // Key identifies a message in a dedup record.
-type Key = message.ReceiptKey
+type Key = message.DedupKey
 
 // DedupRecord records that a message from a peer was accepted. N numbers the records of one
 // destination and peer from 1, and is never reused. Records may be put out of order, because one
 // send may wait for space while later ones do not.
-type Receipt struct {
+type DedupRecord struct {
 	N   uint64
 	Key Key
 }
 
 // PeerDedup holds the dedup records of one destination and peer.
-type PeerReceipts struct {
+type PeerDedup struct {
 	Peer message.BrokerID
-	Next uint64    // above every N that was ever put, even if all records were dropped
-	List []Receipt // ascending by N
+	Next uint64        // above every N that was ever put, even if all records were dropped
+	List []DedupRecord // ascending by N
 }
 
 // DedupState is the stored state by which a destination recognizes duplicates.
-type Receipts struct {
-	Peers     []PeerReceipts
-	Producers []ProducerNumbers
+type DedupState struct {
+	Peers     []PeerDedup
+	Producers []ProducerWindow
 	// Damage is a Corrupt error if some records cannot be read, possibly of peers that are missing
 	// from Peers. From is then higher than any N of any peer, and new records must start there.
 	Damage error
@@ -140,9 +140,9 @@ type Receipts struct {
 }
 
 // ProducerWindow holds the sequence numbers that one producer has used in a destination.
-type ProducerNumbers struct {
+type ProducerWindow struct {
 	Producer message.ProducerID
-	Numbers  *message.Numbers
+	Window   *message.SequenceWindow
 	// Damage is a Corrupt error if the record cannot be read, and exactly then the window is nil.
 	// Producer is zero if the key is unreadable too. A PutProducerSeq starts a new window.
 	Damage error
@@ -167,7 +167,7 @@ type Stored struct {
 	// none. The store has to search for it, because expirations are indexed by time.
 	Expiration int64
 	// Spilled marks an element that comes from the temp store. Only Overlay sets it.
-	Spooled bool
+	Spilled bool
 }
 
 // Next returns the sequence at which to continue after a page that ends with s.
@@ -190,9 +190,9 @@ const (
 	SetRedelivery // Dest, Seq, Count: for a stored message or reference
 	// PutDedup uses Dest, Peer and Dedup. It fails with an Internal error if N was put before, is
 	// below a dropped number, or is below Next as it was when the store was opened.
-	PutReceipt
-	DropReceipts // Dest, Peer, Dedup: drops all records below Dedup.N
-	PutMeta      // Name, Value; a nil Value deletes
+	PutDedup
+	DropDedup // Dest, Peer, Dedup: drops all records below Dedup.N
+	PutMeta   // Name, Value; a nil Value deletes
 	// PutReference uses Dest, Seq, Source and Expiration. It adds message Seq of the topic log Source
 	// to the subscription Dest. That message must be put in the same batch, or have had a reference
 	// when the batch began. Each sequence is written only once. A topic log is dropped together with,
@@ -200,8 +200,8 @@ const (
 	PutReference
 	// PutProducerSeq uses Dest, ID and Count. It adds the message's sequence number to its producer's
 	// window, which keeps Count numbers. The window is written once per Apply.
-	PutNumber
-	DropNumbers // Dest, ID: deletes the window of the producer
+	PutProducerSeq
+	DropProducerWindow // Dest, ID: deletes the window of the producer
 	// DeleteRange uses Dest, Seq and To. It deletes the messages Seq <= seq < To with all their
 	// records, whether they are readable or not. Dest must not be a topic log or a prepared branch.
 	DeleteRange
@@ -217,12 +217,12 @@ type Op struct {
 	Message *message.Message // must not be modified afterwards
 	// NoExpiry keeps the message out of Expired, whatever its expiration. A repair does not preserve
 	// this, so it is only for messages that do not outlive the process.
-	Lasts      bool
+	NoExpiry   bool
 	Header     *Header // a store copies it, because the batch's memory is reused
 	Expiration int64   // ms since the epoch; 0 is never
 	Count      int32
 	Peer       message.BrokerID
-	Receipt    Receipt
+	Dedup      DedupRecord
 	ID         *message.MessageID // may point into a message; must not be modified
 	Name       string
 	Value      []byte
@@ -296,7 +296,7 @@ type Store interface {
 	Page(r PageRequest) ([]Stored, error)
 	// Dedup returns the duplicate-detection state of a destination. Peers lists every peer that ever
 	// had a record, even if all were dropped, ordered by name. Producers is ordered by id.
-	Receipts(dest DestID) (Receipts, error)
+	Dedup(dest DestID) (DedupState, error)
 	// Expired returns up to limit messages that expire earlier than before (ms since the epoch),
 	// ordered by expiration, destination and sequence. If after is not nil, the result starts after
 	// it. It includes references, but not the messages of topic logs or prepared branches.

@@ -72,7 +72,7 @@ func (i *InProcess) Close() error {
 func (i *InProcess) Dial(ctx context.Context) (net.Conn, error) {
 	theirs, ours, err := socketPair()
 	if err != nil {
-		return nil, InWords(err, 0)
+		return nil, Simplify(err, 0)
 	}
 	n := strconv.FormatUint(i.dialed.Add(1), 10)
 	accepted := vmConn{ours, vmAddr(i.name + "#" + n)}

@@ -172,14 +172,14 @@ func Dial(ctx context.Context, text string) (*Conn, error) {
 	d := net.Dialer{Timeout: o.ConnectionTimeout}
 	c, err := d.DialContext(ctx, "tcp", u.Address())
 	if err != nil {
-		return nil, InWords(err, o.ConnectionTimeout)
+		return nil, Simplify(err, o.ConnectionTimeout)
 	}
 	return Wrap(c, o), nil
 }
 
 // Simplify reduces an error of package net to its reason, without the address and the operation.
 // timeout is the connection timeout that applied.
-func InWords(err error, timeout time.Duration) error {
+func Simplify(err error, timeout time.Duration) error {
 	if err == nil {
 		return nil
 	}

@@ -61,7 +61,7 @@ func usualFrames(t testing.TB) (frames [][]byte) {
 		Expiration: 9, Timestamp: 10, Arrival: 11, BrokerInTime: 12, BrokerOutTime: 13,
 		BrokerSequence: 14, RedeliveryCounter: 15, GroupSequence: 16, Body: message.TextBody,
 		Content: []byte("body"), Properties: []byte{}, BrokerPath: []message.BrokerID{"a", "b"}}
-	m.BeginsIn(message.TransactionID{Connection: "first", Value: 17})
+	m.SetOriginalTransaction(message.TransactionID{Connection: "first", Value: 17})
 	ack := &message.MessageAck{Header: head, Destination: queue, Transaction: tx, Count: 6,
 		Consumer: message.ConsumerID{Connection: "c", Session: 7, Value: 8}, First: id,
 		Last: message.MessageID{Producer: m.Producer, Sequence: 9}, HasFirst: true, HasLast: true}

@@ -59,14 +59,14 @@ func (d *Decoder) messageIn(x *openwire.Message, m *message.Message) *message.Me
 	}
 	if x.OriginalTransactionID != nil || x.Cluster != nil || x.TargetConsumerID != nil ||
 		x.Type == openwire.TypeBlobMessage {
-		m.SetRare(d.rareIn(x))
+		m.SetExtra(d.rareIn(x))
 	}
 	m.Empty |= nulls(x)
 	return m
 }
 
-func (d *Decoder) rareIn(x *openwire.Message) message.Rare {
-	r := message.Rare{OriginalTransaction: transactionIn(x.OriginalTransactionID),
+func (d *Decoder) rareIn(x *openwire.Message) message.Extra {
+	r := message.Extra{OriginalTransaction: transactionIn(x.OriginalTransactionID),
 		Cluster: d.clusters.in(x.Cluster), TargetConsumer: consumerIn(x.TargetConsumerID)}
 	if x.Type == openwire.TypeBlobMessage {
 		r.Blob = &message.Blob{URL: x.RemoteBlobURL, MIMEType: x.MIMEType,
@@ -259,12 +259,12 @@ func consumerTo(x *openwire.ConsumerId, id message.ConsumerID, nulls bool) *open
 }
 
 // noRare stands in for a nil Message.Rare.
-var noRare message.Rare
+var noRare message.Extra
 
 // message translates m into the scratch message, which is valid until the next call.
 func (s *scratch) message(m *message.Message) *openwire.Message {
 	is := func(bit uint16) bool { return m.Empty&bit != 0 }
-	rare := m.Rare
+	rare := m.Extra
 	if rare == nil {
 		rare = &noRare
 	}

@@ -122,7 +122,7 @@ func (l *listing) message(m *message.Message) {
 }
 
 func (l *listing) dedup(s *disk.Store, id store.DestID) {
-	state, err := s.Receipts(id)
+	state, err := s.Dedup(id)
 	check(l.t, errors.Join(err, state.Damage))
 	for _, p := range state.Peers {
 		sum := sha256.New()
@@ -134,7 +134,7 @@ func (l *listing) dedup(s *disk.Store, id store.DestID) {
 	}
 	for _, p := range state.Producers {
 		check(l.t, p.Damage)
-		l.line("  window of %v: %x", p.Producer, p.Numbers.Append(nil))
+		l.line("  window of %v: %x", p.Producer, p.Window.Append(nil))
 	}
 }
 

@@ -118,9 +118,9 @@ func (d *Demand) join(m Member, parsed map[string]selectorset.Selector) {
 
 // Describe summarizes the members for the local broker's Hopwire peers. routed means that the
 // demand is a route. The caller sets Since, which belongs to the subscription.
-func (d *Demand) Describe(routed bool) network.Behind {
-	remote := network.Behind{Selectors: d.advertisedSelectors(), Routed: routed,
-		Ruled: routed && d.OwnVirtual()}
+func (d *Demand) Describe(routed bool) network.RemoteDemand {
+	remote := network.RemoteDemand{Selectors: d.advertisedSelectors(), Routed: routed,
+		OwnVirtual: routed && d.OwnVirtual()}
 	if d.Dest.IsTopic() {
 		return remote
 	}

@@ -107,7 +107,7 @@ func (t *Table[E]) OptionsOf(e E) ConsumerOptions {
 }
 
 // IsRoute reports whether a remote consumer is a route of the peer that continues over this link.
-func (t *Table[E]) IsRoute(c *message.ConsumerInfo, remote network.Behind) bool {
+func (t *Table[E]) IsRoute(c *message.ConsumerInfo, remote network.RemoteDemand) bool {
 	return t.Routed && remote.Routed && c.NetworkSubscription && len(c.BrokerPath) > 0
 }
 
@@ -124,7 +124,7 @@ func (t *Table[E]) CheckRoute(path []message.BrokerID) message.Reason {
 }
 
 // admit returns why the kind or the path of a remote consumer rules out demand, or "".
-func (t *Table[E]) admit(c *message.ConsumerInfo, remote network.Behind) message.Reason {
+func (t *Table[E]) admit(c *message.ConsumerInfo, remote network.RemoteDemand) message.Reason {
 	switch ttl := t.Options.ConsumerTTL; {
 	case c.Browser:
 		return message.NotTarget
@@ -144,7 +144,7 @@ func (t *Table[E]) admit(c *message.ConsumerInfo, remote network.Behind) message
 // nothing. A durable subscriber that returns with a new id replaces its old member; empty lists the
 // demands that this leaves without members.
 func (t *Table[E]) Add(c *message.ConsumerInfo,
-	remote network.Behind) (empty []E, why message.Reason) {
+	remote network.RemoteDemand) (empty []E, why message.Reason) {
 	if why = t.admit(c, remote); why != "" {
 		if why == message.TTLConsumer {
 			t.rememberTooFar(c)
@@ -180,7 +180,7 @@ func (t *Table[E]) AddDirect(c *message.ConsumerInfo) (empty []E) {
 		return nil
 	}
 	for _, part := range c.Destination.Split() {
-		t.enter(c, network.Behind{}, part)
+		t.enter(c, network.RemoteDemand{}, part)
 	}
 	return t.removePredecessor(c)
 }
@@ -221,7 +221,7 @@ func (t *Table[E]) removePredecessor(c *message.ConsumerInfo) (empty []E) {
 }
 
 // enter makes a consumer a member of a demand for one destination.
-func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.Behind,
+func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.RemoteDemand,
 	dest message.Destination) {
 	subscriber := dest.Kind == message.Topic && c.SubscriptionName != ""
 	alone, durable := !t.merges(c, dest), subscriber || t.Options.ForcesDurable(dest)
@@ -242,7 +242,7 @@ func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.Behind,
 	d.Retroactive = d.Retroactive || c.Retroactive && !d.State.Subscribed() && !d.Renewed
 	selectors, parsed := t.selectorsOf(c, remote.Selectors, &d.Selectors)
 	m := Member{ID: c.ID, Path: c.BrokerPath, network: c.NetworkSubscription, selectors: selectors,
-		others: remote.Others, groups: remote.Groups, ownVirtual: remote.Ruled,
+		others: remote.Others, groups: remote.Groups, ownVirtual: remote.OwnVirtual,
 		named: slices.Contains(c.Destination.Split(), dest),
 		options: ConsumerOptions{Exclusive: c.Exclusive && dest.IsQueue(), Priority: c.Priority,
 			Since: t.Seniority(c, dest, remote.Since)}}
@@ -318,14 +318,14 @@ func (t *Table[E]) selectorsOf(c *message.ConsumerInfo, advertised network.Selec
 }
 
 // Update applies a new advisory of a known consumer, and returns the demands that it belongs to.
-func (t *Table[E]) Update(c *message.ConsumerInfo, remote network.Behind) []E {
+func (t *Table[E]) Update(c *message.ConsumerInfo, remote network.RemoteDemand) []E {
 	in := t.byConsumer[c.ID]
 	for _, e := range in {
 		d := e.base()
 		m := d.Member(c.ID)
-		if m.ownVirtual != remote.Ruled {
+		if m.ownVirtual != remote.OwnVirtual {
 			d.count(m, -1)
-			m.ownVirtual = remote.Ruled
+			m.ownVirtual = remote.OwnVirtual
 			d.count(m, 1)
 			t.MarkChanged(e)
 		}

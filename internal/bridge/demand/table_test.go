@@ -63,7 +63,7 @@ func TestAdmissionOfRemoteConsumers(t *testing.T) {
 		info := consumer(1, "Q")
 		c.edit(info)
 		tab := newTable(&o)
-		if got := tab.admit(info, network.Behind{}); got != c.want {
+		if got := tab.admit(info, network.RemoteDemand{}); got != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
@@ -116,9 +116,9 @@ func TestTableMatchesAModelOfTheCurrentConsumers(t *testing.T) {
 				next++
 				c := consumer(next, rapid.SampledFrom(names).Draw(t, "destination"))
 				c.NetworkSubscription = rapid.Bool().Draw(t, "network")
-				tab.Add(c, network.Behind{})
+				tab.Add(c, network.RemoteDemand{})
 				if rapid.Bool().Draw(t, "advertised twice") {
-					tab.Add(c, network.Behind{})
+					tab.Add(c, network.RemoteDemand{})
 				}
 				model[next] = c
 			},

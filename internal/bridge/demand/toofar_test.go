@@ -25,19 +25,19 @@ func TestNearestConsumerBeyondTheTTLIsRememberedWhileItExists(t *testing.T) {
 		}
 	}
 	want("at first", 0)
-	tb.Add(farConsumer(1, q, "y", "x"), network.Behind{})
+	tb.Add(farConsumer(1, q, "y", "x"), network.RemoteDemand{})
 	want("one over two brokers", 3)
-	tb.Add(farConsumer(2, all, "x"), network.Behind{})
+	tb.Add(farConsumer(2, all, "x"), network.RemoteDemand{})
 	want("a nearer pattern", 2)
-	tb.Add(farConsumer(3, q, "ID:netA"), network.Behind{})
+	tb.Add(farConsumer(3, q, "ID:netA"), network.RemoteDemand{})
 	tb.Remove(message.ConsumerID{Connection: "far", Session: 1, Value: 2})
 	want("the pattern is gone", 3)
-	tb.Add(farConsumer(1, q), network.Behind{})
+	tb.Add(farConsumer(1, q), network.RemoteDemand{})
 	want("it came nearer and is admitted", 0)
 
 	d := farConsumer(4, q, "x")
 	d.ClientID, d.SubscriptionName = "c", "s"
-	tb.Add(d, network.Behind{})
+	tb.Add(d, network.RemoteDemand{})
 	tb.Remove(d.ID)
 	want("a durable subscription whose consumer went", 2)
 	tb.RemoveDurable("c", "s")
@@ -51,7 +51,7 @@ func TestConsumersBeyondTheTTLUseBoundedMemory(t *testing.T) {
 	tb := newTable(&options.Options{ConsumerTTL: 1, MessageTTL: 1})
 	q := message.Destination{Kind: message.Queue, Name: "q"}
 	for i := range int64(maxTooFar + 10) {
-		tb.Add(farConsumer(i, q, "x"), network.Behind{})
+		tb.Add(farConsumer(i, q, "x"), network.RemoteDemand{})
 	}
 	if n, m := len(tb.tooFar.destinations), len(tb.tooFar.hops[q]); n != maxTooFar || m != n {
 		t.Errorf("%d and %d are kept, want %d", n, m, maxTooFar)

@@ -120,7 +120,7 @@ type Options struct {
 }
 
 // NeverTimeout, as an InDoubtTimeout, keeps messages in doubt until the peer has answered.
-const NeverTimeout = network.ForEver
+const NeverTimeout = network.NoTimeout
 
 // DefaultInDoubtTimeout is the default of Options.InDoubtTimeout.
 const DefaultInDoubtTimeout = 5 * time.Minute

@@ -101,7 +101,7 @@ func (s *Session) onAdvisory(m *message.Message) {
 
 // onConsumer handles a new consumer on the peer, or a change in the remote demand behind a network
 // subscription there.
-func (s *Session) onConsumer(c *message.ConsumerInfo, remote network.Behind) {
+func (s *Session) onConsumer(c *message.ConsumerInfo, remote network.RemoteDemand) {
 	if known := s.table.OfConsumer(c.ID); len(known) > 0 && known[0].Far() && !remote.Routed {
 		s.onMembersRemoved(s.table.Remove(c.ID))
 		return
@@ -128,11 +128,11 @@ func (s *Session) onConsumer(c *message.ConsumerInfo, remote network.Behind) {
 }
 
 // remoteDemandOf reads from a Hopwire peer's advisory which consumers a subscription represents.
-func (s *Session) remoteDemandOf(m *message.Message) network.Behind {
+func (s *Session) remoteDemandOf(m *message.Message) network.RemoteDemand {
 	if s.hello.HopwireLevel == 0 {
-		return network.Behind{}
+		return network.RemoteDemand{}
 	}
-	return network.BehindOf(m)
+	return network.RemoteDemandOf(m)
 }
 
 // BlindSpots returns a warning if the bridge subscribes to the advisories of named destinations on

@@ -75,7 +75,7 @@ func SkewText(aheadMs int64) string {
 func (c *peerClock) request(s *Session, now time.Duration) {
 	if s.hello.hasClock() && !c.outstanding && now >= c.next {
 		c.outstanding, c.asked, c.next = true, now, now+clockEvery
-		s.send(&message.ControlCommand{Command: network.AskTime})
+		s.send(&message.ControlCommand{Command: network.TimeRequest})
 	}
 }
 
@@ -83,11 +83,11 @@ func (h *Hello) hasClock() bool { return h.HopwireLevel > 0 && h.Clock != 0 }
 
 // onControl handles a time request or reply, and reports whether text was one.
 func (c *peerClock) onControl(s *Session, text string) bool {
-	if text == network.AskTime {
-		s.send(&message.ControlCommand{Command: network.TellTime(s.group.env.Wall())})
+	if text == network.TimeRequest {
+		s.send(&message.ControlCommand{Command: network.TimeReply(s.group.env.Wall())})
 		return true
 	}
-	wall, replied := network.ToldTime(text)
+	wall, replied := network.ParseTimeReply(text)
 	if replied && c.outstanding {
 		c.outstanding, c.trips = false, [2]time.Duration{s.group.env.Mono() - c.asked, c.trips[0]}
 		c.sample(s, wall, c.asked)

@@ -17,7 +17,7 @@ const describeDelayStep = time.Microsecond
 const countDelay = 100 * time.Millisecond
 
 // description returns the remote demand behind a subscription that has members.
-func (d *demandSub) description() network.Behind {
+func (d *demandSub) description() network.RemoteDemand {
 	remote := d.Describe(d.routable())
 	remote.Since = d.options.Since
 	return remote
@@ -32,7 +32,7 @@ func (d *demandSub) weighted() bool {
 }
 
 // onDemandUpdate handles a change in the remote demand behind a known subscription on the peer.
-func (s *Session) onDemandUpdate(c *message.ConsumerInfo, remote network.Behind) {
+func (s *Session) onDemandUpdate(c *message.ConsumerInfo, remote network.RemoteDemand) {
 	for _, d := range s.table.Update(c, remote) {
 		s.wakeIfWidened(d)
 	}
@@ -101,7 +101,7 @@ func (s *Session) countLater(d *demandSub) {
 	})
 }
 
-func (s *Session) describe(d *demandSub, now network.Behind) {
+func (s *Session) describe(d *demandSub, now network.RemoteDemand) {
 	d.described = now
 	s.group.local.Describe(d.id, now)
 }

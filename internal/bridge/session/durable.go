@@ -28,9 +28,9 @@ type durableState struct {
 	closed        bool                     // no member is left; it is removed when empty
 	adopted       *network.DurableMetadata // set for an adopted orphan, which stays closed
 	updatePending bool
-	routes        []network.Way // as in the metadata
-	relays        bool          // as in the metadata
-	ownVirtual    bool          // as in the metadata
+	routes        []network.DurableRoute // as in the metadata
+	relays        bool                   // as in the metadata
+	ownVirtual    bool                   // as in the metadata
 }
 
 // sessionDurables is a session's state for all of its network durables.
@@ -45,24 +45,24 @@ type sessionDurables struct {
 
 // DurableName returns the name of a broker's network durables for a topic.
 func DurableName(broker string, topic message.Destination) string {
-	return network.ProxyPrefix + broker + "_" + topic.Name
+	return network.DurablePrefix + broker + "_" + topic.Name
 }
 
 // restoreDurables creates subscriptions for the network durables that earlier sessions of this
 // bridge left or adopted.
 func (s *Session) restoreDurables() {
 	clientID, local := s.LocalClientID(), s.group.local
-	for _, p := range local.Proxies() {
+	for _, p := range local.NetworkDurables() {
 		own := p.ClientID == clientID && p.Name == DurableName(s.self.Name, p.Topic)
 		if !p.Linked && p.PeerName == s.peer.Name && (own || s.group.orphans.Reason(&p) != "") {
 			p.Peer = s.peer.ID // an ActiveMQ broker has a new id after each start
-			local.SetTerms(p.DurableKey, p.Terms)
+			local.SetDurableMetadata(p.DurableKey, p.Terms)
 		}
 		switch _, why := s.table.Rules.Permit(p.Topic); {
 		case own && why == "":
 			s.restore(&p)
 		case own && s.opts.SyncDurableSubs:
-			local.EndProxy(p.DurableKey,
+			local.RemoveNetworkDurable(p.DurableKey,
 				"network connector "+s.opts.Name+" no longer includes its topic")
 		case p.Heir == clientID && why == "":
 			s.inherit(&p)
@@ -72,7 +72,7 @@ func (s *Session) restoreDurables() {
 }
 
 // restore makes the session's durable subscription for p's topic represent p's former subscribers.
-func (s *Session) restore(p *network.Proxy) *demandSub {
+func (s *Session) restore(p *network.NetworkDurable) *demandSub {
 	d := s.table.DurableFor(p.Topic)
 	s.ensureDurable(d)
 	d.stored.relays = d.stored.relays || p.Relays || !p.Direct()
@@ -94,10 +94,10 @@ func (s *Session) restore(p *network.Proxy) *demandSub {
 
 // takeOverRoutes copies the durable routes of p to the session's own network durable. The next
 // route update removes those that the peer no longer has.
-func (s *Session) takeOverRoutes(p *network.Proxy) {
+func (s *Session) takeOverRoutes(p *network.NetworkDurable) {
 	routes := p.Ways
 	if !p.Routed && !p.Direct() {
-		routes = []network.Way{{Path: p.Path}}
+		routes = []network.DurableRoute{{Path: p.Path}}
 	}
 	if s.table.Routed && !p.Closed && len(routes) > 0 {
 		d := s.table.DurableFor(p.Topic)
@@ -141,7 +141,7 @@ func (s *Session) removePlaceholder(d *demandSub) (empty []*demandSub) {
 func (s *Session) attachDurable(d *demandSub, sub *network.Subscription) {
 	s.ensureDurable(d)
 	sub.Info.ClientID, sub.Info.SubscriptionName = d.stored.key.ClientID, d.stored.key.Name
-	sub.Proxy = new(s.metadata(d))
+	sub.Durable = new(s.metadata(d))
 }
 
 func (s *Session) linkMetadata(path []message.BrokerID) network.DurableMetadata {
@@ -246,7 +246,7 @@ func (s *Session) updateDurable(d *demandSub) {
 	if d.transit() {
 		s.updateDescription(d) // withdraw the route before advertising a path that is not a route's
 	}
-	s.group.local.SetTerms(d.stored.key, s.metadata(d))
+	s.group.local.SetDurableMetadata(d.stored.key, s.metadata(d))
 	if d.State == demand.Active && d.routable() != d.described.Routed {
 		s.updateDescription(d)
 		d.routeChanged()
@@ -263,8 +263,8 @@ func (s *Session) closeDurable(d *demandSub) {
 // or for distant subscribers whose route has changed.
 func (s *Session) keepUntilEmpty(d *demandSub) bool {
 	s.closeDurable(d)
-	s.group.local.SetTerms(d.stored.key, s.metadata(d))
-	p, _ := s.group.local.Proxy(d.stored.key)
+	s.group.local.SetDurableMetadata(d.stored.key, s.metadata(d))
+	p, _ := s.group.local.NetworkDurable(d.stored.key)
 	if p.Size == 0 || len(d.path) == 0 && !d.stored.relays && !s.table.IsOverlapped(d) &&
 		!s.hasSibling(p) {
 		return false
@@ -277,8 +277,8 @@ func (s *Session) keepUntilEmpty(d *demandSub) bool {
 // hasSibling reports whether another connector has a network durable to the same peer with an
 // overlapping topic. Only one of the two stores each message, whichever of them the subscriber is
 // behind.
-func (s *Session) hasSibling(p network.Proxy) bool {
-	return slices.ContainsFunc(s.group.local.Proxies(), func(x network.Proxy) bool {
+func (s *Session) hasSibling(p network.NetworkDurable) bool {
+	return slices.ContainsFunc(s.group.local.NetworkDurables(), func(x network.NetworkDurable) bool {
 		return x.Peer == p.Peer && x.ClientID != p.ClientID && policy.Overlap(x.Topic, p.Topic)
 	})
 }
@@ -288,7 +288,7 @@ func (s *Session) removeEmptyDurables() {
 	closed := s.durables.closed
 	s.durables.closed = nil
 	for _, d := range closed {
-		switch p, _ := s.group.local.Proxy(d.stored.key); {
+		switch p, _ := s.group.local.NetworkDurable(d.stored.key); {
 		case !d.stored.closed || !d.stored.hasPlaceholder():
 		case p.Size > 0:
 			s.durables.closed = append(s.durables.closed, d)
@@ -300,13 +300,13 @@ func (s *Session) removeEmptyDurables() {
 
 // decideDurable is Decide for a message in a network durable, which can wait. Selectors are left to
 // the peer, because those of offline subscribers are not always known.
-func (d *demandSub) decideDurable(c network.Candidate) message.Verdict {
+func (d *demandSub) decideDurable(c network.Candidate) message.Decision {
 	s, m := d.session, c.Message()
 	if r := s.table.Rules.Refuses(m.Destination); r != "" {
 		return never(r, true)
 	}
 	visits := message.Visits(m.BrokerPath, s.peer.ID)
-	if !slices.Contains(network.Consigned(m), network.Passing) {
+	if !slices.Contains(network.StoredTargets(m), network.TransitOnly) {
 		if r := d.loopOrTTLReason(c, m, true, visits); r != "" {
 			return never(r, true)
 		}
@@ -323,7 +323,7 @@ func (d *demandSub) decideDurable(c network.Candidate) message.Verdict {
 
 // MayAdopt reports whether the session carries the topic of p to the named peer. An empty name
 // means the peer that p was created for.
-func (s *Session) MayAdopt(p *network.Proxy, peer string) bool {
+func (s *Session) MayAdopt(p *network.NetworkDurable, peer string) bool {
 	_, why := s.table.Rules.Permit(p.Topic)
 	same := peer == "" && (s.peer.ID == p.Peer || s.peer.Name == p.PeerName)
 	return why == "" && (same || peer != "" && s.peer.Name == peer)
@@ -331,7 +331,7 @@ func (s *Session) MayAdopt(p *network.Proxy, peer string) bool {
 
 // Adopt makes the session forward the messages of the orphan p and represent its subscribers. It
 // updates p with the new connector and peer.
-func (s *Session) Adopt(p *network.Proxy) {
+func (s *Session) Adopt(p *network.NetworkDurable) {
 	if !p.Closed && !s.knowsAllSubscribers(p.Topic) {
 		s.forceOpen(s.restore(p))
 	} else {
@@ -355,7 +355,7 @@ func (s *Session) forceOpen(d *demandSub) {
 }
 
 // inherit creates the subscription that empties another bridge's network durable.
-func (s *Session) inherit(p *network.Proxy) *demandSub {
+func (s *Session) inherit(p *network.NetworkDurable) *demandSub {
 	p.Terms = s.linkMetadata(p.Path)
 	p.Closed, p.Heir = true, s.LocalClientID()
 	d := s.table.Insert(demand.Demand{Dest: p.Topic, Durable: true, Alone: true})

@@ -87,12 +87,12 @@ func (s *Session) pollHandovers() {
 
 // Decide implements network.Filter. Path and TTL are ignored, because the message goes no further
 // than the peer.
-func (h *handover) Verdict(c network.Candidate) message.Verdict {
+func (h *handover) Decide(c network.Candidate) message.Decision {
 	s, m := h.session, c.Message()
 	if r := cmp.Or(s.table.Rules.Refuses(m.Destination), s.cannotCarry(m)); r != "" {
 		return message.Refused(r)
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
 // Closed implements network.Closer and ends the attempt. Unconfirmed messages stay on this broker.

@@ -34,7 +34,7 @@ const bypassWait = time.Minute
 // advertisedRoutes holds the durable routes that the peer advertises, by permitted topic and by the
 // peer's network durable.
 type advertisedRoutes struct {
-	by     map[message.Destination]map[network.DurableKey][]network.Way
+	by     map[message.Destination]map[network.DurableKey][]network.DurableRoute
 	topics map[network.DurableKey][]message.Destination
 }
 
@@ -47,20 +47,20 @@ func (s *Session) onDurableRoutes(c *message.ConsumerInfo,
 		isVirtualAdvisory(advisory) {
 		return false
 	}
-	routes, routed := network.WaysOf(advisory)
+	routes, routed := network.DurableRoutesOf(advisory)
 	if !routed {
-		routes = []network.Way{{Path: c.BrokerPath}}
+		routes = []network.DurableRoute{{Path: c.BrokerPath}}
 	}
 	k, h := network.DurableKey{ClientID: c.ClientID, Name: c.SubscriptionName}, &s.durables.advertised
 	s.forgetDurableRoutes(k)
 	if h.by == nil {
-		h.by = map[message.Destination]map[network.DurableKey][]network.Way{}
+		h.by = map[message.Destination]map[network.DurableKey][]network.DurableRoute{}
 		h.topics = map[network.DurableKey][]message.Destination{}
 	}
 	h.topics[k], _ = s.table.Rules.Permit(c.Destination)
 	for _, topic := range h.topics[k] {
 		if h.by[topic] == nil {
-			h.by[topic] = map[network.DurableKey][]network.Way{}
+			h.by[topic] = map[network.DurableKey][]network.DurableRoute{}
 		}
 		h.by[topic][k] = routes
 		s.group.updateRoutesSoon(topic)
@@ -83,8 +83,8 @@ func (s *Session) forgetDurableRoutes(k network.DurableKey) {
 // offeredRoutes returns the peer's best durable route to each broker, ignoring routes through this
 // broker.
 func (s *Session) offeredRoutes(
-	topic message.Destination) map[message.BrokerID]network.Way {
-	best := map[message.BrokerID]network.Way{}
+	topic message.Destination) map[message.BrokerID]network.DurableRoute {
+	best := map[message.BrokerID]network.DurableRoute{}
 	for _, routes := range s.durables.advertised.by[topic] {
 		for _, w := range routes {
 			old, ok := best[w.Origin()]
@@ -95,7 +95,7 @@ func (s *Session) offeredRoutes(
 			if ok && cmp.Or(len(old.Path)-len(w.Path), slices.Compare(old.Path, w.Path)) < 0 {
 				w = old
 			}
-			best[w.Origin()] = network.Way{Path: w.Path, Ruled: ruled}
+			best[w.Origin()] = network.DurableRoute{Path: w.Path, Ruled: ruled}
 		}
 	}
 	return best
@@ -103,7 +103,7 @@ func (s *Session) offeredRoutes(
 
 // routeUpdates holds the topics whose durable routes must be recomputed.
 type routeUpdates struct {
-	soon  map[message.Destination][]network.Proxy
+	soon  map[message.Destination][]network.NetworkDurable
 	later map[message.Destination]bool // unsettled topics, which time or an operator may change
 	timer loop.Timer
 }
@@ -111,7 +111,7 @@ type routeUpdates struct {
 // updateRoutesSoon schedules the recomputation of a topic's durable routes.
 func (g *Group) updateRoutesSoon(topic message.Destination) {
 	if g.routeUpdates.soon == nil {
-		g.routeUpdates.soon = map[message.Destination][]network.Proxy{}
+		g.routeUpdates.soon = map[message.Destination][]network.NetworkDurable{}
 		g.env.Soon(g.updateRoutes)
 	}
 	g.routeUpdates.soon[topic] = nil
@@ -129,7 +129,7 @@ func (g *Group) updateRoutes() {
 	updates := &g.routeUpdates
 	topics := updates.soon
 	updates.soon = nil
-	for _, p := range g.local.Proxies() {
+	for _, p := range g.local.NetworkDurables() {
 		if list, ok := topics[p.Topic]; ok && p.Routed {
 			topics[p.Topic] = append(list, p)
 		}
@@ -165,20 +165,20 @@ type routePlan struct {
 // exit is a next hop: a routed session, its network durable, or both.
 type exit struct {
 	session *Session
-	stored  network.Proxy // zero if there is none
-	offered map[message.BrokerID]network.Way
+	stored  network.NetworkDurable // zero if there is none
+	offered map[message.BrokerID]network.DurableRoute
 	detour  []message.BrokerID // path of a live route over this link that is not the durable route
 }
 
 type plannedRoute struct {
-	network.Way
+	network.DurableRoute
 	via    *exit
 	routed bool
 }
 
 // planFor reads the durable routes from a topic's network durables, updated with their peers'
 // current advisories.
-func (g *Group) planFor(topic message.Destination, proxies []network.Proxy) *routePlan {
+func (g *Group) planFor(topic message.Destination, proxies []network.NetworkDurable) *routePlan {
 	c := &routePlan{group: g, topic: topic, near: map[message.BrokerID][]*exit{},
 		far: map[message.BrokerID]plannedRoute{}}
 	linked := map[network.DurableKey]*exit{}
@@ -207,7 +207,7 @@ func (g *Group) planFor(topic message.Destination, proxies []network.Proxy) *rou
 				continue
 			}
 			if old, ok := c.far[w.Origin()]; !ok || len(w.Path) < len(old.Path) {
-				c.far[w.Origin()] = plannedRoute{Way: w, via: x}
+				c.far[w.Origin()] = plannedRoute{DurableRoute: w, via: x}
 			}
 		}
 	}
@@ -245,7 +245,7 @@ func (c *routePlan) followRoutes() {
 			}
 		case old.routed:
 		case offered && (!known || len(w.Path) <= len(old.Path)):
-			c.far[d.Origin] = plannedRoute{Way: w, via: x, routed: true}
+			c.far[d.Origin] = plannedRoute{DurableRoute: w, via: x, routed: true}
 		case known:
 			x.detour, c.unsettled = d.path, true
 		}
@@ -261,7 +261,7 @@ func (c *routePlan) bypass(route *demandSub) bool {
 		if x.session == nil && !p.Bypassed &&
 			(g.env.Mono()-route.since >= bypassWait || g.orphans.Reason(p) != "") {
 			p.Bypassed = true
-			g.local.SetTerms(p.DurableKey, p.Terms)
+			g.local.SetDurableMetadata(p.DurableKey, p.Terms)
 		}
 		all = all && p.Bypassed
 	}
@@ -271,10 +271,10 @@ func (c *routePlan) bypass(route *demandSub) bool {
 // apply assigns the durable routes to the network durables. All additions precede all removals, so
 // that peers never see a moving route disappear, even briefly.
 func (c *routePlan) apply() {
-	routes := map[*exit][]network.Way{}
+	routes := map[*exit][]network.DurableRoute{}
 	for _, origin := range slices.Sorted(maps.Keys(c.far)) {
 		if w := c.far[origin]; len(c.near[origin]) == 0 {
-			routes[w.via] = append(routes[w.via], w.Way)
+			routes[w.via] = append(routes[w.via], w.DurableRoute)
 		}
 	}
 	for _, x := range c.exits {
@@ -294,24 +294,24 @@ func (c *routePlan) apply() {
 		if p.Size > 0 {
 			c.unsettled = true
 		} else {
-			c.group.local.EndProxy(p.DurableKey,
+			c.group.local.RemoveNetworkDurable(p.DurableKey,
 				"no route leads through "+p.PeerName+" any more")
 		}
 	}
 }
 
-func (c *routePlan) assign(x *exit, routes []network.Way) {
+func (c *routePlan) assign(x *exit, routes []network.DurableRoute) {
 	if p := &x.stored; x.session != nil {
 		x.session.setDurableRoutes(c.topic, routes, x.detour)
-	} else if !slices.EqualFunc(p.Ways, routes, network.Way.Equal) {
+	} else if !slices.EqualFunc(p.Ways, routes, network.DurableRoute.Equal) {
 		p.Ways = routes
-		c.group.local.SetTerms(p.DurableKey, p.Terms)
+		c.group.local.SetDurableMetadata(p.DurableKey, p.Terms)
 	}
 }
 
 // setDurableRoutes gives the session's network durable for a topic its durable routes and detour
 // path, creating or draining it as needed. One member represents all of them.
-func (s *Session) setDurableRoutes(topic message.Destination, routes []network.Way,
+func (s *Session) setDurableRoutes(topic message.Destination, routes []network.DurableRoute,
 	path []message.BrokerID) {
 	for _, w := range routes {
 		if path == nil || len(w.Path) < len(path) {
@@ -324,7 +324,7 @@ func (s *Session) setDurableRoutes(topic message.Destination, routes []network.W
 	d := s.table.DurableFor(topic)
 	id := message.ConsumerID{Connection: s.localConn + "<far", Value: int64(d.Number)}
 	if m := d.Member(id); m == nil && path == nil || m != nil && slices.Equal(m.Path, path) &&
-		slices.EqualFunc(d.stored.routes, routes, network.Way.Equal) {
+		slices.EqualFunc(d.stored.routes, routes, network.DurableRoute.Equal) {
 		return
 	}
 	s.ensureDurable(d)

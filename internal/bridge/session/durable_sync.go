@@ -23,14 +23,14 @@ const unknownBroker message.BrokerID = "unknown"
 
 // onDurableSubscriber handles a durable subscriber on the peer. A Hopwire peer advertises a network
 // durable again when its path changes, after which it may no longer be demand here.
-func (s *Session) onDurableSubscriber(c *message.ConsumerInfo, remote network.Behind) {
+func (s *Session) onDurableSubscriber(c *message.ConsumerInfo, remote network.RemoteDemand) {
 	var left []*demandSub
 	if s.hello.HopwireLevel > 0 {
 		left = s.table.RemoveDurable(c.ClientID, c.SubscriptionName)
 	} else {
 		c = s.withBridgeClientID(c)
 	}
-	empty, why := s.table.Add(c, network.Behind{Ruled: remote.Ruled})
+	empty, why := s.table.Add(c, network.RemoteDemand{OwnVirtual: remote.OwnVirtual})
 	if why != "" {
 		s.reportNoDemand(c, why)
 	}
@@ -47,7 +47,7 @@ var linkSuffix = regexp.MustCompile(`(->.*)-\d+-\d+-[\d:]+$`)
 // from those of the peer's other bridges. The advisory carries the client id of its first
 // subscriber, or none.
 func (s *Session) withBridgeClientID(c *message.ConsumerInfo) *message.ConsumerInfo {
-	if !strings.HasPrefix(c.SubscriptionName, network.ProxyPrefix) ||
+	if !strings.HasPrefix(c.SubscriptionName, network.DurablePrefix) ||
 		strings.HasSuffix(c.ClientID, s.opts.ClientIDToken+s.peer.Name) {
 		return c
 	}
@@ -115,14 +115,14 @@ func (s *Session) onSubscriberList(list *message.BrokerSubscriptionInfo) {
 	for _, c := range list.Subscriptions {
 		switch {
 		case c == nil, c.SubscriptionName == "" && !s.opts.ForcesDurable(c.Destination):
-		case !strings.HasPrefix(c.SubscriptionName, network.ProxyPrefix):
-			s.onConsumer(c, network.Behind{})
+		case !strings.HasPrefix(c.SubscriptionName, network.DurablePrefix):
+			s.onConsumer(c, network.RemoteDemand{})
 		case !strings.Contains(c.ClientID, t+s.self.Name+t+"inbound"+t): // skip those that lead to us
 			far := *c
 			if far.NetworkSubscription = true; len(far.BrokerPath) == 0 {
 				far.BrokerPath = []message.BrokerID{unknownBroker}
 			}
-			s.onDurableSubscriber(&far, network.Behind{})
+			s.onDurableSubscriber(&far, network.RemoteDemand{})
 		}
 	}
 	s.durables.synced = true

@@ -28,7 +28,7 @@ const (
 const frameMargin = 1024
 
 // Gate implements network.Filter. It decides whether the subscription takes any message now.
-func (d *demandSub) Gate(now time.Duration) message.Verdict {
+func (d *demandSub) Gate(now time.Duration) message.Decision {
 	switch {
 	case d.State != demand.Active && (!d.State.Closing() ||
 		!d.Dest.IsTopic()): // topic backlog still drains
@@ -44,13 +44,13 @@ func (d *demandSub) Gate(now time.Duration) message.Verdict {
 		return gateClosed(message.LinkFull)
 	}
 	if d.Dest.IsPattern() {
-		return message.Verdict{} // each destination has its own rate limit
+		return message.Decision{} // each destination has its own rate limit
 	}
 	return d.rates.decide(d.Dest, now)
 }
 
-func gateClosed(r message.Reason) message.Verdict {
-	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: r}
+func gateClosed(r message.Reason) message.Decision {
+	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: r}
 }
 
 // Took implements network.Filter.
@@ -60,7 +60,7 @@ func (d *demandSub) Took(dest message.Destination, p network.Replay, now time.Du
 }
 
 // Decide implements network.Filter. It decides whether one message may cross now.
-func (d *demandSub) Verdict(c network.Candidate) message.Verdict {
+func (d *demandSub) Decide(c network.Candidate) message.Decision {
 	if d.Durable {
 		return d.decideDurable(c)
 	}
@@ -69,7 +69,7 @@ func (d *demandSub) Verdict(c network.Candidate) message.Verdict {
 	if topic && d.State != demand.Active {
 		return never(message.NoDemand, true)
 	}
-	if dest.IsAdvisory() && network.Interpreted(dest) {
+	if dest.IsAdvisory() && network.IsBridgeAdvisory(dest) {
 		return never(message.NotTarget, true)
 	}
 	if d.Dest.IsPattern() {
@@ -103,7 +103,7 @@ func (d *demandSub) Verdict(c network.Candidate) message.Verdict {
 		return v
 	}
 	if topic {
-		return message.Verdict{} // topic messages cannot wait for a rate window
+		return message.Decision{} // topic messages cannot wait for a rate window
 	}
 	return d.rates.decide(dest, c.Now())
 }
@@ -127,9 +127,9 @@ func (d *demandSub) destinationOf(m *message.Message) message.Destination {
 
 // never returns a permanent refusal. A topic message is discarded; a queue message stays for other
 // consumers.
-func never(r message.Reason, topic bool) message.Verdict {
+func never(r message.Reason, topic bool) message.Decision {
 	if topic {
-		return message.Verdict{Outcome: message.Discard, Reason: r}
+		return message.Decision{Outcome: message.Discard, Reason: r}
 	}
 	return message.Refused(r)
 }
@@ -153,12 +153,12 @@ func (d *demandSub) loopOrTTLReason(c network.Candidate, m *message.Message, top
 }
 
 // replay decides whether a message may now return to a broker that it has visited.
-func (d *demandSub) replay(c network.Candidate, visits int) message.Verdict {
+func (d *demandSub) replay(c network.Candidate, visits int) message.Decision {
 	p := c.Replay()
 	if c.Underway() {
 		p.Delay = 0
 	} else if c.LocalConsumer(p.SelectorAware) {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers,
 			Reason: message.LocalConsumerPresent}
 	}
 	now, at := c.Now(), c.Arrived()+replayDelay(p.Delay, visits)
@@ -167,7 +167,7 @@ func (d *demandSub) replay(c network.Candidate, visits int) message.Verdict {
 	}
 	switch {
 	case now >= at:
-		return message.Verdict{}
+		return message.Decision{}
 	case visits > 1 && d.outOfReach(c.Message()):
 		return message.RefusedUntil(message.TTLMessage, at)
 	}
@@ -318,10 +318,10 @@ const maxRateWindows = 100
 func (w *rateWindow) over(now time.Duration) bool { return now >= w.start+w.length }
 
 // decide refuses messages of a destination until its exhausted window ends.
-func (r rates) decide(dest message.Destination, now time.Duration) message.Verdict {
+func (r rates) decide(dest message.Destination, now time.Duration) message.Decision {
 	w := r[dest]
 	if w == nil || w.over(now) || w.taken < w.limit {
-		return message.Verdict{}
+		return message.Decision{}
 	}
 	return message.RefusedUntil(message.RateLimit, w.start+w.length)
 }

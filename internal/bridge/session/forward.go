@@ -81,11 +81,11 @@ func (s *Session) outgoing(x network.Delivery) *message.Message {
 	if !x.Ref.Destination.IsZero() {
 		m.Destination = x.Ref.Destination
 	}
-	m.BeginsIn(m.Transaction)
+	m.SetOriginalTransaction(m.Transaction)
 	m.Transaction = message.TransactionID{}
 	m.RedeliveryCounter = x.Redelivery
 	m.BrokerOutTime = s.group.env.Wall()
-	if m.Rare != nil {
+	if m.Extra != nil {
 		s.filterFedQueues(m)
 	}
 	s.opts.AdjustTimes(m, s.clock.aheadMs)
@@ -196,7 +196,7 @@ func isMissingDestination(x *message.Throwable) bool {
 
 // settle records how a delivery ended. The settlements of one loop iteration reach the local broker
 // together.
-func (s *Session) settle(d *demandSub, ref message.CopyRef, how network.Settlement) {
+func (s *Session) settle(d *demandSub, ref message.EntryRef, how network.Settlement) {
 	d.settlements[how] = append(d.settlements[how], ref)
 	if !d.dirty {
 		d.dirty = true
@@ -233,7 +233,7 @@ func (s *Session) abandon() (inDoubt bool) {
 	s.settlePending(func(p pending) network.Settlement {
 		if s.hello.HopwireLevel > 0 && p.destination().IsQueue() {
 			inDoubt = true
-			return network.Doubted
+			return network.InDoubt
 		}
 		return network.Redelivered
 	})

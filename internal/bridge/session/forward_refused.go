@@ -29,20 +29,20 @@ type suspensions map[message.Destination]*suspension
 
 // decide lets one message through when the delay has passed. The others follow if the peer accepts
 // it.
-func (p suspensions) decide(d message.Destination, now time.Duration) message.Verdict {
+func (p suspensions) decide(d message.Destination, now time.Duration) message.Decision {
 	if len(p) == 0 {
-		return message.Verdict{}
+		return message.Decision{}
 	}
 	k := p[d]
 	switch {
 	case k == nil:
-		return message.Verdict{}
+		return message.Decision{}
 	case k.probing:
 		return message.RefusedUntil(k.reason, now+firstRetryDelay)
 	case now < k.until:
 		return message.RefusedUntil(k.reason, k.until)
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
 // sent records that a message was sent to d.

@@ -17,7 +17,7 @@ type settleLog struct {
 	onFirst func()
 }
 
-func (l *settleLog) Settle(_ message.ConsumerID, refs []message.CopyRef, how network.Settlement) {
+func (l *settleLog) Settle(_ message.ConsumerID, refs []message.EntryRef, how network.Settlement) {
 	for _, r := range refs {
 		l.calls = append(l.calls, fmt.Sprint(how, r.Seq))
 	}
@@ -38,9 +38,9 @@ func (e *soonQueue) Soon(f func()) { e.queue = append(e.queue, f) }
 func TestASettlementMadeDuringAFlushIsFlushedToo(t *testing.T) {
 	local, env := &settleLog{}, &soonQueue{}
 	s, d := &Session{group: NewGroup(GroupConfig{Local: local, Env: env})}, &demandSub{}
-	local.onFirst = func() { s.settle(d, message.CopyRef{Seq: 3}, network.Returned) }
-	s.settle(d, message.CopyRef{Seq: 1}, network.Acked)
-	s.settle(d, message.CopyRef{Seq: 2}, network.Returned)
+	local.onFirst = func() { s.settle(d, message.EntryRef{Seq: 3}, network.Returned) }
+	s.settle(d, message.EntryRef{Seq: 1}, network.Acked)
+	s.settle(d, message.EntryRef{Seq: 2}, network.Returned)
 	for i := 0; i < len(env.queue); i++ {
 		env.queue[i]()
 	}

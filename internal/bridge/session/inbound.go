@@ -14,7 +14,7 @@ func (s *Session) onMessage(m *message.Message) {
 				return
 			}
 		}
-		if network.Interpreted(m.Destination) {
+		if network.IsBridgeAdvisory(m.Destination) {
 			s.onAdvisory(m)
 			return
 		}

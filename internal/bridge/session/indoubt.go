@@ -16,8 +16,8 @@ import (
 // forwarding.
 type resolution struct {
 	id         uint64
-	after      message.CopyRef
-	page       []network.Doubt // not yet answered; page[:asked] is being queried
+	after      message.EntryRef
+	page       []network.InDoubtEntry // not yet answered; page[:asked] is being queried
 	asked      int
 	known      int
 	total      int
@@ -38,8 +38,8 @@ func (s *Session) resolve() {
 		a.begun, a.generation = true, s.group.outages.Generation()
 	}
 	s.setDeadline(queryTimeout, "this broker did not list its messages in doubt")
-	const limit = network.MaxTalkKeys
-	s.group.local.InDoubt(s.peer.ID, a.after, limit, func(page []network.Doubt) {
+	const limit = network.MaxControlKeys
+	s.group.local.InDoubt(s.peer.ID, a.after, limit, func(page []network.InDoubtEntry) {
 		if s.phase != Resolving {
 			return
 		}
@@ -59,7 +59,7 @@ func (s *Session) resolve() {
 		a.after = page[len(page)-1].Ref
 		a.total += len(page)
 		if s.hello.HopwireLevel == 0 {
-			s.group.local.Resolve(s.peer.ID, network.RefsOf(page), network.NeverLearned)
+			s.group.local.Resolve(s.peer.ID, network.RefsOf(page), network.Unconfirmed)
 			a.page = nil
 			s.resolve()
 			return
@@ -99,18 +99,18 @@ func (s *Session) resolved() {
 	a := &s.resolution
 	if a.generation != s.group.outages.Generation() {
 		// Another link ended meanwhile, and its messages may lie before the page that was read last.
-		a.after, a.generation = message.CopyRef{}, s.group.outages.Generation()
+		a.after, a.generation = message.EntryRef{}, s.group.outages.Generation()
 		s.resolve()
 		return
 	}
 	a.begun = false
 	s.group.outages.End(s.peer.ID)
 	if a.total > 0 {
-		e := Event{Kind: DoubtsResolved, Count: a.known, Text: fmt.Sprintf("asked the peer about %d"+
+		e := Event{Kind: InDoubtResolved, Count: a.known, Text: fmt.Sprintf("asked the peer about %d"+
 			" messages in doubt: it had %d, and %d were returned to their queues",
 			a.total, a.known, a.total-a.known)}
 		if s.hello.HopwireLevel == 0 {
-			e = Event{Kind: DoubtsReleased, Count: a.total, Text: fmt.Sprintf("%d messages in doubt"+
+			e = Event{Kind: InDoubtReleased, Count: a.total, Text: fmt.Sprintf("%d messages in doubt"+
 				" were returned to their queues: the peer is not a Hopwire broker and cannot confirm"+
 				" them", a.total)}
 		}
@@ -122,32 +122,32 @@ func (s *Session) resolved() {
 // query asks the peer about as much of the page as fits in one control command.
 func (s *Session) query() {
 	a := &s.resolution
-	keys := make([]network.DoubtKey, len(a.page))
+	keys := make([]network.InDoubtKey, len(a.page))
 	for i, d := range a.page {
 		keys[i] = d.Key
 	}
 	links := s.group.connectionsAt(s.peer.ID)
-	a.asked = network.FitsTalk(links, keys)
+	a.asked = network.KeysThatFit(links, keys)
 	a.id++
 	s.setDeadline(queryTimeout, "the peer did not answer the query about messages in doubt")
-	s.sendControl(network.Talk{Kind: network.Ask, ID: a.id, Links: links, Keys: keys[:a.asked],
+	s.sendControl(network.Control{Kind: network.Ask, ID: a.id, Links: links, Keys: keys[:a.asked],
 		Seen: true})
 }
 
-func (s *Session) sendControl(t network.Talk) {
+func (s *Session) sendControl(t network.Control) {
 	s.send(&message.ControlCommand{Command: t.Encode()})
 }
 
 // onControl handles the text of a ControlCommand.
 func (s *Session) onControl(text string) {
-	if s.hello.HopwireLevel == 0 || !network.IsTalk(text) {
+	if s.hello.HopwireLevel == 0 || !network.IsControl(text) {
 		s.ignore(message.NotTarget)
 		return
 	}
 	if s.clock.onControl(s, text) {
 		return
 	}
-	t, err := network.ParseTalk(text)
+	t, err := network.ParseControl(text)
 	if err != nil {
 		s.Fail(message.Protocol, "%w", err)
 		return
@@ -166,19 +166,19 @@ func (s *Session) onControl(text string) {
 
 // onQuery answers which of the peer's messages in doubt are stored here. Until the local broker
 // knows, it sends network.Later at intervals.
-func (s *Session) onQuery(t network.Talk) {
+func (s *Session) onQuery(t network.Control) {
 	replied, answered := false, func() {}
 	s.group.local.Known(s.asker(), t.Links, t.Keys, func(known []bool, seen bool) {
 		replied = true
 		answered()
 		if s.phase != Ended {
-			s.sendControl(network.Talk{Kind: network.Known, ID: t.ID, Known: known, Seen: seen && t.Seen})
+			s.sendControl(network.Control{Kind: network.Known, ID: t.ID, Known: known, Seen: seen && t.Seen})
 		}
 	})
 	if !replied && t.Seen {
-		answered = network.SayLater(s.after, func() bool {
+		answered = network.RepeatLater(s.after, func() bool {
 			if s.phase != Ended {
-				s.sendControl(network.Talk{Kind: network.Later, ID: t.ID})
+				s.sendControl(network.Control{Kind: network.Later, ID: t.ID})
 			}
 			return s.phase != Ended
 		})
@@ -193,7 +193,7 @@ func (s *Session) asker() network.Asker {
 func (s *Session) after(d time.Duration, f func()) { s.group.env.After(d, f) }
 
 // onLater extends the timeouts for a peer that is alive but cannot answer yet.
-func (s *Session) onLater(t network.Talk) {
+func (s *Session) onLater(t network.Control) {
 	a := &s.resolution
 	if s.phase == Resolving && t.ID == a.id && a.asked > 0 {
 		s.group.outages.Responded(s.peer.ID)
@@ -202,7 +202,7 @@ func (s *Session) onLater(t network.Talk) {
 }
 
 // onKnown handles the peer's answer to a query.
-func (s *Session) onKnown(t network.Talk) {
+func (s *Session) onKnown(t network.Control) {
 	if s.phase == Running && s.reclaim.asked != nil && t.ID == s.reclaim.id {
 		s.finishReclaim(t)
 		return
@@ -217,7 +217,7 @@ func (s *Session) onKnown(t network.Talk) {
 		return
 	}
 	s.group.outages.Responded(s.peer.ID)
-	var taken, free []message.CopyRef
+	var taken, free []message.EntryRef
 	seen := t.Seen || s.group.outages.Restarted(s)
 	for i, d := range a.page[:a.asked] {
 		if t.Known[i] {
@@ -288,7 +288,7 @@ func (s *Session) startReclaim() {
 		return
 	}
 	var r reclaim
-	var keys []network.DoubtKey
+	var keys []network.InDoubtKey
 	wanted := map[message.Destination]bool{}
 	for _, id := range slices.Backward(slices.Sorted(maps.Keys(s.pending))) {
 		p := s.pending[id]
@@ -301,7 +301,7 @@ func (s *Session) startReclaim() {
 				r.queues = append(r.queues, q)
 			}
 		}
-		if !wanted[q] && len(keys) < network.MaxTalkKeys {
+		if !wanted[q] && len(keys) < network.MaxControlKeys {
 			keys = append(keys, network.KeyAt(s.peer.ID, q, p.msg, s.self.ID))
 			r.asked = append(r.asked, id)
 		}
@@ -309,11 +309,11 @@ func (s *Session) startReclaim() {
 	if keys == nil {
 		return
 	}
-	n := network.FitsTalk(nil, keys)
+	n := network.KeysThatFit(nil, keys)
 	s.resolution.id++
 	r.id, r.asked = s.resolution.id, r.asked[:n]
 	s.reclaim = r
-	s.sendControl(network.Talk{Kind: network.Ask, ID: r.id, Keys: keys[:n]})
+	s.sendControl(network.Control{Kind: network.Ask, ID: r.id, Keys: keys[:n]})
 }
 
 // hasDemandFor reports whether an active subscription takes messages from a queue.
@@ -324,7 +324,7 @@ func (s *Session) hasDemandFor(q message.Destination) bool {
 }
 
 // finishReclaim handles the peer's answer, which settles the messages that still have no response.
-func (s *Session) finishReclaim(t network.Talk) {
+func (s *Session) finishReclaim(t network.Control) {
 	asked := s.reclaim.asked
 	if len(t.Known) != len(asked) {
 		s.Fail(message.Protocol, "asked the peer about %d forwarded messages and got %d answers",

@@ -20,13 +20,13 @@ type Local interface {
 	Ready(id message.ConsumerID)
 	// Describe updates the remote demand behind a subscription, which the broker then advertises to
 	// Hopwire peers.
-	Describe(id message.ConsumerID, behind network.Behind)
+	Describe(id message.ConsumerID, behind network.RemoteDemand)
 	// Unsubscribe closes a network subscription. Unsettled deliveries return to their places with an
 	// unchanged redelivery count, so deliveries that need another outcome must be settled first.
 	Unsubscribe(id message.ConsumerID)
 	// Settle ends deliveries of a subscription and ignores unknown references. If the window has
 	// capacity, the broker then checks the gate again.
-	Settle(id message.ConsumerID, refs []message.CopyRef, how network.Settlement)
+	Settle(id message.ConsumerID, refs []message.EntryRef, how network.Settlement)
 	// Receive accepts a message forwarded by a peer. done is called when the message is safe (on disk,
 	// if it is persistent), was dropped as a duplicate, or has failed. Only then may the peer get its
 	// response.
@@ -34,20 +34,20 @@ type Local interface {
 	// InDoubt reads one page of the messages in doubt toward a peer, ordered by destination and
 	// sequence. The page begins behind after, or at the start for the zero value. An empty page marks
 	// the end.
-	InDoubt(peer message.BrokerID, after message.CopyRef, limit int,
-		done func([]network.Doubt))
+	InDoubt(peer message.BrokerID, after message.EntryRef, limit int,
+		done func([]network.InDoubtEntry))
 	// Resolve ends the in-doubt state of messages. Those that the peer has stored are removed; the
 	// others return to their places, with the redelivery count that how implies.
-	Resolve(peer message.BrokerID, refs []message.CopyRef, how network.Resolution)
+	Resolve(peer message.BrokerID, refs []message.EntryRef, how network.Resolution)
 	// Known reports which of the messages in a peer's query are stored durably. links lists the peer's
 	// current connections. Its other connections are closed first, because a message still buffered in
 	// one must not arrive after the answer; an empty list closes none. seen means that a client may
 	// have received an unknown message before this broker was killed.
-	Known(from network.Asker, links []message.ConnectionID, keys []network.DoubtKey,
+	Known(from network.Asker, links []message.ConnectionID, keys []network.InDoubtKey,
 		done func(known []bool, seen bool))
 	// BestRouteOnly reports whether the destination's policy lets only one bridge forward to each
 	// consumer (priorityNetworkDispatchPolicy).
-	BestWayOnly(d message.Destination) bool
+	BestRouteOnly(d message.Destination) bool
 	// Seniority returns network.RemoteDemand.Since for a remote consumer of d. That is given if the
 	// consumer's broker sent a value, or else a new stamp if the consumer is exclusive by its own
 	// option or by the policy of d.
@@ -62,13 +62,13 @@ type Local interface {
 // Durables is the part of Local that concerns durable subscriptions.
 type Durables interface {
 	// NetworkDurables returns those of all bridges, oldest first. NetworkDurable looks one up.
-	Proxies() []network.Proxy
-	Proxy(k network.DurableKey) (network.Proxy, bool)
+	NetworkDurables() []network.NetworkDurable
+	NetworkDurable(k network.DurableKey) (network.NetworkDurable, bool)
 	// SetDurableMetadata stores the metadata of a network durable. A changed path is advertised to
 	// Hopwire peers.
-	SetTerms(k network.DurableKey, t network.DurableMetadata)
+	SetDurableMetadata(k network.DurableKey, t network.DurableMetadata)
 	// RemoveNetworkDurable removes a network durable that has no consumer, with its messages.
-	EndProxy(k network.DurableKey, why string)
+	RemoveNetworkDurable(k network.DurableKey, why string)
 	// Subscribers lists the durable subscriptions for a peer with syncDurableSubs, except the network
 	// durables that lead to that peer.
 	Subscribers(to network.Peer) *message.BrokerSubscriptionInfo
@@ -125,7 +125,7 @@ type Outages interface {
 // Orphans detects the network durables that no bridge will forward.
 type Orphans interface {
 	// Reason returns why p is an orphan, or "" if it is not.
-	Reason(p *network.Proxy) string
+	Reason(p *network.NetworkDurable) string
 	// LinkStarted and LinkEnded report the changes that may create orphans.
 	LinkStarted()
 	LinkEnded()

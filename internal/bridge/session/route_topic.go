@@ -144,7 +144,7 @@ func (d *demandSub) Targets(m *message.Message, arrived time.Duration) (to []mes
 		}
 	}
 	if !stops {
-		to = append(to, network.Passing)
+		to = append(to, network.TransitOnly)
 	}
 	return to
 }

@@ -38,7 +38,7 @@ const (
 // pending is a forwarded message that the peer has not responded to yet.
 type pending struct {
 	sub *demandSub
-	ref message.CopyRef
+	ref message.EntryRef
 	msg *message.Message // as the local broker holds it
 }
 
@@ -399,7 +399,7 @@ func (s *Session) warnOfMirror() {
 			ours, theirs = theirs, ours
 		}
 		s.counters.Add(message.DuplexMirror)
-		s.report(Event{Kind: Mirrored, Reason: message.DuplexMirror,
+		s.report(Event{Kind: DuplexMirror, Reason: message.DuplexMirror,
 			Text: "network connector " + ours + " connects to " + s.peer.Name +
 				", whose duplex connector " + theirs + " already forwards in that direction;" +
 				" remove one of the two, or turn duplex off on the peer"})
@@ -591,7 +591,7 @@ func (s *Session) User() string {
 // and continues.
 func (s *Session) reportInvalid(format string, args ...any) {
 	s.counters.Add(message.Implausible)
-	s.report(Event{Kind: Disbelieved, Reason: message.Implausible, Text: fmt.Sprintf(format, args...)})
+	s.report(Event{Kind: InvalidData, Reason: message.Implausible, Text: fmt.Sprintf(format, args...)})
 }
 
 // onRepeatedBrokerInfo handles a BrokerInfo after the first. ActiveMQ announces other brokers this

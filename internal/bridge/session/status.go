@@ -26,15 +26,15 @@ const (
 	ForwardRefused  // Destination, Reason, Text: the peer refused a message
 	ArrivalRefused  // Destination, Reason, Text: this broker refused a message
 	ForwardPoisoned // Destination, Text: a message can never cross
-	DoubtsResolved  // Count (messages that the peer had), Text
-	DoubtsReleased  // Count (messages released without an answer), Text
+	InDoubtResolved // Count (messages that the peer had), Text
+	InDoubtReleased // Count (messages released without an answer), Text
 	Dropped         // Reason: a command from the peer was ignored
 	// Destination, Count, Text: no bridge forwards a network durable
-	ProxyOrphaned
+	DurableOrphaned
 	AdvisoriesAborted // Reason, Text: the peer closed the advisory consumer
 	Skewed            // Text: the peer's clock differs
-	Disbelieved       // Reason, Text: the peer sent invalid data
-	Mirrored          // Text: the peer also has a bridge in this direction
+	InvalidData       // Reason, Text: the peer sent invalid data
+	DuplexMirror      // Text: the peer also has a bridge in this direction
 	SameName          // Text: another broker has this broker's name
 )
 

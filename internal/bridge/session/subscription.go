@@ -25,7 +25,7 @@ type demandSub struct {
 	path     []message.BrokerID // excluding the peer
 
 	// The remote demand that the local broker advertises to its Hopwire peers.
-	described       network.Behind
+	described       network.RemoteDemand
 	describePending bool // an update is scheduled
 	countPending    bool // an update of the consumer count is scheduled
 
@@ -54,7 +54,7 @@ type refusal struct {
 }
 
 // settlements holds finished deliveries, indexed by network.Settlement.
-type settlements [network.Poisoned + 1][]message.CopyRef
+type settlements [network.Poisoned + 1][]message.EntryRef
 
 // pathIsStale reports whether the path of an active subscription is no longer that of a nearest
 // member. A stale path would let demand outlive its consumers: in a ring, conduits would keep each
@@ -67,12 +67,12 @@ func (d *demandSub) pathIsStale() bool {
 }
 
 var (
-	_ network.Sink     = (*demandSub)(nil)
-	_ network.Closer   = (*demandSub)(nil)
-	_ network.Namer    = (*demandSub)(nil)
-	_ network.Roster   = (*demandSub)(nil)
-	_ network.Filter   = (*demandSub)(nil)
-	_ network.Remarker = (*demandSub)(nil)
+	_ network.Sink        = (*demandSub)(nil)
+	_ network.Closer      = (*demandSub)(nil)
+	_ network.Namer       = (*demandSub)(nil)
+	_ network.ConsumerSet = (*demandSub)(nil)
+	_ network.Filter      = (*demandSub)(nil)
+	_ network.Remarker    = (*demandSub)(nil)
 )
 
 // onMemberAdded updates the subscriptions that a remote consumer has joined: it opens new ones and
@@ -177,8 +177,8 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	d.window = min(initialWindow, int(s.opts.PrefetchSize))
 	d.State, d.since, d.Widened = demand.Active, now, false
 	sub := &network.Subscription{Info: info, Peer: s.peer.ID, Filter: d, Sink: d,
-		Behind:  d.described,
-		Hopwire: s.hello.HopwireLevel > 0, Ahead: s.opts.ForwardAhead, Renewed: d.Renewed,
+		RemoteDemand: d.described,
+		Hopwire:      s.hello.HopwireLevel > 0, ForwardAhead: s.opts.ForwardAhead, Renewed: d.Renewed,
 		As: s.principal, Static: d.IsStatic(), Weighted: d.weighted(), Run: s.soleRun()}
 	if d.usesTargets() {
 		sub.Addresser = d
@@ -188,7 +188,7 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	}
 	// After a restart, no configured connector would supply this timeout.
 	if s.accepted || s.opts.Discovered {
-		sub.Patience = s.opts.InDoubtTimeout
+		sub.InDoubtTimeout = s.opts.InDoubtTimeout
 	}
 	err := s.group.local.Subscribe(sub)
 	if err != nil {
@@ -333,7 +333,7 @@ func (s *Session) forget(d *demandSub) {
 	d.State = demand.Gone
 	s.table.Drop(d)
 	if d.stored != nil {
-		s.group.local.EndProxy(d.stored.key, "no subscriber is left behind "+s.peer.Name)
+		s.group.local.RemoveNetworkDurable(d.stored.key, "no subscriber is left behind "+s.peer.Name)
 	}
 	d.withdraw()
 	s.report(Event{Kind: DemandClosed, Destination: d.Dest})

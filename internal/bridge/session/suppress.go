@@ -10,7 +10,7 @@ import (
 // isDuplicate reports whether every consumer behind d is already served by another subscription, of
 // any session, with at least the given priority, or with a higher one if above is set.
 func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
-	if !d.session.opts.SuppressesDuplicates(d.Dest) && !g.local.BestWayOnly(d.Dest) ||
+	if !d.session.opts.SuppressesDuplicates(d.Dest) && !g.local.BestRouteOnly(d.Dest) ||
 		len(d.Members) == 0 || d.neverSuppressed() {
 		return false
 	}

@@ -39,24 +39,24 @@ func (s *Session) advisorySubject(m *message.Message) message.Command {
 // filterFedQueues keeps, in an outgoing message, only the fed queues whose copies can follow it
 // over some link to the peer. The peer feeds the other queues itself.
 func (s *Session) filterFedQueues(m *message.Message) {
-	var left []network.Fed
-	for _, f := range network.FedOf(m) {
+	var left []network.FedQueue
+	for _, f := range network.FedQueues(m) {
 		for _, link := range s.group.sessions {
 			if link.peer.ID != s.peer.ID || s.hello.HopwireLevel == 0 {
 				continue
 			}
 			if r := link.reach(f, m); r != network.Nowhere {
-				left = append(left, network.Fed{Queue: f.Queue, Reach: r, Detour: f.Detour})
+				left = append(left, network.FedQueue{Queue: f.Queue, Reach: r, Detour: f.Detour})
 				break
 			}
 		}
 	}
-	network.SetFed(m, left)
+	network.SetFedQueues(m, left)
 }
 
 // reach returns how far beyond the peer this link carries a fed queue's copy of m, now or when a
 // consumer appears. If that is uncertain, it returns network.Nowhere.
-func (s *Session) reach(f network.Fed, m *message.Message) network.Reach {
+func (s *Session) reach(f network.FedQueue, m *message.Message) network.Reach {
 	t, o, q := s.table, s.opts, f.Queue
 	carried, _ := t.Rules.Permit(q)
 	served := slices.ContainsFunc(t.OfDestination(q),
@@ -102,5 +102,5 @@ func (s *Session) onVirtualRoute(c *message.ConsumerInfo) {
 		return
 	}
 	s.onConsumer(&message.ConsumerInfo{ID: c.ID, Destination: c.Destination},
-		network.Behind{Ruled: true})
+		network.RemoteDemand{OwnVirtual: true})
 }

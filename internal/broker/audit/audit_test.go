@@ -10,32 +10,32 @@ import (
 	"hopwire/internal/message"
 )
 
-func key(n int) (k message.ReceiptKey) {
+func key(n int) (k message.DedupKey) {
 	k[0], k[1] = byte(n), byte(n>>8)
 	return k
 }
 
 func TestAResendIsKnownOnlyWhenItsRecordIsDurable(t *testing.T) {
-	r := NewReceipts()
-	r.Raise("p", 10)
-	r.Claim("p", key(1))
-	if s := r.Look(key(1)); s != Claimed {
+	r := NewRecords()
+	r.RaiseLimit("p", 10)
+	r.AddPending("p", key(1))
+	if s := r.Lookup(key(1)); s != Pending {
 		t.Errorf("state %d before the batch is durable, want Claimed", s)
 	}
 	r.Confirm(key(1))
-	if s := r.Look(key(1)); s != Durable {
+	if s := r.Lookup(key(1)); s != Durable {
 		t.Errorf("state %d when the batch is durable, want Durable", s)
 	}
-	if s := r.Look(key(2)); s != Unknown {
+	if s := r.Lookup(key(2)); s != Unknown {
 		t.Errorf("state %d of a new arrival, want Unknown", s)
 	}
 }
 
 func TestAPendingRecordIsNotPruned(t *testing.T) {
-	r := NewReceipts()
-	r.Raise("p", 1)
+	r := NewRecords()
+	r.RaiseLimit("p", 1)
 	for i := range 200 {
-		r.Claim("p", key(i))
+		r.AddPending("p", key(i))
 	}
 	if _, ok := r.Prune("p"); ok {
 		t.Fatal("undurable receipts were dropped")
@@ -47,37 +47,37 @@ func TestAPendingRecordIsNotPruned(t *testing.T) {
 	if !ok || below != 200 {
 		t.Fatalf("below %d, %v; want 200", below, ok)
 	}
-	if r.Look(key(0)) != Unknown || r.Look(key(199)) != Durable || r.Len() != 1 {
+	if r.Lookup(key(0)) != Unknown || r.Lookup(key(199)) != Durable || r.Len() != 1 {
 		t.Error("the last receipt must stay and the others go")
 	}
 }
 
 // TestRecordsSurviveARestart restores what a store would have and goes on.
 func TestRecordsSurviveARestart(t *testing.T) {
-	r := NewReceipts()
-	r.Raise("p", 100)
+	r := NewRecords()
+	r.RaiseLimit("p", 100)
 	r.Restore("p", 5, key(5))
 	r.Restore("p", 7, key(7))
 	r.Continue("p", 8)
-	if n := r.Claim("p", key(9)); n != 8 {
+	if n := r.AddPending("p", key(9)); n != 8 {
 		t.Errorf("the next receipt has number %d, want 8", n)
 	}
 	r.Continue("all dropped", 700)
-	if n := r.Claim("all dropped", key(10)); n != 700 {
+	if n := r.AddPending("all dropped", key(10)); n != 700 {
 		t.Errorf("the next receipt after all were dropped has number %d, want 700", n)
 	}
 	if below, _ := r.prune(&r.of("p").stored, 6); below != 6 {
 		t.Errorf("pruned below %d, want 6", below)
 	}
-	if r.Look(key(5)) != Unknown || r.Look(key(7)) != Durable {
+	if r.Lookup(key(5)) != Unknown || r.Lookup(key(7)) != Durable {
 		t.Error("number 5 must be forgotten and 7 known")
 	}
 }
 
 func TestMemoryOnlyRecordsDoNotEvictStoredOnes(t *testing.T) {
-	r := NewReceipts()
-	r.Raise("p", 10)
-	r.Claim("p", key(0))
+	r := NewRecords()
+	r.RaiseLimit("p", 10)
+	r.AddPending("p", key(0))
 	r.Confirm(key(0))
 	for i := range 1000 {
 		r.Remember("p", key(1+i))
@@ -85,10 +85,10 @@ func TestMemoryOnlyRecordsDoNotEvictStoredOnes(t *testing.T) {
 			t.Fatalf("receipts of the store below %d were dropped", below)
 		}
 	}
-	if r.Look(key(0)) != Durable || r.Look(key(1)) != Unknown || r.Look(key(1000)) != Durable {
+	if r.Lookup(key(0)) != Durable || r.Lookup(key(1)) != Unknown || r.Lookup(key(1000)) != Durable {
 		t.Error("the stored one and the last in memory must be known, the first in memory not")
 	}
-	if n := r.Claim("p", key(2000)); n != 2 {
+	if n := r.AddPending("p", key(2000)); n != 2 {
 		t.Errorf("the next receipt in the store has number %d, want 2", n)
 	}
 }
@@ -136,7 +136,7 @@ func producerNumber(n int) message.MessageID {
 
 // forgottenBy lists the evicted producers. "stored" marks those with stored numbers.
 func forgottenBy(p *Producers) (out []string) {
-	for _, f := range p.Forgotten() {
+	for _, f := range p.TakeEvicted() {
 		of := fmt.Sprint(f.Producer.Value)
 		if f.Stored {
 			of += " stored"
@@ -152,7 +152,7 @@ func TestOrdinaryProducersDoNotEvictResenders(t *testing.T) {
 	mayResend := func(n int, keep bool) {
 		p.Seen(producerNumber(n), true)
 		if keep {
-			p.Keep(producerNumber(n).Producer)
+			p.MarkStored(producerNumber(n).Producer)
 		}
 	}
 	mayResend(1, true)
@@ -166,7 +166,7 @@ func TestOrdinaryProducersDoNotEvictResenders(t *testing.T) {
 			t.Errorf("what the store has of %d is told wrong", n)
 		}
 	}
-	if !p.Has(producerNumber(1)) || !p.Has(producerNumber(2)) || len(p.Forgotten()) != 0 {
+	if !p.Has(producerNumber(1)) || !p.Has(producerNumber(2)) || len(p.TakeEvicted()) != 0 {
 		t.Error("1 and 2, which may send again, were forgotten")
 	}
 	if p.Has(producerNumber(26)) || !p.Has(producerNumber(27)) {
@@ -187,7 +187,7 @@ func TestActiveProducersEvictVanishedOnes(t *testing.T) {
 	p := NewProducers(64, 64)
 	for n := range 64 {
 		p.Seen(producerNumber(n), true)
-		p.Keep(producerNumber(n).Producer)
+		p.MarkStored(producerNumber(n).Producer)
 	}
 	for seq := range int64(100) {
 		for _, n := range []int{100, 101, 102, 103} { // two may resend, two may not
@@ -203,7 +203,7 @@ func TestActiveProducersEvictVanishedOnes(t *testing.T) {
 			}
 		}
 	}
-	if n := len(p.Forgotten()); n != 2 {
+	if n := len(p.TakeEvicted()); n != 2 {
 		t.Errorf("%d made room, want 2", n)
 	}
 }
@@ -215,7 +215,7 @@ func TestRestoredProducersAreTheLeastRecentlyUsed(t *testing.T) {
 		p.Seen(producerNumber(n), false)
 	}
 	p.Seen(producerNumber(50), true)
-	used := message.NewNumbers(64)
+	used := message.NewSequenceWindow(64)
 	used.Add(1)
 	for n := range 4 {
 		if isNew := p.Restore(producerNumber(100+n).Producer, used); isNew != (n < 2) {
@@ -237,7 +237,7 @@ func TestRestoredProducersAreTheLeastRecentlyUsed(t *testing.T) {
 
 func TestRestoredNumbersAreMergedWithNewOnes(t *testing.T) {
 	for _, mayResend := range []bool{false, true} {
-		p, id, used := NewProducers(3, 64), producerNumber(1), message.NewNumbers(64)
+		p, id, used := NewProducers(3, 64), producerNumber(1), message.NewSequenceWindow(64)
 		id.Sequence = 5
 		p.Seen(id, mayResend)
 		used.Add(3)
@@ -303,7 +303,7 @@ func TestTheLastOfEachListAreKnown(t *testing.T) {
 				gone, wantNews = l.use(n, &l.awaited, -1), !is
 				_, isNew = p.Seen(id, true)
 			case "keep":
-				if p.Keep(id.Producer); is {
+				if p.MarkStored(id.Producer); is {
 					l.stored[n] = true
 				}
 			case "release":
@@ -323,7 +323,7 @@ func TestTheLastOfEachListAreKnown(t *testing.T) {
 					l.use(n, &l.awaited, 0)
 					l.stored[n], wantNews = true, true
 				}
-				used := message.NewNumbers(64)
+				used := message.NewSequenceWindow(64)
 				used.Add(1)
 				isNew = p.Restore(id.Producer, used)
 			}
@@ -343,7 +343,7 @@ func (l *lists) compare(t *rapid.T, p *Producers) {
 		}
 	}
 	var list []int
-	for id := range p.Awaited() {
+	for id := range p.Resenders() {
 		list = append(list, int(id.Value))
 	}
 	if !slices.Equal(list, l.awaited) {

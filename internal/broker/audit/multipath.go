@@ -21,8 +21,8 @@ import (
 
 // The top two bits of the path hash in a record.
 const (
-	revoked = hasPath << 1   // the record cancels the one whose key differs only in this bit
-	hasPath = message.WayBit // unset for topics and in stores of earlier versions
+	revoked = hasPath << 1        // the record cancels the one whose key differs only in this bit
+	hasPath = message.PathHashBit // unset for topics and in stores of earlier versions
 )
 
 // maxPathsPerKey limits the records of one key, because a peer can invent any number of paths. A
@@ -34,26 +34,26 @@ const tailBytes = 4
 
 // WithPath returns the key under which an arrival in a queue is recorded. The path hash can be
 // recovered from it with the plain key.
-func Over(key message.ReceiptKey, pathHash uint32) message.ReceiptKey {
+func WithPath(key message.DedupKey, pathHash uint32) message.DedupKey {
 	binary.BigEndian.PutUint32(key[len(key)-tailBytes:], tail(key)^pathHash)
 	return key
 }
 
 // WithHops is WithPath for a topic, where the key carries the hop count instead. For one hop it is
 // the plain key.
-func After(key message.ReceiptKey, hops int) message.ReceiptKey {
-	return Over(key, uint32(min(max(0, hops-1), math.MaxUint8)))
+func WithHops(key message.DedupKey, hops int) message.DedupKey {
+	return WithPath(key, uint32(min(max(0, hops-1), math.MaxUint8)))
 }
 
-func tail(key message.ReceiptKey) uint32 {
+func tail(key message.DedupKey) uint32 {
 	return binary.BigEndian.Uint32(key[len(key)-tailBytes:])
 }
 
-func bare(key message.ReceiptKey) message.ReceiptKey { return Over(key, tail(key)) }
+func bare(key message.DedupKey) message.DedupKey { return WithPath(key, tail(key)) }
 
 // with returns the newest record in the chain from e that has exactly this key and is not revoked,
 // or nil.
-func (e *record) with(key message.ReceiptKey) *record {
+func (e *record) with(key message.DedupKey) *record {
 	for e != nil && (e.void || e.tail != tail(key)) {
 		e = e.older
 	}
@@ -62,7 +62,7 @@ func (e *record) with(key message.ReceiptKey) *record {
 
 // Covers returns the best state among the earlier arrivals in favour of which this one may be
 // dropped. If either has no path hash (0), they count as having come by the same path.
-func (r *Receipts) Covers(key message.ReceiptKey, pathHash uint32) State {
+func (r *Records) Covers(key message.DedupKey, pathHash uint32) State {
 	state := Unknown
 	for e := r.known[bare(key)]; e != nil; e = e.older {
 		ours := e.tail ^ tail(key)
@@ -76,20 +76,20 @@ func (r *Receipts) Covers(key message.ReceiptKey, pathHash uint32) State {
 
 // MarkForwarded records that a message with this key was passed to a bridge, so that a peer may
 // have it whatever the outcome.
-func (r *Receipts) Left(key message.ReceiptKey) {
+func (r *Records) MarkForwarded(key message.DedupKey) {
 	for e := r.known[bare(key)]; e != nil; e = e.older {
 		e.forwarded = true
 	}
 }
 
 // AssumeForwarded sets whether records added from now on are marked as forwarded.
-func (r *Receipts) TakeAsLeft(forwarded bool) { r.forwarded = forwarded }
+func (r *Records) AssumeForwarded(forwarded bool) { r.forwarded = forwarded }
 
 // Revoke cancels the records of a key, so that the message is accepted again. For each stored
 // record it calls claim with the key of a revocation. Passing that key to AddPending makes the
 // revocation survive a restart.
-func (r *Receipts) Revoke(key message.ReceiptKey,
-	claim func(peer message.BrokerID, key message.ReceiptKey)) {
+func (r *Records) Revoke(key message.DedupKey,
+	claim func(peer message.BrokerID, key message.DedupKey)) {
 	for e := r.known[bare(key)]; e != nil; e = e.older {
 		pathHash := e.tail ^ tail(key)
 		if e.void || pathHash&revoked != 0 {
@@ -97,7 +97,7 @@ func (r *Receipts) Revoke(key message.ReceiptKey,
 		}
 		for peer, l := range r.peers {
 			if e.of == &l.stored {
-				claim(peer, Over(key, pathHash|revoked))
+				claim(peer, WithPath(key, pathHash|revoked))
 			}
 		}
 		e.void = true

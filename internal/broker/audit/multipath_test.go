@@ -7,9 +7,9 @@ import (
 )
 
 var (
-	overB = message.Way([]message.BrokerID{"ID:a"}, "ID:b")
-	overC = message.Way([]message.BrokerID{"ID:a"}, "ID:c")
-	overD = message.Way([]message.BrokerID{"ID:a"}, "ID:d")
+	overB = message.PathHash([]message.BrokerID{"ID:a"}, "ID:b")
+	overC = message.PathHash([]message.BrokerID{"ID:a"}, "ID:c")
+	overD = message.PathHash([]message.BrokerID{"ID:a"}, "ID:d")
 )
 
 func TestAMultipathDuplicateIsDroppedOnlyIfTheFirstWasNeverForwarded(t *testing.T) {
@@ -26,10 +26,10 @@ func TestAMultipathDuplicateIsDroppedOnlyIfTheFirstWasNeverForwarded(t *testing.
 		{"stored without a way", 0, overC, true, Durable},
 		{"stored with a way of one byte", 200, overC, true, Durable},
 	} {
-		r := NewReceipts()
-		r.Remember("b", Over(key(1), x.ours))
+		r := NewRecords()
+		r.Remember("b", WithPath(key(1), x.ours))
 		if x.left {
-			r.Left(key(1))
+			r.MarkForwarded(key(1))
 		}
 		if got := r.Covers(key(1), x.theirs); got != x.want {
 			t.Errorf("%s: state %d, want %d", x.name, got, x.want)
@@ -38,10 +38,10 @@ func TestAMultipathDuplicateIsDroppedOnlyIfTheFirstWasNeverForwarded(t *testing.
 }
 
 func TestEachPathHasItsOwnRecord(t *testing.T) {
-	r := NewReceipts()
-	r.Claim("b", Over(key(1), overB))
-	r.Claim("c", Over(key(1), overC))
-	r.Left(key(1))
+	r := NewRecords()
+	r.AddPending("b", WithPath(key(1), overB))
+	r.AddPending("c", WithPath(key(1), overC))
+	r.MarkForwarded(key(1))
 	want := func(when string, states ...State) {
 		t.Helper()
 		for i, pathHash := range []uint32{overB, overC, overD} {
@@ -50,23 +50,23 @@ func TestEachPathHasItsOwnRecord(t *testing.T) {
 			}
 		}
 	}
-	r.Confirm(Over(key(1), overB))
-	want("one is durable", Durable, Claimed, Unknown)
+	r.Confirm(WithPath(key(1), overB))
+	want("one is durable", Durable, Pending, Unknown)
 	r.prune(&r.of("b").stored, 2)
-	want("that is pruned", Unknown, Claimed, Unknown)
+	want("that is pruned", Unknown, Pending, Unknown)
 }
 
 func TestARevocationSurvivesARestart(t *testing.T) {
-	r := NewReceipts()
-	var stored []message.ReceiptKey
-	claim := func(peer message.BrokerID, k message.ReceiptKey) {
-		r.Claim(peer, k)
+	r := NewRecords()
+	var stored []message.DedupKey
+	claim := func(peer message.BrokerID, k message.DedupKey) {
+		r.AddPending(peer, k)
 		r.Confirm(k)
 		stored = append(stored, k)
 	}
 	want := func(when string, s State) {
 		t.Helper()
-		started := NewReceipts()
+		started := NewRecords()
 		for i, k := range stored {
 			started.Restore("b", uint64(1+i), k)
 		}
@@ -75,7 +75,7 @@ func TestARevocationSurvivesARestart(t *testing.T) {
 		}
 	}
 	for range 3 {
-		claim("b", Over(key(1), overB))
+		claim("b", WithPath(key(1), overB))
 		want("taken", Durable)
 		r.Revoke(key(1), claim)
 		want("revoked", Unknown)
@@ -86,11 +86,11 @@ func TestARevocationSurvivesARestart(t *testing.T) {
 
 // Every operation walks the records of a key, and a peer can invent any number of paths.
 func TestOneKeyKeepsOnlyItsLatestRecords(t *testing.T) {
-	r := NewReceipts()
-	r.TakeAsLeft(true)
+	r := NewRecords()
+	r.AssumeForwarded(true)
 	const n = 2 * maxPathsPerKey
 	for i := range uint32(n) {
-		r.Restore("b", uint64(1+i), Over(key(1), hasPath|i))
+		r.Restore("b", uint64(1+i), WithPath(key(1), hasPath|i))
 	}
 	r.Continue("b", 2*maxNumberGap) // moves each of them
 	for i := range uint32(n) {

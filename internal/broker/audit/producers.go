@@ -19,22 +19,22 @@ type Producers struct {
 	known             map[message.ProducerID]*producerState
 	last              *producerState // cache of the last lookup: producers send in bursts
 	resenders, others list.List      // of *producerState, least recently used first
-	evicted           []Forgotten
+	evicted           []Evicted
 }
 
 type producerState struct {
 	producer  message.ProducerID
-	used      *message.Numbers
+	used      *message.SequenceWindow
 	in        *list.List // awaited or others
 	at        *list.Element
-	stored    bool             // the store has some of its numbers; implies in == resenders
-	failover  bool             // it is or was in resenders
-	forwarded *message.Numbers // with failover, the numbers passed to a bridge; or nil
-	restored  bool             // some numbers were read from the store
+	stored    bool                    // the store has some of its numbers; implies in == resenders
+	failover  bool                    // it is or was in resenders
+	forwarded *message.SequenceWindow // with failover, the numbers passed to a bridge; or nil
+	restored  bool                    // some numbers were read from the store
 }
 
 // Evicted is a producer that might resend but was evicted to make space for others.
-type Forgotten struct {
+type Evicted struct {
 	Producer message.ProducerID
 	Stored   bool // the store has numbers for it
 }
@@ -60,7 +60,7 @@ func (p *Producers) Seen(id message.MessageID, mayResend bool) (was, isNew bool)
 	w := p.last
 	if w == nil || w.producer != id.Producer {
 		if w = p.known[id.Producer]; w == nil {
-			w = &producerState{producer: id.Producer, used: message.NewNumbers(p.depth)}
+			w = &producerState{producer: id.Producer, used: message.NewSequenceWindow(p.depth)}
 			p.known[id.Producer] = w
 		}
 		p.last = w
@@ -81,7 +81,7 @@ func (p *Producers) Has(id message.MessageID) bool {
 
 // MarkForwarded records that a message was passed to a bridge. This is kept only for failover
 // producers, which may have sent the same message to another broker too.
-func (p *Producers) Left(id message.MessageID) {
+func (p *Producers) MarkForwarded(id message.MessageID) {
 	w := p.last
 	if w == nil || w.producer != id.Producer {
 		w = p.known[id.Producer]
@@ -90,13 +90,13 @@ func (p *Producers) Left(id message.MessageID) {
 		return
 	}
 	if w.forwarded == nil {
-		w.forwarded = message.NewNumbers(p.depth)
+		w.forwarded = message.NewSequenceWindow(p.depth)
 	}
 	w.forwarded.Add(id.Sequence)
 }
 
 // WasForwarded reports whether MarkForwarded has recorded the message.
-func (p *Producers) HasLeft(id message.MessageID) bool {
+func (p *Producers) WasForwarded(id message.MessageID) bool {
 	w := p.known[id.Producer]
 	return w != nil && w.forwarded != nil && w.forwarded.Has(id.Sequence)
 }
@@ -110,7 +110,7 @@ func (p *Producers) Restored(producer message.ProducerID) bool {
 // Restore merges a producer's stored window into the audit, which takes ownership of used. The
 // producer becomes the least recently used of those that may resend, or is evicted at once if that
 // list is full. Restore reports whether it was added to that list.
-func (p *Producers) Restore(producer message.ProducerID, used *message.Numbers) (isNew bool) {
+func (p *Producers) Restore(producer message.ProducerID, used *message.SequenceWindow) (isNew bool) {
 	w := p.known[producer]
 	switch {
 	case w != nil && w.in == &p.resenders:
@@ -118,7 +118,7 @@ func (p *Producers) Restore(producer message.ProducerID, used *message.Numbers) 
 		w.stored, w.restored = true, true
 		return false
 	case p.resenders.Len() >= p.max:
-		p.evicted = append(p.evicted, Forgotten{producer, true})
+		p.evicted = append(p.evicted, Evicted{producer, true})
 		return false
 	case w == nil:
 		w = &producerState{producer: producer, used: used.Fit(p.depth)}
@@ -133,14 +133,14 @@ func (p *Producers) Restore(producer message.ProducerID, used *message.Numbers) 
 }
 
 // MarkStored records that the latest number of a producer that may resend is being stored.
-func (p *Producers) Keep(producer message.ProducerID) {
+func (p *Producers) MarkStored(producer message.ProducerID) {
 	if w := p.known[producer]; w != nil && w.in == &p.resenders {
 		w.stored = true
 	}
 }
 
 // IsStored reports whether MarkStored or Restore was called for a producer.
-func (p *Producers) Kept(producer message.ProducerID) bool {
+func (p *Producers) IsStored(producer message.ProducerID) bool {
 	w := p.known[producer]
 	return w != nil && w.stored
 }
@@ -158,7 +158,7 @@ func (p *Producers) Release(producer message.ProducerID) (stored bool) {
 }
 
 // Resenders iterates over the producers that may resend.
-func (p *Producers) Awaited() iter.Seq[message.ProducerID] {
+func (p *Producers) Resenders() iter.Seq[message.ProducerID] {
 	return func(yield func(message.ProducerID) bool) {
 		for e := p.resenders.Front(); e != nil; e = e.Next() {
 			if !yield(e.Value.(*producerState).producer) {
@@ -169,7 +169,7 @@ func (p *Producers) Awaited() iter.Seq[message.ProducerID] {
 }
 
 // TakeEvicted returns the evictions since its last call.
-func (p *Producers) Forgotten() []Forgotten {
+func (p *Producers) TakeEvicted() []Evicted {
 	out := p.evicted
 	p.evicted = nil
 	return out
@@ -196,6 +196,6 @@ func (p *Producers) evict(w *producerState) {
 	delete(p.known, w.producer)
 	p.last = nil
 	if w.in == &p.resenders {
-		p.evicted = append(p.evicted, Forgotten{w.producer, w.stored})
+		p.evicted = append(p.evicted, Evicted{w.producer, w.stored})
 	}
 }

@@ -12,14 +12,14 @@ type State uint8
 // The states, from weakest to strongest.
 const (
 	Unknown State = iota
-	Claimed       // accepted, but its batch is not committed yet
+	Pending       // accepted, but its batch is not committed yet
 	Durable
 )
 
 // Records is the table of dedup records of one destination. Each record has the key of a forwarded
 // message and belongs to the peer that sent it. Only the latest records of each peer are kept.
-type Receipts struct {
-	known     map[message.ReceiptKey]*record // newest record, by key without its tail
+type Records struct {
+	known     map[message.DedupKey]*record // newest record, by key without its tail
 	peers     map[message.BrokerID]*peerRecords
 	first     uint64       // first number for a peer without stored records
 	last      *peerRecords // cache of the last lookup
@@ -49,16 +49,16 @@ type peerRecords struct {
 
 // series lists record keys by number. keys[start] has the number first.
 type series struct {
-	keys  []message.ReceiptKey
+	keys  []message.DedupKey
 	start int
 	first uint64
 	next  uint64
 }
 
 // NewRecords returns an empty table.
-func NewReceipts() *Receipts {
-	return &Receipts{
-		known: map[message.ReceiptKey]*record{},
+func NewRecords() *Records {
+	return &Records{
+		known: map[message.DedupKey]*record{},
 		peers: map[message.BrokerID]*peerRecords{},
 		first: 1,
 	}
@@ -66,10 +66,10 @@ func NewReceipts() *Receipts {
 
 // StartAt sets the first number of every peer's stored records. It is used when the existing
 // records cannot all be read, so that new ones do not overwrite them.
-func (r *Receipts) From(n uint64) { r.first = n }
+func (r *Records) StartAt(n uint64) { r.first = n }
 
 // of returns the records of a peer, creating the list if necessary.
-func (r *Receipts) of(peer message.BrokerID) *peerRecords {
+func (r *Records) of(peer message.BrokerID) *peerRecords {
 	if r.last != nil && r.last.peer == peer {
 		return r.last
 	}
@@ -84,34 +84,34 @@ func (r *Receipts) of(peer message.BrokerID) *peerRecords {
 
 // RaiseLimit makes the table keep at least limit stored records of the peer, and as many
 // memory-only ones.
-func (r *Receipts) Raise(peer message.BrokerID, limit int) {
+func (r *Records) RaiseLimit(peer message.BrokerID, limit int) {
 	l := r.of(peer)
 	l.limit = max(l.limit, limit)
 }
 
 // Restore adds a record from the store. Calls must be in ascending order of n.
-func (r *Receipts) Restore(peer message.BrokerID, n uint64, key message.ReceiptKey) {
+func (r *Records) Restore(peer message.BrokerID, n uint64, key message.DedupKey) {
 	r.skipGap(r.of(peer), n)
 	l := &r.of(peer).stored
 	if len(l.keys) == l.start {
 		l.first, l.next = n, n
 	}
 	for l.next < n {
-		l.keys = append(l.keys, message.ReceiptKey{})
+		l.keys = append(l.keys, message.DedupKey{})
 		l.next++
 	}
 	r.add(l, key, Durable)
 }
 
 // Continue makes the peer's next stored record get a number of at least next.
-func (r *Receipts) Continue(peer message.BrokerID, next uint64) {
+func (r *Records) Continue(peer message.BrokerID, next uint64) {
 	r.skipGap(r.of(peer), next)
 	l := &r.of(peer).stored
 	if len(l.keys) == l.start {
 		l.first, l.next = max(l.first, next), max(l.next, next)
 	}
 	for l.next < next {
-		l.keys = append(l.keys, message.ReceiptKey{})
+		l.keys = append(l.keys, message.DedupKey{})
 		l.next++
 	}
 }
@@ -121,7 +121,7 @@ const maxNumberGap = 1 << 16
 
 // skipGap restarts the stored series at n if n is far above its end, which happens after StartAt.
 // The earlier records become memory-only, and the next pruning deletes them from the store.
-func (r *Receipts) skipGap(l *peerRecords, n uint64) {
+func (r *Records) skipGap(l *peerRecords, n uint64) {
 	s := &l.stored
 	if len(s.keys) == s.start || n < s.next || n-s.next < maxNumberGap {
 		return
@@ -137,7 +137,7 @@ func (r *Receipts) skipGap(l *peerRecords, n uint64) {
 	*s = series{first: n, next: n}
 }
 
-func (r *Receipts) add(l *series, key message.ReceiptKey, s State) (n uint64) {
+func (r *Records) add(l *series, key message.DedupKey, s State) (n uint64) {
 	n = l.next
 	l.next++
 	l.keys = append(l.keys, key)
@@ -150,7 +150,7 @@ func (r *Receipts) add(l *series, key message.ReceiptKey, s State) (n uint64) {
 	*e = record{of: l, n: n, state: s, forwarded: r.forwarded, tail: tail(key),
 		older: r.known[bare(key)]}
 	r.known[bare(key)] = e
-	if o := e.older.with(Over(key, revoked)); o != nil && o.of == l {
+	if o := e.older.with(WithPath(key, revoked)); o != nil && o.of == l {
 		o.void = true
 	}
 	for kept := 1; e.older != nil; kept, e = kept+1, e.older {
@@ -163,7 +163,7 @@ func (r *Receipts) add(l *series, key message.ReceiptKey, s State) (n uint64) {
 }
 
 // remove unlinks a record from the chain of its key.
-func (r *Receipts) remove(key message.ReceiptKey, e *record) {
+func (r *Records) remove(key message.DedupKey, e *record) {
 	switch x := r.known[bare(key)]; {
 	case x != e:
 		for x.older != e {
@@ -179,7 +179,7 @@ func (r *Receipts) remove(key message.ReceiptKey, e *record) {
 }
 
 // Lookup returns the state of the newest record of a key, from any peer and by any path.
-func (r *Receipts) Look(key message.ReceiptKey) State {
+func (r *Records) Lookup(key message.DedupKey) State {
 	if e := r.known[bare(key)]; e != nil {
 		return e.state
 	}
@@ -188,24 +188,24 @@ func (r *Receipts) Look(key message.ReceiptKey) State {
 
 // AddPending records an arrival that is about to be stored, and returns the record's number in the
 // store. Call it only if Covers returned Unknown.
-func (r *Receipts) Claim(peer message.BrokerID, key message.ReceiptKey) (n uint64) {
-	return r.add(&r.of(peer).stored, key, Claimed)
+func (r *Records) AddPending(peer message.BrokerID, key message.DedupKey) (n uint64) {
+	return r.add(&r.of(peer).stored, key, Pending)
 }
 
 // Remember records an arrival in memory only. It counts as Durable at once.
-func (r *Receipts) Remember(peer message.BrokerID, key message.ReceiptKey) {
+func (r *Records) Remember(peer message.BrokerID, key message.DedupKey) {
 	r.add(&r.of(peer).memory, key, Durable)
 }
 
 // SetAdmitted records the broker sequence at which a topic message was admitted.
-func (r *Receipts) LetIn(key message.ReceiptKey, sequence int64) {
+func (r *Records) SetAdmitted(key message.DedupKey, sequence int64) {
 	if e := r.known[bare(key)]; e != nil {
 		e.admitted = sequence
 	}
 }
 
 // Admitted returns the sequence last given to SetAdmitted, or 0.
-func (r *Receipts) LastIn(key message.ReceiptKey) int64 {
+func (r *Records) Admitted(key message.DedupKey) int64 {
 	if e := r.known[bare(key)]; e != nil {
 		return e.admitted
 	}
@@ -215,7 +215,7 @@ func (r *Receipts) LastIn(key message.ReceiptKey) int64 {
 // ArrivedAgain records that a topic message with a WithHops key has arrived again after the given
 // hops. It returns the hop count of the first arrival, and the lowest hop count before this one
 // since the broker started. Both are 0 for an unknown key.
-func (r *Receipts) Came(key message.ReceiptKey, hops int) (first, fewest int) {
+func (r *Records) ArrivedAgain(key message.DedupKey, hops int) (first, fewest int) {
 	e := r.known[bare(key)]
 	if e == nil {
 		return 0, 0
@@ -227,10 +227,10 @@ func (r *Receipts) Came(key message.ReceiptKey, hops int) (first, fewest int) {
 }
 
 // Confirm marks the oldest pending record of a key as durable.
-func (r *Receipts) Confirm(key message.ReceiptKey) {
+func (r *Records) Confirm(key message.DedupKey) {
 	var e *record
 	for x := r.known[bare(key)]; x != nil; x = x.older {
-		if x.tail == tail(key) && x.state == Claimed {
+		if x.tail == tail(key) && x.state == Pending {
 			e = x
 		}
 	}
@@ -242,7 +242,7 @@ func (r *Receipts) Confirm(key message.ReceiptKey) {
 // Prune drops the peer's records beyond its limit, and returns the number below which they can be
 // deleted from the store. ok is false if there is nothing to delete. Records are dropped in
 // batches, so that one range deletion covers many.
-func (r *Receipts) Prune(peer message.BrokerID) (below uint64, ok bool) {
+func (r *Records) Prune(peer message.BrokerID) (below uint64, ok bool) {
 	l := r.of(peer)
 	if over, at := l.memory.over(l.limit); over {
 		r.prune(&l.memory, at)
@@ -260,7 +260,7 @@ func (l *series) over(limit int) (bool, uint64) {
 	return n >= limit+limit/4+64, l.first + uint64(max(0, n-limit))
 }
 
-func (r *Receipts) prune(l *series, below uint64) (uint64, bool) {
+func (r *Records) prune(l *series, below uint64) (uint64, bool) {
 	dropped := false
 	for l.start < len(l.keys) && l.first < below {
 		key := l.keys[l.start]
@@ -286,10 +286,10 @@ func (r *Receipts) prune(l *series, below uint64) (uint64, bool) {
 }
 
 // HasPeer reports whether the table has records of a peer.
-func (r *Receipts) Of(peer message.BrokerID) bool {
+func (r *Records) HasPeer(peer message.BrokerID) bool {
 	l := r.peers[peer]
 	return l != nil && len(l.stored.keys)-l.stored.start+len(l.memory.keys)-l.memory.start > 0
 }
 
 // Len returns the number of messages in the table. Multipath duplicates count once.
-func (r *Receipts) Len() int { return len(r.known) }
+func (r *Records) Len() int { return len(r.known) }

@@ -11,16 +11,16 @@ import (
 // eager takes or refuses every entry, and is never full.
 type eager struct{ refuse bool }
 
-func (*eager) Gate(time.Duration) message.Verdict { return message.Verdict{} }
+func (*eager) Gate(time.Duration) message.Decision { return message.Decision{} }
 
-func (s *eager) Verdict(*Copy, time.Duration) message.Verdict {
+func (s *eager) DecideEntry(*Entry, time.Duration) message.Decision {
 	if s.refuse {
 		return message.Refused(message.SelectorNoMatch)
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
-func (*eager) Take(c *Copy) bool { return true }
+func (*eager) Take(c *Entry) bool { return true }
 
 // BenchmarkDispatch measures one entry: it is added, refused by some subscriptions, taken by one,
 // and removed.
@@ -29,20 +29,20 @@ func BenchmarkDispatch(b *testing.B) {
 	for _, n := range []int{1, 10, 100} {
 		for _, refusing := range []bool{false, true} {
 			b.Run(fmt.Sprintf("slots=%d/refusing=%v", n, refusing), func(b *testing.B) {
-				h := &testHost{stored: map[uint64]*Copy{}}
+				h := &testHost{stored: map[uint64]*Entry{}}
 				h.q = New(message.Destination{Kind: message.Queue, Name: "q"}, &wall{}, h, 1)
 				for i := range n {
 					h.q.Attach(&eager{refuse: refusing && i > 0}, Traits{})
 				}
 				m := &message.Message{}
-				entries := make([]*Copy, batch)
+				entries := make([]*Entry, batch)
 				for i := 0; i < b.N; i += batch {
 					for k := range entries {
 						entries[k] = h.q.Add(m, 0)
 					}
 					for h.woken {
 						h.woken = false
-						h.q.Dispatch(NewSlice(h.q.env))
+						h.q.Dispatch(NewBudget(h.q.env))
 					}
 					for _, c := range entries {
 						h.q.Remove(c)

@@ -18,7 +18,7 @@ func (w *world) checkView(t *rapid.T) {
 			}
 		}
 	})
-	v := w.q.View()
+	v := w.q.Browse()
 	w.add(false) // added after the browser started
 	for {
 		c, from, to := v.Next()
@@ -34,7 +34,7 @@ func (w *world) checkView(t *rapid.T) {
 				seen = append(seen, seq)
 			}
 		}
-		v.Read(to)
+		v.Advance(to)
 	}
 	if int64(len(seen)) != w.q.Len()-1 || !slices.IsSorted(seen) ||
 		len(slices.Compact(slices.Clone(seen))) != len(seen) {
@@ -42,7 +42,7 @@ func (w *world) checkView(t *rapid.T) {
 	}
 	var resident []uint64
 	for next := uint64(0); ; {
-		if next = w.q.Walk(next, 3, func(c *Copy) { resident = append(resident, c.Seq) }); next == 0 {
+		if next = w.q.Walk(next, 3, func(c *Entry) { resident = append(resident, c.Seq) }); next == 0 {
 			break
 		}
 	}
@@ -66,13 +66,13 @@ func TestStartingABrowserDoesNotScanTheQueue(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	n := 0
-	v := w.q.View()
+	v := w.q.Browse()
 	for range 100 {
 		if c, _, _ := v.Next(); c != nil {
 			n++
 		}
 	}
-	w.q.Walk(0, 100, func(*Copy) { n++ })
+	w.q.Walk(0, 100, func(*Entry) { n++ })
 	runtime.ReadMemStats(&after)
 	if used := after.TotalAlloc - before.TotalAlloc; n != 200 || used > 100_000 {
 		t.Errorf("a walk of 200 steps took %d and allocated %d bytes", n, used)

@@ -18,7 +18,7 @@ func (q *Queue) Check() error {
 			q.Destination, q.pagedOutCount, q.resident)
 	}
 	out := 0
-	if q.EachOut(func(*Copy) { out++ }); out != q.heldCount {
+	if q.EachHeld(func(*Entry) { out++ }); out != q.heldCount {
 		return fmt.Errorf("%s: the held count is %d, but %d entries are held", q.Destination,
 			q.heldCount, out)
 	}
@@ -39,7 +39,7 @@ func (q *Queue) Check() error {
 
 func (q *Queue) checkEvictable() error {
 	leaving := int64(0)
-	q.lists[main].each(0, func(e *Copy) bool {
+	q.lists[main].each(0, func(e *Entry) bool {
 		if e.canEvict() {
 			leaving += e.Message.Size()
 		}
@@ -52,7 +52,7 @@ func (q *Queue) checkEvictable() error {
 	return nil
 }
 
-func (q *Queue) checkCursor(c *Slot, now time.Duration) error {
+func (q *Queue) checkCursor(c *Cursor, now time.Duration) error {
 	v := q.gate(c, now)
 	switch {
 	case !c.ready && c.claimsFull():
@@ -84,8 +84,8 @@ func (q *Queue) checkCursor(c *Slot, now time.Duration) error {
 	return nil
 }
 
-func (q *Queue) checkList(c *Slot, l int8, now time.Duration) (err error) {
-	q.lists[l].each(0, func(e *Copy) bool {
+func (q *Queue) checkList(c *Cursor, l int8, now time.Duration) (err error) {
+	q.lists[l].each(0, func(e *Entry) bool {
 		if e.Message.Expired(q.env.Wall()) {
 			return true
 		}
@@ -96,7 +96,7 @@ func (q *Queue) checkList(c *Slot, l int8, now time.Duration) (err error) {
 }
 
 // checkPair checks one entry against a ready cursor whose gate is open.
-func (q *Queue) checkPair(c *Slot, e *Copy, now time.Duration) error {
+func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 	p := location{e.list, e.key}
 	if q.waitsBefore(c, p) {
 		return nil
@@ -128,7 +128,7 @@ func (q *Queue) checkPair(c *Slot, e *Copy, now time.Duration) error {
 
 // waitsBefore reports whether the cursor needs a page before it can reach the location, either at
 // its position or for its first retry. It continues when the page arrives.
-func (q *Queue) waitsBefore(c *Slot, p location) bool {
+func (q *Queue) waitsBefore(c *Cursor, p location) bool {
 	if waits := q.awaitsPage(c); waits || c.hasRetry(p) {
 		return waits
 	}
@@ -136,6 +136,6 @@ func (q *Queue) waitsBefore(c *Slot, p location) bool {
 	return p.list == main && at < p.key && q.pagedOut.has(at)
 }
 
-func (q *Queue) hasTimedRetry(c *Slot, p location) bool {
+func (q *Queue) hasTimedRetry(c *Cursor, p location) bool {
 	return c.timedRetries[p] != nil && q.timer != nil
 }

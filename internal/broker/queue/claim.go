@@ -13,9 +13,9 @@ import (
 // reserved for it and counts against its prefetch, and Take follows later.
 type Claimer interface {
 	// Claim charges an entry to the prefetch and reports whether capacity is left.
-	Claim(e *Copy) bool
+	Claim(e *Entry) bool
 	// Unclaim undoes Claim, either just before Take or because the entry goes elsewhere.
-	Unclaim(e *Copy)
+	Unclaim(e *Entry)
 }
 
 // maxClaimBytes limits the claims of one cursor, because claimed entries stay in memory.
@@ -32,8 +32,8 @@ type link struct {
 }
 
 type claim struct {
-	cursor *Slot
-	entry  *Copy
+	cursor *Cursor
+	entry  *Entry
 }
 
 // linkOf returns the link for a new cursor, or nil for a local consumer.
@@ -42,7 +42,7 @@ func (q *Queue) linkOf(t Traits) *link {
 		return nil
 	}
 	for _, c := range q.cursors {
-		if c.Network && t.Route != "" && c.Route == t.Route {
+		if c.Network && t.Link != "" && c.Link == t.Link {
 			c.link.shared = true
 			return c.link
 		}
@@ -51,7 +51,7 @@ func (q *Queue) linkOf(t Traits) *link {
 }
 
 // SetMark raises the high-water mark: the sequence below which stored entries may be forwarded.
-func (c *Slot) SetMark(seq uint64) {
+func (c *Cursor) SetMark(seq uint64) {
 	if r := c.link; seq > r.mark {
 		r.mark = seq
 		if len(r.claims) > 0 {
@@ -62,15 +62,15 @@ func (c *Slot) SetMark(seq uint64) {
 
 // mustClaim reports whether a network subscription has to wait for the entry to become durable or
 // for the mark to rise above it.
-func (c *Slot) mustClaim(e *Copy) bool {
-	if !c.Network || !e.Stored || c.Ahead {
+func (c *Cursor) mustClaim(e *Entry) bool {
+	if !c.Network || !e.Stored || c.ForwardAhead {
 		return false
 	}
-	return !e.Durable || c.Mark && e.Seq >= c.link.mark
+	return !e.Durable || c.UsesMark && e.Seq >= c.link.mark
 }
 
 // claim reserves an entry for the cursor and reports whether capacity is left.
-func (q *Queue) claim(c *Slot, e *Copy) bool {
+func (q *Queue) claim(c *Cursor, e *Entry) bool {
 	c.link.claims = append(c.link.claims, claim{c, e})
 	c.claimed += e.Message.Size()
 	if e.Durable {
@@ -79,7 +79,7 @@ func (q *Queue) claim(c *Slot, e *Copy) bool {
 	return c.Sub.(Claimer).Claim(e) && !c.claimsFull()
 }
 
-func (c *Slot) claimsFull() bool { return c.claimed >= maxClaimBytes }
+func (c *Cursor) claimsFull() bool { return c.claimed >= maxClaimBytes }
 
 // deliverClaims delivers the claimed entries that may now be forwarded, in order for each link.
 func (q *Queue) deliverClaims(now time.Duration) {
@@ -91,7 +91,7 @@ func (q *Queue) deliverClaims(now time.Duration) {
 }
 
 func (q *Queue) deliverClaimsOf(r *link, now time.Duration) {
-	var open *Slot // the cursor whose gate was last found open
+	var open *Cursor // the cursor whose gate was last found open
 	for len(r.claims) > 0 && !r.blocked() {
 		c, e := r.popClaim()
 		if e.Owner != any(c) || q.expired(e) {
@@ -136,7 +136,7 @@ func (r *link) blocked() bool {
 }
 
 // popClaim removes the first claim.
-func (r *link) popClaim() (*Slot, *Copy) {
+func (r *link) popClaim() (*Cursor, *Entry) {
 	c, e := r.claims[0].cursor, r.claims[0].entry
 	r.claims[0] = claim{}
 	r.claims = r.claims[1:]
@@ -146,7 +146,7 @@ func (r *link) popClaim() (*Slot, *Copy) {
 }
 
 // Unclaim makes the entries that the cursor has claimed pending again.
-func (q *Queue) Unclaim(c *Slot) {
+func (q *Queue) Unclaim(c *Cursor) {
 	if c.claimed > 0 {
 		c.link.releaseAll(c)
 	}
@@ -154,8 +154,8 @@ func (q *Queue) Unclaim(c *Slot) {
 
 // releaseAll drops all claims of the link because one cursor cannot take its own. The remaining
 // claims would otherwise overtake those entries.
-func (r *link) releaseAll(cause *Slot) {
-	var back []*Copy
+func (r *link) releaseAll(cause *Cursor) {
+	var back []*Entry
 	for len(r.claims) > 0 {
 		c, e := r.popClaim()
 		if e.Owner == any(c) {
@@ -165,6 +165,6 @@ func (r *link) releaseAll(cause *Slot) {
 			c.Ready()
 		}
 	}
-	slices.SortFunc(back, func(a, b *Copy) int { return cmp.Compare(a.Seq, b.Seq) })
+	slices.SortFunc(back, func(a, b *Entry) int { return cmp.Compare(a.Seq, b.Seq) })
 	r.queue.PlaceAll(back)
 }

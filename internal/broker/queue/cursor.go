@@ -13,28 +13,28 @@ import (
 type Subscriber interface {
 	// Gate is called before any entry is offered. A refusal blocks the whole subscription until its
 	// retry trigger fires. For WakeEvent, the subscriber must call Cursor.Ready.
-	Gate(now time.Duration) message.Verdict
-	// Verdict decides whether the subscription takes one entry. It must have no side effects.
-	Verdict(e *Copy, now time.Duration) message.Verdict
+	Gate(now time.Duration) message.Decision
+	// DecideEntry decides whether the subscription takes one entry. It must have no side effects.
+	DecideEntry(e *Entry, now time.Duration) message.Decision
 	// Take delivers an entry, which is now held. It reports whether the subscription has capacity for
 	// more.
-	Take(e *Copy) bool
+	Take(e *Entry) bool
 }
 
 // Traits are the properties of a subscription that do not change while it is attached.
 type Traits struct {
-	Priority  int  // higher priorities are served first
-	Network   bool // a bridge's subscription; takes stored entries only when durable
-	Ahead     bool // with Network: takes entries before they are durable
-	Mark      bool // takes stored entries only below the mark (Cursor.SetMark)
-	Exclusive Exclusive
+	Priority     int  // higher priorities are served first
+	Network      bool // a bridge's subscription; takes stored entries only when durable
+	ForwardAhead bool // with Network: takes entries before they are durable
+	UsesMark     bool // takes stored entries only below the mark (Cursor.SetMark)
+	Exclusive    Exclusive
 	// Link groups the network subscriptions of one bridge. If it is empty, the subscription shares
 	// with no other.
-	Route message.ConnectionID
+	Link message.ConnectionID
 }
 
 // Cursor is the dispatch state of one subscription in one queue.
-type Slot struct {
+type Cursor struct {
 	Traits
 	Sub   Subscriber
 	queue *Queue
@@ -47,7 +47,7 @@ type Slot struct {
 	got       int    // entries taken in the current turn
 	ready     bool   // it is in queue.ready
 	inPass    bool   // it takes part in the current dispatch pass
-	block     message.Verdict
+	block     message.Decision
 	gateTimer loop.Timer
 
 	groups  int   // number of message groups that it owns
@@ -77,11 +77,11 @@ func (p location) before(q location) bool {
 }
 
 // Ready signals that the subscription may have capacity again, or that its gate may be open.
-func (c *Slot) Ready() {
+func (c *Cursor) Ready() {
 	if c.queue == nil || c.ready {
 		return
 	}
-	c.block = message.Verdict{}
+	c.block = message.Decision{}
 	if c.gateTimer != nil {
 		c.gateTimer.Stop()
 		c.gateTimer = nil
@@ -91,11 +91,11 @@ func (c *Slot) Ready() {
 }
 
 // SetWeight sets how many consecutive entries the subscription receives in its turn.
-func (c *Slot) Weigh(entries int) { c.weight = entries }
+func (c *Cursor) SetWeight(entries int) { c.weight = entries }
 
 // Rescan offers every pending entry to the subscription again. Call it when the subscription's
 // rules have changed.
-func (c *Slot) Rescan() {
+func (c *Cursor) Rescan() {
 	if c.queue == nil {
 		return
 	}
@@ -113,7 +113,7 @@ func (c *Slot) Rescan() {
 }
 
 // addRetry inserts a location into the retry list, unless it is already there.
-func (c *Slot) addRetry(p location) {
+func (c *Cursor) addRetry(p location) {
 	i := len(c.retries)
 	for i > 0 && p.before(c.retries[i-1]) {
 		i--
@@ -128,7 +128,7 @@ func (c *Slot) addRetry(p location) {
 
 // addRetries is addRetry for entries of the main list, given in ascending order. It skips entries
 // that the cursor has not passed yet.
-func (c *Slot) addRetries(entries []*Copy) {
+func (c *Cursor) addRetries(entries []*Entry) {
 	if len(entries) == 0 {
 		return
 	}
@@ -149,7 +149,7 @@ func (c *Slot) addRetries(entries []*Copy) {
 	c.retries = append(c.retries, later...)
 }
 
-func (c *Slot) hasRetry(p location) bool {
+func (c *Cursor) hasRetry(p location) bool {
 	i := sort.Search(len(c.retries), func(i int) bool { return !c.retries[i].before(p) })
 	return i < len(c.retries) && c.retries[i] == p
 }
@@ -159,7 +159,7 @@ func (c *Slot) hasRetry(p location) bool {
 //
 // It evaluates at most limit entries. Refusals advance the cursor as in a dispatch, so the next
 // call continues after them.
-func (c *Slot) Waits(limit int) (found, pagedOut bool) {
+func (c *Cursor) HasPending(limit int) (found, pagedOut bool) {
 	q := c.queue
 	if q == nil || q.owner != nil && q.owner != c {
 		return false, false

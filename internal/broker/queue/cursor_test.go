@@ -58,7 +58,7 @@ func TestHasPendingCountsOnlyEntriesThatTheCursorWouldTake(t *testing.T) {
 		w.settle()
 		c.after(w)
 		for range 2 { // advancing the cursor must not change the answer
-			if some, unread := s.slot.Waits(9); some != c.some || unread != c.unread {
+			if some, unread := s.slot.HasPending(9); some != c.some || unread != c.unread {
 				t.Errorf("%s: %t and %t", name, some, unread)
 			}
 		}
@@ -82,12 +82,12 @@ func (w *world) adds(n int) {
 
 // placed makes the second entry pending after the first cursor has seen the third.
 func (w *world) placed(t *testing.T, expiration int64) {
-	var c [3]*Copy
+	var c [3]*Entry
 	for i := range c {
-		c[i] = w.q.Reserve(&message.Message{Expiration: expiration * int64(i%2)}, 0, w)
+		c[i] = w.q.AddHeld(&message.Message{Expiration: expiration * int64(i%2)}, 0, w)
 	}
 	w.q.Place(c[2])
-	if some, _ := w.subs[0].slot.Waits(9); some {
+	if some, _ := w.subs[0].slot.HasPending(9); some {
 		t.Error("the third waits for it")
 	}
 	w.q.Place(c[1])
@@ -111,7 +111,7 @@ func TestHasPendingContinuesWhereItStopped(t *testing.T) {
 	w.adds(60)
 	w.settle()
 	for n := range 5 {
-		if some, _ := s.slot.Waits(10); some != (n == 4) {
+		if some, _ := s.slot.HasPending(10); some != (n == 4) {
 			t.Errorf("call %d finds one: %t", n+1, some)
 		}
 	}
@@ -120,10 +120,10 @@ func TestHasPendingContinuesWhereItStopped(t *testing.T) {
 	for n := range uint64(51) {
 		s.slot.addRetry(location{main, n + 1})
 	}
-	if some, _ := s.slot.Waits(50); some {
+	if some, _ := s.slot.HasPending(50); some {
 		t.Error("51 are looked at again")
 	}
-	if some, _ := s.slot.Waits(51); !some {
+	if some, _ := s.slot.HasPending(51); !some {
 		t.Error("the last of 51 is not found")
 	}
 }

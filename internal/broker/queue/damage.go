@@ -19,14 +19,14 @@ type damage struct {
 // Damage summarises the entries that cannot be read.
 type Damage struct {
 	Count    int64 // their number, or an upper bound
-	Sure     bool  // Count is exact
+	Exact    bool  // Count is exact
 	From, To uint64
-	Places   int // number of separate ranges between From and To
+	Ranges   int // number of separate ranges between From and To
 }
 
 // MarkUnreadable moves the paged-out entries with from <= seq < to into the damaged ranges, so that
 // no cursor waits for them. It reports whether any of the damage is new.
-func (q *Queue) Unreadable(from, to uint64) (isNew bool) {
+func (q *Queue) MarkUnreadable(from, to uint64) (isNew bool) {
 	for _, g := range q.pagedOut.covered(from, to) {
 		q.damage.ranges = q.damage.ranges.add(g.from, g.to)
 		if old, ok := q.damage.reported.next(g.from); !ok || old.from > g.from || old.to < g.to {
@@ -53,7 +53,7 @@ func (q *Queue) clearEmptyDamage() {
 
 // TakeMissing returns how many counted entries turned out not to exist in the store and in the temp
 // store, and corrects the counts. It returns zeros until every range has been read.
-func (q *Queue) Missing() (stored, spilled int64) {
+func (q *Queue) TakeMissing() (stored, spilled int64) {
 	if len(q.pagedOut) == 0 && len(q.damage.ranges) == 0 && q.pagedOutCount != 0 {
 		stored, spilled = q.pagedOutCount-q.spilledCount, q.spilledCount
 		q.pagedOutCount, q.spilledCount = 0, 0
@@ -76,7 +76,7 @@ func (q *Queue) rereadNext() {
 	for len(q.damage.tried) > 0 {
 		g := q.damage.tried[0]
 		if left := q.pagedOut.covered(g.from, g.to); len(left) > 0 {
-			q.Want(left[0].from)
+			q.RequestPage(left[0].from)
 			return
 		}
 		q.damage.tried = q.damage.tried[1:]
@@ -93,11 +93,11 @@ func (q *Queue) rereadNext() {
 	q.damage.ranges = q.damage.ranges.cut(g.from, g.to)
 	q.damage.tried = q.damage.tried.add(g.from, g.to)
 	q.pagedOut = q.pagedOut.add(g.from, g.to)
-	q.Want(g.from)
+	q.RequestPage(g.from)
 }
 
 // retryIfRecovered offers an entry that has become readable to the cursors that skipped it.
-func (q *Queue) retryIfRecovered(e *Copy) {
+func (q *Queue) retryIfRecovered(e *Entry) {
 	if !q.damage.tried.has(e.Seq) {
 		return
 	}
@@ -114,12 +114,12 @@ func (q *Queue) Damage() (d Damage) {
 	for _, r := range q.damage.ranges {
 		width += r.to - r.from
 	}
-	if d.Places = len(q.damage.ranges); d.Places == 0 {
+	if d.Ranges = len(q.damage.ranges); d.Ranges == 0 {
 		return d
 	}
-	d.From, d.To = q.damage.ranges[0].from, q.damage.ranges[d.Places-1].to
-	d.Count, d.Sure = q.pagedOutCount, len(q.pagedOut) == 0
-	if !d.Sure {
+	d.From, d.To = q.damage.ranges[0].from, q.damage.ranges[d.Ranges-1].to
+	d.Count, d.Exact = q.pagedOutCount, len(q.pagedOut) == 0
+	if !d.Exact {
 		d.Count = int64(min(width, uint64(d.Count)))
 	}
 	return d
@@ -131,7 +131,7 @@ func (q *Queue) Damage() (d Damage) {
 func (q *Queue) DropDamage(drop func(from, to uint64)) (stored, spilled int64) {
 	d := q.Damage()
 	n := d.Count
-	if !d.Sure {
+	if !d.Exact {
 		n = q.pagedOutCount
 		for _, g := range q.pagedOut {
 			n -= int64(min(g.to-g.from, uint64(q.pagedOutCount)))

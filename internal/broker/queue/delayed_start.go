@@ -65,10 +65,10 @@ func (q *Queue) resetStartIfIdle() {
 }
 
 // gate refuses every subscription until dispatch has started.
-func (s *delayedStart) gate() message.Verdict {
+func (s *delayedStart) gate() message.Decision {
 	if s.started || s.consumers <= 0 && s.time <= 0 {
-		return message.Verdict{}
+		return message.Decision{}
 	}
-	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 		Reason: message.NotStarted}
 }

@@ -10,14 +10,14 @@ import (
 // Dispatch offers pending entries to the ready subscriptions until none takes more or the budget is
 // exhausted, in which case the queue wakes itself again. It then starts a page read if one is
 // needed.
-func (q *Queue) Dispatch(budget *Slice) {
+func (q *Queue) Dispatch(budget *Budget) {
 	q.woken = false
 	budget.countEvaluations(1)
 	q.offerAll(budget)
 	q.startRead()
 }
 
-func (q *Queue) offerAll(budget *Slice) {
+func (q *Queue) offerAll(budget *Budget) {
 	now := q.env.Mono()
 	q.collectDueRetries(now)
 	q.deliverClaims(now)
@@ -28,17 +28,17 @@ func (q *Queue) offerAll(budget *Slice) {
 		return
 	}
 	q.checkGates(now)
-	for i := 0; i < len(q.ready) && !budget.Over() && !q.paused; {
+	for i := 0; i < len(q.ready) && !budget.Exhausted() && !q.paused; {
 		c := q.ready[i]
 		waits := q.dispatchRetries(c, now, budget)
 		if i < len(q.ready) && q.ready[i] == c && (waits || len(c.retries) == 0) {
 			i++
 		}
 	}
-	for l := int8(returned); l < listCount && !budget.Over() && !q.paused; l++ {
+	for l := int8(returned); l < listCount && !budget.Exhausted() && !q.paused; l++ {
 		q.runPass(l, now, budget)
 	}
-	if budget.Over() {
+	if budget.Exhausted() {
 		q.wake()
 	}
 }
@@ -57,7 +57,7 @@ func (q *Queue) checkGates(now time.Duration) {
 }
 
 // blockCursor removes a cursor from the ready list until the decision's retry trigger fires.
-func (q *Queue) blockCursor(c *Slot, v message.Verdict) {
+func (q *Queue) blockCursor(c *Cursor, v message.Decision) {
 	q.removeReady(c)
 	c.leavePass()
 	c.block = v
@@ -71,8 +71,8 @@ func (q *Queue) blockCursor(c *Slot, v message.Verdict) {
 
 // dispatchRetries offers a cursor the entries on its retry list. It reports whether it stopped at
 // an entry that must be paged in first.
-func (q *Queue) dispatchRetries(c *Slot, now time.Duration, budget *Slice) (waits bool) {
-	for len(c.retries) > 0 && c.ready && !budget.Over() && !q.paused {
+func (q *Queue) dispatchRetries(c *Cursor, now time.Duration, budget *Budget) (waits bool) {
+	for len(c.retries) > 0 && c.ready && !budget.Exhausted() && !q.paused {
 		p := c.retries[0]
 		e := q.lists[p.list].get(p.key)
 		if e == nil {
@@ -98,7 +98,7 @@ func (q *Queue) dispatchRetries(c *Slot, now time.Duration, budget *Slice) (wait
 }
 
 // offer acts on a decision and reports whether the cursor took the entry.
-func (q *Queue) offer(c *Slot, e *Copy, v message.Verdict) bool {
+func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 	if v.Outcome != message.Deliver {
 		q.refused(c, e, v)
 		return false
@@ -107,7 +107,7 @@ func (q *Queue) offer(c *Slot, e *Copy, v message.Verdict) bool {
 		q.paused = true
 		return false
 	}
-	if e.Behind && !e.Durable && !c.Network {
+	if e.DeliverWhenDurable && !e.Durable && !c.Network {
 		q.paused, q.awaited = true, e
 		return false
 	}
@@ -124,14 +124,14 @@ func (q *Queue) offer(c *Slot, e *Copy, v message.Verdict) bool {
 	case more:
 		q.insertReady(c)
 	default:
-		q.blockCursor(c, message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		q.blockCursor(c, message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.WindowFull})
 	}
 	return true
 }
 
 // refused registers the retry trigger of a refusal.
-func (q *Queue) refused(c *Slot, e *Copy, v message.Verdict) {
+func (q *Queue) refused(c *Cursor, e *Entry, v message.Decision) {
 	q.releaseRefusedGroup(c, e)
 	switch v.Wake {
 	case message.WakeConsumers:
@@ -147,7 +147,7 @@ func (q *Queue) refused(c *Slot, e *Copy, v message.Verdict) {
 
 // rewindKey returns the variable that has the lowest key refused with WakeConsumers. It belongs to
 // the message group if that was the reason, and otherwise to the cursor.
-func (q *Queue) rewindKey(c *Slot, e *Copy, v message.Verdict) *uint64 {
+func (q *Queue) rewindKey(c *Cursor, e *Entry, v message.Decision) *uint64 {
 	if v.Reason == message.GroupOwned {
 		return q.groups.refused(e)
 	}
@@ -155,7 +155,7 @@ func (q *Queue) rewindKey(c *Slot, e *Copy, v message.Verdict) *uint64 {
 }
 
 // expired reports whether the entry has expired, and if so passes it to the host.
-func (q *Queue) expired(e *Copy) bool {
+func (q *Queue) expired(e *Entry) bool {
 	if e.Message.Expiration == 0 || !e.Message.Expired(q.env.Wall()) {
 		return false
 	}
@@ -172,7 +172,7 @@ type pass struct {
 }
 
 // position returns the key below which the cursor has seen every entry of a list.
-func (c *Slot) position(l int8) uint64 {
+func (c *Cursor) position(l int8) uint64 {
 	if c.inPass && c.queue.pass.list == l {
 		return max(c.pos[l], c.queue.pass.at)
 	}
@@ -180,12 +180,12 @@ func (c *Slot) position(l int8) uint64 {
 }
 
 // advanceTo records that the cursor has seen every entry of a list below key.
-func (c *Slot) advanceTo(l int8, key uint64) { c.pos[l] = max(c.pos[l], key) }
+func (c *Cursor) advanceTo(l int8, key uint64) { c.pos[l] = max(c.pos[l], key) }
 
 // rewindTo moves the cursor back to key. The cursor leaves a pass over that list, which would
 // otherwise move it forward again. That includes a pass that is exactly at key, since the cursor
 // may have seen that entry already.
-func (c *Slot) rewindTo(l int8, key uint64) {
+func (c *Cursor) rewindTo(l int8, key uint64) {
 	if key > c.position(l) {
 		return
 	}
@@ -197,7 +197,7 @@ func (c *Slot) rewindTo(l int8, key uint64) {
 }
 
 // leavePass takes the cursor out of the pass and saves the position that it reached.
-func (c *Slot) leavePass() {
+func (c *Cursor) leavePass() {
 	if c.inPass {
 		c.inPass = false
 		c.advanceTo(c.queue.pass.list, c.queue.pass.at)
@@ -206,9 +206,9 @@ func (c *Slot) leavePass() {
 
 // runPass offers the entries of one list in order. Cursors that reach a paged-out range wait there,
 // and those beyond it continue.
-func (q *Queue) runPass(l int8, now time.Duration, budget *Slice) {
+func (q *Queue) runPass(l int8, now time.Duration, budget *Budget) {
 	joined := q.startPass(l)
-	for joined && len(q.ready) > 0 && !budget.Over() {
+	for joined && len(q.ready) > 0 && !budget.Exhausted() {
 		e := q.lists[l].next(q.pass.at)
 		if l == main {
 			if g, ok := q.pagedOut.next(q.pass.at); ok && (e == nil || g.from < e.key) {
@@ -253,7 +253,7 @@ func (q *Queue) startPass(l int8) bool {
 
 // awaitsPage reports whether the first entry on the cursor's retry list is paged out. The cursor
 // takes no other entry meanwhile, because that would overtake it.
-func (q *Queue) awaitsPage(c *Slot) bool {
+func (q *Queue) awaitsPage(c *Cursor) bool {
 	return len(c.retries) > 0 && c.retries[0].list == main && q.pagedOut.has(c.retries[0].key)
 }
 
@@ -285,7 +285,7 @@ func (q *Queue) waitForPage(key uint64) bool {
 
 // offerToReady offers the current entry of the pass to the cursors that have not seen it, in
 // round-robin order, until one takes it.
-func (q *Queue) offerToReady(e *Copy, now time.Duration, budget *Slice) {
+func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
 	q.preferFewestGroups(e)
 	i, owned := 0, e.Message.GroupID != "" || q.owner != nil
 	for ; i < len(q.ready); i++ {
@@ -293,10 +293,10 @@ func (q *Queue) offerToReady(e *Copy, now time.Duration, budget *Slice) {
 		if !c.inPass || c.pos[e.list] > e.key {
 			continue
 		}
-		var v message.Verdict
+		var v message.Decision
 		if owned {
 			v = q.decide(c, e, now)
-		} else if v = c.Sub.Verdict(e, now); v.Outcome == message.Refuse && v.Wake == message.WakeNever {
+		} else if v = c.Sub.DecideEntry(e, now); v.Outcome == message.Refuse && v.Wake == message.WakeNever {
 			continue // fast path for selectors: there is no retry trigger to register
 		}
 		if q.offer(c, e, v) || q.paused {
@@ -315,7 +315,7 @@ const (
 )
 
 // Budget is the dispatch work that all queues together may still do in one loop iteration.
-type Slice struct {
+type Budget struct {
 	env         loop.Env
 	until       time.Duration
 	entries     int // entries left
@@ -323,18 +323,18 @@ type Slice struct {
 }
 
 // NewBudget returns a full budget whose time starts now.
-func NewSlice(env loop.Env) *Slice {
-	return &Slice{env: env, until: env.Look() + budgetTime, entries: budgetEntries}
+func NewBudget(env loop.Env) *Budget {
+	return &Budget{env: env, until: env.Look() + budgetTime, entries: budgetEntries}
 }
 
 // Exhausted reports whether dispatch must yield to the loop.
-func (b *Slice) Over() bool { return b.entries <= 0 }
+func (b *Budget) Exhausted() bool { return b.entries <= 0 }
 
 // countEntry charges one entry, however many cursors evaluate it.
-func (b *Slice) countEntry() { b.entries-- }
+func (b *Budget) countEntry() { b.entries-- }
 
 // countEvaluations charges n evaluations. Starting a dispatch counts as one.
-func (b *Slice) countEvaluations(n int) {
+func (b *Budget) countEvaluations(n int) {
 	if b.evaluations += n; b.evaluations < clockInterval {
 		return
 	}

@@ -13,17 +13,17 @@ type pondering struct {
 	looked int
 }
 
-func (*pondering) Gate(time.Duration) message.Verdict { return message.Verdict{} }
-func (*pondering) Take(*Copy) bool                    { return true }
+func (*pondering) Gate(time.Duration) message.Decision { return message.Decision{} }
+func (*pondering) Take(*Entry) bool                    { return true }
 
-func (s *pondering) Verdict(*Copy, time.Duration) message.Verdict {
+func (s *pondering) DecideEntry(*Entry, time.Duration) message.Decision {
 	s.looked++
 	s.clock.now += 100 * time.Microsecond
 	return message.Refused(message.SelectorNoMatch)
 }
 
 func TestDispatchYieldsWhenSelectorsAreExpensive(t *testing.T) {
-	env, h := &clock{}, &testHost{stored: map[uint64]*Copy{}}
+	env, h := &clock{}, &testHost{stored: map[uint64]*Entry{}}
 	h.q = New(message.Destination{Kind: message.Queue, Name: "q"}, env, h, 1)
 	const many = 1000
 	for range many {
@@ -35,7 +35,7 @@ func TestDispatchYieldsWhenSelectorsAreExpensive(t *testing.T) {
 	for h.woken {
 		h.woken = false
 		before := s.looked
-		h.q.Dispatch(NewSlice(h.q.env))
+		h.q.Dispatch(NewBudget(h.q.env))
 		if n := s.looked - before; n > int(budgetTime/(100*time.Microsecond))+clockInterval {
 			t.Fatalf("one dispatch looked at %d copies", n)
 		}
@@ -47,7 +47,7 @@ func TestDispatchYieldsWhenSelectorsAreExpensive(t *testing.T) {
 }
 
 func TestEntriesReturnedBySeveralConsumersKeepTheirOrder(t *testing.T) {
-	h := &testHost{stored: map[uint64]*Copy{}}
+	h := &testHost{stored: map[uint64]*Entry{}}
 	h.q = New(message.Destination{Kind: message.Queue, Name: "q"}, &clock{}, h, 1)
 	for range 6 {
 		h.q.Add(&message.Message{}, 0)
@@ -74,16 +74,16 @@ func TestEntriesReturnedBySeveralConsumersKeepTheirOrder(t *testing.T) {
 // nested is a subscription that acts on its cursor inside Take, as happens when a client
 // acknowledges at once.
 type nested struct {
-	slot *Slot
+	slot *Cursor
 	took int
 	more bool
 	does func(*nested)
 }
 
-func (*nested) Gate(time.Duration) message.Verdict           { return message.Verdict{} }
-func (*nested) Verdict(*Copy, time.Duration) message.Verdict { return message.Verdict{} }
+func (*nested) Gate(time.Duration) message.Decision                { return message.Decision{} }
+func (*nested) DecideEntry(*Entry, time.Duration) message.Decision { return message.Decision{} }
 
-func (n *nested) Take(c *Copy) bool {
+func (n *nested) Take(c *Entry) bool {
 	n.took++
 	n.does(n)
 	return n.more
@@ -108,7 +108,7 @@ func TestTakeMayCallReadyOrDetach(t *testing.T) {
 		other := &nested{does: func(*nested) {}} // it is full, so it does not affect the order
 		other.slot = q.Attach(other, Traits{Priority: -1})
 		for range 10 {
-			q.Dispatch(NewSlice(env))
+			q.Dispatch(NewBudget(env))
 		}
 		if n.took != c.took {
 			t.Errorf("%s: it took %d, want %d", c.name, n.took, c.took)
@@ -121,6 +121,6 @@ func TestTakeMayCallReadyOrDetach(t *testing.T) {
 			q.Detach(n.slot)
 		}
 		q.Add(&message.Message{}, 0)
-		q.Dispatch(NewSlice(env))
+		q.Dispatch(NewBudget(env))
 	}
 }

@@ -8,22 +8,22 @@ import (
 
 // Entry is one message in one queue. The message is shared and immutable, and Entry has the state
 // that differs per queue. An entry is either pending or held (see the package comment).
-type Copy struct {
-	Seq        uint64
-	Message    *message.Message
-	Arrived    time.Duration // monotonic time of arrival here; clamped if it predates the process
-	Redelivery int32
-	GroupFirst bool               // its consumer became the owner of the message group with it
-	Stored     bool               // its record is in the store or is being written
-	Durable    bool               // its record is committed
-	Spooled    bool               // not Stored, but it has a record in the temp store
-	Doubts     []message.BrokerID // peers that may have it; it is held until they answer
-	Raised     bool               // Redelivery was already raised for being in doubt
-	Suspect    bool               // a client may have received it before a crash
-	Behind     bool               // clients receive it only once it is Durable
-	Put        any                // for the broker: the write of its record, until durable
-	Owner      any                // for the broker: the holder of a held entry
-	Arrival    any                // for the broker: the send that waits for it to be safe
+type Entry struct {
+	Seq                uint64
+	Message            *message.Message
+	Arrived            time.Duration // monotonic time of arrival here; clamped if it predates the process
+	Redelivery         int32
+	GroupFirst         bool               // its consumer became the owner of the message group with it
+	Stored             bool               // its record is in the store or is being written
+	Durable            bool               // its record is committed
+	Spilled            bool               // not Stored, but it has a record in the temp store
+	InDoubtPeers       []message.BrokerID // peers that may have it; it is held until they answer
+	RedeliveryRaised   bool               // Redelivery was already raised for being in doubt
+	MaybeDelivered     bool               // a client may have received it before a crash
+	DeliverWhenDurable bool               // clients receive it only once it is Durable
+	PendingWrite       any                // for the broker: the write of its record, until durable
+	Owner              any                // for the broker: the holder of a held entry
+	Arrival            any                // for the broker: the send that waits for it to be safe
 	// Tx is for the broker: the open or prepared transaction that acknowledged this held entry.
 	Tx any
 
@@ -37,8 +37,8 @@ type Copy struct {
 // RedeliveryCount returns the count to send with the entry. OpenWire has no separate redelivered
 // flag, so the count is at least 1 if the entry is MaybeDelivered. That does not count as a
 // delivery attempt.
-func (e *Copy) Told() int32 {
-	if e.Suspect {
+func (e *Entry) RedeliveryCount() int32 {
+	if e.MaybeDelivered {
 		return max(1, e.Redelivery)
 	}
 	return e.Redelivery
@@ -46,16 +46,16 @@ func (e *Copy) Told() int32 {
 
 // canEvict reports whether the entry can be restored from a record. Records do not have the
 // redelivery count.
-func (e *Copy) canEvict() bool { return (e.Durable || e.Spooled) && e.Redelivery == 0 }
+func (e *Entry) canEvict() bool { return (e.Durable || e.Spilled) && e.Redelivery == 0 }
 
 // markLoaded sets the flags of an entry that was read from the store or the temp store.
-func (e *Copy) markLoaded() { e.Stored, e.Durable = !e.Spooled, !e.Spooled }
+func (e *Entry) markLoaded() { e.Stored, e.Durable = !e.Spilled, !e.Spilled }
 
 // Held reports whether the entry is held, as opposed to pending.
-func (e *Copy) Out() bool { return e.held }
+func (e *Entry) Held() bool { return e.held }
 
 // Removed reports whether the entry was removed from its queue.
-func (e *Copy) Ended() bool { return e.removed }
+func (e *Entry) Removed() bool { return e.removed }
 
 // The pending lists, in dispatch order.
 const (

@@ -37,9 +37,9 @@ func (e Exclusive) displaces(owner Exclusive) bool {
 // gate decides whether any entry may be offered to a cursor. None may while another local consumer
 // owns the queue, or before dispatch has started. A remote owner is handled per entry, by
 // decideExclusive.
-func (q *Queue) gate(c *Slot, now time.Duration) message.Verdict {
+func (q *Queue) gate(c *Cursor, now time.Duration) message.Decision {
 	if q.owner != nil && q.owner != c && !q.owner.Network {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.ExclusiveOwned}
 	}
 	if v := q.start.gate(); v.Outcome != message.Deliver {
@@ -50,8 +50,8 @@ func (q *Queue) gate(c *Slot, now time.Duration) message.Verdict {
 
 // decideExclusive returns the subscriber's own decision, or a refusal if the entry belongs to an
 // exclusive consumer behind a bridge or to the next in line.
-func (q *Queue) decideExclusive(c *Slot, e *Copy, now time.Duration) message.Verdict {
-	v := c.Sub.Verdict(e, now)
+func (q *Queue) decideExclusive(c *Cursor, e *Entry, now time.Duration) message.Decision {
+	v := c.Sub.DecideEntry(e, now)
 	if v.Outcome != message.Deliver || q.owner == nil || q.owner == c || !q.owner.Network {
 		return v
 	}
@@ -80,25 +80,25 @@ func (q *Queue) decideExclusive(c *Slot, e *Copy, now time.Duration) message.Ver
 //
 // A bridge that only delays the message may refuse it for good when the delay ends. The refusal
 // then has that time in At, so that the others retry even if the consumers do not change.
-func (c *Slot) excludesOthers(e *Copy, now time.Duration) (refusal message.Verdict, ok bool) {
-	refusal = message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
+func (c *Cursor) excludesOthers(e *Entry, now time.Duration) (refusal message.Decision, ok bool) {
+	refusal = message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers,
 		Reason: message.ExclusiveOwned}
 	if !c.Network {
 		return refusal, true
 	}
-	switch v := c.Sub.Verdict(e, now); {
+	switch v := c.Sub.DecideEntry(e, now); {
 	case v.Outcome == message.Deliver, v.Reason == message.SelectorNoMatch:
 	case v.Wake == message.WakeAt:
 		refusal.At = v.At
 	case v.Wake == message.WakeNever, v.Wake == message.WakeConsumers:
-		return message.Verdict{}, false
+		return message.Decision{}, false
 	}
 	return refusal, true
 }
 
 // offerOwnership makes a new exclusive subscription the owner if it outranks the present one. The
 // claims of other bridges are then released.
-func (q *Queue) offerOwnership(c *Slot) {
+func (q *Queue) offerOwnership(c *Cursor) {
 	if !c.Exclusive.On || q.owner != nil && !c.Exclusive.displaces(q.owner.Exclusive) {
 		return
 	}
@@ -112,7 +112,7 @@ func (q *Queue) offerOwnership(c *Slot) {
 }
 
 // passOwnership chooses the next owner, if any, when the owner is detached.
-func (q *Queue) passOwnership(c *Slot) {
+func (q *Queue) passOwnership(c *Cursor) {
 	if q.owner != c {
 		return
 	}

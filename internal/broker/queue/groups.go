@@ -23,7 +23,7 @@ type groups struct {
 
 type group struct {
 	key     string
-	owner   *Slot
+	owner   *Cursor
 	refused [listCount]uint64 // lowest key refused to others because of it, or noKey
 }
 
@@ -48,7 +48,7 @@ func (g *groups) key(id string) string {
 func binary4(n int32) []byte { return []byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)} }
 
 // owner returns the owner of a group, or nil.
-func (g *groups) owner(id string) *Slot {
+func (g *groups) owner(id string) *Cursor {
 	if e := g.of[g.key(id)]; e != nil {
 		return e.Value.(*group).owner
 	}
@@ -57,12 +57,12 @@ func (g *groups) owner(id string) *Slot {
 
 // refused returns the lowest key in the entry's list that was refused because of the entry's group.
 // The group must have an owner.
-func (g *groups) refused(e *Copy) *uint64 {
+func (g *groups) refused(e *Entry) *uint64 {
 	return &g.of[g.key(e.Message.GroupID)].Value.(*group).refused[e.list]
 }
 
 // assign sets the owner of a group. A bounded cache may drop its least recently used group.
-func (g *groups) assign(id string, c *Slot) {
+func (g *groups) assign(id string, c *Cursor) {
 	key := g.key(id)
 	if e := g.of[key]; e != nil {
 		g.drop(e)
@@ -97,7 +97,7 @@ func (g *groups) close(id string) {
 }
 
 // closeAllOf makes all groups of a cursor unowned.
-func (g *groups) closeAllOf(c *Slot) {
+func (g *groups) closeAllOf(c *Cursor) {
 	for e := g.used.Front(); e != nil && c.groups > 0; {
 		next := e.Next()
 		if e.Value.(*group).owner == c {
@@ -108,7 +108,7 @@ func (g *groups) closeAllOf(c *Slot) {
 }
 
 // decide combines the rules of groups and exclusive consumers with the subscriber's own decision.
-func (q *Queue) decide(c *Slot, e *Copy, now time.Duration) message.Verdict {
+func (q *Queue) decide(c *Cursor, e *Entry, now time.Duration) message.Decision {
 	if v := q.decideGroup(c, e); v.Outcome != message.Deliver {
 		return v
 	}
@@ -117,35 +117,35 @@ func (q *Queue) decide(c *Slot, e *Copy, now time.Duration) message.Verdict {
 
 // decideGroup refuses an entry whose group has another owner. Exclusive consumers are exempt,
 // because that owner receives nothing while one is active.
-func (q *Queue) decideGroup(c *Slot, e *Copy) message.Verdict {
+func (q *Queue) decideGroup(c *Cursor, e *Entry) message.Decision {
 	m := e.Message
 	if m.GroupID == "" || m.GroupSequence == 1 || c.Ungrouped {
-		return message.Verdict{}
+		return message.Decision{}
 	}
 	o := q.groups.owner(m.GroupID)
 	if o == nil || c.actsFor(o) || c.Exclusive.On || o.Network && o.passed(e) {
-		return message.Verdict{}
+		return message.Decision{}
 	}
-	return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
+	return message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers,
 		Reason: message.GroupOwned}
 }
 
 // actsFor reports whether the cursor may take entries of the owner's groups. The subscriptions of
 // one bridge may: they lead to the same remote queue, which keeps groups together itself. Leaving
 // an entry to one that is full or closing would let later entries overtake it on the same link.
-func (c *Slot) actsFor(owner *Slot) bool {
+func (c *Cursor) actsFor(owner *Cursor) bool {
 	return owner == c || owner != nil && c.Network && c.link == owner.link
 }
 
 // passed reports whether the cursor has refused the entry and has no retry scheduled.
-func (c *Slot) passed(e *Copy) bool {
+func (c *Cursor) passed(e *Entry) bool {
 	p := location{e.list, e.key}
 	return c.position(e.list) > e.key && c.timedRetries[p] == nil && !c.hasRetry(p)
 }
 
 // releaseRefusedGroup makes a group unowned when the bridge that owns it refuses one of its
 // entries.
-func (q *Queue) releaseRefusedGroup(c *Slot, e *Copy) {
+func (q *Queue) releaseRefusedGroup(c *Cursor, e *Entry) {
 	if id := e.Message.GroupID; c.Network && id != "" && q.groups.owner(id) == c {
 		q.groups.close(id)
 		q.retryFreedGroups()
@@ -153,7 +153,7 @@ func (q *Queue) releaseRefusedGroup(c *Slot, e *Copy) {
 }
 
 // joinGroup updates group ownership when a cursor takes an entry.
-func (q *Queue) joinGroup(c *Slot, e *Copy) {
+func (q *Queue) joinGroup(c *Cursor, e *Entry) {
 	m := e.Message
 	if m.GroupID == "" || c.Ungrouped {
 		return
@@ -188,7 +188,7 @@ func (q *Queue) retryFreedGroups() {
 
 // preferFewestGroups spreads groups over consumers. If the entry starts a group, it moves the ready
 // cursor with the fewest groups to the front of the highest priority.
-func (q *Queue) preferFewestGroups(e *Copy) {
+func (q *Queue) preferFewestGroups(e *Entry) {
 	if e.Message.GroupID == "" || e.Message.GroupSequence != 1 &&
 		q.groups.owner(e.Message.GroupID) != nil {
 		return

@@ -18,13 +18,13 @@ type groupWorld struct {
 }
 
 func newGroupWorld(change func(*policy.Entry)) *groupWorld {
-	w := &groupWorld{env: &clock{}, h: &testHost{stored: map[uint64]*Copy{}}}
+	w := &groupWorld{env: &clock{}, h: &testHost{stored: map[uint64]*Entry{}}}
 	w.h.q = New(message.Destination{Kind: message.Queue, Name: "q"}, w.env, w.h, 1)
 	e := policy.NewEntry()
 	if change != nil {
 		change(e)
 	}
-	w.h.q.Follow(e)
+	w.h.q.SetPolicy(e)
 	return w
 }
 
@@ -67,25 +67,25 @@ type groupSub struct {
 	name string
 	room int
 	not  string // what its selector refuses
-	slot *Slot
+	slot *Cursor
 }
 
-func (s *groupSub) Gate(time.Duration) message.Verdict {
+func (s *groupSub) Gate(time.Duration) message.Decision {
 	if s.room == 0 {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.WindowFull}
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
-func (s *groupSub) Verdict(c *Copy, _ time.Duration) message.Verdict {
+func (s *groupSub) DecideEntry(c *Entry, _ time.Duration) message.Decision {
 	if c.Message.CorrelationID == s.not {
 		return message.Refused(message.SelectorNoMatch)
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
-func (s *groupSub) Take(c *Copy) bool {
+func (s *groupSub) Take(c *Entry) bool {
 	first := ""
 	if c.GroupFirst {
 		first = "!"

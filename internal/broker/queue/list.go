@@ -8,7 +8,7 @@ import (
 // listItem is an element of an entryList. A nil entry is a hole.
 type listItem struct {
 	key   uint64
-	entry *Copy
+	entry *Entry
 }
 
 // entryList keeps entries sorted by key. Appending is O(1). Removal leaves a hole, and the list is
@@ -40,7 +40,7 @@ func (l *entryList) find(key uint64) int {
 }
 
 // next returns the first entry whose key is at least key, or nil.
-func (l *entryList) next(key uint64) *Copy {
+func (l *entryList) next(key uint64) *Entry {
 	for i := l.find(key); i < len(l.items); i++ {
 		if e := l.items[i].entry; e != nil {
 			return e
@@ -49,7 +49,7 @@ func (l *entryList) next(key uint64) *Copy {
 	return nil
 }
 
-func (l *entryList) get(key uint64) *Copy {
+func (l *entryList) get(key uint64) *Entry {
 	i := l.find(key)
 	if i < len(l.items) && l.items[i].key == key {
 		return l.items[i].entry
@@ -57,7 +57,7 @@ func (l *entryList) get(key uint64) *Copy {
 	return nil
 }
 
-func (l *entryList) add(key uint64, e *Copy) {
+func (l *entryList) add(key uint64, e *Entry) {
 	l.live++
 	i := l.find(key)
 	if i < len(l.items) && l.items[i].key == key {
@@ -76,7 +76,7 @@ func (l *entryList) add(key uint64, e *Copy) {
 
 // addAll inserts entries that are sorted by key. Pages are repeatedly inserted at the front of a
 // long list, so it keeps spare capacity there.
-func (l *entryList) addAll(entries []*Copy) {
+func (l *entryList) addAll(entries []*Entry) {
 	if len(entries) == 0 {
 		return
 	}
@@ -148,7 +148,7 @@ func (l *entryList) compact() {
 }
 
 // each calls f for the entries with a key of at least from, in order, until f returns false.
-func (l *entryList) each(from uint64, f func(*Copy) bool) {
+func (l *entryList) each(from uint64, f func(*Entry) bool) {
 	for i := l.find(from); i < len(l.items); i++ {
 		if e := l.items[i].entry; e != nil && !f(e) {
 			return

@@ -12,12 +12,12 @@ import (
 // page in memory regardless of memory limits. A host may read more entries at once, but not more
 // bytes.
 const (
-	PageCopies = 200
-	PageBytes  = 1 << 20
+	PageEntries = 200
+	PageBytes   = 1 << 20
 )
 
 // Loaded answers Host.ReadPage with all stored entries that have from <= seq < complete.
-func (q *Queue) Loaded(from, complete uint64, entries []*Copy) {
+func (q *Queue) Loaded(from, complete uint64, entries []*Entry) {
 	q.reading = false
 	q.evictRefused()
 	before := q.pagedOut.covered(from, complete)
@@ -30,15 +30,15 @@ func (q *Queue) Loaded(from, complete uint64, entries []*Copy) {
 		}
 	}
 	q.asked = nil
-	wait := make([]*Copy, 0, len(entries))
+	wait := make([]*Entry, 0, len(entries))
 	for _, e := range entries {
 		if _, taken := q.taken[e.Seq]; taken || !before.has(e.Seq) {
 			continue // taken or marked absent during the read, or not paged out
 		}
-		q.uncountPagedOut(e.Spooled)
+		q.uncountPagedOut(e.Spilled)
 		e.markLoaded()
 		q.resident += e.Message.Size()
-		if len(e.Doubts) > 0 {
+		if len(e.InDoubtPeers) > 0 {
 			e.list = main
 			q.hold(e, nil)
 			continue
@@ -58,7 +58,7 @@ func (q *Queue) Loaded(from, complete uint64, entries []*Copy) {
 
 // BeginSideRead announces a read of stored entries that bypasses paging, in order to call
 // TakeStored. The caller calls done when it has finished with the result.
-func (q *Queue) Aside() (done func()) {
+func (q *Queue) BeginSideRead() (done func()) {
 	q.sideReads++
 	return func() {
 		q.sideReads--
@@ -72,11 +72,11 @@ func (q *Queue) Aside() (done func()) {
 //
 // The paged-out range stays whole, because splitting it for each entry would fragment it without
 // bound.
-func (q *Queue) TakeStored(e *Copy, owner any) bool {
+func (q *Queue) TakeStored(e *Entry, owner any) bool {
 	if _, again := q.taken[e.Seq]; again || !q.pagedOut.has(e.Seq) {
 		return false
 	}
-	q.take(e.Seq, e.Spooled)
+	q.take(e.Seq, e.Spilled)
 	e.markLoaded()
 	e.list = main
 	q.resident += e.Message.Size()
@@ -86,7 +86,7 @@ func (q *Queue) TakeStored(e *Copy, owner any) bool {
 
 // DropUnreadable removes a paged-out entry whose record cannot be read. As with TakeStored, the
 // caller must call RecordDeleted later.
-func (q *Queue) Lose(seq uint64, spilled bool) bool {
+func (q *Queue) DropUnreadable(seq uint64, spilled bool) bool {
 	if _, again := q.taken[seq]; again || !q.pagedOut.has(seq) {
 		return false
 	}
@@ -103,7 +103,7 @@ func (q *Queue) take(seq uint64, spilled bool) {
 }
 
 // RecordDeleted signals that no new read will find the record of a taken entry.
-func (q *Queue) Erased(seq uint64) {
+func (q *Queue) RecordDeleted(seq uint64) {
 	if _, ok := q.taken[seq]; !ok {
 		return
 	}
@@ -124,7 +124,7 @@ func (q *Queue) forgetDeleted() {
 }
 
 // MarkAbsent records that there are no readable paged-out entries with from <= seq < to.
-func (q *Queue) Absent(from, to uint64) {
+func (q *Queue) MarkAbsent(from, to uint64) {
 	q.pagedOut = q.pagedOut.cut(from, to)
 	q.clearEmptyDamage()
 }
@@ -198,18 +198,18 @@ func (q *Queue) evictRefused() {
 	}
 	q.pagedOut = q.pagedOut.join(left)
 	l.compact()
-	q.evictRefusedAt = 2*l.live + PageCopies
+	q.evictRefusedAt = 2*l.live + PageEntries
 }
 
 // pageEnd returns the key that follows the first page of the main list, for a page of up to the
 // given bytes.
 func (q *Queue) pageEnd(bytes int64) uint64 {
 	n, size, end := 0, int64(0), uint64(0)
-	q.lists[main].each(0, func(e *Copy) bool {
+	q.lists[main].each(0, func(e *Entry) bool {
 		n++
 		size += e.Message.Size()
 		end = e.key + 1
-		return n < PageCopies && size < bytes
+		return n < PageEntries && size < bytes
 	})
 	return end
 }
@@ -220,9 +220,9 @@ func (g seqRanges) has(seq uint64) bool {
 }
 
 // Oldest calls f for the first n pending entries in memory, in dispatch order.
-func (q *Queue) Oldest(n int, f func(*Copy)) {
+func (q *Queue) Oldest(n int, f func(*Entry)) {
 	for _, l := range []int8{returned, main} {
-		q.lists[l].each(0, func(e *Copy) bool {
+		q.lists[l].each(0, func(e *Entry) bool {
 			if n--; n >= 0 {
 				f(e)
 			}
@@ -232,16 +232,16 @@ func (q *Queue) Oldest(n int, f func(*Copy)) {
 }
 
 // HasInDoubt reports whether any held entry is in doubt.
-func (q *Queue) Doubted() bool {
+func (q *Queue) HasInDoubt() bool {
 	found := false
-	q.EachOut(func(e *Copy) { found = found || len(e.Doubts) > 0 })
+	q.EachHeld(func(e *Entry) { found = found || len(e.InDoubtPeers) > 0 })
 	return found
 }
 
 // Explain calls f with each cursor's decision about an entry. These are the decisions that Dispatch
 // follows, except that for a blocked cursor a permanent refusal of the entry takes precedence over
 // the block.
-func (q *Queue) Refusals(e *Copy, f func(c *Slot, v message.Verdict)) {
+func (q *Queue) Explain(e *Entry, f func(c *Cursor, v message.Decision)) {
 	now := q.env.Mono()
 	for _, c := range q.cursors {
 		v := q.gate(c, now)
@@ -251,7 +251,7 @@ func (q *Queue) Refusals(e *Copy, f func(c *Slot, v message.Verdict)) {
 				v = x
 			}
 		case c.claimsFull():
-			v = message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+			v = message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 				Reason: message.Committing}
 		default:
 			v = q.decide(c, e, now)
@@ -283,7 +283,7 @@ func (q *Queue) want(by *reader, from uint64) bool {
 
 // RequestPage requests the page that starts at a paged-out sequence, even if no subscription needs
 // it. It does nothing if a read is in progress or that page has just failed.
-func (q *Queue) Want(seq uint64) {
+func (q *Queue) RequestPage(seq uint64) {
 	if q.pagedOut.has(seq) && q.want(&q.reader, seq) {
 		q.wake()
 	}
@@ -293,7 +293,7 @@ func (q *Queue) Want(seq uint64) {
 // entirely paged out. Only entries in memory can be explained to an operator.
 func (q *Queue) KeepFirstPage() {
 	if g, ok := q.pagedOut.next(0); ok && len(q.ready) > 0 && q.lists[main].live == 0 {
-		q.Want(g.from)
+		q.RequestPage(g.from)
 	}
 }
 
@@ -324,12 +324,12 @@ func (q *Queue) pageAt(seq uint64) (from, to uint64) {
 	from, to = g.from, g.to
 	i, _ := q.pagedOut.span(from, to)
 	between := 0
-	for n := 1; n < PageCopies && i+n < len(q.pagedOut); n++ {
+	for n := 1; n < PageEntries && i+n < len(q.pagedOut); n++ {
 		next := q.pagedOut[i+n]
 		for _, l := range []*entryList{&q.lists[main], &q.heldStored} {
 			between += l.find(next.from) - l.find(to)
 		}
-		if between > PageCopies {
+		if between > PageEntries {
 			break
 		}
 		to = next.to
@@ -359,7 +359,7 @@ func (q *Queue) LoadFailed(again func()) {
 // MayDeliverLater reports whether a ready cursor may still receive an entry without any outside
 // change: it has unseen entries that are readable, or dispatch is paused. Check again after the
 // next Dispatch.
-func (q *Queue) Undecided(c *Slot) bool {
+func (q *Queue) MayDeliverLater(c *Cursor) bool {
 	switch {
 	case !c.ready:
 		return false
@@ -382,10 +382,10 @@ func (q *Queue) Undecided(c *Slot) bool {
 // doubt, and has no stored dedup record. Invariant: 0 <= spilledCount <= pagedOutCount.
 
 // countPagedOut updates the counters for an entry that leaves memory.
-func (q *Queue) countPagedOut(e *Copy) {
+func (q *Queue) countPagedOut(e *Entry) {
 	q.uncountEvictable(e)
 	q.pagedOutCount++
-	if e.Spooled {
+	if e.Spilled {
 		q.spilledCount++
 	}
 	q.resident -= e.Message.Size()
@@ -402,20 +402,20 @@ func (q *Queue) uncountPagedOut(spilled bool) {
 }
 
 // MarkSpilled records that the entry has a record in the temp store.
-func (q *Queue) Spooled(e *Copy) {
-	e.Spooled = true
+func (q *Queue) MarkSpilled(e *Entry) {
+	e.Spilled = true
 	q.countEvictable(e)
 }
 
 // countEvictable adds the entry to evictableBytes if it qualifies.
-func (q *Queue) countEvictable(e *Copy) {
+func (q *Queue) countEvictable(e *Entry) {
 	if !e.evictable && !e.held && !e.removed && e.list == main && e.canEvict() {
 		e.evictable = true
 		q.evictableBytes += e.Message.Size()
 	}
 }
 
-func (q *Queue) uncountEvictable(e *Copy) {
+func (q *Queue) uncountEvictable(e *Entry) {
 	if e.evictable {
 		e.evictable = false
 		q.evictableBytes -= e.Message.Size()
@@ -423,15 +423,15 @@ func (q *Queue) uncountEvictable(e *Copy) {
 }
 
 // EvictableBytes returns the size of the entries that could be paged out.
-func (q *Queue) Leaving() int64 { return q.evictableBytes }
+func (q *Queue) EvictableBytes() int64 { return q.evictableBytes }
 
 // PagedOutSpilled returns the number of paged-out entries that are in the temp store.
-func (q *Queue) SpooledOnly() int64 { return q.spilledCount }
+func (q *Queue) PagedOutSpilled() int64 { return q.spilledCount }
 
 // EachSpillable calls f, newest first and until it returns false, for the pending entries that
 // could be evicted if they were spilled. It skips entries that are being written and, as Evict
 // does, the first page.
-func (q *Queue) Spoolable(page int64, f func(*Copy) bool) {
+func (q *Queue) EachSpillable(page int64, f func(*Entry) bool) {
 	l := &q.lists[main]
 	floor := q.evictionFloor(page)
 	for i := len(l.items) - 1; i >= l.start; i-- {
@@ -440,7 +440,7 @@ func (q *Queue) Spoolable(page int64, f func(*Copy) bool) {
 		case e == nil:
 		case e.key < floor:
 			return
-		case e.Stored, e.Spooled, e.Put != nil, e.Redelivery != 0:
+		case e.Stored, e.Spilled, e.PendingWrite != nil, e.Redelivery != 0:
 		case !f(e):
 			return
 		}
@@ -480,7 +480,7 @@ func (q *Queue) Withhold(seq uint64) bool {
 func (q *Queue) Withheld() int64 { return q.withheld.count }
 
 // RemoveWithheld removes a withheld entry. It returns false if there is none at seq.
-func (q *Queue) EndWithheld(seq uint64) bool {
+func (q *Queue) RemoveWithheld(seq uint64) bool {
 	if !q.withheld.seqs.has(seq) {
 		return false
 	}
@@ -491,8 +491,8 @@ func (q *Queue) EndWithheld(seq uint64) bool {
 
 // ReleaseWithheld makes a withheld entry pending at its position in the order of arrival. Cursors
 // that have passed that position retry it.
-func (q *Queue) Release(seq uint64) bool {
-	if !q.EndWithheld(seq) {
+func (q *Queue) ReleaseWithheld(seq uint64) bool {
+	if !q.RemoveWithheld(seq) {
 		return false
 	}
 	q.pagedOut = q.pagedOut.add(seq, seq+1)
@@ -507,4 +507,4 @@ func (q *Queue) Release(seq uint64) bool {
 }
 
 // IsWithheld reports whether the entry at seq is withheld.
-func (q *Queue) Withholds(seq uint64) bool { return q.withheld.seqs.has(seq) }
+func (q *Queue) IsWithheld(seq uint64) bool { return q.withheld.seqs.has(seq) }

@@ -16,16 +16,16 @@ const growthMost = time.Second
 // halves takes every second entry.
 type halves struct{ odd uint64 }
 
-func (halves) Gate(time.Duration) message.Verdict { return message.Verdict{} }
+func (halves) Gate(time.Duration) message.Decision { return message.Decision{} }
 
-func (s halves) Verdict(c *Copy, _ time.Duration) message.Verdict {
+func (s halves) DecideEntry(c *Entry, _ time.Duration) message.Decision {
 	if c.Seq%2 == s.odd {
-		return message.Verdict{}
+		return message.Decision{}
 	}
 	return message.Refused(message.SelectorNoMatch)
 }
 
-func (halves) Take(*Copy) bool { return true }
+func (halves) Take(*Entry) bool { return true }
 
 // shelf is a queue whose store is a plain list.
 type shelf struct {
@@ -36,7 +36,7 @@ type shelf struct {
 }
 
 func newShelf(stored int) *shelf {
-	h := &testHost{stored: map[uint64]*Copy{}, known: 1 << 40}
+	h := &testHost{stored: map[uint64]*Entry{}, known: 1 << 40}
 	h.q = New(message.Destination{Kind: message.Queue, Name: "q"}, &wall{}, h, 1)
 	h.q.Restore(1, uint64(stored)+1, int64(stored))
 	return &shelf{h, h.q, &message.Message{}, make([]bool, stored+1)}
@@ -52,7 +52,7 @@ func (s *shelf) drain(t *testing.T, sub Subscriber, n int) (pages uint64) {
 			t.Fatalf("%d are left after %v and %d pages", n, growthMost, s.q.pages-before)
 		}
 		s.h.woken = false
-		s.q.Dispatch(NewSlice(s.q.env))
+		s.q.Dispatch(NewBudget(s.q.env))
 		for _, g := range s.h.reads {
 			s.read(g)
 		}
@@ -69,20 +69,20 @@ func (s *shelf) drain(t *testing.T, sub Subscriber, n int) (pages uint64) {
 }
 
 func (s *shelf) read(g seqRange) {
-	var page []*Copy
-	for seq := g.from; seq < g.to && len(page) < PageCopies; seq++ {
+	var page []*Entry
+	for seq := g.from; seq < g.to && len(page) < PageEntries; seq++ {
 		if !s.gone[seq] {
-			page = append(page, &Copy{Seq: seq, Message: s.m})
+			page = append(page, &Entry{Seq: seq, Message: s.m})
 		}
 	}
 	s.q.Loaded(g.from, page[len(page)-1].Seq+1, page)
 }
 
 // outs returns the held entries.
-func (q *Queue) outs() func(func(*Copy) bool) {
-	return func(yield func(*Copy) bool) {
-		var list []*Copy
-		q.EachOut(func(c *Copy) { list = append(list, c) })
+func (q *Queue) outs() func(func(*Entry) bool) {
+	return func(yield func(*Entry) bool) {
+		var list []*Entry
+		q.EachHeld(func(c *Entry) { list = append(list, c) })
 		for _, c := range list {
 			if !yield(c) {
 				return
@@ -100,7 +100,7 @@ func TestEntriesThatASelectorSkippedAreReadInPages(t *testing.T) {
 	if len(s.q.pagedOut) < n/3 {
 		t.Fatalf("%d gaps: that is not what is to be tried", len(s.q.pagedOut))
 	}
-	if pages := s.drain(t, halves{1}, n/2); pages > n/2/PageCopies*2 {
+	if pages := s.drain(t, halves{1}, n/2); pages > n/2/PageEntries*2 {
 		t.Errorf("%d copies are read in %d pages", n/2, pages)
 	}
 }
@@ -141,9 +141,9 @@ func TestEntriesAreEvictedInBulk(t *testing.T) {
 func TestManyArePlacedBeforeALongTail(t *testing.T) {
 	const n, tail = 50_000, 300_000
 	s := newShelf(0)
-	var sent []*Copy
+	var sent []*Entry
 	for range n {
-		sent = append(sent, s.q.Reserve(s.m, 0, s))
+		sent = append(sent, s.q.AddHeld(s.m, 0, s))
 	}
 	for range tail {
 		s.q.Add(s.m, 0)

@@ -26,7 +26,7 @@ func restored(n int) *world {
 func (w *world) dispatch() {
 	for w.woken {
 		w.woken = false
-		w.q.Dispatch(NewSlice(&w.clock))
+		w.q.Dispatch(NewBudget(&w.clock))
 	}
 }
 
@@ -108,14 +108,14 @@ func TestEntriesEvictedDuringAReadAreReadLater(t *testing.T) {
 	second := s.q.lists[main].get(2)
 	s.q.Evict(0, 0)
 	s.q.Attach(&eager{}, Traits{})
-	s.q.Dispatch(NewSlice(s.q.env))
+	s.q.Dispatch(NewBudget(s.q.env))
 	if len(s.h.reads) != 1 || s.h.reads[0] != (seqRange{1, 4}) {
 		t.Fatalf("it reads %v", s.h.reads)
 	}
 	s.q.Committed(second)
 	s.q.cursors[0].queue.Detach(s.q.cursors[0])
 	s.q.Evict(0, 0)
-	s.q.Loaded(1, 4, []*Copy{{Seq: 1, Message: s.m}, {Seq: 3, Message: s.m}})
+	s.q.Loaded(1, 4, []*Entry{{Seq: 1, Message: s.m}, {Seq: 3, Message: s.m}})
 	if g := s.q.pagedOut; len(g) != 1 || g[0] != (seqRange{2, 3}) || s.q.Pending() != 3 {
 		t.Errorf("gaps %v, %d wait", g, s.q.Pending())
 	}
@@ -145,9 +145,9 @@ func TestOneOldEntryDoesNotKeepLaterOnesInMemory(t *testing.T) {
 func TestOldestStoredIsALowerBound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
-		var all []*Copy
+		var all []*Entry
 		for range rapid.IntRange(1, 200).Draw(t, "steps") {
-			var c *Copy
+			var c *Entry
 			if len(all) > 0 {
 				c = all[rapid.IntRange(0, len(all)-1).Draw(t, "copy")]
 			}
@@ -159,7 +159,7 @@ func TestOldestStoredIsALowerBound(t *testing.T) {
 			case op == 2:
 				w.q.Place(c)
 			case op == 3:
-				w.q.Return([]*Copy{c})
+				w.q.Return([]*Entry{c})
 			case op == 4:
 				w.q.Remove(c)
 				for i := range all {
@@ -183,7 +183,7 @@ func TestOldestStoredIsALowerBound(t *testing.T) {
 func TestAnEntryHasOneTimedRetryPerCursor(t *testing.T) {
 	w := newWorld()
 	late := w.attach(&testSub{room: 1 << 20, delay: time.Hour}, Traits{})
-	var entries []*Copy
+	var entries []*Entry
 	for range 100 {
 		entries = append(entries, w.add(false))
 	}
@@ -230,11 +230,11 @@ func TestAnEntryTakenFromTheStoreIsNotPagedIn(t *testing.T) {
 	w.q = New(w.q.Destination, &w.clock, &w.testHost, 1)
 	w.q.Restore(1, 4, 3)
 	s := w.attach(&testSub{room: 99}, Traits{})
-	w.q.Dispatch(NewSlice(w.q.env))
+	w.q.Dispatch(NewBudget(w.q.env))
 	if len(w.reads) != 1 {
 		t.Fatalf("reads %v", w.reads)
 	}
-	two := &Copy{Seq: 2, Message: w.stored[2].Message}
+	two := &Entry{Seq: 2, Message: w.stored[2].Message}
 	if !w.q.TakeStored(two, w) || w.q.TakeStored(two, w) {
 		t.Error("a copy must be taken once")
 	}
@@ -244,7 +244,7 @@ func TestAnEntryTakenFromTheStoreIsNotPagedIn(t *testing.T) {
 		t.Errorf("delivered %s, %d copies, %d bytes; want [1 3], 2, 2048", got, w.q.Len(),
 			w.q.ResidentBytes())
 	}
-	one := &Copy{Seq: 1, Message: w.stored[1].Message}
+	one := &Entry{Seq: 1, Message: w.stored[1].Message}
 	if w.q.TakeStored(one, w) {
 		t.Error("a copy in memory was taken from the store")
 	}
@@ -259,7 +259,7 @@ func TestAnEntryIsTakenFromTheStoreOnce(t *testing.T) {
 	w.q = New(w.q.Destination, &w.clock, &w.testHost, 1)
 	w.q.Restore(1, 4, 3)
 	take := func(seq uint64) bool {
-		c := &Copy{Seq: seq, Message: w.stored[seq].Message}
+		c := &Entry{Seq: seq, Message: w.stored[seq].Message}
 		ok := w.q.TakeStored(c, w)
 		if ok {
 			w.q.Remove(c)
@@ -272,8 +272,8 @@ func TestAnEntryIsTakenFromTheStoreOnce(t *testing.T) {
 	if !take(2) || take(2) {
 		t.Error("a copy must be taken once")
 	}
-	done := w.q.Aside()
-	w.q.Erased(2)
+	done := w.q.BeginSideRead()
+	w.q.RecordDeleted(2)
 	if take(2) {
 		t.Error("a copy was taken again by a read that began before it was gone")
 	}
@@ -287,7 +287,7 @@ func TestAnEntryIsTakenFromTheStoreOnce(t *testing.T) {
 	s := w.attach(&testSub{room: 99}, Traits{})
 	delete(w.stored, 2)
 	w.settle() // a page, which has the record of 3
-	w.q.Erased(3)
+	w.q.RecordDeleted(3)
 	if got := seqsOf(s.took); got != "[1]" || w.q.Len() != 1 || len(w.q.taken) > 0 {
 		t.Errorf("delivered %s, %d copies, remembered %v", got, w.q.Len(), w.q.taken)
 	}
@@ -308,7 +308,7 @@ func TestEntriesThatEveryCursorRefusedAreEvicted(t *testing.T) {
 	for w.woken || len(w.reads) > 0 {
 		if w.woken {
 			w.woken = false
-			w.q.Dispatch(NewSlice(w.q.env))
+			w.q.Dispatch(NewBudget(w.q.env))
 			continue
 		}
 		g := w.reads[0]
@@ -319,7 +319,7 @@ func TestEntriesThatEveryCursorRefusedAreEvicted(t *testing.T) {
 	if got := seqsOf(last.took); got != "[3000]" || w.q.Pending() != many-1 {
 		t.Errorf("delivered %s, %d wait; want the last, and %d", got, w.q.Pending(), many-1)
 	}
-	if most > 4*PageCopies || w.q.ResidentBytes() != 1024*w.q.Resident() {
+	if most > 4*PageEntries || w.q.ResidentBytes() != 1024*w.q.Resident() {
 		t.Errorf("%d copies were in memory at once, %d bytes for %d now", most, w.q.ResidentBytes(),
 			w.q.Resident())
 	}
@@ -351,7 +351,7 @@ func TestManyDueRetriesAreSpreadOverDispatches(t *testing.T) {
 		w.advance(0) // the timer for the rest
 	}
 	w.settle()
-	if len(s.took) != 3*maxDueRetries+7 || !slices.IsSortedFunc(s.took, func(a, b *Copy) int {
+	if len(s.took) != 3*maxDueRetries+7 || !slices.IsSortedFunc(s.took, func(a, b *Entry) int {
 		return cmp.Compare(a.Seq, b.Seq)
 	}) {
 		t.Errorf("%d were taken, or out of order", len(s.took))
@@ -365,7 +365,7 @@ func TestTheFirstPageIsNotSpilledWhileThereAreConsumers(t *testing.T) {
 		w.add(false)
 	}
 	spoolable := func(page int64) (last, n uint64) {
-		w.q.Spoolable(page, func(c *Copy) bool {
+		w.q.EachSpillable(page, func(c *Entry) bool {
 			if last == 0 && c.Seq != w.q.next-1 {
 				t.Errorf("the first given is %d, not the last in the queue", c.Seq)
 			}
@@ -379,16 +379,16 @@ func TestTheFirstPageIsNotSpilledWhileThereAreConsumers(t *testing.T) {
 		t.Errorf("without consumers %d can go, from %d on", n, last)
 	}
 	s := w.attach(&testSub{room: 0}, Traits{})
-	if last, n := spoolable(PageBytes); last != PageCopies+1 || n != 500-PageCopies {
+	if last, n := spoolable(PageBytes); last != PageEntries+1 || n != 500-PageEntries {
 		t.Errorf("with a consumer %d can go, from %d on", n, last)
 	}
 	if last, n := spoolable(10 * 1024); last != 11 || n != 490 {
 		t.Errorf("with a page of 10 KiB %d can go, from %d on", n, last)
 	}
 	w.q.Detach(s.slot)
-	w.q.Spoolable(PageBytes, func(c *Copy) bool { w.q.Spooled(c); return c.Seq > 400 })
-	if freed := w.q.Evict(0, PageBytes); freed != 101*1024 || w.q.SpooledOnly() != 101 {
-		t.Errorf("%d bytes are freed, %d are in the spool alone", freed, w.q.SpooledOnly())
+	w.q.EachSpillable(PageBytes, func(c *Entry) bool { w.q.MarkSpilled(c); return c.Seq > 400 })
+	if freed := w.q.Evict(0, PageBytes); freed != 101*1024 || w.q.PagedOutSpilled() != 101 {
+		t.Errorf("%d bytes are freed, %d are in the spool alone", freed, w.q.PagedOutSpilled())
 	}
 }
 
@@ -399,13 +399,13 @@ func TestDroppedDamageIsAttributedToTheStoreFirst(t *testing.T) {
 	for range 3 {
 		w.add(false)
 	}
-	w.q.Spoolable(PageBytes, func(c *Copy) bool { w.q.Spooled(c); return true })
+	w.q.EachSpillable(PageBytes, func(c *Entry) bool { w.q.MarkSpilled(c); return true })
 	w.q.Evict(0, PageBytes)
-	w.q.Unreadable(1, 6)
+	w.q.MarkUnreadable(1, 6)
 	stored, spilled := w.q.DropDamage(func(uint64, uint64) {})
-	if stored != 5 || spilled != 0 || w.q.SpooledOnly() != 3 || w.q.Len() != 3 {
+	if stored != 5 || spilled != 0 || w.q.PagedOutSpilled() != 3 || w.q.Len() != 3 {
 		t.Errorf("%d stored and %d spooled are dropped; %d are left, %d in the spool", stored, spilled,
-			w.q.Len(), w.q.SpooledOnly())
+			w.q.Len(), w.q.PagedOutSpilled())
 	}
 }
 
@@ -423,7 +423,7 @@ func TestAWithheldEntryIsInvisibleUntilReleased(t *testing.T) {
 			t.Fatal("a copy is not withheld once")
 		}
 	}
-	if w.q.Withhold(5) || w.q.Release(3) || w.q.EndWithheld(9) {
+	if w.q.Withhold(5) || w.q.ReleaseWithheld(3) || w.q.RemoveWithheld(9) {
 		t.Error("there are withheld copies that there cannot be")
 	}
 	s := w.attach(&testSub{room: 99}, Traits{})
@@ -433,16 +433,16 @@ func TestAWithheldEntryIsInvisibleUntilReleased(t *testing.T) {
 		t.Errorf("took %s of %d, %d are withheld, the oldest stored is %d", got, w.q.Len(),
 			w.q.Withheld(), w.q.OldestStored())
 	}
-	if !w.q.EndWithheld(1) || w.q.OldestStored() != 2 || w.q.Withheld() != 1 {
+	if !w.q.RemoveWithheld(1) || w.q.OldestStored() != 2 || w.q.Withheld() != 1 {
 		t.Errorf("one ended: %d are left, the oldest stored is %d", w.q.Withheld(),
 			w.q.OldestStored())
 	}
-	if !w.q.Release(2) || w.q.Pending() != 1 || w.q.StoredOnly() != 1 {
+	if !w.q.ReleaseWithheld(2) || w.q.Pending() != 1 || w.q.PagedOut() != 1 {
 		t.Errorf("one is released: %d wait", w.q.Pending())
 	}
 	w.settle()
-	if got := seqsOf(s.took); got != "[3 4 2]" || w.q.OutCount() != 3 {
-		t.Errorf("took %s, %d are out", got, w.q.OutCount())
+	if got := seqsOf(s.took); got != "[3 4 2]" || w.q.HeldCount() != 3 {
+		t.Errorf("took %s, %d are out", got, w.q.HeldCount())
 	}
 	if err := w.q.Check(); err != nil {
 		t.Error(err)

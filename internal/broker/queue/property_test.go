@@ -56,8 +56,8 @@ func (k kinds) sub(t *rapid.T) (*testSub, Traits) {
 			consumer: rapid.Bool().Draw(t, "consumer"),
 			room:     rapid.IntRange(0, 5).Draw(t, "room"),
 		}, Traits{Priority: rapid.IntRange(-1, 1).Draw(t, "priority"),
-			Network: rapid.Bool().Draw(t, "network"), Mark: rapid.Bool().Draw(t, "mark"),
-			Route: rapid.SampledFrom([]message.ConnectionID{"", "r"}).Draw(t, "route"),
+			Network: rapid.Bool().Draw(t, "network"), UsesMark: rapid.Bool().Draw(t, "mark"),
+			Link: rapid.SampledFrom([]message.ConnectionID{"", "r"}).Draw(t, "route"),
 			Exclusive: Exclusive{On: rapid.IntRange(0, 2).Draw(t, "wants") == 0 && k.alone,
 				Priority: rapid.SampledFrom([]int{0, 1, takesOver}).Draw(t, "right")}}
 }
@@ -68,7 +68,7 @@ func TestAnIdleQueueHasNoEntryThatASubscriptionWouldTake(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld()
 		defer func() { spilled += w.spooled }()
-		w.q.Follow(anyPolicy(t))
+		w.q.SetPolicy(anyPolicy(t))
 		k := anyKinds(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"send":       func(t *rapid.T) { w.send(t, k) },
@@ -93,7 +93,7 @@ func TestAnIdleQueueHasNoEntryThatASubscriptionWouldTake(t *testing.T) {
 			},
 			"waits": func(t *rapid.T) {
 				if s := w.any(t); s != nil {
-					s.slot.Waits(rapid.IntRange(1, 9).Draw(t, "looks"))
+					s.slot.HasPending(rapid.IntRange(1, 9).Draw(t, "looks"))
 				}
 			},
 			"settle":  func(*rapid.T) { w.settle() },
@@ -116,7 +116,7 @@ func (w *world) send(t *rapid.T, k kinds) {
 }
 
 func (w *world) commit() {
-	w.q.Walk(0, 1<<30, func(c *Copy) {
+	w.q.Walk(0, 1<<30, func(c *Entry) {
 		if c.Stored && !c.Durable {
 			w.q.Committed(c)
 		}
@@ -160,8 +160,8 @@ func (w *world) rescan(t *rapid.T) {
 // arrives completes the writes to the temp store.
 func (w *world) arrives() {
 	for _, c := range w.spilling {
-		if c.Put = nil; !c.Ended() {
-			w.q.Spooled(c)
+		if c.PendingWrite = nil; !c.Removed() {
+			w.q.MarkSpilled(c)
 			w.stored[c.Seq] = c
 			w.spooled++
 		}
@@ -187,8 +187,8 @@ func (w *world) drop(s *testSub) {
 
 // spool starts writing some entries to the temp store.
 func (w *world) spool(n int) {
-	w.q.Spoolable(PageBytes, func(c *Copy) bool {
-		c.Put = w
+	w.q.EachSpillable(PageBytes, func(c *Entry) bool {
+		c.PendingWrite = w
 		w.spilling = append(w.spilling, c)
 		n--
 		return n > 0
@@ -210,24 +210,24 @@ func (w *world) take(t *rapid.T) {
 	c := w.stored[rapid.SampledFrom(in).Draw(t, "taken")]
 	delete(w.stored, c.Seq)
 	if rapid.Bool().Draw(t, "lost") {
-		if !w.q.Lose(c.Seq, c.Spooled) {
+		if !w.q.DropUnreadable(c.Seq, c.Spilled) {
 			t.Fatalf("copy %d cannot be lost", c.Seq)
 		}
 	} else {
-		x := &Copy{Seq: c.Seq, Message: c.Message, Spooled: c.Spooled}
-		if !w.q.TakeStored(x, w) || x.Stored == x.Spooled || x.Durable != x.Stored {
+		x := &Entry{Seq: c.Seq, Message: c.Message, Spilled: c.Spilled}
+		if !w.q.TakeStored(x, w) || x.Stored == x.Spilled || x.Durable != x.Stored {
 			t.Fatalf("copy %d cannot be taken, or not as what it is: %+v", c.Seq, x)
 		}
 		w.q.Remove(x)
 	}
-	w.q.Erased(c.Seq)
+	w.q.RecordDeleted(c.Seq)
 }
 
 // evictAll evicts every evictable entry, including the first page.
 func (w *world) evictAll() {
 	l := &w.q.lists[main]
 	for _, e := range append([]listItem(nil), l.items[l.start:]...) {
-		if c := e.entry; c != nil && (c.Durable || c.Spooled) {
+		if c := e.entry; c != nil && (c.Durable || c.Spilled) {
 			l.remove(c.key)
 			w.q.pagedOut = w.q.pagedOut.add(c.Seq, c.Seq+1)
 			w.q.countPagedOut(c)
@@ -248,7 +248,7 @@ func (w *world) checkRest(t *rapid.T) {
 		if w.q.pagedOut.has(seq) {
 			inGap++
 			pending[seq] = true
-			if w.stored[seq].Spooled {
+			if w.stored[seq].Spilled {
 				spilled++
 			}
 		}
@@ -256,11 +256,11 @@ func (w *world) checkRest(t *rapid.T) {
 	if inGap != w.q.pagedOutCount {
 		t.Fatalf("%d stored copies in the gaps %v, counted %d", inGap, w.q.pagedOut, w.q.pagedOutCount)
 	}
-	if n := w.q.SpooledOnly(); spilled != n {
+	if n := w.q.PagedOutSpilled(); spilled != n {
 		t.Fatalf("%d of those in gaps are in the spool, counted %d", spilled, n)
 	}
-	w.q.Scan(Cursor{}, 1<<30, func(c *Copy) {
-		w.q.Refusals(c, func(s *Slot, v message.Verdict) {
+	w.q.Scan(ScanPosition{}, 1<<30, func(c *Entry) {
+		w.q.Explain(c, func(s *Cursor, v message.Decision) {
 			if v.Outcome == message.Deliver && !w.waitsBefore(s, c.list, c.key) {
 				t.Fatalf("copy %d waits although %+v would take it", c.Seq, s.Traits)
 			}
@@ -284,7 +284,7 @@ func (w *world) checkRest(t *rapid.T) {
 }
 
 // waitsBefore reports whether an unreadable page keeps the cursor from reaching the location.
-func (w *world) waitsBefore(s *Slot, l int8, key uint64) bool {
+func (w *world) waitsBefore(s *Cursor, l int8, key uint64) bool {
 	unreadable := func(seq uint64) bool { return w.q.failedPages[seq] && w.q.pagedOut.has(seq) }
 	if s.hasRetry(location{l, key}) || w.q.awaitsPage(s) {
 		return unreadable(s.retries[0].key)

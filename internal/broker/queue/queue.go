@@ -18,14 +18,14 @@ type Host interface {
 	// or Queue.LoadFailed.
 	ReadPage(q *Queue, from, to uint64)
 	// Expire reports an expired pending entry. The host must remove it.
-	Expire(q *Queue, e *Copy)
+	Expire(q *Queue, e *Entry)
 	// RaiseMark requests a durable high-water mark above seq for the cursor's peer. The host answers
 	// with Cursor.SetMark.
-	RaiseMark(c *Slot, seq uint64)
+	RaiseMark(c *Cursor, seq uint64)
 	// Deliverable is called before a stored entry goes to a client. It reports whether, after a crash,
 	// the store would show that the entry may have been delivered. If not yet, the host calls
 	// Queue.ResumeDispatch once that is so.
-	Deliverable(c *Slot, e *Copy) bool
+	Deliverable(c *Cursor, e *Entry) bool
 }
 
 // Queue holds the entries of one queue and offers them to its subscriptions.
@@ -61,11 +61,11 @@ type Queue struct {
 	resident       int64     // bytes of the entries in memory, pending or held
 	evictableBytes int64     // the part of resident that could be evicted
 
-	cursors      []*Slot // in the order of attachment
-	owner        *Slot   // the exclusive consumer that owns the queue
+	cursors      []*Cursor // in the order of attachment
+	owner        *Cursor   // the exclusive consumer that owns the queue
 	groups       groups
 	start        delayedStart
-	ready        []*Slot // cursors with capacity, by descending priority and then by turn
+	ready        []*Cursor // cursors with capacity, by descending priority and then by turn
 	turns        uint64
 	strict       bool // strictOrderDispatch: no round robin
 	pass         pass
@@ -77,7 +77,7 @@ type Queue struct {
 	// Host.Deliverable). Nothing else is offered meanwhile, to keep the round-robin order.
 	paused bool
 	// that entry, if DeliverWhenDurable; retried at each dispatch in case the disk is full
-	awaited *Copy
+	awaited *Entry
 }
 
 // New returns an empty queue whose sequences start at first.
@@ -88,7 +88,7 @@ func New(d message.Destination, env loop.Env, host Host, first uint64) *Queue {
 
 // SetPolicy applies the destination policy for message groups, strict order and delayed start. It
 // must be called before any subscription is attached.
-func (q *Queue) Follow(e *policy.Entry) {
+func (q *Queue) SetPolicy(e *policy.Entry) {
 	q.groups, q.strict = newGroups(e.Groups), e.Dispatch.StrictOrder
 	q.start = delayedStart{consumers: e.Dispatch.ConsumersBeforeStart,
 		time: e.Dispatch.TimeBeforeStart}
@@ -120,27 +120,27 @@ func (q *Queue) Pending() int64 {
 func (q *Queue) Resident() int64 { return q.Len() - q.pagedOutCount }
 
 // PagedOut returns the number of pending entries that are not in memory.
-func (q *Queue) StoredOnly() int64 { return q.pagedOutCount }
+func (q *Queue) PagedOut() int64 { return q.pagedOutCount }
 
 // HeldCount returns the number of held entries.
-func (q *Queue) OutCount() int { return q.heldCount }
+func (q *Queue) HeldCount() int { return q.heldCount }
 
 // ResidentBytes returns the size of the entries in memory.
 func (q *Queue) ResidentBytes() int64 { return q.resident }
 
 // Cursors returns the cursors in the order of attachment. Callers must not modify the result.
-func (q *Queue) Slots() []*Slot { return q.cursors }
+func (q *Queue) Cursors() []*Cursor { return q.cursors }
 
 // AddAt is Add with a given sequence. It panics if seq is below NextSeq.
-func (q *Queue) AddAs(seq uint64, m *message.Message, now time.Duration) *Copy {
+func (q *Queue) AddAt(seq uint64, m *message.Message, now time.Duration) *Entry {
 	q.skipTo(seq)
 	return q.Add(m, now)
 }
 
 // AddHeldAt is AddHeld with a given sequence. It panics if seq is below NextSeq.
-func (q *Queue) ReserveAs(seq uint64, m *message.Message, now time.Duration, owner any) *Copy {
+func (q *Queue) AddHeldAt(seq uint64, m *message.Message, now time.Duration, owner any) *Entry {
 	q.skipTo(seq)
-	return q.Reserve(m, now, owner)
+	return q.AddHeld(m, now, owner)
 }
 
 func (q *Queue) skipTo(seq uint64) {
@@ -152,8 +152,8 @@ func (q *Queue) skipTo(seq uint64) {
 }
 
 // Add appends a pending entry.
-func (q *Queue) Add(m *message.Message, now time.Duration) *Copy {
-	e := &Copy{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter}
+func (q *Queue) Add(m *message.Message, now time.Duration) *Entry {
+	e := &Entry{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter}
 	q.next++
 	q.resident += m.Size()
 	q.place(e, main, e.Seq)
@@ -161,14 +161,14 @@ func (q *Queue) Add(m *message.Message, now time.Duration) *Copy {
 	return e
 }
 
-func (q *Queue) place(e *Copy, list int8, key uint64) {
+func (q *Queue) place(e *Entry, list int8, key uint64) {
 	e.list, e.key, e.held = list, key, false
 	q.lists[list].add(key, e)
 	q.countEvictable(e)
 }
 
 // unplace removes a pending entry from its list.
-func (q *Queue) unplace(e *Copy) {
+func (q *Queue) unplace(e *Entry) {
 	q.lists[e.list].remove(e.key)
 	q.uncountEvictable(e)
 	if len(q.timedRetries) > 0 {
@@ -177,12 +177,12 @@ func (q *Queue) unplace(e *Copy) {
 }
 
 // Hold turns a pending entry into one that owner holds.
-func (q *Queue) Hold(e *Copy, owner any) {
+func (q *Queue) Hold(e *Entry, owner any) {
 	q.unplace(e)
 	q.hold(e, owner)
 }
 
-func (q *Queue) hold(e *Copy, owner any) {
+func (q *Queue) hold(e *Entry, owner any) {
 	e.held, e.Owner = true, owner
 	q.heldCount++
 	switch {
@@ -196,8 +196,8 @@ func (q *Queue) hold(e *Copy, owner any) {
 
 // AddHeld appends an entry that owner holds from the start. This fixes the entry's position in the
 // order of arrival. Place makes it pending.
-func (q *Queue) Reserve(m *message.Message, now time.Duration, owner any) *Copy {
-	e := &Copy{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter, list: main}
+func (q *Queue) AddHeld(m *message.Message, now time.Duration, owner any) *Entry {
+	e := &Entry{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter, list: main}
 	q.next++
 	q.resident += m.Size()
 	e.held, e.Owner = true, owner
@@ -239,7 +239,7 @@ func (q *Queue) OldestResident() uint64 {
 }
 
 // HeldEntry returns the held entry with the given sequence, or nil.
-func (q *Queue) Outstanding(seq uint64) *Copy {
+func (q *Queue) HeldEntry(seq uint64) *Entry {
 	for _, l := range []*entryList{&q.heldStored, &q.heldUnstored} {
 		if e := l.get(seq); e != nil && e.held {
 			return e
@@ -250,9 +250,9 @@ func (q *Queue) Outstanding(seq uint64) *Copy {
 
 // EachHeld calls f for the held entries in sequence order, first the stored ones and then the
 // others. f must not modify the queue.
-func (q *Queue) EachOut(f func(*Copy)) {
+func (q *Queue) EachHeld(f func(*Entry)) {
 	for _, l := range []*entryList{&q.heldStored, &q.heldUnstored} {
-		l.each(0, func(e *Copy) bool {
+		l.each(0, func(e *Entry) bool {
 			if e.held {
 				f(e)
 			}
@@ -262,9 +262,9 @@ func (q *Queue) EachOut(f func(*Copy)) {
 }
 
 // HeldBy returns the entries that owner holds, in sequence order.
-func (q *Queue) OutOf(owner any) []*Copy {
-	var list []*Copy
-	q.EachOut(func(e *Copy) {
+func (q *Queue) HeldBy(owner any) []*Entry {
+	var list []*Entry
+	q.EachHeld(func(e *Entry) {
 		if e.Owner == owner {
 			list = append(list, e)
 		}
@@ -274,13 +274,13 @@ func (q *Queue) OutOf(owner any) []*Copy {
 }
 
 // NextPagedOut returns the first sequence at or above seq that is in a paged-out range.
-func (q *Queue) Gap(seq uint64) (uint64, bool) {
+func (q *Queue) NextPagedOut(seq uint64) (uint64, bool) {
 	g, ok := q.pagedOut.next(seq)
 	return g.from, ok
 }
 
 // Remove deletes a pending or held entry.
-func (q *Queue) Remove(e *Copy) {
+func (q *Queue) Remove(e *Entry) {
 	if e.held {
 		q.heldCount--
 		e.held = false
@@ -297,7 +297,7 @@ func (q *Queue) Remove(e *Copy) {
 
 // Return makes held entries pending again. They are dispatched in sequence order, before all
 // entries that were never delivered.
-func (q *Queue) Return(entries []*Copy) {
+func (q *Queue) Return(entries []*Entry) {
 	for _, e := range entries {
 		if !e.held {
 			continue
@@ -312,25 +312,25 @@ func (q *Queue) Return(entries []*Copy) {
 }
 
 // EachPending calls f for every pending entry in memory until f returns false.
-func (q *Queue) EachPending(f func(*Copy) bool) {
+func (q *Queue) EachPending(f func(*Entry) bool) {
 	for i := range q.lists {
 		q.lists[i].each(0, f)
 	}
 }
 
 // ScanPosition is where a Scan continues. The zero value is the start of the queue.
-type Cursor struct {
+type ScanPosition struct {
 	list int8
 	key  uint64
 }
 
 // Scan calls f for at most n pending entries in memory. It returns where to continue, the unused
 // part of n, and whether more entries follow. f must not modify the queue.
-func (q *Queue) Scan(at Cursor, n int, f func(*Copy)) (next Cursor, left int, more bool) {
+func (q *Queue) Scan(at ScanPosition, n int, f func(*Entry)) (next ScanPosition, left int, more bool) {
 	for ; at.list < listCount && !more; at.list, at.key = at.list+1, 0 {
-		q.lists[at.list].each(at.key, func(e *Copy) bool {
+		q.lists[at.list].each(at.key, func(e *Entry) bool {
 			if n == 0 {
-				next, more = Cursor{e.list, e.key}, true
+				next, more = ScanPosition{e.list, e.key}, true
 				return false
 			}
 			n--
@@ -345,9 +345,9 @@ func (q *Queue) Scan(at Cursor, n int, f func(*Copy)) (next Cursor, left int, mo
 func (q *Queue) HasReady() bool { return len(q.ready) > 0 }
 
 // Attach adds a subscription. Among equal priorities the older one is served first.
-func (q *Queue) Attach(sub Subscriber, t Traits) *Slot {
+func (q *Queue) Attach(sub Subscriber, t Traits) *Cursor {
 	q.turns++
-	c := &Slot{Traits: t, Sub: sub, queue: q, turn: q.turns, link: q.linkOf(t),
+	c := &Cursor{Traits: t, Sub: sub, queue: q, turn: q.turns, link: q.linkOf(t),
 		rewindKeys: [listCount]uint64{noKey, noKey}}
 	q.cursors = append(q.cursors, c)
 	q.insertReady(c)
@@ -359,7 +359,7 @@ func (q *Queue) Attach(sub Subscriber, t Traits) *Slot {
 }
 
 // Detach removes a subscription. Its held entries stay held until the caller returns them.
-func (q *Queue) Detach(c *Slot) {
+func (q *Queue) Detach(c *Cursor) {
 	q.Unclaim(c)
 	q.removeReady(c)
 	q.cancelCursorRetries(c)
@@ -383,14 +383,14 @@ func (q *Queue) Detach(c *Slot) {
 
 // ConsumersChanged retries the entries that were refused with WakeConsumers. Call it when the
 // remote consumers behind a subscription change.
-func (q *Queue) Reconsider() {
+func (q *Queue) ConsumersChanged() {
 	q.rewindForConsumers(nil)
 	q.wake()
 }
 
 // rewindForConsumers rewinds every cursor except cause to the first entry that it refused with
 // WakeConsumers.
-func (q *Queue) rewindForConsumers(cause *Slot) {
+func (q *Queue) rewindForConsumers(cause *Cursor) {
 	for _, c := range q.cursors {
 		if c == cause {
 			continue
@@ -403,16 +403,16 @@ func (q *Queue) rewindForConsumers(cause *Slot) {
 }
 
 // Committed records that a stored entry is now durable.
-func (q *Queue) Committed(e *Copy) {
+func (q *Queue) Committed(e *Entry) {
 	e.Durable = true
 	q.countEvictable(e)
-	if _, claimed := e.Owner.(*Slot); claimed || e == q.awaited {
+	if _, claimed := e.Owner.(*Cursor); claimed || e == q.awaited {
 		q.wake()
 	}
 }
 
 // ResumeDispatch signals that the entry which Host.Deliverable refused may now be delivered.
-func (q *Queue) Known() {
+func (q *Queue) ResumeDispatch() {
 	q.paused = false
 	q.wake()
 }
@@ -424,7 +424,7 @@ func (q *Queue) wake() {
 	}
 }
 
-func (q *Queue) insertReady(c *Slot) {
+func (q *Queue) insertReady(c *Cursor) {
 	i := len(q.ready)
 	for i > 0 && c.before(q.ready[i-1]) {
 		i--
@@ -435,7 +435,7 @@ func (q *Queue) insertReady(c *Slot) {
 	c.ready = true
 }
 
-func (q *Queue) removeReady(c *Slot) {
+func (q *Queue) removeReady(c *Cursor) {
 	if !c.ready {
 		return
 	}
@@ -448,7 +448,7 @@ func (q *Queue) removeReady(c *Slot) {
 	}
 }
 
-func (c *Slot) before(t *Slot) bool {
+func (c *Cursor) before(t *Cursor) bool {
 	if c.Priority != t.Priority {
 		return c.Priority > t.Priority
 	}
@@ -457,7 +457,7 @@ func (c *Slot) before(t *Slot) bool {
 
 // Place makes a held entry pending at its position in the order of arrival. Cursors that have
 // passed that position retry it.
-func (q *Queue) Place(e *Copy) {
+func (q *Queue) Place(e *Entry) {
 	if !e.held {
 		return
 	}
@@ -465,8 +465,8 @@ func (q *Queue) Place(e *Copy) {
 }
 
 // PlaceAll is Place for several entries, given in sequence order.
-func (q *Queue) PlaceAll(entries []*Copy) {
-	wait := make([]*Copy, 0, len(entries))
+func (q *Queue) PlaceAll(entries []*Entry) {
+	wait := make([]*Entry, 0, len(entries))
 	for _, e := range entries {
 		if e.held {
 			q.unhold(e)
@@ -482,13 +482,13 @@ func (q *Queue) PlaceAll(entries []*Copy) {
 }
 
 // unhold clears the state of an entry that is no longer held.
-func (q *Queue) unhold(e *Copy) {
+func (q *Queue) unhold(e *Entry) {
 	q.heldCount--
-	e.Owner, e.Tx, e.Doubts, e.Raised = nil, nil, nil, false
+	e.Owner, e.Tx, e.InDoubtPeers, e.RedeliveryRaised = nil, nil, nil, false
 }
 
 // placeBut is Place, except that one cursor does not retry the entry.
-func (q *Queue) placeBut(e *Copy, but *Slot) {
+func (q *Queue) placeBut(e *Entry, but *Cursor) {
 	q.unhold(e)
 	q.unlistHeld(e)
 	q.place(e, main, e.Seq)
@@ -502,13 +502,13 @@ func (q *Queue) placeBut(e *Copy, but *Slot) {
 
 // unlistHeld removes an entry from both held lists, because its Stored flag may have changed since
 // it was listed.
-func (q *Queue) unlistHeld(e *Copy) {
+func (q *Queue) unlistHeld(e *Entry) {
 	q.heldStored.remove(e.Seq)
 	q.heldUnstored.remove(e.Seq)
 }
 
 // placeAll inserts entries, given in sequence order, into the main list.
-func (q *Queue) placeAll(entries []*Copy) {
+func (q *Queue) placeAll(entries []*Entry) {
 	for _, e := range entries {
 		e.list, e.key, e.held = main, e.Seq, false
 		q.countEvictable(e)

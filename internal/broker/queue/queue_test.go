@@ -60,7 +60,7 @@ func (c *clock) advance(d time.Duration) {
 type testHost struct {
 	q       *Queue
 	woken   bool
-	stored  map[uint64]*Copy // as they were added
+	stored  map[uint64]*Entry // as they were added
 	reads   []seqRange
 	expired int
 	bad     map[uint64]bool // cannot be read
@@ -73,27 +73,27 @@ func (h *testHost) ReadPage(_ *Queue, from, to uint64) {
 	h.reads = append(h.reads, seqRange{from,
 		to})
 }
-func (h *testHost) RaiseMark(s *Slot, seq uint64) { s.SetMark(seq + 3) }
-func (h *testHost) Deliverable(_ *Slot, c *Copy) bool {
+func (h *testHost) RaiseMark(s *Cursor, seq uint64) { s.SetMark(seq + 3) }
+func (h *testHost) Deliverable(_ *Cursor, c *Entry) bool {
 	if c.Seq < h.known {
 		return true
 	}
 	h.asked = c.Seq + 1
 	return false
 }
-func (h *testHost) Expire(q *Queue, c *Copy) { h.expired++; q.Remove(c) }
+func (h *testHost) Expire(q *Queue, c *Entry) { h.expired++; q.Remove(c) }
 
 // settle runs everything that can run without time passing.
 func (h *testHost) settle() {
 	for h.woken || len(h.reads) > 0 || h.asked > h.known {
 		if h.woken {
 			h.woken = false
-			h.q.Dispatch(NewSlice(h.q.env))
+			h.q.Dispatch(NewBudget(h.q.env))
 			continue
 		}
 		if h.asked > h.known {
 			h.known = h.asked + 2
-			h.q.Known()
+			h.q.ResumeDispatch()
 			continue
 		}
 		g := h.reads[0]
@@ -114,14 +114,14 @@ func (h *testHost) load(g seqRange) {
 		seqs = seqs[:3]
 	}
 	complete := g.to
-	var entries []*Copy
+	var entries []*Entry
 	for _, s := range seqs {
 		if h.bad[s] {
 			h.q.LoadFailed(func() {})
 			return
 		}
-		entries = append(entries, &Copy{Seq: s, Message: h.stored[s].Message,
-			Arrived: h.stored[s].Arrived, Spooled: h.stored[s].Spooled})
+		entries = append(entries, &Entry{Seq: s, Message: h.stored[s].Message,
+			Arrived: h.stored[s].Arrived, Spilled: h.stored[s].Spilled})
 		complete = s + 1
 	}
 	h.q.Loaded(g.from, complete, entries)
@@ -134,19 +134,19 @@ type testSub struct {
 	delay    time.Duration
 	consumer bool // refuse until the consumers change
 	room     int
-	slot     *Slot
-	took     []*Copy
+	slot     *Cursor
+	took     []*Entry
 }
 
-func (s *testSub) Gate(time.Duration) message.Verdict {
+func (s *testSub) Gate(time.Duration) message.Decision {
 	if s.room == 0 {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeEvent,
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.WindowFull}
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
-func (s *testSub) Verdict(c *Copy, now time.Duration) message.Verdict {
+func (s *testSub) DecideEntry(c *Entry, now time.Duration) message.Decision {
 	if c.Seq%s.step != 0 {
 		return message.Refused(message.SelectorNoMatch)
 	}
@@ -154,21 +154,21 @@ func (s *testSub) Verdict(c *Copy, now time.Duration) message.Verdict {
 		return message.RefusedUntil(message.ReplayDelay, at)
 	}
 	if s.consumer && len(s.slot.queue.cursors) > 1 {
-		return message.Verdict{Outcome: message.Refuse, Wake: message.WakeConsumers,
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers,
 			Reason: message.LocalConsumerPresent}
 	}
-	return message.Verdict{}
+	return message.Decision{}
 }
 
-func (s *testSub) Take(c *Copy) bool {
+func (s *testSub) Take(c *Entry) bool {
 	s.took = append(s.took, c)
 	s.room--
 	return s.room > 0
 }
 
-func (s *testSub) Claim(*Copy) bool { s.room--; return s.room > 0 }
+func (s *testSub) Claim(*Entry) bool { s.room--; return s.room > 0 }
 
-func (s *testSub) Unclaim(*Copy) { s.room++ }
+func (s *testSub) Unclaim(*Entry) { s.room++ }
 
 type world struct {
 	clock
@@ -176,23 +176,23 @@ type world struct {
 	subs []*testSub
 	seq  int
 
-	spilling []*Copy // being written to the temp store
-	spooled  int     // number of entries spilled so far
+	spilling []*Entry // being written to the temp store
+	spooled  int      // number of entries spilled so far
 }
 
 func newWorld() *world {
 	w := &world{}
-	w.stored, w.bad = map[uint64]*Copy{}, map[uint64]bool{}
+	w.stored, w.bad = map[uint64]*Entry{}, map[uint64]bool{}
 	w.q = New(message.Destination{Kind: message.Queue, Name: "q"}, &w.clock, &w.testHost, 1)
 	return w
 }
 
-func (w *world) add(stored bool) *Copy {
+func (w *world) add(stored bool) *Entry {
 	return w.addAs(&message.Message{Persistent: stored})
 }
 
 // addAs adds a message; a persistent one is stored.
-func (w *world) addAs(m *message.Message) *Copy {
+func (w *world) addAs(m *message.Message) *Entry {
 	w.seq++
 	m.ID = message.MessageID{Sequence: int64(w.seq)}
 	c, stored := w.q.Add(m, w.now), m.Persistent
@@ -212,7 +212,7 @@ func (w *world) attach(s *testSub, t Traits) *testSub {
 	return s
 }
 
-func seqsOf(entries []*Copy) string {
+func seqsOf(entries []*Entry) string {
 	var out []uint64
 	for _, c := range entries {
 		out = append(out, c.Seq)
@@ -277,7 +277,7 @@ func TestADelayedEntryIsDeliveredWhenTheDelayIsOver(t *testing.T) {
 
 func TestANetworkSubscriptionWaitsForTheCommit(t *testing.T) {
 	w := newWorld()
-	s := w.attach(&testSub{room: 9}, Traits{Network: true, Mark: true})
+	s := w.attach(&testSub{room: 9}, Traits{Network: true, UsesMark: true})
 	c := w.add(true)
 	w.settle()
 	if len(s.took) != 0 {
@@ -309,7 +309,7 @@ func TestReturnedEntriesComeFirstAndInOrder(t *testing.T) {
 func TestAnEntryPlacedLateIsOfferedInItsOrder(t *testing.T) {
 	w := newWorld()
 	s := w.attach(&testSub{room: 1}, Traits{})
-	held := w.q.Reserve(&message.Message{}, 0, "transaction")
+	held := w.q.AddHeld(&message.Message{}, 0, "transaction")
 	w.add(false)
 	w.add(false)
 	w.settle()

@@ -9,7 +9,7 @@ import (
 // and location.
 type timedRetry struct {
 	at       time.Duration
-	cursor   *Slot
+	cursor   *Cursor
 	location location
 	index    int // in the heap
 }
@@ -41,7 +41,7 @@ func (h *retryHeap) Pop() any {
 }
 
 // retryAt schedules a retry, replacing any earlier one for the same cursor and location.
-func (q *Queue) retryAt(at time.Duration, c *Slot, p location) {
+func (q *Queue) retryAt(at time.Duration, c *Cursor, p location) {
 	if t := c.timedRetries[p]; t != nil {
 		t.at = at
 		heap.Fix(&q.timedRetries, t.index)
@@ -80,7 +80,7 @@ func (q *Queue) cancelEntryRetries(p location) {
 	}
 }
 
-func (q *Queue) cancelCursorRetries(c *Slot) {
+func (q *Queue) cancelCursorRetries(c *Cursor) {
 	if len(c.timedRetries) == 0 {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // Target is one destination that receives a message.
-type Copy struct {
+type Target struct {
 	To       message.Destination
 	Original message.Destination  // the value for originalDestination
 	By       *policy.VirtualTopic // the rule that feeds To, or nil
@@ -17,7 +17,7 @@ type Copy struct {
 // Resolve applies the rules to a message sent to the given destinations, and returns where it is
 // enqueued. No destination appears twice. If rules form a cycle, the message stays at the start of
 // the cycle. admit decides for each consumer queue of a virtual topic whether it gets the message.
-func (t *Table) Resolve(m *message.Message, sent []Copy, admit func(Copy) bool) []Copy {
+func (t *Table) Resolve(m *message.Message, sent []Target, admit func(Target) bool) []Target {
 	w := walk{Table: t, m: m, admit: admit, visited: map[message.Destination]state{}}
 	for _, c := range sent {
 		w.visit(c)
@@ -27,17 +27,17 @@ func (t *Table) Resolve(m *message.Message, sent []Copy, admit func(Copy) bool) 
 
 // Reach returns every destination in which some message sent to name could be enqueued, which may
 // include name itself.
-func (t *Table) Reach(name message.Destination) []Copy {
-	return t.Resolve(nil, []Copy{{To: name}}, func(Copy) bool { return true })
+func (t *Table) Reach(name message.Destination) []Target {
+	return t.Resolve(nil, []Target{{To: name}}, func(Target) bool { return true })
 }
 
 // walk follows one message through the rules.
 type walk struct {
 	*Table
 	m       *message.Message // nil matches every selector
-	admit   func(Copy) bool
+	admit   func(Target) bool
 	visited map[message.Destination]state
-	targets []Copy
+	targets []Target
 }
 
 type state uint8
@@ -48,14 +48,14 @@ const (
 	again // reached again; during its own visit, that means a cycle
 )
 
-func (w *walk) visit(c Copy) {
+func (w *walk) visit(c Target) {
 	if w.visited[c.To] != unvisited {
 		w.visited[c.To] = again
 		return
 	}
 	w.visited[c.To] = once
 	for _, mirror := range w.Mirrors(c.To) {
-		w.visit(Copy{To: mirror, Original: c.Original})
+		w.visit(Target{To: mirror, Original: c.Original})
 	}
 	composites := w.composites(c.To)
 	stays := len(composites) == 0
@@ -78,7 +78,7 @@ func (w *walk) forward(r *composite, from message.Destination) bool {
 	taken := false
 	for i, f := range r.ForwardTo {
 		if w.m == nil || r.selectors[i].Matches(message.View{Message: w.m}) {
-			w.visit(Copy{To: f.To, Original: from})
+			w.visit(Target{To: f.To, Original: from})
 			taken = true
 		}
 	}
@@ -89,7 +89,7 @@ func (w *walk) forward(r *composite, from message.Destination) bool {
 }
 
 // feed visits the queues of a virtual topic.
-func (w *walk) feed(r *topicRule, from Copy) {
+func (w *walk) feed(r *topicRule, from Target) {
 	if r.Local && w.m != nil && len(w.m.BrokerPath) > 0 {
 		return
 	}
@@ -98,7 +98,7 @@ func (w *walk) feed(r *topicRule, from Copy) {
 		original = from.To
 	}
 	for _, queue := range r.queuesOf(from.To.Name) {
-		if c := (Copy{To: queue, Original: original, By: &r.VirtualTopic}); w.admit(c) {
+		if c := (Target{To: queue, Original: original, By: &r.VirtualTopic}); w.admit(c) {
 			w.visit(c)
 		}
 	}

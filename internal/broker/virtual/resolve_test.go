@@ -20,7 +20,7 @@ func name(text string) message.Destination {
 func send(t *Table, to string, path ...message.BrokerID) string {
 	var names []string
 	for _, c := range t.Resolve(&message.Message{Type: "a", BrokerPath: path},
-		[]Copy{{To: name(to)}}, func(Copy) bool { return true }) {
+		[]Target{{To: name(to)}}, func(Target) bool { return true }) {
 		names = append(names, strings.NewReplacer("queue://", "", "topic://", "#").
 			Replace(c.To.String()))
 	}

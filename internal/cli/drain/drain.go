@@ -202,7 +202,7 @@ func (d *Drain) forward(ctx context.Context, batch []*message.MessageDispatch) (
 		m := x.Message.Clone()
 		m.Producer, m.Destination, m.RedeliveryCounter = d.to.producer(), x.Destination,
 			x.RedeliveryCounter
-		m.BeginsIn(m.Transaction)
+		m.SetOriginalTransaction(m.Transaction)
 		m.Transaction = message.TransactionID{}
 		if d.from.hello.HopwireLevel > 0 {
 			// Hopwire needs the path to distinguish a returning message from a resend.

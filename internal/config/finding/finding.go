@@ -30,7 +30,7 @@ type Kind uint8
 // The kinds of notices.
 const (
 	// NotSupported is a known setting that is ignored. It is listed at start.
-	NotHonoured Kind = iota
+	NotSupported Kind = iota
 	// Warning is a setting that probably does not do what its author wanted.
 	Warning
 	// Restricting is a setting that would restrict access and is not enforced. A broker does not

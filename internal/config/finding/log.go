@@ -84,12 +84,12 @@ func (l *Log) Risk(at Pos, format string, args ...any) Entry {
 
 // Unserved adds a notice about a feature that Hopwire does not have.
 func (l *Log) Unserved(at Pos, format string, args ...any) Entry {
-	return l.Notice(at, NotHonoured, Unserved, format, args...)
+	return l.Notice(at, NotSupported, Unserved, format, args...)
 }
 
 // Harmless adds a notice about an entry that is ignored and that nobody will miss.
 func (l *Log) Harmless(at Pos, format string, args ...any) Entry {
-	return l.Notice(at, NotHonoured, Harmless, format, args...)
+	return l.Notice(at, NotSupported, Harmless, format, args...)
 }
 
 // Sort puts the findings in file order, those of the main file first, drops repetitions, and keeps

@@ -8,9 +8,9 @@ const listPeers = "list the peers in a <networkConnector> with uri=\"static:(tcp
 var networkElements = []*Element{
 	{Name: "networkConnector", Doc: "forwards messages to other brokers",
 		Attributes: append([]Attribute{
-			attr("uri", Text, "", Honoured,
+			attr("uri", Text, "", Supported,
 				"the peers: static:(...), masterslave:(...), multicast:// or dns://"),
-			attr("discoveryURI", Text, "", Honoured, "another name for uri"),
+			attr("discoveryURI", Text, "", Supported, "another name for uri"),
 			missing("discoveryAgent", Object, "", refusal("name the peers in the uri attribute")).
 				with(Refused),
 		}, connectorAttributes...), Properties: connectorProperties},
@@ -21,13 +21,13 @@ var networkElements = []*Element{
 }
 
 var connectorProperties = []Property{
-	many("dynamicallyIncludedDestinations", Honoured, "only demand for these destinations is served",
+	many("dynamicallyIncludedDestinations", Supported, "only demand for these destinations is served",
 		destinationNames...),
-	many("staticallyIncludedDestinations", Honoured,
+	many("staticallyIncludedDestinations", Supported,
 		"these destinations are forwarded even without demand", destinationNames...),
-	many("excludedDestinations", Honoured, "these destinations are never forwarded",
+	many("excludedDestinations", Supported, "these destinations are never forwarded",
 		destinationNames...),
-	many("durableDestinations", Honoured, "all other topics are treated as with dynamicOnly",
+	many("durableDestinations", Supported, "all other topics are treated as with dynamicOnly",
 		destinationNames...),
 	missingChild("sslContext", noTLS, "sslContext"),
 	missingChild("bridgeFactory", noJavaCode),
@@ -38,61 +38,61 @@ var connectorProperties = []Property{
 
 // connectorAttributes are the settings of every kind of network connector.
 var connectorAttributes = []Attribute{
-	attr("name", Text, "NC", Honoured, "the connector's name. It is part of client ids and of the "+
+	attr("name", Text, "NC", Supported, "the connector's name. It is part of client ids and of the "+
 		"names of network durable subscriptions"),
 	attr("localUri", Text, "", NoEffect, "a bridge always runs inside its broker"),
 	attr("brokerName", Text, "", NoEffect, "the broker's own name is used"),
 	attr("brokerURL", Text, "", NoEffect, "the broker's published address is used"),
-	attr("userName", Text, "", Honoured, "the user at the peer, unless remoteUserName is set"),
-	attr("password", Text, "", Honoured, "the password of userName"),
-	attr("remoteUserName", Text, "", Honoured, "the user at the peer, in place of userName"),
-	attr("remotePassword", Text, "", Honoured, "the password of remoteUserName"),
-	attr("duplex", Bool, "false", Honoured, "forwards in both directions over one connection"),
-	attr("staticBridge", Bool, "false", Honoured, "forwards only staticallyIncludedDestinations"),
-	attr("dynamicOnly", Bool, "false", Honoured,
+	attr("userName", Text, "", Supported, "the user at the peer, unless remoteUserName is set"),
+	attr("password", Text, "", Supported, "the password of userName"),
+	attr("remoteUserName", Text, "", Supported, "the user at the peer, in place of userName"),
+	attr("remotePassword", Text, "", Supported, "the password of remoteUserName"),
+	attr("duplex", Bool, "false", Supported, "forwards in both directions over one connection"),
+	attr("staticBridge", Bool, "false", Supported, "forwards only staticallyIncludedDestinations"),
+	attr("dynamicOnly", Bool, "false", Supported,
 		"forwards for a durable subscriber only after it has connected"),
-	attr("conduitSubscriptions", Bool, "true", Honoured,
+	attr("conduitSubscriptions", Bool, "true", Supported,
 		"one subscription stands for all of a peer's consumers of a destination"),
-	attr("conduitNetworkQueueSubscriptions", Bool, "false", Honoured,
+	attr("conduitNetworkQueueSubscriptions", Bool, "false", Supported,
 		"conduitSubscriptions also covers queue consumers that are bridges"),
-	attr("conduitWeight", Text, "one", Honoured, "with consumers, a conduit subscription gets one "+
+	attr("conduitWeight", Text, "one", Supported, "with consumers, a conduit subscription gets one "+
 		"turn in dispatch for each consumer behind it").oneOf("one", "consumers").own(),
-	attr("destinationFilter", Text, "", Honoured,
+	attr("destinationFilter", Text, "", Supported,
 		"the advisory topics that the bridge subscribes to"),
-	attr("syncDurableSubs", Bool, "false", Honoured,
+	attr("syncDurableSubs", Bool, "false", Supported,
 		"compares durable subscriptions with an ActiveMQ peer each time the bridge connects"),
-	attr("useVirtualDestSubs", Bool, "false", Honoured,
+	attr("useVirtualDestSubs", Bool, "false", Supported,
 		"consumers behind the peer's included virtual destinations count as demand"),
-	attr("bridgeTempDestinations", Bool, "true", Honoured, "also forwards temporary destinations"),
-	attr("decreaseNetworkConsumerPriority", Bool, "false", Honoured,
+	attr("bridgeTempDestinations", Bool, "true", Supported, "also forwards temporary destinations"),
+	attr("decreaseNetworkConsumerPriority", Bool, "false", Supported,
 		"serves local consumers first, then the nearest brokers").six("true"),
-	attr("consumerPriorityBase", Int, "-5", Honoured, "the priority of a neighbour's consumers "+
+	attr("consumerPriorityBase", Int, "-5", Supported, "the priority of a neighbour's consumers "+
 		"under decreaseNetworkConsumerPriority").within(-128, 127),
-	attr("networkTTL", Int, "1", Honoured, "how many hops subscriptions and messages travel. -1 "+
+	attr("networkTTL", Int, "1", Supported, "how many hops subscriptions and messages travel. -1 "+
 		"means any number. If no TTL is set, Hopwire brokers route over any distance among themselves, "+
 		"unless they run with --one-hop").from(-1),
-	attr("consumerTTL", Int, "1", Honoured,
+	attr("consumerTTL", Int, "1", Supported,
 		"how many hops subscriptions travel. -1 means any number").
 		from(-1),
-	attr("messageTTL", Int, "1", Honoured, "how many hops messages travel. -1 means any number").
+	attr("messageTTL", Int, "1", Supported, "how many hops messages travel. -1 means any number").
 		from(-1),
-	attr("prefetchSize", Int, "1000", Honoured, "the prefetch of each of the bridge's subscriptions").
+	attr("prefetchSize", Int, "1000", Supported, "the prefetch of each of the bridge's subscriptions").
 		from(1).strict(),
-	attr("advisoryPrefetchSize", Int, "0", Honoured,
+	attr("advisoryPrefetchSize", Int, "0", Supported,
 		"the prefetch for advisories. 0 means prefetchSize").from(0),
-	attr("advisoryAckPercentage", Int, "75", Honoured,
+	attr("advisoryAckPercentage", Int, "75", Supported,
 		"the share of the advisory prefetch that is acknowledged at a time").within(1, 100),
 	attr("dispatchAsync", Bool, "true", NoEffect, "dispatch is always asynchronous"),
-	attr("alwaysSyncSend", Bool, "true", Honoured,
+	attr("alwaysSyncSend", Bool, "true", Supported,
 		"waits for the peer's confirmation of non-persistent messages, too"),
-	attr("suppressDuplicateQueueSubscriptions", Bool, "false", Honoured,
+	attr("suppressDuplicateQueueSubscriptions", Bool, "false", Supported,
 		"keeps only one route to a queue's consumer in a ring"),
-	attr("suppressDuplicateTopicSubscriptions", Bool, "true", Honoured,
+	attr("suppressDuplicateTopicSubscriptions", Bool, "true", Supported,
 		"keeps only one route to a topic's consumer in a ring"),
-	attr("useCompression", Bool, "false", Honoured,
+	attr("useCompression", Bool, "false", Supported,
 		"compresses bodies of up to 1 MiB, if that makes them smaller"),
 	attr("checkDuplicateMessagesOnDuplex", Bool, "false", NoEffect, "duplicates are always detected"),
-	attr("advisoryForFailedForward", Bool, "false", Honoured,
+	attr("advisoryForFailedForward", Bool, "false", Supported,
 		"publishes an advisory for a message that can never be forwarded"),
 	attr("useBrokerNamesAsIdSeed", Bool, "true", NoEffect, "ids always contain the brokers' names").
 		since(518),
@@ -100,14 +100,14 @@ var connectorAttributes = []Attribute{
 		"ActiveMQ 5.17's spelling of useBrokerNamesAsIdSeed"),
 	attr("gcDestinationViews", Bool, "true", NoEffect, "there are no JMX views"),
 	attr("gcSweepTime", Millis, "60000", NoEffect, "there are no JMX views"),
-	attr("clientIdToken", Text, "_", Honoured, "the separator in the bridge's client ids"),
-	attr("autoStart", Bool, "true", Honoured,
+	attr("clientIdToken", Text, "_", Supported, "the separator in the bridge's client ids"),
+	attr("autoStart", Bool, "true", Supported,
 		"if false, the connector waits for hopwire connector start").since(518),
-	attr("inDoubtTimeout", Timeout, "300000", Honoured, "how long a message that is in doubt waits "+
+	attr("inDoubtTimeout", Timeout, "300000", Supported, "how long a message that is in doubt waits "+
 		"for its peer to return. never or -1 means for ever").own(),
-	attr("forwardAhead", Bool, "false", Honoured,
+	attr("forwardAhead", Bool, "false", Supported,
 		"forwards persistent messages before they are on this broker's disk").own(),
-	attr("adjustExpiration", Text, "later", Honoured, "converts expiration times to the peer's "+
+	attr("adjustExpiration", Text, "later", Supported, "converts expiration times to the peer's "+
 		"clock: only if that makes them later, always, or never").oneOf("later", "always", "never").own(),
 	attr("objectName", Text, "", NoEffect, "there is no JMX"),
 	attr("connectorURI", Text, "", NoEffect, "there is no JMX"),
@@ -121,43 +121,43 @@ const (
 
 // agentOptions are the options after the list of a static or masterslave URI.
 var agentOptions = []Attribute{
-	attr("initialReconnectDelay", Millis, "1000", Honoured, firstDelay).from(1),
-	attr("maxReconnectDelay", Millis, "30000", Honoured,
+	attr("initialReconnectDelay", Millis, "1000", Supported, firstDelay).from(1),
+	attr("maxReconnectDelay", Millis, "30000", Supported,
 		"the longest delay. It is at least initialReconnectDelay").from(1),
-	attr("useExponentialBackOff", Bool, "true", Honoured, growingDelay),
-	attr("backOffMultiplier", Float, "2", Honoured,
+	attr("useExponentialBackOff", Bool, "true", Supported, growingDelay),
+	attr("backOffMultiplier", Float, "2", Supported,
 		"the factor by which the delay grows, at least 1"),
-	attr("maxReconnectAttempts", Int, "0", Honoured,
+	attr("maxReconnectAttempts", Int, "0", Supported,
 		"a bridge stops after this many failures in a row. 0 or less means never"),
-	attr("minConnectTime", Millis, "5000", Honoured,
+	attr("minConnectTime", Millis, "5000", Supported,
 		"a connection that closes sooner counts as a failure").from(0),
 	attr("group", Text, "", NoEffect, "only multicast has groups"),
-	attr("discovered.*", Text, "", Honoured, "an option for the URI of every peer"),
+	attr("discovered.*", Text, "", Supported, "an option for the URI of every peer"),
 }
 
 var masterSlaveOptions = merged(agentOptions, []Attribute{
-	attr("randomize", Bool, "false", Honoured, "shuffles the addresses once at start"),
+	attr("randomize", Bool, "false", Supported, "shuffles the addresses once at start"),
 }, failoverOptions)
 
 var multicastOptions = merged([]Attribute{
-	attr("group", Text, "default", Honoured, "brokers find only those of the same group"),
-	attr("keepAliveInterval", Millis, "500", Honoured,
+	attr("group", Text, "default", Supported, "brokers find only those of the same group"),
+	attr("keepAliveInterval", Millis, "500", Supported,
 		"the time between announcements. A broker that misses ten is forgotten").intFrom(10),
-	attr("timeToLive", Int, "1", Honoured, "the TTL of the datagrams. 1 keeps them in the subnet").
+	attr("timeToLive", Int, "1", Supported, "the TTL of the datagrams. 1 keeps them in the subnet").
 		within(0, 255),
-	attr("loopBackMode", Bool, "false", Honoured,
+	attr("loopBackMode", Bool, "false", Supported,
 		"if true, this machine does not receive its own announcements"),
-	attr("networkInterface", Text, "", Honoured,
+	attr("networkInterface", Text, "", Supported,
 		"the name of the interface to send on. By default it is chosen automatically"),
-	attr("interface", Text, "", Honoured, "the address of the interface to send on"),
-	attr("joinNetworkInterface", Text, "", Honoured,
+	attr("interface", Text, "", Supported, "the address of the interface to send on"),
+	attr("joinNetworkInterface", Text, "", Supported,
 		"the interface to listen on. By default the one to send on"),
-	attr("initialReconnectDelay", Millis, "5000", Honoured, firstDelay).from(1),
-	attr("useExponentialBackOff", Bool, "false", Honoured, growingDelay),
+	attr("initialReconnectDelay", Millis, "5000", Supported, firstDelay).from(1),
+	attr("useExponentialBackOff", Bool, "false", Supported, growingDelay),
 }, agentOptions)
 
 var dnsOptions = merged([]Attribute{
-	attr("refreshInterval", Millis, "5000", Honoured, "the time between DNS queries").intFrom(10),
+	attr("refreshInterval", Millis, "5000", Supported, "the time between DNS queries").intFrom(10),
 	missing("transportType", Text, "tcp", differs("peers are dialled with plain tcp",
 		"open a tcp connector on the peers")),
 	missing("queryInterval", Int, "", differs("DNS is queried every refreshInterval",
@@ -184,7 +184,7 @@ var failoverOptions = slices.Concat([]Attribute{
 	attr("useExponentialBackOff", Bool, "true", NoEffect, ownBackOff),
 	attr("backOffMultiplier", Float, "2", NoEffect, ownBackOff),
 	attr("reconnectDelayExponent", Float, "2", NoEffect, ownBackOff),
-	attr("randomize", Bool, "true", Honoured,
+	attr("randomize", Bool, "true", Supported,
 		"shuffles the addresses once at start. If false, they are tried as written"),
 	missing("priorityBackup", Bool, "false", noPriority),
 	missing("priorityURIs", Text, "", noPriority),
@@ -193,7 +193,7 @@ var failoverOptions = slices.Concat([]Attribute{
 	missing("updateURIsURL", Text, "", differs("a bridge keeps to the addresses in its uri",
 		"list all addresses in the uri")),
 	attr("maxCacheSize", Size, "131072", NoEffect, ""),
-	attr("nested.*", Text, "", Honoured, "an option for the URI of every member"),
+	attr("nested.*", Text, "", Supported, "an option for the URI of every member"),
 },
 	tolerated(Int, "maxReconnectAttempts startupMaxReconnectAttempts backupPoolSize "+
 		"warnAfterReconnectAttempts maxPullCacheSize"),

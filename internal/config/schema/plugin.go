@@ -16,11 +16,11 @@ var pluginNames = []string{"simpleAuthenticationPlugin", "jaasAuthenticationPlug
 	"runtimeConfigurationPlugin", "partitionBrokerPlugin", "camelRoutesBrokerPlugin"}
 
 var timeStampingAttributes = append([]Attribute{
-	attr("zeroExpirationOverride", Millis, "0", Honoured,
+	attr("zeroExpirationOverride", Millis, "0", Supported,
 		"the time to live of messages that have none. 0 leaves them without"),
-	attr("ttlCeiling", Millis, "0", Honoured, "the longest time to live. 0 means no limit"),
-	attr("futureOnly", Bool, "false", Honoured, "never makes an expiration earlier"),
-	attr("processNetworkMessages", Bool, "false", Honoured,
+	attr("ttlCeiling", Millis, "0", Supported, "the longest time to live. 0 means no limit"),
+	attr("futureOnly", Bool, "false", Supported, "never makes an expiration earlier"),
+	attr("processNetworkMessages", Bool, "false", Supported,
 		"also changes messages that have crossed a bridge"),
 }, tolerated(Object, "adminConnectionContext next")...)
 
@@ -32,42 +32,42 @@ var NoCamel = unserved("Camel routes do not run, so the messages that they would
 var pluginElements = []*Element{
 	{Name: "simpleAuthenticationPlugin", Doc: "authenticates the users that the file lists",
 		Attributes: []Attribute{
-			attr("anonymousAccessAllowed", Bool, "false", Honoured,
+			attr("anonymousAccessAllowed", Bool, "false", Supported,
 				"lets clients connect without a user name"),
-			attr("anonymousUser", Text, "anonymous", Honoured, "the user name of such clients"),
-			attr("anonymousGroup", Text, "anonymous", Honoured, "the group of such clients"),
+			attr("anonymousUser", Text, "anonymous", Supported, "the user name of such clients"),
+			attr("anonymousGroup", Text, "anonymous", Supported, "the group of such clients"),
 			missing("userPasswords", Object, "", refusal("list the users in <users>")).with(Refused),
 			missing("userGroups", Object, "", refusal("list the users in <users>")).with(Refused),
 		}, Properties: []Property{
-			many("users", Honoured, "the users", "authenticationUser"),
+			many("users", Supported, "the users", "authenticationUser"),
 		}},
 	{Name: "authenticationUser", Doc: "a user", Attributes: []Attribute{
-		attr("username", Text, "", Honoured, "the user's name"),
-		attr("password", Text, "", Honoured, "the user's password"),
-		attr("groups", Text, "", Honoured, "the user's groups, separated by commas"),
+		attr("username", Text, "", Supported, "the user's name"),
+		attr("password", Text, "", Supported, "the user's password"),
+		attr("groups", Text, "", Supported, "the user's groups, separated by commas"),
 	}},
 	{Name: "authorizationPlugin", Doc: "decides who may read, write and create destinations",
 		Properties: []Property{
-			one("map", Honoured, "the rights", "authorizationMap", "simpleAuthorizationMap",
+			one("map", Supported, "the rights", "authorizationMap", "simpleAuthorizationMap",
 				"lDAPAuthorizationMap", "cachedLDAPAuthorizationMap"),
 		}},
 	{Name: "authorizationMap", Doc: "rights that the file lists", Attributes: []Attribute{
 		attr("groupClass", Text, "", NoEffect, "each entry has its own groupClass"),
 	}, Properties: []Property{
-		many("authorizationEntries", Honoured,
+		many("authorizationEntries", Supported,
 			"the rights of all entries that match a destination add up", "authorizationEntry"),
-		many("entries", Honoured, "another name for authorizationEntries", "authorizationEntry"),
-		one("defaultEntry", Honoured, "additional rights to every destination", "authorizationEntry"),
-		one("tempDestinationAuthorizationEntry", Honoured, "rights to temporary destinations. Without "+
+		many("entries", Supported, "another name for authorizationEntries", "authorizationEntry"),
+		one("defaultEntry", Supported, "additional rights to every destination", "authorizationEntry"),
+		one("tempDestinationAuthorizationEntry", Supported, "rights to temporary destinations. Without "+
 			"it, everyone has all rights to them", "tempDestinationAuthorizationEntry"),
 	}},
 	{Name: "authorizationEntry", Doc: "rights to some destinations",
 		Attributes: slices.Concat([]Attribute{
-			attr("queue", Text, "", Honoured, "names or patterns of queues, separated by commas"),
-			attr("topic", Text, "", Honoured, "names or patterns of topics, separated by commas"),
+			attr("queue", Text, "", Supported, "names or patterns of queues, separated by commas"),
+			attr("topic", Text, "", Supported, "names or patterns of topics, separated by commas"),
 			attr("tempQueue", Text, "", NoEffect, tempRights),
 			attr("tempTopic", Text, "", NoEffect, tempRights),
-		}, rightAttributes), Properties: []Property{one("destination", Honoured,
+		}, rightAttributes), Properties: []Property{one("destination", Supported,
 			"in place of queue or topic", "queue", "topic")}},
 	{Name: "tempDestinationAuthorizationEntry", Doc: "rights to all temporary destinations",
 		Attributes: slices.Concat(rightAttributes, tolerated(Text,
@@ -113,9 +113,9 @@ var pluginElements = []*Element{
 			attr("persistFile", Text, "", NoEffect,
 				"selectors are kept in the store, and the file is not read"),
 			attr("persistInterval", Millis, "600000", NoEffect, "each change is stored at once"),
-			attr("singleSelectorPerDestination", Bool, "false", Honoured,
+			attr("singleSelectorPerDestination", Bool, "false", Supported,
 				"keeps only the latest selector of a queue"),
-			attr("ignoreWildcardSelectors", Bool, "false", Honoured,
+			attr("ignoreWildcardSelectors", Bool, "false", Supported,
 				"does not keep selectors with % or _ in a LIKE"),
 		}},
 	missingElement("udpTraceBrokerPlugin", Unsupported, "sends a trace of commands over UDP",
@@ -126,7 +126,7 @@ var pluginElements = []*Element{
 	{Name: "runtimeConfigurationPlugin",
 		Doc: "reloads network connectors and virtual destinations when the file changes",
 		Attributes: []Attribute{
-			attr("checkPeriod", Millis, "0", Honoured,
+			attr("checkPeriod", Millis, "0", Supported,
 				"how often the file is read, at least 100. 0 means never"),
 		}},
 	missingElement("partitionBrokerPlugin", Unsupported,
@@ -142,12 +142,12 @@ const tempRights = "as in ActiveMQ, only tempDestinationAuthorizationEntry appli
 
 // rightAttributes grant the rights of an authorization entry.
 var rightAttributes = []Attribute{
-	attr("groupClass", Text, "org.apache.activemq.jaas.GroupPrincipal", Honoured, "the Java class "+
+	attr("groupClass", Text, "org.apache.activemq.jaas.GroupPrincipal", Supported, "the Java class "+
 		"of the names. Users belong to groups only, so names of another class match nobody"),
-	attr("read", Text, "", Honoured, "the groups that may consume and browse, separated by commas. "+
+	attr("read", Text, "", Supported, "the groups that may consume and browse, separated by commas. "+
 		"* is any group, and with --compat=6 also a user without a group"),
-	attr("write", Text, "", Honoured, "the groups that may send"),
-	attr("admin", Text, "", Honoured, "the groups that may create and delete the destination"),
+	attr("write", Text, "", Supported, "the groups that may send"),
+	attr("admin", Text, "", Supported, "the groups that may create and delete the destination"),
 	missing("readACLs", Object, "", refusal("name the groups in read")).with(Refused),
 	missing("writeACLs", Object, "", refusal("name the groups in write")).with(Refused),
 	missing("adminACLs", Object, "", refusal("name the groups in admin")).with(Refused),
@@ -169,7 +169,7 @@ var destinationElements = []*Element{
 	{Name: "tempQueue", Doc: "a temporary queue", Attributes: destinationAttributes},
 	{Name: "tempTopic", Doc: "a temporary topic", Attributes: destinationAttributes},
 	{Name: "virtualDestinationInterceptor", Doc: "virtual destinations", Properties: []Property{
-		many("virtualDestinations", Honoured, "the rules", "virtualTopic", "compositeQueue",
+		many("virtualDestinations", Supported, "the rules", "virtualTopic", "compositeQueue",
 			"compositeTopic"),
 	}},
 	{Name: "virtualTopic", Doc: "a topic whose subscribers are queues",
@@ -180,17 +180,17 @@ var destinationElements = []*Element{
 		Attributes: compositeAttributes, Properties: compositeProperties},
 	{Name: "filteredDestination", Doc: "a target that gets only the messages that match a selector",
 		Attributes: []Attribute{
-			attr("queue", Text, "", Honoured, "the target, if it is a queue"),
-			attr("topic", Text, "", Honoured, "the target, if it is a topic"),
-			attr("selector", Text, "", Honoured, "the JMS selector"),
+			attr("queue", Text, "", Supported, "the target, if it is a queue"),
+			attr("topic", Text, "", Supported, "the target, if it is a topic"),
+			attr("selector", Text, "", Supported, "the JMS selector"),
 			missing("filter", Object, "", refusal("write a selector")).with(Refused),
-		}, Properties: []Property{one("destination", Honoured, "in place of queue or topic", "queue",
+		}, Properties: []Property{one("destination", Supported, "in place of queue or topic", "queue",
 			"topic")}},
 	{Name: "mirroredQueue", Doc: "mirrors every queue to a topic",
 		Attributes: []Attribute{
-			attr("prefix", Text, "VirtualTopic.Mirror.", Honoured,
+			attr("prefix", Text, "VirtualTopic.Mirror.", Supported,
 				"the part of the topic's name before the queue's"),
-			attr("postfix", Text, "", Honoured, "the part of the topic's name after the queue's"),
+			attr("postfix", Text, "", Supported, "the part of the topic's name after the queue's"),
 			attr("copyMessage", Bool, "true", NoEffect, ownHeaders),
 			attr("brokerService", Object, "", NoEffect, ""),
 		}},
@@ -202,8 +202,8 @@ const (
 )
 
 var destinationAttributes = []Attribute{
-	attr("physicalName", Text, "", Honoured, "the destination's name"),
-	attr("name", Text, "", Honoured, "another name for physicalName"),
+	attr("physicalName", Text, "", Supported, "the destination's name"),
+	attr("name", Text, "", Supported, "another name for physicalName"),
 	attr("DLQ", Bool, "false", NoEffect, ""),
 	attr("properties", Object, "", NoEffect, ""),
 	attr("connectionId", Text, "", NoEffect, ""),
@@ -211,29 +211,29 @@ var destinationAttributes = []Attribute{
 }
 
 var virtualTopicAttributes = []Attribute{
-	attr("name", Text, ">", Honoured, "the name or pattern of the topics"),
-	attr("prefix", Text, "Consumer.*.", Honoured, "the part of a queue's name before the topic's"),
-	attr("postfix", Text, "", Honoured, "the part of a queue's name after the topic's"),
-	attr("selectorAware", Bool, "false", Honoured,
+	attr("name", Text, ">", Supported, "the name or pattern of the topics"),
+	attr("prefix", Text, "Consumer.*.", Supported, "the part of a queue's name before the topic's"),
+	attr("postfix", Text, "", Supported, "the part of a queue's name after the topic's"),
+	attr("selectorAware", Bool, "false", Supported,
 		"a queue gets a message only if one of its consumers' selectors matches"),
-	attr("local", Bool, "false", Honoured, "does not apply to messages from other brokers"),
+	attr("local", Bool, "false", Supported, "does not apply to messages from other brokers"),
 	attr("concurrentSend", Bool, "false", NoEffect, oneSync),
 	attr("transactedSend", Bool, "false", NoEffect, "a message always reaches all queues or none"),
-	attr("dropOnResourceLimit", Bool, "false", Honoured,
+	attr("dropOnResourceLimit", Bool, "false", Supported,
 		"skips a full queue that has sendFailIfNoSpace"),
-	attr("setOriginalDestination", Bool, "true", Honoured,
+	attr("setOriginalDestination", Bool, "true", Supported,
 		"sets the topic as the original destination of the queues' messages"),
 }
 
 var compositeAttributes = []Attribute{
-	attr("name", Text, "", Honoured, "the name or pattern of the destination"),
-	attr("forwardOnly", Bool, "true", Honoured, "if false, the destination also keeps the message"),
-	attr("sendWhenNotMatched", Bool, "false", Honoured,
+	attr("name", Text, "", Supported, "the name or pattern of the destination"),
+	attr("forwardOnly", Bool, "true", Supported, "if false, the destination also keeps the message"),
+	attr("sendWhenNotMatched", Bool, "false", Supported,
 		"the destination keeps a message that matches no target"),
 	attr("concurrentSend", Bool, "false", NoEffect, oneSync),
 	attr("copyMessage", Bool, "true", NoEffect, ownHeaders),
 }
 
 var compositeProperties = []Property{
-	many("forwardTo", Honoured, "the targets", "queue", "topic", "filteredDestination"),
+	many("forwardTo", Supported, "the targets", "queue", "topic", "filteredDestination"),
 }

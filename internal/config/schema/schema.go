@@ -12,7 +12,7 @@ type Status uint8
 // The statuses.
 const (
 	// Supported settings work as in ActiveMQ.
-	Honoured Status = iota
+	Supported Status = iota
 	// NoEffect settings tune something that Hopwire does not have (Java threads, JMX, KahaDB's files).
 	NoEffect
 	// Unsupported settings are listed at start if they are used.

@@ -31,7 +31,7 @@ func TestDefaultsHaveTheSyntaxOfTheirType(t *testing.T) {
 
 // An element that occurs only inside unsupported ones must be unsupported too.
 func TestChildrenOfUnsupportedElementsAreUnsupported(t *testing.T) {
-	best := map[string]Status{"broker": Honoured}
+	best := map[string]Status{"broker": Supported}
 	for _, e := range Elements() {
 		for _, p := range e.Properties {
 			for _, name := range p.Elements {
@@ -43,7 +43,7 @@ func TestChildrenOfUnsupportedElementsAreUnsupported(t *testing.T) {
 		}
 	}
 	for _, e := range Elements() {
-		if s, ok := best[e.Name]; ok && e.Status == Honoured && s != Honoured {
+		if s, ok := best[e.Name]; ok && e.Status == Supported && s != Supported {
 			t.Errorf("<%s> is called %s, and stands only where things are %s", e.Name, e.Status, s)
 		}
 	}
@@ -104,12 +104,12 @@ func TestEverySupportedSettingIsDescribed(t *testing.T) {
 			t.Errorf("<%s> has no description", e.Name)
 		}
 		for _, a := range e.Attributes {
-			if a.Doc+a.Gap.Consequence == "" && (a.Status == Honoured || e.Name == "networkConnector") {
+			if a.Doc+a.Gap.Consequence == "" && (a.Status == Supported || e.Name == "networkConnector") {
 				t.Errorf("%s on <%s> has no description", a.Name, e.Name)
 			}
 		}
 		for _, p := range e.Properties {
-			if p.Doc == "" && p.Status == Honoured {
+			if p.Doc == "" && p.Status == Supported {
 				t.Errorf("<%s> in <%s> has no description", p.Name, e.Name)
 			}
 		}

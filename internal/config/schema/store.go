@@ -9,15 +9,15 @@ const storeDirectory = "the directory of the store. By default KahaDB in the bro
 var storeElements = []*Element{
 	{Name: "kahaDB", Doc: "a store on disk. Hopwire keeps its own files in the directory",
 		Properties: []Property{
-			one("locker", Honoured, "how master and slave decide who opens the store", "shared-file-locker",
+			one("locker", Supported, "how master and slave decide who opens the store", "shared-file-locker",
 				"database-locker", "lease-database-locker", "transact-database-locker"),
 			one("scheduledThreadPoolExecutor", NoEffect, ""),
 			one("transactionIdTransformer", NoEffect, ""),
 			one("usageManager", NoEffect, "", "systemUsage"),
 			one("brokerService", NoEffect, ""),
 		}, Attributes: slices.Concat([]Attribute{
-			attr("directory", Text, "", Honoured, storeDirectory),
-			attr("purgeRecoveredXATransactionStrategy", Text, "NEVER", Honoured,
+			attr("directory", Text, "", Supported, storeDirectory),
+			attr("purgeRecoveredXATransactionStrategy", Text, "NEVER", Supported,
 				"what happens to prepared "+
 					"XA transactions at start. With NEVER they wait for their transaction manager").
 				oneOf("NEVER", "COMMIT", "ROLLBACK"),
@@ -27,7 +27,7 @@ var storeElements = []*Element{
 				oneOf("ALWAYS", "PERIODIC", "NEVER"),
 			missing("useLock", Bool, "true", differs("the store is always locked, so a second broker waits",
 				"give each broker a directory of its own")),
-			attr("lockKeepAlivePeriod", Millis, "0", Honoured, "how often the master checks that it still "+
+			attr("lockKeepAlivePeriod", Millis, "0", Supported, "how often the master checks that it still "+
 				"holds the store's lock file. It stops if it does not. 0 turns the check off"),
 			attr("maxFailoverProducersToTrack", Int, "", NoEffect,
 				"maxProducersToAudit of the destination's policyEntry applies").from(0),
@@ -52,7 +52,7 @@ var storeElements = []*Element{
 	{Name: "mKahaDB", Status: Unsupported, Open: true, Doc: "several stores, chosen by destination",
 		Gap: differs("all destinations share one store in its directory",
 			"make sure that this directory has space for all of them"),
-		Attributes: []Attribute{attr("directory", Text, "", Honoured, storeDirectory)}},
+		Attributes: []Attribute{attr("directory", Text, "", Supported, storeDirectory)}},
 	{Name: "memoryPersistenceAdapter", Doc: "keeps persistent messages in memory only",
 		Attributes: slices.Concat(
 			tolerated(Text, "brokerName directory"), tolerated(Bool, "createTransactionStore "+
@@ -74,7 +74,7 @@ var storeElements = []*Element{
 	missingElement("kahaPersistenceAdapter", Refused, "the Kaha store that preceded KahaDB", oldStore),
 	{Name: "pListStoreImpl", Doc: "the temp store, for non-persistent messages that do not fit in " +
 		"memory", Attributes: slices.Concat([]Attribute{
-		attr("directory", Text, "", Honoured,
+		attr("directory", Text, "", Supported,
 			"the same as the broker's tmpDataDirectory, over which it wins"),
 		attr("indexDirectory", Text, "", NoEffect, ""),
 		attr("cleanupInterval", Millis, "", NoEffect, ""),

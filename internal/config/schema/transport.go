@@ -9,53 +9,53 @@ import (
 var transportElements = []*Element{
 	{Name: "transportConnector", Doc: "accepts connections from clients and peers",
 		Attributes: []Attribute{
-			attr("uri", Text, "", Honoured, "the scheme, address and options to listen with"),
-			attr("name", Text, "", Honoured, "the connector's name. By default its URI"),
-			attr("discoveryUri", Text, "", Honoured,
+			attr("uri", Text, "", Supported, "the scheme, address and options to listen with"),
+			attr("name", Text, "", Supported, "the connector's name. By default its URI"),
+			attr("discoveryUri", Text, "", Supported,
 				"the multicast:// address on which the connector is announced"),
 			missing("discoveryAgent", Object, "", unserved("the connector is not announced",
 				"set discoveryUri to a multicast:// address")),
 			attr("enableStatusMonitor", Bool, "false", NoEffect,
 				"soWriteTimeout closes blocked connections"),
 			attr("disableAsyncDispatch", Bool, "false", NoEffect, ""),
-			attr("updateClusterClients", Bool, "false", Honoured,
+			attr("updateClusterClients", Bool, "false", Supported,
 				"sends failover clients the addresses of brokers that join the network"),
-			attr("rebalanceClusterClients", Bool, "false", Honoured,
+			attr("rebalanceClusterClients", Bool, "false", Supported,
 				"also asks the clients to reconnect, to spread them over the brokers"),
-			attr("updateClusterClientsOnRemove", Bool, "false", Honoured,
+			attr("updateClusterClientsOnRemove", Bool, "false", Supported,
 				"also updates the clients when a broker leaves"),
-			attr("updateClusterFilter", Text, "", Honoured,
+			attr("updateClusterFilter", Text, "", Supported,
 				"regular expressions for the names of the brokers to include, separated by commas"),
-			attr("allowLinkStealing", Bool, "false", Honoured,
+			attr("allowLinkStealing", Bool, "false", Supported,
 				"a new connection with a client id in use closes the old one, if both have the same user"),
 			attr("auditNetworkProducers", Bool, "false", NoEffect,
 				"duplicates from bridges are always detected"),
-			attr("maximumProducersAllowedPerConnection", Int, "2147483647", Honoured,
+			attr("maximumProducersAllowedPerConnection", Int, "2147483647", Supported,
 				"how many producers a connection may have. A bridge needs one"),
-			attr("maximumConsumersAllowedPerConnection", Int, "2147483647", Honoured,
+			attr("maximumConsumersAllowedPerConnection", Int, "2147483647", Supported,
 				"how many consumers a connection may have. Advisory consumers count, but are never refused"),
 			attr("warnOnRemoteClose", Bool, "false", NoEffect, ""),
 			attr("displayStackTrace", Bool, "false", NoEffect, ""),
-			attr("autoStart", Bool, "true", Honoured, "if false, the port is not opened").since(600),
+			attr("autoStart", Bool, "true", Supported, "if false, the port is not opened").since(600),
 			attr("brokerName", Text, "", NoEffect, ""),
 			attr("connectUri", Text, "", NoEffect, ""),
 			attr("brokerInfo", Object, "", NoEffect, ""),
 			attr("brokerService", Object, "", NoEffect, ""),
 			missing("server", Object, "", noJavaCode),
 		}, Properties: []Property{
-			one("publishedAddressPolicy", Honoured, "the address that is advertised to clients and peers",
+			one("publishedAddressPolicy", Supported, "the address that is advertised to clients and peers",
 				"publishedAddressPolicy"),
 			missingChild("messageAuthorizationPolicy", noMessageRules).with(Restricts),
 			one("taskRunnerFactory", NoEffect, "", "taskRunnerFactory"),
 		}},
 	{Name: "publishedAddressPolicy", Doc: "the address that is advertised to clients and peers",
 		Attributes: []Attribute{
-			attr("publishedHostStrategy", Text, "DEFAULT", Honoured, "how the host is written").
+			attr("publishedHostStrategy", Text, "DEFAULT", Supported, "how the host is written").
 				oneOf("DEFAULT", "IPADDRESS", "HOSTNAME", "FQDN"),
-			attr("clusterClientUriQuery", Text, "", Honoured, "options to append to the address"),
-			attr("portMapping", Text, "", Honoured,
+			attr("clusterClientUriQuery", Text, "", Supported, "options to append to the address"),
+			attr("portMapping", Text, "", Supported,
 				"ports to publish in place of the real ones: a Spring map, or from=to,from=to"),
-			attr("hostMapping", Text, "", Honoured,
+			attr("hostMapping", Text, "", Supported,
 				"hosts to publish in place of the real ones, written like portMapping"),
 		}},
 }
@@ -73,8 +73,8 @@ type Scheme struct {
 func Schemes() []Scheme { return schemes }
 
 var schemes = []Scheme{
-	{"tcp", Honoured, "OpenWire", true, true},
-	{"nio", Honoured, "OpenWire, the same as tcp", true, true},
+	{"tcp", Supported, "OpenWire", true, true},
+	{"nio", Supported, "OpenWire, the same as tcp", true, true},
 	{"auto", Unsupported, "protocol detection", true, true},
 	{"auto+nio", Unsupported, "protocol detection", true, true},
 	{"ssl", Unsupported, "OpenWire over TLS", true, true},
@@ -119,26 +119,26 @@ func SchemeNamed(name string) *Scheme {
 // socketOptions are options of one connection: with the prefix "transport." on a listener, without
 // on the URI of a peer.
 var socketOptions = []Attribute{
-	attr("soTimeout", Millis, "0", Honoured, "closes a connection that is silent this long").
+	attr("soTimeout", Millis, "0", Supported, "closes a connection that is silent this long").
 		intFrom(0),
-	attr("soWriteTimeout", Millis, "0", Honoured,
+	attr("soWriteTimeout", Millis, "0", Supported,
 		"closes a connection that accepts no data for this long. 0 means five minutes").intFrom(0),
-	attr("keepAlive", Bool, "false", Honoured, "turns TCP keep-alive on"),
-	attr("tcpNoDelay", Bool, "true", Honoured, "sets TCP_NODELAY"),
-	attr("soLinger", Int, "-1", Honoured, "SO_LINGER in seconds. -1 means the system's default").
+	attr("keepAlive", Bool, "false", Supported, "turns TCP keep-alive on"),
+	attr("tcpNoDelay", Bool, "true", Supported, "sets TCP_NODELAY"),
+	attr("soLinger", Int, "-1", Supported, "SO_LINGER in seconds. -1 means the system's default").
 		from(-1),
-	attr("socketBufferSize", Size, "0", Honoured, "the size of the socket's buffers. 0 means the "+
+	attr("socketBufferSize", Size, "0", Supported, "the size of the socket's buffers. 0 means the "+
 		"system's default. ActiveMQ's default is 65536").intFrom(0),
 	attr("ioBufferSize", Size, "8192", NoEffect, ""),
 	attr("trafficClass", Int, "0", NoEffect, ""),
 	attr("diffServ", Text, "", NoEffect, ""),
 	attr("typeOfService", Text, "", NoEffect, ""),
 	missing("trace", Bool, "false", noTrace),
-	attr("useInactivityMonitor", Bool, "true", Honoured, "closes silent connections"),
-	attr("useKeepAlive", Bool, "true", Honoured, "sends OpenWire keep-alives"),
+	attr("useInactivityMonitor", Bool, "true", Supported, "closes silent connections"),
+	attr("useKeepAlive", Bool, "true", Supported, "sends OpenWire keep-alives"),
 	attr("closeAsync", Bool, "true", NoEffect, ""),
 	attr("useLocalHost", Bool, "false", NoEffect, ""),
-	attr("connectionTimeout", Millis, "30000", Honoured,
+	attr("connectionTimeout", Millis, "30000", Supported,
 		"the timeout for each of connecting, the OpenWire handshake and the login").intFrom(0),
 	attr("daemon", Bool, "false", NoEffect, ""),
 	attr("stackSize", Size, "0", NoEffect, ""),
@@ -162,9 +162,9 @@ var socketOptions = []Attribute{
 
 // inactivityOptions may stand without the prefix wireFormat., too.
 var inactivityOptions = []Attribute{
-	attr("maxInactivityDuration", Millis, "30000", Honoured,
+	attr("maxInactivityDuration", Millis, "30000", Supported,
 		"the same as wireFormat.maxInactivityDuration").intFrom(math.MinInt32),
-	attr("maxInactivityDurationInitalDelay", Millis, "10000", Honoured,
+	attr("maxInactivityDurationInitalDelay", Millis, "10000", Supported,
 		"the same as wireFormat.maxInactivityDurationInitalDelay").intFrom(0),
 }
 
@@ -192,26 +192,26 @@ var protocolOptions = []Attribute{
 }
 
 var wireFormatOptions = []Attribute{
-	attr("version", Int, "12", Honoured, "the highest OpenWire version that is offered").within(1,
+	attr("version", Int, "12", Supported, "the highest OpenWire version that is offered").within(1,
 		12),
 	attr("stackTraceEnabled", Bool, "true", NoEffect, "there are no Java stack traces"),
-	attr("tcpNoDelayEnabled", Bool, "true", Honoured, "offers TCP_NODELAY in the handshake"),
-	attr("cacheEnabled", Bool, "false", Honoured, "sends repeated ids and names only once, if the "+
+	attr("tcpNoDelayEnabled", Bool, "true", Supported, "offers TCP_NODELAY in the handshake"),
+	attr("cacheEnabled", Bool, "false", Supported, "sends repeated ids and names only once, if the "+
 		"peer also offers it. ActiveMQ's default is true"),
-	attr("cacheSize", Int, "1024", Honoured, "the entries of that cache: 0, or at least 100").
+	attr("cacheSize", Int, "1024", Supported, "the entries of that cache: 0, or at least 100").
 		within(0, 32767),
-	attr("tightEncodingEnabled", Bool, "false", Honoured,
+	attr("tightEncodingEnabled", Bool, "false", Supported,
 		"uses the compact encoding, if the peer also offers it. ActiveMQ's default is true"),
 	missing("sizePrefixDisabled", Bool, "false",
 		harmless("frames always carry their size, which every client accepts")),
-	attr("maxInactivityDuration", Millis, "30000", Honoured,
+	attr("maxInactivityDuration", Millis, "30000", Supported,
 		"closes a connection that is silent this long. 0 or less means never").intFrom(math.MinInt32),
-	attr("maxInactivityDurationInitalDelay", Millis, "10000", Honoured,
+	attr("maxInactivityDurationInitalDelay", Millis, "10000", Supported,
 		"the delay before the first check for inactivity").intFrom(0),
-	attr("maxFrameSize", Size, "104857600", Honoured, "the largest frame in bytes. ActiveMQ has no "+
+	attr("maxFrameSize", Size, "104857600", Supported, "the largest frame in bytes. ActiveMQ has no "+
 		"limit unless this is set. For no limit, set maxFrameSizeEnabled=false").from(1),
-	attr("maxFrameSizeEnabled", Bool, "true", Honoured, "if false, frames have no size limit"),
-	attr("host", Text, "", Honoured, "the host name that is sent in the handshake"),
+	attr("maxFrameSizeEnabled", Bool, "true", Supported, "if false, frames have no size limit"),
+	attr("host", Text, "", Supported, "the host name that is sent in the handshake"),
 	attr("providerName", Text, "", NoEffect, ""),
 	attr("providerVersion", Text, "", NoEffect, ""),
 	attr("platformDetails", Text, "", NoEffect, ""),
@@ -231,20 +231,20 @@ var wireFormatOptions = []Attribute{
 // uriOptions are the option tables of URIs. "x.*" matches every name that starts with "x.".
 var uriOptions = []*Element{
 	{Name: "server", Doc: "options of a transport connector's URI", Attributes: append([]Attribute{
-		attr("maximumConnections", Int, "2147483647", Honoured,
+		attr("maximumConnections", Int, "2147483647", Supported,
 			"how many connections the connector accepts").from(0),
 		attr("backlog", Int, "5000", NoEffect, ""),
-		attr("soTimeout", Millis, "0", Honoured, "closes a connection that is silent this long").
+		attr("soTimeout", Millis, "0", Supported, "closes a connection that is silent this long").
 			intFrom(0),
-		attr("socketBufferSize", Size, "0", Honoured, "the size of the socket's buffers. 0 means the "+
+		attr("socketBufferSize", Size, "0", Supported, "the size of the socket's buffers. 0 means the "+
 			"system's default. ActiveMQ's default is 65536").intFrom(0),
-		attr("connectionTimeout", Millis, "30000", Honoured,
+		attr("connectionTimeout", Millis, "30000", Supported,
 			"the timeout for each of the OpenWire handshake and the login").intFrom(0),
 		attr("useQueueForAccept", Bool, "true", NoEffect, ""),
-		attr("minmumWireFormatVersion", Int, "0", Honoured,
+		attr("minmumWireFormatVersion", Int, "0", Supported,
 			"refuses clients with an older OpenWire version").within(0, 12),
 		missing("trace", Bool, "false", noTrace),
-		attr("allowLinkStealing", Bool, "false", Honoured,
+		attr("allowLinkStealing", Bool, "false", Supported,
 			"a new connection with a client id in use closes the old one, if both have the same user"),
 		attr("daemon", Bool, "false", NoEffect, ""),
 		attr("stackSize", Size, "0", NoEffect, ""),

@@ -69,7 +69,7 @@ func (r *resolver) configurer(n *Node) *configurer {
 			"fileEncoding", "encryptor":
 		default:
 			if !s.Argument && !c.set(s) {
-				r.log.Notice(s.Pos, finding.NotHonoured, finding.Differs, "%s of the placeholder configurer "+
+				r.log.Notice(s.Pos, finding.NotSupported, finding.Differs, "%s of the placeholder configurer "+
 					"is not supported", s.Name).So("placeholders may get other values than in ActiveMQ").
 					Fix("remove it, and check the values")
 			}

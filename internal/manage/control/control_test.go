@@ -230,7 +230,7 @@ func TestADirectoryThatIsTooDeepForASocketIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, err := Listen("b", "", &subject{})
-	at := filepath.Join(ListFolder(), "")
+	at := filepath.Join(RegistryDir(), "")
 	if err == nil || !regexp.MustCompile(`^cannot open the control socket `+at+`/\S+\.sock: its`+
 		` path has 1\d\d bytes and the system allows 10\d; set TMPDIR to a shorter`+
 		` path$`).MatchString(err.Error()) || message.KindOf(err) != message.Unavailable {

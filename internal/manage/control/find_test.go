@@ -48,7 +48,7 @@ func TestABrokerIsFoundAfterTheTemporaryDirectoryWasCleaned(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("TMPDIR", need.ShortDir(t))
 			serveIn(t, folder)
-			if err := os.RemoveAll(ListFolder()); err != nil {
+			if err := os.RemoveAll(RegistryDir()); err != nil {
 				t.Fatal(err)
 			}
 			wait.For(t, time.Minute, "back in the registry", func() (string, bool) {

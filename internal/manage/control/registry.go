@@ -25,14 +25,14 @@ var serviceRegistry = "/run/hopwire"
 
 // RegistryDir returns the user's registry of running brokers. It has one file for each, named
 // NAME.PID, that holds the path of its socket.
-func ListFolder() string {
+func RegistryDir() string {
 	return cmp.Or(os.Getenv(RegistryVariable),
 		filepath.Join(os.TempDir(), "hopwire-"+strconv.Itoa(os.Getuid())))
 }
 
 // ensureRegistry creates the user's registry if needed, and checks that it is private.
 func ensureRegistry() (string, error) {
-	dir := ListFolder()
+	dir := RegistryDir()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		why := err
 		if at, ok := errors.AsType[*os.PathError](err); ok {
@@ -87,7 +87,7 @@ func entryName(name string) string {
 // service user also get the packaged service. The entries and sockets that killed brokers have
 // left in this user's registry are removed.
 func Running(ctx context.Context) ([]*Client, error) {
-	registries := []string{ListFolder()}
+	registries := []string{RegistryDir()}
 	if _, ok := accessible(registries[0]); !ok || os.Getenv(RegistryVariable) == "" {
 		if _, err := ensureRegistry(); err != nil {
 			return nil, err

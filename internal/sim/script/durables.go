@@ -48,7 +48,7 @@ func (s *Script) networkDurables(l line) error {
 			continue
 		}
 		count := 0
-		for _, p := range n.Core().Proxies() {
+		for _, p := range n.Core().NetworkDurables() {
 			if topic == "" || p.Topic == destination(topic) {
 				count++
 			}

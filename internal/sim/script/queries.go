@@ -191,7 +191,7 @@ func (s *Script) explain(l line) error {
 		}
 		s.printf("%d messages", e.Status.Size)
 		for _, r := range e.Rows {
-			s.printf("  %d %s %s. To fix: %s", r.Count, r.Reason, short(r.Who), r.Releases)
+			s.printf("  %d %s %s. To fix: %s", r.Count, r.Reason, short(r.Who), r.Remedy)
 			if r.Remark != "" {
 				s.printf("    %s", r.Remark)
 			}
@@ -222,7 +222,7 @@ func (s *Script) explain(l line) error {
 func detail(c *bridge.Connector, d message.Destination, why message.Reason) string {
 	switch why {
 	case message.RemoteDenied, message.AccessDenied, message.TTLConsumer:
-		return "; " + c.Said(d)
+		return "; " + c.Detail(d)
 	}
 	return ""
 }
@@ -254,7 +254,7 @@ func (s *Script) linksOf(n *sim.Node) {
 		st := c.Status()
 		s.printf("%s %s %s forwarded=%d received=%d", n.Name(), st.Name, st.State, st.Forwarded,
 			st.Received)
-		for _, p := range st.Parked {
+		for _, p := range st.Suspended {
 			s.printf("  suspended %s %s", p.Destination.Name, p.Reason)
 		}
 		if st.Unseen != "" {

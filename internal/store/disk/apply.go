@@ -59,9 +59,9 @@ type destWrite struct {
 	pieces     map[store.Seq]uint64 // piece counts of the large bodies that this Apply put
 	putLo      store.Seq            // the current batch put sequences in [putLo, putHi)
 	putHi      store.Seq
-	drops      []message.BrokerID                      // peers whose dedup records were dropped
-	windows    map[message.ProducerID]*message.Numbers // a nil value deletes the producer's window
-	producers  []message.ProducerID                    // the keys of windows, in order of first use
+	drops      []message.BrokerID                             // peers whose dedup records were dropped
+	windows    map[message.ProducerID]*message.SequenceWindow // a nil value deletes the producer's window
+	producers  []message.ProducerID                           // the keys of windows, in order of first use
 }
 
 // maxBatchBytes keeps a batch well below the 4 GiB at which pebble panics.
@@ -268,13 +268,13 @@ func (a *applier) op(op *store.Op) error {
 		a.key = keys.Seq(a.key[:0], keys.KindRedelivery, op.Dest, op.Seq)
 		a.value = binary.AppendUvarint(a.value[:0], uint64(uint32(op.Count)))
 		a.set(a.key, a.value)
-	case store.PutReceipt:
+	case store.PutDedup:
 		return a.putDedup(op)
-	case store.DropReceipts:
+	case store.DropDedup:
 		return a.raiseDedupLow(op)
-	case store.PutNumber:
+	case store.PutProducerSeq:
 		return a.putProducerSeq(op)
-	case store.DropNumbers:
+	case store.DropProducerWindow:
 		a.dropWindow(op)
 	case store.DeleteRange:
 		return a.deleteRange(op)
@@ -358,7 +358,7 @@ func (a *applier) putMessage(op *store.Op) {
 	}
 	_ = rec.Finish()
 	a.s.splitter.add(keyPrefix{keys.KindMessage, op.Dest}, len(a.value)+inline)
-	if w.role != record.RoleLog && w.role != record.RolePrepared && !op.Lasts {
+	if w.role != record.RoleLog && w.role != record.RolePrepared && !op.NoExpiry {
 		a.putExpiration(op, m.Expiration)
 	}
 }

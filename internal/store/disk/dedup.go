@@ -18,7 +18,7 @@ import (
 
 // Dedup implements store.Store. A peer whose records were all dropped is still found by its
 // low-water mark.
-func (s *Store) Receipts(id store.DestID) (out store.Receipts, err error) {
+func (s *Store) Dedup(id store.DestID) (out store.DedupState, err error) {
 	if err := s.acquireDB(); err != nil {
 		return out, err
 	}
@@ -33,7 +33,7 @@ func (s *Store) Receipts(id store.DestID) (out store.Receipts, err error) {
 			return out, err
 		}
 	}
-	slices.SortFunc(out.Peers, func(a, b store.PeerReceipts) int {
+	slices.SortFunc(out.Peers, func(a, b store.PeerDedup) int {
 		return cmp.Compare(a.Peer, b.Peer)
 	})
 	if err = noteDamage(&out, s.readWindows(snap, id, &out)); err != nil {
@@ -46,7 +46,7 @@ func (s *Store) Receipts(id store.DestID) (out store.Receipts, err error) {
 }
 
 // noteDamage records a corruption error in out, and returns any other error.
-func noteDamage(out *store.Receipts, err error) error {
+func noteDamage(out *store.DedupState, err error) error {
 	if !pebble.IsCorruptionError(err) {
 		return err
 	}
@@ -55,7 +55,7 @@ func noteDamage(out *store.Receipts, err error) error {
 }
 
 // readPeers adds the peers that have dedup records or a low-water mark. Next is set to the mark.
-func (s *Store) readPeers(snap *pebble.Snapshot, id store.DestID, out *store.Receipts) error {
+func (s *Store) readPeers(snap *pebble.Snapshot, id store.DestID, out *store.DedupState) error {
 	known := map[message.BrokerID]bool{}
 	for _, kind := range []byte{keys.KindDedupLow, keys.KindDedup} {
 		it, err := snap.NewIter(&pebble.IterOptions{LowerBound: keys.Dest(nil, kind, id),
@@ -67,7 +67,7 @@ func (s *Store) readPeers(snap *pebble.Snapshot, id store.DestID, out *store.Rec
 			peer, ok = keys.PeerOf(it.Key())
 			if ok && !known[peer] {
 				known[peer] = true
-				out.Peers = append(out.Peers, store.PeerReceipts{Peer: peer})
+				out.Peers = append(out.Peers, store.PeerDedup{Peer: peer})
 			}
 			return peer, ok
 		}
@@ -107,7 +107,7 @@ func (s *Store) readPeers(snap *pebble.Snapshot, id store.DestID, out *store.Rec
 }
 
 // readDedup reads a peer's dedup records from its low-water mark on.
-func (s *Store) readDedup(snap *pebble.Snapshot, id store.DestID, p *store.PeerReceipts) error {
+func (s *Store) readDedup(snap *pebble.Snapshot, id store.DestID, p *store.PeerDedup) error {
 	it, err := snap.NewIter(dedupBounds(id, p.Peer, p.Next))
 	if err != nil {
 		return s.readError(err)
@@ -115,7 +115,7 @@ func (s *Store) readDedup(snap *pebble.Snapshot, id store.DestID, p *store.PeerR
 	defer it.Close()
 	damage, err := s.fromBothEnds(it, func(value []byte) error {
 		key := it.Key()
-		r := store.Receipt{N: binary.BigEndian.Uint64(key[len(key)-8:])}
+		r := store.DedupRecord{N: binary.BigEndian.Uint64(key[len(key)-8:])}
 		if copy(r.Key[:], value) != dedupValueSize || len(value) != dedupValueSize {
 			return s.corrupt(fmt.Sprintf("duplicate-detection entry %d of destination %d and peer"+
 				" %s", r.N, id,
@@ -125,7 +125,7 @@ func (s *Store) readDedup(snap *pebble.Snapshot, id store.DestID, p *store.PeerR
 		return nil
 	})
 	if damage != nil {
-		slices.SortFunc(p.List, func(a, b store.Receipt) int { return cmp.Compare(a.N, b.N) })
+		slices.SortFunc(p.List, func(a, b store.DedupRecord) int { return cmp.Compare(a.N, b.N) })
 		p.List = slices.Compact(p.List)
 		return damage
 	}
@@ -172,14 +172,14 @@ func (a *applier) putDedup(op *store.Op) error {
 	if err != nil {
 		return err
 	}
-	if !p.take(op.Receipt.N) && !p.unreadable {
+	if !p.take(op.Dedup.N) && !p.unreadable {
 		return message.Errorf(message.Internal,
 			"store: duplicate-detection record %d of destination %d and peer %s was already written or"+
 				" deleted",
-			op.Receipt.N, op.Dest, op.Peer)
+			op.Dedup.N, op.Dest, op.Peer)
 	}
-	a.key = keys.Dedup(a.key[:0], op.Dest, op.Peer, op.Receipt.N)
-	a.set(a.key, op.Receipt.Key[:])
+	a.key = keys.Dedup(a.key[:0], op.Dest, op.Peer, op.Dedup.N)
+	a.set(a.key, op.Dedup.Key[:])
 	return nil
 }
 
@@ -220,7 +220,7 @@ func (a *applier) raiseDedupLow(op *store.Op) error {
 	if err != nil {
 		return err
 	}
-	low := op.Receipt.N
+	low := op.Dedup.N
 	if !p.unreadable {
 		low = min(low, p.next)
 	}

@@ -34,7 +34,7 @@ func newFaultyDisk() *faultyDisk {
 	d.opts = disk.Options{Dir: dir, NoWait: true, MemTableBytes: 1 << 20, ReserveBytes: 1 << 20,
 		Poll:    time.Millisecond,
 		OnFull:  func(line string) { d.full <- line },
-		OnRoom:  func() { d.room <- true },
+		OnSpace: func() { d.room <- true },
 		OnFatal: func(err error) { d.fatal <- err },
 		FS: errorfs.Wrap(d.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if f := d.fault.Load(); f != nil {

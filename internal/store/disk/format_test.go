@@ -110,7 +110,7 @@ func TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer(t *testing.T) {
 		{"subscription", head(message.Topic, func(h *store.Header) {
 			h.Subscription = &store.Subscription{Name: "s"}
 		}), errNewerFolder},
-		{"numbers of a producer", append(head(message.Queue, same), store.Op{Kind: store.PutNumber,
+		{"numbers of a producer", append(head(message.Queue, same), store.Op{Kind: store.PutProducerSeq,
 			Dest: 1, Count: 64, ID: &message.MessageID{Sequence: 5}}), errNewerFolder},
 		{"prepared branch", head(0, func(h *store.Header) {
 			h.Destination.Name, h.Reserved = "", 1

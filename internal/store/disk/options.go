@@ -43,8 +43,8 @@ type Options struct {
 
 	// OnFull is called when the disk has no space at all and every write is blocked, and OnSpace when
 	// writes continue. Free space below the reserve is reported by Store.Space instead.
-	OnFull func(line string)
-	OnRoom func()
+	OnFull  func(line string)
+	OnSpace func()
 
 	// OnFatal is called once, after an error such as a failed write or sync, when nothing can be made
 	// durable any more. The process should exit. Apply and Close return the same error.
@@ -128,7 +128,7 @@ func (o *Options) name() string {
 // spaceOptions returns the options of the space monitor.
 func (o *Options) spaceOptions(fail func(error)) retryfs.Options {
 	return retryfs.Options{Dir: o.Dir, ReserveBytes: o.ReserveBytes, LimitBytes: o.LimitBytes,
-		Volatile: o.Volatile, Poll: o.Poll, OnFull: o.OnFull, OnSpace: o.OnRoom, Fail: fail}
+		Volatile: o.Volatile, Poll: o.Poll, OnFull: o.OnFull, OnSpace: o.OnSpace, Fail: fail}
 }
 
 // Validate returns an error that names the first invalid field.

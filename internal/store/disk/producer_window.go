@@ -14,7 +14,7 @@ import (
 )
 
 // readWindows reads the sequence windows of all producers of a destination.
-func (s *Store) readWindows(snap *pebble.Snapshot, id store.DestID, out *store.Receipts) error {
+func (s *Store) readWindows(snap *pebble.Snapshot, id store.DestID, out *store.DedupState) error {
 	it, err := snap.NewIter(&pebble.IterOptions{LowerBound: keys.Dest(nil, keys.KindWindow, id),
 		UpperBound: keys.Dest(nil, keys.KindWindow, id+1)})
 	if err != nil {
@@ -23,10 +23,10 @@ func (s *Store) readWindows(snap *pebble.Snapshot, id store.DestID, out *store.R
 	defer it.Close()
 	damage, err := s.fromBothEnds(it, func(value []byte) (err error) {
 		producer, parsed := keys.ProducerOf(it.Key())
-		p := store.ProducerNumbers{Producer: producer}
+		p := store.ProducerWindow{Producer: producer}
 		if !parsed {
 			p.Damage = s.corrupt(fmt.Sprintf("the key %q", it.Key()), record.ErrMalformed)
-		} else if p.Numbers, err = message.ParseNumbers(value); err != nil {
+		} else if p.Window, err = message.ParseSequenceWindow(value); err != nil {
 			p.Damage = s.corruptWindow(id, producer, err)
 		}
 		out.Producers = append(out.Producers, p)
@@ -35,13 +35,13 @@ func (s *Store) readWindows(snap *pebble.Snapshot, id store.DestID, out *store.R
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(out.Producers, func(a, b store.ProducerNumbers) int {
+	slices.SortFunc(out.Producers, func(a, b store.ProducerWindow) int {
 		return a.Producer.Compare(b.Producer)
 	})
 	if damage == nil {
 		return nil
 	}
-	out.Producers = slices.CompactFunc(out.Producers, func(a, b store.ProducerNumbers) bool {
+	out.Producers = slices.CompactFunc(out.Producers, func(a, b store.ProducerWindow) bool {
 		return a.Producer == b.Producer
 	})
 	return damage
@@ -54,10 +54,10 @@ func (s *Store) corruptWindow(id store.DestID, p message.ProducerID, err error) 
 
 // windowOf returns a producer's window if this Apply has already changed it. Each window is written
 // once, at the end of the Apply.
-func (a *applier) windowOf(w *destWrite, p message.ProducerID) (used *message.Numbers, known bool) {
+func (a *applier) windowOf(w *destWrite, p message.ProducerID) (used *message.SequenceWindow, known bool) {
 	if used, known = w.windows[p]; !known {
 		if w.windows == nil {
-			w.windows = map[message.ProducerID]*message.Numbers{}
+			w.windows = map[message.ProducerID]*message.SequenceWindow{}
 		}
 		w.producers = append(w.producers, p)
 	}
@@ -76,8 +76,8 @@ func (a *applier) putProducerSeq(op *store.Op) error {
 		rec, done, err := a.s.db.Get(a.key)
 		switch {
 		case err == nil:
-			used, _ = message.ParseNumbers(rec) // an undecodable window starts anew; reads report it
-			_ = done.Close()                    // only frees memory
+			used, _ = message.ParseSequenceWindow(rec) // an undecodable window starts anew; reads report it
+			_ = done.Close()                           // only frees memory
 		case !errors.Is(err, pebble.ErrNotFound) && !pebble.IsCorruptionError(err):
 			return a.s.readError(err)
 		}
@@ -133,13 +133,13 @@ type windowKey struct {
 // windowCache holds the producer windows as they were last written, so that a send does not have to
 // read its window from pebble. It has two generations: when young is full, it replaces old.
 type windowCache struct {
-	young, old map[windowKey]*message.Numbers
+	young, old map[windowKey]*message.SequenceWindow
 	bytes      int // size of young
 }
 
 // take removes a window from the cache and returns it. The caller changes it, and puts it back once
 // the change is written.
-func (r *windowCache) take(k windowKey) *message.Numbers {
+func (r *windowCache) take(k windowKey) *message.SequenceWindow {
 	if used := r.young[k]; used != nil {
 		r.bytes -= windowSize(used)
 		delete(r.young, k)
@@ -150,16 +150,16 @@ func (r *windowCache) take(k windowKey) *message.Numbers {
 	return used
 }
 
-func (r *windowCache) put(k windowKey, used *message.Numbers) {
+func (r *windowCache) put(k windowKey, used *message.SequenceWindow) {
 	if r.bytes > windowCacheBytes {
 		r.old, r.young, r.bytes = r.young, nil, 0
 	}
 	if r.young == nil {
-		r.young = map[windowKey]*message.Numbers{}
+		r.young = map[windowKey]*message.SequenceWindow{}
 	}
 	r.young[k] = used
 	r.bytes += windowSize(used)
 }
 
 // windowSize estimates the memory of a cached window and its key.
-func windowSize(used *message.Numbers) int { return used.Depth()/8 + 200 }
+func windowSize(used *message.SequenceWindow) int { return used.Depth()/8 + 200 }

@@ -19,7 +19,7 @@ func numberOf(connection string, n int64) *store.Batch {
 	return &store.Batch{Ops: []store.Op{
 		{Kind: store.PutHeader, Header: &store.Header{ID: 1,
 			Destination: message.Destination{Kind: message.Queue, Name: "q"}}},
-		{Kind: store.PutNumber, Dest: 1, Count: 64, ID: &message.MessageID{Sequence: n,
+		{Kind: store.PutProducerSeq, Dest: 1, Count: 64, ID: &message.MessageID{Sequence: n,
 			Producer: message.ProducerID{Connection: message.ConnectionID(connection)}}}}}
 }
 
@@ -47,17 +47,17 @@ func TestAnUnreadableWindowAffectsNoOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	damaged := func() (n int) {
-		r, err := s.Receipts(1)
+		r, err := s.Dedup(1)
 		if err != nil || len(r.Producers) != 3 {
 			t.Fatalf("%d producers, %v", len(r.Producers), err)
 		}
 		for _, p := range r.Producers {
 			switch {
-			case message.KindOf(p.Damage) == message.Corrupt && p.Numbers == nil:
+			case message.KindOf(p.Damage) == message.Corrupt && p.Window == nil:
 				n++
-			case p.Damage != nil, p.Producer.Connection == "whole" && !p.Numbers.Has(math.MaxInt64-1),
-				p.Producer.Connection == "damaged" && !p.Numbers.Has(5):
-				t.Errorf("%v has %v, %v", p.Producer, p.Numbers, p.Damage)
+			case p.Damage != nil, p.Producer.Connection == "whole" && !p.Window.Has(math.MaxInt64-1),
+				p.Producer.Connection == "damaged" && !p.Window.Has(5):
+				t.Errorf("%v has %v, %v", p.Producer, p.Window, p.Damage)
 			}
 		}
 		return n
@@ -79,7 +79,7 @@ func TestAnUnreadableWindowAffectsNoOthers(t *testing.T) {
 func many(n int, number int64) *store.Batch {
 	b := &store.Batch{}
 	for i := range n {
-		b.Ops = append(b.Ops, store.Op{Kind: store.PutNumber, Dest: 1, Count: 1 << 16,
+		b.Ops = append(b.Ops, store.Op{Kind: store.PutProducerSeq, Dest: 1, Count: 1 << 16,
 			ID: &message.MessageID{Sequence: number,
 				Producer: message.ProducerID{Connection: "ID:host-41234-1763550000000-1:1",
 					Session: int64(i)}}})
@@ -128,28 +128,28 @@ func TestCachedWindowsEqualTheStoredOnes(t *testing.T) {
 	}
 	want := func(numbers ...int64) {
 		t.Helper()
-		r, err := s.Receipts(1)
+		r, err := s.Dedup(1)
 		if err != nil || len(r.Producers) != 1 {
 			t.Fatalf("%v, %v", r.Producers, err)
 		}
 		for n := range int64(20) {
-			if has := slices.Contains(numbers, n); r.Producers[0].Numbers.Has(n) != has {
+			if has := slices.Contains(numbers, n); r.Producers[0].Window.Has(n) != has {
 				t.Errorf("number %d: %v, want %v", n, !has, has)
 			}
 		}
 	}
 	header := numberOf("p", 0).Ops[0]
-	apply(true, header, op(store.PutNumber, 1))
-	apply(true, op(store.PutNumber, 2))
+	apply(true, header, op(store.PutProducerSeq, 1))
+	apply(true, op(store.PutProducerSeq, 2))
 	want(1, 2)
-	apply(false, op(store.PutNumber, 3), store.Op{Kind: 99})
-	apply(true, op(store.PutNumber, 4))
+	apply(false, op(store.PutProducerSeq, 3), store.Op{Kind: 99})
+	apply(true, op(store.PutProducerSeq, 4))
 	want(1, 2, 4)
-	apply(true, op(store.DropNumbers, 0))
-	apply(true, op(store.PutNumber, 5))
+	apply(true, op(store.DropProducerWindow, 0))
+	apply(true, op(store.PutProducerSeq, 5))
 	want(5)
 	apply(true, store.Op{Kind: store.DropDestination, Dest: 1})
-	apply(true, header, op(store.PutNumber, 6))
+	apply(true, header, op(store.PutProducerSeq, 6))
 	want(6)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

@@ -173,15 +173,15 @@ func TestDamageAmongDedupRecordsAffectsNoOthers(t *testing.T) {
 	var ops []store.Op
 	random := rand.NewChaCha8([32]byte{7})
 	for n := range uint64(3000) {
-		r := store.Receipt{N: n + 1}
+		r := store.DedupRecord{N: n + 1}
 		_, _ = random.Read(r.Key[:])
 		for _, peer := range []message.BrokerID{"a", "b", "c"} {
-			ops = append(ops, store.Op{Kind: store.PutReceipt, Dest: 1, Peer: peer, Receipt: r})
+			ops = append(ops, store.Op{Kind: store.PutDedup, Dest: 1, Peer: peer, Dedup: r})
 		}
 	}
 	f.apply(ops)
 	f.damage(50, 500, 930)
-	r, err := f.s.Receipts(1)
+	r, err := f.s.Dedup(1)
 	if err != nil || message.KindOf(r.Damage) != message.Corrupt || r.From <= 3001 {
 		t.Fatalf("damage %v, from %d, %v", r.Damage, r.From, err)
 	}
@@ -194,12 +194,12 @@ func TestDamageAmongDedupRecordsAffectsNoOthers(t *testing.T) {
 	}
 	for _, peer := range []message.BrokerID{"a", "b", "c", "d"} {
 		f.apply([]store.Op{
-			{Kind: store.PutReceipt, Dest: 1, Peer: peer, Receipt: store.Receipt{N: r.From}},
-			{Kind: store.PutReceipt, Dest: 1, Peer: peer, Receipt: store.Receipt{N: r.From + 1}},
-			{Kind: store.DropReceipts, Dest: 1, Peer: peer, Receipt: store.Receipt{N: r.From + 1}}})
+			{Kind: store.PutDedup, Dest: 1, Peer: peer, Dedup: store.DedupRecord{N: r.From}},
+			{Kind: store.PutDedup, Dest: 1, Peer: peer, Dedup: store.DedupRecord{N: r.From + 1}},
+			{Kind: store.DropDedup, Dest: 1, Peer: peer, Dedup: store.DedupRecord{N: r.From + 1}}})
 	}
 	from := r.From
-	if r, err = f.s.Receipts(1); err != nil || len(r.Peers) != 4 {
+	if r, err = f.s.Dedup(1); err != nil || len(r.Peers) != 4 {
 		t.Fatalf("when the old ones are dropped: %d peers, %v", len(r.Peers), err)
 	}
 	for _, p := range r.Peers {
@@ -216,7 +216,7 @@ func TestAnUnreadableProducerWindowStartsAnew(t *testing.T) {
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	const producers = 10_000
 	put := func(i int, n int64) store.Op {
-		return store.Op{Kind: store.PutNumber, Dest: 1, Count: 2048, ID: &message.MessageID{Sequence: n,
+		return store.Op{Kind: store.PutProducerSeq, Dest: 1, Count: 2048, ID: &message.MessageID{Sequence: n,
 			Producer: message.ProducerID{Connection: message.ConnectionID(fmt.Sprint("c", i*7919%100_003)),
 				Session: 1, Value: 1}}}
 	}
@@ -226,7 +226,7 @@ func TestAnUnreadableProducerWindowStartsAnew(t *testing.T) {
 	}
 	f.apply(ops)
 	f.damage(500)
-	r, err := f.s.Receipts(1)
+	r, err := f.s.Dedup(1)
 	if err != nil || message.KindOf(r.Damage) != message.Corrupt || len(r.Producers) == producers {
 		t.Fatalf("%d are read, damage %v, %v", len(r.Producers), r.Damage, err)
 	}
@@ -241,11 +241,11 @@ func TestAnUnreadableProducerWindowStartsAnew(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r, err = f.s.Receipts(1); err != nil || len(r.Producers) < producers*3/4 {
+	if r, err = f.s.Dedup(1); err != nil || len(r.Producers) < producers*3/4 {
 		t.Fatalf("%d of %d are read, %v", len(r.Producers), producers, err)
 	}
 	for _, p := range r.Producers {
-		if !p.Numbers.Has(1) || !p.Numbers.Has(2) {
+		if !p.Window.Has(1) || !p.Window.Has(2) {
 			t.Errorf("%v lacks a number", p.Producer)
 		}
 	}

@@ -26,7 +26,7 @@ var repairMetas = []string{"brokerId", "nextDest"}
 type contents struct {
 	headers  map[store.DestID]store.Header
 	messages map[store.DestID]map[store.Seq]store.Stored
-	receipts map[store.DestID]store.Receipts
+	receipts map[store.DestID]store.DedupState
 	expires  map[store.ExpiredRef]bool
 	metas    map[string]string
 }
@@ -35,7 +35,7 @@ func contentsOf(t *testing.T, s *disk.Store) *contents {
 	t.Helper()
 	c := &contents{headers: map[store.DestID]store.Header{},
 		messages: map[store.DestID]map[store.Seq]store.Stored{},
-		receipts: map[store.DestID]store.Receipts{}, expires: map[store.ExpiredRef]bool{},
+		receipts: map[store.DestID]store.DedupState{}, expires: map[store.ExpiredRef]bool{},
 		metas: map[string]string{}}
 	headers, err := s.Headers()
 	if err != nil {
@@ -49,7 +49,7 @@ func contentsOf(t *testing.T, s *disk.Store) *contents {
 			t.Errorf("%d has damage: %v", h.ID, ranges[0].Damage)
 		}
 		c.messages[h.ID] = read
-		if c.receipts[h.ID], err = s.Receipts(h.ID); err != nil || c.receipts[h.ID].Damage != nil {
+		if c.receipts[h.ID], err = s.Dedup(h.ID); err != nil || c.receipts[h.ID].Damage != nil {
 			t.Error(err, c.receipts[h.ID].Damage)
 		}
 	}
@@ -162,18 +162,18 @@ func dedupAndMore(h func(store.DestID, message.Destination, store.Seq, []store.O
 	ops []store.Op) {
 	random := rand.NewChaCha8([32]byte{7})
 	for n := range uint64(600) {
-		r := store.Receipt{N: n + 1}
+		r := store.DedupRecord{N: n + 1}
 		_, _ = random.Read(r.Key[:])
-		ops = append(ops, store.Op{Kind: store.PutReceipt, Dest: 1, Peer: "peer", Receipt: r},
-			store.Op{Kind: store.PutNumber, Dest: 1, Count: 100, ID: &message.MessageID{Sequence: 5,
+		ops = append(ops, store.Op{Kind: store.PutDedup, Dest: 1, Peer: "peer", Dedup: r},
+			store.Op{Kind: store.PutProducerSeq, Dest: 1, Count: 100, ID: &message.MessageID{Sequence: 5,
 				Producer: message.ProducerID{Connection: message.ConnectionID(fmt.Sprint("ID:", n))}}})
 	}
 	for id := store.DestID(100); id < 300; id++ {
 		ops = append(ops, h(id, message.Destination{Kind: message.Queue,
 			Name: fmt.Sprint("queue.", id)}, 10, nil))
 	}
-	return append(ops, store.Op{Kind: store.DropReceipts, Dest: 1, Peer: "peer",
-		Receipt: store.Receipt{N: 100}})
+	return append(ops, store.Op{Kind: store.DropDedup, Dest: 1, Peer: "peer",
+		Dedup: store.DedupRecord{N: 100}})
 }
 
 // copyOf copies a store's directory and corrupts one byte of a table.
@@ -377,7 +377,7 @@ func compareOthers(t *testing.T, at string, before, after *contents, report *rep
 	}
 }
 
-func compareReceipts(t *testing.T, at string, a, b store.Receipts, lost map[string]int) {
+func compareReceipts(t *testing.T, at string, a, b store.DedupState, lost map[string]int) {
 	t.Helper()
 	if len(a.Peers) > 0 && !reflect.DeepEqual(a.Peers, b.Peers) {
 		lost["receipts"]++

@@ -33,7 +33,7 @@ const lostFound = "lost+found"
 
 // TempStore is a volatile store whose directory exists from the first put until Close. If the
 // directory cannot be created or the disk is too full, a put fails with a Limit error.
-type Spool struct {
+type TempStore struct {
 	opts Options
 
 	mu          sync.RWMutex
@@ -47,13 +47,13 @@ type Spool struct {
 // NewTempStore returns a temp store without touching the disk. It overrides Volatile, NoWait,
 // MemTableBytes and CacheBytes. ReserveBytes defaults to 320 MiB or a quarter of the file system,
 // whichever is smaller.
-func NewSpool(o Options) *Spool {
+func NewTempStore(o Options) *TempStore {
 	o.Volatile, o.NoWait = true, true
 	o.MemTableBytes, o.CacheBytes = o.withinLimit(tempMemTable), tempCache
-	return &Spool{opts: o, creating: make(chan struct{}, 1)}
+	return &TempStore{opts: o, creating: make(chan struct{}, 1)}
 }
 
-func (p *Spool) fs() vfs.FS {
+func (p *TempStore) fs() vfs.FS {
 	if p.opts.FS != nil {
 		return p.opts.FS
 	}
@@ -62,7 +62,7 @@ func (p *Spool) fs() vfs.FS {
 
 // Clear removes the files of a broker that did not shut down cleanly. It fails if the directory is
 // in use, and touches nothing in a directory that is not a temp store.
-func (p *Spool) Clear() error {
+func (p *TempStore) Clear() error {
 	if _, err := p.fs().Stat(p.opts.Dir); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (p *Spool) Clear() error {
 }
 
 // wipe removes the temp store, unless another process is using it.
-func (p *Spool) wipe() error {
+func (p *TempStore) wipe() error {
 	dir := p.opts.Dir
 	lock, holder, err := p.opts.tryLock()
 	if errors.Is(err, integrity.ErrInUse) {
@@ -90,7 +90,7 @@ func (p *Spool) wipe() error {
 }
 
 // checkOwnership returns an error unless the directory is a temp store or empty.
-func (p *Spool) checkOwnership() error {
+func (p *TempStore) checkOwnership() error {
 	names, err := p.fs().List(p.opts.Dir)
 	if err != nil {
 		return message.Errorf(message.Unavailable, "temp store %s: %w", p.opts.Dir, err)
@@ -118,7 +118,7 @@ func (p *Spool) checkOwnership() error {
 	return nil
 }
 
-func (p *Spool) errForeign(what string) error {
+func (p *TempStore) errForeign(what string) error {
 	return message.Errorf(message.Unavailable, "temp store %s: the directory is left untouched,"+
 		" because %s",
 		p.opts.Dir, what)
@@ -126,7 +126,7 @@ func (p *Spool) errForeign(what string) error {
 
 // remove deletes the temp store's files, the marker last, and then the directory. A mount point or
 // a symbolic link stays, because an operator has put it there.
-func (p *Spool) remove() error {
+func (p *TempStore) remove() error {
 	fs, dir := p.fs(), p.opts.Dir
 	for _, name := range []string{integrity.DB, integrity.LockName, markerName} {
 		if err := fs.RemoveAll(fs.PathJoin(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -148,7 +148,7 @@ func (p *Spool) remove() error {
 }
 
 // writeMarker marks the directory as a temp store.
-func (p *Spool) writeMarker() error {
+func (p *TempStore) writeMarker() error {
 	if err := p.checkOwnership(); err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (p *Spool) writeMarker() error {
 }
 
 // Apply implements store.Store.
-func (p *Spool) Apply(batches []*store.Batch) error {
+func (p *TempStore) Apply(batches []*store.Batch) error {
 	s, err := p.open(batches)
 	if s == nil || err != nil {
 		return err
@@ -176,7 +176,7 @@ func (p *Spool) Apply(batches []*store.Batch) error {
 
 // open returns the store, and creates it if the batches put something. It returns nil without an
 // error if no store is needed yet.
-func (p *Spool) open(batches []*store.Batch) (*Store, error) {
+func (p *TempStore) open(batches []*store.Batch) (*Store, error) {
 	if s, err := p.opened(); s != nil || err != nil {
 		return s, err
 	}
@@ -209,7 +209,7 @@ func (p *Spool) open(batches []*store.Batch) (*Store, error) {
 	return s, nil
 }
 
-func (p *Spool) create() (*Store, error) {
+func (p *TempStore) create() (*Store, error) {
 	o := p.opts
 	if err := integrity.MakeDir(p.fs(), o.Dir); err != nil {
 		return nil, message.Errorf(message.Limit, "temp store %s: cannot create the directory:"+
@@ -235,7 +235,7 @@ func (p *Spool) create() (*Store, error) {
 }
 
 // clean removes the remains of a failed open.
-func (p *Spool) clean() error {
+func (p *TempStore) clean() error {
 	db := p.fs().PathJoin(p.opts.Dir, integrity.DB)
 	if _, err := p.fs().Stat(db); errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -247,18 +247,18 @@ func (p *Spool) clean() error {
 }
 
 // warnOnce logs a warning unless it repeats the previous one.
-func (p *Spool) warnOnce(line string) {
+func (p *TempStore) warnOnce(line string) {
 	if p.lastWarning != line && p.opts.OnWarning != nil {
 		p.opts.OnWarning(line)
 	}
 	p.lastWarning = line
 }
 
-func (p *Spool) errClosed() error {
+func (p *TempStore) errClosed() error {
 	return message.Errorf(message.Unavailable, "temp store %s: it is closed", p.opts.Dir)
 }
 
-func (p *Spool) opened() (*Store, error) {
+func (p *TempStore) opened() (*Store, error) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if p.closed {
@@ -268,7 +268,7 @@ func (p *Spool) opened() (*Store, error) {
 }
 
 // Headers implements store.Store.
-func (p *Spool) Headers() (out []store.Header, err error) {
+func (p *TempStore) Headers() (out []store.Header, err error) {
 	s, err := p.opened()
 	if s != nil {
 		return s.Headers()
@@ -277,7 +277,7 @@ func (p *Spool) Headers() (out []store.Header, err error) {
 }
 
 // Meta implements store.Store.
-func (p *Spool) Meta(name string) ([]byte, error) {
+func (p *TempStore) Meta(name string) ([]byte, error) {
 	s, err := p.opened()
 	if s != nil {
 		return s.Meta(name)
@@ -286,7 +286,7 @@ func (p *Spool) Meta(name string) ([]byte, error) {
 }
 
 // Page implements store.Store.
-func (p *Spool) Page(r store.PageRequest) ([]store.Stored, error) {
+func (p *TempStore) Page(r store.PageRequest) ([]store.Stored, error) {
 	s, err := p.opened()
 	if s != nil {
 		return s.Page(r)
@@ -295,16 +295,16 @@ func (p *Spool) Page(r store.PageRequest) ([]store.Stored, error) {
 }
 
 // Dedup implements store.Store.
-func (p *Spool) Receipts(dest store.DestID) (store.Receipts, error) {
+func (p *TempStore) Dedup(dest store.DestID) (store.DedupState, error) {
 	s, err := p.opened()
 	if s != nil {
-		return s.Receipts(dest)
+		return s.Dedup(dest)
 	}
-	return store.Receipts{}, err
+	return store.DedupState{}, err
 }
 
 // Expired implements store.Store.
-func (p *Spool) Expired(after *store.ExpiredRef, before int64,
+func (p *TempStore) Expired(after *store.ExpiredRef, before int64,
 	limit int) ([]store.ExpiredRef, error) {
 	s, err := p.opened()
 	if s != nil {
@@ -314,7 +314,7 @@ func (p *Spool) Expired(after *store.ExpiredRef, before int64,
 }
 
 // Space implements store.Store. Before the first put, the free space is unknown.
-func (p *Spool) Space() store.Space {
+func (p *TempStore) Space() store.Space {
 	if s, err := p.opened(); s != nil && err == nil {
 		return s.Space()
 	}
@@ -322,7 +322,7 @@ func (p *Spool) Space() store.Space {
 }
 
 // Close implements store.Store. It deletes all messages and the directory.
-func (p *Spool) Close() error {
+func (p *TempStore) Close() error {
 	p.mu.Lock()
 	was := p.closed
 	p.closed = true

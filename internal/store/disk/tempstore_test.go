@@ -52,7 +52,7 @@ func TestATempStoreExistsOnlyWhileItIsUsed(t *testing.T) {
 		}
 	}
 	for range 2 {
-		s := disk.NewSpool(disk.Options{Dir: dir})
+		s := disk.NewTempStore(disk.Options{Dir: dir})
 		if err := s.Clear(); err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +93,7 @@ func TestATempStoreClearsTheFilesOfAnEarlierRun(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	a, b := disk.NewSpool(disk.Options{Dir: dir}), disk.NewSpool(disk.Options{Dir: dir})
+	a, b := disk.NewTempStore(disk.Options{Dir: dir}), disk.NewTempStore(disk.Options{Dir: dir})
 	if err := a.Clear(); err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestATempStoreTouchesNoForeignFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		s := disk.NewSpool(disk.Options{Dir: dir})
+		s := disk.NewTempStore(disk.Options{Dir: dir})
 		err := s.Clear()
 		if message.KindOf(err) != message.Unavailable || !strings.Contains(err.Error(), c.says) ||
 			strings.Contains(err.Error(), "\n") {
@@ -185,7 +185,7 @@ func TestATempStoreMayBeAMountPoint(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		s := disk.NewSpool(disk.Options{Dir: dir, FS: errorfs.Wrap(vfs.Default,
+		s := disk.NewTempStore(disk.Options{Dir: dir, FS: errorfs.Wrap(vfs.Default,
 			errorfs.InjectorFunc(func(op errorfs.Op) error {
 				if op.Kind == errorfs.OpRemove && op.Path == dir {
 					return syscall.EBUSY
@@ -212,7 +212,7 @@ func TestATempStoreMayBeAMountPoint(t *testing.T) {
 // A file that someone adds to the directory survives Close.
 func TestClosingATempStoreLeavesForeignFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "b.hopwire")
-	s := disk.NewSpool(disk.Options{Dir: dir})
+	s := disk.NewTempStore(disk.Options{Dir: dir})
 	if err := s.Apply([]*store.Batch{tempPut(1, 1)}); err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +236,7 @@ func TestATempStoreLeavesItsReserveFree(t *testing.T) {
 		fs.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: free, TotalBytes: 100 << 30})
 	}
 	var warned []string
-	s := disk.NewSpool(disk.Options{Dir: "spool", FS: fs,
+	s := disk.NewTempStore(disk.Options{Dir: "spool", FS: fs,
 		OnWarning: func(line string) { warned = append(warned, line) }})
 	usage(200 << 20)
 	for range 3 {
@@ -273,7 +273,7 @@ func TestAFailingDiskStopsATempStore(t *testing.T) {
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
 	var broken atomic.Bool
 	fatal := make(chan error, 1)
-	s := disk.NewSpool(disk.Options{Dir: "spool", OnFatal: func(err error) { fatal <- err },
+	s := disk.NewTempStore(disk.Options{Dir: "spool", OnFatal: func(err error) { fatal <- err },
 		FS: errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if broken.Load() && op.Kind == errorfs.OpFileWrite {
 				return syscall.EIO
@@ -305,7 +305,7 @@ func TestATempStoreClosedDuringCreationIsRemoved(t *testing.T) {
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
 	begun, goOn := make(chan struct{}), make(chan struct{})
 	var once sync.Once
-	s := disk.NewSpool(disk.Options{Dir: "spool",
+	s := disk.NewTempStore(disk.Options{Dir: "spool",
 		FS: errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if op.Kind == errorfs.OpCreate {
 				once.Do(func() {
@@ -335,7 +335,7 @@ func TestATempStoreClosedDuringCreationIsRemoved(t *testing.T) {
 	}
 }
 
-func errorOf(s *disk.Spool) error {
+func errorOf(s *disk.TempStore) error {
 	_, err := s.Headers()
 	return err
 }
@@ -346,7 +346,7 @@ func TestClosingATempStoreDoesNotWaitForAHungDisk(t *testing.T) {
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
 	again := make(chan struct{})
 	var hangs atomic.Bool
-	s := disk.NewSpool(disk.Options{Dir: "spool",
+	s := disk.NewTempStore(disk.Options{Dir: "spool",
 		FS: errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if hangs.Load() && op.Kind == errorfs.OpCreate {
 				<-again
@@ -438,7 +438,7 @@ func TestATempStoreCanBeEmptiedOnAFullDisk(t *testing.T) {
 	mem := vfs.NewMem()
 	mem.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 40})
 	var full atomic.Bool
-	s := disk.NewSpool(disk.Options{Dir: "spool",
+	s := disk.NewTempStore(disk.Options{Dir: "spool",
 		FS: errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if full.Load() && writes(op) {
 				return syscall.ENOSPC
@@ -491,7 +491,7 @@ func TestALinkedTempStoreDirectoryIsEmptiedAndKept(t *testing.T) {
 	if err := os.Symlink(t.TempDir(), link); err != nil {
 		t.Fatal(err)
 	}
-	p := disk.NewSpool(disk.Options{Dir: link})
+	p := disk.NewTempStore(disk.Options{Dir: link})
 	if err := errors.Join(p.Clear(), p.Apply([]*store.Batch{tempPut(1, 10)}), p.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -503,7 +503,7 @@ func TestALinkedTempStoreDirectoryIsEmptiedAndKept(t *testing.T) {
 // Twice the limit is written, and takes almost nothing on the disk.
 func TestATempStoreCountsWhatItTakesOnDisk(t *testing.T) {
 	const limit, size = 2 << 20, 100_000
-	p := disk.NewSpool(disk.Options{Dir: filepath.Join(t.TempDir(), "s"), LimitBytes: limit,
+	p := disk.NewTempStore(disk.Options{Dir: filepath.Join(t.TempDir(), "s"), LimitBytes: limit,
 		ReserveBytes: -1, Poll: time.Hour})
 	defer p.Close()
 	ops := puts(1, 1, 2*limit/size, 1, func(m *message.Message) { m.Content = make([]byte, size) })

@@ -150,7 +150,7 @@ func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 }
 
 // Dedup implements store.Store.
-func (s *Store) Receipts(id store.DestID) (out store.Receipts, err error) {
+func (s *Store) Dedup(id store.DestID) (out store.DedupState, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d := s.now.dests[id]
@@ -158,13 +158,13 @@ func (s *Store) Receipts(id store.DestID) (out store.Receipts, err error) {
 		return out, s.checkOpen()
 	}
 	for _, peer := range slices.Sorted(maps.Keys(d.dedup)) {
-		p := d.dedup[peer].PeerReceipts
+		p := d.dedup[peer].PeerDedup
 		p.List = slices.Clone(p.List)
 		out.Peers = append(out.Peers, p)
 	}
 	for _, producer := range slices.SortedFunc(maps.Keys(d.windows), message.ProducerID.Compare) {
-		out.Producers = append(out.Producers, store.ProducerNumbers{Producer: producer,
-			Numbers: d.windows[producer].Clone()})
+		out.Producers = append(out.Producers, store.ProducerWindow{Producer: producer,
+			Window: d.windows[producer].Clone()})
 	}
 	return out, s.checkOpen()
 }

@@ -16,12 +16,12 @@ type dest struct {
 	prepared bool          // likewise; it holds the sends of a prepared branch
 	msgs     list
 	dedup    map[message.BrokerID]*peerDedup
-	windows  map[message.ProducerID]*message.Numbers
+	windows  map[message.ProducerID]*message.SequenceWindow
 }
 
 // peerDedup holds the dedup records of one peer.
 type peerDedup struct {
-	store.PeerReceipts
+	store.PeerDedup
 	low uint64 // no record may be put below it
 }
 
@@ -89,7 +89,7 @@ func (s *state) op(op *store.Op) error {
 	case store.DropDestination:
 		s.drop(op.Dest)
 	case store.PutMessage:
-		return s.put(op, entry{seq: op.Seq, msg: op.Message, noExpiry: op.Lasts})
+		return s.put(op, entry{seq: op.Seq, msg: op.Message, noExpiry: op.NoExpiry})
 	case store.PutReference:
 		return s.put(op, entry{seq: op.Seq,
 			ref: &reference{source: op.Source, expiration: op.Expiration}})
@@ -103,13 +103,13 @@ func (s *state) op(op *store.Op) error {
 		}
 	case store.DeleteRange:
 		return s.removeRange(op)
-	case store.PutReceipt:
+	case store.PutDedup:
 		return s.putDedup(op)
-	case store.DropReceipts:
+	case store.DropDedup:
 		s.dropDedup(op)
-	case store.PutNumber:
+	case store.PutProducerSeq:
 		s.putProducerSeq(op)
-	case store.DropNumbers:
+	case store.DropProducerWindow:
 		if d := s.dests[op.Dest]; d != nil {
 			delete(d.windows, op.ID.Producer)
 		}
@@ -301,24 +301,24 @@ func (s *state) putDedup(op *store.Op) error {
 	}
 	p := d.dedup[op.Peer]
 	if p == nil {
-		p = &peerDedup{PeerReceipts: store.PeerReceipts{Peer: op.Peer}}
+		p = &peerDedup{PeerDedup: store.PeerDedup{Peer: op.Peer}}
 		d.dedup[op.Peer] = p
 	}
-	i, put := p.find(op.Receipt.N)
-	if put || op.Receipt.N < max(1, p.low) {
+	i, put := p.find(op.Dedup.N)
+	if put || op.Dedup.N < max(1, p.low) {
 		return message.Errorf(message.Internal,
 			"store: duplicate-detection record %d of destination %d and peer %s was already written or"+
 				" deleted",
-			op.Receipt.N, op.Dest, op.Peer)
+			op.Dedup.N, op.Dest, op.Peer)
 	}
-	p.List, p.Next = slices.Insert(p.List, i, op.Receipt), max(p.Next, op.Receipt.N+1)
+	p.List, p.Next = slices.Insert(p.List, i, op.Dedup), max(p.Next, op.Dedup.N+1)
 	return nil
 }
 
 // find returns the index of the first record whose number is at least n, and whether it is n.
 func (p *peerDedup) find(n uint64) (int, bool) {
 	return slices.BinarySearchFunc(p.List, n,
-		func(r store.Receipt, n uint64) int { return cmp.Compare(r.N, n) })
+		func(r store.DedupRecord, n uint64) int { return cmp.Compare(r.N, n) })
 }
 
 func (s *state) dropDedup(op *store.Op) {
@@ -327,14 +327,14 @@ func (s *state) dropDedup(op *store.Op) {
 		return
 	}
 	p := d.dedup[op.Peer]
-	i, _ := p.find(op.Receipt.N)
-	p.List, p.low = p.List[i:], max(p.low, min(op.Receipt.N, p.Next))
+	i, _ := p.find(op.Dedup.N)
+	p.List, p.low = p.List[i:], max(p.low, min(op.Dedup.N, p.Next))
 }
 
 func (s *state) putProducerSeq(op *store.Op) {
 	d := s.dest(op.Dest)
 	if d.windows == nil {
-		d.windows = map[message.ProducerID]*message.Numbers{}
+		d.windows = map[message.ProducerID]*message.SequenceWindow{}
 	}
 	d.windows[op.ID.Producer] = d.windows[op.ID.Producer].With(op.ID.Sequence, int(op.Count))
 }
@@ -479,7 +479,7 @@ func (s *state) clone() *state {
 			}
 		}
 		if d.windows != nil {
-			cd.windows = make(map[message.ProducerID]*message.Numbers, len(d.windows))
+			cd.windows = make(map[message.ProducerID]*message.SequenceWindow, len(d.windows))
 			for producer, w := range d.windows {
 				cd.windows[producer] = w.Clone()
 			}

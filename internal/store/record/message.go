@@ -103,7 +103,7 @@ func flagsOf(m *message.Message) uint64 {
 	set(flagDestination, !isZero(m.Destination))
 	set(flagOriginalDestination, !isZero(m.OriginalDestination))
 	set(flagTransaction, !m.Transaction.IsZero())
-	few := m.Few()
+	few := m.Extras()
 	set(flagOriginalTransaction, !few.OriginalTransaction.IsZero())
 	set(flagReplyTo, !isZero(m.ReplyTo))
 	set(flagGroup, m.GroupID != "" || m.GroupSequence != 0)
@@ -148,7 +148,7 @@ func encodeHead(b []byte, m *message.Message, flags uint64) []byte {
 		b = appendTransaction(b, m.Transaction)
 	}
 	if has(flagOriginalTransaction) {
-		b = appendTransaction(b, m.Rare.OriginalTransaction)
+		b = appendTransaction(b, m.Extra.OriginalTransaction)
 	}
 	if has(flagReplyTo) {
 		b = appendDestination(b, m.ReplyTo)
@@ -192,13 +192,13 @@ func encodeNumbers(b []byte, m *message.Message, has func(uint64) bool) []byte {
 		b = appendPath(b, m.BrokerPath)
 	}
 	if has(flagCluster) {
-		b = appendPath(b, m.Rare.Cluster)
+		b = appendPath(b, m.Extra.Cluster)
 	}
 	if has(flagTarget) {
-		b = appendProducer(b, message.ProducerID(m.Rare.TargetConsumer))
+		b = appendProducer(b, message.ProducerID(m.Extra.TargetConsumer))
 	}
 	if has(flagBlob) {
-		blob := m.Rare.Blob
+		blob := m.Extra.Blob
 		b = appendText(appendText(b, blob.URL), blob.MIMEType)
 		b = append(b, boolByte(blob.DeletedByBroker))
 	}
@@ -319,7 +319,7 @@ func (r *reader) head(m *message.Message, flags uint64) {
 		m.Transaction = r.transaction()
 	}
 	if has(flagOriginalTransaction) {
-		m.SetRare(message.Rare{OriginalTransaction: r.transaction()})
+		m.SetExtra(message.Extra{OriginalTransaction: r.transaction()})
 	}
 	if has(flagReplyTo) {
 		m.ReplyTo = r.destination()
@@ -372,7 +372,7 @@ func (r *reader) numbers(m *message.Message, has func(uint64) bool) {
 
 // extra reads the fields that few messages have.
 func (r *reader) extra(m *message.Message, has func(uint64) bool) {
-	few := m.Few()
+	few := m.Extras()
 	if has(flagCluster) {
 		few.Cluster = r.path()
 	}
@@ -382,7 +382,7 @@ func (r *reader) extra(m *message.Message, has func(uint64) bool) {
 	if has(flagBlob) {
 		few.Blob = &message.Blob{URL: r.text(), MIMEType: r.text(), DeletedByBroker: r.bool()}
 	}
-	m.SetRare(few)
+	m.SetExtra(few)
 }
 
 // AppendReference appends the record that a subscription has in the place of a message:

@@ -31,7 +31,7 @@ func TestARecordKeepsEveryField(t *testing.T) {
 	for range 2000 {
 		m := storetest.Message(r, true)
 		see(reflect.ValueOf(*m))
-		see(reflect.ValueOf(m.Few()))
+		see(reflect.ValueOf(m.Extras()))
 		got, err := DecodeMessage(encode(m), noBody)
 		if err != nil {
 			t.Fatalf("%v: %+v", err, m)
@@ -44,7 +44,7 @@ func TestARecordKeepsEveryField(t *testing.T) {
 		}
 	}
 	for _, of := range []reflect.Type{reflect.TypeFor[message.Message](),
-		reflect.TypeFor[message.Rare]()} {
+		reflect.TypeFor[message.Extra]()} {
 		for field := range of.Fields() {
 			if name := field.Name; !seen[name] && name != "Header" && name != "Data" {
 				t.Errorf("no test message sets %s", name)

@@ -108,8 +108,8 @@ func putsNeedHeader(t *testing.T, fresh func() World) {
 // the highest, and puts more.
 func dedupNumbersAreUnique(t *testing.T, w World) {
 	put := func(n uint64) *store.Batch {
-		return &store.Batch{Ops: []store.Op{{Kind: store.PutReceipt, Dest: 1, Peer: "p",
-			Receipt: store.Receipt{N: n}}}}
+		return &store.Batch{Ops: []store.Op{{Kind: store.PutDedup, Dest: 1, Peer: "p",
+			Dedup: store.DedupRecord{N: n}}}}
 	}
 	refused := func(s store.Store, n uint64) {
 		t.Helper()
@@ -125,7 +125,7 @@ func dedupNumbersAreUnique(t *testing.T, w World) {
 	}
 	apply(t, s, put(4), put(1))
 	refused(s, 4)
-	dedup, err := s.Receipts(1)
+	dedup, err := s.Dedup(1)
 	var order []uint64
 	for _, r := range dedup.Peers[0].List {
 		order = append(order, r.N)
@@ -138,11 +138,11 @@ func dedupNumbersAreUnique(t *testing.T, w World) {
 	s = open(t, w)
 	refused(s, 6) // skipped before the reopen
 	apply(t, s, put(10), &store.Batch{Ops: []store.Op{
-		{Kind: store.DropReceipts, Dest: 1, Peer: "p", Receipt: store.Receipt{N: 700}},
-		{Kind: store.DropReceipts, Dest: 1, Peer: "never", Receipt: store.Receipt{N: 700}}}})
+		{Kind: store.DropDedup, Dest: 1, Peer: "p", Dedup: store.DedupRecord{N: 700}},
+		{Kind: store.DropDedup, Dest: 1, Peer: "never", Dedup: store.DedupRecord{N: 700}}}})
 	closeStore(t, s)
 	s = open(t, w)
-	dedup, err = s.Receipts(1)
+	dedup, err = s.Dedup(1)
 	got := dedup.Peers
 	if err != nil || len(got) != 1 || got[0].Peer != "p" || got[0].Next != 11 || len(got[0].List) > 0 {
 		t.Errorf("after all were dropped: %+v, %v; want nothing of p, next 11", got, err)
@@ -151,7 +151,7 @@ func dedupNumbersAreUnique(t *testing.T, w World) {
 	closeStore(t, s)
 	s = open(t, w)
 	apply(t, s, put(13), put(12), &store.Batch{Ops: []store.Op{
-		{Kind: store.DropReceipts, Dest: 1, Peer: "p", Receipt: store.Receipt{N: 12}}}})
+		{Kind: store.DropDedup, Dest: 1, Peer: "p", Dedup: store.DedupRecord{N: 12}}}})
 	refused(s, 11)
 	apply(t, s, put(14))
 	closeStore(t, s)
@@ -162,7 +162,7 @@ func noExpiryIsNotExpired(t *testing.T, s store.Store) {
 	b := queue()
 	b.Ops[0].Header.Count = 2
 	for seq := range store.Seq(2) {
-		b.Ops = append(b.Ops, store.Op{Kind: store.PutMessage, Dest: 1, Seq: 10 + seq, Lasts: seq == 0,
+		b.Ops = append(b.Ops, store.Op{Kind: store.PutMessage, Dest: 1, Seq: 10 + seq, NoExpiry: seq == 0,
 			Message: &message.Message{Expiration: 7}})
 	}
 	apply(t, s, b)
@@ -194,7 +194,7 @@ func closedFailsEveryCall(t *testing.T, s store.Store) {
 	closeStore(t, s)
 	_, err1 := s.Page(store.PageRequest{Dest: 1, To: 100})
 	_, err2 := s.Meta("x")
-	_, err3 := s.Receipts(1)
+	_, err3 := s.Dedup(1)
 	_, err4 := s.Expired(nil, 1, 1)
 	for i, err := range []error{err1, err2, err3, err4, s.Apply([]*store.Batch{queue()})} {
 		if message.KindOf(err) != message.Unavailable {

@@ -266,7 +266,7 @@ func (k *generator) putDedup(b *store.Batch, id store.DestID, n int) {
 	peer := peers[k.r.IntN(len(peers))]
 	key := fmt.Sprint(id, peer)
 	for range n {
-		var rc store.Receipt
+		var rc store.DedupRecord
 		if left := k.skipped[key]; len(left) > 0 && k.r.IntN(3) == 0 {
 			i := k.r.IntN(len(left))
 			rc.N = left[i]
@@ -281,7 +281,7 @@ func (k *generator) putDedup(b *store.Batch, id store.DestID, n int) {
 		for i := range rc.Key {
 			rc.Key[i] = byte(k.r.Uint32())
 		}
-		k.add(b, store.Op{Kind: store.PutReceipt, Dest: id, Peer: peer, Receipt: rc})
+		k.add(b, store.Op{Kind: store.PutDedup, Dest: id, Peer: peer, Dedup: rc})
 	}
 }
 
@@ -293,8 +293,8 @@ func (k *generator) dropDedup(b *store.Batch, id store.DestID) {
 		n = k.r.Uint64N(n + 1)
 	}
 	k.skipped[key] = slices.DeleteFunc(k.skipped[key], func(left uint64) bool { return left < n })
-	k.add(b, store.Op{Kind: store.DropReceipts, Dest: id, Peer: peer,
-		Receipt: store.Receipt{N: n}})
+	k.add(b, store.Op{Kind: store.DropDedup, Dest: id, Peer: peer,
+		Dedup: store.DedupRecord{N: n}})
 }
 
 // topics is the generator's state of topic logs and subscriptions, beyond the model.

@@ -40,7 +40,7 @@ func Message(r *rand.Rand, large bool) *message.Message {
 		Properties:          g.bytes(50),
 		BrokerPath:          g.path(),
 	}
-	extra := message.Rare{OriginalTransaction: g.transaction(), Cluster: g.path()}
+	extra := message.Extra{OriginalTransaction: g.transaction(), Cluster: g.path()}
 	m.Empty = uint16(len(m.Properties) % 4)
 	if g.yes() {
 		m.Expiration = expireFrom + r.Int64N(expireSpan)
@@ -52,7 +52,7 @@ func Message(r *rand.Rand, large bool) *message.Message {
 		extra.Blob = &message.Blob{URL: "http://x/", MIMEType: g.rarely("text/plain"),
 			DeletedByBroker: g.yes()}
 	}
-	m.SetRare(extra)
+	m.SetExtra(extra)
 	if large && r.IntN(4) == 0 {
 		m.Content = g.bytes(12000)
 	}

@@ -22,7 +22,7 @@ type model struct {
 type modelDest struct {
 	header  *store.Header
 	msgs    map[store.Seq]modelMsg
-	dedup   map[message.BrokerID]store.PeerReceipts
+	dedup   map[message.BrokerID]store.PeerDedup
 	windows map[message.ProducerID]modelWindow
 }
 
@@ -48,7 +48,7 @@ func (m *model) dest(id store.DestID) *modelDest {
 	d := m.dests[id]
 	if d == nil {
 		d = &modelDest{msgs: map[store.Seq]modelMsg{},
-			dedup:   map[message.BrokerID]store.PeerReceipts{},
+			dedup:   map[message.BrokerID]store.PeerDedup{},
 			windows: map[message.ProducerID]modelWindow{}}
 		m.dests[id] = d
 	}
@@ -68,7 +68,7 @@ func (m *model) apply(b *store.Batch) {
 			delete(m.dests, op.Dest)
 		case store.PutMessage:
 			x := modelMsg{message: op.Message}
-			if !op.Lasts {
+			if !op.NoExpiry {
 				x.expiration = op.Message.Expiration
 			}
 			m.dest(op.Dest).msgs[op.Seq] = x
@@ -84,25 +84,25 @@ func (m *model) apply(b *store.Batch) {
 			s := d.msgs[op.Seq]
 			s.redelivery = op.Count
 			d.msgs[op.Seq] = s
-		case store.PutReceipt:
+		case store.PutDedup:
 			d := m.dest(op.Dest)
 			p := d.dedup[op.Peer]
-			p.Peer, p.Next = op.Peer, max(p.Next, op.Receipt.N+1)
-			p.List = append(slices.Clone(p.List), op.Receipt)
-			slices.SortFunc(p.List, func(a, b store.Receipt) int { return cmp.Compare(a.N, b.N) })
+			p.Peer, p.Next = op.Peer, max(p.Next, op.Dedup.N+1)
+			p.List = append(slices.Clone(p.List), op.Dedup)
+			slices.SortFunc(p.List, func(a, b store.DedupRecord) int { return cmp.Compare(a.N, b.N) })
 			d.dedup[op.Peer] = p
-		case store.DropReceipts:
+		case store.DropDedup:
 			d := m.dest(op.Dest)
 			if p, ok := d.dedup[op.Peer]; ok {
 				p.List = slices.DeleteFunc(slices.Clone(p.List),
-					func(r store.Receipt) bool { return r.N < op.Receipt.N })
+					func(r store.DedupRecord) bool { return r.N < op.Dedup.N })
 				d.dedup[op.Peer] = p
 			}
-		case store.PutNumber:
+		case store.PutProducerSeq:
 			d := m.dest(op.Dest)
 			n := d.windows[op.ID.Producer]
 			d.windows[op.ID.Producer] = n.with(op.ID.Sequence, int64(op.Count))
-		case store.DropNumbers:
+		case store.DropProducerWindow:
 			delete(m.dest(op.Dest).windows, op.ID.Producer)
 		case store.PutMeta:
 			m.meta[op.Name] = op.Value
@@ -288,11 +288,11 @@ func (m *model) verifyDest(s store.Store, r *rand.Rand, id store.DestID) error {
 		}
 		q.From = got[len(got)-1].Seq + 1
 	}
-	got, err := s.Receipts(id)
+	got, err := s.Dedup(id)
 	if err != nil {
 		return fmt.Errorf("Receipts(%d): %w", id, err)
 	}
-	var want []store.PeerReceipts
+	var want []store.PeerDedup
 	for _, peer := range slices.Sorted(maps.Keys(m.dests[id].dedup)) {
 		want = append(want, m.dests[id].dedup[peer])
 	}
@@ -319,7 +319,7 @@ func (m *model) withUnreclaimed(id store.DestID, stored, got []store.Stored) []s
 	return all
 }
 
-func sameDedup(a, b store.PeerReceipts) bool {
+func sameDedup(a, b store.PeerDedup) bool {
 	return a.Peer == b.Peer && a.Next == b.Next && slices.Equal(a.List, b.List)
 }
 

@@ -23,7 +23,7 @@ type Decoder struct {
 		group, jmsType, user                  string
 	}
 	path  []message.BrokerID // the previous broker path; immutable
-	rare  *message.Rare      // the previous one; immutable
+	rare  *message.Extra     // the previous one; immutable
 	names *[keptNames]string // interned by hash; allocated when a field first changes
 }
 
@@ -48,7 +48,7 @@ func (d *Decoder) Message(frame []byte, m *message.Message) bool {
 	d.require(d.flag())
 	m.BrokerSequence = d.messageID(&m.ID)
 	if d.flag() {
-		m.Rare = d.originalTransaction(d.transaction())
+		m.Extra = d.originalTransaction(d.transaction())
 	}
 	if d.flag() {
 		m.GroupID = d.name(&d.last.group)
@@ -289,10 +289,10 @@ func (d *Decoder) transaction() (id message.TransactionID) {
 }
 
 // originalTransaction returns a value that all messages of one original transaction share.
-func (d *Decoder) originalTransaction(id message.TransactionID) *message.Rare {
+func (d *Decoder) originalTransaction(id message.TransactionID) *message.Extra {
 	d.require(len(id.Connection) <= keptNameBytes)
 	if !d.declined && (d.rare == nil || d.rare.OriginalTransaction != id) {
-		d.rare = &message.Rare{OriginalTransaction: id}
+		d.rare = &message.Extra{OriginalTransaction: id}
 	}
 	return d.rare
 }

@@ -57,7 +57,7 @@ func (e *Encoder) end(dst, b []byte) ([]byte, bool) {
 // supports reports whether m has only fields that this encoder writes. Strings are checked as they
 // are written.
 func (e *Encoder) supports(m *message.Message) bool {
-	if r := m.Rare; r != nil && (r.Cluster != nil || r.TargetConsumer != message.ConsumerID{}) {
+	if r := m.Extra; r != nil && (r.Cluster != nil || r.TargetConsumer != message.ConsumerID{}) {
 		return false
 	}
 	return m.Body >= message.PlainBody && m.Body < message.BlobBody && m.Empty == 0 &&
@@ -77,10 +77,10 @@ func (e *Encoder) message(b []byte, m *message.Message, outTime int64) []byte {
 	b = e.destination(b, m.OriginalDestination)
 	b = e.producer(append(b, present, openwire.TypeMessageId, null), &m.ID.Producer)
 	b = int64To(int64To(b, m.ID.Sequence), m.BrokerSequence)
-	if m.Rare == nil {
+	if m.Extra == nil {
 		b = append(b, null)
 	} else {
-		b = e.transaction(b, &m.Rare.OriginalTransaction)
+		b = e.transaction(b, &m.Extra.OriginalTransaction)
 	}
 	b = int32To(e.optional(b, m.GroupID), m.GroupSequence)
 	b = append(e.optional(b, m.CorrelationID), flag(m.Persistent))

@@ -1,4 +1,4 @@
-package window
+package inflight
 
 import (
 	"maps"
@@ -97,34 +97,34 @@ func TestAnAcknowledgementNamesWhatWasDispatched(t *testing.T) {
 
 func TestDeliveredMessagesExtendThePrefetch(t *testing.T) {
 	w := filled(4, 4)
-	if w.Room() != 0 {
-		t.Fatalf("room %d in a full window", w.Room())
+	if w.Capacity() != 0 {
+		t.Fatalf("room %d in a full window", w.Capacity())
 	}
 	r, err := w.Find(ack(message.DeliveredAck, 0, 2, 2))
 	if err != nil {
 		t.Fatal(err)
 	}
 	w.MarkDelivered(r, 2)
-	if w.Room() != 2 {
-		t.Errorf("room %d after two were delivered, want 2", w.Room())
+	if w.Capacity() != 2 {
+		t.Errorf("room %d after two were delivered, want 2", w.Capacity())
 	}
 	r, _ = w.Find(ack(message.StandardAck, 0, 2, 2))
 	w.Take(r, func(*Entry[int]) {})
-	if w.Room() != 2 {
-		t.Errorf("room %d after the two were consumed, want 2", w.Room())
+	if w.Capacity() != 2 {
+		t.Errorf("room %d after the two were consumed, want 2", w.Capacity())
 	}
 }
 
 func TestAPullLetsOneMessageThrough(t *testing.T) {
 	w := New[int](0, true)
-	if w.Room() != 0 {
+	if w.Capacity() != 0 {
 		t.Fatal("room without a pull")
 	}
 	w.Pull()
-	if w.Room() != 1 || w.Add(1, &message.Message{}, queueA, 0) {
+	if w.Capacity() != 1 || w.Add(1, &message.Message{}, queueA, 0) {
 		t.Error("a pull is for one message")
 	}
-	if w.Unpull() {
+	if w.CancelPull() {
 		t.Error("an answered pull was taken back")
 	}
 }
@@ -139,18 +139,18 @@ func TestARollbackLeavesTheMessagesWithTheClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Hold(r, tx, func(*Entry[int]) {})
-	if w.Room() != 2 {
-		t.Errorf("room %d while two are acknowledged in a transaction, want 2", w.Room())
+	if w.Capacity() != 2 {
+		t.Errorf("room %d while two are acknowledged in a transaction, want 2", w.Capacity())
 	}
 	w.Rollback(tx, func(*Entry[int]) {})
-	if w.Len() != 3 || w.Room() != 0 {
-		t.Errorf("after the rollback: %d entries, room %d", w.Len(), w.Room())
+	if w.Len() != 3 || w.Capacity() != 0 {
+		t.Errorf("after the rollback: %d entries, room %d", w.Len(), w.Capacity())
 	}
 	w.Hold(r, tx, func(*Entry[int]) {})
 	n := 0
 	w.Commit(tx, func(*Entry[int]) { n++ })
-	if n != 2 || w.Len() != 1 || w.Room() != 2 {
-		t.Errorf("after the commit: %d taken, %d entries, room %d", n, w.Len(), w.Room())
+	if n != 2 || w.Len() != 1 || w.Capacity() != 2 {
+		t.Errorf("after the commit: %d taken, %d entries, room %d", n, w.Len(), w.Capacity())
 	}
 }
 
@@ -197,7 +197,7 @@ func (m *model) drop(gone func(i, n int) bool) {
 }
 
 func (m *model) dispatch(*rapid.T) {
-	for range m.w.Room() {
+	for range m.w.Capacity() {
 		m.w.Add(m.next, &message.Message{ID: id(m.next)}, queueA, 0)
 		m.list = append(m.list, m.next)
 		m.next++

@@ -1,4 +1,4 @@
-package recall
+package recovery
 
 import (
 	"fmt"
@@ -16,9 +16,9 @@ func mail(n int64, body int) *message.Message {
 }
 
 // kept lists the message numbers in a buffer, with the retained one in brackets.
-func kept(k *Memory) string {
+func kept(k *Buffer) string {
 	var out []string
-	if m := k.Image(); m != nil {
+	if m := k.Retained(); m != nil {
 		out = append(out, fmt.Sprintf("[%d]", m.ID.Sequence))
 	}
 	for m := range k.Kept() {
@@ -28,7 +28,7 @@ func kept(k *Memory) string {
 }
 
 // check compares a buffer's content with want, and its counters with its content.
-func check(t *testing.T, k *Memory, when, want string) {
+func check(t *testing.T, k *Buffer, when, want string) {
 	t.Helper()
 	if got := kept(k); got != want {
 		t.Errorf("%s: kept %q, want %q", when, got, want)

@@ -1,4 +1,4 @@
-package window
+package inflight
 
 import (
 	"fmt"
@@ -15,8 +15,8 @@ func TestADeliveredAckIsMatchedByItsLastMessage(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.MarkDelivered(r, 3)
-	if w.Room() != 3 {
-		t.Errorf("room %d when one of three is with the client, want 3", w.Room())
+	if w.Capacity() != 3 {
+		t.Errorf("room %d when one of three is with the client, want 3", w.Capacity())
 	}
 }
 
@@ -48,12 +48,12 @@ func TestAnAmbiguousFirstIDIsResolvedByTheCount(t *testing.T) {
 
 func TestExemptEntriesDoNotCountAgainstThePrefetch(t *testing.T) {
 	w := filled(3, 2)
-	w.AddApart(3, &message.Message{ID: id(3)}, queueA, 0)
-	w.AddApart(4, &message.Message{ID: id(4)}, queueA, 0)
+	w.AddExempt(3, &message.Message{ID: id(3)}, queueA, 0)
+	w.AddExempt(4, &message.Message{ID: id(4)}, queueA, 0)
 	state := func(what string, room, apart int) {
 		t.Helper()
-		if w.Room() != room || w.Apart() != apart {
-			t.Errorf("%s: room %d, %d apart; want %d and %d", what, w.Room(), w.Apart(), room, apart)
+		if w.Capacity() != room || w.Exempt() != apart {
+			t.Errorf("%s: room %d, %d apart; want %d and %d", what, w.Capacity(), w.Exempt(), room, apart)
 		}
 	}
 	state("at first", 1, 2)

@@ -1,4 +1,4 @@
-package window
+package inflight
 
 import (
 	"hopwire/internal/message"
@@ -60,7 +60,7 @@ func (w *Window[R]) Pull() {
 }
 
 // CancelPull withdraws a pull that timed out. It returns false if the pull was already answered.
-func (w *Window[R]) Unpull() bool {
+func (w *Window[R]) CancelPull() bool {
 	if w.pulled == 0 {
 		return false
 	}
@@ -69,7 +69,7 @@ func (w *Window[R]) Unpull() bool {
 }
 
 // Capacity returns how many more messages may be dispatched.
-func (w *Window[R]) Room() int {
+func (w *Window[R]) Capacity() int {
 	if w.prefetch == 0 {
 		return w.pulled
 	}
@@ -77,11 +77,11 @@ func (w *Window[R]) Room() int {
 }
 
 // Exempt returns the number of exempt entries that the client has not reported as delivered.
-func (w *Window[R]) Apart() int { return w.exempt - w.exemptDelivered }
+func (w *Window[R]) Exempt() int { return w.exempt - w.exemptDelivered }
 
 // AddExempt records a dispatch that does not count against the prefetch. The entry is still part of
 // the ranges that the client acknowledges.
-func (w *Window[R]) AddApart(ref R, m *message.Message, d message.Destination, number uint64) {
+func (w *Window[R]) AddExempt(ref R, m *message.Message, d message.Destination, number uint64) {
 	w.Add(ref, m, d, number)
 	w.entries[len(w.entries)-1].exempt = true
 	w.exempt++
@@ -99,7 +99,7 @@ func (w *Window[R]) Add(ref R, m *message.Message, d message.Destination, number
 	if w.prefetch == 0 && w.pulled > 0 {
 		w.pulled--
 	}
-	return w.Room() > 0
+	return w.Capacity() > 0
 }
 
 // Range is the run of entries that an acknowledgement covers. It is valid until entries are added

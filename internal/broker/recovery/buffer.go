@@ -1,7 +1,7 @@
 // Package recovery implements ActiveMQ's subscription recovery policies and retained messages: the
 // messages that a topic keeps in memory for consumers that subscribe later. The broker has one
 // Buffer per topic and passes it the current time.
-package recall
+package recovery
 
 import (
 	"iter"
@@ -16,7 +16,7 @@ import (
 //
 // Invariants: no limit of the rule is exceeded, and the times in kept[start:] are in ascending
 // order.
-type Memory struct {
+type Buffer struct {
 	rule  rule
 	image *message.Message
 	kept  []entry // kept[start:] is in use, oldest first
@@ -60,10 +60,10 @@ func ruleOf(p policy.Recovery) rule {
 func Keeps(p policy.Recovery) bool { return ruleOf(p).keeps }
 
 // New returns an empty buffer.
-func New(p policy.Recovery) *Memory { return &Memory{rule: ruleOf(p)} }
+func New(p policy.Recovery) *Buffer { return &Buffer{rule: ruleOf(p)} }
 
 // Add appends a message that arrived at now, and drops the messages that then exceed a limit.
-func (k *Memory) Add(m *message.Message, now time.Duration) {
+func (k *Buffer) Add(m *message.Message, now time.Duration) {
 	if !k.rule.keeps {
 		return
 	}
@@ -76,16 +76,16 @@ func (k *Memory) Add(m *message.Message, now time.Duration) {
 }
 
 // Retain sets the retained message. nil clears it.
-func (k *Memory) Retain(m *message.Message) { k.image = m }
+func (k *Buffer) Retain(m *message.Message) { k.image = m }
 
 // Retained returns the retained message, or nil.
-func (k *Memory) Image() *message.Message { return k.image }
+func (k *Buffer) Retained() *message.Message { return k.image }
 
 // Len returns the number of messages, without the retained one.
-func (k *Memory) Len() int { return len(k.kept) - k.start }
+func (k *Buffer) Len() int { return len(k.kept) - k.start }
 
 // Bytes returns the size of all messages, including the retained one.
-func (k *Memory) Bytes() int64 {
+func (k *Buffer) Bytes() int64 {
 	if k.image != nil {
 		return k.sum + k.image.Size()
 	}
@@ -94,7 +94,7 @@ func (k *Memory) Bytes() int64 {
 
 // Kept iterates over the policy's messages, oldest first. It skips the retained message, which
 // consumers receive separately.
-func (k *Memory) Kept() iter.Seq[*message.Message] {
+func (k *Buffer) Kept() iter.Seq[*message.Message] {
 	return func(yield func(*message.Message) bool) {
 		for _, e := range k.kept[k.start:] {
 			if k.image != nil && k.image.ID == e.m.ID {
@@ -108,14 +108,14 @@ func (k *Memory) Kept() iter.Seq[*message.Message] {
 }
 
 // Trim drops the messages that are too old for a timed policy.
-func (k *Memory) Trim(now time.Duration) {
+func (k *Buffer) Trim(now time.Duration) {
 	for k.rule.timed && k.Len() > 0 && now-k.kept[k.start].at >= k.rule.during {
 		k.pop()
 	}
 }
 
 // Due returns when the oldest message becomes too old. ok is false if there is no such time.
-func (k *Memory) Due() (at time.Duration, ok bool) {
+func (k *Buffer) Due() (at time.Duration, ok bool) {
 	if !k.rule.timed || k.Len() == 0 {
 		return 0, false
 	}
@@ -124,7 +124,7 @@ func (k *Memory) Due() (at time.Duration, ok bool) {
 
 // Expire drops the messages that have expired at wall (ms since the epoch), and returns their
 // number.
-func (k *Memory) Expire(wall int64) (n int64) {
+func (k *Buffer) Expire(wall int64) (n int64) {
 	if k.image != nil && k.image.Expired(wall) {
 		k.image = nil
 		n++
@@ -145,7 +145,7 @@ func (k *Memory) Expire(wall int64) (n int64) {
 
 // Shed frees at least the given bytes if it can, by dropping the oldest messages and finally the
 // retained one. It returns the number dropped.
-func (k *Memory) Shed(bytes int64) (n int64) {
+func (k *Buffer) Shed(bytes int64) (n int64) {
 	for ; bytes > 0 && k.Len() > 0; n++ {
 		bytes -= k.pop()
 	}
@@ -157,7 +157,7 @@ func (k *Memory) Shed(bytes int64) (n int64) {
 }
 
 // pop drops the oldest message and returns its size.
-func (k *Memory) pop() int64 {
+func (k *Buffer) pop() int64 {
 	size := k.kept[k.start].m.Size()
 	k.sum -= size
 	k.kept[k.start] = entry{}
