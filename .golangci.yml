@@ -75,10 +75,34 @@ linters:
             hopwire/internal/policy, hopwire/internal/selector]
         broker-state-machines:
           <<: *layer
-          files: ["!$test", "${config-path}/internal/broker/{audit,cluster,queue,usage,virtual}/**",
-            "${config-path}/internal/broker/{inflight,recovery,window,recall}/**"]
+          files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
+            "${config-path}/internal/broker/{recovery,usage,virtual}/**"]
           allow: [hopwire/internal/loop, hopwire/internal/message, hopwire/internal/policy,
             hopwire/internal/selector]
+        # The order inside the broker; see internal/broker/doc.go. Each rule denies the next layer
+        # to all layers below it.
+        broker-below-destinations:
+          list-mode: lax
+          files: ["!$test", &broker-base
+            "${config-path}/internal/broker/{access,cluster,conn,core,journal,peers}/**"]
+          deny: [{pkg: hopwire/internal/broker/dest}, {pkg: hopwire/internal/broker/deadletter}]
+        broker-below-clients:
+          list-mode: lax
+          files: ["!$test", *broker-base,
+            &broker-dest "${config-path}/internal/broker/{dest,deadletter}/**"]
+          deny: [{pkg: hopwire/internal/broker/consumer}, {pkg: hopwire/internal/broker/ingress},
+            {pkg: hopwire/internal/broker/txn}]
+        broker-below-network:
+          list-mode: lax
+          files: ["!$test", *broker-base, *broker-dest,
+            &broker-clients "${config-path}/internal/broker/{consumer,ingress,txn}/**"]
+          deny: [{pkg: hopwire/internal/broker/advisory}, {pkg: hopwire/internal/broker/peering}]
+        broker-below-plugins:
+          list-mode: lax
+          files: ["!$test", *broker-base, *broker-dest, *broker-clients,
+            "${config-path}/internal/broker/{advisory,peering}/**"]
+          deny: [{pkg: hopwire/internal/broker/plugin}, {pkg: hopwire/internal/broker/admin},
+            {pkg: hopwire/internal/broker/inspect}]
         bridge:
           <<: *layer
           files: ["!$test", "${config-path}/internal/bridge/**"]
@@ -106,8 +130,9 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/front/**"]
           allow: [hopwire/openwire, hopwire/internal/front, hopwire/internal/broker$,
-            hopwire/internal/wire, hopwire/internal/session, hopwire/internal/loop,
-            hopwire/internal/message, hopwire/internal/rungroup, hopwire/internal/transport]
+            hopwire/internal/broker/conn, hopwire/internal/wire, hopwire/internal/session,
+            hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
+            hopwire/internal/transport]
         link:
           <<: *layer
           files: ["!$test", "${config-path}/internal/link/**"]
@@ -178,8 +203,8 @@ linters:
         - os.Remove
         - os.RemoveAll
         # Tests check the response only where their rule is about it.
-        - (*hopwire/internal/broker.guest).do
-        - (*hopwire/internal/broker.guest).produce
+        - (*hopwire/internal/broker.testClient).do
+        - (*hopwire/internal/broker.testClient).produce
         # There is nowhere to report a failure to print.
         - (*text/tabwriter.Writer).Flush
         - fmt.Fprint

@@ -42,7 +42,8 @@ func TestAnAbortedAdvisoryConsumerIsReopened(t *testing.T) {
 	}
 	w.local.sub(t, "queue://Q")
 	w.state(Running)
-	if counts := w.c.Status().Counts; !slices.Contains(counts, Count{Reason: message.SlowConsumer, N: 3}) {
+	if counts := w.c.Status().Counts; !slices.Contains(counts, Count{Reason: message.SlowConsumer,
+		N: 3}) {
 		t.Errorf("counts %v", counts)
 	}
 	for _, other := range []*message.ConsumerControl{{Consumer: w.link.advisories, Prefetch: 5},

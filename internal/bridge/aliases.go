@@ -30,7 +30,7 @@ type (
 	Suspended = session.Suspended
 )
 
-// NeverTimeout, as an InDoubtTimeout, keeps messages in doubt until the peer has answered.
+// NeverTimeout is the InDoubtTimeout that keeps messages in doubt until the peer has answered.
 const NeverTimeout = options.NeverTimeout
 
 // The kinds of events. Package session documents them.

@@ -29,7 +29,8 @@ func TestAForwardedMessageKeepsItsIdentity(t *testing.T) {
 	}
 	sent := w.link.take()
 	got := sent[len(sent)-1].(*message.Message)
-	if got.ID != m.ID || !got.Transaction.IsZero() || got.Extras().OriginalTransaction != m.Transaction ||
+	if got.ID != m.ID || !got.Transaction.IsZero() ||
+		got.Extras().OriginalTransaction != m.Transaction ||
 		got.OriginalDestination != m.OriginalDestination ||
 		got.Producer != (message.ProducerID{Connection: w.link.conn, Session: 1, Value: 1}) {
 		t.Errorf("forwarded %+v", got)

@@ -1,25 +1,20 @@
 package broker
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/message"
-	"hopwire/internal/network"
+	"hopwire/internal/policy"
+	"hopwire/internal/store"
 )
 
-func queueNamed(name string) message.Destination {
-	return message.Destination{Kind: message.Queue, Name: name}
-}
-
-func peerNamed(name string, prefetch string) *message.BrokerInfo {
-	return &message.BrokerInfo{ID: message.BrokerID("ID:" + name), Name: name,
-		NetworkConnection: true, NetworkProperties: "prefetchSize=" + prefetch + "\n"}
-}
-
-func TestAConsumerIsOnAQueueAgainThatWasRemovedUnderIt(t *testing.T) {
-	h := open(t, nil, nil)
+func TestConsumerJoinsRecreatedQueue(t *testing.T) {
+	h := startBroker(t, nil, nil)
 	q := queueNamed("q")
 	c := h.connect("c", "c", "", nil)
 	c.consume("c", q)
@@ -30,13 +25,13 @@ func TestAConsumerIsOnAQueueAgainThatWasRemovedUnderIt(t *testing.T) {
 		t.Fatal(e)
 	}
 	p.produce("p", q, 2)
-	if len(c.got) != 2 {
-		t.Errorf("the consumer got %v, want both messages", c.got)
+	if len(c.delivered) != 2 {
+		t.Errorf("the consumer got %v, want both messages", c.delivered)
 	}
 }
 
-func TestAnAcknowledgementOfARemovedQueueTouchesNoneOfItsSuccessor(t *testing.T) {
-	h := open(t, nil, nil)
+func TestAckForRemovedQueueDoesNotAffectRecreatedQueue(t *testing.T) {
+	h := startBroker(t, nil, nil)
 	q := queueNamed("q")
 	c := h.connect("c", "c", "", nil)
 	id := c.consume("c", q)
@@ -45,297 +40,251 @@ func TestAnAcknowledgementOfARemovedQueueTouchesNoneOfItsSuccessor(t *testing.T)
 	p.do(&message.DestinationInfo{Destination: q, Op: message.RemoveDestination, Timeout: 1})
 	p.produce("p", q, 2)
 	c.do(&message.MessageAck{Destination: q, Consumer: id, Type: message.IndividualAck,
-		Last: c.got[0], HasLast: true, Count: 1})
-	d := h.b.find(q)
-	if d.queue.Len() != 1 || d.stored != 1 {
-		t.Errorf("the new queue has %d copies, %d stored; want 1 and 1", d.queue.Len(), d.stored)
+		Last: c.delivered[0], HasLast: true, Count: 1})
+	d := h.b.dests.Find(q)
+	if d.Queue.Len() != 1 || d.StoredCount() != 1 {
+		t.Errorf("the new queue has %d entries, %d stored; want 1 and 1", d.Queue.Len(), d.StoredCount())
 	}
 	if err := h.disk.Check(); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestWhoMayTakeOverAConnection(t *testing.T) {
-	for _, c := range []struct {
-		name              string
-		id, client, user  string
-		peer              *message.BrokerInfo
-		refused, oldGone  bool
-		bystanderMustStay bool
-	}{
-		{name: "the same client after it lost its link", id: "old", client: "old", user: "u",
-			oldGone: true},
-		{name: "another user with the same connection id", id: "old", client: "old", user: "v",
-			refused: true},
-		{name: "a new connection with a client id in use", id: "new", client: "old", user: "u",
-			refused: true},
-		{name: "its own connection id, but another's client id", id: "old", client: "bystander",
-			user: "u", refused: true, bystanderMustStay: true},
-		{name: "a bridge that takes a client's id", id: "new", client: "old", user: "u",
-			peer: peerNamed("x", "1"), refused: true},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			h := open(t, nil, nil)
-			old := h.connect("old", "old", "u", nil)
-			bystander := h.connect("by", "bystander", "u", nil)
-			g := h.connect(c.id, c.client, c.user, c.peer)
-			if g.Opened() == c.refused {
-				t.Errorf("let in: %v, want refused: %v", g.Opened(), c.refused)
-			}
-			if n := h.b.counts.Reasons[message.LoginRefused]; (n == 1) != c.refused {
-				t.Errorf("%d refusals are counted, want refused: %v", n, c.refused)
-			}
-			if old.gone != c.oldGone || bystander.gone {
-				t.Errorf("old gone %v, bystander gone %v; want %v, false", old.gone, bystander.gone,
-					c.oldGone)
-			}
-		})
-	}
-}
-
-func TestAPeersNewLinkEndsItsOldOne(t *testing.T) {
-	h := open(t, nil, nil)
-	old := h.connect("l1", "nc_a_outbound", "u", peerNamed("a", "1"))
-	again := h.connect("l2", "nc_a_outbound", "u", peerNamed("a", "1"))
-	if !old.gone || !again.Opened() {
-		t.Errorf("old gone %v, new let in %v; want both", old.gone, again.Opened())
-	}
-	other := h.connect("l3", "nc_a_outbound", "u", peerNamed("z", "1"))
-	if again.gone || other.Opened() {
-		t.Errorf("another peer ended the link: %v, and was let in: %v", again.gone, other.Opened())
-	}
-}
-
-func TestTwoBrokersOfOneNameAreToldOf(t *testing.T) {
-	var warned []string
-	h := open(t, nil, func(o *Options) {
-		o.Observe = func(e Event) {
-			if e.Kind == PeerWarning {
-				warned = append(warned, e.Text)
-			}
-		}
-	})
-	h.connect("l1", "nc_a_outbound", "u", peerNamed("a", "1"))
-	h.connect("l2", "nc_a_outbound", "u", peerNamed("a", "1"))
-	if len(warned) > 0 {
-		t.Errorf("a peer's own new link warns: %q", warned)
-	}
-	twin := peerNamed("a", "1")
-	twin.ID = "ID:another"
-	h.connect("l3", "nc_a_outbound", "u", twin)
-	if h.b.Status().Counts.Reasons[message.SameName] != 1 {
-		t.Error("it is not counted")
-	}
-	if len(warned) != 1 || !strings.Contains(warned[0], "ID:another") ||
-		!strings.Contains(warned[0], "brokerName") {
-		t.Errorf("warned: %q", warned)
-	}
-	ours := peerNamed(h.b.opt.Name, "1")
-	ours.ID = "ID:not ours"
-	h.connect("l4", "nc_b_outbound", "u", ours)
-	if len(warned) != 2 || !strings.Contains(warned[1], "is also named") ||
-		h.b.Status().Counts.Reasons[message.SameName] != 2 {
-		t.Errorf("of one that has this broker's name is told: %q", warned)
-	}
-}
-
-// overOurs is a peer that asks over a link of ours.
-func overOurs(peer message.BrokerID) network.Asker { return network.Asker{Peer: peer, Ours: true} }
-
-func TestAPeersQuestionEndsTheLinksItHasNoMore(t *testing.T) {
-	var told []message.ConnectionID
-	h := open(t, nil, func(o *Options) {
-		o.PeerAsks = func(_ network.Asker, links []message.ConnectionID) int {
-			told = links
-			return 0
-		}
-	})
-	dead := h.connect("l1", "nc_a_outbound", "u", peerNamed("a", "1"))
-	twin := h.connect("l2", "nc2_a_outbound", "u", peerNamed("a", "1"))
-	asks := h.connect("l3", "nc3_a_outbound", "u", peerNamed("a", "1"))
-	other := h.connect("l4", "nc_z_outbound", "u", peerNamed("z", "1"))
-	h.b.Known(overOurs("ID:a"), nil, nil, func([]bool, bool) {})
-	if dead.gone || told != nil {
-		t.Error("a peer that says nothing of its links loses them")
-	}
-	answered := false
-	h.b.Known(overOurs("ID:a"), []message.ConnectionID{"l2", "l3", "of another place"}, nil,
-		func([]bool, bool) { answered = true })
-	h.turn()
-	if !dead.gone || twin.gone || asks.gone || other.gone || len(told) != 3 || !answered {
-		t.Errorf("gone: %v, want the first; %v was told; answered %v",
-			[]bool{dead.gone, twin.gone, asks.gone, other.gone}, told, answered)
-	}
-}
-
-func TestAPeersQuestionEndsLinksOfItsOwnUserOnly(t *testing.T) {
-	var asked network.Asker
-	h := open(t, nil, func(o *Options) {
-		o.PeerAsks = func(from network.Asker, _ []message.ConnectionID) int {
-			asked = from
-			return 2
-		}
-	})
-	theirs := h.connect("l1", "nc_a_outbound", "u", peerNamed("a", "1"))
-	own := h.connect("l2", "x_outbound", "v", peerNamed("a", "1"))
-	g := h.connect("l3", "y_outbound", "v", peerNamed("a", "1"))
-	g.Handle(&message.ControlCommand{Command: network.Control{Kind: network.Ask, ID: 1,
-		Links: []message.ConnectionID{"l3"},
-		Keys:  []network.InDoubtKey{{Destination: queueNamed("q")}}}.Encode()})
-	h.turn()
-	if theirs.gone || !own.gone || g.gone {
-		t.Errorf("gone: %v, want the second alone", []bool{theirs.gone, own.gone, g.gone})
-	}
-	if asked.User != "v" || asked.Ours || asked.Peer != "ID:a" {
-		t.Errorf("links that this broker made are asked for by %+v", asked)
-	}
-	if e := h.events[len(h.events)-1]; e.Kind != PeerWarning || e.Count != 3 {
-		t.Errorf("the last event is %+v, want that 3 links stay", e)
-	}
-}
-
-func TestAPeerIntroducesItselfOnce(t *testing.T) {
-	h := open(t, nil, nil)
-	g := h.connect("l1", "nc_a_outbound", "", peerNamed("a", "1"))
-	if e := g.do(peerNamed("somebody else", "1")); e == nil {
-		t.Error("a second BrokerInfo was accepted")
-	}
-	if g.peer.Name != "a" {
-		t.Errorf("the peer is %q now", g.peer.Name)
-	}
-}
-
-// TestReceiptsCoverThePeersWindow keeps what a peer may ask about: twice its prefetch, also when it
-// asked before it sent anything.
-func TestReceiptsCoverThePeersWindow(t *testing.T) {
-	h := open(t, nil, nil)
-	q := queueNamed("q")
-	h.connect("c", "c", "", nil).produce("c", q, 1)
-	const prefetch = 5000
-	peer := network.Peer{ID: "ID:a", Name: "a", Hopwire: true, Prefetch: prefetch}
-	h.b.Known(overOurs(peer.ID), nil, []network.InDoubtKey{{Destination: q}}, func([]bool, bool) {})
-	h.turn()
-	var keys []network.InDoubtKey
-	for n := range int64(2 * prefetch) {
-		m := &message.Message{Destination: q, Persistent: true, BrokerPath: []message.BrokerID{"ID:a"},
-			ID: message.MessageID{Producer: message.ProducerID{Connection: "x"}, Sequence: n}}
-		keys = append(keys, network.InDoubtKey{Destination: q,
-			Key: message.NewDedupKey(m, q, m.BrokerPath, "ID:b")})
-		h.b.Receive(m, peer, func(err error) {
-			if err != nil {
-				t.Fatal(err)
-			}
-		})
-	}
-	h.turn()
-	unknown := 0
-	h.b.Known(overOurs(peer.ID), nil, keys[len(keys)-prefetch:], func(known []bool, _ bool) {
-		for _, k := range known {
-			if !k {
-				unknown++
-			}
-		}
-	})
-	h.turn()
-	if unknown > 0 {
-		t.Errorf("%d of the last %d arrivals are not known", unknown, prefetch)
-	}
-}
-
-func TestARemovedQueueThatNeverHeldAnythingIsNotBackAfterARestart(t *testing.T) {
-	h := open(t, nil, nil)
+func TestRemovedEmptyQueueStaysRemovedAfterRestart(t *testing.T) {
+	h := startBroker(t, nil, nil)
 	q := queueNamed("q")
 	g := h.connect("g", "g", "", nil)
 	g.do(&message.DestinationInfo{Destination: q})
 	g.do(&message.DestinationInfo{Destination: q, Op: message.RemoveDestination})
-	if open(t, h.disk, nil).b.find(q) != nil {
-		t.Error("the queue is back")
+	if startBroker(t, h.disk, nil).b.dests.Find(q) != nil {
+		t.Error("the removed queue exists after the restart")
 	}
 }
 
-func TestBrokerSequencesGoOnAfterARestart(t *testing.T) {
-	h := open(t, nil, nil)
+func TestBrokerSequencesIncreaseAcrossRestarts(t *testing.T) {
+	h := startBroker(t, nil, nil)
 	q := queueNamed("q")
 	for start := range int64(3) {
-		h = open(t, h.disk, nil)
+		h = startBroker(t, h.disk, nil)
 		h.connect("g", "g", "", nil).produce("g", q, start+1)
 	}
 	last := int64(0)
-	for _, s := range h.stored(q) {
+	for _, s := range h.storedMessages(q) {
 		if s.Message.BrokerSequence <= last {
-			t.Errorf("%s has sequence %d behind %d", s.Message.ID, s.Message.BrokerSequence, last)
+			t.Errorf("%s has broker sequence %d, which is not above %d", s.Message.ID,
+				s.Message.BrokerSequence, last)
 		}
 		last = s.Message.BrokerSequence
 	}
 }
 
-func TestASendThatIsExpiredIsConfirmedWhenItsDeadLetterIsDurable(t *testing.T) {
-	h := open(t, nil, nil)
+func TestExpiredSendIsConfirmedWhenDeadLetterIsDurable(t *testing.T) {
+	h := startBroker(t, nil, nil)
 	g := h.connect("g", "g", "", nil)
-	m := g.mail("g", queueNamed("q"), 1)
+	m := g.newMessage("g", queueNamed("q"), 1)
 	m.Expiration, m.CommandID, m.ResponseRequired = 1, 500, true
 	g.Handle(m)
 	h.b.EndIteration()
 	if g.answered(500) {
-		t.Error("it is confirmed before anything is durable")
+		t.Error("the send is confirmed before anything is durable")
 	}
-	h.turn()
-	if !g.answered(500) || len(h.stored(queueNamed("ActiveMQ.DLQ"))) != 1 {
-		t.Error("it is not confirmed with its dead letter")
+	h.run()
+	if !g.answered(500) || len(h.storedMessages(queueNamed("ActiveMQ.DLQ"))) != 1 {
+		t.Error("the send is not confirmed, or its dead letter is not stored")
 	}
 }
 
-func TestExplainNamesAReasonForAllThatIsThere(t *testing.T) {
-	rows := func(h *house, q message.Destination) map[message.Reason]int64 {
+func TestExplainGivesReasonForEveryMessage(t *testing.T) {
+	rows := func(h *testBroker, q message.Destination) map[message.Reason]int64 {
 		out := map[message.Reason]int64{}
-		h.b.Explain(q, nil, func(x *Explanation) {
+		h.b.Explain(q, nil, func(x *inspect.Explanation) {
 			for _, r := range x.Rows {
 				out[r.Reason] += r.Count
 				if r.Remedy == "" {
-					t.Errorf("nothing releases %s", r.Reason)
+					t.Errorf("%s has no remedy", r.Reason)
 				}
 			}
 			out["rest"] = x.Stored
 		})
-		h.turn()
+		h.run()
 		return out
 	}
 	q := queueNamed("q")
-	if got := rows(filled(t, q, 250), q); got[message.NoConsumer] != 250 || got["rest"] != 0 {
+	if got := rows(restartedWithBacklog(t, q, 250), q); got[message.NoConsumer] != 250 ||
+		got["rest"] != 0 {
 		t.Errorf("after a restart: %v, want 250 without a consumer", got)
 	}
-	h := open(t, nil, limited)
+	h := startBroker(t, nil, withSmallMemory)
 	p := h.connect("p", "p", "", nil)
-	late := p.mail("p", q, 1)
+	late := p.newMessage("p", q, 1)
 	late.Expiration = h.Wall() + 10
 	p.Handle(late)
-	h.turn()
-	h.pass(time.Second)
+	h.run()
+	h.advance(time.Second)
 	if got := rows(h, q); got[message.Expired] != 1 {
 		t.Errorf("an expired message: %v", got)
 	}
 	full := queueNamed("full")
 	for n := range int64(3) {
-		p.Handle(p.big("p", full, n+2, 1<<20, false))
+		p.Handle(p.newLargeMessage("p", full, n+2, 1<<20, false))
 	}
 	if got := rows(h, full); got[message.MemoryFull] != 2 || got[message.NoConsumer] != 1 {
-		t.Errorf("sends that wait: %v", got)
+		t.Errorf("blocked sends: %v", got)
 	}
 }
 
-func TestExplainFindsAMessageThatIsInTheStoreAlone(t *testing.T) {
+func TestExplainFindsPagedOutMessage(t *testing.T) {
 	q := queueNamed("q")
-	h := filled(t, q, 450)
+	h := restartedWithBacklog(t, q, 450)
 	for _, n := range []int64{1, 449, 9999} {
 		id := message.MessageID{Sequence: n, Producer: message.ProducerID{Connection: "p",
 			Session: 1, Value: 1}}
-		var x *Explanation
-		h.b.Explain(q, &id, func(e *Explanation) { x = e })
-		h.turn()
+		var x *inspect.Explanation
+		h.b.Explain(q, &id, func(e *inspect.Explanation) { x = e })
+		h.run()
 		want := n < 9999
 		if x == nil || x.Found != want || want && (len(x.Rows) != 1 || x.Rows[0].Count != 1 ||
 			x.Rows[0].Reason != message.NoConsumer) {
 			t.Errorf("message %d: %+v", n, x)
+		}
+	}
+}
+
+// A broker never stores two destinations with one name. If it finds two, it serves the newer and
+// logs the other.
+func TestNewerOfTwoStoredQueuesWithOneNameIsServed(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	g := h.connect("c", "c", "", nil)
+	for n := range int64(3) {
+		g.produce("c", queueQ, n+1)
+	}
+	older := h.b.dests.Find(queueQ).ID
+	clone := h.disk.CrashClone(0)
+	header := store.Header{ID: older + 10, Destination: queueQ, Head: 1, Reserved: 1000, Count: 2}
+	ops := []store.Op{{Kind: store.PutHeader, Dest: header.ID, Header: &header}}
+	for seq := range store.Seq(2) {
+		ops = append(ops, store.Op{Kind: store.PutMessage, Dest: header.ID, Seq: seq + 1,
+			Message: &message.Message{Destination: queueQ, Persistent: true,
+				ID: message.MessageID{Producer: producerP, Sequence: 100 + int64(seq)}}})
+	}
+	if err := clone.Apply([]*store.Batch{{Ops: ops}}); err != nil {
+		t.Fatal(err)
+	}
+	h = startBroker(t, clone, nil)
+	h.skipStoreCheck = true
+	if n := h.unreadableEvents(); n != 1 || h.b.rt.Counts.Reasons[message.Unreadable] != 3 {
+		t.Errorf("logged %d times, counted %d", n, h.b.rt.Counts.Reasons[message.Unreadable])
+	}
+	r := h.connect("r", "r", "", nil)
+	r.consume("r", queueQ)
+	d := h.b.dests.Find(queueQ)
+	if len(r.delivered) != 2 || d.ID != header.ID || h.b.dests.ByID(older) != nil {
+		t.Errorf("%d messages of destination %d", len(r.delivered), d.ID)
+	}
+	for other := range h.b.dests.Named() {
+		if other.Name == queueQ && other != d {
+			t.Error("the older destination is registered too")
+		}
+	}
+}
+
+func TestStatisticsRequestOnTopicGetsReply(t *testing.T) {
+	h := startBroker(t, nil, func(o *Options) { o.Statistics = true })
+	g := h.connect("g", "g", "", nil)
+	g.consume("g", topicNamed("T"))
+	ask := topicNamed("ActiveMQ.Statistics.Destination.T")
+	m := g.newMessage("g", ask, 1)
+	m.ReplyTo = queueNamed("reply")
+	g.do(m)
+	if r := h.b.dests.Find(queueNamed("reply")); r == nil || r.Queue.Len() != 1 {
+		t.Error("there is no reply")
+	}
+	if h.b.dests.Find(ask) != nil {
+		t.Error("the topic of the request stays")
+	}
+}
+
+// If one member of a composite is refused, the consumer creates none of the others.
+func TestRefusedCompositeConsumerCreatesNoDestination(t *testing.T) {
+	h := startBroker(t, nil, nil)
+	g := h.connect("g", "g", "", nil)
+	d := queueNamed("A,temp-queue://gone:1")
+	e := g.do(&message.ConsumerInfo{ID: message.ConsumerID{Connection: "g", Session: 1, Value: 1},
+		Destination: d, PrefetchSize: 1})
+	if e == nil {
+		t.Fatal("the consumer is not refused")
+	}
+	if h.b.dests.Find(queueNamed("A")) != nil {
+		t.Error("the refused consumer created a queue")
+	}
+}
+
+// timedSender connects a client, or a peer, and returns a function that sends a message with the
+// given timestamp and expiration.
+func timedSender(h *testBroker, peer *message.BrokerInfo) func(times [2]int64) *message.Message {
+	g := h.connect("c1", "client", "u", peer)
+	p := message.ProducerID{Connection: "c1", Session: 1, Value: 1}
+	g.do(&message.ProducerInfo{ID: p})
+	n := int64(0)
+	return func(times [2]int64) *message.Message {
+		n++
+		m := &message.Message{Producer: p, Destination: queueNamed("q"), Persistent: true,
+			ID: message.MessageID{Producer: p, Sequence: n}, Timestamp: times[0], Expiration: times[1]}
+		if peer != nil {
+			m.BrokerPath = []message.BrokerID{peer.ID}
+		}
+		g.do(m)
+		return m
+	}
+}
+
+func TestB035SlowProducerClockIsLoggedOnce(t *testing.T) {
+	var logged []event.Event
+	h := startBroker(t, nil, func(o *Options) {
+		o.Observe = func(e event.Event) { logged = append(logged, e) }
+	})
+	send := timedSender(h, nil)
+	for range 3 {
+		send([2]int64{h.Wall() - 600_000, h.Wall() - 540_000})
+	}
+	for words, want := range map[string]int{"about 600 s behind": 1, "by the producer's clock": 3} {
+		if n := len(slices.DeleteFunc(slices.Clone(logged), func(e event.Event) bool {
+			return !strings.Contains(e.Text, words)
+		})); n != want {
+			t.Errorf("%q is logged %d times, want %d: %v", words, n, want, logged)
+		}
+	}
+	if c := h.b.rt.Counts; c.Reasons[message.ClockSkew] != 3 || c.DeadLetters != 3 {
+		t.Errorf("counted: %+v", c)
+	}
+}
+
+func TestB035TimeStampingPluginUsesBrokerClock(t *testing.T) {
+	const now = 1_000_000
+	type plugin = policy.TimeStamping
+	slow, fast := [2]int64{now - 600_000, now - 540_000}, [2]int64{now + 600_000, now + 660_000}
+	right, peer := [2]int64{now, now + 60_000}, peerNamed("p", "10")
+	for _, c := range []struct {
+		plugin     plugin
+		from       *message.BrokerInfo
+		sent, want [2]int64 // timestamp and expiration
+	}{
+		{plugin{}, nil, slow, right},
+		{plugin{}, nil, fast, right},
+		{plugin{FutureOnly: true}, nil, fast, fast},
+		{plugin{FutureOnly: true}, nil, slow, right},
+		{plugin{}, peer, slow, slow},
+		{plugin{ProcessNetworkMessages: true}, peer, slow, right},
+		{plugin{ZeroExpirationOverride: time.Minute}, nil, [2]int64{}, [2]int64{}},
+		{plugin{ZeroExpirationOverride: time.Minute}, nil, [2]int64{5, 0}, right},
+		{plugin{ZeroExpirationOverride: time.Hour}, nil, slow, right},
+		{plugin{Ceiling: time.Second}, nil, slow, [2]int64{now, now + 1000}},
+		{plugin{Ceiling: time.Second}, nil, [2]int64{5, 0}, [2]int64{now, 0}},
+	} {
+		m := timedSender(startBroker(t, nil, func(o *Options) { o.TimeStamping = &c.plugin }),
+			c.from)(c.sent)
+		if got := [2]int64{m.Timestamp, m.Expiration}; got != c.want {
+			t.Errorf("%+v: %v", c, got)
 		}
 	}
 }

@@ -1,10 +1,29 @@
-// Package broker is one broker's core: connections and their sessions, the steps of a send,
-// queues and topics, acknowledgements, transactions, dead letters, advisories, and what its
-// bridges ask of it. It does no I/O: commands come in as values, answers and deliveries go out
-// through Outbox, and what must be durable goes to a Storage that answers later.
+// Package broker assembles the core of one broker from the packages below it, and executes the
+// commands of its connections. It owns logins and the clean stop, and little else.
 //
-// Everything runs on one loop. State machines with a life of their own are in the packages below
-// this one (queue, window, audit, usage); this package joins them. It has more than 4,000 lines
-// because what crosses destinations (transactions, composites, advisories, memory, demand) has one
-// owner; cutting it would turn plain calls into interfaces.
+// The core does no I/O, starts no goroutine and reads no clock. Commands come in as values
+// (Connection.Handle), output goes to an Outbox, and changes go to a Storage that answers later.
+// Everything runs on one loop, which calls Broker.EndIteration after each iteration.
+//
+// Each package imports only those further down this list:
+//
+//	inspect, admin     hopwire status and explain; purge and remove
+//	plugin, plugin/... the plugin host and the built-in plugins
+//	peering            bridges' subscriptions, in-doubt messages, routing
+//	advisory           advisory messages
+//	txn                local and XA transactions
+//	ingress            producers, the steps of a send, flow control, duplicate detection
+//	consumer           consumers, browsers, acknowledgements
+//	deadletter         dead letter queues
+//	dest               queues, topics, durable subscriptions, virtual destinations, the temp store
+//	conn, peers        the tables of connections and of other brokers
+//	journal, access    batches for the store; authorization
+//	core, event, lists identity, clocks and counters; log events; slice helpers
+//
+// Calls upwards go through small interfaces that the lower package declares and New fills in.
+// Packages queue, inflight, audit, recovery, virtual, cluster and usage are data structures that
+// the others use.
+//
+// The tests in this directory drive a whole core through its connections. A file's prefix names the
+// package that it mainly tests.
 package broker

@@ -1,201 +1,245 @@
 package broker
 
 import (
-	"strings"
+	"slices"
 	"time"
 
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
-// refusedDelay is how long a refused connection stays, so that its client reads why.
-const refusedDelay = 2 * time.Second
+const (
+	// refusedDelay is how long a refused connection stays open, so that its client can read why.
+	refusedDelay = 2 * time.Second
+	// maxPendingLogins limits the calls of the Authenticator that run at once. A call goes on after
+	// its connection has timed out, so the limit on unauthenticated connections does not bound them.
+	maxPendingLogins = 10_000
+)
 
-// open authenticates and registers the connection.
-func (c *Connection) open(info *message.ConnectionInfo) {
-	if c.opened && info.ID == c.id {
-		c.answer(info, nil)
+type logins struct {
+	authenticator Authenticator
+	background    func(work, done func()) // Options.Background
+	pending       int
+	arrived       uint64 // logins since the start
+}
+
+// login executes a ConnectionInfo. While the Authenticator works in the background, the front holds
+// back the connection's further commands.
+func (c *Connection) login(info *message.ConnectionInfo) {
+	l := &c.b.logins
+	if c.conn.Opened && info.ID == c.conn.ID {
+		c.conn.Answer(info, nil)
 		return
 	}
-	if err := c.admit(info); err != nil {
+	l.arrived++
+	c.loginNumber = l.arrived
+	principal, err := message.Principal{User: info.UserName}, c.checkLogin(info)
+	authenticate := func() {
+		principal, err = l.authenticator.Authenticate(info.UserName, info.Password)
+	}
+	switch gate, canWait := c.conn.Out.(conn.LoginGate); {
+	case err != nil || l.authenticator == nil:
+	case l.background == nil || !canWait:
+		authenticate()
+	case l.pending >= maxPendingLogins:
+		err = message.Errorf(message.Unavailable, "broker %s is already checking %d logins: try again"+
+			" later, and check why its authentication is slow", c.b.rt.Name, l.pending)
+	default:
+		l.pending++
+		gate.Suspend()
+		err = message.Errorf(message.Unavailable, "the login was not checked") // fail closed
+		l.background(authenticate, func() {
+			l.pending--
+			// During a stop there is no response, so that a failover client tries the next broker.
+			if !c.conn.Closed && !c.TooLate(info) {
+				c.finishLogin(info, principal, err)
+			}
+			gate.Resume()
+		})
+		return
+	}
+	c.finishLogin(info, principal, err)
+}
+
+// checkLogin makes the checks that do not depend on the user.
+func (c *Connection) checkLogin(info *message.ConnectionInfo) error {
+	switch {
+	case c.barred != nil:
+		return c.barred
+	case c.b.rt.Stopping():
+		return message.Errorf(message.Unavailable, "broker %s is stopping", c.b.rt.Name)
+	case info.ClientID == "":
+		return message.Errorf(message.InvalidClientID, "No clientID specified for connection request")
+	case c.conn.Opened:
+		return message.Errorf(message.IllegalState, "connection %s is already open as %s",
+			info.ID, c.conn.ID)
+	}
+	return nil
+}
+
+// finishLogin opens or refuses the connection, given the result of the authentication.
+func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Principal, err error) {
+	b, cn := c.b, c.conn
+	if err == nil {
+		err = c.register(info, as)
+	}
+	if err != nil {
 		of := "user " + info.UserName
 		if message.KindOf(err) == message.InvalidClientID {
 			of += ", client " + info.ClientID
 		}
-		c.turnAway(of, err)
-		c.refuse(&info.Header, err)
+		c.reject(of, err)
+		cn.Refuse(&info.Header, err)
 		return
 	}
-	if info.ResponseRequired {
-		c.out.Respond(info.CommandID)
+	if gate, ok := cn.Out.(conn.LoginGate); ok {
+		gate.Trust()
 	}
+	cn.Answer(info, nil)
 	if info.Manageable {
-		c.out.Send(c.welcome())
+		cn.Out.Send(b.cluster.Welcome(cn))
 	}
-	c.b.tell(Event{Kind: ConnectionOpened, Text: c.remote.Address + " as " + c.clientID})
-	c.since = c.b.env.Mono()
-	c.tellOfBridge(BridgeCame)
-	c.b.adviseConnection(c)
-	if c.network && c.b.opt.PeerSeen != nil {
-		c.b.opt.PeerSeen(c.peer.ID)
-	}
-	c.syncDurables()
-	if c.mirror != nil && c.duplex != nil {
-		c.duplex(c.mirror)
-	}
+	b.rt.Emit(event.Event{Kind: event.ConnectionOpened,
+		Text: cn.Remote.Address + " as " + cn.ClientID})
+	cn.Since = b.rt.Mono()
+	c.inbound.Opened()
+	b.conns.Opened.Notify(cn)
+	c.inbound.Start()
 }
 
-// turnAway counts a connection of somebody that is not let in, and ends it when its client has read
-// why.
-func (c *Connection) turnAway(of string, err error) {
-	c.b.counts.Reasons[message.LoginRefused]++
-	c.b.tell(Event{Kind: ConnectionRefused, Reason: message.LoginRefused,
-		Of: of + " at " + c.remote.host(), Text: c.whose() + ": " + err.Error()})
-	c.b.env.After(refusedDelay, func() { c.close("refused: " + err.Error()) })
-}
-
-// whose is where the connection comes from, and of a peer's bridge which it is.
-func (c *Connection) whose() string {
-	if !c.network {
-		return c.remote.Address
-	}
-	text := "bridge "
-	if c.connector != "" {
-		text += c.connector + " "
-	}
-	return text + "of " + c.peer.Name + " (" + c.remote.Address + ")"
-}
-
-func (c *Connection) admit(info *message.ConnectionInfo) error {
-	b := c.b
-	switch {
-	case c.barred != nil:
-		return c.barred
-	case b.stopping():
-		return message.Errorf(message.Unavailable, "broker %s is stopping", b.opt.Name)
-	case info.ClientID == "":
-		return message.Errorf(message.InvalidClientID,
-			"No clientID specified for connection request")
-	case c.opened:
-		return message.Errorf(message.IllegalState, "connection %s is already open as %s",
-			info.ID, c.id)
-	}
-	principal := message.Principal{User: info.UserName}
-	if b.opt.Authenticator != nil {
-		var err error
-		if principal, err = b.opt.Authenticator.Authenticate(info.UserName, info.Password); err != nil {
-			return err
+// reject counts and logs a refused connection, and closes it after refusedDelay.
+func (c *Connection) reject(of string, err error) {
+	rt, cn := c.b.rt, c.conn
+	who := cn.Remote.Address
+	if cn.IsBridge {
+		who = "of " + cn.Peer.Name + " (" + who + ")"
+		if cn.Connector != "" {
+			who = cn.Connector + " " + who
 		}
+		who = "bridge " + who
 	}
-	old, err := c.replaces(info, principal)
+	rt.Count(message.LoginRefused)
+	rt.Emit(event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused,
+		Of: of + " at " + cn.Remote.Host(), Text: who + ": " + err.Error()})
+	rt.After(refusedDelay, func() { c.close("refused: " + err.Error()) })
+}
+
+// register closes the connections that this one replaces and enters it in the table.
+func (c *Connection) register(info *message.ConnectionInfo, as message.Principal) error {
+	b, cn := c.b, c.conn
+	replaced, err := c.findReplaced(info, as)
 	if err != nil {
 		return err
 	}
-	for _, o := range old {
-		if c.network && o.peer.ID != c.peer.ID {
-			b.sameName(c, o)
-		}
-		if !c.network && o.id != info.ID {
-			b.stolen(c, o, info.ClientID)
-		}
-		o.close("replaced by a new connection of the same client")
+	// Checks can finish out of order, and a client may have given up on a slow one and reconnected.
+	isNewer := func(old *conn.Conn) bool { return b.connections[old].loginNumber > c.loginNumber }
+	if slices.ContainsFunc(replaced, isNewer) {
+		return message.Errorf(message.InvalidClientID, "Broker: %s - Client: %s has connected again"+
+			" while this login was being checked", b.rt.Name, info.ClientID)
 	}
-	if c.network && c.peer.Name == b.opt.Name {
-		b.counts.Reasons[message.SameName]++
-		b.tell(Event{Kind: PeerWarning, Reason: message.SameName, Of: c.peer.Name,
-			Text: "the broker at " + c.remote.Address + " (" + string(c.peer.ID) + ") is also named " +
-				c.peer.Name + "; give each broker of a network its own brokerName"})
+	for _, old := range replaced {
+		if cn.IsBridge && old.Peer.ID != cn.Peer.ID {
+			c.reportSameName(old)
+		}
+		if !cn.IsBridge && old.ID != info.ID {
+			c.reportStolen(old, info.ClientID)
+		}
+		old.Close("replaced by a new connection of the same client")
 	}
-	kept := *info
-	kept.Password = ""
-	c.info, c.id, c.clientID, c.principal, c.opened = &kept, info.ID, info.ClientID, principal, true
-	c.rights = b.rightsOf(principal, "client "+c.clientID+" at "+c.remote.Address)
-	b.connections[c.id] = c
-	b.connOrder = append(b.connOrder, c)
-	b.clientIDs[c.clientID] = c
-	c.sessions[message.SessionID{Connection: c.id, Value: -1}] = true
+	if cn.IsBridge && cn.Peer.Name == b.rt.Name {
+		c.warnOfName("the broker at " + cn.Remote.Address + " (" + string(cn.Peer.ID) + ") is also" +
+			" named " + cn.Peer.Name + "; give each broker of a network its own brokerName")
+	}
+	cn.Info = new(*info)
+	cn.Info.Password = ""
+	cn.ID, cn.ClientID, cn.Principal = info.ID, info.ClientID, as
+	cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Address)
+	b.conns.Add(cn)
+	b.connections[cn] = c
 	return nil
 }
 
-// stolen tells of a connection that ends another of its client id, as its connector lets it; here
-// and to who loses it. Two applications with one client id end each other's, again and again.
-func (b *Broker) stolen(c, old *Connection, clientID string) {
-	b.counts.Reasons[message.LinkStolen]++
-	text := "client " + clientID + " at " + c.remote.Address + " replaces the connection of client" +
-		" " + clientID + " at " + old.remote.Address + ", last active " +
-		(b.env.Mono() - old.active).Round(time.Second).String() + " ago (allowLinkStealing)"
-	b.tell(Event{Kind: ConnectionStolen, Reason: message.LinkStolen, Of: clientID, Text: text})
-	old.out.Send(&message.ConnectionError{Exception: message.Exception(
-		message.Errorf(message.InvalidClientID, "Broker: %s - %s", b.opt.Name, text))})
+// findReplaced returns the connections of the same user that a login replaces:
+//
+//   - the one with the same connection id, which a failover client has lost;
+//   - the one with the same client id, if the transport connector has allowLinkStealing;
+//   - a peer's previous link, even if it is alive, because the answers of two must not mix.
+func (c *Connection) findReplaced(info *message.ConnectionInfo,
+	as message.Principal) (replaced []*conn.Conn, err error) {
+	b, cn := c.b, c.conn
+	if old := b.conns.ByID(info.ID); old != nil {
+		if old.Principal.User != as.User {
+			return nil, message.Errorf(message.Denied, "Connection %s belongs to another user", info.ID)
+		}
+		replaced = append(replaced, old)
+	}
+	old := b.conns.ByClientID(info.ClientID)
+	if old == nil || slices.Contains(replaced, old) {
+		return replaced, nil
+	}
+	samePeer := cn.IsBridge && old.IsBridge &&
+		(old.Peer.ID == cn.Peer.ID || old.Peer.Name == cn.Peer.Name)
+	steals := cn.Remote.LinkStealing && !cn.IsBridge && !old.IsBridge
+	if old.Principal.User != as.User || !samePeer && !steals {
+		return nil, message.Errorf(message.InvalidClientID, "Broker: %s - Client: %s already"+
+			" connected from %s, last heard of %v ago", b.rt.Name, info.ClientID, old.Remote.Address,
+			b.idleTime(old))
+	}
+	return append(replaced, old), nil
 }
 
-// sameName tells of a connection of a peer that ends that of another broker with its name, here and
-// to who loses it.
-func (b *Broker) sameName(c, old *Connection) {
-	b.counts.Reasons[message.SameName]++
-	text := "two brokers are named " + c.peer.Name + ", or one has lost its data directory: " +
-		string(c.peer.ID) + " at " + c.remote.Address + " replaces the bridge of " +
-		string(old.peer.ID) + " at " + old.remote.Address + "; give each broker its own brokerName"
-	b.tell(Event{Kind: PeerWarning, Reason: message.SameName, Of: c.peer.Name, Text: text})
-	old.out.Send(&message.ConnectionError{Exception: message.Exception(
+func (b *Broker) idleTime(c *conn.Conn) time.Duration {
+	return (b.rt.Mono() - b.connections[c].lastActive).Round(time.Second)
+}
+
+// reportStolen informs the log and the losing client. Two applications with the same client id
+// would otherwise disconnect each other forever without a trace.
+func (c *Connection) reportStolen(old *conn.Conn, clientID string) {
+	rt := c.b.rt
+	text := "client " + clientID + " at " + c.conn.Remote.Address + " replaces the connection of" +
+		" client " + clientID + " at " + old.Remote.Address + ", last active " +
+		c.b.idleTime(old).String() + " ago (allowLinkStealing)"
+	rt.Count(message.LinkStolen)
+	rt.Emit(event.Event{Kind: event.ConnectionStolen, Reason: message.LinkStolen, Of: clientID,
+		Text: text})
+	old.Out.Send(&message.ConnectionError{Exception: message.Exception(
+		message.Errorf(message.InvalidClientID, "Broker: %s - %s", rt.Name, text))})
+}
+
+// reportSameName does the same for a bridge that replaces that of another broker with its name.
+func (c *Connection) reportSameName(old *conn.Conn) {
+	cn := c.conn
+	text := "two brokers are named " + cn.Peer.Name + ", or one has lost its data directory: " +
+		string(cn.Peer.ID) + " at " + cn.Remote.Address + " replaces the bridge of " +
+		string(old.Peer.ID) + " at " + old.Remote.Address + "; give each broker its own brokerName"
+	c.warnOfName(text)
+	old.Out.Send(&message.ConnectionError{Exception: message.Exception(
 		message.Errorf(message.InvalidClientID, "%s", text))})
 }
 
-// replaces gives the connections that a new one ends, each of the same principal: the one with its
-// connection id (a client that lost its old one), that with its client id where the connector lets
-// it be stolen, and a peer's old link, dead or not, since answers of both must not mix. Everything
-// is tested before anything is closed.
-func (c *Connection) replaces(info *message.ConnectionInfo,
-	by message.Principal) ([]*Connection, error) {
-	b := c.b
-	var out []*Connection
-	if old := b.connections[info.ID]; old != nil {
-		if old.principal.User != by.User {
-			return nil, message.Errorf(message.Denied,
-				"Connection %s belongs to another user", info.ID)
-		}
-		out = append(out, old)
-	}
-	old := b.clientIDs[info.ClientID]
-	if old == nil || len(out) > 0 && old == out[0] {
-		return out, nil
-	}
-	samePeer := c.network && old.network && old.principal.User == by.User &&
-		(old.peer.ID == c.peer.ID || old.peer.Name == c.peer.Name)
-	steals := c.remote.LinkStealing && !c.network && !old.network &&
-		old.principal.User == by.User
-	if !samePeer && !steals {
-		return nil, message.Errorf(message.InvalidClientID, "Broker: %s - Client: %s already"+
-			" connected from %s, last heard of %v ago", b.opt.Name, info.ClientID,
-			old.remote.Address, (b.env.Mono() - old.active).Round(time.Second))
-	}
-	return append(out, old), nil
+func (c *Connection) warnOfName(text string) {
+	c.b.rt.Count(message.SameName)
+	c.b.rt.Emit(event.Event{Kind: event.PeerWarning, Reason: message.SameName, Of: c.conn.Peer.Name,
+		Text: text})
 }
 
-// introduce takes a broker's BrokerInfo: from here on this is a peer's bridge. A duplex peer's
-// other direction begins when its ConnectionInfo was let in. A peer introduces itself once, before
-// it logs in: receipts are kept under its id, which must be one and not ours.
+// introduce executes a BrokerInfo, by which a bridge identifies its broker. It must come once,
+// before the login, because duplicate-detection records are kept under that id.
 func (c *Connection) introduce(info *message.BrokerInfo) error {
 	if !info.NetworkConnection {
 		return nil
 	}
-	if c.network || c.opened {
+	if c.conn.IsBridge || c.conn.Opened {
 		return message.Errorf(message.Protocol,
 			"BrokerInfo must be sent once and before the login: %s", info.Name)
 	}
-	if info.ID == "" || info.ID == c.b.opt.ID {
+	if info.ID == "" || info.ID == c.b.rt.ID {
 		c.barred = message.Errorf(message.Protocol,
 			"the broker id %q of peer %q is empty or the same as this broker's", info.ID, info.Name)
-		c.turnAway("peer "+info.Name, c.barred)
+		c.reject("peer "+info.Name, c.barred)
 		return c.barred
 	}
-	c.network = true
-	c.peer = network.Peer{ID: info.ID, Name: info.Name, Hopwire: c.remote.HopwireLevel > 0}
-	c.peer.Prefetch, c.peer.PerConsumer = windowsOf(info.NetworkProperties)
-	c.peer.Forces = strings.Contains(info.NetworkProperties, "forceDurable")
-	c.connector = connectorOf(info.NetworkProperties)
-	if info.Duplex {
-		c.mirror = info
-	}
+	c.inbound.Introduce(info)
 	return nil
 }

@@ -4,197 +4,158 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/broker/inflight"
-	"hopwire/internal/broker/queue"
-	"hopwire/internal/loop"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
 )
 
-// The bounds of a clean stop.
+// The time limits of a clean stop.
 const (
-	// settleTime is how long clients may go on with what they have, at most.
+	// settleTime is how long clients may continue their open work.
 	settleTime = 2 * time.Second
-	// settleSilence is how long one that has something may say nothing meanwhile.
+	// settleSilence is how long a client with open work may be silent meanwhile.
 	settleSilence = 500 * time.Millisecond
-	// settleTick is how often is looked, and how long one that has nothing may begin something.
+	// settleTick is how often the connections are checked.
 	settleTick = 10 * time.Millisecond
-	// leaveTime is how long clients may take to close their side: longer than a session waits.
+	// leaveTime is how long clients may take to close their side. It is longer than a session waits.
 	leaveTime = 6 * time.Second
 )
 
-// stop is a clean stop under way. Its phases:
-//
-//	settling: nothing is delivered, and clients go on with what they have. Each is finished when it
-//	has nothing unacknowledged and no transaction open, or is silent, or time is over: from then on
-//	nothing that wants an answer is done, and after the last answer its client reads the end.
-//	answering: what is on its way to the disk is written and answered; all clients read the end.
-//	leaving: acknowledgements that were on their way are executed until all clients have closed.
-//	closing: purges are cut off, windows are given back, and what that changed is written.
+// stop is a clean stop in progress. Its goal is that a client gets a response for exactly the
+// commands that were executed. Deliveries are cut first, which makes it final what each client has
+// received.
 type stop struct {
-	phase phase
-	began time.Duration // when the phase did; monotonic
-	open  []*Connection // not finished, or not answered about branches; of settling
-	look  bool          // it is time to look at open
-	next  func()
-	ended func()
+	phase     phase
+	began     time.Duration // the start of the phase; monotonic
+	unsettled []*Connection
+	tick      bool // it is time to check unsettled
+	nextPhase func()
+	done      func()
 }
 
 type phase int
 
 const (
+	// settling: clients continue their open work. A connection is finished when it has no
+	// unacknowledged message and no transaction, or is silent, or time is up. From then on its
+	// commands that need a response are ignored, and it is half-closed after its last response.
 	settling phase = iota
+	// answering: pending writes finish and are confirmed.
 	answering
+	// leaving: acknowledgements that are still arriving are executed, until all clients have closed.
 	leaving
+	// closing: unacknowledged messages return to their queues, and that is written.
 	closing
 )
 
-// Stop ends the broker in order. What was confirmed is in the store when ended is called, and
-// windows were given back: what was written to clients as redelivered. Sends that there is no room
-// for are given up: nobody was told that they are safe. next is called when a phase begins behind
-// the first, each of which may wait for the store.
-func (b *Broker) Stop(next, ended func()) {
-	for _, c := range b.connOrder {
-		c.out.Cut()
+// Stop stops the broker cleanly. When done is called, everything confirmed is in the store. Blocked
+// sends are dropped, since they were never confirmed. nextPhase is called at the start of each
+// later phase, any of which may wait for the store.
+func (b *Broker) Stop(nextPhase, done func()) {
+	b.stop = &stop{began: b.rt.Mono(), nextPhase: nextPhase, done: done}
+	for _, c := range b.conns.All() {
+		c.Out.Cut()
+		b.stop.unsettled = append(b.stop.unsettled, b.connections[c])
 	}
-	b.stop = &stop{began: b.env.Mono(), open: slices.Clone(b.connOrder),
-		next: next, ended: ended}
-	b.stop.tick(b.env)
+	b.rt.BeginStop()
+	b.scheduleStopTick()
 }
 
-// stopping reports whether a clean stop is under way: nothing is delivered, nobody let in.
-func (b *Broker) stopping() bool { return b.stop != nil }
-
-// tick has a turn end each tick, which looks at the stop.
-func (s *stop) tick(env loop.Env) {
-	env.After(settleTick, func() {
-		s.look = true
-		if s.phase != closing {
-			s.tick(env)
+func (b *Broker) scheduleStopTick() {
+	b.rt.After(settleTick, func() {
+		b.stop.tick = true
+		if b.stop.phase != closing {
+			b.scheduleStopTick()
 		}
 	})
 }
 
-// begin begins a phase.
-func (s *stop) begin(p phase, env loop.Env) {
-	s.phase, s.began = p, env.Mono()
-	s.next()
+func (b *Broker) beginPhase(p phase) {
+	b.stop.phase, b.stop.began = p, b.rt.Mono()
+	b.stop.nextPhase()
 }
 
-// goOnStopping ends the phase of a stop whose time has come, at the end of each turn.
-func (b *Broker) goOnStopping() {
+// advanceStop ends the current phase of a stop if it is complete.
+func (b *Broker) advanceStop() {
 	s := b.stop
 	if s == nil {
 		return
 	}
-	took := b.env.Mono() - s.began
 	switch s.phase {
-	case leaving:
-		if len(b.connOrder) == 0 || took >= leaveTime {
-			b.closeAll()
-		}
 	case settling:
-		if !s.look && len(s.open) > 0 {
-			return // in each turn it would be much where there are many windows
+		if !s.tick && len(s.unsettled) > 0 {
+			return // checking all windows in every iteration would be too slow
 		}
-		s.look = false
-		s.open = slices.DeleteFunc(s.open, func(c *Connection) bool {
-			if !c.closed && !c.finished && took < settleTime && c.settles(s) {
-				return false
-			}
-			c.finish()
-			if c.concludes() { // what it asked for is done, and so it is answered
-				return false
-			}
-			if !c.closed {
-				b.journal.whenAllDurable(c.out.Finish)
-			}
-			return true
-		})
-		if len(s.open) == 0 {
-			s.begin(answering, b.env)
-			b.journal.drain(b.endAll)
+		s.tick = false
+		if s.unsettled = slices.DeleteFunc(s.unsettled, (*Connection).settle); len(s.unsettled) == 0 {
+			b.beginPhase(answering)
+			b.journal.Drain(b.beginLeaving)
+		}
+	case leaving:
+		if len(b.conns.All()) == 0 || b.rt.Mono()-s.began >= leaveTime {
+			b.beginClosing()
 		}
 	}
 }
 
-// settles reports whether the client has something to end before it is finished, and goes on.
-func (c *Connection) settles(s *stop) bool {
-	return c.b.env.Mono()-max(s.began, c.active) < settleSilence && c.owes()
-}
-
-// owes reports whether a transaction is open, or anything that was written is unacknowledged.
-func (c *Connection) owes() bool {
-	if len(c.transactions)+len(c.branches) > 0 {
-		return true
-	}
-	written := c.out.Written()
-	return slices.ContainsFunc(c.order, func(s *consumer) bool {
-		return s.browse == nil && s.window.Any(func(e *inflight.Entry[*queue.Entry]) bool {
-			return e.Ref != nil && e.Number <= written
-		})
-	})
-}
-
-// finish ends what wants an answer. What waits for room, or for a commit, is not waited for: done
-// later it would be done without an answer, and so again by the client. The end of a branch that is
-// being read is, as nothing but the disk is in its way.
-func (c *Connection) finish() {
-	if c.closed || c.finished {
-		return
-	}
-	c.finished = true
-	c.dropParked()
-	for _, o := range c.b.overflows {
-		o.answerEarly()
-	}
-	for tx := range c.branches {
-		if tx.by == c {
-			tx.then = nil // it waits for what others sent, for its pieces or for its turn
+// settle finishes the connection if it is ready for that, and reports whether it needs no further
+// check.
+func (c *Connection) settle() bool {
+	cn, began, now := c.conn, c.b.stop.began, c.b.rt.Mono()
+	if !cn.Closed && !cn.Finished {
+		if now-began < settleTime && now-max(began, c.lastActive) < settleSilence &&
+			(c.transactions.Any() || c.consumers.HasUnacknowledged()) {
+			return false
 		}
+		// A blocked send that completed later would get no response, and the client would repeat it.
+		cn.Finished = true
+		c.sender.DropWaiting()
+		c.transactions.Finish()
 	}
-	for _, tx := range c.openTransactions() {
-		tx.by = c
-		tx.rollback()
+	if c.transactions.AwaitsOutcome() {
+		return false
 	}
+	if !cn.Closed {
+		c.b.journal.WhenAllDurable(cn.Out.Finish)
+	}
+	return true
 }
 
-// endAll lets all clients read the end; nothing is answered from here on.
-func (b *Broker) endAll() {
-	b.journal.hold.over = true
-	for _, c := range b.connOrder {
-		c.out.Finish()
+func (b *Broker) beginLeaving() {
+	b.journal.StopRetrying()
+	for _, c := range b.conns.All() {
+		c.Out.Finish()
 	}
-	b.stop.begin(leaving, b.env)
-	b.env.Soon(func() {})
+	b.beginPhase(leaving)
+	b.rt.RequestIteration()
 }
 
-// closeAll takes leave of who has not closed, and writes what the end of the connections changed.
-func (b *Broker) closeAll() {
-	b.stop.begin(closing, b.env)
-	for _, p := range slices.Clone(b.purges) {
-		p.cutOff()
+func (b *Broker) beginClosing() {
+	b.beginPhase(closing)
+	b.CancelPurges()
+	for _, c := range slices.Clone(b.conns.All()) {
+		c.Close("the broker is stopping")
 	}
-	for _, c := range slices.Clone(b.connOrder) {
-		c.close("the broker is stopping")
-	}
-	b.clearMarks()
-	b.journal.drain(func() {
-		b.clearDelivered()
-		b.journal.drain(func() {
-			b.journal.ended = true
-			b.stop.ended()
+	b.ClearMarks()
+	b.journal.Drain(func() {
+		for _, d := range b.dests.All() {
+			b.journal.ResetDelivered(&d.State)
+		}
+		b.journal.Drain(func() {
+			b.journal.Close()
+			b.stop.done()
 		})
 	})
 }
 
-// TooLate reports whether a command is not executed any more, as the broker stops.
+// TooLate reports whether a command would be ignored because the broker is stopping.
 func (c *Connection) TooLate(cmd message.Command) bool {
-	return c.b.stopping() && (c.finished || !c.opened) && !ends(cmd)
+	return c.b.rt.Stopping() && (c.conn.Finished || !c.conn.Opened) && !onlyReleases(cmd)
 }
 
-// ends reports whether a command ends something, needs no answer and begins nothing. An
-// acknowledgement in a transaction ends nothing before the commit, which is not executed any more.
-func ends(cmd message.Command) bool {
+// onlyReleases reports whether a command only gives something back. An acknowledgement in a
+// transaction does not, because its commit would be ignored.
+func onlyReleases(cmd message.Command) bool {
 	switch cmd := cmd.(type) {
 	case *message.MessageAck:
 		return cmd.Transaction.IsZero()
@@ -204,29 +165,23 @@ func ends(cmd message.Command) bool {
 	return false
 }
 
-// refuseLate spoils the transaction of a command that came too late, which another connection may
-// want to commit, if this one has part in it, and counts a send that nobody hears of.
-func (c *Connection) refuseLate(cmd message.Command) {
-	spoil := func(id message.TransactionID) {
-		if tx := c.transaction(id); tx != nil && tx.open() {
-			tx.spoil(c, message.Errorf(message.RolledBack, "the broker is stopping"))
-		}
-	}
+// ignore handles a command that is too late. Its transaction must not commit without it, and an
+// asynchronous send is logged, because its sender will not notice.
+func (c *Connection) ignore(cmd message.Command) {
 	switch cmd := cmd.(type) {
 	case *message.MessageAck:
-		if consumes(cmd) {
-			spoil(cmd.Transaction)
+		if consumer.Consumes(cmd) {
+			c.transactions.CommandIgnored(cmd.Transaction)
 		}
 	case *message.Oversized:
-		spoil(cmd.Transaction)
-		c.countTooBig(cmd)
+		c.transactions.CommandIgnored(cmd.Transaction)
+		c.sender.ReportOversized(cmd)
 	case *message.Message:
-		spoil(cmd.Transaction)
-		if cmd.ResponseRequired || cmd.Destination.IsAdvisory() {
-			return
+		c.transactions.CommandIgnored(cmd.Transaction)
+		if !cmd.ResponseRequired && !cmd.Destination.IsAdvisory() {
+			c.b.rt.Count(message.ConnectionGone)
+			c.b.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.ConnectionGone,
+				Dest: cmd.Destination, Text: cmd.ID.String() + ": the broker is stopping", Count: 1})
 		}
-		c.b.counts.Reasons[message.ConnectionGone]++
-		c.b.tell(Event{Kind: MessageDropped, Reason: message.ConnectionGone, Dest: cmd.Destination,
-			Text: cmd.ID.String() + ": the broker is stopping", Count: 1})
 	}
 }

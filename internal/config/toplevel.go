@@ -133,7 +133,8 @@ func (b *builder) besideBroker(n *spring.Node) {
 		near := b.suggest(n.Name, []string{"broker", "bean", "import"}, "")
 		fix := cmp.Or(b.belongs(n.Name, nil, nil, false), near, seeReference)
 		if n.NS == spring.BeansNS && !strings.Contains(near, "broker") {
-			b.Notice(n.Pos, NotSupported, Risk, "unknown element %s in <beans>", what).So("it has no effect").
+			b.Notice(n.Pos, NotSupported, Risk, "unknown element %s in <beans>",
+				what).So("it has no effect").
 				Fix("%s", fix)
 		} else {
 			b.Problem(n.Pos, "unknown element %s in <beans>", what).Fix("%s", fix)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
@@ -179,7 +179,7 @@ func countEvents(t *testing.T, lines []string) int {
 func TestALineThatWasHeldBackHasTheTimeOfItsEvent(t *testing.T) {
 	l, clock, lines := logged()
 	for range 3 {
-		l.Broker(broker.Event{Kind: broker.DuplicateKnown})
+		l.Broker(event.Event{Kind: event.DuplicateDetected})
 		clock.advance(time.Second)
 	}
 	if got := lines(); len(got) != 1 || strings.Contains(got[0], " at=") {
@@ -231,16 +231,16 @@ func TestHeldLinesAreCountedAndNoneIsForgotten(t *testing.T) {
 		tell func(l *Log, n int)
 	}{
 		{"dead letters", func(l *Log, n int) {
-			l.Broker(broker.Event{Kind: broker.MessageDead, Dest: queue(n % 3)})
+			l.Broker(event.Event{Kind: event.DeadLettered, Dest: queue(n % 3)})
 		}},
 		{"without a reason", func(l *Log, n int) {
-			l.Broker(broker.Event{Kind: broker.ConnectionRefused, Text: fmt.Sprint("from ", n)})
+			l.Broker(event.Event{Kind: event.ConnectionRefused, Text: fmt.Sprint("from ", n)})
 		}},
 		{"without a reason, on destinations", func(l *Log, n int) {
-			l.Broker(broker.Event{Kind: broker.ConsumerWarning, Dest: queue(n % 100)})
+			l.Broker(event.Event{Kind: event.ConsumerWarning, Dest: queue(n % 100)})
 		}},
 		{"more destinations than are kept apart", func(l *Log, n int) {
-			l.Broker(broker.Event{Kind: broker.MessageDropped, Reason: message.Expired,
+			l.Broker(event.Event{Kind: event.MessageDropped, Reason: message.Expired,
 				Dest: queue(n % 3000)})
 		}},
 		{"refused demand", func(l *Log, n int) {
@@ -272,7 +272,7 @@ func TestHeldLinesAreCountedAndNoneIsForgotten(t *testing.T) {
 func TestOperatorActionsAreNeverHeldBack(t *testing.T) {
 	l, clock, lines := logged()
 	for range 3 {
-		l.Broker(broker.Event{Kind: broker.ByHand, Reason: message.Purged, By: "user root, pid 7",
+		l.Broker(event.Event{Kind: event.AdminAction, Reason: message.Purged, By: "user root, pid 7",
 			Dest: message.Destination{Kind: message.Queue, Name: "Q"}, Text: "purged: 0 messages dropped"})
 	}
 	want := `level=WARN msg="operator action" reason=PURGED destination=queue://Q what="purged: 0` +
@@ -285,8 +285,8 @@ func TestOperatorActionsAreNeverHeldBack(t *testing.T) {
 	}
 }
 
-func refusal(of string, n int) broker.Event {
-	return broker.Event{Kind: broker.ConnectionRefused, Reason: message.LoginRefused, Of: of,
+func refusal(of string, n int) event.Event {
+	return event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused, Of: of,
 		Text: fmt.Sprint(of, ", try ", n)}
 }
 
@@ -318,7 +318,7 @@ func TestOneRefusedUserDoesNotHideAnother(t *testing.T) {
 		t.Errorf("%d lines, then %q", len(got), late)
 	}
 	clock.advance(quietTime)
-	if len(l.held) != 0 || l.subjects[int(broker.ConnectionRefused)] != 0 {
+	if len(l.held) != 0 || l.subjects[int(event.ConnectionRefused)] != 0 {
 		t.Errorf("kept: %d, %v", len(l.held), l.subjects)
 	}
 }
@@ -360,7 +360,7 @@ func TestADelayedLineHasTheTimeOfItsEvent(t *testing.T) {
 	l := New(slog.New(slog.NewTextHandler(&buf, nil)), clock)
 	for range 2 {
 		clock.advance(time.Second)
-		l.Broker(broker.Event{Kind: broker.SendRefused})
+		l.Broker(event.Event{Kind: event.SendRefused})
 	}
 	buf.Reset()
 	clock.advance(quietTime)

@@ -5,47 +5,47 @@ import (
 
 	"hopwire/internal/address"
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
 )
 
 // brokerEvents gives the level and text of each event of the core.
-var brokerEvents = map[broker.EventKind]struct {
+var brokerEvents = map[event.Kind]struct {
 	level slog.Level
 	text  string
 }{
-	broker.ConnectionOpened:  {slog.LevelDebug, "connection opened"},
-	broker.ConnectionClosed:  {slog.LevelDebug, "connection closed"},
-	broker.ConnectionRefused: {slog.LevelWarn, "connection refused"},
-	broker.ConnectionStolen: {slog.LevelWarn, "connection replaced by one with the same client" +
+	event.ConnectionOpened:  {slog.LevelDebug, "connection opened"},
+	event.ConnectionClosed:  {slog.LevelDebug, "connection closed"},
+	event.ConnectionRefused: {slog.LevelWarn, "connection refused"},
+	event.ConnectionStolen: {slog.LevelWarn, "connection replaced by one with the same client" +
 		" id"},
-	broker.DestinationAdded:    {slog.LevelDebug, "destination added"},
-	broker.DestinationRemoved:  {slog.LevelDebug, "destination removed"},
-	broker.DestinationInactive: {slog.LevelInfo, "inactive destination removed"},
-	broker.MessageDropped:      {slog.LevelWarn, "message dropped"},
-	broker.MessageDead:         {slog.LevelWarn, "message moved to the dead letter queue"},
-	broker.SendParked:          {slog.LevelWarn, "producers blocked by flow control"},
-	broker.SendRefused:         {slog.LevelWarn, "send refused"},
-	broker.StoreTrouble:        {slog.LevelError, "store problem"},
-	broker.DuplicateKnown:      {slog.LevelInfo, "duplicate message suppressed"},
-	broker.ForwardTakenBack:    {slog.LevelInfo, "peer withdrew a blocked message"},
-	broker.DoubtReleased:       {slog.LevelWarn, "message in doubt released for redelivery"},
-	broker.ConsumerAborted:     {slog.LevelWarn, "slow consumer aborted"},
-	broker.ConsumerWarning:     {slog.LevelWarn, "consumer warning"},
-	broker.PeerWarning:         {slog.LevelWarn, "peer warning"},
-	broker.AccessDenied:        {slog.LevelWarn, "access denied"},
-	broker.BridgeCame:          {slog.LevelInfo, "inbound bridge connected"},
-	broker.BridgeLeft:          {slog.LevelInfo, "inbound bridge disconnected"},
-	broker.NotAsMeant:          {slog.LevelWarn, "message may not be delivered as intended"},
-	broker.SubscriptionRemoved: {slog.LevelWarn, "durable subscription removed"},
-	broker.BranchFound:         {slog.LevelWarn, "prepared XA transaction recovered"},
-	broker.BranchImposed:       {slog.LevelWarn, "prepared XA transaction completed by an operator"},
-	broker.ByHand:              {slog.LevelWarn, "operator action"},
-	broker.DemandWithheld:      {slog.LevelWarn, "consumer is not advertised to ActiveMQ peers"},
+	event.DestinationAdded:    {slog.LevelDebug, "destination added"},
+	event.DestinationRemoved:  {slog.LevelDebug, "destination removed"},
+	event.DestinationInactive: {slog.LevelInfo, "inactive destination removed"},
+	event.MessageDropped:      {slog.LevelWarn, "message dropped"},
+	event.DeadLettered:        {slog.LevelWarn, "message moved to the dead letter queue"},
+	event.SendBlocked:         {slog.LevelWarn, "producers blocked by flow control"},
+	event.SendRefused:         {slog.LevelWarn, "send refused"},
+	event.StoreProblem:        {slog.LevelError, "store problem"},
+	event.DuplicateDetected:   {slog.LevelInfo, "duplicate message suppressed"},
+	event.ForwardReclaimed:    {slog.LevelInfo, "peer withdrew a blocked message"},
+	event.DoubtReleased:       {slog.LevelWarn, "message in doubt released for redelivery"},
+	event.ConsumerAborted:     {slog.LevelWarn, "slow consumer aborted"},
+	event.ConsumerWarning:     {slog.LevelWarn, "consumer warning"},
+	event.PeerWarning:         {slog.LevelWarn, "peer warning"},
+	event.AccessDenied:        {slog.LevelWarn, "access denied"},
+	event.BridgeConnected:     {slog.LevelInfo, "inbound bridge connected"},
+	event.BridgeDisconnected:  {slog.LevelInfo, "inbound bridge disconnected"},
+	event.SendWarning:         {slog.LevelWarn, "message may not be delivered as intended"},
+	event.SubscriptionRemoved: {slog.LevelWarn, "durable subscription removed"},
+	event.XARecovered:         {slog.LevelWarn, "prepared XA transaction recovered"},
+	event.XAForced:            {slog.LevelWarn, "prepared XA transaction completed by an operator"},
+	event.AdminAction:         {slog.LevelWarn, "operator action"},
+	event.DemandWithheld:      {slog.LevelWarn, "consumer is not advertised to ActiveMQ peers"},
 }
 
 // Broker logs an event of the core.
-func (l *Log) Broker(e broker.Event) {
+func (l *Log) Broker(e event.Event) {
 	w := brokerEvents[e.Kind]
 	if !l.enabled(w.level) {
 		return
@@ -63,12 +63,12 @@ func (l *Log) Broker(e broker.Event) {
 	key := eventKey{kind: int(e.Kind), reason: e.Reason, dest: e.Dest, subject: e.Of}
 	x := line{level: w.level, text: w.text}
 	switch e.Kind {
-	case broker.BranchFound, broker.BranchImposed:
+	case event.XARecovered, event.XAForced:
 		key.bridge = " " + e.Text // each transaction has its own key
-	case broker.BridgeCame: // limited like the state of an outbound bridge
+	case event.BridgeConnected: // limited like the state of an outbound bridge
 		x.upState, x.state = bridge.Running.String(), w.text
-	case broker.BridgeLeft:
-		key.kind, x.state = int(broker.BridgeCame), w.text
+	case event.BridgeDisconnected:
+		key.kind, x.state = int(event.BridgeConnected), w.text
 		attrs = append(attrs, "received", e.Count)
 	}
 	if e.By != "" {
@@ -79,7 +79,7 @@ func (l *Log) Broker(e broker.Event) {
 		attrs = append(attrs, "peer", e.Peer)
 	}
 	x.attrs = attrs
-	if e.Kind == broker.ByHand || e.By != "" {
+	if e.Kind == event.AdminAction || e.By != "" {
 		l.write(x, 0) // operator actions are never held back
 		return
 	}
@@ -177,6 +177,6 @@ func (l *Log) Discovery(connector string, r message.Reason, what string) {
 // ConnectorChanged logs that a network connector was started, stopped, added or removed, and by
 // whom.
 func (l *Log) ConnectorChanged(name, how, by string) {
-	l.Broker(broker.Event{Kind: broker.ByHand, Text: "network connector " + name + " was " + how,
+	l.Broker(event.Event{Kind: event.AdminAction, Text: "network connector " + name + " was " + how,
 		By: by})
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/message"
 	"hopwire/internal/session"
 )
@@ -34,12 +35,13 @@ func (c *Conn) Connect(hopwireLevel int, duplex func(*message.BrokerInfo)) {
 }
 
 // Receive implements session.Handler.
-func (c *Conn) Receive(cmd message.Command) {
-	c.Core.Handle(cmd)
-	if _, ok := cmd.(*message.ConnectionInfo); ok && c.Core.Opened() {
-		c.Session.Trust()
-	}
-}
+func (c *Conn) Receive(cmd message.Command) { c.Core.Handle(cmd) }
+
+// The broker finds these abilities of a session by type assertion.
+var (
+	_ conn.LoginGate = (*session.Session)(nil)
+	_ conn.Pauser    = (*session.Session)(nil)
+)
 
 // Unsent implements session.Handler. A delivery that exceeds the peer's limits would be redelivered
 // for ever, so it is rejected on the consumer's behalf, which dead-letters a queue's message. Any

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/admin"
 )
 
 type operatorKey struct{}
@@ -45,13 +45,13 @@ type Removed struct {
 }
 
 // FromPurged converts the core's result of a purge.
-func FromPurged(p broker.Purged) *Purged {
+func FromPurged(p admin.Purged) *Purged {
 	return &Purged{Dropped: p.Dropped, InFlight: p.InFlight, Transacted: p.Transacted,
-		InDoubt: p.InDoubt, Parked: p.Parked}
+		InDoubt: p.InDoubt, Parked: p.BlockedSends}
 }
 
 // FromRemoved converts the core's result of a removal.
-func FromRemoved(r broker.Removed) *Removed {
+func FromRemoved(r admin.Removed) *Removed {
 	return &Removed{Dropped: r.Dropped, InDoubt: r.InDoubt, Remark: r.Remark}
 }
 

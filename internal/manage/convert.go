@@ -7,19 +7,21 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/message"
 )
 
 // FromBroker fills in the core's status. others are the reason counters kept outside the core.
-func (s *Status) FromBroker(b broker.Status, others map[message.Reason]int64) {
+func (s *Status) FromBroker(b inspect.Status, others map[message.Reason]int64) {
 	s.Broker, s.ID, s.Connections = b.Name, string(b.ID), b.Connections
 	s.MemoryBytes, s.MemoryLimitBytes = b.MemoryBytes, b.MemoryLimitBytes
 	s.Persistent = b.Persistent
 	s.StoreBytes, s.StoreLimitBytes, s.StoreFull = b.StoreBytes, b.StoreLimitBytes, b.StoreFull
 	s.StoreFreeBytes = b.StoreFreeBytes
 	s.Spooled, s.SpooledBytes, s.SpooledTotal = b.Spool.Count, b.Spool.Bytes, b.Spool.Total
-	s.TempBytes, s.TempLimitBytes, s.TempFull = b.Spool.DiskBytes, b.Spool.LimitBytes, b.Spool.Full
+	s.TempBytes, s.TempLimitBytes, s.TempFull = b.Spool.DiskBytes, b.Spool.LimitBytes,
+		b.Spool.Full
 	s.Totals = Totals{Enqueued: b.Counts.Enqueued, Dequeued: b.Counts.Dequeued,
 		Dispatched: b.Counts.Dispatched, Expired: b.Counts.Expired,
 		DeadLetters: b.Counts.DeadLetters, Duplicates: b.Counts.Duplicates,
@@ -47,7 +49,7 @@ func (s *Status) FromBroker(b broker.Status, others map[message.Reason]int64) {
 	}
 }
 
-func destination(d *broker.DestinationStatus) Destination {
+func destination(d *inspect.DestinationStatus) Destination {
 	var waits []string
 	for _, r := range d.Waits {
 		waits = append(waits, string(r))
@@ -87,7 +89,7 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 }
 
 // FromExplanation converts the core's explanation. name is the broker's name.
-func FromExplanation(name string, e *broker.Explanation) *Explanation {
+func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	x := &Explanation{Broker: name, Destination: destination(&e.Status), StoredOnly: e.Stored,
 		Spooled: e.Spilled, Remark: e.Remark}
 	for _, r := range e.Rows {
@@ -142,7 +144,7 @@ func sortReasons(list []ReasonCount) {
 
 // rightFor returns the fix for a denied operation. A client without a user name must log in
 // before it can be granted anything.
-func rightFor(r *broker.Refusal) string {
+func rightFor(r *access.Refusal) string {
 	switch {
 	case r.NoAuthenticator:
 		return "add a simpleAuthenticationPlugin; without authentication no client has any permission"
@@ -155,7 +157,7 @@ func rightFor(r *broker.Refusal) string {
 }
 
 // groupsFor lists the user's groups and the groups that have the permission.
-func groupsFor(r *broker.Refusal) string {
+func groupsFor(r *access.Refusal) string {
 	have := "; the user is in no group"
 	switch {
 	case r.User == "":

@@ -8,19 +8,22 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/message"
 )
 
 // Counters from outside the core are merged with the core's, largest first, without changing those.
 func TestOtherReasonsAreMergedWithTheCores(t *testing.T) {
-	core := map[message.Reason]int64{message.Expired: 3, message.Unsubscribed: 0, message.Poisoned: 1}
+	reasons := map[message.Reason]int64{message.Expired: 3, message.Unsubscribed: 0,
+		message.Poisoned: 1}
 	var s Status
-	s.FromBroker(broker.Status{Counts: broker.Counts{Reasons: core}},
+	s.FromBroker(inspect.Status{Counts: core.Counts{Reasons: reasons}},
 		map[message.Reason]int64{message.FrameMemory: 2, message.FrameSlow: 0})
 	want := List[ReasonCount]{{"EXPIRED", 3}, {"FRAME_MEMORY", 2}, {"POISONED", 1}}
-	if !reflect.DeepEqual(s.Reasons, want) || len(core) != 3 {
-		t.Errorf("the reasons are %v, want %v; the core's are %v", s.Reasons, want, core)
+	if !reflect.DeepEqual(s.Reasons, want) || len(reasons) != 3 {
+		t.Errorf("the reasons are %v, want %v; the core's are %v", s.Reasons, want, reasons)
 	}
 }
 
@@ -30,8 +33,8 @@ func TestAnAnonymousClientMustLogInBeforeItGetsARight(t *testing.T) {
 		"net": {"bridge to hub": "grant the permission", "client c": "grant the permission"},
 	} {
 		for who, want := range of {
-			of := []broker.Refusal{{User: user, Who: who}}
-			x := FromExplanation("b", &broker.Explanation{Refused: of})
+			of := []access.Refusal{{User: user, Who: who}}
+			x := FromExplanation("b", &inspect.Explanation{Refused: of})
 			if got := x.Refused[0].Releases; !strings.HasPrefix(got, want) {
 				t.Errorf("user %q, %s: the fix is %q, want %q", user, who, got, want)
 			}
@@ -42,18 +45,18 @@ func TestAnAnonymousClientMustLogInBeforeItGetsARight(t *testing.T) {
 func TestARefusalListsTheUsersGroupsAndThePermittedOnes(t *testing.T) {
 	const right = "grant the permission in this broker's authorizationMap; "
 	for _, c := range []struct {
-		r    broker.Refusal
+		r    access.Refusal
 		want string
 	}{
-		{broker.Refusal{User: "u"}, right + "the user is in no group; no group has the permission"},
-		{broker.Refusal{User: "u", Groups: []string{"users", "shops"}, Given: []string{"admins"}},
+		{access.Refusal{User: "u"}, right + "the user is in no group; no group has the permission"},
+		{access.Refusal{User: "u", Groups: []string{"users", "shops"}, Given: []string{"admins"}},
 			right + "the user is in users, shops; groups with the permission: admins"},
-		{broker.Refusal{Given: []string{"*", "admins"}}, "connect with the name and password of a" +
+		{access.Refusal{Given: []string{"*", "admins"}}, "connect with the name and password of a" +
 			" user that has the permission; groups with the permission: * (any), admins"},
-		{broker.Refusal{User: "u", NoAuthenticator: true, Given: []string{"*"}},
+		{access.Refusal{User: "u", NoAuthenticator: true, Given: []string{"*"}},
 			"add a simpleAuthenticationPlugin; without authentication no client has any permission"},
 	} {
-		x := FromExplanation("b", &broker.Explanation{Refused: []broker.Refusal{c.r}}).Refused[0]
+		x := FromExplanation("b", &inspect.Explanation{Refused: []access.Refusal{c.r}}).Refused[0]
 		if x.Releases != c.want || !reflect.DeepEqual([]string(x.Groups), c.r.Groups) {
 			t.Errorf("%+v: the fix is %q, want %q", c.r, x.Releases, c.want)
 		}
@@ -89,9 +92,9 @@ func wantLists(t *testing.T, v any) {
 
 func TestAListWithoutElementsIsAnEmptyOne(t *testing.T) {
 	var s Status
-	s.FromBroker(broker.Status{}, nil)
+	s.FromBroker(inspect.Status{}, nil)
 	for _, v := range []any{Status{}, s, Bridge{}, FromBridge(bridge.Status{}, time.Second),
-		*FromExplanation("b", &broker.Explanation{}), Destination{}, Subscription{}} {
+		*FromExplanation("b", &inspect.Explanation{}), Destination{}, Subscription{}} {
 		wantLists(t, v)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"hopwire/internal/message"
 )
 
-// NoTimeout, as an in-doubt timeout, keeps messages in doubt until the peer has answered.
+// NoTimeout is the in-doubt timeout that keeps messages in doubt until the peer has answered.
 const NoTimeout time.Duration = -1
 
 // LongerTimeout returns the longer of two in-doubt timeouts.

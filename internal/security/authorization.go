@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -23,11 +24,11 @@ type Rights struct {
 	Read, Write, Admin Roles
 }
 
-func (r *Rights) of(right broker.Right) Roles {
-	return [...]Roles{broker.Read: r.Read, broker.Write: r.Write, broker.Admin: r.Admin}[right]
+func (r *Rights) of(right access.Right) Roles {
+	return [...]Roles{access.Read: r.Read, access.Write: r.Write, access.Admin: r.Admin}[right]
 }
 
-func (r *Rights) give(p *message.Principal, right broker.Right) bool {
+func (r *Rights) give(p *message.Principal, right access.Right) bool {
 	return r.of(right).include(p)
 }
 
@@ -50,7 +51,7 @@ type Map struct {
 var _ broker.Authorizer = (*Map)(nil)
 
 // May implements broker.Authorizer.
-func (m *Map) May(p *message.Principal, right broker.Right, d message.Destination) bool {
+func (m *Map) May(p *message.Principal, right access.Right, d message.Destination) bool {
 	if d.IsTemp() {
 		return m.Temp == nil || m.Temp.give(p, right)
 	}
@@ -63,7 +64,7 @@ func (m *Map) May(p *message.Principal, right broker.Right, d message.Destinatio
 }
 
 // Groups implements broker.Authorizer.
-func (m *Map) Groups(right broker.Right, d message.Destination) (out []string) {
+func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 	from := func(r *Rights) {
 		if r != nil {
 			out = append(out, r.of(right)...)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/message"
 )
 
@@ -87,8 +87,8 @@ func TestAllEntriesThatMatchCountTogether(t *testing.T) {
 			p.Groups = strings.Split(c.groups, ", ")
 		}
 		got := ""
-		for right, letter := range []string{broker.Read: "r", broker.Write: "w", broker.Admin: "a"} {
-			if rules().May(p, broker.Right(right), dest(c.destination)) {
+		for right, letter := range []string{access.Read: "r", access.Write: "w", access.Admin: "a"} {
+			if rules().May(p, access.Right(right), dest(c.destination)) {
 				got += letter
 			}
 		}
@@ -101,14 +101,14 @@ func TestAllEntriesThatMatchCountTogether(t *testing.T) {
 func TestTheGroupsThatHaveARightAreToldOnce(t *testing.T) {
 	for _, c := range []struct {
 		destination string
-		right       broker.Right
+		right       access.Right
 		want        string
 	}{
-		{"USERS.READ.A", broker.Read, "admins guests users"},
-		{"USERS.READ.A", broker.Write, "admins users"},
-		{"ANY", broker.Read, "* admins"},
-		{"topic://T", broker.Write, "admins"},
-		{"temp-queue://ID:x:1", broker.Admin, "temps"},
+		{"USERS.READ.A", access.Read, "admins guests users"},
+		{"USERS.READ.A", access.Write, "admins users"},
+		{"ANY", access.Read, "* admins"},
+		{"topic://T", access.Write, "admins"},
+		{"temp-queue://ID:x:1", access.Admin, "temps"},
 	} {
 		if got := strings.Join(rules().Groups(c.right, dest(c.destination)), " "); got != c.want {
 			t.Errorf("right %d to %s: groups %q, not %q", c.right, c.destination, got, c.want)
@@ -122,19 +122,19 @@ func TestTheDefaultEntryCountsForEveryDestinationButTemporaryOnes(t *testing.T) 
 	users := &message.Principal{User: "u", Groups: []string{"users"}}
 	for _, c := range []struct {
 		destination string
-		right       broker.Right
+		right       access.Right
 		may         bool
 	}{
-		{"A", broker.Read, true}, {"A", broker.Write, true}, {"A", broker.Admin, false},
-		{"B", broker.Read, true}, {"B", broker.Write, false},
-		{"temp-queue://ID:x:1", broker.Admin, true},
+		{"A", access.Read, true}, {"A", access.Write, true}, {"A", access.Admin, false},
+		{"B", access.Read, true}, {"B", access.Write, false},
+		{"temp-queue://ID:x:1", access.Admin, true},
 	} {
 		if got := m.May(users, c.right, dest(c.destination)); got != c.may {
 			t.Errorf("right %d to %s: %v", c.right, c.destination, got)
 		}
 	}
 	m.Temp = &Rights{}
-	if m.May(users, broker.Read, dest("temp-queue://ID:x:1")) {
+	if m.May(users, access.Read, dest("temp-queue://ID:x:1")) {
 		t.Error("the default entry gives a right to temporary destinations")
 	}
 }

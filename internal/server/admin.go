@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/admin"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -48,7 +48,7 @@ func (b *Broker) Purge(ctx context.Context, queue string) (*manage.Purged, error
 	if err != nil {
 		return nil, err
 	}
-	p, err := askLoop(ctx, b, func(by string, done func(broker.Purged, error)) {
+	p, err := askLoop(ctx, b, func(by string, done func(admin.Purged, error)) {
 		b.core.Purge(name, by, done)
 	})
 	if err != nil {
@@ -63,7 +63,7 @@ func (b *Broker) Remove(ctx context.Context, destination string) (*manage.Remove
 	if err != nil {
 		return nil, err
 	}
-	r, err := askLoop(ctx, b, func(by string, done func(broker.Removed, error)) {
+	r, err := askLoop(ctx, b, func(by string, done func(admin.Removed, error)) {
 		b.core.Remove(name, by, done)
 	})
 	if err != nil {
@@ -75,7 +75,7 @@ func (b *Broker) Remove(ctx context.Context, destination string) (*manage.Remove
 // RemoveDurable durably deletes a durable subscription with its messages.
 func (b *Broker) RemoveDurable(ctx context.Context, clientID, name string) (*manage.Removed,
 	error) {
-	r, err := askLoop(ctx, b, func(by string, done func(broker.Removed, error)) {
+	r, err := askLoop(ctx, b, func(by string, done func(admin.Removed, error)) {
 		b.core.RemoveSubscription(clientID, name, by, done)
 	})
 	if err != nil {

@@ -155,7 +155,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 		overlay := b.tempStore.overlay(b.committer, b.loop.Post, fatal)
 		storage, o.TempStore = overlay, overlay.Temp()
 	}
-	if err := o.ReadFacts(st, headers); err != nil {
+	if o.Stored, err = broker.ReadStored(st, headers); err != nil {
 		return err
 	}
 	if a := b.config.Auth; a != nil {
@@ -163,6 +163,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 			return err
 		}
 	}
+	o.Background = b.background
 	o.Authorizer = settings.Authorizer(b.config.Authorization)
 	b.group = rungroup.New(context.Background())
 	b.loops = rungroup.New(context.Background())
@@ -260,3 +261,13 @@ func (b *Broker) DataFolder() string {
 
 // pid is reported in the status and the log.
 var pid = os.Getpid()
+
+// background implements broker.Options.Background. After the run group has stopped, it
+// starts no more work.
+func (b *Broker) background(work, done func()) {
+	b.group.Go("login", func(context.Context) error {
+		work()
+		b.loop.Post(done)
+		return nil
+	})
+}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 )
@@ -66,7 +66,7 @@ func (r *reloader) check(ctx context.Context) {
 	_, err = askLoop(ctx, b, func(_ string, done func(struct{}, error)) {
 		if slices.ContainsFunc(changed, isVirtualSetting) {
 			b.core.ChangeVirtual(now.Virtual)
-			b.events.Broker(broker.Event{Kind: broker.ByHand, By: b.file,
+			b.events.Broker(event.Event{Kind: event.AdminAction, By: b.file,
 				Text: "virtual destinations changed"})
 		}
 		b.replaceNetworks(without(old.Networks, now.Networks), without(now.Networks, old.Networks),

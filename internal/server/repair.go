@@ -30,7 +30,7 @@ func (s *Setup) Repair(ctx context.Context) (*repair.Report, error) {
 			s.File())
 	}
 	r, err := repair.Run(ctx, repair.Options{Dir: dir,
-		Metas: append(broker.Metas(), metaBrokerID)})
+		Metas: append(broker.MetaNames(), metaBrokerID)})
 	if message.KindOf(err) == message.NotFound {
 		err = message.Errorf(message.NotFound, "store %s: not found; run hopwire repair in the broker's"+
 			" working directory, with the same ACTIVEMQ_DATA, ACTIVEMQ_BASE and -D options as hopwire"+

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/settings"
@@ -226,9 +227,9 @@ func TestANewStoreBesideRunningBrokersIsNotReported(t *testing.T) {
 // lenient grants every right.
 type lenient struct{}
 
-func (lenient) May(*message.Principal, broker.Right, message.Destination) bool { return true }
+func (lenient) May(*message.Principal, access.Right, message.Destination) bool { return true }
 
-func (lenient) Groups(broker.Right, message.Destination) []string { return nil }
+func (lenient) Groups(access.Right, message.Destination) []string { return nil }
 
 // Without authentication a bridge has as few rights as a client.
 func TestAuthorizationLimitsABridgeWithoutAuthenticationToo(t *testing.T) {

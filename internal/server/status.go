@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/config"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
@@ -51,7 +51,7 @@ func (b *Broker) Status(ctx context.Context) (*manage.Status, error) {
 		s.Connectors = append(s.Connectors, manage.Connector{Name: l.config.Name,
 			Address: l.address()})
 	}
-	var core broker.Status
+	var core inspect.Status
 	var f session.FrameStats
 	var orphans []bridge.Orphan
 	bridgeReasons := map[int][]string{}
@@ -89,11 +89,11 @@ func (b *Broker) Explain(ctx context.Context, queue, id string) (*manage.Explana
 		m := message.ParseMessageID(id)
 		wanted = &m
 	}
-	answer := make(chan *broker.Explanation, 1)
+	answer := make(chan *inspect.Explanation, 1)
 	ways := make(chan []manage.ExplanationOfWay, 1)
 	ok := b.loop.Post(func() {
 		ways <- b.explainBridges(name)
-		b.core.Explain(name, wanted, func(e *broker.Explanation) { answer <- e })
+		b.core.Explain(name, wanted, func(e *inspect.Explanation) { answer <- e })
 	})
 	if !ok {
 		return nil, b.errStopped()

@@ -9,7 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/journal"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/persistence"
@@ -96,11 +97,11 @@ func deleteAll(st store.Store) error {
 	if err != nil || len(headers) == 0 {
 		return err
 	}
-	next, err := broker.NextDest(st)
+	next, err := journal.ReadNextID(st)
 	if err != nil {
 		return err
 	}
-	return st.Apply([]*store.Batch{{Ops: broker.DropAll(headers, next)}})
+	return st.Apply([]*store.Batch{{Ops: dest.DropAll(headers, next)}})
 }
 
 // brokerIDs counts the ids that this process has made.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"hopwire/client"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/journal"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
@@ -39,7 +39,7 @@ func TestAnEmptiedStoreReusesNoDestinationID(t *testing.T) {
 		if left, err := st.Headers(); err != nil || len(left) > 0 {
 			t.Fatalf("%d destinations are left: %v", len(left), err)
 		}
-		n, err := broker.NextDest(st)
+		n, err := journal.ReadNextID(st)
 		if err != nil {
 			t.Fatal(err)
 		}

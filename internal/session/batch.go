@@ -14,6 +14,7 @@ const maxKeptCommands = 1024
 type Batch struct {
 	s           *Session
 	cmds        []message.Command
+	next        int // the first of cmds that has not been handled
 	acks        Acks
 	run         func()       // b.handle, bound once to save an allocation per batch
 	lockstep    bool         // the reader waits until the loop has handled this batch
@@ -34,11 +35,30 @@ func (b *Batch) CloseAfter(why string) { b.closeReason = why }
 
 // handle runs on the loop.
 func (b *Batch) handle() {
+	if s := b.s; s.suspended || !b.execute() {
+		s.stalled = append(s.stalled, b)
+	}
+}
+
+// Suspend stops passing commands to the handler, from the next command on, while a login is being
+// checked. A guarded session reads nothing more meanwhile, and any other at most readAhead batches.
+func (s *Session) Suspend() { s.suspended = true }
+
+// Resume passes on the commands that have arrived since Suspend, in order.
+func (s *Session) Resume() {
+	s.suspended = false
+	for len(s.stalled) > 0 && s.stalled[0].execute() {
+		s.stalled = s.stalled[1:]
+	}
+}
+
+// execute handles the remaining commands and returns the batch to the reader. It reports false if a
+// command has suspended the session before that.
+func (b *Batch) execute() bool {
 	s := b.s
-	for _, c := range b.cmds {
-		if s.closed {
-			break
-		}
+	for b.next < len(b.cmds) && !s.closed {
+		c := b.cmds[b.next]
+		b.next++
 		if k, ok := c.(*message.KeepAliveInfo); ok && k.ResponseRequired {
 			// The answer carries the id of the request, as ActiveMQ's does.
 			answer := &message.KeepAliveInfo{}
@@ -46,7 +66,9 @@ func (b *Batch) handle() {
 			s.Send(answer)
 			continue
 		}
-		s.cfg.Handler.Receive(c)
+		if s.cfg.Handler.Receive(c); s.suspended {
+			return false
+		}
 	}
 	if b.closeReason != "" {
 		s.Close(b.closeReason)
@@ -64,12 +86,13 @@ func (b *Batch) handle() {
 		default: // the connection is closed, and the reader no longer waits
 		}
 	}
+	return true
 }
 
 // reset releases everything that the batch holds.
 func (b *Batch) reset() {
 	b.s.cfg.Hub.frames.release(b.frame)
-	b.frame, b.closeReason = nil, ""
+	b.frame, b.closeReason, b.next = nil, "", 0
 	b.acks.Reset()
 	clear(b.cmds)
 	if b.cmds = b.cmds[:0]; cap(b.cmds) > maxKeptCommands {

@@ -25,7 +25,7 @@ type Hub struct {
 }
 
 // NewHub returns the hub of a loop. Loop hooks run in the order of registration, so the broker's
-// EndTurn must be registered first.
+// EndIteration must be registered first.
 func NewHub(l *loop.Loop) *Hub {
 	h := &Hub{loop: l, runID: rand.Int64N(math.MaxInt64) + 1}
 	l.OnTurn(h.Flush)

@@ -123,6 +123,8 @@ type Session struct {
 	// Owned by the loop, and rarely used:
 	held          bool
 	heldBatches   []*Batch // withheld from the reader during Hold
+	suspended     bool
+	stalled       []*Batch // not completely handled because of Suspend
 	cutDeliveries bool
 	finalWritten  uint64 // written at the time of Cut
 }

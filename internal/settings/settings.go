@@ -9,6 +9,8 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/txn"
 	"hopwire/internal/config"
 	"hopwire/internal/memlimit"
 	"hopwire/internal/message"
@@ -44,7 +46,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		Policies:          &c.Policy,
 		MemoryLimitBytes:  MemoryLimit(c.Usage.Memory, NominalHeap()),
 		Shrink:            memlimit.Available().Shrink(),
-		AckLinger:         broker.UsualAckLinger,
+		AckLinger:         journal.DefaultLinger,
 		ResidentBytes:     residentBytes >> memlimit.Available().Shrink(),
 		StoreLimitBytes:   StoreLimit(c),
 		TempLimitBytes:    TempLimit(c),
@@ -72,9 +74,9 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 	}
 	switch c.Persistence.PurgeRecoveredXA {
 	case "COMMIT":
-		o.Recovered = broker.CommitRecovered
+		o.Recovered = txn.CommitRecovered
 	case "ROLLBACK":
-		o.Recovered = broker.RollbackRecovered
+		o.Recovered = txn.RollbackRecovered
 	}
 	if c.Usage.FailAfter > 0 {
 		o.SendFailIfNoSpaceAfter = c.Usage.FailAfter

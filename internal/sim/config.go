@@ -5,6 +5,8 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/journal"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
@@ -19,7 +21,7 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 		return broker.Options{Name: c.Name, ID: id, URL: url,
 			Persistent: !c.Volatile, Advisories: !c.NoAdvisories, Policies: c.Policies,
 			MemoryLimitBytes: c.MemoryLimit, StoreLimitBytes: c.StoreLimit,
-			PurgePeriod: c.PurgePeriod, AckLinger: broker.UsualAckLinger,
+			PurgePeriod: c.PurgePeriod, AckLinger: journal.DefaultLinger,
 			Virtual: policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}}
 	}
 	b := c.File.Broker()
@@ -79,7 +81,7 @@ const trustedUser = "\x00trusted"
 type trusting struct{ broker.Authorizer }
 
 // May implements broker.Authorizer.
-func (t trusting) May(p *message.Principal, right broker.Right, d message.Destination) bool {
+func (t trusting) May(p *message.Principal, right access.Right, d message.Destination) bool {
 	return p.User == trustedUser || t.Authorizer.May(p, right, d)
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
 )
 
@@ -165,8 +165,8 @@ func (l *Ledger) final(d *Delivery) {
 }
 
 // observe records the broker events that affect a message's guarantees.
-func (l *Ledger) observe(e broker.Event) {
-	if e.Kind != broker.DoubtReleased {
+func (l *Ledger) observe(e event.Event) {
+	if e.Kind != event.DoubtReleased {
 		return
 	}
 	id, _, _ := strings.Cut(e.Text, " ")

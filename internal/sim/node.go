@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/event"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -198,7 +199,7 @@ func (n *Node) Start() {
 		headers = p.Headers(headers)
 	}
 	options := n.options
-	if err := options.ReadFacts(n.disk.store, headers); err != nil {
+	if options.Stored, err = broker.ReadStored(n.disk.store, headers); err != nil {
 		panic(err)
 	}
 	options.Observe = l.observe
@@ -325,7 +326,7 @@ func (l *process) down(done func()) {
 	done()
 }
 
-func (l *process) observe(e broker.Event) {
+func (l *process) observe(e event.Event) {
 	w := l.node.w
 	w.ledger.observe(e)
 	if w.opt.Trace != nil {

@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -21,7 +22,7 @@ type Grant struct {
 }
 
 // May implements broker.Authorizer.
-func (r Rights) May(p *message.Principal, right broker.Right, d message.Destination) bool {
+func (r Rights) May(p *message.Principal, right access.Right, d message.Destination) bool {
 	grants, bound := r[p.User]
 	letter := "rwa"[right]
 	for _, g := range grants {
@@ -33,7 +34,7 @@ func (r Rights) May(p *message.Principal, right broker.Right, d message.Destinat
 }
 
 // Groups implements broker.Authorizer. There are no groups.
-func (Rights) Groups(broker.Right, message.Destination) []string { return nil }
+func (Rights) Groups(access.Right, message.Destination) []string { return nil }
 
 // Authenticate implements broker.Authenticator. It accepts every login.
 func (r Rights) Authenticate(userName, _ string) (message.Principal, error) {

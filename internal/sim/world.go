@@ -115,8 +115,8 @@ func within(r *rand.Rand, d time.Duration) time.Duration {
 	return time.Duration(r.Int64N(int64(d) + 1))
 }
 
-// event is an action scheduled for a point in time.
-type event struct {
+// occurrence is an action scheduled for a point in time.
+type occurrence struct {
 	at     time.Duration
 	order  uint64
 	action action
@@ -139,7 +139,7 @@ func (w *World) after(d time.Duration, what action) {
 		events = &w.far
 	}
 	w.order++
-	events.push(event{w.now + max(0, d), w.order, what})
+	events.push(occurrence{w.now + max(0, d), w.order, what})
 }
 
 // Run advances the world by d.
@@ -159,7 +159,7 @@ func (w *World) next() *eventHeap {
 	return &w.near
 }
 
-func (w *World) step(e event) {
+func (w *World) step(e occurrence) {
 	if e.at > w.now {
 		w.now, w.stall = e.at, 0
 	}
@@ -184,24 +184,26 @@ func (w *World) Nodes() []*Node { return w.nodes }
 
 // eventHeap is a min-heap of events. It is written by hand, because container/heap allocates for
 // each event and was a large share of a run's time.
-type eventHeap []event
+type eventHeap []occurrence
 
-func (e *event) before(o *event) bool { return e.at < o.at || e.at == o.at && e.order < o.order }
+func (e *occurrence) before(o *occurrence) bool {
+	return e.at < o.at || e.at == o.at && e.order < o.order
+}
 
-func (h *eventHeap) push(e event) {
+func (h *eventHeap) push(e occurrence) {
 	*h = append(*h, e)
 	h.siftUp(len(*h)-1, e)
 }
 
-// siftUp places an event in the free slot at i, or above it.
-func (h eventHeap) siftUp(i int, e event) {
+// siftUp places an occurrence in the free slot at i, or above it.
+func (h eventHeap) siftUp(i int, e occurrence) {
 	for ; i > 0 && e.before(&h[(i-1)/2]); i = (i - 1) / 2 {
 		h[i] = h[(i-1)/2]
 	}
 	h[i] = e
 }
 
-func (h *eventHeap) pop() event {
+func (h *eventHeap) pop() occurrence {
 	all := *h
 	first, last, hole := all[0], len(all)-1, 0
 	for child := 1; child < last; child = 2*hole + 1 {
@@ -211,7 +213,7 @@ func (h *eventHeap) pop() event {
 		all[hole], hole = all[child], child
 	}
 	all.siftUp(hole, all[last])
-	all[last], *h = event{}, all[:last]
+	all[last], *h = occurrence{}, all[:last]
 	return first
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/sim"
@@ -186,7 +186,7 @@ func (m *mesh) endFaults() {
 	}
 }
 
-func status(n *sim.Node, name message.Destination) (s broker.DestinationStatus) {
+func status(n *sim.Node, name message.Destination) (s inspect.DestinationStatus) {
 	for _, d := range n.Core().Status().Destinations {
 		if d.Name == name {
 			s = d

@@ -119,7 +119,7 @@ type Options struct {
 	MaxReconnectAttempts int
 }
 
-// NeverTimeout, as an InDoubtTimeout, keeps messages in doubt until the peer has answered.
+// NeverTimeout is the InDoubtTimeout that keeps messages in doubt until the peer has answered.
 const NeverTimeout = network.NoTimeout
 
 // DefaultInDoubtTimeout is the default of Options.InDoubtTimeout.

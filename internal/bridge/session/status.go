@@ -21,7 +21,7 @@ const (
 	StateChanged EventKind = iota // State; Text if a failure caused the change
 	DemandOpened                  // Destination
 	DemandClosed                  // Destination
-	// Destination, Reason, Text: the local broker refused a subscription
+	// Destination, Reason, Text: the local broker refused a subscription.
 	DemandRefused
 	ForwardRefused  // Destination, Reason, Text: the peer refused a message
 	ArrivalRefused  // Destination, Reason, Text: this broker refused a message
@@ -29,7 +29,7 @@ const (
 	InDoubtResolved // Count (messages that the peer had), Text
 	InDoubtReleased // Count (messages released without an answer), Text
 	Dropped         // Reason: a command from the peer was ignored
-	// Destination, Count, Text: no bridge forwards a network durable
+	// Destination, Count, Text: no bridge forwards a network durable subscription.
 	DurableOrphaned
 	AdvisoriesAborted // Reason, Text: the peer closed the advisory consumer
 	Skewed            // Text: the peer's clock differs

@@ -110,7 +110,8 @@ func (p *Producers) Restored(producer message.ProducerID) bool {
 // Restore merges a producer's stored window into the audit, which takes ownership of used. The
 // producer becomes the least recently used of those that may resend, or is evicted at once if that
 // list is full. Restore reports whether it was added to that list.
-func (p *Producers) Restore(producer message.ProducerID, used *message.SequenceWindow) (isNew bool) {
+func (p *Producers) Restore(producer message.ProducerID,
+	used *message.SequenceWindow) (isNew bool) {
 	w := p.known[producer]
 	switch {
 	case w != nil && w.in == &p.resenders:

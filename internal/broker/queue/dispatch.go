@@ -296,7 +296,8 @@ func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
 		var v message.Decision
 		if owned {
 			v = q.decide(c, e, now)
-		} else if v = c.Sub.DecideEntry(e, now); v.Outcome == message.Refuse && v.Wake == message.WakeNever {
+		} else if v = c.Sub.DecideEntry(e, now); v.Outcome == message.Refuse &&
+			v.Wake == message.WakeNever {
 			continue // fast path for selectors: there is no retry trigger to register
 		}
 		if q.offer(c, e, v) || q.paused {

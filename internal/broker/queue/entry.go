@@ -11,7 +11,7 @@ import (
 type Entry struct {
 	Seq                uint64
 	Message            *message.Message
-	Arrived            time.Duration // monotonic time of arrival here; clamped if it predates the process
+	Arrived            time.Duration // monotonic; clamped if it predates the process
 	Redelivery         int32
 	GroupFirst         bool               // its consumer became the owner of the message group with it
 	Stored             bool               // its record is in the store or is being written

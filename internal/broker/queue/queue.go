@@ -326,7 +326,8 @@ type ScanPosition struct {
 
 // Scan calls f for at most n pending entries in memory. It returns where to continue, the unused
 // part of n, and whether more entries follow. f must not modify the queue.
-func (q *Queue) Scan(at ScanPosition, n int, f func(*Entry)) (next ScanPosition, left int, more bool) {
+func (q *Queue) Scan(at ScanPosition, n int, f func(*Entry)) (next ScanPosition, left int,
+	more bool) {
 	for ; at.list < listCount && !more; at.list, at.key = at.list+1, 0 {
 		q.lists[at.list].each(at.key, func(e *Entry) bool {
 			if n == 0 {

@@ -62,6 +62,9 @@ func newTestBroker(t testing.TB, options string, change func(*broker.Options)) *
 	h := &testBroker{t: t, loop: loop.New(), group: rungroup.New(context.Background())}
 	committer := store.NewCommitter(mem.New(), h.loop.Post)
 	o := broker.Options{Name: "home", Persistent: true, Advisories: true}
+	o.Background = func(work, done func()) {
+		h.group.Go("login", func(context.Context) error { work(); h.loop.Post(done); return nil })
+	}
 	if change != nil {
 		change(&o)
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/message"
 	"hopwire/internal/sim"
 )
@@ -125,7 +125,7 @@ func (s *Script) converse(l line) error {
 }
 
 func (s *Script) temps(line) error {
-	s.printPerBroker("temporary destinations", func(st broker.Status) any {
+	s.printPerBroker("temporary destinations", func(st inspect.Status) any {
 		count := 0
 		for _, d := range st.Destinations {
 			if d.Name.IsTemp() {
@@ -138,12 +138,12 @@ func (s *Script) temps(line) error {
 }
 
 func (s *Script) inMemory(line) error {
-	s.printPerBroker("messages in memory", func(st broker.Status) any { return st.MemoryBytes > 0 })
+	s.printPerBroker("messages in memory", func(st inspect.Status) any { return st.MemoryBytes > 0 })
 	return nil
 }
 
 // printPerBroker prints one value for each running broker, on one line.
-func (s *Script) printPerBroker(what string, fact func(broker.Status) any) {
+func (s *Script) printPerBroker(what string, fact func(inspect.Status) any) {
 	var facts []string
 	for _, n := range s.w.Nodes() {
 		if n.Up() {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/admin"
 	"hopwire/internal/network"
 	"hopwire/internal/sim"
 )
@@ -88,7 +88,7 @@ func (s *Script) orphan(l line) error {
 	if err != nil {
 		return err
 	}
-	report := func(_ broker.Removed, err error) {
+	report := func(_ admin.Removed, err error) {
 		if err != nil {
 			s.printf("refused: %v", err)
 		}
@@ -100,7 +100,7 @@ func (s *Script) orphan(l line) error {
 			return
 		}
 		_, err := n.Bridges().Adopt(k, peer)
-		report(broker.Removed{}, err)
+		report(admin.Removed{}, err)
 	})
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
-	"hopwire/internal/broker"
+	"hopwire/internal/broker/inspect"
 	"hopwire/internal/message"
 	"hopwire/internal/sim"
 )
@@ -183,7 +183,7 @@ func (s *Script) explain(l line) error {
 		return err
 	}
 	done := false
-	n.Core().Explain(destination(l.word(1)), nil, func(e *broker.Explanation) {
+	n.Core().Explain(destination(l.word(1)), nil, func(e *inspect.Explanation) {
 		done = true
 		if e == nil {
 			s.printf("no such queue")

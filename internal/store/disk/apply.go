@@ -60,8 +60,8 @@ type destWrite struct {
 	putLo      store.Seq            // the current batch put sequences in [putLo, putHi)
 	putHi      store.Seq
 	drops      []message.BrokerID                             // peers whose dedup records were dropped
-	windows    map[message.ProducerID]*message.SequenceWindow // a nil value deletes the producer's window
-	producers  []message.ProducerID                           // the keys of windows, in order of first use
+	windows    map[message.ProducerID]*message.SequenceWindow // nil deletes the window
+	producers  []message.ProducerID                           // the keys of windows, in order
 }
 
 // maxBatchBytes keeps a batch well below the 4 GiB at which pebble panics.

@@ -54,7 +54,8 @@ func (s *Store) corruptWindow(id store.DestID, p message.ProducerID, err error) 
 
 // windowOf returns a producer's window if this Apply has already changed it. Each window is written
 // once, at the end of the Apply.
-func (a *applier) windowOf(w *destWrite, p message.ProducerID) (used *message.SequenceWindow, known bool) {
+func (a *applier) windowOf(w *destWrite,
+	p message.ProducerID) (used *message.SequenceWindow, known bool) {
 	if used, known = w.windows[p]; !known {
 		if w.windows == nil {
 			w.windows = map[message.ProducerID]*message.SequenceWindow{}

@@ -216,9 +216,10 @@ func TestAnUnreadableProducerWindowStartsAnew(t *testing.T) {
 	f.apply([]store.Op{header(1, message.Queue, 10, 0)})
 	const producers = 10_000
 	put := func(i int, n int64) store.Op {
-		return store.Op{Kind: store.PutProducerSeq, Dest: 1, Count: 2048, ID: &message.MessageID{Sequence: n,
-			Producer: message.ProducerID{Connection: message.ConnectionID(fmt.Sprint("c", i*7919%100_003)),
-				Session: 1, Value: 1}}}
+		return store.Op{Kind: store.PutProducerSeq, Dest: 1, Count: 2048,
+			ID: &message.MessageID{Sequence: n,
+				Producer: message.ProducerID{Connection: message.ConnectionID(fmt.Sprint("c", i*7919%100_003)),
+					Session: 1, Value: 1}}}
 	}
 	var ops []store.Op
 	for i := range producers {

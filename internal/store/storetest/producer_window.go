@@ -110,7 +110,8 @@ func windowsSurviveReopen(t *testing.T, w World) {
 		dedup, err := s.Dedup(1)
 		got := dedup.Producers
 		closeStore(t, s)
-		if last := c.ops[len(c.ops)-1].Kind; err != nil || (len(got) == 1) != (last == store.PutProducerSeq) {
+		if last := c.ops[len(c.ops)-1].Kind; err != nil ||
+			(len(got) == 1) != (last == store.PutProducerSeq) {
 			t.Fatalf("%d: %v, %v", i, got, err)
 		}
 		for n := range int64(200) {

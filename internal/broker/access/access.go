@@ -1,0 +1,108 @@
+// Package access enforces the authorizationPlugin and remembers recent denials for hopwire explain.
+//
+// A Control belongs to one broker. It creates a Rights value for each connection and for each
+// bridge that acts as a user. A nil *Rights allows everything, so a broker without an authorizer
+// pays one nil test per check.
+package access
+
+import (
+	"strings"
+
+	"hopwire/internal/broker/core"
+	"hopwire/internal/message"
+)
+
+// Right is a permission on a destination.
+type Right uint8
+
+// The rights, as in ActiveMQ's authorizationEntry.
+const (
+	Read  Right = iota // consume and browse
+	Write              // send
+	Admin              // create and delete
+)
+
+// Authenticator checks a user's credentials.
+type Authenticator interface {
+	// Authenticate returns the user's principal, or an error of kind Denied. It may block, and may be
+	// called from several goroutines at once: a running broker calls it outside its loop. It must have
+	// its own timeout, because a stopping broker waits for it.
+	Authenticate(userName, password string) (message.Principal, error)
+}
+
+// Authorizer decides what users may do. It is called on the loop and must not block.
+type Authorizer interface {
+	// May reports whether a user has a right on a destination that is not a composite. A wildcard
+	// consumer is checked for the wildcard as written and for each destination that matches it.
+	// Answers are cached, so they must not change.
+	May(p *message.Principal, r Right, d message.Destination) bool
+	// Groups returns the groups that have a right on a destination, for explanations.
+	Groups(r Right, d message.Destination) []string
+}
+
+// Destinations is the part of the destination registry that access checks need.
+type Destinations interface {
+	Exists(name message.Destination) bool
+	// IsWildcardQueue reports whether a wildcard is itself the name of a virtual topic's queue.
+	IsWildcardQueue(name message.Destination) bool
+	// CountReason counts a reason for the broker and, if it exists, for the destination.
+	CountReason(name message.Destination, r message.Reason)
+}
+
+// Control is the access control of one broker.
+type Control struct {
+	rt            *core.Runtime
+	dests         Destinations
+	authorizer    Authorizer
+	authenticated bool // the broker has an authenticator
+	bridges       map[bridgeUser]*Rights
+	denials       denials
+}
+
+// bridgeUser identifies the user that a bridge to a peer acts as on this broker.
+type bridgeUser struct {
+	user, groups string
+	peer         message.BrokerID
+}
+
+// maxBridgeUsers bounds the cache of bridges' rights. An ActiveMQ peer has a new id after each
+// restart.
+const maxBridgeUsers = 1000
+
+// New creates the access control. A nil authorizer allows everything. With an authorizer but
+// without authentication everything is denied, as in ActiveMQ.
+func New(rt *core.Runtime, dests Destinations, a Authorizer, authenticated bool) *Control {
+	return &Control{rt: rt, dests: dests, authorizer: a, authenticated: authenticated,
+		bridges: map[bridgeUser]*Rights{}}
+}
+
+// Enabled reports whether the broker has an authorizer.
+func (c *Control) Enabled() bool { return c.authorizer != nil }
+
+// For returns the rights of a user, or nil without an authorizer. label names the client in logs.
+func (c *Control) For(p message.Principal, label string) *Rights {
+	if c.authorizer == nil {
+		return nil
+	}
+	return &Rights{control: c, user: p, label: label, cache: map[message.Destination]cached{}}
+}
+
+// PeerNames gives peers a readable name.
+type PeerNames interface {
+	Label(id message.BrokerID) string
+}
+
+// ForBridge returns the rights of a bridge that acts as a user, or nil if it acts as none.
+func (c *Control) ForBridge(as *message.Principal, peer message.BrokerID, names PeerNames) *Rights {
+	if as == nil || c.authorizer == nil {
+		return nil
+	}
+	k := bridgeUser{as.User, strings.Join(as.Groups, "\x00"), peer}
+	if c.bridges[k] == nil {
+		if len(c.bridges) >= maxBridgeUsers {
+			clear(c.bridges)
+		}
+		c.bridges[k] = c.For(*as, "bridge to "+names.Label(peer))
+	}
+	return c.bridges[k]
+}

@@ -1,0 +1,176 @@
+package access
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/event"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+)
+
+// Action is an operation that needs a right.
+type Action struct {
+	right Right
+	verb  string // as in ActiveMQ's error messages
+}
+
+// The actions.
+var (
+	Consume = Action{Read, "read from"}
+	Send    = Action{Write, "write to"}
+	Create  = Action{Admin, "create"}
+	Delete  = Action{Admin, "remove"}
+)
+
+// Limits of a connection's cache of decisions. Clients can name any number of destinations that do
+// not exist.
+const (
+	maxCached          = 1000
+	maxCachedNameBytes = 256
+)
+
+// Rights checks the actions of one connection or bridge. A nil *Rights allows everything.
+type Rights struct {
+	control  *Control
+	user     message.Principal
+	label    string
+	cache    map[message.Destination]cached
+	lastSend message.Destination // the latest destination that passed CheckSend
+}
+
+// cached has one bit for each Right.
+type cached struct{ asked, granted uint8 }
+
+// Has reports whether the user has a right on a destination that is not a composite. It neither
+// counts nor logs a denial.
+func (r *Rights) Has(right Right, d message.Destination) bool {
+	if r == nil {
+		return true
+	}
+	bit := uint8(1) << right
+	k := r.cache[d]
+	if k.asked&bit == 0 {
+		if len(r.cache) >= maxCached {
+			clear(r.cache)
+		}
+		k.asked |= bit
+		if r.control.authenticated && r.ask(right, d) {
+			k.granted |= bit
+		}
+		if len(d.Name) <= maxCachedNameBytes {
+			r.cache[d] = k
+		}
+	}
+	return k.granted&bit != 0
+}
+
+// ask consults the authorizer. A wildcard queue receives the messages of every name that it
+// matches, so it needs the right on all of those names.
+func (r *Rights) ask(right Right, d message.Destination) bool {
+	names := []message.Destination{d}
+	if r.control.dests.IsWildcardQueue(d) {
+		names = policy.Probes(d)
+	}
+	return !slices.ContainsFunc(names, func(name message.Destination) bool {
+		return !r.control.authorizer.May(&r.user, right, name)
+	})
+}
+
+// Check returns an error of kind Denied unless the action is allowed on the destination, or on all
+// members of a composite.
+func (r *Rights) Check(a Action, d message.Destination) error {
+	if r == nil {
+		return nil
+	}
+	if !d.IsComposite() {
+		if r.Has(a.right, d) {
+			return nil
+		}
+		return r.deny(a, d, d)
+	}
+	for _, m := range d.Split() {
+		if !r.Has(a.right, m) {
+			return r.deny(a, m, d)
+		}
+	}
+	return nil
+}
+
+// CheckAutoCreate returns an error if using the destination would create one that the user may not
+// create.
+func (r *Rights) CheckAutoCreate(d message.Destination) error {
+	if r == nil {
+		return nil
+	}
+	if !d.IsComposite() {
+		if r.MayAutoCreate(d) {
+			return nil
+		}
+		return r.deny(Create, d, d)
+	}
+	for _, m := range d.Split() {
+		if !r.MayAutoCreate(m) {
+			return r.deny(Create, m, m)
+		}
+	}
+	return nil
+}
+
+// MayAutoCreate reports whether a destination exists or the user may create it. Advisory topics
+// always exist, and temporary destinations are never created by use.
+func (r *Rights) MayAutoCreate(d message.Destination) bool {
+	return r == nil || r.control.dests.Exists(d) || d.IsAdvisory() || d.IsTemp() || r.Has(Admin, d)
+}
+
+// CheckSend combines Check and CheckAutoCreate for a message. Repeated sends to one destination
+// take a short path.
+func (r *Rights) CheckSend(to message.Destination) error {
+	if r == nil || r.lastSend == to && r.control.dests.Exists(to) {
+		return nil
+	}
+	if err := r.Check(Send, to); err != nil {
+		return err
+	}
+	if err := r.CheckAutoCreate(to); err != nil {
+		return err
+	}
+	r.lastSend = to
+	return nil
+}
+
+// MayReceive reports whether a wildcard consumer may receive from a matching destination. A denial
+// is counted but is not an error.
+func (r *Rights) MayReceive(d message.Destination) bool {
+	if r.Has(Read, d) {
+		return true
+	}
+	r.count(Consume, d)
+	return false
+}
+
+// deny records and logs a denial on d, which is the destination that the command named or a member
+// of it. The error has ActiveMQ's text.
+func (r *Rights) deny(a Action, d, named message.Destination) error {
+	r.count(a, d)
+	text := "User is not authenticated."
+	if r.control.authenticated {
+		target := named.String()
+		if named.IsComposite() {
+			target = named.Name
+		}
+		text = "User " + r.user.User + " is not authorized to " + a.verb + ": " + target
+	}
+	label := r.label
+	if r.user.User == "" {
+		label += ", which has no user name"
+	}
+	r.control.rt.Emit(event.Event{Kind: event.AccessDenied, Reason: message.AccessDenied, Dest: d,
+		Count: 1, Of: "user " + r.user.User + " " + a.verb, Text: text + " (" + label + ")"})
+	return message.Errorf(message.Denied, "%s", text)
+}
+
+func (r *Rights) count(a Action, d message.Destination) {
+	c := r.control
+	c.dests.CountReason(d, message.AccessDenied)
+	c.denials.add(denialKey{r.user.User, a, d}, r, c.rt.Mono())
+}

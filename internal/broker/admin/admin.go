@@ -1,0 +1,129 @@
+// Package admin executes an operator's commands that delete messages: purge, and the removal of
+// destinations and durable subscriptions.
+//
+// Every command takes by, the operator's name or "", and calls done when its effect is durable. It
+// is logged at that moment.
+package admin
+
+import (
+	"strconv"
+
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/plural"
+)
+
+// Admin executes the commands for one broker.
+type Admin struct {
+	rt      *core.Runtime
+	journal *journal.Journal
+	dests   *dest.Registry
+	ingress *ingress.Ingress
+	purges  []*purge // in progress
+}
+
+// New creates an Admin.
+func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry, in *ingress.Ingress) *Admin {
+	return &Admin{rt: rt, journal: j, dests: dests, ingress: in}
+}
+
+// logWhenDurable logs a command and calls done when the changes made so far are durable.
+func (a *Admin) logWhenDurable(e event.Event, done func()) {
+	e.Kind = event.AdminAction
+	a.journal.WhenDurable(func() {
+		a.rt.Emit(e)
+		done()
+	})
+}
+
+// Removed is the result of removing a destination or a durable subscription.
+type Removed struct {
+	Dropped int64  // messages
+	InDoubt int64  // how many of them a peer may have received
+	Remark  string // may be ""
+}
+
+func (r *Removed) text() string {
+	text := ": " + plural.Of(r.Dropped, "message") + " discarded"
+	if r.InDoubt > 0 {
+		text += ", " + strconv.FormatInt(r.InDoubt, 10) + " of them in doubt (a peer may have" +
+			" received them)"
+	}
+	if r.Remark != "" {
+		text += "; " + r.Remark
+	}
+	return text
+}
+
+// Remove deletes a destination. It fails with an error of kind IllegalState if the destination has
+// any subscriber or a prepared transaction holds its messages.
+func (a *Admin) Remove(name message.Destination, by string, done func(Removed, error)) {
+	d := a.dests.Find(name)
+	switch {
+	case d == nil:
+		done(Removed{}, a.dests.NotFound(name))
+		return
+	case len(d.Consumers)+len(d.Bridges) > 0:
+		done(Removed{}, message.Errorf(message.IllegalState, "cannot delete %s: it has %s and %s of"+
+			" bridges", name, plural.Of(len(d.Consumers), "consumer"),
+			plural.Of(len(d.Bridges), "subscription")))
+		return
+	case len(d.Shares) > 0:
+		done(Removed{}, message.Errorf(message.IllegalState, "cannot delete %s: it has %s, for"+
+			" example %s", name, plural.Of(len(d.Shares), "durable subscription"), d.Shares[0].Sub))
+		return
+	}
+	var out Removed
+	if d.Queue != nil {
+		out.Dropped = d.Queue.Len()
+		d.Queue.EachHeld(func(e *queue.Entry) {
+			if len(e.InDoubtPeers) > 0 {
+				out.InDoubt++
+			}
+		})
+		if n := d.Queue.PagedOut(); n > 0 && len(d.Forwarding.BootMarks) > 0 {
+			out.Remark = strconv.FormatInt(n, 10) + " of them were not loaded from the store, and a" +
+				" peer may have received some"
+		}
+	}
+	if err := d.RemoveFor(false, message.DestinationRemoved, ""); err != nil {
+		done(Removed{}, err)
+		return
+	}
+	a.logWhenDurable(event.Event{Reason: message.DestinationRemoved, Dest: name, By: by,
+		Count: out.Dropped, Text: "deleted" + out.text()}, func() { done(out, nil) })
+}
+
+// RemoveSubscription deletes a durable subscription. It fails with an error of kind NotFound if
+// there is none, and of kind IllegalState if it is in use.
+func (a *Admin) RemoveSubscription(clientID, name, by string, done func(Removed, error)) {
+	s := a.dests.FindDurable(clientID, name)
+	switch {
+	case s == nil:
+		done(Removed{}, message.Errorf(message.NotFound, "broker %s has no durable subscription %s of"+
+			" client %s", a.rt.Name, name, clientID))
+		return
+	case s.InUse():
+		done(Removed{}, message.Errorf(message.IllegalState, "durable subscription %s is in use: its"+
+			" consumer is connected from %s", s, s.User()))
+		return
+	}
+	out := Removed{Dropped: s.Size(), Remark: s.PreparedRemark()}
+	a.rt.Counts.Reasons[message.Unsubscribed] += out.Dropped
+	s.Delete()
+	a.logWhenDurable(event.Event{Reason: message.Unsubscribed, Dest: s.Dest.Name, By: by,
+		Count: out.Dropped, Text: "durable subscription " + s.String() + " removed" + out.text()},
+		func() { done(out, nil) })
+}
+
+// Adopted logs that package bridge has given an orphaned network durable subscription to a bridge.
+func (a *Admin) Adopted(p *network.NetworkDurable, by string, done func()) {
+	a.logWhenDurable(event.Event{Reason: message.Orphaned, Dest: p.Topic, By: by, Count: p.Size,
+		Text: "durable subscription " + p.String() + " adopted by connector " + p.Connector}, done)
+}

@@ -1,0 +1,194 @@
+package advisory
+
+import (
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// This file has the advisories about connections, destinations, producers, consumers and bridges.
+
+func (p *Publisher) listenToLifecycle() {
+	p.conns.Opened.Add(func(c *conn.Conn) { p.Publish("Connection", c.Info) })
+	p.conns.Closed.Add(func(c *conn.Conn) { p.Publish("Connection", removeInfo(c.ID)) })
+
+	added := func(d *dest.Destination) { p.destinationChanged(d, message.AddDestination) }
+	p.dests.Events.Created.Add(added)
+	p.dests.Events.OwnerChanged.Add(added)
+	p.dests.Events.Removed.Add(func(d *dest.Destination) {
+		p.destinationChanged(d, message.RemoveDestination)
+	})
+	p.dests.Events.Unsubscribed.Add(p.unsubscribed)
+
+	p.ingress.Events.ProducerOpened.Add(func(x *ingress.Producer) {
+		if p.active() {
+			p.emitProducer(p.Publish, x, x.Info)
+		}
+	})
+	p.ingress.Events.ProducerClosed.Add(func(x *ingress.Producer) {
+		if p.active() {
+			p.emitProducer(p.Publish, x, removeInfo(x.Info.ID))
+		}
+	})
+
+	p.consumers.Events.AdvisorySubscribed.Add(p.subs.add)
+	p.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
+		p.ConsumerOpened(c.Info(), consumerExtras(c, network.RemoteDemand{Since: c.Demand().Since})...)
+		p.replayToConsumer(c)
+	})
+	p.consumers.Events.Closed.Add(func(c *consumer.Consumer) {
+		p.subs.remove(c)
+		p.ConsumerClosed(c.Info(), consumerExtras(c, network.RemoteDemand{Since: c.Demand().Since})...)
+	})
+	p.consumers.Events.GroupsChanged.Add(func(c *consumer.Consumer) {
+		p.DemandChanged(c.Info(), c.Demand())
+	})
+}
+
+func removeInfo[ID message.ConnectionID | message.ConsumerID | message.ProducerID](
+	id ID) *message.RemoveInfo {
+	return &message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset}
+}
+
+func (p *Publisher) destinationChanged(d *dest.Destination, op message.DestinationOp) {
+	p.dests.NoteAdvertised(d.Name)
+	if p.active() {
+		p.emitDestination(p.Publish, d, op)
+	}
+}
+
+func (p *Publisher) emitDestination(emit emitter, d *dest.Destination, op message.DestinationOp) {
+	info := &message.DestinationInfo{Destination: d.Name, Op: op}
+	if d.Name.IsTemp() {
+		info.Connection = d.Name.TempOwner()
+	}
+	if d.Temp.Owner != nil {
+		info.Connection = d.Temp.Owner.ID
+	} else {
+		info.BrokerPath = d.Temp.Path
+	}
+	emit(d.Name.Kind.String(), info)
+	if p.cfg.DemandOnCreation && d.IsPlainQueue() { // the queue counts as having a consumer
+		p.emitVirtualConsumers(emit, &message.ConsumerInfo{Destination: d.Name,
+			ID: message.ConsumerID{Connection: p.rt.ConnectionID(), Value: int64(d.ID)}},
+			op == message.RemoveDestination)
+	}
+}
+
+func (p *Publisher) emitProducer(emit emitter, x *ingress.Producer, data message.Command) {
+	switch {
+	case x.Dest != nil:
+		emit("Producer."+dest.AdvisorySuffix(x.Info.Destination), data,
+			message.Property{Name: "producerCount", Value: int32(x.Dest.ProducerCount)})
+	case x.Info.Destination.IsZero() && p.cfg.AnonymousProducers:
+		emit("Producer.Anonymous", data, message.Property{Name: "producerCount", Value: int32(0)})
+	}
+}
+
+// ConsumerOpened advertises a consumer or a bridge's subscription.
+func (p *Publisher) ConsumerOpened(info *message.ConsumerInfo, props ...message.Property) {
+	p.dests.NoteAdvertised(info.Destination)
+	if p.active() {
+		p.emitConsumer(p.Publish, info, false, props)
+	}
+}
+
+// ConsumerClosed advertises the end of a consumer or a bridge's subscription.
+func (p *Publisher) ConsumerClosed(info *message.ConsumerInfo, props ...message.Property) {
+	if p.active() {
+		p.emitConsumer(p.Publish, info, true, props)
+	}
+}
+
+func (p *Publisher) emitConsumer(emit emitter, info *message.ConsumerInfo, closed bool,
+	props []message.Property) {
+	if !info.Destination.IsAdvisory() {
+		p.emitVirtualConsumers(emit, info, closed)
+		emit(consumerTopic(info.Destination), consumerData(info, closed),
+			append(p.consumerProperties(info), props...)...)
+	}
+}
+
+// DemandChanged advertises a consumer or subscription again, to Hopwire peers only.
+func (p *Publisher) DemandChanged(info *message.ConsumerInfo, demand network.RemoteDemand) {
+	if !info.Destination.IsAdvisory() && p.active() {
+		p.publishTo(true, consumerTopic(info.Destination), info,
+			append(p.consumerProperties(info), demand.Properties()...))
+	}
+}
+
+func consumerTopic(d message.Destination) string { return "Consumer." + dest.AdvisorySuffix(d) }
+
+func consumerData(info *message.ConsumerInfo, closed bool) message.Command {
+	if closed {
+		return removeInfo(info.ID)
+	}
+	return info
+}
+
+// consumerProperties returns the properties that every consumer advisory has.
+func (p *Publisher) consumerProperties(info *message.ConsumerInfo) []message.Property {
+	props := p.consumerCount(info.Destination)
+	if !info.NetworkSubscription {
+		demand := network.RemoteDemand{OwnVirtual: p.fedByRules(info.Destination)}
+		return append(props, demand.Properties()...)
+	}
+	if s := p.dests.FindDurable(info.ClientID, info.SubscriptionName); s != nil {
+		return append(props, s.Metadata.Properties()...)
+	}
+	return props
+}
+
+func (p *Publisher) consumerCount(name message.Destination) []message.Property {
+	n := 0
+	if d := p.dests.Find(name); d != nil {
+		n = d.SubscriptionCount()
+	}
+	return []message.Property{{Name: "consumerCount", Value: int32(n)}}
+}
+
+// consumerExtras returns the properties that only Hopwire peers read.
+func consumerExtras(c *consumer.Consumer, demand network.RemoteDemand) []message.Property {
+	props := demand.Properties()
+	if s := c.Durable(); s != nil && s.Successor != nil {
+		props = append(props, message.Property{Name: network.SuccessorProperty, Value: int64(s.Dest.ID)})
+	}
+	return props
+}
+
+func (p *Publisher) unsubscribed(s *dest.Durable) {
+	for name, info := range p.virtualConsumers(s.ConsumerInfo()) {
+		data := consumerData(info, true)
+		if info.SubscriptionName != "" {
+			data = unsubscribeInfo(info)
+		}
+		p.Publish(name, data, p.consumerCount(info.Destination)...)
+	}
+	p.Publish(consumerTopic(s.Dest.Name), &message.RemoveSubscriptionInfo{ClientID: s.Key.ClientID,
+		SubscriptionName: s.Key.Name}, p.consumerCount(s.Dest.Name)...)
+}
+
+func unsubscribeInfo(info *message.ConsumerInfo) *message.RemoveSubscriptionInfo {
+	return &message.RemoveSubscriptionInfo{ClientID: info.ClientID,
+		SubscriptionName: info.SubscriptionName}
+}
+
+// LinkChanged advertises that a bridge has started or stopped, or has failed to forward a message.
+func (p *Publisher) LinkChanged(e network.Event) {
+	if e.Failed != nil {
+		p.Publish("NetworkBridge.ForwardFailure", e.Failed, message.Property{Name: "cause",
+			Value: e.Cause})
+		return
+	}
+	emitLink(p.Publish, e)
+}
+
+func emitLink(emit emitter, e network.Event) {
+	emit("NetworkBridge", &e.Peer,
+		message.Property{Name: "started", Value: e.Started},
+		message.Property{Name: "createdByDuplex", Value: e.CreatedByDuplex},
+		message.Property{Name: "remoteIp", Value: e.RemoteIP})
+}

@@ -1,0 +1,226 @@
+// Package advisory publishes ActiveMQ's advisory messages. It owns the list of who subscribes to
+// which advisory topic.
+//
+// Advisory topics are not destinations. Nothing is kept for them, and an advisory that nobody
+// subscribes to is not even built. The Publisher learns what happens through the Events of packages
+// conn, dest, consumer and ingress, which do not know of it. Package peering calls it directly,
+// because bridges depend on advisories: they carry demand.
+//
+// A new subscriber first gets advisories for everything that exists, in one event on the loop.
+package advisory
+
+import (
+	"slices"
+	"strings"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/virtual"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Config configures a Publisher.
+type Config struct {
+	Enabled            bool // advisorySupport
+	AnonymousProducers bool // anonymousProducerAdvisorySupport
+	VirtualDemand      bool // useVirtualDestSubs
+	DemandOnCreation   bool // useVirtualDestSubsOnCreation
+}
+
+// Deps are the parts of the core that a Publisher uses.
+type Deps struct {
+	Runtime   *core.Runtime
+	Dests     *dest.Registry
+	Conns     *conn.Table
+	Peers     *peers.Directory
+	Consumers *consumer.Manager
+	Ingress   *ingress.Ingress
+}
+
+// Bridges gives access to the subscriptions of the broker's bridges. Package peering implements it.
+type Bridges interface {
+	// Subscriptions returns all of them in creation order.
+	Subscriptions() []*network.Subscription
+	// FindSubscription returns one of them, or nil.
+	FindSubscription(id message.ConsumerID) *network.Subscription
+}
+
+// Publisher is the advisory publisher of one broker.
+type Publisher struct {
+	rt        *core.Runtime
+	cfg       Config
+	dests     *dest.Registry
+	conns     *conn.Table
+	peers     *peers.Directory
+	consumers *consumer.Manager
+	ingress   *ingress.Ingress
+	bridges   Bridges
+	subs      subscribers
+}
+
+// New creates a publisher. It does nothing until Listen is called.
+func New(d Deps, c Config) *Publisher {
+	return &Publisher{rt: d.Runtime, cfg: c, dests: d.Dests, conns: d.Conns, peers: d.Peers,
+		consumers: d.Consumers, ingress: d.Ingress,
+		subs: subscribers{exact: map[string][]*consumer.Consumer{}}}
+}
+
+// Listen registers the publisher's listeners. Call it after the listeners that attach subscribers
+// to new destinations, so that advisories show the result.
+func (p *Publisher) Listen(b Bridges) {
+	p.bridges = b
+	p.listenToLifecycle()
+	p.listenToMessages()
+}
+
+// Enabled reports whether advisorySupport is on.
+func (p *Publisher) Enabled() bool { return p.cfg.Enabled }
+
+// active reports whether anybody could receive an advisory. It is cheap enough to call before the
+// name of a topic is built.
+func (p *Publisher) active() bool {
+	return p.cfg.Enabled && (!p.subs.empty() || p.dests.Virtual().ForwardsAdvisories())
+}
+
+// emitter publishes an advisory on "ActiveMQ.Advisory." + name, to all subscribers or to a new one.
+type emitter = func(name string, data message.Command, props ...message.Property)
+
+// Publish publishes an advisory on "ActiveMQ.Advisory." + name.
+func (p *Publisher) Publish(name string, data message.Command, props ...message.Property) {
+	if p.active() {
+		p.publishTo(false, name, data, props)
+		p.forwardToComposite(name, data, props)
+	}
+}
+
+// publishTo publishes to all subscribers, or only to Hopwire peers.
+func (p *Publisher) publishTo(hopwireOnly bool, name string, data message.Command,
+	props []message.Property) {
+	topic := dest.AdvisoryTopic(name)
+	consumers, bridges := p.Consumers(topic), p.subs.bridgesOf(topic)
+	if hopwireOnly {
+		consumers = slices.DeleteFunc(slices.Clone(consumers), func(c *consumer.Consumer) bool {
+			return !c.Conn().IsHopwire()
+		})
+		bridges = slices.DeleteFunc(bridges, func(b Bridge) bool { return !b.Subscription().Hopwire })
+	}
+	if len(consumers)+len(bridges) > 0 {
+		p.deliver(consumers, bridges, p.newMessage(topic, data, props))
+	}
+}
+
+// PublishMessage delivers a finished message to the subscribers of its advisory topic.
+func (p *Publisher) PublishMessage(m *message.Message) {
+	p.deliver(p.Consumers(m.Destination), p.subs.bridgesOf(m.Destination), m)
+}
+
+func (p *Publisher) deliver(consumers []*consumer.Consumer, bridges []Bridge, m *message.Message) {
+	for _, c := range consumers {
+		p.toConsumer(c, m)
+	}
+	for _, b := range bridges {
+		p.toBridge(b, m)
+	}
+}
+
+func (p *Publisher) toConsumer(c *consumer.Consumer, m *message.Message) {
+	if x := c.Conn(); x.IsBridge && !x.Peer.Hopwire {
+		m = p.forActiveMQ(m)
+	}
+	if m != nil {
+		c.PublishAdvisory(m.Destination, m)
+	}
+}
+
+func (p *Publisher) toBridge(b Bridge, m *message.Message) {
+	if !b.Subscription().Hopwire {
+		m = p.forActiveMQ(m)
+	}
+	if m != nil {
+		b.PublishAdvisory(m)
+	}
+}
+
+func (p *Publisher) newMessage(topic message.Destination, data message.Command,
+	props []message.Property) *message.Message {
+	rt, id := p.rt, p.rt.NewMessageID()
+	m := &message.Message{Body: message.PlainBody, ID: id, Producer: id.Producer, Destination: topic,
+		Type: "Advisory", BrokerInTime: rt.Wall(), Data: data}
+	all := append([]message.Property{
+		{Name: "originBrokerId", Value: string(rt.ID)},
+		{Name: "originBrokerName", Value: rt.Name},
+		{Name: "originBrokerURL", Value: rt.URL},
+	}, props...)
+	if err := m.SetProperties(all...); err != nil {
+		rt.Count(message.FrameTooBig)
+	}
+	return m
+}
+
+// forwardToComposite copies an advisory to the targets of a composite topic that has its name.
+// There is no sender to block, so a target without space does not get its copy.
+func (p *Publisher) forwardToComposite(name string, data message.Command,
+	props []message.Property) {
+	if v := p.dests.Virtual(); !v.ForwardsAdvisories() ||
+		!v.ForwardsAdvisory(dest.AdvisoryTopic(name)) {
+		return
+	}
+	m := p.newMessage(dest.AdvisoryTopic(name), data, props)
+	p.rt.Soon(func() { // the operation that caused the advisory is still in progress
+		feeds := func(c virtual.Target) bool { return p.dests.Feeds(c, m) }
+		for _, c := range p.dests.Virtual().Resolve(m, []virtual.Target{{To: m.Destination}}, feeds) {
+			if c.To.IsAdvisory() || p.rt.Stopping() {
+				continue
+			}
+			d, own := p.dests.Get(c.To), m.Clone()
+			own.Destination, own.OriginalDestination = c.To, m.Destination
+			own.BrokerSequence = p.rt.NextSequence()
+			if reason := p.ingress.MemoryShortage(d); reason != "" {
+				d.ReportDrop(reason, own)
+			} else {
+				d.Put(own, nil)
+			}
+		}
+	})
+}
+
+// forActiveMQ removes from a consumer advisory the queues that would break an ActiveMQ bridge, and
+// returns nil if none is left. ActiveMQ cannot create a virtual topic's queue whose topic name is
+// empty (AMQ-9685). Its bridge fails on such a consumer after every reconnect, and so forwards
+// nothing.
+func (p *Publisher) forActiveMQ(m *message.Message) *message.Message {
+	info, ok := m.Data.(*message.ConsumerInfo)
+	if !ok || !network.IsDemandAdvisory(m.Destination) {
+		return m
+	}
+	members, unsafe := info.Destination.Split(), p.dests.Virtual().LacksTopicName
+	if !slices.ContainsFunc(members, unsafe) {
+		return m
+	}
+	var safe []string
+	var last message.Destination
+	for _, d := range members {
+		if !unsafe(d) {
+			safe, last = append(safe, d.String()), d
+			continue
+		}
+		p.rt.Emit(event.Event{Kind: event.DemandWithheld, Dest: d, Text: "the queue name has the" +
+			" prefix of a virtual topic but no topic name, which breaks ActiveMQ's bridge (AMQ-9685);" +
+			" correct the name in consumer " + info.ID.String()})
+	}
+	if len(safe) == 0 {
+		return nil
+	}
+	m, info = m.Clone(), new(*info)
+	info.Destination.Name, m.Data = strings.Join(safe, ","), info
+	if len(safe) == 1 { // only the members of a composite may have a "queue://" prefix
+		info.Destination = last
+	}
+	return m
+}

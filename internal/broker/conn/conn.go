@@ -1,0 +1,190 @@
+// Package conn holds the identity and the outgoing side of a client's or peer's connection, and the
+// table of connections that have logged in.
+//
+// A connection's consumers, producers and transactions belong to packages consumer, ingress and
+// txn. Package broker ties them together and executes the connection's commands.
+package conn
+
+import (
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Outbox takes everything that the core sends to one connection. A protocol front implements it.
+// Its methods are called on the loop and never block; output is flushed when the loop iteration
+// ends.
+type Outbox interface {
+	// Room reports whether more messages should be delivered. It is false while much output waits
+	// for the client to read. The function given to OnRoom is called when it becomes true again.
+	Room() bool
+	OnRoom(f func())
+	// Deliver dispatches a message to a consumer.
+	Deliver(c message.ConsumerID, d message.Destination, m *message.Message, redelivery int32)
+	// Written is the number of deliveries that have been written to the socket, or are being
+	// written.
+	Written() uint64
+	// Cut discards the deliveries that are not being written yet and all later ones, which makes
+	// Written final. Other commands are still sent.
+	Cut()
+	// Respond sends an empty success response to the command with that id.
+	Respond(correlation int32)
+	// Send sends any other command.
+	Send(c message.Command)
+	// Finish half-closes the connection after the queued output. Commands keep arriving until the
+	// client closes its side, for a few seconds at most. Finish may be called more than once.
+	Finish()
+	// Close closes the connection after the queued output. why is logged.
+	Close(why string)
+}
+
+// Pauser is an Outbox that can apply back-pressure by not reading from the client.
+type Pauser interface {
+	Hold(on bool)
+}
+
+// LoginGate is an Outbox that can hold back a connection's commands while its login is checked
+// outside the loop. A connection without it is authenticated on the loop.
+type LoginGate interface {
+	// Suspend is called during the ConnectionInfo. No further command must be passed to the broker
+	// until Resume.
+	Suspend()
+	Resume()
+	// Trust lifts the limits of an unauthenticated connection. It is called when a login has
+	// succeeded, before the response is sent.
+	Trust()
+}
+
+// Remote describes where a connection comes from.
+type Remote struct {
+	Address      string
+	Connector    string         // name of the transport connector
+	HopwireLevel int            // protocol level of a Hopwire peer; 0 for clients and ActiveMQ
+	LinkStealing bool           // allowLinkStealing of the transport connector
+	Quota        *message.Quota // nil for no limits
+}
+
+// Host returns the address without its port.
+func (r Remote) Host() string {
+	if i := strings.LastIndexByte(r.Address, ':'); i > 0 {
+		return r.Address[:i]
+	}
+	return r.Address
+}
+
+// Conn is one connection. Package broker sets its exported fields, and package peering those of a
+// bridge.
+type Conn struct {
+	Out    Outbox
+	Remote Remote
+
+	ID        message.ConnectionID
+	ClientID  string
+	Info      *message.ConnectionInfo // without the password
+	Principal message.Principal
+	Rights    *access.Rights
+
+	IsBridge  bool         // the connection is a peer broker's bridge
+	Peer      network.Peer // valid if IsBridge
+	Connector string       // the name of the peer's networkConnector, if the peer gave it
+
+	Opened bool // logged in
+	Closed bool
+	// Finished is set during a clean stop. Commands that need a response are no longer executed.
+	Finished bool
+	Since    time.Duration // time of the login; monotonic
+
+	// Close releases everything that the connection holds and closes it. why is "" if the client
+	// asked for it.
+	Close func(why string)
+
+	sessions   map[message.SessionID]bool
+	deliveries uint64
+}
+
+// New creates a connection that has not logged in.
+func New(out Outbox, r Remote, closer func(why string)) *Conn {
+	return &Conn{Out: out, Remote: r, Close: closer, sessions: map[message.SessionID]bool{}}
+}
+
+// IsHopwire reports whether the connection is the bridge of a Hopwire broker.
+func (c *Conn) IsHopwire() bool { return c.IsBridge && c.Peer.Hopwire }
+
+// FailsOver reports whether the client uses the failover transport.
+func (c *Conn) FailsOver() bool { return c.Info.FaultTolerant || c.Info.FailoverReconnect }
+
+// NextDelivery returns the number that the next delivery will have in Outbox.Written's count.
+func (c *Conn) NextDelivery() uint64 { return c.deliveries + 1 }
+
+// Deliver dispatches a message to one of the connection's consumers.
+func (c *Conn) Deliver(to message.ConsumerID, d message.Destination, m *message.Message,
+	redelivery int32) {
+	c.deliveries++
+	if m.Extra != nil && network.HasFedQueues(m) { // do not reveal the names of other users' queues
+		m = m.Clone()
+		network.SetFedQueues(m, nil)
+	}
+	c.Out.Deliver(to, d, m, redelivery)
+}
+
+// Answer reports the result of a command. Success is reported only if the client asked for a
+// response.
+func (c *Conn) Answer(cmd message.Command, err error) {
+	h := cmd.Head()
+	switch {
+	case err == nil && h.ResponseRequired:
+		c.Out.Respond(h.CommandID)
+	case err != nil:
+		c.Refuse(h, err)
+	}
+}
+
+// Refuse sends an error: as the response if the client waits for one, else as a ConnectionError.
+func (c *Conn) Refuse(h *message.Header, err error) {
+	t := message.Exception(err)
+	if h.ResponseRequired {
+		c.Out.Send(&message.Response{Correlation: h.CommandID, Exception: t})
+		return
+	}
+	c.Out.Send(&message.ConnectionError{Exception: t})
+}
+
+// CheckOpen returns an error unless the connection has logged in with that id.
+func (c *Conn) CheckOpen(id message.ConnectionID) error {
+	if !c.Opened || id != c.ID {
+		return message.Errorf(message.IllegalState,
+			"Cannot use connection %s: it had not been registered", id)
+	}
+	return nil
+}
+
+// AddSession registers a session.
+func (c *Conn) AddSession(id message.SessionID) { c.sessions[id] = true }
+
+// RemoveSession unregisters a session.
+func (c *Conn) RemoveSession(id message.SessionID) { delete(c.sessions, id) }
+
+// CheckSession returns an error unless the session is open on this connection.
+func (c *Conn) CheckSession(id message.SessionID) error {
+	if err := c.CheckOpen(id.Connection); err != nil {
+		return err
+	}
+	if !c.sessions[id] {
+		return message.Errorf(message.IllegalState,
+			"Cannot use session %s: it had not been registered", id)
+	}
+	return nil
+}
+
+// QuotaError counts and returns the error for a connection that has reached its limit of
+// "Producers" or "Consumers".
+func (c *Conn) QuotaError(rt *core.Runtime, kind string, limit int) error {
+	rt.Count(message.ConnectionQuota)
+	return message.Errorf(message.IllegalState,
+		"connection %s has reached maximum%sAllowedPerConnection (%d) of transport connector %s:"+
+			" close one first", c.ID, kind, limit, c.Remote.Connector)
+}

@@ -1,0 +1,55 @@
+package conn
+
+import (
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/message"
+)
+
+// Table holds the connections that have logged in.
+type Table struct {
+	// Opened is notified after a login has been answered, Closed after a connection has released
+	// everything that it held.
+	Opened, Closed core.Listeners[*Conn]
+
+	byID       map[message.ConnectionID]*Conn
+	byClientID map[string]*Conn
+	order      []*Conn
+}
+
+// NewTable creates an empty table.
+func NewTable() *Table {
+	return &Table{byID: map[message.ConnectionID]*Conn{}, byClientID: map[string]*Conn{}}
+}
+
+// Add enters a connection whose ID and ClientID are set, and marks it as opened.
+func (t *Table) Add(c *Conn) {
+	c.Opened = true
+	t.byID[c.ID], t.byClientID[c.ClientID] = c, c
+	t.order = append(t.order, c)
+	c.AddSession(message.SessionID{Connection: c.ID, Value: DefaultSession})
+}
+
+// DefaultSession is the session that every connection has without opening it. Client libraries use
+// it for their own consumers.
+const DefaultSession = -1
+
+// Remove takes a connection out. It may log in again.
+func (t *Table) Remove(c *Conn) {
+	clear(c.sessions)
+	c.Opened = false
+	delete(t.byID, c.ID)
+	lists.Remove(&t.order, c)
+	if t.byClientID[c.ClientID] == c {
+		delete(t.byClientID, c.ClientID)
+	}
+}
+
+// ByID returns the connection with that id, or nil.
+func (t *Table) ByID(id message.ConnectionID) *Conn { return t.byID[id] }
+
+// ByClientID returns the connection with that client id, or nil.
+func (t *Table) ByClientID(id string) *Conn { return t.byClientID[id] }
+
+// All returns the connections in login order. Clone the slice before closing any of them.
+func (t *Table) All() []*Conn { return t.order }

@@ -1,0 +1,267 @@
+package consumer
+
+import (
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/inflight"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+)
+
+// Transactions gives access to the transactions that one connection's commands may name. Package
+// txn implements it.
+type Transactions interface {
+	// Find returns a transaction, or nil.
+	Find(id message.TransactionID) Transaction
+	// NotStarted returns the error for a command that names an unknown transaction.
+	NotStarted(id message.TransactionID) error
+	// AckAfterPrepare returns the result of an acknowledgement in a branch that is prepared.
+	AckAfterPrepare(id message.TransactionID) error
+}
+
+// Transaction is a transaction as consumers see it.
+type Transaction interface {
+	ID() message.TransactionID
+	// IsOpen reports whether the transaction still accepts acknowledgements.
+	IsOpen() bool
+	// Enlist records that a consumer has acknowledged queue messages in the transaction.
+	Enlist(c *Consumer)
+	// NoteTopicAck records an acknowledgement of topic messages, which leaves nothing to commit.
+	NoteTopicAck()
+	// MarkRollbackOnly records that a command of a connection in the transaction has failed.
+	MarkRollbackOnly(by *conn.Conn, err error)
+}
+
+func (s *Set) transaction(id message.TransactionID) Transaction {
+	if id.IsZero() {
+		return nil
+	}
+	return s.txs.Find(id)
+}
+
+// Acknowledge executes a MessageAck. If it asks for a response, that is sent when its effect is
+// durable.
+func (s *Set) Acknowledge(a *message.MessageAck) {
+	err := s.acknowledge(a)
+	if err != nil || !a.ResponseRequired || !a.Transaction.IsZero() {
+		s.conn.Answer(a, err)
+		return
+	}
+	id := a.CommandID
+	s.m.journal.WhenDurable(func() { s.conn.Out.Respond(id) })
+}
+
+func (s *Set) acknowledge(a *message.MessageAck) error {
+	c := s.lastAcked
+	if c == nil || c.closed || c.info.ID != a.Consumer {
+		if c = s.byID[a.Consumer]; c == nil {
+			return s.ackWithoutConsumer(a)
+		}
+		s.lastAcked = c
+	}
+	if err := checkAckType(a); err != nil {
+		return s.failAck(a, err)
+	}
+	if c.browser != nil {
+		c.countTopicAck(a)
+		c.browser.run()
+		return nil
+	}
+	c.slow.lastAck = s.m.rt.Tick
+	if a.Destination.IsTopic() && c.durable == nil && !c.mixed {
+		if tx := s.transaction(a.Transaction); tx != nil {
+			tx.NoteTopicAck()
+		}
+		c.ackTopic(a)
+		return nil
+	}
+	return c.ackWindow(a)
+}
+
+// ackWindow executes an acknowledgement of messages that are in the window.
+func (c *Consumer) ackWindow(a *message.MessageAck) error {
+	s, transacted := c.set, !a.Transaction.IsZero()
+	if transacted && a.Type == message.PoisonAck {
+		return message.Errorf(message.Protocol,
+			"Poison ack cannot be transacted: %s on %s", a.Last, a.Destination)
+	}
+	if !a.HasLast {
+		return message.Errorf(message.Protocol, "the acknowledgement on %s has no last message id",
+			a.Destination)
+	}
+	tx := s.transaction(a.Transaction)
+	if Consumes(a) && tx != nil && !tx.IsOpen() {
+		return s.txs.AckAfterPrepare(a.Transaction)
+	}
+	r, err := c.window.Find(a)
+	if err != nil {
+		if c.dispatched == 0 && !transacted {
+			return nil // after a failover, for a message of the previous connection
+		}
+		return s.failAck(a, err)
+	}
+	if !transacted || !Consumes(a) {
+		c.apply(a, r)
+		return nil
+	}
+	if tx == nil {
+		return s.txs.NotStarted(a.Transaction)
+	}
+	c.window.Hold(r, a.Transaction, func(x *delivery) {
+		if x.Ref != nil {
+			x.Ref.Tx = tx
+		}
+	})
+	tx.Enlist(c)
+	c.resume()
+	return nil
+}
+
+// ackWithoutConsumer handles an acknowledgement for a closed consumer, such as an aborted one. Its
+// messages have been returned, so a transaction that processed them must not commit.
+func (s *Set) ackWithoutConsumer(a *message.MessageAck) error {
+	if !Consumes(a) || a.Transaction.IsZero() {
+		return nil
+	}
+	return s.failAck(a, message.Errorf(message.NotFound, "The subscription does not exist: %s",
+		a.Consumer))
+}
+
+// failAck marks the acknowledgement's transaction rollback-only and returns err.
+func (s *Set) failAck(a *message.MessageAck, err error) error {
+	if tx := s.transaction(a.Transaction); tx != nil && Consumes(a) {
+		tx.MarkRollbackOnly(s.conn, err)
+	}
+	return err
+}
+
+func checkAckType(a *message.MessageAck) error {
+	switch a.Type {
+	case message.DeliveredAck, message.PoisonAck, message.StandardAck, message.RedeliveredAck,
+		message.IndividualAck, message.ExpiredAck:
+		return nil
+	}
+	return message.Errorf(message.Protocol, "unknown acknowledgement type %d on %s: the supported"+
+		" types are 0 to 4 and 6", a.Type, a.Destination)
+}
+
+// Consumes reports whether an acknowledgement says that the client is done with the messages.
+func Consumes(a *message.MessageAck) bool {
+	return a.Type != message.DeliveredAck && a.Type != message.RedeliveredAck
+}
+
+// apply executes an acknowledgement outside a transaction.
+func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
+	switch a.Type {
+	case message.DeliveredAck:
+		c.window.MarkDelivered(r, int(a.Count))
+	case message.RedeliveredAck:
+		return
+	case message.PoisonAck:
+		cause := poisonCause(a)
+		c.window.Take(r, func(x *delivery) {
+			if d := c.settle(x); x.Ref == nil {
+				c.dropPoisoned(x.Destination, a, 1)
+			} else if d != nil {
+				d.Poison(x.Ref, cause)
+			}
+		})
+	case message.ExpiredAck:
+		c.window.Take(r, func(x *delivery) {
+			if d := c.settle(x); d != nil {
+				d.Expire(x.Ref)
+			}
+		})
+	case message.StandardAck, message.IndividualAck:
+		c.window.Take(r, func(x *delivery) {
+			c.acked++
+			if d := c.settle(x); d != nil {
+				d.Consume(x.Ref)
+			}
+		})
+	}
+	c.resume()
+	c.m.dests.SpaceFreed()
+}
+
+// settle handles a delivery that leaves the window for good. It counts a topic message as dequeued,
+// and returns the queue from which the caller must remove any other message.
+func (c *Consumer) settle(x *delivery) *dest.Destination {
+	if x.Ref != nil {
+		return c.queueHolding(x)
+	}
+	if topic := c.m.dests.Find(x.Destination); topic != nil {
+		topic.CountDequeued(1)
+	}
+	return nil
+}
+
+func poisonCause(a *message.MessageAck) string {
+	if a.PoisonCause == nil {
+		return "java.lang.Throwable: poison message"
+	}
+	return a.PoisonCause.Class + ": " + a.PoisonCause.Message
+}
+
+// dropPoisoned reports rejected topic messages. As in ActiveMQ, they are not dead-lettered.
+func (c *Consumer) dropPoisoned(topic message.Destination, a *message.MessageAck, n int64) {
+	if d := c.m.dests.Find(topic); d != nil {
+		d.ReportDrops(message.Poisoned, a.Last.String()+": "+poisonCause(a), n)
+	}
+}
+
+// EachAcked calls f for each queue entry that the consumer has acknowledged in a transaction.
+func (c *Consumer) EachAcked(tx Transaction, f func(dest.Ref)) {
+	c.window.Each(func(x *delivery) {
+		if x.Ref == nil || x.Ref.Tx != any(tx) {
+			return
+		}
+		if d := c.queueHolding(x); d != nil {
+			f(dest.Ref{Dest: d, Entry: x.Ref})
+		}
+	})
+}
+
+// Commit takes a transaction's acknowledgements out of the window and calls f for each queue entry.
+// The transaction owns the entries afterwards, so they are not returned if the consumer closes
+// before the commit is durable.
+func (c *Consumer) Commit(tx Transaction, f func(dest.Ref)) {
+	c.window.Commit(tx.ID(), func(x *delivery) {
+		c.acked++
+		if d := c.settle(x); d != nil && c.ownedBySelfOr(tx, x.Ref) {
+			x.Ref.Owner = tx
+			f(dest.Ref{Dest: d, Entry: x.Ref})
+		}
+	})
+	c.resume()
+}
+
+func (c *Consumer) ownedBySelfOr(tx Transaction, e *queue.Entry) bool {
+	return e.Owner == any(c) || e.Owner == any(tx)
+}
+
+// Rollback undoes a transaction's acknowledgements. The messages stay in the window, because the
+// client redelivers them itself.
+func (c *Consumer) Rollback(tx Transaction) {
+	c.window.Rollback(tx.ID(), func(x *delivery) {
+		if x.Ref != nil {
+			x.Ref.Tx = nil
+		}
+	})
+}
+
+// RollbackAndReturn is Rollback for a consumer that is closed or whose client does not know of the
+// rollback. Queue messages go back to their queues; topic messages are not redelivered.
+func (c *Consumer) RollbackAndReturn(tx Transaction) {
+	var back returns
+	c.window.Commit(tx.ID(), func(x *delivery) {
+		if d := c.queueHolding(x); d != nil && c.ownedBySelfOr(tx, x.Ref) {
+			d.Redeliver(x.Ref)
+			back.add(d, x.Ref)
+		}
+	})
+	back.flush()
+	if !c.closed {
+		c.resume()
+	}
+}

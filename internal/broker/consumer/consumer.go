@@ -1,0 +1,478 @@
+package consumer
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/inflight"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/selector"
+)
+
+// delivery is an unacknowledged message in a consumer's window. Its Ref is nil for a topic message.
+type delivery = inflight.Entry[*queue.Entry]
+
+// Consumer is a client's consumer or queue browser.
+//
+// It has a cursor in each of its queues, and one window for all of them. Messages of topics are
+// only counted, unless the consumer has both queues and topics: an acknowledgement names a range of
+// everything that the client received, so the window must then have them all.
+type Consumer struct {
+	m        *Manager
+	set      *Set
+	conn     *conn.Conn
+	info     *message.ConsumerInfo
+	selector *selector.Selector
+	members  []message.Destination // of info.Destination
+	mixed    bool                  // members has queues and topics
+	closed   bool
+
+	window  *inflight.Window[*queue.Entry]
+	cursors []cursor
+	durable *dest.Durable
+	browser *browser
+	pull    *pull
+	groups  network.Buckets // the message groups that it has taken, with networkGroupLease
+	stamp   int64           // see dest.Registry.Seniority
+
+	topics         []*dest.Destination
+	backlog        dest.Backlog
+	limit          pendingLimit
+	topicPrefetch  int
+	topicInFlight  int              // dispatched and not acknowledged at all
+	topicDelivered int              // acknowledged as delivered, but not as consumed
+	startSequence  int64            // the broker sequence when it was opened
+	recovered      *audit.Producers // the messages that it got as a retroactive consumer
+	tempWatch      bool             // see isTempWatch
+	unanswered     bool             // the response to its ConsumerInfo is still to be sent
+
+	slow              slowState
+	dispatched, acked int64
+	discarded         int
+}
+
+// cursor is the consumer's position in one queue.
+type cursor struct {
+	dest *dest.Destination
+	*queue.Cursor
+}
+
+// Info returns the consumer's ConsumerInfo, which must not be modified.
+func (c *Consumer) Info() *message.ConsumerInfo { return c.info }
+
+// Conn returns the consumer's connection.
+func (c *Consumer) Conn() *conn.Conn { return c.conn }
+
+// Members returns the members of the consumer's destination.
+func (c *Consumer) Members() []message.Destination { return c.members }
+
+// Durable returns the consumer's durable subscription, or nil.
+func (c *Consumer) Durable() *dest.Durable { return c.durable }
+
+// Closed reports whether the consumer has been closed.
+func (c *Consumer) Closed() bool { return c.closed }
+
+// Prefetch returns the effective prefetch size.
+func (c *Consumer) Prefetch() int { return c.window.Prefetch() }
+
+// Label implements dest.Subscriber.
+func (c *Consumer) Label() string {
+	return "consumer " + c.info.ID.String() + " of client " + c.conn.ClientID
+}
+
+// Demand returns what Hopwire peers learn about the consumer in addition to its ConsumerInfo.
+func (c *Consumer) Demand() network.RemoteDemand {
+	return network.RemoteDemand{Groups: c.groups, Since: c.stamp}
+}
+
+// Groups returns the hash buckets of the message groups that the consumer holds.
+func (c *Consumer) Groups() *network.Buckets { return &c.groups }
+
+// Stats is a snapshot of a consumer's counters.
+type Stats struct {
+	Dispatched, Acknowledged int64
+	InFlight                 int64
+	Pending                  int64 // topic messages in its backlog
+	Slow                     bool
+}
+
+// Stats returns the consumer's counters.
+func (c *Consumer) Stats() Stats {
+	return Stats{Dispatched: c.dispatched, Acknowledged: c.acked, Slow: c.slow.active,
+		InFlight: int64(c.topicInFlight + c.topicDelivered + c.window.Len()),
+		Pending:  int64(c.backlog.Len())}
+}
+
+// start attaches the consumer to its destinations.
+func (c *Consumer) start() {
+	m, info := c.m, c.info
+	p := m.dests.Policies().Find(c.members[0])
+	c.window = inflight.New[*queue.Entry](
+		p.Window(c.members[0], int(info.PrefetchSize), info.SubscriptionName != "", info.Browser),
+		p.Prefetch.Extension)
+	c.topicPrefetch = c.window.Prefetch()
+	c.setPendingLimit(p)
+	if c.limit.max < 0 {
+		c.backlog.AllowSpill(c.members)
+	}
+	c.startSequence, c.slow.lastAck = m.rt.Sequence(), m.rt.Mono()
+	if info.Browser {
+		c.startBrowser()
+		m.Events.Opened.Notify(c)
+		return
+	}
+	isNew := false
+	if info.SubscriptionName != "" {
+		c.durable, isNew = m.dests.Subscribe(c, c.selector)
+	}
+	c.attachMembers()
+	if c.durable != nil {
+		if info.Retroactive {
+			c.durable.Recover(isNew && c.durable.Inherit())
+		}
+		d := c.durable.Dest
+		c.cursors = []cursor{{d, d.Queue.Attach(c, queue.Traits{Priority: d.Priority(info)})}}
+	}
+	m.dests.CacheSelectors(info, "")
+	m.Events.Opened.Notify(c)
+}
+
+func (c *Consumer) attachMembers() {
+	m, hasWildcard := c.m, false
+	for _, name := range c.members {
+		if c.stamp == 0 {
+			c.stamp = m.dests.Seniority(c.info, name, 0)
+		}
+		switch {
+		case name.IsAdvisory():
+			m.Events.AdvisorySubscribed.Notify(Subscribed{c, name})
+		case name.IsPattern():
+			hasWildcard = true
+		case !c.conn.Rights.MayAutoCreate(name):
+			m.waiting[name] = append(m.waiting[name], c)
+		default:
+			c.attach(m.dests.Get(name))
+		}
+	}
+	if !hasWildcard {
+		return
+	}
+	m.wildcards = append(m.wildcards, c)
+	for _, d := range slices.Clone(m.dests.All()) {
+		if d.Durable == nil && c.wildcardMatches(d.Name) {
+			c.attach(d)
+		}
+	}
+}
+
+// wildcardMatches reports whether one of the consumer's wildcards matches a destination that its
+// user may read.
+func (c *Consumer) wildcardMatches(name message.Destination) bool {
+	for _, m := range c.members {
+		if m.IsPattern() && !m.IsAdvisory() && c.m.dests.WildcardMatches(m, name) {
+			return c.conn.Rights.MayReceive(name) && !c.m.dests.Steals(c.conn, name)
+		}
+	}
+	return false
+}
+
+func (c *Consumer) attach(d *dest.Destination) {
+	if !d.AddConsumer(c, c.durable != nil) {
+		return
+	}
+	if d.Queue == nil {
+		c.topics = append(c.topics, d)
+		c.recover(d)
+		return
+	}
+	c.cursors = append(c.cursors, cursor{d, d.Queue.Attach(c, queue.Traits{
+		Priority: d.Priority(c.info), Exclusive: d.ExclusiveTrait(c.info, c.stamp)})})
+}
+
+// Detach implements dest.Subscriber. If the consumer names the destination, it is attached again
+// when the destination is recreated.
+func (c *Consumer) Detach(d *dest.Destination) {
+	p := c.pull
+	d.RemoveConsumer(c, c.durable != nil)
+	if i := c.cursorIndex(d); i >= 0 {
+		d.Queue.Detach(c.cursors[i].Cursor)
+		c.cursors = slices.Delete(c.cursors, i, i+1)
+	}
+	lists.Remove(&c.topics, d)
+	if p != nil && p.awaitsQueue == d {
+		p.answerEmpty()
+	}
+	if slices.Contains(c.members, d.Name) {
+		c.m.waiting[d.Name] = append(c.m.waiting[d.Name], c)
+	}
+}
+
+func (c *Consumer) cursorIndex(d *dest.Destination) int {
+	return slices.IndexFunc(c.cursors, func(x cursor) bool { return x.dest == d })
+}
+
+// Gate implements queue.Subscriber.
+func (c *Consumer) Gate(time.Duration) message.Decision {
+	if c.window.Capacity() == 0 {
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
+			Reason: message.WindowFull}
+	}
+	if !c.socketHasRoom() {
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
+			Reason: message.LinkFull}
+	}
+	return message.Decision{}
+}
+
+// socketHasRoom is always true for a pulling consumer, which gets one message at a time.
+func (c *Consumer) socketHasRoom() bool { return c.window.Prefetch() == 0 || c.conn.Out.Room() }
+
+// DecideEntry implements queue.Subscriber.
+func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decision {
+	if c.durable != nil {
+		// The selector was applied on arrival, but the user may have been unknown then.
+		if !c.conn.Rights.Has(access.Read, e.Message.Destination) {
+			return message.Refused(message.AccessDenied)
+		}
+		return message.Decision{}
+	}
+	v := c.Decide(e.Message, e.RedeliveryCount())
+	if e.Message.GroupID == "" || v.Outcome != message.Deliver {
+		return v
+	}
+	if d := c.queueOf(e); d.LeasesGroups() && !d.IsExclusive(c.info) &&
+		!c.m.groups.OwnsGroup(d, e, now) {
+		return dest.RefusedUntilConsumersChange(message.GroupElsewhere)
+	}
+	return v
+}
+
+// Decide implements dest.Consumer.
+func (c *Consumer) Decide(m *message.Message, redelivery int32) message.Decision {
+	if c.info.NoLocal && m.ID.Producer.Connection == c.conn.ID {
+		return message.Refused(message.NoLocal)
+	}
+	if x := m.Extra; x != nil && x.TargetConsumer != (message.ConsumerID{}) &&
+		x.TargetConsumer != c.info.ID {
+		return message.Refused(message.NotTarget)
+	}
+	if c.selector != nil && !c.selector.Matches(message.View{Message: m, Redelivery: redelivery}) {
+		return message.Refused(message.SelectorNoMatch)
+	}
+	return message.Decision{}
+}
+
+// Take implements queue.Subscriber.
+func (c *Consumer) Take(e *queue.Entry) bool {
+	e.Owner = c
+	d, m := c.queueOf(e), e.Message
+	source := d.Source(m)
+	more := c.window.Add(e, m, source, c.conn.NextDelivery())
+	if c.window.Len() == 1 {
+		c.slow.lastAck = c.m.rt.Tick
+	}
+	c.dispatched++
+	d.CountDispatched()
+	if m.GroupID != "" && d.LeasesGroups() {
+		c.takeGroup(m.GroupID)
+	}
+	if e.GroupFirst {
+		m = m.Clone()
+		m.GroupFirst = true
+	}
+	c.deliver(source, m, e.RedeliveryCount())
+	if d.Durable != nil {
+		if d = c.m.dests.Find(source); d != nil {
+			d.Counts.Dispatched++
+		}
+	}
+	c.notifyDispatched(d, m) // may deliver an advisory to this same consumer
+	return more && c.socketHasRoom()
+}
+
+func (c *Consumer) deliver(from message.Destination, m *message.Message, redelivery int32) {
+	c.conn.Deliver(c.info.ID, from, m, redelivery)
+	if c.pull != nil {
+		c.pull.finish()
+	}
+}
+
+func (c *Consumer) notifyDispatched(d *dest.Destination, m *message.Message) {
+	if d != nil {
+		c.m.dests.Events.Dispatched.Notify(dest.Dispatched{Target: dest.Target{Dest: d, Message: m},
+			Consumer: c.info.ID})
+	}
+}
+
+// queueOf returns the queue that offers an entry.
+func (c *Consumer) queueOf(e *queue.Entry) *dest.Destination {
+	if len(c.cursors) == 1 {
+		return c.cursors[0].dest
+	}
+	return c.m.dests.Find(e.Message.Destination)
+}
+
+// queueHolding returns the queue that a delivery came from. It returns nil for a topic message, and
+// if the queue has been removed since, even if there is a new one with the same name.
+func (c *Consumer) queueHolding(x *delivery) *dest.Destination {
+	var d *dest.Destination
+	if c.durable != nil {
+		d = c.durable.Dest
+	} else {
+		d = c.m.dests.Find(x.Destination)
+	}
+	if x.Ref == nil || d == nil || d.Gone || d.Queue == nil || d.Queue.HeldEntry(x.Ref.Seq) != x.Ref {
+		return nil
+	}
+	return d
+}
+
+// takeGroup records that the consumer has received a message of a group, and advertises that.
+func (c *Consumer) takeGroup(group string) {
+	bucket := network.BucketOf(group)
+	if c.groups.Has(bucket) {
+		return
+	}
+	c.groups.Add(bucket)
+	groups := c.groups
+	c.m.rt.Soon(func() {
+		if c.closed || c.groups != groups { // a later call advertises them all
+			return
+		}
+		c.m.Events.GroupsChanged.Notify(c)
+		for _, x := range c.cursors {
+			x.dest.Queue.ConsumersChanged()
+		}
+	})
+}
+
+// resume asks the consumer's queues and its backlog for more messages, if it has capacity.
+func (c *Consumer) resume() {
+	if c.window.Capacity() > 0 {
+		if len(c.cursors) > 0 {
+			c.slow.active = false
+		}
+		for _, x := range c.cursors {
+			x.Ready()
+		}
+	}
+	c.drainBacklog()
+}
+
+func (c *Consumer) resumeOrBrowse() {
+	if c.browser != nil {
+		c.browser.run()
+	} else {
+		c.resume()
+	}
+}
+
+// close detaches the consumer and returns its unacknowledged messages.
+func (c *Consumer) close(lastDelivered int64) {
+	if c.closed {
+		return
+	}
+	m := c.m
+	c.closed = true
+	c.set.remove(c)
+	if c.browser != nil {
+		c.browser.stop()
+		m.Events.Closed.Notify(c)
+		return
+	}
+	if c.pull != nil {
+		c.pull.cancel()
+	}
+	m.wildcards = lists.Without(m.wildcards, c)
+	for _, name := range c.members {
+		if left := lists.Without(m.waiting[name], c); len(left) > 0 {
+			m.waiting[name] = left
+		} else {
+			delete(m.waiting, name)
+		}
+	}
+	c.returnAll(lastDelivered)
+	m.journal.Hurry() // no further acknowledgements will join the batch
+	for _, x := range c.cursors {
+		x.dest.RemoveConsumer(c, c.durable != nil)
+		x.dest.Queue.Detach(x.Cursor)
+	}
+	for _, d := range c.topics {
+		d.RemoveConsumer(c, c.durable != nil)
+	}
+	c.backlog.Clear()
+	c.cursors, c.topics = nil, nil
+	if c.durable != nil {
+		c.durable.Detach()
+	}
+	m.dests.UncacheSelectors(c.info)
+	m.Events.Closed.Notify(c)
+	m.dests.SpaceFreed()
+}
+
+// returnAll returns the window's entries to their queues, except those that an open transaction has
+// acknowledged. It raises the redelivery count of those that the application may have seen.
+//
+// lastDelivered is the broker sequence of the last message that the application saw. If that
+// message is no longer in the window, the application saw none of the rest. If it is unknown,
+// everything that was written to the socket counts as seen.
+func (c *Consumer) returnAll(lastDelivered int64) {
+	unknown := lastDelivered == message.LastDeliveredUnknown
+	seen := unknown || lastDelivered >= 0 && c.window.Any(func(x *delivery) bool {
+		return x.Message.BrokerSequence == lastDelivered
+	})
+	written := uint64(math.MaxUint64)
+	if unknown {
+		written = c.conn.Out.Written()
+	}
+	var back returns
+	c.window.Each(func(x *delivery) {
+		redelivered := seen && x.Number <= written
+		if x.Message.BrokerSequence == lastDelivered {
+			seen = false
+		}
+		d := c.queueHolding(x)
+		if d == nil {
+			return
+		}
+		if tx := c.set.transaction(x.Transaction()); tx != nil {
+			x.Ref.Owner = tx
+			return
+		}
+		if redelivered {
+			d.Redeliver(x.Ref)
+		}
+		back.add(d, x.Ref)
+	})
+	back.flush()
+}
+
+// returns collects entries by queue, so that each queue takes its entries back in one call.
+type returns struct {
+	byQueue map[*dest.Destination][]*queue.Entry
+	order   []*dest.Destination
+}
+
+func (r *returns) add(d *dest.Destination, e *queue.Entry) {
+	if r.byQueue == nil {
+		r.byQueue = map[*dest.Destination][]*queue.Entry{}
+	}
+	if r.byQueue[d] == nil {
+		r.order = append(r.order, d)
+	}
+	r.byQueue[d] = append(r.byQueue[d], e)
+}
+
+func (r *returns) flush() {
+	for _, d := range r.order {
+		d.Queue.Return(r.byQueue[d])
+	}
+}

@@ -1,0 +1,149 @@
+// Package consumer owns clients' consumers and queue browsers: their prefetch windows, their
+// acknowledgements, and the topic messages that wait for them.
+//
+// A Manager belongs to one broker and a Set to one connection. Package broker passes the
+// connection's consumer commands to its Set. Queues and topics call a Consumer through
+// queue.Subscriber and dest.Consumer. A bridge's subscription is not a Consumer; see package
+// peering.
+package consumer
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+)
+
+// Events are the listeners for what happens to consumers.
+type Events struct {
+	// Opened is notified when a consumer is attached to its destinations, and Closed when it has
+	// returned its messages.
+	Opened, Closed core.Listeners[*Consumer]
+	// AdvisorySubscribed is notified before Opened, for each advisory topic that a consumer names.
+	AdvisorySubscribed core.Listeners[Subscribed]
+	// GroupsChanged is notified when a consumer has taken new message groups (networkGroupLease).
+	GroupsChanged core.Listeners[*Consumer]
+	// Slow is notified when a consumer's prefetch is full while more messages wait for it.
+	Slow core.Listeners[Slow]
+	// Discarded is notified when a topic message is discarded from a consumer's backlog.
+	Discarded core.Listeners[Discarded]
+}
+
+// Subscribed is a consumer and an advisory topic, which may be a wildcard.
+type Subscribed struct {
+	Consumer *Consumer
+	Topic    message.Destination
+}
+
+// Slow is a slow consumer and the destination where messages wait for it.
+type Slow struct {
+	Consumer *Consumer
+	Dest     *dest.Destination
+}
+
+// Discarded is a discarded message and its consumer.
+type Discarded struct {
+	dest.Target
+	Consumer *Consumer
+	Count    int // discarded for this consumer so far
+}
+
+// GroupOwners assigns message groups to brokers. Package peering implements it.
+type GroupOwners interface {
+	// OwnsGroup reports whether this broker is known to own the message group of an entry.
+	OwnsGroup(d *dest.Destination, e *queue.Entry, now time.Duration) bool
+}
+
+// Manager holds the consumers of one broker.
+type Manager struct {
+	Events Events
+
+	rt            *core.Runtime
+	journal       *journal.Journal
+	dests         *dest.Registry
+	groups        GroupOwners
+	rejectDurable bool
+
+	sets      map[*conn.Conn]*Set // those that have consumers
+	wildcards []*Consumer
+	// waiting has the consumers of destinations that do not exist: those were removed, or the
+	// consumer may not create them. They are attached when the destination is created.
+	waiting  map[message.Destination][]*Consumer
+	browsers []*browser
+	queues   dest.Attachment[queueState]
+}
+
+// queueState is this package's state for one queue.
+type queueState struct {
+	pulls         []*pull       // wait for the end of a dispatch pass
+	nextSlowCheck time.Duration // monotonic
+	slowCheckDue  bool          // a timer is set for it
+}
+
+// New creates the manager. rejectDurable is the broker's rejectDurableConsumers.
+func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry, rejectDurable bool) *Manager {
+	m := &Manager{rt: rt, journal: j, dests: dests, rejectDurable: rejectDurable,
+		sets: map[*conn.Conn]*Set{}, waiting: map[message.Destination][]*Consumer{},
+		queues: dest.NewAttachment[queueState](dests)}
+	dests.Events.Created.Add(m.destinationCreated)
+	dests.Events.Removed.Add(m.destinationRemoved)
+	dests.Events.DispatchEnded.Add(m.dispatchEnded)
+	return m
+}
+
+// SetGroupOwners must be called before the first consumer is opened.
+func (m *Manager) SetGroupOwners(g GroupOwners) { m.groups = g }
+
+// Of returns a connection's consumers in creation order. Clone the slice before closing any.
+func (m *Manager) Of(c *conn.Conn) []*Consumer {
+	if set := m.sets[c]; set != nil {
+		return set.order
+	}
+	return nil
+}
+
+// Has reports whether a connection, which may be nil, has a consumer with that id.
+func (m *Manager) Has(c *conn.Conn, id message.ConsumerID) bool {
+	set := m.sets[c]
+	return set != nil && set.byID[id] != nil
+}
+
+func (m *Manager) destinationCreated(d *dest.Destination) {
+	for _, c := range m.waiting[d.Name] {
+		c.attach(d)
+	}
+	delete(m.waiting, d.Name)
+	for _, c := range m.wildcards {
+		if c.wildcardMatches(d.Name) {
+			c.attach(d)
+		}
+	}
+}
+
+func (m *Manager) destinationRemoved(d *dest.Destination) {
+	for _, b := range slices.Clone(m.browsers) {
+		b.forget(d)
+	}
+}
+
+func (m *Manager) dispatchEnded(d *dest.Destination) {
+	if q := m.queues.Peek(d); q != nil {
+		pulls := q.pulls
+		q.pulls = nil
+		for _, p := range pulls {
+			p.answerEmpty()
+		}
+	}
+	m.findSlow(d)
+}
+
+// HasPulls reports whether a pull waits for the queue's next dispatch pass.
+func (m *Manager) HasPulls(d *dest.Destination) bool {
+	q := m.queues.Peek(d)
+	return q != nil && len(q.pulls) > 0
+}

@@ -1,0 +1,89 @@
+package consumer
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+)
+
+// pull is the open request of a consumer with prefetch 0 for one message.
+type pull struct {
+	c     *Consumer
+	timer loop.Timer
+	// The answer that there is no message waits for a queue's dispatch pass, or for a read of the
+	// backlog, because either may still produce one.
+	awaitsQueue *dest.Destination
+	awaitsRead  bool
+}
+
+// Pull executes a MessagePull.
+func (s *Set) Pull(cmd *message.MessagePull) {
+	c := s.byID[cmd.Consumer]
+	if c == nil || c.window.Prefetch() > 0 {
+		return
+	}
+	if c.browser != nil {
+		c.browser.pull()
+		return
+	}
+	if c.pull != nil {
+		c.pull.cancel()
+	}
+	c.window.Pull()
+	p := &pull{c: c}
+	c.pull = p
+	c.resume()
+	switch {
+	case c.pull != p: // answered from the backlog
+	case cmd.Timeout < 0:
+		p.answerEmpty()
+	case cmd.Timeout > 0:
+		ms := min(cmd.Timeout, math.MaxInt64/int64(time.Millisecond))
+		p.timer = s.m.rt.After(time.Duration(ms)*time.Millisecond, p.answerEmpty)
+	}
+}
+
+// finish ends the pull after a message has been dispatched.
+func (p *pull) finish() {
+	p.c.pull = nil
+	if p.timer != nil {
+		p.timer.Stop()
+	}
+}
+
+func (p *pull) cancel() {
+	p.c.window.CancelPull()
+	p.finish()
+}
+
+// answerEmpty sends the empty dispatch that means "no message", once that is certain.
+func (p *pull) answerEmpty() {
+	c := p.c
+	if c.pull != p {
+		return
+	}
+	for _, x := range c.cursors {
+		if x.dest.Queue.MayDeliverLater(x.Cursor) {
+			p.awaitsQueue = x.dest
+			q := c.m.queues.Get(x.dest)
+			q.pulls = append(q.pulls, p)
+			return
+		}
+	}
+	if c.backlog.AwaitsRead() {
+		p.awaitsRead = true
+		return
+	}
+	p.cancel()
+	c.conn.Out.Send(&message.MessageDispatch{Consumer: c.info.ID})
+}
+
+// couldPull reports whether the consumer has prefetch 0 and one of its queues has messages.
+func (c *Consumer) couldPull() bool {
+	return c.browser == nil && c.window != nil && c.window.Prefetch() == 0 &&
+		slices.ContainsFunc(c.cursors, func(x cursor) bool { return x.dest.Queue.Len() > 0 })
+}

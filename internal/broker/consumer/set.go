@@ -1,0 +1,256 @@
+package consumer
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/message"
+	"hopwire/internal/selector"
+)
+
+// Set holds the consumers of one connection and executes its consumer commands.
+type Set struct {
+	m         *Manager
+	conn      *conn.Conn
+	txs       Transactions
+	byID      map[message.ConsumerID]*Consumer
+	order     []*Consumer
+	lastAcked *Consumer // saves a map lookup per acknowledgement; may be closed
+}
+
+// NewSet creates the empty set of a new connection.
+func (m *Manager) NewSet(c *conn.Conn, txs Transactions) *Set {
+	return &Set{m: m, conn: c, txs: txs, byID: map[message.ConsumerID]*Consumer{}}
+}
+
+// Open executes a ConsumerInfo. The response precedes the first dispatch, except that a durable
+// subscriber is answered when its subscription is stored, and a temp watch (isTempWatch) after its
+// advisories.
+func (s *Set) Open(info *message.ConsumerInfo) {
+	if s.byID[info.ID] != nil {
+		s.conn.Answer(info, nil)
+		return
+	}
+	c, err := s.newConsumer(info)
+	if err != nil {
+		s.conn.Refuse(&info.Header, err)
+		return
+	}
+	s.byID[info.ID] = c
+	s.order = append(s.order, c)
+	s.m.sets[s.conn] = s
+	switch c.tempWatch = c.isTempWatch(); {
+	case info.SubscriptionName != "":
+		c.start()
+		s.m.journal.WhenDurable(func() { s.conn.Answer(info, nil) })
+	case c.tempWatch:
+		c.start()
+		c.unanswered = true
+		c.answerTempWatch()
+	default:
+		s.conn.Answer(info, nil)
+		c.start()
+	}
+}
+
+func (s *Set) newConsumer(info *message.ConsumerInfo) (*Consumer, error) {
+	if err := s.check(info); err != nil {
+		return nil, err
+	}
+	if info.SubscriptionName != "" {
+		info.ClientID = s.conn.ClientID // bridges identify the subscription by it; some clients omit it
+	}
+	sel, err := selector.Parse(info.Selector)
+	if err != nil {
+		return nil, message.Errorf(message.InvalidSelector, "%w", err)
+	}
+	c := &Consumer{m: s.m, set: s, conn: s.conn, info: info, selector: sel,
+		members: info.Destination.Split()}
+	c.backlog = s.m.dests.NewBacklog(c.backlogLoaded)
+	c.mixed = slices.ContainsFunc(c.members, func(m message.Destination) bool {
+		return m.IsTopic() != c.members[0].IsTopic()
+	})
+	if err := c.createDestinations(); err != nil {
+		return nil, err
+	}
+	for _, w := range sel.Warnings() {
+		s.m.rt.Emit(event.Event{Kind: event.ConsumerWarning, Dest: info.Destination, Of: w, Text: w})
+	}
+	return c, nil
+}
+
+func (s *Set) check(info *message.ConsumerInfo) error {
+	if err := s.conn.CheckSession(info.ID.SessionID()); err != nil {
+		return err
+	}
+	if q := s.conn.Remote.Quota; q != nil && !info.Destination.IsAdvisory() &&
+		len(s.byID) >= q.Consumers {
+		return s.conn.QuotaError(s.m.rt, "Consumers", q.Consumers)
+	}
+	if err := dest.CheckName(info.Destination); err != nil {
+		return err
+	}
+	if err := s.conn.Rights.Check(access.Consume, info.Destination); err != nil {
+		return err
+	}
+	if info.SubscriptionName != "" {
+		return s.checkDurable(info)
+	}
+	return nil
+}
+
+func (s *Set) checkDurable(info *message.ConsumerInfo) error {
+	for _, m := range info.Destination.Split() {
+		switch {
+		case m.IsAdvisory():
+			return message.Errorf(message.NotFound,
+				"Cannot create a durable subscription for an advisory Topic")
+		case m.Kind != message.Topic:
+			return message.Errorf(message.InvalidDestination,
+				"a durable subscription needs a topic, and %s is not one", m)
+		}
+	}
+	switch {
+	case s.m.rejectDurable:
+		return message.Errorf(message.NotFound,
+			"Durable consumers are refused by this broker (rejectDurableConsumers)")
+	case info.Browser:
+		return message.Errorf(message.InvalidDestination, "a queue browser cannot have a durable"+
+			" subscription")
+	}
+	if sub := s.m.dests.FindDurable(s.conn.ClientID, info.SubscriptionName); sub != nil {
+		return sub.CheckFree()
+	}
+	return nil
+}
+
+// createDestinations creates all the destinations that the consumer names, or none. A member of a
+// composite that the user may not create is left out.
+func (c *Consumer) createDestinations() error {
+	dests := c.m.dests
+	var named []message.Destination
+	for _, m := range c.members {
+		creates := !m.IsPattern() || !c.info.Browser && dests.IsWildcardQueue(m)
+		if !creates || m.IsAdvisory() || len(c.members) > 1 && !c.conn.Rights.MayAutoCreate(m) {
+			continue
+		}
+		if err := dests.CheckUse(c.conn, m); err != nil {
+			return err
+		}
+		if dests.Steals(c.conn, m) {
+			return message.Errorf(message.InvalidDestination, "%s belongs to another connection,"+
+				" and its policy does not set allowTempDestinationStealing", m)
+		}
+		named = append(named, m)
+	}
+	for _, m := range named {
+		if _, err := dests.Use(c.conn, m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close closes one consumer. lastDelivered is the field of the client's RemoveInfo.
+func (s *Set) Close(id message.ConsumerID, lastDelivered int64) {
+	if c := s.byID[id]; c != nil {
+		c.close(lastDelivered)
+	}
+}
+
+// CloseSession closes the consumers of a session.
+func (s *Set) CloseSession(id message.SessionID, lastDelivered int64) {
+	for _, c := range slices.Clone(s.order) {
+		if c.info.ID.SessionID() == id {
+			c.close(lastDelivered)
+		}
+	}
+}
+
+// CloseAll closes all consumers.
+func (s *Set) CloseAll(lastDelivered int64) {
+	for _, c := range slices.Clone(s.order) {
+		c.close(lastDelivered)
+	}
+}
+
+func (s *Set) remove(c *Consumer) {
+	delete(s.byID, c.info.ID)
+	if lists.Remove(&s.order, c); len(s.order) == 0 {
+		delete(s.m.sets, s.conn)
+	}
+}
+
+// Unsubscribe executes a RemoveSubscriptionInfo and answers when the removal is durable.
+func (s *Set) Unsubscribe(cmd *message.RemoveSubscriptionInfo) {
+	if err := s.unsubscribe(cmd.SubscriptionName); err != nil {
+		s.conn.Answer(cmd, err)
+		return
+	}
+	s.m.journal.WhenDurable(func() { s.conn.Answer(cmd, nil) })
+}
+
+func (s *Set) unsubscribe(name string) error {
+	if err := s.conn.CheckOpen(s.conn.ID); err != nil {
+		return err
+	}
+	sub := s.m.dests.FindDurable(s.conn.ClientID, name)
+	if sub == nil {
+		return message.Errorf(message.InvalidDestination,
+			"No durable subscription exists for clientID: %s and subscriptionName: %s",
+			s.conn.ClientID, name)
+	}
+	if sub.HandingOver() {
+		sub.Bridge.Close("the subscriber has unsubscribed")
+	}
+	if sub.InUse() {
+		return message.Errorf(message.NotFound, "Durable consumer is in use")
+	}
+	sub.Remove(message.Unsubscribed, "was unsubscribed by its client")
+	return nil
+}
+
+// SetPrefetch executes a ConsumerControl.
+func (s *Set) SetPrefetch(cmd *message.ConsumerControl) {
+	c := s.byID[cmd.Consumer]
+	if c == nil || c.window == nil {
+		return
+	}
+	first := c.members[0]
+	c.window.SetPrefetch(s.m.dests.Policies().Find(first).Window(first, int(cmd.Prefetch),
+		c.durable != nil, c.info.Browser))
+	c.topicPrefetch = c.window.Prefetch()
+	c.resumeOrBrowse()
+}
+
+// Resume continues deliveries after the connection's output has drained.
+func (s *Set) Resume() {
+	for _, c := range slices.Clone(s.order) {
+		if !c.closed {
+			c.resumeOrBrowse()
+		}
+	}
+}
+
+// MayFreeSpace reports whether the connection can free memory or store space by acknowledging, now
+// or after a pull.
+func (s *Set) MayFreeSpace() bool {
+	return slices.ContainsFunc(s.order, func(c *Consumer) bool {
+		return c.topicInFlight > 0 || c.window != nil && c.window.Len() > 0 || c.couldPull()
+	})
+}
+
+// HasUnacknowledged reports whether a queue message that was written to the socket is still
+// unacknowledged.
+func (s *Set) HasUnacknowledged() bool {
+	written := s.conn.Out.Written()
+	return slices.ContainsFunc(s.order, func(c *Consumer) bool {
+		return c.browser == nil && c.window.Any(func(x *delivery) bool {
+			return x.Ref != nil && x.Number <= written
+		})
+	})
+}

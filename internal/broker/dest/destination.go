@@ -1,0 +1,184 @@
+package dest
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/recovery"
+	"hopwire/internal/broker/usage"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+)
+
+// Destination is a queue, a topic, or the queue of a durable subscription.
+type Destination struct {
+	journal.State // ID, Name, Queue, Gone and the stored header
+
+	Policy  *policy.Entry
+	Usage   *usage.Usage
+	Counts  Counts
+	Reasons map[message.Reason]int64
+	Durable *Durable  // set if this is the queue of a durable subscription
+	Temp    Ownership // of a temporary destination
+	// Dedup has the duplicate-detection records of messages from peers. It is nil until package
+	// ingress has loaded them.
+	Dedup *audit.Records
+
+	// The subscribers, each in the order of their arrival.
+	Consumers []Consumer
+	Bridges   []Bridge
+	Shares    []*Share // a topic's durable subscriptions
+
+	ProducerCount int
+	BrowserCount  int
+	// Pins counts the commits and purges in progress that need the destination to stay.
+	Pins int
+
+	r                *Registry
+	durableConsumers int    // how many of Consumers are those of durable subscriptions
+	uses             uint64 // see MarkUsed
+	dirty            bool   // in Registry.dirty
+	pageWaits        []func()
+	spilled          spilled
+	attached         []any // see Attachment
+
+	fanOut     *fanOut          // nil unless it is a virtual destination
+	fedByPeer  bool             // a virtual topic has given it a copy of a peer's message
+	warnedFed  bool             // see warnFedTwice
+	recovery   *recovery.Buffer // messages for retroactive consumers, or nil
+	trimming   bool             // a timer will trim recovery
+	deadLetter *audit.Producers // topic messages that have expired and been dead-lettered
+}
+
+// Counts are a destination's totals since the broker's start.
+type Counts struct {
+	Enqueued, Dequeued, Dispatched, Expired, Forwarded, Duplicates int64
+
+	Bytes    int64 // of all enqueued messages
+	Received int64 // from peers
+}
+
+// IsPlainQueue reports whether the destination is a queue that is not temporary. Only such a
+// destination stores messages under its own name.
+func (d *Destination) IsPlainQueue() bool { return d.Name.Kind == message.Queue }
+
+// Stores reports whether a message that is sent to the destination goes to the store.
+func (d *Destination) Stores(m *message.Message) bool {
+	return m.Persistent && d.r.rt.Persistent &&
+		(d.IsPlainQueue() || len(d.Shares) > 0 || d.fansOutToStore())
+}
+
+// Source returns the destination that a message in d was sent to. It differs from d.Name for a
+// durable subscription, which may have several topics.
+func (d *Destination) Source(m *message.Message) message.Destination {
+	if d.Durable != nil {
+		return m.Destination
+	}
+	return d.Name
+}
+
+// MarkUsed records that a client or a bridge has come or gone, for gcInactiveDestinations.
+func (d *Destination) MarkUsed() { d.uses++ }
+
+// Uses returns how often MarkUsed has been called.
+func (d *Destination) Uses() uint64 { return d.uses }
+
+// AddConsumer adds a consumer and reports whether it is new to the destination.
+func (d *Destination) AddConsumer(c Consumer, durable bool) bool {
+	if slices.Contains(d.Consumers, c) {
+		return false
+	}
+	d.MarkUsed()
+	d.Consumers = append(d.Consumers, c)
+	if durable {
+		d.durableConsumers++
+	}
+	return true
+}
+
+// RemoveConsumer undoes AddConsumer.
+func (d *Destination) RemoveConsumer(c Consumer, durable bool) {
+	d.MarkUsed()
+	n := len(d.Consumers)
+	if lists.Remove(&d.Consumers, c); durable && len(d.Consumers) < n {
+		d.durableConsumers--
+	}
+}
+
+// Subscribers returns the destination's consumers and then its bridges.
+func (d *Destination) Subscribers() []Subscriber {
+	all := make([]Subscriber, 0, len(d.Consumers)+len(d.Bridges))
+	for _, c := range d.Consumers {
+		all = append(all, c)
+	}
+	for _, b := range d.Bridges {
+		all = append(all, b)
+	}
+	return all
+}
+
+// SubscriptionCount is ActiveMQ's consumerCount. It includes bridges, browsers and offline durable
+// subscriptions.
+func (d *Destination) SubscriptionCount() int {
+	return len(d.Consumers) - d.durableConsumers + len(d.Shares) + len(d.Bridges) + d.BrowserCount
+}
+
+// Unsubscribed reports whether a message published to the topic would reach nobody, now or later.
+func (d *Destination) Unsubscribed() bool {
+	return len(d.Consumers)+len(d.Bridges)+len(d.Shares) == 0 && d.recovery == nil
+}
+
+// MemoryFull reports whether memory limits the destination. Without producerFlowControl only the
+// broker's limit counts.
+func (d *Destination) MemoryFull() bool { return d.MemoryBeyond(0) }
+
+// MemoryBeyond is like MemoryFull with limits that are higher by some bytes.
+func (d *Destination) MemoryBeyond(bytes int64) bool {
+	if !d.Policy.Memory.ProducerFlowControl {
+		return d.r.Memory.Beyond(bytes)
+	}
+	return d.Usage.Beyond(bytes)
+}
+
+// CountReason adds n to a reason's totals for the destination and the broker.
+func (d *Destination) CountReason(r message.Reason, n int64) {
+	if n > 0 {
+		d.r.rt.Counts.Reasons[r] += n
+		d.Reasons[r] += n
+	}
+}
+
+// CountDequeued adds n to the dequeue totals of the destination and the broker.
+func (d *Destination) CountDequeued(n int64) {
+	d.Counts.Dequeued += n
+	d.r.rt.Counts.Dequeued += n
+}
+
+// CountDispatched adds one to the dispatch totals of the destination and the broker.
+func (d *Destination) CountDispatched() {
+	d.Counts.Dispatched++
+	d.r.rt.Counts.Dispatched++
+}
+
+// ReportDrop counts and logs a message that is dropped without having been consumed.
+func (d *Destination) ReportDrop(r message.Reason, m *message.Message) {
+	d.ReportDrops(r, m.ID.String(), 1)
+}
+
+// ReportDrops counts and logs n dropped messages, which text describes.
+func (d *Destination) ReportDrops(r message.Reason, text string, n int64) {
+	if n > 0 {
+		d.CountReason(r, n)
+		d.r.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: r, Dest: d.Name, Text: text,
+			Count: n})
+	}
+}
+
+// ReportStoreProblem counts and logs n things that the store cannot return.
+func (d *Destination) ReportStoreProblem(r message.Reason, n int64, text string) {
+	d.CountReason(r, n)
+	d.r.rt.Emit(event.Event{Kind: event.StoreProblem, Reason: r, Dest: d.Name, Text: text, Count: n})
+}

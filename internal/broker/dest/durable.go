@@ -1,0 +1,490 @@
+package dest
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/plural"
+	"hopwire/internal/policy"
+	"hopwire/internal/selector"
+	"hopwire/internal/store"
+)
+
+// Durable is a durable subscription. Its topics add every message that it wants to its queue,
+// whether or not its consumer is connected.
+//
+// A network durable subscription belongs to a bridge and keeps messages for one peer. Its Metadata
+// says which, so that it needs no link to know what to keep.
+type Durable struct {
+	Key network.DurableKey
+	// Dest is the subscription's queue. Its Name is the subscribed destination, but Registry.Find
+	// does not return it.
+	Dest     *Destination
+	Metadata network.DurableMetadata // Metadata.Peer is "" for a client's subscription
+
+	// At most one of these is set.
+	Consumer Consumer
+	Bridge   Bridge
+	// Diversion is the cursor through which package peering moves messages to other routes.
+	Diversion *queue.Cursor
+
+	Since     time.Duration // when the consumer or bridge came or left; monotonic
+	Successor *Successor    // nil without followDurable
+
+	members  []message.Destination
+	patterns []message.Destination // the wildcards among members
+	selector *selector.Selector
+	shares   []*Share
+	// rights are those of the latest consumer. They are nil, which allows everything, until a
+	// consumer has connected since the start.
+	rights *access.Rights
+}
+
+// Successor is the state of a subscription to which its subscriber's subscriptions on neighbouring
+// brokers may be handed over (followDurable). For a while both sides get what is published, so the
+// successor remembers what it has had.
+type Successor struct{ Published, Handed audit.Recent }
+
+// Share links a durable subscription to one of its topics.
+type Share struct {
+	Sub   *Durable
+	Topic *Destination
+	log   *journal.LogRef
+}
+
+// durables indexes the durable subscriptions, so that a new topic need not examine all of them. Its
+// lists are in creation order.
+type durables struct {
+	list     []*Durable
+	byKey    map[network.DurableKey]*Durable
+	byTopic  map[message.Destination][]*Durable
+	patterns []*Durable // those with a wildcard
+	logged   int64      // the latest sequence in any topic log
+}
+
+func newDurables() durables {
+	return durables{byKey: map[network.DurableKey]*Durable{},
+		byTopic: map[message.Destination][]*Durable{}}
+}
+
+func (x *durables) add(s *Durable) {
+	x.byKey[s.Key] = s
+	x.list = append(x.list, s)
+	for name := range s.topicNames() {
+		x.byTopic[name] = append(x.byTopic[name], s)
+	}
+	if len(s.patterns) > 0 {
+		x.patterns = append(x.patterns, s)
+	}
+}
+
+func (x *durables) remove(s *Durable) {
+	delete(x.byKey, s.Key)
+	lists.Remove(&x.list, s)
+	lists.Remove(&x.patterns, s)
+	for name := range s.topicNames() {
+		list := x.byTopic[name]
+		if lists.Remove(&list, s); len(list) > 0 {
+			x.byTopic[name] = list
+		} else {
+			delete(x.byTopic, name)
+		}
+	}
+}
+
+// join links a new topic to the subscriptions that match it.
+func (x *durables) join(topic *Destination) {
+	for _, s := range x.byTopic[topic.Name] {
+		s.join(topic)
+	}
+	for _, s := range x.patterns {
+		if s.matchesOnlyByPattern(topic.Name) {
+			s.join(topic)
+		}
+	}
+}
+
+// Durables returns all durable subscriptions in creation order.
+func (r *Registry) Durables() []*Durable { return r.durables.list }
+
+// FindDurable returns a durable subscription, or nil.
+func (r *Registry) FindDurable(clientID, name string) *Durable {
+	return r.durables.byKey[network.DurableKey{ClientID: clientID, Name: name}]
+}
+
+// DurableTopicCount returns an upper bound of the number of topics with durable subscriptions.
+func (r *Registry) DurableTopicCount() int {
+	if len(r.durables.patterns) > 0 {
+		return len(r.topics)
+	}
+	return len(r.durables.byTopic)
+}
+
+// String names the subscription in logs and errors.
+func (s *Durable) String() string { return s.Key.String() }
+
+// InUse reports whether a consumer or a bridge reads from the subscription.
+func (s *Durable) InUse() bool { return s.Consumer != nil || s.Bridge != nil }
+
+// User returns the address of the consumer or the label of the bridge, or "".
+func (s *Durable) User() string {
+	switch {
+	case s.Consumer != nil:
+		return s.Consumer.Conn().Remote.Address
+	case s.Bridge != nil:
+		return s.Bridge.Label()
+	}
+	return ""
+}
+
+// Size returns the number of messages, including those that prepared transactions hold.
+func (s *Durable) Size() int64 { return s.Dest.Queue.Len() + s.Dest.Queue.Withheld() }
+
+// HasPage reports whether the subscription has at least a page of messages in memory.
+func (s *Durable) HasPage() bool { return s.Dest.Queue.ResidentBytes() >= queue.PageBytes }
+
+// HandingOver reports whether a bridge is forwarding the subscription to its successor.
+func (s *Durable) HandingOver() bool {
+	return s.Bridge != nil && s.Bridge.Subscription().Successor != 0
+}
+
+// Matches reports whether a consumer asks for the same destination, selector and noLocal.
+func (s *Durable) Matches(c *message.ConsumerInfo) bool {
+	rec := s.Dest.Record
+	return s.Dest.Name == c.Destination && rec.Selector == c.Selector && rec.NoLocal == c.NoLocal
+}
+
+// topicNames iterates over the distinct members that are not wildcards.
+func (s *Durable) topicNames() iter.Seq[message.Destination] {
+	return func(yield func(message.Destination) bool) {
+		for i, m := range s.members {
+			if !m.IsPattern() && !slices.Contains(s.members[:i], m) && !yield(m) {
+				return
+			}
+		}
+	}
+}
+
+// matchesOnlyByPattern reports whether a wildcard matches a topic that is not among topicNames.
+func (s *Durable) matchesOnlyByPattern(topic message.Destination) bool {
+	if !slices.ContainsFunc(s.patterns, func(p message.Destination) bool {
+		return policy.Matches(p, topic)
+	}) {
+		return false
+	}
+	return len(s.patterns) == len(s.members) || topic.IsPattern() ||
+		!slices.Contains(s.members, topic)
+}
+
+func (s *Durable) join(topic *Destination) {
+	h := &Share{Sub: s, Topic: topic, log: journal.Link(&s.Dest.State, &topic.State)}
+	topic.Shares = append(topic.Shares, h)
+	s.shares = append(s.shares, h)
+}
+
+// Refuses returns why the subscription does not want a message, or "". noLocal applies only while
+// the consumer is connected.
+func (s *Durable) Refuses(m *message.Message) message.Reason {
+	if s.Dest.Record.NoLocal && s.Consumer != nil && m.ID.Producer.Connection == s.Consumer.Conn().ID {
+		return message.NoLocal
+	}
+	if s.selector != nil && !s.selector.Matches(message.View{Message: m}) {
+		return message.SelectorNoMatch
+	}
+	if why := s.Denies(m); why != "" {
+		return why
+	}
+	if s.Successor != nil && s.Successor.Handed.Has(m) {
+		return message.DuplicateMessage
+	}
+	if s.Metadata.Peer != "" {
+		return s.notForPeer(m)
+	}
+	return ""
+}
+
+// Denies returns why rights or the dispatchPolicy keep a message from the subscription, or "".
+func (s *Durable) Denies(m *message.Message) message.Reason {
+	if !s.rights.Has(access.Read, m.Destination) { // a wildcard may match unreadable topics
+		return message.AccessDenied
+	}
+	if s.Dest.r.Find(m.Destination).Withholds(m, s.Key.ClientID) {
+		return message.NotTarget
+	}
+	return ""
+}
+
+// DurableWants reports whether any durable subscription of the topic wants a message.
+func (d *Destination) DurableWants(m *message.Message) bool {
+	return slices.ContainsFunc(d.Shares, func(h *Share) bool { return h.Sub.Refuses(m) == "" })
+}
+
+// CheckFree returns ActiveMQ's error for a second consumer if the subscription is in use. A
+// handover does not count, because the returning subscriber ends it.
+func (s *Durable) CheckFree() error {
+	if !s.InUse() || s.HandingOver() {
+		return nil
+	}
+	return message.Errorf(message.NotFound, "Durable consumer is in use for client: %s and "+
+		"subscriptionName: %s; it is connected from %s since %v", s.Key.ClientID, s.Key.Name,
+		s.User(), (s.Dest.r.rt.Mono() - s.Since).Round(time.Second))
+}
+
+// Subscribe attaches a consumer to its durable subscription. It creates the subscription if there
+// is none, and replaces one with a different destination or selector.
+func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, isNew bool) {
+	info := c.Info()
+	s = r.FindDurable(info.ClientID, info.SubscriptionName)
+	if s != nil && s.HandingOver() {
+		s.Bridge.Close("the subscriber has reconnected here")
+	}
+	if s != nil && !s.Matches(info) {
+		s.report(message.Unsubscribed, "was recreated because its selector or destination changed")
+		s.delete()
+		if s.Dest.Name != info.Destination { // a bridge may not hear of the new subscription
+			r.Events.Unsubscribed.Notify(s)
+		}
+		s = nil
+	}
+	if isNew = s == nil; isNew {
+		s = r.CreateDurable(info.Destination, store.Subscription{ClientID: info.ClientID,
+			Name: info.SubscriptionName, Selector: info.Selector, NoLocal: info.NoLocal})
+		s.selector = sel
+	}
+	s.endDiversion()
+	s.rights, s.Consumer, s.Since = c.Conn().Rights, c, r.rt.Mono()
+	if r.cfg.FollowDurable != 0 && s.Successor == nil && !s.Key.IsProxy() {
+		s.Successor = &Successor{}
+		s.Dest.Queue.EachPending(func(e *queue.Entry) bool {
+			s.Successor.Published.Add(e.Message)
+			return true
+		})
+	}
+	return s, isNew
+}
+
+// AttachBridge makes a bridge the reader of the subscription.
+func (s *Durable) AttachBridge(b Bridge) {
+	s.endDiversion()
+	s.Bridge, s.Since = b, s.Dest.r.rt.Mono()
+}
+
+// SetRights sets the rights by which the subscription filters the topics that its wildcards match.
+func (s *Durable) SetRights(r *access.Rights) { s.rights = r }
+
+// Detach records that the consumer or bridge has left.
+func (s *Durable) Detach() { s.Consumer, s.Bridge, s.Since = nil, nil, s.Dest.r.rt.Mono() }
+
+func (s *Durable) endDiversion() {
+	if s.Diversion != nil {
+		s.Dest.Queue.Detach(s.Diversion)
+		s.Diversion = nil
+	}
+}
+
+// CreateDurable creates and stores a subscription that has no reader yet.
+func (r *Registry) CreateDurable(name message.Destination, rec store.Subscription) *Durable {
+	s := r.addDurable(name, rec, r.journal.NewID())
+	r.journal.Touch(&s.Dest.State)
+	return s
+}
+
+func (r *Registry) addDurable(name message.Destination, rec store.Subscription,
+	id store.DestID) *Durable {
+	s := &Durable{Key: network.DurableKey{ClientID: rec.ClientID, Name: rec.Name},
+		members: name.Split(), Since: r.rt.Mono()}
+	for _, m := range s.members {
+		if m.IsPattern() {
+			s.patterns = append(s.patterns, m)
+		}
+	}
+	s.Dest = r.newDestination(name, id, r.cfg.Policies.Find(s.members[0]))
+	s.Dest.Durable, s.Dest.Record = s, &rec
+	s.Dest.createQueue(1)
+	r.order = append(r.order, s.Dest)
+	r.durables.add(s)
+	for m := range s.topicNames() {
+		if d := r.Find(m); d != nil {
+			s.join(d)
+		}
+	}
+	if len(s.patterns) > 0 {
+		for _, d := range r.topics {
+			if s.matchesOnlyByPattern(d.Name) {
+				s.join(d)
+			}
+		}
+	}
+	return s
+}
+
+func (r *Registry) restoreDurable(h *store.Header) *Durable {
+	s := r.addDurable(h.Destination, *h.Subscription, h.ID)
+	sel, err := selector.Parse(h.Subscription.Selector)
+	if err != nil { // another version accepted it; keeping too much is better than losing messages
+		r.rt.Emit(event.Event{Kind: event.ConsumerWarning, Dest: h.Destination,
+			Text: "the selector of durable subscription " + s.String() + " cannot be parsed, so the" +
+				" subscription keeps every message: " + err.Error()})
+	}
+	s.selector, s.Metadata = sel, r.cfg.NetworkDurables[h.ID]
+	return s
+}
+
+// createSubscribedTopics creates the topics that restored subscriptions name, and trims the logs.
+func (r *Registry) createSubscribedTopics() {
+	for _, s := range r.durables.list {
+		for name := range s.topicNames() {
+			r.Get(name)
+		}
+		s.Dest.RetainRestored()
+	}
+	for _, d := range r.topics {
+		r.journal.TouchLog(&d.State)
+	}
+}
+
+// Remove logs the removal of the subscription and deletes it. why completes the sentence "durable
+// subscription NAME ...".
+func (s *Durable) Remove(reason message.Reason, why string) {
+	s.report(reason, why)
+	s.Delete()
+}
+
+// Delete deletes the subscription and its messages without logging.
+func (s *Durable) Delete() {
+	s.delete()
+	s.Dest.r.Events.Unsubscribed.Notify(s)
+}
+
+// report counts and logs a removal. The ordinary unsubscribe of an empty subscription is not
+// logged.
+func (s *Durable) report(reason message.Reason, why string) {
+	rt, n := s.Dest.r.rt, s.Size()
+	if n > 0 {
+		rt.Counts.Reasons[reason] += n
+	}
+	if n == 0 && reason == message.Unsubscribed {
+		return
+	}
+	text := "durable subscription " + s.String() + " " + why + "; " + plural.Of(n, "message") +
+		" pending for it " + plural.Form(n, "is", "are") + " deleted"
+	if remark := s.PreparedRemark(); remark != "" {
+		text += "; " + remark
+	}
+	rt.Emit(event.Event{Kind: event.SubscriptionRemoved, Reason: reason, Count: n, Dest: s.Dest.Name,
+		Of: s.String(), Text: text})
+}
+
+// PreparedRemark returns a warning for the removal of a subscription of which prepared transactions
+// have acknowledged messages, or "".
+func (s *Durable) PreparedRemark() string {
+	by, n := s.Dest.r.hooks.Transactions.Holding(s.Dest)
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("prepared transactions, for example %s, have acknowledged %d of them, and"+
+		" a rollback will not restore those", by, n)
+}
+
+func (s *Durable) delete() {
+	d, r := s.Dest, s.Dest.r
+	s.endDiversion()
+	r.journal.DropDestination(d.ID)
+	if s.Metadata.Peer != "" {
+		r.journal.PutMeta(networkDurableMetaName(d.ID), nil)
+	}
+	r.Temp.drop(d)
+	r.Memory.Add(-d.Usage.Used())
+	d.Gone = true
+	lists.Remove(&r.order, d)
+	r.durables.remove(s)
+	for _, h := range s.shares {
+		lists.Remove(&h.Topic.Shares, h)
+	}
+	r.journal.ReleaseLogs(&d.State)
+	if s.Metadata.Routed {
+		r.hooks.Router.RoutesChanged(d.Name)
+	}
+}
+
+// removeDurables removes the subscriptions of a topic that is being removed, and unlinks those that
+// have other topics too. It fails if one is in use, or if one of the latter is not empty.
+func (d *Destination) removeDurables() error {
+	for _, h := range d.Shares {
+		s := h.Sub
+		if s.InUse() {
+			return message.Errorf(message.IllegalState,
+				"Destination still has an active subscription: %s (durable subscription %s)", d.Name, s)
+		}
+		if s.Dest.Name != d.Name && (s.Size() > 0 || d.r.journal.HoldsMessagesOf(&s.Dest.State)) {
+			return message.Errorf(message.IllegalState, "cannot delete %s: durable subscription %s of"+
+				" %s has pending messages that may be from it", d.Name, s, s.Dest.Name)
+		}
+	}
+	for _, h := range slices.Clone(d.Shares) {
+		if h.Sub.Dest.Name == d.Name {
+			h.Sub.Remove(message.Unsubscribed, "was removed with its topic")
+		} else {
+			h.log.Unlink()
+			lists.Remove(&h.Sub.shares, h)
+		}
+	}
+	return nil
+}
+
+// scheduleOfflineCheck implements offlineDurableSubscriberTimeout.
+func (r *Registry) scheduleOfflineCheck() {
+	if r.cfg.OfflineTimeout <= 0 || r.cfg.OfflineCheck <= 0 {
+		return
+	}
+	r.rt.After(r.cfg.OfflineCheck, func() {
+		if r.rt.Stopping() {
+			return
+		}
+		for _, s := range slices.Clone(r.durables.list) {
+			if offline := r.rt.Mono() - s.Since; !s.InUse() && offline >= r.cfg.OfflineTimeout {
+				s.Remove(message.OfflineTimeout, "was removed because its subscriber has been offline"+
+					" for "+offline.Round(time.Second).String()+" (offlineDurableSubscriberTimeout)")
+			}
+		}
+		r.scheduleOfflineCheck()
+	})
+}
+
+// offlinePrefetch is the prefetch that ActiveMQ advertises for an offline durable subscription.
+const offlinePrefetch = 100
+
+// ConsumerInfo returns the info of the subscription's reader, or a stand-in if it has none. The
+// stand-in of a network durable subscription has its path, so that TTLs hold across restarts.
+func (s *Durable) ConsumerInfo() *message.ConsumerInfo {
+	switch {
+	case s.Consumer != nil:
+		return s.Consumer.Info()
+	case s.Bridge != nil:
+		return s.Bridge.Subscription().Info
+	}
+	d := s.Dest
+	info := &message.ConsumerInfo{
+		ID:               network.OfflineConsumer(d.r.rt.ID, int64(d.ID)),
+		Destination:      d.Name,
+		ClientID:         s.Key.ClientID,
+		SubscriptionName: s.Key.Name,
+		Selector:         d.Record.Selector,
+		NoLocal:          d.Record.NoLocal,
+		PrefetchSize:     offlinePrefetch,
+	}
+	if t := &s.Metadata; t.Peer != "" {
+		info.NetworkSubscription, info.BrokerPath = true, message.AppendPath(t.Path, t.Peer)
+	}
+	return info
+}

@@ -1,0 +1,128 @@
+package dest
+
+import (
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+)
+
+// Deposit is one topic message on its way into durable subscriptions. All subscriptions that Add is
+// called for share one record in the topic's log.
+type Deposit struct {
+	Message *message.Message
+	Waiter  journal.Waiter // may be nil
+
+	staged *Staged // set in a commit
+	seq    uint64  // 0 before the first Add
+	log    *journal.LogPut
+}
+
+// With returns a deposit of another message that belongs to the same send.
+func (k *Deposit) With(m *message.Message) Deposit {
+	return Deposit{Message: m, Waiter: k.Waiter, staged: k.staged}
+}
+
+// storeForDurables adds a topic message to every durable subscription that wants it.
+func (d *Destination) storeForDurables(k Deposit) {
+	forPeers := false
+	for _, h := range d.Shares {
+		if h.Sub.Metadata.Peer != "" {
+			forPeers = true
+		} else if why := h.Sub.Refuses(k.Message); why != "" {
+			h.Sub.Dest.Reasons[why]++
+		} else {
+			k.Add(h)
+		}
+	}
+	if forPeers {
+		d.r.hooks.Router.StoreForPeers(d, k)
+	}
+}
+
+// Add adds the message to one subscription.
+func (k *Deposit) Add(h *Share) {
+	s, m := h.Sub, k.Message
+	d, r := s.Dest, s.Dest.r
+	stored := m.Persistent && r.rt.Persistent
+	if !s.InUse() && !stored && d.Usage.Full() && !h.hasTransitSpace(m) {
+		d.ReportDrop(message.MemoryFull, m) // the subscriber may never return to free the memory
+		return
+	}
+	if k.seq == 0 {
+		if k.seq = r.logSequence(m); stored {
+			k.log = h.Topic.putLogged(k.seq, m)
+		}
+	}
+	d.reserve(k.seq)
+	if stored {
+		h.log.Retain(k.seq)
+	}
+	if s.Successor != nil {
+		s.Successor.Published.Add(m)
+	}
+	var e *queue.Entry
+	if k.staged == nil {
+		e = d.Queue.AddAt(k.seq, m, r.rt.Mono())
+	} else {
+		e = d.Queue.AddHeldAt(k.seq, m, r.rt.Mono(), k.staged.owner)
+		k.staged.entries = append(k.staged.entries, Ref{d, e})
+	}
+	s.added(e, k.log, k.Waiter)
+}
+
+// hasTransitSpace reports whether a peer's message fits into the one page that flow control grants
+// each subscription beyond the memory limit. See package ingress.
+func (h *Share) hasTransitSpace(m *message.Message) bool {
+	return len(m.BrokerPath) > 0 && h.Topic.MemoryFull() && !h.Sub.HasPage()
+}
+
+func (d *Destination) putLogged(seq uint64, m *message.Message) *journal.LogPut {
+	d.reserve(seq)
+	return d.r.journal.PutLogged(&d.State, seq, m)
+}
+
+// logSequence returns a message's sequence in the topic logs. All logs use the broker sequence, so
+// that a subscription of several topics has one order. A message that is older than the latest
+// logged one gets a new broker sequence.
+func (r *Registry) logSequence(m *message.Message) uint64 {
+	if m.BrokerSequence <= r.durables.logged {
+		m.BrokerSequence = r.rt.NextSequence()
+	}
+	r.durables.logged = m.BrokerSequence
+	return uint64(m.BrokerSequence)
+}
+
+// resequence returns a clone of an old message with a new sequence.
+func (r *Registry) resequence(m *message.Message) (*message.Message, uint64) {
+	m = m.Clone()
+	m.BrokerSequence = r.rt.NextSequence()
+	return m, r.logSequence(m)
+}
+
+// added accounts for a new entry and stores its reference to log, which is nil for a message that
+// is not stored.
+func (s *Durable) added(e *queue.Entry, log *journal.LogPut, w journal.Waiter) {
+	d := s.Dest
+	d.charge(e)
+	if log == nil {
+		d.r.Temp.checkLimit(d)
+		return
+	}
+	d.r.journal.PutReference(&d.State, e, log)
+	if w != nil {
+		w.Await(e)
+	}
+}
+
+// Put adds a message to this one subscription as if it had just been published. w may be nil.
+func (h *Share) Put(m *message.Message, w journal.Waiter) {
+	d, r := h.Sub.Dest, h.Topic.r
+	var log *journal.LogPut
+	m, seq := r.resequence(m)
+	if m.Persistent && r.rt.Persistent {
+		log = h.Topic.putLogged(seq, m)
+		h.log.Retain(seq)
+	}
+	d.reserve(seq)
+	h.Sub.added(d.Queue.AddAt(seq, m, r.rt.Mono()), log, w)
+}

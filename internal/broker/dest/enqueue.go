@@ -1,0 +1,227 @@
+package dest
+
+import (
+	"fmt"
+
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+)
+
+// Put adds a message to a queue or publishes it to a topic. If the message is stored, w waits for
+// that; w may be nil.
+func (d *Destination) Put(m *message.Message, w journal.Waiter) {
+	if d.ExpireOnArrival(m, w) || d.r.handle(Target{d, m}) {
+		return
+	}
+	if d.Queue == nil {
+		d.storeForDurables(Deposit{Message: WithoutRetainFlag(m), Waiter: w})
+		d.publish(m)
+		return
+	}
+	d.reserve(d.Queue.NextSeq())
+	d.added(d.Queue.Add(m, d.r.rt.Mono()), w)
+	d.r.Events.Enqueued.Notify(Enqueued{Target: Target{d, m}})
+}
+
+// handle offers a message to the handlers and reports whether one has taken it.
+func (r *Registry) handle(t Target) bool {
+	h := r.handlerFor(t)
+	if h != nil {
+		h.Take(t)
+	}
+	return h != nil
+}
+
+func (r *Registry) handlerFor(t Target) MessageHandler {
+	for _, h := range r.handlers {
+		if h.Wants(t) {
+			return h
+		}
+	}
+	return nil
+}
+
+func (d *Destination) reserve(seq uint64) { d.r.journal.Reserve(&d.State, seq, d.Counts.Enqueued) }
+
+// added accounts for a new entry of a queue and stores it.
+func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
+	r := d.r
+	d.charge(e)
+	r.rt.Counts.Enqueued++
+	if !e.Message.Persistent || !r.rt.Persistent || !d.IsPlainQueue() {
+		r.Temp.checkLimit(d)
+		return
+	}
+	r.journal.Put(&d.State, e)
+	if w != nil {
+		w.Await(e)
+	}
+}
+
+func (d *Destination) charge(e *queue.Entry) {
+	size := e.Message.Size()
+	d.Usage.Add(size)
+	d.Counts.Enqueued++
+	d.Counts.Bytes += size
+}
+
+// publish offers a message to the non-durable subscribers and the bridges of a topic.
+func (d *Destination) publish(m *message.Message) {
+	r := d.r
+	d.Counts.Enqueued++
+	d.Counts.Bytes += m.Size()
+	r.rt.Counts.Enqueued++
+	m = d.keepForRecovery(m)
+	taken := len(d.Bridges) > 0
+	for _, c := range d.dispatchOrder() {
+		taken = c.Publish(d, m) || taken
+	}
+	if len(d.Shares) > 0 && len(d.Bridges) > 0 {
+		r.hooks.Router.PublishToPeers(d, m)
+	} else {
+		for _, b := range d.Bridges {
+			b.Publish(d, m)
+		}
+	}
+	r.Events.Enqueued.Notify(Enqueued{Target{d, m}, taken})
+}
+
+// Consume removes an entry that a consumer or a peer has taken. The sender need not wait for the
+// entry's record any longer.
+func (d *Destination) Consume(e *queue.Entry) {
+	w, _ := e.Arrival.(journal.Waiter)
+	d.RemoveEntry(e)
+	if w != nil {
+		w.Safe(e)
+	}
+}
+
+// RemoveEntry removes an entry from the queue, from memory and from the store.
+func (d *Destination) RemoveEntry(e *queue.Entry) {
+	if e.Removed() {
+		panic(fmt.Sprintf("dest: entry %d of %s is removed twice", e.Seq, d.Name))
+	}
+	d.Queue.Remove(e)
+	d.Usage.Add(-e.Message.Size())
+	d.CountDequeued(1)
+	source := d
+	if d.Durable != nil {
+		if source = d.r.Find(e.Message.Destination); source != nil {
+			source.Counts.Dequeued++
+		}
+	}
+	d.DeleteRecord(e)
+	if source != nil {
+		d.r.Events.Consumed.Notify(Target{source, e.Message})
+	}
+}
+
+// DeleteRecord deletes an entry's record from the store or the temp store, if it has one.
+func (d *Destination) DeleteRecord(e *queue.Entry) {
+	r := d.r
+	if !e.Stored {
+		if e.Spilled || e.PendingWrite != nil {
+			r.Temp.remove(d, e)
+		}
+		return
+	}
+	r.journal.Remove(&d.State, e)
+	if d.Durable != nil {
+		if topic := r.Find(e.Message.Destination); topic != nil && topic.Queue == nil {
+			r.journal.CheckLog(&topic.State)
+		}
+	}
+}
+
+// Redeliver raises and stores the redelivery count of an entry.
+func (d *Destination) Redeliver(e *queue.Entry) {
+	e.Redelivery++
+	d.r.journal.Redelivered(&d.State, e)
+}
+
+// Staged holds the messages of a commit until the commit is durable. They are stored at once, but
+// nobody receives them before Release.
+type Staged struct {
+	r       *Registry
+	owner   Transaction
+	entries []Ref
+	later   []Target // for topics and message handlers
+}
+
+// Ref is a queue entry and its queue.
+type Ref struct {
+	Dest  *Destination
+	Entry *queue.Entry
+}
+
+// Stage begins the commit of a transaction.
+func (r *Registry) Stage(owner Transaction) *Staged { return &Staged{r: r, owner: owner} }
+
+// Put is the transactional form of Destination.Put.
+func (s *Staged) Put(t Target) {
+	d, m := t.Dest, t.Message
+	if d.ExpireOnArrival(m, nil) {
+		return
+	}
+	if d.Queue == nil || s.r.handlerFor(t) != nil {
+		s.later = append(s.later, t)
+		d.Pins++
+		d.storeForDurables(Deposit{Message: WithoutRetainFlag(m), staged: s})
+		return
+	}
+	d.reserve(d.Queue.NextSeq())
+	e := d.Queue.AddHeld(m, s.r.rt.Mono(), s.owner)
+	d.added(e, nil)
+	s.entries = append(s.entries, Ref{d, e})
+}
+
+// Release makes the messages available to consumers.
+func (s *Staged) Release() {
+	byQueue := map[*Destination][]*queue.Entry{}
+	var order []*Destination
+	for _, x := range s.entries {
+		switch {
+		case x.Dest.Gone:
+		case x.Entry.Message.Expired(s.r.rt.Wall()):
+			x.Dest.Expire(x.Entry)
+		default:
+			if byQueue[x.Dest] == nil {
+				order = append(order, x.Dest)
+			}
+			byQueue[x.Dest] = append(byQueue[x.Dest], x.Entry)
+		}
+	}
+	for _, d := range order {
+		d.Queue.PlaceAll(byQueue[d])
+		if d.Durable == nil {
+			for _, e := range byQueue[d] {
+				s.r.Events.Enqueued.Notify(Enqueued{Target: Target{d, e.Message}})
+			}
+		}
+	}
+	for _, t := range s.later {
+		t.Dest.Pins--
+		s.r.publishCommitted(t.Dest, t.Message)
+	}
+}
+
+// publishCommitted gives a committed message to its topic or handler. A destination that was
+// removed while the commit was being written is created again, as a send would do.
+func (r *Registry) publishCommitted(d *Destination, m *message.Message) {
+	if d.Gone {
+		if r.CheckReachable(d.Name) != nil {
+			r.dropUnreachable(d.Name, m)
+			return
+		}
+		d = r.Get(d.Name)
+	}
+	switch expired := m.Expired(r.rt.Wall()); {
+	case expired && d.DurableWants(m): // the durable subscriptions have dead-lettered it
+	case expired:
+		d.countExpired(m)
+		d.DeadLetter(DeadLetter{Message: m, Cause: ExpiredCause(m), Expired: true})
+	case !r.handle(Target{d, m}):
+		d.publish(m)
+	}
+}

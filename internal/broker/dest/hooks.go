@@ -1,0 +1,205 @@
+package dest
+
+import (
+	"time"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Hooks are the calls from destinations to the packages above them.
+type Hooks struct {
+	Flow         FlowControl
+	Router       Router
+	Transactions Transactions
+}
+
+// FlowControl is implemented by package ingress.
+type FlowControl interface {
+	// SpaceFreed asks for blocked sends to be retried at the end of the loop iteration.
+	SpaceFreed()
+	// AnyBlocked reports whether any destination has blocked sends, and HasBlocked whether d has.
+	AnyBlocked() bool
+	HasBlocked(d *Destination) bool
+	// RefuseBlocked fails the blocked sends of a destination that is being removed.
+	RefuseBlocked(d *Destination)
+	// EachBlocking calls f with each destination whose lack of memory blocks sends.
+	EachBlocking(f func(*Destination))
+	// Sheds returns why a virtual topic with dropOnResourceLimit skips its queue q, or "".
+	Sheds(q *Destination, stored bool) message.Reason
+	// TempReady releases the replies that wait for a temporary destination.
+	TempReady(name message.Destination)
+}
+
+// Router is implemented by package peering.
+type Router interface {
+	// StoreForPeers gives a topic message to the topic's network durable subscriptions.
+	StoreForPeers(topic *Destination, k Deposit)
+	// PublishToPeers offers a topic message to the bridges whose peers do not get it from a network
+	// durable subscription.
+	PublishToPeers(topic *Destination, m *message.Message)
+	// RoutesChanged is called when the routes for a topic, which may be a wildcard, have changed.
+	RoutesChanged(topic message.Destination)
+}
+
+// Transactions is implemented by package txn.
+type Transactions interface {
+	// Holding returns how many messages of a queue prepared XA branches have acknowledged, and the
+	// id of the oldest such branch.
+	Holding(d *Destination) (first message.TransactionID, n int64)
+}
+
+// Transaction is the Owner of queue entries that a transaction has sent or acknowledged.
+type Transaction interface {
+	// Committing reports whether the commit is being written.
+	Committing() bool
+}
+
+// Subscriber is what local consumers and bridges' subscriptions have in common.
+type Subscriber interface {
+	// Label names the subscriber in logs and explanations.
+	Label() string
+	// Backlog returns the topic messages that wait for the subscriber.
+	Backlog() *Backlog
+	// TopicInFlight returns the number of a topic's messages that it has not acknowledged.
+	TopicInFlight(topic *Destination) int
+	// Detach is called when a destination of the subscriber is being removed.
+	Detach(d *Destination)
+}
+
+// Consumer is a client's consumer. Package consumer implements it.
+type Consumer interface {
+	Subscriber
+	Info() *message.ConsumerInfo
+	Conn() *conn.Conn
+	// Decide applies the consumer's selector and other filters to a message.
+	Decide(m *message.Message, redelivery int32) message.Decision
+	// Publish offers a topic message and reports whether the consumer takes it. The consumer of a
+	// durable subscription takes none, because it reads from the subscription's queue.
+	Publish(topic *Destination, m *message.Message) bool
+	// Missed reports whether the consumer subscribed too late for a topic message that arrived at
+	// that broker sequence, and has not recovered it since.
+	Missed(id message.MessageID, sequence int64) bool
+}
+
+// Bridge is a bridge's subscription. Package peering implements it.
+type Bridge interface {
+	Subscriber
+	Subscription() *network.Subscription
+	// Decide applies the bridge's filter to a message that reached d at the time arrived.
+	Decide(d *Destination, m *message.Message, redelivery int32,
+		arrived, now time.Duration) message.Decision
+	// Publish offers a new topic message, and Republish one that is older than the subscription.
+	Publish(topic *Destination, m *message.Message)
+	Republish(topic *Destination, m *message.Message)
+	// Missed is like Consumer.Missed.
+	Missed(sequence int64) bool
+	// RaiseMark answers queue.Host.RaiseMark for one of the subscription's queues.
+	RaiseMark(d *Destination, s *queue.Cursor, seq uint64)
+	// Close ends the subscription and informs the bridge.
+	Close(why string)
+}
+
+// Events are the listeners for what happens to destinations and their messages.
+type Events struct {
+	// Created is not notified of the destinations that a start restores from the store.
+	Created, Removed core.Listeners[*Destination]
+	// OwnerChanged is notified when the path to the owner of a temporary destination changes.
+	OwnerChanged core.Listeners[*Destination]
+	// DispatchEnded is notified after a queue's dispatch pass.
+	DispatchEnded core.Listeners[*Destination]
+	// Unsubscribed is notified after a durable subscription has been removed.
+	Unsubscribed core.Listeners[*Durable]
+
+	Enqueued   core.Listeners[Enqueued]
+	Dispatched core.Listeners[Dispatched]
+	// Consumed is notified when a message leaves a queue or a durable subscription for any reason.
+	Consumed, Expired, DeadLettered core.Listeners[Target]
+}
+
+// Target is a message and a destination that it is in or goes to.
+type Target struct {
+	Dest    *Destination
+	Message *message.Message
+}
+
+// Enqueued says that a message has reached a queue or has been published to a topic.
+type Enqueued struct {
+	Target
+	Taken bool // a non-durable subscriber or a bridge of the topic has taken it
+}
+
+// Dispatched says that a message has gone to a consumer or a bridge.
+type Dispatched struct {
+	Target
+	Consumer message.ConsumerID
+}
+
+// MessageHandler takes messages away from their destination, as the statistics plugin does with
+// requests. It sees a message after authorization and duplicate detection, and for a transaction at
+// the commit. The sender's confirmation does not wait for anything that the handler stores.
+type MessageHandler interface {
+	// Wants reports whether the handler takes the message. It must have no side effects.
+	Wants(t Target) bool
+	Take(t Target)
+}
+
+// DeadLetter is a message that expired, was rejected by its consumer, or was discarded.
+type DeadLetter struct {
+	From    *Destination
+	Message *message.Message // must not be modified
+	Cause   string
+	Expired bool
+	// Waiter is set if the message died on arrival. Pass it on to Destination.Put, so that the send
+	// is confirmed when the dead letter is safe.
+	Waiter journal.Waiter
+}
+
+// DeadLetterHandler decides what becomes of dead letters. The first handler that wants one takes
+// it. If none does, the message is dropped and counted.
+type DeadLetterHandler interface {
+	// Wants must have no side effects.
+	Wants(l DeadLetter) bool
+	// Take runs in the write group that removes the original message, so whatever it stores is
+	// atomic with that removal.
+	Take(l DeadLetter)
+}
+
+// Attachment gives another package private state for each destination. The state is created on
+// first use and disappears with the destination.
+type Attachment[T any] struct{ index int }
+
+// NewAttachment allocates an Attachment for the destinations of a registry.
+func NewAttachment[T any](r *Registry) Attachment[T] {
+	r.attachments++
+	return Attachment[T]{r.attachments - 1}
+}
+
+// Peek returns the state, or nil if Get has not been called for the destination.
+func (a Attachment[T]) Peek(d *Destination) *T {
+	if a.index >= len(d.attached) {
+		return nil
+	}
+	state, _ := d.attached[a.index].(*T)
+	return state
+}
+
+// Get returns the state, which starts as the zero value.
+func (a Attachment[T]) Get(d *Destination) *T {
+	state := a.Peek(d)
+	if state == nil {
+		for a.index >= len(d.attached) {
+			d.attached = append(d.attached, nil)
+		}
+		state = new(T)
+		d.attached[a.index] = state
+	}
+	return state
+}
+
+// SpaceFreed passes on to FlowControl that memory or store space has been released.
+func (r *Registry) SpaceFreed() { r.hooks.Flow.SpaceFreed() }

@@ -1,0 +1,198 @@
+package dest
+
+import (
+	"time"
+
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/recovery"
+	"hopwire/internal/message"
+)
+
+// recoveryPercent is the share of a memory limit that topics may use for retroactive consumers.
+// Nobody acknowledges those messages, so they must never block sends by themselves.
+const recoveryPercent = 50
+
+// trimPeriod is the shortest time between two trims by age, as in ActiveMQ.
+const trimPeriod = time.Second
+
+// RecoveryBytes returns the size of the messages that all topics keep for retroactive consumers.
+func (r *Registry) RecoveryBytes() int64 { return r.recoveryBytes }
+
+// RecoveryBytes returns the size of the messages that the topic keeps for retroactive consumers.
+func (d *Destination) RecoveryBytes() int64 {
+	if d.recovery == nil {
+		return 0
+	}
+	return d.recovery.Bytes()
+}
+
+// keepForRecovery applies the topic's subscriptionRecoveryPolicy and the message's retain flag. It
+// returns the message to publish, which has no such flag.
+func (d *Destination) keepForRecovery(m *message.Message) *message.Message {
+	retain := recovery.Marked(m)
+	if d.recovery == nil && !retain {
+		return m
+	}
+	if d.recovery == nil {
+		d.recovery = recovery.New(d.Policy.Recovery)
+	}
+	before := d.recovery.Bytes()
+	if retain {
+		plain, retained, err := recovery.Unmark(m)
+		if err != nil {
+			d.ReportDrops(message.NotEncodable, m.ID.String()+" is not retained: "+err.Error(), 1)
+			return m
+		}
+		m = plain
+		d.recovery.Retain(retained)
+	}
+	d.recovery.Add(m, d.r.rt.Mono())
+	d.chargeRecovery(before)
+	d.limitRecovery()
+	d.scheduleTrim()
+	return m
+}
+
+// WithoutRetainFlag returns a message as durable subscriptions store it.
+func WithoutRetainFlag(m *message.Message) *message.Message {
+	if recovery.Marked(m) {
+		if plain, _, err := recovery.Unmark(m); err == nil {
+			return plain
+		}
+	}
+	return m
+}
+
+// chargeRecovery updates the memory accounts after the recovery buffer has changed.
+func (d *Destination) chargeRecovery(before int64) {
+	change := d.recovery.Bytes() - before
+	d.Usage.Add(change)
+	d.r.recoveryBytes += change
+	if change < 0 {
+		d.r.hooks.Flow.SpaceFreed()
+	}
+}
+
+// limitRecovery enforces recoveryPercent: for the topic's limit on d, and for the broker's limit on
+// the topics that keep most.
+func (d *Destination) limitRecovery() {
+	r := d.r
+	if limit := d.Usage.Limit(); limit > 0 {
+		d.shedRecovery(d.recovery.Bytes() - limit/100*recoveryPercent)
+	}
+	limit := r.Memory.Limit() / 100 * recoveryPercent
+	if limit == 0 || r.recoveryBytes <= limit {
+		return
+	}
+	// Shed some more, so that the topics are not compared for every message.
+	for goal := limit - limit/16; r.recoveryBytes > goal; {
+		largest := d
+		for _, other := range r.order {
+			if other.RecoveryBytes() > largest.RecoveryBytes() {
+				largest = other
+			}
+		}
+		largest.shedRecovery(min(r.recoveryBytes-goal, max(largest.RecoveryBytes()/2, 1)))
+	}
+}
+
+func (d *Destination) shedRecovery(bytes int64) {
+	if bytes <= 0 {
+		return
+	}
+	before := d.recovery.Bytes()
+	n := d.recovery.Shed(bytes)
+	d.chargeRecovery(before)
+	d.ReportDrops(message.MemoryFull, "the oldest messages kept for retroactive consumers, which"+
+		" may use only half of the memory limit; raise memoryLimit or memoryUsage, or keep fewer in"+
+		" the subscriptionRecoveryPolicy", n)
+}
+
+// scheduleTrim sets a timer for when the oldest kept message becomes too old.
+func (d *Destination) scheduleTrim() {
+	rt := d.r.rt
+	at, ok := d.recovery.Due()
+	if !ok || d.trimming {
+		return
+	}
+	d.trimming = true
+	rt.After(max(trimPeriod, at-rt.Mono()), func() {
+		d.trimming = false
+		if !d.Gone && !rt.Stopping() {
+			d.trimRecovery()
+			d.scheduleTrim()
+		}
+	})
+}
+
+func (d *Destination) trimRecovery() {
+	before := d.recovery.Bytes()
+	d.recovery.Trim(d.r.rt.Mono())
+	d.chargeRecovery(before)
+}
+
+// PrepareRecovery drops kept messages that are too old or have expired, and reports whether any
+// remain.
+func (d *Destination) PrepareRecovery() bool {
+	if d.recovery == nil {
+		return false
+	}
+	d.trimRecovery()
+	before := d.recovery.Bytes()
+	d.CountReason(message.Expired, d.recovery.Expire(d.r.rt.Wall()))
+	d.chargeRecovery(before)
+	return d.recovery.Bytes() > 0
+}
+
+// EachRecoverable calls f with the retained message and then with the other kept messages.
+// PrepareRecovery must have returned true.
+func (d *Destination) EachRecoverable(f func(*message.Message)) {
+	if m := d.recovery.Retained(); m != nil {
+		f(m)
+	}
+	for m := range d.recovery.Kept() {
+		f(m)
+	}
+}
+
+// Recover adds kept messages to a durable subscription: the retained message of each topic, and the
+// others if the subscription has nothing pending from that topic. While it is inheriting, it gets
+// only the retained ones.
+func (s *Durable) Recover(inheriting bool) {
+	r, hasPending := s.Dest.r, s.pendingTopics()
+	for _, h := range s.shares {
+		topic := h.Topic
+		if !topic.PrepareRecovery() {
+			continue
+		}
+		all := !inheriting && !hasPending(topic)
+		retained := topic.recovery.Retained()
+		topic.EachRecoverable(func(m *message.Message) {
+			if why := s.Refuses(m); why != "" {
+				s.Dest.Reasons[why]++
+				return
+			}
+			if m != retained && !all {
+				return
+			}
+			m, seq := r.resequence(m)
+			s.Dest.reserve(seq)
+			s.added(s.Dest.Queue.AddAt(seq, m, r.rt.Mono()), nil, nil)
+		})
+	}
+}
+
+// pendingTopics returns a test for the topics of which the subscription has pending messages. If
+// any are paged out, every topic passes.
+func (s *Durable) pendingTopics() func(*Destination) bool {
+	q := s.Dest.Queue
+	if q.PagedOut() > 0 {
+		return func(*Destination) bool { return true }
+	}
+	found := map[message.Destination]bool{}
+	q.EachPending(func(e *queue.Entry) bool {
+		found[e.Message.Destination] = true
+		return true
+	})
+	return func(d *Destination) bool { return found[d.Name] }
+}

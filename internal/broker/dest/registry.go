@@ -1,0 +1,315 @@
+package dest
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/recovery"
+	"hopwire/internal/broker/usage"
+	"hopwire/internal/broker/virtual"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+	"hopwire/internal/store"
+)
+
+// Config configures a Registry. A limit of 0 means no limit.
+type Config struct {
+	Policies         *policy.Map
+	Virtual          policy.Virtual
+	MemoryLimitBytes int64
+	// ResidentBytes is the memory use at which durable messages are evicted, if it is lower than
+	// their share of MemoryLimitBytes.
+	ResidentBytes  int64
+	TempStore      TempStorage // nil keeps non-persistent messages in memory
+	TempLimitBytes int64
+	// GuardTemps lets only the owner of a temporary destination consume from it.
+	GuardTemps bool
+	// A durable subscription that has been offline for OfflineTimeout is removed by a check that runs
+	// every OfflineCheck. Both must be positive for that.
+	OfflineTimeout, OfflineCheck time.Duration
+	// FollowDurable is how long a durable subscription is forwarded to the neighbour that its
+	// subscriber has moved to. 0 switches that off.
+	FollowDurable time.Duration
+
+	// The results of ReadCachedSelectors and ReadNetworkDurables.
+	CachedSelectors virtual.Cache
+	NetworkDurables map[store.DestID]network.DurableMetadata
+}
+
+// Registry holds the destinations of one broker.
+type Registry struct {
+	Events Events
+	Memory *usage.Usage // of the whole broker
+	Temp   TempStore
+
+	rt      *core.Runtime
+	cfg     Config
+	journal *journal.Journal
+	hooks   Hooks
+
+	byName map[message.Destination]*Destination
+	last   *Destination   // the latest result of Find; one message causes several lookups
+	order  []*Destination // by id, including the queues of durable subscriptions
+	topics []*Destination // those that are not temporary
+	dirty  []*Destination // queues that wait for a dispatch pass
+	// firstSeq is the first sequence of a new queue. It is above the sequences of all removed queues,
+	// so that a stale reference cannot match an entry of a new queue with the same name.
+	firstSeq uint64
+
+	durables      durables
+	virtual       virtualState
+	temps         temps
+	eviction      eviction
+	recoveryBytes int64 // kept by topics for retroactive consumers
+	stamp         int64 // see Seniority
+	expiring      bool  // an expiry scan is running
+
+	handlers    []MessageHandler
+	deadLetters []DeadLetterHandler
+	attachments int
+}
+
+// New creates an empty registry. Call SetHooks, Restore and Start next, in this order.
+func New(rt *core.Runtime, j *journal.Journal, c Config) *Registry {
+	r := &Registry{rt: rt, cfg: c, journal: j,
+		Memory:   usage.New(nil, c.MemoryLimitBytes),
+		byName:   map[message.Destination]*Destination{},
+		durables: newDurables(),
+		virtual:  virtualState{table: virtual.New(c.Virtual)},
+		temps:    temps{owned: map[*conn.Conn][]*Destination{}},
+		eviction: newEviction(c.MemoryLimitBytes, c.ResidentBytes),
+	}
+	r.Temp = newTempStore(r)
+	return r
+}
+
+// SetHooks connects the registry to the packages above it.
+func (r *Registry) SetHooks(h Hooks) { r.hooks = h }
+
+// AddMessageHandler registers a handler behind the existing ones.
+func (r *Registry) AddMessageHandler(h MessageHandler) { r.handlers = append(r.handlers, h) }
+
+// AddDeadLetterHandler registers a handler behind the existing ones.
+func (r *Registry) AddDeadLetterHandler(h DeadLetterHandler) {
+	r.deadLetters = append(r.deadLetters, h)
+}
+
+// Restore creates the destinations that the store has. It returns the headers without those of
+// superseded destinations. expired reports whether a peer's forwarding marks can be dropped.
+func (r *Registry) Restore(headers []store.Header,
+	expired func(message.BrokerID) bool) []store.Header {
+	headers = r.dropSuperseded(headers)
+	for i := range headers {
+		h := &headers[i]
+		r.journal.SkipID(h.ID)
+		switch {
+		case h.Prepared != nil: // package txn restores these
+		case h.Destination.IsTemp(): // its owner is gone
+			r.journal.DropDestination(h.ID)
+		case h.Subscription != nil:
+			r.journal.Restore(&r.restoreDurable(h).Dest.State, h, expired)
+		default:
+			r.journal.Restore(&r.register(h.Destination, h.ID).State, h, expired)
+		}
+	}
+	return headers
+}
+
+// dropSuperseded keeps the newest header of each name and reports the others. Only a repair by an
+// old version can leave two.
+func (r *Registry) dropSuperseded(headers []store.Header) []store.Header {
+	older := store.Older(slices.Values(headers))
+	if len(older) == 0 {
+		return headers
+	}
+	var out []store.Header
+	for i := range headers {
+		h := &headers[i]
+		if !older[h.ID] {
+			out = append(out, *h)
+			continue
+		}
+		r.journal.SkipID(h.ID)
+		r.rt.Counts.Reasons[message.Unreadable] += h.Count
+		r.rt.Emit(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable,
+			Dest: h.Destination, Count: h.Count,
+			Text: "the store has two destinations with this name, and the messages of the older one" +
+				" are not delivered; stop the broker when convenient and run hopwire repair FILE, which" +
+				" keeps the newer one"})
+	}
+	return out
+}
+
+// Start creates the predeclared destinations and starts the periodic tasks.
+func (r *Registry) Start(predeclared []message.Destination) {
+	r.createSubscribedTopics()
+	for _, name := range predeclared {
+		r.Get(name)
+	}
+	r.restoreSelectors()
+	r.scheduleExpiry()
+	r.scheduleOfflineCheck()
+}
+
+// Policies returns the destination policies.
+func (r *Registry) Policies() *policy.Map { return r.cfg.Policies }
+
+// Find returns the destination with that name, or nil.
+func (r *Registry) Find(name message.Destination) *Destination {
+	if d := r.last; d != nil && d.Name == name {
+		return d
+	}
+	d := r.byName[name]
+	if d != nil {
+		r.last = d
+	}
+	return d
+}
+
+// Exists reports whether there is a destination with that name.
+func (r *Registry) Exists(name message.Destination) bool { return r.Find(name) != nil }
+
+// Get returns the destination with that name and creates it if necessary, without checking rights.
+func (r *Registry) Get(name message.Destination) *Destination {
+	if d := r.Find(name); d != nil {
+		return d
+	}
+	return r.Create(name, nil)
+}
+
+// Use is Get on behalf of a connection, which must be allowed to create the destination.
+func (r *Registry) Use(c *conn.Conn, name message.Destination) (*Destination, error) {
+	if err := r.CheckUse(c, name); err != nil {
+		return nil, err
+	}
+	isNew := !r.Exists(name)
+	d := r.Get(name)
+	if isNew && name.IsTemp() {
+		d.Own(c)
+	}
+	return d, nil
+}
+
+// CheckUse returns the error that Use would return.
+func (r *Registry) CheckUse(c *conn.Conn, name message.Destination) error {
+	switch {
+	case !name.IsTemp() || r.Exists(name):
+		return c.Rights.CheckAutoCreate(name)
+	case name.TempOwner() != c.ID:
+		return r.CheckReachable(name)
+	}
+	return c.Rights.Check(access.Create, name)
+}
+
+// Create creates a destination that does not exist. ownerPath is set for a remote temporary
+// destination; see Ownership.
+func (r *Registry) Create(name message.Destination, ownerPath []message.BrokerID) *Destination {
+	d := r.register(name, r.journal.NewID())
+	d.SetOwnerPath(ownerPath)
+	if name.Kind == message.Queue && r.rt.Persistent {
+		r.journal.Touch(&d.State)
+	}
+	r.Events.Created.Notify(d)
+	r.rt.Emit(event.Event{Kind: event.DestinationAdded, Dest: name})
+	d.Temp.AwaitsSubscriber = name.Kind == message.TempTopic && len(ownerPath) > 0 &&
+		len(d.Bridges) == 0
+	if name.IsTemp() && !d.Temp.AwaitsSubscriber {
+		r.hooks.Flow.TempReady(name)
+	}
+	return d
+}
+
+// register adds a destination without notifying anybody.
+func (r *Registry) register(name message.Destination, id store.DestID) *Destination {
+	d := r.newDestination(name, id, r.cfg.Policies.Find(name))
+	if name.IsQueue() {
+		d.createQueue(r.firstSeq)
+	}
+	r.byName[name] = d
+	r.joinVirtual(d)
+	r.order = append(r.order, d)
+	if name.IsTopic() && recovery.Keeps(d.Policy.Recovery) {
+		d.recovery = recovery.New(d.Policy.Recovery)
+	}
+	if name.Kind == message.Topic {
+		r.topics = append(r.topics, d)
+		r.durables.join(d)
+	}
+	return d
+}
+
+func (r *Registry) newDestination(name message.Destination, id store.DestID,
+	p *policy.Entry) *Destination {
+	return &Destination{State: journal.State{ID: id, Name: name}, r: r, Policy: p,
+		Usage: usage.New(r.Memory, p.Memory.LimitBytes), Reasons: map[message.Reason]int64{}}
+}
+
+// All returns the destinations by id, including the queues of durable subscriptions. Clone the
+// slice before creating or removing any.
+func (r *Registry) All() []*Destination { return r.order }
+
+// From returns the part of All whose ids are at least id. Work that is done in slices uses it to
+// resume.
+func (r *Registry) From(id store.DestID) []*Destination { return r.order[r.index(id):] }
+
+func (r *Registry) index(id store.DestID) int {
+	i, _ := slices.BinarySearchFunc(r.order, id, func(d *Destination, id store.DestID) int {
+		return cmp.Compare(d.ID, id)
+	})
+	return i
+}
+
+// ByID returns the destination with that id, or nil.
+func (r *Registry) ByID(id store.DestID) *Destination {
+	if rest := r.From(id); len(rest) > 0 && rest[0].ID == id {
+		return rest[0]
+	}
+	return nil
+}
+
+// Named iterates over All without the queues of durable subscriptions.
+func (r *Registry) Named() iter.Seq[*Destination] {
+	return func(yield func(*Destination) bool) {
+		for _, d := range r.order {
+			if d.Durable == nil && !yield(d) {
+				return
+			}
+		}
+	}
+}
+
+// CountReason counts a reason for the broker and, if it exists, for the named destination.
+func (r *Registry) CountReason(name message.Destination, reason message.Reason) {
+	r.rt.Count(reason)
+	if d := r.Find(name); d != nil {
+		d.Reasons[reason]++
+	}
+}
+
+// NotFound returns the error for an operator who names a destination that does not exist.
+func (r *Registry) NotFound(name message.Destination) error {
+	more := ""
+	if name.IsPattern() {
+		more = " with exactly that name: this command takes one destination and does not expand" +
+			" wildcards"
+	}
+	return message.Errorf(message.NotFound, "broker %s has no %s%s", r.rt.Name, name, more)
+}
+
+// Stats are the sizes of a registry's tables.
+type Stats struct {
+	Named            int // destinations that Find returns
+	AwaitingDispatch int // queues that have asked for a dispatch pass
+	TempOwners       int // connections that own temporary destinations
+}
+
+// Stats returns the current sizes.
+func (r *Registry) Stats() Stats { return Stats{len(r.byName), len(r.dirty), len(r.temps.owned)} }

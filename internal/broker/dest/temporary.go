@@ -1,0 +1,141 @@
+package dest
+
+import (
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/message"
+)
+
+// Ownership says where the owner of a temporary destination is connected. If only Peer is set, the
+// destination is a remote temporary destination: a stand-in for one that exists on another broker.
+// Owner and Peer are both set for a moment when the owner fails over from one broker to the other.
+type Ownership struct {
+	Owner *conn.Conn
+	Peer  message.BrokerID
+	Path  []message.BrokerID // from the owner's broker to Peer
+
+	// Unconfirmed is set while Peer has not advertised the destination over its current link.
+	Unconfirmed bool
+	// Routed is set if a route to its consumer has existed since the last sweep.
+	Routed bool
+	// AwaitsSubscriber is set for a remote temporary topic until its first subscriber is advertised.
+	// Replies wait meanwhile.
+	AwaitsSubscriber bool
+	// CreatedBySend is set if allowTempAutoCreationOnSend created it and no owner has claimed it.
+	// Nobody will remove such a destination.
+	CreatedBySend bool
+	// Generation is the value of Registry.TempGeneration when the destination or its latest consumer
+	// was advertised.
+	Generation uint64
+}
+
+type temps struct {
+	owned      map[*conn.Conn][]*Destination
+	generation uint64
+}
+
+// NoteAdvertised is called when a destination or a new consumer of it is advertised.
+func (r *Registry) NoteAdvertised(name message.Destination) {
+	if !name.IsTemp() {
+		return
+	}
+	if d := r.Find(name); d != nil {
+		r.temps.generation++
+		d.Temp.Generation = r.temps.generation
+	}
+}
+
+// TempGeneration counts the advertisements of temporary destinations and their consumers.
+func (r *Registry) TempGeneration() uint64 { return r.temps.generation }
+
+// CheckReachable returns an error for a temporary destination that does not exist. An ActiveMQ
+// bridge drops the message only if the error's text is the bare name.
+func (r *Registry) CheckReachable(name message.Destination) error {
+	if name.IsTemp() && !r.Exists(name) {
+		return message.Errorf(message.NoTempDestination, "%s", name)
+	}
+	return nil
+}
+
+// dropUnreachable drops a message whose temporary destination was removed after the send had been
+// accepted.
+func (r *Registry) dropUnreachable(name message.Destination, m *message.Message) {
+	r.rt.Count(message.NoConsumer)
+	r.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.NoConsumer, Dest: name,
+		Text:  m.ID.String() + ": the temporary destination was deleted when its connection closed",
+		Count: 1})
+}
+
+// Steals reports whether a connection must not consume from a temporary destination because the
+// destination belongs to another connection.
+func (r *Registry) Steals(c *conn.Conn, name message.Destination) bool {
+	if !r.cfg.GuardTemps || !name.IsTemp() || c.IsBridge || name.TempOwner() == c.ID {
+		return false
+	}
+	d := r.Find(name)
+	return d != nil && d.Temp.Owner != c && !d.Policy.AllowTempDestinationStealing
+}
+
+// SetOwnerPath records through which brokers the owner is reached. nil means through none.
+func (d *Destination) SetOwnerPath(path []message.BrokerID) {
+	t := &d.Temp
+	t.Path, t.Peer, t.Unconfirmed, t.CreatedBySend = path, "", false, false
+	if len(path) > 0 {
+		t.Peer = path[len(path)-1]
+	}
+}
+
+// Own makes a connection the owner of a temporary destination, if the destination has no owner or
+// its name contains the connection's id.
+func (d *Destination) Own(c *conn.Conn) {
+	t := &d.Temp
+	switch named := d.Name.TempOwner() == c.ID; {
+	case t.Owner == c, !named && (t.Owner != nil || t.Peer != ""):
+		return
+	case t.Owner != nil:
+		d.leaveOwner()
+	case t.Unconfirmed:
+		d.SetOwnerPath(nil)
+	}
+	t.Owner, t.CreatedBySend = c, false
+	d.r.temps.owned[c] = append(d.r.temps.owned[c], d)
+	if t.Peer != "" { // other brokers still believe that the owner is behind that peer
+		d.r.Events.OwnerChanged.Notify(d)
+	}
+}
+
+// leaveOwner takes the destination out of its owner's list.
+func (d *Destination) leaveOwner() {
+	c, owned := d.Temp.Owner, d.r.temps.owned
+	if c == nil {
+		return
+	}
+	list := owned[c]
+	if lists.Remove(&list, d); len(list) > 0 {
+		owned[c] = list
+	} else {
+		delete(owned, c)
+	}
+}
+
+// ReleaseTemps removes the temporary destinations of a connection that is closing. One whose owner
+// has already failed over to a peer stays, as a remote temporary destination.
+func (r *Registry) ReleaseTemps(c *conn.Conn) {
+	for len(r.temps.owned[c]) > 0 {
+		d := r.temps.owned[c][0]
+		if d.Temp.Peer == "" {
+			_ = d.RemoveTemp() // a forced removal of a temporary destination cannot fail
+			continue
+		}
+		d.leaveOwner()
+		d.Temp.Owner = nil
+		r.Events.OwnerChanged.Notify(d)
+	}
+}
+
+// RemoveTemp removes a temporary destination whose owner is gone.
+func (d *Destination) RemoveTemp() error {
+	return d.RemoveFor(true, message.NoConsumer, "the connection that owned the temporary"+
+		" destination has closed")
+}

@@ -1,0 +1,252 @@
+package dest
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/virtual"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/store"
+)
+
+// A send to a virtual destination belongs to that destination: its duplicate-detection record is
+// kept there, and the send is blocked there while any of its targets lacks space. All copies are
+// made in one write group.
+
+type virtualState struct {
+	table *virtual.Table
+	// selectors lets a selectorAware virtual topic fill a queue whose consumers are offline
+	// (virtualSelectorCacheBrokerPlugin).
+	selectors virtual.Cache
+	unsaved   bool
+	// fedByPeers remembers which queues got a copy of which peer's message, and fedFromAfar the same
+	// for messages that crossed several bridges. See virtual_network.go.
+	fedByPeers, fedFromAfar audit.Recent
+}
+
+// fanOut caches the targets of a virtual destination.
+type fanOut struct {
+	targets []virtual.Target
+	version uint64 // of the table
+}
+
+// Virtual returns the current virtual destination rules.
+func (r *Registry) Virtual() *virtual.Table { return r.virtual.table }
+
+// SetVirtual replaces the virtual topics, composite destinations and mirrored queues.
+func (r *Registry) SetVirtual(rules policy.Virtual) {
+	r.virtual.table = virtual.New(rules)
+	for d := range r.Named() {
+		d.fanOut = nil
+		r.joinVirtual(d)
+	}
+}
+
+func (r *Registry) joinVirtual(d *Destination) {
+	r.virtual.table.Add(d.Name)
+	if r.virtual.table.Forwards(d.Name) {
+		d.fanOut = &fanOut{}
+	}
+}
+
+func (r *Registry) leaveVirtual(d *Destination) {
+	r.virtual.table.Remove(d.Name)
+	r.forgetSelectors(d.Name)
+	for _, name := range r.virtual.table.Mirrors(d.Name) {
+		r.rt.Soon(func() { r.removeMirror(name, d.Name) }) // the caller may be iterating r.order
+	}
+}
+
+// removeMirror removes the mirror topic of a removed queue, unless the topic has subscribers. For a
+// temporary queue only durable subscribers count.
+func (r *Registry) removeMirror(name, mirrored message.Destination) {
+	switch t := r.Find(name); {
+	case t == nil || len(t.Shares) > 0 || r.Exists(mirrored) || r.rt.Stopping():
+	case t.Pins > 0 || r.hooks.Flow.HasBlocked(t) || t.Usage.Used() > 0 && t.recovery == nil:
+		r.rt.After(time.Second, func() { r.removeMirror(name, mirrored) })
+	default:
+		_ = t.Remove(mirrored.IsTemp()) // the error means that it is in use
+	}
+}
+
+// IsVirtual reports whether the destination forwards messages to other destinations.
+func (d *Destination) IsVirtual() bool { return d.fanOut != nil }
+
+// VirtualTargets returns every destination in which a message to a virtual destination may end up,
+// regardless of selectors.
+func (d *Destination) VirtualTargets() []virtual.Target {
+	if f, table := d.fanOut, d.r.virtual.table; f.version != table.Version() {
+		f.targets, f.version = table.Reach(d.Name), table.Version()
+	}
+	return d.fanOut.targets
+}
+
+// Expand returns every name under which a message that is sent to name may end up.
+func (r *Registry) Expand(name message.Destination) (names []message.Destination) {
+	for _, member := range name.Split() {
+		var targets []virtual.Target
+		switch d := r.Find(member); {
+		case d == nil:
+			targets = r.virtual.table.Reach(member)
+		case d.fanOut != nil:
+			targets = d.VirtualTargets()
+		default:
+			names = append(names, member)
+		}
+		for _, t := range targets {
+			names = append(names, t.To)
+		}
+	}
+	return names
+}
+
+// StoresAt reports whether a persistent message that ends up under name goes to the store.
+func (r *Registry) StoresAt(name message.Destination) bool {
+	if name.Kind != message.Topic {
+		return name.Kind == message.Queue
+	}
+	d := r.Find(name)
+	return d != nil && len(d.Shares) > 0
+}
+
+func (d *Destination) fansOutToStore() bool {
+	return d.fanOut != nil &&
+		slices.ContainsFunc(d.VirtualTargets(), func(t virtual.Target) bool { return d.r.StoresAt(t.To) })
+}
+
+// IsWildcardQueue reports whether a wildcard is itself a virtual topic's queue, as
+// Consumer.A.VirtualTopic.> is.
+func (r *Registry) IsWildcardQueue(name message.Destination) bool {
+	return name.IsPattern() && r.virtual.table.Feeder(name) != nil
+}
+
+// WildcardMatches reports whether a consumer's wildcard matches a destination. A wildcard queue
+// matches only its own name, because other consumers have their own copies of its messages.
+func (r *Registry) WildcardMatches(pattern, name message.Destination) bool {
+	return pattern == name || policy.Matches(pattern, name) && !r.IsWildcardQueue(name)
+}
+
+// Resolve calls f for each destination that gets a copy of a message, and creates destinations as
+// needed. Virtual topics fill only queues whose id is below before, so that a transaction does not
+// reach a queue that was created after the send.
+func (r *Registry) Resolve(m *message.Message, before store.DestID, f func(Target)) {
+	if m.Destination.IsAdvisory() {
+		r.rt.Count(message.AdvisoryTopic)
+		r.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.AdvisoryTopic, Count: 1,
+			Dest: m.Destination, Text: m.ID.String() + ": only the broker can publish to advisory topics"})
+		return
+	}
+	d := r.Find(m.Destination)
+	if d == nil && !m.Destination.IsComposite() && r.CheckReachable(m.Destination) == nil {
+		d = r.Get(m.Destination)
+	}
+	if d != nil && d.fanOut == nil {
+		f(Target{d, m})
+		return
+	}
+	fed := r.newFeeding(m)
+	copies := r.copiesOf(m, before, &fed)
+	targets := make([]Target, len(copies)) // create all destinations before the first gets its copy
+	for i, c := range copies {
+		own := m.Clone()
+		if i > 0 { // one consumer may get several copies, and reports its progress by this number
+			own.BrokerSequence = r.rt.NextSequence()
+		}
+		own.Destination, own.OriginalDestination = c.To, c.Original
+		targets[i] = Target{r.Get(c.To), own}
+		fed.annotate(targets[i], copies)
+	}
+	replaced := len(m.BrokerPath) > 0 && m.Destination.IsQueue() &&
+		!slices.ContainsFunc(copies, func(c virtual.Target) bool { return c.To == m.Destination })
+	for _, t := range targets {
+		if replaced || t.Dest.Name != m.Destination {
+			t.Readdress(replaced)
+		}
+		f(t)
+	}
+}
+
+// copiesOf lists the copies of a message to a composite or virtual destination.
+func (r *Registry) copiesOf(m *message.Message, before store.DestID,
+	fed *feeding) (copies []virtual.Target) {
+	original := m.OriginalDestination
+	if original.IsZero() && m.Destination.IsComposite() {
+		original = m.Destination
+	}
+	var forwarder *Destination
+	for _, name := range m.Destination.Split() {
+		if r.CheckReachable(name) != nil {
+			r.dropUnreachable(name, m)
+			continue
+		}
+		if d := r.Get(name); d.fanOut != nil {
+			d.MarkUsed() // it may never hold a message
+			forwarder = d
+		}
+		copies = append(copies, virtual.Target{To: name, Original: original})
+	}
+	if forwarder == nil {
+		return copies
+	}
+	copies = r.virtual.table.Resolve(m, copies, func(c virtual.Target) bool {
+		return r.Find(c.To).ID < before && fed.admits(c)
+	})
+	if len(copies) == 0 {
+		forwarder.ReportDrops(message.SelectorNoMatch, m.ID.String()+": it matches no forwardTo"+
+			" destination; set sendWhenNotMatched to keep such messages", 1)
+	}
+	return copies
+}
+
+// Feeds reports whether a virtual topic's queue gets its copy of a message, and counts it if not.
+func (r *Registry) Feeds(c virtual.Target, m *message.Message) bool {
+	switch reason := r.skipReason(c, m); reason {
+	case "":
+		return true
+	case message.SelectorNoMatch:
+		r.Find(c.To).CountReason(reason, 1)
+	default:
+		r.Find(c.To).ReportDrops(reason, m.ID.String()+": the queue is full and its virtual topic"+
+			" has dropOnResourceLimit", 1)
+	}
+	return false
+}
+
+// skipReason returns why a virtual topic's rule gives a queue no copy of a message, or "".
+func (r *Registry) skipReason(c virtual.Target, m *message.Message) message.Reason {
+	q := r.Find(c.To)
+	if c.By.SelectorAware && !q.hasSubscriberFor(m) && !r.virtual.selectors.Takes(c.To.Name, m) {
+		return message.SelectorNoMatch
+	}
+	if !c.By.DropOnResourceLimit {
+		return ""
+	}
+	return r.hooks.Flow.Sheds(q, q.Stores(m))
+}
+
+// hasSubscriberFor reports whether a consumer of the queue, local or remote, wants a message.
+func (d *Destination) hasSubscriberFor(m *message.Message) bool {
+	if slices.ContainsFunc(d.Consumers, func(c Consumer) bool {
+		return c.Decide(m, 0).Outcome == message.Deliver
+	}) {
+		return true
+	}
+	return slices.ContainsFunc(d.Bridges, func(b Bridge) bool {
+		own, now := m.Clone(), d.r.rt.Mono()
+		own.Destination = d.Name
+		return !IsFinalRefusal(b.Decide(d, own, 0, now, now))
+	})
+}
+
+// IsFinalRefusal reports whether a dispatch decision is a refusal that will never be retried.
+func IsFinalRefusal(v message.Decision) bool {
+	return v.Outcome != message.Deliver && v.Wake == message.WakeNever
+}
+
+// RefusedUntilConsumersChange returns a refusal that is retried when a queue's consumers change.
+func RefusedUntilConsumersChange(r message.Reason) message.Decision {
+	return message.Decision{Outcome: message.Refuse, Wake: message.WakeConsumers, Reason: r}
+}

@@ -1,0 +1,183 @@
+package dest
+
+import (
+	"cmp"
+	"slices"
+
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/virtual"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// A virtual topic's queue that bridges carry is one queue across the network, and must get one copy
+// of each message. The first broker on the message's path that has the queue makes that copy, and
+// the topic message lists the queues already fed (network.FedQueues) for Hopwire peers. If a peer
+// sends both the topic message and the queue's copy without that list, the second arrival is
+// recognised from recent history.
+
+// feeding tracks which queues one message has fed.
+type feeding struct {
+	r       *Registry
+	m       *message.Message
+	fed     []network.FedQueue
+	byQueue map[message.Destination]int // index in fed
+}
+
+func (r *Registry) newFeeding(m *message.Message) feeding {
+	f := feeding{r: r, m: m, fed: network.FedQueues(m)}
+	if f.fed != nil {
+		f.byQueue = make(map[message.Destination]int, len(f.fed))
+	}
+	for i, x := range f.fed {
+		f.byQueue[x.Queue] = i
+	}
+	return f
+}
+
+// admits reports whether a virtual topic's queue gets a copy on this broker.
+func (f *feeding) admits(c virtual.Target) bool {
+	r, m := f.r, f.m
+	if len(m.BrokerPath) == 0 {
+		return r.Feeds(c, m)
+	}
+	q := r.Find(c.To)
+	switch listed, arrived := f.fedElsewhere(c); {
+	case listed:
+	case arrived:
+		q.warnFedTwice()
+	case r.Feeds(c, m):
+		q.fedByPeer = true
+		r.virtual.fedByPeers.AddFrom(m.BrokerPath[len(m.BrokerPath)-1], m.ID, c.To)
+		if len(m.BrokerPath) > 1 {
+			r.virtual.fedFromAfar.AddFrom("", m.ID, c.To)
+		}
+		return true
+	default:
+		return false
+	}
+	q.CountReason(message.FedElsewhere, 1)
+	return false
+}
+
+// fedElsewhere reports whether the message lists a copy that can reach all consumers of the queue,
+// or whether such a copy has already arrived.
+func (f *feeding) fedElsewhere(c virtual.Target) (listed, arrived bool) {
+	q, own := f.r.Find(c.To), f.m.Clone()
+	own.Destination, own.OriginalDestination = c.To, c.Original
+	if i, ok := f.byQueue[c.To]; ok && !q.leadsBeyond(f.fed[i].Reach, own) {
+		return true, false
+	}
+	return false, q.Dedup != nil &&
+		q.Dedup.Lookup(message.NewDedupKey(own, c.To, own.BrokerPath, f.r.rt.ID)) != audit.Unknown
+}
+
+// leadsBeyond reports whether a copy in this queue could reach consumers that a copy with the given
+// reach cannot.
+func (d *Destination) leadsBeyond(reach network.Reach, m *message.Message) bool {
+	return slices.ContainsFunc(d.Bridges, func(b Bridge) bool {
+		sub, now := b.Subscription(), d.r.rt.Mono()
+		return !reach.Covers(sub) && !message.Visited(m.BrokerPath, sub.Peer) &&
+			!IsFinalRefusal(b.Decide(d, m, 0, now, now))
+	})
+}
+
+// annotate lists the fed queues in a topic message that may cross a bridge.
+func (f *feeding) annotate(t Target, copies []virtual.Target) {
+	var all []network.FedQueue
+	if d := t.Dest; d.Name.IsTopic() && (len(d.Bridges) > 0 ||
+		slices.ContainsFunc(d.Shares, func(h *Share) bool { return h.Sub.Metadata.Peer != "" })) {
+		all = slices.Clip(f.fed)
+		for _, c := range copies {
+			if c.By != nil {
+				all = append(all, network.FedQueue{Queue: c.To, Reach: network.Anywhere})
+			}
+		}
+	}
+	network.SetFedQueues(t.Message, all)
+}
+
+// PredictFed lists in a message that is being relayed the queues that the virtual topic is about to
+// feed on this broker.
+func (d *Destination) PredictFed(m *message.Message) {
+	r := d.r
+	f := r.newFeeding(m)
+	sent := []virtual.Target{{To: d.Name, Original: m.OriginalDestination}}
+	f.annotate(Target{d, m}, r.virtual.table.Resolve(m, sent, func(c virtual.Target) bool {
+		listed, arrived := f.fedElsewhere(c)
+		return !listed && !arrived && r.skipReason(c, m) == ""
+	}))
+}
+
+// RestoreFed lists in a message the queues that it fed here when it first arrived, by a path that
+// was detour hops longer.
+func (d *Destination) RestoreFed(m *message.Message, detour int) {
+	if d.fanOut == nil {
+		return
+	}
+	all := network.FedQueues(m)
+	for _, c := range d.VirtualTargets() {
+		if d.r.virtual.fedFromAfar.Has(&message.Message{ID: m.ID, Destination: c.To}) {
+			all = append(all, network.FedQueue{Queue: c.To, Reach: network.Anywhere, Detour: detour})
+		}
+	}
+	network.SetFedQueues(m, all)
+}
+
+// WasFed reports whether the queue already got a copy of a message through its virtual topic, from
+// the same peer. A copy from another peer does not count: two brokers could each drop the other's
+// copy and leave none.
+func (d *Destination) WasFed(peer message.BrokerID, m *message.Message) bool {
+	if !d.fedByPeer || message.Visited(m.BrokerPath, d.r.rt.ID) ||
+		!d.r.virtual.fedByPeers.HasFrom(peer, m) {
+		return false
+	}
+	d.warnFedTwice()
+	return true
+}
+
+func (d *Destination) warnFedTwice() {
+	if !d.warnedFed {
+		d.warnedFed = true
+		d.r.rt.Emit(event.Event{Kind: event.SendWarning, Dest: d.Name,
+			Text: "a peer forwards both this queue and its virtual topic, so a duplicate that arrives" +
+				" late or is consumed on another broker is not detected; exclude one of the two from the" +
+				` network connector, or set local="true" on the virtualTopic`})
+	}
+}
+
+// RouteOrigin returns the broker to whose consumers a routed subscription leads, or "" for a
+// subscription that is not routed.
+func RouteOrigin(s *network.Subscription) message.BrokerID {
+	if !s.Routed {
+		return ""
+	}
+	return s.Info.BrokerPath[0]
+}
+
+// Readdress gives new target brokers to a copy that this broker has made of a peer's message. With
+// sole set, the copy replaces a queue message that no other broker can copy, and goes to all
+// subscribers. Otherwise brokers that have the same virtual destination rules are left out, because
+// they make their own copy.
+func (t Target) Readdress(sole bool) {
+	if len(t.Message.BrokerPath) == 0 {
+		return
+	}
+	var to []message.BrokerID
+	if t.Dest.Name.IsTopic() {
+		for _, b := range t.Dest.Bridges {
+			if s := b.Subscription(); sole || !s.OwnVirtual {
+				to = append(to, cmp.Or(RouteOrigin(s), s.Peer))
+			}
+		}
+		for _, h := range t.Dest.Shares {
+			for _, w := range h.Sub.Metadata.AllWays() {
+				if sole || !w.Ruled {
+					to = append(to, w.Origin())
+				}
+			}
+		}
+	}
+	network.SetTargets(t.Message, to)
+}

@@ -1,0 +1,54 @@
+// Package event defines the events that the core reports to its owner, which logs them.
+package event
+
+import (
+	"hopwire/internal/message"
+)
+
+// Kind classifies an Event.
+type Kind uint8
+
+// The kinds of events.
+const (
+	ConnectionOpened Kind = iota
+	ConnectionClosed
+	ConnectionRefused
+	ConnectionStolen // replaced by a connection with the same client id
+	DestinationAdded
+	DestinationRemoved
+	DestinationInactive // removed by gcInactiveDestinations
+	MessageDropped      // Reason says why, Text names the message
+	DeadLettered
+	SendBlocked // the first blocked send of a destination, or the first queued commit
+	SendRefused
+	StoreProblem // the store or the temp store is full, damaged or has failed
+	DuplicateDetected
+	ForwardReclaimed // a peer took back a forward that was blocked by flow control
+	DoubtReleased    // in-doubt messages were released without an answer from the peer
+	ConsumerAborted  // by a slowConsumerStrategy
+	ConsumerWarning  // a consumer asked for something that cannot work
+	SendWarning      // a message is not treated as its sender intended
+	SubscriptionRemoved
+	PeerWarning // a peer broke the protocol, or two brokers have the same name
+	AccessDenied
+	BridgeConnected // a peer's bridge to this broker
+	BridgeDisconnected
+	XARecovered    // a prepared XA branch was found at startup
+	XAForced       // an XA branch was completed without its transaction manager
+	AdminAction    // an operator's purge, deletion or adoption is durable
+	DemandWithheld // a consumer is not advertised to an ActiveMQ peer
+)
+
+// Event is one occurrence that deserves a log line.
+type Event struct {
+	Kind   Kind
+	Reason message.Reason
+	Dest   message.Destination
+	Peer   string // the peer's name
+	Text   string // one line: who, what, and what to do
+	By     string // the operator who asked for it, if known
+	// Of names the client, user or peer concerned. The log folds repeated events only if this
+	// field is equal.
+	Of    string
+	Count int64
+}

@@ -1,0 +1,214 @@
+package ingress
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+)
+
+// After a failover a client resends its unconfirmed messages with the same ids. The broker
+// therefore stores each such producer's sequence window, in the write group of the message, even if
+// the message itself is consumed before it is written. There is one record per producer and
+// destination. It is deleted when the client closes the producer or the connection. Records of
+// clients that vanish are bounded by the policy's maxProducersToAudit.
+
+// resenders has, for each producer that may resend, the destinations that audit it.
+type resenders map[message.ConnectionID]map[message.ProducerID]map[*dest.Destination]struct{}
+
+func (r resenders) add(p message.ProducerID, d *dest.Destination) {
+	producers := r[p.Connection]
+	if producers == nil {
+		producers = map[message.ProducerID]map[*dest.Destination]struct{}{}
+		r[p.Connection] = producers
+	}
+	if producers[p] == nil {
+		producers[p] = map[*dest.Destination]struct{}{}
+	}
+	producers[p][d] = struct{}{}
+}
+
+func (r resenders) remove(p message.ProducerID, d *dest.Destination) {
+	producers := r[p.Connection]
+	delete(producers[p], d)
+	if len(producers[p]) == 0 {
+		delete(producers, p)
+	}
+	if len(producers) == 0 {
+		delete(r, p.Connection)
+	}
+}
+
+// checkClientDuplicate is checkDuplicate for a client's message.
+func (in *Ingress) checkClientDuplicate(d *dest.Destination, s *Send) outcome {
+	id := s.Message.ID
+	seen, isNew := producersOf(d).Seen(id, s.mayBeResent())
+	in.updateResenders(d, id.Producer, isNew)
+	if !in.isClientDuplicate(d, s, seen) {
+		return proceed
+	}
+	s.CountDuplicate(d)
+	in.deadLetterDuplicate(d, s.Message)
+	s.ConfirmDuplicate()
+	return finished
+}
+
+// isClientDuplicate decides, given whether the producer has used the message's id before. A resend
+// after a failover is recognised even if the policy disables the audit.
+func (in *Ingress) isClientDuplicate(d *dest.Destination, s *Send, seen bool) bool {
+	failedOver := s.resent || s.Conn != nil && s.Conn.Info.FailoverReconnect
+	if seen && (failedOver || d.Policy.EnableAudit && d.Name.IsQueue()) {
+		return true
+	}
+	// The client may have sent the original to another broker, which has forwarded it.
+	return failedOver && d.Dedup != nil && d.Dedup.Lookup(s.DedupKey()) != audit.Unknown
+}
+
+// isKnownDuplicate reports whether checkDuplicate will drop the send, which then needs no space.
+func (in *Ingress) isKnownDuplicate(d *dest.Destination, s *Send) bool {
+	switch {
+	case s.tx != nil: // it is checked at the commit
+		return false
+	case s.Peer != nil:
+		return s.IsPeerDuplicate(d)
+	}
+	return in.isClientDuplicate(d, s, d.Producers != nil && d.Producers.Has(s.Message.ID))
+}
+
+// CountDuplicate counts and logs a duplicate. d may be nil.
+func (s *Send) CountDuplicate(d *dest.Destination) {
+	rt := s.in.rt
+	rt.Counts.Duplicates++
+	rt.Count(message.DuplicateMessage)
+	if d != nil {
+		d.Counts.Duplicates++
+		d.Reasons[message.DuplicateMessage]++
+	}
+	rt.Emit(event.Event{Kind: event.DuplicateDetected, Reason: message.DuplicateMessage,
+		Dest: dest.First(s.Name), Text: s.Message.ID.String(), Count: 1})
+}
+
+// ConfirmDuplicate confirms a duplicate once the original is durable.
+func (s *Send) ConfirmDuplicate() {
+	s.in.journal.WhenDurableOf(s.storedAt(), func() { s.Answer(nil) })
+}
+
+// storedAt returns the destinations under which the store has the message or its
+// duplicate-detection record.
+func (s *Send) storedAt() (ids []store.DestID) {
+	for _, name := range append(s.in.dests.Expand(s.Name), dest.First(s.Name)) {
+		if d := s.in.dests.Find(name); d != nil {
+			ids = append(ids, d.ID)
+		}
+	}
+	return ids
+}
+
+// deadLetterDuplicate implements sendDuplicateFromStoreToDLQ. It does not apply to topics, where
+// duplicates by different routes are normal.
+func (in *Ingress) deadLetterDuplicate(d *dest.Destination, m *message.Message) {
+	if !d.Policy.SendDuplicateFromStoreToDLQ || d.Queue == nil {
+		return
+	}
+	m = m.Clone()
+	m.BrokerInTime = in.rt.Wall()
+	l := dest.DeadLetter{From: d, Message: m,
+		Cause: "java.lang.Throwable: duplicate from store for " + d.Name.String()}
+	if h := in.dests.DeadLetterHandler(l); h != nil {
+		h.Take(l)
+	}
+}
+
+func producersOf(d *dest.Destination) *audit.Producers {
+	if d.Producers == nil {
+		d.Producers = audit.NewProducers(d.Policy.MaxProducersToAudit, d.Policy.MaxQueueAuditDepth)
+	}
+	return d.Producers
+}
+
+// updateResenders follows a change of a destination's audit: isNew says that producer p has become
+// a resender there, and the audit may have evicted others.
+func (in *Ingress) updateResenders(d *dest.Destination, p message.ProducerID, isNew bool) {
+	if isNew {
+		in.resenders.add(p, d)
+	}
+	for _, evicted := range d.Producers.TakeEvicted() {
+		in.resenders.remove(evicted.Producer, d)
+		if evicted.Stored {
+			in.journal.DropProducer(&d.State, evicted.Producer)
+		}
+	}
+}
+
+// mayBeResent reports whether the message may arrive again after a restart of the broker: its
+// client uses failover and has not closed the producer.
+func (s *Send) mayBeResent() bool {
+	if s.internal || s.Peer != nil {
+		return false
+	}
+	may := s.mayResend
+	if s.Conn != nil {
+		may = s.Conn.FailsOver() && !s.producer.closedByClient
+	}
+	return may && audit.Numbered(s.Message.ID)
+}
+
+// storeProducerSequence adds the message's id to its producer's stored window.
+func (in *Ingress) storeProducerSequence(s *Send) {
+	if d := s.FindDest(); d != nil && d.Producers != nil && !d.Name.IsTemp() && s.mayBeResent() {
+		in.journal.PutProducerSequence(&d.State, &s.Message.ID)
+	}
+}
+
+func (in *Ingress) forgetResenders(d *dest.Destination) {
+	if d.Producers == nil {
+		return
+	}
+	for p := range d.Producers.Resenders() {
+		in.resenders.remove(p, d)
+	}
+}
+
+// releaseProducer deletes the windows of a producer that will not resend.
+func (in *Ingress) releaseProducer(p message.ProducerID) {
+	byID := func(x, y *dest.Destination) int { return cmp.Compare(x.ID, y.ID) }
+	for _, d := range slices.SortedFunc(maps.Keys(in.resenders[p.Connection][p]), byID) {
+		in.resenders.remove(p, d)
+		if d.Producers.Release(p) {
+			in.journal.DropProducer(&d.State, p)
+		}
+	}
+}
+
+// releaseProducers releases the connection's producers that pass a test. That includes producers
+// which were closed while an XA branch held their messages: the client resends those until it
+// learns the branch's outcome.
+func (sd *Sender) releaseProducers(closed func(message.ProducerID) bool) {
+	if !sd.conn.Opened {
+		return
+	}
+	all := sd.in.resenders[sd.conn.ID]
+	for _, p := range slices.SortedFunc(maps.Keys(all), message.ProducerID.Compare) {
+		if closed(p) {
+			sd.in.releaseProducer(p)
+		}
+	}
+}
+
+// restoreProducer adds a stored window to the audit, or deletes it if it is damaged.
+func (in *Ingress) restoreProducer(d *dest.Destination, p store.ProducerWindow) {
+	if p.Damage == nil {
+		in.updateResenders(d, p.Producer, producersOf(d).Restore(p.Producer, p.Window))
+		return
+	}
+	if p.Producer != (message.ProducerID{}) {
+		in.journal.DropProducer(&d.State, p.Producer)
+	}
+	d.ReportStoreProblem(message.Unreadable, 1,
+		"the duplicate-detection record of a producer is lost: "+p.Damage.Error())
+}

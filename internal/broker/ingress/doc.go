@@ -1,0 +1,38 @@
+// Package ingress takes messages into the broker. It owns producers, flow control and duplicate
+// detection.
+//
+// A message from a client (Sender.Send) or from a peer (Ingress.Receive) first passes the
+// interceptors, and then these steps, which are listed in send.go:
+//
+//  1. checkName: the destination is valid. A reply may wait here for its temporary destination.
+//  2. authorize: the user may send to it.
+//  3. loadDedup: waits until the destination's duplicate-detection records are in memory.
+//  4. awaitSpace: flow control. Blocks or refuses the send if memory, the store, its disk or the
+//     temp store is full (flow.go, flow_blocked.go).
+//  5. checkDuplicate: drops a resend from a client or a peer (dedup_*.go).
+//  6. stamp: sets the broker sequence and the arrival time.
+//  7. deliver: puts a copy into each destination.
+//
+// Steps 5 to 7 run in one event and one write group, so a message and its duplicate-detection
+// record are stored atomically. The sender is confirmed when every stored copy is durable or
+// consumed. A send in a transaction stops after step 4, and package txn runs the rest at the
+// commit.
+//
+// # Back-pressure
+//
+// Blocked sends stay in memory, so a client with 16 MiB of them is no longer read. The exception is
+// a connection that could free space itself, by an acknowledgement, a commit or a pull. A client
+// that floods a queue and opens the queue's only consumer later on the same connection therefore
+// waits, as it does with ActiveMQ. Reading on would mean refusing sends, and a client that sends
+// asynchronously would take those for delivered. A peer's connection is always read, because its
+// window bounds what it sends.
+//
+// # Duplicates from peers
+//
+// The receiver of a forward stores a record under a key made of the message id, the destination
+// and the number of times that the message has visited this broker. A resend has the same key by
+// any route; a replayed message has a new one. The records of all peers are loaded together,
+// because a message may come again by another peer or from its producer. They are pruned by count,
+// and dropped for a peer that has not been seen for peers.RetentionDays. A peer does not report
+// what it has settled durably, because that would cost a second sync for each forward.
+package ingress

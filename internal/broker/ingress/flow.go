@@ -1,0 +1,279 @@
+package ingress
+
+import (
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+)
+
+// This file decides whether there is space for a send. flow_blocked.go keeps the sends for which
+// there is none.
+
+// class groups the sends to a destination that need the same kind of space.
+type class uint8
+
+const (
+	stored     class = 1 // goes to the store
+	inMemoryTx class = 2 // stays in memory until its transaction commits
+	spilledTx  class = 4 // is spilled to the store until its transaction commits
+	classes          = 6
+)
+
+func classOf(d *dest.Destination, s *Send) class {
+	k := class(0)
+	if d.Stores(s.Message) {
+		k = stored
+	}
+	switch {
+	case s.tx == nil:
+	case s.tx.Spills(s, d):
+		k |= spilledTx
+	default:
+		k |= inMemoryTx
+	}
+	return k
+}
+
+// awaitSpace is the flow control step. It lets a send proceed, blocks it, or refuses it.
+func (in *Ingress) awaitSpace(s *Send) outcome {
+	if s.internal || s.Message.Destination.IsAdvisory() {
+		return proceed
+	}
+	d := s.Dest()
+	if d.IsVirtual() || d.Name != s.Name {
+		if err := in.checkFanOutSize(s); err != nil {
+			s.RefuseFor(d, message.StoreFull, err)
+			return finished
+		}
+	}
+	k := classOf(d, s)
+	at, reason := in.bottleneck(d, k)
+	if at.Usage.Full() {
+		in.Events.MemoryFull.Notify(MemoryFull{at, s.producer})
+	}
+	if k&spilledTx != 0 {
+		return in.awaitSpillSpace(d, s, k)
+	}
+	q := &in.stateOf(d).blocked
+	if reason == "" { // the send must still not overtake its producer's sends, or those of its class
+		if before := q.predecessor(s); before != nil {
+			k = before.wait.class
+		} else if q.count[k] == 0 {
+			in.countIntake(d, s, k)
+			return proceed
+		}
+		reason = q.lacks[k]
+	}
+	if in.isKnownDuplicate(d, s) || q.predecessor(s) == nil && in.passesInTransit(d, s) {
+		return proceed
+	}
+	return in.lackOfSpace(q, at, s, k, reason)
+}
+
+// lackOfSpace blocks or refuses a send. at is the destination that lacks the space.
+func (in *Ingress) lackOfSpace(q *blockedSends, at *dest.Destination, s *Send, k class,
+	reason message.Reason) outcome {
+	d := q.dest
+	freedSoon := reason == message.MemoryFull && in.dests.Temp.WillFree(at)
+	switch {
+	case s.Peer == nil && in.failsIfNoSpace(at) && !freedSoon:
+		s.RefuseFor(d, reason, noSpaceError(at, s, reason, "reached"))
+		return finished
+	case s.tx != nil && s.tx.HoldsMemory():
+		return overdraw(s, reason)
+	case in.tooManyWaiting(d, s, reason):
+		s.RefuseFor(d, reason, message.Errorf(message.Limit, "%s is full (%s), and too many sends are"+
+			" already blocked by flow control", d.Name, reason))
+		return finished
+	}
+	in.block(q, s, k, reason)
+	if s.Peer != nil && d.Queue == nil {
+		q.transit = append(q.transit, s)
+	}
+	return waiting
+}
+
+// awaitSpillSpace is awaitSpace for a send that its transaction spills to the store.
+func (in *Ingress) awaitSpillSpace(d *dest.Destination, s *Send, k class) outcome {
+	if in.spillShortage(d) == "" && !s.tx.HasBlockedSends() {
+		return overdraw(s, message.StoreFull)
+	}
+	if in.tooManyWaiting(d, s, message.MemoryFull) {
+		s.RefuseFor(d, message.MemoryFull, noSpaceError(d, s, message.MemoryFull, "reached"))
+		return finished
+	}
+	s.tx.BeginSpill() // otherwise a smaller message could overtake this one
+	in.block(&in.stateOf(d).blocked, s, k, message.MemoryFull)
+	return waiting
+}
+
+func overdraw(s *Send, lacking message.Reason) outcome {
+	if s.tx.Overdraw(s, lacking) {
+		return proceed
+	}
+	return finished
+}
+
+// bottleneck returns what the sends of a class lack, or "", and the destination that lacks it. For
+// a virtual destination that may be one of its targets.
+func (in *Ingress) bottleneck(d *dest.Destination, k class) (*dest.Destination, message.Reason) {
+	if !d.IsVirtual() {
+		return d, in.shortage(d, k)
+	}
+	return in.virtualBottleneck(d, k, nil)
+}
+
+// virtualBottleneck is bottleneck for a virtual destination. It ignores the target except.
+func (in *Ingress) virtualBottleneck(d *dest.Destination, k class,
+	except *dest.Destination) (*dest.Destination, message.Reason) {
+	if k&(inMemoryTx|spilledTx) != 0 { // these are charged to d until the commit
+		if reason := in.shortage(d, k); reason != "" {
+			return d, reason
+		}
+	}
+	for _, target := range d.VirtualTargets() {
+		to := in.dests.Find(target.To)
+		switch {
+		case to == nil:
+			to = d // only the broker's limits apply
+		case to.Queue == nil && to.Unsubscribed(),
+			target.By != nil && target.By.DropOnResourceLimit && in.Sheds(to, k&stored != 0) != "":
+			continue
+		}
+		if reason := in.shortage(to, k); reason != "" && to != except {
+			return to, reason
+		}
+	}
+	return d, ""
+}
+
+// shortage returns what one destination lacks for the sends of a class, or "".
+func (in *Ingress) shortage(d *dest.Destination, k class) message.Reason {
+	if k&spilledTx != 0 {
+		return in.spillShortage(d)
+	}
+	if k&stored != 0 {
+		if in.StoreFull(d) || in.commits.CommitsQueued() {
+			return message.StoreFull
+		}
+		// Durable messages can be evicted, so only those that wait for the disk need memory.
+		if in.journal.Backlogged() {
+			return message.MemoryFull
+		}
+	}
+	if k == stored|inMemoryTx {
+		if limit := in.dests.Memory.Limit(); limit > 0 && in.flow.transactedBytes >= limit {
+			return message.MemoryFull
+		}
+		return ""
+	}
+	// A stored message needs memory only at a topic, in the backlogs of slow subscribers.
+	if k == stored && (d.Queue != nil || d.Usage.Used() == 0) || !d.MemoryFull() {
+		return ""
+	}
+	// A queue with a waiting consumer may always have one page, so that full memory cannot starve it.
+	if k&inMemoryTx == 0 && d.Queue != nil && d.Queue.HasReady() &&
+		d.Queue.ResidentBytes() < queue.PageBytes {
+		return ""
+	}
+	if temp := &in.dests.Temp; temp.Helps(d) && temp.Full() {
+		return message.TempFull
+	}
+	return message.MemoryFull
+}
+
+// spillShortage is shortage for a spilled send. It waits for a slow disk but never for a full one,
+// because its own transaction may be what fills the store.
+func (in *Ingress) spillShortage(d *dest.Destination) message.Reason {
+	if in.journal.Backlogged() && !in.StoreFull(d) {
+		return message.MemoryFull
+	}
+	return ""
+}
+
+// MemoryShortage returns why a destination has no memory for another message, or "".
+func (in *Ingress) MemoryShortage(d *dest.Destination) message.Reason { return in.shortage(d, 0) }
+
+// StoreFull reports whether the disk is full or storeUsage is reached for a destination.
+func (in *Ingress) StoreFull(d *dest.Destination) bool {
+	return in.journal.DiskLacks(0) || in.OverStoreLimit(d)
+}
+
+// OverStoreLimit reports whether the store, with pending writes, has reached the destination's
+// share of storeUsage (storeUsageHighWaterMark).
+func (in *Ingress) OverStoreLimit(d *dest.Destination) bool {
+	limit := in.cfg.StoreLimitBytes
+	return limit > 0 && float64(in.journal.Storage().Space().UsedBytes+in.journal.PendingBytes()) >=
+		float64(limit)/100*float64(d.Policy.Memory.StoreHighWaterPercent)
+}
+
+// StoreLimitBytes returns storeUsage, or 0 for no limit.
+func (in *Ingress) StoreLimitBytes() int64 { return in.cfg.StoreLimitBytes }
+
+// Sheds implements dest.FlowControl. A shortage that ends by itself, such as a slow disk or memory
+// that is being spilled, is no reason to skip the queue.
+func (in *Ingress) Sheds(q *dest.Destination, stored bool) message.Reason {
+	if !in.failsIfNoSpace(q) {
+		return ""
+	}
+	if stored {
+		if in.StoreFull(q) {
+			return message.StoreFull
+		}
+		return ""
+	}
+	reason := in.MemoryShortage(q)
+	if reason == message.MemoryFull && in.dests.Temp.WillFree(q) {
+		return ""
+	}
+	return reason
+}
+
+func (in *Ingress) failsIfNoSpace(d *dest.Destination) bool {
+	if p := d.Policy.Memory.SendFailIfNoSpace; p != nil {
+		return *p
+	}
+	return in.cfg.FailIfNoSpace
+}
+
+// noSpaceError has ActiveMQ's text. how is "reached" or "Wait Timeout".
+func noSpaceError(d *dest.Destination, s *Send, reason message.Reason, how string) error {
+	what := "Memory"
+	switch reason {
+	case message.StoreFull:
+		what = "Store"
+	case message.TempFull:
+		what = "Temp Store"
+	}
+	return message.Errorf(message.Limit, "Usage Manager %s Limit %s. Stopping producer (%s) to"+
+		" prevent flooding %s. See http://activemq.apache.org/producer-flow-control.html for"+
+		" more info", what, how, s.Message.Producer, d.Name)
+}
+
+// MaxBatchBytes limits the records of one send, or of commits that are written together, because a
+// batch must fit into memory.
+func (in *Ingress) MaxBatchBytes() int64 { return 1 << 30 >> in.rt.Shrink }
+
+// checkFanOutSize refuses a message whose copies would not fit into an empty store. Its write would
+// be retried forever, and all other sends would wait behind it.
+func (in *Ingress) checkFanOutSize(s *Send) error {
+	limit := in.MaxBatchBytes()
+	if space := in.journal.Storage().Space(); space.FreeBytes >= 0 {
+		usable := (space.FreeBytes + space.UsedBytes - space.ReserveBytes) / 2 // half is for the log
+		limit = min(limit, max(usable, MaxTransactionBytes))
+	}
+	n := s.StoredCopies()
+	if n <= 1 || n*s.Message.Size() <= limit {
+		return nil
+	}
+	err := message.Errorf(message.Limit, "the message goes to %d queues and needs %s, but the"+
+		" store accepts %s in one write (%s): send smaller messages, or use a topic with durable"+
+		" subscriptions, which stores each message once",
+		n, plural.Bytes(n*s.Message.Size()), plural.Bytes(limit), message.StoreFull)
+	if s.Peer != nil && s.Peer.Hopwire { // on this class the peer skips the message and continues
+		return &message.Throwable{Class: message.FrameTooBig.Class(), Message: err.Error(),
+			Kind: message.Limit}
+	}
+	return err
+}

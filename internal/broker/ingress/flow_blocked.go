@@ -1,0 +1,530 @@
+package ingress
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+)
+
+// Limits of waiting sends, in bytes of their messages. Beyond them a send is refused.
+const (
+	// MaxWaitingPerConnection applies to a connection that is still read because it may free space.
+	MaxWaitingPerConnection = 64 << 20
+	MaxWaitingOverall       = 512 << 20
+)
+
+const (
+	// MaxUnblocked is how many blocked sends are resumed in one loop iteration.
+	MaxUnblocked = 1000
+	// SpacePoll is how often blocked sends check the disk, which does not announce free space.
+	SpacePoll = time.Second
+	// spillWait is how long a send with sendFailIfNoSpace waits for a spill that is in progress.
+	spillWait = time.Second
+	// fewHoles is the number of removed entries that a list may have without being compacted.
+	fewHoles = 16
+)
+
+// flowState is the broker-wide state of flow control.
+type flowState struct {
+	blocked         []*blockedSends // the destinations that have blocked sends
+	paused          []*Sender       // the connections that are not being read
+	polling         bool            // a timer is set for SpacePoll
+	waitingBytes    int64           // of waiting sends, except peers' sends that wait for a read
+	peerBytes       int64           // the sum of blockedSends.peerBytes
+	transactedBytes int64           // of sends that open transactions hold in memory
+	intake          intake
+}
+
+// wait is the state of a waiting send. If neither blocked nor loading is set, the send is a reply
+// that waits for its temporary destination.
+type wait struct {
+	blocked *blockedSends     // it is blocked by flow control
+	loading *dest.Destination // it waits for duplicate-detection records
+	size    int64
+	since   time.Duration // monotonic
+	timer   loop.Timer
+
+	class class // its own, or that of the send which it must not overtake
+	index int   // in blocked.sends
+	// stored says whether it went to the store at the last check. For a topic that changes as durable
+	// subscriptions come and go.
+	stored bool
+}
+
+// blockedSends holds the blocked sends of one destination.
+//
+// Sends of one class resume in arrival order. So do the sends of one producer, whatever their
+// classes: a send that must not overtake another waits in that one's class.
+type blockedSends struct {
+	dest       *dest.Destination
+	sends      []*Send // in arrival order, with nil for those that have left
+	transit    []*Send // peers' sends to a topic; may include some that have left
+	listed     bool    // in flowState.blocked
+	count      [classes]int
+	lacks      [classes]message.Reason // at the last check; "" exactly if the count is 0
+	logged     []message.Reason        // the reasons logged since the list was last empty
+	byProducer map[message.ProducerID]*producerSends
+	stale      bool  // the lists in byProducer must be rebuilt
+	peerBytes  int64 // of peers' sends in class stored
+
+	commits     int // large commits that wait for this topic's memory
+	commitsLack message.Reason
+}
+
+// producerSends are the blocked sends of one producer, by whether they go to the store.
+type producerSends struct{ unstored, stored sendList }
+
+// sendList is in arrival order. Sends that have left are removed lazily.
+type sendList struct {
+	n     int
+	sends []*Send
+}
+
+func (p *producerSends) listOf(s *Send) *sendList {
+	if s.wait.stored {
+		return &p.stored
+	}
+	return &p.unstored
+}
+
+// last returns the latest send that is still blocked, or nil.
+func (l *sendList) last(q *blockedSends) *Send {
+	if l.n == 0 {
+		return nil
+	}
+	for ; !q.has(l.sends[len(l.sends)-1]); l.sends = l.sends[:len(l.sends)-1] {
+		l.sends[len(l.sends)-1] = nil
+	}
+	return l.sends[len(l.sends)-1]
+}
+
+// has reports whether a list entry, which may be nil, is still blocked here.
+func (q *blockedSends) has(s *Send) bool { return s != nil && s.wait != nil && s.wait.blocked == q }
+
+func (q *blockedSends) len() (n int) {
+	for _, c := range q.count {
+		n += c
+	}
+	return n
+}
+
+// account adds a blocked send to all counts (sign 1) or removes it (sign -1).
+func (q *blockedSends) account(s *Send, sign int) {
+	k, producer := s.wait.class, s.Message.ID.Producer
+	if q.count[k] += sign; q.count[k] == 0 {
+		q.lacks[k] = ""
+	}
+	if q.byProducer == nil {
+		q.byProducer = map[message.ProducerID]*producerSends{}
+	}
+	p := q.byProducer[producer]
+	if p == nil {
+		p = &producerSends{}
+		q.byProducer[producer] = p
+	}
+	l := p.listOf(s)
+	if l.n += sign; len(l.sends) > 2*l.n+fewHoles {
+		l.sends = slices.DeleteFunc(l.sends, func(s *Send) bool { return !q.has(s) })
+	}
+	if p.unstored.n+p.stored.n == 0 {
+		delete(q.byProducer, producer)
+	}
+	bytes, flow := int64(sign)*s.wait.size, &s.in.flow
+	flow.waitingBytes += bytes
+	if s.Peer != nil && s.wait.stored && k == stored {
+		q.peerBytes += bytes
+		flow.peerBytes += bytes
+	}
+}
+
+// reclassify moves a blocked send to another class.
+func (q *blockedSends) reclassify(s *Send, k class, isStored bool) {
+	if s.wait.class == k && s.wait.stored == isStored {
+		return
+	}
+	lacks := cmp.Or(q.lacks[k], message.MemoryFull) // it may only be waiting for its turn
+	q.account(s, -1)
+	s.wait.class, s.wait.stored = k, isStored
+	q.account(s, 1)
+	q.lacks[k], q.stale = lacks, true
+}
+
+// predecessor returns the latest blocked send that a new send must not overtake, or nil. A peer's
+// stored message may overtake unstored ones of its producer, because it must never wait for memory.
+func (q *blockedSends) predecessor(s *Send) *Send {
+	if len(q.byProducer) == 0 {
+		return nil
+	}
+	p := q.byProducer[s.Message.ID.Producer]
+	if p == nil {
+		return nil
+	}
+	if q.stale {
+		q.rebuild()
+	}
+	last := p.stored.last(q)
+	if s.Peer != nil && q.dest.Stores(s.Message) {
+		return last
+	}
+	if other := p.unstored.last(q); last == nil || other != nil && other.wait.index > last.wait.index {
+		return other
+	}
+	return last
+}
+
+func (q *blockedSends) rebuild() {
+	q.stale = false
+	for _, p := range q.byProducer {
+		p.unstored.sends, p.stored.sends = p.unstored.sends[:0], p.stored.sends[:0]
+	}
+	for _, s := range q.sends {
+		if q.has(s) {
+			l := q.byProducer[s.Message.ID.Producer].listOf(s)
+			l.sends = append(l.sends, s)
+		}
+	}
+}
+
+// remove takes a send out and reports whether it was blocked here. Compaction makes a new slice, so
+// callers can keep iterating the old one.
+func (q *blockedSends) remove(s *Send) bool {
+	if !q.has(s) {
+		return false
+	}
+	q.sends[s.wait.index] = nil
+	q.account(s, -1)
+	if n := q.len(); n <= len(q.sends)/2 || len(q.sends) <= fewHoles {
+		compact := make([]*Send, 0, n)
+		for _, other := range q.sends {
+			if other != nil {
+				other.wait.index = len(compact)
+				compact = append(compact, other)
+			}
+		}
+		q.sends = compact
+	}
+	s.endWait()
+	return true
+}
+
+// beginWait counts a waiting send for its connection and its transaction.
+func (s *Send) beginWait() {
+	if s.sender != nil {
+		s.sender.waitingBytes += s.wait.size
+	}
+	if s.tx != nil {
+		s.tx.SendWaits(s)
+	}
+}
+
+func (s *Send) endWait() {
+	if s.sender != nil {
+		s.sender.waitingBytes -= s.wait.size
+	}
+	if s.wait.timer != nil {
+		s.wait.timer.Stop()
+	}
+	s.wait = nil
+}
+
+// Blocked returns the reason for which flow control blocks the send, or "".
+func (s *Send) Blocked() message.Reason {
+	if s.wait == nil || s.wait.blocked == nil {
+		return ""
+	}
+	return s.wait.blocked.lacks[s.wait.class]
+}
+
+// StopWaiting ends the wait of a waiting send, whatever it waits for. The send does not continue.
+func (s *Send) StopWaiting() {
+	switch {
+	case s.wait.loading != nil:
+		s.in.leaveLoad(s)
+	case s.wait.blocked != nil:
+		s.wait.blocked.remove(s)
+	default:
+		s.in.removeReply(s)
+	}
+}
+
+// tooManyWaiting reports whether a send must be refused instead of waiting.
+func (in *Ingress) tooManyWaiting(d *dest.Destination, s *Send, reason message.Reason) bool {
+	if s.Peer != nil && reason == message.MemoryFull && d.Stores(s.Message) {
+		return false // it only waits for the disk, and would be in memory anyway
+	}
+	size := s.Message.Size()
+	if in.WaitingExceeds(MaxWaitingOverall - size) {
+		return true
+	}
+	// A peer's sends are bounded by its window.
+	return s.sender != nil && s.Peer == nil && s.sender.waitingBytes > 0 &&
+		s.sender.waitingBytes+size > MaxWaitingPerConnection
+}
+
+// WaitingExceeds compares the size of all waiting sends with a limit. It leaves out peers' sends
+// that only wait for the disk.
+func (in *Ingress) WaitingExceeds(limit int64) bool {
+	n := in.flow.waitingBytes
+	if n <= limit || n-in.flow.peerBytes > limit {
+		return n > limit
+	}
+	for _, q := range in.flow.blocked {
+		if q.lacks[stored] == message.MemoryFull {
+			n -= q.peerBytes
+		}
+	}
+	return n > limit
+}
+
+// block makes a send wait in class k.
+func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reason) {
+	d := q.dest
+	s.wait = &wait{blocked: q, class: k, index: len(q.sends), size: s.Message.Size(),
+		stored: d.Stores(s.Message), since: in.rt.Mono()}
+	if q.len() == 0 {
+		q.logged = append(q.logged[:0], reason)
+		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: reason, Dest: d.Name,
+			Text: s.senderLabel() + ", starting with message " + s.Message.ID.String()})
+	}
+	if !q.listed {
+		q.listed = true
+		in.flow.blocked = append(in.flow.blocked, q)
+	}
+	q.sends = append(q.sends, s)
+	q.account(s, 1)
+	in.setLack(q, k, reason)
+	if l := q.byProducer[s.Message.ID.Producer].listOf(s); !q.stale {
+		l.sends = append(l.sends, s)
+	}
+	s.beginWait()
+	if s.sender != nil {
+		s.sender.UpdatePause()
+	}
+	in.setTimeout(q, s)
+	in.pollForSpace(reason)
+}
+
+// setTimeout implements sendFailIfNoSpaceAfterTimeout. Peers' sends never time out.
+func (in *Ingress) setTimeout(q *blockedSends, s *Send) {
+	timeout, how := in.cfg.FailAfter, "Wait Timeout"
+	at, _ := in.bottleneck(q.dest, s.wait.class)
+	if at.Policy.Memory.SendFailIfNoSpaceAfter >= 0 {
+		timeout = at.Policy.Memory.SendFailIfNoSpaceAfter
+	}
+	if in.failsIfNoSpace(at) {
+		timeout, how = spillWait, "reached"
+	}
+	if timeout > 0 && s.Peer == nil {
+		s.wait.timer = in.rt.After(timeout, func() {
+			if reason := s.Blocked(); q.remove(s) {
+				s.RefuseFor(q.dest, reason, noSpaceError(at, s, reason, how))
+			}
+		})
+	}
+}
+
+// setLack records what a class lacks. A change is logged once per reason, since it may oscillate.
+func (in *Ingress) setLack(q *blockedSends, k class, reason message.Reason) {
+	before := q.lacks[k]
+	q.lacks[k] = reason
+	if before != "" && !slices.Contains(q.logged, reason) {
+		q.logged = append(q.logged, reason)
+		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: reason, Dest: q.dest.Name,
+			Text: plural.Of(q.count[k], "send") + ", blocked by " + string(before) + " until now"})
+	}
+}
+
+// pollForSpace schedules another check if the shortage can end without any event in the broker.
+func (in *Ingress) pollForSpace(reason message.Reason) {
+	needed := reason == message.StoreFull ||
+		in.dests.Temp.Enabled() && (reason == message.TempFull || reason == message.MemoryFull)
+	if needed && !in.flow.polling {
+		in.flow.polling = true
+		in.rt.After(SpacePoll, func() {
+			in.flow.polling = false
+			in.dests.Temp.Retry()
+			in.SpaceFreed()
+		})
+	}
+}
+
+// SpaceFreed implements dest.FlowControl.
+func (in *Ingress) SpaceFreed() {
+	if in.AnyBlocked() {
+		in.rt.RequestIteration()
+	}
+}
+
+// AnyBlocked implements dest.FlowControl.
+func (in *Ingress) AnyBlocked() bool { return len(in.flow.blocked) > 0 }
+
+// HasBlocked implements dest.FlowControl.
+func (in *Ingress) HasBlocked(d *dest.Destination) bool { return in.BlockedCount(d) > 0 }
+
+// BlockedCount returns the number of sends that flow control blocks at a destination.
+func (in *Ingress) BlockedCount(d *dest.Destination) int {
+	if st := in.state.Peek(d); st != nil {
+		return st.blocked.len()
+	}
+	return 0
+}
+
+// EachBlocking implements dest.FlowControl.
+func (in *Ingress) EachBlocking(f func(*dest.Destination)) {
+	for _, q := range in.flow.blocked {
+		at, _ := in.bottleneck(q.dest, 0)
+		f(at)
+	}
+}
+
+// RefuseBlocked implements dest.FlowControl.
+func (in *Ingress) RefuseBlocked(d *dest.Destination) {
+	st := in.state.Peek(d)
+	if st == nil {
+		return
+	}
+	for _, s := range st.blocked.sends {
+		if !st.blocked.remove(s) {
+			continue
+		}
+		err := message.Errorf(message.InvalidDestination,
+			"%s was deleted while the send was blocked by flow control", d.Name)
+		in.rt.Count(message.NoConsumer)
+		in.rt.Emit(event.Event{Kind: event.SendRefused, Reason: message.NoConsumer, Dest: d.Name,
+			Text: s.Message.ID.String() + ": " + err.Error(), Count: 1})
+		s.Refuse(err)
+	}
+}
+
+func (sd *Sender) dropBlocked() {
+	for _, q := range sd.in.flow.blocked {
+		for _, s := range q.sends {
+			if q.has(s) && sd.dropsWith(s) {
+				q.remove(s)
+				s.Drop()
+			}
+		}
+	}
+}
+
+// Unblock resumes the blocked sends for which there is space, up to MaxUnblocked, and resumes
+// reading of paused connections. It is called at the end of each loop iteration.
+func (in *Ingress) Unblock() {
+	f := &in.flow
+	if len(f.blocked)+len(f.paused) == 0 {
+		return
+	}
+	todo, budget := f.blocked, MaxUnblocked
+	f.blocked = nil
+	served := 0 // the destinations that were not reached go first next time
+	for i, q := range todo {
+		if budget > 0 {
+			served = i + 1
+			in.unblockAt(q, &budget)
+		}
+	}
+	for _, q := range slices.Concat(todo[served:], todo[:served]) {
+		if q.listed = q.len() > 0; q.listed {
+			f.blocked = append(f.blocked, q)
+		}
+	}
+	if budget == 0 {
+		in.SpaceFreed()
+	}
+	for _, sd := range slices.Clone(f.paused) {
+		sd.UpdatePause()
+	}
+}
+
+// unblockAt resumes a destination's sends in order until every class lacks space or the budget is
+// spent.
+func (in *Ingress) unblockAt(q *blockedSends, budget *int) {
+	d := q.dest
+	if !d.IsPlainQueue() {
+		for _, s := range q.sends {
+			if q.has(s) && s.wait.stored != d.Stores(s.Message) {
+				q.reclassify(s, classOf(d, s), !s.wait.stored)
+			}
+		}
+	}
+	var space [classes]bool
+	for k := range class(classes) {
+		space[k] = q.count[k] > 0 && in.hasSpace(q, k)
+	}
+	staying := map[message.ProducerID]lastStaying{}
+	for _, s := range q.sends {
+		if *budget == 0 || !q.anyHasSpace(&space) {
+			break
+		}
+		if !q.has(s) {
+			continue // it was resumed with an earlier send of its transaction
+		}
+		own, producer := classOf(d, s), s.Message.ID.Producer
+		k := own
+		if before := staying[producer].predecessor(s); before != nil {
+			k = before.wait.class
+		} else if space[k] = in.hasSpace(q, k); space[k] {
+			*budget--
+			in.resume(q, s)
+			continue
+		}
+		q.reclassify(s, k, own&stored != 0)
+		staying[producer] = staying[producer].with(s)
+	}
+	in.unblockInTransit(q, budget)
+	for _, reason := range q.lacks {
+		in.pollForSpace(reason)
+	}
+}
+
+// resume continues a send after awaitSpace. Repeating that step could block it behind later sends.
+func (in *Ingress) resume(q *blockedSends, s *Send) {
+	q.remove(s)
+	s.step++
+	in.run(s)
+}
+
+func (in *Ingress) hasSpace(q *blockedSends, k class) bool {
+	_, reason := in.bottleneck(q.dest, k)
+	if reason != "" {
+		in.setLack(q, k, reason)
+	}
+	return reason == ""
+}
+
+func (q *blockedSends) anyHasSpace(space *[classes]bool) bool {
+	for k, n := range q.count {
+		if n > 0 && space[k] {
+			return true
+		}
+	}
+	return false
+}
+
+// lastStaying has the latest sends of one producer that unblockAt has left blocked.
+type lastStaying struct{ any, stored *Send }
+
+func (l lastStaying) with(s *Send) lastStaying {
+	if l.any = s; s.wait.stored {
+		l.stored = s
+	}
+	return l
+}
+
+// predecessor is like blockedSends.predecessor.
+func (l lastStaying) predecessor(s *Send) *Send {
+	before := l.any
+	if s.Peer != nil && s.wait.stored {
+		before = l.stored
+	}
+	if before == nil || before.wait == nil {
+		return nil
+	}
+	return before
+}

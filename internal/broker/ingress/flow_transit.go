@@ -1,0 +1,70 @@
+package ingress
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+)
+
+// Two brokers can deadlock when each one's memory is full of topic messages for the other. A peer's
+// topic message therefore does not wait for memory as such. It waits only while a subscriber that
+// would get it is lagging, and each subscription may have one page regardless of the limit. None of
+// those subscriptions leads back to that peer. In a ring all bridges may lag at once, so peers'
+// messages may also exceed the limit that stops clients by one page.
+
+// passesInTransit reports whether a peer's send to a topic proceeds although memory is full.
+func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
+	if s.Peer == nil || d.Queue != nil || d.Name != s.Name {
+		return false
+	}
+	k := classOf(d, s)
+	if k&stored != 0 && (in.StoreFull(d) || in.commits.CommitsQueued() || in.journal.Backlogged()) {
+		return false
+	}
+	if d.IsVirtual() {
+		if _, reason := in.virtualBottleneck(d, k, d); reason != "" {
+			return false
+		}
+	}
+	return !clientsLag(d, k) && (!d.MemoryBeyond(queue.PageBytes) || !in.bridgesLag(d, s.Message, k))
+}
+
+// clientsLag reports whether a local subscriber is behind. Stored messages of durable subscriptions
+// do not count, because they can be evicted.
+func clientsLag(d *dest.Destination, k class) bool {
+	return slices.ContainsFunc(d.Consumers, func(c dest.Consumer) bool {
+		return c.Backlog().Len() > 0
+	}) || k&stored == 0 && slices.ContainsFunc(d.Shares, func(h *dest.Share) bool {
+		return h.Sub.Bridge == nil && h.Sub.HasPage()
+	})
+}
+
+// bridgesLag reports whether a page or more waits for a bridge that the message would cross.
+func (in *Ingress) bridgesLag(d *dest.Destination, m *message.Message, k class) bool {
+	now := in.rt.Mono()
+	return slices.ContainsFunc(d.Bridges, func(b dest.Bridge) bool {
+		return b.Backlog().Bytes() >= queue.PageBytes &&
+			b.Decide(d, m, m.RedeliveryCounter, now, now).Outcome == message.Deliver
+	}) || k&stored == 0 && slices.ContainsFunc(d.Shares, func(h *dest.Share) bool {
+		return h.Sub.HasPage() && in.peering.StoresFor(d, m, h.Sub.Metadata.Peer)
+	})
+}
+
+// unblockInTransit resumes the peers' sends for which passesInTransit is true, keeping each peer's
+// order.
+func (in *Ingress) unblockInTransit(q *blockedSends, budget *int) {
+	var stopped []message.BrokerID
+	for _, s := range q.transit {
+		switch {
+		case !q.has(s) || slices.Contains(stopped, s.Peer.ID):
+		case *budget > 0 && in.passesInTransit(q.dest, s):
+			*budget--
+			in.resume(q, s)
+		default:
+			stopped = append(stopped, s.Peer.ID)
+		}
+	}
+	q.transit = slices.DeleteFunc(q.transit, func(s *Send) bool { return !q.has(s) })
+}

@@ -1,0 +1,252 @@
+package ingress
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/peers"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Config configures an Ingress.
+type Config struct {
+	StoreLimitBytes int64 // storeUsage; 0 for no limit
+	// FailIfNoSpace and FailAfter are systemUsage's sendFailIfNoSpace and
+	// sendFailIfNoSpaceAfterTimeout. With neither, sends block until there is space.
+	FailIfNoSpace  bool
+	FailAfter      time.Duration
+	PopulateUserID bool // populateJMSXUserID
+	CreateTemps    bool // allowTempAutoCreationOnSend
+	Advisories     bool // advisorySupport
+}
+
+// Origin says where a message comes from. Conn is nil if one of this broker's own bridges received
+// it, and Peer is nil if it is from a client.
+type Origin struct {
+	Conn *conn.Conn
+	Peer *network.Peer
+}
+
+// Interceptor sees every message from a client or a peer when it arrives, before authorization,
+// flow control and duplicate detection. It runs on the loop and must not block.
+type Interceptor interface {
+	// InterceptSend may modify the message, except for its id and its destination. An error refuses
+	// the message and goes to the sender.
+	InterceptSend(m *message.Message, from Origin) error
+}
+
+// Events are the listeners for what happens to producers and sends.
+type Events struct {
+	ProducerOpened, ProducerClosed core.Listeners[*Producer]
+	// ProducerFinished is notified before ProducerClosed if the client closes that one producer, as
+	// opposed to its session or connection.
+	ProducerFinished core.Listeners[*Producer]
+	// MemoryFull is notified for each send that finds a memory limit reached.
+	MemoryFull core.Listeners[MemoryFull]
+}
+
+// MemoryFull is a destination without memory and the producer that sends to it, which may be nil.
+type MemoryFull struct {
+	Dest     *dest.Destination
+	Producer *Producer
+}
+
+// Peering is implemented by package peering.
+type Peering interface {
+	// Route handles a peer's message that is not simply for destination d on this broker. It reports
+	// whether it has finished the send.
+	Route(d *dest.Destination, s *Send) bool
+	// RouteDuplicate is called for a peer's message that has arrived before, perhaps by a longer path.
+	RouteDuplicate(d *dest.Destination, s *Send)
+	// StoresFor reports whether a network durable subscription for a peer would keep a topic message.
+	StoresFor(topic *dest.Destination, m *message.Message, peer message.BrokerID) bool
+	// PublishAdvisory publishes an advisory message that a peer has forwarded.
+	PublishAdvisory(m *message.Message)
+	// ForwardsStatically reports whether a static bridge forwards a destination.
+	ForwardsStatically(name message.Destination) bool
+	// RemoteTemp returns a peer's temporary destination and creates its stand-in if necessary.
+	RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination
+}
+
+// CommitQueue is implemented by package txn.
+type CommitQueue interface {
+	// CommitsQueued reports whether commits wait to be written one at a time. Stored sends must wait
+	// behind them.
+	CommitsQueued() bool
+}
+
+// Deps are the parts of the core that an Ingress uses.
+type Deps struct {
+	Runtime *core.Runtime
+	Journal *journal.Journal
+	Dests   *dest.Registry
+	Conns   *conn.Table
+	Peers   *peers.Directory
+	Access  *access.Control
+}
+
+// Ingress is the send path of one broker.
+type Ingress struct {
+	Events Events
+
+	rt      *core.Runtime
+	cfg     Config
+	journal *journal.Journal
+	dests   *dest.Registry
+	conns   *conn.Table
+	peers   *peers.Directory
+	access  *access.Control
+	peering Peering
+	commits CommitQueue
+
+	interceptors []Interceptor
+	spare        *Send                  // zeroed and ready for reuse, or nil
+	senders      map[*conn.Conn]*Sender // those that have producers
+	state        dest.Attachment[destState]
+
+	flow      flowState
+	loading   []*dest.Destination // whose duplicate-detection records are being read
+	resenders resenders
+	replies   replies
+}
+
+// destState is this package's state for one destination.
+type destState struct {
+	blocked blockedSends
+	load    dedupLoad
+	// lastResend is when an ActiveMQ peer last sent a duplicate; monotonic.
+	lastResend time.Duration
+}
+
+// New creates the send path. Call SetHooks before the first send.
+func New(d Deps, c Config) *Ingress {
+	in := &Ingress{rt: d.Runtime, cfg: c, journal: d.Journal, dests: d.Dests, conns: d.Conns,
+		peers: d.Peers, access: d.Access, senders: map[*conn.Conn]*Sender{},
+		state: dest.NewAttachment[destState](d.Dests), resenders: resenders{}, replies: newReplies()}
+	d.Dests.Events.Removed.Add(in.forgetResenders)
+	return in
+}
+
+// SetHooks connects the send path to the packages above it.
+func (in *Ingress) SetHooks(p Peering, q CommitQueue) { in.peering, in.commits = p, q }
+
+// AddInterceptor registers an interceptor behind the existing ones.
+func (in *Ingress) AddInterceptor(i Interceptor) { in.interceptors = append(in.interceptors, i) }
+
+func (in *Ingress) stateOf(d *dest.Destination) *destState {
+	st := in.state.Get(d)
+	st.blocked.dest = d
+	return st
+}
+
+// BridgeRights returns the rights of the user that a bridge acts as, or nil for no restrictions.
+func (in *Ingress) BridgeRights(as *message.Principal, peer message.BrokerID) *access.Rights {
+	return in.access.ForBridge(as, peer, in.peers)
+}
+
+// Receive takes a message that one of this broker's bridges has received from a peer. done is
+// called when the message is safe or has been refused.
+func (in *Ingress) Receive(m *message.Message, from network.Peer, done func(error)) {
+	s := in.newSend(m)
+	s.Peer, s.done = &from, done
+	if in.cfg.PopulateUserID && m.UserID == "" && from.As != nil {
+		m.UserID = from.As.User
+	}
+	if err := in.inspect(s); err != nil {
+		s.Refuse(err)
+		return
+	}
+	in.start(s)
+}
+
+// SendInternal sends a message that the broker has created. Interceptors, rights, flow control and
+// duplicate detection do not apply.
+func (in *Ingress) SendInternal(m *message.Message) {
+	in.run(&Send{in: in, Message: m, Name: m.Destination, internal: true})
+}
+
+// inspect does everything that must happen on arrival, before the send can be blocked.
+func (in *Ingress) inspect(s *Send) error {
+	if s.Message.Extra != nil {
+		in.sanitizeFed(s)
+	}
+	for _, i := range in.interceptors {
+		if err := i.InterceptSend(s.Message, s.Origin); err != nil {
+			return err
+		}
+	}
+	if s.Message.Expiration != 0 && dest.SuggestsClockSkew(s.Message, in.rt.Wall()) {
+		in.warnOfClockSkew(s)
+	}
+	return nil
+}
+
+// sanitizeFed removes from a message's list of fed queues (network.FedQueues) those that its sender
+// cannot deliver to. Otherwise a sender could keep the message from other users' queues.
+func (in *Ingress) sanitizeFed(s *Send) {
+	m := s.Message
+	if s.Peer == nil || !s.Peer.Hopwire || !in.cfg.Advisories {
+		network.SetFedQueues(m, nil)
+	} else if r := s.rights(); r != nil {
+		network.SetFedQueues(m, slices.DeleteFunc(network.FedQueues(m), func(f network.FedQueue) bool {
+			return !r.Has(access.Write, f.Queue) || !r.Has(access.Read, dest.ConsumerAdvisory(f.Queue))
+		}))
+	}
+}
+
+// warnOfClockSkew counts a message that arrives long expired, and logs it once per producer.
+func (in *Ingress) warnOfClockSkew(s *Send) {
+	in.rt.Count(message.ClockSkew)
+	if p := s.producer; p != nil {
+		if p.warnedOfSkew {
+			return
+		}
+		p.warnedOfSkew = true
+	}
+	who, fix := "producer "+s.Message.ID.Producer.String(), "<timeStampingBrokerPlugin/>"
+	if s.Peer != nil {
+		who, fix = "peer "+s.Peer.Name, `<timeStampingBrokerPlugin processNetworkMessages="true"/>`
+	}
+	in.rt.Emit(event.Event{Kind: event.SendWarning, Reason: message.ClockSkew,
+		Dest: dest.First(s.Name), Of: who,
+		Text: fmt.Sprintf("%s sends messages that have already expired: its clock is about %d s"+
+			" behind, unless the messages were in transit that long; synchronize the clocks with NTP,"+
+			" or add %s", who, (in.rt.Wall()-s.Message.Timestamp)/1000, fix)})
+}
+
+// warnIfScheduled counts a client's message that asks for scheduled delivery, and logs the first
+// one of each destination.
+func (in *Ingress) warnIfScheduled(d *dest.Destination, s *Send) {
+	if s.Peer != nil || !isScheduled(s.Message) {
+		return
+	}
+	d.CountReason(message.NotScheduled, 1)
+	if d.Reasons[message.NotScheduled] == 1 {
+		in.rt.Emit(event.Event{Kind: event.SendWarning, Reason: message.NotScheduled, Dest: d.Name,
+			Count: 1, Text: s.Message.ID.String() + ": scheduled delivery is not supported: the message" +
+				" is delivered at once"})
+	}
+}
+
+// isScheduled searches the raw bytes first, so that most messages' properties are never decoded.
+func isScheduled(m *message.Message) bool {
+	if len(m.Properties) == 0 || !bytes.Contains(m.Properties, []byte("AMQ_SCHEDULED_")) {
+		return false
+	}
+	for _, name := range [...]string{"AMQ_SCHEDULED_DELAY", "AMQ_SCHEDULED_PERIOD",
+		"AMQ_SCHEDULED_CRON"} {
+		if _, ok := m.Property(name); ok {
+			return true
+		}
+	}
+	return false
+}

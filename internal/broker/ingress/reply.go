@@ -1,0 +1,208 @@
+package ingress
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/peers"
+	"hopwire/internal/message"
+)
+
+// A request from a peer may arrive before the advisory of its temporary ReplyTo destination, if the
+// two take different connections. Instead of being refused, the reply then waits for the advisory
+// and, for a topic, also for that of the subscriber.
+
+const (
+	// ReplyTimeout is how long after the request its reply may wait.
+	ReplyTimeout = 3 * time.Second
+	// MaxExpected is how many expected destinations are remembered.
+	MaxExpected = 10_000
+)
+
+type replies struct {
+	expected map[message.Destination]time.Duration // the deadline; monotonic
+	order    []expectation                         // oldest first; includes obsolete ones
+	waiting  map[message.Destination][]*Send       // in arrival order
+}
+
+type expectation struct {
+	to       message.Destination
+	deadline time.Duration
+}
+
+func newReplies() replies {
+	return replies{expected: map[message.Destination]time.Duration{},
+		waiting: map[message.Destination][]*Send{}}
+}
+
+func (r *replies) obsolete(e expectation, now time.Duration) bool {
+	return r.expected[e.to] != e.deadline || e.deadline <= now
+}
+
+// expectReply records the ReplyTo of a peer's message if it is an unknown temporary destination.
+func (in *Ingress) expectReply(to message.Destination) {
+	r := &in.replies
+	if !to.IsTemp() || in.conns.ByID(to.TempOwner()) != nil || r.expected[to] != 0 {
+		return
+	}
+	if d := in.dests.Find(to); d != nil && !d.Temp.AwaitsSubscriber {
+		return
+	}
+	now := in.rt.Mono()
+	for len(r.order) > 0 && (len(r.expected) >= MaxExpected || r.obsolete(r.order[0], now)) {
+		if e := r.order[0]; r.expected[e.to] == e.deadline {
+			delete(r.expected, e.to)
+		}
+		r.order = r.order[1:]
+	}
+	if len(r.order) >= 2*MaxExpected {
+		r.order = slices.DeleteFunc(r.order, func(e expectation) bool { return r.obsolete(e, now) })
+	}
+	e := expectation{to, now + ReplyTimeout}
+	r.expected[to] = e.deadline
+	r.order = append(r.order, e)
+}
+
+// expectedFor returns how much longer a temporary destination is expected. It is 0 if no bridge is
+// connected that could advertise it.
+func (in *Ingress) expectedFor(to message.Destination) time.Duration {
+	left := in.replies.expected[to] - in.rt.Mono()
+	if left <= 0 || !slices.ContainsFunc(in.peers.Links(),
+		func(l peers.Link) bool { return l.Temps }) {
+		return 0
+	}
+	return left
+}
+
+// awaitTemp makes a client's reply wait if its destination is expected, and reports whether it did.
+func (in *Ingress) awaitTemp(s *Send) bool {
+	to, r := s.Message.Destination, &in.replies
+	left := in.expectedFor(to)
+	if s.Peer != nil || s.Conn == nil || left == 0 || in.tooManyWaiting(nil, s, message.TempUnseen) {
+		return false
+	}
+	s.wait = &wait{size: s.Message.Size(), since: in.rt.Mono()}
+	s.wait.timer = in.rt.After(left, func() { in.GiveUpReplies(to) })
+	if len(r.waiting[to]) == 0 {
+		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: message.TempUnseen, Dest: to,
+			Text: s.Message.ID.String() + " waits for a peer to advertise the temporary destination"})
+	}
+	r.waiting[to] = append(r.waiting[to], s)
+	in.flow.waitingBytes += s.wait.size
+	s.beginWait()
+	s.sender.UpdatePause()
+	return true
+}
+
+func (in *Ingress) removeReply(s *Send) {
+	to, waiting := s.Message.Destination, in.replies.waiting
+	list := waiting[to]
+	if list[0] == s {
+		list = list[1:]
+	} else {
+		lists.Remove(&list, s)
+	}
+	if len(list) == 0 {
+		delete(waiting, to)
+	} else {
+		waiting[to] = list
+	}
+	in.flow.waitingBytes -= s.wait.size
+	s.endWait()
+}
+
+// TempReady implements dest.FlowControl.
+func (in *Ingress) TempReady(to message.Destination) {
+	if d := in.dests.Find(to); d != nil {
+		d.Temp.AwaitsSubscriber = false
+	}
+	r := &in.replies
+	delete(r.expected, to)
+	for len(r.waiting[to]) > 0 {
+		s := r.waiting[to][0]
+		in.removeReply(s)
+		in.retryStep(s)
+	}
+}
+
+// GiveUpReplies stops expecting a temporary destination and refuses the replies that wait for it.
+// Replies to a topic that exists without a subscriber proceed.
+func (in *Ingress) GiveUpReplies(to message.Destination) {
+	if in.dests.Exists(to) {
+		in.TempReady(to)
+		return
+	}
+	r := &in.replies
+	delete(r.expected, to)
+	for len(r.waiting[to]) > 0 {
+		s := r.waiting[to][0]
+		in.removeReply(s)
+		in.rt.Count(message.TempUnseen)
+		in.rt.Emit(event.Event{Kind: event.SendRefused, Reason: message.TempUnseen, Dest: to, Count: 1,
+			Text: s.Message.ID.String() + ": no peer advertised the temporary destination"})
+		s.Refuse(in.dests.CheckReachable(to))
+	}
+}
+
+func (sd *Sender) dropReplies() {
+	in := sd.in
+	var own []*Send
+	for _, to := range in.AwaitedTemps() {
+		for _, s := range in.replies.waiting[to] {
+			if sd.dropsWith(s) {
+				own = append(own, s)
+			}
+		}
+	}
+	for _, s := range own {
+		in.removeReply(s)
+		s.Drop()
+	}
+}
+
+// AwaitedTemps returns the temporary destinations that replies wait for, sorted by name.
+func (in *Ingress) AwaitedTemps() []message.Destination {
+	return slices.SortedFunc(maps.Keys(in.replies.waiting), message.Destination.Compare)
+}
+
+// WaitingReplies lists the replies that wait for a temporary destination, one per element.
+func (in *Ingress) WaitingReplies(to message.Destination) (list []Waiting) {
+	for _, s := range in.replies.waiting[to] {
+		list = append(list, waitingOf(ForTemp, message.TempUnseen, 1, s))
+	}
+	return list
+}
+
+// createTemps implements allowTempAutoCreationOnSend. A destination that it creates belongs to the
+// sender until the connection in its name claims it. An expected one is not created, unless a
+// static bridge forwards it.
+func (in *Ingress) createTemps(c *conn.Conn, to message.Destination) {
+	if !in.cfg.CreateTemps || c.Closed || dest.CheckName(to) != nil {
+		return
+	}
+	for _, name := range to.Split() {
+		if name.IsTemp() && !in.dests.Exists(name) &&
+			(in.expectedFor(name) == 0 || in.peering.ForwardsStatically(name)) &&
+			c.Rights.Check(access.Send, name) == nil && c.Rights.Check(access.Create, name) == nil {
+			d := in.dests.Get(name)
+			d.Own(c)
+			d.Temp.CreatedBySend = name.TempOwner() != c.ID
+		}
+	}
+}
+
+// createRelayTemp is createTemps for a reply that arrives over one of this broker's bridges and
+// leaves over a static one.
+func (in *Ingress) createRelayTemp(s *Send) {
+	to := s.Name
+	if in.cfg.CreateTemps && to.IsTemp() && !to.IsComposite() && dest.CheckName(to) == nil &&
+		in.peering.ForwardsStatically(to) && s.rights().Check(access.Create, to) == nil {
+		in.peering.RemoteTemp(to, s.Peer.ID).Temp.CreatedBySend = true
+	}
+}

@@ -1,0 +1,354 @@
+package ingress
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Send is one message on its way into the broker, until its sender has been answered.
+type Send struct {
+	Origin
+	Message *message.Message
+	// Name is the destination as sent, before composites and virtual destinations are resolved.
+	Name message.Destination
+
+	in       *Ingress
+	sender   *Sender // nil if Conn is nil
+	producer *Producer
+	header   message.Header
+	done     func(error) // answers one of this broker's bridges
+	internal bool
+
+	step     int
+	wait     *wait // non-nil while the send waits in a step
+	unsafe   int   // stored copies that are neither durable nor consumed
+	answered bool
+
+	key           message.DedupKey // of a peer's message
+	pathHash      uint32           // of a peer's message to a queue
+	recordPending bool             // its duplicate-detection record is not durable yet
+
+	transacted
+}
+
+// outcome is the result of a step.
+type outcome uint8
+
+const (
+	proceed  outcome = iota
+	waiting          // the send continues later
+	finished         // the send is refused or complete
+)
+
+type step func(*Ingress, *Send) outcome
+
+// The steps of a send, and those of a send in a transaction before the commit. They are set in init
+// because the steps refer to them.
+var directSteps, transactedSteps []step
+
+func init() {
+	admission := []step{(*Ingress).checkName, (*Ingress).authorize, (*Ingress).loadDedup,
+		(*Ingress).awaitSpace}
+	directSteps = append(slices.Clip(admission),
+		(*Ingress).checkDuplicate, (*Ingress).stamp, (*Ingress).deliver)
+	transactedSteps = append(slices.Clip(admission), (*Ingress).joinTransaction)
+}
+
+func (in *Ingress) newSend(m *message.Message) *Send {
+	s := in.spare
+	if in.spare = nil; s == nil {
+		s = new(Send)
+	}
+	s.in, s.Message, s.Name = in, m, m.Destination
+	return s
+}
+
+// start runs a new send outside a transaction. If it is delivered and answered at once, nothing
+// refers to it any more and its memory is reused.
+func (in *Ingress) start(s *Send) {
+	if in.run(s); s.answered && s.step == len(directSteps)-1 {
+		*s = Send{}
+		in.spare = s
+	}
+}
+
+// run executes the send's steps from the current one.
+func (in *Ingress) run(s *Send) {
+	defer in.journal.End(in.journal.Begin())
+	steps := directSteps
+	if s.tx != nil {
+		steps = transactedSteps
+	}
+	for s.step < len(steps) && steps[s.step](in, s) == proceed {
+		s.step++
+	}
+}
+
+// checkName refuses invalid names and temporary destinations that do not exist. A reply waits if a
+// peer is expected to advertise its destination.
+func (in *Ingress) checkName(s *Send) outcome {
+	to := s.Message.Destination
+	if d := in.dests.Find(to); d != nil {
+		if d.Temp.AwaitsSubscriber && in.awaitTemp(s) {
+			return waiting
+		}
+		return proceed
+	}
+	if s.Conn != nil {
+		in.createTemps(s.Conn, to)
+	} else if s.Peer != nil {
+		in.createRelayTemp(s)
+	}
+	if err := in.checkSendable(to); err != nil {
+		if in.awaitTemp(s) {
+			return waiting
+		}
+		in.rt.Count(message.NoConsumer)
+		s.Refuse(err)
+		return finished
+	}
+	return proceed
+}
+
+func (in *Ingress) checkSendable(to message.Destination) error {
+	if err := dest.CheckName(to); err != nil {
+		return err
+	}
+	for _, member := range to.Split() {
+		if member.IsAdvisory() != to.IsAdvisory() {
+			return message.Errorf(message.InvalidDestination,
+				"%.80s mixes advisory topics with other destinations", to.Name)
+		}
+		if err := in.dests.CheckReachable(member); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (in *Ingress) authorize(s *Send) outcome {
+	if !in.access.Enabled() || s.Authorize() {
+		return proceed
+	}
+	return finished
+}
+
+// Authorize refuses the send unless its user has the right, and reports whether the user has.
+func (s *Send) Authorize() bool {
+	err := s.rights().CheckSend(s.Message.Destination)
+	if err != nil {
+		s.Refuse(err)
+	}
+	return err == nil
+}
+
+func (s *Send) rights() *access.Rights {
+	switch {
+	case s.Conn != nil:
+		return s.Conn.Rights
+	case s.Peer != nil:
+		return s.in.BridgeRights(s.Peer.As, s.Peer.ID)
+	}
+	return nil
+}
+
+// checkDuplicate finishes a send whose message has arrived before, and records any other.
+func (in *Ingress) checkDuplicate(s *Send) outcome {
+	if s.internal || s.Message.Destination.IsAdvisory() {
+		return proceed
+	}
+	d := in.dests.Find(s.Name)
+	if d == nil {
+		// Do not recreate a temporary destination that was removed during a transaction.
+		if in.dests.CheckReachable(dest.First(s.Name)) != nil {
+			return proceed
+		}
+		d = s.Dest()
+	}
+	if s.Peer != nil {
+		return in.checkPeerDuplicate(d, s)
+	}
+	return in.checkClientDuplicate(d, s)
+}
+
+func (in *Ingress) stamp(s *Send) outcome {
+	in.Stamp(s.Message, s.Peer != nil)
+	return proceed
+}
+
+// Stamp sets the fields that every broker sets on arrival, and clears those that belong to one hop.
+func (in *Ingress) Stamp(m *message.Message, fromPeer bool) {
+	m.BrokerSequence = in.rt.NextSequence()
+	m.BrokerInTime = in.rt.Wall()
+	m.CommandID, m.ResponseRequired = 0, false
+	m.Priority = min(m.Priority, 9)
+	m.Transaction = message.TransactionID{}
+	if network.StoredTargets(m) != nil { // only this broker may store targets with a message
+		network.SetTargets(m, nil)
+	}
+	if fromPeer {
+		in.expectReply(m.ReplyTo)
+	}
+}
+
+// deliver puts a copy of the message into each of its destinations.
+func (in *Ingress) deliver(s *Send) outcome {
+	if to := s.Name; s.Peer != nil && to.IsAdvisory() && !to.IsComposite() && !to.IsPattern() &&
+		!network.IsBridgeAdvisory(to) {
+		in.peering.PublishAdvisory(s.Message)
+		s.ConfirmWhenSafe()
+		return finished
+	}
+	putsBefore, first := in.journal.Puts(), true
+	in.dests.Resolve(s.Message, in.journal.NextID(), func(t dest.Target) {
+		if first {
+			in.warnIfScheduled(t.Dest, s)
+		}
+		t.Dest.Put(t.Message, s)
+		first = false
+	})
+	if in.journal.Puts() > putsBefore {
+		in.storeProducerSequence(s)
+		if s.producer != nil && s.producer.Info.WindowSize == 0 && !s.header.ResponseRequired {
+			in.journal.AllowLinger()
+		} else {
+			in.journal.Hurry()
+		}
+	}
+	s.ConfirmWhenSafe()
+	return finished
+}
+
+// Dest returns the destination at which the send is blocked and its duplicate-detection record is
+// kept, and creates it if necessary. For a composite that is the first member.
+func (s *Send) Dest() *dest.Destination {
+	if d := s.in.dests.Find(s.Name); d != nil {
+		return d
+	}
+	return s.in.dests.Get(dest.First(s.Name))
+}
+
+// FindDest is like Dest, but returns nil if the destination does not exist.
+func (s *Send) FindDest() *dest.Destination { return s.in.dests.Find(dest.First(s.Name)) }
+
+// ResponseRequired reports whether the sender waits for a response.
+func (s *Send) ResponseRequired() bool { return s.header.ResponseRequired }
+
+// Await implements journal.Waiter. A peer's topic message goes to no client before it is durable.
+// After a crash it could arrive again by any route, and nothing could mark it as redelivered.
+func (s *Send) Await(e *queue.Entry) {
+	s.unsafe++
+	e.Arrival, e.DeliverWhenDurable = s, s.Peer != nil && s.Name.IsTopic()
+}
+
+// Safe implements journal.Waiter.
+func (s *Send) Safe(e *queue.Entry) {
+	e.Arrival = nil
+	s.unsafe--
+	s.ConfirmWhenSafe()
+}
+
+// ConfirmWhenSafe confirms the send now if nothing of it waits for the store. Otherwise the last
+// write to finish confirms it.
+func (s *Send) ConfirmWhenSafe() {
+	if s.unsafe == 0 && !s.recordPending {
+		s.Answer(nil)
+	}
+}
+
+// Answer gives the sender its confirmation or error. Only the first call has an effect.
+func (s *Send) Answer(err error) {
+	if s.answered {
+		return
+	}
+	s.answered = true
+	if err == nil && s.Peer != nil {
+		s.countReceived()
+	}
+	if s.done != nil {
+		s.done(err)
+	}
+	c := s.Conn
+	if c == nil || c.Closed {
+		return
+	}
+	switch {
+	case err != nil:
+		c.Refuse(&s.header, err)
+	case s.header.ResponseRequired:
+		c.Out.Respond(s.header.CommandID)
+	}
+	// An asynchronous send occupies the producer's window even if it is refused.
+	if p := s.producer; !s.header.ResponseRequired && p != nil && p.Info.WindowSize > 0 {
+		c.Out.Send(&message.ProducerAck{Producer: p.Info.ID, Size: int32(s.Message.Size())})
+	}
+}
+
+func (s *Send) countReceived() {
+	if s.Name.IsAdvisory() {
+		return
+	}
+	s.in.rt.Counts.Received++
+	if d := s.FindDest(); d != nil {
+		d.Counts.Received++
+	}
+	if s.sender != nil {
+		s.sender.received++
+	}
+}
+
+// Refuse finishes the send with an error.
+func (s *Send) Refuse(err error) {
+	s.step = len(directSteps)
+	s.Answer(err)
+	if s.tx != nil {
+		s.tx.SendRefused(s, err)
+	}
+}
+
+// RefuseFor is Refuse for a limit. It also counts the reason, at d unless that is nil, and logs it.
+func (s *Send) RefuseFor(d *dest.Destination, reason message.Reason, err error) {
+	rt := s.in.rt
+	if d == nil {
+		rt.Count(reason)
+	} else {
+		d.CountReason(reason, 1)
+	}
+	rt.Emit(event.Event{Kind: event.SendRefused, Reason: reason, Dest: dest.First(s.Name), Count: 1,
+		Text: s.senderLabel() + ": message " + s.Message.ID.String() + ": " + err.Error()})
+	s.Refuse(err)
+}
+
+// Abandon makes sure that the sender is never answered.
+func (s *Send) Abandon() { s.answered = true }
+
+// Drop abandons a send whose connection is gone, and reports the message as dropped.
+func (s *Send) Drop() {
+	s.Abandon()
+	if d := s.FindDest(); d != nil {
+		d.ReportDrop(message.ConnectionGone, s.Message)
+	} else {
+		s.in.rt.Count(message.ConnectionGone)
+		s.in.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.ConnectionGone,
+			Dest: s.Message.Destination, Text: s.Message.ID.String(), Count: 1})
+	}
+	if s.tx != nil {
+		s.tx.SendLost(s)
+	}
+}
+
+func (s *Send) senderLabel() string {
+	switch {
+	case s.Peer != nil:
+		return "bridge of " + s.in.peers.Label(s.Peer.ID)
+	case s.sender != nil:
+		return s.sender.label()
+	}
+	return "this broker"
+}

@@ -1,0 +1,271 @@
+package ingress
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Sender holds the producers of one connection and takes its messages.
+type Sender struct {
+	in           *Ingress
+	conn         *conn.Conn
+	txs          Transactions
+	mayFreeSpace func() bool
+	producers    map[message.ProducerID]*Producer
+	last         *Producer     // of the latest message; saves a map lookup
+	peer         *network.Peer // a copy of conn.Peer that sends share
+	received     int64         // messages taken from a peer's bridge
+
+	waitingBytes int64 // of its sends that wait
+	paused       bool  // the connection is not being read
+	intake       intake
+}
+
+// Producer is a client's producer.
+type Producer struct {
+	Info *message.ProducerInfo
+	Conn *conn.Conn
+	// Dest is nil if the producer is anonymous or does not name one existing destination.
+	Dest *dest.Destination
+
+	closedByClient bool // so it will never resend
+	warnedOfSkew   bool
+}
+
+// NewSender creates the sender of a new connection. mayFreeSpace reports whether a later command of
+// the connection could free memory or store space.
+func (in *Ingress) NewSender(c *conn.Conn, txs Transactions, mayFreeSpace func() bool) *Sender {
+	return &Sender{in: in, conn: c, txs: txs, mayFreeSpace: mayFreeSpace,
+		producers: map[message.ProducerID]*Producer{}}
+}
+
+// Producers returns a connection's producers, sorted by id.
+func (in *Ingress) Producers(c *conn.Conn) []*Producer {
+	if sd := in.senders[c]; sd != nil {
+		return sd.sorted()
+	}
+	return nil
+}
+
+func (sd *Sender) sorted() []*Producer {
+	return slices.SortedFunc(maps.Values(sd.producers), func(x, y *Producer) int {
+		a, b := x.Info.ID, y.Info.ID
+		return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.Value, b.Value))
+	})
+}
+
+// Received returns the number of messages taken from a peer's bridge on this connection.
+func (sd *Sender) Received() int64 { return sd.received }
+
+func (sd *Sender) label() string {
+	c := sd.conn
+	if c.IsBridge {
+		return "bridge of " + sd.in.peers.Label(c.Peer.ID)
+	}
+	return "client " + c.ClientID + " at " + c.Remote.Address
+}
+
+// OpenProducer executes a ProducerInfo.
+func (sd *Sender) OpenProducer(info *message.ProducerInfo) error {
+	in, c, to := sd.in, sd.conn, info.Destination
+	if sd.producers[info.ID] != nil {
+		return nil
+	}
+	if err := sd.checkProducer(info); err != nil {
+		return err
+	}
+	p := &Producer{Info: info, Conn: c}
+	if !to.IsZero() && !to.IsComposite() && !to.IsAdvisory() {
+		in.createTemps(c, to)
+		d, err := in.dests.Use(c, to)
+		switch {
+		case err == nil:
+			p.Dest = d
+			d.ProducerCount++
+			d.MarkUsed()
+		case in.expectedFor(to) == 0: // otherwise its sends wait for the destination
+			return err
+		}
+	}
+	sd.producers[info.ID] = p
+	in.senders[c] = sd
+	in.Events.ProducerOpened.Notify(p)
+	return nil
+}
+
+func (sd *Sender) checkProducer(info *message.ProducerInfo) error {
+	c, to := sd.conn, info.Destination
+	if err := c.CheckSession(info.ID.SessionID()); err != nil {
+		return err
+	}
+	if q := c.Remote.Quota; q != nil && !to.IsAdvisory() && len(sd.producers) >= q.Producers {
+		return c.QuotaError(sd.in.rt, "Producers", q.Producers)
+	}
+	if to.IsZero() {
+		return nil
+	}
+	if err := dest.CheckName(to); err != nil {
+		return err
+	}
+	if err := c.Rights.Check(access.Send, to); err != nil || !to.IsComposite() {
+		return err
+	}
+	return c.Rights.CheckAutoCreate(to)
+}
+
+// CloseProducer executes the RemoveInfo of a producer.
+func (sd *Sender) CloseProducer(id message.ProducerID) error {
+	p := sd.producers[id]
+	if p == nil {
+		return message.Errorf(message.IllegalState,
+			"Cannot remove a producer that had not been registered: %s", id)
+	}
+	p.closedByClient = true
+	sd.in.releaseProducer(id)
+	sd.in.Events.ProducerFinished.Notify(p)
+	sd.remove(p)
+	return nil
+}
+
+// CloseSession closes the producers of a session that the client has closed.
+func (sd *Sender) CloseSession(id message.SessionID) {
+	for _, p := range sd.sorted() {
+		if p.Info.ID.SessionID() == id {
+			p.closedByClient = true
+			sd.remove(p)
+		}
+	}
+	sd.releaseProducers(func(p message.ProducerID) bool { return p.SessionID() == id })
+}
+
+// ClientLeft records that the client has closed the connection in order and will resend nothing.
+func (sd *Sender) ClientLeft() {
+	for _, p := range sd.producers {
+		p.closedByClient = true
+	}
+	sd.releaseProducers(func(message.ProducerID) bool { return true })
+}
+
+// CloseAll closes the producers of a connection that ends.
+func (sd *Sender) CloseAll() {
+	for _, p := range sd.sorted() {
+		sd.remove(p)
+	}
+}
+
+func (sd *Sender) remove(p *Producer) {
+	if delete(sd.producers, p.Info.ID); len(sd.producers) == 0 {
+		delete(sd.in.senders, sd.conn)
+	}
+	sd.last = nil
+	if p.Dest != nil {
+		p.Dest.ProducerCount--
+		p.Dest.MarkUsed()
+	}
+	sd.in.Events.ProducerClosed.Notify(p)
+}
+
+// Send takes a message from a client or from a peer's bridge.
+func (sd *Sender) Send(m *message.Message) {
+	in, c := sd.in, sd.conn
+	s := in.newSend(m)
+	s.Conn, s.sender, s.header = c, sd, m.Header
+	if sd.last == nil || sd.last.Info.ID != m.Producer {
+		sd.last = sd.producers[m.Producer]
+	}
+	s.producer = sd.last
+	if c.IsBridge {
+		if sd.peer == nil || *sd.peer != c.Peer {
+			sd.peer = new(c.Peer)
+		}
+		s.Peer = sd.peer
+	}
+	if err := sd.checkSend(s); err != nil {
+		s.Refuse(err)
+		return
+	}
+	if in.cfg.PopulateUserID && (!c.IsBridge || m.UserID == "") {
+		m.UserID = c.Principal.User
+	}
+	switch err := in.inspect(s); {
+	case err != nil:
+		sd.txs.SendFailed(m.Transaction, &s.header, err)
+		s.Refuse(err)
+	case m.Transaction.IsZero():
+		in.start(s)
+	case c.IsBridge:
+		s.Refuse(message.Errorf(message.Protocol,
+			"message %s from peer %s is part of a transaction, which bridges cannot use",
+			m.ID, c.Peer.Name))
+	default:
+		sd.txs.Send(s)
+	}
+}
+
+// SuccessorConnection is the connection id in the TargetConsumer of a message that a peer hands
+// over to a durable subscription (followDurable).
+const SuccessorConnection message.ConnectionID = "hopwire:successor"
+
+// IsHandover reports whether a message is addressed to SuccessorConnection.
+func IsHandover(m *message.Message) bool {
+	return m.Extra != nil && m.Extra.TargetConsumer.Connection == SuccessorConnection
+}
+
+func (sd *Sender) checkSend(s *Send) error {
+	switch {
+	case !sd.conn.Opened:
+		return message.Errorf(message.IllegalState,
+			"Cannot send: the connection had not been registered")
+	case s.producer == nil:
+		return message.Errorf(message.IllegalState,
+			"Cannot send: producer %s had not been registered", s.Message.Producer)
+	case !sd.conn.IsBridge && IsHandover(s.Message):
+		// A peer would refuse the message, and the destination's others would be stuck behind it.
+		return message.Errorf(message.Protocol,
+			"Cannot send: only a bridge may set the target consumer %s", SuccessorConnection)
+	}
+	return nil
+}
+
+// RefuseOversized refuses a message that exceeded the frame limit.
+func (sd *Sender) RefuseOversized(m *message.Oversized) {
+	err := m.Err()
+	sd.txs.SendFailed(m.Transaction, &m.Header, err)
+	sd.ReportOversized(m)
+	sd.conn.Refuse(&m.Header, err)
+}
+
+// ReportOversized counts and logs a message that exceeded the frame limit.
+func (sd *Sender) ReportOversized(m *message.Oversized) {
+	rt := sd.in.rt
+	rt.Count(message.FrameTooBig)
+	rt.Emit(event.Event{Kind: event.SendRefused, Reason: message.FrameTooBig, Dest: m.Destination,
+		Text: sd.label() + ", connector " + sd.conn.Remote.Connector + ": message " + m.ID.String() +
+			": " + m.Err().Error(), Count: 1})
+}
+
+// DropWaiting drops the waiting sends of a connection that ends. They were not confirmed, so the
+// client sends them again if it wants them delivered. A peer's blocked sends stay until the peer
+// asks about them; see Known.
+func (sd *Sender) DropWaiting() {
+	sd.dropLoading()
+	if sd.conn.IsBridge || sd.waitingBytes == 0 {
+		return
+	}
+	sd.dropBlocked()
+	sd.dropReplies()
+}
+
+// dropsWith reports whether DropWaiting is responsible for a send. The rollback of a transaction
+// that ends with the connection handles its own sends.
+func (sd *Sender) dropsWith(s *Send) bool {
+	return s.sender == sd && (s.tx == nil || !s.tx.EndsWith(sd.conn))
+}

@@ -1,0 +1,137 @@
+package ingress
+
+import (
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+)
+
+// MaxTransactionBytes is how much a transaction may hold in memory while its destinations are full.
+// Only its first send is blocked by flow control. Later ones must not be, because other senders may
+// be waiting for the space that the transaction holds. Beyond this size, package txn spills stored
+// messages to the store.
+const MaxTransactionBytes = 8 << 20
+
+// Transactions gives access to the transactions that one connection's sends may name. Package txn
+// implements it.
+type Transactions interface {
+	// Send takes a send that names a transaction. It refuses the send or calls Send.RunIn.
+	Send(s *Send)
+	// SendFailed reports a send that was refused before it reached its transaction.
+	SendFailed(id message.TransactionID, h *message.Header, err error)
+}
+
+// Transaction is a transaction as its sends see it.
+type Transaction interface {
+	// Add makes a send that has passed flow control part of the transaction.
+	Add(s *Send)
+	// SendWaits and SendResumes bracket the time in which a send waits, so that the commit can wait
+	// for it. A send that was blocked by flow control is passed to Add without SendResumes.
+	SendWaits(s *Send)
+	SendResumes(s *Send)
+	// SendRefused and SendLost report a send that will not be added. SendLost is for a waiting send
+	// whose connection has closed.
+	SendRefused(s *Send, err error)
+	SendLost(s *Send)
+	// EndsWith reports whether closing a connection rolls the transaction back.
+	EndsWith(c *conn.Conn) bool
+
+	// HoldsMemory reports whether the transaction has any sends in memory.
+	HoldsMemory() bool
+	// Spills reports whether a send to d will be spilled to the store before the commit.
+	Spills(s *Send, d *dest.Destination) bool
+	// BeginSpill makes Spills true for all further sends.
+	BeginSpill()
+	// HasBlockedSends reports whether any send of the transaction is blocked by flow control.
+	HasBlockedSends() bool
+	// Overdraw admits a send although space is lacking, or refuses it if the transaction is too large
+	// for that. It reports whether the send was admitted.
+	Overdraw(s *Send, lacking message.Reason) bool
+}
+
+// transacted is the part of a Send that only transactions use.
+type transacted struct {
+	tx Transaction // nil from the commit on
+	// FromParticipant is for package txn: the connection was part of the transaction when it sent
+	// this message.
+	FromParticipant bool
+
+	charged *dest.Destination // whose memory the message uses until the commit
+	before  store.DestID      // destinations with lower ids existed when the message was sent
+	// For a send that was read back from the store and has no connection: mayResend says that its
+	// client may send it again, and resent that its client had failed over.
+	mayResend, resent bool
+}
+
+// RunIn runs the steps of a send in a transaction.
+func (s *Send) RunIn(tx Transaction) {
+	s.tx = tx
+	s.in.run(s)
+}
+
+func (in *Ingress) joinTransaction(s *Send) outcome {
+	s.tx.Add(s)
+	return finished
+}
+
+// Charge counts the message against its destination's memory until Uncharge, and returns that
+// destination.
+func (s *Send) Charge() *dest.Destination {
+	s.charged = s.Dest()
+	s.before = s.in.journal.NextID()
+	s.charged.Usage.Add(s.Message.Size())
+	s.in.flow.transactedBytes += s.Message.Size()
+	return s.charged
+}
+
+// Uncharge undoes Charge.
+func (s *Send) Uncharge() {
+	s.in.flow.transactedBytes -= s.Message.Size()
+	if !s.charged.Gone {
+		s.charged.Usage.Add(-s.Message.Size())
+	}
+}
+
+// Restored returns a send for a message that a transaction has read back from the store.
+// Destinations with an id below before existed when it was sent. mayResend says that its client may
+// send it again, and resent that its client had failed over.
+func (in *Ingress) Restored(m *message.Message, before store.DestID, mayResend, resent bool) *Send {
+	return &Send{in: in, Message: m, Name: m.Destination,
+		transacted: transacted{before: before, mayResend: mayResend, resent: resent}}
+}
+
+// Commit runs the remaining steps of a transaction's send, in the commit's write group. If the
+// message is a duplicate, it returns the destinations that have the original, which may not be
+// durable yet.
+func (s *Send) Commit(to *dest.Staged) (original []store.DestID) {
+	in := s.in
+	s.tx = nil
+	if in.checkDuplicate(s) != proceed {
+		return s.storedAt()
+	}
+	in.stamp(s)
+	putsBefore := in.journal.Puts()
+	in.dests.Resolve(s.Message, s.before, to.Put)
+	if in.journal.Puts() > putsBefore {
+		in.storeProducerSequence(s)
+	}
+	return nil
+}
+
+// StoredCopies returns how many records the message will have in the store.
+func (s *Send) StoredCopies() (n int64) {
+	dests := s.in.dests
+	if !s.Message.Persistent || !s.in.rt.Persistent {
+		return 0
+	}
+	if d := dests.Find(s.Name); d != nil && !d.IsVirtual() && d.IsPlainQueue() {
+		return 1 // the common case, without allocating
+	}
+	for _, name := range dests.Expand(s.Name) {
+		if dests.StoresAt(name) {
+			n++
+		}
+	}
+	return n
+}

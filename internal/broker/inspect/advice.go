@@ -1,0 +1,204 @@
+package inspect
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+	"hopwire/internal/store"
+)
+
+// This file has the texts of an explanation that name limits, users of memory and virtual
+// destinations.
+
+// fix returns what an operator can do about a reason.
+func (x *explainer) fix(reason message.Reason, who string) string {
+	switch {
+	case reason == message.InFlight && strings.HasPrefix(who, peering.LabelPrefix):
+		return "wait for the peer to confirm the message, or for the link to close"
+	case reason == message.NoConsumer && x.d.Durable != nil:
+		return "reconnect the durable subscriber, or remove the subscription"
+	case reason == message.MemoryFull:
+		return x.memoryFix(x.Ingress.Bottleneck(x.named, false))
+	case reason == message.StoreFull:
+		return x.storeFix(x.Ingress.Bottleneck(x.named, true))
+	case reason == message.TempFull:
+		return x.tempFix()
+	}
+	return reason.Releases()
+}
+
+func usageText(limit, used int64) string {
+	return "(" + plural.Bytes(limit) + ", of which " + plural.Bytes(used) + " are used)"
+}
+
+func atOwnLimit(d *dest.Destination) bool {
+	return d.Usage.Limit() > 0 && d.Usage.Used() >= d.Usage.Limit()
+}
+
+func (in *Inspector) memoryFix(d *dest.Destination) string {
+	if atOwnLimit(d) {
+		return "consume messages from this destination, or raise the memoryLimit of its policyEntry " +
+			usageText(d.Usage.Limit(), d.Usage.Used())
+	}
+	return "consume messages from any destination, or raise memoryUsage " +
+		usageText(in.Dests.Memory.Limit(), in.Dests.Memory.Used())
+}
+
+// tempFix names tempUsage or the disk, whichever has less left.
+func (in *Inspector) tempFix() string {
+	space, limit := in.Dests.Temp.Space(), in.Dests.Temp.LimitBytes()
+	onDisk := space.FreeBytes - space.ReserveBytes
+	if limit > 0 && (space.FreeBytes < 0 || limit-space.UsedBytes <= onDisk) {
+		return "consume messages from any destination, or raise tempUsage " +
+			usageText(limit, space.UsedBytes)
+	}
+	return diskFix(space, message.TempFull)
+}
+
+func (in *Inspector) storeFix(d *dest.Destination) string {
+	space := in.Journal.Storage().Space()
+	if !in.Ingress.OverStoreLimit(d) {
+		return diskFix(space, message.StoreFull)
+	}
+	mark := ""
+	if p := d.Policy.Memory.StoreHighWaterPercent; p < 100 {
+		mark = fmt.Sprintf(", or raise the storeUsageHighWaterMark of its policyEntry (%d%%)", p)
+	}
+	return "consume messages from any destination, or raise storeUsage " +
+		usageText(in.Ingress.StoreLimitBytes(), space.UsedBytes+in.Journal.PendingBytes()) + mark
+}
+
+func diskFix(space store.Space, reason message.Reason) string {
+	if space.FreeBytes < 0 {
+		return reason.Releases()
+	}
+	return "consume messages, or free disk space (" + plural.Bytes(space.FreeBytes) + " are free," +
+		" and " + plural.Bytes(space.ReserveBytes) + " must stay free)"
+}
+
+// memoryUsers names this many destinations, and this many subscribers of each. It leaves out those
+// with less than one part in minShareDivisor of the memory in use.
+const (
+	maxDestinationsNamed = 3
+	maxSubscribersNamed  = 2
+	minShareDivisor      = 20
+)
+
+// memoryUsers says who uses the memory that sends to a destination wait for, or returns "".
+func (in *Inspector) memoryUsers(d *dest.Destination) string {
+	users, total := slices.Clone(in.Dests.All()), in.Dests.Memory.Used()
+	if atOwnLimit(d) {
+		users, total = []*dest.Destination{d}, d.Usage.Used()
+	}
+	least := max(1, total/minShareDivisor)
+	users = slices.DeleteFunc(users, func(d *dest.Destination) bool { return d.Usage.Used() < least })
+	slices.SortStableFunc(users, func(x, y *dest.Destination) int {
+		return cmp.Compare(y.Usage.Used(), x.Usage.Used())
+	})
+	var texts []string
+	for _, d := range users[:min(len(users), maxDestinationsNamed)] {
+		texts = append(texts, memoryOf(d, least))
+	}
+	if len(texts) == 0 {
+		return ""
+	}
+	return "the memory is used by " + strings.Join(texts, "; ")
+}
+
+// memoryOf says how much memory a destination uses, and for which subscribers.
+func memoryOf(d *dest.Destination, least int64) string {
+	sizes := map[string]int64{}
+	if d.Queue != nil {
+		d.Queue.EachHeld(func(e *queue.Entry) {
+			if s, ok := e.Owner.(dest.Subscriber); ok {
+				sizes[labelWithAddress(s)] += e.Message.Size()
+			}
+		})
+	} else {
+		for _, s := range d.Subscribers() {
+			label := labelWithAddress(s)
+			s.Backlog().Each(func(it dest.BacklogItem) {
+				if it.Dest == d {
+					sizes[label] += it.Message.Size()
+				}
+			})
+		}
+	}
+	maps.DeleteFunc(sizes, func(_ string, n int64) bool { return n < least })
+	labels := slices.SortedFunc(maps.Keys(sizes), func(x, y string) int {
+		return cmp.Or(cmp.Compare(sizes[y], sizes[x]), cmp.Compare(x, y))
+	})
+	text := d.Name.String()
+	if d.Durable != nil {
+		text = "durable subscription " + d.Durable.String()
+	}
+	var shares strings.Builder
+	for _, label := range labels[:min(len(labels), maxSubscribersNamed)] {
+		fmt.Fprintf(&shares, ", of which %s for %s", plural.Bytes(sizes[label]), label)
+	}
+	return text + " (" + plural.Bytes(d.Usage.Used()) + shares.String() + ")"
+}
+
+func labelWithAddress(s dest.Subscriber) string {
+	if c, ok := s.(dest.Consumer); ok {
+		return c.Label() + " at " + c.Conn().Remote.Address
+	}
+	return s.Label()
+}
+
+// virtualRemark describes a destination's part in virtual destinations, or returns "".
+func (in *Inspector) virtualRemark(d *dest.Destination) string {
+	var parts []string
+	if topic := in.Dests.Virtual().Feeder(d.Name); topic != nil && topic.SelectorAware {
+		parts = append(parts, "a virtual topic fills this queue only with messages that match a"+
+			" connected consumer (selectorAware)"+in.cachedSelectorsText(d))
+	} else if topic != nil {
+		parts = append(parts, "a virtual topic fills this queue")
+	}
+	if !d.IsVirtual() {
+		return strings.Join(parts, "; ")
+	}
+	var targets []string
+	for _, t := range d.VirtualTargets() {
+		if t.To != d.Name {
+			targets = append(targets, t.To.String())
+		}
+	}
+	if len(targets) == 0 {
+		targets = []string{"no queue yet (a virtual topic fills only queues that exist)"}
+	}
+	parts = append(parts, "virtual destinations may forward its messages to "+
+		strings.Join(shorten(targets), ", "))
+	in.Ingress.EachBlockingTarget(d, func(at *dest.Destination, reason message.Reason) {
+		parts = append(parts, "sends are blocked by "+at.Name.String()+" ("+string(reason)+")")
+	})
+	return strings.Join(parts, "; ")
+}
+
+func (in *Inspector) cachedSelectorsText(d *dest.Destination) string {
+	texts := in.Dests.CachedSelectors(d.Name.Name)
+	if len(texts) == 0 {
+		return ""
+	}
+	for i, text := range texts {
+		texts[i] = cmp.Or(text, "everything")
+	}
+	return " or the cached selectors " + strings.Join(shorten(texts), " | ")
+}
+
+func shorten(all []string) []string {
+	const limit = 10
+	if len(all) <= limit {
+		return all
+	}
+	return append(all[:limit], "and "+strconv.Itoa(len(all)-limit)+" more")
+}

@@ -1,0 +1,189 @@
+package inspect
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/txn"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+)
+
+// Explanation says why the messages of a destination are where they are.
+type Explanation struct {
+	Status DestinationStatus
+	Rows   []ExplainRow // largest first
+	// Stored counts the paged-out messages that are in no row, because only messages in memory are
+	// examined. It is 0 when a single message is explained, which is also searched for in the store.
+	Stored       int64
+	StoredOldest Oldest
+	Spilled      int64  // messages that are only in the temp store, whether in a row or not
+	Found        bool   // the single message is here
+	Remark       string // about the destination as a whole; may be ""
+	// Refused lists the recent access denials for the destination.
+	Refused []access.Refusal
+}
+
+// ExplainRow is one reason that applies to a number of messages.
+type ExplainRow struct {
+	Reason   message.Reason
+	Who      string // the subscriber that refuses the messages, or whoever holds them
+	Address  string // only for a client's consumer
+	Selector string // only for a client's consumer
+	Count    int64
+	Oldest   Oldest // without an ID, Age is a lower bound
+	Remedy   string // what to do about it
+	Remark   string // may be ""
+
+	last *queue.Entry // keeps an entry from counting twice if a bridge has several subscriptions
+}
+
+// Oldest is the oldest of some messages.
+type Oldest struct {
+	ID      message.MessageID // zero if none is known
+	Age     time.Duration     // on this broker
+	Unknown bool              // the store could not be read, so there may be an older one
+}
+
+func (o *Oldest) merge(x Oldest) {
+	none := message.MessageID{}
+	if x.ID != none && (o.ID == none || x.Age > o.Age) {
+		o.ID, o.Age = x.ID, x.Age
+	}
+	o.Unknown = o.Unknown || x.Unknown
+}
+
+// explainSlice is how many messages an explanation examines before it yields the loop.
+const explainSlice = 1000
+
+// Explain explains all messages of a destination or, if id is not nil, that one message. done gets
+// nil if the destination does not exist or is removed meanwhile.
+func (in *Inspector) Explain(name message.Destination, id *message.MessageID,
+	done func(*Explanation)) {
+	d := in.Dests.Find(name)
+	if replies := in.Ingress.WaitingReplies(name); d == nil || len(replies) > 0 {
+		done(in.explainAbsent(name, id, replies))
+		return
+	}
+	x := &explainer{Inspector: in, now: in.Runtime.Mono(), named: d, id: id, done: done,
+		rows: map[rowKey]*ExplainRow{}}
+	if d.Queue != nil {
+		x.queues = []*dest.Destination{d}
+	}
+	for _, h := range d.Shares {
+		x.queues = append(x.queues, h.Sub.Dest)
+	}
+	x.nextQueue()
+}
+
+// explainAbsent explains a destination that does not exist, or returns nil if nothing is known of
+// it.
+func (in *Inspector) explainAbsent(name message.Destination, id *message.MessageID,
+	replies []ingress.Waiting) *Explanation {
+	out := &Explanation{Status: DestinationStatus{Name: name, Parked: len(replies)}}
+	row := ExplainRow{Reason: message.TempUnseen, Remedy: message.TempUnseen.Releases(),
+		Who: "replies waiting for a peer to advertise the destination"}
+	for _, w := range replies {
+		if id == nil || w.Oldest == *id {
+			row.Count++
+			row.Oldest.merge(Oldest{ID: w.Oldest, Age: in.Runtime.Mono() - w.Since})
+		}
+	}
+	if row.Count > 0 {
+		out.Rows, out.Found = []ExplainRow{row}, id != nil
+	}
+	if id == nil {
+		out.Refused = in.Access.Refusals(name)
+	}
+	if len(replies)+len(out.Refused) == 0 {
+		return nil
+	}
+	return out
+}
+
+type rowKey struct {
+	reason message.Reason
+	who    string
+}
+
+// explainer is one explanation in progress. It examines the queues (explain_queue.go), then the
+// waiting sends, then the backlogs of a topic's subscribers (explain_topic.go).
+type explainer struct {
+	*Inspector
+	now   time.Duration      // one time for all ages, so that they can be compared
+	named *dest.Destination  // the destination asked about
+	id    *message.MessageID // the message asked about, or nil
+	done  func(*Explanation)
+
+	rows       map[rowKey]*ExplainRow
+	found      bool
+	foundIn    dest.Subscriber // in whose backlog the message was found
+	stored     int64
+	oldest     Oldest // of stored
+	spilled    int64
+	unreadable int64 // messages that could not be compared with id
+
+	queues   []*dest.Destination // still to be examined
+	d        *dest.Destination   // the current queue
+	next     uint64              // the sequence at which its examination resumes
+	view     *queue.Browser      // over its paged-out entries
+	first    *queue.Entry        // the oldest of those
+	readErr  bool
+	withheld []txn.Withheld // still to be compared with id
+}
+
+func (x *explainer) row(reason message.Reason, who string) *ExplainRow {
+	k := rowKey{reason, who}
+	if x.rows[k] == nil {
+		x.rows[k] = &ExplainRow{Reason: reason, Who: who, Remedy: x.fix(reason, who)}
+	}
+	return x.rows[k]
+}
+
+func (x *explainer) explainWaitingSends() {
+	for _, w := range x.Ingress.Waiting(x.named, x.id) {
+		var row *ExplainRow
+		switch w.Kind {
+		case ingress.LargeCommit:
+			row = x.row(w.Reason, "blocked commits of large transactions")
+		case ingress.ForDedup:
+			row, x.found = x.row(w.Reason, "sends waiting for duplicate-detection records"), true
+		default:
+			row, x.found = x.row(w.Reason, "sends blocked by flow control"), x.found || x.id != nil
+			if row.Remark == "" && (w.Reason == message.MemoryFull || w.Reason == message.TempFull) {
+				row.Remark = x.memoryUsers(x.named)
+			}
+		}
+		row.Count += int64(w.Count)
+		row.Oldest.merge(Oldest{ID: w.Oldest, Age: x.now - w.Since})
+	}
+}
+
+func (x *explainer) answer() {
+	out := &Explanation{Status: x.destinationStatus(x.named), Stored: x.stored, StoredOldest: x.oldest,
+		Spilled: x.spilled, Found: x.found, Remark: x.virtualRemark(x.named)}
+	for _, h := range x.named.Shares { // a topic has no entries of its own
+		out.Status.Size += h.Sub.Dest.Queue.Len()
+		out.Status.InFlight += h.Sub.Dest.Queue.HeldCount()
+	}
+	if x.unreadable > 0 && !x.found {
+		out.Remark = plural.Of(x.unreadable, "message") + " here cannot be read (CORRUPT), so the" +
+			" message may be here after all"
+	}
+	for _, row := range x.rows {
+		out.Rows = append(out.Rows, *row)
+	}
+	slices.SortFunc(out.Rows, func(a, b ExplainRow) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason),
+			cmp.Compare(a.Who, b.Who))
+	})
+	if x.id == nil {
+		out.Refused = x.Access.Refusals(x.named.Name)
+	}
+	x.done(out)
+}

@@ -1,0 +1,268 @@
+package inspect
+
+import (
+	"fmt"
+	"slices"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/txn"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/store"
+)
+
+// nextQueue starts on the next queue, or goes on to the rest of the explanation. It reads the
+// oldest paged-out entry first, so that all counts afterwards are from about the same moment.
+func (x *explainer) nextQueue() {
+	if len(x.queues) == 0 {
+		x.explainWaitingSends()
+		if x.named.Queue == nil {
+			x.explainBacklogs(x.named.Subscribers())
+		} else {
+			x.explainBacklogs(nil)
+		}
+		return
+	}
+	x.d, x.queues = x.queues[0], x.queues[1:]
+	x.next, x.first, x.readErr = 0, nil, false
+	if x.id != nil || x.d.Queue.PagedOut() == 0 {
+		x.scanMemory()
+		return
+	}
+	x.view = x.d.Queue.Browse()
+	x.readPage(1, x.takeFirst, x.scanMemory)
+}
+
+func (x *explainer) takeFirst(page []*queue.Entry) {
+	if len(page) == 0 || !x.d.Queue.IsPagedOut(page[0].Seq) {
+		x.readPage(1, x.takeFirst, x.scanMemory)
+		return
+	}
+	x.first = page[0]
+	x.scanMemory()
+}
+
+// readPage calls take with the next readable page of paged-out entries, or end if there is none.
+func (x *explainer) readPage(count int, take func([]*queue.Entry), end func()) {
+	from, to := x.view.NextStored()
+	if to == 0 {
+		end()
+		return
+	}
+	x.Journal.ReadPage(store.PageRequest{Dest: x.d.ID, From: store.Seq(from), To: store.Seq(to),
+		Count: count, Bytes: queue.PageBytes}, func(page []store.Stored, err error) {
+		switch {
+		case x.named.Gone:
+			x.done(nil)
+		case x.d.Gone:
+			x.nextQueue()
+		case err != nil || len(page) == 0:
+			x.readErr = x.readErr || err != nil // dispatch logs the error when it needs the page
+			x.view.Advance(to)
+			x.readPage(count, take, end)
+		default:
+			x.view.Advance(uint64(page[len(page)-1].Next()))
+			take(x.d.Entries(page))
+		}
+	})
+}
+
+// scanMemory examines one slice of the entries in memory.
+func (x *explainer) scanMemory() {
+	switch {
+	case x.named.Gone:
+		x.done(nil)
+		return
+	case x.d.Gone:
+		x.nextQueue()
+		return
+	}
+	x.next = x.d.Queue.Walk(x.next, explainSlice, func(e *queue.Entry) {
+		if x.id == nil || e.Message.ID == *x.id {
+			x.found = true
+			x.explainEntry(e)
+		}
+	})
+	switch {
+	case x.next > 0:
+		x.Runtime.Soon(x.scanMemory)
+	case x.id == nil:
+		for _, w := range x.Transactions.WithheldOf(x.d) {
+			row := x.row(message.InTransaction, w.Tx.String())
+			row.Count++
+			row.Oldest.Age = max(row.Oldest.Age, w.Tx.Age())
+		}
+		x.finishQueue()
+	case x.found:
+		x.finishQueue()
+	default:
+		x.view, x.withheld = x.d.Queue.Browse(), x.Transactions.WithheldOf(x.d)
+		x.readPage(queue.PageEntries, x.searchPage, x.searchWithheld)
+	}
+}
+
+func (x *explainer) searchPage(page []*queue.Entry) {
+	i := slices.IndexFunc(page, func(e *queue.Entry) bool { return e.Message.ID == *x.id })
+	if i < 0 {
+		x.readPage(queue.PageEntries, x.searchPage, x.searchWithheld)
+		return
+	}
+	x.found = true
+	if e := page[i]; len(e.InDoubtPeers) > 0 {
+		x.add(message.InDoubt, "peer "+x.Peers.Label(e.InDoubtPeers[0]), e)
+	} else {
+		x.explainEntry(e)
+	}
+	x.finishQueue()
+}
+
+// searchWithheld looks for the message among those that prepared branches withhold.
+func (x *explainer) searchWithheld() {
+	if len(x.withheld) == 0 {
+		x.finishQueue()
+		return
+	}
+	w := x.withheld[0]
+	x.withheld = x.withheld[1:]
+	x.Journal.Storage().Page(store.PageRequest{Dest: x.d.ID, From: w.Seq, To: w.Seq + 1},
+		func(page []store.Stored, err error) {
+			switch {
+			case x.named.Gone:
+				x.done(nil)
+				return
+			case err == nil && len(page) > 0 && page[0].Message != nil && page[0].Message.ID == *x.id:
+				m := page[0].Message
+				x.found, x.withheld = true, nil
+				x.add(message.InTransaction, w.Tx.String(),
+					&queue.Entry{Message: m, Arrived: x.Dests.ArrivalTime(m)})
+			}
+			x.searchWithheld()
+		})
+}
+
+// finishQueue accounts for the current queue's paged-out and damaged messages.
+func (x *explainer) finishQueue() {
+	q := x.d.Queue
+	damage := q.Damage()
+	switch {
+	case x.id == nil && damage.Ranges > 0:
+		row := x.row(message.Unreadable, x.durableLabel())
+		row.Count += damage.Count
+		row.Oldest.Unknown, row.Remark = true, damageText(damage)
+	case x.id != nil && !x.found:
+		x.unreadable += damage.Count
+	}
+	x.spilled += q.PagedOutSpilled()
+	if n := q.PagedOut() - damage.Count; n > 0 && x.id == nil {
+		oldest := Oldest{Unknown: true}
+		if e := x.first; e != nil && q.IsPagedOut(e.Seq) {
+			oldest = Oldest{ID: e.Message.ID, Age: x.now - e.Arrived, Unknown: x.readErr}
+		}
+		if len(q.Cursors()) == 0 {
+			row := x.row(x.reasonWithoutSubscriber(), x.durableLabel())
+			row.Count += n
+			row.Oldest.merge(oldest)
+		} else {
+			x.stored += n
+			x.oldest.merge(oldest)
+		}
+	}
+	x.nextQueue()
+}
+
+func damageText(d queue.Damage) string {
+	text := "at " + dest.SequenceRange(d.From, d.To)
+	if d.Ranges > 1 {
+		text += fmt.Sprintf(", in %d places", d.Ranges)
+	}
+	if !d.Exact {
+		text += "; the exact number is known once the rest of the queue has been read"
+	}
+	return text
+}
+
+func (x *explainer) reasonWithoutSubscriber() message.Reason {
+	s := x.d.Durable
+	if s == nil || s.Metadata.Peer == "" || slices.ContainsFunc(x.Peers.Links(),
+		func(l peers.Link) bool { return l.Peer.ID == s.Metadata.Peer }) {
+		return message.NoConsumer
+	}
+	return message.BridgeDown
+}
+
+// durableLabel names the current queue if it is a durable subscription.
+func (x *explainer) durableLabel() string {
+	if s := x.d.Durable; s != nil {
+		return "durable subscription " + s.String()
+	}
+	return ""
+}
+
+// explainEntry adds an entry to the row of each reason that holds it.
+func (x *explainer) explainEntry(e *queue.Entry) {
+	switch {
+	case e.Held():
+		reason, who := x.holderOf(e)
+		if row := x.add(reason, who, e); len(e.InDoubtPeers) == 0 {
+			holder, _ := e.Owner.(queue.Subscriber)
+			x.describe(row, holder)
+		}
+	case e.Message.Expired(x.Runtime.Wall()):
+		x.add(message.Expired, "", e)
+	case len(x.d.Queue.Cursors()) == 0:
+		x.add(x.reasonWithoutSubscriber(), x.durableLabel(), e)
+	default:
+		x.d.Queue.Explain(e, func(c *queue.Cursor, v message.Decision) {
+			if v.Outcome == message.Refuse {
+				x.describe(x.add(v.Reason, c.Sub.(interface{ Label() string }).Label(), e), c.Sub)
+			}
+		})
+	}
+}
+
+func (x *explainer) holderOf(e *queue.Entry) (reason message.Reason, who string) {
+	if len(e.InDoubtPeers) > 0 {
+		return message.InDoubt, "peer " + x.Peers.Label(e.InDoubtPeers[0])
+	}
+	switch owner := e.Owner.(type) {
+	case *txn.Tx:
+		if owner.Committing() {
+			return message.Committing, owner.ID().String()
+		}
+		return message.InTransaction, owner.String()
+	case dest.Subscriber:
+		switch tx, acked := e.Tx.(*txn.Tx); {
+		case !acked:
+			return message.InFlight, owner.Label()
+		case tx.IsPrepared():
+			return message.InTransaction, tx.String()
+		}
+		return message.InTransaction, owner.Label()
+	}
+	return message.Committing, ""
+}
+
+// describe adds a consumer's address and selector, or a bridge's remark, to a row.
+func (x *explainer) describe(row *ExplainRow, s queue.Subscriber) {
+	switch s := s.(type) {
+	case dest.Consumer:
+		row.Address, row.Selector = s.Conn().Remote.Address, s.Info().Selector
+	case dest.Bridge:
+		if r, ok := s.Subscription().Sink.(network.Remarker); ok && row.Remark == "" {
+			row.Remark = r.Remark(row.Reason, peering.ReplayPolicy(x.d.Policy), x.Runtime.Mono())
+		}
+	}
+}
+
+func (x *explainer) add(reason message.Reason, who string, e *queue.Entry) *ExplainRow {
+	row := x.row(reason, who)
+	if row.last != e {
+		row.last = e
+		row.Count++
+		row.Oldest.merge(Oldest{ID: e.Message.ID, Age: x.now - e.Arrived})
+	}
+	return row
+}

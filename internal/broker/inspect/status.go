@@ -1,0 +1,191 @@
+// Package inspect answers hopwire status and hopwire explain. It reads the state of the other
+// packages and has none of its own.
+//
+// An explanation asks the same subscribers for the same dispatch decisions that a dispatch pass
+// obeys, so it cannot disagree with what the broker does. It works in slices and sees each entry as
+// it is at that moment. Only the backlog of one topic subscriber is examined in a single event,
+// which takes about 25 ms for 430,000 messages.
+package inspect
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/txn"
+	"hopwire/internal/message"
+)
+
+// Inspector reads the parts of one broker.
+type Inspector struct {
+	Runtime      *core.Runtime
+	Journal      *journal.Journal
+	Access       *access.Control
+	Conns        *conn.Table
+	Peers        *peers.Directory
+	Dests        *dest.Registry
+	Ingress      *ingress.Ingress
+	Transactions *txn.Manager
+	Peering      *peering.Peering
+}
+
+// Status is a snapshot of a broker.
+type Status struct {
+	Name             string
+	ID               message.BrokerID
+	Connections      int
+	Counts           core.Counts
+	MemoryBytes      int64
+	MemoryLimitBytes int64
+	StoreBytes       int64
+	StoreLimitBytes  int64 // 0 for no limit
+	StoreFreeBytes   int64 // on its disk; -1 if unknown
+	StoreFull        bool
+	Persistent       bool            // the broker has a store
+	Spool            dest.TempStatus // the temp store; this name and Parked are in the released API
+	Destinations     []DestinationStatus
+	Subscriptions    []SubscriptionStatus // durable ones, oldest first
+	Transactions     []txn.Status         // prepared XA branches, oldest first
+	Incoming         []peering.IncomingStatus
+}
+
+// SubscriptionStatus is a snapshot of a durable subscription.
+type SubscriptionStatus struct {
+	ClientID    string
+	Name        string
+	Destination message.Destination
+	Selector    string
+	NoLocal     bool
+	Consumer    string        // the consumer's address; "" while it is offline
+	Peer        string        // for a network durable subscription, the peer's name
+	Since       time.Duration // since the consumer came or left
+	Size        int64         // messages, pending and in flight
+	InFlight    int
+	Counts      dest.Counts
+	Reasons     map[message.Reason]int64
+}
+
+// DestinationStatus is a snapshot of a destination.
+type DestinationStatus struct {
+	Name      message.Destination
+	Size      int64 // messages, pending and in flight
+	InFlight  int
+	Consumers int // of clients
+	Networks  int // subscriptions of bridges
+	Producers int
+	Parked    int // blocked sends
+	Counts    dest.Counts
+	Reasons   map[message.Reason]int64
+	// Waits are the reasons for which the oldest messages wait, most frequent first. It is empty in
+	// an Explanation.
+	Waits []message.Reason
+}
+
+// Status samples this many pending entries of one queue, and of all queues together, so that it
+// takes a few milliseconds at most.
+const (
+	SamplePerQueue = 50
+	sampleOverall  = 5000
+)
+
+// Status returns a snapshot that shares no memory with the broker.
+func (in *Inspector) Status() Status {
+	rt, space := in.Runtime, in.Journal.Storage().Space()
+	s := Status{Name: rt.Name, ID: rt.ID, Connections: len(in.Conns.All()), Counts: rt.Counts,
+		MemoryBytes: in.Dests.Memory.Used(), MemoryLimitBytes: in.Dests.Memory.Limit(),
+		Persistent: rt.Persistent, StoreBytes: space.UsedBytes,
+		StoreLimitBytes: in.Ingress.StoreLimitBytes(), StoreFreeBytes: space.FreeBytes,
+		StoreFull: space.Full, Spool: in.Dests.Temp.Status(),
+		Transactions: in.Transactions.Prepared(),
+		Destinations: make([]DestinationStatus, 0, len(in.Dests.All())), Incoming: in.Peering.Incoming()}
+	s.Counts.Reasons = cloneReasons(rt.Counts.Reasons)
+	budget := sampleOverall
+	for d := range in.Dests.Named() {
+		if d.Temp.AwaitsSubscriber && len(in.Ingress.WaitingReplies(d.Name)) > 0 {
+			continue // listed below
+		}
+		one := in.destinationStatus(d)
+		one.Waits = in.Ingress.AppendWaitReasons(in.sampleReasons(d, &budget), d)
+		s.Destinations = append(s.Destinations, one)
+	}
+	for _, name := range in.Ingress.AwaitedTemps() {
+		s.Destinations = append(s.Destinations, DestinationStatus{Name: name,
+			Parked: len(in.Ingress.WaitingReplies(name)), Waits: []message.Reason{message.TempUnseen}})
+	}
+	for _, sub := range in.Dests.Durables() {
+		d := sub.Dest
+		s.Subscriptions = append(s.Subscriptions, SubscriptionStatus{ClientID: sub.Key.ClientID,
+			Name: sub.Key.Name, Destination: d.Name, Selector: d.Record.Selector,
+			NoLocal: d.Record.NoLocal, Since: rt.Mono() - sub.Since, Size: d.Queue.Len(),
+			InFlight: d.Queue.HeldCount(), Counts: d.Counts, Reasons: cloneReasons(d.Reasons),
+			Consumer: sub.User(), Peer: sub.Metadata.PeerName})
+	}
+	return s
+}
+
+func (in *Inspector) destinationStatus(d *dest.Destination) DestinationStatus {
+	s := DestinationStatus{Name: d.Name, Consumers: len(d.Consumers), Networks: len(d.Bridges),
+		Producers: d.ProducerCount, Parked: in.Ingress.WaitingCount(d), Counts: d.Counts,
+		Reasons: cloneReasons(d.Reasons)}
+	for _, h := range d.Shares {
+		if h.Sub.Bridge != nil {
+			s.Networks++
+		}
+	}
+	if d.Queue != nil {
+		s.Size, s.InFlight = d.Queue.Len(), d.Queue.HeldCount()
+	}
+	return s
+}
+
+func cloneReasons(m map[message.Reason]int64) map[message.Reason]int64 {
+	if len(m) == 0 {
+		return nil
+	}
+	return maps.Clone(m)
+}
+
+// sampleReasons returns why a queue's oldest messages wait, most frequent reason first.
+func (in *Inspector) sampleReasons(d *dest.Destination, budget *int) []message.Reason {
+	q := d.Queue
+	if q == nil || q.Len()+q.Withheld() == 0 && q.Damage().Ranges == 0 {
+		return nil
+	}
+	counts := map[message.Reason]int{}
+	if n := min(SamplePerQueue, *budget); n > 0 {
+		x := &explainer{Inspector: in, now: in.Runtime.Mono(), d: d, rows: map[rowKey]*ExplainRow{}}
+		q.Oldest(n, func(e *queue.Entry) {
+			*budget -= max(1, len(q.Cursors()))
+			x.explainEntry(e)
+		})
+		for k, row := range x.rows {
+			counts[k.reason] += int(row.Count)
+		}
+	}
+	if len(counts) == 0 && q.Pending() > q.Damage().Count && len(q.Cursors()) == 0 {
+		counts[message.NoConsumer]++
+	}
+	out := slices.SortedFunc(maps.Keys(counts), func(x, y message.Reason) int {
+		return cmp.Or(counts[y]-counts[x], cmp.Compare(x, y))
+	})
+	if q.Damage().Ranges > 0 {
+		out = append(out, message.Unreadable)
+	}
+	if q.Withheld() > 0 {
+		out = append(out, message.InTransaction)
+	}
+	if q.HasInDoubt() {
+		out = append(out, message.InDoubt)
+	}
+	return out
+}

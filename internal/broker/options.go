@@ -1,0 +1,163 @@
+package broker
+
+import (
+	"strconv"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/peering"
+	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/plugin"
+	"hopwire/internal/broker/txn"
+	"hopwire/internal/broker/virtual"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+	"hopwire/internal/store"
+)
+
+// Options configure a broker. The names in comments are those of activemq.xml. Unless a comment
+// says otherwise, the zero value switches a feature or a limit off.
+type Options struct {
+	Name          string           // brokerName; default "localhost"
+	ID            message.BrokerID // should be the same in every run; default random
+	URL           string           // advertised to clients and peers
+	DataDirectory string           // reported by the statistics plugin
+
+	Persistent          bool
+	Advisories          bool // advisorySupport
+	AnonymousAdvisories bool // anonymousProducerAdvisorySupport
+	Policies            *policy.Map
+	Predeclared         []message.Destination // destinations
+	Virtual             policy.Virtual        // destinationInterceptors
+
+	MemoryLimitBytes int64 // memoryUsage
+	StoreLimitBytes  int64 // storeUsage
+	TempLimitBytes   int64 // tempUsage
+	// ResidentBytes is the memory use at which durable messages are evicted, unless
+	// MemoryLimitBytes requires eviction earlier.
+	ResidentBytes int64
+	// TempStore is the temp store. The broker's Storage must then read both (store.Overlay).
+	TempStore              TempStorage
+	SendFailIfNoSpace      bool
+	SendFailIfNoSpaceAfter time.Duration // sendFailIfNoSpaceAfterTimeout
+	// AckLinger is how long changes that nobody waits for may be delayed to share a sync. Messages
+	// whose acknowledgements a crash loses are redelivered.
+	AckLinger time.Duration
+	// Shrink is for tests; see core.Runtime.
+	Shrink uint
+
+	CreateTempsOnSend bool // allowTempAutoCreationOnSend
+	// GuardTemps lets only the owner of a temporary destination consume from it, unless its policy has
+	// allowTempDestinationStealing. ActiveMQ 6 does this.
+	GuardTemps             bool
+	MonitorSplits          bool // monitorConnectionSplits
+	RejectDurableConsumers bool
+	// OfflineDurableTimeout and OfflineDurableCheck are offlineDurableSubscriberTimeout and
+	// offlineDurableSubscriberTaskSchedule.
+	OfflineDurableTimeout, OfflineDurableCheck time.Duration
+	FollowDurable                              time.Duration // followDurableTimeout
+
+	MaxUncommitted      int  // maxUncommittedCount
+	CommitWithoutFailed bool // rollbackOnlyOnAsyncException=false
+	Recovered           txn.RecoveredStrategy
+
+	Authenticator  Authenticator
+	Authorizer     Authorizer
+	PopulateUserID bool // populateJMSXUserID
+	// Background runs work outside the loop and then done on the loop. With it, a slow Authenticator
+	// delays only its own connection. Without it, the Authenticator runs on the loop.
+	Background func(work, done func())
+
+	Statistics        bool                 // statisticsBrokerPlugin
+	TimeStamping      *policy.TimeStamping // timeStampingBrokerPlugin
+	PurgePeriod       time.Duration        // schedulePeriodForDestinationPurge
+	MaxPurgedPerSweep int                  // maxPurgedDestinationsPerSweep
+	// Plugins are started in this order, after the built-in ones.
+	Plugins []plugin.Plugin
+
+	// Stored is the result of ReadStored.
+	Stored Stored
+
+	Observe func(event.Event)
+	// Dispatched is called in each loop iteration between the dispatch and the write to the store,
+	// so that deliveries can go out without waiting for that.
+	Dispatched func()
+	// PeerSeen and PeerAsks are those of peering.Config.
+	PeerSeen func(message.BrokerID)
+	PeerAsks func(from network.Asker, links []message.ConnectionID) (left int)
+}
+
+// The interfaces and values through which a broker meets its surroundings.
+type (
+	// Storage is the store; see journal.Storage.
+	Storage = journal.Storage
+	// TempStorage is the temp store; see dest.TempStorage.
+	TempStorage = dest.TempStorage
+	// Authenticator checks passwords; see access.Authenticator.
+	Authenticator = access.Authenticator
+	// Authorizer grants rights; see access.Authorizer.
+	Authorizer = access.Authorizer
+	// Outbox takes a connection's output; see conn.Outbox.
+	Outbox = conn.Outbox
+	// Remote describes where a connection comes from; see conn.Remote.
+	Remote = conn.Remote
+)
+
+func (o Options) withDefaults(env loop.Env) Options {
+	if o.Name == "" {
+		o.Name = "localhost"
+	}
+	if o.ID == "" {
+		o.ID = message.BrokerID("ID:" + o.Name + "-" + strconv.FormatUint(env.Rand(), 36) + "-0:1")
+	}
+	if o.Policies == nil {
+		o.Policies = &policy.Map{}
+	}
+	if o.Observe == nil {
+		o.Observe = func(event.Event) {}
+	}
+	return o
+}
+
+// Stored is the metadata that the previous run has left in the store.
+type Stored struct {
+	NextID          store.DestID
+	NextSequence    int64
+	PeersSeen       map[message.BrokerID]int64
+	CachedSelectors virtual.Cache
+	NetworkDurables map[store.DestID]network.DurableMetadata
+	Peering         peering.Stored
+}
+
+// ReadStored reads the metadata of a store with the given headers.
+func ReadStored(st journal.MetaReader, headers []store.Header) (s Stored, err error) {
+	if s.NextID, err = journal.ReadNextID(st); err != nil {
+		return s, err
+	}
+	if s.NextSequence, err = journal.ReadNextSequence(st); err != nil {
+		return s, err
+	}
+	if s.PeersSeen, err = peers.ReadLastSeen(st); err != nil {
+		return s, err
+	}
+	if s.CachedSelectors, err = dest.ReadCachedSelectors(st); err != nil {
+		return s, err
+	}
+	if s.NetworkDurables, err = dest.ReadNetworkDurables(st, headers); err != nil {
+		return s, err
+	}
+	s.Peering, err = peering.ReadStored(st)
+	return s, err
+}
+
+// MetaNames returns the names of the metadata records that every broker may write.
+func MetaNames() []string {
+	return append(peering.MetaNames(), journal.MetaNextID, journal.MetaNextSequence, peers.MetaName,
+		dest.MetaSelectors)
+}

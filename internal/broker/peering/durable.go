@@ -1,0 +1,185 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/store"
+)
+
+// A network durable subscription keeps messages for one peer only, so none is ever in doubt.
+// Unconfirmed messages are simply sent again, and the peer detects the duplicates.
+
+// After a crash the subscription resends its window, and also confirmed messages whose deletion was
+// not durable. The peer's duplicate detection (ingress.MinDedupRecords) must cover both, so the
+// latter are limited to maxUnsynced. They are counted off in steps.
+const (
+	unsyncedStep = 256
+	maxUnsynced  = 3 * unsyncedStep
+)
+
+func snapshot(s *dest.Durable) network.NetworkDurable {
+	return network.NetworkDurable{DurableKey: s.Key, Terms: s.Metadata, Topic: s.Dest.Name,
+		Size: s.Dest.Queue.Len(), Linked: s.Bridge != nil, Since: s.Since}
+}
+
+// NetworkDurables implements bridge.Durables.
+func (p *Peering) NetworkDurables() (all []network.NetworkDurable) {
+	for _, s := range p.dests.Durables() {
+		if s.Key.IsProxy() {
+			all = append(all, snapshot(s))
+		}
+	}
+	return all
+}
+
+// NetworkDurable implements bridge.Durables.
+func (p *Peering) NetworkDurable(k network.DurableKey) (network.NetworkDurable, bool) {
+	if s := p.dests.FindDurable(k.ClientID, k.Name); s != nil {
+		return snapshot(s), true
+	}
+	return network.NetworkDurable{}, false
+}
+
+// SetDurableMetadata implements bridge.Durables.
+func (p *Peering) SetDurableMetadata(k network.DurableKey, t network.DurableMetadata) {
+	s := p.dests.FindDurable(k.ClientID, k.Name)
+	if s == nil {
+		return
+	}
+	moved, routes := !slices.Equal(s.Metadata.Path, t.Path), s.Metadata.AllWays()
+	s.SetMetadata(&t)
+	rerouted := !slices.EqualFunc(routes, t.AllWays(), network.DurableRoute.Equal)
+	if s.Bridge == nil {
+		if rerouted {
+			p.advisories.DemandChanged(s.ConsumerInfo(), network.RemoteDemand{})
+		}
+		return
+	}
+	sub := s.Bridge.Subscription()
+	if moved {
+		info := *sub.Info // queued advisories still point to the old one
+		info.BrokerPath, info.NetworkConsumerPath = message.AppendPath(t.Path, t.Peer), nil
+		sub.Info = &info
+	}
+	if moved || rerouted {
+		p.advisories.DemandChanged(sub.Info, sub.RemoteDemand)
+	}
+}
+
+// RemoveNetworkDurable implements bridge.Durables.
+func (p *Peering) RemoveNetworkDurable(k network.DurableKey, why string) {
+	if s := p.dests.FindDurable(k.ClientID, k.Name); s != nil && !s.InUse() {
+		s.Remove(message.Unsubscribed, "was removed: "+why)
+		p.ingress.SpaceFreed()
+	}
+}
+
+// Subscribers implements bridge.Durables.
+func (p *Peering) Subscribers(to network.Peer) *message.BrokerSubscriptionInfo {
+	return p.advisories.DurableSubscribers(to, p.ingress.BridgeRights(to.As, to.ID))
+}
+
+// attachNetworkDurable makes the subscription the reader of its network durable subscription, and
+// creates that if necessary.
+func (n *subscription) attachNetworkDurable() error {
+	dests, info, terms := n.p.dests, n.sub.Info, n.sub.Durable
+	s := dests.FindDurable(info.ClientID, info.SubscriptionName)
+	switch {
+	case s == nil:
+		if !info.Destination.IsPattern() {
+			dests.Get(info.Destination)
+		}
+		s = dests.CreateDurable(info.Destination,
+			store.Subscription{ClientID: info.ClientID, Name: info.SubscriptionName})
+		if (info.Retroactive || s.Dest.Policy.AlwaysRetroactive) && (terms.Direct() || !terms.Routed) {
+			s.Recover(false)
+		}
+	case s.InUse():
+		return s.CheckFree()
+	case s.Dest.Name != info.Destination:
+		return message.Errorf(message.IllegalState, "the bridge needs durable subscription %s, which"+
+			" exists for %s; delete it with hopwire remove-durable", s, s.Dest.Name)
+	}
+	s.SetMetadata(terms)
+	s.SetRights(n.rights)
+	n.attachDurable(s)
+	return nil
+}
+
+func (n *subscription) attachDurable(s *dest.Durable) {
+	s.AttachBridge(n)
+	n.durable, n.members = s, nil // topics reach it only through s
+	n.cursors = append(n.cursors,
+		cursor{s.Dest, s.Dest.Queue.Attach(n, queue.Traits{Network: true,
+			ForwardAhead: n.sub.ForwardAhead})})
+}
+
+// decideDurable filters an entry again, because the rights and the bridge's settings may have
+// changed since it was stored.
+func (n *subscription) decideDurable(e *queue.Entry, now time.Duration) message.Decision {
+	if !n.rights.Has(access.Read, e.Message.Destination) {
+		if n.sub.Successor != 0 { // the message belongs to a client, so it must not be discarded
+			return message.Refused(message.AccessDenied)
+		}
+		return message.Decision{Outcome: message.Discard, Reason: message.AccessDenied}
+	}
+	return n.Decide(n.durable.Dest, e.Message, e.RedeliveryCount(), e.Arrived, now)
+}
+
+// takeDurable forwards an entry, or removes one that can never be forwarded.
+func (n *subscription) takeDurable(e *queue.Entry) {
+	p, d := n.p, n.durable.Dest
+	if v := n.decideDurable(e, p.rt.Mono()); v.Outcome == message.Discard {
+		d.Reasons[v.Reason]++
+		d.Consume(e)
+		p.ingress.SpaceFreed()
+		return
+	}
+	topic := p.dests.Get(e.Message.Destination)
+	m := withTargets(e.Message, storedTargets(n.durable, e))
+	if n.sub.Successor != 0 {
+		m = withTargetConsumer(m,
+			message.ConsumerID{Connection: ingress.SuccessorConnection, Value: n.sub.Successor})
+		network.SetTargets(m, nil)
+	}
+	n.addInFlight()
+	topic.CountDispatched()
+	n.sub.Filter.Took(topic.Name, network.Replay{}, p.rt.Mono())
+	n.forward(network.Delivery{Consumer: n.sub.Info.ID, Topic: true, Message: m,
+		Redelivery: e.RedeliveryCount(),
+		Ref:        message.EntryRef{Destination: topic.Name, Seq: e.Seq}})
+	n.notifyDispatched(topic, m)
+}
+
+func (n *subscription) settleDurable(ref message.EntryRef, how network.Settlement) {
+	p, s := n.p, n.durable
+	e := s.Dest.Queue.HeldEntry(ref.Seq)
+	if e == nil || e.Owner != any(n) {
+		return
+	}
+	stored := e.Stored
+	n.settle(s.Dest, e, how)
+	if how != network.Acked {
+		return
+	}
+	p.dests.Get(ref.Destination).Counts.Forwarded++
+	if !stored {
+		return
+	}
+	st := p.state.Get(s.Dest)
+	if st.unsynced++; st.unsynced%unsyncedStep == 0 {
+		p.journal.WhenDurable(func() {
+			st.unsynced -= unsyncedStep
+			if reader, ok := s.Bridge.(*subscription); ok {
+				reader.linkReady()
+			}
+		})
+	}
+}

@@ -1,0 +1,342 @@
+package peering
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/plural"
+	"hopwire/internal/store"
+)
+
+// Before a stored message goes to a Hopwire peer, the queue's mark for that peer is durably raised
+// above it. After a crash, every remaining message below the mark is in doubt, as is every
+// unconfirmed forward after a link breaks. Nobody receives such a message until the peer has said
+// whether it has it.
+
+// markBlock is how far a mark is raised ahead of the forwarded message.
+const markBlock = 1000
+
+// Names of metadata records. Each has one line per peer: a number and the quoted id.
+const (
+	metaTimeouts = "inDoubtTimeout" // in nanoseconds
+	metaRuns     = "peerRuns"
+)
+
+type inDoubt struct {
+	pages    map[message.BrokerID]pageEnd // where each peer's listing continues
+	timeouts map[message.BrokerID]time.Duration
+	runs     map[message.BrokerID]int64
+}
+
+func newInDoubt(s Stored) inDoubt {
+	x := inDoubt{pages: map[message.BrokerID]pageEnd{},
+		timeouts: map[message.BrokerID]time.Duration{}, runs: map[message.BrokerID]int64{}}
+	maps.Copy(x.timeouts, s.InDoubtTimeouts)
+	maps.Copy(x.runs, s.PeerRuns)
+	return x
+}
+
+// recordExit stores that a bridge may take messages from a queue; see journal.Exit.
+func (p *Peering) recordExit(d *dest.Destination, to *network.Subscription) {
+	exit := journal.ExitWhenDurable
+	if to.ForwardAhead {
+		exit = journal.ExitAhead
+	}
+	if exit > d.Forwarding.Exit && d.IsPlainQueue() {
+		if d.Forwarding.Exit = exit; d.HasHeader() {
+			p.journal.Touch(&d.State)
+		}
+	}
+}
+
+// RaiseMark implements dest.Bridge.
+func (n *subscription) RaiseMark(d *dest.Destination, c *queue.Cursor, seq uint64) {
+	p, f, peer := n.p, &d.Forwarding, n.sub.Peer
+	if f.Marks == nil {
+		f.Marks = map[message.BrokerID]uint64{}
+	}
+	if f.Marks[peer] <= seq {
+		p.peers.ForwardedTo(peer)
+		f.Marks[peer] = seq + markBlock
+		p.journal.Touch(&d.State)
+	}
+	mark := f.Marks[peer]
+	p.journal.WhenDurable(func() { c.SetMark(mark) })
+	p.saveRun(n.sub)
+}
+
+// ClearMarks deletes, at a clean stop, the marks for peers with which nothing is in doubt.
+func (p *Peering) ClearMarks() {
+	for _, d := range p.dests.All() {
+		f := &d.Forwarding
+		if d.Queue == nil || len(f.Marks) == 0 {
+			continue
+		}
+		doubted := map[message.BrokerID]bool{}
+		d.Queue.EachHeld(func(e *queue.Entry) {
+			for _, peer := range e.InDoubtPeers {
+				doubted[peer] = true
+			}
+			if n, ok := e.Owner.(*subscription); ok { // the bridge has not settled it
+				doubted[n.sub.Peer] = true
+			}
+		})
+		for peer := range f.Marks {
+			if !doubted[peer] && f.BootMarks[peer] == 0 {
+				delete(f.Marks, peer)
+				p.journal.Touch(&d.State)
+			}
+		}
+	}
+}
+
+// InDoubtPeers returns the peers that may have received messages in the previous run, sorted.
+func (p *Peering) InDoubtPeers() []message.BrokerID {
+	all := map[message.BrokerID]bool{}
+	for _, d := range p.dests.All() {
+		for peer := range d.Forwarding.BootMarks {
+			all[peer] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// pageEnd is the last message of a page of InDoubt. The id tells where to continue even if the
+// destination has been removed or replaced since.
+type pageEnd struct {
+	ref message.EntryRef
+	id  store.DestID
+}
+
+// resumeAfter returns the destination and sequence after which InDoubt continues. For an unknown
+// reference it starts over, which is harmless: messages already resolved are no longer listed.
+func (p *Peering) resumeAfter(peer message.BrokerID,
+	after message.EntryRef) (store.DestID, uint64) {
+	switch end, d := p.doubts.pages[peer], p.dests.Find(after.Destination); {
+	case after.Destination.IsZero():
+		return 0, 0
+	case end.ref == after:
+		return end.id, after.Seq
+	case d != nil:
+		return d.ID, after.Seq
+	}
+	return 0, 0
+}
+
+// InDoubt implements bridge.Local.
+func (p *Peering) InDoubt(peer message.BrokerID, after message.EntryRef, limit int,
+	done func([]network.InDoubtEntry)) {
+	id, start := p.resumeAfter(peer, after)
+	for _, d := range p.dests.From(id) {
+		if d.Queue == nil || d.Gone {
+			continue
+		}
+		seq, f := uint64(0), &d.Forwarding
+		if d.ID == id {
+			seq = start
+		}
+		// The listing is in sequence order, so it stops at the first in-doubt message not in memory.
+		mark, below := f.BootMarks[peer], uint64(math.MaxUint64)
+		first, pagedOut := d.Queue.NextPagedOut(max(seq+1, f.BootAsked[peer]))
+		if pagedOut = pagedOut && first < mark; pagedOut {
+			below = first
+		}
+		if page := p.doubtsOf(d, peer, seq, below, limit); len(page) > 0 {
+			last := page[len(page)-1].Ref
+			if mark > 0 {
+				f.BootAsked[peer] = last.Seq + 1
+			}
+			p.doubts.pages[peer] = pageEnd{last, d.ID}
+			done(page)
+			return
+		}
+		if pagedOut {
+			d.WhenPageLoaded(func() { p.InDoubt(peer, after, limit, done) })
+			d.Queue.RequestPage(first)
+			return
+		}
+		delete(f.BootMarks, peer)
+	}
+	delete(p.doubts.pages, peer)
+	done(nil)
+}
+
+// doubtsOf returns up to limit of a queue's in-doubt entries with after < sequence < below.
+func (p *Peering) doubtsOf(d *dest.Destination, peer message.BrokerID, after, below uint64,
+	limit int) []network.InDoubtEntry {
+	var entries []*queue.Entry
+	d.Queue.EachHeld(func(e *queue.Entry) {
+		if e.Seq > after && e.Seq < below && slices.Contains(e.InDoubtPeers, peer) {
+			entries = append(entries, e)
+		}
+	})
+	slices.SortFunc(entries, func(x, y *queue.Entry) int { return cmp.Compare(x.Seq, y.Seq) })
+	entries = entries[:min(limit, len(entries))]
+	out := make([]network.InDoubtEntry, len(entries))
+	for i, e := range entries {
+		out[i] = network.InDoubtEntry{Ref: message.EntryRef{Destination: d.Name, Seq: e.Seq},
+			Key: network.KeyAt(peer, d.Name, e.Message, p.rt.ID)}
+		if e.Seq < d.Forwarding.BootMarks[peer] {
+			out[i].Run = p.cfg.PeerRuns[peer]
+		}
+	}
+	return out
+}
+
+// Resolve implements bridge.Local.
+func (p *Peering) Resolve(peer message.BrokerID, refs []message.EntryRef, how network.Resolution) {
+	for _, ref := range refs {
+		d := p.dests.Find(ref.Destination)
+		if d == nil {
+			continue
+		}
+		e := d.Queue.HeldEntry(ref.Seq)
+		if e == nil || !slices.Contains(e.InDoubtPeers, peer) {
+			continue
+		}
+		switch how {
+		case network.WasTaken:
+			p.removeForwarded(d, e)
+			continue
+		case network.MaybeSeen:
+			if e.Redelivery == 0 {
+				d.Redeliver(e)
+			}
+		case network.Unconfirmed:
+			if !e.RedeliveryRaised { // once, however many peers may have it
+				e.RedeliveryRaised = true
+				d.Redeliver(e)
+			}
+			p.rt.Count(message.InDoubt)
+			p.rt.Emit(event.Event{Kind: event.DoubtReleased, Reason: message.InDoubt, Dest: d.Name,
+				Of: string(peer), Text: e.Message.ID.String() + " was forwarded to " + string(peer), Count: 1})
+		}
+		e.InDoubtPeers = slices.DeleteFunc(e.InDoubtPeers,
+			func(id message.BrokerID) bool { return id == peer })
+		if len(e.InDoubtPeers) == 0 {
+			d.Queue.Place(e)
+		}
+	}
+	p.ingress.SpaceFreed()
+}
+
+// Known implements bridge.Local. It is the other side of InDoubt: a peer asks this broker.
+func (p *Peering) Known(from network.Asker, links []message.ConnectionID, keys []network.InDoubtKey,
+	done func(known []bool, seen bool)) {
+	p.closeAbandonedLinks(from, links)
+	p.ingress.Known(from.Peer, keys, done)
+}
+
+// closeAbandonedLinks closes a peer's connections that it no longer lists as its links. Otherwise a
+// message could still arrive over one after the peer was told that it has not.
+func (p *Peering) closeAbandonedLinks(from network.Asker, links []message.ConnectionID) {
+	if len(links) == 0 {
+		return
+	}
+	left := 0
+	for _, c := range slices.Clone(p.conns.All()) {
+		switch {
+		case !c.IsBridge || c.Peer.ID != from.Peer || slices.Contains(links, c.ID):
+		case from.MayEnd(c.Principal.User):
+			c.Close("the peer has reconnected and no longer uses this connection")
+		default:
+			left++
+		}
+	}
+	if p.cfg.PeerAsks != nil {
+		left += p.cfg.PeerAsks(from, links)
+	}
+	if left > 0 {
+		p.rt.Emit(event.Event{Kind: event.PeerWarning, Count: int64(left), Of: string(from.Peer),
+			Text: plural.Of(left, "link") + " to " + string(from.Peer) + " " +
+				plural.Form(left, "stays", "stay") + " open: the peer, logged in as user " +
+				strconv.Quote(from.User) + ", reports " +
+				plural.Form(left, "it closed, but it belongs", "them closed, but they belong") +
+				" to another user"})
+	}
+}
+
+// InDoubtTimeout returns the in-doubt timeout that a peer last asked for, or 0.
+func (p *Peering) InDoubtTimeout(peer message.BrokerID) time.Duration {
+	return p.doubts.timeouts[peer]
+}
+
+// saveTimeout stores the longest in-doubt timeout of a peer's subscriptions, before the first mark
+// for that peer. It forgets peers that have no marks.
+func (p *Peering) saveTimeout(s *network.Subscription) {
+	timeouts, longest := p.doubts.timeouts, s.InDoubtTimeout
+	for t := range p.subs.timeouts {
+		if t.peer == s.Peer {
+			longest = network.LongerTimeout(longest, t.timeout)
+		}
+	}
+	if s.InDoubtTimeout == 0 || !s.Hopwire || timeouts[s.Peer] == longest {
+		return
+	}
+	marked := map[message.BrokerID]bool{}
+	for _, d := range p.dests.All() {
+		for peer := range d.Forwarding.Marks {
+			marked[peer] = true
+		}
+	}
+	maps.DeleteFunc(timeouts, func(peer message.BrokerID, _ time.Duration) bool {
+		return !marked[peer]
+	})
+	timeouts[s.Peer] = longest
+	writeByPeer(p.journal, metaTimeouts, timeouts)
+}
+
+// saveRun stores which run of a peer's process is being forwarded to. If that run ends, its clients
+// may have seen messages that it never stored. Nothing waits for this write, because a stale value
+// only marks more messages as redelivered.
+func (p *Peering) saveRun(s *network.Subscription) {
+	runs := p.doubts.runs
+	if runs[s.Peer] == s.Run {
+		return
+	}
+	maps.DeleteFunc(runs, func(peer message.BrokerID, _ int64) bool { return !p.peers.Has(peer) })
+	runs[s.Peer] = s.Run
+	writeByPeer(p.journal, metaRuns, runs)
+}
+
+func writeByPeer[T ~int64](j *journal.Journal, name string, values map[message.BrokerID]T) {
+	var text []byte
+	for _, peer := range slices.Sorted(maps.Keys(values)) {
+		text = fmt.Appendf(text, "%d %q\n", values[peer], peer)
+	}
+	j.PutMeta(name, text)
+}
+
+func readByPeer[T ~int64](st journal.MetaReader, name string) (map[message.BrokerID]T, error) {
+	text, err := st.Meta(name)
+	if err != nil {
+		return nil, err
+	}
+	values := map[message.BrokerID]T{}
+	for line := range bytes.Lines(text) {
+		number, id, _ := strings.Cut(strings.TrimSpace(string(line)), " ")
+		n, err := strconv.ParseInt(number, 10, 64)
+		if err == nil {
+			id, err = strconv.Unquote(id)
+		}
+		if err != nil {
+			return nil, message.Errorf(message.Corrupt, "the store's %s record has the invalid line"+
+				" %q: %w", name, line, err)
+		}
+		values[message.BrokerID(id)] = T(n)
+	}
+	return values, nil
+}

@@ -1,0 +1,120 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// diversion reads a network durable subscription whose link is down. It moves each message that has
+// a route through another peer to that peer's subscription, in one write group.
+type diversion struct {
+	p        *Peering
+	from     *dest.Durable
+	cursor   *queue.Cursor
+	unsynced int64 // bytes moved since the last sync
+}
+
+// diversionBytes is how much a diversion moves per sync.
+const diversionBytes = 1 << 20
+
+// RoutesChanged implements dest.Router.
+func (h Hooks) RoutesChanged(topic message.Destination) { h.p.routesChanged(topic) }
+
+func (p *Peering) routesChanged(topic message.Destination) {
+	if topic.Kind != message.Topic || topic.IsAdvisory() {
+		return
+	}
+	if topic.IsPattern() {
+		for _, s := range p.dests.Durables() {
+			if policy.Overlap(topic, s.Dest.Name) {
+				p.divert(s)
+			}
+		}
+	} else if d := p.dests.Find(topic); d != nil {
+		for _, h := range d.Shares {
+			p.divert(h.Sub)
+		}
+	}
+}
+
+// divert starts a subscription's diversion, or makes it reconsider all messages.
+func (p *Peering) divert(s *dest.Durable) {
+	switch t := &s.Metadata; {
+	case s.Diversion != nil:
+		s.Diversion.Rescan()
+	case t.Routed && (t.Relays || t.Bypassed) && !s.InUse():
+		v := &diversion{p: p, from: s}
+		v.cursor = s.Dest.Queue.Attach(v, queue.Traits{Network: true, ForwardAhead: true})
+		v.cursor.Ungrouped = true
+		s.Diversion = v.cursor
+	}
+}
+
+// Label names the diversion in explanations.
+func (v *diversion) Label() string { return "durable subscription " + v.from.String() }
+
+// planFor returns the plan that an entry's targets would get now.
+func (v *diversion) planFor(e *queue.Entry) *plan {
+	to := network.StoredTargets(e.Message)
+	if !slices.Contains(to, network.TransitOnly) {
+		to = append(slices.Clip(to), v.from.Metadata.Peer)
+	}
+	return v.p.planFor(v.p.dests.Get(e.Message.Destination), addressed{m: e.Message, to: to})
+}
+
+// Gate implements queue.Subscriber.
+func (v *diversion) Gate(time.Duration) message.Decision {
+	if v.unsynced < diversionBytes {
+		return message.Decision{}
+	}
+	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
+		Reason: message.Rerouting}
+}
+
+// DecideEntry implements queue.Subscriber. A message that the peer may already have, and would
+// relay, is not diverted: its targets could get the peer's copy at any later time, when they no
+// longer recognise it. A message for the peer alone is safe, because the peer detects the
+// duplicate.
+func (v *diversion) DecideEntry(e *queue.Entry, _ time.Duration) message.Decision {
+	to := storedTargets(v.from, e)
+	if len(to) > 0 && (e.RedeliveryCount() > e.Message.RedeliveryCounter ||
+		to[0] == network.AllBrokers) {
+		return message.Refused(message.BridgeDown)
+	}
+	for _, l := range v.planFor(e).legs {
+		if s := l.share.Sub; s.Bridge != nil && s.Metadata.Peer != v.from.Metadata.Peer && l.used() {
+			return message.Decision{}
+		}
+	}
+	return message.Refused(message.BridgeDown)
+}
+
+// Take implements queue.Subscriber.
+func (v *diversion) Take(e *queue.Entry) bool {
+	j, d := v.p.journal, v.from.Dest
+	defer j.End(j.Begin())
+	m := e.Message.Clone()
+	m.RedeliveryCounter = e.RedeliveryCount()
+	m.BrokerSequence = 0 // the topic log assigns a new sequence
+	network.SetTargets(m, nil)
+	waiter, _ := e.Arrival.(journal.Waiter)
+	v.planFor(e).store(dest.Deposit{Message: m, Waiter: waiter})
+	d.Reasons[message.OtherRoute]++
+	d.Consume(e)
+	if v.unsynced += m.Size(); v.unsynced < diversionBytes {
+		return true
+	}
+	j.WhenDurable(func() {
+		if v.unsynced = 0; v.from.Diversion == v.cursor {
+			v.cursor.Ready()
+		}
+	})
+	return false
+}

@@ -1,0 +1,38 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// decideRouted is a route's dispatch decision for a queue message that has come from a peer. A
+// message with a target keeps to the route to that broker, which gets shorter with each hop. One
+// that has reached its target, or whose target is unreachable, takes another route only if no local
+// consumer wants it.
+func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
+	now time.Duration) message.Decision {
+	to, k := network.Targets(e.Message), n.p.candidateOf(d, e, now)
+	k.underway, k.onlyStandbys = len(to) > 0, n.overridesStandbys(d, e.Message)
+	v := n.sub.Filter.Decide(k)
+	switch {
+	case dest.IsFinalRefusal(v), k.underway && to[0] == n.origin():
+	case k.underway && k.hasRoute(to[0]):
+		return dest.RefusedUntilConsumersChange(message.OtherRoute)
+	case k.LocalConsumer(true):
+		return dest.RefusedUntilConsumersChange(message.LocalConsumerPresent)
+	}
+	return v
+}
+
+// hasRoute reports whether a route to a broker will take the message, now or later.
+func (k *candidate) hasRoute(to message.BrokerID) bool {
+	return slices.ContainsFunc(k.dest.Bridges, func(b dest.Bridge) bool {
+		s := b.Subscription()
+		return s.Routed && dest.RouteOrigin(s) == to && !dest.IsFinalRefusal(s.Filter.Decide(k))
+	})
+}

@@ -1,0 +1,115 @@
+package peering
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Target lists that many messages share.
+var (
+	everybody = []message.BrokerID{network.AllBrokers}
+	relayed   = []message.BrokerID{network.Relayed}
+)
+
+// relay sends a peer's topic message on to its other targets, and reports whether the message is
+// only passing through. Relaying is independent of publishing here: virtual destinations do not
+// apply, and it has its own duplicate-detection record, because two copies for different brokers
+// may both pass this one.
+func (p *Peering) relay(topic *dest.Destination, s *ingress.Send) (passing bool) {
+	a := addressed{m: s.Message.Clone(), to: network.Targets(s.Message)}
+	passing = slices.Contains(a.to, network.TransitOnly)
+	network.SetTargets(s.Message, relayed)
+	p.ingress.Stamp(a.m, true)
+	if a.m.Expired(p.rt.Wall()) {
+		if passing {
+			topic.ExpireOnArrival(a.m, nil)
+		}
+		return passing
+	}
+	if !passing && topic.IsVirtual() && !s.IsPeerDuplicate(topic) {
+		topic.PredictFed(a.m)
+	}
+	pl := p.planFor(topic, a)
+	pl.addNonDurable(topic, a.m, p.rt.Mono())
+	if passing {
+		pl.addUnrouted(topic, a)
+	}
+	if slices.ContainsFunc(pl.legs, func(l leg) bool { return l.used() }) {
+		if s.RecordRelay(topic, a.m, a.to) {
+			pl.store(dest.Deposit{Message: dest.WithoutRetainFlag(a.m)})
+		} else if passing {
+			s.CountDuplicate(topic)
+		}
+	}
+	p.publishUncovered(topic, a)
+	return passing
+}
+
+// wasRelayed reports whether relay has already served the routes for a message that is being
+// published here.
+func wasRelayed(m *message.Message) bool { return slices.Equal(network.Targets(m), relayed) }
+
+// addUnrouted gives the targets that have no route to the subscriptions that follow a TTL, because
+// a connector may have been given a TTL while the message waited. If there are none, the targets'
+// subscribers are gone.
+func (pl *plan) addUnrouted(topic *dest.Destination, a addressed) {
+	handled := map[message.BrokerID]bool{network.TransitOnly: true}
+	for _, b := range topic.Bridges {
+		handled[dest.RouteOrigin(b.Subscription())] = true
+	}
+	var unrouted []message.BrokerID
+	for _, id := range a.to {
+		if !handled[id] && !pl.serves(id) {
+			handled[id], unrouted = true, append(unrouted, id)
+		}
+	}
+	if len(unrouted) == 0 {
+		return
+	}
+	taken := false
+	for _, h := range topic.Shares {
+		t := &h.Sub.Metadata
+		if t.Peer == "" || t.Routed || h.Sub.Refuses(a.m) != "" {
+			continue
+		}
+		l := &pl.legs[pl.legFor(h)]
+		l.forPeer = l.forPeer || slices.Contains(unrouted, t.Peer)
+		if t.Relays {
+			l.addTargets(unrouted)
+		}
+		taken = taken || l.used()
+	}
+	if !taken {
+		topic.CountReason(message.NoDemand, 1)
+	}
+}
+
+// addTargets uses a set, because a peer can name any number of targets.
+func (l *leg) addTargets(to []message.BrokerID) {
+	has := map[message.BrokerID]bool{l.share.Sub.Metadata.Peer: true}
+	for _, id := range l.beyond {
+		has[id] = true
+	}
+	for _, id := range to {
+		if !has[id] {
+			l.beyond = append(l.beyond, id)
+		}
+	}
+}
+
+// storedTargets returns the targets of an entry of a network durable subscription. An entry that
+// was stored under a TTL has none of its own. It is for all durable subscribers beyond the peer,
+// even if their connectors use routing by now.
+func storedTargets(s *dest.Durable, e *queue.Entry) []message.BrokerID {
+	to, t := network.StoredTargets(e.Message), &s.Metadata
+	if to == nil && (e.Seq <= t.Unaddressed || !t.Routed && t.Relays &&
+		(t.MessageTTL < 0 || message.Brokers(e.Message.BrokerPath)+1 < int(t.MessageTTL))) {
+		return everybody
+	}
+	return to
+}

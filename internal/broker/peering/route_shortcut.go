@@ -1,0 +1,83 @@
+package peering
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Under a network TTL, a topic message that first arrives by a detour has fewer hops left than it
+// should. They may run out on this broker or on any later one. A copy that then arrives by a
+// shorter path is not delivered, but follows the first from one network durable subscription to the
+// next as a shortcut (network.Shortcut). It takes the place of the first where that ran out of
+// hops.
+
+// receiveShortcut handles a send if it is a shortcut, and reports whether it is. A shortcut is
+// never delivered here, even if the record of the first copy is long gone.
+func (p *Peering) receiveShortcut(d *dest.Destination, s *ingress.Send) bool {
+	hops := network.ShortcutOf(s.Message)
+	if hops == 0 || !d.Name.IsTopic() {
+		return false
+	}
+	var to []message.BrokerID
+	if slices.Contains(network.Targets(s.Message), network.AllBrokers) {
+		to = everybody
+	}
+	s.CountDuplicate(d)
+	p.forwardShortcut(d, s, hops, to)
+	s.ConfirmDuplicate()
+	return true
+}
+
+// RouteDuplicate implements ingress.Peering.
+func (h Hooks) RouteDuplicate(d *dest.Destination, s *ingress.Send) {
+	h.p.forwardShortcut(d, s, 0, nil)
+}
+
+// forwardShortcut stores a duplicate for the peers if it has come by fewer hops than before.
+// firstHops is used if no record has the hops of the first copy. to are the targets for routed
+// subscriptions.
+func (p *Peering) forwardShortcut(d *dest.Destination, s *ingress.Send, firstHops int,
+	to []message.BrokerID) {
+	if len(d.Shares) == 0 {
+		return
+	}
+	hops := len(s.Message.BrokerPath)
+	first, fewest := d.Dedup.ArrivedAgain(s.DedupKey(), hops)
+	if first == 0 {
+		first, fewest = firstHops, firstHops
+	}
+	if fewest <= hops || !slices.Contains(p.dests.Expand(s.Name), d.Name) {
+		return
+	}
+	defer p.journal.End(p.journal.Begin())
+	m := dest.WithoutRetainFlag(s.Message).Clone()
+	network.SetTargets(m, nil)
+	p.ingress.Stamp(m, false)
+	d.RestoreFed(m, first-hops)
+	pl := p.planFor(d, addressed{m: m, to: to, published: true})
+	for i := range pl.legs {
+		pl.legs[i].makeShortcut(fewest)
+	}
+	pl.store(dest.Deposit{Message: m})
+}
+
+// makeShortcut turns a leg into a shortcut if the earlier copy, after earlierHops hops, was
+// still within the leg's TTL.
+func (l *leg) makeShortcut(earlierHops int) {
+	t := &l.share.Sub.Metadata
+	ttl := int(t.MessageTTL)
+	if t.Routed || !l.forPeer || ttl > -1 && ttl <= earlierHops {
+		return
+	}
+	if l.forPeer = false; !t.Relays {
+		return
+	}
+	l.beyond = []message.BrokerID{network.Shortcut(earlierHops + 1)}
+	if ttl == earlierHops+1 { // the earlier copy was for the peer alone; see storedTargets
+		l.beyond = append(l.beyond, network.AllBrokers)
+	}
+}

@@ -1,0 +1,353 @@
+package peering
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/plural"
+	"hopwire/internal/policy"
+)
+
+// subscription is a bridge's subscription: a consumer whose deliveries go to a peer. It implements
+// queue.Subscriber, queue.Claimer, dest.Bridge and advisory.Bridge.
+type subscription struct {
+	p       *Peering
+	sub     *network.Subscription
+	members []message.Destination
+	rights  *access.Rights
+	number  uint64        // in creation order
+	durable *dest.Durable // that it forwards, or nil
+	cursors []cursor
+
+	// One window covers all its destinations.
+	window      int
+	inFlight    int                // forwarded, or reserved to be forwarded
+	linkFull    bool               // the bridge takes no more until Settle or Ready
+	lastSettled time.Duration      // or the first forward after the window was empty; monotonic
+	delayed     []network.Delivery // in flight, but not passed to the bridge yet; see barrier
+
+	topics        []*dest.Destination
+	backlog       dest.Backlog
+	startSequence int64                         // the broker sequence when it was created
+	topicRefs     uint64                        // numbers the topic messages that it forwards
+	topicInFlight map[message.Destination]int64 // by topic
+	topicLost     map[message.Destination]int64 // messages that may not have reached the peer
+}
+
+// cursor is the subscription's position in one queue.
+type cursor struct {
+	dest *dest.Destination
+	*queue.Cursor
+}
+
+// LabelPrefix begins the label of a bridge's subscription.
+const LabelPrefix = "bridge to "
+
+// Label implements dest.Subscriber.
+func (n *subscription) Label() string { return LabelPrefix + n.p.peers.Label(n.sub.Peer) }
+
+// Subscription implements dest.Bridge.
+func (n *subscription) Subscription() *network.Subscription { return n.sub }
+
+func (n *subscription) origin() message.BrokerID { return dest.RouteOrigin(n.sub) }
+
+// Subscribe implements bridge.Local.
+func (p *Peering) Subscribe(s *network.Subscription) error {
+	if p.subs.byID[s.Info.ID] != nil {
+		return message.Errorf(message.Duplicate, "network subscription %s already exists", s.Info.ID)
+	}
+	p.saveTimeout(s)
+	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(), window: p.windowOf(s.Info),
+		startSequence: p.rt.Sequence(), rights: p.ingress.BridgeRights(s.As, s.Peer)}
+	n.backlog = p.dests.NewBacklog(n.drainBacklog)
+	if err := n.check(); err != nil {
+		return err
+	}
+	n.backlog.AllowSpill(n.members)
+	if s.Durable != nil {
+		if err := n.attachNetworkDurable(); err != nil {
+			return err
+		}
+	}
+	if s.Successor != 0 {
+		n.attachForHandover()
+	}
+	p.subs.add(n)
+	if s.Info.Destination.IsAdvisory() {
+		p.advisories.AddBridge(n)
+	}
+	n.attachMembers()
+	p.routesChanged(s.Info.Destination)
+	p.dests.CacheSelectors(s.Info, s.Selectors)
+	p.advisories.ConsumerOpened(s.Info, s.Properties()...)
+	if s.Info.Destination.IsAdvisory() {
+		for _, marker := range p.advisories.ReplayToBridge(n, n.members) {
+			p.rt.Soon(func() { n.publishLast(marker) })
+		}
+	}
+	return nil
+}
+
+// windowOf returns the window of a subscription. A policy's queuePrefetch can only lower it,
+// because the peer sizes its duplicate detection by the connector's prefetchSize.
+func (p *Peering) windowOf(info *message.ConsumerInfo) int {
+	asked, d := int(info.PrefetchSize), dest.First(info.Destination)
+	if !d.IsQueue() {
+		return asked
+	}
+	return min(asked, max(1, p.dests.Policies().Find(d).Window(d, asked, false, false)))
+}
+
+// check validates the destination and the rights of the bridge's user.
+func (n *subscription) check() error {
+	if err := dest.CheckName(n.sub.Info.Destination); err != nil {
+		return err
+	}
+	if err := n.rights.Check(access.Consume, n.sub.Info.Destination); err != nil {
+		return err
+	}
+	for _, m := range n.members {
+		var err error
+		switch {
+		case m.IsPattern():
+		case m.IsTemp() && !n.p.dests.Exists(m):
+			err = n.rights.Check(access.Create, m)
+		default:
+			err = n.rights.CheckAutoCreate(m)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *subscription) attachMembers() {
+	p := n.p
+	for _, m := range n.members {
+		switch {
+		case m.IsAdvisory():
+		case m.IsPattern():
+			n.createWildcardQueue()
+			for _, d := range slices.Clone(p.dests.All()) {
+				if d.Durable == nil && n.wildcardMatches(m, d.Name) {
+					n.attach(d)
+				}
+			}
+		case m.IsTemp():
+			n.attach(p.remoteTempFor(m, n.sub))
+		default:
+			n.attach(p.dests.Get(m))
+		}
+	}
+}
+
+// createWildcardQueue creates the wildcard queue of a virtual topic if a remote consumer names it.
+func (n *subscription) createWildcardQueue() {
+	name, dests := n.sub.Info.Destination, n.p.dests
+	if s, ok := n.sub.Sink.(network.Namer); ok && dests.IsWildcardQueue(name) && s.Named() &&
+		n.rights.CheckAutoCreate(name) == nil {
+		dests.Get(name)
+	}
+}
+
+// wildcardMatches reports whether a wildcard matches a destination that the bridge may read.
+func (n *subscription) wildcardMatches(pattern, name message.Destination) bool {
+	return (n.sub.Static && policy.Matches(pattern, name) ||
+		n.p.dests.WildcardMatches(pattern, name)) &&
+		n.rights.MayReceive(name)
+}
+
+func (n *subscription) attach(d *dest.Destination) {
+	if slices.Contains(d.Bridges, dest.Bridge(n)) {
+		return
+	}
+	p, s := n.p, n.sub
+	d.MarkUsed()
+	d.Bridges = append(d.Bridges, n)
+	if d.Queue == nil {
+		n.topics = append(n.topics, d)
+		n.recover(d)
+		if d.Temp.AwaitsSubscriber {
+			p.rt.Soon(func() { p.ingress.TempReady(d.Name) }) // after Subscribe has returned
+		}
+		return
+	}
+	p.recordExit(d, s)
+	c := cursor{d, d.Queue.Attach(n, queue.Traits{Priority: d.Priority(s.Info), Network: true,
+		ForwardAhead: s.ForwardAhead, UsesMark: s.Hopwire, Link: s.Info.ID.Connection,
+		Exclusive: d.ExclusiveTrait(s.Info, s.Since)})}
+	n.applyDemand(c)
+	n.cursors = append(n.cursors, c)
+}
+
+// applyDemand passes to a queue what follows from the remote consumers.
+func (n *subscription) applyDemand(c cursor) {
+	c.Ungrouped = n.sub.Routed && c.dest.LeasesGroups()
+	if n.sub.Weighted {
+		c.SetWeight(1 + n.sub.Others)
+	}
+}
+
+// Describe implements bridge.Local.
+func (p *Peering) Describe(id message.ConsumerID, demand network.RemoteDemand) {
+	n := p.subs.byID[id]
+	if n == nil {
+		return
+	}
+	old := n.sub.RemoteDemand
+	if demand.Selectors != old.Selectors {
+		if old.Selectors == "" {
+			p.dests.UncacheSelectors(n.sub.Info)
+		}
+		p.dests.CacheSelectors(n.sub.Info, demand.Selectors)
+	}
+	union := old.Groups
+	if union.Join(demand.Groups); !demand.Routed || union != demand.Groups {
+		n.leaseGroups()
+	}
+	n.sub.RemoteDemand = demand
+	for _, c := range n.cursors {
+		n.applyDemand(c)
+		if demand.Routed && !old.Routed {
+			c.Rescan()
+		}
+		if demand.Routed || old.Routed {
+			c.dest.Queue.ConsumersChanged() // other subscribers may have left messages to this one
+		}
+	}
+	if demand.Routed != old.Routed {
+		p.routesChanged(n.sub.Info.Destination)
+	}
+	if demand != old {
+		p.advisories.DemandChanged(n.sub.Info, demand)
+	}
+}
+
+// Wake implements bridge.Local.
+func (p *Peering) Wake(id message.ConsumerID) {
+	n := p.subs.byID[id]
+	if n == nil {
+		return
+	}
+	n.createWildcardQueue()
+	for _, c := range n.cursors {
+		c.Rescan()
+		if c.Exclusive.On {
+			c.dest.Queue.ConsumersChanged() // other subscribers have left messages to this one
+		}
+	}
+	n.drainBacklog()
+}
+
+// Unsubscribe implements bridge.Local.
+func (p *Peering) Unsubscribe(id message.ConsumerID) {
+	n := p.subs.byID[id]
+	if n == nil {
+		return
+	}
+	p.subs.remove(n)
+	p.advisories.RemoveBridge(n)
+	n.leaseGroups()
+	for _, c := range n.cursors {
+		d := c.dest
+		for _, e := range d.Queue.HeldBy(n) {
+			d.Queue.Place(e)
+		}
+		d.MarkUsed()
+		lists.Remove(&d.Bridges, dest.Bridge(n))
+		d.Queue.Detach(c.Cursor)
+	}
+	for _, d := range n.topics {
+		d.MarkUsed()
+		lists.Remove(&d.Bridges, dest.Bridge(n))
+	}
+	if n.durable != nil {
+		n.durable.Detach()
+	}
+	p.routesChanged(n.sub.Info.Destination)
+	n.reportLostTopicMessages()
+	n.cursors, n.topics, n.delayed = nil, nil, nil
+	p.dests.UncacheSelectors(n.sub.Info)
+	p.advisories.ConsumerClosed(n.sub.Info)
+	p.ingress.SpaceFreed()
+}
+
+// Close implements dest.Bridge.
+func (n *subscription) Close(why string) {
+	if c, ok := n.sub.Sink.(network.Closer); ok {
+		c.Closed(why)
+	}
+	n.p.Unsubscribe(n.sub.Info.ID)
+}
+
+func (n *subscription) isOpen() bool { return n.p.subs.byID[n.sub.Info.ID] == n }
+
+// Detach implements dest.Subscriber.
+func (n *subscription) Detach(d *dest.Destination) {
+	lists.Remove(&d.Bridges, dest.Bridge(n))
+	if i := slices.IndexFunc(n.cursors, func(c cursor) bool { return c.dest == d }); i >= 0 {
+		n.inFlight -= len(d.Queue.HeldBy(n))
+		d.Queue.Detach(n.cursors[i].Cursor)
+		n.cursors = slices.Delete(n.cursors, i, i+1)
+		n.p.rt.Soon(n.resume)
+	}
+	lists.Remove(&n.topics, d)
+}
+
+// CloseSlow applies a policy's slowConsumerStrategy to bridges' subscriptions. It calls report
+// before it closes one.
+func (p *Peering) CloseSlow(e *policy.Entry, report func(d *dest.Destination, text string)) {
+	for _, n := range p.subs.all() {
+		if d, why := n.checkSlow(e); why != "" && n.isOpen() {
+			why += " (slowConsumerStrategy, ignoreNetworkConsumers=false)"
+			report(d, n.Label()+" was closed: "+why)
+			n.Close(why)
+		}
+	}
+}
+
+// checkSlow is like consumer.Consumer.CheckSlow.
+func (n *subscription) checkSlow(e *policy.Entry) (d *dest.Destination, why string) {
+	pending := n.backlog.Len() > 0
+	for _, c := range n.cursors {
+		if c.dest.Policy != e {
+			continue
+		}
+		d = c.dest
+		if some, pagedOut := c.HasPending(consumer.PendingScan); some || pagedOut {
+			pending = true
+			break
+		}
+	}
+	for _, t := range n.topics {
+		if t.Policy == e {
+			d = t
+		}
+	}
+	if d == nil || n.inFlight == 0 {
+		return d, ""
+	}
+	strategy, silent := &e.SlowConsumer, n.p.rt.Mono()-n.lastSettled
+	slow := silent
+	switch {
+	case strategy.Kind == policy.AbortSlowAck && strategy.MaxTimeSinceLastAck >= 0:
+		slow -= strategy.MaxTimeSinceLastAck
+	case strategy.Kind == policy.AbortSlow && pending && !n.hasCapacity():
+	default:
+		return d, ""
+	}
+	if strategy.MaxSlowDuration <= 0 || slow < strategy.MaxSlowDuration {
+		return d, ""
+	}
+	return d, fmt.Sprintf("the peer has not responded for %v, with %s unconfirmed",
+		silent.Round(time.Second/10), plural.Of(n.inFlight, "message"))
+}

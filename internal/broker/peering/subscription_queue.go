@@ -1,0 +1,268 @@
+package peering
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// This file is the path of a queue message to a peer: the window, the dispatch decision, the
+// forward and the peer's answer.
+
+func (n *subscription) hasCapacity() bool {
+	return n.inFlight < n.window && !n.linkFull &&
+		(n.durable == nil || n.p.state.Get(n.durable.Dest).unsynced < maxUnsynced)
+}
+
+// Gate implements queue.Subscriber.
+func (n *subscription) Gate(now time.Duration) message.Decision {
+	v := n.sub.Filter.Gate(now)
+	if v.Outcome == message.Deliver && !n.hasCapacity() {
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
+			Reason: message.RemoteWindowFull}
+	}
+	return v
+}
+
+func (n *subscription) addInFlight() {
+	if n.inFlight++; n.inFlight == 1 {
+		n.lastSettled = n.p.rt.Tick
+	}
+}
+
+// Claim implements queue.Claimer.
+func (n *subscription) Claim(*queue.Entry) bool {
+	n.p.journal.Hurry() // the entry is forwarded when it is durable
+	n.addInFlight()
+	return n.hasCapacity()
+}
+
+// Unclaim implements queue.Claimer. If no Take follows, nothing else would tell the other queues of
+// a wildcard that the shared window has capacity again.
+func (n *subscription) Unclaim(*queue.Entry) {
+	if n.inFlight--; len(n.cursors) > 1 && n.inFlight == n.window-1 {
+		n.p.rt.Soon(n.resume)
+	}
+}
+
+// Ready implements bridge.Local.
+func (p *Peering) Ready(id message.ConsumerID) {
+	if n := p.subs.byID[id]; n != nil {
+		n.linkReady()
+	}
+}
+
+func (n *subscription) linkReady() {
+	n.linkFull = false
+	n.resume()
+}
+
+func (n *subscription) resume() {
+	if !n.hasCapacity() {
+		return
+	}
+	for _, c := range n.cursors {
+		c.Ready()
+	}
+	n.drainBacklog()
+}
+
+// DecideEntry implements queue.Subscriber.
+func (n *subscription) DecideEntry(e *queue.Entry, now time.Duration) message.Decision {
+	p, m := n.p, e.Message
+	if n.durable != nil {
+		if v := n.decideDurable(e, now); v.Outcome == message.Refuse {
+			return v
+		}
+		return message.Decision{} // Take removes an entry that is to be discarded
+	}
+	var d *dest.Destination
+	if len(n.cursors) == 1 {
+		d = n.cursors[0].dest
+	} else {
+		d = p.dests.Find(m.Destination)
+	}
+	if p.drains.holds(d, m) {
+		return dest.RefusedUntilConsumersChange(message.Draining)
+	}
+	if p.cfg.MonitorSplits && n.consumersMovedHere() {
+		return dest.RefusedUntilConsumersChange(message.ConsumerMoved)
+	}
+	if m.GroupID != "" && d.LeasesGroups() && !d.IsExclusive(n.sub.Info) {
+		if v, decided := n.decideGroup(d, e, now); decided {
+			return v
+		}
+	}
+	if n.sub.Routed && len(m.BrokerPath) > 0 {
+		return n.decideRouted(d, e, now)
+	}
+	return n.Decide(d, m, e.RedeliveryCount(), e.Arrived, now)
+}
+
+// Decide implements dest.Bridge. d is nil for an advisory.
+func (n *subscription) Decide(d *dest.Destination, m *message.Message, redelivery int32,
+	arrived, now time.Duration) message.Decision {
+	p := n.p
+	if !n.sub.Hopwire && d != nil && d.IsPlainQueue() {
+		// The replay delay to ActiveMQ counts from the latest of the arrival, ActiveMQ's last resend and
+		// this broker's start. Earlier times are unreliable, because the clock may have jumped.
+		arrived = max(arrived, p.ingress.LastResend(d), p.rt.Started)
+	}
+	p.candidate = candidate{p: p, dest: d, m: m, redelivery: redelivery, arrived: arrived, now: now,
+		onlyStandbys: n.overridesStandbys(d, m)}
+	return n.sub.Filter.Decide(&p.candidate)
+}
+
+// consumersMovedHere reports whether all the remote consumers have failed over to this broker,
+// which the peer has not noticed yet (monitorConnectionSplits).
+func (n *subscription) consumersMovedHere() bool {
+	r, ok := n.sub.Sink.(network.ConsumerSet)
+	return ok && r.All(func(id message.ConsumerID) bool {
+		return n.p.consumers.Has(n.p.conns.ByID(id.Connection), id)
+	})
+}
+
+// overridesStandbys reports whether a message goes to the remote exclusive consumer although there
+// are local consumers. It returns to that consumer's broker only once, so that it cannot circulate
+// between brokers that disagree on the owner.
+func (n *subscription) overridesStandbys(d *dest.Destination, m *message.Message) bool {
+	return d != nil && d.IsExclusive(n.sub.Info) &&
+		message.Visits(m.BrokerPath, cmp.Or(n.origin(), n.sub.Peer)) <= 1
+}
+
+// Take implements queue.Subscriber.
+func (n *subscription) Take(e *queue.Entry) bool {
+	p := n.p
+	p.peers.ForwardedTo(n.sub.Peer)
+	e.Owner = n
+	if n.durable != nil {
+		n.takeDurable(e)
+		return n.hasCapacity()
+	}
+	d := p.dests.Find(e.Message.Destination)
+	n.addInFlight()
+	d.CountDispatched()
+	n.sub.Filter.Took(d.Name, ReplayPolicy(d.Policy), p.rt.Mono())
+	p.ingress.Forwarded(d, e.Message, n.sub)
+	n.forward(network.Delivery{Consumer: n.sub.Info.ID, Message: e.Message,
+		Redelivery: e.RedeliveryCount(),
+		Ref:        message.EntryRef{Destination: d.Name, Seq: e.Seq}})
+	n.notifyDispatched(d, e.Message)
+	return n.hasCapacity()
+}
+
+func (n *subscription) notifyDispatched(d *dest.Destination, m *message.Message) {
+	n.p.dests.Events.Dispatched.Notify(dest.Dispatched{Target: dest.Target{Dest: d, Message: m},
+		Consumer: n.sub.Info.ID})
+}
+
+// Settle implements bridge.Local. A reference names the local entry, not the message id, so a late
+// answer cannot delete a message that has come back meanwhile.
+func (p *Peering) Settle(id message.ConsumerID, refs []message.EntryRef, how network.Settlement) {
+	n := p.subs.byID[id]
+	if n == nil {
+		return
+	}
+	n.lastSettled = p.rt.Tick
+	for _, ref := range refs {
+		switch {
+		case n.durable != nil:
+			n.settleDurable(ref, how)
+		case ref.Destination.IsTopic():
+			n.settleTopic(ref.Destination, how)
+		default:
+			if d := p.dests.Find(ref.Destination); d != nil {
+				if e := d.Queue.HeldEntry(ref.Seq); e != nil && e.Owner == any(n) {
+					n.settle(d, e, how)
+				}
+			}
+		}
+	}
+	n.linkReady()
+	p.ingress.SpaceFreed()
+}
+
+func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.Settlement) {
+	n.inFlight--
+	switch how {
+	case network.Acked:
+		n.p.removeForwarded(d, e)
+	case network.Returned:
+		d.Queue.Place(e)
+	case network.Redelivered:
+		d.Redeliver(e)
+		d.Queue.Place(e)
+	case network.InDoubt:
+		e.Owner, e.InDoubtPeers = nil, append(e.InDoubtPeers, n.sub.Peer)
+	case network.Poisoned:
+		d.Poison(e, "java.lang.Throwable: the peer "+string(n.sub.Peer)+" cannot take the message")
+	}
+}
+
+func (p *Peering) removeForwarded(d *dest.Destination, e *queue.Entry) {
+	d.Counts.Forwarded++
+	p.rt.Counts.Forwarded++
+	d.Consume(e)
+}
+
+// ReplayPolicy returns a policy's conditionalNetworkBridgeFilterFactory settings.
+func ReplayPolicy(e *policy.Entry) network.Replay {
+	f := e.Bridge
+	if !f.Conditional {
+		return network.Replay{}
+	}
+	return network.Replay{WhenNoConsumers: f.ReplayWhenNoConsumers, SelectorAware: f.SelectorAware,
+		Delay: f.ReplayDelay, RateLimit: f.RateLimit, RateDuration: f.RateDuration}
+}
+
+// candidate is a message as a bridge's filter sees it.
+type candidate struct {
+	p            *Peering
+	dest         *dest.Destination
+	m            *message.Message
+	redelivery   int32
+	arrived, now time.Duration
+	underway     bool
+	onlyStandbys bool // the local consumers are standbys of a remote exclusive consumer
+}
+
+// candidateOf returns a queue entry as a candidate, which is valid until the next one is made.
+func (p *Peering) candidateOf(d *dest.Destination, e *queue.Entry, now time.Duration) *candidate {
+	p.candidate = candidate{p: p, dest: d, m: e.Message, redelivery: e.RedeliveryCount(),
+		arrived: e.Arrived, now: now}
+	return &p.candidate
+}
+
+// Message implements network.Candidate.
+func (k *candidate) Message() *message.Message { return k.m }
+
+// Redelivery implements network.Candidate.
+func (k *candidate) Redelivery() int32 { return k.redelivery }
+
+// Arrived implements network.Candidate.
+func (k *candidate) Arrived() time.Duration { return k.arrived }
+
+// Now implements network.Candidate.
+func (k *candidate) Now() time.Duration { return k.now }
+
+// Wall implements network.Candidate.
+func (k *candidate) Wall() int64 { return k.p.rt.Wall() }
+
+// Underway implements network.Candidate.
+func (k *candidate) Underway() bool { return k.underway }
+
+// Replay implements network.Candidate.
+func (k *candidate) Replay() network.Replay { return ReplayPolicy(k.dest.Policy) }
+
+// LocalConsumer implements network.Candidate.
+func (k *candidate) LocalConsumer(matching bool) bool {
+	return !k.onlyStandbys && slices.ContainsFunc(k.dest.Consumers, func(c dest.Consumer) bool {
+		return !matching || c.Decide(k.m, k.redelivery).Outcome == message.Deliver
+	})
+}

@@ -1,0 +1,204 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// RemoteTempTimeout is how long a remote temporary destination may stay unconfirmed: while there is
+// no link to its peer, or after a new link has started. A reply thus survives a short outage.
+const RemoteTempTimeout = time.Minute
+
+// tempPeer is a peer whose temporary destinations have stand-ins here. It advertises removals only
+// while a link is up. A new link advertises the destinations that exist, so any other is gone.
+type tempPeer struct {
+	links int           // that advertise temporary destinations
+	since time.Duration // of the last change of links or confirmation; monotonic
+	timer bool
+}
+
+// TempPeerCount returns the number of peers whose temporary destinations are being tracked.
+func (p *Peering) TempPeerCount() int { return len(p.tempPeers) }
+
+func (p *Peering) tempLinkChanged(e network.Event) {
+	if !e.Temps {
+		return
+	}
+	id := e.Peer.ID
+	t := p.tempPeers[id]
+	if t == nil {
+		t = &tempPeer{}
+		p.tempPeers[id] = t
+	}
+	t.since = p.rt.Mono()
+	if e.Started {
+		// With an additional link, the older ones may be dead and may have lost a removal.
+		if t.links++; t.links == 1 {
+			return
+		}
+	} else if t.links--; t.links > 0 {
+		return
+	}
+	for _, d := range p.dests.All() {
+		switch {
+		case d.Temp.Peer != id:
+		case d.Temp.Owner != nil:
+			d.SetOwnerPath(nil) // a new link will advertise it again
+		default:
+			d.Temp.Unconfirmed = true
+			p.scheduleSweep(id, t)
+		}
+	}
+	p.forgetTempPeer(id, t)
+}
+
+func (p *Peering) forgetTempPeer(id message.BrokerID, t *tempPeer) {
+	if t.links == 0 && !t.timer {
+		delete(p.tempPeers, id)
+	}
+}
+
+func (p *Peering) scheduleSweep(id message.BrokerID, t *tempPeer) {
+	if !t.timer {
+		t.timer = true
+		p.rt.After(t.since+RemoteTempTimeout-p.rt.Mono(), func() {
+			t.timer = false
+			p.sweepTemps(id, t)
+			p.forgetTempPeer(id, t)
+		})
+	}
+}
+
+// sweepTemps removes a peer's unconfirmed temporary destinations that have no subscribers.
+func (p *Peering) sweepTemps(id message.BrokerID, t *tempPeer) {
+	if p.rt.Mono() < t.since+RemoteTempTimeout {
+		p.scheduleSweep(id, t)
+		return
+	}
+	reason, why := message.BridgeDown, "no bridge leads to the broker that owns the temporary"+
+		" destination"
+	if t.links > 0 {
+		reason, why = message.NoConsumer, "the temporary destination no longer exists on its broker"
+	}
+	t.since = p.rt.Mono()
+	for _, d := range slices.Clone(p.dests.All()) {
+		switch {
+		case d.Temp.Peer != id || !d.Temp.Unconfirmed:
+		case len(d.Bridges) > 0 || len(d.Consumers) > 0:
+			p.scheduleSweep(id, t)
+		case d.Temp.Routed: // another route may be about to open
+			d.Temp.Routed = false
+			p.scheduleSweep(id, t)
+		default:
+			_ = d.RemoveFor(true, reason, why) // a forced removal of a temporary destination cannot fail
+		}
+	}
+}
+
+// Temp implements bridge.Local.
+func (p *Peering) Temp(from network.Peer, info *message.DestinationInfo) error {
+	name := info.Destination
+	if !name.IsTemp() {
+		return message.Errorf(message.InvalidDestination, "%s is not a temporary destination", name)
+	}
+	d := p.dests.Find(name)
+	if info.Op == message.RemoveDestination {
+		if d != nil && d.Temp.Peer != from.ID {
+			return nil
+		}
+		defer p.ingress.GiveUpReplies(name)
+		switch {
+		case d == nil:
+		case d.Temp.Owner != nil: // its owner has failed over to this broker
+			d.SetOwnerPath(nil)
+		default:
+			return d.RemoveTemp()
+		}
+		return nil
+	}
+	if d == nil || d.Temp.Peer != from.ID {
+		if err := p.ingress.BridgeRights(from.As, from.ID).Check(access.Create, name); err != nil {
+			return err
+		}
+	}
+	path := info.BrokerPath
+	if len(path) == 0 || path[len(path)-1] != from.ID {
+		path = message.AppendPath(path, from.ID)
+	}
+	if !p.isEcho(from, info, len(path)) {
+		p.tempAdvertised(name, path)
+	}
+	return nil
+}
+
+// isEcho reports whether a peer advertises a destination that it knows only from this broker. If a
+// bridge's subscription reaches ActiveMQ before the destination's advisory, ActiveMQ creates the
+// destination and advertises it without a path, with the bridge's connection id (seen with 5.17.2).
+func (p *Peering) isEcho(from network.Peer, info *message.DestinationInfo, hops int) bool {
+	owner := info.Destination.TempOwner()
+	if from.Hopwire || hops > 1 || info.Connection == "" || info.Connection == owner {
+		return false
+	}
+	d := p.dests.Find(info.Destination)
+	return p.conns.ByID(owner) != nil || d != nil && d.Temp.Peer != "" && d.Temp.Peer != from.ID
+}
+
+// tempAdvertised creates or updates the stand-in of a temporary destination. A path through the
+// current peer is not news. Any other path replaces the current one, because the owner may have
+// failed over.
+func (p *Peering) tempAdvertised(name message.Destination, path []message.BrokerID) {
+	d, peer := p.dests.Find(name), path[len(path)-1]
+	if d == nil {
+		p.dests.Create(name, path)
+		return
+	}
+	switch t := &d.Temp; {
+	case t.Peer == peer && t.Unconfirmed:
+		if tp := p.tempPeers[peer]; tp != nil {
+			tp.since = p.rt.Mono() // the peer is still replaying its destinations
+		}
+	case t.Peer != "" && t.Peer != peer && !t.Unconfirmed && message.Visited(path, t.Peer):
+		return
+	}
+	changed := d.Temp.Owner == nil && !slices.Equal(d.Temp.Path, path)
+	if d.SetOwnerPath(path); changed {
+		p.dests.Events.OwnerChanged.Notify(d)
+	}
+}
+
+// RemoteTemp implements ingress.Peering.
+func (h Hooks) RemoteTemp(name message.Destination, peer message.BrokerID) *dest.Destination {
+	p := h.p
+	if d := p.dests.Find(name); d != nil {
+		return d
+	}
+	d := p.dests.Create(name, []message.BrokerID{peer})
+	if t := p.tempPeers[peer]; t != nil { // its removal may already have been advertised
+		d.Temp.Unconfirmed = true
+		p.scheduleSweep(peer, t)
+	}
+	return d
+}
+
+// remoteTempFor returns the temporary destination that a subscription is for. Routing advertises
+// temporary destinations to neighbours only. Further away, the route to the consumer creates the
+// stand-in, which is never confirmed.
+func (p *Peering) remoteTempFor(name message.Destination,
+	s *network.Subscription) *dest.Destination {
+	d, path, t := p.dests.Find(name), s.Info.BrokerPath, p.tempPeers[s.Peer]
+	if !s.Routed || len(path) == 1 || t == nil || d != nil && !d.Temp.Unconfirmed {
+		return p.Hooks().RemoteTemp(name, s.Peer)
+	}
+	if d == nil {
+		d = p.dests.Create(name, path)
+	}
+	d.SetOwnerPath(path)
+	d.Temp.Unconfirmed, d.Temp.Routed = true, true
+	p.scheduleSweep(s.Peer, t)
+	return d
+}

@@ -1,0 +1,203 @@
+// Package peers is a broker's directory of other brokers: which links are up, what the peers are
+// called, and on which day each peer last exchanged messages with this broker.
+//
+// The last-seen days are stored. They bound how long duplicate-detection records and forwarding
+// marks are kept for a peer that never returns, such as an ActiveMQ broker, which has a new id
+// after every restart.
+package peers
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Limits of the directory.
+const (
+	// RetentionDays is how long state is kept for a peer that is not seen. Resends of a peer that
+	// returns later are not recognised.
+	RetentionDays = 30
+	maxSeen       = 10_000
+	maxNames      = 1000
+)
+
+// MetaName is the store metadata record of the last-seen days. It has one line per peer: the day
+// since the epoch and the quoted id.
+const MetaName = "peersSeen"
+
+// unknown is the entry that stands for all peers that the store mentioned before it had a MetaName
+// record.
+const unknown message.BrokerID = ""
+
+// Directory holds the known peers of one broker.
+type Directory struct {
+	rt      *core.Runtime
+	journal *journal.Journal
+	links   []Link
+	names   map[message.BrokerID]string
+	seen    map[message.BrokerID]*sighting
+}
+
+// Link is a connected link of one of this broker's bridges.
+type Link struct {
+	network.Event
+	Since time.Duration // monotonic
+}
+
+type sighting struct {
+	day      int64
+	received bool // the peer has forwarded a message since this broker started
+}
+
+// ReadLastSeen reads the last-seen days from a store. It returns nil if there is no record.
+func ReadLastSeen(st journal.MetaReader) (map[message.BrokerID]int64, error) {
+	text, err := st.Meta(MetaName)
+	if err != nil || text == nil {
+		return nil, err
+	}
+	seen := map[message.BrokerID]int64{}
+	for line := range strings.Lines(string(text)) {
+		number, quoted, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		day, dayErr := strconv.ParseInt(number, 10, 64)
+		id, idErr := strconv.Unquote(quoted)
+		if dayErr != nil || idErr != nil {
+			return nil, message.Errorf(message.Corrupt, "the store's %s record has the invalid line %q",
+				MetaName, line)
+		}
+		seen[message.BrokerID(id)] = day
+	}
+	return seen, nil
+}
+
+// New creates a directory from the result of ReadLastSeen.
+func New(rt *core.Runtime, j *journal.Journal, lastSeen map[message.BrokerID]int64) *Directory {
+	d := &Directory{rt: rt, journal: j, names: map[message.BrokerID]string{},
+		seen: map[message.BrokerID]*sighting{}}
+	if lastSeen == nil {
+		d.seen[unknown] = &sighting{day: d.today()}
+	}
+	for peer, day := range lastSeen {
+		d.seen[peer] = &sighting{day: day}
+	}
+	return d
+}
+
+// UpdateLink records that a link has started or stopped.
+func (d *Directory) UpdateLink(e network.Event) {
+	d.links = slices.DeleteFunc(d.links, func(l Link) bool { return l.Link == e.Link })
+	if !e.Started {
+		return
+	}
+	if len(d.names) >= maxNames {
+		clear(d.names)
+	}
+	d.names[e.Peer.ID] = e.Peer.Name
+	d.links = append(d.links, Link{e, d.rt.Mono()})
+}
+
+// Links returns the connected links in the order of their start.
+func (d *Directory) Links() []Link { return d.links }
+
+// Label returns "name (id)" for a peer that has been linked since the start, else its id.
+func (d *Directory) Label(id message.BrokerID) string {
+	name := d.names[id]
+	for i := range d.links {
+		if p := &d.links[i].Peer; p.ID == id {
+			name = p.Name
+		}
+	}
+	if name == "" || name == string(id) {
+		return string(id)
+	}
+	return name + " (" + string(id) + ")"
+}
+
+func (d *Directory) today() int64 { return d.rt.Wall() / (24 * 60 * 60 * 1000) }
+
+// ForwardedTo records that a message is being forwarded to a peer.
+func (d *Directory) ForwardedTo(peer message.BrokerID) { d.see(peer) }
+
+// ReceivedFrom records that a peer has forwarded a message to this broker.
+func (d *Directory) ReceivedFrom(peer message.BrokerID) { d.see(peer).received = true }
+
+// HasReceivedFrom reports whether a peer has forwarded a message since this broker started.
+func (d *Directory) HasReceivedFrom(peer message.BrokerID) bool {
+	s := d.seen[peer]
+	return s != nil && s.received
+}
+
+// Has reports whether the directory has a last-seen day for a peer.
+func (d *Directory) Has(peer message.BrokerID) bool { return d.seen[peer] != nil }
+
+// Count returns the number of peers that have a last-seen day.
+func (d *Directory) Count() int {
+	if d.Has(unknown) {
+		return len(d.seen) - 1
+	}
+	return len(d.seen)
+}
+
+// All iterates, in no particular order, over the peers that have a last-seen day.
+func (d *Directory) All() iter.Seq[message.BrokerID] {
+	return func(yield func(message.BrokerID) bool) {
+		for peer := range d.seen {
+			if peer != unknown && !yield(peer) {
+				return
+			}
+		}
+	}
+}
+
+// Expired reports whether a peer has not been seen for more than RetentionDays.
+func (d *Directory) Expired(peer message.BrokerID) bool {
+	s := d.seen[peer]
+	if s == nil {
+		s = d.seen[unknown]
+	}
+	return s == nil || d.today()-s.day > RetentionDays
+}
+
+func (d *Directory) see(peer message.BrokerID) *sighting {
+	day, s := d.today(), d.seen[peer]
+	if s != nil && s.day >= day {
+		return s
+	}
+	if s == nil {
+		s = &sighting{}
+		d.seen[peer] = s
+	}
+	s.day = day
+	d.save(day)
+	return s
+}
+
+// save forgets expired peers and stores the others, latest first.
+func (d *Directory) save(today int64) {
+	maps.DeleteFunc(d.seen, func(_ message.BrokerID, s *sighting) bool {
+		return today-s.day > RetentionDays
+	})
+	ids := slices.SortedFunc(maps.Keys(d.seen), func(x, y message.BrokerID) int {
+		return cmp.Or(cmp.Compare(d.seen[y].day, d.seen[x].day), cmp.Compare(x, y))
+	})
+	for ; len(ids) > maxSeen; ids = ids[:len(ids)-1] {
+		delete(d.seen, ids[len(ids)-1])
+	}
+	if !d.rt.Persistent {
+		return
+	}
+	var text []byte
+	for _, peer := range ids {
+		text = fmt.Appendf(text, "%d %q\n", d.seen[peer].day, string(peer))
+	}
+	d.journal.PutMeta(MetaName, text)
+}

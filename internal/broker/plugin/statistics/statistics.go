@@ -1,0 +1,155 @@
+// Package statistics is the statisticsBrokerPlugin. It answers a message to ActiveMQ.Statistics.*
+// that has a ReplyTo with map messages, whose keys are ActiveMQ's.
+package statistics
+
+import (
+	"slices"
+	"strings"
+
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/plugin"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/store"
+)
+
+// Prefixes of the destinations that take requests, and properties that a request may have.
+const (
+	BrokerRequest       = "ActiveMQ.Statistics.Broker"
+	DestinationRequest  = "ActiveMQ.Statistics.Destination"
+	subscriptionRequest = "ActiveMQ.Statistics.Subscription"
+	resetProperty       = "ActiveMQ.Statistics.Broker.Reset"
+	endWithNullFlag     = "ActiveMQ.Statistics.Destination.List.End.With.Null"
+)
+
+// listSlice is how many destinations an answer examines before it yields the loop.
+const listSlice = 1000
+
+// Plugin implements plugin.Plugin and dest.MessageHandler.
+type Plugin struct {
+	dataDirectory string
+	host          *plugin.Host
+	times         enqueueTimes
+	destTimes     dest.Attachment[enqueueTimes]
+}
+
+// New creates the plugin. dataDirectory is only reported.
+func New(dataDirectory string) *Plugin { return &Plugin{dataDirectory: dataDirectory} }
+
+// Start implements plugin.Plugin.
+func (p *Plugin) Start(h *plugin.Host) {
+	p.host, p.destTimes = h, dest.NewAttachment[enqueueTimes](h.Dests)
+	h.Dests.AddMessageHandler(p)
+	h.Dests.Events.Dispatched.Add(func(e dest.Dispatched) {
+		if in := e.Message.BrokerInTime; in > 0 {
+			ms := max(0, h.Wall()-in)
+			p.times.add(ms)
+			p.destTimes.Get(e.Dest).add(ms)
+		}
+	})
+}
+
+// Wants implements dest.MessageHandler.
+func (p *Plugin) Wants(t dest.Target) bool {
+	name := t.Dest.Name.Name
+	return !t.Message.ReplyTo.IsZero() && (strings.HasPrefix(name, BrokerRequest) ||
+		strings.HasPrefix(name, DestinationRequest) || strings.HasPrefix(name, subscriptionRequest))
+}
+
+// Take implements dest.MessageHandler.
+func (p *Plugin) Take(t dest.Target) {
+	d, request := t.Dest, t.Message
+	switch name := d.Name.Name; {
+	case strings.HasPrefix(name, BrokerRequest):
+		if _, reset := request.Property(resetProperty); reset {
+			p.host.Counts = core.Counts{Reasons: map[message.Reason]int64{},
+				Connections: p.host.Counts.Connections}
+			p.times = enqueueTimes{}
+		}
+		p.reply(request, p.ofBroker())
+	case strings.HasPrefix(name, subscriptionRequest):
+		p.replyForConsumers(request)
+	default:
+		p.replyForDestinations(d, request)
+	}
+	// The request has created its destination, which nobody needs.
+	if len(d.Consumers)+len(d.Bridges)+d.ProducerCount == 0 && (d.Queue == nil || d.Queue.Len() == 0) {
+		_ = d.Remove(true) // it stays if a durable subscription or a prepared transaction needs it
+	}
+}
+
+func (p *Plugin) reply(request *message.Message, body []message.Property) {
+	h := p.host
+	id := h.NewMessageID()
+	m := &message.Message{ID: id, Producer: id.Producer, Destination: request.ReplyTo,
+		Type: "Advisory", CorrelationID: request.CorrelationID, Priority: 4, Timestamp: h.Wall()}
+	if err := m.SetMap(body); err != nil {
+		h.Count(message.FrameTooBig)
+		return
+	}
+	h.Ingress.SendInternal(m)
+}
+
+// replyForConsumers sends one reply for each consumer. As in ActiveMQ, durable subscribers and
+// consumers of temporary destinations are left out, and the replies have no correlation id.
+func (p *Plugin) replyForConsumers(request *message.Message) {
+	request = &message.Message{ReplyTo: request.ReplyTo}
+	for _, cn := range p.host.Conns.All() {
+		for _, c := range p.host.Consumers.Of(cn) {
+			if c.Durable() == nil && !c.Members()[0].IsTemp() {
+				p.reply(request, p.ofConsumer(c))
+			}
+		}
+	}
+}
+
+// replyForDestinations sends one reply for each destination that matches the rest of the request's
+// name.
+func (p *Plugin) replyForDestinations(to *dest.Destination, request *message.Message) {
+	// As in ActiveMQ, the dot is optional.
+	pattern := strings.TrimPrefix(strings.TrimPrefix(to.Name.Name, DestinationRequest), ".")
+	_, endWithNull := request.Property(endWithNullFlag)
+	if cut, ok := strings.CutSuffix(pattern, "."+endWithNullFlag); ok {
+		pattern, endWithNull = cut, true
+	}
+	wanted := message.Destination{Kind: to.Name.Kind, Name: pattern}
+	if wanted.IsPattern() || wanted.IsComposite() {
+		(&listing{p: p, to: to, request: request, wanted: wanted, endWithNull: endWithNull}).run()
+		return
+	}
+	if d := p.host.Dests.Find(wanted); d != nil && d != to {
+		p.reply(request, p.ofDestination(d))
+	}
+	if endWithNull {
+		p.reply(request, nil)
+	}
+}
+
+// listing answers a request for a wildcard, in slices.
+type listing struct {
+	p           *Plugin
+	to          *dest.Destination // of the request
+	request     *message.Message
+	wanted      message.Destination
+	endWithNull bool
+	next        store.DestID
+}
+
+func (l *listing) run() {
+	h := l.p.host
+	rest := h.Dests.From(l.next)
+	for _, d := range slices.Clone(rest[:min(listSlice, len(rest))]) {
+		l.next = d.ID + 1
+		if d != l.to && d.Durable == nil && !d.Gone && policy.Matches(l.wanted, d.Name) {
+			l.p.reply(l.request, l.p.ofDestination(d))
+		}
+	}
+	switch {
+	case h.Stopping():
+	case len(h.Dests.From(l.next)) > 0:
+		h.Soon(l.run)
+	case l.endWithNull:
+		l.p.reply(l.request, nil)
+	}
+}

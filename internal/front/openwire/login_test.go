@@ -1,0 +1,103 @@
+package openwire
+
+import (
+	"strings"
+	"testing"
+
+	"hopwire/internal/broker"
+	"hopwire/internal/message"
+	"hopwire/openwire"
+)
+
+// slowAuthenticator blocks the login of user "slow" until the test sends its result.
+type slowAuthenticator struct {
+	started chan struct{}
+	result  chan error
+}
+
+func (a *slowAuthenticator) Authenticate(user, _ string) (message.Principal, error) {
+	if user != "slow" {
+		return message.Principal{User: user}, nil
+	}
+	a.started <- struct{}{}
+	return message.Principal{User: user}, <-a.result
+}
+
+// startSlowLogin returns a client whose login is being checked. Behind the login it has already
+// sent a message to queue Q, as command 2.
+func startSlowLogin(t *testing.T, options string) (*testBroker, *client, chan<- error) {
+	auth := &slowAuthenticator{make(chan struct{}, 1), make(chan error)}
+	h := newTestBroker(t, options, func(o *broker.Options) { o.Authenticator = auth })
+	t.Cleanup(func() { close(auth.result) })
+	c := h.dial(clientHello(t, nil))
+	await[*openwire.BrokerInfo](c)
+	m := bytesMessage("slow", "Q", 1, []byte("early"))
+	m.BaseCommand = base(2, true)
+	c.send(&openwire.ConnectionInfo{BaseCommand: base(1, true), ClientID: "slow", UserName: "slow",
+		ConnectionID: &openwire.ConnectionId{Value: "slow"}},
+		&openwire.SessionInfo{SessionID: &openwire.SessionId{ConnectionID: "slow", Value: 1}},
+		&openwire.ProducerInfo{ProducerID: producer("slow")}, m)
+	<-auth.started
+	return h, c, auth.result
+}
+
+func (h *testBroker) wantQueueSize(name string, want int64) {
+	h.t.Helper()
+	var n int64
+	if h.ask(func() { n = h.queueSize(name) }); n != want {
+		h.t.Errorf("queue %s has %d messages, want %d", name, n, want)
+	}
+}
+
+func (c *client) wantResponse(id int32) {
+	c.t.Helper()
+	x := c.next()
+	if r, ok := x.(*openwire.Response); !ok || r.CorrelationID != id {
+		c.t.Fatalf("got %+v, want the response to command %d", x, id)
+	}
+}
+
+func TestSlowAuthenticatorDelaysOnlyItsOwnConnection(t *testing.T) {
+	h, slow, result := startSlowLogin(t, "")
+	// This frame is above the limit before login, so it must stay unread until then.
+	large := bytesMessage("slow", "Q", 2, make([]byte, 100<<10))
+	large.BaseCommand = base(3, true)
+	slow.send(large)
+
+	other := h.dial(clientHello(t, nil))
+	other.open("other")
+	m := bytesMessage("other", "Q", 1, nil)
+	m.BaseCommand = base(2, true)
+	other.send(m)
+	other.wantResponse(2)
+	h.wantQueueSize("Q", 1)
+
+	result <- nil
+	for id := range int32(3) {
+		slow.wantResponse(id + 1)
+	}
+	h.wantQueueSize("Q", 3)
+}
+
+func TestCommandsBehindARefusedLoginAreNotExecuted(t *testing.T) {
+	h, slow, result := startSlowLogin(t, "")
+	result <- message.Errorf(message.Denied, "no")
+	for id := range int32(2) {
+		if x := await[*openwire.ExceptionResponse](slow); x.CorrelationID != id+1 {
+			t.Fatalf("got %+v, want the refusal of command %d", x, id+1)
+		}
+	}
+	h.wantQueueSize("Q", 0)
+}
+
+func TestLoginTimeoutAlsoEndsAConnectionThatIsBeingAuthenticated(t *testing.T) {
+	h, slow, result := startSlowLogin(t, "?connectionTimeout=1000")
+	if x := slow.next(); x != nil {
+		t.Fatalf("got %+v, want the end of the connection", x)
+	}
+	h.until("the broker knows", func() bool { return strings.Contains(h.log.String(), "no login") })
+	result <- nil
+	// The late result must not leave the client id in use.
+	h.dial(clientHello(t, nil)).open("slow")
+	h.wantQueueSize("Q", 0)
+}
