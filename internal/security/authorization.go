@@ -10,8 +10,8 @@ import (
 	"hopwire/internal/policy"
 )
 
-// Roles are the groups that have a right. "*" among them is everybody who is in any group, be it
-// one of that name.
+// Roles lists the groups that have a permission. The entry "*" matches every user who is in at
+// least one group, even if that group is itself named "*".
 type Roles []string
 
 func (r Roles) include(p *message.Principal) bool {
@@ -19,7 +19,7 @@ func (r Roles) include(p *message.Principal) bool {
 		len(p.Groups) > 0 && slices.Contains(r, "*")
 }
 
-// Rights are who may read, write, and make and remove.
+// Rights lists the groups that may read, write and administer (create and remove) a destination.
 type Rights struct {
 	Read, Write, Admin Roles
 }
@@ -32,19 +32,21 @@ func (r *Rights) give(p *message.Principal, right access.Right) bool {
 	return r.of(right).include(p)
 }
 
-// Entry is an <authorizationEntry>: rights to what a pattern, or several, take.
+// Entry is an <authorizationEntry>. It grants rights to the destinations that match a pattern, or
+// any member of a composite.
 type Entry struct {
 	Destination message.Destination
 	Rights
 }
 
-// Map is an <authorizationMap>: all its entries that take a destination count together, and Default
-// with them. Who is in none of them has no right. The zero value gives nobody a right but to
-// temporary destinations. It must not change once it is used.
+// Map is an <authorizationMap>. The rights to a destination are the union of all matching entries
+// and Default; a user whose groups appear in none of them is denied. The zero value denies
+// everything except access to temporary destinations. A Map must not be modified after its first
+// use.
 type Map struct {
 	Entries []Entry
 	Default *Rights
-	// Temp are the rights to temporary destinations; nil lets everybody have them.
+	// Temp holds the rights to temporary destinations. If it is nil, every user has all of them.
 	Temp *Rights
 }
 
@@ -84,9 +86,9 @@ func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 	return slices.Compact(out)
 }
 
-// takes reports whether an entry's pattern counts for a destination, which may be a consumer's
-// pattern. There "*" stands for any element of the entry's, as in ActiveMQ; what the consumer then
-// gets is decided for each destination by itself.
+// takes reports whether an entry's pattern applies to d, which may itself be a consumer's pattern.
+// As in ActiveMQ, a "*" in d matches any element of the entry's name. Delivery to such a consumer
+// is then authorized separately for each destination.
 func takes(entry, d message.Destination) bool {
 	if entry.IsComposite() {
 		return slices.ContainsFunc(entry.Split(), func(e message.Destination) bool {

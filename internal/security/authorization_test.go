@@ -17,7 +17,7 @@ func dest(text string) message.Destination {
 	return d
 }
 
-// rules are the map of the table below.
+// rules returns the authorization map for the table test below.
 func rules() *Map {
 	temps := all(groups("temps"))
 	return &Map{Temp: &temps, Entries: []Entry{
@@ -34,8 +34,7 @@ func rules() *Map {
 	}}
 }
 
-// TestAllEntriesThatMatchCountTogether holds the map to a table: who, what, and the rights that are
-// had.
+// TestAllEntriesThatMatchCountTogether checks a table of groups, destinations and expected rights.
 func TestAllEntriesThatMatchCountTogether(t *testing.T) {
 	for _, c := range []struct{ groups, destination, rights string }{
 		{"admins", "X", "rwa"},
@@ -66,7 +65,7 @@ func TestAllEntriesThatMatchCountTogether(t *testing.T) {
 		{"admins", "temp-queue://ID:x:1", ""},
 		{"*", "X", ""},
 
-		// Patterns of consumers.
+		// Wildcard destinations of consumers.
 		{"users", ">", ""},
 		{"admins", ">", "rwa"},
 		{"users", "USERS.>", "rwa"},

@@ -1,3 +1,4 @@
-// Package security tells who a connection is. Simple is ActiveMQ's simpleAuthenticationPlugin:
-// users with passwords and groups in the broker's own file.
+// Package security authenticates connections and authorizes access to destinations. Simple
+// implements ActiveMQ's simpleAuthenticationPlugin, whose users, passwords and groups are listed in
+// the broker's configuration file. Map implements its authorizationMap.
 package security

@@ -20,17 +20,20 @@ type User struct {
 // SimpleOptions are the settings of a simpleAuthenticationPlugin.
 type SimpleOptions struct {
 	Users []User
-	// AnonymousAccessAllowed lets in who gives neither name nor password. Default false.
+	// AnonymousAccessAllowed admits clients that send neither a user name nor a password. The default
+	// is false.
 	AnonymousAccessAllowed bool
 	AnonymousUser          string // default "anonymous"
 	AnonymousGroup         string // default "anonymous"
 }
 
-// Simple implements broker.Authenticator for users that are known at start. It keeps no password,
-// only a salted hash of each: the file is as readable as before, but memory dumps are not.
+// Simple implements broker.Authenticator for a fixed list of users. It keeps only a salted hash of
+// each password, so a memory dump does not reveal the passwords, although the configuration file
+// still does.
 type Simple struct {
-	users     map[string]entry
-	nobody    entry // compared with for names that do not exist, so that time tells nothing
+	users map[string]entry
+	// nobody is checked for unknown names, so that timing does not reveal which users exist.
+	nobody    entry
 	anonymous *message.Principal
 }
 
@@ -42,7 +45,7 @@ type entry struct {
 
 var _ broker.Authenticator = (*Simple)(nil)
 
-// NewSimple makes an authenticator. A name that is empty or given twice is an error.
+// NewSimple returns an authenticator. An empty or duplicate user name is an error.
 func NewSimple(o SimpleOptions) (*Simple, error) {
 	s := &Simple{users: make(map[string]entry, len(o.Users))}
 	for _, u := range o.Users {
@@ -81,8 +84,8 @@ func (e *entry) digest(password string) [sha256.Size]byte {
 	return sha256.Sum256(append(e.salt[:], password...))
 }
 
-// Authenticate gives the principal of a user, or an error of kind Denied in ActiveMQ's words. A
-// wrong name and a wrong password look the same and take the same time.
+// Authenticate returns the user's principal, or an error of kind Denied with ActiveMQ's message. An
+// unknown name and a wrong password return the same error and take the same time.
 func (s *Simple) Authenticate(userName, password string) (message.Principal, error) {
 	if s.anonymous != nil && userName == "" && password == "" {
 		return *s.anonymous, nil
