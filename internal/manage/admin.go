@@ -28,7 +28,7 @@ const (
 	RemoveConnector = "remove"
 )
 
-// Purged is the result of purging a queue: the messages that were dropped, and those that stay.
+// Purged is the result of purging a queue. It counts the dropped and the remaining messages.
 type Purged struct {
 	Dropped    int64 `json:"dropped"`
 	InFlight   int64 `json:"inFlight"`   // delivered and not yet acknowledged

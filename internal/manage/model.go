@@ -15,23 +15,24 @@ type Subject interface {
 	Presence() *Presence
 	// Status returns a snapshot of the broker.
 	Status(ctx context.Context) (*Status, error)
-	// Explain says why a queue's messages, or one of them, wait. The error is of kind NotFound if the
-	// queue or the message does not exist.
+	// Explain reports why a queue's messages, or one of them, are waiting. The error is of kind
+	// NotFound if the queue or the message does not exist.
 	Explain(ctx context.Context, queue, messageID string) (*Explanation, error)
 	// Decide commits or rolls back a prepared transaction without its transaction manager. The error
 	// is of kind NotFound if there is none with that id.
 	Decide(ctx context.Context, xid string, commit bool) error
-	// Steer starts, stops or removes the network connectors named what, or adds the one whose XML
-	// element is what. It returns the notices about an added connector.
+	// Steer starts, stops or removes the network connectors with the name in what. To add a connector,
+	// what holds its XML element, and Steer returns the notices about it.
 	Steer(ctx context.Context, action, what string) ([]string, error)
 	// Purge durably deletes the waiting messages of a queue.
 	Purge(ctx context.Context, queue string) (*Purged, error)
-	// Remove durably deletes an unused destination. An error of kind IllegalState names its user.
+	// Remove durably deletes an unused destination. If the destination is in use, an error of kind
+	// IllegalState names the user.
 	Remove(ctx context.Context, destination string) (*Removed, error)
 	// RemoveDurable durably deletes a durable subscription whose subscriber is offline.
 	RemoveDurable(ctx context.Context, clientID, name string) (*Removed, error)
-	// AdoptDurable makes the bridge to peer forward an orphaned network durable subscription. "" is
-	// the subscription's original peer.
+	// AdoptDurable makes the bridge to peer forward an orphaned network durable subscription. An empty
+	// peer means the subscription's original peer.
 	AdoptDurable(ctx context.Context, clientID, name, peer string) (*Adopted, error)
 	// Stop begins a clean stop.
 	Stop()
@@ -39,7 +40,7 @@ type Subject interface {
 
 // Presence is the answer to a ping.
 type Presence struct {
-	// Waits describes the wait of a broker that has not started yet; it is "" for a running one.
+	// Waits describes what a starting broker is waiting for. It is "" for a running broker.
 	Waits string `json:"waits,omitempty"`
 }
 
@@ -53,12 +54,12 @@ type Status struct {
 	Compat       int               `json:"compat"`
 	DataFolder   string            `json:"dataFolder,omitempty"`
 	UptimeMs     int64             `json:"uptimeMs"`        // since the store was opened
-	Waits        string            `json:"waits,omitempty"` // a slave's wait; the rest is then empty
+	Waits        string            `json:"waits,omitempty"` // why a slave waits; the rest is empty
 	Connectors   List[Connector]   `json:"connectors"`
 	Bridges      List[Bridge]      `json:"bridges"`
 	Incoming     List[Incoming]    `json:"incoming"`
 	Destinations List[Destination] `json:"destinations"`
-	// Subscriptions are the durable ones.
+	// Subscriptions lists the durable subscriptions.
 	Subscriptions List[Subscription] `json:"subscriptions"`
 	// Transactions are the prepared XA branches, which wait for their transaction manager.
 	Transactions     List[Transaction] `json:"transactions"`
@@ -140,7 +141,7 @@ type Subscription struct {
 	Selector    string            `json:"selector,omitempty"`
 	NoLocal     bool              `json:"noLocal,omitempty"`
 	Consumer    string            `json:"consumer,omitempty"` // its address; "" if offline
-	SinceMs     int64             `json:"sinceMs"`            // online or offline
+	SinceMs     int64             `json:"sinceMs"`            // time online or offline
 	Peer        string            `json:"peer,omitempty"`     // of a network durable subscription
 	Orphaned    string            `json:"orphaned,omitempty"` // why no bridge forwards it
 	Size        int64             `json:"size"`
@@ -163,7 +164,7 @@ type Transaction struct {
 type Bridge struct {
 	Name      string            `json:"name"`
 	URI       string            `json:"uri"`       // the peer's address, or the one being tried
-	Addresses int               `json:"addresses"` // how many are tried in turn
+	Addresses int               `json:"addresses"` // how many are tried in rotation
 	State     string            `json:"state"`
 	Error     string            `json:"error,omitempty"`  // the last failure, with its address
 	Unseen    string            `json:"unseen,omitempty"` // why it cannot see the peer's demand
@@ -187,7 +188,7 @@ type Bridge struct {
 	Passed List[ReasonCount] `json:"passed"`
 	// ClockAheadMs is how far the peer's clock is ahead (negative: behind), if by a second or more.
 	ClockAheadMs int64 `json:"clockAheadMs,omitempty"`
-	// Found is how many other brokers a connector that is Discovering has bridges for.
+	// Found is the number of other brokers to which a Discovering connector has bridges.
 	Found int `json:"found,omitempty"`
 }
 
@@ -199,8 +200,8 @@ type Incoming struct {
 	Address  string `json:"address"`
 	ClientID string `json:"clientId"`
 	Received int64  `json:"received"` // messages
-	// Away is set if the connection was lost without an orderly shutdown; SinceMs is then the time
-	// since.
+	// Away is set if the connection was lost without an orderly shutdown. SinceMs is then the time
+	// since the loss.
 	Away    bool  `json:"away"`
 	SinceMs int64 `json:"sinceMs"`
 }
@@ -220,7 +221,7 @@ type Demand struct {
 	InFlight    int    `json:"inFlight"`
 	Taken       int64  `json:"taken"`
 	Reason      string `json:"reason,omitempty"` // why this broker refused it
-	Error       string `json:"error,omitempty"`  // that refusal in words
+	Error       string `json:"error,omitempty"`  // the text of that refusal
 }
 
 // Parked is a destination that a bridge has paused because the peer refuses its messages.
@@ -254,7 +255,7 @@ type Refusal struct {
 	Count    int64  `json:"count"`
 	AgoMs    int64  `json:"agoMs"` // since the last refusal
 	Releases string `json:"releases"`
-	// Groups are the user's groups, and Given the groups that have the permission; "*" is every group.
+	// Groups lists the user's groups, and Given the groups that have the permission ("*" for any).
 	Groups List[string] `json:"groups"`
 	Given  List[string] `json:"given"`
 }
@@ -285,7 +286,7 @@ type ExplanationOfWay struct {
 	Bridge string `json:"bridge"`
 	Reason string `json:"reason"`
 	Text   string `json:"text,omitempty"` // details from the peer or this broker
-	// State, SinceMs, Error, Attempt and NextTryMs are the bridge's while it is down or in BACKOFF.
+	// State, SinceMs, Error, Attempt and NextTryMs describe a bridge that is down or in BACKOFF.
 	State     string `json:"state,omitempty"`
 	SinceMs   int64  `json:"sinceMs,omitempty"` // in that state
 	Error     string `json:"error,omitempty"`

@@ -14,7 +14,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// Counters from outside the core are merged with the core's, largest first, without changing those.
+// Counters from outside the core are merged with the core's, largest first. The core's own counters
+// are not modified.
 func TestOtherReasonsAreMergedWithTheCores(t *testing.T) {
 	reasons := map[message.Reason]int64{message.Expired: 3, message.Unsubscribed: 0,
 		message.Poisoned: 1}

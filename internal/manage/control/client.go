@@ -26,7 +26,7 @@ type Client struct {
 	owner int // the user that must be listening on the socket, or anyUser
 }
 
-// anyUser turns off the check of who listens on a socket.
+// anyUser disables the check of the listening process's user.
 const anyUser = -1
 
 // Dial returns a client for a socket. It does not connect until the first request.
@@ -41,8 +41,8 @@ func Dial(name, socket string) *Client {
 	return c
 }
 
-// connect opens a connection. It checks who listens, so that a path written by another user cannot
-// direct root's requests to some other program.
+// connect opens a connection. It checks the listening process's user, so that a path written by
+// another user cannot direct root's requests to some other program.
 func (c *Client) connect(ctx context.Context) (net.Conn, error) {
 	path, release, err := shortPath(c.path)
 	if err != nil {
@@ -108,7 +108,7 @@ func (c *Client) Status(ctx context.Context) (*manage.Status, error) {
 	return get[manage.Status](ctx, c, queryTimeout, "/status", tooBusy)
 }
 
-// Explain says why the messages of a queue wait, or only the message id if that is not "".
+// Explain reports why the messages of a queue are waiting. A non-empty id selects one message.
 func (c *Client) Explain(ctx context.Context, queue, id string) (*manage.Explanation, error) {
 	q := url.Values{"queue": {queue}}
 	if id != "" {

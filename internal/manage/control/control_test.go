@@ -17,11 +17,11 @@ import (
 	"hopwire/test/need"
 )
 
-// subject is a broker that answers.
+// subject is a stub broker that answers every request.
 type subject struct {
 	stopped chan struct{}
 	decided []string
-	by      string // who asked for a purge
+	by      string // the operator that requested a purge
 }
 
 func (s *subject) Presence() *manage.Presence { return &manage.Presence{} }

@@ -59,7 +59,8 @@ func identify(ctx context.Context, socket string) *Client {
 	return c
 }
 
-// containsSocket finds a broker that was already reached through a symbolic link.
+// containsSocket reports whether a client in list uses socket. It detects a broker that was already
+// reached through a symbolic link.
 func containsSocket(list []*Client, socket string) bool {
 	for _, c := range list {
 		if c.path == socket {

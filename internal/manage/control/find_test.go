@@ -32,7 +32,7 @@ func serveIn(t *testing.T, folder string) {
 	})
 }
 
-// expectB checks that the list is broker b alone, and that b answers.
+// expectB checks that list contains only broker b, and that b answers.
 func expectB(t *testing.T, list []*Client, err error) {
 	t.Helper()
 	if err != nil || len(list) != 1 || list[0].Name != "b" {

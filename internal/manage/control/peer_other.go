@@ -4,5 +4,5 @@ package control
 
 import "net"
 
-// peer reports that the other end of a socket is unknown: only Linux is asked.
+// peer reports the other end of a socket as unknown. The lookup is implemented only for Linux.
 func peer(net.Conn) (uid, pid int, known bool) { return 0, 0, false }

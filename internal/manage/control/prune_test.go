@@ -12,7 +12,8 @@ import (
 	"hopwire/test/need"
 )
 
-// socketAt leaves a socket behind as a killed process does; a live one listens.
+// socketAt creates a socket at path. It listens if live is set; otherwise only the file remains, as
+// after a killed process.
 func socketAt(t *testing.T, path string, live bool) {
 	t.Helper()
 	l, err := net.Listen("unix", path)
@@ -75,12 +76,12 @@ func TestAKilledBrokersSocketGoesWithItsEntryAndNothingElseDoes(t *testing.T) {
 	kept := []string{"foreign.sock", fmt.Sprintf("file.%d.sock", pid),
 		fmt.Sprintf("link.%d.sock", pid), fmt.Sprintf("listens.%d.sock", pid),
 		fmt.Sprintf("mine.%d.sock", os.Getpid())}
-	socketAt(t, filepath.Join(dir, kept[0]), false) // not our form of name
+	socketAt(t, filepath.Join(dir, kept[0]), false) // not named NAME.PID.sock
 	entry("file.%d.sock", "no socket")
 	if err := os.Symlink(filepath.Join(foreign, "control.sock"), in("link.%d.sock")); err != nil {
 		t.Fatal(err)
 	}
-	socketAt(t, in("listens.%d.sock"), true) // of a process that this one does not see
+	socketAt(t, in("listens.%d.sock"), true) // as if in another PID namespace
 	socketAt(t, filepath.Join(dir, kept[4]), false)
 
 	if list := running(t); len(list) != 1 {

@@ -120,8 +120,7 @@ func registered(ctx context.Context, dir string) (out []*Client, err error) {
 	}
 	owner, _ := privateTo(dir)
 	own := owner == os.Getuid()
-	// A broker that was killed and started again has the socket of its predecessor, whose entry is
-	// older.
+	// A broker that was killed and restarted has two entries for one socket. Sort the newest first.
 	slices.SortFunc(entries, func(a, b os.DirEntry) int { return written(b).Compare(written(a)) })
 	seen := map[string]bool{}
 	for _, e := range entries {
@@ -137,7 +136,7 @@ func registered(ctx context.Context, dir string) (out []*Client, err error) {
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
-		case !stale: // Ping reports one that does not accept the connection
+		case !stale: // Ping reports a broker that does not accept the connection
 			out = append(out, c)
 		case own:
 			os.Remove(filepath.Join(dir, e.Name()))

@@ -121,21 +121,21 @@ func (s *Server) Serve(l net.Listener) error {
 	})
 	err := serve(l)
 	if err != nil {
-		s.http.Close() // restored sockets are served until then
+		s.http.Close() // also stops serving restored sockets
 	}
 	g.Stop()
 	return errors.Join(err, g.Wait())
 }
 
-// restore recreates what was deleted. It returns the new listener if the socket was. Failures are
-// not reported, because the next call tries again.
+// restore recreates a deleted registry entry or socket, and returns the new listener if it
+// recreated the socket. Failures are not reported, because the next call tries again.
 func (s *Server) restore() (fresh net.Listener) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || !missing(s.entry) && !missing(s.socket) {
 		return nil
 	}
-	_ = os.Mkdir(s.registry, 0o700) // checkPrivate judges the result
+	_ = os.Mkdir(s.registry, 0o700) // checkPrivate detects a failure
 	if checkPrivate(s.registry) != nil {
 		return nil
 	}
@@ -216,7 +216,7 @@ func handler(subject manage.Subject) http.Handler {
 	return mux
 }
 
-// outcomeCommit is the value of the parameter outcome that commits; any other rolls back.
+// outcomeCommit is the value of the "outcome" parameter that commits. Any other value rolls back.
 const outcomeCommit = "commit"
 
 // failure is the JSON of an error.
