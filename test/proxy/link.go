@@ -11,21 +11,21 @@ import (
 // link is one proxied connection: two sockets and a pump for each direction.
 type link struct {
 	near, far *net.TCPConn
-	holes     bool          // bytes were swallowed; guarded by the proxy's lock
+	holes     bool          // data was discarded; guarded by the proxy's lock
 	gone      chan struct{} // closed by reset
 	once      sync.Once
 }
 
-// reset ends both sockets with a reset instead of an orderly end.
+// reset closes both sockets with a TCP reset instead of an orderly shutdown.
 func (l *link) reset() { l.end(nil) }
 
-// end is reset, but lets the data already written to after arrive first.
+// end is like reset, but closes one socket (after) normally, so that data written to it arrives.
 func (l *link) end(after *net.TCPConn) {
 	l.once.Do(func() {
 		close(l.gone)
 		for _, c := range []*net.TCPConn{l.near, l.far} {
 			if c != after {
-				_ = c.SetLinger(0) // fails only on a socket that is gone
+				_ = c.SetLinger(0) // fails only on a closed socket
 			}
 			c.Close()
 		}
@@ -38,7 +38,7 @@ type chunk struct {
 	due   time.Time
 }
 
-// chunks is how many chunks may wait in a pump; each has at most chunkBytes.
+// The number of chunks that a pump can buffer, and the maximum size of each.
 const (
 	chunks     = 64
 	chunkBytes = 16 << 10
@@ -86,7 +86,7 @@ func (p *Proxy) connect(near *net.TCPConn) {
 	go p.serve(l)
 }
 
-// serve runs both pumps of a link to their end.
+// serve runs both pumps of a link until they finish.
 func (p *Proxy) serve(l *link) {
 	defer p.wg.Done()
 	var pumps sync.WaitGroup
@@ -105,7 +105,7 @@ func (p *Proxy) serve(l *link) {
 	l.reset()
 }
 
-// take reads until the sender ends or the link is reset.
+// take reads into queue until the sender closes or the link is reset.
 func (p *Proxy) take(l *link, d Direction, from *net.TCPConn, queue chan<- chunk) {
 	defer close(queue)
 	for {
@@ -163,7 +163,8 @@ func (p *Proxy) give(l *link, d Direction, to *net.TCPConn, queue <-chan chunk) 
 	}
 }
 
-// await waits until the time has come and the direction is not stalled; false if the link is gone.
+// await waits until due has passed and the direction is not stalled. It returns false if the link
+// is reset first.
 func (p *Proxy) await(l *link, d Direction, due time.Time) bool {
 	if pause := time.Until(due); pause > 0 {
 		timer := time.NewTimer(pause)

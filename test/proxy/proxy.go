@@ -1,13 +1,13 @@
-// Package proxy is a TCP proxy on loopback that breaks connections in the ways networks do: cut,
-// cut in the middle of a frame, stalled in one direction, swallowing what is sent, slow.
+// Package proxy is a loopback TCP proxy that injects network faults. It can cut connections, even
+// in the middle of a frame, stall one direction, discard data and add latency.
 //
 //	p := proxy.Start(t, b.Addr())
 //	… connect to p.Addr() instead of b.Addr() …
 //	p.Stall(proxy.Down)
 //	p.Heal()
 //
-// Faults hold for the connections that are open and those that come. A proxy and all its goroutines
-// end with the test.
+// Faults apply to both open and future connections. A proxy and all its goroutines stop when the
+// test ends.
 package proxy
 
 import (
@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Direction is which way bytes go; directions may be combined.
+// Direction is a direction of data flow. Directions can be combined with |.
 type Direction int
 
 // Up is from the client to the target, and Down the reverse.
@@ -39,10 +39,9 @@ type Proxy struct {
 	faults  faults
 	links   map[*link]bool
 	passed  [2]int64 // bytes forwarded, by pump
-	count   int      // connections made through to the target
+	count   int      // connections that reached the target
 }
 
-// faults are the active faults.
 type faults struct {
 	refuse  bool
 	stall   Direction
@@ -70,10 +69,10 @@ func Start(t testing.TB, target string) *Proxy {
 	return p
 }
 
-// Addr is where the proxy listens, as host:port.
+// Addr returns the proxy's address as host:port.
 func (p *Proxy) Addr() string { return p.listen.Addr().String() }
 
-// URL is where the proxy listens, as ActiveMQ writes it.
+// URL returns the proxy's address as an ActiveMQ tcp:// URL.
 func (p *Proxy) URL() string { return "tcp://" + p.Addr() }
 
 // Break resets every open connection; new ones get through.
@@ -89,8 +88,8 @@ func (p *Proxy) Cut() {
 	p.Break()
 }
 
-// CutAfterBytes forwards n more bytes in a direction, over all connections, and then does what Cut
-// does. It can tear a frame anywhere. The direction is Up or Down.
+// CutAfterBytes forwards n more bytes in a direction, summed over all connections, and then acts
+// like Cut. The cut can fall anywhere in a frame. The direction must be Up or Down.
 func (p *Proxy) CutAfterBytes(d Direction, n int64) {
 	p.set(func(f *faults) { f.budget[d.pump()] = n })
 }
@@ -116,7 +115,7 @@ func (p *Proxy) Say(frame []byte) {
 	}
 }
 
-// Heal ends all faults.
+// Heal clears all faults.
 func (p *Proxy) Heal() {
 	p.set(func(f *faults) { *f = healthy })
 	p.mu.Lock()
@@ -128,21 +127,21 @@ func (p *Proxy) Heal() {
 	}
 }
 
-// Passed is how many bytes were forwarded Up or Down since the start.
+// Passed returns the number of bytes forwarded Up or Down since the start.
 func (p *Proxy) Passed(d Direction) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.passed[d.pump()]
 }
 
-// Connections is how many connections were made through the proxy since the start.
+// Connections returns the number of connections made through the proxy since the start.
 func (p *Proxy) Connections() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.count
 }
 
-// Close ends the proxy and waits for its goroutines.
+// Close stops the proxy and waits for its goroutines.
 func (p *Proxy) Close() {
 	p.mu.Lock()
 	select {
@@ -170,7 +169,7 @@ func (p *Proxy) breakAll() {
 	}
 }
 
-// pump is the index of a single direction.
+// pump returns the array index of a single direction.
 func (d Direction) pump() int {
 	if d == Up {
 		return 0

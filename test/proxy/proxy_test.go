@@ -15,7 +15,7 @@ import (
 
 const patience = 10 * time.Second
 
-// echo is a server that sends back what it gets.
+// echo starts an echo server and returns its address.
 func echo(t *testing.T) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -31,7 +31,7 @@ func echo(t *testing.T) (addr string) {
 			}
 			go func() {
 				defer c.Close()
-				_, _ = io.Copy(c, c) // the test breaks it
+				_, _ = io.Copy(c, c) // the test breaks the connection
 			}()
 		}
 	}()
@@ -55,12 +55,12 @@ func send(t *testing.T, c net.Conn, text string) {
 	}
 }
 
-// pour sends beside the test, which learns from what comes back how far it got.
+// pour writes text in the background. Errors are ignored, because the echo shows how much arrived.
 func pour(c net.Conn, text string) {
 	go func() { _, _ = io.WriteString(c, text) }()
 }
 
-// hears asks that a text comes back in time.
+// hears checks that want is echoed before the timeout.
 func hears(t *testing.T, c net.Conn, want string) {
 	t.Helper()
 	deadline(t, c, patience)
@@ -70,7 +70,7 @@ func hears(t *testing.T, c net.Conn, want string) {
 	}
 }
 
-// silent asks that nothing comes back for a while.
+// silent checks that nothing is received for 100 ms.
 func silent(t *testing.T, c net.Conn) {
 	t.Helper()
 	deadline(t, c, 100*time.Millisecond)
@@ -82,7 +82,8 @@ func silent(t *testing.T, c net.Conn) {
 	}
 }
 
-// broken asks that the connection ends in time, and returns what came before.
+// broken checks that the connection closes before the timeout, and returns the data read until
+// then.
 func broken(t *testing.T, c net.Conn) string {
 	t.Helper()
 	deadline(t, c, patience)
@@ -94,7 +95,7 @@ func broken(t *testing.T, c net.Conn) string {
 	return string(got)
 }
 
-// refused asks that a new connection ends, be it at once or while it is made.
+// refused checks that a new connection fails, either during the dial or right after it.
 func refused(t *testing.T, addr string) {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
