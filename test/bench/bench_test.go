@@ -21,7 +21,8 @@ var (
 	backlogFlag = flag.Int("backlog", 100_000, "messages of a backlog")
 )
 
-// measuring is the lab that the flags ask for.
+// measuring returns a lab configured from the command-line flags. Without an output file it skips
+// the test.
 func measuring(t *testing.T) *lab {
 	t.Helper()
 	if *outFlag == "" {
@@ -50,7 +51,7 @@ func TestMeasureTargets(t *testing.T) {
 	l.table(chosen, theirs, broker.Hopwire)
 }
 
-// brief is enough to see that something can be measured.
+// brief is a minimal plan, only for checking that the measurements run.
 var brief = plan{rounds: 1, measure: 5 * time.Millisecond, backlog: 500, shrink: 100, tested: true}
 
 func TestEveryRowCanBeMeasured(t *testing.T) {

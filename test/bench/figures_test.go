@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// quantity is something measured.
+// quantity is a measured metric with its unit.
 type quantity struct{ name, unit string }
 
-// perSecond is the unit of rates, the only quantities of which more is better.
+// perSecond is the unit of rates, the only quantities for which higher is better.
 const perSecond = "k/s"
 
 var (
@@ -38,7 +38,7 @@ var (
 
 func (q quantity) show(v float64) string { return digits(v) + " " + q.unit }
 
-// ratio is how many times better ours is.
+// ratio returns the factor by which ours is better than theirs.
 func (q quantity) ratio(theirs, ours float64) float64 {
 	if q.unit == perSecond {
 		return ours / theirs
@@ -46,7 +46,7 @@ func (q quantity) ratio(theirs, ours float64) float64 {
 	return theirs / ours
 }
 
-// digits writes a number with about three of them.
+// digits formats v with about three significant digits.
 func digits(v float64) string {
 	switch {
 	case math.Abs(v) < 10:
@@ -57,7 +57,7 @@ func digits(v float64) string {
 	return fmt.Sprintf("%.0f", v)
 }
 
-// thousands writes 1,000.
+// thousands formats n with a thousands separator, as in 1,000.
 func thousands(n int) string {
 	if n < 1000 {
 		return fmt.Sprint(n)
@@ -68,7 +68,7 @@ func thousands(n int) string {
 func micros(d time.Duration) float64 { return d.Seconds() * 1e6 }
 func millis(d time.Duration) float64 { return d.Seconds() * 1e3 }
 
-// figures are what one trial measured.
+// figures holds the results of one trial.
 type figures map[quantity]float64
 
 func (f figures) String() string {
@@ -96,7 +96,7 @@ func (s samples) median(q quantity) float64 {
 	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
 }
 
-// target is a ratio to reach, or a figure not to exceed, or neither.
+// target is a minimum ratio (times) or a maximum value (most). The zero value is no target.
 type target struct{ times, most float64 }
 
 var none target
@@ -104,8 +104,8 @@ var none target
 func times(n float64) target { return target{times: n} }
 func most(n float64) target  { return target{most: n} }
 
-// judge says what the target is and whether it is met. A cost that is not above 0 is a difference
-// lost in noise, and meets nothing.
+// judge describes the target and whether it is met. A cost of 0 or less is a difference below the
+// measurement noise, and never meets a target.
 func (t target) judge(q quantity, theirs, ours float64) string {
 	text, met := fmt.Sprintf("≤ %g %s", t.most, q.unit), ours <= t.most
 	if t.times > 0 {

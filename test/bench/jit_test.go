@@ -11,15 +11,15 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// coldPercent of its CPU in compilers make a JVM one that is not warm.
+// coldPercent is the share of CPU time in JIT compilation above which a JVM counts as cold.
 const coldPercent = 15
 
-// compiling is the CPU that the just-in-time compilers of some processes have used.
+// compiling returns the CPU time used by the JIT compiler threads of the given processes.
 func compiling(pids []int) (used time.Duration) {
 	for _, pid := range pids {
-		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is sound
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)) // the pattern is valid
 		for _, thread := range threads {
-			name, _ := os.ReadFile(thread + "/comm") // a thread may end at any time
+			name, _ := os.ReadFile(thread + "/comm") // a thread may exit at any time
 			if !strings.Contains(string(name), "CompilerThre") {
 				continue
 			}
@@ -33,7 +33,8 @@ func compiling(pids []int) (used time.Duration) {
 	return used
 }
 
-// watchJIT plays a trial, and adds what share of their CPU the brokers that stay used to compile.
+// watchJIT runs a trial and adds a figure: the percentage of the long-lived brokers' CPU time that
+// went to JIT compilation.
 func (l *lab) watchJIT(t trial, k broker.Kind) figures {
 	var pids []int
 	for _, chain := range l.chains {
@@ -45,7 +46,7 @@ func (l *lab) watchJIT(t trial, k broker.Kind) figures {
 	return f
 }
 
-// printCold names the rows whose figures flatter the other side.
+// printCold lists the rows in which the JVM was still cold, which favours the other broker.
 func (l *lab) printCold(rows []row, k broker.Kind, all map[side]samples) {
 	var cold []string
 	for _, r := range rows {

@@ -15,7 +15,8 @@ import (
 	"hopwire/test/need"
 )
 
-// jmsClient is a JVM with java/Transacted.java. It serves all brokers, and so stays warm.
+// jmsClient is a JVM that runs java/Transacted.java. It is reused for all brokers, so it stays
+// warm.
 type jmsClient struct {
 	cmd    *exec.Cmd
 	orders io.Writer
@@ -37,7 +38,7 @@ func (l *lab) startJMS() *jmsClient {
 	l.check(c.cmd.Start())
 	l.pids = append(l.pids, c.cmd.Process.Pid)
 	l.t.Cleanup(func() {
-		_ = c.cmd.Wait() // the end of the test has killed it
+		_ = c.cmd.Wait() // killed at the end of the test
 		if l.t.Failed() {
 			l.t.Logf("the JMS client said:\n%s", &c.stderr)
 		}
@@ -45,13 +46,14 @@ func (l *lab) startJMS() *jmsClient {
 	return c
 }
 
-// transacted is the real JMS client at both ends, and so tight encoding with a cache.
+// transacted is a trial with the real JMS client as producer and consumer, which uses tight
+// encoding and the marshalling cache.
 func transacted(l *lab, k broker.Kind) figures {
 	if l.jms == nil {
 		l.jms = l.startJMS()
 	}
 	c, b := l.jms, l.chain(k)[0]
-	defer context.AfterFunc(l.step(), func() { _ = c.cmd.Cancel() })() // the next count fails then
+	defer context.AfterFunc(l.step(), func() { _ = c.cmd.Cancel() })() // makes the next count fail
 	count := func() (n float64) {
 		_, err := fmt.Fscanln(c.counts, &n)
 		l.check(err)

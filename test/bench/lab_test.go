@@ -17,26 +17,27 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// patience is what a step may take beyond its time, for each 100,000 messages of the backlog.
+// patience is the time allowed for a step beyond its planned duration, per 100,000 backlog
+// messages.
 const patience = 2 * time.Minute
 
-// plan is how much is measured.
+// plan sets the size and duration of the measurements.
 type plan struct {
 	rounds  int
-	measure time.Duration // of one load, after a quarter of it that is not measured
+	measure time.Duration // per load, after a warm-up of a quarter of this time
 	backlog int           // messages
-	shrink  int           // numbers of connections, queues and messages in flight are divided by it
-	tested  bool          // the brokers are those of other tests: quick to build and start, but slow
+	shrink  int           // divides the numbers of connections, queues and messages in flight
+	tested  bool          // use the test builds of the brokers: quick to build and start, but slow
 }
 
-// lab has the processes of a run.
+// lab owns the processes of a benchmark run.
 type lab struct {
 	plan
 	t      *testing.T
 	out    io.Writer // for tables
 	log    io.Writer // for each single measurement
 	chains map[string][]*broker.Broker
-	pids   []int      // of the processes that stay
+	pids   []int      // of the long-lived processes
 	jms    *jmsClient // nil until it is needed
 	names  int
 }
@@ -52,7 +53,7 @@ func (l *lab) check(err error) {
 	}
 }
 
-// step is the context of one step of a trial.
+// step returns a context with the timeout for one step of a trial.
 func (l *lab) step() context.Context {
 	ctx, cancel := context.WithTimeout(l.t.Context(),
 		2*l.measure+patience*time.Duration(max(1, l.backlog/100_000)))
@@ -60,13 +61,13 @@ func (l *lab) step() context.Context {
 	return ctx
 }
 
-// name is one that no broker or destination has had.
+// name returns a new, unique name for a broker or destination.
 func (l *lab) name() string {
 	l.names++
 	return fmt.Sprintf("bench-%04d", l.names)
 }
 
-// options are like ActiveMQ's shipped configuration.
+// options returns broker options that resemble ActiveMQ's default configuration.
 func (l *lab) options() broker.Options {
 	return broker.Options{Name: l.name(), Persistent: true, Bench: !l.tested,
 		Policy: `<policyEntry topic="&gt;"><pendingMessageLimitStrategy>` +
@@ -74,8 +75,8 @@ func (l *lab) options() broker.Options {
 			`</pendingMessageLimitStrategy></policyEntry>`}
 }
 
-// chain is brokers of some kinds, each with a bridge to the next. They stay, and chains that end
-// alike share that end, so that few JVMs have to get warm.
+// chain returns brokers of the given kinds, each with a bridge to the next. They run until the test
+// ends. Chains with a common suffix share those brokers, so that fewer JVMs need warming up.
 func (l *lab) chain(kinds ...broker.Kind) []*broker.Broker {
 	key := fmt.Sprint(kinds)
 	if len(kinds) == 0 || l.chains[key] != nil {
@@ -92,14 +93,15 @@ func (l *lab) chain(kinds ...broker.Kind) []*broker.Broker {
 	return l.chains[key]
 }
 
-// fresh starts a broker on an empty store, and says how long it took. The caller discards it.
+// fresh starts a broker on an empty store and returns it with its start-up time. The caller must
+// discard it.
 func (l *lab) fresh(k broker.Kind) (*broker.Broker, time.Duration) {
 	b := broker.New(l.t, k, l.options())
 	return b, l.start(b)
 }
 
-// start starts a broker, after a clean stop if it runs, and gives the time from exec to the
-// response to a ConnectionInfo.
+// start starts a broker, after stopping it cleanly if it is running. It returns the time from exec
+// to the response to a ConnectionInfo.
 func (l *lab) start(b *broker.Broker) time.Duration {
 	l.settle(l.pids...)
 	began := b.Launch()
@@ -115,8 +117,8 @@ func discard(b *broker.Broker) {
 
 func (l *lab) settle(pids ...int) { load.Settle(l.measure/2, pids...) }
 
-// aim leads a load through some brokers, to a new destination. Its Dest is a scheme alone, or empty
-// for a queue.
+// aim directs a load at a new destination, with producers on the first broker and consumers on the
+// last. o.Dest must be a bare scheme, or empty for a queue.
 func (l *lab) aim(o load.Options, way ...*broker.Broker) load.Options {
 	o.Dest = cmp.Or(o.Dest, "queue://") + l.name()
 	for _, b := range way {
@@ -126,7 +128,7 @@ func (l *lab) aim(o load.Options, way ...*broker.Broker) load.Options {
 	return o
 }
 
-// run measures a load through some brokers.
+// run measures a load from the first of the brokers to the last.
 func (l *lab) run(o load.Options, way ...*broker.Broker) figures {
 	o.Warm, o.Measure = l.measure/4, l.measure
 	o.InFlight = (o.InFlight + l.shrink - 1) / l.shrink
@@ -137,7 +139,7 @@ func (l *lab) run(o load.Options, way ...*broker.Broker) figures {
 		p50: micros(r.P50), p99: micros(r.P99)}
 }
 
-// unread does something with loads that take d in all, not the time of the plan.
+// unread calls do for a warm-up, with each load lasting d in total instead of the planned time.
 func (l *lab) unread(d time.Duration, do func()) {
 	defer func(planned time.Duration) { l.measure = planned }(l.measure)
 	l.measure = d * 4 / 5
@@ -162,7 +164,7 @@ func (l *lab) heading() {
 		runtime.Version(), l.rounds, l.measure)
 }
 
-// columns begins a table.
+// columns prints the header of a table.
 func (l *lab) columns(names ...string) {
 	l.cells(names...)
 	fmt.Fprintln(l.out, strings.Repeat("|---", len(names))+"|")

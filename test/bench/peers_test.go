@@ -16,15 +16,15 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// peer is a broker of another protocol.
+// peer describes a third-party broker that uses another protocol.
 type peer struct {
 	name     string
-	debian   string // its package, and the name of its program
-	folder   string // where that puts the program
+	debian   string // name of its Debian package and executable
+	folder   string // directory of the executable
 	protocol load.Protocol
-	stores   bool   // it has persistent messages
-	terms    string // how its work differs
-	version  string // finds that in its log
+	stores   bool   // supports persistent messages
+	terms    string // how its workload differs from the others'
+	version  string // pattern that finds the version in its log
 	config   string // {port} and {dir} are filled in
 	prepare  func(l *lab, cmd *exec.Cmd, config string)
 }
@@ -48,13 +48,13 @@ var peers = []peer{{
 	terms: "MQTT at QoS 0, which has no acknowledgements; a queue is a shared subscription; " +
 		"no persistent cases, as it saves only snapshots",
 	config: "listener {port} 127.0.0.1\nallow_anonymous true\nmax_queued_messages 0\n" +
-		"set_tcp_nodelay true\nuser root\n", // a change of user would let it outlive this process
+		"set_tcp_nodelay true\nuser root\n", // switching user would let it outlive this process
 }}
 
 func configFlag(_ *lab, cmd *exec.Cmd, config string) { cmd.Args = append(cmd.Args, "-c", config) }
 
-// rabbitMQ keeps it apart from one that the machine may run, with a name server of its own: the one
-// that Erlang would start stays for ever.
+// rabbitMQ isolates the broker from any RabbitMQ already running on the machine. It starts a
+// private name server (epmd), because the one that Erlang would start never exits.
 func rabbitMQ(l *lab, cmd *exec.Cmd, config string) {
 	names := fmt.Sprint(broker.FreePort(l.t))
 	l.spawn(exec.Command("epmd", "-address", "127.0.0.1", "-port", names))
@@ -65,21 +65,21 @@ func rabbitMQ(l *lab, cmd *exec.Cmd, config string) {
 		"RABBITMQ_ENABLED_PLUGINS_FILE="+plugins, "RABBITMQ_MNESIA_BASE="+cmd.Dir,
 		"RABBITMQ_LOG_BASE="+cmd.Dir, fmt.Sprint("RABBITMQ_DIST_PORT=", broker.FreePort(l.t)),
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-noinput -kernel inet_dist_use_interface {127,0,0,1}",
-		"RABBITMQ_ALLOW_INPUT=1") // so its script becomes the broker, and does not start it as a child
+		"RABBITMQ_ALLOW_INPUT=1") // makes the script exec the broker instead of forking it
 }
 
-// spawn starts a process that ends with the test, or with this process.
+// spawn starts a process that is killed when the test ends or this process exits.
 func (l *lab) spawn(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	l.check(cmd.Start())
 	l.pids = append(l.pids, cmd.Process.Pid)
 	l.t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may be gone
+		_ = cmd.Process.Kill() // it may have exited already
 		_ = cmd.Wait()
 	})
 }
 
-// rival is a broker that runs, and a column of the table.
+// rival is a running broker. Each rival is one column of the table.
 type rival struct {
 	peer
 	addr   string
@@ -143,12 +143,12 @@ func (l *lab) rivals() (all []rival) {
 	return all
 }
 
-// peerLoads are those of rows 1, 2 and so on.
+// peerLoads are the loads of rows 1, 2 and so on.
 var peerLoads = []load.Options{
 	transient, small, large, crowd, fanOut, persistent, synced, syncedCrowd, windowed,
 }
 
-// compare gives a cell for each rival.
+// compare measures a load on every rival and returns one table cell for each.
 func (l *lab) compare(number string, o load.Options, rivals []rival) (cells []string) {
 	all := make([]samples, len(rivals))
 	for round := range l.rounds {

@@ -1,9 +1,9 @@
 package bench
 
-// group is rows that are measured together, in less than a minute if there is one round.
+// group is a set of rows that are measured together. One round takes less than a minute.
 type group struct {
 	name  string
-	fresh bool // each trial starts its own broker, so that an unread round would warm nothing
+	fresh bool // each trial starts its own broker, so a warm-up round would be useless
 	rows  []row
 }
 
@@ -11,7 +11,7 @@ type group struct {
 type row struct {
 	number int
 	title  string
-	trial  *trial // rows that have the same share its figures
+	trial  *trial // rows with the same trial share its figures
 	lines  []line
 }
 
@@ -21,7 +21,7 @@ type line struct {
 	must, goal target
 }
 
-// The trials of more than one row.
+// These trials are shared by several rows.
 var oneByOne, started, beside = new(alone(synced)), new(idle), new(mixed)
 
 var groups = []group{

@@ -11,15 +11,15 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// series is one case at growing sizes.
+// series is one benchmark case, measured at increasing sizes.
 type series struct {
 	title  string
 	sizes  []int
 	at     func(size int) trial
-	linear float64 // the growth of CPU per message at which the whole work is linear in the size
+	linear float64 // growth exponent of CPU per message if the total work is linear in the size
 }
 
-// growthNoise is how far above linear a growth may be by chance and by caches.
+// growthNoise is how far a growth exponent may exceed linear because of noise and cache effects.
 const growthNoise = 0.25
 
 var scalings = []series{
@@ -54,8 +54,9 @@ func selectors(n int) trial {
 	return alone(load.Options{Dest: "topic://", InFlight: fanOut.InFlight, Keys: n, Selectors: n})
 }
 
-// needles is a consumer that takes every thousandth of a backlog, the last among them. The broker
-// is started anew before, so that a small backlog comes from the store as a large one does.
+// needles returns a trial in which a selector matches every thousandth message of a backlog,
+// including the last. The broker is restarted first, so that a small backlog is read from the store
+// just like a large one.
 func needles(size int) trial {
 	return func(l *lab, k broker.Kind) figures {
 		b, _ := l.fresh(k)
@@ -71,7 +72,7 @@ func needles(size int) trial {
 	}
 }
 
-// growth is g in cost = size^g, between two sizes.
+// growth formats the exponent g in cost = size^g, calculated between two sizes.
 func (s series) growth(sizeRatio, costRatio float64) string {
 	g := math.Log(costRatio) / math.Log(sizeRatio)
 	if g > s.linear+growthNoise {

@@ -12,12 +12,13 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// syncedSends are sent to see whether a broker syncs: persistent, each after the confirmation of
-// the one before, and with no consumer that could spare it the writing.
+// syncedSends is the number of messages sent to check that a broker syncs. They are persistent,
+// each waits for the previous confirmation, and there is no consumer that would let the broker skip
+// the write.
 const syncedSends = 200
 
-// syncs counts the calls of fsync and fdatasync that the broker of a load makes for syncedSends. An
-// error says why this machine cannot count them.
+// syncs counts the broker's fsync and fdatasync calls during syncedSends sends. It returns an error
+// if they cannot be traced on this machine.
 func (l *lab) syncs(o load.Options) (int, error) {
 	file := filepath.Join(l.t.TempDir(), "calls")
 	cmd := exec.CommandContext(l.step(), "strace", "-f", "-e", "trace=fsync,fdatasync", "-o", file,
@@ -32,13 +33,14 @@ func (l *lab) syncs(o load.Options) (int, error) {
 	}
 	l.fill(o, syncedSends)
 	l.check(cmd.Process.Signal(os.Interrupt))
-	_ = cmd.Wait() // it ends by that signal
+	_ = cmd.Wait() // the signal makes it exit with an error
 	calls, err := os.ReadFile(file)
 	l.check(err)
 	return strings.Count(string(calls), "sync("), nil
 }
 
-// checkSyncs prints how often a broker syncs. One that confirms without is not fit to be compared.
+// checkSyncs prints how often a broker syncs. A broker that confirms sends without syncing cannot
+// be compared fairly.
 func (l *lab) checkSyncs(k broker.Kind) {
 	n, err := l.syncs(l.aim(synced, l.chain(k)...))
 	fmt.Fprintf(l.out, "* %s: %s\n", l.title(k), tellSyncs(n, err))

@@ -10,11 +10,12 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// jvmWarmUp is how many times a load's time the unread round of a group takes for a JVM, however
-// few of its rows are chosen.
+// jvmWarmUp is the length of a group's warm-up round on a JVM, as a multiple of one load's
+// duration. It does not depend on how many rows are selected.
 const jvmWarmUp = 10
 
-// choose gives the rows that a list of numbers and names of groups asks for; all if it is empty.
+// choose returns the rows selected by a list of row numbers and group names. An empty list selects
+// all rows.
 func choose(list string) (chosen []group, err error) {
 	if list == "" {
 		return groups, nil
@@ -44,7 +45,8 @@ func choose(list string) (chosen []group, err error) {
 	return chosen, nil
 }
 
-// withoutTargets is the same rows for a comparison of two builds: their targets are about ActiveMQ.
+// withoutTargets returns a copy of the rows without their targets, for comparing two Hopwire
+// builds. The targets are relative to ActiveMQ.
 func withoutTargets(chosen []group) []group {
 	chosen = slices.Clone(chosen)
 	for i := range chosen {
@@ -60,7 +62,7 @@ func withoutTargets(chosen []group) []group {
 	return chosen
 }
 
-// distinct is the first row of each trial.
+// distinct returns the first row of each trial.
 func (g group) distinct() (rows []row) {
 	for _, r := range g.rows {
 		if !slices.ContainsFunc(rows, func(o row) bool { return o.trial == r.trial }) {
@@ -104,7 +106,7 @@ func (l *lab) table(chosen []group, theirs, ours broker.Kind) {
 	}
 }
 
-// warm plays the unread round.
+// warm runs the warm-up round, whose results are discarded.
 func (l *lab) warm(rows []row, kinds []broker.Kind) {
 	for _, r := range rows {
 		for _, k := range kinds {
@@ -113,7 +115,7 @@ func (l *lab) warm(rows []row, kinds []broker.Kind) {
 				d = jvmWarmUp * l.measure / time.Duration(len(rows))
 			}
 			if r.trial == beside {
-				d /= 3 // it is three loads, each with a JVM
+				d /= 3 // this trial runs three loads, each involving a JVM
 			}
 			l.unread(d, func() { (*r.trial)(l, k) })
 		}
@@ -138,7 +140,7 @@ func (l *lab) play(g group, kinds []broker.Kind, all map[side]samples) {
 	}
 }
 
-// title is the name of a kind of broker; a real one has its version in its log.
+// title returns the display name of a kind of broker. ActiveMQ's version is read from its log.
 func (l *lab) title(k broker.Kind) string {
 	switch k {
 	case broker.Hopwire:

@@ -11,7 +11,8 @@ import (
 // trial is one measurement on one kind of broker.
 type trial = func(*lab, broker.Kind) figures
 
-// The loads. InFlight is as much as keeps a broker busy, and too little to make it page or drop.
+// The loads. InFlight is high enough to keep a broker busy, but too low to make it page out or drop
+// messages.
 var (
 	transient   = load.Options{InFlight: 5000}
 	small       = load.Options{InFlight: 5000, Size: 100}
@@ -26,23 +27,23 @@ var (
 	steady   = load.Options{Rate: 1000}
 )
 
-// over is a load over some bridges.
+// over returns a trial that runs a load across the given number of bridges.
 func over(bridges int, o load.Options) trial {
 	return func(l *lab, k broker.Kind) figures {
 		return l.run(o, l.chain(slices.Repeat([]broker.Kind{k}, bridges+1)...)...)
 	}
 }
 
-// alone is a load on one broker.
+// alone returns a trial that runs a load on a single broker.
 func alone(o load.Options) trial { return over(0, o) }
 
-// hopLatency is half of what two bridges add.
+// hopLatency measures the latency of one hop as half of the latency that two bridges add.
 func hopLatency(l *lab, k broker.Kind) figures {
 	near, far := alone(steady)(l, k)[p50], over(2, steady)(l, k)[p50]
 	return figures{p50Direct: near, p50Hop: (far - near) / 2}
 }
 
-// mixed is a bridge in from a real ActiveMQ, and one out to it.
+// mixed measures the rates over a bridge from ActiveMQ and over a bridge to ActiveMQ.
 func mixed(l *lab, k broker.Kind) figures {
 	in := l.run(persistent, l.chain(broker.ActiveMQ, k)...)[rate]
 	if k == broker.ActiveMQ {
@@ -51,7 +52,7 @@ func mixed(l *lab, k broker.Kind) figures {
 	return figures{rateIn: in, rateOut: l.run(persistent, l.chain(k, broker.ActiveMQ)...)[rate]}
 }
 
-// idle is a broker that starts and is left alone.
+// idle measures a freshly started broker without load.
 func idle(l *lab, k broker.Kind) figures {
 	b, took := l.fresh(k)
 	defer discard(b)
@@ -59,8 +60,8 @@ func idle(l *lab, k broker.Kind) figures {
 	return figures{startTime: millis(took), rss: float64(load.Memory(b.PID())) / 1e6}
 }
 
-// meter begins to watch a broker. Its result tells what each of n things has cost since then, with
-// the work that the broker put off.
+// meter starts measuring a broker's CPU and memory. The returned function reports the cost since
+// then divided by n, including background work that the broker deferred.
 func (l *lab) meter(b *broker.Broker) func(n int) figures {
 	l.settle(b.PID())
 	used, held := load.CPU(b.PID()), load.Memory(b.PID())
@@ -80,7 +81,7 @@ func connections(l *lab, k broker.Kind) (f figures) {
 	return f
 }
 
-// queues makes each by one small message that is not persistent.
+// queues measures the cost of a queue. It creates each with one small non-persistent message.
 func queues(l *lab, k broker.Kind) figures {
 	b, _ := l.fresh(k)
 	defer discard(b)
@@ -89,7 +90,7 @@ func queues(l *lab, k broker.Kind) figures {
 	return cost(n)
 }
 
-// backlog fills a queue, stops and starts its broker, and drains it.
+// backlog fills a queue, restarts the broker, and drains the queue.
 func backlog(l *lab, k broker.Kind) figures {
 	b, _ := l.fresh(k)
 	defer discard(b)

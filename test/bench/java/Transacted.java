@@ -9,9 +9,10 @@ import javax.jms.Session;
 import org.apache.activemq.ActiveMQConnectionFactory;
 
 /**
- * A producer that commits each 100 persistent messages of 1 KiB, and a consumer that acknowledges
- * each, both with the client's defaults. For each line "URL QUEUE WARM-MS MEASURE-MS" it prints how
- * many were received: after warming up, after measuring, and when all have arrived.
+ * A producer that commits after every 100 persistent messages of 1 KiB, and a consumer that
+ * acknowledges each message, both with the client's defaults. For each input line "URL QUEUE
+ * WARM-MS MEASURE-MS" it prints the number received: after warming up, after measuring, and when
+ * all have arrived.
  */
 public class Transacted {
     static final int BATCH = 100, IN_FLIGHT = 5000;
@@ -50,7 +51,7 @@ public class Transacted {
         System.out.println(received);
     }
 
-    /** Sends for a time, and longer if nothing has arrived by then. */
+    /** Sends for the given time, and longer if no message has been received by then. */
     void produce(Session session, MessageProducer producer, long millis) throws Exception {
         byte[] body = new byte[1024];
         long end = System.nanoTime() + millis * 1_000_000, before = received.get();

@@ -47,7 +47,7 @@ type conn struct {
 	socket net.Conn
 	in     *bufio.Reader
 	out    []byte // not yet written
-	large  []byte // for frames that do not fit into in
+	large  []byte // for frames larger than the read buffer
 	idle   func() // called when the read buffer is empty
 }
 
@@ -96,7 +96,7 @@ func (c *conn) next(n int) ([]byte, error) {
 	return b, err
 }
 
-// line returns the next line without its end; it is valid until the next read.
+// line returns the next line without its terminator. It is valid until the next read.
 func (c *conn) line() ([]byte, error) {
 	b, err := c.in.ReadSlice('\n')
 	return bytes.TrimRight(b, "\r\n"), err

@@ -57,13 +57,13 @@ func (d *dispatch) read(f []byte) error {
 	sound = sound && !c.present() // transaction
 	c.named(0)                    // original destination
 	id := c.at
-	c.named(0)  // its text
-	c.named(16) // its producer
-	c.at += 16  // its sequences
+	c.named(0)  // message id: text
+	c.named(16) // message id: producer
+	c.at += 16  // message id: sequence numbers
 	d.id = c.since(id)
 	sound = sound && !c.present() // original transaction
 	c.text()                      // group
-	c.at += 4                     // its sequence
+	c.at += 4                     // group sequence
 	c.text()                      // correlation
 	c.at += 1 + 8 + 1             // persistent, expiration, priority
 	c.named(0)                    // reply to

@@ -108,7 +108,7 @@ func Hold(ctx context.Context, o Options, meanwhile func()) error {
 	})
 }
 
-// Greeted retries connecting to a starting broker, and returns when it first succeeded. For
+// Greeted retries connecting to a starting broker, and returns the time of the first success. For
 // OpenWire that is the response to ConnectionInfo. The result is late by at most 0.3 ms or 1 %.
 func Greeted(ctx context.Context, o Options) (at time.Time, err error) {
 	err = within(ctx, o, func(ctx context.Context, r *run) error {

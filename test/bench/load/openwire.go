@@ -47,7 +47,7 @@ func (c *openWire) command() openwire.BaseCommand {
 	return openwire.BaseCommand{CommandID: c.commands}
 }
 
-// question is command for one that requires a response.
+// question returns the header of the next command, with ResponseRequired set.
 func (c *openWire) question() openwire.BaseCommand {
 	head := c.command()
 	head.ResponseRequired = true

@@ -90,7 +90,7 @@ func (p *producer) turn() time.Time {
 	return p.due
 }
 
-// put writes a message, and waits until the window has room for another.
+// put writes a message, and waits until the window allows another.
 func (p *producer) put(body []byte) error {
 	if p.lane.o.Window == 0 {
 		return p.send(body)

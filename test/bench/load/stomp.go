@@ -19,7 +19,7 @@ func newSTOMP(c *conn, o Options) *stomp {
 	dest := "/" + strings.Replace(o.Dest, "://", "/", 1)
 	route := "destination:" + dest + "\n"
 	if !o.topic() {
-		route += "durable:true\nauto-delete:false\nexclusive:false\n" // both ends must declare it alike
+		route += "durable:true\nauto-delete:false\nexclusive:false\n" // both ends must declare the same
 	}
 	head := fmt.Sprintf("SEND\n%scontent-length:%d\n", route, o.Size)
 	if o.Persistent {
