@@ -10,10 +10,10 @@ import (
 	"hopwire/test/bench/load"
 )
 
-// Bounds of a broker with a backlog.
+// Limits for a broker with a backlog.
 const (
 	reopenMost  = time.Second
-	fillingRSS  = 768 << 20 // a producer faster than the disk
+	fillingRSS  = 768 << 20 // while the producer is faster than the disk
 	backlogRSS  = 400 << 20
 	backlogWait = 15 * time.Minute
 )

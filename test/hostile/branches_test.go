@@ -12,15 +12,15 @@ import (
 	"hopwire/openwire"
 )
 
-// branches moves messages from a queue to another in XA branches of one resource, with a manager
-// that keeps its decisions: what it has decided to commit is committed after the restart, all else
-// rolled back.
+// branches is a lane that moves messages between two queues in XA branches of one resource. It acts
+// as a transaction manager that remembers its decisions: after a restart it commits the branches
+// that it had decided to commit, and rolls back the rest.
 type branches struct {
 	ledger
 	p       *process
 	round   int
-	decided set // branches, by their global ids
-	moved   set // messages of these
+	decided set // global ids of the branches to commit
+	moved   set // the messages of those branches
 }
 
 func (l *branches) begin(_ *testing.T, p *process) { l.p = p }
@@ -46,8 +46,8 @@ func (l *branches) clients(round int) []worker {
 	}
 }
 
-// victim is the test to a client that is to end with its broker: what ends it is not a failure,
-// unless the broker said it.
+// victim is the testing.TB for a client whose broker will be killed. A fatal error only stops the
+// client's goroutine, and counts as a failure only if it is an exception from the broker.
 type victim struct {
 	testing.TB
 	err error
@@ -97,7 +97,7 @@ func (l *branches) move(t testing.TB) {
 type branch struct {
 	k    *raw
 	id   *openwire.XATransactionId
-	last int32 // command
+	last int32 // id of the last command
 }
 
 func (k *raw) branch(global string) *branch {
@@ -107,7 +107,7 @@ func (k *raw) branch(global string) *branch {
 
 func (x *branch) global() string { return string(x.id.GlobalTransactionID) }
 
-// step takes a step and waits for the answer.
+// step sends a TransactionInfo of the given type and waits for the response.
 func (x *branch) step(how byte) {
 	x.k.t.Helper()
 	x.last++
@@ -120,7 +120,7 @@ func (x *branch) step(how byte) {
 	x.k.answer(x.last)
 }
 
-// decide ends the branches that wait for their manager.
+// decide commits or rolls back the prepared branches.
 func (l *branches) decide(t *testing.T, p *process) {
 	t.Helper()
 	k := login(t, p.addr(), "manager")

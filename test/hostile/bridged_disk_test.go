@@ -8,8 +8,9 @@ import (
 	"hopwire/test/wait"
 )
 
-// TestAHubWhoseDiskABridgeFillsGoesOnByItself fills a hub from an edge, whose sends are many at a
-// time and all wait at the hub: neither then nor after a kill does it need anybody's help.
+// TestAHubWhoseDiskABridgeFillsGoesOnByItself fills a hub's disk from an edge broker, whose many
+// concurrent sends all block at the hub. The hub must recover without an operator, both then and
+// after a kill.
 func TestAHubWhoseDiskABridgeFillsGoesOnByItself(t *testing.T) {
 	hub := newProcess(t, setup{name: "hub", data: smallDisk(t, 24)})
 	edge := newProcess(t, setup{name: "edge", body: fmt.Sprintf(
@@ -35,7 +36,7 @@ func TestAHubWhoseDiskABridgeFillsGoesOnByItself(t *testing.T) {
 		q := queue(edge.status(), "FULL")
 		return fmt.Sprintf("%+v", q), q.Size == 0
 	})
-	take(t, hub.addr(), int(queue(hub.status(), "FULL").Size), seen) // was not confirmed
+	take(t, hub.addr(), int(queue(hub.status(), "FULL").Size), seen) // stored, but not confirmed
 	for _, key := range f.keys {
 		if !seen[key] {
 			t.Errorf("message %s was confirmed and is lost", key)

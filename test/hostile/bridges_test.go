@@ -17,7 +17,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// quick makes a connector try again at once.
+// quick holds the URI options that make a connector reconnect immediately.
 const quick = "?initialReconnectDelay=1&amp;maxReconnectDelay=1&amp;useExponentialBackOff=false"
 
 func connector(name, attrs, uri, options string) string {
@@ -25,8 +25,7 @@ func connector(name, attrs, uri, options string) string {
 		`</networkConnectors>`, name, attrs, uri, options)
 }
 
-// badPeer is a peer that behaves badly on each connection, until heal gives it an address to
-// forward to.
+// badPeer misbehaves on every connection until heal gives it an address to forward to.
 type badPeer struct {
 	l      net.Listener
 	rounds atomic.Int64
@@ -34,7 +33,7 @@ type badPeer struct {
 	target atomic.Pointer[string]
 }
 
-// listenBadly serves every connection by behave, in a goroutine of its own.
+// listenBadly starts a badPeer that runs behave in a new goroutine for each connection.
 func listenBadly(t *testing.T, behave func(net.Conn)) *badPeer {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -69,7 +68,7 @@ func (p *badPeer) url() string { return "tcp://" + p.l.Addr().String() }
 
 func (p *badPeer) heal(addr string) { p.target.Store(&addr) }
 
-// pass joins a connection to an address until one side ends.
+// pass relays a connection to addr until either side closes.
 func pass(c net.Conn, addr string) {
 	d, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -97,7 +96,7 @@ func pass(c net.Conn, addr string) {
 	<-done
 }
 
-// brokerInfo is the beginning of what a broker says: its hello, and half of its BrokerInfo.
+// brokerInfo returns a broker's WireFormatInfo and the first half of its BrokerInfo.
 func brokerInfo(t *testing.T) (hello, half []byte) {
 	t.Helper()
 	o := openwire.DefaultHelloOptions()
@@ -176,7 +175,7 @@ func TestHalfAHandshakeIsTriedAgainForEverWithoutALeak(t *testing.T) {
 	}
 }
 
-// forwards checks that a message goes from one broker to the consumer at another.
+// forwards checks that a message sent to one broker reaches a consumer on another.
 func forwards(t *testing.T, from, to, name string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -228,7 +227,7 @@ func sendTexts(ctx context.Context, t *testing.T, addr, queue string, texts ...s
 	}
 }
 
-// consume subscribes and counts what comes until the test ends; each message takes a while.
+// consume subscribes and counts messages until the test ends. each is the delay per message.
 func consume(t *testing.T, addr, queue string, each time.Duration, prefetch int32) *atomic.Int64 {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())

@@ -41,7 +41,8 @@ func TestAThousandIdleConnectionsCostLittle(t *testing.T) {
 	last.alive()
 }
 
-// A busy broker's garbage may lie for a while; an idle one takes little all the same.
+// The high GC goal lets a busy broker accumulate garbage, but an idle broker must still use little
+// memory.
 func TestAnIdleBrokerIsSmallAndMayHaveGarbage(t *testing.T) {
 	p := newProcess(t, setup{shell: "export GODEBUG=gctrace=1; unset GOGC GOMEMLIMIT"})
 	goal := regexp.MustCompile(`(\d+) MB goal`)
@@ -59,7 +60,7 @@ func TestAnIdleBrokerIsSmallAndMayHaveGarbage(t *testing.T) {
 	}
 }
 
-// inside is a broker that runs in the test, for those that count goroutines.
+// inside starts a broker in the test process, for tests that count goroutines.
 func inside(t testing.TB, s setup, log *logged) *hopwire.Broker {
 	t.Helper()
 	s.unborn = true
@@ -103,7 +104,7 @@ func ownFiles() int {
 	return len(list)
 }
 
-// kept is the memory in use after a collection.
+// kept returns the memory in use after garbage collection.
 func kept() int64 {
 	runtime.GC()
 	runtime.GC()
@@ -124,7 +125,7 @@ func TestConnectionsThatCameAndWentLeaveNothing(t *testing.T) {
 			}
 			_ = c.SetDeadline(time.Now().Add(patience))
 			switch i % 4 {
-			case 0: // says nothing
+			case 0: // sends nothing
 			case 1:
 				greetOver(t, c)
 			case 2, 3:
@@ -216,7 +217,7 @@ func TestClientsThatVanishInAnyPhaseLoseNothing(t *testing.T) {
 			k.answer(9)
 		}
 		if tcp, ok := k.c.(*net.TCPConn); ok && i%2 == 0 {
-			_ = tcp.SetLinger(0) // a reset
+			_ = tcp.SetLinger(0) // close with a TCP reset
 		}
 		k.c.Close()
 	}
@@ -245,7 +246,7 @@ func TestTheLimitOfOpenFilesIsToldAndSurvived(t *testing.T) {
 		t.Errorf("the line is %s", line)
 	}
 	friend.alive()
-	// The store goes on, too.
+	// The store must keep working too.
 	for i := range int64(2000) {
 		m := friend.message(queueName("STORED"), i+1, 4000)
 		m.Persistent = true

@@ -13,8 +13,8 @@ import (
 	"hopwire/test/wait"
 )
 
-// Bytes of small messages turn on the disk: those that lie there cannot be read, all others come at
-// once, new ones too; it is explained, and a purge ends it.
+// The test corrupts small messages on disk. Only those become unreadable: all others, including new
+// ones, are delivered without delay. Explain reports the damage, and a purge clears it.
 func TestDamageOnTheDiskStopsNobodyButItself(t *testing.T) {
 	const count = 3000
 	p := newProcess(t, setup{})
@@ -61,11 +61,11 @@ func TestDamageOnTheDiskStopsNobodyButItself(t *testing.T) {
 	}
 }
 
-// damage sends so many small messages, stops the broker and turns bytes where they lie.
+// damage sends count small messages, stops the broker and corrupts some of them on disk.
 func (p *process) damage(ctx context.Context, count int) {
 	p.t.Helper()
 	sendSmall(ctx, p.t, p, count)
-	for range 2 { // a start brings the log of the last run into a table
+	for range 2 { // a start flushes the previous run's write-ahead log into a table
 		p.stop()
 		p.start()
 	}
@@ -95,7 +95,7 @@ func sendSmall(ctx context.Context, t testing.TB, p *process, n int) {
 	}
 }
 
-// turn turns a byte in three places of the largest table below a folder.
+// turn corrupts one byte in each of three places in the largest table file below dir.
 func turn(t testing.TB, dir string) {
 	t.Helper()
 	var name string

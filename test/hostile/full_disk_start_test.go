@@ -10,8 +10,8 @@ import (
 	"hopwire/test/wait"
 )
 
-// A start that waits for space on the disk is on the list of brokers, and one signal, or a stop,
-// ends it.
+// A broker that waits for disk space during start-up is listed among the running brokers, and one
+// signal or a stop command stops it.
 func TestAStartOnAFullDiskCanBeStopped(t *testing.T) {
 	dir := smallDisk(t, 64)
 	p := newProcess(t, setup{data: filepath.Join(dir, "d")})

@@ -19,7 +19,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// smallDisk mounts a file system of so many MiB.
+// smallDisk mounts a file system of size MiB and returns its directory.
 func smallDisk(t *testing.T, size int) string {
 	t.Helper()
 	need.Root(t)
@@ -55,7 +55,7 @@ type filler struct {
 	done      chan struct{}
 
 	mu   sync.Mutex
-	keys []string // of the confirmed ones
+	keys []string // of the confirmed messages
 }
 
 func fill(ctx context.Context, t *testing.T, addr string, from int) *filler {
@@ -94,7 +94,7 @@ func fill(ctx context.Context, t *testing.T, addr string, from int) *filler {
 	return f
 }
 
-// stuck waits until nothing was confirmed for a second, or the filler ended.
+// stuck waits until no send has been confirmed for a second, or the filler has stopped.
 func (f *filler) stuck(t *testing.T) {
 	t.Helper()
 	n, since := int64(-1), time.Now()
@@ -106,7 +106,7 @@ func (f *filler) stuck(t *testing.T) {
 	})
 }
 
-// take receives n messages and gives how many came; each body must come once.
+// take receives up to n messages and returns how many arrived. A duplicate body fails the test.
 func take(t *testing.T, addr string, n int, seen map[string]bool) int {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -157,7 +157,7 @@ func TestAFullDiskHoldsProducersAndLosesNothing(t *testing.T) {
 	}
 	t.Logf("%+v", queue(p.status(), "FULL"))
 
-	// Consumers go on, and make room.
+	// Consumers still work, and free disk space.
 	seen := map[string]bool{}
 	taken := take(t, p.addr(), int(full*3/4), seen)
 	wait.For(t, 2*patience, "sending again", func() (string, bool) {
@@ -167,7 +167,8 @@ func TestAFullDiskHoldsProducersAndLosesNothing(t *testing.T) {
 	f.stuck(t)
 	t.Logf("%d confirmed after draining", f.confirmed.Load())
 
-	// Full again, from outside too: killed and started with not a byte left.
+	// Another file now takes the remaining space, and the broker is killed and restarted with no free
+	// byte.
 	ballast := filepath.Join(dir, "ballast-of-others")
 	hog(t, ballast)
 	p.kill()
@@ -185,8 +186,8 @@ func TestAFullDiskHoldsProducersAndLosesNothing(t *testing.T) {
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	// A start after kill -9 writes what its logs hold once more before it removes them. Where there
-	// is no room for that it waits, and goes on when somebody makes it.
+	// After kill -9, start-up rewrites the contents of the write-ahead logs before it removes them.
+	// Without space for that, the broker waits, and continues once space is freed.
 	t.Logf("%d KiB left without the hog", room(t, dir)>>10)
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT, "size=128m"); err != nil {
 		t.Fatal(err)
@@ -204,7 +205,7 @@ func TestAFullDiskHoldsProducersAndLosesNothing(t *testing.T) {
 	}
 }
 
-// hog takes all the room of a file system.
+// hog fills all free space of a file system with the file at path.
 func hog(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)

@@ -12,24 +12,25 @@ import (
 	"hopwire/test/need"
 )
 
-// killRounds is how often the broker is killed at least; a long run goes on for its time.
+// killRounds is the minimum number of kills. A soak run continues until its time is up.
 const killRounds = 200
 
-// lane is one kind of clients that work until the broker is killed, and what they were promised.
+// lane is one workload: clients that run until the broker is killed, and a record of the
+// confirmations that they received.
 type lane interface {
-	// begin makes what the clients need; the first time the broker is new.
+	// begin prepares the broker for the clients. On the first call the broker's store is empty.
 	begin(t *testing.T, p *process)
-	// clients are what runs, a connection for each.
+	// clients returns the workers of a round. Each gets its own connection.
 	clients(round int) []worker
-	// check takes everything that is there after the restart and compares.
+	// check consumes all messages after the restart and compares them with the record.
 	check(t *testing.T, p *process)
-	// told is what was done so far, for the log, and how much of what matters.
+	// told returns a progress summary for the log, and the number of completed operations.
 	told() (text string, done int)
 }
 
-// worker is a client that ends without an error when the broker goes.
+// worker is a client that returns without an error when the broker dies.
 type worker struct {
-	id  string // client id; "" for one without
+	id  string // client id, or "" for none
 	run func(context.Context, *client.Conn) error
 }
 
@@ -50,7 +51,7 @@ func TestKilledAtAnyMomentNothingConfirmedIsLostOrDoubled(t *testing.T) {
 		for _, l := range lanes {
 			l.check(t, p)
 		}
-		p.stop() // the acknowledgements of what was taken are kept
+		p.stop() // a clean stop persists the acknowledgements of the checks
 		if t.Failed() {
 			t.Fatalf("round %d", round)
 		}
@@ -65,7 +66,7 @@ func TestKilledAtAnyMomentNothingConfirmedIsLostOrDoubled(t *testing.T) {
 	}
 }
 
-// dial connects a client that gives up when its connection ends.
+// dial connects a client that does not reconnect.
 func dial(ctx context.Context, t testing.TB, addr string, o ...client.Option) *client.Conn {
 	t.Helper()
 	conn, err := client.Dial(ctx, "tcp://"+addr, o...)
@@ -75,7 +76,7 @@ func dial(ctx context.Context, t testing.TB, addr string, o ...client.Option) *c
 	return conn
 }
 
-// work runs all clients and kills the broker after a time.
+// work runs all clients and kills the broker after the given time.
 func work(t *testing.T, p *process, lanes []lane, round int, after time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

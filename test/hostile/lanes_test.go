@@ -11,11 +11,11 @@ import (
 	"hopwire/client"
 )
 
-// set is a set of messages, by their texts, or of transactions.
+// set is a set of message texts or of transactions.
 type set struct {
 	mu   sync.Mutex
 	keys map[string]bool
-	ever int // added, also in earlier rounds
+	ever int // number of keys added, including earlier rounds
 }
 
 func (s *set) add(keys ...string) {
@@ -32,7 +32,7 @@ func (s *set) add(keys ...string) {
 
 func (s *set) clear() { clear(s.keys) }
 
-// ledger is what producers of single messages know, and consumers in transactions.
+// ledger records the outcomes seen by non-transacted producers and transacted consumers.
 type ledger struct {
 	tried     set // all sends
 	confirmed set // sends that were confirmed
@@ -72,7 +72,8 @@ func (l *ledger) produce(ctx context.Context, conn *client.Conn, to *client.Dest
 
 const txSize = 5
 
-// consume receives in transactions, and does something more in each, until the broker is gone.
+// consume receives in transactions until the broker is gone. It calls more for additional work in
+// each transaction.
 func (l *ledger) consume(ctx context.Context, s *client.Session, from *client.Destination,
 	more func(*client.Message) error, o ...client.ConsumerOption) error {
 	k, err := s.Consumer(ctx, from, append(o, client.WithPrefetchSize(50))...)
@@ -103,7 +104,7 @@ func (l *ledger) consume(ctx context.Context, s *client.Session, from *client.De
 	}
 }
 
-// check compares the messages that are at one place with what was promised.
+// check compares the messages found at one destination with the ledger.
 func (l *ledger) check(t *testing.T, got map[string]int) {
 	t.Helper()
 	for key := range l.confirmed.keys {
@@ -128,7 +129,8 @@ func (l *ledger) check(t *testing.T, got map[string]int) {
 	}
 }
 
-// flow is a queue of single messages, which a consumer takes in transactions or nobody does.
+// flow is a lane of non-transacted sends to a queue. If taken is set, a consumer receives them in
+// transactions.
 type flow struct {
 	ledger
 	queue string
@@ -170,7 +172,7 @@ func (l *flow) told() (string, int) {
 		l.confirmed.ever, l.consumed.ever), done
 }
 
-// sends is a queue that is sent to in transactions.
+// sends is a lane of transacted sends to a queue.
 type sends struct {
 	begun, committed set
 }
@@ -227,8 +229,8 @@ func (l *sends) told() (string, int) {
 	return fmt.Sprintf("transactions of sends: %d", l.committed.ever), l.committed.ever
 }
 
-// moves is a topic with a durable subscriber that passes on what it gets, in transactions of a
-// receipt and a send each, and one that is away.
+// moves is a lane with a topic and two durable subscribers. One is offline. The other forwards each
+// message, with the receive and the send in one transaction.
 type moves struct {
 	ledger
 	made bool
@@ -249,7 +251,7 @@ func (l *moves) begin(t *testing.T, p *process) {
 	}
 }
 
-// subscribed has a durable subscriber's consumer for a while.
+// subscribed calls f with a consumer of a durable subscription.
 func subscribed(t *testing.T, p *process, topic *client.Destination, name string,
 	f func(context.Context, *client.Consumer)) {
 	t.Helper()
@@ -324,7 +326,7 @@ func (l *moves) told() (string, int) {
 		l.confirmed.ever, l.consumed.ever), l.consumed.ever
 }
 
-// asClient has a session of the broker for a while.
+// asClient calls f with a session on a new connection.
 func asClient(t testing.TB, p *process, f func(context.Context, *client.Session),
 	o ...client.Option) {
 	t.Helper()
@@ -339,7 +341,7 @@ func asClient(t testing.TB, p *process, f func(context.Context, *client.Session)
 	f(ctx, s)
 }
 
-// drain takes everything from a queue and counts the texts.
+// drain consumes all messages of a queue and counts each text.
 func drain(t testing.TB, p *process, queue *client.Destination) (got map[string]int) {
 	t.Helper()
 	end := markEnd(t, p, queue)
@@ -353,7 +355,7 @@ func drain(t testing.TB, p *process, queue *client.Destination) (got map[string]
 	return got
 }
 
-// markEnd sends a last message to a destination, and gives its text.
+// markEnd sends an end marker to a destination and returns its text.
 func markEnd(t testing.TB, p *process, d *client.Destination) string {
 	t.Helper()
 	end := fmt.Sprint("the end at ", time.Now().UnixNano())
@@ -369,7 +371,7 @@ func markEnd(t testing.TB, p *process, d *client.Destination) string {
 	return end
 }
 
-// upTo takes everything up to a text and counts the texts.
+// upTo consumes messages up to the end marker and counts each text.
 func upTo(ctx context.Context, t testing.TB, k *client.Consumer, end string) map[string]int {
 	t.Helper()
 	got := map[string]int{}

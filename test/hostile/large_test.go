@@ -11,7 +11,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// memory64 is 64 MiB for messages, of which 16 for frames that are read.
+// memory64 sets a memory limit of 64 MiB, which allows 16 MiB for frames that are being read.
 const memory64 = `<systemUsage><systemUsage><memoryUsage><memoryUsage limit="64 mb"/></memoryUsage>
 </systemUsage></systemUsage>`
 
@@ -47,8 +47,8 @@ func TestLargeMessagesTakeAFewTimesTheirSizeAndGiveItBack(t *testing.T) {
 	})
 }
 
-// TestManyLargeFramesAtOnceAreReadInTurn has 30 clients send 3/4 of a frame of 24 MiB each, 540 MiB
-// together, and one that sends nothing but the length.
+// TestManyLargeFramesAtOnceAreReadInTurn has 30 clients each send 3/4 of a 24 MiB frame, 540 MiB in
+// total. Another client sends only the length prefix.
 func TestManyLargeFramesAtOnceAreReadInTurn(t *testing.T) {
 	const size, crowd, most = 24 << 20, 30, 40 << 20
 	p := newProcess(t, setup{body: memory64})

@@ -17,7 +17,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// clientHello is the beginning of what a TLS client says first.
+// clientHello is the start of a TLS ClientHello, in hex.
 const clientHello = "16030100c8010000c40303c8f2a3d5b1e0f49c3a6e7d8b5a4c3b2a19080706050403020100ff" +
 	"eeddccbbaa20"
 
@@ -30,7 +30,8 @@ func unhex(t testing.TB, text string) []byte {
 	return b
 }
 
-// strange is one that knocks and what is to be logged of it at INFO, "" for nothing.
+// strange describes a client that does not speak OpenWire, and the log text expected for it at
+// level INFO ("" for none).
 type strange struct {
 	name  string
 	says  []byte
@@ -78,7 +79,7 @@ func TestStrangersAreToldOnceAnHourAndNoLouderThanInfo(t *testing.T) {
 	}
 }
 
-// lies are hellos that promise more than comes, by bug-log B022.
+// lies are WireFormatInfo frames that declare more data than they contain (bug-log B022).
 var lies = map[string]string{
 	"2 GB of properties":  "00000012 01 41637469766 54d51 0000000c 01 7ffffff0",
 	"2 147 483 632 pairs": "00000016 01 4163746976654d51 0000000c 01 00000004 7ffffff0",
@@ -144,7 +145,7 @@ func TestAThousandLiarsAtOnceCostLittle(t *testing.T) {
 		"a frame of 64 KiB"} {
 		texts = append(texts, unhex(t, lies[name]))
 	}
-	// The last of these waits for the rest of its frame: such stay open, at the same time.
+	// This frame is incomplete, so the connections that send it all stay open at the same time.
 	full := append(unhex(t, "0000ffff 01 4163746976654d51 0000000c 01"), make([]byte, 65000)...)
 	var all sync.WaitGroup
 	conns := make(chan net.Conn, crowd)
@@ -160,7 +161,7 @@ func TestAThousandLiarsAtOnceCostLittle(t *testing.T) {
 			if n := i % 5; n < len(texts) {
 				text = texts[n]
 			}
-			// The broker may close before all is written: that is its right.
+			// The broker is allowed to close the connection before everything is written.
 			_ = c.SetWriteDeadline(time.Now().Add(2 * time.Second))
 			_, _ = c.Write(text)
 		})
@@ -216,7 +217,7 @@ func TestGarbageAfterTheHelloEndsOnlyItsConnection(t *testing.T) {
 		for j := range b {
 			b[j] = byte(random.Uint32())
 		}
-		if i%3 > 0 { // a frame of the right length
+		if i%3 > 0 { // give the frame a correct length prefix
 			binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 		}
 		_, _ = k.c.Write(b)
@@ -237,7 +238,7 @@ func closeWrite(c net.Conn) {
 	}
 }
 
-// alive asks the broker for an answer on this connection.
+// alive checks that the broker responds on this connection.
 func (k *raw) alive() {
 	k.t.Helper()
 	m := k.message(queueName("alive."+k.id), time.Now().UnixNano(), 10)
@@ -276,7 +277,7 @@ func TestFramesCutAnywhereHarmNobody(t *testing.T) {
 		k.write(whole[:cut])
 		k.c.Close()
 	}
-	// One byte at a time is slow, not wrong.
+	// A frame sent one byte at a time is still valid.
 	slow := login(t, p.addr(), "slow")
 	m := slow.message(queueName("SLOW"), 1, 100)
 	m.CommandID, m.ResponseRequired = 9, true

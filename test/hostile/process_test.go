@@ -22,10 +22,10 @@ import (
 	"hopwire/test/wait"
 )
 
-// patience is how long a test waits for what should come soon.
+// patience is the timeout for events that should happen promptly.
 const patience = 20 * time.Second
 
-// program builds the command once.
+// program builds the hopwire binary once and returns its path.
 var program = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "hostile-bin-")
 	if err != nil {
@@ -40,7 +40,7 @@ var program = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// built is the folder of the binary.
+// built is the directory of the binary.
 var built string
 
 func TestMain(m *testing.M) {
@@ -51,14 +51,14 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// process is one run of the command hopwire start, or several after each other on one folder.
+// process is a broker run with "hopwire start". It can be restarted on the same directory.
 type process struct {
 	t      testing.TB
 	name   string
-	dir    string // short, as a socket is in it
-	data   string // the data folder
+	dir    string // kept short, because it contains a socket
+	data   string // the data directory
 	port   int
-	shell  string // what a shell does before it starts the broker
+	shell  string // shell commands to run before the broker
 	flags  []string
 	cmd    *exec.Cmd
 	ended  chan struct{}
@@ -66,13 +66,13 @@ type process struct {
 	log    *logged
 }
 
-// setup is what the configuration says beyond a name and a port.
+// setup describes the configuration of a test broker.
 type setup struct {
 	name   string // default "x"
 	attrs  string // of <broker>
 	body   string // elements of <broker>
 	uri    string // options of the connector's uri, with "?"
-	data   string // default: a folder of the test
+	data   string // default: a temporary directory
 	shell  string
 	flags  []string
 	port   int  // default: a free one
@@ -132,7 +132,7 @@ func (p *process) write(s setup) {
 	}
 }
 
-// command is the command line for the broker's file.
+// command returns the command that starts the broker from its configuration file.
 func (p *process) command() *exec.Cmd {
 	p.t.Helper()
 	path, err := program()
@@ -150,7 +150,7 @@ func (p *process) command() *exec.Cmd {
 	return cmd
 }
 
-// launch starts the process and does not wait for anything.
+// launch starts the process without waiting for it.
 func (p *process) launch() {
 	p.t.Helper()
 	p.cmd = p.command()
@@ -164,7 +164,7 @@ func (p *process) launch() {
 	}(p.cmd, p.ended)
 }
 
-// start starts the process and waits until its port is open; it gives the time that took.
+// start starts the process, waits until its port is open, and returns the time that took.
 func (p *process) start() time.Duration {
 	p.t.Helper()
 	at := p.log.mark()
@@ -177,7 +177,7 @@ func (p *process) start() time.Duration {
 	return time.Since(began)
 }
 
-// kill ends the process as a crash does.
+// kill kills the process, to simulate a crash.
 func (p *process) kill() {
 	if p.cmd == nil {
 		return
@@ -187,14 +187,14 @@ func (p *process) kill() {
 	p.cmd = nil
 }
 
-// stop ends the process in good order and gives its exit code.
+// stop stops the process cleanly and returns its exit code.
 func (p *process) stop() int {
 	p.t.Helper()
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
 	return p.exit(patience)
 }
 
-// exit waits for the end of the process and gives its exit code.
+// exit waits for the process to exit and returns its exit code.
 func (p *process) exit(within time.Duration) int {
 	p.t.Helper()
 	timer := time.NewTimer(within)
@@ -220,7 +220,7 @@ func (p *process) addr() string { return "127.0.0.1:" + strconv.Itoa(p.port) }
 
 func (p *process) url() string { return "tcp://" + p.addr() }
 
-// control is the way to the running broker.
+// control returns a client for the running broker's control socket.
 func (p *process) control() *control.Client {
 	p.t.Helper()
 	list, _ := filepath.Glob(filepath.Join(p.dir, "hopwire-*", p.name+".*"))
@@ -259,7 +259,7 @@ func (p *process) explain(queue string) *manage.Explanation {
 	return x
 }
 
-// queue is one destination's figures; the zero value when there is none.
+// queue returns the status of a destination, or the zero value if it does not exist.
 func queue(s *manage.Status, name string) manage.Destination {
 	for _, d := range s.Destinations {
 		if d.Name == name || d.Name == "queue://"+name {
@@ -269,7 +269,7 @@ func queue(s *manage.Status, name string) manage.Destination {
 	return manage.Destination{}
 }
 
-// awaitLog waits for a text in what was logged after a mark and gives its line.
+// awaitLog waits for text to appear in the log after mark, and returns its line.
 func (p *process) awaitLog(mark int, text string) string {
 	p.t.Helper()
 	line := ""
@@ -286,13 +286,13 @@ func (p *process) awaitLog(mark int, text string) string {
 	return line
 }
 
-// rss is the process's resident memory in bytes.
+// rss returns the process's resident memory in bytes.
 func (p *process) rss() int64 {
 	p.t.Helper()
 	return procStatus(p.t, p.cmd.Process.Pid, "VmRSS:") << 10
 }
 
-// peakRSS is the most that rss was.
+// peakRSS returns the process's peak resident memory in bytes.
 func (p *process) peakRSS() int64 {
 	p.t.Helper()
 	return procStatus(p.t, p.cmd.Process.Pid, "VmHWM:") << 10
@@ -318,7 +318,7 @@ func procStatus(t testing.TB, pid int, field string) int64 {
 	return 0
 }
 
-// files is the number of files and sockets that the process has open.
+// files returns the number of files and sockets that the process has open.
 func (p *process) files() int {
 	p.t.Helper()
 	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.cmd.Process.Pid))
@@ -328,7 +328,7 @@ func (p *process) files() int {
 	return len(list)
 }
 
-// logged is what a process writes.
+// logged collects the output of a process.
 type logged struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -357,7 +357,7 @@ func (l *logged) tail(n int) string {
 	return all[max(0, len(all)-n):]
 }
 
-// count is how many lines after a mark hold a text.
+// count returns the number of lines after mark that contain text.
 func (l *logged) count(mark int, text string) int {
 	n := 0
 	for line := range strings.Lines(l.since(mark)) {
@@ -368,7 +368,7 @@ func (l *logged) count(mark int, text string) int {
 	return n
 }
 
-// freePort is a port that nobody listens at.
+// freePort returns an unused TCP port.
 func freePort(t testing.TB) int {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -12,17 +12,17 @@ import (
 	"hopwire/openwire"
 )
 
-// Bounds of what each of many queues costs, ten times what it does and more: they catch what grows
-// faster than their number.
+// Limits on the cost per queue. They are at least ten times the actual cost, and are meant to catch
+// costs that grow faster than the number of queues.
 const (
 	manyQueues    = 30_000
 	queueBytes    = 30 << 10
-	queueTime     = 150 * time.Microsecond // to make one, or to have it joined, told of, started with
-	pulseMost     = 2 * time.Second        // for an answer meanwhile
-	statusOfQueue = 2 << 10                // bytes of one, in JSON
+	queueTime     = 150 * time.Microsecond // to create, subscribe to, report or load one queue
+	pulseMost     = 2 * time.Second        // for a response to another client meanwhile
+	statusOfQueue = 2 << 10                // bytes of status JSON per queue
 )
 
-// pulse sends a message now and then until stop, and tells how long the longest answer took.
+// pulse sends a message periodically until stop is called. stop returns the longest response time.
 func pulse(t *testing.T, p *process, name string) (stop func() time.Duration) {
 	t.Helper()
 	k := login(t, p.addr(), name)
@@ -55,10 +55,10 @@ type crowd struct {
 	many int
 }
 
-// limit is what something may take that looks at all of them.
+// limit returns the time allowed for an operation that visits every queue.
 func (c *crowd) limit() time.Duration { return time.Duration(c.many) * queueTime }
 
-// timed runs something while another client asks the broker.
+// timed runs f while another client measures the broker's response time.
 func (c *crowd) timed(what string, f func()) {
 	c.Helper()
 	stop := pulse(c.T, c.p, what)
@@ -75,7 +75,7 @@ func (c *crowd) timed(what string, f func()) {
 	}
 }
 
-// patient is a client that may take its time.
+// patient connects a client with a one-hour deadline.
 func (c *crowd) patient(id string) *raw {
 	c.Helper()
 	k := login(c.T, c.p.addr(), id)
@@ -83,7 +83,7 @@ func (c *crowd) patient(id string) *raw {
 	return k
 }
 
-// fill makes the queues, one message in every tenth.
+// fill creates the queues and puts one message in every tenth.
 func (c *crowd) fill() {
 	for n := range c.many {
 		name := queueName(fmt.Sprint("Q.", n))
@@ -99,7 +99,7 @@ func (c *crowd) fill() {
 	c.k.alive()
 }
 
-// command runs hopwire with arguments and bounds what it prints.
+// command runs hopwire with args and checks that it prints at most the given number of bytes.
 func (c *crowd) command(most int, args ...string) {
 	c.timed(fmt.Sprint("hopwire ", args), func() {
 		path, _ := program()
@@ -112,7 +112,7 @@ func (c *crowd) command(most int, args ...string) {
 	})
 }
 
-// ask has the statistics plugin tell of all.
+// ask requests the statistics of all queues from the statistics plugin.
 func (c *crowd) ask() {
 	k := c.patient("asker")
 	k.subscribe(1, queueName("answers"), 1<<30)
@@ -125,7 +125,7 @@ func (c *crowd) ask() {
 	k.c.Close()
 }
 
-// restart starts the broker again, which was ended in some way.
+// restart starts the stopped or killed broker and checks its start-up time.
 func (c *crowd) restart(what string) {
 	took := c.p.start()
 	c.Logf("%s: started in %v", what, took.Round(time.Millisecond))

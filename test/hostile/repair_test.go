@@ -15,9 +15,9 @@ import (
 	"hopwire/test/wait"
 )
 
-// Bytes turn on the disk. The broker delivers what it can read and goes on to take as much as ever;
-// when it is stopped a repair gives a store that is whole: the rest comes, nothing cannot be read,
-// and nothing is compacted in vain.
+// The test corrupts the store on disk. The broker delivers the readable messages and accepts as
+// much data as before. After a stop, repair produces an intact store: the remaining messages are
+// delivered, none is unreadable, and no compaction fails.
 func TestADamagedStoreIsRepaired(t *testing.T) {
 	const count, first = 3000, 1000
 	p := newProcess(t, setup{})
@@ -69,7 +69,7 @@ func TestADamagedStoreIsRepaired(t *testing.T) {
 	}
 }
 
-// repair runs hopwire repair on the broker's file.
+// repair runs hopwire repair on the broker's configuration file.
 func (p *process) repair() (out string, code int) {
 	p.t.Helper()
 	path, err := program()
@@ -81,7 +81,7 @@ func (p *process) repair() (out string, code int) {
 	return string(text), cmd.ProcessState.ExitCode()
 }
 
-// receive consumes so many messages of a queue, and gives how many came.
+// receive consumes up to n messages from a queue and returns how many arrived.
 func (p *process) receive(ctx context.Context, name string, n int) (got int) {
 	p.t.Helper()
 	conn := dial(ctx, p.t, p.addr())
@@ -105,7 +105,7 @@ func (p *process) receive(ctx context.Context, name string, n int) (got int) {
 	return got
 }
 
-// churn sends so many bytes to a queue that nobody reads, and purges it now and then.
+// churn sends the given number of bytes to a queue without consumers, and purges it periodically.
 func (p *process) churn(ctx context.Context, bytes int) {
 	p.t.Helper()
 	const size = 100_000

@@ -10,7 +10,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// noise is a persistent message of n bytes that cannot be compressed.
+// noise returns a persistent message of n incompressible bytes.
 func (k *raw) noise(d *openwire.Destination, n int) *openwire.Message {
 	m := k.message(d, 1, n)
 	m.Persistent = true
@@ -46,7 +46,7 @@ func TestATransactionLargerThanMemoryIsWholeAfterAKillInItsCommit(t *testing.T) 
 		p.peakRSS()>>20)
 }
 
-// idleDurables makes subscriptions from..to of topic T.
+// idleDurables creates offline durable subscriptions to topic T, numbered from..to.
 func (k *raw) idleDurables(from, to int64) {
 	for n := from; n <= to; n++ {
 		k.send(&openwire.ConsumerInfo{ConsumerID: k.consumer(n), Destination: topicName("T"),
@@ -66,7 +66,7 @@ func TestManyDurablesShareOneCopyAndStartAtOnce(t *testing.T) {
 	k.answer(7)
 	k.idleDurables(1001, many)
 	k.c.Close()
-	best := time.Hour // of several: others may use the machine
+	best := time.Hour // best of several starts, because the machine may be busy
 	for i := 0; i < 3 && best > time.Second; i++ {
 		p.stop()
 		best = min(best, p.start())

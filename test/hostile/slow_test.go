@@ -66,7 +66,7 @@ func TestAConsumerThatNeverReadsDisturbsNobody(t *testing.T) {
 	if grown > 150<<20 {
 		t.Errorf("memory grew by %d MiB", grown>>20)
 	}
-	// It gets what it asked for when it reads again, and loses nothing when it goes.
+	// When the stuck consumer disconnects, its prefetched messages go to the other consumer.
 	began = time.Now()
 	stuck.c.Close()
 	defer func() { t.Log("came back after", time.Since(began)) }()
@@ -79,14 +79,14 @@ func TestAConsumerThatNeverReadsDisturbsNobody(t *testing.T) {
 	}
 }
 
-// takeLittle makes the system keep next to nothing of what arrives and is not read.
+// takeLittle shrinks the socket's receive buffer, so that the kernel holds little unread data.
 func (k *raw) takeLittle() {
 	if tcp, ok := k.c.(*net.TCPConn); ok {
 		_ = tcp.SetReadBuffer(4096)
 	}
 }
 
-// sendMany sends transient messages of size bytes and waits until the broker has them.
+// sendMany sends non-persistent messages of size bytes and waits until the broker has them.
 func sendMany(ctx context.Context, t *testing.T, conn *client.Conn, d *client.Destination,
 	messages, size int) {
 	t.Helper()
@@ -149,7 +149,8 @@ func TestATopicSubscriberThatNeverAcknowledgesIsBounded(t *testing.T) {
 	grown := p.peakRSS() - before
 	t.Logf("%d MiB more; memory %d KiB of %d; %+v", grown>>20, s.MemoryBytes>>10,
 		s.MemoryLimitBytes>>10, s.Destinations)
-	// The sender asks for no answers and has no window: it is not read any more.
+	// The producer requests no responses and has no window, so the broker must stop reading its
+	// connection.
 	if grown > 100<<20 || s.MemoryBytes > 25<<20 {
 		t.Errorf("memory grew by %d MiB", grown>>20)
 	}
@@ -189,7 +190,7 @@ func TestAProducerWindowIsGivenBack(t *testing.T) {
 	})
 }
 
-// small is a memory limit of 1 MB for one queue, which is not spooled.
+// small sets a memory limit of 1 MB for one queue, which does not spill to the temp store.
 const small = `<destinationPolicy><policyMap><policyEntries>
 <policyEntry queue="FULL" memoryLimit="1mb" producerFlowControl="true">
 <pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry>
@@ -209,7 +210,7 @@ func TestSendsWithoutRoomWaitAndAcknowledgementsBehindThemDoNot(t *testing.T) {
 	if q.Parked == 0 || q.Size > 1100 {
 		t.Errorf("%+v", q)
 	}
-	// The consumer is on the connection whose sends wait.
+	// The consumer shares the connection with the blocked sends.
 	k.subscribe(1, queueName("FULL"), 50)
 	for i := range messages {
 		d := await[*openwire.MessageDispatch](k)

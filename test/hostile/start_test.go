@@ -14,7 +14,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// refusal runs the process to its end, and checks its exit code and its one line of complaint.
+// refusal runs the process until it exits, and checks its exit code and its one-line error.
 func refusal(t *testing.T, p *process, code int, want ...string) {
 	t.Helper()
 	mark := p.log.mark()
@@ -147,7 +147,7 @@ func TestLeftoversOfAKilledBrokerAreNoHindrance(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	p.kill()
-	// Not a socket, and not even a file: what is in the way is told.
+	// A regular file left at the socket's path must not prevent a start.
 	os.Remove(socket)
 	if err := os.WriteFile(socket, []byte("leftover"), 0o600); err != nil {
 		t.Fatal(err)

@@ -12,17 +12,17 @@ import (
 	"hopwire/test/wait"
 )
 
-// promptly is how long a clean stop may take that has nothing left to answer: less than one wait
+// promptly is the limit for a clean stop with no pending responses. It is shorter than one timeout
 // for a peer or for a client that does not read.
 const promptly = 4 * time.Second
 
-// usage is a systemUsage with one limit.
+// usage returns a <systemUsage> element with one limit.
 func usage(kind, limit string) string {
 	return fmt.Sprintf(`<systemUsage><systemUsage><%[1]s><%[1]s limit="%s"/></%[1]s></systemUsage>
 		</systemUsage>`, kind, limit)
 }
 
-// blocked sends until the broker holds the producer.
+// blocked sends until flow control blocks the producer.
 func blocked(ctx context.Context, t *testing.T, p *process, how ...client.SendOption) {
 	t.Helper()
 	conn := dial(ctx, t, p.addr())
@@ -59,7 +59,7 @@ func (p *process) stopsPromptly() {
 	}
 }
 
-// unspooled keeps what waits in queues in memory.
+// unspooled is a policy that keeps queued messages in memory instead of in the temp store.
 const unspooled = `<destinationPolicy><policyMap><policyEntries><policyEntry queue="&gt;">
 <pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry></policyEntries></policyMap>
 </destinationPolicy>`

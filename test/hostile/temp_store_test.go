@@ -17,13 +17,14 @@ import (
 	"hopwire/test/wait"
 )
 
-// Bounds of a broker with 64 MiB for messages and a burst that is three times as large.
+// The size of a burst that is three times the 64 MiB memory limit, and the resident memory allowed
+// for it.
 const (
 	burst    = 200_000
 	burstRSS = 300 << 20
 )
 
-// spoolFolder is where the broker's spool is while it has something.
+// spoolFolder returns the directory that the temp store uses while it holds messages.
 func (p *process) spoolFolder() string {
 	return filepath.Join(p.data, p.name, "tmp_storage", p.name+".hopwire")
 }
@@ -35,8 +36,8 @@ func (p *process) wantSpool(there bool, when string) {
 	}
 }
 
-// A burst of messages that are not persistent stops no producer, takes little memory, and comes in
-// order, each once. What is left of a killed broker's spool is gone at the next start.
+// A burst of non-persistent messages blocks no producer, uses little memory, and is delivered in
+// order, exactly once. The temp store of a killed broker is deleted at the next start.
 func TestABurstGoesToTheSpoolAndComesBackOnce(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
@@ -71,7 +72,7 @@ func TestABurstGoesToTheSpoolAndComesBackOnce(t *testing.T) {
 	wait.For(t, patience, "an empty spool", func() (string, bool) {
 		st := p.status()
 		return fmt.Sprintf("%d are spooled, %d bytes in memory", st.Spooled,
-			st.MemoryBytes), st.Spooled == 0 && st.MemoryBytes < 10_000 // of drain's last one
+			st.MemoryBytes), st.Spooled == 0 && st.MemoryBytes < 10_000 // the last drained message
 	})
 	if _, err := load.Fill(ctx, o, burst); err != nil {
 		t.Fatal(err)
@@ -88,7 +89,8 @@ func TestABurstGoesToTheSpoolAndComesBackOnce(t *testing.T) {
 	p.wantSpool(false, "after a clean stop")
 }
 
-// drainInOrder takes so many messages of one producer, and fails when one comes again, or late.
+// drainInOrder consumes count messages of one producer, and fails on a duplicate or out-of-order
+// message.
 func (p *process) drainInOrder(name string, count int64) time.Duration {
 	p.t.Helper()
 	began := time.Now()
@@ -114,8 +116,8 @@ func (p *process) drainInOrder(name string, count int64) time.Duration {
 	return time.Since(began)
 }
 
-// On a disk that store and spool share a full spool holds those whose messages are not persistent,
-// and nobody else. Consumers make room; all come in order, each once.
+// When the store and the temp store share a disk, a full temp store blocks only producers of
+// non-persistent messages. Consumers free space, and all messages arrive in order, exactly once.
 func TestAFullSpoolIsNoFullStore(t *testing.T) {
 	const count = 60_000 // of 8 KiB, half compressible
 	dir := smallDisk(t, 256)
@@ -130,7 +132,7 @@ func TestAFullSpoolIsNoFullStore(t *testing.T) {
 	line := p.awaitLog(mark, "TEMP_FULL")
 	var st *manage.Status
 	wait.For(t, patience, "sends that wait for a full spool", func() (string, bool) {
-		st = p.status() // at first it may find room once more
+		st = p.status() // at first the temp store may find space again
 		n := queue(st, "FULL").Parked
 		return fmt.Sprintf("full: %t, %d wait", st.TempFull, n), st.TempFull && n > 0
 	})
@@ -156,7 +158,7 @@ func TestAFullSpoolIsNoFullStore(t *testing.T) {
 	}
 }
 
-// sendMuch sends messages that are not persistent.
+// sendMuch sends count non-persistent messages.
 func sendMuch(ctx context.Context, conn *client.Conn, count int) error {
 	s, err := conn.Session(ctx, client.AutoAck)
 	if err != nil {

@@ -11,8 +11,7 @@ import (
 	"hopwire/openwire"
 )
 
-// raw is a client that speaks OpenWire by the codec alone, so that it can do what a client of good
-// manners would not.
+// raw is an OpenWire client built directly on the codec, so that it can misbehave.
 type raw struct {
 	t     testing.TB
 	c     net.Conn
@@ -20,7 +19,7 @@ type raw struct {
 	d     *openwire.Decoder
 	e     *openwire.Encoder
 	queue [][]byte
-	early []openwire.DataStructure // came while an answer was awaited
+	early []openwire.DataStructure // received while waiting for a response
 	id    string
 }
 
@@ -51,7 +50,7 @@ func helloFrame(t testing.TB) (*openwire.WireFormatInfo, []byte) {
 	return hello, frame
 }
 
-// greet connects and exchanges hellos.
+// greet connects and exchanges WireFormatInfo.
 func greet(t testing.TB, addr string) *raw {
 	t.Helper()
 	return greetOver(t, knock(t, addr))
@@ -113,14 +112,14 @@ func topicName(name string) *openwire.Destination {
 	return &openwire.Destination{Type: openwire.TypeTopic, PhysicalName: name}
 }
 
-// message is one with a body of n bytes.
+// message returns a message with a body of n bytes.
 func (k *raw) message(d *openwire.Destination, seq int64, n int) *openwire.Message {
 	return &openwire.Message{Type: openwire.TypeBytesMessage, ProducerID: k.producer(),
 		Destination: d, MessageID: &openwire.MessageId{ProducerID: k.producer(),
 			ProducerSequenceID: seq}, Priority: 4, Content: make([]byte, n)}
 }
 
-// subscribe makes consumer n.
+// subscribe creates consumer number n.
 func (k *raw) subscribe(n int64, d *openwire.Destination, prefetch int32) {
 	k.t.Helper()
 	k.send(&openwire.ConsumerInfo{BaseCommand: command(int32(100+n), true), ConsumerID: k.consumer(n),
@@ -152,7 +151,7 @@ func (k *raw) send(xs ...openwire.DataStructure) {
 	k.write(k.frames(xs...))
 }
 
-// next gives the next structure that is no sign of life; nil at the end of the connection.
+// next returns the next structure other than a keep-alive, or nil when the connection closes.
 func (k *raw) next() openwire.DataStructure {
 	k.t.Helper()
 	for {
@@ -177,7 +176,7 @@ func (k *raw) next() openwire.DataStructure {
 	}
 }
 
-// await reads until a structure of type T comes.
+// await reads until a structure of type T arrives.
 func await[T openwire.DataStructure](k *raw) T {
 	k.t.Helper()
 	for i, x := range k.early {
@@ -200,7 +199,7 @@ func await[T openwire.DataStructure](k *raw) T {
 	}
 }
 
-// answer reads until the answer to a command comes, which must not be an exception.
+// answer waits for the response to a command, and fails the test if it is an exception.
 func (k *raw) answer(id int32) {
 	k.t.Helper()
 	for {
@@ -219,7 +218,7 @@ func (k *raw) answer(id int32) {
 	}
 }
 
-// closes waits until the other side has closed, and tells how long that took.
+// closes waits until the other side closes the connection, and returns how long that took.
 func closes(t testing.TB, c net.Conn) time.Duration {
 	t.Helper()
 	began := time.Now()
