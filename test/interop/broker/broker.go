@@ -105,19 +105,19 @@ func (b *Broker) Kind() Kind { return b.kind }
 // Newer reports whether the broker is ActiveMQ 6 or has its defaults.
 func (b *Broker) Newer() bool { return b.kind == ActiveMQ6 || b.o.Compat >= 6 }
 
-// Port is the port of its OpenWire listener; it stays the same over restarts.
+// Port returns the port of the OpenWire listener. It stays the same across restarts.
 func (b *Broker) Port() int { return b.port }
 
-// Addr is its OpenWire listener as host:port.
+// Addr returns the address of the OpenWire listener as host:port.
 func (b *Broker) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(b.port)) }
 
-// URL is its OpenWire listener as ActiveMQ writes it.
+// URL returns the address of the OpenWire listener as an ActiveMQ tcp:// URL.
 func (b *Broker) URL() string { return "tcp://" + b.Addr() }
 
 // Dir returns the directory with the broker's activemq.xml, log and data.
 func (b *Broker) Dir() string { return b.dir }
 
-// PID is the id of its process, 0 if none runs.
+// PID returns the broker's process id, or 0 if it is not running.
 func (b *Broker) PID() int {
 	if b.run == nil {
 		return 0
@@ -142,7 +142,7 @@ func (b *Broker) Stop() {
 	}
 }
 
-// Kill9 ends the process at once, as a crash does.
+// Kill9 kills the process, to simulate a crash.
 func (b *Broker) Kill9() {
 	if b.run == nil {
 		return
@@ -155,7 +155,7 @@ func (b *Broker) Kill9() {
 // Pause freezes the process, like a hung machine, until Resume.
 func (b *Broker) Pause() { b.signal(syscall.SIGSTOP) }
 
-// Resume lets a paused broker go on.
+// Resume continues a paused broker.
 func (b *Broker) Resume() { b.signal(syscall.SIGCONT) }
 
 func (b *Broker) signal(s syscall.Signal) {

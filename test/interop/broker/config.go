@@ -19,7 +19,7 @@ type Options struct {
 	Plugins    string      // elements of <plugins>; the statistics plugin is always there
 	Elements   string      // more child elements of <broker>
 	Bench      bool        // as in production: a JVM with 1 GiB and all its compilers, no assertions
-	Compat     int         // of hopwire: --compat; by default it is not given
+	Compat     int         // Hopwire's --compat flag; omitted by default
 	Config     string      // a whole activemq.xml instead; {port} and {data} are filled in
 }
 
@@ -31,7 +31,7 @@ type Connector struct {
 	Elements   string // as `<staticallyIncludedDestinations>…`
 }
 
-// Static is the URI of a connector to some brokers, in this order.
+// Static returns the static: URI of a connector to the given brokers, in order.
 func Static(peers ...*Broker) string {
 	urls := make([]string, len(peers))
 	for i, p := range peers {

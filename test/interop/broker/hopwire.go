@@ -32,7 +32,7 @@ func (b *Broker) hopwire() *exec.Cmd {
 	return cmd
 }
 
-// Command is a command line of the tested hopwire binary, to be run by the caller.
+// Command returns a command that runs the hopwire binary under test. The caller starts it.
 func Command(t testing.TB, args ...string) *exec.Cmd {
 	t.Helper()
 	binary, err := buildTested()
@@ -42,8 +42,8 @@ func Command(t testing.TB, args ...string) *exec.Cmd {
 	return exec.Command(binary, args...)
 }
 
-// The hopwire binary is built at most once in this process, with heavy assertions or as
-// `make build` does.
+// Each variant of the hopwire binary is built at most once per process: one with expensive
+// assertions, and one as `make build` builds it.
 var (
 	buildTested = sync.OnceValues(func() (string, error) {
 		return build("test", "-tags=invariants")
