@@ -61,7 +61,7 @@ func (c *Conn) Session(mode Mode) *Session {
 	return s
 }
 
-// Consumer listens on a destination in an automatic session of its own.
+// Consumer listens on a destination in a new auto-acknowledging session.
 func (c *Conn) Consumer(dest string) *Consumer {
 	c.t.Helper()
 	return c.Session(Auto).Consumer(ConsumerOptions{Dest: dest})
@@ -136,7 +136,7 @@ func (c *Conn) TryBrowse(dest, selector string) ([]Msg, error) {
 	return messages, err
 }
 
-// Destroy removes a destination, a temporary one of this connection too.
+// Destroy removes a destination, which may be a temporary destination of this connection.
 func (c *Conn) Destroy(dest string) error {
 	_, _, err := c.p.call("destroy", pairs{"on": c.id, "dest": dest}, 0)
 	return err
@@ -168,7 +168,7 @@ func (c *Conn) do(verb string) error {
 	return err
 }
 
-// Close closes the connection and all that was opened on it.
+// Close closes the connection and everything opened on it.
 func (c *Conn) Close() error { return c.end(0) }
 
 func (c *Conn) end(wait time.Duration) error {

@@ -29,7 +29,7 @@ type ConsumerOptions struct {
 	Durable  string        // the name of a durable subscription; the connection needs a ClientID
 	Pull     bool          // no listener: messages are fetched by Receive
 	Delay    time.Duration // time that the listener spends on each message
-	Fail     int           // the listener throws on this many first messages
+	Fail     int           // the listener throws on the first Fail messages
 	Reply    bool          // the listener answers messages that have a reply-to
 	// Does is what the listener does on its first message: close, close session,
 	// close connection, stop connection, recover or rollback.
@@ -72,7 +72,7 @@ func (c *Consumer) Faults() []*Error {
 	return slices.Clone(c.faults)
 }
 
-// SetPrefetch asks the broker for another prefetch while the consumer lives.
+// SetPrefetch asks the broker to change the prefetch of the open consumer.
 func (c *Consumer) SetPrefetch(on *Conn, n int) error {
 	args := pairs{"on": c.id, "conn": on.id}
 	args.setInt("n", int64(n))
@@ -80,7 +80,7 @@ func (c *Consumer) SetPrefetch(on *Conn, n int) error {
 	return err
 }
 
-// Received lists what was received so far, in order, redeliveries too.
+// Received returns the messages received so far, in order, including redeliveries.
 func (c *Consumer) Received() []Msg {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +132,7 @@ func (c *Consumer) TryReceive(n int, wait time.Duration) ([]Msg, error) {
 	return messages, err
 }
 
-// Ack acknowledges the last message received, with mode Client all that came before it too.
+// Ack acknowledges the last message received. In mode Client that includes all earlier messages.
 func (c *Consumer) Ack() error { return c.AckID("") }
 
 // AckCopy is AckID for one of several copies of a message.
@@ -155,7 +155,7 @@ func (c *Consumer) Close() error {
 // pause is the interval at which consumers are polled.
 const pause = 5 * time.Millisecond
 
-// WaitTotal waits until some consumers have received at least n messages between them.
+// WaitTotal waits until the consumers have received at least n messages in total.
 func WaitTotal(t testing.TB, n int, within time.Duration, consumers ...*Consumer) {
 	t.Helper()
 	if total, done := waitTotal(n, within, consumers); !done {

@@ -8,6 +8,7 @@
 //	conn.Send("queue://Q", 30, "m{}")
 //	c.Wait(30, 10*time.Second)
 //
-// Methods without an error result end the test when they fail, so they belong into the test's own
-// goroutine; those with one may be called from any. What a test opened is closed at its end.
+// Methods without an error result fail the test on an error, so they must be called from the test's
+// own goroutine. The others may be called from any goroutine. Everything that a test opens is
+// closed when it ends.
 package jms

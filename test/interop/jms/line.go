@@ -86,7 +86,7 @@ func (p pairs) below(prefix string) map[string]string {
 func (p pairs) number(key string) int64 {
 	n, err := strconv.ParseInt(p[key], 10, 64)
 	if err != nil {
-		return 0 // absent: the driver writes only whole numbers
+		return 0 // the key is absent; the driver writes only valid integers
 	}
 	return n
 }

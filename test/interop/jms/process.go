@@ -41,7 +41,7 @@ type process struct {
 	events map[string]func(line)
 }
 
-// call is a command under way.
+// call is a command in progress.
 type call struct {
 	messages []Msg
 	reply    line
@@ -160,7 +160,7 @@ func compileIn(work, folder, classpath string, files map[string][]byte) error {
 	return err
 }
 
-// read takes the driver's lines apart until its output ends.
+// read parses the driver's output lines until the output ends.
 func (p *process) read(stdout io.Reader) {
 	in := bufio.NewReader(stdout)
 	for {

@@ -30,7 +30,7 @@ type SendOptions struct {
 	NonPersistent bool
 	Anonymous     bool          // use an anonymous producer
 	Priority      int           // 4 if 0
-	TTL           time.Duration // for ever if 0
+	TTL           time.Duration // 0 means no expiry
 	CorrelationID string
 	Correlation   []byte // a correlation id given as bytes
 	Type          string

@@ -7,14 +7,14 @@ import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
 
-/** What a transaction manager asks of the resource of an XA session. */
+/** The operations that a transaction manager calls on the XAResource of a session. */
 final class Branches {
     private static final int FORMAT = 77;
 
     private Branches() {
     }
 
-    /** A branch by its name: the global id, the branch being the same in all. */
+    /** An Xid whose global id is a name. All of them have the same branch qualifier. */
     private static final class Named implements Xid {
         private final byte[] global;
 

@@ -13,7 +13,7 @@ import org.apache.activemq.ActiveMQMessageConsumer;
 import org.apache.activemq.command.ActiveMQDestination;
 import org.apache.activemq.command.ConsumerControl;
 
-/** A consumer that either is asked for each message or tells of each as it comes. */
+/** A consumer that is either polled for each message or reports each from a listener. */
 final class Consumer {
     final MessageConsumer jms;
     private final Connection connection;
@@ -85,7 +85,7 @@ final class Consumer {
         }
     }
 
-    /** Asks the broker for another prefetch of a consumer that is there. */
+    /** Asks the broker to change the prefetch of an open consumer. */
     void prefetch(Connection c, Line command) throws JMSException {
         ConsumerControl control = new ConsumerControl();
         control.setConsumerId(((ActiveMQMessageConsumer) jms).getConsumerId());
@@ -114,7 +114,7 @@ final class Consumer {
         }
     }
 
-    /** Copies of one message to several destinations have one id. */
+    /** Includes the destination, because copies sent to several destinations share one id. */
     private static String key(Message m) throws JMSException {
         return m.getJMSMessageID() + " " + m.getJMSDestination();
     }
@@ -128,7 +128,10 @@ final class Consumer {
         }
     }
 
-    /** Acknowledges one message, or the last one received: with CLIENT_ACKNOWLEDGE that is all. */
+    /**
+     * Acknowledges the given message, or else the last one received. With CLIENT_ACKNOWLEDGE that
+     * acknowledges all of them.
+     */
     void acknowledge(Line command) throws JMSException {
         Message chosen = null;
         synchronized (held) {

@@ -29,17 +29,17 @@ import org.apache.activemq.command.ActiveMQTempDestination;
 import org.apache.activemq.transport.DefaultTransportListener;
 
 /**
- * An unmodified JMS client that is told what to do by lines on standard input and tells what it
- * sees by lines on standard output; it ends when its input ends. A request is
+ * An unmodified JMS client that reads commands from standard input and writes results and events
+ * to standard output, one per line. It exits when its input ends. A request is
  *
  *     SEQ VERB key=value ...
  *
  * and is answered by any number of "SEQ msg ..." and one "SEQ ok ..." or "SEQ err ...". Lines with
- * the sequence number 0 are events. Commands on one session run one after the other, those of
- * different sessions beside each other; close never waits for the session it ends.
+ * the sequence number 0 are events. Commands on one session run sequentially, and those of
+ * different sessions concurrently. A close never waits for the session that it closes.
  */
 public final class Driver {
-    /** ActiveMQ's own acknowledge mode, beside the four of JMS. */
+    /** ActiveMQ's own acknowledge mode, in addition to the four of JMS. */
     static final int INDIVIDUAL = 4;
 
     private static final ThreadFactory DAEMONS = task -> {
@@ -189,7 +189,7 @@ public final class Driver {
         try {
             c.close();
         } catch (JMSException e) {
-            // The caller has the exception that led here.
+            // The caller reports the original exception.
         }
     }
 
@@ -245,8 +245,9 @@ public final class Driver {
     }
 
     /**
-     * Sends with a temporary queue as reply-to and passes on replies. With fence=true a message to
-     * that queue follows the question, and what came before it is all that the broker answered.
+     * Sends a request with a temporary queue as reply-to and reports the replies. With fence=true a
+     * marker is sent to that queue after the request, so that all of the broker's replies precede
+     * it.
      */
     private void request(Line c) throws JMSException {
         Session s = lane(c.get("session")).session;

@@ -50,7 +50,7 @@ final class Line {
         return get(key).equals("true");
     }
 
-    /** The pairs whose key begins with a prefix, without it. */
+    /** Returns the pairs whose key begins with a prefix, with the prefix removed. */
     Map<String, String> below(String prefix) {
         Map<String, String> found = new LinkedHashMap<>();
         pairs.forEach((key, value) -> {
@@ -61,7 +61,7 @@ final class Line {
         return found;
     }
 
-    /** Writes the line and flushes: the other side waits for it. */
+    /** Writes the line and flushes, because the Go side is waiting for it. */
     void send() {
         StringBuilder text = new StringBuilder().append(seq).append(' ').append(word);
         pairs.forEach((key, value) ->

@@ -21,7 +21,7 @@ import org.apache.activemq.command.ProducerInfo;
 import org.apache.activemq.command.RemoveInfo;
 import org.apache.activemq.command.RemoveSubscriptionInfo;
 
-/** Messages to and from pairs. Values that have a type are written TYPE:VALUE. */
+/** Converts messages to and from key=value pairs. Typed values are written TYPE:VALUE. */
 final class Messages {
     private Messages() {}
 
@@ -73,7 +73,7 @@ final class Messages {
         return m;
     }
 
-    /** Adds what a receiver sees of a message to a line. */
+    /** Adds a received message's fields to a line. */
     static Line describe(Line to, Message m) throws JMSException {
         to.put("id", m.getJMSMessageID()).put("dest", m.getJMSDestination());
         to.put("redelivered", m.getJMSRedelivered()).put("priority", m.getJMSPriority());
@@ -104,7 +104,7 @@ final class Messages {
         return body(to, m);
     }
 
-    /** Adds what an advisory is about. */
+    /** Adds a summary of an advisory's data structure. */
     private static void about(Line to, DataStructure data) throws JMSException {
         if (data instanceof ConnectionInfo) {
             to.put("about", ((ConnectionInfo) data).getClientId());

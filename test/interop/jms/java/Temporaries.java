@@ -9,8 +9,9 @@ import org.apache.activemq.ActiveMQConnection;
 import org.apache.activemq.command.ActiveMQDestination;
 
 /**
- * The temporary destinations that were made here and are not deleted. A connection learns of those
- * of others by advisories, and until then its client refuses a send without asking the broker.
+ * Tracks the temporary destinations that this driver has created and not deleted. A connection
+ * learns of other connections' temporary destinations through advisories. Until then, the client
+ * refuses a send to them without asking the broker.
  */
 final class Temporaries {
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(15);
@@ -30,7 +31,7 @@ final class Temporaries {
         OWNERS.values().removeIf(c -> c == owner);
     }
 
-    /** Waits until a connection has heard of a destination, if that is one of them. */
+    /** Waits until a connection knows of a destination, if it is a tracked one. */
     static void awaitKnown(Connection sender, Destination d) throws JMSException {
         ActiveMQConnection c = (ActiveMQConnection) sender;
         long began = System.nanoTime();
