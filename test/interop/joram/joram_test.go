@@ -19,10 +19,10 @@ import (
 //go:embed java
 var sources embed.FS
 
-// conforming is the number of the tests; a real ActiveMQ 5.17.2 passes all.
+// conforming is the number of conformance tests. ActiveMQ 5.17.2 passes all of them.
 const conforming = 196
 
-// patience bounds one run of all tests, which takes half a minute.
+// patience is the timeout for one run of all tests, which normally takes half a minute.
 const patience = 5 * time.Minute
 
 func TestTheJMSConformanceTestsPass(t *testing.T) {
@@ -62,13 +62,13 @@ func TestTheJMSConformanceTestsPass(t *testing.T) {
 	}
 }
 
-// last gives the end of what a program wrote.
+// last returns the last 20 lines of a program's output.
 func last(b *bytes.Buffer) string {
 	lines := strings.Split(b.String(), "\n")
 	return strings.Join(lines[max(0, len(lines)-20):], "\n")
 }
 
-// compile gives the folder of the program that runs the tests.
+// compile compiles the test runner and returns its directory.
 func compile(t *testing.T, classpath string) string {
 	t.Helper()
 	folder := t.TempDir()

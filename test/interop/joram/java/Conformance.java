@@ -11,8 +11,8 @@ import junit.framework.TestResult;
 import junit.framework.TestSuite;
 
 /**
- * Runs every test class of the JMS conformance tests against a broker and says a line for each test
- * and each that failed. Arguments: the broker's URL and the jar of the tests.
+ * Runs every class of the JMS conformance tests against a broker, and prints a line for each test
+ * and each failure. Arguments: the broker's URL and the jar of the tests.
  */
 public final class Conformance implements TestListener {
   private Conformance() {}
@@ -26,7 +26,7 @@ public final class Conformance implements TestListener {
     TestResult result = new TestResult();
     result.addListener(new Conformance());
     all.run(result);
-    System.exit(0); // connections that a failed test left open have threads
+    System.exit(0); // threads of connections leaked by a failed test would keep the JVM alive
   }
 
   /** The names of the test classes in a jar, sorted. */

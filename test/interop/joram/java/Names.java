@@ -11,9 +11,9 @@ import org.apache.activemq.command.ActiveMQTopic;
 import org.objectweb.jtests.jms.admin.Admin;
 
 /**
- * What the conformance tests administer: names of factories and destinations. The broker runs
- * already. A destination that is created anew gets a name of its own at the broker, so that no test
- * finds what another left.
+ * Binds the names of connection factories and destinations for the conformance tests. The broker is
+ * already running. Each newly created destination gets a unique name on the broker, so that no test
+ * sees another's messages.
  */
 public final class Names implements Admin {
   private static final AtomicInteger made = new AtomicInteger();
@@ -41,7 +41,7 @@ public final class Names implements Admin {
     ActiveMQConnectionFactory factory =
         new ActiveMQConnectionFactory(System.getProperty("hopwire.url"));
     factory.setTrustAllPackages(true); // a test sends a java.util.Vector
-    factory.setNestedMapAndListEnabled(false); // it is more than JMS allows
+    factory.setNestedMapAndListEnabled(false); // an extension that JMS does not allow
     bound.put(name, factory);
   }
 
