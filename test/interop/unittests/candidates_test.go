@@ -13,9 +13,9 @@ import (
 	"hopwire/test/need"
 )
 
-// TestCandidatesDifferNowhere tries classes that are not on the list, those that the file
-// $ACTIVEMQ_CANDIDATES names, and prints what the list would say of them. After a name may follow
-// "each", as in the list.
+// TestCandidatesDifferNowhere runs classes that are not yet on the list, and prints a list entry
+// for each. It reads their names from the file $ACTIVEMQ_CANDIDATES. As in the list, a name may be
+// followed by "each".
 func TestCandidatesDifferNowhere(t *testing.T) {
 	sources := need.Sources(t)
 	file := os.Getenv("ACTIVEMQ_CANDIDATES")
@@ -51,7 +51,7 @@ func TestCandidatesDifferNowhere(t *testing.T) {
 	}
 }
 
-// candidates reads names of classes.
+// candidates parses a list of class names.
 func candidates(text string) (classes []class) {
 	for word := range strings.FieldsSeq(text) {
 		if last := len(classes) - 1; word == "each" && last >= 0 {
@@ -63,8 +63,8 @@ func candidates(text string) (classes []class) {
 	return classes
 }
 
-// try runs a class, and again without what was run already, as long as a method that hangs ends
-// the program.
+// try runs a class. Whenever a hung method ends the JVM, it starts again with the remaining
+// methods.
 func (c class) try(t *testing.T, k broker.Kind, classpath string) (all []result) {
 	t.Helper()
 	if c.each {
@@ -88,16 +88,16 @@ func (c class) try(t *testing.T, k broker.Kind, classpath string) (all []result)
 	}
 }
 
-// fits says that a method passes and asks its broker for no more than a place to connect to.
+// fits reports whether a method passed and used its broker only to connect to it.
 func (r result) fits() bool { return r.word == "passed" && r.dialled > 0 && r.started <= 1 }
 
-// parameters are what Run adds to the name of a method.
+// parameters matches the suffix that Run adds to the name of a parameterized method.
 var parameters = regexp.MustCompile(`(_\{|\[|#).*`)
 
-// plain is the name of a method without the parameters that it runs with.
+// plain returns the name of a method without its parameters.
 func plain(name string) string { return parameters.ReplaceAllString(name, "") }
 
-// judge makes a class of the list from what came of it on ActiveMQ and on Hopwire.
+// judge builds a list entry from a class's results on ActiveMQ (a) and on Hopwire (h).
 func judge(a, h []result) (c class) {
 	c.differ = map[string]int{}
 	passed := map[string]bool{}
@@ -124,8 +124,8 @@ func judge(a, h []result) (c class) {
 	return c
 }
 
-// entry is what the list says of a class, with what is shorter of the methods to run and those not
-// to run.
+// entry formats a class for the list. It names either the methods to run or those to skip,
+// whichever are fewer.
 func (c class) entry(a, h []result) string {
 	of := judge(a, h)
 	words := []string{c.name, fmt.Sprint(of.both)}

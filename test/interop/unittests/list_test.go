@@ -13,20 +13,20 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// page is where the list is, for people too.
+// page is the documentation page that holds the list of tests.
 var page = filepath.Join("..", "..", "..", "docs", "reference", "activemq-tests.md")
 
 // class is one class of the list.
 type class struct {
 	name    string
-	each    bool           // each method with a broker of its own
-	both    int            // how many methods pass on both brokers, each with all of its parameters
-	only    []string       // the methods to run, all if there is none
+	each    bool           // run each method against its own broker
+	both    int            // methods that pass on both brokers, counted once per parameter set
+	only    []string       // the methods to run; empty means all
 	without []string       // the methods not to run
-	differ  map[string]int // methods that pass on ActiveMQ alone, and with how many parameters
+	differ  map[string]int // methods that pass only on ActiveMQ, with their parameter counts
 }
 
-// differing is how many methods pass on ActiveMQ alone.
+// differing returns the number of methods that pass only on ActiveMQ.
 func (c class) differing() (n int) {
 	for _, times := range c.differ {
 		n += times
@@ -34,7 +34,7 @@ func (c class) differing() (n int) {
 	return n
 }
 
-// choice tells the Java program which methods to run.
+// choice returns the arguments that select the methods for the Java runner.
 func (c class) choice(k broker.Kind) (args []string) {
 	for _, name := range c.only {
 		args = append(args, "+"+name)
@@ -53,9 +53,9 @@ func (c class) choice(k broker.Kind) (args []string) {
 	return args
 }
 
-// readList reads the fenced text of the page: of each class its name, a number, perhaps "each" (its
-// methods have a broker of their own), and words that begin with + (only this method), - (not this
-// one) or ! (passes on ActiveMQ alone; !name*4 does so with four parameters).
+// readList parses the page's fenced block. Each entry has a class name, a count, optionally "each"
+// (every method gets its own broker), and method names with a prefix: + to run only that method, -
+// to skip it, or ! if it passes only on ActiveMQ. !name*4 stands for four parameter sets.
 func readList(t *testing.T) []class {
 	t.Helper()
 	text, err := os.ReadFile(page)
@@ -139,7 +139,7 @@ func TestTheListSaysWhichMethodsAreRun(t *testing.T) {
 	}
 }
 
-// total is the line of the page with the sums of the list.
+// total matches the line of the page that states the list's totals.
 var total = regexp.MustCompile(`(?s)\*\*(\d+) classes, (\d+) methods\*\*.*?` +
 	`\*\*(\d+) methods?\*\*\s+of\s+\*\*(\d+) class(?:es)?\*\*`)
 

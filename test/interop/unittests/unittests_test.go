@@ -20,16 +20,16 @@ import (
 //go:embed java
 var glue embed.FS
 
-// perMethod bounds one method, and perClass all of one class.
+// perMethod is the timeout for one method, and perClass for a whole class.
 const (
 	perMethod = 5 * time.Minute
 	perClass  = 10 * time.Minute
 )
 
-// folders are where the checkout has tests, and packages that tests share.
+// folders are the modules of the checkout that contain tests and their shared packages.
 var folders = []string{"activemq-unit-tests", "activemq-client", "activemq-broker", "activemq-ra"}
 
-// libraries are where the checkout has what tests use and the broker's jars lack.
+// libraries are the modules of the checkout that tests need and that the broker's jars lack.
 var libraries = []string{"activemq-tooling/activemq-junit", "activemq-pool", "activemq-jms-pool"}
 
 func TestActiveMQsOwnTestsPass(t *testing.T) {
@@ -62,7 +62,7 @@ func (c class) play(t *testing.T, k broker.Kind, classpath string) []result {
 	return all
 }
 
-// methods asks for the names of what would be run, with their parameters.
+// methods returns the names of the methods that would run, with their parameters.
 func (c class) methods(t *testing.T, k broker.Kind, classpath string) []string {
 	t.Helper()
 	lines := filepath.Join(t.TempDir(), "names")
@@ -76,7 +76,7 @@ func (c class) methods(t *testing.T, k broker.Kind, classpath string) []string {
 	return strings.Fields(string(names))
 }
 
-// check compares what came of a class with what the list says.
+// check compares a class's results with its entry in the list.
 func (c class) check(t *testing.T, k broker.Kind, results []result) {
 	t.Helper()
 	passed := 0
@@ -99,16 +99,16 @@ func (c class) check(t *testing.T, k broker.Kind, results []result) {
 	}
 }
 
-// result is what came of one method.
+// result is the outcome of one method.
 type result struct {
 	word    string // passed, failed, hung or ignored
 	dialled int    // how many connections to the broker it made
-	started int    // how many brokers it believes to have started
+	started int    // how many stub brokers it started
 	name    string
-	text    string // what went wrong
+	text    string // the failure message
 }
 
-// run runs methods of a class against a fresh broker, and wants the program to come to its end.
+// run runs methods of a class against a fresh broker, and fails the test if the JVM exits early.
 func run(t *testing.T, k broker.Kind, classpath, class string, methods ...string) []result {
 	t.Helper()
 	results, cut := attempt(t, k, classpath, class, methods...)
@@ -118,16 +118,16 @@ func run(t *testing.T, k broker.Kind, classpath, class string, methods ...string
 	return results
 }
 
-// attempt runs methods of a class against a fresh broker, and says why that was cut short, if so.
+// attempt runs methods of a class against a fresh broker. If the run ends early, cut is the reason.
 func attempt(t *testing.T, k broker.Kind, classpath, class string, methods ...string) (
 	results []result, cut string,
 ) {
 	t.Helper()
-	// As a stock configuration: a store, advisories, no policies.
-	// The program that users have: with heavy assertions some of these loads take minutes.
+	// Match the default configuration: a store, advisories and no policies. Use Hopwire's production
+	// build, because some of these loads take minutes with the expensive assertions.
 	b := broker.Start(t, k, broker.Options{Name: "localhost", Persistent: true,
 		Bench: k == broker.Hopwire})
-	defer b.Kill9() // not at the end of the test, which may have one for each of a hundred methods
+	defer b.Kill9() // now, because one test may start a broker for each of a hundred methods
 	ctx, cancel := context.WithTimeout(t.Context(), perClass)
 	defer cancel()
 	folder := t.TempDir()
@@ -146,7 +146,7 @@ func attempt(t *testing.T, k broker.Kind, classpath, class string, methods ...st
 	must(t, err)
 	results, ended := parseResults(t, string(text))
 	if failed != nil || !ended {
-		all, _ := os.ReadFile(out) // what there is of it
+		all, _ := os.ReadFile(out) // partial output is enough
 		cut = fmt.Sprintf("%v\n%s", failed, all[max(0, len(all)-4<<10):])
 	}
 	return results, cut
@@ -170,7 +170,7 @@ func parseResults(t *testing.T, text string) (results []result, ended bool) {
 	return results, false
 }
 
-// standIns compiles what is ours, and gives a class path of that and of the jars.
+// standIns compiles the stubs and the runner, and returns a class path with them and the jars.
 func standIns(t *testing.T) []string {
 	t.Helper()
 	home := need.ActiveMQ(t)
@@ -195,8 +195,8 @@ func standIns(t *testing.T) []string {
 	return classpath
 }
 
-// compile compiles classes with what they need of the checkout, and gives the class path to run
-// them.
+// compile compiles test classes and their dependencies from the checkout, and returns the class
+// path for running them.
 func compile(t *testing.T, sources string, ours []string, classes ...class) string {
 	t.Helper()
 	tests := t.TempDir()
@@ -210,7 +210,7 @@ func compile(t *testing.T, sources string, ours []string, classes ...class) stri
 	for _, c := range classes {
 		theirs = append(theirs, c.file(t, roots))
 	}
-	// They are compiled against the real BrokerService: it has what the others of a class ask for.
+	// Compile against the real BrokerService, because skipped methods may use API that the stub lacks.
 	javac(t, tests, ours[1:], theirs, "-sourcepath", join(roots...), "-implicit:class")
 	resources := filepath.Join(sources, folders[0], "src", "test", "resources")
 	return join(append(slices.Clone(ours), tests, resources)...)
@@ -225,7 +225,7 @@ func javac(t *testing.T, to string, jars, files []string, more ...string) {
 	}
 }
 
-// file is the source of a class below one of some folders.
+// file returns the source file of a class below one of the roots.
 func (c class) file(t *testing.T, roots []string) string {
 	t.Helper()
 	for _, root := range roots {

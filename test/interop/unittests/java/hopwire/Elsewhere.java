@@ -13,13 +13,13 @@ import org.apache.activemq.util.IntrospectionSupport;
 import org.apache.activemq.util.URISupport;
 
 /**
- * The transports vm and tcp of a test that believes to have its broker in its own JVM: they dial
- * the broker that runs elsewhere. The scheme vm always does; tcp does so for the ports that the
- * test gave to brokers, and for the port that clients take by default. Other addresses are what
- * they say.
+ * Replaces the vm and tcp transports of a test that expects an embedded broker, and connects to the
+ * external broker instead. A vm address is always redirected. A tcp address is redirected if its
+ * port is the clients' default or one that the test gave to a broker. Other addresses are used
+ * unchanged.
  */
 public class Elsewhere extends TcpTransportFactory {
-  /** How many connections were dialled to the broker, and how many brokers a test started. */
+  /** Counts of the connections to the broker, and of the stub brokers that a test started. */
   public static final AtomicInteger dialled = new AtomicInteger();
 
   public static final AtomicInteger started = new AtomicInteger();
@@ -35,7 +35,7 @@ public class Elsewhere extends TcpTransportFactory {
     return URI.create(System.getProperty("hopwire.url"));
   }
 
-  /** Says that the test gave a broker this address. */
+  /** Records that the test gave a broker this address. */
   public static void listens(URI address) {
     if (address.getPort() > 0) {
       ports.add(address.getPort());
@@ -57,7 +57,7 @@ public class Elsewhere extends TcpTransportFactory {
         asked.getScheme(), null, b.getHost(), b.getPort(), null, asked.getQuery(), null);
   }
 
-  /** Refuses a vm: address that asks for a broker which the stand-in cannot be. */
+  /** Rejects a vm: address with broker options that the stub does not support. */
   private static void configure(URI asked) throws Exception {
     Map<String, String> options = URISupport.parseParameters(asked);
     Map<String, Object> wanted = IntrospectionSupport.extractProperties(options, "broker.");

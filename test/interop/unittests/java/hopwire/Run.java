@@ -26,11 +26,11 @@ import org.junit.runner.notification.Failure;
 import org.junit.runner.notification.RunListener;
 
 /**
- * Runs methods of one class of tests and writes a line for each: a word, how many connections to
- * the broker it made, how many brokers it believes to have started, its name, and what went wrong.
- * Arguments: the class, the file for the lines, the seconds that a method may take, and +NAME for
- * each method to run, with its parameters or without, or -NAME for each to leave out. A method that
- * takes longer ends the JVM. With 0 seconds nothing is run, and the lines are the names.
+ * Runs methods of one test class and writes a line for each: the outcome, the number of connections
+ * to the broker, the number of stub brokers started, the method's name, and the failure message.
+ * Arguments: the class, the output file, the timeout per method in seconds, and +NAME for each
+ * method to run (with or without its parameters) or -NAME for each to skip. A method that times out
+ * ends the JVM. With a timeout of 0, nothing runs and only the names are written.
  */
 public final class Run extends RunListener {
   private static Class<?> asked;
@@ -70,10 +70,13 @@ public final class Run extends RunListener {
     core.addListener(run);
     core.run(some);
     run.lines.println("end");
-    Runtime.getRuntime().halt(0); // connections that a test left open have threads
+    Runtime.getRuntime().halt(0); // threads of leaked connections would keep the JVM alive
   }
 
-  /** What is wanted of the class. Suites in a suite are laid flat: JUnit looks into none of them. */
+  /**
+   * Selects the wanted methods. Nested suites are flattened, because JUnit does not filter inside
+   * them.
+   */
   private Request request(Predicate<Description> wanted) throws Exception {
     Method suite;
     try {
@@ -121,7 +124,7 @@ public final class Run extends RunListener {
     d.getChildren().forEach(this::list);
   }
 
-  /** The name of a method, with that of its class where a suite is of several. */
+  /** Returns a method's name, prefixed with its class if the suite has several classes. */
   private static String name(Description d) {
     String name = d.getMethodName() == null ? d.getDisplayName() : d.getMethodName();
     if (d.getTestClass() != null && d.getTestClass() != asked) {
@@ -130,7 +133,7 @@ public final class Run extends RunListener {
     return name.replaceAll("[\\s`|]+", "_");
   }
 
-  /** The name of a method without the parameters that it runs with. */
+  /** Returns a method's name without its parameters. */
   private static String plain(Description d) {
     return name(d).replaceAll("(_\\{|\\[).*", "");
   }

@@ -4,7 +4,7 @@ import java.net.URI;
 import org.apache.activemq.util.URISupport;
 import org.apache.activemq.util.URISupport.CompositeData;
 
-/** Makes stand-ins of the brokers that addresses of the scheme broker describe. */
+/** Creates stub brokers from broker: URIs. */
 public final class BrokerFactory {
   private BrokerFactory() {}
 

@@ -19,10 +19,9 @@ import org.apache.activemq.util.IOExceptionHandler;
 import org.apache.activemq.util.IntrospectionSupport;
 
 /**
- * Stands in for the broker that a test makes in its own JVM: it starts nothing, and its connectors
- * lead to the broker that runs elsewhere. It has the methods that make a broker to connect to, and
- * no others: a test that asks for more ends with a NoSuchMethodError, as it is no test of a
- * connection.
+ * A stub for the broker that a test embeds in its JVM. It starts nothing, and its connectors lead
+ * to the external broker. It has only the methods needed to set up a broker to connect to. A test
+ * that calls any other fails with NoSuchMethodError, because it needs more than a connection.
  */
 public class BrokerService implements Service {
   private final List<TransportConnector> connectors = new ArrayList<>();
@@ -34,7 +33,7 @@ public class BrokerService implements Service {
   private ManagementContext management;
   private PersistenceAdapter store;
 
-  /** Sets what a test wants; what is left cannot be had of a broker elsewhere. */
+  /** Sets the given properties, and throws if any is unsupported with an external broker. */
   public static void configure(BrokerService broker, Map<String, ?> wanted) {
     Map<String, Object> left = new HashMap<>(wanted);
     IntrospectionSupport.setProperties(broker, left);
@@ -157,9 +156,8 @@ public class BrokerService implements Service {
     this.persistent = persistent;
   }
 
-  // What follows is where a broker keeps its things, how it is watched, and what its memory and
-  // its policies are. The broker elsewhere has its own: a test whose outcome is another then does
-  // not pass.
+  // The methods below configure storage, monitoring, memory and policies. They do not affect the
+  // external broker, which has its own settings, so a test that depends on them does not pass.
 
   public void setUseJmx(boolean ignored) {}
 
@@ -175,7 +173,7 @@ public class BrokerService implements Service {
     store = adapter;
   }
 
-  /** A store that no broker has: who looks into it finds nothing. */
+  /** Returns a store that no broker uses, so a test that inspects it finds it empty. */
   public PersistenceAdapter getPersistenceAdapter() {
     return store;
   }
@@ -219,7 +217,7 @@ public class BrokerService implements Service {
     return "the broker at " + Elsewhere.broker();
   }
 
-  /** A connector of the broker elsewhere, by the address that the test gave it. */
+  /** A connector of the external broker, under the address that the test gave it. */
   private static final class Connector extends TransportConnector {
     private final URI address;
 
@@ -237,7 +235,7 @@ public class BrokerService implements Service {
       return address.getScheme().equals("vm") ? address : Elsewhere.broker();
     }
 
-    /** A server that knows its address alone. */
+    /** Returns a server that only reports its address. */
     @Override
     public TransportServer getServer() {
       return (TransportServer)
