@@ -9,12 +9,12 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// toldOf asks for all advisories that a policy may ask for.
+// toldOf holds the attributes that enable all of a policy's advisories.
 const toldOf = `advisoryForConsumed="true" advisoryForDelivery="true"
   advisoryForDiscardingMessages="true" advisoryForSlowConsumers="true"
   advisoryForFastProducers="true" advisoryWhenFull="true" sendAdvisoryIfNoConsumers="true" `
 
-// toldPolicies ask for advisories of names that begin with "told" or "whole".
+// toldPolicies enable advisories for destinations whose names begin with "told" or "whole".
 const toldPolicies = `
 <policyEntry queue="told.>" memoryLimit="40 kb" expireMessagesPeriod="200" ` + toldOf + `>
   <pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry>
@@ -28,7 +28,7 @@ const toldPolicies = `
 <policyEntry tempTopic="true" ` + toldOf + `/>
 `
 
-// toldOn listens to what is told of one destination; it gives the listeners of some kinds.
+// toldOn returns a consumer for each of the given kinds of advisory about one destination.
 func (p *program) toldOn(family string, kinds ...string) []*jms.Consumer {
 	p.t.Helper()
 	var all []*jms.Consumer
@@ -38,7 +38,7 @@ func (p *program) toldOn(family string, kinds ...string) []*jms.Consumer {
 	return all
 }
 
-// entire says what messages are like that advisory topics give.
+// entire records advisory messages with their headers.
 func (p *program) entire(label string, messages []jms.Msg) {
 	p.got(label, messages)
 	for _, m := range messages {
@@ -47,7 +47,7 @@ func (p *program) entire(label string, messages []jms.Msg) {
 	}
 }
 
-// toldScenarios are about advisories that a policy asks for.
+// toldScenarios cover the advisories that a policy enables.
 var toldScenarios = []scenario{
 	{"policies tell of what comes to a queue and is consumed", func(p *program) {
 		for _, under := range []string{"told", "whole"} {
@@ -216,8 +216,8 @@ var toldScenarios = []scenario{
 	}},
 }
 
-// TestPoliciesTellAsThoseOfActiveMQ compares with transcripts, as
-// TestAJMSProgramSeesWhatItSeesOfActiveMQ does.
+// TestPoliciesTellAsThoseOfActiveMQ compares policy advisories with ActiveMQ's transcripts; see
+// TestAJMSProgramSeesWhatItSeesOfActiveMQ.
 func TestPoliciesTellAsThoseOfActiveMQ(t *testing.T) {
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		b := broker.Start(t, k, broker.Options{Persistent: true, Policy: toldPolicies})

@@ -7,13 +7,13 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// on listens to an advisory topic.
+// on subscribes to an advisory topic.
 func (p *program) on(topic string) *jms.Consumer {
 	p.t.Helper()
 	return p.conn.Consumer("topic://ActiveMQ.Advisory." + topic)
 }
 
-// about says what advisories are about, of those that name one word, or of all. It waits for n.
+// about waits for n advisories whose subject contains word ("" matches all), and records them.
 func (p *program) about(label string, c *jms.Consumer, n int, word string) {
 	p.t.Helper()
 	var told []jms.Msg
@@ -42,7 +42,7 @@ func (p *program) about(label string, c *jms.Consumer, n int, word string) {
 	}
 }
 
-// advisoryScenarios are about what advisories tell.
+// advisoryScenarios cover the content of advisories.
 var advisoryScenarios = []scenario{
 	{"advisories tell all of a consumer", func(p *program) {
 		queue, topic := p.on("Consumer.Queue."+p.name), p.on("Consumer.Topic."+p.name)

@@ -15,7 +15,7 @@ const users = `<simpleAuthenticationPlugin><users>` +
 	`<authenticationUser username="net" password="secret" groups="users,admins"/>` +
 	`</users></simpleAuthenticationPlugin>`
 
-// guarded is a broker that lets only the user net in, with a bridge to a peer.
+// guarded starts a broker that admits only the user "net" and has a bridge to peer.
 func guarded(t *testing.T, k broker.Kind, name string, peer *broker.Broker,
 	attributes string) *broker.Broker {
 	t.Helper()
@@ -71,7 +71,7 @@ var threeTimes = regexp.MustCompile(`; ([3-9]|\d\d+) attempts.*is invalid`)
 
 const refusal = "User name [net] or password is invalid."
 
-// has reports whether a line of a text has all of some words.
+// has reports whether a line of text contains all the words.
 func has(text string, words ...string) bool {
 	for line := range strings.Lines(text) {
 		all := true

@@ -10,7 +10,8 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// rights are users and what they may do. The names of destinations begin with who may what.
+// rights configures users and their permissions. The prefix of a destination's name indicates which
+// group has which permission.
 const rights = `<simpleAuthenticationPlugin><users>` +
 	`<authenticationUser username="boss" password="p" groups="admins"/>` +
 	`<authenticationUser username="alice" password="p" groups="users, temps"/>` +
@@ -38,8 +39,8 @@ const rights = `<simpleAuthenticationPlugin><users>` +
 	`<tempDestinationAuthorizationEntry read="temps" write="temps" admin="temps"/>` +
 	`</tempDestinationAuthorizationEntry></authorizationMap></map></authorizationPlugin>`
 
-// TestAJMSProgramIsRefusedAsByActiveMQ compares with transcripts as
-// TestAJMSProgramSeesWhatItSeesOfActiveMQ does.
+// TestAJMSProgramIsRefusedAsByActiveMQ compares authorization failures with ActiveMQ's transcripts;
+// see TestAJMSProgramSeesWhatItSeesOfActiveMQ.
 func TestAJMSProgramIsRefusedAsByActiveMQ(t *testing.T) {
 	o := broker.Options{Persistent: true, Plugins: rights}
 	eachKind(t, func(t *testing.T, k broker.Kind) {
@@ -58,10 +59,10 @@ func playGuarded(p *program, s scenario) {
 		unnamed.ReplaceAllString(strings.ReplaceAll(p.said.String(), p.name, "NAME"), "ID"))
 }
 
-// unnamed are the names of temporary destinations, and ids.
+// unnamed matches generated ids and the names of temporary destinations.
 var unnamed = regexp.MustCompile(`ID:[-.:\w]+`)
 
-// user connects as a user; more is behind the broker's address.
+// user connects as the named user. more is appended to the broker's URL.
 func (p *program) user(name, more string) *jms.Conn {
 	p.t.Helper()
 	c, err := p.d.Dial(jms.ConnectOptions{URL: p.b.URL() + more, User: name, Password: "p"})
@@ -69,12 +70,12 @@ func (p *program) user(name, more string) *jms.Conn {
 	return c
 }
 
-// of is a queue of this run that users have a right to.
+// of returns a queue of this run under the prefix right, which determines its permissions.
 func (p *program) of(right, suffix string) string {
 	return "queue://" + right + "." + p.name + suffix
 }
 
-// why says an exception with its text.
+// why records an exception with its text.
 func (p *program) why(what string, err error) {
 	text := ""
 	if e, ok := errors.AsType[*jms.Error](err); ok {
@@ -83,7 +84,7 @@ func (p *program) why(what string, err error) {
 	p.say("%s: %s%s", what, class(err), text)
 }
 
-// tries says what becomes of a consumer, a producer, a send and a browser.
+// tries records the outcomes of a consumer, a producer, a send and a browser on dest.
 func (p *program) tries(conn *jms.Conn, dest string) {
 	s := conn.Session(jms.Auto)
 	c, err := s.TryConsumer(jms.ConsumerOptions{Dest: dest})
@@ -97,7 +98,7 @@ func (p *program) tries(conn *jms.Conn, dest string) {
 	p.why("send "+dest, err)
 }
 
-// made has the boss make queues.
+// made creates queues as the administrator "boss".
 func (p *program) made(dests ...string) {
 	boss := p.user("boss", "")
 	for _, d := range dests {
@@ -106,7 +107,7 @@ func (p *program) made(dests ...string) {
 	must(p.t, boss.Close())
 }
 
-// refusedScenarios are about what a user may not do.
+// refusedScenarios cover operations that a user is not authorized for.
 var refusedScenarios = []scenario{
 	{"who may do everything and who nothing", func(p *program) {
 		p.tries(p.conn, p.of("USERS", ""))

@@ -9,8 +9,8 @@ import (
 	"hopwire/test/wait"
 )
 
-// bridgeRights let the bridges' user net do all with OPEN.> and read SECRET.>; mute may do
-// the same and hears no advisories.
+// bridgeRights gives the bridge user "net" all permissions on OPEN.>, and the group filled in for
+// %s read access to SECRET.>. The user "mute" is like "net", but cannot read advisories.
 const bridgeRights = `<simpleAuthenticationPlugin><users>` +
 	`<authenticationUser username="boss" password="p" groups="admins"/>` +
 	`<authenticationUser username="net" password="p" groups="bridges,hear"/>` +
@@ -23,7 +23,7 @@ const bridgeRights = `<simpleAuthenticationPlugin><users>` +
 	`<authorizationEntry topic="ActiveMQ.Advisory.>" read="hear,admins" write="*" admin="*"/>` +
 	`</authorizationEntries></authorizationMap></map></authorizationPlugin>`
 
-// ruled is a broker with these rights, or without any.
+// ruled starts a broker with the given security plugins, which may be empty.
 func ruled(t *testing.T, k broker.Kind, name, plugins string, peer *broker.Broker,
 	attributes, elements string) *broker.Broker {
 	t.Helper()
@@ -35,7 +35,7 @@ func ruled(t *testing.T, k broker.Kind, name, plugins string, peer *broker.Broke
 	return broker.Start(t, k, o)
 }
 
-// boss connects as who may do everything.
+// boss connects as the administrator.
 func boss(t *testing.T, d *jms.Driver, on *broker.Broker) *jms.Conn {
 	t.Helper()
 	conn, err := d.Dial(jms.ConnectOptions{URL: on.URL(), User: "boss", Password: "p"})
@@ -43,7 +43,7 @@ func boss(t *testing.T, d *jms.Driver, on *broker.Broker) *jms.Conn {
 	return conn
 }
 
-// tells waits until a hopwire command says all of some words in a line.
+// tells waits until a hopwire command prints a line that contains all the words.
 func tells(t *testing.T, args []string, words ...string) {
 	t.Helper()
 	wait.For(t, patience, fmt.Sprintf("hopwire %v says %q", args, words), func() (string, bool) {
@@ -52,7 +52,7 @@ func tells(t *testing.T, args []string, words ...string) {
 	})
 }
 
-// logs waits until a broker's log says something.
+// logs waits until a broker's log contains text.
 func logs(t *testing.T, b *broker.Broker, text string) {
 	t.Helper()
 	wait.For(t, patience, "in the log: "+text, func() (string, bool) {

@@ -17,14 +17,14 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// tap is a TCP relay that keeps what passes: up to the broker and down from it.
+// tap is a TCP relay that records the traffic to (up) and from (down) the broker.
 type tap struct {
 	listen   net.Listener
 	mu       sync.Mutex
 	up, down bytes.Buffer
 }
 
-// plain are options with which every frame can be read by itself.
+// plain holds the URL options that make every frame decodable on its own.
 const plain = "?wireFormat.cacheEnabled=false&wireFormat.tightEncodingEnabled=false" +
 	"&jms.watchTopicAdvisories=false"
 
@@ -43,14 +43,14 @@ func newTap(t *testing.T, b *broker.Broker) (p *tap, url string) {
 		defer near.Close()
 		far, err := net.Dial("tcp", b.Addr())
 		if err != nil {
-			return // the client sees the end of its connection
+			return // the client sees its connection close
 		}
 		defer far.Close()
 		relays.Go(func() {
-			_, _ = io.Copy(io.MultiWriter(near, p.keep(&p.down)), far) // ends with either side
+			_, _ = io.Copy(io.MultiWriter(near, p.keep(&p.down)), far) // until either side closes
 			near.Close()
 		})
-		_, _ = io.Copy(io.MultiWriter(far, p.keep(&p.up)), near) // ends with either side
+		_, _ = io.Copy(io.MultiWriter(far, p.keep(&p.up)), near) // until either side closes
 	})
 	t.Cleanup(func() { l.Close(); relays.Wait() })
 	return p, "tcp://" + l.Addr().String() + plain
@@ -70,7 +70,7 @@ func (k keeper) Write(b []byte) (int, error) {
 	return k.into.Write(b)
 }
 
-// messages reads those for a destination out of one direction.
+// messages decodes the messages for one queue from one direction of the recorded traffic.
 func (p *tap) messages(t *testing.T, from *bytes.Buffer, queue string) []*openwire.Message {
 	t.Helper()
 	p.mu.Lock()
@@ -86,7 +86,7 @@ func (p *tap) messages(t *testing.T, from *bytes.Buffer, queue string) []*openwi
 		}
 		must(t, err)
 		for _, frame := range batch {
-			if d == nil { // the hello, whose version both sides use
+			if d == nil { // the first frame is the WireFormatInfo, which gives the version
 				hello, err := openwire.DecodeHello(frame)
 				must(t, err)
 				d = openwire.NewDecoder(openwire.Format{Version: min(int(hello.Version),
@@ -105,8 +105,8 @@ func (p *tap) messages(t *testing.T, from *bytes.Buffer, queue string) []*openwi
 	}
 }
 
-// sentPart is what a sender wrote: all that brokers have to leave as it is. The producer is the
-// bridge's own; that of the sender is in the message's id.
+// sentPart returns the fields that the sender set and that brokers must not change. It omits the
+// producer id, which a bridge replaces with its own; the sender's is part of the message id.
 func sentPart(m *openwire.Message) openwire.Message {
 	id := *m.MessageID
 	id.BrokerSequenceID = 0
@@ -119,7 +119,7 @@ func sentPart(m *openwire.Message) openwire.Message {
 			openwire.EmptyMessageUserID}
 }
 
-// kinds are messages of every kind.
+// kinds has messages of every body type.
 var kinds = []jms.SendOptions{
 	{Body: "a text with ümlauts and 😀"},
 	{Body: ""},

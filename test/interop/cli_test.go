@@ -15,8 +15,8 @@ import (
 	"hopwire/test/wait"
 )
 
-// desk is where a person runs hopwire: a folder with files and a list of running brokers of its
-// own.
+// desk is an isolated environment for running hopwire commands: a directory with configuration
+// files and its own registry of running brokers.
 type desk struct {
 	t   *testing.T
 	dir string
@@ -24,7 +24,7 @@ type desk struct {
 
 func newDesk(t *testing.T) *desk {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "hw") // short: sockets live below it
+	dir, err := os.MkdirTemp("", "hw") // a short path, because it will contain sockets
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return &desk{t, dir}
@@ -57,11 +57,11 @@ func (d *desk) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// run runs a command to its end and asks for its exit code and what it says.
+// run runs a command and checks its exit code, and that its output matches the pattern says.
 func (d *desk) run(code int, says string, args ...string) {
 	d.t.Helper()
 	cmd := d.command(args...)
-	out, _ := cmd.CombinedOutput() // the exit code is looked at
+	out, _ := cmd.CombinedOutput() // the exit code is checked below
 	if !regexp.MustCompile(says).Match(out) {
 		d.t.Errorf("hopwire %s says\n%swant %s", strings.Join(args, " "), out, says)
 	}
@@ -70,7 +70,7 @@ func (d *desk) run(code int, says string, args ...string) {
 	}
 }
 
-// started is a hopwire start that runs.
+// started is a running "hopwire start" process.
 type started struct {
 	*desk
 	cmd   *exec.Cmd
@@ -89,17 +89,17 @@ func (d *desk) launch(cmd *exec.Cmd) *started {
 	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.out
 	must(d.t, s.cmd.Start())
 	go func() {
-		_ = s.cmd.Wait() // its exit code is looked at
+		_ = s.cmd.Wait() // ends checks the exit code
 		close(s.ended)
 	}()
 	d.t.Cleanup(func() {
-		_ = s.cmd.Process.Kill() // it may have ended
+		_ = s.cmd.Process.Kill() // it may have exited already
 		<-s.ended
 	})
 	return s
 }
 
-// says waits until it has said something.
+// says waits until the process has printed want.
 func (s *started) says(want string) *started {
 	s.t.Helper()
 	wait.For(s.t, patience, "said: "+want, func() (string, bool) {
@@ -109,7 +109,7 @@ func (s *started) says(want string) *started {
 	return s
 }
 
-// ends waits for its end and asks for its exit code.
+// ends waits for the process to exit and checks its exit code.
 func (s *started) ends(code int) {
 	s.t.Helper()
 	wait.For(s.t, patience, "ended", func() (string, bool) {
@@ -130,7 +130,7 @@ func (s *started) signal(sig os.Signal) {
 	must(s.t, s.cmd.Process.Signal(sig))
 }
 
-// link is a networkConnector to a port.
+// link returns the XML of a network connector to a port.
 func link(port int, more string) string {
 	return fmt.Sprintf(`<networkConnectors><networkConnector name="link" `+
 		`uri="static:(%s)">%s</networkConnector></networkConnectors>`, tcp(port), more)
@@ -206,16 +206,16 @@ func TestASecondSignalEndsAtOnce(t *testing.T) {
 	include := `<staticallyIncludedDestinations><queue physicalName="Q"/>` +
 		`</staticallyIncludedDestinations>`
 	a := d.start("--log-level=debug", d.file("a", portA, link(portB, include))).says("RUNNING")
-	b.signal(syscall.SIGSTOP) // it will never answer what it is sent
+	b.signal(syscall.SIGSTOP) // b will never confirm the forwarded messages
 	d.produce(portA, 3, "Q")
 	wait.For(t, patience, "forwarding", func() (string, bool) {
 		out, _ := d.command("status", "-b", "a").CombinedOutput()
 		return string(out), strings.Contains(string(out), "3 unconfirmed")
 	})
 	a.signal(syscall.SIGTERM)
-	a.says("STOPPING") // and waits for the answers
+	a.says("STOPPING") // and waits for the confirmations
 	wait.For(t, patience, "a second signal", func() (string, bool) {
-		_ = a.cmd.Process.Signal(syscall.SIGTERM) // one that comes at once is taken for the first
+		_ = a.cmd.Process.Signal(syscall.SIGTERM) // an immediate repeat counts as the first signal
 		out := a.out.String()
 		return out, strings.Contains(out, "second signal")
 	})

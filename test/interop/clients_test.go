@@ -20,17 +20,18 @@ import (
 
 var update = flag.Bool("update", false, "write testdata anew from what a real ActiveMQ does")
 
-// patience bounds every wait for something that must come.
+// patience is the timeout for every event that must happen.
 const patience = 20 * time.Second
 
-// scenario is what one JMS program does with one broker. What it says must be the same with a real
-// ActiveMQ, with hopwire, and with both generations of the client.
+// scenario is one JMS program run against one broker. Its transcript must be the same with ActiveMQ
+// and Hopwire, and with both generations of the client.
 type scenario struct {
 	name string
 	play func(*program)
 }
 
-// alone are the scenarios that no other may run beside, since they look at the whole broker.
+// alone lists the scenarios that must not run concurrently with others, because they observe the
+// whole broker.
 var alone = map[string]bool{
 	"destinations and connections are advised of": true,
 	"the last image of the master is kept":        true,
@@ -39,8 +40,8 @@ var alone = map[string]bool{
 	"patterns of consumers":                       true,
 }
 
-// better tells of the scenarios in which a real ActiveMQ should not be followed what Hopwire does
-// instead; they have a transcript for each.
+// better lists the scenarios in which Hopwire deliberately differs from ActiveMQ, and describes
+// Hopwire's behaviour. These have a separate transcript for each broker.
 var better = map[string]string{
 	"two virtual topics match one name": "the topic's own subscriber gets a message once",
 	"a client acknowledges all queues of its session": "" +
@@ -73,15 +74,16 @@ type program struct {
 	name string
 	said strings.Builder
 
-	model broker.Kind // whose transcripts the others are compared with
+	model broker.Kind // the broker that produces the reference transcripts
 }
 
-// policy is that of all brokers of these scenarios.
+// policy is the destination policy of all brokers in these scenarios.
 const policy = `<policyEntry queue=">" expireMessagesPeriod="300"/>` + recoveryPolicies +
 	deadPolicies + narrowPolicies + pendingPolicies
 
-// TestAJMSProgramSeesWhatItSeesOfActiveMQ compares with transcripts that -update writes from a run
-// with a real ActiveMQ and the client 5.17, and with hopwire where that does better.
+// TestAJMSProgramSeesWhatItSeesOfActiveMQ compares each scenario with its transcript. The flag
+// -update writes the transcripts from a run with ActiveMQ and the 5.17 client, and also with
+// Hopwire for the scenarios in better.
 func TestAJMSProgramSeesWhatItSeesOfActiveMQ(t *testing.T) {
 	eachKind(t, func(t *testing.T, k broker.Kind) {
 		b := broker.Start(t, k, broker.Options{Persistent: true, Policy: policy, Elements: declared})
@@ -92,23 +94,24 @@ func TestAJMSProgramSeesWhatItSeesOfActiveMQ(t *testing.T) {
 			all = slices.Concat(all, nameScenarios, flowScenarios, endScenarios, spanScenarios,
 				topicSpanScenarios, retroactiveScenarios, pendingScenarios)
 		}
-		if k != broker.ActiveMQ6 { // which tells more
+		if k != broker.ActiveMQ6 { // ActiveMQ 6 reports more statistics
 			all = append(all, statisticsScenarios...)
 		}
 		playAll(t, b, play, all)
 	})
 }
 
-// atATime is how many programs run beside each other, whatever -parallel says: they mostly wait.
+// atATime is the number of scenarios that run concurrently. It ignores -parallel, because they
+// spend most of their time waiting.
 const atATime = 8
 
-// playAll plays scenarios with both generations of the client, several at a time, and then those
-// that look at the whole broker. One scenario's generations play one after the other, since the
-// topics of one policy may share what they keep.
+// playAll runs scenarios with both generations of the client: first several at a time, then those
+// that observe the whole broker. The two generations of one scenario run sequentially, because
+// topics under one policy may share their retained messages.
 func playAll(t *testing.T, b *broker.Broker, play func(*program, scenario), all []scenario) {
 	versions := []jms.Version{jms.V5, jms.V6}
 	if b.Newer() {
-		versions = versions[1:] // the older client knows no exceptions of the newer broker
+		versions = versions[1:] // the older client cannot decode the newer broker's exceptions
 	}
 	run := func(s scenario) {
 		for _, v := range versions {
@@ -141,7 +144,7 @@ func playAll(t *testing.T, b *broker.Broker, play func(*program, scenario), all 
 	}
 }
 
-// runName is what the destinations of one run of a scenario are named after.
+// runName returns the prefix of the destination names in one run of a scenario.
 func runName(v jms.Version, name string) string {
 	return v.String() + "." + strings.ReplaceAll(name, " ", "-")
 }
@@ -152,8 +155,8 @@ func play(p *program, s scenario) {
 	p.compare("clients", s, strings.ReplaceAll(p.said.String(), p.name, "NAME"))
 }
 
-// transcript is the file with what the broker says in a scenario, and the one that ActiveMQ 6 has
-// where it differs from that.
+// transcript returns the path of a scenario's transcript, and the path of the variant that exists
+// if ActiveMQ 6 differs.
 func (p *program) transcript(folder string, s scenario) (file, newer string) {
 	base := filepath.Join("testdata", folder, strings.ReplaceAll(s.name, " ", "-"))
 	if better[s.name] != "" && p.b.Kind().Real() {
@@ -167,8 +170,8 @@ func exists(file string) bool {
 	return err == nil
 }
 
-// compare compares what was said with a transcript, or writes it: the model's, and that of each
-// broker that does better or otherwise. A run that writes compares nothing.
+// compare checks got against the scenario's transcript. With -update it compares nothing, and
+// instead writes the transcripts of the reference broker and of each broker that differs from it.
 func (p *program) compare(folder string, s scenario, got string) {
 	p.t.Helper()
 	file, newer := p.transcript(folder, s)
@@ -194,12 +197,13 @@ func (p *program) compare(folder string, s scenario, got string) {
 	}
 }
 
-// listenerCounts matches the lines that say how many exceptions a connection's listener has got.
+// listenerCounts matches the lines that count the calls of a connection's exception listener.
 var listenerCounts = regexp.MustCompile(`(?m)^exceptions: \d+\n`)
 
-// certain leaves out of a transcript what is a race in a real broker. Whether ActiveMQ refuses an
-// acknowledgement of several destinations depends on the order in which its threads dispatched, and
-// the refusal reaches the listener at any time. Hopwire is held to every line.
+// certain removes the lines of a transcript that depend on a race in ActiveMQ. Whether ActiveMQ
+// refuses an acknowledgement that spans several destinations depends on the order in which its
+// threads dispatched, and the refusal can reach the listener at any time. For Hopwire, every line
+// is compared.
 func (p *program) certain(transcript string) string {
 	if !p.b.Kind().Real() {
 		return transcript
@@ -207,7 +211,7 @@ func (p *program) certain(transcript string) string {
 	return listenerCounts.ReplaceAllString(transcript, "")
 }
 
-// writes is the client whose transcripts are kept: that of the broker's generation.
+// writes returns the client version whose transcripts are saved: the reference broker's generation.
 func (p *program) writes() jms.Version {
 	if p.model == broker.ActiveMQ6 {
 		return jms.V6
@@ -215,7 +219,7 @@ func (p *program) writes() jms.Version {
 	return jms.V5
 }
 
-// differs writes a transcript of ActiveMQ 6, if it is not the same as the older one's.
+// differs saves ActiveMQ 6's transcript if it differs from the older one, and removes it otherwise.
 func (p *program) differs(file, newer, got string) {
 	p.t.Helper()
 	same, err := os.ReadFile(file)
@@ -227,7 +231,7 @@ func (p *program) differs(file, newer, got string) {
 	}
 }
 
-// queue and topic are destinations of this run alone.
+// queue and topic return destinations that are unique to this run.
 func (p *program) queue(suffix string) string { return "queue://" + p.name + suffix }
 func (p *program) topic(suffix string) string { return "topic://" + p.name + suffix }
 
@@ -235,7 +239,7 @@ func (p *program) say(format string, args ...any) {
 	fmt.Fprintf(&p.said, format+"\n", args...)
 }
 
-// got says what messages are like, one a line.
+// got records messages in the transcript, one per line.
 func (p *program) got(label string, messages []jms.Msg) {
 	p.say("%s: %d", label, len(messages))
 	for _, m := range messages {
@@ -246,7 +250,7 @@ func (p *program) got(label string, messages []jms.Msg) {
 		if m.Redelivered {
 			line += " redelivered"
 		}
-		if n := m.Prop("JMSXDeliveryCount"); n != "" && n != "1" { // 5.17 leaves out the first
+		if n := m.Prop("JMSXDeliveryCount"); n != "" && n != "1" { // 5.17 omits it on the first delivery
 			line += " delivery=" + n
 		}
 		if m.Priority != 4 {
@@ -256,7 +260,7 @@ func (p *program) got(label string, messages []jms.Msg) {
 	}
 }
 
-// failed says the short class of an exception; the two generations differ by its package.
+// failed records an exception's class without its package, which differs between the generations.
 func (p *program) failed(what string, err error) { p.say("%s: %s", what, class(err)) }
 
 func class(err error) string {
@@ -270,17 +274,17 @@ func class(err error) string {
 	return err.Error()
 }
 
-// session, consumer and send are short for the usual.
+// session opens a session on the program's connection.
 func (p *program) session(mode jms.Mode) *jms.Session { return p.conn.Session(mode) }
 
 func (p *program) send(dest string, n int) []string { return p.conn.Send(dest, n, "m{}") }
 
-// pull opens a consumer that is asked for each message.
+// pull opens a consumer without a listener, for use with Receive.
 func (p *program) pull(s *jms.Session, dest string) *jms.Consumer {
 	return s.Consumer(jms.ConsumerOptions{Dest: dest, Pull: true})
 }
 
-// one asks a consumer for one message, which must come.
+// one receives one message, and fails the test if none arrives.
 func (p *program) one(c *jms.Consumer) jms.Msg {
 	p.t.Helper()
 	got := c.Receive(1, patience)
@@ -290,7 +294,7 @@ func (p *program) one(c *jms.Consumer) jms.Msg {
 	return got[0]
 }
 
-// none says whether a consumer that is asked gets nothing.
+// none records the result of a short receive that is expected to return nothing.
 func (p *program) none(label string, c *jms.Consumer) {
 	p.got(label, c.Receive(1, 300*time.Millisecond))
 }

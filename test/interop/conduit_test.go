@@ -10,8 +10,8 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// split is scenario N001 or N002: 30 messages to a broker with one consumer, bridged to one with
-// two, all idle and of equal priority.
+// split describes scenario N001 or N002: 30 messages are sent to a broker with one consumer, which
+// is bridged to a broker with two. All consumers are idle and have equal priority.
 type split struct {
 	conduit   bool
 	consumers int   // of the queue on a: one client, and the bridge's

@@ -7,11 +7,11 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// declared are destinations that all brokers of these programs begin with.
+// declared lists the destinations that every broker in these scenarios creates at start-up.
 const declared = `<destinations><queue physicalName="declared.queue"/>` +
 	`<topic physicalName="declared.topic"/></destinations>`
 
-// destinationScenarios are about what destinations come from and how they end.
+// destinationScenarios cover how destinations are created and removed.
 var destinationScenarios = []scenario{
 	{"destinations are declared or made by use", func(p *program) {
 		p.say("declared: %t %t", p.b.Queue("declared.queue").Exists, p.b.Topic("declared.topic").Exists)
@@ -154,9 +154,9 @@ var destinationScenarios = []scenario{
 	}},
 }
 
-// madeBySend is for a broker with allowTempAutoCreationOnSend.
+// madeBySend requires a broker with allowTempAutoCreationOnSend.
 var madeBySend = scenario{"a send makes a temporary queue again", func(p *program) {
-	const deaf = "jms.watchTopicAdvisories=false" // else the clients refuse by themselves
+	const deaf = "jms.watchTopicAdvisories=false" // otherwise the client itself refuses the send
 	owner, out := p.with(deaf), p.with(deaf).Session(jms.Auto)
 	s := owner.Session(jms.Auto)
 	temp, err := s.Temporary(false)
@@ -167,8 +167,8 @@ var madeBySend = scenario{"a send makes a temporary queue again", func(p *progra
 	p.got("its owner", p.pull(s, temp).Receive(1, patience))
 }}
 
-// unsent says what becomes of a send to a temporary destination that is no more. Its producer's
-// client may hear of that a little later.
+// unsent records the outcome of a send to a deleted temporary destination. It pauses first, because
+// the producer's client learns of the deletion asynchronously.
 func (p *program) unsent(what string, s *jms.Session, temp string) {
 	p.t.Helper()
 	p.pause(300 * time.Millisecond)

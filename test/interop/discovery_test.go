@@ -20,7 +20,7 @@ import (
 const balancing = `updateClusterClients="true" rebalanceClusterClients="true"` +
 	` updateClusterClientsOnRemove="true"`
 
-// onePair plays a scenario with one mixture, and in long runs with all.
+// onePair runs a scenario with the usual pair of brokers, and with all pairs in soak runs.
 func onePair(t *testing.T, usual pair, play func(t *testing.T, p pair)) {
 	t.Helper()
 	eachPair(t, func(t *testing.T, p pair) {
@@ -32,7 +32,7 @@ func onePair(t *testing.T, usual pair, play func(t *testing.T, p pair)) {
 }
 
 func TestN134N210BrokersAndClientsFindEachOtherByMulticast(t *testing.T) {
-	need.Soak(t) // need.Multicast does not tell what Java makes of a machine's interfaces and names
+	need.Soak(t) // need.Multicast cannot predict how Java treats the interfaces and host names
 	eachPair(t, func(t *testing.T, p pair) {
 		uri := need.MulticastURI(t)
 		o := broker.Options{Name: "a", Listener: `discoveryUri="` + uri + `"`,
@@ -53,16 +53,16 @@ func TestN134N210BrokersAndClientsFindEachOtherByMulticast(t *testing.T) {
 	})
 }
 
-// located is a client of Java or Go.
+// located is a Java or Go client that can name its current broker.
 type located interface{ BrokerName() string }
 
-// spreadOver waits until each of the brokers has its share of the clients, or 70 % of that.
+// spreadOver waits until each broker has at least 70 % of an equal share of the clients.
 func spreadOver(t *testing.T, clients []located, brokers ...string) {
 	t.Helper()
 	spreadAtLeast(t, 70, clients, brokers...)
 }
 
-// spreadAtLeast waits until each has some, and a percentage of its share.
+// spreadAtLeast waits until each broker has at least one client and percent of an equal share.
 func spreadAtLeast(t *testing.T, percent int, clients []located, brokers ...string) {
 	t.Helper()
 	wait.For(t, 3*patience, fmt.Sprint("clients at ", brokers), func() (string, bool) {
@@ -108,7 +108,7 @@ func TestN211N212N220FailoverClientsFollowTheCluster(t *testing.T) {
 	})
 }
 
-// informing starts two linked Hopwire brokers; updates are attributes of their listeners.
+// informing starts two linked Hopwire brokers. updates holds attributes of their listeners.
 func informing(t *testing.T, updates string) (a, b *broker.Broker) {
 	b = broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Listener: updates})
 	a = broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Listener: updates,
@@ -187,12 +187,13 @@ func TestN218ClientsGoBackToTheBrokerTheyPrefer(t *testing.T) {
 				c := d.Connect("failover:(" + list + ")?randomize=false" +
 					"&priorityBackup=true&initialReconnectDelay=200&useExponentialBackOff=false" + option)
 				c.Consumer("queue://Q")
-				if variant != "priorityURIs" { // there it comes as to a backup
+				if variant != "priorityURIs" { // in that variant the client reaches a as a backup
 					spreadOver(t, []located{c}, a.Name())
 				}
 				all = append(all, c)
 			}
-			// A client that takes a backup may miss its BrokerInfo, so the broker is asked who is there.
+			// A client that switches to a backup connection may miss its BrokerInfo, so count the consumers
+			// at the brokers instead.
 			home := func() {
 				a.WaitConsumers("Q", len(all), patience)
 				b.WaitConsumers("Q", 1, patience) // the bridge
@@ -238,7 +239,7 @@ func TestN221AFanoutClientSendsToAllBrokers(t *testing.T) {
 	}
 }
 
-// No broker sends reconnectTo by itself: the proxy says it.
+// No broker sends reconnectTo on its own, so the proxy injects it.
 func TestN241AJavaClientThatIsToldToReconnectGoesOnWithWhatItHad(t *testing.T) {
 	need.Soak(t)
 	link := proxy.Start(t, broker.Start(t, broker.Hopwire, broker.Options{}).Addr())

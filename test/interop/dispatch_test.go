@@ -9,7 +9,8 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// sentPolicies tell of what goes to consumers of names that begin with "sent" or "whole".
+// sentPolicies enable dispatch advisories for destinations whose names begin with "sent" or
+// "whole".
 const sentPolicies = `
 <policyEntry queue="sent.>" advisoryForDispatched="true"/>
 <policyEntry topic="sent.>" advisoryForDispatched="true"/>
@@ -18,7 +19,7 @@ const sentPolicies = `
 <policyEntry tempTopic="true" advisoryForDispatched="true"/>
 `
 
-// sentScenarios are about advisories of what goes to consumers, which ActiveMQ 5.17 does not have.
+// sentScenarios cover dispatch advisories, which ActiveMQ 5.17 does not have.
 var sentScenarios = []scenario{
 	{"policies tell of what goes to a queue's consumers", func(p *program) {
 		for _, under := range []string{"sent", "whole"} {
@@ -100,7 +101,7 @@ func TestPoliciesTellOfDispatchesAsThoseOfActiveMQ6(t *testing.T) {
 	}
 }
 
-// A bridge is a consumer of what it forwards: a queue's messages and a topic's.
+// A bridge counts as a consumer of the messages that it forwards, from both queues and topics.
 func TestPoliciesTellOfWhatIsForwarded(t *testing.T) {
 	for _, k := range []broker.Kind{broker.ActiveMQ6, broker.Hopwire} {
 		t.Run(k.String(), func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"hopwire/test/proxy"
 )
 
-// furnish leaves at a broker what a drain does not move.
+// furnish creates state on the old broker that a drain does not move.
 func furnish(t *testing.T, d *jms.Driver, old *broker.Broker) {
 	must(t, durableOf(subscriberAt(t, d, old), "prices").Close())
 	xa, err := d.Dial(jms.ConnectOptions{URL: old.URL(), XA: true})
@@ -61,7 +61,7 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		drain(1, `queue://held: 0 moved; the rest is held`, to, "--wait=1ms", "held")
 		must(t, holder.Close())
 		link := proxy.Start(t, fresh.Addr())
-		link.CutAfterBytes(proxy.Down, 2000) // amid the answers
+		link.CutAfterBytes(proxy.Down, 2000) // in the middle of the responses
 		drain(3, `queue://A: .*run the same command again`, "--to", link.URL())
 		fresh.Kill9()
 		fresh.Restart()
@@ -81,8 +81,8 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 	})
 }
 
-// drainedInPart gives two brokers after a drain of 200 messages in Q that was broken off, so that
-// some are at both. The new one has a bridge back.
+// drainedInPart returns two brokers after an interrupted drain of 200 messages in Q, so that some
+// messages are on both. The new broker has a bridge back to the old one.
 func drainedInPart(t *testing.T, k broker.Kind) (old, fresh *broker.Broker) {
 	old = broker.Start(t, k, broker.Options{Name: "old", Persistent: true})
 	fresh = broker.Start(t, broker.Hopwire, broker.Options{Name: "new", Persistent: true,
@@ -93,7 +93,7 @@ func drainedInPart(t *testing.T, k broker.Kind) (old, fresh *broker.Broker) {
 	s.Send(jms.SendOptions{Dest: "queue://Q", N: 200})
 	must(t, s.Commit())
 	link := proxy.Start(t, fresh.Addr())
-	link.CutAfterBytes(proxy.Down, 2000) // amid the answers
+	link.CutAfterBytes(proxy.Down, 2000) // in the middle of the responses
 	if broker.Command(t, "drain", old.URL(), "--to", link.URL(), "Q").Run() == nil {
 		t.Fatal("the drain was not broken off")
 	}

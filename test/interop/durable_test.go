@@ -8,7 +8,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// as connects with a client id of this run.
+// as connects with a client id that is unique to this run.
 func (p *program) as(client string) *jms.Conn {
 	p.t.Helper()
 	c, err := p.d.Dial(jms.ConnectOptions{URL: p.b.URL(), ClientID: p.name + client})
@@ -16,12 +16,12 @@ func (p *program) as(client string) *jms.Conn {
 	return c
 }
 
-// durable is a consumer of the subscription "sub".
+// durable returns the options for a consumer of the durable subscription "sub".
 func (p *program) durable(dest string) jms.ConsumerOptions {
 	return jms.ConsumerOptions{Dest: dest, Durable: "sub"}
 }
 
-// told says an exception with its text, but for what only one broker adds behind it.
+// told records an exception with its text, without the suffix that only one of the brokers adds.
 func (p *program) told(what string, err error) {
 	text := ""
 	if err != nil {
@@ -35,7 +35,7 @@ func (p *program) told(what string, err error) {
 	p.say("%s: %s %s", what, class(err), strings.ReplaceAll(text, p.name, "NAME"))
 }
 
-// calm waits until a consumer got nothing for a while, and gives what it got.
+// calm waits until a consumer has been idle for a while, and returns the messages it received.
 func (p *program) calm(c *jms.Consumer) []jms.Msg {
 	last, since := 0, time.Now()
 	wait.For(p.t, patience, "a while without messages", func() (string, bool) {

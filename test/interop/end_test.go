@@ -6,7 +6,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// endScenarios are about client ids, the ends of what is open, and what transactions hold together.
+// endScenarios cover client ids, the closing of open resources, and the atomicity of transactions.
 var endScenarios = []scenario{
 	{"client ids are one connection's", func(p *program) {
 		dial := func(what, id string) *jms.Conn {

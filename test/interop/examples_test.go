@@ -13,8 +13,8 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// TestTheExamplesStartOnBothKindsOfBroker starts the files of examples/pair as they are, but for
-// their ports and folder, and sends a message from a to b.
+// TestTheExamplesStartOnBothKindsOfBroker starts the files in examples/pair, with other ports and
+// data directories, and sends a message from a to b.
 func TestTheExamplesStartOnBothKindsOfBroker(t *testing.T) {
 	eachPair(t, func(t *testing.T, p pair) {
 		b := example(t, p.b, "b", 0)
@@ -27,7 +27,7 @@ func TestTheExamplesStartOnBothKindsOfBroker(t *testing.T) {
 	})
 }
 
-// example starts one of the two files; peer is the other's port.
+// example starts a broker from one of the two files. peer is the other broker's port.
 func example(t *testing.T, kind broker.Kind, name string, peer int) *broker.Broker {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "pair", name+".xml"))
@@ -43,13 +43,13 @@ var (
 	folder  = regexp.MustCompile(`dataDirectory="[^"]*"`)
 )
 
-// adapt gives an example other ports and another folder, and the statistics that the test reads; a
-// JVM opens no JMX port.
+// adapt replaces an example's ports and data directory, adds the statistics plugin that the test
+// queries, and disables ActiveMQ's JMX port.
 func adapt(text string, peer int) string {
 	text = listens.ReplaceAllString(text, "${1}{port}")
 	text = folder.ReplaceAllString(text, `dataDirectory="{data}"`)
 	if peer == 0 {
-		peer = 1 // nobody: b's own bridge is not needed
+		peer = 1 // nothing listens there; b's own bridge is not needed
 	}
 	text = bridges.ReplaceAllString(text, "static:(tcp://127.0.0.1:"+strconv.Itoa(peer)+")")
 	return strings.NewReplacer(
@@ -59,8 +59,8 @@ func adapt(text string, peer int) string {
 	).Replace(text)
 }
 
-// TestTheExampleOfRightsIsEnoughForABridge has the example's user "link" bring what its user "shop"
-// consumes, from a broker of either kind.
+// TestTheExampleOfRightsIsEnoughForABridge checks that a bridge logged in as the example's user
+// "link" can deliver messages to its user "shop", from either kind of broker.
 func TestTheExampleOfRightsIsEnoughForABridge(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "rights", "hub.xml"))
 	must(t, err)

@@ -12,12 +12,12 @@ import (
 	"hopwire/test/wait"
 )
 
-// failover is the URL of a client that comes back at once.
+// failover returns a failover: URL with which a client reconnects quickly.
 func failover(b *broker.Broker) string {
 	return "failover:(" + b.URL() + ")?initialReconnectDelay=50&useExponentialBackOff=false"
 }
 
-// sending is a producer that sends messages one by one, each with its number.
+// sending is a producer that sends numbered messages one at a time.
 type sending struct {
 	confirmed atomic.Int64
 	stop      chan struct{}
@@ -46,7 +46,7 @@ func sendOn(s *jms.Session, dest string) *sending {
 	return x
 }
 
-// more waits until so many more are confirmed.
+// more waits for the given number of additional confirmations.
 func (x *sending) more(t *testing.T, least int64) {
 	t.Helper()
 	goal := x.confirmed.Load() + least
@@ -56,7 +56,7 @@ func (x *sending) more(t *testing.T, least int64) {
 	})
 }
 
-// end stops the producer and tells how many were confirmed.
+// end stops the producer and returns the number of confirmed messages.
 func (x *sending) end(t *testing.T) int {
 	t.Helper()
 	close(x.stop)
@@ -64,8 +64,8 @@ func (x *sending) end(t *testing.T) int {
 	return int(x.confirmed.Load())
 }
 
-// TestNothingConfirmedIsLostWhenTheBrokerIsKilled has a producer and a consumer that know nothing
-// of the broker's crashes.
+// TestNothingConfirmedIsLostWhenTheBrokerIsKilled uses a producer and a consumer from which
+// failover hides the broker's crashes.
 func TestNothingConfirmedIsLostWhenTheBrokerIsKilled(t *testing.T) {
 	for _, v := range []jms.Version{jms.V5, jms.V6} {
 		t.Run(v.String(), func(t *testing.T) {
@@ -78,7 +78,7 @@ func TestNothingConfirmedIsLostWhenTheBrokerIsKilled(t *testing.T) {
 			s := out.Session(jms.Auto)
 			sent := sendOn(s, "queue://Q.IN")
 			for i := range kills {
-				c.Receive(50, patience) // and not acknowledged before the kill
+				c.Receive(50, patience) // left unacknowledged at the kill
 				sent.more(t, least)
 				b.Kill9()
 				b.Restart()
@@ -102,16 +102,16 @@ func TestNothingConfirmedIsLostWhenTheBrokerIsKilled(t *testing.T) {
 	}
 }
 
-// taking is a consumer that commits what it gets. What it got before a commit that was answered is
-// consumed for good; what is in one that was not may come again.
+// taking is a transacted consumer. Messages in a confirmed commit are consumed permanently. Those
+// in an unconfirmed commit are in doubt and may be redelivered.
 type taking struct {
-	committed map[string]int // by number, how often
+	committed map[string]int // number of commits, by message number
 	doubted   map[string]bool
 	stop      chan struct{}
 	ended     chan struct{}
 }
 
-// takeOn goes on with what x is, over another connection.
+// takeOn starts consuming on a new connection's session, and keeps the counts so far.
 func (x *taking) takeOn(s *jms.Session, o jms.ConsumerOptions) {
 	c := s.Consumer(o)
 	x.stop, x.ended = make(chan struct{}), make(chan struct{})
@@ -146,8 +146,8 @@ func (x *taking) end() {
 	<-x.ended
 }
 
-// TestWhatAProducerSendsAgainAfterAKillIsConsumedOnce has a producer to a queue and one to a topic
-// that fail over, while consumers take what they send at once.
+// TestWhatAProducerSendsAgainAfterAKillIsConsumedOnce has a queue producer and a topic producer
+// fail over while consumers receive their messages immediately.
 func TestWhatAProducerSendsAgainAfterAKillIsConsumedOnce(t *testing.T) {
 	for _, v := range []jms.Version{jms.V5, jms.V6} {
 		t.Run(v.String(), func(t *testing.T) {
@@ -161,7 +161,7 @@ func TestWhatAProducerSendsAgainAfterAKillIsConsumedOnce(t *testing.T) {
 				takes = append(takes, &taking{committed: map[string]int{}, doubted: map[string]bool{}})
 			}
 			consume := func() {
-				// Not over failover: such a client would put aside what it had before.
+				// Do not use failover: a failover client would filter out duplicates itself.
 				conn, err := d.Dial(jms.ConnectOptions{URL: b.URL(), ClientID: "reader"})
 				must(t, err)
 				for i, o := range wants {
@@ -200,7 +200,7 @@ func TestWhatAProducerSendsAgainAfterAKillIsConsumedOnce(t *testing.T) {
 	}
 }
 
-// check asks that all n were consumed, and none twice.
+// check verifies that each of the n messages was consumed exactly once.
 func (x *taking) check(t *testing.T, dest string, n int) {
 	t.Helper()
 	var lost, twice []int

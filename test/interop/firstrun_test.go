@@ -36,7 +36,7 @@ func TestABrokerUnderNohupIgnoresSIGHUP(t *testing.T) {
 	s.says("why=SIGTERM").ends(0)
 }
 
-// commentedOut matches the blocks that the file of hopwire init offers to uncomment.
+// commentedOut matches the commented-out example blocks in the file that hopwire init writes.
 var commentedOut = regexp.MustCompile(`(?s)<!--\n +(<.*?>)\n +-->`)
 
 func TestTheFileOfInitWorksOnEveryBrokerWithItsBridgeAndLogin(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// narrowPolicies are of destinations with little memory. Some are not spooled; those without flow
-// control keep nobody waiting.
+// narrowPolicies give destinations a small memory limit. Some do not spill to the temp store, and
+// those without flow control never block a producer.
 const narrowPolicies = `
 <policyEntry queue="narrow.>" memoryLimit="40 kb">
   <pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry>
@@ -22,13 +22,13 @@ const narrowPolicies = `
   <pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry>
 `
 
-// big is a message of which a narrow queue has room for a few.
+// big returns the options for messages so large that a "narrow" queue holds only a few.
 func big(dest string, n int, persistent bool) jms.SendOptions {
 	return jms.SendOptions{Dest: dest, N: n, Body: "m{} " + strings.Repeat("x", 9000),
 		NonPersistent: !persistent}
 }
 
-// fill sends to a queue until it is refused.
+// fill sends to a queue until a send is refused.
 func (p *program) fill(s *jms.Session, dest string) error {
 	p.t.Helper()
 	for range 20 {
@@ -40,7 +40,7 @@ func (p *program) fill(s *jms.Session, dest string) error {
 	return nil
 }
 
-// begins sends beside the program, and ends with the exception.
+// begins sends in the background. The returned channel delivers the send's error.
 func begins(s *jms.Session, o jms.SendOptions) <-chan error {
 	done := make(chan error, 1)
 	go func() {
@@ -50,7 +50,7 @@ func begins(s *jms.Session, o jms.SendOptions) <-chan error {
 	return done
 }
 
-// numbers says the first words of messages, if they are 0, 1, 2 and so on how many.
+// numbers records the number of messages, and each one that is out of the order m0, m1, m2.
 func (p *program) numbers(label string, messages []jms.Msg) {
 	p.say("%s: %d", label, len(messages))
 	for i, m := range messages {
@@ -60,7 +60,7 @@ func (p *program) numbers(label string, messages []jms.Msg) {
 	}
 }
 
-// flowScenarios are about queues that are full.
+// flowScenarios cover full queues that block their producers.
 var flowScenarios = []scenario{
 	{"a full queue holds its producer until there is room", func(p *program) {
 		dest := p.under("narrow", "")
@@ -121,7 +121,7 @@ var flowScenarios = []scenario{
 		conn.Put(jms.SendOptions{Dest: p.queue(".other"), Body: "other"})
 		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, patience))
 		c := p.pull(conn.Session(jms.Auto), dest)
-		p.say("taken: %d", len(c.Receive(30, patience))) // a real ActiveMQ swaps two now and then
+		p.say("taken: %d", len(c.Receive(30, patience))) // ActiveMQ occasionally reorders two
 		p.failed("sent", <-done)
 	}},
 	{"a producer without window and answers is held with its connection", func(p *program) {
@@ -140,7 +140,7 @@ var flowScenarios = []scenario{
 	}},
 }
 
-// refusalScenarios are about queues that are full and refuse.
+// refusalScenarios cover full queues that refuse sends.
 var refusalScenarios = []scenario{
 	{"a full queue refuses", func(p *program) {
 		s := p.with("jms.alwaysSyncSend=true").Session(jms.Auto)
@@ -185,8 +185,8 @@ var refusalScenarios = []scenario{
 	}},
 }
 
-// TestAJMSProgramIsRefusedRoomAsByActiveMQ compares with transcripts, as
-// TestAJMSProgramSeesWhatItSeesOfActiveMQ does.
+// TestAJMSProgramIsRefusedRoomAsByActiveMQ compares sendFailIfNoSpace with ActiveMQ's transcripts;
+// see TestAJMSProgramSeesWhatItSeesOfActiveMQ.
 func TestAJMSProgramIsRefusedRoomAsByActiveMQ(t *testing.T) {
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		b := broker.Start(t, k, broker.Options{Persistent: true, Policy: narrowPolicies,
@@ -195,7 +195,7 @@ func TestAJMSProgramIsRefusedRoomAsByActiveMQ(t *testing.T) {
 	})
 }
 
-// faults says what the exception listener of a connection heard.
+// faults records the errors reported to a connection's exception listener.
 func (p *program) faults(conn *jms.Conn) {
 	p.t.Helper()
 	p.pause(soon / 2)
@@ -204,7 +204,7 @@ func (p *program) faults(conn *jms.Conn) {
 	}
 }
 
-// stalls waits until a send has had time enough to end, and says whether it has.
+// stalls gives a send time to finish, and records whether it is still blocked.
 func (p *program) stalls(done <-chan error) {
 	p.t.Helper()
 	p.pause(soon / 4)

@@ -7,8 +7,8 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// TestWhatAClientHadBeforeAKillComesAsRedelivered shows both brokers: ActiveMQ needs
-// persistJMSRedelivered for it.
+// TestWhatAClientHadBeforeAKillComesAsRedelivered runs on both brokers. ActiveMQ needs
+// persistJMSRedelivered for this behaviour.
 func TestWhatAClientHadBeforeAKillComesAsRedelivered(t *testing.T) {
 	for _, c := range []struct {
 		kind   broker.Kind

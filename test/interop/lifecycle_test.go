@@ -10,7 +10,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// fits waits until what it has said fits a pattern.
+// fits waits until the process's output matches a pattern.
 func (s *started) fits(pattern string) {
 	s.t.Helper()
 	wait.For(s.t, patience, "said: "+pattern, func() (string, bool) {

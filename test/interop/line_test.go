@@ -12,10 +12,11 @@ import (
 	"hopwire/test/wait"
 )
 
-// lines are who plays a, b and c of a line, and where what nobody takes is left.
+// lines lists the broker kinds for a, b and c in a line topology, and where messages that match no
+// selector remain.
 var lines = []struct {
 	brokers [3]broker.Kind
-	stays   int // index of the broker, when bridges fold
+	stays   int // index of that broker, with conduit subscriptions
 }{
 	{[3]broker.Kind{broker.Hopwire, broker.Hopwire, broker.Hopwire}, 0},
 	{[3]broker.Kind{broker.Hopwire, broker.Hopwire, broker.ActiveMQ}, 0},
@@ -26,8 +27,8 @@ var lines = []struct {
 	{[3]broker.Kind{broker.Hopwire, broker.ActiveMQ6, broker.Hopwire}, 2},
 }
 
-// TestSelectorsAtTheEndOfALine has consumers with selectors come and go two brokers away from the
-// producer. What they take arrives in every mixture.
+// TestSelectorsAtTheEndOfALine opens and closes consumers with selectors two hops from the
+// producer. Matching messages must arrive with every combination of brokers.
 func TestSelectorsAtTheEndOfALine(t *testing.T) {
 	for _, l := range lines {
 		for _, conduit := range []bool{true, false} {
@@ -81,7 +82,7 @@ func selecting(t *testing.T, on [3]*broker.Broker, stays int) {
 	must(t, blue.Close())
 	send("red")
 	red.Wait(3*each, patience)
-	grey := takes("green") // nobody takes grey: it stays where it is
+	grey := takes("green") // no selector matches grey, so those messages stay
 	grey.Silent(time.Second)
 	wait.For(t, patience, "what nobody takes stays", func() (string, bool) {
 		s := on[stays].Queue(queue)

@@ -10,7 +10,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// whole says everything of a message that does not differ by run.
+// whole records every part of a message that is the same in each run.
 func (p *program) whole(label string, m jms.Msg) {
 	id := func(s string) string { return unnamed.ReplaceAllString(s, "ID") }
 	p.say("%s: %s of %s %q persistent=%t priority=%d", label, m.Kind, id(m.Dest), m.Body, m.Persistent,
@@ -24,11 +24,11 @@ func (p *program) whole(label string, m jms.Msg) {
 	for _, values := range []map[string]string{m.Props, m.Map} {
 		for _, name := range slices.Sorted(maps.Keys(values)) {
 			v, _, _ := strings.Cut(id(values[name]), "Expiration:")
-			v, _, _ = strings.Cut(v, "RedeliveryPolicy {") // generations write it differently
+			v, _, _ = strings.Cut(v, "RedeliveryPolicy {") // the client generations format it differently
 			if name == "originalExpiration" && v != "long:0" {
 				v = "some"
 			}
-			if name != "JMSXDeliveryCount" || v != "int:1" { // 5.17 leaves out the first
+			if name != "JMSXDeliveryCount" || v != "int:1" { // 5.17 omits it on the first delivery
 				p.say("  %s=%s", name, v)
 			}
 		}
@@ -38,7 +38,7 @@ func (p *program) whole(label string, m jms.Msg) {
 	}
 }
 
-// typed are values of all types.
+// typed has a value of every property type.
 var typed = map[string]string{
 	"bool": "bool:true", "byte": "byte:-128", "short": "short:32767", "int": "int:-2147483648",
 	"long": "long:9223372036854775807", "float": "float:1.5E-10", "double": "double:-1.0E300",
@@ -46,7 +46,7 @@ var typed = map[string]string{
 	"infinite": "float:-Infinity",
 }
 
-// bodies are messages of all kinds.
+// bodies returns messages of every body type.
 func bodies(dest string) []jms.SendOptions {
 	entries := maps.Clone(typed)
 	entries["bytes"], entries["char"] = "bytes:AP+A", "char:x"
@@ -65,7 +65,7 @@ func bodies(dest string) []jms.SendOptions {
 	}
 }
 
-// messageScenarios are about what messages carry.
+// messageScenarios cover the contents of messages.
 var messageScenarios = []scenario{
 	{"all kinds of bodies arrive", func(p *program) {
 		c := p.pull(p.session(jms.Auto), p.queue(""))

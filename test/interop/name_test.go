@@ -8,7 +8,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// reach sends to one destination and says which of some consumers get it.
+// reach sends to one destination and records which of the consumers receive the message.
 func (p *program) reach(to string, consumers ...string) {
 	p.t.Helper()
 	open := make([]*jms.Consumer, len(consumers))
@@ -37,14 +37,14 @@ func (p *program) reach(to string, consumers ...string) {
 	must(p.t, s.Close())
 }
 
-// waitFor waits for one message, for a while.
+// waitFor waits briefly for a consumer's first message.
 func waitFor(c *jms.Consumer) {
 	for end := time.Now().Add(soon); c.Count() == 0 && time.Now().Before(end); {
 		<-time.After(5 * time.Millisecond)
 	}
 }
 
-// nameScenarios are about names of destinations.
+// nameScenarios cover destination names.
 var nameScenarios = []scenario{
 	{"names have odd characters", func(p *program) {
 		for _, odd := range []string{"with space", "ünïcödé 名", "a/b", "a:b", "a%20b", "a&b", `a"b`,

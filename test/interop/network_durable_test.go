@@ -13,8 +13,9 @@ import (
 	"hopwire/test/wait"
 )
 
-// eachMixedWay plays with Hopwire and a real broker in both roles: the publishers' broker a has the
-// connector, or the subscribers' broker b has a duplex one. Long runs alone play all.
+// eachMixedWay runs a scenario with Hopwire and ActiveMQ in both roles. Either the publishers'
+// broker a has the connector, or the subscribers' broker b has a duplex one. Only soak runs include
+// the cases other than usual.
 func eachMixedWay(t *testing.T, usual string, o broker.Connector,
 	play func(t *testing.T, a, b *broker.Broker, link *proxy.Proxy)) {
 	for _, p := range pairs[2:] {
@@ -108,7 +109,7 @@ func TestN113SubscribersThatCameAndWentDuringACutAreSynced(t *testing.T) {
 		must(t, old.Close())
 		must(t, s.Unsubscribe("T.old"))
 		must(t, durableOf(s, "T.new").Close())
-		a.Stop() // a connector of ActiveMQ looks after the proxies that were there at its start
+		a.Stop() // ActiveMQ only manages network durable subscriptions that existed at its start
 		a.Restart()
 		publisher := d.Connect(a.URL())
 		publisher.Send("topic://F", 3, "m{}")
@@ -136,7 +137,7 @@ func TestALongListOfSubscribersIsSynced(t *testing.T) {
 			}
 		}
 		link.Heal()
-		if a.Kind().Real() { // it counts those that are away, too
+		if a.Kind().Real() { // ActiveMQ also counts offline subscribers
 			waitSubscribed(t, a, "T", each+1)
 		} else {
 			waitSubscribed(t, a, "T", 1)

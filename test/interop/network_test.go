@@ -13,11 +13,11 @@ import (
 	"hopwire/test/wait"
 )
 
-// way is who makes the bridge over which a's messages reach b.
+// way selects which broker opens the bridge that carries messages from a to b.
 type way int
 
 const (
-	oneWay    way = iota // a, for this direction alone
+	oneWay    way = iota // a, for this direction only
 	duplexA              // a, for both directions
 	duplexB              // b, for both directions
 	twoOneWay            // both, each for its own direction
@@ -27,7 +27,7 @@ func (w way) String() string {
 	return [...]string{"one way", "duplex from a", "duplex from b", "two one way"}[w]
 }
 
-// quick has bridges come back soon.
+// quick holds the URI options that make a bridge reconnect quickly.
 const quick = "?initialReconnectDelay=200&maxReconnectDelay=200&useExponentialBackOff=false"
 
 // linked starts the two brokers of a scenario with a bridge between them.
@@ -40,7 +40,7 @@ func linked(t *testing.T, p pair, w way, o broker.Options,
 	return joined(t, p, w, oa, ob, broker.Connector{Name: "link", Attributes: attributes})
 }
 
-// joined is linked for brokers that differ, and any connector.
+// joined is like linked, but takes separate options for each broker and any connector.
 func joined(t *testing.T, p pair, w way, oa, ob broker.Options,
 	link broker.Connector) (a, b *broker.Broker) {
 	t.Helper()
@@ -67,7 +67,7 @@ func joined(t *testing.T, p pair, w way, oa, ob broker.Options,
 	return broker.Start(t, p.a, oa), b
 }
 
-// eachWay plays a scenario with every mixture and some ways to link the two.
+// eachWay runs a scenario with every pair of brokers and each of the given ways.
 func eachWay(t *testing.T, ways []way, play func(t *testing.T, p pair, w way)) {
 	t.Helper()
 	eachPair(t, func(t *testing.T, p pair) {
@@ -77,7 +77,7 @@ func eachWay(t *testing.T, ways []way, play func(t *testing.T, p pair, w way)) {
 	})
 }
 
-// replaying lets messages go back to where they came from when nobody consumes here.
+// replaying returns a policy that replays messages to their origin when there is no local consumer.
 func replaying(delay time.Duration) string {
 	return fmt.Sprintf(`<policyEntry queue=">" enableAudit="false" expireMessagesPeriod="0">`+
 		`<networkBridgeFilterFactory><conditionalNetworkBridgeFilterFactory `+
@@ -118,7 +118,7 @@ func TestN033ReplayDelayEndsByItself(t *testing.T) {
 	})
 }
 
-// hop is a consumer that takes some messages on b and the rest on a, where they were sent.
+// hop is a consumer that receives some messages on b, and the rest on a, where they were sent.
 type hop struct{ total, early int }
 
 func (h hop) play(t *testing.T, a, b *broker.Broker) (arrived, first, last time.Time) {
@@ -148,7 +148,7 @@ func (h hop) play(t *testing.T, a, b *broker.Broker) (arrived, first, last time.
 	return arrived, first, last
 }
 
-// once asks that consumers got the bodies 0 to n-1 between them, each once.
+// once checks that the consumers together received each of the bodies 0 to n-1 exactly once.
 func once(t *testing.T, n int, consumers ...*jms.Consumer) {
 	t.Helper()
 	lost, twice := tally(t, n, consumers...)
@@ -158,7 +158,7 @@ func once(t *testing.T, n int, consumers ...*jms.Consumer) {
 	}
 }
 
-// tally lists which of the bodies 0 to n-1 consumers did not get between them, and which they got
+// tally returns the bodies from 0 to n-1 that no consumer received, and those that were received
 // more than once.
 func tally(t *testing.T, n int, consumers ...*jms.Consumer) (lost, twice []int) {
 	t.Helper()
@@ -228,7 +228,8 @@ func TestN070RepliesCrossThreeBrokers(t *testing.T) {
 	asks(t, a, c)
 }
 
-// asks has a requester on a and a server on b. Every request has a temporary queue of its own.
+// asks tests request/reply with a requester on a and a server on b. Each request has its own
+// temporary queue.
 func asks(t *testing.T, a, b *broker.Broker) {
 	t.Helper()
 	serve(t, a, b)
@@ -243,9 +244,9 @@ func asks(t *testing.T, a, b *broker.Broker) {
 	}
 }
 
-// asksAgain is asks over two bridges. The first question may come to b before b's own bridge has
-// heard of the temporary queue, and ActiveMQ refuses its reply then; so it is asked until it is
-// answered.
+// asksAgain is like asks, for two one-way bridges. The first request may reach b before b's own
+// bridge knows the temporary queue, and ActiveMQ then refuses the reply. The request is therefore
+// repeated until it is answered.
 func asksAgain(t *testing.T, a, b *broker.Broker) {
 	t.Helper()
 	serve(t, a, b)
@@ -273,7 +274,7 @@ func asksAgain(t *testing.T, a, b *broker.Broker) {
 
 const asked = "queue://Q.ASK"
 
-// serve has a server on b, and waits until there is a way there from a and one back.
+// serve starts a server on b, and waits until there are routes from a to b and back.
 func serve(t *testing.T, a, b *broker.Broker) {
 	t.Helper()
 	d := jms.Start(t, jms.V5)

@@ -6,7 +6,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// holds waits until the consumers of a queue hold n messages that are not acknowledged.
+// holds waits until the queue's consumers hold n unacknowledged messages.
 func (p *program) holds(n int) {
 	p.t.Helper()
 	p.b.WaitQueue(p.bare(""), patience, "so many in flight",
@@ -14,7 +14,7 @@ func (p *program) holds(n int) {
 	p.say("in flight: %d", n)
 }
 
-// bare is a queue's name without its scheme.
+// bare returns a queue's name without its scheme.
 func (p *program) bare(suffix string) string { return p.name + suffix }
 
 // optionScenarios are about prefetch and the options of consumers and producers.

@@ -176,7 +176,7 @@ var otherScenarios = []scenario{
 	}},
 }
 
-// advised says what advisories tell, without what differs by run.
+// advised records advisories, without the parts that vary between runs.
 func (p *program) advised(label string, messages []jms.Msg) {
 	p.say("%s: %d", label, len(messages))
 	for _, m := range messages {

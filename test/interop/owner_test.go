@@ -6,7 +6,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// grouped sends one message of a group; sequence 0 is none.
+// grouped sends one message in a message group. A sequence of 0 omits JMSXGroupSeq.
 func (p *program) grouped(dest, group string, sequence int, body string) {
 	props := map[string]string{"JMSXGroupID": "string:" + group}
 	if sequence != 0 {
@@ -15,7 +15,7 @@ func (p *program) grouped(dest, group string, sequence int, body string) {
 	p.session(jms.Auto).Send(jms.SendOptions{Dest: dest, Body: body, Props: props})
 }
 
-// firsts says bodies, with "!" behind what was the first of its group for the consumer.
+// firsts records message bodies, and appends "!" to the consumer's first message of each group.
 func (p *program) firsts(label string, messages []jms.Msg) {
 	line := label + ":"
 	for _, m := range messages {
@@ -27,7 +27,7 @@ func (p *program) firsts(label string, messages []jms.Msg) {
 	p.say("%s", line)
 }
 
-// ownerScenarios are about consumers that have a queue, or a part of it, for themselves.
+// ownerScenarios cover exclusive consumers and message groups.
 var ownerScenarios = []scenario{
 	{"an exclusive consumer has the queue for itself", func(p *program) {
 		exclusive := p.queue("") + "?consumer.exclusive=true"

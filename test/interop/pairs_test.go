@@ -7,7 +7,7 @@ import (
 	"hopwire/test/need"
 )
 
-// eachKind plays programs with every kind of broker.
+// eachKind runs a test with every kind of broker.
 func eachKind(t *testing.T, play func(t *testing.T, k broker.Kind)) {
 	t.Helper()
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.Hopwire, broker.ActiveMQ6} {
@@ -15,7 +15,7 @@ func eachKind(t *testing.T, play func(t *testing.T, k broker.Kind)) {
 	}
 }
 
-// mostKinds does the same, with ActiveMQ 6 in long runs alone.
+// mostKinds is like eachKind, but includes ActiveMQ 6 only in soak runs.
 func mostKinds(t *testing.T, play func(t *testing.T, k broker.Kind)) {
 	t.Helper()
 	eachKind(t, func(t *testing.T, k broker.Kind) {
@@ -26,15 +26,16 @@ func mostKinds(t *testing.T, play func(t *testing.T, k broker.Kind)) {
 	})
 }
 
-// pair is who plays the two brokers of a scenario: a forwards to b.
+// pair holds the kinds of the two brokers in a scenario. Broker a forwards to b.
 type pair struct{ a, b broker.Kind }
 
 func (p pair) String() string { return p.a.String() + " to " + p.b.String() }
 
-// newer reports whether one of them is of ActiveMQ 6.
+// newer reports whether either broker is ActiveMQ 6.
 func (p pair) newer() bool { return p.a == broker.ActiveMQ6 || p.b == broker.ActiveMQ6 }
 
-// compat is the level at which hopwire has the defaults of its peer; 0 without a newer one.
+// compat returns the --compat level that gives Hopwire its peer's defaults: 6 for ActiveMQ 6,
+// otherwise 0.
 func (p pair) compat() int {
 	if p.newer() {
 		return 6
@@ -42,8 +43,9 @@ func (p pair) compat() int {
 	return 0
 }
 
-// pairs are the mixtures that every network scenario is played with. The one of two real brokers
-// shows that the scenario and the harness are true, in long runs: no code of Hopwire is in it.
+// pairs are the broker combinations for every network scenario. The pair of two ActiveMQ brokers
+// validates the scenario and the harness. It involves no Hopwire code, so only soak runs include
+// it.
 var pairs = []pair{
 	{broker.ActiveMQ, broker.ActiveMQ},
 	{broker.Hopwire, broker.Hopwire},
@@ -53,7 +55,7 @@ var pairs = []pair{
 	{broker.Hopwire, broker.ActiveMQ6},
 }
 
-// eachPair plays a scenario with every mixture.
+// eachPair runs a scenario with every pair.
 func eachPair(t *testing.T, play func(t *testing.T, p pair)) {
 	t.Helper()
 	for _, p := range pairs {
@@ -66,7 +68,7 @@ func eachPair(t *testing.T, play func(t *testing.T, p pair)) {
 	}
 }
 
-// mostPairs does the same, with ActiveMQ 6 in long runs alone.
+// mostPairs is like eachPair, but includes ActiveMQ 6 only in soak runs.
 func mostPairs(t *testing.T, play func(t *testing.T, p pair)) {
 	t.Helper()
 	eachPair(t, func(t *testing.T, p pair) {

@@ -7,7 +7,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// pendingPolicies are of topics whose slow consumers lose messages.
+// pendingPolicies configure topics that discard messages for slow consumers.
 const pendingPolicies = `
 <policyEntry topic="three.>"><pendingMessageLimitStrategy>
   <constantPendingMessageLimitStrategy limit="3"/></pendingMessageLimitStrategy>
@@ -28,18 +28,18 @@ const pendingPolicies = `
   </messageEvictionStrategy></policyEntry>
 `
 
-// slow gives a consumer with a window of two that takes nothing yet, and a session that sends.
+// slow returns an idle consumer with a prefetch of 2, and a session for sending.
 func (p *program) slow(dest string) (c *jms.Consumer, s *jms.Session) {
 	c = p.pull(p.session(jms.Auto), dest+"?consumer.prefetchSize=2")
 	return c, p.with().Session(jms.Auto)
 }
 
-// rest says the bodies of all that a consumer gets now.
+// rest records the bodies of all messages that a consumer can receive now.
 func (p *program) rest(label string, c *jms.Consumer) {
 	p.bodies(label, c.Receive(50, 700*time.Millisecond))
 }
 
-// buried says what is in the dead letter queue of a topic.
+// buried records the contents of a topic's dead letter queue.
 func (p *program) buried(dest string) {
 	p.t.Helper()
 	name := strings.TrimPrefix(dest, "topic://")
@@ -54,7 +54,7 @@ func (p *program) buried(dest string) {
 	}
 }
 
-// pendingScenarios are about consumers of topics that are slow.
+// pendingScenarios cover slow topic consumers.
 var pendingScenarios = []scenario{
 	{"a slow consumer keeps the newest", func(p *program) {
 		dest := p.kept("three", "")
@@ -119,7 +119,7 @@ var pendingScenarios = []scenario{
 				o.Props = map[string]string{"k": "string:" + k}
 			}
 			s.Send(o)
-			p.pause(2 * time.Millisecond) // their timestamps differ
+			p.pause(2 * time.Millisecond) // so that the timestamps differ
 		}
 		p.rest("slow", c)
 	}},

@@ -134,14 +134,14 @@ var queueScenarios = []scenario{
 	}},
 }
 
-// deadLetter takes a message of this run from the dead letters and says how it got there.
+// deadLetter receives a message of this run from the dead letter queue and records its cause.
 func (p *program) deadLetter(body string) {
 	dest := "queue://ActiveMQ.DLQ"
 	s := p.session(jms.Auto)
 	c := s.Consumer(jms.ConsumerOptions{Dest: dest, Pull: true,
 		Selector: "JMSDestination = '" + p.queue("") + "'"})
 	got := c.Receive(1, 2*time.Second)
-	if len(got) == 0 { // the selector of some brokers sees the queue it is in
+	if len(got) == 0 { // on some brokers JMSDestination in a selector is the dead letter queue
 		p.say("the dead letters are selected by no destination")
 		must(p.t, c.Close())
 		c = s.Consumer(jms.ConsumerOptions{Dest: dest, Pull: true})
@@ -153,7 +153,8 @@ func (p *program) deadLetter(body string) {
 			p.t.Errorf("dead is %s, want %s", m.Body, body)
 		}
 		cause, _, _ := strings.Cut(m.Prop("dlqDeliveryFailureCause"), "Expiration:")
-		before, _, _ := strings.Cut(cause, "RedeliveryPolicy {") // generations write it differently
+		// The client generations format the policy differently.
+		before, _, _ := strings.Cut(cause, "RedeliveryPolicy {")
 		_, after, _ := strings.Cut(cause, "}")
 		p.say("  of %s, persistent %t, expires %t, cause %s%s", m.Dest, m.Persistent,
 			m.Expires != 0, before, after)

@@ -7,7 +7,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// deadPolicies are of queues whose names begin with what becomes of their dead letters.
+// deadPolicies configure dead letter strategies. The prefix of a queue's name selects the strategy.
 const deadPolicies = `
 <policyEntry queue="own.>" expireMessagesPeriod="200"><deadLetterStrategy>
   <individualDeadLetterStrategy queuePrefix="DEAD." processNonPersistent="true"/>
@@ -24,12 +24,13 @@ const deadPolicies = `
   <individualDeadLetterStrategy topicPrefix="DEAD.TOPIC."/></deadLetterStrategy></policyEntry>
 `
 
-// under is a queue of a policy.
+// under returns a queue of this run whose name matches the given policy's prefix.
 func (p *program) under(policy, suffix string) string {
 	return "queue://" + policy + "." + p.name + suffix
 }
 
-// poison has a consumer refuse messages of a queue for ever, after what is sent to it.
+// poison sends each message to dest and rolls it back with no redeliveries allowed, so that the
+// client rejects it as poison.
 func (p *program) poison(dest string, send ...jms.SendOptions) {
 	p.t.Helper()
 	conn := p.with("jms.redeliveryPolicy.maximumRedeliveries=0", atOnce)
@@ -45,7 +46,7 @@ func (p *program) poison(dest string, send ...jms.SendOptions) {
 	must(p.t, conn.Close())
 }
 
-// rolled says deliveries of n rollbacks.
+// rolled receives and rolls back n times, and records each delivery.
 func (p *program) rolled(s *jms.Session, c *jms.Consumer, n int) {
 	p.t.Helper()
 	for i := range n {
@@ -54,7 +55,7 @@ func (p *program) rolled(s *jms.Session, c *jms.Consumer, n int) {
 	}
 }
 
-// late says whether a message came after so much time, and not much later.
+// late records whether a message arrived at least the given time after since, and not much later.
 func (p *program) late(what string, least time.Duration, since time.Time, m jms.Msg) time.Time {
 	took := m.At.Sub(since)
 	p.say("%s: after %v %t", what, least, took > least-30*time.Millisecond && took < least+patience)

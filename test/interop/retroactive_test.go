@@ -11,7 +11,8 @@ import (
 	"hopwire/test/wait"
 )
 
-// recoveryPolicies are of topics whose names begin with what is kept of them.
+// recoveryPolicies configure subscription recovery. The prefix of a topic's name selects the
+// policy.
 const recoveryPolicies = `
 <policyEntry topic="none.>" alwaysRetroactive="true"/>
 <policyEntry topic="lastImage.>"><subscriptionRecoveryPolicy>
@@ -38,12 +39,12 @@ const recoveryPolicies = `
 
 const retroactive = "?consumer.retroactive=true"
 
-// kept is a topic of a recovery policy.
+// kept returns a topic of this run whose name matches the given policy's prefix.
 func (p *program) kept(policy, suffix string) string {
 	return "topic://" + policy + "." + p.name + suffix
 }
 
-// heard says what a consumer got until it got nothing for a while, and what of it was retained.
+// heard waits until a consumer is idle, and records its messages and which of them were retained.
 func (p *program) heard(label string, c *jms.Consumer) {
 	p.t.Helper()
 	messages := p.calm(c)
@@ -75,7 +76,7 @@ func (p *program) retain(dest, body string) {
 	p.session(jms.Auto).Send(o)
 }
 
-// recovers plays what all policies have in common on a topic.
+// recovers runs the steps that are common to all recovery policies on one topic.
 func (p *program) recovers(policy string) {
 	p.t.Helper()
 	dest := p.kept(policy, "")
@@ -90,7 +91,7 @@ func (p *program) recovers(policy string) {
 	p.heard("another", p.conn.Consumer(dest+retroactive))
 }
 
-// retroactiveScenarios are about what topics keep for consumers that come later.
+// retroactiveScenarios cover the messages that topics keep for later consumers.
 var retroactiveScenarios = []scenario{
 	{"a topic without a recovery policy keeps nothing", func(p *program) {
 		p.recovers("plain")
@@ -277,8 +278,9 @@ func sorted(messages []jms.Msg) []string {
 	return bodies
 }
 
-// TestARetroactiveConsumerRecoversOverABridge has a message of a kept come to b once for each time
-// that b begins to have consumers, whatever crossed before, and whether b keeps it, too.
+// TestARetroactiveConsumerRecoversOverABridge checks that a message kept by broker a reaches b once
+// each time that b gets its first consumer. This holds even if the message has crossed before, and
+// whether or not b keeps it too.
 func TestARetroactiveConsumerRecoversOverABridge(t *testing.T) {
 	for _, both := range []bool{false, true} {
 		name := "a keeps"
@@ -300,7 +302,7 @@ func TestARetroactiveConsumerRecoversOverABridge(t *testing.T) {
 	}
 }
 
-// bridged is a broker and the clients of it and of the one behind its bridge.
+// bridged holds a connection to each of two bridged brokers.
 type bridged struct {
 	t        *testing.T
 	onA, onB *jms.Conn
@@ -320,7 +322,7 @@ func (l bridged) play(policy string, both bool) {
 		l.has("the first, ordinary", first, "x")
 	}
 	second := l.onB.Consumer(topic + retroactive)
-	switch { // a's demand is there already
+	switch { // the demand already exists on a
 	case !both:
 		l.has("beside it", second, "")
 	case policy == "always":
@@ -356,7 +358,7 @@ func (l bridged) has(who string, c *jms.Consumer, want string) {
 	}
 }
 
-// await waits until the last advisory about a topic's consumers says that there are so many.
+// await waits until the latest consumer advisory of a topic reports n consumers.
 func (l bridged) await(advisories *jms.Consumer, n string) {
 	l.t.Helper()
 	wait.For(l.t, patience, n+" consumers of the topic", func() (string, bool) {

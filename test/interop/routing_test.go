@@ -9,7 +9,7 @@ import (
 	"hopwire/test/need"
 )
 
-// TestRoutesEndAtActiveMQ has a line of duplex bridges without TTLs, a=b=c=x, of which x is real.
+// TestRoutesEndAtActiveMQ uses a line of duplex bridges without TTLs, a=b=c=x, where x is ActiveMQ.
 func TestRoutesEndAtActiveMQ(t *testing.T) {
 	for _, kind := range []broker.Kind{broker.ActiveMQ, broker.ActiveMQ6} {
 		t.Run(fmt.Sprint(kind), func(t *testing.T) {
@@ -27,7 +27,7 @@ func TestRoutesEndAtActiveMQ(t *testing.T) {
 			d := jms.Start(t, jms.V5)
 			atA, atC, atX := d.Connect(a.URL()), d.Connect(c.URL()), d.Connect(x.URL())
 			far := []*jms.Consumer{atX.Consumer("queue://Q"), atX.Consumer("queue://Q")}
-			atX.Consumer("queue://TOLD") // c hears of it after both
+			atX.Consumer("queue://TOLD") // a marker: c learns of it after both consumers of Q
 			c.WaitConsumers("TOLD", 1, patience)
 			near := atC.Consumer("queue://Q")
 			a.WaitConsumers("Q", 1, patience)
@@ -36,7 +36,7 @@ func TestRoutesEndAtActiveMQ(t *testing.T) {
 			for _, s := range append(far, near) {
 				s.Wait(10, patience)
 			}
-			atA.Send("queue://Q", 30, "a{}") // their one hop toward x is used up
+			atA.Send("queue://Q", 30, "a{}") // these have used up the one hop allowed toward x
 			near.Wait(40, patience)
 		})
 	}

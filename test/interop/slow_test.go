@@ -11,7 +11,7 @@ import (
 	"hopwire/test/wait"
 )
 
-// slowPolicies abort consumers of names that begin with how.
+// slowPolicies abort slow consumers. The prefix of a destination's name selects the strategy.
 const slowPolicies = `
 <policyEntry queue="slow.>"><slowConsumerStrategy>
   <abortSlowConsumerStrategy maxSlowDuration="1000" checkPeriod="500"/>
@@ -36,10 +36,10 @@ const slowPolicies = `
     checkPeriod="500" ignoreIdleConsumers="false"/></slowConsumerStrategy></policyEntry>
 `
 
-// aborted is long enough for a strategy to find a slow consumer and to end it.
+// aborted is long enough for a strategy to detect and abort a slow consumer.
 const aborted = 5 * time.Second
 
-// over says what a consumer has to say when the strategy had its time.
+// over records the outcome of a receive, once the strategy has had time to abort the consumer.
 func (p *program) over(label string, c *jms.Consumer) {
 	p.t.Helper()
 	_, err := c.TryReceive(1, 300*time.Millisecond)
@@ -141,8 +141,8 @@ var slowScenarios = []scenario{
 	}},
 }
 
-// TestSlowConsumersEndAsWithActiveMQ compares with transcripts, as
-// TestAJMSProgramSeesWhatItSeesOfActiveMQ does.
+// TestSlowConsumersEndAsWithActiveMQ compares slow consumer strategies with ActiveMQ's transcripts;
+// see TestAJMSProgramSeesWhatItSeesOfActiveMQ.
 func TestSlowConsumersEndAsWithActiveMQ(t *testing.T) {
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		b := broker.Start(t, k, broker.Options{Persistent: true, Policy: slowPolicies})
@@ -150,7 +150,7 @@ func TestSlowConsumersEndAsWithActiveMQ(t *testing.T) {
 	})
 }
 
-// A peer may take the consumer by which a bridge hears of demand for a slow one.
+// A peer may abort as slow the advisory consumer through which a bridge learns of demand.
 func TestABridgeWhoseAdvisoriesAreAbortedHearsOn(t *testing.T) {
 	b := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "b", Policy: `
 <policyEntry topic=">"><slowConsumerStrategy><abortSlowAckConsumerStrategy
@@ -160,12 +160,12 @@ func TestABridgeWhoseAdvisoriesAreAbortedHearsOn(t *testing.T) {
 		{Name: "ab", URI: broker.Static(b)}}})
 	d := jms.Start(t, jms.V5)
 	there := d.Connect(b.URL() + "?jms.watchTopicAdvisories=false")
-	there.Consumer("queue://first") // an advisory topic is there when something was told on it
+	there.Consumer("queue://first") // an advisory topic exists only after its first advisory
 	aborts := func() int { return strings.Count(a.Log(1<<20), "SLOW_CONSUMER") }
 	wait.For(t, patience, "an abort in the log", func() (string, bool) {
 		return fmt.Sprint(aborts()), aborts() > 0
 	})
-	over := time.Now().Add(3 * time.Second) // more of them
+	over := time.Now().Add(3 * time.Second) // allow more aborts
 	wait.For(t, patience, "time to go by", func() (string, bool) {
 		return "", time.Now().After(over)
 	})

@@ -10,20 +10,20 @@ import (
 	"hopwire/test/wait"
 )
 
-// soon is how long what may not come is waited for.
+// soon is how long to wait for something that may never happen.
 const soon = 2 * time.Second
 
-// span is what a consumer of several destinations consumes. A body's first letter names where it is
-// sent to: a0 and a1 to one queue, b0 to another, capitals to topics.
+// span describes a consumer of several destinations. A body's first letter selects its destination:
+// a0 and a1 go to one queue, b0 to another, and capital letters go to topics.
 type span struct {
 	p     *program
 	title string
 	dest  string // of the consumer
-	under string // before the letter
+	under string // the part of the name before the letter
 	n     int    // prefetch
 }
 
-// pattern and members span the same kind of destinations by a wildcard, and by names.
+// pattern returns a span that uses a wildcard. members returns one that lists destinations by name.
 func (p *program) pattern(title, letters string) span {
 	s := span{p: p, title: title, under: "." + strings.ReplaceAll(title, " ", "-") + "."}
 	s.dest = p.queue(s.under + ">")
@@ -45,7 +45,7 @@ func (p *program) members(title, letters string) span {
 
 func isTopic(body string) bool { return body[0] < 'a' }
 
-// of is where a body is sent to.
+// of returns the destination for a body.
 func (s span) of(body string) string {
 	if isTopic(body) {
 		return s.p.topic(s.under + body[:1])
@@ -53,8 +53,8 @@ func (s span) of(body string) string {
 	return s.p.queue(s.under + body[:1])
 }
 
-// spans plays with consumers of queues a and b: with a wildcard and with a composite, in turn, of
-// each prefetch.
+// spans calls play once per prefetch size with a span of queues a and b, alternating between a
+// wildcard and a composite destination.
 func (p *program) spans(play func(s span, conn *jms.Conn), prefetches ...int) {
 	for i, n := range prefetches {
 		s := p.pattern(fmt.Sprint("pattern ", n), "ab")
@@ -66,17 +66,17 @@ func (p *program) spans(play func(s span, conn *jms.Conn), prefetches ...int) {
 	}
 }
 
-// with connects with options of the client's.
+// with connects with the given client URL options.
 func (p *program) with(options ...string) *jms.Conn {
 	p.t.Helper()
 	return p.d.Connect(p.b.URL() + "?" + strings.Join(options, "&"))
 }
 
-// atOnce has clients deliver again without a delay.
+// atOnce makes clients redeliver without a delay.
 const atOnce = "jms.redeliveryPolicy.initialRedeliveryDelay=0" +
 	"&jms.redeliveryPolicy.redeliveryDelay=0"
 
-// prefetch is the option for all consumers of a connection.
+// prefetch returns the URL option that sets the prefetch of all consumers of a connection.
 func prefetch(n int) string { return fmt.Sprint("jms.prefetchPolicy.all=", n) }
 
 func (s span) put(bodies ...string) {
@@ -84,7 +84,7 @@ func (s span) put(bodies ...string) {
 	s.until(0, bodies...)
 }
 
-// until is put of what expires.
+// until is like put, but the messages expire after ttl.
 func (s span) until(ttl time.Duration, bodies ...string) {
 	s.p.t.Helper()
 	for _, body := range bodies {
@@ -93,7 +93,7 @@ func (s span) until(ttl time.Duration, bodies ...string) {
 	}
 }
 
-// pause lets time go by.
+// pause waits for d.
 func (p *program) pause(d time.Duration) {
 	over := time.Now().Add(d)
 	wait.For(p.t, patience, "time to go by", func() (string, bool) {
@@ -101,7 +101,7 @@ func (p *program) pause(d time.Duration) {
 	})
 }
 
-// feed sends and has the consumer get one message after the other, so that their order is known.
+// feed sends and receives messages one at a time, so that their order is known.
 func (s span) feed(c *jms.Consumer, bodies ...string) []jms.Msg {
 	s.p.t.Helper()
 	var got []jms.Msg
@@ -110,20 +110,20 @@ func (s span) feed(c *jms.Consumer, bodies ...string) []jms.Msg {
 		s.put(body)
 		got = append(got, c.Receive(1, wait)...)
 		if len(got) <= i {
-			wait = soon / 20 // nor will the others come
+			wait = soon / 20 // the remaining messages will not arrive either
 		}
 	}
 	s.got("fed", got)
 	return got
 }
 
-// got says messages in one line: "!" for redelivered, with the count of a delivery that is not the
-// first.
+// got records messages on one line. "!" marks a redelivery, and the delivery count is shown if it
+// is above 1.
 func (s span) got(label string, messages []jms.Msg) {
 	s.p.say("%s, %s:%s", s.title, label, brief(messages))
 }
 
-// set is got for messages whose order is nobody's.
+// set is like got, for messages whose order is unspecified.
 func (s span) set(label string, messages []jms.Msg) {
 	messages = slices.Clone(messages)
 	slices.SortStableFunc(messages, func(x, y jms.Msg) int {
@@ -148,12 +148,12 @@ func brief(messages []jms.Msg) string {
 
 func (s span) failed(what string, err error) { s.p.failed(s.title+", "+what, err) }
 
-// pull opens a consumer that is asked for each message.
+// pull opens a consumer without a listener, for use with Receive.
 func (s span) pull(session *jms.Session) *jms.Consumer {
 	return session.Consumer(jms.ConsumerOptions{Dest: s.dest, Pull: true})
 }
 
-// rest says what another consumer gets, of all that is left.
+// rest records the remaining messages, as received by a new consumer.
 func (s span) rest() {
 	s.p.t.Helper()
 	s.set("left", s.left())
@@ -167,7 +167,7 @@ func (s span) left() []jms.Msg {
 	return got
 }
 
-// dead says the dead letters of this run.
+// dead records this run's messages in the dead letter queue.
 func (s span) dead() {
 	s.p.t.Helper()
 	c := s.p.session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: "queue://ActiveMQ.DLQ",
@@ -357,7 +357,7 @@ var spanScenarios = []scenario{
 				got := c.Receive(9, patience)
 				s.set("got", got)
 				if p.b.Kind().Real() {
-					// What an acknowledgement covers there depends on the order of dispatch, a race.
+					// In ActiveMQ, the messages that an acknowledgement covers depend on a race in dispatch order.
 					_ = conn.Close()
 					continue
 				}
@@ -370,7 +370,7 @@ var spanScenarios = []scenario{
 	}},
 }
 
-// settle acknowledges what a consumer got last, as its session does.
+// settle acknowledges the last messages received, in the way that the session's mode requires.
 func (s span) settle(session *jms.Session, c *jms.Consumer, got []jms.Msg) {
 	s.p.t.Helper()
 	switch session.Mode() {

@@ -7,10 +7,10 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// modes are all modes of a session.
+// modes lists the acknowledgement modes of a session.
 var modes = []jms.Mode{jms.Auto, jms.Client, jms.DupsOK, jms.Individual, jms.Transacted}
 
-// durable plays with a durable subscription of the span, whose consumer leaves and comes back.
+// durable tests a durable subscription to the span whose consumer disconnects and returns.
 func (s span) durable(mode jms.Mode, options string) {
 	o := jms.ConsumerOptions{Dest: s.dest, Durable: "sub", Pull: true}
 	dial := func() *jms.Conn {
@@ -72,7 +72,7 @@ var topicSpanScenarios = []scenario{
 			c := s.pull(session)
 			p.conn.Send(s.dest, 6, "m{}")
 			if p.b.Kind().Real() {
-				// Beyond the prefetch it depends on how ActiveMQ counts acknowledgements of one id.
+				// Beyond the prefetch, the result depends on how ActiveMQ counts acknowledgements of one id.
 				s.set("prefetched", c.Receive(5, patience))
 				_ = conn.Close()
 				continue
@@ -98,7 +98,7 @@ var topicSpanScenarios = []scenario{
 	}},
 }
 
-// mixed plays with a consumer of a queue and a topic.
+// mixed tests a consumer of both a queue and a topic.
 func (p *program) mixed(letters string, mode jms.Mode, n int) {
 	s := p.members(fmt.Sprint(letters, " ", mode, " ", n), letters)
 	conn := p.with(prefetch(n), "jms.optimizeAcknowledge=true", atOnce)

@@ -8,7 +8,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// statisticsScenarios ask the statistics plugin.
+// statisticsScenarios query the statistics plugin.
 var statisticsScenarios = []scenario{
 	{"statistics have the names and types of ActiveMQ", func(p *program) {
 		p.send(p.queue(""), 1)
@@ -54,7 +54,7 @@ var statisticsScenarios = []scenario{
 		p.send(p.queue(".q"), 1)
 		p.one(q)
 		must(p.t, q.Ack())
-		conn.Send(p.queue(".q"), 2, "m{}") // behind the acknowledgement
+		conn.Send(p.queue(".q"), 2, "m{}") // ordered after the acknowledgement
 		q.Receive(2, patience)
 		p.send(p.topic(".t"), 3)
 		for _, m := range p.statistics("Subscription") {
@@ -79,7 +79,7 @@ func (p *program) statistics(of string) []jms.Msg {
 		CorrelationID: "asked"}, patience)
 }
 
-// counters asks over conn, so that the answer includes what that connection has acknowledged.
+// counters queries statistics over conn, so that they include that connection's acknowledgements.
 func (p *program) counters(conn *jms.Conn, kind, suffix string) {
 	p.t.Helper()
 	for _, m := range conn.Ask(jms.SendOptions{Kind: "none",

@@ -11,9 +11,9 @@ import (
 	"hopwire/test/wait"
 )
 
-// TestACleanStopLeavesNothingInDoubt has a consumer that acknowledges automatically, which the
-// broker's stops meet while it consumes. What it acknowledged and gets again it puts into the dead
-// letter queue as a duplicate. ActiveMQ promises nothing of the kind.
+// TestACleanStopLeavesNothingInDoubt stops the broker while an auto-acknowledging consumer is
+// receiving. If an acknowledged message is redelivered, the client sends it to the dead letter
+// queue as a duplicate. ActiveMQ gives no such guarantee.
 func TestACleanStopLeavesNothingInDoubt(t *testing.T) {
 	const stops, each = 5, 400
 	for _, x := range []struct {
@@ -49,8 +49,8 @@ func TestACleanStopLeavesNothingInDoubt(t *testing.T) {
 	}
 }
 
-// TestACleanStopExecutesACommitOrNot has a producer of transactions, which repeats those that it is
-// told were rolled back. ActiveMQ commits some of which its client is told that.
+// TestACleanStopExecutesACommitOrNot uses a transacted producer that repeats every transaction
+// reported as rolled back. ActiveMQ commits some transactions that its client sees as rolled back.
 func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 	const stops, each = 5, 100
 	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true})
@@ -75,7 +75,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 			if err != nil {
 				failed++
 				t.Log(err)
-				_ = s.Rollback() // there may be none any more
+				_ = s.Rollback() // the transaction may no longer exist
 				continue
 			}
 			committed.Add(1)
@@ -104,13 +104,13 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 }
 
 // TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles stops the Hopwire end of a bridge while
-// messages pass it, or both ends in turn.
+// messages cross it. If both ends are Hopwire, it stops them alternately.
 func TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles(t *testing.T) {
 	mostPairs(t, func(t *testing.T, p pair) {
 		const queue, stops, each, patience = "Q.ON", 4, 300, time.Minute
 		const n = (stops + 1) * each
 		if p.a != broker.Hopwire && p.b != broker.Hopwire {
-			return // nobody is stopped
+			return // there is no Hopwire broker to stop
 		}
 		b := broker.Start(t, p.b, broker.Options{Name: "b", Persistent: true})
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Persistent: true,

@@ -14,33 +14,34 @@ import (
 	"hopwire/test/wait"
 )
 
-// storm is two persistent brokers with a bridge over a proxy, and messages that cross it while
-// something goes wrong.
+// storm is two persistent brokers, bridged through a proxy, for injecting faults while messages
+// cross the bridge.
 type storm struct {
 	t    *testing.T
 	a, b *broker.Broker
 	link *proxy.Proxy
 	rand *rand.Rand
 
-	data, answers proxy.Direction // which way messages go over the link
+	data, answers proxy.Direction // directions of messages and responses on the link
 
-	faulted []int64 // how many bytes had passed at each kill or stop among the present messages
+	faulted []int64 // bytes forwarded at each kill or stop during the current batch
 }
 
-// unanswered is how many messages the bridge may have sent without an answer, and latency how long
-// each way takes: some thousand messages take long enough for faults to find them under way.
+// unanswered is the number of unconfirmed messages that the bridge may have, and latency is the
+// one-way delay. Together they keep a few thousand messages in transit long enough for faults to
+// hit.
 const (
 	unanswered = 200
 	latency    = 20 * time.Millisecond
 )
 
 // TestN065FaultsNeitherLoseNorDouble sends 10,000 persistent messages over a bridge and breaks
-// first the link, then the sender, then the receiver. Consumers come when it is over, so that
-// nothing but the receiving broker itself can have recognised what came twice.
+// first the link, then the sender, then the receiver. Consumers start receiving only afterwards, so
+// only the receiving broker can have removed duplicates.
 func TestN065FaultsNeitherLoseNorDouble(t *testing.T) {
 	for _, p := range pairs {
 		if p.a.Real() && p.b.Real() {
-			continue // what two real brokers do to each other is not ours to promise
+			continue // Hopwire makes no guarantee about two ActiveMQ brokers
 		}
 		for _, w := range []way{oneWay, duplexA, duplexB} {
 			t.Run(p.String()+", "+w.String(), func(t *testing.T) {
@@ -59,7 +60,7 @@ func faults(t *testing.T, p pair, w way) {
 	s.cross("Q.SENDER", 3000, 0, func() { s.kill(s.a) })
 	most := 0
 	if p.b.Real() {
-		most = unanswered // it does not remember what it had taken
+		most = unanswered // ActiveMQ forgets which messages it had received
 	}
 	s.cross("Q.RECEIVER", 3000, most, func() { s.kill(s.b) })
 }
@@ -70,8 +71,8 @@ func TestN066ACleanRestartOfEitherSideNeitherLosesNorDoubles(t *testing.T) {
 	s.cross("Q.RECEIVER", 2000, 0, func() { s.midst(); s.b.Restart() })
 }
 
-// startStorm begins with a link that is cut: a bridge of ActiveMQ that is cut while it starts may
-// keep its own client id from itself for good.
+// startStorm starts with the link cut. An ActiveMQ bridge that is cut during its start-up may be
+// locked out permanently, because its own client id stays in use.
 func startStorm(t *testing.T, p pair, w way) *storm {
 	t.Helper()
 	seed := rand.Uint64()
@@ -101,7 +102,7 @@ func (s *storm) connector(w way) []broker.Connector {
 	}}
 }
 
-// demand has a consumer on b that takes nothing, and outlives b's crashes.
+// demand opens a consumer on b that never receives, and that survives b's crashes.
 func (s *storm) demand(queue string) (done func()) {
 	conn := jms.Start(s.t, jms.V5).Connect(failover(s.b))
 	conn.Session(jms.Individual).Consumer(jms.ConsumerOptions{
@@ -109,8 +110,8 @@ func (s *storm) demand(queue string) (done func()) {
 	return func() { must(s.t, conn.Close()) }
 }
 
-// cross confirms n messages on a while the link is cut, lets them go while a fault happens, and
-// counts them at consumers on b that come afterwards. At most so many may be there twice.
+// cross sends n confirmed messages to a while the link is cut, and lets them cross during fault. It
+// then counts them with new consumers on b, and allows up to twiceAtMost duplicates.
 func (s *storm) cross(queue string, n, twiceAtMost int, fault func()) {
 	s.t.Helper()
 	s.link.Cut()
@@ -155,7 +156,7 @@ func (s *storm) cross(queue string, n, twiceAtMost int, fault func()) {
 	}
 }
 
-// cuts cuts the link several times, somewhere in the messages or in the answers.
+// cuts cuts the link several times, at random points in the messages or the responses.
 func (s *storm) cuts() {
 	for i := range 6 {
 		way, bytes := s.data, 50_000+s.rand.Int64N(100_000)
@@ -177,8 +178,8 @@ func (s *storm) heal() {
 	s.link.Delay(latency)
 }
 
-// kill ends a broker in the midst of messages, as a crash does, and starts it again; a quick one
-// twice.
+// kill kills and restarts a broker while messages are crossing. Hopwire restarts quickly, so it is
+// killed twice.
 func (s *storm) kill(b *broker.Broker) {
 	s.killOnce(b)
 	if b.Kind() == broker.Hopwire {
@@ -192,7 +193,7 @@ func (s *storm) killOnce(b *broker.Broker) {
 	b.Restart()
 }
 
-// midst waits until some more of the messages are over and others are not.
+// midst waits until some more messages have crossed, but not all.
 func (s *storm) midst() {
 	goal := s.link.Passed(s.data) + 100_000 + s.rand.Int64N(200_000)
 	wait.For(s.t, patience, "in the midst", func() (string, bool) {

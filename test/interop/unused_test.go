@@ -8,16 +8,16 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// unusedPolicies remove what nobody uses for a second, of names that begin with "brief".
+// unusedPolicies remove destinations whose names begin with "brief" after one second of inactivity.
 const unusedPolicies = `
 <policyEntry queue="brief.>" gcInactiveDestinations="true" inactiveTimeoutBeforeGC="1000"/>
 <policyEntry topic="brief.>" gcInactiveDestinations="true" inactiveTimoutBeforeGC="1000"/>
 `
 
-// unused is long enough for such a destination to go, wherever the sweeps are.
+// unused is long enough for such a destination to be removed, regardless of when the sweeps run.
 const unused = 4 * time.Second
 
-// leaves sends a message over a connection of its own, whose producers end with it.
+// leaves sends a message over a new connection and closes it, so that no producer remains.
 func (p *program) leaves(dest string) {
 	p.t.Helper()
 	conn := p.d.Connect(p.b.URL())
@@ -25,7 +25,7 @@ func (p *program) leaves(dest string) {
 	must(p.t, conn.Close())
 }
 
-// unusedScenarios are about destinations that nobody uses.
+// unusedScenarios cover the removal of inactive destinations.
 var unusedScenarios = []scenario{
 	{"an unused queue goes", func(p *program) {
 		dest, c := p.under("brief", ""), p.on("Queue")
@@ -98,8 +98,8 @@ var unusedScenarios = []scenario{
 	}},
 }
 
-// TestWhatNobodyUsesGoesAsWithActiveMQ compares with transcripts, as
-// TestAJMSProgramSeesWhatItSeesOfActiveMQ does.
+// TestWhatNobodyUsesGoesAsWithActiveMQ compares the removal of inactive destinations with
+// ActiveMQ's transcripts; see TestAJMSProgramSeesWhatItSeesOfActiveMQ.
 func TestWhatNobodyUsesGoesAsWithActiveMQ(t *testing.T) {
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
 		b := broker.Start(t, k, broker.Options{Persistent: true, Policy: unusedPolicies,
@@ -109,8 +109,9 @@ func TestWhatNobodyUsesGoesAsWithActiveMQ(t *testing.T) {
 	})
 }
 
-// A queue that bridges alone consume may go; what comes later is forwarded as before. ActiveMQ 5.17
-// tries it at each sweep and fails, as the bridge's subscription is one that is active.
+// A queue whose only consumers are bridges may be removed, and later messages are still forwarded.
+// ActiveMQ 5.17 tries to remove it at each sweep and fails, because the bridge's subscription is
+// active.
 func TestAQueueThatABridgeAloneConsumesMayGo(t *testing.T) {
 	mostPairs(t, func(t *testing.T, p pair) {
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})

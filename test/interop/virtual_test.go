@@ -12,19 +12,19 @@ import (
 	"hopwire/test/wait"
 )
 
-// fanout is a program that sends to some destinations and says what came out at others. In its
-// names and rules @ stands for the name of the run, and a name without a scheme is a queue's.
+// fanout is a program that sends to some destinations and records what arrives at others. In its
+// names and rules, @ stands for the name of the run, and a name without a scheme is a queue.
 type fanout struct {
 	*program
 	labels    []string
 	consumers []*jms.Consumer
-	ids       map[string]string // of what was sent, by body
+	ids       map[string]string // ids of the sent messages, by body
 }
 
 // virtualScenario is a scenario with the elements of <virtualDestinations> that it needs.
 type virtualScenario struct {
 	name   string
-	copies int // how many messages its consumers get between them, at least
+	copies int // minimum number of messages that its consumers receive in total
 	rules  string
 	play   func(*fanout)
 }
@@ -43,7 +43,7 @@ func (f *fanout) consume(conn *jms.Conn, o jms.ConsumerOptions) {
 	f.consumers = append(f.consumers, conn.Session(jms.Auto).Consumer(o))
 }
 
-// visit has a consumer come and go, which leaves its queue behind.
+// visit opens and closes a consumer, which creates its queue.
 func (f *fanout) visit(dest string) { must(f.t, f.conn.Consumer(f.own(dest)).Close()) }
 
 func (f *fanout) publish(dest string, bodies ...string) {
@@ -53,14 +53,14 @@ func (f *fanout) publish(dest string, bodies ...string) {
 	}
 }
 
-// publishIn sends a message that has its body in the property "body" too, for selectors.
+// publishIn sends a message, and copies its body into the property "body" for selectors.
 func (f *fanout) publishIn(s *jms.Session, o jms.SendOptions) {
 	o.Dest, o.Props = f.own(o.Dest), map[string]string{"body": "string:" + o.Body}
 	f.ids[o.Body] = s.Send(o)[0]
 }
 
-// await waits for the copies that must come, and a while for those that must not. An end marker
-// would be subject to the very rules that are tested.
+// await waits for the expected copies, and then briefly for unexpected ones. It cannot use an end
+// marker, because the rules under test would apply to the marker too.
 func (f *fanout) await(copies int) {
 	jms.WaitTotal(f.t, copies, patience, f.consumers...)
 	since := time.Now()
@@ -69,7 +69,8 @@ func (f *fanout) await(copies int) {
 	})
 }
 
-// report says what each consumer got, by destination: between those there is no order.
+// report records each consumer's messages sorted by destination, because the order across
+// destinations is unspecified.
 func (f *fanout) report() {
 	for i, c := range f.consumers {
 		got := slices.SortedStableFunc(slices.Values(c.Received()), func(a, b jms.Msg) int {
@@ -235,7 +236,7 @@ var builtInVirtualScenarios = []virtualScenario{
 	}},
 }
 
-// forwardRule is a compositeQueue or compositeTopic.
+// forwardRule returns a <compositeQueue> or <compositeTopic> element.
 func forwardRule(kind, attributes string, targets ...string) string {
 	return "<composite" + kind + " " + attributes + "><forwardTo>" + strings.Join(targets, "") +
 		"</forwardTo></composite" + kind + ">"
@@ -249,7 +250,8 @@ const (
 		<filteredDestination selector="body='t'" topic="@.T"/>`
 )
 
-// through sends to a composite a message for each filter of forwardSome, and one for neither.
+// through sends to a composite destination one message for each filter of forwardSome, and one that
+// matches neither.
 func through(dest string) func(*fanout) {
 	return func(f *fanout) {
 		f.listen(dest, "topic://@.T")
@@ -306,7 +308,7 @@ var declaredVirtualScenarios = []virtualScenario{
 	{"a composite queue forwards to another", 2,
 		forwardRule("Queue", `name="@"`, forwardR) + forwardRule("Queue", `name="@.R"`, forwardSome),
 		through("@")},
-	// Spring takes a rule's name for that of a bean, so two rules can only overlap by a pattern.
+	// Spring uses a rule's name as its bean name, so two rules can overlap only through a pattern.
 	{"two composite queues match one name", 6,
 		forwardRule("Queue", `name="@.In.X"`, forwardQ) +
 			forwardRule("Queue", `name="@.In.*"`, forwardT), through("@.In.X")},

@@ -9,8 +9,9 @@ import (
 	"hopwire/test/proxy"
 )
 
-// TestAWeekOfReconnectsNeitherLosesNorDoubles breaks a link as often as one a minute does in a
-// week, each time when the first of some persistent messages has come through.
+// TestAWeekOfReconnectsNeitherLosesNorDoubles breaks a link 10,000 times, about a week's worth at
+// one per minute. Each break comes just after the first of a batch of persistent messages has
+// crossed.
 func TestAWeekOfReconnectsNeitherLosesNorDoubles(t *testing.T) {
 	need.Soak(t)
 	const cuts, each, queue = 10_000, 5, "Q.WEEK"

@@ -11,14 +11,14 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// manager is a connection as a transaction manager has it: one XA session.
+// manager is a connection with one XA session, as a transaction manager would use it.
 type manager struct {
 	p    *program
 	conn *jms.Conn
 	*jms.Session
 }
 
-// manager opens one on a connection of its own.
+// manager opens a manager on a new connection.
 func (p *program) manager(options string) *manager {
 	p.t.Helper()
 	c, err := p.d.Dial(jms.ConnectOptions{URL: p.b.URL() + options, XA: true})
@@ -26,7 +26,7 @@ func (p *program) manager(options string) *manager {
 	return &manager{p, c, c.Session(jms.XA)}
 }
 
-// do says what an operation of a branch of this run gives.
+// do runs an operation on a branch of this run and records the result.
 func (m *manager) do(op jms.XAOp, name string) {
 	m.p.t.Helper()
 	result, err := m.Branch(op, m.p.name+name)
@@ -49,7 +49,7 @@ func (m *manager) all(name string, ops ...jms.XAOp) {
 	}
 }
 
-// prepared says which branches of this run are prepared.
+// prepared records which branches of this run are prepared.
 func (m *manager) prepared() {
 	m.p.t.Helper()
 	names, err := m.Branch(jms.XARecover, "")
@@ -69,7 +69,7 @@ func (m *manager) sends(dest, body string, n int) {
 	m.Send(jms.SendOptions{Dest: dest, N: n, Body: body})
 }
 
-// sizes says what a queue's statistics tell.
+// sizes records a queue's size and in-flight count.
 func (p *program) sizes(label, queue string) {
 	s := p.b.Queue(strings.TrimPrefix(queue, "queue://"))
 	p.say("%s: size %d, in flight %d", label, s.Size, s.Flying)
@@ -312,8 +312,8 @@ var xaScenarios = []scenario{
 	}},
 }
 
-// TestAPreparedBranchOutlivesItsBroker compares a stop and a kill -9 between prepare and the
-// outcome.
+// TestAPreparedBranchOutlivesItsBroker compares ActiveMQ and Hopwire after a stop, and after a kill
+// -9, between the prepare and the outcome.
 func TestAPreparedBranchOutlivesItsBroker(t *testing.T) {
 	for _, kill := range []bool{true, false} {
 		var said []string
@@ -369,7 +369,7 @@ func outlive(p *program, kill bool) {
 	p.none("in, left", all)
 }
 
-// bodies says what messages hold, and not whether they were here before: the real one forgets.
+// bodies records only message bodies. It omits the redelivered flag, which ActiveMQ forgets.
 func (p *program) bodies(label string, messages []jms.Msg) {
 	p.say("%s: %v", label, jms.Bodies(messages))
 }

@@ -12,7 +12,7 @@ import (
 	"hopwire/test/interop/jms"
 )
 
-// decisions is what a transaction manager has on its disk: the branches that are to be committed.
+// decisions is a transaction manager's durable log: the branches that must be committed.
 type decisions struct {
 	sync.Mutex
 	commit map[string]bool
@@ -24,8 +24,8 @@ func (d *decisions) has(name string) bool {
 	return d.commit[name]
 }
 
-// move takes messages of one queue to another, each in a branch of its own, until there are none or
-// the broker is gone. It gives how many branches it committed.
+// move moves messages from one queue to another, each in its own branch, until none are left or the
+// broker is gone. It returns the number of committed branches.
 func (d *decisions) move(s *jms.Session, in *jms.Consumer, prefix string) (n int) {
 	for ; ; n++ {
 		name := fmt.Sprint(prefix, "-", n)
@@ -63,7 +63,8 @@ func (d *decisions) move(s *jms.Session, in *jms.Consumer, prefix string) (n int
 	}
 }
 
-// recover ends what is prepared as was decided, and gives how many it committed and rolled back.
+// recover completes the prepared branches as decided, and returns how many it committed and how
+// many it rolled back.
 func (d *decisions) recover(t *testing.T, s *jms.Session) (ends [2]int) {
 	names, err := s.Branch(jms.XARecover, "")
 	must(t, err)
@@ -79,8 +80,8 @@ func (d *decisions) recover(t *testing.T, s *jms.Session) (ends [2]int) {
 	return ends
 }
 
-// TestMessagesMoveOnceByXAHoweverOftenTheBrokerIsKilled kills it while three clients move messages
-// in XA transactions, at moments by chance.
+// TestMessagesMoveOnceByXAHoweverOftenTheBrokerIsKilled kills the broker at random times while
+// three clients move messages in XA transactions.
 func TestMessagesMoveOnceByXAHoweverOftenTheBrokerIsKilled(t *testing.T) {
 	const all, rounds, movers = 400, 6, 3
 	b := broker.Start(t, broker.Hopwire, broker.Options{Persistent: true})

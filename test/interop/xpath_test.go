@@ -10,7 +10,7 @@ import (
 
 const order = `<order id="7"><item n="1">tea</item><item n="2">café</item><note/></order>`
 
-// documents are what XPATH is asked about; each message has its name as its type.
+// documents are the messages for the XPATH selectors. Each has its name in JMSType.
 var documents = []jms.SendOptions{
 	{Type: "text", Body: order},
 	{Type: "object", Kind: "object", Body: order},
@@ -76,8 +76,8 @@ var xpathScenarios = []scenario{
 	}},
 }
 
-// The older client plays with all brokers: a client refuses XPATH by itself unless it has the
-// broker's jar, which the newer one here has not.
+// The older client is used with every broker. A client rejects XPATH itself unless the broker's jar
+// is on its class path, and the newer client here lacks that jar.
 func TestXPathSelectsWhatItSelectsInActiveMQ(t *testing.T) {
 	eachKind(t, func(t *testing.T, k broker.Kind) {
 		b := broker.Start(t, k, broker.Options{Persistent: true})
@@ -90,7 +90,7 @@ func TestXPathSelectsWhatItSelectsInActiveMQ(t *testing.T) {
 	})
 }
 
-// putDocuments sends all, and the first once more compressed.
+// putDocuments sends all documents, and then the first one again with compression.
 func (p *program) putDocuments(all []jms.SendOptions) {
 	for _, o := range all {
 		o.Dest = p.queue("")
@@ -101,7 +101,7 @@ func (p *program) putDocuments(all []jms.SendOptions) {
 	p.d.Connect(p.b.URL() + "?jms.useCompression=true").Put(o)
 }
 
-// selects says the types of the messages that a browser sees through a selector.
+// selects records the JMSType of each message that a browser with the selector sees.
 func (p *program) selects(selector string) {
 	got, err := p.conn.TryBrowse(p.queue(""), selector)
 	if err != nil {
