@@ -68,7 +68,7 @@ func sayHello(c net.Conn) {
 	_, _ = c.Write(frame)
 }
 
-// Wherever the peer abandons the handshake, the bridge retries until it succeeds (bug B032).
+// Wherever the peer abandons the handshake, the bridge retries until it succeeds.
 func TestABridgeHealsAfterHalfHandshakes(t *testing.T) {
 	a, b := newTestBroker(t, "a"), newTestBroker(t, "b")
 	uri := flaky(t, b.listener.Addr(),

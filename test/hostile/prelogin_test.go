@@ -79,7 +79,7 @@ func TestStrangersAreToldOnceAnHourAndNoLouderThanInfo(t *testing.T) {
 	}
 }
 
-// lies are WireFormatInfo frames that declare more data than they contain (bug-log B022).
+// lies are WireFormatInfo frames that declare more data than they contain.
 var lies = map[string]string{
 	"2 GB of properties":  "00000012 01 41637469766 54d51 0000000c 01 7ffffff0",
 	"2 147 483 632 pairs": "00000016 01 4163746976654d51 0000000c 01 00000004 7ffffff0",

@@ -23,7 +23,8 @@ const (
 const MaxPeerPrefetch = 1 << 16
 
 // checkPeerDuplicate is checkDuplicate for a peer's message. It drops and confirms a duplicate, and
-// writes the duplicate-detection record of a new message.
+// writes the duplicate-detection record of a new message. Peering.Route does the same for routed
+// topic messages, which have records of their own.
 func (in *Ingress) checkPeerDuplicate(d *dest.Destination, s *Send) outcome {
 	in.peers.ReceivedFrom(s.Peer.ID)
 	if in.peering.Route(d, s) {

@@ -29,10 +29,11 @@
 //
 // # Duplicates from peers
 //
-// The receiver of a forward stores a record under a key made of the message id, the destination
-// and the number of times that the message has visited this broker. A resend has the same key by
-// any route; a replayed message has a new one. The records of all peers are loaded together,
-// because a message may come again by another peer or from its producer. They are pruned by count,
-// and dropped for a peer that has not been seen for peers.RetentionDays. A peer does not report
-// what it has settled durably, because that would cost a second sync for each forward.
+// The receiver of a forward stores a record under a key made of the message id, the destination,
+// the original destination and the number of times that the message has visited this broker. A
+// resend has the same key by any route; a replayed message has a new one. The records of all peers
+// are loaded together, because a message may come again by another peer or from its producer. They
+// are pruned by count, and dropped for a peer that has not been seen for peers.RetentionDays. A
+// peer does not report what it has settled durably, because that would cost a second sync for each
+// forward.
 package ingress
