@@ -34,7 +34,7 @@ func (s *Setup) Name() string { return s.impl.Name() }
 func (s *Setup) File() string { return s.impl.File() }
 
 // Folder returns the absolute path of the store's directory, or "" if the broker has no store.
-func (s *Setup) Folder() string { return s.impl.Folder() }
+func (s *Setup) Folder() string { return s.impl.StoreDirectory() }
 
 // Relative returns the store's directory as configured if that is a relative path, and otherwise
 // "". A relative path depends on the working directory.

@@ -32,7 +32,7 @@ func (b *builder) broker(n *bean) *Broker {
 		GuardTemps:                 b.compat >= 6,
 		CommitWithoutFailed:        !n.bool("rollbackOnlyOnAsyncException"),
 		PurgePeriod:                max(0, n.millis("schedulePeriodForDestinationPurge")),
-		PurgeMost:                  n.int("maxPurgedDestinationsPerSweep"),
+		MaxPurgedPerSweep:          n.int("maxPurgedDestinationsPerSweep"),
 	}
 	out.Persistence = b.persistence(n, out.Name)
 	out.Usage = b.usage(n)

@@ -13,7 +13,7 @@ import (
 func (b *builder) persistence(n *bean, name string) Persistence {
 	data := b.directory(n, dataAttribute(n))
 	p := Persistence{Memory: !n.bool("persistent"), Directory: filepath.Join(data, name, "KahaDB"),
-		SpoolDirectory: filepath.Join(data, name, "tmp_storage")}
+		TempDirectory: filepath.Join(data, name, "tmp_storage")}
 	switch adapter := adapterOf(n); {
 	case adapter == nil:
 	case adapter.el.Name == "memoryPersistenceAdapter":
@@ -30,10 +30,10 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 		}
 	}
 	if n.has("tmpDataDirectory") {
-		p.SpoolDirectory = b.directory(n, "tmpDataDirectory")
+		p.TempDirectory = b.directory(n, "tmpDataDirectory")
 	}
 	if s := n.one("tempDataStore"); s != nil && s.has("directory") {
-		p.SpoolDirectory = b.directory(s, "directory")
+		p.TempDirectory = b.directory(s, "directory")
 	}
 	if !p.Memory {
 		b.keepFormerStore(n, &p)
@@ -149,16 +149,16 @@ func (b *builder) checkTempStoreOverlap(n *bean, p *Persistence, name, data stri
 		at = a.at("directory")
 	}
 	const fix = "name another tmpDataDirectory"
-	switch spool := p.Spool(name); {
-	case within(p.Directory, spool):
+	switch tempDir := p.TempStoreDir(name); {
+	case within(p.Directory, tempDir):
 		b.Problem(at, "the store %s is inside the temp store %s, which is wiped at each start",
-			p.Directory, spool).Fix(fix)
-	case within(data, spool):
+			p.Directory, tempDir).Fix(fix)
+	case within(data, tempDir):
 		b.Problem(at, "the dataDirectory %s is inside the temp store %s, which is wiped at each start",
-			data, spool).Fix(fix)
-	case filepath.Dir(spool) == filepath.Clean(p.Directory), within(spool, filepath.Join(p.Directory,
-		"db")):
-		b.Problem(at, "the temp store %s is among the store's files in %s", spool, p.Directory).Fix(fix)
+			data, tempDir).Fix(fix)
+	case filepath.Dir(tempDir) == filepath.Clean(p.Directory),
+		within(tempDir, filepath.Join(p.Directory, "db")):
+		b.Problem(at, "the temp store %s is among the store's files in %s", tempDir, p.Directory).Fix(fix)
 	}
 }
 

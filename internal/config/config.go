@@ -157,8 +157,8 @@ type Broker struct {
 	MonitorSplits          bool // monitorConnectionSplits
 	GuardTemps             bool // forbid consuming another connection's temporary destination
 
-	PurgePeriod time.Duration // schedulePeriodForDestinationPurge; 0 is never
-	PurgeMost   int           // maxPurgedDestinationsPerSweep; 0 is no limit
+	PurgePeriod       time.Duration // schedulePeriodForDestinationPurge; 0 is never
+	MaxPurgedPerSweep int           // maxPurgedDestinationsPerSweep; 0 is no limit
 
 	Usage        Usage
 	Policy       policy.Map
@@ -185,8 +185,8 @@ type Broker struct {
 type Persistence struct {
 	Memory    bool   // no store: persistent="false" or memoryPersistenceAdapter
 	Directory string // of the store; may be relative to the working directory
-	// SpoolDirectory is the parent of the temp store's directory. It may be relative too.
-	SpoolDirectory string
+	// TempDirectory is the parent of the temp store's directory. It may be relative too.
+	TempDirectory string
 	// PurgeRecoveredXA (purgeRecoveredXATransactionStrategy) is COMMIT or ROLLBACK for XA transactions
 	// that are found prepared at start, or "" to leave them.
 	PurgeRecoveredXA string
@@ -194,9 +194,9 @@ type Persistence struct {
 	LockKeepAlive time.Duration
 }
 
-// Spool returns the directory of the temp store for a broker name.
-func (p *Persistence) Spool(name string) string {
-	return filepath.Join(p.SpoolDirectory, name+".hopwire")
+// TempStoreDir returns the directory of the temp store for a broker name.
+func (p *Persistence) TempStoreDir(name string) string {
+	return filepath.Join(p.TempDirectory, name+".hopwire")
 }
 
 // Limit is a usage limit: Bytes, or Percent of Total. If both are 0 there is no limit, as in

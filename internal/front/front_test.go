@@ -31,7 +31,7 @@ func listenLines(t *testing.T) *Listener {
 	l, group := loop.New(), rungroup.New(context.Background())
 	committer := store.NewCommitter(mem.New(), l.Post)
 	core := broker.New(l, committer, nil, broker.Options{Name: "b", Persistent: true})
-	l.OnTurn(core.EndIteration)
+	l.OnIteration(core.EndIteration)
 	listener, err := Listen(Options{URI: "line://127.0.0.1:0", Protocol: lineProtocol, Broker: core,
 		Hub: session.NewHub(l), Group: group})
 	if err != nil {

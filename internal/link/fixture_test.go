@@ -60,7 +60,7 @@ func newTestBrokerAt(t testing.TB, name, options string) *testBroker {
 		o.ID = message.BrokerID("ID:" + name)
 	}
 	h.broker = broker.New(h.loop, committer, nil, o)
-	h.loop.OnTurn(h.broker.EndIteration)
+	h.loop.OnIteration(h.broker.EndIteration)
 	hub := session.NewHub(h.loop)
 	h.home = bridge.NewManager(bridge.Config{
 		Local: h.broker, Env: h.loop,

@@ -4,9 +4,9 @@
 //
 // Events come from [Loop.Post]: a batch of decoded commands, a finished commit, a page that was
 // read, a request on the control socket. One iteration runs up to 1,000 events, or those that it
-// can begin within 1 ms. Then the [Loop.OnTurn] hooks dispatch the queues, hand one batch to the
-// store and wake the writers. So a hundred commands from one read cost one dispatch, one commit and
-// one write.
+// can begin within 1 ms. Then the [Loop.OnIteration] hooks dispatch the queues, hand one batch to
+// the store and wake the writers. So a hundred commands from one read cost one dispatch, one commit
+// and one write.
 //
 // Under load the loop runs on its own goroutine. When it is idle, a reader runs its batch itself
 // with [Loop.Do], while the data is still in its CPU's cache.

@@ -28,15 +28,15 @@ type Loop struct {
 	wanted bool          // Run is waiting for busy to end
 	alarm  time.Duration // when Run's timer fires; valid while Run waits
 
-	ready    []func() // events taken from posted; ready[next:] have not run yet
-	next     int
-	timers   timerHeap
-	order    uint64 // timers created so far; those with equal times run in this order
-	onTurn   []func()
-	deferred int           // calls of Soon since the OnTurn hooks last began
-	mono     time.Duration // the clocks as of the last Look
-	wall     int64
-	rnd      *rand.Rand
+	ready       []func() // events taken from posted; ready[next:] have not run yet
+	next        int
+	timers      timerHeap
+	order       uint64 // timers created so far; those with equal times run in this order
+	onIteration []func()
+	deferred    int           // calls of Soon since the OnIteration hooks last began
+	mono        time.Duration // the clocks as of the last Look
+	wall        int64
+	rnd         *rand.Rand
 }
 
 // New returns a loop whose monotonic clock starts now.
@@ -117,8 +117,9 @@ func (l *Loop) Call(ctx context.Context, f func()) bool {
 	}
 }
 
-// OnTurn registers a hook that runs at the end of each iteration, after those registered earlier.
-func (l *Loop) OnTurn(f func()) { l.onTurn = append(l.onTurn, f) }
+// OnIteration registers a hook that runs at the end of each iteration, after those registered
+// earlier.
+func (l *Loop) OnIteration(f func()) { l.onIteration = append(l.onIteration, f) }
 
 // Run runs events until ctx ends. Events that were posted before that still run.
 func (l *Loop) Run(ctx context.Context) {
@@ -195,14 +196,14 @@ func (l *Loop) iterate() bool {
 		return false
 	}
 	l.deferred = 0
-	for _, f := range l.onTurn {
+	for _, f := range l.onIteration {
 		f()
 	}
 	return true
 }
 
-// Idle reports, to an OnTurn hook, whether no events are queued except those that the hooks have
-// deferred. The hook can then do small work itself without delaying anything.
+// Idle reports, to an OnIteration hook, whether no events are queued except those that the hooks
+// have deferred. The hook can then do small work itself without delaying anything.
 func (l *Loop) Idle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -38,7 +38,7 @@ func TestTheHooksRunOnceForAllEventsOfAnIteration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New()
 		var log []string
-		l.OnTurn(func() { log = append(log, "end") })
+		l.OnIteration(func() { log = append(log, "end") })
 		for range 3 {
 			l.Post(func() { log = append(log, "event") })
 		}
@@ -56,7 +56,7 @@ func TestALongIterationEndsBeforeAllEventsRan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New()
 		turns, events := 0, 0
-		l.OnTurn(func() { turns++ })
+		l.OnIteration(func() { turns++ })
 		for range 2*maxEvents + 1 {
 			l.Post(func() { events++ })
 		}
@@ -74,7 +74,7 @@ func TestAnIterationEndsAfterTheEventThatReachedItsTime(t *testing.T) {
 		l := New()
 		var turns []int
 		events := 0
-		l.OnTurn(func() { turns, events = append(turns, events), 0 })
+		l.OnIteration(func() { turns, events = append(turns, events), 0 })
 		for _, d := range []time.Duration{maxIterationTime, 0, 0, 7 * maxIterationTime,
 			maxIterationTime / 2, maxIterationTime / 2} {
 			l.Post(func() {
@@ -132,7 +132,7 @@ func TestDoRunsItsEventAtOnceWhereNothingRuns(t *testing.T) {
 		l := run(t)
 		synctest.Wait()
 		var log []string
-		l.OnTurn(func() { log = append(log, "end") })
+		l.OnIteration(func() { log = append(log, "end") })
 		l.Do(func() {
 			log = append(log, "event")
 			l.Post(func() { log = append(log, "posted") })
@@ -170,7 +170,7 @@ func TestDoRunsOneIterationAndLeavesTheRestToRun(t *testing.T) {
 		synctest.Wait()
 		events, turns := 0, 0
 		returned := make(chan struct{})
-		l.OnTurn(func() {
+		l.OnIteration(func() {
 			if turns++; turns > 1 {
 				<-returned
 			}
@@ -209,7 +209,7 @@ func TestALoopIsIdleWhenNoEventIsQueued(t *testing.T) {
 		l := run(t)
 		synctest.Wait()
 		var calm []bool
-		l.OnTurn(func() { calm = append(calm, l.Idle()) })
+		l.OnIteration(func() { calm = append(calm, l.Idle()) })
 		l.Do(func() {
 			for range maxEvents { // one more than the turn takes
 				l.Post(func() {})
@@ -227,7 +227,7 @@ func TestWorkDeferredByAHookWakesNoGoroutine(t *testing.T) {
 		l := run(t)
 		synctest.Wait()
 		var calm []bool
-		l.OnTurn(func() {
+		l.OnIteration(func() {
 			if len(calm) == 0 {
 				l.Soon(func() {})
 			}

@@ -170,7 +170,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.controls = rungroup.New(context.Background())
 	b.loop.Look() // opening the store took time
 	b.core = broker.New(b.loop, storage, headers, o)
-	b.loop.OnTurn(b.core.EndIteration)
+	b.loop.OnIteration(b.core.EndIteration)
 	b.hub = newHub(b.loop, o)
 	b.bridgeManager = bridge.NewManager(bridge.Config{
 		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(),

@@ -359,7 +359,7 @@ func TestAStoppedSlaveLogsOnlyTheReason(t *testing.T) {
 		}
 		cancel()
 		if line := regexp.MustCompile(`(?m)msg="stopped while.*$`).FindString(log.String()); line !=
-			`msg="stopped while waiting as slave" broker=b folder=`+slave.Folder()+` why=`+
+			`msg="stopped while waiting as slave" broker=b folder=`+slave.StoreDirectory()+` why=`+
 				`"`+stop.why+`"` {
 			t.Errorf("the log says %s in\n%s", line, log.String())
 		}

@@ -16,7 +16,7 @@ import (
 
 // Repair replaces a damaged store by a new one with everything that is still readable.
 func (s *Setup) Repair(ctx context.Context) (*repair.Report, error) {
-	dir := s.Folder()
+	dir := s.StoreDirectory()
 	if dir == "" {
 		return nil, fmt.Errorf("%w: broker %s is not persistent, so it has no store to"+
 			" repair", ErrRefused, s.Name())

@@ -129,8 +129,9 @@ func overrides(refused []config.Notice) []string {
 	return out
 }
 
-// Folder returns the absolute path of the store's directory, or "" if the broker has no store.
-func (s *Setup) Folder() string { return configcheck.StoreDirectory(s.config.Broker()) }
+// StoreDirectory returns the absolute path of the store's directory, or "" if the broker has no
+// store.
+func (s *Setup) StoreDirectory() string { return configcheck.StoreDirectory(s.config.Broker()) }
 
 // Relative returns the store's directory as configured if that is a relative path, and otherwise
 // "".
@@ -144,7 +145,7 @@ func (s *Setup) Relative() string {
 // InUse reports whether another broker, ActiveMQ or Hopwire, holds the lock of the store's
 // directory.
 func (s *Setup) InUse() bool {
-	dir := s.Folder()
+	dir := s.StoreDirectory()
 	if dir == "" {
 		return false
 	}
@@ -278,14 +279,14 @@ func (s *Setup) Meets(o *Setup) string {
 // Beside declares the brokers that run in the same process.
 func (s *Setup) Beside(others ...*Setup) {
 	for _, o := range others {
-		s.beside = append(s.beside, filepath.Clean(o.Folder()))
+		s.beside = append(s.beside, filepath.Clean(o.StoreDirectory()))
 	}
 }
 
 // absolute makes a path absolute, for readers in another working directory. "" stays "".
-func absolute(folder string) string {
-	if full, err := filepath.Abs(folder); folder != "" && err == nil {
+func absolute(dir string) string {
+	if full, err := filepath.Abs(dir); dir != "" && err == nil {
 		return full
 	}
-	return folder
+	return dir
 }

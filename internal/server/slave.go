@@ -41,7 +41,7 @@ func newSlave(ctx context.Context, s *Setup) *slave {
 // wait begins the wait for the lock. line names the directory and its holder.
 func (x *slave) wait(line string) {
 	x.note(line, true) // before logging, because a reader of the log may ask at once
-	x.log.Info("waiting as slave", "folder", x.setup.Folder(), "what", line)
+	x.log.Info("waiting as slave", "folder", x.setup.StoreDirectory(), "what", line)
 	x.setup.options.OnWait(line)
 }
 
@@ -53,13 +53,13 @@ func (x *slave) full(line string) {
 }
 
 // note records the reason for waiting and opens the control socket, unless the wait is over.
-func (x *slave) note(line string, forFolder bool) {
+func (x *slave) note(line string, forLock bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.over {
 		return
 	}
-	x.line, x.waits = line, x.waits || forFolder
+	x.line, x.waits = line, x.waits || forLock
 	if x.server == nil {
 		x.listen()
 	}
@@ -96,13 +96,14 @@ func (x *slave) end(err error) error {
 	}
 	switch {
 	case x.waits && err == nil:
-		x.log.Info("took over", "folder", x.setup.Folder())
+		x.log.Info("took over", "folder", x.setup.StoreDirectory())
 	case x.waits:
 		why := err
 		if cause := context.Cause(x.ctx); cause != nil {
 			why = cause // the log already names the lock's holder
 		}
-		x.log.Info("stopped while waiting as slave", "folder", x.setup.Folder(), "why", why.Error())
+		x.log.Info("stopped while waiting as slave", "folder", x.setup.StoreDirectory(),
+			"why", why.Error())
 	}
 	return err
 }
@@ -117,7 +118,7 @@ func (x *slave) Presence() *manage.Presence { return &manage.Presence{Waits: x.w
 // Status implements manage.Subject.
 func (x *slave) Status(context.Context) (*manage.Status, error) {
 	return &manage.Status{Broker: x.setup.Name(), Version: Version, PID: pid,
-		Position: x.setup.options.Position, DataFolder: absolute(x.setup.Folder()),
+		Position: x.setup.options.Position, DataFolder: absolute(x.setup.StoreDirectory()),
 		Waits: x.waitsFor()}, nil
 }
 

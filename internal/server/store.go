@@ -35,7 +35,7 @@ func (s *Setup) openStore(ctx context.Context, c *config.Broker,
 		return nil, "", err
 	}
 	slave := newSlave(ctx, s)
-	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.Folder(),
+	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
 		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
 		Log: s.options.Log, OnWait: slave.wait, OnFull: slave.full, OnFatal: fatal})
 	err = slave.end(err)

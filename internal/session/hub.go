@@ -28,7 +28,7 @@ type Hub struct {
 // EndIteration must be registered first.
 func NewHub(l *loop.Loop) *Hub {
 	h := &Hub{loop: l, runID: rand.Int64N(math.MaxInt64) + 1}
-	l.OnTurn(h.Flush)
+	l.OnIteration(h.Flush)
 	return h
 }
 

@@ -70,7 +70,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		OfflineDurableCheck:    c.OfflineDurableCheck,
 
 		PurgePeriod:       c.PurgePeriod,
-		MaxPurgedPerSweep: c.PurgeMost,
+		MaxPurgedPerSweep: c.MaxPurgedPerSweep,
 	}
 	switch c.Persistence.PurgeRecoveredXA {
 	case "COMMIT":
@@ -107,7 +107,7 @@ func TempLimit(c *config.Broker) int64 {
 	if l.Percent == 0 || l.Total > 0 || c.Persistence.Memory {
 		return limit(l, fallbackDiskBytes)
 	}
-	return limit(l, cmp.Or(disk.Capacity(c.Persistence.SpoolDirectory), fallbackDiskBytes))
+	return limit(l, cmp.Or(disk.Capacity(c.Persistence.TempDirectory), fallbackDiskBytes))
 }
 
 // MemoryLimit returns memoryUsage in bytes. The default is capped at heap, for small machines.

@@ -72,7 +72,7 @@ func TestABrokerStartsAgainAfterManyNonPersistentForwards(t *testing.T) {
 		commit := store.NewCommitter(st, l.Post)
 		commit.OnFatal = func(err error) { done <- err }
 		b := broker.New(l, commit, headers, broker.Options{ID: "ID:a", Persistent: true})
-		l.OnTurn(b.EndIteration)
+		l.OnIteration(b.EndIteration)
 		ctx, stop := context.WithCancel(t.Context())
 		go l.Run(ctx)
 		for i := range 2600 {

@@ -40,7 +40,7 @@ type Type uint8
 const (
 	Text    Type = iota
 	Bool         // true or false
-	Int          // a whole number; 32 bits unless Attribute.Most is set
+	Int          // a whole number; 32 bits unless Attribute.Max is set
 	Float        // a decimal number
 	Size         // bytes, with an optional unit b, k, kb, m, mb, g or gb; base 1024
 	Millis       // a whole number of milliseconds
@@ -73,8 +73,8 @@ type Attribute struct {
 	Default6 string   // the default at compatibility level 6, where it differs
 	Since    int      // 518: only in ActiveMQ 5.18 and later; 600: only in 6.x; 0: in 5.17
 	Choices  []string // the accepted values of a Text, compared without case; nil for any
-	// Least and Most limit an Int, Millis or Size. If both are 0, the type's full range applies.
-	Least, Most int64
+	// Min and Most limit an Int, Millis or Size. If both are 0, the type's full range applies.
+	Min, Max int64
 }
 
 // Property is a setting whose value is one element or a list of them, wrapped in an element named
@@ -254,7 +254,7 @@ func (a Attribute) oneOf(choices ...string) Attribute {
 
 // within limits a row to a range.
 func (a Attribute) within(least, most int64) Attribute {
-	a.Least, a.Most = least, most
+	a.Min, a.Max = least, most
 	return a
 }
 

@@ -72,8 +72,8 @@ func ParseFloat(s string) (float64, error) {
 // bounds returns the range of a numeric attribute.
 func (a *Attribute) bounds() (least, most int64) {
 	switch {
-	case a.Least != 0 || a.Most != 0:
-		return a.Least, a.Most
+	case a.Min != 0 || a.Max != 0:
+		return a.Min, a.Max
 	case a.Type == Int:
 		return math.MinInt32, math.MaxInt32
 	}

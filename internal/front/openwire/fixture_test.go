@@ -69,7 +69,7 @@ func newTestBroker(t testing.TB, options string, change func(*broker.Options)) *
 		change(&o)
 	}
 	h.broker = broker.New(h.loop, committer, nil, o)
-	h.loop.OnTurn(h.broker.EndIteration)
+	h.loop.OnIteration(h.broker.EndIteration)
 	h.hub = session.NewHub(h.loop)
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan struct{})

@@ -290,14 +290,14 @@ func (m *model) verifyDest(s store.Store, r *rand.Rand, id store.DestID) error {
 	}
 	got, err := s.Dedup(id)
 	if err != nil {
-		return fmt.Errorf("Receipts(%d): %w", id, err)
+		return fmt.Errorf("Dedup(%d): %w", id, err)
 	}
 	var want []store.PeerDedup
 	for _, peer := range slices.Sorted(maps.Keys(m.dests[id].dedup)) {
 		want = append(want, m.dests[id].dedup[peer])
 	}
 	if !slices.EqualFunc(got.Peers, want, sameDedup) {
-		return fmt.Errorf("Receipts(%d) = %v, want %v", id, got, want)
+		return fmt.Errorf("Dedup(%d) = %v, want %v", id, got, want)
 	}
 	return m.verifyWindows(got.Producers, id)
 }

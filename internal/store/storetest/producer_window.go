@@ -63,7 +63,7 @@ func (m *model) verifyWindows(got []store.ProducerWindow, id store.DestID) error
 	if !slices.EqualFunc(got, want, func(g store.ProducerWindow, p message.ProducerID) bool {
 		return g.Producer == p
 	}) {
-		return fmt.Errorf("Receipts(%d) are of producers %v, want %v", id, got, want)
+		return fmt.Errorf("Dedup(%d) are of producers %v, want %v", id, got, want)
 	}
 	for _, g := range got {
 		want := all[g.Producer]

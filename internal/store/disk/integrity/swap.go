@@ -26,20 +26,20 @@ const (
 
 // CreateNew creates the directory New with its marker.
 func CreateNew(fs vfs.FS, dir string) error {
-	folder := fs.PathJoin(dir, New)
-	if err := MakeDir(fs, folder); err != nil {
+	path := fs.PathJoin(dir, New)
+	if err := MakeDir(fs, path); err != nil {
 		return err
 	}
-	f, err := fs.Create(fs.PathJoin(folder, repairMarker), vfs.WriteCategoryUnspecified)
+	f, err := fs.Create(fs.PathJoin(path, repairMarker), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Sync(), f.Close(), SyncDir(fs, folder))
+	return errors.Join(f.Sync(), f.Close(), SyncDir(fs, path))
 }
 
 // foreignFile returns a file in the directory that no repair created, or "".
-func foreignFile(fs vfs.FS, folder string) (name string, err error) {
-	names, err := fs.List(folder)
+func foreignFile(fs vfs.FS, path string) (name string, err error) {
+	names, err := fs.List(path)
 	if Missing(err) {
 		return "", nil
 	}
@@ -48,7 +48,7 @@ func foreignFile(fs vfs.FS, folder string) (name string, err error) {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		info, err := fs.Stat(fs.PathJoin(folder, name))
+		info, err := fs.Stat(fs.PathJoin(path, name))
 		if err == nil && info.IsDir() || !isStoreFile(name) && name != repairMarker &&
 			name != pebbleLock && !strings.HasPrefix(name, "temporary.") {
 			return name, nil
@@ -64,13 +64,13 @@ func foreignFile(fs vfs.FS, folder string) (name string, err error) {
 // files. It returns "" if there is none.
 func Obstacle(fs vfs.FS, dir string) string {
 	for _, name := range []string{New, ready} {
-		folder := fs.PathJoin(dir, name)
-		if _, err := fs.Stat(folder); err != nil {
+		path := fs.PathJoin(dir, name)
+		if _, err := fs.Stat(path); err != nil {
 			continue
 		}
-		if in, err := foreignFile(fs, folder); err != nil || in != "" {
+		if in, err := foreignFile(fs, path); err != nil || in != "" {
 			return fmt.Sprintf("%s contains a file that may not come from a repair (%s), so it is kept,"+
-				" and it blocks hopwire repair: move it away", folder, in)
+				" and it blocks hopwire repair: move it away", path, in)
 		}
 	}
 	return ""
