@@ -10,6 +10,6 @@ import (
 )
 
 func main() {
-	signal.Ignore(syscall.SIGPIPE) // a pipe that nobody reads is an error of who writes
+	signal.Ignore(syscall.SIGPIPE) // a write to a closed pipe returns an error instead
 	os.Exit(cli.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
