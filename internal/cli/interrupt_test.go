@@ -135,8 +135,9 @@ func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
 		begun func(broker.Stats) bool
 		args  []string
 	}{
-		{func(q broker.Stats) bool { return q.Consumers > 0 }, []string{"consumer", "Q"}},
-		{func(q broker.Stats) bool { return q.Size > 0 }, []string{"producer", "--sleep", "5", "Q"}},
+		{func(q broker.Stats) bool { return q.Consumers > 0 }, []string{"consumer", "--wait", "0", "Q"}},
+		{func(q broker.Stats) bool { return q.Size > 0 },
+			[]string{"producer", "--sleep", "5", endless, "Q"}},
 	} {
 		b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
 		var out wait.Output
