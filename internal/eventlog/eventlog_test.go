@@ -150,7 +150,7 @@ func TestABridgeThatFlapsIsLoggedLessAndLess(t *testing.T) {
 			t.Errorf("%v: the last line is %s", cycle, got)
 		}
 		if reported := countEvents(t, all); reported != 2*flaps {
-			t.Errorf("%v: %d of %d events are told of", cycle, reported, 2*flaps)
+			t.Errorf("%v: %d of %d events are logged", cycle, reported, 2*flaps)
 		}
 		clock.advance(time.Hour)
 		l.Bridge(state(bridge.Running, ""))
@@ -260,7 +260,7 @@ func TestHeldLinesAreCountedAndNoneIsForgotten(t *testing.T) {
 			t.Errorf("%s: %d lines, then %d", c.name, len(at), len(after))
 		}
 		if reported := countEvents(t, append(at, after...)); reported != events {
-			t.Errorf("%s: %d of %d events are told of", c.name, reported, events)
+			t.Errorf("%s: %d of %d events are logged", c.name, reported, events)
 		}
 		clock.advance(quietTime)
 		if got := lines(); len(got) != 0 || len(l.held) != 0 {

@@ -67,7 +67,7 @@ func (tx *Tx) String() string {
 func (tx *Tx) holdsMessages() bool { return tx.bytes > 0 || len(tx.consumers) > 0 }
 
 // hasParticipant reports whether a connection has a part in the transaction. Failures of any other
-// connection do not affect it, so a stranger cannot force a rollback.
+// connection do not affect it, so another client cannot force a rollback.
 func (tx *Tx) hasParticipant(c *conn.Conn) bool {
 	return tx.branch == nil || tx.branch.participants[c] != nil || tx.branch.contributors[c.ID]
 }
