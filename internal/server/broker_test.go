@@ -302,7 +302,7 @@ func TestAPortInUseIsReportedOnce(t *testing.T) {
 	want := `^\S+activemq\.xml:4:\d+: connector a: ` + why
 	if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) ||
 		message.KindOf(err) != message.Unavailable {
-		t.Errorf("it is told as %v, want %s", err, want)
+		t.Errorf("the error is %v, want %s", err, want)
 	}
 	if s, err = load(t, `persistent="false"`, `<transportConnectors><transportConnector uri="`+uri+
 		`"/></transportConnectors>`); err != nil {
@@ -310,7 +310,7 @@ func TestAPortInUseIsReportedOnce(t *testing.T) {
 	}
 	want = `^\S+activemq\.xml:\d+:\d+: connector ` + why
 	if _, err = s.Open(t.Context()); err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
-		t.Errorf("of one without a name it is told as %v, want %s", err, want)
+		t.Errorf("without a name, the error is %v, want %s", err, want)
 	}
 }
 

@@ -158,7 +158,7 @@ func TestANewStoreBesideAnUnusedOneIsReported(t *testing.T) {
 		}
 	}
 	if got := reported(setup("shop-new", "")); got != "" {
-		t.Errorf("of the first broker it is told %q", got)
+		t.Errorf("for the first broker, got %q", got)
 	}
 	stopped(setup("shop-new", ""))
 	before, err := os.ReadFile(filepath.Join(data, "shop-new", "KahaDB", "lock"))
