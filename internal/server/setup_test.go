@@ -75,7 +75,7 @@ func TestABridgeToItsOwnListenerIsReported(t *testing.T) {
 	}
 	for _, c := range []struct {
 		listens, dials string
-		told           bool
+		warns          bool
 	}{
 		{"0.0.0.0:61616", "localhost:61616", true},
 		{"0.0.0.0:61616", "127.0.0.1:61616", true},
@@ -92,7 +92,7 @@ func TestABridgeToItsOwnListenerIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := "network connector up: tcp://" + c.dials + " is this broker itself (line "
-		if got := warnings(t, s); strings.Contains(got, want) != c.told {
+		if got := warnings(t, s); strings.Contains(got, want) != c.warns {
 			t.Errorf("%s dialled by who listens at %s: %s", c.dials, c.listens, got)
 		}
 	}
@@ -171,7 +171,7 @@ func TestANewStoreBesideAnUnusedOneIsReported(t *testing.T) {
 		" not see its old messages; restore the brokerName, or name the old store as the directory of" +
 		" <kahaDB>"
 	if got := reported(shop); got != shop.config.Broker().Pos.String()+want {
-		t.Errorf("of a new name it is told %q, want %q", got, want)
+		t.Errorf("for a new name, got %q, want %q", got, want)
 	}
 	after, err := os.ReadFile(filepath.Join(data, "shop-new", "KahaDB", "lock"))
 	if err != nil || string(before) != string(after) {
@@ -179,28 +179,28 @@ func TestANewStoreBesideAnUnusedOneIsReported(t *testing.T) {
 	}
 	if got := reported(setup("shop", `<persistenceAdapter><kahaDB directory="`+t.TempDir()+
 		`/own"/></persistenceAdapter>`)); got != "" {
-		t.Errorf("of a folder that is named it is told %q", got)
+		t.Errorf("for a directory that is named, got %q", got)
 	}
 	old := setup("shop-new", "")
 	shop.Beside(shop, old)
 	if got := reported(shop); got != "" {
-		t.Errorf("of a broker of the same process it is told %q", got)
+		t.Errorf("for a broker of the same process, got %q", got)
 	}
 	b, err := old.Start(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := reported(setup("shop", "")); got != "" {
-		t.Errorf("of a broker that runs it is told %q", got)
+		t.Errorf("for a broker that runs, got %q", got)
 	}
 	end(t, b)
 	stopped(shop)
 	if got := reported(setup("shop", "")); got != "" {
-		t.Errorf("of a folder that is not new it is told %q", got)
+		t.Errorf("for a directory that is not new, got %q", got)
 	}
 	if got := reported(setup("third", "")); !strings.Contains(got, "no running broker uses "+
 		filepath.Join(data, "shop", "KahaDB")+", "+filepath.Join(data, "shop-new", "KahaDB")+": ") {
-		t.Errorf("of two that do not run it is told %q", got)
+		t.Errorf("for two that do not run, got %q", got)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestANewStoreBesideRunningBrokersIsNotReported(t *testing.T) {
 		end(t, b)
 	}
 	if got := warnings(t, named(t, "new", data, "")); got != "" {
-		t.Errorf("it is told %q", got)
+		t.Errorf("got %q", got)
 	}
 }
 
@@ -249,7 +249,7 @@ func TestABridgeUserUnknownToItsOwnBrokerIsReported(t *testing.T) {
 		`</authorizationMap></map></authorizationPlugin>`
 	for _, c := range []struct {
 		user, password, authorization string
-		told                          bool
+		warns                         bool
 	}{
 		{"net", "secret", authorization, false}, {"other", "secret", authorization, true},
 		{"net", "mistyped", authorization, true}, {"", "", authorization, true}, {"other", "", "", false},
@@ -260,7 +260,7 @@ func TestABridgeUserUnknownToItsOwnBrokerIsReported(t *testing.T) {
 			`<networkConnector name="hub" uri="static:(tcp://h:1)" userName="`+c.user+
 			`" password="`+c.password+`"/></networkConnectors>`)
 		got := warnings(t, s)
-		if reported := strings.Contains(got, "network connector hub: userName"); reported != c.told ||
+		if reported := strings.Contains(got, "network connector hub: userName"); reported != c.warns ||
 			strings.Contains(got, "mistyped") {
 			t.Errorf("user %q, authorization %v: %q", c.user, c.authorization != "", got)
 		}

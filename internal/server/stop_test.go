@@ -197,7 +197,7 @@ func TestAllRefusedLoginsAreLoggedWhenTheBrokerStops(t *testing.T) {
 	}
 	for user, n := range map[string]int{"admin": 1, "shop": 2, "stranger": 1} {
 		if got := strings.Count(log.String(), "["+user+"]"); got != n {
-			t.Errorf("%s is told of %d times, want %d, in\n%s", user, got, n, log.String())
+			t.Errorf("%s is logged %d times, want %d, in\n%s", user, got, n, log.String())
 		}
 	}
 	if !strings.Contains(log.String(), "sinceLastLine=1") {
