@@ -6,6 +6,7 @@
 package conn
 
 import (
+	"crypto/x509"
 	"strings"
 	"time"
 
@@ -66,6 +67,10 @@ type Remote struct {
 	HopwireLevel int            // protocol level of a Hopwire peer; 0 for clients and ActiveMQ
 	LinkStealing bool           // allowLinkStealing of the transport connector
 	Quota        *message.Quota // nil for no limits
+	TLS          bool           // the connection is encrypted
+	// PeerCertificates is the verified chain of the other side, leaf first. It is nil if the other
+	// side presented no certificate.
+	PeerCertificates []*x509.Certificate
 }
 
 // Host returns the address without its port.
