@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 
 	"hopwire"
 	"hopwire/internal/address"
+	"hopwire/internal/cli/heap"
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/config"
 	"hopwire/internal/rungroup"
@@ -222,11 +222,14 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 	defer cancel(nil)
 	defer context.AfterFunc(ctx, manager.stopping)()
 	opened := newOpenings(len(setups))
-	reserve := ballast()
-	defer runtime.KeepAlive(reserve)
-	terminal.Fprintln(out, tuneRuntime(setups, reserve))
+	var limits []int64
+	for _, s := range setups {
+		limits = append(limits, s.MemoryBytes())
+	}
+	tuner := heap.Tune(limits)
+	terminal.Fprintln(out, tuner.Summary)
 	memory := rungroup.New(ctx)
-	memory.Go("memory", trim)
+	memory.Go("memory", tuner.Run)
 	defer memory.Stop()
 	g := rungroup.New(context.Background())
 	for i, setup := range setups {

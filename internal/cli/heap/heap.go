@@ -1,4 +1,6 @@
-package cli
+// Package heap tunes Go's garbage collector for a process that runs brokers, and returns unused
+// memory to the system.
+package heap
 
 import (
 	"cmp"
@@ -11,7 +13,6 @@ import (
 	"slices"
 	"time"
 
-	"hopwire"
 	"hopwire/internal/memlimit"
 	"hopwire/internal/plural"
 )
@@ -27,10 +28,36 @@ const (
 	spareBytes, spareIntervals = 256 << 20, 10
 	// ballastBytes is the size of the ballast.
 	ballastBytes = 64 << 20
+	// maxHeadroomBytes limits the garbage that the ballast allows; see gcPercent.
+	maxHeadroomBytes = 96 << 20
 	// heapPercent is the share of the available memory for the Go heap. The rest is for the binary,
 	// socket buffers and the page cache.
 	heapPercent = 80
 )
+
+// Tuner holds the ballast.
+type Tuner struct {
+	ballast []byte
+	// Summary is a line that describes the runtime's settings.
+	Summary string
+}
+
+// Tune sets up the garbage collector for brokers with the given memory limits, in bytes. A limit
+// of 0 is none.
+func Tune(brokers []int64) *Tuner {
+	b := ballast()
+	return &Tuner{ballast: b, Summary: tuneRuntime(brokers, b)}
+}
+
+// Run keeps the collector tuned until ctx ends.
+func (t *Tuner) Run(ctx context.Context) error {
+	defer runtime.KeepAlive(t.ballast)
+	if t.ballast != nil {
+		taperBallast(ctx, 100)
+	}
+	trim(ctx)
+	return nil
+}
 
 // ballast returns an allocation that raises the garbage collector's target. It is never touched, so
 // it uses no physical memory. A busy broker has only a few MiB of live data, and without the
@@ -43,6 +70,34 @@ func ballast() []byte {
 	c := make([]byte, ballastBytes)
 	releasePages(c) // the runtime touches reused pages to zero them
 	return c
+}
+
+// gcPercent returns the GOGC for a live heap of that size, without the ballast. At 100 the garbage
+// may grow to the live heap plus the ballast. A large heap is collected rarely enough without the
+// ballast, so the percentage is lowered to take the ballast's share back.
+func gcPercent(live uint64) int {
+	headroom := max(live, min(live+ballastBytes, maxHeadroomBytes))
+	return int(100 * headroom / (live + ballastBytes))
+}
+
+// taperBallast applies gcPercent after each collection until ctx ends. A timer would be too slow:
+// a burst fills the heap within a second.
+func taperBallast(ctx context.Context, current int) {
+	runtime.AddCleanup(new(*byte), func(current int) {
+		if ctx.Err() != nil {
+			debug.SetGCPercent(100)
+			return
+		}
+		s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		metrics.Read(s)
+		live := s[0].Value.Uint64()
+		// Setting the percentage stops the world, so small changes are left out.
+		if p := gcPercent(live-min(live, ballastBytes)) / 5 * 5; p != current {
+			current = p
+			debug.SetGCPercent(p)
+		}
+		taperBallast(ctx, current)
+	}, current)
 }
 
 // heapLimit returns the soft limit for the Go heap and the reason for it, or 0 for no limit. It is
@@ -67,11 +122,7 @@ func heapLimit(brokers []int64, m memlimit.Memory) (bytes int64, why string) {
 
 // tuneRuntime sets Go's memory limit unless GOMEMLIMIT does, and returns a line that describes the
 // runtime's settings. GOMAXPROCS is left to the runtime, which follows the cgroup's quota.
-func tuneRuntime(setups []*hopwire.Setup, ballast []byte) string {
-	var brokers []int64
-	for _, s := range setups {
-		brokers = append(brokers, s.MemoryBytes())
-	}
+func tuneRuntime(brokers []int64, ballast []byte) string {
 	limit := "off"
 	if given := os.Getenv("GOMEMLIMIT"); given != "" {
 		limit = given
@@ -81,7 +132,7 @@ func tuneRuntime(setups []*hopwire.Setup, ballast []byte) string {
 	}
 	garbage := cmp.Or(os.Getenv("GOGC"), "100")
 	if ballast != nil {
-		garbage += " plus " + plural.Bytes(int64(len(ballast)))
+		garbage += " plus up to " + plural.Bytes(int64(len(ballast)))
 	}
 	return fmt.Sprintf("  runtime   GOMAXPROCS %d, GOMEMLIMIT %s, GOGC %s", runtime.GOMAXPROCS(0),
 		limit, garbage)
@@ -90,7 +141,7 @@ func tuneRuntime(setups []*hopwire.Setup, ballast []byte) string {
 // trim returns memory to the system when the process becomes idle after allocating much. An idle
 // process collects no garbage, so the memory of large messages would stay resident for minutes. The
 // first trim frees the garbage of start-up.
-func trim(ctx context.Context) error {
+func trim(ctx context.Context) {
 	debug.FreeOSMemory()
 	tick := time.NewTicker(trimInterval)
 	defer tick.Stop()
@@ -98,7 +149,7 @@ func trim(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-tick.C:
 		}
 		if t.due(heapFigures()) {

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package cli
+package heap
 
 // releasePages does nothing on this system. Pages that were never touched are not resident anyway.
 func releasePages([]byte) {}

@@ -1,4 +1,4 @@
-package cli
+package heap
 
 import (
 	"os"
@@ -51,6 +51,18 @@ func TestTheBallastDelaysCollections(t *testing.T) {
 		t.Errorf("garbage is collected when the heap has %d bytes", g)
 	}
 	runtime.KeepAlive(held)
+}
+
+func TestALargeHeapGetsNoExtraGarbageFromTheBallast(t *testing.T) {
+	for _, c := range []struct{ liveMiB, garbageMiB uint64 }{
+		{0, 64}, {16, 80}, {32, 96}, {64, 96}, {96, 96}, {192, 192},
+	} {
+		live := c.liveMiB << 20
+		if got := (live + ballastBytes) / 100 * uint64(gcPercent(live)); (got+1<<19)>>20 !=
+			c.garbageMiB {
+			t.Errorf("%+v: %d MiB", c, (got+1<<19)>>20)
+		}
+	}
 }
 
 func TestGCSettingsInTheEnvironmentDisableTheBallast(t *testing.T) {
