@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -40,16 +41,14 @@ func TestDamageOnTheDiskStopsNobodyButItself(t *testing.T) {
 		}
 	}()
 	left := int64(0)
-	wait.For(t, patience, "all others are consumed", func() (string, bool) {
-		q := queue(p.status(), "D")
+	wait.For(t, patience, "only the damaged messages are left", func() (string, bool) {
+		q, x := queue(p.status(), "D"), p.explain("queue://D")
 		left = q.Size
-		return strings.Join(q.Waits, " "), left > 0 && left < 200 && q.InFlight == 0
+		return fmt.Sprintf("%d are left, explained as %+v", left, x.Rows),
+			left > 0 && left < 200 && q.InFlight == 0 &&
+				len(x.Rows) == 1 && x.Rows[0].Reason == "CORRUPT" && x.Rows[0].Count == left
 	})
 	line := p.awaitLog(at, "cannot be read and are skipped")
-	x := p.explain("queue://D")
-	if len(x.Rows) != 1 || x.Rows[0].Reason != "CORRUPT" || x.Rows[0].Count != left {
-		t.Errorf("%d are left, explained as %+v", left, x.Rows)
-	}
 	t.Logf("%d are left; %s", left, line)
 	if purged, err := p.control().Purge(ctx, "queue://D"); err != nil || purged.Dropped != left {
 		t.Errorf("the purge of %d: %+v, %v", left, purged, err)
