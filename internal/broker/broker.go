@@ -44,10 +44,11 @@ type Broker struct {
 	cluster      *cluster.Updates
 	inspector    *inspect.Inspector
 
-	connections map[*conn.Conn]*Connection // those in conns
-	logins      logins
-	dispatched  func() // Options.Dispatched
-	stop        *stop  // nil until Stop
+	connections  map[*conn.Conn]*Connection // those in conns
+	logins       logins
+	interceptors []plugin.CommandInterceptor
+	dispatched   func() // Options.Dispatched
+	stop         *stop  // nil until Stop
 }
 
 // New creates a broker from the headers that its store has at startup.
@@ -66,13 +67,15 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.connectParts()
 
 	b.transactions.Restore(b.dests.Restore(headers, b.peers.Expired))
-	b.dests.Start(o.Predeclared)
+	b.dests.Start(o.predeclared())
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering}
 	for _, p := range o.plugins() {
 		p.Start(host)
 	}
-	b.dests.AddDeadLetterHandler(deadletter.New(b.rt, b.journal, b.dests))
+	b.dests.AddDeadLetterHandler(deadletter.New(b.rt, b.journal, b.dests,
+		o.MessagePlugins.DiscardDLQ))
+	b.interceptors = host.CommandInterceptors()
 	return b
 }
 

@@ -68,6 +68,9 @@ func (c *Connection) Handle(cmd message.Command) {
 		}
 		c.lastActive = rt.Mono()
 	}
+	if len(c.b.interceptors) > 0 && !c.intercept(cmd) {
+		return
+	}
 	switch cmd := cmd.(type) {
 	case *message.Message:
 		c.sender.Send(cmd)
@@ -100,6 +103,20 @@ func (c *Connection) Handle(cmd message.Command) {
 	default:
 		c.conn.Answer(cmd, c.execute(cmd))
 	}
+}
+
+// intercept shows a command to the plugins, and reports whether they have all accepted it.
+func (c *Connection) intercept(cmd message.Command) bool {
+	if _, isMessage := cmd.(*message.Message); isMessage || !c.conn.Opened {
+		return true
+	}
+	for _, i := range c.b.interceptors {
+		if err := i.InterceptCommand(c.conn, cmd); err != nil {
+			c.conn.Answer(cmd, err)
+			return false
+		}
+	}
+	return true
 }
 
 // execute runs a command whose result is known at once. It ignores unknown commands.

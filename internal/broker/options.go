@@ -78,6 +78,7 @@ type Options struct {
 	TimeStamping      *policy.TimeStamping // timeStampingBrokerPlugin
 	PurgePeriod       time.Duration        // schedulePeriodForDestinationPurge
 	MaxPurgedPerSweep int                  // maxPurgedDestinationsPerSweep
+	MessagePlugins    policy.Plugins
 	// Plugins are started in this order, after the built-in ones.
 	Plugins []plugin.Plugin
 
@@ -123,6 +124,14 @@ func (o Options) withDefaults(env loop.Env) Options {
 		o.Observe = func(event.Event) {}
 	}
 	return o
+}
+
+// predeclared returns the names of the destinations that exist from the start.
+func (o *Options) predeclared() (names []message.Destination) {
+	for _, d := range o.Predeclared {
+		names = append(names, o.MessagePlugins.PathSeparator.Convert(d))
+	}
+	return names
 }
 
 // Stored is the metadata that the previous run has left in the store.

@@ -2,7 +2,12 @@ package broker
 
 import (
 	"hopwire/internal/broker/plugin"
+	"hopwire/internal/broker/plugin/brokerpath"
+	"hopwire/internal/broker/plugin/headers"
 	"hopwire/internal/broker/plugin/inactive"
+	"hopwire/internal/broker/plugin/logging"
+	"hopwire/internal/broker/plugin/maxdestinations"
+	"hopwire/internal/broker/plugin/separator"
 	"hopwire/internal/broker/plugin/slowconsumer"
 	"hopwire/internal/broker/plugin/statistics"
 	"hopwire/internal/broker/plugin/timestamp"
@@ -11,9 +16,24 @@ import (
 // plugins returns the plugins of a broker in the order in which they start. Interceptors and
 // handlers run in this order too.
 func (o *Options) plugins() (list []plugin.Plugin) {
+	m := &o.MessagePlugins
+	if m.PathSeparator != "" { // first, so that the others see the final names
+		list = append(list, separator.Plugin{Separator: m.PathSeparator})
+	}
+	if m.Logging != nil {
+		list = append(list, logging.New(*m.Logging))
+	}
+	list = append(list, &maxdestinations.Plugin{})
+	if m.ForcePersistent != nil {
+		list = append(list, headers.ForceMode{Persistent: *m.ForcePersistent})
+	}
+	if m.BrokerPathProperty != "" {
+		list = append(list, brokerpath.New(m.BrokerPathProperty))
+	}
 	if o.TimeStamping != nil {
 		list = append(list, timestamp.New(o.TimeStamping))
 	}
+	list = append(list, &headers.Strategy{})
 	if o.Statistics {
 		list = append(list, statistics.New(o.DataDirectory))
 	}

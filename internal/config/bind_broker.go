@@ -130,6 +130,7 @@ func (b *builder) usage(n *bean) Usage {
 // plugins binds the supported plugins.
 func (b *builder) plugins(n *bean, out *Broker) {
 	for _, p := range n.many("plugins") {
+		b.messagePlugin(p, &out.Plugins)
 		switch p.el.Name {
 		case "statisticsBrokerPlugin":
 			out.Statistics = true

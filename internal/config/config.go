@@ -171,6 +171,7 @@ type Broker struct {
 	Statistics   bool              // statisticsBrokerPlugin
 
 	TimeStamping *policy.TimeStamping // timeStampingBrokerPlugin; nil without
+	Plugins      policy.Plugins
 
 	// Authorization is the authorizationPlugin. If it is nil, everything is allowed.
 	Authorization *Authorization

@@ -42,6 +42,8 @@ var brokerEvents = map[event.Kind]struct {
 	event.XAForced:            {slog.LevelWarn, "prepared XA transaction completed by an operator"},
 	event.AdminAction:         {slog.LevelWarn, "operator action"},
 	event.DemandWithheld:      {slog.LevelWarn, "consumer is not advertised to ActiveMQ peers"},
+	event.DestinationRefused:  {slog.LevelWarn, "destination not created"},
+	event.Logged:              {slog.LevelInfo, "event"},
 }
 
 // Broker logs an event of the core.
@@ -79,8 +81,8 @@ func (l *Log) Broker(e event.Event) {
 		attrs = append(attrs, "peer", e.Peer)
 	}
 	x.attrs = attrs
-	if e.Kind == event.AdminAction || e.By != "" {
-		l.write(x, 0) // operator actions are never held back
+	if e.Kind == event.AdminAction || e.By != "" || e.Kind == event.Logged {
+		l.write(x, 0) // operator actions and the loggingBrokerPlugin are never held back
 		return
 	}
 	l.emit(key, x)

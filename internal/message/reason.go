@@ -81,6 +81,7 @@ const (
 	SlowConsumer         Reason = "SLOW_CONSUMER"
 	AdvisoryTopic        Reason = "ADVISORY_TOPIC"
 	ConnectionQuota      Reason = "CONNECTION_QUOTA"
+	MaxDestinations      Reason = "MAX_DESTINATIONS"
 	NotScheduled         Reason = "NOT_SCHEDULED"
 	PendingLimit         Reason = "PENDING_LIMIT"
 )

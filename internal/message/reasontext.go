@@ -152,6 +152,9 @@ var connectionReasons = []ReasonText{
 			" return of a subscriber that may not read their topic."},
 	{ConnectionLimit, "connections were refused because there are too many",
 		"raise maximumConnections or the limit of open files; the log says which was reached", ""},
+	{MaxDestinations, "a policy allows no more destinations",
+		"delete unused destinations, or raise maxDestinations in the <policyEntry>",
+		"The client receives the error."},
 	{ConnectionQuota, "a connection has too many producers or consumers",
 		"close some, or raise maximumProducersAllowedPerConnection or" +
 			" maximumConsumersAllowedPerConnection",

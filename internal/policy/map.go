@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"slices"
 	"strings"
 
 	"hopwire/internal/message"
@@ -51,6 +52,15 @@ func (m *Map) Find(d message.Destination) *Entry {
 		return m.Default
 	}
 	return unconfigured
+}
+
+// All returns a new list of the entries, including the default entry.
+func (m *Map) All() []*Entry {
+	all := slices.Clone(m.Entries)
+	if m.Default != nil {
+		all = append(all, m.Default)
+	}
+	return all
 }
 
 // moreSpecific reports whether a takes precedence over b, given that both match a name.

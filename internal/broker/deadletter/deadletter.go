@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
+	"hopwire/internal/policy"
 )
 
 // Strategy moves dead letters to dead letter queues.
@@ -18,11 +19,13 @@ type Strategy struct {
 	rt      *core.Runtime
 	journal *journal.Journal
 	dests   *dest.Registry
+	discard *policy.DiscardDLQ
 }
 
-// New creates the handler.
-func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry) *Strategy {
-	return &Strategy{rt: rt, journal: j, dests: dests}
+// New creates the handler. discard is the discardingDLQBrokerPlugin, or nil.
+func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry,
+	discard *policy.DiscardDLQ) *Strategy {
+	return &Strategy{rt: rt, journal: j, dests: dests, discard: discard}
 }
 
 // causeProperty is the property in which ActiveMQ records why a message was dead-lettered.
@@ -42,6 +45,7 @@ func (s *Strategy) Wants(l dest.DeadLetter) bool {
 	p, m := &l.From.Policy.DeadLetter, l.Message
 	source, dlq := l.From.Source(m), queueFor(l)
 	return !dlq.IsZero() && dlq != source && dest.CheckName(dlq) == nil &&
+		!s.discard.Discards(source) &&
 		!s.wouldLoop(m, source, dlq) && !s.isDeadLetter(l, source, dlq) &&
 		(m.Persistent || p.ProcessNonPersistent) && (!l.Expired || p.ProcessExpired)
 }

@@ -157,6 +157,9 @@ func (r *Registry) Resolve(m *message.Message, before store.DestID, f func(Targe
 		}
 		own.Destination, own.OriginalDestination = c.To, c.Original
 		targets[i] = Target{r.Get(c.To), own}
+		if p := targets[i].Dest.Policy; len(p.Headers) > 0 && c.To != m.Destination {
+			p.RewriteHeaders(own, r.rt.Wall())
+		}
 		fed.annotate(targets[i], copies)
 	}
 	replaced := len(m.BrokerPath) > 0 && m.Destination.IsQueue() &&

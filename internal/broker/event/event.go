@@ -33,10 +33,12 @@ const (
 	AccessDenied
 	BridgeConnected // a peer's bridge to this broker
 	BridgeDisconnected
-	XARecovered    // a prepared XA branch was found at startup
-	XAForced       // an XA branch was completed without its transaction manager
-	AdminAction    // an operator's purge, deletion or adoption is durable
-	DemandWithheld // a consumer is not advertised to an ActiveMQ peer
+	XARecovered        // a prepared XA branch was found at startup
+	XAForced           // an XA branch was completed without its transaction manager
+	AdminAction        // an operator's purge, deletion or adoption is durable
+	DemandWithheld     // a consumer is not advertised to an ActiveMQ peer
+	DestinationRefused // a client may not create it because of maxDestinations
+	Logged             // by the loggingBrokerPlugin
 )
 
 // Event is one occurrence that deserves a log line.

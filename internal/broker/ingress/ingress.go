@@ -39,8 +39,8 @@ type Origin struct {
 // Interceptor sees every message from a client or a peer when it arrives, before authorization,
 // flow control and duplicate detection. It runs on the loop and must not block.
 type Interceptor interface {
-	// InterceptSend may modify the message, except for its id and its destination. An error refuses
-	// the message and goes to the sender.
+	// InterceptSend may modify the message, except for its id. An error refuses the message and goes
+	// to the sender.
 	InterceptSend(m *message.Message, from Origin) error
 }
 
@@ -183,6 +183,7 @@ func (in *Ingress) inspect(s *Send) error {
 		if err := i.InterceptSend(s.Message, s.Origin); err != nil {
 			return err
 		}
+		s.Name = s.Message.Destination
 	}
 	if s.Message.Expiration != 0 && dest.SuggestsClockSkew(s.Message, in.rt.Wall()) {
 		in.warnOfClockSkew(s)

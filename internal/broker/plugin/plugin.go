@@ -2,6 +2,7 @@
 // starts and registers what it needs:
 //
 //	Ingress.AddInterceptor      inspect, change or refuse each arriving message
+//	AddCommandInterceptor       the same for the other commands of connections
 //	Dests.AddMessageHandler     take messages away from their destination
 //	Dests.AddDeadLetterHandler  decide what becomes of dead letters
 //	Conns, Dests.Events, Consumers.Events, Ingress.Events  listen to what happens
@@ -26,6 +27,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/peers"
+	"hopwire/internal/message"
 )
 
 // Plugin is an optional feature of one broker.
@@ -44,7 +46,22 @@ type Host struct {
 	Consumers *consumer.Manager
 	Ingress   *ingress.Ingress
 	Peering   *peering.Peering
+
+	commands []CommandInterceptor
 }
+
+// CommandInterceptor sees each command of a connection that has logged in, except messages, before
+// the command is executed.
+type CommandInterceptor interface {
+	// InterceptCommand may modify the command. An error refuses it and goes to the client.
+	InterceptCommand(c *conn.Conn, cmd message.Command) error
+}
+
+// AddCommandInterceptor registers an interceptor behind the existing ones. Call it in Plugin.Start.
+func (h *Host) AddCommandInterceptor(i CommandInterceptor) { h.commands = append(h.commands, i) }
+
+// CommandInterceptors returns the registered interceptors.
+func (h *Host) CommandInterceptors() []CommandInterceptor { return h.commands }
 
 // Every calls f once per period until the broker stops.
 func (h *Host) Every(period time.Duration, f func()) {

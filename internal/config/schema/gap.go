@@ -36,7 +36,7 @@ var (
 	noProxy       = unserved("the proxy's port is not opened",
 		"use a TCP proxy such as HAProxy")
 	noTrace = differs("commands are not logged",
-		"use hopwire status and hopwire explain to see what the broker does")
+		`add <loggingBrokerPlugin logAll="true"/> to <plugins>`)
 	noPlugin = differs("the plugin writes no output",
 		"remove it, and use hopwire status --json")
 	oneMemoryLimit = differs("producers and consumers share one memory limit",
@@ -51,10 +51,6 @@ var (
 		"list the rights in <authorizationMap>")
 	noClientCertificates = unserved("clients could connect without a certificate",
 		"check certificates in a TLS proxy, and listen on 127.0.0.1")
-	noInterceptor = unserved("delivery mode and expiration stay as the producer set them",
-		"set them in the producers, or limit expiration with <timeStampingBrokerPlugin>")
-	noForcedMode = unserved("messages keep the producer's delivery mode, so non-persistent "+
-		"ones are lost when the broker stops", "set the delivery mode in the producers")
 	noDatabase = unserved("Hopwire cannot keep messages in a database",
 		"use <kahaDB directory=\"...\"/>, and move the waiting messages over a bridge")
 	noDatabaseLock = unserved("the store is locked with a file in its directory, not in the "+

@@ -22,7 +22,7 @@ var timeStampingAttributes = append([]Attribute{
 	attr("futureOnly", Bool, "false", Supported, "never makes an expiration earlier"),
 	attr("processNetworkMessages", Bool, "false", Supported,
 		"also changes messages that have crossed a bridge"),
-}, tolerated(Object, "adminConnectionContext next")...)
+}, pluginSupportAttributes...)
 
 // NoCamel is the gap of Camel routes, however a file brings them in.
 var NoCamel = unserved("Camel routes do not run, so the messages that they would move or answer "+
@@ -84,24 +84,9 @@ var pluginElements = []*Element{
 		"authenticates users through JAAS or by certificate", noJAAS),
 	{Name: "timeStampingBrokerPlugin", Doc: "sets timestamp and expiration by the broker's clock",
 		Attributes: timeStampingAttributes},
-	missingElement("loggingBrokerPlugin", Unsupported, "logs broker events", noTrace),
-	missingElement("discardingDLQBrokerPlugin", ChangesDelivery, "drops dead letters",
-		unserved("dead "+
-			"letters go to the dead letter queue and stay there",
-			"put <discarding/> into the <deadLetterStrategy> of a <policyEntry>")),
-	missingElement("forcePersistencyModeBrokerPlugin", ChangesDelivery, "overrides the delivery mode",
-		noForcedMode),
-	missingElement("forcePersistencyModeBroker", ChangesDelivery, "overrides the delivery mode",
-		noForcedMode),
-	missingElement("traceBrokerPathPlugin", Unsupported, "records a message's route in a property",
-		differs("messages do not get the property with their route",
-			"read JMSActiveMQBrokerPath in the consumer")),
 	missingElement("redeliveryPlugin", ChangesDelivery, "redelivers failed messages after a delay",
 		unserved("failed messages go straight to the dead letter queue",
 			"set a redelivery policy in the clients")),
-	missingElement("destinationPathSeparatorPlugin", ChangesDelivery, "allows another separator in "+
-		"destination names", unserved("A/B and A.B are different destinations",
-		"use dots in all clients")),
 	missingElement("destinationsPlugin", Unsupported, "keeps the list of destinations in a file",
 		differs("the plugin's file is neither read nor written",
 			"list the destinations in <destinations>")),

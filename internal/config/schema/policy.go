@@ -149,7 +149,7 @@ var policyElements = []*Element{
 			attr("cacheSize", Int, "64", Supported, "how many owners are remembered").from(1),
 		}},
 	{Name: "simpleMessageGroupMapFactory", Doc: "remembers the owners of all message groups"},
-	{Name: "headerMessageInterceptorStrategy", Status: Unsupported, Gap: noInterceptor,
+	{Name: "headerMessageInterceptorStrategy",
 		Doc: "rewrites message headers", Attributes: []Attribute{
 			attr("forceDeliveryMode", Bool, "false", Supported, "overrides the delivery mode").since(600),
 			attr("persistent", Bool, "true", Supported, "the delivery mode that is forced").since(600),
@@ -161,7 +161,7 @@ var policyElements = []*Element{
 			attr("processNetworkMessages", Bool, "false", Supported,
 				"also changes messages that have crossed a bridge").since(600),
 		}},
-	{Name: "chainMessageInterceptorStrategy", Status: Unsupported, Gap: noInterceptor,
+	{Name: "chainMessageInterceptorStrategy",
 		Doc: "applies several interceptors", Properties: []Property{
 			many("messageInterceptorStrategies", Supported, "the interceptors, in order",
 				"headerMessageInterceptorStrategy"),
@@ -303,8 +303,8 @@ var policyAttributes = []Attribute{
 	attr("optimizeMessageStoreInFlightLimit", Int, "10", NoEffect, ""),
 	attr("persistJMSRedelivered", Bool, "false", NoEffect, "always on: after a crash, a message "+
 		"that a client may have received is marked as redelivered"),
-	missing("maxDestinations", Int, "-1", differs("clients can create any number of destinations",
-		"limit who may create them with the admin right of <authorizationPlugin>")).from(-1),
+	attr("maxDestinations", Int, "-1", Supported, "how many destinations may match this entry "+
+		"before clients cannot create more. -1 means no limit").from(-1),
 	attr("useTopicSubscriptionInflightStats", Bool, "true", NoEffect, ""),
 	attr("advancedNetworkStatisticsEnabled", Bool, "false", NoEffect,
 		"messages that cross bridges are always counted").since(600),
@@ -343,7 +343,7 @@ var policyProperties = []Property{
 	one("messageGroupMapFactory", Supported, "how owners of message groups are remembered",
 		"cachedMessageGroupMapFactory", "messageGroupHashBucketFactory",
 		"simpleMessageGroupMapFactory"),
-	missingChild("messageInterceptorStrategy", noInterceptor,
+	one("messageInterceptorStrategy", Supported, "overrides headers of arriving messages",
 		"headerMessageInterceptorStrategy", "chainMessageInterceptorStrategy"),
 	one("destination", Supported, "in place of queue or topic", destinationNames...),
 }

@@ -37,7 +37,8 @@ func Reference() string {
 	}{
 		{"Broker and limits", brokerElements}, {"Transport connectors", transportElements},
 		{"Network connectors", networkElements}, {"Destination policies", policyElements},
-		{"Destinations", destinationElements}, {"Stores", storeElements}, {"Plugins", pluginElements},
+		{"Destinations", destinationElements}, {"Stores", storeElements},
+		{"Plugins", slices.Concat(pluginElements, messagePluginElements)},
 		{"URI options", uriOptions},
 	} {
 		fmt.Fprintf(&b, "\n## %s\n", section.title)

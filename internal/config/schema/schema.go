@@ -119,7 +119,8 @@ var (
 
 func init() {
 	for _, table := range [][]*Element{brokerElements, policyElements, networkElements,
-		transportElements, storeElements, pluginElements, destinationElements} {
+		transportElements, storeElements, pluginElements, messagePluginElements,
+		destinationElements} {
 		for _, e := range table {
 			elementByName[e.Name] = e
 			sortedElements = append(sortedElements, e)
