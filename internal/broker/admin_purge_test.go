@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 )
 
@@ -84,7 +85,7 @@ func TestPurgeKeepsInDoubtMessages(t *testing.T) {
 	for _, loaded := range []bool{false, true} {
 		q := queueNamed("q")
 		h := startedWithBacklog(t, q, 3000)
-		h.b.dests.Find(q).Forwarding.Marks = map[message.BrokerID]uint64{"ID:peer": 1200}
+		h.b.dests.Find(q).Forwarding.Marks = map[message.BrokerID]queue.Marks{"ID:peer": {1200}}
 		h.b.journal.Touch(&h.b.dests.Find(q).State)
 		h.b.peers.ForwardedTo("ID:peer")
 		h.run()

@@ -213,8 +213,8 @@ func TestSequenceReservationsOfBusyQueueDouble(t *testing.T) {
 	b, pass := startPassThrough(t, queueQ)
 	blocks, d := map[uint64]bool{}, b.dests.Find(queueQ)
 	for range 30 * sequenceBlock / passBatch {
-		if pass(); d.Reserved() < d.Queue.NextSeq() {
-			t.Fatalf("sequences below %d are reserved, but %d is next", d.Reserved(), d.Queue.NextSeq())
+		if pass(); d.Reserved() < d.Queue.NextSeq(0) {
+			t.Fatalf("sequences below %d are reserved, but %d is next", d.Reserved(), d.Queue.NextSeq(0))
 		}
 		blocks[d.Reserved()] = true
 	}

@@ -30,7 +30,7 @@ func TestInactiveDestinationIsRemoved(t *testing.T) {
 	g.do(&message.MessageAck{Consumer: c, Destination: queueQ, Last: g.delivered[0], HasLast: true,
 		Count: 1, Type: message.StandardAck})
 	g.do(&message.RemoveInfo{Object: c, LastDelivered: message.LastDeliveredUnset})
-	next := h.b.dests.Find(queueQ).Queue.NextSeq()
+	next := h.b.dests.Find(queueQ).Queue.NextSeq(0)
 	h.advance(3500 * time.Millisecond)
 	if h.b.dests.Find(queueQ) == nil {
 		t.Fatal("the queue was removed too early")
@@ -58,7 +58,7 @@ func TestInactiveDestinationIsRemoved(t *testing.T) {
 	}
 	g.produce("g", queueQ, 2)
 	g.consume("g", queueQ)
-	if d := h.b.dests.Find(queueQ); len(g.delivered) != 2 || d == nil || d.Queue.NextSeq() <= next {
+	if d := h.b.dests.Find(queueQ); len(g.delivered) != 2 || d == nil || d.Queue.NextSeq(0) <= next {
 		t.Errorf("%d messages delivered after the queue was recreated", len(g.delivered))
 	}
 	if h.crashAndRestart().b.dests.Find(queueQ) == nil {

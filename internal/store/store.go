@@ -13,7 +13,8 @@ type DestID uint64
 type Seq uint64
 
 // Header is the stored state of a destination, apart from its messages. A starting broker reads
-// only the headers. Every stored sequence is >= Head and < Reserved.
+// only the headers. Every stored sequence is >= Head and < Reserved, of the header or of one of its
+// Bands.
 type Header struct {
 	ID          DestID
 	Destination message.Destination
@@ -39,6 +40,9 @@ type Header struct {
 	ForwardedBelow map[message.BrokerID]Seq
 	// DeliveredBelow is a high-water mark: no message at or above it was ever delivered to a client.
 	DeliveredBelow Seq
+	// Bands has the priority bands that a queue or a subscription has ever used, in ascending order.
+	// It is nil for a destination that has never used priorities.
+	Bands []Band
 }
 
 // Prepared is a prepared XA branch. Until it completes, its sends are invisible and the messages
@@ -193,10 +197,10 @@ const (
 	PutDedup
 	DropDedup // Dest, Peer, Dedup: drops all records below Dedup.N
 	PutMeta   // Name, Value; a nil Value deletes
-	// PutReference uses Dest, Seq, Source and Expiration. It adds message Seq of the topic log Source
-	// to the subscription Dest. That message must be put in the same batch, or have had a reference
-	// when the batch began. Each sequence is written only once. A topic log is dropped together with,
-	// or after, all references to it.
+	// PutReference uses Dest, Seq, Source and Expiration. It adds message Seq.Position() of the topic
+	// log Source to the subscription Dest, as Seq. That message must be put in the same batch, or have
+	// had a reference when the batch began. Each sequence is written only once. A topic log is dropped
+	// together with, or after, all references to it.
 	PutReference
 	// PutProducerSeq uses Dest, ID and Count. It adds the message's sequence number to its producer's
 	// window, which keeps Count numbers. The window is written once per Apply.
@@ -290,7 +294,7 @@ type Store interface {
 	//
 	// After an error of kind message.Limit, nothing was applied and the call may be repeated. After
 	// any other error the process must stop. A put fails with an Internal error unless, at the end of
-	// its batch, its destination has a header with Head <= seq < Reserved.
+	// its batch, its destination has a header that Allows its sequence.
 	Apply(batches []*Batch) error
 	// Page reads messages. It sees every batch that was applied before the call.
 	Page(r PageRequest) ([]Stored, error)

@@ -346,7 +346,7 @@ func (r *Registry) createSubscribedTopics() {
 		for name := range s.topicNames() {
 			r.Get(name)
 		}
-		s.Dest.RetainRestored()
+		r.journal.RetainRestored(&s.Dest.State)
 	}
 	for _, d := range r.topics {
 		r.journal.TouchLog(&d.State)

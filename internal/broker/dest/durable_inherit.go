@@ -19,8 +19,8 @@ type inheritance struct {
 	next    uint64 // the sequence at which reading of sources[0] continues
 }
 
-// inheritSource is another subscription. Its messages from sequence end on are published after the
-// new subscription was created, so both get them anyway.
+// inheritSource is one band of another subscription. Its messages from sequence end on are
+// published after the new subscription was created, so both get them anyway.
 type inheritSource struct {
 	sub *Durable
 	end uint64
@@ -43,7 +43,9 @@ func (s *Durable) Inherit() (background bool) {
 			if !visited[other.Sub] {
 				visited[other.Sub] = true
 				q := other.Sub.Dest.Queue
-				i.sources = append(i.sources, inheritSource{other.Sub, q.NextSeq()})
+				for b := range q.Bands() {
+					i.sources = append(i.sources, inheritSource{other.Sub, q.NextSeq(b)})
+				}
 				background = background || q.PagedOut() > 0
 			}
 		}
@@ -69,10 +71,15 @@ func (i *inheritance) fromMemory() {
 		return true
 	}
 	for _, source := range i.sources {
+		if message.BandOf(source.end) > 0 {
+			continue // the calls for band 0 have covered the whole subscription
+		}
 		source.sub.Dest.Queue.EachHeld(func(e *queue.Entry) { collect(e) })
 		source.sub.Dest.Queue.EachPending(collect)
 	}
-	bySeq := func(x, y *queue.Entry) int { return cmp.Compare(x.Seq, y.Seq) }
+	bySeq := func(x, y *queue.Entry) int {
+		return cmp.Compare(message.Position(x.Seq), message.Position(y.Seq))
+	}
 	slices.SortFunc(now, bySeq)
 	i.add(now)
 	if len(committing) > 0 {
@@ -97,7 +104,8 @@ func (i *inheritance) isNew(e *queue.Entry) bool {
 }
 
 func (i *inheritance) beginSource() {
-	i.next = i.sources[0].sub.Dest.Queue.OldestStored()
+	source := i.sources[0]
+	i.next = source.sub.Dest.Queue.OldestStored(message.BandOf(source.end))
 	i.step()
 }
 

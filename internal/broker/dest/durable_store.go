@@ -53,7 +53,6 @@ func (k *Deposit) Add(h *Share) {
 			k.log = h.Topic.putLogged(k.seq, m)
 		}
 	}
-	d.reserve(k.seq)
 	if stored {
 		h.log.Retain(k.seq)
 	}
@@ -103,6 +102,7 @@ func (r *Registry) resequence(m *message.Message) (*message.Message, uint64) {
 // is not stored.
 func (s *Durable) added(e *queue.Entry, log *journal.LogPut, w journal.Waiter) {
 	d := s.Dest
+	d.reserve(e.Seq)
 	d.charge(e)
 	if log == nil {
 		d.r.Temp.checkLimit(d)
@@ -123,6 +123,5 @@ func (h *Share) Put(m *message.Message, w journal.Waiter) {
 		log = h.Topic.putLogged(seq, m)
 		h.log.Retain(seq)
 	}
-	d.reserve(seq)
 	h.Sub.added(d.Queue.AddAt(seq, m, r.rt.Mono()), log, w)
 }

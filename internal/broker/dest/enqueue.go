@@ -19,7 +19,6 @@ func (d *Destination) Put(m *message.Message, w journal.Waiter) {
 		d.publish(m)
 		return
 	}
-	d.reserve(d.Queue.NextSeq())
 	d.added(d.Queue.Add(m, d.r.rt.Mono()), w)
 	d.r.Events.Enqueued.Notify(Enqueued{Target: Target{d, m}})
 }
@@ -47,6 +46,7 @@ func (d *Destination) reserve(seq uint64) { d.r.journal.Reserve(&d.State, seq, d
 // added accounts for a new entry of a queue and stores it.
 func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
 	r := d.r
+	d.reserve(e.Seq)
 	d.charge(e)
 	r.rt.Counts.Enqueued++
 	if !e.Message.Persistent || !r.rt.Persistent || !d.IsPlainQueue() {
@@ -170,7 +170,6 @@ func (s *Staged) Put(t Target) {
 		d.storeForDurables(Deposit{Message: WithoutRetainFlag(m), staged: s})
 		return
 	}
-	d.reserve(d.Queue.NextSeq())
 	e := d.Queue.AddHeld(m, s.r.rt.Mono(), s.owner)
 	d.added(e, nil)
 	s.entries = append(s.entries, Ref{d, e})

@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
 )
@@ -171,7 +172,9 @@ func (s *expiryScan) deadLettersWouldWait(d *Destination) bool {
 func (s *expiryScan) switchTo(id store.DestID) *Destination {
 	d := s.r.ByID(id)
 	if s.current != nil && s.current != d && s.current.Durable != nil {
-		s.current.trimPagedOut()
+		for b := range s.current.Queue.Bands() {
+			s.current.trimPagedOut(b)
+		}
 	}
 	s.current = d
 	return d
@@ -231,15 +234,16 @@ func (s *expiryScan) expireStored(d *Destination, e *queue.Entry) {
 	s.r.WhenDeleted(spilled, func() { d.Queue.RecordDeleted(e.Seq) })
 }
 
-// trimPagedOut finds the first message that a durable subscription still has in the store. After a
-// scan the queue does not know that, and the topic logs would retain the expired messages.
-func (d *Destination) trimPagedOut() {
-	from, ok := d.Queue.NextPagedOut(0)
-	if !ok || d.Gone || from > d.Queue.OldestStored() {
+// trimPagedOut finds the first message that a durable subscription still has in a band of the
+// store. After a scan the queue does not know that, and the topic logs would retain the expired
+// messages.
+func (d *Destination) trimPagedOut(band int) {
+	from, ok := d.Queue.NextPagedOut(message.BandStart(band))
+	if !ok || d.Gone || from > d.Queue.OldestStored(band) {
 		return
 	}
 	j := d.r.journal
-	to := d.Queue.OldestResident() // entries evicted meanwhile have higher sequences
+	to := d.Queue.OldestResident(band) // entries evicted meanwhile have higher sequences
 	j.ReadPage(store.PageRequest{Dest: d.ID, From: store.Seq(from), To: store.Seq(to), Count: 1},
 		func(page []store.Stored, err error) {
 			if err != nil || d.Gone {

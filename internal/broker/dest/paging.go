@@ -2,6 +2,7 @@ package dest
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 
 	"hopwire/internal/broker/event"
@@ -143,9 +144,16 @@ func (d *Destination) skipUnreadable(s *store.Stored) {
 // SequenceRange formats from <= sequence < to for a log line.
 func SequenceRange(from, to uint64) string {
 	if to-from == 1 {
-		return fmt.Sprintf("sequence %d", from)
+		return "sequence " + sequenceText(from)
 	}
-	return fmt.Sprintf("sequences %d to %d", from, to-1)
+	return "sequences " + sequenceText(from) + " to " + sequenceText(to-1)
+}
+
+func sequenceText(seq uint64) string {
+	if b := message.BandOf(seq); b > 0 {
+		return fmt.Sprintf("%d of priority %d", message.Position(seq), message.BandPriority(b))
+	}
+	return strconv.FormatUint(seq, 10)
 }
 
 // writeOffMissing corrects the counts when the store turns out to have fewer messages than its

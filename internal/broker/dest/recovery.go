@@ -176,7 +176,6 @@ func (s *Durable) Recover(inheriting bool) {
 				return
 			}
 			m, seq := r.resequence(m)
-			s.Dest.reserve(seq)
 			s.added(s.Dest.Queue.AddAt(seq, m, r.rt.Mono()), nil, nil)
 		})
 	}

@@ -95,7 +95,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 		} else {
 			d.ReportDrops(reason, "all its messages ("+plural.Of(n, "message")+"): "+why, n)
 		}
-		r.firstSeq = max(r.firstSeq, d.Queue.NextSeq())
+		r.firstSeq = max(r.firstSeq, d.Queue.NextPosition())
 	}
 	r.Memory.Add(-d.Usage.Used())
 	d.Gone = true

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
 )
 
 // The delivered mark advances by the consumer's prefetch, clamped to the first two values. It
@@ -12,7 +13,7 @@ const (
 	maxDeliveredLead = 50_000
 )
 
-// deliveredMark is a high-water mark above every stored message of a queue that a client may have
+// deliveredMark is a high-water mark above every stored message of a band that a client may have
 // received. After a crash, all remaining messages below it are marked as redelivered. The mark is
 // part of the header, which nearly every batch contains anyway.
 //
@@ -28,6 +29,29 @@ type deliveredMark struct {
 	waited   bool   // a client has had to wait for the mark since then
 	lead     uint64 // the wanted size of the next advance
 }
+
+// deliveredOf returns the mark of a band.
+func (d *State) deliveredOf(band int) *deliveredMark {
+	if band == 0 {
+		return &d.delivered
+	}
+	if d.deliveredByPriority == nil {
+		d.deliveredByPriority = new([message.Bands - 1]deliveredMark)
+	}
+	return &d.deliveredByPriority[band-1]
+}
+
+// eachDelivered calls f for the mark of each band.
+func (d *State) eachDelivered(f func(*deliveredMark)) {
+	f(&d.delivered)
+	if marks := d.deliveredByPriority; marks != nil {
+		for i := range marks {
+			f(&marks[i])
+		}
+	}
+}
+
+func (m *deliveredMark) handOver() { m.handedOver = m.current }
 
 func (m *deliveredMark) restore(mark uint64) {
 	*m = deliveredMark{current: mark, handedOver: mark, durable: mark, boot: mark}
@@ -50,7 +74,7 @@ func (m *deliveredMark) committed() {
 // absent or below the durable mark. If not, the queue is woken when it may. The mark is advanced
 // when deliveries are halfway to it, so that they rarely wait.
 func (j *Journal) MayDeliver(d *State, e *queue.Entry, prefetch int) bool {
-	m := &d.delivered
+	m := d.deliveredOf(message.BandOf(e.Seq))
 	step := min(max(prefetch, minDeliveredStep), maxDeliveredStep)
 	if lead := max(uint64(step), m.lead); e.Seq+lead/2 >= m.current {
 		m.current, m.raisedAt, m.waited = e.Seq+lead, e.Seq, false
@@ -67,22 +91,27 @@ func (j *Journal) MayDeliver(d *State, e *queue.Entry, prefetch int) bool {
 }
 
 // DeliveredBeforeStart reports whether a client may have received a message in the previous run.
-func (d *State) DeliveredBeforeStart(seq uint64) bool { return seq < d.delivered.boot }
+func (d *State) DeliveredBeforeStart(seq uint64) bool {
+	return seq < d.deliveredOf(message.BandOf(seq)).boot
+}
 
-// ResetDelivered lowers a queue's mark at a clean stop, when all clients have returned their
+// ResetDelivered lowers a queue's marks at a clean stop, when all clients have returned their
 // messages and the redelivery counts are exact. The mark of the previous run stays while messages
 // below it remain.
 func (j *Journal) ResetDelivered(d *State) {
 	// If a delete is held, the consumed message will be back after the restart.
-	if d.Queue == nil || d.delivered.current == 0 || j.HoldsMessagesOf(d) {
+	if d.Queue == nil || j.HoldsMessagesOf(d) {
 		return
 	}
-	mark := d.delivered.boot
-	if d.count == 0 || d.Queue.OldestStored() >= mark {
-		mark = 0
-	}
-	if d.delivered.current != mark {
-		d.delivered.current = mark
-		j.Touch(d)
+	for b := range d.Queue.Bands() {
+		m := d.deliveredOf(b)
+		mark := m.boot
+		if d.count == 0 || d.Queue.OldestStored(b) >= mark {
+			mark = 0
+		}
+		if m.current != 0 && m.current != mark {
+			m.current = mark
+			j.Touch(d)
+		}
 	}
 }

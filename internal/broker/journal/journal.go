@@ -208,7 +208,7 @@ func (j *Journal) encodeHeaders(touched []*State) {
 			continue
 		}
 		d.hasHeader = true
-		d.delivered.handedOver = d.delivered.current
+		d.eachDelivered((*deliveredMark).handOver)
 		h := &headers[i]
 		j.retry.header(d, h)
 		if d.Queue == nil {
@@ -230,7 +230,7 @@ func (j *Journal) answered(b *batch, touched []*State, err error) {
 	switch {
 	case err == nil:
 		for _, d := range touched {
-			d.delivered.committed()
+			d.eachDelivered((*deliveredMark).committed)
 		}
 		j.committed(b)
 		j.recycle(b)

@@ -38,7 +38,7 @@ type retry struct {
 // delta is the effect of the held changes on one header.
 type delta struct {
 	count, bytes int64
-	firstDelete  uint64 // the lowest sequence of a held delete, or 0
+	firstDelete  [message.Bands]uint64 // the lowest sequence of a held delete in each band, or 0
 }
 
 // Holding reports whether any changes are held because the store is full.
@@ -66,8 +66,8 @@ func (r *retry) count(o *op, sign int64) {
 	}
 	if o.Kind == store.DeleteMessage {
 		sign = -sign
-		if seq := uint64(o.Seq); x.firstDelete == 0 || seq < x.firstDelete {
-			x.firstDelete = seq
+		if first := &x.firstDelete[o.Seq.Band()]; *first == 0 || uint64(o.Seq) < *first {
+			*first = uint64(o.Seq)
 		}
 	}
 	x.count += sign
@@ -83,17 +83,39 @@ func (r *retry) header(d *State, out *store.Header) {
 	}
 	if d.Queue == nil {
 		out.Head = r.logHead(d)
-	} else {
-		out.Head, _ = r.queueHead(d)
+		return
+	}
+	out.Head, _ = r.bandHead(d, 0)
+	for i := range out.Bands {
+		b := &out.Bands[i]
+		b.Head, _ = r.bandHead(d, b.Reserved.Band())
 	}
 }
 
-// queueHead returns a lower bound of the sequences that the store has of a queue, and whether it
-// has any. Messages whose deletion is held count as present.
+// bandHead returns a lower bound of the sequences that the store has in one band of a queue.
+// Messages whose deletion is held count as present, and deleting reports whether there are any.
+func (r *retry) bandHead(d *State, band int) (head store.Seq, deleting bool) {
+	head = store.Seq(min(d.Queue.OldestStored(band), d.bandEnd(band)))
+	if x := r.deltas[d]; x != nil && x.firstDelete[band] > 0 {
+		return min(head, store.Seq(x.firstDelete[band])), true
+	}
+	return head, false
+}
+
+// queueHead returns a lower bound of the positions that the store has of a queue, in any band, and
+// whether it has any message. For a durable subscription, these are sequences of the topic logs.
 func (r *retry) queueHead(d *State) (head store.Seq, nonEmpty bool) {
-	head, nonEmpty = store.Seq(min(d.Queue.OldestStored(), d.reserved)), d.count > 0
-	if x := r.deltas[d]; x != nil && x.firstDelete > 0 {
-		head, nonEmpty = min(head, store.Seq(x.firstDelete)), true
+	q := d.Queue
+	if q.Bands() == 1 {
+		head, nonEmpty = r.bandHead(d, 0)
+		return head, nonEmpty || d.count > 0
+	}
+	head, nonEmpty = store.Seq(q.NextPosition()), d.count > 0
+	for b := range q.Bands() {
+		first, deleting := r.bandHead(d, b)
+		if nonEmpty = nonEmpty || deleting; uint64(first) < min(d.bandEnd(b), q.NextSeq(b)) {
+			head = min(head, first.Position())
+		}
 	}
 	return head, nonEmpty
 }

@@ -22,11 +22,13 @@ type State struct {
 	Producers  *audit.Producers
 	Forwarding Forwarding
 
-	count, bytes int64  // of stored messages, including those that are not durable yet
-	reserved     uint64 // sequences below it are not reused after a restart
-	delivered    deliveredMark
-	touched      bool // the header goes into the next batch
-	hasHeader    bool // a header has been handed to the store
+	count, bytes int64         // of stored messages, including those that are not durable yet
+	reserved     uint64        // sequences below it are not reused after a restart
+	delivered    deliveredMark // of band 0
+	// deliveredByPriority has the marks of the other bands. It is nil until one is needed.
+	deliveredByPriority *[message.Bands - 1]deliveredMark
+	touched             bool // the header goes into the next batch
+	hasHeader           bool // a header has been handed to the store
 
 	log      topicLog  // of a topic
 	refs     []*LogRef // of a durable subscription: one for each of its topics
@@ -36,11 +38,13 @@ type State struct {
 // Forwarding records how far a queue has been forwarded to peers, so that after a crash the broker
 // knows which messages are in doubt. Package peering maintains it.
 type Forwarding struct {
-	// Marks has a high-water mark for each peer. Only lower sequences have been forwarded to it.
-	Marks map[message.BrokerID]uint64
+	// Marks has the high-water marks for each peer. Only sequences that they cover have been forwarded
+	// to it.
+	Marks map[message.BrokerID]queue.Marks
 	// BootMarks are the marks of the previous run, until the peer has answered for all messages
-	// below its mark. BootAsked has the sequence up to which it has been asked.
-	BootMarks, BootAsked map[message.BrokerID]uint64
+	// that they cover. BootAsked has the sequence up to which it has been asked.
+	BootMarks map[message.BrokerID]queue.Marks
+	BootAsked map[message.BrokerID]uint64
 	// Exit is the queue's current value, and BootExit the one stored by the previous run.
 	Exit, BootExit Exit
 }
@@ -62,8 +66,8 @@ const anyPeer message.BrokerID = "(any)"
 // InDoubtPeers returns the peers that may have received a stored message in the previous run.
 func (f *Forwarding) InDoubtPeers(seq uint64) []message.BrokerID {
 	var out []message.BrokerID
-	for peer, mark := range f.BootMarks {
-		if seq < mark && seq >= f.BootAsked[peer] {
+	for peer, marks := range f.BootMarks {
+		if marks.Covers(seq) && seq >= f.BootAsked[peer] {
 			out = append(out, peer)
 		}
 	}
@@ -101,7 +105,18 @@ const (
 
 // Reserve makes sure that a restart will not reuse sequence seq. used is the number of messages
 // that the destination has had since the start.
+//
+// The band of a priority reserves nothing ahead: every header has the band's next sequence, which
+// is above all stored messages because each put touches the header. An empty band is then
+// recognised at the next start without a read.
 func (j *Journal) Reserve(d *State, seq uint64, used int64) {
+	if message.BandOf(seq) > 0 {
+		if d.reserved == 0 && j.rt.Persistent && !d.Name.IsTemp() {
+			d.reserved = 1
+			j.Touch(d)
+		}
+		return
+	}
 	if seq >= d.reserved && j.rt.Persistent && !d.Name.IsTemp() {
 		d.reserved = seq + uint64(min(max(minSequenceBlock, used), maxSequenceBlock))
 		j.Touch(d)
@@ -121,38 +136,82 @@ func (j *Journal) Restore(d *State, h *store.Header, expired func(message.Broker
 	if d.Queue == nil {
 		return
 	}
-	d.Queue.Restore(uint64(h.Head), d.reserved, h.Count)
-	d.delivered.restore(uint64(min(h.DeliveredBelow, h.Reserved)))
 	f := &d.Forwarding
 	f.BootExit = min(Exit(h.ForwardedBelow[anyPeer]), ExitAhead)
 	f.Exit = f.BootExit
-	for peer, seq := range h.ForwardedBelow {
+	ranges := make([]queue.Range, 0, 1+len(h.Bands))
+	for b := range h.AllBands() {
+		ranges = append(ranges, queue.Range{From: uint64(b.Head), To: uint64(b.Reserved)})
+		d.deliveredOf(b.Reserved.Band()).restore(uint64(min(b.DeliveredBelow, b.Reserved)))
+		f.restore(&b, expired)
+		if d.Record != nil {
+			j.rt.SkipSequences(int64(b.Reserved.Position()))
+		}
+	}
+	d.Queue.Restore(h.Count, ranges...)
+}
+
+// restore takes the marks of one band.
+func (f *Forwarding) restore(b *store.Band, expired func(message.BrokerID) bool) {
+	for peer, seq := range b.ForwardedBelow {
 		if peer == anyPeer || expired(peer) {
 			continue
 		}
 		if f.Marks == nil {
-			f.Marks = map[message.BrokerID]uint64{}
-			f.BootMarks = map[message.BrokerID]uint64{}
+			f.Marks = map[message.BrokerID]queue.Marks{}
+			f.BootMarks = map[message.BrokerID]queue.Marks{}
 			f.BootAsked = map[message.BrokerID]uint64{}
 		}
-		f.Marks[peer] = uint64(seq)
-		f.BootMarks[peer] = uint64(min(seq, h.Reserved)) // new messages get higher sequences
+		f.Marks[peer] = f.Marks[peer].With(uint64(seq))
+		// New messages get higher sequences.
+		f.BootMarks[peer] = f.BootMarks[peer].With(uint64(min(seq, b.Reserved)))
 	}
 }
 
+// stored returns the marks of one band for a header, or nil if it has none.
+func (f *Forwarding) stored(band int) (out map[message.BrokerID]store.Seq) {
+	put := func(peer message.BrokerID, seq store.Seq) {
+		if out == nil {
+			out = make(map[message.BrokerID]store.Seq, len(f.Marks)+1)
+		}
+		out[peer] = seq
+	}
+	if band == 0 && f.Exit != NoExit {
+		put(anyPeer, store.Seq(f.Exit))
+	}
+	for peer, marks := range f.Marks {
+		if seq := marks.Of(band); seq > 0 {
+			put(peer, store.Seq(seq))
+		}
+	}
+	return out
+}
+
+// header fills in a header, except for the heads.
 func (d *State) header(h *store.Header) {
 	*h = store.Header{ID: d.ID, Destination: d.Name, Reserved: store.Seq(d.reserved),
 		Count: d.count, Bytes: d.bytes, Subscription: d.Record}
-	if d.Queue != nil {
-		h.DeliveredBelow = store.Seq(d.delivered.current)
+	q := d.Queue
+	if q == nil {
+		return
 	}
-	if f := &d.Forwarding; len(f.Marks) > 0 || f.Exit != NoExit {
-		h.ForwardedBelow = make(map[message.BrokerID]store.Seq, len(f.Marks)+1)
-		if f.Exit != NoExit {
-			h.ForwardedBelow[anyPeer] = store.Seq(f.Exit)
+	h.DeliveredBelow, h.ForwardedBelow = store.Seq(d.delivered.current), d.Forwarding.stored(0)
+	for b := 1; b < q.Bands(); b++ {
+		if !q.BandUsed(b) {
+			continue
 		}
-		for peer, seq := range f.Marks {
-			h.ForwardedBelow[peer] = store.Seq(seq)
+		if h.Bands == nil {
+			h.Bands = make([]store.Band, 0, q.Bands()-b)
 		}
+		h.Bands = append(h.Bands, store.Band{Reserved: store.Seq(q.NextSeq(b)),
+			DeliveredBelow: store.Seq(d.deliveredOf(b).current), ForwardedBelow: d.Forwarding.stored(b)})
 	}
+}
+
+// bandEnd returns a sequence above all stored messages of a band.
+func (d *State) bandEnd(band int) uint64 {
+	if band == 0 {
+		return d.reserved
+	}
+	return d.Queue.NextSeq(band)
 }

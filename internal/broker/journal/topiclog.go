@@ -105,13 +105,13 @@ func (r *LogRef) release() {
 }
 
 // RetainRestored makes a restored subscription retain every log that may hold its messages.
-func (d *State) RetainRestored() {
+func (j *Journal) RetainRestored(d *State) {
 	if d.count == 0 {
 		return
 	}
-	head := d.Queue.OldestStored()
+	head, _ := j.retry.queueHead(d)
 	for _, r := range d.refs {
-		if last := r.topic.log.last; last >= head {
+		if last := r.topic.log.last; last >= uint64(head) {
 			r.Retain(last)
 		}
 	}

@@ -66,14 +66,14 @@ func (p *Peering) recordExit(d *dest.Destination, to *network.Subscription) {
 func (n *subscription) RaiseMark(d *dest.Destination, c *queue.Cursor, seq uint64) {
 	p, f, peer := n.p, &d.Forwarding, n.sub.Peer
 	if f.Marks == nil {
-		f.Marks = map[message.BrokerID]uint64{}
+		f.Marks = map[message.BrokerID]queue.Marks{}
 	}
-	if f.Marks[peer] <= seq {
+	if !f.Marks[peer].Covers(seq) {
 		p.peers.ForwardedTo(peer)
-		f.Marks[peer] = seq + markBlock
+		f.Marks[peer] = f.Marks[peer].With(seq + markBlock)
 		p.journal.Touch(&d.State)
 	}
-	mark := f.Marks[peer]
+	mark := f.Marks[peer].Of(message.BandOf(seq))
 	p.journal.WhenDurable(func() { c.SetMark(mark) })
 	p.saveRun(n.sub)
 }
@@ -95,7 +95,7 @@ func (p *Peering) ClearMarks() {
 			}
 		})
 		for peer := range f.Marks {
-			if !doubted[peer] && f.BootMarks[peer] == 0 {
+			if !doubted[peer] && f.BootMarks[peer] == nil {
 				delete(f.Marks, peer)
 				p.journal.Touch(&d.State)
 			}
@@ -149,14 +149,14 @@ func (p *Peering) InDoubt(peer message.BrokerID, after message.EntryRef, limit i
 			seq = start
 		}
 		// The listing is in sequence order, so it stops at the first in-doubt message not in memory.
-		mark, below := f.BootMarks[peer], uint64(math.MaxUint64)
-		first, pagedOut := d.Queue.NextPagedOut(max(seq+1, f.BootAsked[peer]))
-		if pagedOut = pagedOut && first < mark; pagedOut {
+		marks, below := f.BootMarks[peer], uint64(math.MaxUint64)
+		first, pagedOut := firstPagedOutBelow(marks, d.Queue, max(seq+1, f.BootAsked[peer]))
+		if pagedOut {
 			below = first
 		}
 		if page := p.doubtsOf(d, peer, seq, below, limit); len(page) > 0 {
 			last := page[len(page)-1].Ref
-			if mark > 0 {
+			if marks != nil {
 				f.BootAsked[peer] = last.Seq + 1
 			}
 			p.doubts.pages[peer] = pageEnd{last, d.ID}
@@ -174,6 +174,16 @@ func (p *Peering) InDoubt(peer message.BrokerID, after message.EntryRef, limit i
 	done(nil)
 }
 
+// firstPagedOutBelow returns the first paged-out sequence, from a given one on, that marks cover.
+func firstPagedOutBelow(marks queue.Marks, q *queue.Queue, from uint64) (uint64, bool) {
+	for b := message.BandOf(from); b < len(marks); b++ {
+		if first, ok := q.NextPagedOut(max(from, message.BandStart(b))); ok && first < marks[b] {
+			return first, true
+		}
+	}
+	return 0, false
+}
+
 // doubtsOf returns up to limit of a queue's in-doubt entries with after < sequence < below.
 func (p *Peering) doubtsOf(d *dest.Destination, peer message.BrokerID, after, below uint64,
 	limit int) []network.InDoubtEntry {
@@ -189,7 +199,7 @@ func (p *Peering) doubtsOf(d *dest.Destination, peer message.BrokerID, after, be
 	for i, e := range entries {
 		out[i] = network.InDoubtEntry{Ref: message.EntryRef{Destination: d.Name, Seq: e.Seq},
 			Key: network.KeyAt(peer, d.Name, e.Message, p.rt.ID)}
-		if e.Seq < d.Forwarding.BootMarks[peer] {
+		if d.Forwarding.BootMarks[peer].Covers(e.Seq) {
 			out[i].Run = p.cfg.PeerRuns[peer]
 		}
 	}

@@ -107,7 +107,7 @@ func (l *leg) addTargets(to []message.BrokerID) {
 // even if their connectors use routing by now.
 func storedTargets(s *dest.Durable, e *queue.Entry) []message.BrokerID {
 	to, t := network.StoredTargets(e.Message), &s.Metadata
-	if to == nil && (e.Seq <= t.Unaddressed || !t.Routed && t.Relays &&
+	if to == nil && (message.Position(e.Seq) <= t.Unaddressed || !t.Routed && t.Relays &&
 		(t.MessageTTL < 0 || message.Brokers(e.Message.BrokerPath)+1 < int(t.MessageTTL))) {
 		return everybody
 	}

@@ -1,9 +1,20 @@
 package queue
 
+import "hopwire/internal/message"
+
 // following returns the first entry in memory, pending or held, with a sequence of at least seq.
 func (q *Queue) following(seq uint64) *Entry {
-	first := q.lists[main].next(seq)
-	for _, l := range []*entryList{&q.heldStored, &q.heldUnstored} {
+	for b := q.bandOf(seq); b < q.Bands(); b++ {
+		if e := q.band(b).following(seq); e != nil {
+			return e
+		}
+	}
+	return nil
+}
+
+func (b *band) following(seq uint64) *Entry {
+	first := b.lists[main].next(seq)
+	for _, l := range []*entryList{&b.heldStored, &b.heldUnstored} {
 		if e := l.next(seq); e != nil && (first == nil || e.Seq < first.Seq) {
 			first = e
 		}
@@ -15,19 +26,28 @@ func (q *Queue) following(seq uint64) *Entry {
 // paged-out entries as ranges for the caller to read. It sees the entries that were added before it
 // started and still exist when it reaches them.
 type Browser struct {
-	queue    *Queue
-	from, to uint64 // the sequences still to visit
+	queue *Queue
+	from  uint64                // the next sequence to visit
+	ends  [message.Bands]uint64 // where each band ended when the browser started
 }
 
 // Browse returns a browser at the start of the queue.
-func (q *Queue) Browse() *Browser { return &Browser{q, 0, q.next} }
+func (q *Queue) Browse() *Browser {
+	v := &Browser{queue: q}
+	for b := range q.Bands() {
+		v.ends[b] = q.band(b).next
+	}
+	return v
+}
 
 // Next returns the next entry in memory, or the paged-out range that precedes it. At the end all
 // results are zero.
 func (v *Browser) Next() (e *Entry, from, to uint64) {
-	e = v.queue.following(v.from)
-	if e != nil && e.Seq >= v.to {
-		e = nil
+	q := v.queue
+	for b := q.bandOf(v.from); b < q.Bands() && e == nil; b++ {
+		if e = q.band(b).following(v.from); e != nil && e.Seq >= v.ends[b] {
+			e = nil
+		}
 	}
 	if from, to := v.NextStored(); to > 0 && (e == nil || from < e.Seq) {
 		return nil, from, to
@@ -41,8 +61,11 @@ func (v *Browser) Next() (e *Entry, from, to uint64) {
 
 // NextStored returns the next paged-out range, or zeros if there is none.
 func (v *Browser) NextStored() (from, to uint64) {
-	if g, ok := v.queue.pagedOut.next(v.from); ok && g.from < v.to {
-		return g.from, min(g.to, v.to)
+	q := v.queue
+	for b := q.bandOf(v.from); b < q.Bands(); b++ {
+		if g, ok := q.pagedOutIn(b, v.from); ok && g.from < v.ends[b] {
+			return g.from, min(g.to, v.ends[b])
+		}
 	}
 	return 0, 0
 }
@@ -67,7 +90,7 @@ func (q *Queue) Walk(from uint64, n int, f func(*Entry)) (next uint64) {
 // InMemory returns the pending or held entry with the given sequence, or nil if it is not in
 // memory.
 func (q *Queue) InMemory(seq uint64) *Entry {
-	if e := q.following(seq); e != nil && e.Seq == seq {
+	if e := q.bandAt(seq).following(seq); e != nil && e.Seq == seq {
 		return e
 	}
 	return nil

@@ -39,7 +39,7 @@ func (q *Queue) Check() error {
 
 func (q *Queue) checkEvictable() error {
 	leaving := int64(0)
-	q.lists[main].each(0, func(e *Entry) bool {
+	q.each(main, 0, func(e *Entry) bool {
 		if e.canEvict() {
 			leaving += e.Message.Size()
 		}
@@ -68,24 +68,30 @@ func (q *Queue) checkCursor(c *Cursor, now time.Duration) error {
 	case c.ready && v.Outcome != message.Deliver:
 		return nil // the next dispatch blocks it
 	}
-	at := c.position(main)
-	if q.awaitsPage(c) {
-		at = c.retries[0].key
-	}
-	if g, ok := q.pagedOut.next(at); ok && !q.reading && !q.failedPages[g.from] {
-		return fmt.Errorf("%s: entries from %d on are paged out and no read is in progress",
-			q.Destination, g.from)
-	}
-	for l := range q.lists {
-		if err := q.checkList(c, int8(l), now); err != nil {
-			return err
+	for b := range q.Bands() {
+		at := c.position(b, main)
+		if q.awaitsPageIn(c, b) {
+			at = c.retries[0].key
+		}
+		g, waits := q.pagedOutIn(b, at)
+		if waits && !q.reading && !q.failedPages[g.from] {
+			return fmt.Errorf("%s: entries from %d on are paged out and no read is in progress",
+				q.Destination, g.from)
+		}
+		for l := range listCount {
+			if err := q.checkList(c, &q.band(b).lists[l], now); err != nil {
+				return err
+			}
+		}
+		if waits { // the later bands wait for that page
+			break
 		}
 	}
 	return nil
 }
 
-func (q *Queue) checkList(c *Cursor, l int8, now time.Duration) (err error) {
-	q.lists[l].each(0, func(e *Entry) bool {
+func (q *Queue) checkList(c *Cursor, l *entryList, now time.Duration) (err error) {
+	l.each(0, func(e *Entry) bool {
 		if e.Message.Expired(q.env.Wall()) {
 			return true
 		}
@@ -101,7 +107,7 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 	if q.waitsBefore(c, p) {
 		return nil
 	}
-	if c.position(e.list) <= e.key || c.hasRetry(p) {
+	if !c.hasSeen(p) || c.hasRetry(p) {
 		return fmt.Errorf("%s: entry %d was not offered (network %v) and no dispatch is due",
 			q.Destination, e.Seq, c.Network)
 	}
@@ -121,7 +127,7 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 	case v.Wake == message.WakeConsumers && *q.rewindKey(c, e, v) > e.key && !q.hasTimedRetry(c, p):
 		return fmt.Errorf("%s: entry %d is refused for %s and no change of consumers retries it"+
 			" (list %d key %d position %d)", q.Destination, e.Seq, v.Reason, e.list, e.key,
-			c.position(e.list))
+			c.position(p.band(), e.list))
 	}
 	return nil
 }
@@ -129,11 +135,15 @@ func (q *Queue) checkPair(c *Cursor, e *Entry, now time.Duration) error {
 // waitsBefore reports whether the cursor needs a page before it can reach the location, either at
 // its position or for its first retry. It continues when the page arrives.
 func (q *Queue) waitsBefore(c *Cursor, p location) bool {
-	if waits := q.awaitsPage(c); waits || c.hasRetry(p) {
+	if waits := q.awaitsPageIn(c, p.band()); waits || c.hasRetry(p) {
 		return waits
 	}
-	at := c.position(main)
+	at := c.position(p.band(), main)
 	return p.list == main && at < p.key && q.pagedOut.has(at)
+}
+
+func (q *Queue) awaitsPageIn(c *Cursor, b int) bool {
+	return q.awaitsPage(c) && c.retries[0].band() == b
 }
 
 func (q *Queue) hasTimedRetry(c *Cursor, p location) bool {

@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -27,8 +26,8 @@ type link struct {
 	queue   *Queue
 	shared  bool    // it has or had several cursors
 	claims  []claim // in the order of claiming
-	mark    uint64  // with Traits.UsesMark, only stored entries below it are taken
-	raising uint64  // the lowest mark that the last RaiseMark will yield
+	marks   Marks   // with Traits.UsesMark, only stored entries below them are taken
+	raising Marks   // the lowest marks that the calls of RaiseMark will yield
 }
 
 type claim struct {
@@ -50,10 +49,36 @@ func (q *Queue) linkOf(t Traits) *link {
 	return &link{queue: q}
 }
 
-// SetMark raises the high-water mark: the sequence below which stored entries may be forwarded.
+// Marks has a high-water mark for each band, or 0. The zero value has no marks. One mark for all
+// bands would cover every message of a high priority as soon as it passed one of a low priority.
+type Marks []uint64
+
+// Of returns the mark of a band.
+func (m Marks) Of(band int) uint64 {
+	if band < len(m) {
+		return m[band]
+	}
+	return 0
+}
+
+// Covers reports whether a sequence is below the mark of its band.
+func (m Marks) Covers(seq uint64) bool { return seq < m.Of(message.BandOf(seq)) }
+
+// With sets the mark of the band that it lies in, and returns the result, like append.
+func (m Marks) With(mark uint64) Marks {
+	b := message.BandOf(mark)
+	if b >= len(m) {
+		m = append(m, make(Marks, b+1-len(m))...)
+	}
+	m[b] = mark
+	return m
+}
+
+// SetMark raises a band's high-water mark: the sequence below which its stored entries may be
+// forwarded.
 func (c *Cursor) SetMark(seq uint64) {
-	if r := c.link; seq > r.mark {
-		r.mark = seq
+	if r := c.link; seq > r.marks.Of(message.BandOf(seq)) {
+		r.marks = r.marks.With(seq)
 		if len(r.claims) > 0 {
 			r.queue.wake()
 		}
@@ -66,7 +91,7 @@ func (c *Cursor) mustClaim(e *Entry) bool {
 	if !c.Network || !e.Stored || c.ForwardAhead {
 		return false
 	}
-	return !e.Durable || c.UsesMark && e.Seq >= c.link.mark
+	return !e.Durable || c.UsesMark && !c.link.marks.Covers(e.Seq)
 }
 
 // claim reserves an entry for the cursor and reports whether capacity is left.
@@ -128,8 +153,8 @@ func (r *link) blocked() bool {
 	if e.Owner != any(c) || !c.mustClaim(e) {
 		return false
 	}
-	if e.Durable && r.raising <= e.Seq {
-		r.raising = e.Seq + 1
+	if e.Durable && !r.raising.Covers(e.Seq) {
+		r.raising = r.raising.With(e.Seq + 1)
 		r.queue.host.RaiseMark(c, e.Seq)
 	}
 	return c.mustClaim(e)
@@ -165,6 +190,6 @@ func (r *link) releaseAll(cause *Cursor) {
 			c.Ready()
 		}
 	}
-	slices.SortFunc(back, func(a, b *Entry) int { return cmp.Compare(a.Seq, b.Seq) })
+	slices.SortFunc(back, bySeq)
 	r.queue.PlaceAll(back)
 }

@@ -54,9 +54,10 @@ type Cursor struct {
 	link    *link // only for a network subscription
 	claimed int64 // bytes of its claims in link
 
-	pos          [listCount]uint64        // see position, advanceTo and rewindTo
+	plain        positions                // in band 0; see position, advanceTo and rewindTo
+	byPriority   *[lastBand]positions     // in the other bands, if the queue has them
 	rewindKeys   [listCount]uint64        // lowest key refused until consumers change, or noKey
-	retries      []location               // entries to offer again, in ascending order
+	retries      []location               // entries to offer again, in dispatch order
 	timedRetries map[location]*timedRetry // entries to offer again later; also in queue.timedRetries
 	reader       reader
 }
@@ -69,8 +70,11 @@ type location struct {
 
 const noKey = ^uint64(0)
 
+func (p location) band() int { return message.BandOf(p.key) }
+
+// before reports whether p is dispatched before q: by band, then by list, then by key.
 func (p location) before(q location) bool {
-	if p.list != q.list {
+	if p.list != q.list && p.band() == q.band() {
 		return p.list < q.list
 	}
 	return p.key < q.key
@@ -100,8 +104,8 @@ func (c *Cursor) Rescan() {
 		return
 	}
 	c.queue.cancelCursorRetries(c)
-	for l := range c.pos {
-		c.rewindTo(int8(l), 0)
+	for l := range int8(listCount) {
+		c.rewindFrom(l, 0)
 	}
 	c.retries = c.retries[:0]
 	c.rewindKeys = [listCount]uint64{noKey, noKey}
@@ -126,10 +130,10 @@ func (c *Cursor) addRetry(p location) {
 	c.retries[i] = p
 }
 
-// addRetries is addRetry for entries of the main list, given in ascending order. It skips entries
-// that the cursor has not passed yet.
-func (c *Cursor) addRetries(entries []*Entry) {
-	if len(entries) == 0 {
+// addRetries is addRetry for entries of a band's main list, given in ascending order. It skips
+// entries that the cursor has not passed yet.
+func (c *Cursor) addRetries(b int, entries []*Entry) {
+	if entries[0].key >= c.position(b, main) {
 		return
 	}
 	first := location{main, entries[0].key}
@@ -137,7 +141,7 @@ func (c *Cursor) addRetries(entries []*Entry) {
 	later := slices.Clone(c.retries[i:])
 	c.retries = c.retries[:i]
 	for _, e := range entries {
-		if e.key >= c.position(main) {
+		if e.key >= c.position(b, main) {
 			break
 		}
 		p := location{main, e.key}
@@ -166,7 +170,7 @@ func (c *Cursor) HasPending(limit int) (found, pagedOut bool) {
 	}
 	now, wall := q.env.Mono(), q.env.Wall()
 	for _, p := range c.retries {
-		e := q.lists[p.list].get(p.key)
+		e := q.listAt(p).get(p.key)
 		switch {
 		case e != nil && !e.Message.Expired(wall) &&
 			q.decide(c, e, now).Outcome == message.Deliver:
@@ -178,11 +182,12 @@ func (c *Cursor) HasPending(limit int) (found, pagedOut bool) {
 			return false, pagedOut
 		}
 	}
-	for l := range int8(listCount) {
-		at := c.position(l)
+	for i := range listCount * q.Bands() {
+		b, l := i/listCount, int8(i%listCount)
+		at := c.position(b, l)
 		for advance := true; limit > 0; limit-- {
-			e := q.lists[l].next(at)
-			if g, ok := q.pagedOut.next(at); ok && l == main && (e == nil || g.from < e.key) {
+			e := q.band(b).lists[l].next(at)
+			if g, ok := q.pagedOutIn(b, at); ok && l == main && (e == nil || g.from < e.key) {
 				pagedOut, advance = true, false
 			}
 			if e == nil {
@@ -198,7 +203,7 @@ func (c *Cursor) HasPending(limit int) (found, pagedOut bool) {
 				return true, false
 			}
 			if advance {
-				c.advanceTo(l, at)
+				c.advanceTo(b, l, at)
 				q.refused(c, e, v)
 			}
 		}

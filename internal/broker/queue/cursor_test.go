@@ -44,7 +44,7 @@ func TestHasPendingCountsOnlyEntriesThatTheCursorWouldTake(t *testing.T) {
 		}, false, false, "[]"},
 		"placed back, stored": {nil, func(w *world) {
 			w.gap(2)
-			w.subs[0].slot.advanceTo(main, 3)
+			w.subs[0].slot.advanceTo(0, main, 3)
 			w.subs[0].slot.addRetry(location{main, 2})
 		}, false, true, "[2]"},
 	} {
@@ -116,7 +116,7 @@ func TestHasPendingContinuesWhereItStopped(t *testing.T) {
 		}
 	}
 	s.step = 51
-	s.slot.advanceTo(main, 60)
+	s.slot.advanceTo(0, main, 60)
 	for n := range uint64(51) {
 		s.slot.addRetry(location{main, n + 1})
 	}

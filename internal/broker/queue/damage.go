@@ -102,7 +102,7 @@ func (q *Queue) retryIfRecovered(e *Entry) {
 		return
 	}
 	for _, c := range q.cursors {
-		if c.position(main) > e.key {
+		if c.hasSeen(location{main, e.key}) {
 			c.addRetry(location{main, e.key})
 		}
 	}

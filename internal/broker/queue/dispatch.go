@@ -28,18 +28,29 @@ func (q *Queue) offerAll(budget *Budget) {
 		return
 	}
 	q.checkGates(now)
+	for b, last := 0, q.Bands()-1; b <= last && len(q.ready) > 0; b++ {
+		if b == last || q.hasPending(b) { // the last band also clears retries that are obsolete
+			q.offerBand(b, now, budget)
+		}
+	}
+	if budget.Exhausted() {
+		q.wake()
+	}
+}
+
+// offerBand offers the retries up to a band, and then the band's lists.
+func (q *Queue) offerBand(b int, now time.Duration, budget *Budget) {
 	for i := 0; i < len(q.ready) && !budget.Exhausted() && !q.paused; {
 		c := q.ready[i]
-		waits := q.dispatchRetries(c, now, budget)
+		waits := q.dispatchRetries(c, b, now, budget)
 		if i < len(q.ready) && q.ready[i] == c && (waits || len(c.retries) == 0) {
 			i++
 		}
 	}
 	for l := int8(returned); l < listCount && !budget.Exhausted() && !q.paused; l++ {
-		q.runPass(l, now, budget)
-	}
-	if budget.Exhausted() {
-		q.wake()
+		if b == 0 || l == main || q.band(b).lists[l].live > 0 {
+			q.runPass(b, l, now, budget)
+		}
 	}
 }
 
@@ -69,12 +80,15 @@ func (q *Queue) blockCursor(c *Cursor, v message.Decision) {
 	}
 }
 
-// dispatchRetries offers a cursor the entries on its retry list. It reports whether it stopped at
-// an entry that must be paged in first.
-func (q *Queue) dispatchRetries(c *Cursor, now time.Duration, budget *Budget) (waits bool) {
+// dispatchRetries offers a cursor the entries on its retry list, up to a band. It reports whether
+// it stopped at an entry that must be paged in first, or that must wait for an earlier band.
+func (q *Queue) dispatchRetries(c *Cursor, b int, now time.Duration, budget *Budget) (waits bool) {
 	for len(c.retries) > 0 && c.ready && !budget.Exhausted() && !q.paused {
 		p := c.retries[0]
-		e := q.lists[p.list].get(p.key)
+		if p.band() > b || c.hasUnseen(0, p.band()) {
+			return true
+		}
+		e := q.listAt(p).get(p.key)
 		if e == nil {
 			if p.list == main && q.pagedOut.has(p.key) {
 				q.want(&c.reader, p.key)
@@ -166,58 +180,83 @@ func (q *Queue) expired(e *Entry) bool {
 // pass is the dispatch pass in progress. Invariant: its cursors have seen every entry of the list
 // below at. A cursor that was already further ahead keeps its own position.
 type pass struct {
+	band    int
 	list    int8
 	at      uint64
 	restart bool // a cursor was rewound, so the pass must restart
 }
 
-// position returns the key below which the cursor has seen every entry of a list.
-func (c *Cursor) position(l int8) uint64 {
-	if c.inPass && c.queue.pass.list == l {
-		return max(c.pos[l], c.queue.pass.at)
+// pos returns the saved positions in a band.
+func (c *Cursor) pos(b int) *positions {
+	if b == 0 {
+		return &c.plain
 	}
-	return c.pos[l]
+	return &c.byPriority[b-1]
 }
 
-// advanceTo records that the cursor has seen every entry of a list below key.
-func (c *Cursor) advanceTo(l int8, key uint64) { c.pos[l] = max(c.pos[l], key) }
+// inPassOver reports whether the cursor takes part in a pass over a list.
+func (c *Cursor) inPassOver(b int, l int8) bool {
+	return c.inPass && c.queue.pass.list == l && c.queue.pass.band == b
+}
 
-// rewindTo moves the cursor back to key. The cursor leaves a pass over that list, which would
-// otherwise move it forward again. That includes a pass that is exactly at key, since the cursor
-// may have seen that entry already.
+// position returns the key below which the cursor has seen every entry of a list.
+func (c *Cursor) position(b int, l int8) uint64 {
+	if c.inPassOver(b, l) {
+		return max(c.pos(b)[l], c.queue.pass.at)
+	}
+	return c.pos(b)[l]
+}
+
+// hasSeen reports whether the cursor's position is beyond a location.
+func (c *Cursor) hasSeen(p location) bool { return c.position(p.band(), p.list) > p.key }
+
+// advanceTo records that the cursor has seen every entry of a list below key.
+func (c *Cursor) advanceTo(b int, l int8, key uint64) { c.pos(b)[l] = max(c.pos(b)[l], key) }
+
+// rewindTo moves the cursor back to key, in the key's band. The cursor leaves a pass over that
+// list, which would otherwise move it forward again. That includes a pass that is exactly at key,
+// since the cursor may have seen that entry already. It also leaves a pass over a later band.
 func (c *Cursor) rewindTo(l int8, key uint64) {
-	if key > c.position(l) {
+	b := c.queue.bandOf(key)
+	if key > c.position(b, l) {
 		return
 	}
-	if c.inPass && c.queue.pass.list == l {
+	if c.inPassOver(b, l) || c.inPass && c.queue.pass.band > b {
 		c.leavePass()
 		c.queue.pass.restart = true
 	}
-	c.pos[l] = key
+	c.pos(b)[l] = key
+}
+
+// rewindFrom makes the cursor see every entry of a list from key on again, in all bands.
+func (c *Cursor) rewindFrom(l int8, key uint64) {
+	for b := c.queue.bandOf(key); b < c.queue.Bands(); b++ {
+		c.rewindTo(l, max(key, message.BandStart(b)))
+	}
 }
 
 // leavePass takes the cursor out of the pass and saves the position that it reached.
 func (c *Cursor) leavePass() {
 	if c.inPass {
 		c.inPass = false
-		c.advanceTo(c.queue.pass.list, c.queue.pass.at)
+		c.advanceTo(c.queue.pass.band, c.queue.pass.list, c.queue.pass.at)
 	}
 }
 
 // runPass offers the entries of one list in order. Cursors that reach a paged-out range wait there,
 // and those beyond it continue.
-func (q *Queue) runPass(l int8, now time.Duration, budget *Budget) {
-	joined := q.startPass(l)
+func (q *Queue) runPass(b int, l int8, now time.Duration, budget *Budget) {
+	joined := q.startPass(b, l)
 	for joined && len(q.ready) > 0 && !budget.Exhausted() {
-		e := q.lists[l].next(q.pass.at)
+		e := q.band(b).lists[l].next(q.pass.at)
 		if l == main {
-			if g, ok := q.pagedOut.next(q.pass.at); ok && (e == nil || g.from < e.key) {
+			if g, ok := q.pagedOutIn(b, q.pass.at); ok && (e == nil || g.from < e.key) {
 				joined = q.waitForPage(g.from)
 				continue
 			}
 		}
 		if e == nil {
-			q.pass.at = q.next
+			q.pass.at = q.band(b).next
 			break
 		}
 		budget.countEntry()
@@ -232,27 +271,38 @@ func (q *Queue) runPass(l int8, now time.Duration, budget *Budget) {
 		}
 		q.pass.at = key + 1
 		if q.pass.restart {
-			joined = q.startPass(l)
+			joined = q.startPass(b, l)
 		}
 	}
 	q.endPass()
 }
 
-// startPass starts or restarts a pass with the ready cursors, at their lowest position. It reports
-// whether any cursor takes part. A cursor that becomes ready later waits for the next pass.
-func (q *Queue) startPass(l int8) bool {
+// startPass starts or restarts a pass with the ready cursors that have finished the earlier bands,
+// at their lowest position. It reports whether any cursor takes part. A cursor that becomes ready
+// later waits for the next pass.
+func (q *Queue) startPass(b int, l int8) bool {
 	q.endPass()
-	q.pass = pass{list: l, at: noKey}
+	q.pass = pass{band: b, list: l, at: noKey}
+	first := q.firstPending(b)
 	for _, c := range q.ready {
-		if c.inPass = !q.awaitsPage(c); c.inPass {
-			q.pass.at = min(q.pass.at, c.pos[l])
+		if c.inPass = !q.retriesFirst(c, b) && (first == b || !c.hasUnseen(first, b)); c.inPass {
+			q.pass.at = min(q.pass.at, c.pos(b)[l])
 		}
 	}
 	return q.pass.at != noKey
 }
 
+// retriesFirst reports whether the cursor must not take entries of a band before its first retry.
+func (q *Queue) retriesFirst(c *Cursor, b int) bool {
+	if len(c.retries) == 0 {
+		return false
+	}
+	at := c.retries[0].band()
+	return at < b || at == b && q.awaitsPage(c)
+}
+
 // awaitsPage reports whether the first entry on the cursor's retry list is paged out. The cursor
-// takes no other entry meanwhile, because that would overtake it.
+// takes no other entry of that band or a later one meanwhile, because that would overtake it.
 func (q *Queue) awaitsPage(c *Cursor) bool {
 	return len(c.retries) > 0 && c.retries[0].list == main && q.pagedOut.has(c.retries[0].key)
 }
@@ -267,16 +317,16 @@ func (q *Queue) endPass() {
 // the pass. It moves the pass to the lowest position of the others, and reports whether there are
 // any.
 func (q *Queue) waitForPage(key uint64) bool {
-	low := noKey
+	low, b := noKey, q.pass.band
 	for _, c := range q.ready {
 		switch {
 		case !c.inPass:
-		case c.pos[main] <= key:
+		case c.pos(b)[main] <= key:
 			q.want(&c.reader, key)
 			c.leavePass()
-			c.advanceTo(main, key)
+			c.advanceTo(b, main, key)
 		default:
-			low = min(low, c.pos[main])
+			low = min(low, c.pos(b)[main])
 		}
 	}
 	q.pass.at = low
@@ -287,10 +337,10 @@ func (q *Queue) waitForPage(key uint64) bool {
 // round-robin order, until one takes it.
 func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
 	q.preferFewestGroups(e)
-	i, owned := 0, e.Message.GroupID != "" || q.owner != nil
+	i, b, owned := 0, q.pass.band, e.Message.GroupID != "" || q.owner != nil
 	for ; i < len(q.ready); i++ {
 		c := q.ready[i]
-		if !c.inPass || c.pos[e.list] > e.key {
+		if !c.inPass || c.pos(b)[e.list] > e.key {
 			continue
 		}
 		var v message.Decision

@@ -15,6 +15,14 @@
 // returned list has the entries that were delivered and came back, and is dispatched first. The
 // main list has all others.
 //
+// # Priorities
+//
+// A queue with prioritizedMessages has one band for each priority, and each band has its own two
+// lists. The band is the top byte of an entry's sequence (see message.Bands), so everything that
+// works in sequence order, such as paging and browsing, works in priority order. A cursor is
+// offered the entries of a band only when it has seen those of all earlier bands, including the
+// paged-out ones.
+//
 // # Cursors, and why no message gets stuck
 //
 // Each subscription has a Cursor with a position in each list. The subscription has refused every

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"math"
 	"time"
 
 	"hopwire/internal/message"
@@ -31,7 +32,9 @@ type Entry struct {
 	removed   bool
 	evictable bool // counted in Queue.evictableBytes
 	list      int8
-	key       uint64 // sort key in its list
+	// skipped is how many sequences directly before Seq are known to have no entry. See reach.
+	skipped uint32
+	key     uint64 // sort key in its list
 }
 
 // RedeliveryCount returns the count to send with the entry. OpenWire has no separate redelivered
@@ -47,6 +50,18 @@ func (e *Entry) RedeliveryCount() int32 {
 // canEvict reports whether the entry can be restored from a record. Records do not have the
 // redelivery count.
 func (e *Entry) canEvict() bool { return (e.Durable || e.Spilled) && e.Redelivery == 0 }
+
+// noteUnused records that the sequences from <= seq < e.Seq have no entry. Band 0 does not need it.
+func (e *Entry) noteUnused(from uint64) {
+	if message.BandOf(e.Seq) > 0 {
+		e.skipped = uint32(min(e.Seq-from, math.MaxUint32))
+	}
+}
+
+// reach returns the lowest sequence at which a paged-out range may end and still be joined with the
+// entry. The bands of a durable subscription share the positions of the topic logs, so each is
+// sparse, and would otherwise need one range for each entry.
+func (e *Entry) reach() uint64 { return e.Seq - uint64(e.skipped) }
 
 // markLoaded sets the flags of an entry that was read from the store or the temp store.
 func (e *Entry) markLoaded() { e.Stored, e.Durable = !e.Spilled, !e.Spilled }

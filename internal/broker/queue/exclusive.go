@@ -126,7 +126,7 @@ func (q *Queue) passOwnership(c *Cursor) {
 	if o := q.owner; o != nil { // it may now take entries that it refused because of groups
 		o.Ready()
 		for l := range int8(listCount) {
-			o.rewindTo(l, 0)
+			o.rewindFrom(l, 0)
 		}
 	}
 }

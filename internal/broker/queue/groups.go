@@ -140,7 +140,7 @@ func (c *Cursor) actsFor(owner *Cursor) bool {
 // passed reports whether the cursor has refused the entry and has no retry scheduled.
 func (c *Cursor) passed(e *Entry) bool {
 	p := location{e.list, e.key}
-	return c.position(e.list) > e.key && c.timedRetries[p] == nil && !c.hasRetry(p)
+	return c.hasSeen(p) && c.timedRetries[p] == nil && !c.hasRetry(p)
 }
 
 // releaseRefusedGroup makes a group unowned when the bridge that owns it refuses one of its
@@ -180,7 +180,7 @@ func (q *Queue) retryFreedGroups() {
 		}
 		q.groups.lost[l] = noKey
 		for _, c := range q.cursors {
-			c.rewindTo(int8(l), key)
+			c.rewindFrom(int8(l), key)
 		}
 		q.wake()
 	}

@@ -19,8 +19,6 @@ type entryList struct {
 	live  int
 }
 
-func (l *entryList) len() int { return l.live }
-
 // find returns the index of the first item, hole or not, whose key is at least key.
 func (l *entryList) find(key uint64) int {
 	e := l.items
@@ -147,11 +145,13 @@ func (l *entryList) compact() {
 	l.items, l.start = kept, 0
 }
 
-// each calls f for the entries with a key of at least from, in order, until f returns false.
-func (l *entryList) each(from uint64, f func(*Entry) bool) {
+// each calls f for the entries with a key of at least from, in order, until f returns false. It
+// reports whether it reached the end.
+func (l *entryList) each(from uint64, f func(*Entry) bool) bool {
 	for i := l.find(from); i < len(l.items); i++ {
 		if e := l.items[i].entry; e != nil && !f(e) {
-			return
+			return false
 		}
 	}
+	return true
 }

@@ -31,6 +31,9 @@ func (q *Queue) Loaded(from, complete uint64, entries []*Entry) {
 	}
 	q.asked = nil
 	wait := make([]*Entry, 0, len(entries))
+	if q.bandOf(from) > 0 {
+		noteUnusedIn(before, entries)
+	}
 	for _, e := range entries {
 		if _, taken := q.taken[e.Seq]; taken || !before.has(e.Seq) {
 			continue // taken or marked absent during the read, or not paged out
@@ -54,6 +57,17 @@ func (q *Queue) Loaded(from, complete uint64, entries []*Entry) {
 	q.forgetDeleted()
 	q.rereadNext()
 	q.wake()
+}
+
+// noteUnusedIn tells the entries of a page which sequences before them the read has found unused.
+func noteUnusedIn(read seqRanges, page []*Entry) {
+	from := uint64(0)
+	for _, e := range page {
+		if i, j := read.span(e.Seq, e.Seq+1); i < j {
+			e.noteUnused(max(from, read[i].from))
+		}
+		from = e.Seq + 1
+	}
 }
 
 // BeginSideRead announces a read of stored entries that bypasses paging, in order to call
@@ -129,17 +143,23 @@ func (q *Queue) MarkAbsent(from, to uint64) {
 	q.clearEmptyDamage()
 }
 
-// Evict pages out pending entries, newest first, until the queue has at most keep bytes in memory
-// or nothing more can be evicted. It returns the bytes freed. While there are subscriptions, the
-// first page, of up to page bytes, stays in memory.
+// Evict pages out pending entries, from the last in dispatch order, until the queue has at most
+// keep bytes in memory or nothing more can be evicted. It returns the bytes freed. While there are
+// subscriptions, the first page, of up to page bytes, stays in memory.
 func (q *Queue) Evict(keep, page int64) int64 {
 	if q.evictableBytes == 0 {
 		return 0
 	}
-	freed := int64(0)
-	var left seqRanges // in descending order
-	l := &q.lists[main]
-	floor := q.evictionFloor(page)
+	before, floor := q.resident, q.evictionFloor(page)
+	for b := q.Bands() - 1; b >= 0; b-- {
+		q.evictFrom(&q.band(b).lists[main], keep, floor)
+	}
+	return before - q.resident
+}
+
+// evictFrom is Evict for one list, down to the key floor.
+func (q *Queue) evictFrom(l *entryList, keep int64, floor uint64) {
+	var left []*Entry
 	for i := len(l.items) - 1; i >= l.start && q.resident > keep && q.evictableBytes > 0; i-- {
 		e := l.items[i].entry
 		if e == nil {
@@ -152,18 +172,29 @@ func (q *Queue) Evict(keep, page int64) int64 {
 			continue
 		}
 		l.drop(i)
-		if n := len(left); n > 0 && left[n-1].from == e.Seq+1 {
-			left[n-1].from = e.Seq
-		} else {
-			left = append(left, seqRange{e.Seq, e.Seq + 1})
-		}
+		left = append(left, e)
 		q.countPagedOut(e)
-		freed += e.Message.Size()
 	}
 	slices.Reverse(left)
-	q.pagedOut = q.pagedOut.join(left)
+	q.addPagedOut(left)
 	l.trim()
-	return freed
+}
+
+// addPagedOut adds evicted entries, given in ascending order, to the paged-out ranges. A range
+// extends over unused sequences only to join another, so that OldestStored does not decrease.
+func (q *Queue) addPagedOut(entries []*Entry) {
+	var left seqRanges
+	for _, e := range entries {
+		switch n := len(left); {
+		case n > 0 && left[n-1].to == e.reach():
+			left[n-1].to = e.Seq + 1
+		case e.skipped > 0 && q.pagedOut.has(e.reach()-1):
+			left = append(left, seqRange{e.reach(), e.Seq + 1})
+		default:
+			left = append(left, seqRange{e.Seq, e.Seq + 1})
+		}
+	}
+	q.pagedOut = q.pagedOut.join(left)
 }
 
 // evictRefused pages out the entries that every cursor has passed, except for the first page. They
@@ -171,41 +202,39 @@ func (q *Queue) Evict(keep, page int64) int64 {
 // searches a deep backlog keeps only a few pages in memory. It does not run again until the list
 // has doubled, to avoid rescanning entries that cannot be evicted.
 func (q *Queue) evictRefused() {
-	l := &q.lists[main]
-	if len(q.cursors) == 0 || l.live < q.evictRefusedAt {
+	if len(q.cursors) == 0 || q.pendingIn(main) < q.evictRefusedAt {
 		return
 	}
-	below := noKey
 	for _, c := range q.cursors {
 		if len(c.retries) > 0 && !q.pagedOut.has(c.retries[0].key) {
 			return // the entry was paged in for this retry
 		}
-		below = min(below, c.position(main))
 	}
-	var left seqRanges
-	for i := l.find(q.pageEnd(PageBytes)); i < len(l.items) && l.items[i].key < below; i++ {
-		e := l.items[i].entry
-		if e == nil || !e.canEvict() {
-			continue
+	floor := q.pageEnd(PageBytes)
+	for b := range q.Bands() {
+		l, below := &q.band(b).lists[main], noKey
+		for _, c := range q.cursors {
+			below = min(below, c.position(b, main))
 		}
-		l.drop(i)
-		if n := len(left); n > 0 && left[n-1].to == e.Seq {
-			left[n-1].to++
-		} else {
-			left = append(left, seqRange{e.Seq, e.Seq + 1})
+		var left []*Entry
+		for i := l.find(floor); i < len(l.items) && l.items[i].key < below; i++ {
+			if e := l.items[i].entry; e != nil && e.canEvict() {
+				l.drop(i)
+				left = append(left, e)
+				q.countPagedOut(e)
+			}
 		}
-		q.countPagedOut(e)
+		q.addPagedOut(left)
+		l.compact()
 	}
-	q.pagedOut = q.pagedOut.join(left)
-	l.compact()
-	q.evictRefusedAt = 2*l.live + PageEntries
+	q.evictRefusedAt = 2*q.pendingIn(main) + PageEntries
 }
 
 // pageEnd returns the key that follows the first page of the main list, for a page of up to the
 // given bytes.
 func (q *Queue) pageEnd(bytes int64) uint64 {
 	n, size, end := 0, int64(0), uint64(0)
-	q.lists[main].each(0, func(e *Entry) bool {
+	q.each(main, 0, func(e *Entry) bool {
 		n++
 		size += e.Message.Size()
 		end = e.key + 1
@@ -221,14 +250,12 @@ func (g seqRanges) has(seq uint64) bool {
 
 // Oldest calls f for the first n pending entries in memory, in dispatch order.
 func (q *Queue) Oldest(n int, f func(*Entry)) {
-	for _, l := range []int8{returned, main} {
-		q.lists[l].each(0, func(e *Entry) bool {
-			if n--; n >= 0 {
-				f(e)
-			}
-			return n > 0
-		})
-	}
+	q.EachPending(func(e *Entry) bool {
+		if n--; n >= 0 {
+			f(e)
+		}
+		return n > 0
+	})
 }
 
 // HasInDoubt reports whether any held entry is in doubt.
@@ -292,7 +319,7 @@ func (q *Queue) RequestPage(seq uint64) {
 // KeepFirstPage requests the first page if there are ready subscriptions but the main list is
 // entirely paged out. Only entries in memory can be explained to an operator.
 func (q *Queue) KeepFirstPage() {
-	if g, ok := q.pagedOut.next(0); ok && len(q.ready) > 0 && q.lists[main].live == 0 {
+	if g, ok := q.pagedOut.next(0); ok && len(q.ready) > 0 && q.pendingIn(main) == 0 {
 		q.RequestPage(g.from)
 	}
 }
@@ -307,7 +334,7 @@ func (q *Queue) startRead() {
 	q.pages++
 	w.by.last = q.pages
 	for _, c := range q.cursors {
-		if c.pos[main] == w.from {
+		if c.pos(q.bandOf(w.from))[main] == w.from {
 			c.reader.last = q.pages
 		}
 	}
@@ -323,13 +350,13 @@ func (q *Queue) pageAt(seq uint64) (from, to uint64) {
 	g, _ := q.pagedOut.next(seq)
 	from, to = g.from, g.to
 	i, _ := q.pagedOut.span(from, to)
-	between := 0
+	between, in := 0, q.bandAt(from)
 	for n := 1; n < PageEntries && i+n < len(q.pagedOut); n++ {
 		next := q.pagedOut[i+n]
-		for _, l := range []*entryList{&q.lists[main], &q.heldStored} {
+		for _, l := range []*entryList{&in.lists[main], &in.heldStored} {
 			between += l.find(next.from) - l.find(to)
 		}
-		if between > PageEntries {
+		if between > PageEntries || q.bandAt(next.from) != in {
 			break
 		}
 		to = next.to
@@ -360,21 +387,25 @@ func (q *Queue) LoadFailed(again func()) {
 // change: it has unseen entries that are readable, or dispatch is paused. Check again after the
 // next Dispatch.
 func (q *Queue) MayDeliverLater(c *Cursor) bool {
-	switch {
-	case !c.ready:
-		return false
-	case q.paused:
-		return true
-	case len(c.retries) > 0 && !q.failedPages[c.retries[0].key]:
-		return true
-	case q.awaitsPage(c):
-		return false
+	if !c.ready || q.paused {
+		return c.ready
 	}
-	at := c.position(main)
-	if g, ok := q.pagedOut.next(at); ok {
-		return !q.failedPages[g.from]
+	for b := range q.Bands() {
+		retry := len(c.retries) > 0 && c.retries[0].band() == b
+		switch {
+		case retry && !q.failedPages[c.retries[0].key]:
+			return true
+		case retry && q.awaitsPage(c):
+			return false
+		}
+		if g, ok := q.pagedOutIn(b, c.position(b, main)); ok {
+			return !q.failedPages[g.from]
+		}
+		if c.hasUnseen(b, b+1) {
+			return true
+		}
 	}
-	return q.lists[returned].next(c.position(returned)) != nil || q.lists[main].next(at) != nil
+	return false
 }
 
 // A non-persistent entry can be spilled to the temp store, and can then be paged out like a durable
@@ -428,21 +459,23 @@ func (q *Queue) EvictableBytes() int64 { return q.evictableBytes }
 // PagedOutSpilled returns the number of paged-out entries that are in the temp store.
 func (q *Queue) PagedOutSpilled() int64 { return q.spilledCount }
 
-// EachSpillable calls f, newest first and until it returns false, for the pending entries that
-// could be evicted if they were spilled. It skips entries that are being written and, as Evict
-// does, the first page.
+// EachSpillable calls f, from the last in dispatch order and until it returns false, for the
+// pending entries that could be evicted if they were spilled. It skips entries that are being
+// written and, as Evict does, the first page.
 func (q *Queue) EachSpillable(page int64, f func(*Entry) bool) {
-	l := &q.lists[main]
 	floor := q.evictionFloor(page)
-	for i := len(l.items) - 1; i >= l.start; i-- {
-		e := l.items[i].entry
-		switch {
-		case e == nil:
-		case e.key < floor:
-			return
-		case e.Stored, e.Spilled, e.PendingWrite != nil, e.Redelivery != 0:
-		case !f(e):
-			return
+	for b := q.Bands() - 1; b >= 0; b-- {
+		l := &q.band(b).lists[main]
+		for i := len(l.items) - 1; i >= l.start; i-- {
+			e := l.items[i].entry
+			switch {
+			case e == nil:
+			case e.key < floor:
+				return
+			case e.Stored, e.Spilled, e.PendingWrite != nil, e.Redelivery != 0:
+			case !f(e):
+				return
+			}
 		}
 	}
 }
@@ -498,7 +531,7 @@ func (q *Queue) ReleaseWithheld(seq uint64) bool {
 	q.pagedOut = q.pagedOut.add(seq, seq+1)
 	q.pagedOutCount++
 	for _, c := range q.cursors {
-		if c.pos[main] > seq {
+		if c.hasSeen(location{main, seq}) {
 			c.addRetry(location{main, seq})
 		}
 	}

@@ -38,7 +38,7 @@ type shelf struct {
 func newShelf(stored int) *shelf {
 	h := &testHost{stored: map[uint64]*Entry{}, known: 1 << 40}
 	h.q = New(message.Destination{Kind: message.Queue, Name: "q"}, &wall{}, h, 1)
-	h.q.Restore(1, uint64(stored)+1, int64(stored))
+	h.q.Restore(int64(stored), Range{1, uint64(stored) + 1})
 	return &shelf{h, h.q, &message.Message{}, make([]bool, stored+1)}
 }
 

@@ -17,7 +17,7 @@ func restored(n int) *world {
 		w.add(true)
 	}
 	w.q = New(w.q.Destination, &w.clock, &w.testHost, 1)
-	w.q.Restore(1, uint64(n)+1, int64(n))
+	w.q.Restore(int64(n), Range{1, uint64(n) + 1})
 	w.known = ^uint64(0)
 	return w
 }
@@ -38,7 +38,7 @@ func TestASelectorSearchDoesNotDelayNewEntriesForOthers(t *testing.T) {
 	w.attach(&testSub{room: 9, step: 1000}, Traits{})
 	w.dispatch() // it waits for its first page
 	w.seq = 99
-	w.q.skipTo(100)
+	w.q.plain.next = 100
 	w.add(false)
 	w.dispatch()
 	if got := seqsOf(done.took); got != "[100]" || len(w.reads) != 1 {
@@ -105,7 +105,7 @@ func TestEntriesEvictedDuringAReadAreReadLater(t *testing.T) {
 			s.q.Committed(c)
 		}
 	}
-	second := s.q.lists[main].get(2)
+	second := s.q.plain.lists[main].get(2)
 	s.q.Evict(0, 0)
 	s.q.Attach(&eager{}, Traits{})
 	s.q.Dispatch(NewBudget(s.q.env))
@@ -130,14 +130,14 @@ func TestOneOldEntryDoesNotKeepLaterOnesInMemory(t *testing.T) {
 		w.settle()
 		w.q.Remove(c)
 	}
-	if n := len(w.q.heldStored.items); n > 200 || w.q.OldestStored() != 1 {
+	if n := len(w.q.plain.heldStored.items); n > 200 || w.q.OldestStored(0) != 1 {
 		t.Errorf("%d places are kept for 1 copy that is out, the oldest stored is %d", n,
-			w.q.OldestStored())
+			w.q.OldestStored(0))
 	}
 	w.q.Remove(s.took[0])
-	if len(w.q.heldStored.items) != 0 || w.q.OldestStored() != w.q.NextSeq() {
+	if len(w.q.plain.heldStored.items) != 0 || w.q.OldestStored(0) != w.q.NextSeq(0) {
 		t.Errorf("with none out %d places are kept, the oldest stored is %d",
-			len(w.q.heldStored.items), w.q.OldestStored())
+			len(w.q.plain.heldStored.items), w.q.OldestStored(0))
 	}
 }
 
@@ -169,11 +169,11 @@ func TestOldestStoredIsALowerBound(t *testing.T) {
 					}
 				}
 			}
-			want := w.q.NextSeq()
+			want := w.q.NextSeq(0)
 			for _, c := range all {
 				want = min(want, c.Seq)
 			}
-			if got := w.q.OldestStored(); got != want {
+			if got := w.q.OldestStored(0); got != want {
 				t.Fatalf("the oldest stored is %d, want %d", got, want)
 			}
 		}
@@ -228,7 +228,7 @@ func TestAnEntryTakenFromTheStoreIsNotPagedIn(t *testing.T) {
 		w.add(true)
 	}
 	w.q = New(w.q.Destination, &w.clock, &w.testHost, 1)
-	w.q.Restore(1, 4, 3)
+	w.q.Restore(3, Range{1, 4})
 	s := w.attach(&testSub{room: 99}, Traits{})
 	w.q.Dispatch(NewBudget(w.q.env))
 	if len(w.reads) != 1 {
@@ -257,7 +257,7 @@ func TestAnEntryIsTakenFromTheStoreOnce(t *testing.T) {
 		w.add(true)
 	}
 	w.q = New(w.q.Destination, &w.clock, &w.testHost, 1)
-	w.q.Restore(1, 4, 3)
+	w.q.Restore(3, Range{1, 4})
 	take := func(seq uint64) bool {
 		c := &Entry{Seq: seq, Message: w.stored[seq].Message}
 		ok := w.q.TakeStored(c, w)
@@ -300,7 +300,7 @@ func TestEntriesThatEveryCursorRefusedAreEvicted(t *testing.T) {
 		w.add(true)
 	}
 	w.q = New(w.q.Destination, &w.clock, &w.testHost, 1)
-	w.q.Restore(1, many+1, many)
+	w.q.Restore(many, Range{1, many + 1})
 	last := w.attach(&testSub{room: 99, step: many}, Traits{})
 	timed := w.attach(&testSub{room: many, delay: time.Hour}, Traits{})
 	most := int64(0)
@@ -366,7 +366,7 @@ func TestTheFirstPageIsNotSpilledWhileThereAreConsumers(t *testing.T) {
 	}
 	spoolable := func(page int64) (last, n uint64) {
 		w.q.EachSpillable(page, func(c *Entry) bool {
-			if last == 0 && c.Seq != w.q.next-1 {
+			if last == 0 && c.Seq != w.q.plain.next-1 {
 				t.Errorf("the first given is %d, not the last in the queue", c.Seq)
 			}
 			last = c.Seq
@@ -395,7 +395,7 @@ func TestTheFirstPageIsNotSpilledWhileThereAreConsumers(t *testing.T) {
 // Unreadable entries are counted as stored, as far as possible, while others are in the temp store.
 func TestDroppedDamageIsAttributedToTheStoreFirst(t *testing.T) {
 	w := newWorld()
-	w.q.Restore(1, 6, 5)
+	w.q.Restore(5, Range{1, 6})
 	for range 3 {
 		w.add(false)
 	}
@@ -417,7 +417,7 @@ func TestAWithheldEntryIsInvisibleUntilReleased(t *testing.T) {
 		w.add(true)
 	}
 	w.q = New(w.q.Destination, &w.clock, &w.testHost, 1)
-	w.q.Restore(1, 5, 4)
+	w.q.Restore(4, Range{1, 5})
 	for _, seq := range []uint64{1, 2} {
 		if !w.q.Withhold(seq) || w.q.Withhold(seq) {
 			t.Fatal("a copy is not withheld once")
@@ -429,13 +429,13 @@ func TestAWithheldEntryIsInvisibleUntilReleased(t *testing.T) {
 	s := w.attach(&testSub{room: 99}, Traits{})
 	w.settle()
 	if got := seqsOf(s.took); got != "[3 4]" || w.q.Len() != 2 || w.q.Withheld() != 2 ||
-		w.q.OldestStored() != 1 {
+		w.q.OldestStored(0) != 1 {
 		t.Errorf("took %s of %d, %d are withheld, the oldest stored is %d", got, w.q.Len(),
-			w.q.Withheld(), w.q.OldestStored())
+			w.q.Withheld(), w.q.OldestStored(0))
 	}
-	if !w.q.RemoveWithheld(1) || w.q.OldestStored() != 2 || w.q.Withheld() != 1 {
+	if !w.q.RemoveWithheld(1) || w.q.OldestStored(0) != 2 || w.q.Withheld() != 1 {
 		t.Errorf("one ended: %d are left, the oldest stored is %d", w.q.Withheld(),
-			w.q.OldestStored())
+			w.q.OldestStored(0))
 	}
 	if !w.q.ReleaseWithheld(2) || w.q.Pending() != 1 || w.q.PagedOut() != 1 {
 		t.Errorf("one is released: %d wait", w.q.Pending())

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ func anyPolicy(t *rapid.T) *policy.Entry {
 	}).Draw(t, "groups")
 	e.Dispatch.ConsumersBeforeStart = rapid.SampledFrom([]int{0, 0, 2}).Draw(t, "consumers")
 	e.Dispatch.TimeBeforeStart = rapid.SampledFrom([]time.Duration{0, 0, time.Second}).Draw(t, "time")
+	e.Dispatch.Prioritized = rapid.Bool().Draw(t, "prioritized")
 	return e
 }
 
@@ -45,6 +47,7 @@ func anyKinds(t *rapid.T) kinds {
 
 func (k kinds) message(t *rapid.T) *message.Message {
 	return &message.Message{Persistent: rapid.Bool().Draw(t, "stored"),
+		Priority:      rapid.SampledFrom([]uint8{0, 4, 4, 9}).Draw(t, "JMSPriority"),
 		GroupID:       rapid.SampledFrom(k.groups).Draw(t, "group"),
 		GroupSequence: rapid.SampledFrom([]int32{0, 0, 0, 1, -1}).Draw(t, "number")}
 }
@@ -83,8 +86,8 @@ func TestAnIdleQueueHasNoEntryThatASubscriptionWouldTake(t *testing.T) {
 			"place back": func(t *rapid.T) { w.placeBack(t) },
 			"rescan":     func(t *rapid.T) { w.rescan(t) },
 			"break": func(t *rapid.T) {
-				if w.seq > 0 {
-					w.bad[rapid.Uint64Range(1, uint64(w.seq)).Draw(t, "bad")] = true
+				if len(w.stored) > 0 {
+					w.bad[rapid.SampledFrom(slices.Sorted(maps.Keys(w.stored))).Draw(t, "bad")] = true
 				}
 			},
 			"mend": func(*rapid.T) {
@@ -225,13 +228,8 @@ func (w *world) take(t *rapid.T) {
 
 // evictAll evicts every evictable entry, including the first page.
 func (w *world) evictAll() {
-	l := &w.q.lists[main]
-	for _, e := range append([]listItem(nil), l.items[l.start:]...) {
-		if c := e.entry; c != nil && (c.Durable || c.Spilled) {
-			l.remove(c.key)
-			w.q.pagedOut = w.q.pagedOut.add(c.Seq, c.Seq+1)
-			w.q.countPagedOut(c)
-		}
+	for b := range w.q.Bands() {
+		w.q.evictFrom(&w.q.band(b).lists[main], -1, 0)
 	}
 }
 
@@ -286,8 +284,17 @@ func (w *world) checkRest(t *rapid.T) {
 // waitsBefore reports whether an unreadable page keeps the cursor from reaching the location.
 func (w *world) waitsBefore(s *Cursor, l int8, key uint64) bool {
 	unreadable := func(seq uint64) bool { return w.q.failedPages[seq] && w.q.pagedOut.has(seq) }
-	if s.hasRetry(location{l, key}) || w.q.awaitsPage(s) {
+	band := message.BandOf(key)
+	for b := range band {
+		if w.q.awaitsPageIn(s, b) {
+			return unreadable(s.retries[0].key)
+		}
+		if unreadable(s.pos(b)[main]) {
+			return true
+		}
+	}
+	if s.hasRetry(location{l, key}) || w.q.awaitsPageIn(s, band) {
 		return unreadable(s.retries[0].key)
 	}
-	return l == main && s.pos[main] <= key && unreadable(s.pos[main])
+	return l == main && s.pos(band)[main] <= key && unreadable(s.pos(band)[main])
 }

@@ -1,7 +1,8 @@
 package queue
 
 import (
-	"sort"
+	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -35,8 +36,10 @@ type Queue struct {
 	env  loop.Env
 	host Host
 
-	lists         [listCount]entryList
-	pagedOut      seqRanges // sequences of the main list that are not in memory
+	plain         band            // band 0
+	byPriority    *[lastBand]band // the other bands; nil until one is used
+	first         uint64          // the first position of each band
+	pagedOut      seqRanges       // sequences of the main lists that are not in memory
 	pagedOutCount int64
 	spilledCount  int64 // the part of pagedOutCount that is in the temp store
 	withheld      withheld
@@ -52,14 +55,11 @@ type Queue struct {
 	// taken has the sequences that TakeStored removed and that a read could still return. The value is
 	// true once the record is deleted, when only a read in progress can return it.
 	taken          map[uint64]bool
-	anyDeleted     bool      // some value in taken is true
-	sideReads      int       // side reads in progress; see BeginSideRead
-	next           uint64    // the next sequence to assign
-	heldCount      int       // number of held entries; each is in one of the next two lists
-	heldStored     entryList // stored entries that are held or returned, by sequence
-	heldUnstored   entryList // the same for entries that are not stored
-	resident       int64     // bytes of the entries in memory, pending or held
-	evictableBytes int64     // the part of resident that could be evicted
+	anyDeleted     bool  // some value in taken is true
+	sideReads      int   // side reads in progress; see BeginSideRead
+	heldCount      int   // number of held entries; each is in a held list of its band
+	resident       int64 // bytes of the entries in memory, pending or held
+	evictableBytes int64 // the part of resident that could be evicted
 
 	cursors      []*Cursor // in the order of attachment
 	owner        *Cursor   // the exclusive consumer that owns the queue
@@ -68,6 +68,8 @@ type Queue struct {
 	ready        []*Cursor // cursors with capacity, by descending priority and then by turn
 	turns        uint64
 	strict       bool // strictOrderDispatch: no round robin
+	prioritized  bool // prioritizedMessages
+	draining     bool // see bandFor
 	pass         pass
 	timedRetries retryHeap
 	timer        loop.Timer
@@ -82,30 +84,54 @@ type Queue struct {
 
 // New returns an empty queue whose sequences start at first.
 func New(d message.Destination, env loop.Env, host Host, first uint64) *Queue {
-	return &Queue{Destination: d, env: env, host: host, next: max(1, first),
+	return &Queue{Destination: d, env: env, host: host, first: max(1, first),
+		plain:  band{next: max(1, first)},
 		groups: newGroups(policy.NewGroups(policy.GroupsCached))}
 }
 
-// SetPolicy applies the destination policy for message groups, strict order and delayed start. It
-// must be called before any subscription is attached.
+// SetPolicy applies the destination policy for message groups, strict order, priorities and delayed
+// start. It must be called before Restore, and before any subscription is attached.
 func (q *Queue) SetPolicy(e *policy.Entry) {
 	q.groups, q.strict = newGroups(e.Groups), e.Dispatch.StrictOrder
+	q.prioritized = e.Dispatch.Prioritized
 	q.start = delayedStart{consumers: e.Dispatch.ConsumersBeforeStart,
 		time: e.Dispatch.TimeBeforeStart}
 }
 
-// Restore registers count paged-out entries with from <= seq < to in a new queue.
-func (q *Queue) Restore(from, to uint64, count int64) {
-	if count > 0 && from < to {
-		q.pagedOut = q.pagedOut.add(from, to)
-		q.pagedOutCount += count
+// Range is the sequences From <= seq < To of one band.
+type Range struct{ From, To uint64 }
+
+// Restore registers count paged-out entries in a new queue. They lie in the given ranges, and each
+// band continues at the end of its range.
+func (q *Queue) Restore(count int64, ranges ...Range) {
+	for _, r := range ranges {
+		b := message.BandOf(r.To)
+		if b > 0 {
+			q.addPriorityBands()
+		}
+		if count > 0 && r.From < r.To {
+			q.pagedOut = q.pagedOut.add(r.From, r.To)
+			q.pagedOutCount = count
+			q.draining = q.draining || b > 0
+		}
+		q.band(b).next = max(q.band(b).next, r.To)
 	}
-	q.next = max(q.next, to)
 	q.wake()
 }
 
-// NextSeq returns the sequence that the next entry will get.
-func (q *Queue) NextSeq() uint64 { return q.next }
+// NextSeq returns the sequence that the next entry of a band will get.
+func (q *Queue) NextSeq(band int) uint64 { return q.band(band).next }
+
+// NextPosition returns a position that no entry of any band has reached.
+func (q *Queue) NextPosition() (next uint64) {
+	for b := range q.Bands() {
+		next = max(next, message.Position(q.band(b).next))
+	}
+	return next
+}
+
+// BandUsed reports whether a band has ever had an entry.
+func (q *Queue) BandUsed(band int) bool { return message.Position(q.band(band).next) > q.first }
 
 // Len returns the number of pending and held entries, in memory or not. It excludes withheld
 // entries.
@@ -113,7 +139,7 @@ func (q *Queue) Len() int64 { return q.Pending() + int64(q.heldCount) }
 
 // Pending returns the number of pending entries, in memory or not.
 func (q *Queue) Pending() int64 {
-	return int64(q.lists[returned].len()+q.lists[main].len()) + q.pagedOutCount
+	return int64(q.pendingIn(returned)+q.pendingIn(main)) + q.pagedOutCount
 }
 
 // Resident returns the number of entries in memory.
@@ -131,31 +157,45 @@ func (q *Queue) ResidentBytes() int64 { return q.resident }
 // Cursors returns the cursors in the order of attachment. Callers must not modify the result.
 func (q *Queue) Cursors() []*Cursor { return q.cursors }
 
-// AddAt is Add with a given sequence. It panics if seq is below NextSeq.
-func (q *Queue) AddAt(seq uint64, m *message.Message, now time.Duration) *Entry {
-	q.skipTo(seq)
-	return q.Add(m, now)
+// AddAt is Add with a given position in the entry's band. It panics if the band has passed it.
+func (q *Queue) AddAt(position uint64, m *message.Message, now time.Duration) *Entry {
+	return q.addPending(q.newEntryAt(position, m, now))
 }
 
-// AddHeldAt is AddHeld with a given sequence. It panics if seq is below NextSeq.
-func (q *Queue) AddHeldAt(seq uint64, m *message.Message, now time.Duration, owner any) *Entry {
-	q.skipTo(seq)
-	return q.AddHeld(m, now, owner)
+// AddHeldAt is AddHeld with a given position, like AddAt.
+func (q *Queue) AddHeldAt(position uint64, m *message.Message, now time.Duration,
+	owner any) *Entry {
+	return q.addHeld(q.newEntryAt(position, m, now), owner)
 }
 
-func (q *Queue) skipTo(seq uint64) {
-	if seq < q.next {
+func (q *Queue) newEntryAt(position uint64, m *message.Message, now time.Duration) *Entry {
+	b := q.bandFor(m)
+	seq, next := message.BandStart(b)+position, q.band(b).next
+	if seq < next {
 		panic("queue: sequence " + strconv.FormatUint(seq, 10) + " of " + q.Destination.String() +
 			" was given before")
 	}
-	q.next = seq
+	q.band(b).next = seq
+	e := q.newEntry(b, m, now)
+	e.noteUnused(next)
+	return e
 }
 
-// Add appends a pending entry.
-func (q *Queue) Add(m *message.Message, now time.Duration) *Entry {
-	e := &Entry{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter}
-	q.next++
+// newEntry creates the next entry of a band.
+func (q *Queue) newEntry(b int, m *message.Message, now time.Duration) *Entry {
+	in := q.band(b)
+	e := &Entry{Seq: in.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter, list: main}
+	in.next++
 	q.resident += m.Size()
+	return e
+}
+
+// Add appends a pending entry to its band.
+func (q *Queue) Add(m *message.Message, now time.Duration) *Entry {
+	return q.addPending(q.newEntry(q.bandFor(m), m, now))
+}
+
+func (q *Queue) addPending(e *Entry) *Entry {
 	q.place(e, main, e.Seq)
 	q.wake()
 	return e
@@ -163,13 +203,13 @@ func (q *Queue) Add(m *message.Message, now time.Duration) *Entry {
 
 func (q *Queue) place(e *Entry, list int8, key uint64) {
 	e.list, e.key, e.held = list, key, false
-	q.lists[list].add(key, e)
+	q.bandAt(key).lists[list].add(key, e)
 	q.countEvictable(e)
 }
 
 // unplace removes a pending entry from its list.
 func (q *Queue) unplace(e *Entry) {
-	q.lists[e.list].remove(e.key)
+	q.bandAt(e.key).lists[e.list].remove(e.key)
 	q.uncountEvictable(e)
 	if len(q.timedRetries) > 0 {
 		q.cancelEntryRetries(location{e.list, e.key})
@@ -188,49 +228,42 @@ func (q *Queue) hold(e *Entry, owner any) {
 	switch {
 	case e.list != main: // a returned entry is still in one of the held lists
 	case e.Stored:
-		q.heldStored.add(e.Seq, e)
+		q.bandAt(e.Seq).heldStored.add(e.Seq, e)
 	default:
-		q.heldUnstored.add(e.Seq, e)
+		q.bandAt(e.Seq).heldUnstored.add(e.Seq, e)
 	}
 }
 
 // AddHeld appends an entry that owner holds from the start. This fixes the entry's position in the
 // order of arrival. Place makes it pending.
 func (q *Queue) AddHeld(m *message.Message, now time.Duration, owner any) *Entry {
-	e := &Entry{Seq: q.next, Message: m, Arrived: now, Redelivery: m.RedeliveryCounter, list: main}
-	q.next++
-	q.resident += m.Size()
+	return q.addHeld(q.newEntry(q.bandFor(m), m, now), owner)
+}
+
+func (q *Queue) addHeld(e *Entry, owner any) *Entry {
 	e.held, e.Owner = true, owner
 	q.heldCount++
-	q.heldStored.add(e.Seq, e)
+	q.bandAt(e.Seq).heldStored.add(e.Seq, e)
 	return e
 }
 
-// OldestStored returns a lower bound of the sequences of stored entries, at which a read of the
-// whole queue can start.
-func (q *Queue) OldestStored() uint64 {
-	low := q.next
-	if len(q.pagedOut) > 0 {
-		low = min(low, q.pagedOut[0].from)
-	}
-	for _, g := range []seqRanges{q.withheld.seqs, q.damage.ranges} {
-		if len(g) > 0 {
-			low = min(low, g[0].from)
+// OldestStored returns a lower bound of the sequences of a band's stored entries, at which a read
+// of the whole band can start. It is NextSeq if the band is empty.
+func (q *Queue) OldestStored(band int) uint64 {
+	low := q.OldestResident(band)
+	for _, ranges := range []seqRanges{q.pagedOut, q.withheld.seqs, q.damage.ranges} {
+		if g, ok := ranges.next(message.BandStart(band)); ok {
+			low = min(low, g.from)
 		}
-	}
-	if l := &q.lists[main]; l.live > 0 {
-		low = min(low, l.items[l.start].key)
-	}
-	if l := &q.heldStored; l.live > 0 {
-		low = min(low, l.items[l.start].key)
 	}
 	return low
 }
 
-// OldestResident returns a lower bound of the sequences of stored entries in memory.
-func (q *Queue) OldestResident() uint64 {
-	low := q.next
-	for _, l := range []*entryList{&q.lists[main], &q.heldStored} {
+// OldestResident returns a lower bound of the sequences of a band's stored entries in memory.
+func (q *Queue) OldestResident(band int) uint64 {
+	in := q.band(band)
+	low := in.next
+	for _, l := range []*entryList{&in.lists[main], &in.heldStored} {
 		if l.live > 0 {
 			low = min(low, l.items[l.start].key)
 		}
@@ -240,7 +273,8 @@ func (q *Queue) OldestResident() uint64 {
 
 // HeldEntry returns the held entry with the given sequence, or nil.
 func (q *Queue) HeldEntry(seq uint64) *Entry {
-	for _, l := range []*entryList{&q.heldStored, &q.heldUnstored} {
+	in := q.bandAt(seq)
+	for _, l := range []*entryList{&in.heldStored, &in.heldUnstored} {
 		if e := l.get(seq); e != nil && e.held {
 			return e
 		}
@@ -248,16 +282,18 @@ func (q *Queue) HeldEntry(seq uint64) *Entry {
 	return nil
 }
 
-// EachHeld calls f for the held entries in sequence order, first the stored ones and then the
-// others. f must not modify the queue.
+// EachHeld calls f for the held entries of each band in sequence order, first the stored ones and
+// then the others. f must not modify the queue.
 func (q *Queue) EachHeld(f func(*Entry)) {
-	for _, l := range []*entryList{&q.heldStored, &q.heldUnstored} {
-		l.each(0, func(e *Entry) bool {
-			if e.held {
-				f(e)
-			}
-			return true
-		})
+	for b := range q.Bands() {
+		for _, l := range []*entryList{&q.band(b).heldStored, &q.band(b).heldUnstored} {
+			l.each(0, func(e *Entry) bool {
+				if e.held {
+					f(e)
+				}
+				return true
+			})
+		}
 	}
 }
 
@@ -269,9 +305,11 @@ func (q *Queue) HeldBy(owner any) []*Entry {
 			list = append(list, e)
 		}
 	})
-	sort.Slice(list, func(i, j int) bool { return list[i].Seq < list[j].Seq })
+	slices.SortFunc(list, bySeq)
 	return list
 }
+
+func bySeq(a, b *Entry) int { return cmp.Compare(a.Seq, b.Seq) }
 
 // NextPagedOut returns the first sequence at or above seq that is in a paged-out range.
 func (q *Queue) NextPagedOut(seq uint64) (uint64, bool) {
@@ -296,7 +334,7 @@ func (q *Queue) Remove(e *Entry) {
 }
 
 // Return makes held entries pending again. They are dispatched in sequence order, before all
-// entries that were never delivered.
+// entries of their band that were never delivered.
 func (q *Queue) Return(entries []*Entry) {
 	for _, e := range entries {
 		if !e.held {
@@ -311,10 +349,14 @@ func (q *Queue) Return(entries []*Entry) {
 	q.wake()
 }
 
-// EachPending calls f for every pending entry in memory until f returns false.
+// EachPending calls f for every pending entry in memory, in dispatch order, until f returns false.
 func (q *Queue) EachPending(f func(*Entry) bool) {
-	for i := range q.lists {
-		q.lists[i].each(0, f)
+	for b := range q.Bands() {
+		for l := range listCount {
+			if !q.band(b).lists[l].each(0, f) {
+				return
+			}
+		}
 	}
 }
 
@@ -329,7 +371,7 @@ type ScanPosition struct {
 func (q *Queue) Scan(at ScanPosition, n int, f func(*Entry)) (next ScanPosition, left int,
 	more bool) {
 	for ; at.list < listCount && !more; at.list, at.key = at.list+1, 0 {
-		q.lists[at.list].each(at.key, func(e *Entry) bool {
+		q.each(at.list, at.key, func(e *Entry) bool {
 			if n == 0 {
 				next, more = ScanPosition{e.list, e.key}, true
 				return false
@@ -350,6 +392,9 @@ func (q *Queue) Attach(sub Subscriber, t Traits) *Cursor {
 	q.turns++
 	c := &Cursor{Traits: t, Sub: sub, queue: q, turn: q.turns, link: q.linkOf(t),
 		rewindKeys: [listCount]uint64{noKey, noKey}}
+	if q.byPriority != nil {
+		c.addPriorityBands()
+	}
 	q.cursors = append(q.cursors, c)
 	q.insertReady(c)
 	q.offerOwnership(c)
@@ -398,7 +443,7 @@ func (q *Queue) rewindForConsumers(cause *Cursor) {
 		}
 		for l, key := range c.rewindKeys {
 			c.rewindKeys[l] = noKey
-			c.rewindTo(int8(l), key)
+			c.rewindFrom(int8(l), key)
 		}
 	}
 }
@@ -465,7 +510,7 @@ func (q *Queue) Place(e *Entry) {
 	q.placeBut(e, nil)
 }
 
-// PlaceAll is Place for several entries, given in sequence order.
+// PlaceAll is Place for several entries, given in their order of arrival or in sequence order.
 func (q *Queue) PlaceAll(entries []*Entry) {
 	wait := make([]*Entry, 0, len(entries))
 	for _, e := range entries {
@@ -475,10 +520,15 @@ func (q *Queue) PlaceAll(entries []*Entry) {
 			wait = append(wait, e)
 		}
 	}
-	q.placeAll(wait)
-	for _, c := range q.cursors {
-		c.addRetries(wait)
+	if q.byPriority != nil {
+		slices.SortFunc(wait, bySeq)
 	}
+	q.placeAll(wait)
+	q.eachBandOf(wait, func(b int, entries []*Entry) {
+		for _, c := range q.cursors {
+			c.addRetries(b, entries)
+		}
+	})
 	q.wake()
 }
 
@@ -494,7 +544,7 @@ func (q *Queue) placeBut(e *Entry, but *Cursor) {
 	q.unlistHeld(e)
 	q.place(e, main, e.Seq)
 	for _, c := range q.cursors {
-		if c != but && c.position(main) > e.key {
+		if c != but && c.hasSeen(location{main, e.key}) {
 			c.addRetry(location{main, e.key})
 		}
 	}
@@ -504,15 +554,16 @@ func (q *Queue) placeBut(e *Entry, but *Cursor) {
 // unlistHeld removes an entry from both held lists, because its Stored flag may have changed since
 // it was listed.
 func (q *Queue) unlistHeld(e *Entry) {
-	q.heldStored.remove(e.Seq)
-	q.heldUnstored.remove(e.Seq)
+	in := q.bandAt(e.Seq)
+	in.heldStored.remove(e.Seq)
+	in.heldUnstored.remove(e.Seq)
 }
 
-// placeAll inserts entries, given in sequence order, into the main list.
+// placeAll inserts entries, given in sequence order, into the main lists.
 func (q *Queue) placeAll(entries []*Entry) {
 	for _, e := range entries {
 		e.list, e.key, e.held = main, e.Seq, false
 		q.countEvictable(e)
 	}
-	q.lists[main].addAll(entries)
+	q.eachBandOf(entries, func(b int, entries []*Entry) { q.band(b).lists[main].addAll(entries) })
 }

@@ -64,7 +64,7 @@ type testHost struct {
 	reads   []seqRange
 	expired int
 	bad     map[uint64]bool // cannot be read
-	known   uint64          // entries below it are deliverable
+	known   uint64          // entries at positions below it are deliverable
 	asked   uint64          // the value of known that Deliverable has requested
 }
 
@@ -75,10 +75,10 @@ func (h *testHost) ReadPage(_ *Queue, from, to uint64) {
 }
 func (h *testHost) RaiseMark(s *Cursor, seq uint64) { s.SetMark(seq + 3) }
 func (h *testHost) Deliverable(_ *Cursor, c *Entry) bool {
-	if c.Seq < h.known {
+	if message.Position(c.Seq) < h.known {
 		return true
 	}
-	h.asked = c.Seq + 1
+	h.asked = message.Position(c.Seq) + 1
 	return false
 }
 func (h *testHost) Expire(q *Queue, c *Entry) { h.expired++; q.Remove(c) }

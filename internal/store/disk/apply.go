@@ -50,6 +50,7 @@ type destWrite struct {
 	d          *destState
 	head       store.Seq // starts as d.head and follows the headers that are put
 	reserved   store.Seq
+	bands      []span
 	header     bool
 	role       record.Role
 	definition *record.Definition
@@ -236,8 +237,8 @@ func (a *applier) writeFor(id store.DestID) *destWrite {
 			a.s.dests[id] = d
 		}
 		a.s.mu.Unlock()
-		w = &destWrite{id: id, d: d, head: d.head, reserved: d.reserved, header: d.header,
-			role: d.role, definition: d.definition}
+		w = &destWrite{id: id, d: d, head: d.head, reserved: d.reserved, bands: d.bands,
+			header: d.header, role: d.role, definition: d.definition}
 		a.writes[id] = w
 		a.order = append(a.order, w)
 	}
@@ -307,9 +308,11 @@ func (a *applier) putHeader(h *store.Header) error {
 		return message.Errorf(message.Internal,
 			"store: destination %d is a prepared transaction and cannot get a second header", h.ID)
 	}
-	w.header, w.head, w.reserved = true, h.Head, h.Reserved
+	w.header, w.head, w.reserved, w.bands = true, h.Head, h.Reserved, bandSpans(h)
 	a.s.compactor.live.Add(w.d.updateSize(h))
 	switch {
+	case len(h.Bands) > 0:
+		a.requireFormat(formatBands)
 	case h.Prepared != nil && !h.Prepared.ID.XA:
 		a.requireFormat(formatLargeTx)
 	case w.role == record.RolePrepared:
@@ -421,7 +424,7 @@ func (a *applier) publish() {
 	defer s.mu.Unlock()
 	for _, w := range a.order {
 		w.d.head, w.d.reserved, w.d.header, w.d.role = w.head, w.reserved, w.header, w.role
-		w.d.definition = w.definition
+		w.d.definition, w.d.bands = w.definition, w.bands
 		if w.dropped {
 			delete(s.dests, w.id)
 		}
@@ -478,9 +481,15 @@ func removes(put *store.Op) func(store.Op) bool {
 	}
 }
 
+// allows is store.Header.Allows for the last header.
+func (w *destWrite) allows(seq store.Seq) bool {
+	return span{w.head, w.reserved}.has(seq) ||
+		slices.ContainsFunc(w.bands, func(p span) bool { return p.has(seq) })
+}
+
 func (a *applier) checkPut(op *store.Op) error {
 	w := a.writes[op.Dest]
-	if !w.header || op.Seq < w.head || op.Seq >= w.reserved {
+	if !w.header || !w.allows(op.Seq) {
 		return message.Errorf(message.Internal,
 			"store: message %d put to destination %d outside of head %d and reserved %d",
 			op.Seq, op.Dest, w.head, w.reserved)
@@ -490,7 +499,7 @@ func (a *applier) checkPut(op *store.Op) error {
 			"store: %d put to destination %d: messages go to queues and logs, references to"+
 				" subscriptions", op.Seq, op.Dest)
 	}
-	if op.Kind == store.PutReference && !a.hasLogged(op.Source, op.Seq) {
+	if op.Kind == store.PutReference && !a.hasLogged(op.Source, op.Seq.Position()) {
 		return message.Errorf(message.Internal,
 			"store: reference %d put to destination %d: destination %d is not a topic log with that message",
 			op.Seq, op.Dest, op.Source)

@@ -30,6 +30,7 @@ type destState struct {
 
 	definition   *record.Definition // nil unless it is a subscription
 	reserved     store.Seq
+	bands        []span    // from Head to Reserved of each priority band
 	bytes        int64     // total size of the messages, from the last header
 	meanBytes    int64     // average size of a message
 	deletedBelow store.Seq // everything below it has been deleted
@@ -47,6 +48,18 @@ func (d *destState) updateSize(h *store.Header) (more int64) {
 		d.meanBytes = h.Bytes / h.Count
 	}
 	return more
+}
+
+// bandSpans returns the sequences that each priority band of a header allows.
+func bandSpans(h *store.Header) []span {
+	if len(h.Bands) == 0 {
+		return nil
+	}
+	spans := make([]span, len(h.Bands))
+	for i, b := range h.Bands {
+		spans[i] = span{b.Head, b.Reserved}
+	}
+	return spans
 }
 
 // span is the range of sequences [lo, hi).
@@ -69,6 +82,9 @@ func (p *span) join(q span) {
 
 // from returns the part of the span that is at or above seq.
 func (p span) from(seq store.Seq) span { return span{max(p.lo, seq), p.hi} }
+
+// positions returns the positions of a span that lies within one band.
+func (p span) positions() span { return span{p.lo.Position(), p.hi.Position()} }
 
 func (p span) has(seq store.Seq) bool { return seq >= p.lo && seq < p.hi }
 

@@ -22,7 +22,8 @@ const (
 	formatWindows  = 4
 	formatPieces   = 5
 	formatLargeTx  = 6
-	formatNewest   = formatLargeTx
+	formatBands    = 7
+	formatNewest   = formatBands
 )
 
 const (

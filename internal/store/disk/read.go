@@ -53,7 +53,7 @@ func (s *Store) loadHeaders() error {
 	}
 	for _, h := range headers {
 		d := &destState{header: true, role: record.RoleOf(&h), head: h.Head, reserved: h.Reserved,
-			definition: record.DefinitionOf(&h)}
+			bands: bandSpans(&h), definition: record.DefinitionOf(&h)}
 		s.compactor.live.Add(d.updateSize(&h))
 		if d.role != record.RoleLog { // how far a topic log was deleted is not stored
 			d.deletedBelow = h.Head
@@ -174,6 +174,7 @@ type pager struct {
 	msgs         *pebble.Iterator
 	redeliveries *pebble.Iterator // nil if there are no more redelivery records
 	logs         []logIter        // for a subscription: iterators over its topic logs
+	band         int              // of the references that logs follow
 	key          []byte           // scratch
 
 	undecodable int  // the number of messages whose record cannot be decoded

@@ -172,8 +172,8 @@ func (s *Store) openWindow(w *window) (err error) {
 	defer s.applyMu.Unlock()
 	for id, d := range s.dests { // no lock: only Apply changes the map
 		switch {
-		case d.role == record.RoleSubscription && d.head < w.seqs.hi:
-			w.subscriptions = append(w.subscriptions, seqRange{id, w.seqs.from(d.head)})
+		case d.role == record.RoleSubscription:
+			w.addSubscription(id, d)
 		case d.role != record.RoleLog || d.deletedBelow >= d.reserved || !w.all.overlaps(d.deletedBelow,
 			d.reserved):
 		case d.deletedBelow >= w.seqs.hi:
@@ -191,6 +191,20 @@ func (s *Store) openWindow(w *window) (err error) {
 	}
 	s.puts = map[store.DestID]span{}
 	return nil
+}
+
+// addSubscription adds the references of a subscription that may point into the window.
+func (w *window) addSubscription(id store.DestID, d *destState) {
+	if d.head < w.seqs.hi {
+		w.subscriptions = append(w.subscriptions, seqRange{id, w.seqs.from(d.head)})
+	}
+	for _, band := range d.bands {
+		if p := band.positions(); p.overlaps(w.seqs.lo, w.seqs.hi) {
+			start := band.lo - p.lo
+			w.subscriptions = append(w.subscriptions,
+				seqRange{id, span{start + max(p.lo, w.seqs.lo), start + min(p.hi, w.seqs.hi)}})
+		}
+	}
 }
 
 // search finds the garbage of the window and closes its iterator. If references are damaged it
@@ -221,7 +235,7 @@ func (w *window) mark() error {
 	for _, r := range w.subscriptions {
 		w.bound(r)
 		for ok := w.it.First(); ok; ok = w.it.Next() {
-			if seq := keys.SeqOf(w.it.Key()); w.seqs.has(seq) {
+			if seq := keys.SeqOf(w.it.Key()).Position(); w.seqs.has(seq) {
 				w.referenced[(seq-w.seqs.lo)/64] |= 1 << ((seq - w.seqs.lo) % 64)
 			}
 		}
@@ -326,7 +340,11 @@ func (a *applier) removeRun(w *destWrite, seqs []store.Seq, put span) error {
 
 // noteReleased notes for the reclaimer that a subscription's references in a span are deleted.
 func (a *applier) noteReleased(w *destWrite, lo, hi store.Seq) {
-	if w.role == record.RoleSubscription && lo < hi {
-		a.released = appendNear(a.released, span{lo, hi})
+	switch {
+	case w.role != record.RoleSubscription || lo >= hi:
+	case hi-lo == hi.Position()-lo.Position():
+		a.released = appendNear(a.released, span{lo, hi}.positions())
+	default: // it spans several bands
+		a.released = appendNear(a.released, allSeqs)
 	}
 }

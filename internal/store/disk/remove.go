@@ -217,6 +217,9 @@ func (a *applier) drop(id store.DestID) error {
 	w := a.writeFor(id)
 	w.dropped, w.header, w.deleted = true, false, nil
 	a.noteReleased(w, w.d.head, max(w.d.reserved, w.reserved))
+	for _, p := range slices.Concat(w.d.bands, w.bands) {
+		a.noteReleased(w, p.lo, p.hi)
+	}
 	a.removed += max(1, w.d.bytes)
 	a.s.compactor.live.Add(-w.d.bytes)
 	bytes := w.d.bytes

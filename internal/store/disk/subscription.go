@@ -72,16 +72,20 @@ type logIter struct {
 const maxLogIters = 64
 
 // resolve returns the message that a reference points to. Calls are in ascending order, so the log
-// iterators advance in step with the references.
+// iterators advance in step with the references of one band.
 func (p *pager) resolve(seq store.Seq, ref []byte) (m *message.Message, damage, err error) {
 	source, damage := record.DecodeReference(ref)
 	if damage != nil {
 		return nil, p.damaged(p.r.Dest, seq, damage), nil
 	}
-	rec, err := p.logRecord(source, seq)
+	for ; seq.Band() != p.band && len(p.logs) > 0; p.logs = p.logs[1:] {
+		_ = p.logs[0].Close() // logRecord has returned any error
+	}
+	p.band = seq.Band()
+	rec, err := p.logRecord(source, seq.Position())
 	switch {
 	case err != nil && pebble.IsCorruptionError(err):
-		return nil, p.damaged(source, seq, err), nil
+		return nil, p.damaged(source, seq.Position(), err), nil
 	case err != nil:
 		return nil, nil, err
 	}
@@ -90,7 +94,7 @@ func (p *pager) resolve(seq store.Seq, ref []byte) (m *message.Message, damage, 
 			"store %s: reference %d of destination %d points to a message that destination %d does not have",
 			p.s.opts.Dir, seq, p.r.Dest, source), nil
 	}
-	return p.message(source, seq, rec)
+	return p.message(source, seq.Position(), rec)
 }
 
 // logRecord returns a topic log's record at seq, or nil if there is none. The result is valid until
@@ -143,8 +147,9 @@ func (p *pager) logIterator(source store.DestID) (*pebble.Iterator, error) {
 	if len(p.logs) == maxLogIters {
 		return nil, nil
 	}
+	to := p.r.To - store.Seq(message.BandStart(p.band))
 	it, err := p.snap.NewIter(&pebble.IterOptions{LowerBound: p.key,
-		UpperBound: keys.Seq(nil, keys.KindMessage, source, p.r.To)})
+		UpperBound: keys.Seq(nil, keys.KindMessage, source, to)})
 	if err != nil {
 		return nil, p.s.readError(err)
 	}

@@ -80,7 +80,8 @@ func (s *Store) page(r store.PageRequest) (out []store.Stored) {
 
 // checkSource returns st, or an unreadable range if it is a reference to a damaged message.
 func (s *Store) checkSource(id store.DestID, st store.Stored) store.Stored {
-	if e := s.now.dests[id].msgs.get(st.Seq); e.ref != nil && s.damaged(e.ref.source, st.Seq) {
+	if e := s.now.dests[id].msgs.get(st.Seq); e.ref != nil &&
+		s.damaged(e.ref.source, st.Seq.Position()) {
 		return unreadable(e.ref.source, st.Seq, st.Seq+1)
 	}
 	return st

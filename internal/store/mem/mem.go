@@ -215,17 +215,21 @@ func (s *state) check(d *dest) error {
 			"store: header of %s says %d messages and %d bytes, stored are %d and %d",
 			h.Destination, h.Count, h.Bytes, l.live, l.bytes)
 	}
-	if l.live == 0 {
-		return nil
-	}
-	e := &l.entries[l.head]
-	if e.seq < h.Head {
-		return message.Errorf(message.Internal,
-			"store: header of %s says head %d, the first message is %d",
-			h.Destination, h.Head, e.seq)
-	}
-	if e.ref != nil && s.logged(e.ref.source, e.seq) == nil {
-		return d.dangling(h.ID, e)
+	for i := l.head; i < len(l.entries); i++ {
+		e := &l.entries[i]
+		if !e.live() {
+			continue
+		}
+		if !h.Allows(e.seq) {
+			return message.Errorf(message.Internal,
+				"store: header of %s says head %d and bands %v, the first message is %d",
+				h.Destination, h.Head, h.Bands, e.seq)
+		}
+		if e.ref != nil && s.logged(e.ref.source, e.seq.Position()) == nil {
+			return d.dangling(h.ID, e)
+		}
+		// Only the first message of each band is examined.
+		i = max(i, l.find(store.Seq(message.BandStart(e.seq.Band()+1)))-1)
 	}
 	return nil
 }

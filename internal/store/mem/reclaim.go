@@ -21,7 +21,7 @@ func (s *state) release(e *entry) {
 	if e.ref == nil || !e.ref.counted {
 		return
 	}
-	m := logged{e.ref.source, e.seq}
+	m := logged{e.ref.source, e.seq.Position()}
 	if to := s.entryOf(m); to != nil {
 		to.references--
 		s.released = append(s.released, m)

@@ -210,7 +210,7 @@ func (d *dest) fits(id store.DestID, seq store.Seq) error {
 		return message.Errorf(message.Internal,
 			"store: message %d put to destination %d, which has no header", seq, id)
 	}
-	if seq < h.Head || seq >= h.Reserved {
+	if !h.Allows(seq) {
 		return message.Errorf(message.Internal,
 			"store: message %d put to %s outside of head %d and reserved %d",
 			seq, h.Destination, h.Head, h.Reserved)
@@ -220,7 +220,7 @@ func (d *dest) fits(id store.DestID, seq store.Seq) error {
 
 // resolve links a new reference to its message.
 func (s *state) resolve(d *dest, op *store.Op) error {
-	m := s.logged(op.Source, op.Seq)
+	m := s.logged(op.Source, op.Seq.Position())
 	if m == nil {
 		return message.Errorf(message.Internal,
 			"store: reference %d put to destination %d: destination %d is not a topic log with that message",
@@ -228,7 +228,7 @@ func (s *state) resolve(d *dest, op *store.Op) error {
 	}
 	r := *d.msgs.get(op.Seq).ref
 	r.size, r.counted = m.Size(), true
-	s.dests[op.Source].msgs.get(op.Seq).references++
+	s.dests[op.Source].msgs.get(op.Seq.Position()).references++
 	d.msgs.get(op.Seq).ref = &r
 	d.msgs.bytes += r.size
 	return nil
@@ -405,7 +405,7 @@ func (s *state) page(r store.PageRequest) []store.Stored {
 		}
 		st := store.Stored{Seq: e.seq, Redelivery: e.redelivery, Message: e.msg}
 		if e.ref != nil {
-			st.Message = s.logged(e.ref.source, e.seq)
+			st.Message = s.logged(e.ref.source, e.seq.Position())
 		}
 		if st.Message == nil {
 			st.Redelivery, st.Damage = 0, d.dangling(r.Dest, e)
@@ -434,6 +434,10 @@ func (s *state) headers() []store.Header {
 		if d.header != nil {
 			h := *d.header
 			h.ForwardedBelow = maps.Clone(h.ForwardedBelow)
+			h.Bands = slices.Clone(h.Bands)
+			for i := range h.Bands {
+				h.Bands[i].ForwardedBelow = maps.Clone(h.Bands[i].ForwardedBelow)
+			}
 			if h.Subscription != nil {
 				sub := *h.Subscription
 				h.Subscription = &sub

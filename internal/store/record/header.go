@@ -36,6 +36,8 @@ func RoleOf(h *store.Header) Role {
 // AppendHeader appends a header record: the version, the destination, Reserved, Head, Count, Bytes,
 // the number of peers, each peer's name and ForwardedBelow sorted by name, and DeliveredBelow
 // unless it is 0. A subscription's record has no destination, which is part of its Definition.
+//
+// If the header has Bands, DeliveredBelow is always present, and the bands follow (appendBand).
 func AppendHeader(b []byte, h *store.Header) []byte {
 	switch {
 	case h.Prepared != nil:
@@ -49,15 +51,75 @@ func AppendHeader(b []byte, h *store.Header) []byte {
 	b = binary.AppendUvarint(b, uint64(h.Head))
 	b = binary.AppendVarint(b, h.Count)
 	b = binary.AppendVarint(b, h.Bytes)
-	b = binary.AppendUvarint(b, uint64(len(h.ForwardedBelow)))
-	for _, peer := range slices.Sorted(maps.Keys(h.ForwardedBelow)) {
-		b = appendText(b, string(peer))
-		b = binary.AppendUvarint(b, uint64(h.ForwardedBelow[peer]))
-	}
-	if h.DeliveredBelow > 0 {
+	b = appendMarks(b, h.ForwardedBelow, 0)
+	if h.DeliveredBelow > 0 || len(h.Bands) > 0 {
 		b = binary.AppendUvarint(b, uint64(h.DeliveredBelow))
 	}
+	for i := range h.Bands {
+		b = appendBand(b, &h.Bands[i])
+	}
 	return b
+}
+
+// appendMarks appends the number of peers, and each peer's name and mark above start.
+func appendMarks(b []byte, marks map[message.BrokerID]store.Seq, start store.Seq) []byte {
+	b = binary.AppendUvarint(b, uint64(len(marks)))
+	if len(marks) == 0 {
+		return b
+	}
+	for _, peer := range slices.Sorted(maps.Keys(marks)) {
+		b = appendText(b, string(peer))
+		b = binary.AppendUvarint(b, uint64(marks[peer]-start))
+	}
+	return b
+}
+
+func (r *reader) marks(start store.Seq) (marks map[message.BrokerID]store.Seq) {
+	n := r.count()
+	if n > 0 {
+		marks = make(map[message.BrokerID]store.Seq, n)
+	}
+	for range n {
+		peer := message.BrokerID(r.text())
+		marks[peer] = start + store.Seq(r.uvarint())
+	}
+	return marks
+}
+
+// appendBand appends the number of a band, and then as positions within it: Reserved, Head, the
+// marks of the peers, and DeliveredBelow.
+func appendBand(b []byte, band *store.Band) []byte {
+	n := band.Reserved.Band()
+	b = binary.AppendUvarint(b, uint64(n))
+	b = binary.AppendUvarint(b, uint64(band.Reserved.Position()))
+	b = binary.AppendUvarint(b, uint64(band.Head.Position()))
+	b = appendMarks(b, band.ForwardedBelow, store.Seq(message.BandStart(n)))
+	return binary.AppendUvarint(b, uint64(band.DeliveredBelow.Position()))
+}
+
+// bands reads the bands up to the end of the record. ok is false unless their numbers ascend and
+// all their sequences lie within them.
+func (r *reader) bands() (bands []store.Band, ok bool) {
+	for last := uint64(0); r.at < len(r.s); {
+		n := r.uvarint()
+		if n <= last || n >= message.Bands {
+			return nil, false
+		}
+		last = n
+		start := store.Seq(message.BandStart(int(n)))
+		b := store.Band{Reserved: start + store.Seq(r.uvarint()), Head: start + store.Seq(r.uvarint()),
+			ForwardedBelow: r.marks(start)}
+		all := slices.AppendSeq([]store.Seq{b.Reserved, b.Head}, maps.Values(b.ForwardedBelow))
+		if position := r.uvarint(); position > 0 {
+			b.DeliveredBelow = start + store.Seq(position)
+			all = append(all, b.DeliveredBelow)
+		}
+		if slices.ContainsFunc(all, func(s store.Seq) bool { return s-s.Position() != start }) {
+			return nil, false
+		}
+		bands = append(bands, b)
+	}
+	return bands, true
 }
 
 // DecodeHeader decodes a header record. For a subscription, Destination and Subscription are empty,
@@ -78,16 +140,13 @@ func DecodeHeader(id store.DestID, rec []byte) (store.Header, error) {
 	}
 	h.Reserved, h.Head = store.Seq(r.uvarint()), store.Seq(r.uvarint())
 	h.Count, h.Bytes = r.varint(), r.varint()
-	n := r.count()
-	if n > 0 {
-		h.ForwardedBelow = make(map[message.BrokerID]store.Seq, n)
-	}
-	for range n {
-		peer := message.BrokerID(r.text())
-		h.ForwardedBelow[peer] = store.Seq(r.uvarint())
-	}
+	h.ForwardedBelow = r.marks(0)
 	if r.at < len(r.s) {
 		h.DeliveredBelow = store.Seq(r.uvarint())
+	}
+	var ok bool
+	if h.Bands, ok = r.bands(); !ok {
+		return store.Header{}, ErrMalformed
 	}
 	if err := r.end(); err != nil {
 		return store.Header{}, err

@@ -118,7 +118,9 @@ func (m *model) reclaim() {
 	referenced := map[store.Seq]bool{}
 	for _, d := range m.dests {
 		for seq, e := range d.msgs {
-			referenced[seq] = referenced[seq] || e.source != 0
+			if e.source != 0 {
+				referenced[seq.Position()] = true
+			}
 		}
 	}
 	for _, d := range m.dests {
@@ -137,7 +139,7 @@ func (m *model) stored(id store.DestID) []store.Stored {
 	for seq, e := range m.dests[id].msgs {
 		s := store.Stored{Seq: seq, Redelivery: e.redelivery, Message: e.message}
 		if e.source != 0 {
-			s.Message = m.dests[e.source].msgs[seq].message
+			s.Message = m.dests[e.source].msgs[seq.Position()].message
 		}
 		out = append(out, s)
 	}

@@ -137,10 +137,9 @@ func (r *repairer) rebuildHeader(id store.DestID) (h *store.Header, err error) {
 	}
 	named := h.Subscription != nil
 	err = r.eachMessage(id, func(seq store.Seq, rec []byte) error {
-		if h.Head == 0 {
-			h.Head = seq
+		if seq.Band() == 0 { // recount adds the other bands
+			h.Head, h.Reserved = cmp.Or(h.Head, seq), seq+seqMargin
 		}
-		h.Reserved = seq + seqMargin
 		if named || record.IsReference(rec) {
 			return nil
 		}
@@ -273,6 +272,11 @@ func (r *repairer) reconcileDest(h store.Header) error {
 	if r.stale[h.ID] { // a newer header may be lost
 		d.Header.Reserved += seqMargin
 		d.Header.DeliveredBelow = d.Header.Reserved
+		for i := range d.Header.Bands {
+			b := &d.Header.Bands[i]
+			b.Reserved += seqMargin
+			b.DeliveredBelow = b.Reserved
+		}
 	}
 	if role == record.RolePrepared { // its header is written only once, so it cannot be stale
 		d.Made = false
@@ -336,23 +340,20 @@ func (r *repairer) dropAcks(h *store.Header) error {
 // recount removes the incomplete messages of a destination and counts the others.
 func (r *repairer) recount(d *Destination, role record.Role) error {
 	h := &d.Header
-	h.Count, h.Bytes, d.Copied = 0, 0, 0
+	h.Count, h.Bytes, d.Copied, h.Bands = 0, 0, 0, slices.Clone(h.Bands)
 	err := r.eachMessage(h.ID, func(seq store.Seq, rec []byte) error {
-		if seq >= h.Reserved { // it was reserved by a header that is lost
-			h.Reserved = seq + seqMargin
-			h.DeliveredBelow = h.Reserved
-		}
-		id, of := h.ID, rec
+		reserve(h, seq)
+		id, at, of := h.ID, seq, rec
 		if record.IsReference(rec) {
 			source, err := record.DecodeReference(rec)
 			if err == nil {
-				id = source
-				of, err = r.get(keys.Seq(nil, keys.KindMessage, source, seq))
+				id, at = source, seq.Position()
+				of, err = r.get(keys.Seq(nil, keys.KindMessage, source, at))
 			}
 			if err != nil {
 				return err
 			}
-			if of == nil || seq < r.headers[source].Head { // readers see nothing below the head
+			if of == nil || at < r.headers[source].Head { // readers see nothing below the head
 				return r.remove(h.ID, seq, 0)
 			}
 		}
@@ -372,7 +373,7 @@ func (r *repairer) recount(d *Destination, role record.Role) error {
 			}
 		}
 		h.Count, h.Bytes, d.Copied = h.Count+1, h.Bytes+m.Size()+int64(size), d.Copied+1
-		if role != record.RoleLog && (r.unsureSeqs[h.ID].has(seq) || r.unsureSeqs[id].has(seq)) {
+		if role != record.RoleLog && (r.unsureSeqs[h.ID].has(seq) || r.unsureSeqs[id].has(at)) {
 			r.unsureCopied++
 		}
 		key := keys.Expiry(nil, store.ExpiredRef{Expiration: m.Expiration, Dest: h.ID, Seq: seq})
@@ -385,6 +386,27 @@ func (r *repairer) recount(d *Destination, role record.Role) error {
 		return r.put(key, nil)
 	})
 	return errors.Join(err, r.write(1))
+}
+
+// reserve extends a header to a sequence that was reserved by a header that is lost. Calls are in
+// ascending order.
+func reserve(h *store.Header, seq store.Seq) {
+	if seq.Band() == 0 {
+		if seq >= h.Reserved {
+			h.Reserved = seq + seqMargin
+			h.DeliveredBelow = h.Reserved
+		}
+		return
+	}
+	i, found := slices.BinarySearchFunc(h.Bands, seq.Band(),
+		func(b store.Band, n int) int { return cmp.Compare(b.Reserved.Band(), n) })
+	if !found {
+		h.Bands = slices.Insert(h.Bands, i, store.Band{Head: seq})
+	}
+	if b := &h.Bands[i]; seq >= b.Reserved {
+		b.Reserved = seq + seqMargin
+		b.DeliveredBelow = b.Reserved
+	}
 }
 
 // remove deletes a message or reference with its records. dropOrphans finds any that remain.
