@@ -244,8 +244,8 @@ type MessageSpec struct {
 	Volatile      bool                // not persistent
 	Properties    []byte
 	Body          []byte
-	Expiration    int64 // Unix milliseconds
-	Priority      uint8
+	Expiration    int64  // Unix milliseconds
+	Priority      *uint8 // nil for the default, 4
 	Group         string
 	Type          string // JMSType
 	GroupSequence int32  // JMSXGroupSeq
@@ -271,8 +271,8 @@ func (c *Client) Send(m MessageSpec, answer func(error)) message.MessageID {
 		Content: m.Body, Properties: m.Properties, GroupID: m.Group,
 		GroupSequence: m.GroupSequence, ReplyTo: m.ReplyTo, Type: m.Type,
 	}
-	if m.Priority > 0 {
-		msg.Priority = m.Priority
+	if m.Priority != nil {
+		msg.Priority = *m.Priority
 	}
 	history := c.w.ledger.sent(msg, c.node)
 	if c.tx != nil {

@@ -135,8 +135,10 @@ func (s *session) Deliver(c message.ConsumerID, d message.Destination, m *messag
 	redelivery int32) {
 	s.deliveries++
 	// Applications and bridges do not modify dispatched messages, so no copy is needed.
-	s.end.sendOwned(&message.MessageDispatch{Consumer: c, Destination: d, Message: m,
-		RedeliveryCounter: redelivery})
+	x := &message.MessageDispatch{Consumer: c, Destination: d, Message: m,
+		RedeliveryCounter: redelivery}
+	s.process.node.w.ledger.dispatched(x)
+	s.end.sendOwned(x)
 }
 
 // Written implements broker.Outbox.

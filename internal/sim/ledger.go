@@ -12,20 +12,22 @@ import (
 
 // History records everything that happened to one message in one destination.
 type History struct {
-	ID         message.MessageID
-	Dest       message.Destination
-	Persistent bool
-	At         *Node // the broker that it was sent to
-	Sent       time.Duration
-	Confirmed  bool
-	Refused    bool // the send failed or was rolled back
-	RolledBack bool // its transaction was rolled back, so nobody may receive it
-	Deliveries []*Delivery
-	Finals     int  // how often it was consumed durably
-	Resent     bool // its producer sent it again
-	Released   bool // released from being in doubt without the peer's answer
-	Expires    bool
-	Visited    []*Node // the brokers that it, or a copy, reached
+	ID          message.MessageID
+	Dest        message.Destination
+	Persistent  bool
+	Priority    uint8
+	At          *Node // the broker that it was sent to
+	Sent        time.Duration
+	Confirmed   bool
+	ConfirmedAt time.Duration
+	Refused     bool // the send failed or was rolled back
+	RolledBack  bool // its transaction was rolled back, so nobody may receive it
+	Deliveries  []*Delivery
+	Finals      int  // how often it was consumed durably
+	Resent      bool // its producer sent it again
+	Released    bool // released from being in doubt without the peer's answer
+	Expires     bool
+	Visited     []*Node // the brokers that it, or a copy, reached
 	// Origin is the history of the message as it was sent. That is this one, unless a broker copied
 	// the message to another destination. A copy has only ID, Dest, Deliveries and Finals.
 	Origin *History
@@ -42,7 +44,8 @@ type Delivery struct {
 	Node       *Node
 	Client     string
 	Consumer   message.ConsumerID
-	Durable    string // the name of its subscription
+	Durable    string        // the name of its subscription
+	Dispatched time.Duration // when the broker sent it
 	At         time.Duration
 	Redelivery int32
 	Path       []message.BrokerID
@@ -65,6 +68,7 @@ type Ledger struct {
 	w         *World
 	histories map[historyKey]*History
 	sends     map[message.MessageID]*History
+	underway  map[*message.MessageDispatch]time.Duration // when each dispatch left its broker
 	Order     []*History
 	reached   int
 	onCross   []func(Crossing)
@@ -73,7 +77,8 @@ type Ledger struct {
 }
 
 func newLedger(w *World) *Ledger {
-	return &Ledger{w: w, histories: map[historyKey]*History{}, sends: map[message.MessageID]*History{}}
+	return &Ledger{w: w, histories: map[historyKey]*History{}, sends: map[message.MessageID]*History{},
+		underway: map[*message.MessageDispatch]time.Duration{}}
 }
 
 // Crossing is a message arriving at one broker from another.
@@ -111,14 +116,16 @@ func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 
 func (l *Ledger) sent(m *message.Message, n *Node) *History {
 	f := &History{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
-		Expires: m.Expiration != 0 || n.expires(), Visited: []*Node{n}}
+		Priority: m.Priority, Expires: m.Expiration != 0 || n.expires(), Visited: []*Node{n}}
 	f.Origin, l.sends[m.ID] = f, f
 	l.histories[historyKey{m.ID, m.Destination}] = f
 	l.Order = append(l.Order, f)
 	return f
 }
 
-func (l *Ledger) confirmed(f *History) { f.Confirmed = true }
+func (l *Ledger) confirmed(f *History) { f.Confirmed, f.ConfirmedAt = true, l.w.now }
+
+func (l *Ledger) dispatched(d *message.MessageDispatch) { l.underway[d] = l.w.now }
 
 // delivered records that an application received a message.
 func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
@@ -137,7 +144,8 @@ func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
 	}
 	x := &Delivery{History: f, Node: s.c.node, Client: s.c.name, Consumer: s.id, At: l.w.now,
 		Redelivery: d.RedeliveryCounter, Path: m.BrokerPath, Stale: s.c.end.gone(),
-		Durable: s.spec.Durable}
+		Durable: s.spec.Durable, Dispatched: l.underway[d]}
+	delete(l.underway, d)
 	f.Deliveries = append(f.Deliveries, x)
 	if l.w.opt.Trace != nil {
 		l.w.trace("%s: gets %s %s redelivery=%d path=%v", s.c.name, d.Destination, m.ID,

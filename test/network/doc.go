@@ -39,9 +39,10 @@
 //	    Adds a connector to a. The options are networkConnector attributes, some abbreviated.
 //	link a=b …
 //	    Adds a duplex connector to a.
-//	reconfigure a [live] …
+//	reconfigure a [live|later] …
 //	    Restarts a broker with new settings, written as for broker; its connectors stay. With
-//	    live, the broker keeps running and only its virtual destinations change.
+//	    live, the broker keeps running and only its virtual destinations change. With later, the
+//	    settings apply from its next start on.
 //	unlink a
 //	    Removes a's connectors from its next start on; link adds new ones.
 //	grant b net:w:SECRET.>
@@ -127,9 +128,9 @@
 //
 //	guarantees [ordered] [kept=(topic://T)]
 //	    Starts the checkers: no message may be stuck, lost, duplicated or circling. ordered also
-//	    requires each producer's order. kept requires that a durable subscription, or a queue
-//	    behind a virtual destination, which has received a message from a broker misses no later
-//	    one from there.
+//	    requires each producer's order, or with prioritizedMessages that of priorities. kept
+//	    requires that a durable subscription, or a queue behind a virtual destination, which has
+//	    received a message from a broker misses no later one from there.
 //	settle [at=b] [all] [connected]
 //	    Ends the faults, closes the consumers, consumes all messages and prints the result. With
 //	    at, the only consumers are at first on b. all requires that no message is stranded away

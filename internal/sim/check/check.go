@@ -47,7 +47,8 @@ func (v Violation) String() string {
 
 // Extras are the guarantees that a script requires in addition to those that always hold.
 type Extras struct {
-	// Ordered requires each producer's order. It assumes a single route and no returned messages.
+	// Ordered requires each producer's order, and that of priorities. It assumes a single route and
+	// no returned messages.
 	Ordered bool
 	// Kept lists topics and composite queues whose subscriptions must miss nothing. A durable
 	// subscription or queue that received a message from a broker before Watch must receive all that
@@ -95,7 +96,8 @@ func Watch(w *sim.World, t Extras) *Monitor {
 		duplicateChecker{x}, redeliveryChecker{x},
 		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, t.Kept)}
 	if t.Ordered {
-		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}})
+		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},
+			priorityChecker{x, map[feed]*lastDispatches{}})
 	}
 	for _, c := range m.checkers {
 		w.Ledger().OnCross(c.crossed)

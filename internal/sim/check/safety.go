@@ -155,7 +155,8 @@ func (c loopChecker) crossed(x sim.Crossing) {
 	}
 }
 
-// orderChecker verifies that a consumer receives each producer's messages in order.
+// orderChecker verifies that a consumer receives each producer's messages in order. Where
+// priorities may reorder them, that holds for each priority.
 type orderChecker struct {
 	baseChecker
 	last map[stream]int64
@@ -165,6 +166,7 @@ type stream struct {
 	consumer message.ConsumerID
 	producer message.ProducerID
 	dest     message.Destination
+	priority uint8
 }
 
 func (c orderChecker) delivered(d *sim.Delivery) {
@@ -172,7 +174,10 @@ func (c orderChecker) delivered(d *sim.Delivery) {
 		return
 	}
 	f := d.History
-	k := stream{d.Consumer, f.ID.Producer, f.Dest}
+	k := stream{d.Consumer, f.ID.Producer, f.Dest, 0}
+	if c.mayBePrioritized(d) {
+		k.priority = f.Origin.Priority
+	}
 	if f.ID.Sequence < c.last[k] {
 		c.violate(Disorder, "after number %d came %s", c.last[k], f)
 	}

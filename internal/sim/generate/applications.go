@@ -156,5 +156,6 @@ func (t *generator) messageOptions() string {
 		when(t.some(10), "type=Advisory") + // an ordinary JMSType for clients
 		when(t.has(Groups) && t.some(75), "group=g%d groupSeq=%d", t.IntN(3),
 			pick(t.dice, 0, 0, 0, 1, -1)) +
-		when(t.has(Transactions) && t.some(40), "%s", pick(t.dice, "commit", "commit", "rollback"))
+		when(t.has(Transactions) && t.some(40), "%s", pick(t.dice, "commit", "commit", "rollback")) +
+		t.priority()
 }

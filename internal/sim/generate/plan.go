@@ -99,6 +99,9 @@ type Plan struct {
 	// Given, if not nil, is used instead of a generated network.
 	Given *Topology
 
+	// Priorities gives the messages priorities, and most brokers prioritizedMessages.
+	Priorities bool
+
 	Queues, Producers, Consumers int
 	Messages                     int           // per producer
 	Length                       time.Duration // of the phase with faults
@@ -130,6 +133,7 @@ func Draw(seed uint64) Plan {
 	if r.some(8) {
 		p.KeepOrder()
 	}
+	p.Priorities = r.some(25)
 	return p
 }
 

@@ -41,7 +41,11 @@ func (s *Script) withProducer(l line, do func(*sim.Client, message.Destination))
 }
 
 func (s *Script) reconfigure(l line) error {
-	n, err := s.running(l.word(0))
+	find, later := s.running, l.has("later")
+	if later {
+		find = s.node
+	}
+	n, err := find(l.word(0))
 	if err != nil {
 		return err
 	}
@@ -53,8 +57,10 @@ func (s *Script) reconfigure(l line) error {
 		n.Operate(func() { n.Core().ChangeVirtual(file.Broker().Virtual) })
 		return nil
 	}
-	n.Crash(false, 0)
-	n.Start()
+	if !later {
+		n.Crash(false, 0)
+		n.Start()
+	}
 	return nil
 }
 
