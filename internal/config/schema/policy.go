@@ -112,7 +112,7 @@ var policyElements = []*Element{
 		Doc: "waiting messages are in the store, which is the default",
 		Attributes: []Attribute{
 			attr("immediatePriorityDispatch", Bool, "true", NoEffect,
-				"messages are not ordered by priority"),
+				"with prioritizedMessages, a message of higher priority is always next"),
 			attr("useCache", Bool, "true", NoEffect, "caching is automatic"),
 		}},
 	{Name: "vmDurableCursor",
@@ -245,8 +245,8 @@ var policyAttributes = []Attribute{
 	attr("consumersBeforeDispatchStarts", Int, "0", Supported,
 		"how many consumers a queue waits for before its first dispatch").from(0),
 	attr("allConsumersExclusiveByDefault", Bool, "false", Supported, "every consumer is exclusive"),
-	missing("prioritizedMessages", Bool, "false", unserved("messages are delivered in order of "+
-		"arrival, whatever their JMSPriority", "use a separate queue for urgent messages")),
+	attr("prioritizedMessages", Bool, "false", Supported, "queues and durable subscriptions deliver "+
+		"messages of higher JMSPriority first. Other topic subscribers get them in order of arrival"),
 	attr("messageGroupMapFactoryType", Text, "cached", Supported, "how owners of message groups are "+
 		"remembered: cached?cacheSize=N, bucket?bucketCount=N&cacheSize=N, or simple"),
 	attr("enableAudit", Bool, "true", Supported, "detects and drops duplicate messages"),
