@@ -106,6 +106,9 @@ func TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer(t *testing.T) {
 		{"topic without messages", head(message.Topic, same), nil},
 		{"delivered", head(message.Queue, func(h *store.Header) { h.DeliveredBelow = 6 }),
 			errNewerFolder},
+		{"priority band", head(message.Queue, func(h *store.Header) {
+			h.Bands = []store.Band{{Head: 1<<56 + 1, Reserved: 1<<56 + 2}}
+		}), errNewerFolder},
 		{"message of a topic", append(head(message.Topic, same), put), errNewerFolder},
 		{"subscription", head(message.Topic, func(h *store.Header) {
 			h.Subscription = &store.Subscription{Name: "s"}
@@ -131,6 +134,7 @@ func TestAnOlderVersionReadsAStoreOrSeesThatItIsNewer(t *testing.T) {
 		if s.format == 3 != (c.name == "prepared branch") ||
 			s.format == 4 != (c.name == "numbers of a producer") ||
 			s.format == 6 != (c.name == "piece of a transaction") ||
+			s.format == 7 != (c.name == "priority band") ||
 			s.format == 5 != (c.name == "body in pieces") {
 			t.Errorf("%s: the folder has format %d", c.name, s.format)
 		}
