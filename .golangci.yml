@@ -44,7 +44,7 @@ linters:
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
           files: ["!$test", "${config-path}/{openwire/primitive,internal/selector/xpath}/**",
             "${config-path}/internal/{address,archtest,memlimit,plural,properties}/**",
-            "${config-path}/internal/{rungroup,terminal}/**"]
+            "${config-path}/internal/{jasypt,rungroup,terminal}/**"]
         codec:
           <<: *layer
           files: ["!$test", "${config-path}/openwire/**"]
@@ -143,7 +143,8 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/security/**"]
           allow: [hopwire/internal/broker, hopwire/internal/loop, hopwire/internal/message,
-            hopwire/internal/policy, hopwire/internal/rungroup]
+            hopwire/internal/policy, hopwire/internal/rungroup, hopwire/internal/security,
+            hopwire/internal/jasypt, hopwire/internal/properties]
         observers:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
@@ -155,7 +156,7 @@ linters:
           files: ["!$test", "${config-path}/internal/config/**"]
           allow: [hopwire/internal/config/, hopwire/internal/address, hopwire/internal/discovery,
             hopwire/internal/message, hopwire/internal/policy, hopwire/internal/properties,
-            hopwire/internal/selector]
+            hopwire/internal/jasypt, hopwire/internal/selector]
         # These turn a configuration into the options, stores and fronts of one broker.
         settings:
           <<: *layer
@@ -169,6 +170,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
+            hopwire/internal/broker/access, hopwire/internal/security/jaas,
             hopwire/internal/store/disk, hopwire/internal/address, hopwire/internal/discovery,
             hopwire/internal/message, hopwire/internal/network, hopwire/internal/plural,
             hopwire/internal/policy]

@@ -17,6 +17,7 @@ const dialTimeout = 40 * time.Second
 // Connector keeps a bridge to one peer alive: it dials, backs off and dials again until Stop.
 type Connector struct {
 	manager      *Manager
+	dialer       Dialer
 	opts         Options
 	state        State
 	errs         []string // the last failure of each URI; cleared when a link runs
@@ -48,8 +49,8 @@ func (m *Manager) Connector(o Options) (*Connector, error) {
 			"networkConnector %q: uri names no broker; write static:(tcp://host:61616)", o.Name)
 	}
 	o.URIs = slices.Clone(o.URIs)
-	c := &Connector{manager: m, opts: o, counters: session.NewCounters(), errs: make([]string,
-		len(o.URIs))}
+	c := &Connector{manager: m, dialer: m.dialer, opts: o, counters: session.NewCounters(),
+		errs: make([]string, len(o.URIs))}
 	m.connectors = append(m.connectors, c)
 	return c, nil
 }
@@ -156,7 +157,7 @@ func (c *Connector) dial() {
 			c.opts.Name, c.uri(), dialTimeout))
 		cancel()
 	})
-	cancel = c.manager.dialer.Dial(c.uri(),
+	cancel = c.dialer.Dial(c.uri(),
 		func(l Link, hello Hello) { c.onUp(id, l, hello) },
 		func(cmd message.Command) { c.receive(id, cmd) },
 		func(err error) { c.onDown(id, err) })

@@ -7,13 +7,15 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/message"
 )
 
 // onePassword authenticates every user whose password is "secret".
 type onePassword struct{ calls int }
 
-func (a *onePassword) Authenticate(user, password string) (message.Principal, error) {
+func (a *onePassword) Authenticate(l access.Login) (message.Principal, error) {
+	user, password := l.UserName, l.Password
 	if a.calls++; password != "secret" {
 		return message.Principal{}, message.Errorf(message.Denied, "the password of %s is wrong", user)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -113,8 +114,8 @@ func TestFullBridgeGetsMoreOnlyWhenReady(t *testing.T) {
 
 type rejectAll struct{}
 
-func (rejectAll) Authenticate(user, _ string) (message.Principal, error) {
-	return message.Principal{}, message.Errorf(message.Denied, "%s may not", user)
+func (rejectAll) Authenticate(l access.Login) (message.Principal, error) {
+	return message.Principal{}, message.Errorf(message.Denied, "%s may not", l.UserName)
 }
 
 func TestRefusedLoginsAreGroupedByUserAndHost(t *testing.T) {

@@ -294,8 +294,8 @@ func (l *testAuthorizer) Groups(r access.Right, d message.Destination) (out []st
 // acceptAll authenticates every user name.
 type acceptAll struct{}
 
-func (acceptAll) Authenticate(name, _ string) (message.Principal, error) {
-	return message.Principal{User: name}, nil
+func (acceptAll) Authenticate(l access.Login) (message.Principal, error) {
+	return message.Principal{User: l.UserName}, nil
 }
 
 func withRules(lists ...string) (*testAuthorizer, func(*Options)) {

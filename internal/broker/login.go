@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
@@ -35,8 +36,10 @@ func (c *Connection) login(info *message.ConnectionInfo) {
 	l.arrived++
 	c.loginNumber = l.arrived
 	principal, err := message.Principal{User: info.UserName}, c.checkLogin(info)
+	from := c.conn.Remote
 	authenticate := func() {
-		principal, err = l.authenticator.Authenticate(info.UserName, info.Password)
+		principal, err = l.authenticator.Authenticate(access.Login{UserName: info.UserName,
+			Password: info.Password, Host: from.Host(), TLS: from.TLS, Certificates: from.PeerCertificates})
 	}
 	switch gate, canWait := c.conn.Out.(conn.LoginGate); {
 	case err != nil || l.authenticator == nil:
@@ -81,6 +84,9 @@ func (c *Connection) checkLogin(info *message.ConnectionInfo) error {
 // finishLogin opens or refuses the connection, given the result of the authentication.
 func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Principal, err error) {
 	b, cn := c.b, c.conn
+	if err == nil && as.IsOutdated() {
+		err = message.Errorf(message.Unavailable, "the user changed during the login: try again")
+	}
 	if err == nil {
 		err = c.register(info, as)
 	}
@@ -121,7 +127,7 @@ func (c *Connection) reject(of string, err error) {
 	}
 	rt.Count(message.LoginRefused)
 	rt.Emit(event.Event{Kind: event.ConnectionRefused, Reason: message.LoginRefused,
-		Of: of + " at " + cn.Remote.Host(), Text: who + ": " + err.Error()})
+		Of: of + " at " + cn.Remote.Host(), Text: who + ": " + access.Explain(err)})
 	rt.After(refusedDelay, func() { c.close("refused: " + err.Error()) })
 }
 

@@ -100,7 +100,7 @@ type (
 	Storage = journal.Storage
 	// TempStorage is the temp store; see dest.TempStorage.
 	TempStorage = dest.TempStorage
-	// Authenticator checks passwords; see access.Authenticator.
+	// Authenticator checks credentials; see access.Authenticator.
 	Authenticator = access.Authenticator
 	// Authorizer grants rights; see access.Authorizer.
 	Authorizer = access.Authorizer

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/peering"
@@ -229,7 +230,7 @@ func TestPeerWithEmptyOrOwnBrokerIDIsRefused(t *testing.T) {
 // noSuchUser is an Authenticator that knows no user.
 type noSuchUser struct{}
 
-func (noSuchUser) Authenticate(string, string) (message.Principal, error) {
+func (noSuchUser) Authenticate(access.Login) (message.Principal, error) {
 	return message.Principal{}, message.Errorf(message.Denied, "no such user")
 }
 

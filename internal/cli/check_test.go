@@ -159,6 +159,6 @@ func TestPluginsNamedInTheTextOfTheirElementAreApplied(t *testing.T) {
 	file := simFile(t, "m.xml", `<beans xmlns:amq="http://activemq.apache.org/schema/core">
 		<amq:jaasAuthenticationPlugin id="login" configuration="activemq"/>
 		<amq:broker persistent="false"><amq:plugins>#login</amq:plugins></amq:broker></beans>`)
-	expect(t, exitUsage, `error: [^\n]*jaasAuthenticationPlugin.*--ignore-security.*\nrefused\n\z`,
-		"check", file)
+	expect(t, exitFailed, `login.config: risk: cannot read the file.*\n.*nobody can log in`, "check",
+		file)
 }

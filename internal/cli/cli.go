@@ -59,6 +59,9 @@ type grammar struct {
 	Consumer consumerCommand `cmd:"" help:"Receive messages, which removes them from the queue."`
 	Browse   browseCommand   `cmd:"" help:"Show the messages of a queue without removing them."`
 
+	Encrypt encryptCommand `cmd:"" help:"Encrypt a password for ENC(...) in a properties file."`
+	Decrypt decryptCommand `cmd:"" help:"Decrypt the text of an ENC(...) value."`
+
 	Completion completionCommand `cmd:"" help:"Print the completion script for a shell."`
 
 	Version versionCommand `cmd:"" help:"Print the version."`

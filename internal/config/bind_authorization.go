@@ -4,20 +4,38 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"hopwire/internal/config/schema"
 )
 
 // everybody is the wildcard group. It matches every user who has a group, and at compatibility
 // level 6 also users without one.
 const everybody = "*"
 
-// groupPrincipal is the Java class of groups.
-const groupPrincipal = "org.apache.activemq.jaas.GroupPrincipal"
+// The Java classes of the names in an authorization entry.
+const (
+	groupPrincipal = "org.apache.activemq.jaas.GroupPrincipal"
+	userPrincipal  = "org.apache.activemq.jaas.UserPrincipal"
+	karafPrincipal = "org.apache.karaf.jaas.boot.principal.RolePrincipal"
+)
+
+// security binds the plugins for authentication and authorization.
+func (b *builder) security(n *bean, out *Broker) {
+	b.authentication(n, out)
+	for _, p := range n.many("plugins") {
+		switch {
+		case p.el.Name != "authorizationPlugin":
+		case out.Authorization == nil:
+			out.Authorization = b.authorization(p, out.JAAS != nil)
+		default:
+			b.Notice(p.pos, Restricting, Unserved, "a second <%s> restricts access and is not supported",
+				p.el.Name).So("only the first one would be enforced").Fix("merge them into one")
+		}
+	}
+	b.checkAuthorization(n, out)
+}
 
 // authorization binds <authorizationPlugin>. Other kinds of map were already reported as not
 // supported.
-func (b *builder) authorization(n *bean) *Authorization {
+func (b *builder) authorization(n *bean, jaas bool) *Authorization {
 	m := n.one("map")
 	if m == nil && !n.foreign["map"] {
 		b.Problem(n.pos, "<authorizationPlugin> has no <map>").Fix("add <map> with an <authorizationMap>")
@@ -32,39 +50,29 @@ func (b *builder) authorization(n *bean) *Authorization {
 				So("it has no effect, as in ActiveMQ").Fix("use <tempDestinationAuthorizationEntry>")
 			continue
 		}
-		out.Entries = append(out.Entries, AuthorizationEntry{b.subject(e), *b.rights(e)})
+		out.Entries = append(out.Entries, AuthorizationEntry{b.subject(e), *b.rights(e, jaas)})
 	}
 	if d := m.one("defaultEntry"); d != nil {
-		out.Default = b.rights(d)
+		out.Default = b.rights(d, jaas)
 	}
 	if t := m.one("tempDestinationAuthorizationEntry"); t != nil {
-		out.Temp = b.rights(t)
+		out.Temp = b.rights(t, jaas)
 	}
 	return out
 }
 
-// checkAuthorization reports rights that no user can have, because there is no supported
-// authentication or a group is empty.
+// checkAuthorization reports rights that no user can have, because there is no authentication or a
+// group is empty.
 func (b *builder) checkAuthorization(n *bean, out *Broker) {
-	if out.Authorization == nil {
-		return
-	}
-	if out.Auth != nil {
+	switch {
+	case out.Authorization == nil || out.JAAS != nil:
+	case out.Auth != nil:
 		b.emptyGroups(n, out.Auth)
-		return
-	}
-	at := out.Authorization.Pos
-	unsupported := func(p *bean) bool { return p.el.Status == schema.Restricts }
-	if slices.ContainsFunc(n.many("plugins"), unsupported) {
-		b.Notice(at, Restricting, Unserved, "<authorizationPlugin> restricts access and depends on an "+
-			"authentication plugin that is not supported").So("its rights would not be enforced").
+	default:
+		b.Risk(out.Authorization.Pos, "<authorizationPlugin> is used without an authentication plugin").
+			So("no client is authenticated, so every client is denied everything").
 			Fix("list the users in <simpleAuthenticationPlugin>")
-		out.Authorization = nil
-		return
 	}
-	b.Risk(at, "<authorizationPlugin> is used without <simpleAuthenticationPlugin>").
-		So("no client is authenticated, so every client is denied everything").
-		Fix("list the users in <simpleAuthenticationPlugin>")
 }
 
 // maxGroupsListed limits the existing groups that a warning lists.
@@ -108,22 +116,28 @@ func (b *builder) emptyGroups(n *bean, users *SimpleAuth) {
 	}
 }
 
-// rights binds the groups of each right. Authenticated users have only group principals, so an
-// entry with another groupClass matches no user, as in ActiveMQ.
-func (b *builder) rights(n *bean) *Rights {
+// rights binds the names of each right. As in ActiveMQ, they match only principals of the entry's
+// groupClass, and the users of a simpleAuthenticationPlugin have only groups.
+func (b *builder) rights(n *bean, jaas bool) *Rights {
 	class := n.text("groupClass")
-	if class != groupPrincipal {
+	matches := class == groupPrincipal || jaas && (class == userPrincipal || class == karafPrincipal)
+	if !matches {
+		users := "<simpleAuthenticationPlugin>"
+		if jaas {
+			users = "a login module"
+		}
 		b.Risk(n.at("groupClass"), "groupClass on <%s> is %s", n.el.Name, class).
-			So("the entry matches no user of <simpleAuthenticationPlugin>").Fix("remove groupClass")
+			So("the entry matches no user of %s", users).Fix("remove groupClass")
 	}
-	return &Rights{Read: roles(n, "read"), Write: roles(n, "write"), Admin: roles(n, "admin")}
+	return &Rights{Read: roles(n, "read", matches), Write: roles(n, "write", matches),
+		Admin: roles(n, "admin", matches), OfUsers: matches && class == userPrincipal}
 }
 
-// roles returns the groups to which an entry grants a right.
-func roles(n *bean, right string) (names []string) {
+// roles returns the names to which an entry grants a right. If its groupClass matches no user, only
+// the wildcard counts.
+func roles(n *bean, right string, classMatches bool) (names []string) {
 	for name := range strings.SplitSeq(n.text(right), ",") {
-		name = strings.TrimSpace(name)
-		if name == everybody || name != "" && n.text("groupClass") == groupPrincipal {
+		if name = strings.TrimSpace(name); name == everybody || name != "" && classMatches {
 			names = append(names, name)
 		}
 	}
@@ -153,7 +167,7 @@ func grantedGroups(n *bean) (out []setting) {
 // groupsOfEntry returns the groups that one entry names, with their positions.
 func groupsOfEntry(n *bean) (out []setting) {
 	for _, right := range []string{"read", "write", "admin"} {
-		for _, name := range roles(n, right) {
+		for _, name := range roles(n, right, n.text("groupClass") == groupPrincipal) {
 			out = append(out, setting{text: name, pos: n.at(right)})
 		}
 	}

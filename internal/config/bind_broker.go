@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	"hopwire/internal/address"
-	"hopwire/internal/config/spring"
+	"hopwire/internal/jasypt"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -141,26 +141,9 @@ func (b *builder) plugins(n *bean, out *Broker) {
 				ZeroExpirationOverride: p.millis("zeroExpirationOverride"),
 				Ceiling:                p.millis("ttlCeiling"), FutureOnly: p.bool("futureOnly"),
 				ProcessNetworkMessages: p.bool("processNetworkMessages")}
-		case "simpleAuthenticationPlugin":
-			if b.first(p, out.Auth == nil) {
-				out.Auth = b.simpleAuth(p)
-			}
-		case "authorizationPlugin":
-			if b.first(p, out.Authorization == nil) {
-				out.Authorization = b.authorization(p)
-			}
 		}
 	}
-	b.checkAuthorization(n, out)
-}
-
-// first reports a security plugin that is not the first of its kind, and returns isFirst.
-func (b *builder) first(plugin *bean, isFirst bool) bool {
-	if !isFirst {
-		b.Notice(plugin.pos, Restricting, Unserved, "a second <%s> restricts access and is not supported",
-			plugin.el.Name).So("only the first one would be enforced").Fix("merge them into one")
-	}
-	return isFirst
+	b.security(n, out)
 }
 
 func (b *builder) simpleAuth(n *bean) *SimpleAuth {
@@ -180,7 +163,7 @@ func (b *builder) simpleAuth(n *bean) *SimpleAuth {
 		if len(user.Groups) == 0 && b.compat >= 6 {
 			user.Groups = []string{everybody}
 		}
-		if _, ok := spring.Encrypted(user.Password); ok {
+		if _, ok := jasypt.Encrypted(user.Password); ok {
 			b.Risk(u.at("password"), "ENC(...) is decrypted only in a property file").
 				So("the encrypted text itself is the password of %s, as in ActiveMQ", user.Name).
 				Fix("move it to a property file, and use a placeholder here")

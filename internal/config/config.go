@@ -167,12 +167,14 @@ type Broker struct {
 	Virtual      policy.Virtual
 	Networks     []*Network
 	Unserved     []UnservedNetwork // network connectors that never connect
-	Auth         *SimpleAuth       // nil lets every client connect
+	Auth         *SimpleAuth       // simpleAuthenticationPlugin; nil without
 	Statistics   bool              // statisticsBrokerPlugin
 
 	TimeStamping *policy.TimeStamping // timeStampingBrokerPlugin; nil without
 	Plugins      policy.Plugins
 
+	// JAAS is set in place of Auth if the authentication plugin is one of JAAS.
+	JAAS *JAAS
 	// Authorization is the authorizationPlugin. If it is nil, everything is allowed.
 	Authorization *Authorization
 
@@ -241,6 +243,7 @@ type AuthorizationEntry struct {
 // Rights lists the groups that may read, write, and create or remove a destination.
 type Rights struct {
 	Read, Write, Admin []string // "*" matches every user who has a group
+	OfUsers            bool     // the names are those of JAAS users (groupClass is UserPrincipal)
 }
 
 // User is one authenticationUser.

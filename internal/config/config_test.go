@@ -46,7 +46,8 @@ func TestExamplesOfActiveMQLoad(t *testing.T) {
 }
 
 func TestSecurityIsOnlyIgnoredOnRequest(t *testing.T) {
-	c, err := parse(t, "", `<plugins><jaasDualAuthenticationPlugin/>`+
+	c, err := parse(t, "", `<plugins>`+
+		`<authorizationPlugin><map><lDAPAuthorizationMap/></map></authorizationPlugin>`+
 		`<bean class="com.example.Acme"/></plugins>`,
 		Options{})
 	if err != nil {

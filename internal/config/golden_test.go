@@ -63,6 +63,10 @@ func dump(b *strings.Builder, indent, name string, v, def reflect.Value, own def
 		if reflect.DeepEqual(x, def.Interface()) {
 			return
 		}
+	case JAAS: // its file has an absolute path
+		fmt.Fprintf(b, "%s%s: %s, realms %q and %q\n", indent, name, filepath.Base(x.File),
+			x.PasswordRealm, x.CertificateRealm)
+		return
 	case NetworkDestination:
 		fmt.Fprintf(b, "%s%s: %s%s\n", indent, name, x.Destination, dumpOptions(x.Options))
 		return

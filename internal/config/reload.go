@@ -20,9 +20,9 @@ func (b *builder) checkPeriod(plugin *bean) time.Duration {
 			So("the file is never reloaded").Fix("set checkPeriod, in milliseconds")
 		return 0
 	}
-	b.Notice(plugin.pos, Warning, Differs, "<%s> reloads only network connectors and virtual "+
-		"destinations", plugin.el.Name).
-		So("changes to users, rights, policies and all other settings wait for a restart").
+	b.Notice(plugin.pos, Warning, Differs, "<%s> reloads only network connectors, virtual "+
+		"destinations, users and rights", plugin.el.Name).
+		So("changes to policies and all other settings wait for a restart").
 		Fix("restart the broker after such a change")
 	return max(period, minCheckPeriod)
 }
@@ -32,6 +32,19 @@ func (b *builder) checkPeriod(plugin *bean) time.Duration {
 func LoadAgain(path string, opts Options) (*Config, error) {
 	opts.ReadFile = spring.ReadRegularFile
 	return Load(path, opts)
+}
+
+// ReadRegularFile reads a file that a configuration names, up to the size limit. It refuses pipes.
+func ReadRegularFile(path string) ([]byte, error) { return spring.ReadRegularFile(path) }
+
+// SamePlugins reports whether two files have the same plugins with the same settings, apart from
+// the users and rights that they list.
+func (b *Broker) SamePlugins(other *Broker) bool {
+	return (b.Authorization == nil) == (other.Authorization == nil) &&
+		slices.EqualFunc(b.source.many("plugins"), other.source.many("plugins"), func(x, y *bean) bool {
+			return x.el == y.el && (x.el.Name == "simpleAuthenticationPlugin" ||
+				x.el.Name == "authorizationPlugin" || len(x.differences(y)) == 0)
+		})
 }
 
 // Differences returns the sorted names of the attributes and elements of <broker> that differ

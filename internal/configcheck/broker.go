@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
 	"hopwire/internal/settings"
 )
@@ -15,12 +16,13 @@ import (
 // Broker returns the warnings that follow from several settings of a broker together. A start logs
 // them.
 func Broker(b *config.Broker) []Finding {
-	return slices.Concat(openListeners(b), UnsupportedDiscovery(b), selfBridges(b), unknownUsers(b))
+	return slices.Concat(openListeners(b), UnsupportedDiscovery(b), selfBridges(b), unknownUsers(b),
+		loginFiles(b))
 }
 
 // openListeners finds ports that other machines can use without a login.
 func openListeners(b *config.Broker) (out []Finding) {
-	if b.Auth != nil {
+	if b.Authenticates() {
 		return nil
 	}
 	for _, t := range Opened(b) {
@@ -105,7 +107,8 @@ func unknownUsers(b *config.Broker) (out []Finding) {
 		return nil // settings.Check reports it as an error
 	}
 	for _, n := range b.Networks {
-		if _, err := users.Authenticate(n.UserName, n.Password); err != nil {
+		login := access.Login{UserName: n.UserName, Password: n.Password}
+		if _, err := users.Authenticate(login); err != nil {
 			out = append(out, Finding{Level: Risk, Rule: UnknownUser, Pos: n.Pos,
 				Text: fmt.Sprintf("network connector %s: userName %q cannot log in to its own broker (%s)",
 					n.Name, n.UserName, err),

@@ -55,6 +55,9 @@ const (
 	KahaDBData     Rule = "kahadb-data"
 	NeverConnects  Rule = "never-connects"
 	NeverAnnounced Rule = "never-announced"
+
+	LoginFile           Rule = "login-file"
+	LoginFileUnreadable Rule = "login-file-unreadable"
 )
 
 // The rules about a network.

@@ -4,7 +4,16 @@ package message
 type Principal struct {
 	User   string
 	Groups []string
+	// Names are the user's names according to the JAAS login modules. User differs from them after a
+	// certificate login, where it is the certificate's subject.
+	Names []string
+	// Outdated reports whether a new login would give other rights that must not wait for it, as when
+	// the user has been removed. It does not block, and may be nil.
+	Outdated func() bool
 }
+
+// IsOutdated calls Outdated, if there is one.
+func (p *Principal) IsOutdated() bool { return p.Outdated != nil && p.Outdated() }
 
 // Quota limits the producers and consumers of one connection. As in ActiveMQ, those on advisory
 // topics are counted but never refused.

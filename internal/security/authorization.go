@@ -11,17 +11,18 @@ import (
 )
 
 // Roles lists the groups that have a permission. The entry "*" matches every user who is in at
-// least one group, even if that group is itself named "*".
+// least one group, even if that group is itself named "*", and every user of a JAAS login.
 type Roles []string
 
-func (r Roles) include(p *message.Principal) bool {
-	return slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(r, g) }) ||
-		len(p.Groups) > 0 && slices.Contains(r, "*")
+func (r Roles) include(p *message.Principal, names []string) bool {
+	return slices.ContainsFunc(names, func(g string) bool { return slices.Contains(r, g) }) ||
+		len(p.Groups)+len(p.Names) > 0 && slices.Contains(r, "*")
 }
 
 // Rights lists the groups that may read, write and administer (create and remove) a destination.
 type Rights struct {
 	Read, Write, Admin Roles
+	OfUsers            bool // the roles are the Names of users, not groups
 }
 
 func (r *Rights) of(right access.Right) Roles {
@@ -29,7 +30,10 @@ func (r *Rights) of(right access.Right) Roles {
 }
 
 func (r *Rights) give(p *message.Principal, right access.Right) bool {
-	return r.of(right).include(p)
+	if r.OfUsers {
+		return r.of(right).include(p, p.Names)
+	}
+	return r.of(right).include(p, p.Groups)
 }
 
 // Entry is an <authorizationEntry>. It grants rights to the destinations that match a pattern, or
@@ -84,6 +88,41 @@ func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
+}
+
+// KeepsReaders reports whether m certainly grants every right to read that an older map granted.
+func (m *Map) KeepsReaders(old *Map) bool {
+	kept := m.readGrants()
+	for g := range old.readGrants() {
+		if !kept[g] {
+			return false
+		}
+	}
+	return m.Temp == nil || old.Temp != nil
+}
+
+// readGrant is one name in the read attribute of an entry. The default entry has no destination.
+type readGrant struct {
+	destination message.Destination
+	role        string
+	ofUser      bool
+}
+
+func (m *Map) readGrants() map[readGrant]bool {
+	grants := map[readGrant]bool{}
+	add := func(d message.Destination, r *Rights) {
+		if r != nil {
+			for _, role := range r.Read {
+				grants[readGrant{d, role, r.OfUsers}] = true
+			}
+		}
+	}
+	for i := range m.Entries {
+		add(m.Entries[i].Destination, &m.Entries[i].Rights)
+	}
+	add(message.Destination{}, m.Default)
+	add(message.Destination{Kind: message.TempQueue}, m.Temp)
+	return grants
 }
 
 // takes reports whether an entry's pattern applies to d, which may itself be a consumer's pattern.

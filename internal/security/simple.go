@@ -5,8 +5,10 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"slices"
+	"sync/atomic"
 
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/message"
 )
 
@@ -27,10 +29,12 @@ type SimpleOptions struct {
 	AnonymousGroup         string // default "anonymous"
 }
 
-// Simple implements broker.Authenticator for a fixed list of users. It keeps only a salted hash of
+// Simple implements broker.Authenticator for a list of users. It keeps only a salted hash of
 // each password, so a memory dump does not reveal the passwords, although the configuration file
 // still does.
-type Simple struct {
+type Simple struct{ current atomic.Pointer[userTable] }
+
+type userTable struct {
 	users map[string]entry
 	// nobody is checked for unknown names, so that timing does not reveal which users exist.
 	nobody    entry
@@ -47,7 +51,7 @@ var _ broker.Authenticator = (*Simple)(nil)
 
 // NewSimple returns an authenticator. An empty or duplicate user name is an error.
 func NewSimple(o SimpleOptions) (*Simple, error) {
-	s := &Simple{users: make(map[string]entry, len(o.Users))}
+	s := &userTable{users: make(map[string]entry, len(o.Users))}
 	for _, u := range o.Users {
 		if u.Name == "" {
 			return nil, message.Errorf(message.Protocol,
@@ -70,8 +74,13 @@ func NewSimple(o SimpleOptions) (*Simple, error) {
 		}
 		s.anonymous = &p
 	}
-	return s, nil
+	simple := new(Simple)
+	simple.current.Store(s)
+	return simple, nil
 }
+
+// Replace takes over the users of another authenticator. It may be called during logins.
+func (s *Simple) Replace(with *Simple) { s.current.Store(with.current.Load()) }
 
 func newEntry(u User) entry {
 	e := entry{principal: message.Principal{User: u.Name, Groups: slices.Clone(u.Groups)}}
@@ -86,18 +95,42 @@ func (e *entry) digest(password string) [sha256.Size]byte {
 
 // Authenticate returns the user's principal, or an error of kind Denied with ActiveMQ's message. An
 // unknown name and a wrong password return the same error and take the same time.
-func (s *Simple) Authenticate(userName, password string) (message.Principal, error) {
-	if s.anonymous != nil && userName == "" && password == "" {
-		return *s.anonymous, nil
+func (s *Simple) Authenticate(l access.Login) (message.Principal, error) {
+	t, name := s.current.Load(), l.UserName
+	if t.anonymous != nil && name == "" && l.Password == "" {
+		return s.watched(name, *t.anonymous), nil
 	}
-	e, known := s.users[userName]
+	e, known := t.users[name]
 	if !known {
-		e = s.nobody
+		e = t.nobody
 	}
-	got := e.digest(password)
+	got := e.digest(l.Password)
 	if subtle.ConstantTimeCompare(got[:], e.hash[:]) == 1 && known {
-		return e.principal, nil
+		return s.watched(name, e.principal), nil
 	}
-	return message.Principal{}, message.Errorf(message.Denied,
-		"User name [%s] or password is invalid.", userName)
+	return message.Principal{}, access.InvalidLogin(name, nil)
+}
+
+// watched lets a principal notice that Replace has removed its user or one of its groups. name is
+// "" for the anonymous user.
+func (s *Simple) watched(name string, p message.Principal) message.Principal {
+	p.Outdated = func() bool {
+		t := s.current.Load()
+		now := t.anonymous
+		if e, known := t.users[name]; known {
+			now = &e.principal
+		} else if name != "" {
+			return true
+		}
+		return now == nil || LostGroup(p.Groups, now.Groups)
+	}
+	return p
+}
+
+// LostGroup reports whether one of a user's earlier groups is not among the current ones. The
+// group "*" only stands in for having none.
+func LostGroup(earlier, current []string) bool {
+	return slices.ContainsFunc(earlier, func(g string) bool {
+		return !slices.Contains(current, g) && (g != "*" || len(current) == 0)
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/message"
 )
 
@@ -35,7 +36,8 @@ func TestOnlyTheRightPasswordOpens(t *testing.T) {
 		{"", "x", true, false},
 		{"empty", "", false, true},
 	} {
-		p, err := simple(t, c.anonymous).Authenticate(c.user, c.password)
+		p, err := simple(t, c.anonymous).Authenticate(access.Login{UserName: c.user,
+			Password: c.password})
 		if (err == nil) != c.in {
 			t.Errorf("%q with %q, anonymous %v: %v", c.user, c.password, c.anonymous, err)
 		}
@@ -60,7 +62,7 @@ func TestTwoUsersOfOneNameAreRefused(t *testing.T) {
 }
 
 func TestNoPasswordStaysInMemory(t *testing.T) {
-	s := simple(t, false)
+	s := simple(t, false).current.Load()
 	e := s.users["system"]
 	if strings.Contains(string(e.hash[:])+string(e.salt[:])+e.principal.User, "manager") {
 		t.Fatal("the password is kept")

@@ -49,7 +49,7 @@ type Broker struct {
 	inProcess  *transport.InProcess // connections from within the process
 	networks   []*networkConnector
 	connectors []*bridgeConnector // the bridges of networks
-	localUser  func(*config.Network) *message.Principal
+	identities identities
 	control    *control.Server
 	stopping   chan string // receives the reason for a stop
 	events     *eventlog.Log
@@ -158,14 +158,11 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	if o.Stored, err = broker.ReadStored(st, headers); err != nil {
 		return err
 	}
-	if a := b.config.Auth; a != nil {
-		if o.Authenticator, err = settings.Authenticator(a); err != nil {
-			return err
-		}
-	}
 	o.Background = b.background
-	o.Authorizer = settings.Authorizer(b.config.Authorization)
 	b.group = rungroup.New(context.Background())
+	if err := b.setUpLogins(&o); err != nil {
+		return err
+	}
 	b.loops = rungroup.New(context.Background())
 	b.controls = rungroup.New(context.Background())
 	b.loop.Look() // opening the store took time
@@ -184,7 +181,6 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 			return demandSelector{sel}, nil
 		},
 	})
-	b.localUser = func(n *config.Network) *message.Principal { return settings.LocalUser(n, o) }
 	return b.makeConnectors()
 }
 
@@ -243,6 +239,9 @@ func (b *Broker) StartBridges() {
 		}
 		if b.file != "" && b.config.CheckPeriod > 0 {
 			b.group.Go("file", b.watchFile)
+		}
+		if b.identities.jaas != nil {
+			b.group.Go("login files", b.watchLoginFiles)
 		}
 		b.log.Info("ready")
 	})

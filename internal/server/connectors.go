@@ -15,7 +15,6 @@ import (
 // networkConnector is a <networkConnector> at run time. It belongs to the loop.
 type networkConnector struct {
 	*config.Network
-	as              *message.Principal
 	addedByOperator bool // added by an operator, not by the file
 	started         bool
 	discovery       discoveryState // only for a connector with a discovery Agent
@@ -48,7 +47,7 @@ func (b *Broker) makeConnectors() error {
 
 // makeNetwork creates a network connector, with a bridge for each peer that it lists.
 func (b *Broker) makeNetwork(c *config.Network) (*networkConnector, error) {
-	n := &networkConnector{Network: c, as: b.localUser(c)}
+	n := &networkConnector{Network: c}
 	for _, l := range n.Links {
 		if _, err := b.makeBridge(n, l); err != nil {
 			return nil, err
@@ -64,11 +63,13 @@ func (b *Broker) makeBridge(n *networkConnector, l config.Link) (*bridgeConnecto
 	for _, p := range l.Peers {
 		c.addresses[p.URI.Text()] = p.URI.String()
 	}
-	c.options.As = n.as
 	c.options.URIs = settings.DialOrder(l, c.options.URIs)
 	var err error
 	if c.Connector, err = b.bridgeManager.Connector(c.options); err != nil {
 		return nil, fmt.Errorf("%s: networkConnector %s: %w", n.Pos, n.Name, err)
+	}
+	if login := b.localLogin(n.Network); login != nil {
+		c.SetLocalLogin(login)
 	}
 	b.connectors = append(b.connectors, c)
 	return c, nil

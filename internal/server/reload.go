@@ -19,8 +19,8 @@ var virtualSettings = []string{"destinationInterceptors", "useVirtualTopics", "u
 func isVirtualSetting(name string) bool { return slices.Contains(virtualSettings, name) }
 
 // reloader applies changes of the configuration file to a running broker
-// (runtimeConfigurationPlugin). Network connectors and virtual destinations can change; anything
-// else needs a restart.
+// (runtimeConfigurationPlugin). Network connectors, virtual destinations, users and rights can
+// change; anything else needs a restart.
 type reloader struct {
 	b         *Broker
 	last      *config.Broker // the last valid content of the file
@@ -59,11 +59,17 @@ func (r *reloader) check(ctx context.Context) {
 		b.log.Info("configuration notice", "notice", line)
 	}
 	if later := slices.DeleteFunc(b.config.Differences(now), func(name string) bool {
-		return name == "networkConnectors" || isVirtualSetting(name)
+		return name == "networkConnectors" || isVirtualSetting(name) ||
+			name == "plugins" && b.config.SamePlugins(now)
 	}); len(later) > 0 {
 		r.refuse("restart the broker to apply the change of " + strings.Join(later, ", "))
 	}
 	_, err = askLoop(ctx, b, func(_ string, done func(struct{}, error)) {
+		if slices.Contains(changed, "plugins") {
+			if err := b.reloadRights(now); err != nil {
+				r.refuse(err.Error())
+			}
+		}
 		if slices.ContainsFunc(changed, isVirtualSetting) {
 			b.core.ChangeVirtual(now.Virtual)
 			b.events.Broker(event.Event{Kind: event.AdminAction, By: b.file,

@@ -6,11 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"hopwire/internal/broker"
-	"hopwire/internal/broker/access"
+	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
-	"hopwire/internal/settings"
+	"hopwire/internal/security"
 	"hopwire/test/need"
 )
 
@@ -225,20 +224,17 @@ func TestANewStoreBesideRunningBrokersIsNotReported(t *testing.T) {
 }
 
 // lenient grants every right.
-type lenient struct{}
-
-func (lenient) May(*message.Principal, access.Right, message.Destination) bool { return true }
-
-func (lenient) Groups(access.Right, message.Destination) []string { return nil }
-
 // Without authentication a bridge has as few rights as a client.
 func TestAuthorizationLimitsABridgeWithoutAuthenticationToo(t *testing.T) {
-	n := &config.Network{UserName: "net"}
-	if p := settings.LocalUser(n, broker.Options{}); p != nil {
-		t.Errorf("without authorization it is %+v", p)
+	n, b := &config.Network{UserName: "net"}, &Broker{}
+	if b.localLogin(n) != nil {
+		t.Error("without authorization a bridge logs in to its own broker")
 	}
-	if p := settings.LocalUser(n, broker.Options{Authorizer: lenient{}}); p == nil || p.User != "" {
-		t.Errorf("with authorization alone it is %+v", p)
+	var as *message.Principal
+	b.identities.rights = &security.Map{}
+	b.localLogin(n)(bridge.Hello{}, func(p *message.Principal, _ error) { as = p })
+	if as == nil || as.User != "" {
+		t.Errorf("with authorization alone it is %+v", as)
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"hopwire/internal/memlimit"
 	"hopwire/internal/message"
 	"hopwire/internal/registry"
-	"hopwire/internal/security"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire"
@@ -252,17 +251,6 @@ func checkPeer(u *config.URI) error {
 	}
 	_, err = wire.OfferOf(o.WireFormat)
 	return err
-}
-
-// Authenticator returns the authenticator for a simpleAuthenticationPlugin.
-func Authenticator(a *config.SimpleAuth) (broker.Authenticator, error) {
-	o := security.SimpleOptions{AnonymousAccessAllowed: a.Anonymous,
-		AnonymousUser: a.AnonymousUser, AnonymousGroup: a.AnonymousGroup}
-	for _, u := range a.Users {
-		o.Users = append(o.Users, security.User{Name: u.Name, Password: u.Password,
-			Groups: u.Groups})
-	}
-	return security.NewSimple(o)
 }
 
 func destinations(list []config.NetworkDestination) []message.Destination {

@@ -1,17 +1,19 @@
 package settings
 
 import (
-	"hopwire/internal/broker"
+	"context"
+	"crypto/x509"
+	"path/filepath"
+
+	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/security"
+	"hopwire/internal/security/jaas"
 )
 
-// Authorizer returns the authorizer for an authorizationPlugin, or nil if a is nil.
-func Authorizer(a *config.Authorization) broker.Authorizer {
-	if a == nil {
-		return nil
-	}
+// Authorizer returns the authorizer for an authorizationPlugin.
+func Authorizer(a *config.Authorization) *security.Map {
 	m := &security.Map{Default: rightsOf(a.Default), Temp: rightsOf(a.Temp)}
 	for _, e := range a.Entries {
 		m.Entries = append(m.Entries, security.Entry{Destination: e.Destination,
@@ -24,22 +26,43 @@ func rightsOf(r *config.Rights) *security.Rights {
 	if r == nil {
 		return nil
 	}
-	return &security.Rights{Read: r.Read, Write: r.Write, Admin: r.Admin}
+	return &security.Rights{Read: r.Read, Write: r.Write, Admin: r.Admin, OfUsers: r.OfUsers}
 }
 
-// LocalUser returns the user as which a networkConnector's bridges act on their own broker. That
-// user's rights limit what crosses them. It returns nil if there is no authorization. An unknown
-// user has only the rights that everybody has.
-func LocalUser(n *config.Network, o broker.Options) *message.Principal {
-	switch {
-	case o.Authorizer == nil:
-		return nil
-	case o.Authenticator == nil:
+// Authenticator returns the authenticator for a simpleAuthenticationPlugin.
+func Authenticator(a *config.SimpleAuth) (*security.Simple, error) {
+	o := security.SimpleOptions{AnonymousAccessAllowed: a.Anonymous,
+		AnonymousUser: a.AnonymousUser, AnonymousGroup: a.AnonymousGroup}
+	for _, u := range a.Users {
+		o.Users = append(o.Users, security.User{Name: u.Name, Password: u.Password,
+			Groups: u.Groups})
+	}
+	return security.NewSimple(o)
+}
+
+// JAAS returns the authenticator for a JAAS plugin. Its waiting logins fail when ctx ends.
+func JAAS(ctx context.Context, j *config.JAAS) *jaas.Authenticator {
+	return jaas.New(ctx, jaas.Options{File: j.File, PasswordRealm: j.PasswordRealm,
+		CertificateRealm: j.CertificateRealm, UsePrincipalName: j.UsePrincipalName,
+		KarafUsers: filepath.Join(j.Properties()["activemq.conf"], "users.properties"),
+		Properties: j.Properties(), Getenv: j.Getenv, ReadFile: config.ReadRegularFile,
+		Roots: func() (*x509.CertPool, error) { return nil, nil }})
+}
+
+// LocalUser returns the user as which a networkConnector's bridges act on their own broker, if that
+// has an authorizationPlugin and no JAAS. users is nil without authentication. An unknown user has
+// only the rights that everybody has, and is outdated once the login would succeed.
+func LocalUser(n *config.Network, users *security.Simple) *message.Principal {
+	if users == nil {
 		return &message.Principal{} // without authentication nobody has any right
 	}
-	p, err := o.Authenticator.Authenticate(n.UserName, n.Password)
+	login := access.Login{UserName: n.UserName, Password: n.Password}
+	p, err := users.Authenticate(login)
 	if err != nil {
-		p = message.Principal{User: n.UserName}
+		p = message.Principal{User: n.UserName, Outdated: func() bool {
+			_, err := users.Authenticate(login)
+			return err == nil
+		}}
 	}
 	return &p
 }

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
+	"hopwire/internal/security"
 	"hopwire/internal/settings"
 	"hopwire/internal/topology"
 )
@@ -29,7 +30,7 @@ func (c *NodeConfig) options(id message.BrokerID) broker.Options {
 	// A run must not depend on the memory of the host machine.
 	o.ResidentBytes, o.Shrink = o.ResidentBytes<<o.Shrink, 0
 	o.MemoryLimitBytes = settings.MemoryLimit(b.Usage.Memory, settings.NominalHeapBytes)
-	if b.Authorization != nil {
+	if b.Authorization != nil && b.JAAS == nil { // the groups of JAAS users are not in the file
 		o.Authorizer = trusting{settings.Authorizer(b.Authorization)}
 	}
 	if b.Auth != nil {
@@ -66,11 +67,12 @@ func (n *Node) Compat() int {
 
 // user returns the local user of a connector's bridges.
 func (n *Node) user(o *bridge.Options) *message.Principal {
-	if n.cfg.File == nil || n.cfg.File.Broker().Authorization == nil {
+	if n.cfg.File == nil || n.cfg.File.Broker().Authorization == nil ||
+		n.cfg.File.Broker().JAAS != nil {
 		return n.cfg.Rights.user(o)
 	}
-	return settings.LocalUser(&config.Network{UserName: o.UserName, Password: o.Password},
-		n.options)
+	users, _ := n.options.Authenticator.(*security.Simple) // nil without authentication
+	return settings.LocalUser(&config.Network{UserName: o.UserName, Password: o.Password}, users)
 }
 
 // trustedUser is the user of applications under Options.Trusted. No configuration can contain this

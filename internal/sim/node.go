@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
@@ -169,12 +170,13 @@ func (n *Node) Lock(on bool) {
 }
 
 // Authenticate implements broker.Authenticator.
-func (n *Node) Authenticate(user, password string) (message.Principal, error) {
+func (n *Node) Authenticate(l access.Login) (message.Principal, error) {
+	user := l.UserName
 	if n.locked && user == bridgeUser {
 		return message.Principal{}, message.Errorf(message.Denied, "bridges are not let in")
 	}
 	if users := n.options.Authenticator; users != nil && user != trustedUser {
-		return users.Authenticate(user, password)
+		return users.Authenticate(l)
 	}
 	return message.Principal{User: user}, nil
 }

@@ -37,8 +37,8 @@ func (r Rights) May(p *message.Principal, right access.Right, d message.Destinat
 func (Rights) Groups(access.Right, message.Destination) []string { return nil }
 
 // Authenticate implements broker.Authenticator. It accepts every login.
-func (r Rights) Authenticate(userName, _ string) (message.Principal, error) {
-	return message.Principal{User: userName}, nil
+func (r Rights) Authenticate(l access.Login) (message.Principal, error) {
+	return message.Principal{User: l.UserName}, nil
 }
 
 // apply turns authorization on, unless r is nil.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -76,7 +77,7 @@ func refusesLogin(peer *config.Broker, c *config.Network) bool {
 	if c.RemoteUserName != "" {
 		user, password = c.RemoteUserName, c.RemotePassword
 	}
-	_, err = users.Authenticate(user, password)
+	_, err = users.Authenticate(access.Login{UserName: user, Password: password})
 	return err != nil
 }
 

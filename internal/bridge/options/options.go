@@ -90,8 +90,7 @@ type Options struct {
 	// AdvisoryForFailedForward publishes a ForwardFailure advisory for a message that can never
 	// cross. Default false.
 	AdvisoryForFailedForward bool
-	// UserName and Password are the login on the peer, unless RemoteUserName is set. The bridge is
-	// part of the local broker and does not log in there.
+	// UserName and Password are the login on the peer, unless RemoteUserName is set.
 	UserName, Password             string
 	RemoteUserName, RemotePassword string
 	// As is the local user whose rights limit the messages that cross; nil means all rights.

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"crypto/x509"
+
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )
@@ -103,6 +105,8 @@ type Hello struct {
 	Clock        int64  // the peer's time at the handshake, in Unix ms; 0 if not sent
 	// As is the user that the peer of an accepted connection logged in as.
 	As message.Principal
+	// PeerCertificates is the verified chain of a peer on a TLS link, leaf first.
+	PeerCertificates []*x509.Certificate
 }
 
 // Outages tracks the peers toward which messages are in doubt, across sessions.

@@ -22,19 +22,11 @@ const (
 	Admin              // create and delete
 )
 
-// Authenticator checks a user's credentials.
-type Authenticator interface {
-	// Authenticate returns the user's principal, or an error of kind Denied. It may block, and may be
-	// called from several goroutines at once: a running broker calls it outside its loop. It must have
-	// its own timeout, because a stopping broker waits for it.
-	Authenticate(userName, password string) (message.Principal, error)
-}
-
 // Authorizer decides what users may do. It is called on the loop and must not block.
 type Authorizer interface {
 	// May reports whether a user has a right on a destination that is not a composite. A wildcard
 	// consumer is checked for the wildcard as written and for each destination that matches it.
-	// Answers are cached, so they must not change.
+	// Answers are cached, so they must not change: see Control.Replace.
 	May(p *message.Principal, r Right, d message.Destination) bool
 	// Groups returns the groups that have a right on a destination, for explanations.
 	Groups(r Right, d message.Destination) []string
@@ -54,6 +46,7 @@ type Control struct {
 	rt            *core.Runtime
 	dests         Destinations
 	authorizer    Authorizer
+	generation    int  // counts the calls of Replace
 	authenticated bool // the broker has an authenticator
 	bridges       map[bridgeUser]*Rights
 	denials       denials
@@ -61,8 +54,8 @@ type Control struct {
 
 // bridgeUser identifies the user that a bridge to a peer acts as on this broker.
 type bridgeUser struct {
-	user, groups string
-	peer         message.BrokerID
+	user, groups, names string
+	peer                message.BrokerID
 }
 
 // maxBridgeUsers bounds the cache of bridges' rights. An ActiveMQ peer has a new id after each
@@ -79,12 +72,19 @@ func New(rt *core.Runtime, dests Destinations, a Authorizer, authenticated bool)
 // Enabled reports whether the broker has an authorizer.
 func (c *Control) Enabled() bool { return c.authorizer != nil }
 
+// Replace changes the authorizer of a Control that has one. Cached decisions become invalid.
+func (c *Control) Replace(a Authorizer) {
+	c.authorizer = a
+	c.generation++
+}
+
 // For returns the rights of a user, or nil without an authorizer. label names the client in logs.
 func (c *Control) For(p message.Principal, label string) *Rights {
 	if c.authorizer == nil {
 		return nil
 	}
-	return &Rights{control: c, user: p, label: label, cache: map[message.Destination]cached{}}
+	return &Rights{control: c, user: p, label: label, generation: c.generation,
+		cache: map[message.Destination]cached{}}
 }
 
 // PeerNames gives peers a readable name.
@@ -97,7 +97,7 @@ func (c *Control) ForBridge(as *message.Principal, peer message.BrokerID, names 
 	if as == nil || c.authorizer == nil {
 		return nil
 	}
-	k := bridgeUser{as.User, strings.Join(as.Groups, "\x00"), peer}
+	k := bridgeUser{as.User, strings.Join(as.Groups, "\x00"), strings.Join(as.Names, "\x00"), peer}
 	if c.bridges[k] == nil {
 		if len(c.bridges) >= maxBridgeUsers {
 			clear(c.bridges)

@@ -36,6 +36,9 @@ type Rights struct {
 	label    string
 	cache    map[message.Destination]cached
 	lastSend message.Destination // the latest destination that passed CheckSend
+
+	generation int  // of the Control when the cache was last valid
+	forgotRead bool // a granted right to read may be missing from the cache
 }
 
 // cached has one bit for each Right.
@@ -47,11 +50,15 @@ func (r *Rights) Has(right Right, d message.Destination) bool {
 	if r == nil {
 		return true
 	}
+	if r.generation != r.control.generation {
+		r.Refresh()
+	}
 	bit := uint8(1) << right
 	k := r.cache[d]
 	if k.asked&bit == 0 {
 		if len(r.cache) >= maxCached {
 			clear(r.cache)
+			r.forgotRead = true
 		}
 		k.asked |= bit
 		if r.control.authenticated && r.ask(right, d) {
@@ -59,9 +66,27 @@ func (r *Rights) Has(right Right, d message.Destination) bool {
 		}
 		if len(d.Name) <= maxCachedNameBytes {
 			r.cache[d] = k
+		} else if right == Read {
+			r.forgotRead = true
 		}
 	}
 	return k.granted&bit != 0
+}
+
+// Refresh discards the decisions of a replaced authorizer. It reports whether a right to read that
+// was granted may have been lost.
+func (r *Rights) Refresh() (lostRead bool) {
+	const read = 1 << Read
+	r.generation, r.lastSend = r.control.generation, message.Destination{}
+	for d, k := range r.cache {
+		if k.granted&read != 0 && r.ask(Read, d) {
+			r.cache[d] = cached{read, read}
+			continue
+		}
+		lostRead = lostRead || k.granted&read != 0
+		delete(r.cache, d)
+	}
+	return lostRead || r.forgotRead
 }
 
 // ask consults the authorizer. A wildcard queue receives the messages of every name that it
@@ -125,7 +150,8 @@ func (r *Rights) MayAutoCreate(d message.Destination) bool {
 // CheckSend combines Check and CheckAutoCreate for a message. Repeated sends to one destination
 // take a short path.
 func (r *Rights) CheckSend(to message.Destination) error {
-	if r == nil || r.lastSend == to && r.control.dests.Exists(to) {
+	if r == nil || r.lastSend == to && r.generation == r.control.generation &&
+		r.control.dests.Exists(to) {
 		return nil
 	}
 	if err := r.Check(Send, to); err != nil {

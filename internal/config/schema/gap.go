@@ -45,8 +45,6 @@ var (
 		"let both brokers share one store directory")
 	noMessageRules = unserved("every client gets every message that it may consume",
 		"restrict access by destination with <authorizationPlugin>")
-	noJAAS = unserved("anyone could connect without logging in",
-		"list the users in <simpleAuthenticationPlugin>")
 	noExternalRights = unserved("every user could read, write and create every destination",
 		"list the rights in <authorizationMap>")
 	noClientCertificates = unserved("clients could connect without a certificate",

@@ -77,11 +77,14 @@ var pluginElements = []*Element{
 	missingElement("lDAPAuthorizationMap", Restricts, "rights from LDAP", noExternalRights),
 	missingElement("cachedLDAPAuthorizationMap", Restricts, "rights from LDAP", noExternalRights),
 	{Name: "statisticsBrokerPlugin", Doc: "replies to messages that ask for counters"},
-	missingElement("jaasAuthenticationPlugin", Restricts, "authenticates users through JAAS", noJAAS),
-	missingElement("jaasCertificateAuthenticationPlugin", Restricts,
-		"authenticates users by certificate", noJAAS),
-	missingElement("jaasDualAuthenticationPlugin", Restricts,
-		"authenticates users through JAAS or by certificate", noJAAS),
+	{Name: "jaasAuthenticationPlugin", Doc: "checks passwords with the login modules of login.config",
+		Attributes: jaasAttributes},
+	{Name: "jaasCertificateAuthenticationPlugin", Attributes: jaasAttributes,
+		Doc: "checks client certificates with the login modules of login.config"},
+	{Name: "jaasDualAuthenticationPlugin",
+		Doc: "checks certificates on TLS connections, and passwords on others",
+		Attributes: append(slices.Clip(jaasAttributes), attr("sslConfiguration", Text,
+			"activemq-ssl-domain", Supported, "the realm for TLS connections"))},
 	{Name: "timeStampingBrokerPlugin", Doc: "sets timestamp and expiration by the broker's clock",
 		Attributes: timeStampingAttributes},
 	missingElement("redeliveryPlugin", ChangesDelivery, "redelivers failed messages after a delay",
@@ -109,7 +112,7 @@ var pluginElements = []*Element{
 		"sends a trace of commands over multicast",
 		noPlugin),
 	{Name: "runtimeConfigurationPlugin",
-		Doc: "reloads network connectors and virtual destinations when the file changes",
+		Doc: "reloads network connectors, virtual destinations, users and rights from the file",
 		Attributes: []Attribute{
 			attr("checkPeriod", Millis, "0", Supported,
 				"how often the file is read, at least 100. 0 means never"),
@@ -122,13 +125,20 @@ var pluginElements = []*Element{
 		NoCamel),
 }
 
+var jaasAttributes = []Attribute{
+	attr("configuration", Text, "activemq-domain", Supported, "the realm in login.config"),
+	attr("discoverLoginConfig", Bool, "true", NoEffect, "login.config is always in ${activemq.conf}, "+
+		"unless -Djava.security.auth.login.config names another file"),
+}
+
 const tempRights = "as in ActiveMQ, only tempDestinationAuthorizationEntry applies to temporary " +
 	"destinations"
 
 // rightAttributes grant the rights of an authorization entry.
 var rightAttributes = []Attribute{
 	attr("groupClass", Text, "org.apache.activemq.jaas.GroupPrincipal", Supported, "the Java class "+
-		"of the names. Users belong to groups only, so names of another class match nobody"),
+		"of the names. With JAAS, UserPrincipal names users and Karaf's RolePrincipal names groups. "+
+		"Other classes match nobody"),
 	attr("read", Text, "", Supported, "the groups that may consume and browse, separated by commas. "+
 		"* is any group, and with --compat=6 also a user without a group"),
 	attr("write", Text, "", Supported, "the groups that may send"),

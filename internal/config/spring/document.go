@@ -42,7 +42,7 @@ type Document struct {
 	imported  map[string]bool
 	unread    []string // imports that failed
 	asked     map[string]bool
-	jasypt    jasypt
+	jasypt    encryptor
 
 	resolver       *resolver
 	former         *resolver // see ResolveAsFirstRelease; made on first use

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"hopwire/internal/config/finding"
+	"hopwire/internal/jasypt"
 )
 
 const (
@@ -206,13 +207,13 @@ func TestDecryptsWhatJasyptEncrypts(t *testing.T) {
 		if got := resolved(d, log, "${v}"); got != "manager" {
 			t.Errorf("%s: %s", algorithm, got)
 		}
-		j := jasypt{algorithm: algorithm, iterations: 1000, password: "wrong"}
-		if got, ok := j.decrypt(value); ok {
+		j := jasypt.Cipher{Algorithm: algorithm, Password: "wrong"}
+		if got, err := j.Decrypt(value); err == nil {
 			t.Errorf("%s decrypts with a wrong password to %q", algorithm, got)
 		}
-		j.password = "activemq"
+		j.Password = "activemq"
 		for _, bad := range []string{"", "x", "AAAA", "AAAAAAAAAAA=", value[:len(value)-4]} {
-			if _, ok := j.decrypt(bad); ok {
+			if _, err := j.Decrypt(bad); err == nil {
 				t.Errorf("%s decrypts %q", algorithm, bad)
 			}
 		}

@@ -1,6 +1,7 @@
 package spring
 
 import (
+	"maps"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -20,6 +21,23 @@ func (d *Document) systemProperty(name string) (string, bool) {
 	v := d.standardProperty(name)
 	return v, v != ""
 }
+
+// SystemProperties returns all system properties, for files that are read later.
+func (d *Document) SystemProperties() map[string]string {
+	all := map[string]string{}
+	for _, name := range []string{"user.dir", "user.home", "user.name", "os.name", "os.arch",
+		"file.separator", "path.separator"} {
+		if v := d.standardProperty(name); v != "" {
+			all[name] = v
+		}
+	}
+	maps.Copy(all, d.env.Directories)
+	maps.Copy(all, d.env.Defines)
+	return all
+}
+
+// MarkAsked records that a system property is used outside the document; see Asked.
+func (d *Document) MarkAsked(name string) { d.asked[name] = true }
 
 // standardProperty returns a property that every JVM has, or "".
 func (d *Document) standardProperty(name string) string {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
 	"hopwire/internal/message"
 	"hopwire/openwire"
 )
@@ -15,7 +16,8 @@ type slowAuthenticator struct {
 	result  chan error
 }
 
-func (a *slowAuthenticator) Authenticate(user, _ string) (message.Principal, error) {
+func (a *slowAuthenticator) Authenticate(l access.Login) (message.Principal, error) {
+	user := l.UserName
 	if user != "slow" {
 		return message.Principal{User: user}, nil
 	}

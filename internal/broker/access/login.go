@@ -1,0 +1,40 @@
+package access
+
+import (
+	"crypto/x509"
+	"errors"
+
+	"hopwire/internal/message"
+)
+
+// Login is what a client or a peer presents to an Authenticator.
+type Login struct {
+	UserName, Password string
+	Host               string              // the source, as in conn.Remote.Host
+	TLS                bool                // the connection is encrypted
+	Certificates       []*x509.Certificate // the verified chain, leaf first; nil if there is none
+}
+
+// Authenticator checks a user's credentials.
+type Authenticator interface {
+	// Authenticate returns the user's principal, or an error whose text goes to the client and whose
+	// Cause goes to the log. It may block, and may be called from several goroutines at once: a
+	// running broker calls it outside its loop. It must have its own timeout, because a stopping
+	// broker waits for it.
+	Authenticate(l Login) (message.Principal, error)
+}
+
+// InvalidLogin returns ActiveMQ's error for wrong credentials. Its text is the same for every
+// cause, so that it does not help guessing. cause may be nil.
+func InvalidLogin(userName string, cause error) error {
+	return &message.Error{Kind: message.Denied, Cause: cause,
+		Text: "User name [" + userName + "] or password is invalid."}
+}
+
+// Explain returns the text of an Authenticator's error with its cause. It is not for the client.
+func Explain(err error) string {
+	if cause := errors.Unwrap(err); cause != nil {
+		return err.Error() + " (" + cause.Error() + ")"
+	}
+	return err.Error()
+}

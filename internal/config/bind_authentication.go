@@ -1,0 +1,102 @@
+package config
+
+import (
+	"bytes"
+	"path/filepath"
+	"strings"
+
+	"hopwire/internal/config/spring"
+)
+
+// loginConfigProperty is the system property that names login.config.
+const loginConfigProperty = "java.security.auth.login.config"
+
+// JAAS is one of the three JAAS plugins. Its files are read by package security/jaas, because they
+// can change while the broker runs.
+type JAAS struct {
+	Pos  Pos
+	File string // the path of login.config
+	// The realms for logins by password and by certificate; "" if the plugin has no such logins.
+	PasswordRealm, CertificateRealm string
+	UsePrincipalName                bool // useAuthenticatedPrincipalForJMSXUserID
+
+	properties map[string]string
+	lookupEnv  func(string) (string, bool)
+}
+
+// Properties returns Java's system properties, which login.config may use.
+func (j *JAAS) Properties() map[string]string { return j.properties }
+
+// Getenv returns an environment variable, or "".
+func (j *JAAS) Getenv(name string) string {
+	value, _ := j.lookupEnv(name)
+	return value
+}
+
+// Authenticates reports whether clients must log in.
+func (b *Broker) Authenticates() bool { return b.Auth != nil || b.JAAS != nil }
+
+func isAuthentication(plugin *bean) bool {
+	return strings.HasSuffix(plugin.el.Name, "AuthenticationPlugin")
+}
+
+// authentication binds the last authentication plugin. In ActiveMQ that one sees a login first, and
+// the others then leave the connection alone.
+func (b *builder) authentication(broker *bean, out *Broker) {
+	var last *bean
+	for _, p := range broker.many("plugins") {
+		if !isAuthentication(p) {
+			continue
+		}
+		if last != nil {
+			b.Risk(last.pos, "<%s> is followed by <%s> in line %d", last.el.Name, p.el.Name, p.pos.Line).
+				So("only the last authentication plugin checks logins, as in ActiveMQ").
+				Fix("keep one; a realm of login.config can combine several kinds of users")
+		}
+		last = p
+	}
+	switch {
+	case last == nil:
+	case last.el.Name == "simpleAuthenticationPlugin":
+		out.Auth = b.simpleAuth(last)
+	default:
+		out.JAAS = b.jaas(last)
+		out.JAAS.UsePrincipalName = broker.bool("useAuthenticatedPrincipalForJMSXUserID")
+	}
+}
+
+func (b *builder) jaas(n *bean) *JAAS {
+	realm := func(attribute string) string {
+		if n.text(attribute) == "" {
+			b.Problem(n.at(attribute), "%s on <%s> is empty", attribute, n.el.Name).
+				Fix("name a realm of login.config")
+		}
+		return n.text(attribute)
+	}
+	j := &JAAS{Pos: n.pos, properties: b.doc.SystemProperties(), lookupEnv: b.opts.LookupEnv}
+	switch n.el.Name {
+	case "jaasCertificateAuthenticationPlugin":
+		j.CertificateRealm = realm("configuration")
+	case "jaasDualAuthenticationPlugin":
+		j.PasswordRealm, j.CertificateRealm = realm("configuration"), realm("sslConfiguration")
+	default:
+		j.PasswordRealm = realm("configuration")
+	}
+	j.File = filepath.Join(j.properties["activemq.conf"], "login.config")
+	if location := j.properties[loginConfigProperty]; location != "" {
+		// In Java a leading = means that this file replaces all others.
+		path, _, err := spring.FilePath(strings.TrimPrefix(location, "="))
+		if j.File = path; err != nil {
+			b.Problem(n.pos, "%s is not a valid location: %v", loginConfigProperty, err).
+				Fix("give the path of login.config")
+		}
+	}
+	b.doc.MarkAsked(loginConfigProperty)
+	text, _ := spring.ReadRegularFile(j.File) // a failure is reported with the file's other mistakes
+	for name := range b.opts.Defines {
+		if bytes.Contains(text, []byte("${"+name+"}")) {
+			b.doc.MarkAsked(name)
+		}
+	}
+	return j
+}

@@ -1,0 +1,176 @@
+package jaas
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/jasypt"
+	"hopwire/internal/properties"
+)
+
+// polled is a file of any content.
+type polled interface {
+	name() string
+	// poll reloads the file if necessary, and reports whether it is as at the previous call.
+	poll() (settled bool)
+	// takeChange reports whether the content has changed since the previous call.
+	takeChange() bool
+	problems() []*Problem
+}
+
+// warnFunc reports a suspect entry of a file.
+type warnFunc func(text, consequence, fix string)
+
+// file is a properties file, parsed into a T.
+type file[T any] struct {
+	path   string
+	reload bool
+	read   func(path string) ([]byte, error)
+	cipher *jasypt.Cipher // nil unless values are decrypted
+	parse  func(values map[string]string, warn warnFunc) T
+
+	mu     sync.Mutex                 // serializes reading
+	latest atomic.Pointer[version[T]] // nil before the first read
+	stat   os.FileInfo                // at the last read, or nil if that does not prove anything
+	data   []byte                     // of latest; only with reload
+
+	polled, taken *version[T] // at the last call of poll and of takeChange
+}
+
+// version is the result of reading a file.
+type version[T any] struct {
+	content  T
+	failure  *Problem
+	warnings []*Problem
+}
+
+const (
+	maxWarnings = 20 // for each file
+	// timestampResolution is that of the coarsest file systems. A file that is younger may change
+	// again and keep its modification time.
+	timestampResolution = 2 * time.Second
+	moduleFails         = "the login module lets nobody in"
+)
+
+func addFile[T any](b builder, path string, parse func(map[string]string, warnFunc) T) *file[T] {
+	f := &file[T]{path: path, reload: b.isTrue("reload"), read: b.env.ReadFile, parse: parse}
+	if b.isTrue("decrypt") {
+		f.cipher = &jasypt.Cipher{Algorithm: b.options["algorithm"],
+			Password: b.env.Getenv(jasypt.PasswordVariable)}
+	}
+	b.realm.files = append(b.realm.files, f)
+	return f
+}
+
+// get returns the content for a login.
+func (f *file[T]) get() (T, error) {
+	v := f.refresh()
+	if v.failure != nil {
+		return v.content, v.failure
+	}
+	return v.content, nil
+}
+
+// loaded returns the content as last read, without blocking. It must follow a get.
+func (f *file[T]) loaded() (_ T, readable bool) {
+	v := f.latest.Load()
+	return v.content, v.failure == nil
+}
+
+// refresh reads the file if it has never been read successfully, or if it has changed and reload is
+// set.
+func (f *file[T]) refresh() *version[T] {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	old := f.latest.Load()
+	good := old != nil && old.failure == nil
+	if good && !f.reload {
+		return old
+	}
+	stat, err := os.Stat(f.path)
+	if good && err == nil && f.stat != nil && unchanged(f.stat, stat) {
+		return old
+	}
+	if f.stat = nil; err == nil && time.Since(stat.ModTime()).Abs() > timestampResolution {
+		f.stat = stat
+	}
+	v := new(version[T])
+	data, err := f.read(f.path)
+	switch {
+	case err != nil:
+		v.failure = unreadable(f.path, err, moduleFails)
+	case good && bytes.Equal(data, f.data):
+		return old
+	default:
+		f.decode(data, v)
+	}
+	if old != nil && !good && v.failure != nil && *old.failure == *v.failure {
+		return old
+	}
+	if f.reload {
+		f.data = data
+	}
+	if old == nil {
+		f.taken = v // the first content is not a change
+	}
+	f.latest.Store(v)
+	return v
+}
+
+func unchanged(a, b os.FileInfo) bool {
+	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime()) &&
+		a.Mode() == b.Mode()
+}
+
+func (f *file[T]) decode(data []byte, v *version[T]) {
+	if bytes.IndexByte(data, 0) >= 0 {
+		v.failure = &Problem{Broken, f.path, 0, "the file has NUL bytes, as in UTF-16", moduleFails,
+			"save it as UTF-8"}
+		return
+	}
+	values := properties.Decode(strings.TrimPrefix(string(data), "\uFEFF"))
+	if f.cipher != nil {
+		if err := decrypt(values, jasypt.PasswordVariable, *f.cipher); err != nil {
+			text, fix, _ := strings.Cut(err.Error(), "; ")
+			v.failure = &Problem{Unreadable, f.path, 0, text, moduleFails, fix}
+			return
+		}
+	}
+	v.content = f.parse(values, func(text, consequence, fix string) {
+		if len(v.warnings) < maxWarnings {
+			v.warnings = append(v.warnings, &Problem{Suspect, f.path, 0, text, consequence, fix})
+		}
+	})
+}
+
+func (f *file[T]) name() string { return f.path }
+
+func (f *file[T]) poll() bool {
+	previous := f.polled
+	f.polled = f.refresh()
+	return f.polled == previous
+}
+
+func (f *file[T]) takeChange() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	previous := f.taken
+	f.taken = f.polled
+	return f.taken != previous
+}
+
+func (f *file[T]) problems() []*Problem {
+	v := f.refresh()
+	if v.failure != nil {
+		return []*Problem{v.failure}
+	}
+	return v.warnings
+}
+
+// quote quotes a name from a file for a message.
+func quote(name string) string { return fmt.Sprintf("%.100q", name) }

@@ -1,0 +1,41 @@
+package jaas
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+)
+
+// Severity says how much a Problem matters.
+type Severity uint8
+
+// The severities.
+const (
+	Suspect    Severity = iota // an entry probably does not do what its author wanted
+	Unreadable                 // a file is missing or cannot be read, perhaps only on this machine
+	Broken                     // the realm or module lets nobody in
+)
+
+// Problem is a mistake in login.config or in a file that it names. It never contains a password.
+type Problem struct {
+	Severity               Severity
+	File                   string
+	Line                   int // 0 for the file as a whole
+	Text, Consequence, Fix string
+}
+
+func (p *Problem) Error() string {
+	at := p.File
+	if p.Line > 0 {
+		at = fmt.Sprintf("%s:%d", p.File, p.Line)
+	}
+	return at + ": " + p.Text + "; " + p.Fix
+}
+
+func unreadable(path string, err error, consequence string) *Problem {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		err = e.Err
+	}
+	return &Problem{Severity: Unreadable, File: path, Text: "cannot read the file: " + err.Error(),
+		Consequence: consequence, Fix: "make sure that the broker can read it where it runs"}
+}

@@ -1,0 +1,164 @@
+package jaas
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+
+	"hopwire/internal/security/loginconfig"
+)
+
+// credentials are what a module may see: a user name and password, or a certificate's subject.
+type credentials struct{ user, password, subject string }
+
+// identity is the result of a module that succeeded.
+type identity struct {
+	name     string
+	groups   []string
+	guest    bool        // the credentials were not checked
+	outdated func() bool // see message.Principal; may be nil
+}
+
+// module is a login module.
+type module interface {
+	// login returns errIgnored if the module neither succeeds nor fails.
+	login(ctx context.Context, c credentials) (identity, error)
+}
+
+var errIgnored = errors.New("ignored")
+
+// realm is an entry of login.config.
+type realm struct {
+	steps []step
+	files []polled
+}
+
+type step struct {
+	loginconfig.Module
+	module module
+}
+
+// Limits on a realm and on the realms that a message lists.
+const (
+	maxModules      = 100
+	maxRealmsListed = 10
+)
+
+const nobodyLogsIn = "nobody can log in"
+
+// buildRealm reads login.config and creates the modules of a realm. The error is a *Problem.
+func buildRealm(o *Options, name string) (realm, error) {
+	entries, err := findRealm(o, name)
+	if err != nil {
+		return realm{}, err
+	}
+	var r realm
+	for _, e := range entries {
+		b := builder{o, e.Options, &r}
+		m, err := b.module(e.Class)
+		if err != nil {
+			text, fix, _ := strings.Cut(err.Error(), "; ")
+			return realm{}, &Problem{Broken, o.File, e.Line, text, nobodyLogsIn, fix}
+		}
+		r.steps = append(r.steps, step{e, m})
+	}
+	return r, nil
+}
+
+// findRealm returns the modules of a realm. As in Java, the realm "other" stands in for a missing
+// one. Karaf defines its realm without a login.config.
+func findRealm(o *Options, name string) ([]loginconfig.Module, error) {
+	data, err := o.ReadFile(o.File)
+	if err != nil && (name != "karaf" || !errors.Is(err, fs.ErrNotExist)) {
+		return nil, unreadable(o.File, err, nobodyLogsIn)
+	}
+	realms, err := loginconfig.Parse(string(data), o.Properties)
+	if e, failed := errors.AsType[*loginconfig.Error](err); failed {
+		return nil, &Problem{Broken, o.File, e.Line, e.Text, nobodyLogsIn, "correct the file"}
+	}
+	modules := realms[name]
+	switch {
+	case len(modules) > 0:
+	case name == "karaf":
+		modules = []loginconfig.Module{{Class: karafClass}}
+	default:
+		modules = realms["other"]
+	}
+	switch {
+	case len(modules) > maxModules:
+		return nil, &Problem{Broken, o.File, modules[maxModules].Line,
+			fmt.Sprintf("realm %q has more than %d modules", name, maxModules), nobodyLogsIn, "remove some"}
+	case len(modules) == 0:
+		fix := "add it"
+		delete(realms, name)
+		if others := slices.Sorted(maps.Keys(realms)); len(others) > 0 {
+			fix += fmt.Sprintf(", or let the plugin name one of %.60q",
+				others[:min(len(others), maxRealmsListed)])
+		}
+		return nil, &Problem{Broken, o.File, 0,
+			fmt.Sprintf("there is no realm %q with a login module", name), nobodyLogsIn, fix}
+	}
+	return modules, nil
+}
+
+// login runs the modules by their control flags, like javax.security.auth.login.LoginContext. It
+// returns at least one identity, or the reasons of all failures.
+func (r realm) login(ctx context.Context, c credentials) ([]identity, error) {
+	var identities []identity
+	var reasons []string
+	failed := false
+	for _, s := range r.steps {
+		id, err := s.module.login(ctx, c)
+		if errors.Is(err, errIgnored) {
+			continue
+		}
+		if err == nil {
+			if identities = append(identities, id); s.Flag == loginconfig.Sufficient && !failed {
+				break
+			}
+			continue
+		}
+		reasons = append(reasons, s.Class[strings.LastIndexByte(s.Class, '.')+1:]+": "+err.Error())
+		failed = failed || s.Flag == loginconfig.Required || s.Flag == loginconfig.Requisite
+		if s.Flag == loginconfig.Requisite {
+			break
+		}
+	}
+	switch {
+	case len(identities) > 0 && !failed:
+		return identities, nil
+	case len(reasons) == 0:
+		return nil, errors.New("no login module applies to these credentials")
+	}
+	return nil, errors.New(strings.Join(reasons, "; "))
+}
+
+// checkKind finds a module that can never succeed, because the plugin does not give it the kind of
+// credentials that it needs.
+func (r realm) checkKind(o *Options, name string) *Problem {
+	for _, s := range r.steps {
+		p := &Problem{Severity: Suspect, File: o.File, Line: s.Line, Consequence: "it always fails"}
+		switch s.module.(type) {
+		case guestModule:
+		case certificateModule:
+			if name != o.CertificateRealm {
+				p.Text = fmt.Sprintf("realm %q is used for passwords, but this module checks certificates",
+					name)
+				p.Fix = "use jaasCertificateAuthenticationPlugin or jaasDualAuthenticationPlugin"
+				return p
+			}
+		default:
+			if name != o.PasswordRealm {
+				p.Text = fmt.Sprintf("realm %q is used for certificates, but this module checks passwords",
+					name)
+				p.Fix = "use TextFileCertificateLoginModule"
+				return p
+			}
+		}
+	}
+	return nil
+}

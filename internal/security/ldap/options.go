@@ -1,0 +1,149 @@
+package ldap
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+
+	goldap "github.com/go-ldap/ldap/v3"
+)
+
+// server is one URL of connectionURL.
+type server struct {
+	host, port string
+	tls        bool
+	root       string // the DN in the URL's path, to which the search bases are relative
+}
+
+func (s server) address() string { return net.JoinHostPort(s.host, s.port) }
+
+// search is a base, a scope and a filter with the placeholders {0} and {1}.
+type search struct {
+	base    string
+	subtree bool
+	filter  filter
+}
+
+// settings are the options of an LDAPLoginModule.
+type settings struct {
+	servers            []server
+	account, password  string // "" searches anonymously
+	users, roles       search
+	expand             filter // nil without expandRoles
+	roleName, userRole string // attributes; "" if not used
+}
+
+func parseOptions(o map[string]string) (s settings, err error) {
+	isTrue := func(name string) bool { return strings.EqualFold(o[name], "true") }
+	s = settings{roleName: o["roleName"], userRole: o["userRoleName"],
+		users: search{base: o["userBase"], subtree: isTrue("userSearchSubtree")},
+		roles: search{base: o["roleBase"], subtree: isTrue("roleSearchSubtree")}}
+	if s.servers, err = parseServers(o["connectionURL"], o["connectionProtocol"]); err != nil {
+		return s, err
+	}
+	switch mechanism := cmp.Or(o["authentication"], "simple"); strings.ToLower(mechanism) {
+	case "none":
+	case "simple":
+		s.account, s.password = o["connectionUsername"], o["connectionPassword"]
+		if s.account == "" || s.password == "" {
+			return s, errors.New("connectionUsername or connectionPassword is empty; set both, or " +
+				"search anonymously with authentication=none")
+		}
+	default:
+		return s, fmt.Errorf("authentication %q is not supported; use simple over ldaps", mechanism)
+	}
+	if s.users.filter, err = parseFilter(o, "userSearchMatching", 1); err != nil {
+		return s, err
+	}
+	if s.roleName == "" {
+		return s, nil
+	}
+	if s.roles.filter, err = parseFilter(o, "roleSearchMatching", 2); err != nil {
+		return s, err
+	}
+	if isTrue("expandRoles") {
+		s.expand, err = parseFilter(o, "expandRolesMatching", 1)
+	}
+	return s, err
+}
+
+// parseServers reads a list of URLs, separated by spaces.
+func parseServers(list, protocol string) (servers []server, err error) {
+	for text := range strings.FieldsSeq(list) {
+		u, err := url.Parse(text)
+		if err != nil || u.Scheme != "ldap" && u.Scheme != "ldaps" || u.Opaque != "" {
+			return nil, errors.New("connectionURL is not valid; write ldap://host:389 or ldaps://host:636")
+		}
+		s := server{host: cmp.Or(u.Hostname(), "localhost"), port: cmp.Or(u.Port(), "389"),
+			root: strings.TrimPrefix(u.Path, "/")}
+		if u.Scheme == "ldaps" || strings.EqualFold(protocol, "ssl") {
+			s.tls, s.port = true, cmp.Or(u.Port(), "636")
+		}
+		servers = append(servers, s)
+	}
+	if len(servers) == 0 {
+		return nil, errors.New("connectionURL is missing; set it to ldaps://host:636")
+	}
+	return servers, nil
+}
+
+// filter is a java.text.MessageFormat pattern for a search filter.
+type filter []filterPart
+
+// filterPart is literal text, followed by an argument unless that is negative.
+type filterPart struct {
+	text     string
+	argument int
+}
+
+// parseFilter reads the option called name, which may use the given number of arguments. As in a
+// MessageFormat, single quotes protect braces, and two of them stand for one.
+func parseFilter(options map[string]string, name string, arguments int) (filter, error) {
+	var f filter
+	var text strings.Builder
+	rest, quoted := strings.TrimSpace(options[name]), false
+	if rest == "" {
+		return nil, fmt.Errorf("%s is missing; set it to a search filter with {0}", name)
+	}
+	if rest[0] != '(' {
+		rest = "(" + rest + ")"
+	}
+	for ; rest != ""; rest = rest[1:] {
+		switch {
+		case strings.HasPrefix(rest, "''"):
+			text.WriteByte('\'')
+			rest = rest[1:]
+		case rest[0] == '\'':
+			quoted = !quoted
+		case rest[0] != '{' || quoted:
+			text.WriteByte(rest[0])
+		case len(rest) > 2 && rest[2] == '}' && int(rest[1]-'0') < arguments:
+			f = append(f, filterPart{text.String(), int(rest[1] - '0')})
+			text.Reset()
+			rest = rest[2:]
+		default:
+			return nil, fmt.Errorf("%s has an unknown placeholder; the last one that it may use is {%d}",
+				name, arguments-1)
+		}
+	}
+	f = append(f, filterPart{text.String(), -1})
+	if _, err := goldap.CompileFilter(f.with("x", "x")); err != nil {
+		return nil, fmt.Errorf("%s is not a valid search filter; check its parentheses", name)
+	}
+	return f, nil
+}
+
+// with returns the filter with escaped values in place of the placeholders.
+func (f filter) with(values ...string) string {
+	var out strings.Builder
+	for _, p := range f {
+		out.WriteString(p.text)
+		if p.argument >= 0 {
+			out.WriteString(goldap.EscapeFilter(values[p.argument]))
+		}
+	}
+	return out.String()
+}

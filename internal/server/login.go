@@ -1,0 +1,139 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"strings"
+	"time"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/broker"
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/config"
+	"hopwire/internal/message"
+	"hopwire/internal/security"
+	"hopwire/internal/security/jaas"
+	"hopwire/internal/security/throttle"
+	"hopwire/internal/settings"
+)
+
+// loginFilePeriod is how often the files of login modules with reload=true are checked for users
+// who must be disconnected. A login always sees the current files.
+const loginFilePeriod = time.Second
+
+// identities holds a broker's users and rights. At most one of simple and jaas is set.
+type identities struct {
+	simple *security.Simple
+	jaas   *jaas.Authenticator
+	rights *security.Map // nil without an authorizationPlugin; belongs to the loop
+}
+
+// setUpLogins creates the authenticator and the authorizer.
+func (b *Broker) setUpLogins(o *broker.Options) (err error) {
+	ids, ctx := &b.identities, b.group.Context()
+	switch c := b.config; {
+	case c.JAAS != nil:
+		ids.jaas = settings.JAAS(ctx, c.JAAS)
+		o.Authenticator = throttle.New(ctx, ids.jaas)
+	case c.Auth != nil:
+		if ids.simple, err = settings.Authenticator(c.Auth); err != nil {
+			return err
+		}
+		o.Authenticator = throttle.New(ctx, ids.simple)
+	}
+	if a := b.config.Authorization; a != nil {
+		ids.rights = settings.Authorizer(a)
+		o.Authorizer = ids.rights
+	}
+	return nil
+}
+
+// localLogin returns the login of a connector's bridges to this broker, or nil if they need none.
+func (b *Broker) localLogin(n *config.Network) bridge.LocalLogin {
+	ids := &b.identities
+	switch {
+	case ids.jaas != nil:
+	case ids.rights == nil:
+		return nil
+	default:
+		return func(_ bridge.Hello, done func(*message.Principal, error)) {
+			done(settings.LocalUser(n, ids.simple), nil)
+		}
+	}
+	// As in ActiveMQ, the certificate of this login is the one that the peer presented.
+	return func(peer bridge.Hello, done func(*message.Principal, error)) {
+		login := access.Login{UserName: n.UserName, Password: n.Password,
+			TLS: len(peer.PeerCertificates) > 0, Certificates: peer.PeerCertificates}
+		var p message.Principal
+		var err error
+		b.background(func() { p, err = ids.jaas.Authenticate(login) }, func() {
+			if err != nil {
+				err = errors.New(access.Explain(err))
+			}
+			done(&p, err)
+		})
+	}
+}
+
+// watchLoginFiles disconnects the users whom a changed file has removed, until the broker stops.
+func (b *Broker) watchLoginFiles(ctx context.Context) error {
+	for ticks := time.Tick(loginFilePeriod); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticks:
+		}
+		if changed := b.identities.jaas.Poll(); len(changed) > 0 {
+			problems := b.identities.jaas.Check()
+			b.loop.Post(func() {
+				b.closeOutdatedLogins()
+				b.log.Info("login files reloaded", "files", strings.Join(changed, ","))
+				for _, p := range problems {
+					b.log.Warn(p.Error())
+				}
+			})
+		}
+	}
+}
+
+func (b *Broker) closeOutdatedLogins() {
+	b.core.CloseOutdatedLogins()
+	for _, c := range b.connectors {
+		if as := c.LocalUser(); as != nil && as.IsOutdated() {
+			c.Restart("its user on this broker has changed")
+		}
+	}
+}
+
+// reloadRights applies the users and rights of a changed configuration file. It runs on the loop.
+// Whether a broker has them at all changes only with a restart.
+func (b *Broker) reloadRights(now *config.Broker) error {
+	ids := &b.identities
+	if ids.simple != nil && now.Auth != nil {
+		users, err := settings.Authenticator(now.Auth)
+		if err != nil {
+			return err
+		}
+		ids.simple.Replace(users)
+		b.closeOutdatedLogins()
+	}
+	if ids.rights == nil || now.Authorization == nil {
+		return nil
+	}
+	rights := settings.Authorizer(now.Authorization)
+	if reflect.DeepEqual(rights, ids.rights) {
+		return nil
+	}
+	narrowed := !rights.KeepsReaders(ids.rights)
+	ids.rights = rights
+	b.core.ReplaceAuthorizer(rights, narrowed)
+	b.events.Broker(event.Event{Kind: event.AdminAction, By: b.file, Text: "rights changed"})
+	if narrowed {
+		for _, c := range b.connectors {
+			c.Restart("rights to read were withdrawn")
+		}
+	}
+	return nil
+}
