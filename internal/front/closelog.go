@@ -1,16 +1,19 @@
 package front
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"hopwire/internal/session"
+	"hopwire/internal/tlsconfig"
 )
 
 const (
@@ -23,13 +26,15 @@ const (
 )
 
 // closeLog logs why connections ended. For those that never logged in it writes one line per
-// source, reason and hour, so that port scanners and health checks do not fill the log. It is used
-// on the loop.
+// source, reason and hour, so that port scanners and health checks do not fill the log. It is safe
+// for concurrent use.
 type closeLog struct {
 	connector, protocol string
 	log                 *slog.Logger
-	seen                map[string]reportedSource
-	overflowAt          time.Time // when the line for sources beyond maxSources was written
+
+	mu         sync.Mutex
+	seen       map[string]reportedSource
+	overflowAt time.Time // when the line for sources beyond maxSources was written
 }
 
 // reportedSource is a host that has been logged.
@@ -46,7 +51,12 @@ func (s *closeLog) beforeHandshake(remote string, err error) {
 			slog.String("remote", remote))
 		return
 	}
-	s.report("connection closed: not "+article(s.protocol)+" client", remote, err)
+	s.report(slog.LevelInfo, "connection closed: not "+article(s.protocol)+" client", remote, err)
+}
+
+// handshakeFailed logs a failed TLS handshake.
+func (s *closeLog) handshakeFailed(remote string, f *tlsconfig.Failure) {
+	s.report(slog.LevelWarn, "TLS handshake failed", remote, errors.New(f.Reason))
 }
 
 // peerClosed reports whether the peer simply closed or reset the connection.
@@ -58,7 +68,7 @@ func peerClosed(err error) bool {
 
 // beforeLogin logs a peer that completed the handshake and did not log in.
 func (s *closeLog) beforeLogin(remote string, err error) {
-	s.report("unauthenticated connection closed", remote, err)
+	s.report(slog.LevelInfo, "unauthenticated connection closed", remote, err)
 }
 
 // afterHandshake logs any other lost connection. Orderly closes by either side are left to the
@@ -72,7 +82,9 @@ func (s *closeLog) afterHandshake(remote string, err error) {
 		slog.String("reason", err.Error()))
 }
 
-func (s *closeLog) report(what, remote string, err error) {
+func (s *closeLog) report(level slog.Level, what, remote string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	now := time.Now()
 	host := remote
 	if h, _, e := net.SplitHostPort(strings.TrimPrefix(remote, "tcp://")); e == nil {
@@ -104,7 +116,7 @@ func (s *closeLog) report(what, remote string, err error) {
 		}
 		s.seen[host] = known
 	}
-	s.log.Info(what, slog.String("connector", s.connector),
+	s.log.Log(context.Background(), level, what, slog.String("connector", s.connector),
 		slog.String("source", host), slog.String("reason", err.Error()))
 }
 

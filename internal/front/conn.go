@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/message"
 	"hopwire/internal/session"
+	"hopwire/internal/transport"
 )
 
 // Conn is an accepted connection, and the session.Handler that joins it to the broker. It belongs
@@ -19,6 +20,7 @@ type Conn struct {
 	Core    *broker.Connection // nil before the handshake is complete
 
 	closeLog *closeLog
+	socket   *transport.Conn
 	remote   string
 }
 
@@ -31,7 +33,8 @@ func (c *Conn) Up() { c.Connect(0, nil) }
 func (c *Conn) Connect(hopwireLevel int, duplex func(*message.BrokerInfo)) {
 	o := c.Options
 	c.Core = o.Broker.Connect(c.Session, broker.Remote{Address: c.remote, Connector: o.Name,
-		HopwireLevel: hopwireLevel, LinkStealing: o.LinkStealing, Quota: o.Quota}, duplex)
+		HopwireLevel: hopwireLevel, LinkStealing: o.LinkStealing, Quota: o.Quota,
+		TLS: c.socket.Encrypted(), PeerCertificates: c.socket.PeerCertificates()}, duplex)
 }
 
 // Receive implements session.Handler.

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
+	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"
 )
 
@@ -29,6 +30,8 @@ type Options struct {
 	Name     string // of the transport connector; the default is its URI
 	URI      string // with options
 	Protocol Protocol
+	// Keys are the credentials for a URI whose scheme has TLS.
+	Keys tlsconfig.Source
 	// InProcess, if set, is listened on instead of the URI's port.
 	InProcess *transport.InProcess
 	// LinkStealing lets a client reconnect under its client id, which closes its old connection.
@@ -81,8 +84,12 @@ func Listen(o Options) (*Listener, error) {
 		o.Log.Warn("ignoring unsupported options in the transport connector's uri",
 			slog.String("connector", o.Name), slog.Any("options", ignored))
 	}
-	return &Listener{opt: o, accept: accept, socket: socket,
-		closeLog: closeLog{log: o.Log, connector: o.Name, protocol: o.Protocol.Name}}, nil
+	l := &Listener{opt: o, accept: accept, socket: socket,
+		closeLog: closeLog{log: o.Log, connector: o.Name, protocol: o.Protocol.Name}}
+	if socket.Encrypted() && o.Keys != nil {
+		socket.UseTLS(o.Keys, l.closeLog.handshakeFailed)
+	}
+	return l, nil
 }
 
 func (o *Options) listen() (*transport.Listener, error) {
@@ -112,7 +119,7 @@ func (l *Listener) Refused() int64 { return l.socket.Refused() }
 func (l *Listener) Close() { _ = l.socket.Close() }
 
 func (l *Listener) serve(socket *transport.Conn) {
-	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, remote: socket.Remote()}
+	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, socket: socket, remote: socket.Remote()}
 	codec, handler := l.accept(c)
 	c.Session = session.New(session.Config{
 		Hub: l.opt.Hub, Group: l.opt.Group, Name: l.opt.Protocol.Name, Conn: socket, Codec: codec,

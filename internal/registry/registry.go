@@ -12,8 +12,10 @@ import (
 
 // protocols maps the URI scheme of a transport connector to its protocol.
 var protocols = map[string]front.Protocol{
-	"tcp": openwire.Protocol,
-	"nio": openwire.Protocol,
+	"tcp":     openwire.Protocol,
+	"nio":     openwire.Protocol,
+	"ssl":     openwire.Protocol,
+	"nio+ssl": openwire.Protocol,
 }
 
 // stores maps a persistence adapter to its store.

@@ -23,6 +23,7 @@ type Conn struct {
 	release func() // frees its place in the listener; may be nil
 
 	raw rawIO
+	tls *secured // the same as Conn, if the connection is encrypted
 
 	mu    sync.Mutex
 	watch *time.Timer
@@ -77,12 +78,13 @@ const pauseBytes = 32 << 10
 
 // Pause sleeps for d while input accumulates in the socket. Only the reader may call it.
 func (c *Conn) Pause(d time.Duration) {
-	if !c.raw.available() { // there is no wake-up to save
+	raw := &c.socket().raw
+	if !raw.available() { // there is no wake-up to save
 		return
 	}
-	c.raw.setLowWater(pauseBytes)
+	raw.setLowWater(pauseBytes)
 	time.Sleep(d)
-	c.raw.setLowWater(1)
+	raw.setLowWater(1)
 }
 
 // Write implements net.Conn.
@@ -183,7 +185,7 @@ func (w *watcher) check() {
 	case n != w.reads:
 		w.reads, w.lastRead = n, now
 	case w.c.held.Load() > 0:
-		since, _ := unackedFor(w.c.Conn)
+		since, _ := unackedFor(w.c.socket().Conn)
 		if at := now.Add(-since); at.After(w.lastRead) {
 			w.lastRead = at
 		}

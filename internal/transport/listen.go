@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"hopwire/internal/message"
+	"hopwire/internal/rungroup"
+	"hopwire/internal/tlsconfig"
 )
 
 // The pauses after a failed accept, and how often a failure is logged.
@@ -29,6 +31,8 @@ type Listener struct {
 	l    net.Listener
 	log  *slog.Logger
 	open atomic.Int64
+
+	handshakes *handshakes // nil without TLS
 
 	files          func() uint64 // returns the limit of open files; 0 is none
 	refused        atomic.Int64
@@ -73,14 +77,24 @@ func (l *Listener) Open() int { return int(l.open.Load()) }
 // Refused returns how many connections were refused because there were too many.
 func (l *Listener) Refused() int64 { return l.refused.Load() }
 
+// Encrypted reports whether the URI's scheme asks for TLS, so that UseTLS must be called.
+func (l *Listener) Encrypted() bool { return l.uri.Encrypted() }
+
 // Close ends Serve. Open connections continue.
 func (l *Listener) Close() error { return l.l.Close() }
 
 // Serve accepts connections until ctx ends or Close is called. It passes each to handle, which must
 // not block and must eventually close it. If the process runs out of open files, Serve waits and
-// retries.
+// retries. With TLS, handle is called after the handshake, from several goroutines.
 func (l *Listener) Serve(ctx context.Context, handle func(*Conn)) error {
 	defer context.AfterFunc(ctx, func() { l.l.Close() })()
+	if hs, secured := l.handshakes, handle; hs != nil {
+		hs.group = rungroup.New(ctx)
+		defer func() { hs.group.Stop(); _ = hs.group.Wait() }() // a handshake returns no error
+		handle = func(socket *Conn) { hs.start(socket, secured) }
+	} else if l.Encrypted() {
+		return message.Errorf(message.IllegalState, "%s has no certificate", l.uri)
+	}
 	pause := time.Duration(0)
 	for {
 		c, err := l.l.Accept()
@@ -156,7 +170,11 @@ func (l *Listener) refuse(c net.Conn, why string, limits ...any) {
 
 // Dial connects to a broker's URI, within connectionTimeout and ctx. A connection error contains
 // only the reason, because the caller knows the address.
-func Dial(ctx context.Context, text string) (*Conn, error) {
+func Dial(ctx context.Context, text string) (*Conn, error) { return DialWith(ctx, text, nil) }
+
+// DialWith is Dial with the credentials for a URI with TLS. If keys is nil, it presents no
+// certificate and trusts the system's authorities.
+func DialWith(ctx context.Context, text string, keys tlsconfig.Source) (*Conn, error) {
 	u, err := ParseURI(text)
 	if err != nil {
 		return nil, err
@@ -174,7 +192,14 @@ func Dial(ctx context.Context, text string) (*Conn, error) {
 	if err != nil {
 		return nil, Simplify(err, o.ConnectionTimeout)
 	}
-	return Wrap(c, o), nil
+	if !u.Encrypted() {
+		return Wrap(c, o), nil
+	}
+	credentials := &tlsconfig.Credentials{}
+	if keys != nil {
+		credentials = keys.Credentials()
+	}
+	return Secure(ctx, Wrap(c, o), tlsconfig.Client(credentials, o.TLS, u.Host))
 }
 
 // Simplify reduces an error of package net to its reason, without the address and the operation.

@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"hopwire/internal/message"
+	"hopwire/internal/tlsconfig"
 )
 
 // Options are the connection settings of a URI; see ParseOptions.
@@ -23,6 +26,8 @@ type Options struct {
 	KeepAlive          bool          // TCP keep-alive
 	InactivityMonitor  bool          // useInactivityMonitor, default true
 	SendKeepAlive      bool          // useKeepAlive, default true
+
+	TLS tlsconfig.Options // only for a scheme with TLS
 
 	// WireFormat are the wireFormat.* options, without the prefix.
 	WireFormat map[string]string
@@ -51,7 +56,8 @@ func DefaultOptions() Options {
 // is an error.
 func ParseOptions(u URI) (Options, error) {
 	o := DefaultOptions()
-	for name, value := range u.Options {
+	for _, name := range slices.SortedFunc(maps.Keys(u.Options), prefixedLast) {
+		value := u.Options[name]
 		if wire, ok := strings.CutPrefix(name, "wireFormat."); ok {
 			o.WireFormat[wire] = value
 			continue
@@ -65,8 +71,13 @@ func ParseOptions(u URI) (Options, error) {
 		}
 		short := strings.TrimPrefix(strings.TrimPrefix(name, "transport."), "socket.")
 		known, allowed := o.set(short, value)
+		if slices.Contains(tlsconfig.OptionNames, short) { // without TLS, package config reports it
+			if known = true; u.Encrypted() && !o.TLS.Set(short, value) {
+				allowed = "true or false"
+			}
+		}
 		switch {
-		case !known && strings.HasPrefix(name, "socket."): // a TLS option
+		case !known && strings.HasPrefix(name, "socket."): // a property of Java's SSLSocket
 		case !known:
 			o.Ignored = append(o.Ignored, name)
 		case allowed != "":
@@ -76,6 +87,14 @@ func ParseOptions(u URI) (Options, error) {
 	}
 	slices.Sort(o.Ignored)
 	return o, nil
+}
+
+// prefixedLast orders option names so that one with a prefix overrides the same one without.
+func prefixedLast(a, b string) int { return strings.Count(a, ".") - strings.Count(b, ".") }
+
+// handshakeTimeout limits a TLS handshake, even if connectionTimeout is 0.
+func (o *Options) handshakeTimeout() time.Duration {
+	return cmp.Or(o.ConnectionTimeout, DefaultConnectionTimeout)
 }
 
 var inactivity = map[string]bool{
@@ -94,9 +113,6 @@ var harmless = map[string]bool{
 	"readCheckTime": true, "writeCheckTime": true, "initialDelayTime": true,
 	"connectAttemptTimeout": true,
 	"minReconnectDelay":     true, "http.": true, "jetty.": true,
-	// TLS options, which tcp does not use; package config reports them.
-	"wantClientAuth": true, "enabledCipherSuites": true, "enabledProtocols": true,
-	"verifyHostName": true,
 }
 
 // set applies one option. If the value is invalid, allowed describes the valid ones.

@@ -3,6 +3,10 @@
 //
 // A [Conn] has an inactivity monitor ([Conn.Watch]). A [Writer] coalesces a connection's output on
 // one goroutine, or writes small output at once, and gives up on a peer that reads nothing.
+//
+// TLS is below the protocols too. [DialWith] and a listener with [Listener.UseTLS] finish the
+// handshake before they return a Conn. A listener limits the memory and the processor time of
+// unfinished handshakes; see handshakes.go.
 package transport
 
 import (
@@ -11,6 +15,7 @@ import (
 
 	"hopwire/internal/address"
 	"hopwire/internal/message"
+	"hopwire/internal/tlsconfig"
 )
 
 // DefaultPort is the port of a URI that names none.
@@ -31,23 +36,20 @@ func (u URI) String() string { return u.text }
 // Address returns host:port.
 func (u URI) Address() string { return net.JoinHostPort(u.Host, u.Port) }
 
-// sockets are the schemes of OpenWire over plain TCP. Go has no need for a separate nio.
-var sockets = map[string]bool{"tcp": true, "nio": true}
+// Encrypted reports whether the scheme has TLS.
+func (u URI) Encrypted() bool { return tlsconfig.Encrypted(u.Scheme) }
 
-// encrypted are ActiveMQ's schemes with TLS, which are refused.
-var encrypted = map[string]bool{
-	"ssl": true, "nio+ssl": true, "auto+ssl": true,
-	"auto+nio+ssl": true, "https": true, "wss": true,
-}
+// sockets are the schemes of OpenWire. Go has no need for a separate nio.
+var sockets = map[string]bool{"tcp": true, "nio": true, "ssl": true, "nio+ssl": true}
 
-// ParseURI parses the tcp:// or nio:// URI of a broker. For lists such as failover: and static:,
-// see address.Members.
+// ParseURI parses the URI of a broker: tcp, nio, ssl or nio+ssl. For lists such as failover: and
+// static:, see address.Members.
 func ParseURI(text string) (URI, error) {
 	return parseURI(text, func(scheme string) bool { return sockets[scheme] })
 }
 
-// ParseListenURI parses the URI of a transport connector. It accepts any scheme that is not
-// encrypted, because the scheme selects the protocol, which is the caller's concern.
+// ParseListenURI parses the URI of a transport connector. It accepts any scheme, because the scheme
+// selects the protocol, which is the caller's concern.
 func ParseListenURI(text string) (URI, error) {
 	return parseURI(text, func(string) bool { return true })
 }
@@ -58,13 +60,9 @@ func parseURI(text string, known func(scheme string) bool) (URI, error) {
 	a, err := address.Split(text)
 	switch {
 	case err != nil:
-	case encrypted[a.Scheme]:
-		return URI{}, message.Errorf(message.Unavailable,
-			"uri %q: %s is not supported; use tcp:// or nio://, with a TLS proxy if needed",
-			shown, a.Scheme)
 	case !known(a.Scheme):
 		return URI{}, message.Errorf(message.Unavailable,
-			"uri %q: the transport %q is not known; use tcp:// or nio://", shown, a.Scheme)
+			"uri %q: the transport %q is not known; use tcp:// or ssl://", shown, a.Scheme)
 	default:
 		err = a.Reachable()
 	}
