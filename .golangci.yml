@@ -53,7 +53,11 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/client/**"]
           allow: [hopwire/openwire, hopwire/internal/address, hopwire/internal/rungroup,
-            hopwire/internal/transport]
+            hopwire/internal/tlsconfig$, hopwire/internal/transport]
+        tls:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/tlsconfig/**"]
+          allow: [hopwire/internal/tlsconfig, hopwire/internal/plural]
         message:
           <<: *layer
           files: ["!$test", "${config-path}/internal/message/**"]
@@ -113,7 +117,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{transport,discovery}/**"]
           allow: [hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
-            hopwire/internal/rungroup]
+            hopwire/internal/rungroup, hopwire/internal/tlsconfig$]
         # A session knows no protocol and no broker.
         session:
           <<: *layer
@@ -132,7 +136,7 @@ linters:
           allow: [hopwire/openwire, hopwire/internal/front, hopwire/internal/broker$,
             hopwire/internal/broker/conn, hopwire/internal/wire, hopwire/internal/session,
             hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
-            hopwire/internal/transport]
+            hopwire/internal/tlsconfig$, hopwire/internal/transport]
         link:
           <<: *layer
           files: ["!$test", "${config-path}/internal/link/**"]
@@ -154,7 +158,8 @@ linters:
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]
-          allow: [hopwire/internal/config/, hopwire/internal/address, hopwire/internal/discovery,
+          allow: [hopwire/internal/config/, hopwire/internal/tlsconfig,
+            hopwire/internal/address, hopwire/internal/discovery,
             hopwire/internal/message, hopwire/internal/policy, hopwire/internal/properties,
             hopwire/internal/jasypt, hopwire/internal/selector]
         # These turn a configuration into the options, stores and fronts of one broker.
@@ -171,6 +176,7 @@ linters:
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
             hopwire/internal/broker/access, hopwire/internal/security/jaas,
+            hopwire/internal/tlsconfig,
             hopwire/internal/store/disk, hopwire/internal/address, hopwire/internal/discovery,
             hopwire/internal/message, hopwire/internal/network, hopwire/internal/plural,
             hopwire/internal/policy]

@@ -18,6 +18,8 @@ type (
 	ReasonCount = manage.ReasonCount
 	// Connector is a transport connector whose port is open.
 	Connector = manage.Connector
+	// Certificate is a certificate or revocation list that the broker uses for TLS.
+	Certificate = manage.Certificate
 	// Destination is a queue or topic, with its counters and users.
 	Destination = manage.Destination
 	// Subscription is a durable subscription.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hopwire/internal/address"
+	"hopwire/internal/tlsconfig"
 	"hopwire/openwire"
 )
 
@@ -46,16 +47,17 @@ func (c *Conn) onConnectionControl(l *link, x *openwire.ConnectionControl) {
 }
 
 // parseAdvertised returns the brokers of a list that this client can connect to. Each gets the
-// options that the URI gives for that address, or else those of its first address.
+// options that the URI gives for that address, or else those of its first address. The scheme
+// must agree with that address about TLS, so that a broker cannot turn encryption off.
 func (t *target) parseAdvertised(list string) (out []endpoint) {
 	for uri := range strings.SplitSeq(list, ",") {
 		u, err := address.Split(uri)
-		if err != nil || u.Scheme != "tcp" && u.Scheme != "nio" || u.Host == "" || u.Port == "" {
+		if err != nil || !slices.Contains(schemes, u.Scheme) || u.Host == "" || u.Port == "" {
 			continue
 		}
 		addr := net.JoinHostPort(u.Host, u.Port)
-		if indexOf(out, addr) < 0 {
-			e := t.endpoints[max(0, indexOf(t.endpoints, addr))]
+		e := t.endpoints[max(0, indexOf(t.endpoints, addr))]
+		if indexOf(out, addr) < 0 && e.encrypted == tlsconfig.Encrypted(u.Scheme) {
 			e.addr = addr
 			out = append(out, e)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/internal/rungroup"
+	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"
 	"hopwire/openwire"
 )
@@ -27,7 +28,7 @@ func (c *Conn) connect(ctx context.Context, e endpoint, again bool) (*link, erro
 		return nil, fmt.Errorf("%s: %w", e.addr, end)
 	}
 	if err != nil {
-		return nil, unavailable(e.addr, transport.Simplify(err, e.connectTimeout))
+		return nil, unavailable(e.addr, err)
 	}
 	// Closing the socket unblocks everything below when the context ends.
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
@@ -71,7 +72,20 @@ func contextErr(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// dial opens the connection, with TLS if the address asks for it.
 func (c *Conn) dial(ctx context.Context, e endpoint) (net.Conn, error) {
+	conn, err := c.dialSocket(ctx, e)
+	if err != nil || !e.encrypted {
+		return conn, transport.Simplify(err, e.connectTimeout)
+	}
+	o := transport.DefaultOptions()
+	o.ConnectionTimeout, o.KeepAlive = e.connectTimeout, e.keepAlive
+	host, _, _ := net.SplitHostPort(e.addr) // it was joined from its parts
+	return transport.Secure(ctx, transport.Wrap(conn, o),
+		tlsconfig.ClientOf(c.settings.tls, e.tls, host))
+}
+
+func (c *Conn) dialSocket(ctx context.Context, e endpoint) (net.Conn, error) {
 	if c.settings.dial != nil {
 		return c.settings.dial(ctx, e.addr)
 	}

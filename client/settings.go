@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"time"
 )
@@ -88,6 +89,7 @@ type settings struct {
 	exclusive      bool
 	sendTimeout    time.Duration // 0 is none
 	dial           DialFunc
+	tls            *tls.Config
 	onError        func(error)
 	onState        func(State, error)
 	onRetry        func(error)
@@ -122,8 +124,18 @@ func WithRedelivery(r Redelivery) Option { return func(s *settings) { s.redelive
 // WithCompression compresses the bodies of sent messages.
 func WithCompression() Option { return func(s *settings) { s.compress = true } }
 
-// WithDialer replaces how TCP connections are opened, for TLS or a tunnel.
+// WithDialer replaces how TCP connections are opened, for example through a tunnel. For an ssl://
+// address, TLS runs on top of the connection that dial returns.
 func WithDialer(dial DialFunc) Option { return func(s *settings) { s.dial = dial } }
+
+// WithTLS sets the configuration for ssl:// and nio+ssl:// addresses, typically its RootCAs and
+// Certificates. Without it, the system's certificate authorities are trusted. It does not encrypt a
+// tcp:// address.
+//
+// The broker's certificate is verified as ActiveMQ's client does it: its common name counts if it
+// has no DNS names, and its dates do not count if it is itself in RootCAs. The URI's option
+// verifyHostName=false skips the check of the name.
+func WithTLS(config *tls.Config) Option { return func(s *settings) { s.tls = config } }
 
 // WithErrorHandler sets the function that receives errors that no call returns: a broker's
 // ConnectionError, such as for a failed unconfirmed send, and the reason why the connection failed

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hopwire/internal/address"
+	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"
 	"hopwire/openwire"
 )
@@ -23,6 +24,8 @@ type endpoint struct {
 	connectTimeout time.Duration
 	keepAlive      bool // TCP keep-alive
 	monitor        bool // run the inactivity monitor
+	encrypted      bool
+	tls            tlsconfig.Options
 }
 
 // failover holds the options of a failover: URI.
@@ -46,6 +49,9 @@ type target struct {
 	failover  *failover // nil if a lost connection is not replaced
 	settings  settings
 }
+
+// schemes are those of a broker's address.
+var schemes = []string{"tcp", "nio", "ssl", "nio+ssl"}
 
 // setter parses an option's value and stores it.
 type setter func(value string) error
@@ -107,8 +113,9 @@ func (t *target) parseTCP(uri string) error {
 	switch {
 	case err != nil:
 		return err
-	case u.Scheme != "tcp":
-		return fmt.Errorf("scheme %q; use tcp://host:port or failover:(tcp://...)", u.Scheme)
+	case !slices.Contains(schemes, u.Scheme):
+		return fmt.Errorf("scheme %q; use tcp://host:port, ssl://host:port or failover:(tcp://...)",
+			u.Scheme)
 	}
 	if err := u.Reachable(); err != nil {
 		return err
@@ -136,6 +143,9 @@ func (t *target) parseTCP(uri string) error {
 	options["connectionTimeout"] = setMillis(&e.connectTimeout)
 	options["keepAlive"] = setBool(&e.keepAlive)
 	options["useInactivityMonitor"] = setBool(&e.monitor)
+	if e.encrypted = tlsconfig.Encrypted(u.Scheme); e.encrypted {
+		addTLSOptions(options, &e.tls)
+	}
 	if err := apply(u.Query, options); err != nil {
 		return err
 	}
@@ -147,6 +157,19 @@ func (t *target) parseTCP(uri string) error {
 	}
 	t.endpoints = append(t.endpoints, e)
 	return nil
+}
+
+// addTLSOptions adds the options of an ssl:// address, which may have the prefix "socket.".
+func addTLSOptions(options map[string]setter, to *tlsconfig.Options) {
+	for _, name := range []string{"verifyHostName", "enabledProtocols", "enabledCipherSuites"} {
+		options[name] = func(value string) error {
+			if !to.Set(name, value) {
+				return fmt.Errorf("%q is neither true nor false", value)
+			}
+			return nil
+		}
+		options["socket."+name] = options[name]
+	}
 }
 
 // jmsOptions returns the options of the connection itself.

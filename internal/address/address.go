@@ -35,7 +35,7 @@ var errSeveral = errors.New("only one address is allowed here; put several in a 
 func Split(text string) (Address, error) {
 	text, query, _ := strings.Cut(strings.TrimSpace(text), "?")
 	a := Address{Query: query}
-	if strings.Contains(query, ",tcp://") {
+	if strings.Contains(query, ",tcp://") || strings.Contains(query, ",ssl://") {
 		return a, errSeveral
 	}
 	scheme, rest, found := strings.Cut(text, ":")

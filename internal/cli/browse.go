@@ -29,6 +29,7 @@ type browseCommand struct {
 	Parts    []string `short:"V" help:"Parts to show: header, custom, body."`
 	View     []string `help:"Names of the headers and properties to show."`
 	Count    bool     `help:"Print only the number of messages."`
+	tlsFlags
 }
 
 // pageSize is ActiveMQ's default maxBrowsePageSize. A shorter result is usually complete.
@@ -45,7 +46,7 @@ func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
-	conn, disconnect, err := dial(ctx, c.URL, c.User, c.Password, "", s.err)
+	conn, disconnect, err := c.dial(ctx, c.URL, c.User, c.Password, "", s.err)
 	if err != nil {
 		return err
 	}

@@ -67,7 +67,7 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 	if c.Threads < 1 || c.BatchSize < 1 {
 		return usageError{"--parallelThreads and --batchSize must be at least 1"}
 	}
-	conn, disconnect, err := dial(ctx, c.BrokerURL, c.User, c.Password, c.ClientID, s.err)
+	conn, disconnect, err := c.dial(ctx, c.BrokerURL, c.User, c.Password, c.ClientID, s.err)
 	if err != nil {
 		return err
 	}

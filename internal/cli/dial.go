@@ -34,17 +34,21 @@ func printAsyncErrors(errOut io.Writer) func(error) {
 }
 
 // dial connects to a broker. The returned function disconnects.
-func dial(ctx context.Context, uri, user, password, clientID string, errOut io.Writer,
+func (f *tlsFlags) dial(ctx context.Context, uri, user, password, clientID string, errOut io.Writer,
 ) (*client.Conn, func(), error) {
-	return dialWithHandler(ctx, uri, user, password, clientID, errOut, printAsyncErrors(errOut))
+	return f.dialWithHandler(ctx, uri, user, password, clientID, errOut, printAsyncErrors(errOut))
 }
 
 // dialWithHandler is dial with a handler for errors that the broker sends unrequested.
-func dialWithHandler(ctx context.Context, uri, user, password, clientID string, errOut io.Writer,
-	onError func(error),
+func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, clientID string,
+	errOut io.Writer, onError func(error),
 ) (*client.Conn, func(), error) {
+	withTLS, err := f.option(uri)
+	if err != nil {
+		return nil, nil, err
+	}
 	w := &waitNotice{out: errOut}
-	options := append(w.options(), client.WithErrorHandler(func(err error) {
+	options := append(w.options(), withTLS, client.WithErrorHandler(func(err error) {
 		if !errors.Is(err, client.ErrUnavailable) { // a lost connection fails the command anyway
 			onError(err)
 		}

@@ -17,7 +17,7 @@ import (
 
 // drainCommand is hopwire drain.
 type drainCommand struct {
-	From       string   `arg:"" name:"url" help:"The old broker: tcp://host:port."`
+	From       string   `arg:"" name:"url" help:"The old broker: tcp://host:port or ssl://..."`
 	Queues     []string `arg:"" optional:"" name:"queue" help:"Queues or wildcards. Default: all."`
 	To         string   `default:"${brokerURL}" help:"The new Hopwire broker."`
 	User       string   `placeholder:"NAME" help:"User name on the old broker."`
@@ -28,6 +28,7 @@ type drainCommand struct {
 	Release    bool     `help:"@drainRelease" xor:"mode"`
 
 	Wait time.Duration `default:"10s" help:"How long to wait for messages that consumers hold."`
+	tlsFlags
 }
 
 // drainTimeout limits requests that the old broker may not support and so never answer.
@@ -41,7 +42,10 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 	if c.Wait <= 0 {
 		return usageError{"--wait must be greater than 0"}
 	}
-	conn, disconnect, err := dial(ctx, c.From, c.User, c.Password, "", s.err)
+	if err := c.open(c.From, c.To); err != nil {
+		return err
+	}
+	conn, disconnect, err := c.dial(ctx, c.From, c.User, c.Password, "", s.err)
 	if err != nil {
 		return err
 	}
@@ -57,7 +61,7 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 		c.ToUser, c.ToPassword = c.User, c.Password
 	}
 	d, err := drain.Open(ctx, drain.Login{URL: c.From, User: c.User, Password: c.Password},
-		drain.Login{URL: c.To, User: c.ToUser, Password: c.ToPassword})
+		drain.Login{URL: c.To, User: c.ToUser, Password: c.ToPassword}, c.keys)
 	if err != nil {
 		return err
 	}
@@ -80,7 +84,8 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 }
 
 func (c *drainCommand) release(ctx context.Context, s *streams, queues policy.List) error {
-	err := drain.Release(ctx, drain.Login{URL: c.From, User: c.User, Password: c.Password}, queues)
+	err := drain.Release(ctx, drain.Login{URL: c.From, User: c.User, Password: c.Password}, queues,
+		c.keys)
 	if err == nil {
 		terminal.Fprintf(s.out, "bridges may now forward the drained messages of %s\n",
 			plural.Of(len(queues), "queue"))

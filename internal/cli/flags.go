@@ -88,6 +88,7 @@ type dialFlags struct {
 	BrokerURL string `name:"brokerUrl" aliases:"amqurl" default:"${brokerURL}" help:"@anyBrokerURL"`
 	User      string `name:"user" placeholder:"NAME" help:"User name."`
 	Password  string `name:"password" placeholder:"PASSWORD" help:"Password."`
+	tlsFlags
 }
 
 // oneDestination is a destination given as an option or as an argument.

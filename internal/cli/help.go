@@ -31,9 +31,16 @@ func expandHelp(k *kong.Kong) error {
 // helpTexts holds the help texts that are too long for a tag. They are not kong variables, because
 // kong would parse all of those for every flag, which takes a third of the start-up time.
 var helpTexts = map[string]string{
-	"anyBrokerURL": "The broker's URL: tcp://host:port or failover:(tcp://...). Alias: --amqurl.",
+	"anyBrokerURL": "The broker's URL: tcp://host:port, ssl://host:port or failover:(...). Alias:" +
+		" --amqurl.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
 		" queue://TEST.",
+
+	"tlsTrust": "For ssl://, the trusted certificates: JKS, PKCS#12 or PEM. Default: the system's." +
+		" Alias: --ca.",
+	"tlsKeys":        "For ssl://, the client's certificate and key: JKS, PKCS#12 or PEM. Alias: --cert.",
+	"tlsKeyPassword": "The password of the key, if it differs.",
+	"tlsKeyFile":     "The key in PEM, if --keyStore has only the certificate. Alias: --key.",
 
 	"brokerFlag": "Select the broker with this name. Repeatable.",
 	"pidFlag":    "Select the brokers of this process. hopwire status shows the process ids.",

@@ -162,7 +162,8 @@ func (c *producerCommand) Run(ctx context.Context, s *streams) error {
 	if c.Batch > 0 {
 		onError = c.refused.set
 	}
-	conn, disconnect, err := dialWithHandler(ctx, c.BrokerURL, c.User, c.Password, "", s.err, onError)
+	conn, disconnect, err := c.dialWithHandler(ctx, c.BrokerURL, c.User, c.Password, "", s.err,
+		onError)
 	if err != nil {
 		return err
 	}

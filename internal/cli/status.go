@@ -124,6 +124,9 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st),
 		storeUsage(st),
 		textIf(storeFull(st), " FULL"), tempStoreUsage(st))
+	for _, line := range st.Warnings {
+		terminal.Fprintf(out, "  warning: %s\n", line)
+	}
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', 0)
 	for _, c := range st.Connectors {
 		if connectorLabel(c.Name, c.Address) == "" {

@@ -56,6 +56,7 @@ func (b *builder) broker(n *bean) *Broker {
 			out.Transports = append(out.Transports, t)
 		}
 	}
+	b.brokerTLS(n, out)
 	b.networks(n, out)
 	b.plugins(n, out)
 	return out

@@ -63,6 +63,7 @@ func (b *builder) transport(n *bean) *Transport {
 		return nil
 	}
 	options := b.options(u, at, "server", "transport.", "wireFormat.", "auto.")
+	b.checkTLSOptions(u, at)
 	t := &Transport{
 		Pos:          n.pos,
 		Name:         name,
@@ -88,12 +89,9 @@ func (b *builder) notOpened(at Pos, name string, u *URI, s *schema.Scheme) {
 	}
 	fix := "remove it if no client uses it, or else serve those clients from an ActiveMQ broker " +
 		"that is bridged to this one"
-	openWire := strings.HasPrefix(s.Name, "auto") || strings.HasPrefix(s.Name, "nio") ||
-		s.Name == "ssl"
-	switch {
-	case openWire && strings.HasSuffix(s.Name, "ssl"):
-		fix = "for OpenWire clients, put a TLS proxy such as stunnel or HAProxy in front of a tcp " +
-			"connector on 127.0.0.1"
+	switch openWire := strings.HasPrefix(s.Name, "auto"); {
+	case openWire && u.Encrypted():
+		fix = "change the scheme to ssl if all its clients use OpenWire"
 	case openWire:
 		fix = "change the scheme to tcp if all its clients use OpenWire"
 	}

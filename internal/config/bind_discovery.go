@@ -32,7 +32,8 @@ func (b *builder) agent(c *Network, at Pos) {
 		c.Agent = b.multicast(u, options)
 		return
 	}
-	d := discovery.DNS{Name: u.Host, Port: u.Port, Interval: options.millis("refreshInterval")}
+	d := discovery.DNS{Name: u.Host, Port: u.Port, Interval: options.millis("refreshInterval"),
+		Scheme: b.dnsScheme(options)}
 	if !strings.HasPrefix(d.Name, "_") {
 		d.Port = cmp.Or(d.Port, defaultPeerPort)
 	}

@@ -90,6 +90,7 @@ func (b *builder) network(n *bean) *Network {
 		Name:                             n.text("name"),
 		UserName:                         n.raw("userName"),
 		Password:                         n.raw("password"),
+		TLS:                              b.sslContext(n.one("sslContext")),
 		Duplex:                           n.bool("duplex"),
 		StaticBridge:                     n.bool("staticBridge"),
 		DynamicOnly:                      n.bool("dynamicOnly"),
@@ -281,7 +282,7 @@ func (b *builder) dropUndialable(c *Network, at Pos) {
 	for _, u := range dropped {
 		b.Unserved(at, "bridges over %s are not supported", u.Scheme).
 			So("network connector %s never connects to %s", c.Name, u).
-			Fix("use a tcp address of that peer, through a TLS tunnel if needed")
+			Fix("use a tcp or ssl address of that peer")
 	}
 }
 
@@ -353,5 +354,6 @@ func (b *builder) peer(u *URI, at Pos) []Peer {
 		b.Problem(at, "%s has no host and port", u).Fix("use %s://host:port", u.Scheme)
 	}
 	b.options(u, at, "client", "wireFormat.")
+	b.checkTLSOptions(u, at)
 	return []Peer{{URI: u}}
 }

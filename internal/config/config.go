@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/config/spring"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
+	"hopwire/internal/tlsconfig/keystore"
 )
 
 // DefaultCompat is the compatibility level without --compat: ActiveMQ 5.17.
@@ -180,6 +181,10 @@ type Broker struct {
 
 	// CheckPeriod is how often the file is read again (runtimeConfigurationPlugin); 0 is never.
 	CheckPeriod time.Duration
+
+	// TLS has the files of <sslContext>, or else those of the javax.net.ssl properties.
+	TLS    keystore.Files
+	tlsPos Pos
 
 	source *bean // the element as written, for Differences
 }

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/discovery"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
+	"hopwire/internal/tlsconfig/keystore"
 )
 
 // Transport is one transportConnector: a listener.
@@ -41,6 +42,8 @@ type Network struct {
 	// URIs.
 	Agent      discovery.Agent
 	Discovered []Option
+
+	TLS *keystore.Files // its own <sslContext>; nil uses the broker's
 
 	UserName, Password string // for the local broker, and by default for the remote one
 	// RemoteUserName and RemotePassword are set if the file has either of them.

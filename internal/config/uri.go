@@ -202,8 +202,7 @@ func (b *builder) validOption(a *schema.Attribute, value string, at Pos, what st
 	switch {
 	case err == nil:
 		b.noteUse(a, value, at, what)
-	case a.Status == schema.Restricts, a.Status == schema.Supported && a.Type != schema.Bool &&
-		notANumber == nil:
+	case a.Guards, a.Status == schema.Supported && a.Type != schema.Bool && notANumber == nil:
 		b.Problem(at, "%s: %v", what, err).Fix("correct the value")
 	default:
 		b.Risk(at, "%s: %v", what, err).So("the option has no effect").Fix("correct the value")
@@ -246,7 +245,7 @@ func (b *builder) unknownOption(u *URI, name string, at Pos, known map[string]*b
 	case at.File == brokerURIName && schema.ElementNamed("broker").Attribute(name) != nil:
 		fix = "put the broker's options after parentheses: broker:(" + u.String() + ")?" + name + "=..."
 	}
-	if a != nil && a.Status == schema.Restricts {
+	if a != nil && a.Guards {
 		b.Notice(at, Restricting, Risk, "unknown option %s of %s looks like one that restricts access",
 			name, u).So("it would not be enforced").Fix("%s", fix)
 		return

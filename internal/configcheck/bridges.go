@@ -17,6 +17,7 @@ func (r *Report) checkNetwork() {
 		r.checkContradiction(b)
 		if !b.Reverse {
 			r.checkLogin(b)
+			r.checkTLS(b)
 			r.checkDuplex(b)
 			r.checkConnectorVirtualDemand(b)
 		}

@@ -29,6 +29,9 @@ func openListeners(b *config.Broker) (out []Finding) {
 		if ip := net.ParseIP(hostOf(t.URI)); ip != nil && ip.IsLoopback() {
 			continue
 		}
+		if t.URI.Encrypted() && t.URI.TLS().NeedClientAuth {
+			continue
+		}
 		out = append(out, Finding{Level: Risk, Rule: OpenListener, Pos: t.Pos,
 			Text:        "connector " + t.Name + " is open to the network and there is no authentication",
 			Consequence: "anyone who reaches the port can send, consume and delete messages",

@@ -52,6 +52,7 @@ func Read(path string, o Options) *File {
 	if len(problems) == 0 { // else the store's directory may be a leftover of an error
 		f.Findings = append(f.Findings, Store(b, nil)...)
 		f.Findings = append(f.Findings, storeLocation(c)...)
+		f.Findings = append(f.Findings, keyStores(b)...)
 	}
 	return f
 }

@@ -58,6 +58,9 @@ const (
 
 	LoginFile           Rule = "login-file"
 	LoginFileUnreadable Rule = "login-file-unreadable"
+	KeyStoreInvalid     Rule = "key-store-invalid"
+	KeyStoreUnreadable  Rule = "key-store-unreadable"
+	Expiry              Rule = "expiry"
 )
 
 // The rules about a network.
@@ -66,6 +69,7 @@ const (
 	NotLinked       Rule = "not-linked"
 	NameClash       Rule = "name-clash"
 	LoginRefused    Rule = "login-refused"
+	HandshakeFails  Rule = "handshake-fails"
 	OneWay          Rule = "one-way"
 	DuplexBothSides Rule = "duplex-both-sides"
 	VirtualDestSubs Rule = "virtual-dest-subs"

@@ -18,14 +18,13 @@ func Opened(b *config.Broker) []*config.Transport {
 // NoListenerFix is what to do about a broker that no client can reach. It names loopback, because
 // the file may have meant its listeners to be encrypted.
 const NoListenerFix = "add a transportConnector with uri tcp://127.0.0.1:61616; for other" +
-	" machines," +
-	" use a trusted network's address or put a TLS proxy in front"
+	" machines, use ssl:// or a trusted network's address"
 
 // Listeners checks that the broker can open its ports, and has at least one.
 func Listeners(b *config.Broker) []Finding {
 	if len(Opened(b)) == 0 {
 		return []Finding{{Level: NotServed, Rule: NoListener, Pos: b.Pos,
-			Text:        "broker " + b.Name + " opens no tcp or nio transport connector",
+			Text:        "broker " + b.Name + " opens no tcp or ssl transport connector",
 			Consequence: "no client and no other broker can connect", Fix: NoListenerFix}}
 	}
 	if first, second := clash(b, b); first != nil {

@@ -120,6 +120,9 @@ func blockText(b *topology.Bridge, block topology.Block, queue string) (text, fi
 	switch block {
 	case topology.LoginRefused:
 		return loginText(b), loginFix(b)
+	case topology.TLSMismatch:
+		text, fix = b.Dials[0].Mismatch()
+		return connector + ": " + text, fix
 	case topology.Excluded:
 		return connector + " excludes " + queue, "take it out of excludedDestinations"
 	case topology.NotStatic:

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"hopwire/internal/config"
+	"hopwire/internal/tlsconfig"
+	"hopwire/internal/tlsconfig/keystore"
 	"hopwire/internal/topology"
 )
 
@@ -21,6 +23,7 @@ type Report struct {
 	NewReach []Reach
 
 	network *topology.Network
+	keys    map[keystore.Files]*tlsconfig.Credentials // nil for files that cannot be read
 }
 
 // Reach says that messages of one broker reach consumers on other brokers.
@@ -36,7 +39,8 @@ func Check(files []*File, hosts map[string]string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Report{Files: files, network: topology.New(members)}
+	r := &Report{Files: files, network: topology.New(members),
+		keys: map[keystore.Files]*tlsconfig.Credentials{}}
 	for _, f := range files {
 		r.Findings = append(r.Findings, f.Findings...)
 	}

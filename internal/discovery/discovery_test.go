@@ -34,7 +34,8 @@ var datagrams = map[string]string{
 	head + "tcp://a":                          "[] 1",
 	head + "tcp://a:70000":                    "[] 1",
 	head + "tcp://a\nb:1":                     "[] 1",
-	head + "ssl://a:1":                        "[] 1",
+	head + "ssl://a:1":                        "[ssl://a:1] 0",
+	head + "https://a:1":                      "[] 1",
 	head + "vm://a?brokerConfig=xbean:x":      "[] 1",
 	head + "failover:(tcp://a:1,tcp://b:1)":   "[] 1",
 }
@@ -207,8 +208,10 @@ func zone() *atomic.Pointer[records] {
 func TestPeersFollowTheDNSAndOutliveItsFailure(t *testing.T) {
 	z := zone()
 	r := nameServer(t, z)
-	watched(t, DNS{"mq.test.", "5", time.Second, r})("tcp://203.0.113.1:5 tcp://[fd00::1]:5", "")
-	sees := watched(t, DNS{"_openwire._tcp.mq.test.", "", 10 * time.Millisecond, r})
+	watched(t, DNS{"mq.test.", "5", "", time.Second, r})("tcp://203.0.113.1:5 tcp://[fd00::1]:5", "")
+	watched(t, DNS{"mq.test.", "5", "ssl", time.Second, r})(
+		"ssl://203.0.113.1:5 ssl://[fd00::1]:5", "")
+	sees := watched(t, DNS{"_openwire._tcp.mq.test.", "", "", 10 * time.Millisecond, r})
 	sees("tcp://mq-0.mq.test:7", "")
 	good := z.Swap(&records{code: dnsmessage.RCodeServerFailure})
 	sees("tcp://mq-0.mq.test:7", "server misbehaving")
@@ -230,7 +233,7 @@ func TestAFailureOfOneRecordTypeNeitherDropsPeersNorHidesNewOnes(t *testing.T) {
 		}})
 	}
 	fails(dnsmessage.TypeAAAA)
-	sees := watched(t, DNS{"mq.test.", "5", 10 * time.Millisecond, nameServer(t, z)})
+	sees := watched(t, DNS{"mq.test.", "5", "", 10 * time.Millisecond, nameServer(t, z)})
 	sees("tcp://203.0.113.1:5", "server misbehaving")
 	fails(dnsmessage.TypeA)
 	sees("tcp://203.0.113.1:5 tcp://[fd00::1]:5", "server misbehaving")

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ const lookupTimeout = 10 * time.Second
 type DNS struct {
 	Name     string
 	Port     string        // for A and AAAA records; "" looks up SRV records, which have ports
+	Scheme   string        // of the addresses; "" is tcp
 	Interval time.Duration // between lookups; must be positive
 	Resolver *net.Resolver // nil is the system's
 }
@@ -69,19 +71,20 @@ func (d DNS) lookup(ctx context.Context, strict bool) (peers []string, err error
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+	scheme := cmp.Or(d.Scheme, "tcp") + "://"
 	if d.Port == "" {
 		var records []*net.SRV
 		_, records, err = resolver.LookupSRV(ctx, "", "", d.Name)
 		for _, r := range records {
 			if host := strings.TrimSuffix(r.Target, "."); host != "" { // "." means no such service
-				peers = append(peers, "tcp://"+net.JoinHostPort(host, strconv.Itoa(int(r.Port))))
+				peers = append(peers, scheme+net.JoinHostPort(host, strconv.Itoa(int(r.Port))))
 			}
 		}
 	} else {
 		var hosts []string
 		hosts, err = resolver.LookupHost(ctx, d.Name)
 		for _, host := range hosts {
-			peers = append(peers, "tcp://"+net.JoinHostPort(host, d.Port))
+			peers = append(peers, scheme+net.JoinHostPort(host, d.Port))
 		}
 	}
 	slices.Sort(peers)

@@ -76,8 +76,8 @@ func TestAServerFailureIsNotHiddenByAnotherSearchName(t *testing.T) {
 	}
 	answers(dnsmessage.RCodeSuccess)
 	r := nameServer(t, z)
-	hosts := watched(t, DNS{"mq", "5", 10 * time.Millisecond, r})
-	services := watched(t, DNS{"_openwire._tcp.mq", "", 10 * time.Millisecond, r})
+	hosts := watched(t, DNS{"mq", "5", "", 10 * time.Millisecond, r})
+	services := watched(t, DNS{"_openwire._tcp.mq", "", "", 10 * time.Millisecond, r})
 	for _, trouble := range []string{"", "server misbehaving"} {
 		hosts("tcp://203.0.113.1:5 tcp://[fd00::1]:5", trouble)
 		services("tcp://mq-0.mq.test:7", trouble)

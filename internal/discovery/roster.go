@@ -38,8 +38,8 @@ func parseAnnouncement(text string) (state, peer string, err error) {
 	switch {
 	case err != nil || !hostForm.MatchString(a.Host) || a.Port == "" || a.Port == "0":
 		return "", "", errors.New("its address is not scheme://host:port")
-	case a.Scheme != "tcp" && a.Scheme != "nio":
-		return "", "", errors.New("bridges support only tcp and nio")
+	case !slices.Contains([]string{"tcp", "nio", "ssl", "nio+ssl"}, a.Scheme):
+		return "", "", errors.New("bridges support only tcp, nio, ssl and nio+ssl")
 	}
 	return parts[0], a.Scheme + "://" + net.JoinHostPort(a.Host, a.Port), nil
 }

@@ -297,8 +297,8 @@ func TestEncryptedUrisAreRefusedClearly(t *testing.T) {
 		return err
 	}
 	inBubble(t, socket, func(r *rig) {
-		r.dial("ssl://peer:61617")
-		r.ended(0, "ssl is not supported;")
+		r.dial("https://peer:61617")
+		r.ended(0, `"https" is not known;`)
 	})
 }
 

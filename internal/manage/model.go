@@ -87,6 +87,12 @@ type Status struct {
 	TempFull       bool              `json:"tempFull"`
 	Totals         Totals            `json:"totals"`
 	Reasons        List[ReasonCount] `json:"reasons"`
+	// Certificates has those of the key stores, the revocation lists, and the trusted certificates
+	// that are about to expire.
+	Certificates List[Certificate] `json:"certificates"`
+	// Warnings has a line for each of them that is expiring, and for each file that could not be
+	// reloaded.
+	Warnings List[string] `json:"warnings"`
 }
 
 // Connector is a transport connector.

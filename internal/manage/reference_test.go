@@ -64,6 +64,18 @@ var statusKeys = map[string]map[string]string{
 		"tempFull":         "Whether the temp store is full.",
 		"totals":           "Message counters of the whole broker.",
 		"reasons":          "Refusals, discards and suppressions in the whole broker.",
+		"certificates":     "Those of the key stores, the revocation lists, and trusted ones that expire.",
+		"warnings": "A line for each of those that is 'expiring', and for each file that could not be" +
+			" reloaded.",
+	},
+	"Certificate": {
+		"use":         "'key store', 'trust store' or 'revocation list'.",
+		"file":        "The file that it was read from.",
+		"subject":     "Its subject, or the issuer of a revocation list.",
+		"notAfter":    "When it expires, in RFC 3339.",
+		"expiresInMs": "The time until then; negative once it has expired.",
+		"expiring": "It has less than 30 days left; a revocation list also less than a quarter of its" +
+			" life.",
 	},
 	"Connector": {"name": "The transport connector's name.", "address": "The address it listens on."},
 	"Bridge": {

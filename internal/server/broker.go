@@ -46,6 +46,7 @@ type Broker struct {
 	controls   *rungroup.Group // the control socket, which outlives everything
 	hub        *session.Hub
 	listeners  []listener
+	keys       *sslContexts
 	inProcess  *transport.InProcess // connections from within the process
 	networks   []*networkConnector
 	connectors []*bridgeConnector // the bridges of networks
@@ -93,6 +94,9 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	}
 	for _, line := range warnings {
 		b.log.Warn(line)
+	}
+	if b.keys, err = openSSLContexts(c, b.log); err != nil {
+		return nil, err
 	}
 	b.stopping = make(chan string, 1)
 	b.requestStop = func(why string) {
@@ -171,7 +175,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.hub = newHub(b.loop, o)
 	b.bridgeManager = bridge.NewManager(bridge.Config{
 		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(),
-		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group}),
+		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.keys.dial}),
 		Observe: events.Bridge,
 		Selectors: func(text string) (bridge.Selector, error) {
 			sel, err := selector.Parse(text)
@@ -202,6 +206,7 @@ func (b *Broker) open() error {
 	if err != nil {
 		return err
 	}
+	b.group.Go("key stores", b.keys.watch)
 	b.publish()
 	b.openControl()
 	for _, l := range b.listeners {

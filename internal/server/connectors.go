@@ -58,6 +58,7 @@ func (b *Broker) makeNetwork(c *config.Network) (*networkConnector, error) {
 }
 
 func (b *Broker) makeBridge(n *networkConnector, l config.Link) (*bridgeConnector, error) {
+	l = b.keys.mark(n.Network, l)
 	c := &bridgeConnector{config: n, options: settings.Connector(n.Network, l, b.compat),
 		addresses: map[string]string{}}
 	for _, p := range l.Peers {
@@ -125,6 +126,7 @@ func (b *Broker) stopNetwork(n *networkConnector, done func()) {
 
 func (b *Broker) removeNetwork(n *networkConnector, done func()) {
 	b.networks = slices.DeleteFunc(b.networks, func(x *networkConnector) bool { return x == n })
+	b.keys.forget(n.Network, b.networks)
 	b.stopNetwork(n, func() { forAll(b.bridgesOf(n), b.removeBridge, done) })
 }
 

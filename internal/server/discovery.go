@@ -153,7 +153,9 @@ func (b *Broker) publish() {
 		}
 		first = cmp.Or(first, uri)
 		if t.Cluster != nil {
-			updating[t.Name] = *t.Cluster
+			cluster := *t.Cluster
+			cluster.URL = uri
+			updating[t.Name] = cluster
 		}
 		if t.Announce != nil {
 			b.announce(ctx, t, uri)

@@ -47,6 +47,11 @@ func (b *Broker) listen() (inProcess *front.Listener, err error) {
 		if o.Protocol, err = registry.Protocol(t.URI.Scheme); err != nil {
 			return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
 		}
+		if t.URI.Encrypted() {
+			if o.Keys, err = b.keys.get(b.config.TLS); err != nil {
+				return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
+			}
+		}
 		l, err := front.Listen(o)
 		if err != nil {
 			if t.Name == t.URI.String() { // unnamed; the error begins with its address

@@ -26,6 +26,7 @@ const (
 	NotIncluded               // neither list of includes has the queue
 	NoAdvisories              // the receiving broker has advisorySupport="false"
 	FilteredOut               // destinationFilter hides the queue's consumers
+	TLSMismatch               // no address of the bridge agrees with the peer's listener about TLS
 )
 
 // Carriage says how a bridge treats one queue.
@@ -40,6 +41,8 @@ type Carriage struct {
 func (b *Bridge) Carries(queue message.Destination) Carriage {
 	c := b.Connector
 	switch {
+	case len(b.Dials) > 0 && !slices.ContainsFunc(b.Dials, Dial.fits):
+		return Carriage{Block: TLSMismatch}
 	case b.loginRefused:
 		return Carriage{Block: LoginRefused}
 	case config.Patterns(c.Excluded).Matches(queue):

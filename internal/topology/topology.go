@@ -50,6 +50,9 @@ type Bridge struct {
 	// Reverse marks the half of a duplex bridge that forwards to the broker with the connector.
 	Reverse bool
 
+	// Dials are the connector's addresses that lead to a known listener of the peer.
+	Dials []Dial
+
 	loginRefused bool
 }
 
@@ -135,12 +138,17 @@ func (n *Network) addNodes(members []Member) []*Node {
 // connect adds the bridges of one connector.
 func (n *Network) connect(owner *Node, c *config.Network, members []Member, nodes []*Node) {
 	var peers []int
+	dials := map[*Node][]Dial{}
 	for _, l := range c.Links {
 		group := resolveLink(l, members)
 		if len(group) == 0 {
 			n.Unresolved = append(n.Unresolved, Unresolved{owner, c, l.Peers[0].URI})
 		}
 		peers = append(peers, group...)
+		for _, i := range group {
+			dials[nodes[i]] = append(dials[nodes[i]],
+				dialsTo(members, i, l, owner.FilesOf(c).KeyStore != "")...)
+		}
 	}
 	if c.Agent != nil {
 		for i, m := range members {
@@ -157,9 +165,10 @@ func (n *Network) connect(owner *Node, c *config.Network, members []Member, node
 		if peer := nodes[i]; !done[peer] {
 			done[peer] = true
 			refused := refusesLogin(peer.Broker, c)
-			n.add(&Bridge{From: owner, To: peer, Connector: c, loginRefused: refused})
+			n.add(&Bridge{From: owner, To: peer, Connector: c, Dials: dials[peer], loginRefused: refused})
 			if c.Duplex {
-				n.add(&Bridge{From: peer, To: owner, Connector: c, Reverse: true, loginRefused: refused})
+				n.add(&Bridge{From: peer, To: owner, Connector: c, Reverse: true, Dials: dials[peer],
+					loginRefused: refused})
 			}
 		}
 	}

@@ -24,8 +24,8 @@ func TestUrisOfPlainSocketsAreRead(t *testing.T) {
 
 func TestUrisThatCannotWorkSayWhy(t *testing.T) {
 	for text, want := range map[string]string{
-		"ssl://h:1":              "is not supported;",
-		"auto+nio+ssl://h:1":     "is not supported;",
+		"stomp+ssl://h:1":        "is not known;",
+		"auto+nio+ssl://h:1":     "is not known;",
 		"vm://x":                 `"vm" is not known`,
 		"h:61616":                `uri "h:61616": the scheme is missing; use tcp://host:port`,
 		"127.0.0.1:61616":        "the scheme is missing",

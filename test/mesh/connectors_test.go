@@ -260,8 +260,8 @@ func TestN187N252N319UnsupportedConnectorsAreNamedAndTheRestRuns(t *testing.T) {
 			t.Errorf("nothing of %s in %s", name, told)
 		}
 	}
-	_, err = a.AddConnector(t.Context(), element("static:(ssl://h:1)", `name="tls"`))
-	if !strings.Contains(fmt.Sprint(err), "ssl") {
-		t.Errorf("a connector over TLS: %v", err)
+	_, err = a.AddConnector(t.Context(), element("static:(https://h:1)", `name="web"`))
+	if !strings.Contains(fmt.Sprint(err), "https") {
+		t.Errorf("a connector over HTTPS: %v", err)
 	}
 }

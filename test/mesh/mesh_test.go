@@ -33,6 +33,7 @@ type node struct {
 	name, url  string
 	file       string
 	listener   string // attributes of its transportConnector
+	options    string // more options of its URI
 	policy     string // child elements of its transportConnector
 	ports      string // more transportConnector elements
 	networks   string // networkConnector elements
@@ -100,9 +101,9 @@ func (n *node) write() {
 	store += " " + n.attributes
 	text := fmt.Appendf(nil, `<broker xmlns="http://activemq.apache.org/schema/core"
 		brokerName="%s" %s><networkConnectors>%s</networkConnectors>%s<transportConnectors>
-		<transportConnector uri="%s?maximumConnections=999" %s>%s</transportConnector>%s
-		</transportConnectors></broker>`, n.name, store, n.networks, n.elements, n.url, n.listener,
-		n.policy, n.ports)
+		<transportConnector uri="%s?maximumConnections=999%s" %s>%s</transportConnector>%s
+		</transportConnectors></broker>`, n.name, store, n.networks, n.elements, n.url, n.options,
+		n.listener, n.policy, n.ports)
 	ok(n.t, os.WriteFile(n.file+".new", text, 0o600))
 	ok(n.t, os.Rename(n.file+".new", n.file))
 }

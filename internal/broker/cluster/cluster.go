@@ -4,6 +4,7 @@
 package cluster
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,13 +41,20 @@ type List struct {
 // New returns a list without peers.
 func New(p policy.Cluster) *List { return &List{policy: p} }
 
-// Link adds a peer if its name passes the filter and its URL is usable.
+// Link adds a peer if its name passes the filter and its URL is usable. Clients that came over TLS
+// are never sent to an address without it.
 func (l *List) Link(p Peer) {
 	passes := len(l.policy.Filter) == 0 || slices.ContainsFunc(l.policy.Filter,
 		func(r *regexp.Regexp) bool { return r.MatchString(p.Name) })
+	passes = passes && (encrypted(p.URL) || !encrypted(l.policy.URL))
 	if passes && len(p.URL) <= maxURLBytes && urlForm.MatchString(p.URL) {
 		l.linked = append(l.linked, p)
 	}
+}
+
+func encrypted(url string) bool {
+	scheme, _, _ := strings.Cut(url, ":")
+	return strings.HasSuffix(scheme, "ssl")
 }
 
 // Unlink removes the peer of a link, and reports whether clients must be updated at once. Clients
@@ -90,7 +98,7 @@ func (l *List) Next(self string) *message.ConnectionControl {
 
 // from lists the connected brokers, rotated by turn, followed by those that were connected earlier.
 func (l *List) from(self string, turn int) *message.ConnectionControl {
-	urls := appendURLs([]string{self}, l.linked)
+	urls := appendURLs([]string{cmp.Or(l.policy.URL, self)}, l.linked)
 	turn %= len(urls)
 	urls = appendURLs(slices.Concat(urls[turn:], urls[:turn]), l.known)
 	return &message.ConnectionControl{ConnectedBrokers: strings.Join(urls, ",")}

@@ -19,6 +19,8 @@ import (
 	"hopwire/internal/network"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
+	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/transport"
 )
 
 const (
@@ -42,9 +44,12 @@ type Drain struct {
 	from, to *conn
 }
 
-func start(from Login) *Drain {
+func start(from Login, keys *keystore.Context) *Drain {
 	d := &Drain{loop: loop.New(), group: rungroup.New(context.Background()), old: from}
-	d.dialer = link.NewDialer(link.Options{Hub: session.NewHub(d.loop), Group: d.group})
+	d.dialer = link.NewDialer(link.Options{Hub: session.NewHub(d.loop), Group: d.group,
+		Connect: func(ctx context.Context, uri string) (*transport.Conn, error) {
+			return transport.DialWith(ctx, uri, keys)
+		}})
 	d.group.Go("loop", func(ctx context.Context) error {
 		d.loop.Run(ctx)
 		return nil
@@ -52,9 +57,9 @@ func start(from Login) *Drain {
 	return d
 }
 
-// Open connects to the old broker and to the new one.
-func Open(ctx context.Context, from, to Login) (*Drain, error) {
-	d := start(from)
+// Open connects to the old broker and to the new one. keys may be nil if neither has TLS.
+func Open(ctx context.Context, from, to Login, keys *keystore.Context) (*Drain, error) {
+	d := start(from, keys)
 	if err := d.open(ctx, to); err != nil {
 		d.Close()
 		return nil, err
@@ -124,8 +129,9 @@ func (d *Drain) guard(ctx context.Context, queue message.Destination, work func(
 }
 
 // Release lets a broker's bridges forward the messages of drains that will never be finished.
-func Release(ctx context.Context, at Login, queues []message.Destination) (err error) {
-	d := start(Login{})
+func Release(ctx context.Context, at Login, queues []message.Destination,
+	keys *keystore.Context) (err error) {
+	d := start(Login{}, keys)
 	defer d.Close()
 	if d.to, err = d.dial(ctx, at); err != nil {
 		return err

@@ -24,9 +24,6 @@ const (
 
 // The gaps that several settings share.
 var (
-	noTLS = unserved("Hopwire has no TLS, so keys and certificates are not used",
-		"put a TLS proxy such as stunnel or HAProxy in front of a tcp connector")
-	noTLSOption = harmless("it applies to TLS connections only")
 	noScheduler = unserved("scheduled and delayed messages are delivered at once",
 		"keep this broker on ActiveMQ if producers set AMQ_SCHEDULED_* properties")
 	schedulerOnly = harmless("it applies to the scheduler only")
@@ -47,8 +44,6 @@ var (
 		"restrict access by destination with <authorizationPlugin>")
 	noExternalRights = unserved("every user could read, write and create every destination",
 		"list the rights in <authorizationMap>")
-	noClientCertificates = unserved("clients could connect without a certificate",
-		"check certificates in a TLS proxy, and listen on 127.0.0.1")
 	noDatabase = unserved("Hopwire cannot keep messages in a database",
 		"use <kahaDB directory=\"...\"/>, and move the waiting messages over a bridge")
 	noDatabaseLock = unserved("the store is locked with a file in its directory, not in the "+

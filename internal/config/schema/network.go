@@ -29,7 +29,7 @@ var connectorProperties = []Property{
 		destinationNames...),
 	many("durableDestinations", Supported, "all other topics are treated as with dynamicOnly",
 		destinationNames...),
-	missingChild("sslContext", noTLS, "sslContext"),
+	one("sslContext", Supported, "keys and certificates in place of the broker's", "sslContext"),
 	missingChild("bridgeFactory", noJavaCode),
 	missingChild("connectionFilter", differs("every peer gets a bridge, except the broker itself",
 		"list only the wanted peers in the uri")),
@@ -158,8 +158,7 @@ var multicastOptions = merged([]Attribute{
 
 var dnsOptions = merged([]Attribute{
 	attr("refreshInterval", Millis, "5000", Supported, "the time between DNS queries").intFrom(10),
-	missing("transportType", Text, "tcp", differs("peers are dialled with plain tcp",
-		"open a tcp connector on the peers")),
+	attr("transportType", Text, "tcp", Supported, "the scheme to dial the peers with: tcp or ssl"),
 	missing("queryInterval", Int, "", differs("DNS is queried every refreshInterval",
 		"set refreshInterval, in milliseconds")),
 }, agentOptions)

@@ -68,6 +68,7 @@ type Attribute struct {
 	Gap     Gap    // for Unsupported and worse
 
 	Own      bool     // ActiveMQ does not have it
+	Guards   bool     // it restricts access, so a misspelling or an invalid value must not be skipped
 	Strict   bool     // ActiveMQ refuses a number outside the range, too
 	Without  string   // a value that turns the feature off, and so is always accepted
 	Default6 string   // the default at compatibility level 6, where it differs

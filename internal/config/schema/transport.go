@@ -77,8 +77,8 @@ var schemes = []Scheme{
 	{"nio", Supported, "OpenWire, the same as tcp", true, true},
 	{"auto", Unsupported, "protocol detection", true, true},
 	{"auto+nio", Unsupported, "protocol detection", true, true},
-	{"ssl", Unsupported, "OpenWire over TLS", true, true},
-	{"nio+ssl", Unsupported, "OpenWire over TLS", true, true},
+	{"ssl", Supported, "OpenWire over TLS", true, true},
+	{"nio+ssl", Supported, "OpenWire over TLS, the same as ssl", true, true},
 	{"auto+ssl", Unsupported, "protocol detection over TLS", true, true},
 	{"auto+nio+ssl", Unsupported, "protocol detection over TLS", true, true},
 	{"stomp", Unsupported, "STOMP", true, false},
@@ -168,15 +168,6 @@ var inactivityOptions = []Attribute{
 		"the same as wireFormat.maxInactivityDurationInitalDelay").intFrom(0),
 }
 
-// tlsOptions restrict who connects; they mean nothing to transports without TLS.
-var tlsOptions = []Attribute{
-	missing("needClientAuth", Bool, "false", noClientCertificates).with(Restricts),
-	missing("wantClientAuth", Bool, "false", noTLSOption),
-	missing("enabledCipherSuites", Text, "", noTLSOption),
-	missing("enabledProtocols", Text, "", noTLSOption),
-	missing("verifyHostName", Bool, "true", noTLSOption),
-}
-
 // protocolOptions are options of protocols other than OpenWire.
 var protocolOptions = []Attribute{
 	missing("defaultHeartBeat", Text, "0,0", otherProtocol),
@@ -230,39 +221,39 @@ var wireFormatOptions = []Attribute{
 
 // uriOptions are the option tables of URIs. "x.*" matches every name that starts with "x.".
 var uriOptions = []*Element{
-	{Name: "server", Doc: "options of a transport connector's URI", Attributes: append([]Attribute{
-		attr("maximumConnections", Int, "2147483647", Supported,
-			"how many connections the connector accepts").from(0),
-		attr("backlog", Int, "5000", NoEffect, ""),
-		attr("soTimeout", Millis, "0", Supported, "closes a connection that is silent this long").
-			intFrom(0),
-		attr("socketBufferSize", Size, "0", Supported, "the size of the socket's buffers. 0 means the "+
-			"system's default. ActiveMQ's default is 65536").intFrom(0),
-		attr("connectionTimeout", Millis, "30000", Supported,
-			"the timeout for each of the OpenWire handshake and the login").intFrom(0),
-		attr("useQueueForAccept", Bool, "true", NoEffect, ""),
-		attr("minmumWireFormatVersion", Int, "0", Supported,
-			"refuses clients with an older OpenWire version").within(0, 12),
-		missing("trace", Bool, "false", noTrace),
-		attr("allowLinkStealing", Bool, "false", Supported,
-			"a new connection with a client id in use closes the old one, if both have the same user"),
-		attr("daemon", Bool, "false", NoEffect, ""),
-		attr("stackSize", Size, "0", NoEffect, ""),
-		missing("needClientAuth", Bool, "false", noClientCertificates).with(Restricts),
-		missing("wantClientAuth", Bool, "false", noTLSOption),
-		missing("protocols", Text, "", otherProtocol),
-		attr("http.*", Text, "", NoEffect, ""),
-		attr("jetty.*", Text, "", NoEffect, ""),
-	}, inactivityOptions...)},
+	{Name: "server", Doc: "options of a transport connector's URI",
+		Attributes: slices.Concat([]Attribute{
+			attr("maximumConnections", Int, "2147483647", Supported,
+				"how many connections the connector accepts").from(0),
+			attr("backlog", Int, "5000", NoEffect, ""),
+			attr("soTimeout", Millis, "0", Supported, "closes a connection that is silent this long").
+				intFrom(0),
+			attr("socketBufferSize", Size, "0", Supported, "the size of the socket's buffers. 0 means the "+
+				"system's default. ActiveMQ's default is 65536").intFrom(0),
+			attr("connectionTimeout", Millis, "30000", Supported,
+				"the timeout for each of the OpenWire handshake and the login").intFrom(0),
+			attr("useQueueForAccept", Bool, "true", NoEffect, ""),
+			attr("minmumWireFormatVersion", Int, "0", Supported,
+				"refuses clients with an older OpenWire version").within(0, 12),
+			missing("trace", Bool, "false", noTrace),
+			attr("allowLinkStealing", Bool, "false", Supported,
+				"a new connection with a client id in use closes the old one, if both have the same user"),
+			attr("daemon", Bool, "false", NoEffect, ""),
+			attr("stackSize", Size, "0", NoEffect, ""),
+			missing("protocols", Text, "", otherProtocol),
+			attr("http.*", Text, "", NoEffect, ""),
+			attr("jetty.*", Text, "", NoEffect, ""),
+		}, clientAuthOptions, inactivityOptions)},
 	{Name: "client", Doc: "options of a peer's URI", Attributes: slices.Concat([]Attribute{
 		attr("minReconnectDelay", Millis, "0", NoEffect, ""),
-		missing("socket.*", Text, "", noTLSOption),
-	}, inactivityOptions, socketOptions, tlsOptions[1:])},
+		missing("socket.*", Text, "", harmless("it is a property of Java's socket")),
+		attr("wantClientAuth", Bool, "false", NoEffect, "it applies to a listener"),
+	}, inactivityOptions, socketOptions, tlsOptions("", "true"), tlsOptions("socket.", "true"))},
 	{Name: "transport.", Doc: "options with the prefix transport., for the connections that a " +
 		"transport connector accepts", Attributes: slices.Concat([]Attribute{
 		attr("maxInactivityDuration", Millis, "30000", NoEffect, "use wireFormat.maxInactivityDuration").
 			intFrom(0),
-	}, socketOptions, tlsOptions, protocolOptions)},
+	}, socketOptions, clientAuthOptions, tlsOptions("", "false"), protocolOptions)},
 	{Name: "wireFormat.", Doc: "options with the prefix wireFormat., for the OpenWire protocol",
 		Attributes: wireFormatOptions},
 	{Name: "auto.", Status: Unsupported, Gap: otherProtocol,

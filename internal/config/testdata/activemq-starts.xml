@@ -13,8 +13,8 @@
     <authenticationUser username="b"/>
   </users></simpleAuthenticationPlugin></plugins>
   <networkConnectors>
-    <networkConnector name="a" uri="static:(failover:(tcp://a:1?keepAliveResponseRequired=true,ssl://a:2)?reconnectSupported=false&amp;reconnectDelayExponent=3)"/>
-    <networkConnector name="b" uri="masterslave:(ssl://b:1,ssl://b:2)"/>
+    <networkConnector name="a" uri="static:(failover:(tcp://a:1?keepAliveResponseRequired=true,https://a:2)?reconnectSupported=false&amp;reconnectDelayExponent=3)"/>
+    <networkConnector name="b" uri="masterslave:(https://b:1,https://b:2)"/>
     <networkConnector name="c" uri="k8s://default?podLabelKey=app"/>
   </networkConnectors>
   <transportConnectors>

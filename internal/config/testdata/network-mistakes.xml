@@ -7,7 +7,7 @@
       <networkConnector uri="statik:(tcp://b:1)"/>
       <networkConnector uri="static:(tcp://b:1"/>
       <networkConnector uri="masterslave:(tcp://b:1)"/>
-      <networkConnector uri="static:(ssl://b:1)" consumerPriorityBase="200"/>
+      <networkConnector uri="static:(https://b:1)" consumerPriorityBase="200"/>
       <networkConnector duplex="yes" uri="static:(tcp://b:1)">
         <dynamicallyIncludedDestinations><queue physicalName=" "/><que physicalName="a"/></dynamicallyIncludedDestinations>
         <excludeDestinations><queue physicalName="b"/></excludeDestinations>
