@@ -128,7 +128,7 @@ const handshakeTimeout = 30 * time.Second
 func (x *attempt) Up() {
 	up := x.up
 	x.up = nil
-	up(x.session, helloOf(wire.PeerOf(x.session)))
+	up(x.session, helloOf(x.session))
 }
 
 // Receive implements session.Handler.
@@ -147,10 +147,12 @@ func (x *attempt) Unsent(c message.Command, err error) {
 // Down implements session.Handler.
 func (x *attempt) Down(err error) { x.ended(x.phase(), err) }
 
-func helloOf(p wire.Peer) bridge.Hello {
+func helloOf(s *session.Session) bridge.Hello {
+	p := wire.PeerOf(s)
 	return bridge.Hello{
 		Remote: p.Remote, Version: p.Format.Version, MaxFrame: p.MaxFrame(),
 		HopwireLevel: p.HopwireLevel, HopwireRun: p.HopwireRun, Clock: p.HopwireClock,
+		PeerCertificates: s.PeerCertificates(),
 	}
 }
 

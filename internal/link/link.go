@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/message"
 	"hopwire/internal/session"
-	"hopwire/internal/wire"
 	"hopwire/openwire"
 )
 
@@ -33,7 +32,7 @@ func NewPeers(home *bridge.Manager, log *slog.Logger) *Peers {
 func (p *Peers) Adopt(s *session.Session, info *message.BrokerInfo, as message.Principal) (
 	func(message.Command), func(error), error,
 ) {
-	hello := helloOf(wire.PeerOf(s))
+	hello := helloOf(s)
 	hello.As = as
 	a, err := p.home.Accept(s, hello, info)
 	if err != nil {

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -171,6 +172,9 @@ func (s *Session) Codec() Codec { return s.cfg.Codec }
 
 // Remote returns the peer's address.
 func (s *Session) Remote() string { return s.conn.Remote() }
+
+// PeerCertificates returns the peer's verified chain, or nil if it has presented none.
+func (s *Session) PeerCertificates() []*x509.Certificate { return s.conn.PeerCertificates() }
 
 // Trust lifts the limits of a guarded session, because its peer has logged in.
 func (s *Session) Trust() {
