@@ -84,6 +84,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 	rt := b.rt
 	b.journal = journal.New(rt, storage, journalHost{b},
 		journal.Config{Linger: o.AckLinger, NextID: o.Stored.NextID})
+	b.journal.RestoreJobs(o.Stored.Jobs)
 	b.conns = conn.NewTable()
 	b.peers = peers.New(rt, b.journal, o.Stored.PeersSeen)
 	b.dests = dest.New(rt, b.journal, dest.Config{Policies: o.Policies, Virtual: o.Virtual,

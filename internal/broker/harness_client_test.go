@@ -28,6 +28,7 @@ type testClient struct {
 	cut          bool   // the broker has cut off deliveries
 	unsent       uint64 // deliveries that have not reached the socket
 	writtenCalls int
+	onDeliver    func(*message.Message)
 	onCut        func()
 	onRoom       func()
 }
@@ -36,6 +37,9 @@ func (g *testClient) Hold(on bool) { g.paused = on }
 
 func (g *testClient) Deliver(_ message.ConsumerID, d message.Destination, m *message.Message,
 	n int32) {
+	if g.onDeliver != nil {
+		g.onDeliver(m)
+	}
 	if g.cut {
 		return
 	}

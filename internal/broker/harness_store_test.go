@@ -86,6 +86,16 @@ func (h *testBroker) Expired(after *store.ExpiredRef, before int64, n int,
 	})
 }
 
+func (h *testBroker) Jobs(r store.JobRequest, done func(store.JobPage, error)) {
+	h.storeJobs = append(h.storeJobs, func() {
+		if err := h.readError(); err != nil {
+			done(store.JobPage{}, err)
+			return
+		}
+		done(h.disk.Jobs(r))
+	})
+}
+
 func (h *testBroker) readError() error {
 	if h.failingReads == 0 {
 		return nil

@@ -80,8 +80,7 @@ func startRecordingWarnings(t *testing.T) (*testBroker, *[]message.Reason) {
 	}), reported
 }
 
-// Scheduled delivery is not supported. The client's own broker counts each such message and logs
-// the first.
+// Without a scheduler, the client's own broker counts each scheduled message and logs the first.
 func TestScheduledMessagesAreCounted(t *testing.T) {
 	h, reported := startRecordingWarnings(t)
 	g := h.connect("c1", "client", "u", nil)

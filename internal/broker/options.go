@@ -74,6 +74,7 @@ type Options struct {
 	// delays only its own connection. Without it, the Authenticator runs on the loop.
 	Background func(work, done func())
 
+	Scheduler         *policy.Scheduler    // schedulerSupport and redeliveryPlugin
 	Statistics        bool                 // statisticsBrokerPlugin
 	TimeStamping      *policy.TimeStamping // timeStampingBrokerPlugin
 	PurgePeriod       time.Duration        // schedulePeriodForDestinationPurge
@@ -142,10 +143,11 @@ type Stored struct {
 	CachedSelectors virtual.Cache
 	NetworkDurables map[store.DestID]network.DurableMetadata
 	Peering         peering.Stored
+	Jobs            []store.JobTotal
 }
 
 // ReadStored reads the metadata of a store with the given headers.
-func ReadStored(st journal.MetaReader, headers []store.Header) (s Stored, err error) {
+func ReadStored(st store.Store, headers []store.Header) (s Stored, err error) {
 	if s.NextID, err = journal.ReadNextID(st); err != nil {
 		return s, err
 	}
@@ -159,6 +161,9 @@ func ReadStored(st journal.MetaReader, headers []store.Header) (s Stored, err er
 		return s, err
 	}
 	if s.NetworkDurables, err = dest.ReadNetworkDurables(st, headers); err != nil {
+		return s, err
+	}
+	if s.Jobs, err = st.JobTotals(); err != nil {
 		return s, err
 	}
 	s.Peering, err = peering.ReadStored(st)

@@ -7,6 +7,8 @@ import (
 	"hopwire/internal/broker/plugin/inactive"
 	"hopwire/internal/broker/plugin/logging"
 	"hopwire/internal/broker/plugin/maxdestinations"
+	"hopwire/internal/broker/plugin/redelivery"
+	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/broker/plugin/separator"
 	"hopwire/internal/broker/plugin/slowconsumer"
 	"hopwire/internal/broker/plugin/statistics"
@@ -34,9 +36,21 @@ func (o *Options) plugins() (list []plugin.Plugin) {
 		list = append(list, timestamp.New(o.TimeStamping))
 	}
 	list = append(list, &headers.Strategy{})
+	list = append(list, o.schedulerPlugins()...)
 	if o.Statistics {
 		list = append(list, statistics.New(o.DataDirectory))
 	}
 	list = append(list, inactive.New(o.PurgePeriod, o.MaxPurgedPerSweep), &slowconsumer.Plugin{})
 	return append(list, o.Plugins...)
+}
+
+func (o *Options) schedulerPlugins() []plugin.Plugin {
+	if o.Scheduler == nil {
+		return []plugin.Plugin{scheduler.Off{}}
+	}
+	s := scheduler.New(o.Scheduler)
+	if o.Scheduler.Redelivery == nil {
+		return []plugin.Plugin{s}
+	}
+	return []plugin.Plugin{s, redelivery.New(o.Scheduler.Redelivery, s)}
 }

@@ -61,6 +61,7 @@ func describePurge(name string, p *manage.Purged) string {
 		{p.InFlight, "in flight to a consumer or peer"},
 		{p.Transacted, "in open or prepared transactions"},
 		{p.InDoubt, "in doubt (a peer may have them)"},
+		{p.Scheduled, "scheduled for later"},
 	} {
 		if x.n > 0 {
 			stay = append(stay, fmt.Sprintf("%d %s", x.n, x.why))

@@ -55,7 +55,7 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 func TestCheckListsErrorsAndMissingFeaturesInOneRun(t *testing.T) {
 	file := simFile(t, "m.xml", `<beans><broker xmlns="http://activemq.apache.org/schema/core"
 		brokerName="${no.such.name}"
-		schedulerSupport="true">
+		passiveSlave="true">
 		<persistenceAdapter><jdbcPersistenceAdapter/></persistenceAdapter>
 		`+loopbackListener+`</broker>
 		<import resource="jetty.xml"/></beans>`)

@@ -108,7 +108,7 @@ func (c *explainCommand) explainAll(ctx context.Context, s *streams, brokers []*
 				continue
 			}
 			t.all++
-			if d.Size > 0 || d.Parked > 0 || strings.HasPrefix(d.Name, "topic://") &&
+			if d.Size+d.Scheduled > 0 || d.Parked > 0 || strings.HasPrefix(d.Name, "topic://") &&
 				slices.ContainsFunc(st.Subscriptions, func(x manage.Subscription) bool {
 					to, _ := message.ParseDestination(x.Destination, message.Topic)
 					return x.Size > 0 && matchesName(to, d.Name)

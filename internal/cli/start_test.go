@@ -138,21 +138,21 @@ func TestACheckDescribesAFileAndStartsNothing(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "m.xml")
 	text := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName="m"
-		dataDirectory=%q schedulerSupport="true"><transportConnectors>
+		dataDirectory=%q passiveSlave="true"><transportConnectors>
 		<transportConnector name="x" uri="tcp://%s"/></transportConnectors></broker>`,
 		filepath.Join(dir, "data"), taken.Addr())
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, 0, `^broker m  .*^  compat .*^  missing   .*m.xml:2:[0-9]*: schedulerSupport`,
+	expect(t, 0, `^broker m  .*^  compat .*^  missing   .*m.xml:2:[0-9]*: passiveSlave`,
 		"start", "--check", file)
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 {
 		t.Errorf("a check left %v, %v", left, err)
 	}
-	if err := os.WriteFile(file, []byte(strings.Replace(text, "erSu", "erZu", 1)), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(strings.Replace(text, "veSl", "veZl", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, exitUsage, `schedulerZupport`, "start", "--check", file)
+	expect(t, exitUsage, `passiveZlave`, "start", "--check", file)
 }
 
 // A check prints the same description and warnings as a start.

@@ -59,6 +59,7 @@ func (b *builder) broker(n *bean) *Broker {
 	b.brokerTLS(n, out)
 	b.networks(n, out)
 	b.plugins(n, out)
+	out.Scheduler = b.scheduler(n)
 	return out
 }
 
@@ -123,6 +124,7 @@ func (b *builder) usage(n *bean) Usage {
 	u.Memory = limit("memoryUsage", "percentOfJvmHeap")
 	u.Store = limit("storeUsage", "percentLimit")
 	u.Temp = limit("tempUsage", "percentLimit")
+	u.Jobs = limit("jobSchedulerUsage", "percentLimit")
 	u.FailIfNoSpace = outer.bool("sendFailIfNoSpace")
 	u.FailAfter = outer.millis("sendFailIfNoSpaceAfterTimeout")
 	return u

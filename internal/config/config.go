@@ -171,6 +171,7 @@ type Broker struct {
 	Auth         *SimpleAuth       // simpleAuthenticationPlugin; nil without
 	Statistics   bool              // statisticsBrokerPlugin
 
+	Scheduler    *policy.Scheduler    // schedulerSupport; nil without
 	TimeStamping *policy.TimeStamping // timeStampingBrokerPlugin; nil without
 	Plugins      policy.Plugins
 
@@ -219,7 +220,8 @@ type Limit struct {
 // Usage is systemUsage.
 type Usage struct {
 	Memory, Store, Temp Limit
-	FailIfNoSpace       bool // fail sends at a limit
+	Jobs                Limit // jobSchedulerUsage
+	FailIfNoSpace       bool  // fail sends at a limit
 	FailAfter           time.Duration
 }
 

@@ -35,6 +35,7 @@ type Purged struct {
 	Transacted int64 `json:"transacted"` // in open and prepared transactions
 	InDoubt    int64 `json:"inDoubt"`    // a peer may have them
 	Parked     int   `json:"parkedSends"`
+	Scheduled  int64 `json:"scheduled,omitempty"` // they arrive when they are due
 }
 
 // Removed is the result of removing a destination or a durable subscription.
@@ -47,7 +48,7 @@ type Removed struct {
 // FromPurged converts the core's result of a purge.
 func FromPurged(p admin.Purged) *Purged {
 	return &Purged{Dropped: p.Dropped, InFlight: p.InFlight, Transacted: p.Transacted,
-		InDoubt: p.InDoubt, Parked: p.BlockedSends}
+		InDoubt: p.InDoubt, Parked: p.BlockedSends, Scheduled: p.Scheduled}
 }
 
 // FromRemoved converts the core's result of a removal.

@@ -128,6 +128,7 @@ type Destination struct {
 	Networks   int               `json:"networkConsumers"`
 	Producers  int               `json:"producers"`
 	Parked     int               `json:"parkedSends"`
+	Scheduled  int64             `json:"scheduled,omitempty"` // not included in Size
 	Enqueued   int64             `json:"enqueued"`
 	Dequeued   int64             `json:"dequeued"`
 	Forwarded  int64             `json:"forwarded"`

@@ -82,6 +82,9 @@ const (
 	AdvisoryTopic        Reason = "ADVISORY_TOPIC"
 	ConnectionQuota      Reason = "CONNECTION_QUOTA"
 	MaxDestinations      Reason = "MAX_DESTINATIONS"
+	Scheduled            Reason = "SCHEDULED"
+	SchedulerFull        Reason = "SCHEDULER_FULL"
+	SchedulerOff         Reason = "SCHEDULER_OFF"
 	NotScheduled         Reason = "NOT_SCHEDULED"
 	PendingLimit         Reason = "PENDING_LIMIT"
 )

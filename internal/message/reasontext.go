@@ -109,6 +109,16 @@ var capacityReasons = []ReasonText{
 		"consume messages, raise tempUsage or memoryUsage, or free disk space",
 		"The temp store, which would free memory, is full or cannot be written. The broker checks" +
 			" again every second. Sends block or fail as for MEMORY_FULL."},
+	{SchedulerFull, "producers of scheduled messages are blocked because the scheduler is full",
+		"wait until scheduled messages are delivered, remove some, or raise jobSchedulerUsage",
+		"With `persistent=\"false\"`, `memoryUsage` is a limit too. Sends block or fail as for" +
+			" MEMORY_FULL. Other producers are not affected."},
+	{Scheduled, "scheduled for later", "",
+		"The messages have a delay, a period or a cron entry, or wait for the `redeliveryPlugin`. They" +
+			" are not in the destination yet, so its size does not include them."},
+	{SchedulerOff, "scheduled messages are not delivered because the scheduler is off",
+		`set schedulerSupport="true" and restart the broker`,
+		"An earlier run has stored them. They stay in the store."},
 	{Committing, "being written to disk", "wait for the write to finish", ""},
 	{ReceiptsUnread, "producers are blocked until the duplicate-detection records are loaded",
 		"wait, and check the log for disk errors; the broker retries every second",
@@ -193,9 +203,12 @@ var discardReasons = []ReasonText{
 	{AdvisoryTopic, "a client's message to an advisory topic was discarded",
 		"send to another topic",
 		"Only the broker publishes advisories. The send is still confirmed."},
-	{NotScheduled, "scheduled delivery is not supported", "",
+	{NotScheduled, "a scheduled message was delivered at once",
+		`set schedulerSupport="true"; the log has the cause`,
 		"A message with `AMQ_SCHEDULED_DELAY`, `AMQ_SCHEDULED_PERIOD` or `AMQ_SCHEDULED_CRON` is" +
-			" delivered immediately and only once. The first one on each destination is logged."},
+			" delivered immediately and only once if the broker has no scheduler, if the message has a" +
+			" `scheduledJobId`, or if a peer forwards it with impossible values. The first one on each" +
+			" destination is logged."},
 	{Unsubscribed, "the messages were deleted with their durable subscription", "",
 		"The client unsubscribed or changed its selector or topic, the topic was removed, or" +
 			" `hopwire remove-durable` was run. The log says which."},

@@ -199,5 +199,10 @@ func (s *storage) Expired(after *store.ExpiredRef, before int64, limit int,
 	}, done)
 }
 
+// Jobs implements broker.Storage.
+func (s *storage) Jobs(r store.JobRequest, done func(store.JobPage, error)) {
+	read(s, func() (store.JobPage, error) { return s.disk.store.Jobs(r) }, done)
+}
+
 // Space implements broker.Storage.
 func (s *storage) Space() store.Space { return s.disk.store.Space() }

@@ -9,6 +9,11 @@
 // all topics share one counter. Once a batch ends without a reference to a log's message, the store
 // deletes that message by itself, at once or later.
 //
+// # Scheduled messages
+//
+// A scheduled message is a Job. Jobs are kept apart from the destinations, and are read by id or,
+// for one destination, in the order of time.
+//
 // # Using and implementing a store
 //
 // A Store blocks, so the broker's loop never calls it directly. One Committer drives it: it merges

@@ -12,6 +12,7 @@ type Backend interface {
 	Page(r PageRequest, done func([]Stored, error))
 	Dedup(dest DestID, done func(DedupState, error))
 	Expired(after *ExpiredRef, before int64, limit int, done func([]ExpiredRef, error))
+	Jobs(r JobRequest, done func(JobPage, error))
 	Space() Space
 }
 

@@ -209,6 +209,9 @@ const (
 	// DeleteRange uses Dest, Seq and To. It deletes the messages Seq <= seq < To with all their
 	// records, whether they are readable or not. Dest must not be a topic log or a prepared branch.
 	DeleteRange
+	// PutJob uses Job. No stored job may have its ID. To change a job, delete it and put it again.
+	PutJob
+	DeleteJob // Job, which must be stored exactly so
 )
 
 // Op is one change. Only the fields that its kind uses are set.
@@ -228,6 +231,7 @@ type Op struct {
 	Peer       message.BrokerID
 	Dedup      DedupRecord
 	ID         *message.MessageID // may point into a message; must not be modified
+	Job        *Job               // must not be modified afterwards
 	Name       string
 	Value      []byte
 }
@@ -239,8 +243,8 @@ type Batch struct {
 	Bytes int64 // size of the messages that are put, for limits on batches and commits
 }
 
-// Puts reports whether the batch puts a message or a reference. Only such a batch is refused when
-// space is low.
+// Puts reports whether the batch puts a message, a reference or a job. Only such a batch is refused
+// when space is low.
 func (b *Batch) Puts() bool {
 	for i := range b.Ops {
 		if b.Ops[i].Puts() {
@@ -250,8 +254,8 @@ func (b *Batch) Puts() bool {
 	return false
 }
 
-// Puts reports whether the operation puts a message or a reference.
-func (o *Op) Puts() bool { return o.Kind == PutMessage || o.Kind == PutReference }
+// Puts reports whether the operation puts a message, a reference or a job.
+func (o *Op) Puts() bool { return o.Kind == PutMessage || o.Kind == PutReference || o.Kind == PutJob }
 
 // PageRequest asks for the stored messages of one destination with From <= seq < To, in ascending
 // order. A page ends with its Count-th element, or with the message that brings its size to Bytes;
@@ -305,6 +309,7 @@ type Store interface {
 	// ordered by expiration, destination and sequence. If after is not nil, the result starts after
 	// it. It includes references, but not the messages of topic logs or prepared branches.
 	Expired(after *ExpiredRef, before int64, limit int) ([]ExpiredRef, error)
+	JobReader
 	// Space returns the store's size and free space. Any goroutine may call it at any time.
 	Space() Space
 	// Close closes the store. Everything that was applied is there when it is opened again.

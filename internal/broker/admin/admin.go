@@ -7,6 +7,7 @@ package admin
 
 import (
 	"strconv"
+	"strings"
 
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
@@ -91,6 +92,10 @@ func (a *Admin) Remove(name message.Destination, by string, done func(Removed, e
 			out.Remark = strconv.FormatInt(n, 10) + " of them were not loaded from the store, and a" +
 				" peer may have received some"
 		}
+	}
+	if n := a.journal.JobCount(name); n > 0 {
+		out.Remark = strings.TrimPrefix(out.Remark+"; not deleted: "+plural.Of(n, "scheduled message")+
+			", which will create it again", "; ")
 	}
 	if err := d.RemoveFor(false, message.DestinationRemoved, ""); err != nil {
 		done(Removed{}, err)

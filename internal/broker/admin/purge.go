@@ -29,6 +29,7 @@ type Purged struct {
 	InFlight   int64
 	Transacted int64 // sent or acknowledged in an unfinished transaction
 	InDoubt    int64
+	Scheduled  int64 // they are not in the queue yet, and stay
 	// BlockedSends is the number of sends that flow control had blocked. They may proceed now.
 	BlockedSends int
 }
@@ -56,7 +57,8 @@ func (a *Admin) Purge(name message.Destination, by string, done func(Purged, err
 		done(Purged{}, a.dests.NotFound(name))
 	default:
 		p := &purge{a: a, d: d, view: d.Queue.Browse(), by: by, done: done,
-			out: Purged{Transacted: d.Queue.Withheld(), BlockedSends: a.ingress.BlockedCount(d)}}
+			out: Purged{Transacted: d.Queue.Withheld(), BlockedSends: a.ingress.BlockedCount(d),
+				Scheduled: a.journal.JobCount(name)}}
 		a.purges = append(a.purges, p)
 		d.Pins++
 		p.run()

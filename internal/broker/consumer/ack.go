@@ -163,7 +163,7 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 			if d := c.settle(x); x.Ref == nil {
 				c.dropPoisoned(x.Destination, a, 1)
 			} else if d != nil {
-				d.Poison(x.Ref, cause)
+				d.Reject(x.Ref, cause)
 			}
 		})
 	case message.ExpiredAck:

@@ -34,7 +34,7 @@ func (d *Destination) DeadLetter(l DeadLetter) {
 	}
 }
 
-// Poison dead-letters and removes an entry that its consumer or peer has rejected.
+// Poison dead-letters and removes an entry that a peer cannot take.
 func (d *Destination) Poison(e *queue.Entry, cause string) {
 	defer d.r.journal.End(d.r.journal.Begin())
 	d.DeadLetter(DeadLetter{Message: e.Message, Cause: cause})

@@ -154,6 +154,9 @@ type DeadLetter struct {
 	Message *message.Message // must not be modified
 	Cause   string
 	Expired bool
+	// Rejected means that a client's consumer has given up on it, after Redelivery redeliveries.
+	Rejected   bool
+	Redelivery int32
 	// Waiter is set if the message died on arrival. Pass it on to Destination.Put, so that the send
 	// is confirmed when the dead letter is safe.
 	Waiter journal.Waiter

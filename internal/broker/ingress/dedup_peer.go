@@ -95,7 +95,7 @@ func (in *Ingress) addRecord(d *dest.Destination, s *Send) {
 	if d.Name.IsTopic() {
 		key = audit.WithHops(s.key, len(s.Message.BrokerPath))
 	}
-	if !d.Stores(s.Message) {
+	if !s.storesRecord(d) {
 		d.Dedup.Remember(peer, key)
 	} else {
 		in.storeRecord(d, peer, key)
@@ -164,7 +164,7 @@ func (in *Ingress) raiseLimitForDetours(d *dest.Destination, s *Send) {
 // the original, and reports whether there are any. A peer resends it for a retroactive consumer.
 func (in *Ingress) offerToNewSubscribers(d *dest.Destination, s *Send) (offered bool) {
 	m := s.Message
-	if !d.Name.IsTopic() || m.Expired(in.rt.Wall()) {
+	if !d.Name.IsTopic() || s.purpose != Now || m.Expired(in.rt.Wall()) {
 		return false
 	}
 	sequence := d.Dedup.Admitted(s.key)

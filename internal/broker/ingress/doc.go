@@ -11,7 +11,7 @@
 //     temp store is full (flow.go, flow_blocked.go).
 //  5. checkDuplicate: drops a resend from a client or a peer (dedup_*.go).
 //  6. stamp: sets the broker sequence and the arrival time.
-//  7. deliver: puts a copy into each destination.
+//  7. deliver: puts a copy into each destination, or stores a scheduled message (scheduled.go).
 //
 // Steps 5 to 7 run in one event and one write group, so a message and its duplicate-detection
 // record are stored atomically. The sender is confirmed when every stored copy is durable or

@@ -17,18 +17,21 @@ const (
 	stored     class = 1 // goes to the store
 	inMemoryTx class = 2 // stays in memory until its transaction commits
 	spilledTx  class = 4 // is spilled to the store until its transaction commits
-	classes          = 6
+	job        class = 8 // goes to the store as a scheduled message; only together with stored
+	classes          = 12
 )
 
 func classOf(d *dest.Destination, s *Send) class {
 	k := class(0)
-	if d.Stores(s.Message) {
+	if s.purpose == Later {
+		k = stored | job
+	} else if d.Stores(s.Message) {
 		k = stored
 	}
 	switch {
 	case s.tx == nil:
 	case s.tx.Spills(s, d):
-		k |= spilledTx
+		k = k&^job | spilledTx
 	default:
 		k |= inMemoryTx
 	}
@@ -37,7 +40,7 @@ func classOf(d *dest.Destination, s *Send) class {
 
 // awaitSpace is the flow control step. It lets a send proceed, blocks it, or refuses it.
 func (in *Ingress) awaitSpace(s *Send) outcome {
-	if s.internal || s.Message.Destination.IsAdvisory() {
+	if s.internal || s.purpose == Management || s.Message.Destination.IsAdvisory() {
 		return proceed
 	}
 	d := s.Dest()
@@ -118,7 +121,7 @@ func overdraw(s *Send, lacking message.Reason) outcome {
 // bottleneck returns what the sends of a class lack, or "", and the destination that lacks it. For
 // a virtual destination that may be one of its targets.
 func (in *Ingress) bottleneck(d *dest.Destination, k class) (*dest.Destination, message.Reason) {
-	if !d.IsVirtual() {
+	if !d.IsVirtual() || k&job != 0 {
 		return d, in.shortage(d, k)
 	}
 	return in.virtualBottleneck(d, k, nil)
@@ -154,7 +157,11 @@ func (in *Ingress) shortage(d *dest.Destination, k class) message.Reason {
 		return in.spillShortage(d)
 	}
 	if k&stored != 0 {
-		if in.StoreFull(d) || in.commits.CommitsQueued() {
+		if k&job != 0 && in.scheduler.Full() {
+			return message.SchedulerFull
+		}
+		// As in ActiveMQ, storeUsage does not limit jobs.
+		if in.journal.DiskLacks(0) || k&job == 0 && in.OverStoreLimit(d) || in.commits.CommitsQueued() {
 			return message.StoreFull
 		}
 		// Durable messages can be evicted, so only those that wait for the disk need memory.
@@ -162,14 +169,14 @@ func (in *Ingress) shortage(d *dest.Destination, k class) message.Reason {
 			return message.MemoryFull
 		}
 	}
-	if k == stored|inMemoryTx {
+	if k&^job == stored|inMemoryTx {
 		if limit := in.dests.Memory.Limit(); limit > 0 && in.flow.transactedBytes >= limit {
 			return message.MemoryFull
 		}
 		return ""
 	}
 	// A stored message needs memory only at a topic, in the backlogs of slow subscribers.
-	if k == stored && (d.Queue != nil || d.Usage.Used() == 0) || !d.MemoryFull() {
+	if k&job != 0 || k == stored && (d.Queue != nil || d.Usage.Used() == 0) || !d.MemoryFull() {
 		return ""
 	}
 	// A queue with a waiting consumer may always have one page, so that full memory cannot starve it.
@@ -204,8 +211,12 @@ func (in *Ingress) StoreFull(d *dest.Destination) bool {
 // share of storeUsage (storeUsageHighWaterMark).
 func (in *Ingress) OverStoreLimit(d *dest.Destination) bool {
 	limit := in.cfg.StoreLimitBytes
-	return limit > 0 && float64(in.journal.Storage().Space().UsedBytes+in.journal.PendingBytes()) >=
-		float64(limit)/100*float64(d.Policy.Memory.StoreHighWaterPercent)
+	if limit <= 0 {
+		return false
+	}
+	// Jobs have their own limit. If they counted here, they could keep each other from firing.
+	used := in.journal.Storage().Space().UsedBytes + in.journal.PendingBytes() - in.journal.JobBytes()
+	return float64(used) >= float64(limit)/100*float64(d.Policy.Memory.StoreHighWaterPercent)
 }
 
 // StoreLimitBytes returns storeUsage, or 0 for no limit.
@@ -245,6 +256,8 @@ func noSpaceError(d *dest.Destination, s *Send, reason message.Reason, how strin
 		what = "Store"
 	case message.TempFull:
 		what = "Temp Store"
+	case message.SchedulerFull:
+		what = "Job Scheduler Store"
 	}
 	return message.Errorf(message.Limit, "Usage Manager %s Limit %s. Stopping producer (%s) to"+
 		" prevent flooding %s. See http://activemq.apache.org/producer-flow-control.html for"+

@@ -169,7 +169,7 @@ func (q *blockedSends) predecessor(s *Send) *Send {
 		q.rebuild()
 	}
 	last := p.stored.last(q)
-	if s.Peer != nil && q.dest.Stores(s.Message) {
+	if s.Peer != nil && s.stores(q.dest) {
 		return last
 	}
 	if other := p.unstored.last(q); last == nil || other != nil && other.wait.index > last.wait.index {
@@ -255,7 +255,7 @@ func (s *Send) StopWaiting() {
 
 // tooManyWaiting reports whether a send must be refused instead of waiting.
 func (in *Ingress) tooManyWaiting(d *dest.Destination, s *Send, reason message.Reason) bool {
-	if s.Peer != nil && reason == message.MemoryFull && d.Stores(s.Message) {
+	if s.Peer != nil && reason == message.MemoryFull && s.stores(d) {
 		return false // it only waits for the disk, and would be in memory anyway
 	}
 	size := s.Message.Size()
@@ -286,7 +286,7 @@ func (in *Ingress) WaitingExceeds(limit int64) bool {
 func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reason) {
 	d := q.dest
 	s.wait = &wait{blocked: q, class: k, index: len(q.sends), size: s.Message.Size(),
-		stored: d.Stores(s.Message), since: in.rt.Mono()}
+		stored: s.stores(d), since: in.rt.Mono()}
 	if q.len() == 0 {
 		q.logged = append(q.logged[:0], reason)
 		in.rt.Emit(event.Event{Kind: event.SendBlocked, Reason: reason, Dest: d.Name,
@@ -448,7 +448,7 @@ func (in *Ingress) unblockAt(q *blockedSends, budget *int) {
 	d := q.dest
 	if !d.IsPlainQueue() {
 		for _, s := range q.sends {
-			if q.has(s) && s.wait.stored != d.Stores(s.Message) {
+			if q.has(s) && s.wait.stored != s.stores(d) {
 				q.reclassify(s, classOf(d, s), !s.wait.stored)
 			}
 		}

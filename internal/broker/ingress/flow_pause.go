@@ -38,7 +38,8 @@ func (n *intake) add(batch, size int64) { *n = intake{batch, n.since(batch) + si
 // countIntake counts an admitted send. A sender that wants an error when space runs out is not
 // paused, so that it gets that error.
 func (in *Ingress) countIntake(d *dest.Destination, s *Send, k class) {
-	if k != stored || s.sender == nil || d.Queue == nil || len(d.Queue.Cursors()) > 0 ||
+	unconsumed := k == stored|job || k == stored && d.Queue != nil && len(d.Queue.Cursors()) == 0
+	if !unconsumed || s.sender == nil ||
 		in.failsIfNoSpace(d) || in.cfg.FailAfter > 0 || d.Policy.Memory.SendFailIfNoSpaceAfter > 0 {
 		return
 	}

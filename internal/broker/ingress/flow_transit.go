@@ -16,7 +16,7 @@ import (
 
 // passesInTransit reports whether a peer's send to a topic proceeds although memory is full.
 func (in *Ingress) passesInTransit(d *dest.Destination, s *Send) bool {
-	if s.Peer == nil || d.Queue != nil || d.Name != s.Name {
+	if s.Peer == nil || d.Queue != nil || d.Name != s.Name || s.purpose == Later {
 		return false
 	}
 	k := classOf(d, s)

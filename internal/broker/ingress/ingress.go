@@ -1,7 +1,6 @@
 package ingress
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -98,15 +97,16 @@ type Deps struct {
 type Ingress struct {
 	Events Events
 
-	rt      *core.Runtime
-	cfg     Config
-	journal *journal.Journal
-	dests   *dest.Registry
-	conns   *conn.Table
-	peers   *peers.Directory
-	access  *access.Control
-	peering Peering
-	commits CommitQueue
+	rt        *core.Runtime
+	cfg       Config
+	journal   *journal.Journal
+	dests     *dest.Registry
+	conns     *conn.Table
+	peers     *peers.Directory
+	access    *access.Control
+	peering   Peering
+	commits   CommitQueue
+	scheduler Scheduler // nil without schedulerSupport
 
 	interceptors []Interceptor
 	spare        *Send                  // zeroed and ready for reuse, or nil
@@ -188,7 +188,7 @@ func (in *Ingress) inspect(s *Send) error {
 	if s.Message.Expiration != 0 && dest.SuggestsClockSkew(s.Message, in.rt.Wall()) {
 		in.warnOfClockSkew(s)
 	}
-	return nil
+	return in.classify(s)
 }
 
 // sanitizeFed removes from a message's list of fed queues (network.FedQueues) those that its sender
@@ -222,32 +222,4 @@ func (in *Ingress) warnOfClockSkew(s *Send) {
 		Text: fmt.Sprintf("%s sends messages that have already expired: its clock is about %d s"+
 			" behind, unless the messages were in transit that long; synchronize the clocks with NTP,"+
 			" or add %s", who, (in.rt.Wall()-s.Message.Timestamp)/1000, fix)})
-}
-
-// warnIfScheduled counts a client's message that asks for scheduled delivery, and logs the first
-// one of each destination.
-func (in *Ingress) warnIfScheduled(d *dest.Destination, s *Send) {
-	if s.Peer != nil || !isScheduled(s.Message) {
-		return
-	}
-	d.CountReason(message.NotScheduled, 1)
-	if d.Reasons[message.NotScheduled] == 1 {
-		in.rt.Emit(event.Event{Kind: event.SendWarning, Reason: message.NotScheduled, Dest: d.Name,
-			Count: 1, Text: s.Message.ID.String() + ": scheduled delivery is not supported: the message" +
-				" is delivered at once"})
-	}
-}
-
-// isScheduled searches the raw bytes first, so that most messages' properties are never decoded.
-func isScheduled(m *message.Message) bool {
-	if len(m.Properties) == 0 || !bytes.Contains(m.Properties, []byte("AMQ_SCHEDULED_")) {
-		return false
-	}
-	for _, name := range [...]string{"AMQ_SCHEDULED_DELAY", "AMQ_SCHEDULED_PERIOD",
-		"AMQ_SCHEDULED_CRON"} {
-		if _, ok := m.Property(name); ok {
-			return true
-		}
-	}
-	return false
 }

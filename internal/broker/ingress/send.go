@@ -24,6 +24,7 @@ type Send struct {
 	header   message.Header
 	done     func(error) // answers one of this broker's bridges
 	internal bool
+	purpose  Purpose
 
 	step     int
 	wait     *wait // non-nil while the send waits in a step
@@ -203,6 +204,10 @@ func (in *Ingress) deliver(s *Send) outcome {
 		!network.IsBridgeAdvisory(to) {
 		in.peering.PublishAdvisory(s.Message)
 		s.ConfirmWhenSafe()
+		return finished
+	}
+	if s.purpose != Now {
+		in.deliverToScheduler(s)
 		return finished
 	}
 	putsBefore, first := in.journal.Puts(), true

@@ -97,8 +97,10 @@ func (s *Send) Uncharge() {
 // Destinations with an id below before existed when it was sent. mayResend says that its client may
 // send it again, and resent that its client had failed over.
 func (in *Ingress) Restored(m *message.Message, before store.DestID, mayResend, resent bool) *Send {
-	return &Send{in: in, Message: m, Name: m.Destination,
+	s := &Send{in: in, Message: m, Name: m.Destination,
 		transacted: transacted{before: before, mayResend: mayResend, resent: resent}}
+	_ = in.classify(s) // it has been accepted; if the configuration now forbids it, it goes at once
+	return s
 }
 
 // Commit runs the remaining steps of a transaction's send, in the commit's write group. If the
@@ -111,6 +113,10 @@ func (s *Send) Commit(to *dest.Staged) (original []store.DestID) {
 		return s.storedAt()
 	}
 	in.stamp(s)
+	if s.purpose == Later {
+		in.schedule(s)
+		return nil
+	}
 	putsBefore := in.journal.Puts()
 	in.dests.Resolve(s.Message, s.before, to.Put)
 	if in.journal.Puts() > putsBefore {
@@ -122,6 +128,9 @@ func (s *Send) Commit(to *dest.Staged) (original []store.DestID) {
 // StoredCopies returns how many records the message will have in the store.
 func (s *Send) StoredCopies() (n int64) {
 	dests := s.in.dests
+	if s.purpose == Later {
+		return int64(len(s.Name.Split()))
+	}
 	if !s.Message.Persistent || !s.in.rt.Persistent {
 		return 0
 	}

@@ -85,7 +85,7 @@ func (in *Inspector) Explain(name message.Destination, id *message.MessageID,
 // it.
 func (in *Inspector) explainAbsent(name message.Destination, id *message.MessageID,
 	replies []ingress.Waiting) *Explanation {
-	out := &Explanation{Status: DestinationStatus{Name: name, Parked: len(replies)}}
+	out := &Explanation{Status: in.withJobs(DestinationStatus{Name: name, Parked: len(replies)})}
 	row := ExplainRow{Reason: message.TempUnseen, Remedy: message.TempUnseen.Releases(),
 		Who: "replies waiting for a peer to advertise the destination"}
 	for _, w := range replies {
@@ -100,7 +100,8 @@ func (in *Inspector) explainAbsent(name message.Destination, id *message.Message
 	if id == nil {
 		out.Refused = in.Access.Refusals(name)
 	}
-	if len(replies)+len(out.Refused) == 0 {
+	in.explainJobs(out, id, message.Reason.Releases)
+	if len(replies)+len(out.Refused) == 0 && out.Status.Scheduled == 0 {
 		return nil
 	}
 	return out
@@ -178,6 +179,7 @@ func (x *explainer) answer() {
 	for _, row := range x.rows {
 		out.Rows = append(out.Rows, *row)
 	}
+	x.explainJobs(out, x.id, func(r message.Reason) string { return x.fix(r, "") })
 	slices.SortFunc(out.Rows, func(a, b ExplainRow) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason),
 			cmp.Compare(a.Who, b.Who))

@@ -83,7 +83,8 @@ type DestinationStatus struct {
 	Consumers int // of clients
 	Networks  int // subscriptions of bridges
 	Producers int
-	Parked    int // blocked sends
+	Parked    int   // blocked sends
+	Scheduled int64 // jobs of the scheduler, which Size does not include
 	Counts    dest.Counts
 	Reasons   map[message.Reason]int64
 	// Waits are the reasons for which the oldest messages wait, most frequent first. It is empty in
@@ -116,8 +117,10 @@ func (in *Inspector) Status() Status {
 		}
 		one := in.destinationStatus(d)
 		one.Waits = in.Ingress.AppendWaitReasons(in.sampleReasons(d, &budget), d)
+		one.Waits = in.appendJobDelay(one.Waits, d.Name)
 		s.Destinations = append(s.Destinations, one)
 	}
+	s.Destinations = in.appendOnlyScheduled(s.Destinations)
 	for _, name := range in.Ingress.AwaitedTemps() {
 		s.Destinations = append(s.Destinations, DestinationStatus{Name: name,
 			Parked: len(in.Ingress.WaitingReplies(name)), Waits: []message.Reason{message.TempUnseen}})
@@ -145,7 +148,7 @@ func (in *Inspector) destinationStatus(d *dest.Destination) DestinationStatus {
 	if d.Queue != nil {
 		s.Size, s.InFlight = d.Queue.Len(), d.Queue.HeldCount()
 	}
-	return s
+	return in.withJobs(s)
 }
 
 func cloneReasons(m map[message.Reason]int64) map[message.Reason]int64 {

@@ -264,7 +264,7 @@ func (j *Journal) recycle(b *batch) {
 	for _, g := range b.groups {
 		for _, o := range g.ops {
 			// Clear only the pointers to large objects.
-			o.Message, o.Header, o.ID = nil, nil, nil
+			o.Message, o.Header, o.ID, o.Job = nil, nil, nil, nil
 			o.dest, o.entry, o.logged, o.redelivery = nil, nil, nil, nil
 			j.freeOps.put(o)
 		}

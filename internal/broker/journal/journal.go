@@ -17,6 +17,7 @@ type Storage interface {
 	Page(r store.PageRequest, done func([]store.Stored, error))
 	Dedup(dest store.DestID, done func(store.DedupState, error))
 	Expired(after *store.ExpiredRef, before int64, limit int, done func([]store.ExpiredRef, error))
+	Jobs(r store.JobRequest, done func(store.JobPage, error))
 	Space() store.Space
 }
 
@@ -77,6 +78,7 @@ type Journal struct {
 	nextID       store.DestID
 	// sequenceLimit is greater than the broker sequence of every message that was put.
 	sequenceLimit int64
+	jobs          jobTotals
 
 	freeGroups pool[Group]
 	freeOps    pool[op]
@@ -119,8 +121,8 @@ func (j *Journal) Busy() bool { return j.busy }
 // Batches returns the number of batches that the store has answered.
 func (j *Journal) Batches() int64 { return j.batches }
 
-// Puts returns the number of queue entries put so far. Comparing it before and after an operation
-// shows whether the operation stored anything.
+// Puts returns the number of queue entries and jobs put so far. Comparing it before and after an
+// operation shows whether the operation stored anything.
 func (j *Journal) Puts() int { return j.puts }
 
 // Err returns the error with which the store has failed, or nil.
@@ -191,7 +193,7 @@ func (j *Journal) encode(b *batch) (bytes int64) {
 			switch {
 			case o.cancelled, o.Kind == store.PutProducerSeq && !o.dest.Producers.IsStored(o.ID.Producer):
 				continue // in the second case, the producer has been forgotten since
-			case o.Kind == store.PutMessage:
+			case o.Kind == store.PutMessage, o.Kind == store.PutJob:
 				bytes += o.size
 			}
 			j.ops = append(j.ops, o.Op)

@@ -28,7 +28,7 @@ var brokerElements = []*Element{
 			one("memoryUsage", Supported, "memory for messages", "memoryUsage"),
 			one("storeUsage", Supported, "disk space for persistent messages", "storeUsage"),
 			one("tempUsage", Supported, "disk space for the temp store", "tempUsage"),
-			missingChild("jobSchedulerUsage", schedulerOnly, "jobSchedulerUsage"),
+			one("jobSchedulerUsage", Supported, "space for scheduled messages", "jobSchedulerUsage"),
 		}},
 	{Name: "memoryUsage", Doc: "the memory limit", Attributes: slices.Concat([]Attribute{
 		attr("percentOfJvmHeap", Percent, "", Supported, "the limit as a share of 1 GiB (ActiveMQ's "+
@@ -37,8 +37,8 @@ var brokerElements = []*Element{
 	}, usageAttributes("1 gb"), tolerated(Text, "portion usage"))},
 	{Name: "storeUsage", Doc: "the limit of the store", Attributes: diskUsage("100 gb")},
 	{Name: "tempUsage", Doc: "the limit of the temp store", Attributes: diskUsage("50 gb")},
-	{Name: "jobSchedulerUsage", Status: Unsupported, Gap: schedulerOnly,
-		Doc: "the limit of the scheduler's store", Attributes: diskUsage("50 gb")},
+	{Name: "jobSchedulerUsage", Doc: "the limit of scheduled messages",
+		Attributes: diskUsage("50 gb")},
 	{Name: "managementContext", Status: NoEffect, Open: true, Doc: "JMX settings. Hopwire has no JMX",
 		Attributes: []Attribute{
 			missing("createConnector", Bool, "", unserved("no JMX port is opened, so JMX monitoring and "+
@@ -59,7 +59,7 @@ var brokerElements = []*Element{
 		noJMSBridge),
 	missingElement("jmsTopicConnector", Unsupported, "a topic bridge to another JMS provider",
 		noJMSBridge),
-	missingElement("jobSchedulerStoreImpl", Unsupported, "the scheduler's store", schedulerOnly),
+	{Name: "jobSchedulerStoreImpl", Status: NoEffect, Open: true, Doc: inTheStore},
 }
 
 // usageAttributes are the settings that all usages share.
@@ -123,10 +123,12 @@ var brokerAttributes = slices.Concat([]Attribute{
 	attr("followDurableTimeout", Millis, "600000", Supported, "how long the subscription that was "+
 		"left behind forwards its messages before it is deleted").own(),
 	attr("rejectDurableConsumers", Bool, "false", Supported, "refuses durable subscriptions"),
-	missing("schedulerSupport", Bool, "false", noScheduler).with(ChangesDelivery),
-	missing("schedulerDirectory", Text, "", schedulerOnly),
-	missing("schedulerDirectoryFile", Text, "", schedulerOnly),
-	missing("maxSchedulerRepeatAllowed", Int, "1000", schedulerOnly),
+	attr("schedulerSupport", Bool, "false", Supported,
+		"delivers messages with AMQ_SCHEDULED_* properties when they are due"),
+	attr("schedulerDirectory", Text, "", NoEffect, inTheStore),
+	attr("schedulerDirectoryFile", Text, "", NoEffect, inTheStore),
+	attr("maxSchedulerRepeatAllowed", Int, "1000", Supported,
+		"the highest AMQ_SCHEDULED_REPEAT. -1, which repeats without end, is always allowed"),
 	attr("schedulePeriodForDestinationPurge", Millis, "0", Supported, "the time between sweeps for "+
 		"unused destinations (see gcInactiveDestinations). 0 means no sweeps"),
 	attr("maxPurgedDestinationsPerSweep", Int, "0", Supported,
@@ -210,7 +212,7 @@ var brokerProperties = []Property{
 	missingChild("services", noJavaCode),
 	missingChild("shutdownHooks", harmless("Hopwire stops cleanly without Java hooks")),
 	missingChild("messageAuthorizationPolicy", noMessageRules).with(Restricts),
-	missingChild("jobSchedulerStore", schedulerOnly, "jobSchedulerStoreImpl"),
+	one("jobSchedulerStore", NoEffect, inTheStore, "jobSchedulerStoreImpl"),
 	one("tempDataStore", Supported, "the temp store", "pListStoreImpl"),
 	one("taskRunnerFactory", NoEffect, "settings of Java threads", "taskRunnerFactory"),
 	one("persistenceTaskRunnerFactory", NoEffect, "settings of Java threads", "taskRunnerFactory"),

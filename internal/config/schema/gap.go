@@ -24,9 +24,6 @@ const (
 
 // The gaps that several settings share.
 var (
-	noScheduler = unserved("scheduled and delayed messages are delivered at once",
-		"keep this broker on ActiveMQ if producers set AMQ_SCHEDULED_* properties")
-	schedulerOnly = harmless("it applies to the scheduler only")
 	otherProtocol = harmless("it applies to STOMP, MQTT, AMQP or auto connectors only")
 	noJavaCode    = unserved("Hopwire cannot run Java code", keepActiveMQ)
 	noJMSBridge   = unserved("no messages are exchanged with the other JMS provider", onAPeer)

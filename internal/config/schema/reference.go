@@ -38,7 +38,7 @@ func Reference() string {
 		{"Broker and limits", brokerElements}, {"Transport connectors", transportElements},
 		{"Network connectors", networkElements}, {"Destination policies", policyElements},
 		{"Destinations", destinationElements}, {"Stores", storeElements},
-		{"Plugins", slices.Concat(pluginElements, messagePluginElements)},
+		{"Plugins", slices.Concat(pluginElements, messagePluginElements, schedulerElements)},
 		{"URI options", uriOptions},
 	} {
 		fmt.Fprintf(&b, "\n## %s\n", section.title)

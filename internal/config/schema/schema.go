@@ -120,7 +120,7 @@ var (
 
 func init() {
 	for _, table := range [][]*Element{brokerElements, policyElements, networkElements,
-		transportElements, storeElements, pluginElements, messagePluginElements,
+		transportElements, storeElements, pluginElements, messagePluginElements, schedulerElements,
 		destinationElements} {
 		for _, e := range table {
 			elementByName[e.Name] = e

@@ -38,6 +38,7 @@ type applier struct {
 	released []span // references to these sequences are deleted
 
 	windowCache windowCache
+	jobs        jobWrites
 	key         []byte
 	stop        []byte
 	value       []byte
@@ -162,6 +163,8 @@ func (s *Store) batchSize(batches []*store.Batch) int {
 			size += opOverheadBytes
 			if m := b.Ops[i].Message; m != nil {
 				size += int64(len(m.Properties) + len(m.Content))
+			} else if b.Ops[i].Kind == store.PutJob {
+				size += b.Ops[i].Job.Bytes()
 			}
 		}
 	}
@@ -195,6 +198,7 @@ func (a *applier) add(batches []*store.Batch) error {
 			return err
 		}
 	}
+	a.writeJobTotals()
 	if err := a.deleteRangeExpirations(); err != nil {
 		return err
 	}
@@ -279,6 +283,10 @@ func (a *applier) op(op *store.Op) error {
 		a.dropWindow(op)
 	case store.DeleteRange:
 		return a.deleteRange(op)
+	case store.PutJob:
+		a.putJob(op.Job)
+	case store.DeleteJob:
+		a.deleteJob(op.Job)
 	case store.PutMeta:
 		if op.Value == nil {
 			a.delete(keys.Meta(op.Name))
@@ -462,7 +470,7 @@ func (a *applier) checkPuts(b *store.Batch) error {
 	}
 	for i := range b.Ops {
 		op := &b.Ops[i]
-		if !op.Puts() {
+		if !op.Puts() || op.Kind == store.PutJob {
 			continue
 		}
 		if err := a.checkPut(op); err != nil && !slices.ContainsFunc(b.Ops[i:], removes(op)) {

@@ -32,7 +32,7 @@
 //	4  producer sequence window (the first persistent send of a failover client)
 //	5  body in pieces
 //	6  chunk of a large transaction, which is a prepared branch without an xid
-//	7  header with priority bands (prioritizedMessages)
+//	7  job (a scheduled message), or header with priority bands (prioritizedMessages)
 //
 // Stores that the release wrote in each format are test data; see test/released.
 //

@@ -23,6 +23,7 @@ const (
 	formatPieces   = 5
 	formatLargeTx  = 6
 	formatBands    = 7
+	formatJobs     = formatBands
 	formatNewest   = formatBands
 )
 

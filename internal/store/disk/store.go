@@ -131,6 +131,9 @@ func (s *Store) open(ctx context.Context, fs vfs.FS) error {
 	if err == nil {
 		err = s.loadHeaders()
 	}
+	if err == nil {
+		err = s.loadJobTotals()
+	}
 	if !opened() && err == nil {
 		err = message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir, context.Cause(ctx))
 	}

@@ -29,6 +29,7 @@ type peerDedup struct {
 type state struct {
 	dests map[store.DestID]*dest
 	meta  map[string][]byte
+	jobs  jobs
 	used  int64 // total size of the messages
 
 	// expiring lists every stored message that expires, and removed ones until the next sweep. Its
@@ -71,7 +72,7 @@ func (s *state) apply(b *store.Batch) error {
 		}
 	}
 	for i := 0; puts && i < len(b.Ops); i++ {
-		if op := &b.Ops[i]; op.Puts() {
+		if op := &b.Ops[i]; op.Puts() && op.Kind != store.PutJob {
 			if err := s.checkPut(op); err != nil {
 				return err
 			}
@@ -113,6 +114,10 @@ func (s *state) op(op *store.Op) error {
 		if d := s.dests[op.Dest]; d != nil {
 			delete(d.windows, op.ID.Producer)
 		}
+	case store.PutJob:
+		return s.putJob(*op.Job)
+	case store.DeleteJob:
+		return s.deleteJob(op.Job)
 	case store.PutMeta:
 		if op.Value == nil {
 			delete(s.meta, op.Name)
@@ -467,6 +472,7 @@ func (s *state) clone() *state {
 	c := &state{
 		dests:    make(map[store.DestID]*dest, len(s.dests)),
 		meta:     maps.Clone(s.meta),
+		jobs:     s.jobs.clone(),
 		used:     s.used,
 		expiring: slices.Clone(s.expiring),
 		sorted:   s.sorted,

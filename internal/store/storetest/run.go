@@ -59,6 +59,9 @@ func Run(t *testing.T, fresh func() World) {
 	t.Run("a dedup number cannot be used twice", func(t *testing.T) {
 		dedupNumbersAreUnique(t, fresh())
 	})
+	t.Run("jobs are read by time and by id, also after a crash", func(t *testing.T) {
+		rapid.Check(t, func(t *rapid.T) { jobsMatchModel(t, fresh()) })
+	})
 	t.Run("producer windows survive a restart", func(t *testing.T) {
 		windowsSurviveReopen(t, fresh())
 	})

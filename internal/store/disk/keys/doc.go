@@ -15,5 +15,8 @@
 //	R dest peer n     dedup record
 //	q dest peer     * low-water mark, below which the peer's dedup records are dropped
 //	n dest producer * sequence window of a producer
+//	j id            * job, with its message
+//	t name time id    time index of jobs; name is a hash of the destination (16 bytes)
+//	u name          * number and size of a destination's jobs
 //	M name          * store metadata
 package keys

@@ -41,9 +41,12 @@ func (r *repairer) reconcile() error {
 			return err
 		}
 	}
+	if err := r.reconcileJobs(); err != nil {
+		return err
+	}
 	r.reportLostBlocks()
 	slices.SortFunc(r.report.Destinations, func(a, b Destination) int {
-		return cmp.Or(strings.Compare(nameOf(&a.Header), nameOf(&b.Header)),
+		return cmp.Or(strings.Compare(a.Name(), b.Name()),
 			cmp.Compare(a.Header.ID, b.Header.ID))
 	})
 	return r.dropOrphans()

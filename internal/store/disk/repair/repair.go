@@ -36,6 +36,7 @@ type Report struct {
 // Destination describes what a repair did to the messages of one destination.
 type Destination struct {
 	Header store.Header // after the repair
+	Jobs   bool         // these are the destination's scheduled messages
 	Copied int64
 	Lost   int64 // unreadable messages; -1 (unknown) if Made is set
 	More   bool  // more may be lost, because some copied messages may have been consumed already
@@ -340,4 +341,9 @@ func nameOf(h *store.Header) string {
 }
 
 // Name returns the destination's name for display.
-func (d *Destination) Name() string { return nameOf(&d.Header) }
+func (d *Destination) Name() string {
+	if d.Jobs {
+		return "scheduled for " + nameOf(&d.Header)
+	}
+	return nameOf(&d.Header)
+}

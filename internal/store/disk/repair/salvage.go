@@ -351,6 +351,8 @@ func (r *repairer) describeKey(key []byte) string {
 			" duplicate-detection records of ",
 		keys.KindDefinition: "the definition of "}[key[0]]
 	switch {
+	case key[0] == keys.KindJob || key[0] == keys.KindJobTime || key[0] == keys.KindJobTotal:
+		return "scheduled messages"
 	case key[0] == keys.KindMeta || key[0] == keys.KindExpiry:
 		return what
 	case what == "":

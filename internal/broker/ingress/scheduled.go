@@ -1,0 +1,148 @@
+package ingress
+
+import (
+	"bytes"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/message"
+)
+
+// A scheduled message passes all steps of a send, so that its sender's rights are checked and a
+// resend is recognised. The last step stores it as a job instead of delivering it.
+
+// Scheduler is implemented by package scheduler.
+type Scheduler interface {
+	// Classify says what a message asks of the scheduler. An error means that it asks for something
+	// impossible.
+	Classify(m *message.Message) (Purpose, error)
+	// Full reports whether jobSchedulerUsage is reached.
+	Full() bool
+	// Schedule stores a message of purpose Later in the open write group.
+	Schedule(m *message.Message)
+	// Manage executes a message of purpose Management with the rights of its sender. It calls done
+	// when the effect is durable.
+	Manage(m *message.Message, by *access.Rights, done func(error))
+}
+
+// Purpose says what becomes of a message.
+type Purpose uint8
+
+// The purposes.
+const (
+	Now        Purpose = iota // it goes to its destination
+	Later                     // it becomes a job
+	Management                // it is a request to the scheduler
+)
+
+// The properties that make a message a scheduled one.
+const (
+	DelayProperty  = "AMQ_SCHEDULED_DELAY"
+	PeriodProperty = "AMQ_SCHEDULED_PERIOD"
+	CronProperty   = "AMQ_SCHEDULED_CRON"
+)
+
+// SetScheduler switches scheduled delivery on.
+func (in *Ingress) SetScheduler(s Scheduler) { in.scheduler = s }
+
+// classify sets the purpose of a send. Only a client's message is refused for impossible values. A
+// peer has confirmed its message already, so that is delivered at once, with a warning.
+func (in *Ingress) classify(s *Send) (err error) {
+	if in.scheduler == nil {
+		return nil
+	}
+	if s.purpose, err = in.scheduler.Classify(s.Message); s.Peer != nil {
+		return nil
+	}
+	return err
+}
+
+// deliverToScheduler is the last step of a send whose purpose is not Now.
+func (in *Ingress) deliverToScheduler(s *Send) {
+	s.unsafe++
+	safe := func(err error) {
+		if s.unsafe--; err != nil && s.Peer == nil {
+			s.Answer(err)
+		}
+		s.ConfirmWhenSafe()
+	}
+	if s.purpose == Management {
+		in.scheduler.Manage(s.Message, s.rights(), safe)
+		return
+	}
+	in.schedule(s)
+	in.journal.WhenDurable(func() { safe(nil) })
+}
+
+func (in *Ingress) schedule(s *Send) {
+	in.scheduler.Schedule(s.Message)
+	if in.rt.Persistent {
+		in.storeProducerSequence(s)
+	}
+}
+
+// stores reports whether the message goes to the store if it is sent to d. A job always does.
+func (s *Send) stores(d *dest.Destination) bool { return s.purpose == Later || d.Stores(s.Message) }
+
+// storesRecord reports whether a peer's message needs a stored duplicate-detection record at d.
+func (s *Send) storesRecord(d *dest.Destination) bool {
+	return d.Stores(s.Message) ||
+		s.purpose == Later && s.Message.Persistent && s.in.rt.Persistent && !d.Name.IsTemp()
+}
+
+// Shortage returns why d has no space for a message that the broker itself sends to it, or "". at
+// is the destination that lacks the space: d or, if that is virtual, one of its targets.
+func (in *Ingress) Shortage(d *dest.Destination,
+	persistent bool) (at *dest.Destination, reason message.Reason) {
+	k := class(0)
+	if d.Stores(&message.Message{Persistent: persistent}) {
+		k = stored
+	}
+	return in.bottleneck(d, k)
+}
+
+// warnIfScheduled counts a message that asks for scheduled delivery and does not get it, and logs
+// the first one of each destination. A broker without a scheduler leaves peers' messages to the
+// broker that took them from their producer.
+func (in *Ingress) warnIfScheduled(d *dest.Destination, s *Send) {
+	if s.internal || s.Peer != nil && in.scheduler == nil || !HasSchedule(s.Message) {
+		return
+	}
+	if d.CountReason(message.NotScheduled, 1); d.Reasons[message.NotScheduled] > 1 {
+		return
+	}
+	why := `the broker has no schedulerSupport="true"`
+	if in.scheduler != nil {
+		why = "it has a scheduledJobId, as a scheduler has already delivered it; remove that property" +
+			" to schedule it again"
+		if _, err := in.scheduler.Classify(s.Message); err != nil {
+			why = err.Error()
+		}
+	}
+	in.rt.Emit(event.Event{Kind: event.SendWarning, Reason: message.NotScheduled, Dest: d.Name,
+		Count: 1, Text: s.Message.ID.String() + " is delivered at once, not as scheduled: " + why})
+}
+
+// HasSchedule reports whether a message has a delay, a period or a cron entry. It searches the raw
+// bytes first, so that most messages' properties are never decoded.
+func HasSchedule(m *message.Message) bool {
+	if len(m.Properties) == 0 || !bytes.Contains(m.Properties, []byte("AMQ_SCHEDULED_")) {
+		return false
+	}
+	for _, name := range [...]string{DelayProperty, PeriodProperty, CronProperty} {
+		if value, _ := m.Property(name); value != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckSend returns the error with which a user's send to a destination would be refused for its
+// name or for lack of rights.
+func (in *Ingress) CheckSend(to message.Destination, by *access.Rights) error {
+	if err := in.checkSendable(to); err != nil {
+		return err
+	}
+	return by.CheckSend(to)
+}

@@ -1,0 +1,263 @@
+package scheduler
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+	"hopwire/internal/store"
+)
+
+// ManagementName is the topic or queue that takes requests. As in ActiveMQ, its case does not
+// matter, and a name that begins with it is the same.
+const ManagementName = "ActiveMQ.Scheduler.Management"
+
+// The properties of a request, and its actions.
+const (
+	actionProperty = "AMQ_SCHEDULER_ACTION"
+	startProperty  = "ACTION_START_TIME"
+	endProperty    = "ACTION_END_TIME"
+
+	browse    = "BROWSE"
+	remove    = "REMOVE"
+	removeAll = "REMOVEALL"
+)
+
+const (
+	// MaxRequestBytes limits the messages of unfinished requests, of which each counts at least 1 KiB.
+	MaxRequestBytes = 128 << 20
+	// roundRemoves is how many REMOVE requests share a round.
+	roundRemoves = 256
+	// BrowseTimeout is how long a BROWSE waits for space at its reply destination.
+	BrowseTimeout = time.Minute
+)
+
+func isManagement(to message.Destination) bool {
+	n := len(ManagementName)
+	return len(to.Name) >= n && strings.EqualFold(to.Name[:n], ManagementName) && !to.IsComposite()
+}
+
+// requests are the management requests that are not finished.
+type requests struct {
+	waiting []*request // for a round, in this order
+	bytes   int64
+}
+
+// request is one message to the management destination.
+type request struct {
+	action string
+	m      *message.Message
+	by     *access.Rights
+	done   func(error) // nil once it has been called
+
+	jobID string // for REMOVE
+
+	// For BROWSE and REMOVEALL:
+	start, end int64                 // the times of the jobs, inclusive
+	todo       []message.Destination // whose jobs are still to be read
+	from       store.JobKey          // where todo[0] continues
+	stalled    time.Duration         // how long it has waited for space
+	removed    int64
+}
+
+// Manage implements ingress.Scheduler.
+func (s *Scheduler) Manage(m *message.Message, by *access.Rights, done func(error)) {
+	r := &request{m: m, by: by, done: done}
+	err := s.parseRequest(r)
+	if err == nil && s.requests.bytes > 0 && s.requests.bytes+m.Size() > MaxRequestBytes {
+		err = message.Errorf(message.Limit, "too many requests to %s are waiting: send them"+
+			" synchronously", ManagementName)
+	}
+	if err != nil {
+		s.host.Emit(event.Event{Kind: event.SendRefused, Dest: m.Destination, Count: 1,
+			Text: m.ID.String() + ": " + err.Error()})
+		done(err)
+		return
+	}
+	s.requests.bytes += m.Size()
+	s.requests.waiting = append(s.requests.waiting, r)
+	s.nextRound()
+}
+
+func (s *Scheduler) parseRequest(r *request) (err error) {
+	value, _ := r.m.Property(actionProperty)
+	switch r.action, _ = value.(string); r.action {
+	case remove:
+		value, _ = r.m.Property(jobIDProperty)
+		if r.jobID, _ = value.(string); r.jobID == "" {
+			return formatError("%s needs the property %s", remove, jobIDProperty)
+		}
+		return nil
+	case browse:
+		if r.m.ReplyTo.IsZero() || r.m.ReplyTo.IsComposite() {
+			return formatError("%s needs one destination in JMSReplyTo", browse)
+		}
+		if err := s.host.Ingress.CheckSend(r.m.ReplyTo, r.by); err != nil {
+			return err
+		}
+	case removeAll:
+	default:
+		return formatError("%s must be %s, %s or %s", actionProperty, browse, remove, removeAll)
+	}
+	start, hasStart, err := number(r.m, startProperty)
+	if err != nil {
+		return err
+	}
+	end, hasEnd, err := number(r.m, endProperty)
+	if !hasEnd {
+		end = math.MaxInt64
+	}
+	if !hasStart {
+		start = 0
+	}
+	r.start, r.end = max(0, start), end
+	r.from.Due = r.start
+	return err
+}
+
+// may reports whether the sender of a request may apply it to the jobs of a destination. Browsing
+// shows messages, as consuming does. Removing is also for those who may have sent them.
+func (r *request) may(to message.Destination) bool {
+	return r.by.Has(access.Read, to) || r.action != browse && r.by.Has(access.Write, to)
+}
+
+func (r *request) answer(err error) {
+	if done := r.done; done != nil {
+		r.done = nil
+		done(err)
+	}
+}
+
+func (s *Scheduler) finish(r *request, err error) {
+	s.requests.bytes -= r.m.Size()
+	if r.action == removeAll && r.removed > 0 {
+		s.host.Emit(event.Event{Kind: event.AdminAction, Reason: message.Purged, Dest: r.m.Destination,
+			Count: r.removed, Text: plural.Of(r.removed, "scheduled message") + " removed by request " +
+				r.m.ID.String()})
+	}
+	r.answer(err)
+}
+
+// manageRound serves a run of REMOVE requests, or one page of another request.
+func (s *Scheduler) manageRound() {
+	q := &s.requests
+	take := func() *request {
+		r := q.waiting[0]
+		q.waiting[0], q.waiting = nil, q.waiting[1:]
+		return r
+	}
+	if q.waiting[0].action != remove {
+		s.scan(take())
+		return
+	}
+	removed := map[store.JobID]bool{}
+	for n := 0; n < roundRemoves && len(q.waiting) > 0 && q.waiting[0].action == remove; n++ {
+		s.removeOne(take(), removed)
+	}
+}
+
+// removeOne executes a REMOVE. A job that does not exist is no error: it may just have fired.
+// removed has the jobs that this round has deleted, which its reads may still return.
+func (s *Scheduler) removeOne(r *request, removed map[store.JobID]bool) {
+	id := parseJobID(r.jobID)
+	if id == 0 {
+		s.finish(r, nil)
+		return
+	}
+	s.step(store.JobRequest{ID: id}, func(page *store.JobPage) func() {
+		var err error
+		if len(page.Jobs) > 0 && jobID(&page.Jobs[0]) == r.jobID && !removed[id] {
+			if job := &page.Jobs[0]; r.may(job.Message.Destination) {
+				removed[id] = true
+				s.host.Journal.DeleteJob(job)
+			} else {
+				err = r.by.Check(access.Send, job.Message.Destination)
+			}
+		}
+		return func() { s.finish(r, err) }
+	}, func() { s.readFailed(r) })
+}
+
+func (s *Scheduler) readFailed(r *request) {
+	s.finish(r, message.Errorf(message.Unavailable, "%s is incomplete: the scheduled messages cannot"+
+		" be read; see the broker's log", r.action))
+}
+
+// scan reads the next page for a BROWSE or a REMOVEALL. These ignore jobs that were sent later.
+func (s *Scheduler) scan(r *request) {
+	if r.todo == nil {
+		r.todo = s.host.Journal.JobDestinations()
+	}
+	for len(r.todo) > 0 && !r.may(r.todo[0]) {
+		r.todo = r.todo[1:]
+	}
+	if len(r.todo) == 0 {
+		s.finish(r, nil)
+		return
+	}
+	if r.action == browse && !s.canReply(r) {
+		return
+	}
+	s.step(store.JobRequest{Destination: r.todo[0], From: r.from, Until: r.end, Count: pageJobs,
+		Bytes: pageBytes >> s.host.Shrink}, func(page *store.JobPage) func() {
+		for i := range page.Jobs {
+			switch job := &page.Jobs[i]; {
+			case int64(job.ID) > r.m.BrokerSequence && job.Kind == store.JobSent:
+			case r.action == browse:
+				s.reply(r, job)
+			default:
+				s.host.Journal.DeleteJob(job)
+				r.removed++
+			}
+		}
+		if r.from = page.Next; r.from.ID == 0 || r.from.Due > r.end {
+			r.todo, r.from = r.todo[1:], store.JobKey{Due: r.start}
+		}
+		return func() { s.requests.waiting = append([]*request{r}, s.requests.waiting...) }
+	}, func() { s.readFailed(r) })
+}
+
+// canReply reports whether the reply destination of a BROWSE has space. If not, the request is
+// repeated later or ended. Its sender is confirmed then, since it may consume only afterwards.
+func (s *Scheduler) canReply(r *request) bool {
+	h, to := s.host, r.m.ReplyTo
+	if h.Dests.CheckReachable(to) != nil || h.Stopping() {
+		s.finish(r, nil)
+		return false
+	}
+	_, reason := h.Ingress.Shortage(h.Dests.Get(to), false)
+	switch {
+	case reason == "":
+		r.stalled = 0
+		return true
+	case r.stalled >= BrowseTimeout:
+		h.Emit(event.Event{Kind: event.SendRefused, Reason: reason, Dest: to, Count: 1,
+			Text: "the rest of the answer to " + browse + " request " + r.m.ID.String() +
+				": nobody has consumed it for a minute"})
+		s.finish(r, nil)
+	default:
+		r.answer(nil)
+		r.stalled += spacePoll
+		h.After(spacePoll, func() {
+			s.requests.waiting = append(s.requests.waiting, r)
+			s.nextRound()
+		})
+	}
+	return false
+}
+
+// reply sends a copy of a job's message, with the fields that ActiveMQ sets.
+func (s *Scheduler) reply(r *request, job *store.Job) {
+	m := job.Message.Clone()
+	m.ID = s.newMessageID()
+	m.Producer, m.Persistent, m.Type, m.BrokerPath = m.ID.Producer, false, "Advisory", nil
+	m.OriginalDestination, m.Destination = m.Destination, r.m.ReplyTo
+	m.Expiration = 0 // its time to live has not begun
+	m.SetExtra(message.Extra{Blob: m.Extras().Blob})
+	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: jobID(job)}) // see messageOf
+	s.host.Ingress.SendInternal(m)
+}
