@@ -1,7 +1,8 @@
 #!/bin/bash
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
-# conformance tests, golangci-lint, govulncheck with its database, benchstat, strace. Run as root on Debian;
+# conformance tests, golangci-lint, govulncheck with its database, benchstat, strace, OpenLDAP.
+# Run as root on Debian;
 # a second run finds everything there and takes a second. What is not a Debian package goes to $HOPWIRE_CACHE (default ~/.cache/hopwire).
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -18,22 +19,39 @@ stamp() { { go env GOVERSION; cat "$@"; } | sha256sum | cut -c1-32; }
 # current FOLDER WORD: whether FOLDER was filled under this stamp.
 current() { [ -f "$1/.stamp" ] && [ "$(cat "$1/.stamp")" = "$2" ]; }
 
+apt_install() {
+  say "apt-get install $*"
+  local log=$cache/apt.log
+  { apt-get update -q && DEBIAN_FRONTEND=noninteractive \
+      apt-get install -q -y --no-install-recommends "$@"; } >"$log" 2>&1 </dev/null ||
+    { tail -20 "$log" >&2; exit 1; }
+}
+
 packages() {
   local need=()
   [ -f /usr/share/activemq/bin/activemq.jar ] || need+=(activemq)
   command -v javac >/dev/null || need+=(default-jdk-headless)
   command -v mvn >/dev/null || need+=(maven)
   command -v strace >/dev/null || need+=(strace)
+  command -v openssl >/dev/null || need+=(openssl)
   [ ${#need[@]} -eq 0 ] && return
   if [ "$(id -u)" != 0 ]; then
     say "missing packages: ${need[*]}; run as root, or: apt-get install ${need[*]}" >&2
     exit 1
   fi
-  say "apt-get install ${need[*]}"
-  local log=$cache/apt.log
-  { apt-get update -q && DEBIAN_FRONTEND=noninteractive \
-      apt-get install -q -y --no-install-recommends "${need[@]}"; } >"$log" 2>&1 </dev/null ||
-    { tail -20 "$log" >&2; exit 1; }
+  apt_install "${need[@]}"
+}
+
+# The LDAP tests run their own slapd. Without a configuration the system's service cannot start.
+slapd() {
+  [ -x /usr/sbin/slapd ] && return
+  if [ "$(id -u)" != 0 ]; then
+    say "missing package: slapd; run as root" >&2
+    exit 1
+  fi
+  echo 'slapd slapd/no_configuration boolean true' | debconf-set-selections
+  apt_install slapd
+  update-rc.d slapd disable >/dev/null 2>&1 || true # a container may have no init system
 }
 
 # jars NAME WHAT: the jars that tools/NAME/pom.xml names, to the cache.
@@ -73,6 +91,7 @@ vulndb() {
 }
 
 packages
+slapd
 jars jms6 "the Jakarta JMS client"
 jars activemq6 "ActiveMQ 6.3"
 jars joram "the JMS conformance tests"

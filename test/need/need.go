@@ -4,6 +4,7 @@
 package need
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,6 +52,15 @@ func jars(name string) (dir, why string) {
 	return dir, ""
 }
 
+// slapd returns the path of OpenLDAP's server, or why there is none.
+func slapd() (path, why string) {
+	path = cmp.Or(os.Getenv("HOPWIRE_SLAPD"), "/usr/sbin/slapd")
+	if _, err := os.Stat(path); err != nil {
+		return "", err.Error()
+	}
+	return path, ""
+}
+
 // root returns why the process is not root, or "".
 func root() string {
 	if os.Geteuid() != 0 {
@@ -65,8 +75,9 @@ func Missing() (lines []string) {
 	_, jms6 := jars("jms6")
 	_, activemq6 := jars("activemq6")
 	_, joram := jars("joram")
+	_, ldap := slapd()
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
-		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Root", root()}} {
+		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
@@ -111,6 +122,14 @@ func Joram(t testing.TB) string {
 	dir, why := jars("joram")
 	require(t, "Joram", why)
 	return dir
+}
+
+// Slapd requires Debian's OpenLDAP server, and returns its path: $HOPWIRE_SLAPD if set.
+func Slapd(t testing.TB) string {
+	t.Helper()
+	path, why := slapd()
+	require(t, "Slapd", why)
+	return path
 }
 
 // Sources requires a checkout of ActiveMQ's sources in $ACTIVEMQ_SOURCES. No script fetches it, so

@@ -47,6 +47,9 @@ func TestWhatIsMissingIsSkippedByNameAndFailsInCI(t *testing.T) {
 			skipWithoutJava(t)
 			t.Setenv("ACTIVEMQ_HOME", t.TempDir())
 		}},
+		{"Slapd", func(t testing.TB) { Slapd(t) }, func(t *testing.T) {
+			t.Setenv("HOPWIRE_SLAPD", t.TempDir()+"/slapd")
+		}},
 		{"JMS6", func(t testing.TB) { JMS6(t) }, noCache},
 		{"ActiveMQ6", func(t testing.TB) { ActiveMQ6(t) }, noCache},
 		{"Joram", func(t testing.TB) { Joram(t) }, noCache},

@@ -1,0 +1,162 @@
+package mesh
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hopwire/client"
+	"hopwire/test/slapd"
+	"hopwire/test/wait"
+)
+
+// put writes a file beside the broker's activemq.xml. In it, @ stands for ActiveMQ's JAAS package.
+func (n *node) put(name, text string) {
+	path := filepath.Join(filepath.Dir(n.file), name)
+	text = strings.ReplaceAll(text, "@", "org.apache.activemq.jaas.")
+	ok(n.t, os.WriteFile(path+".new", []byte(text), 0o600))
+	ok(n.t, os.Rename(path+".new", path))
+}
+
+// as returns the broker's URL for a user whose password is "secret".
+func (n *node) as(user string) string {
+	return n.url + "?jms.password=secret&jms.userName=" + user
+}
+
+// rightsTo returns an authorizationPlugin. Every user may create every destination.
+func rightsTo(read, write string) string {
+	return fmt.Sprintf(`<authorizationPlugin><map><authorizationMap><authorizationEntries>
+		<authorizationEntry queue=">" read="%s" write="%s" admin="*"/>
+		<authorizationEntry topic="ActiveMQ.Advisory.>" read="*" admin="*"/>
+		</authorizationEntries></authorizationMap></map></authorizationPlugin>`, read, write)
+}
+
+// simpleUsers returns a plugin with users that are each in a group of their own name.
+func simpleUsers(names ...string) string {
+	text := `<simpleAuthenticationPlugin><users>`
+	for _, name := range names {
+		text += `<authenticationUser username="` + name + `" password="secret" groups="` + name + `"/>`
+	}
+	return text + `</users></simpleAuthenticationPlugin>`
+}
+
+func (n *node) reloading(plugins string) *node {
+	n.elements = `<plugins><runtimeConfigurationPlugin checkPeriod="100"/>` + plugins + `</plugins>`
+	n.write()
+	return n
+}
+
+func (a *app) trySend() error {
+	p, err := a.session.Producer(bound(a.t), client.Queue("q"))
+	if err != nil {
+		return err
+	}
+	return p.Send(bound(a.t), client.NewText("x"))
+}
+
+func (a *app) isDisconnected() {
+	a.t.Helper()
+	wait.For(a.t, timeout, "disconnected", func() (string, bool) {
+		_, err := a.Session(bound(a.t), client.AutoAck)
+		return "connected", err != nil
+	})
+}
+
+func refused(t *testing.T, url string) {
+	t.Helper()
+	c, err := client.Dial(bound(t), url)
+	if err == nil {
+		_ = c.Close(t.Context())
+	}
+	if err == nil || !strings.HasSuffix(err.Error(), "or password is invalid.") {
+		t.Errorf("%s: %v", url, err)
+	}
+}
+
+func TestChangedRightsApplyToConnectedClients(t *testing.T) {
+	users := simpleUsers("amy", "bob", "cy")
+	a := plan(t, "a").reloading(users + rightsTo("amy,bob", "cy")).start()
+	amy, bob, cy := dial(t, a.as("amy")), dial(t, a.as("bob")), dial(t, a.as("cy"))
+	take := amy.consume("queue://q")
+	bob.consume("queue://other")
+	p, err := cy.session.Producer(bound(t), client.Queue("q"))
+	ok(t, err)
+	ok(t, p.Send(bound(t), client.NewText("x")))
+	if amy.trySend() == nil {
+		t.Fatal("amy may send")
+	}
+	a.reloading(users + rightsTo("amy", "amy")).logs("rights changed")
+	bob.isDisconnected()
+	if err := p.Send(bound(t), client.NewText("x")); !strings.Contains(fmt.Sprint(err), "not authorized") {
+		t.Errorf("an open producer has kept its right: %v", err)
+	}
+	ok(t, amy.trySend())
+	take(2)
+	a.reloading(simpleUsers("amy", "dan") + rightsTo("amy", "amy"))
+	cy.isDisconnected()
+	refused(t, a.as("cy"))
+	dial(t, a.as("dan"))
+	ok(t, amy.trySend())
+	if strings.Contains(a.log.String(), "not applied") {
+		t.Error(a.log.String())
+	}
+	a.reloading("").logs("restart the broker to apply the change of plugins")
+	refused(t, a.url)
+}
+
+func TestChangedRightsApplyToBothHalvesOfADuplexBridge(t *testing.T) {
+	users := simpleUsers("app", "link")
+	both := users + rightsTo("app,link", "*")
+	hub := plan(t, "hub").reloading(both).start()
+	a := plan(t, "a").reloading(both)
+	a.link(static(hub), `duplex="true" userName="link" password="secret"`).start()
+	for _, c := range [][2]*node{{hub, a}, {a, hub}} {
+		from, to := c[0], c[1]
+		take := dial(t, to.as("app")).consume("queue://" + from.name)
+		from.demanded("queue://"+from.name, 1)
+		from.reloading(users + rightsTo("app", "*")).logs("User link is not authorized to read")
+		dial(t, from.as("app")).send("queue://"+from.name, 1)
+		if d := from.destination("queue://"+from.name); d.Networks != 0 {
+			t.Errorf("%s still forwards: %+v", from.name, d)
+		}
+		from.reloading(both)
+		take(1)
+	}
+}
+
+func TestAUserWhoLeavesAGroupIsDisconnected(t *testing.T) {
+	a := plan(t, "a")
+	a.elements = `<plugins><jaasAuthenticationPlugin/>` + rightsTo("g", "g") + `</plugins>`
+	a.put("login.config", `activemq-domain { @PropertiesLoginModule required reload=true; };`)
+	a.put("user", "amy=secret\nbob=secret")
+	a.put("group", "g=amy,bob")
+	amy, bob := dial(t, a.start().as("amy")), dial(t, a.as("bob"))
+	ok(t, bob.trySend())
+	a.put("group", "g=amy")
+	bob.isDisconnected()
+	if dial(t, a.as("bob")).trySend() == nil {
+		t.Error("bob may still send")
+	}
+	ok(t, amy.trySend())
+}
+
+func TestABridgeWaitsForADirectoryThatIsDownAtTheStart(t *testing.T) {
+	directory := slapd.New(t, nil)
+	b, a := plan(t, "b").start(), plan(t, "a")
+	a.elements = `<plugins><jaasAuthenticationPlugin/>` + rightsTo("staff", "staff") + `</plugins>`
+	a.put("login.config", `activemq-domain { @LDAPLoginModule required connectionURL="`+
+		directory.URL+`" `+slapd.Options+`; };`)
+	a.link(static(b), `userName="dora" password="secret"`).start()
+	a.logs("its own broker refused its login")
+	refused(t, a.as("dora"))
+	a.logs("cannot connect")
+	directory.Start()
+	crosses(t, a.as("dora"), b.url)
+	directory.Pause()
+	b.stop()
+	b.start()
+	until(t, "CONNECTING", func() string { return a.Bridges()[0].State })
+	a.stop()
+}
