@@ -1,0 +1,186 @@
+package interop
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/test/interop/broker"
+	"hopwire/test/interop/jms"
+	"hopwire/test/need"
+	"hopwire/test/slapd"
+)
+
+// putFiles writes files beside a broker's activemq.xml. In them, @ stands for ActiveMQ's JAAS
+// package.
+func putFiles(t *testing.T, b *broker.Broker, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		text = strings.ReplaceAll(text, "@", "org.apache.activemq.jaas.")
+		must(t, os.WriteFile(filepath.Join(b.Dir(), name), []byte(text), 0o600))
+	}
+}
+
+// probedQueues are named after the group or user that may write to them. The group "any" is *.
+var probedQueues = []string{"any", "users", "senders", "staff", "readers", "guests", "amy"}
+
+func probedRights() string {
+	text := `<authorizationPlugin><map><authorizationMap><authorizationEntries>` +
+		`<authorizationEntry topic="ActiveMQ.Advisory.>" read="*" write="*" admin="*"/>` +
+		`<authorizationEntry queue=">" read="*" admin="*"/><authorizationEntry queue="any" write="*"/>` +
+		`<authorizationEntry queue="amy" write="amy" groupClass="org.apache.activemq.jaas.UserPrincipal"/>`
+	for _, group := range probedQueues[1:6] {
+		text += `<authorizationEntry queue="` + group + `" write="` + group + `"/>`
+	}
+	return text + `</authorizationEntries></authorizationMap></map></authorizationPlugin>`
+}
+
+// probe logs in, and returns the refusal or the queues that the user may write to.
+func probe(d *jms.Driver, o jms.ConnectOptions) string {
+	c, err := d.Dial(o)
+	if err != nil {
+		return err.Error()
+	}
+	defer c.Close()
+	var writable []string
+	s := c.Session(jms.Auto)
+	for _, q := range probedQueues {
+		if _, err := s.TrySend(jms.SendOptions{Dest: "queue://" + q, N: 1, Body: "x"}); err == nil {
+			writable = append(writable, q)
+		}
+	}
+	return fmt.Sprint(writable)
+}
+
+func TestJAASLetsTheSameUsersInAsInActiveMQ(t *testing.T) {
+	need.Slow(t)
+	directory := slapd.New(t, nil).Start()
+	const invalid = "] or password is invalid."
+	eachKind(t, func(t *testing.T, k broker.Kind) {
+		d := jms.Start(t, jms.V5)
+		// Of several authentication plugins, the last one counts.
+		b := broker.New(t, k, broker.Options{
+			Plugins: users + probedRights() + `<jaasAuthenticationPlugin configuration="a realm"/>`})
+		putFiles(t, b, map[string]string{"login.config": `/* three kinds of users */ "a realm" {
+			@PropertiesLoginModule Sufficient reload=true baseDir="${activemq.base}${/}"
+				@properties.user="u\163ers" @properties.group=groups.properties; / a comment
+			@LDAPLoginModule sufficient connectionURL="` + directory.URL + `" ` + slapd.Options + `;
+			@GuestLoginModule optional credentialsInvalidate=true; };`,
+			"users": "amy=a\nbob : b \nlone=l", "groups.properties": "users=amy, bob\nstaff=bob"})
+		b.Restart()
+		expect := func(user, password, want string) {
+			t.Helper()
+			got := probe(d, jms.ConnectOptions{URL: b.URL(), User: user, Password: password})
+			if !strings.Contains(got, want) {
+				t.Errorf("%q with %q: %s, want %s", user, password, got, want)
+			}
+		}
+		expect("amy", "a", "[any users amy]")
+		expect("bob", "b ", "[any staff]")
+		expect("lone", "l", "[any]")
+		expect("dora", "secret", "[any senders staff]")
+		expect("a*(b)", "secret", "[any readers]")
+		expect("", "", "[any guests]")
+		if k.Real() { // Hopwire takes an empty password for none
+			expect("amy", "", "[amy"+invalid)
+		} else {
+			expect("amy", "", "[any guests]")
+		}
+		expect("bob", "b", "[bob"+invalid)
+		expect("dora", "wrong", "[dora"+invalid)
+		expect("dor*", "secret", "[dor*"+invalid)
+		expect("net", "secret", "[net"+invalid)
+		putFiles(t, b, map[string]string{"users": "new=n", "groups.properties": "readers=new"})
+		later := time.Now().Add(time.Hour) // ActiveMQ compares the time with that of its last read
+		for _, name := range []string{"users", "groups.properties"} {
+			must(t, os.Chtimes(filepath.Join(b.Dir(), name), later, later))
+		}
+		expect("new", "n", "[any readers]")
+		expect("amy", "a", "[amy"+invalid)
+	})
+}
+
+func TestADuplexBridgeLogsInThroughJAAS(t *testing.T) {
+	need.Slow(t)
+	mostPairs(t, func(t *testing.T, p pair) {
+		d := jms.Start(t, jms.V5)
+		start := func(k broker.Kind, o broker.Options) *broker.Broker {
+			o.Plugins = `<jaasAuthenticationPlugin/>` + probedRights()
+			b := broker.New(t, k, o)
+			putFiles(t, b, map[string]string{"user": "link=secret", "group": "users=link\nstaff=link",
+				"login.config": `activemq-domain { @PropertiesLoginModule required; };`})
+			b.Restart()
+			return b
+		}
+		b := start(p.b, broker.Options{Name: "b"})
+		a := start(p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{Name: "link",
+			URI: broker.Static(b) + quick, Attributes: `duplex="true" userName="link" password="secret"`}}})
+		var conns []*jms.Conn
+		for _, on := range []*broker.Broker{a, b} {
+			c, err := d.Dial(jms.ConnectOptions{URL: on.URL(), User: "link", Password: "secret"})
+			must(t, err)
+			conns = append(conns, c)
+		}
+		for i, queue := range []string{"queue://users", "queue://staff"} {
+			got := conns[1-i].Consumer(queue)
+			conns[i].Send(queue, 3, "m{}")
+			got.Wait(3, patience)
+		}
+	})
+}
+
+// shellLoop runs each line of its input as a command of ActiveMQ's, in one JVM.
+const shellLoop = `public class Loop {
+	public static void main(String[] none) throws Exception {
+		for (String line : new String(System.in.readAllBytes(), "UTF-8").split("\n"))
+			org.apache.activemq.console.command.ShellCommand.main(line.split(" "), System.in, System.out);
+	}
+}`
+
+func TestEncryptAndDecryptAreInterchangeableWithActiveMQs(t *testing.T) {
+	need.Slow(t)
+	const plain = "sixteen-bytes-ä"
+	jars, source := need.ActiveMQ6(t), filepath.Join(t.TempDir(), "Loop.java")
+	must(t, os.WriteFile(source, []byte(shellLoop), 0o600))
+	results := func(c *exec.Cmd) (texts []string) {
+		out, err := c.CombinedOutput()
+		for line := range strings.Lines(string(out)) {
+			if _, text, ok := strings.Cut(line, "crypted text: "); ok {
+				texts = append(texts, strings.TrimSpace(text))
+			}
+		}
+		if err != nil || len(texts) == 0 {
+			t.Fatalf("%v: %v\n%s", c.Args, err, out)
+		}
+		return texts
+	}
+	hopwire := func(line string) string { return results(broker.Command(t, strings.Fields(line)...))[0] }
+	flags := []string{" --password key --input "}
+	algorithms := []string{"MD5AndTripleDES", "SHA1AndDESede"}
+	for _, hash := range []string{"1", "224", "256", "384", "512"} {
+		algorithms = append(algorithms, "HmacSHA"+hash+"AndAES_128", "HmacSHA"+hash+"AndAES_256")
+	}
+	for _, a := range algorithms {
+		flags = append(flags, " --algorithm PBEWith"+a+flags[0])
+	}
+	var lines []string
+	for _, f := range flags {
+		lines = append(lines, "encrypt"+f+plain, "decrypt"+f+hopwire("encrypt"+f+plain))
+	}
+	java := exec.Command("java", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8",
+		"-Dstdout.encoding=UTF-8", "-cp", filepath.Join(jars, "*"), source)
+	java.Stdin = strings.NewReader(strings.Join(lines, "\n"))
+	theirs := results(java)
+	if len(theirs) != len(lines) {
+		t.Fatalf("ActiveMQ answers %d commands with %q", len(lines), theirs)
+	}
+	for i, f := range flags {
+		if ours := hopwire("decrypt" + f + theirs[2*i]); ours != plain || theirs[2*i+1] != plain {
+			t.Errorf("%s: Hopwire decrypts to %q, and ActiveMQ to %q", f, ours, theirs[2*i+1])
+		}
+	}
+}
