@@ -1,15 +1,22 @@
 package config
 
 import (
-	"bytes"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"hopwire/internal/config/spring"
+	"hopwire/internal/tlsconfig/keystore"
 )
 
 // loginConfigProperty is the system property that names login.config.
 const loginConfigProperty = "java.security.auth.login.config"
+
+// loginPlaceholder finds the system properties that login.config uses. Those that only the JVM's
+// option variables define must be asked for by name.
+var loginPlaceholder = regexp.MustCompile(`\$\{([^}\n]+)\}`)
+
+const maxLoginPlaceholders = 1000
 
 // JAAS is one of the three JAAS plugins. Its files are read by package security/jaas, because they
 // can change while the broker runs.
@@ -19,6 +26,8 @@ type JAAS struct {
 	// The realms for logins by password and by certificate; "" if the plugin has no such logins.
 	PasswordRealm, CertificateRealm string
 	UsePrincipalName                bool // useAuthenticatedPrincipalForJMSXUserID
+	// TrustStore is that of javax.net.ssl.trustStore. Java uses it for ldaps, and not <sslContext>.
+	TrustStore keystore.Files
 
 	properties map[string]string
 	lookupEnv  func(string) (string, bool)
@@ -83,7 +92,7 @@ func (b *builder) jaas(n *bean) *JAAS {
 		j.PasswordRealm = realm("configuration")
 	}
 	j.File = filepath.Join(j.properties["activemq.conf"], "login.config")
-	if location := j.properties[loginConfigProperty]; location != "" {
+	if location := b.doc.JVMProperty(loginConfigProperty); location != "" {
 		// In Java a leading = means that this file replaces all others.
 		path, _, err := spring.FilePath(strings.TrimPrefix(location, "="))
 		if j.File = path; err != nil {
@@ -91,11 +100,12 @@ func (b *builder) jaas(n *bean) *JAAS {
 				Fix("give the path of login.config")
 		}
 	}
-	b.doc.MarkAsked(loginConfigProperty)
+	j.TrustStore = b.sslProperties(n.pos)
+	j.TrustStore.KeyStore, j.TrustStore.KeyStorePassword = "", ""
 	text, _ := spring.ReadRegularFile(j.File) // a failure is reported with the file's other mistakes
-	for name := range b.opts.Defines {
-		if bytes.Contains(text, []byte("${"+name+"}")) {
-			b.doc.MarkAsked(name)
+	for _, m := range loginPlaceholder.FindAllSubmatch(text, maxLoginPlaceholders) {
+		if value := b.doc.JVMProperty(string(m[1])); value != "" {
+			j.properties[string(m[1])] = value
 		}
 	}
 	return j

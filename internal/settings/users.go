@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/security"
 	"hopwire/internal/security/jaas"
+	"hopwire/internal/tlsconfig/keystore"
 )
 
 // Authorizer returns the authorizer for an authorizationPlugin.
@@ -46,7 +47,17 @@ func JAAS(ctx context.Context, j *config.JAAS) *jaas.Authenticator {
 		CertificateRealm: j.CertificateRealm, UsePrincipalName: j.UsePrincipalName,
 		KarafUsers: filepath.Join(j.Properties()["activemq.conf"], "users.properties"),
 		Properties: j.Properties(), Getenv: j.Getenv, ReadFile: config.ReadRegularFile,
-		Roots: func() (*x509.CertPool, error) { return nil, nil }})
+		Roots: func() (*x509.CertPool, error) { return trusted(j.TrustStore) }})
+}
+
+// trusted reads a trust store anew, so that a renewed one needs no restart. It returns nil if there
+// is none.
+func trusted(f keystore.Files) (*x509.CertPool, error) {
+	c, err := keystore.Open(f)
+	if err != nil {
+		return nil, err
+	}
+	return c.Credentials().Trusted, nil
 }
 
 // LocalUser returns the user as which a networkConnector's bridges act on their own broker, if that

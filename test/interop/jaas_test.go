@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/test/certs"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
@@ -183,4 +184,72 @@ func TestEncryptAndDecryptAreInterchangeableWithActiveMQs(t *testing.T) {
 			t.Errorf("%s: Hopwire decrypts to %q, and ActiveMQ to %q", f, ours, theirs[2*i+1])
 		}
 	}
+}
+
+// secured starts a broker that has a second, TLS listener, on which it knows certificates. It
+// returns that listener's URL.
+func secured(t *testing.T, k broker.Kind, name string, ca *certs.Identity,
+	connectors ...broker.Connector) (*broker.Broker, string) {
+	url := fmt.Sprint("ssl://localhost:", broker.FreePort(t))
+	b := broker.New(t, k, broker.Options{Name: name, Connectors: connectors,
+		Attributes: `populateJMSXUserID="true"`,
+		Plugins:    `<jaasDualAuthenticationPlugin/>` + probedRights(),
+		Elements:   certs.SSLContext(t, ca.Issue("CN="+name+", O=Shop", certs.Loopback), ca)})
+	text, err := os.ReadFile(filepath.Join(b.Dir(), "activemq.xml"))
+	must(t, err)
+	listener := `<transportConnector name="ssl" uri="` + url + `?needClientAuth=true"/>`
+	putFiles(t, b, map[string]string{
+		"activemq.xml": strings.Replace(string(text), "</transportConnectors>",
+			listener+"</transportConnectors>", 1),
+		"login.config": `activemq-domain { @PropertiesLoginModule required; };
+			activemq-ssl-domain { @TextFileCertificateLoginModule required
+				@textfiledn.user=subjects @textfiledn.group=group; };`,
+		"user": "app=secret", "subjects": "a=CN=a, O=Shop\nothers=/CN=[b-z]+, O=Shop/",
+		"group": "users=app,a,others\nstaff=app,a,others"})
+	b.Restart()
+	return b, url
+}
+
+func TestBridgesLogInByCertificate(t *testing.T) {
+	need.Slow(t)
+	ca := certs.NewCA(t, "ca")
+	mostPairs(t, func(t *testing.T, p pair) {
+		d := jms.Start(t, jms.V5)
+		connector := func(url, queue, attributes string) broker.Connector {
+			return broker.Connector{Name: queue, URI: "static:(" + url + ")" + quick, Attributes: attributes,
+				Elements: `<dynamicallyIncludedDestinations><queue physicalName="` + queue +
+					`"/></dynamicallyIncludedDestinations>`}
+		}
+		b, url := secured(t, p.b, "b", ca)
+		a, _ := secured(t, p.a, "a", ca, connector(url, "users", ""),
+			connector(url, "staff", `duplex="true"`))
+		login := func(on *broker.Broker) *jms.Conn {
+			c, err := d.Dial(jms.ConnectOptions{URL: on.URL(), User: "app", Password: "secret"})
+			must(t, err)
+			return c
+		}
+		atA, atB := login(a), login(b)
+		forwarded, returned := atB.Consumer("queue://users"), atA.Consumer("queue://staff")
+		atA.Send("queue://users", 3, "m{}")
+		atB.Send("queue://staff", 3, "m{}")
+		forwarded.Wait(3, patience)
+		returned.Wait(3, patience)
+
+		client := func(name string, args ...string) (string, error) {
+			out, err := broker.Command(t, append(args, "--brokerUrl", url,
+				"--trustStore", certs.File(t, "ca.pem", ca.CertificatePEM()),
+				"--keyStore", certs.File(t, "own.pem", ca.Issue(name).PEM()))...).CombinedOutput()
+			return string(out), err
+		}
+		send := []string{"producer", "--destination", "queue://users", "--messageCount", "1"}
+		if out, err := client("CN=c, O=Other", send...); err == nil || !strings.Contains(out, "is invalid") {
+			t.Errorf("an unknown certificate: %v\n%s", err, out)
+		}
+		if out, err := client("CN=c, O=Shop", send...); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		if got := forwarded.Wait(4, patience)[3].Prop("JMSXUserID"); got != "CN=c, O=Shop" {
+			t.Errorf("JMSXUserID is %q", got)
+		}
+	})
 }

@@ -2,12 +2,18 @@ package mesh
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"hopwire"
+
 	"hopwire/client"
+	"hopwire/test/certs"
+	"hopwire/test/need"
 	"hopwire/test/slapd"
 	"hopwire/test/wait"
 )
@@ -64,7 +70,7 @@ func (a *app) isDisconnected() {
 	})
 }
 
-func refused(t *testing.T, url string) {
+func invalidLogin(t *testing.T, url string) {
 	t.Helper()
 	c, err := client.Dial(bound(t), url)
 	if err == nil {
@@ -96,14 +102,14 @@ func TestChangedRightsApplyToConnectedClients(t *testing.T) {
 	take(2)
 	a.reloading(simpleUsers("amy", "dan") + rightsTo("amy", "amy"))
 	cy.isDisconnected()
-	refused(t, a.as("cy"))
+	invalidLogin(t, a.as("cy"))
 	dial(t, a.as("dan"))
 	ok(t, amy.trySend())
 	if strings.Contains(a.log.String(), "not applied") {
 		t.Error(a.log.String())
 	}
 	a.reloading("").logs("restart the broker to apply the change of plugins")
-	refused(t, a.url)
+	invalidLogin(t, a.url)
 }
 
 func TestChangedRightsApplyToBothHalvesOfADuplexBridge(t *testing.T) {
@@ -118,7 +124,7 @@ func TestChangedRightsApplyToBothHalvesOfADuplexBridge(t *testing.T) {
 		from.demanded("queue://"+from.name, 1)
 		from.reloading(users + rightsTo("app", "*")).logs("User link is not authorized to read")
 		dial(t, from.as("app")).send("queue://"+from.name, 1)
-		if d := from.destination("queue://"+from.name); d.Networks != 0 {
+		if d := from.destination("queue://" + from.name); d.Networks != 0 {
 			t.Errorf("%s still forwards: %+v", from.name, d)
 		}
 		from.reloading(both)
@@ -150,7 +156,7 @@ func TestABridgeWaitsForADirectoryThatIsDownAtTheStart(t *testing.T) {
 		directory.URL+`" `+slapd.Options+`; };`)
 	a.link(static(b), `userName="dora" password="secret"`).start()
 	a.logs("its own broker refused its login")
-	refused(t, a.as("dora"))
+	invalidLogin(t, a.as("dora"))
 	a.logs("cannot connect")
 	directory.Start()
 	crosses(t, a.as("dora"), b.url)
@@ -159,4 +165,82 @@ func TestABridgeWaitsForADirectoryThatIsDownAtTheStart(t *testing.T) {
 	b.start()
 	until(t, "CONNECTING", func() string { return a.Bridges()[0].State })
 	a.stop()
+}
+
+func TestLDAPSTrustsOnlyTheTrustStoreOfTheJVM(t *testing.T) {
+	ca := certs.NewCA(t, "ca")
+	directory := slapd.New(t, ca.Issue("CN=directory", certs.Hosts("127.0.0.1")).PEM()).Start()
+	trust := certs.File(t, "trust.jks", certs.JKS(nil, certs.NewCA(t, "another")))
+	a := plan(t, "a")
+	t.Setenv("ACTIVEMQ_OPTS", "-Djavax.net.ssl.trustStore="+trust+" -Ddirectory="+directory.URL+
+		" -Djava.security.auth.login.config=file:"+filepath.Dir(a.file)+"/jaas.conf")
+	a.elements = `<plugins><jaasAuthenticationPlugin/></plugins>`
+	a.put("jaas.conf", `activemq-domain { @LDAPLoginModule required connectionURL="${directory}" `+
+		slapd.Options+`; };`)
+	invalidLogin(t, a.start().as("dora"))
+	a.logs("unknown authority")
+	ok(t, os.WriteFile(trust, certs.JKS(nil, ca), 0o600))
+	dial(t, a.as("dora"))
+}
+
+func TestN191N207ABridgeLogsInToBothBrokersByCertificate(t *testing.T) {
+	ca := certs.NewCA(t, "ca")
+	app := ca.ClientConfig(ca.Issue("CN=app"))
+	prepare := func(name, known string) *node {
+		n := plan(t, name).secure(ca.Issue("CN="+name, certs.Loopback), ca).with("needClientAuth=true")
+		n.elements += `<plugins><jaasDualAuthenticationPlugin/>` + rightsTo("g", "g") + `</plugins>`
+		n.put("login.config", `activemq-ssl-domain { @TextFileCertificateLoginModule required
+			reload=true @textfiledn.user=dns @textfiledn.group=groups; };`)
+		n.put("dns", known)
+		n.put("groups", "g=app,peer")
+		return n
+	}
+	hub := prepare("hub", "app=CN=app").start()
+	a := prepare("a", "app=CN=app").link(static(hub), `duplex="true"`).start()
+	a.logs("has no user for the certificate CN=hub")
+	a.put("dns", "app=CN=app\npeer=CN=hub")
+	hub.logs("has no user for the certificate CN=a")
+	if strings.Contains(a.log.String(), "certificate CN=a") {
+		t.Errorf("the peer learns the reason: %s", a.log.String())
+	}
+	hub.put("dns", "app=CN=app\npeer=CN=a")
+	pass(t, dialTLS(t, a.url, app), dialTLS(t, hub.url, app), "up", "x")
+	pass(t, dialTLS(t, hub.url, app), dialTLS(t, a.url, app), "down", "x")
+	a.put("dns", "app=CN=app")
+	a.shows("down")
+}
+
+// The example of docs/security.md runs as it is, apart from its ports.
+func TestTheExampleOfASecuredNetworkRuns(t *testing.T) {
+	need.OpenSSL(t)
+	dir := t.TempDir()
+	ok(t, os.CopyFS(dir, os.DirFS("../../examples/secure")))
+	if out, err := exec.Command("sh", filepath.Join(dir, "make-keys.sh")).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	hub, shop := plan(t, "hub"), plan(t, "shop")
+	port := func(n *node) string { return n.url[strings.LastIndexByte(n.url, ':')+1:] }
+	ports := strings.NewReplacer("61616", port(hub), "61617", port(plan(t, "tls")), "61626", port(shop))
+	for _, n := range []*node{hub, shop} {
+		file := filepath.Join(dir, n.name+".xml")
+		text, err := os.ReadFile(file)
+		ok(t, err)
+		ok(t, os.WriteFile(file, []byte(ports.Replace(string(text))), 0o600))
+		s, err := hopwire.Load(file,
+			hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(&n.log, nil))})
+		ok(t, err)
+		if warnings, err := s.Check(); err != nil || len(warnings) > 0 {
+			t.Errorf("%s: %v, %v", n.name, warnings, err)
+		}
+		n.Broker, err = s.Start(t.Context())
+		ok(t, err)
+		t.Cleanup(n.stop)
+	}
+	const login = "?jms.userName=app&jms.password=change-me"
+	pass(t, dial(t, shop.url+login), dial(t, hub.url+login), "orders.new", "x")
+	pass(t, dial(t, hub.url+login), dial(t, shop.url+login), "orders.done", "x")
+	invalidLogin(t, hub.url)
+	if dial(t, hub.url+login).trySend() == nil {
+		t.Error("the application may send to any queue")
+	}
 }

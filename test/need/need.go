@@ -61,6 +61,14 @@ func slapd() (path, why string) {
 	return path, ""
 }
 
+// openSSL returns why the openssl command is missing, or "".
+func openSSL() string {
+	if _, err := exec.LookPath("openssl"); err != nil {
+		return "openssl is not in the PATH"
+	}
+	return ""
+}
+
 // root returns why the process is not root, or "".
 func root() string {
 	if os.Geteuid() != 0 {
@@ -77,7 +85,8 @@ func Missing() (lines []string) {
 	_, joram := jars("joram")
 	_, ldap := slapd()
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
-		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"Root", root()}} {
+		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
+		{"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
@@ -130,6 +139,12 @@ func Slapd(t testing.TB) string {
 	path, why := slapd()
 	require(t, "Slapd", why)
 	return path
+}
+
+// OpenSSL requires the openssl command.
+func OpenSSL(t testing.TB) {
+	t.Helper()
+	require(t, "OpenSSL", openSSL())
 }
 
 // Sources requires a checkout of ActiveMQ's sources in $ACTIVEMQ_SOURCES. No script fetches it, so

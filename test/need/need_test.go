@@ -47,6 +47,7 @@ func TestWhatIsMissingIsSkippedByNameAndFailsInCI(t *testing.T) {
 			skipWithoutJava(t)
 			t.Setenv("ACTIVEMQ_HOME", t.TempDir())
 		}},
+		{"OpenSSL", OpenSSL, func(t *testing.T) { t.Setenv("PATH", t.TempDir()) }},
 		{"Slapd", func(t testing.TB) { Slapd(t) }, func(t *testing.T) {
 			t.Setenv("HOPWIRE_SLAPD", t.TempDir()+"/slapd")
 		}},

@@ -206,8 +206,8 @@ func (o *Options) listText(list []message.Destination) string {
 }
 
 // sentAttributes are the attributes that the initiator of a bridge sends to its peer, as ActiveMQ
-// does. Credentials are not sent, and networkTTL is sent as its two TTLs. Attributes that have a
-// fixed value in Hopwire are omitted, because that value is the peer's default.
+// does. Credentials are left to LoginProperties, and networkTTL is sent as its two TTLs. Attributes
+// that have a fixed value in Hopwire are omitted, because that is the peer's default.
 var sentAttributes = []string{"name", "duplex", "staticBridge", "dynamicOnly",
 	"conduitSubscriptions",
 	"conduitNetworkQueueSubscriptions", "dynamicallyIncludedDestinations",
@@ -250,6 +250,28 @@ func (o *Options) Properties(self message.BrokerInfo) string {
 	return properties.Encode(values)
 }
 
+// LoginProperties returns the credentials as further lines of Properties, or "". An ActiveMQ peer
+// needs them for a duplex bridge, whose accepting half logs in to its own broker with them.
+func (o *Options) LoginProperties() string {
+	user, password := o.RemoteLogin()
+	if user == "" {
+		return ""
+	}
+	return properties.Encode(map[string]string{"userName": user, "password": password})
+}
+
+// WithoutPasswords removes the passwords that an ActiveMQ peer has put into its properties.
+func WithoutPasswords(text string) string {
+	values := properties.Decode(text)
+	before := len(values)
+	delete(values, "password")
+	delete(values, "remotePassword")
+	if len(values) == before {
+		return text
+	}
+	return properties.Encode(values)
+}
+
 func (o *Options) valueText(p any) string {
 	switch p := p.(type) {
 	case *string:
@@ -280,6 +302,9 @@ func FromProperties(text string) Options {
 		}
 	}
 	o.Routed = values[routedProperty] == "true"
-	o.UserName, o.Password, o.RemoteUserName, o.RemotePassword = "", "", "", ""
+	// An ActiveMQ initiator treats the acceptor's ConnectionInfo as a login to its own broker, so it
+	// must get back the user that it is known as there.
+	o.UserName, o.Password = values["userName"], values["password"]
+	o.RemoteUserName, o.RemotePassword = "", ""
 	return o
 }

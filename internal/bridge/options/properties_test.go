@@ -47,6 +47,18 @@ func TestSettingsAreSentToThePeerButCredentialsAreNot(t *testing.T) {
 	}
 }
 
+func TestTheLoginOfADuplexBridgeArrivesUnchanged(t *testing.T) {
+	o := Default(5)
+	o.UserName, o.Password, o.RemoteUserName, o.RemotePassword = "own", "x", "peer", " a=ä "
+	got := FromProperties(o.Properties(message.BrokerInfo{}) + o.LoginProperties())
+	if user, password := got.RemoteLogin(); user != "peer" || password != o.RemotePassword {
+		t.Errorf("%q with %q", user, password)
+	}
+	if got := WithoutPasswords("name=n\npassword=p\nremotePassword=q"); got != "#\nname=n\n" {
+		t.Errorf("an advisory would publish %q", got)
+	}
+}
+
 func TestSetByAttributeName(t *testing.T) {
 	o := Default(5)
 	for _, c := range [][2]string{{"networkTTL", "3"}, {"messageTTL", "5"}, {"inDoubtTimeout",

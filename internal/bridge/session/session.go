@@ -317,13 +317,18 @@ func (s *Session) onBrokerInfo(info *message.BrokerInfo) {
 		remote = 3
 	}
 	s.assignConnectionIDs(remote)
+	properties := s.opts.Properties(s.self)
+	if s.duplex && s.hello.HopwireLevel == 0 {
+		properties += s.opts.LoginProperties()
+	}
 	s.send(&message.BrokerInfo{ID: s.self.ID, Name: s.self.Name, URL: s.self.URL,
-		NetworkConnection: true, Duplex: s.duplex, NetworkProperties: s.opts.Properties(s.self)})
+		NetworkConnection: true, Duplex: s.duplex, NetworkProperties: properties})
 	s.setUp()
 }
 
 func (s *Session) setPeer(info message.BrokerInfo) {
 	s.peer = info
+	s.peer.NetworkProperties = options.WithoutPasswords(info.NetworkProperties) // for advisories
 	s.table.Peer = info.ID
 }
 

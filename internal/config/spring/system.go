@@ -36,9 +36,6 @@ func (d *Document) SystemProperties() map[string]string {
 	return all
 }
 
-// MarkAsked records that a system property is used outside the document; see Asked.
-func (d *Document) MarkAsked(name string) { d.asked[name] = true }
-
 // standardProperty returns a property that every JVM has, or "".
 func (d *Document) standardProperty(name string) string {
 	switch name {
