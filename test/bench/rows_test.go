@@ -60,6 +60,8 @@ var groups = []group{
 			[]line{{cpu, times(5), times(9)}, {rate, none, times(6)}}},
 		{14, "latency of a hop, the mean of two, 1,000/s", new(hopLatency),
 			[]line{{p50Hop, most(40), most(25)}, {p50Direct, none, none}}},
+		{25, "one bridge over TLS, persistent", new(overTLS),
+			[]line{{cpu, none, none}, {rate, times(10), none}}},
 	}},
 	{name: "mixed", rows: []row{
 		{21, "a bridge from a real ActiveMQ, persistent", beside,

@@ -8,6 +8,8 @@ import (
 
 	"hopwire"
 	"hopwire/client"
+	"hopwire/test/certs"
+	"hopwire/test/need"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
 )
@@ -114,11 +116,24 @@ func TestN148AConnectorToItsOwnBrokerRests(t *testing.T) {
 }
 
 func TestN149N163ABridgeThroughAForwarderComesBack200Times(t *testing.T) {
-	b := plan(t, "b").start()
+	t.Run("nio", func(t *testing.T) { comesBack200Times(t, "nio") })
+	t.Run("nio+ssl", func(t *testing.T) {
+		need.Slow(t)
+		comesBack200Times(t, "nio+ssl")
+	})
+}
+
+func comesBack200Times(t *testing.T, scheme string) {
+	id := certs.SelfSigned(t, "CN=n", certs.Loopback)
+	a, b := plan(t, "a"), plan(t, "b")
 	link := proxy.Start(t, strings.TrimPrefix(b.url, "tcp://"))
-	a := plan(t, "a").link("static:(nio://" + link.Addr() +
+	if scheme == "nio+ssl" {
+		a.elements = b.secure(id, id).elements
+	}
+	b.start()
+	a.link("static:(" + scheme + "://" + link.Addr() +
 		")?initialReconnectDelay=1&amp;maxReconnectDelay=1").start()
-	take, sender := dial(t, b.url).consume("queue://Q"), dial(t, a.url)
+	take, sender := dialTLS(t, b.url, id.ClientConfig()).consume("queue://Q"), dial(t, a.url)
 	before := runtime.NumGoroutine()
 	for range 200 {
 		sender.send("queue://Q", 1)

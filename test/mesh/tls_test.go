@@ -4,12 +4,15 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"hopwire/client"
+	"hopwire/openwire"
 	"hopwire/test/certs"
 	"hopwire/test/wait"
 )
@@ -204,4 +207,48 @@ func TestAClientVerifiesTheBrokerAsActiveMQsDoes(t *testing.T) {
 		"expired on")
 	fresh := plan(t, "fresh").secure(certs.SelfSigned(t, "CN=localhost"), own).start()
 	refused(t, fresh.url+"?verifyHostName=false", own.ClientConfig(), "is self-signed")
+}
+
+func TestClientsOverTLSLearnOnlyAddressesWithTLS(t *testing.T) {
+	ca := certs.NewCA(t, "CA")
+	id := ca.Issue("CN=n", certs.Loopback)
+	plain, b := plan(t, "plain").start(), plan(t, "b").secure(id, ca).start()
+	// The first connector of a, which its peers are given, is plain.
+	a, second := plan(t, "a").link(static(plain, b)), plan(t, "second").secure(id, ca)
+	a.elements = second.elements
+	a.ports = `<transportConnector uri="` + second.url + `" updateClusterClients="true"/>`
+	a.start().shows("b", "plain")
+	socket, err := tls.Dial("tcp", strings.TrimPrefix(second.url, "ssl://"), ca.ClientConfig())
+	ok(t, err)
+	defer socket.Close()
+	if got, want := advertised(t, socket, b.url), second.url+","+b.url; got != want {
+		t.Errorf("advertised %s, want %s", got, want)
+	}
+}
+
+// advertised logs in as a failover client, and returns the first list of brokers that has url.
+func advertised(t *testing.T, c net.Conn, url string) string {
+	o := openwire.DefaultHelloOptions()
+	o.CacheEnabled, o.TightEncodingEnabled = false, false
+	hello, err := openwire.NewHello(openwire.MaxVersion, o)
+	ok(t, err)
+	out, err := hello.AppendFrame(nil)
+	ok(t, err)
+	out, err = openwire.NewEncoder(openwire.Format{Version: openwire.MaxVersion}).Append(out,
+		&openwire.ConnectionInfo{ConnectionID: &openwire.ConnectionId{Value: "c"}, ClientID: "c",
+			FaultTolerant: true})
+	ok(t, err)
+	ok(t, c.SetDeadline(time.Now().Add(timeout)))
+	_, err = c.Write(out)
+	ok(t, err)
+	list := regexp.MustCompile(`[a-z]+://[0-9.:]+(,[a-z]+://[0-9.:]+)+`)
+	for frames := openwire.NewFrameReader(c); ; {
+		batch, err := frames.ReadBatch()
+		ok(t, err)
+		for _, frame := range batch {
+			if found := string(list.Find(frame)); strings.Contains(found, url) {
+				return found
+			}
+		}
+	}
 }

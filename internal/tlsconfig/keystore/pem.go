@@ -2,8 +2,10 @@ package keystore
 
 import (
 	"bytes"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"slices"
 	"strings"
 
 	"hopwire/internal/tlsconfig"
@@ -59,7 +61,22 @@ func parsePEM(data []byte) (*store, error) {
 		}
 		return key.Bytes, nil
 	}
-	return &store{entries: []keyEntry{{chain: certificates, open: open}}}, nil
+	return &store{entries: []keyEntry{{chain: leafFirst(certificates), open: open}}}, nil
+}
+
+// leafFirst moves the first certificate that has not issued another one to the front.
+func leafFirst(chain [][]byte) [][]byte {
+	subjects, issuers := make([]string, len(chain)), map[string]bool{}
+	for i, der := range chain {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			subjects[i], issuers[string(c.RawIssuer)] = string(c.RawSubject), true
+		}
+	}
+	i := slices.IndexFunc(subjects, func(subject string) bool { return !issuers[subject] })
+	if i < 0 { // it is self-signed
+		return chain
+	}
+	return slices.Concat(chain[i:i+1], chain[:i], chain[i+1:])
 }
 
 // parseRevocationLists reads one list in DER, or several in PEM.

@@ -60,7 +60,7 @@ const derSequence = 0x30
 // was added beside the old one is used.
 func (s *store) certificates(keyPassword string, now time.Time) ([]tls.Certificate, error) {
 	var current, expired []tls.Certificate
-	none := errors.New("the file has no private key with a certificate")
+	none := errors.New("the file has no private key; if that is in a PEM file of its own, set keyFile")
 	for _, e := range s.entries {
 		switch c, err := e.certificate(keyPassword); {
 		case errors.Is(err, errKeyType):
@@ -88,18 +88,17 @@ func (e keyEntry) certificate(password string) (c tls.Certificate, err error) {
 	if key == nil {
 		return c, errKeyType
 	}
-	// A PEM file may list the certificates in any order.
-	for i, raw := range e.chain {
-		leaf, err := x509.ParseCertificate(raw)
-		if err != nil {
-			return c, err
-		}
-		if key.Public().(publicKey).Equal(leaf.PublicKey) {
-			chain := slices.Concat(e.chain[i:i+1], e.chain[:i], e.chain[i+1:])
-			return tls.Certificate{Certificate: chain, PrivateKey: key, Leaf: leaf}, nil
-		}
+	if len(e.chain) == 0 {
+		return c, errors.New("the private key has no certificate")
 	}
-	return c, errors.New("the private key belongs to none of the certificates")
+	leaf, err := x509.ParseCertificate(e.chain[0])
+	if err != nil {
+		return c, err
+	}
+	if !key.Public().(publicKey).Equal(leaf.PublicKey) {
+		return c, errors.New("the private key does not belong to the certificate")
+	}
+	return tls.Certificate{Certificate: e.chain, PrivateKey: key, Leaf: leaf}, nil
 }
 
 // publicKey is implemented by all public keys of the standard library.

@@ -77,6 +77,9 @@ func New(t testing.TB, k Kind, o Options) *Broker {
 	if o.Port == 0 {
 		o.Port = FreePort(t)
 	}
+	for o.TLS != "" && (o.tlsPort == 0 || o.tlsPort == o.Port) {
+		o.tlsPort = FreePort(t)
+	}
 	b := &Broker{t: t, kind: k, name: o.Name, o: o, port: o.Port, dir: t.TempDir()}
 	b.write("activemq.xml", o.render(o.Port, filepath.Join(b.dir, "data")))
 	t.Cleanup(func() {
@@ -113,6 +116,9 @@ func (b *Broker) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.It
 
 // URL returns the address of the OpenWire listener as an ActiveMQ tcp:// URL.
 func (b *Broker) URL() string { return "tcp://" + b.Addr() }
+
+// TLSURL returns the ssl:// URL of the listener of Options.TLS, for a name of the loopback address.
+func (b *Broker) TLSURL(host string) string { return fmt.Sprintf("ssl://%s:%d", host, b.o.tlsPort) }
 
 // Dir returns the directory with the broker's activemq.xml, log and data.
 func (b *Broker) Dir() string { return b.dir }

@@ -10,6 +10,7 @@ type Options struct {
 	Name       string      // brokerName, "broker" by default
 	Port       int         // of the OpenWire listener; a free one by default
 	Transport  string      // options of the listener's URI, such as "maximumConnections=5"
+	TLS        string      // scheme?options of a second listener; Elements must have an <sslContext>
 	Listener   string      // more attributes of <transportConnector>
 	Persistent bool        // store messages in the data directory instead of in memory
 	Connectors []Connector // network connectors
@@ -21,6 +22,8 @@ type Options struct {
 	Bench      bool        // as in production: a JVM with 1 GiB and all its compilers, no assertions
 	Compat     int         // Hopwire's --compat flag; omitted by default
 	Config     string      // a whole activemq.xml instead; {port} and {data} are filled in
+
+	tlsPort int
 }
 
 // Connector is a network connector.
@@ -86,8 +89,14 @@ func (o Options) render(port int, data string) string {
 	if o.Transport != "" {
 		uri += "?" + o.Transport
 	}
-	fmt.Fprintf(&b, "<transportConnectors><transportConnector name=\"openwire\" uri=\"%s\" %s/>"+
-		"</transportConnectors>\n%s</broker></beans>\n", escape(uri), o.Listener, o.Elements)
+	secure := ""
+	if scheme, options, _ := strings.Cut(o.TLS, "?"); scheme != "" {
+		secure = fmt.Sprintf(`<transportConnector name="tls" uri="%s"/>`,
+			escape(strings.TrimSuffix(fmt.Sprintf("%s://127.0.0.1:%d?%s", scheme, o.tlsPort, options), "?")))
+	}
+	// The listener with TLS comes first, so that it is open once the plain one answers.
+	fmt.Fprintf(&b, "<transportConnectors>%s<transportConnector name=\"openwire\" uri=\"%s\" %s/>"+
+		"</transportConnectors>\n%s</broker></beans>\n", secure, escape(uri), o.Listener, o.Elements)
 	return b.String()
 }
 

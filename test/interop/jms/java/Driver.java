@@ -23,6 +23,7 @@ import javax.jms.XAConnection;
 import javax.transaction.xa.XAException;
 import org.apache.activemq.ActiveMQConnection;
 import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.ActiveMQSslConnectionFactory;
 import org.apache.activemq.ActiveMQXAConnectionFactory;
 import org.apache.activemq.command.ActiveMQDestination;
 import org.apache.activemq.command.ActiveMQTempDestination;
@@ -148,11 +149,26 @@ public final class Driver {
         return found;
     }
 
+    private static ActiveMQConnectionFactory secure(Line c) throws JMSException {
+        ActiveMQSslConnectionFactory factory = new ActiveMQSslConnectionFactory(c.get("url"));
+        try {
+            factory.setTrustStore(c.get("truststore"));
+            factory.setTrustStorePassword("changeit");
+            if (c.has("keystore")) {
+                factory.setKeyStore(c.get("keystore"));
+                factory.setKeyStorePassword("changeit");
+            }
+        } catch (Exception e) {
+            throw new JMSException(e.toString());
+        }
+        return factory;
+    }
+
     private void connect(Line c) throws JMSException {
         String id = c.get("id");
         ActiveMQConnectionFactory factory = c.yes("xa")
                 ? new ActiveMQXAConnectionFactory(c.get("url"))
-                : new ActiveMQConnectionFactory(c.get("url"));
+                : c.has("truststore") ? secure(c) : new ActiveMQConnectionFactory(c.get("url"));
         factory.setTrustAllPackages(true);
         Connection made = c.has("user")
                 ? factory.createConnection(c.get("user"), c.get("password"))
