@@ -142,7 +142,8 @@ linters:
           files: ["!$test", "${config-path}/internal/link/**"]
           allow: [hopwire/openwire, hopwire/internal/bridge, hopwire/internal/wire,
             hopwire/internal/session, hopwire/internal/address, hopwire/internal/loop,
-            hopwire/internal/message, hopwire/internal/rungroup, hopwire/internal/transport]
+            hopwire/internal/message, hopwire/internal/rungroup, hopwire/internal/tlsconfig$,
+            hopwire/internal/transport]
         security:
           <<: *layer
           files: ["!$test", "${config-path}/internal/security/**"]

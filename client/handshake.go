@@ -72,6 +72,9 @@ func contextErr(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// noStallTimeout lets a write wait for as long as the broker's flow control blocks it.
+const noStallTimeout = 100 * 365 * 24 * time.Hour
+
 // dial opens the connection, with TLS if the address asks for it.
 func (c *Conn) dial(ctx context.Context, e endpoint) (net.Conn, error) {
 	conn, err := c.dialSocket(ctx, e)
@@ -80,6 +83,7 @@ func (c *Conn) dial(ctx context.Context, e endpoint) (net.Conn, error) {
 	}
 	o := transport.DefaultOptions()
 	o.ConnectionTimeout, o.KeepAlive = e.connectTimeout, e.keepAlive
+	o.StallTimeout = noStallTimeout
 	host, _, _ := net.SplitHostPort(e.addr) // it was joined from its parts
 	return transport.Secure(ctx, transport.Wrap(conn, o),
 		tlsconfig.ClientOf(c.settings.tls, e.tls, host))

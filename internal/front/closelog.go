@@ -21,6 +21,8 @@ const (
 	reportPeriod = time.Hour
 	// maxReasons limits the reasons logged for one source, because a scanner tries many protocols.
 	maxReasons = 5
+	// maxWarnings is the same for failed TLS handshakes, which have more causes and name certificates.
+	maxWarnings = 20
 	// maxSources limits the sources that are remembered; further ones share one line.
 	maxSources = 1000
 )
@@ -40,7 +42,7 @@ type closeLog struct {
 // reportedSource is a host that has been logged.
 type reportedSource struct {
 	since   time.Time
-	reasons []string // at most maxReasons
+	reasons []string // at most maxWarnings
 }
 
 // beforeHandshake logs a connection that ended before the handshake was complete.
@@ -94,7 +96,11 @@ func (s *closeLog) report(level slog.Level, what, remote string, err error) {
 	if ok = ok && now.Sub(known.since) < reportPeriod; !ok {
 		known = reportedSource{since: now}
 	}
-	if slices.Contains(known.reasons, err.Error()) || len(known.reasons) >= maxReasons {
+	most := maxReasons
+	if level == slog.LevelWarn {
+		most = maxWarnings
+	}
+	if slices.Contains(known.reasons, err.Error()) || len(known.reasons) >= most {
 		return
 	}
 	known.reasons = append(known.reasons, err.Error())

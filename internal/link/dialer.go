@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"hopwire/internal/address"
@@ -10,6 +11,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/session"
+	"hopwire/internal/tlsconfig"
 	"hopwire/internal/transport"
 	"hopwire/internal/wire"
 )
@@ -188,7 +190,7 @@ func (x *attempt) ended(phase string, err error) {
 func (x *attempt) report(phase string, err error) {
 	x.cancel()
 	where := address.Shown(x.uri)
-	if x.session != nil {
+	if scheme, _, _ := strings.Cut(where, ":"); x.session != nil && !tlsconfig.Encrypted(scheme) {
 		where = x.session.Remote()
 	}
 	x.down(linkError(where, phase, err))

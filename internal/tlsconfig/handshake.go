@@ -1,9 +1,11 @@
 package tlsconfig
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -114,7 +116,13 @@ func client(config *tls.Config, trust *Credentials, o Options, host string) *Han
 // empty one, as Java does. Any other would fail even where a certificate is optional.
 func (h *Handshake) chooseCertificate(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	for i := range h.Config.Certificates {
-		if c := &h.Config.Certificates[i]; r.SupportsCertificate(c) == nil {
+		c, request := &h.Config.Certificates[i], *r
+		if c.Leaf != nil && slices.ContainsFunc(r.AcceptableCAs, func(subject []byte) bool {
+			return bytes.Equal(subject, c.Leaf.RawSubject)
+		}) {
+			request.AcceptableCAs = nil // the server trusts this very certificate
+		}
+		if request.SupportsCertificate(c) == nil {
 			return c, nil
 		}
 	}

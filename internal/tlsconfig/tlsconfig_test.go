@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -31,6 +32,11 @@ func TestChainsAreVerifiedByJavasRules(t *testing.T) {
 		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	})
 	forged := certs.NewCA(t, "root").Issue("CN=middle", certs.Authority)
+	again := *self.Certificate
+	again.NotAfter, again.SerialNumber = time.Now().Add(day), nil
+	der, _ := x509.CreateCertificate(rand.Reader, &again, &again, self.Key.Public(), self.Key)
+	renewed := &certs.Identity{}
+	renewed.Certificate, _ = x509.ParseCertificate(der)
 	lists := func(all ...[]byte) [][]byte { return all }
 	for name, c := range map[string]struct {
 		peer, trusted *certs.Identity
@@ -41,6 +47,7 @@ func TestChainsAreVerifiedByJavasRules(t *testing.T) {
 		"to an intermediate":       {leaf, middle, nil, ""},
 		"itself trusted":           {leaf, leaf, nil, ""},
 		"itself trusted, expired":  {self, self, nil, ""},
+		"renewed with its key":     {renewed, self, nil, ""},
 		"expired":                  {old, root, nil, `"CN=old" expired on`},
 		"a namesake":               {certs.SelfSigned(t, "CN=plain"), plain, nil, "unknown issuer"},
 		"a namesake of the issuer": {forged.Issue("CN=leaf"), root, nil, "unknown issuer"},
@@ -57,7 +64,8 @@ func TestChainsAreVerifiedByJavasRules(t *testing.T) {
 		"a list is forged":        {leaf, middle, lists(forged.CRL(day)), "no revocation list"},
 		"a list has expired":      {leaf, middle, lists(middle.CRL(-time.Hour)), "list of"},
 	} {
-		trust := &Credentials{Trusted: c.trusted.ClientConfig().RootCAs}
+		trust := &Credentials{Trusted: c.trusted.ClientConfig().RootCAs,
+			Anchors: c.trusted.Chain()[:1]}
 		for _, text := range c.lists {
 			block, _ := pem.Decode(text)
 			l, err := ParseRevocationList(block.Bytes)

@@ -1,11 +1,13 @@
 package tlsconfig
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 )
@@ -17,6 +19,8 @@ type Credentials struct {
 	// Trusted is the trust store. If it is nil, servers are verified with the system's certificate
 	// authorities, and no client certificate is accepted.
 	Trusted *x509.CertPool
+	// Anchors are the certificates in Trusted, if they are known.
+	Anchors []*x509.Certificate
 	// Revocations are the lists of crlPath; nil checks no revocation.
 	Revocations []*RevocationList
 }
@@ -32,6 +36,13 @@ func (c *Credentials) verify(presented []*x509.Certificate, use x509.ExtKeyUsage
 		KeyUsages: []x509.ExtKeyUsage{use}}
 	for _, issuer := range presented[1:] {
 		o.Intermediates.AddCert(issuer)
+	}
+	if slices.ContainsFunc(c.Anchors, func(a *x509.Certificate) bool {
+		return bytes.Equal(a.RawSubject, leaf.RawSubject) &&
+			bytes.Equal(a.RawSubjectPublicKeyInfo, leaf.RawSubjectPublicKeyInfo)
+	}) { // Java trusts a subject with its key, and so a certificate renewed by keytool -selfcert
+		o.Roots = x509.NewCertPool()
+		o.Roots.AddCert(leaf)
 	}
 	chains, err := leaf.Verify(o)
 	if err != nil {
@@ -73,7 +84,7 @@ func explainUntrusted(presented []*x509.Certificate, err error, now time.Time) e
 	case strings.Contains(err.Error(), "insecure algorithm"):
 		return fmt.Errorf("certificate %s or its issuer is signed with SHA-1 or MD5; issue it again"+
 			" with SHA-256", Subject(leaf))
-	case string(leaf.RawIssuer) == string(leaf.RawSubject):
+	case bytes.Equal(leaf.RawIssuer, leaf.RawSubject):
 		return fmt.Errorf("unknown issuer: certificate %s is self-signed; add it to the trust store",
 			Subject(leaf))
 	default:

@@ -72,8 +72,12 @@ type pendingHandshake struct {
 // called, from any goroutine, for each peer that sent something and did not complete one. UseTLS
 // must be called before Serve.
 func (l *Listener) UseTLS(keys tlsconfig.Source, failed func(remote string, f *tlsconfig.Failure)) {
+	maximum := maxHandshakes
+	if most := l.opt.MaximumConnections; most > 0 { // or unfinished ones would use them all up
+		maximum = min(maximum, max(1, most/2))
+	}
 	l.handshakes = &handshakes{keys: keys, failed: failed, freed: make(chan struct{}, 1),
-		maximum: maxHandshakes, pending: map[*pendingHandshake]bool{}, byHost: map[string]int{}}
+		maximum: maximum, pending: map[*pendingHandshake]bool{}, byHost: map[string]int{}}
 }
 
 // start begins a handshake as soon as there is room for it, and calls handle if it succeeds.

@@ -31,6 +31,8 @@ type recordSocket struct {
 	buffered bool      // Read must not touch the socket; owned by the reader
 	// pending is set during the handshake of an accepted connection.
 	pending atomic.Pointer[pendingHandshake]
+	// Close sets closing, after which no write begins to block; blocked is set while one may.
+	closing, blocked atomic.Bool
 }
 
 func (r *recordSocket) Read(p []byte) (int, error) {
@@ -47,6 +49,11 @@ func (r *recordSocket) Write(p []byte) (int, error) {
 	rest := p[r.writeNow(p):]
 	if len(rest) == 0 {
 		return len(p), nil
+	}
+	r.blocked.Store(true)
+	defer r.blocked.Store(false)
+	if r.closing.Load() {
+		return 0, net.ErrClosed
 	}
 	if h := r.pending.Load(); h != nil {
 		defer h.awaitPeer()()
@@ -97,8 +104,15 @@ func (s *secured) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Close closes the socket at once. Sending TLS's close_notify could block.
-func (s *secured) Close() error { return s.records.Close() }
+// Close never blocks. It sends close_notify if the socket takes it at once, because ActiveMQ logs a
+// warning without it.
+func (s *secured) Close() error {
+	if s.records.closing.Store(true); !s.records.blocked.Load() {
+		_ = s.Conn.Close() // it fails if close_notify does not fit
+	}
+	_ = s.records.Close() // it may be closed already
+	return nil
+}
 
 // CloseWrite sends close_notify, and half-closes the socket.
 func (s *secured) CloseWrite() error {

@@ -30,7 +30,7 @@ type tlsPort struct {
 	failures chan string
 }
 
-func listenTLS(t *testing.T, options string, handshakes int) *tlsPort {
+func listenTLS(t *testing.T, options string) *tlsPort {
 	l, err := Listen("stomp+ssl://127.0.0.1:0?"+options, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -39,7 +39,6 @@ func listenTLS(t *testing.T, options string, handshakes int) *tlsPort {
 	l.UseTLS(&fixedKeys{Trusted: p.ca.ClientConfig().RootCAs,
 		Certificates: []tls.Certificate{p.ca.Issue("CN=b", certs.Loopback).TLS()}},
 		func(_ string, f *tlsconfig.Failure) { p.failures <- f.Reason })
-	l.handshakes.maximum = handshakes
 	ended := make(chan error)
 	go func() { ended <- l.Serve(t.Context(), func(c *Conn) { p.accepted <- c }) }()
 	t.Cleanup(func() {
@@ -91,7 +90,7 @@ func (p *tlsPort) fails(want string) {
 }
 
 func TestAConnectionHasThePeersVerifiedChain(t *testing.T) {
-	p := listenTLS(t, "transport.wantClientAuth=true", 10)
+	p := listenTLS(t, "transport.wantClientAuth=true")
 	if _, c := p.connect(); !c.Encrypted() || c.PeerCertificates() != nil {
 		t.Errorf("without a certificate: %v", c.PeerCertificates())
 	}
@@ -103,7 +102,7 @@ func TestAConnectionHasThePeersVerifiedChain(t *testing.T) {
 }
 
 func TestRecordsArriveWholeAndInOrderUpToTheEnd(t *testing.T) {
-	client, server := listenTLS(t, "", 10).connect()
+	client, server := listenTLS(t, "").connect()
 	var want []byte
 	for i := range 2000 {
 		want = fmt.Appendf(want, "%*d", i%7*i, i)
@@ -121,18 +120,31 @@ func TestRecordsArriveWholeAndInOrderUpToTheEnd(t *testing.T) {
 }
 
 func TestSoWriteTimeoutEndsAWriteOverTLS(t *testing.T) {
-	_, server := listenTLS(t, "transport.soWriteTimeout=100&socketBufferSize=4096", 10).connect()
+	_, server := listenTLS(t, "transport.soWriteTimeout=100&socketBufferSize=4096").connect()
 	err := server.writeBlocking(make([]byte, 32<<20), new(time.Time))
 	if !strings.Contains(fmt.Sprint(err), "soWriteTimeout") {
 		t.Error(err)
 	}
 }
 
+func TestCloseEndsABlockedWriteOverTLS(t *testing.T) {
+	client, server := listenTLS(t, "socketBufferSize=4096").connect()
+	ended := make(chan error, 2)
+	go func() { ended <- server.writeBlocking(make([]byte, 32<<20), new(time.Time)) }()
+	if _, err := client.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	go func() { ended <- server.Close() }()
+	if first, second := next(t, ended), next(t, ended); first == nil && second == nil {
+		t.Error("the write has succeeded")
+	}
+}
+
 func TestHandshakesAreLimitedInTimeAndSize(t *testing.T) {
-	p := listenTLS(t, "connectionTimeout=100", 10)
+	p := listenTLS(t, "connectionTimeout=100")
 	p.send("\x16\x03")
 	p.fails("not finished within 100ms")
-	p = listenTLS(t, "", 10)
+	p = listenTLS(t, "")
 	p.send("").Close() // a health check is no failure
 	record := "\x16\x03\x01\x40\x00\x01\x00\xff\xff" + strings.Repeat("x", 16<<10-4)
 	p.send(strings.Repeat(record, 3))
@@ -140,7 +152,7 @@ func TestHandshakesAreLimitedInTimeAndSize(t *testing.T) {
 }
 
 func TestASlowHandshakeMakesRoomForANewOne(t *testing.T) {
-	p := listenTLS(t, "connectionTimeout=600000", 2)
+	p := listenTLS(t, "connectionTimeout=600000&maximumConnections=4")
 	began := time.Now()
 	p.send("\x16\x03")
 	p.send("\x16\x03")

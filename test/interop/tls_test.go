@@ -39,11 +39,15 @@ func TestBridgesOverTLSWorkWithKeytoolsSelfSignedCertificates(t *testing.T) {
 			return `<dynamicallyIncludedDestinations><queue physicalName="` + queue +
 				`"/></dynamicallyIncludedDestinations>`
 		}
+		options := "?socket.verifyHostName=false"
+		if p.a != broker.ActiveMQ { // 5.17 cannot set this option on Java 17
+			options += "&socket.enabledProtocols=TLSv1.2"
+		}
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Compat: p.compat(), Elements: ofA,
 			Connectors: []broker.Connector{
 				{Name: "one", URI: "static:(" + b.TLSURL("localhost") + ")", Elements: only("one")},
-				{Name: "both", URI: "static:(failover:(" + b.TLSURL("127.0.0.1") +
-					"?socket.verifyHostName=false&socket.enabledProtocols=TLSv1.2)?maxReconnectAttempts=0)",
+				{Name: "both", URI: "static:(failover:(" + b.TLSURL("127.0.0.1") + options +
+					")?maxReconnectAttempts=0)",
 					Attributes: `duplex="true"`, Elements: only("both.*")}}})
 		d := jms.Start(t, jms.V5)
 		for queue, way := range map[string][2]*broker.Broker{"one": {a, b}, "both.there": {a, b},

@@ -209,6 +209,27 @@ func TestAClientVerifiesTheBrokerAsActiveMQsDoes(t *testing.T) {
 	refused(t, fresh.url+"?verifyHostName=false", own.ClientConfig(), "is self-signed")
 }
 
+func TestACertificateThatIsItselfTrustedIsPresented(t *testing.T) {
+	ca := certs.NewCA(t, "CA")
+	alice := ca.Issue("CN=alice")
+	n := plan(t, "n").secure(ca.Issue("CN=n", certs.Loopback), alice).with("needClientAuth=true")
+	dialTLS(t, n.start().url, ca.ClientConfig(alice))
+	refused(t, n.url, ca.ClientConfig(ca.Issue("CN=bob")), "no client certificate")
+	refused(t, n.url, ca.ClientConfig(ca.Issue("CN=alice")), "the peer refused our certificate")
+}
+
+func TestN124OneBridgeOverTLSFollowsWhicheverAddressAnswers(t *testing.T) {
+	id := certs.SelfSigned(t, "CN=n", certs.Loopback)
+	x, y := plan(t, "Pair").secure(id, id), plan(t, "Pair").secure(id, id)
+	b := plan(t, "b").link("static:(failover:" + list(x, y) + "?maxReconnectAttempts=0)" + quickly)
+	b.elements = x.elements
+	onB := dial(t, b.start().url)
+	for i, master := range []*node{x, x, y} {
+		pass(t, onB, dialTLS(t, master.start().url, id.ClientConfig()), fmt.Sprint("Q", i), "m")
+		master.stop()
+	}
+}
+
 func TestClientsOverTLSLearnOnlyAddressesWithTLS(t *testing.T) {
 	ca := certs.NewCA(t, "CA")
 	id := ca.Issue("CN=n", certs.Loopback)

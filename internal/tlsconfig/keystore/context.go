@@ -188,7 +188,7 @@ func (c *Context) parse(role Role, data []byte, to *tlsconfig.Credentials) ([]Va
 			return nil, err
 		}
 		anchors, err := s.anchors()
-		to.Trusted = x509.NewCertPool()
+		to.Trusted, to.Anchors = x509.NewCertPool(), anchors
 		for _, a := range anchors {
 			to.Trusted.AddCert(a)
 		}
