@@ -16,7 +16,8 @@ type History struct {
 	Dest        message.Destination
 	Persistent  bool
 	Priority    uint8
-	At          *Node // the broker that it was sent to
+	Delay       time.Duration // AMQ_SCHEDULED_DELAY
+	At          *Node         // the broker that it was sent to
 	Sent        time.Duration
 	Confirmed   bool
 	ConfirmedAt time.Duration
@@ -116,7 +117,8 @@ func (l *Ledger) OnFinal(f func(*Delivery)) { l.onFinal = append(l.onFinal, f) }
 
 func (l *Ledger) sent(m *message.Message, n *Node) *History {
 	f := &History{ID: m.ID, Dest: m.Destination, Persistent: m.Persistent, At: n, Sent: l.w.now,
-		Priority: m.Priority, Expires: m.Expiration != 0 || n.expires(), Visited: []*Node{n}}
+		Priority: m.Priority, Expires: m.Expiration != 0 || n.expires(), Visited: []*Node{n},
+		Delay: delayOf(m)}
 	f.Origin, l.sends[m.ID] = f, f
 	l.histories[historyKey{m.ID, m.Destination}] = f
 	l.Order = append(l.Order, f)

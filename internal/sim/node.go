@@ -49,6 +49,7 @@ type Node struct {
 	disk       *Disk
 	tempStore  *Disk         // of the current process; may be nil
 	spilled    int64         // messages that earlier processes spilled to the temp store
+	jumps      time.Duration // see ClockJumps
 	skew       time.Duration // how far its clock is ahead
 	connectors []bridge.Options
 	process    *process // nil while it is down
@@ -119,7 +120,7 @@ func (n *Node) Connectors() []*bridge.Connector {
 // Skew sets how far the broker's wall clock is ahead.
 func (n *Node) Skew(d time.Duration) {
 	n.w.trace("%s: clock jumps from %v to %v ahead", n.cfg.Name, n.skew, d)
-	n.skew = d
+	n.skew, n.jumps = d, n.jumps+(d-n.skew).Abs()
 }
 
 // Slow adds d to each operation of the broker's disks.

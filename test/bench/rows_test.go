@@ -84,5 +84,8 @@ var groups = []group{
 			{fillCPU, times(8), none}, {fillRate, none, times(8)},
 			{rss, most(400), most(150)}, {restart, most(1000), most(300)},
 			{drainCPU, times(6), none}, {drainRate, none, times(8)}}},
+		{35, "{backlog} scheduled messages (ActiveMQ gets a fiftieth)", new(scheduledBacklog), []line{
+			{fillCPU, none, none}, {fillRate, none, none},
+			{rss, most(300), most(150)}, {restart, most(1000), most(300)}}},
 	}},
 }

@@ -30,6 +30,7 @@ const (
 	Invented  Kind = "invented"     // a message was never sent, or was rolled back
 	Circling  Kind = "circling"     // a message returned to a broker too often
 	Disorder  Kind = "out of order" // a message overtook an earlier one of its producer
+	Early     Kind = "early"        // a scheduled message arrived before its time
 	Misbehave Kind = "misbehaving"  // a broker broke the protocol, a store rule or an assertion
 )
 
@@ -93,7 +94,7 @@ func Watch(w *sim.World, t Extras) *Monitor {
 	m := &Monitor{w: w, consumers: map[place]*sim.Client{}}
 	x := baseChecker{m}
 	m.checkers = []checker{stuckChecker{x, map[*sim.Node]int{}}, originChecker{x},
-		duplicateChecker{x}, redeliveryChecker{x},
+		duplicateChecker{x}, redeliveryChecker{x}, delayChecker{x},
 		loopChecker{x}, lossChecker{x}, notesChecker{x}, newSubscriptionChecker(x, t.Kept)}
 	if t.Ordered {
 		m.checkers = append(m.checkers, orderChecker{x, map[stream]int64{}},

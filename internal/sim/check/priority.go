@@ -9,7 +9,7 @@ import (
 
 // priorityChecker verifies that a broker with prioritizedMessages dispatches no message while one
 // of higher priority waits for the same consumer. That is certain for a message which was sent to
-// this broker and confirmed before the dispatch.
+// this broker and confirmed before the dispatch, unless it was scheduled for later.
 type priorityChecker struct {
 	baseChecker
 	last map[feed]*lastDispatches
@@ -35,7 +35,7 @@ func (c priorityChecker) delivered(d *sim.Delivery) {
 	}
 	last := c.last[k]
 	last[f.Origin.Priority] = d
-	if !f.Confirmed || len(d.Path) > 0 || d.Redelivery > 0 {
+	if !f.Confirmed || len(d.Path) > 0 || d.Redelivery > 0 || f.Delay > 0 {
 		return
 	}
 	for priority, o := range last[:f.Priority] {

@@ -156,7 +156,7 @@ func (c loopChecker) crossed(x sim.Crossing) {
 }
 
 // orderChecker verifies that a consumer receives each producer's messages in order. Where
-// priorities may reorder them, that holds for each priority.
+// priorities may reorder them, that holds for each priority. It also holds for each delay.
 type orderChecker struct {
 	baseChecker
 	last map[stream]int64
@@ -167,14 +167,15 @@ type stream struct {
 	producer message.ProducerID
 	dest     message.Destination
 	priority uint8
+	delay    time.Duration
 }
 
 func (c orderChecker) delivered(d *sim.Delivery) {
-	if c.settling || d.Redelivery > 0 {
+	if c.settling || d.Redelivery > 0 || !orderedByDelay(d.History.Origin) {
 		return
 	}
 	f := d.History
-	k := stream{d.Consumer, f.ID.Producer, f.Dest, 0}
+	k := stream{d.Consumer, f.ID.Producer, f.Dest, 0, f.Origin.Delay}
 	if c.mayBePrioritized(d) {
 		k.priority = f.Origin.Priority
 	}

@@ -97,7 +97,7 @@ func (m *Monitor) delays() (sum time.Duration) {
 		sum += (p.Bridge.ReplayDelay + p.Bridge.RateDuration + p.Dispatch.TimeBeforeStart) *
 			time.Duration(len(m.w.Nodes()))
 	}
-	return sum
+	return sum + m.scheduledDelay()
 }
 
 // remaining returns the non-empty queues, and describes any other unfinished work.
@@ -125,6 +125,9 @@ func (m *Monitor) remaining() (backlogs []backlog, other string) {
 		for _, d := range status.Destinations {
 			if d.Name.Kind == message.Queue && d.Size > 0 {
 				backlogs = append(backlogs, backlog{place{n, d.Name}, d.Size, d.Waits})
+			}
+			if d.Scheduled > 0 {
+				other = fmt.Sprintf("messages to %s stay scheduled on %s: %v", d.Name, n.Name(), d.Waits)
 			}
 			if d.Parked > 0 {
 				other = fmt.Sprintf("sends to %s stay blocked on %s: %v", d.Name, n.Name(), d.Waits)

@@ -157,5 +157,5 @@ func (t *generator) messageOptions() string {
 		when(t.has(Groups) && t.some(75), "group=g%d groupSeq=%d", t.IntN(3),
 			pick(t.dice, 0, 0, 0, 1, -1)) +
 		when(t.has(Transactions) && t.some(40), "%s", pick(t.dice, "commit", "commit", "rollback")) +
-		t.priority()
+		t.priority() + t.delay()
 }

@@ -26,7 +26,8 @@ func (t *generator) network() {
 		if t.has(Mixed) {
 			options = t.brokerOptions()
 		}
-		t.add("broker %s%s%s%s", name, options+t.prioritize(name, options+t.virtual(name == fed)),
+		own := options + t.scheduler()
+		t.add("broker %s%s%s%s", name, own+t.prioritize(name, own+t.virtual(name == fed)),
 			when(t.has(ActiveMQ) && name == activeMQ, "activemq forgets ackLag=%v", t.millis(5, 900, 900)),
 			t.virtual(name == fed))
 	}

@@ -101,6 +101,8 @@ type Plan struct {
 
 	// Priorities gives the messages priorities, and most brokers prioritizedMessages.
 	Priorities bool
+	// Scheduled gives many messages a delay, and most brokers schedulerSupport.
+	Scheduled bool
 
 	Queues, Producers, Consumers int
 	Messages                     int           // per producer
@@ -134,6 +136,7 @@ func Draw(seed uint64) Plan {
 		p.KeepOrder()
 	}
 	p.Priorities = r.some(25)
+	p.Scheduled = r.some(20)
 	return p
 }
 

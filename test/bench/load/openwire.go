@@ -113,7 +113,12 @@ func (c *openWire) announce() error {
 		m := openwire.Message{Type: openwire.TypeBytesMessage, ProducerID: id, Priority: 4,
 			Destination: c.dests[i%len(c.dests)], Persistent: c.o.Persistent,
 			Timestamp: time.Now().UnixMilli()}
-		if c.o.Keys > 0 {
+		if c.o.Delay > 0 {
+			delay := primitive.Map{{Key: "AMQ_SCHEDULED_DELAY", Value: c.o.Delay.Milliseconds()}}
+			if err := m.SetProperties(delay); err != nil {
+				return err
+			}
+		} else if c.o.Keys > 0 {
 			if err := m.SetProperties(primitive.Map{{Key: "k", Value: int32(i)}}); err != nil {
 				return err
 			}

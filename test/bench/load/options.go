@@ -38,6 +38,8 @@ type Options struct {
 	Queues    int // destinations that each client cycles through; default 1
 	Keys      int // message n has the property k = n mod Keys; 0 for no property
 	Selectors int // each consumer subscribes with k = 0, k = 1 and so on; 0 for no selector
+	// Delay is the messages' AMQ_SCHEDULED_DELAY; 0 for none. It replaces the property of Keys.
+	Delay time.Duration
 
 	Warm    time.Duration // from the first deliveries until measuring begins
 	Measure time.Duration // longer if nothing arrives in that time

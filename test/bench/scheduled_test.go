@@ -1,0 +1,28 @@
+package bench
+
+import (
+	"time"
+
+	"hopwire/test/bench/load"
+	"hopwire/test/interop/broker"
+)
+
+// scheduledBacklog schedules messages for tomorrow, and restarts the broker. ActiveMQ syncs each job
+// by itself and would need hours for a million, so it gets a fiftieth of them.
+func scheduledBacklog(l *lab, k broker.Kind) figures {
+	options := l.options()
+	options.Attributes = `schedulerSupport="true"`
+	b := broker.New(l.t, k, options)
+	l.start(b)
+	defer discard(b)
+	o, n, f := l.aim(persistent, b), l.backlog, figures{}
+	if o.Delay = 24 * time.Hour; k.Real() {
+		n = max(1, n/50)
+	}
+	cost := l.meter(b)
+	f[fillRate] = float64(n) / millis(l.fill(o, n))
+	f[rss] = float64(load.Memory(b.PID())) / 1e6
+	f[fillCPU] = cost(n)[cpuEach]
+	f[restart] = millis(l.start(b))
+	return f
+}
