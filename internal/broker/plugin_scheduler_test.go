@@ -167,7 +167,7 @@ func TestImpossibleSchedulesAreRefusedFromClientsAndDeliveredFromPeers(t *testin
 	cases := [][]any{{delayKey, -1}, {delayKey, "soon"}, {delayKey, true}, {delayKey, math.NaN()},
 		{delayKey, math.MaxInt64}, {periodKey, -1}, {periodKey, 1, repeatKey, -2},
 		{periodKey, 1, repeatKey, 1001}, {delayKey, 1, repeatKey, -1}, {cronKey, "0 0 30 2 *"},
-		{cronKey, 5}}
+		{cronKey, 5}, {cronKey, "* * * * *", periodKey, 1, repeatKey, -1}}
 	for i, props := range cases {
 		e := p.do(p.scheduled(q, int64(i+1), props...))
 		if e == nil || e.Class != "javax.jms.MessageFormatException" ||

@@ -113,7 +113,7 @@ var capacityReasons = []ReasonText{
 		"wait until scheduled messages are delivered, remove some, or raise jobSchedulerUsage",
 		"With `persistent=\"false\"`, `memoryUsage` is a limit too. Sends block or fail as for" +
 			" MEMORY_FULL. Other producers are not affected."},
-	{Scheduled, "scheduled for later", "",
+	{Scheduled, "scheduled for later", "wait until they are due",
 		"The messages have a delay, a period or a cron entry, or wait for the `redeliveryPlugin`. They" +
 			" are not in the destination yet, so its size does not include them."},
 	{SchedulerOff, "scheduled messages are not delivered because the scheduler is off",

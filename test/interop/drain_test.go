@@ -22,19 +22,14 @@ func furnish(t *testing.T, d *jms.Driver, old *broker.Broker) {
 			s.Send(jms.SendOptions{Dest: "queue://empty"})
 		}
 	}
-	if old.Kind().Real() {
-		d.Connect(old.URL()).Put(jms.SendOptions{Dest: "queue://empty", N: 2,
-			Props: map[string]string{"AMQ_SCHEDULED_DELAY": "long:3600000"}})
-	}
+	d.Connect(old.URL()).Put(jms.SendOptions{Dest: "queue://empty", N: 2,
+		Props: schedule("DELAY", anHour)})
 }
 
 func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testing.T) {
 	mostKinds(t, func(t *testing.T, k broker.Kind) {
-		o, scheduled := broker.Options{Name: "old", Persistent: true}, "0"
-		if k.Real() {
-			o.Attributes, scheduled = `schedulerSupport="true"`, "2"
-		}
-		old := broker.Start(t, k, o)
+		old := broker.Start(t, k, broker.Options{Name: "old", Persistent: true,
+			Attributes: schedulerSupport})
 		fresh := broker.Start(t, broker.Hopwire, broker.Options{Name: "new", Persistent: true})
 		drain := func(code int, want string, args ...string) {
 			t.Helper()
@@ -67,7 +62,7 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		fresh.Restart()
 		drain(0, `queue://B: 300 moved\nqueue://empty: 0 moved\nqueue://held: 1 moved\n.*\n`+
 			`prepared transactions left on the old broker: 1\n.*\n`+
-			`scheduled messages left on the old broker: `+scheduled+`\n`+
+			`scheduled messages left on the old broker: 2\n`+
 			`durable subscriptions left on the old broker: 1\n  prices of till on topic://prices\n$`, to)
 
 		if was, is := old.Queue("A").Size, fresh.Queue("A").Size; was != 0 || is != len(ids) {

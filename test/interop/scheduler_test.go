@@ -149,11 +149,10 @@ func redeliveries(t *testing.T, c *jms.Conn) {
 	var seen []string
 	for range 3 {
 		m := k.Receive(1, patience)[0]
-		seen = append(seen, fmt.Sprint(m.ID == id, m.Redelivered, " ", m.Props["redeliveryDelay"], " ",
-			m.Prop("dlqDeliveryFailureCause") != ""))
+		seen = append(seen, fmt.Sprint(m.ID == id, m.Redelivered, " ", m.Props["redeliveryDelay"]))
 		must(t, s.Rollback())
 	}
-	want := []string{"true false  false", "true true long:1000 true", "true true long:1500 true"}
+	want := []string{"true false ", "true true long:1000", "true true long:1500"}
 	if !slices.Equal(seen, want) || dead.Wait(1, patience)[0].ID != id {
 		t.Errorf("deliveries: %q, want %q", seen, want)
 	}

@@ -97,16 +97,22 @@ type testBroker struct {
 // start starts a broker on its store below data, with a bridge to peer unless that is "".
 func start(t *testing.T, data, name, peer, clientID string) *testBroker {
 	t.Helper()
+	return startWith(t, "", data, name, peer, clientID)
+}
+
+// startWith is start with further attributes of <broker>.
+func startWith(t *testing.T, attributes, data, name, peer, clientID string) *testBroker {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
 	if peer != "" {
 		peer = `<networkConnectors><networkConnector name="next" uri="static:(` + peer +
 			`)"/></networkConnectors>`
 	}
-	config := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName=%q>%s
+	config := fmt.Sprintf(`<broker xmlns="http://activemq.apache.org/schema/core" brokerName=%q %s>%s
 		<persistenceAdapter><kahaDB directory=%q/></persistenceAdapter>
 		<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>
-		</broker>`, name, peer, filepath.Join(data, name))
+		</broker>`, name, attributes, peer, filepath.Join(data, name))
 	setup, err := hopwire.Parse(filepath.Join(data, name+".xml"), config,
 		hopwire.Options{NoControl: true, Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	check(t, err)

@@ -87,9 +87,8 @@ func (s *Scheduler) fire(job *store.Job, staged *dest.Staged) {
 	case when.cron != nil && job.Kind == store.JobSent:
 		next.Due = when.cron.next(max(now, job.Due), s.cfg.Zone)
 		s.put(&next)
-		if when.repeat != 0 { // as in ActiveMQ, each time of the entry starts a job of its own
-			s.add(store.Job{JobKey: store.JobKey{Due: now + when.offset()}, Kind: store.JobSeries,
-				Message: job.Message})
+		if when.repeat != 0 {
+			s.startSeries(job, now+when.offset())
 			return
 		}
 	case when.repeat == endless || job.Fired < when.repeat:
@@ -110,6 +109,17 @@ func (s *Scheduler) fire(job *store.Job, staged *dest.Staged) {
 			s.reportDrop(job, message.Unsubscribed, "its durable subscription no longer exists")
 		}
 	}
+}
+
+// startSeries gives one time of a cron entry with repeats a job of its own, as ActiveMQ does. It
+// cannot wait for space in the scheduler, because the earlier series would wait behind it.
+func (s *Scheduler) startSeries(job *store.Job, due int64) {
+	if s.Full() {
+		s.reportDrop(job, message.SchedulerFull, "one time of its cron entry is skipped, because"+
+			" jobSchedulerUsage is reached")
+		return
+	}
+	s.add(store.Job{JobKey: store.JobKey{Due: due}, Kind: store.JobSeries, Message: job.Message})
 }
 
 // messageOf returns the message that a job delivers now.

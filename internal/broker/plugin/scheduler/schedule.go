@@ -64,6 +64,10 @@ func parseSchedule(m *message.Message) (s schedule, err error) {
 		if s.cron, err = parseCron(text); err != nil {
 			return s, formatError("%s is %.80q: %s", ingress.CronProperty, fmt.Sprint(value), err)
 		}
+		if s.repeat == endless {
+			return s, formatError("%s is -1, so each time of %s would start another endless job: use a"+
+				" count", repeatProperty, ingress.CronProperty)
+		}
 	}
 	return s, nil
 }
