@@ -347,7 +347,7 @@ func (a *applier) putMessage(op *store.Op) {
 	case size > a.s.opts.PieceBytes:
 		where = record.Pieces
 		a.putPieces(w, op, size)
-		a.s.splitter.add(keyPrefix{keys.KindPiece, op.Dest}, size)
+		a.s.splitter.add(keyPrefix{keys.KindPiece, op.Dest, op.Seq.Band()}, size)
 	case size > a.s.opts.InlineBytes:
 		where = record.Separate
 		w.d.bodies.add(op.Seq)
@@ -355,7 +355,7 @@ func (a *applier) putMessage(op *store.Op) {
 		keys.Seq(body.Key[:0], keys.KindBody, op.Dest, op.Seq)
 		copy(body.Value[copy(body.Value, m.Properties):], m.Content)
 		_ = body.Finish()
-		a.s.splitter.add(keyPrefix{keys.KindBody, op.Dest}, size)
+		a.s.splitter.add(keyPrefix{keys.KindBody, op.Dest, op.Seq.Band()}, size)
 	default:
 		inline = size
 	}
@@ -368,7 +368,7 @@ func (a *applier) putMessage(op *store.Op) {
 		copy(rec.Value[n:], m.Content)
 	}
 	_ = rec.Finish()
-	a.s.splitter.add(keyPrefix{keys.KindMessage, op.Dest}, len(a.value)+inline)
+	a.s.splitter.add(keyPrefix{keys.KindMessage, op.Dest, op.Seq.Band()}, len(a.value)+inline)
 	if w.role != record.RoleLog && w.role != record.RolePrepared && !op.NoExpiry {
 		a.putExpiration(op, m.Expiration)
 	}

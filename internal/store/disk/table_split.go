@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/keys"
 )
@@ -22,10 +23,21 @@ import (
 // bulkShare defines bulk writes: a key prefix that receives at least 1/bulkShare of all bytes.
 const bulkShare = 32
 
-// keyPrefix identifies the records of one kind in one destination.
+// keyPrefix identifies the records of one kind in one band of a destination. Each priority band
+// grows at its own end.
 type keyPrefix struct {
 	kind byte
 	dest store.DestID
+	band int
+}
+
+// borders returns the first key of the prefix and a key above its last.
+func (p keyPrefix) borders() (from, to []byte) {
+	if p.band == 0 {
+		return keys.Dest(nil, p.kind, p.dest), keys.Dest(nil, p.kind, p.dest+1)
+	}
+	return keys.Seq(nil, p.kind, p.dest, store.Seq(message.BandStart(p.band))),
+		keys.Seq(nil, p.kind, p.dest, store.Seq(message.BandStart(p.band+1)))
 }
 
 // tableSplitter chooses the keys at which tables end. It chooses again after every windowBytes of
@@ -59,7 +71,8 @@ func (b *tableSplitter) updateBorders() {
 	var borders [][]byte
 	for s, size := range b.put {
 		if size*bulkShare >= b.sum {
-			borders = append(borders, keys.Dest(nil, s.kind, s.dest), keys.Dest(nil, s.kind, s.dest+1))
+			from, to := s.borders()
+			borders = append(borders, from, to)
 		}
 	}
 	slices.SortFunc(borders, bytes.Compare)

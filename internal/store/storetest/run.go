@@ -50,6 +50,12 @@ func Run(t *testing.T, fresh func() World) {
 	t.Run("a prepared branch is put once and dropped whole", func(t *testing.T) {
 		branchesAreWhole(t, fresh())
 	})
+	t.Run("priority bands are kept, and their references name positions", func(t *testing.T) {
+		bandsAreKept(t, fresh())
+	})
+	t.Run("a put outside of the header's bands is refused", func(t *testing.T) {
+		putsNeedTheirBand(t, fresh)
+	})
 	t.Run("a pattern reads many logs", func(t *testing.T) {
 		patternReadsManyLogs(t, fresh())
 	})
