@@ -120,7 +120,12 @@ func (s *Consumer) handle(d *message.MessageDispatch) {
 	s.last = d.Message.BrokerSequence
 	x := s.c.w.ledger.delivered(d, s)
 	if s.spec.Handle != nil {
-		s.spec.Handle(d.Message)
+		m := d.Message
+		if m.RedeliveryCounter != d.RedeliveryCounter { // a client sees the count of the dispatch
+			m = m.Clone()
+			m.RedeliveryCounter = d.RedeliveryCounter
+		}
+		s.spec.Handle(m)
 	}
 	if s.spec.Mode == ClientAck && s.holds(x.History) {
 		s.Ack(len(s.open)) // an acknowledgement range cannot contain one id twice
