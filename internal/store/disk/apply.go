@@ -342,12 +342,12 @@ func (a *applier) putMessage(op *store.Op) {
 		w.logged = append(w.logged, op.Seq)
 	}
 	size := len(m.Properties) + len(m.Content)
-	inline, where := 0, record.Inline
+	inline, where, band := 0, record.Inline, a.s.splitter.bandOf(op.Seq, w.d.bytes)
 	switch {
 	case size > a.s.opts.PieceBytes:
 		where = record.Pieces
 		a.putPieces(w, op, size)
-		a.s.splitter.add(keyPrefix{keys.KindPiece, op.Dest, op.Seq.Band()}, size)
+		a.s.splitter.add(keyPrefix{keys.KindPiece, op.Dest, band}, size)
 	case size > a.s.opts.InlineBytes:
 		where = record.Separate
 		w.d.bodies.add(op.Seq)
@@ -355,7 +355,7 @@ func (a *applier) putMessage(op *store.Op) {
 		keys.Seq(body.Key[:0], keys.KindBody, op.Dest, op.Seq)
 		copy(body.Value[copy(body.Value, m.Properties):], m.Content)
 		_ = body.Finish()
-		a.s.splitter.add(keyPrefix{keys.KindBody, op.Dest, op.Seq.Band()}, size)
+		a.s.splitter.add(keyPrefix{keys.KindBody, op.Dest, band}, size)
 	default:
 		inline = size
 	}
@@ -368,7 +368,7 @@ func (a *applier) putMessage(op *store.Op) {
 		copy(rec.Value[n:], m.Content)
 	}
 	_ = rec.Finish()
-	a.s.splitter.add(keyPrefix{keys.KindMessage, op.Dest, op.Seq.Band()}, len(a.value)+inline)
+	a.s.splitter.add(keyPrefix{keys.KindMessage, op.Dest, band}, len(a.value)+inline)
 	if w.role != record.RoleLog && w.role != record.RolePrepared && !op.NoExpiry {
 		a.putExpiration(op, m.Expiration)
 	}

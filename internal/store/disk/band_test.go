@@ -74,6 +74,7 @@ func TestABacklogOfTenPrioritiesIsNotWrittenAgainAndAgain(t *testing.T) {
 		for i := range b.Ops {
 			if op := &b.Ops[i]; op.Kind == store.PutHeader {
 				withAllBands(op.Header)
+				op.Header.Bytes = int64(l.next) << 10
 			} else {
 				op.Seq = inBand(1+i%10, op.Seq)
 			}

@@ -23,8 +23,8 @@ import (
 // bulkShare defines bulk writes: a key prefix that receives at least 1/bulkShare of all bytes.
 const bulkShare = 32
 
-// keyPrefix identifies the records of one kind in one band of a destination. Each priority band
-// grows at its own end.
+// keyPrefix identifies the records of one kind in one priority band of a destination, or in the
+// whole destination if band is 0.
 type keyPrefix struct {
 	kind byte
 	dest store.DestID
@@ -52,6 +52,16 @@ type tableSplitter struct {
 	mu      sync.Mutex
 	borders [][]byte // ascending; len(borders) <= 2*bulkShare
 	flushes int      // since the borders were chosen
+}
+
+// bandOf returns the band of a keyPrefix, given the size of the destination's backlog. Each priority
+// band of a backlog grows at its own end. Messages that are consumed as they arrive are not worth
+// ten tables for each flush.
+func (b *tableSplitter) bandOf(seq store.Seq, backlogBytes int64) int {
+	if backlogBytes < b.windowBytes {
+		return 0
+	}
+	return seq.Band()
 }
 
 // add counts bytes that are written under a prefix.
