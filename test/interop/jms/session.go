@@ -29,7 +29,7 @@ type SendOptions struct {
 	Body          string // of text, bytes and object messages
 	NonPersistent bool
 	Anonymous     bool          // use an anonymous producer
-	Priority      int           // 4 if 0
+	Priority      int           // 4 if 0; see LowestPriority
 	TTL           time.Duration // 0 means no expiry
 	CorrelationID string
 	Correlation   []byte // a correlation id given as bytes
@@ -40,6 +40,9 @@ type SendOptions struct {
 	Stream        []string          // values of a stream message, as Props
 }
 
+// LowestPriority stands for priority 0 in SendOptions.
+const LowestPriority = -1
+
 func (o SendOptions) pairs() pairs {
 	args := pairs{"dest": o.Dest}
 	args.setInt("n", int64(o.N))
@@ -49,6 +52,9 @@ func (o SendOptions) pairs() pairs {
 	args.setBool("nonpersistent", o.NonPersistent)
 	args.setBool("anonymous", o.Anonymous)
 	args.setInt("priority", int64(o.Priority))
+	if o.Priority == LowestPriority {
+		args["priority"] = "0"
+	}
 	args.setInt("ttl", o.TTL.Milliseconds())
 	args.set("corr", o.CorrelationID)
 	args.set("corrbytes", base64.StdEncoding.EncodeToString(o.Correlation))
