@@ -118,6 +118,22 @@ func TestARecoveredBranchReturnsItsMessageToItsPriority(t *testing.T) {
 	g.wantInOrder(g.consumeWith("g", queueQ, 1, ""), queueQ, want)
 }
 
+func TestExplainFindsTheOldestMessageBehindHigherPriorities(t *testing.T) {
+	h := startBroker(t, nil, withPriorities)
+	g := h.connect("g", "g", "", nil)
+	for n, priority := range []uint8{4, 9, 0} {
+		m := g.newMessage("g", queueQ, int64(n))
+		m.Priority = priority
+		g.do(m)
+		h.advance(time.Second)
+	}
+	h = startBrokerAt(t, h.now, h.disk.CrashClone(0), withPriorities)
+	if rows := h.explain(queueQ).Rows; len(rows) != 1 || rows[0].Oldest.ID.Sequence != 0 ||
+		rows[0].Oldest.Age < 3*time.Second {
+		t.Errorf("the explanation is %+v", rows)
+	}
+}
+
 func TestPurgeAndExplainCoverAllPriorities(t *testing.T) {
 	h := startBroker(t, nil, withPriorities)
 	h.connect("g", "g", "", nil).sendPriorities(queueQ, 3000, nil)

@@ -36,13 +36,16 @@ func (x *explainer) nextQueue() {
 	x.readPage(1, x.takeFirst, x.scanMemory)
 }
 
+// takeFirst keeps the oldest of the first paged-out entries of all bands.
 func (x *explainer) takeFirst(page []*queue.Entry) {
-	if len(page) == 0 || !x.d.Queue.IsPagedOut(page[0].Seq) {
-		x.readPage(1, x.takeFirst, x.scanMemory)
-		return
+	if len(page) > 0 && x.d.Queue.IsPagedOut(page[0].Seq) {
+		e := page[0]
+		if x.first == nil || e.Arrived < x.first.Arrived {
+			x.first = e
+		}
+		x.view.Advance(message.BandStart(message.BandOf(e.Seq) + 1))
 	}
-	x.first = page[0]
-	x.scanMemory()
+	x.readPage(1, x.takeFirst, x.scanMemory)
 }
 
 // readPage calls take with the next readable page of paged-out entries, or end if there is none.
