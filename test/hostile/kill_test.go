@@ -35,9 +35,9 @@ type worker struct {
 }
 
 func TestKilledAtAnyMomentNothingConfirmedIsLostOrDoubled(t *testing.T) {
-	p := newProcess(t, setup{unborn: true, attrs: withScheduler})
+	p := newProcess(t, setup{unborn: true, attrs: withScheduler, body: prioritizedPolicy})
 	lanes := []lane{&flow{queue: "PLAIN"}, &flow{queue: "FLOW", taken: true}, &sends{}, &moves{},
-		&branches{}, &jobs{}}
+		&branches{}, &jobs{}, &priorities{}}
 	random := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 5))
 	until := time.Now().Add(need.SoakTime(t))
 	slowest, round := time.Duration(0), 0
