@@ -72,7 +72,8 @@ func (l *lab) options() broker.Options {
 	return broker.Options{Name: l.name(), Persistent: true, Bench: !l.tested,
 		Policy: `<policyEntry topic="&gt;"><pendingMessageLimitStrategy>` +
 			`<constantPendingMessageLimitStrategy limit="1000"/>` +
-			`</pendingMessageLimitStrategy></policyEntry>`}
+			`</pendingMessageLimitStrategy></policyEntry>` +
+			`<policyEntry queue="prioritized.&gt;" prioritizedMessages="true"/>`}
 }
 
 // chain returns brokers of the given kinds, each with a bridge to the next. They run until the test
@@ -118,7 +119,7 @@ func discard(b *broker.Broker) {
 func (l *lab) settle(pids ...int) { load.Settle(l.measure/2, pids...) }
 
 // aim directs a load at a new destination, with producers on the first broker and consumers on the
-// last. o.Dest must be a bare scheme, or empty for a queue.
+// last. o.Dest must be a scheme with an optional prefix, or empty for a queue.
 func (l *lab) aim(o load.Options, way ...*broker.Broker) load.Options {
 	o.Dest = cmp.Or(o.Dest, "queue://") + l.name()
 	for _, b := range way {

@@ -50,6 +50,8 @@ var groups = []group{
 			[]line{{cpu, times(6), times(10)}, {rate, none, none}}},
 		{15, "persistent, sync, 1-1, from send to receipt", oneByOne,
 			[]line{{p50, most(100), most(70)}}},
+		{30, "as 6, with ten priorities", new(priorities),
+			[]line{{cpu, none, none}, {rate, none, none}, {cpuOfPlain, most(120), none}}},
 	}},
 	{name: "network", rows: []row{
 		{11, "one bridge, persistent", new(over(1, persistent)),
@@ -84,6 +86,10 @@ var groups = []group{
 			{fillCPU, times(8), none}, {fillRate, none, times(8)},
 			{rss, most(400), most(150)}, {restart, most(1000), most(300)},
 			{drainCPU, times(6), none}, {drainRate, none, times(8)}}},
+		{31, "as 20, with ten priorities", new(prioritizedBacklog), []line{
+			{fillCPU, none, none}, {fillRate, none, none},
+			{rss, most(400), most(150)}, {restart, most(1000), most(300)},
+			{drainCPU, none, none}, {drainRate, none, none}}},
 		{35, "{backlog} scheduled messages (ActiveMQ gets a fiftieth)", new(scheduledBacklog), []line{
 			{fillCPU, none, none}, {fillRate, none, none},
 			{rss, most(300), most(150)}, {restart, most(1000), most(300)}}},

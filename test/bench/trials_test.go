@@ -91,15 +91,17 @@ func queues(l *lab, k broker.Kind) figures {
 }
 
 // backlog fills a queue, restarts the broker, and drains the queue.
-func backlog(l *lab, k broker.Kind) figures {
+func backlog(l *lab, k broker.Kind) figures { return l.backlogOf(persistent, k) }
+
+func (l *lab) backlogOf(kind load.Options, k broker.Kind) figures {
 	b, _ := l.fresh(k)
 	defer discard(b)
-	o, n, f := l.aim(persistent, b), l.backlog, figures{}
+	o, n, f := l.aim(kind, b), l.backlog, figures{}
 	warmUp := min(n, 30_000)
 	l.fill(o, warmUp)
 	l.drain(o, warmUp)
 
-	o = l.aim(persistent, b)
+	o = l.aim(kind, b)
 	cost := l.meter(b)
 	f[fillRate] = float64(n) / millis(l.fill(o, n))
 	f[rss] = float64(load.Memory(b.PID())) / 1e6

@@ -109,17 +109,25 @@ func (c *openWire) greet() error {
 
 func (c *openWire) announce() error {
 	id := &openwire.ProducerId{ConnectionID: c.id, SessionID: 1, Value: 1}
-	for i := range max(c.o.Queues, c.o.Keys) {
+	kinds := max(c.o.Queues, c.o.Keys)
+	if c.o.Priorities {
+		kinds *= 10
+	}
+	for i := range kinds {
 		m := openwire.Message{Type: openwire.TypeBytesMessage, ProducerID: id, Priority: 4,
 			Destination: c.dests[i%len(c.dests)], Persistent: c.o.Persistent,
 			Timestamp: time.Now().UnixMilli()}
+		if c.o.Priorities {
+			m.Priority = int8(i * 10 / kinds)
+		}
 		if c.o.Delay > 0 {
 			delay := primitive.Map{{Key: "AMQ_SCHEDULED_DELAY", Value: c.o.Delay.Milliseconds()}}
 			if err := m.SetProperties(delay); err != nil {
 				return err
 			}
 		} else if c.o.Keys > 0 {
-			if err := m.SetProperties(primitive.Map{{Key: "k", Value: int32(i)}}); err != nil {
+			key := primitive.Map{{Key: "k", Value: int32(i % c.o.Keys)}}
+			if err := m.SetProperties(key); err != nil {
 				return err
 			}
 		}

@@ -40,6 +40,8 @@ type Options struct {
 	Selectors int // each consumer subscribes with k = 0, k = 1 and so on; 0 for no selector
 	// Delay is the messages' AMQ_SCHEDULED_DELAY; 0 for none. It replaces the property of Keys.
 	Delay time.Duration
+	// Priorities makes the messages cycle through the ten priorities. They have 4 otherwise.
+	Priorities bool
 
 	Warm    time.Duration // from the first deliveries until measuring begins
 	Measure time.Duration // longer if nothing arrives in that time
