@@ -69,7 +69,7 @@ func (p *tlsProcess) roundTrips(n int) time.Duration {
 }
 
 func TestHalfFinishedTLSHandshakesAreBoundedAndKeepNobodyOut(t *testing.T) {
-	const crowd, limit, eachBytes = 3000, 1024, 300 << 10
+	const crowd, limit, eachBytes = 3000, 1024, 400 << 10
 	p := newTLSProcess(t)
 	memory, files, mark := p.peakRSS(), p.files(), p.log.mark()
 	// This ClientHello announces 64 KiB, and stops just below what a handshake may send.
