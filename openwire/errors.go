@@ -69,7 +69,7 @@ func (e *StrangerError) Answer() string {
 	switch e.Protocol {
 	case "TLS":
 		return "the peer answers with TLS, so this is not a plain OpenWire port; use ssl://, or" +
-			" the plain port, which is usually 61616"
+			" the plain port: ActiveMQ's is usually 61616"
 	case "":
 		return fmt.Sprintf("the peer answers with text (%q): this is not an OpenWire port; ActiveMQ's"+
 			" is usually"+

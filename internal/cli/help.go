@@ -38,7 +38,8 @@ var helpTexts = map[string]string{
 
 	"tlsTrust": "For ssl://, the trusted certificates: JKS, PKCS#12 or PEM. Default: the system's." +
 		" Alias: --ca.",
-	"tlsKeys":        "For ssl://, the client's certificate and key: JKS, PKCS#12 or PEM. Alias: --cert.",
+	"tlsKeys": "For ssl://, the client's certificate and key: JKS, PKCS#12 or PEM." +
+		" Alias: --cert.",
 	"tlsKeyPassword": "The password of the key, if it differs.",
 	"tlsKeyFile":     "The key in PEM, if --keyStore has only the certificate. Alias: --key.",
 

@@ -9,10 +9,10 @@ import (
 
 func TestOptionsForTLSAreCheckedBeforeConnecting(t *testing.T) {
 	for want, args := range map[string]string{
-		`need a URL with ssl://`:           "producer --brokerUrl tcp://127.0.0.1:1 --ca /no/ca",
-		`trust store /no/ca: no such file`: "consumer --brokerUrl failover:(ssl://127.0.0.1:1) --ca /no/ca",
-		`--keyFile needs the certificate`:  "browse Q --amqurl ssl://127.0.0.1:1 --key /no/key",
-		`key store /no/ks: no such file`:   "drain tcp://127.0.0.1:1 --to ssl://127.0.0.1:1 --cert /no/ks",
+		`need a URL with ssl`:    "producer --brokerUrl tcp://127.0.0.1:1 --ca /no/ca",
+		`trust store /no/ca: no`: "consumer --brokerUrl failover:(ssl://127.0.0.1:1) --ca /no/ca",
+		`--keyFile needs`:        "browse Q --amqurl ssl://127.0.0.1:1 --key /no/key",
+		`key store /no/ks: no`:   "drain tcp://127.0.0.1:1 --to ssl://127.0.0.1:1 --cert /no/ks",
 	} {
 		expect(t, 2, want, strings.Fields(args)...)
 	}

@@ -59,8 +59,8 @@ func (r *Report) checkTLS(b *topology.Bridge) {
 	}
 }
 
-// predictHandshake verifies each side's certificate as the other will, if this machine has the files
-// of both.
+// predictHandshake verifies each side's certificate as the other will, if this machine has the
+// files of both.
 func (r *Report) predictHandshake(b *topology.Bridge, d topology.Dial) (text, fix string) {
 	own, peer := r.credentials(b.Owner().FilesOf(b.Connector)), r.credentials(d.Peer.TLS)
 	if own == nil || peer == nil {

@@ -64,7 +64,8 @@ var statusKeys = map[string]map[string]string{
 		"tempFull":         "Whether the temp store is full.",
 		"totals":           "Message counters of the whole broker.",
 		"reasons":          "Refusals, discards and suppressions in the whole broker.",
-		"certificates":     "Those of the key stores, the revocation lists, and trusted ones that expire.",
+		"certificates": "Those of the key stores, the revocation lists, and trusted ones" +
+			" that expire.",
 		"warnings": "A line for each of those that is 'expiring', and for each file that could not be" +
 			" reloaded.",
 	},

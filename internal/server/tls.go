@@ -85,7 +85,7 @@ func (s *sslContexts) index(f keystore.Files) int {
 	return slices.Index(s.files, f)
 }
 
-// mark returns a link whose addresses with TLS name the connector's own <sslContext>, if it has one.
+// mark returns a link whose addresses with TLS name the connector's own <sslContext>, if any.
 func (s *sslContexts) mark(n *config.Network, l config.Link) config.Link {
 	if n.TLS == nil {
 		return l

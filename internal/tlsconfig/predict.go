@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Predict returns why a client's handshake with a listener would fail on their certificates, or nil.
-// It does not predict the choice of version and cipher suite, or what a system's authorities trust.
+// Predict returns why a client's handshake with a listener would fail on their certificates, or
+// nil. It does not predict the version and cipher suite, or what the system's authorities trust.
 func Predict(client *Credentials, dial Options, host string, server *Credentials, listen Options,
 ) error {
 	if client.Trusted != nil {

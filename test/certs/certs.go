@@ -197,7 +197,7 @@ func JKS(own *Identity, trusted ...*Identity) []byte {
 	return out.Bytes()
 }
 
-// CRL returns a revocation list of id in PEM, which was issued a day ago and expires after validFor.
+// CRL returns a revocation list of id in PEM, issued a day ago, which expires after validFor.
 func (id *Identity) CRL(validFor time.Duration, revoked ...*Identity) []byte {
 	issued := time.Now().Add(-24 * time.Hour)
 	l := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: issued,
