@@ -56,7 +56,7 @@ func TestPurgeKeepsInFlightAndTransactedMessages(t *testing.T) {
 	h.b.Purge(q, "root", func(p admin.Purged, _ error) { got = p })
 	p.produce("x", q, 2) // the purge has only begun
 	h.run()
-	if want := (admin.Purged{Dropped: 600 - 11, InFlight: 10, Transacted: 1}); got != want {
+	if want := (admin.Purged{Dropped: 600 - 11, Held: admin.Held{InFlight: 10, Transacted: 1}}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	if n := h.b.dests.Find(q).Queue.Len(); n != 12 {
@@ -74,7 +74,7 @@ func TestPurgeKeepsMessagesOfRecoveredBranch(t *testing.T) {
 	h, _ := startWithPreparedBranch(t)
 	h = h.crashAndRestart()
 	in := queueNamed("in")
-	if got, want := h.purge(in), (admin.Purged{Dropped: 1, Transacted: 2}); got != want {
+	if got, want := h.purge(in), (admin.Purged{Dropped: 1, Held: admin.Held{Transacted: 2}}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	h.connect("m", "m", "", nil).xaSteps(xid(1), rollback, "ok")
@@ -96,7 +96,7 @@ func TestPurgeKeepsInDoubtMessages(t *testing.T) {
 			h.run()
 		}
 		got := h.purge(q)
-		want := admin.Purged{Dropped: 3000 - 1199, InDoubt: 1199}
+		want := admin.Purged{Dropped: 3000 - 1199, Held: admin.Held{InDoubt: 1199}}
 		if loaded {
 			want.Dropped, want.InFlight = want.Dropped-1, 1
 		}
@@ -157,7 +157,7 @@ func TestPurgeRunsInSlices(t *testing.T) {
 			if !h.runOne() && !done {
 				t.Fatalf("%s: the purge does not end", name)
 			}
-			if n := d.Counts.Dequeued - before; n > admin.PurgeSlice {
+			if n := d.Counts.Dequeued - before; n > admin.ScanSlice {
 				t.Fatalf("%s: one task dropped %d messages", name, n)
 			}
 		}
@@ -217,7 +217,7 @@ func TestPurgeInterruptedByStopReportsItsCount(t *testing.T) {
 			t.Errorf("%s: %d are left after %+v", name, n, out)
 		}
 		h.b.Purge(q, "root", func(_ admin.Purged, e error) { err = e })
-		if message.KindOf(err) != message.Unavailable || h.b.PurgeCount() > 0 {
+		if message.KindOf(err) != message.Unavailable || h.b.ScanCount() > 0 {
 			t.Errorf("%s: a purge after the stop is answered %v", name, err)
 		}
 	}

@@ -111,10 +111,10 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		peering.Config{MonitorSplits: o.MonitorSplits, FollowDurable: o.FollowDurable,
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, Stored: o.Stored.Peering})
 	b.cluster = cluster.NewUpdates(rt, b.conns)
-	b.Admin = admin.New(rt, b.journal, b.dests, b.ingress)
+	b.Admin = admin.New(rt, b.journal, b.conns, b.dests, b.ingress)
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,
 		Peers: b.peers, Dests: b.dests, Ingress: b.ingress, Transactions: b.transactions,
-		Peering: b.Peering}
+		Consumers: b.consumers, Peering: b.Peering}
 }
 
 // connectParts fills in the interfaces through which packages call those above them.
@@ -189,6 +189,9 @@ func (b *Broker) ChangeVirtual(rules policy.Virtual) {
 
 // Status returns a snapshot of the broker.
 func (b *Broker) Status() inspect.Status { return b.inspector.Status() }
+
+// Clients lists the connections with their consumers and producers.
+func (b *Broker) Clients() []inspect.Client { return b.inspector.Clients() }
 
 // Explain says why the messages of a destination wait; see inspect.Inspector.Explain.
 func (b *Broker) Explain(name message.Destination, id *message.MessageID,

@@ -132,7 +132,7 @@ func (b *Broker) beginLeaving() {
 
 func (b *Broker) beginClosing() {
 	b.beginPhase(closing)
-	b.CancelPurges()
+	b.CancelScans()
 	for _, c := range slices.Clone(b.conns.All()) {
 		c.Close("the broker is stopping")
 	}

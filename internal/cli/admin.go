@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/message"
@@ -27,16 +28,24 @@ type forceFlag struct {
 type purgeCommand struct {
 	brokerFlag
 	forceFlag
+	messageFlags
 	Queue string `arg:"" name:"destination" help:"@purgeDest"`
 }
 
 // Help returns the longer text of the command's help.
-func (*purgeCommand) Help() string { return helpTexts["purgeHelp"] }
+func (*purgeCommand) Help() string { return command.HelpTexts["purgeHelp"] }
 
 // Run deletes the pending messages of a queue. For a topic it deletes only the unreadable messages
 // of its durable subscriptions.
-func (c *purgeCommand) Run(ctx context.Context, s *streams) error {
-	name, err := parseSingleName(c.Queue)
+func (c *purgeCommand) Run(ctx context.Context, s *command.Streams) error {
+	if c.given() {
+		r, err := c.request(manage.Delete, c.Queue)
+		if err != nil {
+			return err
+		}
+		return applyToMessages(ctx, s, c.brokerFlag, c.forceFlag, r)
+	}
+	name, err := command.ParseSingleName(c.Queue)
 	if err != nil {
 		return err
 	}
@@ -53,22 +62,9 @@ func (c *purgeCommand) Run(ctx context.Context, s *streams) error {
 // describePurge formats the result of a purge.
 func describePurge(name string, p *manage.Purged) string {
 	text := fmt.Sprintf("%s: %s deleted", name, plural.Of(p.Dropped, "message"))
-	var stay []string
-	for _, x := range []struct {
-		n   int64
-		why string
-	}{
-		{p.InFlight, "in flight to a consumer or peer"},
-		{p.Transacted, "in open or prepared transactions"},
-		{p.InDoubt, "in doubt (a peer may have them)"},
-		{p.Scheduled, "scheduled for later"},
-	} {
-		if x.n > 0 {
-			stay = append(stay, fmt.Sprintf("%d %s", x.n, x.why))
-		}
-	}
-	if len(stay) > 0 {
-		text += "; not purged: " + strings.Join(stay, ", ")
+	scheduled := command.TextIf(p.Scheduled > 0, fmt.Sprintf("%d scheduled for later", p.Scheduled))
+	if held := notes(describeHeld(p.InFlight, p.Transacted, p.InDoubt), scheduled); held != "" {
+		text += "; not purged: " + held
 	}
 	if p.Parked > 0 {
 		text += fmt.Sprintf("; %s can now proceed", plural.Of(p.Parked, "blocked send"))
@@ -84,8 +80,8 @@ type deleteCommand struct {
 }
 
 // Run deletes an unused queue or topic.
-func (c *deleteCommand) Run(ctx context.Context, s *streams) error {
-	name, err := parseSingleName(c.Destination)
+func (c *deleteCommand) Run(ctx context.Context, s *command.Streams) error {
+	name, err := command.ParseSingleName(c.Destination)
 	if err != nil {
 		return err
 	}
@@ -123,8 +119,8 @@ func (c *oneDurable) what() string { return "durable subscription " + c.Name + "
 // find returns the brokers that have the subscription, and a description of them.
 func (c *oneDurable) find(ctx context.Context) ([]*localBroker, string, error) {
 	if c.ClientID == "" || c.Name == "" {
-		return nil, "", usageError{
-			"the client id or the name is empty; hopwire status lists both as NAME of CLIENTID"}
+		return nil, "", command.UsageError(
+			"the client id or the name is empty; hopwire status lists both as NAME of CLIENTID")
 	}
 	return c.having(ctx, c.what(), subscriptionsOf, func(st *manage.Status) string {
 		for i := range st.Subscriptions {
@@ -143,10 +139,10 @@ type adoptDurableCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*adoptDurableCommand) Help() string { return helpTexts["adoptHelp"] }
+func (*adoptDurableCommand) Help() string { return command.HelpTexts["adoptHelp"] }
 
 // Run hands an orphaned subscription to a bridge.
-func (c *adoptDurableCommand) Run(ctx context.Context, s *streams) error {
+func (c *adoptDurableCommand) Run(ctx context.Context, s *command.Streams) error {
 	brokers, _, err := c.find(ctx)
 	if err != nil {
 		return err
@@ -168,7 +164,7 @@ type removeDurableCommand struct {
 }
 
 // Run deletes a durable subscription.
-func (c *removeDurableCommand) Run(ctx context.Context, s *streams) error {
+func (c *removeDurableCommand) Run(ctx context.Context, s *command.Streams) error {
 	brokers, text, err := c.find(ctx)
 	if err != nil {
 		return err
@@ -187,7 +183,7 @@ func (c *removeDurableCommand) Run(ctx context.Context, s *streams) error {
 
 // applyToDestination finds the selected brokers that have a destination, asks for confirmation, and
 // calls do for each.
-func applyToDestination(ctx context.Context, s *streams, which brokerFlag, force forceFlag,
+func applyToDestination(ctx context.Context, s *command.Streams, which brokerFlag, force forceFlag,
 	verb string,
 	name message.Destination, do func(context.Context, *localBroker) (string, error),
 ) error {
@@ -203,34 +199,6 @@ func applyToDestination(ctx context.Context, s *streams, which brokerFlag, force
 		return err
 	}
 	return runOnEach(ctx, s, brokers, do)
-}
-
-// parseName parses a destination, pattern or list. It rejects consumer options.
-func parseName(text string) (message.Destination, error) {
-	if strings.TrimSpace(text) == "" {
-		return message.Destination{}, usageError{"the destination name is empty"}
-	}
-	if _, err := parseDestination(text); err != nil {
-		return message.Destination{}, err
-	}
-	name, _ := message.ParseDestination(text, message.Queue)
-	if before, _, has := strings.Cut(strings.TrimSpace(text), "?"); has {
-		return name, usageError{fmt.Sprintf("%s: consumer options are not part of a name;"+
-			" write %s", text, before)}
-	}
-	return name, nil
-}
-
-// parseSingleName is parseName, but rejects a list.
-func parseSingleName(text string) (message.Destination, error) {
-	name, err := parseName(text)
-	if err != nil {
-		return name, err
-	}
-	if name.IsComposite() { // a pattern is allowed: a client may have sent to that name
-		return name, usageError{fmt.Sprintf("%s is a list of destinations; name one at a time", name)}
-	}
-	return name, nil
 }
 
 // describeDestination summarises a destination of a broker, or returns "" if the broker does not
@@ -293,11 +261,11 @@ func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.St
 	switch {
 	case len(have) == 0:
 		return nil, "", message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s",
-			what, names(brokers), didYouMean(what, near), otherUsersHint(control.Others()))
+			what, names(brokers), command.DidYouMean(what, near), otherUsersHint(control.Others()))
 	case len(have) > 1 && (len(f.Broker) == 0 || !distinctNames(have)):
-		return nil, "", usageError{fmt.Sprintf("%s exists on brokers %s; select one with --broker NAME%s",
-			what, strings.Join(texts, ", "), textIf(!distinctNames(have), " and --pid PID")+
-				textIf(distinctNames(have), ", or repeat the flag for several"))}
+		return nil, "", command.UsageError(fmt.Sprintf("%s exists on brokers %s; select one with --broker NAME%s",
+			what, strings.Join(texts, ", "), command.TextIf(!distinctNames(have), " and --pid PID")+
+				command.TextIf(distinctNames(have), ", or repeat the flag for several")))
 	}
 	return have, "broker " + strings.Join(texts, ", broker "), nil
 }
@@ -309,7 +277,7 @@ func distinctNames(brokers []*localBroker) bool {
 }
 
 // runOnEach calls do for each broker and prints the results.
-func runOnEach(ctx context.Context, s *streams, brokers []*localBroker,
+func runOnEach(ctx context.Context, s *command.Streams, brokers []*localBroker,
 	do func(context.Context, *localBroker) (string, error),
 ) error {
 	done, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
@@ -317,40 +285,40 @@ func runOnEach(ctx context.Context, s *streams, brokers []*localBroker,
 		return "broker " + a.among(brokers) + ": " + text, err
 	})
 	for _, line := range done {
-		terminal.Fprintln(s.out, line)
+		terminal.Fprintln(s.Out, line)
 	}
 	if err != nil && ctx.Err() != nil {
-		return interruptedError{"a broker that has already received the command will finish it"}
+		return command.InterruptedError("a broker that has already received the command will finish it")
 	}
 	return err
 }
 
 // confirmOrForce asks for confirmation unless --force is given. Without a terminal it fails.
-func (f forceFlag) confirmOrForce(ctx context.Context, s *streams, what string) error {
+func (f forceFlag) confirmOrForce(ctx context.Context, s *command.Streams, what string) error {
 	switch {
 	case f.Force:
 		return nil
-	case !isInteractive(s.in):
-		return usageError{what + ": nothing was changed, because there is no terminal to confirm on;" +
-			" --force deletes without asking"}
+	case !isInteractive(s.In):
+		return command.UsageError(what + ": nothing was changed, because there is no terminal to confirm on;" +
+			" --force deletes without asking")
 	}
 	return confirm(ctx, s, what)
 }
 
 // confirm prompts for a yes. A signal counts as no.
-func confirm(ctx context.Context, s *streams, what string) error {
-	terminal.Fprintf(s.err, "%s? This cannot be undone. [y/N] ", what)
+func confirm(ctx context.Context, s *command.Streams, what string) error {
+	terminal.Fprintf(s.Err, "%s? This cannot be undone. [y/N] ", what)
 	answer := make(chan string, 1)
 	rungroup.New(context.Background()).Go("answer", func(context.Context) error {
 		// an error leaves the answer empty, which means no
-		line, _ := bufio.NewReader(s.in).ReadString('\n')
+		line, _ := bufio.NewReader(s.In).ReadString('\n')
 		answer <- line
 		return nil
 	})
-	no := interruptedError{"nothing was changed"}
+	no := command.InterruptedError("nothing was changed")
 	select {
 	case <-ctx.Done():
-		terminal.Fprintln(s.err)
+		terminal.Fprintln(s.Err)
 		return no
 	case line := <-answer:
 		switch strings.ToLower(strings.TrimSpace(line)) {
@@ -358,9 +326,9 @@ func confirm(ctx context.Context, s *streams, what string) error {
 			return nil
 		}
 		if !strings.HasSuffix(line, "\n") {
-			terminal.Fprintln(s.err)
+			terminal.Fprintln(s.Err)
 		}
-		return errors.New(no.done)
+		return errors.New(string(no))
 	}
 }
 

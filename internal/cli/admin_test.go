@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
@@ -156,7 +157,7 @@ func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 	for answer, yes := range map[string]bool{"y\n": true, "YES\n": true, "n\n": false, "\n": false,
 		"": false} {
 		var out strings.Builder
-		err := confirm(t.Context(), &streams{in: strings.NewReader(answer), err: &out}, "purge it")
+		err := confirm(t.Context(), &command.Streams{In: strings.NewReader(answer), Err: &out}, "purge it")
 		if (err == nil) != yes || !strings.HasPrefix(out.String(), "purge it? This cannot be undone. ") {
 			t.Errorf("%q: %v, asked %q", answer, err, out.String())
 		}
@@ -168,8 +169,8 @@ func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 	defer never.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	err := confirm(ctx, &streams{in: typed, err: io.Discard}, "purge it")
-	if soFar(err) != "; nothing was changed" {
+	err := confirm(ctx, &command.Streams{In: typed, Err: io.Discard}, "purge it")
+	if command.SoFar(err) != "; nothing was changed" {
 		t.Errorf("interrupted at the question: %v", err)
 	}
 	brokers := []*localBroker{{}, {}}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/message"
@@ -28,7 +29,7 @@ func (f brokerFlag) candidates(ctx context.Context) ([]*control.Client, error) {
 		return control.Running(ctx)
 	}
 	if *f.DataDir == "" {
-		return nil, usageError{"--data-dir is empty"}
+		return nil, command.UsageError("--data-dir is empty")
 	}
 	all, err := control.InDirectory(ctx, *f.DataDir)
 	switch {
@@ -36,7 +37,7 @@ func (f brokerFlag) candidates(ctx context.Context) ([]*control.Client, error) {
 		return nil, message.Errorf(message.Unavailable, "no permission to read %s; run the command as"+
 			" the broker's user or as root", *f.DataDir)
 	case err != nil:
-		return nil, fileError{fmt.Errorf("--data-dir: %w", err)}
+		return nil, command.FileError{Err: fmt.Errorf("--data-dir: %w", err)}
 	case len(all) == 0:
 		return nil, message.Errorf(message.Unavailable, "found no running broker in %s or up to four"+
 			" levels below it", *f.DataDir)
@@ -84,7 +85,7 @@ func (f brokerFlag) find(ctx context.Context) (out []*localBroker, missing, err 
 			}
 			missing = errors.Join(missing, message.Errorf(message.Unavailable, "no broker named %s is"+
 				" running%s for this user; hopwire status lists the running brokers%s%s", name,
-				f.process(), otherUserHint(name, control.Others()), didYouMean(name, near)))
+				f.process(), otherUserHint(name, control.Others()), command.DidYouMean(name, near)))
 		}
 	}
 	switch {

@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"hopwire/internal/cli/checkreport"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
 )
@@ -61,28 +62,28 @@ var verdictCodes = map[configcheck.Verdict]exitStatus{
 }
 
 // Run checks the files and prints the report.
-func (c *checkCommand) Run(ctx context.Context, s *streams) error {
+func (c *checkCommand) Run(ctx context.Context, s *command.Streams) error {
 	files, err := c.read(ctx)
 	if err != nil {
 		return err
 	}
 	report, err := configcheck.Check(files, c.Host)
 	if err != nil {
-		return usageError{err.Error()}
+		return command.UsageError(err.Error())
 	}
 	o := checkreport.Options{All: c.All, JSON: c.JSON}
 	// The route in a file that cannot be read is unknown, so the report explains that instead.
 	if q := c.Path; q.given && report.Readable() {
 		path, err := report.Path(q.queue, q.from, q.to)
 		if err != nil {
-			return usageError{"--path: " + err.Error()}
+			return command.UsageError("--path: " + err.Error())
 		}
-		if err := checkreport.Path(s.out, report, path, o); err != nil || path.Found {
+		if err := checkreport.Path(s.Out, report, path, o); err != nil || path.Found {
 			return err
 		}
 		return exitStatus(exitFailed)
 	}
-	if err := checkreport.Report(s.out, report, o); err != nil {
+	if err := checkreport.Report(s.Out, report, o); err != nil {
 		return err
 	}
 	return verdictCodes[report.Verdict()]
@@ -91,8 +92,8 @@ func (c *checkCommand) Run(ctx context.Context, s *streams) error {
 // read reads each file once. Paths stay as they were typed, which keeps the report short.
 func (c *checkCommand) read(ctx context.Context) ([]*configcheck.File, error) {
 	if len(c.Files) > configcheck.MaxFiles {
-		return nil, usageError{fmt.Sprintf("%d files were given; check at most %d at a time",
-			len(c.Files), configcheck.MaxFiles)}
+		return nil, command.UsageError(fmt.Sprintf("%d files were given; check at most %d at a time",
+			len(c.Files), configcheck.MaxFiles))
 	}
 	o := configcheck.Options{
 		Options:        config.Options{Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop},

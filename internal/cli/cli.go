@@ -17,7 +17,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"hopwire"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/demo"
+	"hopwire/internal/cli/messaging"
 	"hopwire/internal/message"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/terminal"
@@ -41,6 +43,16 @@ type grammar struct {
 	Explain explainCommand `cmd:"" help:"Show why messages are waiting, and how to fix it."`
 	Stop    stopCommand    `cmd:"" help:"Stop running brokers."`
 
+	Health     healthCommand     `cmd:"" help:"Fail if a store, a listener or a bridge is down."`
+	List       listCommand       `cmd:"" help:"List connections, consumers, producers or durables."`
+	Disconnect disconnectCommand `cmd:"" help:"Close a client's connection."`
+
+	Move   moveCommand   `cmd:"" help:"Move the messages of a queue to another destination."`
+	Copy   copyCommand   `cmd:"" help:"Copy the messages of a queue to another destination."`
+	Retry  retryCommand  `cmd:"" help:"Move dead letters back to their queues."`
+	Pause  pauseCommand  `cmd:"" help:"Stop delivering the messages of a queue."`
+	Resume resumeCommand `cmd:"" help:"Deliver the messages of a paused queue again."`
+
 	Connector connectorCommand `cmd:"" help:"Start, stop, add or remove a network connector."`
 
 	Purge         purgeCommand         `cmd:"" help:"Delete the waiting messages of a queue."`
@@ -48,16 +60,16 @@ type grammar struct {
 	RemoveDurable removeDurableCommand `cmd:"" help:"Delete a durable subscription and its messages."`
 	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward an orphaned durable subscription."`
 
-	Drain  drainCommand  `cmd:"" help:"Move the queues of a running broker to a Hopwire broker."`
-	Repair repairCommand `cmd:"" help:"Rebuild the damaged store of a stopped broker."`
+	Drain  messaging.Drain `cmd:"" help:"Move the queues of a running broker to a Hopwire broker."`
+	Repair repairCommand   `cmd:"" help:"Rebuild the damaged store of a stopped broker."`
 
 	Sim simCommand `cmd:"" help:"Test a network under simulated faults, or run a script."`
 
 	Transactions transactionsCommand `cmd:"" help:"List or resolve prepared XA transactions."`
 
-	Producer producerCommand `cmd:"" help:"Send test messages to a Hopwire or ActiveMQ broker."`
-	Consumer consumerCommand `cmd:"" help:"Receive messages, which removes them from the queue."`
-	Browse   browseCommand   `cmd:"" help:"Show the messages of a queue without removing them."`
+	Producer messaging.Producer `cmd:"" help:"Send test messages to a Hopwire or ActiveMQ broker."`
+	Consumer messaging.Consumer `cmd:"" help:"Receive messages, which removes them from the queue."`
+	Browse   messaging.Browse   `cmd:"" help:"Show the messages of a queue without removing them."`
 
 	Encrypt encryptCommand `cmd:"" help:"Encrypt a password for ENC(...) in a properties file."`
 	Decrypt decryptCommand `cmd:"" help:"Decrypt the text of an ENC(...) value."`
@@ -65,10 +77,19 @@ type grammar struct {
 	Completion completionCommand `cmd:"" help:"Print the completion script for a shell."`
 
 	Version versionCommand `cmd:"" help:"Print the version."`
-	Help    helpCommand    `cmd:"" help:"Show the help of a command."`
+	Help    helpCommand    `cmd:"" help:"Explain a command or a reason code."`
 
 	VersionFlag kong.VersionFlag `name:"version" help:"Print the version."`
 }
+
+// description is the introduction of hopwire --help.
+const description = "Hopwire is a message broker that replaces ActiveMQ Classic one broker at a" +
+	" time. It reads activemq.xml, serves OpenWire clients, and bridges to and from ActiveMQ.\n\n" +
+	"Exit codes: 0 success, 1 failure, 2 invalid command line or file, 3 unavailable (a port, a" +
+	" lock or a broker)."
+
+// vars are the values of ${name} in struct tags.
+var vars = kong.Vars{"version": about(), "brokerURL": "tcp://localhost:61616"}
 
 // newParser builds kong's model of the command line.
 func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
@@ -77,14 +98,8 @@ func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
 		kong.Description(description),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		vars,
-		kong.PostBuild(expandHelp),
+		kong.PostBuild(command.ExpandHelp),
 	)...)
-}
-
-// streams are where a command reads and writes.
-type streams struct {
-	in       io.Reader
-	out, err io.Writer
 }
 
 // Main runs a command line and returns the exit code.
@@ -100,6 +115,9 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	}
 	if len(args) == 0 {
 		args = []string{"--help"}
+	}
+	if len(args) == 2 && args[0] == "help" && printReason(stdout, args[1]) {
+		return exitDone
 	}
 	if args[0] == "help" {
 		args = append(slices.Clip(args[1:]), "--help")
@@ -129,9 +147,9 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	ctx, cancel := interruptible()
 	defer cancel()
 	parsed.BindTo(ctx, (*context.Context)(nil))
-	lines := streams{in, stdout, errOut}
+	lines := command.Streams{In: in, Out: stdout, Err: errOut}
 	if strings.HasPrefix(parsed.Command(), "start") && !g.Start.Check {
-		lines.out = out // a failed write must not change the exit code of start
+		lines.Out = out // a failed write must not change the exit code of start
 	}
 	if err := errors.Join(parsed.Run(&lines), stdout.writeError()); err != nil {
 		if code, ok := errors.AsType[exitStatus](err); ok && stdout.writeError() == nil {
@@ -139,7 +157,7 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		}
 		// Errors caused by the signal are not worth reporting.
 		if ctx.Err() != nil && !strings.HasPrefix(parsed.Command(), "start") {
-			terminal.Fprintln(errOut, "hopwire: interrupted"+soFar(err))
+			terminal.Fprintln(errOut, "hopwire: interrupted"+command.SoFar(err))
 			return exitFailed
 		}
 		if err := stdout.writeError(); err != nil {
@@ -169,6 +187,9 @@ func (o *output) Write(p []byte) (int, error) {
 	n, err := o.Writer.Write(p)
 	return n, o.fail(err)
 }
+
+// Unwrap returns the underlying writer.
+func (o *output) Unwrap() io.Writer { return o.Writer }
 
 // help gives kong the underlying file, which kong needs to find the terminal's width.
 func (o *output) help(options kong.HelpOptions, ctx *kong.Context) error {
@@ -214,19 +235,19 @@ var clientCommands = []string{"producer", "consumer", "browse"}
 // kong takes for an option, or an option of another command.
 func explainParseError(err error, verb string) error {
 	if strings.HasPrefix(err.Error(), "--compat") {
-		return usageError{"--compat takes 5 for ActiveMQ up to 5.17, or 6 for 5.18 and later"}
+		return command.UsageError("--compat takes 5 for ActiveMQ up to 5.17, or 6 for 5.18 and later")
 	}
 	if slices.Contains(clientCommands, verb) && localOnlyFlag.MatchString(err.Error()) {
-		return usageError{verb + " connects as a client, so give the broker's URL with --brokerUrl;" +
-			" --broker, --pid and --data-dir are for commands that manage local brokers"}
+		return command.UsageError(verb + " connects as a client, so give the broker's URL with --brokerUrl;" +
+			" --broker, --pid and --data-dir are for commands that manage local brokers")
 	}
 	if parts := extraArgument.FindStringSubmatch(err.Error()); parts != nil &&
 		localCommands[verb] != "" {
-		return usageError{fmt.Sprintf("unexpected argument %s: %s takes %s; use --broker NAME to"+
-			" select a broker", parts[1], verb, localCommands[verb])}
+		return command.UsageError(fmt.Sprintf("unexpected argument %s: %s takes %s; use --broker NAME to"+
+			" select a broker", parts[1], verb, localCommands[verb]))
 	}
 	if parts := negativeValue.FindStringSubmatch(err.Error()); parts != nil {
-		return usageError{fmt.Sprintf("%s %s: the value must not be negative", parts[1], parts[2])}
+		return command.UsageError(fmt.Sprintf("%s %s: the value must not be negative", parts[1], parts[2]))
 	}
 	return err
 }
@@ -234,16 +255,16 @@ func explainParseError(err error, verb string) error {
 // verbs returns the names of the commands.
 func verbs(k *kong.Kong) []string {
 	var out []string
-	for _, command := range k.Model.Children {
-		out = append(out, command.Name)
+	for _, c := range k.Model.Children {
+		out = append(out, c.Name)
 	}
 	return out
 }
 
 // verb returns a space followed by name if that is a command, and otherwise "".
 func verb(k *kong.Kong, name string) string {
-	for _, command := range k.Model.Children {
-		if command.Name == name {
+	for _, c := range k.Model.Children {
+		if c.Name == name {
 			return " " + name
 		}
 	}
@@ -300,38 +321,15 @@ func (e caughtError) Error() string {
 	return "SIGTERM"
 }
 
-// interruptedError reports what a command had done before a signal stopped it.
-type interruptedError struct{ done string }
-
-func (e interruptedError) Error() string { return "interrupted; " + e.done }
-
-// soFar returns the text of an interruptedError as a suffix, or "".
-func soFar(err error) string {
-	if e, ok := errors.AsType[interruptedError](err); ok {
-		return "; " + e.done
-	}
-	return ""
-}
-
 // exitStatus is the exit code of a command that has already printed its result.
 type exitStatus int
 
 func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// usageError is a mistake on the command line.
-type usageError struct{ text string }
-
-func (e usageError) Error() string { return e.text }
-
-// fileError marks a file on the command line as unreadable or invalid.
-type fileError struct{ error }
-
-func (e fileError) Unwrap() error { return e.error }
-
 // exitCode maps an error to an exit code.
 func exitCode(err error) int {
-	var usage usageError
-	var file fileError
+	var usage command.UsageError
+	var file command.FileError
 	switch {
 	case errors.As(err, &usage), errors.As(err, &file), errors.Is(err, hopwire.ErrRefused):
 		return exitUsage
@@ -351,29 +349,13 @@ type demoCommand struct {
 }
 
 // Run plays the demo.
-func (c *demoCommand) Run(ctx context.Context, s *streams) error {
-	return demo.Run(ctx, s.out, demo.Options{Live: !c.Plain && isTerminal(s.out), Keep: c.Keep})
-}
-
-// isTerminal reports whether w is a terminal that supports cursor movement.
-func isTerminal(w io.Writer) bool { return isDevice(w) && os.Getenv("TERM") != "dumb" }
-
-// isDevice reports whether w is any terminal, including a dumb one.
-func isDevice(w io.Writer) bool {
-	if o, ok := w.(*output); ok {
-		return isDevice(o.Writer)
-	}
-	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
+func (c *demoCommand) Run(ctx context.Context, s *command.Streams) error {
+	return demo.Run(ctx, s.Out, demo.Options{Live: !c.Plain && command.IsTerminal(s.Out), Keep: c.Keep})
 }
 
 // helpCommand is hopwire help, which Main reads as --help.
 type helpCommand struct {
-	Verb string `arg:"" optional:"" name:"command" help:"The command to describe."`
+	Verb string `arg:"" optional:"" name:"command" help:"The command or reason code to describe."`
 }
 
 // see returns the words that introduce a hint after an error, which may end in a question mark.

@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/alecthomas/kong"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/completion"
 	"hopwire/internal/terminal"
 )
@@ -13,13 +14,13 @@ type completionCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*completionCommand) Help() string { return helpTexts["completionHelp"] }
+func (*completionCommand) Help() string { return command.HelpTexts["completionHelp"] }
 
 // Run prints the completion script.
-func (c *completionCommand) Run(ctx *kong.Context, s *streams) error {
+func (c *completionCommand) Run(ctx *kong.Context, s *command.Streams) error {
 	script := map[string]func(*kong.Application) string{
 		"bash": completion.Bash, "zsh": completion.Zsh, "fish": completion.Fish,
 	}[c.Shell](ctx.Model)
-	_, err := terminal.Fprintf(s.out, "%s", terminal.Text(script))
+	_, err := terminal.Fprintf(s.Out, "%s", terminal.Text(script))
 	return err
 }

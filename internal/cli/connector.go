@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/terminal"
 )
@@ -22,17 +23,17 @@ type connectorCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*connectorCommand) Help() string { return helpTexts["connectorHelp"] }
+func (*connectorCommand) Help() string { return command.HelpTexts["connectorHelp"] }
 
 // Run starts, stops, adds or removes a network connector of one broker.
-func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
+func (c *connectorCommand) Run(ctx context.Context, s *command.Streams) error {
 	brokers, err := c.findAll(ctx)
 	if err != nil {
 		return err
 	}
 	if brokers = running(brokers); len(brokers) != 1 {
-		return usageError{fmt.Sprintf("%d brokers are running (%s); select one with --broker NAME"+
-			" or --pid PID", len(brokers), names(brokers))}
+		return command.UsageError(fmt.Sprintf("%d brokers are running (%s); select one with --broker NAME"+
+			" or --pid PID", len(brokers), names(brokers)))
 	}
 	a, what, which := brokers[0], c.Name, "network connector "+c.Name
 	if a.err != nil {
@@ -40,8 +41,8 @@ func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
 	}
 	if c.Action == manage.AddConnector {
 		which = "the network connector"
-		if what, err = c.element(s.in); err != nil {
-			return usageError{err.Error()}
+		if what, err = c.element(s.In); err != nil {
+			return command.UsageError(err.Error())
 		}
 	}
 	notices, err := a.Steer(ctx, c.Action, what)
@@ -49,11 +50,11 @@ func (c *connectorCommand) Run(ctx context.Context, s *streams) error {
 		return err
 	}
 	for _, line := range notices {
-		terminal.Fprintln(s.out, line)
+		terminal.Fprintln(s.Out, line)
 	}
 	how := map[string]string{manage.StartConnector: "started", manage.StopConnector: "stopped",
 		manage.AddConnector: "added", manage.RemoveConnector: "removed"}
-	terminal.Fprintf(s.out, "broker %s: %s was %s; the change lasts until the broker restarts\n",
+	terminal.Fprintf(s.Out, "broker %s: %s was %s; the change lasts until the broker restarts\n",
 		a.Name, which, how[c.Action])
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/jasypt"
 	"hopwire/internal/terminal"
 )
@@ -28,7 +29,7 @@ type cipherFlags struct {
 type encryptCommand struct{ cipherFlags }
 
 // Run prints the encrypted text as ActiveMQ does.
-func (c *encryptCommand) Run(s *streams) error {
+func (c *encryptCommand) Run(s *command.Streams) error {
 	return c.run(s, "Encrypted text:", jasypt.Cipher.Encrypt)
 }
 
@@ -36,7 +37,7 @@ func (c *encryptCommand) Run(s *streams) error {
 type decryptCommand struct{ cipherFlags }
 
 // Run prints the decrypted text as ActiveMQ does.
-func (c *decryptCommand) Run(s *streams) error {
+func (c *decryptCommand) Run(s *command.Streams) error {
 	return c.run(s, "Decrypted text:", func(cipher jasypt.Cipher, text string) (string, error) {
 		if inner, ok := jasypt.Encrypted(text); ok {
 			text = inner
@@ -45,22 +46,22 @@ func (c *decryptCommand) Run(s *streams) error {
 	})
 }
 
-func (f *cipherFlags) run(s *streams, label string,
+func (f *cipherFlags) run(s *command.Streams, label string,
 	convert func(jasypt.Cipher, string) (string, error)) error {
 	password, err := f.password()
 	if err != nil {
 		return err
 	}
-	text, err := f.input(s.in)
+	text, err := f.input(s.In)
 	if err != nil {
 		return err
 	}
 	result, err := convert(jasypt.Cipher{Algorithm: f.Algorithm, Password: password}, text)
 	if errors.Is(err, jasypt.ErrAlgorithm) {
-		return usageError{err.Error()}
+		return command.UsageError(err.Error())
 	}
 	if err == nil {
-		_, err = terminal.Fprintln(s.out, label, result)
+		_, err = terminal.Fprintln(s.Out, label, result)
 	}
 	return err
 }
@@ -70,16 +71,16 @@ func (f *cipherFlags) password() (string, error) {
 	if f.PasswordFile != "" {
 		file, err := os.Open(f.PasswordFile)
 		if err != nil {
-			return "", fileError{err}
+			return "", command.FileError{Err: err}
 		}
 		defer file.Close()
 		if password, err = readSecret(file); err != nil {
-			return "", fileError{fmt.Errorf("%s: %w", f.PasswordFile, err)}
+			return "", command.FileError{Err: fmt.Errorf("%s: %w", f.PasswordFile, err)}
 		}
 	}
 	if password == "" {
-		return "", usageError{"there is no encryption password; set " + jasypt.PasswordVariable +
-			", or pass --password-file"}
+		return "", command.UsageError("there is no encryption password; set " + jasypt.PasswordVariable +
+			", or pass --password-file")
 	}
 	return password, nil
 }
@@ -88,12 +89,12 @@ func (f *cipherFlags) input(in io.Reader) (text string, err error) {
 	if f.Input != nil {
 		text = *f.Input
 	} else if text, err = readSecret(in); err != nil {
-		return "", usageError{"the standard input: " + err.Error()}
+		return "", command.UsageError("the standard input: " + err.Error())
 	} else if text == "" {
-		return "", usageError{"there is no text; write it to the standard input, or pass --input"}
+		return "", command.UsageError("there is no text; write it to the standard input, or pass --input")
 	}
 	if !utf8.ValidString(text) {
-		return "", usageError{"the text is not UTF-8; convert it with iconv"}
+		return "", command.UsageError("the text is not UTF-8; convert it with iconv")
 	}
 	return text, nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"hopwire/internal/bridge"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/message"
@@ -28,14 +29,14 @@ type explainCommand struct {
 }
 
 // Run prints why the messages of a queue or topic are waiting.
-func (c *explainCommand) Run(ctx context.Context, s *streams) error {
-	name, err := parseName(c.Queue)
+func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
+	name, err := command.ParseName(c.Queue)
 	if err != nil {
 		return err
 	}
 	several := name.IsPattern() || name.IsComposite()
 	if several && c.Message != "" {
-		return usageError{fmt.Sprintf("--message needs a single destination, not %s", name)}
+		return command.UsageError(fmt.Sprintf("--message needs a single destination, not %s", name))
 	}
 	brokers, missing, err := c.find(ctx)
 	if err != nil {
@@ -44,7 +45,7 @@ func (c *explainCommand) Run(ctx context.Context, s *streams) error {
 	return errors.Join(c.explain(ctx, s, running(brokers), name), missing)
 }
 
-func (c *explainCommand) explain(ctx context.Context, s *streams, brokers []*localBroker,
+func (c *explainCommand) explain(ctx context.Context, s *command.Streams, brokers []*localBroker,
 	name message.Destination,
 ) error {
 	if name.IsPattern() || name.IsComposite() {
@@ -53,7 +54,7 @@ func (c *explainCommand) explain(ctx context.Context, s *streams, brokers []*loc
 	found, err := fetchExplanations(ctx, brokers, c.Queue, c.Message)
 	sortByBacklog(found)
 	for _, x := range found {
-		c.print(s.out, x)
+		c.print(s.Out, x)
 	}
 	if len(found) > 0 || err != nil {
 		return err
@@ -89,7 +90,7 @@ func sortByBacklog(found []*manage.Explanation) {
 
 // explainAll explains the destinations of a pattern or list that have messages or blocked sends.
 // For each broker the largest come first.
-func (c *explainCommand) explainAll(ctx context.Context, s *streams, brokers []*localBroker,
+func (c *explainCommand) explainAll(ctx context.Context, s *command.Streams, brokers []*localBroker,
 	name message.Destination,
 ) error {
 	type taken struct {
@@ -129,14 +130,14 @@ func (c *explainCommand) explainAll(ctx context.Context, s *streams, brokers []*
 			}
 			for _, x := range found {
 				x.Broker = t.of.among(brokers)
-				c.print(s.out, x)
+				c.print(s.Out, x)
 			}
 		}
-		andMore(s.out, more, "destination", " on broker "+t.of.among(brokers)+" matching "+c.Queue,
+		andMore(s.Out, more, "destination", " on broker "+t.of.among(brokers)+" matching "+c.Queue,
 			"hopwire explain --all")
 		if quiet := t.all - len(t.dests); quiet > 0 {
-			terminal.Fprintf(s.out, "broker %s  %s matches %s without messages\n", t.of.among(brokers), name,
-				plural.Of(quiet, textIf(len(t.dests) > 0, "more ")+"destination"))
+			terminal.Fprintf(s.Out, "broker %s  %s matches %s without messages\n", t.of.among(brokers), name,
+				plural.Of(quiet, command.TextIf(len(t.dests) > 0, "more ")+"destination"))
 		}
 	}
 	if all == 0 && err == nil {
@@ -208,7 +209,7 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 		what += " (a wildcard must be a whole element: A.* matches one element, A.> any number)"
 	}
 	return message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s", what,
-		names(brokers), didYouMean(name.String(), near), otherUsersHint(control.Others()))
+		names(brokers), command.DidYouMean(name.String(), near), otherUsersHint(control.Others()))
 }
 
 // haveOf returns "broker a has" or "brokers a, b have".
@@ -349,7 +350,7 @@ func describeSubscriber(r *manage.ExplanationRow) string {
 	if r.Who == "" {
 		return ""
 	}
-	text := "  (" + r.Who + textIf(r.Address != "", " at "+r.Address)
+	text := "  (" + r.Who + command.TextIf(r.Address != "", " at "+r.Address)
 	if r.Selector != "" {
 		shown, more := []rune(r.Selector), ""
 		if len(shown) > maxSelectorChars {

@@ -4,8 +4,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"hopwire/client"
 )
 
 func TestHelpAndVersionAreFoundWhereTheyAreLookedFor(t *testing.T) {
@@ -49,18 +47,6 @@ func TestHelpNamesWhatValuesAre(t *testing.T) {
 			if !strings.Contains(flat, want) {
 				t.Errorf("help %s does not say %q\n%s", verb, want, out)
 			}
-		}
-	}
-}
-
-func TestARefusedLoginNamesItsOptions(t *testing.T) {
-	for _, c := range []struct{ class, user, want string }{
-		{"java.lang.SecurityException", "", " (give --user and --password)"},
-		{"java.lang.SecurityException", "u", " (check --user and --password)"},
-		{"javax.jms.InvalidClientIDException", "", ""},
-	} {
-		if got := loginHint(&client.BrokerError{Class: c.class}, c.user); got != c.want {
-			t.Errorf("%s of user %q: %q, want %q", c.class, c.user, got, c.want)
 		}
 	}
 }

@@ -1,9 +1,13 @@
 package cli
 
 import (
+	"cmp"
+	"io"
+	"regexp"
 	"strings"
 
-	"hopwire/internal/config/schema"
+	"hopwire/internal/message"
+	"hopwire/internal/terminal"
 )
 
 const noEncryption = "Hopwire has no equivalent, but reads values that ActiveMQ encrypted if" +
@@ -15,7 +19,6 @@ var activeMQCommands = map[string]string{
 	"bstat":   "use hopwire status for brokers, and hopwire explain for waiting messages",
 	"dstat":   "use hopwire status to list destinations",
 	"query":   "use hopwire status to list brokers, bridges and destinations",
-	"list":    "use hopwire status to list the running brokers",
 	"restart": "use hopwire stop, which waits until the broker has exited, then hopwire start FILE",
 	"console": "use hopwire start FILE, which runs in the foreground",
 	"create":  "use hopwire init DIR to write a new configuration",
@@ -29,10 +32,8 @@ var activeMQCommands = map[string]string{
 // guessedCommands answers the commands that users are likely to try.
 var guessedCommands = map[string]string{
 	"validate": "use hopwire check FILE",
-	"move": "Hopwire cannot move messages between queues; use a JMS client that receives and sends" +
-		" in one transaction",
-	"dlq":    "use hopwire browse ActiveMQ.DLQ to print dead letters, or hopwire status to count them",
-	"import": "Hopwire cannot import messages from a file",
+	"dlq":      "use hopwire browse ActiveMQ.DLQ to print dead letters, or hopwire status to count them",
+	"import":   "Hopwire cannot import messages from a file",
 }
 
 // commandHint returns the hint for a command that Hopwire does not have, or "".
@@ -46,14 +47,26 @@ func commandHint(word string) string {
 	return ""
 }
 
-// maxSuggestions limits the names suggested for a misspelt one.
-const maxSuggestions = 3
-
-// didYouMean returns a suffix for an error that suggests similar names, or "".
-func didYouMean(name string, all []string) string {
-	near := schema.Near(name, all)
-	if len(near) == 0 {
-		return ""
+// printReason explains a reason code, and reports whether there is one with that name. Lower case
+// is accepted where it cannot be mistaken for a command.
+func printReason(out io.Writer, code string) bool {
+	if strings.ContainsAny(code, "_") {
+		code = strings.ToUpper(code)
 	}
-	return "; did you mean " + strings.Join(near[:min(len(near), maxSuggestions)], ", ") + "?"
+	for _, group := range message.ReasonGroups() {
+		for _, r := range group.Texts {
+			if string(r.Reason) != code {
+				continue
+			}
+			terminal.Fprintf(out, "%s: %s.\n", code, r.Summary)
+			if r.Details != "" {
+				terminal.Fprintln(out, markdownLink.ReplaceAllString(r.Details, "$1"))
+			}
+			terminal.Fprintf(out, "To fix: %s.\n", cmp.Or(r.Fix, "no action is needed"))
+			return true
+		}
+	}
+	return false
 }
+
+var markdownLink = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)

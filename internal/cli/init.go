@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/terminal"
 )
@@ -15,23 +16,23 @@ type initCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*initCommand) Help() string { return helpTexts["initHelp"] }
+func (*initCommand) Help() string { return command.HelpTexts["initHelp"] }
 
 // Run writes a new configuration.
-func (c *initCommand) Run(s *streams) error {
+func (c *initCommand) Run(s *command.Streams) error {
 	if c.Dir == "" {
-		return usageError{"the directory name is empty; use . for the current directory"}
+		return command.UsageError("the directory name is empty; use . for the current directory")
 	}
 	paths, err := scaffold.Write(c.Dir)
 	if at, ok := errors.AsType[*os.PathError](err); ok && errors.Is(err, os.ErrExist) {
-		return usageError{at.Path + " already exists, so nothing was written; choose another directory"}
+		return command.UsageError(at.Path + " already exists, so nothing was written; choose another directory")
 	}
 	if err != nil {
-		return fileError{fmt.Errorf("cannot write the configuration: %w", err)}
+		return command.FileError{Err: fmt.Errorf("cannot write the configuration: %w", err)}
 	}
 	for _, path := range paths {
-		terminal.Fprintln(s.out, "created", path)
+		terminal.Fprintln(s.Out, "created", path)
 	}
-	terminal.Fprintln(s.out, "To run the broker: hopwire start", paths[0])
+	terminal.Fprintln(s.Out, "To run the broker: hopwire start", paths[0])
 	return nil
 }

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -11,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"hopwire/client"
 	"hopwire/test/interop/broker"
 	"hopwire/test/proxy"
 	"hopwire/test/wait"
@@ -152,25 +149,6 @@ func TestACommandThatLosesItsBrokerSaysSoOnce(t *testing.T) {
 		if code := <-done; code != exitUnavailable ||
 			strings.Count(out.String(), "connection lost") != 1 {
 			t.Errorf("%q exits with %d and says\n%s", c.args, code, out.String())
-		}
-	}
-}
-
-// A rolled-back transaction cannot arrive, but a commit whose response was lost may have succeeded.
-func TestOnlyACommitThatWasNotRefusedMayHaveSucceeded(t *testing.T) {
-	for _, c := range []struct {
-		err  error
-		want bool
-	}{
-		{&client.BrokerError{Message: "no"}, false},
-		{&client.BrokerError{Message: "TX:c:1 is committed in part: x"}, true},
-		{fmt.Errorf("%w: x", client.ErrRolledBack), false},
-		{context.Canceled, false},
-		{fmt.Errorf("%w: %w", client.ErrInDoubt, context.Canceled), true},
-		{errors.Join(client.ErrInDoubt, client.ErrUnavailable), true},
-	} {
-		if got := mayHaveCommitted(c.err); got != c.want {
-			t.Errorf("%v: it may hold: %v", c.err, got)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/rungroup"
 )
 
@@ -35,13 +36,13 @@ func readInTime[T any](ctx context.Context, file string, read func() (*T, error)
 	select {
 	case r := <-done:
 		if r.err != nil {
-			return nil, fileError{r.err}
+			return nil, command.FileError{Err: r.err}
 		}
 		return r.value, nil
 	case <-ctx.Done():
 		return nil, fmt.Errorf("interrupted while reading %s: %w", file, context.Cause(ctx))
 	case <-late.C:
-		return nil, fileError{fmt.Errorf("reading %s, or a file that it refers to, timed out after %s%s",
+		return nil, command.FileError{Err: fmt.Errorf("reading %s, or a file that it refers to, timed out after %s%s",
 			file, readTime, pipeHint(file))}
 	}
 }

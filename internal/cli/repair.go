@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hopwire"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/plural"
 	"hopwire/internal/terminal"
 )
@@ -21,10 +22,10 @@ type repairCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (repairCommand) Help() string { return helpTexts["repairHelp"] }
+func (repairCommand) Help() string { return command.HelpTexts["repairHelp"] }
 
 // Run repairs the stores of stopped brokers.
-func (c *repairCommand) Run(ctx context.Context, s *streams) error {
+func (c *repairCommand) Run(ctx context.Context, s *command.Streams) error {
 	var setups []*hopwire.Setup
 	for _, f := range c.Files {
 		file, err := fileOf(f)
@@ -47,8 +48,8 @@ func (c *repairCommand) Run(ctx context.Context, s *streams) error {
 		if err != nil {
 			return err
 		}
-		terminal.Fprintf(s.out, "broker %s, store %s", setup.Name(), setup.Folder())
-		printRepaired(s.out, r)
+		terminal.Fprintf(s.Out, "broker %s, store %s", setup.Name(), setup.Folder())
+		printRepaired(s.Out, r)
 	}
 	return nil
 }

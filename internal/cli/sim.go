@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/config"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
@@ -48,21 +49,21 @@ type simCommand struct {
 var errBroken = errors.New("a guarantee was violated")
 
 // Help returns the longer text of the command's help.
-func (*simCommand) Help() string { return helpTexts["simHelp"] }
+func (*simCommand) Help() string { return command.HelpTexts["simHelp"] }
 
 // Run runs the given scripts, or random ones.
-func (c *simCommand) Run(ctx context.Context, s *streams) error {
+func (c *simCommand) Run(ctx context.Context, s *command.Streams) error {
 	if text := c.mistake(); text != "" {
-		return usageError{text}
+		return command.UsageError(text)
 	}
 	c.read = map[string]*config.Config{}
 	// A run cannot be interrupted, and in a dense network it can take long.
 	done := make(chan error, 1)
 	rungroup.New(context.Background()).Go("simulation", func(context.Context) error {
 		if c.scripts() {
-			done <- c.replay(s.out)
+			done <- c.replay(s.Out)
 		} else {
-			done <- c.runRandom(ctx, s.out)
+			done <- c.runRandom(ctx, s.Out)
 		}
 		return nil
 	})
@@ -124,12 +125,12 @@ func (c *simCommand) replay(out io.Writer) (verdict error) {
 	for _, file := range c.Files {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return fileError{err}
+			return command.FileError{Err: err}
 		}
 		played := generate.Play(generate.Story{string(text)}, o)
 		printLines(out, played.Printed)
 		if played.Mistake != nil {
-			return fileError{fmt.Errorf("%s: %w", file, played.Mistake)}
+			return command.FileError{Err: fmt.Errorf("%s: %w", file, played.Mistake)}
 		}
 		if len(played.Violations) > 0 {
 			verdict = errBroken
@@ -148,13 +149,13 @@ func (c *simCommand) runRandom(ctx context.Context, out io.Writer) (err error) {
 	search := generate.Search{First: c.From, Seeds: c.Seeds, Options: script.Options{Load: c.load}}
 	if c.Topology {
 		if search.Given, err = generate.NewTopology(c.Files, c.Host, search.Options); err != nil {
-			return fileError{err}
+			return command.FileError{Err: err}
 		}
 		if search.Given.Strands = c.AllowStranded; len(c.Queue) > 0 {
 			search.Given.Queues = c.Queue
 		}
 		if len(search.Given.Queues) == 0 {
-			return usageError{"the files name no plain queue; choose one with --queue NAME"}
+			return command.UsageError("the files name no plain queue; choose one with --queue NAME")
 		}
 	}
 	if c.Story {
@@ -212,12 +213,12 @@ func (c *simCommand) printNetwork(out io.Writer, t *generate.Topology) error {
 			address, to)
 	}
 	if !linked && len(t.World.Links()) == 0 {
-		return usageError{"nothing links these brokers: the simulation needs a network connector" +
-			" that has autoStart on and lists its peers in static:(...)"}
+		return command.UsageError("nothing links these brokers: the simulation needs a network connector" +
+			" that has autoStart on and lists its peers in static:(...)")
 	}
 	if !linked {
-		return usageError{"no connector leads to one of these brokers; name the broker of an address" +
-			" with --host HOST=BROKER"}
+		return command.UsageError("no connector leads to one of these brokers; name the broker of an address" +
+			" with --host HOST=BROKER")
 	}
 	for _, q := range t.Queues {
 		if gaps := t.Gaps(q); len(gaps) > 0 {

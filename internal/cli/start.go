@@ -16,6 +16,7 @@ import (
 
 	"hopwire"
 	"hopwire/internal/address"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/heap"
 	"hopwire/internal/cli/scaffold"
 	"hopwire/internal/config"
@@ -42,17 +43,17 @@ type startCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*startCommand) Help() string { return helpTexts["startHelp"] }
+func (*startCommand) Help() string { return command.HelpTexts["startHelp"] }
 
 // Run runs the brokers until a signal or hopwire stop.
-func (c *startCommand) Run(ctx context.Context, s *streams) error {
+func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.LogLevel)); err != nil {
-		return usageError{err.Error()}
+		return command.UsageError(err.Error())
 	}
-	logTo, release := s.err, func() {}
+	logTo, release := s.Err, func() {}
 	if logOnTerminal(s, level) {
-		h := delayLog(s.err)
+		h := delayLog(s.Err)
 		logTo, release = h, h.release
 	}
 	defer release()
@@ -73,7 +74,7 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 			release()
 			manager.started(i, line)
 			if !logOnTerminal(s, level) {
-				terminal.Fprintln(s.out, line+" (--no-wait exits instead)")
+				terminal.Fprintln(s.Out, line+" (--no-wait exits instead)")
 			}
 		}
 		setup, err := c.setup(ctx, i, options)
@@ -82,7 +83,7 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 			continue
 		}
 		if _, caught := errors.AsType[caughtError](err); caught && !c.Check {
-			terminal.Fprintln(s.out, "stopped")
+			terminal.Fprintln(s.Out, "stopped")
 			return nil // a signal is a clean stop, also before the start
 		}
 		return err
@@ -93,12 +94,12 @@ func (c *startCommand) Run(ctx context.Context, s *streams) error {
 	for _, setup := range setups {
 		setup.Beside(setups)
 	}
-	terminal.Fprintln(s.out, about())
-	printUnused(s.out, setups)
+	terminal.Fprintln(s.Out, about())
+	printUnused(s.Out, setups)
 	if c.Check {
-		return printChecked(s.out, setups)
+		return printChecked(s.Out, setups)
 	}
-	return runBrokers(ctx, s.out, setups, manager, release)
+	return runBrokers(ctx, s.Out, setups, manager, release)
 }
 
 // setup reads the i-th file, or returns the default broker if there are no files.
@@ -107,7 +108,7 @@ func (c *startCommand) setup(ctx context.Context, i int, options hopwire.Options
 	if len(c.Files) == 0 {
 		text, err := scaffold.DefaultBroker()
 		if err != nil {
-			return nil, usageError{err.Error()}
+			return nil, command.UsageError(err.Error())
 		}
 		return hopwire.Parse("default configuration", text, options)
 	}
@@ -137,22 +138,6 @@ func printUnused(out io.Writer, setups []*hopwire.Setup) {
 	}
 }
 
-// fileURIPath returns the still encoded path of a file URI, given the text after "file:". It strips
-// // and localhost.
-func fileURIPath(rest string) string {
-	path, ok := strings.CutPrefix(rest, "//")
-	if !ok {
-		return rest
-	}
-	return strings.TrimPrefix(path, "localhost")
-}
-
-// filePath returns the decoded path of a file URI without its query, given the text after "file:".
-func filePath(rest string) (string, error) {
-	rest, _, _ = strings.Cut(rest, "?")
-	return address.Path(fileURIPath(rest))
-}
-
 // fileOf returns the path of a configuration argument. As in ActiveMQ, it may have the prefix
 // xbean:, file: or both, and is then decoded as a URI. A broker: URI is returned unchanged.
 func fileOf(arg string) (string, error) {
@@ -163,16 +148,16 @@ func fileOf(arg string) (string, error) {
 	uri := xbean
 	switch scheme, rest, found := strings.Cut(name, ":"); {
 	case found && scheme == "file":
-		name, uri = fileURIPath(rest), true
+		name, uri = command.FileURIPath(rest), true
 	case found && strings.HasPrefix(scheme, "classpath"):
-		return "", usageError{fmt.Sprintf("%s: Hopwire has no class path; give a file, such as"+
-			" xbean:conf/activemq.xml", arg)}
+		return "", command.UsageError(fmt.Sprintf("%s: Hopwire has no class path; give a file, such as"+
+			" xbean:conf/activemq.xml", arg))
 	case found && (scheme == "broker" || scheme == "properties" || strings.HasPrefix(rest, "//")):
-		return "", usageError{fmt.Sprintf("%s: this kind of URI is not supported; use FILE,"+
-			" file:FILE, xbean:FILE or broker:(tcp://HOST:PORT)", address.Shown(arg))}
+		return "", command.UsageError(fmt.Sprintf("%s: this kind of URI is not supported; use FILE,"+
+			" file:FILE, xbean:FILE or broker:(tcp://HOST:PORT)", address.Shown(arg)))
 	}
 	if name == "" {
-		return "", usageError{arg + " does not name a file"}
+		return "", command.UsageError(arg + " does not name a file")
 	}
 	if xbean {
 		name, _, _ = strings.Cut(name, "?")
@@ -180,7 +165,7 @@ func fileOf(arg string) (string, error) {
 	if uri {
 		path, err := address.Path(name)
 		if err != nil {
-			return "", usageError{fmt.Sprintf("%s: %v", arg, err)}
+			return "", command.UsageError(fmt.Sprintf("%s: %v", arg, err))
 		}
 		name = path
 	}
@@ -188,8 +173,8 @@ func fileOf(arg string) (string, error) {
 }
 
 // logOnTerminal reports whether info lines of the log share a terminal with standard output.
-func logOnTerminal(s *streams, level slog.Level) bool {
-	return level <= slog.LevelInfo && isTerminal(s.out) && isTerminal(s.err)
+func logOnTerminal(s *command.Streams, level slog.Level) bool {
+	return level <= slog.LevelInfo && command.IsTerminal(s.Out) && command.IsTerminal(s.Err)
 }
 
 // checkConflicts rejects brokers that share a name, a store or a port.
@@ -199,14 +184,14 @@ func checkConflicts(setups []*hopwire.Setup) error {
 			switch {
 			case a == b:
 			case a.Name() == b.Name():
-				return usageError{fmt.Sprintf("%s and %s both have brokerName %q", b.File(), a.File(),
-					a.Name())}
+				return command.UsageError(fmt.Sprintf("%s and %s both have brokerName %q", b.File(), a.File(),
+					a.Name()))
 			case a.Folder() != "" && filepath.Clean(a.Folder()) == filepath.Clean(b.Folder()):
-				return usageError{fmt.Sprintf("%s and %s both have their store in %s", b.File(),
-					a.File(), a.Folder())}
+				return command.UsageError(fmt.Sprintf("%s and %s both have their store in %s", b.File(),
+					a.File(), a.Folder()))
 			}
 			if both := a.Meets(b); both != "" {
-				return usageError{both}
+				return command.UsageError(both)
 			}
 		}
 	}

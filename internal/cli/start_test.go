@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hopwire"
+	"hopwire/internal/cli/command"
 	"hopwire/test/need"
 )
 
@@ -27,15 +28,15 @@ func TestASlavesLineIsPrintedOnceOnATerminal(t *testing.T) {
 	var file strings.Builder
 	for _, c := range []struct {
 		name  string
-		s     streams
+		s     command.Streams
 		level slog.Level
 		want  bool
 	}{
-		{"a terminal", streams{out: null, err: null}, slog.LevelInfo, true},
-		{"with a log of more", streams{out: null, err: null}, slog.LevelDebug, true},
-		{"with a log of warnings", streams{out: null, err: null}, slog.LevelWarn, false},
-		{"the log goes to a file", streams{out: null, err: &file}, slog.LevelInfo, false},
-		{"the output goes to a file", streams{out: &file, err: null}, slog.LevelInfo, false},
+		{"a terminal", command.Streams{Out: null, Err: null}, slog.LevelInfo, true},
+		{"with a log of more", command.Streams{Out: null, Err: null}, slog.LevelDebug, true},
+		{"with a log of warnings", command.Streams{Out: null, Err: null}, slog.LevelWarn, false},
+		{"the log goes to a file", command.Streams{Out: null, Err: &file}, slog.LevelInfo, false},
+		{"the output goes to a file", command.Streams{Out: &file, Err: null}, slog.LevelInfo, false},
 	} {
 		if got := logOnTerminal(&c.s, c.level); got != c.want {
 			t.Errorf("%s: the log is seen there: %v, want %v", c.name, got, c.want)

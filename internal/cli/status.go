@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hopwire/internal/bridge"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/message"
@@ -57,10 +58,10 @@ func andMore(out io.Writer, more int, one, which, how string) {
 const statusAllCommand = "hopwire status --all"
 
 // Run prints the status of the selected brokers.
-func (c *statusCommand) Run(ctx context.Context, s *streams) error {
+func (c *statusCommand) Run(ctx context.Context, s *command.Streams) error {
 	brokers, missing, err := c.find(ctx)
 	if err != nil && c.JSON {
-		return errors.Join(printJSON(s.out, nil), err)
+		return errors.Join(printJSON(s.Out, nil), err)
 	}
 	if err != nil {
 		return err
@@ -72,16 +73,16 @@ func (c *statusCommand) Run(ctx context.Context, s *streams) error {
 	err = errors.Join(missing, err)
 	sortBrokers(all)
 	if c.JSON {
-		return errors.Join(printJSON(s.out, all), err)
+		return errors.Join(printJSON(s.Out, all), err)
 	}
 	for i, status := range all {
 		if i > 0 {
-			terminal.Fprintln(s.out)
+			terminal.Fprintln(s.Out)
 		}
-		printStatus(s.out, status, c.statusView)
+		printStatus(s.Out, status, c.statusView)
 	}
 	if same := sameNames(all, control.Others()); len(same) > 0 {
-		terminal.Fprintf(s.out, "\n%s\n", terminal.Lines(same))
+		terminal.Fprintf(s.Out, "\n%s\n", terminal.Lines(same))
 	}
 	return err
 }
@@ -123,7 +124,7 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 		st.Broker, st.Version, st.PID, age(st.UptimeMs), plural.Of(st.Connections, "connection"),
 		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st),
 		storeUsage(st),
-		textIf(storeFull(st), " FULL"), tempStoreUsage(st))
+		command.TextIf(storeFull(st), " FULL"), tempStoreUsage(st))
 	for _, line := range st.Warnings {
 		terminal.Fprintf(out, "  warning: %s\n", line)
 	}
@@ -154,7 +155,7 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	incoming, more := firstFew(v, st.Incoming, maxListed)
 	for _, x := range incoming {
 		terminal.Fprintf(out, "  bridge from %s (%s)%s, received %d, for %s\n", x.Peer, x.Address,
-			textIf(x.Away, ", AWAY"), x.Received, age(x.SinceMs))
+			command.TextIf(x.Away, ", AWAY"), x.Received, age(x.SinceMs))
 	}
 	andMore(out, more, "inbound bridge", "", statusAllCommand)
 	printDestinations(out, st.Destinations, v)
@@ -205,7 +206,7 @@ func tempStoreUsage(st *manage.Status) string {
 		return ""
 	}
 	return "  temp store " + plural.Of(st.Spooled, "message") + ", " +
-		usageOf(st.TempBytes, st.TempLimitBytes) + textIf(st.TempFull, " FULL")
+		usageOf(st.TempBytes, st.TempLimitBytes) + command.TextIf(st.TempFull, " FULL")
 }
 
 // frameUsage formats the large frames that are being read, or returns "".
@@ -308,6 +309,7 @@ func printDestinations(out io.Writer, list []manage.Destination, v statusView) {
 		if d.Scheduled > 0 {
 			counted = fmt.Sprintf("  %d scheduled%s", d.Scheduled, counted)
 		}
+		counted = command.TextIf(d.Paused, "  PAUSED") + counted
 		terminal.Fprintf(w, "%s", terminal.Text(head))
 		head = ""
 		terminal.Fprintf(w, "  %s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%s\n", d.Name, d.Size, d.InFlight,
@@ -336,7 +338,7 @@ func subscription(s *manage.Subscription) string {
 	case s.Orphaned != "":
 		text += "; ORPHANED: " + s.Orphaned + " (hopwire adopt-durable forwards its messages)"
 	case s.Peer != "":
-		text += "; " + textIf(s.Consumer == "", "not ") + "forwarded to " + s.Peer + " for " +
+		text += "; " + command.TextIf(s.Consumer == "", "not ") + "forwarded to " + s.Peer + " for " +
 			age(s.SinceMs)
 	case s.Consumer != "":
 		text += "; consumer at " + s.Consumer + " for " + age(s.SinceMs)
@@ -346,7 +348,7 @@ func subscription(s *manage.Subscription) string {
 	if s.Selector != "" {
 		text += "; selector " + s.Selector
 	}
-	return text + textIf(s.NoLocal, "; noLocal")
+	return text + command.TextIf(s.NoLocal, "; noLocal")
 }
 
 func bridgeTarget(b *manage.Bridge) string {
@@ -447,13 +449,6 @@ func shorten(name string) string {
 		return name
 	}
 	return fmt.Sprintf("%s... (%d bytes)", string(runes[:maxNameChars]), len(name))
-}
-
-func textIf(on bool, text string) string {
-	if on {
-		return text
-	}
-	return ""
 }
 
 func age(ms int64) string {

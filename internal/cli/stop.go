@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/terminal"
@@ -19,7 +20,7 @@ type stopCommand struct {
 }
 
 // Run stops the brokers and waits until they have exited.
-func (c *stopCommand) Run(ctx context.Context, s *streams) error {
+func (c *stopCommand) Run(ctx context.Context, s *command.Streams) error {
 	c.Broker = append(c.Broker, c.Names...)
 	brokers, err := c.findAll(ctx)
 	if err != nil {
@@ -40,9 +41,9 @@ func (c *stopCommand) Run(ctx context.Context, s *streams) error {
 	})
 	others := control.Others()
 	for _, name := range stopped {
-		terminal.Fprintf(s.out, "broker %s stopped\n", name)
+		terminal.Fprintf(s.Out, "broker %s stopped\n", name)
 		for _, line := range stillRunning(name, others) {
-			terminal.Fprintln(s.out, line)
+			terminal.Fprintln(s.Out, line)
 		}
 	}
 	return err
@@ -58,14 +59,14 @@ func (c *stopCommand) requireUnambiguous(ctx context.Context, brokers []*localBr
 	for _, a := range brokers {
 		pids[a.PID] = true
 		if same := namesakes(a, brokers); len(c.Broker) > 0 && len(same) > 1 {
-			return usageError{fmt.Sprintf("%d brokers named %s are running: %s; stop one with"+
+			return command.UsageError(fmt.Sprintf("%d brokers named %s are running: %s; stop one with"+
 				" --broker %s --pid PID, or all of them with --all", len(same), a.Name,
-				locations(ctx, same), a.Name)}
+				locations(ctx, same), a.Name))
 		}
 	}
 	if len(c.Broker) == 0 && len(pids) > 1 {
-		return usageError{fmt.Sprintf("brokers are running in %d processes (%s); stop one with"+
-			" --broker NAME or --pid PID, or all with --all", len(pids), names(brokers))}
+		return command.UsageError(fmt.Sprintf("brokers are running in %d processes (%s); stop one with"+
+			" --broker NAME or --pid PID, or all with --all", len(pids), names(brokers)))
 	}
 	return nil
 }

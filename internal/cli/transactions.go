@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
@@ -15,15 +16,16 @@ import (
 // transactionsCommand is hopwire transactions.
 type transactionsCommand struct {
 	brokerFlag
+	jsonFlag
 	Commit   *string `xor:"outcome" help:"Force this transaction to commit." placeholder:"XID"`
 	Rollback *string `xor:"outcome" help:"Force this transaction to roll back." placeholder:"XID"`
 }
 
 // Run lists the prepared transactions, or commits or rolls back one.
-func (c *transactionsCommand) Run(ctx context.Context, s *streams) error {
+func (c *transactionsCommand) Run(ctx context.Context, s *command.Streams) error {
 	for option, xid := range map[string]*string{"--commit": c.Commit, "--rollback": c.Rollback} {
 		if xid != nil && strings.TrimSpace(*xid) == "" {
-			return usageError{option + " needs an XID; hopwire transactions lists the prepared ones"}
+			return command.UsageError(option + " needs an XID; hopwire transactions lists the prepared ones")
 		}
 	}
 	brokers, err := c.findAll(ctx)
@@ -42,23 +44,31 @@ func (c *transactionsCommand) Run(ctx context.Context, s *streams) error {
 		return a.Status(ctx)
 	})
 	sortBrokers(all)
+	if c.JSON {
+		var lists manage.List[listing[manage.Transaction]]
+		for _, st := range all {
+			lists = append(lists, listing[manage.Transaction]{st.Broker, st.Transactions})
+		}
+		writeJSON(s.Out, lists)
+		return err
+	}
 	names := map[string]int{}
 	for _, st := range all {
 		names[st.Broker]++
 	}
 	for _, st := range all {
-		process := textIf(names[st.Broker] > 1, fmt.Sprintf(" pid %d", st.PID))
-		terminal.Fprintf(s.out, "broker %s%s  %s\n", st.Broker, process,
+		process := command.TextIf(names[st.Broker] > 1, fmt.Sprintf(" pid %d", st.PID))
+		terminal.Fprintf(s.Out, "broker %s%s  %s\n", st.Broker, process,
 			plural.Of(len(st.Transactions), "prepared transaction"))
 		for i := range st.Transactions {
-			terminal.Fprintf(s.out, "  %s\n", transaction(&st.Transactions[i]))
+			terminal.Fprintf(s.Out, "  %s\n", transaction(&st.Transactions[i]))
 		}
 	}
 	return err
 }
 
 // decide commits or rolls back the transaction on every broker that has it.
-func decide(ctx context.Context, s *streams, brokers []*localBroker, xid string,
+func decide(ctx context.Context, s *command.Streams, brokers []*localBroker, xid string,
 	commit bool) error {
 	how := "rolled back"
 	if commit {
@@ -75,7 +85,7 @@ func decide(ctx context.Context, s *streams, brokers []*localBroker, xid string,
 	for _, name := range ended {
 		if name != "" {
 			n++
-			terminal.Fprintf(s.out, "broker %s: %s was %s\n", name, xid, how)
+			terminal.Fprintf(s.Out, "broker %s: %s was %s\n", name, xid, how)
 		}
 	}
 	if err == nil && n == 0 {

@@ -4,6 +4,7 @@ import (
 	"runtime/debug"
 
 	"hopwire"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/terminal"
 )
 
@@ -11,8 +12,8 @@ import (
 type versionCommand struct{}
 
 // Run prints the version.
-func (versionCommand) Run(s *streams) error {
-	_, err := terminal.Fprintln(s.out, about())
+func (versionCommand) Run(s *command.Streams) error {
+	_, err := terminal.Fprintln(s.Out, about())
 	return err
 }
 
@@ -43,5 +44,5 @@ func commitOf(settings []debug.BuildSetting) string {
 	if commit == "" {
 		return ""
 	}
-	return " commit " + commit[:min(len(commit), 12)] + textIf(modified, " (modified)")
+	return " commit " + commit[:min(len(commit), 12)] + command.TextIf(modified, " (modified)")
 }

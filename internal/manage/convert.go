@@ -58,7 +58,7 @@ func destination(d *inspect.DestinationStatus) Destination {
 		Consumers: d.Consumers, Networks: d.Networks, Producers: d.Producers, Parked: d.Parked,
 		Enqueued: d.Counts.Enqueued, Dequeued: d.Counts.Dequeued, Forwarded: d.Counts.Forwarded,
 		Received: d.Counts.Received, Duplicates: d.Counts.Duplicates, Reasons: reasons(d.Reasons),
-		Scheduled: d.Scheduled}
+		Scheduled: d.Scheduled, Paused: d.Paused}
 }
 
 // FromBridge converts a bridge's status. now is the loop's monotonic time.

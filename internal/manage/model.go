@@ -34,6 +34,8 @@ type Subject interface {
 	// AdoptDurable makes the bridge to peer forward an orphaned network durable subscription. An empty
 	// peer means the subscription's original peer.
 	AdoptDurable(ctx context.Context, clientID, name, peer string) (*Adopted, error)
+	// Operations fails while the broker is waiting to start.
+	Operations() (Operations, error)
 	// Stop begins a clean stop.
 	Stop()
 }
@@ -129,6 +131,7 @@ type Destination struct {
 	Producers  int               `json:"producers"`
 	Parked     int               `json:"parkedSends"`
 	Scheduled  int64             `json:"scheduled,omitempty"` // not included in Size
+	Paused     bool              `json:"paused,omitempty"`
 	Enqueued   int64             `json:"enqueued"`
 	Dequeued   int64             `json:"dequeued"`
 	Forwarded  int64             `json:"forwarded"`

@@ -144,6 +144,7 @@ var statusKeys = map[string]map[string]string{
 		"networkConsumers": "Subscriptions of bridges.",
 		"producers":        "Producers of clients.",
 		"scheduled":        "Scheduled messages, which `size` does not include. Absent if there are none.",
+		"paused":           "An operator has paused the queue.",
 		"parkedSends": "Sends that are blocked by flow control, or that wait for a temporary" +
 			" destination to be advertised.",
 		"enqueued":   "As in [Totals](#totals).",

@@ -25,6 +25,7 @@ const (
 	NoLocal              Reason = "NO_LOCAL"
 	NotTarget            Reason = "NOT_TARGET"
 	RateLimit            Reason = "RATE_LIMIT"
+	Paused               Reason = "PAUSED"
 	WindowFull           Reason = "WINDOW_FULL"
 	LinkFull             Reason = "LINK_FULL"
 	RemoteWindowFull     Reason = "REMOTE_WINDOW_FULL"

@@ -63,6 +63,8 @@ var consumerReasons = []ReasonText{
 		"On a bridge it counts messages that the peer sent over a link that is not duplex, which" +
 			" were rejected. Under `ignored` in `status --all` it counts browsers on the peer and" +
 			" commands that had no recipient here."},
+	{Paused, "an operator has paused the queue", "run hopwire resume QUEUE",
+		"A restart also resumes it."},
 	{WindowFull, "the consumer's prefetch is full",
 		"make the consumer acknowledge its messages, or raise its prefetch",
 		"This also applies to the prefetch of a bridge."},

@@ -157,6 +157,9 @@ func (x *slave) RemoveDurable(context.Context, string, string) (*manage.Removed,
 	return nil, x.errNotStarted()
 }
 
+// Operations implements manage.Subject.
+func (x *slave) Operations() (manage.Operations, error) { return nil, x.errNotStarted() }
+
 // Stop implements manage.Subject.
 func (x *slave) Stop() { x.cancel(stopRequestError{}) }
 

@@ -1,13 +1,16 @@
-// Package admin executes an operator's commands that delete messages: purge, and the removal of
-// destinations and durable subscriptions.
+// Package admin executes an operator's commands: it deletes, moves, copies and retries the messages
+// of queues, lists them, and removes destinations and durable subscriptions.
 //
 // Every command takes by, the operator's name or "", and calls done when its effect is durable. It
 // is logged at that moment.
 package admin
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
+
+	"hopwire/internal/broker/conn"
 
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
@@ -24,14 +27,16 @@ import (
 type Admin struct {
 	rt      *core.Runtime
 	journal *journal.Journal
+	conns   *conn.Table
 	dests   *dest.Registry
 	ingress *ingress.Ingress
-	purges  []*purge // in progress
+	scans   []*Scan // in progress
 }
 
 // New creates an Admin.
-func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry, in *ingress.Ingress) *Admin {
-	return &Admin{rt: rt, journal: j, dests: dests, ingress: in}
+func New(rt *core.Runtime, j *journal.Journal, conns *conn.Table, dests *dest.Registry,
+	in *ingress.Ingress) *Admin {
+	return &Admin{rt: rt, journal: j, conns: conns, dests: dests, ingress: in}
 }
 
 // logWhenDurable logs a command and calls done when the changes made so far are durable.
@@ -125,6 +130,38 @@ func (a *Admin) RemoveSubscription(clientID, name, by string, done func(Removed,
 	a.logWhenDurable(event.Event{Reason: message.Unsubscribed, Dest: s.Dest.Name, By: by,
 		Count: out.Dropped, Text: "durable subscription " + s.String() + " removed" + out.text()},
 		func() { done(out, nil) })
+}
+
+// Pause stops or resumes the deliveries of a queue to consumers and bridges. It is not stored.
+func (a *Admin) Pause(name message.Destination, paused bool, by string) error {
+	d := a.dests.Find(name)
+	switch {
+	case name.IsTopic():
+		return message.Errorf(message.IllegalState, "%s is a topic; only queues can be paused", name)
+	case d == nil:
+		return a.dests.NotFound(name)
+	}
+	d.Queue.Suspend(paused)
+	text := "resumed"
+	if paused {
+		text = "paused"
+	}
+	a.rt.Emit(event.Event{Kind: event.AdminAction, Dest: name, By: by, Text: text})
+	return nil
+}
+
+// CloseConnection closes the connection with that client id or connection id. Its unacknowledged
+// messages return to their queues. A failover client or a bridge connects again.
+func (a *Admin) CloseConnection(id, by string) error {
+	c := cmp.Or(a.conns.ByClientID(id), a.conns.ByID(message.ConnectionID(id)))
+	if c == nil {
+		return message.Errorf(message.NotFound, "broker %s has no connection with the client id or"+
+			" connection id %s", a.rt.Name, id)
+	}
+	a.rt.Emit(event.Event{Kind: event.AdminAction, By: by,
+		Text: "closed the connection of client " + c.ClientID + " at " + c.Remote.Address})
+	c.Close("closed by an operator")
+	return nil
 }
 
 // Adopted logs that package bridge has given an orphaned network durable subscription to a bridge.

@@ -15,6 +15,7 @@ import (
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/ingress"
@@ -35,6 +36,7 @@ type Inspector struct {
 	Peers        *peers.Directory
 	Dests        *dest.Registry
 	Ingress      *ingress.Ingress
+	Consumers    *consumer.Manager
 	Transactions *txn.Manager
 	Peering      *peering.Peering
 }
@@ -85,6 +87,7 @@ type DestinationStatus struct {
 	Producers int
 	Parked    int   // blocked sends
 	Scheduled int64 // jobs of the scheduler, which Size does not include
+	Paused    bool
 	Counts    dest.Counts
 	Reasons   map[message.Reason]int64
 	// Waits are the reasons for which the oldest messages wait, most frequent first. It is empty in
@@ -146,7 +149,7 @@ func (in *Inspector) destinationStatus(d *dest.Destination) DestinationStatus {
 		}
 	}
 	if d.Queue != nil {
-		s.Size, s.InFlight = d.Queue.Len(), d.Queue.HeldCount()
+		s.Size, s.InFlight, s.Paused = d.Queue.Len(), d.Queue.HeldCount(), d.Queue.Suspended()
 	}
 	return in.withJobs(s)
 }

@@ -54,6 +54,18 @@ func (q *Queue) offerBand(b int, now time.Duration, budget *Budget) {
 	}
 }
 
+// Suspend stops or resumes all deliveries, for an operator who pauses the queue.
+func (q *Queue) Suspend(on bool) {
+	if q.suspended = on; !on {
+		for _, c := range q.cursors {
+			c.Ready()
+		}
+	}
+}
+
+// Suspended reports whether an operator has paused the queue.
+func (q *Queue) Suspended() bool { return q.suspended }
+
 // checkGates blocks the ready cursors whose gate is closed.
 func (q *Queue) checkGates(now time.Duration) {
 	for i := 0; i < len(q.ready); {

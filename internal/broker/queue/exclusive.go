@@ -38,6 +38,9 @@ func (e Exclusive) displaces(owner Exclusive) bool {
 // owns the queue, or before dispatch has started. A remote owner is handled per entry, by
 // decideExclusive.
 func (q *Queue) gate(c *Cursor, now time.Duration) message.Decision {
+	if q.suspended {
+		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: message.Paused}
+	}
 	if q.owner != nil && q.owner != c && !q.owner.Network {
 		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
 			Reason: message.ExclusiveOwned}

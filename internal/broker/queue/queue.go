@@ -80,6 +80,8 @@ type Queue struct {
 	paused bool
 	// that entry, if DeliverWhenDurable; retried at each dispatch in case the disk is full
 	awaited *Entry
+	// suspended closes the gate of every cursor; see Suspend.
+	suspended bool
 }
 
 // New returns an empty queue whose sequences start at first.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -171,7 +172,22 @@ func (c *Client) Stop(ctx context.Context) error {
 }
 
 func call[T any](ctx context.Context, c *Client, method, path string) (*T, error) {
-	r, err := http.NewRequestWithContext(ctx, method, "http://broker"+path, nil)
+	body, err := c.send(ctx, method, path, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	out := new(T)
+	if err := json.NewDecoder(body).Decode(out); err != nil {
+		return nil, fmt.Errorf("broker %s sent an invalid response: %w", c.Name, err)
+	}
+	return out, nil
+}
+
+// send makes a request and returns the body of a successful response.
+func (c *Client) send(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser,
+	error) {
+	r, err := http.NewRequestWithContext(ctx, method, "http://broker"+path, body)
 	if err != nil {
 		return nil, err
 	}
@@ -186,22 +202,22 @@ func call[T any](ctx context.Context, c *Client, method, path string) (*T, error
 	if err != nil {
 		return nil, message.Errorf(message.Unavailable, "broker %s does not answer: %w", c.Name, err)
 	}
+	if resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
+	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		var f failure
-		if json.NewDecoder(resp.Body).Decode(&f) != nil || f.Error == "" {
-			f.Error = resp.Status
-		}
-		if strings.HasPrefix(f.Error, "broker "+c.Name+" ") { // the text already names the broker
-			return nil, message.Errorf(kinds[f.Kind], "%s", f.Error)
-		}
-		return nil, message.Errorf(kinds[f.Kind], "broker %s: %s", c.Name, f.Error)
+	var f failure
+	if json.NewDecoder(resp.Body).Decode(&f) != nil || f.Error == "" {
+		f.Error = resp.Status
 	}
-	out := new(T)
-	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
-		return nil, fmt.Errorf("broker %s sent an invalid response: %w", c.Name, err)
+	return nil, c.errorOf(f)
+}
+
+func (c *Client) errorOf(f failure) error {
+	if strings.HasPrefix(f.Error, "broker "+c.Name+" ") { // the text already names the broker
+		return message.Errorf(kinds[f.Kind], "%s", f.Error)
 	}
-	return out, nil
+	return message.Errorf(kinds[f.Kind], "broker %s: %s", c.Name, f.Error)
 }
 
 // AwaitEnd waits until the broker no longer answers.

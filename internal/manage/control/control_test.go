@@ -45,6 +45,8 @@ func (s *subject) Decide(_ context.Context, xid string, commit bool) error {
 	return nil
 }
 
+func (*subject) Operations() (manage.Operations, error) { return nil, errors.ErrUnsupported }
+
 func (s *subject) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
 	s.by = manage.Operator(ctx)
 	if queue != "a b" {

@@ -209,6 +209,7 @@ func handler(subject manage.Subject) http.Handler {
 		x, err := subject.RemoveDurable(r.Context(), q.Get("client"), q.Get("name"))
 		reply(w, x, err)
 	})
+	handleOperations(mux, subject)
 	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, struct{}{}, nil)
 		subject.Stop()
@@ -228,7 +229,7 @@ type failure struct {
 // kinds are the error kinds that a client can act on, by their JSON names.
 var kinds = map[string]message.ErrorKind{
 	"notFound": message.NotFound, "unavailable": message.Unavailable, "denied": message.Denied,
-	"illegalState": message.IllegalState,
+	"illegalState": message.IllegalState, "invalidSelector": message.InvalidSelector,
 }
 
 // failureOf returns the HTTP status and body for an error.

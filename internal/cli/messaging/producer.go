@@ -1,4 +1,4 @@
-package cli
+package messaging
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/address"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
 	"hopwire/internal/rungroup"
@@ -41,8 +42,8 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// producerCommand is hopwire producer.
-type producerCommand struct {
+// Producer is hopwire producer.
+type Producer struct {
 	dialFlags
 	oneDestination
 	Persistent yesNo   `default:"true" help:"@producerPersistent"`
@@ -107,12 +108,12 @@ func (q *requestCounter) watch(ctx context.Context, out *lines, to *client.Desti
 }
 
 // Help returns the longer text of the command's help.
-func (*producerCommand) Help() string { return helpTexts["producerHelp"] }
+func (*Producer) Help() string { return command.HelpTexts["producerHelp"] }
 
 // warnOfIgnoredInput warns a user who pipes messages in and expects them to be sent. It is not an
 // error, because scripts and ssh often leave an unrelated pipe on standard input.
-func (c *producerCommand) warnOfIgnoredInput(s *streams) {
-	f, ok := s.in.(*os.File)
+func (c *Producer) warnOfIgnoredInput(s *command.Streams) {
+	f, ok := s.In.(*os.File)
 	if !ok || c.Text != nil || c.PayloadURL != "" || c.Size > 0 || c.TextSize > 0 {
 		return
 	}
@@ -121,33 +122,33 @@ func (c *producerCommand) warnOfIgnoredInput(s *streams) {
 		return
 	}
 	if mode := info.Mode(); mode&os.ModeNamedPipe != 0 || mode.IsRegular() && info.Size() > 0 {
-		terminal.Fprintln(s.err, "hopwire: warning: producer ignores standard input and sends test"+
+		terminal.Fprintln(s.Err, "hopwire: warning: producer ignores standard input and sends test"+
 			" messages; to send the input as one message, add --payloadUrl /dev/stdin --messageCount 1")
 	}
 }
 
 // Run sends messages.
-func (c *producerCommand) Run(ctx context.Context, s *streams) error {
+func (c *Producer) Run(ctx context.Context, s *command.Streams) error {
 	to, err := c.parse()
 	if err != nil {
 		return err
 	}
 	if name, _ := message.ParseDestination(to.PhysicalName, message.Queue); name.IsPattern() {
-		return usageError{fmt.Sprintf("%s is a wildcard, which only consumers can use",
-			client.FormatDestination(to))}
+		return command.UsageError(fmt.Sprintf("%s is a wildcard, which only consumers can use",
+			client.FormatDestination(to)))
 	}
 	if c.Count < 0 {
-		return usageError{fmt.Sprintf("--messageCount %d: the value must not be negative", c.Count)}
+		return command.UsageError(fmt.Sprintf("--messageCount %d: the value must not be negative", c.Count))
 	}
 	if c.Priority < 0 || c.Priority > 9 {
-		return usageError{fmt.Sprintf("--messagePriority %d: the value must be 0 to 9", c.Priority)}
+		return command.UsageError(fmt.Sprintf("--messagePriority %d: the value must be 0 to 9", c.Priority))
 	}
 	if c.Threads < 1 || c.Size < 0 || c.TextSize < 0 || c.Batch < 0 {
-		return usageError{"counts and sizes must not be negative, and --parallelThreads must be positive"}
+		return command.UsageError("counts and sizes must not be negative, and --parallelThreads must be positive")
 	}
 	if max(c.Size, c.TextSize) > payloadLimit {
-		return usageError{fmt.Sprintf("--messageSize and --textMessageSize must be at most %d (100 MiB"+
-			" minus 64 KiB for the headers)", payloadLimit)}
+		return command.UsageError(fmt.Sprintf("--messageSize and --textMessageSize must be at most %d (100 MiB"+
+			" minus 64 KiB for the headers)", payloadLimit))
 	}
 	c.warnOfIgnoredInput(s)
 	if c.PayloadURL != "" {
@@ -158,19 +159,19 @@ func (c *producerCommand) Run(ctx context.Context, s *streams) error {
 		c.Text = &text
 	}
 	c.refused.done = make(chan struct{})
-	onError := printAsyncErrors(s.err)
+	onError := printAsyncErrors(s.Err)
 	if c.Batch > 0 {
 		onError = c.refused.set
 	}
-	conn, disconnect, err := c.dialWithHandler(ctx, c.BrokerURL, c.User, c.Password, "", s.err,
+	conn, disconnect, err := c.dialWithHandler(ctx, c.BrokerURL, c.User, c.Password, "", s.Err,
 		onError)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	out := &lines{out: s.out}
+	out := &lines{out: s.Out}
 	var all atomic.Int64
-	errOut := s.err
+	errOut := s.Err
 	watch := rungroup.New(ctx)
 	watch.Go("producer watch", func(ctx context.Context) error {
 		return c.requests.watch(ctx, &lines{out: errOut}, to)
@@ -190,7 +191,7 @@ func (c *producerCommand) Run(ctx context.Context, s *streams) error {
 	if ctx.Err() != nil {
 		done := fmt.Sprintf("the broker confirmed %s to %s", plural.Of(all.Load(), "message"),
 			client.FormatDestination(to))
-		return interruptedError{done + c.unconfirmedNote()}
+		return command.InterruptedError(done + c.unconfirmedNote())
 	}
 	if err == nil {
 		err = c.refused.first() // a commit can succeed although a send was refused
@@ -199,7 +200,7 @@ func (c *producerCommand) Run(ctx context.Context, s *streams) error {
 }
 
 // unconfirmedNote describes the messages that were sent but not confirmed.
-func (c *producerCommand) unconfirmedNote() (text string) {
+func (c *Producer) unconfirmedNote() (text string) {
 	if n := c.unconfirmed.Load(); n > 0 {
 		what := "sent"
 		if c.Batch > 0 {
@@ -254,7 +255,7 @@ func rate(n int64, took time.Duration) string {
 }
 
 // send runs one producer thread and returns the number of confirmed messages.
-func (c *producerCommand) send(ctx context.Context, conn *client.Conn, to *client.Destination,
+func (c *Producer) send(ctx context.Context, conn *client.Conn, to *client.Destination,
 ) (int64, error) {
 	mode := client.AutoAck
 	if c.Batch > 0 {
@@ -331,7 +332,7 @@ func joinErrors(first, second error) error {
 
 // sendBatches sends in transactions. If the broker refuses a send, that error is returned rather
 // than the commit's, which would only say that there is no transaction.
-func (c *producerCommand) sendBatches(ctx context.Context, session *client.Session,
+func (c *Producer) sendBatches(ctx context.Context, session *client.Session,
 	producer *client.Producer,
 ) (committed int64, err error) {
 	open := int64(0)
@@ -412,7 +413,7 @@ func mayHaveCommitted(err error) bool {
 }
 
 // message builds message number i.
-func (c *producerCommand) message(i int) *client.Message {
+func (c *Producer) message(i int) *client.Message {
 	var m *client.Message
 	switch {
 	case c.Size > 0:
@@ -440,8 +441,8 @@ func payload(ctx context.Context, where string) (string, error) {
 	case "http", "https":
 		u, err := url.Parse(where)
 		if err != nil {
-			return "", usageError{fmt.Sprintf("--payloadUrl %q is not a valid URL; use file:///path or"+
-				" http://host/path", address.Shown(where))}
+			return "", command.UsageError(fmt.Sprintf("--payloadUrl %q is not a valid URL; use file:///path or"+
+				" http://host/path", address.Shown(where)))
 		}
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, where, nil)
 		if err != nil {
@@ -462,19 +463,19 @@ func payload(ctx context.Context, where string) (string, error) {
 		if scheme != "" {
 			var err error
 			if path, err = filePath(rest); err != nil {
-				return "", usageError{fmt.Sprintf("--payloadUrl %s: %v", where, err)}
+				return "", command.UsageError(fmt.Sprintf("--payloadUrl %s: %v", where, err))
 			}
 		}
 		if path == "" {
-			return "", usageError{fmt.Sprintf("--payloadUrl %s does not name a file", where)}
+			return "", command.UsageError(fmt.Sprintf("--payloadUrl %s does not name a file", where))
 		}
 		var err error
 		if body, err = os.Open(path); err != nil {
-			return "", fileError{err}
+			return "", command.FileError{Err: err}
 		}
 	default:
-		return "", usageError{fmt.Sprintf("--payloadUrl %s: scheme %s is not supported; use file or"+
-			" http", where, scheme)}
+		return "", command.UsageError(fmt.Sprintf("--payloadUrl %s: scheme %s is not supported; use file or"+
+			" http", where, scheme))
 	}
 	defer body.Close()
 	text, err := io.ReadAll(io.LimitReader(body, payloadLimit+1))
@@ -482,4 +483,10 @@ func payload(ctx context.Context, where string) (string, error) {
 		err = fmt.Errorf("--payloadUrl %s is larger than %d bytes", where, payloadLimit)
 	}
 	return string(text), err
+}
+
+// filePath returns the decoded path of a file URI without its query, given the text after "file:".
+func filePath(rest string) (string, error) {
+	rest, _, _ = strings.Cut(rest, "?")
+	return address.Path(command.FileURIPath(rest))
 }

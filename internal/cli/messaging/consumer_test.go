@@ -1,4 +1,4 @@
-package cli
+package messaging
 
 import (
 	"log/slog"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hopwire"
+
 	"hopwire/client"
 )
 
@@ -39,7 +40,7 @@ func TestAFinishedThreadReleasesItsPrefetchedMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c := &consumerCommand{BatchSize: 10, Wait: span{10 * time.Second}}
+	c := &Consumer{BatchSize: 10, Wait: span{10 * time.Second}}
 	for _, name := range []string{"consumer-1", "consumer-2"} {
 		n, _, err := c.receive(t.Context(), conn, client.Queue("Q"), client.AutoAck, name, 5,
 			func(*client.Message) error { return nil })

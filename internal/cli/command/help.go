@@ -1,4 +1,4 @@
-package cli
+package command
 
 import (
 	"fmt"
@@ -7,20 +7,11 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// description is the introduction of hopwire --help.
-const description = "Hopwire is a message broker that replaces ActiveMQ Classic one broker at a" +
-	" time. It reads activemq.xml, serves OpenWire clients, and bridges to and from ActiveMQ.\n\n" +
-	"Exit codes: 0 success, 1 failure, 2 invalid command line or file, 3 unavailable (a port, a" +
-	" lock or a broker)."
-
-// vars are the values of ${name} in struct tags.
-var vars = kong.Vars{"version": about(), "brokerURL": "tcp://localhost:61616"}
-
-// expandHelp replaces each help tag of the form @name by its text in helpTexts.
-func expandHelp(k *kong.Kong) error {
+// ExpandHelp replaces each help tag of the form @name by its text in HelpTexts.
+func ExpandHelp(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
 		if v, ok := node.(*kong.Value); ok && strings.HasPrefix(v.Help, "@") {
-			if v.Help = helpTexts[v.Help[1:]]; v.Help == "" {
+			if v.Help = HelpTexts[v.Help[1:]]; v.Help == "" {
 				return fmt.Errorf("no help text for %s", v.Name)
 			}
 		}
@@ -28,9 +19,9 @@ func expandHelp(k *kong.Kong) error {
 	})
 }
 
-// helpTexts holds the help texts that are too long for a tag. They are not kong variables, because
+// HelpTexts holds the help texts that are too long for a tag. They are not kong variables, because
 // kong would parse all of those for every flag, which takes a third of the start-up time.
-var helpTexts = map[string]string{
+var HelpTexts = map[string]string{
 	"anyBrokerURL": "The broker's URL: tcp://host:port, ssl://host:port or failover:(...). Alias:" +
 		" --amqurl.",
 	"anyDest": "The destination: queue://NAME, topic://NAME or a queue name. Default:" +
@@ -60,6 +51,16 @@ var helpTexts = map[string]string{
 
 	"explainDest": "A queue name, topic://NAME (for its durable subscriptions) or temp-queue://NAME." +
 		" A wildcard (A.* or A.>) or a list (A,B) selects the destinations that have messages.",
+
+	"listDest": "Only those that use this queue or topic://NAME. Wildcards are allowed.",
+
+	"messagesSelector": "Only the messages that match this JMS selector.",
+	"messagesID":       "Only the message with this id. Repeatable.",
+	"moveHelp": `Moves the messages that are waiting in the queue, in their order. Messages that are in
+flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
+in exactly one of the two destinations. A message keeps its JMSMessageID.`,
+	"retryHelp": `Moves each dead letter back to the queue that it came from, with its redelivery count
+and its expiration reset. Dead letters of topics stay, because every subscriber would get them again.`,
 
 	"purgeDest": "One queue; wildcards are taken literally. With topic://NAME, only damaged" +
 		" messages are deleted.",

@@ -1,4 +1,4 @@
-package cli
+package messaging
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hopwire/client"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/config/spring"
 	"hopwire/internal/tlsconfig/keystore"
 )
@@ -31,7 +32,7 @@ func (f *tlsFlags) open(urls ...string) (err error) {
 		return strings.Contains(strings.ToLower(url), "ssl://")
 	}) {
 		if *f != (tlsFlags{}) {
-			return usageError{"the options for TLS need a URL with ssl://; this one is not encrypted"}
+			return command.UsageError("the options for TLS need a URL with ssl://; this one is not encrypted")
 		}
 		return nil
 	}
@@ -43,10 +44,10 @@ func (f *tlsFlags) open(urls ...string) (err error) {
 		KeyStorePassword:   or(f.StorePassword, "keyStorePassword"),
 		TrustStorePassword: or(f.TrustPassword, "trustStorePassword")}
 	if files.KeyStore == "" && files.KeyFile != "" {
-		return usageError{"--keyFile needs the certificate in --keyStore"}
+		return command.UsageError("--keyFile needs the certificate in --keyStore")
 	}
 	if f.keys, err = keystore.Open(files); err != nil {
-		return usageError{err.Error()}
+		return command.UsageError(err.Error())
 	}
 	return nil
 }

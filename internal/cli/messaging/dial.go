@@ -1,4 +1,4 @@
-package cli
+package messaging
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/message"
 	"hopwire/internal/terminal"
 )
@@ -75,7 +76,7 @@ func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, cli
 	case ctx.Err() != nil:
 		return nil, nil, err
 	case err != nil:
-		return nil, nil, usageError{err.Error()}
+		return nil, nil, command.UsageError(err.Error())
 	}
 	return conn, func() {
 		defer w.close()

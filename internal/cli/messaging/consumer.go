@@ -1,4 +1,4 @@
-package cli
+package messaging
 
 import (
 	"context"
@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
 	"hopwire/internal/terminal"
 	"hopwire/openwire"
 )
 
-// consumerCommand is hopwire consumer.
-type consumerCommand struct {
+// Consumer is hopwire consumer.
+type Consumer struct {
 	dialFlags
 	oneDestination
 	Selector    string `placeholder:"SELECTOR" help:"Receive only messages that match this selector."`
@@ -35,13 +36,13 @@ type consumerCommand struct {
 }
 
 // Help returns the longer text of the command's help.
-func (*consumerCommand) Help() string { return helpTexts["consumerHelp"] }
+func (*Consumer) Help() string { return command.HelpTexts["consumerHelp"] }
 
 // defaultCount is the number of messages per thread without --messageCount.
 const defaultCount = 1000
 
 // Run receives messages and shows their bodies.
-func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
+func (c *Consumer) Run(ctx context.Context, s *command.Streams) error {
 	from, err := c.parse()
 	if err != nil {
 		return err
@@ -51,23 +52,23 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 		return err
 	}
 	if bool(c.Durable) && from.Type != openwire.TypeTopic {
-		return usageError{fmt.Sprintf("--durable needs a topic, not %s; write topic://%s",
-			client.FormatDestination(from), from.PhysicalName)}
+		return command.UsageError(fmt.Sprintf("--durable needs a topic, not %s; write topic://%s",
+			client.FormatDestination(from), from.PhysicalName))
 	}
 	if bool(c.Durable) && c.ClientID == "" {
-		return usageError{"--durable needs --clientId to identify the subscription's owner"}
+		return command.UsageError("--durable needs --clientId to identify the subscription's owner")
 	}
 	limit := int64(defaultCount)
 	if c.Count != nil {
 		limit = *c.Count
 	}
 	if limit < 0 {
-		return usageError{fmt.Sprintf("--messageCount %d: the value must not be negative", limit)}
+		return command.UsageError(fmt.Sprintf("--messageCount %d: the value must not be negative", limit))
 	}
 	if c.Threads < 1 || c.BatchSize < 1 {
-		return usageError{"--parallelThreads and --batchSize must be at least 1"}
+		return command.UsageError("--parallelThreads and --batchSize must be at least 1")
 	}
-	conn, disconnect, err := c.dial(ctx, c.BrokerURL, c.User, c.Password, c.ClientID, s.err)
+	conn, disconnect, err := c.dial(ctx, c.BrokerURL, c.User, c.Password, c.ClientID, s.Err)
 	if err != nil {
 		return err
 	}
@@ -76,10 +77,10 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 	if err != nil {
 		return err
 	}
-	out := &lines{out: s.out}
+	out := &lines{out: s.Out}
 	// A pipe or file receives bodies unchanged. A terminal gets them escaped.
 	formatBody := func(text string) terminal.Text { return terminal.Text(text) }
-	if isDevice(s.out) {
+	if command.IsDevice(s.Out) {
 		formatBody = func(text string) terminal.Text { return terminal.Body(text, "") }
 	}
 	var all, settled atomic.Int64
@@ -102,18 +103,18 @@ func (c *consumerCommand) Run(ctx context.Context, s *streams) error {
 		return err
 	})
 	if ctx.Err() != nil {
-		return interruptedError{fmt.Sprintf("received %s from %s, of which %d are acknowledged",
-			plural.Of(all.Load(), "message"), client.FormatDestination(from), settled.Load())}
+		return command.InterruptedError(fmt.Sprintf("received %s from %s, of which %d are acknowledged",
+			plural.Of(all.Load(), "message"), client.FormatDestination(from), settled.Load()))
 	}
 	if all.Load() == 0 && c.created.Load() && existing.lacks(from) {
-		terminal.Fprintf(s.err, "%s did not exist until this consumer created it%s\n",
-			client.FormatDestination(from), didYouMean(from.PhysicalName, existing.names))
+		terminal.Fprintf(s.Err, "%s did not exist until this consumer created it%s\n",
+			client.FormatDestination(from), command.DidYouMean(from.PhysicalName, existing.names))
 	}
 	return err
 }
 
 // existingQueues lists the broker's queues before the consumer creates its own.
-func (c *consumerCommand) existingQueues(ctx context.Context, conn *client.Conn,
+func (c *Consumer) existingQueues(ctx context.Context, conn *client.Conn,
 	from *client.Destination,
 ) (queueList, error) {
 	if from.Type != openwire.TypeQueue {
@@ -122,7 +123,7 @@ func (c *consumerCommand) existingQueues(ctx context.Context, conn *client.Conn,
 	return listQueues(ctx, conn)
 }
 
-func (c *consumerCommand) mode() (client.AckMode, error) {
+func (c *Consumer) mode() (client.AckMode, error) {
 	if c.Transacted {
 		return client.Transacted, nil
 	}
@@ -131,13 +132,13 @@ func (c *consumerCommand) mode() (client.AckMode, error) {
 			return m, nil
 		}
 	}
-	return 0, usageError{fmt.Sprintf("unknown --ackMode %s; use AUTO_ACKNOWLEDGE,"+
+	return 0, command.UsageError(fmt.Sprintf("unknown --ackMode %s; use AUTO_ACKNOWLEDGE,"+
 		" CLIENT_ACKNOWLEDGE, DUPS_OK_ACKNOWLEDGE, INDIVIDUAL_ACKNOWLEDGE or SESSION_TRANSACTED",
-		c.AckMode)}
+		c.AckMode))
 }
 
 // receive runs one consumer thread. It returns the numbers of messages received and acknowledged.
-func (c *consumerCommand) receive(ctx context.Context, conn *client.Conn, from *client.Destination,
+func (c *Consumer) receive(ctx context.Context, conn *client.Conn, from *client.Destination,
 	mode client.AckMode, name string, limit int64, show func(*client.Message) error,
 ) (n, settled int64, err error) {
 	batch := c.BatchSize
@@ -207,7 +208,7 @@ func (c *consumerCommand) receive(ctx context.Context, conn *client.Conn, from *
 }
 
 // next waits for a message. It returns nil after --wait.
-func (c *consumerCommand) next(ctx context.Context, consumer *client.Consumer,
+func (c *Consumer) next(ctx context.Context, consumer *client.Consumer,
 ) (*client.Message, error) {
 	if c.Wait.Duration <= 0 {
 		return consumer.Receive(ctx)
@@ -230,7 +231,7 @@ func settle(ctx context.Context, session *client.Session, m *client.Message) err
 }
 
 // text formats a message. formatBody is applied to text from the sender.
-func (c *consumerCommand) text(m *client.Message,
+func (c *Consumer) text(m *client.Message,
 	formatBody func(string) terminal.Text) terminal.Text {
 	body, err := m.Body()
 	if err != nil {

@@ -1,4 +1,4 @@
-package cli
+package messaging
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"hopwire/client"
+	"hopwire/internal/cli/command"
 )
 
 // yesNo is a boolean option that may be followed by true or false, as in ActiveMQ's commands.
@@ -102,23 +103,15 @@ func (d *oneDestination) parse() (*client.Destination, error) {
 	text := "queue://TEST"
 	switch {
 	case d.Option != nil && d.Arg != nil:
-		return nil, usageError{fmt.Sprintf("the destination is given twice: %s and --destination %s",
-			*d.Arg, *d.Option)}
+		return nil, command.UsageError(fmt.Sprintf("the destination is given twice: %s and --destination %s",
+			*d.Arg, *d.Option))
 	case d.Arg != nil:
 		text = *d.Arg
 	case d.Option != nil:
 		text = *d.Option
 	}
 	if strings.TrimSpace(text) == "" { // probably an unset shell variable
-		return nil, usageError{"the destination name is empty"}
+		return nil, command.UsageError("the destination name is empty")
 	}
-	return parseDestination(text)
-}
-
-func parseDestination(text string) (*client.Destination, error) {
-	to, err := client.ParseDestination(text)
-	if err != nil {
-		return nil, usageError{err.Error()}
-	}
-	return to, nil
+	return command.ParseDestination(text)
 }

@@ -1,4 +1,4 @@
-package cli
+package messaging
 
 import (
 	"context"
@@ -11,14 +11,15 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/plural"
 	"hopwire/internal/terminal"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
 )
 
-// browseCommand is hopwire browse.
-type browseCommand struct {
+// Browse is hopwire browse.
+type Browse struct {
 	Args     []string `arg:"" optional:"" name:"dest" help:"@browseDest"`
 	Dest     []string `name:"destination" sep:"none" placeholder:"DEST" help:"@browseSame"`
 	URL      string   `name:"amqurl" aliases:"brokerUrl" default:"${brokerURL}" help:"@browseURL"`
@@ -36,17 +37,17 @@ type browseCommand struct {
 const pageSize = 400
 
 // Run prints the messages of queues without consuming them.
-func (c *browseCommand) Run(ctx context.Context, s *streams) error {
+func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 	for _, part := range c.Parts {
 		if !slices.Contains([]string{"header", "custom", "body"}, part) {
-			return usageError{fmt.Sprintf("unknown part -V %s; use header, custom or body", part)}
+			return command.UsageError(fmt.Sprintf("unknown part -V %s; use header, custom or body", part))
 		}
 	}
 	queues, err := c.queues()
 	if err != nil {
 		return err
 	}
-	conn, disconnect, err := c.dial(ctx, c.URL, c.User, c.Password, "", s.err)
+	conn, disconnect, err := c.dial(ctx, c.URL, c.User, c.Password, "", s.Err)
 	if err != nil {
 		return err
 	}
@@ -63,29 +64,29 @@ func (c *browseCommand) Run(ctx context.Context, s *streams) error {
 	for _, q := range queues {
 		name := client.FormatDestination(q)
 		if existing.lacks(q) {
-			terminal.Fprintf(s.out, "%s does not exist on this broker%s\n", name,
-				didYouMean(q.PhysicalName, existing.names))
+			terminal.Fprintf(s.Out, "%s does not exist on this broker%s\n", name,
+				command.DidYouMean(q.PhysicalName, existing.names))
 			continue
 		}
-		n, cut, unsure, err := c.browse(ctx, session, q, s.out)
+		n, cut, unsure, err := c.browse(ctx, session, q, s.Out)
 		if shown += n; ctx.Err() != nil {
-			return interruptedError{"browsed " + plural.Of(shown, "message")}
+			return command.InterruptedError("browsed " + plural.Of(shown, "message"))
 		}
 		if err != nil {
 			return err
 		}
-		bound := textIf(cut != "", "at least ")
+		bound := command.TextIf(cut != "", "at least ")
 		if unsure != "" {
 			bound = "about "
 		}
-		terminal.Fprintf(s.out, "%s: %s%s%s%s\n", name, bound, plural.Of(n, "message"), cut, unsure)
+		terminal.Fprintf(s.Out, "%s: %s%s%s%s\n", name, bound, plural.Of(n, "message"), cut, unsure)
 	}
 	return nil
 }
 
 // queues parses the queue names. It accepts both queue:NAME, as ActiveMQ's browse does, and
 // queue://NAME.
-func (c *browseCommand) queues() ([]*client.Destination, error) {
+func (c *Browse) queues() ([]*client.Destination, error) {
 	var out []*client.Destination
 	for _, text := range append(slices.Clip(c.Args), c.Dest...) {
 		if name, ok := strings.CutPrefix(text, "queue:"); ok {
@@ -94,23 +95,23 @@ func (c *browseCommand) queues() ([]*client.Destination, error) {
 		d, err := client.ParseDestination(text)
 		switch {
 		case strings.TrimSpace(text) == "":
-			return nil, usageError{"the destination name is empty"}
+			return nil, command.UsageError("the destination name is empty")
 		case err != nil && !strings.HasPrefix(text, "topic:"):
-			return nil, usageError{err.Error()}
+			return nil, command.UsageError(err.Error())
 		case err != nil, d.Type != openwire.TypeQueue && d.Type != openwire.TypeTempQueue:
-			return nil, usageError{text + " is a topic; only queues can be browsed"}
+			return nil, command.UsageError(text + " is a topic; only queues can be browsed")
 		}
 		out = append(out, d)
 	}
 	if len(out) == 0 {
-		return nil, usageError{"no queue was given; use hopwire browse QUEUE"}
+		return nil, command.UsageError("no queue was given; use hopwire browse QUEUE")
 	}
 	return out, nil
 }
 
 // browse prints one queue and returns the number of messages shown. cut explains why messages may
 // be missing, and unsure why too many may be shown.
-func (c *browseCommand) browse(ctx context.Context, session *client.Session,
+func (c *Browse) browse(ctx context.Context, session *client.Session,
 	queue *client.Destination, out io.Writer,
 ) (n int, cut, unsure string, err error) {
 	excluded := map[string]bool{}
@@ -213,7 +214,7 @@ func like(term string) string {
 }
 
 // show writes one message.
-func (c *browseCommand) show(out io.Writer, m *client.Message) error {
+func (c *Browse) show(out io.Writer, m *client.Message) error {
 	var lines []string
 	add := func(part, name string, value terminal.Text) {
 		asked := slices.Contains(c.Parts, part)

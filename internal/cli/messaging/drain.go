@@ -1,4 +1,4 @@
-package cli
+package messaging
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hopwire/client"
+	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/drain"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
@@ -15,8 +16,8 @@ import (
 	"hopwire/internal/terminal"
 )
 
-// drainCommand is hopwire drain.
-type drainCommand struct {
+// Drain is hopwire drain.
+type Drain struct {
 	From       string   `arg:"" name:"url" help:"The old broker: tcp://host:port or ssl://..."`
 	Queues     []string `arg:"" optional:"" name:"queue" help:"Queues or wildcards. Default: all."`
 	To         string   `default:"${brokerURL}" help:"The new Hopwire broker."`
@@ -35,17 +36,17 @@ type drainCommand struct {
 const drainTimeout = 30 * time.Second
 
 // Help returns the longer text of the command's help.
-func (*drainCommand) Help() string { return helpTexts["drainHelp"] }
+func (*Drain) Help() string { return command.HelpTexts["drainHelp"] }
 
 // Run moves the messages of the queues, and reports what remains on the old broker.
-func (c *drainCommand) Run(ctx context.Context, s *streams) error {
+func (c *Drain) Run(ctx context.Context, s *command.Streams) error {
 	if c.Wait <= 0 {
-		return usageError{"--wait must be greater than 0"}
+		return command.UsageError("--wait must be greater than 0")
 	}
 	if err := c.open(c.From, c.To); err != nil {
 		return err
 	}
-	conn, disconnect, err := c.dial(ctx, c.From, c.User, c.Password, "", s.err)
+	conn, disconnect, err := c.dial(ctx, c.From, c.User, c.Password, "", s.Err)
 	if err != nil {
 		return err
 	}
@@ -83,26 +84,26 @@ func (c *drainCommand) Run(ctx context.Context, s *streams) error {
 	return ctx.Err()
 }
 
-func (c *drainCommand) release(ctx context.Context, s *streams, queues policy.List) error {
+func (c *Drain) release(ctx context.Context, s *command.Streams, queues policy.List) error {
 	err := drain.Release(ctx, drain.Login{URL: c.From, User: c.User, Password: c.Password}, queues,
 		c.keys)
 	if err == nil {
-		terminal.Fprintf(s.out, "bridges may now forward the drained messages of %s\n",
+		terminal.Fprintf(s.Out, "bridges may now forward the drained messages of %s\n",
 			plural.Of(len(queues), "queue"))
 	}
 	return err
 }
 
 // queues returns the selected queues of the old broker, sorted by name.
-func (c *drainCommand) queues(ctx context.Context, conn *client.Conn) (policy.List, error) {
+func (c *Drain) queues(ctx context.Context, conn *client.Conn) (policy.List, error) {
 	var meant, found policy.List
 	for _, text := range c.Queues {
-		name, err := parseSingleName(text)
+		name, err := command.ParseSingleName(text)
 		if err != nil {
 			return nil, err
 		}
 		if name.Kind != message.Queue {
-			return nil, usageError{text + " is not a queue; only queues can be drained"}
+			return nil, command.UsageError(text + " is not a queue; only queues can be drained")
 		}
 		meant = append(meant, name)
 	}
@@ -112,14 +113,14 @@ func (c *drainCommand) queues(ctx context.Context, conn *client.Conn) (policy.Li
 		return nil, err
 	case !existing.known && (meant == nil || slices.ContainsFunc(meant,
 		message.Destination.IsPattern)):
-		return nil, usageError{"the old broker does not list its queues (its advisories are off, or" +
-			" this user may not read them); name each queue"}
+		return nil, command.UsageError("the old broker does not list its queues (its advisories are off, or" +
+			" this user may not read them); name each queue")
 	case !existing.known:
 		return meant, nil
 	}
 	for _, name := range meant {
 		if existing.lacks(client.Queue(name.Name)) {
-			return nil, fmt.Errorf("the old broker has no %s%s", name, didYouMean(name.Name, existing.names))
+			return nil, fmt.Errorf("the old broker has no %s%s", name, command.DidYouMean(name.Name, existing.names))
 		}
 	}
 	for _, name := range slices.Sorted(slices.Values(existing.names)) {
@@ -130,19 +131,19 @@ func (c *drainCommand) queues(ctx context.Context, conn *client.Conn) (policy.Li
 	return found, nil
 }
 
-func checkQueues(ctx context.Context, s *streams, d *drain.Drain, queues policy.List) error {
+func checkQueues(ctx context.Context, s *command.Streams, d *drain.Drain, queues policy.List) error {
 	for _, q := range queues {
 		some, err := d.Holds(ctx, q)
 		if err != nil {
 			return fmt.Errorf("%s: %w", q, err)
 		}
-		terminal.Fprintf(s.out, "%s has %smessages\n", q, textIf(!some, "no "))
+		terminal.Fprintf(s.Out, "%s has %smessages\n", q, command.TextIf(!some, "no "))
 	}
 	return nil
 }
 
 // moveAll drains the queues and returns how many are not empty afterwards.
-func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, queues policy.List,
+func (c *Drain) moveAll(ctx context.Context, s *command.Streams, d *drain.Drain, queues policy.List,
 ) (left int, err error) {
 	total := 0
 	for _, q := range queues {
@@ -150,7 +151,7 @@ func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, 
 		err := d.Move(ctx, q, c.Wait, func(more int) {
 			if n += more; time.Since(reported) >= silenceWarning {
 				reported = time.Now()
-				terminal.Fprintf(s.err, "%s: %d moved so far\n", q, n)
+				terminal.Fprintf(s.Err, "%s: %d moved so far\n", q, n)
 			}
 		})
 		total += n
@@ -158,37 +159,37 @@ func (c *drainCommand) moveAll(ctx context.Context, s *streams, d *drain.Drain, 
 		sofar := "moved " + plural.Of(total, "message") + "; run the same command again to continue"
 		switch {
 		case ctx.Err() != nil:
-			return left, interruptedError{sofar}
+			return left, command.InterruptedError(sofar)
 		case refused, errors.Is(err, drain.ErrHeld):
 			left++
-			terminal.Fprintf(s.out, "%s: %d moved; %v\n", q, n, err)
+			terminal.Fprintf(s.Out, "%s: %d moved; %v\n", q, n, err)
 		case err != nil:
 			return left, fmt.Errorf("%s: %w; %s", q, err, sofar)
 		default:
-			terminal.Fprintf(s.out, "%s: %d moved\n", q, n)
+			terminal.Fprintf(s.Out, "%s: %d moved\n", q, n)
 		}
 	}
 	from, to := d.Names()
-	terminal.Fprintf(s.out, "moved %s in %s from %s to %s\n", plural.Of(total, "message"),
+	terminal.Fprintf(s.Out, "moved %s in %s from %s to %s\n", plural.Of(total, "message"),
 		plural.Of(len(queues), "queue"), from, to)
 	return left, nil
 }
 
 // printRemainder lists what a drain does not move.
-func printRemainder(ctx context.Context, s *streams, d *drain.Drain, conn *client.Conn) {
+func printRemainder(ctx context.Context, s *command.Streams, d *drain.Drain, conn *client.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 	report := func(what string, n int, err error) {
 		if err != nil {
-			terminal.Fprintf(s.out, "%s left on the old broker: unknown: %v\n", what, err)
+			terminal.Fprintf(s.Out, "%s left on the old broker: unknown: %v\n", what, err)
 			return
 		}
-		terminal.Fprintf(s.out, "%s left on the old broker: %d\n", what, n)
+		terminal.Fprintf(s.Out, "%s left on the old broker: %d\n", what, n)
 	}
 	prepared, err := d.Prepared(ctx)
 	report("prepared transactions", len(prepared), err)
 	for _, id := range prepared {
-		terminal.Fprintf(s.out, "  %s\n", id)
+		terminal.Fprintf(s.Out, "  %s\n", id)
 	}
 	n, err := countScheduled(ctx, conn)
 	report("scheduled messages", n, err)
@@ -197,10 +198,10 @@ func printRemainder(ctx context.Context, s *streams, d *drain.Drain, conn *clien
 	var lines []string
 	for _, x := range durables {
 		lines = append(lines, fmt.Sprintf("%s of %s on %s%s", x.SubscriptionName, x.ClientID,
-			x.Destination, textIf(x.Selector != "", "; selector "+x.Selector)))
+			x.Destination, command.TextIf(x.Selector != "", "; selector "+x.Selector)))
 	}
 	for _, line := range slices.Sorted(slices.Values(lines)) {
-		terminal.Fprintf(s.out, "  %s\n", line)
+		terminal.Fprintf(s.Out, "  %s\n", line)
 	}
 }
 

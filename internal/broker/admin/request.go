@@ -1,0 +1,149 @@
+package admin
+
+import (
+	"fmt"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+	"hopwire/internal/selector"
+)
+
+// Action is what a Request does with each selected message.
+type Action uint8
+
+// The actions.
+const (
+	Delete Action = iota
+	Move          // to Request.To
+	Copy          // to Request.To
+	Retry         // move back to the queue that the message came from
+	List          // only report it, even if somebody holds it
+)
+
+// Request applies an action to the messages that are in a queue when it starts.
+type Request struct {
+	Action Action
+	Queue  message.Destination
+	To     message.Destination
+
+	// A message is selected if it matches Selector and has one of IDs. Either may be nil.
+	Selector *selector.Selector
+	IDs      map[string]bool
+	// Skip is how many selected messages are passed over first, and Limit how many are handled
+	// after that. A Limit of 0 means all.
+	Skip, Limit int64
+
+	By string
+	// Visit gets each message of the action List, and must not modify it. It returns false to end
+	// the list.
+	Visit func(Listed) bool
+}
+
+// Listed is a message in a queue.
+type Listed struct {
+	Message    *message.Message
+	Redelivery int32
+	State      State
+}
+
+// State says whether somebody holds a message, which keeps an operator from changing it.
+type State uint8
+
+// The states of a message.
+const (
+	Pending    State = iota
+	InFlight         // delivered or forwarded, and not acknowledged
+	Transacted       // sent or acknowledged in an unfinished transaction
+	InDoubt          // a peer may have it
+)
+
+func stateOf(e *queue.Entry) State {
+	switch _, inTransaction := e.Owner.(dest.Transaction); {
+	case len(e.InDoubtPeers) > 0:
+		return InDoubt
+	case !e.Held():
+		return Pending
+	case inTransaction || e.Tx != nil:
+		return Transacted
+	}
+	return InFlight
+}
+
+// Held counts the selected messages that stayed because somebody holds them.
+type Held struct{ InFlight, Transacted, InDoubt int64 }
+
+func (h *Held) add(s State) {
+	switch s {
+	case InFlight:
+		h.InFlight++
+	case Transacted:
+		h.Transacted++
+	case InDoubt:
+		h.InDoubt++
+	case Pending:
+	}
+}
+
+// Result is the outcome of a request, or its progress so far.
+type Result struct {
+	Total    int64 // messages in the queue at the start
+	Examined int64
+	Done     int64 // deleted, moved, copied, retried or listed
+	Held
+	// NotRetried counts the messages that came from a topic, or from no other destination.
+	NotRetried int64
+}
+
+// selectsAll reports whether the request is for the whole queue.
+func (r *Request) selectsAll() bool {
+	return r.Selector == nil && r.IDs == nil && r.Skip == 0 && r.Limit == 0
+}
+
+func (r *Request) selects(e *queue.Entry) bool {
+	return (r.IDs == nil || r.IDs[e.Message.ID.String()]) && (r.Selector == nil ||
+		r.Selector.Matches(message.View{Message: e.Message, Redelivery: e.RedeliveryCount()}))
+}
+
+// check returns why the request cannot start.
+func (r *Request) check(dests *dest.Registry) error {
+	refuse := func(format string, args ...any) error {
+		return message.Errorf(message.IllegalState, format, args...)
+	}
+	switch d := dests.Find(r.Queue); {
+	case r.Queue.IsTopic():
+		return refuse("%s is a topic, and only a queue's messages can be selected", r.Queue)
+	case d == nil || d.Queue == nil:
+		return dests.NotFound(r.Queue)
+	case r.Action != Move && r.Action != Copy:
+		return nil
+	case r.To == r.Queue:
+		return refuse("%s is both the source and the target; name another target", r.To)
+	case r.To.IsTemp() || r.To.IsAdvisory() || r.To.IsComposite() || r.To.IsPattern():
+		return refuse("the target %s must be one ordinary queue or topic", r.To)
+	}
+	return dest.CheckName(r.To)
+}
+
+var verbs = [...]string{Delete: "purge", Move: "move", Copy: "copy", Retry: "retry", List: "list"}
+
+// summary describes a result for the log. to is the target, if the action has one.
+func (a Action) summary(r Result, to string) string {
+	n := plural.Of(r.Done, "message")
+	done := [...]string{Delete: "purged", Move: "moved", Copy: "copied", Retry: "retried",
+		List: "listed"}[a]
+	text := done + ": " + n
+	switch a {
+	case Delete:
+		text += " discarded"
+	case Move, Copy:
+		text += " to " + to
+	case Retry, List:
+	}
+	if r.Held != (Held{}) {
+		text += fmt.Sprintf("; not %s: %d in flight, %d in transactions, %d in doubt", done,
+			r.InFlight, r.Transacted, r.InDoubt)
+	}
+	return text
+}

@@ -1,0 +1,290 @@
+package admin
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+)
+
+// A scan reads pages of this size, separately from the queue's own paging, and yields the loop
+// after ScanSlice entries.
+const (
+	scanPageEntries = 2000
+	scanPageBytes   = 4 << 20
+	ScanSlice       = 250
+)
+
+// Scan is a request in progress. It needs the memory of one page, however long the queue is.
+type Scan struct {
+	Request
+	a     *Admin
+	d     *dest.Destination
+	view  *queue.Browser
+	out   Result
+	done  func(Result, error)
+	ended bool
+	// wholeQueue is set if every message is selected.
+	wholeQueue bool
+	// satisfied is set when nothing more is to be selected.
+	satisfied bool
+	// failure ends the scan at its next step.
+	failure error
+
+	// The current page, from <= sequence < to. endRead is nil if there is none.
+	page     []*queue.Entry // the entries not examined yet
+	from, to uint64
+	allTaken bool
+	endRead  func()
+
+	transfer
+}
+
+// Apply starts a request, and calls done when its effect is durable. After an error the result
+// still counts what was done. It returns nil if the request was refused.
+func (a *Admin) Apply(r Request, done func(Result, error)) *Scan {
+	err := r.check(a.dests)
+	if a.rt.Stopping() {
+		err = message.Errorf(message.Unavailable, "cannot %s %s: broker %s is stopping",
+			verbs[r.Action], r.Queue, a.rt.Name)
+	}
+	if err != nil {
+		done(Result{}, err)
+		return nil
+	}
+	d := a.dests.Find(r.Queue)
+	s := &Scan{Request: r, a: a, d: d, view: d.Queue.Browse(), done: done}
+	s.wholeQueue = r.selectsAll()
+	if s.out.Total = d.Queue.Len(); s.wholeQueue {
+		s.out.Transacted = d.Queue.Withheld()
+	}
+	a.scans = append(a.scans, s)
+	d.Pins++
+	s.run()
+	return s
+}
+
+// Progress returns the result so far.
+func (s *Scan) Progress() Result { return s.out }
+
+// Cancel ends the scan unless it has ended. What it has done stays done.
+func (s *Scan) Cancel() { s.abort("it was cancelled") }
+
+func (s *Scan) abort(why string) {
+	if !s.ended {
+		text := s.summary() + "; " + why + ", and the other messages remain"
+		s.end(text, message.Errorf(message.Unavailable, "%s %s", s.d.Name, text))
+	}
+}
+
+// ScanCount returns the number of scans in progress.
+func (a *Admin) ScanCount() int { return len(a.scans) }
+
+// CancelScans ends the scans in progress, because the broker is stopping.
+func (a *Admin) CancelScans() {
+	for _, s := range slices.Clone(a.scans) {
+		s.abort("the broker stopped during the " + verbs[s.Action])
+	}
+}
+
+// run examines one slice of entries.
+func (s *Scan) run() {
+	if s.ended {
+		return
+	}
+	var stored, spilled []uint64 // the sequences taken from pages
+	defer func() {
+		s.reportDeleted(false, stored)
+		s.reportDeleted(true, spilled)
+		s.a.ingress.SpaceFreed()
+	}()
+	for range ScanSlice {
+		switch {
+		case s.d.Gone || s.satisfied || s.failure != nil:
+			s.finish()
+			return
+		case s.mustWait():
+			return
+		case s.endRead != nil && len(s.page) == 0:
+			s.leavePage()
+		case s.endRead != nil:
+			e, taken := s.page[0], &stored
+			if s.page = s.page[1:]; e.Spilled {
+				taken = &spilled
+			}
+			if s.visitStored(e) {
+				*taken = append(*taken, e.Seq)
+			} else {
+				s.allTaken = false
+			}
+		default:
+			e, from, to := s.view.Next()
+			if e != nil {
+				s.visit(e)
+				continue
+			}
+			if to > 0 {
+				s.read(from, to)
+			} else {
+				s.finish()
+			}
+			return
+		}
+	}
+	s.a.rt.Soon(s.run)
+}
+
+// reportDeleted informs the queue when the records of some sequences are gone.
+func (s *Scan) reportDeleted(spilled bool, sequences []uint64) {
+	if q := s.d.Queue; len(sequences) > 0 {
+		s.whenDeleted(spilled, func() {
+			for _, seq := range sequences {
+				q.RecordDeleted(seq)
+			}
+		})
+	}
+}
+
+// visit handles an entry in memory.
+func (s *Scan) visit(e *queue.Entry) {
+	if target, ok := s.admit(e); ok {
+		s.execute(e, target)
+	}
+}
+
+// visitStored handles an entry of the page, and reports whether it has removed it from the store.
+// The entry may have been loaded or consumed since the read.
+func (s *Scan) visitStored(e *queue.Entry) bool {
+	q := s.d.Queue
+	if !q.IsPagedOut(e.Seq) {
+		if loaded := q.InMemory(e.Seq); loaded != nil {
+			s.visit(loaded)
+		}
+		return false
+	}
+	target, ok := s.admit(e)
+	removes := s.Action != Copy && s.Action != List
+	if !ok || removes && !q.TakeStored(e, s) {
+		return false
+	}
+	if removes {
+		s.d.Usage.Add(e.Message.Size())
+	}
+	s.execute(e, target)
+	return removes
+}
+
+// admit reports whether the action applies to an entry, and counts it if it is selected but stays.
+func (s *Scan) admit(e *queue.Entry) (target *dest.Destination, ok bool) {
+	s.out.Examined++
+	if !s.selects(e) {
+		return nil, false
+	}
+	state := stateOf(e)
+	switch {
+	case s.Skip > 0:
+		s.Skip--
+		return nil, false
+	case s.Action == List:
+		s.satisfied = !s.Visit(Listed{e.Message, e.RedeliveryCount(), state})
+		return nil, !s.satisfied
+	case state != Pending:
+		s.out.add(state)
+		return nil, false
+	case s.Action == Delete:
+		return nil, true
+	}
+	target = s.targetOf(e.Message)
+	return target, target != nil
+}
+
+// execute applies the action to an entry. The new message and the removal are one write group.
+func (s *Scan) execute(e *queue.Entry, target *dest.Destination) {
+	defer s.a.journal.End(s.a.journal.Begin())
+	if target != nil {
+		s.put(e, target)
+	}
+	if s.Action != Copy && s.Action != List {
+		s.d.Consume(e)
+	}
+	s.out.Done++
+	s.satisfied = s.out.Done == s.Limit
+}
+
+// read need not wait for pending deletions, because visitStored skips entries that were removed.
+func (s *Scan) read(from, to uint64) {
+	rt, endRead := s.a.rt, s.d.Queue.BeginSideRead()
+	s.a.journal.Storage().Page(store.PageRequest{Dest: s.d.ID, From: store.Seq(from),
+		To: store.Seq(to), Count: scanPageEntries, Bytes: scanPageBytes},
+		func(page []store.Stored, err error) {
+			if s.ended {
+				endRead()
+				return
+			}
+			if err != nil && !s.d.Gone {
+				endRead()
+				rt.Emit(event.Event{Kind: event.StoreProblem, Dest: s.d.Name, Text: "cannot read messages" +
+					" from the store to " + verbs[s.Action] + " them: " + err.Error()})
+				rt.After(time.Second, s.run)
+				return
+			}
+			s.endRead, s.allTaken, s.from, s.to = endRead, true, from, to
+			if len(page) > 0 && !s.d.Gone { // only an empty page means that nothing follows
+				s.to = uint64(page[len(page)-1].Next())
+				s.page = s.d.Entries(page)
+			}
+			s.run()
+		})
+}
+
+func (s *Scan) leavePage() {
+	if s.allTaken {
+		s.d.Queue.MarkAbsent(s.from, s.to)
+	}
+	s.view.Advance(s.to)
+	s.endRead()
+	s.endRead = nil
+}
+
+func (s *Scan) summary() string { return s.Action.summary(s.out, s.To.String()) }
+
+func (s *Scan) finish() {
+	if s.failure != nil {
+		text := s.summary() + "; the other messages remain, because " + s.failure.Error()
+		s.end(text, message.Errorf(message.KindOf(s.failure), "%s %s", s.d.Name, text))
+		return
+	}
+	if s.Action == Delete && s.wholeQueue && !s.d.Gone {
+		s.out.Done += s.d.DeleteDamaged()
+	}
+	s.end(s.summary(), nil)
+}
+
+func (s *Scan) end(text string, err error) {
+	s.ended = true
+	lists.Remove(&s.a.scans, s)
+	s.d.Pins--
+	if s.endRead != nil {
+		s.endRead()
+		s.endRead, s.page = nil, nil
+	}
+	e := event.Event{Dest: s.d.Name, By: s.By, Count: s.out.Done, Text: text}
+	report := func() { s.a.logWhenDurable(e, func() { s.done(s.out, err) }) }
+	switch {
+	case s.Action == List:
+		s.done(s.out, err)
+	case s.Action == Delete:
+		e.Reason = message.Purged
+		s.d.CountReason(message.Purged, s.out.Done)
+		report()
+	case err != nil: // a full disk may be what has stopped it
+		report()
+	default:
+		s.a.journal.WhenAllDurable(report)
+	}
+}

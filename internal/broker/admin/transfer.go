@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+)
+
+const (
+	// maxUnsyncedBytes is how much a scan puts into its targets before it waits for the store.
+	maxUnsyncedBytes = 4 << 20
+	// A scan checks a full target every spacePoll, and gives up after spaceTimeout.
+	spacePoll    = 20 * time.Millisecond
+	spaceTimeout = 10 * time.Second
+	// operatorSession distinguishes the producer of moved messages from the broker's other producers.
+	operatorSession = -20
+)
+
+// transfer is the state of a scan that moves, copies or retries messages.
+type transfer struct {
+	unsyncedBytes int64
+	last          dest.Target   // the latest message that was put into a target
+	waited        time.Duration // for space at last.Dest
+}
+
+// targetOf returns the destination that a message goes to, or nil if it stays.
+func (s *Scan) targetOf(m *message.Message) *dest.Destination {
+	to := s.To
+	if s.Action == Retry {
+		// Publishing to a topic again would also reach the subscribers that have had the message.
+		to = m.OriginalDestination
+		if to.Kind != message.Queue || to.IsComposite() || to == s.Queue || dest.CheckName(to) != nil {
+			s.out.NotRetried++
+			return nil
+		}
+	}
+	d := s.a.dests.Get(to)
+	if d.Queue == nil && d.Unsubscribed() && !d.IsVirtual() {
+		s.failure = message.Errorf(message.IllegalState, "%s has no subscriber and would drop them", to)
+		return nil
+	}
+	return d
+}
+
+// put adds a copy of an entry's message to a destination.
+func (s *Scan) put(e *queue.Entry, to *dest.Destination) {
+	m := s.readdressed(e.Message, to.Name)
+	// A sender that still waits for the entry must now wait for the message in its new place.
+	var sender journal.Waiter
+	if s.Action != Copy {
+		sender, _ = e.Arrival.(journal.Waiter)
+	}
+	s.a.dests.Resolve(m, s.a.journal.NextID(), func(t dest.Target) { t.Dest.Put(t.Message, sender) })
+	s.unsyncedBytes += m.Size()
+	s.last = dest.Target{Dest: to, Message: m}
+}
+
+// readdressed returns a message as if this broker had just been sent it. It has a new producer and
+// sequence, because a peer or a client that has seen the old ones would drop it as a duplicate. The
+// old id becomes the text of the new one, so that applications see the same JMSMessageID.
+func (s *Scan) readdressed(old *message.Message, to message.Destination) *message.Message {
+	rt, m := s.a.rt, old.Clone()
+	m.Destination, m.BrokerPath, m.RedeliveryCounter = to, nil, 0
+	m.SetExtra(message.Extra{Blob: old.Extras().Blob})
+	switch {
+	case s.Action == Retry:
+		m.OriginalDestination, m.Expiration = message.Destination{}, 0
+	case m.OriginalDestination.IsZero():
+		m.OriginalDestination = s.Queue
+	}
+	s.a.ingress.Stamp(m, false)
+	// Unlike the sequence of Runtime.NewMessageID, a broker sequence is not reused after a restart.
+	m.ID = message.MessageID{Sequence: m.BrokerSequence, Text: old.ID.String(),
+		Producer: message.ProducerID{Connection: rt.ConnectionID(), Session: operatorSession}}
+	return m
+}
+
+// mustWait reports whether the scan has to pause for the store or for space at its target. It then
+// arranges for the scan to continue.
+func (s *Scan) mustWait() bool {
+	if s.unsyncedBytes >= maxUnsyncedBytes {
+		s.unsyncedBytes = 0
+		s.a.journal.WhenAllDurable(func() { s.a.rt.Soon(s.run) })
+		return true
+	}
+	d := s.last.Dest
+	if d == nil || d.Gone {
+		return false
+	}
+	_, reason := s.a.ingress.Shortage(d, s.last.Message.Persistent)
+	// Moving within memory takes none from the broker, whose limit the source may have reached.
+	inMemory := s.Action != Copy && !d.Stores(s.last.Message) && s.endRead == nil
+	ownLimit := d.Usage.Limit() > 0 && d.Usage.Used() >= d.Usage.Limit()
+	if reason == "" || reason == message.MemoryFull && inMemory && !ownLimit {
+		s.waited = 0
+		return false
+	}
+	if s.waited += spacePoll; s.waited > spaceTimeout {
+		s.failure = message.Errorf(message.Limit, "%s is full (%s); %s", d.Name, reason,
+			reason.Releases())
+	}
+	s.a.rt.After(spacePoll, s.run)
+	return true
+}
+
+// whenDeleted calls f when the records that the scan has removed so far are gone. The deletion of a
+// moved message is held back with the new message while the disk is full.
+func (s *Scan) whenDeleted(spilled bool, f func()) {
+	if s.Action == Delete || spilled {
+		s.a.dests.WhenDeleted(spilled, f)
+	} else {
+		s.a.journal.WhenAllDurable(f)
+	}
+}

@@ -1,0 +1,49 @@
+package inspect
+
+import (
+	"time"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/message"
+)
+
+// Client is a snapshot of a connection with its consumers and producers.
+type Client struct {
+	ID        message.ConnectionID
+	ClientID  string
+	User      string
+	Remote    conn.Remote
+	Peer      string // the other broker's name, if the connection is its bridge
+	Failover  bool
+	Since     time.Duration // since the login
+	Consumers []ClientConsumer
+	Producers []message.ProducerInfo
+}
+
+// ClientConsumer is a snapshot of a consumer.
+type ClientConsumer struct {
+	Info     message.ConsumerInfo
+	Prefetch int
+	consumer.Stats
+}
+
+// Clients returns the connections in login order. It leaves out the consumer with which a JMS
+// client library watches temporary destinations.
+func (in *Inspector) Clients() []Client {
+	now, out := in.Runtime.Mono(), make([]Client, 0, len(in.Conns.All()))
+	for _, c := range in.Conns.All() {
+		x := Client{ID: c.ID, ClientID: c.ClientID, User: c.Principal.User, Remote: c.Remote,
+			Peer: c.Peer.Name, Failover: c.FailsOver(), Since: now - c.Since}
+		for _, k := range in.Consumers.Of(c) {
+			if info := k.Info(); info.ID.Session != conn.DefaultSession || !info.Destination.IsAdvisory() {
+				x.Consumers = append(x.Consumers, ClientConsumer{*info, k.Prefetch(), k.Stats()})
+			}
+		}
+		for _, p := range in.Ingress.Producers(c) {
+			x.Producers = append(x.Producers, *p.Info)
+		}
+		out = append(out, x)
+	}
+	return out
+}

@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+
+	"hopwire/internal/cli/command"
+	"hopwire/internal/manage"
+	"hopwire/internal/terminal"
+)
+
+// healthCommand is hopwire health.
+type healthCommand struct {
+	brokerFlag
+	jsonFlag
+}
+
+// Help returns the longer text of the command's help.
+func (*healthCommand) Help() string {
+	return `Exits with 0 if every selected broker has started, listens, has space in its stores and has
+all its bridges running. Otherwise it prints each problem and exits with 1, or with 3 if a broker
+does not answer. A bridge that an operator has stopped is not a problem.`
+}
+
+// Run checks the selected brokers.
+func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
+	brokers, err := c.findAll(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (manage.Health, error) {
+		st, err := a.Status(ctx)
+		if err != nil {
+			return manage.Health{}, err
+		}
+		return st.Health(), nil
+	})
+	if c.JSON {
+		writeJSON(s.Out, manage.List[manage.Health](all))
+	}
+	for _, h := range all {
+		if !h.Healthy && err == nil {
+			err = exitStatus(exitFailed)
+		}
+		if c.JSON {
+			continue
+		}
+		terminal.Fprintf(s.Out, "broker %s is %shealthy\n", h.Broker, command.TextIf(!h.Healthy, "not "))
+		for _, p := range h.Problems {
+			terminal.Fprintf(s.Out, "  %s: %s\n", p.Part, p.Text)
+		}
+	}
+	return err
+}

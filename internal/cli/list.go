@@ -1,0 +1,251 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"hopwire/internal/cli/command"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/terminal"
+)
+
+// jsonFlag is the option of commands that have output for programs.
+type jsonFlag struct {
+	JSON bool `help:"Print JSON."`
+}
+
+// writeJSON prints a value of package manage. Main reports write errors.
+func writeJSON[T any](out io.Writer, value T) {
+	if text, err := json.MarshalIndent(value, "", "  "); err == nil {
+		terminal.Fprintf(out, "%s\n", terminal.JSON(text))
+	}
+}
+
+// listCommand is hopwire list.
+type listCommand struct {
+	brokerFlag
+	jsonFlag
+	Kind        string `arg:"" optional:"" help:"connections, consumers, producers or durables."`
+	Destination string `short:"d" placeholder:"DEST" help:"@listDest"`
+	Client      string `placeholder:"ID" help:"Only those with this client id."`
+}
+
+// Run prints one table for each selected broker.
+func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
+	if c.Destination != "" {
+		if _, err := command.ParseName(c.Destination); err != nil {
+			return err
+		}
+	}
+	switch c.Kind {
+	case "connections":
+		return printLists(ctx, s, c, c.connections, connectionHeader, connectionRow)
+	case "consumers":
+		return printLists(ctx, s, c, c.consumers, consumerHeader, consumerRow)
+	case "producers":
+		return printLists(ctx, s, c, c.producers, producerHeader, producerRow)
+	case "durables":
+		return printLists(ctx, s, c, c.durables, durableHeader, durableRow)
+	}
+	return command.UsageError("list takes connections, consumers, producers or durables; use hopwire status" +
+		" to list the running brokers and their destinations")
+}
+
+// listing is one broker's part of the output of --json.
+type listing[T any] struct {
+	Broker string         `json:"broker"`
+	Items  manage.List[T] `json:"items"`
+}
+
+func printLists[T any](ctx context.Context, s *command.Streams, c *listCommand,
+	fetch func(context.Context, *localBroker) ([]T, error), header []string, row func(*T) []string,
+) error {
+	brokers, err := c.findAll(ctx)
+	if err != nil {
+		return err
+	}
+	all, err := askAll(ctx, running(brokers), func(ctx context.Context, a *localBroker) (listing[T],
+		error) {
+		items, err := fetch(ctx, a)
+		return listing[T]{a.Name, items}, err
+	})
+	if c.JSON {
+		writeJSON(s.Out, manage.List[listing[T]](all))
+		return err
+	}
+	for _, l := range all {
+		terminal.Fprintf(s.Out, "broker %s  %s: %d\n", l.Broker, c.Kind, len(l.Items))
+		w := tabwriter.NewWriter(s.Out, 2, 8, 2, ' ', 0)
+		for i := range l.Items {
+			if i == 0 {
+				printRow(w, header)
+			}
+			printRow(w, row(&l.Items[i]))
+		}
+		w.Flush()
+	}
+	return err
+}
+
+func printRow(w io.Writer, cells []string) {
+	for i, cell := range cells {
+		end := terminal.Text("\t")
+		if i == len(cells)-1 {
+			end = "\n"
+		}
+		terminal.Fprintf(w, "%s%s%s", command.TextIf(i == 0, "  "), cmp.Or(strings.ReplaceAll(cell, "\t", " "),
+			"-"), end)
+	}
+}
+
+// hides reports whether the options leave out an item of a client and a destination. A consumer of
+// a wildcard is listed for each destination that it could receive from.
+func (c *listCommand) hides(clientID, destination string) bool {
+	if c.Client != "" && c.Client != clientID {
+		return true
+	}
+	if c.Destination == "" {
+		return false
+	}
+	wanted, _ := message.ParseDestination(c.Destination, message.Queue)
+	have, _ := message.ParseDestination(destination, message.Queue)
+	return !slices.ContainsFunc(have.Split(), func(h message.Destination) bool {
+		return slices.ContainsFunc(wanted.Split(), func(w message.Destination) bool {
+			return policy.Matches(w, h) || policy.Matches(h, w)
+		})
+	})
+}
+
+func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]manage.Connection, error) {
+	all, err := a.Clients(ctx)
+	if err != nil {
+		return nil, err
+	}
+	uses := map[string]bool{} // the client ids that use the destination
+	for i := range all.Consumers {
+		x := &all.Consumers[i]
+		uses[x.ClientID] = uses[x.ClientID] || !c.hides(x.ClientID, x.Destination)
+	}
+	for _, x := range all.Producers {
+		uses[x.ClientID] = uses[x.ClientID] || !c.hides(x.ClientID, x.Destination)
+	}
+	return slices.DeleteFunc(all.Connections, func(x manage.Connection) bool {
+		return c.Client != "" && c.Client != x.ClientID || c.Destination != "" && !uses[x.ClientID]
+	}), nil
+}
+
+var connectionHeader = []string{"client id", "user", "address", "connector", "connected",
+	"consumers", "producers", "unacknowledged", "notes"}
+
+func connectionRow(x *manage.Connection) []string {
+	return []string{x.ClientID, x.User, x.Address, x.Connector, age(x.SinceMs),
+		fmt.Sprint(x.Consumers), fmt.Sprint(x.Producers), fmt.Sprint(x.Unacknowledged),
+		notes(command.TextIf(x.Peer != "", "bridge of "+x.Peer), command.TextIf(x.TLS, "TLS"),
+			command.TextIf(x.Failover, "failover"))}
+}
+
+func notes(all ...string) string {
+	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), ", ")
+}
+
+func (c *listCommand) consumers(ctx context.Context, a *localBroker) ([]manage.Consumer, error) {
+	all, err := a.Clients(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(all.Consumers, func(x manage.Consumer) bool {
+		return c.hides(x.ClientID, x.Destination)
+	}), nil
+}
+
+var consumerHeader = []string{"destination", "client id", "user", "address", "prefetch",
+	"unacknowledged", "acknowledged", "notes"}
+
+func consumerRow(x *manage.Consumer) []string {
+	return []string{x.Destination, x.ClientID, x.User, x.Address, fmt.Sprint(x.Prefetch),
+		fmt.Sprint(x.Unacknowledged), fmt.Sprint(x.Acknowledged),
+		notes(command.TextIf(x.Slow, "SLOW"), command.TextIf(x.Browser, "browser"), command.TextIf(x.Exclusive, "exclusive"),
+			command.TextIf(x.Subscription != "", "durable "+x.Subscription),
+			command.TextIf(x.Selector != "", "selector "+x.Selector))}
+}
+
+func (c *listCommand) producers(ctx context.Context, a *localBroker) ([]manage.Producer, error) {
+	all, err := a.Clients(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(all.Producers, func(x manage.Producer) bool {
+		return c.hides(x.ClientID, x.Destination)
+	}), nil
+}
+
+var producerHeader = []string{"destination", "client id", "user", "address"}
+
+func producerRow(x *manage.Producer) []string {
+	return []string{cmp.Or(x.Destination, "any"), x.ClientID, x.User, x.Address}
+}
+
+func (c *listCommand) durables(ctx context.Context, a *localBroker) ([]manage.Subscription, error) {
+	st, err := a.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(st.Subscriptions, func(x manage.Subscription) bool {
+		return c.hides(x.ClientID, x.Destination)
+	}), nil
+}
+
+var durableHeader = []string{"destination", "client id", "name", "consumer", "for", "messages",
+	"unacknowledged", "notes"}
+
+func durableRow(x *manage.Subscription) []string {
+	return []string{x.Destination, x.ClientID, x.Name, cmp.Or(x.Consumer, "offline"), age(x.SinceMs),
+		fmt.Sprint(x.Size), fmt.Sprint(x.InFlight),
+		notes(command.TextIf(x.Orphaned != "", "ORPHANED"), command.TextIf(x.Peer != "", "for broker "+x.Peer),
+			command.TextIf(x.Selector != "", "selector "+x.Selector))}
+}
+
+// disconnectCommand is hopwire disconnect.
+type disconnectCommand struct {
+	brokerFlag
+	ID string `arg:"" name:"client-id" help:"A client id or connection id; see hopwire list connections."`
+}
+
+// Help returns the longer text of the command's help.
+func (*disconnectCommand) Help() string {
+	return `The client's unacknowledged messages return to their queues, and its open transactions roll
+back. A client with a failover URL connects again.`
+}
+
+// Run closes the connection on each selected broker that has it.
+func (c *disconnectCommand) Run(ctx context.Context, s *command.Streams) error {
+	brokers, err := c.findAll(ctx)
+	if err != nil {
+		return err
+	}
+	brokers = running(brokers)
+	closed, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
+		err := a.CloseConnection(ctx, c.ID)
+		if message.KindOf(err) == message.NotFound {
+			return "", nil // another broker may have it
+		}
+		return a.among(brokers), err
+	})
+	closed = slices.DeleteFunc(closed, func(name string) bool { return name == "" })
+	for _, name := range closed {
+		terminal.Fprintf(s.Out, "broker %s: closed the connection of %s\n", name, c.ID)
+	}
+	if err == nil && len(closed) == 0 {
+		return message.Errorf(message.NotFound, "no broker (%s) has a connection %s; see hopwire list"+
+			" connections", names(brokers), c.ID)
+	}
+	return err
+}

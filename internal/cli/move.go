@@ -1,0 +1,188 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"hopwire/internal/cli/command"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+	jms "hopwire/internal/selector"
+	"hopwire/internal/terminal"
+)
+
+// messageFlags select some of a queue's messages.
+type messageFlags struct {
+	// Pointers keep an empty value, as from an unset variable, from selecting every message.
+	Selector *string  `short:"s" aliases:"msgsel" placeholder:"SELECTOR" help:"@messagesSelector"`
+	IDs      []string `name:"id" sep:"none" placeholder:"ID" help:"@messagesID"`
+	Limit    *int64   `placeholder:"N" help:"At most this many messages, from the front of the queue."`
+}
+
+func (f *messageFlags) given() bool { return f.Selector != nil || f.IDs != nil || f.Limit != nil }
+
+// request returns the request for an action on the selected messages of a queue.
+func (f *messageFlags) request(action manage.Action, queue string) (r manage.MessageRequest,
+	err error) {
+	name, err := command.ParseSingleName(queue)
+	if err != nil {
+		return r, err
+	}
+	r = manage.MessageRequest{Action: action, Queue: name.String(), IDs: f.IDs}
+	if f.Limit != nil {
+		if r.Limit = *f.Limit; r.Limit < 1 {
+			return r, command.UsageError("--limit must be at least 1")
+		}
+	}
+	if f.Selector != nil {
+		r.Selector = *f.Selector
+		if parsed, err := jms.Parse(r.Selector); err != nil {
+			return r, command.UsageError("--selector: " + err.Error())
+		} else if parsed == nil {
+			return r, command.UsageError("--selector is empty; leave it out to select all messages")
+		}
+	}
+	return r, nil
+}
+
+// transferArgs are the arguments of hopwire move and hopwire copy.
+type transferArgs struct {
+	brokerFlag
+	messageFlags
+	From string `arg:"" name:"queue" help:"The queue that has the messages."`
+	To   string `arg:"" name:"target" help:"A queue name, or topic://NAME. It is created if necessary."`
+}
+
+func (c *transferArgs) run(ctx context.Context, s *command.Streams, action manage.Action) error {
+	r, err := c.request(action, c.From)
+	if err != nil {
+		return err
+	}
+	to, err := command.ParseSingleName(c.To)
+	if err != nil {
+		return err
+	}
+	r.To = to.String()
+	return applyToMessages(ctx, s, c.brokerFlag, forceFlag{Force: true}, r)
+}
+
+// moveCommand is hopwire move.
+type moveCommand struct{ transferArgs }
+
+// Help returns the longer text of the command's help.
+func (*moveCommand) Help() string { return command.HelpTexts["moveHelp"] }
+
+// Run moves messages.
+func (c *moveCommand) Run(ctx context.Context, s *command.Streams) error {
+	return c.run(ctx, s, manage.Move)
+}
+
+// copyCommand is hopwire copy.
+type copyCommand struct{ transferArgs }
+
+// Run copies messages.
+func (c *copyCommand) Run(ctx context.Context, s *command.Streams) error {
+	return c.run(ctx, s, manage.Copy)
+}
+
+// retryCommand is hopwire retry.
+type retryCommand struct {
+	brokerFlag
+	messageFlags
+	Queue string `arg:"" help:"A dead letter queue, such as ActiveMQ.DLQ."`
+}
+
+// Help returns the longer text of the command's help.
+func (*retryCommand) Help() string { return command.HelpTexts["retryHelp"] }
+
+// Run moves dead letters back.
+func (c *retryCommand) Run(ctx context.Context, s *command.Streams) error {
+	r, err := c.request(manage.Retry, c.Queue)
+	if err != nil {
+		return err
+	}
+	return applyToMessages(ctx, s, c.brokerFlag, forceFlag{Force: true}, r)
+}
+
+// applyToMessages runs a request on the selected brokers that have its queue, one after the other.
+func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, force forceFlag,
+	r manage.MessageRequest) error {
+	brokers, text, err := which.having(ctx, r.Queue, destinationsOf,
+		func(st *manage.Status) string { return describeDestination(st, r.Queue) })
+	if err != nil {
+		return err
+	}
+	what := string(r.Action) + " the selected messages of " + r.Queue + " on " + text
+	if err := force.confirmOrForce(ctx, s, what); err != nil {
+		return err
+	}
+	var done int64
+	for _, a := range brokers {
+		bar := progressBar{out: s.Err, on: command.IsTerminal(s.Err)}
+		result, err := a.Apply(ctx, r, bar.show)
+		bar.clear()
+		switch {
+		case err != nil && ctx.Err() != nil && result != nil:
+			return command.InterruptedError("at least " + describeApplied(r, result))
+		case err != nil:
+			return err
+		}
+		terminal.Fprintf(s.Out, "broker %s: %s: %s\n", a.among(brokers), r.Queue,
+			describeApplied(r, result))
+		done += result.Done
+	}
+	if done == 0 && r.IDs != nil {
+		return message.Errorf(message.NotFound, "no waiting message of %s has that id; see hopwire"+
+			" browse", r.Queue)
+	}
+	return nil
+}
+
+var pastTense = map[manage.Action]string{manage.Delete: "deleted", manage.Move: "moved",
+	manage.Copy: "copied", manage.Retry: "retried"}
+
+func describeApplied(r manage.MessageRequest, x *manage.Applied) string {
+	verb := pastTense[r.Action]
+	text := plural.Of(x.Done, "message") + " " + verb + command.TextIf(r.To != "", " to "+r.To)
+	left := notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt), command.TextIf(x.NotRetried > 0,
+		fmt.Sprintf("%d that did not come from another queue (use hopwire move)", x.NotRetried)))
+	return text + command.TextIf(left != "", "; not "+verb+": "+left)
+}
+
+// describeHeld lists the numbers of messages that stayed because somebody holds them.
+func describeHeld(inFlight, transacted, inDoubt int64) string {
+	count := func(n int64, why string) string { return command.TextIf(n > 0, fmt.Sprintf("%d %s", n, why)) }
+	return notes(count(inFlight, "in flight to a consumer or peer"),
+		count(transacted, "in open or prepared transactions"),
+		count(inDoubt, "in doubt (a peer may have them)"))
+}
+
+// progressBar redraws one line of a terminal.
+type progressBar struct {
+	out       io.Writer
+	on, shown bool
+}
+
+const (
+	barWidth  = 30
+	clearLine = terminal.Text("\r\x1b[K")
+)
+
+func (b *progressBar) show(p manage.Applied) {
+	if !b.on || p.Total == 0 {
+		return
+	}
+	b.shown = true
+	filled := int(min(p.Examined, p.Total) * barWidth / p.Total)
+	terminal.Fprintf(b.out, "%s[%s%s] %d of %d examined, %d done", clearLine,
+		strings.Repeat("#", filled), strings.Repeat(" ", barWidth-filled), p.Examined, p.Total, p.Done)
+}
+
+func (b *progressBar) clear() {
+	if b.shown {
+		terminal.Fprintf(b.out, "%s", clearLine)
+	}
+}

@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"encoding/json"
+	"testing"
+
+	"hopwire/client"
+	"hopwire/internal/manage"
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
+)
+
+func TestMessagesAreMovedCopiedAndRetried(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true})
+	at := "--brokerUrl=" + a.URL()
+	expect(t, exitDone, `sent 30`, "producer", at, "--messageCount", "30", "Q")
+	expect(t, exitDone, `sent 5`, "producer", at, "--messageCount", "5", "--messagePriority=9", "Q")
+	expect(t, exitDone, `^broker a: queue://Q: 5 messages moved to queue://URGENT\n$`,
+		"move", "Q", "URGENT", "--selector", "JMSPriority = 9")
+	expect(t, exitDone, `: 10 messages copied to queue://SAMPLE\n$`, "copy", "Q", "SAMPLE",
+		"--limit=10")
+	expect(t, exitDone, `: 5 messages retried\n$`, "retry", "URGENT")
+	expect(t, exitDone, `: 0 messages retried; not retried: 35 that did not come from another queue`,
+		"retry", "Q")
+	expect(t, exitUsage, `nothing was changed`, "purge", "Q", "-s", "JMSPriority = 9")
+	expect(t, exitDone, `: 5 messages deleted\n$`, "purge", "Q", "-s", "JMSPriority = 9", "-f")
+	expect(t, exitFailed, `no waiting message of queue://Q has that id`, "purge", "Q", "--id=", "-f")
+	expect(t, exitUsage, `--selector is empty`, "purge", "Q", "--selector= ", "-f")
+	expect(t, exitUsage, `--selector: `, "move", "Q", "R", "-s", "a ==")
+	expect(t, exitUsage, `--limit must be`, "move", "Q", "R", "--limit=0")
+	expect(t, exitFailed, `topic://T has no subscriber`, "move", "Q", "topic://T")
+	expect(t, exitDone, `^broker a: queue://Q is paused`, "pause", "Q")
+	expect(t, exitDone, `received 0`, "consumer", at, "Q", "--wait=50ms")
+	expect(t, exitDone, `queue://Q .*PAUSED`, "status")
+	expect(t, exitDone, `^broker a: queue://Q is resumed`, "resume", "Q")
+	a.Kill9()
+	a.Restart()
+	expect(t, exitDone, `^queue://Q: 30 messages\nqueue://SAMPLE: 10 messages\n$`, "browse", "--count",
+		"--amqurl="+a.URL(), "Q", "SAMPLE")
+}
+
+func TestClientsAreListedAndDisconnected(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
+	ctx := t.Context()
+	conn, err := client.Dial(ctx, a.URL(), client.WithClientID("shop\x1b[2J"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(ctx)
+	s, err := conn.Session(ctx, client.ClientAck)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := s.Consumer(ctx, client.Queue("orders.*"), client.WithSelector("JMSPriority > 1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err = s.Producer(ctx, client.Topic("news")); err != nil {
+		t.Fatal(err)
+	}
+	sendTo(t, a.URL(), "orders.eu")
+	if _, err := c.Receive(ctx); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exitDone, `queue://orders.\* +shop\\x1b\[2J +- +tcp://\S+ +\d+ +1 +0 +selector JMSPri`,
+		"list", "consumers", "-d", "orders.eu")
+	expect(t, exitDone, `^broker a  consumers: 0\n$`, "list", "consumers", "-d", "topic://orders.eu")
+	expect(t, exitDone, `topic://news +shop`, "list", "producers")
+	expect(t, exitUsage, `list takes connections, .* hopwire status`, "list")
+	text, _ := play(t, "list", "connections", "--json", "-d", "topic://news")
+	var lists []listing[manage.Connection]
+	if err := json.Unmarshal([]byte(text), &lists); err != nil || len(lists[0].Items) != 1 ||
+		lists[0].Items[0].Unacknowledged != 1 {
+		t.Fatalf("%v: %s", err, text)
+	}
+	expect(t, exitFailed, `has a connection nobody`, "disconnect", "nobody")
+	expect(t, exitDone, `closed the connection of ID:`, "disconnect", lists[0].Items[0].ID)
+	expect(t, exitDone, `: 1 message moved`, "move", "orders.eu", "back")
+}
+
+func TestHealthFailsWhileABridgeIsDown(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
+	b.Kill9()
+	broker.Start(t, broker.Hopwire, broker.Options{Name: "a",
+		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}}})
+	expect(t, exitFailed, `^broker a is not healthy\n  bridge: ab to `, "health")
+	expect(t, exitFailed, `"healthy": false`, "health", "--json")
+	expect(t, exitUnavailable, `no broker named b`, "health", "-b", "b")
+	expect(t, exitDone, ``, "connector", "stop", "ab")
+	expect(t, exitDone, `^broker a is healthy\n$`, "health")
+}
+
+func TestHelpExplainsAReasonCode(t *testing.T) {
+	expect(t, exitDone, `^NO_CONSUMER: .*\n(.*\n)?To fix: connect`, "help", "no_consumer")
+	expect(t, exitDone, `^EXPIRED: `, "help", "EXPIRED")
+	expect(t, exitUsage, `unknown command NO_SUCH`, "help", "NO_SUCH")
+}

@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"context"
+
+	"hopwire/internal/cli/command"
+)
+
+// pauseArgs are the arguments of hopwire pause and hopwire resume.
+type pauseArgs struct {
+	brokerFlag
+	Queue string `arg:"" help:"The queue."`
+}
+
+func (c *pauseArgs) run(ctx context.Context, s *command.Streams, paused bool, result string) error {
+	name, err := command.ParseSingleName(c.Queue)
+	if err != nil {
+		return err
+	}
+	return applyToDestination(ctx, s, c.brokerFlag, forceFlag{Force: true}, "", name,
+		func(ctx context.Context, a *localBroker) (string, error) {
+			return name.String() + result, a.Pause(ctx, name.String(), paused)
+		})
+}
+
+// pauseCommand is hopwire pause.
+type pauseCommand struct{ pauseArgs }
+
+// Help returns the longer text of the command's help.
+func (*pauseCommand) Help() string {
+	return `Consumers and bridges get no further messages. Producers can still send, and browsers can
+read. hopwire resume or a restart of the broker ends the pause.`
+}
+
+// Run pauses a queue.
+func (c *pauseCommand) Run(ctx context.Context, s *command.Streams) error {
+	return c.run(ctx, s, true, " is paused until hopwire resume or a restart")
+}
+
+// resumeCommand is hopwire resume.
+type resumeCommand struct{ pauseArgs }
+
+// Run resumes a queue.
+func (c *resumeCommand) Run(ctx context.Context, s *command.Streams) error {
+	return c.run(ctx, s, false, " is resumed")
+}

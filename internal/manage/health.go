@@ -1,0 +1,63 @@
+package manage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/message"
+)
+
+// Health says whether a broker can do its work.
+type Health struct {
+	Broker   string        `json:"broker"`
+	Healthy  bool          `json:"healthy"`
+	Problems List[Problem] `json:"problems"`
+}
+
+// Problem is a part of a broker that is down.
+type Problem struct {
+	Part string `json:"part"` // "broker", "store", "listener" or "bridge"
+	Text string `json:"text"`
+}
+
+// Health derives the broker's health from its status. A bridge that an operator has stopped is no
+// problem, and neither is one that the peer has to open.
+func (s *Status) Health() Health {
+	h := Health{Broker: s.Broker}
+	add := func(part, format string, args ...any) {
+		h.Problems = append(h.Problems, Problem{part, fmt.Sprintf(format, args...)})
+	}
+	if s.Waits != "" {
+		add("broker", "it has not started: %s", s.Waits)
+		return h
+	}
+	if s.StoreFull || s.StoreLimitBytes > 0 && s.StoreBytes >= s.StoreLimitBytes {
+		add("store", "it is full; %s", message.StoreFull.Releases())
+	}
+	if s.TempFull {
+		add("store", "the temp store is full; %s", message.TempFull.Releases())
+	}
+	for i := range s.Destinations {
+		if d := &s.Destinations[i]; slices.Contains(d.Waits, string(message.Unreadable)) {
+			add("store", "%s has unreadable messages; see hopwire explain", d.Name)
+		}
+	}
+	if len(s.Connectors) == 0 {
+		add("listener", "there is no transport connector, so no client can connect")
+	}
+	for i := range s.Bridges {
+		switch b := &s.Bridges[i]; {
+		case b.Accepted, b.State == bridge.Running.String(), b.State == Discovering:
+		case b.State == bridge.Stopped.String() && !slices.ContainsFunc(b.Reasons, gaveUp):
+		default:
+			add("bridge", "%s to %s is %s: %s", b.Name, cmp.Or(b.Peer, b.URI), b.State,
+				cmp.Or(b.Error, b.Unseen, "not connected yet"))
+		}
+	}
+	h.Healthy = len(h.Problems) == 0
+	return h
+}
+
+func gaveUp(r ReasonCount) bool { return r.Reason == string(message.GaveUp) }

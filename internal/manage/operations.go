@@ -1,0 +1,149 @@
+package manage
+
+import (
+	"context"
+
+	"hopwire/internal/broker/admin"
+	"hopwire/internal/broker/inspect"
+)
+
+// Operations are the lists and actions of a broker that has started.
+type Operations interface {
+	// Clients lists the connections, consumers and producers.
+	Clients(ctx context.Context) (*Clients, error)
+	// CloseConnection closes the connection with that client id or connection id.
+	CloseConnection(ctx context.Context, id string) error
+	// Pause stops or resumes the deliveries of a queue.
+	Pause(ctx context.Context, queue string, paused bool) error
+	// Apply deletes, moves, copies or retries messages of a queue, and returns when that is durable.
+	// Meanwhile it calls progress, which may be nil, a few times a second. Cancelling ctx stops it. A
+	// result that comes with an error counts what was done before.
+	Apply(ctx context.Context, r MessageRequest, progress func(Applied)) (*Applied, error)
+}
+
+// Clients are the connections of a broker, with their consumers and producers.
+type Clients struct {
+	Broker      string           `json:"broker"`
+	Connections List[Connection] `json:"connections"`
+	Consumers   List[Consumer]   `json:"consumers"`
+	Producers   List[Producer]   `json:"producers"`
+}
+
+// Client identifies a connection.
+type Client struct {
+	ClientID string `json:"clientId"`
+	User     string `json:"user"`
+	Address  string `json:"address"`
+}
+
+// Connection is a client's connection, or one that a peer has opened for its bridge.
+type Connection struct {
+	ID string `json:"id"`
+	Client
+	Connector      string `json:"connector"`
+	TLS            bool   `json:"tls"`
+	Failover       bool   `json:"failover"`
+	Peer           string `json:"peer,omitempty"` // the broker whose bridge it is
+	SinceMs        int64  `json:"sinceMs"`
+	Consumers      int    `json:"consumers"`
+	Producers      int    `json:"producers"`
+	Unacknowledged int64  `json:"unacknowledged"`
+}
+
+// Consumer is a consumer or a queue browser.
+type Consumer struct {
+	ID string `json:"id"`
+	Client
+	Destination    string `json:"destination"`
+	Selector       string `json:"selector,omitempty"`
+	Subscription   string `json:"subscription,omitempty"` // the name of its durable subscription
+	Browser        bool   `json:"browser"`
+	Exclusive      bool   `json:"exclusive"`
+	Slow           bool   `json:"slow"`
+	Prefetch       int    `json:"prefetch"`
+	Unacknowledged int64  `json:"unacknowledged"`
+	Pending        int64  `json:"pending"` // topic messages that wait for it
+	Dispatched     int64  `json:"dispatched"`
+	Acknowledged   int64  `json:"acknowledged"`
+}
+
+// Producer is a producer.
+type Producer struct {
+	ID string `json:"id"`
+	Client
+	Destination string `json:"destination"` // "" if each message names its own
+	WindowBytes int64  `json:"windowBytes"` // producerWindowSize; 0 is none
+}
+
+// FromClients converts the core's list of connections. broker is the broker's name.
+func FromClients(broker string, clients []inspect.Client) *Clients {
+	out := &Clients{Broker: broker}
+	for i := range clients {
+		c := &clients[i]
+		who := Client{ClientID: c.ClientID, User: c.User, Address: c.Remote.Address}
+		x := Connection{ID: string(c.ID), Client: who, Connector: c.Remote.Connector,
+			TLS: c.Remote.TLS, Failover: c.Failover, Peer: c.Peer, SinceMs: c.Since.Milliseconds(),
+			Consumers: len(c.Consumers), Producers: len(c.Producers)}
+		for j := range c.Consumers {
+			k := &c.Consumers[j]
+			x.Unacknowledged += k.InFlight
+			out.Consumers = append(out.Consumers, Consumer{ID: k.Info.ID.String(), Client: who,
+				Destination: k.Info.Destination.String(), Selector: k.Info.Selector,
+				Subscription: k.Info.SubscriptionName, Browser: k.Info.Browser,
+				Exclusive: k.Info.Exclusive, Slow: k.Slow, Prefetch: k.Prefetch,
+				Unacknowledged: k.InFlight, Pending: k.Pending, Dispatched: k.Dispatched,
+				Acknowledged: k.Acknowledged})
+		}
+		for _, p := range c.Producers {
+			one := Producer{ID: p.ID.String(), Client: who, WindowBytes: int64(p.WindowSize)}
+			if !p.Destination.IsZero() {
+				one.Destination = p.Destination.String()
+			}
+			out.Producers = append(out.Producers, one)
+		}
+		out.Connections = append(out.Connections, x)
+	}
+	return out
+}
+
+// Action is what a MessageRequest does.
+type Action string
+
+// The actions.
+const (
+	Delete Action = "delete"
+	Move   Action = "move"
+	Copy   Action = "copy"
+	Retry  Action = "retry" // move each message back to the queue that it came from
+)
+
+// MaxMessageIDs limits MessageRequest.IDs.
+const MaxMessageIDs = 10_000
+
+// MessageRequest applies an action to the messages of a queue that match all its conditions.
+type MessageRequest struct {
+	Action   Action   `json:"action"`
+	Queue    string   `json:"queue"`
+	To       string   `json:"to,omitempty"` // for Move and Copy
+	Selector string   `json:"selector,omitempty"`
+	IDs      []string `json:"ids,omitempty"`
+	Limit    int64    `json:"limit,omitempty"` // at most this many; 0 is all
+}
+
+// Applied is the progress or the result of a MessageRequest.
+type Applied struct {
+	Total    int64 `json:"total"` // messages in the queue at the start
+	Examined int64 `json:"examined"`
+	Done     int64 `json:"done"`
+	// These count the selected messages that stayed in the queue.
+	InFlight   int64 `json:"inFlight"`
+	Transacted int64 `json:"transacted"`
+	InDoubt    int64 `json:"inDoubt"`
+	NotRetried int64 `json:"notRetried"` // they came from a topic, or from no other destination
+}
+
+// FromResult converts the core's result.
+func FromResult(r admin.Result) Applied {
+	return Applied{Total: r.Total, Examined: r.Examined, Done: r.Done, InFlight: r.InFlight,
+		Transacted: r.Transacted, InDoubt: r.InDoubt, NotRetried: r.NotRetried}
+}
