@@ -56,7 +56,8 @@ func TestPurgeKeepsInFlightAndTransactedMessages(t *testing.T) {
 	h.b.Purge(q, "root", func(p admin.Purged, _ error) { got = p })
 	p.produce("x", q, 2) // the purge has only begun
 	h.run()
-	if want := (admin.Purged{Dropped: 600 - 11, Held: admin.Held{InFlight: 10, Transacted: 1}}); got != want {
+	if want := (admin.Purged{Dropped: 600 - 11, Held: admin.Held{InFlight: 10,
+		Transacted: 1}}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	if n := h.b.dests.Find(q).Queue.Len(); n != 12 {
@@ -74,7 +75,8 @@ func TestPurgeKeepsMessagesOfRecoveredBranch(t *testing.T) {
 	h, _ := startWithPreparedBranch(t)
 	h = h.crashAndRestart()
 	in := queueNamed("in")
-	if got, want := h.purge(in), (admin.Purged{Dropped: 1, Held: admin.Held{Transacted: 2}}); got != want {
+	if got, want := h.purge(in), (admin.Purged{Dropped: 1,
+		Held: admin.Held{Transacted: 2}}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	h.connect("m", "m", "", nil).xaSteps(xid(1), rollback, "ok")

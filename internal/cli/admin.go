@@ -263,7 +263,8 @@ func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.St
 		return nil, "", message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s",
 			what, names(brokers), command.DidYouMean(what, near), otherUsersHint(control.Others()))
 	case len(have) > 1 && (len(f.Broker) == 0 || !distinctNames(have)):
-		return nil, "", command.UsageError(fmt.Sprintf("%s exists on brokers %s; select one with --broker NAME%s",
+		return nil, "", command.UsageError(fmt.Sprintf("%s exists on brokers %s; select one with"+
+			" --broker NAME%s",
 			what, strings.Join(texts, ", "), command.TextIf(!distinctNames(have), " and --pid PID")+
 				command.TextIf(distinctNames(have), ", or repeat the flag for several")))
 	}
@@ -299,7 +300,8 @@ func (f forceFlag) confirmOrForce(ctx context.Context, s *command.Streams, what 
 	case f.Force:
 		return nil
 	case !isInteractive(s.In):
-		return command.UsageError(what + ": nothing was changed, because there is no terminal to confirm on;" +
+		return command.UsageError(what + ": nothing was changed, because there is no terminal to" +
+			" confirm on;" +
 			" --force deletes without asking")
 	}
 	return confirm(ctx, s, what)

@@ -157,7 +157,8 @@ func TestATerminalUserIsAskedToConfirm(t *testing.T) {
 	for answer, yes := range map[string]bool{"y\n": true, "YES\n": true, "n\n": false, "\n": false,
 		"": false} {
 		var out strings.Builder
-		err := confirm(t.Context(), &command.Streams{In: strings.NewReader(answer), Err: &out}, "purge it")
+		err := confirm(t.Context(), &command.Streams{In: strings.NewReader(answer), Err: &out},
+			"purge it")
 		if (err == nil) != yes || !strings.HasPrefix(out.String(), "purge it? This cannot be undone. ") {
 			t.Errorf("%q: %v, asked %q", answer, err, out.String())
 		}

@@ -238,7 +238,8 @@ func explainParseError(err error, verb string) error {
 		return command.UsageError("--compat takes 5 for ActiveMQ up to 5.17, or 6 for 5.18 and later")
 	}
 	if slices.Contains(clientCommands, verb) && localOnlyFlag.MatchString(err.Error()) {
-		return command.UsageError(verb + " connects as a client, so give the broker's URL with --brokerUrl;" +
+		return command.UsageError(verb + " connects as a client, so give the broker's URL with" +
+			" --brokerUrl;" +
 			" --broker, --pid and --data-dir are for commands that manage local brokers")
 	}
 	if parts := extraArgument.FindStringSubmatch(err.Error()); parts != nil &&
@@ -247,7 +248,8 @@ func explainParseError(err error, verb string) error {
 			" select a broker", parts[1], verb, localCommands[verb]))
 	}
 	if parts := negativeValue.FindStringSubmatch(err.Error()); parts != nil {
-		return command.UsageError(fmt.Sprintf("%s %s: the value must not be negative", parts[1], parts[2]))
+		return command.UsageError(fmt.Sprintf("%s %s: the value must not be negative", parts[1],
+			parts[2]))
 	}
 	return err
 }
@@ -350,7 +352,8 @@ type demoCommand struct {
 
 // Run plays the demo.
 func (c *demoCommand) Run(ctx context.Context, s *command.Streams) error {
-	return demo.Run(ctx, s.Out, demo.Options{Live: !c.Plain && command.IsTerminal(s.Out), Keep: c.Keep})
+	return demo.Run(ctx, s.Out, demo.Options{Live: !c.Plain && command.IsTerminal(s.Out),
+		Keep: c.Keep})
 }
 
 // helpCommand is hopwire help, which Main reads as --help.

@@ -32,7 +32,8 @@ func (c *connectorCommand) Run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	if brokers = running(brokers); len(brokers) != 1 {
-		return command.UsageError(fmt.Sprintf("%d brokers are running (%s); select one with --broker NAME"+
+		return command.UsageError(fmt.Sprintf("%d brokers are running (%s); select one with --broker"+
+			" NAME"+
 			" or --pid PID", len(brokers), names(brokers)))
 	}
 	a, what, which := brokers[0], c.Name, "network connector "+c.Name

@@ -20,7 +20,7 @@ const maxSecretBytes = 64 << 10
 // cipherFlags are the flags of ActiveMQ's encrypt and decrypt commands, and --password-file.
 type cipherFlags struct {
 	Input        *string `placeholder:"TEXT" help:"The text. Default: the standard input."`
-	Password     string  `xor:"key" help:"The key. Default: the variable ACTIVEMQ_ENCRYPTION_PASSWORD."`
+	Password     string  `xor:"key" help:"The key. Default: variable ACTIVEMQ_ENCRYPTION_PASSWORD."`
 	PasswordFile string  `xor:"key" placeholder:"FILE" help:"Read the key from a file."`
 	Algorithm    string  `default:"PBEWithMD5AndDES" help:"The algorithm, by its name in Java."`
 }

@@ -32,8 +32,9 @@ var activeMQCommands = map[string]string{
 // guessedCommands answers the commands that users are likely to try.
 var guessedCommands = map[string]string{
 	"validate": "use hopwire check FILE",
-	"dlq":      "use hopwire browse ActiveMQ.DLQ to print dead letters, or hopwire status to count them",
-	"import":   "Hopwire cannot import messages from a file",
+	"dlq": "use hopwire browse ActiveMQ.DLQ to print dead letters, or hopwire status to count" +
+		" them",
+	"import": "Hopwire cannot import messages from a file",
 }
 
 // commandHint returns the hint for a command that Hopwire does not have, or "".

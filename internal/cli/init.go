@@ -25,7 +25,8 @@ func (c *initCommand) Run(s *command.Streams) error {
 	}
 	paths, err := scaffold.Write(c.Dir)
 	if at, ok := errors.AsType[*os.PathError](err); ok && errors.Is(err, os.ErrExist) {
-		return command.UsageError(at.Path + " already exists, so nothing was written; choose another directory")
+		return command.UsageError(at.Path + " already exists, so nothing was written; choose another" +
+			" directory")
 	}
 	if err != nil {
 		return command.FileError{Err: fmt.Errorf("cannot write the configuration: %w", err)}

@@ -55,7 +55,8 @@ func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
 	case "durables":
 		return printLists(ctx, s, c, c.durables, durableHeader, durableRow)
 	}
-	return command.UsageError("list takes connections, consumers, producers or durables; use hopwire status" +
+	return command.UsageError("list takes connections, consumers, producers or durables; use" +
+		" hopwire status" +
 		" to list the running brokers and their destinations")
 }
 
@@ -101,7 +102,8 @@ func printRow(w io.Writer, cells []string) {
 		if i == len(cells)-1 {
 			end = "\n"
 		}
-		terminal.Fprintf(w, "%s%s%s", command.TextIf(i == 0, "  "), cmp.Or(strings.ReplaceAll(cell, "\t", " "),
+		terminal.Fprintf(w, "%s%s%s", command.TextIf(i == 0, "  "), cmp.Or(strings.ReplaceAll(cell, "\t",
+			" "),
 			"-"), end)
 	}
 }
@@ -124,7 +126,8 @@ func (c *listCommand) hides(clientID, destination string) bool {
 	})
 }
 
-func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]manage.Connection, error) {
+func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]manage.Connection,
+	error) {
 	all, err := a.Clients(ctx)
 	if err != nil {
 		return nil, err
@@ -172,7 +175,8 @@ var consumerHeader = []string{"destination", "client id", "user", "address", "pr
 func consumerRow(x *manage.Consumer) []string {
 	return []string{x.Destination, x.ClientID, x.User, x.Address, fmt.Sprint(x.Prefetch),
 		fmt.Sprint(x.Unacknowledged), fmt.Sprint(x.Acknowledged),
-		notes(command.TextIf(x.Slow, "SLOW"), command.TextIf(x.Browser, "browser"), command.TextIf(x.Exclusive, "exclusive"),
+		notes(command.TextIf(x.Slow, "SLOW"), command.TextIf(x.Browser, "browser"),
+			command.TextIf(x.Exclusive, "exclusive"),
 			command.TextIf(x.Subscription != "", "durable "+x.Subscription),
 			command.TextIf(x.Selector != "", "selector "+x.Selector))}
 }
@@ -209,14 +213,15 @@ var durableHeader = []string{"destination", "client id", "name", "consumer", "fo
 func durableRow(x *manage.Subscription) []string {
 	return []string{x.Destination, x.ClientID, x.Name, cmp.Or(x.Consumer, "offline"), age(x.SinceMs),
 		fmt.Sprint(x.Size), fmt.Sprint(x.InFlight),
-		notes(command.TextIf(x.Orphaned != "", "ORPHANED"), command.TextIf(x.Peer != "", "for broker "+x.Peer),
+		notes(command.TextIf(x.Orphaned != "", "ORPHANED"), command.TextIf(x.Peer != "",
+			"for broker "+x.Peer),
 			command.TextIf(x.Selector != "", "selector "+x.Selector))}
 }
 
 // disconnectCommand is hopwire disconnect.
 type disconnectCommand struct {
 	brokerFlag
-	ID string `arg:"" name:"client-id" help:"A client id or connection id; see hopwire list connections."`
+	ID string `arg:"" name:"client-id" help:"A client id, or the id of a connection."`
 }
 
 // Help returns the longer text of the command's help.

@@ -42,7 +42,8 @@ func readInTime[T any](ctx context.Context, file string, read func() (*T, error)
 	case <-ctx.Done():
 		return nil, fmt.Errorf("interrupted while reading %s: %w", file, context.Cause(ctx))
 	case <-late.C:
-		return nil, command.FileError{Err: fmt.Errorf("reading %s, or a file that it refers to, timed out after %s%s",
+		return nil, command.FileError{Err: fmt.Errorf("reading %s, or a file that it refers to, timed"+
+			" out after %s%s",
 			file, readTime, pipeHint(file))}
 	}
 }

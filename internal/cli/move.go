@@ -53,7 +53,7 @@ type transferArgs struct {
 	brokerFlag
 	messageFlags
 	From string `arg:"" name:"queue" help:"The queue that has the messages."`
-	To   string `arg:"" name:"target" help:"A queue name, or topic://NAME. It is created if necessary."`
+	To   string `arg:"" name:"target" help:"A queue name, or topic://NAME."`
 }
 
 func (c *transferArgs) run(ctx context.Context, s *command.Streams, action manage.Action) error {
@@ -154,7 +154,10 @@ func describeApplied(r manage.MessageRequest, x *manage.Applied) string {
 
 // describeHeld lists the numbers of messages that stayed because somebody holds them.
 func describeHeld(inFlight, transacted, inDoubt int64) string {
-	count := func(n int64, why string) string { return command.TextIf(n > 0, fmt.Sprintf("%d %s", n, why)) }
+	count := func(n int64, why string) string {
+		return command.TextIf(n > 0, fmt.Sprintf("%d %s", n,
+			why))
+	}
 	return notes(count(inFlight, "in flight to a consumer or peer"),
 		count(transacted, "in open or prepared transactions"),
 		count(inDoubt, "in doubt (a peer may have them)"))

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"hopwire/client"
@@ -97,4 +98,23 @@ func TestHelpExplainsAReasonCode(t *testing.T) {
 	expect(t, exitDone, `^NO_CONSUMER: .*\n(.*\n)?To fix: connect`, "help", "no_consumer")
 	expect(t, exitDone, `^EXPIRED: `, "help", "EXPIRED")
 	expect(t, exitUsage, `unknown command NO_SUCH`, "help", "NO_SUCH")
+}
+
+func TestLinesAndPropertiesAreSentAndBrowsedAsJSON(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a"})
+	at := "--brokerUrl=" + a.URL()
+	var out strings.Builder
+	if code := Main([]string{"producer", at, "Q", "--stdin", "-p", "n:int=7", "-p", "s=a=b,c", "-p",
+		"JMSCorrelationID=c1"}, strings.NewReader("one\r\n\nthree"), &out, &out); code != exitDone {
+		t.Fatal(out.String())
+	}
+	expect(t, exitDone, `^\{"headers":\{"JMSCorrelationID":"c1",.*`+
+		`"properties":\{"n":"7","s":"a=b,c"\},`+
+		`"text":"one"\}\n.*"text":""\}\nqueue://Q: at least 2 messages; there are more than --limit\n$`,
+		"browse", at, "Q", "--json", "--limit=2", "--msgsel", "n > 6")
+	expect(t, exitDone, `^queue://Q: 3 messages\n$`, "browse", at, "Q", "--count", "--limit=3")
+	expect(t, exitUsage, `--property n:int=x: the value is not of that type`, "producer", "-p",
+		"n:int=x")
+	expect(t, exitUsage, `--property n: write NAME=VALUE`, "producer", "-p", "n")
 }

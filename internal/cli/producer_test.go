@@ -54,6 +54,7 @@ func TestTheLargestMessageIsTaken(t *testing.T) {
 	queue := strings.Repeat("Q", 1000)
 	for _, size := range []string{"--messageSize", "--textMessageSize"} {
 		expect(t, exitDone, `sent 1 message `, "producer", queue, "--brokerUrl", b.URL(), size,
-			strconv.Itoa((100<<20 - 64<<10)), "--messageCount", "1", "--persistent=false", "--msgGroupID", queue)
+			strconv.Itoa((100<<20 - 64<<10)), "--messageCount", "1", "--persistent=false", "--msgGroupID",
+			queue)
 	}
 }

@@ -213,11 +213,13 @@ func (c *simCommand) printNetwork(out io.Writer, t *generate.Topology) error {
 			address, to)
 	}
 	if !linked && len(t.World.Links()) == 0 {
-		return command.UsageError("nothing links these brokers: the simulation needs a network connector" +
+		return command.UsageError("nothing links these brokers: the simulation needs a network" +
+			" connector" +
 			" that has autoStart on and lists its peers in static:(...)")
 	}
 	if !linked {
-		return command.UsageError("no connector leads to one of these brokers; name the broker of an address" +
+		return command.UsageError("no connector leads to one of these brokers; name the broker of an" +
+			" address" +
 			" with --host HOST=BROKER")
 	}
 	for _, q := range t.Queues {

@@ -267,7 +267,8 @@ func (v statusView) subscriptions(list []manage.Subscription) []manage.Subscript
 // or else blocked and stuck ones first and then by backlog.
 func (v statusView) destinations(list []manage.Destination) []manage.Destination {
 	list = slices.DeleteFunc(slices.Clone(list), func(d manage.Destination) bool {
-		return !v.All && d.Parked == 0 && (d.Size+d.Scheduled == 0 && d.Consumers+d.Networks+d.Producers == 0 ||
+		return !v.All && d.Parked == 0 && (d.Size+d.Scheduled == 0 &&
+			d.Consumers+d.Networks+d.Producers == 0 ||
 			strings.HasPrefix(d.Name, "temp-"))
 	})
 	slices.SortStableFunc(list, func(a, b manage.Destination) int {

@@ -52,6 +52,9 @@ var HelpTexts = map[string]string{
 	"explainDest": "A queue name, topic://NAME (for its durable subscriptions) or temp-queue://NAME." +
 		" A wildcard (A.* or A.>) or a list (A,B) selects the destinations that have messages.",
 
+	"property": "Set a property, or JMSCorrelationID, JMSType or JMSReplyTo. For a number, write" +
+		" NAME:int=5; the other types are long, double and boolean. Repeatable.",
+
 	"listDest": "Only those that use this queue or topic://NAME. Wildcards are allowed.",
 
 	"messagesSelector": "Only the messages that match this JMS selector.",
@@ -60,7 +63,7 @@ var HelpTexts = map[string]string{
 flight, in a transaction or in doubt stay. After a crash or an interrupt, each persistent message is
 in exactly one of the two destinations. A message keeps its JMSMessageID.`,
 	"retryHelp": `Moves each dead letter back to the queue that it came from, with its redelivery count
-and its expiration reset. Dead letters of topics stay, because every subscriber would get them again.`,
+and its expiration reset. Dead letters of topics stay, because all subscribers would get them.`,
 
 	"purgeDest": "One queue; wildcards are taken literally. With topic://NAME, only damaged" +
 		" messages are deleted.",
@@ -129,7 +132,7 @@ Exit codes: 0 repaired or undamaged, 1 cannot be repaired or too little disk spa
 user, 3 the broker is running.`,
 
 	"producerHelp": `Sends generated test messages, or the body given by --message or --payloadUrl.
-Standard input is not read, except with --payloadUrl /dev/stdin.`,
+Standard input is read only with --stdin or --payloadUrl /dev/stdin.`,
 	"producerPersistent": "Send persistent messages (the default). Use --persistent=false for" +
 		" non-persistent ones.",
 	"producerSleep":      "Milliseconds to wait between messages.",

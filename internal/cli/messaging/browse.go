@@ -29,9 +29,13 @@ type Browse struct {
 	Exclude  []string `name:"xmsgsel" sep:"none" help:"Hide messages that match this selector."`
 	Parts    []string `short:"V" help:"Parts to show: header, custom, body."`
 	View     []string `help:"Names of the headers and properties to show."`
-	Count    bool     `help:"Print only the number of messages."`
+	Count    bool     `xor:"format" help:"Print only the number of messages."`
+	JSON     bool     `xor:"format" help:"Print each message as one line of JSON."`
+	Limit    uint     `placeholder:"N" help:"Stop after this many messages of each queue."`
 	tlsFlags
 }
+
+var errLimit = errors.New("the limit is reached")
 
 // pageSize is ActiveMQ's default maxBrowsePageSize. A shorter result is usually complete.
 const pageSize = 400
@@ -60,11 +64,14 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
-	shown := 0
+	shown, summaries := 0, s.Out
+	if c.JSON {
+		summaries = s.Err
+	}
 	for _, q := range queues {
 		name := client.FormatDestination(q)
 		if existing.lacks(q) {
-			terminal.Fprintf(s.Out, "%s does not exist on this broker%s\n", name,
+			terminal.Fprintf(summaries, "%s does not exist on this broker%s\n", name,
 				command.DidYouMean(q.PhysicalName, existing.names))
 			continue
 		}
@@ -79,7 +86,7 @@ func (c *Browse) Run(ctx context.Context, s *command.Streams) error {
 		if unsure != "" {
 			bound = "about "
 		}
-		terminal.Fprintf(s.Out, "%s: %s%s%s%s\n", name, bound, plural.Of(n, "message"), cut, unsure)
+		terminal.Fprintf(summaries, "%s: %s%s%s%s\n", name, bound, plural.Of(n, "message"), cut, unsure)
 	}
 	return nil
 }
@@ -132,11 +139,20 @@ func (c *Browse) browse(ctx context.Context, session *client.Session,
 		if excluded[m.ID] {
 			return nil
 		}
-		if n++; c.Count {
+		if c.Limit > 0 && uint(n) == c.Limit {
+			return errLimit
+		}
+		switch n++; {
+		case c.Count:
 			return nil
+		case c.JSON:
+			return showJSON(out, m)
 		}
 		return c.show(out, m)
 	})
+	if errors.Is(err, errLimit) {
+		return n, "; there are more than --limit", unsure, nil
+	}
 	return n, cut, unsure, err
 }
 

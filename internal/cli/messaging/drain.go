@@ -113,14 +113,16 @@ func (c *Drain) queues(ctx context.Context, conn *client.Conn) (policy.List, err
 		return nil, err
 	case !existing.known && (meant == nil || slices.ContainsFunc(meant,
 		message.Destination.IsPattern)):
-		return nil, command.UsageError("the old broker does not list its queues (its advisories are off, or" +
+		return nil, command.UsageError("the old broker does not list its queues (its advisories are" +
+			" off, or" +
 			" this user may not read them); name each queue")
 	case !existing.known:
 		return meant, nil
 	}
 	for _, name := range meant {
 		if existing.lacks(client.Queue(name.Name)) {
-			return nil, fmt.Errorf("the old broker has no %s%s", name, command.DidYouMean(name.Name, existing.names))
+			return nil, fmt.Errorf("the old broker has no %s%s", name, command.DidYouMean(name.Name,
+				existing.names))
 		}
 	}
 	for _, name := range slices.Sorted(slices.Values(existing.names)) {
@@ -131,7 +133,8 @@ func (c *Drain) queues(ctx context.Context, conn *client.Conn) (policy.List, err
 	return found, nil
 }
 
-func checkQueues(ctx context.Context, s *command.Streams, d *drain.Drain, queues policy.List) error {
+func checkQueues(ctx context.Context, s *command.Streams, d *drain.Drain,
+	queues policy.List) error {
 	for _, q := range queues {
 		some, err := d.Holds(ctx, q)
 		if err != nil {

@@ -103,7 +103,8 @@ func (d *oneDestination) parse() (*client.Destination, error) {
 	text := "queue://TEST"
 	switch {
 	case d.Option != nil && d.Arg != nil:
-		return nil, command.UsageError(fmt.Sprintf("the destination is given twice: %s and --destination %s",
+		return nil, command.UsageError(fmt.Sprintf("the destination is given twice: %s and"+
+			" --destination %s",
 			*d.Arg, *d.Option))
 	case d.Arg != nil:
 		text = *d.Arg

@@ -46,19 +46,24 @@ func pause(ctx context.Context, d time.Duration) error {
 type Producer struct {
 	dialFlags
 	oneDestination
-	Persistent yesNo   `default:"true" help:"@producerPersistent"`
-	Count      int     `name:"messageCount" default:"1000" help:"Messages to send per thread."`
-	Sleep      millis  `name:"sleep" placeholder:"MS" help:"@producerSleep"`
-	Batch      int     `name:"transactionBatchSize" placeholder:"N" help:"@producerBatch"`
-	Threads    int     `name:"parallelThreads" default:"1" help:"Number of parallel producers."`
-	TTL        millis  `name:"msgTTL" placeholder:"MS" help:"@producerTTL"`
-	Size       int     `name:"messageSize" placeholder:"BYTES" help:"@producerSize"`
-	TextSize   int     `name:"textMessageSize" placeholder:"CHARS" help:"@producerTextSize"`
-	Text       *string `name:"message" placeholder:"TEXT" help:"Send this text."`
-	PayloadURL string  `name:"payloadUrl" placeholder:"URL" help:"@producerPayloadURL"`
-	GroupID    string  `name:"msgGroupID" placeholder:"NAME" help:"@producerGroupID"`
-	Priority   int     `name:"messagePriority" default:"4" help:"Priority, 0 to 9."`
-	Undated    yesNo   `name:"disableMessageTimestamp" help:"Do not set JMSTimestamp."`
+	Persistent yesNo    `default:"true" help:"@producerPersistent"`
+	Count      int      `name:"messageCount" default:"1000" help:"Messages to send per thread."`
+	Sleep      millis   `name:"sleep" placeholder:"MS" help:"@producerSleep"`
+	Batch      int      `name:"transactionBatchSize" placeholder:"N" help:"@producerBatch"`
+	Threads    int      `name:"parallelThreads" default:"1" help:"Number of parallel producers."`
+	TTL        millis   `name:"msgTTL" placeholder:"MS" help:"@producerTTL"`
+	Size       int      `name:"messageSize" placeholder:"BYTES" help:"@producerSize"`
+	TextSize   int      `name:"textMessageSize" placeholder:"CHARS" help:"@producerTextSize"`
+	Text       *string  `name:"message" placeholder:"TEXT" help:"Send this text."`
+	PayloadURL string   `name:"payloadUrl" placeholder:"URL" help:"@producerPayloadURL"`
+	GroupID    string   `name:"msgGroupID" placeholder:"NAME" help:"@producerGroupID"`
+	Priority   int      `name:"messagePriority" default:"4" help:"Priority, 0 to 9."`
+	Undated    yesNo    `name:"disableMessageTimestamp" help:"Do not set JMSTimestamp."`
+	Properties []string `name:"property" short:"p" sep:"none" placeholder:"K=V" help:"@property"`
+	Stdin      bool     `name:"stdin" help:"Send each line of standard input as one text message."`
+
+	bodies  []string                      // from Stdin
+	setters []func(*client.Message) error // of Properties
 
 	requests    requestCounter
 	unconfirmed atomic.Int64 // messages sent or committed, but not confirmed
@@ -123,7 +128,8 @@ func (c *Producer) warnOfIgnoredInput(s *command.Streams) {
 	}
 	if mode := info.Mode(); mode&os.ModeNamedPipe != 0 || mode.IsRegular() && info.Size() > 0 {
 		terminal.Fprintln(s.Err, "hopwire: warning: producer ignores standard input and sends test"+
-			" messages; to send the input as one message, add --payloadUrl /dev/stdin --messageCount 1")
+			" messages; add --stdin to send each line, or --payloadUrl /dev/stdin --messageCount 1 to send"+
+			" the input as one message")
 	}
 }
 
@@ -138,25 +144,24 @@ func (c *Producer) Run(ctx context.Context, s *command.Streams) error {
 			client.FormatDestination(to)))
 	}
 	if c.Count < 0 {
-		return command.UsageError(fmt.Sprintf("--messageCount %d: the value must not be negative", c.Count))
+		return command.UsageError(fmt.Sprintf("--messageCount %d: the value must not be negative",
+			c.Count))
 	}
 	if c.Priority < 0 || c.Priority > 9 {
-		return command.UsageError(fmt.Sprintf("--messagePriority %d: the value must be 0 to 9", c.Priority))
+		return command.UsageError(fmt.Sprintf("--messagePriority %d: the value must be 0 to 9",
+			c.Priority))
 	}
 	if c.Threads < 1 || c.Size < 0 || c.TextSize < 0 || c.Batch < 0 {
-		return command.UsageError("counts and sizes must not be negative, and --parallelThreads must be positive")
+		return command.UsageError("counts and sizes must not be negative, and --parallelThreads must" +
+			" be positive")
 	}
 	if max(c.Size, c.TextSize) > payloadLimit {
-		return command.UsageError(fmt.Sprintf("--messageSize and --textMessageSize must be at most %d (100 MiB"+
+		return command.UsageError(fmt.Sprintf("--messageSize and --textMessageSize must be at most %d"+
+			" (100 MiB"+
 			" minus 64 KiB for the headers)", payloadLimit))
 	}
-	c.warnOfIgnoredInput(s)
-	if c.PayloadURL != "" {
-		text, err := payload(ctx, c.PayloadURL)
-		if err != nil {
-			return err
-		}
-		c.Text = &text
+	if err := c.prepareMessages(ctx, s); err != nil {
+		return err
 	}
 	c.refused.done = make(chan struct{})
 	onError := printAsyncErrors(s.Err)
@@ -197,6 +202,25 @@ func (c *Producer) Run(ctx context.Context, s *command.Streams) error {
 		err = c.refused.first() // a commit can succeed although a send was refused
 	}
 	return err
+}
+
+// prepareMessages reads the bodies and properties that the options name.
+func (c *Producer) prepareMessages(ctx context.Context, s *command.Streams) error {
+	if err := c.parseProperties(); err != nil {
+		return err
+	}
+	if c.Stdin {
+		return c.readBodies(s.In)
+	}
+	c.warnOfIgnoredInput(s)
+	if c.PayloadURL != "" {
+		text, err := payload(ctx, c.PayloadURL)
+		if err != nil {
+			return err
+		}
+		c.Text = &text
+	}
+	return nil
 }
 
 // unconfirmedNote describes the messages that were sent but not confirmed.
@@ -416,6 +440,8 @@ func mayHaveCommitted(err error) bool {
 func (c *Producer) message(i int) *client.Message {
 	var m *client.Message
 	switch {
+	case c.Stdin:
+		m = client.NewText(c.bodies[i])
 	case c.Size > 0:
 		m = client.NewBytes(make([]byte, c.Size))
 	case c.TextSize > 0:
@@ -427,6 +453,9 @@ func (c *Producer) message(i int) *client.Message {
 		m = client.NewText(fmt.Sprintf("test message: %d", i))
 	}
 	m.GroupID = c.GroupID
+	for _, set := range c.setters {
+		_ = set(m) // parseProperties has tried it
+	}
 	return m
 }
 
@@ -441,7 +470,8 @@ func payload(ctx context.Context, where string) (string, error) {
 	case "http", "https":
 		u, err := url.Parse(where)
 		if err != nil {
-			return "", command.UsageError(fmt.Sprintf("--payloadUrl %q is not a valid URL; use file:///path or"+
+			return "", command.UsageError(fmt.Sprintf("--payloadUrl %q is not a valid URL; use"+
+				" file:///path or"+
 				" http://host/path", address.Shown(where)))
 		}
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, where, nil)
@@ -474,7 +504,8 @@ func payload(ctx context.Context, where string) (string, error) {
 			return "", command.FileError{Err: err}
 		}
 	default:
-		return "", command.UsageError(fmt.Sprintf("--payloadUrl %s: scheme %s is not supported; use file or"+
+		return "", command.UsageError(fmt.Sprintf("--payloadUrl %s: scheme %s is not supported; use"+
+			" file or"+
 			" http", where, scheme))
 	}
 	defer body.Close()

@@ -32,7 +32,8 @@ func (f *tlsFlags) open(urls ...string) (err error) {
 		return strings.Contains(strings.ToLower(url), "ssl://")
 	}) {
 		if *f != (tlsFlags{}) {
-			return command.UsageError("the options for TLS need a URL with ssl://; this one is not encrypted")
+			return command.UsageError("the options for TLS need a URL with ssl://; this one is not" +
+				" encrypted")
 		}
 		return nil
 	}

@@ -1,5 +1,5 @@
 // Package maxdestinations enforces the maxDestinations of destination policies. It refuses the
-// commands and messages of clients that would create one destination too many. The destinations that
+// commands and messages of clients that would create one destination too many. Destinations that
 // the broker creates for dead letters, virtual destinations and bridges count towards a limit but
 // are never refused, because their messages would be lost or stuck.
 package maxdestinations
