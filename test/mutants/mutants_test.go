@@ -121,6 +121,16 @@ func TestMain(m *testing.M) {
 	}
 }
 
+func TestEachFaultQuotesALineOfTheSource(t *testing.T) {
+	for _, f := range readFaults(t) {
+		text, err := os.ReadFile(filepath.Join("..", "..", "internal", f.file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.plant(t, string(text))
+	}
+}
+
 func TestTheSimulationFindsEachFault(t *testing.T) {
 	need.Soak(t)
 	faults := readFaults(t)
