@@ -68,8 +68,8 @@ func (e *StrangerError) Error() string {
 func (e *StrangerError) Answer() string {
 	switch e.Protocol {
 	case "TLS":
-		return "the peer answers with TLS, so this is not a plain OpenWire port; use ssl://, or" +
-			" the plain port: ActiveMQ's is usually 61616"
+		return "the peer answers with TLS, so this is not a plain OpenWire port; ActiveMQ's is" +
+			" usually 61616, and this one needs ssl://"
 	case "":
 		return fmt.Sprintf("the peer answers with text (%q): this is not an OpenWire port; ActiveMQ's"+
 			" is usually"+

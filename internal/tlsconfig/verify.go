@@ -104,9 +104,9 @@ func CheckHostName(c *x509.Certificate, host string) error {
 	if named.VerifyHostname(host) == nil {
 		return nil
 	}
-	all := strings.Join(named.DNSNames, ", ")
+	all := slices.Clone(named.DNSNames)
 	for _, ip := range c.IPAddresses {
-		all += ", " + ip.String()
+		all = append(all, ip.String())
 	}
 	kind := "name"
 	if net.ParseIP(host) != nil {
@@ -114,7 +114,7 @@ func CheckHostName(c *x509.Certificate, host string) error {
 	}
 	return fmt.Errorf("wrong name: the certificate is for %q, not for %s; add that %s to its"+
 		" subject alternative names, or set verifyHostName=false",
-		clip(strings.TrimPrefix(all, ", ")), host, kind)
+		clip(strings.Join(all, ", ")), host, kind)
 }
 
 // Subject returns a certificate's subject in quotes, short enough for a line of the log.
