@@ -452,3 +452,19 @@ func TestABrokersNameIsReplacedAsByActiveMQ(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLastAuthenticationPluginCountsAsInActiveMQ(t *testing.T) {
+	c, err := parse(t, "", `<plugins><simpleAuthenticationPlugin/>`+
+		`<jaasDualAuthenticationPlugin sslConfiguration="s"/></plugins>`,
+		Options{Defines: map[string]string{loginConfigProperty: "=file:/etc/a%20b.conf"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := c.Broker()
+	if j := b.JAAS; b.Auth != nil || j.File != "/etc/a b.conf" || j.CertificateRealm != "s" {
+		t.Errorf("%+v and %+v", b.Auth, j)
+	}
+	if len(c.Unused) > 0 || len(c.Notices) != 1 || !strings.Contains(c.Notices[0].Consequence, "the last") {
+		t.Errorf("unused: %v; notices: %v", c.Unused, c.Notices)
+	}
+}

@@ -7,6 +7,8 @@ type Principal struct {
 	// Names are the user's names according to the JAAS login modules. User differs from them after a
 	// certificate login, where it is the certificate's subject.
 	Names []string
+	// Guest means that only a guest module has admitted the login, whatever its credentials.
+	Guest bool
 	// Outdated reports whether a new login would give other rights that must not wait for it, as when
 	// the user has been removed. It does not block, and may be nil.
 	Outdated func() bool

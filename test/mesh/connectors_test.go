@@ -175,7 +175,7 @@ func TestN250N251PeersComeInAnyOrderAndNoneWaitsForOneThatHangs(t *testing.T) {
 	a.shows(strings.Fields("b c" + strings.Repeat(" down", 7))...)
 }
 
-func TestN151N136N191ABridgeHasAUserAtEachEnd(t *testing.T) {
+func TestN151N136ABridgeHasAUserAtEachEnd(t *testing.T) {
 	a, b := plan(t, "a"), plan(t, "b")
 	as := func(n *node) string { return n.url + "?jms.password=p&jms.userName=" + n.name }
 	for _, n := range []*node{a, b} {

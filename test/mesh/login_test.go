@@ -7,7 +7,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"hopwire"
 
@@ -243,4 +245,18 @@ func TestTheExampleOfASecuredNetworkRuns(t *testing.T) {
 	if dial(t, hub.url+login).trySend() == nil {
 		t.Error("the application may send to any queue")
 	}
+}
+
+func TestFailedLoginsAreSlowedOverSeveralConnections(t *testing.T) {
+	a := plan(t, "a").reloading(simpleUsers("amy")).start()
+	began := time.Now()
+	var all sync.WaitGroup
+	for i := range 12 { // two more than the budget
+		all.Go(func() { invalidLogin(t, a.as(fmt.Sprint("nobody", i))) })
+	}
+	all.Wait()
+	if took := time.Since(began); took < time.Second {
+		t.Errorf("12 failures took only %v", took)
+	}
+	dial(t, a.as("amy"))
 }

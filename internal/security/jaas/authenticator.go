@@ -88,13 +88,14 @@ func (a *Authenticator) Authenticate(l access.Login) (message.Principal, error) 
 
 // principal merges the results of the modules that succeeded.
 func (a *Authenticator) principal(c credentials, identities []identity) message.Principal {
-	p := message.Principal{User: identities[0].name}
+	p := message.Principal{User: identities[0].name, Guest: true}
 	for _, id := range identities {
 		// ActiveMQ names a guest as the client claims. That would let a guest replace the connections
 		// of any user, so here a name counts only if a module has checked it.
 		if !id.guest && !a.options.UsePrincipalName {
 			p.User = c.user + c.subject
 		}
+		p.Guest = p.Guest && id.guest
 		p.Names, p.Groups = append(p.Names, id.name), append(p.Groups, id.groups...)
 	}
 	slices.Sort(p.Groups)

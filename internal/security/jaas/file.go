@@ -3,7 +3,9 @@ package jaas
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -141,11 +143,18 @@ func (f *file[T]) decode(data []byte, v *version[T]) {
 			return
 		}
 	}
-	v.content = f.parse(values, func(text, consequence, fix string) {
+	warn := func(text, consequence, fix string) {
 		if len(v.warnings) < maxWarnings {
 			v.warnings = append(v.warnings, &Problem{Suspect, f.path, 0, text, consequence, fix})
 		}
-	})
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if value := values[key]; len(value) > 1 && value[0] == '"' && value[len(value)-1] == '"' {
+			warn("the value of "+quote(key)+" is in quotes", "they are part of the value, as in ActiveMQ",
+				"remove them")
+		}
+	}
+	v.content = f.parse(values, warn)
 }
 
 func (f *file[T]) name() string { return f.path }

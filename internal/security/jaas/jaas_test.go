@@ -75,7 +75,7 @@ func (f fixture) problems() string { return strings.ReplaceAll(fmt.Sprint(f.Chec
 
 func TestOnlyListedUsersWithTheirPasswordsGetIn(t *testing.T) {
 	f := setUp(t, byPassword, files{"users": "\uFEFFamy=a\r\nbob : b \r\nnone=\n=x",
-		"groups": "one=amy, bob\ntwo=bob,amy"})
+		"groups": "one=amy, bob\ntwo=bob,amy\nthree=\"amy\""})
 	f.expect("amy", "a", "amy [one two]")
 	f.expect("bob", "b ", "bob [two]")
 	f.expect("none", "", "none []")
@@ -83,7 +83,7 @@ func TestOnlyListedUsersWithTheirPasswordsGetIn(t *testing.T) {
 	f.expect("Amy", "a", "has no such user")
 	f.expect("", "x", "no user name")
 	for _, want := range []string{`"bob" ends in a blank`, `"none" has an empty password`,
-		`group "one" has a blank beside the name "bob"`} {
+		`group "one" has a blank beside the name "bob"`, `"three" is in quotes`} {
 		if !strings.Contains(f.problems(), want) {
 			t.Errorf("no warning %s in %s", want, f.problems())
 		}
@@ -127,7 +127,11 @@ func TestControlFlagsDecideAsInJava(t *testing.T) {
 }
 
 func TestAGuestCannotTakeTheNameOfAUser(t *testing.T) {
-	setUp(t, "@GuestLoginModule sufficient @guest.group=all", nil).expect("admin", "x", "guest [all]")
+	f := setUp(t, strings.Replace(byPassword, "required", "optional", 1)+
+		"; @GuestLoginModule optional @guest.group=all", files{"users": "admin=p", "groups": ""})
+	if !f.expect("admin", "x", "guest [all]").Guest || f.expect("admin", "p", "admin [all]").Guest {
+		t.Error("only a login that no other module has admitted is a guest's")
+	}
 }
 
 func TestABrokenRealmLetsNobodyInAndSaysWhy(t *testing.T) {

@@ -50,7 +50,7 @@ type Authenticator struct {
 
 	mu      sync.Mutex
 	sources map[digest]*source
-	known   map[digest]bool // pairs of source and user that have logged in
+	known   map[digest]bool // users, and the credentials of guests, that a source has used
 	waiting int             // logins that arrived at a source without budget
 }
 
@@ -87,7 +87,7 @@ var errBusy = message.Errorf(message.Unavailable,
 func (t *Authenticator) Authenticate(l access.Login) (message.Principal, error) {
 	origin := originOf(l)
 	key, user := t.hash(origin), t.hash(origin, l.UserName)
-	credentials := t.hash(l.UserName, l.Password)
+	credentials := t.hash(origin, l.UserName, l.Password)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.known[user] {
@@ -113,7 +113,7 @@ func (t *Authenticator) Authenticate(l access.Login) (message.Principal, error) 
 		s.wakeNext()
 		t.unlocked(func() { a.principal, a.err = t.next.Authenticate(l) })
 		s.running--
-		t.record(s, a)
+		t.record(s, a, credentials)
 	}
 	delete(s.attempts, credentials)
 	close(a.done)
@@ -239,17 +239,18 @@ func (s *source) wakeNext() {
 	}
 }
 
-// record charges a failure to its source, or remembers the user of a success.
-func (t *Authenticator) record(s *source, a *attempt) {
-	if a.err == nil {
-		for k := range t.known {
-			if len(t.known) < maxSources {
-				break
-			}
-			delete(t.known, k)
-		}
-		t.known[a.user] = true
+// record charges a failure to its source, or remembers the user of a success. A guest's first login
+// with some credentials counts as a failure, because it has found out that they are no user's.
+func (t *Authenticator) record(s *source, a *attempt, credentials digest) {
+	switch {
+	case a.err != nil:
+	case !a.principal.Guest:
+		t.remember(a.user)
 		return
+	case t.known[credentials]:
+		return
+	default:
+		t.remember(credentials)
 	}
 	s.refilled = time.Now().Add(max(0, time.Until(s.refilled)) + interval)
 	var others, same []*attempt
@@ -261,4 +262,15 @@ func (t *Authenticator) record(s *source, a *attempt) {
 		}
 	}
 	s.queue = append(others, same...)
+}
+
+// remember adds a key to the known ones. If there are too many, a random one is forgotten.
+func (t *Authenticator) remember(key digest) {
+	for k := range t.known {
+		if len(t.known) < maxSources || t.known[key] {
+			break
+		}
+		delete(t.known, k)
+	}
+	t.known[key] = true
 }

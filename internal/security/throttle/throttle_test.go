@@ -150,3 +150,25 @@ func TestAStopEndsTheWait(t *testing.T) {
 		}
 	})
 }
+
+// guests admits everybody as a guest.
+type guests struct{}
+
+func (guests) Authenticate(access.Login) (message.Principal, error) {
+	return message.Principal{User: "guest", Guest: true}, nil
+}
+
+func TestGuessesThatEndAsAGuestAreSlowedToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, began := New(t.Context(), guests{}), time.Now()
+		for range 100 {
+			getsIn(t, a, shared, "the same", 0)
+		}
+		for i := range 100 {
+			getsIn(t, a, shared, fmt.Sprint(i), interval)
+		}
+		if took := time.Since(began); took < (100-burst)*interval {
+			t.Errorf("100 guesses took %v", took)
+		}
+	})
+}
