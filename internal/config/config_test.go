@@ -464,7 +464,8 @@ func TestTheLastAuthenticationPluginCountsAsInActiveMQ(t *testing.T) {
 	if j := b.JAAS; b.Auth != nil || j.File != "/etc/a b.conf" || j.CertificateRealm != "s" {
 		t.Errorf("%+v and %+v", b.Auth, j)
 	}
-	if len(c.Unused) > 0 || len(c.Notices) != 1 || !strings.Contains(c.Notices[0].Consequence, "the last") {
+	if len(c.Unused) > 0 || len(c.Notices) != 1 ||
+		!strings.Contains(c.Notices[0].Consequence, "the last") {
 		t.Errorf("unused: %v; notices: %v", c.Unused, c.Notices)
 	}
 }

@@ -1,5 +1,5 @@
-// Package jasypt encrypts and decrypts the ENC(...) values of ActiveMQ's configuration files, in the
-// format of the Java library Jasypt (StandardPBEStringEncryptor).
+// Package jasypt encrypts and decrypts the ENC(...) values of ActiveMQ's configuration files, in
+// the format of the Java library Jasypt (StandardPBEStringEncryptor).
 package jasypt
 
 import (

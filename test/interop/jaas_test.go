@@ -33,7 +33,8 @@ func probedRights() string {
 	text := `<authorizationPlugin><map><authorizationMap><authorizationEntries>` +
 		`<authorizationEntry topic="ActiveMQ.Advisory.>" read="*" write="*" admin="*"/>` +
 		`<authorizationEntry queue=">" read="*" admin="*"/><authorizationEntry queue="any" write="*"/>` +
-		`<authorizationEntry queue="amy" write="amy" groupClass="org.apache.activemq.jaas.UserPrincipal"/>`
+		`<authorizationEntry queue="amy" write="amy" ` +
+		`groupClass="org.apache.activemq.jaas.UserPrincipal"/>`
 	for _, group := range probedQueues[1:6] {
 		text += `<authorizationEntry queue="` + group + `" write="` + group + `"/>`
 	}
@@ -159,7 +160,9 @@ func TestEncryptAndDecryptAreInterchangeableWithActiveMQs(t *testing.T) {
 		}
 		return texts
 	}
-	hopwire := func(line string) string { return results(broker.Command(t, strings.Fields(line)...))[0] }
+	hopwire := func(line string) string {
+		return results(broker.Command(t, strings.Fields(line)...))[0]
+	}
 	flags := []string{" --password key --input "}
 	algorithms := []string{"MD5AndTripleDES", "SHA1AndDESede"}
 	for _, hash := range []string{"1", "224", "256", "384", "512"} {
@@ -242,7 +245,8 @@ func TestBridgesLogInByCertificate(t *testing.T) {
 			return string(out), err
 		}
 		send := []string{"producer", "--destination", "queue://users", "--messageCount", "1"}
-		if out, err := client("CN=c, O=Other", send...); err == nil || !strings.Contains(out, "is invalid") {
+		out, err := client("CN=c, O=Other", send...)
+		if err == nil || !strings.Contains(out, "is invalid") {
 			t.Errorf("an unknown certificate: %v\n%s", err, out)
 		}
 		if out, err := client("CN=c, O=Shop", send...); err != nil {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"hopwire"
-
 	"hopwire/client"
 	"hopwire/test/certs"
 	"hopwire/test/need"
@@ -97,7 +96,8 @@ func TestChangedRightsApplyToConnectedClients(t *testing.T) {
 	}
 	a.reloading(users + rightsTo("amy", "amy")).logs("rights changed")
 	bob.isDisconnected()
-	if err := p.Send(bound(t), client.NewText("x")); !strings.Contains(fmt.Sprint(err), "not authorized") {
+	err = p.Send(bound(t), client.NewText("x"))
+	if !strings.Contains(fmt.Sprint(err), "not authorized") {
 		t.Errorf("an open producer has kept its right: %v", err)
 	}
 	ok(t, amy.trySend())
@@ -217,12 +217,14 @@ func TestTheExampleOfASecuredNetworkRuns(t *testing.T) {
 	need.OpenSSL(t)
 	dir := t.TempDir()
 	ok(t, os.CopyFS(dir, os.DirFS("../../examples/secure")))
-	if out, err := exec.Command("sh", filepath.Join(dir, "make-keys.sh")).CombinedOutput(); err != nil {
+	out, err := exec.Command("sh", filepath.Join(dir, "make-keys.sh")).CombinedOutput()
+	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	hub, shop := plan(t, "hub"), plan(t, "shop")
 	port := func(n *node) string { return n.url[strings.LastIndexByte(n.url, ':')+1:] }
-	ports := strings.NewReplacer("61616", port(hub), "61617", port(plan(t, "tls")), "61626", port(shop))
+	ports := strings.NewReplacer("61616", port(hub), "61617", port(plan(t, "tls")),
+		"61626", port(shop))
 	for _, n := range []*node{hub, shop} {
 		file := filepath.Join(dir, n.name+".xml")
 		text, err := os.ReadFile(file)

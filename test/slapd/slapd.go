@@ -96,8 +96,8 @@ func New(t testing.TB, pem []byte) *Server {
 		s.URL = "ldaps://" + s.address
 		tls = fmt.Sprintf("TLSCertificateFile %q\nTLSCertificateKeyFile %q", keys, keys)
 	}
-	s.must(os.WriteFile(s.file, []byte(strings.NewReplacer("{dir}", dir, "{tls}", tls).Replace(config)),
-		0o600))
+	text := strings.NewReplacer("{dir}", dir, "{tls}", tls).Replace(config)
+	s.must(os.WriteFile(s.file, []byte(text), 0o600))
 	add := exec.Command(s.binary, "-T", "add", "-f", s.file)
 	add.Stdin = strings.NewReader(entries())
 	if out, err := add.CombinedOutput(); err != nil {

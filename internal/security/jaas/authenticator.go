@@ -108,8 +108,8 @@ func (a *Authenticator) principal(c credentials, identities []identity) message.
 	return p
 }
 
-// Poll rereads the changed files of the modules that have reload=true. It returns their paths once a
-// change has lasted from one call to the next, so that a half-written file disconnects nobody.
+// Poll rereads the changed files of the modules that have reload=true. It returns their paths once
+// a change has lasted from one call to the next, so that a half-written file disconnects nobody.
 // Calls must not overlap.
 func (a *Authenticator) Poll() (changed []string) {
 	var files []polled

@@ -93,8 +93,8 @@ func parseSubjects(values map[string]string, warn warnFunc) subjects {
 	return s
 }
 
-// unusualName finds the spellings of other tools: a comma without a space, spaces around =, OpenSSL's
-// slashes, a keyword in lower case, or a blank at the end.
+// unusualName finds the spellings of other tools: a comma without a space, spaces around =,
+// OpenSSL's slashes, a keyword in lower case, or a blank at the end.
 var unusualName = regexp.MustCompile(`,\S| =|^/|(^|, )[a-z]\w*=|\s$`)
 
 // nestedClass finds Java's unions and intersections of character classes, which RE2 would take for

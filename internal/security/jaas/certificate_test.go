@@ -72,15 +72,18 @@ func TestASubjectIsPrintedAsByJava(t *testing.T) {
 	need.Slow(t)
 	need.Java(t)
 	t.Parallel()
-	text := func(tag int, value string) asn1.RawValue { return asn1.RawValue{Tag: tag, Bytes: []byte(value)} }
+	text := func(tag int, value string) asn1.RawValue {
+		return asn1.RawValue{Tag: tag, Bytes: []byte(value)}
+	}
 	cn := asn1.ObjectIdentifier{2, 5, 4, 3}
-	name := pkix.RDNSequence{{{Type: cn, Value: "a"}, {Type: asn1.ObjectIdentifier{2, 5, 4, 97}, Value: "b"}}}
+	name := pkix.RDNSequence{{{Type: cn, Value: "a"},
+		{Type: asn1.ObjectIdentifier{2, 5, 4, 97}, Value: "b"}}}
 	for _, value := range []asn1.RawValue{text(asn1.TagT61String, "\xe4"),
 		text(asn1.TagBMPString, "\x00a\x01\x41"), text(asn1.TagNumericString, "12")} {
 		name = append(name, pkix.RelativeDistinguishedNameSET{{Type: cn, Value: value}})
 	}
-	for _, value := range []string{"Acme, Inc.", " a", "a ", "a  b", "a b", `a"b\c`, "#1", "a+b", "Łódź",
-		"*.x_y@z", ""} {
+	for _, value := range []string{"Acme, Inc.", " a", "a ", "a  b", "a b", `a"b\c`, "#1", "a+b",
+		"Łódź", "*.x_y@z", ""} {
 		name = append(name, pkix.RelativeDistinguishedNameSET{{Type: cn, Value: value}})
 	}
 	for dotted := range keywords {

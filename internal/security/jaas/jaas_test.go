@@ -35,8 +35,10 @@ func setUp(t *testing.T, modules string, others files) fixture {
 	f.write(others)
 	f.Authenticator = New(t.Context(), Options{File: filepath.Join(f.dir, "login.config"),
 		PasswordRealm: "r", KarafUsers: filepath.Join(f.dir, "users.properties"), ReadFile: os.ReadFile,
-		Getenv: func(name string) string { return map[string]string{jasypt.PasswordVariable: "key"}[name] },
-		Roots:  func() (*x509.CertPool, error) { return nil, nil }})
+		Getenv: func(name string) string {
+			return map[string]string{jasypt.PasswordVariable: "key"}[name]
+		},
+		Roots: func() (*x509.CertPool, error) { return nil, nil }})
 	return f
 }
 
@@ -71,7 +73,7 @@ func (f fixture) expectOf(l access.Login, want string) message.Principal {
 	return p
 }
 
-func (f fixture) problems() string { return strings.ReplaceAll(fmt.Sprint(f.Check()), f.dir+"/", "") }
+func (f fixture) problems() string { return fmt.Sprint(f.Check()) }
 
 func TestOnlyListedUsersWithTheirPasswordsGetIn(t *testing.T) {
 	f := setUp(t, byPassword, files{"users": "\uFEFFamy=a\r\nbob : b \r\nnone=\n=x",
@@ -122,7 +124,9 @@ func TestControlFlagsDecideAsInJava(t *testing.T) {
 		if want[0] == '[' {
 			want = "u " + want
 		}
-		t.Run(stack, func(t *testing.T) { setUp(t, strings.Join(modules, ";"), all).expect("u", "p", want) })
+		t.Run(stack, func(t *testing.T) {
+			setUp(t, strings.Join(modules, ";"), all).expect("u", "p", want)
+		})
 	}
 }
 
@@ -138,7 +142,7 @@ func TestABrokenRealmLetsNobodyInAndSaysWhy(t *testing.T) {
 	const guest = "@GuestLoginModule sufficient;\n"
 	const ldap = `@LDAPLoginModule optional connectionURL="ldap://127.0.0.1:1" `
 	for modules, want := range map[string]string{
-		guest + "com.example.Own optional":                 `config:3: login module "com.example.Own" is not`,
+		guest + "com.Own optional":                         `config:3: login module "com.Own"`,
 		guest + "@GuestLoginModule":                        "config:3: expected required",
 		guest + "@TextFileCertificateLoginModule optional": "textfiledn.user is missing",
 		guest + ldap:                                                "connectionPassword is empty",

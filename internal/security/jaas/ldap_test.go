@@ -29,19 +29,20 @@ func TestTheDirectoryDecidesAboutPasswordsAndGroups(t *testing.T) {
 	for _, name := range []string{"*", "dor*", "x)(uid=dora", `\64ora`, "dora\x00", "{0}", "\xff"} {
 		f.expect(name, "secret", "has no such user")
 	}
-	for options, want := range map[string]string{
-		`expandRoles=false`:                                                              "dora [senders]",
-		`userSearchMatching="uid={0}" roleName=""`:                                       "dora []",
-		`userSearchMatching="(|(uid={0})(cn=o''x))"`:                                     "dora [senders staff]",
-		`roleSearchMatching="(member=uid={1},ou=users,dc=test)"`:                         "dora [senders staff]",
-		`connectionURL="` + s.URL + `/dc=test" userBase="ou=users" roleBase="ou=groups"`: "dora [senders staff]",
-		`connectionURL="` + slapd.New(t, nil).URL + " " + s.URL + `"`:                    "dora [senders staff]",
-		`authentication=none roleName=""`:                                                "dora []",
-		`connectionPassword=wrong`:                                                       "bind as connectionUsername failed",
-		`roleBase="ou=none,dc=test"`:                                                     "search in roleBase failed",
-		`userBase="dc=test" userSearchSubtree=false`:                                     "has no such user",
+	const all = "dora [senders staff]"
+	for _, c := range [][2]string{
+		{`expandRoles=false`, "dora [senders]"},
+		{`userSearchMatching="uid={0}" roleName=""`, "dora []"},
+		{`userSearchMatching="(|(uid={0})(cn=o''x))"`, all},
+		{`roleSearchMatching="(member=uid={1},ou=users,dc=test)"`, all},
+		{`connectionURL="` + s.URL + `/dc=test" userBase="ou=users" roleBase="ou=groups"`, all},
+		{`connectionURL="` + slapd.New(t, nil).URL + " " + s.URL + `"`, all},
+		{`authentication=none roleName=""`, "dora []"},
+		{`connectionPassword=wrong`, "bind as connectionUsername failed"},
+		{`roleBase="ou=none,dc=test"`, "search in roleBase failed"},
+		{`userBase="dc=test" userSearchSubtree=false`, "has no such user"},
 	} {
-		setUp(t, module+options, nil).expect("dora", "secret", want)
+		setUp(t, module+c[0], nil).expect("dora", "secret", c[1])
 	}
 	text, err := jasypt.Cipher{Password: "key"}.Encrypt("account")
 	if err != nil {

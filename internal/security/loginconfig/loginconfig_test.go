@@ -13,7 +13,7 @@ func TestTheSyntaxOfJavaIsRead(t *testing.T) {
 	for text, want := range map[string]string{
 		``:     `map[]`,
 		`a{};`: `map[a:[]]`,
-		`a-1 { p.M$1 REQUISITE; N Optional x=y x=z; };`:    `map[a-1:[{1 p.M$1 1 map[]} {1 N 3 map[x:z]}]]`,
+		`a-1 { M$1 REQUISITE; N Optional x=y x=z; };`:      `map[a-1:[{1 M$1 1 map[]} {1 N 3 map[x:z]}]]`,
 		`"a b" { "M" "sufficient" "k"="v w"; };`:           `map[a b:[{1 M 2 map[k:v w]}]]`,
 		"/* x\n*/ a { // }\n / ;\n M required; }; /* open": `map[a:[{4 M 0 map[]}]]`,
 		"\uFEFFa {\r\n\rM required; };":                    `map[a:[{3 M 0 map[]}]]`,

@@ -261,7 +261,7 @@ func (t *Authenticator) record(s *source, a *attempt, credentials digest) {
 			others = append(others, x)
 		}
 	}
-	s.queue = append(others, same...)
+	s.queue = slices.Concat(others, same)
 }
 
 // remember adds a key to the known ones. If there are too many, a random one is forgotten.

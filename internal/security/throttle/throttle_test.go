@@ -60,7 +60,8 @@ func during(t *testing.T, guess func(n int64) (user, password string), f func(*A
 		f(a)
 		cancel()
 		all.Wait()
-		if got, most := d.guesses.Load(), int64(burst+time.Since(began)/interval); got > most || got < 30 {
+		got, most := d.guesses.Load(), int64(burst+time.Since(began)/interval)
+		if got > most || got < 30 {
 			t.Errorf("%d guesses were checked, want 30 to %d", got, most)
 		}
 	})
