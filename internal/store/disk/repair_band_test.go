@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"testing"
 
-
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk/repair"

@@ -54,9 +54,9 @@ type tableSplitter struct {
 	flushes int      // since the borders were chosen
 }
 
-// bandOf returns the band of a keyPrefix, given the size of the destination's backlog. Each priority
-// band of a backlog grows at its own end. Messages that are consumed as they arrive are not worth
-// ten tables for each flush.
+// bandOf returns the band of a keyPrefix, given the size of the destination's backlog. Each
+// priority band of a backlog grows at its own end. Messages that are consumed as they arrive are
+// not worth ten tables for each flush.
 func (b *tableSplitter) bandOf(seq store.Seq, backlogBytes int64) int {
 	if backlogBytes < b.windowBytes {
 		return 0
