@@ -74,7 +74,8 @@ func (h *testBroker) watch(name string, d message.Destination) *watcher {
 func (h *testBroker) newWatcher(g *testClient) *watcher {
 	w := &watcher{testClient: g}
 	g.onDeliver = func(m *message.Message) {
-		w.got, w.trace = append(w.got, m), append(w.trace, fmt.Sprintf("%s@%v", m.Content, h.now.Seconds()))
+		w.got = append(w.got, m)
+		w.trace = append(w.trace, fmt.Sprintf("%s@%v", m.Content, h.now.Seconds()))
 	}
 	return w
 }
@@ -97,7 +98,8 @@ func (h *testBroker) wantJobs(to message.Destination, want int) {
 		}
 	}
 	if err != nil || len(page.Jobs) != want || shown != int64(want) {
-		h.t.Fatalf("%s: %d jobs are stored and %d shown, want %d (%v)", to, len(page.Jobs), shown, want, err)
+		h.t.Fatalf("%s: %d jobs are stored and %d shown, want %d (%v)", to, len(page.Jobs), shown,
+			want, err)
 	}
 }
 
@@ -271,7 +273,9 @@ func TestALargeTransactionSchedulesAllItsMessages(t *testing.T) {
 }
 
 func TestCompositesAndVirtualTopicsGetTheirCopiesWhenTheJobFires(t *testing.T) {
-	h := startBroker(t, nil, withScheduler(func(o *Options) { o.Virtual = policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}} }))
+	h := startBroker(t, nil, withScheduler(func(o *Options) {
+		o.Virtual = policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}
+	}))
 	p := h.connect("p", "p", "", nil)
 	p.mustDo(p.scheduled(queueNamed("a,topic://VirtualTopic.T"), 1, delayKey, 1000))
 	h.wantJobs(queueNamed("a"), 1)
@@ -447,7 +451,10 @@ func TestTheManagementTopicListsAndRemovesJobs(t *testing.T) {
 			t.Error("an impossible request is accepted")
 		}
 	}
-	p.manage("REMOVEALL", "ACTION_START_TIME", start+4000, "ACTION_END_TIME", start+1_199_000)
+	if e := p.manage("REMOVEALL", "ACTION_START_TIME", start+4000,
+		"ACTION_END_TIME", start+1_199_000); e != nil {
+		t.Fatal(e)
+	}
 	w := h.watch("w", q)
 	h.advance(time.Hour)
 	w.want("1@1 3@3 1200@1200")
@@ -465,7 +472,8 @@ func TestTheManagementTopicListsAndRemovesJobs(t *testing.T) {
 func TestTheSchedulerGivesNoRightsThatAUserLacks(t *testing.T) {
 	_, rules := withRules("root all >", "root all topic://>", "eve all own", "eve all topic://reply",
 		"eve all topic://ActiveMQ.>", "guest all own")
-	h, secret, own := startBroker(t, nil, withScheduler(rules)), queueNamed("secret"), queueNamed("own")
+	h := startBroker(t, nil, withScheduler(rules))
+	secret, own := queueNamed("secret"), queueNamed("own")
 	root, eve := h.connect("r", "r", "root", nil), h.connect("e", "e", "eve", nil)
 	root.mustDo(root.scheduled(secret, 1, delayKey, 1000))
 	eve.mustDo(eve.scheduled(own, 2, delayKey, 1000))
@@ -481,7 +489,9 @@ func TestTheSchedulerGivesNoRightsThatAUserLacks(t *testing.T) {
 	if seen := eve.browseJobs(); len(seen) != 1 || seen[0].OriginalDestination != own {
 		t.Errorf("she sees %v", seen)
 	}
-	eve.manage("REMOVEALL")
+	if e := eve.manage("REMOVEALL"); e != nil {
+		t.Fatal(e)
+	}
 	h.wantJobs(own, 0)
 	h.wantJobs(secret, 1)
 }
@@ -506,8 +516,9 @@ func TestARejectedMessageReturnsUntilItsRedeliveriesAreUsedUp(t *testing.T) {
 		{"q.a", true, false, "1@0 1@1 1@13", 1}, {"q.a", false, true, "1@0 1@1 1@13", 0},
 		{"other", false, true, "1@0", 1}, {"other", true, false, "1@0", 0},
 	} {
-		h, q := startBroker(t, nil, withRedelivery(policy.Redelivery{DeadLetterIfExceeded: c.ifExceeded,
-			DeadLetterIfNoPolicy: c.fallback, Entries: []*policy.RedeliveryPolicy{twice}})), queueNamed(c.queue)
+		h := startBroker(t, nil, withRedelivery(policy.Redelivery{DeadLetterIfExceeded: c.ifExceeded,
+			DeadLetterIfNoPolicy: c.fallback, Entries: []*policy.RedeliveryPolicy{twice}}))
+		q := queueNamed(c.queue)
 		w := h.watch("w", q)
 		w.mustDo(w.scheduled(q, 1))
 		for n := 0; n < len(w.got) && n < 5; n++ {

@@ -143,7 +143,7 @@ var statusKeys = map[string]map[string]string{
 		"consumers":        "Consumers of clients.",
 		"networkConsumers": "Subscriptions of bridges.",
 		"producers":        "Producers of clients.",
-		"scheduled":        "Scheduled messages, which `size` does not include. Absent if there are none.",
+		"scheduled":        "Scheduled messages, which are not in `size`. Absent if there are none.",
 		"paused":           "An operator has paused the queue.",
 		"parkedSends": "Sends that are blocked by flow control, or that wait for a temporary" +
 			" destination to be advertised.",

@@ -255,7 +255,9 @@ func (b *Batch) Puts() bool {
 }
 
 // Puts reports whether the operation puts a message, a reference or a job.
-func (o *Op) Puts() bool { return o.Kind == PutMessage || o.Kind == PutReference || o.Kind == PutJob }
+func (o *Op) Puts() bool {
+	return o.Kind == PutMessage || o.Kind == PutReference || o.Kind == PutJob
+}
 
 // PageRequest asks for the stored messages of one destination with From <= seq < To, in ascending
 // order. A page ends with its Count-th element, or with the message that brings its size to Bytes;

@@ -7,8 +7,8 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// scheduledBacklog schedules messages for tomorrow, and restarts the broker. ActiveMQ syncs each job
-// by itself and would need hours for a million, so it gets a fiftieth of them.
+// scheduledBacklog schedules messages for tomorrow, and restarts the broker. ActiveMQ gets a
+// fiftieth of them, because it syncs each job by itself.
 func scheduledBacklog(l *lab, k broker.Kind) figures {
 	options := l.options()
 	options.Attributes = `schedulerSupport="true"`

@@ -46,7 +46,7 @@ func (l *jobs) clients(round int) []worker {
 			}
 			l.begun.add(id)
 			if err := p.Send(ctx, m); err != nil {
-				return nil
+				return nil //nolint:nilerr // the broker was killed
 			}
 			l.confirmed.add(id)
 		}

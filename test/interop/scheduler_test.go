@@ -89,9 +89,11 @@ func delayAndRepeats(t *testing.T, c *jms.Conn) {
 func scheduledInTransactions(t *testing.T, c *jms.Conn) {
 	t.Helper()
 	k, s := c.Consumer("queue://tx"), c.Session(jms.Transacted)
-	s.Send(jms.SendOptions{Dest: "queue://tx", Body: "rolled back", Props: schedule("DELAY", "long:1")})
+	s.Send(jms.SendOptions{Dest: "queue://tx", Body: "rolled back",
+		Props: schedule("DELAY", "long:1")})
 	must(t, s.Rollback())
-	s.Send(jms.SendOptions{Dest: "queue://tx", Body: "committed", Props: schedule("DELAY", "long:50")})
+	s.Send(jms.SendOptions{Dest: "queue://tx", Body: "committed",
+		Props: schedule("DELAY", "long:50")})
 	must(t, s.Commit())
 	if got := k.Wait(1, patience); got[0].Body != "committed" {
 		t.Errorf("got %v", jms.Bodies(got))
@@ -132,7 +134,8 @@ func manageJobs(t *testing.T, c *jms.Conn) {
 		t.Errorf("a job is listed as %+v", m)
 	}
 	in := func(d time.Duration) string { return fmt.Sprint(time.Now().Add(d).UnixMilli()) }
-	between := []string{"ACTION_START_TIME", in(90 * time.Minute), "ACTION_END_TIME", in(210 * time.Minute)}
+	between := []string{"ACTION_START_TIME", in(90 * time.Minute),
+		"ACTION_END_TIME", in(210 * time.Minute)}
 	browse("2h 3h", between...)
 	c.Put(request("REMOVE", "scheduledJobId", jobs[0].Prop("scheduledJobId")))
 	c.Put(request("REMOVEALL", between...))
@@ -165,7 +168,8 @@ func TestADelayAppliesOnceAcrossABridgeAndRepeatsSurviveARestart(t *testing.T) {
 		b := broker.Start(t, p.b, broker.Options{Name: "b", Persistent: true,
 			Attributes: schedulerSupport})
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Persistent: true,
-			Attributes: schedulerSupport, Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}}})
+			Attributes: schedulerSupport,
+			Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}}})
 		d := jms.Start(t, jms.V5)
 		k := d.Connect(b.URL()).Consumer("queue://Q")
 		send := func() {

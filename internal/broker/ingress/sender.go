@@ -199,7 +199,7 @@ func (sd *Sender) Send(m *message.Message) {
 	case err != nil:
 		sd.txs.SendFailed(m.Transaction, &s.header, err)
 		s.Refuse(err)
-	case m.Transaction.IsZero(), s.purpose == Management: // ActiveMQ does not wait for the commit either
+	case m.Transaction.IsZero(), s.purpose == Management: // as in ActiveMQ, at once
 		in.start(s)
 	case c.IsBridge:
 		s.Refuse(message.Errorf(message.Protocol,

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/message"
@@ -17,13 +18,8 @@ func (in *Inspector) withJobs(s DestinationStatus) DestinationStatus {
 func (in *Inspector) appendJobDelay(waits []message.Reason,
 	name message.Destination) []message.Reason {
 	l := in.Journal.JobsOf(name)
-	if l == nil || l.Delayed == "" {
+	if l == nil || l.Delayed == "" || slices.Contains(waits, l.Delayed) {
 		return waits
-	}
-	for _, r := range waits {
-		if r == l.Delayed {
-			return waits
-		}
 	}
 	return append(waits, l.Delayed)
 }

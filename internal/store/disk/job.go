@@ -75,6 +75,7 @@ func (a *applier) putJob(j *store.Job) {
 	n := copy(rec.Value, a.value)
 	n += copy(rec.Value[n:], m.Properties)
 	copy(rec.Value[n:], m.Content)
+	a.s.splitter.add(keyPrefix{kind: keys.KindJob}, len(rec.Value))
 	_ = rec.Finish()
 }
 

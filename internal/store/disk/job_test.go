@@ -22,7 +22,8 @@ func TestDamagedJobsAreReportedAndARepairKeepsTheOthers(t *testing.T) {
 			Message: &message.Message{Destination: q, Content: bodies[i*500:][:500]}}})
 	}
 	f.apply(ops)
-	if format, _ := os.ReadFile(filepath.Join(f.dir, "format")); string(format) != "hopwire store 7\n" {
+	format, _ := os.ReadFile(filepath.Join(f.dir, "format"))
+	if string(format) != "hopwire store 7\n" {
 		t.Errorf("the format is %q", format)
 	}
 	read := func() store.JobPage {

@@ -33,6 +33,9 @@ type keyPrefix struct {
 
 // borders returns the first key of the prefix and a key above its last.
 func (p keyPrefix) borders() (from, to []byte) {
+	if p.kind == keys.KindJob { // all destinations share one ascending sequence of ids
+		return []byte{p.kind}, []byte{p.kind + 1}
+	}
 	if p.band == 0 {
 		return keys.Dest(nil, p.kind, p.dest), keys.Dest(nil, p.kind, p.dest+1)
 	}

@@ -90,5 +90,6 @@ func delayOf(r *policy.RedeliveryPolicy, earlier int32, random func() uint64) ti
 	if r.Spread > 0 {
 		ms *= 1 + r.Spread*(2*float64(random())/math.MaxUint64-1)
 	}
-	return time.Duration(min(max(0, ms), float64(scheduler.MaxDelay.Milliseconds()))) * time.Millisecond
+	ms = min(max(0, ms), float64(scheduler.MaxDelay.Milliseconds()))
+	return time.Duration(ms) * time.Millisecond
 }

@@ -11,7 +11,8 @@ import (
 
 func TestDelaysFollowThePolicy(t *testing.T) {
 	const s = time.Second
-	fixed := policy.RedeliveryPolicy{InitialDelay: 2 * s, Delay: 3 * s, Multiplier: 5, MaximumDelay: -1}
+	fixed := policy.RedeliveryPolicy{InitialDelay: 2 * s, Delay: 3 * s, Multiplier: 5,
+		MaximumDelay: -1}
 	growing, capped, spread := fixed, fixed, fixed
 	growing.Exponential = true
 	capped.Exponential, capped.MaximumDelay = true, 20*s

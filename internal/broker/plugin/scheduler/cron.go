@@ -162,6 +162,7 @@ func instant(day time.Time, minute int, zone *time.Location) int64 {
 	t := time.Date(day.Year(), day.Month(), day.Day(), 0, minute, 0, 0, zone)
 	// For a time that the clocks skip, time.Date may return one before the change.
 	_, offset := t.Zone()
-	early := day.Add(time.Duration(minute) * time.Minute).Sub(t.Add(time.Duration(offset) * time.Second))
+	shown := t.Add(time.Duration(offset) * time.Second)
+	early := day.Add(time.Duration(minute) * time.Minute).Sub(shown)
 	return t.Add(max(0, early)).UnixMilli()
 }

@@ -94,7 +94,8 @@ func (s *Scheduler) Schedule(m *message.Message) {
 
 // Redeliver stores a job in the open write group that returns a message to the queue or the durable
 // subscription that it is taken from. It takes ownership of m.
-func (s *Scheduler) Redeliver(m *message.Message, from *dest.Destination, delay time.Duration) error {
+func (s *Scheduler) Redeliver(m *message.Message, from *dest.Destination,
+	delay time.Duration) error {
 	m.Destination = from.Source(m)
 	if err := removeProperties(m, jobIDProperty); err != nil {
 		return err
