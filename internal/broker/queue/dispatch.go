@@ -57,8 +57,8 @@ func (q *Queue) offerBand(b int, now time.Duration, budget *Budget) {
 // Suspend stops or resumes all deliveries, for an operator who pauses the queue.
 func (q *Queue) Suspend(on bool) {
 	if q.suspended = on; !on {
-		for _, c := range q.cursors {
-			c.Ready()
+		for _, cursor := range q.cursors {
+			cursor.Ready()
 		}
 	}
 }
