@@ -17,7 +17,7 @@ func parseJKS(data []byte, password string) (*store, error) {
 	case password != "":
 		return nil, errPassword
 	}
-	s := &store{}
+	s := &store{empty: len(file.Aliases()) == 0}
 	for _, alias := range file.Aliases() {
 		if e, err := file.GetTrustedCertificateEntry(alias); err == nil {
 			s.trusted = append(s.trusted, e.Certificate.Content)

@@ -85,7 +85,8 @@ func TestEveryFormatGivesItsKeysAndTrustsWhatJavaTrusts(t *testing.T) {
 			"keys [leaf<middle<root], trusts [leaf other]"},
 		"JKS, wrong password": {certs.JKS(nil, root), "wrong", errPassword.Error()},
 		"JKS, no password":    {certs.JKS(nil, root), "", "keys [], trusts [root]"},
-		"JKS, no entries":     {certs.JKS(nil), pw, "the file has no trusted certificate"},
+		"JKS, no entries":     {certs.JKS(nil), pw, "keys [], trusts []"},
+		"PEM, no certificate": {root.CRL(day), "", "the file has no trusted certificate"},
 		"PEM":                 {leaf.PEM(), "", own},
 		"PEM, leaf last": {slices.Concat(middle.CertificatePEM(), leaf.CertificatePEM(), leaf.KeyPEM()),
 			"", "keys [leaf<middle], trusts [leaf]"},
@@ -191,6 +192,23 @@ func TestACertificateAndItsKeyAreReplacedTogether(t *testing.T) {
 	replace(f.KeyFile, renewed.KeyPEM())
 	refresh(0, true, old)
 	refresh(1, false, renewed)
+}
+
+func TestRemovingTheLastTrustedCertificateWithdrawsIt(t *testing.T) {
+	id := certs.SelfSigned(t, "CN=a")
+	for format, empty := range map[string][]byte{"JKS": certs.JKS(nil),
+		"PKCS#12": must(pkcs12.Modern2023.EncodeTrustStore(nil, certs.Password))} {
+		path := certs.File(t, "trust", certs.JKS(nil, id))
+		c := must(Open(Files{TrustStore: path, TrustStorePassword: certs.Password}))
+		if err := os.Rename(certs.File(t, "new", empty), path); err != nil {
+			t.Fatal(err)
+		}
+		c.Refresh() // it sees the change, and waits for the writer
+		c.Refresh()
+		if got := c.Credentials(); len(got.Anchors) > 0 || !got.Trusted.Equal(x509.NewCertPool()) {
+			t.Errorf("%s: %d certificates are trusted; stale: %v", format, len(got.Anchors), c.Stale())
+		}
+	}
 }
 
 func TestWarningsBegin30DaysBeforeExpiry(t *testing.T) {

@@ -181,7 +181,7 @@ func deriveKey(digest func() hash.Hash, password string, salt []byte, iterations
 	h := digest()
 	block := h.BlockSize()
 	fill := func(b []byte) []byte { // repeats b up to a whole number of blocks
-		return bytes.Repeat(b, block)[:(len(b)+block-1)/block*block]
+		return bytes.Repeat(b, block/max(1, len(b))+2)[:(len(b)+block-1)/block*block]
 	}
 	var wide []byte
 	for _, unit := range utf16.Encode([]rune(password + "\x00")) {

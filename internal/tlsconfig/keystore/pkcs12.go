@@ -155,7 +155,7 @@ func (b *safeBag) attribute(oid string) []byte {
 
 // storeOf sorts the bags into keys with their chains, and trusted certificates.
 func storeOf(bags []safeBag) (*store, error) {
-	s := &store{}
+	s := &store{empty: len(bags) == 0}
 	var all []*x509.Certificate
 	var keys []safeBag
 	leaves := map[string]*x509.Certificate{} // by the id of their key

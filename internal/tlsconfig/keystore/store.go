@@ -14,6 +14,7 @@ import (
 type store struct {
 	entries []keyEntry
 	trusted [][]byte
+	empty   bool // it is a valid JKS or PKCS#12 file without any entry
 }
 
 // keyEntry is a private key with its certificates.
@@ -121,6 +122,9 @@ func parseKey(der []byte) crypto.Signer {
 
 // anchors returns what the store trusts. As in Java, that includes the certificate of each key, but
 // not its issuers. Certificates that Go cannot parse are skipped, as a copy of cacerts has some.
+//
+// An empty store trusts nobody. As an error it would leave the previous content in use, so that the
+// last certificate could not be withdrawn.
 func (s *store) anchors() ([]*x509.Certificate, error) {
 	all := slices.Clone(s.trusted)
 	for _, e := range s.entries {
@@ -135,7 +139,7 @@ func (s *store) anchors() ([]*x509.Certificate, error) {
 			none = err
 		}
 	}
-	if len(out) == 0 {
+	if len(out) == 0 && !s.empty {
 		return nil, none
 	}
 	return out, nil
