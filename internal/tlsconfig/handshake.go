@@ -71,6 +71,20 @@ func ClientOf(config *tls.Config, o Options, host string) *Handshake {
 	return client(config, &Credentials{Trusted: config.RootCAs}, o, host)
 }
 
+// DirectoryClient returns the configuration for one connection to an LDAP server, whose host name
+// is always checked.
+func DirectoryClient(c *Credentials, host string) *tls.Config {
+	config := Client(c, Options{SkipServerName: true}, host).Config
+	verifyChain := config.VerifyConnection
+	config.VerifyConnection = func(s tls.ConnectionState) error {
+		if err := verifyChain(s); err != nil {
+			return err
+		}
+		return checkName(s.PeerCertificates[0], host)
+	}
+	return config
+}
+
 func client(config *tls.Config, trust *Credentials, o Options, host string) *Handshake {
 	h := &Handshake{Config: config}
 	o.apply(config)

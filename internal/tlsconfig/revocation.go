@@ -13,10 +13,14 @@ type RevocationList struct {
 	Issuer                 string
 	ThisUpdate, NextUpdate time.Time // NextUpdate is zero if the list never expires
 
+	delta   bool                  // it has only the changes since a complete list
 	list    *pkix.CertificateList //nolint:staticcheck // see ParseRevocationList
 	revoked map[string]time.Time  // by serial number
 	signers sync.Map              // an issuer's public key -> whether it signed the list
 }
+
+// oidDeltaIndicator is the extension that marks a delta list (RFC 5280, section 5.2.4).
+const oidDeltaIndicator = "2.5.29.27"
 
 // ParseRevocationList parses a list in DER.
 func ParseRevocationList(der []byte) (*RevocationList, error) {
@@ -32,6 +36,9 @@ func ParseRevocationList(der []byte) (*RevocationList, error) {
 		NextUpdate: content.NextUpdate, list: list, revoked: map[string]time.Time{}}
 	for _, entry := range content.RevokedCertificates {
 		l.revoked[entry.SerialNumber.String()] = entry.RevocationTime
+	}
+	for _, e := range content.Extensions {
+		l.delta = l.delta || e.Id.String() == oidDeltaIndicator
 	}
 	return l, nil
 }
@@ -63,7 +70,7 @@ func checkRevocation(lists []*RevocationList, chain []*x509.Certificate, now tim
 			if at, ok := l.revoked[c.SerialNumber.String()]; ok {
 				return fmt.Errorf("certificate %s was revoked on %s", Subject(c), Date(at))
 			}
-			if newest == nil || l.ThisUpdate.After(newest.ThisUpdate) {
+			if !l.delta && (newest == nil || l.ThisUpdate.After(newest.ThisUpdate)) {
 				newest = l
 			}
 		}
@@ -71,7 +78,7 @@ func checkRevocation(lists []*RevocationList, chain []*x509.Certificate, now tim
 		case trusted:
 		case newest == nil:
 			return fmt.Errorf("certificate %s cannot be checked: crlPath has no revocation list of its"+
-				" issuer %s; add one", Subject(c), Subject(chain[i+1]))
+				" issuer %s; add a complete one", Subject(c), Subject(chain[i+1]))
 		case !newest.NextUpdate.IsZero() && now.After(newest.NextUpdate):
 			return fmt.Errorf("certificate %s cannot be checked: the revocation list of %s expired on"+
 				" %s; renew it", Subject(c), Subject(chain[i+1]), Date(newest.NextUpdate))

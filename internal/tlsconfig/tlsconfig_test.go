@@ -4,8 +4,10 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
+	"math/big"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +24,26 @@ func says(t *testing.T, name string, err error, want string) {
 	}
 }
 
+// selfCert returns a new self-signed certificate with the same subject and key.
+func selfCert(t *testing.T, id *certs.Identity) *certs.Identity {
+	again := *id.Certificate
+	again.NotAfter, again.SerialNumber = time.Now().Add(day), nil
+	der, err := x509.CreateCertificate(rand.Reader, &again, &again, id.Key.Public(), id.Key)
+	says(t, "signing", err, "")
+	c, err := x509.ParseCertificate(der)
+	says(t, "parsing", err, "")
+	return &certs.Identity{Certificate: c}
+}
+
+// deltaCRL returns a list in PEM which says that nothing has changed since the list with number 1.
+func deltaCRL(t *testing.T, ca *certs.Identity) []byte {
+	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{Number: big.NewInt(2),
+		ThisUpdate: time.Now(), NextUpdate: time.Now().Add(day), ExtraExtensions: []pkix.Extension{
+			{Id: []int{2, 5, 29, 27}, Critical: true, Value: []byte{2, 1, 1}}}}, ca.Certificate, ca.Key)
+	says(t, "signing", err, "")
+	return pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der})
+}
+
 func TestChainsAreVerifiedByJavasRules(t *testing.T) {
 	root := certs.NewCA(t, "root")
 	middle := root.Issue("CN=middle", certs.Authority)
@@ -32,11 +54,6 @@ func TestChainsAreVerifiedByJavasRules(t *testing.T) {
 		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	})
 	forged := certs.NewCA(t, "root").Issue("CN=middle", certs.Authority)
-	again := *self.Certificate
-	again.NotAfter, again.SerialNumber = time.Now().Add(day), nil
-	der, _ := x509.CreateCertificate(rand.Reader, &again, &again, self.Key.Public(), self.Key)
-	renewed := &certs.Identity{}
-	renewed.Certificate, _ = x509.ParseCertificate(der)
 	lists := func(all ...[]byte) [][]byte { return all }
 	for name, c := range map[string]struct {
 		peer, trusted *certs.Identity
@@ -47,7 +64,7 @@ func TestChainsAreVerifiedByJavasRules(t *testing.T) {
 		"to an intermediate":       {leaf, middle, nil, ""},
 		"itself trusted":           {leaf, leaf, nil, ""},
 		"itself trusted, expired":  {self, self, nil, ""},
-		"renewed with its key":     {renewed, self, nil, ""},
+		"renewed with its key":     {selfCert(t, self), self, nil, ""},
 		"expired":                  {old, root, nil, `"CN=old" expired on`},
 		"a namesake":               {certs.SelfSigned(t, "CN=plain"), plain, nil, "unknown issuer"},
 		"a namesake of the issuer": {forged.Issue("CN=leaf"), root, nil, "unknown issuer"},
@@ -62,7 +79,11 @@ func TestChainsAreVerifiedByJavasRules(t *testing.T) {
 		"itself trusted, no list": {plain, plain, lists(root.CRL(day)), ""},
 		"a list is missing":       {leaf, root, lists(middle.CRL(day)), "no revocation list"},
 		"a list is forged":        {leaf, middle, lists(forged.CRL(day)), "no revocation list"},
-		"a list has expired":      {leaf, middle, lists(middle.CRL(-time.Hour)), "list of"},
+		"revoked, and renewed with its key": {selfCert(t, leaf), leaf, lists(middle.CRL(day, leaf)),
+			"unknown issuer"},
+		"only a delta list":  {leaf, middle, lists(deltaCRL(t, middle)), "no revocation list"},
+		"with a delta list":  {leaf, middle, lists(middle.CRL(day), deltaCRL(t, middle)), ""},
+		"a list has expired": {leaf, middle, lists(middle.CRL(-time.Hour)), "list of"},
 	} {
 		trust := &Credentials{Trusted: c.trusted.ClientConfig().RootCAs,
 			Anchors: c.trusted.Chain()[:1]}
@@ -93,6 +114,15 @@ func TestTheCommonNameCountsOnlyWithoutDNSNames(t *testing.T) {
 	} {
 		id := certs.SelfSigned(t, "CN="+c.cn, certs.Hosts(strings.Fields(c.alternative)...))
 		says(t, fmt.Sprint(c), CheckHostName(id.Certificate, c.host), c.want)
+	}
+}
+
+func TestADirectoryNeedsATrustedCertificateForItsName(t *testing.T) {
+	ca := certs.NewCA(t, "ca")
+	for want, id := range map[string]*certs.Identity{"": ca.Issue("CN=ldap.example"),
+		"wrong name": ca.Issue("CN=other"), "unknown issuer": certs.SelfSigned(t, "CN=ldap.example")} {
+		config := DirectoryClient(&Credentials{Trusted: ca.ClientConfig().RootCAs}, "ldap.example")
+		says(t, want, config.VerifyConnection(tls.ConnectionState{PeerCertificates: id.Chain()}), want)
 	}
 }
 

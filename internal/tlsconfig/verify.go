@@ -39,8 +39,11 @@ func (c *Credentials) verify(presented []*x509.Certificate, use x509.ExtKeyUsage
 	}
 	if slices.ContainsFunc(c.Anchors, func(a *x509.Certificate) bool {
 		return bytes.Equal(a.RawSubject, leaf.RawSubject) &&
-			bytes.Equal(a.RawSubjectPublicKeyInfo, leaf.RawSubjectPublicKeyInfo)
-	}) { // Java trusts a subject with its key, and so a certificate renewed by keytool -selfcert
+			bytes.Equal(a.RawSubjectPublicKeyInfo, leaf.RawSubjectPublicKeyInfo) &&
+			checkRevocation(c.Revocations, []*x509.Certificate{a}, now) == nil
+	}) {
+		// Java trusts a subject with its key, and so a certificate renewed by keytool -selfcert. The
+		// owner of a revoked certificate must not get in that way, under a new serial number.
 		o.Roots = x509.NewCertPool()
 		o.Roots.AddCert(leaf)
 	}
@@ -48,7 +51,7 @@ func (c *Credentials) verify(presented []*x509.Certificate, use x509.ExtKeyUsage
 	if err != nil {
 		// Java does not look at the dates of a certificate that is itself in the trust store. keytool's
 		// are valid for 90 days by default, so working networks run on expired ones.
-		o.CurrentTime = leaf.NotBefore
+		o.CurrentTime, o.Intermediates = leaf.NotBefore, nil
 		if chains, _ = leaf.Verify(o); len(chains) == 0 || len(chains[0]) > 1 {
 			return nil, explainUntrusted(presented, err, now)
 		}
@@ -93,9 +96,17 @@ func explainUntrusted(presented []*x509.Certificate, err error, now time.Time) e
 	}
 }
 
-// CheckHostName reports whether a certificate is for a host. As in Java, the common name counts if
-// the certificate has no DNS names, and an IP address must be among its alternative names.
+// CheckHostName is checkName for an address that has the option verifyHostName.
 func CheckHostName(c *x509.Certificate, host string) error {
+	if err := checkName(c, host); err != nil {
+		return fmt.Errorf("%w, or set verifyHostName=false", err)
+	}
+	return nil
+}
+
+// checkName reports whether a certificate is for a host. As in Java, the common name counts if the
+// certificate has no DNS names, and an IP address must be among its alternative names.
+func checkName(c *x509.Certificate, host string) error {
 	named := *c
 	if len(c.DNSNames) == 0 && c.Subject.CommonName != "" {
 		named.DNSNames = []string{c.Subject.CommonName}
@@ -113,8 +124,7 @@ func CheckHostName(c *x509.Certificate, host string) error {
 		kind = "IP address"
 	}
 	return fmt.Errorf("wrong name: the certificate is for %q, not for %s; add that %s to its"+
-		" subject alternative names, or set verifyHostName=false",
-		clip(strings.Join(all, ", ")), host, kind)
+		" subject alternative names", clip(strings.Join(all, ", ")), host, kind)
 }
 
 // Subject returns a certificate's subject in quotes, short enough for a line of the log.
