@@ -142,7 +142,12 @@ func TestCloseEndsABlockedWriteOverTLS(t *testing.T) {
 
 func TestHandshakesAreLimitedInTimeAndSize(t *testing.T) {
 	p := listenTLS(t, "connectionTimeout=100")
-	p.send("\x16\x03")
+	// If the time is over before the bytes arrive, the connection counts as a health check.
+	for began := time.Now(); len(p.failures) == 0 && time.Since(began) < tlsPatience; {
+		c := p.send("\x16\x03")
+		_ = c.SetDeadline(began.Add(tlsPatience))
+		_, _ = io.Copy(io.Discard, c) // until the listener closes or resets it
+	}
 	p.fails("not finished within 100ms")
 	p = listenTLS(t, "")
 	p.send("").Close() // a health check is no failure
