@@ -171,8 +171,7 @@ linters:
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
             hopwire/internal/registry, hopwire/internal/memlimit, hopwire/internal/message,
             hopwire/internal/policy, hopwire/internal/security, hopwire/internal/transport,
-            hopwire/internal/tlsconfig/keystore,
-            hopwire/internal/wire]
+            hopwire/internal/tlsconfig, hopwire/internal/wire]
         check:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]

@@ -2,7 +2,7 @@ package settings
 
 import (
 	"context"
-	"crypto/x509"
+	"crypto/tls"
 	"path/filepath"
 
 	"hopwire/internal/broker/access"
@@ -10,6 +10,8 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/security"
 	"hopwire/internal/security/jaas"
+	"hopwire/internal/security/ldap"
+	"hopwire/internal/tlsconfig"
 	"hopwire/internal/tlsconfig/keystore"
 )
 
@@ -47,17 +49,19 @@ func JAAS(ctx context.Context, j *config.JAAS) *jaas.Authenticator {
 		CertificateRealm: j.CertificateRealm, UsePrincipalName: j.UsePrincipalName,
 		KarafUsers: filepath.Join(j.Properties()["activemq.conf"], "users.properties"),
 		Properties: j.Properties(), Getenv: j.Getenv, ReadFile: config.ReadRegularFile,
-		Roots: func() (*x509.CertPool, error) { return trusted(j.TrustStore) }})
+		DirectoryTLS: directoryTLS(j.TrustStore)})
 }
 
-// trusted reads a trust store anew, so that a renewed one needs no restart. It returns nil if there
-// is none.
-func trusted(f keystore.Files) (*x509.CertPool, error) {
-	c, err := keystore.Open(f)
-	if err != nil {
-		return nil, err
+// directoryTLS reads the trust store anew for each connection, so that a renewed one needs no
+// restart.
+func directoryTLS(f keystore.Files) ldap.TLSConfig {
+	return func(host string) (*tls.Config, error) {
+		c, err := keystore.Open(f)
+		if err != nil {
+			return nil, err
+		}
+		return tlsconfig.DirectoryClient(c.Credentials(), host), nil
 	}
-	return c.Credentials().Trusted, nil
 }
 
 // LocalUser returns the user as which a networkConnector's bridges act on their own broker, if that

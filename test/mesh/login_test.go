@@ -171,16 +171,18 @@ func TestABridgeWaitsForADirectoryThatIsDownAtTheStart(t *testing.T) {
 
 func TestLDAPSTrustsOnlyTheTrustStoreOfTheJVM(t *testing.T) {
 	ca := certs.NewCA(t, "ca")
-	directory := slapd.New(t, ca.Issue("CN=directory", certs.Hosts("127.0.0.1")).PEM()).Start()
+	// Java finds the host name in the common name, which crypto/tls does not.
+	directory := slapd.New(t, ca.Issue("CN=localhost").PEM()).Start()
+	url := strings.Replace(directory.URL, "127.0.0.1", "localhost", 1)
 	trust := certs.File(t, "trust.jks", certs.JKS(nil, certs.NewCA(t, "another")))
 	a := plan(t, "a")
-	t.Setenv("ACTIVEMQ_OPTS", "-Djavax.net.ssl.trustStore="+trust+" -Ddirectory="+directory.URL+
+	t.Setenv("ACTIVEMQ_OPTS", "-Djavax.net.ssl.trustStore="+trust+" -Ddirectory="+url+
 		" -Djava.security.auth.login.config=file:"+filepath.Dir(a.file)+"/jaas.conf")
 	a.elements = `<plugins><jaasAuthenticationPlugin/></plugins>`
 	a.put("jaas.conf", `activemq-domain { @LDAPLoginModule required connectionURL="${directory}" `+
 		slapd.Options+`; };`)
 	invalidLogin(t, a.start().as("dora"))
-	a.logs("unknown authority")
+	a.logs("unknown issuer")
 	ok(t, os.WriteFile(trust, certs.JKS(nil, ca), 0o600))
 	dial(t, a.as("dora"))
 }

@@ -2,13 +2,13 @@ package jaas
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"slices"
 	"sync"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/message"
+	"hopwire/internal/security/ldap"
 )
 
 // Options describe a JAAS plugin and what a JVM would know around it.
@@ -23,11 +23,10 @@ type Options struct {
 	// (useAuthenticatedPrincipalForJMSXUserID).
 	UsePrincipalName bool
 
-	Properties map[string]string // Java's system properties
-	Getenv     func(name string) string
-	ReadFile   func(path string) ([]byte, error) // must limit the size, and must not block
-	// Roots returns the authorities for ldaps, or nil for those of the system.
-	Roots func() (*x509.CertPool, error)
+	Properties   map[string]string // Java's system properties
+	Getenv       func(name string) string
+	ReadFile     func(path string) ([]byte, error) // must limit the size, and must not block
+	DirectoryTLS ldap.TLSConfig
 }
 
 // Authenticator implements access.Authenticator.

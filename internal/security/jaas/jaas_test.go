@@ -1,7 +1,6 @@
 package jaas
 
 import (
-	"crypto/x509"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -37,8 +36,7 @@ func setUp(t *testing.T, modules string, others files) fixture {
 		PasswordRealm: "r", KarafUsers: filepath.Join(f.dir, "users.properties"), ReadFile: os.ReadFile,
 		Getenv: func(name string) string {
 			return map[string]string{jasypt.PasswordVariable: "key"}[name]
-		},
-		Roots: func() (*x509.CertPool, error) { return nil, nil }})
+		}})
 	return f
 }
 
@@ -233,4 +231,18 @@ func TestKarafsRealmNeedsNoLoginConfig(t *testing.T) {
 	f.expect("_g_:admins", "group", "no such user")
 	f.expect("odd", "{CRYPT}$2a$10$abc{CRYPT}", "no such user")
 	f.expect("env", "${env:PASSWORD}", "no such user")
+}
+
+func TestAFileThatCannotBeDecryptedIsNotReloadedAgainAndAgain(t *testing.T) {
+	f := setUp(t, byPassword+" decrypt=true",
+		files{"users": "a=ENC(x)\nb=ENC(x)\nc=ENC(x)", "groups": ""})
+	a := New(t.Context(), f.options)
+	if problems := a.Check(); len(problems) != 1 || !strings.HasPrefix(problems[0].Text, `"a"`) {
+		t.Fatal(problems)
+	}
+	for range 100 {
+		if changed := a.Poll(); len(changed) > 0 {
+			t.Fatalf("%v has changed", changed)
+		}
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hopwire/internal/jasypt"
@@ -80,14 +81,15 @@ func (b builder) path(option, fallback string) string {
 }
 
 func (b builder) ldap(options map[string]string) (module, error) {
-	d, err := ldap.New(options, b.env.Roots)
+	d, err := ldap.New(options, b.env.DirectoryTLS)
 	return ldapModule{d}, err
 }
 
 // decrypt replaces the ENC(...) values. variable is where the cipher's password comes from.
 func decrypt(values map[string]string, variable string, c jasypt.Cipher) (err error) {
-	for key, value := range values {
-		text, encrypted := jasypt.Encrypted(value)
+	// The keys are sorted, because Poll would take a different error for a change of the file.
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		text, encrypted := jasypt.Encrypted(values[key])
 		if !encrypted {
 			continue
 		}

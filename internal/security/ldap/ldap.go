@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -30,19 +29,22 @@ const (
 // Directory is the directory of one login module. It is safe for concurrent use.
 type Directory struct {
 	settings
-	roots       func() (*x509.CertPool, error)
+	tlsConfig   TLSConfig
 	connections chan struct{} // holds one value for each open connection
 	preferred   atomic.Int32  // the server that answered last
 }
 
-// New validates the options of a login module, and does not connect. roots returns the authorities
-// for ldaps, or nil for those of the system.
-func New(options map[string]string, roots func() (*x509.CertPool, error)) (*Directory, error) {
+// TLSConfig returns the configuration for one ldaps connection to a host.
+type TLSConfig func(host string) (*tls.Config, error)
+
+// New validates the options of a login module, and does not connect.
+func New(options map[string]string, tlsConfig TLSConfig) (*Directory, error) {
 	s, err := parseOptions(options)
 	if err != nil {
 		return nil, err
 	}
-	return &Directory{settings: s, roots: roots, connections: make(chan struct{}, maxConnections)}, nil
+	return &Directory{settings: s, tlsConfig: tlsConfig,
+		connections: make(chan struct{}, maxConnections)}, nil
 }
 
 // Login checks a password and returns the user's groups. The error is meant for the broker's log.
@@ -136,11 +138,11 @@ func (d *Directory) connectTo(ctx context.Context, s server) (*connection, error
 }
 
 func (d *Directory) handshake(ctx context.Context, socket net.Conn, host string) (net.Conn, error) {
-	roots, err := d.roots()
+	config, err := d.tlsConfig(host)
 	if err != nil {
 		return nil, err
 	}
-	c := tls.Client(socket, &tls.Config{ServerName: host, RootCAs: roots})
+	c := tls.Client(socket, config)
 	return c, c.HandshakeContext(ctx)
 }
 
