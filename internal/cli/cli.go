@@ -44,7 +44,8 @@ type grammar struct {
 	Stop    stopCommand    `cmd:"" help:"Stop running brokers."`
 
 	Health     healthCommand     `cmd:"" help:"Fail if a store, a listener or a bridge is down."`
-	List       listCommand       `cmd:"" help:"List connections, consumers, producers or durables."`
+	List       listCommand       `cmd:"" help:"List connections, consumers, jobs and more."`
+	Map        mapCommand        `cmd:"" help:"Print the brokers and bridges of the network."`
 	Disconnect disconnectCommand `cmd:"" help:"Close a client's connection."`
 
 	Move   moveCommand   `cmd:"" help:"Move the messages of a queue to another destination."`

@@ -25,7 +25,10 @@ type explainCommand struct {
 	brokerFlag
 	Queue   string `arg:"" name:"destination" help:"@explainDest"`
 	Message string `short:"m" help:"Explain only the message with this id." placeholder:"ID"`
+	JSON    bool   `help:"Print a JSON array of explanations."`
 	All     bool   `short:"a" help:"List every subscription and destination."`
+
+	collected manage.List[*manage.Explanation] // for JSON
 }
 
 // Run prints why the messages of a queue or topic are waiting.
@@ -37,6 +40,10 @@ func (c *explainCommand) Run(ctx context.Context, s *command.Streams) error {
 	several := name.IsPattern() || name.IsComposite()
 	if several && c.Message != "" {
 		return command.UsageError(fmt.Sprintf("--message needs a single destination, not %s", name))
+	}
+	if c.JSON {
+		defer func(out io.Writer) { writeJSON(out, c.collected) }(s.Out)
+		s, c.All = &command.Streams{In: s.In, Out: io.Discard, Err: s.Err}, true
 	}
 	brokers, missing, err := c.find(ctx)
 	if err != nil {
@@ -219,6 +226,7 @@ func haveOf(brokers []string) string {
 }
 
 func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
+	c.collected = append(c.collected, x)
 	d := &x.Destination
 	terminal.Fprintf(out, "broker %s  %s: %s, %d in flight, %s, %s\n", x.Broker, d.Name,
 		plural.Of(d.Size, "message"), d.InFlight, plural.Of(d.Consumers, "consumer"),
@@ -248,6 +256,9 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 		if x.StoredOldest != nil {
 			printOldest(out, n, *x.StoredOldest)
 		}
+	}
+	for _, hint := range x.Hints {
+		terminal.Fprintf(out, "  Note: %s.\n", hint)
 	}
 	for _, w := range x.Ways {
 		printIdleBridge(out, &w)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
@@ -33,7 +34,7 @@ func writeJSON[T any](out io.Writer, value T) {
 type listCommand struct {
 	brokerFlag
 	jsonFlag
-	Kind        string `arg:"" optional:"" help:"connections, consumers, producers or durables."`
+	Kind        string `arg:"" optional:"" help:"connections, consumers, producers, durables or jobs."`
 	Destination string `short:"d" placeholder:"DEST" help:"@listDest"`
 	Client      string `placeholder:"ID" help:"Only those with this client id."`
 }
@@ -54,10 +55,21 @@ func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
 		return printLists(ctx, s, c, c.producers, producerHeader, producerRow)
 	case "durables":
 		return printLists(ctx, s, c, c.durables, durableHeader, durableRow)
+	case "jobs":
+		if c.Client != "" {
+			return command.UsageError("jobs belong to no client; leave out --client")
+		}
+		return printLists(ctx, s, c, func(ctx context.Context, a *localBroker) ([]manage.Job, error) {
+			jobs, err := a.Jobs(ctx, c.Destination)
+			if len(jobs) == manage.MaxJobs {
+				terminal.Fprintf(s.Err, "hopwire: broker %s may have more than these %d jobs; select some"+
+					" with --destination\n", a.Name, len(jobs))
+			}
+			return jobs, err
+		}, jobHeader, jobRow)
 	}
-	return command.UsageError("list takes connections, consumers, producers or durables; use" +
-		" hopwire status" +
-		" to list the running brokers and their destinations")
+	return command.UsageError("list takes connections, consumers, producers, durables or jobs; use" +
+		" hopwire status to list the running brokers and their destinations")
 }
 
 // listing is one broker's part of the output of --json.
@@ -216,6 +228,15 @@ func durableRow(x *manage.Subscription) []string {
 		notes(command.TextIf(x.Orphaned != "", "ORPHANED"), command.TextIf(x.Peer != "",
 			"for broker "+x.Peer),
 			command.TextIf(x.Selector != "", "selector "+x.Selector))}
+}
+
+var jobHeader = []string{"destination", "due", "id", "notes"}
+
+func jobRow(x *manage.Job) []string {
+	return []string{x.Destination, time.UnixMilli(x.DueMs).Format(time.RFC3339), x.ID,
+		notes(command.TextIf(x.Redelivery, "redelivery"), command.TextIf(x.Cron != "", "cron "+x.Cron),
+			command.TextIf(x.Period != "", "every "+x.Period+" ms"),
+			command.TextIf(x.Fired > 0, fmt.Sprintf("fired %d", x.Fired)))}
 }
 
 // disconnectCommand is hopwire disconnect.

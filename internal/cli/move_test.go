@@ -118,3 +118,17 @@ func TestLinesAndPropertiesAreSentAndBrowsedAsJSON(t *testing.T) {
 		"n:int=x")
 	expect(t, exitUsage, `--property n: write NAME=VALUE`, "producer", "-p", "n")
 }
+
+func TestScheduledMessagesAreListed(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Persistent: true,
+		Attributes: `schedulerSupport="true"`})
+	for queue, count := range map[string]string{"A": "300", "B": "1"} {
+		expect(t, exitDone, `sent `+count, "producer", "--brokerUrl="+a.URL(), "--messageCount", count,
+			"-p", "AMQ_SCHEDULED_CRON=0 0 29 2 *", queue)
+	}
+	expect(t, exitDone, `^broker a  jobs: 301\n`, "list", "jobs")
+	expect(t, exitDone, `jobs: 1\n.*\n  queue://B +\d{4}-02-29T00:00:00\S+ +ID:\S+ +cron 0 0 29 2`+
+		` \*\n$`,
+		"list", "jobs", "-d", "B")
+}

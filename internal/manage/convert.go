@@ -92,7 +92,7 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 // FromExplanation converts the core's explanation. name is the broker's name.
 func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	x := &Explanation{Broker: name, Destination: destination(&e.Status), StoredOnly: e.Stored,
-		Spooled: e.Spilled, Remark: e.Remark}
+		Spooled: e.Spilled, Remark: e.Remark, Hints: e.Hints}
 	for _, r := range e.Rows {
 		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who,
 			Address: r.Address, Selector: r.Selector, Count: r.Count,

@@ -11,6 +11,9 @@ import (
 type Operations interface {
 	// Clients lists the connections, consumers and producers.
 	Clients(ctx context.Context) (*Clients, error)
+	// Jobs lists the first MaxJobs scheduled messages of the destinations that match a pattern, or of
+	// all if it is "".
+	Jobs(ctx context.Context, destination string) (List[Job], error)
 	// CloseConnection closes the connection with that client id or connection id.
 	CloseConnection(ctx context.Context, id string) error
 	// Pause stops or resumes the deliveries of a queue.

@@ -6,6 +6,7 @@ type Reason string
 
 // The reason codes.
 const (
+	OneWay               Reason = "ONE_WAY"
 	NoDemand             Reason = "NO_DEMAND"
 	DemandUnseen         Reason = "DEMAND_UNSEEN"
 	DemandRefused        Reason = "DEMAND_REFUSED"

@@ -1,6 +1,8 @@
 package message
 
 var forwardingReasons = []ReasonText{
+	{OneWay, "the peer's bridge only brings messages here, and no bridge leads back to it",
+		"add a <networkConnector> to the peer here, or set duplex=\"true\" on the peer's", ""},
 	{NoDemand, "no consumer on the peer", "connect a consumer on the peer", ""},
 	{DemandUnseen, "the bridge cannot see the peer's consumers",
 		"enable advisorySupport on the peer, or add the destination to staticallyIncludedDestinations",

@@ -93,7 +93,7 @@ func (b *Broker) Explain(ctx context.Context, queue, id string) (*manage.Explana
 	answer := make(chan *inspect.Explanation, 1)
 	ways := make(chan []manage.ExplanationOfWay, 1)
 	ok := b.loop.Post(func() {
-		ways <- b.explainBridges(name)
+		ways <- append(b.explainBridges(name), b.explainOneWay(b.core.Incoming())...)
 		b.core.Explain(name, wanted, func(e *inspect.Explanation) { answer <- e })
 	})
 	if !ok {
@@ -156,7 +156,11 @@ func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOf
 	}
 	for _, c := range b.visibleBridges() {
 		s := c.Status()
-		add(s.Name+" to "+s.URI, c.Explain(name), c.Detail(name), s)
+		reason, cause := refineByConfig(c.config.Network, name, c.Explain(name))
+		add(s.Name+" to "+s.URI, reason, c.Detail(name), s)
+		if cause != "" {
+			out[len(out)-1].Text = cause
+		}
 	}
 	for _, a := range b.bridgeManager.Accepted() {
 		s := a.Status()

@@ -1,7 +1,9 @@
 package demand
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -155,4 +157,28 @@ func (s *memberSet) leadingOptions() (best ConsumerOptions) {
 		}
 	}
 	return best
+}
+
+// maxDescribed is how many consumers DescribeSelectors names.
+const maxDescribed = 3
+
+// DescribeSelectors names the first remote consumers and their selectors, for an explanation.
+func (d *Demand) DescribeSelectors() string {
+	var texts []string
+	for i := range d.Members[:min(len(d.Members), maxDescribed)] {
+		m, where := &d.Members[i], "on"
+		if len(m.Path) > 0 {
+			where = "beyond"
+		}
+		owner := m.ID
+		if n := len(m.Origins); n > 0 && m.network {
+			owner = m.Origins[0]
+		}
+		texts = append(texts, fmt.Sprintf("consumer %s %s the peer selects %.200q", owner, where,
+			strings.Join(m.selectors, " OR ")))
+	}
+	if more := len(d.Members) - len(texts); more > 0 {
+		texts = append(texts, fmt.Sprintf("%d more have other selectors or the same", more))
+	}
+	return strings.Join(texts, "; ")
 }

@@ -232,6 +232,8 @@ func (d *demandSub) Remark(r message.Reason, p network.Replay, now time.Duration
 				" <networkBridgeFilterFactory> of the queue's policyEntry, on this broker and on each" +
 				" broker of the path"
 		}
+	case message.SelectorNoMatch:
+		return d.DescribeSelectors()
 	case message.RemoteWindowFull, message.RemoteSilent, message.LinkFull, message.InFlight:
 		if silent := d.session.silence(now); silent > 0 {
 			return "the peer has not responded for " + silent.Round(time.Second).String()

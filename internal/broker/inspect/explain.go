@@ -22,9 +22,10 @@ type Explanation struct {
 	// examined. It is 0 when a single message is explained, which is also searched for in the store.
 	Stored       int64
 	StoredOldest Oldest
-	Spilled      int64  // messages that are only in the temp store, whether in a row or not
-	Found        bool   // the single message is here
-	Remark       string // about the destination as a whole; may be ""
+	Spilled      int64    // messages that are only in the temp store, whether in a row or not
+	Found        bool     // the single message is here
+	Remark       string   // about the destination as a whole; may be ""
+	Hints        []string // probable mistakes of applications
 	// Refused lists the recent access denials for the destination.
 	Refused []access.Refusal
 }
@@ -179,6 +180,7 @@ func (x *explainer) answer() {
 	for _, row := range x.rows {
 		out.Rows = append(out.Rows, *row)
 	}
+	out.Hints = x.similarWithConsumers(x.named)
 	x.explainJobs(out, x.id, func(r message.Reason) string { return x.fix(r, "") })
 	slices.SortFunc(out.Rows, func(a, b ExplainRow) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason),

@@ -31,6 +31,10 @@ func handleOperations(mux *http.ServeMux, subject manage.Subject) {
 		clients, err := ops.Clients(r.Context())
 		reply(w, clients, err)
 	})
+	handle("GET /jobs", func(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
+		jobs, err := ops.Jobs(r.Context(), r.URL.Query().Get("destination"))
+		reply(w, jobs, err)
+	})
 	handle("POST /close", func(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
 		reply(w, struct{}{}, ops.CloseConnection(r.Context(), r.URL.Query().Get("id")))
 	})
@@ -81,6 +85,16 @@ func serveApply(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
 // Clients implements manage.Operations.
 func (c *Client) Clients(ctx context.Context) (*manage.Clients, error) {
 	return get[manage.Clients](ctx, c, queryTimeout, "/clients", tooBusy)
+}
+
+// Jobs implements manage.Operations.
+func (c *Client) Jobs(ctx context.Context, destination string) (manage.List[manage.Job], error) {
+	path := "/jobs?" + url.Values{"destination": {destination}}.Encode()
+	jobs, err := get[manage.List[manage.Job]](ctx, c, queryTimeout, path, tooBusy)
+	if err != nil {
+		return nil, err
+	}
+	return *jobs, nil
 }
 
 // CloseConnection implements manage.Operations.

@@ -170,7 +170,7 @@ func (s *Scheduler) removeOne(r *request, removed map[store.JobID]bool) {
 	}
 	s.step(store.JobRequest{ID: id}, func(page *store.JobPage) func() {
 		var err error
-		if len(page.Jobs) > 0 && jobID(&page.Jobs[0]) == r.jobID && !removed[id] {
+		if len(page.Jobs) > 0 && JobID(&page.Jobs[0]) == r.jobID && !removed[id] {
 			if job := &page.Jobs[0]; r.may(job.Message.Destination) {
 				removed[id] = true
 				s.host.Journal.DeleteJob(job)
@@ -258,6 +258,6 @@ func (s *Scheduler) reply(r *request, job *store.Job) {
 	m.OriginalDestination, m.Destination = m.Destination, r.m.ReplyTo
 	m.Expiration = 0 // its time to live has not begun
 	m.SetExtra(message.Extra{Blob: m.Extras().Blob})
-	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: jobID(job)}) // see messageOf
+	_ = m.SetProperties(message.Property{Name: jobIDProperty, Value: JobID(job)}) // see messageOf
 	s.host.Ingress.SendInternal(m)
 }

@@ -127,8 +127,8 @@ func (s *Scheduler) put(job *store.Job) {
 	j.WhenDurable(func() { s.expect(to, key) })
 }
 
-// jobID returns a job's scheduledJobId. As in ActiveMQ, it looks like an id of the job's producer.
-func jobID(job *store.Job) string {
+// JobID returns a job's scheduledJobId. As in ActiveMQ, it looks like an id of the job's producer.
+func JobID(job *store.Job) string {
 	return job.Message.ID.Producer.String() + ":" + strconv.FormatUint(uint64(job.ID), 10)
 }
 

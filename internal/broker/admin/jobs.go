@@ -1,0 +1,45 @@
+package admin
+
+import (
+	"math"
+	"slices"
+
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/store"
+)
+
+// EachJob calls visit with the stored jobs of the scheduler, by destination and then by time, until
+// it returns false. A pattern other than the zero value selects destinations.
+func (a *Admin) EachJob(pattern message.Destination, visit func(*store.Job) bool,
+	done func(error)) {
+	todo := slices.DeleteFunc(a.journal.JobDestinations(), func(d message.Destination) bool {
+		return !pattern.IsZero() && !policy.List(pattern.Split()).Matches(d)
+	})
+	var read func(from store.JobKey)
+	read = func(from store.JobKey) {
+		if len(todo) == 0 {
+			done(nil)
+			return
+		}
+		a.journal.Storage().Jobs(store.JobRequest{Destination: todo[0], From: from,
+			Until: math.MaxInt64, Count: ScanSlice, Bytes: scanPageBytes},
+			func(page store.JobPage, err error) {
+				for i := 0; i < len(page.Jobs) && err == nil; i++ {
+					if !visit(&page.Jobs[i]) {
+						done(nil)
+						return
+					}
+				}
+				if err != nil {
+					done(err)
+					return
+				}
+				if page.Next.ID == 0 {
+					todo, page.Next = todo[1:], store.JobKey{}
+				}
+				read(page.Next)
+			})
+	}
+	read(store.JobKey{})
+}

@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"regexp"
+	"testing"
+
+	"hopwire/client"
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+// eventually repeats a command until its output matches, because demand takes time to arrive.
+func eventually(t *testing.T, pattern string, args ...string) {
+	t.Helper()
+	wait.For(t, patience, pattern, func() (string, bool) {
+		out, _ := play(t, args...)
+		return out, regexp.MustCompile("(?s)" + pattern).MatchString(out)
+	})
+}
+
+func subscribe(t *testing.T, url string, d *client.Destination, selector string) {
+	t.Helper()
+	conn, err := client.Dial(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close(t.Context()) }) // the context has ended, so it closes at once
+	s, err := conn.Session(t.Context(), client.AutoAck)
+	if err == nil {
+		_, err = s.Consumer(t.Context(), d, client.WithSelector(selector))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestExplainFindsMistakesInTheNetwork(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
+	c := broker.Start(t, broker.Hopwire, broker.Options{Name: "c"})
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Connectors: []broker.Connector{
+		{Name: "ab", URI: broker.Static(b), Elements: `<dynamicallyIncludedDestinations>
+			<queue physicalName="in.>"/></dynamicallyIncludedDestinations>
+			<excludedDestinations><queue physicalName="in.secret"/></excludedDestinations>`},
+		{Name: "ac", URI: broker.Static(c), Attributes: `staticBridge="true"`,
+			Elements: `<staticallyIncludedDestinations><queue physicalName="fixed"/>
+			</staticallyIncludedDestinations>`}}})
+	subscribe(t, b.URL(), client.Queue("in.red"), "color = 'red'")
+	subscribe(t, b.URL(), client.Queue("in.Orders"), "")
+	subscribe(t, a.URL(), client.Topic("in.orders"), "")
+	for _, queue := range []string{"other", "in.secret", "in.red", "in.orders"} {
+		sendTo(t, a.URL(), queue)
+	}
+	sendTo(t, b.URL(), "back")
+	const connector = `<networkConnector> at \S+activemq.xml:\d+`
+	for queue, want := range map[string]string{
+		"other": `NOT_INCLUDED; the ` + connector + ` includes only queue://in.>; add queue://other.*` +
+			`NOT_INCLUDED; the ` + connector + ` has staticBridge="true".*: queue://fixed; add`,
+		"in.secret": `EXCLUDED; excludedDestinations of the ` + connector + ` has queue://in.secret`,
+		"in.red":    `SELECTOR_NO_MATCH.*consumer ID:\S+ on the peer selects "color = 'red'"`,
+		"in.orders": `Note: queue://in.Orders has a consumer on another broker, but names are case-`,
+		"back":      `bridge from a is not forwarding: ONE_WAY\n.*duplex="true"`,
+	} {
+		eventually(t, want, "explain", queue)
+	}
+	expect(t, exitDone, `topic://in.orders has 1 consumer, but a queue and a topic are different`,
+		"explain", "in.orders")
+	expect(t, exitDone, `^\[\n  \{\n    "broker": "b",.*"reason": "ONE_WAY".*\]\n$`, "explain", "back",
+		"--json")
+
+	eventually(t, `a -> b +ab +RUNNING +forwarded 0\n  a -> c +ac +RUNNING`, "map")
+	expect(t, exitDone, `^brokers\n  a +Hopwire, not asked\n  b +Hopwire\nbridges\n  a -> b +-`+
+		` +RUNNING`,
+		"map", "-b", "b")
+	expect(t, exitDone, `^digraph network \{\n.*  "a" -> "b" \[label="ab"\];\n`, "map", "--dot")
+	expect(t, exitDone, `"from": "a",\s+"to": "c"`, "map", "--json")
+}

@@ -1,0 +1,31 @@
+package server
+
+import (
+	"context"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+)
+
+// Jobs implements manage.Operations.
+func (b *Broker) Jobs(ctx context.Context, destination string) (manage.List[manage.Job], error) {
+	var pattern message.Destination
+	if destination != "" {
+		var err error
+		if pattern, err = parseName(destination); err != nil {
+			return nil, err
+		}
+	}
+	var out manage.List[manage.Job] // the loop fills it, and has finished unless there is an error
+	_, err := askLoop(ctx, b, func(_ string, done func(struct{}, error)) {
+		b.core.EachJob(pattern, func(j *store.Job) bool {
+			out = append(out, manage.FromJob(j))
+			return len(out) < manage.MaxJobs
+		}, func(err error) { done(struct{}{}, err) })
+	})
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
