@@ -253,7 +253,7 @@ type Explanation struct {
 	StoredOldest *Oldest                `json:"storedOldest,omitempty"`
 	Ways         List[ExplanationOfWay] `json:"ways"`
 	Remark       string                 `json:"remark,omitempty"` // about the destination as a whole
-	Hints        []string               `json:"hints,omitempty"`  // probable mistakes of applications
+	Hints        List[string]           `json:"hints"`            // probable mistakes of applications
 	// Refused lists the accesses to this destination that were denied since the start, latest first.
 	Refused List[Refusal] `json:"refused"`
 }

@@ -53,8 +53,9 @@ func other(a *schema.Attribute) string {
 func TestSupportedConnectorSettingsReachTheBridge(t *testing.T) {
 	const uri = `uri="static:(tcp://h:1)`
 	elsewhere := map[string]string{
-		"uri":       "it is where the bridge leads",
-		"autoStart": "TestConnectorsWithoutAutoStartStayClosedAndStopped",
+		"uri":        "it is where the bridge leads",
+		"autoStart":  "TestConnectorsWithoutAutoStartStayClosedAndStopped",
+		"sslContext": "TestN252EachNetworkConnectorMayHaveItsOwnSSLContext in test/mesh",
 	}
 	base := bridgeOptions(t, uri+`"`, "")
 	same := func(attributes, content string) bool {
@@ -76,7 +77,7 @@ func TestSupportedConnectorSettingsReachTheBridge(t *testing.T) {
 	}
 	for _, p := range el.Properties {
 		content := fmt.Sprintf(`<%s><queue physicalName="q"/></%[1]s>`, p.Name)
-		if p.Status == schema.Supported && same(uri+`"`, content) {
+		if p.Status == schema.Supported && elsewhere[p.Name] == "" && same(uri+`"`, content) {
 			t.Errorf("<%s> is called honoured and does not change the bridge", p.Name)
 		}
 	}
@@ -113,7 +114,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 		o.WireFormat = nil
 		return effect{o, offer}
 	}
-	base := of("tcp://h:1")
+	base := of("ssl://h:1") // it has all options of tcp, and those of TLS
 	for _, place := range []string{"server", "client", "transport.", "wireFormat."} {
 		prefix := place
 		if !strings.HasSuffix(place, ".") {
@@ -124,7 +125,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 				continue // the reader removes the first, and the broker acts on the second
 			}
 			name := strings.Replace(a.Name, "*", "x", 1)
-			set := of("tcp://h:1?" + prefix + name + "=" + other(&a))
+			set := of("ssl://h:1?" + prefix + name + "=" + other(&a))
 			if ignored := set.socket.Ignored; len(ignored) > 0 && place == "client" {
 				t.Errorf("%s of a peer: the reader accepts it and dialling does not", name)
 			}
@@ -136,7 +137,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 			if a.Status != schema.Supported || a.Default == "" || a.Name == "maximumConnections" {
 				continue
 			}
-			if def := of("tcp://h:1?" + prefix + name + "=" + a.Default); !reflect.DeepEqual(base, def) {
+			if def := of("ssl://h:1?" + prefix + name + "=" + a.Default); !reflect.DeepEqual(base, def) {
 				t.Errorf("%s%s (%s): %s is called its default and is not", prefix, name, place, a.Default)
 			}
 		}
