@@ -63,6 +63,7 @@ func TestWritesCountAsUsedAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
+	s.stopTidying(t) // the first measurement would race with the write
 	const size = 1 << 20
 	m := &message.Message{Destination: message.Destination{Kind: message.Queue, Name: "A"},
 		Content: make([]byte, size)}
