@@ -42,3 +42,15 @@ func (m *Monitor) scheduledDelay() (longest time.Duration) {
 	}
 	return longest
 }
+
+// jobCount returns the number of scheduled messages on the running brokers.
+func (m *Monitor) jobCount() (count int64) {
+	for _, n := range m.w.Nodes() {
+		if n.Up() && n.Schedules() {
+			for _, d := range n.Core().Status().Destinations {
+				count += d.Scheduled
+			}
+		}
+	}
+	return count
+}

@@ -67,14 +67,15 @@ func (m *Monitor) Settle(e SettleOptions) {
 // await advances time until complaint returns nil. A complaint that outlasts the timeout without
 // progress becomes a violation.
 func (m *Monitor) await(complaint func() *Violation) {
-	progress, since := -1, m.w.Now()
+	progress, jobs, since := -1, int64(0), m.w.Now()
 	for len(m.found) == 0 {
 		v := complaint()
 		if v == nil {
 			return
 		}
-		if n := m.w.Ledger().Reached(); n != progress {
-			progress, since = n, m.w.Now()
+		// A job that has just fired is progress: its message has had no time to reach a consumer.
+		if n, left := m.w.Ledger().Reached(), m.jobCount(); n != progress || left < jobs {
+			progress, jobs, since = n, left, m.w.Now()
 		}
 		idle := m.w.Now() - since
 		if idle > progressTimeout && idle > progressTimeout+m.delays() {
