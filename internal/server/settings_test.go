@@ -98,7 +98,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 		socket transport.Options
 		offer  wire.Offer
 	}
-	of := func(text string) effect {
+	of := func(place, text string) effect {
 		u, err := transport.ParseURI(text)
 		if err != nil {
 			t.Fatal(err)
@@ -111,10 +111,14 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		o.WireFormat = nil
+		if o.WireFormat = nil; place == "client" { // each side reads only its own fields
+			o.TLS.NeedClientAuth, o.TLS.WantClientAuth, o.TLS.CheckClientName = false, false, false
+		} else {
+			o.TLS.SkipServerName = false
+		}
 		return effect{o, offer}
 	}
-	base := of("ssl://h:1") // it has all options of tcp, and those of TLS
+	base := of("server", "ssl://h:1") // it has all options of tcp, and those of TLS
 	for _, place := range []string{"server", "client", "transport.", "wireFormat."} {
 		prefix := place
 		if !strings.HasSuffix(place, ".") {
@@ -125,7 +129,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 				continue // the reader removes the first, and the broker acts on the second
 			}
 			name := strings.Replace(a.Name, "*", "x", 1)
-			set := of("ssl://h:1?" + prefix + name + "=" + other(&a))
+			set := of(place, "ssl://h:1?"+prefix+name+"="+other(&a))
 			if ignored := set.socket.Ignored; len(ignored) > 0 && place == "client" {
 				t.Errorf("%s of a peer: the reader accepts it and dialling does not", name)
 			}
@@ -137,7 +141,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 			if a.Status != schema.Supported || a.Default == "" || a.Name == "maximumConnections" {
 				continue
 			}
-			if def := of("ssl://h:1?" + prefix + name + "=" + a.Default); !reflect.DeepEqual(base, def) {
+			if def := of(place, "ssl://h:1?"+prefix+name+"="+a.Default); !reflect.DeepEqual(base, def) {
 				t.Errorf("%s%s (%s): %s is called its default and is not", prefix, name, place, a.Default)
 			}
 		}

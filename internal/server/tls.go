@@ -112,8 +112,13 @@ func (s *sslContexts) dial(ctx context.Context, uri string) (*transport.Conn, er
 	mark := u.Options[contextOption]
 	i, _ := strconv.Atoi(mark) // without a mark it is 0, the broker's
 	s.mu.Lock()
-	f := s.files[i]
+	files := s.files // it is only ever appended to
 	s.mu.Unlock()
+	if i < 0 || i >= len(files) {
+		return nil, message.Errorf(message.Unavailable, "%s is not an option of a URI; remove it",
+			contextOption)
+	}
+	f := files[i]
 	keys, err := s.get(f)
 	if err != nil {
 		return nil, message.Errorf(message.Unavailable, "%w", err)
