@@ -110,7 +110,10 @@ func (in *Ingress) Bottleneck(d *dest.Destination, isStored bool) *dest.Destinat
 func (in *Ingress) EachBlockingTarget(d *dest.Destination,
 	f func(*dest.Destination, message.Reason)) {
 	for k, n := range in.stateOf(d).blocked.count {
-		if at, reason := in.bottleneck(d, class(k)); n > 0 && at != d {
+		if n == 0 {
+			continue // among these are the classes of jobs, which need a scheduler
+		}
+		if at, reason := in.bottleneck(d, class(k)); at != d {
 			f(at, reason)
 		}
 	}
