@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/message"
+	"hopwire/internal/policy"
 	"hopwire/internal/selector"
 	"hopwire/internal/store"
 	"hopwire/internal/store/mem"
@@ -229,5 +230,41 @@ func TestAPausedQueueDeliversNothingAndSaysSo(t *testing.T) {
 	}
 	if h.run(); len(c.delivered) != 2 {
 		t.Errorf("after resuming it delivered %v", c.delivered)
+	}
+}
+
+func TestAMoveStopsBeforeAVirtualTargetWouldDropMessages(t *testing.T) {
+	virtual, forwarder := topicNamed("VirtualTopic.T"), queueNamed("F")
+	h := startBroker(t, nil, func(o *Options) {
+		o.Virtual = policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()},
+			Composites: []policy.Composite{{Name: forwarder, ForwardOnly: true,
+				ForwardTo: []policy.Forward{{To: topicNamed("T")}}}}}
+	})
+	p := h.connect("p", "p", "", nil)
+	p.mustDo(p.newMessage("p", queueQ, 1))
+	for _, to := range []message.Destination{virtual, forwarder} {
+		got := h.apply(admin.Request{Action: admin.Move, Queue: queueQ, To: to})
+		if got.err == nil || got.Done != 0 {
+			t.Errorf("to %s: %+v", to, got)
+		}
+	}
+	w := h.watch("w", queueNamed("Consumer.A.VirtualTopic.T"))
+	if h.apply(admin.Request{Action: admin.Move, Queue: queueQ, To: virtual}); len(w.got) != 1 {
+		t.Errorf("the virtual topic's queue got %v", w.trace)
+	}
+}
+
+// Before OpenWire version 10, a message id has no text.
+func TestAnOldClientCanAcknowledgeAMovedMessage(t *testing.T) {
+	for _, how := range []message.AckType{message.StandardAck, message.IndividualAck} {
+		h := startedWithBacklog(t, queueQ, 2)
+		h.apply(moveAll)
+		w := h.watch("w", queueTo)
+		for _, m := range w.got {
+			id := m.ID
+			id.Text = ""
+			w.ack(w.id, queueTo, id, how, message.TransactionID{})
+		}
+		h.crashAndRestart().wantQueueSize(queueTo, 0)
 	}
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/dest"
@@ -38,11 +39,22 @@ func (s *Scan) targetOf(m *message.Message) *dest.Destination {
 		}
 	}
 	d := s.a.dests.Get(to)
-	if d.Queue == nil && d.Unsubscribed() && !d.IsVirtual() {
+	if !s.hasReceiver(d) {
 		s.failure = message.Errorf(message.IllegalState, "%s has no subscriber and would drop them", to)
 		return nil
 	}
 	return d
+}
+
+// hasReceiver reports whether a message that is sent to d can reach a queue or a subscriber.
+func (s *Scan) hasReceiver(d *dest.Destination) bool {
+	if !d.IsVirtual() {
+		return d.Queue != nil || !d.Unsubscribed()
+	}
+	return slices.ContainsFunc(s.a.dests.Expand(d.Name), func(name message.Destination) bool {
+		topic := s.a.dests.Find(name)
+		return name.IsQueue() || topic != nil && !topic.Unsubscribed()
+	})
 }
 
 // put adds a copy of an entry's message to a destination.

@@ -167,7 +167,7 @@ func (w *Window[R]) checkCount(a *message.MessageAck, r Range) (Range, error) {
 // count, or r.from if there is none.
 func (w *Window[R]) startByCount(a *message.MessageAck, r Range) int {
 	for i := w.start; i < r.to; i++ {
-		if w.entries[i].Message.ID == a.First && int(a.Count) == w.countOpen(Range{i, r.to}) {
+		if names(a.First, w.entries[i].Message) && int(a.Count) == w.countOpen(Range{i, r.to}) {
 			return i
 		}
 	}
@@ -203,11 +203,18 @@ func (w *Window[R]) locate(d message.Destination, id message.MessageID, from int
 func (w *Window[R]) index(d message.Destination, id message.MessageID, from int) int {
 	for i := from; i < len(w.entries); i++ {
 		e := &w.entries[i]
-		if e.Message.ID == id && (d.IsZero() || e.Destination == d) {
+		if names(id, e.Message) && (d.IsZero() || e.Destination == d) {
 			return i
 		}
 	}
 	return -1
+}
+
+// names reports whether an id in an acknowledgement is that of a message. Before OpenWire version
+// 10, a client does not receive the text that the id of a moved message has.
+func names(id message.MessageID, m *message.Message) bool {
+	return id.Sequence == m.ID.Sequence && id.Producer == m.ID.Producer &&
+		(id.Text == m.ID.Text || id.Text == "" && id.Producer != message.ProducerID{})
 }
 
 // MarkDelivered records that the last count entries up to the end of the range have reached the
