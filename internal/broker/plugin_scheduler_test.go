@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/message"
@@ -362,6 +363,48 @@ func TestAFullDestinationDelaysOnlyItsOwnJobs(t *testing.T) {
 	}
 }
 
+func TestJobsThatShareAFullQueueDoNotGiveEachOtherTurns(t *testing.T) {
+	full, virtual := queueNamed("Consumer.A.VirtualTopic.T"), topicNamed("VirtualTopic.T")
+	h := startBroker(t, nil, withScheduler(func(o *Options) {
+		e := *policy.Unconfigured()
+		e.Memory.LimitBytes = 1000
+		o.Policies = &policy.Map{Default: &e}
+		o.Virtual = policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}
+	}))
+	p := h.connect("p", "p", "", nil)
+	for n, to := range []message.Destination{full, virtual} {
+		m := p.scheduled(to, int64(n+1), delayKey, 1000+50*n, periodKey, 1, repeatKey, -1)
+		m.Persistent, m.Content = false, make([]byte, 2000)
+		p.mustDo(m)
+	}
+	h.advance(2 * time.Second)
+	p.mustDo(p.scheduled(queueQ, 3))
+	h.apply(admin.Request{Action: admin.Move, Queue: queueQ, To: full}) // gives each of them a turn
+	h.advance(time.Second)
+	size := h.b.dests.Find(full).Queue.Len()
+	h.advance(10 * time.Second)
+	if later := h.b.dests.Find(full).Queue.Len(); later != size {
+		t.Errorf("the full queue has grown from %d to %d messages", size, later)
+	}
+}
+
+func TestAScheduledMessageIsRefusedIfItsCopiesWouldNotFitIntoOneWrite(t *testing.T) {
+	h := startBroker(t, nil, withScheduler(func(o *Options) {
+		o.Virtual = policy.Virtual{Topics: []policy.VirtualTopic{policy.BuiltInVirtualTopic()}}
+	}))
+	p, virtual := h.connect("p", "p", "", nil), topicNamed("VirtualTopic.T")
+	for n := range 300 {
+		h.b.dests.Get(queueNamed(fmt.Sprintf("Consumer.%d.VirtualTopic.T", n)))
+	}
+	m := p.scheduled(virtual, 1, delayKey, 1000)
+	m.Content = make([]byte, 4<<20)
+	if e := p.do(m); e == nil || !strings.Contains(e.Message, "300 queues") {
+		t.Errorf("the answer is %v", e)
+	}
+	p.mustDo(p.scheduled(virtual, 2, delayKey, 1000))
+	h.wantJobs(virtual, 1)
+}
+
 func TestJobsOutlastFailedReadsAndAFullDisk(t *testing.T) {
 	h, q := startBroker(t, nil, withScheduler()), queueNamed("q")
 	w, p := h.watch("w", q), h.connect("p", "p", "", nil)
@@ -467,6 +510,27 @@ func TestTheManagementTopicListsAndRemovesJobs(t *testing.T) {
 	h.wantJobs(other, 1)
 	h.advance(time.Second)
 	h.wantJobs(other, 0)
+}
+
+func TestABrowseWaitsForSpaceAtItsReplyQueue(t *testing.T) {
+	h, reply := startBroker(t, nil, withScheduler(func(o *Options) {
+		e := *policy.Unconfigured()
+		e.Memory.LimitBytes = 1000
+		o.Policies = &policy.Map{Default: &e}
+	})), queueNamed("reply")
+	p := h.connect("p", "p", "", nil)
+	p.mustDo(p.scheduled(queueNamed("q"), 1, delayKey, 3_600_000))
+	p.mustDo(p.newLargeMessage("p", reply, 2, 2000, false))
+	m := p.scheduled(management, 3, actionKey, "BROWSE")
+	m.ReplyTo = reply
+	p.mustDo(m)
+	if h.advance(time.Second); len(h.listed(reply)) != 1 {
+		t.Fatal("the answer was put into a full queue")
+	}
+	h.purge(reply)
+	if h.advance(time.Second); !slices.Equal(bodiesOf(h.listed(reply)), []string{"1"}) {
+		t.Errorf("the answers are %q", bodiesOf(h.listed(reply)))
+	}
 }
 
 func TestTheSchedulerGivesNoRightsThatAUserLacks(t *testing.T) {

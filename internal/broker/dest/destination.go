@@ -59,6 +59,8 @@ type Counts struct {
 
 	Bytes    int64 // of all enqueued messages
 	Received int64 // from peers
+	// OverLimit is the part of Enqueued that was staged with Staged.OverLimit.
+	OverLimit int64
 }
 
 // IsPlainQueue reports whether the destination is a queue that is not temporary. Only such a

@@ -143,6 +143,9 @@ func (d *Destination) Redeliver(e *queue.Entry) {
 // Staged holds the messages of a commit until the commit is durable. They are stored at once, but
 // nobody receives them before Release.
 type Staged struct {
+	// OverLimit says that the messages are enqueued although space is lacking.
+	OverLimit bool
+
 	r       *Registry
 	owner   Transaction
 	entries []Ref
@@ -172,7 +175,14 @@ func (s *Staged) Put(t Target) {
 	}
 	e := d.Queue.AddHeld(m, s.r.rt.Mono(), s.owner)
 	d.added(e, nil)
+	s.countOverLimit(d)
 	s.entries = append(s.entries, Ref{d, e})
+}
+
+func (s *Staged) countOverLimit(d *Destination) {
+	if s.OverLimit {
+		d.Counts.OverLimit++
+	}
 }
 
 // Release makes the messages available to consumers.
@@ -201,6 +211,7 @@ func (s *Staged) Release() {
 	}
 	for _, t := range s.later {
 		t.Dest.Pins--
+		s.countOverLimit(t.Dest)
 		s.r.publishCommitted(t.Dest, t.Message)
 	}
 }

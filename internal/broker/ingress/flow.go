@@ -277,6 +277,9 @@ func (in *Ingress) checkFanOutSize(s *Send) error {
 		limit = min(limit, max(usable, MaxTransactionBytes))
 	}
 	n := s.StoredCopies()
+	if s.purpose == Later {
+		n = max(n, s.deliveredCopies())
+	}
 	if n <= 1 || n*s.Message.Size() <= limit {
 		return nil
 	}

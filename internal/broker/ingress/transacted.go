@@ -126,11 +126,17 @@ func (s *Send) Commit(to *dest.Staged) (original []store.DestID) {
 }
 
 // StoredCopies returns how many records the message will have in the store.
-func (s *Send) StoredCopies() (n int64) {
-	dests := s.in.dests
+func (s *Send) StoredCopies() int64 {
 	if s.purpose == Later {
 		return int64(len(s.Name.Split()))
 	}
+	return s.deliveredCopies()
+}
+
+// deliveredCopies returns how many records the message will have in queues and topic logs. Those of
+// a scheduled message are written when its job fires.
+func (s *Send) deliveredCopies() (n int64) {
+	dests := s.in.dests
 	if !s.Message.Persistent || !s.in.rt.Persistent {
 		return 0
 	}

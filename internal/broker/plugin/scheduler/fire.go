@@ -42,6 +42,7 @@ func (firing) Committing() bool { return true }
 // their messages.
 func (s *Scheduler) firePage(t *timetable, page *store.JobPage) (durable func()) {
 	staged, turn := s.host.Dests.Stage(firing{}), s.getsTurn(t)
+	staged.OverLimit = turn
 	var delayed message.Reason
 	for i := range page.Jobs {
 		job := &page.Jobs[i]

@@ -189,6 +189,11 @@ func (s *Scheduler) readFailed(r *request) {
 
 // scan reads the next page for a BROWSE or a REMOVEALL. These ignore jobs that were sent later.
 func (s *Scheduler) scan(r *request) {
+	// This comes first, so that the many requests that may wait do not each keep a list of names.
+	unfinished := len(r.todo) > 0 || r.todo == nil && s.host.Journal.JobBytes() > 0
+	if r.action == browse && unfinished && !s.canReply(r) {
+		return
+	}
 	if r.todo == nil {
 		r.todo = s.host.Journal.JobDestinations()
 	}
@@ -197,9 +202,6 @@ func (s *Scheduler) scan(r *request) {
 	}
 	if len(r.todo) == 0 {
 		s.finish(r, nil)
-		return
-	}
-	if r.action == browse && !s.canReply(r) {
 		return
 	}
 	s.step(store.JobRequest{Destination: r.todo[0], From: r.from, Until: r.end, Count: pageJobs,

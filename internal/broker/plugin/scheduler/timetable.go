@@ -33,7 +33,7 @@ type timetable struct {
 	delayed    message.Reason // why the job at next was left when it was due, or ""
 	persistent bool           // that job's message is
 	since      time.Duration  // when the delay began; monotonic
-	enqueued   int64          // the count of the destination that lacked space, at the last check
+	admitted   int64          // the count of the destination that lacked space, at the last check
 	loggedAt   time.Duration  // when a delay was last logged; 0 is never
 }
 
@@ -127,8 +127,12 @@ func (s *Scheduler) getsTurn(t *timetable) bool {
 		return false
 	}
 	at := s.bottleneck(t)
-	return at != nil && at.Counts.Enqueued > t.enqueued
+	return at != nil && admitted(at) > t.admitted
 }
+
+// admitted counts the messages for which a destination had space. It leaves out the jobs that got a
+// turn, or two timetables with the same bottleneck would give each other turns without end.
+func admitted(d *dest.Destination) int64 { return d.Counts.Enqueued - d.Counts.OverLimit }
 
 // setDelayed records why the jobs of a timetable wait. It logs that at most once in maxSleep.
 func (s *Scheduler) setDelayed(t *timetable, reason message.Reason) {
@@ -140,7 +144,7 @@ func (s *Scheduler) setDelayed(t *timetable, reason message.Reason) {
 		return
 	}
 	if at := s.bottleneck(t); at != nil {
-		t.enqueued = at.Counts.Enqueued
+		t.admitted = admitted(at)
 	}
 	// A wait for the disk's next sync is too short to be worth a line.
 	if (t.loggedAt == 0 || now-t.loggedAt >= maxSleep) && !s.host.Journal.Backlogged() {
