@@ -1,13 +1,5 @@
 package manage
 
-import (
-	"fmt"
-
-	"hopwire/internal/broker/ingress"
-	"hopwire/internal/broker/plugin/scheduler"
-	"hopwire/internal/store"
-)
-
 // MaxJobs limits the result of Operations.Jobs.
 const MaxJobs = 10_000
 
@@ -21,18 +13,4 @@ type Job struct {
 	Redelivery  bool   `json:"redelivery"` // the redelivery plugin has scheduled it
 	Cron        string `json:"cron,omitempty"`
 	Period      string `json:"period,omitempty"` // in ms, as the message has it
-}
-
-// FromJob converts a stored job.
-func FromJob(j *store.Job) Job {
-	property := func(name string) string {
-		if value, ok := j.Message.Property(name); ok {
-			return fmt.Sprint(value)
-		}
-		return ""
-	}
-	return Job{ID: scheduler.JobID(j), MessageID: j.Message.ID.String(),
-		Destination: j.Message.Destination.String(), DueMs: j.Due, Fired: j.Fired,
-		Redelivery: j.Kind == store.JobRedelivery, Cron: property(ingress.CronProperty),
-		Period: property(ingress.PeriodProperty)}
 }

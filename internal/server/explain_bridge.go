@@ -40,7 +40,7 @@ func refineByConfig(n *config.Network, name message.Destination,
 func patternList(list []config.NetworkDestination) string {
 	var names []string
 	for _, d := range list[:min(len(list), maxListedPatterns)] {
-		names = append(names, d.Destination.String())
+		names = append(names, d.String())
 	}
 	if more := len(list) - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/conn"
-
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"hopwire"
-
 	"hopwire/client"
 )
 
