@@ -272,7 +272,7 @@ linters:
         linters: [errcheck]
         source: "defer "
       # These clients run until their broker is killed, so an error is their normal end.
-      - path: ^test/hostile/lanes_test\.go$
+      - path: ^test/hostile/(lanes|priority)_test\.go$
         linters: [nilerr]
 
 formatters:

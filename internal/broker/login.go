@@ -92,6 +92,9 @@ func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Princi
 	}
 	if err != nil {
 		of := "user " + info.UserName
+		if chain := cn.Remote.PeerCertificates; len(chain) > 0 {
+			of += ", certificate " + chain[0].Subject.String()
+		}
 		if message.KindOf(err) == message.InvalidClientID {
 			of += ", client " + info.ClientID
 		}

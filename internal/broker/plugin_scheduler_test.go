@@ -429,7 +429,7 @@ func TestJobsOutlastPurgeDeleteAndARunWithoutScheduler(t *testing.T) {
 	}
 	p.remove(q)
 	if e := h.explain(q); e == nil || len(e.Rows) != 1 || e.Rows[0].Reason != message.Scheduled ||
-		e.Rows[0].Remark != "none is due for 5s" {
+		e.Rows[0].Remark != "the next is due in 5s" {
 		t.Errorf("the explanation is %+v", e)
 	}
 	h = h.restartWith(nil)

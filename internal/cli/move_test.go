@@ -2,6 +2,8 @@ package cli
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -92,6 +94,19 @@ func TestHealthFailsWhileABridgeIsDown(t *testing.T) {
 	expect(t, exitUnavailable, `no broker named b`, "health", "-b", "b")
 	expect(t, exitDone, ``, "connector", "stop", "ab")
 	expect(t, exitDone, `^broker a is healthy\n$`, "health")
+}
+
+func TestHealthFailsWhileNobodyCanLogIn(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a",
+		Plugins: `<jaasAuthenticationPlugin configuration="r"/>`})
+	expect(t, exitFailed, `login: \S+login.config: cannot read the file`, "health")
+	expect(t, exitDone, `login.config: cannot read the file`, "status")
+	if err := os.WriteFile(filepath.Join(a.Dir(), "login.config"),
+		[]byte("r { org.apache.activemq.jaas.GuestLoginModule required; };"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exitDone, `is healthy`, "health")
 }
 
 func TestHelpExplainsAReasonCode(t *testing.T) {

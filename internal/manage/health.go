@@ -18,7 +18,7 @@ type Health struct {
 
 // Problem is a part of a broker that is down.
 type Problem struct {
-	Part string `json:"part"` // "broker", "store", "listener" or "bridge"
+	Part string `json:"part"` // "broker", "store", "listener", "login" or "bridge"
 	Text string `json:"text"`
 }
 
@@ -43,6 +43,9 @@ func (s *Status) Health() Health {
 		if d := &s.Destinations[i]; slices.Contains(d.Waits, string(message.Unreadable)) {
 			add("store", "%s has unreadable messages; see hopwire explain", d.Name)
 		}
+	}
+	for _, line := range s.LoginErrors {
+		add("login", "%s", line)
 	}
 	if len(s.Connectors) == 0 {
 		add("listener", "there is no transport connector, so no client can connect")

@@ -95,6 +95,8 @@ type Status struct {
 	// Warnings has a line for each of them that is expiring, and for each file that could not be
 	// reloaded.
 	Warnings List[string] `json:"warnings"`
+	// LoginErrors has a line for each realm or file of login modules that lets nobody in.
+	LoginErrors List[string] `json:"loginErrors"`
 }
 
 // Connector is a transport connector.

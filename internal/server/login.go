@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -96,6 +97,19 @@ func (b *Broker) watchLoginFiles(ctx context.Context) error {
 			})
 		}
 	}
+}
+
+// loginErrors describes the realms and files that let nobody in. It may read files.
+func (b *Broker) loginErrors() (lines []string) {
+	if b.identities.jaas == nil {
+		return nil
+	}
+	for _, p := range b.identities.jaas.Check() {
+		if p.Severity != jaas.Suspect {
+			lines = append(lines, p.Error())
+		}
+	}
+	return slices.Compact(lines)
 }
 
 func (b *Broker) closeOutdatedLogins() {

@@ -71,6 +71,7 @@ func (b *Broker) Status(ctx context.Context) (*manage.Status, error) {
 	}
 	s.FromBroker(core, b.serverReasons(f))
 	s.MarkOrphans(orphans)
+	s.LoginErrors = b.loginErrors()
 	b.keys.describe(s)
 	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
 	for i, waits := range bridgeReasons {

@@ -58,7 +58,7 @@ func (in *Inspector) explainJobs(out *Explanation, id *message.MessageID,
 		row.Reason, row.Who = l.Delayed, "scheduled messages"
 		row.Remark = "the first is overdue by " + (-left).Round(time.Second).String()
 	case left >= time.Second:
-		row.Remark = "none is due for " + left.Round(time.Second).String()
+		row.Remark = "the next is due in " + left.Round(time.Second).String()
 	}
 	row.Remedy = fix(row.Reason)
 	out.Rows = append(out.Rows, row)

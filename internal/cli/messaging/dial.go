@@ -72,7 +72,7 @@ func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, cli
 	case errors.Is(err, client.ErrUnavailable):
 		return nil, nil, message.Errorf(message.Unavailable, "%w", err)
 	case errors.As(err, &refused):
-		return nil, nil, fmt.Errorf("%w%s", err, loginHint(refused, user))
+		return nil, nil, fmt.Errorf("%w%s", err, loginHint(refused, user, strings.Contains(uri, "ssl:")))
 	case ctx.Err() != nil:
 		return nil, nil, err
 	case err != nil:
@@ -93,10 +93,12 @@ func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, cli
 }
 
 // loginHint returns advice for a refused login, or "" if the credentials were not the cause.
-func loginHint(e *client.BrokerError, user string) string {
+func loginHint(e *client.BrokerError, user string, encrypted bool) string {
 	switch {
 	case !strings.Contains(e.Class, "Security"):
 		return ""
+	case encrypted:
+		return " (check --user and --password, or the certificate; the broker's log has the reason)"
 	case user == "":
 		return " (give --user and --password)"
 	}

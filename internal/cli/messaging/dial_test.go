@@ -1,6 +1,7 @@
 package messaging
 
 import (
+	"strings"
 	"testing"
 
 	"hopwire/client"
@@ -12,8 +13,12 @@ func TestARefusedLoginNamesItsOptions(t *testing.T) {
 		{"java.lang.SecurityException", "u", " (check --user and --password)"},
 		{"javax.jms.InvalidClientIDException", "", ""},
 	} {
-		if got := loginHint(&client.BrokerError{Class: c.class}, c.user); got != c.want {
+		if got := loginHint(&client.BrokerError{Class: c.class}, c.user, false); got != c.want {
 			t.Errorf("%s of user %q: %q, want %q", c.class, c.user, got, c.want)
 		}
+	}
+	refused := &client.BrokerError{Class: "java.lang.SecurityException"}
+	if got := loginHint(refused, "", true); !strings.Contains(got, "certificate") {
+		t.Errorf("over TLS: %q", got)
 	}
 }

@@ -145,6 +145,7 @@ func (a *Authenticator) Check() (problems []*Problem) {
 		if p := r.checkKind(&a.options, name); p != nil {
 			problems = append(problems, p)
 		}
+		problems = append(problems, r.checkOptions(a.options.File)...)
 		for _, f := range r.files {
 			problems = append(problems, f.problems()...)
 		}

@@ -246,3 +246,11 @@ func TestAFileThatCannotBeDecryptedIsNotReloadedAgainAndAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestAMisspeltOptionIsReported(t *testing.T) {
+	f := setUp(t, byPassword+"relaod=true debug=true", files{"users": "u=p", "groups": ""})
+	if f.expect("u", "p", "u []"); len(f.Check()) != 1 ||
+		!strings.Contains(f.problems(), `login.config:2: the login module has no option "relaod"`) {
+		t.Error(f.problems())
+	}
+}

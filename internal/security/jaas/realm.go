@@ -48,7 +48,7 @@ const (
 	maxRealmsListed = 10
 )
 
-const nobodyLogsIn = "nobody can log in"
+const nobodyLogsIn = "nobody can log in through this realm"
 
 // buildRealm reads login.config and creates the modules of a realm. The error is a *Problem.
 func buildRealm(o *Options, name string) (realm, error) {

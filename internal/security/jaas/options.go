@@ -1,0 +1,46 @@
+package jaas
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	fileOptions = " baseDir reload decrypt algorithm"
+	ldapOptions = "initialContextFactory connectionURL connectionUsername connectionPassword" +
+		" connectionProtocol authentication userBase userSearchMatching userSearchSubtree roleBase" +
+		" roleName roleSearchMatching roleSearchSubtree userRoleName expandRoles expandRolesMatching"
+)
+
+// knownOptions lists the options that ActiveMQ's modules read, besides debug.
+var knownOptions = map[string]string{
+	activeMQ + "PropertiesLoginModule": activeMQ + "properties.user " + activeMQ +
+		"properties.group" + fileOptions,
+	activeMQ + "TextFileCertificateLoginModule": activeMQ + "textfiledn.user " + activeMQ +
+		"textfiledn.group" + fileOptions,
+	activeMQ + "GuestLoginModule": activeMQ + "guest.user " + activeMQ +
+		"guest.group credentialsInvalidate",
+	activeMQ + "LDAPLoginModule": ldapOptions,
+	activeMQ + "EncryptableLDAPLoginModule": ldapOptions +
+		" encryptionPassword encryptionAlgorithm passwordEnvName",
+}
+
+// checkOptions finds the options that no module reads. Java ignores them silently, so that a
+// misspelt reload=true leaves removed users their access.
+func (r realm) checkOptions(file string) (problems []*Problem) {
+	for _, s := range r.steps {
+		known := strings.Fields(knownOptions[s.Class])
+		for _, name := range slices.Sorted(maps.Keys(s.Options)) {
+			if len(known) > 0 && name != "debug" && !slices.Contains(known, name) &&
+				len(problems) < maxWarnings {
+				problems = append(problems, &Problem{Severity: Suspect, File: file, Line: s.Line,
+					Text:        fmt.Sprintf("the login module has no option %.100q", name),
+					Consequence: "it is ignored, as in ActiveMQ",
+					Fix:         "remove it, or use one of " + strings.Join(known, ", ")})
+			}
+		}
+	}
+	return problems
+}
