@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
 	"hopwire/internal/rungroup"
@@ -39,7 +40,7 @@ func (*purgeCommand) Help() string { return command.HelpTexts["purgeHelp"] }
 // of its durable subscriptions.
 func (c *purgeCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.given() {
-		r, err := c.request(manage.Delete, c.Queue)
+		r, err := c.request(operate.Delete, c.Queue)
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
@@ -173,7 +174,7 @@ func TestManySubscriptionsInOneStateAreSummedUp(t *testing.T) {
 
 // answers is a broker with one queue, which may be unresponsive.
 type answers struct {
-	manage.Subject
+	operate.Subject
 	name   string
 	status error
 	why    error

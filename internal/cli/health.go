@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/terminal"
 )
 
@@ -27,15 +28,15 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
-	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (manage.Health, error) {
+	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (operate.Health, error) {
 		st, err := a.Status(ctx)
 		if err != nil {
-			return manage.Health{}, err
+			return operate.Health{}, err
 		}
-		return st.Health(), nil
+		return operate.HealthOf(st), nil
 	})
 	if c.JSON {
-		writeJSON(s.Out, manage.List[manage.Health](all))
+		writeJSON(s.Out, manage.List[operate.Health](all))
 	}
 	for _, h := range all {
 		if !h.Healthy && err == nil {

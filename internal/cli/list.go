@@ -13,6 +13,7 @@ import (
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/terminal"
@@ -59,9 +60,9 @@ func (c *listCommand) Run(ctx context.Context, s *command.Streams) error {
 		if c.Client != "" {
 			return command.UsageError("jobs belong to no client; leave out --client")
 		}
-		return printLists(ctx, s, c, func(ctx context.Context, a *localBroker) ([]manage.Job, error) {
+		return printLists(ctx, s, c, func(ctx context.Context, a *localBroker) ([]operate.Job, error) {
 			jobs, err := a.Jobs(ctx, c.Destination)
-			if len(jobs) == manage.MaxJobs {
+			if len(jobs) == operate.MaxJobs {
 				terminal.Fprintf(s.Err, "hopwire: broker %s may have more than these %d jobs; select some"+
 					" with --destination\n", a.Name, len(jobs))
 			}
@@ -138,7 +139,7 @@ func (c *listCommand) hides(clientID, destination string) bool {
 	})
 }
 
-func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]manage.Connection,
+func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]operate.Connection,
 	error) {
 	all, err := a.Clients(ctx)
 	if err != nil {
@@ -152,7 +153,7 @@ func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]manage
 	for _, x := range all.Producers {
 		uses[x.ClientID] = uses[x.ClientID] || !c.hides(x.ClientID, x.Destination)
 	}
-	return slices.DeleteFunc(all.Connections, func(x manage.Connection) bool {
+	return slices.DeleteFunc(all.Connections, func(x operate.Connection) bool {
 		return c.Client != "" && c.Client != x.ClientID || c.Destination != "" && !uses[x.ClientID]
 	}), nil
 }
@@ -160,7 +161,7 @@ func (c *listCommand) connections(ctx context.Context, a *localBroker) ([]manage
 var connectionHeader = []string{"client id", "user", "address", "connector", "connected",
 	"consumers", "producers", "unacknowledged", "notes"}
 
-func connectionRow(x *manage.Connection) []string {
+func connectionRow(x *operate.Connection) []string {
 	return []string{x.ClientID, x.User, x.Address, x.Connector, age(x.SinceMs),
 		fmt.Sprint(x.Consumers), fmt.Sprint(x.Producers), fmt.Sprint(x.Unacknowledged),
 		notes(command.TextIf(x.Peer != "", "bridge of "+x.Peer), command.TextIf(x.TLS, "TLS"),
@@ -171,12 +172,12 @@ func notes(all ...string) string {
 	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), ", ")
 }
 
-func (c *listCommand) consumers(ctx context.Context, a *localBroker) ([]manage.Consumer, error) {
+func (c *listCommand) consumers(ctx context.Context, a *localBroker) ([]operate.Consumer, error) {
 	all, err := a.Clients(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all.Consumers, func(x manage.Consumer) bool {
+	return slices.DeleteFunc(all.Consumers, func(x operate.Consumer) bool {
 		return c.hides(x.ClientID, x.Destination)
 	}), nil
 }
@@ -184,7 +185,7 @@ func (c *listCommand) consumers(ctx context.Context, a *localBroker) ([]manage.C
 var consumerHeader = []string{"destination", "client id", "user", "address", "prefetch",
 	"unacknowledged", "acknowledged", "notes"}
 
-func consumerRow(x *manage.Consumer) []string {
+func consumerRow(x *operate.Consumer) []string {
 	return []string{x.Destination, x.ClientID, x.User, x.Address, fmt.Sprint(x.Prefetch),
 		fmt.Sprint(x.Unacknowledged), fmt.Sprint(x.Acknowledged),
 		notes(command.TextIf(x.Slow, "SLOW"), command.TextIf(x.Browser, "browser"),
@@ -193,19 +194,19 @@ func consumerRow(x *manage.Consumer) []string {
 			command.TextIf(x.Selector != "", "selector "+x.Selector))}
 }
 
-func (c *listCommand) producers(ctx context.Context, a *localBroker) ([]manage.Producer, error) {
+func (c *listCommand) producers(ctx context.Context, a *localBroker) ([]operate.Producer, error) {
 	all, err := a.Clients(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all.Producers, func(x manage.Producer) bool {
+	return slices.DeleteFunc(all.Producers, func(x operate.Producer) bool {
 		return c.hides(x.ClientID, x.Destination)
 	}), nil
 }
 
 var producerHeader = []string{"destination", "client id", "user", "address"}
 
-func producerRow(x *manage.Producer) []string {
+func producerRow(x *operate.Producer) []string {
 	return []string{cmp.Or(x.Destination, "any"), x.ClientID, x.User, x.Address}
 }
 
@@ -232,7 +233,7 @@ func durableRow(x *manage.Subscription) []string {
 
 var jobHeader = []string{"destination", "due", "id", "notes"}
 
-func jobRow(x *manage.Job) []string {
+func jobRow(x *operate.Job) []string {
 	return []string{x.Destination, time.UnixMilli(x.DueMs).Format(time.RFC3339), x.ID,
 		notes(command.TextIf(x.Redelivery, "redelivery"), command.TextIf(x.Cron != "", "cron "+x.Cron),
 			command.TextIf(x.Period != "", "every "+x.Period+" ms"),

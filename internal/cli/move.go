@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
 	jms "hopwire/internal/selector"
@@ -25,13 +26,13 @@ type messageFlags struct {
 func (f *messageFlags) given() bool { return f.Selector != nil || f.IDs != nil || f.Limit != nil }
 
 // request returns the request for an action on the selected messages of a queue.
-func (f *messageFlags) request(action manage.Action, queue string) (r manage.MessageRequest,
+func (f *messageFlags) request(action operate.Action, queue string) (r operate.MessageRequest,
 	err error) {
 	name, err := command.ParseSingleName(queue)
 	if err != nil {
 		return r, err
 	}
-	r = manage.MessageRequest{Action: action, Queue: name.String(), IDs: f.IDs}
+	r = operate.MessageRequest{Action: action, Queue: name.String(), IDs: f.IDs}
 	if f.Limit != nil {
 		if r.Limit = *f.Limit; r.Limit < 1 {
 			return r, command.UsageError("--limit must be at least 1")
@@ -56,7 +57,7 @@ type transferArgs struct {
 	To   string `arg:"" name:"target" help:"A queue name, or topic://NAME."`
 }
 
-func (c *transferArgs) run(ctx context.Context, s *command.Streams, action manage.Action) error {
+func (c *transferArgs) run(ctx context.Context, s *command.Streams, action operate.Action) error {
 	r, err := c.request(action, c.From)
 	if err != nil {
 		return err
@@ -77,7 +78,7 @@ func (*moveCommand) Help() string { return command.HelpTexts["moveHelp"] }
 
 // Run moves messages.
 func (c *moveCommand) Run(ctx context.Context, s *command.Streams) error {
-	return c.run(ctx, s, manage.Move)
+	return c.run(ctx, s, operate.Move)
 }
 
 // copyCommand is hopwire copy.
@@ -85,7 +86,7 @@ type copyCommand struct{ transferArgs }
 
 // Run copies messages.
 func (c *copyCommand) Run(ctx context.Context, s *command.Streams) error {
-	return c.run(ctx, s, manage.Copy)
+	return c.run(ctx, s, operate.Copy)
 }
 
 // retryCommand is hopwire retry.
@@ -100,7 +101,7 @@ func (*retryCommand) Help() string { return command.HelpTexts["retryHelp"] }
 
 // Run moves dead letters back.
 func (c *retryCommand) Run(ctx context.Context, s *command.Streams) error {
-	r, err := c.request(manage.Retry, c.Queue)
+	r, err := c.request(operate.Retry, c.Queue)
 	if err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func (c *retryCommand) Run(ctx context.Context, s *command.Streams) error {
 
 // applyToMessages runs a request on the selected brokers that have its queue, one after the other.
 func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, force forceFlag,
-	r manage.MessageRequest) error {
+	r operate.MessageRequest) error {
 	brokers, text, err := which.having(ctx, r.Queue, destinationsOf,
 		func(st *manage.Status) string { return describeDestination(st, r.Queue) })
 	if err != nil {
@@ -141,10 +142,10 @@ func applyToMessages(ctx context.Context, s *command.Streams, which brokerFlag, 
 	return nil
 }
 
-var pastTense = map[manage.Action]string{manage.Delete: "deleted", manage.Move: "moved",
-	manage.Copy: "copied", manage.Retry: "retried"}
+var pastTense = map[operate.Action]string{operate.Delete: "deleted", operate.Move: "moved",
+	operate.Copy: "copied", operate.Retry: "retried"}
 
-func describeApplied(r manage.MessageRequest, x *manage.Applied) string {
+func describeApplied(r operate.MessageRequest, x *operate.Applied) string {
 	verb := pastTense[r.Action]
 	text := plural.Of(x.Done, "message") + " " + verb + command.TextIf(r.To != "", " to "+r.To)
 	left := notes(describeHeld(x.InFlight, x.Transacted, x.InDoubt), command.TextIf(x.NotRetried > 0,
@@ -174,7 +175,7 @@ const (
 	clearLine = terminal.Text("\r\x1b[K")
 )
 
-func (b *progressBar) show(p manage.Applied) {
+func (b *progressBar) show(p operate.Applied) {
 	if !b.on || p.Total == 0 {
 		return
 	}

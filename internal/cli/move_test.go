@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"hopwire/client"
-	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 )
@@ -73,7 +73,7 @@ func TestClientsAreListedAndDisconnected(t *testing.T) {
 	expect(t, exitDone, `topic://news +shop`, "list", "producers")
 	expect(t, exitUsage, `list takes connections, .* hopwire status`, "list")
 	text, _ := play(t, "list", "connections", "--json", "-d", "topic://news")
-	var lists []listing[manage.Connection]
+	var lists []listing[operate.Connection]
 	if err := json.Unmarshal([]byte(text), &lists); err != nil || len(lists[0].Items) != 1 ||
 		lists[0].Items[0].Unacknowledged != 1 {
 		t.Fatalf("%v: %s", err, text)

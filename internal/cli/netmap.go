@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/terminal"
 )
 
@@ -37,7 +38,7 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 		a *localBroker) (*manage.Status, error) {
 		return a.Status(ctx)
 	})
-	switch m := manage.NewMap(all); {
+	switch m := operate.NewMap(all); {
 	case c.JSON:
 		writeJSON(s.Out, m)
 	case c.DOT:
@@ -51,7 +52,7 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 var kindNames = map[string]string{"hopwire": "Hopwire", "activemq": "ActiveMQ",
 	"unknown": "never reached"}
 
-func printMap(out io.Writer, m manage.Map) {
+func printMap(out io.Writer, m operate.Map) {
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', 0)
 	terminal.Fprintln(w, "brokers")
 	for _, b := range m.Brokers {
@@ -68,7 +69,7 @@ func printMap(out io.Writer, m manage.Map) {
 	w.Flush()
 }
 
-func printDOT(out io.Writer, m manage.Map) {
+func printDOT(out io.Writer, m operate.Map) {
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	quote := func(s string) string { return `"` + escape.Replace(terminal.Safe(s)) + `"` }
 	terminal.Fprintln(out, "digraph network {")

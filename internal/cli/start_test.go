@@ -239,13 +239,14 @@ func TestAFileIsNamedAsForActiveMQ(t *testing.T) {
 func TestCommandsOfActiveMQNameOursInstead(t *testing.T) {
 	for word, want := range map[string]string{
 		"bstat": "hopwire status", "dstat": "hopwire status", "query": "hopwire status",
-		"list": "hopwire status", "restart": "hopwire stop", "console": "hopwire start",
+		"restart": "hopwire stop", "console": "hopwire start",
 		"export": "hopwire browse",
 	} {
 		expect(t, exitUsage, `^hopwire: `+word+` is an ActiveMQ command; .*`+want+`[^\n]*\n$`,
 			word, "--amqurl", "tcp://localhost:61616")
 		expect(t, exitUsage, `^hopwire: `+word+` is an ActiveMQ command; `, "help", word)
 	}
+	expect(t, exitUsage, `use hopwire status to list the running brokers`, "list")
 	expect(t, exitUsage, `^hopwire: unknown command validate; use hopwire check FILE`, "validate",
 		"x.xml")
 	expect(t, exitUsage, `unknown command frob|unexpected argument frob`, "frob")

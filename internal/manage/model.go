@@ -34,8 +34,6 @@ type Subject interface {
 	// AdoptDurable makes the bridge to peer forward an orphaned network durable subscription. An empty
 	// peer means the subscription's original peer.
 	AdoptDurable(ctx context.Context, clientID, name, peer string) (*Adopted, error)
-	// Operations fails while the broker is waiting to start.
-	Operations() (Operations, error)
 	// Stop begins a clean stop.
 	Stop()
 }

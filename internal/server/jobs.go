@@ -7,12 +7,13 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin/scheduler"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 )
 
-// Jobs implements manage.Operations.
-func (b *Broker) Jobs(ctx context.Context, destination string) (manage.List[manage.Job], error) {
+// Jobs implements operate.Operations.
+func (b *Broker) Jobs(ctx context.Context, destination string) (manage.List[operate.Job], error) {
 	var pattern message.Destination
 	if destination != "" {
 		var err error
@@ -20,11 +21,11 @@ func (b *Broker) Jobs(ctx context.Context, destination string) (manage.List[mana
 			return nil, err
 		}
 	}
-	var out manage.List[manage.Job] // the loop fills it, and has finished unless there is an error
+	var out manage.List[operate.Job] // the loop fills it, and has finished unless there is an error
 	_, err := askLoop(ctx, b, func(_ string, done func(struct{}, error)) {
 		b.core.EachJob(pattern, func(j *store.Job) bool {
 			out = append(out, describeJob(j))
-			return len(out) < manage.MaxJobs
+			return len(out) < operate.MaxJobs
 		}, func(err error) { done(struct{}{}, err) })
 	})
 	if err != nil {
@@ -34,14 +35,14 @@ func (b *Broker) Jobs(ctx context.Context, destination string) (manage.List[mana
 }
 
 // describeJob converts a stored job.
-func describeJob(j *store.Job) manage.Job {
+func describeJob(j *store.Job) operate.Job {
 	property := func(name string) string {
 		if value, ok := j.Message.Property(name); ok {
 			return fmt.Sprint(value)
 		}
 		return ""
 	}
-	return manage.Job{ID: scheduler.JobID(j), MessageID: j.Message.ID.String(),
+	return operate.Job{ID: scheduler.JobID(j), MessageID: j.Message.ID.String(),
 		Destination: j.Message.Destination.String(), DueMs: j.Due, Fired: j.Fired,
 		Redelivery: j.Kind == store.JobRedelivery, Cron: property(ingress.CronProperty),
 		Period: property(ingress.PeriodProperty)}

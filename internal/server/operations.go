@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/selector"
 )
@@ -14,21 +15,21 @@ import (
 // progressInterval is how often Apply reports its progress.
 const progressInterval = 200 * time.Millisecond
 
-// Operations implements manage.Subject.
-func (m controlSubject) Operations() (manage.Operations, error) { return m.Broker, nil }
+// Operations implements operate.Subject.
+func (m controlSubject) Operations() (operate.Operations, error) { return m.Broker, nil }
 
-// Clients implements manage.Operations.
-func (b *Broker) Clients(ctx context.Context) (*manage.Clients, error) {
+// Clients implements operate.Operations.
+func (b *Broker) Clients(ctx context.Context) (*operate.Clients, error) {
 	clients, err := askLoop(ctx, b, func(_ string, done func([]inspect.Client, error)) {
 		done(b.core.Clients(), nil)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return manage.FromClients(b.config.Name, clients), nil
+	return operate.FromClients(b.config.Name, clients), nil
 }
 
-// CloseConnection implements manage.Operations.
+// CloseConnection implements operate.Operations.
 func (b *Broker) CloseConnection(ctx context.Context, id string) error {
 	_, err := askLoop(ctx, b, func(by string, done func(struct{}, error)) {
 		done(struct{}{}, b.core.CloseConnection(id, by))
@@ -36,7 +37,7 @@ func (b *Broker) CloseConnection(ctx context.Context, id string) error {
 	return err
 }
 
-// Pause implements manage.Operations.
+// Pause implements operate.Operations.
 func (b *Broker) Pause(ctx context.Context, queue string, paused bool) error {
 	name, err := parseSingleName(queue)
 	if err != nil {
@@ -48,9 +49,9 @@ func (b *Broker) Pause(ctx context.Context, queue string, paused bool) error {
 	return err
 }
 
-// Apply implements manage.Operations.
-func (b *Broker) Apply(ctx context.Context, r manage.MessageRequest,
-	progress func(manage.Applied)) (*manage.Applied, error) {
+// Apply implements operate.Operations.
+func (b *Broker) Apply(ctx context.Context, r operate.MessageRequest,
+	progress func(operate.Applied)) (*operate.Applied, error) {
 	request, err := parseRequest(r)
 	if err != nil {
 		return nil, err
@@ -75,7 +76,7 @@ func (b *Broker) Apply(ctx context.Context, r manage.MessageRequest,
 	for {
 		select {
 		case o := <-result:
-			return new(manage.FromResult(o.value)), o.err
+			return new(operate.FromResult(o.value)), o.err
 		case <-tick.C:
 			onScan(func() {
 				if len(sofar) == 0 {
@@ -84,7 +85,7 @@ func (b *Broker) Apply(ctx context.Context, r manage.MessageRequest,
 			})
 		case p := <-sofar:
 			if progress != nil {
-				progress(manage.FromResult(p))
+				progress(operate.FromResult(p))
 			}
 		case <-ctx.Done():
 			onScan(func() { scan.Cancel() })
@@ -97,19 +98,19 @@ func (b *Broker) Apply(ctx context.Context, r manage.MessageRequest,
 	}
 }
 
-var actions = map[manage.Action]admin.Action{manage.Delete: admin.Delete, manage.Move: admin.Move,
-	manage.Copy: admin.Copy, manage.Retry: admin.Retry}
+var actions = map[operate.Action]admin.Action{operate.Delete: admin.Delete, operate.Move: admin.Move,
+	operate.Copy: admin.Copy, operate.Retry: admin.Retry}
 
-func parseRequest(r manage.MessageRequest) (out admin.Request, err error) {
+func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 	action, known := actions[r.Action]
 	switch {
 	case !known:
 		return out, message.Errorf(message.IllegalState, "unknown action %.40q", r.Action)
 	case r.Limit < 0:
 		return out, message.Errorf(message.IllegalState, "the limit must not be negative")
-	case len(r.IDs) > manage.MaxMessageIDs:
+	case len(r.IDs) > operate.MaxMessageIDs:
 		return out, message.Errorf(message.IllegalState, "name at most %d message ids at a time",
-			manage.MaxMessageIDs)
+			operate.MaxMessageIDs)
 	case r.IDs != nil:
 		out.IDs = map[string]bool{}
 		for _, id := range r.IDs {
@@ -120,7 +121,7 @@ func parseRequest(r manage.MessageRequest) (out admin.Request, err error) {
 	if out.Queue, err = parseSingleName(r.Queue); err != nil {
 		return out, err
 	}
-	if r.Action == manage.Move || r.Action == manage.Copy {
+	if r.Action == operate.Move || r.Action == operate.Copy {
 		if out.To, err = parseSingleName(r.To); err != nil {
 			return out, err
 		}

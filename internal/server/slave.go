@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/rungroup"
 )
@@ -157,8 +158,8 @@ func (x *slave) RemoveDurable(context.Context, string, string) (*manage.Removed,
 	return nil, x.errNotStarted()
 }
 
-// Operations implements manage.Subject.
-func (x *slave) Operations() (manage.Operations, error) { return nil, x.errNotStarted() }
+// Operations implements operate.Subject.
+func (x *slave) Operations() (operate.Operations, error) { return nil, x.errNotStarted() }
 
 // Stop implements manage.Subject.
 func (x *slave) Stop() { x.cancel(stopRequestError{}) }

@@ -3,8 +3,8 @@ package interop
 import (
 	"testing"
 
-	"hopwire/internal/manage"
 	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/operate"
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 )
@@ -25,7 +25,7 @@ func TestAMovedMessageReachesAPeerAndAClientThatHaveSeenIt(t *testing.T) {
 		for n := 1; n <= 3; n++ {
 			for to, c := range map[string]*jms.Consumer{"Q": remote, "LOCAL": local} {
 				_, err := brokers[0].Apply(t.Context(),
-					manage.MessageRequest{Action: manage.Copy, Queue: "SPARE", To: to}, nil)
+					operate.MessageRequest{Action: operate.Copy, Queue: "SPARE", To: to}, nil)
 				must(t, err)
 				if m := c.Wait(n, patience)[n-1]; m.ID != id || m.Body != "m" {
 					t.Errorf("%s got %+v, want the id %s", to, m, id)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/test/need"
 )
@@ -45,7 +46,7 @@ func (s *subject) Decide(_ context.Context, xid string, commit bool) error {
 	return nil
 }
 
-func (*subject) Operations() (manage.Operations, error) { return nil, errors.ErrUnsupported }
+func (*subject) Operations() (operate.Operations, error) { return nil, errors.ErrUnsupported }
 
 func (s *subject) Purge(ctx context.Context, queue string) (*manage.Purged, error) {
 	s.by = manage.Operator(ctx)

@@ -10,15 +10,16 @@ import (
 	"strconv"
 
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 )
 
 // maxRequestBytes limits the body of a request.
 const maxRequestBytes = 4 << 20
 
-// handleOperations serves manage.Operations.
-func handleOperations(mux *http.ServeMux, subject manage.Subject) {
-	handle := func(pattern string, f func(manage.Operations, http.ResponseWriter, *http.Request)) {
+// handleOperations serves operate.Operations.
+func handleOperations(mux *http.ServeMux, subject operate.Subject) {
+	handle := func(pattern string, f func(operate.Operations, http.ResponseWriter, *http.Request)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if ops, err := subject.Operations(); err != nil {
 				reply(w, nil, err)
@@ -27,18 +28,18 @@ func handleOperations(mux *http.ServeMux, subject manage.Subject) {
 			}
 		})
 	}
-	handle("GET /clients", func(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
+	handle("GET /clients", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
 		clients, err := ops.Clients(r.Context())
 		reply(w, clients, err)
 	})
-	handle("GET /jobs", func(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
+	handle("GET /jobs", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
 		jobs, err := ops.Jobs(r.Context(), r.URL.Query().Get("destination"))
 		reply(w, jobs, err)
 	})
-	handle("POST /close", func(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
+	handle("POST /close", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
 		reply(w, struct{}{}, ops.CloseConnection(r.Context(), r.URL.Query().Get("id")))
 	})
-	handle("POST /pause", func(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
+	handle("POST /pause", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		reply(w, struct{}{}, ops.Pause(r.Context(), q.Get("queue"), q.Get("paused") == "true"))
 	})
@@ -47,13 +48,13 @@ func handleOperations(mux *http.ServeMux, subject manage.Subject) {
 
 // applyLine is one line of the response to POST /messages. The last line has End set.
 type applyLine struct {
-	manage.Applied
+	operate.Applied
 	End     bool     `json:"end,omitempty"`
 	Failure *failure `json:"failure,omitempty"`
 }
 
-func serveApply(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
-	var request manage.MessageRequest
+func serveApply(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
+	var request operate.MessageRequest
 	// Only after the whole body has been read does the server notice that its client has gone.
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	if err == nil {
@@ -70,7 +71,7 @@ func serveApply(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).Flush()
 	}
 	result, err := ops.Apply(r.Context(), request,
-		func(p manage.Applied) { write(applyLine{Applied: p}) })
+		func(p operate.Applied) { write(applyLine{Applied: p}) })
 	last := applyLine{End: true}
 	if result != nil {
 		last.Applied = *result
@@ -82,37 +83,37 @@ func serveApply(ops manage.Operations, w http.ResponseWriter, r *http.Request) {
 	write(last)
 }
 
-// Clients implements manage.Operations.
-func (c *Client) Clients(ctx context.Context) (*manage.Clients, error) {
-	return get[manage.Clients](ctx, c, queryTimeout, "/clients", tooBusy)
+// Clients implements operate.Operations.
+func (c *Client) Clients(ctx context.Context) (*operate.Clients, error) {
+	return get[operate.Clients](ctx, c, queryTimeout, "/clients", tooBusy)
 }
 
-// Jobs implements manage.Operations.
-func (c *Client) Jobs(ctx context.Context, destination string) (manage.List[manage.Job], error) {
+// Jobs implements operate.Operations.
+func (c *Client) Jobs(ctx context.Context, destination string) (manage.List[operate.Job], error) {
 	path := "/jobs?" + url.Values{"destination": {destination}}.Encode()
-	jobs, err := get[manage.List[manage.Job]](ctx, c, queryTimeout, path, tooBusy)
+	jobs, err := get[manage.List[operate.Job]](ctx, c, queryTimeout, path, tooBusy)
 	if err != nil {
 		return nil, err
 	}
 	return *jobs, nil
 }
 
-// CloseConnection implements manage.Operations.
+// CloseConnection implements operate.Operations.
 func (c *Client) CloseConnection(ctx context.Context, id string) error {
 	_, err := call[struct{}](ctx, c, http.MethodPost, "/close?"+url.Values{"id": {id}}.Encode())
 	return err
 }
 
-// Pause implements manage.Operations.
+// Pause implements operate.Operations.
 func (c *Client) Pause(ctx context.Context, queue string, paused bool) error {
 	q := url.Values{"queue": {queue}, "paused": {strconv.FormatBool(paused)}}
 	_, err := call[struct{}](ctx, c, http.MethodPost, "/pause?"+q.Encode())
 	return err
 }
 
-// Apply implements manage.Operations. It has no timeout of its own.
-func (c *Client) Apply(ctx context.Context, r manage.MessageRequest,
-	progress func(manage.Applied)) (*manage.Applied, error) {
+// Apply implements operate.Operations. It has no timeout of its own.
+func (c *Client) Apply(ctx context.Context, r operate.MessageRequest,
+	progress func(operate.Applied)) (*operate.Applied, error) {
 	request, err := json.Marshal(r)
 	if err != nil {
 		return nil, err
@@ -122,7 +123,7 @@ func (c *Client) Apply(ctx context.Context, r manage.MessageRequest,
 		return nil, err
 	}
 	defer body.Close()
-	var last manage.Applied
+	var last operate.Applied
 	for lines := json.NewDecoder(body); ; {
 		var line applyLine
 		switch err := lines.Decode(&line); {

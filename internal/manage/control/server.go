@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/rungroup"
 )
@@ -35,7 +36,7 @@ type Server struct {
 
 // Listen opens the socket of a broker whose store is in dir ("" for none), and adds the broker to
 // the registry. Requests are answered once Serve is called.
-func Listen(name, dir string, subject manage.Subject) (*Server, net.Listener, error) {
+func Listen(name, dir string, subject operate.Subject) (*Server, net.Listener, error) {
 	registry, err := ensureRegistry()
 	if err != nil {
 		return nil, nil, err
@@ -167,7 +168,7 @@ func (s *Server) Close(ctx context.Context) {
 	}
 }
 
-func handler(subject manage.Subject) http.Handler {
+func handler(subject operate.Subject) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /ping", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, subject.Presence(), nil)

@@ -1,11 +1,21 @@
-package manage
+// Package operate is the part of the management model that package hopwire does not export: the
+// lists of clients and jobs, actions on selected messages, health, and the map of a network.
+package operate
 
 import (
 	"context"
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/manage"
 )
+
+// Subject is a broker that can be managed, whether or not it has started.
+type Subject interface {
+	manage.Subject
+	// Operations fails while the broker is waiting to start.
+	Operations() (Operations, error)
+}
 
 // Operations are the lists and actions of a broker that has started.
 type Operations interface {
@@ -13,7 +23,7 @@ type Operations interface {
 	Clients(ctx context.Context) (*Clients, error)
 	// Jobs lists the first MaxJobs scheduled messages of the destinations that match a pattern, or of
 	// all if it is "".
-	Jobs(ctx context.Context, destination string) (List[Job], error)
+	Jobs(ctx context.Context, destination string) (manage.List[Job], error)
 	// CloseConnection closes the connection with that client id or connection id.
 	CloseConnection(ctx context.Context, id string) error
 	// Pause stops or resumes the deliveries of a queue.
@@ -26,10 +36,10 @@ type Operations interface {
 
 // Clients are the connections of a broker, with their consumers and producers.
 type Clients struct {
-	Broker      string           `json:"broker"`
-	Connections List[Connection] `json:"connections"`
-	Consumers   List[Consumer]   `json:"consumers"`
-	Producers   List[Producer]   `json:"producers"`
+	Broker      string                  `json:"broker"`
+	Connections manage.List[Connection] `json:"connections"`
+	Consumers   manage.List[Consumer]   `json:"consumers"`
+	Producers   manage.List[Producer]   `json:"producers"`
 }
 
 // Client identifies a connection.

@@ -1,4 +1,4 @@
-package manage
+package operate
 
 import (
 	"cmp"
@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"hopwire/internal/bridge"
+	"hopwire/internal/manage"
 )
 
 // Map is a network of brokers, as far as some of its brokers know it.
 type Map struct {
-	Brokers List[MapBroker] `json:"brokers"`
-	Bridges List[MapBridge] `json:"bridges"`
+	Brokers manage.List[MapBroker] `json:"brokers"`
+	Bridges manage.List[MapBridge] `json:"bridges"`
 }
 
 // MapBroker is a broker, or the address of one that has never been reached.
@@ -37,7 +38,7 @@ type MapBridge struct {
 
 // NewMap joins the reports of brokers. A bridge that both its ends report is taken from the end
 // that has the connector.
-func NewMap(reports []*Status) Map {
+func NewMap(reports []*manage.Status) Map {
 	var m Map
 	brokers := map[string]MapBroker{}
 	for _, s := range reports {
@@ -52,7 +53,7 @@ func NewMap(reports []*Status) Map {
 	for _, s := range reports {
 		for i := range s.Bridges {
 			switch b := &s.Bridges[i]; {
-			case b.State == Discovering:
+			case b.State == manage.Discovering:
 			case !b.Accepted:
 				to := cmp.Or(b.Peer, b.URI)
 				add(MapBridge{From: s.Broker, To: to, Connector: b.Name, Duplex: b.Duplex, State: b.State,

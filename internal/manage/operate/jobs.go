@@ -1,4 +1,4 @@
-package manage
+package operate
 
 // MaxJobs limits the result of Operations.Jobs.
 const MaxJobs = 10_000

@@ -1,4 +1,4 @@
-package manage
+package operate
 
 import (
 	"cmp"
@@ -6,14 +6,15 @@ import (
 	"slices"
 
 	"hopwire/internal/bridge"
+	"hopwire/internal/manage"
 	"hopwire/internal/message"
 )
 
 // Health says whether a broker can do its work.
 type Health struct {
-	Broker   string        `json:"broker"`
-	Healthy  bool          `json:"healthy"`
-	Problems List[Problem] `json:"problems"`
+	Broker   string               `json:"broker"`
+	Healthy  bool                 `json:"healthy"`
+	Problems manage.List[Problem] `json:"problems"`
 }
 
 // Problem is a part of a broker that is down.
@@ -22,9 +23,9 @@ type Problem struct {
 	Text string `json:"text"`
 }
 
-// Health derives the broker's health from its status. A bridge that an operator has stopped is no
+// HealthOf derives a broker's health from its status. A bridge that an operator has stopped is no
 // problem, and neither is one that the peer has to open.
-func (s *Status) Health() Health {
+func HealthOf(s *manage.Status) Health {
 	h := Health{Broker: s.Broker}
 	add := func(part, format string, args ...any) {
 		h.Problems = append(h.Problems, Problem{part, fmt.Sprintf(format, args...)})
@@ -52,7 +53,7 @@ func (s *Status) Health() Health {
 	}
 	for i := range s.Bridges {
 		switch b := &s.Bridges[i]; {
-		case b.Accepted, b.State == bridge.Running.String(), b.State == Discovering:
+		case b.Accepted, b.State == bridge.Running.String(), b.State == manage.Discovering:
 		case b.State == bridge.Stopped.String() && !slices.ContainsFunc(b.Reasons, gaveUp):
 		default:
 			add("bridge", "%s to %s is %s: %s", b.Name, cmp.Or(b.Peer, b.URI), b.State,
@@ -63,4 +64,4 @@ func (s *Status) Health() Health {
 	return h
 }
 
-func gaveUp(r ReasonCount) bool { return r.Reason == string(message.GaveUp) }
+func gaveUp(r manage.ReasonCount) bool { return r.Reason == string(message.GaveUp) }
