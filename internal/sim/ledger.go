@@ -127,7 +127,12 @@ func (l *Ledger) sent(m *message.Message, n *Node) *History {
 
 func (l *Ledger) confirmed(f *History) { f.Confirmed, f.ConfirmedAt = true, l.w.now }
 
-func (l *Ledger) dispatched(d *message.MessageDispatch) { l.underway[d] = l.w.now }
+// dispatched records the time of a dispatch. Advisories never reach the ledger, and would stay.
+func (l *Ledger) dispatched(d *message.MessageDispatch) {
+	if !d.Message.Destination.IsAdvisory() {
+		l.underway[d] = l.w.now
+	}
+}
 
 // delivered records that an application received a message.
 func (l *Ledger) delivered(d *message.MessageDispatch, s *Consumer) *Delivery {
