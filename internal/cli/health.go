@@ -28,7 +28,8 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
-	all, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (operate.Health, error) {
+	all, err := askAll(ctx, brokers, func(ctx context.Context,
+		a *localBroker) (operate.Health, error) {
 		st, err := a.Status(ctx)
 		if err != nil {
 			return operate.Health{}, err

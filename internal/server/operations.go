@@ -98,8 +98,8 @@ func (b *Broker) Apply(ctx context.Context, r operate.MessageRequest,
 	}
 }
 
-var actions = map[operate.Action]admin.Action{operate.Delete: admin.Delete, operate.Move: admin.Move,
-	operate.Copy: admin.Copy, operate.Retry: admin.Retry}
+var actions = map[operate.Action]admin.Action{operate.Delete: admin.Delete,
+	operate.Move: admin.Move, operate.Copy: admin.Copy, operate.Retry: admin.Retry}
 
 func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 	action, known := actions[r.Action]
