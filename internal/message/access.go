@@ -9,8 +9,8 @@ type Principal struct {
 	Names []string
 	// Guest means that only a guest module has admitted the login, whatever its credentials.
 	Guest bool
-	// Outdated reports whether a new login would give other rights that must not wait for it, as when
-	// the user has been removed. It does not block, and may be nil.
+	// Outdated reports whether the user has been removed or has left a group since the login. The
+	// broker then closes the connection. It does not block, and may be nil.
 	Outdated func() bool
 }
 

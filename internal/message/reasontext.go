@@ -120,7 +120,7 @@ var capacityReasons = []ReasonText{
 			" are not in the destination yet, so its size does not include them."},
 	{SchedulerOff, "scheduled messages are not delivered because the scheduler is off",
 		`set schedulerSupport="true" and restart the broker`,
-		"An earlier run has stored them. They stay in the store."},
+		"They stay in the store until the scheduler is on."},
 	{Committing, "being written to disk", "wait for the write to finish", ""},
 	{ReceiptsUnread, "producers are blocked until the duplicate-detection records are loaded",
 		"wait, and check the log for disk errors; the broker retries every second",

@@ -34,8 +34,8 @@ func PlainText(err error) bool {
 	return ok && header.Conn != nil
 }
 
-// Explain returns the cause of an error of the handshake. In TLS 1.3 a client learns only at its
-// first read that its certificate was refused, so that error may be passed too.
+// Explain returns the cause of a failed handshake. err may also come from a client's first read,
+// because in TLS 1.3 the client learns only then that its certificate was refused.
 func (h *Handshake) Explain(err error) *Failure {
 	return &Failure{Reason: h.reason(err), Err: err}
 }

@@ -26,7 +26,7 @@ const (
 type Authorizer interface {
 	// May reports whether a user has a right on a destination that is not a composite. A wildcard
 	// consumer is checked for the wildcard as written and for each destination that matches it.
-	// Answers are cached, so they must not change: see Control.Replace.
+	// Results are cached and must stay the same. To change rights, call Control.Replace.
 	May(p *message.Principal, r Right, d message.Destination) bool
 	// Groups returns the groups that have a right on a destination, for explanations.
 	Groups(r Right, d message.Destination) []string
