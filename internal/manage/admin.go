@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/admin"
+	"hopwire/internal/message"
 )
 
 type operatorKey struct{}
@@ -18,6 +19,22 @@ func WithOperator(ctx context.Context, who string) context.Context {
 func Operator(ctx context.Context) string {
 	who, _ := ctx.Value(operatorKey{}).(string)
 	return who
+}
+
+type readOnlyKey struct{}
+
+// ReadOnly marks a request as that of an operator who may change nothing.
+func ReadOnly(ctx context.Context) context.Context {
+	return context.WithValue(ctx, readOnlyKey{}, true)
+}
+
+// MayChange returns an error of kind Denied in a context of ReadOnly.
+func MayChange(ctx context.Context) error {
+	if ctx.Value(readOnlyKey{}) == nil {
+		return nil
+	}
+	return message.Errorf(message.Denied, "this login is read-only; a change needs a user with the"+
+		" admin role")
 }
 
 // The actions of Subject.Steer.

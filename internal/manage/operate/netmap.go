@@ -22,6 +22,29 @@ type MapBroker struct {
 	Kind string `json:"kind"`
 	// Asked is set if the map has the broker's own report, and so all its bridges.
 	Asked bool `json:"asked"`
+	// Local is set for the broker that has made the map.
+	Local bool `json:"local,omitempty"`
+	// Report is nil unless Asked is set.
+	Report *MapReport `json:"report,omitempty"`
+}
+
+// MapReport is what a broker says about itself on a map.
+type MapReport struct {
+	Version     string               `json:"version"`
+	Connections int                  `json:"connections"`
+	Counts      Counts               `json:"counts"`
+	Totals      manage.Totals        `json:"totals"`
+	Problems    manage.List[Problem] `json:"problems"`
+	// Busiest has its few largest queues, and then those with the most traffic.
+	Busiest manage.List[MapQueue] `json:"busiest"`
+}
+
+// MapQueue is a queue of a broker on a map.
+type MapQueue struct {
+	Name      string              `json:"name"`
+	Size      int64               `json:"size"`
+	Consumers int                 `json:"consumers"`
+	Waits     manage.List[string] `json:"waits"` // reason codes
 }
 
 // MapBridge is a bridge. From has the network connector, and forwards to To.
@@ -34,6 +57,8 @@ type MapBridge struct {
 	Error     string `json:"error,omitempty"`
 	Forwarded int64  `json:"forwarded"` // messages from From to To
 	Returned  int64  `json:"returned"`  // messages from To to From, if Duplex
+	Out       Flow   `json:"out"`       // from From to To
+	Back      Flow   `json:"back"`      // from To to From, if Duplex
 }
 
 // NewMap joins the reports of brokers. A bridge that both its ends report is taken from the end

@@ -1,0 +1,101 @@
+package operate
+
+import "hopwire/internal/manage"
+
+// Overview is the state of a broker without its long lists. It is cheap enough to be asked for
+// every second.
+type Overview struct {
+	// Status has no Destinations and no Subscriptions, and its bridges have no Demands.
+	Status manage.Status `json:"status"`
+	Counts Counts        `json:"counts"`
+	Health Health        `json:"health"`
+	NowMs  int64         `json:"nowMs"` // the broker's clock, since 1970
+}
+
+// Counts are sums over a broker's destinations. Advisory topics are left out.
+type Counts struct {
+	Queues     int   `json:"queues"`
+	Topics     int   `json:"topics"`
+	TempQueues int   `json:"tempQueues"`
+	TempTopics int   `json:"tempTopics"`
+	Durables   int   `json:"durables"`
+	Consumers  int   `json:"consumers"`
+	Producers  int   `json:"producers"`
+	Messages   int64 `json:"messages"` // in queues
+	Scheduled  int64 `json:"scheduled"`
+	// Unconsumed counts the queues that have messages, but neither a consumer nor a bridge that
+	// subscribes.
+	Unconsumed int `json:"unconsumed"`
+}
+
+// Kind is the kind of a destination.
+type Kind string
+
+// The kinds.
+const (
+	Queue     Kind = "queue"
+	Topic     Kind = "topic"
+	TempQueue Kind = "temp-queue"
+	TempTopic Kind = "temp-topic"
+)
+
+// Destination is a queue or topic, with more detail than a status has.
+type Destination struct {
+	manage.Destination
+	Kind             Kind   `json:"kind"`
+	PhysicalName     string `json:"physicalName"` // Name without queue:// or topic://
+	Dispatched       int64  `json:"dispatched"`
+	Expired          int64  `json:"expired"`
+	EnqueuedBytes    int64  `json:"enqueuedBytes"`
+	MemoryBytes      int64  `json:"memoryBytes"`
+	MemoryLimitBytes int64  `json:"memoryLimitBytes"` // its own or else the broker's; 0 is none
+	Durables         int    `json:"durables"`         // a topic's durable subscriptions
+	// OldestMs is how long the oldest waiting message that is in memory has been on this broker.
+	OldestMs int64 `json:"oldestMs"`
+}
+
+// SortKey is a column by which destinations can be sorted.
+type SortKey string
+
+// The sort keys. Equal values are ordered by name.
+const (
+	ByName      SortKey = "name"
+	BySize      SortKey = "size"
+	ByInFlight  SortKey = "inFlight"
+	ByConsumers SortKey = "consumers"
+	ByProducers SortKey = "producers"
+	ByEnqueued  SortKey = "enqueued"
+	ByDequeued  SortKey = "dequeued"
+	ByForwarded SortKey = "forwarded"
+	ByMemory    SortKey = "memoryBytes"
+)
+
+// Filter selects destinations by their state.
+type Filter string
+
+// The filters.
+const (
+	Empty      Filter = "empty"
+	NonEmpty   Filter = "nonEmpty"
+	NoConsumer Filter = "noConsumer" // neither a consumer nor a bridge that subscribes
+	Unconsumed Filter = "unconsumed" // NonEmpty and NoConsumer
+)
+
+// DestinationQuery selects one page of a broker's destinations. Its zero value selects all except
+// the advisory topics, by name.
+type DestinationQuery struct {
+	Kinds      []Kind
+	Search     string // a part of the name, in any case
+	Filter     Filter
+	Advisories bool // include the advisory topics
+	Sort       SortKey
+	Descending bool
+	Offset     int
+	Limit      int // 0 is all
+}
+
+// DestinationPage is the result of a DestinationQuery.
+type DestinationPage struct {
+	Total int                      `json:"total"` // on all pages
+	Items manage.List[Destination] `json:"items"`
+}

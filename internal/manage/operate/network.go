@@ -1,0 +1,89 @@
+package operate
+
+import (
+	"context"
+
+	"hopwire/internal/manage"
+)
+
+// Network is what one broker can find out about its network. Hopwire peers answer over their
+// bridges.
+type Network interface {
+	// Map returns the brokers and bridges.
+	Map(ctx context.Context) (*Map, error)
+	// Locate says which brokers have messages or consumers of a destination, and why messages wait.
+	Locate(ctx context.Context, destination string) (*Location, error)
+	// Trace returns what the brokers have recorded about a message.
+	Trace(ctx context.Context, q TraceQuery) (*Trace, error)
+	// SetTracing makes this broker record one message in oneIn, or none if it is 0.
+	SetTracing(ctx context.Context, oneIn int) error
+}
+
+// Location is the state of one destination throughout a network.
+type Location struct {
+	Destination string                   `json:"destination"`
+	Brokers     manage.List[Whereabouts] `json:"brokers"`
+	Unanswered  manage.List[Unanswered]  `json:"unanswered"`
+}
+
+// Whereabouts is the state of a destination on one broker.
+type Whereabouts struct {
+	Broker    string                `json:"broker"`
+	Size      int64                 `json:"size"`
+	Producers int                   `json:"producers"`
+	Consumers manage.List[Consumer] `json:"consumers"` // of clients; may be cut short
+	// ConsumerCount is the number of its clients' consumers. For an ActiveMQ broker it comes from
+	// its advisories, and Size is unknown.
+	ConsumerCount int                 `json:"consumerCount"`
+	SizeUnknown   bool                `json:"sizeUnknown,omitempty"`
+	Explanation   *manage.Explanation `json:"explanation,omitempty"`
+}
+
+// Unanswered is a broker whose answer is missing.
+type Unanswered struct {
+	Broker string `json:"broker"`
+	Why    string `json:"why"`
+}
+
+// TraceQuery selects messages by JMSMessageID or by JMSCorrelationID.
+type TraceQuery struct {
+	MessageID     string `json:"messageId,omitempty"`
+	CorrelationID string `json:"correlationId,omitempty"`
+}
+
+// Trace is what has happened to the messages of a TraceQuery, oldest step first.
+type Trace struct {
+	Steps      manage.List[TraceStep]  `json:"steps"`
+	Brokers    manage.List[Tracing]    `json:"brokers"`
+	Unanswered manage.List[Unanswered] `json:"unanswered"`
+}
+
+// Tracing says whether a broker records messages.
+type Tracing struct {
+	Broker string `json:"broker"`
+	OneIn  int    `json:"oneIn"` // 0 if tracing is off
+}
+
+// TraceStep is one thing that has happened to a message on one broker.
+type TraceStep struct {
+	TimeMs    int64  `json:"timeMs"` // since 1970, by that broker's clock
+	Broker    string `json:"broker"`
+	MessageID string `json:"messageId"`
+	// Step is "received", "forwarded", "refused", "delivered", "acknowledged", "deadLettered" or
+	// another word of docs/tracing.md.
+	Step        string `json:"step"`
+	Destination string `json:"destination"`
+	Party       string `json:"party,omitempty"` // the client or the peer
+	Reason      string `json:"reason,omitempty"`
+	Detail      string `json:"detail,omitempty"`
+}
+
+// Flow is the traffic of a bridge in one direction.
+type Flow struct {
+	PerSecond float64 `json:"perSecond"` // messages, over the last few seconds
+	Backlog   int64   `json:"backlog"`   // messages that wait for the bridge, or for a confirmation
+	LagMs     int64   `json:"lagMs"`     // the age of the oldest of them
+	// Blocked is the reason code if messages should flow and cannot, and BlockedText the details.
+	Blocked     string `json:"blocked,omitempty"`
+	BlockedText string `json:"blockedText,omitempty"`
+}
