@@ -155,7 +155,7 @@ linters:
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
-            hopwire/internal/rungroup]
+            hopwire/internal/rungroup, hopwire/openwire/primitive]
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]

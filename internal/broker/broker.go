@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"iter"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/admin"
@@ -189,6 +190,30 @@ func (b *Broker) ChangeVirtual(rules policy.Virtual) {
 
 // Status returns a snapshot of the broker.
 func (b *Broker) Status() inspect.Status { return b.inspector.Status() }
+
+// Summary returns the status without its long lists, and the sums over them.
+func (b *Broker) Summary() (inspect.Status, inspect.Sums) { return b.inspector.Summary() }
+
+// Gauges iterates over the figures of at most n destinations.
+func (b *Broker) Gauges() (all iter.Seq[*inspect.Gauges], n int) {
+	return b.inspector.Gauges(), len(b.dests.All())
+}
+
+// Details returns the snapshots of those of the named destinations that exist.
+func (b *Broker) Details(names []message.Destination) []inspect.DestinationDetail {
+	return b.inspector.Details(names)
+}
+
+// Subscriptions lists the durable subscriptions.
+func (b *Broker) Subscriptions() []inspect.SubscriptionStatus { return b.inspector.Subscriptions() }
+
+// BrokerName returns the name of this broker or of a peer, or "" if it is unknown.
+func (b *Broker) BrokerName(id message.BrokerID) string {
+	if id == b.rt.ID {
+		return b.rt.Name
+	}
+	return b.peers.Name(id)
+}
 
 // Clients lists the connections with their consumers and producers.
 func (b *Broker) Clients() []inspect.Client { return b.inspector.Clients() }

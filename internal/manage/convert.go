@@ -28,7 +28,7 @@ func (s *Status) FromBroker(b inspect.Status, others map[message.Reason]int64) {
 		Forwarded: b.Counts.Forwarded, Received: b.Counts.Received}
 	s.Reasons = reasons(b.Counts.Reasons, others)
 	for i := range b.Destinations {
-		s.Destinations = append(s.Destinations, destination(&b.Destinations[i]))
+		s.Destinations = append(s.Destinations, FromDestination(&b.Destinations[i]))
 	}
 	for _, x := range b.Incoming {
 		s.Incoming = append(s.Incoming, Incoming{Peer: x.Peer.Name, PeerID: string(x.Peer.ID),
@@ -49,7 +49,8 @@ func (s *Status) FromBroker(b inspect.Status, others map[message.Reason]int64) {
 	}
 }
 
-func destination(d *inspect.DestinationStatus) Destination {
+// FromDestination converts the core's status of a destination.
+func FromDestination(d *inspect.DestinationStatus) Destination {
 	var waits []string
 	for _, r := range d.Waits {
 		waits = append(waits, string(r))
@@ -91,7 +92,7 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 
 // FromExplanation converts the core's explanation. name is the broker's name.
 func FromExplanation(name string, e *inspect.Explanation) *Explanation {
-	x := &Explanation{Broker: name, Destination: destination(&e.Status), StoredOnly: e.Stored,
+	x := &Explanation{Broker: name, Destination: FromDestination(&e.Status), StoredOnly: e.Stored,
 		Spooled: e.Spilled, Remark: e.Remark, Hints: e.Hints}
 	for _, r := range e.Rows {
 		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who,

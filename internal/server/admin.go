@@ -15,13 +15,21 @@ type outcome[T any] struct {
 	err   error
 }
 
-// askLoop starts an operator's action on the loop and waits for its result. by names the operator,
-// for the log.
-func askLoop[T any](ctx context.Context, b *Broker, do func(by string, done func(T, error)),
+// changeOnLoop is askLoop for an operator's change, which it refuses to a read-only operator. by
+// names the operator, for the log.
+func changeOnLoop[T any](ctx context.Context, b *Broker, do func(by string, done func(T, error)),
 ) (value T, err error) {
-	by := manage.Operator(ctx)
+	if err := manage.MayChange(ctx); err != nil {
+		return value, err
+	}
+	return askLoop(ctx, b, func(done func(T, error)) { do(manage.Operator(ctx), done) })
+}
+
+// askLoop starts a request on the loop and waits for its result.
+func askLoop[T any](ctx context.Context, b *Broker, do func(done func(T, error)),
+) (value T, err error) {
 	answer := make(chan outcome[T], 1)
-	if !b.loop.Post(func() { do(by, func(value T, err error) { answer <- outcome[T]{value, err} }) }) {
+	if !b.loop.Post(func() { do(func(value T, err error) { answer <- outcome[T]{value, err} }) }) {
 		return value, b.errStopped()
 	}
 	select {
@@ -36,7 +44,7 @@ func askLoop[T any](ctx context.Context, b *Broker, do func(by string, done func
 
 // Decide commits or rolls back a prepared XA transaction without its transaction manager.
 func (b *Broker) Decide(ctx context.Context, xid string, commit bool) error {
-	_, err := askLoop(ctx, b, func(by string, done func(struct{}, error)) {
+	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
 		b.core.ForceXA(xid, commit, by, func(err error) { done(struct{}{}, err) })
 	})
 	return err
@@ -48,7 +56,7 @@ func (b *Broker) Purge(ctx context.Context, queue string) (*manage.Purged, error
 	if err != nil {
 		return nil, err
 	}
-	p, err := askLoop(ctx, b, func(by string, done func(admin.Purged, error)) {
+	p, err := changeOnLoop(ctx, b, func(by string, done func(admin.Purged, error)) {
 		b.core.Purge(name, by, done)
 	})
 	if err != nil {
@@ -63,7 +71,7 @@ func (b *Broker) Remove(ctx context.Context, destination string) (*manage.Remove
 	if err != nil {
 		return nil, err
 	}
-	r, err := askLoop(ctx, b, func(by string, done func(admin.Removed, error)) {
+	r, err := changeOnLoop(ctx, b, func(by string, done func(admin.Removed, error)) {
 		b.core.Remove(name, by, done)
 	})
 	if err != nil {
@@ -75,7 +83,7 @@ func (b *Broker) Remove(ctx context.Context, destination string) (*manage.Remove
 // RemoveDurable durably deletes a durable subscription with its messages.
 func (b *Broker) RemoveDurable(ctx context.Context, clientID, name string) (*manage.Removed,
 	error) {
-	r, err := askLoop(ctx, b, func(by string, done func(admin.Removed, error)) {
+	r, err := changeOnLoop(ctx, b, func(by string, done func(admin.Removed, error)) {
 		b.core.RemoveSubscription(clientID, name, by, done)
 	})
 	if err != nil {
@@ -88,7 +96,7 @@ func (b *Broker) RemoveDurable(ctx context.Context, clientID, name string) (*man
 // subscription.
 func (b *Broker) AdoptDurable(ctx context.Context, clientID, name, peer string) (*manage.Adopted,
 	error) {
-	return askLoop(ctx, b, func(by string, done func(*manage.Adopted, error)) {
+	return changeOnLoop(ctx, b, func(by string, done func(*manage.Adopted, error)) {
 		p, err := b.bridgeManager.Adopt(network.DurableKey{ClientID: clientID, Name: name}, peer)
 		if err != nil {
 			done(nil, err)

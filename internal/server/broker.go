@@ -54,6 +54,7 @@ type Broker struct {
 	control    *control.Server
 	stopping   chan string // receives the reason for a stop
 	events     *eventlog.Log
+	recent     eventlog.Recent
 
 	withdraw         func()       // stops announcing the ports; nil before they are open
 	announceFailures atomic.Int64 // how often announcing began to fail
@@ -79,8 +80,8 @@ func (s *Setup) Start(ctx context.Context) (*Broker, error) {
 func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	c := s.config.Broker()
 	b := &Broker{config: c, file: s.file, compat: s.config.Compat, options: s.options,
-		log:  s.options.Log.With("broker", c.Name),
 		done: make(chan struct{})}
+	b.log = b.recent.Tee(s.options.Log.With("broker", c.Name))
 	b.log.Info("starting", "version", Version, "pid", pid, "file", s.File())
 	if limit, err := transport.RaiseOpenFiles(); err != nil {
 		b.log.Warn("the limit of open files cannot be raised", "limit", limit, "error", err)

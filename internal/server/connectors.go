@@ -169,7 +169,7 @@ func (b *Broker) RemoveConnector(ctx context.Context, name string) error {
 func (b *Broker) changeConnectors(ctx context.Context, name, how string, do func(*networkConnector,
 	func()),
 ) error {
-	_, err := askLoop(ctx, b, func(by string, done func(struct{}, error)) {
+	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
 		switch named := b.networksNamed(name); {
 		case b.stopBegun.Load():
 			done(struct{}{}, b.errStopped())
@@ -223,7 +223,7 @@ func (b *Broker) AddConnector(ctx context.Context, element string) (notices []st
 		return nil, message.Errorf(message.IllegalState, "expected exactly one <networkConnector>,"+
 			" found %d", len(c.Networks))
 	}
-	return askLoop(ctx, b, func(by string, done func([]string, error)) {
+	return changeOnLoop(ctx, b, func(by string, done func([]string, error)) {
 		done(s.Notices(), b.addByOperator(c.Networks[0], by))
 	})
 }

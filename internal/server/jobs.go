@@ -22,7 +22,7 @@ func (b *Broker) Jobs(ctx context.Context, destination string) (manage.List[oper
 		}
 	}
 	var out manage.List[operate.Job] // the loop fills it, and has finished unless there is an error
-	_, err := askLoop(ctx, b, func(_ string, done func(struct{}, error)) {
+	_, err := askLoop(ctx, b, func(done func(struct{}, error)) {
 		b.core.EachJob(pattern, func(j *store.Job) bool {
 			out = append(out, describeJob(j))
 			return len(out) < operate.MaxJobs
@@ -32,6 +32,14 @@ func (b *Broker) Jobs(ctx context.Context, destination string) (manage.List[oper
 		return nil, err
 	}
 	return out, nil
+}
+
+// RemoveJob implements operate.Changes.
+func (b *Broker) RemoveJob(ctx context.Context, id string) error {
+	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
+		b.core.RemoveJob(id, by, func(err error) { done(struct{}{}, err) })
+	})
+	return err
 }
 
 // describeJob converts a stored job.

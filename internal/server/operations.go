@@ -16,11 +16,11 @@ import (
 const progressInterval = 200 * time.Millisecond
 
 // Operations implements operate.Subject.
-func (m controlSubject) Operations() (operate.Operations, error) { return m.Broker, nil }
+func (m controlSubject) Operations() (operate.Operations, error) { return m, nil }
 
 // Clients implements operate.Operations.
 func (b *Broker) Clients(ctx context.Context) (*operate.Clients, error) {
-	clients, err := askLoop(ctx, b, func(_ string, done func([]inspect.Client, error)) {
+	clients, err := askLoop(ctx, b, func(done func([]inspect.Client, error)) {
 		done(b.core.Clients(), nil)
 	})
 	if err != nil {
@@ -31,7 +31,7 @@ func (b *Broker) Clients(ctx context.Context) (*operate.Clients, error) {
 
 // CloseConnection implements operate.Operations.
 func (b *Broker) CloseConnection(ctx context.Context, id string) error {
-	_, err := askLoop(ctx, b, func(by string, done func(struct{}, error)) {
+	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
 		done(struct{}{}, b.core.CloseConnection(id, by))
 	})
 	return err
@@ -43,8 +43,20 @@ func (b *Broker) Pause(ctx context.Context, queue string, paused bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = askLoop(ctx, b, func(by string, done func(struct{}, error)) {
+	_, err = changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
 		done(struct{}{}, b.core.Pause(name, paused, by))
+	})
+	return err
+}
+
+// Create implements operate.Changes.
+func (b *Broker) Create(ctx context.Context, destination string) error {
+	name, err := parseSingleName(destination)
+	if err != nil {
+		return err
+	}
+	_, err = changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
+		b.core.Create(name, by, func(err error) { done(struct{}{}, err) })
 	})
 	return err
 }
@@ -52,11 +64,20 @@ func (b *Broker) Pause(ctx context.Context, queue string, paused bool) error {
 // Apply implements operate.Operations.
 func (b *Broker) Apply(ctx context.Context, r operate.MessageRequest,
 	progress func(operate.Applied)) (*operate.Applied, error) {
+	if err := manage.MayChange(ctx); err != nil {
+		return nil, err
+	}
 	request, err := parseRequest(r)
 	if err != nil {
 		return nil, err
 	}
 	request.By = manage.Operator(ctx)
+	return b.scan(ctx, request, progress)
+}
+
+// scan runs a request on the loop until it ends or ctx is cancelled.
+func (b *Broker) scan(ctx context.Context, request admin.Request,
+	progress func(operate.Applied)) (*operate.Applied, error) {
 	var scan *admin.Scan // used on the loop only
 	result, sofar := make(chan outcome[admin.Result], 1), make(chan admin.Result, 1)
 	onScan := func(f func()) {
@@ -126,8 +147,14 @@ func parseRequest(r operate.MessageRequest) (out admin.Request, err error) {
 			return out, err
 		}
 	}
-	if out.Selector, err = selector.Parse(r.Selector); err != nil {
-		return out, message.Errorf(message.InvalidSelector, "the selector is invalid: %w", err)
+	out.Selector, err = parseSelector(r.Selector)
+	return out, err
+}
+
+func parseSelector(text string) (*selector.Selector, error) {
+	s, err := selector.Parse(text)
+	if err != nil {
+		return nil, message.Errorf(message.InvalidSelector, "the selector is invalid: %w", err)
 	}
-	return out, nil
+	return s, nil
 }

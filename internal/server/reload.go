@@ -64,7 +64,7 @@ func (r *reloader) check(ctx context.Context) {
 	}); len(later) > 0 {
 		r.refuse("restart the broker to apply the change of " + strings.Join(later, ", "))
 	}
-	_, err = askLoop(ctx, b, func(_ string, done func(struct{}, error)) {
+	_, err = askLoop(ctx, b, func(done func(struct{}, error)) {
 		if slices.Contains(changed, "plugins") {
 			if err := b.reloadRights(now); err != nil {
 				r.refuse(err.Error())

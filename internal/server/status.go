@@ -44,19 +44,13 @@ func (b *Broker) bridges() []manage.Bridge {
 
 // Status returns a snapshot of the broker.
 func (b *Broker) Status(ctx context.Context) (*manage.Status, error) {
-	s := &manage.Status{Version: Version, PID: pid, Compat: b.compat,
-		DataFolder: absolute(b.DataFolder()), Position: b.options.Position,
-		UptimeMs: time.Since(b.started).Milliseconds()}
-	for _, l := range b.listeners {
-		s.Connectors = append(s.Connectors, manage.Connector{Name: l.config.Name,
-			Address: l.address()})
-	}
 	var core inspect.Status
 	var f session.FrameStats
+	var bridges []manage.Bridge
 	var orphans []bridge.Orphan
 	bridgeReasons := map[int][]string{}
 	if !b.loop.Call(ctx, func() {
-		core, f, s.Bridges = b.core.Status(), b.hub.FrameStats(), b.bridges()
+		core, f, bridges = b.core.Status(), b.hub.FrameStats(), b.bridges()
 		orphans = b.bridgeManager.Orphans()
 		for i := range core.Destinations {
 			if d := &core.Destinations[i]; slices.Contains(d.Waits, message.NoConsumer) {
@@ -69,15 +63,29 @@ func (b *Broker) Status(ctx context.Context) (*manage.Status, error) {
 		}
 		return nil, b.errStopped()
 	}
-	s.FromBroker(core, b.serverReasons(f))
+	s := b.newStatus(core, f, bridges)
 	s.MarkOrphans(orphans)
-	s.LoginErrors = b.loginErrors()
-	b.keys.describe(s)
-	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
 	for i, waits := range bridgeReasons {
 		s.Destinations[i].Waits = append(s.Destinations[i].Waits, waits...)
 	}
 	return s, nil
+}
+
+// newStatus joins what was read on the loop with the state outside it.
+func (b *Broker) newStatus(core inspect.Status, f session.FrameStats,
+	bridges []manage.Bridge) *manage.Status {
+	s := &manage.Status{Version: Version, PID: pid, Compat: b.compat,
+		DataFolder: absolute(b.DataFolder()), Position: b.options.Position,
+		UptimeMs: time.Since(b.started).Milliseconds(), Bridges: bridges}
+	for _, l := range b.listeners {
+		s.Connectors = append(s.Connectors, manage.Connector{Name: l.config.Name,
+			Address: l.address()})
+	}
+	s.FromBroker(core, b.serverReasons(f))
+	s.LoginErrors = b.loginErrors()
+	b.keys.describe(s)
+	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
+	return s
 }
 
 // Explain says why the messages of a queue wait.

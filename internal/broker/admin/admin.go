@@ -47,6 +47,22 @@ func (a *Admin) logWhenDurable(e event.Event, done func()) {
 	})
 }
 
+// Create adds a queue or a topic, unless it exists.
+func (a *Admin) Create(name message.Destination, by string, done func(error)) {
+	switch err := dest.CheckName(name); {
+	case err != nil:
+		done(err)
+	case name.IsTemp() || name.IsComposite() || name.IsPattern():
+		done(message.Errorf(message.IllegalState, "cannot create %s: name one ordinary queue or topic,"+
+			" without wildcards", name))
+	case a.dests.Exists(name):
+		a.journal.WhenDurable(func() { done(nil) })
+	default:
+		a.dests.Create(name, nil)
+		a.logWhenDurable(event.Event{Dest: name, By: by, Text: "created"}, func() { done(nil) })
+	}
+}
+
 // Removed is the result of removing a destination or a durable subscription.
 type Removed struct {
 	Dropped int64  // messages

@@ -4,10 +4,33 @@ import (
 	"math"
 	"slices"
 
+	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
 )
+
+// RemoveJob deletes the scheduled message with that scheduledJobId.
+func (a *Admin) RemoveJob(id, by string, done func(error)) {
+	s := a.ingress.Scheduler()
+	if s == nil {
+		done(message.Errorf(message.IllegalState, "broker %s runs without a scheduler; set"+
+			" schedulerSupport=\"true\"", a.rt.Name))
+		return
+	}
+	s.Remove(id, func(from message.Destination, err error) {
+		switch {
+		case err != nil:
+			done(err)
+		case from.IsZero():
+			done(message.Errorf(message.NotFound, "broker %s has no scheduled message with the job id"+
+				" %.200s", a.rt.Name, id))
+		default:
+			a.logWhenDurable(event.Event{Reason: message.Purged, Dest: from, By: by, Count: 1,
+				Text: "scheduled message " + id + " deleted"}, func() { done(nil) })
+		}
+	})
+}
 
 // EachJob calls visit with the stored jobs of the scheduler, by destination and then by time, until
 // it returns false. A pattern other than the zero value selects destinations.

@@ -17,6 +17,9 @@ type Scheduler interface {
 	// Classify says what a message asks of the scheduler. An error means that it asks for something
 	// impossible.
 	Classify(m *message.Message) (Purpose, error)
+	// Remove deletes a job for an operator. done gets its destination, or the zero value if there is
+	// no such job.
+	Remove(jobID string, done func(from message.Destination, err error))
 	// Full reports whether jobSchedulerUsage is reached.
 	Full() bool
 	// Schedule stores a message of purpose Later in the open write group.
@@ -42,6 +45,9 @@ const (
 	PeriodProperty = "AMQ_SCHEDULED_PERIOD"
 	CronProperty   = "AMQ_SCHEDULED_CRON"
 )
+
+// Scheduler returns the scheduler, or nil without schedulerSupport.
+func (in *Ingress) Scheduler() Scheduler { return in.scheduler }
 
 // SetScheduler switches scheduled delivery on.
 func (in *Ingress) SetScheduler(s Scheduler) { in.scheduler = s }

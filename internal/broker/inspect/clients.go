@@ -28,15 +28,20 @@ type ClientConsumer struct {
 	consumer.Stats
 }
 
-// Clients returns the connections in login order. It leaves out the consumer with which a JMS
-// client library watches temporary destinations.
+// isListed is false for the consumer with which a JMS client library watches temporary
+// destinations.
+func isListed(k *message.ConsumerInfo) bool {
+	return k.ID.Session != conn.DefaultSession || !k.Destination.IsAdvisory()
+}
+
+// Clients returns the connections in login order.
 func (in *Inspector) Clients() []Client {
 	now, out := in.Runtime.Mono(), make([]Client, 0, len(in.Conns.All()))
 	for _, c := range in.Conns.All() {
 		x := Client{ID: c.ID, ClientID: c.ClientID, User: c.Principal.User, Remote: c.Remote,
 			Peer: c.Peer.Name, Failover: c.FailsOver(), Since: now - c.Since}
 		for _, k := range in.Consumers.Of(c) {
-			if info := k.Info(); info.ID.Session != conn.DefaultSession || !info.Destination.IsAdvisory() {
+			if info := k.Info(); isListed(info) {
 				x.Consumers = append(x.Consumers, ClientConsumer{*info, k.Prefetch(), k.Stats()})
 			}
 		}

@@ -102,40 +102,58 @@ const (
 	sampleOverall  = 5000
 )
 
-// Status returns a snapshot that shares no memory with the broker.
-func (in *Inspector) Status() Status {
+// brokerStatus returns a Status without destinations and durable subscriptions.
+func (in *Inspector) brokerStatus() Status {
 	rt, space := in.Runtime, in.Journal.Storage().Space()
 	s := Status{Name: rt.Name, ID: rt.ID, Connections: len(in.Conns.All()), Counts: rt.Counts,
 		MemoryBytes: in.Dests.Memory.Used(), MemoryLimitBytes: in.Dests.Memory.Limit(),
 		Persistent: rt.Persistent, StoreBytes: space.UsedBytes,
 		StoreLimitBytes: in.Ingress.StoreLimitBytes(), StoreFreeBytes: space.FreeBytes,
 		StoreFull: space.Full, Spool: in.Dests.Temp.Status(),
-		Transactions: in.Transactions.Prepared(),
-		Destinations: make([]DestinationStatus, 0, len(in.Dests.All())), Incoming: in.Peering.Incoming()}
+		Transactions: in.Transactions.Prepared(), Incoming: in.Peering.Incoming()}
 	s.Counts.Reasons = cloneReasons(rt.Counts.Reasons)
+	return s
+}
+
+// Status returns a snapshot that shares no memory with the broker.
+func (in *Inspector) Status() Status {
+	s := in.brokerStatus()
+	s.Destinations = make([]DestinationStatus, 0, len(in.Dests.All()))
 	budget := sampleOverall
 	for d := range in.Dests.Named() {
 		if d.Temp.AwaitsSubscriber && len(in.Ingress.WaitingReplies(d.Name)) > 0 {
 			continue // listed below
 		}
-		one := in.destinationStatus(d)
-		one.Waits = in.Ingress.AppendWaitReasons(in.sampleReasons(d, &budget), d)
-		one.Waits = in.appendJobDelay(one.Waits, d.Name)
-		s.Destinations = append(s.Destinations, one)
+		s.Destinations = append(s.Destinations, in.statusWithWaits(d, &budget))
 	}
 	s.Destinations = in.appendOnlyScheduled(s.Destinations)
 	for _, name := range in.Ingress.AwaitedTemps() {
 		s.Destinations = append(s.Destinations, DestinationStatus{Name: name,
 			Parked: len(in.Ingress.WaitingReplies(name)), Waits: []message.Reason{message.TempUnseen}})
 	}
+	s.Subscriptions = in.Subscriptions()
+	return s
+}
+
+// Subscriptions returns the durable subscriptions, oldest first.
+func (in *Inspector) Subscriptions() (out []SubscriptionStatus) {
 	for _, sub := range in.Dests.Durables() {
 		d := sub.Dest
-		s.Subscriptions = append(s.Subscriptions, SubscriptionStatus{ClientID: sub.Key.ClientID,
+		out = append(out, SubscriptionStatus{ClientID: sub.Key.ClientID,
 			Name: sub.Key.Name, Destination: d.Name, Selector: d.Record.Selector,
-			NoLocal: d.Record.NoLocal, Since: rt.Mono() - sub.Since, Size: d.Queue.Len(),
+			NoLocal: d.Record.NoLocal, Since: in.Runtime.Mono() - sub.Since, Size: d.Queue.Len(),
 			InFlight: d.Queue.HeldCount(), Counts: d.Counts, Reasons: cloneReasons(d.Reasons),
 			Consumer: sub.User(), Peer: sub.Metadata.PeerName})
 	}
+	return out
+}
+
+// statusWithWaits adds the reasons for waiting. It examines at most budget entries, and deducts
+// those that it has examined.
+func (in *Inspector) statusWithWaits(d *dest.Destination, budget *int) DestinationStatus {
+	s := in.destinationStatus(d)
+	s.Waits = in.Ingress.AppendWaitReasons(in.sampleReasons(d, budget), d)
+	s.Waits = in.appendJobDelay(s.Waits, d.Name)
 	return s
 }
 

@@ -108,14 +108,20 @@ func (d *Directory) UpdateLink(e network.Event) {
 // Links returns the connected links in the order of their start.
 func (d *Directory) Links() []Link { return d.links }
 
-// Label returns "name (id)" for a peer that has been linked since the start, else its id.
-func (d *Directory) Label(id message.BrokerID) string {
+// Name returns the name of a peer that has been linked since the start, else "".
+func (d *Directory) Name(id message.BrokerID) string {
 	name := d.names[id]
 	for i := range d.links {
 		if p := &d.links[i].Peer; p.ID == id {
 			name = p.Name
 		}
 	}
+	return name
+}
+
+// Label returns "name (id)" for a peer whose name is known, else its id.
+func (d *Directory) Label(id message.BrokerID) string {
+	name := d.Name(id)
 	if name == "" || name == string(id) {
 		return string(id)
 	}

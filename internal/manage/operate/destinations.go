@@ -1,6 +1,10 @@
 package operate
 
-import "hopwire/internal/manage"
+import (
+	"hopwire/internal/broker/inspect"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+)
 
 // Overview is the state of a broker without its long lists. It is cheap enough to be asked for
 // every second.
@@ -98,4 +102,24 @@ type DestinationQuery struct {
 type DestinationPage struct {
 	Total int                      `json:"total"` // on all pages
 	Items manage.List[Destination] `json:"items"`
+}
+
+// FromDetail converts the core's snapshot of a destination.
+func FromDetail(d *inspect.DestinationDetail) Destination {
+	return Destination{Destination: manage.FromDestination(&d.DestinationStatus),
+		Kind: kindNames[d.Name.Kind], PhysicalName: d.Name.Name, Dispatched: d.Counts.Dispatched,
+		Expired: d.Counts.Expired, EnqueuedBytes: d.Counts.Bytes, MemoryBytes: d.MemoryBytes,
+		MemoryLimitBytes: d.MemoryLimitBytes, Durables: d.Durables,
+		OldestMs: d.Oldest.Milliseconds()}
+}
+
+var kindNames = [...]Kind{message.Queue: Queue, message.Topic: Topic, message.TempQueue: TempQueue,
+	message.TempTopic: TempTopic}
+
+// FromSums converts the core's totals.
+func FromSums(s inspect.Sums) Counts {
+	return Counts{Queues: s.Queues, Topics: s.Topics, TempQueues: s.TempQueues,
+		TempTopics: s.TempTopics, Durables: s.Durables, Consumers: s.Consumers,
+		Producers: s.Producers, Messages: s.Messages, Scheduled: s.Scheduled,
+		Unconsumed: s.Unconsumed}
 }

@@ -19,6 +19,9 @@ type Subject interface {
 
 // Operations are the lists and actions of a broker that has started.
 type Operations interface {
+	Queries
+	Changes
+	Network
 	// Clients lists the connections, consumers and producers.
 	Clients(ctx context.Context) (*Clients, error)
 	// Jobs lists the first MaxJobs scheduled messages of the destinations that match a pattern, or of

@@ -54,7 +54,9 @@ type request struct {
 	by     *access.Rights
 	done   func(error) // nil once it has been called
 
-	jobID string // for REMOVE
+	// For REMOVE:
+	jobID       string
+	removedFrom message.Destination
 
 	// For BROWSE and REMOVEALL:
 	start, end int64                 // the times of the jobs, inclusive
@@ -78,7 +80,18 @@ func (s *Scheduler) Manage(m *message.Message, by *access.Rights, done func(erro
 		done(err)
 		return
 	}
-	s.requests.bytes += m.Size()
+	s.enqueue(r)
+}
+
+// Remove implements ingress.Scheduler.
+func (s *Scheduler) Remove(jobID string, done func(message.Destination, error)) {
+	r := &request{action: remove, m: &message.Message{}, jobID: jobID}
+	r.done = func(err error) { done(r.removedFrom, err) }
+	s.enqueue(r)
+}
+
+func (s *Scheduler) enqueue(r *request) {
+	s.requests.bytes += r.m.Size()
 	s.requests.waiting = append(s.requests.waiting, r)
 	s.nextRound()
 }
@@ -172,7 +185,7 @@ func (s *Scheduler) removeOne(r *request, removed map[store.JobID]bool) {
 		var err error
 		if len(page.Jobs) > 0 && JobID(&page.Jobs[0]) == r.jobID && !removed[id] {
 			if job := &page.Jobs[0]; r.may(job.Message.Destination) {
-				removed[id] = true
+				removed[id], r.removedFrom = true, job.Message.Destination
 				s.host.Journal.DeleteJob(job)
 			} else {
 				err = r.by.Check(access.Send, job.Message.Destination)
