@@ -17,6 +17,7 @@ type Acceptor struct {
 	opts     Options
 	session  *session.Session
 	counters *session.Counters
+	history  History
 	err      string
 	// replaced is set when a new connection of the same connector has superseded this one.
 	replaced bool
@@ -49,14 +50,15 @@ func (m *Manager) Accept(l Link, hello Hello, info *message.BrokerInfo) (*Accept
 				" connector %s is already connected as another user", info.Name, hello.Remote,
 				a.opts.Name)
 		}
-		old.replaced = true
+		old.replaced, a.history.Links = true, old.history.Links
 		old.session.Fail(message.Unavailable, "a new connection replaced it")
 	}
 	m.accepted = append(m.accepted, a)
-	m.forgetAway(a.opts.Name, info.Name)
+	a.history.Links = max(a.history.Links, m.forgetAway(a.opts.Name, info.Name))
 	a.session = session.New(m.sessions, session.Config{Options: &a.opts, Link: l, Hello: hello,
 		Counters: a.counters, OnPhase: a.onPhase, OnEnd: a.onEnd})
 	a.session.Accept(info)
+	a.history.note(a.session)
 	return a, nil
 }
 
@@ -125,7 +127,7 @@ func (a *Acceptor) state() State {
 // Status returns a snapshot of the bridge.
 func (a *Acceptor) Status() Status {
 	s := Status{Name: a.opts.Name, URI: a.session.Hello().Remote, State: a.state(), Error: a.err,
-		Since: a.session.Began()}
+		Since: a.session.Began(), History: a.history}
 	s.addSession(a.session)
 	s.addCounters(a.counters)
 	return s
@@ -189,10 +191,15 @@ func (m *Manager) rememberAway(a *Acceptor) {
 	}
 }
 
-// forgetAway removes the record of a peer's connector. The peer is matched by name, because its id
-// may have changed.
-func (m *Manager) forgetAway(connector, peer string) {
+// forgetAway removes the record of a peer's connector, and returns how many links it has had. The
+// peer is matched by name, because its id may have changed.
+func (m *Manager) forgetAway(connector, peer string) (links int64) {
 	m.away = slices.DeleteFunc(m.away, func(a *Away) bool {
-		return a.status.Name == connector && a.status.Peer.Name == peer
+		same := a.status.Name == connector && a.status.Peer.Name == peer
+		if same {
+			links = a.status.Links
+		}
+		return same
 	})
+	return links
 }

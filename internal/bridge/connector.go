@@ -37,6 +37,7 @@ type Connector struct {
 	timer        loop.Timer
 	session      *session.Session
 	counters     *session.Counters
+	history      History
 }
 
 // Connector validates the options and adds a connector, which does nothing until Start.
@@ -201,10 +202,12 @@ func (c *Connector) onPhase(s *session.Session) {
 		c.enter(Resolving)
 	case s.Phase() == session.Running && s.Degraded() != "":
 		clear(c.errs)
+		c.history.note(s)
 		c.enter(Degraded)
 	case s.Phase() == session.Running && !s.LoggedIn():
 	case s.Phase() == session.Running:
 		clear(c.errs)
+		c.history.note(s)
 		c.enter(Running)
 	}
 }
@@ -340,7 +343,8 @@ func (c *Connector) nextDelay() time.Duration {
 // Status returns a snapshot of the connector.
 func (c *Connector) Status() Status {
 	s := Status{Name: c.opts.Name, URI: c.uri(), Addresses: len(c.opts.URIs), State: c.state,
-		Error: c.lastErrors(), Since: c.since, Attempt: c.attempt, Duplex: c.opts.Duplex}
+		Error: c.lastErrors(), Since: c.since, Attempt: c.attempt, Duplex: c.opts.Duplex,
+		History: c.history}
 	if c.state == Backoff {
 		s.NextTry = c.next
 	}

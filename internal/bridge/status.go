@@ -58,6 +58,30 @@ type Status struct {
 	Suspended []Suspended
 
 	ClockAheadMs int64 // skew of the peer's clock; 0 if below a second or unknown
+
+	History
+}
+
+// History is what a bridge remembers of its links, including the current one.
+type History struct {
+	Links int64 // how many have run
+	// The peer of the latest, and the client id of its subscriptions on the local broker.
+	LastPeer        message.BrokerID
+	LastPeerName    string
+	LastPeerHopwire bool
+	LocalClientID   string
+
+	latest time.Duration // when it began
+}
+
+// note records a session that is running. It may be called more than once for a session.
+func (h *History) note(s *session.Session) {
+	if h.Links > 0 && h.latest == s.Began() {
+		return
+	}
+	*h = History{Links: h.Links + 1, LastPeer: s.Peer().ID, LastPeerName: s.Peer().Name,
+		LastPeerHopwire: s.Hello().HopwireLevel > 0, LocalClientID: s.LocalClientID(),
+		latest: s.Began()}
 }
 
 func (s *Status) addSession(from *session.Session) {

@@ -68,7 +68,11 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 		Error: b.Error, Unseen: b.Unseen, SinceMs: (now - b.Since).Milliseconds(), Attempt: b.Attempt,
 		Peer: b.Peer.Name, PeerID: string(b.Peer.ID), Hopwire: b.Hopwire, Duplex: b.Duplex,
 		Accepted: b.Accepted, InFlight: b.InFlight, InDoubt: b.InDoubt, Forwarded: b.Forwarded,
-		Received: b.Received, SilentMs: b.Silent.Milliseconds(), ClockAheadMs: b.ClockAheadMs}
+		Received: b.Received, SilentMs: b.Silent.Milliseconds(), ClockAheadMs: b.ClockAheadMs,
+		Reconnects: max(0, b.Links-1)}
+	if out.Peer == "" {
+		out.LastPeer, out.LastHopwire = b.LastPeerName, b.LastPeerHopwire
+	}
 	if b.State == bridge.Backoff {
 		out.NextTryMs = max(b.NextTry-now, 0).Milliseconds()
 	}

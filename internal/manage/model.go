@@ -200,6 +200,15 @@ type Bridge struct {
 	ClockAheadMs int64 `json:"clockAheadMs,omitempty"`
 	// Found is the number of other brokers to which a Discovering connector has bridges.
 	Found int `json:"found,omitempty"`
+	// Backlog counts the messages that wait for the bridge or for the peer's confirmation, also while
+	// the bridge is down. LagMs is how long the oldest of them has been on this broker.
+	Backlog int64 `json:"backlog"`
+	LagMs   int64 `json:"lagMs"`
+	// Reconnects counts the links after the first.
+	Reconnects int64 `json:"reconnects"`
+	// LastPeer names the peer of the latest link while there is none, and LastHopwire is its Hopwire.
+	LastPeer    string `json:"lastPeer,omitempty"`
+	LastHopwire bool   `json:"lastHopwire,omitempty"`
 }
 
 // Incoming is a one-way bridge from a peer to this broker.

@@ -108,6 +108,12 @@ var statusKeys = map[string]map[string]string{
 		"clockAheadMs": "How far the peer's clock is ahead (negative: behind), if by a second or" +
 			" more.",
 		"found": "In 'DISCOVERING', the number of other brokers that it has bridges for.",
+		"backlog": "Messages that wait for the bridge or for the peer's confirmation, also while the" +
+			" bridge is down.",
+		"lagMs":       "How long the oldest of them has been on this broker.",
+		"reconnects":  "Links after the first.",
+		"lastPeer":    "While there is no link, the name of the last peer.",
+		"lastHopwire": "Whether that was a Hopwire broker.",
 	},
 	"Demand": {
 		"destination": "The destination that is forwarded.",

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/broker/inspect"
+	"hopwire/internal/broker/peering"
 	"hopwire/internal/config"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
@@ -28,18 +29,29 @@ func (b *Broker) Bridges() []manage.Bridge {
 
 // bridges runs on the loop.
 func (b *Broker) bridges() []manage.Bridge {
-	out := b.discoveryRows()
-	for _, c := range b.visibleBridges() {
-		out = append(out, manage.FromBridge(c.Status(), b.loop.Mono()))
+	var rows []manage.Bridge
+	var exits []peering.Exit
+	add := func(s bridge.Status, static []message.Destination) {
+		rows = append(rows, manage.FromBridge(s, b.loop.Mono()))
+		exits = append(exits, peering.Exit{ClientID: s.LocalClientID, Peer: s.LastPeer,
+			Connector: s.Name, Static: static,
+			Down: s.State != bridge.Running && s.State != bridge.Degraded})
 	}
-	out = append(out, unsupportedBridges(b.config)...)
+	for _, c := range b.visibleBridges() {
+		add(c.Status(), c.options.StaticallyIncluded)
+	}
+	outbound := len(rows)
 	for _, a := range b.bridgeManager.Accepted() {
-		out = append(out, manage.FromBridge(a.Status(), b.loop.Mono()))
+		add(a.Status(), nil)
 	}
 	for _, a := range b.bridgeManager.Away() {
-		out = append(out, manage.FromBridge(a.Status(), b.loop.Mono()))
+		add(a.Status(), nil)
 	}
-	return out
+	for i, x := range b.core.Backlogs(exits) {
+		rows[i].Backlog, rows[i].LagMs = x.Count, x.Lag.Milliseconds()
+	}
+	return slices.Concat(b.discoveryRows(), rows[:outbound], unsupportedBridges(b.config),
+		rows[outbound:])
 }
 
 // Status returns a snapshot of the broker.

@@ -96,6 +96,14 @@ func (q *Backlog) Ready() int { return q.head.len() }
 // ReadyMessages is Ready without advisories.
 func (q *Backlog) ReadyMessages() int { return q.messages }
 
+// First returns the item that Pop would return, if one is ready.
+func (q *Backlog) First() (it BacklogItem, ok bool) {
+	if q.Ready() == 0 {
+		return it, false
+	}
+	return *q.head.at(0), true
+}
+
 // AwaitsRead reports whether the next item has to be read from the temp store.
 func (q *Backlog) AwaitsRead() bool { return q.Ready() == 0 && q.Len() > 0 }
 

@@ -100,6 +100,8 @@ type Peering struct {
 type destState struct {
 	leases   []*lease
 	unsynced int // see maxUnsynced
+	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
+	lastBridge string
 }
 
 // New creates the network state. Pass Hooks to the packages below.

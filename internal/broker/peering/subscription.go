@@ -262,6 +262,7 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 		for _, e := range d.Queue.HeldBy(n) {
 			d.Queue.Place(e)
 		}
+		p.state.Get(d).lastBridge = n.sub.Info.ClientID
 		d.MarkUsed()
 		lists.Remove(&d.Bridges, dest.Bridge(n))
 		d.Queue.Detach(c.Cursor)

@@ -13,6 +13,8 @@ import (
 type Map struct {
 	Brokers manage.List[MapBroker] `json:"brokers"`
 	Bridges manage.List[MapBridge] `json:"bridges"`
+	// Unanswered has the Hopwire brokers whose own report is missing.
+	Unanswered manage.List[Unanswered] `json:"unanswered"`
 }
 
 // MapBroker is a broker, or the address of one that has never been reached.

@@ -24,6 +24,17 @@ type Location struct {
 	Destination string                   `json:"destination"`
 	Brokers     manage.List[Whereabouts] `json:"brokers"`
 	Unanswered  manage.List[Unanswered]  `json:"unanswered"`
+	// Cause is the main reason why messages wait anywhere, or nil if none wait.
+	Cause *Cause `json:"cause,omitempty"`
+}
+
+// Cause says in plain words why messages wait, and what to do about it.
+type Cause struct {
+	Broker string `json:"broker"` // where they wait
+	Count  int64  `json:"count"`
+	Reason string `json:"reason"` // the reason code
+	Text   string `json:"text"`   // a clause, without a full stop
+	Fix    string `json:"fix"`    // likewise; "" if nothing needs to be done
 }
 
 // Whereabouts is the state of a destination on one broker.

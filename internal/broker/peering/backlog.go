@@ -1,0 +1,203 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+)
+
+// Exit identifies one of this broker's bridges to Backlogs.
+type Exit struct {
+	// ClientID is that of the bridge's subscriptions on this broker, and Peer is its peer. Both are
+	// "" if it has not been connected since the start.
+	ClientID  string
+	Peer      message.BrokerID
+	Connector string
+	Down      bool
+	Static    []message.Destination // its staticallyIncludedDestinations
+}
+
+// Backlog is the messages that wait for a bridge or for its peer's confirmation.
+type Backlog struct {
+	Count int64
+	// Lag is how long the oldest of them has been on this broker. Messages that are not in memory
+	// are not examined.
+	Lag time.Duration
+}
+
+// backlogs is one run of Peering.Backlogs.
+type backlogs struct {
+	p          *Peering
+	now        time.Duration
+	of         []Backlog
+	byClientID map[string]int
+	byPeer     map[message.BrokerID]int
+	unlinked   map[string]int // by connector: those that have never been connected
+	static     []int          // those that are down and have a static list
+	exits      []Exit
+	counted    []*dest.Destination // the queue whose pending messages each has counted last
+}
+
+// Backlogs returns the backlog of each bridge. It examines each destination once, and of its
+// messages only those in flight and the first pending one.
+//
+// The pending messages of a queue count for a connected bridge unless it refuses the first for a
+// reason other than capacity or the peer's refusal. For a bridge that is down they count if nobody
+// subscribes to the queue, and the bridge was the last to do so or lists the queue statically.
+func (p *Peering) Backlogs(exits []Exit) []Backlog {
+	if len(exits) == 0 {
+		return nil
+	}
+	b := backlogs{p: p, now: p.rt.Mono(), exits: exits, of: make([]Backlog, len(exits)),
+		counted: make([]*dest.Destination, len(exits)), byClientID: map[string]int{},
+		byPeer: map[message.BrokerID]int{}, unlinked: map[string]int{}}
+	for i, x := range slices.Backward(exits) {
+		if x.ClientID == "" {
+			b.unlinked[x.Connector] = i
+		} else {
+			b.byClientID[x.ClientID], b.byPeer[x.Peer] = i, i
+		}
+		if x.Down && len(x.Static) > 0 {
+			b.static = append(b.static, i)
+		}
+	}
+	for _, d := range p.dests.All() {
+		switch {
+		case d.Queue == nil || d.Queue.Len() == 0:
+		case d.Durable != nil:
+			b.addDurable(d)
+		default:
+			b.addQueue(d)
+		}
+	}
+	for _, n := range p.subs.byID {
+		if i, ok := b.byClientID[n.sub.Info.ClientID]; ok && len(n.topics) > 0 {
+			b.addTopics(i, n)
+		}
+	}
+	return b.of
+}
+
+func (b *backlogs) add(i int, count int64, arrived time.Duration) {
+	if count > 0 {
+		b.of[i].Count += count
+		b.of[i].Lag = max(b.of[i].Lag, b.now-arrived)
+	}
+}
+
+// addPending adds the pending messages of a queue, once for all subscriptions of a bridge.
+func (b *backlogs) addPending(i int, d *dest.Destination) {
+	if b.counted[i] == d {
+		return
+	}
+	b.counted[i] = d
+	arrived := b.now
+	if d.Counts.Enqueued < d.Queue.Pending() { // some are from before the start
+		arrived = b.p.rt.Started
+	}
+	d.Queue.Oldest(1, func(e *queue.Entry) { arrived = min(arrived, e.Arrived) })
+	b.add(i, d.Queue.Pending(), arrived)
+}
+
+func (b *backlogs) addDurable(d *dest.Destination) {
+	s := d.Durable
+	i, ok := b.byClientID[s.Key.ClientID]
+	if !ok && s.Metadata.Peer != "" && s.Bridge == nil {
+		i, ok = b.unlinked[s.Metadata.Connector]
+	}
+	if ok {
+		b.addPending(i, d)
+		d.Queue.EachHeld(func(e *queue.Entry) { b.add(i, 1, e.Arrived) })
+	}
+}
+
+func (b *backlogs) addQueue(d *dest.Destination) {
+	var last string
+	if st := b.p.state.Peek(d); st != nil {
+		last = st.lastBridge
+	}
+	if len(d.Bridges) > 0 || last != "" {
+		d.Queue.EachHeld(b.addHeld)
+	}
+	if len(d.Bridges) > 0 {
+		b.addSubscribed(d)
+	}
+	if len(d.Queue.Cursors()) > 0 {
+		return
+	}
+	if i, ok := b.byClientID[last]; ok && b.exits[i].Down {
+		b.addPending(i, d)
+	}
+	for _, i := range b.static {
+		if slices.ContainsFunc(b.exits[i].Static, func(pattern message.Destination) bool {
+			return policy.Covers(pattern, d.Name)
+		}) {
+			b.addPending(i, d)
+		}
+	}
+}
+
+func (b *backlogs) addHeld(e *queue.Entry) {
+	i, ok := 0, false
+	if n, forwarded := e.Owner.(*subscription); forwarded {
+		i, ok = b.byClientID[n.sub.Info.ClientID]
+	} else if len(e.InDoubtPeers) > 0 {
+		i, ok = b.byPeer[e.InDoubtPeers[0]]
+	}
+	if ok {
+		b.add(i, 1, e.Arrived)
+	}
+}
+
+// addSubscribed adds the pending messages of a queue to the bridges that are going to take them.
+func (b *backlogs) addSubscribed(d *dest.Destination) {
+	waitsFor := func(n *subscription) {
+		if i, ok := b.byClientID[n.sub.Info.ClientID]; ok {
+			b.addPending(i, d)
+		}
+	}
+	if d.Queue.Pending() == d.Queue.PagedOut() {
+		for _, x := range d.Bridges {
+			if n := x.(*subscription); !n.hasCapacity() {
+				waitsFor(n)
+			}
+		}
+		return
+	}
+	d.Queue.Oldest(1, func(e *queue.Entry) {
+		d.Queue.Explain(e, func(c *queue.Cursor, v message.Decision) {
+			if n, ok := c.Sub.(*subscription); ok && isDelay(v) {
+				waitsFor(n)
+			}
+		})
+	})
+}
+
+// isDelay reports whether a bridge takes a message as soon as it can.
+func isDelay(v message.Decision) bool {
+	switch v.Reason {
+	case message.RemoteWindowFull, message.RemoteSilent, message.RemoteDenied, message.LinkFull,
+		message.Committing, message.RateLimit:
+		return true
+	}
+	return v.Outcome == message.Deliver
+}
+
+func (b *backlogs) addTopics(i int, n *subscription) {
+	arrived := b.now
+	if n.inFlight > 0 {
+		arrived = n.lastSettled
+	}
+	if first, ok := n.backlog.First(); ok && first.Dest != nil {
+		arrived = b.p.dests.ArrivalTime(first.Message)
+	}
+	count := int64(n.backlog.Len())
+	for _, unconfirmed := range n.topicInFlight {
+		count += unconfirmed
+	}
+	b.add(i, count, arrived)
+}
