@@ -156,13 +156,24 @@ linters:
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
             hopwire/internal/rungroup, hopwire/openwire/primitive]
+        jetty:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/jetty/**"]
+          allow: [hopwire/internal/properties]
+        # The HTTP server and its views see a broker only through the management model.
+        web:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/web/*.go", "${config-path}/internal/web/api/**"]
+          allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
+            hopwire/internal/message, hopwire/internal/policy, hopwire/internal/rungroup,
+            hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]
           allow: [hopwire/internal/config/, hopwire/internal/tlsconfig,
             hopwire/internal/address, hopwire/internal/discovery,
             hopwire/internal/message, hopwire/internal/policy, hopwire/internal/properties,
-            hopwire/internal/jasypt, hopwire/internal/selector]
+            hopwire/internal/jasypt, hopwire/internal/jetty, hopwire/internal/selector]
         # These turn a configuration into the options, stores and fronts of one broker.
         settings:
           <<: *layer
@@ -171,7 +182,7 @@ linters:
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
             hopwire/internal/registry, hopwire/internal/memlimit, hopwire/internal/message,
             hopwire/internal/policy, hopwire/internal/security, hopwire/internal/transport,
-            hopwire/internal/tlsconfig, hopwire/internal/wire]
+            hopwire/internal/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire]
         check:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]

@@ -27,6 +27,10 @@ func (b *Broker) URL() string { return b.impl.URL() }
 // Connectors returns the open transport connectors, in the order of the configuration.
 func (b *Broker) Connectors() []Connector { return b.impl.Connectors() }
 
+// HTTPURLs returns the addresses of the console, such as http://127.0.0.1:8161/. The API and the
+// metrics are below them. There are none unless Options.HTTP asks for them.
+func (b *Broker) HTTPURLs() []string { return b.impl.HTTPURLs() }
+
 // DataFolder returns the store's directory, or "" if the broker has no store.
 func (b *Broker) DataFolder() string { return b.impl.DataFolder() }
 

@@ -45,6 +45,10 @@ type Options struct {
 	StrictListeners      bool // refuse to listen beyond this machine without authentication
 	AllowNewConnectors   bool // allow hopwire connector add; Broker.AddConnector always works
 
+	// HTTP serves the console, the API and the metrics. By default no HTTP port is opened, even if the
+	// file imports jetty.xml.
+	HTTP HTTPOptions
+
 	// Position is the broker's index among those of its process. Status reports it.
 	Position int
 
@@ -55,6 +59,10 @@ type Options struct {
 	// logged.
 	OnWait func(line string)
 }
+
+// HTTPOptions say where and to whom a broker serves HTTP. Its fields are the --http flags of hopwire
+// start; for example, HTTPOptions{Address: "127.0.0.1:0"} serves this machine on a free port.
+type HTTPOptions = server.HTTPOptions
 
 // Embed starts a broker without a configuration file, for a program or a test. It keeps its
 // messages in memory and has ActiveMQ's default settings, but no bridge, port or control socket:

@@ -48,6 +48,9 @@ func (s *Setup) InUse() bool { return s.impl.InUse() }
 // port.
 func (s *Setup) Connectors() []Connector { return s.impl.Connectors() }
 
+// HTTPURLs returns the addresses at which the broker will serve HTTP.
+func (s *Setup) HTTPURLs() []string { return s.impl.HTTPURLs() }
+
 // Bridges returns the bridges that the broker will have at its start. State is "" for a bridge that
 // will connect, and otherwise says why it will not. If a bridge has several addresses, URI is the
 // first in the file.

@@ -39,6 +39,8 @@ type startCommand struct {
 	StrictListeners      bool `help:"Refuse to listen beyond loopback without authentication."`
 	AllowNewConnectors   bool `help:"Allow hopwire connector add."`
 
+	httpFlags `embed:""`
+
 	LogLevel string `help:"debug, info, warn or error." enum:"debug,info,warn,error" default:"info"`
 }
 
@@ -66,6 +68,10 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins,
 		StrictListeners: c.StrictListeners, AllowNewConnectors: c.AllowNewConnectors,
 		Log: log,
+	}
+	var err error
+	if options.HTTP, err = c.httpOptions(len(c.Files) == 0); err != nil {
+		return err
 	}
 	var setups []*hopwire.Setup
 	for i := range count {
@@ -96,6 +102,7 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	terminal.Fprintln(s.Out, about())
 	printUnused(s.Out, setups)
+	c.printUnusedHTTP(s.Out, setups)
 	if c.Check {
 		return printChecked(s.Out, setups)
 	}

@@ -42,6 +42,7 @@ func printChecked(out io.Writer, setups []*hopwire.Setup) error {
 type endpoints interface {
 	Connectors() []hopwire.Connector
 	Bridges() []hopwire.Bridge
+	HTTPURLs() []string
 }
 
 // describe summarises a broker in a few lines.
@@ -54,6 +55,9 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 	if len(b.Connectors()) == 0 {
 		terminal.Fprintf(&t, "  listens   nowhere: no client can connect; %s\n",
 			configcheck.NoListenerFix)
+	}
+	for _, url := range b.HTTPURLs() {
+		terminal.Fprintf(&t, "  console   %s\n", url)
 	}
 	if dir := setup.Folder(); dir != "" {
 		terminal.Fprintf(&t, "  store     %s\n", dir)

@@ -92,6 +92,7 @@ type Config struct {
 	Compat      int  // 5 or 6
 	CompatGiven bool // false if Compat is the default
 	Brokers     []*Broker
+	Web         *Web     // nil if the file has no web server that can be served
 	Notices     []Notice // in file order
 	// GuessedBase is set if the file uses ${activemq.base} and its value was guessed from a directory
 	// that is not called conf.

@@ -25,16 +25,20 @@ type readOnlyKey struct{}
 
 // ReadOnly marks a request as that of an operator who may change nothing.
 func ReadOnly(ctx context.Context) context.Context {
-	return context.WithValue(ctx, readOnlyKey{}, true)
+	return ReadOnlyBecause(ctx, "this login is read-only; a change needs a user with the admin role")
+}
+
+// ReadOnlyBecause is ReadOnly with another text for the refusal.
+func ReadOnlyBecause(ctx context.Context, why string) context.Context {
+	return context.WithValue(ctx, readOnlyKey{}, why)
 }
 
 // MayChange returns an error of kind Denied in a context of ReadOnly.
 func MayChange(ctx context.Context) error {
-	if ctx.Value(readOnlyKey{}) == nil {
-		return nil
+	if why, readOnly := ctx.Value(readOnlyKey{}).(string); readOnly {
+		return message.Errorf(message.Denied, "%s", why)
 	}
-	return message.Errorf(message.Denied, "this login is read-only; a change needs a user with the"+
-		" admin role")
+	return nil
 }
 
 // The actions of Subject.Steer.

@@ -52,6 +52,7 @@ type Broker struct {
 	connectors []*bridgeConnector // the bridges of networks
 	identities identities
 	control    *control.Server
+	http       *httpPort
 	stopping   chan string // receives the reason for a stop
 	events     *eventlog.Log
 	recent     eventlog.Recent
@@ -113,13 +114,19 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 		default:
 		}
 	}
-	st, id, err := s.openStore(ctx, c, fatal)
+	slave := newSlave(ctx, s)
+	if b.http, err = s.openHTTP(b, slave); err != nil {
+		return nil, slave.end(err)
+	}
+	st, id, err := s.openStore(slave, c, fatal)
 	if err != nil {
+		b.http.close()
 		return nil, err
 	}
 	b.tempStore = s.openTempStore(c, fatal)
 	b.started = time.Now()
 	if err := b.assemble(st, id, fatal); err != nil {
+		b.http.close()
 		return nil, errors.Join(err, st.Close())
 	}
 	if err := b.open(); err != nil {
@@ -207,6 +214,9 @@ func (b *Broker) open() error {
 	if err != nil {
 		return err
 	}
+	if err := b.http.takeOver(controlSubject{b}); err != nil {
+		return err
+	}
 	b.group.Go("key stores", b.keys.watch)
 	b.publish()
 	b.openControl()
@@ -214,6 +224,7 @@ func (b *Broker) open() error {
 		l.Start()
 	}
 	inProcess.Start()
+	b.http.markReady()
 	return nil
 }
 

@@ -12,7 +12,7 @@
 // # Start
 //
 //  1. [Load] or [Parse] validates the configuration and returns a [Setup].
-//  2. [Setup.Open] opens the store, waiting as a slave if another broker holds it.
+//  2. [Setup.Open] opens the HTTP port and the store, waiting as a slave if another broker has it.
 //  3. It creates the core and the bridge manager, starts the loop and opens the ports.
 //  4. [Broker.StartBridges] starts the network connectors. It is a separate step, so that all
 //     brokers of a process listen before any of them dials.
@@ -28,7 +28,7 @@
 //  2. The bridges stop, after their peers have confirmed the messages in flight.
 //  3. The core finishes its client connections and makes the last writes durable.
 //  4. The sessions send their remaining output, and the sockets close.
-//  5. The store closes, and the temp store is deleted.
+//  5. The HTTP port and the store close, and the temp store is deleted.
 //  6. The control socket closes. It is last because hopwire stop takes that for the broker's end.
 //
 // After a failure of the store or the temp store, phases 2 to 4 are not awaited.

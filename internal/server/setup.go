@@ -36,6 +36,7 @@ type Options struct {
 	IgnoreUnknownPlugins bool
 	StrictListeners      bool
 	AllowNewConnectors   bool
+	HTTP                 HTTPOptions
 	Position             int
 	Log                  *slog.Logger
 	OnWait               func(line string)
@@ -227,7 +228,11 @@ func (s *Setup) Check() (warnings []string, err error) {
 		}
 		warnings = append(warnings, f.Line())
 	}
-	return warnings, nil
+	more, err := s.checkHTTP()
+	if err != nil {
+		return nil, err
+	}
+	return append(warnings, more...), nil
 }
 
 // Connectors returns the transport connectors that the broker will open.

@@ -28,13 +28,14 @@ type slave struct {
 	group  *rungroup.Group
 
 	mu    sync.Mutex
-	line  string // describes the wait; "" if there is none
+	line  string // describes the wait
 	waits bool   // it waits for the lock
 	over  bool   // opening the store has succeeded or failed
 }
 
 func newSlave(ctx context.Context, s *Setup) *slave {
-	x := &slave{setup: s, log: s.options.Log.With("broker", s.Name())}
+	x := &slave{setup: s, log: s.options.Log.With("broker", s.Name()),
+		line: "the store is being opened"}
 	x.ctx, x.cancel = context.WithCancelCause(ctx)
 	return x
 }
@@ -64,6 +65,12 @@ func (x *slave) note(line string, forLock bool) {
 	if x.server == nil {
 		x.listen()
 	}
+}
+
+func (x *slave) waitsForLock() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.waits && !x.over
 }
 
 func (x *slave) waitsFor() string {

@@ -68,6 +68,7 @@ func (b *Broker) shutdown(cause error) {
 		timeout = failedTimeout
 	}
 	errs := []error{cause, b.group.Wait(), within(timeout, b.committer.Close)}
+	b.http.close() // before the store, because a slave on this machine may need the port
 	b.loops.Stop()
 	errs = append(errs, b.loops.Wait(), b.store.Close())
 	if err := b.tempStore.remove(); err != nil {

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -24,7 +23,7 @@ const metaBrokerID = "brokerId"
 
 // openStore opens the broker's store, waiting as a slave if necessary, and returns it with the
 // broker's id.
-func (s *Setup) openStore(ctx context.Context, c *config.Broker,
+func (s *Setup) openStore(slave *slave, c *config.Broker,
 	fatal func(error)) (store.Store, message.BrokerID, error) {
 	fresh := newBrokerID(time.Now())
 	if c.ID != "" {
@@ -32,9 +31,8 @@ func (s *Setup) openStore(ctx context.Context, c *config.Broker,
 	}
 	open, err := registry.Store(c.Persistence.Adapter())
 	if err != nil {
-		return nil, "", err
+		return nil, "", slave.end(err)
 	}
-	slave := newSlave(ctx, s)
 	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
 		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
 		Log: s.options.Log, OnWait: slave.wait, OnFull: slave.full, OnFatal: fatal})

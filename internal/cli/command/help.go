@@ -79,9 +79,19 @@ a transaction or in doubt are kept. This cannot be undone.`,
 	"startDefine": "Set the value of the placeholder NAME, like a Java system property. As in" +
 		" ActiveMQ, the file needs a placeholder bean such as PropertyPlaceholderConfigurer, which" +
 		" decides whether its property files take precedence.",
-	"startHelp": `Without a file, a persistent broker listens on tcp://127.0.0.1:61616 and keeps its
-data in ~/.local/share/hopwire (or $XDG_DATA_HOME/hopwire). SIGINT, SIGTERM and SIGHUP stop the
-brokers cleanly. Examples:
+	"startHTTP": "Serve the console, the API and the metrics at PORT (on loopback), HOST:PORT or" +
+		" https://HOST:PORT; off serves none. Each further file gets the next port. Default: as the" +
+		" imported jetty.xml says.",
+	"startHTTPUsers": "The users of the HTTP port, one NAME: PASSWORD, ROLE a line. The role admin" +
+		" may change the broker, and all others may read. Required beyond loopback.",
+	"startHTTPStock": "Accept ActiveMQ's stock passwords, such as admin/admin, from other machines.",
+	"startHTTPKeys": "Serve HTTPS with this certificate and key: JKS, PKCS#12 or PEM. Its password" +
+		" is read from $HOPWIRE_HTTP_KEY_STORE_PASSWORD.",
+	"startHTTPKeyFile": "The key in PEM, if --http-key-store has only the certificate.",
+	"startHTTPHost":    "Accept this name, such as a proxy's, in Host and Origin headers. Repeatable.",
+	"startHelp": `Without a file, a persistent broker listens on tcp://127.0.0.1:61616, has its console
+at http://127.0.0.1:8161/ and keeps its data in ~/.local/share/hopwire (or $XDG_DATA_HOME/hopwire).
+SIGINT, SIGTERM and SIGHUP stop the brokers cleanly. Examples:
 
     hopwire start
     hopwire start conf/activemq.xml

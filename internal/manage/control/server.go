@@ -244,6 +244,8 @@ func failureOf(err error) (code int, f failure) {
 	switch message.KindOf(err) {
 	case message.NotFound:
 		code = http.StatusNotFound
+	case message.Denied:
+		code = http.StatusForbidden
 	case message.Unavailable:
 		code = http.StatusServiceUnavailable
 	}

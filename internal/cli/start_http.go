@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"io"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"hopwire"
+	"hopwire/internal/cli/command"
+	"hopwire/internal/terminal"
+)
+
+// httpFlags are the flags of hopwire start for the console, the API and the metrics.
+type httpFlags struct {
+	// HTTP is a pointer so that an empty value, as from an unset variable, is noticed.
+	HTTP     *string  `name:"http" placeholder:"ADDRESS" help:"@startHTTP"`
+	Users    string   `name:"http-users" placeholder:"FILE" help:"@startHTTPUsers"`
+	Stock    bool     `name:"http-allow-stock-passwords" help:"@startHTTPStock"`
+	KeyStore string   `name:"http-key-store" placeholder:"FILE" help:"@startHTTPKeys"`
+	KeyFile  string   `name:"http-key-file" placeholder:"FILE" help:"@startHTTPKeyFile"`
+	Hosts    []string `name:"http-host" placeholder:"NAME" help:"@startHTTPHost"`
+	Messages bool     `name:"http-messages" help:"Serve /api/message, which sends and consumes."`
+}
+
+// keyStorePasswordVariable holds the password of --http-key-store. As a flag, ps would show it.
+const keyStorePasswordVariable = "HOPWIRE_HTTP_KEY_STORE_PASSWORD"
+
+// httpOptions converts the flags. The default broker has a console without being asked.
+func (f *httpFlags) httpOptions(defaultBroker bool) (hopwire.HTTPOptions, error) {
+	o := hopwire.HTTPOptions{FromFile: true, Users: f.Users, StockPasswords: f.Stock,
+		KeyStore: f.KeyStore, KeyStorePassword: os.Getenv(keyStorePasswordVariable),
+		KeyFile: f.KeyFile, Hosts: f.Hosts, Messages: f.Messages}
+	for _, name := range f.Hosts {
+		if _, err := netip.ParseAddr(name); name == "" || err != nil && strings.ContainsAny(name, ":/*") {
+			return o, command.UsageError("--http-host takes a host name without scheme, port or wildcard")
+		}
+	}
+	switch {
+	case f.KeyFile != "" && f.KeyStore == "":
+		return o, command.UsageError("--http-key-file needs the certificate; add --http-key-store FILE")
+	case f.HTTP == nil && defaultBroker:
+		o.Address, o.AnyPort = "127.0.0.1:8161", true
+	case f.HTTP == nil:
+	case *f.HTTP == "":
+		return o, command.UsageError("--http is empty; give an address, or off")
+	case strings.EqualFold(*f.HTTP, "off"):
+		return hopwire.HTTPOptions{}, nil
+	default:
+		o.Address = *f.HTTP
+	}
+	return o, nil
+}
+
+// printUnusedHTTP reports flags for a port that no broker has.
+func (f *httpFlags) printUnusedHTTP(out io.Writer, setups []*hopwire.Setup) {
+	given := f.Users != "" || f.Stock || f.KeyStore != "" || len(f.Hosts) > 0 || f.Messages
+	if given && f.HTTP == nil && !slices.ContainsFunc(setups, func(s *hopwire.Setup) bool {
+		return len(s.HTTPURLs()) > 0
+	}) {
+		terminal.Fprintln(out, "the --http-* flags have no effect without a port; add --http ADDRESS")
+	}
+}

@@ -1,0 +1,124 @@
+// Package jetty reads the two formats in which ActiveMQ's web server, Jetty, keeps secrets: the
+// users of jetty-realm.properties, and passwords that are obfuscated with OBF:.
+package jetty
+
+import (
+	"bytes"
+	"crypto/md5"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/properties"
+)
+
+// Realm is the content of a jetty-realm.properties, whose lines are NAME: PASSWORD[, ROLE...].
+type Realm struct {
+	users map[string]user
+	// Problems has a line for each user who cannot log in. None contains a password.
+	Problems []string
+}
+
+type user struct {
+	secret [sha256.Size]byte // of the password, or of its MD5 digest
+	md5    bool
+	roles  []string
+}
+
+// maxProblems limits Realm.Problems.
+const maxProblems = 10
+
+// ParseRealm reads a realm. It fails if nobody could log in.
+func ParseRealm(data []byte) (*Realm, error) {
+	if bytes.IndexByte(data, 0) >= 0 {
+		return nil, errors.New("the file has NUL bytes, as in UTF-16; save it as UTF-8")
+	}
+	r := &Realm{users: map[string]user{}}
+	lines := properties.Decode(strings.TrimPrefix(string(data), "\uFEFF"))
+	for _, name := range slices.Sorted(maps.Keys(lines)) {
+		switch u, err := parseUser(lines[name]); {
+		case err == nil:
+			r.users[name] = u
+		case len(r.Problems) == maxProblems:
+		case strings.TrimSpace(lines[name]) == "": // the name may be a line with a password in it
+			r.Problems = append(r.Problems, "a line has no password; write NAME: PASSWORD, ROLE")
+		default:
+			r.Problems = append(r.Problems, fmt.Sprintf("user %.100q cannot log in: %v", name, err))
+		}
+	}
+	switch {
+	case len(r.users) > 0:
+		return r, nil
+	case len(r.Problems) > 0:
+		return nil, errors.New(r.Problems[0])
+	}
+	return nil, errors.New("the file has no user; write NAME: PASSWORD, ROLE")
+}
+
+func parseUser(line string) (u user, err error) {
+	password, roles, _ := strings.Cut(strings.TrimSpace(line), ",")
+	for role := range strings.SplitSeq(roles, ",") {
+		if role = strings.TrimSpace(role); role != "" {
+			u.roles = append(u.roles, role)
+		}
+	}
+	password = strings.TrimSpace(password)
+	switch kind, rest, found := strings.Cut(password, ":"); {
+	case password == "":
+		err = errors.New("the password is empty; set one")
+	case found && kind == "MD5":
+		digest, invalid := hex.DecodeString(rest)
+		if password, u.md5 = string(digest), true; invalid != nil || len(digest) != md5.Size {
+			err = errors.New("the password is invalid; MD5: takes 32 hexadecimal digits")
+		}
+	case found && (kind == "CRYPT" || kind == "MD"):
+		err = fmt.Errorf("%s: passwords are not supported; use MD5:, OBF: or plain text", kind)
+	default:
+		password, err = Deobfuscate(password)
+	}
+	u.secret = sha256.Sum256([]byte(password))
+	return u, err
+}
+
+// Check returns a user's roles if the password is right. Its time depends on neither.
+func (r *Realm) Check(name, password string) (roles []string, ok bool) {
+	u, known := r.users[name]
+	digest := md5.Sum([]byte(password))
+	given := map[bool][sha256.Size]byte{false: sha256.Sum256([]byte(password)),
+		true: sha256.Sum256(digest[:])}[u.md5]
+	if subtle.ConstantTimeCompare(given[:], u.secret[:]) == 0 || !known {
+		return nil, false
+	}
+	return u.roles, true
+}
+
+// Deobfuscate returns the password in OBF:TEXT. Any other password is returned unchanged.
+func Deobfuscate(password string) (string, error) {
+	text, obfuscated := strings.CutPrefix(password, "OBF:")
+	if !obfuscated {
+		return password, nil
+	}
+	// Each byte is a number of four digits in base 36, which mixes it with its mirror image in the
+	// password. U marks a pair in which one is not ASCII.
+	var out []byte
+	for len(out) == 0 || text != "" {
+		rest, wide := strings.CutPrefix(text, "U")
+		n, err := strconv.ParseUint(rest[:min(4, len(rest))], 36, 16)
+		switch {
+		case err != nil || len(rest) < 4:
+			return "", errors.New("the OBF: password is damaged; generate it again")
+		case wide:
+			out = append(out, byte(n>>8))
+		default:
+			out = append(out, byte((n>>8+n&0xff-254)/2))
+		}
+		text = rest[4:]
+	}
+	return string(out), nil
+}

@@ -1,0 +1,163 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"syscall"
+
+	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+	"hopwire/internal/settings"
+	"hopwire/internal/web"
+)
+
+// withoutHTTP ends the warning about a web server that cannot be served.
+const withoutHTTP = "; the broker runs without its console, API and metrics"
+
+// httpPort is a broker's HTTP server. It opens before the store, so that it answers probes while
+// the broker waits as a slave. It is nil if the broker serves no HTTP.
+type httpPort struct {
+	asked   *HTTPOptions
+	plan    *config.Web
+	options web.Options
+	cancel  context.CancelFunc // ends logins that wait for a directory
+	server  *web.Server        // nil while the ports are not open
+	ready   atomic.Bool
+}
+
+// checkHTTP returns the warnings about HTTP. If the options ask for something that cannot be
+// served, that is an error.
+func (s *Setup) checkHTTP() (warnings []string, err error) {
+	plan, warnings, err := s.httpPlan()
+	if plan == nil {
+		return nil, err
+	}
+	more, err := configcheck.WebFiles(plan)
+	switch o := &s.options.HTTP; {
+	case err == nil:
+		return append(warnings, more...), nil
+	case o.Address != "" || o.Users != "" || o.KeyStore != "":
+		return nil, fmt.Errorf("%w: HTTP: %w", ErrRefused, err)
+	}
+	return []string{fmt.Sprintf("%s: %v%s", plan.Pos, err, withoutHTTP)}, nil
+}
+
+// openHTTP begins to serve a broker that has not opened its store yet. It must follow Check, which
+// reports the mistakes in the options and the files.
+func (s *Setup) openHTTP(b *Broker, waiting *slave) (*httpPort, error) {
+	plan, _, err := s.httpPlan()
+	if plan == nil {
+		return nil, err
+	}
+	if _, err := configcheck.WebFiles(plan); err != nil {
+		return nil, nil //nolint:nilerr // Check has warned
+	}
+	o := &s.options.HTTP
+	h := &httpPort{asked: o, plan: plan}
+	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Allows, Messages: o.Messages, Log: b.log,
+		NotReady: func() string { return h.notReady(b, waiting) }}
+	for _, p := range plan.Ports {
+		port := web.Port{Address: p.Address(), TLS: p.TLS}
+		if p.Keys != nil {
+			if port.Keys, err = b.keys.get(*p.Keys); err != nil {
+				return nil, err
+			}
+		}
+		h.options.Ports = append(h.options.Ports, port)
+	}
+	h.setUpLogin()
+	// The master may have the port as well as the store. takeOver tries again.
+	if err := h.listen(waiting); err != nil && o.Address != "" && !s.InUse() {
+		h.close()
+		return nil, err
+	}
+	return h, nil
+}
+
+func (h *httpPort) setUpLogin() {
+	ctx, cancel := context.WithCancel(context.Background())
+	if h.cancel = cancel; !h.plan.HasLogin() {
+		return
+	}
+	h.options.Login = &web.Login{Users: settings.UsersFile(h.plan.Users), Admins: h.plan.Admins,
+		Readers: h.plan.Readers, StockPasswords: h.asked.StockPasswords}
+	if h.plan.JAAS != nil {
+		h.options.Login.Users = settings.JAAS(ctx, h.plan.JAAS)
+	}
+}
+
+// notReady says why a broker does not serve clients. It names no path or process, because probes
+// need no login.
+func (h *httpPort) notReady(b *Broker, waiting *slave) string {
+	switch {
+	case b.stopBegun.Load():
+		return "stopping"
+	case h.ready.Load():
+		return ""
+	case waiting.waitsForLock():
+		return "waiting as slave"
+	}
+	return "starting"
+}
+
+func (h *httpPort) listen(subject operate.Subject) (err error) {
+	h.server, err = web.Listen(subject, h.options)
+	if errors.Is(err, syscall.EADDRINUSE) && h.asked.AnyPort {
+		other, port := h.options, h.plan.Ports[0]
+		other.Ports, port.Port = slices.Clone(other.Ports), 0
+		other.Ports[0].Address = port.Address()
+		h.server, err = web.Listen(subject, other)
+	}
+	if err != nil {
+		return message.Errorf(message.Unavailable, "HTTP: %w; choose another address with --http", err)
+	}
+	for _, url := range h.server.URLs() {
+		h.options.Log.Info("serving HTTP", "address", url, "login", h.plan.HasLogin())
+	}
+	return nil
+}
+
+// takeOver serves the broker that has opened its store.
+func (h *httpPort) takeOver(subject operate.Subject) error {
+	if h == nil {
+		return nil
+	}
+	if h.server != nil {
+		h.server.SetSubject(subject)
+		return nil
+	}
+	err := h.listen(subject)
+	if err != nil && h.asked.Address == "" {
+		h.options.Log.Warn(fmt.Sprintf("%s: %v%s", h.plan.Pos, err, withoutHTTP))
+		return nil
+	}
+	return err
+}
+
+func (h *httpPort) markReady() {
+	if h != nil {
+		h.ready.Store(true)
+	}
+}
+
+func (h *httpPort) close() {
+	if h == nil {
+		return
+	}
+	if h.cancel(); h.server != nil {
+		h.server.Close()
+	}
+}
+
+// HTTPURLs returns the addresses at which the broker serves HTTP.
+func (b *Broker) HTTPURLs() []string {
+	if b.http == nil || b.http.server == nil {
+		return nil
+	}
+	return b.http.server.URLs()
+}

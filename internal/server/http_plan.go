@@ -1,0 +1,150 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/address"
+	"hopwire/internal/config"
+	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/web"
+)
+
+// HTTPOptions say where and to whom a broker serves its console, API and metrics. The zero value
+// opens no port.
+type HTTPOptions struct {
+	// Address is PORT (on loopback), HOST, HOST:PORT or https://HOST:PORT. Port 0 is any free one; to
+	// any other, Options.Position is added. It replaces the ports of a jetty.xml. If it cannot be
+	// served, the broker does not start.
+	Address string
+	// AnyPort chooses a free port if that of Address is taken.
+	AnyPort bool
+	// FromFile uses the ports, key store and users of the jetty.xml that the configuration imports.
+	// If they cannot be served, the broker logs a warning and runs without HTTP.
+	FromFile bool
+
+	// Users is the path of a file with lines NAME: PASSWORD, ROLE. Users with the role admin may
+	// change the broker, and all others may read. An address other than loopback needs users.
+	Users string
+	// StockPasswords accepts ActiveMQ's well-known passwords, such as admin, from other machines.
+	StockPasswords bool
+	// KeyStore is the path of a JKS, PKCS#12 or PEM file, and turns on TLS. KeyFile has the private
+	// key if a PEM file has only certificates.
+	KeyStore, KeyStorePassword, KeyFile string
+	// Hosts are further names by which browsers reach the broker, such as that of a proxy.
+	Hosts []string
+	// Messages serves /api/message, which sends and consumes messages.
+	Messages bool
+}
+
+const (
+	defaultHTTPPort = 8161
+	loopback        = "127.0.0.1"
+)
+
+// httpPlan joins the options with the file's web server. It returns nil if there is nothing to
+// serve. An error is a mistake in the options.
+func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
+	o := &s.options.HTTP
+	plan = &config.Web{}
+	if file := s.config.Web; o.FromFile && file != nil {
+		*plan = *file
+		plan.Ports = slices.Clone(file.Ports)
+	}
+	if o.Users != "" {
+		plan.Users, plan.JAAS = o.Users, nil
+		plan.Admins, plan.Readers = []string{"admin", "admins"}, []string{web.AnyRole}
+	}
+	if o.Address != "" {
+		port, err := s.httpPort(plan)
+		if err != nil {
+			return nil, nil, fmt.Errorf("%w: --http %s: %w", ErrRefused, address.Shown(o.Address), err)
+		}
+		plan.Ports, plan.Included, plan.Excluded = []config.WebPort{port}, nil, nil
+	}
+	for i := range plan.Ports {
+		p := &plan.Ports[i]
+		if o.KeyStore != "" {
+			p.Keys = &keystore.Files{KeyStore: o.KeyStore, KeyStorePassword: o.KeyStorePassword,
+				KeyFile: o.KeyFile}
+		}
+		if !p.IsLoopback() && !plan.HasLogin() {
+			warnings = append(warnings, fmt.Sprintf("%s: the web server has no login, so it listens on"+
+				" %s only; add --http-users FILE to serve other machines", plan.Pos, loopback))
+			p.Host = loopback
+		}
+	}
+	if len(plan.Ports) == 0 {
+		return nil, nil, nil
+	}
+	return plan, slices.Compact(warnings), nil
+}
+
+// httpPort returns the port of HTTPOptions.Address.
+func (s *Setup) httpPort(plan *config.Web) (config.WebPort, error) {
+	p, secure, err := parseHTTPAddress(s.options.HTTP.Address)
+	if p.Port != 0 {
+		p.Port += s.options.Position
+	}
+	switch {
+	case err != nil:
+		return p, err
+	case p.Port > math.MaxUint16:
+		return p, fmt.Errorf("the port must be at most %d", math.MaxUint16)
+	case !p.IsLoopback() && !plan.HasLogin():
+		return p, errors.New("an address that other machines can reach needs a login; add --http-users" +
+			" FILE, or use " + loopback)
+	case !secure || s.options.HTTP.KeyStore != "":
+		return p, nil
+	}
+	for _, other := range plan.Ports {
+		if other.Keys != nil {
+			p.Keys, p.TLS = other.Keys, other.TLS
+			return p, nil
+		}
+	}
+	if p.Keys = &s.config.Broker().TLS; p.Keys.KeyStore == "" {
+		return p, errors.New("there is no key store; add --http-key-store FILE")
+	}
+	return p, nil
+}
+
+func parseHTTPAddress(text string) (p config.WebPort, secure bool, err error) {
+	if strings.Trim(text, "0123456789") == "" {
+		text = loopback + ":" + text
+	} else if ip, err := netip.ParseAddr(text); err == nil && ip.Is6() {
+		text = "[" + text + "]"
+	}
+	if !strings.Contains(text, "://") {
+		text = "http://" + text
+	}
+	u, err := url.Parse(text)
+	if err == nil {
+		p.Host = u.Hostname()
+		p.Port, err = strconv.Atoi(cmp.Or(u.Port(), strconv.Itoa(defaultHTTPPort)))
+	}
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
+		len(u.RequestURI()) > 1 {
+		return p, false, errors.New("write PORT, HOST:PORT, https://HOST:PORT or off")
+	}
+	return p, u.Scheme == "https", nil
+}
+
+// HTTPURLs returns the addresses at which the broker will serve HTTP.
+func (s *Setup) HTTPURLs() (urls []string) {
+	plan, _, _ := s.httpPlan() // Check reports the error
+	if plan == nil {
+		return nil
+	}
+	for _, p := range plan.Ports {
+		urls = append(urls, p.URL())
+	}
+	return urls
+}

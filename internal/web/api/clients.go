@@ -1,0 +1,150 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+)
+
+// Page is one page of a list.
+type Page[T any] struct {
+	Total int            `json:"total"` // on all pages
+	Items manage.List[T] `json:"items"`
+}
+
+// pageOf returns a page of the items in whose texts the search finds a match. An item whose texts
+// are nil is left out.
+func pageOf[T any](items []T, p Paging, texts func(*T) []string) *Page[T] {
+	search, page := strings.ToLower(p.Search), &Page[T]{}
+	for i := range items {
+		if !slices.ContainsFunc(texts(&items[i]), func(text string) bool {
+			return search == "" || strings.Contains(strings.ToLower(text), search)
+		}) {
+			continue
+		}
+		if page.Total++; page.Total > p.Offset && (p.Limit == 0 || len(page.Items) < p.Limit) {
+			page.Items = append(page.Items, items[i])
+		}
+	}
+	return page
+}
+
+type clientsQuery struct {
+	Paging
+	Destination string `query:"destination" doc:"Also matches wildcards and lists that cover it."`
+	ClientID    string `query:"clientId"`
+}
+
+// texts returns the searchable texts of a consumer or producer, or nil if q does not select it.
+func (q *clientsQuery) texts(c operate.Client, destination string, more ...string) []string {
+	if q.ClientID != "" && q.ClientID != c.ClientID || !covers(destination, q.Destination) {
+		return nil
+	}
+	return append(more, destination, c.ClientID, c.User, c.Address)
+}
+
+// covers reports whether a client's destination, which may be a wildcard or a list, includes the
+// wanted one. Every destination covers "".
+func covers(destination, wanted string) bool {
+	if wanted == "" || destination == "" {
+		return wanted == ""
+	}
+	has, _ := message.ParseDestination(destination, message.Queue)
+	want, _ := message.ParseDestination(wanted, message.Queue)
+	return slices.ContainsFunc(has.Split(), func(d message.Destination) bool {
+		return d == want || policy.Matches(d, want)
+	})
+}
+
+type destinationQuery struct {
+	Paging
+	Destination string `query:"destination"`
+}
+
+// DurableKey identifies a durable subscription.
+type DurableKey struct {
+	ClientID string `json:"clientId" maxLength:"65535"`
+	Name     string `json:"name" maxLength:"65535"`
+}
+
+// Decision is the outcome of a prepared transaction.
+type Decision struct {
+	Identified
+	Commit bool `json:"commit"`
+}
+
+func (s *service) addClients() {
+	query(s, route{"/connections", "listConnections", "The connections"}, listConnections)
+	query(s, route{"/consumers", "listConsumers", "The consumers and browsers"}, listConsumers)
+	query(s, route{"/producers", "listProducers", "The producers"}, listProducers)
+	query(s, route{"/durables", "listDurables", "The durable subscriptions"}, listDurables)
+	query(s, route{"/jobs", "listJobs", "The first 10,000 scheduled messages"}, listJobs)
+	change(s, route{"/connections/close", "closeConnection", "Close a client's connection"},
+		func(ctx context.Context, ops operations, c Identified) (Done, error) {
+			return Done{}, ops.CloseConnection(ctx, c.ID)
+		})
+	change(s, route{"/durables/delete", "deleteDurable", "Delete an offline durable subscription"},
+		func(ctx context.Context, _ operations, k DurableKey) (*manage.Removed, error) {
+			return s.subject.RemoveDurable(ctx, k.ClientID, k.Name)
+		})
+	change(s, route{"/jobs/delete", "deleteJob", "Delete a scheduled message"},
+		func(ctx context.Context, ops operations, j Identified) (Done, error) {
+			return Done{}, ops.RemoveJob(ctx, j.ID)
+		})
+	change(s, route{"/transactions/decide", "decide", "Commit or roll back a prepared transaction"},
+		func(ctx context.Context, _ operations, d Decision) (Done, error) {
+			return Done{}, s.subject.Decide(ctx, d.ID, d.Commit)
+		})
+}
+
+func listConnections(ctx context.Context, ops operations, p *Paging) (*Page[operate.Connection], error) {
+	all, err := ops.Clients(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return pageOf(all.Connections, *p, func(c *operate.Connection) []string {
+		return []string{c.ID, c.ClientID, c.User, c.Address, c.Connector, c.Peer}
+	}), nil
+}
+
+func listConsumers(ctx context.Context, ops operations, q *clientsQuery) (*Page[operate.Consumer], error) {
+	all, err := ops.Clients(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return pageOf(all.Consumers, q.Paging, func(c *operate.Consumer) []string {
+		return q.texts(c.Client, c.Destination, c.ID, c.Selector, c.Subscription)
+	}), nil
+}
+
+func listProducers(ctx context.Context, ops operations, q *clientsQuery) (*Page[operate.Producer], error) {
+	all, err := ops.Clients(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return pageOf(all.Producers, q.Paging, func(p *operate.Producer) []string {
+		return q.texts(p.Client, p.Destination, p.ID)
+	}), nil
+}
+
+func listDurables(ctx context.Context, ops operations, q *destinationQuery) (*Page[manage.Subscription], error) {
+	all, err := ops.Durables(ctx)
+	return pageOf(all, q.Paging, func(d *manage.Subscription) []string {
+		if !covers(d.Destination, q.Destination) {
+			return nil
+		}
+		return []string{d.ClientID, d.Name, d.Destination, d.Selector}
+	}), err
+}
+
+func listJobs(ctx context.Context, ops operations, q *destinationQuery) (*Page[operate.Job], error) {
+	all, err := ops.Jobs(ctx, q.Destination)
+	return pageOf(all, q.Paging, func(j *operate.Job) []string {
+		return []string{j.ID, j.MessageID, j.Destination}
+	}), err
+}

@@ -1,0 +1,52 @@
+package api
+
+import (
+	"context"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+)
+
+type locateQuery struct {
+	Destination string `query:"destination" required:"true"`
+}
+
+type traceQuery struct {
+	MessageID     string `query:"messageId"`
+	CorrelationID string `query:"correlationId"`
+}
+
+// Sampling says how many messages a broker traces.
+type Sampling struct {
+	OneIn int `json:"oneIn" minimum:"0" maximum:"1000000000" doc:"1 is all, and 0 is none."`
+}
+
+func (s *service) addNetwork() {
+	query(s, route{"/network", "getNetwork", "The brokers and bridges of the network"},
+		func(ctx context.Context, ops operations, _ *struct{}) (*operate.Map, error) {
+			return ops.Map(ctx)
+		})
+	query(s, route{"/locate", "locate", "Where a destination has messages and consumers"},
+		func(ctx context.Context, ops operations, q *locateQuery) (*operate.Location, error) {
+			return ops.Locate(ctx, q.Destination)
+		})
+	query(s, route{"/trace", "trace", "What the brokers have recorded about a message"},
+		func(ctx context.Context, ops operations, q *traceQuery) (*operate.Trace, error) {
+			return ops.Trace(ctx, operate.TraceQuery{MessageID: q.MessageID,
+				CorrelationID: q.CorrelationID})
+		})
+	change(s, route{"/tracing", "setTracing", "Turn tracing on or off for this broker"},
+		func(ctx context.Context, ops operations, t Sampling) (Done, error) {
+			return Done{}, ops.SetTracing(ctx, t.OneIn)
+		})
+	steer := func(action string) func(context.Context, operations, Named) (Done, error) {
+		return func(ctx context.Context, _ operations, c Named) (Done, error) {
+			_, err := s.subject.Steer(ctx, action, c.Name)
+			return Done{}, err
+		}
+	}
+	change(s, route{"/connectors/start", "startConnector", "Start a network connector"},
+		steer(manage.StartConnector))
+	change(s, route{"/connectors/stop", "stopConnector", "Stop a network connector"},
+		steer(manage.StopConnector))
+}

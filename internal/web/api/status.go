@@ -1,0 +1,72 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+)
+
+// Session describes the login of a request.
+type Session struct {
+	User     string `json:"user"` // "" without a login
+	ReadOnly bool   `json:"readOnly"`
+	Login    bool   `json:"login"` // the server asks for one
+}
+
+type sessionKey struct{}
+
+// WithSession records the login of a request in its context.
+func WithSession(ctx context.Context, s Session) context.Context {
+	return context.WithValue(ctx, sessionKey{}, s)
+}
+
+// Reason explains a reason code.
+type Reason struct {
+	Code    string `json:"code"`
+	Meaning string `json:"meaning"`
+	Fix     string `json:"fix"` // "" if no action is needed
+}
+
+type eventsQuery struct {
+	After int64 `query:"after" minimum:"0" doc:"The sequence of the last event that is known."`
+}
+
+func (s *service) addStatus() {
+	register(s, http.MethodGet, route{"/overview", "getOverview", "The state of the broker"},
+		func(ctx context.Context, _ *struct{}) (*operate.Overview, error) { return s.overview(ctx) })
+	register(s, http.MethodGet, route{"/session", "getSession", "The user and role of this login"},
+		func(ctx context.Context, _ *struct{}) (Session, error) {
+			session, _ := ctx.Value(sessionKey{}).(Session)
+			return session, nil
+		})
+	register(s, http.MethodGet, route{"/reasons", "listReasons", "The reason codes"},
+		func(context.Context, *struct{}) (all []Reason, _ error) {
+			for _, group := range message.ReasonGroups() {
+				for _, t := range group.Texts {
+					all = append(all, Reason{string(t.Reason), t.Summary, t.Fix})
+				}
+			}
+			return all, nil
+		})
+	query(s, route{"/events", "listEvents", "Recent events, oldest first"},
+		func(_ context.Context, ops operations, q *eventsQuery) (manage.List[operate.Event], error) {
+			return ops.Events(q.After), nil
+		})
+}
+
+// overview also answers for a broker that has not started: its status says what it waits for.
+func (s *service) overview(ctx context.Context) (*operate.Overview, error) {
+	if ops, err := s.subject.Operations(); err == nil {
+		return ops.Overview(ctx)
+	}
+	status, err := s.subject.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &operate.Overview{Status: *status, Health: operate.HealthOf(status),
+		NowMs: time.Now().UnixMilli()}, nil
+}

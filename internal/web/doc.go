@@ -1,0 +1,17 @@
+// Package web is a broker's HTTP server. It owns the listeners, the logins and the limits, and
+// mounts the console, the API and the other views of the management model, which are its
+// subpackages.
+//
+// A request passes these steps, of which /health/live and /health/ready need only the first:
+//
+//  1. The limits on connections, sizes and time (listener.go).
+//  2. The client's address, if only some are allowed.
+//  3. The page that has caused the request, against cross-site request forgery (origin.go).
+//  4. The login. Without one, the client must be on this machine and name it as the Host, against
+//     DNS rebinding (login.go).
+//  5. A free place among the concurrent requests of its kind (routes.go).
+//
+// The views do not check rights. A request that may change nothing has a context of
+// manage.ReadOnly, in which the model refuses changes. That covers the read-only role, and the GET
+// requests that change something, such as Jolokia's exec.
+package web

@@ -1,0 +1,178 @@
+package web
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/internal/security/throttle"
+	"hopwire/internal/web/api"
+)
+
+// AnyRole in a list of roles matches every user.
+const AnyRole = "*"
+
+// Login says who may use a server. A user's roles are the groups of the principal.
+type Login struct {
+	Users access.Authenticator
+	// Admins are the roles that may change the broker, and Readers those that may only read.
+	Admins, Readers []string
+	// StockPasswords accepts ActiveMQ's well-known passwords from other machines too.
+	StockPasswords bool
+}
+
+// stockLogins are the users and passwords in the files that ActiveMQ and Karaf ship.
+var stockLogins = [][2]string{{"admin", "admin"}, {"user", "user"}, {"system", "manager"},
+	{"user", "password"}, {"guest", "password"}, {"admin", "activemq"}, {"karaf", "karaf"}}
+
+// refusal is the answer to a request that is not admitted.
+type refusal struct {
+	status int
+	detail string
+}
+
+func (x *refusal) write(w http.ResponseWriter) {
+	if x.status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", `Basic realm="ActiveMQRealm", charset="UTF-8"`)
+	}
+	api.WriteProblem(w, x.status, x.detail)
+}
+
+func forbidden(format string, args ...any) *refusal {
+	return &refusal{http.StatusForbidden, fmt.Sprintf(format, args...)}
+}
+
+// admit checks a request, and returns its context with the operator and the rights.
+func (s *Server) admit(r *http.Request) (context.Context, *refusal) {
+	from, trust := addressOf(r.RemoteAddr), s.trustOf(r)
+	if s.options.Allows != nil && !s.options.Allows(from) {
+		return nil, forbidden("the broker's jetty-security.xml does not allow the address %s", from)
+	}
+	if trust == foreign {
+		return nil, forbidden("requests from other sites are refused; a script can leave out the" +
+			" Origin header, and --http-host allows a name")
+	}
+	var session api.Session
+	operator := "HTTP client " + from.String()
+	if s.logins != nil {
+		var refused *refusal
+		if session, refused = s.logins.check(r, s.isLocal(r)); refused != nil {
+			return nil, refused
+		}
+		operator = "user " + session.User + ", " + operator
+	} else if !s.isLocal(r) && (!from.IsLoopback() || !s.isListed(hostOf(r))) {
+		return nil, forbidden("without a login, the broker answers only direct requests to localhost;" +
+			" start it with --http-users FILE, or name a proxy that has a login with --http-host")
+	}
+	ctx := api.WithSession(manage.WithOperator(r.Context(), operator), session)
+	switch {
+	case session.ReadOnly:
+		ctx = manage.ReadOnly(ctx)
+	case trust == unproven:
+		ctx = manage.ReadOnlyBecause(ctx, "a link or the address bar of a browser cannot change the"+
+			" broker; use the console, or a program such as curl")
+	}
+	return ctx, nil
+}
+
+// logins checks the credentials of requests.
+type logins struct {
+	*Login
+	throttled access.Authenticator
+}
+
+func newLogins(ctx context.Context, l *Login, log *slog.Logger) *logins {
+	// The cache is behind the throttle. In front of it, it would confirm guesses without delay.
+	cache := &loginCache{next: l.Users, log: log, salt: rand.Text(), known: map[digest]cached{}}
+	return &logins{l, throttle.New(ctx, cache)}
+}
+
+// check returns the session of a request. local says whether it comes from this machine.
+func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
+	unauthorized := func(detail string) (api.Session, *refusal) {
+		return api.Session{}, &refusal{http.StatusUnauthorized, detail}
+	}
+	user, password, given := r.BasicAuth()
+	if !given {
+		return unauthorized("a user name and password are required")
+	}
+	strict := !local && !l.StockPasswords
+	// Before the check, so that the answer does not tell whether the password is in use.
+	if strict && slices.Contains(stockLogins, [2]string{user, password}) {
+		return unauthorized("ActiveMQ's stock passwords work only from the broker's own machine;" +
+			" change the password, or start the broker with --http-allow-stock-passwords")
+	}
+	p, err := l.throttled.Authenticate(access.Login{UserName: user, Password: password,
+		Host: addressOf(r.RemoteAddr).String()})
+	switch {
+	case message.KindOf(err) == message.Unavailable:
+		return api.Session{}, &refusal{http.StatusTooManyRequests, err.Error()}
+	case err != nil, p.Guest && strict:
+		return unauthorized("the user name or password is wrong")
+	}
+	has := func(roles []string) bool {
+		return slices.ContainsFunc(roles, func(role string) bool {
+			return role == AnyRole || slices.Contains(p.Groups, role)
+		})
+	}
+	if !has(l.Admins) && !has(l.Readers) {
+		return api.Session{}, forbidden("user %.100q has no role that may use the HTTP port", p.User)
+	}
+	return api.Session{User: p.User, ReadOnly: !has(l.Admins), Login: true}, nil
+}
+
+// Every request has a login, and a check may ask a directory. So successes are remembered briefly.
+const (
+	cacheTime = 10 * time.Second
+	maxCached = 1000
+)
+
+type digest [sha256.Size]byte
+
+type cached struct {
+	principal message.Principal
+	until     time.Time
+}
+
+// loginCache remembers successful logins, and logs failed ones.
+type loginCache struct {
+	next access.Authenticator
+	log  *slog.Logger
+	salt string
+
+	mu    sync.Mutex
+	known map[digest]cached
+}
+
+// Authenticate implements access.Authenticator.
+func (c *loginCache) Authenticate(l access.Login) (message.Principal, error) {
+	key := sha256.Sum256([]byte(c.salt + l.UserName + ":" + l.Password)) // a name has no colon
+	c.mu.Lock()
+	hit := c.known[key]
+	c.mu.Unlock()
+	if time.Now().Before(hit.until) && !hit.principal.IsOutdated() {
+		return hit.principal, nil
+	}
+	p, err := c.next.Authenticate(l)
+	if err != nil {
+		c.log.Warn("HTTP login failed", "address", l.Host, "error",
+			fmt.Sprintf("%.300s", access.Explain(err)))
+		return p, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.known) >= maxCached {
+		clear(c.known)
+	}
+	c.known[key] = cached{p, time.Now().Add(cacheTime)}
+	return p, nil
+}

@@ -1,0 +1,110 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/control"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+	"hopwire/internal/web/api"
+)
+
+// The limits of concurrent requests. Each kind has its own, so that requests that last long cannot
+// keep the others out.
+const (
+	maxQueries  = 8  // GET requests for the broker's state
+	maxCommands = 16 // other methods; Jolokia also reads by POST
+	maxStreams  = 64 // each of /api/v1/stream and /api/message
+	placeWait   = 10 * time.Second
+)
+
+// site is the views of one subject.
+type site struct {
+	ctx    context.Context //nolint:containedctx // ends the site's requests
+	cancel context.CancelFunc
+	mounts []mount
+
+	queries, commands places
+}
+
+// mount is a view at a path and below it. It is built at its first request, so that a broker
+// whose port nobody uses starts as fast, and stays as small, as one without.
+type mount struct {
+	path    string
+	handler func() http.Handler
+	places  places // nil for the site's queries or commands
+}
+
+func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
+	s := &site{queries: make(places, maxQueries), commands: make(places, maxCommands)}
+	s.ctx, s.cancel = context.WithCancel(ctx)
+	subject = withoutNewConnectors{subject}
+	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
+	s.mounts = []mount{ // the first that matches is used
+		{api.Prefix + "/stream", jsonAPI, make(places, maxStreams)},
+		{api.Prefix, jsonAPI, nil},
+		{control.Prefix, sync.OnceValue(func() http.Handler { return control.Remote(subject) }), nil},
+	}
+	return s
+}
+
+func (s *site) serve(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(s.ctx, cancel)()
+	// Not a ServeMux, which redirects paths with "//": Jolokia has destinations in its paths.
+	for _, m := range s.mounts {
+		if rest, ok := strings.CutPrefix(r.URL.Path, m.path); !ok || rest != "" && rest[0] != '/' {
+			continue
+		}
+		free := m.places
+		switch {
+		case free != nil:
+		case r.Method == http.MethodGet:
+			free = s.queries
+		default:
+			free = s.commands
+		}
+		if !free.take(ctx) {
+			w.Header().Set("Retry-After", "1")
+			api.WriteProblem(w, http.StatusServiceUnavailable, "too many requests of this kind are"+
+				" running; try again later")
+			return
+		}
+		defer func() { <-free }()
+		m.handler().ServeHTTP(w, r.WithContext(ctx))
+		return
+	}
+	api.WriteProblem(w, http.StatusNotFound, "no such path")
+}
+
+// places holds one element for each running request.
+type places chan struct{}
+
+// take waits up to placeWait for a free place.
+func (p places) take(ctx context.Context) bool {
+	select {
+	case p <- struct{}{}:
+		return true
+	case <-time.After(placeWait):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// withoutNewConnectors keeps a request from making the broker connect to an address of its choice.
+type withoutNewConnectors struct{ operate.Subject }
+
+// Steer implements manage.Subject.
+func (s withoutNewConnectors) Steer(ctx context.Context, action, what string) ([]string, error) {
+	if action == manage.AddConnector {
+		return nil, message.Errorf(message.Denied, "a connector cannot be added over HTTP; run hopwire"+
+			" connector add on the broker's machine")
+	}
+	return s.Subject.Steer(ctx, action, what)
+}
