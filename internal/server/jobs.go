@@ -42,6 +42,13 @@ func (b *Broker) RemoveJob(ctx context.Context, id string) error {
 	return err
 }
 
+// RemoveJobs implements operate.Changes.
+func (b *Broker) RemoveJobs(ctx context.Context, fromMs, toMs int64) (int64, error) {
+	return changeOnLoop(ctx, b, func(by string, done func(int64, error)) {
+		b.core.RemoveJobs(fromMs, toMs, by, done)
+	})
+}
+
 // describeJob converts a stored job.
 func describeJob(j *store.Job) operate.Job {
 	property := func(name string) string {
@@ -53,5 +60,6 @@ func describeJob(j *store.Job) operate.Job {
 	return operate.Job{ID: scheduler.JobID(j), MessageID: j.Message.ID.String(),
 		Destination: j.Message.Destination.String(), DueMs: j.Due, Fired: j.Fired,
 		Redelivery: j.Kind == store.JobRedelivery, Cron: property(ingress.CronProperty),
-		Period: property(ingress.PeriodProperty)}
+		Period: property(ingress.PeriodProperty), Delay: property(ingress.DelayProperty),
+		Repeat: property(ingress.RepeatProperty), ArrivedMs: j.Message.BrokerInTime}
 }

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
+	"hopwire/internal/plural"
 	"hopwire/internal/policy"
 	"hopwire/internal/store"
 )
@@ -14,8 +15,7 @@ import (
 func (a *Admin) RemoveJob(id, by string, done func(error)) {
 	s := a.ingress.Scheduler()
 	if s == nil {
-		done(message.Errorf(message.IllegalState, "broker %s runs without a scheduler; set"+
-			" schedulerSupport=\"true\"", a.rt.Name))
+		done(a.errNoScheduler())
 		return
 	}
 	s.Remove(id, func(from message.Destination, err error) {
@@ -30,6 +30,24 @@ func (a *Admin) RemoveJob(id, by string, done func(error)) {
 				Text: "scheduled message " + id + " deleted"}, func() { done(nil) })
 		}
 	})
+}
+
+// RemoveJobs deletes the scheduled messages that are due in a range of ms since 1970, ends included.
+func (a *Admin) RemoveJobs(fromMs, toMs int64, by string, done func(int64, error)) {
+	s := a.ingress.Scheduler()
+	if s == nil {
+		done(0, a.errNoScheduler())
+		return
+	}
+	s.RemoveAll(fromMs, toMs, func(n int64, err error) {
+		a.logWhenDurable(event.Event{Reason: message.Purged, By: by, Count: n,
+			Text: plural.Of(n, "scheduled message") + " deleted"}, func() { done(n, err) })
+	})
+}
+
+func (a *Admin) errNoScheduler() error {
+	return message.Errorf(message.IllegalState, "broker %s runs without a scheduler; set"+
+		" schedulerSupport=\"true\"", a.rt.Name)
 }
 
 // EachJob calls visit with the stored jobs of the scheduler, by destination and then by time, until

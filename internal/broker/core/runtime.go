@@ -46,8 +46,14 @@ type Counts struct {
 	Forwarded   int64 // to peers, and confirmed by them
 	Received    int64 // from peers
 	Connections int64
+	EnqueueMs   Summary // how long messages had been on the broker when they were dispatched
 	// Reasons counts refused commands and dropped or suppressed messages by reason code.
 	Reasons map[message.Reason]int64
+}
+
+// ResetCounts sets the totals to 0, except that of connections.
+func (r *Runtime) ResetCounts() {
+	r.Counts = Counts{Reasons: map[message.Reason]int64{}, Connections: r.Counts.Connections}
 }
 
 // Emit reports an event to the broker's owner.

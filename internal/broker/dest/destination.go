@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hopwire/internal/broker/audit"
+	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
@@ -40,6 +41,7 @@ type Destination struct {
 	r                *Registry
 	durableConsumers int    // how many of Consumers are those of durable subscriptions
 	uses             uint64 // see MarkUsed
+	admittedBefore   int64  // see Admitted
 	dirty            bool   // in Registry.dirty
 	pageWaits        []func()
 	spilled          spilled
@@ -57,7 +59,12 @@ type Destination struct {
 type Counts struct {
 	Enqueued, Dequeued, Dispatched, Expired, Forwarded, Duplicates int64
 
-	Bytes    int64 // of all enqueued messages
+	Sizes     core.Summary // of the enqueued messages, in bytes
+	EnqueueMs core.Summary // how long messages had been on the broker when they were dispatched
+	// BlockedSends counts the sends that flow control has blocked, and BlockedMs is how long those
+	// that are no longer blocked have waited.
+	BlockedSends, BlockedMs int64
+
 	Received int64 // from peers
 	// OverLimit is the part of Enqueued that was staged with Staged.OverLimit.
 	OverLimit int64

@@ -62,15 +62,13 @@ func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
 func (d *Destination) charge(e *queue.Entry) {
 	size := e.Message.Size()
 	d.Usage.Add(size)
-	d.Counts.Enqueued++
-	d.Counts.Bytes += size
+	d.countEnqueued(size)
 }
 
 // publish offers a message to the non-durable subscribers and the bridges of a topic.
 func (d *Destination) publish(m *message.Message) {
 	r := d.r
-	d.Counts.Enqueued++
-	d.Counts.Bytes += m.Size()
+	d.countEnqueued(m.Size())
 	r.rt.Counts.Enqueued++
 	m = d.keepForRecovery(m)
 	taken := len(d.Bridges) > 0

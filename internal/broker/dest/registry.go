@@ -88,7 +88,17 @@ func New(rt *core.Runtime, j *journal.Journal, c Config) *Registry {
 		eviction: newEviction(c.MemoryLimitBytes, c.ResidentBytes),
 	}
 	r.Temp = newTempStore(r)
+	r.Events.Dispatched.Add(r.countEnqueueTime)
 	return r
+}
+
+// SetMemoryLimit changes memoryUsage, and with it the levels at which messages leave memory.
+func (r *Registry) SetMemoryLimit(bytes int64) {
+	r.cfg.MemoryLimitBytes = bytes
+	r.Memory.SetLimit(bytes)
+	r.eviction.target = newEviction(bytes, r.cfg.ResidentBytes).target
+	r.ForceEviction()
+	r.Temp.target, r.Temp.next = newTempStore(r).target, 0
 }
 
 // SetHooks connects the registry to the packages above it.

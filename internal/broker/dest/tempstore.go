@@ -145,6 +145,9 @@ func (t *TempStore) Enabled() bool { return t.storage != nil }
 // LimitBytes returns tempUsage, or 0 for no limit.
 func (t *TempStore) LimitBytes() int64 { return t.r.cfg.TempLimitBytes }
 
+// SetLimit changes tempUsage.
+func (t *TempStore) SetLimit(bytes int64) { t.r.cfg.TempLimitBytes = bytes }
+
 // Space returns the disk usage of the temp store.
 func (t *TempStore) Space() store.Space { return t.storage.Space() }
 

@@ -219,6 +219,9 @@ func (in *Ingress) OverStoreLimit(d *dest.Destination) bool {
 	return float64(used) >= float64(limit)/100*float64(d.Policy.Memory.StoreHighWaterPercent)
 }
 
+// SetStoreLimit changes storeUsage.
+func (in *Ingress) SetStoreLimit(bytes int64) { in.cfg.StoreLimitBytes = bytes }
+
 // StoreLimitBytes returns storeUsage, or 0 for no limit.
 func (in *Ingress) StoreLimitBytes() int64 { return in.cfg.StoreLimitBytes }
 

@@ -197,6 +197,7 @@ func (q *blockedSends) remove(s *Send) bool {
 	if !q.has(s) {
 		return false
 	}
+	q.dest.Counts.BlockedMs += (s.in.rt.Mono() - s.wait.since).Milliseconds()
 	q.sends[s.wait.index] = nil
 	q.account(s, -1)
 	if n := q.len(); n <= len(q.sends)/2 || len(q.sends) <= fewHoles {
@@ -285,6 +286,7 @@ func (in *Ingress) WaitingExceeds(limit int64) bool {
 // block makes a send wait in class k.
 func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reason) {
 	d := q.dest
+	d.Counts.BlockedSends++
 	s.wait = &wait{blocked: q, class: k, index: len(q.sends), size: s.Message.Size(),
 		stored: s.stores(d), since: in.rt.Mono()}
 	if q.len() == 0 {

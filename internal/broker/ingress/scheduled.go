@@ -20,6 +20,8 @@ type Scheduler interface {
 	// Remove deletes a job for an operator. done gets its destination, or the zero value if there is
 	// no such job.
 	Remove(jobID string, done func(from message.Destination, err error))
+	// RemoveAll deletes, for an operator, the jobs that are due in a range of ms since 1970.
+	RemoveAll(fromMs, toMs int64, done func(removed int64, err error))
 	// Full reports whether jobSchedulerUsage is reached.
 	Full() bool
 	// Schedule stores a message of purpose Later in the open write group.
@@ -45,6 +47,9 @@ const (
 	PeriodProperty = "AMQ_SCHEDULED_PERIOD"
 	CronProperty   = "AMQ_SCHEDULED_CRON"
 )
+
+// RepeatProperty is how often a scheduled message is repeated. Alone, it schedules nothing.
+const RepeatProperty = "AMQ_SCHEDULED_REPEAT"
 
 // Scheduler returns the scheduler, or nil without schedulerSupport.
 func (in *Ingress) Scheduler() Scheduler { return in.scheduler }

@@ -35,6 +35,7 @@ type Producer struct {
 	Conn *conn.Conn
 	// Dest is nil if the producer is anonymous or does not name one existing destination.
 	Dest *dest.Destination
+	Sent int64 // messages, including those that were refused
 
 	closedByClient bool // so it will never resend
 	warnedOfSkew   bool
@@ -181,7 +182,9 @@ func (sd *Sender) Send(m *message.Message) {
 	if sd.last == nil || sd.last.Info.ID != m.Producer {
 		sd.last = sd.producers[m.Producer]
 	}
-	s.producer = sd.last
+	if s.producer = sd.last; s.producer != nil {
+		s.producer.Sent++
+	}
 	if c.IsBridge {
 		if sd.peer == nil || *sd.peer != c.Peer {
 			sd.peer = new(c.Peer)

@@ -18,7 +18,7 @@ type Client struct {
 	Failover  bool
 	Since     time.Duration // since the login
 	Consumers []ClientConsumer
-	Producers []message.ProducerInfo
+	Producers []ClientProducer
 }
 
 // ClientConsumer is a snapshot of a consumer.
@@ -34,6 +34,12 @@ func isListed(k *message.ConsumerInfo) bool {
 	return k.ID.Session != conn.DefaultSession || !k.Destination.IsAdvisory()
 }
 
+// ClientProducer is a snapshot of a producer.
+type ClientProducer struct {
+	message.ProducerInfo
+	Sent int64
+}
+
 // Clients returns the connections in login order.
 func (in *Inspector) Clients() []Client {
 	now, out := in.Runtime.Mono(), make([]Client, 0, len(in.Conns.All()))
@@ -46,7 +52,7 @@ func (in *Inspector) Clients() []Client {
 			}
 		}
 		for _, p := range in.Ingress.Producers(c) {
-			x.Producers = append(x.Producers, *p.Info)
+			x.Producers = append(x.Producers, ClientProducer{*p.Info, p.Sent})
 		}
 		out = append(out, x)
 	}

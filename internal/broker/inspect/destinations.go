@@ -4,9 +4,11 @@ import (
 	"iter"
 	"time"
 
+	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
+	"hopwire/internal/policy"
 )
 
 // Gauges are the figures of a destination by which a list can be filtered and sorted. They are
@@ -49,6 +51,10 @@ type DestinationDetail struct {
 	MemoryLimitBytes int64 // its own, or else the broker's
 	Durables         int
 	Oldest           time.Duration // the age of the first pending entry in memory
+	Subscriptions    int           // see dest.Destination.SubscriptionCount
+	Unacknowledged   int64         // InFlight, but also of a topic
+	Resident         int64         // messages of a queue that are in memory
+	Policy           *policy.Entry // never changes
 }
 
 // Details returns the snapshots of those of the named destinations that exist, in the same order.
@@ -61,11 +67,13 @@ func (in *Inspector) Details(names []message.Destination) []DestinationDetail {
 			continue
 		}
 		x := DestinationDetail{DestinationStatus: in.statusWithWaits(d, &budget),
-			MemoryBytes: d.Usage.Used(), MemoryLimitBytes: d.Usage.Limit(), Durables: len(d.Shares)}
+			MemoryBytes: d.Usage.Used(), MemoryLimitBytes: d.Usage.Limit(), Durables: len(d.Shares),
+			Subscriptions: d.SubscriptionCount(), Unacknowledged: d.Unacknowledged(), Policy: d.Policy}
 		if x.MemoryLimitBytes == 0 {
 			x.MemoryLimitBytes = in.Dests.Memory.Limit()
 		}
 		if x.Size > 0 {
+			x.Resident = d.Queue.Resident()
 			d.Queue.Oldest(1, func(e *queue.Entry) { x.Oldest = in.Runtime.Mono() - e.Arrived })
 		}
 		out = append(out, x)
@@ -78,13 +86,18 @@ type Sums struct {
 	Queues, Topics, TempQueues, TempTopics int
 	Durables, Consumers, Producers         int
 	Messages, Scheduled                    int64
-	Unconsumed                             int // queues with messages and without a subscriber
+	Unconsumed                             int   // queues with messages and without a subscriber
+	Advisories                             int   // topics
+	Logins                                 int64 // connections since the start
+	ScheduledBytes                         int64
+	Sizes                                  core.Summary // of the enqueued messages
 }
 
 // Summary returns a Status without durable subscriptions, whose only destinations are those with
 // unreadable messages, and the sums over all destinations.
 func (in *Inspector) Summary() (Status, Sums) {
-	s, sums := in.brokerStatus(), Sums{Durables: len(in.Dests.Durables())}
+	s, sums := in.brokerStatus(), Sums{Durables: len(in.Dests.Durables()),
+		Logins: in.Runtime.Counts.Connections, ScheduledBytes: in.Journal.JobBytes()}
 	for d := range in.Dests.Named() {
 		sums.add(d)
 		if d.Queue != nil && d.Queue.Damage().Ranges > 0 {
@@ -114,9 +127,13 @@ func (s *Sums) add(d *dest.Destination) {
 		s.TempQueues++
 	case d.Name.Kind == message.TempTopic:
 		s.TempTopics++
-	case !d.Name.IsAdvisory():
+	case d.Name.IsAdvisory():
+		s.Advisories++
+		return
+	default:
 		s.Topics++
 	}
+	s.Sizes.Merge(d.Counts.Sizes)
 	if d.Queue == nil {
 		return
 	}

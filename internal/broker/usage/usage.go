@@ -27,6 +27,9 @@ func (u *Usage) Used() int64 { return u.used }
 // Limit returns the account's own limit in bytes, or 0.
 func (u *Usage) Limit() int64 { return u.limit }
 
+// SetLimit changes the account's own limit; 0 removes it.
+func (u *Usage) SetLimit(bytes int64) { u.limit = bytes }
+
 // Full reports whether the account or an ancestor has reached its limit.
 func (u *Usage) Full() bool { return u.Beyond(0) }
 

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
@@ -29,7 +30,30 @@ type Counts struct {
 	Scheduled  int64 `json:"scheduled"`
 	// Unconsumed counts the queues that have messages, but neither a consumer nor a bridge that
 	// subscribes.
-	Unconsumed int `json:"unconsumed"`
+	Unconsumed     int     `json:"unconsumed"`
+	Advisories     int     `json:"advisories"` // advisory topics
+	Logins         int64   `json:"logins"`     // connections since the start
+	ScheduledBytes int64   `json:"scheduledBytes"`
+	MessageBytes   Summary `json:"messageBytes"` // the sizes of the enqueued messages
+}
+
+// Summary describes a series of values. All fields are 0 for an empty one.
+type Summary struct {
+	Count int64 `json:"count"`
+	Sum   int64 `json:"sum"`
+	Min   int64 `json:"min"`
+	Max   int64 `json:"max"`
+}
+
+// Average returns the mean, or 0 for an empty series.
+func (s Summary) Average() float64 { return core.Summary(s).Average() }
+
+// Percent returns a usage as whole percent of its limit, or 0 if there is no limit.
+func Percent(used, limit int64) int {
+	if limit <= 0 {
+		return 0
+	}
+	return int(used * 100 / limit)
 }
 
 // Kind is the kind of a destination.
@@ -56,6 +80,27 @@ type Destination struct {
 	Durables         int    `json:"durables"`         // a topic's durable subscriptions
 	// OldestMs is how long the oldest waiting message that is in memory has been on this broker.
 	OldestMs int64 `json:"oldestMs"`
+	// Subscriptions is ActiveMQ's ConsumerCount, which includes bridges, browsers and offline durable
+	// subscriptions.
+	Subscriptions int `json:"subscriptions"`
+	// Unacknowledged is InFlight for a queue. A topic's message counts once for each subscriber.
+	Unacknowledged int64   `json:"unacknowledged"`
+	Resident       int64   `json:"resident"`     // the part of Size that is in memory
+	MessageBytes   Summary `json:"messageBytes"` // the sizes of the enqueued messages
+	EnqueueMs      Summary `json:"enqueueMs"`    // the times from arrival to dispatch
+	// BlockedSends counts the sends that flow control has ever blocked, and BlockedMs is how long
+	// those that are no longer blocked have waited.
+	BlockedSends int64  `json:"blockedSends"`
+	BlockedMs    int64  `json:"blockedMs"`
+	Policy       Policy `json:"policy"`
+}
+
+// Policy has some attributes of a destination's <policyEntry>.
+type Policy struct {
+	ProducerFlowControl bool `json:"producerFlowControl"`
+	Prioritized         bool `json:"prioritized"`
+	AlwaysRetroactive   bool `json:"alwaysRetroactive"`
+	MaxBrowsePageSize   int  `json:"maxBrowsePageSize"` // 0 is no limit
 }
 
 // SortKey is a column by which destinations can be sorted.
@@ -108,9 +153,15 @@ type DestinationPage struct {
 func FromDetail(d *inspect.DestinationDetail) Destination {
 	return Destination{Destination: manage.FromDestination(&d.DestinationStatus),
 		Kind: kindNames[d.Name.Kind], PhysicalName: d.Name.Name, Dispatched: d.Counts.Dispatched,
-		Expired: d.Counts.Expired, EnqueuedBytes: d.Counts.Bytes, MemoryBytes: d.MemoryBytes,
+		Expired: d.Counts.Expired, EnqueuedBytes: d.Counts.Sizes.Sum, MemoryBytes: d.MemoryBytes,
 		MemoryLimitBytes: d.MemoryLimitBytes, Durables: d.Durables,
-		OldestMs: d.Oldest.Milliseconds()}
+		OldestMs: d.Oldest.Milliseconds(), Subscriptions: d.Subscriptions,
+		Unacknowledged: d.Unacknowledged, Resident: d.Resident, MessageBytes: Summary(d.Counts.Sizes),
+		EnqueueMs: Summary(d.Counts.EnqueueMs), BlockedSends: d.Counts.BlockedSends,
+		BlockedMs: d.Counts.BlockedMs,
+		Policy: Policy{ProducerFlowControl: d.Policy.Memory.ProducerFlowControl,
+			Prioritized: d.Policy.Dispatch.Prioritized, AlwaysRetroactive: d.Policy.AlwaysRetroactive,
+			MaxBrowsePageSize: d.Policy.MaxBrowsePageSize}}
 }
 
 var kindNames = [...]Kind{message.Queue: Queue, message.Topic: Topic, message.TempQueue: TempQueue,
@@ -121,5 +172,6 @@ func FromSums(s inspect.Sums) Counts {
 	return Counts{Queues: s.Queues, Topics: s.Topics, TempQueues: s.TempQueues,
 		TempTopics: s.TempTopics, Durables: s.Durables, Consumers: s.Consumers,
 		Producers: s.Producers, Messages: s.Messages, Scheduled: s.Scheduled,
-		Unconsumed: s.Unconsumed}
+		Unconsumed: s.Unconsumed, Advisories: s.Advisories, Logins: s.Logins,
+		ScheduledBytes: s.ScheduledBytes, MessageBytes: Summary(s.Sizes)}
 }

@@ -13,4 +13,7 @@ type Job struct {
 	Redelivery  bool   `json:"redelivery"` // the redelivery plugin has scheduled it
 	Cron        string `json:"cron,omitempty"`
 	Period      string `json:"period,omitempty"` // in ms, as the message has it
+	Delay       string `json:"delay,omitempty"`  // likewise
+	Repeat      string `json:"repeat,omitempty"`
+	ArrivedMs   int64  `json:"arrivedMs"` // since 1970
 }

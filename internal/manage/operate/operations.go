@@ -21,6 +21,7 @@ type Subject interface {
 type Operations interface {
 	Queries
 	Changes
+	Tuning
 	Network
 	// Clients lists the connections, consumers and producers.
 	Clients(ctx context.Context) (*Clients, error)
@@ -76,6 +77,9 @@ type Consumer struct {
 	Browser        bool   `json:"browser"`
 	Exclusive      bool   `json:"exclusive"`
 	Slow           bool   `json:"slow"`
+	NoLocal        bool   `json:"noLocal,omitempty"`
+	Retroactive    bool   `json:"retroactive,omitempty"`
+	Priority       int8   `json:"priority,omitempty"`
 	Prefetch       int    `json:"prefetch"`
 	Unacknowledged int64  `json:"unacknowledged"`
 	Pending        int64  `json:"pending"` // topic messages that wait for it
@@ -89,6 +93,7 @@ type Producer struct {
 	Client
 	Destination string `json:"destination"` // "" if each message names its own
 	WindowBytes int64  `json:"windowBytes"` // producerWindowSize; 0 is none
+	Sent        int64  `json:"sent"`
 }
 
 // FromClients converts the core's list of connections. broker is the broker's name.
@@ -107,11 +112,13 @@ func FromClients(broker string, clients []inspect.Client) *Clients {
 				Destination: k.Info.Destination.String(), Selector: k.Info.Selector,
 				Subscription: k.Info.SubscriptionName, Browser: k.Info.Browser,
 				Exclusive: k.Info.Exclusive, Slow: k.Slow, Prefetch: k.Prefetch,
+				NoLocal: k.Info.NoLocal, Retroactive: k.Info.Retroactive, Priority: k.Info.Priority,
 				Unacknowledged: k.InFlight, Pending: k.Pending, Dispatched: k.Dispatched,
 				Acknowledged: k.Acknowledged})
 		}
 		for _, p := range c.Producers {
-			one := Producer{ID: p.ID.String(), Client: who, WindowBytes: int64(p.WindowSize)}
+			one := Producer{ID: p.ID.String(), Client: who, WindowBytes: int64(p.WindowSize),
+				Sent: p.Sent}
 			if !p.Destination.IsZero() {
 				one.Destination = p.Destination.String()
 			}

@@ -32,6 +32,9 @@ type Changes interface {
 	Send(ctx context.Context, r SendRequest) (string, error)
 	// RemoveJob durably deletes the scheduled message with that scheduledJobId.
 	RemoveJob(ctx context.Context, id string) error
+	// RemoveJobs durably deletes the scheduled messages that are due from fromMs to toMs since 1970,
+	// and counts them.
+	RemoveJobs(ctx context.Context, fromMs, toMs int64) (int64, error)
 	// Dial opens an OpenWire connection to the broker within the process.
 	Dial(ctx context.Context) (net.Conn, error)
 }

@@ -90,6 +90,14 @@ func (s *Scheduler) Remove(jobID string, done func(message.Destination, error)) 
 	s.enqueue(r)
 }
 
+// RemoveAll implements ingress.Scheduler.
+func (s *Scheduler) RemoveAll(fromMs, toMs int64, done func(int64, error)) {
+	r := &request{action: removeAll, m: &message.Message{BrokerSequence: s.host.Sequence()},
+		start: max(0, fromMs), end: toMs}
+	r.from.Due, r.done = r.start, func(err error) { done(r.removed, err) }
+	s.enqueue(r)
+}
+
 func (s *Scheduler) enqueue(r *request) {
 	s.requests.bytes += r.m.Size()
 	s.requests.waiting = append(s.requests.waiting, r)
@@ -147,7 +155,7 @@ func (r *request) answer(err error) {
 
 func (s *Scheduler) finish(r *request, err error) {
 	s.requests.bytes -= r.m.Size()
-	if r.action == removeAll && r.removed > 0 {
+	if r.action == removeAll && r.removed > 0 && isManagement(r.m.Destination) { // else admin logs it
 		s.host.Emit(event.Event{Kind: event.AdminAction, Reason: message.Purged, Dest: r.m.Destination,
 			Count: r.removed, Text: plural.Of(r.removed, "scheduled message") + " removed by request " +
 				r.m.ID.String()})

@@ -13,7 +13,7 @@ import (
 
 // Further properties of scheduled messages; see also ingress.DelayProperty.
 const (
-	repeatProperty = "AMQ_SCHEDULED_REPEAT"
+	repeatProperty = ingress.RepeatProperty
 	// jobIDProperty marks a message that a scheduler has delivered. No scheduler takes it again.
 	jobIDProperty = "scheduledJobId"
 )

@@ -127,12 +127,8 @@ func (s *Scheduler) getsTurn(t *timetable) bool {
 		return false
 	}
 	at := s.bottleneck(t)
-	return at != nil && admitted(at) > t.admitted
+	return at != nil && at.Admitted() > t.admitted
 }
-
-// admitted counts the messages for which a destination had space. It leaves out the jobs that got a
-// turn, or two timetables with the same bottleneck would give each other turns without end.
-func admitted(d *dest.Destination) int64 { return d.Counts.Enqueued - d.Counts.OverLimit }
 
 // setDelayed records why the jobs of a timetable wait. It logs that at most once in maxSleep.
 func (s *Scheduler) setDelayed(t *timetable, reason message.Reason) {
@@ -144,7 +140,7 @@ func (s *Scheduler) setDelayed(t *timetable, reason message.Reason) {
 		return
 	}
 	if at := s.bottleneck(t); at != nil {
-		t.admitted = admitted(at)
+		t.admitted = at.Admitted()
 	}
 	// A wait for the disk's next sync is too short to be worth a line.
 	if (t.loggedAt == 0 || now-t.loggedAt >= maxSleep) && !s.host.Journal.Backlogged() {

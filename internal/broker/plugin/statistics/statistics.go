@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/message"
@@ -30,8 +29,6 @@ const listSlice = 1000
 type Plugin struct {
 	dataDirectory string
 	host          *plugin.Host
-	times         enqueueTimes
-	destTimes     dest.Attachment[enqueueTimes]
 }
 
 // New creates the plugin. dataDirectory is only reported.
@@ -39,15 +36,8 @@ func New(dataDirectory string) *Plugin { return &Plugin{dataDirectory: dataDirec
 
 // Start implements plugin.Plugin.
 func (p *Plugin) Start(h *plugin.Host) {
-	p.host, p.destTimes = h, dest.NewAttachment[enqueueTimes](h.Dests)
+	p.host = h
 	h.Dests.AddMessageHandler(p)
-	h.Dests.Events.Dispatched.Add(func(e dest.Dispatched) {
-		if in := e.Message.BrokerInTime; in > 0 {
-			ms := max(0, h.Wall()-in)
-			p.times.add(ms)
-			p.destTimes.Get(e.Dest).add(ms)
-		}
-	})
 }
 
 // Wants implements dest.MessageHandler.
@@ -63,9 +53,7 @@ func (p *Plugin) Take(t dest.Target) {
 	switch name := d.Name.Name; {
 	case strings.HasPrefix(name, BrokerRequest):
 		if _, reset := request.Property(resetProperty); reset {
-			p.host.Counts = core.Counts{Reasons: map[message.Reason]int64{},
-				Connections: p.host.Counts.Connections}
-			p.times = enqueueTimes{}
+			p.host.ResetCounts()
 		}
 		p.reply(request, p.ofBroker())
 	case strings.HasPrefix(name, subscriptionRequest):

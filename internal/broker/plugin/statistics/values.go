@@ -4,26 +4,16 @@ import (
 	"cmp"
 
 	"hopwire/internal/broker/consumer"
+	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
-	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 )
 
-// enqueueTimes sums up how long messages had been at the broker when they were dispatched, in ms.
-type enqueueTimes struct{ count, sum, min, max int64 }
-
-func (t *enqueueTimes) add(ms int64) {
-	if t.count == 0 || ms < t.min {
-		t.min = ms
-	}
-	t.count, t.sum, t.max = t.count+1, t.sum+ms, max(t.max, ms)
-}
-
-func (t *enqueueTimes) properties() []message.Property {
+func enqueueTimes(t core.Summary) []message.Property {
 	return []message.Property{
-		{Name: "averageEnqueueTime", Value: float64(t.sum) / float64(max(1, t.count))},
-		{Name: "maxEnqueueTime", Value: float64(t.max)},
-		{Name: "minEnqueueTime", Value: float64(t.min)},
+		{Name: "averageEnqueueTime", Value: t.Average()},
+		{Name: "maxEnqueueTime", Value: float64(t.Max)},
+		{Name: "minEnqueueTime", Value: float64(t.Min)},
 	}
 }
 
@@ -33,8 +23,8 @@ func (p *Plugin) ofBroker() []message.Property {
 	for d := range h.Dests.Named() {
 		producers += int64(d.ProducerCount)
 		consumers += int64(d.SubscriptionCount())
-		inFlight += inFlightOf(d)
-		bytes, enqueued = bytes+d.Counts.Bytes, enqueued+d.Counts.Enqueued
+		inFlight += d.Unacknowledged()
+		bytes, enqueued = bytes+d.Counts.Sizes.Sum, enqueued+d.Counts.Enqueued
 		if d.Queue != nil {
 			size += d.Queue.Len()
 			cached += d.Queue.Resident()
@@ -70,7 +60,7 @@ func (p *Plugin) ofBroker() []message.Property {
 		{Name: "stomp+ssl", Value: ""},
 		{Name: "vm", Value: "vm://" + h.Name},
 		{Name: "dataDirectory", Value: p.dataDirectory},
-	}, p.times.properties()...)
+	}, enqueueTimes(h.Counts.EnqueueMs)...)
 }
 
 func (p *Plugin) ofDestination(d *dest.Destination) []message.Property {
@@ -88,15 +78,15 @@ func (p *Plugin) ofDestination(d *dest.Destination) []message.Property {
 		{Name: "dequeueCount", Value: d.Counts.Dequeued},
 		{Name: "dispatchCount", Value: d.Counts.Dispatched},
 		{Name: "expiredCount", Value: d.Counts.Expired},
-		{Name: "inflightCount", Value: inFlightOf(d)},
+		{Name: "inflightCount", Value: d.Unacknowledged()},
 		{Name: "messagesCached", Value: cached},
-		{Name: "averageMessageSize", Value: average(d.Counts.Bytes, d.Counts.Enqueued)},
+		{Name: "averageMessageSize", Value: average(d.Counts.Sizes.Sum, d.Counts.Enqueued)},
 		{Name: "memoryPercentUsage", Value: int32(d.Usage.Percent())},
 		{Name: "memoryUsage", Value: d.Usage.Used()},
 		{Name: "memoryLimit", Value: cmp.Or(d.Usage.Limit(), h.Dests.Memory.Limit())},
 		{Name: "consumerCount", Value: int64(d.SubscriptionCount())},
 		{Name: "producerCount", Value: int64(d.ProducerCount)},
-	}, p.destTimes.Get(d).properties()...)
+	}, enqueueTimes(d.Counts.EnqueueMs)...)
 }
 
 func (p *Plugin) ofConsumer(c *consumer.Consumer) []message.Property {
@@ -123,25 +113,6 @@ func (p *Plugin) ofConsumer(c *consumer.Consumer) []message.Property {
 		{Name: "retroactive", Value: info.Retroactive},
 		{Name: "slowConsumer", Value: stats.Slow},
 	}
-}
-
-// inFlightOf counts a destination's unacknowledged messages. A topic message counts once for each
-// subscriber.
-func inFlightOf(d *dest.Destination) (n int64) {
-	if d.Queue != nil {
-		return int64(d.Queue.HeldCount())
-	}
-	for _, s := range d.Subscribers() {
-		n += int64(s.TopicInFlight(d))
-	}
-	for _, h := range d.Shares {
-		h.Sub.Dest.Queue.EachHeld(func(e *queue.Entry) {
-			if e.Message.Destination == d.Name {
-				n++
-			}
-		})
-	}
-	return n
 }
 
 func average(sum, n int64) int64 {

@@ -1,0 +1,56 @@
+package server
+
+import (
+	"context"
+
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+)
+
+// Settings implements operate.Tuning.
+func (b *Broker) Settings(ctx context.Context) (*operate.Settings, error) {
+	return readLoop(ctx, b, func() *operate.Settings {
+		s := &operate.Settings{}
+		if scheduler := b.config.Scheduler; scheduler != nil {
+			s.Scheduler, s.SchedulerLimitBytes = true, scheduler.LimitBytes
+		}
+		for _, n := range b.networks {
+			s.NetworkConnectors = append(s.NetworkConnectors, operate.NetworkConnector{Name: n.Name,
+				URI: n.URI.String(), User: n.UserName, Duplex: n.Duplex, AutoStart: n.AutoStart,
+				DynamicOnly: n.DynamicOnly, ConduitSubscriptions: n.ConduitSubscriptions,
+				BridgeTempDestinations:   n.BridgeTempDestinations,
+				DecreaseConsumerPriority: n.DecreaseConsumerPriority,
+				SuppressDuplicateQueues:  n.SuppressDuplicateQueues,
+				SuppressDuplicateTopics:  n.SuppressDuplicateTopics,
+				MessageTTL:               n.MessageTTL, ConsumerTTL: n.ConsumerTTL, Prefetch: n.Prefetch})
+		}
+		return s
+	})
+}
+
+// SetLimit implements operate.Tuning.
+func (b *Broker) SetLimit(ctx context.Context, limit operate.Limit, destination string,
+	bytes int64) error {
+	return b.changeDestinationOrBroker(ctx, destination,
+		func(name message.Destination, by string) error { return b.core.SetLimit(limit, name, bytes, by) })
+}
+
+// ResetStatistics implements operate.Tuning.
+func (b *Broker) ResetStatistics(ctx context.Context, destination string) error {
+	return b.changeDestinationOrBroker(ctx, destination, b.core.ResetStatistics)
+}
+
+// changeDestinationOrBroker runs change on the loop. Its name is zero if destination is "".
+func (b *Broker) changeDestinationOrBroker(ctx context.Context, destination string,
+	change func(name message.Destination, by string) error) (err error) {
+	var name message.Destination
+	if destination != "" {
+		if name, err = parseSingleName(destination); err != nil {
+			return err
+		}
+	}
+	_, err = changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
+		done(struct{}{}, change(name, by))
+	})
+	return err
+}
