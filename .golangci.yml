@@ -166,7 +166,7 @@ linters:
           files: ["!$test", "${config-path}/internal/web/*.go", "${config-path}/internal/web/api/**"]
           allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
             hopwire/internal/message, hopwire/internal/policy, hopwire/internal/rungroup,
-            hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
+            hopwire/internal/jetty, hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]

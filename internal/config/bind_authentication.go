@@ -82,7 +82,7 @@ func (b *builder) jaas(n *bean) *JAAS {
 		}
 		return n.text(attribute)
 	}
-	j := &JAAS{Pos: n.pos, properties: b.doc.SystemProperties(), lookupEnv: b.opts.LookupEnv}
+	j := b.loginConfig(n.pos)
 	switch n.el.Name {
 	case "jaasCertificateAuthenticationPlugin":
 		j.CertificateRealm = realm("configuration")
@@ -91,16 +91,22 @@ func (b *builder) jaas(n *bean) *JAAS {
 	default:
 		j.PasswordRealm = realm("configuration")
 	}
+	return j
+}
+
+// loginConfig locates login.config, and collects the properties that it may use.
+func (b *builder) loginConfig(at Pos) *JAAS {
+	j := &JAAS{Pos: at, properties: b.doc.SystemProperties(), lookupEnv: b.opts.LookupEnv}
 	j.File = filepath.Join(j.properties["activemq.conf"], "login.config")
 	if location := b.doc.JVMProperty(loginConfigProperty); location != "" {
 		// In Java a leading = means that this file replaces all others.
 		path, _, err := spring.FilePath(strings.TrimPrefix(location, "="))
 		if j.File = path; err != nil {
-			b.Problem(n.pos, "%s is not a valid location: %v", loginConfigProperty, err).
+			b.Problem(at, "%s is not a valid location: %v", loginConfigProperty, err).
 				Fix("give the path of login.config")
 		}
 	}
-	j.TrustStore = b.sslProperties(n.pos)
+	j.TrustStore = b.sslProperties(at)
 	j.TrustStore.KeyStore, j.TrustStore.KeyStorePassword = "", ""
 	text, _ := spring.ReadRegularFile(j.File) // a failure is reported with the file's other mistakes
 	for _, m := range loginPlaceholder.FindAllSubmatch(text, maxLoginPlaceholders) {

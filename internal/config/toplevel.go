@@ -28,17 +28,14 @@ func (b *builder) file(root *spring.Node, c *Config) {
 			b.addBroker(n, c)
 		}
 	}
-	console := false
+	var console *spring.Node
 	for _, n := range b.doc.Beans {
 		switch {
 		case isRead(n), b.doc.Used(n), n.Name == "description", n.Name == "alias":
 		case b.isBroker(n):
 			b.notStarted(n.Pos, "this broker", c.Broker().Name)
 		case spring.IsConsole(n):
-			if !console {
-				b.console(n)
-			}
-			console = true
+			console = cmp.Or(console, n)
 		default:
 			b.besideBroker(n)
 		}
@@ -51,6 +48,9 @@ func (b *builder) file(root *spring.Node, c *Config) {
 		return
 	}
 	run := c.Broker()
+	if console != nil {
+		c.Web = b.web(console, run)
+	}
 	for _, other := range c.Brokers {
 		if other != run {
 			b.notStarted(other.Pos, "broker "+other.Name, run.Name)
@@ -80,17 +80,6 @@ func (b *builder) addBroker(n *spring.Node, c *Config) {
 	}
 	b.brokers[broker.Name] = true
 	c.Brokers = append(c.Brokers, broker)
-}
-
-func (b *builder) console(n *spring.Node) {
-	what := "the embedded web server"
-	if n.Name == "import" {
-		what = "the web server of " + n.Get("resource")
-	}
-	b.Unserved(n.Pos, "%s is not supported", what).
-		So("there is no web console, Jolokia or REST API, and HTTP health checks (usually on port " +
-			"8161) fail").Fix("use hopwire status, browse and explain, and point health checks at the " +
-		"OpenWire port")
 }
 
 // passiveClasses are parts of the names of Java classes that do nothing for clients on their own.

@@ -2,13 +2,12 @@ package config
 
 import (
 	"cmp"
-	"net"
-	"net/netip"
 	"slices"
 	"strconv"
 
-	"hopwire/internal/tlsconfig"
-	"hopwire/internal/tlsconfig/keystore"
+	"hopwire/internal/config/finding"
+	"hopwire/internal/config/jettyxml"
+	"hopwire/internal/config/spring"
 )
 
 // Web is ActiveMQ's web server, as jetty.xml describes it.
@@ -22,46 +21,74 @@ type Web struct {
 	// Admins are the roles that may change the broker, and Readers those that may only read. "*" is
 	// any user.
 	Admins, Readers []string
-	// Included and Excluded restrict the addresses of clients. Without Included, all are included.
-	Included, Excluded []AddressRange
+	Clients         WebClients
 }
 
 // WebPort is a connector of the web server.
-type WebPort struct {
-	Host string // "" is every address
-	Port int
-	Keys *keystore.Files // nil for plain HTTP
-	TLS  tlsconfig.Options
-}
+type WebPort = jettyxml.Port
+
+// WebClients restricts the addresses of the web server's clients.
+type WebClients = jettyxml.Clients
 
 // HasLogin reports whether users must log in.
 func (w *Web) HasLogin() bool { return w.Users != "" || w.JAAS != nil }
 
-// Address returns HOST:PORT.
-func (p WebPort) Address() string {
-	return net.JoinHostPort(cmp.Or(p.Host, "0.0.0.0"), strconv.Itoa(p.Port))
+// IsLoopback reports whether only this machine can reach the ports.
+func (w *Web) IsLoopback() bool {
+	return !slices.ContainsFunc(w.Ports, func(p WebPort) bool { return !p.IsLoopback() })
 }
 
-// URL returns the address of the console.
-func (p WebPort) URL() string {
-	if p.Keys != nil {
-		return "https://" + p.Address() + "/"
+// ServedPorts returns the ports as Hopwire opens them: without a login, on loopback only.
+func (w *Web) ServedPorts() []WebPort {
+	ports := slices.Clone(w.Ports)
+	for i, p := range ports {
+		if !p.IsLoopback() && !w.HasLogin() {
+			ports[i].Host = "127.0.0.1"
+		}
 	}
-	return "http://" + p.Address() + "/"
+	return ports
 }
 
-// IsLoopback reports whether only this machine can reach the port.
-func (p WebPort) IsLoopback() bool {
-	ip, _ := netip.ParseAddr(p.Host)
-	return p.Host == "localhost" || ip.IsLoopback()
-}
-
-// AddressRange is the IP addresses from First to Last.
-type AddressRange struct{ First, Last netip.Addr }
-
-// Allows reports whether a client's address may use the web server.
-func (w *Web) Allows(a netip.Addr) bool {
-	has := func(r AddressRange) bool { return r.First.Compare(a) <= 0 && a.Compare(r.Last) <= 0 }
-	return (len(w.Included) == 0 || slices.ContainsFunc(w.Included, has)) &&
-		!slices.ContainsFunc(w.Excluded, has)
+// web binds the web server, whose first import or bean is n. It returns nil, and never a problem,
+// for one that cannot be served.
+func (b *builder) web(n *spring.Node, broker *Broker) *Web {
+	unserved := func(at Pos, text, fix string) *Web {
+		b.Unserved(at, "%s", text).So("the web server's port is not opened").
+			Fix("%s, or start with --http ADDRESS", fix)
+		return nil
+	}
+	s, mistake := jettyxml.Read(b.doc, n.Pos)
+	if mistake != nil {
+		return unserved(mistake.Pos, mistake.Text, cmp.Or(mistake.Fix, "correct it"))
+	}
+	for _, p := range s.Ports {
+		if p.Port != 0 && slices.ContainsFunc(broker.Transports, func(t *Transport) bool {
+			return t.URI.Port == strconv.Itoa(p.Port)
+		}) {
+			return unserved(n.Pos, "a transport connector has the web server's port "+
+				strconv.Itoa(p.Port), "change one of them")
+		}
+	}
+	for _, a := range s.Applications {
+		b.Unserved(a.Pos, "the web application %s is not supported", a.Path).
+			So("Hopwire cannot run Java code, so its pages are missing").
+			Fix("use Hopwire's console, or run the application elsewhere against /api/jolokia")
+	}
+	w := &Web{Pos: n.Pos, Ports: s.Ports, Admins: s.Admins, Readers: s.Readers, Clients: s.Clients}
+	if !s.Authenticates && w.IsLoopback() {
+		return w
+	}
+	if w.Users = s.Users; s.Realm != "" {
+		apart := &builder{Log: new(finding.Log), doc: b.doc, opts: b.opts}
+		if w.JAAS = apart.loginConfig(n.Pos); len(apart.Problems) > 0 {
+			return unserved(n.Pos, apart.Problems[0].Text, apart.Problems[0].Fix)
+		}
+		w.JAAS.PasswordRealm = s.Realm
+	}
+	if !s.Authenticates && w.HasLogin() {
+		b.Notice(n.Pos, Warning, Differs, "the web server is open to the network without a login").
+			So("Hopwire asks for a user of its realm all the same").
+			Fix("give your scripts a login, or set its host to 127.0.0.1")
+	}
+	return w
 }

@@ -3,6 +3,7 @@ package configcheck
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"hopwire/internal/address"
@@ -22,6 +23,19 @@ type File struct {
 	// Config is what could be read, also of a file with errors; nil if that is nothing.
 	Config   *config.Config
 	Findings []Finding
+}
+
+// HTTP returns the addresses at which the web server of the file's jetty.xml will be served.
+func (f *File) HTTP() (urls []string) {
+	if f.Config == nil || f.Config.Web == nil || slices.ContainsFunc(f.Findings, func(x Finding) bool {
+		return x.Rule == WebServer && x.Level == NotServed
+	}) {
+		return nil
+	}
+	for _, p := range f.Config.Web.ServedPorts() {
+		urls = append(urls, p.URL())
+	}
+	return urls
 }
 
 const doesNotStart = "the broker does not start"
@@ -53,6 +67,7 @@ func Read(path string, o Options) *File {
 		f.Findings = append(f.Findings, Store(b, nil)...)
 		f.Findings = append(f.Findings, storeLocation(c)...)
 		f.Findings = append(f.Findings, keyStores(b)...)
+		f.Findings = append(f.Findings, webServer(c.Web)...)
 	}
 	return f
 }

@@ -58,6 +58,7 @@ const (
 
 	LoginFile           Rule = "login-file"
 	LoginFileUnreadable Rule = "login-file-unreadable"
+	WebServer           Rule = "web-server"
 	KeyStoreInvalid     Rule = "key-store-invalid"
 	KeyStoreUnreadable  Rule = "key-store-unreadable"
 	Expiry              Rule = "expiry"

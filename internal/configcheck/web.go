@@ -1,7 +1,9 @@
 package configcheck
 
 import (
+	"cmp"
 	"context"
+	"strings"
 
 	"hopwire/internal/config"
 	"hopwire/internal/security/jaas"
@@ -10,8 +12,8 @@ import (
 )
 
 // WebFiles reads the key stores and the users of a web server. The error says why it cannot be
-// served, and each warning why some users cannot log in.
-func WebFiles(w *config.Web) (warnings []string, err error) {
+// served, and each warning why some users cannot log in. allowStock is --http-allow-stock-passwords.
+func WebFiles(w *config.Web, allowStock bool) (warnings []string, err error) {
 	for _, p := range w.Ports {
 		if p.Keys == nil {
 			continue
@@ -36,6 +38,35 @@ func WebFiles(w *config.Web) (warnings []string, err error) {
 		for _, line := range realm.Problems {
 			warnings = append(warnings, w.Users+": "+line)
 		}
+		if stock := realm.StockUsers(); len(stock) > 0 && !allowStock && !w.IsLoopback() &&
+			!w.Clients.AreLocal() {
+			warnings = append(warnings, w.Users+": stock passwords ("+strings.Join(stock, ", ")+") work"+
+				" from this machine only; change them, or add --http-allow-stock-passwords")
+		}
 	}
 	return warnings, nil
+}
+
+// webServer finds what keeps the web server of jetty.xml from working as it does in ActiveMQ.
+func webServer(w *config.Web) (out []Finding) {
+	if w == nil {
+		return nil
+	}
+	add := func(level Level, line, consequence string) {
+		text, fix, _ := strings.Cut(line, "; ")
+		out = append(out, Finding{Level: level, Rule: WebServer, Pos: w.Pos, Text: text,
+			Consequence: consequence, Fix: cmp.Or(fix, "correct the file, or its path or password")})
+	}
+	warnings, err := WebFiles(w, false)
+	if err != nil {
+		add(NotServed, err.Error(), "on this machine, the web server's port is not opened")
+	}
+	for _, line := range warnings {
+		add(Risk, line, "some logins to the web server fail")
+	}
+	if !w.IsLoopback() && !w.HasLogin() {
+		add(Differs, "the web server is open to the network without a login; start with --http-users"+
+			" FILE", "Hopwire serves it on 127.0.0.1 only")
+	}
+	return out
 }

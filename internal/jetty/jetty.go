@@ -98,6 +98,25 @@ func (r *Realm) Check(name, password string) (roles []string, ok bool) {
 	return u.roles, true
 }
 
+// stockLogins are the users and passwords in the files that ActiveMQ and Karaf ship.
+var stockLogins = [][2]string{{"admin", "admin"}, {"admin", "activemq"}, {"guest", "password"},
+	{"karaf", "karaf"}, {"system", "manager"}, {"user", "user"}, {"user", "password"}}
+
+// IsStock reports whether a login is one that everybody knows.
+func IsStock(name, password string) bool {
+	return slices.Contains(stockLogins, [2]string{name, password})
+}
+
+// StockUsers returns the users who have a stock password.
+func (r *Realm) StockUsers() (names []string) {
+	for _, login := range stockLogins {
+		if _, ok := r.Check(login[0], login[1]); ok {
+			names = append(names, login[0])
+		}
+	}
+	return names
+}
+
 // Deobfuscate returns the password in OBF:TEXT. Any other password is returned unchanged.
 func Deobfuscate(password string) (string, error) {
 	text, obfuscated := strings.CutPrefix(password, "OBF:")

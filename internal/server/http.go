@@ -37,7 +37,7 @@ func (s *Setup) checkHTTP() (warnings []string, err error) {
 	if plan == nil {
 		return nil, err
 	}
-	more, err := configcheck.WebFiles(plan)
+	more, err := configcheck.WebFiles(plan, s.options.HTTP.StockPasswords)
 	switch o := &s.options.HTTP; {
 	case err == nil:
 		return append(warnings, more...), nil
@@ -49,17 +49,14 @@ func (s *Setup) checkHTTP() (warnings []string, err error) {
 
 // openHTTP begins to serve a broker that has not opened its store yet. It must follow Check, which
 // reports the mistakes in the options and the files.
-func (s *Setup) openHTTP(b *Broker, waiting *slave) (*httpPort, error) {
-	plan, _, err := s.httpPlan()
+func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
+	plan := s.servedHTTP()
 	if plan == nil {
-		return nil, err
-	}
-	if _, err := configcheck.WebFiles(plan); err != nil {
-		return nil, nil //nolint:nilerr // Check has warned
+		return nil, nil
 	}
 	o := &s.options.HTTP
 	h := &httpPort{asked: o, plan: plan}
-	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Allows, Messages: o.Messages, Log: b.log,
+	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows, Messages: o.Messages, Log: b.log,
 		NotReady: func() string { return h.notReady(b, waiting) }}
 	for _, p := range plan.Ports {
 		port := web.Port{Address: p.Address(), TLS: p.TLS}

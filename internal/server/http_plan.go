@@ -7,12 +7,12 @@ import (
 	"math"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
 	"hopwire/internal/address"
 	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
 	"hopwire/internal/tlsconfig/keystore"
 	"hopwire/internal/web"
 )
@@ -56,7 +56,6 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 	plan = &config.Web{}
 	if file := s.config.Web; o.FromFile && file != nil {
 		*plan = *file
-		plan.Ports = slices.Clone(file.Ports)
 	}
 	if o.Users != "" {
 		plan.Users, plan.JAAS = o.Users, nil
@@ -67,24 +66,23 @@ func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("%w: --http %s: %w", ErrRefused, address.Shown(o.Address), err)
 		}
-		plan.Ports, plan.Included, plan.Excluded = []config.WebPort{port}, nil, nil
-	}
-	for i := range plan.Ports {
-		p := &plan.Ports[i]
-		if o.KeyStore != "" {
-			p.Keys = &keystore.Files{KeyStore: o.KeyStore, KeyStorePassword: o.KeyStorePassword,
-				KeyFile: o.KeyFile}
-		}
-		if !p.IsLoopback() && !plan.HasLogin() {
-			warnings = append(warnings, fmt.Sprintf("%s: the web server has no login, so it listens on"+
-				" %s only; add --http-users FILE to serve other machines", plan.Pos, loopback))
-			p.Host = loopback
-		}
+		plan.Ports, plan.Clients = []config.WebPort{port}, config.WebClients{}
 	}
 	if len(plan.Ports) == 0 {
 		return nil, nil, nil
 	}
-	return plan, slices.Compact(warnings), nil
+	if !plan.IsLoopback() && !plan.HasLogin() {
+		warnings = append(warnings, fmt.Sprintf("%s: the web server has no login, so it listens on %s"+
+			" only; add --http-users FILE to serve other machines", plan.Pos, loopback))
+	}
+	plan.Ports = plan.ServedPorts()
+	for i := range plan.Ports {
+		if o.KeyStore != "" {
+			plan.Ports[i].Keys = &keystore.Files{KeyStore: o.KeyStore,
+				KeyStorePassword: o.KeyStorePassword, KeyFile: o.KeyFile}
+		}
+	}
+	return plan, warnings, nil
 }
 
 // httpPort returns the port of HTTPOptions.Address.
@@ -137,14 +135,22 @@ func parseHTTPAddress(text string) (p config.WebPort, secure bool, err error) {
 	return p, u.Scheme == "https", nil
 }
 
+// servedHTTP returns the plan, or nil if it has a mistake. Check reports that.
+func (s *Setup) servedHTTP() *config.Web {
+	if plan, _, _ := s.httpPlan(); plan != nil {
+		if _, err := configcheck.WebFiles(plan, true); err == nil {
+			return plan
+		}
+	}
+	return nil
+}
+
 // HTTPURLs returns the addresses at which the broker will serve HTTP.
 func (s *Setup) HTTPURLs() (urls []string) {
-	plan, _, _ := s.httpPlan() // Check reports the error
-	if plan == nil {
-		return nil
-	}
-	for _, p := range plan.Ports {
-		urls = append(urls, p.URL())
+	if plan := s.servedHTTP(); plan != nil {
+		for _, p := range plan.Ports {
+			urls = append(urls, p.URL())
+		}
 	}
 	return urls
 }

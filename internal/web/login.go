@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/access"
+	"hopwire/internal/jetty"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
 	"hopwire/internal/security/throttle"
@@ -29,10 +30,6 @@ type Login struct {
 	// StockPasswords accepts ActiveMQ's well-known passwords from other machines too.
 	StockPasswords bool
 }
-
-// stockLogins are the users and passwords in the files that ActiveMQ and Karaf ship.
-var stockLogins = [][2]string{{"admin", "admin"}, {"user", "user"}, {"system", "manager"},
-	{"user", "password"}, {"guest", "password"}, {"admin", "activemq"}, {"karaf", "karaf"}}
 
 // refusal is the answer to a request that is not admitted.
 type refusal struct {
@@ -55,7 +52,7 @@ func forbidden(format string, args ...any) *refusal {
 func (s *Server) admit(r *http.Request) (context.Context, *refusal) {
 	from, trust := addressOf(r.RemoteAddr), s.trustOf(r)
 	if s.options.Allows != nil && !s.options.Allows(from) {
-		return nil, forbidden("the broker's jetty-security.xml does not allow the address %s", from)
+		return nil, forbidden("the InetAccessHandler in the broker's Jetty files does not allow the address %s", from)
 	}
 	if trust == foreign {
 		return nil, forbidden("requests from other sites are refused; a script can leave out the" +
@@ -107,7 +104,7 @@ func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 	}
 	strict := !local && !l.StockPasswords
 	// Before the check, so that the answer does not tell whether the password is in use.
-	if strict && slices.Contains(stockLogins, [2]string{user, password}) {
+	if strict && jetty.IsStock(user, password) {
 		return unauthorized("ActiveMQ's stock passwords work only from the broker's own machine;" +
 			" change the password, or start the broker with --http-allow-stock-passwords")
 	}

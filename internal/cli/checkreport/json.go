@@ -23,6 +23,7 @@ type file struct {
 	File    string              `json:"file"`
 	Broker  string              `json:"broker"`
 	Verdict configcheck.Verdict `json:"verdict"`
+	HTTP    []string            `json:"http"`
 }
 
 type finding struct {
@@ -60,7 +61,8 @@ func reportJSON(r *configcheck.Report, o Options) report {
 	out := report{Verdict: r.Verdict(), Findings: findingsJSON(o.shown(r.Findings)),
 		NewlyReachable: append([]configcheck.Reach{}, r.NewReach...)}
 	for _, f := range r.Files {
-		entry := file{File: f.Path, Verdict: configcheck.VerdictOf(f.Findings)}
+		entry := file{File: f.Path, Verdict: configcheck.VerdictOf(f.Findings),
+			HTTP: append([]string{}, f.HTTP()...)}
 		if f.Config != nil {
 			entry.Broker = f.Config.Broker().Name
 		}

@@ -44,10 +44,34 @@ func Report(w io.Writer, r *configcheck.Report, o Options) error {
 			terminal.Fprintf(w, ": %s", configcheck.VerdictOf(f.Findings))
 		}
 		terminal.Fprintln(w)
+		printHTTP(w, f)
 	}
 	terminal.Fprintln(w, summary(r.Findings, o))
 	_, err := terminal.Fprintln(w, r.Verdict())
 	return err
+}
+
+// printHTTP says what Hopwire serves in place of ActiveMQ's web server.
+func printHTTP(w io.Writer, f *configcheck.File) {
+	urls := f.HTTP()
+	if len(urls) == 0 {
+		return
+	}
+	login := "without a login"
+	switch web := f.Config.Web; {
+	case web.JAAS != nil:
+		login = "to the users of realm " + web.JAAS.PasswordRealm
+	case web.Users != "":
+		login = "to the users of " + web.Users
+	}
+	if f.Config.Web.Clients.AreLocal() {
+		login += ", on this machine only"
+	}
+	terminal.Fprintf(w, "    Serves %s %s:\n", strings.Join(urls, " and "), login)
+	terminal.Fprintln(w, "    Hopwire's console and API, /metrics, /api/jolokia, /admin/xml and, with"+
+		" --http-messages, /api/message.")
+	terminal.Fprintln(w, "    ActiveMQ's other /admin pages are not served, and jolokia-access.xml is"+
+		" not read.")
 }
 
 func defaultsOf(c *config.Config) string {

@@ -39,10 +39,11 @@ var brokerElements = []*Element{
 	{Name: "tempUsage", Doc: "the limit of the temp store", Attributes: diskUsage("50 gb")},
 	{Name: "jobSchedulerUsage", Doc: "the limit of scheduled messages",
 		Attributes: diskUsage("50 gb")},
-	{Name: "managementContext", Status: NoEffect, Open: true, Doc: "JMX settings. Hopwire has no JMX",
+	{Name: "managementContext", Status: NoEffect, Open: true,
+		Doc: "JMX settings. Hopwire serves ActiveMQ's MBeans through Jolokia only",
 		Attributes: []Attribute{
 			missing("createConnector", Bool, "", unserved("no JMX port is opened, so JMX monitoring and "+
-				"management tools cannot connect", "use hopwire status --json or <statisticsBrokerPlugin>")).
+				"management tools cannot connect", "use /api/jolokia or /metrics on the HTTP port")).
 				without("false"),
 			missing("connectorPort", Int, "1099", harmless("it applies to the JMX port only")),
 		}},
@@ -96,7 +97,7 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"if false, there is no store, and persistent messages stay in memory"),
 	attr("deleteAllMessagesOnStartup", Bool, "false", Supported,
 		"empties the store at start. As in ActiveMQ, scheduled messages stay"),
-	attr("useJmx", Bool, "true", NoEffect, "management is always on, and does not use JMX"),
+	attr("useJmx", Bool, "true", NoEffect, "Jolokia is served whenever there is an HTTP port"),
 	attr("enableStatistics", Bool, "true", NoEffect, "counters are always on"),
 	attr("advisorySupport", Bool, "true", Supported,
 		"publishes advisory topics. Peers need them to learn of demand"),
@@ -188,7 +189,7 @@ var brokerProperties = []Property{
 	many("destinations", Supported, "destinations that are created at start", destinationNames...),
 	many("destinationInterceptors", Supported, "virtual destinations and mirrored queues",
 		"virtualDestinationInterceptor", "mirroredQueue"),
-	one("managementContext", Supported, "JMX settings. Hopwire has no JMX", "managementContext"),
+	one("managementContext", Supported, "JMX settings", "managementContext"),
 	one("persistenceAdapter", Supported, "the store for persistent messages", persistenceAdapters...),
 	one("persistenceFactory", Supported, "an older form of persistenceAdapter",
 		"journalPersistenceAdapterFactory", "journaledJDBC", "amqPersistenceAdapterFactory", "mKahaDB",

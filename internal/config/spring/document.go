@@ -43,6 +43,7 @@ type Document struct {
 	unread    []string // imports that failed
 	asked     map[string]bool
 	jasypt    encryptor
+	console   bool // see Console
 
 	resolver       *resolver
 	former         *resolver // see ResolveAsFirstRelease; made on first use
@@ -109,7 +110,7 @@ func (d *Document) include(container *Node, depth int) {
 		switch {
 		case n.Name == "beans":
 			d.include(n, depth)
-		case n.Name == "import" && !IsConsole(n) && !IsCamel(n):
+		case n.Name == "import" && (d.console || !IsConsole(n)) && !IsCamel(n):
 			d.importFiles(n, depth)
 		default:
 			d.Beans = append(d.Beans, n)

@@ -185,3 +185,8 @@ func (d *Document) read(path string) ([]byte, error) {
 	d.files[path] = data
 	return data, nil
 }
+
+func isPipe(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().Type() == fs.ModeNamedPipe
+}
