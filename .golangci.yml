@@ -155,7 +155,7 @@ linters:
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
-            hopwire/internal/rungroup, hopwire/openwire/primitive]
+            hopwire/internal/rungroup, hopwire/openwire/primitive, hopwire/client]
         jetty:
           <<: *layer
           files: ["!$test", "${config-path}/internal/jetty/**"]
@@ -167,6 +167,11 @@ linters:
           allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
             hopwire/internal/message, hopwire/internal/policy, hopwire/internal/rungroup,
             hopwire/internal/jetty, hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
+        monitoring:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]
+          allow: [hopwire/internal/manage, hopwire/internal/bridge$, hopwire/internal/message,
+            hopwire/internal/policy, hopwire/client, hopwire/openwire/primitive]
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]

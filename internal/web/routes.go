@@ -12,13 +12,18 @@ import (
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/internal/web/api"
+	"hopwire/internal/web/classic"
+	"hopwire/internal/web/jolokia"
+	"hopwire/internal/web/metrics"
 )
 
 // The limits of concurrent requests. Each kind has its own, so that requests that last long cannot
 // keep the others out.
 const (
 	maxQueries  = 8  // GET requests for the broker's state
-	maxCommands = 16 // other methods; Jolokia also reads by POST
+	maxCommands = 16 // other methods
+	maxScrapes  = 4
+	maxJolokia  = 8
 	maxStreams  = 64 // each of /api/v1/stream and /api/message
 	placeWait   = 10 * time.Second
 )
@@ -45,9 +50,19 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	subject = withoutNewConnectors{subject}
 	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
+	activeMQ := sync.OnceValue(func() http.Handler {
+		return classic.New(subject, classic.Options{Messages: o.Messages})
+	})
 	s.mounts = []mount{ // the first that matches is used
 		{api.Prefix + "/stream", jsonAPI, make(places, maxStreams)},
 		{api.Prefix, jsonAPI, nil},
+		{metrics.Path, sync.OnceValue(func() http.Handler { return metrics.New(subject) }),
+			make(places, maxScrapes)},
+		{jolokia.Prefix, sync.OnceValue(func() http.Handler {
+			return jolokia.New(subject, jolokia.Options{Log: o.Log})
+		}), make(places, maxJolokia)},
+		{classic.XMLPrefix, activeMQ, nil},
+		{classic.MessagePrefix, activeMQ, make(places, maxStreams)},
 		{control.Prefix, sync.OnceValue(func() http.Handler { return control.Remote(subject) }), nil},
 	}
 	return s

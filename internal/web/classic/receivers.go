@@ -1,0 +1,159 @@
+package classic
+
+import (
+	"context"
+	"crypto/sha256"
+	"net/http"
+	"sync"
+	"time"
+
+	"hopwire/client"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+)
+
+// The limits of the consumers that are kept between requests with a clientId.
+const (
+	MaxKept     = 256
+	keptTimeout = 5 * time.Minute // without a request
+)
+
+// owner is a clientId with the credentials that have used it. Another user with the same clientId
+// gets other consumers.
+type owner struct {
+	clientID string // "" if the consumer lasts for one request
+	login    [sha256.Size]byte
+}
+
+func ownerOf(r *http.Request) owner {
+	return owner{r.Form.Get("clientId"), sha256.Sum256([]byte(r.Header.Get("Authorization")))}
+}
+
+type subscription struct {
+	owner
+	destination, selector string
+}
+
+// receiver is a consumer with a connection of its own.
+type receiver struct {
+	subscription
+	turn chan struct{} // has an element while somebody uses the fields below
+
+	conn     *client.Conn // nil until it is opened
+	consumer *client.Consumer
+	idle     *time.Timer
+}
+
+// receivers keeps the consumers of requests with a clientId, so that a topic's messages between two
+// requests are not lost.
+type receivers struct {
+	mu   sync.Mutex
+	kept map[subscription]*receiver
+}
+
+// acquire returns the receiver for a subscription, after the request that is using it has ended.
+func (l *receivers) acquire(ctx context.Context, s subscription) (*receiver, error) {
+	for {
+		x, err := l.lookup(s)
+		if err != nil {
+			return nil, err
+		}
+		select {
+		case x.turn <- struct{}{}:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		if s.clientID == "" || l.has(x) {
+			return x, nil
+		}
+		<-x.turn // it was closed meanwhile
+	}
+}
+
+func (l *receivers) lookup(s subscription) (*receiver, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if x := l.kept[s]; x != nil {
+		return x, nil
+	}
+	x := &receiver{subscription: s, turn: make(chan struct{}, 1)}
+	switch {
+	case s.clientID == "":
+		return x, nil
+	case len(l.kept) >= MaxKept:
+		return nil, message.Errorf(message.Limit, "%d consumers with a clientId are open, which is the"+
+			" limit; close some with action=unsubscribe, or leave out clientId", MaxKept)
+	case l.kept == nil:
+		l.kept = map[subscription]*receiver{}
+	}
+	l.kept[s] = x
+	x.idle = time.AfterFunc(keptTimeout, func() {
+		select {
+		case x.turn <- struct{}{}:
+			l.release(x, false)
+		default: // the request that has it sets the timer again
+		}
+	})
+	return x, nil
+}
+
+func (l *receivers) has(x *receiver) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.kept[x.subscription] == x
+}
+
+// release ends the use of a receiver, and closes it unless it is to be kept.
+func (l *receivers) release(x *receiver, keep bool) {
+	defer func() { <-x.turn }()
+	l.mu.Lock()
+	listed := l.kept[x.subscription] == x
+	switch {
+	case listed && keep:
+		x.idle.Reset(keptTimeout)
+	case listed:
+		x.idle.Stop()
+		delete(l.kept, x.subscription)
+	}
+	l.mu.Unlock()
+	if (!listed || !keep) && x.conn != nil {
+		disconnect(x.conn)
+	}
+}
+
+// unsubscribe closes the consumers of an owner.
+func (l *receivers) unsubscribe(ctx context.Context, o owner) error {
+	var owned []*receiver
+	l.mu.Lock()
+	for s, x := range l.kept {
+		if s.owner == o {
+			owned = append(owned, x)
+		}
+	}
+	l.mu.Unlock()
+	for _, x := range owned {
+		select {
+		case x.turn <- struct{}{}:
+			l.release(x, false)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// open creates the consumer unless it is open. It pulls each message, so that no message of a queue
+// is held for it between requests.
+func (x *receiver) open(r *http.Request, ops operate.Operations, d *client.Destination) error {
+	if x.conn != nil && x.conn.Err() == nil {
+		return nil
+	}
+	conn, session, err := connect(r, ops, client.IndividualAck)
+	if err != nil {
+		return err
+	}
+	x.conn = conn
+	x.consumer, err = session.Consumer(r.Context(), d, client.WithSelector(x.selector),
+		client.WithPrefetchSize(0))
+	return err
+}

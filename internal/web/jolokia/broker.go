@@ -1,0 +1,261 @@
+package jolokia
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/client"
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+)
+
+const jmxPackage = "org.apache.activemq.broker.jmx."
+
+func brokerBeans(v *view, _ objectName) []bean { return []bean{{v.name(), brokerClass, v}} }
+
+// identityAttributes are all that a broker has while it waits to start.
+var identityAttributes = []attribute{
+	attr("BrokerName", func(v *view) string { return v.identity().broker }),
+	attr("BrokerVersion", func(v *view) string { return v.identity().version }),
+	attr("Slave", func(v *view) bool { return v.ops == nil }),
+}
+
+var slaveClass = &class{name: jmxPackage + "BrokerView", attributes: identityAttributes,
+	description: "A broker that waits to start"}
+
+var brokerClass = &class{name: jmxPackage + "BrokerView", description: "The broker",
+	attributes: slices.Concat(identityAttributes, brokerAttributes, usageAttributes,
+		listAttributes("Queue", operate.Queue), listAttributes("Topic", operate.Topic),
+		listAttributes("TemporaryQueue", operate.TempQueue),
+		listAttributes("TemporaryTopic", operate.TempTopic)),
+	operations: brokerOperations,
+	omitted: strings.Fields(`DedicatedTaskRunner MaxUncommittedCount TotalMaxUncommittedExceededCount
+		VirtualThreadTaskRunner VMURL`),
+}
+
+var brokerAttributes = []attribute{
+	attr("BrokerId", func(v *view) string { return v.status().ID }),
+	attr("Uptime", func(v *view) string { return uptimeText(v.status().UptimeMs) }),
+	attr("UptimeMillis", func(v *view) int64 { return v.status().UptimeMs }),
+	attr("Persistent", func(v *view) bool { return v.status().Persistent }),
+	attr("StatisticsEnabled", func(*view) bool { return true }),
+	attr("DataDirectory", func(v *view) nullable { return nullable(v.status().DataFolder) }),
+	attr("CurrentConnectionsCount", func(v *view) int { return v.status().Connections }),
+	attr("TotalConnectionsCount", func(v *view) int64 { return v.counts().Logins }),
+	attr("TotalEnqueueCount", func(v *view) int64 { return v.status().Totals.Enqueued }),
+	attr("TotalDequeueCount", func(v *view) int64 { return v.status().Totals.Dequeued }),
+	attr("TotalConsumerCount", func(v *view) int64 { return int64(v.counts().Consumers) }),
+	attr("TotalProducerCount", func(v *view) int64 { return int64(v.counts().Producers) }),
+	attr("TotalMessageCount", func(v *view) int64 { return v.counts().Messages }),
+	attr("TotalQueuesCount", func(v *view) int { return v.counts().Queues }),
+	attr("TotalManagedQueuesCount", func(v *view) int { return v.counts().Queues }),
+	attr("TotalTopicsCount", countTopics),
+	attr("TotalManagedTopicsCount", countTopics),
+	attr("TotalTemporaryQueuesCount", func(v *view) int { return v.counts().TempQueues }),
+	attr("TotalTemporaryTopicsCount", func(v *view) int { return v.counts().TempTopics }),
+	attr("AverageMessageSize", func(v *view) int64 { return int64(v.counts().MessageBytes.Average()) }),
+	attr("MinMessageSize", func(v *view) int64 { return v.counts().MessageBytes.Min }),
+	attr("MaxMessageSize", func(v *view) int64 { return v.counts().MessageBytes.Max }),
+	attr("TransportConnectors", func(v *view) object {
+		out := object{}
+		for _, c := range v.status().Connectors {
+			out[c.Name] = c.Address
+		}
+		return out
+	}),
+	attr("JMSJobScheduler", func(v *view) *objectName {
+		if beans := schedulerBeans(v, objectName{}); len(beans) > 0 {
+			return &beans[0].name
+		}
+		return nil
+	}),
+	attr("DurableTopicSubscribers", func(v *view) []objectName {
+		return v.subscriptionNames(func(s *subscription) bool { return s.durable != nil && s.active })
+	}),
+	attr("InactiveDurableTopicSubscribers", func(v *view) []objectName {
+		return v.subscriptionNames(func(s *subscription) bool { return !s.active })
+	}),
+	attr("DynamicDestinationProducers", func(v *view) []objectName {
+		return namesOf(dynamicProducerBeans(v, objectName{}))
+	}),
+}
+
+func countTopics(v *view) int { return v.counts().Topics + v.counts().Advisories }
+
+var usageAttributes = []attribute{
+	writable("MemoryLimit", func(v *view) int64 { return v.status().MemoryLimitBytes },
+		setLimit(operate.MemoryUsage)),
+	writable("StoreLimit", func(v *view) int64 { return v.status().StoreLimitBytes },
+		setLimit(operate.StoreUsage)),
+	writable("TempLimit", func(v *view) int64 { return v.status().TempLimitBytes },
+		setLimit(operate.TempUsage)),
+	attr("JobSchedulerStoreLimit", func(v *view) int64 { return v.settings().SchedulerLimitBytes }),
+	attr("MemoryPercentUsage", func(v *view) int {
+		return operate.Percent(v.status().MemoryBytes, v.status().MemoryLimitBytes)
+	}),
+	attr("StorePercentUsage", storePercent),
+	attr("TempPercentUsage", tempPercent),
+	attr("JobSchedulerStorePercentUsage", schedulerPercent),
+}
+
+func storePercent(v *view) int {
+	return operate.Percent(v.status().StoreBytes, v.status().StoreLimitBytes)
+}
+
+func tempPercent(v *view) int {
+	return operate.Percent(v.status().TempBytes, v.status().TempLimitBytes)
+}
+
+func schedulerPercent(v *view) int {
+	return operate.Percent(v.counts().ScheduledBytes, v.settings().SchedulerLimitBytes)
+}
+
+func setLimit(limit operate.Limit) func(*view, int64) error {
+	return func(v *view, bytes int64) error { return v.ops.SetLimit(v.ctx, limit, "", bytes) }
+}
+
+// listAttributes returns the lists for one kind of destination, such as Queues, QueueSubscribers
+// and QueueProducers.
+func listAttributes(prefix string, kind operate.Kind) []attribute {
+	scheme := string(kind) + "://"
+	return []attribute{
+		attr(prefix+"s", func(v *view) (names []objectName) {
+			list := v.destinations(kind)
+			for i := range list {
+				names = append(names, v.destinationName(parseDestination(list[i].Name)))
+			}
+			return names
+		}),
+		attr(prefix+"Subscribers", func(v *view) []objectName {
+			return v.subscriptionNames(func(s *subscription) bool {
+				return s.durable == nil && strings.HasPrefix(s.Destination, scheme)
+			})
+		}),
+		attr(prefix+"Producers", func(v *view) []objectName {
+			return namesOf(v.producers(func(p *operate.Producer) bool {
+				return strings.HasPrefix(p.Destination, scheme)
+			}))
+		}),
+	}
+}
+
+func namesOf(beans []bean) (names []objectName) {
+	for _, b := range beans {
+		names = append(names, b.name)
+	}
+	return names
+}
+
+// uptimeText formats a duration as ActiveMQ does, with its two largest units.
+func uptimeText(ms int64) string {
+	d := time.Duration(ms) * time.Millisecond
+	units := func(n time.Duration, unit string) string {
+		if n == 1 {
+			return "1 " + unit
+		}
+		return fmt.Sprintf("%d %ss", n, unit)
+	}
+	two := func(large, small time.Duration, largeName, smallName string) string {
+		if rest := d % large / small; rest > 0 {
+			return units(d/large, largeName) + " " + units(rest, smallName)
+		}
+		return units(d/large, largeName)
+	}
+	switch {
+	case d < time.Minute:
+		return fmt.Sprintf("%.3f seconds", d.Seconds())
+	case d < time.Hour:
+		return units(d/time.Minute, "minute")
+	case d < 24*time.Hour:
+		return two(time.Hour, time.Minute, "hour", "minute")
+	}
+	return two(24*time.Hour, time.Hour, "day", "hour")
+}
+
+var brokerOperations = slices.Concat(
+	destinationOperations("Queue", operate.Queue),
+	destinationOperations("Topic", operate.Topic),
+	op(func(v *view, a arguments) (composites, error) {
+		d, err := v.ops.Destination(v.ctx, "queue://"+a.text("name"))
+		if err != nil {
+			return nil, err
+		}
+		return browse(destination{v, d}, nil)
+	}, "browseQueue(name)"),
+	op(createDurable, "createDurableSubscriber(clientId, subscriberName, topicName, selector)"),
+	action(func(v *view, a arguments) error {
+		_, err := v.handler.subject.RemoveDurable(v.ctx, a.text("clientId"), a.text("subscriberName"))
+		return err
+	}, "destroyDurableSubscriber(clientId, subscriberName)"),
+	op(func(v *view, a arguments) (nullable, error) {
+		for _, c := range v.status().Connectors {
+			if strings.HasPrefix(c.Address, strings.ToLower(a.text("type"))+"://") {
+				return nullable(c.Address), nil
+			}
+		}
+		return "", nil
+	}, "getTransportConnectorByType(type)"),
+	op(func(v *view, a arguments) (bool, error) {
+		_, err := v.handler.subject.Steer(v.ctx, manage.RemoveConnector, a.text("connectorName"))
+		return err == nil, ignoreNotFound(err)
+	}, "removeNetworkConnector(connectorName)"),
+	action(func(v *view, _ arguments) error { return v.ops.ResetStatistics(v.ctx, "") },
+		"resetStatistics()"),
+	op(func(*view, arguments) (string, error) {
+		return "", forbidden("a connector cannot be added over HTTP: the broker never uses an address" +
+			" that a request names; add it to activemq.xml")
+	}, "addConnector(discoveryAddress)", "addNetworkConnector(discoveryAddress)"),
+)
+
+// destinationOperations returns addQueue, removeQueue and queryQueues, or those for topics.
+func destinationOperations(word string, kind operate.Kind) []operation {
+	scheme := string(kind) + "://"
+	return slices.Concat(
+		action(func(v *view, a arguments) error { return v.ops.Create(v.ctx, scheme+a.text("name")) },
+			"add"+word+"(name)"),
+		action(func(v *view, a arguments) error {
+			_, err := v.handler.subject.Remove(v.ctx, scheme+a.text("name"))
+			return ignoreNotFound(err)
+		}, "remove"+word+"(name)"),
+		op(func(v *view, a arguments) (string, error) { return queryDestinations(v, kind, a) },
+			"query"+word+"s(filter, page int, pageSize int)"),
+	)
+}
+
+// ignoreNotFound is for the operations that ActiveMQ lets succeed if there is nothing to remove.
+func ignoreNotFound(err error) error {
+	if message.KindOf(err) == message.NotFound {
+		return nil
+	}
+	return err
+}
+
+// createDurable subscribes as a client without a login, and disconnects.
+func createDurable(v *view, a arguments) (objectName, error) {
+	clientID, name, topic := a.text("clientId"), a.text("subscriberName"), a.text("topicName")
+	if clientID == "" || name == "" || topic == "" {
+		return objectName{}, badRequest("the client id, the subscription and the topic need a name")
+	}
+	if err := manage.MayChange(v.ctx); err != nil {
+		return objectName{}, err
+	}
+	conn, err := operate.Connect(v.ctx, v.ops, client.WithClientID(clientID))
+	if err != nil {
+		return objectName{}, err
+	}
+	session, err := conn.Session(v.ctx, client.ClientAck)
+	if err == nil {
+		_, err = session.Consumer(v.ctx, client.Topic(topic), client.WithDurable(name),
+			client.WithSelector(a.text("selector")), client.WithPrefetchSize(0))
+	}
+	if err = cmp.Or(err, conn.Close(v.ctx)); err != nil {
+		return objectName{}, err
+	}
+	v.handler.log.Info("durable subscription created", "clientId", clientID, "name", name,
+		"destination", "topic://"+topic, "by", manage.Operator(v.ctx))
+	return v.subscriptionName("topic://"+topic, clientID, durableID(clientID, name)), nil
+}

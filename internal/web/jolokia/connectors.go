@@ -1,0 +1,226 @@
+package jolokia
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+)
+
+// connector is the state of a transport connector's MBean.
+type connector struct {
+	v *view
+	manage.Connector
+}
+
+func (v *view) connectorName(name string) objectName {
+	return v.name("connector", "clientConnectors", "connectorName", name)
+}
+
+func connectorBeans(v *view, _ objectName) (beans []bean) {
+	for _, c := range v.status().Connectors {
+		beans = append(beans, bean{v.connectorName(c.Name), connectorClass, connector{v, c}})
+	}
+	return beans
+}
+
+func countConnections(c connector) (n int) {
+	for _, x := range c.v.clients().Connections {
+		if x.Connector == c.Name {
+			n++
+		}
+	}
+	return n
+}
+
+var connectorClass = &class{name: jmxPackage + "ConnectorView",
+	description: "A transport connector",
+	attributes: []attribute{
+		attr("Name", func(c connector) string { return c.Name }),
+		attr("BrokerName", func(c connector) string { return c.v.identity().broker }),
+		attr("URI", func(c connector) string { return c.Address }),
+		attr("Started", func(connector) bool { return true }), // only open ports are listed
+		attr("StatisticsEnabled", func(connector) bool { return true }),
+		attr("ConnectionCount", countConnections),
+	},
+	operations: op(func(c connector, _ arguments) (int, error) { return countConnections(c), nil },
+		"connectionCount()"),
+	omitted: strings.Fields(`AllowLinkStealingEnabled AuditNetworkProducers AutoStart BrokerInfoString
+		ConnectURI DiscoveryURI EnableStatusMonitor MaxConnectionExceededCount
+		MaximumConsumersAllowedPerConnection MaximumProducersAllowedPerConnection PublishableConnectURI
+		RebalanceClusterClients UpdateClusterClients UpdateClusterClientsOnRemove UpdateClusterFilter`),
+}
+
+// connection is the state of a connection's two MBeans.
+type connection struct {
+	v *view
+	*operate.Connection
+}
+
+// remoteAddress returns an address as ActiveMQ writes it, with tcp:// even for TLS.
+func remoteAddress(address string) string {
+	if strings.Contains(address, "://") {
+		return address
+	}
+	return "tcp://" + address
+}
+
+func (v *view) connectionName(c *operate.Connection, viewType, name string) objectName {
+	return v.connectorName(c.Connector).with("connectionViewType", viewType, "connectionName", name)
+}
+
+func connectionBeans(v *view, _ objectName) (beans []bean) {
+	list := v.clients().Connections
+	for i := range list {
+		c := connection{v, &list[i]}
+		beans = append(beans,
+			bean{v.connectionName(c.Connection, "clientId", c.ClientID), connectionClass, c},
+			bean{v.connectionName(c.Connection, "remoteAddress", remoteAddress(c.Address)),
+				connectionClass, c})
+	}
+	return beans
+}
+
+// endpoints are the names of the MBeans of one connection.
+type endpoints struct {
+	connection           *objectName
+	consumers, producers []objectName
+}
+
+// endpointsOf returns the MBeans of the connection with that id.
+func (v *view) endpointsOf(id string) endpoints {
+	if v.endpointsOnce != nil {
+		return v.endpointsOnce[id]
+	}
+	all, clients := map[string]endpoints{}, v.clients()
+	for i := range clients.Connections {
+		c := &clients.Connections[i]
+		all[c.ID] = endpoints{connection: new(v.connectionName(c, "clientId", c.ClientID))}
+	}
+	for _, s := range v.subscriptions().all {
+		owner, _, _ := splitID(s.ID)
+		e := all[owner]
+		e.consumers = append(e.consumers, s.name)
+		all[owner] = e
+	}
+	for i := range clients.Producers {
+		owner, _, _ := splitID(clients.Producers[i].ID)
+		e := all[owner]
+		e.producers = append(e.producers, v.producerName(&clients.Producers[i]))
+		all[owner] = e
+	}
+	if v.err == nil {
+		v.endpointsOnce = all
+	}
+	return all[id]
+}
+
+var connectionClass = &class{name: jmxPackage + "ConnectionView", description: "A connection",
+	attributes: []attribute{
+		attr("ClientId", func(c connection) string { return c.ClientID }),
+		attr("ConnectionId", func(c connection) string { return c.ID }),
+		attr("UserName", func(c connection) nullable { return nullable(c.User) }),
+		attr("RemoteAddress", func(c connection) string { return remoteAddress(c.Address) }),
+		attr("Active", func(connection) bool { return true }), // only those are listed
+		attr("Connected", func(connection) bool { return true }),
+		attr("ConnectedTimestamp", func(c connection) int64 { return c.v.nowMs - c.SinceMs }),
+		attr("FaultTolerantConnection", func(c connection) bool { return c.Failover }),
+		attr("NetworkConnection", func(c connection) bool { return c.Peer != "" }),
+		attr("Consumers", func(c connection) []objectName { return c.v.endpointsOf(c.ID).consumers }),
+		attr("Producers", func(c connection) []objectName { return c.v.endpointsOf(c.ID).producers }),
+	},
+	operations: action(func(c connection, _ arguments) error {
+		return c.v.ops.CloseConnection(c.v.ctx, c.ID)
+	}, "stop()"),
+	omitted: strings.Fields(`ActiveTransactionCount Blocked DispatchQueueSize Manageable
+		OldestActiveTransactionDuration Slow WireFormatInfo`),
+}
+
+// network is the state of a network connector's MBean.
+type network struct {
+	v *view
+	operate.NetworkConnector
+}
+
+func networkConnectorBeans(v *view, _ objectName) (beans []bean) {
+	for _, n := range v.settings().NetworkConnectors {
+		beans = append(beans, bean{v.name("connector", "networkConnectors", "networkConnectorName",
+			n.Name), networkClass, network{v, n}})
+	}
+	return beans
+}
+
+func steer(what string) func(network, arguments) error {
+	return func(n network, _ arguments) error {
+		_, err := n.v.handler.subject.Steer(n.v.ctx, what, n.Name)
+		return err
+	}
+}
+
+var networkClass = &class{name: jmxPackage + "NetworkConnectorView",
+	description: "A network connector",
+	attributes: []attribute{
+		attr("Name", func(n network) string { return n.Name }),
+		attr("Uri", func(n network) string { return n.URI }),
+		attr("UserName", func(n network) nullable { return nullable(n.User) }),
+		attr("AutoStart", func(n network) bool { return n.AutoStart }),
+		attr("Duplex", func(n network) bool { return n.Duplex }),
+		attr("DynamicOnly", func(n network) bool { return n.DynamicOnly }),
+		attr("ConduitSubscriptions", func(n network) bool { return n.ConduitSubscriptions }),
+		attr("BridgeTempDestinations", func(n network) bool { return n.BridgeTempDestinations }),
+		attr("DecreaseNetworkConsumerPriority",
+			func(n network) bool { return n.DecreaseConsumerPriority }),
+		attr("SuppressDuplicateQueueSubscriptions",
+			func(n network) bool { return n.SuppressDuplicateQueues }),
+		attr("SuppressDuplicateTopicSubscriptions",
+			func(n network) bool { return n.SuppressDuplicateTopics }),
+		attr("MessageTTL", func(n network) int { return n.MessageTTL }),
+		attr("ConsumerTTL", func(n network) int { return n.ConsumerTTL }),
+		attr("PrefetchSize", func(n network) int { return n.Prefetch }),
+	},
+	operations: slices.Concat(action(steer(manage.StartConnector), "start()"),
+		action(steer(manage.StopConnector), "stop()")),
+	omitted: strings.Fields(`AdvisoryPrefetchSize BridgeExceptionCount DispatchAsync
+		LocalExceptionCount LocalUri Password RemoteExceptionCount RemotePassword RemoteUserName
+		StartedTimestamp StoppedTimestamp`),
+}
+
+// link is the state of a bridge's MBean.
+type link struct {
+	v *view
+	*manage.Bridge
+}
+
+// bridgeBeans returns the running bridges. Scripts detect an outage by the absence of the MBean.
+func bridgeBeans(v *view, _ objectName) (beans []bean) {
+	list := v.status().Bridges
+	for i := range list {
+		b, side := &list[i], "networkConnectors"
+		if b.Accepted {
+			side = "duplexNetworkConnectors"
+		}
+		if b.State == bridge.Running.String() {
+			beans = append(beans, bean{v.name("connector", side, "networkConnectorName", b.Name,
+				"networkBridge", remoteAddress(cmp.Or(b.URI, b.Peer))), bridgeClass, link{v, b}})
+		}
+	}
+	return beans
+}
+
+var bridgeClass = &class{name: jmxPackage + "NetworkBridgeView", description: "A running bridge",
+	attributes: []attribute{
+		attr("LocalBrokerName", func(l link) string { return l.v.identity().broker }),
+		attr("RemoteBrokerName", func(l link) string { return l.Peer }),
+		attr("RemoteBrokerId", func(l link) string { return l.PeerID }),
+		attr("RemoteAddress", func(l link) string { return remoteAddress(l.URI) }),
+		attr("CreatedByDuplex", func(l link) bool { return l.Accepted }),
+		attr("EnqueueCounter", func(l link) int64 { return l.Forwarded + int64(l.InFlight) }),
+		attr("DequeueCounter", func(l link) int64 { return l.Forwarded }),
+		attr("ReceivedCounter", func(l link) int64 { return l.Received }),
+		attr("StartedTimestamp", func(l link) int64 { return l.v.nowMs - l.SinceMs }),
+	},
+	omitted: strings.Fields("LocalAddress LocalExceptionCount RemoteExceptionCount"),
+}

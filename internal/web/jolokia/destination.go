@@ -1,0 +1,215 @@
+package jolokia
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+)
+
+// destination is the state of a queue's or topic's MBean.
+type destination struct {
+	v *view
+	*operate.Destination
+}
+
+func destinationBeans(v *view, pattern objectName) (beans []bean) {
+	typePattern, hasType := pattern.lookup("destinationType")
+	namePattern, hasName := pattern.lookup("destinationName")
+	if !hasName {
+		namePattern = "*"
+	}
+	for _, k := range kinds {
+		if hasType && !glob(typePattern, k.typeName) {
+			continue
+		}
+		list := v.candidates(k.model, namePattern)
+		for i := range list {
+			beans = append(beans, v.destinationBean(&list[i]))
+		}
+	}
+	return beans
+}
+
+func (v *view) destinationBean(d *operate.Destination) bean {
+	name := parseDestination(d.Name)
+	b := bean{v.destinationName(name), topicClass, destination{v, d}}
+	if name.IsQueue() {
+		b.class = queueClass
+	}
+	return b
+}
+
+// candidates returns at least the destinations of a kind whose escaped name matches the pattern.
+// One destination is looked up directly. A search is needed if an underscore in its name stands for
+// another character.
+func (v *view) candidates(kind operate.Kind, pattern string) []operate.Destination {
+	if name := unescaper.Replace(pattern); !hasWildcard(pattern) && !strings.Contains(name, "?") {
+		d, err := v.ops.Destination(v.ctx, string(kind)+"://"+name)
+		switch {
+		case err == nil:
+			return []operate.Destination{*d}
+		case message.KindOf(err) != message.NotFound:
+			v.err = err
+			return nil
+		case !strings.ContainsAny(pattern, "_&"):
+			return nil
+		}
+	}
+	// The longest part that is certain to be in the name narrows the search. Next to a wildcard, a
+	// part could be the remainder of an escape such as &amp;.
+	longest := ""
+	for part := range strings.FieldsFuncSeq(pattern, func(c rune) bool {
+		return strings.ContainsRune("*?_", c)
+	}) {
+		if len(part) > len(longest) && !strings.ContainsAny(part, "&;") &&
+			!strings.Contains("qe amp ast", part) {
+			longest = part
+		}
+	}
+	if longest == "" {
+		return v.destinations(kind)
+	}
+	return v.query(operate.DestinationQuery{Kinds: []operate.Kind{kind}, Search: longest})
+}
+
+// omittedOfDestination has ActiveMQ's settings that have no effect in Hopwire, and the statistics
+// of its cursors and of advancedMessageStatisticsEnabled.
+var omittedOfDestination = strings.Fields(`AdvancedMessageStatisticsEnabled
+	AdvancedNetworkStatisticsEnabled BlockedProducerWarningInterval DequeuedMessageBrokerInTime
+	DequeuedMessageBrokerOutTime DequeuedMessageClientId DequeuedMessageId DequeuedMessageTimestamp
+	DLQ DuplicateFromStoreCount EnableAudit EnqueuedMessageBrokerInTime EnqueuedMessageClientId
+	EnqueuedMessageId EnqueuedMessageTimestamp MaxAuditDepth MaxPageSize MaxProducersToAudit
+	MaxUncommittedExceededCount MemoryUsagePortion Options SendDuplicateFromStoreToDLQ
+	SlowConsumerStrategy StoreMessageSize TempUsageLimit TempUsagePercentUsage UseCache`)
+
+var topicClass = &class{name: jmxPackage + "TopicView", description: "A topic",
+	attributes: destinationAttributes, operations: sendOperations, omitted: omittedOfDestination}
+
+var queueClass = &class{name: jmxPackage + "QueueView", description: "A queue",
+	attributes: slices.Concat(destinationAttributes, []attribute{
+		attr("Paused", func(d destination) bool { return d.Paused }),
+	}),
+	operations: slices.Concat(sendOperations, browseOperations, queueOperations),
+	omitted: slices.Concat(omittedOfDestination, strings.Fields(`CacheEnabled CursorFull
+		CursorMemoryUsage CursorPercentUsage MessageGroups MessageGroupType`)),
+}
+
+var destinationAttributes = []attribute{
+	attr("Name", func(d destination) string { return d.PhysicalName }),
+	attr("QueueSize", func(d destination) int64 { return d.Size }),
+	attr("EnqueueCount", func(d destination) int64 { return d.Enqueued }),
+	attr("DequeueCount", func(d destination) int64 { return d.Dequeued }),
+	attr("DispatchCount", func(d destination) int64 { return d.Dispatched }),
+	attr("ForwardCount", func(d destination) int64 { return d.Forwarded }),
+	attr("InFlightCount", func(d destination) int64 { return d.Unacknowledged }),
+	attr("ExpiredCount", func(d destination) int64 { return d.Expired }),
+	attr("NetworkEnqueues", func(d destination) int64 { return d.Received }),
+	attr("NetworkDequeues", func(d destination) int64 { return d.Forwarded }),
+	attr("ConsumerCount", func(d destination) int64 { return int64(d.Subscriptions) }),
+	attr("ProducerCount", func(d destination) int64 { return int64(d.Producers) }),
+	attr("MessagesCachedCount", func(d destination) int64 { return d.Resident }),
+	attr("MemoryUsageByteCount", func(d destination) int64 { return d.MemoryBytes }),
+	attr("MemoryPercentUsage", func(d destination) int {
+		return operate.Percent(d.MemoryBytes, d.MemoryLimitBytes)
+	}),
+	writable("MemoryLimit", func(d destination) int64 { return d.MemoryLimitBytes },
+		func(d destination, bytes int64) error {
+			return d.v.ops.SetLimit(d.v.ctx, operate.MemoryLimit, d.Name, bytes)
+		}),
+	attr("AverageEnqueueTime", func(d destination) float64 { return d.EnqueueMs.Average() }),
+	attr("MinEnqueueTime", func(d destination) int64 { return d.EnqueueMs.Min }),
+	attr("MaxEnqueueTime", func(d destination) int64 { return d.EnqueueMs.Max }),
+	attr("AverageMessageSize", func(d destination) int64 { return int64(d.MessageBytes.Average()) }),
+	attr("MinMessageSize", func(d destination) int64 { return d.MessageBytes.Min }),
+	attr("MaxMessageSize", func(d destination) int64 { return d.MessageBytes.Max }),
+	attr("BlockedSends", func(d destination) int64 { return d.BlockedSends }),
+	attr("TotalBlockedTime", func(d destination) int64 { return d.BlockedMs }),
+	attr("AverageBlockedTime", func(d destination) float64 {
+		return float64(d.BlockedMs) / float64(max(1, d.BlockedSends-int64(d.Parked)))
+	}),
+	attr("ProducerFlowControl", func(d destination) bool { return d.Policy.ProducerFlowControl }),
+	attr("PrioritizedMessages", func(d destination) bool { return d.Policy.Prioritized }),
+	attr("AlwaysRetroactive", func(d destination) bool { return d.Policy.AlwaysRetroactive }),
+	attr("MaxBrowsePageSize", browseLimit),
+	attr("Subscriptions", func(d destination) []objectName {
+		if d.Subscriptions == 0 {
+			return nil
+		}
+		return d.v.subscriptions().of(parseDestination(d.Name))
+	}),
+}
+
+// queryDestinations implements queryQueues and queryTopics, whose result is JSON in a string. It
+// has the attributes under the names of their Java properties, such as queueSize.
+func queryDestinations(v *view, kind operate.Kind, a arguments) (string, error) {
+	q := struct{ Name, Filter, SortColumn, SortOrder string }{SortColumn: "name"}
+	if err := json.Unmarshal([]byte(cmp.Or(a.text("filter"), "{}")), &q); err != nil {
+		return "", badRequest("the filter is not a JSON object of strings: %v", err)
+	}
+	page, size := a.number("page"), a.number("pageSize")
+	if page < 1 || size < 1 {
+		return "", badRequest("page and pageSize must be at least 1")
+	}
+	var beans []bean
+	list := v.query(operate.DestinationQuery{Kinds: []operate.Kind{kind}, Search: q.Name})
+	for i := range list {
+		if d := &list[i]; v.spend(1) && strings.Contains(d.PhysicalName, q.Name) && passes(d, q.Filter) {
+			beans = append(beans, v.destinationBean(d))
+		}
+	}
+	sortBeans(beans, q.SortColumn)
+	if strings.EqualFold(q.SortOrder, "desc") {
+		slices.Reverse(beans)
+	}
+	count := int64(len(beans))
+	from := min(min(page-1, count)*min(size, count), count)
+	data := object{}
+	for _, b := range beans[from : from+min(size, count-from)] {
+		properties := object{}
+		for name, value := range v.values(b, nil) {
+			properties[strings.ToLower(name[:1])+name[1:]] = value
+		}
+		data[b.name.String()] = properties
+	}
+	return jsonText(object{"data": data, "count": count}), nil
+}
+
+func passes(d *operate.Destination, filter string) bool {
+	switch filter {
+	case "empty":
+		return d.Size == 0
+	case "nonEmpty":
+		return d.Size > 0
+	case "noConsumer":
+		return d.Subscriptions == 0
+	case "nonAdvisory":
+		return !parseDestination(d.Name).IsAdvisory()
+	}
+	return true
+}
+
+// sortBeans sorts destinations, which are in the order of their names, by a numeric attribute.
+func sortBeans(beans []bean, column string) {
+	i := slices.IndexFunc(destinationAttributes, func(a attribute) bool {
+		return strings.EqualFold(a.name, column)
+	})
+	if i < 0 {
+		return
+	}
+	number := func(b bean) float64 {
+		switch n := destinationAttributes[i].get(b.state).(type) {
+		case int:
+			return float64(n)
+		case int64:
+			return float64(n)
+		case float64:
+			return n
+		}
+		return 0
+	}
+	slices.SortStableFunc(beans, func(x, y bean) int { return cmp.Compare(number(x), number(y)) })
+}

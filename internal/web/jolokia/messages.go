@@ -1,0 +1,242 @@
+package jolokia
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+)
+
+const (
+	// defaultBrowse is ActiveMQ's default of maxBrowsePageSize.
+	defaultBrowse = 400
+	// previewBytes is how much of a bytes message's body is shown, as in ActiveMQ.
+	previewBytes = 255
+)
+
+var queueOperations = slices.Concat(
+	action(func(d destination, _ arguments) error {
+		_, err := d.v.handler.subject.Purge(d.v.ctx, d.Name)
+		return err
+	}, "purge()"),
+	action(func(d destination, a arguments) (err error) {
+		if a.number("max") > 0 { // for the model, 0 means all
+			_, err = onMatching(operate.Delete)(d, a)
+		}
+		return err
+	}, "purge(max long)"),
+	op(onOne(operate.Delete), "removeMessage(messageId)"),
+	op(onOne(operate.Move), "moveMessageTo(messageId, destinationName)"),
+	op(onOne(operate.Copy), "copyMessageTo(messageId, destinationName)"),
+	op(onOne(operate.Retry), "retryMessage(messageId)"),
+	op(onMatching(operate.Delete), "removeMatchingMessages(selector)",
+		"removeMatchingMessages(selector, max int)"),
+	op(onMatching(operate.Move), "moveMatchingMessagesTo(selector, destinationName)",
+		"moveMatchingMessagesTo(selector, destinationName, max int)"),
+	op(onMatching(operate.Copy), "copyMatchingMessagesTo(selector, destinationName)",
+		"copyMatchingMessagesTo(selector, destinationName, max int)"),
+	op(onMatching(operate.Retry), "retryMessages()"),
+	action(func(d destination, _ arguments) error { return d.v.ops.Pause(d.v.ctx, d.Name, true) },
+		"pause()"),
+	action(func(d destination, _ arguments) error { return d.v.ops.Pause(d.v.ctx, d.Name, false) },
+		"resume()"),
+)
+
+// apply returns the number of messages to which the action was applied.
+func (d destination) apply(action operate.Action, a arguments, ids []string) (int, error) {
+	applied, err := d.v.ops.Apply(d.v.ctx, operate.MessageRequest{Action: action, Queue: d.Name,
+		To: a.text("destinationName"), Selector: a.text("selector"), IDs: ids,
+		Limit: max(0, a.number("max"))}, nil)
+	if err != nil {
+		return 0, err
+	}
+	return int(applied.Done), nil
+}
+
+func onOne(action operate.Action) func(destination, arguments) (bool, error) {
+	return func(d destination, a arguments) (bool, error) {
+		n, err := d.apply(action, a, []string{a.text("messageId")})
+		return n > 0, ignoreNotFound(err)
+	}
+}
+
+func onMatching(action operate.Action) func(destination, arguments) (int, error) {
+	return func(d destination, a arguments) (int, error) { return d.apply(action, a, nil) }
+}
+
+var browseOperations = slices.Concat(
+	op(browse, "browse()", "browse(selector)"),
+	op(func(d destination, a arguments) (table, error) {
+		messages, err := d.read(a.text("selector"), "")
+		out := table{}
+		for i := range messages {
+			out[messages[i].ID] = describeMessage(&messages[i])
+		}
+		return out, err
+	}, "browseAsTable()", "browseAsTable(selector)"),
+	op(func(d destination, a arguments) (composite, error) {
+		if a.text("messageId") == "" {
+			return nil, badRequest("the message id is empty")
+		}
+		messages, err := d.read("", a.text("messageId"))
+		if len(messages) == 0 {
+			return nil, ignoreNotFound(err)
+		}
+		return describeMessage(&messages[0]), nil
+	}, "getMessage(messageId)"),
+)
+
+func browseLimit(d destination) int {
+	return min(cmp.Or(d.Policy.MaxBrowsePageSize, defaultBrowse), operate.MaxBrowse)
+}
+
+func (d destination) read(selector, id string) ([]operate.Message, error) {
+	page, err := d.v.ops.Browse(d.v.ctx, operate.BrowseRequest{Queue: d.Name, Selector: selector,
+		ID: id, Limit: browseLimit(d), BodyBytes: operate.MaxBrowseBytes})
+	if err != nil {
+		return nil, err
+	}
+	d.v.spend(len(page.Items) * valuesPerMessage)
+	return page.Items, nil
+}
+
+func browse(d destination, a arguments) (composites, error) {
+	messages, err := d.read(a.text("selector"), "")
+	return listOf(messages, func(m operate.Message) object { return describeMessage(&m) }), err
+}
+
+// valuesPerMessage is about how many keys describeMessage returns.
+const valuesPerMessage = 25
+
+// describeMessage returns a message with the keys of ActiveMQ's CompositeData.
+func describeMessage(m *operate.Message) object {
+	mode := "NON-PERSISTENT"
+	if m.Persistent {
+		mode = "PERSISTENT"
+	}
+	path := "null"
+	if len(m.Route) > 0 {
+		ids := make([]string, len(m.Route))
+		for i, step := range m.Route {
+			ids[i] = step.ID
+		}
+		path = "[" + strings.Join(ids, ", ") + "]"
+	}
+	out := object{"JMSMessageID": m.ID, "JMSDestination": m.Destination, "JMSDeliveryMode": mode,
+		"JMSCorrelationID": nullable(m.CorrelationID), "JMSReplyTo": nullable(m.ReplyTo),
+		"JMSType": nullable(m.Type), "JMSExpiration": m.ExpirationMs, "JMSPriority": m.Priority,
+		"JMSRedelivered": m.Redeliveries > 0,
+		"JMSTimestamp":   time.UnixMilli(m.TimestampMs).UTC().Format(time.RFC3339Nano),
+		"JMSXGroupID":    nullable(m.GroupID), "JMSXGroupSeq": m.GroupSequence,
+		"JMSXUserID": nullable(m.UserID), "BrokerPath": path,
+		"OriginalDestination": nullable(m.OriginalDestination), "PropertiesText": mapText(m.Properties)}
+	for _, javaType := range strings.Fields("String Boolean Byte Short Int Long Float Double") {
+		typed := object{}
+		for _, p := range m.Properties {
+			if strings.EqualFold(p.Type, javaType) {
+				typed[p.Name] = propertyValue(p)
+			}
+		}
+		out[javaType+"Properties"] = typed
+	}
+	switch b := &m.Body; b.Type {
+	case "text":
+		out["Text"] = b.Text
+	case "bytes":
+		out["BodyLength"] = len(b.Bytes)
+		out["BodyPreview"] = plain(b.Bytes[:min(len(b.Bytes), previewBytes)])
+	case "map":
+		out["ContentMap"] = mapText(b.Entries)
+	}
+	return out
+}
+
+// propertyValue returns a property as a JSON value, or as text if JSON has none, as for NaN.
+func propertyValue(p operate.Property) any {
+	if n, err := strconv.ParseFloat(p.Value, 64); err == nil && (math.IsNaN(n) || math.IsInf(n, 0)) {
+		return p.Value
+	}
+	if value, err := p.Parse(); err == nil {
+		return value
+	}
+	return p.Value
+}
+
+// mapText formats entries like a Java map.
+func mapText(entries []operate.Property) string {
+	parts := make([]string, len(entries))
+	for i, p := range entries {
+		parts[i] = p.Name + "=" + p.Value
+	}
+	return "{" + strings.Join(parts, ", ") + "}"
+}
+
+// sendOperations are the operations that queues and topics have in common.
+var sendOperations = slices.Concat(
+	op(func(d destination, a arguments) (string, error) {
+		return d.send(a.table("headers"), a.text("body"), a.text("user"), a.text("password"))
+	}, "sendTextMessage(body)", "sendTextMessage(headers map, body)",
+		"sendTextMessage(body, user, password)", "sendTextMessage(headers map, body, user, password)"),
+	op(func(d destination, a arguments) (string, error) {
+		headers := map[string]string{}
+		for pair := range strings.SplitSeq(a.text("properties"), cmp.Or(a.text("delimiter"), ",")) {
+			if name, value, ok := strings.Cut(pair, "="); ok {
+				headers[name] = value
+			}
+		}
+		take := func(name string) string {
+			defer delete(headers, name)
+			return headers[name]
+		}
+		return d.send(headers, take("body"), take("username"), take("password"))
+	}, "sendTextMessageWithProperties(properties)",
+		"sendTextMessageWithProperties(properties, delimiter)"),
+	action(func(d destination, _ arguments) error { return d.v.ops.ResetStatistics(d.v.ctx, d.Name) },
+		"resetStatistics()"),
+)
+
+// send sends a text message. As in ActiveMQ, it is not persistent and has priority 0 unless its
+// headers say otherwise.
+func (d destination) send(headers map[string]string, body, user, password string) (string, error) {
+	r := operate.SendRequest{Destination: d.Name, Text: body, User: user, Password: password,
+		NonPersistent: true, Priority: new(0)}
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		if err := setHeader(&r, name, headers[name]); err != nil {
+			return "", message.Errorf(message.IllegalState, "the header %s must be a number", name)
+		}
+	}
+	return d.v.ops.Send(d.v.ctx, r)
+}
+
+func setHeader(r *operate.SendRequest, name, value string) (err error) {
+	switch name {
+	case "JMSCorrelationID":
+		r.CorrelationID = value
+	case "JMSType":
+		r.Type = value
+	case "JMSReplyTo":
+		r.ReplyTo = value
+	case "JMSXGroupID":
+		r.GroupID = value
+	case "JMSDeliveryMode":
+		r.NonPersistent = !strings.EqualFold(value, "PERSISTENT") && value != "2" && value != "true"
+	case "JMSPriority":
+		*r.Priority, err = strconv.Atoi(value)
+	case "JMSExpiration":
+		var at int64
+		at, err = strconv.ParseInt(value, 10, 64)
+		r.TimeToLiveMs = max(0, at-time.Now().UnixMilli())
+	case "timeToLive":
+		r.TimeToLiveMs, err = strconv.ParseInt(value, 10, 64)
+		fallthrough // ActiveMQ keeps it as a property too
+	default:
+		r.Properties = append(r.Properties, operate.Property{Name: name, Type: "string", Value: value})
+	}
+	return err
+}

@@ -1,0 +1,215 @@
+package jolokia
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+)
+
+// view is the broker as one HTTP request sees it. It asks the broker only for what the request
+// reads, and for each thing once, until the request changes something.
+//
+// A query that fails sets err and returns an empty result, so that attributes need no error
+// handling. view.run reports err instead of their values.
+type view struct {
+	ctx     context.Context
+	handler *handler
+	ops     operate.Operations // nil while the broker waits to start
+	nowMs   int64              // when the request began, since 1970
+	err     error
+	spent   int // see MaxValues
+	cache
+}
+
+type cache struct {
+	overviewOnce      *operate.Overview
+	settingsOnce      *operate.Settings
+	clientsOnce       *operate.Clients
+	jobsOnce          *manage.List[operate.Job]
+	destinationLists  map[operate.Kind][]operate.Destination
+	subscriptionsOnce *subscriptions
+	endpointsOnce     map[string]endpoints
+}
+
+// forget drops the answers that a change has outdated.
+func (v *view) forget() { v.cache = cache{} }
+
+// ask runs a query unless slot has its answer.
+func ask[T any](v *view, slot **T, query func(context.Context) (*T, error)) *T {
+	if *slot == nil && v.err == nil {
+		*slot, v.err = query(v.ctx)
+	}
+	if *slot == nil {
+		return new(T)
+	}
+	return *slot
+}
+
+func (v *view) overview() *operate.Overview { return ask(v, &v.overviewOnce, v.ops.Overview) }
+func (v *view) settings() *operate.Settings { return ask(v, &v.settingsOnce, v.ops.Settings) }
+func (v *view) clients() *operate.Clients   { return ask(v, &v.clientsOnce, v.ops.Clients) }
+func (v *view) status() *manage.Status      { return &v.overview().Status }
+func (v *view) counts() *operate.Counts     { return &v.overview().Counts }
+
+func (v *view) jobs() []operate.Job {
+	return *ask(v, &v.jobsOnce, func(ctx context.Context) (*manage.List[operate.Job], error) {
+		jobs, err := v.ops.Jobs(ctx, "")
+		return &jobs, err
+	})
+}
+
+// query returns the destinations that q selects, including advisory topics.
+func (v *view) query(q operate.DestinationQuery) []operate.Destination {
+	if v.err != nil {
+		return nil
+	}
+	q.Advisories = true
+	page, err := v.ops.Destinations(v.ctx, q)
+	if v.err = err; err != nil {
+		return nil
+	}
+	return page.Items
+}
+
+func (v *view) destinations(kind operate.Kind) []operate.Destination {
+	list, known := v.destinationLists[kind]
+	if known {
+		return list
+	}
+	if list = v.query(operate.DestinationQuery{Kinds: []operate.Kind{kind}}); v.err == nil {
+		if v.destinationLists == nil {
+			v.destinationLists = map[operate.Kind][]operate.Destination{}
+		}
+		v.destinationLists[kind] = list
+	}
+	return list
+}
+
+// identity is what never changes about a broker.
+type identity struct {
+	name    objectName // of the Broker MBean
+	broker  string
+	version string
+}
+
+// identity asks the broker once in the life of the handler, so that the name of one queue can be
+// checked without a snapshot of the broker.
+func (v *view) identity() *identity {
+	if known := v.handler.identity.Load(); known != nil {
+		return known
+	}
+	var s *manage.Status
+	if v.ops != nil {
+		s = v.status()
+	} else {
+		s, v.err = v.handler.subject.Status(v.ctx)
+	}
+	if v.err != nil {
+		return &identity{}
+	}
+	id := &identity{broker: s.Broker, version: s.Version,
+		name: objectName{domain: activeMQDomain}.with("type", "Broker", "brokerName", s.Broker)}
+	v.handler.identity.Store(id)
+	return id
+}
+
+// name returns the name of an MBean of the broker.
+func (v *view) name(pairs ...string) objectName { return v.identity().name.with(pairs...) }
+
+const activeMQDomain = "org.apache.activemq"
+
+// family is a set of MBeans whose names have the same keys.
+type family struct {
+	// keys are the keys after those of the broker: NAME=VALUE, or NAME if it can have any value.
+	keys string
+	// beans returns at least the members that match the pattern.
+	beans func(v *view, pattern objectName) []bean
+}
+
+// families returns all kinds of MBean of a running broker.
+func families() []family {
+	return []family{
+		{"", brokerBeans},
+		{"destinationType,destinationName", destinationBeans},
+		{"destinationType,destinationName,endpoint=Consumer,clientId,consumerId", subscriptionBeans},
+		{"destinationType,destinationName,endpoint=Producer,clientId,producerId", producerBeans},
+		{"endpoint=dynamicProducer,clientId,producerId", dynamicProducerBeans},
+		{"connector=clientConnectors,connectorName", connectorBeans},
+		{"connector=clientConnectors,connectorName,connectionViewType,connectionName", connectionBeans},
+		{"connector=networkConnectors,networkConnectorName", networkConnectorBeans},
+		{"connector,networkConnectorName,networkBridge", bridgeBeans},
+		{"service=Health", healthBeans},
+		{"service=JobScheduler,name=JMS", schedulerBeans},
+		{"transactionType=RecoveredXaTransaction,xid", transactionBeans},
+	}
+}
+
+// find returns the MBeans that a name or pattern matches. It does not ask the broker about
+// families that the pattern cannot match.
+func (v *view) find(pattern objectName) []bean {
+	beans := processBeans(v.handler.process)
+	switch {
+	case !glob(pattern.domain, activeMQDomain):
+	case v.ops == nil:
+		beans = append(beans, bean{v.name(), slaveClass, v})
+	default:
+		for _, f := range families() {
+			if pattern.matches(f.template(v.name())) {
+				beans = append(beans, f.beans(v, pattern)...)
+			}
+		}
+	}
+	if !v.spend(len(beans)) {
+		return nil
+	}
+	return slices.DeleteFunc(beans, func(b bean) bool { return !pattern.matches(b.name) })
+}
+
+// template returns a name that stands for all members.
+func (f family) template(broker objectName) objectName {
+	for k := range strings.FieldsFuncSeq(f.keys, func(c rune) bool { return c == ',' }) {
+		name, value, fixed := strings.Cut(k, "=")
+		if !fixed {
+			value = anyValue
+		}
+		broker.keys = append(broker.keys, key{name, value})
+	}
+	return broker
+}
+
+// kinds are the kinds of destination, each with its destinationType.
+var kinds = []struct {
+	core     message.Kind
+	model    operate.Kind
+	typeName string
+}{
+	{message.Queue, operate.Queue, "Queue"},
+	{message.Topic, operate.Topic, "Topic"},
+	{message.TempQueue, operate.TempQueue, "TempQueue"},
+	{message.TempTopic, operate.TempTopic, "TempTopic"},
+}
+
+// parseDestination parses a name of the model, such as queue://ORDERS.
+func parseDestination(text string) message.Destination {
+	d, _ := message.ParseDestination(text, message.Queue)
+	return d
+}
+
+// destinationName returns the name of a destination's MBean.
+func (v *view) destinationName(d message.Destination) objectName {
+	var typeName string
+	for _, k := range kinds {
+		if k.core == d.Kind {
+			typeName = k.typeName
+		}
+	}
+	return v.name("destinationType", typeName, "destinationName", d.Name)
+}
+
+// covers reports whether a consumer's destination, which may be a pattern or a list, includes d.
+func covers(consumed, d message.Destination) bool { return policy.List(consumed.Split()).Matches(d) }
