@@ -21,6 +21,7 @@ type Options struct {
 	Elements   string      // more child elements of <broker>
 	Bench      bool        // as in production: a JVM with 1 GiB and all its compilers, no assertions
 	Compat     int         // Hopwire's --compat flag; omitted by default
+	Flags      []string    // more flags of hopwire start
 	Config     string      // a whole activemq.xml instead; {port} and {data} are filled in
 
 	tlsPort int

@@ -23,7 +23,7 @@ func (b *Broker) hopwire() *exec.Cmd {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	args := []string{"start"}
+	args := append([]string{"start"}, b.o.Flags...)
 	if b.o.Compat != 0 {
 		args = append(args, fmt.Sprintf("--compat=%d", b.o.Compat))
 	}
