@@ -80,7 +80,7 @@ linters:
         broker-state-machines:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
-            "${config-path}/internal/broker/{recovery,usage,virtual}/**"]
+            "${config-path}/internal/broker/{recovery,trace,usage,virtual}/**"]
           allow: [hopwire/internal/loop, hopwire/internal/message, hopwire/internal/policy,
             hopwire/internal/selector]
         # The order inside the broker; see internal/broker/doc.go. Each rule denies the next layer
@@ -155,7 +155,8 @@ linters:
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
-            hopwire/internal/rungroup, hopwire/openwire/primitive, hopwire/client]
+            hopwire/internal/network, hopwire/internal/plural, hopwire/internal/rungroup,
+            hopwire/openwire/primitive, hopwire/client]
         jetty:
           <<: *layer
           files: ["!$test", "${config-path}/internal/jetty/**"]

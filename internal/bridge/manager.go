@@ -18,6 +18,8 @@ type Config struct {
 	Selectors func(text string) (Selector, error)
 	// Guarded means that the broker enforces authorization.
 	Guarded bool
+	// OnSurvey receives the survey commands of all links. It may be nil.
+	OnSurvey network.SurveyReceiver
 }
 
 // Dialer opens links. It calls all callbacks on the loop.
@@ -52,7 +54,7 @@ func NewManager(c Config) *Manager {
 	}
 	m.sessions = session.NewGroup(session.GroupConfig{Local: c.Local, Env: c.Env,
 		Outages: &m.outages, Orphans: &m.orphans, Observe: m.onSessionEvent,
-		ParseSelector: c.Selectors, Guarded: c.Guarded})
+		ParseSelector: c.Selectors, Guarded: c.Guarded, OnSurvey: c.OnSurvey})
 	m.outages = outages{local: c.Local, env: c.Env, observe: m.observe, sessions: m.sessions,
 		peers: map[message.BrokerID]*outage{}}
 	m.orphans = orphans{manager: m}
@@ -64,6 +66,15 @@ func NewManager(c Config) *Manager {
 // has abandoned them. It returns how many it left open because they belong to another user.
 func (m *Manager) EndOthers(from network.Asker, links []message.ConnectionID) (left int) {
 	return m.sessions.EndOthers(from, links)
+}
+
+// Channels returns the links to Hopwire peers, oldest first.
+func (m *Manager) Channels() []*network.Channel { return m.sessions.Channels() }
+
+// UnsurveyedConsumers returns at most limit consumers of a destination that are on or behind
+// ActiveMQ and older Hopwire peers.
+func (m *Manager) UnsurveyedConsumers(d message.Destination, limit int) []network.RemoteConsumer {
+	return m.sessions.UnsurveyedConsumers(d, limit)
 }
 
 func (m *Manager) onSessionEvent(s *session.Session, e session.Event) {

@@ -19,6 +19,7 @@ import (
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/plugin"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
@@ -48,8 +49,9 @@ type Broker struct {
 	connections  map[*conn.Conn]*Connection // those in conns
 	logins       logins
 	interceptors []plugin.CommandInterceptor
-	dispatched   func() // Options.Dispatched
-	stop         *stop  // nil until Stop
+	dispatched   func()          // Options.Dispatched
+	stop         *stop           // nil until Stop
+	traced       *trace.Recorder // nil until tracing is first switched on
 }
 
 // New creates a broker from the headers that its store has at startup.
@@ -64,6 +66,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 		dispatched:  o.Dispatched,
 	}
 	b.rt.SkipSequences(o.Stored.NextSequence)
+	b.sample(o.TraceOneIn)
 	b.createParts(storage, &o)
 	b.connectParts()
 
@@ -110,7 +113,7 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Conns: b.conns, Peers: b.peers, Consumers: b.consumers, Ingress: b.ingress,
 		Advisories: b.advisories},
 		peering.Config{MonitorSplits: o.MonitorSplits, FollowDurable: o.FollowDurable,
-			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, Stored: o.Stored.Peering})
+			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
 	b.cluster = cluster.NewUpdates(rt, b.conns)
 	b.Admin = admin.New(rt, b.journal, b.conns, b.dests, b.ingress)
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,
@@ -231,6 +234,16 @@ func (b *Broker) ForceXA(xid string, commit bool, by string, done func(error)) {
 
 // HasAuthorizer reports whether the broker has an authorizer.
 func (b *Broker) HasAuthorizer() bool { return b.access.Enabled() }
+
+// Reader returns a test of what a user may read; see access.Control.Reader.
+func (b *Broker) Reader(as *message.Principal) func(message.Destination) bool {
+	return b.access.Reader(as)
+}
+
+// ConsumersOf returns at most limit of the clients' consumers of a destination.
+func (b *Broker) ConsumersOf(name message.Destination, limit int) []inspect.Client {
+	return b.inspector.ConsumersOf(name, limit)
+}
 
 // Lingers reports, after EndIteration, whether changes have been kept back for a later batch.
 func (b *Broker) Lingers() bool { return b.journal.Lingers() }

@@ -90,9 +90,13 @@ type Options struct {
 	// Dispatched is called in each loop iteration between the dispatch and the write to the store,
 	// so that deliveries can go out without waiting for that.
 	Dispatched func()
-	// PeerSeen and PeerAsks are those of peering.Config.
+	// PeerSeen, PeerAsks and OnSurvey are those of peering.Config.
 	PeerSeen func(message.BrokerID)
 	PeerAsks func(from network.Asker, links []message.ConnectionID) (left int)
+	OnSurvey network.SurveyReceiver
+
+	// TraceOneIn is the first argument of Broker.SetTracing from the start on.
+	TraceOneIn uint32
 }
 
 // The interfaces and values through which a broker meets its surroundings.

@@ -48,8 +48,11 @@ var (
 
 // Unsent implements session.Handler. A delivery that exceeds the peer's limits would be redelivered
 // for ever, so it is rejected on the consumer's behalf, which dead-letters a queue's message. Any
-// other command that cannot be sent closes the connection.
+// other command that cannot be sent closes the connection, unless it is optional.
 func (c *Conn) Unsent(cmd message.Command, err error) {
+	if message.IsOptional(cmd) {
+		return
+	}
 	d, ok := cmd.(*message.MessageDispatch)
 	if !ok || d.Message == nil {
 		c.Options.Log.Error("cannot send a command; closing the connection",

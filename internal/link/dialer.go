@@ -137,13 +137,13 @@ func (x *attempt) Up() {
 func (x *attempt) Receive(c message.Command) { x.receive(c) }
 
 // Unsent implements session.Handler. For a message the bridge gets an error response, holds that
-// message back and continues. Any other command closes the link.
+// message back and continues. Any other command closes the link, unless it is optional.
 func (x *attempt) Unsent(c message.Command, err error) {
 	if m, ok := c.(*message.Message); ok {
 		x.receive(wire.Unsendable(m, err))
-		return
+	} else if !message.IsOptional(c) {
+		x.session.Close(err.Error())
 	}
-	x.session.Close(err.Error())
 }
 
 // Down implements session.Handler.

@@ -237,6 +237,9 @@ type ConnectionError struct {
 type ControlCommand struct {
 	Header
 	Command string
+	// Optional is not sent. It means that the connection stays open if the command exceeds the peer's
+	// limits.
+	Optional bool
 }
 
 // FlushCommand only requests a response (OpenWire 15).
@@ -333,4 +336,10 @@ type Oversized struct {
 // Err returns the error for the sender.
 func (o *Oversized) Err() error {
 	return Errorf(Limit, "message %s to %s: %w", o.ID, o.Destination, o.Cause)
+}
+
+// IsOptional reports whether c is a ControlCommand with Optional.
+func IsOptional(c Command) bool {
+	control, ok := c.(*ControlCommand)
+	return ok && control.Optional
 }

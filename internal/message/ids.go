@@ -85,6 +85,12 @@ func (m MessageID) String() string {
 	return m.Producer.String() + ":" + strconv.FormatInt(m.Sequence, 10)
 }
 
+// Is reports whether two ids are the same JMSMessageID. A message that an operator has moved keeps
+// its old one as Text.
+func (m MessageID) Is(other MessageID) bool {
+	return m == other || (m.Text != "" || other.Text != "") && m.String() == other.String()
+}
+
 func (t TransactionID) String() string {
 	if t.XA {
 		return "XID:[" + strconv.Itoa(int(t.FormatID)) + ",globalId=" + hex(t.Global) +

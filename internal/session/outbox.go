@@ -65,6 +65,10 @@ func cost(c message.Command) (bytes int, of trafficClass) {
 			n += more
 		}
 		return n, answers
+	case *message.ControlCommand:
+		if c.Optional { // its sender watches Room
+			return commandBytes + len(c.Command), messages
+		}
 	case *message.ConnectionError:
 		return commandBytes + causeBytes(c.Exception), answers
 	case *message.ConsumerInfo:

@@ -13,8 +13,9 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// Level is the version of the HopwireLink extensions that this code supports.
-const Level = 1
+// Level is the version of the HopwireLink extensions that this code supports. Level 2 adds
+// surveys (network.SurveyLevel).
+const Level = 2
 
 // Handshake properties by which Hopwire brokers recognise each other, detect that a peer has
 // restarted, and compare their clocks.

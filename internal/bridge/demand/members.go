@@ -29,6 +29,19 @@ type Member struct {
 	options    ConsumerOptions
 }
 
+// Consumer describes the client's consumer that a member of a link to peer stands for, without its
+// destination. ok is false for a static member.
+func (m *Member) Consumer(peer message.BrokerID) (c network.RemoteConsumer, ok bool) {
+	c = network.RemoteConsumer{Broker: peer, ID: m.ID, Selector: strings.Join(m.selectors, " OR ")}
+	if len(m.Path) > 0 {
+		c.Broker = m.Path[0]
+	}
+	if len(m.Origins) > 0 && m.network {
+		c.ID = m.Origins[0]
+	}
+	return c, !m.Static
+}
+
 // PathCount is a broker path and the number of members that have it.
 type PathCount struct {
 	Path    []message.BrokerID
@@ -170,12 +183,9 @@ func (d *Demand) DescribeSelectors() string {
 		if len(m.Path) > 0 {
 			where = "beyond"
 		}
-		owner := m.ID
-		if n := len(m.Origins); n > 0 && m.network {
-			owner = m.Origins[0]
-		}
-		texts = append(texts, fmt.Sprintf("consumer %s %s the peer selects %.200q", owner, where,
-			strings.Join(m.selectors, " OR ")))
+		c, _ := m.Consumer("")
+		texts = append(texts, fmt.Sprintf("consumer %s %s the peer selects %.200q", c.ID, where,
+			c.Selector))
 	}
 	if more := len(d.Members) - len(texts); more > 0 {
 		texts = append(texts, fmt.Sprintf("%d more have other selectors or the same", more))

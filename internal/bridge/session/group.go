@@ -23,6 +23,8 @@ type GroupConfig struct {
 	ParseSelector func(text string) (selectorset.Selector, error)
 	// Guarded means that the local broker enforces authorization.
 	Guarded bool
+	// OnSurvey may be nil.
+	OnSurvey network.SurveyReceiver
 }
 
 // Group holds the state that the sessions of one broker share: the list of sessions, and the routes
@@ -35,6 +37,7 @@ type Group struct {
 	observe       func(*Session, Event)
 	parseSelector func(text string) (selectorset.Selector, error)
 	guarded       bool
+	onSurvey      network.SurveyReceiver
 
 	sessions     []*Session // those that are set up and have not ended, oldest first
 	sessionCount int        // how many were ever named
@@ -47,7 +50,7 @@ type Group struct {
 // NewGroup returns an empty group.
 func NewGroup(c GroupConfig) *Group {
 	return &Group{local: c.Local, env: c.Env, outages: c.Outages, orphans: c.Orphans,
-		observe: c.Observe, parseSelector: c.ParseSelector, guarded: c.Guarded,
+		observe: c.Observe, parseSelector: c.ParseSelector, guarded: c.Guarded, onSurvey: c.OnSurvey,
 		routes:       map[routeKey]*route{},
 		routeUpdates: routeUpdates{later: map[message.Destination]bool{}}}
 }

@@ -60,6 +60,7 @@ type Session struct {
 	counters  *Counters
 	onEnd     func(err error)
 	onPhase   func()
+	channel   *network.Channel // nil unless the peer is a Hopwire broker
 
 	// Life cycle.
 	phase          Phase
@@ -355,6 +356,7 @@ func (s *Session) setUp() {
 		s.openAdvisories(false)
 	}
 	s.table.AddStatic()
+	s.openChannel()
 	s.group.sessions = append(s.group.sessions, s)
 	s.group.updateParallel(s.peer.ID)
 	s.restoreDurables()
@@ -501,6 +503,9 @@ func (s *Session) End(err error) {
 	s.phase = Ended
 	s.clearDeadline()
 	s.probe.stop()
+	if s.channel != nil {
+		s.channel.Closed = true
+	}
 	if s.ticker != nil {
 		s.ticker.Stop()
 		s.group.leave(s)

@@ -10,6 +10,7 @@ import (
 
 	"hopwire/internal/broker/core"
 	"hopwire/internal/message"
+	"hopwire/internal/policy"
 )
 
 // Right is a permission on a destination.
@@ -85,6 +86,24 @@ func (c *Control) For(p message.Principal, label string) *Rights {
 	}
 	return &Rights{control: c, user: p, label: label, generation: c.generation,
 		cache: map[message.Destination]cached{}}
+}
+
+// Reader returns a test of whether a user may read a destination, or everything that a wildcard or
+// a composite matches. It leaves no trace in caches and counters. A nil user may read everything.
+func (c *Control) Reader(as *message.Principal) func(message.Destination) bool {
+	return func(d message.Destination) bool {
+		if as == nil || c.authorizer == nil {
+			return true
+		}
+		for _, member := range d.Split() {
+			for _, name := range policy.Probes(member) {
+				if !c.authenticated || !c.authorizer.May(as, Read, name) {
+					return false
+				}
+			}
+		}
+		return true
+	}
 }
 
 // PeerNames gives peers a readable name.

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 )
@@ -203,9 +204,15 @@ func (s *Scan) admit(e *queue.Entry) (target *dest.Destination, ok bool) {
 	return target, target != nil
 }
 
+var traceKinds = [...]trace.Kind{Delete: trace.Deleted, Move: trace.Moved, Copy: trace.Copied,
+	Retry: trace.Moved}
+
 // execute applies the action to an entry. The new message and the removal are one write group.
 func (s *Scan) execute(e *queue.Entry, target *dest.Destination) {
 	defer s.a.journal.End(s.a.journal.Begin())
+	if t := s.a.rt.Trace; t.Wants(e.Message) && s.Action != List {
+		t.Record(e.Message, trace.Step{Kind: traceKinds[s.Action], Dest: s.d.Name, Party: s.By})
+	}
 	if target != nil {
 		s.put(e, target)
 	}

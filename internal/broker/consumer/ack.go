@@ -5,6 +5,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 )
 
@@ -174,7 +175,7 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 		})
 	case message.StandardAck, message.IndividualAck:
 		c.window.Take(r, func(x *delivery) {
-			c.acked++
+			c.acknowledged(x)
 			if d := c.settle(x); d != nil {
 				d.Consume(x.Ref)
 			}
@@ -182,6 +183,13 @@ func (c *Consumer) apply(a *message.MessageAck, r inflight.Range) {
 	}
 	c.resume()
 	c.m.dests.SpaceFreed()
+}
+
+func (c *Consumer) acknowledged(x *delivery) {
+	c.acked++
+	if t := c.m.rt.Trace; t.Wants(x.Message) {
+		t.Record(x.Message, trace.Step{Kind: trace.Acknowledged, Dest: x.Destination, Party: c.Label()})
+	}
 }
 
 // settle handles a delivery that leaves the window for good. It counts a topic message as dequeued,
@@ -227,7 +235,7 @@ func (c *Consumer) EachAcked(tx Transaction, f func(dest.Ref)) {
 // before the commit is durable.
 func (c *Consumer) Commit(tx Transaction, f func(dest.Ref)) {
 	c.window.Commit(tx.ID(), func(x *delivery) {
-		c.acked++
+		c.acknowledged(x)
 		if d := c.settle(x); d != nil && c.ownedBySelfOr(tx, x.Ref) {
 			x.Ref.Owner = tx
 			f(dest.Ref{Dest: d, Entry: x.Ref})

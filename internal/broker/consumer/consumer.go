@@ -3,6 +3,7 @@ package consumer
 import (
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"hopwire/internal/broker/access"
@@ -12,6 +13,7 @@ import (
 	"hopwire/internal/broker/inflight"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/selector"
@@ -299,6 +301,13 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 }
 
 func (c *Consumer) deliver(from message.Destination, m *message.Message, redelivery int32) {
+	if t := c.m.rt.Trace; t.Wants(m) {
+		s := trace.Step{Kind: trace.Delivered, Dest: from, Party: c.Label()}
+		if redelivery > 0 {
+			s.Detail = "redelivery " + strconv.Itoa(int(redelivery))
+		}
+		t.Record(m, s)
+	}
 	c.conn.Deliver(c.info.ID, from, m, redelivery)
 	if c.pull != nil {
 		c.pull.finish()

@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -100,6 +101,10 @@ func (c *Consumer) expire(it dest.BacklogItem) {
 // discard drops a message because of the limit. As in ActiveMQ, a limit of 0 makes no dead letters.
 func (c *Consumer) discard(it dest.BacklogItem) {
 	m, d := c.m, it.Dest
+	if t := m.rt.Trace; t.Wants(it.Message) {
+		t.Record(it.Message, trace.Step{Kind: trace.Dropped, Dest: d.Name, Party: c.Label(),
+			Reason: message.PendingLimit})
+	}
 	d.CountReason(message.PendingLimit, 1)
 	m.rt.Emit(event.Event{Kind: event.MessageDropped, Reason: message.PendingLimit, Dest: d.Name,
 		Of: string(c.conn.ID), Count: 1,

@@ -33,6 +33,7 @@ func (c *Consumer) offer(it dest.BacklogItem) bool {
 	if v := c.Decide(it.Message, it.Message.RedeliveryCounter); v.Outcome != message.Deliver {
 		if it.Dest != nil {
 			it.Dest.Reasons[v.Reason]++
+			it.Dest.TraceRefusal(c, v.Reason, it.Message)
 		}
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
 )
@@ -23,6 +24,9 @@ type Runtime struct {
 	// them with little data.
 	Shrink  uint
 	Observe func(event.Event) // never nil
+
+	// Trace is nil while tracing is off.
+	Trace *trace.Recorder
 
 	Counts  Counts
 	Started time.Duration // when the broker started; monotonic

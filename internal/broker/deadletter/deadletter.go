@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/policy"
@@ -81,6 +82,9 @@ func (s *Strategy) Take(l dest.DeadLetter) {
 		return
 	}
 	dlq := s.dests.Get(dead.Destination)
+	if t := s.rt.Trace; t.Wants(m) {
+		t.Record(m, trace.Step{Kind: trace.DeadLettered, Dest: from.Source(m), Detail: l.Cause})
+	}
 	s.rt.Counts.DeadLetters++
 	s.rt.Emit(event.Event{Kind: event.DeadLettered, Dest: from.Name,
 		Text: m.ID.String() + ": " + l.Cause, Count: 1})

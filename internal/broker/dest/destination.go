@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/recovery"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/broker/usage"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
@@ -174,7 +175,32 @@ func (d *Destination) CountDispatched() {
 
 // ReportDrop counts and logs a message that is dropped without having been consumed.
 func (d *Destination) ReportDrop(r message.Reason, m *message.Message) {
+	d.Trace(trace.Dropped, r, m)
 	d.ReportDrops(r, m.ID.String(), 1)
+}
+
+// Trace records a step that involves no client or peer, if the message is being traced.
+func (d *Destination) Trace(kind trace.Kind, r message.Reason, m *message.Message) {
+	if d.r.rt.Trace != nil {
+		d.record(kind, r, m)
+	}
+}
+
+func (d *Destination) record(kind trace.Kind, r message.Reason, m *message.Message) {
+	if t := d.r.rt.Trace; t.Wants(m) {
+		s := trace.Step{Kind: kind, Dest: d.Source(m), Reason: r}
+		if d.Durable != nil {
+			s.Party = "durable subscription " + d.Durable.String()
+		}
+		t.Record(m, s)
+	}
+}
+
+// TraceRefusal records that a subscriber does not take a message that is being traced.
+func (d *Destination) TraceRefusal(s Subscriber, r message.Reason, m *message.Message) {
+	if t := d.r.rt.Trace; t.Wants(m) && r != "" {
+		t.Record(m, trace.Step{Kind: trace.Refused, Dest: d.Source(m), Party: s.Label(), Reason: r})
+	}
 }
 
 // ReportDrops counts and logs n dropped messages, which text describes.

@@ -88,6 +88,16 @@ func (h *queueHost) Wake(*queue.Queue) {
 // Expire implements queue.Host.
 func (h *queueHost) Expire(_ *queue.Queue, e *queue.Entry) { (*Destination)(h).Expire(e) }
 
+// Refused implements queue.Host.
+func (h *queueHost) Refused(c *queue.Cursor, e *queue.Entry, r message.Reason) {
+	if h.r.rt.Trace == nil {
+		return
+	}
+	if s, ok := c.Sub.(Subscriber); ok {
+		(*Destination)(h).TraceRefusal(s, r, e.Message)
+	}
+}
+
 // ReadPage implements queue.Host.
 func (h *queueHost) ReadPage(_ *queue.Queue, from, to uint64) { (*Destination)(h).pageIn(from, to) }
 

@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 )
 
@@ -60,6 +61,7 @@ func (d *Destination) added(e *queue.Entry, w journal.Waiter) {
 }
 
 func (d *Destination) charge(e *queue.Entry) {
+	d.Trace(trace.Enqueued, "", e.Message)
 	size := e.Message.Size()
 	d.Usage.Add(size)
 	d.countEnqueued(size)
@@ -68,6 +70,7 @@ func (d *Destination) charge(e *queue.Entry) {
 // publish offers a message to the non-durable subscribers and the bridges of a topic.
 func (d *Destination) publish(m *message.Message) {
 	r := d.r
+	d.Trace(trace.Enqueued, "", m)
 	d.countEnqueued(m.Size())
 	r.rt.Counts.Enqueued++
 	m = d.keepForRecovery(m)

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 )
 
@@ -75,6 +76,7 @@ func SuggestsClockSkew(m *message.Message, now int64) bool {
 }
 
 func (d *Destination) countExpired(m *message.Message) {
+	d.Trace(trace.Expired, "", m)
 	d.Counts.Expired++
 	d.r.rt.Counts.Expired++
 	d.r.Events.Expired.Notify(Target{d, m})

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 )
@@ -83,6 +84,9 @@ func (in *Ingress) isKnownDuplicate(d *dest.Destination, s *Send) bool {
 // CountDuplicate counts and logs a duplicate. d may be nil.
 func (s *Send) CountDuplicate(d *dest.Destination) {
 	rt := s.in.rt
+	if rt.Trace.Wants(s.Message) {
+		s.record(trace.Duplicate, message.DuplicateMessage, "")
+	}
 	rt.Counts.Duplicates++
 	rt.Count(message.DuplicateMessage)
 	if d != nil {

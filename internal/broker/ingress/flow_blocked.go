@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
@@ -285,6 +286,9 @@ func (in *Ingress) WaitingExceeds(limit int64) bool {
 
 // block makes a send wait in class k.
 func (in *Ingress) block(q *blockedSends, s *Send, k class, reason message.Reason) {
+	if in.rt.Trace.Wants(s.Message) {
+		s.record(trace.Blocked, reason, "")
+	}
 	d := q.dest
 	d.Counts.BlockedSends++
 	s.wait = &wait{blocked: q, class: k, index: len(q.sends), size: s.Message.Size(),

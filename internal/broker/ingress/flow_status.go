@@ -47,7 +47,7 @@ func (in *Ingress) Waiting(d *dest.Destination, id *message.MessageID) (list []W
 		}
 		switch {
 		case !q.has(s):
-		case id != nil && s.Message.ID == *id:
+		case id != nil && s.Message.ID.Is(*id):
 			list = append(list, waitingOf(ForSpace, s.Blocked(), 1, s))
 		case id == nil && unlisted[s.wait.class] > 0:
 			list = append(list, waitingOf(ForSpace, s.Blocked(), unlisted[s.wait.class], s))
@@ -58,7 +58,7 @@ func (in *Ingress) Waiting(d *dest.Destination, id *message.MessageID) (list []W
 		list = append(list, Waiting{Kind: LargeCommit, Reason: q.commitsLack, Count: q.commits})
 	}
 	for _, w := range st.load.waiters {
-		if s := w.send; s != nil && s.wait != nil && (id == nil || s.Message.ID == *id) {
+		if s := w.send; s != nil && s.wait != nil && (id == nil || s.Message.ID.Is(*id)) {
 			list = append(list, waitingOf(ForDedup, message.ReceiptsUnread, 1, s))
 		}
 	}

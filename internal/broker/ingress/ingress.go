@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/peers"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )
@@ -176,6 +177,9 @@ func (in *Ingress) SendInternal(m *message.Message) {
 
 // inspect does everything that must happen on arrival, before the send can be blocked.
 func (in *Ingress) inspect(s *Send) error {
+	if in.rt.Trace.Wants(s.Message) {
+		s.record(trace.Received, "", inTransaction(s.Message))
+	}
 	if s.Message.Extra != nil {
 		in.sanitizeFed(s)
 	}
@@ -222,4 +226,11 @@ func (in *Ingress) warnOfClockSkew(s *Send) {
 		Text: fmt.Sprintf("%s sends messages that have already expired: its clock is about %d s"+
 			" behind, unless the messages were in transit that long; synchronize the clocks with NTP,"+
 			" or add %s", who, (in.rt.Wall()-s.Message.Timestamp)/1000, fix)})
+}
+
+func inTransaction(m *message.Message) (detail string) {
+	if m.Transaction.IsZero() {
+		return ""
+	}
+	return "in transaction " + m.Transaction.String()
 }

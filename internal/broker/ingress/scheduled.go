@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 )
 
@@ -87,6 +88,9 @@ func (in *Ingress) deliverToScheduler(s *Send) {
 }
 
 func (in *Ingress) schedule(s *Send) {
+	if in.rt.Trace.Wants(s.Message) {
+		in.rt.Trace.Record(s.Message, trace.Step{Kind: trace.Scheduled, Dest: s.Name})
+	}
 	in.scheduler.Schedule(s.Message)
 	if in.rt.Persistent {
 		in.storeProducerSequence(s)

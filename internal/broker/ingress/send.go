@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )
@@ -310,6 +311,17 @@ func (s *Send) countReceived() {
 
 // Refuse finishes the send with an error.
 func (s *Send) Refuse(err error) {
+	var reason message.Reason
+	if message.KindOf(err) == message.Denied {
+		reason = message.AccessDenied
+	}
+	s.refuse(reason, err)
+}
+
+func (s *Send) refuse(reason message.Reason, err error) {
+	if s.in.rt.Trace.Wants(s.Message) {
+		s.record(trace.Refused, reason, err.Error())
+	}
 	s.step = len(directSteps)
 	s.Answer(err)
 	if s.tx != nil {
@@ -327,7 +339,7 @@ func (s *Send) RefuseFor(d *dest.Destination, reason message.Reason, err error) 
 	}
 	rt.Emit(event.Event{Kind: event.SendRefused, Reason: reason, Dest: dest.First(s.Name), Count: 1,
 		Text: s.senderLabel() + ": message " + s.Message.ID.String() + ": " + err.Error()})
-	s.Refuse(err)
+	s.refuse(reason, err)
 }
 
 // Abandon makes sure that the sender is never answered.
@@ -356,4 +368,14 @@ func (s *Send) senderLabel() string {
 		return s.sender.label()
 	}
 	return "this broker"
+}
+
+// record adds a step of a message that is being traced.
+func (s *Send) record(kind trace.Kind, reason message.Reason, detail string) {
+	party := s.senderLabel()
+	if s.Peer != nil {
+		party = "broker " + s.Peer.Name
+	}
+	s.in.rt.Trace.Record(s.Message,
+		trace.Step{Kind: kind, Dest: s.Name, Party: party, Reason: reason, Detail: detail})
 }

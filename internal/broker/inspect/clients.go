@@ -42,10 +42,9 @@ type ClientProducer struct {
 
 // Clients returns the connections in login order.
 func (in *Inspector) Clients() []Client {
-	now, out := in.Runtime.Mono(), make([]Client, 0, len(in.Conns.All()))
+	out := make([]Client, 0, len(in.Conns.All()))
 	for _, c := range in.Conns.All() {
-		x := Client{ID: c.ID, ClientID: c.ClientID, User: c.Principal.User, Remote: c.Remote,
-			Peer: c.Peer.Name, Failover: c.FailsOver(), Since: now - c.Since}
+		x := in.client(c)
 		for _, k := range in.Consumers.Of(c) {
 			if info := k.Info(); isListed(info) {
 				x.Consumers = append(x.Consumers, ClientConsumer{*info, k.Prefetch(), k.Stats()})
@@ -54,6 +53,25 @@ func (in *Inspector) Clients() []Client {
 		for _, p := range in.Ingress.Producers(c) {
 			x.Producers = append(x.Producers, ClientProducer{*p.Info, p.Sent})
 		}
+		out = append(out, x)
+	}
+	return out
+}
+
+func (in *Inspector) client(c *conn.Conn) Client {
+	return Client{ID: c.ID, ClientID: c.ClientID, User: c.Principal.User, Remote: c.Remote,
+		Peer: c.Peer.Name, Failover: c.FailsOver(), Since: in.Runtime.Mono() - c.Since}
+}
+
+// ConsumersOf returns the first limit consumers of a destination, each as a Client of its own.
+func (in *Inspector) ConsumersOf(name message.Destination, limit int) (out []Client) {
+	d := in.Dests.Find(name)
+	if d == nil {
+		return nil
+	}
+	for _, c := range d.Consumers[:min(limit, len(d.Consumers))] {
+		k, x := c.(*consumer.Consumer), in.client(c.Conn())
+		x.Consumers = []ClientConsumer{{*k.Info(), k.Prefetch(), k.Stats()}}
 		out = append(out, x)
 	}
 	return out

@@ -90,7 +90,7 @@ func (in *Inspector) explainAbsent(name message.Destination, id *message.Message
 	row := ExplainRow{Reason: message.TempUnseen, Remedy: message.TempUnseen.Releases(),
 		Who: "replies waiting for a peer to advertise the destination"}
 	for _, w := range replies {
-		if id == nil || w.Oldest == *id {
+		if id == nil || w.Oldest.Is(*id) {
 			row.Count++
 			row.Oldest.merge(Oldest{ID: w.Oldest, Age: in.Runtime.Mono() - w.Since})
 		}

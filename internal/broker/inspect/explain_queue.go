@@ -84,7 +84,7 @@ func (x *explainer) scanMemory() {
 		return
 	}
 	x.next = x.d.Queue.Walk(x.next, explainSlice, func(e *queue.Entry) {
-		if x.id == nil || e.Message.ID == *x.id {
+		if x.id == nil || e.Message.ID.Is(*x.id) {
 			x.found = true
 			x.explainEntry(e)
 		}
@@ -108,7 +108,7 @@ func (x *explainer) scanMemory() {
 }
 
 func (x *explainer) searchPage(page []*queue.Entry) {
-	i := slices.IndexFunc(page, func(e *queue.Entry) bool { return e.Message.ID == *x.id })
+	i := slices.IndexFunc(page, func(e *queue.Entry) bool { return e.Message.ID.Is(*x.id) })
 	if i < 0 {
 		x.readPage(queue.PageEntries, x.searchPage, x.searchWithheld)
 		return
@@ -136,7 +136,7 @@ func (x *explainer) searchWithheld() {
 			case x.named.Gone:
 				x.done(nil)
 				return
-			case err == nil && len(page) > 0 && page[0].Message != nil && page[0].Message.ID == *x.id:
+			case err == nil && len(page) > 0 && page[0].Message != nil && page[0].Message.ID.Is(*x.id):
 				m := page[0].Message
 				x.found, x.withheld = true, nil
 				x.add(message.InTransaction, w.Tx.String(),

@@ -55,7 +55,7 @@ func (x *explainer) backlogRow(s dest.Subscriber) *ExplainRow {
 func (x *explainer) scanBacklog(s dest.Subscriber) {
 	var row *ExplainRow
 	s.Backlog().Each(func(it dest.BacklogItem) {
-		if it.Dest != x.named || x.id != nil && it.Message.ID != *x.id {
+		if it.Dest != x.named || x.id != nil && !it.Message.ID.Is(*x.id) {
 			return
 		}
 		if row == nil { // the first is the oldest
@@ -130,7 +130,7 @@ func (s *spillSearch) search(page []store.Stored) bool {
 			s.overtaken = true
 		case record.To > 0 || m == nil:
 			x.unreadable++ // a range may hold more
-		case m.ID == *x.id && m.Destination == x.named.Name:
+		case m.ID.Is(*x.id) && m.Destination == x.named.Name:
 			row := x.backlogRow(s.sub)
 			row.Count++
 			row.Oldest.merge(x.asOldest(m))

@@ -24,6 +24,7 @@ type Inbound struct {
 	duplex      *message.BrokerInfo             // the introduction of a duplex peer
 	subscribers *message.BrokerSubscriptionInfo // received before the login
 	barrier     barrier
+	channel     *network.Channel // see openChannel
 }
 
 // NewInbound creates the state of a new connection.
@@ -74,6 +75,7 @@ func (b *Inbound) Opened() {
 	if b.conn.IsBridge {
 		b.p.inbound[b.conn] = b
 		b.p.forgetLost(b.conn)
+		b.openChannel()
 		b.report(event.BridgeConnected)
 	}
 }
@@ -92,6 +94,7 @@ func (b *Inbound) Start() {
 // Closed is called when the connection has released everything.
 func (b *Inbound) Closed() {
 	delete(b.p.inbound, b.conn)
+	b.closeChannel()
 	b.report(event.BridgeDisconnected)
 }
 
@@ -128,10 +131,10 @@ func (b *Inbound) syncDurables() {
 }
 
 // Control answers a Hopwire peer's control command: a request for the time, or a question about
-// in-doubt messages.
+// in-doubt messages. It passes on those of surveys.
 func (b *Inbound) Control(cmd *message.ControlCommand) {
 	p, c := b.p, b.conn
-	if !c.IsHopwire() || !c.Opened || !network.IsControl(cmd.Command) {
+	if !c.IsHopwire() || !c.Opened || !network.IsControl(cmd.Command) || b.onSurvey(cmd.Command) {
 		return
 	}
 	if cmd.Command == network.TimeRequest {

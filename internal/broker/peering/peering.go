@@ -28,6 +28,8 @@ type Config struct {
 	// it still uses. It closes the peer's other links among this broker's bridges, and returns how
 	// many of them it was not allowed to close.
 	PeerAsks func(from network.Asker, links []message.ConnectionID) (left int)
+	// OnSurvey, if set, receives the survey commands of peers' one-way bridges.
+	OnSurvey network.SurveyReceiver
 
 	Stored
 }

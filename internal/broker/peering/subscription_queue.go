@@ -7,6 +7,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/policy"
@@ -190,6 +191,13 @@ func (p *Peering) Settle(id message.ConsumerID, refs []message.EntryRef, how net
 
 func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.Settlement) {
 	n.inFlight--
+	if how != network.Acked && n.p.rt.Trace.Wants(e.Message) {
+		s := trace.Step{Kind: trace.Returned, Dest: d.Name}
+		if how == network.InDoubt {
+			s.Reason = message.InDoubt
+		}
+		n.record(e.Message, s)
+	}
 	switch how {
 	case network.Acked:
 		n.p.removeForwarded(d, e)
@@ -203,6 +211,12 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 	case network.Poisoned:
 		d.Poison(e, "java.lang.Throwable: the peer "+string(n.sub.Peer)+" cannot take the message")
 	}
+}
+
+// record adds a step of a message that is being traced.
+func (n *subscription) record(m *message.Message, s trace.Step) {
+	s.Party = "broker " + n.p.peers.Name(n.sub.Peer)
+	n.p.rt.Trace.Record(m, s)
 }
 
 func (p *Peering) removeForwarded(d *dest.Destination, e *queue.Entry) {

@@ -52,6 +52,7 @@ func (n *subscription) offer(d *dest.Destination, m *message.Message, arrived ti
 	if v := n.Decide(d, m, m.RedeliveryCounter, arrived, n.p.rt.Mono()); v.Outcome != message.Deliver {
 		if v.Reason != "" { // without a reason, another subscription of the bridge forwards it
 			d.Reasons[v.Reason]++
+			d.TraceRefusal(n, v.Reason, m)
 		}
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -30,6 +31,9 @@ func (n *subscription) forward(x network.Delivery) {
 	if len(n.delayed) > 0 || x.Message.ReplyTo.IsTemp() && n.awaitBarrier(x.Message.ReplyTo) {
 		n.delayed = append(n.delayed, x)
 		return
+	}
+	if n.p.rt.Trace.Wants(x.Message) {
+		n.record(x.Message, trace.Step{Kind: trace.Forwarded, Dest: x.Message.Destination})
 	}
 	n.linkFull = !n.sub.Sink.Deliver(x)
 }

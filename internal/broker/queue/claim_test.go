@@ -27,11 +27,12 @@ func (stopped) Stop() {}
 // quiet is a host that expects no calls.
 type quiet struct{}
 
-func (quiet) Wake(*Queue)                      {}
-func (quiet) ReadPage(*Queue, uint64, uint64)  {}
-func (quiet) Expire(*Queue, *Entry)            {}
-func (quiet) Deliverable(*Cursor, *Entry) bool { return true }
-func (quiet) RaiseMark(s *Cursor, seq uint64)  { s.SetMark(seq + 1000) }
+func (quiet) Wake(*Queue)                             {}
+func (quiet) ReadPage(*Queue, uint64, uint64)         {}
+func (quiet) Refused(*Cursor, *Entry, message.Reason) {}
+func (quiet) Expire(*Queue, *Entry)                   {}
+func (quiet) Deliverable(*Cursor, *Entry) bool        { return true }
+func (quiet) RaiseMark(s *Cursor, seq uint64)         { s.SetMark(seq + 1000) }
 
 // taker is a subscription that records the entries it takes. It has capacity for room entries, and
 // refuses those that its rule rejects.

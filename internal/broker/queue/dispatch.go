@@ -158,6 +158,7 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 
 // refused registers the retry trigger of a refusal.
 func (q *Queue) refused(c *Cursor, e *Entry, v message.Decision) {
+	q.host.Refused(c, e, v.Reason)
 	q.releaseRefusedGroup(c, e)
 	switch v.Wake {
 	case message.WakeConsumers:

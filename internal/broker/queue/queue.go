@@ -20,6 +20,8 @@ type Host interface {
 	ReadPage(q *Queue, from, to uint64)
 	// Expire reports an expired pending entry. The host must remove it.
 	Expire(q *Queue, e *Entry)
+	// Refused reports a subscription's decision not to take an entry.
+	Refused(c *Cursor, e *Entry, r message.Reason)
 	// RaiseMark requests a durable high-water mark above seq for the cursor's peer. The host answers
 	// with Cursor.SetMark.
 	RaiseMark(c *Cursor, seq uint64)

@@ -81,6 +81,8 @@ func (h *testHost) Deliverable(_ *Cursor, c *Entry) bool {
 	h.asked = message.Position(c.Seq) + 1
 	return false
 }
+func (*testHost) Refused(*Cursor, *Entry, message.Reason) {}
+
 func (h *testHost) Expire(q *Queue, c *Entry) { h.expired++; q.Remove(c) }
 
 // settle runs everything that can run without time passing.

@@ -10,6 +10,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/broker/plugin/scheduler"
+	"hopwire/internal/broker/trace"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -68,6 +69,7 @@ func (p *Plugin) Take(l dest.DeadLetter) {
 	m.RedeliveryCounter = min(l.Redelivery, math.MaxInt32-1) + 1
 	err := m.SetProperties(message.Property{Name: delayProperty, Value: delay.Milliseconds()})
 	if err == nil {
+		l.From.Trace(trace.Scheduled, "", m)
 		err = p.scheduler.Redeliver(m, l.From, delay)
 	}
 	if err != nil {

@@ -1,0 +1,68 @@
+package session
+
+import (
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+	"hopwire/internal/policy"
+)
+
+// openChannel offers the link to surveys, if the peer is a Hopwire broker.
+func (s *Session) openChannel() {
+	if s.hello.HopwireLevel == 0 {
+		return
+	}
+	s.channel = &network.Channel{Peer: s.peer.ID, PeerName: s.peer.Name, Level: s.hello.HopwireLevel,
+		Dialled: !s.accepted, As: s.principal, Out: s.link}
+	rules, static := s.table.Rules, s.opts.StaticBridge
+	if !s.accepted && (static || len(rules.Dynamic)+len(rules.Excluded) > 0) {
+		s.channel.Carries = func(d message.Destination) bool {
+			return !d.IsPattern() && !d.IsTemp() && !d.IsAdvisory() && rules.Refuses(d) == "" &&
+				(!static || rules.Static.Matches(d))
+		}
+	}
+}
+
+// onSurvey passes on a survey command, and reports whether text is one.
+func (s *Session) onSurvey(text string) bool {
+	if s.hello.HopwireLevel < network.SurveyLevel || !network.IsSurvey(text) {
+		return false
+	}
+	if receive := s.group.onSurvey; receive != nil {
+		receive(s.channel, text)
+	}
+	return true
+}
+
+// Channels returns the links to Hopwire peers, oldest first.
+func (g *Group) Channels() (out []*network.Channel) {
+	for _, s := range g.sessions {
+		if s.channel != nil {
+			out = append(out, s.channel)
+		}
+	}
+	return out
+}
+
+// UnsurveyedConsumers returns at most limit consumers of a destination that are on or behind the
+// peers which answer no surveys. A consumer that several links know is returned once.
+func (g *Group) UnsurveyedConsumers(d message.Destination, limit int,
+) (out []network.RemoteConsumer) {
+	seen := map[message.ConsumerID]bool{}
+	for _, s := range g.sessions {
+		if s.hello.HopwireLevel >= network.SurveyLevel {
+			continue
+		}
+		for _, x := range s.table.All() {
+			if !policy.Covers(x.Dest, d) {
+				continue
+			}
+			for i := 0; i < len(x.Members) && len(out) < limit; i++ {
+				if c, ok := x.Members[i].Consumer(s.peer.ID); ok && !seen[c.ID] {
+					seen[c.ID], c.Destination = true, x.Dest
+					out = append(out, c)
+				}
+			}
+		}
+	}
+	return out
+}
