@@ -45,6 +45,12 @@ type Options struct {
 	StrictListeners      bool // refuse to listen beyond this machine without authentication
 	AllowNewConnectors   bool // allow hopwire connector add; Broker.AddConnector always works
 
+	// NoSharing keeps the broker's state from its Hopwire peers, whose map, explain and trace then end
+	// at this broker. It can still ask them.
+	NoSharing bool
+	// TraceOneIn makes the broker record one message in that many for hopwire trace. 0 records none.
+	TraceOneIn int
+
 	// HTTP serves the console, the API and the metrics. By default no HTTP port is opened, even if the
 	// file imports jetty.xml.
 	HTTP HTTPOptions

@@ -71,6 +71,19 @@ func (m *Manager) EndOthers(from network.Asker, links []message.ConnectionID) (l
 // Channels returns the links to Hopwire peers, oldest first.
 func (m *Manager) Channels() []*network.Channel { return m.sessions.Channels() }
 
+// Lost returns the histories of the bridges that have had a link and have none now.
+func (m *Manager) Lost() (out []History) {
+	for _, c := range m.connectors {
+		if c.session == nil && c.history.Links > 0 {
+			out = append(out, c.history)
+		}
+	}
+	for _, a := range m.Away() {
+		out = append(out, a.status.History)
+	}
+	return out
+}
+
 // UnsurveyedConsumers returns at most limit consumers of a destination that are on or behind
 // ActiveMQ and older Hopwire peers.
 func (m *Manager) UnsurveyedConsumers(d message.Destination, limit int) []network.RemoteConsumer {

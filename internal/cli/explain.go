@@ -26,9 +26,11 @@ type explainCommand struct {
 	Queue   string `arg:"" name:"destination" help:"@explainDest"`
 	Message string `short:"m" help:"Explain only the message with this id." placeholder:"ID"`
 	JSON    bool   `help:"Print a JSON array of explanations."`
-	All     bool   `short:"a" help:"List every subscription and destination."`
+	All     bool   `short:"a" help:"Show the limits and every subscription and destination."`
+	Local   bool   `help:"Do not ask the other brokers of the network."`
 
-	collected manage.List[*manage.Explanation] // for JSON
+	collected manage.List[explained] // for JSON
+	hasCause  bool                   // it has been printed
 }
 
 // Run prints why the messages of a queue or topic are waiting.
@@ -60,10 +62,19 @@ func (c *explainCommand) explain(ctx context.Context, s *command.Streams, broker
 	}
 	found, err := fetchExplanations(ctx, brokers, c.Queue, c.Message)
 	sortByBacklog(found)
+	var l located
+	if !c.Local {
+		l = c.locate(ctx, brokers, found)
+	}
+	for _, cause := range l.causes {
+		c.hasCause = true
+		printCause(s.Out, cause)
+	}
 	for _, x := range found {
 		c.print(s.Out, x)
 	}
-	if len(found) > 0 || err != nil {
+	c.printRemote(s.Out, name.String(), l)
+	if len(found) > 0 || err != nil || len(l.remote) > 0 && c.Message == "" || len(c.collected) > 0 {
 		return err
 	}
 	return c.notFound(ctx, brokers, name)
@@ -171,8 +182,8 @@ func (c *explainCommand) notFound(ctx context.Context, brokers []*localBroker,
 		what = "queue " + c.Queue
 	}
 	if c.Message != "" {
-		return message.Errorf(message.NotFound, "no running broker has message %s on %s (asked: %s)",
-			c.Message, what, names(brokers))
+		return message.Errorf(message.NotFound, "no running broker has message %s on %s (asked: %s);"+
+			" hopwire trace shows where a message has gone", c.Message, what, names(brokers))
 	}
 	list, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
 		error) {
@@ -226,7 +237,7 @@ func haveOf(brokers []string) string {
 }
 
 func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
-	c.collected = append(c.collected, x)
+	c.collected = append(c.collected, explained{Explanation: x})
 	d := &x.Destination
 	terminal.Fprintf(out, "broker %s  %s: %s, %d in flight, %s, %s\n", x.Broker, d.Name,
 		plural.Of(d.Size, "message"), d.InFlight, plural.Of(d.Consumers, "consumer"),
@@ -257,11 +268,15 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 			printOldest(out, n, *x.StoredOldest)
 		}
 	}
+	if x.Policy != "" && (c.All || d.Parked > 0) {
+		terminal.Fprintf(out, "  Limits: %s.\n", x.Policy)
+	}
 	for _, hint := range x.Hints {
 		terminal.Fprintf(out, "  Note: %s.\n", hint)
 	}
 	for _, w := range x.Ways {
-		printIdleBridge(out, &w)
+		// The general advice for NO_DEMAND would contradict a cause further away.
+		printIdleBridge(out, &w, !c.hasCause || w.Reason != string(message.NoDemand))
 	}
 	for _, r := range x.Refused {
 		user := "user " + r.User
@@ -275,7 +290,7 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 }
 
 // printIdleBridge prints why a bridge forwards nothing from the destination.
-func printIdleBridge(out io.Writer, w *manage.ExplanationOfWay) {
+func printIdleBridge(out io.Writer, w *manage.ExplanationOfWay, advise bool) {
 	why := []string{w.Reason}
 	if w.Text != "" {
 		why = append(why, w.Text)
@@ -290,7 +305,7 @@ func printIdleBridge(out io.Writer, w *manage.ExplanationOfWay) {
 		why = append(why, lastTry(w.State, w.Error, w.Attempt, w.NextTryMs)...)
 	}
 	terminal.Fprintf(out, "  bridge %s is not forwarding: %s\n", w.Bridge, strings.Join(why, "; "))
-	if len(why) == 1 { // otherwise the line already has the specific cause
+	if advise && len(why) == 1 { // otherwise the line already has the specific cause
 		printAdvice(out, w.Reason, message.Reason(w.Reason).Releases())
 	}
 }
@@ -361,15 +376,20 @@ func describeSubscriber(r *manage.ExplanationRow) string {
 	if r.Who == "" {
 		return ""
 	}
-	text := "  (" + r.Who + command.TextIf(r.Address != "", " at "+r.Address)
-	if r.Selector != "" {
-		shown, more := []rune(r.Selector), ""
+	return "  (" + r.Who + describeConsumer(r.Address, r.Selector) + ")"
+}
+
+// describeConsumer returns the text that follows a consumer's name.
+func describeConsumer(address, selector string) string {
+	text := command.TextIf(address != "", " at "+address)
+	if selector != "" {
+		shown, more := []rune(selector), ""
 		if len(shown) > maxSelectorChars {
 			shown, more = shown[:maxSelectorChars], "..."
 		}
 		text += ", selector " + strconv.Quote(string(shown)) + more
 	}
-	return text + ")"
+	return text
 }
 
 // printOldest prints the age of the oldest of n messages, as far as it is known.

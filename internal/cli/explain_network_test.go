@@ -70,8 +70,8 @@ func TestExplainFindsMistakesInTheNetwork(t *testing.T) {
 		"--json")
 
 	eventually(t, `a -> b +ab +RUNNING +forwarded 0\n  a -> c +ac +RUNNING`, "map")
-	expect(t, exitDone, `^brokers\n  a +Hopwire, not asked\n  b +Hopwire\nbridges\n  a -> b +-`+
-		` +RUNNING`,
+	eventually(t, `^brokers\n  a +Hopwire, .*\n  b +Hopwire, 1 message, most in`+
+		` queue://back \(1, NO_CONSUMER\)\n  c +Hopwire, .*\nbridges\n  a -> b +ab +RUNNING`,
 		"map", "-b", "b")
 	expect(t, exitDone, `^digraph network \{\n.*  "a" -> "b" \[label="ab"\];\n`, "map", "--dot")
 	expect(t, exitDone, `"from": "a",\s+"to": "c"`, "map", "--json")

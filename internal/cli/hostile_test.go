@@ -78,6 +78,7 @@ func hostileClient(t *testing.T, url string) {
 func TestUntrustedNamesAreEscaped(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b"})
+	expect(t, exitDone, "records every message", "trace", "--on")
 	hostileClient(t, b.URL())
 	file := t.TempDir() + "/a.xml"
 	at, amq := "--brokerUrl="+b.URL(), "--amqurl="+b.URL()
@@ -100,6 +101,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"list", "consumers", "--json"}, {"list", "jobs", "-d", hostile}, {"list", hostile},
 		{"explain", hostile, "--json"}, {"browse", amq, hostile, "--json"},
 		{"health", "-b", hostile}, {"map"}, {"map", "--dot"}, {"disconnect", hostile + "x"},
+		{"trace", hostile}, {"trace", "-c", hostile}, {"trace", "-c", hostile, "--json"},
 		{"pause", hostile}, {"resume", hostile}, {"copy", hostile, "x" + hostile},
 		{"move", "x" + hostile, "topic://" + hostile}, {"retry", "x" + hostile, "-s", hostile},
 		{"encrypt", "--password=p", "--input=i", "--algorithm", hostile},

@@ -2,15 +2,18 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
 	"hopwire/internal/terminal"
 )
 
@@ -23,9 +26,8 @@ type mapCommand struct {
 
 // Help returns the longer text of the command's help.
 func (*mapCommand) Help() string {
-	return `Shows the selected brokers, their neighbours, and the bridges between them. A bridge` +
-		` between
-two brokers that were not asked is not shown.`
+	return `Shows the brokers of the network, and the bridges between them with their traffic. Hopwire
+brokers answer over their bridges. ActiveMQ brokers are shown as their Hopwire neighbours see them.`
 }
 
 // Run prints the network.
@@ -34,11 +36,8 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
-	all, err := askAll(ctx, running(brokers), func(ctx context.Context,
-		a *localBroker) (*manage.Status, error) {
-		return a.Status(ctx)
-	})
-	switch m := operate.NewMap(all); {
+	all, err := askAll(ctx, running(brokers), fetchMap)
+	switch m := operate.MergeMaps(all); {
 	case c.JSON:
 		writeJSON(s.Out, m)
 	case c.DOT:
@@ -49,6 +48,19 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 	return err
 }
 
+// fetchMap returns a broker's map. A broker that waits to start, or whose version makes none, is
+// shown with its neighbours.
+func fetchMap(ctx context.Context, a *localBroker) (*operate.Map, error) {
+	if m, err := a.Map(ctx); a.waits == "" && !errors.Is(err, errors.ErrUnsupported) {
+		return m, err
+	}
+	s, err := a.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return new(operate.JoinViews([]operate.View{operate.ViewOf(s)})), nil
+}
+
 var kindNames = map[string]string{"hopwire": "Hopwire", "activemq": "ActiveMQ",
 	"unknown": "never reached"}
 
@@ -56,17 +68,53 @@ func printMap(out io.Writer, m operate.Map) {
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', 0)
 	terminal.Fprintln(w, "brokers")
 	for _, b := range m.Brokers {
-		printRow(w, []string{b.Name, notes(kindNames[b.Kind], command.TextIf(!b.Asked, "not asked"))})
+		printRow(w, []string{b.Name, notes(kindNames[b.Kind], command.TextIf(!b.Asked, "not asked"),
+			describeReport(b.Report))})
 	}
 	terminal.Fprintln(w, "bridges"+command.TextIf(len(m.Bridges) == 0, ": none"))
 	for _, b := range m.Bridges {
-		arrow, counts := " -> ", fmt.Sprintf("forwarded %d", b.Forwarded)
+		arrow, counts := " -> ", describeFlow("forwarded", b.Forwarded, b.Out)
 		if b.Duplex {
-			arrow, counts = " <-> ", counts+fmt.Sprintf(", received %d", b.Returned)
+			arrow, counts = " <-> ", counts+", "+describeFlow("received", b.Returned, b.Back)
 		}
 		printRow(w, []string{b.From + arrow + b.To, b.Connector, b.State, notes(counts, b.Error)})
 	}
 	w.Flush()
+	for _, b := range m.Bridges {
+		printBlocked(out, b.From, b.To, b.Out, b.Error)
+		printBlocked(out, b.To, b.From, b.Back, b.Error)
+	}
+	printUnanswered(out, m.Unanswered)
+}
+
+func describeReport(r *operate.MapReport) string {
+	if r == nil {
+		return ""
+	}
+	text := plural.Of(r.Counts.Messages, "message")
+	if len(r.Busiest) > 0 && r.Busiest[0].Size > 0 {
+		q := r.Busiest[0]
+		text += fmt.Sprintf(", most in %s (%s)", q.Name,
+			notes(strconv.FormatInt(q.Size, 10), strings.Join(q.Waits, ", ")))
+	}
+	return text
+}
+
+func describeFlow(verb string, total int64, f operate.Flow) string {
+	details := notes(command.TextIf(f.PerSecond > 0, fmt.Sprintf("%.1f/s", f.PerSecond)),
+		command.TextIf(f.Backlog > 0, fmt.Sprintf("%d waiting, lag %s", f.Backlog, age(f.LagMs))))
+	return fmt.Sprintf("%s %d%s", verb, total, command.TextIf(details != "", " ("+details+")"))
+}
+
+// printBlocked says why one direction of a bridge is blocked, if it is. The bridge's own line has
+// shown the error.
+func printBlocked(out io.Writer, from, to string, f operate.Flow, shown string) {
+	if f.Blocked == "" {
+		return
+	}
+	terminal.Fprintf(out, "%s -> %s is blocked: %s%s\n", from, to, f.Blocked,
+		command.TextIf(f.BlockedText != "" && f.BlockedText != shown, "; "+f.BlockedText))
+	printAdvice(out, f.Blocked, message.Reason(f.Blocked).Releases())
 }
 
 func printDOT(out io.Writer, m operate.Map) {
@@ -81,7 +129,8 @@ func printDOT(out io.Writer, m operate.Map) {
 		down := b.State != bridge.Running.String()
 		terminal.Fprintf(out, "  %s -> %s [label=%s%s%s];\n", quote(b.From), quote(b.To),
 			quote(notes(b.Connector, command.TextIf(down, b.State))),
-			command.TextIf(b.Duplex, ", dir=both"), command.TextIf(down, ", color=red"))
+			command.TextIf(b.Duplex, ", dir=both"),
+			command.TextIf(down || b.Out.Blocked+b.Back.Blocked != "", ", color=red"))
 	}
 	terminal.Fprintln(out, "}")
 }

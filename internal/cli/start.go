@@ -38,6 +38,8 @@ type startCommand struct {
 	IgnoreUnknownPlugins bool `help:"Start even if a plugin's class is unknown; skip the plugin."`
 	StrictListeners      bool `help:"Refuse to listen beyond loopback without authentication."`
 	AllowNewConnectors   bool `help:"Allow hopwire connector add."`
+	NoSharing            bool `help:"Do not answer the map, explain and trace of other brokers."`
+	Trace                int  `placeholder:"N" help:"Record one message in N for hopwire trace."`
 
 	httpFlags `embed:""`
 
@@ -67,7 +69,7 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, NoWait: c.NoWait,
 		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins,
 		StrictListeners: c.StrictListeners, AllowNewConnectors: c.AllowNewConnectors,
-		Log: log,
+		NoSharing: c.NoSharing, TraceOneIn: c.Trace, Log: log,
 	}
 	var err error
 	if options.HTTP, err = c.httpOptions(len(c.Files) == 0); err != nil {

@@ -97,7 +97,7 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 // FromExplanation converts the core's explanation. name is the broker's name.
 func FromExplanation(name string, e *inspect.Explanation) *Explanation {
 	x := &Explanation{Broker: name, Destination: FromDestination(&e.Status), StoredOnly: e.Stored,
-		Spooled: e.Spilled, Remark: e.Remark, Hints: e.Hints}
+		Spooled: e.Spilled, Remark: e.Remark, Hints: e.Hints, Policy: e.Policy}
 	for _, r := range e.Rows {
 		x.Rows = append(x.Rows, ExplanationRow{Reason: string(r.Reason), Who: r.Who,
 			Address: r.Address, Selector: r.Selector, Count: r.Count,

@@ -265,6 +265,8 @@ type Explanation struct {
 	Hints        List[string]           `json:"hints"`            // probable mistakes of applications
 	// Refused lists the accesses to this destination that were denied since the start, latest first.
 	Refused List[Refusal] `json:"refused"`
+	// Policy names the policyEntry that applies, and the memory limit that is in force.
+	Policy string `json:"policy,omitempty"`
 }
 
 // Refusal is an access that was denied to a user.
@@ -304,6 +306,7 @@ type Oldest struct {
 // ExplanationOfWay says why a bridge forwards nothing from the queue.
 type ExplanationOfWay struct {
 	Bridge string `json:"bridge"`
+	Peer   string `json:"peer,omitempty"` // its name, if the bridge has ever been connected
 	Reason string `json:"reason"`
 	Text   string `json:"text,omitempty"` // details from the peer or this broker
 	// State, SinceMs, Error, Attempt and NextTryMs describe a bridge that is down or in BACKOFF.

@@ -40,6 +40,7 @@ type Broker struct {
 	tempStore     *tempStore // nil if there is none
 	core          *broker.Broker
 	bridgeManager *bridge.Manager
+	network       networkView
 
 	group      *rungroup.Group // links, listeners and connections
 	loops      *rungroup.Group // the loop, which outlives group
@@ -160,6 +161,7 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	o.PeerAsks = func(from network.Asker, links []message.ConnectionID) int {
 		return b.bridgeManager.EndOthers(from, links)
 	}
+	o.OnSurvey, o.TraceOneIn = b.onSurvey, uint32(b.options.TraceOneIn)
 	o.Dispatched = func() { b.hub.Flush() }
 	o.PeerSeen = func(peer message.BrokerID) { b.bridgeManager.PeerConnected(peer) }
 	var storage broker.Storage = b.committer
@@ -180,11 +182,12 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.loop.Look() // opening the store took time
 	b.core = broker.New(b.loop, storage, headers, o)
 	b.loop.OnIteration(b.core.EndIteration)
+	b.setUpSurveys()
 	b.hub = newHub(b.loop, o)
 	b.bridgeManager = bridge.NewManager(bridge.Config{
 		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(),
 		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.keys.dial}),
-		Observe: events.Bridge,
+		Observe: events.Bridge, OnSurvey: b.onSurvey,
 		Selectors: func(text string) (bridge.Selector, error) {
 			sel, err := selector.Parse(text)
 			if err != nil {

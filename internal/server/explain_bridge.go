@@ -64,7 +64,7 @@ func (b *Broker) explainOneWay(incoming []peering.IncomingStatus) (out []manage.
 	for _, x := range incoming {
 		if name := x.Peer.Name; !x.Away && !reached[name] {
 			reached[name] = true
-			out = append(out, manage.ExplanationOfWay{Bridge: "from " + name,
+			out = append(out, manage.ExplanationOfWay{Bridge: "from " + name, Peer: name,
 				Reason: string(message.OneWay)})
 		}
 	}

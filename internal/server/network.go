@@ -2,46 +2,119 @@ package server
 
 import (
 	"context"
+	"math"
 
-	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/manage/survey"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
-// Map returns this broker with its neighbours.
+// networkView is what a Broker needs to implement operate.Network.
+type networkView struct {
+	surveyor *survey.Surveyor
+	maps     shared[*operate.Map]
+	views    shared[survey.Report]
+	rates    rates // belongs to whoever makes the next of views
+}
+
+// onSurvey implements network.SurveyReceiver.
+func (b *Broker) onSurvey(from *network.Channel, text string) {
+	b.network.surveyor.Receive(from, text)
+}
+
+// setUpSurveys is called when the core exists.
+func (b *Broker) setUpSurveys() {
+	self := b.core.Info()
+	b.network.surveyor = survey.New(surveyHost{b}, survey.Broker{ID: self.ID, Name: self.Name},
+		b.options.NoSharing)
+}
+
+// Map implements operate.Network. Callers share the result, and must not modify it.
 func (b *Broker) Map(ctx context.Context) (*operate.Map, error) {
-	o, err := b.Overview(ctx)
-	if err != nil {
-		return nil, err
-	}
-	m := operate.NewMap([]*manage.Status{&o.Status})
-	for i := range m.Brokers {
-		m.Brokers[i].Local = m.Brokers[i].Asked
-	}
-	return &m, nil
+	return b.network.maps.get(ctx, b, func(ctx context.Context) (*operate.Map, error) {
+		result, err := b.network.surveyor.Ask(ctx, survey.Question{Kind: survey.Map})
+		if err != nil {
+			return nil, err
+		}
+		return result.Map(), nil
+	})
 }
 
-// Locate returns the state of a destination on this broker.
+// Locate implements operate.Network.
 func (b *Broker) Locate(ctx context.Context, destination string) (*operate.Location, error) {
-	x, err := b.Explain(ctx, destination, "")
+	return b.LocateMessage(ctx, destination, "")
+}
+
+// LocateMessage implements operate.Network.
+func (b *Broker) LocateMessage(ctx context.Context, destination, id string) (*operate.Location,
+	error) {
+	name, err := parseSingleName(destination)
 	if err != nil {
 		return nil, err
 	}
-	d := &x.Destination
-	return &operate.Location{Destination: d.Name, Brokers: []operate.Whereabouts{{
-		Broker: b.config.Name, Size: d.Size, Producers: d.Producers, ConsumerCount: d.Consumers,
-		Explanation: x}}}, nil
-}
-
-// Trace reports that this broker records no messages.
-func (b *Broker) Trace(context.Context, operate.TraceQuery) (*operate.Trace, error) {
-	return &operate.Trace{Brokers: []operate.Tracing{{Broker: b.config.Name}}}, nil
-}
-
-// SetTracing fails, because this broker cannot record messages.
-func (b *Broker) SetTracing(ctx context.Context, _ int) error {
-	if err := manage.MayChange(ctx); err != nil {
-		return err
+	result, err := b.network.surveyor.Ask(ctx, survey.Question{Kind: survey.Locate,
+		Destination: name.String(), TraceQuery: operate.TraceQuery{MessageID: id}})
+	if err != nil {
+		return nil, err
 	}
-	return message.Errorf(message.IllegalState, "broker %s cannot trace messages", b.config.Name)
+	l := result.Location(name.String())
+	if len(l.Brokers)+len(l.Unanswered) == 0 {
+		return nil, b.errAbsent(name, id)
+	}
+	return l, nil
+}
+
+// Trace implements operate.Network.
+func (b *Broker) Trace(ctx context.Context, q operate.TraceQuery) (*operate.Trace, error) {
+	if (q.MessageID == "") == (q.CorrelationID == "") {
+		return nil, message.Errorf(message.IllegalState, "give either a message id or a correlation id")
+	}
+	result, err := b.network.surveyor.Ask(ctx, survey.Question{Kind: survey.Trace, TraceQuery: q})
+	if err != nil {
+		return nil, err
+	}
+	return result.Trace(), nil
+}
+
+// SetTracing implements operate.Network.
+func (b *Broker) SetTracing(ctx context.Context, oneIn int) error {
+	_, err := changeOnLoop(ctx, b, func(by string, done func(struct{}, error)) {
+		err := checkSampling(oneIn)
+		if err == nil {
+			b.core.SetTracing(uint32(oneIn), by)
+		}
+		done(struct{}{}, err)
+	})
+	return err
+}
+
+func checkSampling(oneIn int) error {
+	if oneIn < 0 || oneIn > math.MaxInt32 {
+		return message.Errorf(message.IllegalState, "cannot trace one message in %d; give a number"+
+			" from 1 to %d, or 0 for none", oneIn, math.MaxInt32)
+	}
+	return nil
+}
+
+// surveyHost implements survey.Host. Its Report is in network_report.go.
+type surveyHost struct{ *Broker }
+
+func (h surveyHost) Post(f func()) { h.loop.Post(f) }
+
+func (h surveyHost) Call(ctx context.Context, f func()) error {
+	_, err := readLoop(ctx, h.Broker, func() struct{} { f(); return struct{}{} })
+	return err
+}
+
+func (h surveyHost) Go(f func(context.Context)) {
+	h.group.Go("survey", func(ctx context.Context) error { f(ctx); return nil })
+}
+
+func (h surveyHost) Channels() []*network.Channel {
+	return append(h.bridgeManager.Channels(), h.core.Channels()...)
+}
+
+func (h surveyHost) Reader(as *message.Principal) func(message.Destination) bool {
+	return h.core.Reader(as)
 }

@@ -23,6 +23,18 @@ func readLoop[T any](ctx context.Context, b *Broker, f func() T) (T, error) {
 
 // Overview implements operate.Queries.
 func (b *Broker) Overview(ctx context.Context) (*operate.Overview, error) {
+	o, err := b.overview(ctx, func() {})
+	if err != nil {
+		return nil, err
+	}
+	for i := range o.Status.Bridges {
+		o.Status.Bridges[i].Demands = nil
+	}
+	return o, nil
+}
+
+// overview is Overview with the demands of the bridges. It calls also on the loop.
+func (b *Broker) overview(ctx context.Context, also func()) (*operate.Overview, error) {
 	type snapshot struct {
 		core    inspect.Status
 		sums    inspect.Sums
@@ -32,6 +44,7 @@ func (b *Broker) Overview(ctx context.Context) (*operate.Overview, error) {
 	x, err := readLoop(ctx, b, func() (x snapshot) {
 		x.core, x.sums = b.core.Summary()
 		x.frames, x.bridges = b.hub.FrameStats(), b.bridges()
+		also()
 		return x
 	})
 	if err != nil {
@@ -40,9 +53,6 @@ func (b *Broker) Overview(ctx context.Context) (*operate.Overview, error) {
 	s := b.newStatus(x.core, x.frames, x.bridges)
 	health := operate.HealthOf(s)
 	s.Destinations = nil
-	for i := range s.Bridges {
-		s.Bridges[i].Demands = nil
-	}
 	return &operate.Overview{Status: *s, Counts: operate.FromSums(x.sums), Health: health,
 		NowMs: time.Now().UnixMilli()}, nil
 }

@@ -36,6 +36,8 @@ type Options struct {
 	IgnoreUnknownPlugins bool
 	StrictListeners      bool
 	AllowNewConnectors   bool
+	NoSharing            bool
+	TraceOneIn           int
 	HTTP                 HTTPOptions
 	Position             int
 	Log                  *slog.Logger
@@ -95,6 +97,9 @@ func newSetup(c *config.Config, o Options) (*Setup, error) {
 		return nil, append(lines, "(to start anyway, add "+strings.Join(overrides(r), " ")+")")
 	}
 	if err := settings.Check(c.Broker(), c.Compat); err != nil {
+		return nil, err
+	}
+	if err := checkSampling(o.TraceOneIn); err != nil {
 		return nil, err
 	}
 	return &Setup{config: c, options: o.withDefaults()}, nil

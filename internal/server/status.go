@@ -106,37 +106,43 @@ func (b *Broker) Explain(ctx context.Context, queue, id string) (*manage.Explana
 	if err != nil {
 		return nil, err
 	}
+	x, found, err := b.explain(ctx, name, id)
+	if err == nil && !found {
+		return nil, b.errAbsent(name, id)
+	}
+	return x, err
+}
+
+func (b *Broker) errAbsent(name message.Destination, id string) error {
+	what := name.String()
+	if id != "" {
+		what = "message " + id + " on " + what
+	}
+	return message.Errorf(message.NotFound, "broker %s has no %s", b.config.Name, what)
+}
+
+// explain is Explain, except that it explains the bridges even if the destination or the message is
+// not found.
+func (b *Broker) explain(ctx context.Context, name message.Destination, id string,
+) (x *manage.Explanation, found bool, err error) {
 	var wanted *message.MessageID
 	if id != "" {
-		m := message.ParseMessageID(id)
-		wanted = &m
+		wanted = new(message.ParseMessageID(id))
 	}
-	answer := make(chan *inspect.Explanation, 1)
-	ways := make(chan []manage.ExplanationOfWay, 1)
-	ok := b.loop.Post(func() {
-		ways <- append(b.explainBridges(name), b.explainOneWay(b.core.Incoming())...)
-		b.core.Explain(name, wanted, func(e *inspect.Explanation) { answer <- e })
+	var ways []manage.ExplanationOfWay
+	e, err := askLoop(ctx, b, func(done func(*inspect.Explanation, error)) {
+		ways = append(b.explainBridges(name), b.explainOneWay(b.core.Incoming())...)
+		b.core.Explain(name, wanted, func(e *inspect.Explanation) { done(e, nil) })
 	})
-	if !ok {
-		return nil, b.errStopped()
+	if err != nil {
+		return nil, false, err
 	}
-	select {
-	case e := <-answer:
-		if e == nil || wanted != nil && !e.Found {
-			what := name.String()
-			if wanted != nil {
-				what = "message " + id + " on " + what
-			}
-			return nil, message.Errorf(message.NotFound, "broker %s has no %s", b.config.Name, what)
-		}
-		x := manage.FromExplanation(b.config.Name, e)
-		x.Ways = <-ways
-		return x, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-b.done:
-		return nil, b.errStopped()
+	if found = e != nil && (wanted == nil || e.Found); !found {
+		e = &inspect.Explanation{Status: inspect.DestinationStatus{Name: name}}
 	}
+	x = manage.FromExplanation(b.config.Name, e)
+	x.Ways = ways
+	return x, found, nil
 }
 
 // bridgeReasons returns the distinct reasons why bridges forward nothing from a destination:
@@ -161,7 +167,8 @@ func (b *Broker) bridgeReasons(name message.Destination) []string {
 func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOfWay {
 	out := b.explainDiscovery()
 	add := func(which string, r message.Reason, said string, st bridge.Status) {
-		w := manage.ExplanationOfWay{Bridge: which, Reason: string(r)}
+		w := manage.ExplanationOfWay{Bridge: which, Reason: string(r),
+			Peer: cmp.Or(st.Peer.Name, st.LastPeerName)}
 		switch r {
 		case "":
 			return

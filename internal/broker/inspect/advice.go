@@ -53,6 +53,23 @@ func (in *Inspector) memoryFix(d *dest.Destination) string {
 		usageText(in.Dests.Memory.Limit(), in.Dests.Memory.Used())
 }
 
+// policyText says which policyEntry applies to a destination, and what limits its memory.
+func (in *Inspector) policyText(d *dest.Destination) string {
+	text := "no policyEntry applies"
+	if d.Policy.Source != "" {
+		text = "the policyEntry at " + d.Policy.Source + " applies"
+	}
+	if limit := d.Usage.Limit(); limit > 0 && d.Policy.Memory.ProducerFlowControl {
+		text += "; its memoryLimit " + usageText(limit, d.Usage.Used()) + " is for this destination alone"
+	} else if limit > 0 {
+		text += "; its memoryLimit blocks no producer, because producerFlowControl is off"
+	}
+	if all := in.Dests.Memory; all.Limit() > 0 {
+		text += "; all destinations share memoryUsage " + usageText(all.Limit(), all.Used())
+	}
+	return text
+}
+
 // tempFix names tempUsage or the disk, whichever has less left.
 func (in *Inspector) tempFix() string {
 	space, limit := in.Dests.Temp.Space(), in.Dests.Temp.LimitBytes()

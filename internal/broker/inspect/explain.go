@@ -25,6 +25,7 @@ type Explanation struct {
 	Spilled      int64    // messages that are only in the temp store, whether in a row or not
 	Found        bool     // the single message is here
 	Remark       string   // about the destination as a whole; may be ""
+	Policy       string   // its policyEntry and memory limit, in words
 	Hints        []string // probable mistakes of applications
 	// Refused lists the recent access denials for the destination.
 	Refused []access.Refusal
@@ -168,7 +169,8 @@ func (x *explainer) explainWaitingSends() {
 
 func (x *explainer) answer() {
 	out := &Explanation{Status: x.destinationStatus(x.named), Stored: x.stored, StoredOldest: x.oldest,
-		Spilled: x.spilled, Found: x.found, Remark: x.virtualRemark(x.named)}
+		Spilled: x.spilled, Found: x.found, Remark: x.virtualRemark(x.named),
+		Policy: x.policyText(x.named)}
 	for _, h := range x.named.Shares { // a topic has no entries of its own
 		out.Status.Size += h.Sub.Dest.Queue.Len()
 		out.Status.InFlight += h.Sub.Dest.Queue.HeldCount()

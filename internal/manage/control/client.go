@@ -208,6 +208,9 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	defer resp.Body.Close()
 	var f failure
 	if json.NewDecoder(resp.Body).Decode(&f) != nil || f.Error == "" {
+		if resp.StatusCode == http.StatusNotFound { // no such route
+			return nil, fmt.Errorf("broker %s runs an older version: %w", c.Name, errors.ErrUnsupported)
+		}
 		f.Error = resp.Status
 	}
 	return nil, c.errorOf(f)

@@ -211,6 +211,7 @@ func handler(subject operate.Subject) http.Handler {
 		reply(w, x, err)
 	})
 	handleOperations(mux, subject)
+	handleNetwork(mux, subject)
 	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, struct{}{}, nil)
 		subject.Stop()

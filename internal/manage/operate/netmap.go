@@ -1,13 +1,6 @@
 package operate
 
-import (
-	"cmp"
-	"maps"
-	"slices"
-
-	"hopwire/internal/bridge"
-	"hopwire/internal/manage"
-)
+import "hopwire/internal/manage"
 
 // Map is a network of brokers, as far as some of its brokers know it.
 type Map struct {
@@ -61,63 +54,4 @@ type MapBridge struct {
 	Returned  int64  `json:"returned"`  // messages from To to From, if Duplex
 	Out       Flow   `json:"out"`       // from From to To
 	Back      Flow   `json:"back"`      // from To to From, if Duplex
-}
-
-// NewMap joins the reports of brokers. A bridge that both its ends report is taken from the end
-// that has the connector.
-func NewMap(reports []*manage.Status) Map {
-	var m Map
-	brokers := map[string]MapBroker{}
-	for _, s := range reports {
-		brokers[s.Broker] = MapBroker{Name: s.Broker, Kind: "hopwire", Asked: true}
-	}
-	add := func(x MapBridge, peer, kind string) {
-		if b, seen := brokers[peer]; !seen || b.Kind == "unknown" {
-			brokers[peer] = MapBroker{Name: peer, Kind: kind}
-		}
-		m.Bridges = append(m.Bridges, x)
-	}
-	for _, s := range reports {
-		for i := range s.Bridges {
-			switch b := &s.Bridges[i]; {
-			case b.State == manage.Discovering:
-			case !b.Accepted:
-				to := cmp.Or(b.Peer, b.URI)
-				add(MapBridge{From: s.Broker, To: to, Connector: b.Name, Duplex: b.Duplex, State: b.State,
-					Error: b.Error, Forwarded: b.Forwarded, Returned: b.Received}, to,
-					kindOf(b.Peer, b.Hopwire))
-			case !brokers[b.Peer].Asked:
-				add(MapBridge{From: b.Peer, To: s.Broker, Connector: b.Name, Duplex: true, State: b.State,
-					Error: b.Error, Forwarded: b.Received, Returned: b.Forwarded}, b.Peer,
-					kindOf(b.Peer, b.Hopwire))
-			}
-		}
-		for _, x := range s.Incoming {
-			state := bridge.Running
-			if x.Away {
-				state = bridge.Gone
-			}
-			if !brokers[x.Peer].Asked {
-				add(MapBridge{From: x.Peer, To: s.Broker, State: state.String(), Forwarded: x.Received},
-					x.Peer, kindOf(x.Peer, x.Hopwire))
-			}
-		}
-	}
-	m.Brokers = slices.SortedFunc(maps.Values(brokers), func(x, y MapBroker) int {
-		return cmp.Compare(x.Name, y.Name)
-	})
-	slices.SortStableFunc(m.Bridges, func(x, y MapBridge) int {
-		return cmp.Or(cmp.Compare(x.From, y.From), cmp.Compare(x.To, y.To))
-	})
-	return m
-}
-
-func kindOf(name string, hopwire bool) string {
-	switch {
-	case name == "":
-		return "unknown"
-	case hopwire:
-		return "hopwire"
-	}
-	return "activemq"
 }

@@ -2,6 +2,7 @@ package operate
 
 import (
 	"context"
+	"slices"
 
 	"hopwire/internal/manage"
 )
@@ -13,6 +14,8 @@ type Network interface {
 	Map(ctx context.Context) (*Map, error)
 	// Locate says which brokers have messages or consumers of a destination, and why messages wait.
 	Locate(ctx context.Context, destination string) (*Location, error)
+	// LocateMessage is Locate for the message with that JMSMessageID, or for all if it is "".
+	LocateMessage(ctx context.Context, destination, id string) (*Location, error)
 	// Trace returns what the brokers have recorded about a message.
 	Trace(ctx context.Context, q TraceQuery) (*Trace, error)
 	// SetTracing makes this broker record one message in oneIn, or none if it is 0.
@@ -67,6 +70,61 @@ type Trace struct {
 	Steps      manage.List[TraceStep]  `json:"steps"`
 	Brokers    manage.List[Tracing]    `json:"brokers"`
 	Unanswered manage.List[Unanswered] `json:"unanswered"`
+	More       bool                    `json:"more,omitempty"` // earlier steps are left out
+}
+
+// MergeTraces joins the answers of several brokers to one query. A broker's steps are taken from
+// the first answer that has it, or from its own, which lists it first, if rights have withheld some.
+func MergeTraces(all []*Trace) *Trace {
+	source := map[string]*Trace{}
+	for _, t := range all {
+		for i, b := range t.Brokers {
+			old := source[b.Broker]
+			if old == nil || i == 0 && t.stepsOf(b.Broker) > old.stepsOf(b.Broker) {
+				source[b.Broker] = t
+			}
+		}
+	}
+	out := &Trace{}
+	for _, t := range all {
+		for _, b := range t.Brokers {
+			if source[b.Broker] == t {
+				out.Brokers = append(out.Brokers, b)
+			}
+		}
+		out.Steps = mergeSteps(out.Steps, slices.DeleteFunc(slices.Clone(t.Steps),
+			func(s TraceStep) bool { return source[s.Broker] != t }))
+		out.More = out.More || t.More
+	}
+	for _, t := range all {
+		for _, u := range t.Unanswered {
+			if source[u.Broker] == nil {
+				source[u.Broker], out.Unanswered = t, append(out.Unanswered, u)
+			}
+		}
+	}
+	return out
+}
+
+func (t *Trace) stepsOf(broker string) (n int) {
+	for i := range t.Steps {
+		if t.Steps[i].Broker == broker {
+			n++
+		}
+	}
+	return n
+}
+
+// mergeSteps merges two lists by time, and keeps the order of each.
+func mergeSteps(a, b []TraceStep) (out []TraceStep) {
+	for len(a) > 0 && len(b) > 0 {
+		if b[0].TimeMs < a[0].TimeMs {
+			out, b = append(out, b[0]), b[1:]
+		} else {
+			out, a = append(out, a[0]), a[1:]
+		}
+	}
+	return slices.Concat(out, a, b)
 }
 
 // Tracing says whether a broker records messages.

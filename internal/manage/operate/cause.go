@@ -1,0 +1,257 @@
+package operate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hopwire/internal/bridge"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+)
+
+// normalDelayMs is how long a message may be in flight, or wait for capacity, without being stuck.
+const normalDelayMs = 1000
+
+// The weights of the rows of an explanation. The cause is the largest row of the highest weight.
+const (
+	normal      = iota
+	byDesign    // the messages are meant to wait
+	consequence // of something on another broker, or of another row
+	slow        // a consumer has them
+	stuck
+	blocking // producers cannot send
+)
+
+func weightOf(r *manage.ExplanationRow) int {
+	weight := stuck
+	switch message.Reason(r.Reason) {
+	case message.MemoryFull, message.StoreFull, message.TempFull, message.SchedulerFull:
+		if strings.HasPrefix(r.Who, "sends blocked") && r.Reason == string(message.MemoryFull) &&
+			r.SinceMs < normalDelayMs {
+			return consequence // flow control in a busy queue
+		}
+		return blocking
+	case message.Scheduled, message.Expired:
+		return byDesign
+	case message.RemoteWindowFull, message.OtherRoute, message.Committing, message.WindowFull,
+		message.Rerouting, message.GroupOwned, message.ExclusiveOwned, message.LocalConsumerPresent:
+		weight = consequence
+	case message.InFlight, message.InTransaction, message.LinkFull:
+		if weight = slow; r.Reason == string(message.InFlight) && r.Address == "" {
+			weight = consequence // a bridge has them
+		}
+	default:
+		return weight
+	}
+	if r.SinceMs < normalDelayMs {
+		return normal
+	}
+	return weight
+}
+
+// Diagnose returns the main reason why the messages of a destination wait, or nil if none do. It
+// takes the state of the destination on each broker, also on those that do not have it.
+func Diagnose(brokers []Whereabouts) *Cause {
+	d := diagnosis{byName: map[string]*Whereabouts{}}
+	weight := normal
+	for i := range brokers {
+		w := &brokers[i]
+		if d.byName[w.Broker] = w; w.ConsumerCount > 0 {
+			d.consuming = append(d.consuming, w.Broker)
+		}
+		if w.Explanation == nil {
+			continue
+		}
+		for j := range w.Explanation.Rows {
+			row := &w.Explanation.Rows[j]
+			if x := weightOf(row); x > weight || x == weight && x > normal && row.Count > d.row.Count {
+				weight, d.at, d.row = x, w, row
+			}
+		}
+	}
+	if weight == normal {
+		return nil
+	}
+	c := &Cause{Broker: d.at.Broker, Count: d.row.Count, Reason: d.row.Reason,
+		Text: cmp.Or(message.Reason(d.row.Reason).Words(), d.row.Reason), Fix: d.row.Releases}
+	switch reason := message.Reason(d.row.Reason); {
+	case reason == message.NoConsumer && d.row.Who == "":
+		d.withoutSubscriber(c)
+	case reason == message.InFlight && weight == slow:
+		d.unacknowledged(c)
+	case reason == message.ReplayOff && d.row.Remark != "":
+		c.Text = d.consumersAre() + "the messages came from there and may not go back"
+		_, fix, found := strings.Cut(d.row.Remark, "to let messages return to it, ")
+		if found {
+			c.Fix = fix
+		}
+	default:
+		c.Text += details(d.row)
+	}
+	return c
+}
+
+type diagnosis struct {
+	byName    map[string]*Whereabouts
+	consuming []string // the brokers that have consumers
+	at        *Whereabouts
+	row       *manage.ExplanationRow
+}
+
+func details(row *manage.ExplanationRow) (text string) {
+	who := row.Who
+	if row.Address != "" {
+		who += " at " + row.Address
+	}
+	if row.Selector != "" {
+		who += fmt.Sprintf(", selector %.200q", row.Selector)
+	}
+	if who != "" {
+		text = " (" + who + ")"
+	}
+	if row.Remark != "" {
+		text += "; " + row.Remark
+	}
+	return text
+}
+
+// consumersAre returns the beginning of a sentence that says where else consumers are, or "".
+func (d *diagnosis) consumersAre() string {
+	const most = 3
+	names := slices.DeleteFunc(slices.Clone(d.consuming),
+		func(name string) bool { return name == d.at.Broker })
+	if len(names) == 0 {
+		return ""
+	}
+	text := strings.Join(names[:min(len(names), most)], ", ")
+	if len(names) > most {
+		text += fmt.Sprintf(" and %d more", len(names)-most)
+	}
+	return "the consumers are on " + text + ", but "
+}
+
+// unacknowledged describes a consumer that holds messages.
+func (d *diagnosis) unacknowledged(c *Cause) {
+	c.Text += details(d.row)
+	idle := slices.IndexFunc(d.at.Consumers, func(k Consumer) bool {
+		return k.Unacknowledged == 0 && k.Selector == "" && !k.Browser && k.Subscription == ""
+	})
+	if idle >= 0 && d.row.Count > 1 && strings.HasPrefix(d.at.Explanation.Destination.Name, "queue:") {
+		c.Text += ", while consumer " + d.at.Consumers[idle].ID + " is idle"
+		c.Fix += "; to share the messages, lower its prefetch (jms.prefetchPolicy.queuePrefetch=1)"
+	}
+}
+
+// withoutSubscriber finds out why a queue has neither a consumer nor a bridge that subscribes.
+func (d *diagnosis) withoutSubscriber(c *Cause) {
+	x := d.at.Explanation
+	denied := slices.IndexFunc(x.Refused, func(r manage.Refusal) bool {
+		return strings.HasPrefix(r.What, "read") && !strings.HasPrefix(r.Who, "bridge ")
+	})
+	at, way, reached := d.obstacle()
+	switch {
+	case way != nil:
+		c.Reason = way.Reason
+		c.Text, c.Fix = describeWay(at, way)
+		c.Text = d.consumersAre() + c.Text
+	case d.consumersAre() != "":
+		c.Reason, c.Text = string(message.OneWay), d.consumersAre()+"no bridge leads there from "+c.Broker
+		c.Fix = `add a <networkConnector> in that direction, or set duplex="true"; see hopwire map`
+		if slices.ContainsFunc(d.consuming, func(name string) bool { return reached[name] }) {
+			c.Reason, c.Text = string(message.NoDemand), d.consumersAre()+"their demand does not reach "+
+				c.Broker
+			c.Fix = "raise networkTTL on each network connector of the path, and check its lists"
+		}
+	case denied >= 0:
+		r := &x.Refused[denied]
+		c.Reason, c.Fix = string(message.AccessDenied), r.Releases
+		c.Text = "there is no consumer, and user " + cmp.Or(r.User, "(anonymous)") + " may not " + r.What
+	case len(x.Hints) > 0:
+		hint, fix, _ := strings.Cut(x.Hints[0], "; ")
+		c.Text, c.Fix = "there is no consumer: "+hint, cmp.Or(fix, c.Fix)
+	case len(d.byName) > 1:
+		c.Text = "there is no consumer on any of the " + plural.Of(len(d.byName), "broker") +
+			" that answered"
+	default:
+		c.Text = "there is no consumer"
+	}
+}
+
+// obstacle follows the bridges that would forward the messages if they saw demand. It returns the
+// first other bridge that leads to consumers, or else one that may, and the brokers that it reached.
+func (d *diagnosis) obstacle() (at string, way *manage.ExplanationOfWay, reached map[string]bool) {
+	reached = map[string]bool{d.at.Broker: true}
+	order := []*Whereabouts{d.at}
+	for i := 0; i < len(order); i++ {
+		for _, w := range order[i].Explanation.Ways {
+			if w.Reason != string(message.NoDemand) || reached[w.Peer] {
+				continue
+			}
+			reached[w.Peer] = true
+			if next := d.byName[w.Peer]; next != nil && next.Explanation != nil {
+				order = append(order, next)
+			}
+		}
+	}
+	best := 0
+	for _, b := range order {
+		for i := range b.Explanation.Ways {
+			w := &b.Explanation.Ways[i]
+			if x := d.likelihood(w); x > best && !reached[w.Peer] {
+				best, at, way = x, b.Broker, w
+			}
+		}
+	}
+	return at, way, reached
+}
+
+// likelihood says how likely it is that a bridge stands between the messages and consumers. It is 0
+// if the bridge certainly does not.
+func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
+	peer, reason := d.byName[w.Peer], message.Reason(w.Reason)
+	switch {
+	case reason == message.NoDemand, reason == message.SelfConnect, reason == message.SamePeer:
+		return 0
+	case reason == message.TTLConsumer, reason == message.AccessDenied:
+		return 5 // the bridge has seen demand
+	case peer != nil && peer.ConsumerCount > 0 && reason != message.OneWay:
+		return 4
+	case peer != nil && peer.ConsumerCount > 0:
+		return 3
+	case peer != nil && len(d.consuming) == 0:
+		return 0
+	case reason == message.OneWay:
+		return 1
+	}
+	return 2
+}
+
+// describeWay says why a bridge of a broker forwards nothing, and how to fix that.
+func describeWay(at string, w *manage.ExplanationOfWay) (text, fix string) {
+	reason := message.Reason(w.Reason)
+	text, fix = "the bridge from "+at+" to "+w.Peer, reason.Releases()
+	if w.Peer == "" {
+		text = "bridge " + w.Bridge + " on " + at
+	}
+	switch {
+	case reason == message.OneWay:
+		return "the bridge between " + at + " and " + w.Peer + " only brings messages to " + at,
+			"add a <networkConnector> to " + w.Peer + " on " + at + `, or set duplex="true" on that of ` +
+				w.Peer
+	case reason == message.BridgeDown && w.State == bridge.Stopped.String():
+		return text + " is stopped", "run hopwire connector start on " + at
+	case reason == message.BridgeDown && w.Error != "":
+		return text + " is down (" + w.Error + ")", fix
+	case reason == message.BridgeDown:
+		return text + " is down", fix
+	}
+	why := cmp.Or(w.Text, reason.Words())
+	if i := strings.LastIndex(why, "; "); i >= 0 && (reason == message.Excluded ||
+		reason == message.NotIncluded || reason == message.TTLConsumer) {
+		why, fix = why[:i], why[i+2:] // these texts end with their fix
+	}
+	return text + " does not forward them: " + why, fix
+}

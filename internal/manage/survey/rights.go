@@ -1,0 +1,173 @@
+package survey
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// gate is the topic that a link's user must be allowed to read for any survey. Its advisories
+// already tell who has a bridge to whom.
+var gate = message.Destination{Kind: message.Topic, Name: "ActiveMQ.Advisory.NetworkBridge"}
+
+// everything is what a user must be allowed to read to get reports unchanged.
+var everything = []message.Destination{{Kind: message.Queue, Name: ">"},
+	{Kind: message.Topic, Name: ">"}, {Kind: message.TempQueue, Name: ">"}}
+
+// whyNotAsk returns why a question is not passed on over a channel, or "". A question names a
+// destination, so it is withheld from a user who may not read that. It runs on the loop.
+func (s *Surveyor) whyNotAsk(c *network.Channel, q *Question) string {
+	reads := s.host.Reader(c.As)
+	switch {
+	case c.Level < network.SurveyLevel:
+		return "its version of Hopwire does not share its state"
+	case q.Hops >= maxHops:
+		return fmt.Sprintf("it is more than %d bridges away", maxHops)
+	case !c.Dialled && !reads(gate):
+		return s.mayNotRead(gate.String())
+	case q.Kind == Locate && !reads(q.destination()):
+		return s.mayNotRead("the destination")
+	}
+	return ""
+}
+
+func (s *Surveyor) mayNotRead(what string) string {
+	return "the bridge's user may not read " + what + " on " + s.self.Name
+}
+
+// scope is what the peer of one channel may learn.
+type scope struct {
+	host Host
+	// permits is nil if the peer may learn everything. It is called on the loop.
+	permits func(message.Destination) bool
+}
+
+// scopeOf returns the scope of a peer that asks, or why it gets no answer. It runs on the loop.
+func (s *Surveyor) scopeOf(c *network.Channel, q *Question) (_ scope, refusal string) {
+	reads := s.host.Reader(c.As)
+	carries := func(d message.Destination) bool { return c.Carries == nil || c.Carries(d) }
+	switch {
+	case s.private:
+		return scope{}, "it was started with --no-sharing"
+	case !reads(gate):
+		return scope{}, s.mayNotRead(gate.String())
+	case q.Kind != Map && q.Kind != Locate && q.Kind != Trace:
+		return scope{}, "its version of Hopwire does not know the question"
+	case q.Kind == Locate && !reads(q.destination()):
+		return scope{}, s.mayNotRead("the destination")
+	case q.Kind == Locate && !carries(q.destination()):
+		return scope{}, "its network connector does not carry the destination; run hopwire explain on " +
+			s.self.Name
+	}
+	permits := func(d message.Destination) bool { return carries(d) && reads(d) }
+	if slices.ContainsFunc(everything, func(d message.Destination) bool { return !permits(d) }) {
+		return scope{s.host, permits}, ""
+	}
+	return scope{}, ""
+}
+
+// restrict returns encoded reports without what the peer may not learn.
+func (s scope) restrict(ctx context.Context, texts []string) (out []string) {
+	if s.permits == nil {
+		return texts
+	}
+	for _, text := range texts {
+		r := decode(text)
+		if r == nil {
+			continue
+		}
+		permitted := map[string]bool{}
+		for _, name := range namesIn(r) {
+			permitted[name] = false
+		}
+		if len(permitted) > maxNames || len(permitted) > 0 && s.host.Call(ctx, func() {
+			for name := range permitted {
+				d, _ := message.ParseDestination(name, message.Queue)
+				permitted[name] = len(name) <= maxNameBytes && s.permits(d)
+			}
+		}) != nil {
+			continue
+		}
+		redact(r, permitted)
+		out = append(out, encode(r))
+	}
+	return out
+}
+
+// maxNames limits the destinations in one report whose rights are checked.
+const maxNames = 1000
+
+// namesIn returns the destinations that a report lists without having been asked about them.
+func namesIn(r *Report) (names []string) {
+	if r.View != nil && r.View.Report != nil {
+		for _, q := range r.View.Report.Busiest {
+			names = append(names, q.Name)
+		}
+	}
+	if r.Steps != nil {
+		for i := range r.Steps.Steps {
+			names = append(names, r.Steps.Steps[i].Destination)
+		}
+	}
+	return names
+}
+
+// redact removes the destinations that are not permitted, and all free text that could name one, a
+// file or an address of the configuration. Reason codes and totals stay.
+func redact(r *Report, permitted map[string]bool) {
+	if v := r.View; v != nil {
+		redactView(v, permitted)
+	}
+	if l := r.Location; l != nil && l.Explanation != nil {
+		redactExplanation(l.Explanation)
+	}
+	if t := r.Steps; t != nil {
+		t.Steps = slices.DeleteFunc(t.Steps, func(s Step) bool { return !permitted[s.Destination] })
+		for i := range t.Steps {
+			t.Steps[i].Detail = ""
+		}
+		t.More = t.More && len(t.Steps) > 0
+	}
+}
+
+func redactView(v *operate.View, permitted map[string]bool) {
+	if m := v.Report; m != nil {
+		m.Busiest = slices.DeleteFunc(m.Busiest,
+			func(q operate.MapQueue) bool { return !permitted[q.Name] })
+		for i := range m.Problems {
+			m.Problems[i].Text = "hopwire health on that broker has the details"
+		}
+	}
+	for i := range v.Ends {
+		e := &v.Ends[i]
+		e.Error, e.Out.BlockedText = "", ""
+		if e.Kind == operate.NeverReached {
+			e.Peer = "(peer of " + v.Name + ")"
+		}
+	}
+}
+
+func redactExplanation(x *manage.Explanation) {
+	x.Remark, x.Hints, x.Refused, x.Policy = "", nil, nil, ""
+	for i := range x.Rows {
+		if row := &x.Rows[i]; row.Reason != string(message.SelectorNoMatch) &&
+			row.Reason != string(message.ReplayOff) {
+			row.Remark = ""
+		}
+	}
+	for i := range x.Ways {
+		w := &x.Ways[i]
+		w.Bridge, w.Error = "to "+w.Peer, ""
+		if w.Peer == "" {
+			w.Bridge = "that has never been connected"
+		}
+		if w.Reason != string(message.TTLConsumer) {
+			w.Text = ""
+		}
+	}
+}

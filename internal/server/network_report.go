@@ -1,0 +1,189 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/inspect"
+	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/manage/survey"
+	"hopwire/internal/message"
+)
+
+// Limits of the lists in a broker's report.
+const (
+	maxBusiest           = 5
+	maxProblems          = 20
+	maxLocatedConsumers  = 50
+	maxConsumersOfOthers = 1000
+	maxSharedRows        = 100
+	maxSharedSelector    = 1000 // bytes
+)
+
+// Report implements survey.Host.
+func (h surveyHost) Report(ctx context.Context, q survey.Question) (survey.Report, error) {
+	switch q.Kind {
+	case survey.Map:
+		return h.network.views.get(ctx, h.Broker, h.reportView)
+	case survey.Locate:
+		return h.reportLocation(ctx, q)
+	default:
+		return h.reportSteps(ctx, q.TraceQuery)
+	}
+}
+
+// lostPeers returns the Hopwire peers of the bridges that are down. It runs on the loop.
+func (b *Broker) lostPeers() (peers []survey.Peer) {
+	add := func(id message.BrokerID, name string) {
+		peers = append(peers, survey.Peer{Broker: survey.Broker{ID: id, Name: name},
+			NotAsked: "its bridge with " + b.config.Name + " is down"})
+	}
+	for _, h := range b.bridgeManager.Lost() {
+		if h.LastPeerHopwire {
+			add(h.LastPeer, h.LastPeerName)
+		}
+	}
+	for _, x := range b.core.Incoming() {
+		if x.Away && x.Peer.Hopwire {
+			add(x.Peer.ID, x.Peer.Name)
+		}
+	}
+	return peers
+}
+
+// reportView takes a second view after a moment if it has none to measure the rates against.
+func (b *Broker) reportView(ctx context.Context) (survey.Report, error) {
+	for {
+		r, err := b.view(ctx)
+		if err != nil || b.network.rates.measure(r.View.Ends, time.Now()) {
+			return r, err
+		}
+		select {
+		case <-time.After(minRateWindow):
+		case <-ctx.Done():
+			return r, ctx.Err()
+		}
+	}
+}
+
+func (b *Broker) view(ctx context.Context) (survey.Report, error) {
+	var r survey.Report
+	var busiest []message.Destination
+	o, err := b.overview(ctx, func() {
+		all, _ := b.core.Gauges()
+		r.Peers, busiest = b.lostPeers(), busiestOf(all)
+	})
+	if err != nil {
+		return survey.Report{}, err
+	}
+	queues, err := b.describe(ctx, busiest)
+	if err != nil {
+		return survey.Report{}, err
+	}
+	s := &o.Status
+	r.View = new(operate.ViewOf(s))
+	r.View.Report = &operate.MapReport{Version: s.Version, Connections: s.Connections,
+		Counts: o.Counts, Totals: s.Totals, Problems: firstOf(o.Health.Problems, maxProblems)}
+	for i := range queues {
+		q := &queues[i]
+		r.View.Report.Busiest = append(r.View.Report.Busiest,
+			operate.MapQueue{Name: q.Name, Size: q.Size, Consumers: q.Consumers, Waits: q.Waits})
+	}
+	return r, nil
+}
+
+func firstOf[S ~[]E, E any](list S, n int) S { return list[:min(len(list), n)] }
+
+// busiestOf returns the largest queues, and then those that have had the most messages.
+func busiestOf(all iter.Seq[*inspect.Gauges]) (names []message.Destination) {
+	top := make([]inspect.Gauges, 0, maxBusiest+1)
+	for g := range all {
+		if g.Name.Kind != message.Queue || g.Size+g.Enqueued == 0 {
+			continue
+		}
+		i := len(top)
+		for i > 0 && (g.Size > top[i-1].Size || g.Size == top[i-1].Size && g.Enqueued > top[i-1].Enqueued) {
+			i--
+		}
+		if i < maxBusiest {
+			top = firstOf(slices.Insert(top, i, *g), maxBusiest)
+		}
+	}
+	for i := range top {
+		names = append(names, top[i].Name)
+	}
+	return names
+}
+
+func (b *Broker) reportLocation(ctx context.Context, q survey.Question) (survey.Report, error) {
+	name, err := parseSingleName(q.Destination)
+	if err != nil {
+		return survey.Report{}, err
+	}
+	x, found, err := b.explain(ctx, name, q.MessageID)
+	if err != nil {
+		return survey.Report{}, err
+	}
+	if q.Hops > 0 {
+		shorten(x)
+	}
+	d := &x.Destination
+	l := &survey.Location{Absent: !found, Whereabouts: operate.Whereabouts{Size: d.Size,
+		Producers: d.Producers, ConsumerCount: d.Consumers, Explanation: x}}
+	return readLoop(ctx, b, func() survey.Report {
+		l.Consumers = operate.FromClients("", b.core.ConsumersOf(name, maxLocatedConsumers)).Consumers
+		for i := range l.Consumers {
+			l.Consumers[i].Selector = cutSelector(l.Consumers[i].Selector)
+		}
+		l.ConsumerCount, l.Others = max(l.ConsumerCount, len(l.Consumers)), b.consumersOfOthers(name)
+		return survey.Report{Location: l, Peers: b.lostPeers()}
+	})
+}
+
+// shorten cuts the lists of an explanation for a peer.
+func shorten(x *manage.Explanation) {
+	x.Rows, x.Refused = firstOf(x.Rows, maxSharedRows), firstOf(x.Refused, maxSharedRows)
+	for i := range x.Rows {
+		x.Rows[i].Selector = cutSelector(x.Rows[i].Selector)
+	}
+}
+
+func cutSelector(text string) string { return text[:min(len(text), maxSharedSelector)] }
+
+// consumersOfOthers returns the consumers on the brokers that answer no surveys, by broker. It runs
+// on the loop.
+func (b *Broker) consumersOfOthers(name message.Destination) (others []survey.Other) {
+	index := map[message.BrokerID]int{}
+	for _, c := range b.bridgeManager.UnsurveyedConsumers(name, maxConsumersOfOthers) {
+		i, known := index[c.Broker]
+		if !known {
+			i, index[c.Broker] = len(others), len(others)
+			others = append(others, survey.Other{ID: c.Broker, Whereabouts: operate.Whereabouts{
+				Broker: cmp.Or(b.core.BrokerName(c.Broker), string(c.Broker))}})
+		}
+		o := &others[i]
+		if o.ConsumerCount++; o.ConsumerCount <= maxLocatedConsumers {
+			o.Consumers = append(o.Consumers, operate.Consumer{ID: c.ID.String(),
+				Destination: c.Destination.String(), Selector: cutSelector(c.Selector)})
+		}
+	}
+	return others
+}
+
+func (b *Broker) reportSteps(ctx context.Context, q operate.TraceQuery) (survey.Report, error) {
+	return readLoop(ctx, b, func() survey.Report {
+		found, more := b.core.Traced(q.MessageID, q.CorrelationID)
+		steps := &survey.Steps{OneIn: b.core.Tracing(), More: more}
+		for i := range found {
+			s := &found[i]
+			steps.Steps = append(steps.Steps, survey.Step{Hops: s.Hops, TraceStep: operate.TraceStep{
+				TimeMs: s.TimeMs, MessageID: s.MessageID, Step: string(s.Kind),
+				Destination: s.Dest.String(), Party: s.Party, Reason: string(s.Reason), Detail: s.Detail}})
+		}
+		return survey.Report{Steps: steps, Peers: b.lostPeers()}
+	})
+}
