@@ -9,7 +9,7 @@ micro  = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' .
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-all race lint api fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
+.PHONY: build dist test test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -37,7 +37,7 @@ test-all:
 race:
 	GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 10m $(core)
 
-lint: api
+lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
 	go vet ./...
 	$(cache)/bin/golangci-lint run ./...
@@ -48,6 +48,20 @@ lint: api
 api:
 	go -C tools/apicheck test .
 	go -C tools/apicheck run .
+
+# Rebuilds the committed files of the web console, after its types of the API.
+console:
+	go test ./internal/web/console -run OpenAPI -update
+	npm --prefix console run --silent format
+	npm --prefix console run --silent build
+
+# The type check and the linter, and whether the committed files are what the sources build.
+lint-console:
+	@test -d console/node_modules || { echo "run: npm --prefix console ci"; exit 1; }
+	npm --prefix console run --silent lint
+	rm -rf out/console
+	npm --prefix console run --silent build -- --outDir ../out/console --logLevel warn
+	@diff -rq out/console internal/web/console/dist || { echo "run: make console"; exit 1; }
 
 fmt:
 	$(cache)/bin/golangci-lint fmt ./...

@@ -2,6 +2,9 @@ module hopwire
 
 go 1.26.0
 
+// The web console's sources, with whatever npm installs below them.
+ignore ./console
+
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/RaduBerinde/btreemap v0.0.0-20250419174037-3d62b7205d54

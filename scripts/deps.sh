@@ -1,9 +1,10 @@
 #!/bin/bash
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
-# conformance tests, golangci-lint, govulncheck with its database, benchstat, strace, OpenLDAP.
-# Run as root on Debian;
-# a second run finds everything there and takes a second. What is not a Debian package goes to $HOPWIRE_CACHE (default ~/.cache/hopwire).
+# conformance tests, golangci-lint, govulncheck with its database, benchstat, strace, OpenLDAP,
+# Chromium, Node.js and the console's npm packages. Run as root on Debian; a second run finds
+# everything there and takes a second. The npm packages go to console/node_modules, and whatever else
+# is not a Debian package to $HOPWIRE_CACHE (default ~/.cache/hopwire).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
@@ -34,6 +35,8 @@ packages() {
   command -v mvn >/dev/null || need+=(maven)
   command -v strace >/dev/null || need+=(strace)
   command -v openssl >/dev/null || need+=(openssl)
+  command -v "${CHROMIUM:-chromium}" >/dev/null || need+=(chromium fonts-dejavu-core)
+  command -v npm >/dev/null || need+=(nodejs npm)
   [ ${#need[@]} -eq 0 ] && return
   if [ "$(id -u)" != 0 ]; then
     say "missing packages: ${need[*]}; run as root, or: apt-get install ${need[*]}" >&2
@@ -90,8 +93,21 @@ vulndb() {
   echo "$want" >"$to/.stamp"
 }
 
+console() {
+  local to=console/node_modules want
+  want=$(stamp console/package-lock.json)
+  current "$to" "$want" && return
+  say "the console's npm packages to $to"
+  npm --prefix console ci --engine-strict --loglevel error </dev/null || {
+    say "npm failed; the console needs Node.js 20.19 or later, and this is $(node --version)" >&2
+    exit 1
+  }
+  echo "$want" >"$to/.stamp"
+}
+
 packages
 slapd
+console
 jars jms6 "the Jakarta JMS client"
 jars activemq6 "ActiveMQ 6.3"
 jars joram "the JMS conformance tests"

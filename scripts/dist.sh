@@ -31,7 +31,7 @@ ldflags="-s -X hopwire/internal/cli.releaseCommit=$(git rev-parse HEAD 2>/dev/nu
 # build OS ARCH FILE
 build() { GOOS=$1 GOARCH=$2 GOARM=7 go build -trimpath -ldflags="$ldflags" -o "$3" ./cmd/hopwire; }
 
-# licenses OS ARCH prints the licence of Go and of every module that is linked into the binary.
+# licenses OS ARCH prints the licence of Go and of every library that is part of the binary.
 licenses() {
   {
     echo "go $(go env GOROOT)"
@@ -45,6 +45,8 @@ licenses() {
       fi
     done
   done
+  printf '\n==== the web console ====\n\n'
+  cat internal/web/console/dist/licenses.txt
 }
 
 # The files that are the same for all targets. The program itself generates some of them.

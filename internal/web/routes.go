@@ -13,6 +13,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/web/api"
 	"hopwire/internal/web/classic"
+	"hopwire/internal/web/console"
 	"hopwire/internal/web/jolokia"
 	"hopwire/internal/web/metrics"
 )
@@ -64,6 +65,7 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		{classic.XMLPrefix, activeMQ, nil},
 		{classic.MessagePrefix, activeMQ, make(places, maxStreams)},
 		{control.Prefix, sync.OnceValue(func() http.Handler { return control.Remote(subject) }), nil},
+		{"", sync.OnceValue(console.New), nil},
 	}
 	return s
 }

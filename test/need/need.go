@@ -69,6 +69,32 @@ func openSSL() string {
 	return ""
 }
 
+// chromium returns why there is no browser, or "".
+func chromium() string {
+	if _, err := exec.LookPath(cmp.Or(os.Getenv("CHROMIUM"), "chromium")); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// node returns the directory of the console's sources, or why its scripts cannot run.
+func node() (dir, why string) {
+	if _, err := exec.LookPath("node"); err != nil {
+		return "", "node is not in the PATH"
+	}
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", err.Error()
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		console := filepath.Join(dir, "console")
+		if _, err := os.Stat(filepath.Join(console, "node_modules", "playwright-core")); err == nil {
+			return console, ""
+		}
+	}
+	return "", "console/node_modules is missing"
+}
+
 // root returns why the process is not root, or "".
 func root() string {
 	if os.Geteuid() != 0 {
@@ -84,9 +110,10 @@ func Missing() (lines []string) {
 	_, activemq6 := jars("activemq6")
 	_, joram := jars("joram")
 	_, ldap := slapd()
+	_, npm := node()
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
 		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
-		{"Root", root()}} {
+		{"Chromium", chromium()}, {"Node", npm}, {"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
@@ -145,6 +172,20 @@ func Slapd(t testing.TB) string {
 func OpenSSL(t testing.TB) {
 	t.Helper()
 	require(t, "OpenSSL", openSSL())
+}
+
+// Chromium requires the browser that $CHROMIUM names, or else chromium in the PATH.
+func Chromium(t testing.TB) {
+	t.Helper()
+	require(t, "Chromium", chromium())
+}
+
+// Node requires Node.js and the console's npm packages, and returns the console's directory.
+func Node(t testing.TB) string {
+	t.Helper()
+	dir, why := node()
+	require(t, "Node", why)
+	return dir
 }
 
 // Sources requires a checkout of ActiveMQ's sources in $ACTIVEMQ_SOURCES. No script fetches it, so

@@ -48,6 +48,8 @@ func TestWhatIsMissingIsSkippedByNameAndFailsInCI(t *testing.T) {
 			t.Setenv("ACTIVEMQ_HOME", t.TempDir())
 		}},
 		{"OpenSSL", OpenSSL, func(t *testing.T) { t.Setenv("PATH", t.TempDir()) }},
+		{"Chromium", Chromium, func(t *testing.T) { t.Setenv("CHROMIUM", t.TempDir()+"/chromium") }},
+		{"Node", func(t testing.TB) { Node(t) }, func(t *testing.T) { t.Chdir(t.TempDir()) }},
 		{"Slapd", func(t testing.TB) { Slapd(t) }, func(t *testing.T) {
 			t.Setenv("HOPWIRE_SLAPD", t.TempDir()+"/slapd")
 		}},

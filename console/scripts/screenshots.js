@@ -1,0 +1,60 @@
+// Takes screenshots of the console of hopwire demo --stay:
+//
+//   node scripts/screenshots.js URL DIRECTORY [PATTERN]
+//
+// The files are named PAGE-LOOK.png. With a pattern, only the names that match it are taken.
+
+import { desktop, launch, phone } from "../test/browser.js";
+
+const [url, directory, pattern = ""] = process.argv.slice(2);
+if (!url || !directory) throw new Error("usage: screenshots.js URL DIRECTORY [PATTERN]");
+
+const dead = await (await fetch(`${url}api/v1/messages?queue=ActiveMQ.DLQ`)).json();
+
+const pages = {
+  map: "",
+  stuck: "?queue=queue://refunds",
+  bridge: '?link=["billing","hub"]',
+  peer: "?broker=warehouse",
+  queues: "queues",
+  queue: "queue?name=queue://refunds",
+  busy: "queue?name=queue://orders&tab=consumers",
+  message: `message?queue=queue://ActiveMQ.DLQ&id=${dead.items[0].id}`,
+  topics: "topics",
+  topic: "topic?name=topic://stock.levels",
+  connections: "connections",
+  connection: "connection?clientId=mailer",
+  durables: "durables",
+  jobs: "jobs",
+  transactions: "transactions",
+  trace: "trace?by=correlationId&search=order-1002",
+  events: "events",
+  broker: "broker",
+  reasons: "reasons?search=bridge",
+};
+
+/** @type {Record<string, import("playwright-core").BrowserContextOptions>} */
+const looks = {
+  light: { viewport: desktop, colorScheme: "light" },
+  dark: { viewport: desktop, colorScheme: "dark" },
+  phone: { viewport: phone, colorScheme: "light", isMobile: true, hasTouch: true },
+};
+
+/** Charts need time to fill. */
+const withCharts = new Set(["busy", "broker"]);
+const chartMs = Number(process.env.CHART_MS ?? 30_000);
+
+const browser = await launch();
+for (const [look, options] of Object.entries(looks)) {
+  const page = await browser.newPage(options);
+  page.on("pageerror", (error) => console.error(error));
+  for (const [name, route] of Object.entries(pages)) {
+    if (!new RegExp(pattern).test(`${name}-${look}`)) continue;
+    await page.goto(`${url}#/${route}`);
+    await page.waitForTimeout(withCharts.has(name) ? chartMs : 500);
+    await page.locator(".loading").first().waitFor({ state: "detached" });
+    await page.screenshot({ path: `${directory}/${name}-${look}.png`, fullPage: true });
+  }
+  await page.close();
+}
+await browser.close();

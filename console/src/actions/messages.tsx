@@ -1,0 +1,104 @@
+// The dialogs that move, copy, retry and delete messages.
+
+import { apply } from "../api/client";
+import { useQuery } from "../api/query";
+import type { Applied } from "../api/schema";
+import { count, plural, shortName } from "../format";
+import { Action, Name } from "../ui/basics";
+import { ask, Field } from "../ui/dialog";
+
+/** Scope selects messages of a queue: those with the ids, or that match the selector, or all. */
+export interface Scope {
+  queue: string;
+  ids?: string[];
+  selector?: string;
+}
+
+const verbs = {
+  move: { label: "Move", done: "Moved", effect: "Each message is moved atomically." },
+  copy: { label: "Copy", done: "Copied", effect: "The originals stay in this queue." },
+  retry: { label: "Retry", done: "Retried", effect: "Each goes back to its original queue." },
+  delete: { label: "Delete", done: "Deleted", effect: "This cannot be undone." },
+};
+
+type Verb = keyof typeof verbs;
+
+function describe({ ids, selector }: Scope): string {
+  if (ids) return plural(ids.length, "message");
+  return selector ? "all matching messages" : "all messages";
+}
+
+/** skipped says which selected messages have stayed in the queue. */
+function skipped(result: Applied): string {
+  const parts = Object.entries({
+    "in flight to a consumer": result.inFlight,
+    "in a transaction": result.transacted,
+    "in doubt at a peer": result.inDoubt,
+    "without an original queue": result.notRetried,
+  }).flatMap(([why, n]) => (n ? [`${count(n)} ${why}`] : []));
+  return parts.length ? ` Left in the queue: ${parts.join(", ")}.` : "";
+}
+
+function TargetField() {
+  const queues = useQuery("destinations", { kind: ["queue"], limit: 200 }, 0).data?.items ?? [];
+  return (
+    <>
+      <Field label="To queue" name="to" list="queue-names" required />
+      <datalist id="queue-names">
+        {queues.map((queue) => (
+          <option key={queue.name} value={queue.physicalName} />
+        ))}
+      </datalist>
+    </>
+  );
+}
+
+export function askToApply(action: Verb, scope: Scope, after?: (action: Verb) => void) {
+  const { label, done, effect } = verbs[action];
+  ask({
+    title: `${label} ${describe(scope)} of ${shortName(scope.queue)}?`,
+    confirm: label,
+    danger: action === "delete",
+    body: (
+      <>
+        {scope.selector && (
+          <p>
+            Selector: <Name mono text={scope.selector} />
+          </p>
+        )}
+        <p>{effect}</p>
+        {(action === "move" || action === "copy") && <TargetField />}
+      </>
+    ),
+    async run({ field, progress, signal }) {
+      const report = (sofar: Applied) =>
+        progress(
+          sofar.examined / Math.max(sofar.total, 1),
+          `${count(sofar.examined)} of ${count(sofar.total)} examined, ${count(sofar.done)} done`,
+        );
+      progress(0, "Starting");
+      const result = await apply(
+        { action, ...scope, to: field("to") || undefined },
+        report,
+        signal,
+      );
+      if (result.done > 0) after?.(action);
+      return `${done} ${plural(result.done, "message")}.${skipped(result)}`;
+    },
+  });
+}
+
+/** MessageActions has a button for each action on the messages in scope. */
+export function MessageActions(props: { scope: Scope; retry: boolean; after?: (v: Verb) => void }) {
+  const open = (action: Verb) => () => askToApply(action, props.scope, props.after);
+  return (
+    <>
+      {props.retry && <Action onClick={open("retry")}>Retry</Action>}
+      <Action onClick={open("move")}>Move</Action>
+      <Action onClick={open("copy")}>Copy</Action>
+      <Action kind="danger" onClick={open("delete")}>
+        Delete
+      </Action>
+    </>
+  );
+}

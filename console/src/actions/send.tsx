@@ -1,0 +1,110 @@
+// The dialog that sends a text message.
+
+import { useState } from "preact/hooks";
+import { post } from "../api/client";
+import type { SendRequest } from "../api/schema";
+import { shortName } from "../format";
+import { Button } from "../ui/basics";
+import { ask, Field, type Job, NumberField } from "../ui/dialog";
+
+const types = ["string", "boolean", "byte", "short", "int", "long", "float", "double"];
+
+function PropertyFields() {
+  const [rows, setRows] = useState<number[]>([]);
+  return (
+    <div class="properties">
+      {rows.map((row) => (
+        <div key={row} class="property">
+          <input name="propertyName" aria-label="Property name" placeholder="Name" required />
+          <select name="propertyType" aria-label="Property type">
+            {types.map((type) => (
+              <option key={type}>{type}</option>
+            ))}
+          </select>
+          <input name="propertyValue" aria-label="Property value" placeholder="Value" />
+          <Button
+            icon="close"
+            kind="quiet"
+            label="Remove property"
+            onClick={() => setRows(rows.filter((other) => other !== row))}
+          />
+        </div>
+      ))}
+      <Button icon="plus" onClick={() => setRows([...rows, (rows.at(-1) ?? 0) + 1])}>
+        Add property
+      </Button>
+    </div>
+  );
+}
+
+const form = (
+  <>
+    <label class="field">
+      Text
+      <textarea name="text" rows={5} class="mono" spellcheck={false} />
+    </label>
+    <PropertyFields />
+    <details>
+      <summary>Headers and delay</summary>
+      <div class="fields">
+        <Field label="Correlation id" name="correlationId" />
+        <Field label="Type" name="type" />
+        <Field label="Reply to" name="replyTo" />
+        <Field label="Group" name="groupId" />
+        <NumberField label="Priority" name="priority" min={0} max={9} placeholder="4" />
+        <NumberField label="Time to live (ms)" name="timeToLiveMs" min={0} />
+        <NumberField label="Delay (ms)" name="delay" min={0} />
+        <label class="checkbox">
+          <input type="checkbox" name="persistent" defaultChecked /> Persistent
+        </label>
+      </div>
+    </details>
+    <details>
+      <summary>Login, if the broker requires one of its clients</summary>
+      <div class="fields">
+        <Field label="User" name="user" />
+        <label class="field">
+          Password
+          <input type="password" name="password" autocomplete="off" />
+        </label>
+      </div>
+    </details>
+  </>
+);
+
+function requestOf(destination: string, job: Job): SendRequest {
+  const text = (name: string) => job.field(name) || undefined;
+  const number = (name: string) => (job.field(name) ? Number(job.field(name)) : undefined);
+  const column = (name: string) => job.form.getAll(name).map(String);
+  const properties = column("propertyName").map((name, i) => ({
+    name,
+    type: column("propertyType")[i] ?? "string",
+    value: column("propertyValue")[i] ?? "",
+  }));
+  if (number("delay")) {
+    properties.push({ name: "AMQ_SCHEDULED_DELAY", type: "long", value: job.field("delay") });
+  }
+  return {
+    destination,
+    text: job.field("text"),
+    properties,
+    correlationId: text("correlationId"),
+    type: text("type"),
+    replyTo: text("replyTo"),
+    groupId: text("groupId"),
+    priority: number("priority"),
+    timeToLiveMs: number("timeToLiveMs"),
+    nonPersistent: !job.field("persistent"),
+    user: text("user"),
+    password: text("password"),
+  };
+}
+
+export function askToSend(destination: string) {
+  ask({
+    title: `Send a message to ${shortName(destination)}`,
+    body: form,
+    confirm: "Send",
+    run: async (job) => `Sent ${(await post("messages/send", requestOf(destination, job))).id}`,
+  });
+}

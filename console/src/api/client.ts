@@ -1,0 +1,105 @@
+// Typed requests to the broker's JSON API.
+
+import type * as T from "./schema";
+
+/** Page is one page of a list. */
+export interface Page<Item> {
+  total: number;
+  items: Item[];
+}
+
+export type Query = keyof T.Queries;
+export type QueryParams<P extends Query> = T.Queries[P]["request"];
+export type Answer<P extends Query> = T.Queries[P]["response"];
+
+/** ApiError is a failed request. Its status is 0 if the broker has not answered. */
+export class ApiError extends Error {
+  constructor(
+    message: string,
+    readonly status: number,
+  ) {
+    super(message);
+  }
+}
+
+export function asApiError(cause: unknown): ApiError {
+  if (cause instanceof ApiError) return cause;
+  return new ApiError(cause instanceof Error ? cause.message : String(cause), 0);
+}
+
+/** queryString encodes the parameters that have a value, with a leading "?" if there are any. */
+export function queryString(params: object): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(params)) {
+    if (value) query.set(name, String(value));
+  }
+  const text = query.toString();
+  return text && "?" + text;
+}
+
+/** apiUrl resolves a path against the page's, leaving out any password in the page's address. */
+export function apiUrl(path: string, params: object = {}): string {
+  return new URL(`api/v1/${path}${queryString(params)}`, location.origin + location.pathname).href;
+}
+
+async function request(url: string, init: RequestInit): Promise<Response> {
+  const response = await fetch(url, init).catch(() => {
+    throw new ApiError("The broker does not answer.", 0);
+  });
+  if (response.ok) return response;
+  // A proxy's error page is not a problem document.
+  const problem: { detail?: string } = await response.json().catch(() => ({}));
+  throw new ApiError(problem.detail ?? `The answer was HTTP ${response.status}.`, response.status);
+}
+
+export async function get<P extends Query>(
+  path: P,
+  params: QueryParams<P>,
+  signal: AbortSignal,
+): Promise<Answer<P>> {
+  return (await request(apiUrl(path, params), { signal })).json();
+}
+
+function postJson(path: string, body: object, accept: string, signal?: AbortSignal) {
+  const headers = { "Content-Type": "application/json", Accept: accept };
+  return request(apiUrl(path), { method: "POST", headers, body: JSON.stringify(body), signal });
+}
+
+export async function post<P extends keyof T.Changes>(
+  path: P,
+  body: T.Changes[P]["request"],
+): Promise<T.Changes[P]["response"]> {
+  return (await postJson(path, body, "application/json")).json();
+}
+
+/** serverEvents reads server-sent events from the response to a POST, which EventSource cannot. */
+async function* serverEvents(response: Response) {
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let chunk = await reader?.read(); chunk && !chunk.done; chunk = await reader?.read()) {
+    const blocks = (rest + chunk.value).split("\n\n");
+    rest = blocks.pop() ?? "";
+    for (const block of blocks) {
+      const field = (name: string) => block.match(new RegExp(`(?:^|\n)${name}: ?([^\n]*)`))?.[1];
+      yield { name: field("event"), data: field("data") ?? "" };
+    }
+  }
+}
+
+/** apply deletes, moves, copies or retries messages. Aborting the signal stops it. */
+export async function apply(
+  body: T.MessageRequest,
+  progress: (sofar: T.Applied) => void,
+  signal: AbortSignal,
+): Promise<T.Applied> {
+  const response = await postJson("messages/apply", body, "text/event-stream", signal);
+  for await (const { name, data } of serverEvents(response)) {
+    if (name === "progress") progress(JSON.parse(data));
+    if (name === "done") return JSON.parse(data);
+    if (name === "error") {
+      const problem: { detail: string; status: number } = JSON.parse(data);
+      throw new ApiError(problem.detail, problem.status);
+    }
+  }
+  throw new ApiError("The connection ended early. Some messages may have been processed.", 0);
+}

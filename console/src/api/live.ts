@@ -1,0 +1,97 @@
+// The state that every page shares. It is kept current only while the tab is visible.
+
+import { batch, computed, effect, signal } from "@preact/signals";
+import { apiUrl, asApiError, get } from "./client";
+import type { Map as NetworkMap, Overview, Reason, Session } from "./schema";
+
+const pollMs = 1000;
+const retryMs = 2000;
+/** A stream that is silent for this long counts as lost. The broker writes every second. */
+const silenceMs = 15_000;
+/** historyLength is the number of samples that a chart keeps: five minutes. */
+export const historyLength = 300;
+
+export const visible = signal(!document.hidden);
+/** streaming is set while the map is shown. Only then does the broker have to ask its peers. */
+export const streaming = signal(false);
+export const overview = signal<Overview>();
+/** history has the recent overviews, oldest first. */
+export const history = signal<Overview[]>([]);
+export const network = signal<NetworkMap>();
+export const session = signal<Session>();
+export const reasons = signal(new Map<string, Reason>());
+/** outage says why the data are not current. It is "" while they are. */
+export const outage = signal("");
+
+export const mayChange = computed(() => session.value?.readOnly === false);
+export const brokerName = computed(() => overview.value?.status.broker ?? "");
+
+function receive(next: Overview) {
+  const last = overview.peek();
+  const restarted = last !== undefined && next.status.uptimeMs < last.status.uptimeMs;
+  batch(() => {
+    outage.value = "";
+    overview.value = next;
+    if (next.nowMs !== last?.nowMs) {
+      history.value = restarted ? [next] : [...history.peek().slice(1 - historyLength), next];
+    }
+  });
+}
+
+/** introduce loads what changes only when the broker restarts. */
+async function introduce(limit: AbortSignal) {
+  const [user, codes] = await Promise.all([get("session", {}, limit), get("reasons", {}, limit)]);
+  session.value = user;
+  reasons.value = new Map(codes.map((reason) => [reason.code, reason]));
+}
+
+/** connect polls the overview, or follows the stream, until the returned function is called. */
+function connect(stream: boolean): () => void {
+  const stopped = new AbortController();
+  let source: EventSource | undefined;
+  let timer: number | undefined;
+
+  const reopenAfter = (ms: number) => {
+    clearTimeout(timer);
+    timer = window.setTimeout(open, ms);
+  };
+  // EventSource hides why it has failed, so ordinary requests come first.
+  async function open() {
+    source?.close();
+    const limit = AbortSignal.any([stopped.signal, AbortSignal.timeout(silenceMs)]);
+    try {
+      if (!session.peek() || outage.peek()) await introduce(limit);
+      receive(await get("overview", {}, limit));
+    } catch (cause) {
+      if (stopped.signal.aborted) return;
+      outage.value = asApiError(cause).message;
+      return reopenAfter(retryMs);
+    }
+    if (stopped.signal.aborted) return;
+    if (!stream) return reopenAfter(pollMs);
+    reopenAfter(silenceMs);
+    source = new EventSource(apiUrl("stream"));
+    source.addEventListener("overview", (event) => {
+      reopenAfter(silenceMs);
+      receive(JSON.parse(event.data));
+    });
+    source.addEventListener("network", (event) => (network.value = JSON.parse(event.data)));
+    source.addEventListener("error", () => {
+      source?.close();
+      reopenAfter(retryMs);
+    });
+  }
+
+  void open();
+  return () => {
+    stopped.abort();
+    source?.close();
+    clearTimeout(timer);
+  };
+}
+
+/** startLive starts the updates. */
+export function startLive() {
+  document.addEventListener("visibilitychange", () => (visible.value = !document.hidden));
+  effect(() => (visible.value ? connect(streaming.value) : undefined));
+}

@@ -1,0 +1,71 @@
+// Polling for the data of one page.
+
+import { signal } from "@preact/signals";
+import { useEffect, useState } from "preact/hooks";
+import {
+  type Answer,
+  type ApiError,
+  asApiError,
+  get,
+  type Query,
+  type QueryParams,
+} from "./client";
+import { visible } from "./live";
+
+/** Result has neither field while the first request is under way. */
+export interface Result<Data> {
+  data?: Data;
+  error?: ApiError;
+  /** atMs is when the data arrived, by the browser's clock. */
+  atMs?: number;
+}
+
+const generation = signal(0);
+
+/** refresh repeats the queries of the current page now. */
+export function refresh() {
+  generation.value++;
+}
+
+/**
+ * useQuery repeats a GET while its component is mounted and the tab is visible. The next request
+ * starts everyMs after the last answer, so a slow broker gets fewer; with 0 there is only one.
+ * When the parameters change, the old data stay until the new arrive, so that a table does not
+ * flicker while the user types. With null parameters there is no request.
+ */
+export function useQuery<P extends Query>(
+  path: P,
+  params: QueryParams<P> | null,
+  everyMs = 2000,
+): Result<Answer<P>> {
+  const [result, setResult] = useState<Result<Answer<P>>>({});
+  // Unlike the object, its text is the same in every rendering.
+  const query = JSON.stringify(params);
+  const active = visible.value && params !== null;
+  const round = generation.value;
+
+  useEffect(() => {
+    if (!active) return undefined;
+    const stopped = new AbortController();
+    let timer: number | undefined;
+    async function poll() {
+      try {
+        setResult({ data: await get(path, JSON.parse(query), stopped.signal), atMs: Date.now() });
+      } catch (cause) {
+        if (stopped.signal.aborted) return;
+        const error = asApiError(cause);
+        // During an outage the last data are more useful than none.
+        setResult((old) => (error.status === 0 ? { ...old, error } : { error }));
+        if (error.status === 400 || error.status === 422) return;
+      }
+      if (everyMs && !stopped.signal.aborted) timer = window.setTimeout(poll, everyMs);
+    }
+    void poll();
+    return () => {
+      stopped.abort();
+      clearTimeout(timer);
+    };
+  }, [path, query, everyMs, active, round]);
+
+  return result;
+}

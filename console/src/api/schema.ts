@@ -1,0 +1,798 @@
+// Generated from the OpenAPI document: go test ./internal/web/console -update
+
+export interface Queries {
+  "connections": {
+    request: { limit?: number; offset?: number; search?: string; };
+    response: PageConnection;
+  };
+  "consumers": {
+    request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
+    response: PageConsumer;
+  };
+  "destination": {
+    request: { name: string; };
+    response: DestinationDetail;
+  };
+  "destinations": {
+    request: { advisories?: boolean; descending?: boolean; filter?: string; kind?: string[]; limit?: number; offset?: number; search?: string; sort?: string; };
+    response: DestinationPage;
+  };
+  "durables": {
+    request: { destination?: string; limit?: number; offset?: number; search?: string; };
+    response: PageSubscription;
+  };
+  "events": {
+    request: { after?: number; };
+    response: Event[];
+  };
+  "explain": {
+    request: { destination: string; message?: string; };
+    response: Explanation;
+  };
+  "jobs": {
+    request: { destination?: string; limit?: number; offset?: number; search?: string; };
+    response: PageJob;
+  };
+  "locate": {
+    request: { destination: string; };
+    response: Location;
+  };
+  "messages": {
+    request: { bodyBytes?: number; id?: string; limit?: number; offset?: number; queue: string; selector?: string; };
+    response: MessagePage;
+  };
+  "network": {
+    request: {  };
+    response: Map;
+  };
+  "overview": {
+    request: {  };
+    response: Overview;
+  };
+  "producers": {
+    request: { clientId?: string; destination?: string; limit?: number; offset?: number; search?: string; };
+    response: PageProducer;
+  };
+  "reasons": {
+    request: {  };
+    response: Reason[];
+  };
+  "session": {
+    request: {  };
+    response: Session;
+  };
+  "trace": {
+    request: { correlationId?: string; messageId?: string; };
+    response: Trace;
+  };
+}
+
+export interface Changes {
+  "connections/close": {
+    request: Identified;
+    response: Done;
+  };
+  "connectors/start": {
+    request: Named;
+    response: Done;
+  };
+  "connectors/stop": {
+    request: Named;
+    response: Done;
+  };
+  "destinations/create": {
+    request: Named;
+    response: Done;
+  };
+  "destinations/delete": {
+    request: Named;
+    response: Removed;
+  };
+  "destinations/pause": {
+    request: Named;
+    response: Done;
+  };
+  "destinations/purge": {
+    request: Named;
+    response: Purged;
+  };
+  "destinations/resume": {
+    request: Named;
+    response: Done;
+  };
+  "durables/delete": {
+    request: DurableKey;
+    response: Removed;
+  };
+  "jobs/delete": {
+    request: Identified;
+    response: Done;
+  };
+  "messages/apply": {
+    request: MessageRequest;
+    response: Applied;
+  };
+  "messages/send": {
+    request: SendRequest;
+    response: Identified;
+  };
+  "tracing": {
+    request: Sampling;
+    response: Done;
+  };
+  "transactions/decide": {
+    request: Decision;
+    response: Done;
+  };
+}
+
+export interface Applied {
+  done: number;
+  examined: number;
+  inDoubt: number;
+  inFlight: number;
+  notRetried: number;
+  total: number;
+  transacted: number;
+}
+
+export interface Body {
+  bytes?: string;
+  entries?: Property[];
+  error?: string;
+  length: number;
+  text?: string;
+  truncated?: boolean;
+  type: string;
+}
+
+export interface Bridge {
+  accepted: boolean;
+  addresses: number;
+  attempt: number;
+  backlog: number;
+  clockAheadMs?: number;
+  demands: Demand[];
+  duplex: boolean;
+  error?: string;
+  forwarded: number;
+  found?: number;
+  hopwire: boolean;
+  inDoubt: number;
+  inFlight: number;
+  lagMs: number;
+  lastHopwire?: boolean;
+  lastPeer?: string;
+  name: string;
+  nextTryMs?: number;
+  parked: Parked[];
+  passed: ReasonCount[];
+  peer?: string;
+  peerId?: string;
+  reasons: ReasonCount[];
+  received: number;
+  reconnects: number;
+  silentMs?: number;
+  sinceMs: number;
+  state: string;
+  unseen?: string;
+  uri: string;
+}
+
+export interface Cause {
+  broker: string;
+  count: number;
+  fix: string;
+  reason: string;
+  text: string;
+}
+
+export interface Certificate {
+  expiresInMs: number;
+  expiring: boolean;
+  file: string;
+  notAfter: string;
+  subject: string;
+  use: string;
+}
+
+export interface Connection {
+  address: string;
+  clientId: string;
+  connector: string;
+  consumers: number;
+  failover: boolean;
+  id: string;
+  peer?: string;
+  producers: number;
+  sinceMs: number;
+  tls: boolean;
+  unacknowledged: number;
+  user: string;
+}
+
+export interface Connector {
+  address: string;
+  name: string;
+}
+
+export interface Consumer {
+  acknowledged: number;
+  address: string;
+  browser: boolean;
+  clientId: string;
+  destination: string;
+  dispatched: number;
+  exclusive: boolean;
+  id: string;
+  noLocal?: boolean;
+  pending: number;
+  prefetch: number;
+  priority?: number;
+  retroactive?: boolean;
+  selector?: string;
+  slow: boolean;
+  subscription?: string;
+  unacknowledged: number;
+  user: string;
+}
+
+export interface Counts {
+  advisories: number;
+  consumers: number;
+  durables: number;
+  logins: number;
+  messageBytes: Summary;
+  messages: number;
+  producers: number;
+  queues: number;
+  scheduled: number;
+  scheduledBytes: number;
+  tempQueues: number;
+  tempTopics: number;
+  topics: number;
+  unconsumed: number;
+}
+
+export interface Decision {
+  commit: boolean;
+  id: string;
+}
+
+export interface Demand {
+  destination: string;
+  distance: number;
+  error?: string;
+  inFlight: number;
+  members: number;
+  reason?: string;
+  state: string;
+  taken: number;
+}
+
+export interface Destination {
+  consumers: number;
+  dequeued: number;
+  duplicates: number;
+  enqueued: number;
+  forwarded: number;
+  inFlight: number;
+  name: string;
+  networkConsumers: number;
+  parkedSends: number;
+  paused?: boolean;
+  producers: number;
+  reasons: ReasonCount[];
+  received: number;
+  scheduled?: number;
+  size: number;
+  waits: string[];
+}
+
+export interface DestinationDetail {
+  blockedMs: number;
+  blockedSends: number;
+  consumers: number;
+  dequeued: number;
+  dispatched: number;
+  duplicates: number;
+  durables: number;
+  enqueueMs: Summary;
+  enqueued: number;
+  enqueuedBytes: number;
+  expired: number;
+  forwarded: number;
+  inFlight: number;
+  kind: string;
+  memoryBytes: number;
+  memoryLimitBytes: number;
+  messageBytes: Summary;
+  name: string;
+  networkConsumers: number;
+  oldestMs: number;
+  parkedSends: number;
+  paused?: boolean;
+  physicalName: string;
+  policy: Policy;
+  producers: number;
+  reasons: ReasonCount[];
+  received: number;
+  resident: number;
+  scheduled?: number;
+  size: number;
+  subscriptions: number;
+  unacknowledged: number;
+  waits: string[];
+}
+
+export interface DestinationPage {
+  items: DestinationDetail[];
+  total: number;
+}
+
+export interface Done {
+}
+
+export interface DurableKey {
+  clientId: string;
+  name: string;
+}
+
+export interface ErrorDetail {
+  location?: string;
+  message?: string;
+  value?: unknown;
+}
+
+export interface ErrorModel {
+  detail?: string;
+  errors?: ErrorDetail[];
+  instance?: string;
+  status?: number;
+  title?: string;
+  type?: string;
+}
+
+export interface Event {
+  fields: Field[];
+  level: string;
+  sequence: number;
+  text: string;
+  timeMs: number;
+}
+
+export interface Explanation {
+  broker: string;
+  destination: Destination;
+  hints: string[];
+  refused: Refusal[];
+  remark?: string;
+  rows: ExplanationRow[];
+  spooled: number;
+  storedOldest?: Oldest;
+  storedOnly: number;
+  ways: ExplanationOfWay[];
+}
+
+export interface ExplanationOfWay {
+  attempt?: number;
+  bridge: string;
+  error?: string;
+  nextTryMs?: number;
+  reason: string;
+  sinceMs?: number;
+  state?: string;
+  text?: string;
+}
+
+export interface ExplanationRow {
+  address?: string;
+  count: number;
+  example: string;
+  reason: string;
+  releases: string;
+  remark?: string;
+  selector?: string;
+  sinceMs: number;
+  unknown?: boolean;
+  who?: string;
+}
+
+export interface Field {
+  name: string;
+  value: string;
+}
+
+export interface Flow {
+  backlog: number;
+  blocked?: string;
+  blockedText?: string;
+  lagMs: number;
+  perSecond: number;
+}
+
+export interface Health {
+  broker: string;
+  healthy: boolean;
+  problems: Problem[];
+}
+
+export interface Identified {
+  id: string;
+}
+
+export interface Incoming {
+  address: string;
+  away: boolean;
+  clientId: string;
+  hopwire: boolean;
+  peer: string;
+  peerId: string;
+  received: number;
+  sinceMs: number;
+}
+
+export interface Job {
+  arrivedMs: number;
+  cron?: string;
+  delay?: string;
+  destination: string;
+  dueMs: number;
+  fired: number;
+  id: string;
+  messageId: string;
+  period?: string;
+  redelivery: boolean;
+  repeat?: string;
+}
+
+export interface Location {
+  brokers: Whereabouts[];
+  cause?: Cause;
+  destination: string;
+  unanswered: Unanswered[];
+}
+
+export interface Map {
+  bridges: MapBridge[];
+  brokers: MapBroker[];
+  unanswered: Unanswered[];
+}
+
+export interface MapBridge {
+  back: Flow;
+  connector?: string;
+  duplex: boolean;
+  error?: string;
+  forwarded: number;
+  from: string;
+  out: Flow;
+  returned: number;
+  state: string;
+  to: string;
+}
+
+export interface MapBroker {
+  asked: boolean;
+  kind: string;
+  local?: boolean;
+  name: string;
+  report?: MapReport;
+}
+
+export interface MapQueue {
+  consumers: number;
+  name: string;
+  size: number;
+  waits: string[];
+}
+
+export interface MapReport {
+  busiest: MapQueue[];
+  connections: number;
+  counts: Counts;
+  problems: Problem[];
+  totals: Totals;
+  version: string;
+}
+
+export interface Message {
+  arrivedMs: number;
+  body: Body;
+  correlationId?: string;
+  destination: string;
+  expirationMs: number;
+  groupId?: string;
+  groupSequence?: number;
+  id: string;
+  originalDestination?: string;
+  persistent: boolean;
+  priority: number;
+  properties: Property[];
+  redeliveries: number;
+  replyTo?: string;
+  route: RouteStep[];
+  state: string;
+  timestampMs: number;
+  type?: string;
+  userId?: string;
+}
+
+export interface MessagePage {
+  items: Message[];
+  more: boolean;
+  total: number;
+}
+
+export interface MessageRequest {
+  action: string;
+  ids?: string[];
+  limit?: number;
+  queue: string;
+  selector?: string;
+  to?: string;
+}
+
+export interface Named {
+  name: string;
+}
+
+export interface Oldest {
+  example: string;
+  sinceMs: number;
+  unknown?: boolean;
+}
+
+export interface Overview {
+  counts: Counts;
+  health: Health;
+  nowMs: number;
+  status: Status;
+}
+
+export interface PageConnection {
+  items: Connection[];
+  total: number;
+}
+
+export interface PageConsumer {
+  items: Consumer[];
+  total: number;
+}
+
+export interface PageJob {
+  items: Job[];
+  total: number;
+}
+
+export interface PageProducer {
+  items: Producer[];
+  total: number;
+}
+
+export interface PageSubscription {
+  items: Subscription[];
+  total: number;
+}
+
+export interface Parked {
+  destination: string;
+  nextTryMs: number;
+  reason: string;
+  text: string;
+}
+
+export interface Policy {
+  alwaysRetroactive: boolean;
+  maxBrowsePageSize: number;
+  prioritized: boolean;
+  producerFlowControl: boolean;
+}
+
+export interface Problem {
+  part: string;
+  text: string;
+}
+
+export interface Producer {
+  address: string;
+  clientId: string;
+  destination: string;
+  id: string;
+  sent: number;
+  user: string;
+  windowBytes: number;
+}
+
+export interface Property {
+  name: string;
+  type: string;
+  value: string;
+}
+
+export interface Purged {
+  dropped: number;
+  inDoubt: number;
+  inFlight: number;
+  parkedSends: number;
+  scheduled?: number;
+  transacted: number;
+}
+
+export interface Reason {
+  code: string;
+  fix: string;
+  meaning: string;
+}
+
+export interface ReasonCount {
+  count: number;
+  reason: string;
+}
+
+export interface Refusal {
+  agoMs: number;
+  count: number;
+  given: string[];
+  groups: string[];
+  releases: string;
+  user: string;
+  what: string;
+  who: string;
+}
+
+export interface Removed {
+  dropped: number;
+  inDoubt: number;
+  remark?: string;
+}
+
+export interface RouteStep {
+  id: string;
+  name?: string;
+}
+
+export interface Sampling {
+  oneIn: number;
+}
+
+export interface SendRequest {
+  correlationId?: string;
+  destination: string;
+  groupId?: string;
+  nonPersistent?: boolean;
+  password?: string;
+  priority?: number;
+  properties?: Property[];
+  replyTo?: string;
+  text: string;
+  timeToLiveMs?: number;
+  type?: string;
+  user?: string;
+}
+
+export interface Session {
+  login: boolean;
+  readOnly: boolean;
+  user: string;
+}
+
+export interface Status {
+  bridges: Bridge[];
+  broker: string;
+  certificates: Certificate[];
+  compat: number;
+  connections: number;
+  connectors: Connector[];
+  dataFolder?: string;
+  destinations: Destination[];
+  frameBytes: number;
+  frameLimitBytes: number;
+  framesWaiting: number;
+  id: string;
+  incoming: Incoming[];
+  loginErrors: string[];
+  memoryBytes: number;
+  memoryLimitBytes: number;
+  persistent: boolean;
+  pid: number;
+  position: number;
+  reasons: ReasonCount[];
+  spooled: number;
+  spooledBytes: number;
+  spooledTotal: number;
+  storeBytes: number;
+  storeFreeBytes: number;
+  storeFull: boolean;
+  storeLimitBytes: number;
+  subscriptions: Subscription[];
+  tempBytes: number;
+  tempFull: boolean;
+  tempLimitBytes: number;
+  totals: Totals;
+  transactions: Transaction[];
+  uptimeMs: number;
+  version: string;
+  waits?: string;
+  warnings: string[];
+}
+
+export interface Subscription {
+  clientId: string;
+  consumer?: string;
+  dequeued: number;
+  destination: string;
+  enqueued: number;
+  inFlight: number;
+  name: string;
+  noLocal?: boolean;
+  orphaned?: string;
+  peer?: string;
+  reasons: ReasonCount[];
+  selector?: string;
+  sinceMs: number;
+  size: number;
+}
+
+export interface Summary {
+  count: number;
+  max: number;
+  min: number;
+  sum: number;
+}
+
+export interface Totals {
+  deadLetters: number;
+  dequeued: number;
+  dispatched: number;
+  duplicates: number;
+  enqueued: number;
+  expired: number;
+  forwarded: number;
+  received: number;
+}
+
+export interface Trace {
+  brokers: Tracing[];
+  steps: TraceStep[];
+  unanswered: Unanswered[];
+}
+
+export interface TraceStep {
+  broker: string;
+  destination: string;
+  detail?: string;
+  messageId: string;
+  party?: string;
+  reason?: string;
+  step: string;
+  timeMs: number;
+}
+
+export interface Tracing {
+  broker: string;
+  oneIn: number;
+}
+
+export interface Transaction {
+  acks: number;
+  id: string;
+  lost: number;
+  sends: number;
+  sinceMs: number;
+}
+
+export interface Unanswered {
+  broker: string;
+  why: string;
+}
+
+export interface Whereabouts {
+  broker: string;
+  consumerCount: number;
+  consumers: Consumer[];
+  explanation?: Explanation;
+  producers: number;
+  size: number;
+  sizeUnknown?: boolean;
+}

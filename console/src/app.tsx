@@ -1,0 +1,197 @@
+// The frame around the pages: navigation, the state of the connection, and the routes.
+
+import type { ComponentType } from "preact";
+import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
+import { outage, overview, session } from "./api/live";
+import type { Overview } from "./api/schema";
+import { clock, compact, sentence } from "./format";
+import { BrokerPage } from "./pages/broker";
+import { ConnectionPage, ConnectionsPage } from "./pages/clients";
+import { DestinationPage } from "./pages/destination";
+import { QueuesPage, TopicsPage } from "./pages/destinations";
+import { DurablesPage } from "./pages/durables";
+import { EventsPage } from "./pages/events";
+import { JobsPage } from "./pages/jobs";
+import { MessagePage } from "./pages/message";
+import { NetworkPage } from "./pages/network";
+import { ReasonsPage } from "./pages/reasons";
+import { TracePage } from "./pages/trace";
+import { TransactionsPage } from "./pages/transactions";
+import { href, param, route } from "./route";
+import { theme, toggleTheme } from "./theme";
+import { Badge, Button, Empty, loading, Name, Notice } from "./ui/basics";
+import { Overlays } from "./ui/dialog";
+import { Icon, type IconName } from "./ui/icon";
+
+interface Section {
+  label: string;
+  icon: IconName;
+  /** pages maps routes to their pages. The navigation leads to the first. */
+  pages: Record<string, ComponentType>;
+  count?: (of: Overview) => number;
+}
+
+const sections: Section[] = [
+  { label: "Network", icon: "network", pages: { "": NetworkPage } },
+  {
+    label: "Queues",
+    icon: "queue",
+    pages: { queues: QueuesPage, queue: DestinationPage, message: MessagePage },
+    count: (of) => of.counts.queues,
+  },
+  {
+    label: "Topics",
+    icon: "topic",
+    pages: { topics: TopicsPage, topic: DestinationPage },
+    count: (of) => of.counts.topics,
+  },
+  {
+    label: "Connections",
+    icon: "plug",
+    pages: { connections: ConnectionsPage, connection: ConnectionPage },
+    count: (of) => of.status.connections,
+  },
+  {
+    label: "Subscribers",
+    icon: "bookmark",
+    pages: { durables: DurablesPage },
+    count: (of) => of.counts.durables,
+  },
+  {
+    label: "Scheduled",
+    icon: "clock",
+    pages: { jobs: JobsPage },
+    count: (of) => of.counts.scheduled,
+  },
+  {
+    label: "Transactions",
+    icon: "swap",
+    pages: { transactions: TransactionsPage },
+    count: (of) => of.status.transactions.length,
+  },
+  { label: "Trace", icon: "trace", pages: { trace: TracePage } },
+  { label: "Events", icon: "pulse", pages: { events: EventsPage } },
+  { label: "Broker", icon: "server", pages: { broker: BrokerPage } },
+  { label: "Reason codes", icon: "help", pages: { reasons: ReasonsPage } },
+];
+
+const isCurrent = (section: Section) => Object.hasOwn(section.pages, route.value.page);
+
+function SectionLink({ section }: { section: Section }) {
+  const n = overview.value && section.count?.(overview.value);
+  return (
+    <a
+      href={href(Object.keys(section.pages)[0] ?? "")}
+      aria-current={isCurrent(section) ? "page" : undefined}
+    >
+      <Icon name={section.icon} />
+      {section.label}
+      {!!n && <small aria-hidden="true">{compact(n)}</small>}
+    </a>
+  );
+}
+
+function Sidebar() {
+  const [open, setOpen] = useState(false);
+  const health = overview.value?.health;
+  const tone = outage.value ? "bad" : !health ? "plain" : health.healthy ? "good" : "warn";
+  return (
+    <header class={open ? "sidebar open" : "sidebar"}>
+      <div class="brand">
+        <img src="icon.svg" alt="" width={30} height={30} />
+        <div class={tone}>
+          <strong>Hopwire</strong>
+          <small>
+            <i class="light" />
+            <Name text={overview.value?.status.broker ?? "connecting"} />
+          </small>
+        </div>
+        <Button icon="menu" kind="quiet" label="Menu" onClick={() => setOpen(!open)} />
+      </div>
+      <nav aria-label="Sections" onClick={() => setOpen(false)}>
+        {sections.map((section) => (
+          <SectionLink key={section.label} section={section} />
+        ))}
+      </nav>
+      <footer>
+        <span class="inline">
+          {session.value?.login && <Name text={session.value.user} />}
+          {session.value?.readOnly && <Badge>read-only</Badge>}
+          <a href="licenses.txt">Licences</a>
+        </span>
+        <Button
+          icon="theme"
+          kind="quiet"
+          label={theme.value === "dark" ? "Use the light theme" : "Use the dark theme"}
+          onClick={toggleTheme}
+        />
+      </footer>
+    </header>
+  );
+}
+
+function Page() {
+  const [failure] = useErrorBoundary();
+  const Current = sections.find(isCurrent)?.pages[route.value.page];
+  if (failure) return <Notice tone="bad">This page has failed: {String(failure)}</Notice>;
+  if (Current) return <Current />;
+  return (
+    <Empty icon="search" title="There is no such page">
+      <a href={href("")}>Go to the network map</a>
+    </Empty>
+  );
+}
+
+function Content({ identity }: { identity: string }) {
+  const current = overview.value;
+  const waits = current?.status.waits;
+  if (waits || (!current && outage.value)) {
+    return (
+      <Empty icon="clock" title="The broker is not ready">
+        <Name text={sentence(waits || outage.value)} /> This page continues when it is.
+      </Empty>
+    );
+  }
+  if (!current) return loading;
+  return (
+    <>
+      {outage.value && (
+        <Notice tone="bad">
+          <Name text={sentence(outage.value)} /> These figures are from {clock(current.nowMs)}.
+          Trying again.
+        </Notice>
+      )}
+      <Page key={identity} />
+    </>
+  );
+}
+
+export function App() {
+  // A page keeps its state while only its search, order or selection changes.
+  const identity = JSON.stringify([
+    route.value.page,
+    param("name"),
+    param("id"),
+    param("clientId"),
+  ]);
+  const main = useRef<HTMLElement>(null);
+  const shown = useRef(identity);
+  useEffect(() => {
+    if (shown.current === identity) return;
+    shown.current = identity;
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [identity]);
+  return (
+    <>
+      <button type="button" class="button skip" onClick={() => main.current?.focus()}>
+        Skip to the content
+      </button>
+      <Sidebar />
+      <main ref={main} tabIndex={-1} class={outage.value ? "stale" : undefined}>
+        <Content identity={identity} />
+      </main>
+      <Overlays />
+    </>
+  );
+}

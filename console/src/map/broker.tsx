@@ -1,0 +1,136 @@
+// One broker on the map: a card, or a dot when the map is zoomed out.
+
+import type { MapBroker, Whereabouts } from "../api/schema";
+import { compact, printable } from "../format";
+import type { Tone } from "../ui/basics";
+import { isObstacle } from "../ui/reasons";
+import { kindText } from "./graph";
+import { card, type Point } from "./layout";
+import { clip } from "./text";
+
+/** Face is what the map says about a broker. */
+export interface Face {
+  tone: Tone;
+  /** A figure is undefined if the broker does not report it. */
+  messages?: number;
+  consumers?: number;
+  stuck?: boolean;
+  /** dim is set if the broker has nothing of the selected queue. */
+  dim?: boolean;
+}
+
+export function faceOf({ kind, report }: MapBroker): Face {
+  if (!report) return { tone: kind === "unknown" ? "bad" : "plain" };
+  const { messages, consumers } = report.counts;
+  return { tone: report.problems.length ? "warn" : "good", messages, consumers };
+}
+
+/** faceAt describes a broker's part in the selected queue. */
+export function faceAt(broker: MapBroker, here: Whereabouts | undefined): Face {
+  if (!here) {
+    const zero = broker.asked ? 0 : undefined;
+    return { tone: "plain", dim: true, messages: zero, consumers: zero };
+  }
+  const stuck = here.explanation?.rows.some((row) => isObstacle(row.reason)) ?? false;
+  return {
+    tone: stuck ? "warn" : here.consumerCount ? "good" : "plain",
+    messages: here.sizeUnknown ? undefined : here.size,
+    consumers: here.consumerCount,
+    stuck,
+    dim: here.size + here.consumerCount + here.producers === 0,
+  };
+}
+
+const noun = (n: number | undefined, word: string) => (n === 1 ? word : word + "s");
+
+function Figure(props: { x: number; n?: number; word: string; tone?: string }) {
+  return (
+    <g class={`figure ${props.tone ?? ""}`}>
+      <text x={props.x} y={23} class="figure-value">
+        {props.n === undefined ? "?" : compact(props.n)}
+      </text>
+      <text x={props.x} y={37} class="figure-label">
+        {noun(props.n, props.word)}
+      </text>
+    </g>
+  );
+}
+
+function CardFace({ broker, face, located }: { broker: MapBroker; face: Face; located: boolean }) {
+  const [left, top] = [-card.width / 2, -card.height / 2];
+  const silent = face.messages === undefined && face.consumers === undefined;
+  return (
+    <>
+      <rect class="body" x={left} y={top} width={card.width} height={card.height} rx={12} />
+      <circle class="light" cx={left + 18} cy={top + 21} r={4} />
+      <text class="title" x={left + 30} y={top + 26}>
+        {clip(broker.name.replace(/^[\w+]+:\/\//, ""), "600 14px", card.width - 42)}
+      </text>
+      <text class={broker.local ? "kind local" : "kind"} x={left + 30} y={top + 42}>
+        {broker.local ? "This broker" : kindText(broker)}
+      </text>
+      {silent ? (
+        <text class="figure-label" x={left + 14} y={30}>
+          {broker.kind === "unknown" ? "No broker answers here" : "Reports no figures"}
+        </text>
+      ) : (
+        <>
+          <Figure x={left + 14} n={face.messages} word="message" tone={face.stuck ? "warn" : ""} />
+          <Figure
+            x={6}
+            n={face.consumers}
+            word="consumer"
+            tone={located && face.consumers ? "good" : ""}
+          />
+        </>
+      )}
+    </>
+  );
+}
+
+interface Props {
+  broker: MapBroker;
+  face: Face;
+  at: Point;
+  /** scale is that of the card. Without one, the broker is a dot of the given radius. */
+  scale?: number;
+  radius: number;
+  named: boolean;
+  located: boolean;
+  selected: boolean;
+  tabStop: boolean;
+}
+
+export function BrokerShape(props: Props) {
+  const { broker, face, at, scale, radius, selected } = props;
+  const description = [
+    printable(broker.name),
+    kindText(broker),
+    face.messages !== undefined && `${face.messages} ${noun(face.messages, "message")}`,
+    face.consumers !== undefined && `${face.consumers} ${noun(face.consumers, "consumer")}`,
+    face.stuck && "stuck",
+  ];
+  const classes = ["broker", broker.kind, face.tone, face.stuck && "stuck", face.dim && "dim"];
+  return (
+    <g
+      class={classes.filter(Boolean).join(" ")}
+      transform={`translate(${at.x} ${at.y}) scale(${scale ?? 1})`}
+      data-broker={broker.name}
+      role="button"
+      aria-pressed={selected}
+      tabindex={props.tabStop ? 0 : -1}
+    >
+      <title>{description.filter(Boolean).join(", ")}</title>
+      {scale ? (
+        <CardFace broker={broker} face={face} located={props.located} />
+      ) : (
+        <circle class="dot" r={radius} />
+      )}
+      {!scale && props.named && (
+        <text class="caption" y={radius + 14}>
+          {clip(broker.name, "500 11px", 110)}
+        </text>
+      )}
+    </g>
+  );
+}

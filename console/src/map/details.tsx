@@ -1,0 +1,188 @@
+// The panels beside the map for a selected queue, broker or link.
+
+import { ConnectorSwitch } from "../actions/connectors";
+import { brokerName } from "../api/live";
+import type { Result } from "../api/query";
+import type { Location, MapBridge, MapBroker, Whereabouts } from "../api/schema";
+import { count, duration, isTopic, physicalName, plural, rate, sentence, words } from "../format";
+import { destinationHref, href } from "../route";
+import { Badge, Empty, Facts, Loaded, Name, Notice } from "../ui/basics";
+import { AllCauses, Cause, hasObstacle, MainCause } from "../ui/reasons";
+import { type Graph, isUp, kindText, lanesOf, type Link } from "./graph";
+import { laneRow, Panel, queueRow, Section } from "./panel";
+
+const maxConsumers = 5;
+const maxBrokers = 30;
+
+const needsReading = ({ explanation }: Whereabouts) => !!explanation && hasObstacle(explanation);
+
+function BrokerShare({ here, location }: { here: Whereabouts; location: Location }) {
+  const unlisted = here.consumerCount - Math.min(here.consumers.length, maxConsumers);
+  return (
+    <section class="share" aria-label={here.broker}>
+      <header>
+        <h3>
+          <Name text={here.broker} />
+        </h3>
+        {here.size > 0 && (
+          <Badge tone={needsReading(here) ? "warn" : "plain"}>{plural(here.size, "message")}</Badge>
+        )}
+        {here.consumerCount > 0 && (
+          <Badge tone="good">{plural(here.consumerCount, "consumer")}</Badge>
+        )}
+        {here.producers > 0 && <Badge>{plural(here.producers, "producer")}</Badge>}
+      </header>
+      {here.explanation && needsReading(here) && (
+        <AllCauses of={here.explanation} folded={!!location.cause} />
+      )}
+      {here.consumers.slice(0, maxConsumers).map(({ id, clientId, address, selector }) => (
+        <p key={id} class="muted">
+          <Name text={`${clientId} at ${address}`} /> {selector && <Name mono text={selector} />}
+        </p>
+      ))}
+      {here.consumers.length > 0 && unlisted > 0 && <p class="muted">and {count(unlisted)} more</p>}
+      {here.sizeUnknown && <p class="muted">This broker does not report its messages.</p>}
+      {here.broker === brokerName.value && (
+        <a class="button" href={destinationHref(location.destination)}>
+          Open on this broker
+        </a>
+      )}
+    </section>
+  );
+}
+
+function Shares({ location }: { location: Location }) {
+  const { destination, unanswered, cause } = location;
+  const involved = location.brokers
+    .filter(
+      (here) =>
+        here.size + here.consumerCount + here.producers > 0 ||
+        needsReading(here) ||
+        here.broker === brokerName.value,
+    )
+    .toSorted((x, y) => Number(needsReading(y)) - Number(needsReading(x)));
+  return (
+    <>
+      {cause && <MainCause cause={cause} destination={destination} />}
+      {involved.slice(0, maxBrokers).map((here) => (
+        <BrokerShare key={here.broker} here={here} location={location} />
+      ))}
+      {involved.length > maxBrokers && (
+        <p class="muted">and {plural(involved.length - maxBrokers, "more broker")}</p>
+      )}
+      {involved.length === 0 && (
+        <Empty icon="search" title="No messages and no clients">
+          None of the brokers that answered is using this name. Names are case-sensitive.
+        </Empty>
+      )}
+      {unanswered.slice(0, maxConsumers).map(({ broker, why }) => (
+        <p key={broker} class="muted">
+          <Name text={`No answer from ${broker}: ${why}`} />
+        </p>
+      ))}
+    </>
+  );
+}
+
+export function QueuePanel({ name, result }: { name: string; result: Result<Location> }) {
+  return (
+    <Panel kind={`${isTopic(name) ? "Topic" : "Queue"} in the network`} title={physicalName(name)}>
+      <Loaded result={result}>{(location) => <Shares location={location} />}</Loaded>
+    </Panel>
+  );
+}
+
+const unreported: Record<string, string> = {
+  activemq: "ActiveMQ shares no figures over a bridge. The map has only its bridges to Hopwire.",
+  hopwire: "This broker has not answered, so the map may lack some of its bridges.",
+  unknown: "No broker has answered at this address yet.",
+};
+
+export function BrokerPanel({ broker, graph }: { broker: MapBroker; graph: Graph }) {
+  const { name, report } = broker;
+  const lanes = graph.links.flatMap((link) => ([link.a, link.b].includes(name) ? link.lanes : []));
+  return (
+    <Panel kind={`${kindText(broker)} ${report?.version ?? ""}`} title={name}>
+      {report?.problems.slice(0, 3).map(({ part, text }) => (
+        <Notice key={text} tone="warn">
+          <Name text={sentence(`${part} ${text}`)} />
+        </Notice>
+      ))}
+      {report ? (
+        <Facts
+          of={{
+            Messages: count(report.counts.messages),
+            Queues: count(report.counts.queues),
+            Connections: count(report.connections),
+            Consumers: count(report.counts.consumers),
+            Enqueued: count(report.totals.enqueued),
+            Dequeued: count(report.totals.dequeued),
+          }}
+        />
+      ) : (
+        <Notice tone="plain">{unreported[broker.kind]}</Notice>
+      )}
+      {broker.local && (
+        <a class="button" href={href("broker")}>
+          All details
+        </a>
+      )}
+      <Section title="Bridges" rows={lanes.map(laneRow)} />
+      <Section
+        title="Busiest queues"
+        rows={report?.busiest.map((queue) => queueRow({ ...queue, broker: name })) ?? []}
+      />
+    </Panel>
+  );
+}
+
+function BridgeDetails({ bridge }: { bridge: MapBridge }) {
+  const { connector, from, state } = bridge;
+  return (
+    <section class="share">
+      <header>
+        <h3>
+          <Name text={connector ? `${connector} on ${from}` : `Connector on ${from}`} />
+        </h3>
+        <Badge tone={isUp(bridge) ? "good" : "bad"}>{words(state)}</Badge>
+        <Badge>{bridge.duplex ? "duplex" : "one-way"}</Badge>
+      </header>
+      {bridge.error && !isUp(bridge) && (
+        <Notice tone="warn">
+          <Name text={sentence(bridge.error)} />
+        </Notice>
+      )}
+      {lanesOf(bridge).map(({ flow, ...lane }, i) => (
+        <div key={lane.from} class="direction">
+          <h4>
+            <Name text={`${lane.from} → ${lane.to}`} />
+          </h4>
+          <Facts
+            of={{
+              Rate: rate(flow.perSecond),
+              Backlog: count(flow.backlog),
+              Lag: duration(flow.lagMs),
+              Forwarded: count(i ? bridge.returned : bridge.forwarded),
+            }}
+          />
+          {flow.blocked && (
+            <Cause code={flow.blocked}>
+              {flow.blockedText && <Name text={sentence(flow.blockedText)} />}
+            </Cause>
+          )}
+        </div>
+      ))}
+      {connector && from === brokerName.value && <ConnectorSwitch name={connector} state={state} />}
+    </section>
+  );
+}
+
+export function LinkPanel({ link }: { link: Link }) {
+  return (
+    <Panel kind={link.bridges.length > 1 ? "Bridges" : "Bridge"} title={`${link.a} and ${link.b}`}>
+      {link.bridges.map((bridge, i) => (
+        <BridgeDetails key={i} bridge={bridge} />
+      ))}
+    </Panel>
+  );
+}

@@ -1,0 +1,96 @@
+// The network as the map draws it: one link for each pair of brokers, with a lane for each direction.
+
+import type { Flow, Map as NetworkMap, MapBridge, MapBroker } from "../api/schema";
+import { compact, duration, rate, words } from "../format";
+
+/** Lane joins the bridges that forward from one broker to another. */
+export interface Lane {
+  from: string;
+  to: string;
+  state: "idle" | "flowing" | "blocked" | "down" | "stopped";
+  flow: Flow;
+  /** trouble is the reason code, or the state of a bridge that is not running. */
+  trouble: string;
+}
+
+export interface Link {
+  /** a sorts before b. */
+  a: string;
+  b: string;
+  key: string;
+  lanes: Lane[];
+  bridges: MapBridge[];
+}
+
+export interface Graph {
+  brokers: MapBroker[];
+  links: Link[];
+}
+
+export const isUp = (bridge: { state: string }) => ["RUNNING", "DEGRADED"].includes(bridge.state);
+
+export const inTrouble = (lane: Lane) => lane.state === "blocked" || lane.state === "down";
+
+export const linkKey = (x: string, y: string) => JSON.stringify([x, y].toSorted());
+
+function laneOf(bridge: MapBridge, from: string, to: string, flow: Flow): Lane {
+  const ends = { from, to, flow };
+  if (!isUp(bridge)) {
+    const state = bridge.state === "STOPPED" && !bridge.error ? "stopped" : "down";
+    return { ...ends, state, trouble: bridge.state === "BACKOFF" ? "down" : words(bridge.state) };
+  }
+  if (flow.blocked) return { ...ends, state: "blocked", trouble: flow.blocked };
+  return { ...ends, state: flow.perSecond > 0 ? "flowing" : "idle", trouble: "" };
+}
+
+export function lanesOf(bridge: MapBridge): Lane[] {
+  const out = laneOf(bridge, bridge.from, bridge.to, bridge.out);
+  return bridge.duplex ? [out, laneOf(bridge, bridge.to, bridge.from, bridge.back)] : [out];
+}
+
+const severity = ["stopped", "idle", "flowing", "blocked", "down"];
+
+/** join adds up two lanes of one direction. The result has the more serious state. */
+function join(x: Lane, y: Lane): Lane {
+  const worse = severity.indexOf(y.state) > severity.indexOf(x.state) ? y : x;
+  const flow = {
+    ...worse.flow,
+    perSecond: x.flow.perSecond + y.flow.perSecond,
+    backlog: x.flow.backlog + y.flow.backlog,
+    lagMs: Math.max(x.flow.lagMs, y.flow.lagMs),
+  };
+  return { ...worse, flow };
+}
+
+export function graphOf(network: NetworkMap): Graph {
+  const links = new Map<string, Link>();
+  for (const bridge of network.bridges) {
+    if (bridge.from === bridge.to) continue;
+    const [a, b] = bridge.from < bridge.to ? [bridge.from, bridge.to] : [bridge.to, bridge.from];
+    const key = linkKey(a, b);
+    const link = links.get(key) ?? { a, b, key, lanes: [], bridges: [] };
+    links.set(key, link);
+    link.bridges.push(bridge);
+    for (const next of lanesOf(bridge)) {
+      const at = link.lanes.findIndex((other) => other.from === next.from);
+      const same = link.lanes[at];
+      if (same) link.lanes[at] = join(same, next);
+      else link.lanes.push(next);
+    }
+  }
+  return { brokers: network.brokers, links: [...links.values()] };
+}
+
+/** A shorter lag is the normal time of a confirmation, and would only make the label flicker. */
+const notableLagMs = 500;
+
+/** laneText is the label of a lane. */
+export function laneText({ state, trouble, flow }: Lane): string {
+  if (trouble) return flow.backlog ? `${trouble} · ${compact(flow.backlog)}` : trouble;
+  if (flow.lagMs >= notableLagMs) return `${rate(flow.perSecond)} · lag ${duration(flow.lagMs)}`;
+  return state === "idle" ? "idle" : rate(flow.perSecond);
+}
+
+export function kindText({ kind }: MapBroker): string {
+  return kind === "hopwire" ? "Hopwire" : kind === "activemq" ? "ActiveMQ" : "Never reached";
+}

@@ -1,0 +1,204 @@
+// Places the brokers of the map. The result depends only on the input, and a broker that has a
+// place keeps it, so the map does not move when the numbers or the neighbours change.
+
+import {
+  forceCollide,
+  forceLink,
+  forceManyBody,
+  forceSimulation,
+  forceX,
+  forceY,
+  type SimulationNodeDatum,
+} from "d3-force";
+import type { Graph } from "./graph";
+
+export interface Point {
+  x: number;
+  y: number;
+}
+
+export type Places = ReadonlyMap<string, Point>;
+
+/** The size of a broker's card. */
+export const card = { width: 176, height: 100 };
+
+const linkLength = 270;
+/** Cards and labels are wider than high, so a level link needs more room than an upright one. */
+const widening = 1.3;
+/** A hub with more spokes than this has them in a spiral, which needs no simulation. */
+const fewSpokes = 10;
+const spiralStep = 130;
+const goldenAngle = Math.PI * (3 - Math.sqrt(5));
+
+const spiralRadius = (index: number) => spiralStep * Math.sqrt(index + 6);
+
+interface Node extends SimulationNodeDatum {
+  x: number;
+  y: number;
+  name: string;
+}
+
+function neighboursOf(graph: Graph): Map<string, string[]> {
+  const neighbours = new Map(graph.brokers.map(({ name }) => [name, [] as string[]]));
+  for (const { a, b } of graph.links) {
+    neighbours.get(a)?.push(b);
+    neighbours.get(b)?.push(a);
+  }
+  return neighbours;
+}
+
+/** hubsOf returns the large hubs, each with the brokers that are linked to nothing else. */
+function hubsOf(neighbours: Map<string, string[]>): Map<string, string[]> {
+  const hubs = new Map<string, string[]>();
+  for (const [name, others] of neighbours) {
+    const spokes = others.filter((other) => neighbours.get(other)?.length === 1);
+    if (spokes.length > fewSpokes) hubs.set(name, spokes);
+  }
+  return hubs;
+}
+
+/**
+ * startingNodes pins the brokers that have a place. The others start near a neighbour, in
+ * breadth-first order, which leaves the simulation few crossings to undo.
+ */
+function startingNodes(names: Set<string>, neighbours: Map<string, string[]>, known: Places) {
+  const nodes = new Map<string, Node>();
+  for (const name of names) {
+    const at = known.get(name);
+    if (at) nodes.set(name, { name, ...at, fx: at.x, fy: at.y });
+  }
+  const add = (name: string, near: Point) => {
+    const angle = nodes.size * goldenAngle;
+    const outward = { x: near.x * 1.2, y: near.y * 1.2 };
+    nodes.set(name, {
+      name,
+      x: outward.x + linkLength * Math.cos(angle),
+      y: outward.y + linkLength * Math.sin(angle),
+    });
+  };
+  // Iterating over a Map also visits the entries that are added meanwhile.
+  const visited = new Set<string>();
+  for (const root of [...nodes.keys(), ...names]) {
+    if (visited.has(root)) continue;
+    if (!nodes.has(root)) add(root, { x: 0, y: 0 });
+    for (const node of nodes.values()) {
+      visited.add(node.name);
+      for (const other of neighbours.get(node.name) ?? []) {
+        if (names.has(other) && !nodes.has(other)) add(other, node);
+      }
+    }
+  }
+  return nodes;
+}
+
+function simulate(nodes: Map<string, Node>, graph: Graph, hubs: Map<string, string[]>) {
+  const spread = (name: string) => {
+    const spokes = hubs.get(name);
+    return spokes ? spiralRadius(spokes.length) : 0;
+  };
+  const links = graph.links
+    .filter(({ a, b }) => nodes.has(a) && nodes.has(b))
+    .map(({ a, b }) => ({ source: a, target: b, length: linkLength + spread(a) + spread(b) }));
+  const springs = forceLink<Node, (typeof links)[number]>(links)
+    .id((node) => node.name)
+    .distance((link) => link.length);
+  // The page is frozen meanwhile, so a large network gets fewer steps.
+  const steps = Math.max(40, Math.min(300, Math.floor(30_000 / nodes.size)));
+  forceSimulation([...nodes.values()])
+    .force("springs", springs)
+    .force("repel", forceManyBody().strength(-2200))
+    .force(
+      "collide",
+      forceCollide<Node>((node) => card.width * 0.7 + spread(node.name)),
+    )
+    .force("x", forceX().strength(0.02))
+    .force("y", forceY().strength(0.02))
+    .alphaDecay(1 - 0.001 ** (1 / steps))
+    .stop()
+    .tick(steps);
+}
+
+/** extent returns the rectangle that the cards at these points cover. */
+export function extent(points: Iterable<Point>) {
+  let [left, right, top, bottom] = [Infinity, -Infinity, Infinity, -Infinity];
+  for (const { x, y } of points) {
+    [left, right] = [Math.min(left, x), Math.max(right, x)];
+    [top, bottom] = [Math.min(top, y), Math.max(bottom, y)];
+  }
+  return {
+    x: (left + right) / 2,
+    y: (top + bottom) / 2,
+    width: right - left + card.width,
+    height: bottom - top + card.height,
+  };
+}
+
+/** turn rotates the nodes to the angle at which they best fill a frame of that aspect ratio. */
+function turn(nodes: Node[], aspect: number) {
+  const rotated = ({ x, y }: Point, angle: number) => ({
+    x: (x * Math.cos(angle) - y * Math.sin(angle)) * widening,
+    y: x * Math.sin(angle) + y * Math.cos(angle),
+  });
+  let best = { angle: 0, size: Infinity };
+  const [first, second] = nodes;
+  if (!first || !second) return;
+  const level = -Math.atan2(second.y - first.y, second.x - first.x);
+  // A small network looks tidiest with its first link level or upright.
+  const step = nodes.length <= 4 ? Math.PI / 2 : Math.PI / 12;
+  for (let angle = level; angle < level + Math.PI - 0.01; angle += step) {
+    const { width, height } = extent(nodes.map((node) => rotated(node, angle)));
+    const size = Math.max(width, height * aspect);
+    if (size < best.size - 1) best = { angle, size };
+  }
+  for (const node of nodes) Object.assign(node, rotated(node, best.angle));
+}
+
+/** placeSpokes gives each spoke without a place the first free one in its hub's spiral. */
+function placeSpokes(places: Map<string, Point>, hub: Point, spokes: string[], known: Places) {
+  const taken = [...places.values(), ...spokes.flatMap((name) => known.get(name) ?? [])];
+  const covers = (p: Point, q: Point) =>
+    Math.abs(p.x - q.x) < card.width && Math.abs(p.y - q.y) < card.height;
+  let index = 0;
+  for (const name of spokes) {
+    let at = known.get(name);
+    while (!at) {
+      const [radius, angle] = [spiralRadius(index), index++ * goldenAngle];
+      const next = { x: hub.x + radius * Math.cos(angle), y: hub.y + radius * Math.sin(angle) };
+      if (!taken.some((other) => covers(next, other))) at = next;
+    }
+    places.set(name, at);
+  }
+}
+
+/** arrange returns a place for each broker. aspect is the frame's width divided by its height. */
+export function arrange(graph: Graph, known: Places, aspect: number): Places {
+  const neighbours = neighboursOf(graph);
+  const hubs = hubsOf(neighbours);
+  const spokes = new Set([...hubs.values()].flat());
+  const others = graph.brokers
+    .toSorted((x, y) => Number(!!y.local) - Number(!!x.local))
+    .map(({ name }) => name)
+    .filter((name) => !spokes.has(name));
+
+  const nodes = startingNodes(new Set(others), neighbours, known);
+  const unplaced = others.filter((name) => !known.has(name)).length;
+  if (unplaced > 0) simulate(nodes, graph, hubs);
+  if (unplaced === others.length) turn([...nodes.values()], aspect);
+
+  const places = new Map([...nodes].map(([name, { x, y }]) => [name, { x, y }]));
+  for (const [name, list] of hubs) {
+    placeSpokes(places, places.get(name) ?? { x: 0, y: 0 }, list, known);
+  }
+  return places;
+}
+
+/** nearest returns the broker that an arrow key leads to. direction is a unit vector. */
+export function nearest(places: Places, from: Point, direction: Point): string | undefined {
+  let best: { name?: string; cost: number } = { cost: Infinity };
+  for (const [name, { x, y }] of places) {
+    const ahead = (x - from.x) * direction.x + (y - from.y) * direction.y;
+    const aside = Math.abs((x - from.x) * direction.y - (y - from.y) * direction.x);
+    if (ahead > 1 && ahead + 2 * aside < best.cost) best = { name, cost: ahead + 2 * aside };
+  }
+  return best.name;
+}

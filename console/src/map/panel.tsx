@@ -1,0 +1,106 @@
+// The parts that the panels beside the map share.
+
+import type { ComponentChildren } from "preact";
+import type { MapQueue } from "../api/schema";
+import { compact, count, isDeadLetterQueue, shortName } from "../format";
+import { go, href } from "../route";
+import { Button, type Children, Name, type Tone } from "../ui/basics";
+import { isObstacle, meaning } from "../ui/reasons";
+import { inTrouble, type Lane, laneText, linkKey } from "./graph";
+
+/** A section lists at most this many rows. The search finds the others. */
+const maxRows = 12;
+
+export function Panel({ kind, title, children }: Children & { kind: string; title: string }) {
+  return (
+    <>
+      <header class="panel-header">
+        <div>
+          <span class="eyebrow">{kind}</span>
+          <h2>
+            <Name text={title} />
+          </h2>
+        </div>
+        <Button icon="close" kind="quiet" label="Close details" onClick={() => go(href(""))} />
+      </header>
+      {children}
+    </>
+  );
+}
+
+/** Section is left out if it has no rows. */
+export function Section({ title, rows }: { title: string; rows: ComponentChildren[] }) {
+  if (rows.length === 0) return null;
+  return (
+    <section class="section" aria-label={title}>
+      <h3>{title}</h3>
+      {rows.slice(0, maxRows)}
+      {rows.length > maxRows && <p class="muted">and {count(rows.length - maxRows)} more</p>}
+    </section>
+  );
+}
+
+interface RowProps {
+  to: string;
+  tone: Tone;
+  title: string;
+  note: string;
+  figure?: string;
+}
+
+export function Row({ to, tone, title, note, figure }: RowProps) {
+  return (
+    <a class={`row ${tone}`} href={to}>
+      <i class="light" />
+      <span>
+        <Name text={title} />
+        <small>
+          <Name text={note} />
+        </small>
+      </span>
+      <b>{figure}</b>
+    </a>
+  );
+}
+
+/** PlacedQueue is a queue on one broker. */
+export interface PlacedQueue extends Pick<MapQueue, "name" | "size" | "waits"> {
+  broker: string;
+}
+
+export const isStuck = (queue: PlacedQueue) => queue.size > 0 && queue.waits.some(isObstacle);
+
+export function queueRow(queue: PlacedQueue) {
+  const { name, size, broker } = queue;
+  // The last reason is the most specific: a bridge's reasons follow NO_CONSUMER.
+  const code = queue.waits.filter(isObstacle).find((wait) => wait !== "NO_DEMAND");
+  const why = isDeadLetterQueue(name) ? "Dead letters." : meaning(code ?? "NO_DEMAND");
+  return (
+    <Row
+      key={`${broker} ${name}`}
+      to={href("", { queue: name })}
+      tone={isStuck(queue) ? "warn" : "good"}
+      title={shortName(name)}
+      note={isStuck(queue) ? `on ${broker} · ${why}` : `on ${broker}`}
+      figure={compact(size)}
+    />
+  );
+}
+
+export function laneTone(lane: Lane): Tone {
+  if (lane.state === "down") return "bad";
+  return lane.state === "blocked" ? "warn" : lane.state === "stopped" ? "plain" : "good";
+}
+
+export function laneRow(lane: Lane) {
+  const why = lane.state === "blocked" ? meaning(lane.trouble) : "The bridge is not running.";
+  return (
+    <Row
+      key={`${lane.from} ${lane.to}`}
+      to={href("", { link: linkKey(lane.from, lane.to) })}
+      tone={laneTone(lane)}
+      title={`${lane.from} → ${lane.to}`}
+      note={inTrouble(lane) ? why : laneText(lane)}
+    />
+  );
+}

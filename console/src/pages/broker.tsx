@@ -1,0 +1,214 @@
+// The page about this broker: health, resources, connectors, bridges and certificates.
+
+import { ConnectorSwitch } from "../actions/connectors";
+import { history, overview } from "../api/live";
+import type { Bridge, Certificate, Overview, Status, Totals } from "../api/schema";
+import { bytes, compact, count, dateTime, duration, rate, sentence, words } from "../format";
+import { isUp } from "../map/graph";
+import { rates } from "../rates";
+import { Badge, Card, Count, Empty, Facts, Name, Notice, PageHeader, Stat } from "../ui/basics";
+import { Chart } from "../ui/chart";
+import { ReasonCounts } from "../ui/reasons";
+import { type Column, PagedTable, pageOf, Table } from "../ui/table";
+
+function Usage(props: { label: string; used: number; limit: number; full?: boolean }) {
+  const { label, used, limit, full } = props;
+  const tone = full || (limit > 0 && used > 0.9 * limit) ? "warn" : undefined;
+  return (
+    <Stat label={label} value={bytes(used)} tone={tone}>
+      {limit > 0 ? `of ${bytes(limit)}` : "no limit"}
+      {limit > 0 && <progress aria-label={`${label} in use`} value={used} max={limit} />}
+    </Stat>
+  );
+}
+
+function Figures({ of: { status: s, counts } }: { of: Overview }) {
+  return (
+    <dl class="card stats">
+      <Stat label="Messages" value={compact(counts.messages)}>
+        {compact(counts.scheduled)} more scheduled
+      </Stat>
+      <Stat label="Connections" value={count(s.connections)}>
+        {compact(counts.consumers)} consumers
+      </Stat>
+      <Stat label="Dead letters" value={compact(s.totals.deadLetters)}>
+        since the start
+      </Stat>
+      <Usage label="Memory" used={s.memoryBytes} limit={s.memoryLimitBytes} />
+      {s.persistent ? (
+        <Usage label="Store" used={s.storeBytes} limit={s.storeLimitBytes} full={s.storeFull} />
+      ) : (
+        <Stat label="Store" value="None" />
+      )}
+      <Usage label="Temp store" used={s.tempBytes} limit={s.tempLimitBytes} full={s.tempFull} />
+    </dl>
+  );
+}
+
+function Charts() {
+  const samples = history.value;
+  const timesMs = samples.map((sample) => sample.nowMs);
+  const rateOf = (key: keyof Totals) =>
+    rates(
+      timesMs,
+      samples.map((sample) => sample.status.totals[key]),
+    );
+  return (
+    <div class="columns">
+      <Chart
+        title="Backlog"
+        timesMs={timesMs}
+        format={compact}
+        series={[{ label: "Messages", values: samples.map((sample) => sample.counts.messages) }]}
+      />
+      <Chart
+        title="Rates"
+        timesMs={timesMs}
+        format={rate}
+        series={[
+          { label: "In", values: rateOf("enqueued") },
+          { label: "Out", values: rateOf("dequeued") },
+          { label: "Forwarded", values: rateOf("forwarded") },
+        ]}
+      />
+    </div>
+  );
+}
+
+function BridgeState({ bridge }: { bridge: Bridge }) {
+  const resting = ["STOPPED", "DISCOVERING"].includes(bridge.state);
+  const trouble = isUp(bridge) ? bridge.unseen : bridge.error;
+  return (
+    <>
+      <span class="inline">
+        <Badge tone={isUp(bridge) ? "good" : resting ? "plain" : "bad"}>
+          {words(bridge.state)}
+        </Badge>
+        <span class="muted">for {duration(bridge.sinceMs)}</span>
+      </span>
+      <small>{trouble && <Name text={trouble} />}</small>
+    </>
+  );
+}
+
+const bridgeColumns: Column<Bridge>[] = [
+  {
+    label: "Connector",
+    kind: "main",
+    cell: (row) => (
+      <span class="inline">
+        <Name text={row.name} />
+        {row.duplex && <Badge>{row.accepted ? "duplex, the peer's" : "duplex"}</Badge>}
+      </span>
+    ),
+  },
+  {
+    label: "Peer",
+    kind: "wide",
+    cell: (row) => (
+      <>
+        <Name text={row.peer || row.uri} />
+        <small>{row.peer && <Name text={row.uri} />}</small>
+      </>
+    ),
+  },
+  { label: "State", kind: "wide", cell: (row) => <BridgeState bridge={row} /> },
+  { label: "Forwarded", kind: "number", cell: (row) => <Count n={row.forwarded} /> },
+  { label: "Received", kind: "number", cell: (row) => <Count n={row.received} /> },
+  { label: "In doubt", kind: "number", cell: (row) => <Count n={row.inDoubt} /> },
+  {
+    label: "Actions",
+    kind: "actions",
+    cell: (row) => !row.accepted && <ConnectorSwitch name={row.name} state={row.state} />,
+  },
+];
+
+const certificateColumns: Column<Certificate>[] = [
+  { label: "Subject", kind: "main", cell: (row) => <Name text={row.subject} /> },
+  { label: "File", kind: "wide", cell: (row) => <Name text={`${row.file} (${row.use})`} /> },
+  { label: "Valid until", kind: "time", cell: (row) => dateTime(Date.parse(row.notAfter)) },
+  {
+    label: "Time left",
+    cell: (row) =>
+      row.expiresInMs < 0 ? (
+        <Badge tone="bad">expired</Badge>
+      ) : (
+        <Badge tone={row.expiring ? "warn" : "good"}>{duration(row.expiresInMs)}</Badge>
+      ),
+  },
+];
+
+function Lists({ status: s }: { status: Status }) {
+  return (
+    <>
+      <Card title="Bridges">
+        <PagedTable
+          result={{ data: pageOf(s.bridges) }}
+          rowKey={(row) => JSON.stringify([row.name, row.uri, row.peer])}
+          columns={bridgeColumns}
+          empty={<Empty icon="network" title="No bridge forwards from this broker" />}
+        />
+      </Card>
+      <div class="columns">
+        <Card title="Process">
+          <Facts
+            of={{
+              Version: `Hopwire ${s.version}, with the defaults of ActiveMQ ${s.compat}`,
+              "Broker id": s.id,
+              "Process id": String(s.pid),
+              "Data directory": s.dataFolder,
+              "Free on its disk": s.persistent && s.storeFreeBytes >= 0 && bytes(s.storeFreeBytes),
+            }}
+          />
+        </Card>
+        <Card title="Transport connectors">
+          <Table
+            rows={s.connectors}
+            rowKey={(row) => row.address}
+            columns={[
+              { label: "Name", kind: "main", cell: (row) => <Name text={row.name} /> },
+              { label: "Address", kind: "wide", cell: (row) => <Name mono text={row.address} /> },
+            ]}
+          />
+        </Card>
+      </div>
+      {s.certificates.length > 0 && (
+        <Card title="Certificates">
+          <Table
+            rows={s.certificates}
+            rowKey={(row) => row.use + row.file + row.subject + row.notAfter}
+            columns={certificateColumns}
+          />
+        </Card>
+      )}
+      {s.reasons.length > 0 && (
+        <Card title="Refused or discarded since the start">
+          <ReasonCounts counts={s.reasons} />
+        </Card>
+      )}
+    </>
+  );
+}
+
+export function BrokerPage() {
+  if (!overview.value) return null;
+  const { status, health } = overview.value;
+  const problems = health.problems.map(({ part, text }) => `${part}: ${text}`);
+  return (
+    <>
+      <PageHeader title={status.broker} about={`Running for ${duration(status.uptimeMs)}`}>
+        <Badge tone={health.healthy ? "good" : "warn"}>
+          {health.healthy ? "Healthy" : "Needs attention"}
+        </Badge>
+      </PageHeader>
+      {[...status.warnings, ...problems].slice(0, 8).map((line) => (
+        <Notice key={line} tone="warn">
+          <Name text={sentence(line)} />
+        </Notice>
+      ))}
+      <Figures of={overview.value} />
+      <Charts />
+      <Lists status={status} />
+    </>
+  );
+}

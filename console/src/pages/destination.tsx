@@ -1,0 +1,149 @@
+// The page of one queue or topic.
+
+import { useEffect, useState } from "preact/hooks";
+import { DestinationActions } from "../actions/destinations";
+import { historyLength } from "../api/live";
+import { type Result, useQuery } from "../api/query";
+import type { DestinationDetail as Destination } from "../api/schema";
+import { bytes, compact, count, duration, isTopic, physicalName, plural, rate } from "../format";
+import { rates } from "../rates";
+import { href, param } from "../route";
+import { Card, Empty, Loaded, PageHeader, Stat } from "../ui/basics";
+import { Chart } from "../ui/chart";
+import { AllCauses, hasObstacle, MainCause, ReasonCounts } from "../ui/reasons";
+import { Choice } from "../ui/table";
+import { Browser } from "./browser";
+import { Consumers, Producers } from "./clients";
+
+function Figures({ of: d }: { of: Destination }) {
+  const waiting = isTopic(d.name) ? (
+    <Stat label="Durable subscribers" value={count(d.durables)} />
+  ) : (
+    <Stat label="Messages" value={count(d.size)}>
+      {d.oldestMs >= 1000 ? `oldest ${duration(d.oldestMs)}` : `${count(d.inFlight)} in flight`}
+    </Stat>
+  );
+  return (
+    <dl class="card stats">
+      {waiting}
+      <Stat label="Consumers" value={count(d.consumers)}>
+        and {plural(d.networkConsumers, "bridge")}
+      </Stat>
+      <Stat label="Producers" value={count(d.producers)} tone={d.parkedSends ? "warn" : undefined}>
+        {plural(d.parkedSends, "blocked send")}
+      </Stat>
+      <Stat label="Enqueued" value={compact(d.enqueued)}>
+        {d.scheduled ? `${count(d.scheduled)} more scheduled` : `${compact(d.received)} from peers`}
+      </Stat>
+      <Stat label="Dequeued" value={compact(d.dequeued)}>
+        {compact(d.expired)} expired
+      </Stat>
+      <Stat label="Memory" value={bytes(d.memoryBytes)}>
+        {d.memoryLimitBytes ? `of ${bytes(d.memoryLimitBytes)}` : "no limit"}
+      </Stat>
+    </dl>
+  );
+}
+
+function Charts({ result: { data, atMs } }: { result: Result<Destination> }) {
+  const [samples, setSamples] = useState<{ data: Destination; atMs: number }[]>([]);
+  useEffect(() => {
+    if (data && atMs) setSamples((old) => [...old.slice(1 - historyLength), { data, atMs }]);
+  }, [data, atMs]);
+  const timesMs = samples.map((sample) => sample.atMs);
+  const values = (key: "size" | "inFlight" | "enqueued" | "dequeued" | "forwarded") =>
+    samples.map((sample) => sample.data[key]);
+  return (
+    <div class="columns">
+      <Chart
+        title="Backlog"
+        timesMs={timesMs}
+        format={compact}
+        series={[
+          { label: "Messages", values: values("size") },
+          { label: "In flight", values: values("inFlight") },
+        ]}
+      />
+      <Chart
+        title="Rates"
+        timesMs={timesMs}
+        format={rate}
+        series={[
+          { label: "In", values: rates(timesMs, values("enqueued")) },
+          { label: "Out", values: rates(timesMs, values("dequeued")) },
+          { label: "Forwarded", values: rates(timesMs, values("forwarded")) },
+        ]}
+      />
+    </div>
+  );
+}
+
+function Waiting({ name }: { name: string }) {
+  const explanation = useQuery("explain", { destination: name }, 3000).data;
+  const stuck = explanation !== undefined && hasObstacle(explanation);
+  const cause = useQuery("locate", stuck ? { destination: name } : null, 5000).data?.cause;
+  if (!stuck) return null;
+  return (
+    <Card title="Why messages wait">
+      <div class="padded stack">
+        {cause && <MainCause cause={cause} destination={name} />}
+        <AllCauses of={explanation} folded={!!cause} />
+      </div>
+    </Card>
+  );
+}
+
+function Tabs({ of: d }: { of: Destination }) {
+  const tabs: [string, string][] = [
+    ["messages", "Messages"],
+    ["consumers", "Consumers"],
+    ["producers", "Producers"],
+    ["reasons", "Reasons"],
+  ];
+  if (isTopic(d.name)) tabs.shift();
+  const tab = param("tab") || tabs[0]?.[0];
+  return (
+    <Card tools={<Choice label="Details" name="tab" options={tabs} />}>
+      {tab === "messages" && <Browser queue={d.name} />}
+      {tab === "consumers" && <Consumers of={{ destination: d.name }} />}
+      {tab === "consumers" && d.networkConsumers > 0 && (
+        <p class="footnote">
+          Consumers on other brokers are on the{" "}
+          <a href={href("", { queue: d.name })}>network map</a>.
+        </p>
+      )}
+      {tab === "producers" && <Producers of={{ destination: d.name }} />}
+      {tab === "reasons" && d.reasons.length > 0 && <ReasonCounts counts={d.reasons} />}
+      {tab === "reasons" && d.reasons.length === 0 && (
+        <Empty icon="check" title="Nothing was refused or discarded" />
+      )}
+    </Card>
+  );
+}
+
+export function DestinationPage() {
+  const name = param("name");
+  const result = useQuery("destination", { name }, 1000);
+  const list = isTopic(name) ? "Topics" : "Queues";
+  return (
+    <>
+      <PageHeader
+        title={physicalName(name)}
+        parent={{ label: list, href: href(list.toLowerCase()) }}
+        about={<a href={href("", { queue: name })}>Show on the network map</a>}
+      >
+        {result.data && <DestinationActions destination={result.data} />}
+      </PageHeader>
+      <Loaded result={result}>
+        {(destination) => (
+          <>
+            <Figures of={destination} />
+            <Waiting name={name} />
+            <Charts result={result} />
+            <Tabs of={destination} />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,149 @@
+// The lists of queues and of topics.
+
+import { askToCreate } from "../actions/destinations";
+import { overview } from "../api/live";
+import { useQuery } from "../api/query";
+import type { DestinationDetail as Destination } from "../api/schema";
+import { bytes, plural } from "../format";
+import { destinationHref, param, setParams } from "../route";
+import { Action, Badge, Card, Count, Empty, Name, none, PageHeader } from "../ui/basics";
+import { isObstacle, ReasonCode } from "../ui/reasons";
+import { Choice, type Column, order, PagedTable, paging, SearchField } from "../ui/table";
+
+type Figure = {
+  [K in keyof Destination]-?: Destination[K] extends number ? K : never;
+}[keyof Destination];
+
+function figure(label: string, key: Figure, sortable = true): Column<Destination> {
+  const sort = sortable ? key : undefined;
+  return { label, kind: "number", sort, cell: (row) => <Count n={row[key]} /> };
+}
+
+const nameColumn: Column<Destination> = {
+  label: "Name",
+  kind: "main",
+  sort: "name",
+  cell: (row) => (
+    <span class="inline">
+      <a href={destinationHref(row.name)}>
+        <Name text={row.physicalName} />
+      </a>
+      {row.kind.startsWith("temp") && <Badge>temporary</Badge>}
+      {row.paused && !row.waits.includes("PAUSED") && <ReasonCode code="PAUSED" />}
+      {row.waits
+        .filter(isObstacle)
+        .slice(0, 1)
+        .map((code) => (
+          <ReasonCode key={code} code={code} />
+        ))}
+    </span>
+  ),
+};
+
+const sharedColumns: Column<Destination>[] = [
+  figure("Consumers", "consumers"),
+  figure("Bridges", "networkConsumers", false),
+  figure("Producers", "producers"),
+  figure("Enqueued", "enqueued"),
+  figure("Dequeued", "dequeued"),
+  figure("Forwarded", "forwarded"),
+  {
+    label: "Memory",
+    kind: "number",
+    sort: "memoryBytes",
+    cell: (row) => (row.memoryBytes ? bytes(row.memoryBytes) : none),
+  },
+];
+
+function useDestinations(kind: string) {
+  return useQuery("destinations", {
+    kind: [kind, `temp-${kind}`],
+    search: param("search"),
+    filter: param("filter"),
+    advisories: param("advisories") !== "",
+    ...order(),
+    ...paging(),
+  });
+}
+
+export function QueuesPage() {
+  const counts = overview.value?.counts;
+  const columns = [nameColumn, figure("Messages", "size"), figure("In flight", "inFlight")];
+  const tools = (
+    <>
+      <SearchField label="Search queues" />
+      <Choice
+        label="Filter"
+        name="filter"
+        options={[
+          ["", "All"],
+          ["nonEmpty", "With messages"],
+          ["unconsumed", "Unconsumed"],
+          ["empty", "Empty"],
+        ]}
+      />
+    </>
+  );
+  return (
+    <>
+      <PageHeader
+        title="Queues"
+        about={counts && `${plural(counts.queues, "queue")}, ${plural(counts.messages, "message")}`}
+      >
+        <Action icon="plus" onClick={() => askToCreate("queue")}>
+          Create queue
+        </Action>
+      </PageHeader>
+      <Card tools={tools}>
+        <PagedTable
+          result={useDestinations("queue")}
+          columns={[...columns, ...sharedColumns]}
+          rowKey={(row) => row.name}
+          empty={
+            <Empty icon="queue" title="No queues yet">
+              A queue appears when a client first uses it.
+            </Empty>
+          }
+        />
+      </Card>
+    </>
+  );
+}
+
+export function TopicsPage() {
+  const counts = overview.value?.counts;
+  const tools = (
+    <>
+      <SearchField label="Search topics" />
+      <label class="checkbox">
+        <input
+          type="checkbox"
+          checked={param("advisories") !== ""}
+          onChange={(event) => setParams({ advisories: event.currentTarget.checked, offset: 0 })}
+        />
+        Advisory topics
+      </label>
+    </>
+  );
+  return (
+    <>
+      <PageHeader title="Topics" about={counts && plural(counts.topics, "topic")}>
+        <Action icon="plus" onClick={() => askToCreate("topic")}>
+          Create topic
+        </Action>
+      </PageHeader>
+      <Card tools={tools}>
+        <PagedTable
+          result={useDestinations("topic")}
+          columns={[nameColumn, figure("Durables", "durables", false), ...sharedColumns]}
+          rowKey={(row) => row.name}
+          empty={
+            <Empty icon="topic" title="No topics yet">
+              A topic appears when a client first uses it.
+            </Empty>
+          }
+        />
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,92 @@
+// Durable subscribers.
+
+import { post } from "../api/client";
+import { useQuery } from "../api/query";
+import type { Subscription } from "../api/schema";
+import { duration, plural } from "../format";
+import { param } from "../route";
+import { Action, Badge, Card, Count, DestinationLink, Empty, Name, PageHeader } from "../ui/basics";
+import { ask } from "../ui/dialog";
+import { ReasonCode } from "../ui/reasons";
+import { type Column, PagedTable, paging, SearchField } from "../ui/table";
+
+function askToDelete({ clientId, name, size }: Subscription) {
+  ask({
+    title: `Delete subscription ${name} of ${clientId}?`,
+    body: <p>This also deletes its {plural(size, "message")}, and cannot be undone.</p>,
+    confirm: "Delete subscription",
+    danger: true,
+    async run() {
+      const { dropped, remark } = await post("durables/delete", { clientId, name });
+      return `Deleted ${name} with ${plural(dropped, "message")}. ${remark ?? ""}`;
+    },
+  });
+}
+
+const columns: Column<Subscription>[] = [
+  {
+    label: "Subscription",
+    kind: "main",
+    cell: (row) => (
+      <>
+        <Name text={row.name} />
+        <small>
+          <Name text={row.peer ? `for the bridge to ${row.peer}` : row.clientId} />
+        </small>
+      </>
+    ),
+  },
+  {
+    label: "Topic",
+    kind: "wide",
+    cell: (row) => (
+      <>
+        <DestinationLink name={row.destination} />
+        <small>{row.selector && <Name mono text={row.selector} />}</small>
+      </>
+    ),
+  },
+  {
+    label: "State",
+    kind: "wide",
+    cell: (row) => (
+      <span class="inline">
+        <Badge tone={row.consumer ? "good" : "plain"}>{row.consumer ? "online" : "offline"}</Badge>
+        <span class="muted">for {duration(row.sinceMs)}</span>
+        {row.orphaned && <ReasonCode code="ORPHANED" />}
+      </span>
+    ),
+  },
+  { label: "Messages", kind: "number", cell: (row) => <Count n={row.size} /> },
+  { label: "Enqueued", kind: "number", cell: (row) => <Count n={row.enqueued} /> },
+  { label: "Dequeued", kind: "number", cell: (row) => <Count n={row.dequeued} /> },
+  {
+    label: "Actions",
+    kind: "actions",
+    cell: (row) =>
+      !row.consumer && (
+        <Action kind="danger" onClick={() => askToDelete(row)}>
+          Delete
+        </Action>
+      ),
+  },
+];
+
+export function DurablesPage() {
+  return (
+    <>
+      <PageHeader
+        title="Durable subscribers"
+        about="A durable subscription keeps a topic's messages while its subscriber is offline."
+      />
+      <Card tools={<SearchField label="Search subscriptions" />}>
+        <PagedTable
+          result={useQuery("durables", { search: param("search"), ...paging() })}
+          rowKey={(row) => JSON.stringify([row.clientId, row.name])}
+          columns={columns}
+          empty={<Empty icon="bookmark" title="No durable subscribers" />}
+        />
+      </Card>
+    </>
+  );
+}

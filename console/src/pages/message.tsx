@@ -1,0 +1,192 @@
+// The page of one message.
+
+import { useMemo, useState } from "preact/hooks";
+import { MessageActions } from "../actions/messages";
+import { brokerName } from "../api/live";
+import { useQuery } from "../api/query";
+import type { Body, Message, Property } from "../api/schema";
+import {
+  bytes,
+  dateTime,
+  hexDump,
+  indentJson,
+  isDeadLetterQueue,
+  shortName,
+  words,
+} from "../format";
+import { destinationHref, go, href, param } from "../route";
+import {
+  Badge,
+  Card,
+  DestinationLink,
+  Empty,
+  Facts,
+  Loaded,
+  Name,
+  Notice,
+  PageHeader,
+} from "../ui/basics";
+import { Causes } from "../ui/reasons";
+import { Table } from "../ui/table";
+import { TraceSteps } from "./trace";
+
+const bodyBytes = 256 << 10;
+
+function Properties({ list }: { list: Property[] }) {
+  return (
+    <Table
+      rows={list.map((property, i) => ({ ...property, key: String(i) }))}
+      rowKey={(row) => row.key}
+      columns={[
+        { label: "Name", kind: "main", cell: (row) => <Name text={row.name} /> },
+        { label: "Type", cell: (row) => <span class="muted">{row.type}</span> },
+        { label: "Value", kind: "wide", cell: (row) => <Name mono text={row.value} /> },
+      ]}
+    />
+  );
+}
+
+function BodyCard({ body }: { body: Body }) {
+  const [indent, setIndent] = useState(true);
+  const text = useMemo(() => (body.bytes ? hexDump(body.bytes) : (body.text ?? "")), [body]);
+  const indented = useMemo(() => indentJson(text), [text]);
+  const tools = (
+    <span class="inline muted">
+      {indented && (
+        <label class="checkbox">
+          <input type="checkbox" checked={indent} onChange={() => setIndent(!indent)} />
+          Indent JSON
+        </label>
+      )}
+      <Badge>
+        {body.type}, {bytes(body.length)}
+      </Badge>
+    </span>
+  );
+  return (
+    <Card title="Body" tools={tools}>
+      {body.error && <Notice tone="warn">{body.error}</Notice>}
+      {body.truncated && <Notice tone="plain">Only the first {bytes(bodyBytes)} are shown.</Notice>}
+      {body.entries && <Properties list={body.entries} />}
+      {text && (
+        <pre class={body.bytes ? "hex" : undefined} tabIndex={0}>
+          {indent && indented ? indented : text}
+        </pre>
+      )}
+      {!text && !body.entries && <Empty icon="queue" title="No content" />}
+    </Card>
+  );
+}
+
+function Headers({ of: m }: { of: Message }) {
+  const link = (name?: string) => name && <DestinationLink name={name} />;
+  const { correlationId } = m;
+  return (
+    <Facts
+      of={{
+        State: words(m.state),
+        Destination: link(m.destination),
+        "Original destination": link(m.originalDestination),
+        "Reply to": link(m.replyTo),
+        "Correlation id": correlationId && (
+          <a href={href("trace", { by: "correlationId", search: correlationId })}>
+            <Name text={correlationId} />
+          </a>
+        ),
+        Type: m.type,
+        Group: m.groupId && `${m.groupId}, number ${m.groupSequence ?? 0}`,
+        User: m.userId,
+        Delivery: m.persistent ? "persistent" : "non-persistent",
+        Priority: String(m.priority),
+        Redeliveries: String(m.redeliveries),
+        Sent: m.timestampMs ? dateTime(m.timestampMs) : "",
+        Arrived: dateTime(m.arrivedMs),
+        Expires: m.expirationMs ? dateTime(m.expirationMs) : "never",
+      }}
+    />
+  );
+}
+
+function Route({ message, queue }: { message: Message; queue: string }) {
+  const params = isDeadLetterQueue(queue) ? null : { destination: queue, message: message.id };
+  const explanation = useQuery("explain", params, 10_000).data;
+  const brokers = [...message.route.map((step) => step.name || step.id), brokerName.value];
+  return (
+    <Card title="Route">
+      <ol class="route">
+        <li class="muted">Producer</li>
+        {brokers.map((name, i) => (
+          <li key={i}>
+            <a class="badge plain" href={href("", { broker: name })}>
+              <Name text={name} />
+            </a>
+          </li>
+        ))}
+      </ol>
+      {explanation && <Causes of={explanation} />}
+    </Card>
+  );
+}
+
+function Details({ message, queue }: { message: Message; queue: string }) {
+  return (
+    <div class="columns">
+      <div class="stack">
+        <BodyCard body={message.body} />
+        <Card title="Properties">
+          {message.properties.length ? (
+            <Properties list={message.properties} />
+          ) : (
+            <p class="padded muted">This message has no properties.</p>
+          )}
+        </Card>
+      </div>
+      <div class="stack">
+        <Card title="Headers">
+          <Headers of={message} />
+        </Card>
+        <Route message={message} queue={queue} />
+      </div>
+    </div>
+  );
+}
+
+export function MessagePage() {
+  const [queue, id] = [param("queue"), param("id")];
+  const result = useQuery("messages", { queue, id, limit: 1, bodyBytes }, 0);
+  const trace = useQuery("trace", { messageId: id }, 5000);
+  const message = result.data?.items[0];
+  return (
+    <>
+      <PageHeader
+        title="Message"
+        about={<Name mono text={id} />}
+        parent={{ label: shortName(queue), href: destinationHref(queue) }}
+      >
+        {message && (
+          <MessageActions
+            scope={{ queue, ids: [id] }}
+            retry={!!message.originalDestination}
+            after={(action) => action !== "copy" && go(destinationHref(queue))}
+          />
+        )}
+      </PageHeader>
+      <Loaded result={result}>
+        {() =>
+          message ? (
+            <Details message={message} queue={queue} />
+          ) : (
+            <Card>
+              <Empty icon="queue" title="This message is not in the queue">
+                It may have been consumed, forwarded, moved or deleted, or it may have expired.
+              </Empty>
+            </Card>
+          )
+        }
+      </Loaded>
+      <Card title="Trace">
+        <Loaded result={trace}>{(data) => <TraceSteps trace={data} />}</Loaded>
+      </Card>
+    </>
+  );
+}

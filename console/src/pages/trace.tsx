@@ -1,0 +1,147 @@
+// Following a message through the network.
+
+import { post } from "../api/client";
+import { brokerName } from "../api/live";
+import { useQuery } from "../api/query";
+import type { Trace, TraceStep } from "../api/schema";
+import { clock, count, dateTime, duration, shortName, words } from "../format";
+import { param } from "../route";
+import { Action, Badge, Card, Empty, Loaded, Name, PageHeader } from "../ui/basics";
+import { act, ask, NumberField } from "../ui/dialog";
+import { ReasonCode } from "../ui/reasons";
+import { Choice, SearchField } from "../ui/table";
+
+const maxSteps = 500;
+
+function Step({ step, startMs }: { step: TraceStep; startMs: number }) {
+  const failed = !!step.reason || ["refused", "deadLettered", "expired"].includes(step.step);
+  const details = [shortName(step.destination), step.party, step.detail].filter(Boolean);
+  return (
+    <li class={failed ? "warn" : "good"}>
+      <time title={dateTime(step.timeMs)}>
+        {clock(step.timeMs, true)}
+        <small>+{duration(step.timeMs - startMs)}</small>
+      </time>
+      <i class="light" />
+      <div>
+        <span class="inline">
+          <strong>{words(step.step)}</strong>
+          <Badge>
+            <Name text={step.broker} />
+          </Badge>
+          {step.reason && <ReasonCode code={step.reason} />}
+        </span>
+        <small>
+          <Name text={details.join(" · ")} />
+        </small>
+      </div>
+    </li>
+  );
+}
+
+/** TraceSteps shows a timeline for each message of a trace. */
+export function TraceSteps({ trace }: { trace: Trace }) {
+  const messages = new Map<string, TraceStep[]>();
+  for (const step of trace.steps.slice(0, maxSteps)) {
+    messages.set(step.messageId, [...(messages.get(step.messageId) ?? []), step]);
+  }
+  const off = trace.brokers.flatMap(({ broker, oneIn }) => (oneIn ? [] : [broker]));
+  const notes = [
+    trace.steps.length > maxSteps && `These are the first ${maxSteps} steps.`,
+    off.length > 0 && `Tracing is off on ${off.slice(0, 10).join(", ")}.`,
+    ...trace.unanswered.slice(0, 5).map(({ broker, why }) => `No answer from ${broker}: ${why}.`),
+  ].filter(Boolean);
+  return (
+    <>
+      {messages.size === 0 && (
+        <Empty icon="trace" title="No steps were recorded">
+          A broker records a message only while tracing is on, and keeps only the latest steps.
+        </Empty>
+      )}
+      {[...messages].map(([id, steps]) => (
+        <div key={id} class="padded">
+          {id !== param("id") && <Name mono text={id} />}
+          <ol class="timeline">
+            {steps.map((step, i) => (
+              <Step key={i} step={step} startMs={steps[0]?.timeMs ?? 0} />
+            ))}
+          </ol>
+        </div>
+      ))}
+      {notes.length > 0 && (
+        <p class="footnote">
+          <Name text={notes.join(" ")} />
+        </p>
+      )}
+    </>
+  );
+}
+
+function askToTrace() {
+  ask({
+    title: `Trace messages on ${brokerName.value}`,
+    body: (
+      <>
+        <p>Every other broker has its own switch.</p>
+        <NumberField label="Record one message in" name="oneIn" min={1} defaultValue="1" required />
+      </>
+    ),
+    confirm: "Start tracing",
+    run: ({ field }) =>
+      post("tracing", { oneIn: Number(field("oneIn")) }).then(() => "Tracing is on."),
+  });
+}
+
+function Switch({ oneIn }: { oneIn: number }) {
+  const stop = () => act(post("tracing", { oneIn: 0 }), "Tracing is off.");
+  const sample = oneIn === 1 ? "every message" : `1 message in ${count(oneIn)}`;
+  return (
+    <>
+      <Badge tone={oneIn ? "good" : "plain"}>
+        {oneIn ? `Recording ${sample}` : "Not recording"}
+      </Badge>
+      <Action icon={oneIn ? "pause" : "play"} onClick={oneIn ? stop : askToTrace}>
+        {oneIn ? "Stop tracing" : "Start tracing"}
+      </Action>
+    </>
+  );
+}
+
+export function TracePage() {
+  const search = param("search").trim();
+  const by = param("by") === "correlationId" ? "correlationId" : "messageId";
+  const result = useQuery("trace", { [by]: search }, 3000);
+  const here = result.data?.brokers.find(({ broker }) => broker === brokerName.value);
+  const tools = (
+    <>
+      <SearchField label="Id" placeholder="Paste an id and press Enter" onEnter />
+      <Choice
+        label="Kind of id"
+        name="by"
+        options={[
+          ["", "Message id"],
+          ["correlationId", "Correlation id"],
+        ]}
+      />
+    </>
+  );
+  return (
+    <>
+      <PageHeader
+        title="Trace"
+        about="Follow a message through the Hopwire brokers that it passed."
+      >
+        {here && <Switch oneIn={here.oneIn} />}
+      </PageHeader>
+      <Card tools={tools}>
+        {search ? (
+          <Loaded result={result}>{(trace) => <TraceSteps trace={trace} />}</Loaded>
+        ) : (
+          <Empty icon="trace" title="Which message?">
+            Enter its JMSMessageID, or the JMSCorrelationID of a request and its reply.
+          </Empty>
+        )}
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,159 @@
+// Modal dialogs for actions, and the toasts that report their results.
+
+import { signal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { asApiError } from "../api/client";
+import { refresh } from "../api/query";
+import { printable, sentence } from "../format";
+import { Button, Notice, type Tone } from "./basics";
+
+/** Job is the running action of a dialog. */
+export interface Job {
+  /** field returns the value of a form field. */
+  field: (name: string) => string;
+  form: FormData;
+  /** signal is aborted when the user stops the action. */
+  signal: AbortSignal;
+  progress: (fraction: number, text: string) => void;
+}
+
+interface Question {
+  title: string;
+  body: ComponentChildren;
+  confirm: string;
+  danger?: boolean;
+  /** run does the action, and returns the line that reports it. */
+  run: (job: Job) => Promise<string>;
+}
+
+const question = signal<Question>();
+const toasts = signal<{ id: number; tone: Tone; text: string }[]>([]);
+const toastMs = 8000;
+let lastToast = 0;
+
+/** ask opens a dialog. It stays open, with the error, if the action fails. */
+export function ask(next: Question) {
+  question.value = next;
+}
+
+function toast(tone: Tone, text: string) {
+  const id = ++lastToast;
+  toasts.value = [...toasts.value.slice(-2), { id, tone, text }];
+  setTimeout(() => (toasts.value = toasts.value.filter((t) => t.id !== id)), toastMs);
+}
+
+/** act runs an action that needs no confirmation. */
+export function act(action: Promise<unknown>, report: string) {
+  action
+    .then(() => toast("good", report))
+    .catch((cause) => toast("bad", sentence(asApiError(cause).message)))
+    .finally(refresh);
+}
+
+const dismiss = () => (question.value = undefined);
+
+function Dialog({ title, body, confirm, danger, run }: Question) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [running, setRunning] = useState<AbortController>();
+  const [progress, setProgress] = useState<{ fraction: number; text: string }>();
+  const [error, setError] = useState("");
+  useEffect(() => dialog.current?.showModal(), []);
+
+  async function submit(form: FormData) {
+    const stop = new AbortController();
+    setRunning(stop);
+    setError("");
+    try {
+      const report = await run({
+        form,
+        field: (name) => String(form.get(name) ?? ""),
+        signal: stop.signal,
+        progress: (fraction, text) => setProgress({ fraction, text }),
+      });
+      toast("good", report);
+      dialog.current?.close();
+    } catch (cause) {
+      if (stop.signal.aborted) toast("warn", "Stopped. What was already done is not undone.");
+      else setError(sentence(asApiError(cause).message));
+    }
+    setRunning(undefined);
+    setProgress(undefined);
+    refresh();
+  }
+
+  return (
+    <dialog
+      ref={dialog}
+      aria-labelledby="dialog-title"
+      onClose={() => {
+        running?.abort();
+        dismiss();
+      }}
+    >
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!running) void submit(new FormData(event.currentTarget));
+        }}
+      >
+        <h2 id="dialog-title">{printable(title)}</h2>
+        {body}
+        {error && <Notice tone="bad">{error}</Notice>}
+        {progress && (
+          <label class="field">
+            {progress.text}
+            <progress value={progress.fraction} />
+          </label>
+        )}
+        <footer>
+          <Button onClick={() => dialog.current?.close()}>{progress ? "Stop" : "Cancel"}</Button>
+          <button class={`button primary ${danger ? "danger" : ""}`} aria-disabled={!!running}>
+            {confirm}
+          </button>
+        </footer>
+      </form>
+    </dialog>
+  );
+}
+
+export function Overlays() {
+  return (
+    <>
+      {question.value && <Dialog {...question.value} />}
+      <div class="toasts" aria-live="polite">
+        {toasts.value.map(({ id, tone, text }) => (
+          <Notice key={id} tone={tone}>
+            {printable(text)}
+          </Notice>
+        ))}
+      </div>
+    </>
+  );
+}
+
+interface FieldProps {
+  label: string;
+  name: string;
+  placeholder?: string;
+  defaultValue?: string;
+  required?: boolean;
+}
+
+export function Field({ label, ...input }: FieldProps & { list?: string }) {
+  return (
+    <label class="field">
+      {label}
+      <input type="text" autocomplete="off" spellcheck={false} {...input} />
+    </label>
+  );
+}
+
+export function NumberField({ label, ...input }: FieldProps & { min: number; max?: number }) {
+  return (
+    <label class="field">
+      {label}
+      <input type="number" {...input} />
+    </label>
+  );
+}

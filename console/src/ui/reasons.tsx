@@ -1,0 +1,174 @@
+// Reason codes in words, and the broker's explanation of why messages wait.
+
+import type { ComponentChildren } from "preact";
+import { reasons } from "../api/live";
+import type {
+  Cause as Verdict,
+  Explanation,
+  ExplanationOfWay,
+  ExplanationRow,
+  ReasonCount,
+} from "../api/schema";
+import { count, duration, isDeadLetterQueue, plural, sentence, words } from "../format";
+import { href } from "../route";
+import { type Children, Name, Notice } from "./basics";
+import { Table } from "./table";
+
+/** Messages that wait for these reasons are on their way, or were meant to wait. */
+const routine = new Set(["IN_FLIGHT", "COMMITTING", "IN_TRANSACTION", "SCHEDULED", "WINDOW_FULL"]);
+
+export const isObstacle = (code: string) => !routine.has(code);
+
+export const meaning = (code: string) => sentence(reasons.value.get(code)?.meaning ?? words(code));
+
+export function ReasonCode({ code }: { code: string }) {
+  return (
+    <a
+      class={`badge code ${isObstacle(code) ? "warn" : "plain"}`}
+      href={href("reasons", { search: code })}
+      title={meaning(code)}
+    >
+      {code}
+    </a>
+  );
+}
+
+interface CauseProps extends Children {
+  code: string;
+  /** subject says how many messages, or which bridge, the cause applies to. */
+  subject?: ComponentChildren;
+  /** title and fix replace the code's general meaning and advice. */
+  title?: string;
+  fix?: string;
+}
+
+/** Cause shows a reason code with its meaning, its details and the fix. */
+export function Cause({ code, subject, title, fix, children }: CauseProps) {
+  const advice = fix ?? reasons.value.get(code)?.fix;
+  return (
+    <div class="cause">
+      <div class="cause-head">
+        <ReasonCode code={code} />
+        <span class="muted">{subject}</span>
+      </div>
+      <p>
+        <strong>
+          <Name text={title ?? meaning(code)} />
+        </strong>{" "}
+        {children}
+      </p>
+      {advice && isObstacle(code) && (
+        <p class="fix">
+          <b>To fix:</b> <Name text={sentence(advice)} />
+        </p>
+      )}
+    </div>
+  );
+}
+
+function RowCause({ row }: { row: ExplanationRow }) {
+  const age = row.sinceMs >= 1000 ? `, oldest ${duration(row.sinceMs)}` : "";
+  return (
+    <Cause code={row.reason} subject={plural(row.count, "message") + age} fix={row.releases}>
+      {row.who && <Name text={sentence(row.address ? `${row.who} at ${row.address}` : row.who)} />}{" "}
+      {row.selector && (
+        <>
+          Selector: <Name mono text={row.selector} />{" "}
+        </>
+      )}
+      {row.remark && <Name text={sentence(row.remark)} />}
+    </Cause>
+  );
+}
+
+/** WayCause shows the bridges that forward nothing for one reason. */
+function WayCause({ code, ways }: { code: string; ways: ExplanationOfWay[] }) {
+  const lines = new Set(ways.flatMap((way) => [way.text ?? "", way.error ?? ""]).filter(Boolean));
+  const subject = ways.length > 1 ? plural(ways.length, "bridge") : `bridge ${ways[0]?.bridge}`;
+  return (
+    <Cause code={code} subject={<Name text={subject} />}>
+      <Name text={[...lines].slice(0, 3).map(sentence).join(" ")} />
+    </Cause>
+  );
+}
+
+/** MainCause is the network's verdict on a destination. */
+export function MainCause({ cause, destination }: { cause: Verdict; destination: string }) {
+  const subject = <Name text={`${plural(cause.count, "message")} on ${cause.broker}`} />;
+  // Dead letters are meant to have no consumer.
+  if (isDeadLetterQueue(destination)) {
+    return (
+      <div class="cause">
+        <p>
+          <strong>Dead letters: {subject}.</strong> The property{" "}
+          <code>dlqDeliveryFailureCause</code> of each says why it failed. Retry sends it back to
+          its queue.
+        </p>
+      </div>
+    );
+  }
+  return (
+    <Cause code={cause.reason} subject={subject} title={sentence(cause.text)} fix={cause.fix} />
+  );
+}
+
+/** hasObstacle reports whether an explanation has anything that an operator should read. */
+export function hasObstacle(x: Explanation): boolean {
+  return x.rows.some((row) => isObstacle(row.reason)) || x.hints.length + x.refused.length > 0;
+}
+
+export function Causes({ of }: { of: Explanation }) {
+  const codes = new Set(of.rows.length > 0 ? of.ways.map((way) => way.reason) : []);
+  const unexamined = of.storedOnly + of.spooled;
+  return (
+    <div class="causes">
+      {of.rows.map((row, i) => (
+        <RowCause key={i} row={row} />
+      ))}
+      {[...codes].map((code) => (
+        <WayCause key={code} code={code} ways={of.ways.filter((way) => way.reason === code)} />
+      ))}
+      {of.refused.map((refusal, i) => (
+        <Cause key={i} code="DENIED" subject={plural(refusal.count, "time")} fix={refusal.releases}>
+          <Name text={`User ${refusal.user} (${refusal.who}) may not ${refusal.what}.`} />
+        </Cause>
+      ))}
+      {[of.remark ?? "", ...of.hints].filter(Boolean).map((hint) => (
+        <Notice key={hint} tone="plain">
+          <Name text={sentence(hint)} />
+        </Notice>
+      ))}
+      {unexamined > 0 && (
+        <p class="muted">{plural(unexamined, "more message")} on disk, not examined.</p>
+      )}
+    </div>
+  );
+}
+
+/** AllCauses is folded if a main cause stands above it. */
+export function AllCauses({ of, folded }: { of: Explanation; folded: boolean }) {
+  if (!folded) return <Causes of={of} />;
+  return (
+    <details>
+      <summary>
+        All reasons on <Name text={of.broker} />
+      </summary>
+      <Causes of={of} />
+    </details>
+  );
+}
+
+/** ReasonCounts lists how often each reason has occurred since the broker's start. */
+export function ReasonCounts({ counts }: { counts: ReasonCount[] }) {
+  return (
+    <Table
+      rows={counts}
+      rowKey={(row) => row.reason}
+      columns={[
+        { label: "Reason", kind: "main", cell: (row) => <ReasonCode code={row.reason} /> },
+        { label: "Meaning", kind: "wide", cell: (row) => meaning(row.reason) },
+        { label: "Count", kind: "number", cell: (row) => count(row.count) },
+      ]}
+    />
+  );
+}
