@@ -349,13 +349,14 @@ func exitCode(err error) int {
 // demoCommand is hopwire demo.
 type demoCommand struct {
 	Plain bool `help:"Print plain lines without the live picture."`
-	Keep  bool `help:"Keep the two configuration files. They are always kept after a failure."`
+	Keep  bool `help:"Keep the configuration files. They are always kept after a failure."`
+	Stay  bool `help:"Run four brokers with traffic until Ctrl-C, to explore in the console."`
 }
 
 // Run plays the demo.
 func (c *demoCommand) Run(ctx context.Context, s *command.Streams) error {
 	return demo.Run(ctx, s.Out, demo.Options{Live: !c.Plain && command.IsTerminal(s.Out),
-		Keep: c.Keep})
+		Keep: c.Keep, Stay: c.Stay})
 }
 
 // helpCommand is hopwire help, which Main reads as --help.

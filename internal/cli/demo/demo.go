@@ -1,5 +1,6 @@
 // Package demo implements hopwire demo. It starts two bridged brokers on this machine, runs three
-// scenarios against them, shows them live on the terminal, and checks their results.
+// scenarios against them, shows them live on the terminal, and checks their results. With
+// --stay it runs a small network with traffic instead, to be explored in the console.
 package demo
 
 import (
@@ -7,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -28,6 +30,7 @@ const scenarioTimeout = 30 * time.Second
 type Options struct {
 	Live bool // draw a refreshing picture instead of plain lines
 	Keep bool // keep the configuration files afterwards
+	Stay bool // run a network until ctx ends, instead of the scenarios
 }
 
 // Run runs the demo in a temporary directory. After a failure the directory is kept, with the
@@ -38,6 +41,9 @@ func Run(ctx context.Context, out io.Writer, o Options) (err error) {
 		return err
 	}
 	defer func() { err = cleanUp(ctx, out, dir, o.Keep, err) }()
+	if o.Stay {
+		return stay(ctx, out, dir)
+	}
 	w, err := newWorld(ctx, dir)
 	if err != nil {
 		return err
@@ -48,6 +54,8 @@ func Run(ctx context.Context, out io.Writer, o Options) (err error) {
 	for _, b := range w.sides {
 		s.say("  broker %s  %s  (%s)", b.name, b.url, b.file)
 	}
+	s.say("  console of a: %s (hopwire demo --stay leaves time to explore it)",
+		w.sides[0].run.HTTPURLs()[0])
 	s.say("  While the demo runs you can connect your own clients, for example:")
 	s.say("    hopwire consumer --brokerUrl %s --destination queue://MINE", w.sides[1].url)
 	s.say("    hopwire producer --brokerUrl %s --destination queue://MINE --messageCount 10",
@@ -81,8 +89,16 @@ func cleanUp(ctx context.Context, out io.Writer, dir string, keep bool, err erro
 		terminal.Fprintf(out, "The configuration files and stores were kept in %s.\n", dir)
 		return err
 	case keep:
-		terminal.Fprintf(out, "To run the two brokers again: hopwire start %s %s\n",
-			filepath.Join(dir, "a.xml"), filepath.Join(dir, "b.xml"))
+		files, _ := fs.Glob(os.DirFS(dir), "*.xml") // the pattern is valid
+		brokers := "two brokers"
+		if len(files) > 2 {
+			brokers = "brokers"
+		}
+		for i := range files {
+			files[i] = filepath.Join(dir, files[i])
+		}
+		terminal.Fprintf(out, "To run the %s again: hopwire start %s\n", brokers,
+			strings.Join(files, " "))
 		return errors.Join(err, os.RemoveAll(filepath.Join(dir, "data")))
 	}
 	terminal.Fprintln(out, "The demo's directory was removed. --keep keeps the configuration files.")
@@ -119,7 +135,7 @@ func newWorld(ctx context.Context, dir string) (*world, error) {
 		w.sides[i] = s
 	}
 	for _, s := range w.sides {
-		setup, err := hopwire.Load(s.file, hopwire.Options{NoWait: true,
+		setup, err := hopwire.Load(s.file, hopwire.Options{NoWait: true, HTTP: consoleOptions,
 			Log: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			return nil, errors.Join(err, w.close())
@@ -216,16 +232,7 @@ func configuration(dir string, i int, ports []int) []byte {
 		connectors = connector("conduit", "", queueConduit, "MINE") +
 			connector("each", ` conduitSubscriptions="false"`, queueEach) + connectors
 	}
-	return fmt.Appendf(nil, `<?xml version="1.0" encoding="UTF-8"?>
-<beans xmlns="http://www.springframework.org/schema/beans"
-       xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
-       xsi:schemaLocation="http://www.springframework.org/schema/beans
-                           http://www.springframework.org/schema/beans/spring-beans.xsd
-                           http://activemq.apache.org/schema/core
-                           http://activemq.apache.org/schema/core/activemq-core.xsd">
-  <broker xmlns="http://activemq.apache.org/schema/core" brokerName="%s"
-          dataDirectory="%s">
-    <destinationPolicy>
+	policy := fmt.Sprintf(`    <destinationPolicy>
       <policyMap>
         <policyEntries>
           <policyEntry queue="%s">
@@ -242,13 +249,27 @@ func configuration(dir string, i int, ports []int) []byte {
         </policyEntries>
       </policyMap>
     </destinationPolicy>
-    <networkConnectors>
+`, queueMove, queueWait, replayDelay.Milliseconds())
+	return brokerFile(dir, name, ports[i], "", policy, connectors)
+}
+
+// brokerFile is an activemq.xml with further attributes and elements of its broker.
+func brokerFile(dir, name string, port int, attributes, elements, connectors string) []byte {
+	return fmt.Appendf(nil, `<?xml version="1.0" encoding="UTF-8"?>
+<beans xmlns="http://www.springframework.org/schema/beans"
+       xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+       xsi:schemaLocation="http://www.springframework.org/schema/beans
+                           http://www.springframework.org/schema/beans/spring-beans.xsd
+                           http://activemq.apache.org/schema/core
+                           http://activemq.apache.org/schema/core/activemq-core.xsd">
+  <broker xmlns="http://activemq.apache.org/schema/core" brokerName="%s"
+          dataDirectory="%s"%s>
+%s    <networkConnectors>
 %s    </networkConnectors>
     <transportConnectors>
       <transportConnector name="openwire" uri="tcp://127.0.0.1:%d"/>
     </transportConnectors>
   </broker>
 </beans>
-`, name, filepath.Join(dir, "data"), queueMove, queueWait,
-		replayDelay.Milliseconds(), connectors, ports[i])
+`, name, filepath.Join(dir, "data"), attributes, elements, connectors, port)
 }
