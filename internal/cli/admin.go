@@ -263,7 +263,7 @@ func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.St
 	case len(have) == 0:
 		return nil, "", message.Errorf(message.NotFound, "no running broker has %s (asked: %s)%s%s",
 			what, names(brokers), command.DidYouMean(what, near), otherUsersHint(control.Others()))
-	case len(have) > 1 && (len(f.Broker) == 0 || !distinctNames(have)):
+	case len(have) > 1 && (!f.named() || !distinctNames(have)):
 		return nil, "", command.UsageError(fmt.Sprintf("%s exists on brokers %s; select one with"+
 			" --broker NAME%s",
 			what, strings.Join(texts, ", "), command.TextIf(!distinctNames(have), " and --pid PID")+
@@ -274,7 +274,7 @@ func (f brokerFlag) having(ctx context.Context, what string, all func(*manage.St
 
 func distinctNames(brokers []*localBroker) bool {
 	return !slices.ContainsFunc(brokers, func(a *localBroker) bool {
-		return len(namesakes(a, brokers)) > 1
+		return a.URL == "" && len(namesakes(a, brokers)) > 1
 	})
 }
 

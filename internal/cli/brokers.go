@@ -21,6 +21,7 @@ type brokerFlag struct {
 	PID    int      `name:"pid" help:"@pidFlag" placeholder:"PID"`
 	// DataDir is a pointer so that an empty value, as from an unset variable, is not taken for "all".
 	DataDir *string `name:"data-dir" help:"@dataDirFlag" placeholder:"DIR"`
+	remoteFlags
 }
 
 // candidates returns the brokers in the data directory if one is given, or else in the registry.
@@ -45,7 +46,7 @@ func (f brokerFlag) candidates(ctx context.Context) ([]*control.Client, error) {
 	return all, nil
 }
 
-// localBroker is a broker on this machine that a command talks to.
+// localBroker is a broker that a command talks to, by its control socket or its URL.
 type localBroker struct {
 	*control.Client
 	waits string // what it waits for, if it has not started yet
@@ -64,9 +65,8 @@ func (f brokerFlag) findAll(ctx context.Context) ([]*localBroker, error) {
 	return out, nil
 }
 
-// find returns the selected brokers, at least one, and pings each. missing reports the named
-// brokers that are not running.
-func (f brokerFlag) find(ctx context.Context) (out []*localBroker, missing, err error) {
+// findLocal is find for the brokers on this machine.
+func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing, err error) {
 	all, err := f.candidates(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -180,10 +180,14 @@ func names(brokers []*localBroker) string {
 	return strings.Join(out, ", ")
 }
 
-// among returns the broker's name, with its process id if another of the brokers has the same name.
+// among returns the broker's name, with its process id or URL if another of the brokers has the
+// same name.
 func (a *localBroker) among(brokers []*localBroker) string {
 	if len(namesakes(a, brokers)) == 1 {
 		return a.Name
+	}
+	if a.URL != "" {
+		return a.Name + " at " + a.URL
 	}
 	return fmt.Sprintf("%s pid %d", a.Name, a.PID)
 }

@@ -60,6 +60,7 @@ type grammar struct {
 	Purge         purgeCommand         `cmd:"" help:"Delete the waiting messages of a queue."`
 	Delete        deleteCommand        `cmd:"" help:"Delete an unused destination and its messages."`
 	RemoveDurable removeDurableCommand `cmd:"" help:"Delete a durable subscription and its messages."`
+	RemoveJob     removeJobCommand     `cmd:"" help:"Delete a scheduled message."`
 	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward an orphaned durable subscription."`
 
 	Drain  messaging.Drain `cmd:"" help:"Move the queues of a running broker to a Hopwire broker."`

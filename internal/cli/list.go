@@ -254,25 +254,33 @@ back. A client with a failover URL connects again.`
 
 // Run closes the connection on each selected broker that has it.
 func (c *disconnectCommand) Run(ctx context.Context, s *command.Streams) error {
-	brokers, err := c.findAll(ctx)
+	return c.whereFound(ctx, s.Out, "closed the connection of "+c.ID,
+		"a connection "+c.ID+"; see hopwire list connections",
+		func(ctx context.Context, a *localBroker) error { return a.CloseConnection(ctx, c.ID) })
+}
+
+// whereFound makes a change on each selected broker that has its object, and prints done for those.
+// lacking names the object if none has it.
+func (f brokerFlag) whereFound(ctx context.Context, out io.Writer, done, lacking string,
+	change func(context.Context, *localBroker) error) error {
+	brokers, err := f.findAll(ctx)
 	if err != nil {
 		return err
 	}
 	brokers = running(brokers)
-	closed, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
-		err := a.CloseConnection(ctx, c.ID)
+	changed, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (string, error) {
+		err := change(ctx, a)
 		if message.KindOf(err) == message.NotFound {
 			return "", nil // another broker may have it
 		}
 		return a.among(brokers), err
 	})
-	closed = slices.DeleteFunc(closed, func(name string) bool { return name == "" })
-	for _, name := range closed {
-		terminal.Fprintf(s.Out, "broker %s: closed the connection of %s\n", name, c.ID)
+	changed = slices.DeleteFunc(changed, func(name string) bool { return name == "" })
+	for _, name := range changed {
+		terminal.Fprintf(out, "broker %s: %s\n", name, done)
 	}
-	if err == nil && len(closed) == 0 {
-		return message.Errorf(message.NotFound, "no broker (%s) has a connection %s; see hopwire list"+
-			" connections", names(brokers), c.ID)
+	if err == nil && len(changed) == 0 {
+		return message.Errorf(message.NotFound, "no broker (%s) has %s", names(brokers), lacking)
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 type stopCommand struct {
 	brokerFlag
 	All   bool     `short:"a" help:"Stop all brokers that hopwire status lists, slaves included."`
-	Names []string `arg:"" optional:"" name:"broker" help:"Broker names, as with --broker."`
+	Names []string `arg:"" optional:"" name:"broker" help:"Names or URLs, as with --broker."`
 }
 
 // Run stops the brokers and waits until they have exited.
@@ -58,13 +58,13 @@ func (c *stopCommand) requireUnambiguous(ctx context.Context, brokers []*localBr
 	pids := map[int]bool{}
 	for _, a := range brokers {
 		pids[a.PID] = true
-		if same := namesakes(a, brokers); len(c.Broker) > 0 && len(same) > 1 {
+		if same := namesakes(a, brokers); len(c.Broker) > 0 && a.URL == "" && len(same) > 1 {
 			return command.UsageError(fmt.Sprintf("%d brokers named %s are running: %s; stop one with"+
 				" --broker %s --pid PID, or all of them with --all", len(same), a.Name,
 				locations(ctx, same), a.Name))
 		}
 	}
-	if len(c.Broker) == 0 && len(pids) > 1 {
+	if !c.named() && len(pids) > 1 {
 		return command.UsageError(fmt.Sprintf("brokers are running in %d processes (%s); stop one with"+
 			" --broker NAME or --pid PID, or all with --all", len(pids), names(brokers)))
 	}

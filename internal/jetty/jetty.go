@@ -128,7 +128,7 @@ func Deobfuscate(password string) (string, error) {
 	var out []byte
 	for len(out) == 0 || text != "" {
 		rest, wide := strings.CutPrefix(text, "U")
-		n, err := strconv.ParseUint(rest[:min(4, len(rest))], 36, 16)
+		n, err := strconv.ParseUint(rest[:min(4, len(rest))], 36, 32)
 		switch {
 		case err != nil || len(rest) < 4:
 			return "", errors.New("the OBF: password is damaged; generate it again")

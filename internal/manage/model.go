@@ -40,6 +40,8 @@ type Subject interface {
 
 // Presence is the answer to a ping.
 type Presence struct {
+	Broker string `json:"broker,omitempty"` // the first release sends neither Broker nor PID
+	PID    int    `json:"pid,omitempty"`
 	// Waits describes what a starting broker is waiting for. It is "" for a running broker.
 	Waits string `json:"waits,omitempty"`
 }

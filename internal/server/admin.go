@@ -135,7 +135,9 @@ func parseSingleName(text string) (message.Destination, error) {
 type controlSubject struct{ *Broker }
 
 // Presence implements manage.Subject.
-func (controlSubject) Presence() *manage.Presence { return &manage.Presence{} }
+func (m controlSubject) Presence() *manage.Presence {
+	return &manage.Presence{Broker: m.Name(), PID: pid}
+}
 
 // Stop implements manage.Subject.
 func (m controlSubject) Stop() { m.requestStop("requested by hopwire stop") }

@@ -121,7 +121,9 @@ func (x *slave) errNotStarted() error {
 }
 
 // Presence implements manage.Subject.
-func (x *slave) Presence() *manage.Presence { return &manage.Presence{Waits: x.waitsFor()} }
+func (x *slave) Presence() *manage.Presence {
+	return &manage.Presence{Broker: x.setup.Name(), PID: pid, Waits: x.waitsFor()}
+}
 
 // Status implements manage.Subject.
 func (x *slave) Status(context.Context) (*manage.Status, error) {

@@ -64,8 +64,10 @@ func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
 		}), make(places, maxJolokia)},
 		{classic.XMLPrefix, activeMQ, nil},
 		{classic.MessagePrefix, activeMQ, make(places, maxStreams)},
-		{control.Prefix, sync.OnceValue(func() http.Handler { return control.Remote(subject) }), nil},
-		{"", sync.OnceValue(console.New), nil},
+		{control.Prefix, sync.OnceValue(func() http.Handler {
+			return control.Remote(subject, o.Log)
+		}), nil},
+		{"", sync.OnceValue(console.New), make(places, maxConnections)},
 	}
 	return s
 }

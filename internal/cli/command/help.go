@@ -34,8 +34,11 @@ var HelpTexts = map[string]string{
 	"tlsKeyPassword": "The password of the key, if it differs.",
 	"tlsKeyFile":     "The key in PEM, if --keyStore has only the certificate. Alias: --key.",
 
-	"brokerFlag": "Select the broker with this name. Repeatable.",
-	"pidFlag":    "Select the brokers of this process. hopwire status shows the process ids.",
+	"brokerFlag":       "Select the broker with this name or URL. Repeatable.",
+	"urlFlag":          "Select a remote broker by its HTTP port, such as https://USER@HOST:8161. Repeatable.",
+	"passwordFileFlag": "A file with the password for --url. Default: $HOPWIRE_PASSWORD.",
+	"caFlag":           "For https://, the trusted certificates: PEM, JKS or PKCS#12. Default: the system's.",
+	"pidFlag":          "Select the brokers of this process. hopwire status shows the process ids.",
 	"dataDirFlag": "Select the running brokers whose store is in this directory or up to four" +
 		" levels below it. Requires the broker's user or root.",
 

@@ -18,10 +18,12 @@ import (
 	"hopwire/internal/message"
 )
 
-// Client sends requests to one broker's control socket.
+// Client sends requests to one broker's control socket or HTTP port.
 type Client struct {
 	Name  string
-	PID   int // of the broker's process; 0 if unknown
+	PID   int    // of the broker's process; 0 if unknown
+	URL   string // of the HTTP port, without a login; "" for a control socket
+	login *url.Userinfo
 	http  http.Client
 	path  string
 	owner int // the user that must be listening on the socket, or anyUser
@@ -187,11 +189,22 @@ func call[T any](ctx context.Context, c *Client, method, path string) (*T, error
 // send makes a request and returns the body of a successful response.
 func (c *Client) send(ctx context.Context, method, path string, body io.Reader) (io.ReadCloser,
 	error) {
-	r, err := http.NewRequestWithContext(ctx, method, "http://broker"+path, body)
+	base := "http://broker"
+	if c.URL != "" {
+		base = c.URL + Prefix
+	}
+	r, err := http.NewRequestWithContext(ctx, method, base+path, body)
 	if err != nil {
 		return nil, err
 	}
+	if c.login != nil {
+		password, _ := c.login.Password()
+		r.SetBasicAuth(c.login.Username(), password)
+	}
 	resp, err := c.http.Do(r)
+	if err != nil && c.URL != "" {
+		return nil, c.errUnreachable(err)
+	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		e.URL, _, _ = strings.Cut(e.URL, "?") // a connector may have a password
 	}
@@ -207,14 +220,21 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	}
 	defer resp.Body.Close()
 	var f failure
-	if json.NewDecoder(resp.Body).Decode(&f) != nil || f.Error == "" {
-		if resp.StatusCode == http.StatusNotFound { // no such route
-			return nil, fmt.Errorf("broker %s runs an older version: %w", c.Name, errors.ErrUnsupported)
-		}
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxFailureBytes)) // the status is enough
+	understood := json.Unmarshal(text, &f) == nil && f.Error != ""
+	switch unidentified := c.URL != "" && c.Name == c.URL; {
+	case !understood && !unidentified && resp.StatusCode == http.StatusNotFound: // no such route
+		return nil, fmt.Errorf("broker %s runs an older version: %w", c.Name, errors.ErrUnsupported)
+	case unidentified, !understood && c.URL != "":
+		return nil, c.errRefused(resp, text)
+	case !understood:
 		f.Error = resp.Status
 	}
 	return nil, c.errorOf(f)
 }
+
+// maxFailureBytes limits what is read of an error response.
+const maxFailureBytes = 1 << 20
 
 func (c *Client) errorOf(f failure) error {
 	if strings.HasPrefix(f.Error, "broker "+c.Name+" ") { // the text already names the broker
@@ -227,7 +247,7 @@ func (c *Client) errorOf(f failure) error {
 func (c *Client) AwaitEnd(ctx context.Context) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for !gone(c.probe(ctx)) {
+	for !c.hasEnded(ctx) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -235,4 +255,13 @@ func (c *Client) AwaitEnd(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (c *Client) hasEnded(ctx context.Context) bool {
+	if c.URL == "" {
+		return gone(c.probe(ctx))
+	}
+	// A proxy still accepts connections, and a slave may have taken the port over.
+	p, err := get[manage.Presence](ctx, c, remotePingTimeout, "/ping", tooBusy)
+	return ctx.Err() == nil && (err != nil || p.PID != c.PID)
 }

@@ -43,6 +43,9 @@ func handleOperations(mux *http.ServeMux, subject operate.Subject) {
 		q := r.URL.Query()
 		reply(w, struct{}{}, ops.Pause(r.Context(), q.Get("queue"), q.Get("paused") == "true"))
 	})
+	handle("POST /remove-job", func(ops operate.Operations, w http.ResponseWriter, r *http.Request) {
+		reply(w, struct{}{}, ops.RemoveJob(r.Context(), r.URL.Query().Get("id")))
+	})
 	handle("POST /messages", serveApply)
 }
 
@@ -101,6 +104,12 @@ func (c *Client) Jobs(ctx context.Context, destination string) (manage.List[oper
 // CloseConnection implements operate.Operations.
 func (c *Client) CloseConnection(ctx context.Context, id string) error {
 	_, err := call[struct{}](ctx, c, http.MethodPost, "/close?"+url.Values{"id": {id}}.Encode())
+	return err
+}
+
+// RemoveJob implements operate.Changes.
+func (c *Client) RemoveJob(ctx context.Context, id string) error {
+	_, err := call[struct{}](ctx, c, http.MethodPost, "/remove-job?"+url.Values{"id": {id}}.Encode())
 	return err
 }
 
