@@ -112,6 +112,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"transactions", "--commit", hostile}, {"transactions", "-b", hostile},
 		{"connector", "stop", hostile}, {"connector", "add", hostile},
 		{"adopt-durable", hostile, hostile}, {"drain", hostile},
+		{"remove-job", hostile}, {"status", "--url", hostile},
 		{"sim", file + hostile}, {"sim", "--topology", file + hostile},
 		{"stop", "no" + hostile}, {"status", "--data-dir", file + hostile},
 		{"init", file + hostile + "d"}, {"check", file + hostile}, {"completion", hostile},

@@ -23,7 +23,7 @@ type file struct {
 	File    string              `json:"file"`
 	Broker  string              `json:"broker"`
 	Verdict configcheck.Verdict `json:"verdict"`
-	HTTP    []string            `json:"http"`
+	HTTP    []string            `json:"http,omitempty"`
 }
 
 type finding struct {
@@ -62,7 +62,7 @@ func reportJSON(r *configcheck.Report, o Options) report {
 		NewlyReachable: append([]configcheck.Reach{}, r.NewReach...)}
 	for _, f := range r.Files {
 		entry := file{File: f.Path, Verdict: configcheck.VerdictOf(f.Findings),
-			HTTP: append([]string{}, f.HTTP()...)}
+			HTTP: f.HTTP()}
 		if f.Config != nil {
 			entry.Broker = f.Config.Broker().Name
 		}
