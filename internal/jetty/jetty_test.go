@@ -1,0 +1,48 @@
+package jetty
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestPasswordsAreCheckedInEachOfJettysForms(t *testing.T) {
+	realm, err := ParseRealm([]byte("\uFEFF# users\r\nann: s3cret, admin , user\r\n" +
+		"obf=OBF:1v2j1uum1xtv1zej1zer1xtn1uvk1v1v,user\n" +
+		"md5: MD5:5F4DCC3B5AA765D61D8327DEB882CF99, user\nbare: a:b\n" +
+		"des: CRYPT:adpexzg3FUZAk, admin\nempty: , admin\nbroken: OBF:1v2, admin\nadmin: admin\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		user, password, roles string
+		ok                    bool
+	}{
+		{"ann", "s3cret", "admin user", true}, {"obf", "password", "user", true},
+		{"md5", "password", "user", true}, {"bare", "a:b", "", true},
+		{"ann", "S3cret", "", false}, {"Ann", "s3cret", "", false}, {"nobody", "", "", false},
+		{"md5", "MD5:5F4DCC3B5AA765D61D8327DEB882CF99", "", false},
+		{"des", "CRYPT:adpexzg3FUZAk", "", false}, {"empty", "", "", false}, {"broken", "", "", false},
+	} {
+		if roles, ok := realm.Check(c.user, c.password); ok != c.ok || strings.Join(roles, " ") != c.roles {
+			t.Errorf("%s with %q: %v, %v", c.user, c.password, roles, ok)
+		}
+	}
+	if text := strings.Join(realm.Problems, "\n"); len(realm.Problems) != 3 ||
+		strings.Contains(text, "adpexzg") || !strings.Contains(text, `"des" cannot log in: CRYPT:`) {
+		t.Errorf("the problems are\n%s", text)
+	}
+	if stock := realm.StockUsers(); !slices.Equal(stock, []string{"admin"}) {
+		t.Errorf("the stock users are %v", stock)
+	}
+}
+
+func TestARealmThatLetsNobodyInIsAnError(t *testing.T) {
+	for text, want := range map[string]string{"": "no user", "# none": "no user",
+		"a\x00:\x00b\x00": "UTF-16", "ann,s3cret,admin": "a line has no password"} {
+		if _, err := ParseRealm([]byte(text)); err == nil || !strings.Contains(err.Error(), want) ||
+			strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("%q: %v, want %s", text, err, want)
+		}
+	}
+}

@@ -1,0 +1,176 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/test/certs"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+// withJetty returns a setup whose file imports a jetty.xml with a port, and the log. The realm's
+// file has the text users, unless that is "".
+func withJetty(t *testing.T, attributes, port, users string, o Options) (*Setup, *wait.Output) {
+	t.Helper()
+	jetty, err := os.ReadFile("../config/jettyxml/testdata/jetty.xml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, log := t.TempDir(), new(wait.Output)
+	for name, text := range map[string]string{"jetty-realm.properties": users,
+		"jetty.xml": strings.Replace(string(jetty), "8161", port, 1)} {
+		if text != "" {
+			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		}
+	}
+	o.Log, o.NoControl = slog.New(slog.NewTextHandler(log, nil)), true
+	s, invalid := Parse(filepath.Join(dir, "activemq.xml"), `<beans><broker `+attributes+
+		`/><import resource="jetty.xml"/></beans>`, o)
+	if err := errors.Join(err, invalid); err != nil {
+		t.Fatal(err)
+	}
+	return s, log
+}
+
+func startUntilCleanup(t *testing.T, s *Setup) *Broker {
+	t.Helper()
+	b, err := s.Start(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = b.Wait() }) // the test's context stops it
+	return b
+}
+
+// fetch returns the status and body of a GET, or the error.
+func fetch(url string) string {
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Get(url)
+	if err != nil {
+		return err.Error()
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(resp.Body)
+	return fmt.Sprint(resp.StatusCode, " ", strings.TrimSpace(string(body)))
+}
+
+const inMemory = `persistent="false"`
+
+var fromFile = Options{HTTP: HTTPOptions{FromFile: true}}
+
+func TestJettyXMLIsServedOnlyIfAsked(t *testing.T) {
+	const users = "ann: a, user\nbob: b, other"
+	s, _ := withJetty(t, inMemory, "0", users, Options{})
+	if urls := startUntilCleanup(t, s).HTTPURLs(); urls != nil {
+		t.Errorf("an embedded broker serves %v", urls)
+	}
+	s, _ = withJetty(t, inMemory, "0", users, fromFile)
+	url := startUntilCleanup(t, s).HTTPURLs()[0] + "api/v1/session"
+	for login, want := range map[string]string{"": "401", "bob:b@": "403",
+		"ann:a@": `200 {"user":"ann","readOnly":true`} {
+		if got := fetch(strings.Replace(url, "//", "//"+login, 1)); !strings.HasPrefix(got, want) {
+			t.Errorf("%q gets %s", login, got)
+		}
+	}
+}
+
+func TestOnlyAnAddressThatWasAskedForStopsTheStart(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	_, port, _ := net.SplitHostPort(taken.Addr().String())
+	for users, want := range map[string]string{"a: b": "address already in use", "": "no such file"} {
+		s, log := withJetty(t, inMemory, port, users, fromFile)
+		if b := startUntilCleanup(t, s); b.HTTPURLs() != nil ||
+			strings.Count(log.String(), withoutHTTP) != 1 || !strings.Contains(log.String(), want) {
+			t.Errorf("it serves %v, and logs\n%s", b.HTTPURLs(), log)
+		}
+	}
+	s, _ := withJetty(t, inMemory, "0", "", Options{HTTP: HTTPOptions{Address: port}})
+	if _, err := s.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "in use") {
+		t.Errorf("the start on a taken port: %v", err)
+	}
+	s, _ = withJetty(t, inMemory, "0", "", Options{HTTP: HTTPOptions{Address: port, AnyPort: true}})
+	if got := fetch(startUntilCleanup(t, s).HTTPURLs()[0] + "health/ready"); got != "200 ok" {
+		t.Errorf("another port answers %s", got)
+	}
+}
+
+func TestHTTPAddresses(t *testing.T) {
+	users := certs.File(t, "users", []byte("a: b"))
+	keys := certs.File(t, "keys", certs.SelfSigned(t, "CN=b").PEM())
+	for _, c := range []struct {
+		o    HTTPOptions
+		want string
+	}{
+		{HTTPOptions{Address: "9000"}, "http://127.0.0.1:9001/"},
+		{HTTPOptions{Address: "localhost"}, "http://localhost:8162/"},
+		{HTTPOptions{Address: "::1"}, "http://[::1]:8162/"},
+		{HTTPOptions{Address: "http://127.0.0.1:0/"}, "http://127.0.0.1:0/"},
+		{HTTPOptions{Address: ":80", Users: users}, "http://0.0.0.0:81/"},
+		{HTTPOptions{Address: "443", KeyStore: keys}, "https://127.0.0.1:444/"},
+		{HTTPOptions{Address: "0.0.0.0:80"}, "needs a login"},
+		{HTTPOptions{Address: "https://localhost"}, "no key store"},
+		{HTTPOptions{Address: "65535"}, "at most 65535"},
+		{HTTPOptions{Address: "tcp://localhost:1"}, "write PORT"},
+		{HTTPOptions{Address: "localhost:1/path"}, "write PORT"},
+		{HTTPOptions{Address: "1", Users: users + "x"}, "cannot read the users"},
+		{HTTPOptions{Address: "1", KeyStore: users}, "key store"},
+	} {
+		s, _ := withJetty(t, inMemory, "0", "", Options{HTTP: c.o, Position: 1})
+		_, err := s.Check()
+		if got := fmt.Sprint(s.HTTPURLs(), err); !strings.Contains(got, c.want) ||
+			err != nil && !errors.Is(err, ErrRefused) {
+			t.Errorf("%+v: %s, want %s", c.o, got, c.want)
+		}
+	}
+}
+
+func TestASlaveAnswersProbesAndIsReadyAfterItsTakeover(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	data := fmt.Sprintf("dataDirectory=%q", t.TempDir())
+	s, _ := withJetty(t, data, "0", "", Options{})
+	master := startUntilCleanup(t, s)
+	waits := make(chan struct{})
+	s, log := withJetty(t, data, "0", "", Options{HTTP: HTTPOptions{Address: "0"},
+		OnWait: func(string) { close(waits) }})
+	ended := make(chan error, 1)
+	go func() {
+		b, err := s.Start(t.Context())
+		if err == nil {
+			err = b.Wait()
+		}
+		ended <- err
+	}()
+	t.Cleanup(func() { <-ended })
+	<-waits
+	url := regexp.MustCompile(`http://\S+`).FindString(log.String())
+	for path, want := range map[string]string{"health/live": `^200 ok$`,
+		"health/ready": `^503 waiting as slave$`, "api/v1/overview": `^200 .*"waits":"`,
+		"api/v1/destinations": `^503 .*not started`} {
+		if got := fetch(url + path); !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("%s answers %s", path, got)
+		}
+	}
+	master.Stop()
+	wait.For(t, time.Minute, "readiness", func() (string, bool) {
+		got := fetch(url + "health/ready")
+		return got, got == "200 ok"
+	})
+	if got := fetch(url + "api/v1/destinations"); !strings.HasPrefix(got, "200 ") {
+		t.Errorf("after the takeover: %s", got)
+	}
+}
