@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -54,8 +55,10 @@ func startUntilCleanup(t *testing.T, s *Setup) *Broker {
 }
 
 // fetch returns the status and body of a GET, or the error.
-func fetch(url string) string {
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+func fetch(url string) string { return fetchTLS(url, nil) }
+
+func fetchTLS(url string, config *tls.Config) string {
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: config}}
 	resp, err := client.Get(url)
 	if err != nil {
 		return err.Error()
@@ -80,6 +83,36 @@ func TestJettyXMLIsServedOnlyIfAsked(t *testing.T) {
 	for login, want := range map[string]string{"": "401", "bob:b@": "403",
 		"ann:a@": `200 {"user":"ann","readOnly":true`} {
 		if got := fetch(strings.Replace(url, "//", "//"+login, 1)); !strings.HasPrefix(got, want) {
+			t.Errorf("%q gets %s", login, got)
+		}
+	}
+}
+
+func TestTheWebServerOfActiveMQ63HasTLSAndAJAASRealm(t *testing.T) {
+	conf, own := filepath.Join(t.TempDir(), "conf"), certs.SelfSigned(t, "CN=b",
+		certs.Hosts("127.0.0.1"))
+	err := os.CopyFS(conf, os.DirFS("../config/jettyxml/testdata"))
+	for name, text := range map[string]string{"web.pem": string(own.PEM()),
+		"users.properties": "ann=a\nbob=b", "groups.properties": "admins=ann\nusers=bob",
+		"login.config": `activemq { org.apache.activemq.jaas.PropertiesLoginModule required
+			org.apache.activemq.jaas.properties.user="users.properties"
+			org.apache.activemq.jaas.properties.group="groups.properties"; };`,
+		"jetty-spring.properties": "jettyXmlFiles=guard.xml\njettyHttpsXmlFiles=secure.xml\n" +
+			"httpsEnabled=true\njetty.ssl.port=0\njetty.sslContext.keyStorePath=conf/web.pem",
+	} {
+		err = errors.Join(err, os.WriteFile(filepath.Join(conf, name), []byte(text), 0o600))
+	}
+	s, invalid := Parse(filepath.Join(conf, "activemq.xml"), `<beans><broker persistent="false"/>
+		<import resource="jetty-spring.xml"/></beans>`, Options{HTTP: fromFile.HTTP, NoControl: true,
+		Log: slog.New(slog.DiscardHandler)})
+	if err := errors.Join(err, invalid); err != nil {
+		t.Fatal(err)
+	}
+	url := strings.Replace(startUntilCleanup(t, s).HTTPURLs()[0], "0.0.0.0", "127.0.0.1", 1)
+	for login, want := range map[string]string{"ann:b@": "401", "bob:b@": "403",
+		"ann:a@": `200 {"user":"ann","readOnly":false`} {
+		if got := fetchTLS(strings.Replace(url, "//", "//"+login, 1)+"api/v1/session",
+			own.ClientConfig()); !strings.HasPrefix(got, want) {
 			t.Errorf("%q gets %s", login, got)
 		}
 	}

@@ -2,7 +2,7 @@
 // mounts the console, the API and the other views of the management model, which are its
 // subpackages.
 //
-// A request passes these steps, of which /health/live and /health/ready need only the first:
+// A request passes these steps, of which the probes below /health need only the first:
 //
 //  1. The limits on connections, sizes and time (listener.go).
 //  2. The client's address, if only some are allowed.

@@ -85,7 +85,7 @@ a transaction or in doubt are kept. This cannot be undone.`,
 	"startHTTP": "Serve the console, the API and the metrics at PORT (on loopback), HOST:PORT or" +
 		" https://HOST:PORT; off serves none. Each further file gets the next port. Default: as the" +
 		" imported jetty.xml says.",
-	"startHTTPUsers": "The users of the HTTP port, one NAME: PASSWORD, ROLE a line. The role admin" +
+	"startUsers": "The users of the HTTP port, one NAME: PASSWORD, ROLE a line. The role admin" +
 		" may change the broker, and all others may read. Required beyond loopback.",
 	"startHTTPStock": "Accept ActiveMQ's stock passwords, such as admin/admin, from other machines.",
 	"startHTTPKeys": "Serve HTTPS with this certificate and key: JKS, PKCS#12 or PEM. Its password" +

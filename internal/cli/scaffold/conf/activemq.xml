@@ -2,6 +2,7 @@
 <!--
   Configuration of one Hopwire broker. The format is ActiveMQ Classic's, and ActiveMQ starts on
   this file too. After a change, run "hopwire check" on this file and restart the broker.
+  For the web console and metrics, see the option http in "hopwire help start".
 -->
 <beans xmlns="http://www.springframework.org/schema/beans"
        xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
