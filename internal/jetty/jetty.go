@@ -62,7 +62,11 @@ func ParseRealm(data []byte) (*Realm, error) {
 }
 
 func parseUser(line string) (u user, err error) {
-	password, roles, _ := strings.Cut(strings.TrimSpace(line), ",")
+	line = strings.TrimSpace(line)
+	if len(line) > 1 && line[0] == '"' && line[len(line)-1] == '"' && strings.Contains(line, ",") {
+		return u, errors.New("the quotes would be part of the password and the role; remove them")
+	}
+	password, roles, _ := strings.Cut(line, ",")
 	for role := range strings.SplitSeq(roles, ",") {
 		if role = strings.TrimSpace(role); role != "" {
 			u.roles = append(u.roles, role)

@@ -39,7 +39,8 @@ func TestPasswordsAreCheckedInEachOfJettysForms(t *testing.T) {
 
 func TestARealmThatLetsNobodyInIsAnError(t *testing.T) {
 	for text, want := range map[string]string{"": "no user", "# none": "no user",
-		"a\x00:\x00b\x00": "UTF-16", "ann,s3cret,admin": "a line has no password"} {
+		"a\x00:\x00b\x00": "UTF-16", "ann,s3cret,admin": "a line has no password",
+		`ann: "s3cret, admin"`: "quotes"} {
 		if _, err := ParseRealm([]byte(text)); err == nil || !strings.Contains(err.Error(), want) ||
 			strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%q: %v, want %s", text, err, want)
