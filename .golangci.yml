@@ -168,17 +168,14 @@ linters:
           allow: [hopwire/internal/web, hopwire/internal/manage, hopwire/internal/broker/access,
             hopwire/internal/message, hopwire/internal/policy, hopwire/internal/rungroup,
             hopwire/internal/jetty, hopwire/internal/security/throttle, hopwire/internal/tlsconfig$]
-<<<<<<< HEAD
         monitoring:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/{classic,jolokia,metrics}/**"]
           allow: [hopwire/internal/manage, hopwire/internal/bridge$, hopwire/internal/message,
             hopwire/internal/policy, hopwire/client, hopwire/openwire/primitive]
-=======
         console:
           <<: *layer
           files: ["!$test", "${config-path}/internal/web/console/**"]
->>>>>>> f097e32a (console: add the web console, with the network map as its front page)
         config:
           <<: *layer
           files: ["!$test", "${config-path}/internal/config/**"]
