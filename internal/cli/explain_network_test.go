@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"crypto/rand"
 	"regexp"
 	"testing"
 
@@ -19,20 +20,23 @@ func eventually(t *testing.T, pattern string, args ...string) {
 	})
 }
 
-func subscribe(t *testing.T, url string, d *client.Destination, selector string) {
+// subscribe opens a consumer that receives nothing beyond its prefetch, and returns its connection.
+func subscribe(t *testing.T, url string, d *client.Destination, selector string,
+	o ...client.ConsumerOption) *client.Conn {
 	t.Helper()
-	conn, err := client.Dial(t.Context(), url)
+	conn, err := client.Dial(t.Context(), url, client.WithClientID("app-"+rand.Text()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close(t.Context()) }) // the context has ended, so it closes at once
 	s, err := conn.Session(t.Context(), client.AutoAck)
 	if err == nil {
-		_, err = s.Consumer(t.Context(), d, client.WithSelector(selector))
+		_, err = s.Consumer(t.Context(), d, append(o, client.WithSelector(selector))...)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
+	return conn
 }
 
 func TestExplainFindsMistakesInTheNetwork(t *testing.T) {

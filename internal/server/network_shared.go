@@ -53,7 +53,7 @@ func (s *shared[T]) get(ctx context.Context, b *Broker, compute func(context.Con
 		return c.value, c.err
 	case <-ctx.Done():
 		return value, ctx.Err()
-	case <-b.done:
+	case <-b.group.Context().Done():
 		return value, b.errStopped()
 	}
 }

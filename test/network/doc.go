@@ -113,6 +113,8 @@
 //	state a q.orders [received]
 //	browse a q.orders
 //	explain a q.orders
+//	trace a on|off · trace a m0
+//	                           switches tracing; the steps that a has recorded for a message
 //	links                      all connectors, with their message counts
 //	demand a q.orders          the demand that a's bridges have for a destination
 //	durables a [memory]        a broker's durable subscriptions and orphans

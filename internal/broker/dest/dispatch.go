@@ -17,6 +17,7 @@ func (r *Registry) Dispatch() bool {
 		return false
 	}
 	budget := queue.NewBudget(r.rt.Env)
+	budget.Traced = r.rt.Trace != nil
 	todo := r.dirty
 	r.dirty = nil
 	for len(todo) > 0 && !budget.Exhausted() {

@@ -360,7 +360,7 @@ func (q *Queue) offerToReady(e *Entry, now time.Duration, budget *Budget) {
 		if owned {
 			v = q.decide(c, e, now)
 		} else if v = c.Sub.DecideEntry(e, now); v.Outcome == message.Refuse &&
-			v.Wake == message.WakeNever {
+			v.Wake == message.WakeNever && !budget.Traced {
 			continue // fast path for selectors: there is no retry trigger to register
 		}
 		if q.offer(c, e, v) || q.paused {
@@ -380,6 +380,9 @@ const (
 
 // Budget is the dispatch work that all queues together may still do in one loop iteration.
 type Budget struct {
+	// Traced makes the dispatch report every refusal to Host.Refused, not only those that need a retry.
+	Traced bool
+
 	env         loop.Env
 	until       time.Duration
 	entries     int // entries left

@@ -322,3 +322,30 @@ func (s *Script) demand(l line) error {
 	}
 	return nil
 }
+
+// trace switches a broker's tracing, or prints the steps that it has recorded for a message.
+func (s *Script) trace(l line) error {
+	n, err := s.running(l.word(0))
+	if err != nil {
+		return err
+	}
+	if l.word(1) == "on" || l.word(1) == "off" {
+		oneIn := map[string]uint32{"on": 1}[l.word(1)]
+		n.Core().SetTracing(oneIn, "the script")
+		return nil
+	}
+	for id, number := range s.numbers {
+		if runs([]int{number}) != l.word(1) {
+			continue
+		}
+		steps, _ := n.Core().Traced(id.String(), "")
+		s.printf("%s has %d steps of %s", n.Name(), len(steps), l.word(1))
+		for i := range steps {
+			x := &steps[i]
+			s.printf("  %s", strings.Join(strings.Fields(fmt.Sprintf("%s %s %s %s %s", x.Kind, x.Dest,
+				short(x.Party), x.Reason, x.Detail)), " "))
+		}
+		return nil
+	}
+	return fmt.Errorf("there is no message %s", l.word(1))
+}

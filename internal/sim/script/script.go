@@ -72,6 +72,7 @@ var verbs = map[string]func(*Script, line) error{
 	"stop":            (*Script).stop,
 	"sub":             (*Script).sub,
 	"temps":           (*Script).temps,
+	"trace":           (*Script).trace,
 	"unique":          (*Script).unique,
 	"unlink":          (*Script).unlink,
 	"unlock":          (*Script).unlock,
