@@ -80,3 +80,23 @@ func TestExplainFindsMistakesInTheNetwork(t *testing.T) {
 	expect(t, exitDone, `^digraph network \{\n.*  "a" -> "b" \[label="ab"\];\n`, "map", "--dot")
 	expect(t, exitDone, `"from": "a",\s+"to": "c"`, "map", "--json")
 }
+
+func TestActiveMQIsShownAsItsNeighbourSeesItAndIsNeverAsked(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	amq := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "amq"})
+	b := broker.Start(t, broker.Hopwire, broker.Options{Name: "b", Connectors: []broker.Connector{
+		{Name: "to-amq", URI: broker.Static(amq), Attributes: `duplex="true"`}}})
+	a := broker.Start(t, broker.Hopwire, broker.Options{Name: "a", Connectors: []broker.Connector{
+		{Name: "ab", URI: broker.Static(b)}}})
+	subscribe(t, amq.URL(), client.Queue("colors"), "color = 'red'")
+	sendTo(t, a.URL(), "colors")
+	eventually(t, `broker amq  queue://colors: 1 consumer, according to its advisories\n  consumer`+
+		` ID:\S+, selector "color = 'red'"`, "explain", "colors", "-b", "a")
+	eventually(t, `amq +ActiveMQ, not asked\n.*b <-> amq +to-amq +RUNNING[^\n]*\n$`, "map", "-b", "a")
+	expect(t, exitFailed, `^Tracing is off on a, b\.`, "trace", "ID:1", "-b", "a")
+
+	expect(t, exitDone, "sent", "producer", "--brokerUrl="+amq.URL(), "--messageCount=1", "after")
+	expect(t, exitDone, "test message", "consumer", "--brokerUrl="+b.URL(), "--messageCount=1",
+		"--wait="+patience.String(), "after")
+	expect(t, exitDone, `"reconnects": 0`, "status", "-b", "b", "--json")
+}

@@ -38,10 +38,10 @@ func startTroubled(t *testing.T) *troubled {
 		to(n.b, `networkTTL="1" duplex="true"`, ""), to(n.quiet, "", ""))
 	n.y = start(broker.Options{Name: "y"}, to(n.z, "",
 		`<excludedDestinations><queue physicalName="far"/></excludedDestinations>`))
-	n.x = start(broker.Options{Name: "x"}, to(n.y, "", ""), broker.Connector{Name: "to-gone",
-		URI: "static:(tcp://127.0.0.1:1)", Attributes: `staticBridge="true"`,
-		Elements: `<staticallyIncludedDestinations><queue physicalName="export"/>
-			</staticallyIncludedDestinations>`})
+	gone := broker.New(t, broker.Hopwire, broker.Options{Name: "gone"}) // it is never launched
+	n.x = start(broker.Options{Name: "x"}, to(n.y, "", ""), to(gone, `staticBridge="true"`,
+		`<staticallyIncludedDestinations><queue physicalName="export"/>
+			</staticallyIncludedDestinations>`))
 	return n
 }
 
@@ -70,7 +70,7 @@ func (n *troubled) overfill(at *broker.Broker, queue string) {
 	}
 	p, err := s.Producer(n.t.Context(), client.Queue(queue))
 	for i := 0; i < 5 && err == nil; i++ {
-		err = p.Send(n.t.Context(), client.NewText("x"), client.WithNonPersistent())
+		err = p.SendAsync(n.t.Context(), client.NewText("x"), func(error) {})
 	}
 	if err != nil {
 		n.t.Fatal(err)
@@ -144,7 +144,7 @@ var symptoms = []struct {
 	}, "explain topic://news -b z", `^Cause: 3 messages on z .*durable subscription mail of .*\nTo` +
 		` fix: reconnect the durable subscriber, or remove the subscription`},
 	{"a bridge is down", func(n *troubled) { n.send(n.x, "export") }, "map -b x",
-		`x -> tcp://127.0.0.1:1 +to-gone +\w+ +forwarded 0 \(3 waiting, lag \S+\), .*refused\n.*` +
+		`x -> tcp://\S+ +to-gone +\w+ +forwarded 0 \(3 waiting, lag \S+\), .*refused\n.*` +
 			`is blocked: BRIDGE_DOWN\n.*To fix: check the peer`},
 	{"the accepting end of a duplex bridge shows nothing", func(n *troubled) {
 		n.consume(n.a, "back", "")
@@ -152,7 +152,7 @@ var symptoms = []struct {
 	}, "map -b b", `a <-> b +to-b +RUNNING +forwarded [1-9].*, received 3`},
 	{"where did the message go", func(n *troubled) {
 		n.consume(n.z, "traced", "")
-		n.send(n.x, "traced", "--messageCount=1", "--correlationId=order-7")
+		n.send(n.x, "traced", "--messageCount=1", "-p", "JMSCorrelationID=order-7")
 	}, "trace -c order-7 -b x", `^message ID:\S+\n[^\n]* x +received +queue://traced +from client .*` +
 		` x +forwarded +\S+ +to broker y\n.* y +forwarded .* z +delivered +\S+ +to consumer`},
 }
