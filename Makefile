@@ -2,7 +2,7 @@
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
 # The slowest come first, so that the rest runs beside them.
 core   = ./internal/store/disk ./internal/broker $(shell go list ./... | grep -v /test/) ./test/mesh
-quick  = $(core) $(addprefix ./test/,routing network/... released docs need proxy wait)
+quick  = $(core) $(addprefix ./test/,routing network/... monitoring released docs need proxy wait)
 micro  = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.

@@ -111,6 +111,7 @@ console
 jars jms6 "the Jakarta JMS client"
 jars activemq6 "ActiveMQ 6.3"
 jars joram "the JMS conformance tests"
+jars jolokia "Jolokia's agent and client"
 tools
 vulndb
 go -C tools/nfpm mod download # scripts/dist.sh builds nfpm when it needs it

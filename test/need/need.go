@@ -109,11 +109,12 @@ func Missing() (lines []string) {
 	_, jms6 := jars("jms6")
 	_, activemq6 := jars("activemq6")
 	_, joram := jars("joram")
+	_, jolokia := jars("jolokia")
 	_, ldap := slapd()
 	_, npm := node()
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
 		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
-		{"Chromium", chromium()}, {"Node", npm}, {"Root", root()}} {
+		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
@@ -157,6 +158,14 @@ func Joram(t testing.TB) string {
 	t.Helper()
 	dir, why := jars("joram")
 	require(t, "Joram", why)
+	return dir
+}
+
+// Jolokia requires Java and Jolokia's agent and client, and returns the directory of their jars.
+func Jolokia(t testing.TB) string {
+	t.Helper()
+	dir, why := jars("jolokia")
+	require(t, "Jolokia", why)
 	return dir
 }
 

@@ -60,6 +60,7 @@ func (b *Broker) java(more ...string) *exec.Cmd {
 	jvm = append(jvm, "-Djava.util.logging.config.file=/dev/null",
 		"-Djava.security.auth.login.config="+filepath.Join(b.dir, "login.config"), // as its script does
 		"-Dactivemq.base="+b.dir, "-Djava.io.tmpdir="+b.dir)
+	jvm = append(jvm, b.o.JVM...)
 	return exec.Command("java", append(append(jvm, more...), "org.apache.activemq.console.Main",
 		"start", "xbean:file:"+filepath.Join(b.dir, "activemq.xml"))...)
 }
