@@ -5,13 +5,15 @@ import (
 
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
+	"hopwire/internal/settings"
 )
 
 // Settings implements operate.Tuning.
 func (b *Broker) Settings(ctx context.Context) (*operate.Settings, error) {
+	scheduler := settings.Scheduler(b.config)
 	return readLoop(ctx, b, func() *operate.Settings {
 		s := &operate.Settings{}
-		if scheduler := b.config.Scheduler; scheduler != nil {
+		if scheduler != nil {
 			s.Scheduler, s.SchedulerLimitBytes = true, scheduler.LimitBytes
 		}
 		for _, n := range b.networks {

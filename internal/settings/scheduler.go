@@ -9,9 +9,9 @@ import (
 	"hopwire/internal/store/disk"
 )
 
-// scheduler returns the options of the scheduler, or nil if the broker has none. A broker without a
+// Scheduler returns the options of the scheduler, or nil if the broker has none. A broker without a
 // store keeps jobs in memory, so they may take no more than memoryUsage there.
-func scheduler(c *config.Broker) *policy.Scheduler {
+func Scheduler(c *config.Broker) *policy.Scheduler {
 	if c.Scheduler == nil {
 		return nil
 	}

@@ -43,7 +43,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		Statistics:        c.Statistics,
 		TimeStamping:      c.TimeStamping,
 		MessagePlugins:    c.Plugins,
-		Scheduler:         scheduler(c),
+		Scheduler:         Scheduler(c),
 		Policies:          &c.Policy,
 		MemoryLimitBytes:  MemoryLimit(c.Usage.Memory, NominalHeap()),
 		Shrink:            memlimit.Available().Shrink(),

@@ -35,8 +35,12 @@ func (h *handler) receive(w http.ResponseWriter, r *http.Request, ops operate.Op
 			wait = time.Duration(ms) * time.Millisecond
 		}
 	}
-	x, err := h.receivers.acquire(r.Context(), subscription{ownerOf(r), client.FormatDestination(d),
-		r.Header.Get("selector")})
+	s := subscription{ownerOf(r), client.FormatDestination(d), r.Header.Get("selector")}
+	if !strings.Contains(s.destination, "topic://") {
+		// A queue keeps its messages anyway, and a kept consumer would withhold the next one.
+		s.clientID = ""
+	}
+	x, err := h.receivers.acquire(r.Context(), s)
 	if err != nil {
 		return err
 	}
@@ -60,7 +64,7 @@ func (h *handler) receive(w http.ResponseWriter, r *http.Request, ops operate.Op
 			return nil //nolint:nilerr // the response has begun, so it cannot report the error
 		}
 	}
-	keep = r.Form.Has("clientId") && !strings.EqualFold(r.Form.Get("oneShot"), "true")
+	keep = s.clientID != "" && !strings.EqualFold(r.Form.Get("oneShot"), "true")
 	return nil
 }
 

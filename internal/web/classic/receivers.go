@@ -44,8 +44,8 @@ type receiver struct {
 	idle     *time.Timer
 }
 
-// receivers keeps the consumers of requests with a clientId, so that a topic's messages between two
-// requests are not lost.
+// receivers keeps the consumers of topics for requests with a clientId, so that the messages
+// between two requests are not lost.
 type receivers struct {
 	mu   sync.Mutex
 	kept map[subscription]*receiver
@@ -142,8 +142,8 @@ func (l *receivers) unsubscribe(ctx context.Context, o owner) error {
 	return nil
 }
 
-// open creates the consumer unless it is open. It pulls each message, so that no message of a queue
-// is held for it between requests.
+// open creates the consumer unless it is open. It pulls each message, so that the others stay with
+// the broker.
 func (x *receiver) open(r *http.Request, ops operate.Operations, d *client.Destination) error {
 	if x.conn != nil && x.conn.Err() == nil {
 		return nil

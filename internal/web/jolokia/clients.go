@@ -123,6 +123,10 @@ func splitID(id string) (connection string, session, value int64) {
 	return id, session, value
 }
 
+// notSet is ActiveMQ's text for the connection of an offline subscription, and for the destination
+// of a producer that has none.
+const notSet = "NOTSET"
+
 // endpointAttributes are the attributes that consumers and producers have in common.
 func endpointAttributes[T any](of func(T) (id, destination string, c operate.Client)) []attribute {
 	to := func(state T) message.Destination {
@@ -137,14 +141,14 @@ func endpointAttributes[T any](of func(T) (id, destination string, c operate.Cli
 		attr("ConnectionId", func(state T) string {
 			id, _, _ := of(state)
 			connection, _, _ := splitID(id)
-			return cmp.Or(connection, "NOTSET") // ActiveMQ's word
+			return cmp.Or(connection, notSet)
 		}),
 		attr("SessionId", func(state T) int64 {
 			id, _, _ := of(state)
 			_, session, _ := splitID(id)
 			return session
 		}),
-		attr("DestinationName", func(state T) nullable { return nullable(to(state).Name) }),
+		attr("DestinationName", func(state T) string { return cmp.Or(to(state).Name, notSet) }),
 		attr("DestinationQueue", func(state T) bool { return to(state).IsQueue() }),
 		attr("DestinationTopic", func(state T) bool { return to(state).IsTopic() }),
 		attr("DestinationTemporary", func(state T) bool { return to(state).IsTemp() }),
@@ -155,7 +159,12 @@ var subscriptionAttributes = slices.Concat(
 	endpointAttributes(func(s *subscription) (string, string, operate.Client) {
 		return s.ID, s.Destination, s.Client
 	}), []attribute{
-		attr("SubscriptionId", func(s *subscription) int64 { _, _, n := splitID(s.ID); return n }),
+		attr("SubscriptionId", func(s *subscription) int64 {
+			if _, _, n := splitID(s.ID); s.active {
+				return n
+			}
+			return -1
+		}),
 		attr("SubscriptionName", func(s *subscription) nullable { return nullable(s.Subscription) }),
 		attr("Selector", func(s *subscription) nullable { return nullable(s.Selector) }),
 		attr("Active", func(s *subscription) bool { return s.active }),

@@ -18,6 +18,8 @@ func (v *view) run(r *request) (value any, err error) {
 	v.err = nil
 	path := splitPath(strings.TrimPrefix(r.Path, "/"))
 	switch {
+	case !v.spend(0):
+		return nil, v.err
 	case r.proxied:
 		return nil, forbidden("a request with a target is refused: the broker never connects to an" +
 			" address that a request names; send the request to that server")

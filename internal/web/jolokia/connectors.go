@@ -107,10 +107,12 @@ func (v *view) endpointsOf(id string) endpoints {
 		all[owner] = e
 	}
 	for i := range clients.Producers {
-		owner, _, _ := splitID(clients.Producers[i].ID)
-		e := all[owner]
-		e.producers = append(e.producers, v.producerName(&clients.Producers[i]))
-		all[owner] = e
+		if p := &clients.Producers[i]; p.Destination != "" { // ActiveMQ leaves out the others
+			owner, _, _ := splitID(p.ID)
+			e := all[owner]
+			e.producers = append(e.producers, v.producerName(p))
+			all[owner] = e
+		}
 	}
 	if v.err == nil {
 		v.endpointsOnce = all
@@ -121,7 +123,7 @@ func (v *view) endpointsOf(id string) endpoints {
 var connectionClass = &class{name: jmxPackage + "ConnectionView", description: "A connection",
 	attributes: []attribute{
 		attr("ClientId", func(c connection) string { return c.ClientID }),
-		attr("ConnectionId", func(c connection) string { return c.ID }),
+		attr("ConnectionId", func(c connection) string { return c.ClientID }), // as in ActiveMQ
 		attr("UserName", func(c connection) nullable { return nullable(c.User) }),
 		attr("RemoteAddress", func(c connection) string { return remoteAddress(c.Address) }),
 		attr("Active", func(connection) bool { return true }), // only those are listed

@@ -30,7 +30,7 @@ const Prefix = "/api/jolokia"
 const (
 	MaxBodyBytes = 4 << 20
 	MaxBulk      = 5000      // Jolokia requests
-	MaxValues    = 2_000_000 // MBeans that are examined and values that are read, together
+	MaxValues    = 1_000_000 // MBeans that are examined and values that are read, together
 
 	maxAttributes = 200 // named in one Jolokia request
 )

@@ -63,9 +63,13 @@ func (v *view) jobs() []operate.Job {
 	})
 }
 
+// queryCost is what a query counts against MaxValues. Even if it finds nothing, the broker has
+// looked at every destination.
+const queryCost = 500
+
 // query returns the destinations that q selects, including advisory topics.
 func (v *view) query(q operate.DestinationQuery) []operate.Destination {
-	if v.err != nil {
+	if !v.spend(queryCost) {
 		return nil
 	}
 	q.Advisories = true

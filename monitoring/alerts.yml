@@ -1,0 +1,118 @@
+# Prometheus alert rules for Hopwire. They expect a scrape job named hopwire; see docs/monitoring.md.
+groups:
+  - name: hopwire
+    rules:
+      - alert: HopwireDown
+        expr: up{job="hopwire"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes"
+          description: "Check that the broker runs, and that the scrape's login is right."
+
+      - alert: HopwireUnhealthy
+        expr: hopwire_problems{part!="bridge"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has a problem with its {{ $labels.part }}"
+          description: "hopwire health says what is wrong."
+
+      - alert: HopwireBridgeDown
+        expr: >
+          hopwire_bridge_up == 0
+          and on (instance) hopwire_problems{part="bridge"} > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Bridge {{ $labels.connector }} from {{ $labels.instance }} to {{ $labels.peer }} is down"
+          description: "hopwire status shows the last error."
+
+      - alert: HopwireBridgeLags
+        expr: hopwire_bridge_lag_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages for {{ $labels.peer }} wait {{ $value | humanizeDuration }} on {{ $labels.instance }}"
+          description: "The link is slow or down, or the peer is full. hopwire map shows which."
+
+      - alert: HopwireBridgeFlaps
+        expr: increase(hopwire_bridge_reconnects_total[15m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Bridge {{ $labels.connector }} from {{ $labels.instance }} to {{ $labels.peer }} keeps reconnecting"
+          description: "The broker's log has the reason for each loss of the link."
+
+      - alert: HopwireQueueStuck
+        expr: >
+          activemq_queue_queue_size{destination!~".*DLQ.*"} > 0
+          and increase(activemq_queue_dequeue_count[10m]) == 0
+          unless activemq_queue_paused == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nothing leaves queue {{ $labels.destination }} on {{ $labels.instance }}"
+          description: "hopwire explain {{ $labels.destination }} gives the cause and the fix."
+
+      - alert: HopwireProducersBlocked
+        expr: hopwire_destination_blocked_sends > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Sends to {{ $labels.kind }} {{ $labels.destination }} are blocked on {{ $labels.instance }}"
+          description: "Memory or the store is full. hopwire explain names the limit."
+
+      - alert: HopwireDeadLetters
+        expr: increase(hopwire_dead_letters_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has moved messages to a dead letter queue"
+          description: "Look at them with hopwire browse, and send them back with hopwire retry."
+
+      - alert: HopwireStoreNearlyFull
+        expr: >
+          activemq_store_usage_ratio > 0.85
+          or hopwire_store_bytes / (hopwire_store_bytes + hopwire_store_free_bytes) > 0.85
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its space"
+          description: "Producers are blocked when storeUsage or the disk is full."
+
+      - alert: HopwireTempStoreNearlyFull
+        expr: activemq_temp_usage_ratio > 0.85
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The temp store of {{ $labels.instance }} has {{ $value | humanizePercentage }} of tempUsage"
+          description: "Non-persistent messages are not being consumed."
+
+      - alert: HopwireDurableBacklog
+        expr: hopwire_durable_messages > 10000 and hopwire_durable_online == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Subscription {{ $labels.subscription }} of {{ $labels.client_id }} is offline with {{ $value }} messages"
+          description: "They stay in the store until the subscriber returns or the subscription is deleted."
+
+      - alert: HopwireTransactionUndecided
+        expr: hopwire_prepared_transaction_oldest_seconds > 600
+        labels: {severity: warning}
+        annotations:
+          summary: "An XA transaction on {{ $labels.instance }} has been prepared for {{ $value | humanizeDuration }}"
+          description: "Its messages are withheld until its transaction manager or an operator decides."
+
+      - alert: HopwireCertificateExpires
+        expr: hopwire_certificate_expiry_seconds < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subject }} in {{ $labels.file }} expires within 14 days"
+          description: "Replace the file; the broker reloads it."
+
+      - alert: HopwireMetricsIncomplete
+        expr: hopwire_destinations_omitted > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $value }} destinations of {{ $labels.instance }} have no metrics"
+          description: "A scrape has the 10,000 with the most messages. gcInactiveDestinations removes unused ones."

@@ -1,0 +1,54 @@
+package monitoring
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hopwire/client"
+	"hopwire/internal/server"
+	"hopwire/test/interop/jms"
+	"hopwire/test/need"
+)
+
+func TestJolokiasJavaClientWorks(t *testing.T) {
+	need.Slow(t)
+	jars := need.Jolokia(t)
+	t.Parallel()
+	s := start(t, "")
+	out, err := exec.CommandContext(t.Context(), "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+		"-cp", filepath.Join(jars, "*"), "testdata/Client.java", s.http+"/api/jolokia").CombinedOutput()
+	want := strings.Repeat("hopwire\ntrue\n1 5000000000\nx/y\norg.apache.activemq.broker.jmx.QueueView\n"+
+		"404 javax.management.InstanceNotFoundException\n", 2) + "a 2\n"
+	if err != nil || !strings.HasSuffix(string(out), want) {
+		t.Errorf("the client ended with %v and printed\n%s\nwant\n%s", err, out, want)
+	}
+}
+
+func TestAPreparedTransactionCanBeDecidedThroughItsMBean(t *testing.T) {
+	need.Slow(t)
+	t.Parallel()
+	s := startWith(t, configuration("a", "", ""), server.HTTPOptions{})
+	s.connect("p").send(client.Queue("Q"), 1)
+	conn, err := jms.Start(t, jms.V5).Dial(jms.ConnectOptions{URL: s.openWire, XA: true})
+	must(t, err)
+	session := conn.Session(jms.XA)
+	for _, decision := range []string{"heuristicRollback", "heuristicCommit"} {
+		for _, op := range []jms.XAOp{jms.XAStart, jms.XAEnd, jms.XAPrepare} {
+			_, err := session.Branch(op, decision)
+			must(t, err)
+			if op == jms.XAStart {
+				session.Send(jms.SendOptions{Dest: "queue://Q"})
+			}
+		}
+		s.scrape().expect("hopwire_prepared_transactions", 1)
+		names, _ := s.value(search("*:transactionType=RecoveredXaTransaction,*")).([]any)
+		if len(names) != 1 {
+			t.Fatalf("the transactions are %v", names)
+		}
+		s.value(invoke(names[0].(string), decision))
+	}
+	s.await(read(queueBean+"Q", "QueueSize"), "2")
+	must(t, conn.Close())
+}
