@@ -1,4 +1,5 @@
-# Prometheus alert rules for Hopwire. They expect a scrape job named hopwire; see docs/monitoring.md.
+# Prometheus alert rules for Hopwire. They expect a scrape job named hopwire.
+# docs/monitoring.md describes the metrics.
 groups:
   - name: hopwire
     rules:

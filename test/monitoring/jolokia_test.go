@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"hopwire/client"
 	"hopwire/internal/server"
@@ -285,6 +286,58 @@ func TestABridgeHasAnMBeanOnlyWhileItRuns(t *testing.T) {
 	s.await(read(bridge, "CreatedByDuplex"), "false")
 	s.expect(invoke(brokerBean, "removeNetworkConnector", "out"), "true")
 	s.expect(invoke(brokerBean, "removeNetworkConnector", "out"), "false")
+}
+
+func TestQueryQueuesFiltersSortsAndPages(t *testing.T) {
+	t.Parallel()
+	s := start(t, queues(3))
+	p := s.connect("p")
+	for name, count := range map[string]int{"Q0": 1, "Q2": 2, "other": 3} {
+		p.send(client.Queue(name), count)
+	}
+	const filter = `{"name":"Q","filter":"nonEmpty","sortColumn":"queueSize","sortOrder":"desc"}`
+	for page, want := range map[int]string{1: "{2 map[" + queueBean + "Q2:{2}]}",
+		2: "{2 map[" + queueBean + "Q0:{1}]}", 3: "{2 map[]}"} {
+		var got struct {
+			Count int
+			Data  map[string]struct {
+				Size int `json:"queueSize"`
+			}
+		}
+		text, _ := s.value(invoke(brokerBean, "queryQueues", filter, page, 1)).(string)
+		if err := json.Unmarshal([]byte(text), &got); err != nil || fmt.Sprint(got) != want {
+			t.Errorf("page %d is %v, %v; want %s", page, got, err, want)
+		}
+	}
+}
+
+func TestADeadLetterIsRetried(t *testing.T) {
+	t.Parallel()
+	s := start(t, `<destinationPolicy><policyMap><policyEntries>
+<policyEntry queue="Q" expireMessagesPeriod="10"/></policyEntries></policyMap></destinationPolicy>`)
+	ids := s.connect("p").send(client.Queue("Q"), 3, client.TTL(time.Millisecond))
+	dlq := queueBean + "ActiveMQ.DLQ"
+	s.await(read(dlq, "QueueSize"), "3")
+	s.expect(invoke(dlq, "retryMessage", ids[1]), "true")
+	s.expect(invoke(dlq, "retryMessages"), "2")
+	s.expect(read(queueBean+"Q", "QueueSize,ExpiredCount"), `{"ExpiredCount":3,"QueueSize":3}`)
+}
+
+func TestJobsAreRemovedByTheirMessagesIdAndByTime(t *testing.T) {
+	t.Parallel()
+	s := start(t, queues(1))
+	var ids []any
+	for _, hours := range []int{24, 48, 72} {
+		ids = append(ids, s.value(invoke(queueBean+"Q0", "sendTextMessage",
+			object{"AMQ_SCHEDULED_DELAY": hours * 3600_000}, "")))
+	}
+	s.value(invoke(schedulerBean, "removeJob", ids[0]))
+	s.value(invoke(schedulerBean, "removeAllJobsAtScheduledTime",
+		s.value(read(schedulerBean, "NextScheduleTime"))))
+	left, _ := s.value(read(schedulerBean, "AllJobs")).(object)
+	if text := jsonOf(left); len(left) != 1 || !strings.Contains(text, `"delay":259200000`) {
+		t.Errorf("the jobs are %s, want only the last", text)
+	}
 }
 
 func TestASlaveSaysThatItIsOne(t *testing.T) {

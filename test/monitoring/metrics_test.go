@@ -107,7 +107,7 @@ func busyBroker(t *testing.T) scrape {
 	s.value(write(topicBean+"T", "MemoryLimit", 1<<20))
 	s.value(write(brokerBean, "StoreLimit", 1))
 	blocked := s.connect("blocked").producer(client.Queue("FULL"))
-	go blocked.Send(t.Context(), client.NewText("x")) //nolint:errcheck // it ends with the test
+	go func() { _ = blocked.Send(t.Context(), client.NewText("x")) }() // it ends with the test
 	return s.awaitSeries(map[string]float64{
 		`activemq_queue_queue_size{destination="say \"hi\"\\\n"}`:                            3,
 		`activemq_queue_queue_size{destination="WORK"}`:                                      4,

@@ -35,14 +35,21 @@ func (v *view) run(r *request) (value any, err error) {
 	case r.Type == "search":
 		value = listOf(v.find(r.name), func(b bean) string { return b.name.format(r.options.canonical) })
 	default:
-		value = object{"agent": agentVersion, "protocol": protocolVersion, "config": object{},
-			"info": object{"product": "hopwire", "vendor": "Hopwire", "version": v.identity().version}}
+		value = versionOf(v.identity().version)
 	}
 	value, found := extract(value, path)
 	if !found {
 		value = nil
 	}
 	return r.options.truncate(value, 0), v.firstError(err)
+}
+
+// versionOf names the product twice: Jolokia 1 has it in info, and Jolokia 2 in details.
+func versionOf(hopwire string) object {
+	return object{"agent": agentVersion, "protocol": protocolVersion, "config": object{},
+		"info": object{"product": "hopwire", "vendor": "Hopwire", "version": hopwire},
+		"details": object{"agent_version": agentVersion, "server_product": "hopwire",
+			"server_vendor": "Hopwire", "server_version": hopwire}}
 }
 
 // firstError prefers the failure of a query, of which err is only a consequence.

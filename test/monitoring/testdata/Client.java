@@ -44,7 +44,7 @@ public class Client {
     System.out.println(browsed.<List<Map<String, Object>>>getValue().get(0).get("Text"));
 
     JolokiaListResponse list = client.execute(new JolokiaListRequest(new ObjectName(queue)), by);
-    System.out.println(list.<Map<String, Object>>getValue().get("class"));
+    System.out.println(list.getMBeanInfo(new ObjectName(queue)).getClassName());
 
     try {
       client.execute(new JolokiaReadRequest(queue + "x", "QueueSize"), by);
