@@ -34,7 +34,9 @@ func (b *Broker) Settings(ctx context.Context) (*operate.Settings, error) {
 func (b *Broker) SetLimit(ctx context.Context, limit operate.Limit, destination string,
 	bytes int64) error {
 	return b.changeDestinationOrBroker(ctx, destination,
-		func(name message.Destination, by string) error { return b.core.SetLimit(limit, name, bytes, by) })
+		func(name message.Destination, by string) error {
+			return b.core.SetLimit(limit, name, bytes, by)
+		})
 }
 
 // ResetStatistics implements operate.Tuning.

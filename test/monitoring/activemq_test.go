@@ -29,8 +29,10 @@ func startPair(t *testing.T) (activeMQ, hopwire *site) {
 		return configuration("a", `schedulerSupport="true"`, bridgeTo(peer, `networkTTL="2"`)+
 			`<managementContext><managementContext createConnector="false"/></managementContext>
 <systemUsage><systemUsage><memoryUsage><memoryUsage limit="64 mb"/></memoryUsage>
-<storeUsage><storeUsage limit="100 mb"/></storeUsage><tempUsage><tempUsage limit="100 mb"/></tempUsage>
-<jobSchedulerUsage><jobSchedulerUsage limit="100 mb"/></jobSchedulerUsage></systemUsage></systemUsage>`)
+<storeUsage><storeUsage limit="100 mb"/></storeUsage>
+<tempUsage><tempUsage limit="100 mb"/></tempUsage>
+<jobSchedulerUsage><jobSchedulerUsage limit="100 mb"/></jobSchedulerUsage>
+</systemUsage></systemUsage>`)
 	}
 	port := broker.FreePort(t)
 	b := broker.Start(t, broker.ActiveMQ6, broker.Options{Name: "a", Config: text(),

@@ -119,7 +119,8 @@ func TestAGetConsumesOneMessage(t *testing.T) {
 	ids := p.send(client.Queue("Q"), 3)
 	s.get(path, "selector", "n = 2").expect(t, 200, "m2")
 	a := s.do(http.MethodDelete, path, "").expect(t, 200, "m0")
-	if h := a.header; h.Get("id") != ids[0] || h.Get("destination") != "queue://Q" || h.Get("n") != "0" {
+	if h := a.header; h.Get("id") != ids[0] || h.Get("destination") != "queue://Q" ||
+		h.Get("n") != "0" {
 		t.Errorf("the headers are %v", h)
 	}
 	s.get(path+"&clientId=k").expect(t, 200, "m1")
@@ -132,7 +133,8 @@ func TestAGetConsumesOneMessage(t *testing.T) {
 	s.get("/api/message/Q?type=queue&readTimeout=10&clientId=k").expect(t, 204, "")
 	entries, err := client.NewMap(primitive.Map{{Key: "a", Value: 1}})
 	must(t, err)
-	for name, value := range map[string]string{"Set-Cookie": "a=b", "Refresh": "0", "x": "1\r\nEvil: 2"} {
+	for name, value := range map[string]string{"Set-Cookie": "a=b", "Refresh": "0",
+		"x": "1\r\nEvil: 2"} {
 		must(t, entries.SetProperty(name, value))
 	}
 	producer := p.producer(client.Queue("Q"))

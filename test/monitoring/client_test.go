@@ -19,7 +19,8 @@ func TestJolokiasJavaClientWorks(t *testing.T) {
 	s := start(t, "")
 	out, err := exec.CommandContext(t.Context(), "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
 		"-cp", filepath.Join(jars, "*"), "testdata/Client.java", s.http+"/api/jolokia").CombinedOutput()
-	want := strings.Repeat("hopwire\ntrue\n1 5000000000\nx/y\norg.apache.activemq.broker.jmx.QueueView\n"+
+	want := strings.Repeat("hopwire\ntrue\n1 5000000000\nx/y\n"+
+		"org.apache.activemq.broker.jmx.QueueView\n"+
 		"404 javax.management.InstanceNotFoundException\n", 2) + "a 2\n"
 	if err != nil || !strings.HasSuffix(string(out), want) {
 		t.Errorf("the client ended with %v and printed\n%s\nwant\n%s", err, out, want)

@@ -26,7 +26,8 @@ func TestKEDAReadsTheSizeOfAQueue(t *testing.T) {
 		"Content-Type", "application/json", "Origin", s.http)
 	var got struct{ Value, Status, Timestamp int64 }
 	must(t, json.Unmarshal([]byte(a.body), &got))
-	if a.status != http.StatusOK || got.Status != http.StatusOK || got.Value != 7 || got.Timestamp == 0 {
+	if a.status != http.StatusOK || got.Status != http.StatusOK || got.Value != 7 ||
+		got.Timestamp == 0 {
 		t.Errorf("got %d %s", a.status, a.body)
 	}
 }

@@ -87,8 +87,7 @@ func busyBroker(t *testing.T) scrape {
 		"<transportConnectors>",
 		`<transportConnectors><transportConnector name="tls" uri="ssl://127.0.0.1:0"/>`, 1)
 	s := startWith(t, text, server.HTTPOptions{})
-	s.openWire = strings.Trim(jsonOf(s.value(invoke(brokerBean, "getTransportConnectorByType", "tcp"))),
-		`"`)
+	s.openWire, _ = s.value(invoke(brokerBean, "getTransportConnectorByType", "tcp")).(string)
 	startWith(t, configuration("c", inMemory, bridgeTo(s, "")), server.HTTPOptions{})
 	p := s.connect("p")
 	peer.connect("c").consumer(client.Queue("FAR"))
@@ -227,7 +226,8 @@ func TestBeyondTheLimitTheLargestQueuesHaveMetrics(t *testing.T) {
 	s.connect("p").send(client.Queue("Z"), 1)
 	body := s.get("/metrics").body // compressed; parsing it all would take a second
 	for text, want := range map[string]int{"\nactivemq_queue_queue_size{": metrics.MaxDestinations,
-		"\nhopwire_destinations_omitted 5\n": 1, "\nactivemq_queue_queue_size{destination=\"Z\"} 1\n": 1} {
+		"\nhopwire_destinations_omitted 5\n":                 1,
+		"\nactivemq_queue_queue_size{destination=\"Z\"} 1\n": 1} {
 		if got := strings.Count(body, text); got != want {
 			t.Errorf("the scrape has %q %d times, want %d", text, got, want)
 		}

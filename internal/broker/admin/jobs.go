@@ -32,7 +32,7 @@ func (a *Admin) RemoveJob(id, by string, done func(error)) {
 	})
 }
 
-// RemoveJobs deletes the scheduled messages that are due in a range of ms since 1970, ends included.
+// RemoveJobs deletes the scheduled messages that are due from fromMs to toMs since 1970.
 func (a *Admin) RemoveJobs(fromMs, toMs int64, by string, done func(int64, error)) {
 	s := a.ingress.Scheduler()
 	if s == nil {

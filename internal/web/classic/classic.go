@@ -66,7 +66,8 @@ func statusOf(err error) int {
 		return http.StatusRequestEntityTooLarge
 	case kind == message.NotFound:
 		return http.StatusNotFound
-	case kind == message.Denied, refused != nil && strings.HasSuffix(refused.Class, "SecurityException"):
+	case kind == message.Denied,
+		refused != nil && strings.HasSuffix(refused.Class, "SecurityException"):
 		return http.StatusForbidden
 	case kind == message.Unavailable, kind == message.Limit, errors.Is(err, client.ErrUnavailable):
 		return http.StatusServiceUnavailable

@@ -158,7 +158,8 @@ func applyParameters(m *client.Message, form url.Values) (options []client.SendO
 	case err2 != nil || ttl < 0 || ttl > maxTimeToLiveMs:
 		return nil, errors.New("JMSTimeToLive must be in milliseconds, from 0 to 100 years")
 	}
-	options = append(options, client.Priority(priority), client.TTL(time.Duration(ttl)*time.Millisecond))
+	options = append(options, client.Priority(priority),
+		client.TTL(time.Duration(ttl)*time.Millisecond))
 	for _, name := range slices.Sorted(maps.Keys(form)) {
 		switch value := form.Get(name); name {
 		case "destination", "type", "body", "JMSPriority", "JMSTimeToLive", "JMSExpiration":

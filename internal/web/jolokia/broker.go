@@ -57,7 +57,8 @@ var brokerAttributes = []attribute{
 	attr("TotalManagedTopicsCount", countTopics),
 	attr("TotalTemporaryQueuesCount", func(v *view) int { return v.counts().TempQueues }),
 	attr("TotalTemporaryTopicsCount", func(v *view) int { return v.counts().TempTopics }),
-	attr("AverageMessageSize", func(v *view) int64 { return int64(v.counts().MessageBytes.Average()) }),
+	attr("AverageMessageSize",
+		func(v *view) int64 { return int64(v.counts().MessageBytes.Average()) }),
 	attr("MinMessageSize", func(v *view) int64 { return v.counts().MessageBytes.Min }),
 	attr("MaxMessageSize", func(v *view) int64 { return v.counts().MessageBytes.Max }),
 	attr("TransportConnectors", func(v *view) object {

@@ -3,6 +3,7 @@ package jolokia
 import (
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -66,7 +67,7 @@ func (v *view) candidates(kind operate.Kind, pattern string) []operate.Destinati
 		return strings.ContainsRune("*?_", c)
 	}) {
 		if len(part) > len(longest) && !strings.ContainsAny(part, "&;") &&
-			!strings.Contains("qe amp ast", part) {
+			!insideEscape.MatchString(part) {
 			longest = part
 		}
 	}
@@ -75,6 +76,9 @@ func (v *view) candidates(kind operate.Kind, pattern string) []operate.Destinati
 	}
 	return v.query(operate.DestinationQuery{Kinds: []operate.Kind{kind}, Search: longest})
 }
+
+// insideEscape matches what could be a part of &qe;, &amp; or &ast;.
+var insideEscape = regexp.MustCompile(`^[qeampst]{1,3}$`)
 
 // omittedOfDestination has ActiveMQ's settings that have no effect in Hopwire, and the statistics
 // of its cursors and of advancedMessageStatisticsEnabled.

@@ -136,7 +136,7 @@ func describeMessage(m *operate.Message) object {
 		"JMSXGroupID":    nullable(m.GroupID), "JMSXGroupSeq": m.GroupSequence,
 		"JMSXUserID": nullable(m.UserID), "BrokerPath": path,
 		"OriginalDestination": nullable(m.OriginalDestination), "PropertiesText": mapText(m.Properties)}
-	for _, javaType := range strings.Fields("String Boolean Byte Short Int Long Float Double") {
+	for javaType := range strings.FieldsSeq("String Boolean Byte Short Int Long Float Double") {
 		typed := object{}
 		for _, p := range m.Properties {
 			if strings.EqualFold(p.Type, javaType) {

@@ -48,7 +48,7 @@ func sum(names ...string) (total int64) {
 	return total
 }
 
-var memoryClass = &class{name: "sun.management.MemoryImpl", description: "The memory of the process",
+var memoryClass = &class{name: "sun.management.MemoryImpl", description: "The process's memory",
 	attributes: []attribute{
 		attr("HeapMemoryUsage", func(*process) composite {
 			const heap = "/memory/classes/heap/"

@@ -216,4 +216,6 @@ func (v *view) destinationName(d message.Destination) objectName {
 }
 
 // covers reports whether a consumer's destination, which may be a pattern or a list, includes d.
-func covers(consumed, d message.Destination) bool { return policy.List(consumed.Split()).Matches(d) }
+func covers(consumed, d message.Destination) bool {
+	return policy.List(consumed.Split()).Matches(d)
+}

@@ -97,7 +97,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Encoding", "gzip")
 		compressor := h.compressor(w)
 		defer h.compressors.Put(compressor)
-		defer compressor.Close()
+		defer func() { _ = compressor.Close() }()
 		out = compressor
 	}
 	// A write fails if the client has gone. The buffer then ignores all further ones.
