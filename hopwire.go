@@ -66,8 +66,8 @@ type Options struct {
 	OnWait func(line string)
 }
 
-// HTTPOptions say where and to whom a broker serves HTTP. Its fields are the --http flags of hopwire
-// start; for example, HTTPOptions{Address: "127.0.0.1:0"} serves this machine on a free port.
+// HTTPOptions say where and to whom a broker serves HTTP. Its fields are the --http flags of
+// hopwire start. For example, HTTPOptions{Address: "127.0.0.1:0"} opens a free local port.
 type HTTPOptions = server.HTTPOptions
 
 // Embed starts a broker without a configuration file, for a program or a test. It keeps its

@@ -16,7 +16,7 @@ import (
 type httpFlags struct {
 	// HTTP is a pointer so that an empty value, as from an unset variable, is noticed.
 	HTTP     *string  `name:"http" env:"HOPWIRE_HTTP" placeholder:"ADDRESS" help:"@startHTTP"`
-	Users    string   `name:"http-users" env:"HOPWIRE_HTTP_USERS" placeholder:"FILE" help:"@startUsers"`
+	Users    string   `name:"http-users" env:"HOPWIRE_HTTP_USERS" placeholder:"FILE" help:"@httpUsers"`
 	Stock    bool     `name:"http-allow-stock-passwords" help:"@startHTTPStock"`
 	KeyStore string   `name:"http-key-store" placeholder:"FILE" help:"@startHTTPKeys"`
 	KeyFile  string   `name:"http-key-file" placeholder:"FILE" help:"@startHTTPKeyFile"`

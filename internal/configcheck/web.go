@@ -12,7 +12,8 @@ import (
 )
 
 // WebFiles reads the key stores and the users of a web server. The error says why it cannot be
-// served, and each warning why some users cannot log in. allowStock is --http-allow-stock-passwords.
+// served, and each warning why some users cannot log in.
+// allowStock is --http-allow-stock-passwords.
 func WebFiles(w *config.Web, allowStock bool) (warnings []string, err error) {
 	for _, p := range w.Ports {
 		if p.Keys == nil {

@@ -24,7 +24,8 @@ func TestPasswordsAreCheckedInEachOfJettysForms(t *testing.T) {
 		{"md5", "MD5:5F4DCC3B5AA765D61D8327DEB882CF99", "", false},
 		{"des", "CRYPT:adpexzg3FUZAk", "", false}, {"empty", "", "", false}, {"broken", "", "", false},
 	} {
-		if roles, ok := realm.Check(c.user, c.password); ok != c.ok || strings.Join(roles, " ") != c.roles {
+		roles, ok := realm.Check(c.user, c.password)
+		if ok != c.ok || strings.Join(roles, " ") != c.roles {
 			t.Errorf("%s with %q: %v, %v", c.user, c.password, roles, ok)
 		}
 	}

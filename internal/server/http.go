@@ -56,8 +56,8 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	}
 	o := &s.options.HTTP
 	h := &httpPort{asked: o, plan: plan}
-	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows, Messages: o.Messages, Log: b.log,
-		NotReady: func() string { return h.notReady(b, waiting) }}
+	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows, Messages: o.Messages,
+		Log: b.log, NotReady: func() string { return h.notReady(b, waiting) }}
 	for _, p := range plan.Ports {
 		port := web.Port{Address: p.Address(), TLS: p.TLS}
 		if p.Keys != nil {

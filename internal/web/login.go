@@ -52,7 +52,8 @@ func forbidden(format string, args ...any) *refusal {
 func (s *Server) admit(r *http.Request) (context.Context, *refusal) {
 	from, trust := addressOf(r.RemoteAddr), s.trustOf(r)
 	if s.options.Allows != nil && !s.options.Allows(from) {
-		return nil, forbidden("the InetAccessHandler in the broker's Jetty files does not allow the address %s", from)
+		return nil, forbidden("the InetAccessHandler in the broker's Jetty files does not allow"+
+			" the address %s", from)
 	}
 	if trust == foreign {
 		return nil, forbidden("requests from other sites are refused; a script can leave out the" +

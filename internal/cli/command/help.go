@@ -34,11 +34,13 @@ var HelpTexts = map[string]string{
 	"tlsKeyPassword": "The password of the key, if it differs.",
 	"tlsKeyFile":     "The key in PEM, if --keyStore has only the certificate. Alias: --key.",
 
-	"brokerFlag":       "Select the broker with this name or URL. Repeatable.",
-	"urlFlag":          "Select a remote broker by its HTTP port, such as https://USER@HOST:8161. Repeatable.",
+	"brokerFlag": "Select the broker with this name or URL. Repeatable.",
+	"urlFlag": "Select a remote broker by its HTTP port, such as" +
+		" https://USER@HOST:8161. Repeatable.",
 	"passwordFileFlag": "A file with the password for --url. Default: $HOPWIRE_PASSWORD.",
-	"caFlag":           "For https://, the trusted certificates: PEM, JKS or PKCS#12. Default: the system's.",
-	"pidFlag":          "Select the brokers of this process. hopwire status shows the process ids.",
+	"caFlag": "For https://, the trusted certificates: PEM, JKS or PKCS#12." +
+		" Default: the system's.",
+	"pidFlag": "Select the brokers of this process. hopwire status shows the process ids.",
 	"dataDirFlag": "Select the running brokers whose store is in this directory or up to four" +
 		" levels below it. Requires the broker's user or root.",
 
@@ -85,7 +87,7 @@ a transaction or in doubt are kept. This cannot be undone.`,
 	"startHTTP": "Serve the console, the API and the metrics at PORT (on loopback), HOST:PORT or" +
 		" https://HOST:PORT; off serves none. Each further file gets the next port. Default: as the" +
 		" imported jetty.xml says.",
-	"startUsers": "The users of the HTTP port, one NAME: PASSWORD, ROLE a line. The role admin" +
+	"httpUsers": "The users of the HTTP port, one NAME: PASSWORD, ROLE a line. The role admin" +
 		" may change the broker, and all others may read. Required beyond loopback.",
 	"startHTTPStock": "Accept ActiveMQ's stock passwords, such as admin/admin, from other machines.",
 	"startHTTPKeys": "Serve HTTPS with this certificate and key: JKS, PKCS#12 or PEM. Its password" +

@@ -30,8 +30,10 @@ func (r *reader) beanOf(n *spring.Node) bean {
 }
 
 func (b *bean) setting(name string) *spring.Setting {
-	if i := slices.IndexFunc(b.settings, func(s spring.Setting) bool { return s.Name == name }); i >= 0 {
-		return &b.settings[i]
+	for i := range b.settings {
+		if b.settings[i].Name == name {
+			return &b.settings[i]
+		}
 	}
 	return nil
 }

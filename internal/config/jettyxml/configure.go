@@ -24,7 +24,8 @@ type configuration struct {
 func (r *reader) readConfigure(server object) {
 	conf := r.doc.Directory("activemq.conf")
 	path := filepath.Join(cmp.Or(server.get("jettyConfDirectory"), conf), "jetty-spring.properties")
-	c := &configuration{reader: r, ssl: object{pos: server.pos, get: func(...string) string { return "" }},
+	c := &configuration{reader: r,
+		ssl:        object{pos: server.pos, get: func(...string) string { return "" }},
 		properties: properties.Decode(strings.TrimPrefix(string(r.read(path, server.pos)), "\uFEFF"))}
 	enabled := func(name, otherwise string) bool {
 		return strings.EqualFold(cmp.Or(c.property(name), server.get(name), otherwise), "true")

@@ -41,8 +41,8 @@ func Remote(subject operate.Subject, log *slog.Logger) http.Handler {
 // remotePingTimeout allows for a TLS handshake, a directory and a login that is slowed down.
 const remotePingTimeout = 25 * time.Second
 
-// DialURL returns a client for a broker's HTTP port. address has the login, if any, and may have the
-// path at which a proxy serves the broker. It does not connect until the first request.
+// DialURL returns a client for a broker's HTTP port. address has the login, if any, and may have
+// the path at which a proxy serves the broker. It does not connect until the first request.
 func DialURL(address *url.URL, config *tls.Config) *Client {
 	shown := url.URL{Scheme: address.Scheme, Host: address.Host,
 		Path: strings.TrimSuffix(strings.TrimSuffix(address.Path, "/"), "/admin")}

@@ -2,8 +2,8 @@
 //
 // A broker serves the JSON of package manage as HTTP on a Unix socket in its data directory. Only
 // its owner and root can use the socket. Commands find it through the registry, a private
-// directory with one file per running broker, or by searching a data directory. A broker's HTTP port
-// serves the same protocol behind its login; see Remote and DialURL.
+// directory with one file per running broker, or by searching a data directory. A broker's HTTP
+// port serves the same protocol behind its login; see Remote and DialURL.
 package control
 
 import (

@@ -24,6 +24,7 @@ const MaxBodyBytes = 8 << 20
 // An empty list of the model is [], never null.
 func init() { huma.DefaultArrayNullable = false }
 
+// operations shortens the signatures of the handlers.
 type operations = operate.Operations
 
 // service holds the state of one broker's API.
@@ -96,7 +97,8 @@ func (r route) operation(method string) huma.Operation {
 }
 
 // register adds an operation whose result is the body of the response.
-func register[I, O any](s *service, method string, r route, f func(context.Context, *I) (O, error)) {
+func register[I, O any](s *service, method string, r route,
+	f func(context.Context, *I) (O, error)) {
 	huma.Register(s.api, r.operation(method), func(ctx context.Context, in *I) (*body[O], error) {
 		out, err := f(ctx, in)
 		if err != nil {

@@ -102,7 +102,8 @@ func (s *service) addClients() {
 		})
 }
 
-func listConnections(ctx context.Context, ops operations, p *Paging) (*Page[operate.Connection], error) {
+func listConnections(ctx context.Context, ops operations, p *Paging,
+) (*Page[operate.Connection], error) {
 	all, err := ops.Clients(ctx)
 	if err != nil {
 		return nil, err
@@ -112,7 +113,8 @@ func listConnections(ctx context.Context, ops operations, p *Paging) (*Page[oper
 	}), nil
 }
 
-func listConsumers(ctx context.Context, ops operations, q *clientsQuery) (*Page[operate.Consumer], error) {
+func listConsumers(ctx context.Context, ops operations, q *clientsQuery,
+) (*Page[operate.Consumer], error) {
 	all, err := ops.Clients(ctx)
 	if err != nil {
 		return nil, err
@@ -122,7 +124,8 @@ func listConsumers(ctx context.Context, ops operations, q *clientsQuery) (*Page[
 	}), nil
 }
 
-func listProducers(ctx context.Context, ops operations, q *clientsQuery) (*Page[operate.Producer], error) {
+func listProducers(ctx context.Context, ops operations, q *clientsQuery,
+) (*Page[operate.Producer], error) {
 	all, err := ops.Clients(ctx)
 	if err != nil {
 		return nil, err
@@ -132,7 +135,8 @@ func listProducers(ctx context.Context, ops operations, q *clientsQuery) (*Page[
 	}), nil
 }
 
-func listDurables(ctx context.Context, ops operations, q *destinationQuery) (*Page[manage.Subscription], error) {
+func listDurables(ctx context.Context, ops operations, q *destinationQuery,
+) (*Page[manage.Subscription], error) {
 	all, err := ops.Durables(ctx)
 	return pageOf(all, q.Paging, func(d *manage.Subscription) []string {
 		if !covers(d.Destination, q.Destination) {
@@ -142,7 +146,8 @@ func listDurables(ctx context.Context, ops operations, q *destinationQuery) (*Pa
 	}), err
 }
 
-func listJobs(ctx context.Context, ops operations, q *destinationQuery) (*Page[operate.Job], error) {
+func listJobs(ctx context.Context, ops operations, q *destinationQuery,
+) (*Page[operate.Job], error) {
 	all, err := ops.Jobs(ctx, q.Destination)
 	return pageOf(all, q.Paging, func(j *operate.Job) []string {
 		return []string{j.ID, j.MessageID, j.Destination}

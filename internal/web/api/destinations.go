@@ -50,7 +50,8 @@ type Named struct {
 
 func (s *service) addDestinations() {
 	query(s, route{"/destinations", "listDestinations", "One page of the queues and topics"},
-		func(ctx context.Context, ops operations, q *destinationsQuery) (*operate.DestinationPage, error) {
+		func(ctx context.Context, ops operations, q *destinationsQuery,
+		) (*operate.DestinationPage, error) {
 			return ops.Destinations(ctx, q.model())
 		})
 	query(s, route{"/destination", "getDestination", "One queue or topic"},
