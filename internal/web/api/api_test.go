@@ -14,6 +14,7 @@ import (
 	"hopwire/client"
 	"hopwire/internal/server"
 	"hopwire/test/golden"
+	"hopwire/test/wait"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/openapi.json")
@@ -22,7 +23,7 @@ var update = flag.Bool("update", false, "rewrite docs/reference/openapi.json")
 func start(t *testing.T) (*server.Broker, string) {
 	t.Helper()
 	b, err := server.Embed(t.Context(), "b", server.Options{
-		Log:  slog.New(slog.NewTextHandler(io.Discard, nil)),
+		Log:  slog.New(slog.NewTextHandler(new(wait.Output), nil)),
 		HTTP: server.HTTPOptions{Address: "127.0.0.1:0"}})
 	if err != nil {
 		t.Fatal(err)
