@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -61,8 +62,7 @@ func TestCommandsManageABrokerByItsURL(t *testing.T) {
 	expect(t, exitDone, `sent 1`, "producer", at, "--messageCount=1",
 		"--property=AMQ_SCHEDULED_DELAY:long=3600000", "Q")
 	jobs, _ := play(t, "list", "jobs", as("ann"), trust)
-	job := jobs[strings.Index(jobs, "ID:"):]
-	job = strings.Fields(job)[0]
+	job := regexp.MustCompile(`ID:\S+`).FindString(jobs)
 	expect(t, exitDone, `^broker far: deleted the job`, "remove-job", job, as("ann"), trust)
 	expect(t, exitFailed, `no broker \(far\) has a job`, "remove-job", job, as("ann"), trust)
 	expect(t, exitFailed, `cannot be added over HTTP`, "connector", "add",

@@ -188,7 +188,11 @@ func TestASlaveAnswersProbesAndIsReadyAfterItsTakeover(t *testing.T) {
 		}
 		ended <- err
 	}()
-	t.Cleanup(func() { <-ended })
+	t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
 	<-waits
 	url := regexp.MustCompile(`http://\S+`).FindString(log.String())
 	for path, want := range map[string]string{"health/live": `^200 ok$`,
