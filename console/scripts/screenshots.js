@@ -53,7 +53,7 @@ for (const [look, options] of Object.entries(looks)) {
     await page.goto(`${url}#/${route}`);
     await page.waitForTimeout(withCharts.has(name) ? chartMs : 500);
     await page.locator(".loading").first().waitFor({ state: "detached" });
-    await page.screenshot({ path: `${directory}/${name}-${look}.png`, fullPage: true });
+    await page.screenshot({ path: `${directory}/${name}-${look}.png`, fullPage: look === "phone" });
   }
   await page.close();
 }

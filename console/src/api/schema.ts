@@ -365,6 +365,7 @@ export interface Explanation {
   broker: string;
   destination: Destination;
   hints: string[];
+  policy?: string;
   refused: Refusal[];
   remark?: string;
   rows: ExplanationRow[];
@@ -379,6 +380,7 @@ export interface ExplanationOfWay {
   bridge: string;
   error?: string;
   nextTryMs?: number;
+  peer?: string;
   reason: string;
   sinceMs?: number;
   state?: string;
@@ -754,6 +756,7 @@ export interface Totals {
 
 export interface Trace {
   brokers: Tracing[];
+  more?: boolean;
   steps: TraceStep[];
   unanswered: Unanswered[];
 }

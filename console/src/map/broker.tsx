@@ -3,7 +3,7 @@
 import type { MapBroker, Whereabouts } from "../api/schema";
 import { compact, printable } from "../format";
 import type { Tone } from "../ui/basics";
-import { isObstacle } from "../ui/reasons";
+import { isHeldUp } from "../ui/reasons";
 import { kindText } from "./graph";
 import { card, type Point } from "./layout";
 import { clip } from "./text";
@@ -31,7 +31,7 @@ export function faceAt(broker: MapBroker, here: Whereabouts | undefined): Face {
     const zero = broker.asked ? 0 : undefined;
     return { tone: "plain", dim: true, messages: zero, consumers: zero };
   }
-  const stuck = here.explanation?.rows.some((row) => isObstacle(row.reason)) ?? false;
+  const stuck = here.explanation?.rows.some(isHeldUp) ?? false;
   return {
     tone: stuck ? "warn" : here.consumerCount ? "good" : "plain",
     messages: here.sizeUnknown ? undefined : here.size,
@@ -46,7 +46,7 @@ const noun = (n: number | undefined, word: string) => (n === 1 ? word : word + "
 function Figure(props: { x: number; n?: number; word: string; tone?: string }) {
   return (
     <g class={`figure ${props.tone ?? ""}`}>
-      <text x={props.x} y={23} class="figure-value">
+      <text x={props.x} y={22} class="figure-value">
         {props.n === undefined ? "?" : compact(props.n)}
       </text>
       <text x={props.x} y={37} class="figure-label">
@@ -56,7 +56,11 @@ function Figure(props: { x: number; n?: number; word: string; tone?: string }) {
   );
 }
 
-function CardFace({ broker, face, located }: { broker: MapBroker; face: Face; located: boolean }) {
+/** A card below this scale has fewer and larger letters. */
+const smallScale = 0.65;
+
+function CardFace(props: { broker: MapBroker; face: Face; located: boolean; small: boolean }) {
+  const { broker, face, located, small } = props;
   const [left, top] = [-card.width / 2, -card.height / 2];
   const silent = face.messages === undefined && face.consumers === undefined;
   return (
@@ -64,14 +68,14 @@ function CardFace({ broker, face, located }: { broker: MapBroker; face: Face; lo
       <rect class="body" x={left} y={top} width={card.width} height={card.height} rx={12} />
       <circle class="light" cx={left + 18} cy={top + 21} r={4} />
       <text class="title" x={left + 30} y={top + 26}>
-        {clip(broker.name.replace(/^[\w+]+:\/\//, ""), "600 14px", card.width - 42)}
+        {clip(broker.name.replace(/^[\w+]+:\/\//, ""), `600 ${small ? 19 : 14}px`, card.width - 42)}
       </text>
       <text class={broker.local ? "kind local" : "kind"} x={left + 30} y={top + 42}>
         {broker.local ? "This broker" : kindText(broker)}
       </text>
       {silent ? (
         <text class="figure-label" x={left + 14} y={30}>
-          {broker.kind === "unknown" ? "No broker answers here" : "Reports no figures"}
+          {broker.kind === "unknown" ? "No answer" : "Reports no figures"}
         </text>
       ) : (
         <>
@@ -110,7 +114,15 @@ export function BrokerShape(props: Props) {
     face.consumers !== undefined && `${face.consumers} ${noun(face.consumers, "consumer")}`,
     face.stuck && "stuck",
   ];
-  const classes = ["broker", broker.kind, face.tone, face.stuck && "stuck", face.dim && "dim"];
+  const small = scale !== undefined && scale < smallScale;
+  const classes = [
+    "broker",
+    broker.kind,
+    face.tone,
+    face.stuck && "stuck",
+    face.dim && "dim",
+    small && "small",
+  ];
   return (
     <g
       class={classes.filter(Boolean).join(" ")}
@@ -122,7 +134,7 @@ export function BrokerShape(props: Props) {
     >
       <title>{description.filter(Boolean).join(", ")}</title>
       {scale ? (
-        <CardFace broker={broker} face={face} located={props.located} />
+        <CardFace broker={broker} face={face} located={props.located} small={small} />
       ) : (
         <circle class="dot" r={radius} />
       )}

@@ -1,13 +1,14 @@
 // The network as the map draws it: one link for each pair of brokers, with a lane for each direction.
 
-import type { Flow, Map as NetworkMap, MapBridge, MapBroker } from "../api/schema";
+import type { Flow, Location, Map as NetworkMap, MapBridge, MapBroker } from "../api/schema";
 import { compact, duration, rate, words } from "../format";
 
 /** Lane joins the bridges that forward from one broker to another. */
 export interface Lane {
   from: string;
   to: string;
-  state: "idle" | "flowing" | "blocked" | "down" | "stopped";
+  /** state is "unknown" while the map is about one destination, because rates are per bridge. */
+  state: "idle" | "flowing" | "blocked" | "down" | "stopped" | "unknown";
   flow: Flow;
   /** trouble is the reason code, or the state of a bridge that is not running. */
   trouble: string;
@@ -79,6 +80,20 @@ export function graphOf(network: NetworkMap): Graph {
     }
   }
   return { brokers: network.brokers, links: [...links.values()] };
+}
+
+/** narrow returns the graph as it is for one destination: only what stops its messages is marked. */
+export function narrow(graph: Graph, { brokers, cause }: Location): Graph {
+  const ways = brokers.find(({ broker }) => broker === cause?.broker)?.explanation?.ways ?? [];
+  const flow = { perSecond: 0, backlog: 0, lagMs: 0 };
+  const narrowed = (lane: Lane): Lane => {
+    if (lane.trouble) return lane;
+    const stops = ways.some((way) => way.peer === lane.to && way.reason === cause?.reason);
+    return cause && stops && lane.from === cause.broker
+      ? { ...lane, flow, state: "blocked", trouble: cause.reason }
+      : { ...lane, flow, state: "unknown" };
+  };
+  return { ...graph, links: graph.links.map((l) => ({ ...l, lanes: l.lanes.map(narrowed) })) };
 }
 
 /** A shorter lag is the normal time of a confirmation, and would only make the label flicker. */

@@ -22,9 +22,9 @@ export type Places = ReadonlyMap<string, Point>;
 /** The size of a broker's card. */
 export const card = { width: 176, height: 100 };
 
-const linkLength = 270;
-/** Cards and labels are wider than high, so a level link needs more room than an upright one. */
-const widening = 1.3;
+const linkLength = 225;
+/** Cards are wide, so a level link needs more room than an upright one. A phone has none to give. */
+const stretchFor = (aspect: number) => (aspect < 0.9 ? { x: 0.75, y: 1.2 } : { x: 1.3, y: 1 });
 /** A hub with more spokes than this has them in a spiral, which needs no simulation. */
 const fewSpokes = 10;
 const spiralStep = 130;
@@ -59,16 +59,22 @@ function hubsOf(neighbours: Map<string, string[]>): Map<string, string[]> {
 
 /**
  * startingNodes pins the brokers that have a place. The others start near a neighbour, in
- * breadth-first order, which leaves the simulation few crossings to undo.
+ * breadth-first order, which leaves the simulation few crossings to undo. spin is the angle
+ * between two successive ones.
  */
-function startingNodes(names: Set<string>, neighbours: Map<string, string[]>, known: Places) {
+function startingNodes(
+  names: Set<string>,
+  neighbours: Map<string, string[]>,
+  known: Places,
+  spin: number,
+) {
   const nodes = new Map<string, Node>();
   for (const name of names) {
     const at = known.get(name);
     if (at) nodes.set(name, { name, ...at, fx: at.x, fy: at.y });
   }
   const add = (name: string, near: Point) => {
-    const angle = nodes.size * goldenAngle;
+    const angle = nodes.size * spin;
     const outward = { x: near.x * 1.2, y: near.y * 1.2 };
     nodes.set(name, {
       name,
@@ -101,21 +107,35 @@ function simulate(nodes: Map<string, Node>, graph: Graph, hubs: Map<string, stri
     .map(({ a, b }) => ({ source: a, target: b, length: linkLength + spread(a) + spread(b) }));
   const springs = forceLink<Node, (typeof links)[number]>(links)
     .id((node) => node.name)
-    .distance((link) => link.length);
+    .distance((link) => link.length)
+    .strength(0.8);
   // The page is frozen meanwhile, so a large network gets fewer steps.
-  const steps = Math.max(40, Math.min(300, Math.floor(30_000 / nodes.size)));
+  const steps = Math.max(40, Math.min(600, Math.floor(30_000 / nodes.size)));
   forceSimulation([...nodes.values()])
     .force("springs", springs)
-    .force("repel", forceManyBody().strength(-2200))
+    .force("repel", forceManyBody().strength(-6000))
     .force(
       "collide",
       forceCollide<Node>((node) => card.width * 0.7 + spread(node.name)),
     )
     .force("x", forceX().strength(0.02))
     .force("y", forceY().strength(0.02))
+    .velocityDecay(0.25)
     .alphaDecay(1 - 0.001 ** (1 / steps))
     .stop()
     .tick(steps);
+}
+
+function crossings(nodes: Map<string, Node>, graph: Graph): number {
+  const lines = graph.links.flatMap(({ a, b }) => {
+    const [from, to] = [nodes.get(a), nodes.get(b)];
+    return from && to ? [{ from, to }] : [];
+  });
+  type Line = (typeof lines)[number];
+  const side = ({ from, to }: Line, p: Point) =>
+    (to.x - from.x) * (p.y - from.y) - (to.y - from.y) * (p.x - from.x);
+  const divides = (line: Line, other: Line) => side(line, other.from) * side(line, other.to) < 0;
+  return lines.flatMap((p) => lines.filter((q) => divides(p, q) && divides(q, p))).length;
 }
 
 /** extent returns the rectangle that the cards at these points cover. */
@@ -135,9 +155,10 @@ export function extent(points: Iterable<Point>) {
 
 /** turn rotates the nodes to the angle at which they best fill a frame of that aspect ratio. */
 function turn(nodes: Node[], aspect: number) {
+  const stretch = stretchFor(aspect);
   const rotated = ({ x, y }: Point, angle: number) => ({
-    x: (x * Math.cos(angle) - y * Math.sin(angle)) * widening,
-    y: x * Math.sin(angle) + y * Math.cos(angle),
+    x: (x * Math.cos(angle) - y * Math.sin(angle)) * stretch.x,
+    y: (x * Math.sin(angle) + y * Math.cos(angle)) * stretch.y,
   });
   let best = { angle: 0, size: Infinity };
   const [first, second] = nodes;
@@ -180,9 +201,19 @@ export function arrange(graph: Graph, known: Places, aspect: number): Places {
     .map(({ name }) => name)
     .filter((name) => !spokes.has(name));
 
-  const nodes = startingNodes(new Set(others), neighbours, known);
   const unplaced = others.filter((name) => !known.has(name)).length;
-  if (unplaced > 0) simulate(nodes, graph, hubs);
+  const attempt = (spin: number) => {
+    const result = startingNodes(new Set(others), neighbours, known, spin);
+    if (unplaced > 0) simulate(result, graph, hubs);
+    return result;
+  };
+  let nodes = attempt(goldenAngle);
+  // A small network is cheap enough to try other starts, until no links cross.
+  for (const spin of unplaced > 0 && others.length <= 16 ? [0.7, 1.2, 1.7, 2.9] : []) {
+    if (crossings(nodes, graph) === 0) break;
+    const other = attempt(spin);
+    if (crossings(other, graph) < crossings(nodes, graph)) nodes = other;
+  }
   if (unplaced === others.length) turn([...nodes.values()], aspect);
 
   const places = new Map([...nodes].map(([name, { x, y }]) => [name, { x, y }]));

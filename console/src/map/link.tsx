@@ -65,10 +65,15 @@ export function LinkLines(props: { placed: Placed; box: Size; selected: boolean 
   );
 }
 
-/** labelSize is in steps of 12 pixels, so that it does not change with every digit. */
-export function labelSize({ lanes }: Link): Size {
+const labelled = (link: Link) => link.lanes.filter((lane) => lane.state !== "unknown");
+
+export const hasLabel = (link: Link) => labelled(link).length > 0;
+
+/** labelSize is in steps of 8 pixels, so that it does not change with every digit. */
+export function labelSize(link: Link): Size {
+  const lanes = labelled(link);
   const widest = Math.max(...lanes.map((lane) => textWidth(laneText(lane), "600 11px")), 32);
-  return { width: Math.ceil(widest / 12) * 12 + 32, height: lanes.length * rowHeight + 6 };
+  return { width: Math.ceil(widest / 8) * 8 + 31, height: lanes.length * rowHeight + 6 };
 }
 
 export function LinkLabel(props: { placed: Placed; at: Point; scale: number; selected: boolean }) {
@@ -81,7 +86,7 @@ export function LinkLabel(props: { placed: Placed; at: Point; scale: number; sel
       transform={`translate(${at.x} ${at.y}) scale(${scale}) translate(${-width / 2} ${-height / 2})`}
     >
       <rect width={width} height={height} rx={8} />
-      {placed.link.lanes.map((lane, i) => (
+      {labelled(placed.link).map((lane, i) => (
         <g
           key={lane.from}
           class={`lane ${lane.state}`}

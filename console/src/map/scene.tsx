@@ -6,7 +6,7 @@ import { BrokerShape, faceAt, faceOf } from "./broker";
 import { type Camera, project, type Size, within } from "./camera";
 import { type Graph, inTrouble } from "./graph";
 import { card, type Places, type Point } from "./layout";
-import { labelSize, LinkLabel, LinkLines, type Placed } from "./link";
+import { hasLabel, labelSize, LinkLabel, LinkLines, type Placed } from "./link";
 
 /** Below this scale the text of a card is too small to read, and brokers are dots. */
 export const cardScale = 0.5;
@@ -39,6 +39,7 @@ const overlap = (p: Box, q: Box) =>
 /** placeLabels finds a free spot along each link. A label without one is left out. */
 function placeLabels(links: Placed[], taken: Box[], scale: number, frame: Size) {
   return links.flatMap((placed) => {
+    if (!hasLabel(placed.link)) return [];
     const { a, b } = placed;
     const { width, height } = labelSize(placed.link);
     const spot = [0.5, 0.4, 0.6, 0.3, 0.7]

@@ -88,7 +88,7 @@ export function Browser({ queue }: { queue: string }) {
         <SearchField
           label="Selector"
           name="selector"
-          placeholder="Selector, such as region = 'EU'"
+          placeholder="Selector: region = 'EU'"
           onEnter
         />
         <Button icon="refresh" label="Reload the messages" onClick={refresh} />

@@ -134,9 +134,9 @@ const connectionColumns: Column<Connection>[] = [
       </span>
     ),
   },
-  { label: "User", cell: (row) => (row.user ? <Name text={row.user} /> : none) },
-  { label: "Address", kind: "time", cell: (row) => <Name text={row.address} /> },
-  { label: "Connected", kind: "number", cell: (row) => duration(row.sinceMs) },
+  { label: "User", minor: true, cell: (row) => (row.user ? <Name text={row.user} /> : none) },
+  { label: "Address", kind: "wide", cell: (row) => <Name text={row.address} /> },
+  { label: "Connected", minor: true, kind: "number", cell: (row) => duration(row.sinceMs) },
   { label: "Consumers", kind: "number", cell: (row) => <Count n={row.consumers} /> },
   { label: "Producers", kind: "number", cell: (row) => <Count n={row.producers} /> },
   { label: "Unacknowledged", kind: "number", cell: (row) => <Count n={row.unacknowledged} /> },

@@ -14,9 +14,17 @@ type Figure = {
   [K in keyof Destination]-?: Destination[K] extends number ? K : never;
 }[keyof Destination];
 
+const majorFigures = new Set<Figure>(["size", "durables", "consumers", "enqueued"]);
+
 function figure(label: string, key: Figure, sortable = true): Column<Destination> {
   const sort = sortable ? key : undefined;
-  return { label, kind: "number", sort, cell: (row) => <Count n={row[key]} /> };
+  return {
+    label,
+    kind: "number",
+    sort,
+    minor: !majorFigures.has(key),
+    cell: (row) => <Count n={row[key]} />,
+  };
 }
 
 const nameColumn: Column<Destination> = {
@@ -51,6 +59,7 @@ const sharedColumns: Column<Destination>[] = [
     label: "Memory",
     kind: "number",
     sort: "memoryBytes",
+    minor: true,
     cell: (row) => (row.memoryBytes ? bytes(row.memoryBytes) : none),
   },
 ];

@@ -11,6 +11,7 @@ import { Choice, type Column, PagedTable, pageOf, SearchField } from "../ui/tabl
 function Line({ event }: { event: Event }) {
   const { level, text, fields } = event;
   const reason = fields.find(({ name, value }) => name === "reason" && /^[A-Z_]+$/.test(value));
+  const what = fields.find(({ name }) => name === "what");
   return (
     <>
       <span class="inline">
@@ -20,9 +21,14 @@ function Line({ event }: { event: Event }) {
         <Name text={text} />
         {reason && <ReasonCode code={reason.value} />}
       </span>
+      {what && (
+        <p class="detail">
+          <Name text={what.value} />
+        </p>
+      )}
       <small class="inline">
         {fields
-          .filter((field) => field !== reason && field.name !== "broker")
+          .filter((field) => field !== reason && !["broker", "what", "at"].includes(field.name))
           .map(({ name, value }, i) => (
             <span key={i} class="pair">
               {name} <Name text={value} />

@@ -38,8 +38,16 @@ function Properties({ list }: { list: Property[] }) {
       rows={list.map((property, i) => ({ ...property, key: String(i) }))}
       rowKey={(row) => row.key}
       columns={[
-        { label: "Name", kind: "main", cell: (row) => <Name text={row.name} /> },
-        { label: "Type", cell: (row) => <span class="muted">{row.type}</span> },
+        {
+          label: "Name",
+          kind: "main",
+          cell: (row) => (
+            <>
+              <Name text={row.name} />
+              <small>{row.type}</small>
+            </>
+          ),
+        },
         { label: "Value", kind: "wide", cell: (row) => <Name mono text={row.value} /> },
       ]}
     />

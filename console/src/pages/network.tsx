@@ -6,7 +6,7 @@ import { useQuery } from "../api/query";
 import { compact, count, rate, shortName } from "../format";
 import { AttentionPanel } from "../map/attention";
 import { BrokerPanel, LinkPanel, QueuePanel } from "../map/details";
-import { type Graph, graphOf, isUp } from "../map/graph";
+import { type Graph, graphOf, isUp, narrow } from "../map/graph";
 import { NetworkMap } from "../map/map";
 import { go, href, param } from "../route";
 import { loading, Name, PageHeader, Stat } from "../ui/basics";
@@ -62,7 +62,7 @@ function Workspace({ graph }: { graph: Graph }) {
     <div class="workspace">
       <div class="card map-card">
         <NetworkMap
-          graph={graph}
+          graph={result.data ? narrow(graph, result.data) : graph}
           selection={{ broker: param("broker"), link: param("link"), location: result.data }}
           onSelect={(what) => go(href("", what))}
         />
@@ -71,7 +71,7 @@ function Workspace({ graph }: { graph: Graph }) {
             Messages and consumers of <Name text={shortName(queue)} />
           </div>
         )}
-        {graph.links.length > 0 && legend}
+        {graph.links.length > 0 && !queue && legend}
         {graph.brokers.length === 1 && (
           <p class="map-note alone">
             This broker has no bridges. A <code>networkConnector</code> links it to others.

@@ -110,7 +110,8 @@ function Switch({ oneIn }: { oneIn: number }) {
 export function TracePage() {
   const search = param("search").trim();
   const by = param("by") === "correlationId" ? "correlationId" : "messageId";
-  const result = useQuery("trace", { [by]: search }, 3000);
+  // The answer about any id also says which brokers are tracing.
+  const result = useQuery("trace", { [by]: search || "none" }, 3000);
   const here = result.data?.brokers.find(({ broker }) => broker === brokerName.value);
   const tools = (
     <>

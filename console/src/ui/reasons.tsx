@@ -15,9 +15,15 @@ import { type Children, Name, Notice } from "./basics";
 import { Table } from "./table";
 
 /** Messages that wait for these reasons are on their way, or were meant to wait. */
-const routine = new Set(["IN_FLIGHT", "COMMITTING", "IN_TRANSACTION", "SCHEDULED", "WINDOW_FULL"]);
+const routine = new Set(["IN_FLIGHT", "COMMITTING", "IN_TRANSACTION", "SCHEDULED", "OTHER_ROUTE"]);
 
 export const isObstacle = (code: string) => !routine.has(code);
+
+/** overdueMs is the time after which a message is stuck, even for a routine reason. */
+const overdueMs = 10_000;
+
+export const isHeldUp = (row: ExplanationRow) =>
+  isObstacle(row.reason) || (row.reason !== "SCHEDULED" && row.sinceMs >= overdueMs);
 
 export const meaning = (code: string) => sentence(reasons.value.get(code)?.meaning ?? words(code));
 
@@ -57,7 +63,7 @@ export function Cause({ code, subject, title, fix, children }: CauseProps) {
         </strong>{" "}
         {children}
       </p>
-      {advice && isObstacle(code) && (
+      {advice && (
         <p class="fix">
           <b>To fix:</b> <Name text={sentence(advice)} />
         </p>
@@ -107,14 +113,17 @@ export function MainCause({ cause, destination }: { cause: Verdict; destination:
       </div>
     );
   }
+  const [, title = cause.text, details] = /^([^(]*?)[:;] (.*)$/s.exec(cause.text) ?? [];
   return (
-    <Cause code={cause.reason} subject={subject} title={sentence(cause.text)} fix={cause.fix} />
+    <Cause code={cause.reason} subject={subject} title={sentence(title)} fix={cause.fix}>
+      {details && <Name text={sentence(details)} />}
+    </Cause>
   );
 }
 
 /** hasObstacle reports whether an explanation has anything that an operator should read. */
 export function hasObstacle(x: Explanation): boolean {
-  return x.rows.some((row) => isObstacle(row.reason)) || x.hints.length + x.refused.length > 0;
+  return x.rows.some(isHeldUp) || x.hints.length + x.refused.length > 0;
 }
 
 export function Causes({ of }: { of: Explanation }) {

@@ -18,6 +18,8 @@ export interface Column<Row> {
   header?: ComponentChildren;
   /** On a phone a row is a card: "main" and "wide" cells get a line of their own. */
   kind?: "main" | "wide" | "number" | "time" | "check" | "actions";
+  /** minor hides the column on a phone. */
+  minor?: boolean;
   /** sort is the API's name for the column, if the broker can sort by it. */
   sort?: string;
 }
@@ -49,6 +51,7 @@ function Heading<Row>({ column }: { column: Column<Row> }) {
     <th
       scope="col"
       class={column.kind}
+      data-minor={column.minor}
       aria-sort={active ? (descending ? "descending" : "ascending") : "none"}
     >
       <button type="button" onClick={() => setParams({ ...next, offset: 0 })}>
@@ -73,7 +76,12 @@ export function Table<Row>({ columns, rows, rowKey }: TableProps<Row> & { rows: 
           {rows.map((row) => (
             <tr key={rowKey(row)}>
               {columns.map((column) => (
-                <td key={column.label} class={column.kind} data-label={column.label}>
+                <td
+                  key={column.label}
+                  class={column.kind}
+                  data-minor={column.minor}
+                  data-label={column.label}
+                >
                   {column.cell(row)}
                 </td>
               ))}

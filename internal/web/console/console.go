@@ -1,7 +1,7 @@
 // Package console serves the web console, a single page that works through the JSON API.
 //
-// Its sources are in the directory console at the root of the repository. `make console` builds them
-// into dist, which is committed, so that building the broker needs no Node.js.
+// Its sources are in the directory console at the root of the repository. `make console` builds
+// them into dist, which is committed, so that building the broker needs no Node.js.
 package console
 
 import (

@@ -109,7 +109,8 @@ func TestTheConsolesTypesAreThoseOfTheOpenAPIDocument(t *testing.T) {
 		t.Fatal(err)
 	}
 	var text strings.Builder
-	text.WriteString("// Generated from the OpenAPI document: go test ./internal/web/console -update\n")
+	text.WriteString("// Generated from the OpenAPI document:" +
+		" go test ./internal/web/console -update\n")
 	declare := func(name string, lines []string) {
 		fmt.Fprintf(&text, "\nexport interface %s {\n", name)
 		for _, line := range lines {
