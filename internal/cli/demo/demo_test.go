@@ -3,10 +3,16 @@ package demo
 import (
 	"context"
 	"errors"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"hopwire/internal/rungroup"
+	"hopwire/test/wait"
 )
 
 // TestAllThreeScenariosPass plays the demo as hopwire demo --plain does.
@@ -19,6 +25,9 @@ func TestAllThreeScenariosPass(t *testing.T) {
 	}
 	if left, err := filepath.Glob(filepath.Join(tmp, "hopwire-demo-*")); err != nil || left != nil {
 		t.Errorf("it leaves %v, %v", left, err)
+	}
+	if !strings.Contains(out.String(), "console of a: http://127.0.0.1:") {
+		t.Errorf("it names no console:\n%s", out.String())
 	}
 	if n := strings.Count(out.String(), "\n  passed\n"); n != 3 {
 		t.Errorf("%d stories held, want 3\n%s", n, out.String())
@@ -45,6 +54,9 @@ func TestTheDirectoryIsKeptAfterAFailureAndOnRequest(t *testing.T) {
 		if err := os.Mkdir(filepath.Join(dir, "data"), 0o700); err != nil {
 			t.Fatal(err)
 		}
+		if err := os.WriteFile(filepath.Join(dir, "a.xml"), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 		var out strings.Builder
 		if err := cleanUp(c.ctx, &out, dir, c.keep, c.err); !errors.Is(err, c.err) {
 			t.Errorf("%s: %v", c.name, err)
@@ -57,5 +69,48 @@ func TestTheDirectoryIsKeptAfterAFailureAndOnRequest(t *testing.T) {
 		if strings.Contains(out.String(), dir) != c.files {
 			t.Errorf("%s says %q", c.name, out.String())
 		}
+	}
+}
+
+func TestStayRunsANetworkToExploreUntilItIsInterrupted(t *testing.T) {
+	const patience = time.Minute
+	tmp := t.TempDir()
+	t.Setenv("TMPDIR", tmp)
+	var out wait.Output
+	running := rungroup.New(t.Context())
+	running.Go("demo", func(ctx context.Context) error { return Run(ctx, &out, Options{Stay: true}) })
+	defer func() {
+		running.Stop()
+		err := running.Wait()
+		if left, _ := filepath.Glob(filepath.Join(tmp, "hopwire-demo-*")); err != nil || left != nil {
+			t.Errorf("it ends with %v and leaves %v", err, left)
+		}
+	}()
+	var console string
+	wait.For(t, patience, "the console's address", func() (string, bool) {
+		_, rest, _ := strings.Cut(out.String(), "Open the console: ")
+		address, _, found := strings.Cut(rest, "\n")
+		console = address
+		return out.String(), found
+	})
+	for path, want := range map[string]string{
+		"":                                     `<title>Hopwire`,
+		"api/v1/locate?destination=refunds":    `"count":42,"reason":"NOT_INCLUDED"`,
+		"api/v1/destination?name=ActiveMQ.DLQ": `"size":2,`,
+		"api/v1/durables":                      `"nightly-import"`,
+		"api/v1/jobs":                          `"queue://reports"`,
+		"api/v1/events":                        `"ready"`,
+		// The first order goes from storefront over the hub to warehouse.
+		"api/v1/trace?correlationId=order-1001": `"acknowledged","destination":"queue://orders"`,
+	} {
+		wait.For(t, patience, want+" at /"+path, func() (string, bool) {
+			response, err := http.Get(console + path)
+			if err != nil {
+				return err.Error(), false
+			}
+			defer response.Body.Close()
+			body, err := io.ReadAll(response.Body)
+			return string(body), err == nil && strings.Contains(string(body), want)
+		})
 	}
 }

@@ -35,14 +35,21 @@ var consoleOptions = hopwire.HTTPOptions{Address: "127.0.0.1:0"}
 // shop is the running network.
 type shop struct {
 	brokers map[string]*server.Broker
+	log     *slog.Logger
 }
 
 // stay runs the shop's network with traffic until ctx ends or all its brokers have been stopped.
 // The user can stop single brokers, to see what the map makes of that.
 func stay(ctx context.Context, out io.Writer, dir string) error {
-	s := &shop{brokers: map[string]*server.Broker{}}
+	// The console's events are lines of the log, so it cannot be discarded.
+	log, err := os.Create(filepath.Join(dir, "demo.log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	s := &shop{brokers: map[string]*server.Broker{}, log: slog.New(slog.NewTextHandler(log, nil))}
 	apps := &applications{urls: map[string]string{}, producers: rungroup.New(ctx)}
-	err := s.start(ctx, dir)
+	err = s.start(ctx, dir)
 	if err == nil {
 		for name, b := range s.brokers {
 			apps.urls[name] = b.URL()
@@ -83,7 +90,7 @@ func (s *shop) start(ctx context.Context, dir string) error {
 			return err
 		}
 		setup, err := server.Load(file, server.Options{NoWait: true, Position: i, HTTP: consoleOptions,
-			Log: slog.New(slog.NewTextHandler(io.Discard, nil))}) // the console shows enabled levels
+			Log: s.log})
 		if err != nil {
 			return err
 		}
@@ -110,8 +117,8 @@ func (s *shop) describe(out io.Writer) {
 		terminal.Fprintf(out, "  broker %-10s  %s  %s\n", name, b.URL(), b.HTTPURLs()[0])
 	}
 	terminal.Fprintf(out, "\nOpen the console: %s\n", s.brokers[hub].HTTPURLs()[0])
-	terminal.Fprintf(out, "  The queue %s is stuck. Click it to see why, or run: hopwire explain %[1]s\n",
-		stuckQueue)
+	terminal.Fprintf(out, "  The queue %s is stuck. Click it to see why, or run: hopwire explain"+
+		" %[1]s\n", stuckQueue)
 	terminal.Fprintln(out, "  ActiveMQ.DLQ has two dead letters to retry. All messages are traced.")
 	terminal.Fprintln(out, "Ctrl-C stops the demo.")
 }
