@@ -1,0 +1,159 @@
+// The actions. These steps use up the data that pages.js reads.
+
+import assert from "node:assert/strict";
+import { api, follow, press, rows, see, step, visit } from "./step.js";
+
+/** @typedef {import("./step.js").Page} Page */
+
+/**
+ * confirm fills in the open dialog, presses its button and waits for the report.
+ * @param {Page} page
+ * @param {string} button
+ * @param {string | RegExp} report
+ * @param {Record<string, string>} fields by label
+ */
+async function confirm(page, button, report, fields = {}) {
+  const dialog = page.getByRole("dialog");
+  for (const [label, value] of Object.entries(fields)) {
+    await dialog.getByLabel(label, { exact: true }).fill(value);
+  }
+  await press(dialog, button);
+  await see(page.locator(".toasts"), report);
+  await dialog.waitFor({ state: "detached" });
+}
+
+/** @type {(page: Page, queue: string) => Promise<number>} */
+const size = async (page, queue) => (await api(page, `destination?name=${queue}`)).size;
+
+/** @type {(page: Page, text: string) => import("./step.js").Locator} */
+const row = (page, text) => page.getByRole("row").filter({ hasText: text });
+
+step(
+  "a queue is created, gets a traced message, and is paused and deleted",
+  async (page) => {
+    await visit(page, "trace");
+    await press(page, "Start tracing");
+    await confirm(page, "Start tracing", "Tracing is on");
+
+    await visit(page, "queues");
+    await press(page, "Create queue");
+    await confirm(page, "Create", "Created queue://fresh", { Name: "fresh" });
+    await see(page, "The queue is empty");
+    await press(page, "Send");
+    await press(page, "Add property");
+    await page.getByLabel("Property type").selectOption("int");
+    await page.getByText("Headers and delay").click();
+    await confirm(page, "Send", /Sent ID:/, {
+      Text: "hello",
+      "Property name": "attempt",
+      "Property value": "3",
+      "Correlation id": "case-17",
+      Priority: "0",
+    });
+    const [sent] = (await api(page, "messages?queue=fresh&selector=attempt=3")).items;
+    assert.deepEqual([sent.body.text, sent.priority, sent.persistent], ["hello", 0, true]);
+
+    await press(page, "Pause");
+    await page.getByRole("button", { name: "Resume" }).waitFor();
+    assert.equal((await api(page, "destination?name=fresh")).paused, true);
+    await press(page, "Resume");
+    await page.getByRole("button", { name: "Pause" }).waitFor();
+
+    await follow(page, /^ID:/);
+    await follow(page, "case-17");
+    await see(page, sent.id, "received");
+    await press(page, "Stop tracing");
+    await see(page, "Not recording");
+
+    await visit(page, "queue", { name: "queue://fresh" });
+    await press(page, "Delete queue");
+    await confirm(page, "Delete queue", "Deleted queue://fresh with 1 message");
+    await visit(page, "queue", { name: "queue://fresh" });
+    await see(page.getByRole("alert"), "fresh");
+  },
+  { failures: /404.*fresh/ },
+);
+
+step(
+  "messages are copied, moved, deleted and purged",
+  async (page) => {
+    await visit(page, "queue", { name: "queue://work" });
+    await rows(page, 50);
+    await page.getByRole("checkbox").nth(1).check();
+    await page.getByRole("checkbox").nth(2).check();
+    await press(page, "Copy");
+    await confirm(page, "Copy", "Copied 2 messages", { "To queue": "copies" });
+    await page.getByRole("checkbox").nth(1).check();
+    await press(page, "Delete");
+    await confirm(page, "Delete", "Deleted 1 message");
+
+    const selector = page.getByLabel("Selector");
+    await selector.fill("n >");
+    await selector.press("Enter");
+    await page.getByRole("alert").waitFor();
+    await selector.fill("n >= 55");
+    await selector.press("Enter");
+    await rows(page, 5);
+    await press(page, "Move");
+    await page.getByLabel("To queue").fill("work");
+    await press(page.getByRole("dialog"), "Move");
+    await page.getByRole("dialog").getByRole("alert").waitFor();
+    await confirm(page, "Move", "Moved 5 messages", { "To queue": "moved" });
+    await see(page, "No matching messages");
+
+    await press(page, "Purge");
+    await press(page.getByRole("dialog"), "Cancel");
+    const sizes = await Promise.all(["work", "copies", "moved"].map((queue) => size(page, queue)));
+    assert.deepEqual(sizes, [54, 2, 5]);
+    await press(page, "Purge");
+    await confirm(page, "Delete", "Deleted 54 messages");
+    assert.equal(await size(page, "work"), 0);
+  },
+  { failures: /422.*selector=/ },
+);
+
+step("a dead letter is retried from its page", async (page) => {
+  await visit(page, "queue", { name: "queue://ActiveMQ.DLQ" });
+  await rows(page, 2);
+  await follow(page, /^ID:/);
+  await see(page, "dlqDeliveryFailureCause", "emails");
+  await press(page, "Retry");
+  await confirm(page, "Retry", "Retried 1 message");
+  assert.equal((await api(page, "destination?name=emails")).enqueued, 3);
+});
+
+step("clients, subscriptions, jobs, transactions and bridges are managed", async (page) => {
+  await visit(page, "connections");
+  await press(row(page, "unwanted"), "Close");
+  await confirm(page, "Close connection", "Closed the connection");
+  await row(page, "unwanted").waitFor({ state: "detached" });
+
+  await visit(page, "durables");
+  await press(row(page, "nightly"), "Delete");
+  await confirm(page, "Delete subscription", "Deleted nightly");
+  await rows(page, 1);
+
+  await visit(page, "jobs");
+  await press(row(page, "reports"), "Delete");
+  await confirm(page, "Delete job", "Deleted the job");
+  await see(page, "No scheduled jobs");
+
+  await visit(page, "transactions");
+  /** @param {number} n */
+  const sending = (n) => page.locator(`tr:has([data-label=Sends] :text-is("${n}"))`);
+  await press(sending(2), "Commit");
+  await confirm(page, "Commit", "Committed");
+  await press(sending(1), "Roll back");
+  await confirm(page, "Roll back", "Rolled back");
+  await see(page, "No transaction is waiting");
+  assert.equal(await size(page, "ledger"), 2);
+
+  await visit(page, "broker");
+  await press(row(page, "to-legacy"), "Stop");
+  await confirm(page, "Stop", "Stopped to-legacy");
+  await press(row(page, "to-legacy"), "Start");
+  await see(row(page, "to-legacy"), "running");
+
+  await visit(page, "events", { search: "operator" });
+  await see(page, /unwanted/);
+});

@@ -1,0 +1,11 @@
+// The steps of test/console, which starts the brokers and then runs this file. They share one
+// browser, and run in this order.
+
+import { after } from "node:test";
+import { browser } from "./step.js";
+import "./map.js";
+import "./pages.js";
+import "./actions.js";
+import "./outages.js";
+
+after(() => browser.close());

@@ -1,0 +1,178 @@
+// The network map.
+
+import assert from "node:assert/strict";
+import { follow, press, see, setting, step, visit } from "./step.js";
+
+/** @typedef {import("./step.js").Page} Page */
+
+/** @type {(page: Page, name: string) => import("./step.js").Locator} */
+const broker = (page, name) => page.locator(`[data-broker="${name}"]`);
+
+/** @type {(page: Page, a: string, b: string) => import("./step.js").Locator} */
+const link = (page, a, b) => page.locator(`[data-link='${JSON.stringify([a, b])}']`);
+
+/** @type {(page: Page) => Promise<(string | null)[]>} */
+const places = (page) =>
+  page.locator("[data-broker]").evaluateAll((all) => all.map((g) => g.getAttribute("transform")));
+
+/** @param {Page} page */
+async function openMap(page) {
+  await visit(page, "");
+  await see(broker(page, "edge"), /^consumers?$/);
+  await see(broker(page, "legacy"), /^ActiveMQ$/);
+}
+
+step("the map shows brokers, traffic and a bridge that is down", async (page) => {
+  await openMap(page);
+  await see(broker(page, "hub"), "This broker");
+  await see(broker(page, setting.absent), /^Never reached$/);
+  await see(link(page, "edge", "hub"), /\d\/s/);
+  await see(link(page, "hub", "legacy"), /\d\/s/);
+  await link(page, "hub", setting.absent).locator(".down").first().waitFor({ state: "attached" });
+
+  const motion = () =>
+    page
+      .locator(".flow")
+      .first()
+      .evaluate((line) => getComputedStyle(line).animationName);
+  await page.emulateMedia({ reducedMotion: "no-preference" });
+  assert.equal(await motion(), "flow");
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  assert.equal(await motion(), "none");
+
+  const before = await places(page);
+  await link(page, "hub", "legacy").last().click();
+  await see(page.getByLabel("Details", { exact: true }), "to-legacy on hub", "running", "Lag");
+  const forwarded = page.locator("dt:text-is('Forwarded') + dd").last();
+  await forwarded.filter({ hasNotText: await forwarded.innerText() }).waitFor();
+  assert.deepEqual(await places(page), before, "an update has moved a broker");
+});
+
+step("a click on a stuck queue of another broker shows cause and fix", async (page) => {
+  await openMap(page);
+  await follow(page.getByLabel("Queues that need attention"), /refunds/);
+  await page.getByRole("button", { name: /^edge, .*7 messages, 0 consumers, stuck/ }).waitFor();
+  await page.getByRole("button", { name: /^hub, .*0 messages, 1 consumer$/ }).waitFor();
+  await see(page.getByLabel("Details", { exact: true }), "EXCLUDED", /To fix:/, "refunding");
+
+  await see(link(page, "edge", "hub"), "EXCLUDED");
+
+  await press(page, "Close details");
+  await page.getByLabel("Find a queue or broker").fill("orders");
+  await follow(page, /^orders/);
+  await page.getByRole("button", { name: "legacy, ActiveMQ, 1 consumer" }).waitFor();
+});
+
+step("the map can be dragged and zoomed, and keeps a dragged broker's place", async (page) => {
+  await openMap(page);
+  const offset = async () => {
+    const edge = await broker(page, "edge").boundingBox();
+    const hub = await broker(page, "hub").boundingBox();
+    assert.ok(edge && hub);
+    return { y: (edge.y - hub.y) / hub.height, edge };
+  };
+  const start = await offset();
+  await broker(page, "edge").hover();
+  await page.mouse.down();
+  await page.mouse.move(start.edge.x + 20, start.edge.y + 150, { steps: 3 });
+  await page.mouse.up();
+  const dragged = await offset();
+  assert.ok(dragged.y > start.y + 0.5);
+  assert.ok(!page.url().includes("broker="), "a drag has selected the broker");
+
+  await page.reload();
+  await openMap(page);
+  assert.ok(Math.abs((await offset()).y - dragged.y) < 0.1);
+  await broker(page, "hub").hover();
+  await page.mouse.wheel(0, 600);
+  await broker(page, "hub").locator(".dot").waitFor();
+  await press(page, "Arrange the brokers anew");
+  await broker(page, "hub").locator(".body").waitFor();
+  assert.ok(Math.abs((await offset()).y - start.y) < 0.1);
+});
+
+step("the keyboard reaches the map, the pages and a dialog", async (page) => {
+  /** @param {string} selector */
+  async function tabTo(selector) {
+    for (let presses = 0; !(await page.locator(`${selector}:focus`).count()); presses++) {
+      assert.ok(presses < 60, `Tab does not reach ${selector}`);
+      await page.keyboard.press("Tab");
+    }
+  }
+  await openMap(page);
+  await tabTo('[data-broker="hub"]');
+  const [edge, hub] = await Promise.all(["edge", "hub"].map((n) => broker(page, n).boundingBox()));
+  assert.ok(edge && hub);
+  const [dx, dy] = [edge.x - hub.x, edge.y - hub.y];
+  const level = Math.abs(dx) > Math.abs(dy);
+  await page.keyboard.press(`Arrow${level ? (dx > 0 ? "Right" : "Left") : dy > 0 ? "Down" : "Up"}`);
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { name: "edge", exact: true }).waitFor();
+  await page.keyboard.press("Escape");
+  await page.getByLabel("Find a queue or broker").waitFor();
+
+  await tabTo('a[href="#/topics"]');
+  await page.keyboard.press("Enter");
+  await page.locator("main:focus").waitFor();
+  await tabTo('button:has-text("Create topic")');
+  await page.keyboard.press("Enter");
+  await page.locator("dialog input:focus").waitFor();
+  await page.keyboard.press("Escape");
+  await page.locator('button:has-text("Create topic"):focus').waitFor();
+});
+
+/**
+ * hubOf returns the map of a hub, whose spoke number 7 is blocked. A thousand processes would be
+ * too much for this test, so the page gets it in place of the broker's stream.
+ * @param {number} spokes
+ * @returns {import("../src/api/schema").Map}
+ */
+function hubOf(spokes) {
+  const names = Array.from({ length: spokes }, (_, i) => `store-${i}`);
+  const flow = { perSecond: 3, backlog: 0, lagMs: 0 };
+  const blocked = { perSecond: 0, backlog: 90, lagMs: 5000, blocked: "REMOTE_SILENT" };
+  const bridge = { to: "hub", duplex: true, state: "RUNNING", forwarded: 1, returned: 1 };
+  return {
+    brokers: ["hub", ...names].map((name) => ({
+      name,
+      kind: "hopwire",
+      asked: false,
+      local: name === "hub",
+    })),
+    bridges: names.map((from, i) => ({
+      ...bridge,
+      from,
+      out: flow,
+      back: i === 7 ? blocked : flow,
+    })),
+    unanswered: [],
+  };
+}
+
+step("a hub of a thousand spokes stays usable", async (page) => {
+  let spokes = 1000;
+  await page.route("**/stream", (route) =>
+    route.fulfill({
+      contentType: "text/event-stream",
+      body: `event: network\ndata: ${JSON.stringify(hubOf(spokes))}\n\n`,
+    }),
+  );
+  await visit(page, "");
+  await broker(page, "store-999").waitFor();
+  assert.equal(new Set(await places(page)).size, 1001);
+  await page.locator('[data-broker="store-7"].warn').waitFor();
+  await see(page.getByLabel("Bridges that need attention"), "hub → store-7");
+
+  await page.getByLabel("Find a queue or broker").fill("store-777");
+  await follow(page.getByLabel("Brokers", { exact: true }), /store-777/);
+  await broker(page, "store-777").locator(".body").waitFor();
+  const near = await places(page);
+  assert.ok(near.length < 100, "brokers outside the frame are drawn");
+  spokes = 1001;
+  await see(page, "1,001 of 1,001");
+  const now = await places(page);
+  assert.ok(
+    near.every((place) => now.includes(place)),
+    "a new spoke has moved others",
+  );
+});

@@ -1,0 +1,113 @@
+// Reading the pages.
+
+import assert from "node:assert/strict";
+import { phone } from "./browser.js";
+import { follow, press, rows, see, setting, step, viewer, visit } from "./step.js";
+
+const { markup } = setting;
+
+/**
+ * tour has every page, with a text that it shows once it has loaded.
+ * @type {[route: string, params: Record<string, string>, text: string][]}
+ */
+const tour = [
+  ["", { link: '["hub","legacy"]' }, "to-legacy on hub"],
+  ["", { queue: markup }, "1 message on hub"],
+  ["queues", {}, markup],
+  ["queue", { name: `queue://${markup}` }, "Why messages wait"],
+  ["queue", { name: "queue://work" }, '"number":49'],
+  ["queue", { name: "queue://emails", tab: "consumers" }, "mailer"],
+  ["topics", {}, "prices"],
+  ["topic", { name: `topic://${markup}` }, "tcp://"],
+  ["connections", {}, "unwanted"],
+  ["connection", { clientId: markup }, "Connection id"],
+  ["durables", {}, "nightly"],
+  ["jobs", {}, "reports"],
+  ["transactions", {}, " ago"],
+  ["trace", {}, "Not recording"],
+  ["events", {}, "bridge"],
+  ["broker", {}, "CN=hub.test"],
+  ["reasons", {}, "NO_DEMAND"],
+];
+
+/**
+ * takeTour calls check on every page, and last on that of a message.
+ * @param {import("./step.js").Page} page
+ * @param {(route: string) => Promise<void>} check
+ */
+async function takeTour(page, check) {
+  for (const [route, params, text] of tour) {
+    await visit(page, route, params);
+    await see(page.locator("main"), text);
+    await check(route);
+  }
+  await visit(page, "queue", { name: `queue://${markup}` });
+  await follow(page, /^ID:/);
+  await see(page, "Correlation id");
+  await check("message");
+}
+
+step("every page fits a phone, and shows markup as text", async (page) => {
+  await page.setViewportSize(phone);
+  await takeTour(page, async (route) => {
+    assert.equal(await page.locator("main img").count(), 0, route);
+    const width = await page.evaluate(() => document.documentElement.scrollWidth);
+    assert.ok(width <= phone.width, `${route} is ${width} pixels wide`);
+  });
+  assert.equal(await page.locator("pre").innerText(), markup);
+  assert.equal(await page.getByLabel("Properties").getByText(markup, { exact: true }).count(), 2);
+  assert.equal(await page.getByLabel("Headers").getByText(markup, { exact: true }).count(), 3);
+  await press(page, "Menu");
+  await follow(page, "Scheduled");
+  await see(page, "Scheduled jobs");
+});
+
+step(
+  "a read-only user behind a path prefix sees every page and no action",
+  async (page) => {
+    const changes =
+      /^(Create|Send|Pause|Purge|Delete|Move|Copy|Retry|Close$|Commit|Roll|Start|Stop)/;
+    await takeTour(page, async (route) => {
+      const buttons = await page.getByRole("button", { name: changes }).allInnerTexts();
+      assert.deepEqual(buttons, [], route);
+      assert.equal(await page.locator("table input").count(), 0, route);
+    });
+    await see(page, "viewer", "read-only");
+  },
+  { user: viewer, address: setting.proxied },
+);
+
+step("queues can be searched, sorted and paged", async (page) => {
+  await visit(page, "queues");
+  await press(page, "Messages");
+  await page.locator("tbody tr:first-child", { hasText: "work" }).waitFor();
+  await page.getByLabel("Search queues").fill("MANY.");
+  await see(page, "1–50 of 60");
+  await press(page, "Next page");
+  await rows(page, 10);
+  await page.reload();
+  await see(page, "51–60 of 60");
+  await press(page, "With messages");
+  await see(page, "Nothing matches");
+});
+
+step("a queue's page has live charts, and a message's page its body", async (page) => {
+  await visit(page, "queue", { name: "queue://orders" });
+  await see(page.getByLabel("Rates", { exact: true }), /^Forwarded [1-9]/);
+  await visit(page, "queue", { name: "queue://work" });
+  await follow(page, /^ID:/);
+  await see(page, '"account": 12345678901234567890');
+  await visit(page, "queue", { name: "queue://binary" });
+  await see(page, /^bytes$/);
+  await follow(page, /^ID:/);
+  await see(page, "00 01 ff 62 79 74 65 73");
+});
+
+step("the theme follows the system until it is switched", async (page) => {
+  await page.emulateMedia({ colorScheme: "dark" });
+  await visit(page, "reasons");
+  await page.locator("html[data-theme=dark]").waitFor();
+  await press(page, "Use the light theme");
+  await page.reload();
+  await page.locator("html[data-theme=light]").waitFor();
+});
