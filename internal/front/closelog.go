@@ -56,6 +56,11 @@ func (s *closeLog) beforeHandshake(remote string, err error) {
 	s.report(slog.LevelInfo, "connection closed: not "+article(s.protocol)+" client", remote, err)
 }
 
+// refused logs a client that is disconnected because of what it sent.
+func (s *closeLog) refused(remote string, err error) {
+	s.report(slog.LevelWarn, s.protocol+" client disconnected after an error", remote, err)
+}
+
 // handshakeFailed logs a failed TLS handshake.
 func (s *closeLog) handshakeFailed(remote string, f *tlsconfig.Failure) {
 	s.report(slog.LevelWarn, "TLS handshake failed", remote, errors.New(f.Reason))

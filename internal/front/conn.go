@@ -31,8 +31,15 @@ func (c *Conn) Up() { c.Connect(0, nil) }
 // level, or 0. The broker calls duplex when a peer that has logged in asks for a duplex bridge; nil
 // refuses that.
 func (c *Conn) Connect(hopwireLevel int, duplex func(*message.BrokerInfo)) {
+	c.connect(c.Session, hopwireLevel, duplex)
+}
+
+// ConnectThrough is Up for a handler that must see the broker's output before the session does.
+func (c *Conn) ConnectThrough(out conn.Outbox) { c.connect(out, 0, nil) }
+
+func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.BrokerInfo)) {
 	o := c.Options
-	c.Core = o.Broker.Connect(c.Session, broker.Remote{Address: c.remote, Connector: o.Name,
+	c.Core = o.Broker.Connect(out, broker.Remote{Address: c.remote, Connector: o.Name,
 		HopwireLevel: hopwireLevel, LinkStealing: o.LinkStealing, Quota: o.Quota,
 		TLS: c.socket.Encrypted(), PeerCertificates: c.socket.PeerCertificates()}, duplex)
 }
@@ -70,6 +77,10 @@ func (c *Conn) Unsent(cmd message.Command, err error) {
 		PoisonCause: &message.Throwable{Class: "java.io.IOException", Message: err.Error()},
 	})
 }
+
+// Refuse logs why the connection of a client that has broken its protocol is closed. Repetitions
+// are held back.
+func (c *Conn) Refuse(err error) { c.closeLog.refused(c.remote, err) }
 
 // Down implements session.Handler. It releases the connection in the broker.
 func (c *Conn) Down(err error) {

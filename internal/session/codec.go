@@ -1,6 +1,7 @@
 package session
 
 import (
+	"errors"
 	"time"
 
 	"hopwire/internal/message"
@@ -49,6 +50,24 @@ type Encoder interface {
 	// Append encodes any other command. Failures arrive as a *message.Response or a
 	// *message.ConnectionError, whose Exception.Kind selects the protocol's error code.
 	Append(dst []byte, c message.Command) ([]byte, error)
+}
+
+// FrameEncoder is the Encoder of a protocol that queues only frames of its own, with Session.Send
+// and Session.DeliverFrame. It also gets the session's *message.KeepAliveInfo.
+type FrameEncoder func(dst []byte, frame message.Command) ([]byte, error)
+
+// Append implements Encoder.
+func (f FrameEncoder) Append(dst []byte, c message.Command) ([]byte, error) { return f(dst, c) }
+
+// AppendDelivery implements Encoder.
+func (FrameEncoder) AppendDelivery(dst []byte, _ message.ConsumerID, _ message.Destination,
+	_ *message.Message, _ int32, _ int64) ([]byte, error) {
+	return dst, errors.ErrUnsupported
+}
+
+// AppendResponse implements Encoder.
+func (FrameEncoder) AppendResponse(dst []byte, _ int32) ([]byte, error) {
+	return dst, errors.ErrUnsupported
 }
 
 // FrameBudget accounts for the memory of a large frame while it is read. The session releases the

@@ -47,9 +47,14 @@ const (
 	stringBytes  = 16
 )
 
+// Sized is a protocol's own frame that holds memory of a size that the peer can choose.
+type Sized interface{ QueuedBytes() int }
+
 // cost returns the memory that a queued command holds in addition to its item.
 func cost(c message.Command) (bytes int, of trafficClass) {
 	switch c := c.(type) {
+	case Sized:
+		return commandBytes + c.QueuedBytes(), answers
 	case *message.Message:
 		return messageBytes + len(c.Content) + len(c.Properties), messages
 	case *message.MessageDispatch:
@@ -168,6 +173,24 @@ func (s *Session) Deliver(to message.ConsumerID, from message.Destination, m *me
 		kind: deliveryItem, consumer: to, from: from, msg: m, redelivery: redelivery,
 		size: int32(size), class: messages,
 	})
+}
+
+// DeliverFrame is Deliver for a protocol that wraps the message in a frame of its own, which goes
+// to Encoder.Append.
+func (s *Session) DeliverFrame(frame message.Command, m *message.Message) {
+	n, _ := cost(m)
+	s.put(item{kind: deliveryItem, cmd: frame, size: int32(itemBytes + commandBytes + n),
+		class: messages})
+}
+
+// OnWritten registers the callback that runs on the loop after Written has grown. Call it before
+// the first delivery.
+func (s *Session) OnWritten(f func()) {
+	s.onWritten = func() {
+		if s.writtenDue.Store(false); !s.closed {
+			f()
+		}
+	}
 }
 
 // Respond queues the plain success response to a command.
@@ -299,6 +322,9 @@ func (s *Session) runWriter(greeting []byte) {
 func (s *Session) writerEnded() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.heartbeat != nil {
+		s.heartbeat.Stop()
+	}
 	if s.writerDone = true; s.awaited {
 		s.awaited = false
 		s.cfg.Hub.addClosing(-1)
@@ -345,6 +371,9 @@ func (s *Session) subtractSent(bytes *[2]int64) {
 	if s.full.Load() {
 		s.drained()
 	}
+	if bytes[messages] > 0 && s.onWritten != nil && !s.writtenDue.Swap(true) {
+		s.cfg.Hub.loop.Post(s.onWritten)
+	}
 }
 
 // take fetches the next list of items from the loop, and appends a keep-alive if one is due and
@@ -373,25 +402,26 @@ func (s *Session) take(b []byte) ([]byte, bool, error) {
 }
 
 func (s *Session) encode(b []byte, it *item) ([]byte, error) {
-	switch it.kind {
-	case deliveryItem:
+	switch {
+	case it.cmd != nil:
+		return s.enc.Append(b, it.cmd)
+	case it.kind == deliveryItem:
 		return s.enc.AppendDelivery(b, it.consumer, it.from, it.msg, it.redelivery, s.wallMS)
-	case responseItem:
-		return s.enc.AppendResponse(b, it.correlation)
 	}
-	return s.enc.Append(b, it.cmd)
+	return s.enc.AppendResponse(b, it.correlation)
 }
 
 // reportUnsent passes an item that could not be encoded for this peer to Handler.Unsent.
 func (s *Session) reportUnsent(it item, err error) {
 	c := it.cmd
-	switch it.kind {
-	case deliveryItem:
+	switch {
+	case c != nil:
+	case it.kind == deliveryItem:
 		c = &message.MessageDispatch{
 			Consumer: it.consumer, Destination: it.from,
 			Message: it.msg, RedeliveryCounter: it.redelivery,
 		}
-	case responseItem:
+	default:
 		c = &message.Response{Correlation: it.correlation}
 	}
 	s.cfg.Hub.loop.Post(func() {

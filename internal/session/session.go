@@ -88,6 +88,7 @@ type Session struct {
 	out          *itemList // output of this iteration; like all lists, nil when empty
 	pendingBytes [2]int64  // bytes of out that are not in unsent yet, by traffic class
 	onRoom       []func()
+	onWritten    func() // set before the first delivery, and then also read by the writer
 
 	mu           sync.Mutex
 	waiting      *itemList // handed over by the loop, not yet taken by the writer
@@ -95,7 +96,8 @@ type Session struct {
 	awaited      bool      // the hub counts this session as closing
 	writerDone   bool
 	keepAliveDue bool
-	cause        error // the first reason for the end
+	heartbeat    *time.Timer // see Watch
+	cause        error       // the first reason for the end
 
 	// Owned by the writer, or by the loop while it writes; transport.Writer serializes the two:
 	current    *itemList
@@ -112,6 +114,7 @@ type Session struct {
 	unsent     [2]atomic.Int64 // queued bytes, by traffic class
 	written    atomic.Uint64   // deliveries encoded so far, plus cutBit
 	full       atomic.Bool     // Room returned false, and the queue has not drained since
+	writtenDue atomic.Bool     // a call of onWritten has been posted
 	loginTimer *time.Timer     // set before Up; nil unless guarded
 	trusted    atomic.Bool
 	free       chan *Batch   // batches that the reader may fill

@@ -151,61 +151,16 @@ func property(name string, value any) Property {
 		}
 		p.Type, p.Value = "list", "["+strings.Join(parts, ", ")+"]"
 	default:
-		p.Type, p.Value = scalarType(v), fmt.Sprint(v)
+		p.Type, p.Value = message.ScalarType(v), fmt.Sprint(v)
 	}
 	return p
-}
-
-func scalarType(value any) string {
-	switch value.(type) {
-	case bool:
-		return "boolean"
-	case int8:
-		return "byte"
-	case int16:
-		return "short"
-	case int32:
-		return "int"
-	case int64:
-		return "long"
-	case float32:
-		return "float"
-	}
-	return "double"
 }
 
 // Parse returns the value of a property that is to be sent, typed as in a primitive.Entry. An empty
 // type is "string".
 func (p Property) Parse() (value any, err error) {
-	var n int64
-	var f float64
-	switch p.Type {
-	case "", "string":
-		value = p.Value
-	case "boolean":
-		value, err = strconv.ParseBool(p.Value)
-	case "byte":
-		n, err = strconv.ParseInt(p.Value, 10, 8)
-		value = int8(n)
-	case "short":
-		n, err = strconv.ParseInt(p.Value, 10, 16)
-		value = int16(n)
-	case "int":
-		n, err = strconv.ParseInt(p.Value, 10, 32)
-		value = int32(n)
-	case "long":
-		value, err = strconv.ParseInt(p.Value, 10, 64)
-	case "float":
-		f, err = strconv.ParseFloat(p.Value, 32)
-		value = float32(f)
-	case "double":
-		value, err = strconv.ParseFloat(p.Value, 64)
-	default:
-		return nil, invalid("property %.80s: the type must be string, boolean, byte, short, int, long,"+
-			" float or double", p.Name)
-	}
-	if err != nil {
-		return nil, invalid("property %.80s: %.80q is not a value of type %s", p.Name, p.Value, p.Type)
+	if value, err = message.ParseScalar(p.Type, p.Value); err != nil {
+		return nil, invalid("property %.80s: %w", p.Name, err)
 	}
 	return value, nil
 }

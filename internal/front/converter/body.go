@@ -1,0 +1,75 @@
+package converter
+
+import (
+	"bytes"
+	"encoding/binary"
+	"strings"
+	"unicode/utf8"
+
+	"hopwire/internal/message"
+	"hopwire/openwire/primitive"
+)
+
+// MaxBodyBytes limits a body that is decompressed for a client.
+const MaxBodyBytes = 100 << 20
+
+const lengthBytes = 4 // the prefix of a text body
+
+// SetText gives a message a text body. Bytes that are not UTF-8 become U+FFFD.
+func SetText(m *message.Message, text []byte) {
+	m.Body = message.TextBody
+	if !sameInModifiedUTF8(text) {
+		m.Content = primitive.AppendText(nil, strings.ToValidUTF8(string(text), "\uFFFD"))
+		return
+	}
+	content := make([]byte, 0, lengthBytes+len(text))
+	m.Content = append(binary.BigEndian.AppendUint32(content, uint32(len(text))), text...)
+}
+
+// SetBytes gives a message a copy of body.
+func SetBytes(m *message.Message, body []byte) {
+	m.Body, m.Content = message.BytesBody, bytes.Clone(body)
+}
+
+// sameInModifiedUTF8 reports whether text is UTF-8 without NUL and without characters above U+FFFF,
+// so that Java's modified UTF-8 has the same bytes.
+func sameInModifiedUTF8(text []byte) bool {
+	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+		return false
+	}
+	for lead := byte(0xf0); lead <= 0xf4; lead++ {
+		if bytes.IndexByte(text, lead) >= 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// Content returns a message's body as it is encoded in OpenWire, but decompressed. The result must
+// not be changed.
+func Content(m *message.Message) ([]byte, error) {
+	switch {
+	case !m.Compressed:
+		return m.Content, nil
+	case m.Body == message.BytesBody:
+		return primitive.InflateBytes(m.Content, MaxBodyBytes)
+	}
+	return primitive.Inflate(m.Content, MaxBodyBytes)
+}
+
+// Text returns the body of a text message in valid UTF-8. The result must not be changed.
+func Text(m *message.Message) ([]byte, error) {
+	content, err := Content(m)
+	if err != nil || len(content) < lengthBytes {
+		return nil, err
+	}
+	// Modified UTF-8 that is also valid UTF-8 means the same. Old brokers write standard UTF-8.
+	if text := content[lengthBytes:]; utf8.Valid(text) {
+		return text, nil
+	}
+	text, err := primitive.Text(content)
+	if err != nil {
+		text = string(content[lengthBytes:])
+	}
+	return []byte(strings.ToValidUTF8(text, "\uFFFD")), nil
+}

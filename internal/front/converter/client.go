@@ -1,0 +1,266 @@
+package converter
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"hopwire/internal/front"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+	"hopwire/internal/session"
+)
+
+// Protocol is the state of one connection. Its methods run on the loop, and may call any method of
+// the Client.
+type Protocol interface {
+	// Frame handles a frame that the Reader has added to a batch.
+	Frame(f message.Command)
+	// Deliver handles a message for a consumer. It must call Client.Deliver exactly once, at once or
+	// later but in order, because the broker identifies deliveries by their number.
+	Deliver(d Delivery)
+	// Notify handles a *message.MessageDispatch without a message, which ends a browse or a pull, and
+	// a *message.ConsumerControl, with which the broker closes a slow consumer.
+	Notify(c message.Command)
+	// Fail handles the failure of a command that was executed without a callback, and the broker's
+	// reason for closing the connection.
+	Fail(err *message.Throwable)
+	// Down is called once at the end. Unless the broker has closed the connection itself, it still
+	// executes commands.
+	Down(err error)
+}
+
+// Client is one connection's client of the broker, and its session.Handler. It belongs to the loop.
+type Client struct {
+	*front.Conn
+	// ID is the connection's id. It is unique in a network, also across restarts.
+	ID message.ConnectionID
+
+	protocol Protocol
+	lastID   int32                              // of a command
+	pending  map[int32]func(*message.Throwable) // by command id
+	answered []func()                           // see WhenAnswered
+	sequence int64                              // of the last message
+	objects  int64                              // consumers, transactions and temporary destinations
+
+	// The broker must not be called while it calls the Client. depth counts such calls, and deferred
+	// has the commands that wait for their end.
+	depth     int
+	deferred  []message.Command
+	scheduled bool
+
+	deliveries uint64
+	unwritten  []autoAck
+	ack        message.MessageAck // reused
+}
+
+var (
+	idPrefix    = fmt.Sprintf("ID:hopwire-%016x-%d-1:", rand.Uint64(), time.Now().UnixMilli())
+	connections atomic.Int64
+)
+
+// New returns the Client of a connection.
+func New(c *front.Conn, p Protocol) *Client {
+	return &Client{Conn: c, protocol: p,
+		ID: message.ConnectionID(idPrefix + strconv.FormatInt(connections.Add(1), 10))}
+}
+
+// Loop returns the broker's loop, for its clock and timers.
+func (c *Client) Loop() *loop.Loop { return c.Options.Hub.Loop() }
+
+// Up implements session.Handler.
+func (c *Client) Up() {
+	c.ConnectThrough(outbox{c.Session, c})
+	c.Session.OnWritten(c.ackWritten)
+}
+
+// Receive implements session.Handler.
+func (c *Client) Receive(f message.Command) {
+	c.flush()
+	c.protocol.Frame(f)
+}
+
+// Unsent implements session.Handler. An Encoder that cannot encode a frame ends the connection.
+func (c *Client) Unsent(_ message.Command, err error) { c.Session.Close(err.Error()) }
+
+// Down implements session.Handler.
+func (c *Client) Down(err error) {
+	if c.Core != nil {
+		c.Session.Cut()
+		c.ackWritten()
+		c.flush()
+		c.protocol.Down(err)
+		c.flush()
+	}
+	c.Conn.Down(err)
+}
+
+// Execute passes a command to the broker. Commands are executed in the order of the calls. done, if
+// not nil, is called with the result when the effect is durable, possibly before Execute returns.
+// It is never called if the connection ends or the broker stops first.
+func (c *Client) Execute(cmd message.Command, done func(*message.Throwable)) {
+	if c.lastID++; c.lastID < 0 {
+		c.lastID = 1
+	}
+	*cmd.Head() = message.Header{CommandID: c.lastID, ResponseRequired: done != nil}
+	if done != nil {
+		if c.pending == nil {
+			c.pending = map[int32]func(*message.Throwable){}
+		}
+		c.pending[c.lastID] = done
+	}
+	c.deferred = append(c.deferred, cmd)
+	if c.depth == 0 {
+		c.flush()
+	} else if !c.scheduled {
+		c.scheduled = true
+		c.Loop().Soon(func() {
+			c.scheduled = false
+			c.flush()
+		})
+	}
+}
+
+// flush executes the deferred commands, and those that they cause.
+func (c *Client) flush() {
+	c.depth++
+	for i := 0; i < len(c.deferred); i++ {
+		c.Core.Handle(c.deferred[i])
+	}
+	clear(c.deferred)
+	c.deferred = c.deferred[:0]
+	c.depth--
+}
+
+// WhenAnswered calls f as soon as no command waits for its result.
+func (c *Client) WhenAnswered(f func()) {
+	if len(c.pending) == 0 {
+		f()
+		return
+	}
+	c.answered = append(c.answered, f)
+}
+
+// Login opens the connection with one session and one anonymous producer. Without a client id, the
+// connection's id is used. Frames that arrive meanwhile are held back. Call it from Protocol.Frame.
+func (c *Client) Login(clientID, user, password string, done func(*message.Throwable)) {
+	if clientID == "" {
+		clientID = string(c.ID)
+	}
+	info := &message.ConnectionInfo{ID: c.ID, ClientID: clientID, UserName: user, Password: password}
+	c.Execute(info, func(err *message.Throwable) {
+		if err != nil {
+			done(err)
+			return
+		}
+		c.Execute(&message.SessionInfo{ID: c.producer().SessionID()}, nil)
+		c.Execute(&message.ProducerInfo{ID: c.producer()}, done)
+	})
+}
+
+// Logout releases everything that the connection holds, as a client that closes in order does.
+func (c *Client) Logout(done func(*message.Throwable)) {
+	c.Session.Cut()
+	c.ackWritten()
+	c.Execute(&message.RemoveInfo{Object: c.ID, LastDelivered: message.LastDeliveredUnknown}, done)
+}
+
+// sessionNumber is that of a connection's only session.
+const sessionNumber = 1
+
+func (c *Client) producer() message.ProducerID {
+	return message.ProducerID{Connection: c.ID, Session: sessionNumber, Value: 1}
+}
+
+// Send gives a message its producer and sequence, and executes it. m.ID.Text is kept.
+func (c *Client) Send(m *message.Message, done func(*message.Throwable)) {
+	c.sequence++
+	m.Producer = c.producer()
+	m.ID.Producer, m.ID.Sequence = m.Producer, c.sequence
+	c.Execute(m, done)
+}
+
+// NewConsumerID returns an id for a message.ConsumerInfo.
+func (c *Client) NewConsumerID() message.ConsumerID {
+	c.objects++
+	return message.ConsumerID{Connection: c.ID, Session: sessionNumber, Value: c.objects}
+}
+
+// CloseConsumer closes a consumer. Its unacknowledged messages return to their queues.
+func (c *Client) CloseConsumer(id message.ConsumerID, done func(*message.Throwable)) {
+	c.ackQueued(id)
+	c.Execute(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnknown}, done)
+}
+
+// Begin starts a local transaction.
+func (c *Client) Begin(done func(*message.Throwable)) message.TransactionID {
+	c.objects++
+	id := message.TransactionID{Connection: c.ID, Value: c.objects}
+	c.Execute(&message.TransactionInfo{Connection: c.ID, ID: id, Type: message.Begin}, done)
+	return id
+}
+
+// CreateTemp creates a temporary destination, which lasts as long as the connection.
+func (c *Client) CreateTemp(kind message.Kind, done func(*message.Throwable)) message.Destination {
+	c.objects++
+	d := message.Destination{Kind: kind, Name: string(c.ID) + ":" + strconv.FormatInt(c.objects, 10)}
+	c.Execute(&message.DestinationInfo{Connection: c.ID, Destination: d}, done)
+	return d
+}
+
+// outbox is the broker's side of a Client. The Session provides the rest of conn.Outbox.
+type outbox struct {
+	*session.Session
+	c *Client
+}
+
+// Deliver implements conn.Outbox.
+func (o outbox) Deliver(to message.ConsumerID, from message.Destination, m *message.Message,
+	redelivery int32) {
+	o.c.depth++
+	o.c.protocol.Deliver(Delivery{Consumer: to, From: from, Message: m, Redelivery: redelivery})
+	o.c.depth--
+}
+
+// Respond implements conn.Outbox.
+func (o outbox) Respond(correlation int32) { o.Send(&message.Response{Correlation: correlation}) }
+
+// Send implements conn.Outbox.
+func (o outbox) Send(cmd message.Command) {
+	c := o.c
+	c.depth++
+	defer func() { c.depth-- }()
+	switch cmd := cmd.(type) {
+	case *message.Response:
+		c.answer(cmd.Correlation, cmd.Exception)
+	case *message.ConnectionError:
+		c.protocol.Fail(cmd.Exception)
+	case *message.MessageDispatch, *message.ConsumerControl:
+		c.protocol.Notify(cmd)
+	}
+}
+
+// Close implements conn.Outbox.
+func (o outbox) Close(why string) {
+	if why != "" {
+		o.Send(&message.ConnectionError{Exception: message.Exception(errors.New(why))})
+	}
+	o.Session.Close(why)
+}
+
+func (c *Client) answer(correlation int32, err *message.Throwable) {
+	done := c.pending[correlation]
+	if done == nil {
+		return
+	}
+	delete(c.pending, correlation)
+	done(err)
+	for len(c.pending) == 0 && len(c.answered) > 0 {
+		f := c.answered[0]
+		c.answered = c.answered[1:]
+		f()
+	}
+}

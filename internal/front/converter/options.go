@@ -1,0 +1,38 @@
+package converter
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/message"
+	"hopwire/internal/transport"
+)
+
+// defaultFrameLimit is that of OpenWire connectors.
+const defaultFrameLimit = 100 << 20
+
+// largestFrame is the limit if a connector asks for none. Sizes are 32-bit numbers.
+const largestFrame = math.MaxInt32 - 2<<20
+
+// FrameLimit returns a connector's wireFormat.maxFrameSize in bytes.
+func FrameLimit(o transport.Options) (int, error) {
+	if strings.EqualFold(o.WireFormat["maxFrameSizeEnabled"], "false") {
+		return largestFrame, nil
+	}
+	return Size(o, "maxFrameSize", defaultFrameLimit)
+}
+
+// Size returns an option with the prefix "wireFormat." that is a number of bytes.
+func Size(o transport.Options, name string, byDefault int) (int, error) {
+	text, set := o.WireFormat[name]
+	if !set {
+		return byDefault, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 1 {
+		return 0, message.Errorf(message.Protocol, "option wireFormat.%s: %q is not a positive whole"+
+			" number", name, text)
+	}
+	return int(min(n, largestFrame)), nil
+}

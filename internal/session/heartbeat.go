@@ -1,0 +1,31 @@
+package session
+
+import (
+	"time"
+
+	"hopwire/internal/message"
+)
+
+// Watch is Agreement.Inactivity for a protocol that negotiates it after the handshake, and for each
+// direction separately. It closes the connection if nothing arrives for silence, and has the
+// Encoder append a message.KeepAliveInfo each keepAlive unless other output is waiting. 0 switches
+// either off. Call it at most once.
+func (s *Session) Watch(silence, keepAlive time.Duration) {
+	s.conn.Watch(silence, 0, nil, func(error) {
+		s.fail(message.Errorf(message.Unavailable, "no data received for %v, although the %s client"+
+			" has promised heartbeats", silence, s.cfg.Codec.Name()))
+	})
+	if keepAlive <= 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heartbeat = time.AfterFunc(keepAlive, func() {
+		s.requestKeepAlive()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if !s.writerDone {
+			s.heartbeat.Reset(keepAlive)
+		}
+	})
+}
