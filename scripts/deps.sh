@@ -36,6 +36,7 @@ packages() {
   command -v strace >/dev/null || need+=(strace)
   command -v openssl >/dev/null || need+=(openssl)
   command -v "${CHROMIUM:-chromium}" >/dev/null || need+=(chromium fonts-dejavu-core)
+  /usr/bin/python3 -c 'import stomp' 2>/dev/null || need+=(python3-stomp)
   command -v npm >/dev/null || need+=(nodejs npm)
   [ ${#need[@]} -eq 0 ] && return
   if [ "$(id -u)" != 0 ]; then

@@ -24,7 +24,7 @@ func star(t *testing.T, attributes string) []string {
 }
 
 func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
-	const stomp = `<transportConnectors><transportConnector uri="stomp://127.0.0.1:61613"/>`
+	const xmpp = `<transportConnectors><transportConnector uri="xmpp://127.0.0.1:61222"/>`
 	const plugin = `<plugins><bean xmlns="http://www.springframework.org/schema/beans"` +
 		` class="com.example.Guard"/></plugins>`
 	for _, c := range []struct {
@@ -34,9 +34,9 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 		{loopbackListener, "", `^0 errors, 0 features not served, 0 differences, 0 risks\nserved\n\z`, 0},
 		{strings.Replace(loopbackListener, "127.0.0.1", "0.0.0.0", 1), "",
 			`m.xml:2: risk: connector in is open to the network.*\nserved\n\z`, 0},
-		{stomp + `<transportConnector uri="tcp://127.0.0.1:1"/></transportConnectors>`, "",
-			`m.xml:1: not served: [^\n]*stomp.*\npartly served\n\z`, 1},
-		{stomp + `</transportConnectors>`, "",
+		{xmpp + `<transportConnector uri="tcp://127.0.0.1:1"/></transportConnectors>`, "",
+			`m.xml:1: not served: [^\n]*xmpp.*\npartly served\n\z`, 1},
+		{xmpp + `</transportConnectors>`, "",
 			`no client and no other broker can connect.*\npartly served\n\z`, 1},
 		{plugin + loopbackListener, "", `m.xml:1: error: .*--ignore-unknown-plugins.*\nrefused\n\z`, 2},
 		{plugin + loopbackListener, "--ignore-unknown-plugins", `\npartly served\n\z`, 1},

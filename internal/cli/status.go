@@ -125,7 +125,7 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st),
 		storeUsage(st),
 		command.TextIf(storeFull(st), " FULL"), tempStoreUsage(st))
-	for _, line := range slices.Concat(st.LoginErrors, st.Warnings) {
+	for _, line := range slices.Concat(st.ConnectorErrors, st.LoginErrors, st.Warnings) {
 		terminal.Fprintf(out, "  warning: %s\n", line)
 	}
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', 0)

@@ -22,6 +22,12 @@ func (b *builder) scheme(u *URI, at Pos) *schema.Scheme {
 	return s
 }
 
+// IsOpenWire reports whether the URI is that of a connector that serves OpenWire.
+func (u *URI) IsOpenWire() bool {
+	s := schema.SchemeNamed(u.Scheme)
+	return s != nil && s.IsOpenWire()
+}
+
 // uri parses an attribute that is a URI; nil after a problem.
 func (b *builder) uri(n *bean, attribute string) *URI {
 	u, err := ParseURI(n.text(attribute))

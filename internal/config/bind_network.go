@@ -266,7 +266,7 @@ func (b *builder) dropUndialable(c *Network, at Pos) {
 	var dropped []*URI
 	for _, l := range c.Links {
 		l.Peers = slices.DeleteFunc(l.Peers, func(p Peer) bool {
-			drop := schema.SchemeNamed(p.URI.Scheme).Status != schema.Supported
+			drop := !p.URI.IsOpenWire()
 			if drop {
 				dropped = append(dropped, p.URI)
 			}
@@ -347,7 +347,7 @@ func (b *builder) peer(u *URI, at Pos) []Peer {
 		b.Mute(at)
 		return nil
 	}
-	if s.Status != schema.Supported {
+	if !s.IsOpenWire() {
 		return []Peer{{URI: u}}
 	}
 	if u.Host == "" || u.Port == "" || u.Port == "0" {

@@ -15,6 +15,10 @@ func Opened(b *config.Broker) []*config.Transport {
 		func(t *config.Transport) bool { return !t.AutoStart })
 }
 
+// Essential reports whether a broker refuses to start if it cannot open a connector. That holds for
+// plain OpenWire only. A file whose other connectors collide has always been accepted.
+func Essential(t *config.Transport) bool { return t.URI.IsOpenWire() }
+
 // NoListenerFix is what to do about a broker that no client can reach. It names loopback, because
 // the file may have meant its listeners to be encrypted.
 const NoListenerFix = "add a transportConnector with uri tcp://127.0.0.1:61616; for other" +
@@ -24,36 +28,50 @@ const NoListenerFix = "add a transportConnector with uri tcp://127.0.0.1:61616; 
 func Listeners(b *config.Broker) []Finding {
 	if len(Opened(b)) == 0 {
 		return []Finding{{Level: NotServed, Rule: NoListener, Pos: b.Pos,
-			Text:        "broker " + b.Name + " opens no tcp or ssl transport connector",
+			Text:        "broker " + b.Name + " opens no transport connector",
 			Consequence: "no client and no other broker can connect", Fix: NoListenerFix}}
 	}
-	if first, second := clash(b, b); first != nil {
+	const fix = "give each transport connector its own port"
+	if first, second := clash(b, b, essential); first != nil {
 		return []Finding{{Level: Error, Rule: PortClash, Pos: second.Pos, Text: SamePort(b, b),
-			Consequence: doesNotStart, Fix: "give each transport connector its own port"}}
+			Consequence: doesNotStart, Fix: fix}}
+	}
+	if first, second := clash(b, b, Opened); first != nil {
+		return []Finding{{Level: Risk, Rule: PortClash, Pos: second.Pos,
+			Text: describeClash(first, second), Consequence: "one of them is not opened", Fix: fix}}
 	}
 	return nil
 }
 
-// SamePort describes two listeners of two brokers that need the same port; "" if there are none.
-// If both arguments are one broker, it compares that broker's listeners with each other.
+// SamePort describes two essential listeners of two brokers that need the same port; "" if there
+// are none. If both arguments are one broker, it compares that broker's listeners with each other.
 func SamePort(a, b *config.Broker) string {
-	first, second := clash(a, b)
+	first, second := clash(a, b, essential)
 	if first == nil {
 		return ""
 	}
+	return describeClash(first, second)
+}
+
+func essential(b *config.Broker) []*config.Transport {
+	return slices.DeleteFunc(Opened(b), func(t *config.Transport) bool { return !Essential(t) })
+}
+
+func describeClash(first, second *config.Transport) string {
 	return fmt.Sprintf("%s and %s both listen on port %s", first.Pos, second.Pos, second.URI.Port) +
 		ofHosts(first.URI.Host, second.URI.Host)
 }
 
 // clash returns a listener of b and a later one of a that need the same port, in linear time.
-func clash(a, b *config.Broker) (first, second *config.Transport) {
+func clash(a, b *config.Broker, of func(*config.Broker) []*config.Transport,
+) (first, second *config.Transport) {
 	taken := ports{}
 	if a != b {
-		for _, t := range Opened(b) {
+		for _, t := range of(b) {
 			taken.add(t)
 		}
 	}
-	for _, t := range Opened(a) {
+	for _, t := range of(a) {
 		if holder := taken.holder(t); holder != nil {
 			return holder, t
 		}

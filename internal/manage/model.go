@@ -97,6 +97,8 @@ type Status struct {
 	Warnings List[string] `json:"warnings"`
 	// LoginErrors has a line for each realm or file of login modules that lets nobody in.
 	LoginErrors List[string] `json:"loginErrors"`
+	// ConnectorErrors has a line for each transport connector whose port could not be opened.
+	ConnectorErrors List[string] `json:"connectorErrors"`
 }
 
 // Connector is a transport connector.

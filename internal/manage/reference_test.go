@@ -66,7 +66,8 @@ var statusKeys = map[string]map[string]string{
 		"reasons":          "Refusals, discards and suppressions in the whole broker.",
 		"certificates": "Those of the key stores, the revocation lists, and trusted ones" +
 			" that expire.",
-		"loginErrors": "A line for each realm or file of login modules that lets nobody in.",
+		"connectorErrors": "A line for each transport connector whose port could not be opened.",
+		"loginErrors":     "A line for each realm or file of login modules that lets nobody in.",
 		"warnings": "A line for each of those that is 'expiring', and for each file that could not be" +
 			" reloaded.",
 	},

@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/front"
 	"hopwire/internal/front/openwire"
+	"hopwire/internal/front/stomp"
 	"hopwire/internal/message"
 	"hopwire/internal/persistence"
 )
@@ -16,6 +17,11 @@ var protocols = map[string]front.Protocol{
 	"nio":     openwire.Protocol,
 	"ssl":     openwire.Protocol,
 	"nio+ssl": openwire.Protocol,
+
+	"stomp":         stomp.Protocol,
+	"stomp+nio":     stomp.Protocol,
+	"stomp+ssl":     stomp.Protocol,
+	"stomp+nio+ssl": stomp.Protocol,
 }
 
 // stores maps a persistence adapter to its store.

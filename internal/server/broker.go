@@ -47,6 +47,7 @@ type Broker struct {
 	controls   *rungroup.Group // the control socket, which outlives everything
 	hub        *session.Hub
 	listeners  []listener
+	unopened   []string // why each other transport connector is not open
 	keys       *sslContexts
 	inProcess  *transport.InProcess // connections from within the process
 	networks   []*networkConnector

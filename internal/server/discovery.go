@@ -151,7 +151,9 @@ func (b *Broker) publish() {
 				"connector", t.Name, "published", uri,
 				"error", err)
 		}
-		first = cmp.Or(first, uri)
+		if t.URI.IsOpenWire() {
+			first = cmp.Or(first, uri)
+		}
 		if t.Cluster != nil {
 			cluster := *t.Cluster
 			cluster.URL = uri

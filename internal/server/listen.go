@@ -42,24 +42,23 @@ func addressOf(u *config.URI, port string) string {
 func (b *Broker) listen() (inProcess *front.Listener, err error) {
 	o := front.Options{Broker: b.core, Hub: b.hub, Group: b.group,
 		Peers: link.NewPeers(b.bridgeManager, b.log), Log: b.log}
-	for _, t := range configcheck.Opened(b.config) {
-		o.Name, o.URI, o.LinkStealing, o.Quota = t.Name, t.URI.Text(), t.LinkStealing, t.Quota
-		if o.Protocol, err = registry.Protocol(t.URI.Scheme); err != nil {
-			return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
-		}
-		if t.URI.Encrypted() {
-			if o.Keys, err = b.keys.get(b.config.TLS); err != nil {
-				return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
+	all := configcheck.Opened(b.config)
+	for _, essential := range []bool{true, false} { // the essential ones get their ports first
+		for _, t := range all {
+			if configcheck.Essential(t) != essential {
+				continue
+			}
+			l, err := b.openConnector(t, o)
+			switch {
+			case err == nil:
+				b.listeners = append(b.listeners, listener{l, t})
+			case essential:
+				return nil, err
+			default:
+				b.log.Error("the broker runs without a transport connector", "error", err)
+				b.unopened = append(b.unopened, err.Error())
 			}
 		}
-		l, err := front.Listen(o)
-		if err != nil {
-			if t.Name == t.URI.String() { // unnamed; the error begins with its address
-				return nil, fmt.Errorf("%s: connector %w", t.Pos, err)
-			}
-			return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
-		}
-		b.listeners = append(b.listeners, listener{l, t})
 	}
 	o.Name, o.URI, o.LinkStealing, o.Quota = "vm", "", false, nil
 	b.inProcess = transport.NewInProcess(b.config.Name)
@@ -67,15 +66,36 @@ func (b *Broker) listen() (inProcess *front.Listener, err error) {
 	return front.Listen(o)
 }
 
-// configuredURL returns the URI of the first connector, before any port is open.
+func (b *Broker) openConnector(t *config.Transport, o front.Options) (l *front.Listener,
+	err error) {
+	o.Name, o.URI, o.LinkStealing, o.Quota = t.Name, t.URI.Text(), t.LinkStealing, t.Quota
+	if o.Protocol, err = registry.Protocol(t.URI.Scheme); err == nil && t.URI.Encrypted() {
+		o.Keys, err = b.keys.get(b.config.TLS)
+	}
+	if err == nil {
+		l, err = front.Listen(o)
+		if err != nil && t.Name == t.URI.String() { // unnamed; the error begins with its address
+			return nil, fmt.Errorf("%s: connector %w", t.Pos, err)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: connector %s: %w", t.Pos, t.Name, err)
+	}
+	return l, nil
+}
+
+// configuredURL returns the URI of the first OpenWire connector, before any port is open.
 func (b *Broker) configuredURL() string {
 	for _, t := range configcheck.Opened(b.config) {
-		return t.URI.String()
+		if configcheck.Essential(t) {
+			return t.URI.String()
+		}
 	}
 	return "vm://" + b.config.Name
 }
 
-// Connectors returns the open transport connectors, in the order of the configuration.
+// Connectors returns the open transport connectors: those for OpenWire and then the others, each in
+// the order of the configuration.
 func (b *Broker) Connectors() []manage.Connector {
 	var out []manage.Connector
 	for _, l := range b.listeners {
@@ -84,9 +104,9 @@ func (b *Broker) Connectors() []manage.Connector {
 	return out
 }
 
-// URL returns the address of the broker's first transport connector, or "" if it has none.
+// URL returns the address of the broker's first OpenWire connector, or "" if it has none.
 func (b *Broker) URL() string {
-	if len(b.listeners) == 0 {
+	if len(b.listeners) == 0 || !b.listeners[0].config.URI.IsOpenWire() {
 		return ""
 	}
 	return b.listeners[0].address()

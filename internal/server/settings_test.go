@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/front/stomp"
 	"hopwire/internal/settings"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/transport"
@@ -97,6 +98,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 	type effect struct {
 		socket transport.Options
 		offer  wire.Offer
+		stomp  stomp.Settings
 	}
 	of := func(place, text string) effect {
 		u, err := transport.ParseURI(text)
@@ -111,12 +113,16 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		if o.WireFormat = nil; place == "client" { // each side reads only its own fields
+		ofStomp, err := stomp.SettingsOf(o)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if o.WireFormat, o.Protocol = nil, nil; place == "client" { // each side reads only its own fields
 			o.TLS.NeedClientAuth, o.TLS.WantClientAuth, o.TLS.CheckClientName = false, false, false
 		} else {
 			o.TLS.SkipServerName = false
 		}
-		return effect{o, offer}
+		return effect{o, offer, ofStomp}
 	}
 	base := of("server", "ssl://h:1") // it has all options of tcp, and those of TLS
 	for _, place := range []string{"server", "client", "transport.", "wireFormat."} {
@@ -129,7 +135,11 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 				continue // the reader removes the first, and the broker acts on the second
 			}
 			name := strings.Replace(a.Name, "*", "x", 1)
-			set := of(place, "ssl://h:1?"+prefix+name+"="+other(&a))
+			value := other(&a)
+			if name == "defaultHeartBeat" {
+				value = "500,500"
+			}
+			set := of(place, "ssl://h:1?"+prefix+name+"="+value)
 			if ignored := set.socket.Ignored; len(ignored) > 0 && place == "client" {
 				t.Errorf("%s of a peer: the reader accepts it and dialling does not", name)
 			}

@@ -94,7 +94,7 @@ func (b *Broker) newStatus(core inspect.Status, f session.FrameStats,
 			Address: l.address()})
 	}
 	s.FromBroker(core, b.serverReasons(f))
-	s.LoginErrors = b.loginErrors()
+	s.LoginErrors, s.ConnectorErrors = b.loginErrors(), b.unopened
 	b.keys.describe(s)
 	s.FrameBytes, s.FrameLimitBytes, s.FramesWaiting = f.Bytes, f.LimitBytes, f.Waiting
 	return s

@@ -41,12 +41,15 @@ func (d Dial) fits() bool {
 	return text == ""
 }
 
-// Mismatch says why the two sides' settings for TLS exclude each other, and what to do. text is ""
-// if they do not.
+// Mismatch says why the two sides' protocols or TLS settings exclude each other, and what to do.
+// text is "" if they do not.
 func (d Dial) Mismatch() (text, fix string) {
 	to := d.Listener.URI
 	listener := fmt.Sprintf("connector %s of broker %s", d.Listener.Name, d.Peer.Name)
 	switch {
+	case !to.IsOpenWire():
+		return fmt.Sprintf("%s is the port of %s, which serves %s", d.URI, listener, to.Scheme),
+			"use the port of an OpenWire connector"
 	case d.URI.Encrypted() && !to.Encrypted():
 		return fmt.Sprintf("%s uses TLS, but %s is plain %s", d.URI, listener, to.Scheme),
 			"use ssl on both sides, or tcp on both"

@@ -31,6 +31,8 @@ type Options struct {
 
 	// WireFormat are the wireFormat.* options, without the prefix.
 	WireFormat map[string]string
+	// Protocol are the options of protocols other than OpenWire, without the prefix "transport.".
+	Protocol map[string]string
 	// Ignored are the names of unknown options, sorted.
 	Ignored []string
 }
@@ -46,7 +48,7 @@ func DefaultOptions() Options {
 	return Options{
 		ConnectionTimeout: DefaultConnectionTimeout, StallTimeout: DefaultStallTimeout,
 		SoLinger: -1, TCPNoDelay: true, InactivityMonitor: true, SendKeepAlive: true,
-		WireFormat: map[string]string{},
+		WireFormat: map[string]string{}, Protocol: map[string]string{},
 	}
 }
 
@@ -70,6 +72,10 @@ func ParseOptions(u URI) (Options, error) {
 			continue
 		}
 		short := strings.TrimPrefix(strings.TrimPrefix(name, "transport."), "socket.")
+		if protocolOptions[short] {
+			o.Protocol[short] = value
+			continue
+		}
 		known, allowed := o.set(short, value)
 		if slices.Contains(tlsconfig.OptionNames, short) { // without TLS, package config reports it
 			if known = true; u.Encrypted() && !o.TLS.Set(short, value) {
@@ -100,6 +106,10 @@ func (o *Options) handshakeTimeout() time.Duration {
 var inactivity = map[string]bool{
 	"maxInactivityDuration":            true,
 	"maxInactivityDurationInitalDelay": true, "minmumWireFormatVersion": true,
+}
+
+var protocolOptions = map[string]bool{
+	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, // STOMP
 }
 
 // harmless are ActiveMQ's options for mechanisms that Hopwire does not have.

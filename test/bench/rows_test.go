@@ -53,6 +53,12 @@ var groups = []group{
 		{30, "as 6, with ten priorities", new(priorities),
 			[]line{{cpu, none, none}, {rate, none, none}, {cpuOfPlain, most(120), none}}},
 	}},
+	{name: "stomp", rows: []row{
+		{40, "STOMP, queue, non-persistent, 1-1", new(overStomp(transient)),
+			[]line{{cpu, times(5), none}, {rate, none, none}}},
+		{41, "STOMP, persistent, window of 100 unconfirmed, 1-1", new(overStomp(windowed)),
+			[]line{{cpu, times(5), none}, {rate, none, none}}},
+	}},
 	{name: "network", rows: []row{
 		{11, "one bridge, persistent", new(over(1, persistent)),
 			[]line{{cpu, times(12), times(25)}, {rate, times(12), times(25)}}},

@@ -69,6 +69,17 @@ func openSSL() string {
 	return ""
 }
 
+// python is Debian's, which finds Debian's packages.
+const python = "/usr/bin/python3"
+
+// stompPy returns why Python has no stomp.py, or "".
+func stompPy() string {
+	if exec.Command(python, "-c", "import stomp").Run() != nil {
+		return python + " cannot import stomp"
+	}
+	return ""
+}
+
 // chromium returns why there is no browser, or "".
 func chromium() string {
 	if _, err := exec.LookPath(cmp.Or(os.Getenv("CHROMIUM"), "chromium")); err != nil {
@@ -114,7 +125,8 @@ func Missing() (lines []string) {
 	_, npm := node()
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
 		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
-		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"Root", root()}} {
+		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"StompPy", stompPy()},
+		{"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
@@ -181,6 +193,13 @@ func Slapd(t testing.TB) string {
 func OpenSSL(t testing.TB) {
 	t.Helper()
 	require(t, "OpenSSL", openSSL())
+}
+
+// StompPy requires stomp.py, and returns the path of the Python that has it.
+func StompPy(t testing.TB) string {
+	t.Helper()
+	require(t, "StompPy", stompPy())
+	return python
 }
 
 // Chromium requires the browser that $CHROMIUM names, or else chromium in the PATH.

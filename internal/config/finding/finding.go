@@ -57,7 +57,7 @@ const (
 	Risk
 	// Differs is behaviour that differs from ActiveMQ's.
 	Differs
-	// Unserved is a feature that users or clients will miss, such as a STOMP listener.
+	// Unserved is a feature that users or clients will miss, such as an XMPP listener.
 	Unserved
 )
 

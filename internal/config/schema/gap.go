@@ -24,7 +24,7 @@ const (
 
 // The gaps that several settings share.
 var (
-	otherProtocol = harmless("it applies to STOMP, MQTT, AMQP or auto connectors only")
+	otherProtocol = harmless("it applies to MQTT, AMQP or auto connectors only")
 	noJavaCode    = unserved("Hopwire cannot run Java code", keepActiveMQ)
 	noJMSBridge   = unserved("no messages are exchanged with the other JMS provider", onAPeer)
 	noProxy       = unserved("the proxy's port is not opened",

@@ -69,6 +69,9 @@ type Scheme struct {
 	Bind, Dial bool
 }
 
+// IsOpenWire reports whether a connector of this scheme serves OpenWire, which is what bridges use.
+func (s *Scheme) IsOpenWire() bool { return s.Status == Supported && s.Dial }
+
 // Schemes returns every known scheme of a transport. The result must not be changed.
 func Schemes() []Scheme { return schemes }
 
@@ -81,10 +84,10 @@ var schemes = []Scheme{
 	{"nio+ssl", Supported, "OpenWire over TLS, the same as ssl", true, true},
 	{"auto+ssl", Unsupported, "protocol detection over TLS", true, true},
 	{"auto+nio+ssl", Unsupported, "protocol detection over TLS", true, true},
-	{"stomp", Unsupported, "STOMP", true, false},
-	{"stomp+nio", Unsupported, "STOMP", true, false},
-	{"stomp+ssl", Unsupported, "STOMP over TLS", true, false},
-	{"stomp+nio+ssl", Unsupported, "STOMP over TLS", true, false},
+	{"stomp", Supported, "STOMP", true, false},
+	{"stomp+nio", Supported, "STOMP", true, false},
+	{"stomp+ssl", Supported, "STOMP over TLS", true, false},
+	{"stomp+nio+ssl", Supported, "STOMP over TLS", true, false},
 	{"mqtt", Unsupported, "MQTT", true, false},
 	{"mqtt+nio", Unsupported, "MQTT", true, false},
 	{"mqtt+ssl", Unsupported, "MQTT over TLS", true, false},
@@ -170,8 +173,10 @@ var inactivityOptions = []Attribute{
 
 // protocolOptions are options of protocols other than OpenWire.
 var protocolOptions = []Attribute{
-	missing("defaultHeartBeat", Text, "0,0", otherProtocol),
-	missing("hbGracePeriodMultiplier", Float, "1.0", otherProtocol),
+	attr("defaultHeartBeat", Text, "0,0", Supported,
+		"STOMP: the heart-beat header of a client that sends none"),
+	attr("hbGracePeriodMultiplier", Float, "1.0", Supported,
+		"STOMP: a client is disconnected after twice its heart-beat interval, times this"),
 	missing("defaultKeepAlive", Millis, "0", otherProtocol),
 	missing("publishDollarTopics", Bool, "false", otherProtocol),
 	missing("subscriptionStrategy", Text, "mqtt-default-subscriptions", otherProtocol),
@@ -207,7 +212,7 @@ var wireFormatOptions = []Attribute{
 	attr("providerVersion", Text, "", NoEffect, ""),
 	attr("platformDetails", Text, "", NoEffect, ""),
 	attr("includePlatformDetails", Bool, "false", NoEffect, ""),
-	missing("maxDataLength", Size, "104857600", otherProtocol),
+	attr("maxDataLength", Size, "104857600", Supported, "STOMP: the largest body in bytes").from(1),
 	missing("connectionAttemptTimeout", Millis, "30000", otherProtocol),
 	missing("connectAttemptTimeout", Millis, "30000", otherProtocol),
 	missing("maxAmqpFrameSize", Size, "131072", otherProtocol),

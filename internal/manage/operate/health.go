@@ -48,6 +48,9 @@ func HealthOf(s *manage.Status) Health {
 	for _, line := range s.LoginErrors {
 		add("login", "%s", line)
 	}
+	for _, line := range s.ConnectorErrors {
+		add("listener", "%s", line)
+	}
 	if len(s.Connectors) == 0 {
 		add("listener", "there is no transport connector, so no client can connect")
 	}

@@ -77,6 +77,9 @@ func New(t testing.TB, k Kind, o Options) *Broker {
 	if o.Port == 0 {
 		o.Port = FreePort(t)
 	}
+	for o.Stomp && (o.stompPort == 0 || o.stompPort == o.Port) {
+		o.stompPort = FreePort(t)
+	}
 	for o.TLS != "" && (o.tlsPort == 0 || o.tlsPort == o.Port) {
 		o.tlsPort = FreePort(t)
 	}
@@ -116,6 +119,9 @@ func (b *Broker) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.It
 
 // URL returns the address of the OpenWire listener as an ActiveMQ tcp:// URL.
 func (b *Broker) URL() string { return "tcp://" + b.Addr() }
+
+// StompPort returns the port of Options.Stomp.
+func (b *Broker) StompPort() int { return b.o.stompPort }
 
 // TLSURL returns the ssl:// URL of the listener of Options.TLS, for a name of the loopback address.
 func (b *Broker) TLSURL(host string) string { return fmt.Sprintf("ssl://%s:%d", host, b.o.tlsPort) }

@@ -11,6 +11,7 @@ type Options struct {
 	Port       int         // of the OpenWire listener; a free one by default
 	Transport  string      // options of the listener's URI, such as "maximumConnections=5"
 	TLS        string      // scheme?options of a second listener; Elements must have an <sslContext>
+	Stomp      bool        // also listen for STOMP
 	Listener   string      // more attributes of <transportConnector>
 	Persistent bool        // store messages in the data directory instead of in memory
 	Connectors []Connector // network connectors
@@ -25,7 +26,7 @@ type Options struct {
 	JVM        []string    // more options of an ActiveMQ's JVM
 	Config     string      // a whole activemq.xml instead; {port} and {data} are filled in
 
-	tlsPort int
+	tlsPort, stompPort int
 }
 
 // Connector is a network connector.
@@ -91,14 +92,18 @@ func (o Options) render(port int, data string) string {
 	if o.Transport != "" {
 		uri += "?" + o.Transport
 	}
-	secure := ""
+	others := ""
 	if scheme, options, _ := strings.Cut(o.TLS, "?"); scheme != "" {
-		secure = fmt.Sprintf(`<transportConnector name="tls" uri="%s"/>`,
+		others = fmt.Sprintf(`<transportConnector name="tls" uri="%s"/>`,
 			escape(strings.TrimSuffix(fmt.Sprintf("%s://127.0.0.1:%d?%s", scheme, o.tlsPort, options), "?")))
 	}
-	// The listener with TLS comes first, so that it is open once the plain one answers.
+	if o.Stomp {
+		others += fmt.Sprintf(`<transportConnector name="stomp" uri="stomp://127.0.0.1:%d"/>`,
+			o.stompPort)
+	}
+	// The other listeners come first, so that they are open once the plain one answers.
 	fmt.Fprintf(&b, "<transportConnectors>%s<transportConnector name=\"openwire\" uri=\"%s\" %s/>"+
-		"</transportConnectors>\n%s</broker></beans>\n", secure, escape(uri), o.Listener, o.Elements)
+		"</transportConnectors>\n%s</broker></beans>\n", others, escape(uri), o.Listener, o.Elements)
 	return b.String()
 }
 

@@ -1,0 +1,237 @@
+package stomp
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+	"hopwire/internal/transport"
+	"hopwire/openwire/primitive"
+)
+
+// reply is a frame to the client that carries no message.
+type reply struct {
+	message.Header
+	version version
+	command string
+	headers []header
+	body    string
+}
+
+// QueuedBytes implements session.Sized.
+func (r *reply) QueuedBytes() int {
+	n := len(r.body)
+	for _, h := range r.headers {
+		n += len(h.value)
+	}
+	return n
+}
+
+// delivery is a MESSAGE frame.
+type delivery struct {
+	message.Header
+	converter.Delivery
+	version version
+	to      *subscription
+	serial  uint64 // 0 if it is not to be acknowledged
+	// The client's own names of its temporary destinations, or "".
+	destination, replyTo string
+}
+
+// encoder encodes the frames of one connection.
+type encoder struct {
+	apart func(at int, body []byte) // session.Stream.WriteApart
+	// The last destination that was formatted.
+	name   message.Destination
+	header string
+}
+
+// append is a session.FrameEncoder.
+func (e *encoder) append(dst []byte, frame message.Command) ([]byte, error) {
+	switch f := frame.(type) {
+	case *delivery:
+		return e.appendMessage(dst, f), nil
+	case *reply:
+		w := headerWriter{append(append(dst, f.command...), '\n'), f.version}
+		for _, h := range f.headers {
+			w.text(h.name, h.value)
+		}
+		w.b = append(append(w.b, '\n'), strings.ReplaceAll(f.body, "\x00", "\uFFFD")...)
+		return append(w.b, frameEnd...), nil
+	case *message.KeepAliveInfo:
+		return append(dst, '\n'), nil
+	}
+	return dst, nil
+}
+
+// frameEnd has ActiveMQ's newline after the NUL, which some old clients wait for.
+const frameEnd = "\x00\n"
+
+func (e *encoder) appendMessage(dst []byte, d *delivery) []byte {
+	w, m := headerWriter{append(dst, "MESSAGE\n"...), d.version}, d.Message
+	if m.Destination != e.name {
+		e.name, e.header = m.Destination, formatDestination(m.Destination)
+	}
+	if d.destination == "" {
+		d.destination = e.header
+	}
+	w.text("destination", d.destination)
+	w.text("message-id", m.ID.String())
+	w.optional("subscription", d.to.id)
+	if d.serial > 0 && d.version == v12 {
+		w.b = append(strconv.AppendInt(append(w.b, "ack:"...), d.Consumer.Value, 10), '-')
+		w.b = append(strconv.AppendUint(w.b, d.serial, 10), '\n')
+	}
+	body := bodyOf(m, d.to.transformation)
+	if body.binary || bytes.IndexByte(body.content, 0) >= 0 {
+		w.number("content-length", int64(len(body.content)))
+	}
+	w.optional("transformation", body.transformation)
+	w.optional("transformation-error", body.problem)
+	w.jmsHeaders(d)
+	w.properties(d, &body)
+	w.b = append(w.b, '\n')
+	if len(body.content) >= transport.ApartBytes {
+		e.apart(len(w.b), body.content)
+	} else {
+		w.b = append(w.b, body.content...)
+	}
+	return append(w.b, frameEnd...)
+}
+
+// headerWriter appends headers to a frame.
+type headerWriter struct {
+	b       []byte
+	version version
+}
+
+func (w *headerWriter) jmsHeaders(d *delivery) {
+	m := d.Message
+	w.number("expires", m.Expiration)
+	w.number("priority", int64(m.Priority))
+	w.number("timestamp", m.Timestamp)
+	if m.Persistent {
+		w.text("persistent", "true")
+	}
+	if d.Redelivery > 0 {
+		w.text("redelivered", "true")
+	}
+	if d.replyTo == "" && !m.ReplyTo.IsZero() {
+		d.replyTo = formatDestination(m.ReplyTo)
+	}
+	if !m.OriginalDestination.IsZero() {
+		w.text("original-destination", formatDestination(m.OriginalDestination))
+	}
+	w.optional("reply-to", d.replyTo)
+	w.optional("correlation-id", m.CorrelationID)
+	w.optional("type", m.Type)
+	w.optional("JMSXUserID", m.UserID)
+	w.optional("JMSXGroupID", m.GroupID)
+	if m.GroupSequence != 0 {
+		w.number("JMSXGroupSeq", int64(m.GroupSequence))
+	}
+	if m.GroupFirst {
+		w.text("JMSXGroupFirstForConsumer", "true")
+	}
+}
+
+// properties appends the message's properties. Many clients let the last of two headers count, so
+// a property is left out if it could pass for a header of the broker.
+func (w *headerWriter) properties(d *delivery, body *body) {
+	m := d.Message
+	entries, _ := primitive.ParseMap(m.Properties) // without them, the body is still of use
+	for _, p := range entries {
+		taken := false
+		switch strings.TrimSpace(p.Key) {
+		case "", "destination", "message-id", "subscription", "ack", "content-length", "expires",
+			"priority", "timestamp", "persistent", "redelivered", "JMSXUserID":
+			taken = true
+		case "browser":
+			taken = d.to.info.Browser
+		case "reply-to":
+			taken = d.replyTo != ""
+		case "original-destination":
+			taken = !m.OriginalDestination.IsZero()
+		case "correlation-id":
+			taken = m.CorrelationID != ""
+		case "type":
+			taken = m.Type != ""
+		case "JMSXGroupID":
+			taken = m.GroupID != ""
+		case "transformation":
+			taken = body.transformation != ""
+		case "transformation-error":
+			taken = body.problem != ""
+		}
+		if !taken {
+			w.text(p.Key, formatValue(p.Value))
+		}
+	}
+}
+
+// formatValue returns the text of a value of a primitive.Entry.
+func formatValue(value any) string {
+	switch v := value.(type) {
+	case string:
+		return v
+	case nil:
+		return "null"
+	case primitive.Char:
+		return string(rune(v))
+	case []byte:
+		return base64.StdEncoding.EncodeToString(v)
+	case float32, float64:
+		text := fmt.Sprint(v)
+		if strings.Trim(text, "-0123456789") == "" {
+			text += ".0" // as Java writes it
+		}
+		return text
+	}
+	return fmt.Sprint(value)
+}
+
+func (w *headerWriter) number(name string, n int64) {
+	w.b = append(strconv.AppendInt(append(append(w.b, name...), ':'), n, 10), '\n')
+}
+
+func (w *headerWriter) optional(name, value string) {
+	if value != "" {
+		w.text(name, value)
+	}
+}
+
+func (w *headerWriter) text(name, value string) {
+	w.escape(name, true)
+	w.b = append(w.b, ':')
+	w.escape(value, false)
+	w.b = append(w.b, '\n')
+}
+
+// escape appends a header's name or value so that it cannot end the header or the frame. STOMP 1.0
+// has no escapes, so there the characters that would do that are written as in 1.2, and arrive
+// changed. No version can carry NUL, and 1.1 has no escape for CR.
+func (w *headerWriter) escape(text string, isName bool) {
+	for _, r := range text { // bytes that are not UTF-8 become U+FFFD
+		switch {
+		case r == '\n':
+			w.b = append(w.b, `\n`...)
+		case r == '\r' && w.version == v11:
+			w.b = append(w.b, `\\r`...)
+		case r == '\r':
+			w.b = append(w.b, `\r`...)
+		case r == ':' && (isName || w.version != v10):
+			w.b = append(w.b, `\c`...)
+		case r == '\\' && w.version != v10:
+			w.b = append(w.b, `\\`...)
+		case r == 0:
+			w.b = append(w.b, "\uFFFD"...)
+		default:
+			w.b = utf8.AppendRune(w.b, r)
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package stomp
+
+import (
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+	"hopwire/openwire/primitive"
+)
+
+const defaultPriority = 4
+
+// convert builds the message of a SEND. Destinations that may be temporary ones of the client are
+// left to the connection, which knows them.
+func (r *reader) convert(f *frame, body []byte) error {
+	m := &message.Message{Priority: defaultPriority, Timestamp: time.Now().UnixMilli()}
+	to, err := f.require("destination")
+	if err == nil && !namesOwnTemp(to) {
+		m.Destination, err = r.names.parse(to)
+	}
+	if err != nil {
+		return err
+	}
+	var properties primitive.Map
+	for i, h := range f.headers {
+		if isRepeated(f.headers, i) {
+			continue
+		}
+		isProperty, err := setHeader(m, h)
+		if isProperty {
+			var value any
+			value, err = propertyValue(h)
+			properties = append(properties, primitive.Entry{Key: h.name, Value: value})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := setBody(m, f, body, &properties); err != nil {
+		return err
+	}
+	if len(properties) > 0 {
+		if m.Properties, err = primitive.AppendMap(nil, properties); err != nil {
+			return refuse("invalid header: %w", err)
+		}
+	}
+	f.message = m
+	return nil
+}
+
+func isRepeated(headers []header, i int) bool {
+	for _, earlier := range headers[:i] {
+		if earlier.name == headers[i].name {
+			return true
+		}
+	}
+	return false
+}
+
+// setHeader sets the field of a message that a header stands for, or reports that there is none.
+// Values are copied, so that the message does not keep the whole frame in memory.
+func setHeader(m *message.Message, h header) (isProperty bool, err error) {
+	var n int64
+	switch h.name {
+	case "correlation-id", "JMSCorrelationID":
+		m.CorrelationID, err = shortText(h)
+	case "type", "JMSType":
+		m.Type, err = shortText(h)
+	case "JMSXGroupID":
+		m.GroupID, err = shortText(h)
+	case "JMSXGroupSeq":
+		n, err = number(h, math.MinInt32, math.MaxInt32)
+		m.GroupSequence = int32(n)
+	case "expires", "JMSExpiration":
+		m.Expiration, err = number(h, math.MinInt64, math.MaxInt64)
+	case "timestamp", "JMSTimestamp":
+		m.Timestamp, err = number(h, math.MinInt64, math.MaxInt64)
+	case "priority", "JMSPriority":
+		n, err = number(h, math.MinInt32, math.MaxInt32)
+		m.Priority = uint8(min(max(n, 0), 9))
+	case "persistent":
+		m.Persistent = strings.EqualFold(h.value, "true")
+	case "JMSDeliveryMode":
+		m.Persistent = h.value == "2" || strings.EqualFold(h.value, "PERSISTENT") ||
+			strings.EqualFold(h.value, "true")
+	case "JMSReplyTo":
+		if !namesOwnTemp(h.value) {
+			m.ReplyTo, err = parseDestination(h.value, nil)
+		}
+	case "reply-to":
+		if !hasPrefix(h.value) { // an address of the application's own
+			return true, nil
+		}
+		if !namesOwnTemp(h.value) {
+			m.ReplyTo, err = parseDestination(h.value, nil)
+		}
+	case "destination", "receipt", "transaction", "content-length":
+	case "message-id", "subscription", "ack", "redelivered", "JMSXUserID", "JMSXDeliveryCount":
+		// The broker sets these. A client that passes on a message that it got repeats them.
+	default:
+		return true, nil
+	}
+	return false, err
+}
+
+// maxShortText is the length in bytes that a message's text fields can have in OpenWire.
+const maxShortText = math.MaxInt16 - 1
+
+func shortText(h header) (string, error) {
+	if primitive.ModifiedLen(h.value) > maxShortText {
+		return "", refuse("header %s is longer than %d bytes", h.name, maxShortText)
+	}
+	return strings.Clone(h.value), nil
+}
+
+func number(h header, low, high int64) (int64, error) {
+	n, err := strconv.ParseInt(strings.TrimSpace(h.value), 10, 64)
+	switch {
+	case err != nil:
+		return 0, refuse("header %s: %.40q is not a whole number", h.name, h.value)
+	case n < low || n > high:
+		return 0, refuse("header %s: %d is not from %d to %d", h.name, n, low, high)
+	}
+	return n, nil
+}
+
+// propertyValue returns a header's value as a property: a string, except for the scheduler's
+// numbers.
+func propertyValue(h header) (any, error) {
+	switch h.name {
+	case "AMQ_SCHEDULED_DELAY", "AMQ_SCHEDULED_PERIOD":
+		return number(h, 0, math.MaxInt64)
+	case "AMQ_SCHEDULED_REPEAT":
+		n, err := number(h, -1, math.MaxInt32)
+		return int32(n), err
+	}
+	return h.value, nil
+}
+
+// setBody makes a bytes message of a frame with content-length, and a text message of any other,
+// unless its headers ask for something else.
+func setBody(m *message.Message, f *frame, body []byte, properties *primitive.Map) error {
+	_, isBytes := f.lookup("content-length")
+	if how, ok := f.lookup("transformation"); ok && !isBytes && how != jmsByte {
+		err := setMap(m, how, body)
+		if err == nil {
+			return nil
+		}
+		properties.Set("transformation-error", err.Error())
+	}
+	switch kind, ok := f.lookup("amq-msg-type"); {
+	case !ok:
+	case strings.EqualFold(kind, "text"), strings.EqualFold(kind, "bytes"):
+		isBytes = strings.EqualFold(kind, "bytes")
+	default:
+		return refuse("header amq-msg-type: %.40q is neither text nor bytes", kind)
+	}
+	if isBytes {
+		converter.SetBytes(m, body)
+	} else {
+		converter.SetText(m, body)
+	}
+	return nil
+}
