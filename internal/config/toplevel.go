@@ -24,9 +24,15 @@ func (b *builder) file(root *spring.Node, c *Config) {
 		isRead = isOwn
 	}
 	for _, n := range b.doc.Beans {
-		if isRead(n) {
-			b.addBroker(n, c)
+		if !isRead(n) {
+			continue
 		}
+		if len(c.Brokers) == maxBrokers {
+			b.Problem(n.Pos, "the file has more than %d brokers", maxBrokers).
+				Fix("give each broker a file of its own")
+			break
+		}
+		b.addBroker(n, c)
 	}
 	var console *spring.Node
 	for _, n := range b.doc.Beans {
@@ -70,6 +76,9 @@ func (b *builder) notStarted(at Pos, what, running string) {
 	b.Unserved(at, "%s is not started", what).
 		So("a file starts one broker, and this file starts %s", running).Fix("give it a file of its own")
 }
+
+// maxBrokers limits the brokers of a file, because each costs some system calls.
+const maxBrokers = 10_000
 
 func (b *builder) addBroker(n *spring.Node, c *Config) {
 	said := b.bean(n, schema.ElementNamed("broker"))
