@@ -39,8 +39,8 @@ func lastEvent(b controlSubject) string {
 // A new method must be added to one of the two lists, so that none can forget the check.
 func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 	reads := []string{"Browse", "Clients", "Destination", "Destinations", "Durables", "Events",
-		"Explain", "Jobs", "Locate", "Map", "Overview", "Presence", "Status", "Trace",
-		"Stop"} // has no context; its callers check
+		"Explain", "Jobs", "Locate", "LocateMessage", "Map", "Overview", "Presence", "Settings",
+		"Status", "Trace", "Stop"} // Stop has no context; its callers check
 	b := operated(t, "", `<destinations><queue physicalName="start"/></destinations>`)
 	ctx := reflect.ValueOf(manage.ReadOnly(t.Context()))
 	for _, model := range []reflect.Type{reflect.TypeFor[manage.Subject](),
@@ -103,9 +103,12 @@ func TestDestinationsAreFilteredSortedAndPaged(t *testing.T) {
 		t.Errorf("queue b: %+v, %v", d, err)
 	}
 	o, err := b.Overview(t.Context())
-	want := operate.Counts{Queues: 4, Topics: 1, Messages: 3, Unconsumed: 2}
-	if err != nil || o.Counts != want {
-		t.Errorf("overview: %+v, %v", o, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c := o.Counts; c.Queues != 4 || c.Topics != 1 || c.Messages != 3 || c.Unconsumed != 2 ||
+		c.Consumers+c.Producers != 0 || c.Logins != 3 || c.MessageBytes.Count != 3 {
+		t.Errorf("overview: %+v", c)
 	}
 }
 
