@@ -131,13 +131,14 @@ var symptoms = []struct {
 		n.send(n.a, "held")
 	}, "explain held -b a", `^Cause: 3 messages on b wait because .* not acknowledged \(consumer \S+` +
 		` of client app-\w+ at tcp:\S+\) \(IN_FLIGHT\).\nTo fix: make the.*the oldest arrived \S+ ago`},
-	{"send hangs, and nobody knows which limit applies", func(n *troubled) { n.overfill(n.a, "small") },
+	{"send hangs, and the limit is unclear", func(n *troubled) { n.overfill(n.a, "small") },
 		"explain small -b a", `^Cause: .* producers are blocked .*\(MEMORY_FULL\).\nTo fix: .*raise` +
 			` the memoryLimit .*Limits: the policyEntry at \S+activemq.xml:\d+\S* applies; its memoryLimit`},
 	{"a subscriber is slow", func(n *troubled) {
 		subscribe(n.t, n.z.URL(), client.Topic("ticks"), "", client.WithPrefetchSize(1))
 		n.send(n.z, "topic://ticks")
-	}, "explain topic://ticks -b z", `^Cause: 2 messages on z .* of client app-.*\(WINDOW_FULL\).\nTo`},
+	}, "explain topic://ticks -b z", `^Cause: 2 messages on z .* of client app-.*` +
+		`\(WINDOW_FULL\).\nTo fix`},
 	{"an offline durable subscriber fills the store", func(n *troubled) {
 		n.close(subscribe(n.t, n.z.URL(), client.Topic("news"), "", client.WithDurable("mail")))
 		n.send(n.z, "topic://news")

@@ -106,7 +106,7 @@ func busiestOf(all iter.Seq[*inspect.Gauges]) (names []message.Destination) {
 			continue
 		}
 		i := len(top)
-		for i > 0 && (g.Size > top[i-1].Size || g.Size == top[i-1].Size && g.Enqueued > top[i-1].Enqueued) {
+		for i > 0 && cmp.Or(g.Size-top[i-1].Size, g.Enqueued-top[i-1].Enqueued) > 0 {
 			i--
 		}
 		if i < maxBusiest {

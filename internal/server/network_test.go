@@ -220,8 +220,10 @@ func TestAPeerLearnsOnlyWhatTheUserOfEachBridgeMayRead(t *testing.T) {
 	const limited = `userName="limited" password="pw"`
 	for name, connect := range map[string]func(asker, guard member){
 		"a one-way bridge of the asker": func(x, g member) { x.bridgeTo(g, limited, "") },
-		"a duplex bridge of the asker":  func(x, g member) { x.bridgeTo(g, limited+` duplex="true"`, "") },
-		"a bridge to the asker":         func(x, g member) { g.bridgeTo(x, limited, "") },
+		"a duplex bridge of the asker": func(x, g member) {
+			x.bridgeTo(g, limited+` duplex="true"`, "")
+		},
+		"a bridge to the asker": func(x, g member) { g.bridgeTo(x, limited, "") },
 		"a bridge to the asker with a list": func(x, g member) {
 			g.bridgeTo(x, `userName="root" password="pw"`, `<dynamicallyIncludedDestinations>
 				<queue physicalName="open.>"/></dynamicallyIncludedDestinations>`)

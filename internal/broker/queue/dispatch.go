@@ -380,7 +380,7 @@ const (
 
 // Budget is the dispatch work that all queues together may still do in one loop iteration.
 type Budget struct {
-	// Traced makes the dispatch report every refusal to Host.Refused, not only those that need a retry.
+	// Traced makes the dispatch report every refusal to Host.Refused, even if it needs no retry.
 	Traced bool
 
 	env         loop.Env

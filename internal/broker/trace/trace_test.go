@@ -48,7 +48,8 @@ func TestTheRecordIsBounded(t *testing.T) {
 		t.Errorf("the oldest step is kept: %v", found)
 	}
 	found, more := r.Find("", "c")
-	if !more || len(found) != MaxFound || found[MaxFound-1].MessageID != numbered(Capacity).ID.String() {
+	latest := numbered(Capacity).ID.String()
+	if !more || len(found) != MaxFound || found[MaxFound-1].MessageID != latest {
 		t.Errorf("%d steps are found, more: %t", len(found), more)
 	}
 	m, long := numbered(-1), strings.Repeat("é", 10_000)

@@ -181,7 +181,7 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 }
 
 // obstacle follows the bridges that would forward the messages if they saw demand. It returns the
-// first other bridge that leads to consumers, or else one that may, and the brokers that it reached.
+// first other bridge that leads to consumers, or else one that may, and the brokers reached.
 func (d *diagnosis) obstacle() (at string, way *manage.ExplanationOfWay, reached map[string]bool) {
 	reached = map[string]bool{d.at.Broker: true}
 	order := []*Whereabouts{d.at}

@@ -74,7 +74,7 @@ type Trace struct {
 }
 
 // MergeTraces joins the answers of several brokers to one query. A broker's steps are taken from
-// the first answer that has it, or from its own, which lists it first, if rights have withheld some.
+// the first answer that has it, or from its own, which lists it first, if that has more of them.
 func MergeTraces(all []*Trace) *Trace {
 	source := map[string]*Trace{}
 	for _, t := range all {

@@ -27,6 +27,6 @@
 // # Threads
 //
 // The state of links and of open surveys belongs to the broker's loop, which only reads the first
-// line of a command and applies the limits (exchange.go). Each survey has a goroutine, which encodes
-// and decodes (survey.go).
+// line of a command and applies the limits (exchange.go). Each survey has a goroutine, which
+// encodes and decodes (survey.go).
 package survey
