@@ -9,7 +9,7 @@ micro  = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' .
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-peers bench-micro soak deps
+.PHONY: build dist test test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -97,6 +97,9 @@ bench-backlog:
 
 bench-scaling:
 	@$(call measure,Scaling)
+
+bench-management:
+	@$(call measure,Management,-backlog $(or $(BACKLOG),1000000))
 
 bench-peers:
 	@$(call measure,Peers)

@@ -111,7 +111,7 @@ func (in *Inspector) Summary() (Status, Sums) {
 	for _, c := range in.Conns.All() {
 		sums.Producers += len(in.Ingress.Producers(c))
 		for _, k := range in.Consumers.Of(c) {
-			if isListed(k.Info()) {
+			if info := k.Info(); isListed(info) && (!c.IsBridge || !info.Destination.IsAdvisory()) {
 				sums.Consumers++
 			}
 		}

@@ -12,9 +12,8 @@ import (
 )
 
 const (
-	// The limits of one connection.
-	maxTransactions = 10_000
-	maxTemps        = 100_000
+	// maxTemps limits the temporary destinations of one connection.
+	maxTemps = 100_000
 	// maxName limits the names that a connection keeps for its client: of subscriptions,
 	// transactions and temporary destinations.
 	maxName = 1024
@@ -285,9 +284,6 @@ func (c *connection) begin(f *frame) error {
 		return refuse("The transaction was already started: %s", name)
 	case len(name) > maxName:
 		return refuse("header transaction exceeds %d bytes", maxName)
-	case len(c.transactions) == maxTransactions:
-		return message.Errorf(message.Limit, "a connection may have %d open transactions",
-			maxTransactions)
 	}
 	c.transactions[strings.Clone(name)] = &transaction{id: c.client.Begin(c.receipt(f))}
 	return nil
