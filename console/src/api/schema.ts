@@ -685,6 +685,7 @@ export interface Status {
   certificates: Certificate[];
   compat: number;
   connections: number;
+  connectorErrors: string[];
   connectors: Connector[];
   dataFolder?: string;
   destinations: Destination[];
