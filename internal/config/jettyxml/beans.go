@@ -151,13 +151,37 @@ func (r *reader) readBeans() {
 			strings.HasSuffix(b.class, "SocketConnector"):
 			r.addPort(b.object, r.sslOf(b))
 		case b.class == "ConstraintMapping":
-			c := r.target(b, "constraint")
-			r.addConstraint(b.get("pathSpec"), c.get("roles"), isTrue(c.get("authenticate")))
+			r.addMapping(b)
+		case b.class == "ConstraintSecurityHandler":
+			r.checkAuthenticator(b)
 		case r.target(b, "targetObject").class == "InetAccessHandler":
 			r.addAccess(b.get("targetMethod"), b.get("arguments"), b.pos)
 		default:
 			r.addObject(b.object)
 		}
+	}
+}
+
+// addMapping reads a ConstraintMapping. One for a method such as TRACE or OPTIONS says nothing
+// about the console's users.
+func (r *reader) addMapping(b bean) {
+	if !slices.Contains([]string{"", "GET", "POST"}, strings.ToUpper(b.get("method"))) {
+		return
+	}
+	c := r.target(b, "constraint")
+	if data := c.get("dataConstraint"); data == "1" || data == "2" { // integral or confidential
+		r.demandsTLS = true
+	}
+	r.addConstraint(b.get("pathSpec"), c.get("roles"), isTrue(c.get("authenticate")))
+}
+
+// checkAuthenticator refuses a login that takes more than a password of the realm.
+func (r *reader) checkAuthenticator(handler bean) {
+	known := []string{"BasicAuthenticator", "DigestAuthenticator", "FormAuthenticator"}
+	if s := handler.setting("authenticator"); s != nil &&
+		!slices.Contains(known, r.target(handler, s.Name).class) {
+		r.log.Problem(s.Pos, "the web server's authenticator is not supported").
+			Fix("use BasicAuthenticator")
 	}
 }
 
@@ -172,7 +196,8 @@ func (r *reader) sslOf(connector bean) *object {
 		ssl = &connector.object
 	}
 	for _, b := range r.reach(parts, func(b bean) bool { return b.class != "Server" }) {
-		if strings.HasPrefix(b.class, "SslContextFactory") {
+		// A subclass can have any name.
+		if strings.HasPrefix(b.class, "SslContextFactory") || b.setting("keyStorePath") != nil {
 			return &b.object
 		}
 		if b.class == "SslConnectionFactory" {

@@ -34,6 +34,9 @@ func (r *reader) addAccess(method, patterns string, at finding.Pos) {
 	if list == nil {
 		return
 	}
+	if len(splitList(patterns)) == 0 { // ignoring the rule would admit everybody
+		r.log.Problem(at, "the addresses to %s cannot be read", method).Fix("write them as values")
+	}
 	for _, pattern := range splitList(patterns) {
 		addresses, valid := parseRange(pattern)
 		if !valid {

@@ -81,12 +81,19 @@ type reader struct {
 	doc         *spring.Document
 	log         *finding.Log
 	constraints map[string]constraint // by path spec
+	demandsTLS  bool                  // plain requests are redirected or refused
 }
 
 // constraint says who may use a path.
 type constraint struct {
 	roles         []string
 	authenticates bool
+}
+
+// covers reports whether c admits every role of other.
+func (c constraint) covers(other constraint) bool {
+	return slices.Contains(c.roles, "*") || !slices.ContainsFunc(other.roles,
+		func(role string) bool { return !slices.Contains(c.roles, role) })
 }
 
 // Read reads the web server of a document. at is the position of its import. The mistake, if there
@@ -103,6 +110,11 @@ func Read(main *spring.Document, at finding.Pos) (_ *Server, mistake *finding.Pr
 	}
 	r.readBeans()
 	r.chooseRoles()
+	// A plain port would take the logins that ActiveMQ takes over TLS only. If there is no other, TLS
+	// ends at a proxy.
+	if r.demandsTLS && slices.ContainsFunc(r.Ports, func(p Port) bool { return p.Keys != nil }) {
+		r.Ports = slices.DeleteFunc(r.Ports, func(p Port) bool { return p.Keys == nil })
+	}
 	switch {
 	case len(r.Ports) == 0 || len(r.Ports) > maxPorts:
 		r.log.Problem(at, "the web server has %d connectors", len(r.Ports)).
@@ -133,6 +145,10 @@ func (r *reader) chooseRoles() {
 	if !actions.authenticates {
 		actions = pages
 	}
+	// An admin can use Jolokia, so a file that keeps it for some of those roles narrows them.
+	if jolokia := first("/api/jolokia/*"); len(jolokia.roles) > 0 && actions.covers(jolokia) {
+		actions = jolokia
+	}
 	r.Authenticates, r.Admins, r.Readers = pages.authenticates, actions.roles, pages.roles
 	if !r.Authenticates { // for a server that must ask for a login all the same
 		r.Admins, r.Readers = []string{"admin", "admins"}, []string{"*"}
@@ -146,7 +162,9 @@ func (r *reader) addConstraint(pathSpecs, roles string, authenticates bool) {
 		c.roles = append(c.roles, strings.Replace(role, "**", "*", 1))
 	}
 	for _, spec := range splitList(pathSpecs) {
-		r.constraints[spec] = c
+		if authenticates || !r.constraints[spec].authenticates { // a further one lifts no login
+			r.constraints[spec] = c
+		}
 	}
 }
 
@@ -173,6 +191,8 @@ func simpleName(class string) string {
 	if !strings.Contains(class, ".jetty.") && !strings.HasPrefix(class, "org.apache.activemq.") {
 		return ""
 	}
+	// Spring also accepts a dot before the name of a nested class.
+	class = strings.Replace(class, "SslContextFactory.", "SslContextFactory$", 1)
 	return class[strings.LastIndexByte(class, '.')+1:]
 }
 
@@ -238,6 +258,8 @@ func (r *reader) addObject(o object) {
 		r.Users, r.Realm = r.locate(o, "config", "1"), ""
 	case "JAASLoginService":
 		r.Users, r.Realm = "", o.get("loginModuleName", "LoginModuleName", "name")
+	case "SecuredRedirectHandler":
+		r.demandsTLS = true
 	case "WebAppContext":
 		if path := o.get("contextPath"); path != "/admin" && path != "/api" {
 			r.Applications = append(r.Applications, Application{o.pos, fmt.Sprintf("%.100s", path)})

@@ -131,3 +131,57 @@ func TestAMistakeOpensNoPortAndDoesNotStopTheBroker(t *testing.T) {
 		}
 	}
 }
+
+// mapping returns the replacement that adds a constraint mapping after the others.
+func mapping(constraint, properties string) []string {
+	const last = `value="*.action"/>`
+	return []string{last, last + `</bean><bean class="org.eclipse.jetty.security.ConstraintMapping">
+		<property name="constraint"><bean class="org.eclipse.jetty.util.security.Constraint">` +
+		constraint + `</bean></property>` + properties}
+}
+
+func property(name, value string) string {
+	return `<property name="` + name + `" value="` + value + `"/>`
+}
+
+func TestAnEditedFileKeepsItsProtection(t *testing.T) {
+	const (
+		https   = "https://0.0.0.0:8162/ /amq/conf/web.ks password true "
+		roles   = realm + "[admin] [user admin]"
+		factory = "org.eclipse.jetty.util.ssl.SslContextFactory$Server"
+	)
+	withTLS := func(class string) []string {
+		return []string{"<!--connector-->", strings.Replace(secure, factory, class, 1)}
+	}
+	login := property("authenticate", "true")
+	confidential := mapping(property("dataConstraint", "2"), property("pathSpec", "/,*.jsp"))
+	for name, c := range map[string]struct {
+		replace []string
+		want    string
+	}{
+		"a nested class with a dot": {withTLS(strings.Replace(factory, "$", ".", 1)),
+			"http://127.0.0.1:8161/ " + https + roles},
+		"a subclass of the TLS factory": {withTLS("com.example.Keys"),
+			"http://127.0.0.1:8161/ " + https + roles},
+		"a redirect to TLS": {append(withTLS(factory), "<!--bean-->",
+			`<bean class="org.eclipse.jetty.server.handler.SecuredRedirectHandler"/>`), https + roles},
+		"a constraint that demands TLS": {append(withTLS(factory), confidential...), https + roles},
+		"TLS ends at a proxy":           {confidential, stock},
+		"OPTIONS is open": {mapping("", property("pathSpec", "/,*.jsp,*.action")+
+			property("method", "OPTIONS")), stock},
+		"TRACE is forbidden": {mapping(login, property("pathSpec", "/*")+property("method", "TRACE")),
+			stock},
+		"only Jolokia is for admins": {[]string{"*.action", "/api/jolokia/*"}, stock},
+		"Jolokia has a role of its own": {mapping(login+property("roles", "jmx"),
+			property("pathSpec", "/api/jolokia/*")), stock},
+		"single sign-on": {[]string{`<property name="loginService"`, `<property name="authenticator">
+			<bean class="com.example.SingleSignOn"/></property><property name="loginService"`},
+			"| the web server's authenticator is not supported"},
+		"addresses that cannot be read": {[]string{"<!--bean-->", access("include", "")},
+			"| the addresses to include cannot be read"},
+	} {
+		if got := describe(t, "jetty.xml", "", c.replace...); got != c.want {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, c.want)
+		}
+	}
+}
