@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/xml"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"
@@ -104,6 +105,7 @@ func TestAPostBecomesATextMessage(t *testing.T) {
 		t.Errorf("the topic got %q, persistent %t, priority %d", text, m.Persistent, m.Priority)
 	}
 	s.post("/api/message", "body=x").expect(t, 400, "no destination")
+	s.post("/api/message/Q", `{"a":1}`).expect(t, 400, "no parameter body")
 	s.post("/api/message/Q?JMSPriority=10", "").expect(t, 400, "from 0 to 9")
 	s.post("/api/message/Q?JMSTimeToLive=-1", "").expect(t, 400, "milliseconds")
 	s.do(http.MethodPost, "/api/message/Q", strings.Repeat("x", classic.MaxBodyBytes+1)).
@@ -163,6 +165,23 @@ func TestAClientIdKeepsATopicsMessagesBetweenRequests(t *testing.T) {
 		s.get(fmt.Sprint(path, n, "&readTimeout=0")).expect(t, 204, "")
 	}
 	s.get(path+"&readTimeout=0").expect(t, 503, "which is the limit")
+}
+
+func TestAClientThatStopsWaitingKeepsItsSubscription(t *testing.T) {
+	t.Parallel()
+	s := start(t, "")
+	const path = "/api/message/T?clientId=k"
+	s.get(path+"&readTimeout=0").expect(t, 204, "")
+	conn, err := net.Dial("tcp", strings.TrimPrefix(s.http, "http://"))
+	must(t, err)
+	defer conn.Close()
+	_, err = fmt.Fprint(conn, "GET "+path+" HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	must(t, err)
+	must(t, conn.(*net.TCPConn).CloseWrite())
+	_, err = io.Copy(io.Discard, conn) // until the request has ended
+	must(t, err)
+	s.connect("p").send(client.Topic("T"), 1)
+	s.get(path).expect(t, 200, "m0")
 }
 
 func TestAMessageStaysIfItsResponseCannotBeWritten(t *testing.T) {

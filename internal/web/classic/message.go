@@ -111,6 +111,10 @@ func send(w http.ResponseWriter, r *http.Request, ops operate.Operations, to *cl
 ) error {
 	text := r.Form.Get("body")
 	if !r.Form.Has("body") {
+		if len(r.PostForm) > 0 { // curl -d TEXT: the message would be empty
+			return errors.New("the form has no parameter body; write body=TEXT, or send the text with" +
+				" another Content-Type")
+		}
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			return fmt.Errorf("the body cannot be read: %w", err)

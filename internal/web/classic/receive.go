@@ -49,8 +49,10 @@ func (h *handler) receive(w http.ResponseWriter, r *http.Request, ops operate.Op
 	if err := x.open(r, ops, d); err != nil {
 		return err
 	}
+	lasting := s.clientID != "" && !strings.EqualFold(r.Form.Get("oneShot"), "true")
 	m, err := next(r.Context(), x.consumer, wait)
 	if err != nil {
+		keep = lasting && r.Context().Err() != nil // the client's own timeout is shorter than the wait
 		return err
 	}
 	if m == nil {
@@ -64,7 +66,7 @@ func (h *handler) receive(w http.ResponseWriter, r *http.Request, ops operate.Op
 			return nil //nolint:nilerr // the response has begun, so it cannot report the error
 		}
 	}
-	keep = s.clientID != "" && !strings.EqualFold(r.Form.Get("oneShot"), "true")
+	keep = lasting
 	return nil
 }
 
