@@ -2,7 +2,6 @@ package eventlog
 
 import (
 	"fmt"
-	"io"
 	"log/slog"
 	"strings"
 	"testing"
@@ -12,7 +11,7 @@ import (
 
 func TestTheLastEventsAreRememberedInOrder(t *testing.T) {
 	var r Recent
-	log := r.Tee(slog.New(slog.NewTextHandler(io.Discard,
+	log := r.Tee(slog.New(slog.NewTextHandler(new(strings.Builder),
 		&slog.HandlerOptions{Level: slog.LevelDebug}))).With("bridge", "b")
 	const n = operate.MaxEvents + 10
 	for i := range n {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -30,7 +29,7 @@ func startMember(t *testing.T, name, content string, o Options) member {
 		content += `<transportConnectors><transportConnector uri="tcp://127.0.0.1:0"/>
 			</transportConnectors>`
 	}
-	o.NoControl, o.Log = true, slog.New(slog.NewTextHandler(io.Discard, nil))
+	o.NoControl, o.Log = true, slog.New(slog.NewTextHandler(t.Output(), nil))
 	s, err := Parse(filepath.Join(t.TempDir(), "a.xml"), `<broker persistent="false" brokerName="`+
 		name+`" xmlns="http://activemq.apache.org/schema/core">`+content+`</broker>`, o)
 	if err != nil {

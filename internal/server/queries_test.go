@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"reflect"
 	"slices"
@@ -18,7 +17,7 @@ import (
 // operated starts a broker that logs, and returns it as its operators see it.
 func operated(t *testing.T, attributes, content string) controlSubject {
 	t.Helper()
-	log := slog.New(slog.NewTextHandler(io.Discard, nil))
+	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	return controlSubject{run(t, `persistent="false" `+attributes, content, Options{Log: log})}
 }
 
@@ -58,7 +57,7 @@ func TestAReadOnlyOperatorCanChangeNothing(t *testing.T) {
 				args = append(args, arg)
 			}
 			results := reflect.ValueOf(b).MethodByName(m.Name).Call(args)
-			err, _ := results[len(results)-1].Interface().(error)
+			err, _ := reflect.TypeAssert[error](results[len(results)-1])
 			if message.KindOf(err) != message.Denied {
 				t.Errorf("%s: %v", m.Name, err)
 			}

@@ -77,8 +77,9 @@ type watcher struct {
 	seconds time.Duration
 }
 
-// watchers are the requests of a scraper and of five consoles, as often as the console repeats them.
-// Each console has the event stream open. One shows the map, two the list of queues, and two a queue.
+// watchers are the requests of a scraper and of five consoles, as often as the console repeats
+// them. One shows the map, two the list of queues, and two a queue. As an upper bound, all five
+// have the map's event stream open.
 var watchers = slices.Concat(
 	[]watcher{{"/metrics", 1}, {"/api/v1/destinations?filter=nonEmpty&sort=size&limit=50", 5}},
 	slices.Repeat([]watcher{{"/api/v1/stream", 1}}, 5),

@@ -9,6 +9,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
 )
 
 // The broker is killed while an operator moves messages back and forth between two queues.
@@ -68,5 +69,7 @@ func killWhileMoving(t *testing.T, p *process, after time.Duration) {
 	case <-time.After(after):
 	}
 	p.kill()
-	<-ended
+	if err := <-ended; message.KindOf(err) != message.Unavailable {
+		t.Fatalf("the kill ended the move with %v", err)
+	}
 }

@@ -36,7 +36,8 @@ c.subscribe("/queue/in", id="1", ack="client")
 m = frames.get(timeout=60)
 print(m.body, *(m.headers[name] for name in ["n", "type", "correlation-id", "persistent"]))
 c.ack(m.headers["ack"])
-c.send("/queue/out", m.body, headers={"k": "a:b\nc", "type": "t", "persistent": "true", "receipt": "r"})
+headers = {"k": "a:b\nc", "type": "t", "persistent": "true", "receipt": "r"}
+c.send("/queue/out", m.body, headers=headers)
 print(frames.get(timeout=60).cmd)
 `
 

@@ -101,7 +101,8 @@ func (r *Recorder) samples(m *message.Message) bool {
 	if r.oneIn == 1 {
 		return true
 	}
-	text := append(r.scratch[:0], m.ID.Text...)
+	text := r.scratch[:0]
+	text = append(text, m.ID.Text...)
 	if p := &m.ID.Producer; len(text) == 0 {
 		text = append(text, p.Connection...)
 		for _, n := range [...]int64{p.Session, p.Value, m.ID.Sequence} {

@@ -7,8 +7,8 @@
 //  1. Its session.Reader parses frames on the reader goroutine. It does the expensive work, such as
 //     building a message.Message, and adds each frame to the batch as a struct that embeds
 //     message.Header.
-//  2. Its [Protocol] runs on the loop and holds the state of the connection. It gets those frames and
-//     the broker's deliveries, and acts through a [Client].
+//  2. Its [Protocol] runs on the loop and holds the state of the connection. It gets those frames
+//     and the broker's deliveries, and acts through a [Client].
 //  3. Its session.Encoder turns the frames that the Protocol has queued into bytes, on the writer
 //     goroutine.
 //

@@ -42,7 +42,8 @@ func describe(frames []*frame) (text []string) {
 // client of any version.
 func FuzzFrames(f *testing.F) {
 	for _, seed := range []string{
-		"STOMP\r\naccept-version:1.2\r\n\r\n\x00\n\nSEND\ndestination:/queue/a,/topic/b\nk\\c:\\n\\r\n\nx\x00",
+		"STOMP\r\naccept-version:1.2\r\n\r\n\x00\n\n" +
+			"SEND\ndestination:/queue/a,/topic/b\nk\\c:\\n\\r\n\nx\x00",
 		"SEND\ndestination:q\ncontent-length:3\nreply-to:/topic/r\n\n\x00\n\x00\x00ACK\nid:1-1\n\n\x00",
 		"SEND\ndestination:q\ntransformation:jms-map-json\n\n" +
 			`{"map":{"entry":{"string":"k","byte-array":"AA=="}}}` + "\x00",

@@ -33,6 +33,7 @@ func TestHeadersAndBodiesArriveAsTheyWereSent(t *testing.T) {
 func TestAnInvalidFrameGetsAnErrorThatNamesTheCauseAndEndsTheConnection(t *testing.T) {
 	b := start(t, "?wireFormat.maxFrameSize=100000", "")
 	const send = "SEND|receipt:r|destination:/queue/never|"
+	const subscribe = "SUBSCRIBE|receipt:r|id:1|destination:"
 	for frame, want := range map[string]string{
 		send + `key:a\tb||x@`:                 "header key has an escape",
 		send + "expires:abc||@":               "header expires",
@@ -49,18 +50,19 @@ func TestAnInvalidFrameGetsAnErrorThatNamesTheCauseAndEndsTheConnection(t *testi
 		send + "transaction:t||@":             "has not begun",
 		send + "amq-msg-type:map||@":          "neither text nor bytes",
 
-		"SEND|receipt:r||@":                                                            "needs the header destination",
-		"SEND|receipt:r|destination:/queue/||@":                                        "empty name",
-		"SUBSCRIBE|receipt:r|destination:q||@":                                         "needs the header id",
-		"SUBSCRIBE|receipt:r|id:1|destination:q|ack:some||@":                           "header ack",
-		"SUBSCRIBE|receipt:r|id:1|destination:q|selector:a = ||@":                      "selector",
-		"SUBSCRIBE|id:1|destination:a||@SUBSCRIBE|receipt:r|id:1|destination:b||@":     "already in use",
-		"SUBSCRIBE|receipt:r|id:1|destination:/topic/t|activemq.subscriptionName:s||@": "client-id",
-		"UNSUBSCRIBE|receipt:r|id:7||@":                                                "No subscription",
-		"ACK|receipt:r|id:bogus||@":                                                    "[bogus]",
-		"COMMIT|receipt:r|transaction:t||@":                                            "has not begun",
-		"CONNECT|receipt:r||@":                                                         "Already connected",
-		"JUMP|receipt:r||@":                                                            "Unknown STOMP action",
+		subscribe + "q|ack:some||@":                            "header ack",
+		subscribe + "q|selector:a = ||@":                       "selector",
+		subscribe + "/topic/t|activemq.subscriptionName:s||@":  "client-id",
+		"SUBSCRIBE|id:1|destination:a||@" + subscribe + "b||@": "already in use",
+
+		"SEND|receipt:r||@":                     "needs the header destination",
+		"SEND|receipt:r|destination:/queue/||@": "empty name",
+		"SUBSCRIBE|receipt:r|destination:q||@":  "needs the header id",
+		"UNSUBSCRIBE|receipt:r|id:7||@":         "No subscription",
+		"ACK|receipt:r|id:bogus||@":             "[bogus]",
+		"COMMIT|receipt:r|transaction:t||@":     "has not begun",
+		"CONNECT|receipt:r||@":                  "Already connected",
+		"JUMP|receipt:r||@":                     "Unknown STOMP action",
 	} {
 		p := connect(t, b, "1.2")
 		p.send(frame, "SEND|destination:/queue/never||after the error@")
