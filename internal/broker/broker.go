@@ -198,7 +198,7 @@ func (b *Broker) Status() inspect.Status { return b.inspector.Status() }
 func (b *Broker) Summary() (inspect.Status, inspect.Sums) { return b.inspector.Summary() }
 
 // Gauges iterates over the figures of at most n destinations.
-func (b *Broker) Gauges() (all iter.Seq[*inspect.Gauges], n int) {
+func (b *Broker) Gauges() (all iter.Seq[inspect.Gauges], n int) {
 	return b.inspector.Gauges(), len(b.dests.All())
 }
 

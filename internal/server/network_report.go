@@ -99,22 +99,23 @@ func (b *Broker) view(ctx context.Context) (survey.Report, error) {
 func firstOf[S ~[]E, E any](list S, n int) S { return list[:min(len(list), n)] }
 
 // busiestOf returns the largest queues, and then those that have had the most messages.
-func busiestOf(all iter.Seq[*inspect.Gauges]) (names []message.Destination) {
+func busiestOf(all iter.Seq[inspect.Gauges]) (names []message.Destination) {
 	top := make([]inspect.Gauges, 0, maxBusiest+1)
 	for g := range all {
-		if g.Name.Kind != message.Queue || g.Size+g.Enqueued == 0 {
+		size, enqueued := g.Size(), g.Counts().Enqueued
+		if g.Name().Kind != message.Queue || size+enqueued == 0 {
 			continue
 		}
 		i := len(top)
-		for i > 0 && cmp.Or(g.Size-top[i-1].Size, g.Enqueued-top[i-1].Enqueued) > 0 {
+		for i > 0 && cmp.Or(size-top[i-1].Size(), enqueued-top[i-1].Counts().Enqueued) > 0 {
 			i--
 		}
 		if i < maxBusiest {
-			top = firstOf(slices.Insert(top, i, *g), maxBusiest)
+			top = firstOf(slices.Insert(top, i, g), maxBusiest)
 		}
 	}
 	for i := range top {
-		names = append(names, top[i].Name)
+		names = append(names, top[i].Name())
 	}
 	return names
 }

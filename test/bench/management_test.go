@@ -18,15 +18,16 @@ import (
 // observed is a Hopwire broker that serves HTTP.
 type observed struct {
 	*broker.Broker
-	l   *lab
-	url string
+	l     *lab
+	url   string
+	plain bool // ask for responses without gzip
 }
 
 // observed starts a broker with n queues, each with one small message.
 func (l *lab) observed(n int) observed {
 	o, address := l.options(), fmt.Sprint("127.0.0.1:", broker.FreePort(l.t))
 	o.Flags = []string{"--http", address}
-	b := observed{broker.New(l.t, broker.Hopwire, o), l, "http://" + address}
+	b := observed{Broker: broker.New(l.t, broker.Hopwire, o), l: l, url: "http://" + address}
 	l.start(b.Broker)
 	if n /= l.shrink; n > 0 {
 		l.fill(l.aim(load.Options{Queues: n, Size: 100}, b.Broker), n)
@@ -45,7 +46,10 @@ func (b observed) request(ctx context.Context, path, body string) error {
 		return err
 	}
 	r.Header.Set("Content-Type", "application/json")
-	answer, err := http.DefaultClient.Do(r) // it accepts gzip, as Prometheus and browsers do
+	if b.plain {
+		r.Header.Set("Accept-Encoding", "identity")
+	}
+	answer, err := http.DefaultClient.Do(r) // else it accepts gzip, as Prometheus and browsers do
 	if err != nil {
 		return err
 	}
@@ -177,7 +181,9 @@ func (l *lab) management() {
 	b.timed("searched", page+"&search=77")
 	discard(b.Broker)
 	b = l.observed(10_000)
-	b.timed("scrape of 10,000 queues", "/metrics")
+	b.timed("scrape of 10,000 queues, with gzip and the scraper's decompression", "/metrics")
+	b.plain = true
+	b.timed("the same without gzip", "/metrics")
 	discard(b.Broker)
 	l.costOfWatching()
 	for _, n := range []int{l.backlog / 4, l.backlog} {
@@ -191,7 +197,7 @@ func TestManagementCanBeMeasured(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	newLab(t, brief, &out, io.Discard).management()
-	if strings.Count(out.String(), "\n| ") != 11 {
-		t.Errorf("not a heading and ten cases:\n%s", &out)
+	if strings.Count(out.String(), "\n| ") != 12 {
+		t.Errorf("not a heading and eleven cases:\n%s", &out)
 	}
 }

@@ -11,29 +11,50 @@ import (
 	"hopwire/internal/policy"
 )
 
-// Gauges are the figures of a destination by which a list can be filtered and sorted. They are
-// cheap to read for every destination.
-type Gauges struct {
-	Name                                  message.Destination
-	Size, InFlight, Consumers, Producers  int64
-	Enqueued, Dequeued, Forwarded, Memory int64
-	// Subscribed is set if it has a consumer, a durable subscription or a bridge that subscribes.
-	Subscribed bool
+// Gauges gives the figures of a destination by which a list can be filtered and sorted. It is valid
+// only on the loop. Each figure is read on demand, because a walk over many destinations spends its
+// time on cache misses.
+type Gauges struct{ d *dest.Destination }
+
+// Name returns the destination's name.
+func (g Gauges) Name() message.Destination { return g.d.Name }
+
+// Size returns the number of messages, pending and in flight.
+func (g Gauges) Size() int64 {
+	if g.d.Queue == nil {
+		return 0
+	}
+	return g.d.Queue.Len()
 }
 
-// Gauges iterates over the destinations. The value is valid until the next one.
-func (in *Inspector) Gauges() iter.Seq[*Gauges] {
-	return func(yield func(*Gauges) bool) {
-		var g Gauges
+// InFlight returns the number of messages that are delivered and not acknowledged.
+func (g Gauges) InFlight() int64 {
+	if g.d.Queue == nil {
+		return 0
+	}
+	return int64(g.d.Queue.HeldCount())
+}
+
+// Consumers returns the number of clients' consumers.
+func (g Gauges) Consumers() int64 { return int64(len(g.d.Consumers)) }
+
+// Producers returns the number of producers.
+func (g Gauges) Producers() int64 { return int64(g.d.ProducerCount) }
+
+// Counts returns the counters, which must not be changed.
+func (g Gauges) Counts() *dest.Counts { return &g.d.Counts }
+
+// MemoryBytes returns the memory that its messages use.
+func (g Gauges) MemoryBytes() int64 { return g.d.Usage.Used() }
+
+// Subscribed reports whether it has a consumer, a durable subscription or a bridge that subscribes.
+func (g Gauges) Subscribed() bool { return subscribed(g.d) }
+
+// Gauges iterates over the destinations.
+func (in *Inspector) Gauges() iter.Seq[Gauges] {
+	return func(yield func(Gauges) bool) {
 		for d := range in.Dests.Named() {
-			g = Gauges{Name: d.Name, Consumers: int64(len(d.Consumers)),
-				Producers: int64(d.ProducerCount), Enqueued: d.Counts.Enqueued,
-				Dequeued: d.Counts.Dequeued, Forwarded: d.Counts.Forwarded, Memory: d.Usage.Used(),
-				Subscribed: subscribed(d)}
-			if d.Queue != nil {
-				g.Size, g.InFlight = d.Queue.Len(), int64(d.Queue.HeldCount())
-			}
-			if !yield(&g) {
+			if !yield(Gauges{d}) {
 				return
 			}
 		}

@@ -14,11 +14,12 @@ import (
 // Selection finds the destinations of one page in two steps, so that the broker's loop only has to
 // copy their names: call Collect on the loop, and then Page on any other goroutine.
 type Selection struct {
-	query DestinationQuery
-	value func(*inspect.Gauges) int64
-	keep  func(*inspect.Gauges) bool
-	kinds map[message.Kind]bool // nil for all
-	rows  []row
+	query   DestinationQuery
+	value   func(inspect.Gauges) int64
+	keep    func(inspect.Gauges) bool
+	omitted [message.TempTopic + 1]bool // by kind
+	byName  bool
+	rows    []row
 }
 
 // row is a destination with the value of the column by which the list is sorted.
@@ -30,30 +31,31 @@ type row struct {
 var kinds = map[Kind]message.Kind{Queue: message.Queue, Topic: message.Topic,
 	TempQueue: message.TempQueue, TempTopic: message.TempTopic}
 
-var sortValues = map[SortKey]func(*inspect.Gauges) int64{
-	ByName:      func(*inspect.Gauges) int64 { return 0 },
-	BySize:      func(g *inspect.Gauges) int64 { return g.Size },
-	ByInFlight:  func(g *inspect.Gauges) int64 { return g.InFlight },
-	ByConsumers: func(g *inspect.Gauges) int64 { return g.Consumers },
-	ByProducers: func(g *inspect.Gauges) int64 { return g.Producers },
-	ByEnqueued:  func(g *inspect.Gauges) int64 { return g.Enqueued },
-	ByDequeued:  func(g *inspect.Gauges) int64 { return g.Dequeued },
-	ByForwarded: func(g *inspect.Gauges) int64 { return g.Forwarded },
-	ByMemory:    func(g *inspect.Gauges) int64 { return g.Memory },
+var sortValues = map[SortKey]func(inspect.Gauges) int64{
+	ByName:      func(inspect.Gauges) int64 { return 0 },
+	BySize:      inspect.Gauges.Size,
+	ByInFlight:  inspect.Gauges.InFlight,
+	ByConsumers: inspect.Gauges.Consumers,
+	ByProducers: inspect.Gauges.Producers,
+	ByEnqueued:  func(g inspect.Gauges) int64 { return g.Counts().Enqueued },
+	ByDequeued:  func(g inspect.Gauges) int64 { return g.Counts().Dequeued },
+	ByForwarded: func(g inspect.Gauges) int64 { return g.Counts().Forwarded },
+	ByMemory:    inspect.Gauges.MemoryBytes,
 }
 
-var filters = map[Filter]func(*inspect.Gauges) bool{
-	"":         func(*inspect.Gauges) bool { return true },
-	Empty:      func(g *inspect.Gauges) bool { return g.Size == 0 },
-	NonEmpty:   func(g *inspect.Gauges) bool { return g.Size > 0 },
-	NoConsumer: func(g *inspect.Gauges) bool { return !g.Subscribed },
-	Unconsumed: func(g *inspect.Gauges) bool { return g.Size > 0 && !g.Subscribed },
+var filters = map[Filter]func(inspect.Gauges) bool{
+	"":         func(inspect.Gauges) bool { return true },
+	Empty:      func(g inspect.Gauges) bool { return g.Size() == 0 },
+	NonEmpty:   func(g inspect.Gauges) bool { return g.Size() > 0 },
+	NoConsumer: func(g inspect.Gauges) bool { return !g.Subscribed() },
+	Unconsumed: func(g inspect.Gauges) bool { return g.Size() > 0 && !g.Subscribed() },
 }
 
 // NewSelection checks a query.
 func NewSelection(q DestinationQuery) (*Selection, error) {
 	q.Sort = cmp.Or(q.Sort, ByName)
-	s := &Selection{query: q, value: sortValues[q.Sort], keep: filters[q.Filter]}
+	s := &Selection{query: q, value: sortValues[q.Sort], keep: filters[q.Filter],
+		byName: q.Sort == ByName}
 	switch {
 	case s.value == nil:
 		return nil, invalid("destinations cannot be sorted by %.40q", q.Sort)
@@ -61,8 +63,9 @@ func NewSelection(q DestinationQuery) (*Selection, error) {
 		return nil, invalid("%.40q is not a filter of destinations", q.Filter)
 	case q.Offset < 0 || q.Limit < 0:
 		return nil, invalid("the offset and the limit must not be negative")
-	case len(q.Kinds) > 0:
-		s.kinds = map[message.Kind]bool{}
+	}
+	for _, kind := range kinds {
+		s.omitted[kind] = len(q.Kinds) > 0
 	}
 	for _, k := range q.Kinds {
 		kind, known := kinds[k]
@@ -70,7 +73,7 @@ func NewSelection(q DestinationQuery) (*Selection, error) {
 			return nil, invalid("%.40q is not a kind of destination; write queue, topic, temp-queue or"+
 				" temp-topic", k)
 		}
-		s.kinds[kind] = true
+		s.omitted[kind] = false
 	}
 	return s, nil
 }
@@ -80,11 +83,11 @@ func invalid(format string, args ...any) error {
 }
 
 // Collect copies the sort keys of at most n destinations.
-func (s *Selection) Collect(all iter.Seq[*inspect.Gauges], n int) {
+func (s *Selection) Collect(all iter.Seq[inspect.Gauges], n int) {
 	s.rows = make([]row, 0, n)
 	for g := range all {
 		if s.keep(g) {
-			s.rows = append(s.rows, row{g.Name, s.value(g)})
+			s.rows = append(s.rows, row{g.Name(), s.value(g)})
 		}
 	}
 }
@@ -94,7 +97,7 @@ func (s *Selection) Page() (names []message.Destination, total int) {
 	q := &s.query
 	search := strings.ToLower(q.Search)
 	rows := slices.DeleteFunc(s.rows, func(r row) bool {
-		return s.kinds != nil && !s.kinds[r.name.Kind] || !q.Advisories && r.name.IsAdvisory() ||
+		return s.omitted[r.name.Kind] || !q.Advisories && r.name.IsAdvisory() ||
 			search != "" && !strings.Contains(strings.ToLower(r.name.Name), search)
 	})
 	total = len(rows)
@@ -113,10 +116,12 @@ func (s *Selection) Page() (names []message.Destination, total int) {
 }
 
 func (s *Selection) compare(x, y row) int {
-	c := cmp.Compare(x.value, y.value)
-	reverse := s.query.Descending && (c != 0 || s.query.Sort == ByName)
+	c, reverse := cmp.Compare(x.value, y.value), s.query.Descending
 	if c == 0 {
-		c = cmp.Or(strings.Compare(x.name.Name, y.name.Name), cmp.Compare(x.name.Kind, y.name.Kind))
+		reverse = reverse && s.byName
+		if c = strings.Compare(x.name.Name, y.name.Name); c == 0 {
+			c = cmp.Compare(x.name.Kind, y.name.Kind)
+		}
 	}
 	if reverse {
 		return -c

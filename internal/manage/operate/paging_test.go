@@ -8,16 +8,15 @@ import (
 
 	"pgregory.net/rapid"
 
-	"hopwire/internal/broker/inspect"
 	"hopwire/internal/message"
 )
 
 func TestAPageIsAPartOfTheSortedList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var all []*inspect.Gauges
+		var all []row
 		for i, size := range rapid.SliceOfN(rapid.Int64Range(0, 5), 0, 200).Draw(t, "sizes") {
-			all = append(all, &inspect.Gauges{Size: size,
-				Name: message.Destination{Kind: message.Queue, Name: strconv.Itoa(i)}})
+			all = append(all, row{value: size,
+				name: message.Destination{Kind: message.Queue, Name: strconv.Itoa(i)}})
 		}
 		q := DestinationQuery{Sort: BySize, Descending: true,
 			Offset: rapid.IntRange(0, 50).Draw(t, "offset"),
@@ -26,15 +25,15 @@ func TestAPageIsAPartOfTheSortedList(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.Collect(slices.Values(all), len(all))
+		s.rows = slices.Clone(all)
 		got, total := s.Page()
 
-		slices.SortFunc(all, func(x, y *inspect.Gauges) int {
-			return cmp.Or(cmp.Compare(y.Size, x.Size), cmp.Compare(x.Name.Name, y.Name.Name))
+		slices.SortFunc(all, func(x, y row) int {
+			return cmp.Or(cmp.Compare(y.value, x.value), cmp.Compare(x.name.Name, y.name.Name))
 		})
 		var want []message.Destination
 		for i := q.Offset; i < min(len(all), q.Offset+q.Limit); i++ {
-			want = append(want, all[i].Name)
+			want = append(want, all[i].name)
 		}
 		if total != len(all) || !slices.Equal(got, want) {
 			t.Fatalf("got %v of %d, want %v of %d", got, total, want, len(all))
