@@ -3,6 +3,7 @@ package session
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hopwire/internal/message"
@@ -182,6 +183,16 @@ func (s *Session) DeliverFrame(frame message.Command, m *message.Message) {
 	s.put(item{kind: deliveryItem, cmd: frame, size: int32(itemBytes + commandBytes + n),
 		class: messages})
 }
+
+// Revocable wraps a frame for DeliverFrame that the loop may take back until it is encoded. Written
+// counts it in either case.
+type Revocable struct {
+	message.Command
+	taken atomic.Bool // by the writer or by Revoke, whichever came first
+}
+
+// Revoke reports whether it has prevented the frame from being sent.
+func (r *Revocable) Revoke() bool { return !r.taken.Swap(true) }
 
 // OnWritten registers the callback that runs on the loop after Written has grown. Call it before
 // the first delivery.
@@ -402,6 +413,12 @@ func (s *Session) take(b []byte) ([]byte, bool, error) {
 }
 
 func (s *Session) encode(b []byte, it *item) ([]byte, error) {
+	if r, ok := it.cmd.(*Revocable); ok {
+		if r.taken.Swap(true) {
+			return b, nil
+		}
+		it.cmd = r.Command
+	}
 	switch {
 	case it.cmd != nil:
 		return s.enc.Append(b, it.cmd)

@@ -191,8 +191,9 @@ func (c *Client) NewConsumerID() message.ConsumerID {
 
 // CloseConsumer closes a consumer. Its unacknowledged messages return to their queues.
 func (c *Client) CloseConsumer(id message.ConsumerID, done func(*message.Throwable)) {
-	c.ackQueued(id)
+	c.settleQueued(id)
 	c.Execute(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnknown}, done)
+	c.settleQueued(id) // the acknowledgements may have made room for further deliveries
 }
 
 // Begin starts a local transaction.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hopwire/internal/message"
+	"hopwire/internal/session"
 )
 
 // Delivery is a message that the broker has dispatched to a consumer. The message is shared, and
@@ -41,21 +42,23 @@ func (c *Client) Deliver(frame message.Command, d *Delivery) {
 // DeliverAndAck is Deliver for a client that does not acknowledge. The message is acknowledged once
 // it is being written to the socket, so those that are still queued survive the connection.
 func (c *Client) DeliverAndAck(frame message.Command, d *Delivery) {
-	c.Deliver(frame, d)
-	c.unwritten = append(c.unwritten, autoAck{d.Receipt(), c.deliveries})
+	queued := &session.Revocable{Command: frame}
+	c.Deliver(queued, d)
+	c.unwritten = append(c.unwritten, autoAck{d.Receipt(), c.deliveries, queued})
 }
 
 // autoAck is a delivery of DeliverAndAck. number is its position in the count of Session.Written.
 type autoAck struct {
 	Receipt
 	number uint64
+	frame  *session.Revocable
 }
 
 func (c *Client) ackWritten() {
 	written := c.Session.Written()
 	for len(c.unwritten) > 0 && c.unwritten[0].number <= written {
 		r := c.unwritten[0].Receipt
-		c.unwritten = c.unwritten[1:]
+		c.unwritten[0], c.unwritten = autoAck{}, c.unwritten[1:]
 		c.ackNow(r)
 	}
 	if len(c.unwritten) == 0 {
@@ -63,12 +66,13 @@ func (c *Client) ackWritten() {
 	}
 }
 
-// ackQueued acknowledges the deliveries of a consumer that is closing. They will still be written,
-// so returning them to their queue would duplicate them.
-func (c *Client) ackQueued(id message.ConsumerID) {
+// settleQueued takes back the queued deliveries of a consumer that is closing, and acknowledges
+// those that the writer has taken already. It must not count on the others being written, because
+// the connection may end or be cut first.
+func (c *Client) settleQueued(id message.ConsumerID) {
 	var acks []*message.MessageAck
 	c.unwritten = slices.DeleteFunc(c.unwritten, func(a autoAck) bool {
-		if a.Consumer == id {
+		if a.Consumer == id && !a.frame.Revoke() {
 			acks = append(acks, a.Ack(message.IndividualAck))
 		}
 		return a.Consumer == id

@@ -374,6 +374,28 @@ func TestMessagesThatAnAutoAckClientWasNeverSentStayInTheQueue(t *testing.T) {
 	}
 }
 
+func TestAnAutoAckClientThatUnsubscribesConsumesExactlyWhatItReceives(t *testing.T) {
+	const n = 300 // far more than the sockets' buffers hold
+	for _, last := range []string{"DISCONNECT|receipt:r||@", "BEGIN|transaction:t|receipt:r||@"} {
+		b := start(t, "", "")
+		p, body := connect(t, b, "1.2"), strings.Repeat("x", 100_000)
+		for range n {
+			p.send("SEND|destination:q||" + body + "@")
+		}
+		p.do("SUBSCRIBE|id:1|destination:q||@")
+		p.messages(body)
+		p.send("UNSUBSCRIBE|id:1||@", last)
+		awaitConsumers(t, b, 0)
+		got := int64(1)
+		for strings.HasPrefix(string(p.read()), "MESSAGE") {
+			got++
+		}
+		if d, err := b.Destination(t.Context(), "q"); err != nil || d.Size+got != n {
+			t.Errorf("%s: %d received: %+v, %v", last, got, d, err)
+		}
+	}
+}
+
 func TestABrokerStartsWithoutAStompPortThatIsTaken(t *testing.T) {
 	taken := start(t, "", "").Connectors()[1].Address
 	b := start(t, `"/><transportConnector name="second" uri="`+taken, "")
