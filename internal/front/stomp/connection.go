@@ -29,6 +29,7 @@ type connection struct {
 	clientID string // "" if the client has none of its own
 	opened   bool   // CONNECT has arrived
 	closing  bool   // after DISCONNECT or an error; no further frame is executed
+	leaving  bool   // DISCONNECT has arrived
 	errorDue bool   // an ERROR is on its way
 
 	subscriptions map[string]*subscription // by id
@@ -201,13 +202,19 @@ func (c *connection) sendError(err error, receipt string) {
 // Fail implements converter.Protocol.
 func (c *connection) Fail(err *message.Throwable) { c.abort(err, "") }
 
-// Down implements converter.Protocol.
-func (c *connection) Down(error) {}
+// Down implements converter.Protocol. A client that has sent DISCONNECT has left in order, even if
+// it did not wait for the end, so its sends that flow control blocks are still delivered.
+func (c *connection) Down(error) {
+	if c.leaving && !c.errorDue {
+		c.client.Execute(&message.ShutdownInfo{}, nil)
+	}
+}
 
 // disconnect answers when all earlier frames have taken effect, so that its receipt confirms the
 // persistent messages that had none.
 func (c *connection) disconnect(f *frame) {
-	c.closing = true
+	c.closing, c.leaving = true, true
+	c.client.Session.Cut() // the client may have stopped reading
 	done := c.awaited(f)
 	c.client.WhenAnswered(func() {
 		if c.errorDue {

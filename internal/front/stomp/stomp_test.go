@@ -396,6 +396,23 @@ func TestAnAutoAckClientThatUnsubscribesConsumesExactlyWhatItReceives(t *testing
 	}
 }
 
+func TestBlockedSendsSurviveAClientThatClosesRightAfterDisconnect(t *testing.T) {
+	b := start(t, "", `<systemUsage><systemUsage><storeUsage><storeUsage limit="100kb"/></storeUsage>
+		</systemUsage></systemUsage>`)
+	p, bodies := connect(t, b, "1.2"), make([]string, 4)
+	p.do("SUBSCRIBE|id:1|destination:/topic/unused||@") // its end shows that of the connection
+	for i := range bodies {
+		bodies[i] = fmt.Sprint(i, strings.Repeat("x", 80_000))
+		p.send("SEND|destination:q|persistent:true||" + bodies[i] + "@")
+	}
+	p.send("DISCONNECT||@")
+	p.conn.Close()
+	awaitConsumers(t, b, 0)
+	p = connect(t, b, "1.2")
+	p.send("SUBSCRIBE|id:1|destination:q||@")
+	p.messages(bodies...)
+}
+
 func TestABrokerStartsWithoutAStompPortThatIsTaken(t *testing.T) {
 	taken := start(t, "", "").Connectors()[1].Address
 	b := start(t, `"/><transportConnector name="second" uri="`+taken, "")
