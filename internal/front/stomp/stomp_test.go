@@ -413,6 +413,22 @@ func TestBlockedSendsSurviveAClientThatClosesRightAfterDisconnect(t *testing.T) 
 	p.messages(bodies...)
 }
 
+func TestATransactionCannotAcknowledgeAMessageThatHasReturnedToItsQueue(t *testing.T) {
+	b := start(t, "", "")
+	for _, version := range []string{"1.0", "1.1", "1.2"} {
+		p := connect(t, b, version)
+		p.fill("/queue/in", "0")
+		p.do("SUBSCRIBE|id:1|destination:/queue/in|ack:client||@")
+		m := p.messages("0")[0]
+		p.send("BEGIN|transaction:t||@", "SEND|transaction:t|destination:/queue/out||result@",
+			"UNSUBSCRIBE|id:1||@", "ACK|transaction:t|subscription:1|id:"+m.header("ack")+
+				"|message-id:"+m.header("message-id")+"||@", "COMMIT|transaction:t|receipt:r||@")
+		p.expect("ERROR", "no open subscription")
+		holds(t, b, "/queue/in", "0")
+		holds(t, b, "/queue/out")
+	}
+}
+
 func TestABrokerStartsWithoutAStompPortThatIsTaken(t *testing.T) {
 	taken := start(t, "", "").Connectors()[1].Address
 	b := start(t, `"/><transportConnector name="second" uri="`+taken, "")

@@ -322,7 +322,8 @@ func (c *connection) find(f *frame) (*unacked, error) {
 		}
 		return i >= 0
 	}
-	switch name, named := f.lookup("subscription"); {
+	name, named := f.lookup("subscription")
+	switch {
 	case text == "":
 	case !named && c.version == v11:
 		return nil, refuse("%s needs the header subscription", f.command)
@@ -333,6 +334,9 @@ func (c *connection) find(f *frame) (*unacked, error) {
 	}
 	if found == nil && !strings.HasPrefix(text, "ID:") {
 		return nil, unexpected(f, text)
+	}
+	if found == nil && c.subscriptions[name] == nil {
+		return nil, checkNotTransacted(f)
 	}
 	return found, nil
 }
@@ -345,12 +349,23 @@ func (c *connection) findByAckID(f *frame, id string) (*unacked, error) {
 	if invalid != nil || err != nil || serial > c.delivered {
 		return nil, unexpected(f, id)
 	}
-	if s := c.consumers[consumer]; s != nil {
-		if i := s.index(serial); i >= 0 {
-			return s.unacked[i], nil
-		}
+	s := c.consumers[consumer]
+	if s == nil {
+		return nil, checkNotTransacted(f)
+	}
+	if i := s.index(serial); i >= 0 {
+		return s.unacked[i], nil
 	}
 	return nil, nil
+}
+
+// checkNotTransacted refuses an ACK or NACK in a transaction for a message that no open
+// subscription holds. It has returned to its queue, so a commit would let it be processed twice.
+func checkNotTransacted(f *frame) error {
+	if name, ok := f.lookup("transaction"); ok {
+		return refuse("%s in transaction %s: no open subscription holds the message", f.command, name)
+	}
+	return nil
 }
 
 func unexpected(f *frame, id string) error {
