@@ -15,7 +15,7 @@ const (
 	// maxTemps limits the temporary destinations of one connection.
 	maxTemps = 100_000
 	// maxName limits the names that a connection keeps for its client: of subscriptions,
-	// transactions and temporary destinations.
+	// transactions, receipts and temporary destinations.
 	maxName = 1024
 	// errorDelay is how long an ERROR waits for the receipts of earlier frames.
 	errorDelay = 2 * time.Second
@@ -78,6 +78,9 @@ func (c *connection) Frame(cmd message.Command) {
 }
 
 func (c *connection) execute(f *frame) error {
+	if len(f.get("receipt")) > maxName { // flow control does not count it while a send is blocked
+		return refuse("header receipt exceeds %d bytes", maxName)
+	}
 	switch f.command {
 	case "CONNECT", "STOMP": // the reader lets no other frame come first
 		return c.connect(f)
@@ -105,6 +108,10 @@ func (c *connection) connect(f *frame) error {
 		return refuse("Already connected")
 	}
 	c.opened, c.clientID = true, strings.Clone(f.get("client-id"))
+	if err := cmp.Or(checkShort(header{"client-id", c.clientID}),
+		checkShort(header{"login", f.get("login")})); err != nil {
+		return err
+	}
 	if accepted, ok := f.lookup("accept-version"); ok {
 		if _, ok := negotiate(accepted); !ok {
 			return refuse("none of the versions %.40q is supported; these are 1.0, 1.1 and 1.2", accepted)

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"hopwire/internal/message"
+	"hopwire/openwire/primitive"
 )
 
 // prefixes are those of destinations in headers. A client names a temporary destination of its own
@@ -53,8 +54,13 @@ func parseDestination(text string, temp tempFunc) (message.Destination, error) {
 		default:
 			name.WriteString("," + d.String())
 		}
+		if name.Len() > maxShortText {
+			break // before more temporary destinations are created
+		}
 	}
-	out.Name = name.String()
+	if out.Name = name.String(); primitive.ModifiedLen(out.Name) > maxShortText {
+		return out, refuse("the destination %.80q is longer than %d bytes", text, maxShortText)
+	}
 	return out, nil
 }
 

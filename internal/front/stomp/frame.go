@@ -124,7 +124,9 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 			return 0, headerLimit, nil
 		}
 		r.current, r.searched = &frame{}, r.headBytes
-		if err := r.parseHead(string(buf[:r.headBytes]), bodyLimit); err != nil {
+		// A name that is not UTF-8 would change on its way to an OpenWire client or over a bridge.
+		head := strings.ToValidUTF8(string(buf[:r.headBytes]), "\uFFFD")
+		if err := r.parseHead(head, bodyLimit); err != nil {
 			return 0, 0, err
 		}
 	}

@@ -110,10 +110,18 @@ func setHeader(m *message.Message, h header) (isProperty bool, err error) {
 const maxShortText = math.MaxInt16 - 1
 
 func shortText(h header) (string, error) {
-	if primitive.ModifiedLen(h.value) > maxShortText {
-		return "", refuse("header %s is longer than %d bytes", h.name, maxShortText)
+	if err := checkShort(h); err != nil {
+		return "", err
 	}
 	return strings.Clone(h.value), nil
+}
+
+// checkShort refuses a value that could not be sent to an OpenWire client or over a bridge.
+func checkShort(h header) error {
+	if primitive.ModifiedLen(h.value) > maxShortText {
+		return refuse("header %s is longer than %d bytes", h.name, maxShortText)
+	}
+	return nil
 }
 
 func number(h header, low, high int64) (int64, error) {

@@ -429,6 +429,30 @@ func TestATransactionCannotAcknowledgeAMessageThatHasReturnedToItsQueue(t *testi
 	}
 }
 
+func TestAHeaderThatOpenWireCannotCarryOrThatIsKeptIsLimited(t *testing.T) {
+	b := start(t, "", "")
+	long := strings.Repeat("x", 40_000)
+	members := strings.Repeat("/queue/"+long[:4000]+",", 9) + "/queue/q"
+	for frame, want := range map[string]string{
+		"SEND|destination:q|reply-to:/queue/" + long:             "longer than 32766",
+		"SEND|destination:q|reply-to:/temp-queue/t," + long:      "longer than 32766",
+		"SEND|destination:" + members:                            "longer than 32766",
+		"SUBSCRIBE|id:1|destination:" + members:                  "longer than 32766",
+		"SUBSCRIBE|id:1|destination:q|selector:a='" + long + "'": "header selector",
+		"SEND|destination:q|receipt:" + long:                     "header receipt",
+	} {
+		p := connect(t, b, "1.2")
+		p.send(frame+"||@", "DISCONNECT|receipt:r||@")
+		p.expect("ERROR", want)
+	}
+}
+
+func TestBytesOfADestinationThatAreNotUTF8AreReplacedOnArrival(t *testing.T) {
+	b := start(t, "", "")
+	connect(t, b, "1.2").fill("/queue/caf\xe9", "x")
+	holds(t, b, "/queue/caf\uFFFD", "x")
+}
+
 func TestABrokerStartsWithoutAStompPortThatIsTaken(t *testing.T) {
 	taken := start(t, "", "").Connectors()[1].Address
 	b := start(t, `"/><transportConnector name="second" uri="`+taken, "")

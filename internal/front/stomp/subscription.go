@@ -122,6 +122,9 @@ func setConsumerOptions(info *message.ConsumerInfo, f *frame) error {
 	info.DispatchAsync, info.Browser = true, f.get("browser") == "true"
 	if selector := f.get("selector"); strings.TrimSpace(selector) != "" {
 		info.Selector = "convert_string_expressions:" + selector // all headers are strings
+		if err := checkShort(header{"selector", info.Selector}); err != nil {
+			return err
+		}
 	}
 	for _, h := range slices.Backward(f.headers) { // so that the first of a name counts
 		var n int64
