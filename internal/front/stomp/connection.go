@@ -241,7 +241,7 @@ func (c *connection) send(f *frame) (err error) {
 			return err
 		}
 	}
-	if to := f.get("reply-to"); namesOwnTemp(to) && hasPrefix(to) {
+	if to := cmp.Or(f.get("reply-to"), f.get("JMSReplyTo")); namesOwnTemp(to) && hasPrefix(to) {
 		if m.ReplyTo, err = parseDestination(to, c.temp); err != nil {
 			return err
 		}
@@ -324,14 +324,16 @@ func (c *connection) end(f *frame) error {
 		return nil
 	}
 	info.Type = message.CommitOnePhase
-	c.client.Execute(info, c.awaited(f))
 	for _, u := range tx.acked {
 		u.of.forget(u)
 	}
-	for _, u := range tx.refused { // the broker cannot dead-letter within a transaction
-		if !c.errorDue {
-			c.settle(u, message.PoisonAck, nil, c.failOnError)
+	done := c.awaited(f)
+	c.client.Execute(info, func(err *message.Throwable) {
+		// The broker cannot dead-letter within a transaction, so that follows its success.
+		for i := 0; i < len(tx.refused) && err == nil; i++ {
+			c.settle(tx.refused[i], message.PoisonAck, nil, c.failOnError)
 		}
-	}
+		done(err)
+	})
 	return nil
 }
