@@ -124,7 +124,7 @@ step("a dead letter is retried from its page", async (page) => {
 
 step("clients, subscriptions, jobs, transactions and bridges are managed", async (page) => {
   await visit(page, "connections");
-  await press(row(page, "unwanted"), "Close");
+  await press(row(page, "unwanted"), "Disconnect");
   await confirm(page, "Close connection", "Closed the connection");
   await row(page, "unwanted").waitFor({ state: "detached" });
 

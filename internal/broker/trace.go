@@ -12,7 +12,9 @@ import (
 func (b *Broker) SetTracing(oneIn uint32, by string) {
 	b.sample(oneIn)
 	text := "tracing is off"
-	if oneIn > 0 {
+	if oneIn == 1 {
+		text = "tracing is on for every message"
+	} else if oneIn > 1 {
 		text = "tracing is on for 1 message in " + strconv.FormatUint(uint64(oneIn), 10)
 	}
 	b.rt.Emit(event.Event{Kind: event.AdminAction, By: by, Text: text})

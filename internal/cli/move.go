@@ -173,6 +173,8 @@ type progressBar struct {
 const (
 	barWidth  = 30
 	clearLine = terminal.Text("\r\x1b[K")
+	// A line that wrapped on a narrow terminal could not be redrawn.
+	wrapOff, wrapOn = terminal.Text("\x1b[?7l"), terminal.Text("\x1b[?7h")
 )
 
 func (b *progressBar) show(p operate.Applied) {
@@ -181,8 +183,9 @@ func (b *progressBar) show(p operate.Applied) {
 	}
 	b.shown = true
 	filled := int(min(p.Examined, p.Total) * barWidth / p.Total)
-	terminal.Fprintf(b.out, "%s[%s%s] %d of %d examined, %d done", clearLine,
-		strings.Repeat("#", filled), strings.Repeat(" ", barWidth-filled), p.Examined, p.Total, p.Done)
+	terminal.Fprintf(b.out, "%s[%s%s] %d of %d examined, %d done%s", clearLine+wrapOff,
+		strings.Repeat("#", filled), strings.Repeat(" ", barWidth-filled), p.Examined, p.Total, p.Done,
+		wrapOn)
 }
 
 func (b *progressBar) clear() {

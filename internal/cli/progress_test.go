@@ -9,8 +9,9 @@ import (
 
 func TestTheProgressBarRedrawsOneLineAndOnlyOnATerminal(t *testing.T) {
 	for onTerminal, want := range map[bool]string{false: "",
-		true: "\r\x1b[K[##########                    ] 100 of 300 examined, 7 done" +
-			"\r\x1b[K[##############################] 300 of 300 examined, 9 done\r\x1b[K"} {
+		true: "\r\x1b[K\x1b[?7l[##########                    ] 100 of 300 examined, 7 done\x1b[?7h" +
+			"\r\x1b[K\x1b[?7l[##############################] 300 of 300 examined, 9 done\x1b[?7h" +
+			"\r\x1b[K"} {
 		var out strings.Builder
 		bar := progressBar{out: &out, on: onTerminal}
 		bar.show(operate.Applied{Total: 300, Examined: 100, Done: 7})

@@ -117,7 +117,7 @@ function CloseButton({ connection }: { connection: Connection }) {
     });
   return (
     <Action kind="danger" onClick={close}>
-      Close
+      Disconnect
     </Action>
   );
 }

@@ -55,15 +55,18 @@ function Charts({ result: { data, atMs } }: { result: Result<Destination> }) {
     samples.map((sample) => sample.data[key]);
   return (
     <div class="columns">
-      <Chart
-        title="Backlog"
-        timesMs={timesMs}
-        format={compact}
-        series={[
-          { label: "Messages", values: values("size") },
-          { label: "In flight", values: values("inFlight") },
-        ]}
-      />
+      {/* A topic has no backlog of its own: its subscribers have. */}
+      {!data?.kind.endsWith("topic") && (
+        <Chart
+          title="Backlog"
+          timesMs={timesMs}
+          format={compact}
+          series={[
+            { label: "Messages", values: values("size") },
+            { label: "In flight", values: values("inFlight") },
+          ]}
+        />
+      )}
       <Chart
         title="Rates"
         timesMs={timesMs}

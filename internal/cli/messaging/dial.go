@@ -69,6 +69,9 @@ func (f *tlsFlags) dialWithHandler(ctx context.Context, uri, user, password, cli
 	}
 	var refused *client.BrokerError
 	switch {
+	case errors.Is(err, client.ErrUnavailable) && uri == "tcp://localhost:61616":
+		return nil, nil, message.Errorf(message.Unavailable, "%w; for a broker at another address, give"+
+			" --brokerUrl (hopwire status lists the addresses)", err)
 	case errors.Is(err, client.ErrUnavailable):
 		return nil, nil, message.Errorf(message.Unavailable, "%w", err)
 	case errors.As(err, &refused):

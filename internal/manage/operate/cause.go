@@ -152,7 +152,11 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 		return strings.HasPrefix(r.What, "read") && !strings.HasPrefix(r.Who, "bridge ")
 	})
 	at, way, reached := d.obstacle()
-	switch {
+	switch name := x.Destination.Name; {
+	case len(d.consuming) == 0 && isDeadLetterQueue(name):
+		c.Text = "they are dead letters, and there is no consumer"
+		c.Fix = "their property dlqDeliveryFailureCause says why they failed; hopwire retry sends them" +
+			" back, and hopwire purge deletes them"
 	case way != nil:
 		c.Reason = way.Reason
 		c.Text, c.Fix = describeWay(at, way)
@@ -178,6 +182,12 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 	default:
 		c.Text = "there is no consumer"
 	}
+}
+
+// isDeadLetterQueue recognises the names that ActiveMQ's strategies give by default.
+func isDeadLetterQueue(name string) bool {
+	name, isQueue := strings.CutPrefix(name, "queue://")
+	return isQueue && strings.Contains("."+name+".", ".DLQ.")
 }
 
 // obstacle follows the bridges that would forward the messages if they saw demand. It returns the

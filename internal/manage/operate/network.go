@@ -74,8 +74,11 @@ type Trace struct {
 }
 
 // MergeTraces joins the answers of several brokers to one query. A broker's steps are taken from
-// the first answer that has it, or from its own, which lists it first, if that has more of them.
+// the longest answer that has it, or from its own, which lists it first, if that has more of them.
+// Only within one answer is the order of steps in the same millisecond known.
 func MergeTraces(all []*Trace) *Trace {
+	all = slices.Clone(all)
+	slices.SortStableFunc(all, func(x, y *Trace) int { return len(y.Steps) - len(x.Steps) })
 	source := map[string]*Trace{}
 	for _, t := range all {
 		for i, b := range t.Brokers {
