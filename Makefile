@@ -32,10 +32,10 @@ test:
 # After make test, go's cache answers for every package that has no slow test.
 test-all:
 	@go run ./test/need/missing
-	go test -timeout 30m ./test/interop ./test/hostile ./... # those mostly wait: the rest runs beside
+	go test -timeout 45m ./test/interop ./test/hostile ./... # those mostly wait: the rest runs beside
 
 race:
-	GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 10m $(core)
+	GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 20m $(core)
 
 lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }

@@ -11,6 +11,7 @@ import (
 
 	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
+	"hopwire/test/wait"
 )
 
 // checkAccounts compares the broker's counters with the messages that it holds. No client may be
@@ -136,7 +137,7 @@ func withinCPUTime(t *testing.T, what string, limit time.Duration, f func()) {
 	f()
 	took := cpuTime(t) - began
 	t.Logf("%s: %v", what, took)
-	if took > limit {
+	if limit = wait.CPULimit(limit); took > limit {
 		t.Errorf("%s took %v, the limit is %v", what, took, limit)
 	}
 }

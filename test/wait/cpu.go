@@ -14,3 +14,7 @@ func CPU() time.Duration {
 	}
 	return time.Duration(u.Utime.Nano())
 }
+
+// CPULimit returns a limit of processor time for this build. Under the race detector it is higher,
+// because the limit is meant for the code and not for its instrumentation.
+func CPULimit(plain time.Duration) time.Duration { return plain * slowdown }

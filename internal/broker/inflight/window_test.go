@@ -375,7 +375,7 @@ func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 		}
 		at := wait.CPU()
 		f(New[int](many, true), messages)
-		if took := wait.CPU() - at; took > 2*time.Second {
+		if took := wait.CPU() - at; took > wait.CPULimit(2*time.Second) {
 			t.Errorf("%s: %v", name, took)
 		}
 	}

@@ -48,7 +48,7 @@ func (s *shelf) drain(t *testing.T, sub Subscriber, n int) (pages uint64) {
 	slot, before := s.q.Attach(sub, Traits{}), s.q.pages
 	defer s.q.Detach(slot)
 	for at := wait.CPU(); n > 0; {
-		if wait.CPU()-at > growthMost {
+		if wait.CPU()-at > wait.CPULimit(growthMost) {
 			t.Fatalf("%d are left after %v and %d pages", n, growthMost, s.q.pages-before)
 		}
 		s.h.woken = false
@@ -129,7 +129,7 @@ func TestEntriesAreEvictedInBulk(t *testing.T) {
 	}
 	at := wait.CPU()
 	freed := s.q.Evict(0, PageBytes)
-	if took := wait.CPU() - at; took > growthMost || freed != n/2*s.m.Size() {
+	if took := wait.CPU() - at; took > wait.CPULimit(growthMost) || freed != n/2*s.m.Size() {
 		t.Errorf("%d bytes leave in %v", freed, took)
 	}
 	if err := s.q.Check(); err != nil {
@@ -150,7 +150,7 @@ func TestManyArePlacedBeforeALongTail(t *testing.T) {
 	}
 	at := wait.CPU()
 	s.q.PlaceAll(sent)
-	if took := wait.CPU() - at; took > growthMost || s.q.Pending() != n+tail {
+	if took := wait.CPU() - at; took > wait.CPULimit(growthMost) || s.q.Pending() != n+tail {
 		t.Errorf("%d wait after %v", s.q.Pending(), took)
 	}
 	if err := s.q.Check(); err != nil {
