@@ -66,6 +66,7 @@ type Counts struct {
 	// that are no longer blocked have waited.
 	BlockedSends, BlockedMs int64
 
+	Bytes    int64 // Sizes.Sum; this name is in the released API
 	Received int64 // from peers
 	// OverLimit is the part of Enqueued that was staged with Staged.OverLimit.
 	OverLimit int64

@@ -6,6 +6,7 @@ import "hopwire/internal/broker/queue"
 func (d *Destination) countEnqueued(size int64) {
 	d.Counts.Enqueued++
 	d.Counts.Sizes.Add(size)
+	d.Counts.Bytes += size
 }
 
 // countEnqueueTime records how long a message has been on the broker when it is dispatched.

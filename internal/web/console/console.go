@@ -115,6 +115,7 @@ func (f *file) serve(w http.ResponseWriter, r *http.Request) {
 		h.Set("Content-Encoding", "gzip")
 	}
 	h.Set("ETag", strconv.Quote(tag))
+	r.Header.Del("Range") // the files are small, and a list of many ranges is expensive
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(content))
 }
 
