@@ -14,7 +14,7 @@ import (
 // eventually repeats a command until its output matches, because demand takes time to arrive.
 func eventually(t *testing.T, pattern string, args ...string) {
 	t.Helper()
-	wait.For(t, patience, pattern, func() (string, bool) {
+	wait.For(t, maxWait, pattern, func() (string, bool) {
 		out, _ := play(t, args...)
 		return out, regexp.MustCompile("(?s)" + pattern).MatchString(out)
 	})
@@ -97,6 +97,6 @@ func TestActiveMQIsShownAsItsNeighbourSeesItAndIsNeverAsked(t *testing.T) {
 
 	expect(t, exitDone, "sent", "producer", "--brokerUrl="+amq.URL(), "--messageCount=1", "after")
 	expect(t, exitDone, "test message", "consumer", "--brokerUrl="+b.URL(), "--messageCount=1",
-		"--wait="+patience.String(), "after")
+		"--wait="+maxWait.String(), "after")
 	expect(t, exitDone, `"reconnects": 0`, "status", "-b", "b", "--json")
 }

@@ -34,7 +34,7 @@ type user struct {
 // maxProblems limits Realm.Problems.
 const maxProblems = 10
 
-// ParseRealm reads a realm. It fails if nobody could log in.
+// ParseRealm parses a jetty-realm.properties file. It fails if no user in it could log in.
 func ParseRealm(data []byte) (*Realm, error) {
 	if bytes.IndexByte(data, 0) >= 0 {
 		return nil, errors.New("the file has NUL bytes, as in UTF-16; save it as UTF-8")

@@ -25,8 +25,8 @@ type Channel struct {
 	Dialled  bool // by this broker
 	// As is the local user whose rights limit the link; nil means all rights.
 	As *message.Principal
-	// Carries reports whether the lists of this broker's connector permit a destination. It is nil if
-	// there are no lists, or if the connector is the peer's.
+	// Carries reports whether the network connector's included and excluded destinations permit a
+	// destination. It is nil if the connector has no such lists, or belongs to the peer.
 	Carries func(message.Destination) bool
 	Out     Output
 	Closed  bool

@@ -57,7 +57,7 @@ var toldScenarios = []scenario{
 				Type: "type", ReplyTo: "queue://reply", Props: map[string]string{"n": "int:{}"}})
 			p.about("delivered", on[0], 2, "")
 			p.about("not consumed", on[1], 0, "")
-			p.got("taken", p.pull(p.session(jms.Auto), dest).Receive(2, patience))
+			p.got("taken", p.pull(p.session(jms.Auto), dest).Receive(2, maxWait))
 			p.about("consumed", on[1], 2, "")
 		}
 	}},
@@ -67,8 +67,8 @@ var toldScenarios = []scenario{
 		s := p.as("c").Session(jms.Auto)
 		in, durable := p.conn.Consumer(dest), s.Consumer(p.durable(dest))
 		p.send(dest, 1)
-		p.got("heard", in.Wait(1, patience))
-		p.got("heard", durable.Wait(1, patience))
+		p.got("heard", in.Wait(1, maxWait))
+		p.got("heard", durable.Wait(1, maxWait))
 		p.about("delivered", on[0], 1, "")
 		p.pause(soon / 4)
 		p.about("consumed", on[1], 1, "")
@@ -85,7 +85,7 @@ var toldScenarios = []scenario{
 		p.failed("commit", s.Commit())
 		p.about("committed", on[0], 1, "")
 		c := p.pull(s, dest)
-		p.got("taken", c.Receive(1, patience))
+		p.got("taken", c.Receive(1, maxWait))
 		p.failed("commit", s.Commit())
 		p.about("consumed", on[1], 1, "")
 	}},
@@ -120,7 +120,7 @@ var toldScenarios = []scenario{
 			p.entire("persistent", c.Received())
 			o.NonPersistent = true
 			p.conn.Put(o)
-			p.entire("not persistent", c.Wait(1, patience))
+			p.entire("not persistent", c.Wait(1, maxWait))
 			in := p.pull(p.session(jms.Auto), dest)
 			p.conn.Put(o)
 			p.pause(soon / 4)
@@ -139,7 +139,7 @@ var toldScenarios = []scenario{
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 4, Body: "n{}"})
 		p.pause(soon / 4)
 		p.about("more waits", c, 1, "")
-		p.got("taken", in.Receive(2, patience))
+		p.got("taken", in.Receive(2, maxWait))
 		must(p.t, in.Ack())
 		p.pause(soon / 4)
 		p.say("full again: %t", c.Count() > 1)
@@ -157,7 +157,7 @@ var toldScenarios = []scenario{
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 1, Body: "o{}"})
 		p.pause(soon / 4)
 		p.about("and another", c, 1, "")
-		p.got("taken", in.Receive(2, patience))
+		p.got("taken", in.Receive(2, maxWait))
 	}},
 	{"policies tell of fast producers", func(p *program) {
 		dest := p.under("told", "")
@@ -165,13 +165,13 @@ var toldScenarios = []scenario{
 		done := begins(p.with("jms.alwaysSyncSend=true").Session(jms.Auto), big(dest, 8, false))
 		p.stalls(done)
 		p.about("fast", on[0], 1, "")
-		full := on[1].Wait(1, patience)
+		full := on[1].Wait(1, maxWait)
 		for _, m := range full {
 			p.say("%s %s %q type=%s count=%t", m.Dest, m.Data, m.Prop("usageName"), m.Type,
 				m.Prop("usageCount") > "4")
 		}
 		c := p.pull(p.session(jms.Auto), dest)
-		p.numbers("taken", c.Receive(8, patience))
+		p.numbers("taken", c.Receive(8, maxWait))
 		p.failed("sent", <-done)
 	}},
 	{"policies tell of what a topic's consumer does not get", func(p *program) {
@@ -182,7 +182,7 @@ var toldScenarios = []scenario{
 		p.conn.Put(jms.SendOptions{Dest: dest, Body: "m"})
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 2, Body: "late{}", TTL: 50 * time.Millisecond})
 		p.pause(soon / 4)
-		p.got("taken", in.Receive(1, patience))
+		p.got("taken", in.Receive(1, maxWait))
 		must(p.t, in.Ack())
 		p.pause(soon / 4)
 		p.about("discarded", on[0], 2, "")
@@ -195,7 +195,7 @@ var toldScenarios = []scenario{
 			Dest: dest + "?consumer.prefetchSize=1", Pull: true})
 		p.conn.Put(jms.SendOptions{Dest: dest, N: 4, Body: "m{}"})
 		p.about("discarded", c, 2, "")
-		p.got("taken", in.Receive(2, patience))
+		p.got("taken", in.Receive(2, maxWait))
 	}},
 	{"policies tell of temporary destinations", func(p *program) {
 		for _, topic := range []bool{false, true} {
@@ -209,7 +209,7 @@ var toldScenarios = []scenario{
 			p.about("delivered", on[0], 1, "")
 			p.say("nobody: %d", len(p.calm(other)))
 			if !topic {
-				p.got("taken", p.conn.Consumer(temp).Wait(1, patience))
+				p.got("taken", p.conn.Consumer(temp).Wait(1, maxWait))
 				p.about("consumed", on[1], 1, "")
 			}
 		}

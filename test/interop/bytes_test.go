@@ -150,7 +150,7 @@ func crossAll(t *testing.T, a, b *broker.Broker, v jms.Version) {
 	d := jms.Start(t, v)
 	in, inURL := newTap(t, b)
 	c := d.Connect(inURL).Consumer("queue://" + queue)
-	a.WaitConsumers(queue, 1, patience)
+	a.WaitConsumers(queue, 1, maxWait)
 	n := 0
 	var sent []*openwire.Message
 	for _, compress := range []string{"", "&jms.useCompression=true"} {
@@ -160,7 +160,7 @@ func crossAll(t *testing.T, a, b *broker.Broker, v jms.Version) {
 			o.Dest = "queue://" + queue
 			s.Send(o)
 			n++
-			c.Wait(n, patience)
+			c.Wait(n, maxWait)
 		}
 		sent = append(sent, out.messages(t, &out.up, queue)...)
 	}

@@ -48,7 +48,7 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		conn.Send("queue://held", 1, "m")
 		holder := conn.Session(jms.Individual).Consumer(jms.ConsumerOptions{Dest: "queue://held",
 			Pull: true})
-		holder.Receive(1, patience)
+		holder.Receive(1, maxWait)
 
 		to := "--to=" + fresh.URL()
 		drain(1, `both URLs lead to broker old`, "--to", old.URL())
@@ -68,7 +68,7 @@ func TestN084ADrainThatIsBrokenOffMovesEachMessageOnceAndTellsWhatStays(t *testi
 		if was, is := old.Queue("A").Size, fresh.Queue("A").Size; was != 0 || is != len(ids) {
 			t.Errorf("the old broker has %d, the new one %d of %d", was, is, len(ids))
 		}
-		for i, m := range d.Connect(fresh.URL()).Consumer("queue://A").Wait(len(ids), patience) {
+		for i, m := range d.Connect(fresh.URL()).Consumer("queue://A").Wait(len(ids), maxWait) {
 			if m.ID != ids[i] {
 				t.Fatalf("message %d is %s, want %s", i, m.ID, ids[i])
 			}
@@ -94,7 +94,7 @@ func drainedInPart(t *testing.T, k broker.Kind) (old, fresh *broker.Broker) {
 	}
 	fresh.Kill9()
 	fresh.Restart()
-	fresh.WaitConsumers("Q", 1, patience)
+	fresh.WaitConsumers("Q", 1, maxWait)
 	if s := fresh.Queue("Q"); s.Size == 0 || s.Dequeued > 0 {
 		t.Fatalf("the new broker did not keep what came: %+v", s)
 	}
@@ -108,7 +108,7 @@ func TestADrainLosesNothingToABridgeBack(t *testing.T) {
 			must(t, broker.Command(t, "drain", old.URL(), "--to", fresh.URL(), "Q").Run())
 			has, empty := fresh, old // without replay nothing returns to a Hopwire broker
 			if k.Real() {
-				fresh.WaitDrained("Q", round*200, patience)
+				fresh.WaitDrained("Q", round*200, maxWait)
 				has, empty = old, fresh
 			}
 			if n, none := has.Queue("Q").Size, empty.Queue("Q").Size; n != 200 || none != 0 {
@@ -123,7 +123,7 @@ func TestADrainThatIsGivenUpLetsItsMessagesCross(t *testing.T) {
 	_, fresh := drainedInPart(t, broker.ActiveMQ)
 	kept := fresh.Queue("Q").Size
 	must(t, broker.Command(t, "drain", "--release", fresh.URL()).Run())
-	fresh.WaitDrained("Q", kept, patience)
+	fresh.WaitDrained("Q", kept, maxWait)
 }
 
 func TestMessagesThatAreDrainedBackAreNoDuplicates(t *testing.T) {

@@ -75,8 +75,8 @@ func TestTheExampleOfRightsIsEnoughForABridge(t *testing.T) {
 		shop, err := d.Dial(jms.ConnectOptions{URL: hub.URL(), User: "shop", Password: "change-me"})
 		must(t, err)
 		got := shop.Consumer("queue://orders.new")
-		a.WaitConsumers("orders.new", 1, patience)
+		a.WaitConsumers("orders.new", 1, maxWait)
 		d.Connect(a.URL()).Send("queue://orders.new", 3, "m{}")
-		got.Wait(3, patience)
+		got.Wait(3, maxWait)
 	})
 }

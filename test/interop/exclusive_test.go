@@ -28,12 +28,12 @@ func TestExclusiveAndPriorityOfAConsumerCrossABridge(t *testing.T) {
 		} {
 			queue, near, far := "queue://"+c.queue, d.Connect(c.near.URL()), d.Connect(c.far.URL())
 			first := near.Consumer(queue + "?consumer." + c.first)
-			c.far.WaitConsumers(c.queue, 1, patience)
+			c.far.WaitConsumers(c.queue, 1, maxWait)
 			second := far.Consumer(queue + "?consumer." + c.second)
-			c.near.WaitConsumers(c.queue, 2, patience)
+			c.near.WaitConsumers(c.queue, 2, maxWait)
 			near.Send(queue, 20, "near{}")
 			far.Send(queue, 20, "far{}")
-			jms.WaitTotal(t, 40, patience, first, second)
+			jms.WaitTotal(t, 40, maxWait, first, second)
 			if first.Count() != 40 {
 				t.Errorf("%s: want 40 and 0: %s", c.queue, jms.Summary(first, second))
 			}

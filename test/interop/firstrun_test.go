@@ -62,6 +62,6 @@ func TestTheFileOfInitWorksOnEveryBrokerWithItsBridgeAndLogin(t *testing.T) {
 		app, err := driver.Dial(jms.ConnectOptions{URL: a.URL(), User: "app", Password: "secret"})
 		must(t, err)
 		app.Send("queue://Q", 3, "m{}")
-		driver.Connect(b.URL()).Consumer("queue://Q").Wait(3, patience)
+		driver.Connect(b.URL()).Consumer("queue://Q").Wait(3, maxWait)
 	})
 }

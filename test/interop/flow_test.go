@@ -67,13 +67,13 @@ var flowScenarios = []scenario{
 		done := begins(p.with("jms.alwaysSyncSend=true").Session(jms.Auto), big(dest, 30, false))
 		p.stalls(done)
 		c := p.pull(p.session(jms.Auto), dest)
-		p.numbers("taken", c.Receive(30, patience))
+		p.numbers("taken", c.Receive(30, maxWait))
 		p.failed("sent", <-done)
 	}},
 	{"what is stored takes no memory of its queue", func(p *program) {
 		dest := p.under("stored", "")
 		p.session(jms.Auto).Send(big(dest, 30, true))
-		p.numbers("taken", p.pull(p.session(jms.Auto), dest).Receive(30, patience))
+		p.numbers("taken", p.pull(p.session(jms.Auto), dest).Receive(30, maxWait))
 	}},
 	{"what is not stored is spooled", func(p *program) {
 		for _, name := range []string{"spooled", "loose"} {
@@ -83,9 +83,9 @@ var flowScenarios = []scenario{
 			p.say("browsed: %d", len(p.conn.Browse(dest, "")))
 			s := p.session(jms.Transacted)
 			c := p.pull(s, dest)
-			p.numbers("taken", c.Receive(10, patience))
+			p.numbers("taken", c.Receive(10, maxWait))
 			must(p.t, s.Rollback())
-			p.numbers("again", c.Receive(60, patience))
+			p.numbers("again", c.Receive(60, maxWait))
 			must(p.t, s.Commit())
 			p.say("left: %d", len(p.conn.Browse(dest, "")))
 		}
@@ -95,7 +95,7 @@ var flowScenarios = []scenario{
 		slow := p.pull(p.session(jms.Auto), topic+"?consumer.prefetchSize=1")
 		done := begins(p.with("jms.alwaysSyncSend=true").Session(jms.Auto), big(topic, 60, false))
 		p.stalls(done)
-		p.numbers("heard", slow.Receive(60, patience))
+		p.numbers("heard", slow.Receive(60, maxWait))
 		p.failed("sent", <-done)
 	}},
 	{"a held producer's connection goes on", func(p *program) {
@@ -105,9 +105,9 @@ var flowScenarios = []scenario{
 		done := begins(conn.Session(jms.Auto), big(dest, 30, false))
 		p.stalls(done)
 		conn.Send(p.queue(".other"), 1, "other")
-		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, patience))
+		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, maxWait))
 		for range 30 {
-			c.Receive(1, patience)
+			c.Receive(1, maxWait)
 			must(p.t, c.Ack())
 		}
 		p.numbers("taken", c.Received())
@@ -119,9 +119,9 @@ var flowScenarios = []scenario{
 		done := begins(conn.Session(jms.Auto), big(dest, 30, false))
 		p.stalls(done)
 		conn.Put(jms.SendOptions{Dest: p.queue(".other"), Body: "other"})
-		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, patience))
+		p.got("elsewhere", conn.Consumer(p.queue(".other")).Wait(1, maxWait))
 		c := p.pull(conn.Session(jms.Auto), dest)
-		p.say("taken: %d", len(c.Receive(30, patience))) // ActiveMQ occasionally reorders two
+		p.say("taken: %d", len(c.Receive(30, maxWait))) // ActiveMQ occasionally reorders two
 		p.failed("sent", <-done)
 	}},
 	{"a producer without window and answers is held with its connection", func(p *program) {
@@ -129,14 +129,14 @@ var flowScenarios = []scenario{
 		dest := p.under("narrow", "")
 		done := begins(conn.Session(jms.Auto), big(dest, 30, false))
 		c := p.pull(p.session(jms.Auto), dest)
-		p.numbers("taken", c.Receive(30, patience))
+		p.numbers("taken", c.Receive(30, maxWait))
 		p.failed("sent", <-done)
 	}},
 	{"a queue without flow control takes everything", func(p *program) {
 		dest := p.under("free", "")
 		p.session(jms.Auto).Send(big(dest, 30, true))
 		p.session(jms.Auto).Send(big(dest, 30, false))
-		p.say("taken: %d", len(p.pull(p.session(jms.Auto), dest).Receive(60, patience)))
+		p.say("taken: %d", len(p.pull(p.session(jms.Auto), dest).Receive(60, maxWait)))
 	}},
 }
 
@@ -152,7 +152,7 @@ var refusalScenarios = []scenario{
 		p.say("taken: %t", len(c.Receive(20, soon/4)) > 1)
 		_, err = s.TrySend(big(dest, 1, false))
 		p.failed("with room", err)
-		p.numbers("then", c.Receive(1, patience))
+		p.numbers("then", c.Receive(1, maxWait))
 	}},
 	{"a full queue tells who asked for no answer", func(p *program) {
 		dest := p.under("narrow", "")
@@ -162,7 +162,7 @@ var refusalScenarios = []scenario{
 		p.failed("sent", err)
 		p.faults(conn)
 		conn.Put(jms.SendOptions{Dest: p.queue(""), Body: "then"})
-		p.got("then", conn.Consumer(p.queue("")).Wait(1, patience))
+		p.got("then", conn.Consumer(p.queue("")).Wait(1, maxWait))
 	}},
 	{"a transaction with a refused send", func(p *program) {
 		dest := p.under("narrow", "")
@@ -171,14 +171,14 @@ var refusalScenarios = []scenario{
 		conn := p.with(atOnce)
 		s := conn.Session(jms.Transacted)
 		c := p.pull(s, p.queue(".in"))
-		p.got("in", c.Receive(1, patience))
+		p.got("in", c.Receive(1, maxWait))
 		s.Send(jms.SendOptions{Dest: p.queue(".out"), Body: "out"})
 		_, err := s.TrySend(big(dest, 1, false))
 		p.failed("sent", err)
 		p.faults(conn)
 		p.say("committed: %t", s.Commit() == nil)
 		p.got("out", p.conn.Browse(p.queue(".out"), ""))
-		p.got("in again", c.Receive(1, patience))
+		p.got("in again", c.Receive(1, maxWait))
 		s.Send(jms.SendOptions{Dest: p.queue(".out"), Body: "then"})
 		p.failed("commit", s.Commit())
 		p.got("out", p.conn.Browse(p.queue(".out"), ""))

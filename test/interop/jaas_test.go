@@ -130,7 +130,7 @@ func TestADuplexBridgeLogsInThroughJAAS(t *testing.T) {
 		for i, queue := range []string{"queue://users", "queue://staff"} {
 			got := conns[1-i].Consumer(queue)
 			conns[i].Send(queue, 3, "m{}")
-			got.Wait(3, patience)
+			got.Wait(3, maxWait)
 		}
 	})
 }
@@ -235,8 +235,8 @@ func TestBridgesLogInByCertificate(t *testing.T) {
 		forwarded, returned := atB.Consumer("queue://users"), atA.Consumer("queue://staff")
 		atA.Send("queue://users", 3, "m{}")
 		atB.Send("queue://staff", 3, "m{}")
-		forwarded.Wait(3, patience)
-		returned.Wait(3, patience)
+		forwarded.Wait(3, maxWait)
+		returned.Wait(3, maxWait)
 
 		client := func(name string, args ...string) (string, error) {
 			out, err := broker.Command(t, append(args, "--brokerUrl", url,
@@ -252,7 +252,7 @@ func TestBridgesLogInByCertificate(t *testing.T) {
 		if out, err := client("CN=c, O=Shop", send...); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
-		if got := forwarded.Wait(4, patience)[3].Prop("JMSXUserID"); got != "CN=c, O=Shop" {
+		if got := forwarded.Wait(4, maxWait)[3].Prop("JMSXUserID"); got != "CN=c, O=Shop" {
 			t.Errorf("JMSXUserID is %q", got)
 		}
 	})

@@ -70,21 +70,21 @@ func selecting(t *testing.T, on [3]*broker.Broker, stays int) {
 			Selector: "color='" + color + "'"})
 	}
 	red := takes("red")
-	on[0].WaitConsumers(queue, 1, patience)
+	on[0].WaitConsumers(queue, 1, maxWait)
 	send("red")
-	red.Wait(each, patience)
+	red.Wait(each, maxWait)
 	blue := takes("blue")
 	send("blue")
 	send("grey")
 	send("red")
-	blue.Wait(each, patience)
-	red.Wait(2*each, patience)
+	blue.Wait(each, maxWait)
+	red.Wait(2*each, maxWait)
 	must(t, blue.Close())
 	send("red")
-	red.Wait(3*each, patience)
+	red.Wait(3*each, maxWait)
 	grey := takes("green") // no selector matches grey, so those messages stay
 	grey.Silent(time.Second)
-	wait.For(t, patience, "what nobody takes stays", func() (string, bool) {
+	wait.For(t, maxWait, "what nobody takes stays", func() (string, bool) {
 		s := on[stays].Queue(queue)
 		return fmt.Sprintf("%+v", s), s.Size == each
 	})

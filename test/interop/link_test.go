@@ -27,7 +27,7 @@ func TestN076JavaClientsReadWhatABridgeCompressed(t *testing.T) {
 			o.Dest = "queue://Q"
 			from.Put(o)
 		}
-		for _, m := range c.Wait(5, patience) {
+		for _, m := range c.Wait(5, maxWait) {
 			if m.Body != long && m.Map["k"] != long && !slices.Contains(m.Stream, long) {
 				t.Errorf("the %s message has another body", m.Kind)
 			}
@@ -50,7 +50,7 @@ func TestN066IdleBridgesStayUpUnderAShortInactivityLimit(t *testing.T) {
 		}
 		a := broker.Start(t, p.a, o)
 		jms.Start(t, jms.V5).Connect(b.URL()).Consumer("queue://Q").Silent(time.Minute)
-		if a.WaitConsumers("Q", 2, patience); link.Connections() != 2 {
+		if a.WaitConsumers("Q", 2, maxWait); link.Connections() != 2 {
 			t.Errorf("two bridges have made %d connections", link.Connections())
 		}
 	})

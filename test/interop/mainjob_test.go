@@ -21,7 +21,7 @@ func TestMainJobJMSMessagesCrossABridgeInBothDirections(t *testing.T) {
 		onA.Send("queue://TO.B", n, "{}")
 		onB.Send("queue://TO.A", n, "{}")
 		for _, c := range []*jms.Consumer{onB.Consumer("queue://TO.B"), onA.Consumer("queue://TO.A")} {
-			c.Wait(n, patience)
+			c.Wait(n, maxWait)
 			once(t, n, c)
 		}
 	})

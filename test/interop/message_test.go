@@ -81,7 +81,7 @@ var messageScenarios = []scenario{
 			conn.Put(o)
 			p.whole("got", p.one(c))
 		}
-		t.Wait(10, patience)
+		t.Wait(10, maxWait)
 		conn.Put(jms.SendOptions{Dest: p.queue(""), Body: strings.Repeat("long ", 50000)})
 		m := p.one(c)
 		p.say("long: %d %t", len(m.Body), m.Body == strings.Repeat("long ", 50000))
@@ -170,7 +170,7 @@ var messageScenarios = []scenario{
 		p.got("selected", p.conn.Browse(p.queue(""), "n > 3"))
 		s := p.session(jms.Client)
 		c := p.pull(s, p.queue("")+"?consumer.prefetchSize=2")
-		p.got("taken", c.Receive(1, patience))
+		p.got("taken", c.Receive(1, maxWait))
 		p.holds(3)
 		p.got("all", p.conn.Browse(p.queue(""), ""))
 		p.got("selected", p.conn.Browse(p.queue(""), "n < 3"))

@@ -27,12 +27,12 @@ func TestAMovedMessageReachesAPeerAndAClientThatHaveSeenIt(t *testing.T) {
 				_, err := brokers[0].Apply(t.Context(),
 					operate.MessageRequest{Action: operate.Copy, Queue: "SPARE", To: to}, nil)
 				must(t, err)
-				if m := c.Wait(n, patience)[n-1]; m.ID != id || m.Body != "m" {
+				if m := c.Wait(n, maxWait)[n-1]; m.ID != id || m.Body != "m" {
 					t.Errorf("%s got %+v, want the id %s", to, m, id)
 				}
 			}
 		}
-		a.WaitDrained("LOCAL", 3, patience)
-		b.WaitDrained("Q", 3, patience)
+		a.WaitDrained("LOCAL", 3, maxWait)
+		b.WaitDrained("Q", 3, maxWait)
 	})
 }

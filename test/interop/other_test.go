@@ -20,18 +20,18 @@ var otherScenarios = []scenario{
 		p.send(p.topic(""), 1)
 		one, two := p.conn.Consumer(p.topic("")), p.conn.Consumer(p.topic(""))
 		p.send(p.topic(""), 3)
-		p.got("one", one.Wait(3, patience))
-		p.got("two", two.Wait(3, patience))
+		p.got("one", one.Wait(3, maxWait))
+		p.got("two", two.Wait(3, maxWait))
 		p.failed("close", one.Close())
 		p.send(p.topic(""), 1)
-		p.got("two", two.Wait(4, patience)[3:])
+		p.got("two", two.Wait(4, maxWait)[3:])
 	}},
 	{"a topic consumer may ignore its own connection", func(p *program) {
 		s := p.session(jms.Auto)
 		c := s.Consumer(jms.ConsumerOptions{Dest: p.topic(""), NoLocal: true})
 		p.send(p.topic(""), 2)
 		p.d.Connect(p.b.URL()).Send(p.topic(""), 1, "other")
-		p.got("heard", c.Wait(1, patience))
+		p.got("heard", c.Wait(1, maxWait))
 	}},
 	{"selectors share a queue", func(p *program) {
 		s := p.session(jms.Auto)
@@ -62,20 +62,20 @@ var otherScenarios = []scenario{
 		p.got("browsed", p.conn.Browse(p.queue(""), ""))
 		s := p.session(jms.Client)
 		c := p.pull(s, p.queue("")+"?consumer.prefetchSize=1")
-		c.Receive(1, patience)
+		c.Receive(1, maxWait)
 		p.got("browsed, one in flight", p.conn.Browse(p.queue(""), ""))
 		p.failed("close", s.Close())
-		p.got("taken", p.conn.Consumer(p.queue("")).Wait(3, patience))
+		p.got("taken", p.conn.Consumer(p.queue("")).Wait(3, maxWait))
 		p.got("browsed", p.conn.Browse(p.queue(""), ""))
 	}},
 	{"the consumer of higher priority comes first", func(p *program) {
 		low := p.conn.Consumer(p.queue("") + "?consumer.priority=1")
 		high := p.conn.Consumer(p.queue("") + "?consumer.priority=9")
 		p.send(p.queue(""), 4)
-		p.got("high", high.Wait(4, patience))
+		p.got("high", high.Wait(4, maxWait))
 		p.failed("close", high.Close())
 		p.send(p.queue(""), 2)
-		p.got("low", low.Wait(2, patience))
+		p.got("low", low.Wait(2, maxWait))
 	}},
 	{"wildcards of consumers", func(p *program) {
 		star := p.conn.Consumer(p.queue(".*.b"))
@@ -87,9 +87,9 @@ var otherScenarios = []scenario{
 		for _, suffix := range []string{".a", ".a.b", ".a.b.c", ".b"} {
 			p.conn.Send(p.topic(suffix), 1, "on"+suffix)
 		}
-		p.got("star", star.Wait(2, patience))
-		p.got("rest", rest.Wait(3, patience))
-		p.got("twice", twice.Wait(3, patience))
+		p.got("star", star.Wait(2, maxWait))
+		p.got("rest", rest.Wait(3, maxWait))
+		p.got("twice", twice.Wait(3, maxWait))
 		p.got("left", p.conn.Browse(p.queue(".a.c"), ""))
 	}},
 	{"composites go to each", func(p *program) {
@@ -98,15 +98,15 @@ var otherScenarios = []scenario{
 		p.send(dest, 2)
 		p.got("a", p.conn.Browse(p.queue(".a"), ""))
 		p.got("b", p.conn.Browse(p.queue(".b"), ""))
-		p.got("t", c.Wait(2, patience))
+		p.got("t", c.Wait(2, maxWait))
 		both := p.conn.Consumer(p.queue(".a") + "," + p.queue(".b"))
-		p.say("both: %d", len(both.Wait(4, patience)))
+		p.say("both: %d", len(both.Wait(4, maxWait)))
 	}},
 	{"request and reply by a temporary queue", func(p *program) {
 		p.d.Connect(p.b.URL()).Session(jms.Auto).Consumer(
 			jms.ConsumerOptions{Dest: p.queue(""), Reply: true})
 		for range 3 {
-			replies := p.conn.Request(jms.SendOptions{Dest: p.queue(""), Body: "?"}, 1, patience)
+			replies := p.conn.Request(jms.SendOptions{Dest: p.queue(""), Body: "?"}, 1, maxWait)
 			p.say("%d replies, right %t", len(replies), len(replies) == 1 &&
 				strings.HasSuffix(replies[0].Body, replies[0].CorrelationID))
 		}
@@ -119,7 +119,7 @@ var otherScenarios = []scenario{
 		p.send(temp, 2)
 		_, err = p.session(jms.Auto).TryConsumer(jms.ConsumerOptions{Dest: temp})
 		p.failed("a stranger listens", err)
-		p.got("owner", other.Consumer(temp).Wait(2, patience))
+		p.got("owner", other.Consumer(temp).Wait(2, maxWait))
 		must(p.t, other.Close())
 		_, err = p.session(jms.Auto).TrySend(jms.SendOptions{Dest: temp, Body: "late"})
 		p.failed("after its end", err)
@@ -130,31 +130,31 @@ var otherScenarios = []scenario{
 		}
 		consumers, producers := on("Consumer.Queue"), on("Producer.Queue")
 		c := p.conn.Consumer(p.queue(""))
-		consumers.Wait(1, patience)
+		consumers.Wait(1, maxWait)
 		must(p.t, c.Close())
 		p.send(p.queue(""), 1)
-		p.advised("consumers", consumers.Wait(2, patience))
-		p.advised("producers", producers.Wait(1, patience))
+		p.advised("consumers", consumers.Wait(2, maxWait))
+		p.advised("producers", producers.Wait(1, maxWait))
 		late := on("Consumer.Queue")
 		late.Silent(200 * time.Millisecond)
 		p.conn.Consumer(p.queue(""))
-		late.Wait(1, patience)
+		late.Wait(1, maxWait)
 		replayed := on("Consumer.Queue")
-		p.advised("who comes late", replayed.Wait(1, patience))
+		p.advised("who comes late", replayed.Wait(1, maxWait))
 	}},
 	{"destinations and connections are advised of", func(p *program) {
 		queues := p.conn.Consumer("topic://ActiveMQ.Advisory.Queue")
 		before := queues.Count()
 		p.send(p.queue(""), 1)
 		p.conn.Consumer(p.queue(""))
-		queues.Wait(before+1, patience)
+		queues.Wait(before+1, maxWait)
 		connections := p.conn.Consumer("topic://ActiveMQ.Advisory.Connection")
-		connections.Wait(1, patience)
+		connections.Wait(1, maxWait)
 		before = connections.Count()
 		other := p.d.Connect(p.b.URL())
-		connections.Wait(before+1, patience)
+		connections.Wait(before+1, maxWait)
 		must(p.t, other.Close())
-		p.advised("connection", connections.Wait(before+2, patience)[before:])
+		p.advised("connection", connections.Wait(before+2, maxWait)[before:])
 	}},
 	{"mistakes have the classes of ActiveMQ", func(p *program) {
 		s := p.session(jms.Auto)

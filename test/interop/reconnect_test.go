@@ -13,7 +13,7 @@ import (
 
 func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 	eachPair(t, func(t *testing.T, p pair) {
-		const queue, batch, cuts, patience = "Q.CUT", 200, 3, 30 * time.Second
+		const queue, batch, cuts, maxWait = "Q.CUT", 200, 3, 30 * time.Second
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		link := proxy.Start(t, b.Addr())
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{
@@ -22,7 +22,7 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 		}}})
 		d := jms.Start(t, jms.V5)
 		c := d.Connect(b.URL()).Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 1, patience)
+		a.WaitConsumers(queue, 1, maxWait)
 		s := d.Connect(a.URL()).Session(jms.Auto)
 		for i := range cuts + 1 {
 			if i < cuts {
@@ -30,14 +30,14 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 			}
 			s.Send(jms.SendOptions{Dest: "queue://" + queue, From: i * batch, N: batch, Body: "{}"})
 			if i < cuts {
-				a.WaitConsumers(queue, 0, patience)
+				a.WaitConsumers(queue, 0, maxWait)
 				link.Heal()
-				a.WaitConsumers(queue, 1, patience)
+				a.WaitConsumers(queue, 1, maxWait)
 			}
 		}
 		const n = batch * (cuts + 1)
-		c.Wait(n, patience)
-		a.WaitDrained(queue, n, patience)
+		c.Wait(n, maxWait)
+		a.WaitDrained(queue, n, maxWait)
 		got := jms.Bodies(c.Received())
 		slices.SortFunc(got, func(x, y string) int { return number(t, x) - number(t, y) })
 		if unique := slices.Compact(slices.Clone(got)); len(got) != n || len(unique) != n {
@@ -51,21 +51,21 @@ func TestN061CutsOfTheLinkNeitherLoseNorDouble(t *testing.T) {
 
 func TestN138ABridgeComesBackWithItsPeer(t *testing.T) {
 	mostPairs(t, func(t *testing.T, p pair) {
-		const queue, patience = "Q.BACK", 30 * time.Second
+		const queue, maxWait = "Q.BACK", 30 * time.Second
 		b := broker.Start(t, p.b, broker.Options{Name: "b"})
 		a := broker.Start(t, p.a, broker.Options{Name: "a", Connectors: []broker.Connector{{
 			Name: "ab", URI: broker.Static(b) + "?initialReconnectDelay=1000&maxReconnectDelay=1000",
 		}}})
 		d := jms.Start(t, jms.V5)
 		d.Connect(b.URL()).Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 1, patience)
+		a.WaitConsumers(queue, 1, maxWait)
 		b.Kill9()
 		a.WaitConsumers(queue, 0, 10*time.Second)
 		b.Restart()
 		c := d.Connect(b.URL()).Consumer("queue://" + queue)
-		a.WaitConsumers(queue, 1, patience)
+		a.WaitConsumers(queue, 1, maxWait)
 		d.Connect(a.URL()).Send("queue://"+queue, 10, "m{}")
-		c.Wait(10, patience)
+		c.Wait(10, maxWait)
 	})
 }
 

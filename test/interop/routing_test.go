@@ -28,16 +28,16 @@ func TestRoutesEndAtActiveMQ(t *testing.T) {
 			atA, atC, atX := d.Connect(a.URL()), d.Connect(c.URL()), d.Connect(x.URL())
 			far := []*jms.Consumer{atX.Consumer("queue://Q"), atX.Consumer("queue://Q")}
 			atX.Consumer("queue://TOLD") // a marker: c learns of it after both consumers of Q
-			c.WaitConsumers("TOLD", 1, patience)
+			c.WaitConsumers("TOLD", 1, maxWait)
 			near := atC.Consumer("queue://Q")
-			a.WaitConsumers("Q", 1, patience)
+			a.WaitConsumers("Q", 1, maxWait)
 
 			atC.Send("queue://Q", 30, "c{}")
 			for _, s := range append(far, near) {
-				s.Wait(10, patience)
+				s.Wait(10, maxWait)
 			}
 			atA.Send("queue://Q", 30, "a{}") // these have used up the one hop allowed toward x
-			near.Wait(40, patience)
+			near.Wait(40, maxWait)
 		})
 	}
 }

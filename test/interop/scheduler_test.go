@@ -67,14 +67,14 @@ func delayAndRepeats(t *testing.T, c *jms.Conn) {
 		Props: schedule("DELAY", "string:1500")})
 	c.Put(jms.SendOptions{Dest: "topic://repeated", NonPersistent: true,
 		Props: schedule("DELAY", "long:100", "PERIOD", "int:300", "REPEAT", "int:2")})
-	m := once.Wait(1, patience)[0]
+	m := once.Wait(1, maxWait)[0]
 	// ActiveMQ rounds the time of the send down to a second.
 	if waited := m.Timestamp - sent.UnixMilli(); m.ID != ids[0] || waited < 500 ||
 		m.Expires-m.Timestamp != time.Hour.Milliseconds() {
 		t.Errorf("after %d ms came %+v, sent as %s", waited, m, ids[0])
 	}
-	wantFired(t, virtual.Wait(1, patience), 1)
-	got := repeated.Wait(3, patience)
+	wantFired(t, virtual.Wait(1, maxWait), 1)
+	got := repeated.Wait(3, maxWait)
 	if wantFired(t, got, 3); got[0].Persistent {
 		t.Error("the message has become persistent")
 	}
@@ -95,7 +95,7 @@ func scheduledInTransactions(t *testing.T, c *jms.Conn) {
 	s.Send(jms.SendOptions{Dest: "queue://tx", Body: "committed",
 		Props: schedule("DELAY", "long:50")})
 	must(t, s.Commit())
-	if got := k.Wait(1, patience); got[0].Body != "committed" {
+	if got := k.Wait(1, maxWait); got[0].Body != "committed" {
 		t.Errorf("got %v", jms.Bodies(got))
 	}
 }
@@ -115,7 +115,7 @@ func manageJobs(t *testing.T, c *jms.Conn) {
 		t.Helper()
 		c.Put(request("BROWSE", props...))
 		c.Put(jms.SendOptions{Dest: "queue://jobs", Body: "end", NonPersistent: true})
-		for m := replies.Receive(1, patience)[0]; m.Body != "end"; m = replies.Receive(1, patience)[0] {
+		for m := replies.Receive(1, maxWait)[0]; m.Body != "end"; m = replies.Receive(1, maxWait)[0] {
 			if m.Original == "queue://managed" { // ActiveMQ may still list a job that has just fired
 				jobs = append(jobs, m)
 			}
@@ -151,12 +151,12 @@ func redeliveries(t *testing.T, c *jms.Conn) {
 	id := c.Send("queue://retried.a", 1, "m")[0]
 	var seen []string
 	for range 3 {
-		m := k.Receive(1, patience)[0]
+		m := k.Receive(1, maxWait)[0]
 		seen = append(seen, fmt.Sprint(m.ID == id, m.Redelivered, " ", m.Props["redeliveryDelay"]))
 		must(t, s.Rollback())
 	}
 	want := []string{"true false ", "true true long:1000", "true true long:1500"}
-	if !slices.Equal(seen, want) || dead.Wait(1, patience)[0].ID != id {
+	if !slices.Equal(seen, want) || dead.Wait(1, maxWait)[0].ID != id {
 		t.Errorf("deliveries: %q, want %q", seen, want)
 	}
 }
@@ -180,14 +180,14 @@ func TestADelayAppliesOnceAcrossABridgeAndRepeatsSurviveARestart(t *testing.T) {
 			must(t, c.Close())
 		}
 		send()
-		wantFired(t, k.Wait(4, patience), 4)
+		wantFired(t, k.Wait(4, maxWait), 4)
 		if p.a.Real() { // the ids of its repeats are not Hopwire's concern
 			return
 		}
-		a.WaitDrained("Q", 4, patience)
+		a.WaitDrained("Q", 4, maxWait)
 		a.Kill9()
 		a.Restart()
 		send()
-		wantFired(t, k.Wait(8, patience), 8)
+		wantFired(t, k.Wait(8, maxWait), 8)
 	})
 }

@@ -96,7 +96,7 @@ func (s span) until(ttl time.Duration, bodies ...string) {
 // pause waits for d.
 func (p *program) pause(d time.Duration) {
 	over := time.Now().Add(d)
-	wait.For(p.t, patience, "time to go by", func() (string, bool) {
+	wait.For(p.t, maxWait, "time to go by", func() (string, bool) {
 		return "", time.Now().After(over)
 	})
 }
@@ -214,7 +214,7 @@ var spanScenarios = []scenario{
 		other := p.pull(session, p.queue("-other"))
 		s.feed(c, "a0", "b0")
 		p.send(p.queue("-other"), 1)
-		s.got("other", other.Receive(1, patience))
+		s.got("other", other.Receive(1, maxWait))
 		s.failed("ack", other.Ack())
 		s.feed(c, "b1")
 		s.failed("close", session.Close())
@@ -333,11 +333,11 @@ var spanScenarios = []scenario{
 				"jms.redeliveryPolicy.initialRedeliveryDelay=10")
 			c = conn.Session(jms.Auto).Consumer(jms.ConsumerOptions{Dest: s.dest, Fail: 4})
 			s.put("a5")
-			c.Wait(2, patience)
+			c.Wait(2, maxWait)
 			s.put("b5")
-			c.Wait(4, patience)
+			c.Wait(4, maxWait)
 			s.put("a6")
-			s.got("heard", c.Wait(5, patience))
+			s.got("heard", c.Wait(5, maxWait))
 			must(p.t, conn.Close())
 			s.rest()
 			s.dead()
@@ -354,7 +354,7 @@ var spanScenarios = []scenario{
 				session := conn.Session(mode)
 				c := s.pull(session)
 				p.conn.Send(s.dest, 3, "m{}")
-				got := c.Receive(9, patience)
+				got := c.Receive(9, maxWait)
 				s.set("got", got)
 				if p.b.Kind().Real() {
 					// In ActiveMQ, the messages that an acknowledgement covers depend on a race in dispatch order.

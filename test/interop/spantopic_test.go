@@ -73,11 +73,11 @@ var topicSpanScenarios = []scenario{
 			p.conn.Send(s.dest, 6, "m{}")
 			if p.b.Kind().Real() {
 				// Beyond the prefetch, the result depends on how ActiveMQ counts acknowledgements of one id.
-				s.set("prefetched", c.Receive(5, patience))
+				s.set("prefetched", c.Receive(5, maxWait))
 				_ = conn.Close()
 				continue
 			}
-			got := c.Receive(12, patience)
+			got := c.Receive(12, maxWait)
 			s.set("got", got)
 			s.settle(session, c, got)
 			p.say("exceptions: %d", len(conn.Faults()))

@@ -57,7 +57,7 @@ func TestStompClientsReachJMSAndEachOtherAcrossABridgeToActiveMQ(t *testing.T) {
 	}
 	ours.Kill9()
 	ours.Restart()
-	m := java.Consumer("queue://out").Wait(1, patience)[0]
+	m := java.Consumer("queue://out").Wait(1, maxWait)[0]
 	if m.Kind != "text" || m.Body != "Zażółć" || m.Type != "t" || m.Props["k"] != "string:a:b\nc" {
 		t.Errorf("JMS got %+v", m)
 	}
@@ -67,7 +67,7 @@ func TestStompClientsReachJMSAndEachOtherAcrossABridgeToActiveMQ(t *testing.T) {
 		if got := stompPy(t, example, way...); got != "hello, world\n" {
 			t.Errorf("from %s: the example printed %q", way[0].Name(), got)
 		}
-		ours.WaitConsumers("greetings", 0, patience)
-		theirs.WaitConsumers("greetings", 0, patience)
+		ours.WaitConsumers("greetings", 0, maxWait)
+		theirs.WaitConsumers("greetings", 0, maxWait)
 	}
 }

@@ -28,10 +28,10 @@ func TestACleanStopLeavesNothingInDoubt(t *testing.T) {
 			c := d.Connect(failover(b)).Session(jms.Auto).Consumer(jms.ConsumerOptions{
 				Dest: "queue://Q.IN?consumer.prefetchSize=100", Delay: time.Millisecond})
 			for i := range stops {
-				c.Wait((i+1)*each, patience)
+				c.Wait((i+1)*each, maxWait)
 				b.Restart()
 			}
-			c.Wait(n, patience)
+			c.Wait(n, maxWait)
 			lost, twice := tally(t, n, c)
 			again := 0
 			for _, m := range c.Received() {
@@ -83,7 +83,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 	}()
 	for range stops {
 		goal := committed.Load() + each
-		wait.For(t, patience, "committed", func() (string, bool) {
+		wait.For(t, maxWait, "committed", func() (string, bool) {
 			n := committed.Load()
 			return fmt.Sprintf("%d of %d", n, goal), n >= goal
 		})
@@ -93,7 +93,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 	<-ended
 	n := 2 * int(committed.Load())
 	c := d.Connect(b.URL()).Consumer("queue://Q.TX")
-	c.Wait(n, patience)
+	c.Wait(n, maxWait)
 	c.Silent(100 * time.Millisecond)
 	lost, twice := tally(t, n, c)
 	t.Logf("%d committed in %d lives of the broker, %d commits failed, %d lost, %d twice", n,
@@ -107,7 +107,7 @@ func TestACleanStopExecutesACommitOrNot(t *testing.T) {
 // messages cross it. If both ends are Hopwire, it stops them alternately.
 func TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles(t *testing.T) {
 	mostPairs(t, func(t *testing.T, p pair) {
-		const queue, stops, each, patience = "Q.ON", 4, 300, time.Minute
+		const queue, stops, each, maxWait = "Q.ON", 4, 300, time.Minute
 		const n = (stops + 1) * each
 		if p.a != broker.Hopwire && p.b != broker.Hopwire {
 			return // there is no Hopwire broker to stop
@@ -131,12 +131,12 @@ func TestACleanStopOfABridgedBrokerNeitherLosesNorDoubles(t *testing.T) {
 			sent <- nil
 		}()
 		for i := range stops {
-			c.Wait((i+1)*each, patience)
+			c.Wait((i+1)*each, maxWait)
 			if one := []*broker.Broker{a, b}[i%2]; one.Kind() == broker.Hopwire {
 				one.Restart()
 			}
 		}
-		c.Wait(n, patience)
+		c.Wait(n, maxWait)
 		must(t, <-sent)
 		c.Silent(100 * time.Millisecond)
 		lost, twice := tally(t, n, c)

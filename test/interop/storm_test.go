@@ -141,7 +141,7 @@ func (s *storm) cross(queue string, n, twiceAtMost int, fault func()) {
 	wait.For(s.t, 60*time.Second, fmt.Sprintf("at the consumer of %s", queue), func() (string, bool) {
 		return fmt.Sprintf("%d of %d", c.Count(), n), c.Count() >= n
 	})
-	s.b.WaitQueue(queue, patience, "empty", empty)
+	s.b.WaitQueue(queue, maxWait, "empty", empty)
 	lost, twice := tally(s.t, n, c)
 	s.t.Logf("%s: %d sent, %d lost, %d twice; %d connections so far", queue, n, len(lost), len(twice),
 		s.link.Connections())
@@ -165,7 +165,7 @@ func (s *storm) cuts() {
 		}
 		goal := s.link.Passed(way) + bytes
 		s.link.CutAfterBytes(way, bytes)
-		wait.For(s.t, patience, "cut", func() (string, bool) {
+		wait.For(s.t, maxWait, "cut", func() (string, bool) {
 			passed := s.link.Passed(way)
 			return fmt.Sprintf("%d of %d bytes", passed, goal), passed >= goal
 		})
@@ -196,7 +196,7 @@ func (s *storm) killOnce(b *broker.Broker) {
 // midst waits until some more messages have crossed, but not all.
 func (s *storm) midst() {
 	goal := s.link.Passed(s.data) + 100_000 + s.rand.Int64N(200_000)
-	wait.For(s.t, patience, "in the midst", func() (string, bool) {
+	wait.For(s.t, maxWait, "in the midst", func() (string, bool) {
 		passed := s.link.Passed(s.data)
 		return fmt.Sprintf("%d of %d bytes", passed, goal), passed >= goal
 	})

@@ -54,7 +54,7 @@ func TestBridgesOverTLSWorkWithKeytoolsSelfSignedCertificates(t *testing.T) {
 			"both.back": {b, a}} {
 			c := d.Connect(way[1].URL()).Consumer("queue://" + queue)
 			d.Connect(way[0].URL()).Send("queue://"+queue, 30, "m{}")
-			c.Wait(30, patience)
+			c.Wait(30, maxWait)
 		}
 	})
 }

@@ -18,12 +18,12 @@ func TestN227ABridgeThatCarriesAVirtualTopicAndItsQueueDoublesNothing(t *testing
 		d := jms.Start(t, jms.V5)
 		conn := d.Connect(b.URL())
 		subscriber, group := conn.Consumer("topic://"+topic), conn.Consumer("queue://"+queue)
-		a.WaitConsumers(queue, 1, patience)
+		a.WaitConsumers(queue, 1, maxWait)
 		d.Connect(a.URL()).Send("topic://"+topic, 20, "m{}")
-		subscriber.Wait(20, patience)
-		a.WaitDrained(queue, 20, patience)
+		subscriber.Wait(20, maxWait)
+		a.WaitDrained(queue, 20, maxWait)
 		conn.Send("queue://"+queue, 1, "last")
-		if got := jms.Bodies(group.Wait(21, patience)); got[20] != "last" {
+		if got := jms.Bodies(group.Wait(21, maxWait)); got[20] != "last" {
 			t.Errorf("the group got %q", got)
 		}
 		t.Logf("the queue at b: %+v", b.Queue(queue))

@@ -37,14 +37,14 @@ func virtualDemand(t *testing.T, p pair, w way) {
 			<topic physicalName="VirtualTopic.>"/></dynamicallyIncludedDestinations>`})
 	demand := func(topic string, some bool) {
 		t.Helper()
-		wait.For(t, patience, "demand for "+topic, func() (string, bool) {
+		wait.For(t, maxWait, "demand for "+topic, func() (string, bool) {
 			s := a.Topic(topic)
 			return fmt.Sprintf("%+v", s), s.Consumers > 0 == some
 		})
 	}
 	gets := func(c *jms.Consumer, want ...string) {
 		t.Helper()
-		if got := jms.Bodies(c.Wait(len(want), patience)); !slices.Equal(got, want) {
+		if got := jms.Bodies(c.Wait(len(want), maxWait)); !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}
@@ -56,7 +56,7 @@ func virtualDemand(t *testing.T, p pair, w way) {
 	demand("VirtualTopic.V", true)
 	onA.Send("topic://VirtualTopic.V", 2, "v{}")
 	gets(onB.Consumer("queue://"+group), "made", "v0", "v1")
-	b.WaitDrained(group, 3, patience)
+	b.WaitDrained(group, 3, maxWait)
 
 	c := onB.Consumer("topic://U")
 	demand("T", true)
@@ -79,9 +79,9 @@ func TestAMistypedVirtualTopicQueueDoesNotBreakTheBridgeOfActiveMQ(t *testing.T)
 	plain := onB.Consumer("queue://plain")
 	a := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "a", Elements: rule,
 		Connectors: []broker.Connector{{Name: "ab", URI: broker.Static(b)}}})
-	a.WaitConsumers("composite", 1, patience)
+	a.WaitConsumers("composite", 1, maxWait)
 	d.Connect(a.URL()).Send("queue://plain", 5, "m{}")
-	plain.Wait(5, patience)
+	plain.Wait(5, maxWait)
 	if !b.LogHas("WARN", "not advertised", "Consumer.typo.") || b.LogHas("bridge disconnected") {
 		t.Errorf("want a warning, and a bridge that stays:\n%s", b.Log(4<<10))
 	}

@@ -30,12 +30,12 @@ func TestAWeekOfReconnectsNeitherLosesNorDoubles(t *testing.T) {
 		for i := range cuts {
 			out.Send(jms.SendOptions{Dest: "queue://" + queue, From: i * each, N: each, Body: "{} x"})
 			must(t, out.Commit())
-			jms.WaitTotal(t, i*each+1, patience, c)
+			jms.WaitTotal(t, i*each+1, maxWait, c)
 			link.Break()
 		}
-		c.Wait(cuts*each, patience)
-		a.WaitQueue(queue, patience, "empty", empty)
-		b.WaitQueue(queue, patience, "empty", empty)
+		c.Wait(cuts*each, maxWait)
+		a.WaitQueue(queue, maxWait, "empty", empty)
+		b.WaitQueue(queue, maxWait, "empty", empty)
 		lost, twice := tally(t, cuts*each, c)
 		t.Logf("%d connections, %d dead letters", link.Connections(), b.Queue("ActiveMQ.DLQ").Size)
 		if len(lost)+len(twice) > 0 {

@@ -78,7 +78,7 @@ type Recorder struct {
 // New returns a recorder that samples every message. wall returns milliseconds since 1970.
 func New(wall func() int64) *Recorder { return &Recorder{wall: wall, oneIn: 1} }
 
-// Sample makes the recorder want one message in oneIn, which must be positive.
+// Sample sets the sampling rate: one message out of oneIn is recorded. oneIn must be positive.
 func (r *Recorder) Sample(oneIn uint32) { r.oneIn = oneIn }
 
 // OneIn returns the argument of Sample, or 0 for a nil recorder.

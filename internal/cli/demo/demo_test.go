@@ -73,7 +73,7 @@ func TestTheDirectoryIsKeptAfterAFailureAndOnRequest(t *testing.T) {
 }
 
 func TestStayRunsANetworkToExploreUntilItIsInterrupted(t *testing.T) {
-	const patience = time.Minute
+	const maxWait = time.Minute
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	var out wait.Output
@@ -87,7 +87,7 @@ func TestStayRunsANetworkToExploreUntilItIsInterrupted(t *testing.T) {
 		}
 	}()
 	var console string
-	wait.For(t, patience, "the console's address", func() (string, bool) {
+	wait.For(t, maxWait, "the console's address", func() (string, bool) {
 		_, rest, _ := strings.Cut(out.String(), "Open the console: ")
 		address, _, found := strings.Cut(rest, "\n")
 		console = address
@@ -103,7 +103,7 @@ func TestStayRunsANetworkToExploreUntilItIsInterrupted(t *testing.T) {
 		// The first order goes from storefront over the hub to warehouse.
 		"api/v1/trace?correlationId=order-1001": `"acknowledged","destination":"queue://orders"`,
 	} {
-		wait.For(t, patience, want+" at /"+path, func() (string, bool) {
+		wait.For(t, maxWait, want+" at /"+path, func() (string, bool) {
 			response, err := http.Get(console + path)
 			if err != nil {
 				return err.Error(), false

@@ -15,7 +15,7 @@ import (
 	"hopwire/internal/server"
 )
 
-const patience = time.Minute
+const maxWait = time.Minute
 
 // start runs a broker with an OpenWire and a STOMP connector until the test ends.
 func start(t *testing.T, options, elements string) *server.Broker {
@@ -59,7 +59,7 @@ func dial(t *testing.T, b *server.Broker) *peer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(maxWait)); err != nil {
 		t.Fatal(err)
 	}
 	return &peer{t, conn, bufio.NewReader(conn)}

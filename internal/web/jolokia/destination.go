@@ -80,8 +80,8 @@ func (v *view) candidates(kind operate.Kind, pattern string) []operate.Destinati
 // insideEscape matches what could be a part of &qe;, &amp; or &ast;.
 var insideEscape = regexp.MustCompile(`^[qeampst]{1,3}$`)
 
-// omittedOfDestination has ActiveMQ's settings that have no effect in Hopwire, and the statistics
-// of its cursors and of advancedMessageStatisticsEnabled.
+// omittedOfDestination lists the attributes of ActiveMQ's destination MBeans that are not served:
+// settings without an effect here, and statistics that Hopwire does not keep.
 var omittedOfDestination = strings.Fields(`AdvancedMessageStatisticsEnabled
 	AdvancedNetworkStatisticsEnabled BlockedProducerWarningInterval DequeuedMessageBrokerInTime
 	DequeuedMessageBrokerOutTime DequeuedMessageClientId DequeuedMessageId DequeuedMessageTimestamp
