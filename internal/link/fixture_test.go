@@ -27,7 +27,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const patience = 20 * time.Second
+const maxWait = 20 * time.Second
 
 // testBroker is a broker with a connector and bridges.
 type testBroker struct {
@@ -102,7 +102,7 @@ func newTestBrokerAt(t testing.TB, name, options string) *testBroker {
 
 func (h *testBroker) ask(f func()) {
 	h.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	if !h.loop.Call(ctx, f) {
 		h.t.Fatalf("the loop of %s did not answer", h.name)
@@ -111,7 +111,7 @@ func (h *testBroker) ask(f func()) {
 
 func (h *testBroker) until(what string, holds func() bool) {
 	h.t.Helper()
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(maxWait); ; {
 		ok := false
 		h.ask(func() { ok = holds() })
 		if ok {
@@ -231,7 +231,7 @@ func (u *user) ask(c message.Command) {
 
 func (u *user) await(what string, is func(message.Command) bool) message.Command {
 	u.t.Helper()
-	late := time.After(patience)
+	late := time.After(maxWait)
 	for {
 		select {
 		case c, ok := <-u.got:

@@ -17,9 +17,9 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// patience is the time allowed for a step beyond its planned duration, per 100,000 backlog
+// maxWait is the time allowed for a step beyond its planned duration, per 100,000 backlog
 // messages.
-const patience = 2 * time.Minute
+const maxWait = 2 * time.Minute
 
 // plan sets the size and duration of the measurements.
 type plan struct {
@@ -56,7 +56,7 @@ func (l *lab) check(err error) {
 // step returns a context with the timeout for one step of a trial.
 func (l *lab) step() context.Context {
 	ctx, cancel := context.WithTimeout(l.t.Context(),
-		2*l.measure+patience*time.Duration(max(1, l.backlog/100_000)))
+		2*l.measure+maxWait*time.Duration(max(1, l.backlog/100_000)))
 	l.t.Cleanup(cancel)
 	return ctx
 }

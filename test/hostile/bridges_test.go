@@ -146,7 +146,7 @@ func TestHalfAHandshakeIsTriedAgainForEverWithoutALeak(t *testing.T) {
 			b := inside(t, setup{name: "a", attrs: `persistent="false"`,
 				body: connector("n", "", peer.url()+c.options, quick)}, &log)
 			rounds := func(n int64) {
-				wait.For(t, 3*patience, fmt.Sprint("tried ", n, " times"), func() (string, bool) {
+				wait.For(t, 3*maxWait, fmt.Sprint("tried ", n, " times"), func() (string, bool) {
 					return fmt.Sprint(peer.rounds.Load()), peer.rounds.Load() >= n
 				})
 			}
@@ -165,7 +165,7 @@ func TestHalfAHandshakeIsTriedAgainForEverWithoutALeak(t *testing.T) {
 			}
 			peer.heal(healthy.addr())
 			began := time.Now()
-			wait.For(t, patience, "running", func() (string, bool) {
+			wait.For(t, maxWait, "running", func() (string, bool) {
 				s := statusOf(t, b).Bridges[0]
 				return s.State + " " + s.Error, s.State == "RUNNING"
 			})
@@ -178,7 +178,7 @@ func TestHalfAHandshakeIsTriedAgainForEverWithoutALeak(t *testing.T) {
 // forwards checks that a message sent to one broker reaches a consumer on another.
 func forwards(t *testing.T, from, to, name string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	there := dial(ctx, t, to)
 	defer there.Close(ctx)
@@ -279,7 +279,7 @@ func TestABridgeWithoutADemandSignalSaysSoWithinFiveSeconds(t *testing.T) {
 	a := newProcess(t, setup{name: "a", body: connector("n", "", b.url(), quick)})
 	began := time.Now()
 	n := consume(t, b.addr(), "B029", 0, 100)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	sendTexts(ctx, t, a.addr(), "B029", "x")
 	line := a.awaitLog(0, "DEGRADED")
@@ -306,7 +306,7 @@ func TestOneFullQueueHoldsUpOnlyItself(t *testing.T) {
 		b.url(), quick)})
 	one, back := consume(t, b.addr(), "Q1", 0, 100), consume(t, a.addr(), "BACK", 0, 100)
 	two := consume(t, b.addr(), "Q2", time.Hour, 1)
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*maxWait)
 	defer cancel()
 	conn := dial(ctx, t, a.addr())
 	defer conn.Close(ctx)
@@ -332,7 +332,7 @@ func TestOneFullQueueHoldsUpOnlyItself(t *testing.T) {
 		texts = append(texts, fmt.Sprint(i))
 	}
 	sendTexts(ctx, t, b.addr(), "BACK", texts...)
-	wait.For(t, patience, "through with Q1 and the reverse direction", func() (string, bool) {
+	wait.For(t, maxWait, "through with Q1 and the reverse direction", func() (string, bool) {
 		return fmt.Sprintf("%d of Q1, %d of Q2, %d back; Q2 on a: %s", one.Load(), two.Load(),
 			back.Load(), way(a.explain("Q2"))), one.Load() == each && back.Load() == each
 	})
@@ -348,18 +348,18 @@ func TestAMessageTooBigForThePeerStaysAndTheRestGoesOn(t *testing.T) {
 	b := newProcess(t, setup{name: "b", uri: "?wireFormat.maxFrameSize=1048576"})
 	a := newProcess(t, setup{name: "a", body: connector("n", "", b.url(), quick)})
 	n := consume(t, b.addr(), "BIG", 0, 100)
-	wait.For(t, patience, "running", func() (string, bool) {
+	wait.For(t, maxWait, "running", func() (string, bool) {
 		s := a.status().Bridges[0]
 		return s.State, s.State == "RUNNING"
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	sendTexts(ctx, t, a.addr(), "BIG", "1", "2", strings.Repeat("z", 3<<20), "3", "4")
-	wait.For(t, patience, "with all but the big one", func() (string, bool) {
+	wait.For(t, maxWait, "with all but the big one", func() (string, bool) {
 		return fmt.Sprint(n.Load()), n.Load() == 4
 	})
 	text := ""
-	wait.For(t, patience, "left with the big one", func() (string, bool) {
+	wait.For(t, maxWait, "left with the big one", func() (string, bool) {
 		text = way(a.explain("BIG"))
 		return text, queue(a.status(), "BIG").Size == 1
 	})

@@ -79,7 +79,7 @@ func dial(ctx context.Context, t testing.TB, addr string, o ...client.Option) *c
 // work runs all clients and kills the broker after the given time.
 func work(t *testing.T, p *process, lanes []lane, round int, after time.Duration) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, l := range lanes {

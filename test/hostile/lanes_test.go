@@ -330,7 +330,7 @@ func (l *moves) told() (string, int) {
 func asClient(t testing.TB, p *process, f func(context.Context, *client.Session),
 	o ...client.Option) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*maxWait)
 	defer cancel()
 	conn := dial(ctx, t, p.addr(), o...)
 	defer conn.Close(ctx)

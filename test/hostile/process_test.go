@@ -22,8 +22,8 @@ import (
 	"hopwire/test/wait"
 )
 
-// patience is the timeout for events that should happen promptly.
-const patience = 20 * time.Second
+// maxWait is the timeout for events that should happen promptly.
+const maxWait = 20 * time.Second
 
 // program builds the hopwire binary once and returns its path.
 var program = sync.OnceValues(func() (string, error) {
@@ -191,7 +191,7 @@ func (p *process) kill() {
 func (p *process) stop() int {
 	p.t.Helper()
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
-	return p.exit(patience)
+	return p.exit(maxWait)
 }
 
 // exit waits for the process to exit and returns its exit code.
@@ -239,7 +239,7 @@ func (p *process) control() *control.Client {
 
 func (p *process) status() *manage.Status {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	s, err := p.control().Status(ctx)
 	if err != nil {
@@ -250,7 +250,7 @@ func (p *process) status() *manage.Status {
 
 func (p *process) explain(queue string) *manage.Explanation {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	x, err := p.control().Explain(ctx, queue, "")
 	if err != nil {
@@ -273,7 +273,7 @@ func queue(s *manage.Status, name string) manage.Destination {
 func (p *process) awaitLog(mark int, text string) string {
 	p.t.Helper()
 	line := ""
-	wait.For(p.t, patience, fmt.Sprintf("%q in the log", text), func() (string, bool) {
+	wait.For(p.t, maxWait, fmt.Sprintf("%q in the log", text), func() (string, bool) {
 		said := p.log.since(mark)
 		before, after, found := strings.Cut(said, text)
 		if !found {

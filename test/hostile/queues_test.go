@@ -153,7 +153,7 @@ func TestManyQueuesCostEachTheSame(t *testing.T) {
 	c.command(c.many*statusOfQueue, "status", "--json")
 	c.timed("explain", func() { c.p.explain("Q.10") })
 	c.timed("purge", func() {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 		defer cancel()
 		if x, err := c.p.control().Purge(ctx, "Q.10"); err != nil || x.Dropped != 1 {
 			t.Errorf("%+v %v", x, err)

@@ -21,7 +21,7 @@ import (
 func TestADamagedStoreIsRepaired(t *testing.T) {
 	const count, first = 3000, 1000
 	p := newProcess(t, setup{})
-	ctx, cancel := context.WithTimeout(context.Background(), 6*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 6*maxWait)
 	defer cancel()
 	p.damage(ctx, count)
 	p.start()
@@ -33,7 +33,7 @@ func TestADamagedStoreIsRepaired(t *testing.T) {
 		t.Fatalf("%d are received", got)
 	}
 	p.churn(ctx, 500<<20)
-	wait.For(t, patience, "the rest is there", func() (string, bool) {
+	wait.For(t, maxWait, "the rest is there", func() (string, bool) {
 		q := queue(p.status(), "D")
 		return strconv.FormatInt(q.Size, 10), q.Size == count-first
 	})
@@ -94,7 +94,7 @@ func (p *process) receive(ctx context.Context, name string, n int) (got int) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	for got < n {
 		if _, err := from.Receive(ctx); err != nil {

@@ -38,7 +38,7 @@ func TestATransactionLargerThanMemoryIsWholeAfterAKillInItsCommit(t *testing.T) 
 	sent := p.peakRSS()
 	p.kill()
 	p.start()
-	wait.For(t, 3*patience, "whole", func() (string, bool) {
+	wait.For(t, 3*maxWait, "whole", func() (string, bool) {
 		n := queue(p.status(), "L").Size
 		return fmt.Sprint(n, " messages"), n == count
 	})

@@ -23,7 +23,7 @@ func TestAConsumerThatNeverReadsDisturbsNobody(t *testing.T) {
 	stuck.takeLittle()
 	before := p.peakRSS()
 
-	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*maxWait)
 	defer cancel()
 	conn := dial(ctx, t, p.addr())
 	defer conn.Close(ctx)
@@ -119,7 +119,7 @@ func TestAConsumerThatTakesNoByteIsGivenUp(t *testing.T) {
 		k.send(k.message(queueName("S"), i+1, 256<<10))
 	}
 	k.alive()
-	wait.For(t, patience, "rid of the stuck one", func() (string, bool) {
+	wait.For(t, maxWait, "rid of the stuck one", func() (string, bool) {
 		s := p.status()
 		q := queue(s, "S")
 		return fmt.Sprintf("%d connections, %+v", s.Connections, q), s.Connections == 1 &&
@@ -155,7 +155,7 @@ func TestATopicSubscriberThatNeverAcknowledgesIsBounded(t *testing.T) {
 		t.Errorf("memory grew by %d MiB", grown>>20)
 	}
 	slow.c.Close()
-	wait.For(t, patience, "free again", func() (string, bool) {
+	wait.For(t, maxWait, "free again", func() (string, bool) {
 		s := p.status()
 		return fmt.Sprint(s.MemoryBytes), s.MemoryBytes == 0
 	})
@@ -167,7 +167,7 @@ func TestATopicSubscriberThatNeverAcknowledgesIsBounded(t *testing.T) {
 
 func TestAProducerWindowIsGivenBack(t *testing.T) {
 	p := newProcess(t, setup{})
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	conn := dial(ctx, t, p.addr())
 	defer conn.Close(ctx)
@@ -184,7 +184,7 @@ func TestAProducerWindowIsGivenBack(t *testing.T) {
 			t.Fatalf("send %d: %v", i, err)
 		}
 	}
-	wait.For(t, patience, "with all messages", func() (string, bool) {
+	wait.For(t, maxWait, "with all messages", func() (string, bool) {
 		q := queue(p.status(), "W")
 		return fmt.Sprint(q.Size), q.Size == 5000
 	})
@@ -221,7 +221,7 @@ func TestSendsWithoutRoomWaitAndAcknowledgementsBehindThemDoNot(t *testing.T) {
 			t.Fatalf("message %d came as number %d", got, i+1)
 		}
 	}
-	wait.For(t, patience, "empty", func() (string, bool) {
+	wait.For(t, maxWait, "empty", func() (string, bool) {
 		q := queue(p.status(), "FULL")
 		return fmt.Sprintf("%+v", q), q.Size == 0 && q.Parked == 0
 	})
@@ -237,7 +237,7 @@ func TestSendsFailForSpaceWithActiveMQsWords(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newProcess(t, setup{body: small + c.usage})
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 			defer cancel()
 			conn, err := client.Dial(ctx, p.url()+"?jms.alwaysSyncSend=true")
 			if err != nil {

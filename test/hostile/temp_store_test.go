@@ -69,7 +69,7 @@ func TestABurstGoesToTheSpoolAndComesBackOnce(t *testing.T) {
 	if peak := p.peakRSS(); peak > burstRSS {
 		t.Errorf("it took %d MiB", peak>>20)
 	}
-	wait.For(t, patience, "an empty spool", func() (string, bool) {
+	wait.For(t, maxWait, "an empty spool", func() (string, bool) {
 		st := p.status()
 		return fmt.Sprintf("%d are spooled, %d bytes in memory", st.Spooled,
 			st.MemoryBytes), st.Spooled == 0 && st.MemoryBytes < 10_000 // the last drained message
@@ -131,7 +131,7 @@ func TestAFullSpoolIsNoFullStore(t *testing.T) {
 	go func() { sent <- sendMuch(ctx, sender, count) }()
 	line := p.awaitLog(mark, "TEMP_FULL")
 	var st *manage.Status
-	wait.For(t, patience, "sends that wait for a full spool", func() (string, bool) {
+	wait.For(t, maxWait, "sends that wait for a full spool", func() (string, bool) {
 		st = p.status() // at first the temp store may find space again
 		n := queue(st, "FULL").Parked
 		return fmt.Sprintf("full: %t, %d wait", st.TempFull, n), st.TempFull && n > 0

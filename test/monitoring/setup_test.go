@@ -16,7 +16,7 @@ import (
 	"hopwire/test/wait"
 )
 
-const patience = time.Minute
+const maxWait = time.Minute
 
 // The names of MBeans of the broker "a".
 const (
@@ -197,7 +197,7 @@ func invoke(mbean, operation string, arguments ...any) object {
 // await repeats a request until its value has the given JSON.
 func (s *site) await(request object, want string) {
 	s.t.Helper()
-	wait.For(s.t, patience, jsonOf(request)+" = "+want, func() (string, bool) {
+	wait.For(s.t, maxWait, jsonOf(request)+" = "+want, func() (string, bool) {
 		r := s.jolokia(request)
 		return fmt.Sprint(r.Status, " ", jsonOf(r.Value), r.Error), r.Status == http.StatusOK &&
 			jsonOf(r.Value) == want

@@ -22,8 +22,8 @@ var sources embed.FS
 // conforming is the number of conformance tests. ActiveMQ 5.17.2 passes all of them.
 const conforming = 196
 
-// patience is the timeout for one run of all tests, which normally takes half a minute.
-const patience = 5 * time.Minute
+// maxWait is the timeout for one run of all tests, which normally takes half a minute.
+const maxWait = 5 * time.Minute
 
 func TestTheJMSConformanceTestsPass(t *testing.T) {
 	tests := need.Joram(t)
@@ -37,7 +37,7 @@ func TestTheJMSConformanceTestsPass(t *testing.T) {
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.Hopwire} {
 		t.Run(k.String(), func(t *testing.T) {
 			b := broker.Start(t, k, broker.Options{Persistent: true})
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 			defer cancel()
 			var said, trouble bytes.Buffer
 			cmd := exec.CommandContext(ctx, "java", "-Xmx512m", "-XX:+UseSerialGC",
