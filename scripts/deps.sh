@@ -1,10 +1,11 @@
 #!/bin/bash
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
-# conformance tests, golangci-lint, govulncheck with its database, benchstat, strace, OpenLDAP,
-# Chromium, Node.js and the console's npm packages. Run as root on Debian; a second run finds
-# everything there and takes a second. The npm packages go to console/node_modules, and whatever else
-# is not a Debian package to $HOPWIRE_CACHE (default ~/.cache/hopwire).
+# conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
+# database, benchstat, strace, OpenLDAP, Chromium, Node.js and the console's npm packages. Run as
+# root on Debian; a second run finds everything there and takes a second. The npm packages go to
+# console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
+# ~/.cache/hopwire).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
@@ -37,6 +38,9 @@ packages() {
   command -v openssl >/dev/null || need+=(openssl)
   command -v "${CHROMIUM:-chromium}" >/dev/null || need+=(chromium fonts-dejavu-core)
   /usr/bin/python3 -c 'import stomp' 2>/dev/null || need+=(python3-stomp)
+  /usr/bin/python3 -c 'import paho.mqtt' 2>/dev/null || need+=(python3-paho-mqtt)
+  /usr/bin/python3 -c 'import proton' 2>/dev/null || need+=(python3-qpid-proton)
+  command -v mosquitto_pub >/dev/null || need+=(mosquitto-clients)
   command -v npm >/dev/null || need+=(nodejs npm)
   [ ${#need[@]} -eq 0 ] && return
   if [ "$(id -u)" != 0 ]; then
@@ -58,13 +62,24 @@ slapd() {
   update-rc.d slapd disable >/dev/null 2>&1 || true # a container may have no init system
 }
 
+# The benchmarks run their own mosquitto, so the system's service is stopped.
+mosquitto() {
+  [ -x /usr/sbin/mosquitto ] && return
+  if [ "$(id -u)" != 0 ]; then
+    say "missing package: mosquitto; run as root" >&2
+    exit 1
+  fi
+  apt_install mosquitto
+  { service mosquitto stop; update-rc.d mosquitto disable; } >/dev/null 2>&1 || true
+}
+
 # jars NAME WHAT: the jars that tools/NAME/pom.xml names, to the cache.
 jars() {
   local to=$cache/$1 want
   want=$(stamp "tools/$1/pom.xml")
   current "$to" "$want" && return
   say "$2 to $to"
-  rm -rf "$to"
+  rm -rf "$to" "$to.jsa" # the tests' archive of the classes
   mvn -q -B -Dstyle.color=never -f "tools/$1/pom.xml" dependency:copy-dependencies -DoutputDirectory="$to" </dev/null
   echo "$want" >"$to/.stamp"
 }
@@ -108,6 +123,7 @@ console() {
 
 packages
 slapd
+mosquitto
 console
 jars jms6 "the Jakarta JMS client"
 jars activemq6 "ActiveMQ 6.3"

@@ -13,13 +13,13 @@ func overStomp(o load.Options) trial {
 		key := "STOMP " + k.String()
 		if l.chains[key] == nil {
 			options := l.options()
-			options.Stomp = true
+			options.Protocols = []string{"stomp"}
 			b := broker.Start(l.t, k, options)
 			l.pids, l.chains[key] = append(l.pids, b.PID()), []*broker.Broker{b}
 		}
 		b, aimed := l.chains[key][0], o
 		aimed.Protocol, aimed.PIDs = load.STOMP, []int{b.PID()}
-		aimed.ProducerAddr = fmt.Sprint("127.0.0.1:", b.StompPort())
+		aimed.ProducerAddr = fmt.Sprint("127.0.0.1:", b.PortOf("stomp"))
 		aimed.ConsumerAddr = aimed.ProducerAddr
 		return l.run(aimed)
 	}

@@ -14,9 +14,9 @@ import (
 func stompPy(t *testing.T, program []string, at ...*broker.Broker) string {
 	t.Helper()
 	for _, b := range at {
-		program = append(program, strconv.Itoa(b.StompPort()))
+		program = append(program, strconv.Itoa(b.PortOf("stomp")))
 	}
-	out, err := exec.CommandContext(t.Context(), need.StompPy(t), program...).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), need.Python(t, "stomp"), program...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -43,9 +43,10 @@ print(frames.get(timeout=60).cmd)
 
 func TestStompClientsReachJMSAndEachOtherAcrossABridgeToActiveMQ(t *testing.T) {
 	t.Parallel()
-	need.StompPy(t)
-	theirs := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "theirs", Stomp: true})
-	ours := broker.Start(t, broker.Hopwire, broker.Options{Name: "ours", Stomp: true,
+	need.Python(t, "stomp")
+	stomp := []string{"stomp"}
+	theirs := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "theirs", Protocols: stomp})
+	ours := broker.Start(t, broker.Hopwire, broker.Options{Name: "ours", Protocols: stomp,
 		Persistent: true, Connectors: []broker.Connector{
 			{Name: "link", URI: broker.Static(theirs), Attributes: `duplex="true"`}}})
 

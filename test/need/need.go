@@ -72,12 +72,23 @@ func openSSL() string {
 // python is Debian's, which finds Debian's packages.
 const python = "/usr/bin/python3"
 
-// stompPy returns why Python has no stomp.py, or "".
-func stompPy() string {
-	if exec.Command(python, "-c", "import stomp").Run() != nil {
-		return python + " cannot import stomp"
+// pythonModule returns why Python lacks a module, or "".
+func pythonModule(name string) string {
+	const find = "import importlib.util, sys; sys.exit(not importlib.util.find_spec(sys.argv[1]))"
+	if exec.Command(python, "-c", find, name).Run() != nil {
+		return python + " cannot import " + name
 	}
 	return ""
+}
+
+// mosquitto returns the path of one of mosquitto's programs, or why there is none.
+func mosquitto(program string) (path, why string) {
+	for _, name := range []string{program, "/usr/sbin/" + program} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path, ""
+		}
+	}
+	return "", program + " is not in the PATH"
 }
 
 // chromium returns why there is no browser, or "".
@@ -123,10 +134,12 @@ func Missing() (lines []string) {
 	_, jolokia := jars("jolokia")
 	_, ldap := slapd()
 	_, npm := node()
+	_, mqtt := mosquitto("mosquitto_pub")
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
 		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
-		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"StompPy", stompPy()},
-		{"Root", root()}} {
+		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"Mosquitto", mqtt},
+		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
+		{"Python", pythonModule("proton")}, {"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
@@ -195,11 +208,20 @@ func OpenSSL(t testing.TB) {
 	require(t, "OpenSSL", openSSL())
 }
 
-// StompPy requires stomp.py, and returns the path of the Python that has it.
-func StompPy(t testing.TB) string {
+// Python requires a module, such as stomp, paho or proton, and returns the path of the Python that
+// has it.
+func Python(t testing.TB, module string) string {
 	t.Helper()
-	require(t, "StompPy", stompPy())
+	require(t, "Python", pythonModule(module))
 	return python
+}
+
+// Mosquitto requires mosquitto, mosquitto_pub or mosquitto_sub, and returns the program's path.
+func Mosquitto(t testing.TB, program string) string {
+	t.Helper()
+	path, why := mosquitto(program)
+	require(t, "Mosquitto", why)
+	return path
 }
 
 // Chromium requires the browser that $CHROMIUM names, or else chromium in the PATH.

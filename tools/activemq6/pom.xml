@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- A real ActiveMQ 6, which Debian does not have: the broker, KahaDB, the older versions of
-     OpenWire, what reads activemq.xml, and the command that starts it. scripts/deps.sh copies all
-     of it into the cache; tests start it from there. -->
+     OpenWire, the other protocols, what reads activemq.xml, and the command that starts it.
+     scripts/deps.sh copies all of it into the cache; tests start it from there. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>hopwire.tools</groupId>
@@ -36,6 +36,35 @@
       <groupId>org.apache.activemq</groupId>
       <artifactId>activemq-jaas</artifactId>
       <version>${activemq.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-stomp</artifactId>
+      <version>${activemq.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-mqtt</artifactId>
+      <version>${activemq.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-amqp</artifactId>
+      <version>${activemq.version}</version>
+    </dependency>
+    <!-- For ws:. It works on the newer broker. -->
+    <dependency>
+      <groupId>org.apache.activemq</groupId>
+      <artifactId>activemq-http</artifactId>
+      <version>6.1.8</version>
+      <exclusions>
+        <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.eclipse.jetty.websocket</groupId>
+      <artifactId>websocket-jetty-server</artifactId>
+      <version>11.0.26</version>
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>

@@ -10,7 +10,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -77,12 +79,13 @@ func New(t testing.TB, k Kind, o Options) *Broker {
 	if o.Port == 0 {
 		o.Port = FreePort(t)
 	}
-	for o.Stomp && (o.stompPort == 0 || o.stompPort == o.Port) {
-		o.stompPort = FreePort(t)
+	o.ports = nil
+	for len(o.ports) <= len(o.Protocols) {
+		if port := FreePort(t); port != o.Port && !slices.Contains(o.ports, port) {
+			o.ports = append(o.ports, port)
+		}
 	}
-	for o.TLS != "" && (o.tlsPort == 0 || o.tlsPort == o.Port) {
-		o.tlsPort = FreePort(t)
-	}
+	o.tlsPort = o.ports[len(o.Protocols)]
 	b := &Broker{t: t, kind: k, name: o.Name, o: o, port: o.Port, dir: t.TempDir()}
 	b.write("activemq.xml", o.render(o.Port, filepath.Join(b.dir, "data")))
 	t.Cleanup(func() {
@@ -120,8 +123,18 @@ func (b *Broker) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.It
 // URL returns the address of the OpenWire listener as an ActiveMQ tcp:// URL.
 func (b *Broker) URL() string { return "tcp://" + b.Addr() }
 
-// StompPort returns the port of Options.Stomp.
-func (b *Broker) StompPort() int { return b.o.stompPort }
+// PortOf returns the port of the first entry of Options.Protocols that is the given one, or has it
+// as its scheme.
+func (b *Broker) PortOf(protocol string) int {
+	b.t.Helper()
+	for i, p := range b.o.Protocols {
+		if p == protocol || strings.HasPrefix(p, protocol+"?") {
+			return b.o.ports[i]
+		}
+	}
+	b.t.Fatalf("%s has no connector for %s", b.name, protocol)
+	return 0
+}
 
 // TLSURL returns the ssl:// URL of the listener of Options.TLS, for a name of the loopback address.
 func (b *Broker) TLSURL(host string) string { return fmt.Sprintf("ssl://%s:%d", host, b.o.tlsPort) }

@@ -11,7 +11,7 @@ type Options struct {
 	Port       int         // of the OpenWire listener; a free one by default
 	Transport  string      // options of the listener's URI, such as "maximumConnections=5"
 	TLS        string      // scheme?options of a second listener; Elements must have an <sslContext>
-	Stomp      bool        // also listen for STOMP
+	Protocols  []string    // scheme?options of more listeners, such as "stomp"; see PortOf
 	Listener   string      // more attributes of <transportConnector>
 	Persistent bool        // store messages in the data directory instead of in memory
 	Connectors []Connector // network connectors
@@ -26,7 +26,8 @@ type Options struct {
 	JVM        []string    // more options of an ActiveMQ's JVM
 	Config     string      // a whole activemq.xml instead; {port} and {data} are filled in
 
-	tlsPort, stompPort int
+	tlsPort int
+	ports   []int // of Protocols
 }
 
 // Connector is a network connector.
@@ -97,9 +98,10 @@ func (o Options) render(port int, data string) string {
 		others = fmt.Sprintf(`<transportConnector name="tls" uri="%s"/>`,
 			escape(strings.TrimSuffix(fmt.Sprintf("%s://127.0.0.1:%d?%s", scheme, o.tlsPort, options), "?")))
 	}
-	if o.Stomp {
-		others += fmt.Sprintf(`<transportConnector name="stomp" uri="stomp://127.0.0.1:%d"/>`,
-			o.stompPort)
+	for i, p := range o.Protocols {
+		scheme, options, _ := strings.Cut(p, "?")
+		uri := strings.TrimSuffix(fmt.Sprintf("%s://127.0.0.1:%d?%s", scheme, o.ports[i], options), "?")
+		others += fmt.Sprintf(`<transportConnector name="%s-%d" uri="%s"/>`, scheme, i, escape(uri))
 	}
 	// The other listeners come first, so that they are open once the plain one answers.
 	fmt.Fprintf(&b, "<transportConnectors>%s<transportConnector name=\"openwire\" uri=\"%s\" %s/>"+
