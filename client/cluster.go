@@ -52,7 +52,8 @@ func (c *Conn) onConnectionControl(l *link, x *openwire.ConnectionControl) {
 func (t *target) parseAdvertised(list string) (out []endpoint) {
 	for uri := range strings.SplitSeq(list, ",") {
 		u, err := address.Split(uri)
-		if err != nil || !slices.Contains(schemes, u.Scheme) || u.Host == "" || u.Port == "" {
+		if err != nil || !slices.Contains(address.OpenWireSchemes, u.Scheme) ||
+			u.Host == "" || u.Port == "" {
 			continue
 		}
 		addr := net.JoinHostPort(u.Host, u.Port)

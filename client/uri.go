@@ -50,9 +50,6 @@ type target struct {
 	settings  settings
 }
 
-// schemes are those of a broker's address.
-var schemes = []string{"tcp", "nio", "ssl", "nio+ssl"}
-
 // setter parses an option's value and stores it.
 type setter func(value string) error
 
@@ -113,7 +110,7 @@ func (t *target) parseTCP(uri string) error {
 	switch {
 	case err != nil:
 		return err
-	case !slices.Contains(schemes, u.Scheme):
+	case !slices.Contains(address.OpenWireSchemes, u.Scheme):
 		return fmt.Errorf("scheme %q; use tcp://host:port, ssl://host:port or failover:(tcp://...)",
 			u.Scheme)
 	}

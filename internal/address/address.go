@@ -302,3 +302,8 @@ func untilAny(text, chars string) string {
 	}
 	return text
 }
+
+// OpenWireSchemes are the schemes with which a broker can be dialled. Go has no need for a separate
+// nio, and auto differs from tcp only for the listener. The slice must not be changed.
+var OpenWireSchemes = []string{"tcp", "nio", "auto", "auto+nio", "ssl", "nio+ssl", "auto+ssl",
+	"auto+nio+ssl"}

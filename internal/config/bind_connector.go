@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"hopwire/internal/config/schema"
@@ -24,8 +25,31 @@ func (b *builder) scheme(u *URI, at Pos) *schema.Scheme {
 
 // IsOpenWire reports whether the URI is that of a connector that serves OpenWire.
 func (u *URI) IsOpenWire() bool {
+	for _, o := range u.Options {
+		if u.isAuto() && o.Name == "auto.protocols" && o.Value != "" &&
+			!slices.Contains(strings.Split(o.Value, ","), "default") {
+			return false
+		}
+	}
 	s := schema.SchemeNamed(u.Scheme)
 	return s != nil && s.IsOpenWire()
+}
+
+// OnlyOpenWire reports whether the URI is that of a connector that serves no other protocol.
+func (u *URI) OnlyOpenWire() bool { return u.IsOpenWire() && !u.isAuto() }
+
+func (u *URI) isAuto() bool { return strings.HasPrefix(u.Scheme, "auto") }
+
+// DialScheme returns the scheme to give to clients and peers. All of them know tcp and ssl, but not
+// all know auto.
+func (u *URI) DialScheme() string {
+	switch {
+	case !u.isAuto() || !u.IsOpenWire():
+		return u.Scheme
+	case u.Encrypted():
+		return "ssl"
+	}
+	return "tcp"
 }
 
 // uri parses an attribute that is a URI; nil after a problem.
@@ -63,13 +87,28 @@ func (b *builder) transport(n *bean) *Transport {
 	case s.Status != schema.Supported:
 		b.notOpened(at, name, u, s)
 		return nil
-	case u.Host == "":
+	case u.OnlyOpenWire():
+		return b.openedTransport(n, u)
+	}
+	// Files with mistakes in the other connectors have always been accepted.
+	var t *Transport
+	if b.Tolerate("connector "+name+" is not opened", func() { t = b.openedTransport(n, u) }) {
+		return nil
+	}
+	return t
+}
+
+// openedTransport binds a <transportConnector> whose scheme is supported; nil after a problem.
+func (b *builder) openedTransport(n *bean, u *URI) *Transport {
+	at, name := n.at("uri"), n.connectorName(u)
+	if u.Host == "" {
 		b.Problem(at, "uri on <transportConnector>: %s has no host", u).
 			Fix("use %s://host:port", u.Scheme)
 		return nil
 	}
 	options := b.options(u, at, "server", "transport.", "wireFormat.", "auto.")
 	b.checkTLSOptions(u, at)
+	b.checkAutoProtocols(options["auto."].raw("protocols"), at)
 	t := &Transport{
 		Pos:          n.pos,
 		Name:         name,
@@ -87,6 +126,17 @@ func (b *builder) transport(n *bean) *Transport {
 	return t
 }
 
+// checkAutoProtocols warns of the names in auto.protocols that enable nothing.
+func (b *builder) checkAutoProtocols(list string, at Pos) {
+	for name := range strings.SplitSeq(list, ",") {
+		if name != "" && !slices.Contains(schema.AutoProtocols, name) {
+			b.Risk(at, "option auto.protocols: %q is not a protocol", name).
+				So("it enables nothing, as in ActiveMQ").
+				Fix("use default (OpenWire), stomp, mqtt or amqp, in lower case and without spaces")
+		}
+	}
+}
+
 // notOpened reports a transport connector whose scheme is not supported.
 func (b *builder) notOpened(at Pos, name string, u *URI, s *schema.Scheme) {
 	if s.Status == schema.NoEffect {
@@ -95,12 +145,6 @@ func (b *builder) notOpened(at Pos, name string, u *URI, s *schema.Scheme) {
 	}
 	fix := "remove it if no client uses it, or else serve those clients from an ActiveMQ broker " +
 		"that is bridged to this one"
-	switch openWire := strings.HasPrefix(s.Name, "auto"); {
-	case openWire && u.Encrypted():
-		fix = "change the scheme to ssl if all its clients use OpenWire"
-	case openWire:
-		fix = "change the scheme to tcp if all its clients use OpenWire"
-	}
 	b.Unserved(at, "connector %s is not opened, because %s is not supported", name, s.Doc).
 		So("clients cannot connect to %s", u).Fix("%s", fix)
 }

@@ -162,6 +162,21 @@ func optionPlace(name, base string) (place, short string) {
 	return base, name
 }
 
+// optionAlias resolves the spellings that only some connectors have: wireFormat.PROTOCOL.x on auto,
+// and x for transport.x on ws.
+func optionAlias(u *URI, place, name string) (string, string) {
+	protocol, short, _ := strings.Cut(name, ".")
+	switch {
+	case place == "wireFormat." && u.isAuto() && slices.Contains(schema.AutoProtocols, protocol):
+		return place, short
+	case place == "server" && strings.HasPrefix(u.Scheme, "ws") &&
+		schema.OptionsAt(place).Option(name) == nil &&
+		schema.OptionsAt("transport.").Option(name) != nil:
+		return "transport.", name
+	}
+	return place, name
+}
+
 // options checks the options of a URI and returns one bean for base and for each of the places.
 // base is the table of options without a prefix. Options that ActiveMQ would ignore are removed
 // from the URI.
@@ -173,6 +188,7 @@ func (b *builder) options(u *URI, at Pos, base string, places ...string) map[str
 	var kept []Option
 	for _, o := range b.once(u.Options, at, u.String()) {
 		place, name := optionPlace(o.Name, base)
+		place, name = optionAlias(u, place, name)
 		to := out[place]
 		if to == nil || to.el.Option(name) == nil {
 			b.unknownOption(u, o.Name, at, out)

@@ -42,6 +42,7 @@ type Rule string
 // The rules about one broker.
 const (
 	NoListener     Rule = "no-listener"
+	ListenerOption Rule = "listener-option"
 	OpenListener   Rule = "open-listener"
 	PortClash      Rule = "port-clash"
 	SelfBridge     Rule = "self-bridge"

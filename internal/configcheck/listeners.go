@@ -1,12 +1,14 @@
 package configcheck
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
 
 	"hopwire/internal/config"
+	"hopwire/internal/settings"
 )
 
 // Opened returns the transport connectors that get a port.
@@ -17,7 +19,7 @@ func Opened(b *config.Broker) []*config.Transport {
 
 // Essential reports whether a broker refuses to start if it cannot open a connector. That holds for
 // plain OpenWire only. A file whose other connectors collide has always been accepted.
-func Essential(t *config.Transport) bool { return t.URI.IsOpenWire() }
+func Essential(t *config.Transport) bool { return t.URI.OnlyOpenWire() }
 
 // NoListenerFix is what to do about a broker that no client can reach. It names loopback, because
 // the file may have meant its listeners to be encrypted.
@@ -26,6 +28,19 @@ const NoListenerFix = "add a transportConnector with uri tcp://127.0.0.1:61616; 
 
 // Listeners checks that the broker can open its ports, and has at least one.
 func Listeners(b *config.Broker) []Finding {
+	found := checkPorts(b)
+	for _, t := range Opened(b) {
+		if err := settings.CheckListener(t.URI); err != nil && !Essential(t) {
+			text, fix, _ := strings.Cut(err.Error(), "; ")
+			found = append(found, Finding{Level: NotServed, Rule: ListenerOption, Pos: t.Pos,
+				Text: "connector " + t.Name + ": " + text, Consequence: "it is not opened",
+				Fix: cmp.Or(fix, "correct the value")})
+		}
+	}
+	return found
+}
+
+func checkPorts(b *config.Broker) []Finding {
 	if len(Opened(b)) == 0 {
 		return []Finding{{Level: NotServed, Rule: NoListener, Pos: b.Pos,
 			Text:        "broker " + b.Name + " opens no transport connector",

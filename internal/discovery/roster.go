@@ -38,7 +38,7 @@ func parseAnnouncement(text string) (state, peer string, err error) {
 	switch {
 	case err != nil || !hostForm.MatchString(a.Host) || a.Port == "" || a.Port == "0":
 		return "", "", errors.New("its address is not scheme://host:port")
-	case !slices.Contains([]string{"tcp", "nio", "ssl", "nio+ssl"}, a.Scheme):
+	case !slices.Contains(address.OpenWireSchemes, a.Scheme):
 		return "", "", errors.New("bridges support only tcp, nio, ssl and nio+ssl")
 	}
 	return parts[0], a.Scheme + "://" + net.JoinHostPort(a.Host, a.Port), nil

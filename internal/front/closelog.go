@@ -31,8 +31,8 @@ const (
 // source, reason and hour, so that port scanners and health checks do not fill the log. It is safe
 // for concurrent use.
 type closeLog struct {
-	connector, protocol string
-	log                 *slog.Logger
+	connector string
+	log       *slog.Logger
 
 	mu         sync.Mutex
 	seen       map[string]reportedSource
@@ -46,19 +46,26 @@ type reportedSource struct {
 }
 
 // beforeHandshake logs a connection that ended before the handshake was complete.
-func (s *closeLog) beforeHandshake(remote string, err error) {
+func (s *closeLog) beforeHandshake(protocol, remote string, err error) {
 	if err == nil || peerClosed(err) || errors.Is(err, session.ErrStopping) {
-		s.log.Debug("connection closed before the "+s.protocol+" handshake",
+		s.log.Debug("connection closed before the "+protocol+" handshake",
 			slog.String("connector", s.connector),
 			slog.String("remote", remote))
 		return
 	}
-	s.report(slog.LevelInfo, "connection closed: not "+article(s.protocol)+" client", remote, err)
+	s.report(slog.LevelInfo, "connection closed: not "+article(protocol)+" client", remote, err)
+}
+
+// unselected logs a connection for which a Selector found no protocol.
+func (s *closeLog) unselected(remote string, err error) {
+	if !peerClosed(err) {
+		s.report(slog.LevelInfo, "connection refused", remote, err)
+	}
 }
 
 // refused logs a client that is disconnected because of what it sent.
-func (s *closeLog) refused(remote string, err error) {
-	s.report(slog.LevelWarn, s.protocol+" client disconnected after an error", remote, err)
+func (s *closeLog) refused(protocol, remote string, err error) {
+	s.report(slog.LevelWarn, protocol+" client disconnected after an error", remote, err)
 }
 
 // handshakeFailed logs a failed TLS handshake.

@@ -21,6 +21,7 @@ type Conn struct {
 
 	closeLog *closeLog
 	socket   *transport.Conn
+	protocol string
 	remote   string
 }
 
@@ -40,7 +41,7 @@ func (c *Conn) ConnectThrough(out conn.Outbox) { c.connect(out, 0, nil) }
 func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.BrokerInfo)) {
 	o := c.Options
 	c.Core = o.Broker.Connect(out, broker.Remote{Address: c.remote, Connector: o.Name,
-		HopwireLevel: hopwireLevel, LinkStealing: o.LinkStealing, Quota: o.Quota,
+		Protocol: c.protocol, HopwireLevel: hopwireLevel, LinkStealing: o.LinkStealing, Quota: o.Quota,
 		TLS: c.socket.Encrypted(), PeerCertificates: c.socket.PeerCertificates()}, duplex)
 }
 
@@ -80,12 +81,12 @@ func (c *Conn) Unsent(cmd message.Command, err error) {
 
 // Refuse logs why the connection of a client that has broken its protocol is closed. Repetitions
 // are held back.
-func (c *Conn) Refuse(err error) { c.closeLog.refused(c.remote, err) }
+func (c *Conn) Refuse(err error) { c.closeLog.refused(c.protocol, c.remote, err) }
 
 // Down implements session.Handler. It releases the connection in the broker.
 func (c *Conn) Down(err error) {
 	if c.Core == nil {
-		c.closeLog.beforeHandshake(c.remote, err)
+		c.closeLog.beforeHandshake(c.protocol, c.remote, err)
 		return
 	}
 	c.Core.Gone()

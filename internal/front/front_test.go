@@ -116,9 +116,9 @@ func TestACodecCanCloseItsSessionAfterEarlierResponses(t *testing.T) {
 
 func TestOneSourceIsLoggedForAFewReasonsOnly(t *testing.T) {
 	var log strings.Builder
-	s := closeLog{log: slog.New(slog.NewTextHandler(&log, nil)), protocol: "LINE"}
+	s := closeLog{log: slog.New(slog.NewTextHandler(&log, nil))}
 	for i := range 100 {
-		s.beforeHandshake("tcp://10.0.0.1:5", fmt.Errorf("reason %d", i))
+		s.beforeHandshake("OpenWire", "tcp://10.0.0.1:5", fmt.Errorf("reason %d", i))
 	}
 	if n := strings.Count(log.String(), "not a LINE client"); n != maxReasons {
 		t.Errorf("100 reasons of one source are %d lines:\n%s", n, &log)

@@ -19,6 +19,18 @@ type Protocol struct {
 	// Configure validates the options of a connector's URI and returns the connector's Acceptor. It
 	// must have no side effects, because checking a configuration calls it too.
 	Configure func(transport.Options) (Acceptor, error)
+	// Select takes the place of Configure for a connector that serves several protocols.
+	Select func(transport.Options) (Selector, error)
+}
+
+// Validate checks the options of a connector's URI.
+func (p Protocol) Validate(o transport.Options) (err error) {
+	if p.Select != nil {
+		_, err = p.Select(o)
+	} else {
+		_, err = p.Configure(o)
+	}
+	return err
 }
 
 // Acceptor returns the codec and the handler for a new connection. The handler is c itself, or a
@@ -58,7 +70,8 @@ type Peers interface {
 // Listener accepts the connections of one transport connector.
 type Listener struct {
 	opt      Options
-	accept   Acceptor
+	accept   Acceptor // nil if there is a selector
+	selector Selector
 	socket   *transport.Listener
 	closeLog closeLog
 }
@@ -75,7 +88,12 @@ func Listen(o Options) (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	accept, err := o.Protocol.Configure(socket.Options())
+	l := &Listener{opt: o, socket: socket, closeLog: closeLog{log: o.Log, connector: o.Name}}
+	if o.Protocol.Select != nil {
+		l.selector, err = o.Protocol.Select(socket.Options())
+	} else {
+		l.accept, err = o.Protocol.Configure(socket.Options())
+	}
 	if err != nil {
 		_ = socket.Close()
 		return nil, err
@@ -84,8 +102,6 @@ func Listen(o Options) (*Listener, error) {
 		o.Log.Warn("ignoring unsupported options in the transport connector's uri",
 			slog.String("connector", o.Name), slog.Any("options", ignored))
 	}
-	l := &Listener{opt: o, accept: accept, socket: socket,
-		closeLog: closeLog{log: o.Log, connector: o.Name, protocol: o.Protocol.Name}}
 	if socket.Encrypted() && o.Keys != nil {
 		socket.UseTLS(o.Keys, l.closeLog.handshakeFailed)
 	}
@@ -119,10 +135,19 @@ func (l *Listener) Refused() int64 { return l.socket.Refused() }
 func (l *Listener) Close() { _ = l.socket.Close() }
 
 func (l *Listener) serve(socket *transport.Conn) {
-	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, socket: socket, remote: socket.Remote()}
-	codec, handler := l.accept(c)
+	if l.selector != nil {
+		l.selectProtocol(socket)
+		return
+	}
+	l.startSession(socket, Choice{Name: l.opt.Protocol.Name, Accept: l.accept})
+}
+
+func (l *Listener) startSession(socket *transport.Conn, protocol Choice) {
+	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, protocol: protocol.Name, socket: socket,
+		remote: socket.Remote()}
+	codec, handler := protocol.Accept(c)
 	c.Session = session.New(session.Config{
-		Hub: l.opt.Hub, Group: l.opt.Group, Name: l.opt.Protocol.Name, Conn: socket, Codec: codec,
+		Hub: l.opt.Hub, Group: l.opt.Group, Name: protocol.Name, Conn: socket, Codec: codec,
 		Handler: handler, HandshakeTimeout: socket.Options().ConnectionTimeout, Guarded: true,
 	})
 	c.Session.Start()

@@ -5,8 +5,10 @@ package registry
 import (
 	"hopwire/internal/config"
 	"hopwire/internal/front"
+	"hopwire/internal/front/auto"
 	"hopwire/internal/front/openwire"
 	"hopwire/internal/front/stomp"
+	"hopwire/internal/front/websocket"
 	"hopwire/internal/message"
 	"hopwire/internal/persistence"
 )
@@ -22,7 +24,25 @@ var protocols = map[string]front.Protocol{
 	"stomp+nio":     stomp.Protocol,
 	"stomp+ssl":     stomp.Protocol,
 	"stomp+nio+ssl": stomp.Protocol,
+
+	"ws":  overWebSocket,
+	"wss": overWebSocket,
+
+	"auto":         detected,
+	"auto+nio":     detected,
+	"auto+ssl":     detected,
+	"auto+nio+ssl": detected,
 }
+
+var (
+	overWebSocket = websocket.Protocol(
+		websocket.Subprotocol{Protocol: stomp.Protocol, Framing: websocket.Text,
+			Names: []string{"v12.stomp", "v11.stomp", "v10.stomp", "stomp"}})
+
+	detected = auto.Protocol(
+		auto.Candidate{Protocol: openwire.Protocol, Key: "default", FirstBytes: "\x00"},
+		auto.Candidate{Protocol: stomp.Protocol, Key: "stomp", FirstBytes: "CS\r\n"})
+)
 
 // stores maps a persistence adapter to its store.
 var stores = map[config.Adapter]persistence.Opener{

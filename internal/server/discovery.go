@@ -145,7 +145,7 @@ func (b *Broker) publish() {
 	first, updating := "", map[string]policy.Cluster{}
 	for _, l := range b.listeners {
 		t := l.config
-		uri, err := t.Published.URI(ctx, nil, t.URI.Scheme, t.URI.Host, l.port())
+		uri, err := t.Published.URI(ctx, nil, t.URI.DialScheme(), t.URI.Host, l.port())
 		if err != nil {
 			b.log.Warn("publishedHostStrategy failed; publishing the configured address",
 				"connector", t.Name, "published", uri,

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+	"strings"
 
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
@@ -36,6 +38,11 @@ func (l *listener) port() string {
 // addressOf returns a connector's address without options.
 func addressOf(u *config.URI, port string) string {
 	return u.Scheme + "://" + net.JoinHostPort(u.Host, cmp.Or(port, transport.DefaultPort))
+}
+
+// dialAddress is addressOf with the scheme for clients.
+func dialAddress(u *config.URI, port string) string {
+	return u.DialScheme() + strings.TrimPrefix(addressOf(u, port), u.Scheme)
 }
 
 // listen opens the ports, and returns the listener for connections from within the process.
@@ -86,9 +93,13 @@ func (b *Broker) openConnector(t *config.Transport, o front.Options) (l *front.L
 
 // configuredURL returns the URI of the first OpenWire connector, before any port is open.
 func (b *Broker) configuredURL() string {
-	for _, t := range configcheck.Opened(b.config) {
-		if configcheck.Essential(t) {
-			return t.URI.String()
+	all := configcheck.Opened(b.config)
+	if i := slices.IndexFunc(all, configcheck.Essential); i >= 0 {
+		return all[i].URI.String()
+	}
+	for _, t := range all {
+		if t.URI.IsOpenWire() {
+			return dialAddress(t.URI, t.URI.Port)
 		}
 	}
 	return "vm://" + b.config.Name
@@ -106,10 +117,12 @@ func (b *Broker) Connectors() []manage.Connector {
 
 // URL returns the address of the broker's first OpenWire connector, or "" if it has none.
 func (b *Broker) URL() string {
-	if len(b.listeners) == 0 || !b.listeners[0].config.URI.IsOpenWire() {
-		return ""
+	for _, l := range b.listeners {
+		if l.config.URI.IsOpenWire() {
+			return dialAddress(l.config.URI, l.port())
+		}
 	}
-	return b.listeners[0].address()
+	return ""
 }
 
 // Dial connects to the broker from within its process, without a port.

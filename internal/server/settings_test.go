@@ -12,6 +12,7 @@ import (
 	"hopwire/internal/config"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/front/stomp"
+	"hopwire/internal/front/websocket"
 	"hopwire/internal/settings"
 	"hopwire/internal/store/disk"
 	"hopwire/internal/transport"
@@ -99,6 +100,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 		socket transport.Options
 		offer  wire.Offer
 		stomp  stomp.Settings
+		sites  websocket.Origins
 	}
 	of := func(place, text string) effect {
 		u, err := transport.ParseURI(text)
@@ -117,12 +119,16 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
+		sites, err := websocket.OriginsOf(o)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
 		if o.WireFormat, o.Protocol = nil, nil; place == "client" { // each side reads only its own fields
 			o.TLS.NeedClientAuth, o.TLS.WantClientAuth, o.TLS.CheckClientName = false, false, false
 		} else {
 			o.TLS.SkipServerName = false
 		}
-		return effect{o, offer, ofStomp}
+		return effect{o, offer, ofStomp, sites}
 	}
 	base := of("server", "ssl://h:1") // it has all options of tcp, and those of TLS
 	for _, place := range []string{"server", "client", "transport.", "wireFormat."} {

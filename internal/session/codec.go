@@ -94,6 +94,10 @@ func (st *Stream) Read(p []byte) (int, error) { return st.s.conn.Read(p) }
 // Remote returns the peer's address.
 func (st *Stream) Remote() string { return st.s.Remote() }
 
+// SendsMessages reports whether the output of each call of the Encoder reaches the peer as a
+// message of its own, as over a WebSocket.
+func (st *Stream) SendsMessages() bool { return st.s.conn.SendsMessages() }
+
 // RunID returns a positive random number that identifies this run of the broker. A peer can detect
 // a restart by it.
 func (st *Stream) RunID() int64 { return st.s.cfg.Hub.runID }

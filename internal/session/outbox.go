@@ -363,6 +363,9 @@ func (s *Session) fill(b []byte, limit int) ([]byte, bool, error) {
 			if b, err = s.encode(b, it); err != nil {
 				s.reportUnsent(*it, err)
 			}
+			if s.conn.SendsMessages() {
+				s.writer.EndMessage(len(b))
+			}
 		}
 		encoded[it.class] += int64(it.size)
 		it.msg, it.cmd = nil, nil

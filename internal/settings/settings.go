@@ -197,7 +197,9 @@ func Check(c *config.Broker, compat int) error {
 		}
 	}
 	for _, t := range c.Transports {
-		add(t.Pos, "connector "+t.Name+": ", checkListener(t.URI))
+		if t.URI.OnlyOpenWire() { // the broker starts without any other
+			add(t.Pos, "connector "+t.Name+": ", CheckListener(t.URI))
+		}
 	}
 	for _, n := range c.Networks {
 		links := n.Links
@@ -222,8 +224,8 @@ func Check(c *config.Broker, compat int) error {
 	return problems
 }
 
-// checkListener validates the URI of a transport connector, with the options of its protocol.
-func checkListener(u *config.URI) error {
+// CheckListener validates the URI of a transport connector, with the options of its protocol.
+func CheckListener(u *config.URI) error {
 	t, err := transport.ParseListenURI(u.Text())
 	if err != nil {
 		return err
@@ -236,8 +238,7 @@ func checkListener(u *config.URI) error {
 	if err != nil {
 		return err
 	}
-	_, err = p.Configure(o)
-	return err
+	return p.Validate(o)
 }
 
 // checkPeer validates the URI of a bridge's peer. Bridges always use OpenWire.

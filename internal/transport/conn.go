@@ -2,6 +2,7 @@ package transport
 
 import (
 	"errors"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -23,7 +24,11 @@ type Conn struct {
 	release func() // frees its place in the listener; may be nil
 
 	raw rawIO
-	tls *secured // the same as Conn, if the connection is encrypted
+	tls *secured // if the connection is encrypted
+
+	below  *Conn     // what carries it, if it is a MessageConn
+	peeked []byte    // read by PeekByte, and not yet by Read
+	armed  time.Time // when WriteAll set the write deadline
 
 	mu    sync.Mutex
 	watch *time.Timer
@@ -63,6 +68,11 @@ func (c *Conn) Remote() string {
 
 // Read implements net.Conn.
 func (c *Conn) Read(p []byte) (int, error) {
+	if len(c.peeked) > 0 {
+		n := copy(p, c.peeked)
+		c.peeked = c.peeked[n:]
+		return n, nil
+	}
 	if c.opt.SoTimeout > 0 {
 		_ = c.SetReadDeadline(time.Now().Add(c.opt.SoTimeout))
 	}
@@ -71,6 +81,16 @@ func (c *Conn) Read(p []byte) (int, error) {
 		c.reads.Add(1)
 	}
 	return n, err
+}
+
+// PeekByte waits for the next byte, and leaves it to be read.
+func (c *Conn) PeekByte() (byte, error) {
+	b := make([]byte, 1)
+	_, err := io.ReadFull(c, b)
+	if err == nil {
+		c.peeked = b
+	}
+	return b[0], err
 }
 
 // pauseBytes may accumulate during Pause without waking the process. A socket's buffer is larger.
@@ -103,6 +123,15 @@ func (c *Conn) writeNow(p []byte) int {
 		c.writes.Add(1)
 	}
 	return n
+}
+
+// WriteAll writes p, unless the peer accepts no byte for Options.StallTimeout. Calls must not
+// overlap.
+func (c *Conn) WriteAll(p []byte) error {
+	if p = p[c.writeNow(p):]; len(p) == 0 {
+		return nil
+	}
+	return c.writeBlocking(p, &c.armed)
 }
 
 // Close implements net.Conn; it may be called more than once.

@@ -18,6 +18,7 @@ import (
 type Options struct {
 	MaximumConnections int           // of a listener; 0 is no limit
 	ConnectionTimeout  time.Duration // to connect, and for the handshake; default 30 s
+	DetectionTimeout   time.Duration // for the first byte on an auto connector; 0 is ConnectionTimeout
 	SoTimeout          time.Duration // read timeout; 0 is none
 	StallTimeout       time.Duration // soWriteTimeout: time without write progress; default 5 min
 	SoLinger           int           // seconds; -1 is the system's default
@@ -110,6 +111,7 @@ var inactivity = map[string]bool{
 
 var protocolOptions = map[string]bool{
 	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, // STOMP
+	"auto.protocols": true, "websocket.allowedOrigins": true,
 }
 
 // harmless are ActiveMQ's options for mechanisms that Hopwire does not have.
@@ -123,6 +125,7 @@ var harmless = map[string]bool{
 	"readCheckTime": true, "writeCheckTime": true, "initialDelayTime": true,
 	"connectAttemptTimeout": true,
 	"minReconnectDelay":     true, "http.": true, "jetty.": true,
+	"auto.": true, "websocket.": true, "protocols": true,
 }
 
 // set applies one option. If the value is invalid, allowed describes the valid ones.
@@ -132,6 +135,8 @@ func (o *Options) set(name, value string) (known bool, allowed string) {
 		return true, number(value, &o.MaximumConnections, 0, math.MaxInt32)
 	case "connectionTimeout":
 		return true, millis(value, &o.ConnectionTimeout)
+	case "protocolDetectionTimeOut":
+		return true, millis(value, &o.DetectionTimeout)
 	case "soTimeout":
 		return true, millis(value, &o.SoTimeout)
 	case "soWriteTimeout":

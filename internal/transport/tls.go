@@ -161,8 +161,11 @@ func (c *Conn) PeerCertificates() []*x509.Certificate {
 	return c.tls.handshake.Chain()
 }
 
-// socket returns the connection below TLS, or else c.
+// socket returns the lowest connection: that below a MessageConn and TLS.
 func (c *Conn) socket() *Conn {
+	if c.below != nil {
+		c = c.below
+	}
 	if c.tls != nil {
 		return c.tls.records.Conn
 	}

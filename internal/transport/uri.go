@@ -11,6 +11,7 @@ package transport
 
 import (
 	"net"
+	"slices"
 	"strings"
 
 	"hopwire/internal/address"
@@ -39,13 +40,10 @@ func (u URI) Address() string { return net.JoinHostPort(u.Host, u.Port) }
 // Encrypted reports whether the scheme has TLS.
 func (u URI) Encrypted() bool { return tlsconfig.Encrypted(u.Scheme) }
 
-// sockets are the schemes of OpenWire. Go has no need for a separate nio.
-var sockets = map[string]bool{"tcp": true, "nio": true, "ssl": true, "nio+ssl": true}
-
-// ParseURI parses the URI of a broker: tcp, nio, ssl or nio+ssl. For lists such as failover: and
-// static:, see address.Members.
+// ParseURI parses the URI of a broker, whose scheme must be one of address.OpenWireSchemes. For
+// lists such as failover: and static:, see address.Members.
 func ParseURI(text string) (URI, error) {
-	return parseURI(text, func(scheme string) bool { return sockets[scheme] })
+	return parseURI(text, func(s string) bool { return slices.Contains(address.OpenWireSchemes, s) })
 }
 
 // ParseListenURI parses the URI of a transport connector. It accepts any scheme, because the scheme

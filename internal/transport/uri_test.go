@@ -25,7 +25,7 @@ func TestUrisOfPlainSocketsAreRead(t *testing.T) {
 func TestUrisThatCannotWorkSayWhy(t *testing.T) {
 	for text, want := range map[string]string{
 		"stomp+ssl://h:1":        "is not known;",
-		"auto+nio+ssl://h:1":     "is not known;",
+		"mqtt+nio+ssl://h:1":     "is not known;",
 		"vm://x":                 `"vm" is not known`,
 		"h:61616":                `uri "h:61616": the scheme is missing; use tcp://host:port`,
 		"127.0.0.1:61616":        "the scheme is missing",

@@ -1,9 +1,6 @@
 package transport
 
-import (
-	"sync"
-	"time"
-)
+import "sync"
 
 const (
 	// flushBytes is how much output is collected for one write.
@@ -26,7 +23,6 @@ type Writer struct {
 	apart []piece // added by the current call of fill
 
 	mu         sync.Mutex // held while filling or writing
-	armed      time.Time  // when the write deadline was set
 	begun      bool       // Run has started, and put its first bytes in rest
 	rest       []byte     // to be written before anything else
 	restPieces []piece    // pieces within rest
@@ -145,24 +141,20 @@ func (w *Writer) drain() error {
 
 // writeAll writes b, with the pieces inserted at their offsets.
 func (w *Writer) writeAll(b []byte, pieces []piece) error {
+	if w.conn.SendsMessages() {
+		return w.writeMessages(w.conn.Conn.(MessageConn), b, pieces)
+	}
 	done := 0
 	for _, p := range pieces {
-		if err := w.write(b[done:p.at]); err != nil {
+		if err := w.conn.WriteAll(b[done:p.at]); err != nil {
 			return err
 		}
-		if err := w.write(p.b); err != nil {
+		if err := w.conn.WriteAll(p.b); err != nil {
 			return err
 		}
 		done = p.at
 	}
-	return w.write(b[done:])
-}
-
-func (w *Writer) write(b []byte) error {
-	if b = b[w.conn.writeNow(b):]; len(b) == 0 {
-		return nil
-	}
-	return w.conn.writeBlocking(b, &w.armed)
+	return w.conn.WriteAll(b[done:])
 }
 
 func (b *buffer) release() {

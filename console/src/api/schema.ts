@@ -205,6 +205,7 @@ export interface Connection {
   id: string;
   peer?: string;
   producers: number;
+  protocol: string;
   sinceMs: number;
   tls: boolean;
   unacknowledged: number;

@@ -172,6 +172,7 @@ function ConnectionDetails({ of }: { of: Connection }) {
             User: of.user,
             Address: of.address,
             Connector: of.connector + (of.tls ? ", with TLS" : ""),
+            Protocol: of.protocol,
             "Bridge of": of.peer,
             Failover: of.failover ? "yes" : "no",
             Connected: duration(of.sinceMs),

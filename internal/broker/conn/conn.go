@@ -64,6 +64,7 @@ type LoginGate interface {
 type Remote struct {
 	Address      string
 	Connector    string         // name of the transport connector
+	Protocol     string         // such as "OpenWire"
 	HopwireLevel int            // protocol level of a Hopwire peer; 0 for clients and ActiveMQ
 	LinkStealing bool           // allowLinkStealing of the transport connector
 	Quota        *message.Quota // nil for no limits

@@ -92,6 +92,26 @@ func (l *Log) Harmless(at Pos, format string, args ...any) Entry {
 	return l.Notice(at, NotSupported, Harmless, format, args...)
 }
 
+// Tolerate runs bind for something that the broker can start without. Whatever bind reports that
+// would stop the broker becomes an Unserved notice with this consequence. Tolerate reports whether
+// there was any.
+func (l *Log) Tolerate(consequence string, bind func()) (failed bool) {
+	problems, notices := len(l.Problems), len(l.Notices)
+	bind()
+	for i := notices; i < len(l.Notices); i++ {
+		if n := &l.Notices[i]; n.Kind == Restricting {
+			n.Kind, n.Impact, n.Consequence, failed = NotSupported, Unserved, consequence, true
+		}
+	}
+	for _, p := range l.Problems[problems:] {
+		l.Notices = append(l.Notices, Notice{Pos: p.Pos, Kind: NotSupported, Impact: Unserved,
+			Text: p.Text, Consequence: consequence, Fix: p.Fix})
+		failed = true
+	}
+	l.Problems = l.Problems[:problems]
+	return failed
+}
+
 // Sort puts the findings in file order, those of the main file first, drops repetitions, and keeps
 // at most MaxProblems problems.
 func (l *Log) Sort(mainFile string) {

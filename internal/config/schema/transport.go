@@ -78,12 +78,12 @@ func Schemes() []Scheme { return schemes }
 var schemes = []Scheme{
 	{"tcp", Supported, "OpenWire", true, true},
 	{"nio", Supported, "OpenWire, the same as tcp", true, true},
-	{"auto", Unsupported, "protocol detection", true, true},
-	{"auto+nio", Unsupported, "protocol detection", true, true},
+	{"auto", Supported, "OpenWire, STOMP, MQTT and AMQP on one port", true, true},
+	{"auto+nio", Supported, "OpenWire, STOMP, MQTT and AMQP on one port", true, true},
 	{"ssl", Supported, "OpenWire over TLS", true, true},
 	{"nio+ssl", Supported, "OpenWire over TLS, the same as ssl", true, true},
-	{"auto+ssl", Unsupported, "protocol detection over TLS", true, true},
-	{"auto+nio+ssl", Unsupported, "protocol detection over TLS", true, true},
+	{"auto+ssl", Supported, "the same as auto, over TLS", true, true},
+	{"auto+nio+ssl", Supported, "the same as auto, over TLS", true, true},
 	{"stomp", Supported, "STOMP", true, false},
 	{"stomp+nio", Supported, "STOMP", true, false},
 	{"stomp+ssl", Supported, "STOMP over TLS", true, false},
@@ -98,8 +98,8 @@ var schemes = []Scheme{
 	{"amqp+nio+ssl", Unsupported, "AMQP over TLS", true, false},
 	{"amqp+ws", Unsupported, "AMQP over WebSocket", true, false},
 	{"amqp+wss", Unsupported, "AMQP over WebSocket and TLS", true, false},
-	{"ws", Unsupported, "WebSocket", true, false},
-	{"wss", Unsupported, "WebSocket over TLS", true, false},
+	{"ws", Supported, "STOMP, MQTT and AMQP over WebSocket", true, false},
+	{"wss", Supported, "the same as ws, over TLS", true, false},
 	{"http", Unsupported, "the HTTP transport", true, true},
 	{"https", Unsupported, "the HTTPS transport", true, true},
 	{"xmpp", Unsupported, "XMPP", true, false},
@@ -187,6 +187,22 @@ var protocolOptions = []Attribute{
 	missing("maxFrameSize", Size, "0", otherProtocol),
 }
 
+var webSocketOptions = []Attribute{
+	{Name: "websocket.allowedOrigins", Type: Text, Status: Supported, Guards: true,
+		Doc: "ws: the web sites whose pages may connect, separated by commas. ActiveMQ ignores it"},
+	attr("websocket.maxTextMessageSize", Text, "", NoEffect, "wireFormat.maxFrameSize applies"),
+	attr("websocket.maxBinaryMessageSize", Text, "", NoEffect, "wireFormat.maxFrameSize applies"),
+	attr("websocket.maxFrameSize", Text, "", NoEffect, "wireFormat.maxFrameSize applies"),
+	attr("websocket.maxIdleTime", Text, "", NoEffect, "use the protocol's heartbeats, or soTimeout"),
+	attr("websocket.idleTimeout", Text, "", NoEffect, "use the protocol's heartbeats, or soTimeout"),
+	attr("websocket.bufferSize", Text, "", NoEffect, ""),
+	attr("websocket.inputBufferSize", Text, "", NoEffect, ""),
+	attr("websocket.outputBufferSize", Text, "", NoEffect, ""),
+}
+
+// AutoProtocols are the names of the protocols in the options of an auto connector.
+var AutoProtocols = []string{"default", "stomp", "mqtt", "amqp"}
+
 var wireFormatOptions = []Attribute{
 	attr("version", Int, "12", Supported, "the highest OpenWire version that is offered").within(1,
 		12),
@@ -218,10 +234,6 @@ var wireFormatOptions = []Attribute{
 	missing("maxAmqpFrameSize", Size, "131072", otherProtocol),
 	missing("allowNonSaslConnections", Bool, "false", otherProtocol),
 	missing("transformer", Text, "native", otherProtocol),
-	missing("default.*", Text, "", otherProtocol),
-	missing("stomp.*", Text, "", otherProtocol),
-	missing("mqtt.*", Text, "", otherProtocol),
-	missing("amqp.*", Text, "", otherProtocol),
 }
 
 // uriOptions are the option tables of URIs. "x.*" matches every name that starts with "x.".
@@ -245,10 +257,13 @@ var uriOptions = []*Element{
 				"a new connection with a client id in use closes the old one, if both have the same user"),
 			attr("daemon", Bool, "false", NoEffect, ""),
 			attr("stackSize", Size, "0", NoEffect, ""),
-			missing("protocols", Text, "", otherProtocol),
+			attr("protocols", Text, "", NoEffect, "use auto.protocols"),
+			attr("protocolDetectionTimeOut", Millis, "0", Supported,
+				"auto: how long a new connection may be silent. 0 means connectionTimeout").intFrom(0),
+			attr("maxConnectionThreadPoolSize", Int, "2147483647", NoEffect, ""),
 			attr("http.*", Text, "", NoEffect, ""),
 			attr("jetty.*", Text, "", NoEffect, ""),
-		}, clientAuthOptions, inactivityOptions)},
+		}, webSocketOptions, clientAuthOptions, inactivityOptions)},
 	{Name: "client", Doc: "options of a peer's URI", Attributes: slices.Concat([]Attribute{
 		attr("minReconnectDelay", Millis, "0", NoEffect, ""),
 		missing("socket.*", Text, "", harmless("it is a property of Java's socket")),
@@ -258,13 +273,17 @@ var uriOptions = []*Element{
 		"transport connector accepts", Attributes: slices.Concat([]Attribute{
 		attr("maxInactivityDuration", Millis, "30000", NoEffect, "use wireFormat.maxInactivityDuration").
 			intFrom(0),
-	}, socketOptions, clientAuthOptions, tlsOptions("", "false"), protocolOptions)},
-	{Name: "wireFormat.", Doc: "options with the prefix wireFormat., for the OpenWire protocol",
+	}, socketOptions, clientAuthOptions, tlsOptions("", "false"), protocolOptions,
+		webSocketOptions)},
+	{Name: "wireFormat.", Doc: "options with the prefix wireFormat. On an auto connector, " +
+		"wireFormat.default. (OpenWire), wireFormat.stomp., wireFormat.mqtt. and wireFormat.amqp. " +
+		"set them for one protocol",
 		Attributes: wireFormatOptions},
-	{Name: "auto.", Status: Unsupported, Gap: otherProtocol,
-		Doc: "options with the prefix auto., for protocol detection", Attributes: []Attribute{
-			missing("protocols", Text, "", otherProtocol),
-			missing("protocolDetectionTimeOut", Millis, "30000", otherProtocol),
+	{Name: "auto.", Doc: "options with the prefix auto., for protocol detection",
+		Attributes: []Attribute{
+			{Name: "protocols", Type: Text, Status: Supported, Guards: true, Doc: "the protocols to " +
+				"accept, of default (OpenWire), stomp, mqtt and amqp, separated by commas. By default all"},
+			attr("protocolDetectionTimeOut", Millis, "30000", NoEffect, "write it without the prefix"),
 			attr("maxConnectionThreadPoolSize", Int, "2147483647", NoEffect, ""),
 		}},
 	{Name: "static", Doc: "options of static:(...)", Attributes: agentOptions},

@@ -318,7 +318,7 @@ func (c *connection) end(f *frame) error {
 	info := &message.TransactionInfo{Connection: c.client.ID, ID: tx.id, Type: message.Rollback}
 	if f.command == "ABORT" {
 		for _, u := range append(tx.acked, tx.refused...) {
-			u.inTransaction = false
+			u.inTransaction, u.of.covered = false, 0
 		}
 		c.client.Execute(info, c.receipt(f))
 		return nil

@@ -46,6 +46,7 @@ type delivery struct {
 // encoder encodes the frames of one connection.
 type encoder struct {
 	apart func(at int, body []byte) // session.Stream.WriteApart
+	end   string                    // see frameEnd
 	// The last destination that was formatted.
 	name   message.Destination
 	header string
@@ -62,15 +63,21 @@ func (e *encoder) append(dst []byte, frame message.Command) ([]byte, error) {
 			w.text(h.name, h.value)
 		}
 		w.b = append(append(w.b, '\n'), strings.ReplaceAll(f.body, "\x00", "\uFFFD")...)
-		return append(w.b, frameEnd...), nil
+		return append(w.b, e.end...), nil
 	case *message.KeepAliveInfo:
 		return append(dst, '\n'), nil
 	}
 	return dst, nil
 }
 
-// frameEnd has ActiveMQ's newline after the NUL, which some old clients wait for.
-const frameEnd = "\x00\n"
+// frameEnd returns the end of a frame. ActiveMQ adds a newline except over WebSocket, and some old
+// clients wait for it.
+func frameEnd(webSocket bool) string {
+	if webSocket {
+		return "\x00"
+	}
+	return "\x00\n"
+}
 
 func (e *encoder) appendMessage(dst []byte, d *delivery) []byte {
 	w, m := headerWriter{append(dst, "MESSAGE\n"...), d.version}, d.Message
@@ -101,7 +108,7 @@ func (e *encoder) appendMessage(dst []byte, d *delivery) []byte {
 	} else {
 		w.b = append(w.b, body.content...)
 	}
-	return append(w.b, frameEnd...)
+	return append(w.b, e.end...)
 }
 
 // headerWriter appends headers to a frame.

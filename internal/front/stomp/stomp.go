@@ -84,7 +84,7 @@ func (c codec) Handshake(s *session.Stream) (session.Agreement, error) {
 		return session.Agreement{}, errors.New("it speaks a binary protocol, such as OpenWire, MQTT" +
 			" or TLS")
 	}
-	e := &encoder{apart: s.WriteApart}
+	e := &encoder{apart: s.WriteApart, end: frameEnd(s.SendsMessages())}
 	return session.Agreement{Reader: r, Encoder: session.FrameEncoder(e.append)}, nil
 }
 

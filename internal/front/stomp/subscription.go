@@ -37,7 +37,13 @@ type subscription struct {
 	info           message.ConsumerInfo
 	mode           ackMode
 	unacked        []*unacked // by serial number
+	// covered is a serial number up to which all of unacked are in a transaction.
+	covered uint64
 }
+
+// maxUnacked limits what a subscription remembers for open transactions. The prefetch size does
+// not, because the broker counts a topic's message as acknowledged before the commit.
+const maxUnacked = 1_000_000
 
 // unacked is a delivery that the client has to acknowledge.
 type unacked struct {
@@ -254,6 +260,9 @@ func (c *connection) acknowledge(f *frame) error {
 	switch {
 	case err != nil:
 		return err
+	case u != nil && tx != nil && len(u.of.unacked) > maxUnacked:
+		return refuse("more than %d messages are acknowledged in open transactions; commit sooner",
+			maxUnacked)
 	case u != nil && nack && u.of.info.Browser:
 		return refuse("a message of a queue browser cannot be refused with NACK")
 	case u != nil && nack && tx != nil && !u.inTransaction:
@@ -267,15 +276,28 @@ func (c *connection) acknowledge(f *frame) error {
 		c.settle(u, message.PoisonAck, nil, done)
 	default:
 		if u.of.mode == cumulative {
-			for _, earlier := range slices.Clone(u.of.unacked[:u.of.index(u.serial)]) {
-				if !earlier.inTransaction {
-					c.settle(earlier, message.IndividualAck, tx, nil)
-				}
+			for _, earlier := range u.of.cover(u) {
+				c.settle(earlier, message.IndividualAck, tx, nil)
 			}
 		}
 		c.settle(u, message.IndividualAck, tx, done)
 	}
 	return nil
+}
+
+// cover returns the deliveries before u that are in no transaction, for the caller to settle.
+func (s *subscription) cover(u *unacked) (earlier []*unacked) {
+	for _, e := range slices.Backward(s.unacked[:s.index(u.serial)]) {
+		if e.serial <= s.covered {
+			break
+		}
+		if !e.inTransaction {
+			earlier = append(earlier, e)
+		}
+	}
+	slices.Reverse(earlier)
+	s.covered = u.serial
+	return earlier
 }
 
 // settle acknowledges one message to the broker. tx and done may be nil.

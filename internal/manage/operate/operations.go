@@ -58,6 +58,7 @@ type Connection struct {
 	ID string `json:"id"`
 	Client
 	Connector      string `json:"connector"`
+	Protocol       string `json:"protocol"` // OpenWire, STOMP, MQTT or AMQP
 	TLS            bool   `json:"tls"`
 	Failover       bool   `json:"failover"`
 	Peer           string `json:"peer,omitempty"` // the broker whose bridge it is
@@ -103,7 +104,8 @@ func FromClients(broker string, clients []inspect.Client) *Clients {
 		c := &clients[i]
 		who := Client{ClientID: c.ClientID, User: c.User, Address: c.Remote.Address}
 		x := Connection{ID: string(c.ID), Client: who, Connector: c.Remote.Connector,
-			TLS: c.Remote.TLS, Failover: c.Failover, Peer: c.Peer, SinceMs: c.Since.Milliseconds(),
+			Protocol: c.Remote.Protocol, TLS: c.Remote.TLS, Failover: c.Failover, Peer: c.Peer,
+			SinceMs:   c.Since.Milliseconds(),
 			Consumers: len(c.Consumers), Producers: len(c.Producers)}
 		for j := range c.Consumers {
 			k := &c.Consumers[j]
