@@ -118,7 +118,7 @@ func TestOneSourceIsLoggedForAFewReasonsOnly(t *testing.T) {
 	var log strings.Builder
 	s := closeLog{log: slog.New(slog.NewTextHandler(&log, nil))}
 	for i := range 100 {
-		s.beforeHandshake("OpenWire", "tcp://10.0.0.1:5", fmt.Errorf("reason %d", i))
+		s.beforeHandshake("LINE", "tcp://10.0.0.1:5", fmt.Errorf("reason %d", i))
 	}
 	if n := strings.Count(log.String(), "not a LINE client"); n != maxReasons {
 		t.Errorf("100 reasons of one source are %d lines:\n%s", n, &log)

@@ -60,7 +60,8 @@ func FuzzFrames(f *testing.F) {
 		}
 		for _, sent := range frames {
 			for v := v10; v <= v12 && sent.message != nil && len(input) < 50_000; v++ {
-				out, _ := new(encoder).append(nil, &delivery{version: v, to: &subscription{id: "s"},
+				e := encoder{end: frameEnd(false)}
+				out, _ := e.append(nil, &delivery{version: v, to: &subscription{id: "s"},
 					Delivery: converter.Delivery{Message: sent.message}})
 				got := readAll(bytes.NewReader(out), v)
 				if len(got) != 1 || got[0].err != nil && len(sent.headers) < maxHeaders-10 ||
