@@ -62,8 +62,9 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 			Shrink: o.Shrink, Observe: o.Observe, Started: env.Mono(),
 			Counts: core.Counts{Reasons: map[message.Reason]int64{}}},
 		connections: map[*conn.Conn]*Connection{},
-		logins:      logins{authenticator: o.Authenticator, background: o.Background},
-		dispatched:  o.Dispatched,
+		logins: logins{authenticator: o.Authenticator, background: o.Background,
+			byCertificate: o.CertificateLogin},
+		dispatched: o.Dispatched,
 	}
 	b.rt.SkipSequences(o.Stored.NextSequence)
 	b.sample(o.TraceOneIn)

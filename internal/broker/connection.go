@@ -53,6 +53,17 @@ func (c *Connection) Principal() message.Principal { return c.conn.Principal }
 // Opened reports whether the connection has logged in.
 func (c *Connection) Opened() bool { return c.conn.Opened }
 
+// DurableSubscription returns the topic and the filters of one of the client's durable
+// subscriptions, as the ConsumerInfo that would resume it.
+func (c *Connection) DurableSubscription(name string) (info message.ConsumerInfo, exists bool) {
+	sub := c.b.dests.FindDurable(c.conn.ClientID, name)
+	if sub == nil || !c.conn.Opened {
+		return info, false
+	}
+	return message.ConsumerInfo{Destination: sub.Dest.Name, SubscriptionName: name,
+		Selector: sub.Dest.Record.Selector, NoLocal: sub.Dest.Record.NoLocal}, true
+}
+
 // Handle executes one command. The response, if any, goes to the Outbox now or later.
 func (c *Connection) Handle(cmd message.Command) {
 	if c.conn.Closed {
@@ -82,6 +93,8 @@ func (c *Connection) Handle(cmd message.Command) {
 		c.sender.RefuseOversized(cmd)
 	case *message.ConnectionInfo:
 		c.login(cmd)
+	case *message.CredentialCheck:
+		c.checkCredentials(cmd)
 	case *message.ConsumerInfo:
 		c.consumers.Open(cmd)
 	case *message.RemoveSubscriptionInfo:
@@ -135,6 +148,10 @@ func (c *Connection) execute(cmd message.Command) error {
 		c.consumers.Pull(cmd)
 	case *message.ConsumerControl:
 		c.consumers.SetPrefetch(cmd)
+	case *message.ConsumerCredit:
+		c.consumers.Credit(cmd)
+	case *message.MessageRelease:
+		c.consumers.Release(cmd)
 	case *message.BrokerInfo:
 		return c.introduce(cmd)
 	case *message.BrokerSubscriptionInfo:

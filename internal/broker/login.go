@@ -21,12 +21,18 @@ const (
 type logins struct {
 	authenticator Authenticator
 	background    func(work, done func()) // Options.Background
+	byCertificate bool                    // Options.CertificateLogin
 	pending       int
 	arrived       uint64 // logins since the start
 }
 
-// login executes a ConnectionInfo. While the Authenticator works in the background, the front holds
-// back the connection's further commands.
+// LogsInByCertificate reports whether the client's certificate, and not its password, decides who
+// it is.
+func (c *Connection) LogsInByCertificate() bool {
+	return c.b.logins.byCertificate && len(c.conn.Remote.PeerCertificates) > 0
+}
+
+// login executes a ConnectionInfo.
 func (c *Connection) login(info *message.ConnectionInfo) {
 	l := &c.b.logins
 	if c.conn.Opened && info.ID == c.conn.ID {
@@ -35,6 +41,27 @@ func (c *Connection) login(info *message.ConnectionInfo) {
 	}
 	l.arrived++
 	c.loginNumber = l.arrived
+	c.authenticate(info, c.finishLogin)
+}
+
+// checkCredentials executes a CredentialCheck. A failure is logged like that of a login.
+func (c *Connection) checkCredentials(cmd *message.CredentialCheck) {
+	info := &message.ConnectionInfo{Header: cmd.Header, ClientID: "unknown", UserName: cmd.UserName,
+		Password: cmd.Password}
+	c.authenticate(info, func(info *message.ConnectionInfo, as message.Principal, err error) {
+		if err != nil {
+			c.finishLogin(info, as, err)
+		} else {
+			c.conn.Answer(info, nil)
+		}
+	})
+}
+
+// authenticate checks a login and passes the result to finish. While the Authenticator works in the
+// background, the front holds back the connection's further commands.
+func (c *Connection) authenticate(info *message.ConnectionInfo,
+	finish func(*message.ConnectionInfo, message.Principal, error)) {
+	l := &c.b.logins
 	principal, err := message.Principal{User: info.UserName}, c.checkLogin(info)
 	from := c.conn.Remote
 	authenticate := func() {
@@ -56,13 +83,13 @@ func (c *Connection) login(info *message.ConnectionInfo) {
 			l.pending--
 			// During a stop there is no response, so that a failover client tries the next broker.
 			if !c.conn.Closed && !c.TooLate(info) {
-				c.finishLogin(info, principal, err)
+				finish(info, principal, err)
 			}
 			gate.Resume()
 		})
 		return
 	}
-	c.finishLogin(info, principal, err)
+	finish(info, principal, err)
 }
 
 // checkLogin makes the checks that do not depend on the user.

@@ -70,6 +70,8 @@ type Options struct {
 	Authenticator  Authenticator
 	Authorizer     Authorizer
 	PopulateUserID bool // populateJMSXUserID
+	// CertificateLogin says that the Authenticator identifies a TLS client by its certificate.
+	CertificateLogin bool
 	// Background runs work outside the loop and then done on the loop. With it, a slow Authenticator
 	// delays only its own connection. Without it, the Authenticator runs on the loop.
 	Background func(work, done func())

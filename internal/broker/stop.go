@@ -159,7 +159,7 @@ func onlyReleases(cmd message.Command) bool {
 	switch cmd := cmd.(type) {
 	case *message.MessageAck:
 		return cmd.Transaction.IsZero()
-	case *message.RemoveInfo, *message.ShutdownInfo:
+	case *message.RemoveInfo, *message.ShutdownInfo, *message.MessageRelease:
 		return true
 	}
 	return false

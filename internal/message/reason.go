@@ -28,6 +28,7 @@ const (
 	RateLimit            Reason = "RATE_LIMIT"
 	Paused               Reason = "PAUSED"
 	WindowFull           Reason = "WINDOW_FULL"
+	NoCredit             Reason = "NO_CREDIT"
 	LinkFull             Reason = "LINK_FULL"
 	RemoteWindowFull     Reason = "REMOTE_WINDOW_FULL"
 	RemoteSilent         Reason = "REMOTE_SILENT"

@@ -38,6 +38,7 @@ func (b *Broker) setUpLogins(o *broker.Options) (err error) {
 	case c.JAAS != nil:
 		ids.jaas = settings.JAAS(ctx, c.JAAS)
 		o.Authenticator = throttle.New(ctx, ids.jaas)
+		o.CertificateLogin = c.JAAS.CertificateRealm != ""
 	case c.Auth != nil:
 		if ids.simple, err = settings.Authenticator(c.Auth); err != nil {
 			return err

@@ -93,7 +93,7 @@ func (b *browser) sendEnd() {
 
 func (b *browser) hasCapacity() bool {
 	if b.c.topicPrefetch == 0 {
-		return b.pulls > 0
+		return b.pulls > 0 && b.c.socketHasRoom()
 	}
 	return b.c.topicInFlight < b.c.topicPrefetch && b.c.socketHasRoom()
 }

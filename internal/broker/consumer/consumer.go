@@ -42,6 +42,7 @@ type Consumer struct {
 	durable *dest.Durable
 	browser *browser
 	pull    *pull
+	credit  *credit         // nil unless it is under link credit
 	groups  network.Buckets // the message groups that it has taken, with networkGroupLease
 	stamp   int64           // see dest.Registry.Seniority
 
@@ -82,8 +83,13 @@ func (c *Consumer) Durable() *dest.Durable { return c.durable }
 // Closed reports whether the consumer has been closed.
 func (c *Consumer) Closed() bool { return c.closed }
 
-// Prefetch returns the effective prefetch size.
-func (c *Consumer) Prefetch() int { return c.window.Prefetch() }
+// Prefetch returns the effective prefetch size, or the link credit that was last granted.
+func (c *Consumer) Prefetch() int {
+	if c.credit != nil {
+		return c.credit.granted
+	}
+	return c.window.Prefetch()
+}
 
 // Label implements dest.Subscriber.
 func (c *Consumer) Label() string {
@@ -225,7 +231,7 @@ func (c *Consumer) cursorIndex(d *dest.Destination) int {
 func (c *Consumer) Gate(time.Duration) message.Decision {
 	if c.window.Capacity() == 0 {
 		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
-			Reason: message.WindowFull}
+			Reason: c.CapacityReason()}
 	}
 	if !c.socketHasRoom() {
 		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
@@ -235,7 +241,14 @@ func (c *Consumer) Gate(time.Duration) message.Decision {
 }
 
 // socketHasRoom is always true for a pulling consumer, which gets one message at a time.
-func (c *Consumer) socketHasRoom() bool { return c.window.Prefetch() == 0 || c.conn.Out.Room() }
+func (c *Consumer) socketHasRoom() bool {
+	if c.credit == nil {
+		return c.window.Prefetch() == 0 || c.conn.Out.Room()
+	}
+	room := c.conn.Out.Room()
+	c.credit.choked = c.credit.choked || !room
+	return room
+}
 
 // DecideEntry implements queue.Subscriber.
 func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decision {
@@ -309,7 +322,7 @@ func (c *Consumer) deliver(from message.Destination, m *message.Message, redeliv
 		t.Record(m, s)
 	}
 	c.conn.Deliver(c.info.ID, from, m, redelivery)
-	if c.pull != nil {
+	if c.pull != nil && (c.credit == nil || c.window.Capacity() == 0) {
 		c.pull.finish()
 	}
 }

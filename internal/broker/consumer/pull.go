@@ -10,7 +10,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// pull is the open request of a consumer with prefetch 0 for one message.
+// pull is the open request of a consumer with prefetch 0 for one message, or the drain of a
+// consumer with link credit.
 type pull struct {
 	c     *Consumer
 	timer loop.Timer
@@ -63,7 +64,7 @@ func (p *pull) cancel() {
 // answerEmpty sends the empty dispatch that means "no message", once that is certain.
 func (p *pull) answerEmpty() {
 	c := p.c
-	if c.pull != p {
+	if c.pull != p || c.credit != nil && c.credit.choked { // Set.Resume asks again
 		return
 	}
 	for _, x := range c.cursors {
@@ -77,6 +78,9 @@ func (p *pull) answerEmpty() {
 	if c.backlog.AwaitsRead() {
 		p.awaitsRead = true
 		return
+	}
+	if c.credit != nil {
+		c.setCredit(0)
 	}
 	p.cancel()
 	c.conn.Out.Send(&message.MessageDispatch{Consumer: c.info.ID})

@@ -230,8 +230,14 @@ func (s *Set) SetPrefetch(cmd *message.ConsumerControl) {
 // Resume continues deliveries after the connection's output has drained.
 func (s *Set) Resume() {
 	for _, c := range slices.Clone(s.order) {
-		if !c.closed {
-			c.resumeOrBrowse()
+		if c.closed {
+			continue
+		}
+		if c.credit != nil {
+			c.credit.choked = false
+		}
+		if c.resumeOrBrowse(); c.credit != nil && c.pull != nil {
+			c.pull.answerEmpty()
 		}
 	}
 }

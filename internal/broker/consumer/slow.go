@@ -42,7 +42,8 @@ func (c *Consumer) markSlow(d *dest.Destination) {
 }
 
 func (c *Consumer) prefetchFull() bool {
-	return c.window != nil && c.browser == nil && c.window.Prefetch() > 0 && c.window.Capacity() == 0
+	return c.window != nil && c.browser == nil && c.window.Capacity() == 0 &&
+		(c.window.Prefetch() > 0 || c.credit != nil && c.window.Len() > 0)
 }
 
 // hasPending reports whether an entry waits for the consumer. Paged-out entries count only if the

@@ -43,7 +43,7 @@ func (c *Consumer) offer(it dest.BacklogItem) bool {
 		c.deliverItem(it)
 		return true
 	}
-	if waiting > c.topicPrefetch && c.topicPrefetch > 1 && it.Dest != nil {
+	if prefetch := c.Prefetch(); waiting > prefetch && prefetch > 1 && it.Dest != nil {
 		c.markSlow(it.Dest)
 	}
 	c.addToBacklog(it)
@@ -76,7 +76,7 @@ func (c *Consumer) recover(topic *dest.Destination) {
 
 func (c *Consumer) hasTopicCapacity() bool {
 	if c.topicPrefetch == 0 {
-		return c.window.Capacity() > 0
+		return c.window.Capacity() > 0 && c.socketHasRoom()
 	}
 	return (c.topicInFlight+c.window.Exempt() < c.topicPrefetch || c.tempWatch) && c.socketHasRoom()
 }
@@ -111,6 +111,9 @@ func (c *Consumer) deliverItem(it dest.BacklogItem) {
 
 // drainBacklog delivers from the backlog while the consumer has capacity.
 func (c *Consumer) drainBacklog() {
+	if c.credit != nil {
+		c.deliverReleased()
+	}
 	for c.backlog.Ready() > 0 && c.hasTopicCapacity() {
 		if it := c.backlog.Pop(); !it.Message.Expired(c.m.rt.Wall()) {
 			c.deliverItem(it)

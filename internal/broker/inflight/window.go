@@ -59,6 +59,9 @@ func (w *Window[R]) Pull() {
 	}
 }
 
+// SetPulls replaces the unanswered pulls with n, for a consumer with link credit.
+func (w *Window[R]) SetPulls(n int) { w.pulled = n }
+
 // CancelPull withdraws a pull that timed out. It returns false if the pull was already answered.
 func (w *Window[R]) CancelPull() bool {
 	if w.pulled == 0 {

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
@@ -39,8 +40,8 @@ func (x *explainer) explainBacklogs(subscribers []dest.Subscriber) {
 
 func (x *explainer) backlogRow(s dest.Subscriber) *ExplainRow {
 	x.found = true
-	if c, ok := s.(dest.Consumer); ok {
-		row := x.row(message.WindowFull, c.Label())
+	if c, ok := s.(*consumer.Consumer); ok {
+		row := x.row(c.CapacityReason(), c.Label())
 		row.Address = c.Conn().Remote.Address
 		return row
 	}

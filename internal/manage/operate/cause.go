@@ -39,7 +39,7 @@ func weightOf(r *manage.ExplanationRow) int {
 	case message.RemoteWindowFull, message.OtherRoute, message.Committing, message.WindowFull,
 		message.Rerouting, message.GroupOwned, message.ExclusiveOwned, message.LocalConsumerPresent:
 		weight = consequence
-	case message.InFlight, message.InTransaction, message.LinkFull:
+	case message.InFlight, message.InTransaction, message.LinkFull, message.NoCredit:
 		if weight = slow; r.Reason == string(message.InFlight) && r.Address == "" {
 			weight = consequence // a bridge has them
 		}

@@ -1,0 +1,126 @@
+package consumer
+
+import (
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/message"
+)
+
+// credit is the state of a consumer under link credit, as AMQP has it. Such a consumer has prefetch
+// 0, and each unit of credit is an unanswered pull of its window or browser.
+type credit struct {
+	limit   int64 // the deliveries so far plus the unused credit
+	granted int   // by the last command that gave any; it stands for the prefetch
+	choked  bool  // the connection's output was full, and Set.Resume has not run since
+	// released has the topic messages that the client has given back. They go before the backlog.
+	released []dest.BacklogItem
+}
+
+// Credit executes a ConsumerCredit.
+func (s *Set) Credit(cmd *message.ConsumerCredit) {
+	c := s.byID[cmd.Consumer]
+	if c == nil || c.window.Prefetch() > 0 {
+		return
+	}
+	if c.credit == nil {
+		c.credit = &credit{}
+	}
+	if c.pull != nil {
+		c.pull.finish()
+	}
+	n := int(max(0, int64(c.unusedCredit())+cmd.Limit-c.credit.limit))
+	if c.setCredit(n); n > 0 {
+		c.credit.granted = n
+	}
+	if b := c.browser; b != nil {
+		if !b.done {
+			b.run()
+		} else if cmd.Drain {
+			b.sendEnd()
+		}
+		return
+	}
+	if c.resume(); cmd.Drain {
+		c.pull = &pull{c: c}
+		c.pull.answerEmpty()
+	}
+}
+
+func (c *Consumer) unusedCredit() int {
+	if c.browser != nil {
+		return c.browser.pulls
+	}
+	return c.window.Capacity()
+}
+
+func (c *Consumer) setCredit(n int) {
+	c.credit.limit += int64(n - c.unusedCredit())
+	if c.browser != nil {
+		c.browser.pulls = n
+	} else {
+		c.window.SetPulls(n)
+	}
+}
+
+// CapacityReason returns the reason why messages wait while the consumer has no capacity.
+func (c *Consumer) CapacityReason() message.Reason {
+	if c.credit != nil {
+		return message.NoCredit
+	}
+	return message.WindowFull
+}
+
+// Release executes a MessageRelease. It ignores a message that the consumer does not hold, or has
+// acknowledged in a transaction.
+func (s *Set) Release(cmd *message.MessageRelease) {
+	c := s.byID[cmd.Consumer]
+	if c == nil || c.credit == nil || c.browser != nil {
+		return
+	}
+	c.slow.lastAck = s.m.rt.Tick
+	if cmd.Destination.IsTopic() && c.durable == nil && !c.mixed {
+		if cmd.Published != nil && c.topicInFlight > 0 {
+			c.topicInFlight--
+			c.republish(cmd.Destination, cmd.Published, cmd.Failed)
+		}
+		c.drainBacklog()
+		return
+	}
+	r, err := c.window.Find(&message.MessageAck{Type: message.IndividualAck,
+		Destination: cmd.Destination, Last: cmd.ID})
+	if err != nil {
+		return
+	}
+	var back returns
+	c.window.Take(r, func(x *delivery) {
+		if x.Ref == nil {
+			c.republish(x.Destination, x.Message, cmd.Failed)
+		} else if d := c.queueHolding(x); d != nil {
+			if cmd.Failed {
+				d.Redeliver(x.Ref)
+			}
+			back.add(d, x.Ref)
+		}
+	})
+	back.flush()
+	c.resume()
+}
+
+// republish makes a topic message the next for this consumer.
+func (c *Consumer) republish(topic message.Destination, m *message.Message, failed bool) {
+	if failed {
+		m = m.Clone()
+		m.RedeliveryCounter++
+	}
+	c.credit.released = append(c.credit.released, dest.BacklogItem{Name: topic, Message: m})
+}
+
+// deliverReleased delivers the released topic messages while the consumer has capacity.
+func (c *Consumer) deliverReleased() {
+	for k := c.credit; len(k.released) > 0 && c.hasTopicCapacity(); {
+		it := k.released[0]
+		k.released[0], k.released = dest.BacklogItem{}, k.released[1:]
+		if !it.Message.Expired(c.m.rt.Wall()) {
+			c.deliverItem(it)
+		}
+	}
+}

@@ -1,0 +1,36 @@
+package message
+
+// The commands of this file have no OpenWire form. The AMQP front uses them.
+
+// CredentialCheck asks whether a login with these credentials would be accepted, for a protocol
+// that authenticates before it knows the client id. It grants nothing.
+type CredentialCheck struct {
+	Header
+	UserName string
+	Password string
+}
+
+// ConsumerCredit puts a consumer with prefetch 0 under link credit: it gets as many messages as
+// its client allows, however many of them are unacknowledged.
+type ConsumerCredit struct {
+	Header
+	Consumer ConsumerID
+	// Limit is how many deliveries the consumer may get, counted from its start. Unlike a count from
+	// now, it means the same if the command is executed late.
+	Limit int64
+	// Drain withdraws the rest of the credit as soon as no more messages are available. The broker
+	// reports that with a MessageDispatch without a message.
+	Drain bool
+}
+
+// MessageRelease gives one delivery of a consumer with link credit back, to be delivered again.
+type MessageRelease struct {
+	Header
+	Consumer    ConsumerID
+	Destination Destination
+	ID          MessageID
+	// Failed counts the delivery as an attempt, which raises the redelivery count.
+	Failed bool
+	// Published is the message if it came from a topic, whose deliveries the broker does not keep.
+	Published *Message
+}
