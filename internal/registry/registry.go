@@ -5,6 +5,7 @@ package registry
 import (
 	"hopwire/internal/config"
 	"hopwire/internal/front"
+	"hopwire/internal/front/amqp"
 	"hopwire/internal/front/auto"
 	"hopwire/internal/front/openwire"
 	"hopwire/internal/front/stomp"
@@ -24,6 +25,11 @@ var protocols = map[string]front.Protocol{
 	"stomp+nio":     stomp.Protocol,
 	"stomp+ssl":     stomp.Protocol,
 	"stomp+nio+ssl": stomp.Protocol,
+
+	"amqp":         amqp.Protocol,
+	"amqp+nio":     amqp.Protocol,
+	"amqp+ssl":     amqp.Protocol,
+	"amqp+nio+ssl": amqp.Protocol,
 
 	"ws":  overWebSocket,
 	"wss": overWebSocket,

@@ -191,6 +191,12 @@ type Revocable struct {
 	taken atomic.Bool // by the writer or by Revoke, whichever came first
 }
 
+// Replaceable is a frame that cannot simply be left out, because its protocol numbers frames.
+type Replaceable interface {
+	// Replacement returns the frame to send if this one was revoked. The writer calls it.
+	Replacement() message.Command
+}
+
 // Revoke reports whether it has prevented the frame from being sent.
 func (r *Revocable) Revoke() bool { return !r.taken.Swap(true) }
 
@@ -417,10 +423,14 @@ func (s *Session) take(b []byte) ([]byte, bool, error) {
 
 func (s *Session) encode(b []byte, it *item) ([]byte, error) {
 	if r, ok := it.cmd.(*Revocable); ok {
-		if r.taken.Swap(true) {
-			return b, nil
-		}
 		it.cmd = r.Command
+		if r.taken.Swap(true) {
+			revoked, ok := r.Command.(Replaceable)
+			if !ok {
+				return b, nil
+			}
+			it.cmd = revoked.Replacement()
+		}
 	}
 	switch {
 	case it.cmd != nil:

@@ -111,6 +111,7 @@ var inactivity = map[string]bool{
 
 var protocolOptions = map[string]bool{
 	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, // STOMP
+	"transformer": true, "producerCredit": true, "idleTimeout": true, // AMQP
 	"auto.protocols": true, "websocket.allowedOrigins": true,
 }
 

@@ -92,10 +92,10 @@ var schemes = []Scheme{
 	{"mqtt+nio", Unsupported, "MQTT", true, false},
 	{"mqtt+ssl", Unsupported, "MQTT over TLS", true, false},
 	{"mqtt+nio+ssl", Unsupported, "MQTT over TLS", true, false},
-	{"amqp", Unsupported, "AMQP", true, false},
-	{"amqp+nio", Unsupported, "AMQP", true, false},
-	{"amqp+ssl", Unsupported, "AMQP over TLS", true, false},
-	{"amqp+nio+ssl", Unsupported, "AMQP over TLS", true, false},
+	{"amqp", Supported, "AMQP", true, false},
+	{"amqp+nio", Supported, "AMQP", true, false},
+	{"amqp+ssl", Supported, "AMQP over TLS", true, false},
+	{"amqp+nio+ssl", Supported, "AMQP over TLS", true, false},
 	{"amqp+ws", Unsupported, "AMQP over WebSocket", true, false},
 	{"amqp+wss", Unsupported, "AMQP over WebSocket and TLS", true, false},
 	{"ws", Supported, "STOMP, MQTT and AMQP over WebSocket", true, false},
@@ -171,6 +171,16 @@ var inactivityOptions = []Attribute{
 		"the same as wireFormat.maxInactivityDurationInitalDelay").intFrom(0),
 }
 
+// AMQP takes these options with either prefix, "transport." or "wireFormat.".
+var (
+	amqpTransformer = attr("transformer", Text, "native", Supported,
+		"AMQP: how a message is stored: native, raw, or jms for a body that JMS clients can read")
+	amqpProducerCredit = attr("producerCredit", Int, "1000", Supported,
+		"AMQP: how many messages of a link may be unconfirmed")
+	amqpIdleTimeout = attr("idleTimeout", Int, "30000", Supported,
+		"AMQP: closes a connection that is silent for this many milliseconds; 0 is never")
+)
+
 // protocolOptions are options of protocols other than OpenWire.
 var protocolOptions = []Attribute{
 	attr("defaultHeartBeat", Text, "0,0", Supported,
@@ -181,9 +191,7 @@ var protocolOptions = []Attribute{
 	missing("publishDollarTopics", Bool, "false", otherProtocol),
 	missing("subscriptionStrategy", Text, "mqtt-default-subscriptions", otherProtocol),
 	missing("activeMQSubscriptionPrefetch", Int, "0", otherProtocol),
-	missing("transformer", Text, "native", otherProtocol).oneOf("jms", "native", "raw"),
-	missing("producerCredit", Int, "1000", otherProtocol),
-	missing("idleTimeout", Millis, "30000", otherProtocol),
+	amqpTransformer, amqpProducerCredit, amqpIdleTimeout,
 	missing("maxFrameSize", Size, "0", otherProtocol),
 }
 
@@ -231,9 +239,11 @@ var wireFormatOptions = []Attribute{
 	attr("maxDataLength", Size, "104857600", Supported, "STOMP: the largest body in bytes").from(1),
 	missing("connectionAttemptTimeout", Millis, "30000", otherProtocol),
 	missing("connectAttemptTimeout", Millis, "30000", otherProtocol),
-	missing("maxAmqpFrameSize", Size, "131072", otherProtocol),
-	missing("allowNonSaslConnections", Bool, "false", otherProtocol),
-	missing("transformer", Text, "native", otherProtocol),
+	attr("maxAmqpFrameSize", Int, "65536", Supported,
+		"AMQP: the largest frame in bytes; a message may have many"),
+	attr("allowNonSaslConnections", Bool, "false", Supported,
+		"AMQP: accepts clients that skip SASL, as anonymous ones"),
+	amqpTransformer, amqpProducerCredit, amqpIdleTimeout,
 }
 
 // uriOptions are the option tables of URIs. "x.*" matches every name that starts with "x.".

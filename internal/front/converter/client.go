@@ -147,6 +147,18 @@ func (c *Client) WhenAnswered(f func()) {
 // Login opens the connection with one session and one anonymous producer. Without a client id, the
 // connection's id is used. Frames that arrive meanwhile are held back. Call it from Protocol.Frame.
 func (c *Client) Login(clientID, user, password string, done func(*message.Throwable)) {
+	c.Open(clientID, user, password, func(err *message.Throwable) {
+		if err != nil {
+			done(err)
+			return
+		}
+		c.Execute(&message.ProducerInfo{ID: c.producer()}, done)
+	})
+}
+
+// Open is Login without the producer, for a protocol that has producers of its own and does not
+// call Send.
+func (c *Client) Open(clientID, user, password string, done func(*message.Throwable)) {
 	if clientID == "" {
 		clientID = string(c.ID)
 	}
@@ -156,8 +168,7 @@ func (c *Client) Login(clientID, user, password string, done func(*message.Throw
 			done(err)
 			return
 		}
-		c.Execute(&message.SessionInfo{ID: c.producer().SessionID()}, nil)
-		c.Execute(&message.ProducerInfo{ID: c.producer()}, done)
+		c.Execute(&message.SessionInfo{ID: c.producer().SessionID()}, done)
 	})
 }
 
@@ -189,6 +200,17 @@ func (c *Client) NewConsumerID() message.ConsumerID {
 	return message.ConsumerID{Connection: c.ID, Session: sessionNumber, Value: c.objects}
 }
 
+// NewProducerID returns an id for a message.ProducerInfo, after Open.
+func (c *Client) NewProducerID() message.ProducerID {
+	return message.ProducerID(c.NewConsumerID())
+}
+
+// NewTransactionID returns an id for a message.TransactionInfo.
+func (c *Client) NewTransactionID() message.TransactionID {
+	c.objects++
+	return message.TransactionID{Connection: c.ID, Value: c.objects}
+}
+
 // CloseConsumer closes a consumer. Its unacknowledged messages return to their queues.
 func (c *Client) CloseConsumer(id message.ConsumerID, done func(*message.Throwable)) {
 	c.settleQueued(id)
@@ -198,8 +220,7 @@ func (c *Client) CloseConsumer(id message.ConsumerID, done func(*message.Throwab
 
 // Begin starts a local transaction.
 func (c *Client) Begin(done func(*message.Throwable)) message.TransactionID {
-	c.objects++
-	id := message.TransactionID{Connection: c.ID, Value: c.objects}
+	id := c.NewTransactionID()
 	c.Execute(&message.TransactionInfo{Connection: c.ID, ID: id, Type: message.Begin}, done)
 	return id
 }

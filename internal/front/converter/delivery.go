@@ -82,6 +82,15 @@ func (c *Client) settleQueued(id message.ConsumerID) {
 	}
 }
 
+// Acknowledge consumes one delivery. done may be nil.
+func (c *Client) Acknowledge(r Receipt, done func(*message.Throwable)) {
+	if done == nil {
+		c.ackNow(r)
+	} else {
+		c.Execute(r.Ack(message.IndividualAck), done)
+	}
+}
+
 // ackNow acknowledges a message, without an allocation unless that has to be deferred.
 func (c *Client) ackNow(r Receipt) {
 	if c.depth > 0 {

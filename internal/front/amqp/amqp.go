@@ -1,0 +1,108 @@
+// Package amqp is the front.Protocol for AMQP 1.0. It is built as package converter describes, on
+// package codec for the bytes and package mapping for the messages:
+//
+//	reader.go                          the reader: frames, and the messages of transfers
+//	connection.go, sasl.go, session.go the state on the loop
+//	link.go, producer.go, consumer.go  links; a producer takes a client's messages
+//	outcome.go, transaction.go         what clients do with their deliveries
+//	encode.go                          the encoder
+//
+// docs/amqp.md lists the addresses, the limits, and the differences from ActiveMQ.
+package amqp
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"hopwire/internal/front"
+	"hopwire/internal/front/amqp/codec"
+	"hopwire/internal/front/amqp/mapping"
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+	"hopwire/internal/session"
+	"hopwire/internal/transport"
+)
+
+// Protocol is AMQP 1.0.
+var Protocol = front.Protocol{Name: "AMQP", Configure: configure}
+
+const (
+	// defaultFrameSize is ActiveMQ's, and the least that is accepted after the login.
+	defaultFrameSize = 128 << 10
+	// offeredFrameSize is announced by default, because such frames fit into the read buffer.
+	offeredFrameSize = 64 << 10
+)
+
+// Settings are the options of a connector.
+type Settings struct {
+	transformer    mapping.Transformer
+	messageLimit   int    // wireFormat.maxFrameSize, in bytes
+	frameSize      int    // wireFormat.maxAmqpFrameSize, in bytes
+	producerCredit uint32 // the messages of a link that may be unconfirmed
+	idleTimeout    time.Duration
+	allowNonSASL   bool
+}
+
+// SettingsOf validates the options of a connector's URI.
+func SettingsOf(o transport.Options) (s Settings, err error) {
+	option := func(name string) string { return cmp.Or(o.Protocol[name], o.WireFormat[name]) }
+	// number treats a value below 1 as 0, which stands for "none" or for the default.
+	number := func(name string, byDefault int) int {
+		n, invalid := strconv.ParseInt(cmp.Or(option(name), strconv.Itoa(byDefault)), 10, 64)
+		if invalid != nil {
+			err = message.Errorf(message.Protocol, "option %s: %q is not a whole number", name,
+				option(name))
+		}
+		return int(min(max(n, 0), math.MaxInt32))
+	}
+	if s.messageLimit, err = converter.FrameLimit(o); err != nil {
+		return s, err
+	}
+	s.frameSize = cmp.Or(number("maxAmqpFrameSize", offeredFrameSize), s.messageLimit)
+	s.frameSize = max(min(s.frameSize, s.messageLimit), codec.MinMaxFrameSize)
+	s.producerCredit = uint32(max(number("producerCredit", 1000), 1))
+	if ms := number("idleTimeout", 30_000); o.InactivityMonitor {
+		s.idleTimeout = time.Duration(ms) * time.Millisecond
+	}
+	s.allowNonSASL = strings.EqualFold(option("allowNonSaslConnections"), "true")
+	switch strings.ToLower(option("transformer")) { // for ActiveMQ, too, any other name is native
+	case "jms":
+		s.transformer = mapping.JMS
+	case "raw":
+		s.transformer = mapping.Raw
+	}
+	return s, err
+}
+
+func configure(o transport.Options) (front.Acceptor, error) {
+	s, err := SettingsOf(o)
+	if err != nil {
+		return nil, err
+	}
+	return func(c *front.Conn) (session.Codec, session.Handler) {
+		return handshaker{&s}, newConnection(c, &s).client
+	}, nil
+}
+
+// handshaker is the session.Codec of AMQP.
+type handshaker struct{ *Settings }
+
+// Name implements session.Codec.
+func (handshaker) Name() string { return "AMQP" }
+
+// Greeting implements session.Codec.
+func (handshaker) Greeting(*session.Stream) ([]byte, error) { return nil, nil }
+
+// Handshake implements session.Codec. It only waits for the client to speak. The protocol header is
+// left to the connection, because even a wrong one must be answered.
+func (h handshaker) Handshake(s *session.Stream) (session.Agreement, error) {
+	r := newReader(s, h.Settings)
+	if _, err := r.input.Peek(1); err != nil {
+		return session.Agreement{}, err
+	}
+	e := encoder{apart: s.WriteApart}
+	return session.Agreement{Reader: r, Encoder: session.FrameEncoder(e.append)}, nil
+}

@@ -1,0 +1,320 @@
+package amqp
+
+import (
+	"maps"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/front/amqp/codec"
+	"hopwire/internal/front/amqp/mapping"
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+)
+
+// consumer is a link on which the client receives.
+//
+// The broker dispatches only against the link's credit, so a consumer holds no message that its
+// client has not asked for. While the session's window is closed, the broker sees no credit.
+type consumer struct {
+	*link
+	info           message.ConsumerInfo // its ID is zero until the broker is asked
+	presettled     bool
+	maxMessageSize uint64
+	defaultOutcome codec.State // for a delivery that is settled without one, or not at all
+	dispatched     int64       // by the broker
+	drain          bool        // the client has asked for it, and has not been answered
+	unsettled      int
+	keptBytes      int // see maxKeptBytes
+}
+
+// open implements role.
+func (k *consumer) open(a *codec.Attach) error {
+	c, source := k.s.c, a.Source
+	var err error
+	if source == nil {
+		source, err = k.resume()
+	} else {
+		err = k.subscribe(source)
+	}
+	if err != nil || k.released {
+		return err
+	}
+	k.presettled, k.maxMessageSize = a.SenderMode == codec.Settled, a.MaxMessageSize
+	// A message that the application may never have seen is neither consumed nor dead-lettered.
+	k.defaultOutcome = codec.State{Outcome: codec.Modified, DeliveryFailed: true}
+	if asked := source.DefaultOutcome; asked.Outcome == codec.Released ||
+		asked.Outcome == codec.Modified && !asked.DeliveryFailed {
+		k.defaultOutcome = codec.State{Outcome: codec.Released}
+	}
+	source.DefaultOutcome = k.defaultOutcome
+	source.Outcomes = []string{codec.Accepted.Symbol(), codec.Rejected.Symbol(),
+		codec.Released.Symbol(), codec.Modified.Symbol()}
+	k.answer.Source = source
+	k.info.ID, k.info.DispatchAsync, k.info.NoRangeAcks = c.client.NewConsumerID(), true, true
+	c.consumers[k.info.ID.Value] = k
+	c.client.Execute(new(k.info), k.await(func(err error) {
+		if k.opened(err) {
+			k.grant()
+		}
+	}))
+	return nil
+}
+
+// subscribe fills in the ConsumerInfo, and leaves in the source what the broker will do.
+func (k *consumer) subscribe(source *codec.Terminus) error {
+	info := &k.info
+	from, options, err := k.resolve(source)
+	if err != nil {
+		return err
+	}
+	if info.Destination = from; from.IsZero() {
+		return codec.Errorf(codec.InvalidField, "the source needs an address, such as queue://orders")
+	}
+	if err := setConsumerOptions(info, options); err != nil {
+		return err
+	}
+	info.Browser = source.DistributionMode == "copy" && from.IsQueue()
+	if source.Durable > 0 && from.Kind == message.Topic {
+		if info.SubscriptionName = k.name; k.name == "" || k.s.c.containerID == "" {
+			return codec.Errorf(codec.InvalidField, "a durable subscription needs a container-id and a"+
+				" link name")
+		}
+	}
+	source.Filters, err = applyFilters(info, source.Filters)
+	return err
+}
+
+// applyFilters sets the selector and noLocal. It returns the filters that are in effect.
+func applyFilters(info *message.ConsumerInfo, filters codec.Value) (codec.Value, error) {
+	applied, hasSelector := codec.BeginMap(nil), false
+	err := filters.EachEntry(func(name, filter codec.Value) error {
+		switch kind, v := filter.Described(); {
+		case kind == codec.NoLocalFilter:
+			info.NoLocal = true
+		case kind != codec.SelectorFilter || hasSelector:
+			return nil
+		case !v.IsText() || !mapping.IsShort(string(v.Bytes())):
+			return codec.Errorf(codec.InvalidField, "a selector must be a string of less than 32 KiB")
+		default:
+			if hasSelector = true; strings.TrimSpace(string(v.Bytes())) != "" {
+				info.Selector = string(v.Bytes())
+			}
+		}
+		applied.Value(name)
+		applied.Value(filter)
+		return nil
+	})
+	if applied.Len() == 0 {
+		return nil, err
+	}
+	return applied.End(), err
+}
+
+// setConsumerOptions applies the options of an address, such as "consumer.exclusive=true".
+func setConsumerOptions(info *message.ConsumerInfo, options string) error {
+	values, _ := url.ParseQuery(options) // it returns all options that are valid
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		var n int64
+		var err error
+		text := values.Get(name)
+		switch on := strings.EqualFold(text, "true"); name {
+		case "consumer.exclusive":
+			info.Exclusive = on
+		case "consumer.retroactive":
+			info.Retroactive = on
+		case "consumer.priority":
+			n, err = strconv.ParseInt(text, 10, 8)
+			info.Priority = int8(n)
+		case "consumer.maximumPendingMessageLimit":
+			n, err = strconv.ParseInt(text, 10, 32)
+			info.MaximumPendingMessageLimit = int32(n)
+		case "consumer.prefetchSize", "consumer.dispatchAsync", "consumer.noLocal", "consumer.selector":
+			// In ActiveMQ, too, the link's own settings replace these.
+		default:
+			if strings.HasPrefix(name, "consumer.") {
+				return codec.Errorf(codec.InvalidField, "the address has the unknown option %.80q", name)
+			}
+		}
+		if err != nil {
+			return codec.Errorf(codec.InvalidField, "option %s: %.40q is not a number in its range", name,
+				text)
+		}
+	}
+	return nil
+}
+
+// resume fills in the ConsumerInfo for a link without a source, which names a durable subscription.
+func (k *consumer) resume() (*codec.Terminus, error) {
+	info, exists := k.s.c.client.Core.DurableSubscription(k.name)
+	if k.info = info; !exists {
+		return nil, codec.Errorf(codec.NotFound, "the link has no source, and its container has no"+
+			" durable subscription %.80q", k.name)
+	}
+	source := &codec.Terminus{Kind: codec.Source, Address: info.Destination.String(), Durable: 2,
+		ExpiryPolicy: "never", DistributionMode: "copy",
+		Capabilities: []string{capabilities[message.Topic]}}
+	filters := codec.BeginMap(nil)
+	if info.NoLocal {
+		filters.Symbol("no-local")
+		filter := codec.BeginComposite(filters.Next(), codec.NoLocalFilter)
+		filters.Set(filter.End())
+	}
+	if info.Selector != "" {
+		filters.Symbol("jms-selector")
+		filters.Set(codec.AppendString(codec.AppendDescriptor(filters.Next(), codec.SelectorFilter),
+			info.Selector))
+	}
+	if filters.Len() > 0 {
+		source.Filters = filters.End()
+	}
+	return source, nil
+}
+
+// close implements role.
+func (k *consumer) close(closed bool) {
+	s, c, id := k.s, k.s.c, k.info.ID
+	if c.consumers[id.Value] != k {
+		return
+	}
+	delete(c.consumers, id.Value)
+	if k.unsettled > 0 {
+		maps.DeleteFunc(s.unsettled, func(_ uint32, d *delivery) bool { return d.to == k })
+	}
+	s.dropWaiting(k)
+	if done := k.await(func(error) {}); k.presettled || k.defaultOutcome.DeliveryFailed {
+		c.client.CloseConsumer(id, done)
+	} else {
+		c.client.Execute(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset},
+			done)
+	}
+	if k.keep(-k.keptBytes); closed && k.info.SubscriptionName != "" {
+		c.client.Execute(&message.RemoveSubscriptionInfo{Connection: c.client.ID,
+			ClientID: c.containerID, SubscriptionName: k.name}, k.await(func(err error) { k.failure = err }))
+	}
+}
+
+// flow implements role.
+func (k *consumer) flow(p *codec.Flow) {
+	if p.Credit.Set {
+		// Deliveries that the client had not seen when it sent this have used a part of the credit.
+		unseen := k.deliveryCount - p.DeliveryCount.N
+		k.credit = min(p.Credit.N-min(unseen, p.Credit.N), math.MaxInt32)
+	}
+	if k.drain = p.Drain; p.Echo && k.answer == nil && (!k.drain || k.credit > 0) {
+		k.sendFlow()
+	}
+	k.grant()
+}
+
+// sendFlow sends the link's state, after the deliveries that it has counted.
+func (k *consumer) sendFlow() {
+	s, p := k.s, k.flowFrame()
+	p.Drain = k.drain
+	if len(s.waiting) == 0 {
+		s.sendFlow(p)
+		return
+	}
+	// A client that keeps its window closed must not pile up answers; the newest says it all.
+	s.waiting = slices.DeleteFunc(s.waiting, func(w waitingFrames) bool {
+		return w.to == k && w.flow != nil
+	})
+	s.waiting = append(s.waiting, waitingFrames{to: k, flow: p})
+}
+
+// grant passes the link's credit to the broker, as far as deliveries can be sent now.
+func (k *consumer) grant() {
+	if k.released || k.answer != nil {
+		return
+	}
+	if k.credit == 0 {
+		k.drained()
+	}
+	cmd := &message.ConsumerCredit{Consumer: k.info.ID, Limit: k.dispatched}
+	if !k.s.blocked() && (k.keptBytes == 0 || k.s.c.keptBytes < maxKeptBytes) {
+		cmd.Limit, cmd.Drain = k.dispatched+int64(k.credit), k.drain
+	}
+	k.s.c.client.Execute(cmd, nil)
+}
+
+// drained answers a request to drain the link, if there is one, by using up its credit.
+func (k *consumer) drained() {
+	if k.drain {
+		k.deliveryCount, k.credit = k.deliveryCount+k.credit, 0
+		k.sendFlow()
+		k.drain = false
+	}
+}
+
+// Deliver implements converter.Protocol.
+func (c *connection) Deliver(d converter.Delivery) {
+	k := c.consumers[d.Consumer.Value]
+	if k == nil { // it is being closed, which returns the message
+		c.client.Deliver(skipped, &d)
+		return
+	}
+	k.dispatched++
+	payload, err := mapping.Encode(d.Message, d.Redelivery, c.client.Loop().Wall())
+	if err != nil || k.credit == 0 || k.maxMessageSize > 0 && uint64(payload.Len()) > k.maxMessageSize {
+		c.client.Deliver(skipped, &d)
+		k.skip(&d, payload.Len(), err)
+		return
+	}
+	s := k.s
+	t := &transfer{payload: payload, perFrame: c.peerFrameSize - codec.MaxTransferBytes,
+		channel: s.channel, handle: k.handle, settled: k.presettled}
+	k.credit--
+	k.deliveryCount++
+	wasBlocked := s.blocked()
+	switch {
+	case wasBlocked || int64(t.total()) > int64(s.peerWindow):
+		c.client.Deliver(skipped, &d)
+		s.waiting = append(s.waiting, waitingFrames{to: k, delivery: k.track(&d), rest: t})
+		s.sendWaiting()
+	case t.settled:
+		s.transmit(t, nil)
+		c.client.DeliverAndAck(t, &d)
+	default:
+		s.transmit(t, k.track(&d))
+		c.client.Deliver(t, &d)
+	}
+	if k.credit == 0 {
+		k.drained()
+	}
+	if !wasBlocked && s.blocked() {
+		s.grantAll()
+	}
+}
+
+// skip handles a delivery that cannot be sent: because of err, for lack of credit, or because of
+// its size.
+func (k *consumer) skip(from *converter.Delivery, size int, err error) {
+	switch d := k.track(from); {
+	case err != nil:
+		d.apply(codec.State{Outcome: codec.Rejected, Error: codec.Errorf(codec.DecodeError,
+			"the body cannot be converted for an AMQP consumer: %v", err)}, nil)
+		k.grant()
+	case k.credit == 0:
+		d.giveBack(false, nil)
+	default:
+		d.giveBack(false, nil)
+		k.fail(codec.Errorf(codec.MessageSizeExceeded, "message %.100s has %d bytes, and the link's"+
+			" max-message-size is %d", from.Message.ID, size, k.maxMessageSize))
+	}
+}
+
+// Notify implements converter.Protocol.
+func (c *connection) Notify(cmd message.Command) {
+	switch cmd := cmd.(type) {
+	case *message.MessageDispatch:
+		if k := c.consumers[cmd.Consumer.Value]; k != nil {
+			k.drained()
+		}
+	case *message.ConsumerControl:
+		if k := c.consumers[cmd.Consumer.Value]; k != nil && cmd.Close {
+			k.fail(codec.Errorf(codec.DetachForced, "the link was closed as a slow consumer"))
+		}
+	}
+}

@@ -1,0 +1,183 @@
+package mapping
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"hopwire/internal/front/amqp/codec"
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+	"hopwire/openwire/primitive"
+)
+
+// Payload is an encoded AMQP message: Head followed by Tail. Tail may be a part of the broker's
+// message, so that a large body is not copied, and must not be changed.
+type Payload struct {
+	Head, Tail []byte
+	Format     uint32 // the transfer's message-format
+}
+
+// Len returns the size of the message in bytes.
+func (p *Payload) Len() int { return len(p.Head) + len(p.Tail) }
+
+// Encode returns the AMQP form of a message that has been delivered redelivery times before. It
+// fails if the body is damaged, or too large when it is decompressed.
+func Encode(m *message.Message, redelivery int32, nowMS int64) (Payload, error) {
+	count := uint32(max(0, redelivery))
+	if p, ok := encodeNative(m, count); ok {
+		return p, nil
+	}
+	var o outbound
+	entries, _ := primitive.ParseMap(m.Properties) // without them, the body is still of use
+	for _, e := range entries {
+		o.place(e)
+	}
+	o.describe(m)
+	const typicalHead = 256
+	b := o.appendHeader(make([]byte, 0, typicalHead+len(m.Properties)), m, count, nowMS)
+	b = appendSection(b, codec.DeliveryAnnotationsSection, o.deliveryAnnotations)
+	b = appendSection(b, codec.MessageAnnotationsSection, o.messageAnnotations)
+	b = o.appendProperties(b, m)
+	b = appendSection(b, codec.ApplicationPropertiesSection, o.application)
+	head, tail, err := appendBody(b, m, o.encoding)
+	if len(o.footer) > 0 {
+		head, tail = appendSection(append(head, tail...), codec.FooterSection, o.footer), nil
+	}
+	return Payload{Head: head, Tail: tail}, err
+}
+
+// encodeNative returns the stored encoding of a message that has one. Only the header is replaced,
+// and only for a redelivery. Any client can set propNative, so the sections are checked.
+func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
+	if m.Body != message.BytesBody {
+		return p, false
+	}
+	if native, _ := m.Property(propNative); native != true {
+		return p, false
+	}
+	content, err := converter.Content(m)
+	if err != nil {
+		return p, false
+	}
+	format, _ := m.Property(propMessageFormat)
+	if n, _ := wholeNumber(format); uint32(n) != 0 {
+		return Payload{Tail: content, Format: uint32(n)}, true
+	}
+	s, err := codec.SplitMessage(content)
+	if err != nil || count == 0 {
+		return Payload{Tail: content}, err == nil
+	}
+	h, err := codec.ParseHeader(s.Header)
+	if h.DeliveryCount >= count {
+		return Payload{Tail: content}, err == nil
+	}
+	h.DeliveryCount, h.FirstAcquirer = count, false
+	return Payload{Head: h.Append(nil), Tail: s.AfterHeader}, err == nil
+}
+
+// outbound has the properties of a JMS message, sorted by their places in an AMQP message.
+type outbound struct {
+	deliveryAnnotations, messageAnnotations, application, footer primitive.Map
+
+	hasHeader, firstAcquirer                     bool
+	contentType, contentEncoding, replyToGroupID string
+	encoding                                     int16
+}
+
+func (o *outbound) place(e primitive.Entry) {
+	text, _ := e.Value.(string)
+	cut := func(namePrefix string, to *primitive.Map) bool {
+		name, found := strings.CutPrefix(e.Key, namePrefix)
+		if found {
+			*to = append(*to, primitive.Entry{Key: name, Value: e.Value})
+		}
+		return found
+	}
+	switch e.Key {
+	case propNative, propMessageFormat, propProperties:
+	case propOriginalEncoding:
+		o.encoding, _ = e.Value.(int16)
+	case propHeader:
+		o.hasHeader = true
+	case propFirstAcquirer:
+		o.firstAcquirer, _ = e.Value.(bool)
+	case propContentType:
+		o.contentType = text
+	case propContentEncoding:
+		o.contentEncoding = text
+	case propReplyToGroupID:
+		o.replyToGroupID = text
+	default:
+		switch {
+		case cut(messageAnnotationPrefix, &o.messageAnnotations):
+		case cut(deliveryAnnotationPrefix, &o.deliveryAnnotations):
+		case cut(footerPrefix, &o.footer):
+		case strings.HasPrefix(e.Key, "AMQ_SCHEDULED_"): // a client that passes it on would repeat it
+		case isCompound(e.Value): // AMQP allows only simple types here, and some clients insist
+		default:
+			o.application = append(o.application, e)
+		}
+	}
+}
+
+// describe adds what tells a JMS client the types of the message and of its destinations.
+func (o *outbound) describe(m *message.Message) {
+	o.messageAnnotations.Set(annotationDestination, int8(m.Destination.Kind-message.Queue))
+	if !m.ReplyTo.IsZero() {
+		o.messageAnnotations.Set(annotationReplyTo, int8(m.ReplyTo.Kind-message.Queue))
+	}
+	// Qpid JMS would take a list or a map for an object. A message from AMQP says what it needs to.
+	if n := slices.Index(declaredKinds[:], m.Body); n >= 0 && o.encoding == 0 {
+		o.messageAnnotations.Set(annotationMessageType, int8(n))
+	}
+	if m.Body == message.ObjectBody {
+		o.contentType = cmp.Or(o.contentType, serializedObject)
+	}
+}
+
+func (o *outbound) appendHeader(b []byte, m *message.Message, count uint32, nowMS int64) []byte {
+	h := codec.Header{Durable: m.Persistent, Priority: m.Priority, DeliveryCount: count,
+		FirstAcquirer: o.firstAcquirer && count == 0}
+	if m.Expiration > 0 {
+		h.TTL = uint32(min(max(m.Expiration-nowMS, 1), math.MaxUint32))
+	}
+	if !o.hasHeader && h == (codec.Header{Priority: codec.DefaultPriority}) {
+		return b
+	}
+	return h.Append(b)
+}
+
+func (o *outbound) appendProperties(b []byte, m *message.Message) []byte {
+	l := codec.BeginComposite(b, codec.PropertiesSection)
+	addID(&l, m.ID.String())
+	if m.UserID != "" {
+		l.Binary([]byte(m.UserID))
+	} else {
+		l.Null()
+	}
+	l.String(m.Destination.String())
+	l.String(m.Type)
+	l.String(m.ReplyTo.String())
+	addID(&l, m.CorrelationID)
+	l.Symbol(o.contentType)
+	l.Symbol(o.contentEncoding)
+	l.Time(m.Expiration)
+	l.Time(m.Timestamp)
+	l.String(m.GroupID)
+	l.Optional(codec.Optional{N: uint32(m.GroupSequence), Set: m.GroupSequence != 0})
+	l.String(o.replyToGroupID)
+	return l.End()
+}
+
+// appendSection appends a section that is a map, unless it is empty.
+func appendSection(b []byte, section codec.Descriptor, entries primitive.Map) []byte {
+	switch {
+	case len(entries) == 0:
+		return b
+	case section == codec.ApplicationPropertiesSection:
+		return appendMap(codec.AppendDescriptor(b, section), entries, codec.AppendString)
+	}
+	return appendMap(codec.AppendDescriptor(b, section), entries, codec.AppendSymbol)
+}

@@ -1,0 +1,186 @@
+package amqp
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"hopwire/internal/front/amqp/codec"
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+)
+
+// maxKeptBytes limits the unsettled topic messages of a connection. The broker only counts them, so
+// they are kept here in case the client releases them. At the limit, the consumers that have any
+// get no more.
+const maxKeptBytes = 128 << 20
+
+// delivery is a message that was sent to the client and has no outcome in effect yet.
+type delivery struct {
+	converter.Receipt
+	to        *consumer
+	id        uint32
+	published *message.Message // nil unless the broker only counts it
+
+	// While it is part of a transaction:
+	tx      *transaction
+	outcome codec.State
+	settled bool // by the client
+}
+
+func (k *consumer) track(from *converter.Delivery) *delivery {
+	d := &delivery{Receipt: from.Receipt(), to: k}
+	if k.unsettled++; from.From.IsTopic() && k.info.SubscriptionName == "" {
+		d.published = from.Message
+		k.keep(int(d.published.Size()))
+	}
+	return d
+}
+
+// keep accounts for more or fewer kept bytes, and stops or resumes deliveries at the limit.
+func (k *consumer) keep(bytes int) {
+	c := k.s.c
+	wasFull, hadAny := c.keptBytes >= maxKeptBytes, k.keptBytes > 0
+	k.keptBytes += bytes
+	c.keptBytes += bytes
+	if full := c.keptBytes >= maxKeptBytes; full != wasFull {
+		for _, other := range c.consumers {
+			other.grant()
+		}
+	} else if full && hadAny != (k.keptBytes > 0) {
+		k.grant()
+	}
+}
+
+// forget ends the tracking of a delivery.
+func (d *delivery) forget() {
+	k := d.to
+	if k.s.unsettled[d.id] == d {
+		delete(k.s.unsettled, d.id)
+	}
+	if !k.released && d.published != nil {
+		k.keep(-int(d.published.Size()))
+	}
+	k.unsettled--
+}
+
+// dispose executes a disposition frame for the broker's deliveries.
+func (s *amqpSession) dispose(p *codec.Disposition) {
+	if p.State.Outcome == 0 && !p.Settled {
+		return
+	}
+	tx := s.c.transactions[p.State.Transaction]
+	if p.State.Transaction != "" && tx == nil && slices.ContainsFunc(s.inRange(p), isFree) {
+		s.refuse(unknownTransaction())
+		return
+	}
+	if p.First == p.Last { // the usual case needs no list
+		if d := s.unsettled[p.First]; d != nil {
+			d.dispose(p, tx)
+			return
+		}
+	}
+	found := s.inRange(p)
+	for _, d := range found {
+		d.dispose(p, tx)
+	}
+	if tx != nil && tx.failure == nil && len(found) == 0 {
+		// The message is back in its queue, so a commit would let it be processed twice.
+		tx.failure = codec.Errorf(codec.IllegalState, "no attached link holds delivery %d", p.First)
+	}
+}
+
+func isFree(d *delivery) bool { return d.tx == nil }
+
+// inRange returns the unsettled deliveries that a disposition names, in order. Ids wrap around.
+func (s *amqpSession) inRange(p *codec.Disposition) (found []*delivery) {
+	span := p.Last - p.First
+	switch {
+	case int32(span) < 0:
+	case int(span) < len(s.unsettled):
+		found = make([]*delivery, 0, span+1)
+		for i := range span + 1 {
+			if d := s.unsettled[p.First+i]; d != nil {
+				found = append(found, d)
+			}
+		}
+	default:
+		for _, d := range s.unsettled {
+			if d.id-p.First <= span {
+				found = append(found, d)
+			}
+		}
+		slices.SortFunc(found, func(a, b *delivery) int { return cmp.Compare(a.id-p.First, b.id-p.First) })
+	}
+	return found
+}
+
+func (d *delivery) dispose(p *codec.Disposition, tx *transaction) {
+	outcome := p.State
+	if outcome.Outcome == 0 || outcome.Outcome == codec.Declared {
+		outcome = d.to.defaultOutcome
+	}
+	switch {
+	case d.tx != nil:
+		d.settled = d.settled || p.Settled
+	case tx != nil:
+		d.settled = p.Settled
+		if tx.enlist(d, outcome); !p.Settled {
+			d.to.s.send(&codec.Disposition{First: d.id, Last: d.id, State: p.State})
+		}
+	default:
+		d.settle(outcome, p.Settled)
+	}
+}
+
+// settle puts an outcome into effect. Unless the client has settled the delivery, the broker does
+// so when the effect is durable.
+func (d *delivery) settle(outcome codec.State, settled bool) {
+	if settled {
+		d.apply(outcome, nil)
+		return
+	}
+	d.apply(outcome, d.to.await(func(err error) {
+		if err != nil {
+			d.to.fail(err)
+		} else {
+			d.sendSettled(outcome)
+		}
+	}))
+}
+
+func (d *delivery) sendSettled(outcome codec.State) {
+	if outcome.Transaction, outcome.Error = "", nil; !d.to.detachSent {
+		d.to.s.send(&codec.Disposition{First: d.id, Last: d.id, Settled: true, State: outcome})
+	}
+}
+
+// apply passes an outcome to the broker. done may be nil.
+func (d *delivery) apply(outcome codec.State, done func(*message.Throwable)) {
+	cause := "AMQP outcome modified, with undeliverable-here"
+	switch {
+	case outcome.Outcome == codec.Accepted:
+		d.to.s.c.client.Acknowledge(d.Receipt, done)
+		d.forget()
+		return
+	case outcome.Outcome == codec.Rejected:
+		if cause = "AMQP outcome rejected"; outcome.Error != nil {
+			cause += strings.ToValidUTF8(fmt.Sprintf(": %.1000s", outcome.Error), "\uFFFD")
+		}
+	case !outcome.UndeliverableHere:
+		d.giveBack(outcome.DeliveryFailed, done)
+		return
+	}
+	ack := d.Ack(message.PoisonAck)
+	ack.PoisonCause = &message.Throwable{Class: "java.lang.Throwable", Message: cause}
+	d.to.s.c.client.Execute(ack, done)
+	d.forget()
+}
+
+// giveBack returns the message for another delivery. done may be nil.
+func (d *delivery) giveBack(failed bool, done func(*message.Throwable)) {
+	d.to.s.c.client.Execute(&message.MessageRelease{Consumer: d.Consumer, Destination: d.From,
+		ID: d.ID, Failed: failed, Published: d.published}, done)
+	d.forget()
+}

@@ -1,0 +1,150 @@
+package amqp
+
+import (
+	"hopwire/internal/front/amqp/codec"
+	"hopwire/internal/message"
+)
+
+// producer is a link on which the client sends: to a destination, to the destinations that its
+// messages name (anonymous relay), or to the transaction coordinator.
+//
+// Credit is given back as messages are confirmed, so a client whose sends flow control blocks runs
+// out of it.
+type producer struct {
+	*link
+	id           message.ProducerID // zero until the broker is asked, and for a coordinator
+	destination  message.Destination
+	coordinator  bool
+	settleSecond bool
+	sequence     int64
+}
+
+// open implements role.
+func (p *producer) open(a *codec.Attach) (err error) {
+	c := p.s.c
+	p.deliveryCount, p.settleSecond = a.InitialDeliveryCount, a.SettleSecond
+	p.answer.MaxMessageSize = uint64(c.messageLimit)
+	opened := func(err error) {
+		if p.opened(err) {
+			p.credit = c.producerCredit
+			p.s.sendFlow(p.flowFrame())
+		}
+	}
+	switch {
+	case a.Target == nil:
+		return codec.Errorf(codec.InvalidField, "a sending link needs a target; one without an address"+
+			" sends each message to its own \"to\" address")
+	case a.Target.Kind == codec.Coordinator:
+		p.coordinator = true
+		a.Target.Capabilities = []string{"amqp:local-transactions", "amqp:multi-txns-per-ssn",
+			"amqp:multi-ssns-per-txn"}
+		opened(nil)
+		return nil
+	}
+	if p.destination, _, err = p.resolve(a.Target); err != nil || p.released {
+		return err
+	}
+	p.answer.Offered = []string{delayedDelivery}
+	p.id = c.client.NewProducerID()
+	c.client.Execute(&message.ProducerInfo{ID: p.id, Destination: p.destination}, p.await(opened))
+	return nil
+}
+
+// close implements role.
+func (p *producer) close(bool) {
+	if p.coordinator {
+		p.s.c.rollBackAll(p)
+	} else if p.id != (message.ProducerID{}) {
+		// This fails if the broker has refused the producer.
+		p.s.c.client.Execute(&message.RemoveInfo{Object: p.id}, p.await(func(error) {}))
+	}
+}
+
+// flow implements role.
+func (p *producer) flow(f *codec.Flow) {
+	if f.Echo && p.answer == nil {
+		p.s.sendFlow(p.flowFrame())
+	}
+}
+
+// replenish tops up the credit when half of it is used and confirmed.
+func (p *producer) replenish() {
+	full, unconfirmed := p.s.c.producerCredit, uint32(p.pending.count)
+	if !p.released && p.credit+unconfirmed <= full/2 {
+		p.credit = full - unconfirmed
+		p.s.sendFlow(p.flowFrame())
+	}
+}
+
+func (p *producer) arrive(a *arrival) {
+	if p.credit == 0 {
+		p.fail(codec.Errorf(codec.TransferLimitExceeded, "a transfer came without link credit"))
+		return
+	}
+	p.credit--
+	p.deliveryCount++
+	p.pending.count++
+	p.s.pending.count++
+	switch tx := p.s.c.transactions[a.transaction]; {
+	case a.message == nil && a.err == nil: // aborted
+		p.done()
+		p.replenish()
+	case a.transaction != "" && tx == nil:
+		p.finish(a, codec.State{}, unknownTransaction())
+	case a.err == nil && p.coordinator:
+		p.coordinate(a)
+	default:
+		p.send(a, tx)
+	}
+}
+
+// send passes a message to the broker. tx may be nil.
+func (p *producer) send(a *arrival, tx *transaction) {
+	m, err := a.message, a.err
+	if a.message = nil; err == nil && !p.destination.IsZero() {
+		m.Destination = p.destination
+	}
+	if err == nil && m.Destination.IsZero() {
+		err = codec.Errorf(codec.InvalidField, "the link's target has no address, so the message needs"+
+			" the property \"to\"")
+	}
+	if tx != nil {
+		tx.sends.count++
+	}
+	if err != nil {
+		p.sent(a, tx, err)
+		return
+	}
+	if tx != nil {
+		m.Transaction = tx.id
+	}
+	p.sequence++
+	m.Producer, m.ID.Producer, m.ID.Sequence = p.id, p.id, p.sequence
+	p.s.c.client.Execute(m, func(err *message.Throwable) { p.sent(a, tx, asError(err)) })
+}
+
+func (p *producer) sent(a *arrival, tx *transaction, err error) {
+	if tx != nil && tx.failure == nil {
+		tx.failure = err
+	}
+	if p.finish(a, codec.State{Outcome: codec.Accepted, Transaction: a.transaction}, err); tx != nil {
+		tx.sends.done()
+	}
+}
+
+// finish gives a delivery its outcome: success, or rejected if there is an error. A delivery that
+// was sent settled has no outcome, so its error detaches the link.
+func (p *producer) finish(a *arrival, success codec.State, err error) {
+	switch {
+	case p.detachSent:
+	case err != nil && (a.settled || amqpError(err).Condition == codec.MessageSizeExceeded):
+		p.fail(err)
+	case err != nil:
+		p.s.answer(a.id, !p.settleSecond, codec.State{Outcome: codec.Rejected, Error: amqpError(err),
+			Transaction: success.Transaction})
+	case !a.settled:
+		p.s.answer(a.id, !p.settleSecond, success)
+	}
+	p.done()
+	p.replenish()
+}

@@ -1,0 +1,263 @@
+package amqp
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"strings"
+	"time"
+
+	"hopwire/internal/front/amqp/codec"
+	"hopwire/internal/front/amqp/mapping"
+	"hopwire/internal/message"
+	"hopwire/internal/session"
+)
+
+const (
+	// maxUnfinished limits the deliveries of a connection whose last frame has not arrived. Together
+	// they may have the size of one message.
+	maxUnfinished = 1000
+	// unbudgeted is how many bytes of them need no reservation from the session.FrameBudget.
+	unbudgeted = 64 << 10
+)
+
+// frame is a protocol header, or a frame from the client other than a transfer.
+type frame struct {
+	message.Header
+	protocol string // the header
+	channel  uint16
+	body     codec.Performative
+	err      error // why the input is invalid; nothing is read after it
+}
+
+// linkKey identifies a link by the client's numbers.
+type linkKey struct {
+	channel uint16
+	handle  uint32
+}
+
+// arrival is a delivery from the client, after its last frame.
+type arrival struct {
+	message.Header
+	linkKey
+	id, format  uint32
+	frames      uint32
+	settled     bool
+	transaction string
+	message     *message.Message // nil if it was aborted, and after an error
+	err         error
+
+	payload []byte // while it is unfinished
+}
+
+// reader is the session.Reader of AMQP.
+type reader struct {
+	*Settings
+	source  session.Source
+	input   *session.Input
+	inbound mapping.Inbound
+
+	add       func(message.Command)
+	added     bool  // something in this call of read
+	nowMS     int64 // 0 until it is needed in this call of read
+	headerDue bool
+	failed    bool
+
+	unfinished      map[linkKey]*arrival
+	unfinishedBytes int
+	reserved        int // from the FrameBudget, in this call of read
+}
+
+func newReader(source session.Source, s *Settings) *reader {
+	return &reader{Settings: s, source: source, input: session.NewInput(source), headerDue: true,
+		inbound: mapping.Inbound{Transformer: s.transformer}}
+}
+
+// ReadBatch implements session.Reader.
+func (r *reader) ReadBatch(b *session.Batch) error { return r.read(b.Add) }
+
+// read passes the next frames to add. An invalid frame is the last; what follows is discarded while
+// the error is on its way.
+//
+// A reservation ends with its batch. So read goes on while only parts of a message arrive, and
+// reserves the unfinished ones again when it is called next.
+func (r *reader) read(add func(message.Command)) error {
+	if r.failed {
+		_, err := io.Copy(io.Discard, r.source)
+		return cmp.Or(err, io.EOF)
+	}
+	r.add, r.added, r.reserved = add, false, 0
+	err := r.reserve(0)
+	for err == nil && !r.added {
+		r.nowMS = 0
+		if err = r.input.ReadFrames(r.parse); len(r.unfinished) == 0 {
+			break
+		}
+	}
+	if r.failed {
+		r.unfinished = nil
+		return nil
+	}
+	return err
+}
+
+func (r *reader) emit(c message.Command) {
+	r.added = true
+	r.add(c)
+}
+
+// parse is a session.Parser.
+func (r *reader) parse(buf []byte) (used, size int, err error) {
+	if r.headerDue {
+		return r.parseHeader(buf), codec.FrameHeaderBytes, nil
+	}
+	limit := session.PreLoginFrame
+	if r.source.Trusted() {
+		limit = max(r.frameSize, defaultFrameSize)
+	}
+	f, size, err := codec.SplitFrame(buf, limit)
+	if err == nil && size > len(buf) {
+		return 0, size, nil
+	}
+	if err == nil && len(f.Body) > 0 {
+		err = r.parseFrame(f)
+	}
+	if r.failed = err != nil; r.failed {
+		r.emit(&frame{err: err})
+	}
+	return size, 0, err
+}
+
+// parseHeader passes on a protocol header, or the first bytes that cannot begin one.
+func (r *reader) parseHeader(buf []byte) (used int) {
+	header := string(buf[:min(len(buf), codec.FrameHeaderBytes)])
+	if len(header) < codec.FrameHeaderBytes && strings.HasPrefix("AMQP", header[:min(len(header), 4)]) {
+		return 0
+	}
+	r.headerDue = false
+	r.emit(&frame{protocol: header})
+	return len(header)
+}
+
+func (r *reader) parseFrame(f codec.Frame) error {
+	body, payload, err := f.Parse()
+	if err != nil {
+		return err
+	}
+	switch p := body.(type) {
+	case *codec.Transfer:
+		return r.transfer(linkKey{f.Channel, p.Handle}, p, payload)
+	case *codec.Flow, *codec.Disposition: // they do not refer to the read buffer
+	default:
+		f.Body = bytes.Clone(f.Body)
+		body, _, _ = f.Parse()
+	}
+	switch p := body.(type) {
+	case *codec.SASLInit:
+		r.headerDue = !needsChallenge(p)
+	case *codec.SASLResponse:
+		r.headerDue = true
+	case *codec.Detach:
+		r.forget(linkKey{f.Channel, p.Handle})
+	case *codec.End:
+		for key := range r.unfinished {
+			if key.channel == f.Channel {
+				r.forget(key)
+			}
+		}
+	}
+	r.emit(&frame{channel: f.Channel, body: body})
+	return nil
+}
+
+// transfer adds a frame to its delivery, and passes that on if it is complete.
+func (r *reader) transfer(key linkKey, t *codec.Transfer, payload []byte) error {
+	a := r.unfinished[key]
+	switch {
+	case !r.source.Trusted():
+		return codec.Errorf(codec.IllegalState, "a transfer came before the connection was open")
+	case a == nil && !t.DeliveryID.Set:
+		return codec.Errorf(codec.InvalidField, "the first transfer of a delivery needs a delivery-id")
+	case a == nil:
+		a = &arrival{linkKey: key, id: t.DeliveryID.N, format: t.Format}
+	case t.DeliveryID.Or(a.id) != a.id:
+		return codec.Errorf(codec.InvalidField, "delivery %d began before delivery %d of the same link"+
+			" was complete", t.DeliveryID.N, a.id)
+	}
+	a.frames++
+	a.settled, a.transaction = a.settled || t.Settled, cmp.Or(t.State.Transaction, a.transaction)
+	if a.err == nil && len(a.payload)+len(payload) > r.messageLimit {
+		a.err = codec.Errorf(codec.MessageSizeExceeded, "a message exceeds %d bytes, the connector's"+
+			" wireFormat.maxFrameSize", r.messageLimit)
+	}
+	if !t.Aborted && (t.More || a.frames > 1) {
+		if err := r.collect(a, payload); err != nil || t.More {
+			return err
+		}
+		payload = a.payload
+	}
+	if r.forget(key); !t.Aborted && a.err == nil {
+		if r.nowMS == 0 {
+			r.nowMS = time.Now().UnixMilli()
+		}
+		a.message, a.err = r.inbound.Convert(payload, a.format, r.nowMS)
+	}
+	r.emit(a)
+	return nil
+}
+
+// collect keeps a part of a message. Once the message is refused, its parts are discarded.
+func (r *reader) collect(a *arrival, part []byte) error {
+	if a.frames == 1 {
+		if len(r.unfinished) == maxUnfinished {
+			return codec.Errorf(codec.ResourceLimitExceeded, "a connection may have %d unfinished"+
+				" deliveries", maxUnfinished)
+		}
+		if r.unfinished == nil {
+			r.unfinished = map[linkKey]*arrival{}
+		}
+		r.unfinished[a.linkKey] = a
+	}
+	if a.err == nil && r.unfinishedBytes+len(part) > r.messageLimit {
+		a.err = codec.Errorf(codec.ResourceLimitExceeded, "the unfinished deliveries of a connection"+
+			" exceed %d bytes; send large messages one after the other", r.messageLimit)
+	}
+	if a.err != nil {
+		r.unfinishedBytes -= len(a.payload)
+		a.payload = nil
+		return nil
+	}
+	r.unfinishedBytes += len(part)
+	if err := r.reserve(len(part)); err != nil {
+		return err
+	}
+	a.payload = append(a.payload, part...)
+	return nil
+}
+
+// reserve makes the reservation cover the unfinished deliveries, of which arrived bytes are new. It
+// reserves twice their size, because they grow by copying and are copied once more at the end.
+func (r *reader) reserve(arrived int) error {
+	if r.unfinishedBytes <= unbudgeted {
+		return nil
+	}
+	budget := r.source.FrameBudget()
+	if r.reserved < r.unfinishedBytes {
+		size := 2 * r.unfinishedBytes
+		if err := budget.Take(size-r.reserved, size); err != nil {
+			return err
+		}
+		r.reserved = size
+	}
+	budget.Came(arrived)
+	return nil
+}
+
+// forget releases the unfinished delivery of a link, if there is one.
+func (r *reader) forget(key linkKey) {
+	if a := r.unfinished[key]; a != nil {
+		r.unfinishedBytes -= len(a.payload)
+		a.payload = nil
+		delete(r.unfinished, key)
+	}
+}

@@ -1,0 +1,278 @@
+package amqp
+
+import (
+	"math"
+	"slices"
+
+	"hopwire/internal/front/amqp/codec"
+)
+
+// window is the broker's incoming and outgoing window. Link credit is what limits a client.
+const window = math.MaxInt32
+
+// amqpSession is a session of a connection.
+type amqpSession struct {
+	c                   *connection
+	channel, peerNumber uint16
+	links               map[uint32]*link // by the client's handle
+	handles             numbers
+	pending             outstanding
+	ending              bool // its links are released, and the client's frames are ignored
+	endSent, endCame    bool
+
+	// From the client:
+	nextIncomingID uint32
+	accepted       codec.Disposition // a range that has not been sent yet
+	acceptedDue    bool
+
+	// To the client:
+	nextOutgoingID uint32 // counts frames
+	nextDeliveryID uint32
+	peerWindow     uint32
+	unsettled      map[uint32]*delivery // by delivery id
+	waiting        []waitingFrames      // for the client's window to open
+}
+
+// waitingFrames is the rest of a delivery, or a link's flow frame that must not overtake it.
+type waitingFrames struct {
+	to       *consumer
+	delivery *delivery
+	rest     *transfer
+	flow     *codec.Flow
+}
+
+func (c *connection) begin(peerNumber uint16, p *codec.Begin) error {
+	switch {
+	case peerNumber > maxChannel:
+		return codec.Errorf(codec.FramingError, "channel %d exceeds the channel-max %d", peerNumber,
+			maxChannel)
+	case c.sessions[peerNumber] != nil:
+		return codec.Errorf(codec.IllegalState, "channel %d already has a session", peerNumber)
+	case p.RemoteChannel.Set:
+		return codec.Errorf(codec.InvalidField, "begin has a remote-channel, but the broker has begun"+
+			" no session")
+	}
+	channel, ok := c.channels.take()
+	if !ok {
+		return codec.Errorf(codec.ResourceLimitExceeded, "the connection may have %d sessions",
+			c.channels.highest+1)
+	}
+	s := &amqpSession{c: c, channel: uint16(channel), peerNumber: peerNumber,
+		links: map[uint32]*link{}, handles: numbers{highest: p.HandleMax},
+		nextIncomingID: p.NextOutgoingID, peerWindow: p.IncomingWindow,
+		unsettled: map[uint32]*delivery{}}
+	c.sessions[peerNumber] = s
+	s.send(&codec.Begin{RemoteChannel: codec.Some(uint32(peerNumber)), IncomingWindow: window,
+		OutgoingWindow: window, HandleMax: maxLinks - 1})
+	return nil
+}
+
+// execute handles a frame. An error closes the connection.
+func (s *amqpSession) execute(body codec.Performative) error {
+	if _, isEnd := body.(*codec.End); isEnd {
+		s.endCame = true
+		delete(s.c.sessions, s.peerNumber)
+		s.freeChannel()
+		s.end(nil)
+	}
+	if s.ending {
+		return nil
+	}
+	switch p := body.(type) {
+	case *codec.Attach:
+		return s.attach(p)
+	case *codec.Flow:
+		s.flow(p)
+	case *codec.Disposition:
+		if p.Receiver { // the broker keeps nothing of a delivery that it has answered
+			s.dispose(p)
+		}
+	case *codec.Detach:
+		if l := s.link(p.Handle); l != nil {
+			l.detachedByClient(p)
+		}
+	}
+	return nil
+}
+
+// link returns the link with a handle of the client. If there is none, the session ends.
+func (s *amqpSession) link(handle uint32) *link {
+	l := s.links[handle]
+	if l == nil {
+		s.refuse(codec.Errorf(codec.UnattachedHandle, "no link is attached with handle %d", handle))
+	}
+	return l
+}
+
+func (s *amqpSession) refuse(err *codec.Error) {
+	s.c.client.Refuse(err)
+	s.end(err)
+}
+
+func (s *amqpSession) arrive(a *arrival) {
+	if s.ending {
+		return
+	}
+	s.nextIncomingID += a.frames
+	l := s.link(a.handle)
+	if l == nil || l.released {
+		return
+	}
+	if p, ok := l.role.(*producer); ok {
+		p.arrive(a)
+	} else {
+		s.refuse(codec.Errorf(codec.IllegalState, "a transfer came on link %.80q, on which the client"+
+			" is the receiver", l.name))
+	}
+}
+
+// end releases the session's links, and sends its end frame after their last outcomes.
+func (s *amqpSession) end(err *codec.Error) {
+	if s.ending {
+		return
+	}
+	s.release()
+	s.c.soonAfter(&s.pending, func() {
+		s.send(&codec.End{Error: err})
+		s.endSent = true
+		s.freeChannel()
+	})
+}
+
+func (s *amqpSession) freeChannel() {
+	if s.endSent && s.endCame {
+		s.c.channels.put(uint32(s.channel))
+	}
+}
+
+// release gives back to the broker everything that the session's links hold.
+func (s *amqpSession) release() {
+	s.ending = true
+	clear(s.unsettled) // so that each consumer need not search it
+	for _, l := range inOrder(s.links) {
+		l.release(false)
+	}
+	s.c.links -= len(s.links)
+	clear(s.links)
+}
+
+// send queues a frame other than a transfer.
+func (s *amqpSession) send(p codec.Performative) {
+	if s.flushAccepted(); !s.endSent {
+		s.c.send(s.channel, p)
+	}
+}
+
+// answer gives a delivery of the client its outcome. Consecutive ones that are accepted in one
+// iteration of the loop share a frame.
+func (s *amqpSession) answer(id uint32, settled bool, state codec.State) {
+	a := &s.accepted
+	if s.acceptedDue && id == a.Last+1 && id != 0 && settled == a.Settled && state == a.State {
+		a.Last = id
+		return
+	}
+	p := codec.Disposition{Receiver: true, First: id, Last: id, Settled: settled, State: state}
+	if state.Outcome != codec.Accepted {
+		s.send(new(p))
+		return
+	}
+	s.flushAccepted()
+	s.accepted, s.acceptedDue = p, true
+	s.c.client.Loop().Soon(s.flushAccepted)
+}
+
+func (s *amqpSession) flushAccepted() {
+	if s.acceptedDue {
+		s.acceptedDue = false
+		s.send(&s.accepted)
+	}
+}
+
+func (s *amqpSession) flow(p *codec.Flow) {
+	wasBlocked := s.blocked()
+	// Frames that the client had not seen when it sent this count against its window.
+	unseen := s.nextOutgoingID - p.NextIncomingID.N
+	s.peerWindow = p.IncomingWindow - min(unseen, p.IncomingWindow)
+	if p.Handle.Set {
+		if l := s.link(p.Handle.N); l != nil && !l.released {
+			l.role.flow(p)
+		}
+	} else if p.Echo {
+		s.sendFlow(&codec.Flow{})
+	}
+	if s.sendWaiting(); wasBlocked != s.blocked() {
+		s.grantAll()
+	}
+}
+
+// sendFlow adds the session's state to a flow frame, and queues it.
+func (s *amqpSession) sendFlow(p *codec.Flow) {
+	p.NextIncomingID, p.IncomingWindow = codec.Some(s.nextIncomingID), window
+	p.NextOutgoingID, p.OutgoingWindow = s.nextOutgoingID, window
+	s.send(p)
+}
+
+// blocked reports whether the client's window keeps further deliveries from being sent.
+func (s *amqpSession) blocked() bool { return s.peerWindow == 0 || len(s.waiting) > 0 }
+
+// grantAll updates the credit that the broker sees for each of the session's consumers.
+func (s *amqpSession) grantAll() {
+	for _, l := range s.links {
+		if k, ok := l.role.(*consumer); ok {
+			k.grant()
+		}
+	}
+}
+
+// transmit accounts for as many frames of a delivery as the window allows, from t.first on.
+func (s *amqpSession) transmit(t *transfer, d *delivery) {
+	if t.first == 0 {
+		t.id = s.nextDeliveryID
+		if s.nextDeliveryID++; !t.settled {
+			d.id, s.unsettled[t.id] = t.id, d
+		}
+	}
+	t.frames = int(min(int64(t.total()-t.first), int64(s.peerWindow)))
+	s.nextOutgoingID += uint32(t.frames)
+	s.peerWindow -= uint32(t.frames)
+}
+
+// sendWaiting sends the frames that have waited for the window, as far as it has opened.
+func (s *amqpSession) sendWaiting() {
+	for len(s.waiting) > 0 && (s.peerWindow > 0 || s.waiting[0].flow != nil) {
+		w := s.waiting[0]
+		if w.flow == nil {
+			s.transmit(w.rest, w.delivery)
+			s.c.client.Session.Send(new(*w.rest))
+			if w.rest.first += w.rest.frames; w.rest.first < w.rest.total() {
+				return
+			}
+		}
+		s.waiting[0], s.waiting = waitingFrames{}, s.waiting[1:]
+		if w.flow != nil {
+			s.sendFlow(w.flow)
+		} else if w.rest.settled {
+			w.delivery.apply(codec.State{Outcome: codec.Accepted}, nil)
+		}
+	}
+}
+
+// dropWaiting gives back the deliveries of a consumer that the client has not received completely.
+func (s *amqpSession) dropWaiting(k *consumer) {
+	var back []*delivery
+	wasBlocked := s.blocked()
+	s.waiting = slices.DeleteFunc(s.waiting, func(w waitingFrames) bool {
+		if w.to == k && w.delivery != nil {
+			back = append(back, w.delivery)
+		}
+		return w.to == k
+	})
+	for _, d := range back {
+		d.giveBack(false, nil)
+	}
+	if !s.ending {
+		if s.sendWaiting(); wasBlocked != s.blocked() {
+			s.grantAll()
+		}
+	}
+}
