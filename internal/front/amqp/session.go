@@ -194,7 +194,8 @@ func (s *amqpSession) flow(p *codec.Flow) {
 	unseen := s.nextOutgoingID - p.NextIncomingID.N
 	s.peerWindow = p.IncomingWindow - min(unseen, p.IncomingWindow)
 	if p.Handle.Set {
-		if l := s.link(p.Handle.N); l != nil && !l.released {
+		// An unknown handle is no error here: go-amqp may send a link's flow after its detach.
+		if l := s.links[p.Handle.N]; l != nil && !l.released {
 			l.role.flow(p)
 		}
 	} else if p.Echo {
