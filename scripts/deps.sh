@@ -128,6 +128,7 @@ console
 jars jms6 "the Jakarta JMS client"
 jars activemq6 "ActiveMQ 6.3"
 jars joram "the JMS conformance tests"
+jars qpid "Qpid JMS"
 jars jolokia "Jolokia's agent and client"
 tools
 vulndb

@@ -186,6 +186,14 @@ func Joram(t testing.TB) string {
 	return dir
 }
 
+// Qpid requires Java and the Qpid JMS client, and returns the directory of its jars.
+func Qpid(t testing.TB) string {
+	t.Helper()
+	dir, why := jars("qpid")
+	require(t, "Qpid JMS", why)
+	return dir
+}
+
 // Jolokia requires Java and Jolokia's agent and client, and returns the directory of their jars.
 func Jolokia(t testing.TB) string {
 	t.Helper()

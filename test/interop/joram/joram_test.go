@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"embed"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,38 +28,63 @@ const maxWait = 5 * time.Minute
 
 func TestTheJMSConformanceTestsPass(t *testing.T) {
 	tests := need.Joram(t)
-	libraries := strings.Join([]string{filepath.Join(tests, "*"),
-		filepath.Join(need.ActiveMQ(t), "lib", "*")}, string(filepath.ListSeparator))
-	classes := compile(t, libraries)
+	openWire := classpath(filepath.Join(tests, "*"), filepath.Join(need.ActiveMQ(t), "lib", "*"))
+	amqp := classpath(filepath.Join(need.Qpid(t), "*"), openWire)
+	classes := compile(t, amqp)
 	jars, err := filepath.Glob(filepath.Join(tests, "joram-jms-tests-*.jar"))
 	if err != nil || len(jars) != 1 {
 		t.Fatalf("the tests' jar in %s: %q, %v", tests, jars, err)
 	}
 	for _, k := range []broker.Kind{broker.ActiveMQ, broker.Hopwire} {
 		t.Run(k.String(), func(t *testing.T) {
+			t.Parallel()
 			b := broker.Start(t, k, broker.Options{Persistent: true})
-			ctx, cancel := context.WithTimeout(t.Context(), maxWait)
-			defer cancel()
-			var said, trouble bytes.Buffer
-			cmd := exec.CommandContext(ctx, "java", "-Xmx512m", "-XX:+UseSerialGC",
-				"-cp", classes+string(filepath.ListSeparator)+libraries, "Conformance", b.URL(), jars[0])
-			cmd.Stdout, cmd.Stderr = &said, &trouble
-			if err := cmd.Run(); err != nil {
-				t.Fatalf("%v\n%s\n%s", err, last(&said), last(&trouble))
-			}
-			run := 0
-			for line := range strings.Lines(said.String()) {
-				switch word, _, _ := strings.Cut(line, " "); word {
-				case "run":
-					run++
-				case "failed":
-					t.Error(strings.TrimSpace(line))
-				}
-			}
-			if run != conforming {
-				t.Errorf("%d tests were run, not %d", run, conforming)
-			}
+			conform(t, classpath(classes, openWire), b.URL(), jars[0])
 		})
+	}
+	for _, k := range []broker.Kind{broker.ActiveMQ6, broker.Hopwire} {
+		for _, transformer := range []string{"native", "jms"} {
+			t.Run(k.String()+" over AMQP with transformer "+transformer, func(t *testing.T) {
+				if k.Real() || transformer != "native" {
+					need.Soak(t)
+				}
+				t.Parallel()
+				b := broker.Start(t, k, broker.Options{Persistent: true,
+					Protocols: []string{"amqp?transport.transformer=" + transformer}})
+				conform(t, classpath(classes, amqp), fmt.Sprint("amqp://127.0.0.1:", b.PortOf("amqp")),
+					jars[0])
+			})
+		}
+	}
+}
+
+func classpath(entries ...string) string {
+	return strings.Join(entries, string(filepath.ListSeparator))
+}
+
+// conform runs the tests of a jar against the broker at a URL.
+func conform(t *testing.T, classpath, url, jar string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	defer cancel()
+	var said, trouble bytes.Buffer
+	cmd := exec.CommandContext(ctx, "java", "-Xmx512m", "-XX:+UseSerialGC",
+		"-XX:TieredStopAtLevel=1", "-cp", classpath, "Conformance", url, jar)
+	cmd.Stdout, cmd.Stderr = &said, &trouble
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%v\n%s\n%s", err, last(&said), last(&trouble))
+	}
+	run := 0
+	for line := range strings.Lines(said.String()) {
+		switch word, _, _ := strings.Cut(line, " "); word {
+		case "run":
+			run++
+		case "failed":
+			t.Error(strings.TrimSpace(line))
+		}
+	}
+	if run != conforming {
+		t.Errorf("%d tests were run, not %d", run, conforming)
 	}
 }
 

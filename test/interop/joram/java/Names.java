@@ -8,6 +8,9 @@ import javax.naming.NamingException;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.command.ActiveMQQueue;
 import org.apache.activemq.command.ActiveMQTopic;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.apache.qpid.jms.JmsQueue;
+import org.apache.qpid.jms.JmsTopic;
 import org.objectweb.jtests.jms.admin.Admin;
 
 /**
@@ -16,6 +19,8 @@ import org.objectweb.jtests.jms.admin.Admin;
  * sees another's messages.
  */
 public final class Names implements Admin {
+  private static final String URL = System.getProperty("hopwire.url");
+  private static final boolean AMQP = URL.startsWith("amqp:");
   private static final AtomicInteger made = new AtomicInteger();
   private final Map<String, Object> bound = new HashMap<>();
 
@@ -38,8 +43,11 @@ public final class Names implements Admin {
   }
 
   private void bindFactory(String name) {
-    ActiveMQConnectionFactory factory =
-        new ActiveMQConnectionFactory(System.getProperty("hopwire.url"));
+    if (AMQP) {
+      bound.put(name, new JmsConnectionFactory(URL));
+      return;
+    }
+    ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory(URL);
     factory.setTrustAllPackages(true); // a test sends a java.util.Vector
     factory.setNestedMapAndListEnabled(false); // an extension that JMS does not allow
     bound.put(name, factory);
@@ -76,12 +84,12 @@ public final class Names implements Admin {
 
   @Override
   public void createQueue(String name) {
-    bound.put(name, new ActiveMQQueue(fresh(name)));
+    bound.put(name, AMQP ? new JmsQueue(fresh(name)) : new ActiveMQQueue(fresh(name)));
   }
 
   @Override
   public void createTopic(String name) {
-    bound.put(name, new ActiveMQTopic(fresh(name)));
+    bound.put(name, AMQP ? new JmsTopic(fresh(name)) : new ActiveMQTopic(fresh(name)));
   }
 
   @Override
