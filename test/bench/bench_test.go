@@ -45,6 +45,9 @@ func TestMeasureTargets(t *testing.T) {
 	chosen, err := choose(*rowsFlag)
 	l.check(err)
 	theirs := broker.ActiveMQ
+	if os.Getenv("ACTIVEMQ") == "6" {
+		theirs = broker.ActiveMQ6
+	}
 	if os.Getenv("HOPWIRE_BASE") != "" {
 		theirs, chosen = broker.Base, withoutTargets(chosen)
 	}

@@ -59,6 +59,12 @@ var groups = []group{
 		{41, "STOMP, persistent, window of 100 unconfirmed, 1-1", new(overStomp(windowed)),
 			[]line{{cpu, times(5), none}, {rate, none, none}}},
 	}},
+	{name: "amqp", rows: []row{
+		{50, "AMQP, queue, non-persistent, 1-1", new(overAMQP(transient)),
+			[]line{{cpu, times(5), none}, {rate, none, none}}},
+		{51, "AMQP, persistent, window of 100 unconfirmed, 1-1", new(overAMQP(windowed)),
+			[]line{{cpu, times(5), none}, {rate, none, none}}},
+	}},
 	{name: "network", rows: []row{
 		{11, "one bridge, persistent", new(over(1, persistent)),
 			[]line{{cpu, times(12), times(25)}, {rate, times(12), times(25)}}},

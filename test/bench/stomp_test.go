@@ -7,19 +7,23 @@ import (
 	"hopwire/test/interop/broker"
 )
 
-// overStomp returns a trial that runs a load with STOMP clients on a single broker.
-func overStomp(o load.Options) trial {
+func overStomp(o load.Options) trial { return overScheme("stomp", load.STOMP, o) }
+
+func overAMQP(o load.Options) trial { return overScheme("amqp", load.AMQP, o) }
+
+// overScheme returns a trial that runs a load with the clients of a protocol on a single broker.
+func overScheme(scheme string, p load.Protocol, o load.Options) trial {
 	return func(l *lab, k broker.Kind) figures {
-		key := "STOMP " + k.String()
+		key := scheme + " " + k.String()
 		if l.chains[key] == nil {
 			options := l.options()
-			options.Protocols = []string{"stomp"}
+			options.Protocols = []string{scheme}
 			b := broker.Start(l.t, k, options)
 			l.pids, l.chains[key] = append(l.pids, b.PID()), []*broker.Broker{b}
 		}
 		b, aimed := l.chains[key][0], o
-		aimed.Protocol, aimed.PIDs = load.STOMP, []int{b.PID()}
-		aimed.ProducerAddr = fmt.Sprint("127.0.0.1:", b.PortOf("stomp"))
+		aimed.Protocol, aimed.PIDs = p, []int{b.PID()}
+		aimed.ProducerAddr = fmt.Sprint("127.0.0.1:", b.PortOf(scheme))
 		aimed.ConsumerAddr = aimed.ProducerAddr
 		return l.run(aimed)
 	}

@@ -33,6 +33,8 @@ func newClient(c *conn, o Options) client {
 	switch o.Protocol {
 	case STOMP:
 		return newSTOMP(c, o)
+	case AMQP:
+		return newAMQP(c, o)
 	case NATS:
 		return newNATS(c, o)
 	case MQTT:

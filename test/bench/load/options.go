@@ -17,6 +17,7 @@ const (
 	STOMP
 	NATS
 	MQTT
+	AMQP
 )
 
 // Options describe a load.

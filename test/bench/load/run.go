@@ -124,7 +124,7 @@ func (r *run) produce(ctx context.Context) error {
 		}
 	}
 	for _, p := range all {
-		if p.lane.o.Window == 0 {
+		if p.lane.o.Window == 0 && p.lane.o.Protocol != AMQP { // that reads all along, for its credit
 			r.reading.Go(func() { r.check(p.refusal()) })
 		}
 		r.producing.Go(func() { r.check(p.stream(&r.stopped)) })
