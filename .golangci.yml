@@ -99,7 +99,7 @@ linters:
         broker-below-network:
           list-mode: lax
           files: ["!$test", *broker-base, *broker-dest,
-            &broker-clients "${config-path}/internal/broker/{consumer,ingress,txn}/**"]
+            &broker-clients "${config-path}/internal/broker/{consumer,ingress,mqttsession,txn}/**"]
           deny: [{pkg: hopwire/internal/broker/advisory}, {pkg: hopwire/internal/broker/peering}]
         broker-below-plugins:
           list-mode: lax
@@ -134,7 +134,8 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/front/**"]
           allow: [hopwire/openwire, hopwire/internal/front, hopwire/internal/broker$,
-            hopwire/internal/broker/conn, hopwire/internal/wire, hopwire/internal/session,
+            hopwire/internal/broker/conn, hopwire/internal/broker/mqttsession,
+            hopwire/internal/wire, hopwire/internal/session,
             hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
             hopwire/internal/tlsconfig$, hopwire/internal/transport]
         link:

@@ -16,6 +16,7 @@ import (
 	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/mqttsession"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/plugin"
@@ -45,6 +46,7 @@ type Broker struct {
 	advisories   *advisory.Publisher
 	cluster      *cluster.Updates
 	inspector    *inspect.Inspector
+	mqtt         *mqttsession.Table
 
 	connections  map[*conn.Conn]*Connection // those in conns
 	logins       logins
@@ -73,6 +75,8 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 
 	b.transactions.Restore(b.dests.Restore(headers, b.peers.Expired))
 	b.dests.Start(o.predeclared())
+	b.dests.RestoreRetained(o.Stored.Records)
+	b.mqtt.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,
 		Dests: b.dests, Consumers: b.consumers, Ingress: b.ingress, Peering: b.Peering}
 	for _, p := range o.plugins() {
@@ -115,6 +119,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 		Advisories: b.advisories},
 		peering.Config{MonitorSplits: o.MonitorSplits, FollowDurable: o.FollowDurable,
 			PeerSeen: o.PeerSeen, PeerAsks: o.PeerAsks, OnSurvey: o.OnSurvey, Stored: o.Stored.Peering})
+	b.mqtt = mqttsession.New(mqttsession.Deps{Runtime: rt, Journal: b.journal, Dests: b.dests,
+		Conns: b.conns}, o.OfflineDurableTimeout)
 	b.cluster = cluster.NewUpdates(rt, b.conns)
 	b.Admin = admin.New(rt, b.journal, b.conns, b.dests, b.ingress)
 	b.inspector = &inspect.Inspector{Runtime: rt, Journal: b.journal, Access: b.access, Conns: b.conns,

@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/ingress"
+	"hopwire/internal/broker/mqttsession"
 	"hopwire/internal/broker/peering"
 	"hopwire/internal/broker/txn"
 	"hopwire/internal/message"
@@ -64,6 +65,15 @@ func (c *Connection) DurableSubscription(name string) (info message.ConsumerInfo
 		Selector: sub.Dest.Record.Selector, NoLocal: sub.Dest.Record.NoLocal}, true
 }
 
+// OpenMQTTSession attaches the connection to the MQTT session of its client id; see
+// mqttsession.Table.Open.
+func (c *Connection) OpenMQTTSession(r mqttsession.Request) (*mqttsession.Session, bool, error) {
+	if err := c.conn.CheckOpen(c.conn.ID); err != nil {
+		return nil, false, err
+	}
+	return c.b.mqtt.Open(c.conn, r, c.sender.SendWill)
+}
+
 // Handle executes one command. The response, if any, goes to the Outbox now or later.
 func (c *Connection) Handle(cmd message.Command) {
 	if c.conn.Closed {
@@ -97,6 +107,10 @@ func (c *Connection) Handle(cmd message.Command) {
 		c.checkCredentials(cmd)
 	case *message.ConsumerInfo:
 		c.consumers.Open(cmd)
+	case message.ConditionalSend:
+		c.sender.SendIf(cmd.Message, cmd.Accept)
+	case message.SharedConsumerInfo:
+		c.consumers.OpenShared(cmd.ConsumerInfo)
 	case *message.RemoveSubscriptionInfo:
 		c.consumers.Unsubscribe(cmd)
 	case *message.RemoveInfo:
@@ -120,7 +134,13 @@ func (c *Connection) Handle(cmd message.Command) {
 
 // intercept shows a command to the plugins, and reports whether they have all accepted it.
 func (c *Connection) intercept(cmd message.Command) bool {
-	if _, isMessage := cmd.(*message.Message); isMessage || !c.conn.Opened {
+	switch wrapped := cmd.(type) {
+	case *message.Message, message.ConditionalSend:
+		return true
+	case message.SharedConsumerInfo:
+		cmd = wrapped.ConsumerInfo
+	}
+	if !c.conn.Opened {
 		return true
 	}
 	for _, i := range c.b.interceptors {
@@ -146,6 +166,8 @@ func (c *Connection) execute(cmd message.Command) error {
 		return c.changeDestination(cmd)
 	case *message.MessagePull:
 		c.consumers.Pull(cmd)
+	case *message.SendRetained:
+		c.consumers.SendRetained(cmd)
 	case *message.ConsumerControl:
 		c.consumers.SetPrefetch(cmd)
 	case *message.ConsumerCredit:

@@ -14,6 +14,7 @@
 //	txn                local and XA transactions
 //	ingress            producers, the steps of a send, flow control, duplicate detection
 //	consumer           consumers, browsers, acknowledgements
+//	mqttsession        the sessions and wills of MQTT clients
 //	deadletter         dead letter queues
 //	dest               queues, topics, durable subscriptions, virtual destinations, the temp store
 //	conn, peers        the tables of connections and of other brokers

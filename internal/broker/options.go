@@ -150,6 +150,7 @@ type Stored struct {
 	NetworkDurables map[store.DestID]network.DurableMetadata
 	Peering         peering.Stored
 	Jobs            []store.JobTotal
+	Records         []store.Record
 }
 
 // ReadStored reads the metadata of a store with the given headers.
@@ -170,6 +171,9 @@ func ReadStored(st store.Store, headers []store.Header) (s Stored, err error) {
 		return s, err
 	}
 	if s.Jobs, err = st.JobTotals(); err != nil {
+		return s, err
+	}
+	if s.Records, err = st.Records(); err != nil {
 		return s, err
 	}
 	s.Peering, err = peering.ReadStored(st)

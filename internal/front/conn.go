@@ -18,6 +18,8 @@ type Conn struct {
 	Options *Options // the listener's; read-only
 	Session *session.Session
 	Core    *broker.Connection // nil before the handshake is complete
+	// LinkStealing, if set before Up, allows it whatever the listener's options say.
+	LinkStealing bool
 
 	closeLog *closeLog
 	socket   *transport.Conn
@@ -41,8 +43,9 @@ func (c *Conn) ConnectThrough(out conn.Outbox) { c.connect(out, 0, nil) }
 func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.BrokerInfo)) {
 	o := c.Options
 	c.Core = o.Broker.Connect(out, broker.Remote{Address: c.remote, Connector: o.Name,
-		Protocol: c.protocol, HopwireLevel: hopwireLevel, LinkStealing: o.LinkStealing, Quota: o.Quota,
-		TLS: c.socket.Encrypted(), PeerCertificates: c.socket.PeerCertificates()}, duplex)
+		Protocol: c.protocol, HopwireLevel: hopwireLevel, Quota: o.Quota,
+		LinkStealing: o.LinkStealing || c.LinkStealing,
+		TLS:          c.socket.Encrypted(), PeerCertificates: c.socket.PeerCertificates()}, duplex)
 }
 
 // Receive implements session.Handler.

@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/front"
 	"hopwire/internal/front/amqp"
 	"hopwire/internal/front/auto"
+	"hopwire/internal/front/mqtt"
 	"hopwire/internal/front/openwire"
 	"hopwire/internal/front/stomp"
 	"hopwire/internal/front/websocket"
@@ -25,6 +26,11 @@ var protocols = map[string]front.Protocol{
 	"stomp+nio":     stomp.Protocol,
 	"stomp+ssl":     stomp.Protocol,
 	"stomp+nio+ssl": stomp.Protocol,
+
+	"mqtt":         mqtt.Protocol,
+	"mqtt+nio":     mqtt.Protocol,
+	"mqtt+ssl":     mqtt.Protocol,
+	"mqtt+nio+ssl": mqtt.Protocol,
 
 	"amqp":         amqp.Protocol,
 	"amqp+nio":     amqp.Protocol,

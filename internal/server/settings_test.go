@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/front/mqtt"
 	"hopwire/internal/front/stomp"
 	"hopwire/internal/front/websocket"
 	"hopwire/internal/settings"
@@ -100,6 +101,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 		socket transport.Options
 		offer  wire.Offer
 		stomp  stomp.Settings
+		mqtt   mqtt.Settings
 		sites  websocket.Origins
 	}
 	of := func(place, text string) effect {
@@ -123,12 +125,16 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
+		ofMQTT, err := mqtt.SettingsOf(o)
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
 		if o.WireFormat, o.Protocol = nil, nil; place == "client" { // each side reads only its own fields
 			o.TLS.NeedClientAuth, o.TLS.WantClientAuth, o.TLS.CheckClientName = false, false, false
 		} else {
 			o.TLS.SkipServerName = false
 		}
-		return effect{o, offer, ofStomp, sites}
+		return effect{o, offer, ofStomp, ofMQTT, sites}
 	}
 	base := of("server", "ssl://h:1") // it has all options of tcp, and those of TLS
 	for _, place := range []string{"server", "client", "transport.", "wireFormat."} {
@@ -144,6 +150,9 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 			value := other(&a)
 			if name == "defaultHeartBeat" {
 				value = "500,500"
+			}
+			if name == "subscriptionStrategy" {
+				value = "mqtt-virtual-topic-subscriptions"
 			}
 			set := of(place, "ssl://h:1?"+prefix+name+"="+value)
 			if ignored := set.socket.Ignored; len(ignored) > 0 && place == "client" {

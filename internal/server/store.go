@@ -89,17 +89,25 @@ func keepID(st store.Store, fresh message.BrokerID, configured bool) (message.Br
 		{Kind: store.PutMeta, Name: metaBrokerID, Value: []byte(fresh)}}}})
 }
 
-// deleteAll removes all destinations of a store, for deleteAllMessagesOnStartup.
+// deleteAll removes all destinations and records of a store, for deleteAllMessagesOnStartup.
 func deleteAll(st store.Store) error {
 	headers, err := st.Headers()
-	if err != nil || len(headers) == 0 {
+	if err != nil {
+		return err
+	}
+	records, err := st.Records()
+	if err != nil || len(headers)+len(records) == 0 {
 		return err
 	}
 	next, err := journal.ReadNextID(st)
 	if err != nil {
 		return err
 	}
-	return st.Apply([]*store.Batch{{Ops: dest.DropAll(headers, next)}})
+	ops := dest.DropAll(headers, next)
+	for _, r := range records {
+		ops = append(ops, store.Op{Kind: store.DeleteRecord, Name: r.Key})
+	}
+	return st.Apply([]*store.Batch{{Ops: ops}})
 }
 
 // brokerIDs counts the ids that this process has made.

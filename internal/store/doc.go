@@ -14,6 +14,11 @@
 // A scheduled message is a Job. Jobs are kept apart from the destinations, and are read by id or,
 // for one destination, in the order of time.
 //
+// # Records
+//
+// State that belongs to no queue, such as retained messages and MQTT sessions, is a set of Records.
+// The store need not understand them.
+//
 // # Using and implementing a store
 //
 // A Store blocks, so the broker's loop never calls it directly. One Committer drives it: it merges

@@ -212,6 +212,9 @@ const (
 	// PutJob uses Job. No stored job may have its ID. To change a job, delete it and put it again.
 	PutJob
 	DeleteJob // Job, which must be stored exactly so
+	// PutRecord uses Name as the key, Value and Message. It replaces a record with that key.
+	PutRecord
+	DeleteRecord // Name; the record need not exist
 )
 
 // Op is one change. Only the fields that its kind uses are set.
@@ -295,6 +298,9 @@ type Store interface {
 	Headers() ([]Header, error)
 	// Meta returns a metadata entry, or nil if there is none.
 	Meta(name string) ([]byte, error)
+	// Records returns all records, ordered by the bytes of their keys. The broker calls it once, at
+	// start.
+	Records() ([]Record, error)
 	// Apply makes the batches durable, in order, with one sync. It may keep the messages but nothing
 	// else, because the memory of the batches is reused.
 	//

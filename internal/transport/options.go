@@ -111,7 +111,9 @@ var inactivity = map[string]bool{
 
 var protocolOptions = map[string]bool{
 	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, // STOMP
-	"transformer": true, "producerCredit": true, "idleTimeout": true, // AMQP
+	"defaultKeepAlive": true, "publishDollarTopics": true, "subscriptionStrategy": true, // MQTT
+	"activeMQSubscriptionPrefetch": true,
+	"transformer":                  true, "producerCredit": true, "idleTimeout": true, // AMQP
 	"auto.protocols": true, "websocket.allowedOrigins": true,
 }
 

@@ -433,7 +433,7 @@ func (c *Consumer) close(lastDelivered int64) {
 	c.backlog.Clear()
 	c.cursors, c.topics = nil, nil
 	if c.durable != nil {
-		c.durable.Detach()
+		c.durable.Leave(c)
 	}
 	m.dests.UncacheSelectors(c.info)
 	m.Events.Closed.Notify(c)

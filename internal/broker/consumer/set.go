@@ -30,7 +30,16 @@ func (m *Manager) NewSet(c *conn.Conn, txs Transactions) *Set {
 // Open executes a ConsumerInfo. The response precedes the first dispatch, except that a durable
 // subscriber is answered when its subscription is stored, and a temp watch (isTempWatch) after its
 // advisories.
-func (s *Set) Open(info *message.ConsumerInfo) {
+func (s *Set) Open(info *message.ConsumerInfo) { s.open(info, s.conn.ClientID) }
+
+// OpenShared is Open for a consumer of a shared subscription.
+func (s *Set) OpenShared(info *message.ConsumerInfo) { s.open(info, message.SharedClientID) }
+
+// open opens a consumer. owner is the client id of its durable subscription, if it has one.
+func (s *Set) open(info *message.ConsumerInfo, owner string) {
+	if info.SubscriptionName != "" {
+		info.ClientID = owner // bridges identify the subscription by it; some clients omit it
+	}
 	if s.byID[info.ID] != nil {
 		s.conn.Answer(info, nil)
 		return
@@ -60,9 +69,6 @@ func (s *Set) Open(info *message.ConsumerInfo) {
 func (s *Set) newConsumer(info *message.ConsumerInfo) (*Consumer, error) {
 	if err := s.check(info); err != nil {
 		return nil, err
-	}
-	if info.SubscriptionName != "" {
-		info.ClientID = s.conn.ClientID // bridges identify the subscription by it; some clients omit it
 	}
 	sel, err := selector.Parse(info.Selector)
 	if err != nil {
@@ -122,10 +128,11 @@ func (s *Set) checkDurable(info *message.ConsumerInfo) error {
 		return message.Errorf(message.InvalidDestination, "a queue browser cannot have a durable"+
 			" subscription")
 	}
-	if sub := s.m.dests.FindDurable(s.conn.ClientID, info.SubscriptionName); sub != nil {
-		return sub.CheckFree()
+	sub := s.m.dests.FindDurable(info.ClientID, info.SubscriptionName)
+	if sub == nil || sub.IsShared() && sub.Consumer != nil && sub.Matches(info) {
+		return nil
 	}
-	return nil
+	return sub.CheckFree()
 }
 
 // createDestinations creates all the destinations that the consumer names, or none. A member of a

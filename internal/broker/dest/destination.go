@@ -48,12 +48,13 @@ type Destination struct {
 	spilled          spilled
 	attached         []any // see Attachment
 
-	fanOut     *fanOut          // nil unless it is a virtual destination
-	fedByPeer  bool             // a virtual topic has given it a copy of a peer's message
-	warnedFed  bool             // see warnFedTwice
-	recovery   *recovery.Buffer // messages for retroactive consumers, or nil
-	trimming   bool             // a timer will trim recovery
-	deadLetter *audit.Producers // topic messages that have expired and been dead-lettered
+	fanOut         *fanOut          // nil unless it is a virtual destination
+	fedByPeer      bool             // a virtual topic has given it a copy of a peer's message
+	warnedFed      bool             // see warnFedTwice
+	recovery       *recovery.Buffer // messages for retroactive consumers, or nil
+	trimming       bool             // a timer will trim recovery
+	storedRetained *message.Message // what the store has as the retained message
+	deadLetter     *audit.Producers // topic messages that have expired and been dead-lettered
 }
 
 // Counts are a destination's totals since the broker's start.
@@ -79,7 +80,7 @@ func (d *Destination) IsPlainQueue() bool { return d.Name.Kind == message.Queue 
 // Stores reports whether a message that is sent to the destination goes to the store.
 func (d *Destination) Stores(m *message.Message) bool {
 	return m.Persistent && d.r.rt.Persistent &&
-		(d.IsPlainQueue() || len(d.Shares) > 0 || d.fansOutToStore())
+		(d.IsPlainQueue() || len(d.Shares) > 0 || d.fansOutToStore() || d.retains(m))
 }
 
 // Source returns the destination that a message in d was sent to. It differs from d.Name for a

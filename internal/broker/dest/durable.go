@@ -45,6 +45,7 @@ type Durable struct {
 	patterns []message.Destination // the wildcards among members
 	selector *selector.Selector
 	shares   []*Share
+	others   []Consumer // of a shared subscription, beside Consumer
 	// rights are those of the latest consumer. They are nil, which allows everything, until a
 	// consumer has connected since the start.
 	rights *access.Rights
@@ -215,7 +216,8 @@ func (s *Durable) Refuses(m *message.Message) message.Reason {
 
 // Denies returns why rights or the dispatchPolicy keep a message from the subscription, or "".
 func (s *Durable) Denies(m *message.Message) message.Reason {
-	if !s.rights.Has(access.Read, m.Destination) { // a wildcard may match unreadable topics
+	// A wildcard may match unreadable topics.
+	if !s.rights.Has(access.Read, m.Destination) && !s.othersMayRead(m.Destination) {
 		return message.AccessDenied
 	}
 	if s.Dest.r.Find(m.Destination).Withholds(m, s.Key.ClientID) {
@@ -245,6 +247,10 @@ func (s *Durable) CheckFree() error {
 func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, isNew bool) {
 	info := c.Info()
 	s = r.FindDurable(info.ClientID, info.SubscriptionName)
+	if s != nil && s.Consumer != nil { // it is shared
+		s.others = append(s.others, c)
+		return s, false
+	}
 	if s != nil && s.HandingOver() {
 		s.Bridge.Close("the subscriber has reconnected here")
 	}
@@ -263,7 +269,7 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 	}
 	s.endDiversion()
 	s.rights, s.Consumer, s.Since = c.Conn().Rights, c, r.rt.Mono()
-	if r.cfg.FollowDurable != 0 && s.Successor == nil && !s.Key.IsProxy() {
+	if r.cfg.FollowDurable != 0 && s.Successor == nil && !s.Key.IsProxy() && !s.IsShared() {
 		s.Successor = &Successor{}
 		s.Dest.Queue.EachPending(func(e *queue.Entry) bool {
 			s.Successor.Published.Add(e.Message)

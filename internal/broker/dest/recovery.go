@@ -1,6 +1,8 @@
 package dest
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"hopwire/internal/broker/queue"
@@ -63,8 +65,9 @@ func WithoutRetainFlag(m *message.Message) *message.Message {
 	return m
 }
 
-// chargeRecovery updates the memory accounts after the recovery buffer has changed.
+// chargeRecovery updates the store and the memory accounts after the recovery buffer has changed.
 func (d *Destination) chargeRecovery(before int64) {
+	d.storeRetained()
 	change := d.recovery.Bytes() - before
 	d.Usage.Add(change)
 	d.r.recoveryBytes += change
@@ -86,13 +89,18 @@ func (d *Destination) limitRecovery() {
 	}
 	// Shed some more, so that the topics are not compared for every message.
 	for goal := limit - limit/16; r.recoveryBytes > goal; {
-		largest := d
-		for _, other := range r.order {
-			if other.RecoveryBytes() > largest.RecoveryBytes() {
-				largest = other
+		topics := slices.DeleteFunc(slices.Clone(r.order),
+			func(t *Destination) bool { return t.RecoveryBytes() == 0 })
+		slices.SortStableFunc(topics, func(a, b *Destination) int {
+			return cmp.Compare(b.RecoveryBytes(), a.RecoveryBytes())
+		})
+		half := topics[0].RecoveryBytes() / 2
+		for _, t := range topics {
+			if t.RecoveryBytes() <= half || r.recoveryBytes <= goal {
+				break
 			}
+			t.shedRecovery(min(r.recoveryBytes-goal, t.RecoveryBytes()-half))
 		}
-		largest.shedRecovery(min(r.recoveryBytes-goal, max(largest.RecoveryBytes()/2, 1)))
 	}
 }
 
@@ -172,11 +180,12 @@ func (s *Durable) Recover(inheriting bool) {
 				s.Dest.Reasons[why]++
 				return
 			}
-			if m != retained && !all {
-				return
+			if m == retained {
+				h.Put(m, nil)
+			} else if all {
+				m, seq := r.resequence(m)
+				s.added(s.Dest.Queue.AddAt(seq, m, r.rt.Mono()), nil, nil)
 			}
-			m, seq := r.resequence(m)
-			s.added(s.Dest.Queue.AddAt(seq, m, r.rt.Mono()), nil, nil)
 		})
 	}
 }

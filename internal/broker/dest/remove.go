@@ -99,6 +99,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 	}
 	r.Memory.Add(-d.Usage.Used())
 	d.Gone = true
+	d.storeRetained()
 	d.leaveOwner()
 	delete(r.byName, d.Name)
 	r.last = nil

@@ -24,6 +24,7 @@ type Send struct {
 	producer *Producer
 	header   message.Header
 	done     func(error) // answers one of this broker's bridges
+	accept   func() bool // see message.ConditionalSend
 	internal bool
 	purpose  Purpose
 
@@ -207,6 +208,11 @@ func (in *Ingress) deliver(s *Send) outcome {
 		s.ConfirmWhenSafe()
 		return finished
 	}
+	recordsBefore := in.journal.RecordChanges()
+	if s.accept != nil && !s.accept() {
+		in.journal.WhenAllDurable(s.awaitWrite()) // the first copy may not be durable yet
+		return finished
+	}
 	if s.purpose != Now {
 		in.deliverToScheduler(s)
 		return finished
@@ -227,8 +233,24 @@ func (in *Ingress) deliver(s *Send) outcome {
 			in.journal.Hurry()
 		}
 	}
+	if in.journal.RecordChanges() > recordsBefore {
+		if s.Message.Persistent {
+			in.journal.WhenDurable(s.awaitWrite())
+			return finished
+		}
+		in.journal.AllowLinger()
+	}
 	s.ConfirmWhenSafe()
 	return finished
+}
+
+// awaitWrite holds back the confirmation until the returned function is called.
+func (s *Send) awaitWrite() func() {
+	s.unsafe++
+	return func() {
+		s.unsafe--
+		s.ConfirmWhenSafe()
+	}
 }
 
 // Dest returns the destination at which the send is blocked and its duplicate-detection record is

@@ -175,10 +175,33 @@ func (sd *Sender) remove(p *Producer) {
 }
 
 // Send takes a message from a client or from a peer's bridge.
-func (sd *Sender) Send(m *message.Message) {
+func (sd *Sender) Send(m *message.Message) { sd.SendIf(m, nil) }
+
+// SendWill sends a message on behalf of a client whose connection has closed. The client's rights
+// apply, unless its user has been removed since; then the message is dropped.
+func (sd *Sender) SendWill(m *message.Message) {
+	in, c := sd.in, sd.conn
+	if c.Principal.IsOutdated() {
+		in.rt.Count(message.AccessDenied)
+		return
+	}
+	s := in.newSend(m)
+	s.Conn, s.sender = c, sd
+	if in.cfg.PopulateUserID {
+		m.UserID = c.Principal.User
+	}
+	if err := in.inspect(s); err != nil {
+		s.Refuse(err)
+		return
+	}
+	in.start(s)
+}
+
+// SendIf is Send with the function of a message.ConditionalSend, which may be nil.
+func (sd *Sender) SendIf(m *message.Message, accept func() bool) {
 	in, c := sd.in, sd.conn
 	s := in.newSend(m)
-	s.Conn, s.sender, s.header = c, sd, m.Header
+	s.Conn, s.sender, s.header, s.accept = c, sd, m.Header, accept
 	if sd.last == nil || sd.last.Info.ID != m.Producer {
 		sd.last = sd.producers[m.Producer]
 	}

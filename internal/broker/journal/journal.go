@@ -79,6 +79,7 @@ type Journal struct {
 	// sequenceLimit is greater than the broker sequence of every message that was put.
 	sequenceLimit int64
 	jobs          jobTotals
+	records       records
 
 	freeGroups pool[Group]
 	freeOps    pool[op]
@@ -193,6 +194,8 @@ func (j *Journal) encode(b *batch) (bytes int64) {
 			switch {
 			case o.cancelled, o.Kind == store.PutProducerSeq && !o.dest.Producers.IsStored(o.ID.Producer):
 				continue // in the second case, the producer has been forgotten since
+			case j.records.supersedes(o):
+				continue
 			case o.Kind == store.PutMessage, o.Kind == store.PutJob:
 				bytes += o.size
 			}
@@ -256,6 +259,7 @@ func (j *Journal) committed(b *batch) {
 			if o.entry != nil && o.Puts() {
 				o.markDurable()
 			}
+			j.records.committed(o)
 		}
 	}
 	for _, w := range b.waits {

@@ -52,6 +52,9 @@ type Client struct {
 	deferred  []message.Command
 	scheduled bool
 
+	holding bool   // see HoldDeliveries
+	onRoom  func() // the broker's
+
 	deliveries uint64
 	unwritten  []autoAck
 	ack        message.MessageAck // reused
@@ -128,7 +131,11 @@ func (c *Client) Execute(cmd message.Command, done func(*message.Throwable)) {
 func (c *Client) flush() {
 	c.depth++
 	for i := 0; i < len(c.deferred); i++ {
-		c.Core.Handle(c.deferred[i])
+		if t, ok := c.deferred[i].(*task); ok {
+			t.run()
+		} else {
+			c.Core.Handle(c.deferred[i])
+		}
 	}
 	clear(c.deferred)
 	c.deferred = c.deferred[:0]
@@ -188,10 +195,15 @@ func (c *Client) producer() message.ProducerID {
 
 // Send gives a message its producer and sequence, and executes it. m.ID.Text is kept.
 func (c *Client) Send(m *message.Message, done func(*message.Throwable)) {
+	c.Number(m)
+	c.Execute(m, done)
+}
+
+// Number is the first half of Send.
+func (c *Client) Number(m *message.Message) {
 	c.sequence++
 	m.Producer = c.producer()
 	m.ID.Producer, m.ID.Sequence = m.Producer, c.sequence
-	c.Execute(m, done)
 }
 
 // NewConsumerID returns an id for a message.ConsumerInfo.

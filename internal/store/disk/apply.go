@@ -287,6 +287,10 @@ func (a *applier) op(op *store.Op) error {
 		a.putJob(op.Job)
 	case store.DeleteJob:
 		a.deleteJob(op.Job)
+	case store.PutRecord:
+		a.putRecord(op)
+	case store.DeleteRecord:
+		a.deleteRecord(op.Name)
 	case store.PutMeta:
 		if op.Value == nil {
 			a.delete(keys.Meta(op.Name))

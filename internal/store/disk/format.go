@@ -24,7 +24,8 @@ const (
 	formatLargeTx  = 6
 	formatBands    = 7
 	formatJobs     = formatBands
-	formatNewest   = formatBands
+	formatRecords  = 8
+	formatNewest   = formatRecords
 )
 
 const (

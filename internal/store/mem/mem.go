@@ -139,6 +139,16 @@ func (s *Store) Meta(name string) ([]byte, error) {
 	return bytes.Clone(s.now.meta[name]), s.checkOpen()
 }
 
+// Records implements store.Store.
+func (s *Store) Records() (out []store.Record, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, key := range slices.Sorted(maps.Keys(s.now.keyed)) {
+		out = append(out, s.now.keyed[key])
+	}
+	return out, s.checkOpen()
+}
+
 // Page implements store.Store.
 func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 	s.mu.Lock()

@@ -30,6 +30,7 @@ type state struct {
 	dests map[store.DestID]*dest
 	meta  map[string][]byte
 	jobs  jobs
+	keyed map[string]store.Record
 	used  int64 // total size of the messages
 
 	// expiring lists every stored message that expires, and removed ones until the next sweep. Its
@@ -43,7 +44,8 @@ type state struct {
 }
 
 func newState() *state {
-	return &state{dests: map[store.DestID]*dest{}, meta: map[string][]byte{}}
+	return &state{dests: map[store.DestID]*dest{}, meta: map[string][]byte{},
+		keyed: map[string]store.Record{}}
 }
 
 func (s *state) dest(id store.DestID) *dest {
@@ -118,6 +120,10 @@ func (s *state) op(op *store.Op) error {
 		return s.putJob(*op.Job)
 	case store.DeleteJob:
 		return s.deleteJob(op.Job)
+	case store.PutRecord:
+		s.keyed[op.Name] = store.Record{Key: op.Name, Value: op.Value, Message: op.Message}
+	case store.DeleteRecord:
+		delete(s.keyed, op.Name)
 	case store.PutMeta:
 		if op.Value == nil {
 			delete(s.meta, op.Name)
@@ -473,6 +479,7 @@ func (s *state) clone() *state {
 		dests:    make(map[store.DestID]*dest, len(s.dests)),
 		meta:     maps.Clone(s.meta),
 		jobs:     s.jobs.clone(),
+		keyed:    maps.Clone(s.keyed),
 		used:     s.used,
 		expiring: slices.Clone(s.expiring),
 		sorted:   s.sorted,

@@ -18,5 +18,6 @@
 //	j id            * job, with its message
 //	t name time id    time index of jobs; name is a hash of the destination (16 bytes)
 //	u name          * number and size of a destination's jobs
+//	r key           * store.Record: a retained message, or part of an MQTT session
 //	M name          * store metadata
 package keys

@@ -21,6 +21,7 @@ const (
 	KindWindow     = 'n'
 	KindDedup      = 'R'
 	KindDefinition = 's'
+	KindRecord     = 'r'
 	KindMeta       = 'M'
 	DestSize       = 9
 	SeqSize        = 17
@@ -126,6 +127,9 @@ func ProducerOf(key []byte) (p message.ProducerID, ok bool) {
 
 // Meta returns the key of a metadata entry.
 func Meta(name string) []byte { return append([]byte{KindMeta}, name...) }
+
+// Record appends the key of a store.Record.
+func Record(buf []byte, key string) []byte { return append(append(buf, KindRecord), key...) }
 
 // ExpiryTime returns the time of a key that starts like one made by Expiry.
 func ExpiryTime(key []byte) int64 { return int64(binary.BigEndian.Uint64(key[1:]) ^ 1<<63) }

@@ -328,6 +328,11 @@ func (r *repairer) reportLostBlocks() {
 				" have been in damaged blocks: %d; any that were already consumed will be delivered"+
 				" again", r.unsureCopied))
 	}
+	if r.has[keys.KindRecord] && r.mayHaveLost(keys.KindRecord) || slices.ContainsFunc(r.lost,
+		func(s lostSpan) bool { return s.Lo[0] == keys.KindRecord }) {
+		r.report.Others = append(r.report.Others, "retained messages and the state of MQTT sessions"+
+			" may be lost or out of date")
+	}
 	for _, t := range r.tailless {
 		what := "all of its blocks were found"
 		if !t.whole {
@@ -353,6 +358,8 @@ func (r *repairer) describeKey(key []byte) string {
 	switch {
 	case key[0] == keys.KindJob || key[0] == keys.KindJobTime || key[0] == keys.KindJobTotal:
 		return "scheduled messages"
+	case key[0] == keys.KindRecord:
+		return "retained messages and MQTT sessions"
 	case key[0] == keys.KindMeta || key[0] == keys.KindExpiry:
 		return what
 	case what == "":

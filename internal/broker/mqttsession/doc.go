@@ -1,0 +1,26 @@
+// Package mqttsession owns what an MQTT client leaves in the broker between its connections: the
+// list of its subscriptions, the packet ids of unfinished deliveries in both directions, and a will
+// that is not due yet. It also maps MQTT's names to ActiveMQ's. Package front/mqtt speaks the
+// protocol, and is its only user.
+//
+// The messages of a session are in ordinary durable subscriptions or queues. A [Table] deletes these
+// when the session ends.
+//
+// # Life cycle
+//
+//  1. [Table.Open] gives a connection that has logged in its [Session], an old or a new one.
+//  2. The front reports subscriptions and packet ids to the Session.
+//  3. When the connection closes, the Table starts the timers for the will and the session's expiry.
+//
+// # Records
+//
+// A session that outlives its connection is stored as these records. N is a random number, so that
+// the remains of an ended session cannot join a new one of the same client. Values are JSON.
+//
+//	mqtt/N           client id, expiry interval, time of the disconnect
+//	mqtt/N/s/FILTER  a Subscription
+//	mqtt/N/i/ID      no value: a PUBLISH of QoS 2 has arrived, and its PUBREL has not
+//	mqtt/N/o/ID      a Flight of QoS 2
+//
+// Packet ids of QoS 1 and wills are kept only in memory.
+package mqttsession

@@ -1,0 +1,170 @@
+package mqttsession
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/broker/event"
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+)
+
+// The parts of the keys; see the package comment.
+const (
+	keyPrefix       = "mqtt/"
+	headerKeyBytes  = len(keyPrefix) + 16
+	subscriptionKey = "/s/"
+	receivedKey     = "/i/"
+	flightKey       = "/o/"
+)
+
+func idKey(kind string, id uint16) string { return kind + strconv.Itoa(int(id)) }
+
+// put writes a record of a stored session. value is a struct of this package.
+func (s *Session) put(key string, value any) {
+	if s.Stored() {
+		text, _ := json.Marshal(value) // these structs have only strings and numbers
+		s.t.journal.PutRecord(s.key+key, text, nil)
+	}
+}
+
+func (s *Session) delete(key string) {
+	if s.Stored() {
+		s.t.journal.DeleteRecord(s.key + key)
+	}
+}
+
+// save writes the header, and begins to store a session that outlives its connection.
+func (s *Session) save() {
+	if !s.Stored() && s.header.Expiry > 0 && s.t.rt.Persistent {
+		s.key = fmt.Sprintf("%s%016x", keyPrefix, s.t.rt.Rand())
+		for _, sub := range s.Subscriptions() {
+			s.put(subscriptionKey+sub.Filter, sub)
+		}
+	}
+	s.put("", &s.header)
+}
+
+// erase deletes the records of a session that has no subscriptions.
+func (s *Session) erase() {
+	if !s.Stored() {
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.received)) {
+		s.Forget(id)
+	}
+	for _, f := range s.Flights() {
+		s.Finish(f)
+	}
+	s.delete("")
+	s.key = ""
+}
+
+// Restore creates the sessions that are among a store's records, which are sorted by key. The
+// destinations must have been restored.
+func (t *Table) Restore(records []store.Record) {
+	var all []*Session
+	for _, r := range records {
+		if !strings.HasPrefix(r.Key, keyPrefix) {
+			continue
+		}
+		err := r.Damage
+		switch {
+		case err != nil:
+		case len(r.Key) == headerKeyBytes:
+			var h header
+			if err = json.Unmarshal(r.Value, &h); err == nil && t.byClientID[h.ClientID] == nil {
+				s := t.create(h.ClientID)
+				s.header, s.key = h, r.Key
+				all = append(all, s)
+				continue
+			}
+		case len(all) > 0 && strings.HasPrefix(r.Key, all[len(all)-1].key):
+			if err = all[len(all)-1].restore(r.Key[headerKeyBytes:], r.Value); err == nil {
+				continue
+			}
+		}
+		if t.journal.DeleteRecord(r.Key); err != nil {
+			t.rt.Emit(event.Event{Kind: event.StoreProblem, Reason: message.Unreadable,
+				Text: "a part of an MQTT session is lost: " + err.Error()})
+		}
+	}
+	for _, s := range append(all, t.adopt()...) {
+		if s.header.OfflineSince == 0 {
+			s.header.OfflineSince = t.rt.Wall()
+			s.put("", &s.header)
+		}
+		t.scheduleExpiry(s)
+	}
+	for _, d := range slices.Clone(t.dests.Durables()) {
+		if d.IsShared() && strings.HasPrefix(d.Key.Name, message.SharedClientID+"/") &&
+			t.sharers[d.Key.Name] == 0 {
+			d.Remove(message.Unsubscribed, "was removed because none of its sessions is left")
+		}
+	}
+}
+
+var errMalformed = errors.New("its record is malformed")
+
+func (s *Session) restore(key string, value []byte) error {
+	switch {
+	case strings.HasPrefix(key, subscriptionKey):
+		sub := &Subscription{}
+		if json.Unmarshal(value, sub) != nil || sub.QoS > 2 {
+			return errMalformed
+		}
+		s.add(sub)
+	case strings.HasPrefix(key, flightKey):
+		f := &Flight{}
+		if json.Unmarshal(value, f) != nil || f.ID == 0 {
+			return errMalformed
+		}
+		s.addFlight(f)
+	default:
+		id, err := strconv.ParseUint(strings.TrimPrefix(key, receivedKey), 10, 16)
+		if err != nil {
+			return errMalformed
+		}
+		if s.received == nil {
+			s.received = map[uint16]struct{}{}
+		}
+		s.received[uint16(id)] = struct{}{}
+	}
+	return nil
+}
+
+// adopt finds the durable subscriptions and queues that have ActiveMQ's names for MQTT but are in
+// no session, because they were imported or a record was lost. It returns the sessions that it has
+// created for them. These are stored when their clients connect.
+func (t *Table) adopt() (created []*Session) {
+	for _, d := range t.dests.All() {
+		var clientID string
+		var sub Subscription
+		var ok bool
+		if d.Durable != nil {
+			clientID = d.Durable.Key.ClientID
+			sub, ok = parseDurable(d.Durable.Key.Name, d.Name)
+			ok = ok && d.Durable.Metadata.Peer == ""
+		} else if d.IsPlainQueue() {
+			clientID, sub, ok = parseQueue(d.Name.Name)
+		}
+		if !ok {
+			continue
+		}
+		s := t.byClientID[clientID]
+		if s == nil {
+			s = t.create(clientID)
+			s.header.Expiry = Never
+			created = append(created, s)
+		}
+		if s.subscriptions[sub.Filter] == nil {
+			s.Subscribe(&sub)
+		}
+	}
+	return created
+}

@@ -1,0 +1,215 @@
+package mqttsession
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+)
+
+// Never is the expiry interval of a session that does not expire.
+const Never = math.MaxUint32
+
+// Session is the state of one client id. Its methods are for the connection that holds it. They
+// never cause output, so they may be called while the broker is calling the front.
+type Session struct {
+	t      *Table
+	header header
+	key    string // of its header record; "" while it is not stored
+
+	conn     *conn.Conn // nil while the client is offline
+	detached func()     // Request.Detached
+	will     *pendingWill
+	expiry   loop.Timer
+
+	subscriptions map[string]*Subscription // by filter
+	received      map[uint16]struct{}
+	flights       map[uint16]*Flight
+	lastID        uint16
+	lastOrder     uint64
+}
+
+type header struct {
+	ClientID     string `json:"clientId"`
+	Expiry       uint32 `json:"expiry"`                 // seconds
+	OfflineSince int64  `json:"offlineSince,omitempty"` // ms since the epoch; 0 while connected
+}
+
+// Subscription is one topic filter of a session. At most one of Durable and Queue is set; without
+// either, the subscription gets messages only while the client is connected.
+type Subscription struct {
+	Filter            string `json:"filter"` // as the client wrote it
+	QoS               uint8  `json:"qos"`
+	NoLocal           bool   `json:"noLocal,omitempty"`
+	RetainAsPublished bool   `json:"retainAsPublished,omitempty"`
+	Identifier        uint32 `json:"identifier,omitempty"`
+
+	Topic   string `json:"topic"`             // the name of the subscribed destination
+	Durable string `json:"durable,omitempty"` // the name of its durable subscription
+	Shared  bool   `json:"shared,omitempty"`  // Durable belongs to message.SharedClientID
+	Queue   string `json:"queue,omitempty"`   // the name of its queue, if Topic is virtual
+}
+
+// KeepsOwn reports whether the subscription keeps messages for this client alone while it is away.
+func (s *Subscription) KeepsOwn() bool { return s.Queue != "" || s.Durable != "" && !s.Shared }
+
+// Flight is a PUBLISH of QoS 1 or 2 to the client that the client has not completed.
+type Flight struct {
+	ID       uint16 `json:"id"`
+	QoS      uint8  `json:"qos"`
+	Order    uint64 `json:"order"`
+	Released bool   `json:"released,omitempty"` // PUBREC has arrived, and the message is consumed
+
+	Filter     string            `json:"filter,omitempty"`
+	Message    message.MessageID `json:"message,omitzero"`
+	Expiration int64             `json:"expiration,omitempty"` // of the message
+}
+
+// Expiry returns for how many seconds the session outlives its connection.
+func (s *Session) Expiry() uint32 { return s.header.Expiry }
+
+// SetExpiry changes the result of Expiry.
+func (s *Session) SetExpiry(seconds uint32) { s.header.Expiry = seconds }
+
+// Stored reports whether the session is in the store.
+func (s *Session) Stored() bool { return s.key != "" }
+
+// WhenStored calls f when the changes so far are durable. If the session is stored, f runs in an
+// event of its own, else at once.
+func (s *Session) WhenStored(f func()) {
+	if !s.Stored() {
+		f()
+		return
+	}
+	s.t.journal.WhenDurable(func() { s.t.rt.Soon(f) })
+}
+
+// Subscriptions returns the subscriptions, sorted by filter. They must not be modified.
+func (s *Session) Subscriptions() []*Subscription {
+	return slices.SortedFunc(maps.Values(s.subscriptions), func(a, b *Subscription) int {
+		return cmp.Compare(a.Filter, b.Filter)
+	})
+}
+
+// Subscription returns the subscription of a filter, or nil.
+func (s *Session) Subscription(filter string) *Subscription { return s.subscriptions[filter] }
+
+// SubscriptionCount returns the number of subscriptions.
+func (s *Session) SubscriptionCount() int { return len(s.subscriptions) }
+
+// Subscribe adds a subscription. It may replace one that has the same Durable and Queue, or neither.
+func (s *Session) Subscribe(sub *Subscription) {
+	s.add(sub)
+	s.put(subscriptionKey+sub.Filter, sub)
+}
+
+func (s *Session) add(sub *Subscription) {
+	if s.subscriptions == nil {
+		s.subscriptions = map[string]*Subscription{}
+	}
+	if sub.Shared && s.subscriptions[sub.Filter] == nil {
+		s.t.sharers[sub.Durable]++
+	}
+	s.subscriptions[sub.Filter] = sub
+}
+
+// Unsubscribe removes a subscription, whose consumer must be closed, and deletes its messages.
+// Unlike the other methods, it must not be called while the broker is calling the front.
+func (s *Session) Unsubscribe(filter string) {
+	sub := s.subscriptions[filter]
+	if sub == nil {
+		return
+	}
+	delete(s.subscriptions, filter)
+	s.delete(subscriptionKey + filter)
+	s.t.deleteMessages(s.header.ClientID, sub)
+}
+
+// HasReceived reports whether a PUBLISH of QoS 2 with that id was accepted and is not released.
+func (s *Session) HasReceived(id uint16) bool {
+	_, ok := s.received[id]
+	return ok
+}
+
+// Receive records the id of a PUBLISH of QoS 2, and reports whether it is new. It is meant for
+// message.ConditionalSend.
+func (s *Session) Receive(id uint16) bool {
+	if s.HasReceived(id) {
+		return false
+	}
+	if s.received == nil {
+		s.received = map[uint16]struct{}{}
+	}
+	s.received[id] = struct{}{}
+	if s.Stored() {
+		s.t.journal.PutRecord(s.key+idKey(receivedKey, id), nil, nil)
+	}
+	return true
+}
+
+// Forget handles a PUBREL. The client may reuse the id as soon as it has the PUBCOMP, so that must
+// wait for WhenStored.
+func (s *Session) Forget(id uint16) {
+	if s.HasReceived(id) {
+		delete(s.received, id)
+		s.delete(idKey(receivedKey, id))
+	}
+}
+
+// Flights returns the unfinished deliveries in the order of their first transmission.
+func (s *Session) Flights() []*Flight {
+	return slices.SortedFunc(maps.Values(s.flights), func(a, b *Flight) int {
+		return cmp.Compare(a.Order, b.Order)
+	})
+}
+
+// InFlight reports whether an unfinished delivery has that packet id.
+func (s *Session) InFlight(id uint16) bool { return s.flights[id] != nil }
+
+// Begin gives a delivery a free packet id; the caller must leave one free. At QoS 2, the PUBLISH
+// must wait for WhenStored.
+func (s *Session) Begin(filter string, qos uint8, m *message.Message) *Flight {
+	for s.lastID++; s.lastID == 0 || s.flights[s.lastID] != nil; {
+		s.lastID++
+	}
+	f := &Flight{ID: s.lastID, QoS: qos, Order: s.lastOrder + 1, Filter: filter, Message: m.ID,
+		Expiration: m.Expiration}
+	s.addFlight(f)
+	s.putFlight(f)
+	return f
+}
+
+func (s *Session) addFlight(f *Flight) {
+	if s.flights == nil {
+		s.flights = map[uint16]*Flight{}
+	}
+	s.flights[f.ID] = f
+	if f.Order > s.lastOrder {
+		s.lastID, s.lastOrder = f.ID, f.Order
+	}
+}
+
+func (s *Session) putFlight(f *Flight) {
+	if f.QoS == 2 && s.Stored() {
+		s.put(idKey(flightKey, f.ID), f)
+	}
+}
+
+// Release handles a PUBREC. The message must be acknowledged in the same event, so that both are
+// stored together, and the PUBREL must wait for WhenStored.
+func (s *Session) Release(f *Flight) {
+	*f = Flight{ID: f.ID, QoS: f.QoS, Order: f.Order, Released: true}
+	s.putFlight(f)
+}
+
+// Finish frees the packet id of a delivery.
+func (s *Session) Finish(f *Flight) {
+	delete(s.flights, f.ID)
+	if f.QoS == 2 {
+		s.delete(idKey(flightKey, f.ID))
+	}
+}

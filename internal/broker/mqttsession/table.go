@@ -1,0 +1,229 @@
+package mqttsession
+
+import (
+	"time"
+
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/broker/core"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+)
+
+// MaxSessions limits the sessions of a broker that outlive their connections.
+const MaxSessions = 1_000_000
+
+// Deps are the parts of the core that a Table uses.
+type Deps struct {
+	Runtime *core.Runtime
+	Journal *journal.Journal
+	Dests   *dest.Registry
+	Conns   *conn.Table
+}
+
+// Table holds the MQTT sessions of one broker.
+type Table struct {
+	rt             *core.Runtime
+	journal        *journal.Journal
+	dests          *dest.Registry
+	offlineTimeout time.Duration
+
+	byClientID map[string]*Session
+	sharers    map[string]int // the number of sessions, by the name of a shared subscription
+}
+
+// New creates an empty table. A positive offlineTimeout (offlineDurableSubscriberTimeout) is the
+// longest that a session outlives its connection.
+func New(d Deps, offlineTimeout time.Duration) *Table {
+	t := &Table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, offlineTimeout: offlineTimeout,
+		byClientID: map[string]*Session{}, sharers: map[string]int{}}
+	d.Conns.Closed.Add(t.connectionClosed)
+	d.Dests.Events.Unsubscribed.Add(func(s *dest.Durable) {
+		if sub, ok := parseDurable(s.Key.Name, s.Dest.Name); ok {
+			t.messagesDeleted(s.Key.ClientID, &sub)
+		}
+	})
+	d.Dests.Events.Removed.Add(func(q *dest.Destination) {
+		if clientID, sub, ok := parseQueue(q.Name.Name); ok && q.IsPlainQueue() {
+			t.messagesDeleted(clientID, &sub)
+		}
+	})
+	return t
+}
+
+// Request is what a CONNECT asks of its session.
+type Request struct {
+	CleanStart bool
+	Expiry     uint32 // seconds, or Never
+	Will       *Will  // may be nil
+	// Detached is called when the connection has closed. The Session must not be used afterwards.
+	Detached func()
+}
+
+// Will is the message that is published when a connection ends without a DISCONNECT.
+type Will struct {
+	// Message has its id. Its Timestamp and Expiration are moved to the time of the publication.
+	Message *message.Message
+	Delay   time.Duration
+}
+
+type pendingWill struct {
+	*Will
+	send  func(*message.Message)
+	timer loop.Timer
+}
+
+// Open attaches a connection to the session of its client id. present reports whether that existed.
+// send publishes the will with the connection's rights.
+func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
+	s *Session, present bool, err error) {
+	if s = t.byClientID[c.ClientID]; s != nil && (r.CleanStart || s.header.Expiry == 0) {
+		t.end(s)
+		s = nil
+	}
+	if present = s != nil; present {
+		stopTimer(&s.expiry)
+		if s.will != nil && s.will.Delay == 0 {
+			s.publishWill() // before anything that the new connection publishes
+		}
+		s.DropWill()
+	} else {
+		if r.Expiry > 0 && len(t.byClientID) >= MaxSessions {
+			return nil, false, message.Errorf(message.Limit, "broker %s has %d MQTT sessions: set"+
+				" offlineDurableSubscriberTimeout, or connect with a clean session", t.rt.Name, MaxSessions)
+		}
+		s = t.create(c.ClientID)
+	}
+	s.conn, s.detached = c, r.Detached
+	s.header.Expiry, s.header.OfflineSince = r.Expiry, 0
+	if r.Will != nil {
+		s.will = &pendingWill{Will: r.Will, send: send}
+	}
+	s.save()
+	return s, present, nil
+}
+
+func (t *Table) create(clientID string) *Session {
+	s := &Session{t: t, header: header{ClientID: clientID}}
+	t.byClientID[clientID] = s
+	return s
+}
+
+// DropWill discards the will, as a DISCONNECT does.
+func (s *Session) DropWill() {
+	if s.will != nil {
+		stopTimer(&s.will.timer)
+		s.will = nil
+	}
+}
+
+func (s *Session) publishWill() {
+	w, rt := s.will, s.t.rt
+	if s.DropWill(); w == nil || rt.Stopping() {
+		return
+	}
+	m := w.Message
+	if m.Expiration != 0 {
+		m.Expiration += rt.Wall() - m.Timestamp
+	}
+	m.Timestamp = rt.Wall()
+	w.send(m)
+}
+
+func stopTimer(t *loop.Timer) {
+	if *t != nil {
+		(*t).Stop()
+		*t = nil
+	}
+}
+
+func (t *Table) connectionClosed(c *conn.Conn) {
+	s := t.byClientID[c.ClientID]
+	if s == nil || s.conn != c {
+		return
+	}
+	s.detached()
+	s.conn, s.detached = nil, nil
+	if w := s.will; w != nil {
+		w.timer = t.rt.After(w.Delay, s.publishWill)
+	}
+	s.header.OfflineSince = t.rt.Wall()
+	s.save()
+	t.scheduleExpiry(s)
+}
+
+func (t *Table) scheduleExpiry(s *Session) {
+	limit := time.Duration(s.header.Expiry) * time.Second
+	if t.offlineTimeout > 0 {
+		limit = min(limit, t.offlineTimeout)
+	} else if s.header.Expiry == Never {
+		return
+	}
+	offline := time.Duration(max(0, t.rt.Wall()-s.header.OfflineSince)) * time.Millisecond
+	s.expiry = t.rt.After(max(0, limit-offline), func() {
+		if !t.rt.Stopping() {
+			t.end(s)
+		}
+	})
+}
+
+// end deletes a session that has no connection, and publishes its will.
+func (t *Table) end(s *Session) {
+	stopTimer(&s.expiry)
+	delete(t.byClientID, s.header.ClientID)
+	for _, sub := range s.Subscriptions() {
+		s.Unsubscribe(sub.Filter)
+	}
+	s.erase()
+	s.publishWill()
+}
+
+// deleteMessages deletes the durable subscription or queue of a subscription that has ended, unless
+// somebody else uses it.
+func (t *Table) deleteMessages(clientID string, sub *Subscription) {
+	if sub.Shared {
+		if t.sharers[sub.Durable]--; t.sharers[sub.Durable] > 0 {
+			return
+		}
+		delete(t.sharers, sub.Durable)
+		clientID = message.SharedClientID
+	}
+	if d := t.dests.FindDurable(clientID, sub.Durable); d != nil {
+		if d.HandingOver() {
+			d.Bridge.Close("the subscriber has unsubscribed")
+		}
+		if !d.InUse() {
+			d.Remove(message.Unsubscribed, "was unsubscribed by its MQTT client, or its session ended")
+		}
+	}
+	if q := t.dests.Find(message.Destination{Kind: message.Queue, Name: sub.Queue}); q != nil {
+		// The error means that the queue has other consumers.
+		_ = q.RemoveFor(false, message.Unsubscribed, "its MQTT subscription has ended")
+	}
+}
+
+// messagesDeleted ends a subscription whose durable subscription or queue was deleted, for example
+// by an operator, while its client is offline. A session that keeps no other messages ends with it,
+// so that the client learns of the loss.
+func (t *Table) messagesDeleted(clientID string, gone *Subscription) {
+	s := t.byClientID[clientID]
+	if s == nil || s.conn != nil {
+		return
+	}
+	sub := s.subscriptions[gone.Filter]
+	if sub == nil || sub.Durable != gone.Durable || sub.Queue != gone.Queue {
+		return
+	}
+	delete(s.subscriptions, sub.Filter)
+	s.delete(subscriptionKey + sub.Filter)
+	for _, other := range s.subscriptions {
+		if other.KeepsOwn() {
+			return
+		}
+	}
+	stopTimer(&s.expiry)
+	s.header.Expiry = 0
+	s.save()
+	t.scheduleExpiry(s) // not now, because the caller may be iterating over the destinations
+}

@@ -1,0 +1,254 @@
+package mqtt
+
+import (
+	"cmp"
+	"hash/fnv"
+	"math"
+	"time"
+
+	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/front"
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+)
+
+// connection is the converter.Protocol of MQTT.
+type connection struct {
+	*Settings
+	client   *converter.Client
+	peer     *peer
+	clientID string
+	origin   int64                // marks the client's messages; see originOf
+	state    *mqttsession.Session // nil before the CONNACK
+	closing  bool                 // no further packet is executed, and state must not be used
+	leaving  bool                 // DISCONNECT has arrived
+
+	subscriptions map[string]*subscription // those with a consumer, by filter
+	consumers     map[int64]*subscription  // the same by the value of the consumer's id
+	in            inbound
+	out           outbound
+}
+
+func newConnection(conn *front.Conn, s *Settings) *connection {
+	c := &connection{Settings: s}
+	c.client = converter.New(conn, c)
+	return c
+}
+
+// Frame implements converter.Protocol. The broker is not calling the client meanwhile, so a command
+// has been executed when Client.Execute returns, although its response may come later.
+func (c *connection) Frame(frame message.Command) {
+	if c.closing {
+		return
+	}
+	switch f := frame.(type) {
+	case *refusal:
+		if c.peer == nil && f.version != 0 {
+			c.peer = &peer{version: f.version, packetLimit: maxPacket}
+		}
+		c.client.Refuse(f)
+		c.abort(f)
+	case *connectPacket:
+		c.connect(f)
+	default:
+		if c.state != nil { // nil if a stopping broker has not answered the login
+			c.execute(frame)
+		}
+	}
+}
+
+func (c *connection) execute(frame message.Command) {
+	switch f := frame.(type) {
+	case *message.Message:
+		c.number(f)
+		c.client.Execute(f, nil)
+	case *publishPacket:
+		c.publish(f)
+	case *ackPacket:
+		switch f.kind {
+		case pingReq:
+			c.send(&reply{kind: pingResp})
+		case pubRel:
+			c.release(f.id)
+		default:
+			c.acknowledged(f)
+		}
+	case *subscribePacket:
+		c.changeSubscriptions(f)
+	case *disconnectPacket:
+		c.disconnect(f)
+	}
+}
+
+func (c *connection) send(r *reply) {
+	r.peer = c.peer
+	c.client.Session.Send(r)
+}
+
+var connectCodes = map[message.ErrorKind]code{message.Denied: notAuthorized,
+	message.InvalidClientID: invalidClientID, message.Limit: quotaExceeded,
+	message.Unavailable: unavailable}
+
+func (c *connection) connect(p *connectPacket) {
+	c.peer, c.clientID = p.peer, cmp.Or(p.clientID, string(c.client.ID))
+	if p.willRefused != nil && (p.willRefused != errDollarTopic || p.peer.version == v5) {
+		c.client.Refuse(p.willRefused)
+		c.abort(p.willRefused)
+		return
+	}
+	c.client.Login(c.clientID, p.user, p.password, func(err *message.Throwable) {
+		if err == nil {
+			c.client.Later(func() { c.openSession(p) })
+			return
+		}
+		r := refusalOf(err, connectCodes)
+		if r.code == notAuthorized && p.user != "" {
+			r.code = badCredentials
+		}
+		c.abort(r)
+	})
+}
+
+func (c *connection) openSession(p *connectPacket) {
+	if c.closing {
+		return
+	}
+	if c.peer.version == v5 {
+		c.origin = originOf(c.clientID)
+	}
+	if will := p.session.Will; will != nil {
+		c.number(will.Message)
+	}
+	p.session.Detached = func() { c.closing = true }
+	state, present, err := c.client.Core.OpenMQTTSession(p.session)
+	if err != nil {
+		c.client.Refuse(err)
+		c.abort(refusalOf(err, connectCodes))
+		return
+	}
+	c.state = state
+	keepAlive := cmp.Or(p.keepAlive, c.keepAlive)
+	ack := &reply{kind: connAck, details: &details{}}
+	if present && c.peer.version > v31 {
+		ack.id = 1
+	}
+	if c.peer.version == v5 {
+		keepAlive = min((keepAlive+time.Second-1)/time.Second, math.MaxUint16) * time.Second
+		ack.properties = c.connAckProperties(p, keepAlive)
+	}
+	c.send(ack)
+	c.client.Session.OnSilence(keepAlive*3/2, func() {
+		c.abort(refuse(keepAliveTimeout, "no packet received for %v, although the MQTT client's"+
+			" keep-alive is %v", keepAlive*3/2, keepAlive))
+	})
+	c.resumeFlights()
+	for _, sub := range state.Subscriptions() {
+		c.restore(sub)
+	}
+}
+
+func (c *connection) connAckProperties(p *connectPacket, keepAlive time.Duration) (b []byte) {
+	b = appendShortProperty(b, receiveMax, receiveMaximum)
+	b = appendShortProperty(b, aliasMax, maxAliases)
+	if c.packetLimit < maxRemaining {
+		b = appendLongProperty(b, packetMax, uint32(c.packetLimit))
+	}
+	if p.clientID == "" {
+		b = appendTextProperty(b, assignedClientID, c.clientID)
+	}
+	if keepAlive != p.keepAlive {
+		b = appendShortProperty(b, serverKeepAlive, int(keepAlive/time.Second))
+	}
+	return b
+}
+
+// originOf returns the number that stands for the producer in the ids of an MQTT 5 client's
+// messages. No Local recognizes them by it, also after a reconnect or on another broker.
+func originOf(clientID string) int64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(clientID)) // it never fails
+	return int64(h.Sum64()>>2 | 1<<62)
+}
+
+// number gives a message of the client its id.
+func (c *connection) number(m *message.Message) {
+	if c.client.Number(m); c.origin != 0 {
+		m.ID.Producer.Value = c.origin
+	}
+}
+
+// abort closes the connection, and first tells the client why if its version has a packet for that.
+func (c *connection) abort(why *refusal) {
+	if c.closing && !c.leaving {
+		return
+	}
+	c.closing = true
+	c.client.Session.Cut()
+	c.sendRefusal(why)
+	c.client.Session.Close(why.text)
+}
+
+func (c *connection) sendRefusal(why *refusal) {
+	r := &reply{kind: disconnect, code: why.code, details: &details{reason: why.text}}
+	if c.state == nil {
+		r.kind = connAck
+	}
+	if _, known := returnCodes[r.code]; c.peer != nil &&
+		(c.peer.version == v5 || r.kind == connAck && known) {
+		c.send(r)
+	}
+}
+
+// Fail implements converter.Protocol. A refused PUBLISH of QoS 0 does not end the connection; the
+// broker has logged it.
+func (c *connection) Fail(err *message.Throwable) {
+	switch err.Kind {
+	case message.InvalidClientID:
+		c.abort(refuse(takenOver, "%s", err.Message))
+	case message.Internal: // the broker closes the connection
+		c.abort(refuse(administrative, "%s", err.Message))
+	default:
+	}
+}
+
+// Stopping implements converter.Stopper.
+func (c *connection) Stopping() {
+	if c.state != nil {
+		c.sendRefusal(refuse(shuttingDown, "the broker is stopping"))
+	}
+}
+
+// Notify implements converter.Protocol.
+func (c *connection) Notify(cmd message.Command) {
+	if control, ok := cmd.(*message.ConsumerControl); ok && control.Close {
+		c.abort(refuse(quotaExceeded, "the subscription is too slow (slowConsumerStrategy)"))
+	}
+}
+
+// Down implements converter.Protocol. A client that has sent DISCONNECT has left in order, even if
+// it did not wait for the end, so its sends that flow control blocks are still delivered.
+func (c *connection) Down(error) {
+	if c.closing = true; c.leaving {
+		c.client.Execute(&message.ShutdownInfo{}, nil)
+	}
+}
+
+func (c *connection) disconnect(p *disconnectPacket) {
+	if p.hasExpiry {
+		if c.state.Expiry() == 0 && p.expiry != 0 {
+			c.Frame(refuse(protocolError, "invalid DISCONNECT: it has a session expiry interval, but"+
+				" the CONNECT had none"))
+			return
+		}
+		c.state.SetExpiry(p.expiry)
+	}
+	if p.code == success {
+		c.state.DropWill()
+	}
+	c.closing, c.leaving = true, true
+	c.client.Session.Cut() // the client has stopped reading
+	c.client.WhenAnswered(func() {
+		c.client.Logout(nil)
+		c.client.Execute(&message.ShutdownInfo{}, nil)
+	})
+}

@@ -1,0 +1,271 @@
+package mqtt
+
+import (
+	"fmt"
+	"strings"
+
+	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+)
+
+const (
+	// maxInFlight limits the unfinished PUBLISH packets of one connection, and maxResumed those that
+	// a session keeps from earlier ones. Together they leave packet ids free.
+	maxInFlight = 1 << 14
+	maxResumed  = 1 << 15
+	// maxQueuedBytes of deliveries that wait here stop further ones, which then wait in the broker.
+	maxQueuedBytes = 1 << 20
+)
+
+// delivery is a PUBLISH to the client. The loop does not change it once it is with the session.
+type delivery struct {
+	message.Header
+	converter.Delivery
+	to      *subscription
+	options *mqttsession.Subscription // those of to when the message was dispatched
+	flight  *inFlight                 // nil at QoS 0
+	qos     uint8
+	dup     bool
+	skipped bool // nothing is sent; it only keeps the count of deliveries in step
+	storing bool // its packet id is on its way to the store
+}
+
+// inFlight is a packet id that this connection has used, and the client has not finished.
+type inFlight struct {
+	ID      uint16
+	state   *mqttsession.Flight
+	receipt converter.Receipt // zero once the message is acknowledged
+}
+
+// outbound is the state of the deliveries to the client.
+type outbound struct {
+	// queue has the deliveries that cannot be sent yet, in order. The first admitted of them have
+	// their packet ids.
+	queue    []*delivery
+	admitted int
+	bytes    int64 // of queue
+	holds    int   // SUBSCRIBE packets that wait for their answer
+	pumping  bool
+
+	open      int                  // packet ids that count against the client's Receive Maximum
+	sent      map[uint16]*inFlight // those of them that the client may know
+	resumable map[flightKey]*mqttsession.Flight
+
+	count *message.MessageAck // see countDelivered
+}
+
+// flightKey identifies the message of a packet id from an earlier connection.
+type flightKey struct {
+	filter  string
+	message message.MessageID
+}
+
+// Deliver implements converter.Protocol.
+func (c *connection) Deliver(d converter.Delivery) {
+	if c.closing {
+		return // deliveries are cut, so their count no longer matters
+	}
+	f, o := &delivery{Delivery: d, to: c.consumers[d.Consumer.Value]}, &c.out
+	if f.to != nil {
+		f.options = f.to.options
+	}
+	if len(o.queue) == 0 && o.holds == 0 && f.to != nil && f.options.QoS == 0 && o.resumable == nil {
+		c.admit(f)
+		c.transmit(f)
+		return
+	}
+	o.queue = append(o.queue, f)
+	o.bytes += d.Message.Size()
+	c.pump()
+}
+
+// pump sends the queued deliveries, as far as the Receive Maximum and the store allow.
+func (c *connection) pump() {
+	o := &c.out
+	if o.pumping { // an acknowledgement below has made the broker deliver more
+		return
+	}
+	o.pumping = true
+	for !c.closing && o.holds == 0 && len(o.queue) > 0 {
+		if f := o.queue[0]; o.admitted > 0 && !f.storing {
+			if o.queue[0] = nil; len(o.queue) == 1 && cap(o.queue) > 1 {
+				o.queue = nil // an idle connection keeps no memory
+			} else {
+				o.queue = o.queue[1:]
+			}
+			o.admitted--
+			o.bytes -= f.Message.Size()
+			c.transmit(f)
+		} else if o.admitted < len(o.queue) && c.admit(o.queue[o.admitted]) {
+			o.admitted++
+		} else {
+			break
+		}
+	}
+	o.pumping = false
+	c.client.HoldDeliveries(o.bytes >= maxQueuedBytes)
+}
+
+// admit decides how a delivery is sent, and gives it a packet id if it needs one. It reports false
+// if the client can take no further packet id.
+func (c *connection) admit(f *delivery) bool {
+	o, m := &c.out, f.Message
+	if f.to == nil || f.to.closed {
+		f.skipped = true
+		return true
+	}
+	key := flightKey{f.options.Filter, m.ID}
+	resumed := o.resumable[key]
+	if resumed != nil {
+		f.qos = resumed.QoS
+	} else if f.options.QoS > 0 {
+		f.qos = min(f.options.QoS, qosOf(m))
+	}
+	if f.qos > 0 && o.open >= min(c.peer.window, maxInFlight) {
+		return false
+	}
+	if f.skipped = c.drop(f); f.skipped || f.qos == 0 {
+		return true
+	}
+	state := resumed
+	if delete(o.resumable, key); state == nil {
+		state = c.state.Begin(key.filter, f.qos, m)
+	}
+	o.open++
+	f.flight = &inFlight{ID: state.ID, state: state, receipt: f.Receipt()}
+	f.dup = resumed != nil || f.Redelivery > 0 && !f.options.Shared
+	// After a crash the message must come with the same id, or the client would take it twice.
+	if f.storing = f.qos == 2 && c.state.Stored(); f.storing {
+		c.state.WhenStored(func() {
+			f.storing = false
+			c.pump()
+		})
+	}
+	return true
+}
+
+// drop consumes a message that the client must not get, and reports whether it did.
+func (c *connection) drop(f *delivery) bool {
+	m := f.Message
+	var ack *message.MessageAck
+	switch {
+	case f.options.NoLocal && m.ID.Producer.Value == c.origin,
+		f.to.skipDollar && strings.HasPrefix(f.sourceName(), "$"):
+		ack = new(f.Receipt()).Ack(message.IndividualAck)
+	case m.Expiration != 0 && m.Expired(c.client.Loop().Wall()):
+		ack = new(f.Receipt()).Ack(message.ExpiredAck)
+	case c.mayExceedLimit(m) && f.size() > c.peer.packetLimit:
+		ack = new(f.Receipt()).Ack(message.PoisonAck)
+		ack.PoisonCause = &message.Throwable{Class: "java.io.IOException", Message: fmt.Sprintf(
+			"it exceeds the maximum packet size of MQTT client %s, %d bytes", c.clientID,
+			c.peer.packetLimit)}
+	default:
+		return false
+	}
+	c.client.Execute(ack, nil)
+	return true
+}
+
+// mayExceedLimit spares the loop the conversion of messages that certainly fit into a packet.
+func (c *connection) mayExceedLimit(m *message.Message) bool {
+	const growth, headers = 8, 256 // bounds of what the conversion adds
+	n := len(m.Content) + len(m.Properties) + len(m.CorrelationID) + len(m.ReplyTo.Name) +
+		len(m.Destination.Name) + len(m.OriginalDestination.Name)
+	if m.Compressed {
+		n += converter.MaxBodyBytes / growth
+	}
+	return n > (c.peer.packetLimit-headers)/growth
+}
+
+// transmit passes an admitted delivery to the session.
+func (c *connection) transmit(f *delivery) {
+	switch o := &c.out; {
+	case f.flight != nil:
+		if o.sent == nil {
+			o.sent = map[uint16]*inFlight{}
+		}
+		o.sent[f.flight.ID] = f.flight
+		c.client.Deliver(f, &f.Delivery)
+	case f.skipped || f.to.closed:
+		f.skipped = true
+		c.client.Deliver(f, &f.Delivery)
+	case f.to.counted():
+		c.client.Deliver(f, &f.Delivery)
+		c.countDelivered(f)
+	default:
+		c.client.DeliverAndAck(f, &f.Delivery)
+	}
+}
+
+// countDelivered acknowledges a topic message of QoS 0 at once. Consecutive ones of one event share
+// an acknowledgement. The session's limit on queued output slows the broker down in its place.
+func (c *connection) countDelivered(f *delivery) {
+	o := &c.out
+	if a := o.count; a != nil && a.Consumer.Value == f.Consumer.Value && a.Destination == f.From {
+		a.Count++
+		return
+	}
+	ack := new(f.Receipt()).Ack(message.StandardAck)
+	o.count = ack
+	c.client.Later(func() { o.count = nil })
+	c.client.Execute(ack, nil)
+}
+
+// acknowledged executes a PUBACK, PUBREC or PUBCOMP. One that fits no delivery has no effect: it may
+// answer an earlier connection's PUBLISH, which is then sent again.
+func (c *connection) acknowledged(p *ackPacket) {
+	f := c.out.sent[p.id]
+	if f == nil {
+		if p.kind == pubRec && p.code < unspecified && !c.state.InFlight(p.id) {
+			c.send(&reply{kind: pubRel, id: p.id, code: idNotFound})
+		}
+		return
+	}
+	switch released := f.state.Released; {
+	case (p.kind == pubAck) != (f.state.QoS == 1), p.kind == pubComp && !released:
+		c.Frame(refuse(protocolError, "invalid %s: it does not fit packet id %d", p.kind, p.id))
+	case p.kind == pubRec && p.code < unspecified:
+		if !released {
+			c.state.Release(f.state)
+			c.client.Acknowledge(f.receipt, nil)
+		}
+		c.sendPubRel(p.id)
+	default:
+		delete(c.out.sent, p.id)
+		c.out.open--
+		if c.state.Finish(f.state); !released {
+			c.client.Acknowledge(f.receipt, nil)
+		}
+		c.pump()
+	}
+}
+
+// sendPubRel lets the client forget a packet id, once the broker cannot send its message again.
+func (c *connection) sendPubRel(id uint16) {
+	c.state.WhenStored(func() { c.send(&reply{kind: pubRel, id: id}) })
+}
+
+// resumeFlights continues the deliveries that an earlier connection left unfinished. A message keeps
+// its packet id when the broker dispatches it again. The id of one that will not come is released.
+func (c *connection) resumeFlights() {
+	o, all, now := &c.out, c.state.Flights(), c.client.Loop().Wall()
+	if len(all) == 0 {
+		return
+	}
+	o.sent, o.resumable = map[uint16]*inFlight{}, map[flightKey]*mqttsession.Flight{}
+	for i, f := range all {
+		switch sub := c.state.Subscription(f.Filter); {
+		case !f.Released && sub != nil && sub.KeepsOwn() && len(all)-i <= maxResumed &&
+			(f.Expiration == 0 || now < f.Expiration):
+			o.resumable[flightKey{f.Filter, f.Message}] = f
+		case f.QoS == 1:
+			c.state.Finish(f)
+		default:
+			c.state.Release(f)
+			o.open++
+			o.sent[f.ID] = &inFlight{ID: f.ID, state: f}
+			c.sendPubRel(f.ID)
+		}
+	}
+}

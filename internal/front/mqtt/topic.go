@@ -1,0 +1,130 @@
+package mqtt
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"hopwire/internal/broker/mqttsession"
+	"hopwire/internal/message"
+)
+
+// maxName limits client ids and the names of destinations, in bytes.
+const maxName = 4096
+
+// topic is a topic name of the client's, with its destination or the reason why it has none.
+type topic struct {
+	name    string
+	dest    message.Destination
+	refused *refusal
+}
+
+// A JMS reply-to that is no MQTT topic appears as a topic with one of these prefixes.
+var replyPrefixes = [...]string{message.Queue: "$jms/queue/", message.Topic: "$jms/topic/",
+	message.TempQueue: "$jms/temp-queue/", message.TempTopic: "$jms/temp-topic/"}
+
+var errDollarTopic = refuse(invalidTopic, "topics that begin with $ are reserved; set"+
+	" transport.publishDollarTopics=true to allow them")
+
+func (s *Settings) parseTopic(name string) topic {
+	t := topic{name: name, dest: s.destination(name)}
+	if strings.HasPrefix(name, "$") {
+		if !s.dollarTopics {
+			t.refused = errDollarTopic
+		}
+		for k := message.Queue; k <= message.TempTopic; k++ {
+			if rest, ok := strings.CutPrefix(name, replyPrefixes[k]); ok {
+				t.dest, t.refused = message.Destination{Kind: k, Name: mqttsession.DestinationName(rest)}, nil
+			}
+		}
+	}
+	if len(t.dest.Name) > maxName {
+		t.refused = refuse(invalidTopic, "the topic %.40q... is longer than %d bytes", name, maxName)
+	}
+	return t
+}
+
+// destination returns the topic or wildcard that a topic name or filter stands for.
+func (s *Settings) destination(name string) message.Destination {
+	name = mqttsession.DestinationName(name)
+	if s.virtual && !strings.HasPrefix(name, mqttsession.VirtualPrefix) {
+		name = mqttsession.VirtualPrefix + name
+	}
+	return message.Destination{Kind: message.Topic, Name: name}
+}
+
+// topicName returns a valid topic name for any name of a destination.
+func topicName(name string) string {
+	if name == "" {
+		return "\uFFFD"
+	}
+	return printable(strings.Map(func(r rune) rune {
+		if r == '#' || r == '+' {
+			return utf8.RuneError
+		}
+		return r
+	}, mqttsession.TopicName(name)))
+}
+
+// responseTopicOf returns the topic to which a client must publish to reach a JMS reply-to.
+func responseTopicOf(to message.Destination, virtual bool) string {
+	name, isTopic := to.Name, to.Kind == message.Topic
+	if virtual && isTopic {
+		name, isTopic = strings.CutPrefix(name, mqttsession.VirtualPrefix)
+	}
+	if isTopic {
+		return topicName(name)
+	}
+	return printable(replyPrefixes[to.Kind] + topicName(to.Name))
+}
+
+func hasWildcard(name string) bool { return strings.ContainsAny(name, "#+") }
+
+const sharePrefix = "$share/"
+
+// cutShare removes "$share/GROUP/" from a filter. The result is empty if the group is not valid.
+func cutShare(filter string) (rest string, shared bool) {
+	rest, shared = strings.CutPrefix(filter, sharePrefix)
+	if !shared {
+		return filter, false
+	}
+	group, rest, _ := strings.Cut(rest, "/")
+	if group == "" || hasWildcard(group) {
+		return "", true
+	}
+	return rest, true
+}
+
+func validFilter(filter string) bool {
+	filter, _ = cutShare(filter)
+	for rest, more := filter, true; more; {
+		var level string
+		level, rest, more = strings.Cut(rest, "/")
+		if hasWildcard(level) && level != "+" && (level != "#" || more) {
+			return false
+		}
+	}
+	return filter != ""
+}
+
+// disallowed reports whether a receiver may take a character for a broken packet (MQTT 5, 1.5.4).
+func disallowed(r rune) bool {
+	return unicode.IsControl(r) || r >= 0xfdd0 && unicode.Is(unicode.Noncharacter_Code_Point, r)
+}
+
+func isPrintable(text string) bool { return !strings.ContainsFunc(text, disallowed) }
+
+// printable returns a text that every client accepts as a string. Other characters, and bytes that
+// are not UTF-8, become U+FFFD, and a text that is too long is cut.
+func printable(text string) string {
+	text = strings.Map(func(r rune) rune {
+		if disallowed(r) {
+			return utf8.RuneError
+		}
+		return r
+	}, text)
+	if len(text) > maxString {
+		text = strings.ToValidUTF8(text[:maxString], "")
+	}
+	return text
+}

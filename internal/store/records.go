@@ -1,0 +1,17 @@
+package store
+
+import "hopwire/internal/message"
+
+// Record is a value or a message, or both, under a key that the broker chooses. The broker keeps
+// all records in memory and reads them only at its start. Unlike metadata, there can be many, and
+// their keys need not be known to read them.
+//
+// The first element of a key, up to "/", says what the record is: "retained" is a topic's retained
+// message, and "mqtt" is part of an MQTT session.
+type Record struct {
+	Key     string
+	Value   []byte           // empty is the same as nil
+	Message *message.Message // may be nil
+	// Damage is a Corrupt error if the record cannot be decoded. Value and Message are then nil.
+	Damage error
+}
