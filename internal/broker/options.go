@@ -24,10 +24,11 @@ import (
 // Options configure a broker. The names in comments are those of activemq.xml. Unless a comment
 // says otherwise, the zero value switches a feature or a limit off.
 type Options struct {
-	Name          string           // brokerName; default "localhost"
-	ID            message.BrokerID // should be the same in every run; default random
-	URL           string           // advertised to clients and peers
-	DataDirectory string           // reported by the statistics plugin
+	Name          string            // brokerName; default "localhost"
+	ID            message.BrokerID  // should be the same in every run; default random
+	URL           string            // advertised to clients and peers
+	DataDirectory string            // reported by the statistics plugin
+	Connectors    map[string]string // the same: the address of a transport connector for each scheme
 
 	Persistent          bool
 	Advisories          bool // advisorySupport

@@ -38,7 +38,7 @@ func (o *Options) plugins() (list []plugin.Plugin) {
 	list = append(list, &headers.Strategy{})
 	list = append(list, o.schedulerPlugins()...)
 	if o.Statistics {
-		list = append(list, statistics.New(o.DataDirectory))
+		list = append(list, statistics.New(o.DataDirectory, o.Connectors))
 	}
 	list = append(list, inactive.New(o.PurgePeriod, o.MaxPurgedPerSweep), &slowconsumer.Plugin{})
 	return append(list, o.Plugins...)

@@ -43,6 +43,12 @@ func TestCheckEndsWithAVerdictAndItsExitCode(t *testing.T) {
 		{`<transportConnectors><transportConnector uri="tcp://127.0.0.1:1"/><transportConnector` +
 			` uri="nio://localhost:1"/></transportConnectors>`, "", `both listen on port 1.*\nrefused\n\z`,
 			2},
+		{strings.Replace(loopbackListener, "tcp:", "ws:", 1), "",
+			`risk: connector in accepts every web site.*\nserved\n\z`, 0},
+		{`<transportConnectors><transportConnector uri="ws://127.0.0.1:1?websocket.allowedOrigins=a"/>` +
+			`<transportConnector name="b" uri="ws://127.0.0.1:2?websocket.allowedOrigins=a/b"/>` +
+			`</transportConnectors>`, "",
+			`^[^\n]*not served: connector b: .*is not a web site.* 0 risks\npartly served\n\z`, 1},
 		{`<unclosed>`, "", `m.xml:1: error: .*\nrefused\n\z`, 2},
 	} {
 		file := simFile(t, "m.xml", `<broker persistent="false">`+c.inside+`</broker>`)

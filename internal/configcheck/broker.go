@@ -26,10 +26,11 @@ func openListeners(b *config.Broker) (out []Finding) {
 		return nil
 	}
 	for _, t := range Opened(b) {
-		if ip := net.ParseIP(hostOf(t.URI)); ip != nil && ip.IsLoopback() {
+		if t.URI.Encrypted() && t.URI.TLS().NeedClientAuth {
 			continue
 		}
-		if t.URI.Encrypted() && t.URI.TLS().NeedClientAuth {
+		if ip := net.ParseIP(hostOf(t.URI)); ip != nil && ip.IsLoopback() {
+			out = append(out, openToPages(t)...)
 			continue
 		}
 		out = append(out, Finding{Level: Risk, Rule: OpenListener, Pos: t.Pos,
@@ -38,6 +39,18 @@ func openListeners(b *config.Broker) (out []Finding) {
 			Fix:         "add a simpleAuthenticationPlugin, or listen on 127.0.0.1"})
 	}
 	return out
+}
+
+// openToPages finds a WebSocket on loopback that any web site can use through a local browser.
+func openToPages(t *config.Transport) []Finding {
+	if !strings.Contains(t.URI.Scheme, "ws") || slices.ContainsFunc(t.URI.Options,
+		func(o config.Option) bool { return strings.HasSuffix(o.Name, "websocket.allowedOrigins") }) {
+		return nil
+	}
+	return []Finding{{Level: Risk, Rule: OpenWebSocket, Pos: t.Pos,
+		Text:        "connector " + t.Name + " accepts every web site and there is no authentication",
+		Consequence: "any page in a browser on this machine can send, consume and delete messages",
+		Fix:         "list your sites in the uri's option websocket.allowedOrigins"}}
 }
 
 // UnsupportedDiscovery finds connectors that would link brokers in ActiveMQ and do not here.

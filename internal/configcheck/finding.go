@@ -44,6 +44,7 @@ const (
 	NoListener     Rule = "no-listener"
 	ListenerOption Rule = "listener-option"
 	OpenListener   Rule = "open-listener"
+	OpenWebSocket  Rule = "open-websocket"
 	PortClash      Rule = "port-clash"
 	SelfBridge     Rule = "self-bridge"
 	UnknownUser    Rule = "unknown-user"

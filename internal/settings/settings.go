@@ -41,6 +41,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		Persistent:        !c.Persistence.Memory,
 		Advisories:        c.AdvisorySupport,
 		Statistics:        c.Statistics,
+		Connectors:        addressesByScheme(c.Transports),
 		TimeStamping:      c.TimeStamping,
 		MessagePlugins:    c.Plugins,
 		Scheduler:         Scheduler(c),
@@ -222,6 +223,14 @@ func Check(c *config.Broker, compat int) error {
 		return nil
 	}
 	return problems
+}
+
+func addressesByScheme(connectors []*config.Transport) map[string]string {
+	addresses := map[string]string{}
+	for _, t := range connectors {
+		addresses[t.URI.Scheme] = t.URI.String()
+	}
+	return addresses
 }
 
 // CheckListener validates the URI of a transport connector, with the options of its protocol.

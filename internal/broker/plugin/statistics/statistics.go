@@ -28,11 +28,15 @@ const listSlice = 1000
 // Plugin implements plugin.Plugin and dest.MessageHandler.
 type Plugin struct {
 	dataDirectory string
+	connectors    map[string]string
 	host          *plugin.Host
 }
 
-// New creates the plugin. dataDirectory is only reported.
-func New(dataDirectory string) *Plugin { return &Plugin{dataDirectory: dataDirectory} }
+// New creates the plugin. It only reports dataDirectory and connectors, which has an address for
+// each scheme.
+func New(dataDirectory string, connectors map[string]string) *Plugin {
+	return &Plugin{dataDirectory: dataDirectory, connectors: connectors}
+}
 
 // Start implements plugin.Plugin.
 func (p *Plugin) Start(h *plugin.Host) {

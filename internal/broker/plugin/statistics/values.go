@@ -55,9 +55,9 @@ func (p *Plugin) ofBroker() []message.Property {
 		{Name: "consumerCount", Value: consumers},
 		{Name: "producerCount", Value: producers},
 		{Name: "openwire", Value: h.URL},
-		{Name: "stomp", Value: ""},
-		{Name: "ssl", Value: ""},
-		{Name: "stomp+ssl", Value: ""},
+		{Name: "stomp", Value: p.connectors["stomp"]},
+		{Name: "ssl", Value: p.connectors["ssl"]},
+		{Name: "stomp+ssl", Value: p.connectors["stomp+ssl"]},
 		{Name: "vm", Value: "vm://" + h.Name},
 		{Name: "dataDirectory", Value: p.dataDirectory},
 	}, enqueueTimes(h.Counts.EnqueueMs)...)
