@@ -11,6 +11,7 @@ import (
 // greetings are the first bytes of a client, and the beginning of the broker's answer.
 var greetings = map[string][2]string{
 	"stomp": {stompConnect, "CONNECTED\n"},
+	"amqp":  {"AMQP\x03\x01\x00\x00", "AMQP\x03\x01\x00\x00"},
 }
 
 // greet checks that a connector answers the greeting of a protocol.

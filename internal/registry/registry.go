@@ -36,6 +36,8 @@ var protocols = map[string]front.Protocol{
 	"amqp+nio":     amqp.Protocol,
 	"amqp+ssl":     amqp.Protocol,
 	"amqp+nio+ssl": amqp.Protocol,
+	"amqp+ws":      websocket.Protocol(amqpSubprotocol),
+	"amqp+wss":     websocket.Protocol(amqpSubprotocol),
 
 	"ws":  overWebSocket,
 	"wss": overWebSocket,
@@ -49,11 +51,15 @@ var protocols = map[string]front.Protocol{
 var (
 	overWebSocket = websocket.Protocol(
 		websocket.Subprotocol{Protocol: stomp.Protocol, Framing: websocket.Text,
-			Names: []string{"v12.stomp", "v11.stomp", "v10.stomp", "stomp"}})
+			Names: []string{"v12.stomp", "v11.stomp", "v10.stomp", "stomp"}},
+		amqpSubprotocol)
+	amqpSubprotocol = websocket.Subprotocol{Protocol: amqp.Protocol, Framing: websocket.Stream,
+		Names: []string{"amqp", "AMQPWSB10"}}
 
 	detected = auto.Protocol(
 		auto.Candidate{Protocol: openwire.Protocol, Key: "default", FirstBytes: "\x00"},
-		auto.Candidate{Protocol: stomp.Protocol, Key: "stomp", FirstBytes: "CS\r\n"})
+		auto.Candidate{Protocol: stomp.Protocol, Key: "stomp", FirstBytes: "CS\r\n"},
+		auto.Candidate{Protocol: amqp.Protocol, Key: "amqp", FirstBytes: "A"})
 )
 
 // stores maps a persistence adapter to its store.

@@ -139,7 +139,7 @@ func TestTheBestSubprotocolIsConfirmed(t *testing.T) {
 	b := start(t, "ws")
 	for offered, want := range map[string]string{
 		"v10.stomp v11.stomp v12.stomp": "v12.stomp", "chat v11.stomp": "v11.stomp",
-		"stomp": "stomp", "": "", "chat": "",
+		"amqp": "amqp", "AMQPWSB10": "AMQPWSB10", "stomp": "stomp", "": "", "chat": "",
 	} {
 		if p, _ := b.upgrade("ws", "", nil, strings.Fields(offered)...); p.Subprotocol() != want {
 			t.Errorf("%q: got %q, want %q", offered, p.Subprotocol(), want)
