@@ -11,6 +11,7 @@ import (
 // greetings are the first bytes of a client, and the beginning of the broker's answer.
 var greetings = map[string][2]string{
 	"stomp": {stompConnect, "CONNECTED\n"},
+	"mqtt":  {"\x10\x0c\x00\x04MQTT\x04\x02\x00\x00\x00\x00", "\x20\x02\x00\x00"},
 	"amqp":  {"AMQP\x03\x01\x00\x00", "AMQP\x03\x01\x00\x00"},
 }
 

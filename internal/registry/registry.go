@@ -52,6 +52,8 @@ var (
 	overWebSocket = websocket.Protocol(
 		websocket.Subprotocol{Protocol: stomp.Protocol, Framing: websocket.Text,
 			Names: []string{"v12.stomp", "v11.stomp", "v10.stomp", "stomp"}},
+		websocket.Subprotocol{Protocol: mqtt.Protocol, Framing: websocket.Binary,
+			Names: []string{"mqtt", "mqttv3.1", "mqttv3.1.1"}},
 		amqpSubprotocol)
 	amqpSubprotocol = websocket.Subprotocol{Protocol: amqp.Protocol, Framing: websocket.Stream,
 		Names: []string{"amqp", "AMQPWSB10"}}
@@ -59,6 +61,7 @@ var (
 	detected = auto.Protocol(
 		auto.Candidate{Protocol: openwire.Protocol, Key: "default", FirstBytes: "\x00"},
 		auto.Candidate{Protocol: stomp.Protocol, Key: "stomp", FirstBytes: "CS\r\n"},
+		auto.Candidate{Protocol: mqtt.Protocol, Key: "mqtt", FirstBytes: "\x10"},
 		auto.Candidate{Protocol: amqp.Protocol, Key: "amqp", FirstBytes: "A"})
 )
 

@@ -139,6 +139,7 @@ func TestTheBestSubprotocolIsConfirmed(t *testing.T) {
 	b := start(t, "ws")
 	for offered, want := range map[string]string{
 		"v10.stomp v11.stomp v12.stomp": "v12.stomp", "chat v11.stomp": "v11.stomp",
+		"mqttv3.1 mqtt": "mqtt", "mqttv3.1": "mqttv3.1",
 		"amqp": "amqp", "AMQPWSB10": "AMQPWSB10", "stomp": "stomp", "": "", "chat": "",
 	} {
 		if p, _ := b.upgrade("ws", "", nil, strings.Fields(offered)...); p.Subprotocol() != want {
