@@ -21,7 +21,8 @@ const (
 // ConsumerSpec describes a consumer.
 type ConsumerSpec struct {
 	From      message.Destination
-	Prefetch  int // default 1000; negative means no prefetch, so it pulls
+	Prefetch  int  // default 1000; negative means no prefetch, so it pulls
+	Credit    bool // it has link credit instead of a prefetch, and none until Consumer.Grant
 	Selector  string
 	Mode      AckMode
 	Batch     int           // for ClientAck and Transacted; default 1
@@ -53,7 +54,7 @@ func (c *Client) Consume(w ConsumerSpec) *Consumer {
 	if c.node == nil {
 		return &Consumer{c: c, closed: true}
 	}
-	if w.Prefetch == 0 {
+	if w.Prefetch == 0 && !w.Credit {
 		w.Prefetch = 1000
 	}
 	w.Batch = max(1, w.Batch)
@@ -75,6 +76,8 @@ func (c *Client) consumeAs(id message.ConsumerID, w ConsumerSpec) *Consumer {
 	c.w.trace("%s: consumes %s at %s", c.name, w.From, c.node.cfg.Name)
 	if w.Prefetch < 0 {
 		s.pull()
+	} else if w.Credit {
+		s.Grant(0, false)
 	}
 	return s
 }

@@ -82,6 +82,9 @@
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection.
 //	ack CB1 [n=5] · close CB1 · kill CB1 [noticed=5s]
+//	sub b q.orders as CB1 credit · credit CB1 [n=5] [drain] · release CB1 [failed]
+//	    Opens a consumer with link credit, as AMQP has it; replaces its credit; gives back its
+//	    oldest unacknowledged message.
 //	failover CB1 a [noticed=5s]
 //	    Breaks the consumer's connection and reconnects it to a broker under the same ids.
 //	send a q.orders [n=30] [every=10ms] [volatile] [type=x] [color=red] [body=100] [priority=9]

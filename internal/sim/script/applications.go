@@ -82,6 +82,9 @@ func (s *Script) sub(l line) error {
 		Selector: l.option("selector", ""), Mode: mode, Batch: batch,
 		Durable: l.option("durable", ""), Exclusive: l.has("exclusive"),
 		Priority: int8(l.amount("priority", 0, math.MaxInt8))}
+	if spec.Credit = l.has("credit"); spec.Credit {
+		spec.Prefetch = 0
+	}
 	spec.Handle = func(m *message.Message) {
 		count++
 		if most == 0 || count <= most {
@@ -154,6 +157,22 @@ func (s *Script) ack(l line) error {
 	n := l.amount("n", maxMessages, maxMessages)
 	x.s.Ack(n)
 	return nil
+}
+
+func (s *Script) credit(l line) error {
+	x, err := s.consumer(l.word(0))
+	if err == nil {
+		x.s.Grant(l.amount("n", 1, maxMessages), l.has("drain"))
+	}
+	return err
+}
+
+func (s *Script) release(l line) error {
+	x, err := s.consumer(l.word(0))
+	if err == nil {
+		x.s.Release(l.has("failed"))
+	}
+	return err
 }
 
 func logIn(c *sim.Client, l line) {
