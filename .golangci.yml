@@ -157,7 +157,7 @@ linters:
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
             hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
             hopwire/internal/network, hopwire/internal/plural, hopwire/internal/rungroup,
-            hopwire/openwire/primitive, hopwire/client]
+            hopwire/openwire/primitive, hopwire/client, hopwire/internal/front/amqp/codec]
         jetty:
           <<: *layer
           files: ["!$test", "${config-path}/internal/jetty/**"]

@@ -10,6 +10,7 @@ import (
 
 	"hopwire/client"
 	"hopwire/internal/cli/command"
+	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
 	"hopwire/internal/terminal"
@@ -241,6 +242,13 @@ func (c *Consumer) text(m *client.Message,
 	case string:
 		return formatBody(body)
 	case []byte:
+		if native, _ := m.Property(codec.NativeProperty); native == true {
+			if inner := codec.SimpleBody(body); inner.Type() == codec.String {
+				return formatBody(string(inner.Bytes()))
+			} else if inner != nil {
+				body = inner.Bytes()
+			}
+		}
 		if c.BytesAsText {
 			return formatBody(string(body))
 		}

@@ -2,12 +2,14 @@ package amqp_test
 
 import (
 	"bytes"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/manage"
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 )
 
@@ -249,5 +251,20 @@ func TestExplainNamesTheMissingCredit(t *testing.T) {
 			t.Errorf("%s: %+v", name, x.Rows)
 		}
 		p.wantBodies(p.drain(link), "2")
+	}
+}
+
+func TestAnOperatorSeesTheBodyOfANativeMessage(t *testing.T) {
+	b := start(t, "", "")
+	p := connect(t, b)
+	link := p.sender(target("q"))
+	p.deliver(link, "", numbered(1, "one"))
+	p.deliver(link, "", numbered(2, "Zażółć"))
+	page, err := b.Browse(t.Context(), operate.BrowseRequest{Queue: "q", Selector: "n = 2", Limit: 5,
+		BodyBytes: 5})
+	must(t, err)
+	want := operate.Body{Type: "text", Length: 10, Text: "Zaż", Truncated: true}
+	if len(page.Items) != 1 || !reflect.DeepEqual(page.Items[0].Body, want) {
+		t.Errorf("got %+v", page.Items)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"hopwire/internal/broker/admin"
+	"hopwire/internal/front/amqp/codec"
 	"hopwire/internal/message"
 	"hopwire/openwire/primitive"
 )
@@ -46,12 +47,34 @@ func FromListed(x admin.Listed, bodyBytes int, names map[message.BrokerID]string
 	if m.Body == message.TextBody && !m.Compressed {
 		out.Body.Length = max(0, len(m.Content)-4) // without the length prefix
 	}
-	if bodyBytes == 0 {
+	if v := amqpBody(m, properties); v != nil {
+		out.Body.setAMQP(v, bodyBytes)
+	} else if bodyBytes == 0 {
 		out.Body.Truncated = out.Body.Length > 0
 	} else if err := out.Body.decode(m, bodyBytes, inflateBytes); err != nil {
 		out.Body.Error = "the body cannot be decoded: " + err.Error()
 	}
 	return out
+}
+
+// amqpBody returns the string or binary inside a message that is stored as AMQP has encoded it, or
+// nil.
+func amqpBody(m *message.Message, properties primitive.Map) codec.Value {
+	if native, _ := properties.Get(codec.NativeProperty); native != true ||
+		m.Body != message.BytesBody || m.Compressed {
+		return nil
+	}
+	return codec.SimpleBody(m.Content)
+}
+
+func (b *Body) setAMQP(v codec.Value, limit int) {
+	data := v.Bytes()
+	if b.Length = len(data); v.Type() == codec.Binary {
+		b.Bytes, b.Truncated = data[:min(limit, len(data))], len(data) > limit
+		return
+	}
+	b.Type = bodyTypes[message.TextBody]
+	b.Text, b.Truncated = cut(string(data[:min(limit+1, len(data))]), limit)
 }
 
 func nameOf(d message.Destination) string {

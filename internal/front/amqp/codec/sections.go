@@ -1,5 +1,7 @@
 package codec
 
+import "unicode/utf8"
+
 // Sections are the parts of an encoded message. Each is the value inside its section, or nil if the
 // section is absent.
 type Sections struct {
@@ -103,4 +105,18 @@ func (h *Header) Append(b []byte) []byte {
 	l.Flag(h.FirstAcquirer)
 	l.Optional(Optional{h.DeliveryCount, h.DeliveryCount > 0})
 	return l.End()
+}
+
+// NativeProperty marks a bytes message of the broker whose body is an encoded AMQP message.
+const NativeProperty = "JMS_AMQP_NATIVE"
+
+// SimpleBody returns the body of an encoded message if that is one String or Binary, for showing it
+// to an operator. Otherwise it returns null.
+func SimpleBody(encoded []byte) Value {
+	s, err := SplitMessage(encoded)
+	if t := s.Body.Type(); err != nil || s.BodyParts != 1 ||
+		t != Binary && (t != String || !utf8.Valid(s.Body.Bytes())) {
+		return nil
+	}
+	return s.Body
 }

@@ -5,6 +5,8 @@
 // as ActiveMQ, so a message may enter at a broker of one kind and leave at one of the other.
 package mapping
 
+import "hopwire/internal/front/amqp/codec"
+
 // Transformer is the form in which an AMQP message is stored.
 type Transformer uint8
 
@@ -23,7 +25,7 @@ const (
 const (
 	prefix = "JMS_AMQP_"
 
-	propNative           = prefix + "NATIVE"
+	propNative           = codec.NativeProperty
 	propMessageFormat    = prefix + "MESSAGE_FORMAT"
 	propOriginalEncoding = prefix + "ORIGINAL_ENCODING"
 	propHeader           = prefix + "HEADER"
