@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -105,17 +106,35 @@ func newParser(g *grammar, options ...kong.Option) (*kong.Kong, error) {
 	)...)
 }
 
+// wordStart matches where the name of a field has a dash in the name of its command.
+var wordStart = regexp.MustCompile(`\B[A-Z]`)
+
+// onlyCommand leaves all other commands out of kong's model, because building them takes longer
+// than most commands run. It leaves nothing out if name is not a command, or needs the whole model.
+func onlyCommand(name string) kong.Option {
+	var others []string
+	found := false
+	for field := range reflect.TypeFor[grammar]().Fields() {
+		if _, isCommand := field.Tag.Lookup("cmd"); !isCommand {
+			continue
+		}
+		if strings.ToLower(wordStart.ReplaceAllString(field.Name, "-$0")) == name {
+			found = true
+		} else {
+			others = append(others, field.Name)
+		}
+	}
+	if !found || name == "completion" {
+		return kong.IgnoreFields()
+	}
+	return kong.IgnoreFields(`^grammar\.(` + strings.Join(others, "|") + `)$`)
+}
+
 // Main runs a command line and returns the exit code.
 func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	var g grammar
 	exited, code := false, exitDone
 	stdout := &output{Writer: out}
-	parser, err := newParser(&g, kong.Writers(stdout, errOut), kong.Help(stdout.help),
-		kong.Exit(func(c int) { exited, code = true, c }))
-	if err != nil {
-		terminal.Fprintln(errOut, "hopwire:", err)
-		return exitFailed
-	}
 	if len(args) == 0 {
 		args = []string{"--help"}
 	}
@@ -124,6 +143,12 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 	}
 	if args[0] == "help" {
 		args = append(slices.Clip(args[1:]), "--help")
+	}
+	parser, err := newParser(&g, kong.Writers(stdout, errOut), kong.Help(stdout.help),
+		kong.Exit(func(c int) { exited, code = true, c }), onlyCommand(args[0]))
+	if err != nil {
+		terminal.Fprintln(errOut, "hopwire:", err)
+		return exitFailed
 	}
 	parsed, err := parser.Parse(args)
 	if lost := stdout.writeError(); lost != nil { // the help could not be written

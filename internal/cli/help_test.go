@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -16,6 +18,34 @@ func TestHelpAndVersionAreFoundWhereTheyAreLookedFor(t *testing.T) {
 	expect(t, exitUsage, `unknown command nonsense; the commands are start, init, `, "help",
 		"nonsense")
 	expect(t, exitUsage, `unknown flag --colour; see hopwire help stop`, "stop", "--colour")
+}
+
+func TestACommandIsParsedWithoutBuildingTheOthers(t *testing.T) {
+	whole, err := newParser(&grammar{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range append(verbs(whole), "removejob", "--help") {
+		parser, err := newParser(&grammar{}, onlyCommand(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := []string{name}
+		if name == "completion" || verb(whole, name) == "" {
+			want = verbs(whole)
+		}
+		if got := verbs(parser); !slices.Equal(got, want) {
+			t.Errorf("the model for %s has the commands %v, want %v", name, got, want)
+		}
+	}
+}
+
+func BenchmarkACommandLine(b *testing.B) {
+	for b.Loop() {
+		if code := Main([]string{"version"}, nil, io.Discard, io.Discard); code != exitDone {
+			b.Fatalf("exit code %d", code)
+		}
+	}
 }
 
 // ourWords are kong's placeholders for values that have no name of their own.
