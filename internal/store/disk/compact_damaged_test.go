@@ -19,6 +19,7 @@ import (
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // backlog creates a store with count messages in tables of the lowest level, corrupts a byte in the
@@ -153,11 +154,9 @@ func rests(s *disk.Store) bool {
 // soon waits for a condition.
 func soon(t *testing.T, s *disk.Store, what string, is func() bool) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !is(); runtime.Gosched() {
-		if time.Now().After(end) {
-			t.Fatalf("it never is so that %s: %s", what, disk.Levels(s))
-		}
-	}
+	wait.For(t, 20*time.Second, "so that "+what, func() (string, bool) {
+		return disk.Levels(s), is()
+	})
 }
 
 // Dropping tables next to damage loses no live message, neither readable ones nor those that may

@@ -1,7 +1,7 @@
 package disk
 
 import (
-	"runtime"
+	"fmt"
 	"syscall"
 	"testing"
 	"time"
@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/test/need"
+	"hopwire/test/wait"
 )
 
 // Nothing is written after the last delete, so pebble alone would never free the space. Enough is
@@ -47,12 +48,10 @@ func TestDeletedMessagesAreFreedNearTheLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for end := time.Now().Add(6 * time.Second); s.Space().UsedBytes > limit/4*3; {
-		if time.Now().After(end) {
-			t.Fatalf("an empty store takes %d bytes of %d", s.Space().UsedBytes, limit)
-		}
-		runtime.Gosched()
-	}
+	wait.For(t, 6*time.Second, "nearly empty", func() (string, bool) {
+		used := s.Space().UsedBytes
+		return fmt.Sprintf("%d bytes of %d are used", used, limit), used <= limit/4*3
+	})
 }
 
 // Writes count as used before the next tick measures the store.
@@ -158,7 +157,9 @@ func rounds(all, short uint64) uint64 {
 	return all
 }
 
-// fill writes incompressible messages.
+// fill writes incompressible messages. The race detector would check each byte of the new buffer.
+//
+//go:norace
 func fill(b []byte, seed byte) {
 	x := uint32(seed) + 1
 	for i := range b {

@@ -3,13 +3,14 @@ package disk
 import (
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"hopwire/internal/message"
 	"hopwire/internal/store"
+	"hopwire/test/wait"
 )
 
 // backlogs fills queues in turn, with bodies that cannot be compressed.
@@ -56,9 +57,11 @@ func (l *backlogs) commit(b *store.Batch) {
 	if err := l.Apply([]*store.Batch{b}); err != nil {
 		l.t.Fatal(err)
 	}
-	for m := l.db.Metrics(); m.Flush.NumInProgress+m.Compact.NumInProgress > 0; m = l.db.Metrics() {
-		runtime.Gosched()
-	}
+	wait.For(l.t, time.Minute, "at rest", func() (string, bool) {
+		m := l.db.Metrics()
+		busy := m.Flush.NumInProgress + m.Compact.NumInProgress
+		return fmt.Sprint(busy, " flushes and compactions run"), busy == 0
+	})
 }
 
 func TestABacklogIsNotWrittenAgainAndAgain(t *testing.T) {

@@ -1,0 +1,17 @@
+//go:build race
+
+package disk
+
+import (
+	"flag"
+
+	_ "pgregory.net/rapid" // defines the flag
+)
+
+// Under the race detector a random case of the store's contract takes seconds, and all cases use
+// the same goroutines. So it gets a quarter of them. `make race` plays the usual number without it.
+func init() {
+	if err := flag.Set("rapid.checks", "25"); err != nil {
+		panic(err)
+	}
+}
