@@ -294,12 +294,17 @@ func (b *Broker) write(name, text string) string {
 }
 
 // FreePort returns an unused port below the ephemeral range, so that no outgoing connection takes
-// it while a broker restarts.
+// it while a broker restarts. Until the test ends, no other test process gets it from FreePort.
 func FreePort(t testing.TB) int {
 	t.Helper()
 	const first, last = 20000, 32000
 	for range 100 {
 		port := first + rand.IntN(last-first)
+		claim, err := net.Listen("unix", fmt.Sprint("@hopwire-test-port-", port))
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { claim.Close() })
 		l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 		if err == nil {
 			l.Close()

@@ -46,24 +46,26 @@ func Command(t testing.TB, args ...string) *exec.Cmd {
 // assertions, and one as `make build` builds it.
 var (
 	buildTested = sync.OnceValues(func() (string, error) {
-		return build("test", "-tags=invariants")
+		return build("test", "invariants")
 	})
 	buildPlain = sync.OnceValues(func() (string, error) {
-		return build("bench", "-trimpath", "CGO_ENABLED=0")
+		return build("bench", "")
 	})
 )
 
-// build builds a binary into the module's bin directory. It renames the file into place, because
-// other test processes may be building it too.
-func build(name, flag string, env ...string) (string, error) {
+// build builds a binary into the module's bin directory, as `make build` does but with these tags.
+// It renames the file into place, because other test processes may be building it too.
+func build(name, tags string) (string, error) {
 	root, err := moduleRoot()
 	if err != nil {
 		return "", err
 	}
 	binary := filepath.Join(root, "bin", "hopwire-"+name)
 	fresh := fmt.Sprintf("%s-%d", binary, os.Getpid())
-	cmd := exec.Command("go", "build", flag, "-o", fresh, "./cmd/hopwire")
-	cmd.Dir, cmd.Env = root, append(os.Environ(), env...)
+	_ = os.Link(binary, fresh) // if there is one that is up to date, go does not link again
+	defer os.Remove(fresh)     // renaming a file to its own hard link does nothing
+	cmd := exec.Command("go", "build", "-trimpath", "-tags="+tags, "-o", fresh, "./cmd/hopwire")
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/hopwire: %w\n%s", err, out)
 	}
