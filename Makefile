@@ -1,15 +1,27 @@
 # CONTRIBUTING.md says what each target is for.
 cache := $(or $(HOPWIRE_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/hopwire)
+
+# Each package with tests is in one of unit, scripted and system, so a new one cannot be forgotten.
 # The slowest come first, so that the rest runs beside them.
-core   = ./internal/store/disk ./internal/broker $(shell go list ./... | grep -v /test/) ./test/mesh
-quick  = $(core) $(addprefix ./test/,routing network/... monitoring released docs need proxy wait)
-micro  = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
+tested   = $(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
+# $(call below,NAMES) selects the packages with these names, and those below them.
+below    = $(filter $(foreach name,$(1),hopwire/$(name) hopwire/$(name)/%),$(tested))
+unit     = hopwire/internal/store/disk hopwire/internal/cli $(filter-out $(call below,test),$(tested)) hopwire/test/mesh
+scripted = $(call below,$(addprefix test/,routing network monitoring released docs need proxy wait))
+system   = hopwire/test/interop hopwire/test/hostile $(filter-out $(unit) $(scripted),$(tested))
+
+# Their code starts no goroutine, so the race detector would make them ten times slower and find nothing.
+sequential = $(call below,openwire $(addprefix internal/,archtest bridge broker config selector))
+# These tests of the store check sizes after writing up to 100 MB, which takes the race detector minutes.
+bulky = TestDamagedTablesStopNoWrites|TestDeletedMessagesAreFreedNearTheLimit|TestALogsMessagesAreRemovedBelowItsHead|TestABacklogIsNotWrittenAgainAndAgain
+
+micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
 # $(call measure,TABLE,FLAGS) tells each measurement as it is made, then the table, which stays in out/.
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak deps
+.PHONY: build dist test test-slow test-system test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -20,22 +32,30 @@ dist:
 	scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
-test test-all interop sim lint api: export CGO_ENABLED = 0
-test test-all interop sim lint api: export GOFLAGS += -trimpath -vet=off
+test test-slow test-system interop sim lint api: export CGO_ENABLED = 0
+test test-slow test-system race interop sim lint api: export GOFLAGS += -trimpath -vet=off
 
-# Leaves out the suites that start many processes, and the tests that call need.Slow.
+# Leaves out the tests that call need.Slow. A random order defeats go's cache, so only CI asks for it.
 test:
 	@go run ./test/need/missing
-	HOPWIRE_QUICK=1 go test $(quick)
+	@HOPWIRE_QUICK=1 go test -timeout 20m $(if $(CI),-shuffle on) $(unit)
+	@HOPWIRE_QUICK=1 go test $(scripted)
 	go test -run '^TestMainJob' ./test/interop
 
-# After make test, go's cache answers for every package that has no slow test.
-test-all:
-	@go run ./test/need/missing
-	go test -timeout 45m ./test/interop ./test/hostile ./... # those mostly wait: the rest runs beside
+# These two run everything that test leaves out.
+test-slow:
+	@set -f; slow=$$(scripts/slow-tests.sh $(patsubst hopwire%,.%,$(sort $(unit) $(scripted)))) && \
+		go test -timeout 20m $$slow
+
+test-system:
+	@go test -timeout 60m -skip '^TestMainJob' $(system)
+
+test-all: test test-slow test-system
 
 race:
-	GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 20m $(core)
+	@GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 30m \
+		-skip '^($(bulky))$$' $(filter-out $(sequential),$(unit))
+	CGO_ENABLED=0 go test -tags invariants -short -run '^($(bulky))$$|KeepsTheContract' ./internal/store/disk
 
 lint: api lint-console
 	@test -z "$$(gofmt -l .)" || { echo "run gofmt -w on:"; gofmt -l .; exit 1; }
