@@ -20,17 +20,18 @@ const (
 
 // ConsumerSpec describes a consumer.
 type ConsumerSpec struct {
-	From      message.Destination
-	Prefetch  int  // default 1000; negative means no prefetch, so it pulls
-	Credit    bool // it has link credit instead of a prefetch, and none until Consumer.Grant
-	Selector  string
-	Mode      AckMode
-	Batch     int           // for ClientAck and Transacted; default 1
-	Work      time.Duration // the time to handle one message
-	NoLocal   bool
-	Exclusive bool
-	Priority  int8
-	Durable   string // name of its durable subscription
+	From        message.Destination
+	Prefetch    int  // default 1000; negative means no prefetch, so it pulls
+	Credit      bool // it has link credit instead of a prefetch, and none until Consumer.Grant
+	Selector    string
+	Mode        AckMode
+	Batch       int           // for ClientAck and Transacted; default 1
+	Work        time.Duration // the time to handle one message
+	NoLocal     bool
+	Exclusive   bool
+	Retroactive bool
+	Priority    int8
+	Durable     string // name of its durable subscription
 	// Handle, if not nil, is called for each message that the application receives.
 	Handle func(*message.Message)
 }
@@ -71,7 +72,7 @@ func (c *Client) consumeAs(id message.ConsumerID, w ConsumerSpec) *Consumer {
 	c.order = append(c.order, s)
 	c.send(&message.ConsumerInfo{ID: s.id, Destination: w.From, Selector: w.Selector,
 		PrefetchSize: int32(max(0, w.Prefetch)), NoLocal: w.NoLocal,
-		Exclusive: w.Exclusive, Priority: w.Priority,
+		Exclusive: w.Exclusive, Priority: w.Priority, Retroactive: w.Retroactive,
 		SubscriptionName: w.Durable, DispatchAsync: true})
 	c.w.trace("%s: consumes %s at %s", c.name, w.From, c.node.cfg.Name)
 	if w.Prefetch < 0 {

@@ -32,6 +32,8 @@ type plan struct {
 
 // lab owns the processes of a benchmark run.
 type lab struct {
+	mosquitto *rival // nil until a trial needs it
+
 	plan
 	t      *testing.T
 	out    io.Writer // for tables

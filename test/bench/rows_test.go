@@ -65,6 +65,20 @@ var groups = []group{
 		{51, "AMQP, persistent, window of 100 unconfirmed, 1-1", new(overAMQP(windowed)),
 			[]line{{cpu, times(5), none}, {rate, none, none}}},
 	}},
+	{name: "mqtt", rows: []row{
+		{60, "MQTT, QoS 0, 1-1 (ActiveMQ 6.3)", new(besideMosquitto(qos0)),
+			[]line{{cpu, times(5), none}, {rate, none, none}, {cpuOfMosquitto, most(100), none}}},
+		{61, "MQTT, QoS 0, 1-1, 100 bytes (ActiveMQ 6.3)", new(besideMosquitto(qos0Small)),
+			[]line{{cpu, times(5), none}, {rate, none, none}, {cpuOfMosquitto, most(100), none}}},
+		{62, "MQTT, QoS 0, 1-10, per delivery (ActiveMQ 6.3)", new(besideMosquitto(qos0Fan)),
+			[]line{{cpu, times(5), none}, {rate, none, none}, {cpuOfMosquitto, most(100), none}}},
+		{63, "MQTT, QoS 1, persistent session, window of 100 (ActiveMQ 6.3)", new(overMQTT(qos1)),
+			[]line{{cpu, times(5), none}, {rate, none, none}}},
+	}},
+	{name: "mqtt-idle", fresh: true, rows: []row{
+		{64, "10,000 MQTT connections, each with a topic (ActiveMQ 6.3 gets a tenth)", new(idleMQTT),
+			[]line{{rssEach, most(30), none}, {cpuEach, none, none}}},
+	}},
 	{name: "network", rows: []row{
 		{11, "one bridge, persistent", new(over(1, persistent)),
 			[]line{{cpu, times(12), times(25)}, {rate, times(12), times(25)}}},

@@ -77,7 +77,7 @@
 //
 //	sub b q.orders as CB1 [prefetch=1] [selector=(color='red')] [durable=name] [batch=10]
 //	    [ack=client|manual|individual|transacted] [work=20ms] [max=5] [reply] [stays]
-//	    [exclusive] [priority=5] [user=u] [password=p]
+//	    [exclusive] [retroactive] [priority=5] [user=u] [password=p]
 //	    Opens a consumer on its own connection. With max, it stops handling messages after that
 //	    many and keeps the prefetched ones until it is closed. With reply it answers requests,
 //	    and with stays it reconnects whenever it loses its connection.

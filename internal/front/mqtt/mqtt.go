@@ -5,7 +5,7 @@
 //	connection.go, publish.go, subscription.go   the state on the loop
 //	delivery.go                                  the same for messages to the client
 //	encode.go                                    the encoder
-//	mapping.go                                   MQTT's messages as JMS messages, and back
+//	mapping.go, topic.go                         MQTT's messages and names as those of JMS, and back
 //
 // State that outlives a connection belongs to the broker, in package mqttsession. docs/mqtt.md lists
 // the limits, and the differences from ActiveMQ.

@@ -46,17 +46,18 @@ func (c *connection) publish(p *publishPacket) {
 	}
 	c.in.unanswered = append(c.in.unanswered, a)
 	if p.refused != nil {
-		if p.refused == errDollarTopic && c.peer.version < v5 { // dropped, as in ActiveMQ
-			p.refused = nil
-		}
 		c.answer(a, p.refused)
 		return
 	}
 	done := func(err *message.Throwable) {
-		if err != nil {
-			c.answer(a, refusalOf(err, publishCodes))
-		} else {
+		switch {
+		case err == nil:
 			c.answer(a, nil)
+		case a.kind == pubRec && !c.closing && c.state.HasReceived(a.id):
+			// Only the repetition was refused. An error would free an id that the session still has.
+			c.state.WhenStored(func() { c.answer(a, nil) })
+		default:
+			c.answer(a, refusalOf(err, publishCodes))
 		}
 	}
 	if c.number(p.message); p.qos == 1 {
@@ -70,7 +71,12 @@ func (c *connection) publish(p *publishPacket) {
 
 // answer records the result of a PUBLISH, and sends the answers that are due.
 func (c *connection) answer(a *answer, refused *refusal) {
-	if a.known = true; refused != nil {
+	switch a.known = true; {
+	case refused == errDollarTopic: // before MQTT 5 it is acknowledged and dropped, as in ActiveMQ
+		if c.peer.version == v5 {
+			a.code = refused.code
+		}
+	case refused != nil:
 		a.code, a.details = refused.code, &details{reason: refused.text}
 	}
 	in := &c.in

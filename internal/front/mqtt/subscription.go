@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"cmp"
+	"log/slog"
 	"strings"
 
 	"hopwire/internal/broker/mqttsession"
@@ -161,10 +162,12 @@ func hidesPrefix(s *mqttsession.Subscription) bool {
 func (c *connection) restore(sub *mqttsession.Subscription) {
 	var s *subscription
 	s = c.open(sub, false, func(err *message.Throwable) {
-		if err != nil {
-			c.forget(s)
-			c.client.Refuse(refuse(unspecified, "the subscription %.80q of MQTT client %.80q is not"+
-				" resumed: %v", sub.Filter, c.clientID, err))
+		if err == nil {
+			return
+		}
+		if c.forget(s); err.Kind != message.Denied { // the broker logs a denial itself
+			c.client.Options.Log.Warn("cannot resume an MQTT subscription", slog.String("client",
+				c.clientID), slog.String("filter", sub.Filter), slog.String("error", err.Error()))
 		}
 	})
 }

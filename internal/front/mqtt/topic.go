@@ -28,15 +28,14 @@ var errDollarTopic = refuse(invalidTopic, "topics that begin with $ are reserved
 
 func (s *Settings) parseTopic(name string) topic {
 	t := topic{name: name, dest: s.destination(name)}
-	if strings.HasPrefix(name, "$") {
-		if !s.dollarTopics {
-			t.refused = errDollarTopic
+	for k := message.Queue; k <= message.TempTopic; k++ {
+		if rest, ok := strings.CutPrefix(name, replyPrefixes[k]); ok {
+			t.dest = message.Destination{Kind: k, Name: mqttsession.DestinationName(rest)}
 		}
-		for k := message.Queue; k <= message.TempTopic; k++ {
-			if rest, ok := strings.CutPrefix(name, replyPrefixes[k]); ok {
-				t.dest, t.refused = message.Destination{Kind: k, Name: mqttsession.DestinationName(rest)}, nil
-			}
-		}
+	}
+	if !s.dollarTopics && t.dest.Kind == message.Topic &&
+		strings.HasPrefix(strings.TrimPrefix(t.dest.Name, mqttsession.VirtualPrefix), "$") {
+		t.refused = errDollarTopic
 	}
 	if len(t.dest.Name) > maxName {
 		t.refused = refuse(invalidTopic, "the topic %.40q... is longer than %d bytes", name, maxName)

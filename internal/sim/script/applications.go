@@ -81,7 +81,8 @@ func (s *Script) sub(l line) error {
 	spec := sim.ConsumerSpec{From: destination(l.word(1)), Prefetch: prefetch, Work: work,
 		Selector: l.option("selector", ""), Mode: mode, Batch: batch,
 		Durable: l.option("durable", ""), Exclusive: l.has("exclusive"),
-		Priority: int8(l.amount("priority", 0, math.MaxInt8))}
+		Retroactive: l.has("retroactive"),
+		Priority:    int8(l.amount("priority", 0, math.MaxInt8))}
 	if spec.Credit = l.has("credit"); spec.Credit {
 		spec.Prefetch = 0
 	}

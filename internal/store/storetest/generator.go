@@ -115,6 +115,8 @@ func (k *generator) action(b *store.Batch) {
 	case p < 34:
 		k.add(b, store.Op{Kind: store.PutMeta, Name: fmt.Sprint("m", k.r.IntN(3))},
 			store.Op{Kind: store.Nothing})
+	case p < 38:
+		k.add(b, recordOp(k.r))
 	case k.isLog(id):
 		k.logAction(b, id)
 	default:

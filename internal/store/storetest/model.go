@@ -17,6 +17,7 @@ import (
 type model struct {
 	dests map[store.DestID]*modelDest
 	meta  map[string][]byte
+	keyed map[string]store.Record
 }
 
 type modelDest struct {
@@ -41,7 +42,8 @@ type modelMsg struct {
 }
 
 func newModel() *model {
-	return &model{dests: map[store.DestID]*modelDest{}, meta: map[string][]byte{}}
+	return &model{dests: map[store.DestID]*modelDest{}, meta: map[string][]byte{},
+		keyed: map[string]store.Record{}}
 }
 
 func (m *model) dest(id store.DestID) *modelDest {
@@ -104,6 +106,10 @@ func (m *model) apply(b *store.Batch) {
 			d.windows[op.ID.Producer] = n.with(op.ID.Sequence, int64(op.Count))
 		case store.DropProducerWindow:
 			delete(m.dest(op.Dest).windows, op.ID.Producer)
+		case store.PutRecord:
+			m.keyed[op.Name] = store.Record{Key: op.Name, Value: op.Value, Message: op.Message}
+		case store.DeleteRecord:
+			delete(m.keyed, op.Name)
 		case store.PutMeta:
 			m.meta[op.Name] = op.Value
 			if op.Value == nil {
@@ -195,6 +201,9 @@ func (m *model) verify(s store.Store, r *rand.Rand) error {
 		if err := m.verifyDest(s, r, id); err != nil {
 			return err
 		}
+	}
+	if err := m.verifyRecords(s); err != nil {
+		return err
 	}
 	for name, want := range m.meta {
 		got, err := s.Meta(name)

@@ -2,7 +2,6 @@ package load
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 )
@@ -12,18 +11,25 @@ const (
 	mqttConnect   = 0x10
 	mqttConnAck   = 0x20
 	mqttPublish   = 0x30 // at QoS 0
+	mqttPublish1  = 0x32
+	mqttPubAck    = 0x40
 	mqttSubscribe = 0x82
 	mqttSubAck    = 0x90
 )
 
-// mqtt is a client of MQTT 3.1.1 at QoS 0. A queue is a shared subscription.
+// mqtt is a client of MQTT 3.1.1. A queue is a shared subscription. A Persistent load has QoS 1 and
+// persistent sessions, and any other QoS 0.
 type mqtt struct {
 	*conn
 	o     Options
 	topic []byte // encoded
+	id    uint16 // of the last PUBLISH of QoS 1; 0 before the first
+	head  []byte // its topic and id
 }
 
-func newMQTT(c *conn, o Options) *mqtt { return &mqtt{c, o, mqttText(o.name())} }
+func newMQTT(c *conn, o Options) *mqtt {
+	return &mqtt{conn: c, o: o, topic: mqttText(o.name())}
+}
 
 func mqttText(s string) []byte {
 	return append(binary.BigEndian.AppendUint16(nil, uint16(len(s))), s...)
@@ -44,7 +50,7 @@ func (c *mqtt) expect(kind byte, head int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if got != kind || int(size) <= head {
+	if got != kind || int(size) < head {
 		return nil, fmt.Errorf("packet %#x of %d bytes instead of %#x", got, size, kind)
 	}
 	packet, err := c.next(int(size))
@@ -54,19 +60,27 @@ func (c *mqtt) expect(kind byte, head int) ([]byte, error) {
 	return packet[head:], nil
 }
 
-// granted reads a response that has a return code after head bytes.
-func (c *mqtt) granted(kind byte, head int) error {
+// granted reads a response that has a return code after head bytes, which must be want.
+func (c *mqtt) granted(kind byte, head int, want byte) error {
 	code, err := c.expect(kind, head)
-	if err == nil && code[0] != 0 {
-		return fmt.Errorf("the broker answered with code %d", code[0])
+	if err == nil && !slices.Equal(code, []byte{want}) {
+		return fmt.Errorf("the broker answered with code %d", code)
 	}
 	return err
 }
 
+func (c *mqtt) qos() byte {
+	if c.o.Persistent {
+		return 1
+	}
+	return 0
+}
+
 func (c *mqtt) greet() error {
-	const level, cleanSession = 4, 2
-	c.write(mqttConnect, append(mqttText("MQTT"), level, cleanSession, 0xff, 0xff), mqttText(c.name))
-	return c.granted(mqttConnAck, 1)
+	const level = 4
+	cleanSession := (1 - c.qos()) << 1
+	c.write(mqttConnect, append(mqttText("MQTT"), level, cleanSession, 0, 0), mqttText(c.name))
+	return c.granted(mqttConnAck, 1, 0)
 }
 
 func (c *mqtt) announce() error { return nil }
@@ -76,8 +90,7 @@ func (c *mqtt) subscribe() error {
 	if !c.o.topic() {
 		filter = "$share/all/" + filter
 	}
-	id, qos := []byte{0, 1}, []byte{0}
-	c.write(mqttSubscribe, id, slices.Concat(mqttText(filter), qos))
+	c.write(mqttSubscribe, []byte{0, 1}, append(mqttText(filter), c.qos()))
 	return nil
 }
 
@@ -86,6 +99,29 @@ func (c *mqtt) send(body []byte) error {
 	return nil
 }
 
-func (c *mqtt) request([]byte) error     { return errors.New("QoS 0 confirms no message") }
-func (c *mqtt) confirmation() error      { return c.granted(mqttSubAck, 2) }
-func (c *mqtt) receive() ([]byte, error) { return c.expect(mqttPublish, len(c.topic)) }
+func (c *mqtt) request(body []byte) error {
+	c.id = max(1, c.id+1)
+	c.head = binary.BigEndian.AppendUint16(append(c.head[:0], c.topic...), c.id)
+	c.write(mqttPublish1, c.head, body)
+	return nil
+}
+
+func (c *mqtt) confirmation() error {
+	if c.id == 0 {
+		return c.granted(mqttSubAck, 2, c.qos())
+	}
+	_, err := c.expect(mqttPubAck, 2)
+	return err
+}
+
+func (c *mqtt) receive() ([]byte, error) {
+	if c.qos() == 0 {
+		return c.expect(mqttPublish, len(c.topic))
+	}
+	rest, err := c.expect(mqttPublish1, len(c.topic))
+	if err != nil {
+		return nil, err
+	}
+	c.write(mqttPubAck, rest[:2], nil)
+	return rest[2:], nil
+}

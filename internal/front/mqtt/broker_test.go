@@ -1,0 +1,137 @@
+package mqtt_test
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"hopwire/client"
+	"hopwire/internal/server"
+	raw "hopwire/test/mqttraw"
+)
+
+const maxWait = time.Minute
+
+// testBroker is a broker with an OpenWire and an MQTT connector, which runs until the test ends.
+type testBroker struct {
+	*server.Broker
+	t    *testing.T
+	xml  string
+	stop func()
+}
+
+func start(t *testing.T, options, elements string) *testBroker {
+	t.Helper()
+	t.Parallel()
+	return startAnother(t, "a", options, elements)
+}
+
+func startAnother(t *testing.T, name, options, elements string) *testBroker {
+	t.Helper()
+	b := &testBroker{t: t, stop: func() {}, xml: `<broker brokerName="` + name + `"
+		xmlns="http://activemq.apache.org/schema/core" dataDirectory="` + t.TempDir() + `">` +
+		elements + `<transportConnectors>
+		<transportConnector name="openwire" uri="tcp://127.0.0.1:0"/>
+		<transportConnector name="mqtt" uri="mqtt://127.0.0.1:0` + options + `"/>
+		</transportConnectors></broker>`}
+	b.restart()
+	return b
+}
+
+func (b *testBroker) restart() {
+	b.t.Helper()
+	b.stop()
+	s, err := server.Parse("a.xml", b.xml,
+		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
+	check(b.t, err)
+	running, err := s.Start(context.Background())
+	check(b.t, err)
+	b.Broker, b.stop = running, sync.OnceFunc(func() {
+		running.Stop()
+		if err := running.Wait(); err != nil {
+			b.t.Error(err)
+		}
+	})
+	b.t.Cleanup(b.stop)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (b *testBroker) address() string {
+	return strings.TrimPrefix(b.Connectors()[1].Address, "mqtt://")
+}
+
+// open connects a client that must get a new session, and resume one that must find its old one.
+func (b *testBroker) open(l raw.Login) *raw.Client {
+	b.t.Helper()
+	return raw.Open(b.t, b.address(), l, false)
+}
+
+func (b *testBroker) resume(l raw.Login) *raw.Client {
+	b.t.Helper()
+	return raw.Open(b.t, b.address(), l, true)
+}
+
+// publish sends messages from a connection of its own.
+func (b *testBroker) publish(first byte, topic string, payloads ...string) {
+	b.t.Helper()
+	c := b.open(raw.Login{})
+	for _, payload := range payloads {
+		c.Publish(first, topic, payload)
+	}
+	c.Leave()
+}
+
+// jms is a session of the OpenWire client.
+type jms struct {
+	*client.Session
+	t   *testing.T
+	ctx context.Context
+}
+
+func (b *testBroker) jms(o ...client.Option) *jms {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
+	b.t.Cleanup(cancel)
+	conn, err := client.Dial(ctx, b.Connectors()[0].Address, o...)
+	check(b.t, err)
+	b.t.Cleanup(func() { _ = conn.Close(ctx) })
+	session, err := conn.Session(ctx, client.AutoAck)
+	check(b.t, err)
+	return &jms{session, b.t, ctx}
+}
+
+// consume returns a function that receives the next message.
+func (j *jms) consume(from *client.Destination, o ...client.ConsumerOption) func() *client.Message {
+	j.t.Helper()
+	k, err := j.Consumer(j.ctx, from, o...)
+	check(j.t, err)
+	return func() *client.Message {
+		j.t.Helper()
+		m, err := k.Receive(j.ctx)
+		check(j.t, err)
+		return m
+	}
+}
+
+func (j *jms) send(to *client.Destination, m *client.Message) {
+	j.t.Helper()
+	p, err := j.Producer(j.ctx, to)
+	check(j.t, err)
+	check(j.t, p.Send(j.ctx, m))
+}
+
+// neighbour starts a broker that has a duplex bridge to b.
+func (b *testBroker) neighbour() *testBroker {
+	b.t.Helper()
+	return startAnother(b.t, "b", "", `<networkConnectors><networkConnector duplex="true"
+		uri="static:(`+b.Connectors()[0].Address+`)"/></networkConnectors>`)
+}
