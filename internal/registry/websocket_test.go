@@ -203,3 +203,15 @@ func TestARequestThatOpensNoWebSocketIsAnsweredAndClosed(t *testing.T) {
 		t.Errorf("the log has the password:\n%s", b.log)
 	}
 }
+
+func TestACloseFrameIsAnsweredWhileMessagesAreBeingSent(t *testing.T) {
+	t.Parallel()
+	b := start(t, "ws")
+	for range 200 {
+		p := b.login("ws")
+		p.send(strings.Repeat("BEGIN\ntransaction:t\n\n\x00ABORT\ntransaction:t\nreceipt:r\n\n\x00", 20))
+		if err := p.Close(ws.StatusNormalClosure, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

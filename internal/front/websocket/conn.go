@@ -70,7 +70,7 @@ func (c *conn) readMessage(p []byte) (n int) {
 
 // messageBuffered reports whether the buffer starts with a whole message in one frame.
 func (c *conn) messageBuffered() bool {
-	const finalText, finalBinary, longLength, headerAndMask = 0x81, 0x82, 126, 6
+	const longLength, headerAndMask = 126, 6
 	b, _ := c.in.Peek(c.in.Buffered())
 	if len(b) < headerAndMask || b[0] != finalText && b[0] != finalBinary {
 		return false

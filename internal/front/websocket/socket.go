@@ -20,6 +20,9 @@ type socket struct {
 	pong    []byte // the frame that answers the last ping received meanwhile
 }
 
+// The first bytes of frames.
+const finalText, finalBinary, finalClose, finalPong = 0x81, 0x82, 0x88, 0x8a
+
 // collectBytes is the most output that is collected.
 const collectBytes = 64 << 10
 
@@ -40,13 +43,15 @@ func (s *socket) collect() {
 func (s *socket) Write(p []byte) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := s.collected
-	if b != nil && len(*b)+len(p) > collectBytes {
+	// The library closes the socket right after a close frame. Data may look like one, which only
+	// costs a write.
+	b, urgent := s.collected, len(p) > 0 && p[0] == finalClose
+	if b != nil && (urgent || len(*b)+len(p) > collectBytes) {
 		err, *b = s.WriteAll(*b), (*b)[:0]
 	}
 	switch {
 	case err != nil:
-	case b == nil || len(p) > collectBytes:
+	case b == nil || urgent || len(p) > collectBytes:
 		err = s.WriteAll(p)
 	default:
 		*b = append(*b, p...)
@@ -82,7 +87,6 @@ func (s *socket) flush() error {
 // onPing leaves a ping to the library, unless messages are being written: then flush answers it.
 // The library would close the connection of a slow consumer whose pong has to wait.
 func (s *socket) onPing(_ context.Context, payload []byte) bool {
-	const finalPong = 0x8a
 	s.pongMu.Lock()
 	defer s.pongMu.Unlock()
 	if s.writing {
