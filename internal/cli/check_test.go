@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -167,4 +168,24 @@ func TestPluginsNamedInTheTextOfTheirElementAreApplied(t *testing.T) {
 		<amq:broker persistent="false"><amq:plugins>#login</amq:plugins></amq:broker></beans>`)
 	expect(t, exitFailed, `login.config: risk: cannot read the file.*\n.*nobody can log in`, "check",
 		file)
+}
+
+func TestActiveMQsStockFileIsServed(t *testing.T) {
+	conf := t.TempDir()
+	files := map[string]string{"jetty-realm.properties": "admin: admin, admin\n",
+		"credentials.properties": ""}
+	for _, path := range []string{"testdata/stock.xml", "jettyxml/testdata/jetty.xml"} {
+		text, err := os.ReadFile(filepath.Join("..", "config", path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[filepath.Base(path)] = string(text)
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(conf, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect(t, 0, `0 features not served, 0 differences.*\nserved\n\z`, "check",
+		filepath.Join(conf, "stock.xml"), "-D", "activemq.conf="+conf)
 }
