@@ -251,4 +251,3 @@ func TestAMessageOfEachProtocolReachesEachOtherAcrossBridgesAndAKill(t *testing.
 		r.receive(t)
 	}
 }
-
