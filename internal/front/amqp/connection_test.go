@@ -168,7 +168,7 @@ func TestABadFrameIsAnsweredWithItsCause(t *testing.T) {
 		{raw("\x00\x53\x16\x45"), codec.InvalidField, "detach needs the field handle"},
 		{raw(strings.Repeat("\x00", 200)), codec.DecodeError, "nested more than 32 deep"},
 		{raw("\x00\x53\x10\xc0\x12\x08\x40\x40\x40\x40\x40\x40\x40\xf0\x00\x00\x00\x05\xff\xff\xff\xff\x40"),
-			codec.DecodeError, "offered-capabilities of open: a array claims 4294967295"},
+			codec.DecodeError, "offered-capabilities of open: an array claims 4294967295"},
 		{frames(&open), codec.IllegalState, "open came out of turn"},
 		{frames(&codec.Begin{}), codec.IllegalState, "already has a session"},
 		{codec.AppendFrame(nil, 7, &attach, 0), codec.IllegalState, "channel 7"},

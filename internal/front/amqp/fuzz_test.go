@@ -44,6 +44,10 @@ func readAll(t *testing.T, from io.Reader) (text []string) {
 			if text = append(text, fmt.Sprint(c.protocol, c.err)); c.body == nil {
 				return
 			}
+			if d, ok := c.body.(*codec.Disposition); ok && d.State.Outcome == codec.Accepted {
+				text = text[:len(text)-1] // those of one read are joined
+				return
+			}
 			again := codec.AppendFrame(nil, c.channel, c.body, 0)
 			f, _, err := codec.SplitFrame(again, len(again))
 			if err == nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"io"
+	"math"
 	"strings"
 	"time"
 
@@ -56,10 +57,11 @@ type reader struct {
 	source  session.Source
 	input   *session.Input
 	inbound mapping.Inbound
+	scratch codec.Scratch
 
 	add       func(message.Command)
-	added     bool  // something in this call of read
-	nowMS     int64 // 0 until it is needed in this call of read
+	last      message.Command // that this call of read has added
+	nowMS     int64           // 0 until it is needed in this call of read
 	headerDue bool
 	failed    bool
 
@@ -86,15 +88,15 @@ func (r *reader) read(add func(message.Command)) error {
 		_, err := io.Copy(io.Discard, r.source)
 		return cmp.Or(err, io.EOF)
 	}
-	r.add, r.added, r.reserved = add, false, 0
+	r.add, r.reserved = add, 0
 	err := r.reserve(0)
-	for err == nil && !r.added {
+	for err == nil && r.last == nil {
 		r.nowMS = 0
 		if err = r.input.ReadFrames(r.parse); len(r.unfinished) == 0 {
 			break
 		}
 	}
-	if r.failed {
+	if r.last = nil; r.failed {
 		r.unfinished = nil
 		return nil
 	}
@@ -102,7 +104,7 @@ func (r *reader) read(add func(message.Command)) error {
 }
 
 func (r *reader) emit(c message.Command) {
-	r.added = true
+	r.last = c
 	r.add(c)
 }
 
@@ -140,14 +142,21 @@ func (r *reader) parseHeader(buf []byte) (used int) {
 }
 
 func (r *reader) parseFrame(f codec.Frame) error {
-	body, payload, err := f.Parse()
+	body, payload, err := f.ParseInto(&r.scratch)
 	if err != nil {
 		return err
 	}
 	switch p := body.(type) {
 	case *codec.Transfer:
-		return r.transfer(linkKey{f.Channel, p.Handle}, p, payload)
-	case *codec.Flow, *codec.Disposition: // they do not refer to the read buffer
+		err = r.transfer(linkKey{f.Channel, p.Handle}, p, payload)
+		p.Tag = nil // it would keep the read buffer alive
+		return err
+	case *codec.Disposition:
+		if r.extend(f.Channel, p) {
+			return nil
+		}
+		body = new(*p)
+	case *codec.Flow: // it does not refer to the read buffer
 	default:
 		f.Body = bytes.Clone(f.Body)
 		body, _, _ = f.Parse()
@@ -168,6 +177,23 @@ func (r *reader) parseFrame(f codec.Frame) error {
 	}
 	r.emit(&frame{channel: f.Channel, body: body})
 	return nil
+}
+
+// extend joins a disposition to the one before it, if both accept consecutive deliveries. Most
+// clients send a frame for each.
+func (r *reader) extend(channel uint16, p *codec.Disposition) bool {
+	last, ok := r.last.(*frame)
+	if !ok || last.channel != channel || p.State != (codec.State{Outcome: codec.Accepted}) {
+		return false
+	}
+	before, ok := last.body.(*codec.Disposition)
+	if !ok || before.State != p.State || before.Receiver != p.Receiver ||
+		before.Settled != p.Settled || p.First != before.Last+1 || p.Last != p.First ||
+		before.Last-before.First > math.MaxUint16 {
+		return false
+	}
+	before.Last = p.Last
+	return true
 }
 
 // transfer adds a frame to its delivery, and passes that on if it is complete.

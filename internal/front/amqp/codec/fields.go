@@ -29,7 +29,7 @@ type Fields struct {
 func FieldsOf(of Descriptor, list Value) Fields {
 	f := Fields{of: of}
 	if list.Type() != ListType {
-		f.err = malformed("%s is a %s, not a list", of, list.Type())
+		f.err = malformed("%s is %s, not a list", of, list.Type())
 		return f
 	}
 	f.elements, f.err = list.Elements()
@@ -49,7 +49,7 @@ func (f *Fields) fail(err error) {
 func (f *Fields) nested(v Value, want Descriptor) Fields {
 	d, list := v.Described()
 	if d != want {
-		return Fields{err: malformed("%s has a %s where %s must be", f.of, v.Type(), want)}
+		return Fields{err: malformed("%s has %s where %s must be", f.of, v.Type(), want)}
 	}
 	return FieldsOf(d, list)
 }
@@ -82,7 +82,7 @@ func (f *Fields) Typed(name string, want Type) Value {
 	case t == want, want == String && t == Symbol:
 		return v
 	case t != Null:
-		f.fail(malformed("field %s of %s is a %s, not a %s", name, f.of, t, want))
+		f.fail(malformed("field %s of %s is %s, not %s", name, f.of, t, want))
 	}
 	return nil
 }

@@ -56,13 +56,30 @@ type Performative interface {
 }
 
 // Parse returns the frame's performative, and the payload after it. Both may refer to f.Body.
-func (f Frame) Parse() (p Performative, payload []byte, err error) {
+func (f Frame) Parse() (p Performative, payload []byte, err error) { return f.ParseInto(nil) }
+
+// Scratch is memory for the performatives that come with every message.
+type Scratch struct {
+	transfer    Transfer
+	disposition Disposition
+}
+
+// ParseInto is Parse, but returns a Transfer or a Disposition in s, unless that is nil.
+func (f Frame) ParseInto(s *Scratch) (p Performative, payload []byte, err error) {
 	v, payload, err := Split(f.Body)
 	if err != nil {
 		return nil, nil, err
 	}
 	d, list := v.Described()
-	if p = newPerformative(d); p == nil {
+	switch {
+	case s != nil && d == descTransfer:
+		p = &s.transfer
+	case s != nil && d == descDisposition:
+		p = &s.disposition
+	default:
+		p = newPerformative(d)
+	}
+	if p == nil {
 		return nil, nil, malformed("a frame begins with %s, which is not a performative", d)
 	}
 	if f.SASL != isSASL(d) {

@@ -29,7 +29,7 @@ func SplitMessage(b []byte) (s Sections, err error) {
 		}
 		d, v := section.Described()
 		if d < HeaderSection || d > FooterSection {
-			return s, malformed("a message has a %s that is not a section", section.Type())
+			return s, malformed("a message has %s that is not a section", section.Type())
 		}
 		isBody := d >= DataSection && d <= ValueSection
 		repeats := d == last && (d == DataSection || d == SequenceSection)
@@ -37,7 +37,7 @@ func SplitMessage(b []byte) (s Sections, err error) {
 			return s, malformed("the section %s must not follow %s", d, last)
 		}
 		if want := sectionTypes[d-HeaderSection]; want != Invalid && v.Type() != want && !v.IsNull() {
-			return s, malformed("the section %s is a %s, not a %s", d, v.Type(), want)
+			return s, malformed("the section %s is %s, not %s", d, v.Type(), want)
 		}
 		if last = d; d == HeaderSection {
 			s.AfterHeader = b

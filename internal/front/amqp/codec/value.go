@@ -40,7 +40,13 @@ var typeNames = [...]string{"invalid", "null", "boolean", "ubyte", "ushort", "ui
 	"short", "int", "long", "float", "double", "decimal", "char", "timestamp", "uuid", "binary",
 	"string", "symbol", "list", "map", "array", "described type"}
 
-func (t Type) String() string { return typeNames[t] }
+// String returns the type's name with its article, for an error message.
+func (t Type) String() string {
+	if t == Int || t == Array || t == Invalid {
+		return "an " + typeNames[t]
+	}
+	return "a " + typeNames[t]
+}
 
 // The format codes. The high half of a code gives the width of its value or of its size.
 const (
@@ -100,6 +106,16 @@ var types = [256]Type{
 // fixedWidths has the widths of the codes below codeBinary8, by their high half.
 var fixedWidths = [...]int{0x5: 1, 0x6: 2, 0x7: 4, 0x8: 8, 0x9: 16}
 
+// fixedLengths has the length of a whole value for the codes that determine it, and otherwise 0.
+var fixedLengths = func() (lengths [256]uint8) {
+	for code := codeNull; code < codeBinary8; code++ {
+		if types[code] != Invalid {
+			lengths[code] = uint8(1 + fixedWidths[code>>4])
+		}
+	}
+	return lengths
+}()
+
 // sizeWidth returns the width of the size that follows a code, and of a compound's count.
 func sizeWidth(code byte) int {
 	switch {
@@ -120,6 +136,11 @@ type Value []byte
 
 // Split returns the first value of b, and the bytes after it.
 func Split(b []byte) (v Value, rest []byte, err error) {
+	if len(b) > 0 {
+		if n := int(fixedLengths[b[0]]); n > 0 && n <= len(b) {
+			return b[:n:n], b[n:], nil
+		}
+	}
 	n, err := valueLength(b, 0)
 	if err != nil {
 		return nil, nil, err
@@ -134,6 +155,9 @@ func valueLength(b []byte, depth int) (int, error) {
 	case b[0] != codeDescribed:
 		n, err := dataLength(b[0], b[1:])
 		return 1 + n, err
+	case depth == 0 && len(b) > 3 && b[1] == codeSmallUlong && b[3] != codeDescribed: // most are
+		n, err := dataLength(b[3], b[4:])
+		return 4 + n, err
 	case depth == MaxDepth:
 		return 0, malformed("described types are nested more than %d deep", MaxDepth)
 	}
@@ -158,7 +182,7 @@ func dataLength(code byte, b []byte) (int, error) {
 		n += bigEndian(b[:width])
 	}
 	if n > uint64(len(b)) {
-		return 0, malformed("a %s needs %d bytes, but only %d are left", types[code], n, len(b))
+		return 0, malformed("%s needs %d bytes, but only %d are left", types[code], n, len(b))
 	}
 	return int(n), nil
 }
@@ -234,7 +258,7 @@ type Elements struct {
 func (v Value) Elements() (Elements, error) {
 	t := v.Type()
 	if t != ListType && t != MapType {
-		return Elements{}, malformed("a %s stands where a list or map must be", t)
+		return Elements{}, malformed("%s stands where a list or map must be", t)
 	}
 	if v[0] == codeList0 {
 		return Elements{}, nil
@@ -251,11 +275,11 @@ func (v Value) Elements() (Elements, error) {
 func (v Value) counted() (count int, rest []byte, err error) {
 	width, data := sizeWidth(v[0]), v.Bytes()
 	if len(data) < width {
-		return 0, nil, malformed("a %s has no count", v.Type())
+		return 0, nil, malformed("%s has no count", v.Type())
 	}
 	n, rest := bigEndian(data[:width]), data[width:]
 	if n > uint64(len(rest)) {
-		return 0, nil, malformed("a %s claims %d elements in %d bytes", v.Type(), n, len(rest))
+		return 0, nil, malformed("%s claims %d elements in %d bytes", v.Type(), n, len(rest))
 	}
 	return int(n), rest, nil
 }
@@ -281,7 +305,7 @@ func (v Value) EachEntry(f func(key, value Value) error) error {
 		return nil
 	}
 	if v.Type() != MapType {
-		return malformed("a %s stands where a map must be", v.Type())
+		return malformed("%s stands where a map must be", v.Type())
 	}
 	e, err := v.Elements()
 	for err == nil && e.Len() > 0 {
@@ -307,14 +331,14 @@ func (v Value) symbols() ([]string, error) {
 	case v.IsText():
 		return []string{string(v.Bytes())}, nil
 	case v.Type() != Array:
-		return nil, malformed("a %s stands where symbols must be", v.Type())
+		return nil, malformed("%s stands where symbols must be", v.Type())
 	}
 	count, rest, err := v.counted()
 	switch {
 	case err != nil || count == 0:
 		return nil, err
 	case types[rest[0]] != Symbol && types[rest[0]] != String:
-		return nil, malformed("an array of %s stands where symbols must be", types[rest[0]])
+		return nil, malformed("an array that holds %s stands where symbols must be", types[rest[0]])
 	case count > maxSymbols:
 		return nil, malformed("an array has %d symbols; the limit is %d", count, maxSymbols)
 	}

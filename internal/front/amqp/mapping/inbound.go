@@ -62,7 +62,8 @@ func (in *Inbound) Convert(payload []byte, format uint32, nowMS int64) (*message
 	if format != 0 {
 		in.add(propMessageFormat, int64(format))
 	}
-	in.add(propNative, true)
+	in.properties = append(in.properties, nativeEntry...)
+	in.count++
 	in.m.Body, in.m.Content = message.BytesBody, bytes.Clone(payload)
 	in.m.Timestamp = cmp.Or(in.m.Timestamp, nowMS)
 	return in.finish(), nil

@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -48,22 +49,30 @@ func Encode(m *message.Message, redelivery int32, nowMS int64) (Payload, error) 
 	return Payload{Head: head, Tail: tail}, err
 }
 
+// nativeEntry is propNative with the value true, as an entry of a primitive map.
+var nativeEntry = append(append([]byte{0, byte(len(propNative))}, propNative...),
+	byte(primitive.CodeBool), 1)
+
 // encodeNative returns the stored encoding of a message that has one. Only the header is replaced,
 // and only for a redelivery. Any client can set propNative, so the sections are checked.
 func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
 	if m.Body != message.BytesBody {
 		return p, false
 	}
-	if native, _ := m.Property(propNative); native != true {
-		return p, false
+	if !bytes.HasSuffix(m.Properties, nativeEntry) { // where Inbound puts it
+		if native, _ := m.Property(propNative); native != true {
+			return p, false
+		}
 	}
 	content, err := converter.Content(m)
 	if err != nil {
 		return p, false
 	}
-	format, _ := m.Property(propMessageFormat)
-	if n, _ := wholeNumber(format); uint32(n) != 0 {
-		return Payload{Tail: content, Format: uint32(n)}, true
+	if bytes.Contains(m.Properties, []byte(propMessageFormat)) { // cheaper than a lookup
+		format, _ := m.Property(propMessageFormat)
+		if n, _ := wholeNumber(format); uint32(n) != 0 {
+			return Payload{Tail: content, Format: uint32(n)}, true
+		}
 	}
 	s, err := codec.SplitMessage(content)
 	if err != nil || count == 0 {
