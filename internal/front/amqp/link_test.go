@@ -135,13 +135,16 @@ func TestQueuedSettledDeliveriesAreNotLost(t *testing.T) {
 		bodies = append(bodies, strconv.Itoa(i)+filler)
 	}
 	for name, end := range map[string]codec.Performative{"detach": &codec.Detach{},
-		"end": &codec.End{}, "close": &codec.Close{}} {
+		"end": &codec.End{}, "close": &codec.Close{}, "window": &codec.Close{}} {
 		publish(t, b, name, bodies...)
-		p, a := connect(t, b), source(name)
-		a.SenderMode = codec.Settled
-		p.receiver(a, count)
+		p, a := dial(t, b), source(name)
+		if a.SenderMode = codec.Settled; name == "window" {
+			p.window = 1
+		}
+		link := p.open("user", container("")).receiver(a, count)
 		p.message(bodies[0], 0)
-		p.send(end)
+		p.window = count
+		p.send(p.flow(link, count), end)
 		arrived := 1
 		for f := p.read(); f.Descriptor() != end.Descriptor(); f = p.read() {
 			if f := f.(*codec.Transfer); !f.More && !f.Aborted {

@@ -21,13 +21,18 @@ const maxWait = time.Minute
 // start runs a broker with an AMQP and an OpenWire connector until the test ends.
 func start(t *testing.T, options, elements string) *server.Broker {
 	t.Helper()
+	return startWith(t, "amqp://127.0.0.1:0"+options, elements, nil)
+}
+
+func startWith(t *testing.T, uri, elements string, defines map[string]string) *server.Broker {
+	t.Helper()
 	t.Parallel()
 	s, err := server.Parse("a.xml", `<broker xmlns="http://activemq.apache.org/schema/core"
 		dataDirectory="`+t.TempDir()+`" schedulerSupport="true">`+elements+`<transportConnectors>
-		<transportConnector name="amqp" uri="amqp://127.0.0.1:0`+options+`"/>
+		<transportConnector name="amqp" uri="`+uri+`"/>
 		<transportConnector name="openwire" uri="tcp://127.0.0.1:0"/>
 		</transportConnectors></broker>`,
-		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true})
+		server.Options{Log: slog.New(slog.DiscardHandler), NoControl: true, Defines: defines})
 	must(t, err)
 	b, err := s.Start(context.Background())
 	must(t, err)
@@ -77,6 +82,11 @@ func dial(t *testing.T, b *server.Broker) *peer {
 	t.Helper()
 	conn, err := net.Dial("tcp", address(b, "amqp"))
 	must(t, err)
+	return newPeer(t, conn)
+}
+
+func newPeer(t *testing.T, conn net.Conn) *peer {
+	t.Helper()
 	t.Cleanup(func() { conn.Close() })
 	must(t, conn.SetDeadline(time.Now().Add(maxWait)))
 	return &peer{t: t, conn: conn, in: bufio.NewReader(conn), window: math.MaxInt32,

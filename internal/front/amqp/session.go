@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"hopwire/internal/front/amqp/codec"
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
 )
 
 // window is the broker's incoming and outgoing window. Link credit is what limits a client.
@@ -242,20 +244,34 @@ func (s *amqpSession) transmit(t *transfer, d *delivery) {
 func (s *amqpSession) sendWaiting() {
 	for len(s.waiting) > 0 && (s.peerWindow > 0 || s.waiting[0].flow != nil) {
 		w := s.waiting[0]
-		if w.flow == nil {
-			s.transmit(w.rest, w.delivery)
-			s.c.client.Session.Send(new(*w.rest))
-			if w.rest.first += w.rest.frames; w.rest.first < w.rest.total() {
-				return
-			}
+		if w.flow == nil && !s.sendPart(w.rest, w.delivery) {
+			return
 		}
 		s.waiting[0], s.waiting = waitingFrames{}, s.waiting[1:]
 		if w.flow != nil {
 			s.sendFlow(w.flow)
 		} else if w.rest.settled {
-			w.delivery.apply(codec.State{Outcome: codec.Accepted}, nil)
+			w.delivery.forget()
 		}
 	}
+}
+
+// sendPart sends the next frames of a delivery that has waited, and reports whether they are its
+// last. They are queued as a further delivery, so that they share the fate of the others when the
+// connection ends. At worst that makes the broker take an unsent message for a redelivered one.
+func (s *amqpSession) sendPart(rest *transfer, d *delivery) (complete bool) {
+	s.transmit(rest, d)
+	part := new(*rest)
+	rest.first += rest.frames
+	complete = rest.first == rest.total()
+	// The message's size was counted when it was dispatched.
+	of := &converter.Delivery{Consumer: d.Consumer, From: d.From, Message: &message.Message{ID: d.ID}}
+	if complete && rest.settled {
+		s.c.client.DeliverAndAck(part, of)
+	} else {
+		s.c.client.Deliver(part, of)
+	}
+	return complete
 }
 
 // dropWaiting gives back the deliveries of a consumer that the client has not received completely.
