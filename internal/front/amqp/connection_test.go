@@ -59,7 +59,8 @@ func TestNothingGetsPastTheLogin(t *testing.T) {
 	p := dial(t, b) // without SASL
 	p.write(pipelined())
 	p.expectHeader(codec.AMQPHeader)
-	if open := expect[*codec.Open](p); !bytes.Contains(open.Properties, []byte("establishment-failed")) {
+	open := expect[*codec.Open](p)
+	if !bytes.Contains(open.Properties, []byte("establishment-failed")) {
 		t.Errorf("got %+v", open)
 	}
 	p.wantError(expect[*codec.Close](p).Error, codec.UnauthorizedAccess, "")
@@ -167,7 +168,8 @@ func TestABadFrameIsAnsweredWithItsCause(t *testing.T) {
 		{raw("\x00\x53\x16\xc0\x03\x01\xa1\x00"), codec.DecodeError, "handle of detach is a string"},
 		{raw("\x00\x53\x16\x45"), codec.InvalidField, "detach needs the field handle"},
 		{raw(strings.Repeat("\x00", 200)), codec.DecodeError, "nested more than 32 deep"},
-		{raw("\x00\x53\x10\xc0\x12\x08\x40\x40\x40\x40\x40\x40\x40\xf0\x00\x00\x00\x05\xff\xff\xff\xff\x40"),
+		{raw("\x00\x53\x10\xc0\x12\x08\x40\x40\x40\x40\x40\x40\x40" +
+			"\xf0\x00\x00\x00\x05\xff\xff\xff\xff\x40"),
 			codec.DecodeError, "offered-capabilities of open: an array claims 4294967295"},
 		{frames(&open), codec.IllegalState, "open came out of turn"},
 		{frames(&codec.Begin{}), codec.IllegalState, "already has a session"},

@@ -257,7 +257,8 @@ func (c *connection) Deliver(d converter.Delivery) {
 	}
 	k.dispatched++
 	payload, err := mapping.Encode(d.Message, d.Redelivery, c.client.Loop().Wall())
-	if err != nil || k.credit == 0 || k.maxMessageSize > 0 && uint64(payload.Len()) > k.maxMessageSize {
+	tooLarge := k.maxMessageSize > 0 && uint64(payload.Len()) > k.maxMessageSize
+	if err != nil || k.credit == 0 || tooLarge {
 		c.client.Deliver(skipped, &d)
 		k.skip(&d, payload.Len(), err)
 		return

@@ -86,7 +86,8 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input []byte) {
 		input = append([]byte(codec.AMQPHeader), input...)
 		whole := readAll(t, bytes.NewReader(input))
-		if parts := readAll(t, iotest.OneByteReader(bytes.NewReader(input))); !slices.Equal(whole, parts) {
+		parts := readAll(t, iotest.OneByteReader(bytes.NewReader(input)))
+		if !slices.Equal(whole, parts) {
 			t.Fatalf("at once: %q\nbyte by byte: %q", whole, parts)
 		}
 	})

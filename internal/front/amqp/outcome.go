@@ -111,7 +111,9 @@ func (s *amqpSession) inRange(p *codec.Disposition) (found []*delivery) {
 				found = append(found, d)
 			}
 		}
-		slices.SortFunc(found, func(a, b *delivery) int { return cmp.Compare(a.id-p.First, b.id-p.First) })
+		slices.SortFunc(found, func(a, b *delivery) int {
+			return cmp.Compare(a.id-p.First, b.id-p.First)
+		})
 	}
 	return found
 }

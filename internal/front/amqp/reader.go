@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"io"
 	"math"
-	"strings"
 	"time"
 
 	"hopwire/internal/front/amqp/codec"
@@ -133,7 +132,8 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 // parseHeader passes on a protocol header, or the first bytes that cannot begin one.
 func (r *reader) parseHeader(buf []byte) (used int) {
 	header := string(buf[:min(len(buf), codec.FrameHeaderBytes)])
-	if len(header) < codec.FrameHeaderBytes && strings.HasPrefix("AMQP", header[:min(len(header), 4)]) {
+	n := min(len(header), len("AMQP"))
+	if len(header) < codec.FrameHeaderBytes && header[:n] == "AMQP"[:n] {
 		return 0
 	}
 	r.headerDue = false
@@ -248,7 +248,7 @@ func (r *reader) collect(a *arrival, part []byte) error {
 		a.err = codec.Errorf(codec.ResourceLimitExceeded, "the unfinished deliveries of a connection"+
 			" exceed %d bytes; send large messages one after the other", r.messageLimit)
 	}
-	if a.err != nil {
+	if refused := a.err != nil; refused {
 		r.unfinishedBytes -= len(a.payload)
 		a.payload = nil
 		return nil

@@ -69,10 +69,12 @@ func TestADurableSubscriptionLastsUntilItsLinkIsClosed(t *testing.T) {
 	publish(t, b, "topic://t", "kept")
 
 	byName := codec.Attach{Name: a.Name, Receiver: true}
-	dial(t, b).open("user", container("other")).refused(byName, codec.NotFound, "no durable subscription")
+	other := dial(t, b).open("user", container("other"))
+	other.refused(byName, codec.NotFound, "no durable subscription")
 	p = dial(t, b).open("user", container("c"))
 	link, answer := p.attach(byName)
-	if s := answer.Source; s.Address != "topic://t" || !bytes.Contains(s.Filters, []byte("n IS NULL")) {
+	s := answer.Source
+	if s.Address != "topic://t" || !bytes.Contains(s.Filters, []byte("n IS NULL")) {
 		t.Errorf("the source is %+v", s)
 	}
 	p.wantBodies(p.drain(link), "kept")

@@ -77,7 +77,9 @@ func AppendChar(b []byte, r rune) []byte {
 func AppendUUID(b []byte, id [16]byte) []byte { return append(append(b, codeUUID), id[:]...) }
 
 // AppendBinary appends a binary.
-func AppendBinary(b, data []byte) []byte { return append(AppendSize(b, Binary, len(data)), data...) }
+func AppendBinary(b, data []byte) []byte {
+	return append(AppendSize(b, Binary, len(data)), data...)
+}
 
 // AppendString appends a string. Bytes that are not UTF-8 become U+FFFD.
 func AppendString(b []byte, s string) []byte {

@@ -36,9 +36,9 @@ const (
 	Described
 )
 
-var typeNames = [...]string{"invalid", "null", "boolean", "ubyte", "ushort", "uint", "ulong", "byte",
-	"short", "int", "long", "float", "double", "decimal", "char", "timestamp", "uuid", "binary",
-	"string", "symbol", "list", "map", "array", "described type"}
+var typeNames = [...]string{"invalid", "null", "boolean", "ubyte", "ushort", "uint", "ulong",
+	"byte", "short", "int", "long", "float", "double", "decimal", "char", "timestamp", "uuid",
+	"binary", "string", "symbol", "list", "map", "array", "described type"}
 
 // String returns the type's name with its article, for an error message.
 func (t Type) String() string {

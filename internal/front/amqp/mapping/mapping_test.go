@@ -173,7 +173,8 @@ func TestCountsAndNestingAreLimited(t *testing.T) {
 		}
 	}
 	var in Inbound
-	if _, err := in.Convert(many.End(), 0, now); err == nil || !strings.Contains(err.Error(), "10000") {
+	_, err := in.Convert(many.End(), 0, now)
+	if err == nil || !strings.Contains(err.Error(), "10000") {
 		t.Errorf("got %v", err)
 	}
 }
