@@ -23,12 +23,16 @@ type consumer struct {
 	info           message.ConsumerInfo // its ID is zero until the broker is asked
 	presettled     bool
 	maxMessageSize uint64
-	defaultOutcome codec.State // for a delivery that is settled without one, or not at all
-	dispatched     int64       // by the broker
-	drain          bool        // the client has asked for it, and has not been answered
+	dispatched     int64 // by the broker
+	drain          bool  // the client has asked for it, and has not been answered
 	unsettled      int
 	keptBytes      int // see maxKeptBytes
 }
+
+// defaultOutcome applies to a delivery that is settled without an outcome, or is unsettled when the
+// client detaches its link. Qpid JMS asks for a failed delivery instead, but leaves the messages
+// that it has prefetched unsettled, so each short-lived consumer would raise their delivery-count.
+var defaultOutcome = codec.State{Outcome: codec.Released}
 
 // open implements role.
 func (k *consumer) open(a *codec.Attach) error {
@@ -43,13 +47,7 @@ func (k *consumer) open(a *codec.Attach) error {
 		return err
 	}
 	k.presettled, k.maxMessageSize = a.SenderMode == codec.Settled, a.MaxMessageSize
-	// A message that the application may never have seen is neither consumed nor dead-lettered.
-	k.defaultOutcome = codec.State{Outcome: codec.Modified, DeliveryFailed: true}
-	if asked := source.DefaultOutcome; asked.Outcome == codec.Released ||
-		asked.Outcome == codec.Modified && !asked.DeliveryFailed {
-		k.defaultOutcome = codec.State{Outcome: codec.Released}
-	}
-	source.DefaultOutcome = k.defaultOutcome
+	source.DefaultOutcome = defaultOutcome
 	source.Outcomes = []string{codec.Accepted.Symbol(), codec.Rejected.Symbol(),
 		codec.Released.Symbol(), codec.Modified.Symbol()}
 	k.answer.Source = source
@@ -184,8 +182,8 @@ func (k *consumer) close(closed bool) {
 		maps.DeleteFunc(s.unsettled, func(_ uint32, d *delivery) bool { return d.to == k })
 	}
 	s.dropWaiting(k)
-	if done := k.await(func(error) {}); k.presettled || k.defaultOutcome.DeliveryFailed {
-		c.client.CloseConsumer(id, done)
+	if done := k.await(func(error) {}); k.presettled || !k.detachCame {
+		c.client.CloseConsumer(id, done) // counts the unsettled deliveries as failed
 	} else {
 		c.client.Execute(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset},
 			done)

@@ -207,8 +207,7 @@ func (l *link) createNode(t *codec.Terminus, kind message.Kind) message.Destinat
 	policy := codec.BeginComposite(properties.Next(), codec.DeleteOnClose)
 	properties.Set(policy.End())
 	*t = codec.Terminus{Kind: t.Kind, Address: d.String(), Dynamic: true, Filters: t.Filters,
-		DefaultOutcome: t.DefaultOutcome, NodeProperties: properties.End(),
-		Capabilities: []string{capabilities[kind]}}
+		NodeProperties: properties.End(), Capabilities: []string{capabilities[kind]}}
 	l.dynamic = d
 	return d
 }

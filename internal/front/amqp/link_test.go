@@ -79,7 +79,7 @@ func TestOutcomes(t *testing.T) {
 		p.send(settle(p.message("m", 0).id, codec.State{Outcome: codec.Modified}))
 		p.send(settle(p.message("m", 0).id, codec.State{Outcome: codec.Modified, DeliveryFailed: true}))
 		p.send(settle(p.message("m", 1).id, codec.State{})) // the default outcome
-		m := p.message("m", 2)
+		m := p.message("m", 1)
 		if !m.header.Durable {
 			t.Errorf("a redelivery has the header %+v", m.header)
 		}
@@ -104,22 +104,20 @@ func TestUnsettledMessagesReturnHoweverALinkEnds(t *testing.T) {
 	b := start(t, "", "")
 	for name, end := range map[string]codec.Performative{"detach": &codec.Detach{},
 		"end": &codec.End{}, "close": &codec.Close{}} {
-		for count, outcome := range []codec.Descriptor{codec.Released, codec.Accepted} {
-			publish(t, b, name, "1", "2", "3")
-			p, a := connect(t, b), source(name)
-			a.Source.DefaultOutcome.Outcome = outcome // the broker does not agree to accepted
-			p.receiver(a, 3)
-			p.message("1", 0)
-			second := p.message("2", 0)
-			p.message("3", 0)
-			p.send(settle(second.id, accepted), end)
-			if got := p.read(); got.Descriptor() != end.Descriptor() {
-				t.Fatalf("%s is answered with %+v", name, got)
-			}
-			for _, m := range holds(t, b, name, "1 3") {
-				if m.header.DeliveryCount != uint32(count) {
-					t.Errorf("%s, default outcome %s: %+v", name, outcome, m.header)
-				}
+		publish(t, b, name, "1", "2", "3")
+		p, a := connect(t, b), source(name)
+		a.Source.DefaultOutcome = accepted
+		link, answer := p.attach(a)
+		if got := answer.Source.DefaultOutcome.Outcome; got != codec.Released {
+			t.Errorf("the default outcome is %s", got)
+		}
+		p.send(settle(p.drain(link)[1].id, accepted), end)
+		if got := p.read(); got.Descriptor() != end.Descriptor() {
+			t.Fatalf("%s is answered with %+v", name, got)
+		}
+		for _, m := range holds(t, b, name, "1 3") {
+			if (m.header.DeliveryCount == 0) != (name == "detach") {
+				t.Errorf("after %s: %+v", name, m.header)
 			}
 		}
 	}

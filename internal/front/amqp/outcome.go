@@ -121,7 +121,7 @@ func (s *amqpSession) inRange(p *codec.Disposition) (found []*delivery) {
 func (d *delivery) dispose(p *codec.Disposition, tx *transaction) {
 	outcome := p.State
 	if outcome.Outcome == 0 || outcome.Outcome == codec.Declared {
-		outcome = d.to.defaultOutcome
+		outcome = defaultOutcome
 	}
 	switch {
 	case d.tx != nil:
