@@ -20,6 +20,7 @@ type Conn struct {
 	Core    *broker.Connection // nil before the handshake is complete
 	// LinkStealing, if set before Up, allows it whatever the listener's options say.
 	LinkStealing bool
+	Paced        bool // for conn.Remote; set it before Up
 
 	closeLog *closeLog
 	socket   *transport.Conn
@@ -44,8 +45,8 @@ func (c *Conn) connect(out conn.Outbox, hopwireLevel int, duplex func(*message.B
 	o := c.Options
 	c.Core = o.Broker.Connect(out, broker.Remote{Address: c.remote, Connector: o.Name,
 		Protocol: c.protocol, HopwireLevel: hopwireLevel, Quota: o.Quota,
-		LinkStealing: o.LinkStealing || c.LinkStealing,
-		TLS:          c.socket.Encrypted(), PeerCertificates: c.socket.PeerCertificates()}, duplex)
+		LinkStealing: o.LinkStealing || c.LinkStealing, Paced: c.Paced,
+		TLS: c.socket.Encrypted(), PeerCertificates: c.socket.PeerCertificates()}, duplex)
 }
 
 // Receive implements session.Handler.

@@ -69,6 +69,9 @@ type Remote struct {
 	LinkStealing bool           // allowLinkStealing of the transport connector
 	Quota        *message.Quota // nil for no limits
 	TLS          bool           // the connection is encrypted
+	// Paced says that the protocol holds deliveries back although the prefetch has room, as MQTT's
+	// Receive Maximum does. ActiveMQ would have dispatched those, so they are not pending messages.
+	Paced bool
 	// PeerCertificates is the verified chain of the other side, leaf first. It is nil if the other
 	// side presented no certificate.
 	PeerCertificates []*x509.Certificate

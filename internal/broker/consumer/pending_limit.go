@@ -6,6 +6,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/trace"
+	"hopwire/internal/broker/usage"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -47,7 +48,8 @@ func (c *Consumer) addToBacklog(it dest.BacklogItem) {
 		c.backlog.Push(it)
 		return
 	}
-	if l.max == 0 {
+	limit := l.max + c.unusedPrefetch(it.Dest)
+	if limit == 0 {
 		c.discard(it)
 		return
 	}
@@ -56,10 +58,10 @@ func (c *Consumer) addToBacklog(it dest.BacklogItem) {
 	if t := it.Message.Expiration; t > 0 {
 		l.soonest = min(l.soonest, t)
 	}
-	if c.backlog.ReadyMessages() > min(l.max, max(1, l.eviction.ExpiredHighWater)) {
+	if c.backlog.ReadyMessages() > min(limit, max(1, l.eviction.ExpiredHighWater)) {
 		c.removeExpired()
 	}
-	for c.backlog.ReadyMessages() > l.max {
+	for c.backlog.ReadyMessages() > limit {
 		for _, it := range c.backlog.Evict(&l.eviction, &l.values) {
 			if it.Message.Expired(c.m.rt.Wall()) {
 				c.expire(it)
@@ -68,6 +70,16 @@ func (c *Consumer) addToBacklog(it dest.BacklogItem) {
 			}
 		}
 	}
+}
+
+// unusedPrefetch returns how many messages of the backlog do not count against its limit; see
+// conn.Remote.Paced. They count once half of the memory is used, so that they block no producer.
+func (c *Consumer) unusedPrefetch(topic *dest.Destination) int {
+	halfUsed := func(u *usage.Usage) bool { return u.Limit() > 0 && u.Used() >= u.Limit()/2 }
+	if !c.conn.Remote.Paced || halfUsed(topic.Usage) || halfUsed(c.m.dests.Memory) {
+		return 0
+	}
+	return max(0, c.topicPrefetch-c.topicInFlight)
 }
 
 func (c *Consumer) removeExpired() {

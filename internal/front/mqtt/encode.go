@@ -75,7 +75,7 @@ func (e *encoder) publication(d *delivery) (p publication) {
 		e.name, e.topic = name, topicName(name)
 	}
 	var isText bool
-	p.topic = e.topic
+	p.topic = lengthen(e.topic, d.Message)
 	p.payload, isText = payloadOf(d.Message)
 	if d.to.peer.version == v5 {
 		p.properties = appendMessageProperties(e.scratch[:0], d.Message, isText, d.to.virtual)

@@ -25,6 +25,7 @@ const (
 	// publishedProperty is the retain flag as published, which no broker removes.
 	publishedProperty   = "ActiveMQ.MQTT.Retain"
 	contentTypeProperty = "ActiveMQ.MQTT.ContentType"
+	topicProperty       = "ActiveMQ.MQTT.Topic" // see shorten
 	// listProperty has all user properties as JSON, [[name, value], ...], if a map of properties
 	// cannot hold them with their order.
 	listProperty = "ActiveMQ.MQTT.UserProperties"
@@ -77,8 +78,12 @@ func (r *reader) message(to topic, qos uint8, retain bool, props *properties, pa
 	default:
 		converter.SetText(m, payload)
 	}
-	if retain || props.present&^(1<<topicAlias) != 0 {
-		if refused := r.setProperties(m, baseProperties(qos, retain), props); refused != nil {
+	if long := len(to.name) > maxLevel; long || retain || props.present&^(1<<topicAlias) != 0 {
+		all := baseProperties(qos, retain)
+		if long {
+			all.Set(topicProperty, to.name)
+		}
+		if refused := r.setProperties(m, all, props); refused != nil {
 			return nil, refused
 		}
 	}

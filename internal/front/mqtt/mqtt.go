@@ -78,6 +78,7 @@ func configure(o transport.Options) (front.Acceptor, error) {
 	}
 	return func(c *front.Conn) (session.Codec, session.Handler) {
 		c.LinkStealing = true // the specification demands it
+		c.Paced = true
 		return codec{&s}, newConnection(c, &s).client
 	}, nil
 }

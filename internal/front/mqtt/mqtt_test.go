@@ -63,6 +63,18 @@ func TestNamesAreSwappedAsInActiveMQAndMapBackExactly(t *testing.T) {
 	star.Ping()
 }
 
+func TestATopicMayHaveALevelThatNoDestinationCould(t *testing.T) {
+	eachStrategy(t, func(_ *testing.T, b *testBroker) {
+		c := b.open(raw.Login{Version: 5})
+		c.Subscribe("a/+/c", 0)
+		long := "a/" + strings.Repeat("b", 65535-4) + "/c"
+		b.publish(raw.QoS1, long, "x")
+		c.Expect(c.Message(raw.QoS0, 0, long, "x"))
+		c.Send(c.Message(raw.QoS1, 1, strings.Repeat("a/", 3000), "x"))
+		c.ExpectStart(raw.PubAck, "\x00\x01\x90")
+	})
+}
+
 func TestALeadingWildcardDoesNotMatchDollarTopics(t *testing.T) {
 	b := start(t, "?transport.publishDollarTopics=true", "")
 	c := b.open(raw.Login{})
@@ -272,6 +284,29 @@ func TestRetainedMessagesFollowTheSubscriptionOptionsAndSurviveARestart(t *testi
 	c.Subscribe("r/+", 0)
 	c.Expect(c.Message(raw.QoS0|raw.Retain, 0, "r/a", "live"))
 	c.Ping()
+}
+
+func TestRetainedMessagesUseAtMostHalfOfTheMemory(t *testing.T) {
+	b := start(t, "", `<systemUsage><systemUsage><memoryUsage><memoryUsage limit="2 mb"/>
+		</memoryUsage></systemUsage></systemUsage>`)
+	c := b.open(raw.Login{})
+	c.Publish(raw.QoS1|raw.Retain, "small", "x")
+	for i := range 30 {
+		c.Publish(raw.QoS1|raw.Retain, fmt.Sprint("large/", i), strings.Repeat("x", 100_000))
+	}
+	c.Publish(raw.QoS1|raw.Retain, "last", "x")
+	c.Leave()
+	b.restart()
+	c = b.open(raw.Login{})
+	c.Subscribe("#", 0)
+	b.publish(raw.QoS1, "end", "")
+	count := map[bool]int{}
+	for first, body := c.Next(); first&raw.Retain != 0; first, body = c.Next() {
+		count[len(body) > 100]++
+	}
+	if count[false] != 2 || count[true] < 8 || count[true] > 10 {
+		t.Errorf("%d small and %d large messages are retained", count[false], count[true])
+	}
 }
 
 const virtualOption = "?transport.subscriptionStrategy=mqtt-virtual-topic-subscriptions"
@@ -570,9 +605,12 @@ func TestTheReceiveMaximumOfTheBrokerIsEnforced(t *testing.T) {
 }
 
 // A subscriber that acknowledges nothing must not make the front hold its messages, where they
-// would not count against the broker's memory limit.
+// would not count against the broker's memory limit. As in ActiveMQ, the limit of pending messages
+// only begins behind the prefetch.
 func TestDeliveriesThatCannotBeSentWaitInTheBroker(t *testing.T) {
-	b := start(t, "", "")
+	b := start(t, "", `<destinationPolicy><policyMap><policyEntries><policyEntry topic="&gt;">
+		<pendingMessageLimitStrategy><constantPendingMessageLimitStrategy limit="1000"/>
+		</pendingMessageLimitStrategy></policyEntry></policyEntries></policyMap></destinationPolicy>`)
 	c := b.open(raw.Login{Version: 5, Properties: "\x21" + raw.Short(1)})
 	c.Subscribe("t", 1)
 	b.numbers("t", 3000)

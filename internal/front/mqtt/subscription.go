@@ -154,7 +154,7 @@ func (c *connection) plan(q request) *mqttsession.Subscription {
 // hidesPrefix reports whether the prefix of virtual topics was added to a subscription's filter.
 func hidesPrefix(s *mqttsession.Subscription) bool {
 	filter, _ := cutShare(s.Filter)
-	return s.Topic != mqttsession.DestinationName(filter)
+	return s.Topic != mqttsession.DestinationName(shorten(filter))
 }
 
 // restore opens the consumer of a subscription that the session had before this connection. If the

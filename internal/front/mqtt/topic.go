@@ -1,6 +1,8 @@
 package mqtt
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -45,11 +47,45 @@ func (s *Settings) parseTopic(name string) topic {
 
 // destination returns the topic or wildcard that a topic name or filter stands for.
 func (s *Settings) destination(name string) message.Destination {
-	name = mqttsession.DestinationName(name)
+	name = mqttsession.DestinationName(shorten(name))
 	if s.virtual && !strings.HasPrefix(name, mqttsession.VirtualPrefix) {
 		name = mqttsession.VirtualPrefix + name
 	}
 	return message.Destination{Kind: message.Topic, Name: name}
+}
+
+// maxLevel is the longest level of a topic that is kept in the name of its destination.
+const maxLevel = 4000
+
+// shortMark begins what stands for a longer level.
+const shortMark = "sha256:"
+
+// shorten replaces the levels that no destination could hold by their hashes, so that filters still
+// match. The message carries the whole topic in topicProperty.
+func shorten(topic string) string {
+	if len(topic) <= maxLevel {
+		return topic
+	}
+	levels := strings.Split(topic, "/")
+	for i, level := range levels {
+		if len(level) > maxLevel {
+			levels[i] = fmt.Sprintf("%s%x", shortMark, sha256.Sum256([]byte(level)))
+		}
+	}
+	return strings.Join(levels, "/")
+}
+
+// lengthen is the inverse of shorten. A property that does not fit the topic is ignored.
+func lengthen(topic string, m *message.Message) string {
+	if !strings.Contains(topic, shortMark) {
+		return topic
+	}
+	value, _ := m.Property(topicProperty)
+	if whole, _ := value.(string); shorten(whole) == topic && printable(whole) == whole &&
+		!hasWildcard(whole) {
+		return whole
+	}
+	return topic
 }
 
 // topicName returns a valid topic name for any name of a destination.
