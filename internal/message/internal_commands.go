@@ -8,8 +8,9 @@ const SharedClientID = "$share"
 // SharedConsumerInfo opens one of several consumers of a durable subscription of SharedClientID.
 type SharedConsumerInfo struct{ *ConsumerInfo }
 
-// SendRetained gives an open consumer the retained messages of the topics that Topic matches, as far
-// as its user may read them. The consumer of a virtual topic's queue gets them through the queue.
+// SendRetained gives an open consumer the retained messages of the topics that Topic matches, as
+// far as its user may read them. The consumer of a virtual topic's queue gets them through the
+// queue.
 type SendRetained struct {
 	Header
 	Consumer ConsumerID

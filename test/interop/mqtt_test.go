@@ -143,7 +143,8 @@ func propertiesArrive(t *testing.T, from, to *broker.Broker) {
 	})
 	want := &paho.PublishProperties{CorrelationData: []byte{0xff, 0}, ContentType: "text/plain",
 		ResponseTopic: "re/ply", PayloadFormat: new(byte(1)), MessageExpiry: new(uint32(3600)),
-		User: paho.UserProperties{{Key: "z", Value: "1"}, {Key: "a", Value: "😀"}, {Key: "z", Value: "3"}}}
+		User: paho.UserProperties{{Key: "z", Value: "1"}, {Key: "a", Value: "😀"},
+			{Key: "z", Value: "3"}}}
 	if _, err := connect(from).Publish(ctx, &paho.Publish{Topic: "five/a,b?", QoS: 2,
 		Payload: []byte("😀"), Properties: want}); err != nil {
 		t.Fatal(err)
@@ -180,8 +181,8 @@ func (w *qos2Writer) run(c *raw.Client) {
 		out += message(raw.Dup, n)
 	}
 	for {
-		for ; w.next < w.total && len(w.sent) < qos2Window && !w.released[w.next%qos2Window+1]; w.next++ {
-			out, w.sent = out+message(0, w.next), append(w.sent, w.next)
+		for w.next < w.total && len(w.sent) < qos2Window && !w.released[w.next%qos2Window+1] {
+			out, w.sent, w.next = out+message(0, w.next), append(w.sent, w.next), w.next+1
 		}
 		_, _ = c.Write([]byte(out)) // the read fails too
 		first, body, err := c.TryNext()

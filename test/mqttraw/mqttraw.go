@@ -1,5 +1,5 @@
-// Package mqttraw is an MQTT client for tests that need control over every packet. It builds packets
-// from strings, and shares no code with the broker.
+// Package mqttraw is an MQTT client for tests that need control over every packet. It builds
+// packets from strings, and shares no code with the broker.
 package mqttraw
 
 import (
@@ -18,11 +18,23 @@ const maxWait = time.Minute
 
 // The first bytes of packets. A PUBLISH adds Retain and Dup to its QoS.
 const (
-	ConnAck, SubAck, UnsubAck       = 0x20, 0x90, 0xb0
-	QoS0, QoS1, QoS2, Retain, Dup   = 0x30, 0x32, 0x34, 1, 8
-	PubAck, PubRec, PubRel, PubComp = 0x40, 0x50, 0x62, 0x70
-	Subscribe, Unsubscribe          = 0x82, 0xa2
-	PingReq, PingResp, Disconnect   = 0xc0, 0xd0, 0xe0
+	ConnAck     = 0x20
+	SubAck      = 0x90
+	UnsubAck    = 0xb0
+	QoS0        = 0x30
+	QoS1        = 0x32
+	QoS2        = 0x34
+	Retain      = 1
+	Dup         = 8
+	PubAck      = 0x40
+	PubRec      = 0x50
+	PubRel      = 0x62
+	PubComp     = 0x70
+	Subscribe   = 0x82
+	Unsubscribe = 0xa2
+	PingReq     = 0xc0
+	PingResp    = 0xd0
+	Disconnect  = 0xe0
 )
 
 // Short encodes a number of two bytes.

@@ -14,7 +14,8 @@ import (
 // IsShared reports whether the subscription is a shared one.
 func (s *Durable) IsShared() bool { return s.Key.ClientID == message.SharedClientID }
 
-// Leave records that a consumer has left. Another consumer of a shared subscription takes its place.
+// Leave records that a consumer has left. Another consumer of a shared subscription takes its
+// place.
 func (s *Durable) Leave(c Consumer) {
 	switch {
 	case s.Consumer != c:

@@ -42,7 +42,9 @@ func (j *Journal) changeRecord(x *store.Op) {
 	r.changes++
 }
 
-func (o *op) changesRecord() bool { return o.Kind == store.PutRecord || o.Kind == store.DeleteRecord }
+func (o *op) changesRecord() bool {
+	return o.Kind == store.PutRecord || o.Kind == store.DeleteRecord
+}
 
 // supersedes reports whether o changes a record that a later op changes too.
 func (r *records) supersedes(o *op) bool { return o.changesRecord() && r.latest[o.Name] != o }

@@ -3,14 +3,14 @@
 // that is not due yet. It also maps MQTT's names to ActiveMQ's. Package front/mqtt speaks the
 // protocol, and is its only user.
 //
-// The messages of a session are in ordinary durable subscriptions or queues. A [Table] deletes these
-// when the session ends.
+// The messages of a session are in ordinary durable subscriptions or queues. A [Table] deletes
+// these when the session ends.
 //
 // # Life cycle
 //
 //  1. [Table.Open] gives a connection that has logged in its [Session], an old or a new one.
 //  2. The front reports subscriptions and packet ids to the Session.
-//  3. When the connection closes, the Table starts the timers for the will and the session's expiry.
+//  3. When the connection closes, the Table starts the timers for the will and the expiry.
 //
 // # Records
 //

@@ -101,7 +101,8 @@ func (s *Session) Subscription(filter string) *Subscription { return s.subscript
 // SubscriptionCount returns the number of subscriptions.
 func (s *Session) SubscriptionCount() int { return len(s.subscriptions) }
 
-// Subscribe adds a subscription. It may replace one that has the same Durable and Queue, or neither.
+// Subscribe adds a subscription. It may replace one that has the same Durable and Queue, or
+// neither.
 func (s *Session) Subscribe(sub *Subscription) {
 	s.add(sub)
 	s.put(subscriptionKey+sub.Filter, sub)

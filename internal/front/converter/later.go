@@ -12,8 +12,8 @@ type task struct {
 // Client. That may be at once. f may call the broker directly.
 func (c *Client) Later(f func()) { c.Execute(&task{run: f}, nil) }
 
-// HoldDeliveries asks the broker to deliver nothing more while on is true. It is for a Protocol that
-// keeps deliveries back, where the Session's limit does not count them.
+// HoldDeliveries asks the broker to deliver nothing more while on is true. It is for a Protocol
+// that keeps deliveries back, where the Session's limit does not count them.
 func (c *Client) HoldDeliveries(on bool) {
 	if c.holding != on {
 		if c.holding = on; !on {

@@ -212,8 +212,8 @@ func (c *connection) countDelivered(f *delivery) {
 	c.client.Execute(ack, nil)
 }
 
-// acknowledged executes a PUBACK, PUBREC or PUBCOMP. One that fits no delivery has no effect: it may
-// answer an earlier connection's PUBLISH, which is then sent again.
+// acknowledged executes a PUBACK, PUBREC or PUBCOMP. One that fits no delivery has no effect: it
+// may answer an earlier connection's PUBLISH, which is then sent again.
 func (c *connection) acknowledged(p *ackPacket) {
 	f := c.out.sent[p.id]
 	if f == nil {
@@ -246,8 +246,9 @@ func (c *connection) sendPubRel(id uint16) {
 	c.state.WhenStored(func() { c.send(&reply{kind: pubRel, id: id}) })
 }
 
-// resumeFlights continues the deliveries that an earlier connection left unfinished. A message keeps
-// its packet id when the broker dispatches it again. The id of one that will not come is released.
+// resumeFlights continues the deliveries that an earlier connection left unfinished. A message
+// keeps its packet id when the broker dispatches it again. The id of one that will not come is
+// released.
 func (c *connection) resumeFlights() {
 	o, all, now := &c.out, c.state.Flights(), c.client.Loop().Wall()
 	if len(all) == 0 {

@@ -82,7 +82,8 @@ func FuzzReader(f *testing.F) {
 }
 
 func FuzzMessageOfAnotherProtocol(f *testing.F) {
-	f.Add("a.*.>\x00\xff", "k\n", "\xed\xa0\x80", []byte("\x00\x00\x00\x01\xff"), byte(message.TextBody))
+	f.Add("a.*.>\x00\xff", "k\n", "\xed\xa0\x80", []byte("\x00\x00\x00\x01\xff"),
+		byte(message.TextBody))
 	f.Add("", listProperty, `[["\u0000"]]`, []byte{0xff}, byte(message.MapBody))
 	f.Add("a", contentTypeProperty, strings.Repeat("é", 40_000), []byte{}, byte(message.BytesBody))
 	f.Fuzz(func(t *testing.T, name, key, value string, content []byte, body byte) {

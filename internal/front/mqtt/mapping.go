@@ -48,7 +48,8 @@ func baseProperties(qos uint8, retain bool) primitive.Map {
 	return m
 }
 
-// plainProperties are the encoded properties of most messages, by QoS. All such messages share them.
+// plainProperties are the encoded properties of most messages, by QoS. All such messages share
+// them.
 var plainProperties = func() (all [3][]byte) {
 	for qos := range all {
 		raw, _ := primitive.AppendMap(nil, baseProperties(uint8(qos), false)) // a number cannot fail

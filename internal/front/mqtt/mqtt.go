@@ -7,8 +7,8 @@
 //	encode.go                                    the encoder
 //	mapping.go, topic.go                         MQTT's messages and names as those of JMS, and back
 //
-// State that outlives a connection belongs to the broker, in package mqttsession. docs/mqtt.md lists
-// the limits, and the differences from ActiveMQ.
+// State that outlives a connection belongs to the broker, in package mqttsession. docs/mqtt.md
+// lists the limits, and the differences from ActiveMQ.
 package mqtt
 
 import (

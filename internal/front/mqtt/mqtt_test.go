@@ -26,9 +26,10 @@ func TestAMessageHasTheLowerQoSOfPublisherAndSubscriber(t *testing.T) {
 					id++
 				}
 				c.Expect(c.Message(got, id, "a/b", "hello"))
-				if got == raw.QoS1 {
+				switch got {
+				case raw.QoS1:
 					c.Send(raw.Ack(raw.PubAck, id))
-				} else if got == raw.QoS2 {
+				case raw.QoS2:
 					c.Send(raw.Ack(raw.PubRec, id))
 					c.Expect(raw.Ack(raw.PubRel, id))
 					c.Send(raw.Ack(raw.PubComp, id))
@@ -513,7 +514,8 @@ func TestPropertiesCrossABridgeAndMapToJMS(t *testing.T) {
 	m := next()
 	z, _ := m.Property("z")
 	text, _ := m.Text()
-	got := fmt.Sprintln(text, m.ReplyTo.PhysicalName, m.CorrelationID, z, m.Expiration.Sub(m.Timestamp))
+	got := fmt.Sprintln(text, m.ReplyTo.PhysicalName, m.CorrelationID, z,
+		m.Expiration.Sub(m.Timestamp))
 	if want := fmt.Sprintln("€ re.ply base64:/wA= 3", 10*time.Minute); got != want {
 		t.Errorf("JMS gets %q, want %q", got, want)
 	}

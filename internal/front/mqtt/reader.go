@@ -76,10 +76,9 @@ func (r *reader) packet(buf []byte) (used, size int, err error) {
 		bad = f.end()
 	}
 	if bad != nil {
-		r.broken = true
-		r.add(&refusal{code: bad.code, text: "invalid " + k.String() + ": " + bad.text,
-			version: r.version})
-		return len(buf), 0, nil
+		r.broken, size = true, len(buf)
+		frame = &refusal{code: bad.code, text: "invalid " + k.String() + ": " + bad.text,
+			version: r.version}
 	}
 	if frame != nil {
 		r.add(frame)
