@@ -215,3 +215,33 @@ func TestACloseFrameIsAnsweredWhileMessagesAreBeingSent(t *testing.T) {
 		}
 	}
 }
+
+// The broker's close handshake must not read from the socket beside the session's reader. This
+// test needs the race detector.
+func TestAClientMayKeepSendingWhileTheBrokerCloses(t *testing.T) {
+	t.Parallel()
+	b := start(t, "ws")
+	for range 20 {
+		p := b.login("ws")
+		p.send("DISCONNECT\n\n\x00")
+		sent := make(chan struct{})
+		go func() {
+			defer close(sent)
+			for i := 0; i < 500 && p.Write(p.ctx, ws.MessageText, []byte("\n")) == nil; i++ {
+			}
+		}()
+		<-sent
+		if _, _, err := p.Read(p.ctx); ws.CloseStatus(err) != ws.StatusNormalClosure {
+			t.Errorf("it ended with %v", err)
+		}
+	}
+}
+
+func TestAMistakeInTheOptionsKeepsAConnectorClosedAndIsExplained(t *testing.T) {
+	t.Parallel()
+	b := start(t, "ws?websocket.allowedOrigins=a.example;b.example")
+	if len(b.Connectors()) != 0 {
+		t.Fatalf("open are %v", b.Connectors())
+	}
+	b.logs("is not a web site")
+}

@@ -8,18 +8,13 @@ import (
 	"io"
 	"net"
 	"slices"
-	"time"
 	"unicode/utf8"
 
 	ws "github.com/coder/websocket"
 )
 
-const (
-	// streamMessage is the largest message of the framing Stream.
-	streamMessage = 32 << 10
-	// closeTimeout is how long the peer has to answer a close frame.
-	closeTimeout = 2 * time.Second
-)
+// streamMessage is the largest message of the framing Stream.
+const streamMessage = 32 << 10
 
 // conn is the transport.MessageConn of a WebSocket. Closing the socket ends its reads and writes,
 // so they need no context.
@@ -112,11 +107,9 @@ func (c *conn) WriteMessage(p []byte) error {
 // Flush implements transport.MessageConn.
 func (c *conn) Flush() error { return c.socket.flush() }
 
-// CloseWrite sends a close frame, and closes the connection when the peer has answered it.
-func (c *conn) CloseWrite() error {
-	defer time.AfterFunc(closeTimeout, func() { _ = c.socket.Close() }).Stop()
-	return c.ws.Close(ws.StatusNormalClosure, "")
-}
+// CloseWrite sends a close frame. Read returns io.EOF when the peer has answered it. The library's
+// Close cannot be used, because it would read from the buffer at the same time as Read.
+func (c *conn) CloseWrite() error { return c.socket.sendClose() }
 
 // Close does not wait for the peer.
 func (c *conn) Close() error {

@@ -39,7 +39,7 @@ func OriginsOf(o transport.Options) (Origins, error) {
 			continue
 		}
 		site, ok := parseOrigin(text)
-		if !ok || strings.Contains(strings.TrimPrefix(site.host, "*."), "*") {
+		if !ok || strings.ContainsAny(strings.TrimPrefix(site.host, "*."), "*;") {
 			return out, message.Errorf(message.Protocol, "option %s: %.80q is not a web site; write"+
 				" it like https://shop.example.com or *.example.com", originsOption, text)
 		}

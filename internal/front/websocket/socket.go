@@ -14,6 +14,7 @@ type socket struct {
 
 	mu        sync.Mutex // held while writing
 	collected *[]byte    // nil unless output is collected
+	ended     bool       // a close frame has been sent, so further frames are dropped
 
 	pongMu  sync.Mutex
 	writing bool   // from collect to the end of flush
@@ -43,6 +44,9 @@ func (s *socket) collect() {
 func (s *socket) Write(p []byte) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.ended {
+		return len(p), nil
+	}
 	// The library closes the socket right after a close frame. Data may look like one, which only
 	// costs a write.
 	b, urgent := s.collected, len(p) > 0 && p[0] == finalClose
@@ -82,6 +86,15 @@ func (s *socket) flush() error {
 		return err
 	}
 	return s.WriteAll(pong)
+}
+
+// sendClose writes a close frame with the status 1000, normal closure. It must be called after
+// flush.
+func (s *socket) sendClose() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ended = true
+	return s.WriteAll([]byte{finalClose, 2, 0x03, 0xe8})
 }
 
 // onPing leaves a ping to the library, unless messages are being written: then flush answers it.
