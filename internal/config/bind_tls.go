@@ -45,28 +45,32 @@ func (b *Broker) FilesOf(n *Network) keystore.Files {
 type SSLContext struct {
 	Pos Pos
 	keystore.Files
+	// Optional is set if only connectors need the files that the broker can start without.
+	Optional bool
 }
 
 // SSLContexts returns the files of the connectors that use TLS. An <sslContext> that no connector
 // needs is not among them, so its files need not exist.
 func (b *Broker) SSLContexts() (out []SSLContext) {
-	add := func(at Pos, f keystore.Files) {
-		if !slices.ContainsFunc(out, func(c SSLContext) bool { return c.Files == f }) {
-			out = append(out, SSLContext{at, f})
+	add := func(at Pos, f keystore.Files, optional bool) {
+		if i := slices.IndexFunc(out, func(c SSLContext) bool { return c.Files == f }); i < 0 {
+			out = append(out, SSLContext{at, f, optional})
+		} else if !optional {
+			out[i].Optional = false
 		}
 	}
 	for _, t := range b.Transports {
 		if t.AutoStart && t.URI.Encrypted() {
-			add(b.tlsPos, b.TLS)
+			add(b.tlsPos, b.TLS, !t.URI.OnlyOpenWire())
 		}
 	}
 	for _, n := range b.Networks {
 		switch {
 		case !n.dialsTLS():
 		case n.TLS != nil:
-			add(n.Pos, *n.TLS)
+			add(n.Pos, *n.TLS, false)
 		default:
-			add(b.tlsPos, b.TLS)
+			add(b.tlsPos, b.TLS, false)
 		}
 	}
 	return out
@@ -160,12 +164,24 @@ func (b *builder) checkTLSOptions(u *URI, at Pos) {
 		switch name := tlsOptionName(o); {
 		case name == "needClientAuth" && u.TLS().NeedClientAuth:
 			b.Notice(at, Restricting, Unserved, "option %s of %s restricts access, but needs TLS", o.Name,
-				u).So("clients could connect without a certificate").Fix("change the scheme to ssl")
+				u).So("clients could connect without a certificate").
+				Fix("change the scheme to %s", withTLS(u.Scheme))
 		case name != "":
 			b.Harmless(at, "option %s of %s has no effect", o.Name, u).
 				So("it applies to TLS connections only")
 		}
 	}
+}
+
+// withTLS returns the scheme that serves the same protocol over TLS.
+func withTLS(scheme string) string {
+	switch {
+	case scheme == "tcp", scheme == "nio":
+		return "ssl"
+	case strings.HasSuffix(scheme, "ws"):
+		return scheme + "s"
+	}
+	return scheme + "+ssl"
 }
 
 // dnsScheme binds the scheme with which the peers of dns:// are dialled; "" is tcp.

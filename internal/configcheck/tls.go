@@ -25,6 +25,13 @@ func keyStores(b *config.Broker) (out []Finding) {
 					" user"
 				f.Fix = "correct the path, or check again on the broker's machine"
 			}
+			switch {
+			case used.Optional && err.Unreadable():
+				f.Consequence = "it is not checked, and the connectors with TLS are not opened on this" +
+					" machine as this user"
+			case used.Optional:
+				f.Level, f.Consequence = NotServed, "the connectors with TLS are not opened"
+			}
 			out = append(out, f)
 		}
 		for _, v := range c.Validities(now) {

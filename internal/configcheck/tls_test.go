@@ -29,6 +29,8 @@ func TestCheckSaysWhetherABridgeOverTLSWillConnect(t *testing.T) {
 			`^served: expiry: certificate "CN=b" .* expires in 10 days`},
 		{"ssl", ofA, mutual, strings.Replace(ofB, certs.Password, "secret", 1),
 			`^refused: key-store-invalid: key store [^ ]*: the password is wrong`},
+		{"ssl", ofA, "auto+" + mutual, strings.Replace(ofB, certs.Password, "secret", 1),
+			`^partly[^:]*: key-store-invalid: key store [^ ]*: the password is wrong`},
 	} {
 		from := a(strings.Replace(to("b", duplex), "tcp", c.dial, 1))
 		peer := b()

@@ -44,7 +44,8 @@ func openSSLContexts(c *config.Broker, log *slog.Logger) (*sslContexts, error) {
 	s := &sslContexts{log: log, files: []keystore.Files{c.TLS},
 		open: map[keystore.Files]*keystore.Context{}, first: make(chan struct{})}
 	for _, used := range c.SSLContexts() {
-		if _, err := s.get(used.Files); err != nil {
+		// A connector that needs optional files reports their error when it is opened.
+		if _, err := s.get(used.Files); err != nil && !used.Optional {
 			return nil, fmt.Errorf("%s: %w", used.Pos, err)
 		}
 	}
