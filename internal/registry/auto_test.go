@@ -46,7 +46,7 @@ func TestEachProtocolIsServedInEveryFormAndByAuto(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", url, err)
 			}
-			conn.Close(t.Context())
+			_ = conn.Close(t.Context())
 		}
 	}
 }

@@ -31,6 +31,7 @@ func (b *broker) upgrade(scheme, origin string, own []*certs.Identity, offered .
 	if origin != "" {
 		o.HTTPHeader.Set("Origin", origin)
 	}
+	//nolint:bodyclose // the library closes it
 	conn, response, err := ws.Dial(ctx, scheme+"://"+b.address(scheme)+"/any/path", o)
 	if response == nil {
 		b.t.Fatal(err)

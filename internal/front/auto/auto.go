@@ -46,8 +46,8 @@ func Protocol(all ...Candidate) front.Protocol {
 	}}
 }
 
-// enabledBy returns whether a value of auto.protocols includes a key. As in ActiveMQ, a name that is
-// not exactly a key enables nothing.
+// enabledBy returns whether a value of auto.protocols includes a key. As in ActiveMQ, a name that
+// is not exactly a key enables nothing.
 func enabledBy(list string) func(key string) bool {
 	keys := strings.Split(list, ",")
 	return func(key string) bool { return list == "" || slices.Contains(keys, key) }

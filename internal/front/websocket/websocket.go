@@ -34,7 +34,7 @@ type Subprotocol struct {
 // Protocol returns the protocol of a connector that serves these subprotocols. A client that names
 // none of them gets the first, as it gets STOMP from ActiveMQ.
 func Protocol(served ...Subprotocol) front.Protocol {
-	return front.Protocol{Name: "WebSocket", Select: func(o transport.Options) (front.Selector, error) {
+	selector := func(o transport.Options) (front.Selector, error) {
 		s := &server{served: served}
 		var err error
 		if s.origins, err = OriginsOf(o); err != nil {
@@ -48,7 +48,8 @@ func Protocol(served ...Subprotocol) front.Protocol {
 			s.choices = append(s.choices, front.Choice{Name: sub.Protocol.Name, Accept: accept})
 		}
 		return s.upgrade, nil
-	}}
+	}
+	return front.Protocol{Name: "WebSocket", Select: selector}
 }
 
 // server is one connector.
