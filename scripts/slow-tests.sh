@@ -4,6 +4,11 @@
 # If a helper makes the call, all tests of its package are selected.
 set -euo pipefail
 shopt -s nullglob
+if grep -rnE --include='*.go' --exclude='*_test.go' --exclude-dir=need --exclude-dir=node_modules \
+  'need\.(Slow|Quick)\(' . >&2; then
+  echo "slow-tests: call need.Slow only in _test.go files, or CI would not find the test" >&2
+  exit 1
+fi
 files=()
 for dir; do files+=("$dir"/*_test.go); done
 
