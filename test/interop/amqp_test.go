@@ -33,7 +33,7 @@ func dialAMQP(t *testing.T, b *broker.Broker, protocol string) *amqpClient {
 	conn, err := amqp.Dial(ctx, fmt.Sprint("amqp://127.0.0.1:", b.PortOf(protocol)),
 		&amqp.ConnOptions{SASLType: amqp.SASLTypeAnonymous()})
 	c.check(err)
-	t.Cleanup(func() { conn.Close() })
+	t.Cleanup(func() { _ = conn.Close() })
 	c.session, err = conn.NewSession(ctx, nil)
 	c.check(err)
 	return c
