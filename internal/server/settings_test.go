@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"reflect"
@@ -11,6 +13,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
 	"hopwire/internal/config/schema"
+	"hopwire/internal/front/amqp"
 	"hopwire/internal/front/mqtt"
 	"hopwire/internal/front/stomp"
 	"hopwire/internal/front/websocket"
@@ -96,46 +99,44 @@ func TestSupportedConnectorSettingsReachTheBridge(t *testing.T) {
 	}
 }
 
+// effect is what the options of a URI mean for the transport and for each protocol.
+type effect struct {
+	socket transport.Options
+	offer  wire.Offer
+	stomp  stomp.Settings
+	mqtt   mqtt.Settings
+	amqp   amqp.Settings
+	sites  websocket.Origins
+}
+
+func effectOf(t *testing.T, place, text string) (e effect) {
+	u, err := transport.ParseURI(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var errs [6]error
+	e.socket, errs[0] = transport.ParseOptions(u)
+	o := &e.socket
+	e.offer, errs[1] = wire.OfferOf(o.WireFormat)
+	e.stomp, errs[2] = stomp.SettingsOf(*o)
+	e.mqtt, errs[3] = mqtt.SettingsOf(*o)
+	e.amqp, errs[4] = amqp.SettingsOf(*o)
+	e.sites, errs[5] = websocket.OriginsOf(*o)
+	if err := errors.Join(errs[:]...); err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	if o.WireFormat, o.Protocol = nil, nil; place == "client" { // each side reads only its own fields
+		o.TLS.NeedClientAuth, o.TLS.WantClientAuth, o.TLS.CheckClientName = false, false, false
+	} else {
+		o.TLS.SkipServerName = false
+	}
+	return e
+}
+
 func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
-	type effect struct {
-		socket transport.Options
-		offer  wire.Offer
-		stomp  stomp.Settings
-		mqtt   mqtt.Settings
-		sites  websocket.Origins
-	}
-	of := func(place, text string) effect {
-		u, err := transport.ParseURI(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o, err := transport.ParseOptions(u)
-		if err != nil {
-			t.Fatal(err)
-		}
-		offer, err := wire.OfferOf(o.WireFormat)
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		ofStomp, err := stomp.SettingsOf(o)
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		sites, err := websocket.OriginsOf(o)
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		ofMQTT, err := mqtt.SettingsOf(o)
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		if o.WireFormat, o.Protocol = nil, nil; place == "client" { // each side reads only its own fields
-			o.TLS.NeedClientAuth, o.TLS.WantClientAuth, o.TLS.CheckClientName = false, false, false
-		} else {
-			o.TLS.SkipServerName = false
-		}
-		return effect{o, offer, ofStomp, ofMQTT, sites}
-	}
+	of := func(place, text string) effect { return effectOf(t, place, text) }
+	values := map[string]string{"defaultHeartBeat": "500,500", "transformer": "jms",
+		"subscriptionStrategy": "mqtt-virtual-topic-subscriptions"}
 	base := of("server", "ssl://h:1") // it has all options of tcp, and those of TLS
 	for _, place := range []string{"server", "client", "transport.", "wireFormat."} {
 		prefix := place
@@ -147,13 +148,7 @@ func TestSupportedURIOptionsChangeTheConnection(t *testing.T) {
 				continue // the reader removes the first, and the broker acts on the second
 			}
 			name := strings.Replace(a.Name, "*", "x", 1)
-			value := other(&a)
-			if name == "defaultHeartBeat" {
-				value = "500,500"
-			}
-			if name == "subscriptionStrategy" {
-				value = "mqtt-virtual-topic-subscriptions"
-			}
+			value := cmp.Or(values[name], other(&a))
 			set := of(place, "ssl://h:1?"+prefix+name+"="+value)
 			if ignored := set.socket.Ignored; len(ignored) > 0 && place == "client" {
 				t.Errorf("%s of a peer: the reader accepts it and dialling does not", name)
