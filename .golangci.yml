@@ -192,13 +192,21 @@ linters:
             hopwire/internal/front, hopwire/internal/store, hopwire/internal/persistence,
             hopwire/internal/registry, hopwire/internal/memlimit, hopwire/internal/message,
             hopwire/internal/policy, hopwire/internal/security, hopwire/internal/transport,
-            hopwire/internal/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire]
+            hopwire/internal/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire,
+            hopwire/internal/kahadb]
+        kahadb:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/kahadb/**"]
+          allow: [hopwire/internal/kahadb, hopwire/internal/broker/journal, hopwire/internal/store,
+            hopwire/internal/broker/plugin/scheduler, hopwire/internal/memlimit,
+            hopwire/internal/message, hopwire/internal/plural, hopwire/internal/policy,
+            hopwire/internal/selector, hopwire/internal/wire$, hopwire/openwire$]
         check:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
             hopwire/internal/broker/access, hopwire/internal/security/jaas,
-            hopwire/internal/tlsconfig,
+            hopwire/internal/tlsconfig, hopwire/internal/kahadb,
             hopwire/internal/store/disk, hopwire/internal/address, hopwire/internal/discovery,
             hopwire/internal/message, hopwire/internal/network, hopwire/internal/plural,
             hopwire/internal/policy]

@@ -1,0 +1,156 @@
+package kahadb
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// Source says where an ActiveMQ broker keeps its data.
+type Source struct {
+	Dir   string // the directory of <kahaDB> or <mKahaDB>
+	Index string // the indexDirectory of <kahaDB>; "" is Dir
+	// Multi selects mKahaDB, whose stores are the subdirectories of Dir and of Others.
+	Multi     bool
+	Others    []string // the directories that filtered adapters name for themselves
+	Scheduler string   // the scheduler's directory, which need not exist; may be ""
+}
+
+const (
+	decisionsDir   = "txStore" // of mKahaDB
+	schedulerIndex = "scheduleDB.data"
+)
+
+// otherDirs may be beside the stores of mKahaDB.
+var otherDirs = []string{decisionsDir, "data-archive", "lost+found", "tmp_storage"}
+
+// IsMulti reports whether mKahaDB has used a directory.
+func IsMulti(dir string) bool { return HasJournal(filepath.Join(dir, decisionsDir)) }
+
+// IsScheduler reports whether a directory is the store of ActiveMQ's scheduler.
+func IsScheduler(dir string) bool { return exists(filepath.Join(dir, schedulerIndex)) }
+
+// HasJournal reports whether a directory has journal files.
+func HasJournal(dir string) bool {
+	j, _ := listJournal(dir) // Find reports the error
+	return len(j.files) > 0
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// Files lists the journals of a Source.
+type Files struct {
+	Source    Source
+	stores    []*journal
+	decisions *journal // may be nil, as may jobs
+	jobs      *journal
+}
+
+// Find lists the journals of a source. Directories that do not exist have none.
+func Find(s Source) (*Files, error) {
+	f, dirs := &Files{Source: s}, []string{s.Dir}
+	var errs []error
+	list := func(dir string) *journal {
+		j, err := listJournal(dir)
+		if !errors.Is(err, fs.ErrNotExist) {
+			errs = append(errs, err)
+		}
+		if len(j.files) == 0 {
+			return nil
+		}
+		return j
+	}
+	if s.Multi {
+		var err error
+		dirs, err = storesBelow(append(dirs, s.Others...))
+		errs = append(errs, err)
+		f.decisions = list(filepath.Join(s.Dir, decisionsDir))
+	}
+	for _, dir := range dirs {
+		if j := list(dir); j != nil {
+			f.stores = append(f.stores, j)
+		}
+	}
+	if s.Scheduler != "" {
+		f.jobs = list(s.Scheduler)
+	}
+	return f, errors.Join(errs...)
+}
+
+// storesBelow returns the subdirectories that may be stores of mKahaDB. Their names come from
+// destinations, and long ones are cut at the front, so the other kinds are left out instead.
+func storesBelow(parents []string) (dirs []string, err error) {
+	for _, parent := range parents {
+		entries, err := os.ReadDir(parent)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		for _, e := range entries {
+			dir := filepath.Join(parent, e.Name())
+			if info, err := os.Stat(dir); err != nil || !info.IsDir() || IsScheduler(dir) ||
+				slices.Contains(otherDirs, e.Name()) {
+				continue
+			}
+			dirs = append(dirs, dir)
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs), nil
+}
+
+func (f *Files) all() []*journal {
+	return slices.DeleteFunc(append(slices.Clone(f.stores), f.decisions, f.jobs),
+		func(j *journal) bool { return j == nil })
+}
+
+// HasStore reports whether there is a journal of messages, and not only the scheduler's.
+func (f *Files) HasStore() bool { return len(f.stores) > 0 || f.decisions != nil }
+
+// Size returns the number of journal files and their bytes.
+func (f *Files) Size() (count int, bytes int64) {
+	for _, j := range f.all() {
+		count, bytes = count+len(j.files), bytes+j.bytes()
+	}
+	return count, bytes
+}
+
+// Dirs returns the directories in which a running ActiveMQ has a lock file.
+func (f *Files) Dirs() []string {
+	dirs := []string{f.Source.Dir}
+	for _, j := range f.all() {
+		if j.dir != f.Source.Dir {
+			dirs = append(dirs, j.dir)
+		}
+	}
+	return dirs
+}
+
+func (f *Files) indexOf(j *journal) string {
+	if f.Source.Multi {
+		return filepath.Join(j.dir, indexName)
+	}
+	return filepath.Join(cmp.Or(f.Source.Index, j.dir), indexName)
+}
+
+// Fingerprint returns a text that changes whenever ActiveMQ starts or stops on the files, and does
+// not when they are copied. The head of an index has the time and a counter.
+func (f *Files) Fingerprint() string {
+	h := sha256.New()
+	for _, j := range f.stores {
+		_, _ = fmt.Fprintln(h, j.files)
+		if index, _, err := openRegular(f.indexOf(j)); err == nil {
+			_, _ = io.CopyN(h, index, pageFileHead) // Read reports an unreadable index
+			index.Close()
+		}
+	}
+	return fmt.Sprintf("%x", h.Sum(nil)[:16])
+}
