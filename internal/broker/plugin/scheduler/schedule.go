@@ -72,6 +72,13 @@ func parseSchedule(m *message.Message) (s schedule, err error) {
 	return s, nil
 }
 
+// Check returns why a send with the schedule of a message would be refused, and whether the
+// schedule has a cron entry. It is for jobs that do not come from a send.
+func Check(m *message.Message) (hasCron bool, err error) {
+	s, err := parseSchedule(m)
+	return s.cron != nil, err
+}
+
 // duration reads a property in ms.
 func duration(m *message.Message, name string) (int64, error) {
 	ms, _, err := number(m, name)

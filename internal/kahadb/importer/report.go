@@ -1,0 +1,65 @@
+package importer
+
+import (
+	"fmt"
+	"strings"
+
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+)
+
+// Report says what an import has stored, or what a dry run has found.
+type Report struct {
+	Items []Item
+	// Messages counts the messages of queues and topics; one that several subscriptions await counts
+	// once. Prepared counts transactions.
+	Messages, Subscriptions, Prepared, Jobs int64
+
+	Warnings []string
+	// Skipped describes the first of the SkippedCount places of damage whose loss was accepted.
+	Skipped      []string
+	SkippedCount int
+}
+
+// Item is one line of a Report: a destination, a subscription, a transaction, or the scheduled
+// messages of a destination.
+type Item struct {
+	Name     string
+	Messages int64
+	Note     string // may be ""
+	// Files are the numbers of the journal files in Dir that the item keeps ActiveMQ from deleting.
+	Files []uint32
+	Dir   string
+}
+
+// Summary returns the totals as one line.
+func (r *Report) Summary() string {
+	return fmt.Sprintf("%s, %s, %s, %s", plural.Of(r.Messages, "message"),
+		plural.Of(r.Subscriptions, "durable subscription"),
+		plural.Of(r.Prepared, "prepared transaction"), plural.Of(r.Jobs, "scheduled message"))
+}
+
+// FileRanges returns the numbers of the item's files in the form "1-3, 7".
+func (i *Item) FileRanges() string {
+	var ranges []string
+	for files := i.Files; len(files) > 0; {
+		n := 1
+		for n < len(files) && files[n] == files[n-1]+1 {
+			n++
+		}
+		text := fmt.Sprint(files[0])
+		if n > 1 {
+			text += fmt.Sprint("-", files[n-1])
+		}
+		ranges, files = append(ranges, text), files[n:]
+	}
+	return strings.Join(ranges, ", ")
+}
+
+func (r *Report) warn(format string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+func subscriptionName(clientID, name string, to message.Destination) string {
+	return fmt.Sprintf("subscription %s:%s to %s", clientID, name, to)
+}

@@ -1,0 +1,129 @@
+package importer
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	"hopwire/internal/kahadb"
+	jt "hopwire/internal/kahadb/journaltest"
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+	"hopwire/internal/store/disk"
+)
+
+var queue = message.Destination{Kind: message.Queue, Name: "Q"}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func find(t testing.TB, dir string) *kahadb.Files {
+	files, err := kahadb.Find(kahadb.Source{Dir: dir})
+	must(t, err)
+	return files
+}
+
+// imported returns a directory in which one message has been imported.
+func imported(t *testing.T) string {
+	dir := t.TempDir()
+	jt.Write(t, dir, map[int][]byte{1: jt.File(jt.Tx{}.Add(jt.Message(queue, 1, "a")))})
+	_, err := Run(t.Context(), find(t, dir), Options{Dir: dir})
+	must(t, err)
+	return dir
+}
+
+func TestAnImportThatWasKilledAtAnyStepEndsInOneWholeStore(t *testing.T) {
+	parts := []string{"db", formatName, receiptName}
+	for moved := range len(parts) + 1 {
+		dir := imported(t)
+		work := filepath.Join(dir, workDir)
+		must(t, os.Mkdir(work, 0o700))
+		for _, name := range parts[moved:] {
+			must(t, move(dir, work, name))
+		}
+		must(t, Tidy(dir))
+		if committed := moved >= 2; committed != disk.Exists(dir) {
+			t.Fatalf("after %d moves, the store exists: %t", moved, !committed)
+		}
+		if StateOf(dir, find(t, dir)) == Pending {
+			_, err := Run(t.Context(), find(t, dir), Options{Dir: dir})
+			must(t, err)
+		}
+		st, err := disk.Open(t.Context(), disk.Options{Dir: dir})
+		must(t, err)
+		page, err := st.Page(store.PageRequest{Dest: 1, From: 1, To: 100})
+		must(t, errors.Join(err, st.Close()))
+		if state := StateOf(dir, find(t, dir)); len(page) != 1 || state != Imported || exists(work) {
+			t.Errorf("after %d moves: %d messages, state %d", moved, len(page), state)
+		}
+	}
+}
+
+func TestDataIsImportedOnlyOnce(t *testing.T) {
+	remove := func(dir string, names ...string) {
+		for _, name := range names {
+			must(t, os.RemoveAll(filepath.Join(dir, name)))
+		}
+	}
+	runAgain := func(dir string) { jt.Write(t, dir, map[int][]byte{2: jt.File(jt.Trace())}) }
+	for name, c := range map[string]struct {
+		change func(dir string)
+		want   State
+	}{
+		"run again":     {runAgain, Changed},
+		"store deleted": {func(dir string) { remove(dir, "db", formatName) }, StoreDeleted},
+		"both":          {func(dir string) { remove(dir, "db", formatName); runAgain(dir) }, Pending},
+		"format lost":   {func(dir string) { remove(dir, formatName, receiptName) }, Unrelated},
+	} {
+		dir := imported(t)
+		c.change(dir)
+		if got := StateOf(dir, find(t, dir)); got != c.want {
+			t.Errorf("%s: state %d, want %d", name, got, c.want)
+		}
+		_, err := Run(t.Context(), find(t, dir), Options{Dir: dir})
+		refused := c.want == Changed || c.want == Unrelated
+		if refused != errors.Is(err, ErrStoreExists) {
+			t.Errorf("%s: an import by hand: %v", name, err)
+		}
+	}
+}
+
+// BenchmarkImport imports a million messages of 1 KiB. Run it alone, for the peak memory.
+func BenchmarkImport(b *testing.B) {
+	const files, perFile = 40, 25_000
+	dir, body := b.TempDir(), []byte(strings.Repeat("x", 1024))
+	for f := range files {
+		var records []jt.Record
+		for i := range perFile {
+			n := f*perFile + i
+			for k := range body { // so that it does not compress
+				body[k] = byte((n*1024 + k) * (n + k*k) * 2654435761 >> 17)
+			}
+			records = append(records, jt.Tx{}.Add(jt.Message(queue, int64(n), string(body))))
+		}
+		jt.Write(b, dir, map[int][]byte{f + 1: jt.File(records...)})
+		runtime.GC()
+	}
+	cpu := func() (usage syscall.Rusage, seconds float64) {
+		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+		return usage, float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e9
+	}
+	_, before := cpu()
+	for b.Loop() {
+		report, err := Run(b.Context(), find(b, dir), Options{Dir: b.TempDir()})
+		if must(b, err); report.Messages != files*perFile {
+			b.Fatal(report.Summary())
+		}
+	}
+	usage, after := cpu()
+	b.ReportMetric((after-before)/float64(b.N), "cpu-s/op")
+	b.ReportMetric(float64(usage.Maxrss)/1000, "peak-MB") // Linux counts in KB
+}
