@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hopwire/internal/config/schema"
+	"hopwire/internal/config/spring"
 )
 
 // bean is an element that was checked against the schema, so all its values have valid syntax.
@@ -14,7 +15,8 @@ type bean struct {
 	values map[string]setting
 	props  map[string][]*bean
 	compat int
-	label  string // the name of an open element, as written
+	label  string       // the name of an open element, as written
+	node   *spring.Node // of an open element, whose content is not bound
 	// foreign are the properties that hold a Java class, which has been reported.
 	foreign map[string]bool
 }

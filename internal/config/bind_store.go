@@ -36,6 +36,7 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 		p.TempDirectory = b.directory(s, "directory")
 	}
 	if !p.Memory {
+		p.KahaDB = b.kahaDBPaths(n, filepath.Join(data, name))
 		b.keepFormerStore(n, &p)
 		b.checkTempStoreOverlap(n, &p, name, data)
 	}

@@ -89,6 +89,9 @@ func (b *builder) bean(n *spring.Node, el *schema.Element) *bean {
 	if !strings.HasSuffix(el.Name, "NetworkConnector") { // those are reported as Broker.Unserved
 		b.use(n.Pos, el.Status, "<"+el.Name+">", el.Gap)
 	}
+	if el.Open {
+		out.node = n
+	}
 	if n.IsSpring("bean") {
 		b.viaBean[out] = true
 		_, settings := b.doc.Definition(n)

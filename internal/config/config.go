@@ -202,6 +202,7 @@ type Persistence struct {
 	PurgeRecoveredXA string
 	// LockKeepAlive is how often the master checks that it still holds the store's lock; 0 is never.
 	LockKeepAlive time.Duration
+	KahaDB        *KahaDBPaths // nil with Memory
 }
 
 // TempStoreDir returns the directory of the temp store for a broker name.

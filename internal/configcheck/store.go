@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hopwire/internal/config"
-	"hopwire/internal/plural"
 	"hopwire/internal/store/disk"
 )
 
@@ -40,7 +39,7 @@ func Store(b *config.Broker, beside []string) (out []Finding) {
 			Consequence: "the store " + dir + " is emptied at every start",
 			Fix:         "remove the attribute if messages must survive a restart"})
 	}
-	out = slices.Concat(out, kahaDBData(dir), renamedStores(b.Name, dir, beside))
+	out = slices.Concat(out, kahaDBData(b, dir), renamedStores(b.Name, dir, beside))
 	for i := range out {
 		out[i].Level, out[i].Pos = Risk, b.Pos
 	}
@@ -74,33 +73,6 @@ func Writable(dir string) error {
 		}
 		return fmt.Errorf("cannot create the store directory %s (%s: %w)", dir, existing, err)
 	}
-}
-
-// kahaDBData finds ActiveMQ's journal files in the store's directory.
-func kahaDBData(dir string) []Finding {
-	entries, _ := os.ReadDir(dir) // a start reports a directory that cannot be read
-	count, size := 0, int64(0)
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "db-") && strings.HasSuffix(e.Name(), ".log") {
-			count++
-			if info, err := os.Stat(filepath.Join(dir, e.Name())); err == nil {
-				size += info.Size()
-			}
-		}
-	}
-	if count == 0 {
-		return nil
-	}
-	amount := fmt.Sprintf("%d MiB", size>>20)
-	if size < 1<<20 {
-		amount = fmt.Sprintf("%d KiB", (size+1<<10-1)>>10)
-	}
-	return []Finding{{Rule: KahaDBData,
-		Text: fmt.Sprintf("the directory %s has %s (%s)", dir, plural.Of(count, "KahaDB journal"),
-			amount),
-		Consequence: "Hopwire does not read KahaDB's files, so messages in them are not delivered",
-		Fix: "move the messages with hopwire drain while ActiveMQ still runs; once nothing in them" +
-			" is needed, delete db-*.log, db.data and db.redo"}}
 }
 
 // maxRenamedStores is how many stores of other names a finding lists.

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"hopwire/internal/config"
+	"hopwire/internal/kahadb"
 	"hopwire/internal/memlimit"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
@@ -26,6 +27,10 @@ type Params struct {
 	MaxOpenFiles int    // 0 selects the store's default
 	NoWait       bool   // fail if the store is in use, instead of waiting as a slave
 	Log          *slog.Logger
+	// KahaDB is ActiveMQ's data, which a new disk store imports. DeleteAll
+	// (deleteAllMessagesOnStartup) limits that to the scheduled messages.
+	KahaDB    kahadb.Source
+	DeleteAll bool
 
 	// OnWait reports that the broker waits as a slave. line names the store and its holder.
 	OnWait func(line string)
@@ -41,6 +46,7 @@ func Disk(ctx context.Context, p Params) (store.Store, error) {
 		Dir: p.Dir, LimitBytes: p.LimitBytes, MaxOpenFiles: p.MaxOpenFiles, NoWait: p.NoWait,
 		LockKeepAlive: p.Config.LockKeepAlive, Shrink: memlimit.Available().Shrink(),
 		OnWait: p.OnWait, OnFull: p.OnFull, OnFatal: p.OnFatal,
+		Prepare:   func() error { return importKahaDB(ctx, p) },
 		OnSpace:   func() { p.Log.Warn("the store has space again") },
 		OnWarning: func(line string) { p.Log.Warn(line) },
 	})

@@ -24,7 +24,7 @@ func (s *Setup) Repair(ctx context.Context) (*repair.Report, error) {
 	if whole, err := filepath.Abs(dir); err == nil {
 		dir = whole
 	}
-	if owner := foreignOwner(dir); owner != "" {
+	if owner := ForeignOwner(dir); owner != "" {
 		return nil, fmt.Errorf("%w: store %s belongs to user %s, who could not open files created by"+
 			" root; repair it as that user: sudo -u %s hopwire repair %s", ErrRefused, dir, owner, owner,
 			s.File())
@@ -40,9 +40,9 @@ func (s *Setup) Repair(ctx context.Context) (*repair.Report, error) {
 	return r, err
 }
 
-// foreignOwner returns the owner of dir if this process runs as root and another user owns dir, and
+// ForeignOwner returns the owner of dir if this process runs as root and another user owns dir, and
 // otherwise "". That user could not open files that root creates there.
-func foreignOwner(dir string) string {
+func ForeignOwner(dir string) string {
 	info, err := os.Stat(dir)
 	if err != nil || os.Geteuid() != 0 {
 		return ""

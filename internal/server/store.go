@@ -35,6 +35,7 @@ func (s *Setup) openStore(slave *slave, c *config.Broker,
 	}
 	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
 		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
+		KahaDB: settings.KahaDB(c), DeleteAll: c.DeleteAllMessagesOnStartup,
 		Log: s.options.Log, OnWait: slave.wait, OnFull: slave.full, OnFatal: fatal})
 	err = slave.end(err)
 	if err != nil {

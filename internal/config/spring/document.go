@@ -86,6 +86,9 @@ func (d *Document) Named(id string) *Node {
 	return n
 }
 
+// Peek is Named, but the bean does not count as Used.
+func (d *Document) Peek(id string) *Node { return d.named[id] }
+
 // Used reports whether a top-level bean was read: as a source of placeholders, or through Named.
 func (d *Document) Used(n *Node) bool { return d.used[n] }
 

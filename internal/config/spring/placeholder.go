@@ -46,6 +46,14 @@ func (d *Document) Resolve(text string, at finding.Pos) (string, bool) {
 	return "", false
 }
 
+// TryResolve is Resolve for a value whose failure is not a problem of the file.
+func (d *Document) TryResolve(text string) (string, bool) {
+	quiet := *d.resolver
+	quiet.log = new(finding.Log)
+	value, err := quiet.resolve(text, finding.Pos{})
+	return value, err == nil
+}
+
 // ResolveAsFirstRelease gives the value that Hopwire's first release gave a text, so that a store
 // which that release created can be found. It read no imports, let property files win over the
 // environment, and did not know the JVM's properties.

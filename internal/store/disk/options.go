@@ -23,6 +23,10 @@ type Options struct {
 	NoWait bool
 	OnWait func(line string)
 
+	// Prepare is called with the directory locked, before the store is opened or created. Its error
+	// ends Open.
+	Prepare func() error
+
 	// LockKeepAlive is how often the open store checks that it still holds its lock; 0 is never. A
 	// lost lock is fatal. An Open that had to wait for the lock waits this much longer, so that the
 	// previous holder has noticed. It has no effect if FS is set.

@@ -86,6 +86,11 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if s.lock, err = o.acquire(ctx); err != nil {
 		return nil, err
 	}
+	if o.Prepare != nil {
+		if err = o.Prepare(); err != nil {
+			return nil, errors.Join(err, s.lock.Close())
+		}
+	}
 	if err = s.open(ctx, fs); err != nil {
 		s.unlockUnlessFailed()
 		// readError has already added the remedy to those

@@ -1,0 +1,54 @@
+package configcheck
+
+import (
+	"fmt"
+
+	"hopwire/internal/config"
+	"hopwire/internal/kahadb"
+	"hopwire/internal/kahadb/importer"
+	"hopwire/internal/plural"
+	"hopwire/internal/settings"
+)
+
+const deleteKahaDB = "delete db-*.log, db.data and db.redo"
+
+// kahaDBData finds ActiveMQ's journal files in the store's directory, and says what a start does
+// with them.
+func kahaDBData(b *config.Broker, dir string) []Finding {
+	files, _ := kahadb.Find(settings.KahaDB(b)) // a start reports a directory that cannot be read
+	count, size := files.Size()
+	amount := fmt.Sprintf("%d MiB", size>>20)
+	if size < 1<<20 {
+		amount = fmt.Sprintf("%d KiB", (size+1<<10-1)>>10)
+	}
+	f := Finding{Rule: KahaDBData, Text: fmt.Sprintf("the directory %s has %s (%s)", files.Source.Dir,
+		plural.Of(count, "KahaDB journal"), amount)}
+	const drain = "run ActiveMQ on a copy of them, and move its messages with hopwire drain; then " +
+		deleteKahaDB
+	switch importer.StateOf(dir, files) {
+	case importer.NoData:
+		return nil
+	case importer.Pending:
+		f.Consequence = "the first start imports their messages, and leaves the files unchanged"
+		f.Fix = "leave disk space for a copy of the messages; hopwire import --dry-run lists them"
+		if b.DeleteAllMessagesOnStartup {
+			f.Consequence = "only scheduled messages are imported, because of deleteAllMessagesOnStartup"
+			f.Fix = "remove that attribute before the first start if you need the others"
+		}
+	case importer.Imported:
+		f.Consequence = "they have been imported, and ActiveMQ would deliver their messages again"
+		f.Fix = "once you need no backup of them, " + deleteKahaDB
+	case importer.Changed:
+		f.Consequence = "ActiveMQ has run on them since the import, and what it has stored since" +
+			" is not delivered"
+		f.Fix = drain
+	case importer.StoreDeleted:
+		f.Consequence = "they were imported into a store that is gone, so the broker starts empty"
+		f.Fix = "run hopwire import before the start to get all their messages again, or " +
+			deleteKahaDB
+	case importer.Unrelated:
+		f.Consequence = "they are not imported, because the directory already has a Hopwire store"
+		f.Fix = "if they have messages that you need, " + drain
+	}
+	return []Finding{f}
+}

@@ -1,0 +1,65 @@
+package persistence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"hopwire/internal/kahadb"
+	"hopwire/internal/kahadb/importer"
+)
+
+// importKahaDB imports ActiveMQ's data if the store's directory has some, and no store. It runs
+// with the directory locked, so a slave imports only when it takes over.
+func importKahaDB(ctx context.Context, p Params) error {
+	if err := importer.Tidy(p.Dir); err != nil {
+		return fmt.Errorf("store %s: cannot clean up after an interrupted import: %w", p.Dir, err)
+	}
+	files, err := kahadb.Find(p.KahaDB)
+	switch state := importer.StateOf(p.Dir, files); {
+	case err != nil && !importer.HasStore(p.Dir):
+		return fmt.Errorf("store %s: cannot look for KahaDB data to import: %w", p.Dir, err)
+	case state != importer.Pending:
+		return nil
+	}
+	log := p.Log.With("folder", p.Dir)
+	log.Info("importing KahaDB data")
+	report, err := importer.Run(ctx, files, importer.Options{Dir: p.Dir, Locked: true,
+		OnlyJobs: p.DeleteAll,
+		Progress: func(line string) { log.Info("importing KahaDB data", "progress", line) }})
+	if _, damaged := errors.AsType[*kahadb.Damage](err); damaged {
+		return fmt.Errorf("cannot import KahaDB data: %w; restore the file, or import the rest with:"+
+			" hopwire import --accept-loss %s", err, importArguments(p.KahaDB, p.Dir))
+	} else if err != nil {
+		return fmt.Errorf("cannot import the KahaDB data in %s: %w", p.Dir, err)
+	}
+	for _, item := range report.Items {
+		log.Info("imported", "what", item.Name, "messages", item.Messages)
+	}
+	for _, line := range report.Warnings {
+		log.Warn(line)
+	}
+	log.Info("imported KahaDB data", "total", report.Summary())
+	return nil
+}
+
+// importArguments returns the arguments with which hopwire import reads a source, quoted for a
+// shell.
+func importArguments(s kahadb.Source, to string) string {
+	quote := func(path string) string { return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'" }
+	text := quote(s.Dir) + " --scheduler none"
+	if kahadb.HasJournal(s.Scheduler) {
+		text = quote(s.Dir) + " --scheduler " + quote(s.Scheduler)
+	}
+	if to != s.Dir {
+		text += " --to " + quote(to)
+	}
+	if s.Index != "" {
+		text += " --index " + quote(s.Index)
+	}
+	for _, dir := range s.Others {
+		text += " --also " + quote(dir)
+	}
+	return text
+}
