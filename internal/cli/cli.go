@@ -65,6 +65,7 @@ type grammar struct {
 	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward an orphaned durable subscription."`
 
 	Drain  messaging.Drain `cmd:"" help:"Move the queues of a running broker to a Hopwire broker."`
+	Import importCommand   `cmd:"" help:"Import the KahaDB data of a stopped ActiveMQ broker."`
 	Repair repairCommand   `cmd:"" help:"Rebuild the damaged store of a stopped broker."`
 
 	Sim simCommand `cmd:"" help:"Test a network under simulated faults, or run a script."`

@@ -16,17 +16,17 @@ const noEncryption = "Hopwire has no equivalent, but reads values that ActiveMQ 
 // activeMQCommands maps ActiveMQ's commands to their equivalents. A user may follow a hint without
 // reading further, so no hint names a command that deletes messages.
 var activeMQCommands = map[string]string{
-	"bstat":   "use hopwire status for brokers, and hopwire explain for waiting messages",
-	"dstat":   "use hopwire status to list destinations",
-	"query":   "use hopwire status to list brokers, bridges and destinations",
-	"restart": "use hopwire stop, which waits until the broker has exited, then hopwire start FILE",
-	"console": "use hopwire start FILE, which runs in the foreground",
-	"create":  "use hopwire init DIR to write a new configuration",
-	"export":  "Hopwire has no export, but hopwire browse QUEUE prints messages and keeps them",
-	"encrypt": noEncryption,
-	"decrypt": noEncryption,
-	"journal-audit": "Hopwire does not read KahaDB journals; use hopwire drain to move messages" +
-		" from the running ActiveMQ broker",
+	"bstat": "use hopwire status for brokers, and hopwire explain for waiting messages",
+	"dstat": "use hopwire status to list destinations",
+	"query": "use hopwire status to list brokers, bridges and destinations",
+	"restart": "use hopwire stop, which waits until the broker has exited, then hopwire" +
+		" start FILE",
+	"console":       "use hopwire start FILE, which runs in the foreground",
+	"create":        "use hopwire init DIR to write a new configuration",
+	"export":        "Hopwire has no export, but hopwire browse QUEUE prints messages and keeps them",
+	"encrypt":       noEncryption,
+	"decrypt":       noEncryption,
+	"journal-audit": "use hopwire import --dry-run DIR to list what KahaDB's journals hold",
 }
 
 // guessedCommands answers the commands that users are likely to try.

@@ -198,7 +198,7 @@ func TestACheckShowsWhatStartWouldOpen(t *testing.T) {
 		`connector x is open to the network and there is no authentication`,
 		`connector any is not announced`, `network connector group never connects`,
 		`deleteAllMessagesOnStartup is set: the store ` + store + ` is emptied`,
-		`the directory ` + store + ` has 1 KahaDB journal \(1 KiB\): Hopwire does not read`,
+		`the directory ` + store + ` has 1 KahaDB journal \(1 KiB\): only scheduled messages`,
 	} {
 		expect(t, exitDone, `^  warning   [^\n]*`+warning, "start", "--check", file)
 	}

@@ -138,6 +138,14 @@ bridge are left behind. hopwire status shows each as "durable NAME of CLIENTID .
 command makes the running bridge to the same peer forward the subscription's messages, and then
 deletes the empty subscription.`,
 
+	"importHelp": `Stop ActiveMQ first. Its queues, durable subscriptions, prepared transactions and
+scheduled messages are copied into a new Hopwire store, and its files are not changed. hopwire start
+does the same by itself if its directory has KahaDB data and no store. An interrupted import leaves
+no store, and can be repeated. --dry-run also shows which journal files each destination pins.
+
+Exit codes: 0 done, 1 damage, too little disk space or an existing store, 2 wrong directory or user,
+3 a broker is running.`,
+
 	"repairHelp": `Stop the broker first. All readable data is copied into a new store, which replaces
 the old one. The old store is kept beside it, so the disk needs as much free space as the store
 uses, plus 64 MiB. Unreadable messages are counted for each destination. An undamaged store is left

@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	jt "hopwire/internal/kahadb/journaltest"
+	"hopwire/internal/message"
+)
+
+func TestImportListsStopsAtDamageAndRunsOnce(t *testing.T) {
+	data := t.TempDir()
+	dir, jobs := filepath.Join(data, "kahadb"), filepath.Join(data, "b", "scheduler")
+	add := func(n int64) jt.Record {
+		return jt.Tx{}.Add(jt.Message(message.Destination{Kind: message.Queue, Name: "Q\x1b"}, n, "m"))
+	}
+	jt.Write(t, dir, map[int][]byte{1: jt.File(add(1)), 2: jt.File(add(2)), 5: jt.File(add(3))})
+	jt.Write(t, jobs, map[int][]byte{1: jt.File(jt.AddJob("j",
+		jt.Message(message.Destination{Kind: message.Queue, Name: "J"}, 9, "m"), 1, 0))})
+	file := filepath.Join(data, "b.xml")
+	if err := os.WriteFile(file, fmt.Appendf(nil,
+		`<broker xmlns="http://activemq.apache.org/schema/core"
+		brokerName="b" dataDirectory=%q><persistenceAdapter><kahaDB directory=%q/></persistenceAdapter>
+		</broker>`, data, dir), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exitDone, `the first start imports their messages`, "start", "--check", file)
+	expect(t, exitDone,
+		`queue://Q[^\x1b]+: 3 messages; pins journal files 1-2, 5\n.*nothing was written`,
+		"import", "--dry-run", dir)
+	expect(t, exitUsage, `pass --scheduler `+jobs, "import", dir)
+	expect(t, exitUsage, `has no KahaDB journal`, "import", data)
+
+	damaged := jt.File(add(2))
+	damaged[50] ^= 1
+	jt.Write(t, dir, map[int][]byte{2: damaged})
+	expect(t, exitFailed, `db-2.log is damaged at offset 0.*hopwire import --accept-loss '`+dir+
+		`' --scheduler '`+jobs, "start", file)
+	expect(t, exitFailed, `db-2.log is damaged at offset 0.*--accept-loss`,
+		"import", "--scheduler", jobs, dir)
+	expect(t, exitDone, `1 damaged place skipped.*imported 2 messages, .* 1 scheduled message into`,
+		"import", "--scheduler", jobs, "--accept-loss", dir)
+	expect(t, exitFailed, `already has a Hopwire store`, "import", "--scheduler", jobs, dir)
+	expect(t, exitDone, `they have been imported`, "start", "--check", file)
+}
+
+func TestAnAdapterWithoutADirectoryIsLookedForWhereActiveMQKeepsIt(t *testing.T) {
+	t.Chdir(t.TempDir())
+	jt.Write(t, "KahaDB", map[int][]byte{1: jt.File(jt.Trace())})
+	if err := os.WriteFile("b.xml", []byte(`<broker xmlns="http://activemq.apache.org/schema/core">
+		<persistenceAdapter><kahaDB/></persistenceAdapter></broker>`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exitDone, `the first start imports their messages`, "start", "--check", "b.xml")
+}
