@@ -117,6 +117,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"stop", "no" + hostile}, {"status", "--data-dir", file + hostile},
 		{"init", file + hostile + "d"}, {"check", file + hostile}, {"completion", hostile},
 		{"start", file + hostile}, {"start", "--" + hostile}, {"repair", file + hostile},
+		{"import", file + hostile},
 		{hostile}, {"help", hostile}, {"demo", hostile}, {"version", hostile},
 	} {
 		out, code := play(t, args...)

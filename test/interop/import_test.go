@@ -101,8 +101,11 @@ func TestAnImportDeliversWhatActiveMQDeliversFromTheSameFiles(t *testing.T) {
 			if c.adapter == uncleaned {
 				// ActiveMQ's replay on an index that is ahead loses and repeats messages of topics.
 				maps.DeleteFunc(want, func(name string, _ []jms.Msg) bool {
-					return strings.HasPrefix(name, "durable")
+					return strings.HasPrefix(name, "durable") || name == "empty queue"
 				})
+			}
+			if c.adapter == cleaning && want["empty queue"] == nil {
+				t.Error("ActiveMQ has not kept the empty queue")
 			}
 			for _, b := range imports {
 				checkImport(t, d, b, want)
@@ -137,7 +140,8 @@ func checkImport(t *testing.T, d *jms.Driver, b *broker.Broker, want map[string]
 var importedBodies = map[string]string{
 	"ORDER": "o3 o4 o5 o6 o7 o8 o9 o1", "PRIORITY": "high0 high1 normal0 normal1 low0 low1",
 	"SEEN": "s0", "DELETED": "new0", "TX.IN": "i2", "TX.OUT": "committed0", "XA.IN": "x2 x3",
-	"XA.OUT": "done0", "CHURN": "", "Consumer.A.VirtualTopic.V": "v0", "Ünï😀": "u0",
+	"XA.OUT": "done0", "CHURN": "", "JOBS": "fired0",
+	"Consumer.A.VirtualTopic.V": "v0", "Ünï😀": "u0",
 	"durable all": "t2 t3 red0 t4", "durable red": "red0", "durable late": "t4",
 	"durable again": "t4", "durable priority": "high0 low0", "durable wild": "w0 w1",
 	"durable xa": "k1", "branches": "commit rollback", "jobs": "cron0 later0",
@@ -230,6 +234,8 @@ func fillForImport(t *testing.T, d *jms.Driver, b *broker.Broker, settle func())
 	c.Put(jms.SendOptions{Dest: "topic://T", Body: "t{}", From: 4})
 	c.Put(jms.SendOptions{Dest: "queue://ORDER", Body: "o{}", From: 1})
 	c.Send("queue://DELETED", 1, "new{}")
+	tx.Send(jms.SendOptions{Dest: "queue://MANY", N: 150, Body: "{}"}) // several pages of the index
+	must(t, tx.Commit())
 	must(t, c.Close())
 	fillWithBranches(t, d, b)
 }
@@ -289,18 +295,14 @@ func fillWithBranches(t *testing.T, d *jms.Driver, b *broker.Broker) {
 	last := dialAs(t, d, b, "other", false)
 	last.Session(jms.Transacted).Send(jms.SendOptions{Dest: "queue://TX.OUT", Body: "open{}"})
 	wait.For(t, maxWait, "the due job to be gone", func() (string, bool) {
-		jobs := jms.Bodies(browseImportedJobs(last))
+		jobs := jms.Bodies(last.Ask(jobListRequest, maxWait))
 		return fmt.Sprint(jobs), len(jobs) == 2
 	})
 	last.Send("queue://TX.OUT.LAST", 1, "") // synced, with all before it
 }
 
-func browseImportedJobs(c *jms.Conn) []jms.Msg {
-	jobs := c.Ask(jms.SendOptions{Dest: "topic://ActiveMQ.Scheduler.Management",
-		Props: map[string]string{"AMQ_SCHEDULER_ACTION": "string:BROWSE"}}, maxWait)
-	slices.SortFunc(jobs, func(a, b jms.Msg) int { return strings.Compare(a.Body, b.Body) })
-	return jobs
-}
+var jobListRequest = jms.SendOptions{Dest: "topic://ActiveMQ.Scheduler.Management",
+	Props: map[string]string{"AMQ_SCHEDULER_ACTION": "string:BROWSE"}}
 
 // waitForCompaction waits until the journal has a gap, and a file of compacted acknowledgements
 // whose source is gone.
@@ -343,13 +345,15 @@ func observeImport(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]j
 			all["durable "+name+suffix] = rest(importedDurable(auto, name), importedDurables[name].Dest)
 		}
 	}
-	if !b.Queue("EMPTY").Exists && !b.LogHas("db.data is missing") {
-		t.Errorf("%s has lost an empty queue", b.Kind())
+	if b.Queue("EMPTY").Exists { // only a checkpoint of the index records it
+		all["empty queue"] = []jms.Msg{{}}
 	}
 	consume("", []string{"ORDER", "PRIORITY", "SEEN", "DELETED", "TX.IN", "TX.OUT", "XA.IN", "XA.OUT",
-		"CHURN", "KINDS", "JOBS", "Consumer.A.VirtualTopic.V", "Ünï😀"},
+		"CHURN", "MANY", "KINDS", "JOBS", "Consumer.A.VirtualTopic.V", "Ünï😀"},
 		slices.Sorted(maps.Keys(importedDurables)))
-	for _, job := range browseImportedJobs(c) {
+	jobs := c.Request(jobListRequest, 2, maxWait) // the third would have fired again, into JOBS
+	slices.SortFunc(jobs, func(a, b jms.Msg) int { return strings.Compare(a.Body, b.Body) })
+	for _, job := range jobs {
 		all["jobs"] = append(all["jobs"], jms.Msg{Body: job.Body, Timestamp: job.Timestamp})
 	}
 	xa := dialAs(t, d, b, "manager", true).Session(jms.XA)
