@@ -57,8 +57,8 @@ func openPageFile(path string) (*pageFile, error) {
 	}
 	p := &pageFile{path: path, file: file, size: size, visited: map[int64]bool{}}
 	head := make([]byte, pageFileHead)
-	if _, p.err = file.ReadAt(head, 0); p.err != nil {
-		return p, nil
+	if _, err := file.ReadAt(head, 0); err != nil {
+		return nil, errors.Join(err, file.Close())
 	}
 	p.pageSize, _ = strconv.ParseInt(property(head, "pageSize"), 10, 64)
 	if p.pageSize <= pageHead || p.pageSize > maxPageBytes {

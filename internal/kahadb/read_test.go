@@ -1,8 +1,11 @@
 package kahadb
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/adler32"
 	"os"
 	"path/filepath"
 	"slices"
@@ -170,6 +173,49 @@ func TestFilesThatTheIndexNeedsAreMissed(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+func TestAnInterruptedWriteOfTheIndexIsTakenFromTheRedoFile(t *testing.T) {
+	dir := sample(t)
+	want, err := describe(t, Source{Dir: dir}, Options{})
+	index, other := os.ReadFile(dir + "/db.data")
+	if err := errors.Join(err, other); err != nil {
+		t.Fatal(err)
+	}
+	index = bytes.ReplaceAll(index, []byte("cleanShutdown=true"), []byte("cleanShutdown=fals"))
+	page := index[pageFileHead : 2*pageFileHead]
+	redo := make([]byte, pageFileHead+8) // ends with the id of page 0
+	binary.BigEndian.PutUint64(redo[8:], uint64(adler32.Checksum(page)))
+	binary.BigEndian.PutUint32(redo[16:], 1)
+	redo = append(redo, page...)
+	clear(page)
+	if err := errors.Join(os.WriteFile(dir+"/db.data", index, 0o600),
+		os.WriteFile(dir+"/db.redo", redo, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := describe(t, Source{Dir: dir}, Options{}); got != want || err != nil {
+		t.Errorf("%q, %v; want %q", got, err, want)
+	}
+}
+
+// FuzzRecord is faster than FuzzRead, because it needs no files.
+func FuzzRecord(f *testing.F) {
+	for _, r := range []jt.Record{xa.Add(a), xa.Remove(a), xa.Commit(), jt.AddJob("j", a, 1, 1)} {
+		f.Add([]byte(r))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var r record
+		if r.parse(b) != nil {
+			return
+		}
+		if err := newStore(&journal{}).apply(1, &r); err != nil && !errors.As(err, new(*Damage)) {
+			t.Fatal(err)
+		}
+		id := r.data[fieldMessageID]
+		if m := new(loader).message(r.data[fieldMessage], id); m != nil && id != nil && !isID(m.ID, id) {
+			t.Fatalf("message %s was taken for %q", m.ID, id)
+		}
+	})
 }
 
 // FuzzRead checks that any journal and index are read, or reported as damage.

@@ -399,8 +399,8 @@ func kahaDBFiles(t *testing.T, dir string) map[string][sha256.Size]byte {
 	return sums
 }
 
-// TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept replaces a bridged ActiveMQ in place
-// while its peer is down.
+// TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept replaces a bridged ActiveMQ in
+// place while its peer is down.
 func TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept(t *testing.T) {
 	t.Parallel()
 	peer := broker.Start(t, broker.Hopwire, broker.Options{Name: "peer", Persistent: true})
