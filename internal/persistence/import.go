@@ -17,10 +17,13 @@ func importKahaDB(ctx context.Context, p Params) error {
 		return fmt.Errorf("store %s: cannot clean up after an interrupted import: %w", p.Dir, err)
 	}
 	files, err := kahadb.Find(p.KahaDB)
-	switch state := importer.StateOf(p.Dir, files); {
-	case err != nil && !importer.HasStore(p.Dir):
-		return fmt.Errorf("store %s: cannot look for KahaDB data to import: %w", p.Dir, err)
-	case state != importer.Pending:
+	if err != nil && !importer.HasStore(p.Dir) {
+		if files.HasStore() || p.KahaDB.Multi { // an import of a part would lose the rest
+			return fmt.Errorf("store %s: cannot list the KahaDB data to import: %w", p.Dir, err)
+		}
+		p.Log.Warn("cannot look for KahaDB data to import", "error", err)
+	}
+	if importer.StateOf(p.Dir, files) != importer.Pending {
 		return nil
 	}
 	log := p.Log.With("folder", p.Dir)
