@@ -400,11 +400,12 @@ func kahaDBFiles(t *testing.T, dir string) map[string][sha256.Size]byte {
 }
 
 // TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept replaces a bridged ActiveMQ in
-// place while its peer is down.
+// place while its peer is down. A scheduled message goes on repeating.
 func TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept(t *testing.T) {
 	t.Parallel()
 	peer := broker.Start(t, broker.Hopwire, broker.Options{Name: "peer", Persistent: true})
 	old := broker.Start(t, broker.ActiveMQ, broker.Options{Name: "hub", Persistent: true,
+		Attributes: `schedulerSupport="true"`,
 		Connectors: []broker.Connector{{Name: "out", URI: broker.Static(peer)}}})
 	d := jms.Start(t, jms.V5)
 	c := dialAs(t, d, peer, "app", false)
@@ -425,9 +426,18 @@ func TestASlaveImportsWhenItTakesOverAndForwardsWhatABridgeHadKept(t *testing.T)
 		wait.For(t, maxWait, text, func() (string, bool) { return slave.Log(500), slave.LogHas(text) })
 	}
 	logged("waiting as slave")
-	d.Connect(old.URL()).Send("topic://T", 3, "t{}")
+	producer := d.Connect(old.URL())
+	producer.Send("topic://T", 3, "t{}")
+	producer.Put(jms.SendOptions{Dest: "topic://TICK", Body: "tick", Props: map[string]string{
+		"AMQ_SCHEDULED_PERIOD": "long:300", "AMQ_SCHEDULED_REPEAT": "int:1000"}})
 	old.Stop()
 	logged("imported KahaDB data")
+	logged("msg=ready")
+	// A topic keeps nothing for a new consumer, so Hopwire has fired these.
+	ticks := d.Connect(slave.URL()).Consumer("topic://TICK").Wait(2, maxWait)
+	if bodies := jms.Bodies(ticks); len(bodies) < 2 || bodies[0] != "tick" || bodies[1] != "tick" {
+		t.Errorf("the scheduled message came as %v", bodies)
+	}
 
 	peer.Restart()
 	got := takeAll(t, importedDurable(dialAs(t, d, peer, "app", false).Session(jms.Auto), "all"), 3)
