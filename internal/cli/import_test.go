@@ -44,6 +44,10 @@ func TestImportListsStopsAtDamageAndRunsOnce(t *testing.T) {
 		"import", "--scheduler", jobs, "--accept-loss", dir)
 	expect(t, exitFailed, `already has a Hopwire store`, "import", "--scheduler", jobs, dir)
 	expect(t, exitDone, `they have been imported`, "start", "--check", file)
+
+	jt.Write(t, dir, map[int][]byte{6: jt.File(jt.Trace())}) // ActiveMQ has started
+	expect(t, exitDone, `has delivered since are delivered again.*move db, format and imported`,
+		"start", "--check", file)
 }
 
 func TestAnAdapterWithoutADirectoryIsLookedForWhereActiveMQKeepsIt(t *testing.T) {

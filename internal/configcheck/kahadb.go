@@ -23,8 +23,6 @@ func kahaDBData(b *config.Broker, dir string) []Finding {
 	}
 	f := Finding{Rule: KahaDBData, Text: fmt.Sprintf("the directory %s has %s (%s)", files.Source.Dir,
 		plural.Of(count, "KahaDB journal"), amount)}
-	const drain = "run ActiveMQ on a copy of them, and move its messages with hopwire drain; then " +
-		deleteKahaDB
 	switch importer.StateOf(dir, files) {
 	case importer.NoData:
 		return nil
@@ -39,16 +37,19 @@ func kahaDBData(b *config.Broker, dir string) []Finding {
 		f.Consequence = "they have been imported, and ActiveMQ would deliver their messages again"
 		f.Fix = "once you need no backup of them, " + deleteKahaDB
 	case importer.Changed:
-		f.Consequence = "ActiveMQ has run on them since the import, and what it has stored since" +
-			" is not delivered"
-		f.Fix = drain
+		// A drain is no remedy here: it would also move the messages that were imported.
+		f.Consequence = "ActiveMQ has run on them since the import, so its new messages are missing," +
+			" and those that it has delivered since are delivered again"
+		f.Fix = "if ActiveMQ has the current messages, stop Hopwire and move db, format and imported" +
+			" away to import again; if Hopwire has them, " + deleteKahaDB
 	case importer.StoreDeleted:
 		f.Consequence = "they were imported into a store that is gone, so the broker starts empty"
 		f.Fix = "run hopwire import before the start to get all their messages again, or " +
 			deleteKahaDB
 	case importer.Unrelated:
 		f.Consequence = "they are not imported, because the directory already has a Hopwire store"
-		f.Fix = "if they have messages that you need, " + drain
+		f.Fix = "if they have messages that you need, run ActiveMQ on a copy of them, and move its" +
+			" messages with hopwire drain; then " + deleteKahaDB
 	}
 	return []Finding{f}
 }
