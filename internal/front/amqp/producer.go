@@ -78,6 +78,7 @@ func (p *producer) replenish() {
 
 func (p *producer) arrive(a *arrival) {
 	if p.credit == 0 {
+		p.s.c.discard(a)
 		p.fail(codec.Errorf(codec.TransferLimitExceeded, "a transfer came without link credit"))
 		return
 	}

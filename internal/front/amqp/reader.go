@@ -248,10 +248,9 @@ func (r *reader) collect(a *arrival, part []byte) error {
 		a.err = codec.Errorf(codec.ResourceLimitExceeded, "the unfinished deliveries of a connection"+
 			" exceed %d bytes; send large messages one after the other", r.messageLimit)
 	}
-	if refused := a.err != nil; refused {
+	if a.err != nil {
 		r.unfinishedBytes -= len(a.payload)
-		a.payload = nil
-		return nil
+		a.payload, part = nil, nil
 	}
 	r.unfinishedBytes += len(part)
 	if err := r.reserve(len(part)); err != nil {

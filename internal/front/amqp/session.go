@@ -113,16 +113,19 @@ func (s *amqpSession) refuse(err *codec.Error) {
 
 func (s *amqpSession) arrive(a *arrival) {
 	if s.ending {
+		s.c.discard(a)
 		return
 	}
 	s.nextIncomingID += a.frames
 	l := s.link(a.handle)
 	if l == nil || l.released {
+		s.c.discard(a)
 		return
 	}
 	if p, ok := l.role.(*producer); ok {
 		p.arrive(a)
 	} else {
+		s.c.discard(a)
 		s.refuse(codec.Errorf(codec.IllegalState, "a transfer came on link %.80q, on which the client"+
 			" is the receiver", l.name))
 	}

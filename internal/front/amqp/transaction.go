@@ -23,6 +23,15 @@ func unknownTransaction() *codec.Error {
 		" connection, or has been discharged")
 }
 
+// discard handles a delivery that no link can take. Its transaction, if it has one, must not commit
+// without it.
+func (c *connection) discard(a *arrival) {
+	if tx := c.transactions[a.transaction]; tx != nil && tx.failure == nil {
+		tx.failure = codec.Errorf(codec.IllegalState, "delivery %d was discarded, because its link was"+
+			" detached or had no credit", a.id)
+	}
+}
+
 // coordinate executes a message to the coordinator. Every transformer keeps it as it was encoded.
 func (p *producer) coordinate(a *arrival) {
 	s, err := codec.SplitMessage(a.message.Content)

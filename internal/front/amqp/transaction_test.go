@@ -134,3 +134,19 @@ func TestACommitFailsIfAPartOfItHas(t *testing.T) {
 		codec.TransactionRollback, "no attached link")
 	holds(t, b, "q", "2")
 }
+
+// A client sends on a link until it sees the broker's detach, and may even ask for the commit.
+func TestACommitFailsIfOneOfItsSendsCameOnADetachedLink(t *testing.T) {
+	b := start(t, "", "")
+	p := connect(t, b)
+	coordinator, out, broken := p.coordinator(), p.sender(target("out")), p.sender(target("other"))
+	tx := p.declare(coordinator)
+	p.deliver(out, tx, text("first half"))
+	p.transfer(codec.Transfer{Handle: broken, Settled: true}, []byte("bad"))
+	expect[*codec.Detach](p)
+	p.transfer(codec.Transfer{Handle: broken, Settled: true, State: codec.State{Transaction: tx}},
+		text("second half"))
+	p.wantError(p.deliver(coordinator, "", discharge(tx, false)).Error, codec.TransactionRollback,
+		"discarded")
+	holds(t, b, "out", "")
+}
