@@ -142,6 +142,9 @@ func appendBody(b []byte, m *message.Message, encoding int16) (head, tail []byte
 	switch {
 	case err != nil:
 		return nil, nil, err
+	case m.Body == message.MapBody && mapIsTooLarge(tail),
+		m.Body == message.StreamBody && streamIsTooLarge(tail):
+		return nil, nil, errTooManyValues
 	case m.Body == message.MapBody:
 		entries, err := primitive.ParseMap(tail)
 		return appendValue(value, entries), nil, err

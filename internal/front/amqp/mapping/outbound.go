@@ -24,8 +24,12 @@ type Payload struct {
 func (p *Payload) Len() int { return len(p.Head) + len(p.Tail) }
 
 // Encode returns the AMQP form of a message that has been delivered redelivery times before. It
-// fails if the body is damaged, or too large when it is decompressed.
+// fails if the body is damaged, has too many values, or is too large when it is decompressed.
 func Encode(m *message.Message, redelivery int32, nowMS int64) (Payload, error) {
+	if mapIsTooLarge(m.Properties) { // they are left out, like damaged ones
+		m = m.Clone()
+		m.Properties = nil
+	}
 	count := uint32(max(0, redelivery))
 	if p, ok := encodeNative(m, count); ok {
 		return p, nil
