@@ -110,11 +110,13 @@ func TestRightsApplyToLinksAndToRelayedMessages(t *testing.T) {
 	browser, durable := source("q"), source("topic://t")
 	browser.Source.DistributionMode, durable.Source.Durable = "copy", 1
 	for _, a := range []codec.Attach{target("q"), target("open,q"), source("q"), source("open,q"),
-		browser, durable} {
+		source(">"), browser, durable} {
 		p.refused(a, codec.UnauthorizedAccess, "guest")
 	}
 	relay := p.sender(target(""))
-	p.wantError(p.deliver(relay, "", addressed("q", "no")).Error, codec.UnauthorizedAccess, "guest")
+	for _, to := range []string{"q", "open,q", "open,topic://t"} {
+		p.wantError(p.deliver(relay, "", addressed(to, "no")).Error, codec.UnauthorizedAccess, "guest")
+	}
 	p.wantError(p.deliver(relay, "", text("no")).Error, codec.InvalidField, `"to"`)
 	p.deliver(relay, "", addressed("queue://open", "relayed"))
 	p.deliver(p.sender(target("open")), "", addressed("q", "by the link"))

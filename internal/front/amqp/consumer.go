@@ -256,8 +256,13 @@ func (c *connection) Deliver(d converter.Delivery) {
 	k.dispatched++
 	payload, err := mapping.Encode(d.Message, d.Redelivery, c.client.Loop().Wall())
 	tooLarge := k.maxMessageSize > 0 && uint64(payload.Len()) > k.maxMessageSize
+	queued := d
+	if d.Message.Compressed { // the connection's output limit must count the decompressed bytes
+		queued.Message = &message.Message{ID: d.Message.ID, Properties: payload.Head,
+			Content: payload.Tail}
+	}
 	if err != nil || k.credit == 0 || tooLarge {
-		c.client.Deliver(skipped, &d)
+		c.client.Deliver(skipped, &queued)
 		k.skip(&d, payload.Len(), err)
 		return
 	}
@@ -269,15 +274,15 @@ func (c *connection) Deliver(d converter.Delivery) {
 	wasBlocked := s.blocked()
 	switch {
 	case wasBlocked || int64(t.total()) > int64(s.peerWindow):
-		c.client.Deliver(skipped, &d)
+		c.client.Deliver(skipped, &queued)
 		s.waiting = append(s.waiting, waitingFrames{to: k, delivery: k.track(&d), rest: t})
 		s.sendWaiting()
 	case t.settled:
 		s.transmit(t, nil)
-		c.client.DeliverAndAck(t, &d)
+		c.client.DeliverAndAck(t, &queued)
 	default:
 		s.transmit(t, k.track(&d))
-		c.client.Deliver(t, &d)
+		c.client.Deliver(t, &queued)
 	}
 	if k.credit == 0 {
 		k.drained()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire/client"
 	"hopwire/internal/front/amqp/codec"
 )
 
@@ -262,5 +263,29 @@ func TestFlowControlWithholdsCredit(t *testing.T) {
 	}
 	if f := expect[*codec.Flow](p); f.Credit.N == 0 || f.DeliveryCount.N != 4 {
 		t.Errorf("got %+v", f)
+	}
+}
+
+func TestCompressedMessagesDoNotPileUpForAClientThatDoesNotRead(t *testing.T) {
+	const messages, size = 12, 6 << 20
+	b, ctx := start(t, "", ""), t.Context()
+	conn, err := client.Dial(ctx, "tcp://"+address(b, "tcp"), client.WithCompression())
+	must(t, err)
+	defer conn.Close(ctx)
+	session, err := conn.Session(ctx, client.AutoAck)
+	must(t, err)
+	producer, err := session.Producer(ctx, client.Queue("q"))
+	must(t, err)
+	for range messages {
+		must(t, producer.Send(ctx, client.NewBytes(make([]byte, size))))
+	}
+	stalled, other := connect(t, b), connect(t, b)
+	stalled.receiver(source("q"), messages)
+	expect[*codec.Transfer](stalled)
+	f := other.flow(other.receiver(source("q"), 0), 1)
+	f.Drain = true
+	other.send(f)
+	if m := other.receive(expect[*codec.Transfer](other)); len(m.body) != size {
+		t.Errorf("got %d bytes, want %d", len(m.body), size)
 	}
 }
