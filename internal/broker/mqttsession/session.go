@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
 	"hopwire/internal/loop"
 	"hopwire/internal/message"
@@ -52,6 +53,20 @@ type Subscription struct {
 	Durable string `json:"durable,omitempty"` // the name of its durable subscription
 	Shared  bool   `json:"shared,omitempty"`  // Durable belongs to message.SharedClientID
 	Queue   string `json:"queue,omitempty"`   // the name of its queue, if Topic is virtual
+
+	// KeepQueue is set if the session's latest user may not delete Queue, which then outlives the
+	// subscription. It is stored because the session may expire after a restart.
+	KeepQueue bool `json:"keepQueue,omitempty"`
+}
+
+// withRights returns the subscription, or a copy, with the KeepQueue that a user's rights demand.
+func (s *Subscription) withRights(r *access.Rights) *Subscription {
+	queue := message.Destination{Kind: message.Queue, Name: s.Queue}
+	if keep := s.Queue != "" && !r.Has(access.Admin, queue); keep != s.KeepQueue {
+		s = new(*s)
+		s.KeepQueue = keep
+	}
+	return s
 }
 
 // KeepsOwn reports whether the subscription keeps messages for this client alone while it is away.
@@ -104,8 +119,20 @@ func (s *Session) SubscriptionCount() int { return len(s.subscriptions) }
 // Subscribe adds a subscription. It may replace one that has the same Durable and Queue, or
 // neither.
 func (s *Session) Subscribe(sub *Subscription) {
+	if s.conn != nil {
+		sub = sub.withRights(s.conn.Rights)
+	}
 	s.add(sub)
 	s.put(subscriptionKey+sub.Filter, sub)
+}
+
+// applyRights records which queues of an offline session a connecting user may delete.
+func (s *Session) applyRights(r *access.Rights) {
+	for _, old := range s.Subscriptions() {
+		if sub := old.withRights(r); sub != old {
+			s.Subscribe(sub)
+		}
+	}
 }
 
 func (s *Session) add(sub *Subscription) {

@@ -11,8 +11,12 @@ import (
 	"hopwire/internal/message"
 )
 
-// MaxSessions limits the sessions of a broker that outlive their connections.
+// MaxSessions is the number of sessions, of any kind, at which a broker refuses new ones that would
+// outlive their connections.
 const MaxSessions = 1_000_000
+
+// willDivisor limits the wills that wait for their delay to this fraction of memoryUsage.
+const willDivisor = 4
 
 // Deps are the parts of the core that a Table uses.
 type Deps struct {
@@ -31,6 +35,7 @@ type Table struct {
 
 	byClientID map[string]*Session
 	sharers    map[string]int // the number of sessions, by the name of a shared subscription
+	willBytes  int64          // of the wills that wait for their delay
 }
 
 // New creates an empty table. A positive offlineTimeout (offlineDurableSubscriberTimeout) is the
@@ -72,13 +77,17 @@ type pendingWill struct {
 	*Will
 	send  func(*message.Message)
 	timer loop.Timer
+	bytes int64 // its part of Table.willBytes
 }
 
 // Open attaches a connection to the session of its client id. present reports whether that existed.
 // send publishes the will with the connection's rights.
 func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 	s *Session, present bool, err error) {
-	if s = t.byClientID[c.ClientID]; s != nil && (r.CleanStart || s.header.Expiry == 0) {
+	if s = t.byClientID[c.ClientID]; s != nil && s.header.Expiry > 0 {
+		s.applyRights(c.Rights)
+	}
+	if s != nil && (r.CleanStart || s.header.Expiry == 0) {
 		t.end(s)
 		s = nil
 	}
@@ -114,6 +123,7 @@ func (t *Table) create(clientID string) *Session {
 func (s *Session) DropWill() {
 	if s.will != nil {
 		stopTimer(&s.will.timer)
+		s.t.willBytes -= s.will.bytes
 		s.will = nil
 	}
 }
@@ -146,11 +156,25 @@ func (t *Table) connectionClosed(c *conn.Conn) {
 	s.detached()
 	s.conn, s.detached = nil, nil
 	if w := s.will; w != nil {
+		t.limitDelay(w)
 		w.timer = t.rt.After(w.Delay, s.publishWill)
 	}
 	s.header.OfflineSince = t.rt.Wall()
 	s.save()
 	t.scheduleExpiry(s)
+}
+
+// limitDelay counts a will that is about to wait for its delay. One that does not fit loses its
+// delay, because a client could otherwise fill the memory by connecting with ever new client ids.
+func (t *Table) limitDelay(w *pendingWill) {
+	size, limit := w.Message.Size(), t.dests.Memory.Limit()
+	if limit > 0 && t.willBytes+size > limit/willDivisor {
+		w.Delay = 0
+	}
+	if w.Delay > 0 {
+		w.bytes = size
+		t.willBytes += size
+	}
 }
 
 func (t *Table) scheduleExpiry(s *Session) {
@@ -180,7 +204,7 @@ func (t *Table) end(s *Session) {
 }
 
 // deleteMessages deletes the durable subscription or queue of a subscription that has ended, unless
-// somebody else uses it.
+// somebody else uses it. As for a JMS client, only the deletion of a queue needs a right.
 func (t *Table) deleteMessages(clientID string, sub *Subscription) {
 	if sub.Shared {
 		if t.sharers[sub.Durable]--; t.sharers[sub.Durable] > 0 {
@@ -197,7 +221,8 @@ func (t *Table) deleteMessages(clientID string, sub *Subscription) {
 			d.Remove(message.Unsubscribed, "was unsubscribed by its MQTT client, or its session ended")
 		}
 	}
-	if q := t.dests.Find(message.Destination{Kind: message.Queue, Name: sub.Queue}); q != nil {
+	q := t.dests.Find(message.Destination{Kind: message.Queue, Name: sub.Queue})
+	if q != nil && !sub.KeepQueue {
 		// The error means that the queue has other consumers.
 		_ = q.RemoveFor(false, message.Unsubscribed, "its MQTT subscription has ended")
 	}

@@ -243,6 +243,27 @@ func TestAWillIsPublishedUnlessTheClientDisconnects(t *testing.T) {
 	expect("late")
 }
 
+func TestDelayedWillsUseAtMostAQuarterOfTheMemory(t *testing.T) {
+	b := start(t, "", `<systemUsage><systemUsage><memoryUsage><memoryUsage limit="1 mb"/>
+		</memoryUsage></systemUsage></systemUsage>`)
+	watcher, text := b.open(raw.Login{}), strings.Repeat("x", 55_000)
+	watcher.Subscribe("will/+", 0)
+	leaveWill := func(id string) {
+		c := b.open(raw.Login{Version: 5, ID: id, Properties: "\x11" + raw.Long(999),
+			WillTopic: "will/" + id, Will: text, WillProperties: "\x18" + raw.Long(999)})
+		c.Send(raw.Packet(raw.Disconnect, "\x04"))
+		c.ExpectClose()
+	}
+	for _, id := range []string{"1", "2", "3", "4", "5"} {
+		leaveWill(id)
+	}
+	watcher.ExpectStart(raw.QoS0, raw.Text("will/5"))
+	b.resume(raw.Login{ID: "1", Resume: true}) // this cancels a will, and so makes room for one
+	leaveWill("6")
+	leaveWill("7")
+	watcher.ExpectStart(raw.QoS0, raw.Text("will/7"))
+}
+
 func TestASilentClientIsDisconnected(t *testing.T) {
 	b := start(t, "?transport.defaultKeepAlive=900", "")
 	old, c := b.open(raw.Login{}), raw.Dial(t, b.address())
@@ -347,6 +368,44 @@ func TestAPersistentSessionResumesWithoutSubscribing(t *testing.T) {
 		c.Expect(c.Message(raw.QoS1|raw.Retain, 1, "ps/kept", "retained"))
 		c.Ping()
 	})
+}
+
+func TestDeletingTheQueueOfASessionNeedsTheAdminRight(t *testing.T) {
+	b := start(t, virtualOption, strings.Replace(users, "<authorizationEntries>",
+		`<authorizationEntries>
+		<authorizationEntry queue="&gt;" read="admins" write="admins" admin="admins"/>`, 1))
+	owner := raw.Login{ID: "c", Resume: true, User: "admin", Password: "a"}
+	c := b.open(owner)
+	c.Subscribe("t", 1)
+	c.Leave()
+	b.open(raw.Login{User: "admin", Password: "a"}).Publish(raw.QoS1, "t", "kept")
+	expectKept := func(c *raw.Client) {
+		t.Helper()
+		c.Subscribe("t", 1)
+		if _, body := c.Next(); !strings.HasSuffix(body, "kept") {
+			t.Fatalf("got %q", body)
+		}
+		c.Leave()
+	}
+
+	b.open(raw.Login{ID: "c", User: "app", Password: "b"}).Leave()
+	expectKept(b.open(owner))
+
+	other := raw.Login{Version: 5, ID: "c", Resume: true, User: "app", Password: "b"}
+	b.resume(other).Leave() // without an expiry interval, the session ends with this connection
+	expectKept(b.open(owner))
+
+	other.Version = 4
+	c = b.resume(other)
+	c.Send(c.Unsubscribe("t"))
+	c.Expect(raw.Ack(raw.UnsubAck, 1))
+	c.Leave()
+	expectKept(b.resume(owner))
+
+	b.open(raw.Login{ID: "c", User: "admin", Password: "a"}).Leave()
+	c = b.open(owner)
+	c.Subscribe("t", 1)
+	c.Ping()
 }
 
 func TestUnfinishedDeliveriesKeepTheirPacketIDs(t *testing.T) {
