@@ -139,7 +139,7 @@ func (r *reader) nested(code Code) any {
 		return r.entries()
 	}
 	n := r.count(1)
-	list := make(List, 0, max(n, 0))
+	list := make(List, 0, min(max(n, 0), trustedCount))
 	for ; n > 0 && r.err == nil; n-- {
 		list = append(list, r.value())
 	}
@@ -163,6 +163,10 @@ func (r *reader) count(size int) int {
 	return n
 }
 
+// trustedCount limits the elements that are allocated before they are read. Each level of nested
+// lists can claim all the remaining bytes.
+const trustedCount = 256
+
 // indexFrom is the number of entries from which repeated keys are found through an index.
 const indexFrom = 16
 
@@ -171,10 +175,10 @@ func (r *reader) entries() Map {
 	if n < 0 {
 		return nil
 	}
-	m := make(Map, 0, n)
+	m := make(Map, 0, min(n, trustedCount))
 	var index map[string]int
 	if n >= indexFrom {
-		index = make(map[string]int, n)
+		index = make(map[string]int, min(n, trustedCount))
 	}
 	for ; n > 0 && r.err == nil; n-- {
 		key := r.text(int(r.uint16()))
