@@ -7,11 +7,11 @@ import (
 )
 
 func TestTheCountsOfNestedListsAndMapsAllocateLittleBeforeTheirElementsAreRead(t *testing.T) {
-	for _, start := range [][]byte{{CodeList}, {CodeMap}} {
+	for _, code := range []Code{CodeList, CodeMap} {
 		var raw []byte
 		for range 100 {
-			raw = binary.BigEndian.AppendUint32(append(raw, start...), 300_000)
-			if start[0] == CodeMap {
+			raw = binary.BigEndian.AppendUint32(append(raw, byte(code)), 300_000)
+			if code == CodeMap {
 				raw = append(raw, 0, 0) // an empty key
 			}
 		}
@@ -21,7 +21,7 @@ func TestTheCountsOfNestedListsAndMapsAllocateLittleBeforeTheirElementsAreRead(t
 		_, err := ParseStream(raw)
 		runtime.ReadMemStats(&after)
 		if used := after.TotalAlloc - before.TotalAlloc; err == nil || used > 16<<20 {
-			t.Errorf("type %d: allocated %d bytes, and returned %v", start[0], used, err)
+			t.Errorf("type %d: allocated %d bytes, and returned %v", code, used, err)
 		}
 	}
 }
