@@ -18,7 +18,7 @@ func TestAJMSMessageIsDecodedOnlyUpToALimitOfValues(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	full := append(typed, make([]byte, maxValues-len(every))...)
+	full := slices.Concat(typed, make([]byte, maxValues-len(every)))
 	// One entry, of lists inside each other that each claim all the bytes at the end.
 	list := binary.BigEndian.AppendUint32([]byte{byte(primitive.CodeList)}, maxValues/10)
 	nested := slices.Concat([]byte("\x00\x00\x00\x01\x00\x01k"), bytes.Repeat(list, 20),
