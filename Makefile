@@ -8,7 +8,7 @@ tested   = $(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath
 below    = $(filter $(foreach name,$(1),hopwire/$(name) hopwire/$(name)/%),$(tested))
 unit     = hopwire/internal/store/disk hopwire/internal/cli $(filter-out $(call below,test),$(tested)) hopwire/test/mesh
 scripted = $(call below,$(addprefix test/,routing network monitoring released docs need proxy wait))
-system   = hopwire/test/interop hopwire/test/hostile $(filter-out $(unit) $(scripted),$(tested))
+system   = hopwire/test/interop $(filter-out $(unit) $(scripted) hopwire/test/hostile,$(tested))
 
 # Their code starts no goroutine, so the race detector would make them ten times slower and find nothing.
 sequential = $(call below,openwire $(addprefix internal/,archtest bridge broker config selector))
@@ -21,7 +21,7 @@ micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-slow test-system test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak deps
+.PHONY: build dist test test-slow test-system test-hostile test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -32,8 +32,8 @@ dist:
 	scripts/dist.sh out/dist $(TARGETS)
 
 # The same flags as build, so that all these targets compile each package once. Lint runs go vet.
-test test-slow test-system interop sim lint api: export CGO_ENABLED = 0
-test test-slow test-system race interop sim lint api: export GOFLAGS += -trimpath -vet=off
+test test-slow test-system test-hostile interop sim lint api: export CGO_ENABLED = 0
+test test-slow test-system test-hostile race interop sim lint api: export GOFLAGS += -trimpath -vet=off
 
 # Leaves out the tests that call need.Slow. A random order defeats go's cache, so only CI asks for it.
 test:
@@ -42,7 +42,7 @@ test:
 	@HOPWIRE_QUICK=1 go test $(scripted)
 	go test -run '^TestMainJob' ./test/interop
 
-# These two run everything that test leaves out.
+# These three run everything that test leaves out.
 test-slow:
 	@set -f; slow=$$(scripts/slow-tests.sh $(patsubst hopwire%,.%,$(sort $(unit) $(scripted)))) && \
 		go test -timeout 20m $$slow
@@ -50,7 +50,11 @@ test-slow:
 test-system:
 	@go test -timeout 60m -skip '^TestMainJob' $(system)
 
-test-all: test test-slow test-system
+# Some of its tests limit how long a command may take, so it does not run beside the others.
+test-hostile:
+	@go test -timeout 30m ./test/hostile
+
+test-all: test test-slow test-system test-hostile
 
 race:
 	@GORACE=atexit_sleep_ms=0 go test -race -tags invariants -short -shuffle on -timeout 30m \
