@@ -120,12 +120,15 @@ func (l *ledger) check(t *testing.T, got map[string]int) {
 			t.Errorf("%.20s came back after its transaction was committed", key)
 		}
 	}
-	back := 0
+	back, confirmedAndGone := 0, 0
 	for key := range l.doubtful.keys {
-		back += got[key]
+		if back += got[key]; got[key] == 0 && l.confirmed.keys[key] {
+			confirmedAndGone++
+		}
 	}
 	if back != 0 && back != len(l.doubtful.keys) {
-		t.Errorf("of a transaction of %d received messages %d came back", len(l.doubtful.keys), back)
+		t.Errorf("of a transaction of %d received messages %d came back; of the others, %d had been"+
+			" confirmed to their sender", len(l.doubtful.keys), back, confirmedAndGone)
 	}
 }
 
