@@ -212,7 +212,7 @@ const (
 	// PutJob uses Job. No stored job may have its ID. To change a job, delete it and put it again.
 	PutJob
 	DeleteJob // Job, which must be stored exactly so
-	// PutRecord uses Name as the key, Value and Message. It replaces a record with that key.
+	// PutRecord stores Value and Message under the key Name, replacing any record with that key.
 	PutRecord
 	DeleteRecord // Name; the record need not exist
 )

@@ -37,7 +37,7 @@ func DestinationName(topic string) string {
 var unescaper = strings.NewReplacer("&>44;", ",", "&>63;", "?", "&>32;", " ", "&>58;", ":",
 	"&>38;", "&")
 
-// TopicName is the inverse of DestinationName. The result may be no valid MQTT topic.
+// TopicName is the inverse of DestinationName. The result is not always a valid MQTT topic.
 func TopicName(name string) string {
 	topic := []byte(name)
 	for i, c := range topic {

@@ -169,7 +169,8 @@ func qosOf(m *message.Message) uint8 {
 	return 0
 }
 
-// isPlain reports quickly whether a message is known to have no property but its QoS.
+// isPlain reports whether a message has no properties, or only the QoS as this package encodes it.
+// It compares bytes, so that the usual message needs no decoding.
 func isPlain(m *message.Message) bool {
 	return len(m.Properties) == 0 || slices.ContainsFunc(plainProperties[:],
 		func(plain []byte) bool { return bytes.Equal(m.Properties, plain) })

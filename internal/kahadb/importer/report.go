@@ -27,7 +27,8 @@ type Item struct {
 	Name     string
 	Messages int64
 	Note     string // may be ""
-	// Files are the numbers of the journal files in Dir that the item keeps ActiveMQ from deleting.
+	// Files are the numbers of the journal files that hold data of this item, so that ActiveMQ
+	// cannot delete them.
 	Files []uint32
 	Dir   string
 }

@@ -85,7 +85,7 @@ func (w *writer) put(l *list, seq store.Seq, m *message.Message) {
 	w.add(store.Op{Kind: store.PutMessage, Dest: l.header.ID, Seq: seq, Message: m}, m.Size())
 }
 
-// flushIfFull applies the batch if it is large enough.
+// flushIfFull writes the batch to the store once it has reached batchBytes or batchOps.
 func (w *writer) flushIfFull(ctx context.Context) error {
 	if w.batch.Bytes < batchBytes && len(w.batch.Ops)+len(w.touched) < batchOps {
 		return nil
