@@ -2,8 +2,8 @@
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
 # conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
-# database, benchstat, strace, OpenLDAP, Chromium, Node.js and the console's npm packages. Run as
-# root on Debian; a second run finds everything there and takes a second. The npm packages go to
+# database, benchstat, strace, OpenLDAP, PostgreSQL, Chromium, Node.js and the console's npm packages.
+# Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
 # ~/.cache/hopwire).
 set -euo pipefail
@@ -73,6 +73,17 @@ mosquitto() {
   { service mosquitto stop; update-rc.d mosquitto disable; } >/dev/null 2>&1 || true
 }
 
+# The tests run their own PostgreSQL, so the system's service is stopped.
+postgresql() {
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && return
+  if [ "$(id -u)" != 0 ]; then
+    say "missing package: postgresql; run as root" >&2
+    exit 1
+  fi
+  apt_install postgresql
+  { service postgresql stop; update-rc.d postgresql disable; } >/dev/null 2>&1 || true
+}
+
 # jars NAME WHAT: the jars that tools/NAME/pom.xml names, to the cache.
 jars() {
   local to=$cache/$1 want
@@ -124,6 +135,7 @@ console() {
 packages
 slapd
 mosquitto
+postgresql
 console
 jars jms6 "the Jakarta JMS client"
 jars activemq6 "ActiveMQ 6.3"

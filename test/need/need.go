@@ -134,12 +134,13 @@ func Missing() (lines []string) {
 	_, jolokia := jars("jolokia")
 	_, ldap := slapd()
 	_, npm := node()
+	_, database := postgreSQL()
 	_, mqtt := mosquitto("mosquitto_pub")
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
 		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
 		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"Mosquitto", mqtt},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
-		{"Python", pythonModule("proton")}, {"Root", root()}} {
+		{"Python", pythonModule("proton")}, {"PostgreSQL", database}, {"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
