@@ -184,6 +184,11 @@ linters:
             hopwire/internal/address, hopwire/internal/discovery,
             hopwire/internal/message, hopwire/internal/policy, hopwire/internal/properties,
             hopwire/internal/jasypt, hopwire/internal/jetty, hopwire/internal/selector]
+        jdbc:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/jdbc/**"]
+          allow: [hopwire/internal/config$, hopwire/internal/config/datasource,
+            hopwire/internal/tlsconfig]
         # These turn a configuration into the options, stores and fronts of one broker.
         settings:
           <<: *layer

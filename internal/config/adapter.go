@@ -7,12 +7,16 @@ type Adapter string
 const (
 	KahaDB        Adapter = "kahaDB"                   // the default; also stands for mKahaDB
 	MemoryAdapter Adapter = "memoryPersistenceAdapter" // also selected by persistent="false"
+	JDBC          Adapter = "jdbcPersistenceAdapter"   // PostgreSQL
 )
 
 // Adapter returns the kind of store that the configuration selects.
 func (p *Persistence) Adapter() Adapter {
-	if p.Memory {
+	switch {
+	case p.Memory:
 		return MemoryAdapter
+	case p.Database != nil:
+		return JDBC
 	}
 	return KahaDB
 }

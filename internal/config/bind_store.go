@@ -18,6 +18,8 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 	case adapter == nil:
 	case adapter.el.Name == "memoryPersistenceAdapter":
 		p.Memory = true
+	case adapter.el.Name == "jdbcPersistenceAdapter" && !p.Memory:
+		p.Database, p.LockKeepAlive = b.database(adapter, name)
 	case adapter.el.Name == "kahaDB":
 		p.LockKeepAlive = max(0, adapter.millis("lockKeepAlivePeriod"))
 		if s := strings.ToUpper(adapter.text("purgeRecoveredXATransactionStrategy")); s != "NEVER" {
@@ -35,9 +37,11 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 	if s := n.one("tempDataStore"); s != nil && s.has("directory") {
 		p.TempDirectory = b.directory(s, "directory")
 	}
-	if !p.Memory {
+	if p.Adapter() == KahaDB {
 		p.KahaDB = b.kahaDBPaths(n, filepath.Join(data, name))
 		b.keepFormerStore(n, &p)
+	}
+	if !p.Memory {
 		b.checkTempStoreOverlap(n, &p, name, data)
 	}
 	return p

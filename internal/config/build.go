@@ -82,7 +82,7 @@ func (b *builder) use(at Pos, s schema.Status, what string, g schema.Gap) bool {
 
 // bean checks an element and everything in it.
 func (b *builder) bean(n *spring.Node, el *schema.Element) *bean {
-	out := b.empty(el.Name, n.Pos)
+	out := b.newBean(el, n.Pos)
 	if len(b.following) > 0 {
 		b.followed += 1 + len(n.Attrs) + len(n.Children)
 	}
@@ -329,12 +329,14 @@ func (b *builder) member(to *bean, c *spring.Node, p *schema.Property) {
 		}
 	case c.Name == "ref":
 		b.follow(to, p, spring.RefTarget(c), c.Pos)
+	case c.Name == "null", c.Name == "description":
+	case p.Name == "dataSource":
+		b.readDataSource(to, c)
 	case c.Name == "bean":
 		b.javaBean(to, c, p)
 	case c.Name == "value" && strings.HasSuffix(p.Name, "URIs"):
 		uri := spring.Attr{Name: "uri", Value: strings.TrimSpace(c.Text), Pos: c.Pos}
 		b.member(to, &spring.Node{Name: p.Elements[0], Pos: c.Pos, Attrs: []spring.Attr{uri}}, p)
-	case c.Name == "null", c.Name == "description":
 	default:
 		b.Problem(c.Pos, "unknown element <%s> in <%s>", c.Raw, p.Name).
 			Fix("%s", cmp.Or(b.belongs(c.Name, to.el, p, false), b.suggest(c.Name, p.Elements,
@@ -348,7 +350,7 @@ func (b *builder) add(to *bean, c *spring.Node, p *schema.Property, el *schema.E
 		b.Problem(c.Pos, "<%s> takes one element, and this is the second", p.Name).Fix("remove one")
 		return
 	}
-	member := b.bean(c, el)
+	member := b.bean(c, to.el.Member(el))
 	if len(b.following) > 0 {
 		b.viaBean[member] = true
 	}

@@ -202,7 +202,9 @@ type Persistence struct {
 	PurgeRecoveredXA string
 	// LockKeepAlive is how often the master checks that it still holds the store's lock; 0 is never.
 	LockKeepAlive time.Duration
-	KahaDB        *KahaDBPaths // nil with Memory
+	KahaDB        *KahaDBPaths // nil with Memory or Database
+	// Database is set if the store is in PostgreSQL. Directory is not used then.
+	Database *Database
 }
 
 // TempStoreDir returns the directory of the temp store for a broker name.

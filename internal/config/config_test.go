@@ -36,7 +36,7 @@ func TestExamplesOfActiveMQLoad(t *testing.T) {
 	for _, file := range files {
 		_, err := Load(file, opts)
 		if strings.Contains(file, "-jdbc") {
-			if err == nil || !strings.Contains(err.Error(), "<jdbcPersistenceAdapter> is not supported") {
+			if err == nil || !strings.Contains(err.Error(), "use a PostgreSQL data source") {
 				t.Errorf("%s: %v", file, err)
 			}
 		} else if err != nil {

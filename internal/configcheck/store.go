@@ -15,9 +15,9 @@ import (
 	"hopwire/internal/store/disk"
 )
 
-// StoreDirectory returns the absolute path of a broker's store; "" if it has none.
+// StoreDirectory returns the absolute path of a broker's store; "" if that is not on disk.
 func StoreDirectory(b *config.Broker) string {
-	if b.Persistence.Memory {
+	if b.Persistence.Adapter() != config.KahaDB {
 		return ""
 	}
 	dir, err := filepath.Abs(b.Persistence.Directory)

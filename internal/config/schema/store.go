@@ -57,12 +57,11 @@ var storeElements = []*Element{
 		Attributes: slices.Concat(
 			tolerated(Text, "brokerName directory"), tolerated(Bool, "createTransactionStore "+
 				"useExternalMessageReferences"), tolerated(Object, "brokerService usageManager"))},
-	missingElement("jdbcPersistenceAdapter", Refused, "a store in a database", noDatabase),
 	missingElement("journalPersistenceAdapter", Refused, "a journal in front of a database",
-		noDatabase),
+		noJournal),
 	missingElement("journalPersistenceAdapterFactory", Refused, "a journal in front of a database",
-		noDatabase),
-	missingElement("journaledJDBC", Refused, "a journal in front of a database", noDatabase),
+		noJournal),
+	missingElement("journaledJDBC", Refused, "a journal in front of a database", noJournal),
 	missingElement("levelDB", Refused, "the LevelDB store of ActiveMQ 5.7 to 5.16", oldStore),
 	missingElement("replicatedLevelDB", Refused, "the replicated LevelDB store of ActiveMQ 5.9 to "+
 		"5.16", unserved("this store was removed from ActiveMQ, and Hopwire neither reads its files "+
@@ -92,7 +91,4 @@ var storeElements = []*Element{
 			attr("directory", Text, "", NoEffect, ""),
 			attr("lockable", Object, "", NoEffect, ""),
 		}},
-	missingElement("database-locker", Unsupported, "a lock in a database", noDatabaseLock),
-	missingElement("lease-database-locker", Unsupported, "a lease in a database", noDatabaseLock),
-	missingElement("transact-database-locker", Unsupported, "a lock in a database", noDatabaseLock),
 }

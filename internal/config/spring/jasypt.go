@@ -61,8 +61,22 @@ func (j *encryptor) set(d *Document, s Setting) {
 	}
 }
 
+// Decrypt returns a value, decrypted if it is ENC(...). If that fails, it logs a problem about the
+// setting that what names.
+func (d *Document) Decrypt(value string, at finding.Pos, what string) string {
+	plain, err := d.decrypt(what, value)
+	if p, ok := errors.AsType[finding.Problem](err); ok {
+		d.log.Problem(at, "%s", p.Text).Fix("%s", p.Fix)
+	}
+	return plain
+}
+
 // decrypted returns the value of the property called name, decrypted if it is ENC(...).
 func (d *Document) decrypted(name, value string) (string, error) {
+	return d.decrypt("${"+name+"}", value)
+}
+
+func (d *Document) decrypt(subject, value string) (string, error) {
 	text, ok := jasypt.Encrypted(value)
 	if !ok {
 		return value, nil
@@ -72,7 +86,7 @@ func (d *Document) decrypted(name, value string) (string, error) {
 		j.Password, _ = d.env.LookupEnv(j.passwordVariable)
 	}
 	failure := func(what, fix string) (string, error) {
-		return "", mistake(finding.Pos{}, "${"+name+"} "+what, fix)
+		return "", mistake(finding.Pos{}, subject+" "+what, fix)
 	}
 	plain, err := j.Decrypt(text)
 	switch {

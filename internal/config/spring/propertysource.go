@@ -280,3 +280,22 @@ func (d *Document) propertiesOf(n *Node) map[string]string {
 	}
 	return d.beanProperties[n]
 }
+
+// Properties returns the content of an element such as <props> or <map>, with its placeholders. It
+// reports false if the element is not a set of properties.
+func (d *Document) Properties(n *Node) (map[string]string, bool) {
+	if n.Name != "props" {
+		all := d.propertiesOf(n)
+		return all, all != nil
+	}
+	all := make(map[string]string)
+	source{resolver: d.resolver, bean: n, required: true}.element(n, all)
+	return all, true
+}
+
+// PropertyFile returns the properties in the file at a location, and logs a failure.
+func (d *Document) PropertyFile(location string, at finding.Pos) map[string]string {
+	all := make(map[string]string)
+	source{resolver: d.resolver, bean: &Node{Pos: at}, required: true}.load(location, all)
+	return all
+}

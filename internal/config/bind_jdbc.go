@@ -1,0 +1,99 @@
+package config
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/config/datasource"
+)
+
+// Database is a jdbcPersistenceAdapter. Its String method names the database without a secret.
+type Database struct {
+	Pos Pos
+	datasource.Source
+	// TablePrefix goes before the names of Hopwire's tables: lower-case letters, digits and _. A
+	// schema in the file's tablePrefix is in Source.Schema instead.
+	TablePrefix string
+	// ActiveMQTable is the name of ActiveMQ's table of messages, in lower case and with its prefix.
+	ActiveMQTable string
+	CreateTables  bool   // createTablesOnStartup
+	UseLock       bool   // useLock or useDatabaseLock
+	LeaseHolderID string // leaseHolderId, or else the broker's name
+	// Lease is how long the lease lasts after a renewal. Persistence.LockKeepAlive, the time between
+	// two renewals, is positive and shorter.
+	Lease time.Duration
+}
+
+// SameStore reports whether two brokers would use the same tables. It compares hosts as written.
+func (d *Database) SameStore(other *Database) bool {
+	return d != nil && other != nil && d.Name == other.Name && d.TablePrefix == other.TablePrefix &&
+		cmp.Or(d.Schema, "public") == cmp.Or(other.Schema, "public") &&
+		slices.ContainsFunc(d.Hosts, func(h datasource.Host) bool {
+			return slices.Contains(other.Hosts, h)
+		})
+}
+
+// database binds <jdbcPersistenceAdapter>, and returns it with the period of the lease's renewal.
+func (b *builder) database(n *bean, brokerName string) (*Database, time.Duration) {
+	d := &Database{Pos: n.pos, Source: b.dataSource(n), CreateTables: n.bool("createTablesOnStartup"),
+		UseLock: n.bool("useLock") && n.bool("useDatabaseLock"), LeaseHolderID: brokerName}
+	b.tableNames(cmp.Or(n.one("statements"), b.empty("statements", n.pos)), d)
+	locker := cmp.Or(n.one("locker"), n.one("databaseLocker"), b.empty("database-locker", n.pos))
+	if locker.el.Name == "shared-file-locker" {
+		b.Notice(locker.pos, Warning, Differs, "<shared-file-locker> has no effect on a database").
+			So("master and slave use a lease in the database").Fix("use <lease-database-locker>")
+		locker = b.empty("database-locker", n.pos)
+	}
+	d.Lease = n.millis("lockAcquireSleepInterval")
+	if locker.has("lockAcquireSleepInterval") {
+		d.Lease = locker.millis("lockAcquireSleepInterval")
+	}
+	leased := locker.el.Name == "lease-database-locker"
+	if leased {
+		d.LeaseHolderID = cmp.Or(locker.text("leaseHolderId"), brokerName)
+	} else { // for a lock the interval only says how often a slave tries, and is often very short
+		d.Lease = max(d.Lease, b.empty("database-locker", n.pos).millis("lockAcquireSleepInterval"))
+	}
+	renewal := n.millis("lockKeepAlivePeriod")
+	if renewal > 0 && renewal < d.Lease {
+		return d, renewal
+	}
+	corrected := (d.Lease / 3).Truncate(time.Millisecond)
+	if leased && d.UseLock {
+		b.Risk(n.at("lockKeepAlivePeriod"), "with a lockKeepAlivePeriod of %d ms, the lease of %d ms "+
+			"would run out before it is renewed", renewal.Milliseconds(), d.Lease.Milliseconds()).
+			So("it is renewed every %d ms instead", corrected.Milliseconds()).
+			Fix("set lockKeepAlivePeriod to at most half of the locker's lockAcquireSleepInterval")
+	}
+	return d, corrected
+}
+
+// maxPrefixBytes leaves room for the table's own name in PostgreSQL's 63 bytes.
+const maxPrefixBytes = 40
+
+// tableName matches a name that ActiveMQ can put into SQL without quotes, with its schema.
+var tableName = regexp.MustCompile(`^(?:([a-z_][a-z0-9_]*)\.)?([a-z_][a-z0-9_]*)$`)
+
+// tableNames binds <statements>.
+func (b *builder) tableNames(n *bean, d *Database) {
+	const standard = "activemq_msgs"
+	table := strings.ToLower(n.text("messageTableName"))
+	m := tableName.FindStringSubmatch(strings.ToLower(n.text("tablePrefix")) + table)
+	if m == nil {
+		b.Problem(n.at("tablePrefix"), "tablePrefix and messageTableName do not form a table's name").
+			Fix("use ASCII letters, digits and _, after an optional schema and a dot")
+		return
+	}
+	d.Schema, d.ActiveMQTable = cmp.Or(m[1], d.Schema), m[2]
+	prefix, usual := strings.CutSuffix(d.ActiveMQTable, standard)
+	if d.TablePrefix = prefix; !usual {
+		d.TablePrefix += "_"
+	}
+	if len(d.TablePrefix) > maxPrefixBytes {
+		b.Problem(n.at("tablePrefix"), "the prefix of the tables has %d characters, and the limit is %d",
+			len(d.TablePrefix), maxPrefixBytes).Fix("choose a shorter tablePrefix")
+	}
+}

@@ -1,0 +1,7 @@
+// Package datasource interprets the connection settings of pgjdbc, PostgreSQL's JDBC driver.
+//
+// Package config collects a data source bean's URL and properties in Settings, and Settings.Source
+// turns them into a Source with pgjdbc's defaults. Package jdbc connects to a Source.
+//
+// No error of this package repeats a value, because a mistyped URL can put its password anywhere.
+package datasource
