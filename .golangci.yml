@@ -44,7 +44,7 @@ linters:
           deny: [{pkg: hopwire, desc: "see the layers in .golangci.yml"}]
           files: ["!$test", "${config-path}/{openwire/primitive,internal/selector/xpath}/**",
             "${config-path}/internal/{address,archtest,memlimit,plural,properties}/**",
-            "${config-path}/internal/{jasypt,rungroup,terminal}/**"]
+            "${config-path}/internal/{jasypt,platform,rungroup,terminal}/**"]
         codec:
           <<: *layer
           files: ["!$test", "${config-path}/openwire/**"]
@@ -69,7 +69,8 @@ linters:
         store:
           <<: *layer
           files: ["!$test", "${config-path}/internal/store/**"]
-          allow: [hopwire/internal/store, hopwire/internal/message, hopwire/internal/rungroup]
+          allow: [hopwire/internal/store, hopwire/internal/message, hopwire/internal/rungroup,
+            hopwire/internal/platform]
         # The core. A broker and its bridges do not import each other: they share package network.
         broker:
           <<: *layer
@@ -117,6 +118,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{transport,discovery}/**"]
           allow: [hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
+            hopwire/internal/platform,
             hopwire/internal/rungroup, hopwire/internal/tlsconfig$]
         # A session knows no protocol and no broker.
         session:
@@ -134,6 +136,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/front/**"]
           allow: [hopwire/openwire, hopwire/internal/front, hopwire/internal/broker$,
+            hopwire/internal/platform,
             hopwire/internal/broker/conn, hopwire/internal/broker/mqttsession,
             hopwire/internal/wire, hopwire/internal/session,
             hopwire/internal/loop, hopwire/internal/message, hopwire/internal/rungroup,
@@ -142,6 +145,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/link/**"]
           allow: [hopwire/openwire, hopwire/internal/bridge, hopwire/internal/wire,
+            hopwire/internal/platform,
             hopwire/internal/session, hopwire/internal/address, hopwire/internal/loop,
             hopwire/internal/message, hopwire/internal/rungroup, hopwire/internal/tlsconfig$,
             hopwire/internal/transport]
@@ -155,6 +159,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{eventlog,manage}/**"]
           allow: [hopwire/internal/manage, hopwire/internal/broker, hopwire/internal/bridge,
+            hopwire/internal/platform,
             hopwire/internal/address, hopwire/internal/loop, hopwire/internal/message,
             hopwire/internal/network, hopwire/internal/plural, hopwire/internal/rungroup,
             hopwire/openwire/primitive, hopwire/client, hopwire/internal/front/amqp/codec]
@@ -210,6 +215,7 @@ linters:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]
           allow: [hopwire/internal/config$, hopwire/internal/settings, hopwire/internal/topology,
+            hopwire/internal/platform,
             hopwire/internal/broker/access, hopwire/internal/security/jaas,
             hopwire/internal/tlsconfig, hopwire/internal/kahadb,
             hopwire/internal/store/disk, hopwire/internal/address, hopwire/internal/discovery,

@@ -8,6 +8,7 @@ ignore ./console
 require (
 	github.com/Azure/go-amqp v1.7.0
 	github.com/KimMachineGun/automemlimit v1.0.2
+	github.com/Microsoft/go-winio v0.6.2
 	github.com/RaduBerinde/btreemap v0.0.0-20250419174037-3d62b7205d54
 	github.com/alecthomas/kong v1.17.0
 	github.com/antchfx/xpath v1.4.1

@@ -11,5 +11,5 @@ import (
 
 func main() {
 	signal.Ignore(syscall.SIGPIPE) // a write to a closed pipe returns an error instead
-	os.Exit(cli.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	os.Exit(cli.Process())
 }

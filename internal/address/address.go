@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -212,6 +213,9 @@ func Path(text string) (string, error) {
 	path, err := url.PathUnescape(text)
 	if err != nil {
 		return "", errPercent
+	}
+	if rest, ok := strings.CutPrefix(path, "/"); ok && len(filepath.VolumeName(rest)) == len("C:") {
+		return rest, nil // file:/C:/conf on Windows
 	}
 	return path, nil
 }

@@ -21,7 +21,9 @@ import (
 	"hopwire/internal/cli/command"
 	"hopwire/internal/cli/demo"
 	"hopwire/internal/cli/messaging"
+	"hopwire/internal/cli/process"
 	"hopwire/internal/message"
+	"hopwire/internal/platform"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/terminal"
 )
@@ -131,8 +133,20 @@ func onlyCommand(name string) kong.Option {
 	return kong.IgnoreFields(`^grammar\.(` + strings.Join(others, "|") + `)$`)
 }
 
+// Process runs the command line of this process and returns the exit code.
+func Process() int {
+	return process.Run(func(ctx context.Context, in io.Reader, out, errOut io.Writer) int {
+		return mainUntil(ctx, os.Args[1:], in, out, errOut)
+	})
+}
+
 // Main runs a command line and returns the exit code.
 func Main(args []string, in io.Reader, out, errOut io.Writer) int {
+	return mainUntil(context.Background(), args, in, out, errOut)
+}
+
+// mainUntil is Main. The end of ctx has the effect of a signal.
+func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer) int {
 	var g grammar
 	exited, code := false, exitDone
 	stdout := &output{Writer: out}
@@ -173,7 +187,7 @@ func Main(args []string, in io.Reader, out, errOut io.Writer) int {
 		terminal.Fprintf(errOut, "hopwire: %v%s hopwire help%s\n", err, see(err), verb(parser, args[0]))
 		return exitUsage
 	}
-	ctx, cancel := interruptible()
+	ctx, cancel := interruptible(ctx)
 	defer cancel()
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	lines := command.Streams{In: in, Out: stdout, Err: errOut}
@@ -307,9 +321,9 @@ func verb(k *kong.Kong, name string) string {
 const sameSignal = 300 * time.Millisecond
 
 // interruptible returns a context that the first SIGINT, SIGTERM or SIGHUP cancels. A second signal
-// exits the process.
-func interruptible() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(context.Background())
+// exits the process. On Windows, Ctrl+C arrives as SIGINT and a closing console as SIGTERM.
+func interruptible(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
 	if !signal.Ignored(syscall.SIGHUP) { // Notify would undo nohup
@@ -364,8 +378,8 @@ func exitCode(err error) int {
 	switch {
 	case errors.As(err, &usage), errors.As(err, &file), errors.Is(err, hopwire.ErrRefused):
 		return exitUsage
-	case message.KindOf(err) == message.Unavailable, errors.Is(err, syscall.EADDRINUSE),
-		errors.Is(err, syscall.ECONNREFUSED):
+	case message.KindOf(err) == message.Unavailable, errors.Is(err, platform.AddressInUse),
+		errors.Is(err, platform.ConnectionRefused):
 		return exitUnavailable
 	case errors.Is(err, os.ErrNotExist):
 		return exitUsage

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"hopwire/internal/config"
+	"hopwire/internal/platform"
 	"hopwire/internal/store/disk"
 )
 
@@ -55,15 +55,15 @@ func Writable(dir string) error {
 	for existing := dir; ; existing = filepath.Dir(existing) {
 		info, err := os.Stat(existing)
 		switch {
-		case errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) ||
+		case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) ||
 			errors.Is(err, fs.ErrPermission):
 			if existing != filepath.Dir(existing) {
 				continue
 			}
 		case err == nil && !info.IsDir():
-			err = unix.ENOTDIR
+			err = syscall.ENOTDIR
 		case err == nil:
-			err = unix.Faccessat(unix.AT_FDCWD, existing, unix.W_OK|unix.X_OK, unix.AT_EACCESS)
+			err = platform.CanCreateIn(existing)
 		}
 		switch {
 		case err == nil:

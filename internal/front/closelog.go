@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
+	"hopwire/internal/platform"
 	"hopwire/internal/session"
 	"hopwire/internal/tlsconfig"
 )
@@ -76,7 +76,7 @@ func (s *closeLog) handshakeFailed(remote string, f *tlsconfig.Failure) {
 // peerClosed reports whether the peer simply closed or reset the connection.
 func peerClosed(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
+		errors.Is(err, platform.ConnectionReset) || errors.Is(err, platform.BrokenPipe) ||
 		errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe)
 }
 

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"syscall"
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/message"
+	"hopwire/internal/platform"
 	"hopwire/internal/session"
 	"hopwire/openwire"
 )
@@ -54,7 +54,7 @@ func describe(err error) string {
 		return "the peer closed the connection"
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return "the peer closed the connection in the middle of a command"
-	case errors.Is(err, syscall.ECONNRESET):
+	case errors.Is(err, platform.ConnectionReset):
 		return "the peer reset the connection"
 	}
 	if s, ok := errors.AsType[*openwire.StrangerError](err); ok {

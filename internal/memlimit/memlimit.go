@@ -1,5 +1,5 @@
 // Package memlimit finds out how much memory the process may use: that of the machine, or the limit
-// of its cgroup.
+// of its cgroup or, on Windows, its job object.
 package memlimit
 
 import (
@@ -22,7 +22,7 @@ type Memory struct {
 
 // Available returns the available memory, as determined at the first call.
 var Available = sync.OnceValue(func() Memory {
-	return smallest(automem.FromSystem, automem.FromCgroup, memoryHigh(os.DirFS("/")))
+	return smallest(automem.FromSystem, automem.FromCgroup, memoryHigh(os.DirFS("/")), fromJob)
 })
 
 func smallest(system automem.Provider, cgroup ...automem.Provider) Memory {

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
-	"syscall"
 
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
+	"hopwire/internal/platform"
 	"hopwire/internal/settings"
 	"hopwire/internal/web"
 )
@@ -104,7 +104,7 @@ func (h *httpPort) notReady(b *Broker, waiting *slave) string {
 
 func (h *httpPort) listen(subject operate.Subject) (err error) {
 	h.server, err = web.Listen(subject, h.options)
-	if errors.Is(err, syscall.EADDRINUSE) && h.asked.AnyPort {
+	if errors.Is(err, platform.AddressInUse) && h.asked.AnyPort {
 		other, port := h.options, h.plan.Ports[0]
 		other.Ports, port.Port = slices.Clone(other.Ports), 0
 		other.Ports[0].Address = port.Address()

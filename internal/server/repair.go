@@ -7,10 +7,10 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
-	"syscall"
 
 	"hopwire/internal/broker"
 	"hopwire/internal/message"
+	"hopwire/internal/platform"
 	"hopwire/internal/store/disk/repair"
 )
 
@@ -47,11 +47,11 @@ func ForeignOwner(dir string) string {
 	if err != nil || os.Geteuid() != 0 {
 		return ""
 	}
-	st, ok := info.Sys().(*syscall.Stat_t)
-	if !ok || st.Uid == 0 {
+	owner := platform.OwnerID(info)
+	if owner <= 0 {
 		return ""
 	}
-	id := strconv.FormatUint(uint64(st.Uid), 10)
+	id := strconv.Itoa(owner)
 	if u, err := user.LookupId(id); err == nil {
 		return u.Username
 	}

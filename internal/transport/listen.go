@@ -7,12 +7,14 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"hopwire/internal/message"
+	"hopwire/internal/platform"
 	"hopwire/internal/rungroup"
 	"hopwire/internal/tlsconfig"
 )
@@ -106,7 +108,7 @@ func (l *Listener) Serve(ctx context.Context, handle func(*Conn)) error {
 		if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 			return nil
 		}
-		if errors.Is(err, syscall.ECONNABORTED) {
+		if errors.Is(err, platform.ConnectionAborted) {
 			continue
 		}
 		pause = min(max(2*pause, minAcceptPause), maxAcceptPause)
@@ -126,7 +128,7 @@ func (l *Listener) report(err error, pause time.Duration) {
 		return
 	}
 	l.reported = time.Now()
-	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+	if errors.Is(err, platform.TooManySockets) || errors.Is(err, syscall.ENFILE) {
 		l.log.Error("too many open files: new connections wait; raise the limit of open "+
 			"files (ulimit -n, LimitNOFILE) or set maximumConnections",
 			slog.String("connector", l.uri.String()), slog.Int("open", l.Open()),
@@ -237,12 +239,15 @@ const maxOwnAddresses = 8
 // addresses of this machine. It returns "" if it has none.
 func listenHint(u URI, err error) string {
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE):
+	case errors.Is(err, platform.AddressInUse):
 		if who := portHolder(u.Port); who != "" {
 			return "; " + who + " is using it"
 		}
+		if runtime.GOOS == "windows" {
+			return "; to find the process, run: netstat -ano | findstr :" + u.Port
+		}
 		return "; to find the process, run as root: ss -ltnp 'sport = :" + u.Port + "'"
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
+	case errors.Is(err, platform.AddressNotAvailable):
 		if own := ownAddresses(); len(own) > 0 {
 			return "; the addresses of this machine are " + strings.Join(own, ", ")
 		}

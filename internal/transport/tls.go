@@ -9,9 +9,9 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
 
+	"hopwire/internal/platform"
 	"hopwire/internal/tlsconfig"
 )
 
@@ -128,7 +128,7 @@ func (s *secured) explain(err error) *tlsconfig.Failure {
 	f := s.handshake.Explain(err)
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF),
-		errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		errors.Is(err, platform.ConnectionReset), errors.Is(err, platform.BrokenPipe):
 		f.Reason = "the peer closed the connection; its log may say why"
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
 		f.Reason = "not finished within " + s.records.opt.handshakeTimeout().String() +

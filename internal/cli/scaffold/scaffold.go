@@ -9,6 +9,7 @@ import (
 	"html"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 var (
@@ -51,6 +52,9 @@ func Write(dir string) (paths []string, err error) {
 // not depend on the working directory, so that a restart finds the same messages.
 func DefaultBroker() (string, error) {
 	base := os.Getenv("XDG_DATA_HOME")
+	if !filepath.IsAbs(base) && runtime.GOOS == "windows" {
+		base = os.Getenv("LocalAppData")
+	}
 	if !filepath.IsAbs(base) {
 		home, err := os.UserHomeDir()
 		if err != nil {

@@ -11,11 +11,11 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
+	"hopwire/internal/platform"
 )
 
 // Client sends requests to one broker's control socket or HTTP port.
@@ -47,13 +47,7 @@ func Dial(name, socket string) *Client {
 // connect opens a connection. It checks the listening process's user, so that a path written by
 // another user cannot direct root's requests to some other program.
 func (c *Client) connect(ctx context.Context) (net.Conn, error) {
-	path, release, err := shortPath(c.path)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "unix", path)
+	conn, err := dialAt(ctx, c.path)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +69,7 @@ func (c *Client) probe(ctx context.Context) error {
 
 // gone reports whether an error of probe means that nothing listens on the socket.
 func gone(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, os.ErrNotExist)
+	return errors.Is(err, platform.ConnectionRefused) || errors.Is(err, os.ErrNotExist)
 }
 
 // Timeouts for a ping, which needs neither the broker's loop nor its disk, and for a query that
@@ -210,7 +204,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader) 
 	}
 	if errors.Is(err, os.ErrPermission) {
 		return nil, message.Errorf(message.Unavailable, "no permission to use %s; run the command as"+
-			" the broker's user or as root", c.path)
+			" the broker's user or as %s", c.path, superuser)
 	}
 	if err != nil {
 		return nil, message.Errorf(message.Unavailable, "broker %s does not answer: %w", c.Name, err)

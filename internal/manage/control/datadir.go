@@ -40,7 +40,7 @@ func InDirectory(ctx context.Context, dir string) (out []*Client, err error) {
 // identify asks a socket for its broker's name and process. It returns nil if nothing listens.
 func identify(ctx context.Context, socket string) *Client {
 	info, err := os.Lstat(socket)
-	if err != nil || info.Mode().Type() != os.ModeSocket {
+	if err != nil || info.Mode().Type() != socketType {
 		return nil
 	}
 	if socket, err = filepath.EvalSymlinks(socket); err != nil {

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
+
+	"hopwire/internal/platform"
 )
 
 // Other is a broker that another user runs on this machine, or stands for all of that user's
@@ -40,7 +41,7 @@ func others(dir string, self int) (out []Other) {
 		if err != nil || no != nil || uid == self || !info.IsDir() {
 			continue
 		}
-		if s, ok := info.Sys().(*syscall.Stat_t); !ok || int(s.Uid) != uid {
+		if platform.OwnerID(info) != uid {
 			continue
 		}
 		entries, err := os.ReadDir(list)
@@ -50,7 +51,7 @@ func others(dir string, self int) (out []Other) {
 		}
 		for _, e := range entries {
 			pid, is := pidOf(e)
-			if !is || syscall.Kill(pid, 0) == syscall.ESRCH {
+			if !is || platform.ProcessGone(pid) {
 				continue
 			}
 			name, _ := url.PathUnescape(strings.TrimSuffix(e.Name(), filepath.Ext(e.Name())))

@@ -10,30 +10,30 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"hopwire/internal/message"
+	"hopwire/internal/platform"
 )
 
 // RegistryVariable names the environment variable that moves the registry. The systemd unit sets it
 // to serviceRegistry.
 const RegistryVariable = "HOPWIRE_RUNTIME_DIR"
 
-// serviceRegistry is the registry of the packaged service.
-var serviceRegistry = "/run/hopwire"
-
 // RegistryDir returns the user's registry of running brokers. It has one file for each, named
 // NAME.PID, that holds the path of its socket.
 func RegistryDir() string {
-	return cmp.Or(os.Getenv(RegistryVariable),
-		filepath.Join(os.TempDir(), "hopwire-"+strconv.Itoa(os.Getuid())))
+	name := "hopwire-run" // Windows has no user ids, and a temporary directory for each user
+	if uid := os.Getuid(); uid != anyUser {
+		name = "hopwire-" + strconv.Itoa(uid)
+	}
+	return cmp.Or(os.Getenv(RegistryVariable), filepath.Join(os.TempDir(), name))
 }
 
 // ensureRegistry creates the user's registry if needed, and checks that it is private.
 func ensureRegistry() (string, error) {
 	dir := RegistryDir()
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := platform.MakePrivateDir(dir); err != nil {
 		why := err
 		if at, ok := errors.AsType[*os.PathError](err); ok {
 			why = at.Err
@@ -49,13 +49,13 @@ func LocationVariable() string {
 	if os.Getenv(RegistryVariable) != "" {
 		return RegistryVariable
 	}
-	return "TMPDIR"
+	return tempVariable
 }
 
 func checkPrivate(dir string) error {
 	if owner, private := privateTo(dir); !private || owner != os.Getuid() {
-		return message.Errorf(message.Denied, "%s must be a directory of this user with mode 0700;"+
-			" correct that, or set %s to another directory", dir, LocationVariable())
+		return message.Errorf(message.Denied, "%s must be %s; correct that, or set %s to another"+
+			" directory", dir, privateRule, LocationVariable())
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func privateTo(dir string) (owner int, private bool) {
 	if err != nil {
 		return anyUser, false
 	}
-	return ownerOf(info), info.Mode() == os.ModeDir|0o700
+	return platform.OwnerID(info), platform.IsPrivateDir(dir)
 }
 
 // accessible returns the owner of a registry, and whether this user is its owner or root.
@@ -173,8 +173,7 @@ func sweep(ctx context.Context, dir string, entries []os.DirEntry) {
 	for _, e := range entries {
 		name, is := strings.CutSuffix(e.Name(), ".sock")
 		pid, err := strconv.Atoi(strings.TrimPrefix(filepath.Ext(name), "."))
-		if !is || err != nil || pid <= 0 || e.Type() != os.ModeSocket ||
-			syscall.Kill(pid, 0) != syscall.ESRCH {
+		if !is || err != nil || pid <= 0 || e.Type() != socketType || !platform.ProcessGone(pid) {
 			continue
 		}
 		path := filepath.Join(dir, e.Name())

@@ -3,7 +3,8 @@
 // A broker serves the JSON of package manage as HTTP on a Unix socket in its data directory. Only
 // its owner and root can use the socket. Commands find it through the registry, a private
 // directory with one file per running broker, or by searching a data directory. A broker's HTTP
-// port serves the same protocol behind its login; see Remote and DialURL.
+// port serves the same protocol behind its login; see Remote and DialURL. On Windows a named pipe
+// takes the place of the socket.
 package control
 
 import (
@@ -20,6 +21,7 @@ import (
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
+	"hopwire/internal/platform"
 	"hopwire/internal/rungroup"
 )
 
@@ -64,22 +66,11 @@ func Listen(name, dir string, subject operate.Subject) (*Server, net.Listener, e
 
 // listen creates the socket.
 func (s *Server) listen() (net.Listener, error) {
-	path, release, err := shortPath(s.socket)
+	l, err := listenAt(s.socket)
 	if err != nil {
 		return nil, err
 	}
-	defer release()
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
-	if err != nil {
-		return nil, message.Errorf(message.Unavailable,
-			"cannot open the control socket %s: %w", s.socket, err)
-	}
-	// By the time this server closes, the directory's next broker may have created its own socket.
-	l.SetUnlinkOnClose(false)
-	if err = os.Chmod(s.socket, 0o600); err == nil {
-		s.opened, err = os.Lstat(s.socket)
-	}
-	if err != nil {
+	if s.opened, err = os.Lstat(s.socket); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
@@ -137,7 +128,7 @@ func (s *Server) restore() (fresh net.Listener) {
 	if s.closed || !missing(s.entry) && !missing(s.socket) {
 		return nil
 	}
-	_ = os.Mkdir(s.registry, 0o700) // checkPrivate detects a failure
+	_ = platform.MakePrivateDir(s.registry) // checkPrivate detects a failure
 	if checkPrivate(s.registry) != nil {
 		return nil
 	}

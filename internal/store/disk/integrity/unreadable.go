@@ -1,19 +1,20 @@
 package integrity
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"hopwire/internal/platform"
 )
 
 // sectorBytes is the smallest unit in which a disk fails.
 const sectorBytes = 512
 
 // IsUnreadable reports whether a read failed because the disk cannot deliver the data.
-func IsUnreadable(err error) bool { return errors.Is(err, syscall.EIO) }
+func IsUnreadable(err error) bool { return platform.IsUnreadable(err) }
 
 // UnreadableError says that the disk cannot deliver a block of a table.
 type UnreadableError struct {

@@ -6,10 +6,10 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"hopwire/internal/platform"
 	"hopwire/internal/store/disk/integrity"
 )
 
@@ -46,18 +46,14 @@ func New(fs vfs.FS, p policy, s *DamagedTables, volatile bool) FS {
 // Unwrap implements vfs.FS.
 func (fs FS) Unwrap() vfs.FS { return fs.FS }
 
-func noSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
 // retry runs op until it no longer fails for lack of space.
 func (fs FS) retry(op func() error) error {
 	err := op()
-	if !noSpace(err) {
+	if !platform.IsNoSpace(err) {
 		return err
 	}
 	fs.p.begin()
-	for noSpace(err) {
+	for platform.IsNoSpace(err) {
 		if !fs.p.pause() {
 			fs.p.broken(err)
 		}

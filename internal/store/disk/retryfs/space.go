@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"hopwire/internal/platform"
 )
 
 // ballastName is a file that occupies space only to release it when the disk is full.
@@ -273,7 +275,7 @@ var ErrHalted = errors.New("it was closed while waiting for disk space")
 func (s *SpaceMonitor) broken(err error) {
 	select {
 	case <-s.stop:
-		if noSpace(err) {
+		if platform.IsNoSpace(err) {
 			err = ErrHalted
 		}
 	default:
