@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,7 +28,8 @@ type Database struct {
 	Lease time.Duration
 }
 
-// SameStore reports whether two brokers would use the same tables. It compares hosts as written.
+// SameStore reports whether two brokers would use the same tables. It compares hosts as written, so
+// localhost is taken to be the same machine in both files.
 func (d *Database) SameStore(other *Database) bool {
 	return d != nil && other != nil && d.Name == other.Name && d.TablePrefix == other.TablePrefix &&
 		cmp.Or(d.Schema, "public") == cmp.Or(other.Schema, "public") &&
@@ -35,6 +37,15 @@ func (d *Database) SameStore(other *Database) bool {
 			return slices.Contains(other.Hosts, h)
 		})
 }
+
+// KeyError words an error of package keystore about the files of the data source.
+func (d *Database) KeyError(err error) error {
+	text, _, _ := strings.Cut(err.Error(), "; set keyStoreKeyPassword") // that is for <sslContext>
+	return fmt.Errorf("TLS to %s with sslmode %s: %s", d, d.TLS.Mode, text)
+}
+
+// KeyErrorFix is what to do about a KeyError.
+const KeyErrorFix = "correct sslrootcert, sslcert, sslkey or sslpassword of the data source"
 
 // database binds <jdbcPersistenceAdapter>, and returns it with the period of the lease's renewal.
 func (b *builder) database(n *bean, brokerName string) (*Database, time.Duration) {

@@ -67,6 +67,7 @@ func Read(path string, o Options) *File {
 		f.Findings = append(f.Findings, Store(b, nil)...)
 		f.Findings = append(f.Findings, storeLocation(c)...)
 		f.Findings = append(f.Findings, keyStores(b)...)
+		f.Findings = append(f.Findings, databaseKeys(b)...)
 		f.Findings = append(f.Findings, webServer(c.Web)...)
 	}
 	return f

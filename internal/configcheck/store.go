@@ -30,6 +30,9 @@ func StoreDirectory(b *config.Broker) string {
 // Store returns warnings about messages that a start would delete or not see. beside are the store
 // directories of other brokers of the same process.
 func Store(b *config.Broker, beside []string) (out []Finding) {
+	if d := b.Persistence.Database; d != nil {
+		return databaseStore(b, d)
+	}
 	dir := StoreDirectory(b)
 	if dir == "" {
 		return nil

@@ -55,7 +55,7 @@ func ConnConfig(d *config.Database) (*pgx.ConnConfig, error) {
 	}
 	keys, err := keystore.Open(d.TLS.Files)
 	if err != nil {
-		return nil, fmt.Errorf("TLS to %s: %w; %s", d, err, FilesFix)
+		return nil, fmt.Errorf("%w; %s", d.KeyError(err), config.KeyErrorFix)
 	}
 	var attempts []*pgconn.FallbackConfig
 	for _, h := range d.Hosts {
@@ -70,9 +70,6 @@ func ConnConfig(d *config.Database) (*pgx.ConnConfig, error) {
 	c.Host, c.Port, c.TLSConfig, c.Fallbacks = first.Host, first.Port, first.TLSConfig, attempts[1:]
 	return c, nil
 }
-
-// FilesFix is what to do about a certificate or key that cannot be read.
-const FilesFix = "correct sslrootcert, sslcert, sslkey or sslpassword of the data source"
 
 // encryptions returns the ways to connect to one host, in order; nil is plain text.
 func encryptions(t datasource.TLS, keys *keystore.Context, host string) []*tls.Config {

@@ -104,12 +104,19 @@ func New(members []Member) *Network {
 	return n
 }
 
-// addNodes makes the nodes and returns the one of each member. Members of one name that a
-// masterslave: or failover: address lists together are one broker.
+// addNodes makes the nodes and returns the one of each member. Members that share a store in a
+// database are one broker. So are those of one name that a masterslave: or failover: address lists
+// together.
 func (n *Network) addNodes(members []Member) []*Node {
 	first := make([]int, len(members))
 	for i := range first {
+		database := members[i].Broker.Persistence.Database
 		first[i] = i
+		if same := slices.IndexFunc(members[:i], func(m Member) bool {
+			return database.SameStore(m.Broker.Persistence.Database)
+		}); same >= 0 {
+			first[i] = same
+		}
 	}
 	for _, m := range members {
 		for _, c := range m.Broker.Networks {

@@ -19,7 +19,7 @@ import (
 type Files struct {
 	KeyStore, KeyStorePassword string
 	KeyPassword                string // of the keys; the default is KeyStorePassword
-	KeyFile                    string // the private key in PEM, if KeyStore has only certificates
+	KeyFile                    string // the private key in PEM or PKCS#8, if KeyStore has only certificates
 
 	TrustStore, TrustStorePassword string
 	CRL                            string
@@ -155,7 +155,7 @@ func (c *Context) load(p *part) *Error {
 			return &Error{p.role, path, err}
 		}
 		if i > 0 {
-			data = append(data, '\n')
+			data, content = append(certificateAsPEM(data), '\n'), keyAsPEM(content)
 		}
 		data = append(data, content...)
 	}

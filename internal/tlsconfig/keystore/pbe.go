@@ -5,6 +5,7 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/des"
+	"crypto/md5"
 	"crypto/pbkdf2"
 	"crypto/sha1"
 	"crypto/sha256"
@@ -39,6 +40,7 @@ type (
 )
 
 const (
+	oidMD5DES = "1.2.840.113549.1.5.3"
 	oidPBES2  = "1.2.840.113549.1.5.13"
 	oidPBKDF2 = "1.2.840.113549.1.5.12"
 )
@@ -105,8 +107,11 @@ func decryptKey(der []byte, password string) ([]byte, error) {
 // decrypt returns the DER value that was encrypted with a password.
 func decrypt(a pkix.AlgorithmIdentifier, data []byte, password string) ([]byte, error) {
 	derive := legacyCipher
-	if a.Algorithm.String() == oidPBES2 {
+	switch a.Algorithm.String() {
+	case oidPBES2:
 		derive = pbes2Cipher
+	case oidMD5DES:
+		derive = md5DESCipher
 	}
 	block, iv, err := derive(a, password)
 	if err != nil {
@@ -170,6 +175,23 @@ func legacyCipher(a pkix.AlgorithmIdentifier, password string) (cipher.Block, []
 	}
 	block, err := c.create(deriveKey(sha1.New, password, p.Salt, p.Iterations, forKey, c.keyBytes))
 	return block, deriveKey(sha1.New, password, p.Salt, p.Iterations, forIV, des.BlockSize), err
+}
+
+// md5DESCipher is PBES1 of RFC 8018, with which users of PostgreSQL's JDBC driver encrypt keys.
+func md5DESCipher(a pkix.AlgorithmIdentifier, password string) (cipher.Block, []byte, error) {
+	p, err := decode[pbeParameters](a.Parameters.FullBytes)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := checkIterations(p.Iterations); err != nil {
+		return nil, nil, err
+	}
+	sum := md5.Sum(append([]byte(password), p.Salt...))
+	for range p.Iterations - 1 {
+		sum = md5.Sum(sum[:])
+	}
+	block, err := des.NewCipher(sum[:des.BlockSize])
+	return block, sum[des.BlockSize:], err
 }
 
 // The purposes of deriveKey.

@@ -15,6 +15,26 @@ var pemBegin = []byte("-----BEGIN ")
 
 func isPEM(data []byte) bool { return bytes.Contains(data, pemBegin) }
 
+// certificateAsPEM converts a certificate in DER, and returns any other file as it is.
+func certificateAsPEM(data []byte) []byte {
+	if _, err := x509.ParseCertificate(data); err != nil {
+		return data
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: data})
+}
+
+// keyAsPEM converts a private key in DER, as PostgreSQL's JDBC driver takes it, and returns any
+// other file as it is.
+func keyAsPEM(data []byte) []byte {
+	if parseKey(data) != nil {
+		return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: data})
+	}
+	if _, err := decode[encryptedKey](data); err == nil {
+		return pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: data})
+	}
+	return data
+}
+
 // pemBlocks returns all blocks of a file. pem.Decode skips a damaged one, which would make a file
 // that is still being written look like a shorter list.
 func pemBlocks(data []byte) (blocks []*pem.Block, err error) {
