@@ -289,6 +289,9 @@ type Space struct {
 	FreeBytes    int64 // -1 if unknown
 	ReserveBytes int64
 	Full         bool
+	// Unavailable says why a store on another machine cannot be reached, or is "". Its reads and
+	// writes wait meanwhile, and the broker should stop putting messages.
+	Unavailable string
 }
 
 // Store is the storage of one broker. One goroutine calls Apply, and another may read at the same

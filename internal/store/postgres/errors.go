@@ -1,0 +1,79 @@
+package postgres
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"hopwire/internal/message"
+)
+
+// PostgreSQL's error codes.
+const (
+	notNullViolation      = "23502"
+	uniqueViolation       = "23505"
+	insufficientPrivilege = "42501"
+	undefinedTable        = "42P01"
+	duplicateTable        = "42P07"
+	diskFull              = "53100"
+	unknownDatabase       = "3D000"
+	invalidAuthorization  = "28" // a class
+)
+
+// passingStates begin the codes of errors that may end by themselves: connection failures, a
+// read-only server, deadlocks, a lack of resources, lock timeouts, shutdowns, and I/O errors.
+var passingStates = []string{"08", "25", "40", "53", "55", "57", "58"}
+
+// sqlState returns the code of an error that the server has sent, or "".
+func sqlState(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
+// mayPass reports whether an attempt that failed on conn should be repeated on a new connection.
+func mayPass(err error, conn *pgx.Conn) bool {
+	if code := sqlState(err); code != "" {
+		return slices.Contains(passingStates, code[:min(2, len(code))])
+	}
+	return conn.IsClosed() || pgconn.Timeout(err) || errors.Is(err, context.Canceled)
+}
+
+// misconfigured reports whether connecting failed because of the settings, so that a starting
+// broker should not wait.
+func misconfigured(err error) bool {
+	code := sqlState(err)
+	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
+	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
+	return strings.HasPrefix(code, invalidAuthorization) || code == unknownDatabase || unverified ||
+		untrusted
+}
+
+// oneLine returns the text of an error. pgx gives each address that it has tried a line of its own.
+func oneLine(err error) string {
+	if e, ok := errors.AsType[*pgconn.ConnectError](err); ok && e.Unwrap() != nil {
+		err = e.Unwrap()
+	}
+	lines := slices.Compact(strings.Split(err.Error(), "\n"))
+	for i := range lines {
+		lines[i] = strings.TrimSpace(lines[i])
+	}
+	return strings.Join(lines, "; ")
+}
+
+var errClosed = message.Errorf(message.Unavailable, "store: it is closed")
+
+func internal(format string, args ...any) error {
+	return message.Errorf(message.Internal, "store: "+format, args...)
+}
+
+func corrupt(what string, err error) error {
+	return message.Errorf(message.Corrupt, "store: %s is damaged: %w", what, err)
+}

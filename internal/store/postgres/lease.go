@@ -1,0 +1,163 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+)
+
+const (
+	// slavePoll is how often a slave looks at the lease.
+	slavePoll = 200 * time.Millisecond
+	// maxRenewal is the longest time between two renewals.
+	maxRenewal = time.Second
+	// releaseTimeout bounds the release of the lease. After a failure it simply expires.
+	releaseTimeout = time.Second
+)
+
+// errReplaced is the failure of a master that finds another broker's epoch in the database.
+var errReplaced = fmt.Errorf("%w: another broker has taken over", store.ErrLeaseLost)
+
+// lease is the master's knowledge of its lease.
+type lease struct {
+	epoch  int64
+	until  atomic.Pointer[time.Time] // until when it may be trusted
+	shared atomic.Bool               // a slave has waited within the last day
+}
+
+// Leased implements store.Leased.
+func (s *Store) Leased(now time.Time) bool {
+	until := *s.lease.until.Load()
+	// The monotonic clock stands still while the machine is suspended, so the wall clock counts too.
+	return now.Before(until) && now.Round(0).Before(until.Round(0)) && s.ctx.Err() == nil
+}
+
+// extend takes the lease or renews it. It returns false if another broker has it. If orExpired is
+// not set, it also returns false if another broker has had it meanwhile.
+func (s *Store) extend(ctx context.Context, conn *pgx.Conn, orExpired bool) (bool, error) {
+	sent, shared := time.Now(), false
+	err := conn.QueryRow(ctx, s.prefix.in(`
+		UPDATE hopwire_lease SET epoch = $1, holder = $2, expires = clock_timestamp() + $3
+		WHERE epoch = $1 OR $4 AND expires < clock_timestamp()
+		RETURNING slave_seen > clock_timestamp() - interval '1 day'`),
+		s.lease.epoch, s.opts.Holder, s.opts.Lease, orExpired).Scan(&shared)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	until := sent.Add(s.opts.Lease - s.opts.Lease/10) // the clocks may run at different rates
+	s.lease.shared.Store(shared)
+	s.lease.until.Store(&until)
+	return true, nil
+}
+
+// holder is what a slave sees of the master.
+type holder struct {
+	name    string
+	expires float64 // in seconds since 1970; each renewal changes it
+}
+
+// observe reads the lease. With announce, it records that a slave waits for it.
+func (s *Store) observe(ctx context.Context, conn *pgx.Conn, announce bool) (h holder, err error) {
+	err = conn.QueryRow(ctx, s.prefix.in(`
+		WITH seen AS (
+			UPDATE hopwire_lease SET slave_seen = clock_timestamp()
+			WHERE $1 AND slave_seen < clock_timestamp() - interval '1 minute')
+		SELECT holder, extract(epoch FROM expires)::float8 FROM hopwire_lease`),
+		announce).Scan(&h.name, &h.expires)
+	return h, err
+}
+
+// acquire waits until this broker has the lease.
+//
+// It counts as a slave only when it has seen a renewal, because a single broker also waits, for its
+// own lease, after a crash. It reports the wait when the next renewal has told the master of it.
+func (s *Store) acquire(ctx context.Context) error {
+	var last holder
+	began, renewals := time.Now(), -1
+	for reported := ""; ; sleep(ctx, slavePoll) {
+		var taken bool
+		var h holder
+		err := s.leasing.run(ctx, 0, func(ctx context.Context, conn *pgx.Conn) (err error) {
+			if taken, err = s.extend(ctx, conn, true); err == nil && !taken {
+				h, err = s.observe(ctx, conn, renewals > 0)
+			}
+			return err
+		})
+		if err != nil || taken {
+			return err
+		}
+		if s.opts.NoWait {
+			return message.Errorf(message.Unavailable, "it is in use by %s; if that broker has"+
+				" crashed, its lease ends within %v", h.name, s.opts.Lease)
+		}
+		if h != last {
+			last, renewals = h, renewals+1
+		}
+		if reported != h.name && (renewals > 1 || time.Since(began) > 3*maxRenewal) {
+			reported = h.name
+			s.opts.OnWait(fmt.Sprintf("%s is in use by %s; waiting as slave", s.name, h.name))
+		}
+	}
+}
+
+// renew renews the lease until the store is closed or has failed.
+func (s *Store) renew(context.Context) error {
+	period := min(s.opts.Lease/5, maxRenewal)
+	if s.opts.Renewal > 0 {
+		period = min(period, s.opts.Renewal)
+	}
+	for sleep(s.ctx, period); s.ctx.Err() == nil; sleep(s.ctx, period) {
+		var held bool
+		err := s.leasing.run(s.ctx, 0, func(ctx context.Context, conn *pgx.Conn) (err error) {
+			held, err = s.extend(ctx, conn, false)
+			return err
+		})
+		switch {
+		case err != nil:
+			s.fail(fmt.Errorf("cannot renew the lease: %w", err))
+		case !held:
+			s.fail(errReplaced)
+		default:
+			s.outage.report(leaseExpiry, nil)
+			s.opts.OnLease()
+		}
+	}
+	return nil
+}
+
+// watchLease acts when the lease runs out, whatever renew is waiting for.
+func (s *Store) watchLease(context.Context) error {
+	for s.ctx.Err() == nil {
+		left := time.Until(*s.lease.until.Load())
+		switch {
+		case left > 0:
+		case s.lease.shared.Load():
+			s.fail(fmt.Errorf("%w: it was not renewed within %v", store.ErrLeaseLost, s.opts.Lease))
+		default:
+			s.outage.report(leaseExpiry, fmt.Errorf("the lease was not renewed within %v", s.opts.Lease))
+			left = slavePoll
+		}
+		sleep(s.ctx, left)
+	}
+	return nil
+}
+
+// release lets a slave take over at once.
+func (s *Store) release() {
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+	defer cancel()
+	_ = s.leasing.run(ctx, 0, func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, s.prefix.in(
+			`UPDATE hopwire_lease SET expires = '-infinity' WHERE epoch = $1`), s.lease.epoch)
+		return err
+	})
+}

@@ -1,0 +1,66 @@
+package postgres
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"hopwire/internal/message"
+	"hopwire/internal/store"
+	"hopwire/internal/store/record"
+)
+
+// selectDedup returns each peer's value with all its records appended, and each producer's window.
+const selectDedup = `
+	SELECT dest, kind, name, CASE WHEN kind = $2 THEN value || coalesce(
+		(SELECT string_agg(records, '') FROM hopwire_dedup WHERE dest = $1 AND peer = e.hash), '')
+		ELSE value END
+	FROM hopwire_entry e WHERE dest = $1 AND kind IN ($2, $3) ORDER BY name`
+
+// Dedup implements store.Store.
+func (r *reader) Dedup(dest store.DestID) (out store.DedupState, err error) {
+	all, err := collect(r, scanEntry, selectDedup, int64(dest), int16(peerEntry), int16(windowEntry))
+	what := fmt.Sprintf("the duplicate detection of destination %d", dest)
+	for _, e := range all {
+		if e.kind == peerEntry {
+			peer, err := parseRecords(e.value)
+			if err != nil {
+				return store.DedupState{}, corrupt(what, err)
+			}
+			peer.Peer = message.BrokerID(e.name)
+			out.Peers = append(out.Peers, peer)
+			continue
+		}
+		var w store.ProducerWindow
+		var err error
+		if w.Producer, err = parseProducer(e.name); err == nil {
+			w.Window, err = message.ParseSequenceWindow(e.value)
+		}
+		if err != nil {
+			w.Damage = corrupt(what, err)
+		}
+		out.Producers = append(out.Producers, w)
+	}
+	slices.SortFunc(out.Producers, func(a, b store.ProducerWindow) int {
+		return a.Producer.Compare(b.Producer)
+	})
+	return out, err
+}
+
+// parseRecords decodes the value of a peer's entry, followed by its records.
+func parseRecords(value []byte) (store.PeerDedup, error) {
+	records := value[min(len(value), peerBytes):]
+	state, err := parsePeer(value[:len(value)-len(records)])
+	if err != nil || len(records)%dedupBytes != 0 {
+		return store.PeerDedup{}, record.ErrMalformed
+	}
+	peer := store.PeerDedup{Next: state.next}
+	for rec := range slices.Chunk(records, dedupBytes) {
+		if n := binary.BigEndian.Uint64(rec); n >= state.low {
+			peer.List = append(peer.List, store.DedupRecord{N: n, Key: store.Key(rec[8:])})
+		}
+	}
+	slices.SortFunc(peer.List, func(a, b store.DedupRecord) int { return cmp.Compare(a.N, b.N) })
+	return peer, nil
+}

@@ -1,0 +1,139 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// sessionSettings are made on each new connection.
+//
+// A queue's table is often empty when it is analyzed, and large a minute later. The planner would
+// then keep a plan that reads the whole table, so it is left only the indexes.
+const sessionSettings = `
+	SET enable_seqscan = off; SET enable_bitmapscan = off; SET enable_hashjoin = off;
+	SET enable_mergejoin = off; SET enable_material = off; SET jit = off;
+	SET plan_cache_mode = force_generic_plan; SET max_parallel_workers_per_gather = 0;
+	SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
+	SET default_transaction_isolation = 'read committed';
+	SELECT set_config('synchronous_commit', 'on', false)
+		WHERE current_setting('synchronous_commit') = 'off'`
+
+// The pause before another attempt doubles from the first to the last.
+const (
+	firstPause = 10 * time.Millisecond
+	lastPause  = 250 * time.Millisecond
+)
+
+// attempt is one try of an operation. It must be harmless to repeat.
+type attempt func(ctx context.Context, conn *pgx.Conn) error
+
+// session is a connection that is opened when it is needed, and again after a failure.
+type session struct {
+	config *pgx.ConnConfig
+	// timeout is how long an attempt may take, apart from the time for its data.
+	timeout time.Duration
+	// report is told the error of each failed attempt, and nil when one has succeeded after that.
+	report func(error)
+
+	mu   sync.Mutex
+	conn *pgx.Conn
+}
+
+func connect(ctx context.Context, config *pgx.ConnConfig, timeout time.Duration,
+) (*pgx.Conn, error) {
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if _, err := conn.Exec(ctx, sessionSettings); err != nil {
+		discard(conn)
+		return nil, err
+	}
+	return conn, nil
+}
+
+// discard closes a connection without waiting for the server.
+func discard(conn *pgx.Conn) {
+	ctx, cancel := context.WithTimeout(context.Background(), firstPause)
+	defer cancel()
+	_ = conn.Close(ctx) // the socket is closed in any case
+}
+
+// try makes one attempt. again means that it failed for a reason that may pass.
+func (s *session) try(ctx context.Context, timeout time.Duration, f attempt,
+) (again bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() != nil {
+		return false, context.Cause(ctx)
+	}
+	if s.conn == nil {
+		if s.conn, err = connect(ctx, s.config, s.timeout); err != nil {
+			return true, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if err = f(ctx, s.conn); err == nil {
+		return false, nil
+	}
+	if again = mayPass(err, s.conn); again || s.conn.IsClosed() {
+		discard(s.conn)
+		s.conn = nil
+	}
+	return again, err
+}
+
+// run repeats an attempt until it succeeds, fails for good, or ctx ends. work is the time that a
+// slow server may need for the data.
+//
+// A dead connection cannot be told from a slow server, so an attempt that times out is given twice
+// the time on the next connection.
+func (s *session) run(ctx context.Context, work time.Duration, f attempt) error {
+	timeout := s.timeout + work
+	for pause, failures := firstPause, 0; ; pause, failures = min(2*pause, lastPause), failures+1 {
+		again, err := s.try(ctx, timeout, f)
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return context.Cause(ctx)
+		case !again:
+			if failures > 1 {
+				s.report(nil)
+			}
+			return err
+		case failures > 0: // a single failure may only be an idle connection that was closed
+			s.report(err)
+		}
+		if _, connecting := errors.AsType[*pgconn.ConnectError](err); pgconn.Timeout(err) && !connecting {
+			timeout = min(2*timeout, time.Hour)
+		}
+		sleep(ctx, pause)
+	}
+}
+
+// close waits for a running attempt, whose context must have ended.
+func (s *session) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.conn != nil {
+		discard(s.conn)
+		s.conn = nil
+	}
+}
+
+// sleep waits for d, or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,194 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"hopwire/internal/message"
+	"hopwire/internal/rungroup"
+	"hopwire/internal/store"
+)
+
+// Options are the input of Open. The callbacks may be nil, and may be called on any goroutine.
+type Options struct {
+	Config       *pgx.ConnConfig
+	Name         string // of the database, for messages
+	TablePrefix  string
+	CreateTables bool
+	// ActiveMQTable is checked for messages that ActiveMQ has left; "" is activemq_msgs.
+	ActiveMQTable string
+
+	Holder  string        // names this broker in the lease
+	Lease   time.Duration // 0 is 10 s
+	Renewal time.Duration // shortens the time between two renewals; 0 does not
+	NoWait  bool          // fail instead of waiting for the database or the lease
+
+	// OnWait reports that Open waits for the lease or for the database.
+	OnWait func(line string)
+	// OnOutage reports why the open store has become unavailable, and "" when that is over.
+	OnOutage func(why string)
+	// OnLease is called after each renewal of the lease.
+	OnLease   func()
+	OnWarning func(line string)
+	// OnFatal reports a failure after which the store cannot continue, such as store.ErrLeaseLost.
+	OnFatal func(error)
+}
+
+func (o Options) withDefaults() Options {
+	o.Lease = cmp.Or(o.Lease, 10*time.Second)
+	for _, f := range []*func(string){&o.OnWait, &o.OnOutage, &o.OnWarning} {
+		if *f == nil {
+			*f = func(string) {}
+		}
+	}
+	if o.OnLease == nil {
+		o.OnLease = func() {}
+	}
+	if o.OnFatal == nil {
+		o.OnFatal = func(error) {}
+	}
+	// A host that does not answer must leave time to try the next one before the lease ends.
+	o.Config = o.Config.Copy()
+	most := max(o.Lease/4, time.Second)
+	o.Config.ConnectTimeout = min(cmp.Or(o.Config.ConnectTimeout, most), most)
+	return o
+}
+
+// Store is the store of the broker that holds the lease.
+type Store struct {
+	reader
+	opts Options
+	name string // for messages
+
+	// ctx ends when the store is closed or has failed. Its cause is the error of all later calls.
+	ctx    context.Context //nolint:containedctx // the methods of store.Store have none
+	cancel context.CancelCauseFunc
+	group  *rungroup.Group
+	open   atomic.Bool // Open has succeeded, and Close was not called
+
+	writing, reading, leasing session
+	lease                     lease
+	outage                    outage
+
+	usedBytes atomic.Int64
+	fullUntil atomic.Pointer[time.Time] // nil unless the database has run out of space
+
+	applying sync.Mutex
+	state    state
+}
+
+// Open waits for the database and for the lease, and returns the store. ctx applies only to that.
+func Open(ctx context.Context, o Options) (*Store, error) {
+	s := &Store{opts: o.withDefaults(), name: cmp.Or(o.Name, "the database"),
+		group: rungroup.New(context.Background())}
+	s.ctx, s.cancel = context.WithCancelCause(context.Background())
+	s.lease.epoch = 1 + rand.Int64N(math.MaxInt64)
+	s.outage.changed = s.outageChanged
+	for p, session := range []*session{writing: &s.writing, reading: &s.reading, leasing: &s.leasing} {
+		session.config, session.timeout = s.opts.Config, max(s.opts.Lease/2, time.Second)
+		session.report = func(err error) { s.outage.report(part(p), err) }
+	}
+	s.query = func(work time.Duration, f attempt) error { return s.reading.run(s.ctx, work, f) }
+
+	stop := context.AfterFunc(ctx, func() { s.cancel(context.Cause(ctx)) })
+	err := s.start()
+	if stop(); err == nil {
+		s.open.Store(true)
+		err = context.Cause(s.ctx) // it may have failed before OnFatal was to be called
+	}
+	if err != nil {
+		_ = s.Close() // it never fails
+		return nil, fmt.Errorf("%s: %w", s.name, err)
+	}
+	return s, nil
+}
+
+func (s *Store) start() (err error) {
+	if s.prefix, err = parsePrefix(s.opts.TablePrefix); err != nil {
+		return err
+	}
+	if again, err := s.leasing.try(s.ctx, s.leasing.timeout, s.prepareTables); again &&
+		(s.opts.NoWait || misconfigured(err)) {
+		return message.Errorf(message.Unavailable, "cannot connect as %s: %s", s.opts.Config.User,
+			oneLine(err))
+	}
+	if err := s.leasing.run(s.ctx, 0, s.prepareTables); err != nil {
+		return err
+	}
+	if err := s.acquire(s.ctx); err != nil {
+		return err
+	}
+	s.group.Go("lease renewal", s.renew)
+	s.group.Go("lease expiry", s.watchLease)
+	if err := s.writing.run(s.ctx, 0, s.takeOver); err != nil {
+		return err
+	}
+	var lines []string
+	if err := s.query(0, func(ctx context.Context, conn *pgx.Conn) (err error) {
+		lines, err = s.warnings(ctx, conn)
+		return err
+	}); err != nil {
+		return err
+	}
+	for _, line := range lines {
+		s.opts.OnWarning(line)
+	}
+	return s.load()
+}
+
+func (s *Store) outageChanged(why string) {
+	switch {
+	case s.ctx.Err() != nil:
+	case s.open.Load():
+		s.opts.OnOutage(why)
+	case why != "":
+		s.opts.OnWait(fmt.Sprintf("%s is unavailable (%s); waiting for it", s.name, why))
+	}
+}
+
+// fail ends all use of the store, unless that has happened already.
+func (s *Store) fail(err error) {
+	s.cancel(err)
+	if errors.Is(context.Cause(s.ctx), err) && !errors.Is(err, errClosed) && s.open.Load() {
+		s.opts.OnFatal(err)
+	}
+}
+
+// fullFor is how long puts are refused after the database has run out of space. It does not tell
+// how much it has, so only another write can show that there is some again.
+const fullFor = 5 * time.Second
+
+func (s *Store) full() bool {
+	until := s.fullUntil.Load()
+	return until != nil && time.Now().Before(*until)
+}
+
+// Space implements store.Store. UsedBytes counts the messages, without the database's overhead.
+func (s *Store) Space() store.Space {
+	return store.Space{UsedBytes: s.usedBytes.Load(), FreeBytes: -1, Full: s.full(),
+		Unavailable: s.outage.reason()}
+}
+
+// Close implements store.Store. It ends waiting calls, and releases the lease.
+func (s *Store) Close() error {
+	s.open.Store(false)
+	s.cancel(errClosed)
+	s.group.Stop()
+	err := s.group.Wait()
+	s.writing.close()
+	s.reading.close()
+	if s.lease.until.Load() != nil {
+		s.release()
+	}
+	s.leasing.close()
+	return err
+}
