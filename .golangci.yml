@@ -203,7 +203,7 @@ linters:
             hopwire/internal/registry, hopwire/internal/memlimit, hopwire/internal/message,
             hopwire/internal/policy, hopwire/internal/security, hopwire/internal/transport,
             hopwire/internal/jetty, hopwire/internal/tlsconfig, hopwire/internal/wire,
-            hopwire/internal/kahadb]
+            hopwire/internal/kahadb, hopwire/internal/jdbc]
         kahadb:
           <<: *layer
           files: ["!$test", "${config-path}/internal/kahadb/**"]

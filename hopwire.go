@@ -25,6 +25,10 @@ var ErrRefused = server.ErrRefused
 // slave.
 var ErrStopped = server.ErrStopped
 
+// ErrLeaseLost is wrapped by the error of Wait if the store is in a database, and another broker
+// has taken it over or may have. Open the Setup again to wait as a slave. Open can return it too.
+var ErrLeaseLost = server.ErrLeaseLost
+
 // Options control how a configuration is read and run. The zero value is valid.
 type Options struct {
 	// Compat selects the defaults of ActiveMQ 5 (up to 5.17) or 6 (5.18 and later). 0 means 5, with a

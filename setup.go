@@ -36,6 +36,9 @@ func (s *Setup) File() string { return s.impl.File() }
 // Folder returns the absolute path of the store's directory, or "" if the broker has no store.
 func (s *Setup) Folder() string { return s.impl.StoreDirectory() }
 
+// Database names the store's database without its login, or returns "" if the store has none.
+func (s *Setup) Database() string { return s.impl.Database() }
+
 // Relative returns the store's directory as configured if that is a relative path, and otherwise
 // "". A relative path depends on the working directory.
 func (s *Setup) Relative() string { return s.impl.Relative() }

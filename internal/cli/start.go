@@ -228,28 +228,25 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 	g := rungroup.New(context.Background())
 	for i, setup := range setups {
 		g.Go("broker "+setup.Name(), func(context.Context) error {
-			b, err := setup.Open(ctx)
-			if err != nil {
-				if errors.Is(err, hopwire.ErrStopped) ||
-					ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) { // a slave that was waiting
-					return nil
+			first := true
+			err := runBroker(ctx, setup, func(b *hopwire.Broker) {
+				if first {
+					opened.markOpen()
 				}
-				cancel(brokerFailed(setup, err))
-				return err
-			}
-			opened.markOpen()
-			if ctx.Err() == nil { // another may have failed meanwhile
+				if ctx.Err() != nil { // another may have failed meanwhile
+					return
+				}
 				b.StartBridges()
-				if opened.print(out, i, describe(setup, b)) {
+				if first && opened.print(out, i, describe(setup, b)) {
 					ready()
 				}
+				first = false
 				manager.started(i, "ready")
-			}
-			if err := b.Wait(); err != nil {
+			})
+			if err != nil {
 				cancel(brokerFailed(setup, err))
-				return err
 			}
-			return nil
+			return err
 		})
 	}
 	if err := g.Wait(); err != nil {
@@ -257,6 +254,24 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 	}
 	terminal.Fprintln(out, "stopped")
 	return nil
+}
+
+// runBroker runs a broker until it has stopped, and calls opened each time that it has become the
+// master. A broker that has lost its lease starts again, as a slave.
+func runBroker(ctx context.Context, setup *hopwire.Setup, opened func(*hopwire.Broker)) error {
+	for {
+		b, err := setup.Open(ctx)
+		switch {
+		case err == nil:
+			opened(b)
+			err = b.Wait()
+		case errors.Is(err, hopwire.ErrStopped), ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
+			return nil // it was a slave
+		}
+		if !errors.Is(err, hopwire.ErrLeaseLost) || ctx.Err() != nil {
+			return err
+		}
+	}
 }
 
 // brokerFailed returns the cause for stopping the other brokers of the process.

@@ -65,6 +65,8 @@ func describe(setup *hopwire.Setup, b endpoints) terminal.Text {
 			terminal.Fprintf(&t, "            %s is a relative path: starting from another directory"+
 				" creates a new, empty store\n", name)
 		}
+	} else if database := setup.Database(); database != "" {
+		terminal.Fprintf(&t, "  store     %s\n", database)
 	} else {
 		terminal.Fprintf(&t, "  store     none: persistent messages are lost when the broker stops\n")
 	}

@@ -125,6 +125,10 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st),
 		storeUsage(st),
 		command.TextIf(storeFull(st), " FULL"), tempStoreUsage(st))
+	if st.StoreUnavailable != "" {
+		terminal.Fprintf(out, "  warning: the database is unavailable (%s): %s\n",
+			message.StoreUnavailable, st.StoreUnavailable)
+	}
 	for _, line := range slices.Concat(st.ConnectorErrors, st.LoginErrors, st.Warnings) {
 		terminal.Fprintf(out, "  warning: %s\n", line)
 	}

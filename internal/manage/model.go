@@ -79,6 +79,10 @@ type Status struct {
 	StoreLimitBytes int64 `json:"storeLimitBytes"` // 0 is no limit
 	StoreFreeBytes  int64 `json:"storeFreeBytes"`  // on its disk; -1 if unknown
 	StoreFull       bool  `json:"storeFull"`
+	// Database names the store's database, if it has one, and StoreUnavailable says why that cannot be
+	// reached.
+	Database         string `json:"database,omitempty"`
+	StoreUnavailable string `json:"storeUnavailable,omitempty"`
 	// Spooled and SpooledBytes are the number and size of the messages in the temp store. SpooledTotal
 	// counts all that were ever written to it, and TempBytes is its disk usage.
 	Spooled        int64             `json:"spooled"`

@@ -41,6 +41,7 @@ const (
 	InTransaction        Reason = "IN_TRANSACTION"
 	MemoryFull           Reason = "MEMORY_FULL"
 	StoreFull            Reason = "STORE_FULL"
+	StoreUnavailable     Reason = "STORE_UNAVAILABLE"
 	TempFull             Reason = "TEMP_FULL"
 	DuplicateMessage     Reason = "DUPLICATE"
 	Expired              Reason = "EXPIRED"

@@ -110,6 +110,10 @@ var capacityReasons = []ReasonText{
 	{StoreFull, "producers are blocked because the store is full",
 		"consume messages, raise storeUsage, or free disk space",
 		"Sends block or fail as for MEMORY_FULL."},
+	{StoreUnavailable, "producers are blocked because the database is unavailable",
+		"start the database, or repair the connection to it",
+		"The broker reconnects by itself, and then goes on. Sends block or fail as for MEMORY_FULL." +
+			" When the lease runs out, deliveries stop too."},
 	{TempFull, "producers are blocked because memory and the temp store are full",
 		"consume messages, raise tempUsage or memoryUsage, or free disk space",
 		"The temp store, which would free memory, is full or cannot be written. The broker checks" +

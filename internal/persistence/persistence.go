@@ -1,6 +1,6 @@
 // Package persistence opens the store that a configuration selects. It defines the [Opener] that
-// every kind of store provides, and has those of the disk store and the memory store. Package
-// registry maps adapters to openers.
+// every kind of store provides, and has those of the disk, PostgreSQL and memory stores.
+// Package registry maps adapters to openers.
 package persistence
 
 import (
@@ -38,6 +38,8 @@ type Params struct {
 	OnFull func(line string)
 	// OnFatal reports a failure after which the store cannot continue. It stops the broker.
 	OnFatal func(error)
+	// OnLease reports that a store.Leased has renewed its lease.
+	OnLease func()
 }
 
 // Disk opens Hopwire's own store, which takes the place of KahaDB.

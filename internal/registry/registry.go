@@ -69,6 +69,7 @@ var (
 var stores = map[config.Adapter]persistence.Opener{
 	config.KahaDB:        persistence.Disk,
 	config.MemoryAdapter: persistence.Memory,
+	config.JDBC:          persistence.PostgreSQL,
 }
 
 // Protocol returns the protocol for the scheme of a transport connector's URI.

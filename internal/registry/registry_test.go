@@ -42,7 +42,7 @@ func TestEveryConfigurationSelectsARegisteredStore(t *testing.T) {
 			t.Errorf("%s selects %s (%v), want %s", text, got, err, want)
 		}
 	}
-	if _, err := Store("jdbcPersistenceAdapter"); err == nil {
+	if _, err := Store("levelDB"); err == nil {
 		t.Error("an unknown adapter has a store")
 	}
 }

@@ -46,6 +46,7 @@ type Broker struct {
 	loops      *rungroup.Group // the loop, which outlives group
 	controls   *rungroup.Group // the control socket, which outlives everything
 	hub        *session.Hub
+	fence      session.Fence // used if the store has a lease
 	listeners  []listener
 	unopened   []string // why each other transport connector is not open
 	keys       *sslContexts
@@ -120,7 +121,7 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	if b.http, err = s.openHTTP(b, slave); err != nil {
 		return nil, slave.end(err)
 	}
-	st, id, err := s.openStore(slave, c, fatal)
+	st, id, err := s.openStore(slave, c, fatal, b.fence.Release)
 	if err != nil {
 		b.http.close()
 		return nil, err
@@ -185,6 +186,10 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	b.loop.OnIteration(b.core.EndIteration)
 	b.setUpSurveys()
 	b.hub = newHub(b.loop, o)
+	if lease, ok := st.(store.Leased); ok {
+		b.fence.Open = lease.Leased
+		b.hub.SetFence(&b.fence)
+	}
 	b.bridgeManager = bridge.NewManager(bridge.Config{
 		Local: b.core, Env: b.loop, Guarded: b.core.HasAuthorizer(),
 		Dialer:  link.NewDialer(link.Options{Hub: b.hub, Group: b.group, Connect: b.keys.dial}),
@@ -271,9 +276,9 @@ func (b *Broker) StartBridges() {
 // Name returns the broker's name.
 func (b *Broker) Name() string { return b.config.Name }
 
-// DataFolder returns the store's directory, or "" if the broker has no store.
+// DataFolder returns the store's directory, or "" if the store has none.
 func (b *Broker) DataFolder() string {
-	if b.config.Persistence.Memory {
+	if b.config.Persistence.Adapter() != config.KahaDB {
 		return ""
 	}
 	return b.config.Persistence.Directory

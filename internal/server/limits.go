@@ -110,7 +110,9 @@ func (s *Setup) Limits() Limits {
 	}
 	if l.Stored {
 		l.StoreBytes, l.TempBytes = settings.StoreLimit(c), settings.TempLimit(c)
-		l.StoreFree = ifBelow(disk.Free(c.Persistence.Directory), l.StoreBytes)
+		if s.Database() == "" {
+			l.StoreFree = ifBelow(disk.Free(c.Persistence.Directory), l.StoreBytes)
+		}
 		l.TempFree = ifBelow(disk.Free(c.Persistence.TempDirectory), l.TempBytes)
 	}
 	return l

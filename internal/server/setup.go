@@ -135,14 +135,17 @@ func overrides(refused []config.Notice) []string {
 	return out
 }
 
-// StoreDirectory returns the absolute path of the store's directory, or "" if the broker has no
-// store.
+// StoreDirectory returns the absolute path of the store's directory, or "" if the store has
+// none.
 func (s *Setup) StoreDirectory() string { return configcheck.StoreDirectory(s.config.Broker()) }
+
+// Database names the store's database without its login, or returns "" if the store has none.
+func (s *Setup) Database() string { return databaseOf(s.config.Broker()) }
 
 // Relative returns the store's directory as configured if that is a relative path, and otherwise
 // "".
 func (s *Setup) Relative() string {
-	if p := s.config.Broker().Persistence; !p.Memory && !filepath.IsAbs(p.Directory) {
+	if p := s.config.Broker().Persistence; s.StoreDirectory() != "" && !filepath.IsAbs(p.Directory) {
 		return p.Directory
 	}
 	return ""

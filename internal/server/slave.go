@@ -40,10 +40,18 @@ func newSlave(ctx context.Context, s *Setup) *slave {
 	return x
 }
 
-// wait begins the wait for the lock. line names the directory and its holder.
+// store names the store in the log.
+func (x *slave) store() slog.Attr {
+	if database := x.setup.Database(); database != "" {
+		return slog.String("store", database)
+	}
+	return slog.String("folder", x.setup.StoreDirectory())
+}
+
+// wait begins the wait for the lock. line names the store and its holder.
 func (x *slave) wait(line string) {
 	x.note(line, true) // before logging, because a reader of the log may ask at once
-	x.log.Info("waiting as slave", "folder", x.setup.StoreDirectory(), "what", line)
+	x.log.Info("waiting as slave", x.store(), "what", line)
 	x.setup.options.OnWait(line)
 }
 
@@ -104,13 +112,13 @@ func (x *slave) end(err error) error {
 	}
 	switch {
 	case x.waits && err == nil:
-		x.log.Info("took over", "folder", x.setup.StoreDirectory())
+		x.log.Info("took over", x.store())
 	case x.waits:
 		why := err
 		if cause := context.Cause(x.ctx); cause != nil {
 			why = cause // the log already names the lock's holder
 		}
-		x.log.Info("stopped while waiting as slave", "folder", x.setup.StoreDirectory(),
+		x.log.Info("stopped while waiting as slave", x.store(),
 			"why", why.Error())
 	}
 	return err
@@ -129,7 +137,7 @@ func (x *slave) Presence() *manage.Presence {
 func (x *slave) Status(context.Context) (*manage.Status, error) {
 	return &manage.Status{Broker: x.setup.Name(), Version: Version, PID: pid,
 		Position: x.setup.options.Position, DataFolder: absolute(x.setup.StoreDirectory()),
-		Waits: x.waitsFor()}, nil
+		Database: x.setup.Database(), Waits: x.waitsFor()}, nil
 }
 
 // Explain implements manage.Subject.

@@ -88,7 +88,7 @@ func (b *Broker) newStatus(core inspect.Status, f session.FrameStats,
 	bridges []manage.Bridge) *manage.Status {
 	s := &manage.Status{Version: Version, PID: pid, Compat: b.compat,
 		DataFolder: absolute(b.DataFolder()), Position: b.options.Position,
-		UptimeMs: time.Since(b.started).Milliseconds(), Bridges: bridges}
+		Database: databaseOf(b.config), UptimeMs: time.Since(b.started).Milliseconds(), Bridges: bridges}
 	for _, l := range b.listeners {
 		s.Connectors = append(s.Connectors, manage.Connector{Name: l.config.Name,
 			Address: l.address()})

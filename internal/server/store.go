@@ -18,13 +18,17 @@ import (
 	"hopwire/internal/store"
 )
 
+// ErrLeaseLost is wrapped by the error of Wait if another broker has taken over the database, or
+// may have.
+var ErrLeaseLost = store.ErrLeaseLost
+
 // metaBrokerID is the name of the store metadata that holds the broker's id.
 const metaBrokerID = "brokerId"
 
 // openStore opens the broker's store, waiting as a slave if necessary, and returns it with the
 // broker's id.
-func (s *Setup) openStore(slave *slave, c *config.Broker,
-	fatal func(error)) (store.Store, message.BrokerID, error) {
+func (s *Setup) openStore(slave *slave, c *config.Broker, fatal func(error),
+	renewed func()) (store.Store, message.BrokerID, error) {
 	fresh := newBrokerID(time.Now())
 	if c.ID != "" {
 		fresh = message.BrokerID(c.ID)
@@ -36,7 +40,8 @@ func (s *Setup) openStore(slave *slave, c *config.Broker,
 	st, err := open(slave.ctx, persistence.Params{Config: &c.Persistence, Dir: s.StoreDirectory(),
 		LimitBytes: settings.StoreLimit(c), MaxOpenFiles: s.tableFiles(), NoWait: s.options.NoWait,
 		KahaDB: settings.KahaDB(c), DeleteAll: c.DeleteAllMessagesOnStartup,
-		Log: s.options.Log, OnWait: slave.wait, OnFull: slave.full, OnFatal: fatal})
+		Log: s.options.Log, OnWait: slave.wait, OnFull: slave.full, OnFatal: fatal,
+		OnLease: renewed})
 	err = slave.end(err)
 	if err != nil {
 		return nil, "", err
@@ -58,6 +63,14 @@ func (s *Setup) openStore(slave *slave, c *config.Broker,
 		return nil, "", errors.Join(err, st.Close())
 	}
 	return st, id, nil
+}
+
+// databaseOf names the database of a broker's store, or returns "" if it has none.
+func databaseOf(c *config.Broker) string {
+	if c.Persistence.Adapter() != config.JDBC {
+		return ""
+	}
+	return c.Persistence.Database.String()
 }
 
 // keepID returns the broker id that the store has, or stores fresh in a new store or if the id is

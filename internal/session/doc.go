@@ -26,6 +26,7 @@
 //
 // [Session.Room] stops deliveries to a peer that reads slowly, and [Session.Hold] stops reading
 // from a peer that sends too fast. Large incoming frames share one memory budget per hub.
+// A [Fence] holds back all output of a broker that may have been replaced.
 //
 // # Before login
 //

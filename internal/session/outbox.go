@@ -337,6 +337,7 @@ func (s *Session) runWriter(greeting []byte) {
 // writerEnded reports the end of the writer to the hub. It is called after the linger time, because
 // closing a socket before the peer has closed can discard data that the peer has not read.
 func (s *Session) writerEnded() {
+	s.cfg.Hub.fence.forget(s)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.heartbeat != nil {
@@ -350,7 +351,13 @@ func (s *Session) writerEnded() {
 
 // fill appends encoded output to b, up to about limit bytes. It is the transport.Writer's source.
 func (s *Session) fill(b []byte, limit int) ([]byte, bool, error) {
-	s.wallMS, s.apartBytes = time.Now().UnixMilli(), 0
+	now := time.Now()
+	s.wallMS, s.apartBytes = now.UnixMilli(), 0
+	if s.cfg.Hub.fence.holds(s, now) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.appendKeepAlive(b, true), false, nil
+	}
 	var encoded [2]int64
 	defer s.subtractSent(&encoded)
 	for len(b)+s.apartBytes < limit {
@@ -401,13 +408,7 @@ func (s *Session) subtractSent(bytes *[2]int64) {
 func (s *Session) take(b []byte) ([]byte, bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.keepAliveDue && s.enc != nil {
-		s.keepAliveDue = false
-		if s.waiting == nil && len(b) == 0 && !s.closing {
-			// A keep-alive has no fields that could fail to encode.
-			b, _ = s.enc.Append(b, &message.KeepAliveInfo{})
-		}
-	}
+	b = s.appendKeepAlive(b, s.waiting == nil)
 	if s.enc == nil && !s.closing {
 		return b, false, nil
 	}
@@ -419,6 +420,18 @@ func (s *Session) take(b []byte) ([]byte, bool, error) {
 	}
 	s.waiting, s.current, s.next = nil, s.waiting, 0
 	return b, true, nil
+}
+
+// appendKeepAlive appends a keep-alive if one is due and the session is idle. The caller holds s.mu.
+func (s *Session) appendKeepAlive(b []byte, idle bool) []byte {
+	if s.keepAliveDue && s.enc != nil {
+		s.keepAliveDue = false
+		if idle && len(b) == 0 && !s.closing {
+			// A keep-alive has no fields that could fail to encode.
+			b, _ = s.enc.Append(b, &message.KeepAliveInfo{})
+		}
+	}
+	return b
 }
 
 func (s *Session) encode(b []byte, it *item) ([]byte, error) {

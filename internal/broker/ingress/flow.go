@@ -157,6 +157,9 @@ func (in *Ingress) shortage(d *dest.Destination, k class) message.Reason {
 		return in.spillShortage(d)
 	}
 	if k&stored != 0 {
+		if in.journal.Storage().Space().Unavailable != "" {
+			return message.StoreUnavailable
+		}
 		if k&job != 0 && in.scheduler.Full() {
 			return message.SchedulerFull
 		}
@@ -255,7 +258,7 @@ func (in *Ingress) failsIfNoSpace(d *dest.Destination) bool {
 func noSpaceError(d *dest.Destination, s *Send, reason message.Reason, how string) error {
 	what := "Memory"
 	switch reason {
-	case message.StoreFull:
+	case message.StoreFull, message.StoreUnavailable:
 		what = "Store"
 	case message.TempFull:
 		what = "Temp Store"

@@ -348,7 +348,7 @@ func (in *Ingress) setLack(q *blockedSends, k class, reason message.Reason) {
 
 // pollForSpace schedules another check if the shortage can end without any event in the broker.
 func (in *Ingress) pollForSpace(reason message.Reason) {
-	needed := reason == message.StoreFull ||
+	needed := reason == message.StoreFull || reason == message.StoreUnavailable ||
 		in.dests.Temp.Enabled() && (reason == message.TempFull || reason == message.MemoryFull)
 	if needed && !in.flow.polling {
 		in.flow.polling = true

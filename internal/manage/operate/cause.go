@@ -28,7 +28,8 @@ const (
 func weightOf(r *manage.ExplanationRow) int {
 	weight := stuck
 	switch message.Reason(r.Reason) {
-	case message.MemoryFull, message.StoreFull, message.TempFull, message.SchedulerFull:
+	case message.MemoryFull, message.StoreFull, message.StoreUnavailable, message.TempFull,
+		message.SchedulerFull:
 		if strings.HasPrefix(r.Who, "sends blocked") && r.Reason == string(message.MemoryFull) &&
 			r.SinceMs < normalDelayMs {
 			return consequence // flow control in a busy queue

@@ -37,6 +37,9 @@ func HealthOf(s *manage.Status) Health {
 	if s.StoreFull || s.StoreLimitBytes > 0 && s.StoreBytes >= s.StoreLimitBytes {
 		add("store", "it is full; %s", message.StoreFull.Releases())
 	}
+	if s.StoreUnavailable != "" {
+		add("store", "the database is unavailable: %s", s.StoreUnavailable)
+	}
 	if s.TempFull {
 		add("store", "the temp store is full; %s", message.TempFull.Releases())
 	}
