@@ -21,7 +21,7 @@ type Database struct {
 	// ActiveMQTable is the name of ActiveMQ's table of messages, in lower case and with its prefix.
 	ActiveMQTable string
 	CreateTables  bool   // createTablesOnStartup
-	UseLock       bool   // useLock or useDatabaseLock
+	UseLock       bool   // useLock or useDatabaseLock; the store takes the lease in any case
 	LeaseHolderID string // leaseHolderId, or else the broker's name
 	// Lease is how long the lease lasts after a renewal. Persistence.LockKeepAlive, the time between
 	// two renewals, is positive and shorter.
@@ -72,14 +72,13 @@ func (b *builder) database(n *bean, brokerName string) (*Database, time.Duration
 	if renewal > 0 && renewal < d.Lease {
 		return d, renewal
 	}
-	corrected := (d.Lease / 3).Truncate(time.Millisecond)
 	if leased && d.UseLock {
 		b.Risk(n.at("lockKeepAlivePeriod"), "with a lockKeepAlivePeriod of %d ms, the lease of %d ms "+
 			"would run out before it is renewed", renewal.Milliseconds(), d.Lease.Milliseconds()).
-			So("it is renewed every %d ms instead", corrected.Milliseconds()).
+			So("Hopwire renews it in time, but ActiveMQ could have two masters with this file").
 			Fix("set lockKeepAlivePeriod to at most half of the locker's lockAcquireSleepInterval")
 	}
-	return d, corrected
+	return d, d.Lease / 5
 }
 
 // maxPrefixBytes leaves room for the table's own name in PostgreSQL's 63 bytes.

@@ -202,16 +202,16 @@ func TestTheLeaseIsAlwaysRenewedBeforeItRunsOut(t *testing.T) {
 	const lease = `<locker><lease-database-locker lockAcquireSleepInterval="6000" leaseHolderId="h"/>
 		</locker>`
 	for _, tt := range []struct{ attributes, inside, want string }{
-		{"", "", "10s 3.333s a true 0"},
+		{"", "", "10s 2s a true 0"},
 		{`lockKeepAlivePeriod="5000"`, lease, "6s 5s h true 0"},
-		{"", lease, "6s 2s h true 1"},
-		{`lockKeepAlivePeriod="0"`, lease, "6s 2s h true 1"},
-		{`lockKeepAlivePeriod="6000"`, lease, "6s 2s h true 1"},
-		{`useDatabaseLock="false"`, "", "10s 3.333s a false 0"},
-		{`useLock="false"`, lease, "6s 2s h false 0"},
+		{"", lease, "6s 1.2s h true 1"},
+		{`lockKeepAlivePeriod="0"`, lease, "6s 1.2s h true 1"},
+		{`lockKeepAlivePeriod="6000"`, lease, "6s 1.2s h true 1"},
+		{`useDatabaseLock="false"`, "", "10s 2s a false 1"},
+		{`useLock="false"`, lease, "6s 1.2s h false 1"},
 		{`lockAcquireSleepInterval="60000"`, "", "1m0s 30s a true 0"},
 		{"", `<locker><database-locker lockAcquireSleepInterval="500"/></locker>
-			<adapter><postgresql-jdbc-adapter/></adapter>`, "10s 3.333s a true 0"},
+			<adapter><postgresql-jdbc-adapter/></adapter>`, "10s 2s a true 0"},
 	} {
 		c, d := databaseOf(t, `<jdbcPersistenceAdapter dataSource="#ds" `+tt.attributes+`>`+tt.inside+
 			`</jdbcPersistenceAdapter>`, sourceBean(pgSimple, ""))

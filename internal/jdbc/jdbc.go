@@ -87,7 +87,12 @@ func encryptions(t datasource.TLS, keys *keystore.Context, host string) []*tls.C
 		return handshake().GetClientCertificate(r)
 	}
 	if t.Mode.Verifies() {
-		c.VerifyConnection = func(s tls.ConnectionState) error { return handshake().VerifyConnection(s) }
+		c.VerifyConnection = func(s tls.ConnectionState) error {
+			if err := handshake().VerifyConnection(s); err != nil { // the type tells it from an outage
+				return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+			}
+			return nil
+		}
 	}
 	switch t.Mode {
 	case datasource.Disable:

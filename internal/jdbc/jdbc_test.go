@@ -86,9 +86,9 @@ func TestConnectionsAreMadeAsPgjdbcMakesThem(t *testing.T) {
 		{"127.0.0.1", "&sslmode=allow", "tls=f"},
 		{"127.0.0.1", "&sslmode=require&sslrootcert=" + other, "tls=t"},
 		{"127.0.0.1", "&sslmode=verify-ca&sslrootcert=" + root, "tls=t"},
-		{"127.0.0.1", "&sslmode=verify-ca&sslrootcert=" + other, "failed to connect"},
+		{"127.0.0.1", "&sslmode=verify-ca&sslrootcert=" + other, "failed to verify certificate"},
 		{"localhost", "&ssl=true&sslrootcert=" + root, "tls=t"},
-		{"127.0.0.1", "&ssl=true&sslrootcert=" + root, "failed to connect"},
+		{"127.0.0.1", "&ssl=true&sslrootcert=" + root, "failed to verify certificate"},
 		{"localhost", "&ssl=true", ".postgresql/root.crt"},
 		{"localhost", cert + "&sslkey=" + private(t, der), "client=/CN=hub"},
 		{"localhost", cert + "&sslpassword=key-secret&sslkey=" + private(t, encrypted), "client=/CN=hub"},
@@ -105,6 +105,5 @@ func TestConnectionsAreMadeAsPgjdbcMakesThem(t *testing.T) {
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "-secret") {
 			t.Errorf("%s%s: %s, want %s", tt.host, tt.parameters, got, tt.want)
 		}
-		t.Log(got)
 	}
 }

@@ -28,11 +28,10 @@ var jdbcElements = []*Element{
 		}, Attributes: slices.Concat([]Attribute{
 			attr("createTablesOnStartup", Bool, "true", Supported,
 				"creates Hopwire's tables if they are missing"),
-			attr("useLock", Bool, "true", Supported, "a broker waits as a slave while another one holds "+
-				"the lease"),
-			attr("useDatabaseLock", Bool, "true", Supported, "an older name of useLock"),
-			attr("lockKeepAlivePeriod", Millis, "30000", Supported, "how often the master renews its "+
-				"lease. If the lease is not longer than this, it is renewed after a third of its time"),
+			missing("useLock", Bool, "true", alwaysLeased),
+			missing("useDatabaseLock", Bool, "true", alwaysLeased),
+			attr("lockKeepAlivePeriod", Millis, "30000", Supported, "the longest time between two "+
+				"renewals of the lease. It is renewed at least every second, and five times in its length"),
 			attr("lockAcquireSleepInterval", Millis, "10000", Supported,
 				"applies if the locker does not set it").within(100, maxLeaseMillis),
 		},
@@ -58,6 +57,9 @@ var jdbcElements = []*Element{
 	locker("database-locker", "a lock in the database. Hopwire uses a lease in its place", lockAsLease),
 	locker("transact-database-locker", "the same as database-locker", lockAsLease),
 }
+
+var alwaysLeased = differs("the broker always takes the lease, so a second one on the same tables "+
+	"waits as its slave", "remove the setting, and give independent brokers a tablePrefix each")
 
 const lockAsLease = "how long the lease lasts, if this is longer than the default"
 
