@@ -139,6 +139,7 @@ postgresql
 console
 jars jms6 "the Jakarta JMS client"
 jars activemq6 "ActiveMQ 6.3"
+jars jdbc "PostgreSQL's JDBC driver"
 jars joram "the JMS conformance tests"
 jars qpid "Qpid JMS"
 jars jolokia "Jolokia's agent and client"

@@ -131,6 +131,7 @@ func Missing() (lines []string) {
 	_, jms6 := jars("jms6")
 	_, activemq6 := jars("activemq6")
 	_, joram := jars("joram")
+	_, jdbc := jars("jdbc")
 	_, jolokia := jars("jolokia")
 	_, ldap := slapd()
 	_, npm := node()
@@ -140,7 +141,8 @@ func Missing() (lines []string) {
 		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
 		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"Mosquitto", mqtt},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
-		{"Python", pythonModule("proton")}, {"PostgreSQL", database}, {"Root", root()}} {
+		{"Python", pythonModule("proton")}, {"PostgreSQL", database},
+		{"JDBC", jdbc}, {"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
@@ -176,6 +178,14 @@ func ActiveMQ6(t testing.TB) string {
 	t.Helper()
 	dir, why := jars("activemq6")
 	require(t, "ActiveMQ6", why)
+	return dir
+}
+
+// JDBC requires Java, PostgreSQL's JDBC driver and a pool, and returns the directory of their jars.
+func JDBC(t testing.TB) string {
+	t.Helper()
+	dir, why := jars("jdbc")
+	require(t, "JDBC", why)
 	return dir
 }
 

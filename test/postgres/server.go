@@ -4,7 +4,6 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 	"hopwire/test/wait"
 )
@@ -61,13 +61,7 @@ func newServer(t testing.TB, settings []string) *Server {
 	t.Helper()
 	s := &Server{bin: need.PostgreSQL(t), Dir: filepath.Join(t.TempDir(), "data"),
 		Log: &wait.Output{}, settings: settings}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	s.Port, _ = strconv.Atoi(port)
-	_ = l.Close() // it only finds a free port
+	s.Port = broker.FreePort(t) // no other socket takes it during a restart
 	t.Cleanup(func() { s.Crash(t) })
 	return s
 }
@@ -150,6 +144,11 @@ func (s *Server) URL() string {
 
 // JDBCURL returns the URL for a data source, without the login.
 func (s *Server) JDBCURL() string { return "jdbc:postgresql://" + s.Address() + "/" + Database }
+
+// Store returns the options of a broker that keeps its messages in this server.
+func (s *Server) Store(lease time.Duration) *broker.Database {
+	return &broker.Database{URL: s.JDBCURL(), User: User, Password: Password, Lease: lease}
+}
 
 // Connect opens a session, which is closed at the end of the test.
 func (s *Server) Connect(t testing.TB) *pgx.Conn {

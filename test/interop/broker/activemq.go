@@ -36,9 +36,20 @@ func (b *Broker) activemq() *exec.Cmd {
 	b.t.Helper()
 	home := need.ActiveMQ(b.t)
 	log := b.write("log4j.properties", strings.ReplaceAll(logging, "{dir}", b.dir))
-	return b.java("-Dlog4j.configuration=file:"+log, "-Dactivemq.home="+home, "-cp", strings.Join(
-		[]string{filepath.Join(home, "lib", "*"), filepath.Join(home, "lib", "optional", "*"),
-			filepath.Join(home, "bin", "activemq.jar")}, ":"))
+	return b.java("-Dlog4j.configuration=file:"+log, "-Dactivemq.home="+home, "-cp", b.classPath(
+		filepath.Join(home, "lib", "*"), filepath.Join(home, "lib", "optional", "*"),
+		filepath.Join(home, "bin", "activemq.jar")))
+}
+
+// classPath joins ActiveMQ's jars with those that a database needs. The pool comes first, because
+// it needs newer libraries than Debian has. ActiveMQ 6's store comes last, because 5.17 has one.
+func (b *Broker) classPath(own ...string) string {
+	if b.o.Database != nil {
+		jars := need.JDBC(b.t)
+		pool, _ := filepath.Glob(filepath.Join(jars, "commons-*.jar")) // the pattern is valid
+		own = append(append(pool, own...), filepath.Join(jars, "*"))
+	}
+	return strings.Join(own, ":")
 }
 
 // activemq6 returns the command for ActiveMQ 6, of which only the jars are installed.
@@ -47,7 +58,7 @@ func (b *Broker) activemq6() *exec.Cmd {
 	jars := need.ActiveMQ6(b.t)
 	log := b.write("log4j2.properties", strings.ReplaceAll(logging6, "{dir}", b.dir))
 	return b.java("-Dlog4j2.configurationFile=file:"+log, "-Dactivemq.home="+b.dir,
-		"-cp", filepath.Join(jars, "*"))
+		"-cp", b.classPath(filepath.Join(jars, "*")))
 }
 
 // java returns the command for ActiveMQ's main class, with the options common to both versions.

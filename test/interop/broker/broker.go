@@ -150,6 +150,19 @@ func (b *Broker) PID() int {
 	return b.run.process.Pid
 }
 
+// Running reports whether the broker has a process that has not exited.
+func (b *Broker) Running() bool {
+	if b.run == nil {
+		return false
+	}
+	select {
+	case <-b.run.ended:
+		return false
+	default:
+		return true
+	}
+}
+
 // Stop sends SIGTERM and waits until the broker has exited.
 func (b *Broker) Stop() {
 	b.t.Helper()

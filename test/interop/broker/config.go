@@ -3,6 +3,7 @@ package broker
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Options describe a broker. The zero value of each field is a useful default.
@@ -14,6 +15,7 @@ type Options struct {
 	Protocols  []string    // scheme?options of more listeners, such as "stomp"; see PortOf
 	Listener   string      // more attributes of <transportConnector>
 	Persistent bool        // store messages in the data directory instead of in memory
+	Database   *Database   // store messages in PostgreSQL; it implies Persistent
 	Connectors []Connector // network connectors
 	Attributes string      // more attributes of <broker>, as `advisorySupport="false"`
 	Policy     string      // <policyEntry> elements
@@ -28,6 +30,28 @@ type Options struct {
 
 	tlsPort int
 	ports   []int // of Protocols
+}
+
+// Database is a jdbcPersistenceAdapter with a lease.
+type Database struct {
+	URL, User, Password string
+	TablePrefix         string
+	Lease               time.Duration // it is renewed after a quarter of this time
+}
+
+// adapter returns the <persistenceAdapter> element.
+func (d *Database) adapter(holder string) string {
+	return fmt.Sprintf(`<persistenceAdapter><jdbcPersistenceAdapter lockKeepAlivePeriod="%d">
+<dataSource><bean xmlns="http://www.springframework.org/schema/beans"
+  class="org.apache.commons.dbcp2.BasicDataSource">
+<property name="driverClassName" value="org.postgresql.Driver"/><property name="url" value="%s"/>
+<property name="username" value="%s"/><property name="password" value="%s"/>
+<property name="poolPreparedStatements" value="true"/></bean></dataSource>
+<locker><lease-database-locker lockAcquireSleepInterval="%d" leaseHolderId="%s"/></locker>
+<statements><statements tablePrefix="%s"/></statements>
+</jdbcPersistenceAdapter></persistenceAdapter>
+`, d.Lease.Milliseconds()/4, escape(d.URL), d.User, d.Password, d.Lease.Milliseconds(), holder,
+		d.TablePrefix)
 }
 
 // Connector is a network connector.
@@ -63,7 +87,8 @@ func (o Options) render(port int, data string) string {
 	var b strings.Builder
 	b.WriteString(head)
 	fmt.Fprintf(&b, `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="%s" `+
-		`dataDirectory="%s" persistent="%t" %s>`+"\n", o.Name, data, o.Persistent, o.Attributes)
+		`dataDirectory="%s" persistent="%t" %s>`+"\n", o.Name, data,
+		o.Persistent || o.Database != nil, o.Attributes)
 	if o.Policy != "" {
 		fmt.Fprintf(&b, "<destinationPolicy><policyMap><policyEntries>%s</policyEntries>"+
 			"</policyMap></destinationPolicy>\n", o.Policy)
@@ -78,7 +103,9 @@ func (o Options) render(port int, data string) string {
 		}
 		b.WriteString("</networkConnectors>\n")
 	}
-	if o.Persistent {
+	if o.Database != nil {
+		b.WriteString(o.Database.adapter(fmt.Sprintf("%s-%d", o.Name, port)))
+	} else if o.Persistent {
 		fmt.Fprintf(&b, "<persistenceAdapter><kahaDB directory=\"%s/kahadb\"/>"+
 			"</persistenceAdapter>\n", data)
 	}
