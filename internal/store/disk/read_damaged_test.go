@@ -123,7 +123,11 @@ func TestADamagedBlockOfALargeBodyAffectsOnlyThatMessage(t *testing.T) {
 func TestADamagedBlockOfATopicAffectsNoOthers(t *testing.T) {
 	const to = 4001
 	for _, of := range []string{"log", "references"} {
-		f := newTestStore(t)
+		// To get a table of their own, the references are put after their messages. The store must not
+		// look for unreferenced messages in between.
+		f := &testStore{t: t, dir: t.TempDir(), kept: map[string][]byte{},
+			o: disk.Options{Poll: time.Hour}}
+		f.open()
 		sub := header(2, message.Topic, to, to-1)
 		sub.Header.Subscription = &store.Subscription{ClientID: "c", Name: "n"}
 		f.apply([]store.Op{header(1, message.Topic, to, to-1), sub})
