@@ -422,7 +422,7 @@ func (s *Session) take(b []byte) ([]byte, bool, error) {
 	return b, true, nil
 }
 
-// appendKeepAlive appends a keep-alive if one is due and the session is idle. The caller holds s.mu.
+// appendKeepAlive appends a keep-alive if one is due and the session is idle. s.mu must be held.
 func (s *Session) appendKeepAlive(b []byte, idle bool) []byte {
 	if s.keepAliveDue && s.enc != nil {
 		s.keepAliveDue = false

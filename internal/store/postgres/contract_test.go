@@ -101,8 +101,8 @@ func (w *world) Watch(f func()) { w.watch = f }
 func (w *world) Crash(*rand.Rand) storetest.World {
 	crashed, sql := w.db.newWorld(), ""
 	for _, table := range tables {
-		sql += fmt.Sprintf("CREATE TABLE %[1]s (LIKE %[2]s INCLUDING ALL); INSERT INTO %[1]s TABLE %[2]s;",
-			crashed.prefix+"hopwire_"+table, w.prefix+"hopwire_"+table)
+		sql += fmt.Sprintf("CREATE TABLE %[1]s (LIKE %[2]s INCLUDING ALL);"+
+			" INSERT INTO %[1]s TABLE %[2]s;", crashed.prefix+"hopwire_"+table, w.prefix+"hopwire_"+table)
 	}
 	w.db.exec(sql + "UPDATE " + crashed.prefix + "hopwire_lease SET expires = now()")
 	return crashed
@@ -112,7 +112,8 @@ func (w *world) SetFull(full bool) { w.store.SetFull(full) }
 
 func TestStoreKeepsTheContract(t *testing.T) {
 	need.Slow(t)
-	if checks := flag.Lookup("rapid.checks"); checks.Value.String() == checks.DefValue && !need.Soaks() {
+	checks := flag.Lookup("rapid.checks")
+	if checks.Value.String() == checks.DefValue && !need.Soaks() {
 		_ = checks.Value.Set("10") // each creates tables and sessions
 	}
 	db := startDatabase(t)

@@ -28,7 +28,8 @@ func parsePeer(value []byte) (peerState, error) {
 	if len(value) != peerBytes {
 		return peerState{}, record.ErrMalformed
 	}
-	return peerState{next: binary.BigEndian.Uint64(value), low: binary.BigEndian.Uint64(value[8:])}, nil
+	return peerState{next: binary.BigEndian.Uint64(value),
+		low: binary.BigEndian.Uint64(value[8:])}, nil
 }
 
 // use marks a number as put, and reports whether it was free.

@@ -26,7 +26,8 @@ type reader struct {
 const pageTime = 5 * time.Second
 
 // collect returns the rows of a query.
-func collect[T any](r *reader, scan pgx.RowToFunc[T], sql string, args ...any) (all []T, err error) {
+func collect[T any](r *reader, scan pgx.RowToFunc[T], sql string, args ...any,
+) (all []T, err error) {
 	err = r.query(pageTime, func(ctx context.Context, conn *pgx.Conn) error {
 		rows, _ := conn.Query(ctx, r.prefix.in(sql), args...) // the rows have the error
 		all, err = pgx.AppendRows([]T(nil), rows, scan)
@@ -152,7 +153,8 @@ func scanStored(row pgx.CollectableRow, dest store.DestID) (store.Stored, error)
 			" to a message that destination %d does not have", seq, dest, log)
 		return damaged, nil
 	}
-	m, err := record.DecodeMessage(rec, func(uint64) ([]byte, error) { return nil, record.ErrMalformed })
+	m, err := record.DecodeMessage(rec,
+		func(uint64) ([]byte, error) { return nil, record.ErrMalformed })
 	if err != nil {
 		damaged.Damage = corrupt(fmt.Sprintf("message %d of destination %d", seq, dest), err)
 		return damaged, nil
@@ -169,7 +171,8 @@ func (r *reader) Expired(after *store.ExpiredRef, before int64, limit int,
 	return collect(r, func(row pgx.CollectableRow) (store.ExpiredRef, error) {
 		var expiration, dest, seq int64
 		err := row.Scan(&expiration, &dest, &seq)
-		return store.ExpiredRef{Dest: store.DestID(dest), Seq: store.Seq(seq), Expiration: expiration}, err
+		return store.ExpiredRef{Dest: store.DestID(dest), Seq: store.Seq(seq),
+			Expiration: expiration}, err
 	}, `SELECT expiration, dest, seq FROM hopwire_message
 		WHERE expiration <> 0 AND (expiration, dest, seq) > ($1, $2, $3) AND expiration < $4
 		ORDER BY expiration, dest, seq LIMIT $5`,
@@ -186,7 +189,9 @@ func (r *reader) JobTotals() (totals []store.JobTotal, err error) {
 		}
 		totals = append(totals, t)
 	}
-	slices.SortFunc(totals, func(a, b store.JobTotal) int { return a.Destination.Compare(b.Destination) })
+	slices.SortFunc(totals, func(a, b store.JobTotal) int {
+		return a.Destination.Compare(b.Destination)
+	})
 	return totals, err
 }
 

@@ -21,7 +21,7 @@ const countCommit = `
 	RETURNING log_bytes`
 
 // endWriters ends the sessions that are in the middle of a write, provided that the lease has the
-// given epoch. A session whose broker is frozen or cut off would otherwise keep its locks for hours.
+// given epoch. A session whose broker is frozen or cut off could keep its locks for hours.
 const endWriters = `
 	SELECT pg_terminate_backend(l.pid) FROM pg_locks l JOIN pg_stat_activity a USING (pid)
 	WHERE l.relation = 'hopwire_state'::regclass AND l.mode = 'RowExclusiveLock'
