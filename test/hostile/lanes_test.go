@@ -126,8 +126,10 @@ func (l *ledger) check(t *testing.T, got map[string]int) {
 			confirmedAndGone++
 		}
 	}
-	if back != 0 && back != len(l.doubtful.keys) {
-		t.Errorf("of a transaction of %d received messages %d came back; of the others, %d had been"+
+	// If any came back, the commit did not happen, and all must come back that were ever on disk. A
+	// consumer can get a message before that, so only a confirmation to its sender proves that it was.
+	if back != 0 && confirmedAndGone != 0 {
+		t.Errorf("of a transaction of %d received messages %d came back, and %d are gone that had been"+
 			" confirmed to their sender", len(l.doubtful.keys), back, confirmedAndGone)
 	}
 }
