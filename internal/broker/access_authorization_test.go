@@ -442,3 +442,25 @@ func TestLatestDenialsAreKeptAndListedFirst(t *testing.T) {
 		t.Errorf("the denials are %q, want %q", logged, want)
 	}
 }
+
+func TestAStatisticsRequestNeedsTheRightToSendToItsReplyTo(t *testing.T) {
+	_, rules := withRules("eve all own", "eve all ActiveMQ.>", "eve all topic://ActiveMQ.>")
+	h := startBroker(t, nil, func(o *Options) { rules(o); o.Statistics = true })
+	eve := h.connect("e", "e", "eve", nil)
+	for i, c := range []struct {
+		to, replyTo string
+		allowed     bool
+	}{
+		{"ActiveMQ.Statistics.Broker", "secret", false},
+		{"own,ActiveMQ.Statistics.Broker", "secret", false},
+		{"ActiveMQ.Statistics.Broker", "own", true},
+	} {
+		m := eve.newMessage("e", queueNamed(c.to), int64(i+1))
+		m.ReplyTo = queueNamed(c.replyTo)
+		e := eve.do(m)
+		replied := h.b.dests.Find(m.ReplyTo) != nil
+		if replied != c.allowed || c.allowed != (e == nil) || e != nil && e.Kind != message.Denied {
+			t.Errorf("%+v: error %v, replied %v", c, e, replied)
+		}
+	}
+}

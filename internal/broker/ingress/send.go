@@ -151,12 +151,15 @@ func (s *Send) Authorize() bool {
 	return err == nil
 }
 
-func (s *Send) rights() *access.Rights {
+func (s *Send) rights() *access.Rights { return s.in.RightsOf(s.Origin) }
+
+// RightsOf returns the rights of a sender, or nil if it may do everything.
+func (in *Ingress) RightsOf(from Origin) *access.Rights {
 	switch {
-	case s.Conn != nil:
-		return s.Conn.Rights
-	case s.Peer != nil:
-		return s.in.BridgeRights(s.Peer.As, s.Peer.ID)
+	case from.Conn != nil:
+		return from.Conn.Rights
+	case from.Peer != nil:
+		return in.BridgeRights(from.Peer.As, from.Peer.ID)
 	}
 	return nil
 }

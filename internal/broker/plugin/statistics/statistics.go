@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/ingress"
 	"hopwire/internal/broker/plugin"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
@@ -15,9 +16,10 @@ import (
 
 // Prefixes of the destinations that take requests, and properties that a request may have.
 const (
-	BrokerRequest       = "ActiveMQ.Statistics.Broker"
-	DestinationRequest  = "ActiveMQ.Statistics.Destination"
-	subscriptionRequest = "ActiveMQ.Statistics.Subscription"
+	requestPrefix       = "ActiveMQ.Statistics."
+	BrokerRequest       = requestPrefix + "Broker"
+	DestinationRequest  = requestPrefix + "Destination"
+	subscriptionRequest = requestPrefix + "Subscription"
 	resetProperty       = "ActiveMQ.Statistics.Broker.Reset"
 	endWithNullFlag     = "ActiveMQ.Statistics.Destination.List.End.With.Null"
 )
@@ -42,6 +44,17 @@ func New(dataDirectory string, connectors map[string]string) *Plugin {
 func (p *Plugin) Start(h *plugin.Host) {
 	p.host = h
 	h.Dests.AddMessageHandler(p)
+	h.Ingress.AddInterceptor(p)
+}
+
+// InterceptSend implements ingress.Interceptor. It refuses a request whose sender may not send to
+// its ReplyTo, because the replies go there with the broker's rights.
+func (p *Plugin) InterceptSend(m *message.Message, from ingress.Origin) error {
+	// The name of the request may be a member of a composite.
+	if m.ReplyTo.IsZero() || !strings.Contains(m.Destination.Name, requestPrefix) {
+		return nil
+	}
+	return p.host.Ingress.RightsOf(from).CheckSend(m.ReplyTo)
 }
 
 // Wants implements dest.MessageHandler.
