@@ -56,6 +56,8 @@ var statusKeys = map[string]map[string]string{
 		"storeLimitBytes":  "The store's limit; 0 means none.",
 		"storeFreeBytes":   "Free space on the store's disk; -1 if unknown.",
 		"storeFull":        "Whether the store is full.",
+		"database":         "The database of the store, without its login. Absent for other stores.",
+		"storeUnavailable": "Why that database cannot be reached. Absent while it can.",
 		"spooled":          "Messages in the temp store.",
 		"spooledBytes":     "Size of those messages.",
 		"spooledTotal":     "Messages written to the temp store since the start.",

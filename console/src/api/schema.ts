@@ -689,6 +689,7 @@ export interface Status {
   connectorErrors: string[];
   connectors: Connector[];
   dataFolder?: string;
+  database?: string;
   destinations: Destination[];
   frameBytes: number;
   frameLimitBytes: number;
@@ -709,6 +710,7 @@ export interface Status {
   storeFreeBytes: number;
   storeFull: boolean;
   storeLimitBytes: number;
+  storeUnavailable?: string;
   subscriptions: Subscription[];
   tempBytes: number;
   tempFull: boolean;

@@ -35,7 +35,11 @@ function Figures({ of: { status: s, counts } }: { of: Overview }) {
         since the start
       </Stat>
       <Usage label="Memory" used={s.memoryBytes} limit={s.memoryLimitBytes} />
-      {s.persistent ? (
+      {s.storeUnavailable ? (
+        <Stat label="Store" value="Unavailable">
+          {s.storeUnavailable}
+        </Stat>
+      ) : s.persistent ? (
         <Usage label="Store" used={s.storeBytes} limit={s.storeLimitBytes} full={s.storeFull} />
       ) : (
         <Stat label="Store" value="None" />
