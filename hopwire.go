@@ -55,6 +55,10 @@ type Options struct {
 	// TraceOneIn makes the broker record one message in that many for hopwire trace. 0 records none.
 	TraceOneIn int
 
+	// User and Password are a login that is added to the file's simpleAuthenticationPlugin, in place
+	// of ActiveMQ's stock user system/manager. If the file has no authentication, it is the only one.
+	User, Password string
+
 	// HTTP serves the console, the API and the metrics. By default no HTTP port is opened, even if the
 	// file imports jetty.xml.
 	HTTP HTTPOptions

@@ -2,7 +2,7 @@
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
 # conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
-# database, benchstat, strace, OpenLDAP, PostgreSQL, Chromium, Node.js and the console's npm packages.
+# database, benchstat, strace, OpenLDAP, PostgreSQL, Helm, Chromium, Node.js and the console's npm packages.
 # Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
 # ~/.cache/hopwire).
@@ -132,10 +132,22 @@ console() {
   echo "$want" >"$to/.stamp"
 }
 
+# Debian has no Helm. Building it takes minutes, so conda-forge's is preferred.
+helm() {
+  { type -P helm >/dev/null || [ -x "$cache/helm/bin/helm" ]; } && return
+  say "Helm to $cache/helm"
+  if command -v micromamba >/dev/null; then
+    micromamba create -q -y -p "$cache/helm" -c conda-forge --override-channels kubernetes-helm </dev/null
+  else
+    GOBIN=$cache/helm/bin go install helm.sh/helm/v4/cmd/helm@v4.2.0
+  fi
+}
+
 packages
 slapd
 mosquitto
 postgresql
+helm
 console
 jars jms6 "the Jakarta JMS client"
 jars activemq6 "ActiveMQ 6.3"
@@ -146,6 +158,7 @@ jars jolokia "Jolokia's agent and client"
 tools
 vulndb
 go -C tools/nfpm mod download # scripts/dist.sh builds nfpm when it needs it
+go -C tools/image mod download # likewise
 go -C tools/apicheck mod download # make api builds it
 cd "$root"
 say "ready"

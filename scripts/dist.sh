@@ -1,6 +1,7 @@
 #!/bin/bash
-# dist.sh OUT [OS/ARCH...] builds an archive for each target, a Debian package for each Linux
-# target, and SHA256SUMS for everything in OUT. It needs Go, GNU tar and sha256sum.
+# dist.sh OUT [OS/ARCH...] builds an archive for each target, a Debian package and a container
+# image for each Linux target, the Helm chart, and SHA256SUMS for everything in OUT. It needs Go, GNU
+# tar and sha256sum.
 set -euo pipefail
 umask 022
 mkdir -p "${1:?usage: dist.sh OUT [OS/ARCH...]}"
@@ -31,22 +32,10 @@ ldflags="-s -X hopwire/internal/cli.releaseCommit=$(git rev-parse HEAD 2>/dev/nu
 # build OS ARCH FILE
 build() { GOOS=$1 GOARCH=$2 GOARM=7 go build -trimpath -ldflags="$ldflags" -o "$3" ./cmd/hopwire; }
 
-# licenses OS ARCH prints the licence of Go and of every library that is part of the binary.
-licenses() {
-  {
-    echo "go $(go env GOROOT)"
-    GOOS=$1 GOARCH=$2 go list -deps \
-      -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/hopwire
-  } | LC_ALL=C sort -u | while read -r module dir; do
-    for file in "$dir"/{LICENSE,LICENCE,COPYING,NOTICE}*; do
-      if [ -f "$file" ]; then
-        printf '\n==== %s: %s ====\n\n' "$module" "${file##*/}"
-        cat "$file"
-      fi
-    done
-  done
-  printf '\n==== the web console ====\n\n'
-  cat internal/web/console/dist/licenses.txt
+# archive DIR NAME FILE packs DIR/NAME.
+archive() {
+  find "$1/$2" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
+  tar -C "$1" --sort=name --owner=0 --group=0 --numeric-owner -c "$2" | gzip -n >"$3"
 }
 
 # The files that are the same for all targets. The program itself generates some of them.
@@ -69,19 +58,23 @@ for target; do
   echo "dist: $name"
   cp -R "$common" "$work/$name"
   build "$os" "$arch" "$work/$name/hopwire"
-  licenses "$os" "$arch" >"$work/$name/THIRD-PARTY-LICENSES"
-  find "$work/$name" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
-  tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner -c "$name" |
-    gzip -n >"$out/$name.tar.gz"
+  GOOS=$os GOARCH=$arch scripts/licenses.sh >"$work/$name/THIRD-PARTY-LICENSES"
+  archive "$work" "$name" "$out/$name.tar.gz"
   if [ "$os" = linux ]; then
     [ "$arch" = arm ] && deb_arch=armhf || deb_arch=$arch
     nfpm=$(go -C tools/nfpm tool -n nfpm) # built on first use, then cached by Go
     (cd "$work/$name" && VERSION=$version DEB_ARCH=$deb_arch "$nfpm" package --packager deb \
       --config "$root/packaging/nfpm.yaml" --target "$out/hopwire_${version}_$deb_arch.deb" >/dev/null)
+    packaging/image/root.sh "$work/image-$arch" "$work/$name/hopwire" "$work/$name/THIRD-PARTY-LICENSES"
+    go -C tools/image run -trimpath . -dockerfile "$root/Dockerfile" -root "$work/image-$arch" \
+      -arch "$arch" -tag "hopwire:$version" -out "$out/$name.image.tar"
   fi
 done
 
+cp -R packaging/helm "$work"
+archive "$work/helm" hopwire "$out/hopwire-chart-$version.tgz"
+
 cd "$out"
 shopt -s nullglob
-sha256sum hopwire-*.tar.gz hopwire_*.deb >SHA256SUMS
+sha256sum hopwire-*.tar.gz hopwire_*.deb hopwire-*.image.tar hopwire-*.tgz >SHA256SUMS
 echo "dist: wrote $(wc -l <SHA256SUMS) files and SHA256SUMS to $out"

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	_ "time/tzdata" // for TZ in the container image, which has no time zone files
 
 	"hopwire/internal/cli"
 )

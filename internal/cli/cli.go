@@ -70,6 +70,9 @@ type grammar struct {
 	Import importCommand   `cmd:"" help:"Import the KahaDB data of a stopped ActiveMQ broker."`
 	Repair repairCommand   `cmd:"" help:"Rebuild the damaged store of a stopped broker."`
 
+	HandOver  handOverCommand  `cmd:"" help:"Move the queues of a stopped broker to one of its peers."`
+	Container containerCommand `cmd:"" help:"Run a broker as ActiveMQ's container image does."`
+
 	Sim simCommand `cmd:"" help:"Test a network under simulated faults, or run a script."`
 
 	Transactions transactionsCommand `cmd:"" help:"List or resolve prepared XA transactions."`
@@ -150,7 +153,7 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 	var g grammar
 	exited, code := false, exitDone
 	stdout := &output{Writer: out}
-	if len(args) == 0 {
+	if args = unwrapContainer(args); len(args) == 0 {
 		args = []string{"--help"}
 	}
 	if len(args) == 2 && args[0] == "help" && printReason(stdout, args[1]) {
@@ -191,7 +194,7 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 	defer cancel()
 	parsed.BindTo(ctx, (*context.Context)(nil))
 	lines := command.Streams{In: in, Out: stdout, Err: errOut}
-	if strings.HasPrefix(parsed.Command(), "start") && !g.Start.Check {
+	if runsBroker(parsed) && !g.Start.Check && !g.Container.Start.Check {
 		lines.Out = out // a failed write must not change the exit code of start
 	}
 	if err := errors.Join(parsed.Run(&lines), stdout.writeError()); err != nil {
@@ -199,7 +202,7 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 			return int(code)
 		}
 		// Errors caused by the signal are not worth reporting.
-		if ctx.Err() != nil && !strings.HasPrefix(parsed.Command(), "start") {
+		if ctx.Err() != nil && !runsBroker(parsed) {
 			terminal.Fprintln(errOut, "hopwire: interrupted"+command.SoFar(err))
 			return exitFailed
 		}
@@ -211,6 +214,12 @@ func mainUntil(ctx context.Context, args []string, in io.Reader, out, errOut io.
 		return exitCode(err)
 	}
 	return exitDone
+}
+
+// runsBroker reports whether a signal is the command's normal end.
+func runsBroker(parsed *kong.Context) bool {
+	name, _, _ := strings.Cut(parsed.Command(), " ")
+	return name == "start" || name == "container"
 }
 
 // output is a command's standard output. It remembers the first write error.

@@ -13,6 +13,7 @@ import (
 type healthCommand struct {
 	brokerFlag
 	jsonFlag
+	Probe *string `enum:"live,ready" placeholder:"KIND" help:"@healthProbe"`
 }
 
 // Help returns the longer text of the command's help.
@@ -30,6 +31,9 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	all, err := askAll(ctx, brokers, func(ctx context.Context,
 		a *localBroker) (operate.Health, error) {
+		if c.Probe != nil {
+			return probe(a, *c.Probe == "ready"), nil
+		}
 		st, err := a.Status(ctx)
 		if err != nil {
 			return operate.Health{}, err
@@ -52,4 +56,13 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 		}
 	}
 	return err
+}
+
+// probe judges a broker that has answered a ping, as the HTTP probes do: a full store or a bridge
+// that is down is no reason to restart it.
+func probe(a *localBroker, ready bool) operate.Health {
+	if ready && a.waits != "" {
+		return operate.HealthOf(&manage.Status{Broker: a.Name, Waits: a.waits})
+	}
+	return operate.Health{Broker: a.Name, Healthy: true}
 }

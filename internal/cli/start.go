@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -44,6 +45,13 @@ type startCommand struct {
 	httpFlags `embed:""`
 
 	LogLevel string `help:"debug, info, warn or error." enum:"debug,info,warn,error" default:"info"`
+
+	// These are set by hopwire container.
+	builtIn        string   // replaces the default broker
+	implied        []string // the names in Define that are not from the command line
+	user, password string   // a login for clients
+	// serving is set while the brokers accept clients.
+	serving atomic.Bool
 }
 
 // Help returns the longer text of the command's help.
@@ -65,12 +73,7 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 		ReplaceAttr: errorAsText}))
 	count := max(len(c.Files), 1) // the default broker has no file
 	manager := &serviceManager{log: log, up: make([]bool, count)}
-	options := hopwire.Options{
-		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, NoWait: c.NoWait,
-		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins,
-		StrictListeners: c.StrictListeners, AllowNewConnectors: c.AllowNewConnectors,
-		NoSharing: c.NoSharing, TraceOneIn: c.Trace, Log: log,
-	}
+	options := c.options(log)
 	var err error
 	if options.HTTP, err = c.httpOptions(len(c.Files) == 0); err != nil {
 		return err
@@ -80,6 +83,7 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 		options.Position = i
 		options.OnWait = func(line string) {
 			release()
+			c.serving.Store(false)
 			manager.started(i, line)
 			if !logOnTerminal(s, level) {
 				terminal.Fprintln(s.Out, line+" (--no-wait exits instead)")
@@ -103,17 +107,33 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 		setup.Beside(setups)
 	}
 	terminal.Fprintln(s.Out, about())
-	printUnused(s.Out, setups)
+	c.printUnused(s.Out, setups)
 	c.printUnusedHTTP(s.Out, setups)
 	if c.Check {
 		return printChecked(s.Out, setups)
 	}
-	return runBrokers(ctx, s.Out, setups, manager, release)
+	return runBrokers(ctx, s.Out, setups, manager, func() {
+		release()
+		c.serving.Store(true)
+	})
+}
+
+// options converts the flags, except those for HTTP.
+func (c *startCommand) options(log *slog.Logger) hopwire.Options {
+	return hopwire.Options{
+		Compat: c.Compat, Defines: c.Define, OneHop: c.OneHop, NoWait: c.NoWait,
+		IgnoreSecurity: c.IgnoreSecurity, IgnoreUnknownPlugins: c.IgnoreUnknownPlugins,
+		StrictListeners: c.StrictListeners, AllowNewConnectors: c.AllowNewConnectors,
+		NoSharing: c.NoSharing, TraceOneIn: c.Trace, User: c.user, Password: c.password, Log: log,
+	}
 }
 
 // setup reads the i-th file, or returns the default broker if there are no files.
 func (c *startCommand) setup(ctx context.Context, i int, options hopwire.Options,
 ) (*hopwire.Setup, error) {
+	if len(c.Files) == 0 && c.builtIn != "" {
+		return hopwire.Parse("default configuration", c.builtIn, options)
+	}
 	if len(c.Files) == 0 {
 		text, err := scaffold.DefaultBroker()
 		if err != nil {
@@ -137,11 +157,10 @@ func errorAsText(_ []string, a slog.Attr) slog.Attr {
 }
 
 // printUnused prints the -D definitions that no file uses.
-func printUnused(out io.Writer, setups []*hopwire.Setup) {
+func (c *startCommand) printUnused(out io.Writer, setups []*hopwire.Setup) {
 	for _, name := range setups[0].Unused() {
-		if !slices.ContainsFunc(setups, func(s *hopwire.Setup) bool {
-			return !slices.Contains(s.Unused(), name)
-		}) {
+		uses := func(s *hopwire.Setup) bool { return !slices.Contains(s.Unused(), name) }
+		if !slices.Contains(c.implied, name) && !slices.ContainsFunc(setups, uses) {
 			terminal.Fprintf(out, "-D %s is not used by any placeholder\n", name)
 		}
 	}

@@ -38,6 +38,7 @@ type Options struct {
 	AllowNewConnectors   bool
 	NoSharing            bool
 	TraceOneIn           int
+	User, Password       string
 	HTTP                 HTTPOptions
 	Position             int
 	Log                  *slog.Logger
@@ -95,6 +96,9 @@ func newSetup(c *config.Config, o Options) (*Setup, error) {
 			lines = append(lines, n.String())
 		}
 		return nil, append(lines, "(to start anyway, add "+strings.Join(overrides(r), " ")+")")
+	}
+	if err := o.applyLogin(c.Broker()); err != nil {
+		return nil, err
 	}
 	if err := settings.Check(c.Broker(), c.Compat); err != nil {
 		return nil, err

@@ -91,6 +91,16 @@ func mosquitto(program string) (path, why string) {
 	return "", program + " is not in the PATH"
 }
 
+// helm returns the path of Helm, or why there is none.
+func helm() (path, why string) {
+	for _, name := range []string{"helm", filepath.Join(Cache(), "helm", "bin", "helm")} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path, ""
+		}
+	}
+	return "", "helm is not in the PATH"
+}
+
 // chromium returns why there is no browser, or "".
 func chromium() string {
 	if _, err := exec.LookPath(cmp.Or(os.Getenv("CHROMIUM"), "chromium")); err != nil {
@@ -135,6 +145,7 @@ func Missing() (lines []string) {
 	_, jolokia := jars("jolokia")
 	_, ldap := slapd()
 	_, npm := node()
+	_, charts := helm()
 	_, database := postgreSQL()
 	_, mqtt := mosquitto("mosquitto_pub")
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
@@ -142,7 +153,7 @@ func Missing() (lines []string) {
 		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"Mosquitto", mqtt},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
 		{"Python", pythonModule("proton")}, {"PostgreSQL", database},
-		{"JDBC", jdbc}, {"Root", root()}} {
+		{"JDBC", jdbc}, {"Helm", charts}, {"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
 		}
@@ -240,6 +251,14 @@ func Mosquitto(t testing.TB, program string) string {
 	t.Helper()
 	path, why := mosquitto(program)
 	require(t, "Mosquitto", why)
+	return path
+}
+
+// Helm requires Helm, and returns its path.
+func Helm(t testing.TB) string {
+	t.Helper()
+	path, why := helm()
+	require(t, "Helm", why)
 	return path
 }
 

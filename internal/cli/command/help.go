@@ -75,6 +75,30 @@ and its expiration reset. Dead letters of topics stay, because all subscribers w
 	"purgeHelp": `Deletes the messages that are waiting in the queue. Messages that are in flight, in
 a transaction or in doubt are kept. This cannot be undone.`,
 
+	"containerHelp": `The entry point of the container image. It takes the flags of hopwire start, and
+the variables of ActiveMQ's image: ACTIVEMQ_CONNECTION_USER and _PASSWORD for clients,
+ACTIVEMQ_WEB_USER and _PASSWORD for the console on port 8161, and the -D options in ACTIVEMQ_OPTS.
+It runs /opt/apache-activemq/conf/activemq.xml with --one-hop, or without that file a broker with
+the image's five ports. The arguments "activemq console" are accepted, and "hopwire COMMAND" runs
+that command instead.`,
+	"containerHandOver": "In a StatefulSet: after a stop that is a scale-in, run hopwire hand-over" +
+		" for at most this time. Each broker must have the name of its pod.",
+	"containerRoleLabel": "In a StatefulSet: keep this label of the pod at master or standby, for a" +
+		" Service to select.",
+
+	"handOverHelp": `For a broker that leaves its network for good. Stop it first. The command starts it
+without the ports of its clients, drains its queues into a Hopwire peer, and lets its bridges
+forward what they keep for durable subscribers. It then lists what stays in the store, and exits
+with 1 if there is anything. It is safe to run again with the same peer.`,
+	"handOverTo": "The peers that may take the queues; the first that has a link gets all. Default:" +
+		" any.",
+	"handOverWait": "How long to wait without progress for durable subscribers and for the peers'" +
+		" bridges.",
+	"peerConnector": "Keep this transport connector open during a hand-over, so that peers can ask" +
+		" about their messages in doubt. Clients must not use it.",
+	"healthProbe": "Check only that the broker answers (live), or that it also accepts clients" +
+		" (ready).",
+
 	"startFile": "Configuration files, one per broker. As in ActiveMQ, xbean:FILE and" +
 		" broker:(tcp://HOST:PORT)?OPTIONS are accepted too.",
 	"startCompat": "Use the defaults of this ActiveMQ generation: 5 for versions up to 5.17, 6 for" +

@@ -37,6 +37,11 @@ type Login struct{ URL, User, Password string }
 
 // Drain holds the connections to both brokers. It is not safe for concurrent use.
 type Drain struct {
+	// Peers are brokers that must not forward messages to the old broker for the drain's consumer.
+	Peers []message.BrokerID
+	// Enough, if set, is asked before each batch whether Move should return.
+	Enough func() bool
+
 	loop     *loop.Loop
 	group    *rungroup.Group
 	dialer   *link.Dialer
@@ -44,12 +49,19 @@ type Drain struct {
 	from, to *conn
 }
 
-func start(from Login, keys *keystore.Context) *Drain {
+// Connect opens a connection to the URL of a Login.
+type Connect func(ctx context.Context, url string) (*transport.Conn, error)
+
+func withKeys(keys *keystore.Context) Connect {
+	return func(ctx context.Context, url string) (*transport.Conn, error) {
+		return transport.DialWith(ctx, url, keys)
+	}
+}
+
+func start(from Login, connect Connect) *Drain {
 	d := &Drain{loop: loop.New(), group: rungroup.New(context.Background()), old: from}
 	d.dialer = link.NewDialer(link.Options{Hub: session.NewHub(d.loop), Group: d.group,
-		Connect: func(ctx context.Context, uri string) (*transport.Conn, error) {
-			return transport.DialWith(ctx, uri, keys)
-		}})
+		Connect: connect})
 	d.group.Go("loop", func(ctx context.Context) error {
 		d.loop.Run(ctx)
 		return nil
@@ -59,7 +71,12 @@ func start(from Login, keys *keystore.Context) *Drain {
 
 // Open connects to the old broker and to the new one. keys may be nil if neither has TLS.
 func Open(ctx context.Context, from, to Login, keys *keystore.Context) (*Drain, error) {
-	d := start(from, keys)
+	return OpenWith(ctx, from, to, withKeys(keys))
+}
+
+// OpenWith is Open with the caller's way to connect.
+func OpenWith(ctx context.Context, from, to Login, connect Connect) (*Drain, error) {
+	d := start(from, connect)
 	if err := d.open(ctx, to); err != nil {
 		d.Close()
 		return nil, err
@@ -131,7 +148,7 @@ func (d *Drain) guard(ctx context.Context, queue message.Destination, work func(
 // Release lets a broker's bridges forward the messages of drains that will never be finished.
 func Release(ctx context.Context, at Login, queues []message.Destination,
 	keys *keystore.Context) (err error) {
-	d := start(Login{}, keys)
+	d := start(Login{}, withKeys(keys))
 	defer d.Close()
 	if d.to, err = d.dial(ctx, at); err != nil {
 		return err
@@ -177,12 +194,16 @@ func (d *Drain) empty(ctx context.Context, queue message.Destination, timeout ti
 	// messages back. As a network subscription it makes ActiveMQ forget the ids, so that a message
 	// which returns later is not dropped as a duplicate.
 	id, err := d.from.consume(ctx, &message.ConsumerInfo{Destination: queue, PrefetchSize: window,
-		BrokerPath: []message.BrokerID{d.to.info.ID}, NetworkSubscription: d.ofActiveMQ()})
+		BrokerPath:          append([]message.BrokerID{d.to.info.ID}, d.Peers...),
+		NetworkSubscription: d.ofActiveMQ()})
 	if err != nil {
 		return err
 	}
 	defer d.from.unconsume(id)
 	for last := time.Now(); time.Since(last) < timeout; {
+		if d.Enough != nil && d.Enough() {
+			return nil
+		}
 		soon, cancel := context.WithTimeout(ctx, quiet)
 		batch, _ := d.from.dispatches(soon, id) // a real error recurs in Holds
 		cancel()

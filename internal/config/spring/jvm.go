@@ -3,6 +3,7 @@ package spring
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -21,20 +22,23 @@ func (d *Document) JVMProperty(name string) string {
 }
 
 // JVMOption is JVMProperty for the environment alone.
-func JVMOption(lookupEnv func(string) (string, bool), name string) (value string) {
-	for _, variable := range optionVariables {
+func JVMOption(lookupEnv func(string) (string, bool), name string) string {
+	return JVMOptions(lookupEnv)[name]
+}
+
+// JVMOptions returns all system properties that the environment defines with -D.
+func JVMOptions(lookupEnv func(string) (string, bool)) map[string]string {
+	all := map[string]string{}
+	for _, variable := range slices.Backward(optionVariables) {
 		text, _ := lookupEnv(variable)
-		found := false
 		for _, word := range shellWords(text) {
-			if v, ok := strings.CutPrefix(word, "-D"+name+"="); ok {
-				value, found = v, true
+			definition, isOne := strings.CutPrefix(word, "-D")
+			if name, value, found := strings.Cut(definition, "="); isOne && found {
+				all[name] = value
 			}
 		}
-		if found {
-			break
-		}
 	}
-	return value
+	return all
 }
 
 // shellWords splits a text at white space outside quotes, and removes the quotes.

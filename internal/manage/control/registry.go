@@ -44,6 +44,16 @@ func ensureRegistry() (string, error) {
 	return dir, checkPrivate(dir)
 }
 
+// PrivateDir creates a directory in the registry, for files that only this user may read.
+func PrivateDir(name string) (string, error) {
+	dir, err := ensureRegistry()
+	if err != nil {
+		return "", err
+	}
+	dir = filepath.Join(dir, name)
+	return dir, os.MkdirAll(dir, 0o700)
+}
+
 // LocationVariable names the environment variable that decides where the registry is.
 func LocationVariable() string {
 	if os.Getenv(RegistryVariable) != "" {

@@ -1,0 +1,164 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/cli/command"
+	"hopwire/internal/cli/container"
+	"hopwire/internal/cli/handover"
+	"hopwire/internal/cli/kubernetes"
+	"hopwire/internal/manage/control"
+	"hopwire/internal/rungroup"
+	"hopwire/internal/terminal"
+)
+
+// containerCommand is hopwire container, the entry point of the container image.
+type containerCommand struct {
+	Start startCommand `embed:""`
+
+	Routing       bool          `help:"Do not pass --one-hop."`
+	HandOver      time.Duration `placeholder:"TIME" help:"@containerHandOver"`
+	PeerConnector []string      `placeholder:"NAME" help:"@peerConnector"`
+	RoleLabel     string        `placeholder:"NAME" help:"@containerRoleLabel"`
+}
+
+// Help returns the longer text of the command's help.
+func (*containerCommand) Help() string { return command.HelpTexts["containerHelp"] }
+
+// unwrapContainer lets `docker run IMAGE hopwire COMMAND` run any command.
+func unwrapContainer(args []string) []string {
+	if len(args) > 1 && args[0] == "container" && args[1] == "hopwire" {
+		return args[2:]
+	}
+	return args
+}
+
+// Run starts a broker as ActiveMQ's image would.
+func (c *containerCommand) Run(ctx context.Context, s *command.Streams) error {
+	if err := c.configure(s); err != nil {
+		return err
+	}
+	if c.Start.Check || c.HandOver == 0 && c.RoleLabel == "" {
+		return c.Start.Run(ctx, s)
+	}
+	pod, err := kubernetes.Find(os.Getenv, kubernetes.AccountDir)
+	if err != nil {
+		return command.UsageError("--hand-over and --role-label need Kubernetes: " + err.Error())
+	}
+	g := rungroup.New(ctx)
+	if c.RoleLabel != "" {
+		g.Go("role label", func(ctx context.Context) error {
+			pod.KeepRole(ctx, c.RoleLabel, c.Start.serving.Load, func(role string, err error) {
+				if err != nil {
+					terminal.Fprintf(s.Err, "pod %s cannot be labelled as %s: %v\n", pod.Name, role, err)
+					return
+				}
+				terminal.Fprintf(s.Out, "pod %s is labelled as %s\n", pod.Name, role)
+			})
+			return nil
+		})
+	}
+	err = c.Start.Run(ctx, s)
+	g.Stop()
+	_ = g.Wait() // it returns no error
+	if c.HandOver == 0 || ctx.Err() == nil {
+		return err
+	}
+	if err != nil { // the messages must leave even after a stop that was not clean
+		terminal.Fprintln(s.Err, "hopwire:", err)
+	}
+	return c.handOverIfScaledIn(context.WithoutCancel(ctx), s, pod)
+}
+
+// configure turns the container's variables and mounts into the flags of hopwire start.
+func (c *containerCommand) configure(s *command.Streams) error {
+	e, err := container.Read(os.LookupEnv)
+	if err != nil {
+		return command.UsageError(err.Error())
+	}
+	start := &c.Start
+	if len(start.Files) > 0 && strings.HasSuffix("/"+start.Files[0], "/activemq") {
+		if len(start.Files) > 1 && start.Files[1] != "console" {
+			return command.UsageError(fmt.Sprintf("activemq %s is not supported; the container runs"+
+				" activemq console, or hopwire COMMAND", start.Files[1]))
+		}
+		start.Files = start.Files[min(2, len(start.Files)):]
+	}
+	switch {
+	case len(start.Files) > 1:
+		return command.UsageError("a container runs one broker; name one file, or run hopwire COMMAND")
+	case c.HandOver < 0:
+		return command.UsageError("--hand-over must not be negative")
+	case len(start.Files) == 1:
+	case e.Mounted:
+		start.Files = []string{e.File}
+	default:
+		e.Notes = append(e.Notes, "there is no "+e.File+", so the default configuration applies")
+	}
+	start.OneHop = start.OneHop || !c.Routing
+	start.implied = slices.Collect(maps.Keys(e.Defines))
+	maps.Copy(e.Defines, start.Define)
+	start.Define, start.user, start.password = e.Defines, e.User, e.Password
+	start.builtIn = container.DefaultBroker
+	if err := c.configureHTTP(e); err != nil {
+		return err
+	}
+	for _, line := range e.Notes {
+		terminal.Fprintln(s.Out, line)
+	}
+	return nil
+}
+
+// configureHTTP opens the console to other machines. It never gives it a default password.
+func (c *containerCommand) configureHTTP(e *container.Environment) error {
+	f := &c.Start.httpFlags
+	ownServer := e.HasJetty && len(c.Start.Files) > 0
+	if f.HTTP == nil && !ownServer {
+		f.HTTP = new(container.HTTPAddress)
+	}
+	switch {
+	case f.HTTP != nil && strings.EqualFold(*f.HTTP, "off"), ownServer && !e.HasWebUsers():
+		return nil
+	case f.Users != "":
+		if e.HasWebUsers() {
+			e.Notes = append(e.Notes, "the console's users are those of "+f.Users+", and not those of"+
+				" the variables")
+		}
+		return nil
+	case e.StockWebLogin:
+		f.Stock = true
+		e.Notes = append(e.Notes, "warning: ACTIVEMQ_WEB_PASSWORD is a password that everybody knows,"+
+			" so anyone who reaches the console can read and delete messages; choose another")
+	case e.WebUser == "":
+		e.Notes = append(e.Notes, "the console has no administrator, because there is no default"+
+			" password; set ACTIVEMQ_WEB_PASSWORD")
+	}
+	dir, err := control.PrivateDir("container")
+	if err == nil {
+		f.Users, err = e.WriteWebUsers(dir)
+	}
+	return err
+}
+
+// handOverIfScaledIn empties the stopped broker if its pod will not come back.
+func (c *containerCommand) handOverIfScaledIn(ctx context.Context, s *command.Streams,
+	pod *kubernetes.Pod) error {
+	to, err := pod.Successors(ctx)
+	if err != nil {
+		terminal.Fprintf(s.Err, "cannot tell a restart from a scale-in, so a scale-in is assumed: %v\n",
+			err)
+	}
+	if len(to) == 0 {
+		terminal.Fprintf(s.Out, "pod %s keeps its messages for its next start\n", pod.Name)
+		return nil
+	}
+	terminal.Fprintf(s.Out, "pod %s is scaled in, and hands over its messages\n", pod.Name)
+	return c.Start.handOver(ctx, s, handover.Options{To: to, Connectors: c.PeerConnector,
+		Timeout: c.HandOver, Wait: defaultHandOverWait})
+}

@@ -1,0 +1,150 @@
+// Package container reads the environment variables and the directories of ActiveMQ's official
+// container image. That image edits its files with a shell script. Here the values become options
+// of the broker instead, so they are never parsed as XML, and no file of the image is written.
+package container
+
+import (
+	"cmp"
+	"crypto/md5"
+	"crypto/rand"
+	_ "embed" // for DefaultBroker
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"hopwire/internal/config/spring"
+	"hopwire/internal/jetty"
+)
+
+// DefaultBroker is the configuration of a container without a mounted file.
+//
+//go:embed activemq.xml
+var DefaultBroker string
+
+const (
+	defaultHome = "/opt/apache-activemq"
+	// HTTPAddress is the address of the console in ActiveMQ's image.
+	HTTPAddress = "0.0.0.0:8161"
+	// metricsUser is the read-only user whose password is in HOPWIRE_METRICS_PASSWORD.
+	metricsUser = "metrics"
+)
+
+// Environment is what a container's variables and mounts ask for.
+type Environment struct {
+	// File is the path of activemq.xml. Mounted says whether anything is there.
+	File    string
+	Mounted bool
+	// HasJetty is set if the configuration of ActiveMQ's web server is mounted too.
+	HasJetty bool
+	// Defines are the values of placeholders.
+	Defines map[string]string
+	// User and Password are the login of clients, or "".
+	User, Password string
+	// WebUser is the console's administrator, or "" if no password was given for one.
+	WebUser string
+	// StockWebLogin is set if that login is one that everybody knows.
+	StockWebLogin bool
+	// Notes has a line for each variable that has no effect. None contains a value.
+	Notes []string
+
+	webPassword, metricsPassword string
+}
+
+var webUserName = regexp.MustCompile(`^[\w.@-]{1,100}$`)
+
+// Read reads the variables, and looks for the mounted files.
+func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
+	get := func(name string) string {
+		value, _ := lookupEnv(name)
+		return value
+	}
+	home := cmp.Or(get("ACTIVEMQ_HOME"), defaultHome)
+	base := cmp.Or(get("ACTIVEMQ_BASE"), home)
+	conf := cmp.Or(get("ACTIVEMQ_CONF"), filepath.Join(base, "conf"))
+	e := &Environment{File: filepath.Join(conf, "activemq.xml"),
+		Defines: spring.JVMOptions(lookupEnv),
+		User:    get("ACTIVEMQ_CONNECTION_USER"), Password: get("ACTIVEMQ_CONNECTION_PASSWORD"),
+		webPassword: get("ACTIVEMQ_WEB_PASSWORD"), metricsPassword: get("HOPWIRE_METRICS_PASSWORD")}
+	e.Mounted = exists(e.File)
+	e.HasJetty = exists(filepath.Join(conf, "jetty.xml")) ||
+		exists(filepath.Join(conf, "jetty-spring.xml"))
+	e.define("activemq.base", base)
+	e.define("activemq.conf", conf)
+	if get("ACTIVEMQ_OPTS") == "" {
+		e.define("jetty.host", "0.0.0.0")
+	}
+	if (e.User == "") != (e.Password == "") {
+		return nil, errors.New("set both ACTIVEMQ_CONNECTION_USER and ACTIVEMQ_CONNECTION_PASSWORD, or" +
+			" neither")
+	}
+	if e.User != "" {
+		e.define("activemq.username", e.User)
+		e.define("activemq.password", e.Password)
+	}
+	if err := e.readWebUser(get("ACTIVEMQ_WEB_USER")); err != nil {
+		return nil, err
+	}
+	if get("ACTIVEMQ_JMX_USER")+get("ACTIVEMQ_JMX_PASSWORD") != "" {
+		e.Notes = append(e.Notes, "ACTIVEMQ_JMX_USER and ACTIVEMQ_JMX_PASSWORD have no effect: there"+
+			" is no JMX port; use Jolokia on the console's port")
+	}
+	if strings.Contains(get("ACTIVEMQ_OPTS_MEMORY")+get("ACTIVEMQ_OPTS"), "-Xmx") {
+		e.Notes = append(e.Notes, "-Xmx has no effect; limit the container's memory, or set memoryUsage")
+	}
+	return e, nil
+}
+
+// exists also counts a file that cannot be read and a broken link, so that the start reports them
+// and does not run another broker in their place.
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+func (e *Environment) define(name, value string) {
+	if _, set := e.Defines[name]; !set {
+		e.Defines[name] = value
+	}
+}
+
+func (e *Environment) readWebUser(name string) error {
+	switch {
+	case name != "" && !webUserName.MatchString(name):
+		return errors.New("ACTIVEMQ_WEB_USER may have up to 100 letters, digits and . _ - @")
+	case name == metricsUser && e.metricsPassword != "":
+		return errors.New("ACTIVEMQ_WEB_USER names the user of HOPWIRE_METRICS_PASSWORD; choose another")
+	case e.webPassword != "":
+		e.WebUser = cmp.Or(name, "admin")
+		e.StockWebLogin = jetty.IsStock(e.WebUser, e.webPassword)
+	case name != "":
+		e.Notes = append(e.Notes, "ACTIVEMQ_WEB_USER has no effect without ACTIVEMQ_WEB_PASSWORD")
+	}
+	return nil
+}
+
+// HasWebUsers reports whether the variables give the HTTP port any user.
+func (e *Environment) HasWebUsers() bool { return e.WebUser != "" || e.metricsPassword != "" }
+
+// WriteWebUsers writes the users of the HTTP port to a private file in dir, and returns its path.
+// Without any user the port still answers probes, and the file has a login that nobody knows.
+func (e *Environment) WriteWebUsers(dir string) (string, error) {
+	var text strings.Builder
+	add := func(name, password, role string) {
+		// The format has no escapes, so a password with a comma can only be written as its digest.
+		fmt.Fprintf(&text, "%s: MD5:%x, %s\n", name, md5.Sum([]byte(password)), role)
+	}
+	if e.WebUser != "" {
+		add(e.WebUser, e.webPassword, "admin")
+	}
+	if e.metricsPassword != "" {
+		add(metricsUser, e.metricsPassword, "viewer")
+	}
+	if !e.HasWebUsers() {
+		add("nobody", rand.Text(), "viewer")
+	}
+	path := filepath.Join(dir, "http-users")
+	return path, os.WriteFile(path, []byte(text.String()), 0o600)
+}

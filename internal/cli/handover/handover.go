@@ -1,0 +1,251 @@
+// Package handover empties a broker that leaves its network for good.
+//
+// It starts the stopped broker once more, without the ports of its clients, and drains its queues
+// into one peer. Because the broker had a clean stop before, every client knows which of its
+// commands were executed, and no new message arrives. The bridges run meanwhile: they resolve
+// messages in doubt, and forward the backlogs of durable subscriptions.
+package handover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"hopwire/internal/cli/drain"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/internal/plural"
+	"hopwire/internal/server"
+	"hopwire/internal/terminal"
+)
+
+const (
+	// pause is the time between two looks at the broker.
+	pause = 250 * time.Millisecond
+	// settleTime is how long the broker must stay empty, so that discovery has found all peers and
+	// they have asked about their messages in doubt.
+	settleTime = 2 * time.Second
+	// batchTime is how long the messages in flight may take after the time is up.
+	batchTime = 5 * time.Second
+	// heldTime is how long a queue may dispatch nothing before the next one has its turn.
+	heldTime = time.Second
+)
+
+// Options configure a hand-over.
+type Options struct {
+	// To names the brokers that may take the queues. The first that has a link gets them all. If To is
+	// empty, any peer may.
+	To []string
+	// Connectors names the transport connectors to open, for the peers' bridges.
+	Connectors []string
+	// Timeout limits the whole hand-over.
+	Timeout time.Duration
+	// Wait is how long to wait without progress for durable subscribers and for the peers' bridges.
+	Wait time.Duration
+}
+
+// handOver is the state of one run.
+type handOver struct {
+	Options
+	broker *server.Broker
+	out    io.Writer
+
+	target  string // the peer that takes the queues; only that one recognises a repeated message
+	moved   int
+	failure string // why the last round did not empty the queues
+}
+
+// Run hands the messages of a stopped broker to its peers. It prints what it moves and what stays
+// in the store, and returns an error if anything stays.
+func Run(ctx context.Context, setup *server.Setup, o Options, out io.Writer) error {
+	if err := setup.PrepareHandOver(o.Connectors); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	long := context.WithoutCancel(ctx)
+	b, err := setup.Start(long)
+	if err != nil {
+		return err
+	}
+	h := &handOver{Options: o, broker: b, out: out}
+	err = h.run(ctx)
+	status, unknown := b.Status(long)
+	b.Stop()
+	if err := cmp.Or(b.Wait(), err, unknown); err != nil {
+		return err
+	}
+	return h.report(status)
+}
+
+// run works until the broker is empty, nothing has changed for Wait, or ctx ends.
+func (h *handOver) run(ctx context.Context) error {
+	long := context.WithoutCancel(ctx)
+	var last []string
+	changed := time.Now()
+	for ticks := time.Tick(pause); ; {
+		status, err := h.broker.Status(long)
+		if err != nil {
+			return err
+		}
+		peers, err := h.broker.Peers(long)
+		if err != nil {
+			return err
+		}
+		h.failure = ""
+		if err := h.moveQueues(ctx, status, peers); err != nil {
+			h.failure = err.Error()
+		}
+		left, awaited := remainder(status), h.awaited(status, peers)
+		if now := slices.Concat(left, awaited); h.failure != "" || !slices.Equal(now, last) {
+			last, changed = now, time.Now()
+		}
+		if quiet := time.Since(changed); quiet >= h.Wait || len(last) == 0 && quiet >= settleTime {
+			return nil
+		}
+		select {
+		case <-ticks:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// awaited returns the peers whose own bridges have not come back yet. They may have messages in
+// doubt, which nobody gets until this broker has been asked about them.
+func (h *handOver) awaited(status *manage.Status, peers []server.Peer) (names []string) {
+	if len(h.Connectors) == 0 {
+		return nil
+	}
+	for _, p := range peers {
+		if !slices.ContainsFunc(status.Incoming, func(in manage.Incoming) bool {
+			return in.Peer == p.Name && !in.Away
+		}) {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}
+
+// choose returns the peer that takes the queues.
+func (h *handOver) choose(peers []server.Peer) (server.Peer, error) {
+	names := h.To
+	if h.target != "" {
+		names = []string{h.target}
+	}
+	if len(names) == 0 && len(peers) > 0 {
+		names = []string{slices.MinFunc(peers, func(a, b server.Peer) int {
+			return cmp.Compare(a.Name, b.Name)
+		}).Name}
+	}
+	for _, name := range names {
+		if i := slices.IndexFunc(peers, func(p server.Peer) bool { return p.Name == name }); i >= 0 {
+			h.target = name
+			return peers[i], nil
+		}
+	}
+	return server.Peer{}, fmt.Errorf("no bridge to %s is running",
+		cmp.Or(strings.Join(names, " or "), "a Hopwire broker"))
+}
+
+// moveQueues drains the queues that have messages. When ctx ends it finishes the batch in flight,
+// which would otherwise stay on both brokers.
+func (h *handOver) moveQueues(ctx context.Context, status *manage.Status,
+	peers []server.Peer) error {
+	queues := filledQueues(status)
+	if len(queues) == 0 {
+		return nil
+	}
+	to, err := h.choose(peers)
+	if err != nil {
+		return err
+	}
+	long, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(batchTime, cancel) })()
+	d, err := drain.OpenWith(long, drain.Login{URL: server.InProcessURI, User: to.LocalUser,
+		Password: to.LocalPassword}, drain.Login{URL: to.URI, User: to.User, Password: to.Password},
+		h.broker.Connect)
+	if err != nil {
+		return fmt.Errorf("broker %s: %w", to.Name, err)
+	}
+	defer d.Close()
+	for _, p := range peers {
+		d.Peers = append(d.Peers, p.ID)
+	}
+	var failed error
+	for _, q := range queues {
+		n := 0
+		d.Enough = func() bool { return ctx.Err() != nil || int64(n) >= q.Size }
+		name := message.Destination{Kind: message.Queue, Name: strings.TrimPrefix(q.Name, queuePrefix)}
+		err := d.Move(long, name, heldTime, func(more int) { n += more })
+		if h.moved += n; n > 0 {
+			terminal.Fprintf(h.out, "%s: %d moved to %s\n", q.Name, n, to.Name)
+		}
+		switch {
+		case long.Err() != nil:
+			return fmt.Errorf("%s: broker %s has not confirmed the messages; it may be full", q.Name,
+				to.Name)
+		case ctx.Err() != nil:
+			return nil
+		case err != nil && !errors.Is(err, drain.ErrHeld):
+			failed = cmp.Or(failed, fmt.Errorf("%s: %w", q.Name, err))
+		}
+	}
+	return failed
+}
+
+const queuePrefix = "queue://"
+
+func filledQueues(status *manage.Status) []manage.Destination {
+	return slices.DeleteFunc(slices.Clone(status.Destinations), func(d manage.Destination) bool {
+		return d.Size == 0 || !strings.HasPrefix(d.Name, queuePrefix)
+	})
+}
+
+// remainder returns a line for everything that the store still holds.
+func remainder(status *manage.Status) (lines []string) {
+	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	for _, q := range filledQueues(status) {
+		add("%s: %s", q.Name, plural.Of(q.Size, "message"))
+	}
+	for i := range status.Destinations {
+		if d := &status.Destinations[i]; d.Scheduled > 0 {
+			add("%s: %s", d.Name, plural.Of(d.Scheduled, "scheduled message"))
+		}
+	}
+	for i := range status.Subscriptions {
+		if s := &status.Subscriptions[i]; s.Peer == "" || s.Size > 0 {
+			add("durable subscription %s of %s on %s: %s", s.Name, s.ClientID, s.Destination,
+				plural.Of(s.Size, "message"))
+		}
+	}
+	for _, tx := range status.Transactions {
+		add("prepared transaction %s", tx.ID)
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+func (h *handOver) report(status *manage.Status) error {
+	terminal.Fprintf(h.out, "broker %s handed over %s\n", status.Broker,
+		plural.Of(h.moved, "queue message"))
+	left := remainder(status)
+	if len(left) == 0 {
+		terminal.Fprintln(h.out, "its store is empty")
+		return nil
+	}
+	for _, line := range left {
+		terminal.Fprintf(h.out, "  stays   %s\n", line)
+	}
+	if h.failure != "" {
+		terminal.Fprintf(h.out, "  cause   %s\n", h.failure)
+	}
+	return fmt.Errorf("the store of broker %s is not empty; keep it, and start the broker or repeat"+
+		" the hand-over", status.Broker)
+}

@@ -1,0 +1,98 @@
+{{/* activemq.xml. It must not depend on replicas, or scaling would restart every pod. */}}
+{{- define "hopwire.activemq" -}}
+{{- $mesh := eq .Values.mode "mesh" -}}
+{{- $tls := ne .Values.tls.secretName "" -}}
+{{- $schemes := dict "openwire" "tcp" "amqp" "amqp" "stomp" "stomp" "mqtt" "mqtt" "ws" "ws" -}}
+{{- if $tls -}}
+{{- $schemes = dict "openwire" "ssl" "amqp" "amqp+ssl" "stomp" "stomp+ssl" "mqtt" "mqtt+ssl" "ws" "wss" -}}
+{{- end -}}
+{{- $options := "wireFormat.maxFrameSize=104857600" -}}
+{{- if .Values.tls.needClientAuth }}{{ $options = print $options "&amp;needClientAuth=true" }}{{ end -}}
+<beans xmlns="http://www.springframework.org/schema/beans">
+  <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer"/>
+  {{- if not $mesh }}
+  <bean id="database" class="org.postgresql.ds.PGSimpleDataSource">
+    <property name="url" value="{{ html .Values.failover.url }}"/>
+    <property name="user" value="{{ html .Values.failover.username }}"/>
+    <property name="password" value={{ include "hopwire.variable" "HOPWIRE_DATABASE_PASSWORD" }}/>
+  </bean>
+  {{- end }}
+  <broker xmlns="http://activemq.apache.org/schema/core" dataDirectory="${activemq.data}"
+      {{- range $name, $value := .Values.config.attributes }}
+      {{ $name }}="{{ ternary (int64 $value) $value (kindIs "float64" $value) | toString | html }}"
+      {{- end }}
+      {{- if $mesh }}
+      brokerName="${POD_NAME}" followDurable="{{ .Values.mesh.followDurable }}">
+      {{- else }}
+      brokerName="{{ include "hopwire.fullname" . }}">
+      {{- end }}
+    <destinationPolicy>
+      <policyMap>
+        <policyEntries>
+          {{- if $mesh }}
+          <!-- Messages follow a consumer that reconnects to another pod. -->
+          <policyEntry queue=">">
+            <networkBridgeFilterFactory>
+              <conditionalNetworkBridgeFilterFactory replayWhenNoConsumers="true"/>
+            </networkBridgeFilterFactory>
+          </policyEntry>
+          {{- end }}
+          {{- with .Values.config.policyEntries }}{{ trim . | nindent 10 }}{{ end }}
+        </policyEntries>
+      </policyMap>
+    </destinationPolicy>
+    <networkConnectors>
+      {{- if $mesh }}
+      <networkConnector name="mesh" userName="mesh"
+          password={{ include "hopwire.variable" "HOPWIRE_MESH_PASSWORD" }}
+          uri="dns://_mesh._tcp.{{ include "hopwire.podDomain" . }}?transportType={{ $schemes.openwire }}&amp;refreshInterval=2000&amp;maxReconnectDelay=2000"/>
+      {{- end }}
+      {{- with .Values.config.networkConnectors }}{{ trim . | nindent 6 }}{{ end }}
+    </networkConnectors>
+    <persistenceAdapter>
+      {{- if $mesh }}
+      <kahaDB directory="${activemq.data}/kahadb"/>
+      {{- else }}
+      <jdbcPersistenceAdapter dataSource="#database" lockKeepAlivePeriod="{{ mul .Values.failover.leaseSeconds 250 }}">
+        <locker>
+          <lease-database-locker leaseHolderId="${POD_NAME}" lockAcquireSleepInterval="{{ mul .Values.failover.leaseSeconds 1000 }}"/>
+        </locker>
+      </jdbcPersistenceAdapter>
+      {{- end }}
+    </persistenceAdapter>
+    <plugins>
+      <simpleAuthenticationPlugin>
+        <users>
+          <authenticationUser username="{{ .Values.auth.username }}" groups="clients"
+              password={{ include "hopwire.variable" "HOPWIRE_CLIENT_PASSWORD" }}/>
+          {{- if $mesh }}
+          <authenticationUser username="mesh" groups="brokers"
+              password={{ include "hopwire.variable" "HOPWIRE_MESH_PASSWORD" }}/>
+          {{- end }}
+          {{- with .Values.config.users }}{{ trim . | nindent 10 }}{{ end }}
+        </users>
+      </simpleAuthenticationPlugin>
+      {{- with .Values.config.plugins }}{{ trim . | nindent 6 }}{{ end }}
+    </plugins>
+    {{- if $tls }}
+    <sslContext>
+      <sslContext keyStore="/etc/hopwire/tls/tls.crt" keyFile="/etc/hopwire/tls/tls.key"
+          {{- if or $mesh .Values.tls.needClientAuth }} trustStore="/etc/hopwire/tls/ca.crt"{{ end }}/>
+    </sslContext>
+    {{- end }}
+    <transportConnectors>
+      {{- range $name := list "openwire" "amqp" "stomp" "mqtt" "ws" }}
+      {{- with get $.Values.ports $name }}
+      <transportConnector name="{{ $name }}" uri="{{ get $schemes $name }}://${HOPWIRE_BIND}:{{ int . }}?{{ $options }}"/>
+      {{- end }}
+      {{- end }}
+      {{- if $mesh }}
+      <!-- Only for the other pods. It stays open while a pod hands over its messages, and has no
+           size limit of its own, so that it takes all that the ports above do. -->
+      <transportConnector name="mesh" uri="{{ $schemes.openwire }}://${HOPWIRE_BIND}:61618{{ if .Values.tls.needClientAuth }}?needClientAuth=true{{ end }}"/>
+      {{- end }}
+    </transportConnectors>
+    {{- with .Values.config.broker }}{{ trim . | nindent 4 }}{{ end }}
+  </broker>
+</beans>
+{{- end -}}

@@ -1,0 +1,64 @@
+{{/* 47 characters leave room for the suffixes of pods, revisions and services. */}}
+{{- define "hopwire.fullname" -}}
+{{- $default := ternary .Release.Name (printf "%s-hopwire" .Release.Name) (contains "hopwire" .Release.Name) -}}
+{{- .Values.fullnameOverride | default $default | replace "." "-" | trunc 47 | trimSuffix "-" -}}
+{{- end -}}
+
+{{- define "hopwire.selector" -}}
+app.kubernetes.io/name: hopwire
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- define "hopwire.labels" -}}
+{{ include "hopwire.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end -}}
+
+{{- define "hopwire.secret" -}}
+{{ .Values.auth.existingSecret | default (include "hopwire.fullname" .) }}
+{{- end -}}
+
+{{/* The domain of the pods' names. */}}
+{{- define "hopwire.podDomain" -}}
+{{ include "hopwire.fullname" . }}-pods.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{/* "true" if the pods use the cluster's API. */}}
+{{- define "hopwire.usesAPI" -}}
+{{- if or (eq .Values.mode "failover") .Values.mesh.handOverSeconds }}true{{ end -}}
+{{- end -}}
+
+{{/* An attribute that is the value of a variable. Unlike that of ${NAME}, it is not parsed again. */}}
+{{- define "hopwire.variable" -}}
+"#{systemEnvironment['{{ . }}']}"
+{{- end -}}
+
+{{- define "hopwire.secretVariable" -}}
+- name: {{ index . 0 }}
+  valueFrom:
+    secretKeyRef:
+      name: {{ index . 1 | quote }}
+      key: {{ index . 2 | quote }}
+{{- end -}}
+
+{{- define "hopwire.validate" -}}
+{{- if and .Values.tls.needClientAuth (not .Values.tls.secretName) -}}
+{{- fail "tls.needClientAuth needs tls.secretName" -}}
+{{- end -}}
+{{- $open := without (values .Values.ports | toStrings) "0" -}}
+{{- if not $open -}}
+{{- fail "all ports are 0; give at least one protocol a port" -}}
+{{- end -}}
+{{- if ne (len $open) (len (uniq $open)) -}}
+{{- fail "two protocols have the same port; change one in ports" -}}
+{{- end -}}
+{{- if eq .Values.mode "failover" -}}
+{{- if not (and .Values.failover.url .Values.failover.existingSecret) -}}
+{{- fail "mode failover needs failover.url and failover.existingSecret" -}}
+{{- end -}}
+{{- if regexMatch "(?i)[?&]password=" .Values.failover.url -}}
+{{- fail "failover.url has a password; put it into failover.existingSecret" -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

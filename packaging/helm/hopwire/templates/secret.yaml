@@ -1,0 +1,14 @@
+{{- if not .Values.auth.existingSecret }}
+{{- $kept := (lookup "v1" "Secret" .Release.Namespace (include "hopwire.fullname" .)).data | default dict }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "hopwire.fullname" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "hopwire.labels" . | nindent 4 }}
+data:
+  metrics-username: {{ b64enc "metrics" }}
+  {{- range list "password" "mesh-password" "console-password" "metrics-password" }}
+  {{ . }}: {{ get $kept . | default (randAlphaNum 32 | b64enc) }}
+  {{- end }}
+{{- end }}

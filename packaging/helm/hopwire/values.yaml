@@ -1,0 +1,116 @@
+# docs/kubernetes.md explains these values.
+
+# mesh: every pod serves clients, has its own volume, and bridges to all others.
+# failover: one pod serves clients from PostgreSQL, and the others stand by.
+mode: mesh
+replicas: 2
+
+image:
+  # Push the image of `make dist` or of the Dockerfile to your registry, and name it here.
+  repository: hopwire
+  # The default is the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The name of all objects. The default is RELEASE-hopwire.
+fullnameOverride: ""
+clusterDomain: cluster.local
+# The address that brokers listen on. "$(POD_IP)" leaves out loopback, and so kubectl port-forward.
+bindAddress: 0.0.0.0
+
+auth:
+  # The user of clients. It is in the group "clients", and that of the bridges in "brokers".
+  username: app
+  # A Secret with the keys password, mesh-password, console-password, metrics-username ("metrics")
+  # and metrics-password. Without one, the chart makes it with random passwords.
+  existingSecret: ""
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. With it, every port has TLS.
+  # In a mesh the certificate needs the name *.FULLNAME-pods.NAMESPACE.svc.CLUSTERDOMAIN.
+  secretName: ""
+  # Clients and peers must present a certificate from ca.crt.
+  needClientAuth: false
+
+# The ports of the protocols; 0 is off.
+ports:
+  openwire: 61616
+  amqp: 0
+  stomp: 0
+  mqtt: 0
+  ws: 0
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+mesh:
+  # How long a pod that is scaled in may take to hand its messages to a peer; 0 turns that off.
+  handOverSeconds: 300
+  # The backlog of a durable subscriber follows it to another pod, at least once.
+  followDurable: true
+  storage:
+    size: 8Gi
+    # The default is the cluster's.
+    storageClassName: ""
+
+failover:
+  # Such as jdbc:postgresql://db:5432/hopwire. Do not put the password here.
+  url: ""
+  username: hopwire
+  # The Secret and its key that hold the database's password.
+  existingSecret: ""
+  passwordKey: password
+  # A Secret whose ca.crt is mounted for ?sslmode=verify-full&sslrootcert=/etc/hopwire/database/ca.crt
+  caSecret: ""
+  # A standby takes over this long after the master has last renewed its lease.
+  leaseSeconds: 10
+
+metrics:
+  serviceMonitor:
+    # Needs the Prometheus Operator.
+    enabled: false
+    interval: 30s
+    labels: {}
+
+# Additions to activemq.xml. All but the attributes are XML.
+config:
+  # Attributes of <broker>, such as schedulerSupport: true
+  attributes: {}
+  # <policyEntry> elements
+  policyEntries: ""
+  # <authenticationUser> elements
+  users: ""
+  # Elements of <plugins>
+  plugins: ""
+  # <networkConnector> elements
+  networkConnectors: ""
+  # Other elements of <broker>, such as <systemUsage>
+  broker: ""
+
+resources:
+  requests:
+    cpu: 250m
+    memory: 1Gi
+  limits:
+    memory: 1Gi
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+# The default prefers a node of its own for each pod.
+affinity: {}
+extraArgs: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
