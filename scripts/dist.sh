@@ -7,18 +7,16 @@ umask 022
 mkdir -p "${1:?usage: dist.sh OUT [OS/ARCH...]}"
 out=$(cd "$1" && pwd)
 shift
-[ $# -gt 0 ] || set -- linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64
+targets="linux/amd64 linux/arm64 linux/arm darwin/amd64 darwin/arm64 windows/amd64 windows/arm64"
+[ $# -gt 0 ] || set -- $targets
 cd "$(dirname "$0")/.."
 root=$PWD
 
 for target; do
-  case $target in
-    linux/amd64 | linux/arm64 | linux/arm | darwin/amd64 | darwin/arm64) ;;
-    *)
-      echo "dist: unknown target $target; use linux/{amd64,arm64,arm} or darwin/{amd64,arm64}" >&2
-      exit 2
-      ;;
-  esac
+  if [[ " $targets " != *" $target "* || $target == *" "* ]]; then
+    echo "dist: unknown target $target; the targets are $targets" >&2
+    exit 2
+  fi
 done
 
 work=$(mktemp -d)
@@ -32,10 +30,13 @@ ldflags="-s -X hopwire/internal/cli.releaseCommit=$(git rev-parse HEAD 2>/dev/nu
 # build OS ARCH FILE
 build() { GOOS=$1 GOARCH=$2 GOARM=7 go build -trimpath -ldflags="$ldflags" -o "$3" ./cmd/hopwire; }
 
-# archive DIR NAME FILE packs DIR/NAME.
+# archive DIR FILE packs the content of DIR.
 archive() {
-  find "$1/$2" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
-  tar -C "$1" --sort=name --owner=0 --group=0 --numeric-owner -c "$2" | gzip -n >"$3"
+  find "$1" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
+  case $2 in
+    *.zip) go -C tools/zip run -trimpath . "$1" >"$2" ;;
+    *) (cd "$1" && tar --sort=name --owner=0 --group=0 --numeric-owner -c -- *) | gzip -n >"$2" ;;
+  esac
 }
 
 # The files that are the same for all targets. The program itself generates some of them.
@@ -50,31 +51,37 @@ mkdir "$common/completions" "$common/systemd"
 "$host" completion fish >"$common/completions/hopwire.fish"
 cp packaging/hopwire.service "$common/systemd"
 cp -R LICENSE ./*.md docs examples "$common"
-cp -R packaging/debian "$work"
 
 for target; do
   os=${target%/*} arch=${target#*/}
   name=hopwire-$version-$os-$arch
   echo "dist: $name"
-  cp -R "$common" "$work/$name"
-  build "$os" "$arch" "$work/$name/hopwire"
-  GOOS=$os GOARCH=$arch scripts/licenses.sh >"$work/$name/THIRD-PARTY-LICENSES"
-  archive "$work" "$name" "$out/$name.tar.gz"
+  dir=$work/$os-$arch/$name program=hopwire format=tar.gz
+  mkdir -p "$dir"
+  cp -R "$common/." "$dir"
+  if [ "$os" = windows ]; then
+    program=hopwire.exe format=zip
+    rm -r "$dir/systemd" "$dir/completions"
+  fi
+  build "$os" "$arch" "$dir/$program"
+  GOOS=$os GOARCH=$arch scripts/licenses.sh >"$dir/THIRD-PARTY-LICENSES"
+  archive "$work/$os-$arch" "$out/$name.$format"
   if [ "$os" = linux ]; then
     [ "$arch" = arm ] && deb_arch=armhf || deb_arch=$arch
     nfpm=$(go -C tools/nfpm tool -n nfpm) # built on first use, then cached by Go
-    (cd "$work/$name" && VERSION=$version DEB_ARCH=$deb_arch "$nfpm" package --packager deb \
+    cp -R packaging/debian "$dir/.."
+    (cd "$dir" && VERSION=$version DEB_ARCH=$deb_arch "$nfpm" package --packager deb \
       --config "$root/packaging/nfpm.yaml" --target "$out/hopwire_${version}_$deb_arch.deb" >/dev/null)
-    packaging/image/root.sh "$work/image-$arch" "$work/$name/hopwire" "$work/$name/THIRD-PARTY-LICENSES"
+    packaging/image/root.sh "$work/image-$arch" "$dir/hopwire" "$dir/THIRD-PARTY-LICENSES"
     go -C tools/image run -trimpath . -dockerfile "$root/Dockerfile" -root "$work/image-$arch" \
       -arch "$arch" -tag "hopwire:$version" -out "$out/$name.image.tar"
   fi
 done
 
 cp -R packaging/helm "$work"
-archive "$work/helm" hopwire "$out/hopwire-chart-$version.tgz"
+archive "$work/helm" "$out/hopwire-chart-$version.tgz"
 
 cd "$out"
 shopt -s nullglob
-sha256sum hopwire-*.tar.gz hopwire_*.deb hopwire-*.image.tar hopwire-*.tgz >SHA256SUMS
+sha256sum hopwire-*.tar.gz hopwire-*.zip hopwire_*.deb hopwire-*.image.tar hopwire-*.tgz >SHA256SUMS
 echo "dist: wrote $(wc -l <SHA256SUMS) files and SHA256SUMS to $out"

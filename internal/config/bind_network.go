@@ -42,6 +42,10 @@ func (b *builder) networks(n *bean, out *Broker) {
 
 // whyUnserved says why a network connector has neither links nor a discovery agent.
 func whyUnserved(u *URI) string {
+	if isKubernetes(u) {
+		_, why := kubernetesService(u)
+		return why
+	}
 	if slices.Contains(foreignAgents, u.Scheme) {
 		return "discovery by " + u.Scheme + " is not supported"
 	}
@@ -53,7 +57,7 @@ func whyUnserved(u *URI) string {
 
 // foreignAgents are discovery agents of ActiveMQ and of its add-ons that Hopwire does not have.
 var foreignAgents = []string{"zeroconf", "rendezvous", "ldap", "discovery", "fanout", "http",
-	"fabric", "k8s", "kube", "kubernetes"}
+	"fabric", "kubernetes"}
 
 // duplicateName reports a second connector with the same name. Client ids and duplex bridges are
 // derived from the name, so only one of the two can link to a given peer.
@@ -243,6 +247,8 @@ func (b *builder) links(n *bean, c *Network) bool {
 		c.BackOff = b.backOff(options)
 	case u.Scheme == "multicast" || u.Scheme == "dns":
 		b.agent(c, at)
+	case isKubernetes(u):
+		b.kubernetesAgent(c, at)
 	case slices.Contains(foreignAgents, u.Scheme):
 	case u.Scheme == "failover" || schema.SchemeNamed(u.Scheme) != nil:
 		b.Risk(at, "the uri of network connector %s has no discovery agent", c.Name).

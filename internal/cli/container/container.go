@@ -81,8 +81,9 @@ func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
 			" neither")
 	}
 	if e.User != "" {
-		e.define("activemq.username", e.User)
-		e.define("activemq.password", e.Password)
+		// The value of a placeholder is parsed again, and the result of an expression is not.
+		e.define("activemq.username", "#{systemEnvironment['ACTIVEMQ_CONNECTION_USER']}")
+		e.define("activemq.password", "#{systemEnvironment['ACTIVEMQ_CONNECTION_PASSWORD']}")
 	}
 	if err := e.readWebUser(get("ACTIVEMQ_WEB_USER")); err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 	"hopwire/test/interop/broker"
 	"hopwire/test/interop/jms"
 	"hopwire/test/need"
+	"hopwire/test/sandbox"
 	"hopwire/test/wait"
 )
 
@@ -135,8 +136,9 @@ func bridgeTo(s shell, program, peer string) {
 }
 
 func TestBrokersFromTheReleaseArtifactsMoveJMSMessagesOverABridge(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("make dist runs on Linux")
+	if out, entered := sandbox.Entered(t); entered {
+		testImage(t, out)
+		return
 	}
 	need.ActiveMQ(t)
 	out := need.ShortDir(t)
@@ -146,10 +148,12 @@ func TestBrokersFromTheReleaseArtifactsMoveJMSMessagesOverABridge(t *testing.T) 
 		t.Fatalf("dist.sh: %v\n%s", err, text)
 	}
 	user := newShell(t, brokerUser)
-	user.expect(0, `\.tar\.gz: OK\n.*\.deb: OK\n`, "sh", "-c", "cd "+out+"; sha256sum -c SHA256SUMS")
+	user.expect(0, `\.tar\.gz: OK\n.*\.deb: OK\n.*\.image\.tar: OK\n.*\.tgz: OK\n`, "sh", "-c",
+		"cd "+out+"; sha256sum -c SHA256SUMS")
 
 	t.Run("archive", func(t *testing.T) { testArchive(t, out) })
 	t.Run("deb", func(t *testing.T) { testPackage(t, out) })
+	t.Run("image", func(t *testing.T) { sandbox.Repeat(t, out) })
 }
 
 func testArchive(t *testing.T, out string) {

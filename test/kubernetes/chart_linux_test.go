@@ -1,0 +1,160 @@
+package kubernetes
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os/exec"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"hopwire"
+	"hopwire/test/need"
+)
+
+const (
+	maxWait   = 2 * time.Minute
+	chart     = "../../packaging/helm/hopwire"
+	namespace = "shop"
+	name      = "mq-hopwire"
+	pairSet   = "mode=failover,failover.existingSecret=db,failover.url=jdbc:postgresql://db/mq"
+)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// object has the fields that the tests use, of all kinds of Kubernetes objects.
+type object struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Rules    []struct {
+		Resources, Verbs []string
+		ResourceNames    []string `yaml:"resourceNames"`
+	}
+	Spec struct {
+		Replicas int
+		Selector map[string]yaml.Node
+		Ports    []struct {
+			Name string
+			Port uint16
+		}
+		Template podTemplate
+	}
+}
+
+type podTemplate struct {
+	Metadata struct{ Labels, Annotations map[string]string }
+	Spec     struct {
+		Security struct {
+			User uint32 `yaml:"runAsUser"`
+		} `yaml:"securityContext"`
+		Volumes []struct {
+			Name      string
+			ConfigMap struct{ Name string } `yaml:"configMap"`
+			Secret    struct {
+				Name string `yaml:"secretName"`
+			}
+		}
+		Containers []containerSpec
+	}
+}
+
+type containerSpec struct {
+	Image string
+	Args  []string
+	Env   []struct {
+		Name, Value string
+		From        struct {
+			Secret struct{ Name, Key string } `yaml:"secretKeyRef"`
+			Field  struct {
+				Path string `yaml:"fieldPath"`
+			} `yaml:"fieldRef"`
+		} `yaml:"valueFrom"`
+	}
+	Liveness  probe `yaml:"livenessProbe"`
+	Readiness probe `yaml:"readinessProbe"`
+	Mounts    []struct {
+		Name     string
+		Path     string `yaml:"mountPath"`
+		ReadOnly bool   `yaml:"readOnly"`
+	} `yaml:"volumeMounts"`
+}
+
+type probe struct {
+	Get struct{ Path, Scheme string } `yaml:"httpGet"`
+}
+
+func helm(t *testing.T, args ...string) ([]byte, error) {
+	t.Helper()
+	cmd := exec.Command(need.Helm(t), append(args, "--namespace", namespace)...)
+	cmd.Env = []string{"HOME=" + t.TempDir()} // without the user's clusters and plugins
+	return cmd.CombinedOutput()
+}
+
+// render returns the objects of a release by "KIND/NAME".
+func render(t *testing.T, set string) map[string]*object {
+	t.Helper()
+	text, err := helm(t, "template", "mq", chart, "--set", set)
+	if err != nil {
+		t.Fatalf("helm template: %v\n%s", err, text)
+	}
+	all := map[string]*object{}
+	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		var o object
+		err := documents.Decode(&o)
+		if errors.Is(err, io.EOF) {
+			return all
+		}
+		must(t, err)
+		all[o.Kind+"/"+o.Metadata.Name] = &o
+	}
+}
+
+func TestHelmLintAcceptsTheChart(t *testing.T) {
+	t.Parallel()
+	const more = "tls.secretName=tls,tls.needClientAuth=true,metrics.serviceMonitor.enabled=true," +
+		"failover.caSecret=ca,ports.amqp=5671,image.pullSecrets={a},config.attributes.useJmx=false"
+	for _, set := range []string{"mode=mesh", more, pairSet + "," + more} {
+		if out, err := helm(t, "lint", "--strict", chart, "--set", set); err != nil {
+			t.Errorf("%s: %v\n%s", set, err, out)
+		}
+	}
+}
+
+func TestMistakesInTheValuesAreRefused(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]string{
+		"replicaCount=3":          "replicaCount",
+		"ports.stomp=61616":       "two protocols have the same port",
+		"mode=failover":           "needs failover.url",
+		"auth.username=a<b":       "username",
+		"tls.needClientAuth=true": "needs tls.secretName",
+		pairSet + "?password=x":   "has a password",
+	} {
+		if out, err := helm(t, "template", "mq", chart, "--set", set); err == nil ||
+			!strings.Contains(string(out), want) {
+			t.Errorf("%s: %v\n%.500s\nwant an error with %q", set, err, out, want)
+		}
+	}
+}
+
+func TestScalingRestartsNoPod(t *testing.T) {
+	t.Parallel()
+	two := render(t, "replicas=2")["StatefulSet/"+name].Spec.Template
+	five := render(t, "replicas=5")["StatefulSet/"+name].Spec.Template
+	if !reflect.DeepEqual(two, five) {
+		t.Errorf("the pods differ:\n%+v\n%+v", two, five)
+	}
+	if got, want := two.Spec.Containers[0].Image, "hopwire:"+hopwire.Version; got != want {
+		t.Errorf("the image is %s, want %s; update Chart.yaml", got, want)
+	}
+}

@@ -1,0 +1,312 @@
+package kubernetes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"hopwire/client"
+	"hopwire/test/postgres"
+	"hopwire/test/sandbox"
+	"hopwire/test/wait"
+)
+
+// password would change its meaning in XML, Spring and a file of users.
+const password = `#{1+1} ${POD_NAME} <a b="c"/>&amp;, \ '`
+
+// send sends the texts PREFIX0, PREFIX1 and so on, and returns them.
+func send(t *testing.T, s *client.Session, to *client.Destination, prefix string, n int) []string {
+	t.Helper()
+	p, err := s.Producer(t.Context(), to, client.Window(100))
+	must(t, err)
+	var texts []string
+	for i := range n {
+		texts = append(texts, fmt.Sprint(prefix, i))
+		must(t, p.Send(t.Context(), client.NewText(texts[i])))
+	}
+	must(t, p.Close(t.Context()))
+	return texts
+}
+
+// expect consumes exactly these texts in this order.
+func expect(t *testing.T, s *client.Session, from *client.Destination, texts []string,
+	options ...client.ConsumerOption) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	defer cancel()
+	consumer, err := s.Consumer(ctx, from, options...)
+	must(t, err)
+	for _, want := range texts {
+		m, err := consumer.Receive(ctx)
+		if err != nil {
+			t.Fatalf("%s: %v", want, err)
+		}
+		if got, _ := m.Text(); got != want {
+			t.Fatalf("got %s, want %s", got, want)
+		}
+	}
+	if m, err := consumer.ReceiveNoWait(ctx); m != nil || err != nil {
+		t.Fatalf("%s has one more message: %v, %v", from.PhysicalName, m, err)
+	}
+}
+
+// load has producers and a consumer on one queue, which record every message.
+type load struct {
+	producers sync.WaitGroup
+	stop      atomic.Bool
+
+	mu       sync.Mutex
+	sent     int
+	received map[string]int
+	err      error
+}
+
+func (l *load) record(err error, change func()) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.err = errors.Join(l.err, err); err == nil {
+		change()
+	}
+	return err == nil
+}
+
+func startLoad(t *testing.T, consumer *client.Session, producers ...*client.Session) *load {
+	l, queue := &load{received: map[string]int{}}, client.Queue("live")
+	c, err := consumer.Consumer(t.Context(), queue)
+	must(t, err)
+	go func() {
+		for {
+			m, err := c.Receive(t.Context())
+			if !l.record(err, func() { text, _ := m.Text(); l.received[text]++ }) {
+				return
+			}
+		}
+	}()
+	for i, s := range producers {
+		p, err := s.Producer(t.Context(), queue)
+		must(t, err)
+		l.producers.Go(func() {
+			for n, pace := 0, time.Tick(5*time.Millisecond); !l.stop.Load(); n++ {
+				<-pace
+				if !l.record(p.Send(t.Context(), client.NewText(fmt.Sprint(i, "-", n))),
+					func() { l.sent++ }) {
+					return
+				}
+			}
+		})
+	}
+	return l
+}
+
+// await waits until done accepts the numbers of confirmed and of received messages.
+func (l *load) await(t *testing.T, done func(sent, received int) bool) {
+	t.Helper()
+	wait.For(t, maxWait, "received", func() (string, bool) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		must(t, l.err)
+		return fmt.Sprint(len(l.received), " of ", l.sent), done(l.sent, len(l.received))
+	})
+}
+
+// flows waits until 100 more messages than have been sent so far are received.
+func (l *load) flows(t *testing.T) {
+	t.Helper()
+	goal := 0
+	l.await(t, func(sent, _ int) bool { goal = sent + 100; return true })
+	l.await(t, func(_, received int) bool { return received >= goal })
+}
+
+// finish stops the producers, and waits for all their messages.
+func (l *load) finish(t *testing.T) {
+	t.Helper()
+	l.stop.Store(true)
+	l.producers.Wait()
+	l.await(t, func(sent, received int) bool { return sent == received })
+}
+
+// awaitMetric waits until a pod's metrics, read as the ServiceMonitor does, have a text.
+func (c *cluster) awaitMetric(ordinal int, secret, text string) {
+	c.t.Helper()
+	wait.For(c.t, maxWait, text, func() (string, bool) {
+		body, ok := c.get(c.pods[ordinal], "/metrics", c.secrets[secret]["metrics-username"],
+			c.secrets[secret]["metrics-password"])
+		return body, ok && strings.Contains(body, text)
+	})
+}
+
+// awaitStatus waits until a pod's status has, or has not, a text.
+func (c *cluster) awaitStatus(ordinal int, text string, present bool) {
+	c.t.Helper()
+	wait.For(c.t, maxWait, fmt.Sprint(text, " ", present), func() (string, bool) {
+		body, ok := c.get(c.pods[ordinal], "/api/control/status", "admin", password)
+		return body, ok && strings.Contains(body, text) == present
+	})
+}
+
+func (c *cluster) stop(ordinal, code int, text string) {
+	c.t.Helper()
+	if got := c.pods[ordinal].Stop(); got != code {
+		c.t.Errorf("pod %d: exit %d, want %d", ordinal, got, code)
+	}
+	c.pods[ordinal].Await(text)
+	if strings.Contains(c.pods[ordinal].Log.String(), "1+1") {
+		c.t.Errorf("the log of pod %d has a password", ordinal)
+	}
+}
+
+func TestAScaleInUnderLoadLosesAndDoublesNothing(t *testing.T) {
+	t.Parallel()
+	inSandbox(t, func(binary string) {
+		c := install(t, binary, "replicas=4,tls.secretName=tls,tls.needClientAuth=true,"+
+			"auth.existingSecret=own,ports.amqp=5671,ports.stomp=61612,ports.mqtt=8883,ports.ws=61614")
+		c.secrets["own"] = map[string]string{"password": password, "mesh-password": password,
+			"console-password": password, "metrics-username": "metrics", "metrics-password": password}
+		c.start(0, 1, 2, 3)
+		c.awaitMetric(0, "own", "hopwire_")
+		c.awaitStatus(3, `"connectorErrors":[]`, true)
+		for i := range 4 {
+			c.awaitStatus(i, `"found":3`, true)
+		}
+		backlogs := [][]string{send(t, c.session(2, password), client.Queue("backlog.2"), "a", 1000),
+			send(t, c.session(3, password), client.Queue("backlog.3"), "b", 1000)}
+
+		// These messages have come from pod 0 for a consumer that has left, and must go back there.
+		visitor, err := c.session(3, password).Consumer(t.Context(), client.Queue("back"),
+			client.WithPrefetchSize(0))
+		must(t, err)
+		back := send(t, c.session(0, password), client.Queue("back"), "c", 50)
+		c.awaitStatus(3, `"name":"queue://back","size":50,`, true)
+		must(t, visitor.Close())
+
+		l := startLoad(t, c.session(3, password), c.session(0, password), c.session(1, password),
+			c.session(3, password))
+		l.flows(t)
+		c.scale(2)
+		c.pods[3].Signal(syscall.SIGTERM)
+		c.stop(2, 0, "its store is empty")
+		if code := c.pods[3].Wait(); code != 0 {
+			t.Errorf("pod 3: exit %d", code)
+		}
+		c.pods[3].Await("queue://back: 50 moved to " + name + "-0")
+		l.flows(t)
+		l.finish(t)
+		c.awaitStatus(0, `"name":"queue://live","size":0,`, true)
+		c.awaitStatus(1, `"name":"queue://live","size":0,`, true)
+		l.await(t, func(sent, _ int) bool {
+			for text, n := range l.received {
+				if n > 1 {
+					t.Errorf("message %s arrived %d times", text, n)
+				}
+			}
+			t.Logf("%d messages under load", sent)
+			return true
+		})
+		s := c.session(1, password)
+		expect(t, s, client.Queue("backlog.2"), backlogs[0])
+		expect(t, s, client.Queue("backlog.3"), backlogs[1])
+		expect(t, s, client.Queue("back"), back)
+	})
+}
+
+func TestWhatIsNotHandedOverStaysOnTheVolume(t *testing.T) {
+	t.Parallel()
+	inSandbox(t, func(binary string) {
+		c := install(t, binary, "mesh.handOverSeconds=1,config.attributes.schedulerSupport=true")
+		c.secrets[name]["console-password"] = password
+		generated := c.secrets[name]["password"]
+		c.start(1)
+		s := c.session(1, generated)
+		texts := send(t, s, client.Queue("q"), "m", 10)
+		later := client.NewText("later")
+		must(t, later.SetProperty("AMQ_SCHEDULED_DELAY", int64(3_600_000)))
+		p, err := s.Producer(t.Context(), client.Queue("q"))
+		must(t, err)
+		must(t, p.Send(t.Context(), later))
+		c.stop(1, 0, "keeps its messages") // a restart
+
+		c.start(1)
+		c.scale(1) // while the pod that stays is down
+		c.stop(1, 1, "stays   queue://q: 10 messages")
+		c.pods[1].Await("no bridge to " + name + "-0 is running")
+
+		c.start(0)
+		job := c.spec(1, c.pods[1])
+		job.Args = []string{"hopwire", "container", "hopwire", "hand-over", "--wait=1s",
+			"/opt/apache-activemq/conf/activemq.xml"}
+		again := sandbox.Start(t, job)
+		again.Await("queue://q: 10 moved")
+		if again.Await("stays   queue://q: 1 scheduled message"); again.Wait() != 1 {
+			t.Errorf("exit %d although a scheduled message stays", again.Wait())
+		}
+		expect(t, c.session(0, generated), client.Queue("q"), texts)
+	})
+}
+
+func TestTheBacklogOfADurableSubscriberFollowsItAtAScaleIn(t *testing.T) {
+	t.Parallel()
+	inSandbox(t, func(binary string) {
+		c := install(t, binary, "replicas=2")
+		c.secrets[name]["console-password"], c.secrets[name]["password"] = password, password
+		c.start(0, 1)
+		topic, id, durable := client.Topic("prices"), client.WithClientID("till"), client.WithDurable("s")
+		subscriber := c.session(1, password, id)
+		consumer, err := subscriber.Consumer(t.Context(), topic, durable)
+		must(t, err)
+		c.awaitStatus(0, "NC-DS_", true)
+		must(t, consumer.Close())
+		texts := send(t, c.session(0, password), topic, "m", 100)
+		c.awaitStatus(1, `"size":100,`, true)
+		c.scale(1)
+		c.pods[1].Signal(syscall.SIGTERM)
+		c.pods[1].Await("hands over its messages")
+		expect(t, subscriber, topic, texts, durable)
+		if code := c.pods[1].Wait(); code != 0 {
+			t.Errorf("exit %d", code)
+		}
+		c.awaitStatus(0, "NC-DS_", false) // nothing is kept for the pod that has left
+	})
+}
+
+func TestThePairServesClientsFromOnePodThroughARollingUpdate(t *testing.T) {
+	t.Parallel()
+	inSandbox(t, func(binary string) {
+		database := postgres.Start(t)
+		c := install(t, binary, "mode=failover,failover.existingSecret=db,failover.leaseSeconds=10,"+
+			"failover.url="+database.JDBCURL())
+		c.secrets["db"] = map[string]string{"password": postgres.Password}
+		serves := func(ordinal int) {
+			t.Helper()
+			wait.For(t, maxWait, "the only endpoint", func() (string, bool) {
+				return fmt.Sprint(c.endpoints()), slices.Equal(c.endpoints(), []string{c.pods[ordinal].ip})
+			})
+		}
+		standsBy := func(ordinal int) {
+			t.Helper()
+			c.start(ordinal) // returns when it is ready, which a rolling update waits for
+			c.pods[ordinal].Await("waiting as slave")
+			c.pods[ordinal].Await("is labelled as standby")
+			serves(1 - ordinal)
+		}
+		c.start(1)
+		serves(1)
+		standsBy(0)
+		c.awaitMetric(0, name, "hopwire_")
+		s := c.session(0, c.secrets[name]["password"])
+		var texts []string
+		for _, ordinal := range []int{1, 0} {
+			texts = append(texts, send(t, s, client.Queue("q"), fmt.Sprint(ordinal, "-"), 100)...)
+			c.stop(ordinal, 0, "stopped")
+			serves(1 - ordinal)
+			standsBy(ordinal)
+		}
+		expect(t, s, client.Queue("q"), texts)
+	})
+}

@@ -1,0 +1,3 @@
+module hopwire/tools/zip
+
+go 1.26.0
