@@ -53,8 +53,9 @@ func (c *containerCommand) Run(ctx context.Context, s *command.Streams) error {
 	}
 	g := rungroup.New(ctx)
 	if c.RoleLabel != "" {
+		isMaster := func() bool { return c.Start.masters.Load() > 0 }
 		g.Go("role label", func(ctx context.Context) error {
-			pod.KeepRole(ctx, c.RoleLabel, c.Start.serving.Load, func(role string, err error) {
+			pod.KeepRole(ctx, c.RoleLabel, isMaster, func(role string, err error) {
 				if err != nil {
 					terminal.Fprintf(s.Err, "pod %s cannot be labelled as %s: %v\n", pod.Name, role, err)
 					return

@@ -50,8 +50,8 @@ type startCommand struct {
 	builtIn        string   // replaces the default broker
 	implied        []string // the names in Define that are not from the command line
 	user, password string   // a login for clients
-	// serving is set while the brokers accept clients.
-	serving atomic.Bool
+
+	masters atomic.Int32 // counts the brokers that accept clients
 }
 
 // Help returns the longer text of the command's help.
@@ -83,7 +83,6 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 		options.Position = i
 		options.OnWait = func(line string) {
 			release()
-			c.serving.Store(false)
 			manager.started(i, line)
 			if !logOnTerminal(s, level) {
 				terminal.Fprintln(s.Out, line+" (--no-wait exits instead)")
@@ -112,10 +111,7 @@ func (c *startCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.Check {
 		return printChecked(s.Out, setups)
 	}
-	return runBrokers(ctx, s.Out, setups, manager, func() {
-		release()
-		c.serving.Store(true)
-	})
+	return c.runBrokers(ctx, s.Out, setups, manager, release)
 }
 
 // options converts the flags, except those for HTTP.
@@ -228,7 +224,7 @@ func checkConflicts(setups []*hopwire.Setup) error {
 
 // runBrokers runs the brokers until all have stopped. They open independently, so a waiting slave
 // does not delay the others. If one fails, all are stopped. ready is called when all are open.
-func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
+func (c *startCommand) runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 	manager *serviceManager, ready func(),
 ) error {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -248,7 +244,7 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 	for i, setup := range setups {
 		g.Go("broker "+setup.Name(), func(context.Context) error {
 			first := true
-			err := runBroker(ctx, setup, func(b *hopwire.Broker) {
+			err := c.runBroker(ctx, setup, func(b *hopwire.Broker) {
 				if first {
 					opened.markOpen()
 				}
@@ -277,13 +273,16 @@ func runBrokers(ctx context.Context, out io.Writer, setups []*hopwire.Setup,
 
 // runBroker runs a broker until it has stopped, and calls opened each time that it has become the
 // master. A broker that has lost its lease starts again, as a slave.
-func runBroker(ctx context.Context, setup *hopwire.Setup, opened func(*hopwire.Broker)) error {
+func (c *startCommand) runBroker(ctx context.Context, setup *hopwire.Setup,
+	opened func(*hopwire.Broker)) error {
 	for {
 		b, err := setup.Open(ctx)
 		switch {
 		case err == nil:
+			c.masters.Add(1)
 			opened(b)
 			err = b.Wait()
+			c.masters.Add(-1)
 		case errors.Is(err, hopwire.ErrStopped), ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
 			return nil // it was a slave
 		}

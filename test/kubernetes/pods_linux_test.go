@@ -307,6 +307,14 @@ func TestThePairServesClientsFromOnePodThroughARollingUpdate(t *testing.T) {
 			serves(1 - ordinal)
 			standsBy(ordinal)
 		}
+
+		// A master that was frozen for longer than its lease gives up the label, and can get it again.
+		c.pods[1].Signal(syscall.SIGSTOP)
+		c.pods[0].Await("is labelled as master")
+		c.pods[1].Signal(syscall.SIGCONT)
+		serves(0)
+		c.stop(0, 0, "stopped")
+		serves(1)
 		expect(t, s, client.Queue("q"), texts)
 	})
 }
