@@ -118,6 +118,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"init", file + hostile + "d"}, {"check", file + hostile}, {"completion", hostile},
 		{"start", file + hostile}, {"start", "--" + hostile}, {"repair", file + hostile},
 		{"import", file + hostile},
+		{"hand-over", file + hostile}, {"container", "activemq", hostile},
 		{hostile}, {"help", hostile}, {"demo", hostile}, {"version", hostile},
 	} {
 		out, code := play(t, args...)
