@@ -157,6 +157,8 @@ func (h *fakeLocal) Describe(id message.ConsumerID, b network.RemoteDemand) {
 	h.subs[id].RemoteDemand = b
 }
 
+func (h *fakeLocal) Capacity(network.Peer, string, func(string)) bool { return false }
+
 func (h *fakeLocal) BestRouteOnly(message.Destination) bool { return false }
 
 func (h *fakeLocal) Seniority(_ *message.ConsumerInfo, _ message.Destination, given int64) int64 {

@@ -139,6 +139,7 @@ func (b *builder) network(n *bean) *Network {
 		out.RemotePassword = n.raw("remotePassword")
 	}
 	out.WeighConsumers = strings.EqualFold(n.text("conduitWeight"), "consumers")
+	out.Unbalanced = !n.bool("balanceQueues")
 	out.NoTTL = !n.has("networkTTL") && !n.has("consumerTTL") && !n.has("messageTTL")
 	out.Routed = out.NoTTL && !b.opts.OneHop
 	n.ttl("networkTTL", &out.ConsumerTTL)

@@ -69,6 +69,7 @@ type Network struct {
 	NoTTL                    bool // none of the three TTLs is given
 	Routed                   bool // no TTL is given, and Options.OneHop is off
 	WeighConsumers           bool // conduitWeight="consumers"
+	Unbalanced               bool // balanceQueues="false"
 
 	Prefetch         int
 	AdvisoryPrefetch int // never 0: a 0 in the file means Prefetch

@@ -31,6 +31,7 @@ const (
 	NoCredit             Reason = "NO_CREDIT"
 	LinkFull             Reason = "LINK_FULL"
 	RemoteWindowFull     Reason = "REMOTE_WINDOW_FULL"
+	RemoteBusy           Reason = "REMOTE_BUSY"
 	RemoteSilent         Reason = "REMOTE_SILENT"
 	RemoteDenied         Reason = "REMOTE_DENIED"
 	InDoubt              Reason = "IN_DOUBT"

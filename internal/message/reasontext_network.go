@@ -55,6 +55,11 @@ var forwardingReasons = []ReasonText{
 			" bridge's prefetch allows. The bridge retries, and other destinations continue. Messages" +
 			" of queues and of network durable subscriptions wait. While the peer has no space, other" +
 			" topic messages are discarded for this bridge and counted."},
+	{RemoteBusy, "the consumers behind the bridge have enough work",
+		"add consumers on any broker, or wait for those that are busy",
+		"While consumers on several brokers compete for a queue, a bridge takes only what those behind" +
+			" it can work off. The other messages stay here for whichever consumer is ready first." +
+			" `balanceQueues=\"false\"` on the network connector turns this off."},
 	{RemoteDenied, "the peer denies access to the bridge's user",
 		"grant the bridge's user permission on the peer; the bridge retries by itself",
 		"Only this destination is affected: its messages wait or are discarded as for" +

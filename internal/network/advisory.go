@@ -36,6 +36,7 @@ const (
 	ownVirtualProperty = "hopwireRuled"
 	groupsProperty     = "hopwireGroups"
 	sinceProperty      = "hopwireExclusiveSince"
+	prefetchProperty   = "hopwirePrefetch"
 )
 
 // MaxConsumers caps the number of consumers that one subscription may claim to represent.
@@ -61,6 +62,10 @@ type RemoteDemand struct {
 	Groups Buckets
 	// Since orders the exclusive consumers of a network: lower is older. It is 0 for other consumers.
 	Since int64
+	// Prefetch is the sum of the prefetch sizes of a queue's consumers, if all are on the first broker
+	// of the path and every link to it balances. Otherwise it is 0. A client's consumer has it only if
+	// its ConsumerInfo says something else.
+	Prefetch int
 }
 
 // Properties returns the advisory properties that encode the value.
@@ -81,6 +86,10 @@ func (b RemoteDemand) Properties() []message.Property {
 	if b.Since != 0 {
 		props = append(props, message.Property{Name: sinceProperty, Value: b.Since})
 	}
+	if b.Prefetch > 0 {
+		props = append(props, message.Property{Name: prefetchProperty,
+			Value: int32(min(b.Prefetch, MaxRoom))})
+	}
 	return props
 }
 
@@ -94,6 +103,7 @@ func RemoteDemandOf(advisory *message.Message) RemoteDemand {
 	}
 	return RemoteDemand{
 		Since:      since,
+		Prefetch:   min(max(0, int(property[int32](advisory, prefetchProperty))), MaxRoom),
 		Groups:     groups,
 		Selectors:  Selectors(property[string](advisory, SelectorsProperty)),
 		Others:     min(max(1, int(property[int32](advisory, consumersProperty))), MaxConsumers) - 1,

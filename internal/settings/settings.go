@@ -148,7 +148,7 @@ func Connector(n *config.Network, link config.Link, compat int) bridge.Options {
 	o.BridgeTempDestinations = n.BridgeTempDestinations
 	o.DecreaseNetworkConsumerPriority = n.DecreaseConsumerPriority
 	o.ConsumerPriorityBase = int8(n.ConsumerPriorityBase)
-	o.Routed, o.WeighConsumers = n.Routed, n.WeighConsumers
+	o.Routed, o.WeighConsumers, o.Unbalanced = n.Routed, n.WeighConsumers, n.Unbalanced
 	o.ConsumerTTL, o.MessageTTL = int32(n.ConsumerTTL), int32(n.MessageTTL)
 	o.PrefetchSize = int32(n.Prefetch)
 	o.AdvisoryPrefetchSize = int32(n.AdvisoryPrefetch)

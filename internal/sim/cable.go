@@ -19,7 +19,8 @@ type cable struct {
 	a, b    string
 	sockets []*socket
 	cut     bool
-	clogged [2]bool // in the direction from a, and from b
+	delay   time.Duration // added to the world's latency
+	clogged [2]bool       // in the direction from a, and from b
 	held    [2][]*packet
 }
 
@@ -142,7 +143,8 @@ func (e *end) sendOwned(cmd message.Command) {
 
 func (e *end) put(p *packet) {
 	w := e.socket.cable.w
-	at := max(e.last, w.now+w.opt.Latency+within(e.socket.cable.rnd, w.opt.Jitter))
+	at := max(e.last, w.now+w.opt.Latency+e.socket.cable.delay+
+		within(e.socket.cable.rnd, w.opt.Jitter))
 	e.last = at
 	w.after(at-w.now, p)
 }
@@ -313,6 +315,9 @@ func (w *World) Stall(caller, called string, d time.Duration) {
 		}
 	}
 }
+
+// Delay makes every later command between two brokers take d longer, in each direction.
+func (w *World) Delay(a, b string, d time.Duration) { w.cable(a, b).delay = d }
 
 // Clog holds back all traffic from one broker to another until Heal, without losing any.
 func (w *World) Clog(from, to string) {

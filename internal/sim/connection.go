@@ -70,7 +70,7 @@ func (l *process) Dial(uri string, up func(bridge.Link, bridge.Hello),
 func (l *process) connect(c *cable, peer *Node, up func(bridge.Link, bridge.Hello),
 	receive func(message.Command), down func(error)) {
 	s := c.connect(l.node.cfg.Name, peer.cfg.Name)
-	level := 1
+	level := network.BalanceLevel
 	if l.node.cfg.ActiveMQ || peer.cfg.ActiveMQ {
 		level = 0
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 // Level is the version of the HopwireLink extensions that this code supports. Level 2 adds
-// surveys (network.SurveyLevel).
-const Level = 2
+// surveys (network.SurveyLevel), and level 3 balancing (network.BalanceLevel).
+const Level = 3
 
 // Handshake properties by which Hopwire brokers recognise each other, detect that a peer has
 // restarted, and compare their clocks.

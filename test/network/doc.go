@@ -66,6 +66,8 @@
 //	    back without loss. All three last until heal.
 //	reset a-b [noticed=30s]
 //	    Is cut followed at once by heal.
+//	delay a-b [by=50ms]
+//	    Makes every later command between two brokers take that much longer, in each direction.
 //	stall a->b [for=1s]
 //	    Delays the connections that a made to b.
 //	linger a->b [for=1s]
@@ -112,6 +114,7 @@
 //	count · redelivered · ordered · rate [per=1s]
 //	                           summaries of the same; without names, for all applications
 //	unique                     how many distinct messages all applications received
+//	finished [CA CB1]          the time from the first message that they handled to the last
 //	longest                    the longest broker path of a received message
 //	state a q.orders [received]
 //	browse a q.orders

@@ -137,6 +137,22 @@ func (d *Demand) Describe(routed bool) network.RemoteDemand {
 	return remote
 }
 
+// Prefetch returns network.RemoteDemand.Prefetch for a link that balances.
+func (d *Demand) Prefetch() int {
+	if d.unbalanced > 0 || d.mergesBridges() {
+		return 0
+	}
+	return min(d.prefetch, network.MaxRoom)
+}
+
+// prefetchOf returns the prefetch of a remote consumer, or 0 if it cannot be balanced.
+func prefetchOf(c *message.ConsumerInfo, remote network.RemoteDemand) int {
+	if c.NetworkSubscription || remote.Prefetch > 0 {
+		return remote.Prefetch
+	}
+	return min(max(1, int(c.PrefetchSize)), network.MaxRoom)
+}
+
 // advertisedSelectors returns the members' selectors, or "" to accept every message. A topic needs
 // no selectors, because its unwanted messages are not stranded anywhere. A conduit that merges
 // bridges advertises none, because in a ring such conduits would pass a selector around for ever.

@@ -26,6 +26,7 @@ type Member struct {
 	selectors  []string        // a single "" accepts every message
 	groups     network.Buckets // in which it, or a consumer behind it, owns message groups
 	others     int             // consumers behind it, besides the first
+	prefetch   int             // see network.RemoteDemand
 	options    ConsumerOptions
 }
 
@@ -58,6 +59,8 @@ type memberSet struct {
 	behind    map[message.ConsumerID]int // how many members represent each more distant consumer
 
 	others     int // the sum of Member.others
+	prefetch   int // the sum of Member.prefetch
+	unbalanced int // members without a prefetch
 	grouped    int // members that own message groups
 	named      int // members with named
 	ownVirtual int // members with ownVirtual
@@ -90,6 +93,9 @@ func (s *memberSet) remove(id message.ConsumerID) {
 // count adds a member to the totals (by is 1) or subtracts it (by is -1).
 func (s *memberSet) count(m *Member, by int) {
 	s.others += by * m.others
+	if s.prefetch += by * m.prefetch; m.prefetch == 0 {
+		s.unbalanced += by
+	}
 	if m.groups != (network.Buckets{}) {
 		s.grouped += by
 	}

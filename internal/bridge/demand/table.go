@@ -243,7 +243,7 @@ func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.RemoteDemand,
 	selectors, parsed := t.selectorsOf(c, remote.Selectors, &d.Selectors)
 	m := Member{ID: c.ID, Path: c.BrokerPath, network: c.NetworkSubscription, selectors: selectors,
 		others: remote.Others, groups: remote.Groups, ownVirtual: remote.OwnVirtual,
-		named: slices.Contains(c.Destination.Split(), dest),
+		named: slices.Contains(c.Destination.Split(), dest), prefetch: prefetchOf(c, remote),
 		options: ConsumerOptions{Exclusive: c.Exclusive && dest.IsQueue(), Priority: c.Priority,
 			Since: t.Seniority(c, dest, remote.Since)}}
 	if subscriber {
@@ -341,6 +341,7 @@ func (t *Table[E]) Update(c *message.ConsumerInfo, remote network.RemoteDemand) 
 		}
 		d.count(m, -1)
 		m.selectors, m.others, m.groups = selectors, remote.Others, remote.Groups
+		m.prefetch = prefetchOf(c, remote)
 		d.count(m, 1)
 		t.MarkChanged(e)
 	}

@@ -68,6 +68,9 @@ type Options struct {
 	// WeighConsumers gives a conduit one round-robin share for each consumer behind it
 	// (conduitWeight="consumers"). Default false.
 	WeighConsumers bool
+	// Unbalanced lets a bridge take all that its window allows, however busy the consumers behind it
+	// are (balanceQueues="false"). Default false.
+	Unbalanced bool
 	// PrefetchSize is the window of each subscription, in messages. Default 1000, at least 1.
 	PrefetchSize int32
 	// AdvisoryPrefetchSize is the window of the advisory consumer; 0 is PrefetchSize.

@@ -38,6 +38,11 @@ func (o *Options) Set(name, value string) (known bool, err error) {
 		}
 		o.WeighConsumers = value == "consumers"
 		return true, nil
+	case "balanceQueues":
+		balance := true
+		err = assign(name, value, &balance)
+		o.Unbalanced = !balance
+		return true, err
 	case "inDoubtTimeout":
 		if v := strings.TrimSpace(value); v == "never" || v == "-1" {
 			o.InDoubtTimeout = NeverTimeout
@@ -243,6 +248,9 @@ func (o *Options) Properties(self message.BrokerInfo) string {
 	}
 	if o.Routed {
 		values[routedProperty] = "true"
+	}
+	if o.Unbalanced {
+		values["balanceQueues"] = "false"
 	}
 	if o.WeighConsumers {
 		values["conduitWeight"] = "consumers"

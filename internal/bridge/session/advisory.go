@@ -115,7 +115,8 @@ func (s *Session) onConsumer(c *message.ConsumerInfo, remote network.RemoteDeman
 		c = new(*c)
 		c.SubscriptionName = "" // a route ends with the link, unlike a durable route
 	}
-	changes := c.NetworkSubscription || remote.Groups != network.Buckets{} || c.Destination.IsTopic()
+	changes := c.NetworkSubscription || remote.Groups != network.Buckets{} || remote.Prefetch > 0 ||
+		c.Destination.IsTopic()
 	if s.hello.HopwireLevel > 0 && changes && len(s.table.OfConsumer(c.ID)) > 0 {
 		s.onDemandUpdate(c, remote)
 		return

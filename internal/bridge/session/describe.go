@@ -20,6 +20,9 @@ const countDelay = 100 * time.Millisecond
 func (d *demandSub) description() network.RemoteDemand {
 	remote := d.Describe(d.routable())
 	remote.Since = d.options.Since
+	if d.session.balances() && d.Dest.Kind == message.Queue {
+		remote.Prefetch = d.Prefetch()
+	}
 	return remote
 }
 
@@ -78,6 +81,9 @@ func (s *Session) updateDescription(d *demandSub) {
 	now := d.description()
 	if now.Others != d.described.Others && !d.weighted() {
 		now.Others = d.described.Others
+		if now.Prefetch > 0 && d.described.Prefetch > 0 {
+			now.Prefetch = d.described.Prefetch
+		}
 		s.countLater(d)
 	}
 	changed := now.Routed != d.described.Routed
@@ -94,8 +100,8 @@ func (s *Session) countLater(d *demandSub) {
 	d.countPending = true
 	s.group.env.After(countDelay, func() {
 		if d.countPending = false; s.phase != Ended && d.State == demand.Active {
-			now := d.described
-			now.Others = d.description().Others
+			now, current := d.described, d.description()
+			now.Others, now.Prefetch = current.Others, current.Prefetch
 			s.describe(d, now)
 		}
 	})
@@ -103,5 +109,6 @@ func (s *Session) countLater(d *demandSub) {
 
 func (s *Session) describe(d *demandSub, now network.RemoteDemand) {
 	d.described = now
+	d.widenWindow(d.initialWindow())
 	s.group.local.Describe(d.id, now)
 }

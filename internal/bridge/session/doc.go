@@ -117,6 +117,12 @@
 // simply resent, and the peer drops duplicates. With followDurable, a session forwards a client's
 // own subscription in the same way to one subscription on the peer (durable_handover.go).
 //
+// # Balancing
+//
+// While consumers on several brokers compete for a queue, the local broker limits what each
+// subscription takes (package peering). A session only advertises the prefetch of the remote
+// consumers, and carries the queries about their capacity (balance.go).
+//
 // # Limits
 //
 // The order of one producer's messages to one destination is preserved. There is no option that

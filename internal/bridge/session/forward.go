@@ -15,6 +15,14 @@ import (
 // adds one, up to the prefetch, so that a reconnected bridge does not flood its peer.
 const initialWindow = 128
 
+// initialWindow returns the least window: one for each of the subscription's turns.
+func (d *demandSub) initialWindow() int {
+	if d.weighted() {
+		return initialWindow * (1 + d.described.Others)
+	}
+	return initialWindow
+}
+
 // Deliver implements network.Sink. It sends the message at once.
 func (d *demandSub) Deliver(x network.Delivery) (more bool) {
 	s := d.session

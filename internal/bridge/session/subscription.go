@@ -174,7 +174,7 @@ func (s *Session) subscribe(d *demandSub, now time.Duration) {
 	info := s.consumerInfo(d)
 	d.priority, d.path = info.Priority, d.ShortestPath()
 	d.described = d.description()
-	d.window = min(initialWindow, int(s.opts.PrefetchSize))
+	d.window = min(d.initialWindow(), int(s.opts.PrefetchSize))
 	d.State, d.since, d.Widened = demand.Active, now, false
 	sub := &network.Subscription{Info: info, Peer: s.peer.ID, Filter: d, Sink: d,
 		RemoteDemand: d.described,

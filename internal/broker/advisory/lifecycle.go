@@ -36,14 +36,14 @@ func (p *Publisher) listenToLifecycle() {
 
 	p.consumers.Events.AdvisorySubscribed.Add(p.subs.add)
 	p.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
-		p.ConsumerOpened(c.Info(), consumerExtras(c, network.RemoteDemand{Since: c.Demand().Since})...)
+		p.ConsumerOpened(c.Info(), consumerExtras(c, c.Demand())...)
 		p.replayToConsumer(c)
 	})
 	p.consumers.Events.Closed.Add(func(c *consumer.Consumer) {
 		p.subs.remove(c)
 		p.ConsumerClosed(c.Info(), consumerExtras(c, network.RemoteDemand{Since: c.Demand().Since})...)
 	})
-	p.consumers.Events.GroupsChanged.Add(func(c *consumer.Consumer) {
+	p.consumers.Events.DemandChanged.Add(func(c *consumer.Consumer) {
 		p.DemandChanged(c.Info(), c.Demand())
 	})
 }

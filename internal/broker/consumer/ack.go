@@ -101,6 +101,9 @@ func (c *Consumer) ackWindow(a *message.MessageAck) error {
 		}
 		return s.failAck(a, err)
 	}
+	if Consumes(a) {
+		c.measure(min(r.Len(), max(1, int(a.Count)))) // a range can include acknowledged ones
+	}
 	if !transacted || !Consumes(a) {
 		c.apply(a, r)
 		return nil

@@ -58,6 +58,7 @@ type Consumer struct {
 	unanswered     bool             // the response to its ConsumerInfo is still to be sent
 
 	slow              slowState
+	speed             speed
 	dispatched, acked int64
 	discarded         int
 }
@@ -98,7 +99,11 @@ func (c *Consumer) Label() string {
 
 // Demand returns what Hopwire peers learn about the consumer in addition to its ConsumerInfo.
 func (c *Consumer) Demand() network.RemoteDemand {
-	return network.RemoteDemand{Groups: c.groups, Since: c.stamp}
+	demand := network.RemoteDemand{Groups: c.groups, Since: c.stamp}
+	if n := c.Prefetch(); n != int(c.info.PrefetchSize) && c.members[0].IsQueue() && !c.info.Browser {
+		demand.Prefetch = max(1, n)
+	}
+	return demand
 }
 
 // Groups returns the hash buckets of the message groups that the consumer holds.
@@ -294,6 +299,7 @@ func (c *Consumer) Take(e *queue.Entry) bool {
 	if c.window.Len() == 1 {
 		c.slow.lastAck = c.m.rt.Tick
 	}
+	c.speed.start(c.m.rt.Mono())
 	c.dispatched++
 	d.CountDispatched()
 	if m.GroupID != "" && d.LeasesGroups() {
@@ -369,7 +375,7 @@ func (c *Consumer) takeGroup(group string) {
 		if c.closed || c.groups != groups { // a later call advertises them all
 			return
 		}
-		c.m.Events.GroupsChanged.Notify(c)
+		c.m.Events.DemandChanged.Notify(c)
 		for _, x := range c.cursors {
 			x.dest.Queue.ConsumersChanged()
 		}
@@ -378,6 +384,7 @@ func (c *Consumer) takeGroup(group string) {
 
 // resume asks the consumer's queues and its backlog for more messages, if it has capacity.
 func (c *Consumer) resume() {
+	c.measure(0)
 	if c.window.Capacity() > 0 {
 		if len(c.cursors) > 0 {
 			c.slow.active = false

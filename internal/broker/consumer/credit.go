@@ -29,7 +29,10 @@ func (s *Set) Credit(cmd *message.ConsumerCredit) {
 	}
 	n := int(max(0, int64(c.unusedCredit())+cmd.Limit-c.credit.limit))
 	if c.setCredit(n); n > 0 {
-		c.credit.granted = n
+		first := c.credit.granted == 0
+		if c.credit.granted = n; first && c.Demand().Prefetch > 1 {
+			s.m.Events.DemandChanged.Notify(c)
+		}
 	}
 	if b := c.browser; b != nil {
 		if !b.done {

@@ -26,8 +26,9 @@ type Events struct {
 	Opened, Closed core.Listeners[*Consumer]
 	// AdvisorySubscribed is notified before Opened, for each advisory topic that a consumer names.
 	AdvisorySubscribed core.Listeners[Subscribed]
-	// GroupsChanged is notified when a consumer has taken new message groups (networkGroupLease).
-	GroupsChanged core.Listeners[*Consumer]
+	// DemandChanged is notified when a consumer has taken new message groups (networkGroupLease), or
+	// has got its first link credit.
+	DemandChanged core.Listeners[*Consumer]
 	// Slow is notified when a consumer's prefetch is full while more messages wait for it.
 	Slow core.Listeners[Slow]
 	// Discarded is notified when a topic message is discarded from a consumer's backlog.

@@ -84,6 +84,15 @@ type Consumer interface {
 	// Missed reports whether the consumer subscribed too late for a topic message that arrived at
 	// that broker sequence, and has not recovered it since.
 	Missed(id message.MessageID, sequence int64) bool
+	// Capacity returns what the consumer can work off from one of its queues.
+	Capacity(queue *Destination) Capacity
+}
+
+// Capacity is what a consumer can work off.
+type Capacity struct {
+	Free    int   // unused prefetch or link credit
+	PerHour int64 // messages that it finishes in an hour of work; 0 if that is not known yet
+	Starved bool  // it would take a message, but none of those that are pending
 }
 
 // Bridge is a bridge's subscription. Package peering implements it.

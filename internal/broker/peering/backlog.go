@@ -181,7 +181,7 @@ func (b *backlogs) addSubscribed(d *dest.Destination) {
 func isDelay(v message.Decision) bool {
 	switch v.Reason {
 	case message.RemoteWindowFull, message.RemoteSilent, message.RemoteDenied, message.LinkFull,
-		message.Committing, message.RateLimit:
+		message.Committing, message.RateLimit, message.RemoteBusy:
 		return true
 	}
 	return v.Outcome == message.Deliver

@@ -131,10 +131,11 @@ func (b *Inbound) syncDurables() {
 }
 
 // Control answers a Hopwire peer's control command: a request for the time, or a question about
-// in-doubt messages. It passes on those of surveys.
+// in-doubt messages or capacity. It passes on those of surveys.
 func (b *Inbound) Control(cmd *message.ControlCommand) {
 	p, c := b.p, b.conn
-	if !c.IsHopwire() || !c.Opened || !network.IsControl(cmd.Command) || b.onSurvey(cmd.Command) {
+	if !c.IsHopwire() || !c.Opened || !network.IsControl(cmd.Command) || b.onSurvey(cmd.Command) ||
+		b.onCapacity(cmd.Command) {
 		return
 	}
 	if cmd.Command == network.TimeRequest {
@@ -167,6 +168,17 @@ func (b *Inbound) Control(cmd *message.ControlCommand) {
 				return c.Opened
 			})
 	}
+}
+
+// onCapacity handles a valid capacity query or report, and reports whether text is one.
+func (b *Inbound) onCapacity(text string) bool {
+	c := b.conn
+	return c.Remote.HopwireLevel >= network.BalanceLevel && network.IsCapacity(text) &&
+		b.p.onCapacity(c.Peer.ID, c.Rights, text, func(report string) {
+			if c.Opened {
+				c.Out.Send(&message.ControlCommand{Command: report})
+			}
+		})
 }
 
 // Limits of the list of peers' bridges that were lost.

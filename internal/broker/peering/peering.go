@@ -91,6 +91,7 @@ type Peering struct {
 	lost      []lostBridge            // oldest first
 	tempPeers map[message.BrokerID]*tempPeer
 	drains    Drains
+	queries   queries
 	state     dest.Attachment[destState]
 
 	// Scratch values, reused for every message.
@@ -104,6 +105,8 @@ type destState struct {
 	unsynced int // see maxUnsynced
 	// lastBridge is the client id of the bridge whose subscription to the queue has ended last.
 	lastBridge string
+	shares     map[message.BrokerID]*share
+	rivalsAt   uint64 // the queue's Changes at the last call of findRivals
 }
 
 // New creates the network state. Pass Hooks to the packages below.
@@ -112,7 +115,8 @@ func New(d Deps, c Config) *Peering {
 		peers: d.Peers, consumers: d.Consumers, ingress: d.Ingress, advisories: d.Advisories,
 		subs: newIndex(), doubts: newInDoubt(c.Stored), inbound: map[*conn.Conn]*Inbound{},
 		tempPeers: map[message.BrokerID]*tempPeer{}, drains: c.Drains, plan: newPlan(),
-		state: dest.NewAttachment[destState](d.Dests)}
+		queries: queries{sent: map[uint64]sentQuery{}},
+		state:   dest.NewAttachment[destState](d.Dests)}
 	d.Dests.Events.Created.Add(p.destinationCreated)
 	d.Dests.Events.Removed.Add(p.forgetDrains)
 	d.Ingress.Events.ProducerOpened.Add(p.beginDrain)

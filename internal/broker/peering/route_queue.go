@@ -13,7 +13,7 @@ import (
 // decideRouted is a route's dispatch decision for a queue message that has come from a peer. A
 // message with a target keeps to the route to that broker, which gets shorter with each hop. One
 // that has reached its target, or whose target is unreachable, takes another route only if no local
-// consumer wants it.
+// consumer wants it, or to relieve those consumers.
 func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 	now time.Duration) message.Decision {
 	to, k := network.Targets(e.Message), n.p.candidateOf(d, e, now)
@@ -23,7 +23,7 @@ func (n *subscription) decideRouted(d *dest.Destination, e *queue.Entry,
 	case dest.IsFinalRefusal(v), k.underway && to[0] == n.origin():
 	case k.underway && k.hasRoute(to[0]):
 		return dest.RefusedUntilConsumersChange(message.OtherRoute)
-	case k.LocalConsumer(true):
+	case k.LocalConsumer(true) && !n.relieves(d, e):
 		return dest.RefusedUntilConsumersChange(message.LocalConsumerPresent)
 	}
 	return v

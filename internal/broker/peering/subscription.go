@@ -195,6 +195,7 @@ func (n *subscription) applyDemand(c cursor) {
 	if n.sub.Weighted {
 		c.SetWeight(1 + n.sub.Others)
 	}
+	n.updateShare(c)
 }
 
 // Describe implements bridge.Local.
@@ -266,6 +267,7 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 		d.MarkUsed()
 		lists.Remove(&d.Bridges, dest.Bridge(n))
 		d.Queue.Detach(c.Cursor)
+		n.leaveShare(c)
 	}
 	for _, d := range n.topics {
 		d.MarkUsed()
@@ -298,6 +300,7 @@ func (n *subscription) Detach(d *dest.Destination) {
 	if i := slices.IndexFunc(n.cursors, func(c cursor) bool { return c.dest == d }); i >= 0 {
 		n.inFlight -= len(d.Queue.HeldBy(n))
 		d.Queue.Detach(n.cursors[i].Cursor)
+		n.leaveShare(n.cursors[i])
 		n.cursors = slices.Delete(n.cursors, i, i+1)
 		n.p.rt.Soon(n.resume)
 	}

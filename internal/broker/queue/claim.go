@@ -97,6 +97,7 @@ func (c *Cursor) mustClaim(e *Entry) bool {
 // claim reserves an entry for the cursor and reports whether capacity is left.
 func (q *Queue) claim(c *Cursor, e *Entry) bool {
 	c.link.claims = append(c.link.claims, claim{c, e})
+	c.claims++
 	c.claimed += e.Message.Size()
 	if e.Durable {
 		q.wake()
@@ -124,7 +125,7 @@ func (q *Queue) deliverClaimsOf(r *link, now time.Duration) {
 			continue
 		}
 		if open != c {
-			if v := q.gate(c, now); v.Outcome != message.Deliver {
+			if v := q.unpacedGate(c, now); v.Outcome != message.Deliver {
 				q.Place(e)
 				r.releaseAll(c)
 				q.blockCursor(c, v)
@@ -165,6 +166,7 @@ func (r *link) popClaim() (*Cursor, *Entry) {
 	c, e := r.claims[0].cursor, r.claims[0].entry
 	r.claims[0] = claim{}
 	r.claims = r.claims[1:]
+	c.claims--
 	c.claimed -= e.Message.Size()
 	c.Sub.(Claimer).Unclaim(e)
 	return c, e

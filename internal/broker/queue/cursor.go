@@ -52,7 +52,9 @@ type Cursor struct {
 
 	groups  int   // number of message groups that it owns
 	link    *link // only for a network subscription
-	claimed int64 // bytes of its claims in link
+	claims  int   // number of its claims in link
+	claimed int64 // their bytes
+	pacer   Pacer // nil for most
 
 	plain        positions                // in band 0; see position, advanceTo and rewindTo
 	byPriority   *[lastBand]positions     // in the other bands, if the queue has them

@@ -144,10 +144,11 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 	if c.got++; c.got >= c.weight && !q.strict {
 		c.turn, c.got = q.turns, 0
 	}
+	admits := c.pacer == nil || c.pacer.Charge(e)
 	more := c.mustClaim(e) && q.claim(c, e) || !c.mustClaim(e) && c.Sub.Take(e)
 	switch {
 	case c.queue == nil || c.ready: // Take detached it or called Ready
-	case more:
+	case more && admits:
 		q.insertReady(c)
 	default:
 		q.blockCursor(c, message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,

@@ -38,6 +38,15 @@ func (e Exclusive) displaces(owner Exclusive) bool {
 // owns the queue, or before dispatch has started. A remote owner is handled per entry, by
 // decideExclusive.
 func (q *Queue) gate(c *Cursor, now time.Duration) message.Decision {
+	v := q.unpacedGate(c, now)
+	if v.Outcome == message.Deliver && c.pacer != nil {
+		return c.pacer.Admit()
+	}
+	return v
+}
+
+// unpacedGate is gate for an entry that the cursor's Pacer has already admitted.
+func (q *Queue) unpacedGate(c *Cursor, now time.Duration) message.Decision {
 	if q.suspended {
 		return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent, Reason: message.Paused}
 	}

@@ -69,9 +69,10 @@ type Queue struct {
 	start        delayedStart
 	ready        []*Cursor // cursors with capacity, by descending priority and then by turn
 	turns        uint64
-	strict       bool // strictOrderDispatch: no round robin
-	prioritized  bool // prioritizedMessages
-	draining     bool // see bandFor
+	changes      uint64 // see Changes
+	strict       bool   // strictOrderDispatch: no round robin
+	prioritized  bool   // prioritizedMessages
+	draining     bool   // see bandFor
 	pass         pass
 	timedRetries retryHeap
 	timer        loop.Timer
@@ -441,6 +442,7 @@ func (q *Queue) ConsumersChanged() {
 // rewindForConsumers rewinds every cursor except cause to the first entry that it refused with
 // WakeConsumers.
 func (q *Queue) rewindForConsumers(cause *Cursor) {
+	q.countChange()
 	for _, c := range q.cursors {
 		if c == cause {
 			continue

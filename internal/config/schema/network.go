@@ -55,6 +55,8 @@ var connectorAttributes = []Attribute{
 		"one subscription stands for all of a peer's consumers of a destination"),
 	attr("conduitNetworkQueueSubscriptions", Bool, "false", Supported,
 		"conduitSubscriptions also covers queue consumers that are bridges"),
+	attr("balanceQueues", Bool, "true", Supported, "while consumers compete for a queue, a bridge "+
+		"to a Hopwire broker takes only what those behind it can work off").own(),
 	attr("conduitWeight", Text, "one", Supported, "with consumers, a conduit subscription gets one "+
 		"turn in dispatch for each consumer behind it").oneOf("one", "consumers").own(),
 	attr("destinationFilter", Text, "", Supported,

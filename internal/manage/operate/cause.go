@@ -38,7 +38,8 @@ func weightOf(r *manage.ExplanationRow) int {
 	case message.Scheduled, message.Expired:
 		return byDesign
 	case message.RemoteWindowFull, message.OtherRoute, message.Committing, message.WindowFull,
-		message.Rerouting, message.GroupOwned, message.ExclusiveOwned, message.LocalConsumerPresent:
+		message.Rerouting, message.GroupOwned, message.ExclusiveOwned, message.LocalConsumerPresent,
+		message.RemoteBusy:
 		weight = consequence
 	case message.InFlight, message.InTransaction, message.LinkFull, message.NoCredit:
 		if weight = slow; r.Reason == string(message.InFlight) && r.Address == "" {

@@ -151,7 +151,7 @@ func (t *generator) linkOptions() string {
 	return fmt.Sprintf(" prefetch=%d inDoubtTimeout=%s", pick(t.dice, 1, 3, 20, 1000),
 		inDoubt) + when(t.some(80), "advisoryPrefetchSize=1000") +
 		when(t.some(30), "conduit=false") + when(t.some(40), "decrease=true") +
-		when(t.some(15), "conduitWeight=consumers") +
+		when(t.some(15), "conduitWeight=consumers") + when(t.some(10), "balanceQueues=false") +
 		when(t.has(ForwardAhead), "forwardAhead=true") + when(t.has(Locks), "remoteUserName=bridge") +
 		when(t.has(Suppress), "suppressDuplicateQueueSubscriptions=true") +
 		when(t.has(Durables) && t.some(20), "dynamicOnly=true") +

@@ -124,3 +124,8 @@ func (s *Script) skipsWhileDown(l line) bool {
 	l.rest()
 	return true
 }
+
+func (s *Script) delay(l line) error {
+	by := max(0, l.time("by", 50*time.Millisecond))
+	return s.between(l, func(a, b string) { s.w.Delay(a, b, by) })
+}

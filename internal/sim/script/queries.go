@@ -80,6 +80,23 @@ func (s *Script) unique(line) error {
 	return nil
 }
 
+// finished prints how long the applications took, from the first message that one of them handled
+// to the last.
+func (s *Script) finished(l line) error {
+	var times []time.Duration
+	err := s.each(l, func(_ string, x *client) {
+		for _, r := range x.got {
+			times = append(times, r.at)
+		}
+	})
+	took := time.Duration(0)
+	if len(times) > 0 {
+		took = slices.Max(times) - slices.Min(times)
+	}
+	s.printf("%d finished in %v", len(times), took.Round(10*time.Millisecond))
+	return err
+}
+
 // longest prints the longest broker path of any received message.
 func (s *Script) longest(line) error {
 	most := 0

@@ -1,0 +1,51 @@
+package session
+
+import (
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// The local broker does the balancing (package peering). A session tells it which subscriptions can
+// be balanced, through network.RemoteDemand.Prefetch, and carries the queries and reports.
+
+var _ network.Balancer = (*demandSub)(nil)
+
+// balances reports whether the link takes part in balancing.
+func (s *Session) balances() bool {
+	return s.hello.HopwireLevel >= network.BalanceLevel && !s.opts.Unbalanced
+}
+
+// SendCapacityQuery implements network.Balancer.
+func (d *demandSub) SendCapacityQuery(q network.CapacityQuery) { d.session.sendText(q.Encode()) }
+
+// OpenWindow implements network.Balancer.
+func (d *demandSub) OpenWindow() { d.widenWindow(int(d.session.opts.PrefetchSize)) }
+
+// widenWindow raises the window to n, or to the prefetch if that is less.
+func (d *demandSub) widenWindow(n int) {
+	s := d.session
+	if n = min(n, int(s.opts.PrefetchSize)); n <= d.window {
+		return
+	}
+	wasFull := d.inFlight >= d.window
+	if d.window = n; wasFull {
+		s.group.env.Soon(func() { s.group.local.Ready(d.id) })
+	}
+}
+
+// onCapacity passes on a capacity query or report, and reports whether text is one.
+func (s *Session) onCapacity(text string) bool {
+	if s.hello.HopwireLevel < network.BalanceLevel || !network.IsCapacity(text) {
+		return false
+	}
+	if !s.group.local.Capacity(s.peerIdentity(), text, s.sendText) {
+		s.reportInvalid("the peer sent the invalid control command %.60q", text)
+	}
+	return true
+}
+
+func (s *Session) sendText(text string) {
+	if s.phase != Ended {
+		s.send(&message.ControlCommand{Command: text})
+	}
+}

@@ -1,0 +1,75 @@
+package consumer
+
+import (
+	"time"
+
+	"hopwire/internal/broker/dest"
+)
+
+const (
+	// idleGap is how long a consumer must be without work to count as having been idle.
+	idleGap = 2 * time.Millisecond
+	// Older measurements lose half their weight whenever they exceed both of these.
+	speedMemory  = time.Second
+	speedSamples = 4
+	// capacityScan is how many pending messages Capacity examines.
+	capacityScan = 64
+)
+
+// speed measures how fast a consumer finishes queue messages while it has some. Bridges need that
+// figure, and not the throughput, which would only reflect what they have sent.
+type speed struct {
+	working bool
+	// measuring is false for the first message after an idle period. An application that waits in
+	// receive() acknowledges that message at once, before it does the work.
+	measuring bool
+	since     time.Duration // of the last change or acknowledgement
+	busy      time.Duration
+	finished  int64 // during busy
+}
+
+// start records that the consumer has received a message.
+func (s *speed) start(now time.Duration) {
+	if !s.working {
+		s.working, s.measuring, s.since = true, s.measuring && now-s.since < idleGap, now
+	}
+}
+
+// advance records that the consumer has finished n messages, and whether it now waits for more.
+func (s *speed) advance(now time.Duration, n int, idle bool) {
+	if !s.working {
+		return
+	}
+	if s.measuring {
+		s.busy, s.finished = s.busy+now-s.since, s.finished+int64(n)
+		for s.busy > speedMemory && s.finished > speedSamples && s.finished%2 == 0 {
+			s.busy, s.finished = s.busy/2, s.finished/2
+		}
+	}
+	s.working, s.measuring, s.since = !idle, s.measuring || n > 0, now
+}
+
+// perHour returns the speed, which falls while the consumer is stalled.
+func (s *speed) perHour(now time.Duration) int64 {
+	busy := s.busy
+	if s.working {
+		busy += now - s.since
+	}
+	return int64(float64(s.finished) / max(busy, time.Millisecond).Hours())
+}
+
+// measure updates the consumer's speed after an acknowledgement or a request for messages.
+func (c *Consumer) measure(finished int) {
+	c.speed.advance(c.m.rt.Mono(), finished, c.window.Len() == 0 && c.window.Capacity() > 0)
+}
+
+// Capacity implements dest.Consumer.
+func (c *Consumer) Capacity(d *dest.Destination) dest.Capacity {
+	k := dest.Capacity{Free: c.window.Capacity(), PerHour: c.speed.perHour(c.m.rt.Mono())}
+	// A consumer that pulls without waiting has no capacity between two pulls.
+	if i := c.cursorIndex(d); i >= 0 && (k.Free > 0 || c.window.Len() == 0) {
+		found, pagedOut := c.cursors[i].HasPending(capacityScan)
+		k.Starved = !found && !pagedOut
+	}
+	return k
+}

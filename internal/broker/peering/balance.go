@@ -1,0 +1,270 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/queue"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// This file is the sending side of balancing; capacity.go answers its queries.
+//
+// A peer confirms a message when it has stored it, so a bridge's window says nothing about the
+// consumers behind it. While they compete with others for a queue, the bridge therefore needs
+// credit for each message. The first credit is the prefetch that they advertise. Later it is what
+// they report as their room, plus what they will finish until the next report has taken effect.
+//
+// Credit only decides where a message waits. A report replaces the credit instead of adding to it,
+// so no error accumulates, and it is asked for until it is positive, so none can be missed.
+
+const (
+	// The pause between a report and the next query doubles while no message is taken.
+	minQueryPause = 10 * time.Millisecond
+	maxQueryPause = time.Second
+	// queryTimeout is when a query counts as lost, and the credit starts over.
+	queryTimeout = 10 * time.Second
+	// creditSlack is added to the time that credit must last, for pauses and busy processors.
+	creditSlack = 40 * time.Millisecond
+	// maxCreditTime limits that time on a congested link.
+	maxCreditTime = 5 * time.Second
+)
+
+// share is the credit of the consumers of one queue on one other broker. All subscriptions that
+// lead there use it together. It implements queue.Pacer.
+type share struct {
+	p      *Peering
+	dest   *dest.Destination
+	broker message.BrokerID
+	subs   []sharer
+	since  time.Duration // when the first of them was opened
+
+	contested bool // see destState.findRivals
+	prefetch  int  // the sum that the subscriptions advertise
+	credit    int
+	granted   int // the credit after the last report
+
+	querying bool // a query is scheduled or unanswered
+	taken    int  // messages that the last query does not account for
+	pause    time.Duration
+	trip     time.Duration // the last round-trip time
+}
+
+// sharer is a subscription's cursor in the queue of a share.
+type sharer struct {
+	*subscription
+	cursor *queue.Cursor
+}
+
+// updateShare makes a cursor join or leave the share of its consumers' broker, according to what
+// the subscription advertises.
+func (n *subscription) updateShare(c cursor) {
+	_, can := n.sub.Sink.(network.Balancer)
+	if !can || n.sub.Prefetch == 0 || !c.dest.IsPlainQueue() {
+		n.leaveShare(c)
+		return
+	}
+	s, _ := c.Pacer().(*share)
+	if s == nil {
+		s = n.p.shareOf(c.dest, n.sub.Info.BrokerPath[0])
+		s.subs = append(s.subs, sharer{n, c.Cursor})
+	}
+	s.updatePrefetch()
+	c.SetPacer(s)
+}
+
+func (p *Peering) shareOf(d *dest.Destination, broker message.BrokerID) *share {
+	st := p.state.Get(d)
+	if st.shares[broker] == nil {
+		if st.shares == nil {
+			st.shares = map[message.BrokerID]*share{}
+		}
+		st.shares[broker] = &share{p: p, dest: d, broker: broker, since: p.rt.Mono(), credit: 1}
+	}
+	return st.shares[broker]
+}
+
+func (n *subscription) leaveShare(c cursor) {
+	s, _ := c.Pacer().(*share)
+	if s == nil {
+		return
+	}
+	s.subs = slices.DeleteFunc(s.subs, func(x sharer) bool { return x.subscription == n })
+	if s.updatePrefetch(); len(s.subs) == 0 {
+		delete(n.p.state.Get(s.dest).shares, s.broker)
+	}
+	c.SetPacer(nil)
+}
+
+// updatePrefetch adjusts the credit for consumers that have come or gone.
+func (s *share) updatePrefetch() {
+	sum := 0
+	for _, x := range s.subs {
+		sum += x.sub.Prefetch
+	}
+	s.credit, s.prefetch = s.credit+sum-s.prefetch, sum
+}
+
+// Admit implements queue.Pacer.
+func (s *share) Admit() message.Decision {
+	if !s.isContested() {
+		return message.Decision{}
+	}
+	if s.queryIfLow(); s.credit > 0 {
+		return message.Decision{}
+	}
+	return message.Decision{Outcome: message.Refuse, Wake: message.WakeEvent,
+		Reason: message.RemoteBusy}
+}
+
+// Charge implements queue.Pacer. A message on its way to a target broker is free, because the
+// broker that chose the target has charged it.
+func (s *share) Charge(e *queue.Entry) (more bool) {
+	if len(network.Targets(e.Message)) == 0 {
+		s.credit, s.taken = max(s.credit-1, -network.MaxRoom), min(s.taken+1, network.MaxRoom)
+	}
+	return s.Admit().Outcome == message.Deliver
+}
+
+func (s *share) isContested() bool {
+	if st := s.p.state.Get(s.dest); st.rivalsAt != s.dest.Queue.Changes() {
+		st.findRivals(s.dest)
+	}
+	return s.contested
+}
+
+// findRivals decides which shares of a queue are contested: those for whose messages a local
+// consumer or another broker's consumers compete. Subscribers with different selectors are taken to
+// want different messages. No share is contested beside an exclusive consumer, or beside a bridge
+// that cannot be balanced and would get all that the others leave.
+func (st *destState) findRivals(d *dest.Destination) {
+	st.rivalsAt = d.Queue.Changes()
+	var all brokers
+	bySelectors, balanced := map[network.Selectors]brokers{}, true
+	for _, c := range d.Queue.Cursors() {
+		at, selectors := message.BrokerID(""), network.Selectors("")
+		switch x := c.Sub.(type) {
+		case dest.Consumer:
+			if text := x.Info().Selector; text != "" {
+				selectors = network.JoinSelectors([]string{text})
+			}
+		case *subscription:
+			at, selectors = x.sub.Info.BrokerPath[0], x.sub.Selectors
+		}
+		balanced = balanced && !c.Exclusive.On && (!c.Network || c.Pacer() != nil)
+		all, bySelectors[selectors] = all.with(at), bySelectors[selectors].with(at)
+	}
+	for _, s := range st.shares {
+		balanced = balanced && !s.hasDetours()
+	}
+	for _, s := range st.shares {
+		s.contested = balanced && slices.ContainsFunc(s.subs, func(x sharer) bool {
+			return x.sub.Selectors == "" && all.besides(s.broker) ||
+				bySelectors[""].besides(s.broker) || bySelectors[x.sub.Selectors].besides(s.broker)
+		})
+	}
+	for _, c := range d.Queue.Cursors() { // not in the map's order, which is random
+		if s, ok := c.Pacer().(*share); ok && s.contested {
+			c.Sub.(*subscription).sub.Sink.(network.Balancer).OpenWindow()
+		}
+	}
+}
+
+// hasDetours reports whether links with a TTL lead to the broker through several peers. Messages
+// name no target on such links, and would pile up where their TTL ends, unseen by the reports.
+func (s *share) hasDetours() bool {
+	return slices.ContainsFunc(s.subs, func(x sharer) bool {
+		return x.sub.Peer != s.subs[0].sub.Peer && x.sub.Info.Filter.MessageTTL != 1
+	})
+}
+
+// relieves reports whether a route may take a message that has reached its target, although a
+// consumer here wants it. It may if its consumers joined while the message was already waiting.
+// Groups stay, because their later messages will.
+func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
+	s := n.p.state.Get(d).shares[n.origin()]
+	return s != nil && e.Arrived < s.since && e.Message.GroupID == "" && s.isContested()
+}
+
+// brokers summarizes a set of brokers, in which "" is this one.
+type brokers struct {
+	first       message.BrokerID
+	any, others bool
+}
+
+func (b brokers) with(id message.BrokerID) brokers {
+	if !b.any {
+		return brokers{first: id, any: true}
+	}
+	b.others = b.others || id != b.first
+	return b
+}
+
+// besides reports whether the set has a broker other than id.
+func (b brokers) besides(id message.BrokerID) bool { return b.others || b.any && b.first != id }
+
+// queryIfLow schedules a query once half of the credit is used. An idle queue causes none.
+func (s *share) queryIfLow() {
+	if s.querying || s.credit > max(s.prefetch, s.granted)/2 {
+		return
+	}
+	s.querying = true
+	s.p.rt.After(s.pause, func() {
+		s.p.waitFor(func() bool { return s.p.settled(s.dest, s.broker) }, settleSteps, s.query)
+	})
+}
+
+func (s *share) query() {
+	if len(s.subs) == 0 || s.dest.Gone {
+		return
+	}
+	asked := s.p.rt.Mono()
+	if s.pause = min(max(2*s.pause, minQueryPause), maxQueryPause); s.taken > 0 {
+		s.pause = minQueryPause
+	}
+	s.taken = s.claims()
+	s.ask(0, func(r network.CapacityReport, answered bool) {
+		if answered {
+			s.onReport(r, s.p.rt.Mono()-asked)
+		} else {
+			s.setCredit(s.prefetch)
+		}
+	})
+}
+
+// claims returns the number of messages that are reserved for the broker but not sent yet.
+func (s *share) claims() (n int) {
+	for _, x := range s.subs {
+		n += x.cursor.Claims()
+	}
+	return n
+}
+
+// onReport sets the credit. It must last for two round trips: the report is one round trip old
+// when the messages that it allows arrive, and the next ones arrive another round trip later.
+func (s *share) onReport(r network.CapacityReport, trip time.Duration) {
+	usual := trip
+	if s.trip > 0 {
+		usual = min(trip, s.trip) // one late report must not release a flood
+	}
+	s.trip, s.pause = trip, max(0, s.pause-trip)
+	rate := float64(r.PerHour)
+	credit := r.Room + int(rate*min(2*usual+creditSlack, maxCreditTime).Hours()) - s.taken
+	if credit <= 0 && rate > 0 { // ask again well before the consumers have caught up
+		hours := min(float64(1-credit)/rate/2, maxQueryPause.Hours())
+		s.pause = min(s.pause, max(minQueryPause, time.Duration(hours*float64(time.Hour))))
+	}
+	s.setCredit(credit)
+}
+
+func (s *share) setCredit(n int) {
+	s.credit, s.granted, s.querying = n, n, false
+	for _, x := range s.subs {
+		x.cursor.Ready()
+	}
+	if s.isContested() {
+		s.queryIfLow()
+	}
+}

@@ -1,0 +1,182 @@
+package peering
+
+import (
+	"slices"
+	"time"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/dest"
+	"hopwire/internal/loop"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// This file carries capacity queries to the consumers' broker, and their reports back. A broker
+// keeps nothing for a peer beyond the query that it is working on. See balance.go.
+
+const (
+	// A query waits up to settleSteps times settleStep for the messages that came before it.
+	settleStep  = time.Millisecond
+	settleSteps = 25
+	// maxQueryHops ends a query that circles while routes change.
+	maxQueryHops = 64
+	// maxOpenQueries limits the peers' queries in progress. Further ones get a blind report.
+	maxOpenQueries = 10_000
+	// blindRoom is the room in a report about consumers that cannot be asked. It is the default
+	// window of a bridge, which then forwards much as it would without balancing.
+	blindRoom = 1000
+	// relayScan is how many pending messages are examined before a query is passed on.
+	relayScan = 64
+)
+
+// queries are the capacity queries in progress.
+type queries struct {
+	lastID uint64
+	sent   map[uint64]sentQuery
+	open   int // peers' queries that are not answered yet
+}
+
+type sentQuery struct {
+	peer    message.BrokerID
+	timeout loop.Timer
+	done    func(r network.CapacityReport, answered bool)
+}
+
+// ask sends a query over the shortest path to the share's broker. It calls done exactly once.
+func (s *share) ask(hops int, done func(r network.CapacityReport, answered bool)) {
+	p := s.p
+	via := slices.MinFunc(s.subs, func(a, b sharer) int {
+		return len(a.sub.Info.BrokerPath) - len(b.sub.Info.BrokerPath)
+	}).sub
+	p.queries.lastID++
+	q := network.CapacityQuery{ID: p.queries.lastID, Hops: hops, Broker: s.broker,
+		Queue: s.dest.Name.Name}
+	if !q.Fits() {
+		done(network.CapacityReport{Room: blindRoom}, true)
+		return
+	}
+	p.queries.sent[q.ID] = sentQuery{peer: via.Peer, done: done,
+		timeout: p.rt.After(queryTimeout, func() {
+			delete(p.queries.sent, q.ID)
+			done(network.CapacityReport{}, false)
+		})}
+	via.Sink.(network.Balancer).SendCapacityQuery(q)
+}
+
+// Capacity implements bridge.Local.
+func (p *Peering) Capacity(from network.Peer, text string, reply func(text string)) (valid bool) {
+	return p.onCapacity(from.ID, p.ingress.BridgeRights(from.As, from.ID), text, reply)
+}
+
+func (p *Peering) onCapacity(peer message.BrokerID, rights *access.Rights, text string,
+	reply func(text string)) (valid bool) {
+	if r, ok := network.ParseCapacityReport(text); ok {
+		if sent, ok := p.queries.sent[r.ID]; ok && sent.peer == peer {
+			delete(p.queries.sent, r.ID)
+			sent.timeout.Stop()
+			sent.done(r, true)
+		}
+		return true
+	}
+	q, ok := network.ParseCapacityQuery(text)
+	if !ok {
+		return false
+	}
+	name := message.Destination{Kind: message.Queue, Name: q.Queue}
+	d := p.dests.Find(name)
+	if p.queries.open >= maxOpenQueries || q.Hops >= maxQueryHops || d == nil ||
+		!rights.Has(access.Write, name) {
+		reply(network.CapacityReport{ID: q.ID, Room: blindRoom}.Encode())
+		return true
+	}
+	p.queries.open++
+	// A peer's first messages wait outside the queue, until its dedup records are loaded.
+	settled := func() bool { return d.Dedup != nil && p.settled(d, q.Broker) }
+	p.waitFor(settled, settleSteps, func() {
+		p.answer(d, q, func(r network.CapacityReport) {
+			p.queries.open--
+			r.ID = q.ID
+			reply(r.Encode())
+		})
+	})
+	return true
+}
+
+// settled reports whether a queue has dispatched what it can, and has sent the messages that are
+// reserved for a broker. A query that overtook them could count them again further on.
+func (p *Peering) settled(d *dest.Destination, to message.BrokerID) bool {
+	s := p.state.Get(d).shares[to]
+	return !d.Queue.Dispatching() && (s == nil || s.claims() == 0)
+}
+
+// waitFor calls f once a condition holds, or after the given number of steps.
+func (p *Peering) waitFor(condition func() bool, steps int, f func()) {
+	if steps == 0 || condition() {
+		f()
+		return
+	}
+	p.rt.After(settleStep, func() { p.waitFor(condition, steps-1, f) })
+}
+
+// answer reports on this broker's consumers of d, or passes the query on.
+func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
+	report func(network.CapacityReport)) {
+	switch {
+	case d.Gone:
+		report(network.CapacityReport{Room: blindRoom})
+	case q.Broker == p.rt.ID:
+		report(p.localCapacity(d))
+	case p.state.Get(d).shares[q.Broker] == nil: // the route has ended, as the asker is about to learn
+		report(network.CapacityReport{Room: 1})
+	default:
+		s := p.state.Get(d).shares[q.Broker]
+		waiting := s.waiting()
+		s.ask(q.Hops+1, func(r network.CapacityReport, _ bool) {
+			r.Room -= waiting
+			report(r)
+		})
+	}
+}
+
+// localCapacity returns the room and the speed of a queue's consumers. Each has room for one
+// message beyond its prefetch, so that it does not wait for the bridge when it is ready.
+//
+// Pending messages must not keep others from a consumer that does not want them, because of its
+// selector or their groups. They then add to the room, which so doubles with each report until the
+// consumer has work.
+func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) {
+	starved := false
+	for _, c := range d.Consumers {
+		k := c.Capacity(d)
+		r.Room, r.PerHour, starved = r.Room+k.Free+1, r.PerHour+k.PerHour, starved || k.Starved
+	}
+	if pending := p.pendingPerBroker(d); starved {
+		r.Room += pending
+	} else {
+		r.Room -= pending
+	}
+	return r
+}
+
+// waiting returns the number of messages that this broker still has to send toward the share's
+// broker. Pending messages count only while the way there is blocked.
+func (s *share) waiting() int {
+	for _, x := range s.subs {
+		if found, pagedOut := x.cursor.HasPending(relayScan); !found && !pagedOut {
+			return s.claims()
+		}
+	}
+	return s.claims() + s.p.pendingPerBroker(s.dest)
+}
+
+// pendingPerBroker returns the pending messages that count against one broker's consumers. Without
+// routes, those in transit wait among the others, and each report may count only its part.
+func (p *Peering) pendingPerBroker(d *dest.Destination) int {
+	parts := min(1, len(d.Consumers))
+	for _, s := range p.state.Get(d).shares {
+		if !s.subs[0].sub.Routed && s.isContested() && s.credit <= 0 {
+			parts++
+		}
+	}
+	return int(min(d.Queue.Pending(), network.MaxRoom)) / max(1, parts)
+}
