@@ -52,7 +52,7 @@ var brokerElements = []*Element{
 	{Name: "defaultIOExceptionHandler", Status: NoEffect, Open: true,
 		Doc: "how ActiveMQ reacts to a disk error"},
 	{Name: "leaseLockerIOExceptionHandler", Status: NoEffect, Open: true,
-		Doc: "how ActiveMQ reacts to a lost lease. Hopwire always stops serving"},
+		Doc: "how ActiveMQ reacts to a lost lease. Hopwire becomes a slave"},
 	{Name: "jDBCIOExceptionHandler", Status: NoEffect, Open: true,
 		Doc: "how ActiveMQ reacts to a database error. Hopwire blocks senders and connects again"},
 	missingElement("proxyConnector", Unsupported, "a relay to another broker", noProxy),
