@@ -21,7 +21,7 @@ micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-slow test-system test-hostile test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak deps
+.PHONY: build dist test test-slow test-system test-hostile test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover deps
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -134,6 +134,11 @@ bench-micro:
 	go test -p 1 -timeout 0 -run '^$$' -bench '$(or $(BENCH),.)' -benchmem -benchtime $(or $(MEASURE),200ms) \
 		-count $(or $(ROUNDS),6) $(or $(PACKAGES),$(micro)) >out/$@.txt || { cat out/$@.txt; exit 1; }
 	$(cache)/bin/benchstat $(BASE) out/$@.txt
+
+# FAULT selects the faults whose names contain a text, such as "database".
+failover:
+	HOPWIRE_SOAK=1 go test -count 1 -v -timeout 0 -run NoConfirmedMessage ./test/failover \
+		-rounds $(or $(ROUNDS),100) -fault '$(FAULT)'
 
 soak:
 	HOPWIRE_SOAK=1 HOPWIRE_SOAK_TIME=$(or $(TIME),30m) go test -count 1 -timeout 0 ./...

@@ -1,0 +1,146 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/client"
+	"hopwire/test/interop/broker"
+	"hopwire/test/postgres"
+	"hopwire/test/proxy"
+	"hopwire/test/wait"
+)
+
+const (
+	maxWait = 2 * time.Minute
+	// A busy machine can make a master miss this lease at any time. The tests allow for that.
+	lease = 2 * time.Second
+	// attempt limits one try of something that is repeated until it succeeds.
+	attempt = 5 * time.Second
+)
+
+// hub is one broker of the pair.
+type hub struct {
+	*broker.Broker
+	toDatabase []*proxy.Proxy // one for each server
+	front      *proxy.Proxy   // for witnesses
+}
+
+// site is the pair of brokers with its database servers.
+type site struct {
+	t                *testing.T
+	primary, replica *postgres.Server
+	hubs             []*hub
+	down             *hub // is not restarted for now
+}
+
+func newSite(t *testing.T) *site {
+	s := &site{t: t, primary: postgres.Start(t, postgres.Synchronous...)}
+	s.replica = s.primary.Replica(t)
+	for range 2 {
+		h := &hub{toDatabase: []*proxy.Proxy{proxy.Start(t, s.primary.Address()),
+			proxy.Start(t, s.replica.Address())}}
+		store := s.primary.Store(lease)
+		store.URL = fmt.Sprintf("jdbc:postgresql://%s,%s/%s?targetServerType=primary&connectTimeout=2",
+			h.toDatabase[0].Addr(), h.toDatabase[1].Addr(), postgres.Database)
+		h.Broker = broker.New(t, broker.Hopwire, broker.Options{Name: "hub", Database: store,
+			Policy: `<policyEntry queue="&gt;" maxBrowsePageSize="0"/>`})
+		h.front = proxy.Start(t, h.Addr())
+		s.hubs = append(s.hubs, h)
+	}
+	s.master()
+	return s
+}
+
+// addresses returns both hubs' URLs, for failover: and masterslave:.
+func (s *site) addresses() string { return "(" + s.hubs[0].URL() + "," + s.hubs[1].URL() + ")" }
+
+// url is what clients connect to.
+func (s *site) url() string { return "failover:" + s.addresses() + "?maxReconnectDelay=200" }
+
+func (s *site) other(h *hub) *hub { return s.hubs[1-slices.Index(s.hubs, h)] }
+
+// until is wait.For, and meanwhile restarts hubs that have exited, as a service manager would.
+func (s *site) until(what string, look func() (string, bool)) {
+	s.t.Helper()
+	wait.For(s.t, maxWait, what, func() (string, bool) {
+		for _, h := range s.hubs {
+			if h != s.down && !h.Running() {
+				h.Launch()
+			}
+		}
+		return look()
+	})
+}
+
+// master waits until one of the hubs confirms a message, and returns it.
+func (s *site) master() *hub {
+	s.t.Helper()
+	return s.serving(s.hubs...)
+}
+
+func (s *site) serving(candidates ...*hub) (master *hub) {
+	s.t.Helper()
+	s.until("a hub to confirm a message", func() (string, bool) {
+		var refusals []string
+		for _, master = range candidates {
+			err := confirms(s.t.Context(), master.URL())
+			if err == nil {
+				return "", true
+			}
+			refusals = append(refusals, err.Error())
+		}
+		return strings.Join(refusals, "; "), false
+	})
+	return master
+}
+
+// confirms sends one persistent message.
+func confirms(ctx context.Context, url string) error {
+	ctx, cancel := context.WithTimeout(ctx, attempt)
+	defer cancel()
+	conn, session, err := open(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	p, err := session.Producer(ctx, client.Queue("probe"))
+	if err != nil {
+		return err
+	}
+	return p.Send(ctx, client.NewEmpty())
+}
+
+func open(ctx context.Context, url string) (*client.Conn, *client.Session, error) {
+	// Each lost link counts as a delivery of the prefetched messages.
+	redelivery := client.DefaultRedelivery()
+	redelivery.Maximum = -1
+	conn, err := client.Dial(ctx, url, client.WithRedelivery(redelivery),
+		client.WithErrorHandler(func(error) {}))
+	if err != nil {
+		return nil, nil, err
+	}
+	session, err := conn.Session(ctx, client.AutoAck)
+	if err != nil {
+		_ = conn.Close(ctx) // err says why
+		return nil, nil, err
+	}
+	return conn, session, nil
+}
+
+// session opens a connection that lasts until the end of the test.
+func (s *site) session(url string) *client.Session {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), maxWait)
+	defer cancel()
+	conn, session, err := open(ctx, url)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = conn.Close(s.t.Context()) }) // the context has ended, so it does not wait
+	return session
+}
