@@ -1,5 +1,7 @@
 package bench
 
+import "time"
+
 // group is a set of rows that are measured together. One round takes less than a minute.
 type group struct {
 	name  string
@@ -106,6 +108,16 @@ var groups = []group{
 			[]line{{rssEach, most(60), most(25)}, {cpuEach, most(800), most(300)}}},
 		{19, "10,000 queues, each with a message of 100 bytes", new(queues),
 			[]line{{rssEach, most(8), most(2)}, {cpuEach, none, most(20)}}},
+	}},
+	{name: "postgresql", rows: []row{
+		{70, "PostgreSQL, window of 100 unconfirmed, 1-1", new(onDatabase(windowed)),
+			[]line{{rate, times(10), none}, {cpu, none, none}}},
+		{71, "PostgreSQL, sync, 1-1", new(onDatabase(synced)),
+			[]line{{rate, none, none}, {cpu, none, none}}},
+	}},
+	{name: "takeover", fresh: true, rows: []row{
+		{72, "PostgreSQL, lease of 2 s, backlog of {backlog} (ActiveMQ gets a fiftieth)", new(takeover),
+			[]line{{fillRate, times(10), none}, {takeoverTime, most(millis(lease + time.Second)), none}}},
 	}},
 	{name: "backlog", fresh: true, rows: []row{
 		{20, "backlog of {backlog} (targets are for 1,000,000)", new(backlog), []line{
