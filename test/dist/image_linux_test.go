@@ -98,7 +98,8 @@ func expectIn(t *testing.T, c *sandbox.Container, code int, text string, args ..
 // expectHTTP makes a request that looks like one from another machine.
 func expectHTTP(t *testing.T, code int, path, user, password string) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://127.0.0.2:8161"+path, nil)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://127.0.0.2:8161"+path,
+		nil)
 	must(t, err)
 	r.Header.Set("X-Forwarded-For", "127.0.0.3")
 	if r.Close = true; user != "" {
@@ -195,7 +196,7 @@ func (i *image) testMistakes(t *testing.T) {
 // mountedFile refers to the other files of ActiveMQ's conf, which its user has not mounted.
 const mountedFile = `<beans xmlns="http://www.springframework.org/schema/beans">
   <bean class="org.springframework.beans.factory.config.PropertyPlaceholderConfigurer">
-    <property name="locations"><value>file:${activemq.conf}/credentials.properties</value></property>
+    <property name="location" value="file:${activemq.conf}/credentials.properties"/>
   </bean>
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="${name}"
       dataDirectory="${activemq.data}">

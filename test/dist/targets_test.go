@@ -3,6 +3,7 @@ package dist
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -12,6 +13,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,10 +38,10 @@ func otherTargets(t *testing.T) (targets []string) {
 
 // listed is a package in the output of go list.
 type listed struct {
-	ImportPath, Dir string
-	Standard        bool
-	GoFiles         []string
-	ImportMap       map[string]string
+	ImportPath, Dir  string
+	Standard         bool
+	GoFiles, Imports []string
+	ImportMap        map[string]string
 }
 
 // checker runs the compiler's front end, the type check, on the program and its libraries.
@@ -46,6 +49,7 @@ type checker struct {
 	positions *token.FileSet
 	parsed    map[string]*ast.File // shared by all targets
 	checked   map[string]*types.Package
+	seen      map[string]bool // the variants whose functions need no further check
 	current   listed
 }
 
@@ -56,9 +60,10 @@ func (c *checker) Import(path string) (*types.Package, error) {
 	return c.checked[path], nil
 }
 
-func (c *checker) check(t *testing.T, system, arch string) {
-	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,Standard,GoFiles,ImportMap",
-		"hopwire/cmd/hopwire")
+// packagesOf lists the packages of the program, each after its imports.
+func packagesOf(t *testing.T, system, arch string) (all []listed) {
+	list := exec.Command("go", "list", "-deps",
+		"-json=ImportPath,Dir,Standard,GoFiles,Imports,ImportMap", "hopwire/cmd/hopwire")
 	var problems strings.Builder
 	list.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+system, "GOARCH="+arch)
 	list.Stderr = &problems
@@ -66,22 +71,40 @@ func (c *checker) check(t *testing.T, system, arch string) {
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, &problems)
 	}
-	c.checked = map[string]*types.Package{"unsafe": types.Unsafe}
 	for packages := json.NewDecoder(bytes.NewReader(out)); packages.More(); {
-		c.current = listed{}
-		if err := packages.Decode(&c.current); err != nil {
+		var p listed
+		if err := packages.Decode(&p); err != nil {
 			t.Fatal(err)
 		}
-		p := &c.current
+		all = append(all, p)
+	}
+	return all
+}
+
+// variant is the same for the targets on which a library's functions have the same meaning.
+func (p *listed) variant(system, arch string) string {
+	if slices.ContainsFunc(p.Imports, func(path string) bool {
+		return path == "syscall" || strings.HasPrefix(path, "golang.org/x/sys/")
+	}) || strings.HasPrefix(p.ImportPath, "hopwire") {
+		return fmt.Sprint(p.ImportPath, system, arch)
+	}
+	return fmt.Sprint(p.ImportPath, p.GoFiles, types.SizesFor("gc", arch).Sizeof(types.Typ[types.Int]))
+}
+
+func (c *checker) check(t *testing.T, system, arch string) {
+	c.checked = map[string]*types.Package{"unsafe": types.Unsafe}
+	for _, p := range packagesOf(t, system, arch) {
+		c.current = p
 		if p.ImportPath == "unsafe" {
 			continue
 		}
 		config := types.Config{Importer: c, Sizes: types.SizesFor("gc", arch),
-			IgnoreFuncBodies: p.Standard}
-		if c.checked[p.ImportPath], err = config.Check(p.ImportPath, c.positions, c.files(t),
-			nil); err != nil {
+			IgnoreFuncBodies: p.Standard || c.seen[p.variant(system, arch)]}
+		result, err := config.Check(p.ImportPath, c.positions, c.files(t), nil)
+		if err != nil {
 			t.Fatal(err)
 		}
+		c.checked[p.ImportPath], c.seen[p.variant(system, arch)] = result, true
 	}
 	if main := c.checked["hopwire/cmd/hopwire"]; main == nil || main.Scope().Lookup("main") == nil {
 		t.Fatal("the program has no function main")
@@ -107,7 +130,12 @@ func (c *checker) files(t *testing.T) (files []*ast.File) {
 // system lacks and a constant that overflows 32 bits, but no mistake in assembly or at linking.
 func TestTheProgramAndItsLibrariesTypeCheckForEveryTarget(t *testing.T) {
 	t.Parallel()
-	c := &checker{positions: token.NewFileSet(), parsed: map[string]*ast.File{}}
+	defer debug.SetGCPercent(debug.SetGCPercent(300)) // the syntax trees stay alive
+	c := &checker{positions: token.NewFileSet(), parsed: map[string]*ast.File{},
+		seen: map[string]bool{}}
+	for _, p := range packagesOf(t, runtime.GOOS, runtime.GOARCH) { // the other tests compile these
+		c.seen[p.variant(runtime.GOOS, runtime.GOARCH)] = true
+	}
 	for _, target := range otherTargets(t) {
 		system, arch, _ := strings.Cut(target, "/")
 		t.Run(target, func(t *testing.T) { c.check(t, system, arch) })
