@@ -211,6 +211,11 @@ linters:
             hopwire/internal/broker/plugin/scheduler, hopwire/internal/memlimit,
             hopwire/internal/message, hopwire/internal/plural, hopwire/internal/policy,
             hopwire/internal/selector, hopwire/internal/wire$, hopwire/openwire$]
+        backup:
+          <<: *layer
+          files: ["!$test", "${config-path}/internal/backup/**"]
+          allow: [hopwire/internal/store$, hopwire/internal/store/record,
+            hopwire/internal/broker/journal, hopwire/internal/message, hopwire/internal/plural]
         check:
           <<: *layer
           files: ["!$test", "${config-path}/internal/{configcheck,topology}/**"]

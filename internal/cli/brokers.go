@@ -65,6 +65,19 @@ func (f brokerFlag) findAll(ctx context.Context) ([]*localBroker, error) {
 	return out, nil
 }
 
+// findOne is findAll for a command that acts on one broker, which must answer.
+func (f brokerFlag) findOne(ctx context.Context) (*localBroker, error) {
+	brokers, err := f.findAll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if brokers = running(brokers); len(brokers) != 1 {
+		return nil, command.UsageError(fmt.Sprintf("%d brokers are running (%s); select one with"+
+			" --broker NAME or --pid PID", len(brokers), names(brokers)))
+	}
+	return brokers[0], brokers[0].err
+}
+
 // findLocal is find for the brokers on this machine.
 func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing, err error) {
 	all, err := f.candidates(ctx)

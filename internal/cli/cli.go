@@ -73,6 +73,9 @@ type grammar struct {
 	HandOver  handOverCommand  `cmd:"" help:"Move the queues of a stopped broker to one of its peers."`
 	Container containerCommand `cmd:"" help:"Run a broker as ActiveMQ's container image does."`
 
+	Backup  backupCommand  `cmd:"" help:"Write a backup of a running or a stopped broker."`
+	Restore restoreCommand `cmd:"" help:"Restore a backup into an empty store, or verify it."`
+
 	Sim simCommand `cmd:"" help:"Test a network under simulated faults, or run a script."`
 
 	Transactions transactionsCommand `cmd:"" help:"List or resolve prepared XA transactions."`

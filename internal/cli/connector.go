@@ -27,19 +27,11 @@ func (*connectorCommand) Help() string { return command.HelpTexts["connectorHelp
 
 // Run starts, stops, adds or removes a network connector of one broker.
 func (c *connectorCommand) Run(ctx context.Context, s *command.Streams) error {
-	brokers, err := c.findAll(ctx)
+	a, err := c.findOne(ctx)
 	if err != nil {
 		return err
 	}
-	if brokers = running(brokers); len(brokers) != 1 {
-		return command.UsageError(fmt.Sprintf("%d brokers are running (%s); select one with --broker"+
-			" NAME"+
-			" or --pid PID", len(brokers), names(brokers)))
-	}
-	a, what, which := brokers[0], c.Name, "network connector "+c.Name
-	if a.err != nil {
-		return a.err
-	}
+	what, which := c.Name, "network connector "+c.Name
 	if c.Action == manage.AddConnector {
 		which = "the network connector"
 		if what, err = c.element(s.In); err != nil {

@@ -119,6 +119,7 @@ func TestUntrustedNamesAreEscaped(t *testing.T) {
 		{"start", file + hostile}, {"start", "--" + hostile}, {"repair", file + hostile},
 		{"import", file + hostile},
 		{"hand-over", file + hostile}, {"container", "activemq", hostile},
+		{"backup", file + hostile + "b"}, {"restore", "--dry-run", file + hostile},
 		{hostile}, {"help", hostile}, {"demo", hostile}, {"version", hostile},
 	} {
 		out, code := play(t, args...)

@@ -2,6 +2,7 @@ package message
 
 import (
 	"encoding/binary"
+	"iter"
 	"math"
 	"math/bits"
 	"slices"
@@ -38,6 +39,17 @@ func (w *SequenceWindow) depth() int64 { return int64(w.Depth()) }
 func (w *SequenceWindow) Has(n int64) bool {
 	return n >= 0 && n <= w.high && w.high-n < w.depth() &&
 		w.bits[n%w.depth()/64]&(1<<(n%64)) != 0
+}
+
+// Used iterates over the used numbers, in ascending order.
+func (w *SequenceWindow) Used() iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		for below := w.high - w.low(); below >= 0; below-- {
+			if n := w.high - below; w.Has(n) && !yield(n) {
+				return
+			}
+		}
+	}
 }
 
 // Add records a non-negative number and reports whether it was already there.

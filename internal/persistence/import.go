@@ -16,6 +16,9 @@ func importKahaDB(ctx context.Context, p Params) error {
 	if err := importer.Tidy(p.Dir); err != nil {
 		return fmt.Errorf("store %s: cannot clean up after an interrupted import: %w", p.Dir, err)
 	}
+	if p.NoImport {
+		return nil
+	}
 	files, err := kahadb.Find(p.KahaDB)
 	if err != nil && !importer.HasStore(p.Dir) {
 		if files.HasStore() || p.KahaDB.Multi { // an import of a part would lose the rest

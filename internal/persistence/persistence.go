@@ -31,6 +31,7 @@ type Params struct {
 	// (deleteAllMessagesOnStartup) limits that to the scheduled messages.
 	KahaDB    kahadb.Source
 	DeleteAll bool
+	NoImport  bool // leave ActiveMQ's data alone, because a backup is read or restored
 
 	// OnWait reports that the broker waits as a slave. line names the store and its holder.
 	OnWait func(line string)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hopwire/internal/backup"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/config"
@@ -23,7 +24,7 @@ import (
 var ErrLeaseLost = store.ErrLeaseLost
 
 // metaBrokerID is the name of the store metadata that holds the broker's id.
-const metaBrokerID = "brokerId"
+const metaBrokerID = backup.MetaBrokerID
 
 // openStore opens the broker's store, waiting as a slave if necessary, and returns it with the
 // broker's id.
@@ -49,7 +50,7 @@ func (s *Setup) openStore(slave *slave, c *config.Broker, fatal func(error),
 	if c.Persistence.Memory {
 		return st, fresh, nil // it is empty, and keeps nothing for the next start
 	}
-	if c.DeleteAllMessagesOnStartup {
+	if err = s.checkRestored(st); err == nil && c.DeleteAllMessagesOnStartup {
 		err = deleteAll(st)
 	}
 	id := fresh

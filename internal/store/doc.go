@@ -25,6 +25,8 @@
 // the batches of many loop iterations into one sync, and posts the results back to the loop. An
 // Overlay adds the temp store's messages to the reads.
 //
+// A Snapshot is the content at one moment, which package backup reads while the broker goes on.
+//
 // Packages disk and mem implement Store. A new implementation can encode its values with package
 // record, and must pass the conformance suite in package storetest.
 package store

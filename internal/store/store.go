@@ -6,7 +6,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// DestID identifies a destination within a store. It is never reused.
+// DestID identifies a destination within a store. It is never reused, except that a restore starts
+// over after it has deleted and dropped all that an unfinished one had put.
 type DestID uint64
 
 // Seq is a message's position in its destination. It is never reused; 0 means none.
@@ -321,6 +322,7 @@ type Store interface {
 	// it. It includes references, but not the messages of topic logs or prepared branches.
 	Expired(after *ExpiredRef, before int64, limit int) ([]ExpiredRef, error)
 	JobReader
+	Snapshotter
 	// Space returns the store's size and free space. Any goroutine may call it at any time.
 	Space() Space
 	// Close closes the store. Everything that was applied is there when it is opened again.

@@ -178,6 +178,21 @@ unchanged.
 Exit codes: 0 repaired or undamaged, 1 cannot be repaired or too little disk space, 2 wrong file or
 user, 3 the broker is running.`,
 
+	"backupHelp": `The backup has everything that the store held at one moment, and the broker keeps
+running. To back up a stopped broker, name its configuration; default stands for that of hopwire
+start without a file. The backup is verified while it is written. A file appears only when it is
+complete, and only its owner can read it.
+
+Exit codes: 0 done, 1 failure or unreadable messages, 2 wrong file or user, 3 the broker is not
+running, or the store of the named configuration is in use.`,
+
+	"restoreHelp": `The configuration selects the store, which must be empty and not in use. It may be
+of another kind than the store that was backed up. A file is verified before the store is touched.
+No broker starts on a store whose restore was interrupted; run the command again.
+
+Exit codes: 0 done, 1 a damaged backup or a store that has data, 2 wrong file or user, 3 the store
+is in use.`,
+
 	"producerHelp": `Sends generated test messages, or the body given by --message or --payloadUrl.
 Standard input is read only with --stdin or --payloadUrl /dev/stdin.`,
 	"producerPersistent": "Send persistent messages (the default). Use --persistent=false for" +

@@ -47,6 +47,7 @@ func handleOperations(mux *http.ServeMux, subject operate.Subject) {
 		reply(w, struct{}{}, ops.RemoveJob(r.Context(), r.URL.Query().Get("id")))
 	})
 	handle("POST /messages", serveApply)
+	handle("POST /backup", serveBackup)
 }
 
 // applyLine is one line of the response to POST /messages. The last line has End set.

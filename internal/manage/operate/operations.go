@@ -4,6 +4,7 @@ package operate
 
 import (
 	"context"
+	"io"
 
 	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/inspect"
@@ -23,6 +24,8 @@ type Operations interface {
 	Changes
 	Tuning
 	Network
+	// Backup writes a backup of the store as it is now; see package backup.
+	Backup(ctx context.Context, w io.Writer) error
 	// Clients lists the connections, consumers and producers.
 	Clients(ctx context.Context) (*Clients, error)
 	// Jobs lists the first MaxJobs scheduled messages of the destinations that match a pattern, or of

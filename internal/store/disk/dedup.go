@@ -25,6 +25,11 @@ func (s *Store) Dedup(id store.DestID) (out store.DedupState, err error) {
 	defer s.releaseDB()
 	snap := s.db.NewSnapshot()
 	defer snap.Close()
+	return s.readDedupState(snap, id)
+}
+
+func (s *Store) readDedupState(snap *pebble.Snapshot, id store.DestID) (out store.DedupState,
+	err error) {
 	if err = noteDamage(&out, s.readPeers(snap, id, &out)); err != nil {
 		return out, err
 	}

@@ -110,6 +110,9 @@ func (p *pager) findExpirations(page []store.Stored) error {
 	p.s.mu.RLock()
 	low := p.s.expLow
 	p.s.mu.RUnlock()
+	if p.old {
+		low = minTime
+	}
 	return p.s.eachExpiration(p.snap, low, func(r store.ExpiredRef) {
 		if r.Dest != p.r.Dest {
 			return

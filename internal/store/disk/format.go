@@ -104,6 +104,13 @@ func initDirectory(fs vfs.FS, dir string) error {
 	return writeFormat(fs, dir, formatQueues)
 }
 
+// currentFormat returns the format of the directory. It waits for an Apply that is under way.
+func (s *Store) currentFormat() int {
+	s.applyMu.Lock()
+	defer s.applyMu.Unlock()
+	return s.format
+}
+
 // raiseFormat keeps older versions from opening the directory, before records that they would
 // misread are written. It runs on the writer goroutine.
 func (s *Store) raiseFormat(n int) error {

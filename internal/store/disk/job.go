@@ -112,15 +112,16 @@ func (s *Store) JobTotals() ([]store.JobTotal, error) {
 	return s.jobTotals()
 }
 
-func (s *Store) jobTotals() (out []store.JobTotal, err error) {
+func (s *Store) jobTotals() ([]store.JobTotal, error) {
+	return s.readJobTotals(s.db, s.currentFormat())
+}
+
+func (s *Store) readJobTotals(from pebble.Reader, format int) (out []store.JobTotal, err error) {
 	// A store without jobs must not fail here because of damage to the neighbouring keys.
-	s.applyMu.Lock()
-	format := s.format
-	s.applyMu.Unlock()
 	if format < formatJobs {
 		return nil, nil
 	}
-	it, err := s.db.NewIter(&pebble.IterOptions{
+	it, err := from.NewIter(&pebble.IterOptions{
 		LowerBound: []byte{keys.KindJobTotal}, UpperBound: []byte{keys.KindJobTotal + 1}})
 	if err != nil {
 		return nil, s.readError(err)
@@ -148,6 +149,11 @@ func (s *Store) Jobs(r store.JobRequest) (page store.JobPage, err error) {
 	defer s.releaseDB()
 	snap := s.db.NewSnapshot()
 	defer snap.Close()
+	return s.readJobPage(snap, r)
+}
+
+func (s *Store) readJobPage(snap *pebble.Snapshot, r store.JobRequest) (page store.JobPage,
+	err error) {
 	if r.ID != 0 {
 		_, err := s.readJob(snap, r.ID, &page)
 		if errors.Is(err, pebble.ErrNotFound) {

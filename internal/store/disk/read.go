@@ -72,9 +72,13 @@ func (s *Store) Headers() ([]store.Header, error) {
 	return s.headers()
 }
 
-func (s *Store) headers() (out []store.Header, err error) {
+func (s *Store) headers() ([]store.Header, error) {
 	snap := s.db.NewSnapshot()
 	defer snap.Close()
+	return s.readHeaders(snap)
+}
+
+func (s *Store) readHeaders(snap *pebble.Snapshot) (out []store.Header, err error) {
 	it, err := snap.NewIter(&pebble.IterOptions{
 		LowerBound: []byte{keys.KindHeader}, UpperBound: []byte{keys.KindHeader + 1}})
 	if err != nil {
@@ -152,10 +156,15 @@ func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 	defer snap.Close()
 	p := &pager{s: s, snap: snap, r: r}
 	if isLog {
-		if err := p.startAtHead(); err != nil {
+		if _, err := p.startAtHead(); err != nil {
 			return nil, err
 		}
 	}
+	return p.page(redeliveries)
+}
+
+// page reads the page. redeliveries says whether there may be redelivery records in its range.
+func (p *pager) page(redeliveries bool) ([]store.Stored, error) {
 	if err := p.open(redeliveries); err != nil {
 		return nil, err
 	}
@@ -170,6 +179,7 @@ func (s *Store) Page(r store.PageRequest) ([]store.Stored, error) {
 type pager struct {
 	s            *Store
 	snap         *pebble.Snapshot
+	old          bool // the snapshot may be older than the Store's state in memory
 	r            store.PageRequest
 	msgs         *pebble.Iterator
 	redeliveries *pebble.Iterator // nil if there are no more redelivery records

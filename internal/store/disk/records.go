@@ -35,14 +35,15 @@ func (s *Store) Records() (out []store.Record, err error) {
 		return nil, err
 	}
 	defer s.releaseDB()
+	return s.readRecords(s.db, s.currentFormat())
+}
+
+func (s *Store) readRecords(from pebble.Reader, format int) (out []store.Record, err error) {
 	// A store without records must not fail here because of damage to the neighbouring keys.
-	s.applyMu.Lock()
-	format := s.format
-	s.applyMu.Unlock()
 	if format < formatRecords {
 		return nil, nil
 	}
-	it, err := s.db.NewIter(&pebble.IterOptions{
+	it, err := from.NewIter(&pebble.IterOptions{
 		LowerBound: []byte{keys.KindRecord}, UpperBound: []byte{keys.KindRecord + 1}})
 	if err != nil {
 		return nil, s.readError(err)

@@ -58,6 +58,7 @@ type Store struct {
 	expLow    int64 // no stored message expires earlier, according to the last scan
 	putLow    int64 // the earliest expiration put since the last scan began
 	orphans   map[store.ExpiredRef]bool
+	snapshots map[*snapshot]bool // the open ones
 }
 
 // Open opens the store in o.Dir, and creates it if there is none. If the directory is in use, Open
@@ -73,8 +74,8 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	}
 	background, stopBackground := context.WithCancel(context.Background())
 	s := &Store{opts: o, stopBackground: stopBackground, jobs: make(chan func()),
-		failed: make(chan struct{}),
-		dests:  map[store.DestID]*destState{}, orphans: map[store.ExpiredRef]bool{}, expLow: minTime,
+		failed: make(chan struct{}), snapshots: map[*snapshot]bool{},
+		dests: map[store.DestID]*destState{}, orphans: map[store.ExpiredRef]bool{}, expLow: minTime,
 		putLow: maxTime, run: rungroup.New(context.Background()),
 		watch: rungroup.New(background)} // Close stops both groups
 	s.apply.s, s.reclaimer.released = s, []span{allSeqs}
@@ -247,6 +248,7 @@ func (s *Store) close() error {
 	s.run.Go("store close", func(context.Context) error {
 		s.use.Lock()
 		s.closed = true
+		s.closeSnapshots()
 		s.use.Unlock()
 		close(idle)
 		return nil

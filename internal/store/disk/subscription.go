@@ -157,17 +157,17 @@ func (p *pager) logIterator(source store.DestID) (*pebble.Iterator, error) {
 	return it, nil
 }
 
-// startAtHead starts a page of a topic log at the head that the snapshot has. Messages below the
-// head are deleted lazily and may still exist.
-func (p *pager) startAtHead() error {
+// startAtHead starts a page at the head that the snapshot has, and reports whether it has the
+// destination. Messages below the head of a topic log are deleted lazily and may still exist.
+func (p *pager) startAtHead() (exists bool, err error) {
 	rec, err := p.s.get(p.snap, keys.Dest(nil, keys.KindHeader, p.r.Dest))
 	if err != nil || rec == nil {
-		return err
+		return false, err
 	}
 	h, err := record.DecodeHeader(p.r.Dest, rec)
 	if err != nil {
-		return p.s.corrupt(fmt.Sprintf("destination %d", p.r.Dest), err)
+		return false, p.s.corrupt(fmt.Sprintf("destination %d", p.r.Dest), err)
 	}
 	p.r.From = max(p.r.From, h.Head)
-	return nil
+	return true, nil
 }

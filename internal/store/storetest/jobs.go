@@ -52,7 +52,7 @@ func (m *jobModel) batch() *store.Batch {
 // time returns one of a few times, so that jobs often have the same.
 func (m *jobModel) time() int64 { return m.r.Int64N(6) << (20 * m.r.IntN(3)) }
 
-func (m *jobModel) verify(t *rapid.T, s store.Store) {
+func (m *jobModel) verify(t *rapid.T, s store.JobReader) {
 	slices.SortFunc(m.jobs, func(a, b *store.Job) int { return a.Compare(b.JobKey) })
 	totals, err := s.JobTotals()
 	if err != nil {
@@ -85,7 +85,7 @@ func (m *jobModel) verify(t *rapid.T, s store.Store) {
 	m.verifyPage(t, s, store.JobRequest{ID: 1 + store.JobID(m.r.IntN(int(m.lastID)+1))})
 }
 
-func (m *jobModel) verifyPage(t *rapid.T, s store.Store, r store.JobRequest) {
+func (m *jobModel) verifyPage(t *rapid.T, s store.JobReader, r store.JobRequest) {
 	var want []*store.Job
 	var next store.JobKey
 	var bytes int64

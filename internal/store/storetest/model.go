@@ -194,6 +194,14 @@ func (m *model) expired(before int64) []store.ExpiredRef {
 
 // verify compares the result of every read with the model.
 func (m *model) verify(s store.Store, r *rand.Rand) error {
+	if err := m.verifyContent(s, r); err != nil {
+		return err
+	}
+	return m.verifyExpired(s, r)
+}
+
+// verifyContent is the part of verify that applies to a snapshot too.
+func (m *model) verifyContent(s content, r *rand.Rand) error {
 	if err := m.verifyHeaders(s); err != nil {
 		return err
 	}
@@ -221,7 +229,7 @@ func (m *model) verify(s store.Store, r *rand.Rand) error {
 	if got != nil {
 		return fmt.Errorf("what was never put is %q", got)
 	}
-	return m.verifyExpired(s, r)
+	return nil
 }
 
 func (m *model) verifyExpired(s store.Store, r *rand.Rand) error {
@@ -247,7 +255,7 @@ func (m *model) verifyExpired(s store.Store, r *rand.Rand) error {
 	return nil
 }
 
-func (m *model) verifyHeaders(s store.Store) error {
+func (m *model) verifyHeaders(s content) error {
 	got, err := s.Headers()
 	if err != nil {
 		return err
@@ -276,7 +284,7 @@ func sameHeader(a, b store.Header) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-func (m *model) verifyDest(s store.Store, r *rand.Rand, id store.DestID) error {
+func (m *model) verifyDest(s content, r *rand.Rand, id store.DestID) error {
 	q := store.PageRequest{Dest: id, To: ^store.Seq(0)}
 	stored := m.stored(id)
 	for {

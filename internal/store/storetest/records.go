@@ -28,7 +28,7 @@ func recordOp(r *rand.Rand) store.Op {
 	return op
 }
 
-func (m *model) verifyRecords(s store.Store) error {
+func (m *model) verifyRecords(s content) error {
 	all, err := s.Records()
 	if err != nil || len(all) != len(m.keyed) {
 		return fmt.Errorf("there are %d records, want %d: %w", len(all), len(m.keyed), err)

@@ -71,6 +71,12 @@ func Run(t *testing.T, fresh func() World) {
 	t.Run("producer windows survive a restart", func(t *testing.T) {
 		windowsSurviveReopen(t, fresh())
 	})
+	t.Run("a snapshot does not change with the store", func(t *testing.T) {
+		rapid.Check(t, func(t *rapid.T) { snapshotsStayTheSame(t, fresh()) })
+	})
+	t.Run("a store closes although a snapshot is open", func(t *testing.T) {
+		storeClosesBesideSnapshot(t, open(t, fresh()))
+	})
 }
 
 // RunVolatile checks the part of the contract that applies to a store whose content is lost when it
