@@ -62,6 +62,7 @@ type Selector struct {
 	ids      []string
 	warnings []string
 	wild     bool
+	terms    []term // for an Index
 }
 
 // SyntaxError describes an invalid selector. Clients receive it as an InvalidSelectorException.
@@ -103,7 +104,7 @@ func Parse(text string) (*Selector, error) {
 	}
 	slices.Sort(p.ids)
 	return &Selector{text: text, root: root, ids: slices.Compact(p.ids), warnings: p.warnings,
-		wild: p.wild}, nil
+		wild: p.wild, terms: termsOf(root)}, nil
 }
 
 // Matches reports whether m is selected. A nil selector selects everything.

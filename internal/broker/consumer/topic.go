@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
+	"hopwire/internal/selector"
 )
 
 // Backlog implements dest.Subscriber.
@@ -22,6 +23,11 @@ func (c *Consumer) Publish(topic *dest.Destination, m *message.Message) bool {
 		return false
 	}
 	return c.offer(dest.BacklogItem{Dest: topic, Name: topic.Name, Message: m})
+}
+
+// TopicSelector implements dest.Consumer.
+func (c *Consumer) TopicSelector() (s *selector.Selector, durable bool) {
+	return c.selector, c.durable != nil
 }
 
 // PublishAdvisory offers a message of an advisory topic.

@@ -48,6 +48,7 @@ type Destination struct {
 	spilled          spilled
 	attached         []any // see Attachment
 
+	bySelector     *selectorIndex   // nil until a message needs it
 	fanOut         *fanOut          // nil unless it is a virtual destination
 	fedByPeer      bool             // a virtual topic has given it a copy of a peer's message
 	warnedFed      bool             // see warnFedTwice
@@ -104,7 +105,7 @@ func (d *Destination) AddConsumer(c Consumer, durable bool) bool {
 		return false
 	}
 	d.MarkUsed()
-	d.Consumers = append(d.Consumers, c)
+	d.Consumers, d.bySelector = append(d.Consumers, c), nil
 	if durable {
 		d.durableConsumers++
 	}
@@ -114,6 +115,7 @@ func (d *Destination) AddConsumer(c Consumer, durable bool) bool {
 // RemoveConsumer undoes AddConsumer.
 func (d *Destination) RemoveConsumer(c Consumer, durable bool) {
 	d.MarkUsed()
+	d.bySelector = nil
 	n := len(d.Consumers)
 	if lists.Remove(&d.Consumers, c); durable && len(d.Consumers) < n {
 		d.durableConsumers--

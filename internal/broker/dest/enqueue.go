@@ -74,10 +74,7 @@ func (d *Destination) publish(m *message.Message) {
 	d.countEnqueued(m.Size())
 	r.rt.Counts.Enqueued++
 	m = d.keepForRecovery(m)
-	taken := len(d.Bridges) > 0
-	for _, c := range d.dispatchOrder() {
-		taken = c.Publish(d, m) || taken
-	}
+	taken := d.offerToConsumers(m) || len(d.Bridges) > 0
 	if len(d.Shares) > 0 && len(d.Bridges) > 0 {
 		r.hooks.Router.PublishToPeers(d, m)
 	} else {

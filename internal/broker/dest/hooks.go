@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
+	"hopwire/internal/selector"
 )
 
 // Hooks are the calls from destinations to the packages above them.
@@ -81,6 +82,9 @@ type Consumer interface {
 	// Publish offers a topic message and reports whether the consumer takes it. The consumer of a
 	// durable subscription takes none, because it reads from the subscription's queue.
 	Publish(topic *Destination, m *message.Message) bool
+	// TopicSelector returns the selector, which never changes, and whether the consumer is a durable
+	// subscription's.
+	TopicSelector() (s *selector.Selector, durable bool)
 	// Missed reports whether the consumer subscribed too late for a topic message that arrived at
 	// that broker sequence, and has not recovered it since.
 	Missed(id message.MessageID, sequence int64) bool

@@ -1,0 +1,66 @@
+package selector_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"hopwire/internal/selector"
+)
+
+type properties map[string]any
+
+func (p properties) Field(name string) any { return p[name] }
+
+func parseAll(t interface{ Fatal(...any) }, texts []string) (all []*selector.Selector) {
+	for _, text := range texts {
+		s, err := selector.Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+func TestTheIndexLeavesOutNoSelectorThatMatches(t *testing.T) {
+	clause := rapid.SampledFrom([]string{"a = 'x'", "'y' = a", "b = ''", "b = '1'", "b = 1",
+		"a <> 'x'", "a IN ('x', 'y')", "b NOT IN ('x')", "NOT (a = 'x')", "a = b", "a IS NULL",
+		"c = 'x'", "(a = 'x' OR b = 'y')", "(a = 'y' AND c = 'x')", "a + 'x' = 'xx'"})
+	text := rapid.Custom(func(t *rapid.T) string {
+		form := rapid.SampledFrom([]string{"%[1]s", "%s AND %s", "%s OR %s", "NOT (%s AND %s)",
+			"convert_string_expressions:%[1]s"}).Draw(t, "form")
+		return fmt.Sprintf(form, clause.Draw(t, "first"), clause.Draw(t, "second"))
+	})
+	value := rapid.SampledFrom([]any{nil, "x", "y", "", "1", int32(1), true})
+	rapid.Check(t, func(t *rapid.T) {
+		all := append(parseAll(t, rapid.SliceOfN(text, 0, 30).Draw(t, "selectors")), nil)
+		index := selector.NewIndex(all)
+		for range 5 {
+			m := properties{"a": value.Draw(t, "a"), "b": value.Draw(t, "b"), "c": value.Draw(t, "c")}
+			got := index.Candidates(m)
+			if !slices.IsSorted(got) || len(slices.Compact(slices.Clone(got))) != len(got) {
+				t.Fatalf("candidates %v", got)
+			}
+			for i, s := range all {
+				if s.Matches(m) && !slices.Contains(got, i) {
+					t.Fatalf("%q matches %v and is no candidate", s.Text(), m)
+				}
+			}
+		}
+	})
+}
+
+func TestTheIndexUsesTheFieldThatSeparatesBest(t *testing.T) {
+	texts := []string{"size > 5"}
+	for i := range 100 {
+		texts = append(texts, fmt.Sprintf("kind = 'order' AND shop IN ('s%d', 'all')", i+1))
+	}
+	index := selector.NewIndex(parseAll(t, texts))
+	got := index.Candidates(properties{"kind": "order", "shop": "s7"})
+	if !slices.Equal(got, []int{0, 7}) {
+		t.Errorf("candidates %v, want 0 and 7", got)
+	}
+}
