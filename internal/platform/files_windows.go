@@ -16,7 +16,9 @@ func PrivateAccess() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return "D:P(A;OICI;GA;;;SY)(A;OICI;GA;;;BA)(A;OICI;GA;;;" + self.User.Sid.String() + ")", nil
+	// The owner is named, because the default one may be a group.
+	user := self.User.Sid.String()
+	return "O:" + user + "D:P(A;OICI;GA;;;SY)(A;OICI;GA;;;BA)(A;OICI;GA;;;" + user + ")", nil
 }
 
 // createPrivately calls create with a path and the attributes of PrivateAccess.
