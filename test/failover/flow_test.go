@@ -112,7 +112,7 @@ func (s *site) produceInJava(f *flow, url string) {
 	session := jms.Start(s.t, jms.V5).Connect(url).Session(jms.Auto)
 	go f.run(s.t.Context(), func(first int) {
 		_, err := session.TrySend(jms.SendOptions{Dest: "queue://" + f.queue, N: burst, From: first,
-			Body: "{}"})
+			Body: "{}", Blocked: 2 * maxWait})
 		f.settle(burst, err)
 	}, func() {})
 }

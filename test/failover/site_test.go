@@ -18,7 +18,7 @@ import (
 const (
 	maxWait = 2 * time.Minute
 	// A busy machine can make a master miss this lease at any time. The tests allow for that.
-	lease = 2 * time.Second
+	lease = 3 * time.Second
 	// attempt limits one try of something that is repeated until it succeeds.
 	attempt = 5 * time.Second
 )

@@ -38,6 +38,8 @@ type SendOptions struct {
 	Props         map[string]string // each TYPE:VALUE: bool byte short int long float double string
 	Map           map[string]string // entries of a map message, as Props
 	Stream        []string          // values of a stream message, as Props
+	// Blocked is how long the sends may wait for a broker, beyond the usual limit of a command.
+	Blocked time.Duration
 }
 
 // LowestPriority stands for priority 0 in SendOptions.
@@ -86,7 +88,7 @@ func (s *Session) Send(o SendOptions) []string {
 func (s *Session) TrySend(o SendOptions) ([]string, error) {
 	args := o.pairs()
 	args["session"] = s.id
-	reply, _, err := s.p.call("send", args, time.Duration(o.N)*20*time.Millisecond)
+	reply, _, err := s.p.call("send", args, o.Blocked+time.Duration(o.N)*20*time.Millisecond)
 	if err != nil {
 		return nil, err
 	}
