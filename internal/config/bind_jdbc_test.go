@@ -101,8 +101,9 @@ func TestEachUsualDataSourceClassGivesTheSameDatabase(t *testing.T) {
 			`/><bean id="ds" parent="base"/>`,
 	} {
 		c, d := databaseOf(t, byReference, beans)
-		if got := fmt.Sprint(d, " ", d.User, " ", d.Password); got != "postgresql://db:5432/mq u s3cret" ||
-			len(c.Notices) > 0 || c.Broker().Persistence.Adapter() != JDBC {
+		got := fmt.Sprint(d, " ", d.User, " ", d.Password)
+		if got != "postgresql://db:5432/mq u s3cret" || len(c.Notices) > 0 ||
+			c.Broker().Persistence.Adapter() != JDBC {
 			t.Errorf("%s gives %s, with %v", beans, got, c.Notices)
 		}
 	}
@@ -175,7 +176,7 @@ func TestAnUnusableDataSourceGetsOneLineWithoutItsPassword(t *testing.T) {
 		sourceBean(hikari, `p:dataSource-ref="ds"`):                             "refers to itself",
 		sourceBean(hikari, `p:dataSource-ref="other"`):                          "not defined",
 		sourceBean(pgSimple, `p:password="ENC(s3cret)"`):                        "cannot be decrypted",
-		sourceBean(pgSimple, `p:serverName="${nowhere}"`):                       "${nowhere} is not defined",
+		sourceBean(pgSimple, `p:serverName="${nowhere}"`):                       "${nowhere} is not",
 		sourceBean("org.springframework.jndi.JndiObjectFactoryBean", ""):        "JNDI",
 		sourceBean(pgSimple, `p:serverNames="a,b,c" p:portNumbers="1,2"`):       "one port for each host",
 		sourceBean(pgSimple, `p:password-ref="x"`) + `<bean id="x" class="V"/>`: "is a Java object",

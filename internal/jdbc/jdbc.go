@@ -73,7 +73,8 @@ func ConnConfig(d *config.Database) (*pgx.ConnConfig, error) {
 
 // encryptions returns the ways to connect to one host, in order; nil is plain text.
 func encryptions(t datasource.TLS, keys *keystore.Context, host string) []*tls.Config {
-	c := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, NextProtos: []string{"postgresql"},
+	c := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12,
+		NextProtos:         []string{"postgresql"},
 		InsecureSkipVerify: true} // VerifyConnection applies Java's rules instead
 	// A tlsconfig.Handshake serves one connection, and this configuration serves all.
 	handshake := func() *tls.Config {

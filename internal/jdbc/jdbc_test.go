@@ -62,7 +62,8 @@ func TestConnectionsAreMadeAsPgjdbcMakesThem(t *testing.T) {
 	ca := certs.NewCA(t, "CA")
 	own, client := ca.Issue("CN=db", certs.Hosts("localhost")), ca.Issue("CN=hub")
 	root := certs.File(t, "root.crt", ca.CertificatePEM())
-	server := postgres.Start(t, "ssl=on", "ssl_ca_file="+root, "ssl_key_file="+private(t, own.KeyPEM()),
+	server := postgres.Start(t, "ssl=on", "ssl_ca_file="+root,
+		"ssl_key_file="+private(t, own.KeyPEM()),
 		"ssl_cert_file="+certs.File(t, "db.crt", own.CertificatePEM()))
 	der, err := x509.MarshalPKCS8PrivateKey(client.Key)
 	if err != nil {

@@ -54,7 +54,8 @@ var jdbcElements = []*Element{
 			"this broker's name in the lease. By default the brokerName"),
 		attr("maxAllowableDiffFromDBTime", Millis, "", NoEffect, "the database's clock decides"),
 		attr("handleStartException", Bool, "", NoEffect, "")),
-	locker("database-locker", "a lock in the database. Hopwire uses a lease in its place", lockAsLease),
+	locker("database-locker", "a lock in the database. Hopwire uses a lease in its place",
+		lockAsLease),
 	locker("transact-database-locker", "the same as database-locker", lockAsLease),
 }
 

@@ -19,7 +19,7 @@ import (
 type Files struct {
 	KeyStore, KeyStorePassword string
 	KeyPassword                string // of the keys; the default is KeyStorePassword
-	KeyFile                    string // the private key in PEM or PKCS#8, if KeyStore has only certificates
+	KeyFile                    string // the key in PEM or DER, if KeyStore has only certificates
 
 	TrustStore, TrustStorePassword string
 	CRL                            string
