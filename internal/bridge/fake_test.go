@@ -157,7 +157,7 @@ func (h *fakeLocal) Describe(id message.ConsumerID, b network.RemoteDemand) {
 	h.subs[id].RemoteDemand = b
 }
 
-func (h *fakeLocal) Capacity(network.Peer, string, func(string)) bool { return false }
+func (h *fakeLocal) Control(network.Peer, string, func(string)) bool { return false }
 
 func (h *fakeLocal) BestRouteOnly(message.Destination) bool { return false }
 

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/message"
 )
 
-// BalanceLevel is the protocol level from which brokers answer a CapacityQuery.
+// BalanceLevel is the protocol level from which brokers answer a CapacityQuery and a SkipQuery.
 const BalanceLevel = 3
 
 // Limits of the numbers in a CapacityReport and of RemoteDemand.Prefetch. Larger values are cut.
@@ -17,9 +17,9 @@ const (
 )
 
 const (
-	capacityPrefix = controlPrefix + "3 "
-	queryFormat    = capacityPrefix + "capacity? %d %d %q %q"
-	reportFormat   = capacityPrefix + "capacity %d %d %d"
+	level3Prefix = controlPrefix + "3 "
+	queryFormat  = level3Prefix + "capacity? %d %d %q %q"
+	reportFormat = level3Prefix + "capacity %d %d %d"
 )
 
 // CapacityQuery asks how many more messages the consumers of a queue on one broker can work off.
@@ -58,8 +58,9 @@ func (r CapacityReport) Encode() string {
 	return fmt.Sprintf(reportFormat, r.ID, r.Room, r.PerHour)
 }
 
-// IsCapacity reports whether the text of a ControlCommand is meant as a query or a report.
-func IsCapacity(text string) bool { return strings.HasPrefix(text, capacityPrefix) }
+// IsLevel3 reports whether the text of a ControlCommand is meant as a CapacityQuery, a SkipQuery or
+// an answer to one.
+func IsLevel3(text string) bool { return strings.HasPrefix(text, level3Prefix) }
 
 // ParseCapacityQuery decodes a query, and reports whether text is a valid one.
 func ParseCapacityQuery(text string) (q CapacityQuery, ok bool) {
@@ -77,7 +78,7 @@ func ParseCapacityReport(text string) (r CapacityReport, ok bool) {
 // Balancer is an optional interface of a Sink, for subscriptions with RemoteDemand.Prefetch.
 type Balancer interface {
 	// SendCapacityQuery sends a query to the peer, behind the messages delivered so far. The report
-	// comes back through bridge.Local.Capacity, unless the link ends first.
+	// comes back through bridge.Local.Control, unless the link ends first.
 	SendCapacityQuery(q CapacityQuery)
 	// OpenWindow ends the slow start of the subscription's window, during which it would lose its
 	// turns to other consumers.

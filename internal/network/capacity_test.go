@@ -16,13 +16,29 @@ func TestCapacityCommandsSurviveEncoding(t *testing.T) {
 func TestInvalidCapacityCommandsAreRefusedAndLargeNumbersCut(t *testing.T) {
 	for _, text := range []string{"", "capacity", "capacity 1 2", "capacity 1 2 -3", "capacity x 2 3",
 		"capacity 1 99999999999999999999 3", `capacity? 1 -1 "b" "q"`, `capacity? 1 0 "b" "q`} {
-		_, query := ParseCapacityQuery(capacityPrefix + text)
-		if _, report := ParseCapacityReport(capacityPrefix + text); query || report {
+		_, query := ParseCapacityQuery(level3Prefix + text)
+		if _, report := ParseCapacityReport(level3Prefix + text); query || report {
 			t.Errorf("%q is accepted", text)
 		}
 	}
 	r, _ := ParseCapacityReport(CapacityReport{Room: -1 << 30, PerHour: 1 << 62}.Encode())
 	if r.Room != -MaxRoom || r.PerHour != MaxPerHour {
 		t.Errorf("got %+v", r)
+	}
+}
+
+func TestSkipCommandsSurviveEncoding(t *testing.T) {
+	q := SkipQuery{ID: 7, Topics: []string{"a\nb", "ü"}}
+	if got, ok := ParseSkipQuery(q.Encode()); !ok || got.Encode() != q.Encode() {
+		t.Errorf("%s became %+v", q.Encode(), got)
+	}
+	if got, ok := ParseSkipAnswer("hopwire/3 skip 7 later"); !ok || got != (SkipAnswer{7, SkipLater}) {
+		t.Errorf("got %+v", got)
+	}
+	for _, text := range []string{"skip 7", "skip 7 maybe", "skip? 7", "skip? 7\nbare"} {
+		_, query := ParseSkipQuery(level3Prefix + text)
+		if _, answer := ParseSkipAnswer(level3Prefix + text); query || answer {
+			t.Errorf("%q is accepted", text)
+		}
 	}
 }

@@ -89,6 +89,8 @@ type DurableMetadata struct {
 	Unaddressed uint64 `json:"unaddressed,omitempty"`
 	// Closed means that the subscription takes no new messages and is removed when it is empty.
 	Closed bool `json:"closed,omitempty"`
+	// Selective means that all subscribers had selectors, so a new link waits to learn them.
+	Selective bool `json:"selective,omitempty"`
 	// Heir is the client id of the adopting bridge.
 	Heir string `json:"heir,omitempty"`
 }

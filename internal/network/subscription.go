@@ -131,6 +131,7 @@ const (
 	Redelivered                   // it may have arrived: put it back, redelivery count raised
 	InDoubt                       // it may have arrived: hold it until the peer answers a query
 	Poisoned                      // it cannot be forwarded: dead-letter it
+	Skipped                       // no subscriber selects it: remove it from its network durable
 )
 
 // Peer identifies the broker that forwarded a message.

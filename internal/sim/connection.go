@@ -213,7 +213,8 @@ func (s *session) receive(cmd message.Command) {
 				return
 			}
 		case *message.ControlCommand:
-			if t, err := network.ParseControl(c.Command); err == nil && t.Kind != network.Ask {
+			t, err := network.ParseControl(c.Command)
+			if err == nil && t.Kind != network.Ask || network.IsLevel3(c.Command) {
 				s.acceptor.Receive(c)
 				return
 			}

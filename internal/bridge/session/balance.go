@@ -33,12 +33,14 @@ func (d *demandSub) widenWindow(n int) {
 	}
 }
 
-// onCapacity passes on a capacity query or report, and reports whether text is one.
-func (s *Session) onCapacity(text string) bool {
-	if s.hello.HopwireLevel < network.BalanceLevel || !network.IsCapacity(text) {
+// onLevel3 handles a command of protocol level 3, and reports whether text is one.
+func (s *Session) onLevel3(text string) bool {
+	if s.hello.HopwireLevel < network.BalanceLevel || !network.IsLevel3(text) {
 		return false
 	}
-	if !s.group.local.Capacity(s.peerIdentity(), text, s.sendText) {
+	if a, ok := network.ParseSkipAnswer(text); ok {
+		s.onSkipAnswer(a)
+	} else if !s.group.local.Control(s.peerIdentity(), text, s.sendText) {
 		s.reportInvalid("the peer sent the invalid control command %.60q", text)
 	}
 	return true

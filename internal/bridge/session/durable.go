@@ -31,6 +31,7 @@ type durableState struct {
 	routes        []network.DurableRoute // as in the metadata
 	relays        bool                   // as in the metadata
 	ownVirtual    bool                   // as in the metadata
+	selective     bool                   // as in the metadata
 }
 
 // sessionDurables is a session's state for all of its network durables.
@@ -76,7 +77,7 @@ func (s *Session) restore(p *network.NetworkDurable) *demandSub {
 	d := s.table.DurableFor(p.Topic)
 	s.ensureDurable(d)
 	d.stored.relays = d.stored.relays || p.Relays || !p.Direct()
-	d.stored.ownVirtual = p.Ruled
+	d.stored.ownVirtual, d.stored.selective = p.Ruled, p.Selective
 	if p.Closed && len(d.Members) == 0 {
 		s.closeDurable(d)
 	}
@@ -132,6 +133,9 @@ func (s *Session) removePlaceholder(d *demandSub) (empty []*demandSub) {
 	p := d.stored
 	if p.hasPlaceholder() {
 		empty = s.table.Remove(p.placeholder)
+		if p.selective && d.State == demand.Active {
+			s.group.local.Ready(d.id) // see awaitsSelectors
+		}
 	}
 	p.placeholder, p.remembered = message.ConsumerID{}, nil
 	return empty
@@ -157,7 +161,10 @@ func (s *Session) metadata(d *demandSub) network.DurableMetadata {
 	p := d.stored
 	p.relays = p.relays || len(d.path) > 0 || len(d.Paths) > 1
 	p.ownVirtual = d.OwnVirtual() || p.ownVirtual && p.hasPlaceholder()
-	t.Closed, t.Routed = p.closed, s.table.Routed
+	if !p.hasPlaceholder() {
+		p.selective = d.mayFilter() && d.Selectors.Len() > 0 && !d.Selectors.Has("")
+	}
+	t.Closed, t.Routed, t.Selective = p.closed, s.table.Routed, p.selective
 	t.Ways, t.Relays, t.Ruled = p.routes, p.relays, p.ownVirtual
 	for _, x := range s.table.Rules.Excluded {
 		if policy.Overlap(x, d.Dest) {
@@ -298,8 +305,8 @@ func (s *Session) removeEmptyDurables() {
 	}
 }
 
-// decideDurable is Decide for a message in a network durable, which can wait. Selectors are left to
-// the peer, because those of offline subscribers are not always known.
+// decideDurable is Decide for a message in a network durable, which can wait. Selectors are
+// applied later (durable_selector.go).
 func (d *demandSub) decideDurable(c network.Candidate) message.Decision {
 	s, m := d.session, c.Message()
 	if r := s.table.Rules.Refuses(m.Destination); r != "" {

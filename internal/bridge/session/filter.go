@@ -38,10 +38,13 @@ func (d *demandSub) Gate(now time.Duration) message.Decision {
 	case d.session.stopping:
 		return gateClosed(message.BridgeDown)
 	case d.window < int(d.session.opts.PrefetchSize) && d.inFlight >= d.window,
-		d.session.reclaim.pauses(d.Dest):
+		d.session.reclaim.pauses(d.Dest), d.skipping.bytes >= maxSkippedBytes:
 		return gateClosed(message.RemoteWindowFull)
 	case !d.session.link.Room():
 		return gateClosed(message.LinkFull)
+	}
+	if v, waits := d.awaitsSelectors(now); waits {
+		return v
 	}
 	if d.Dest.IsPattern() {
 		return message.Decision{} // each destination has its own rate limit

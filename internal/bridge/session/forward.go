@@ -33,6 +33,9 @@ func (d *demandSub) Deliver(x network.Delivery) (more bool) {
 	}
 	m := s.outgoing(x)
 	d.setTargets(m)
+	if d.mayFilter() && !d.isSelected(m) {
+		return d.holdBack(x.Ref, m)
+	}
 	// Advisories are recognised by destination, because any client can set JMSType to "Advisory".
 	ask := !m.Destination.IsAdvisory() && (m.Persistent || s.opts.AlwaysSyncSend ||
 		!s.loginConfirmed || !d.accepted && !d.Dest.IsPattern())

@@ -47,9 +47,9 @@ type Local interface {
 	// have received an unknown message before this broker was killed.
 	Known(from network.Asker, links []message.ConnectionID, keys []network.InDoubtKey,
 		done func(known []bool, seen bool))
-	// Capacity handles a peer's network.CapacityQuery, which it answers through reply, or its
-	// network.CapacityReport. It reports whether text is valid.
-	Capacity(from network.Peer, text string, reply func(text string)) (valid bool)
+	// Control handles a peer's network.CapacityQuery or network.SkipQuery, which it answers through
+	// reply, or its network.CapacityReport. It reports whether text is valid.
+	Control(from network.Peer, text string, reply func(text string)) (valid bool)
 	// BestRouteOnly reports whether the destination's policy lets only one bridge forward to each
 	// consumer (priorityNetworkDispatchPolicy).
 	BestRouteOnly(d message.Destination) bool

@@ -102,6 +102,9 @@ type Session struct {
 	clock        peerClock
 	resolution   resolution
 	reclaim      reclaim
+
+	skipQueries   map[uint64]*demandSub // unanswered, by id
+	lastSkipQuery uint64
 }
 
 // Config holds the arguments of New.
@@ -124,7 +127,8 @@ func New(g *Group, c Config) *Session {
 	s := &Session{group: g, opts: o, link: c.Link, hello: c.Hello, uri: c.URI, counters: c.Counters,
 		onPhase: c.OnPhase, onEnd: c.OnEnd, duplex: o.Duplex, principal: o.As,
 		self: g.local.Info(), began: g.env.Mono(),
-		pending: map[int32]pending{}, suspended: suspensions{}, unsendable: unsendable{}}
+		pending: map[int32]pending{}, suspended: suspensions{}, unsendable: unsendable{},
+		skipQueries: map[uint64]*demandSub{}}
 	c.Link.OnRoom(s.resumeAll)
 	s.table = demand.NewTable(demand.Config{Options: o, Self: s.self.ID,
 		Routed:        o.Routes() && c.Hello.HopwireLevel > 0,

@@ -38,6 +38,7 @@ type demandSub struct {
 	rates       rates
 	taken       int64
 	drainTimer  loop.Timer
+	skipping    skipping
 
 	route    *route        // that it is a candidate for; nil on a link without routing
 	stored   *durableState // nil unless it has a network durable
@@ -54,7 +55,7 @@ type refusal struct {
 }
 
 // settlements holds finished deliveries, indexed by network.Settlement.
-type settlements [network.Poisoned + 1][]message.EntryRef
+type settlements [network.Skipped + 1][]message.EntryRef
 
 // pathIsStale reports whether the path of an active subscription is no longer that of a nearest
 // member. A stale path would let demand outlive its consumers: in a ring, conduits would keep each
@@ -322,7 +323,7 @@ func (d *demandSub) stopDrain() {
 
 func (s *Session) unsubscribe(d *demandSub) {
 	d.stopDrain()
-	d.State = demand.Gone
+	d.State, d.skipping = demand.Gone, skipping{} // the broker takes back what was held
 	d.routeChanged()
 	s.group.local.Unsubscribe(d.id)
 	s.group.reconsider(d.Dest)

@@ -79,6 +79,13 @@ func (p *Publisher) RemoveBridge(b Bridge) { lists.Remove(&p.subs.bridges, b) }
 // Bridges returns the subscribed bridges.
 func (p *Publisher) Bridges() []Bridge { return p.subs.bridges }
 
+// Backlogged reports whether advisories wait to be sent to a Hopwire peer's bridge.
+func (p *Publisher) Backlogged(peer message.BrokerID) bool {
+	return slices.ContainsFunc(p.subs.hopwire, func(c *consumer.Consumer) bool {
+		return c.Conn().Peer.ID == peer && c.Stats().Pending > 0
+	})
+}
+
 // Consumers returns the consumers that receive an advisory topic, each once.
 func (p *Publisher) Consumers(topic message.Destination) []*consumer.Consumer {
 	s := &p.subs

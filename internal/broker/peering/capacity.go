@@ -63,11 +63,7 @@ func (s *share) ask(hops int, done func(r network.CapacityReport, answered bool)
 	via.Sink.(network.Balancer).SendCapacityQuery(q)
 }
 
-// Capacity implements bridge.Local.
-func (p *Peering) Capacity(from network.Peer, text string, reply func(text string)) (valid bool) {
-	return p.onCapacity(from.ID, p.ingress.BridgeRights(from.As, from.ID), text, reply)
-}
-
+// onCapacity handles a query or a report, and reports whether text is a valid one.
 func (p *Peering) onCapacity(peer message.BrokerID, rights *access.Rights, text string,
 	reply func(text string)) (valid bool) {
 	if r, ok := network.ParseCapacityReport(text); ok {

@@ -135,7 +135,7 @@ func (b *Inbound) syncDurables() {
 func (b *Inbound) Control(cmd *message.ControlCommand) {
 	p, c := b.p, b.conn
 	if !c.IsHopwire() || !c.Opened || !network.IsControl(cmd.Command) || b.onSurvey(cmd.Command) ||
-		b.onCapacity(cmd.Command) {
+		b.onLevel3(cmd.Command) {
 		return
 	}
 	if cmd.Command == network.TimeRequest {
@@ -170,13 +170,13 @@ func (b *Inbound) Control(cmd *message.ControlCommand) {
 	}
 }
 
-// onCapacity handles a valid capacity query or report, and reports whether text is one.
-func (b *Inbound) onCapacity(text string) bool {
+// onLevel3 handles a valid command of protocol level 3, and reports whether text is one.
+func (b *Inbound) onLevel3(text string) bool {
 	c := b.conn
-	return c.Remote.HopwireLevel >= network.BalanceLevel && network.IsCapacity(text) &&
-		b.p.onCapacity(c.Peer.ID, c.Rights, text, func(report string) {
+	return c.Remote.HopwireLevel >= network.BalanceLevel && network.IsLevel3(text) &&
+		b.p.onLevel3(c.Peer.ID, c.Rights, text, func(answer string) {
 			if c.Opened {
-				c.Out.Send(&message.ControlCommand{Command: report})
+				c.Out.Send(&message.ControlCommand{Command: answer})
 			}
 		})
 }

@@ -191,7 +191,7 @@ func (p *Peering) Settle(id message.ConsumerID, refs []message.EntryRef, how net
 
 func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.Settlement) {
 	n.inFlight--
-	if how != network.Acked && n.p.rt.Trace.Wants(e.Message) {
+	if how != network.Acked && how != network.Skipped && n.p.rt.Trace.Wants(e.Message) {
 		s := trace.Step{Kind: trace.Returned, Dest: d.Name}
 		if how == network.InDoubt {
 			s.Reason = message.InDoubt
@@ -201,6 +201,10 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 	switch how {
 	case network.Acked:
 		n.p.removeForwarded(d, e)
+	case network.Skipped:
+		d.Trace(trace.Dropped, message.SelectorNoMatch, e.Message)
+		d.Reasons[message.SelectorNoMatch]++
+		d.Consume(e)
 	case network.Returned:
 		d.Queue.Place(e)
 	case network.Redelivered:

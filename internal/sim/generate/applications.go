@@ -81,7 +81,8 @@ func (t *generator) durables() {
 	}
 	for i := range 1 + t.IntN(3) {
 		at, broker := t.within(t.Length), t.anyBroker()
-		t.at(at, "sub %s %s as U%d durable=s stays%s", broker, topic, i, t.consumerOptions())
+		t.at(at, "sub %s %s as U%d durable=s stays%s%s", broker, topic, i, t.consumerOptions(),
+			when(t.has(Selectors), "selector=(color='red')"))
 		t.at(at+t.within(t.millis(30, 3000)), "unsubscribe %s as U%d durable=s tries", broker, i)
 	}
 }

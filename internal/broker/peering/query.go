@@ -1,0 +1,42 @@
+package peering
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/advisory"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Control implements bridge.Local.
+func (p *Peering) Control(from network.Peer, text string, reply func(text string)) (valid bool) {
+	return p.onLevel3(from.ID, p.ingress.BridgeRights(from.As, from.ID), text, reply)
+}
+
+// onLevel3 handles a peer's query or capacity report, and reports whether text is a valid one.
+func (p *Peering) onLevel3(peer message.BrokerID, rights *access.Rights, text string,
+	reply func(text string)) (valid bool) {
+	if q, ok := network.ParseSkipQuery(text); ok {
+		reply(network.SkipAnswer{ID: q.ID, Verdict: p.maySkip(peer, q.Topics)}.Encode())
+		return true
+	}
+	return p.onCapacity(peer, rights, text, reply)
+}
+
+// maySkip decides whether a peer may drop the messages that no advertised selector matches.
+func (p *Peering) maySkip(peer message.BrokerID, topics []string) network.SkipVerdict {
+	for _, name := range topics {
+		if p.dests.Virtual().Forwards(message.Destination{Kind: message.Topic, Name: name}) {
+			return network.SkipNo
+		}
+	}
+	if p.advisories.Backlogged(peer) || slices.ContainsFunc(p.advisories.Bridges(),
+		func(b advisory.Bridge) bool {
+			n := b.(*subscription)
+			return n.sub.Peer == peer && n.backlog.Len()+len(n.delayed) > 0
+		}) {
+		return network.SkipLater
+	}
+	return network.SkipYes
+}
