@@ -5,6 +5,7 @@ import (
 
 	"hopwire/internal/bridge/session"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 )
 
 // State is the state of a connector or of an inbound bridge.
@@ -57,10 +58,14 @@ type Status struct {
 	Demands   []DemandRow
 	Suspended []Suspended
 
-	ClockAheadMs int64 // skew of the peer's clock; 0 if below a second or unknown
+	ClockAheadMs int64   // skew of the peer's clock; 0 if below a second or unknown
+	Traffic      Traffic // zero unless the link is compressed or limited
 
 	History
 }
+
+// Traffic has the byte counts of a link.
+type Traffic = network.Traffic
 
 // History is what a bridge remembers of its links, including the current one.
 type History struct {
@@ -90,6 +95,9 @@ func (s *Status) addSession(from *session.Session) {
 	s.Accepted, s.InFlight, s.InDoubt = from.Accepted(), now.InFlight, now.InDoubt
 	s.Unseen, s.Silent, s.ClockAheadMs = from.Degraded(), now.Silent, now.ClockAheadMs
 	s.Demands, s.Suspended = now.Demands, now.Suspended
+	if traffic := from.Hello().Traffic; traffic != nil {
+		s.Traffic = traffic()
+	}
 }
 
 func (s *Status) addCounters(c *session.Counters) {

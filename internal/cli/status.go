@@ -403,6 +403,13 @@ func bridgeNote(b *manage.Bridge, all bool) string {
 	if b.State == bridge.Gone.String() {
 		notes = append(notes, "connection lost "+age(b.SinceMs)+" ago")
 	}
+	if b.Compressed && b.LinkBytes > 0 {
+		notes = append(notes, fmt.Sprintf("%s compressed to %s (%d %% saved)", plural.Bytes(b.LinkBytes),
+			plural.Bytes(b.WireBytes), max(0, 100-100*b.WireBytes/b.LinkBytes)))
+	}
+	if b.MaxBytesPerSecond > 0 {
+		notes = append(notes, "limited to "+plural.Bytes(b.MaxBytesPerSecond)+"/s")
+	}
 	if b.ClockAheadMs != 0 {
 		notes = append(notes, bridge.SkewText(b.ClockAheadMs))
 	}

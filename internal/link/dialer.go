@@ -151,11 +151,20 @@ func (x *attempt) Down(err error) { x.ended(x.phase(), err) }
 
 func helloOf(s *session.Session) bridge.Hello {
 	p := wire.PeerOf(s)
-	return bridge.Hello{
+	hello := bridge.Hello{
 		Remote: p.Remote, Version: p.Format.Version, MaxFrame: p.MaxFrame(),
 		HopwireLevel: p.HopwireLevel, HopwireRun: p.HopwireRun, Clock: p.HopwireClock,
 		PeerCertificates: s.PeerCertificates(),
 	}
+	if h := s.Shaper(); h != nil {
+		hello.Traffic = func() bridge.Traffic {
+			t := h.Traffic()
+			return bridge.Traffic{Compressed: t.Compress, MaxBytesPerSecond: t.BytesPerSecond,
+				Sent: t.Sent, SentOnWire: t.SentOnWire,
+				Received: t.Received, ReceivedOnWire: t.ReceivedOnWire}
+		}
+	}
+	return hello
 }
 
 func (x *attempt) phase() string {

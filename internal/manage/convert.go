@@ -70,6 +70,9 @@ func FromBridge(b bridge.Status, now time.Duration) Bridge {
 		Peer: b.Peer.Name, PeerID: string(b.Peer.ID), Hopwire: b.Hopwire, Duplex: b.Duplex,
 		Accepted: b.Accepted, InFlight: b.InFlight, InDoubt: b.InDoubt, Forwarded: b.Forwarded,
 		Received: b.Received, SilentMs: b.Silent.Milliseconds(), ClockAheadMs: b.ClockAheadMs,
+		Compressed: b.Traffic.Compressed, MaxBytesPerSecond: b.Traffic.MaxBytesPerSecond,
+		LinkBytes:  b.Traffic.Sent + b.Traffic.Received,
+		WireBytes:  b.Traffic.SentOnWire + b.Traffic.ReceivedOnWire,
 		Reconnects: max(0, b.Links-1)}
 	if out.Peer == "" {
 		out.LastPeer, out.LastHopwire = b.LastPeerName, b.LastPeerHopwire

@@ -206,6 +206,14 @@ type Bridge struct {
 	Passed List[ReasonCount] `json:"passed"`
 	// ClockAheadMs is how far the peer's clock is ahead (negative: behind), if by a second or more.
 	ClockAheadMs int64 `json:"clockAheadMs,omitempty"`
+	// Compressed means that the link is compressed (wireFormat.compress).
+	Compressed bool `json:"compressed,omitempty"`
+	// MaxBytesPerSecond is the limit of each direction of the link (wireFormat.maxBytesPerSecond).
+	MaxBytesPerSecond int64 `json:"maxBytesPerSecond,omitempty"`
+	// LinkBytes counts both directions of a compressed or limited link since it started.
+	LinkBytes int64 `json:"linkBytes,omitempty"`
+	// WireBytes is what LinkBytes came to after compression.
+	WireBytes int64 `json:"wireBytes,omitempty"`
 	// Found is the number of other brokers to which a Discovering connector has bridges.
 	Found int `json:"found,omitempty"`
 	// Backlog counts the messages that wait for the bridge or for the peer's confirmation, also while

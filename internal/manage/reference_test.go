@@ -110,7 +110,11 @@ var statusKeys = map[string]map[string]string{
 		"passed":    "What the peer advertised and the bridge ignored, which is normal.",
 		"clockAheadMs": "How far the peer's clock is ahead (negative: behind), if by a second or" +
 			" more.",
-		"found": "In 'DISCOVERING', the number of other brokers that it has bridges for.",
+		"compressed":        "Whether the link is compressed.",
+		"maxBytesPerSecond": "The bandwidth limit of each direction of the link.",
+		"linkBytes":         "Bytes in both directions since a compressed or limited link started.",
+		"wireBytes":         "What those came to after compression.",
+		"found":             "In 'DISCOVERING', the number of other brokers that it has bridges for.",
 		"backlog": "Messages that wait for the bridge or for the peer's confirmation, also while the" +
 			" bridge is down.",
 		"lagMs":       "How long the oldest of them has been on this broker.",

@@ -49,3 +49,12 @@ type RemoteConsumer struct {
 	Destination message.Destination
 	Selector    string
 }
+
+// Traffic describes a link that is compressed or limited in bandwidth. The counts are bytes since
+// the link started; those on the wire are after compression, without TCP and TLS.
+type Traffic struct {
+	Compressed               bool
+	MaxBytesPerSecond        int64 // in each direction; 0 is no limit
+	Sent, SentOnWire         int64
+	Received, ReceivedOnWire int64
+}

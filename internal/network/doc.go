@@ -14,7 +14,8 @@
 // are released and must stay compatible:
 //
 //   - The text of a ControlCommand carries queries about messages in doubt ([Control]) and clock
-//     readings ([TimeRequest]); see control.go. It also carries each [CapacityQuery] and [SkipQuery].
+//     readings ([TimeRequest]); see control.go. It also carries each [CapacityQuery] and
+//     [SkipQuery].
 //   - Properties of consumer advisories carry [RemoteDemand] and each [DurableRoute]; see
 //     advisory.go and durable.go.
 //   - The cluster field of a message carries its [Targets] and each [FedQueue]; see targets.go.

@@ -2,9 +2,11 @@ package session
 
 import (
 	"errors"
+	"io"
 	"time"
 
 	"hopwire/internal/message"
+	"hopwire/internal/transport"
 )
 
 // Codec is the wire protocol of one session. Each session has its own.
@@ -90,6 +92,21 @@ type Stream struct {
 
 // Read reads from the connection.
 func (st *Stream) Read(p []byte) (int, error) { return st.s.conn.Read(p) }
+
+// minBudget is the least that a session with a bandwidth limit queues.
+const minBudget = 4 << 10
+
+// Shape compresses or limits all that follows the handshake, which alone may call it. It returns
+// the reader to use in place of the Stream. A limited session queues only a second's worth of
+// messages, because responses wait behind them.
+func (st *Stream) Shape(shape transport.Shape) io.Reader {
+	s := st.s
+	s.shaper = s.writer.Shape(shape)
+	if rate := shape.BytesPerSecond; rate > 0 {
+		s.budget = min(max(rate, minBudget), MessageBudget)
+	}
+	return s.shaper.Reader(st)
+}
 
 // Remote returns the peer's address.
 func (st *Stream) Remote() string { return st.s.Remote() }

@@ -98,7 +98,7 @@ const pingID = 1
 // Room reports whether more messages should be delivered now. Once it has returned false, it does
 // so until half of MessageBudget is free; then the OnRoom callbacks run.
 func (s *Session) Room() bool {
-	if !s.full.Load() && s.queuedBytes(messages) < MessageBudget {
+	if !s.full.Load() && s.queuedBytes(messages) < s.budget {
 		return true
 	}
 	s.publishBytes()
@@ -123,7 +123,7 @@ func (s *Session) publishBytes() {
 // drained ends the back-pressure if half of the budget is free, and reports whether it did. It may
 // be called on any goroutine.
 func (s *Session) drained() bool {
-	if s.unsent[messages].Load() >= MessageBudget/2 || !s.full.CompareAndSwap(true, false) {
+	if s.unsent[messages].Load() >= s.budget/2 || !s.full.CompareAndSwap(true, false) {
 		return false
 	}
 	s.cfg.Hub.loop.Post(s.notifyRoom)

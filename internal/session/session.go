@@ -81,6 +81,10 @@ type Session struct {
 	cfg  Config
 	conn *transport.Conn
 
+	// Fixed once the handshake is over:
+	shaper *transport.Shaper // nil unless the codec has called Stream.Shape
+	budget int64             // MessageBudget, or less under a bandwidth limit
+
 	// Owned by the loop:
 	dirty        bool // it is in the hub's list of sessions with new output
 	closed       bool
@@ -140,7 +144,7 @@ func New(cfg Config) *Session {
 	}
 	s := &Session{
 		cfg: cfg, conn: cfg.Conn, free: make(chan *Batch, readAhead), handled: make(chan struct{}, 1),
-		readerDone: make(chan struct{}), connClosed: make(chan struct{}),
+		readerDone: make(chan struct{}), connClosed: make(chan struct{}), budget: MessageBudget,
 	}
 	s.stream = Stream{s: s, frames: frameReserver{budget: &cfg.Hub.frames, conn: s.conn,
 		connClosed: s.connClosed, fail: s.fail}}
@@ -175,6 +179,9 @@ func (s *Session) Codec() Codec { return s.cfg.Codec }
 
 // Remote returns the peer's address.
 func (s *Session) Remote() string { return s.conn.Remote() }
+
+// Shaper returns what compresses or limits the session, or nil. It is valid from Handler.Up on.
+func (s *Session) Shaper() *transport.Shaper { return s.shaper }
 
 // PeerCertificates returns the peer's verified chain, or nil if it has presented none.
 func (s *Session) PeerCertificates() []*x509.Certificate { return s.conn.PeerCertificates() }

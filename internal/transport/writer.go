@@ -1,6 +1,9 @@
 package transport
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 const (
 	// flushBytes is how much output is collected for one write.
@@ -20,7 +23,8 @@ type Writer struct {
 	wake chan struct{}
 	fill func(b []byte, limit int) (full []byte, more bool, err error)
 
-	apart []piece // added by the current call of fill
+	apart  []piece                // added by the current call of fill
+	shaper atomic.Pointer[Shaper] // nil for most connections
 
 	mu         sync.Mutex // held while filling or writing
 	begun      bool       // Run has started, and put its first bytes in rest
@@ -61,7 +65,7 @@ func (w *Writer) Wake() {
 // the writer for the rest. It never blocks. For small output this saves a wake-up, which costs more
 // than the write.
 func (w *Writer) Flush() {
-	if !w.conn.raw.available() || !w.mu.TryLock() {
+	if !w.conn.raw.available() || w.shaper.Load() != nil || !w.mu.TryLock() {
 		w.Wake() // the writer is busy, and may have missed the new output
 		return
 	}
@@ -113,7 +117,7 @@ func (w *Writer) drain() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.rest) > 0 {
-		if err := w.writeAll(w.rest, w.restPieces); err != nil {
+		if err := w.writeAll(w.rest, w.restPieces, nil); err != nil {
 			return err
 		}
 		w.rest, w.restPieces = nil, nil
@@ -126,7 +130,7 @@ func (w *Writer) drain() error {
 	for more := true; more; {
 		var ferr error
 		buf.b, more, ferr = w.fill(buf.b[:0], flushBytes)
-		err := w.writeAll(buf.b, w.apart)
+		err := w.writeAll(buf.b, w.apart, w.shaper.Load())
 		clear(w.apart)
 		w.apart = w.apart[:0]
 		if err != nil {
@@ -139,22 +143,26 @@ func (w *Writer) drain() error {
 	return nil
 }
 
-// writeAll writes b, with the pieces inserted at their offsets.
-func (w *Writer) writeAll(b []byte, pieces []piece) error {
+// writeAll writes b, with the pieces inserted at their offsets. h is nil unless they are shaped.
+func (w *Writer) writeAll(b []byte, pieces []piece, h *Shaper) error {
 	if w.conn.SendsMessages() {
 		return w.writeMessages(w.conn.Conn.(MessageConn), b, pieces)
 	}
+	write := w.conn.WriteAll
+	if h != nil {
+		write = h.write
+	}
 	done := 0
 	for _, p := range pieces {
-		if err := w.conn.WriteAll(b[done:p.at]); err != nil {
+		if err := write(b[done:p.at]); err != nil {
 			return err
 		}
-		if err := w.conn.WriteAll(p.b); err != nil {
+		if err := write(p.b); err != nil {
 			return err
 		}
 		done = p.at
 	}
-	return w.conn.WriteAll(b[done:])
+	return write(b[done:])
 }
 
 func (b *buffer) release() {

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/message"
 	"hopwire/internal/session"
+	"hopwire/internal/transport"
 	"hopwire/openwire"
 )
 
@@ -37,7 +38,7 @@ func (c *Codec) Name() string { return "OpenWire" }
 // Greeting implements session.Codec. Both sides send their hello without waiting for the other.
 func (c *Codec) Greeting(s *session.Stream) ([]byte, error) {
 	var err error
-	c.hello, err = openwire.NewHello(c.offer.Version, c.offer.withRun(s.RunID()).Options)
+	c.hello, err = openwire.NewHello(c.offer.Version, c.offer.withRun(s.RunID()).withShape().Options)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +47,8 @@ func (c *Codec) Greeting(s *session.Stream) ([]byte, error) {
 
 // Handshake implements session.Codec.
 func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
-	frames := openwire.NewFrameReader(s)
+	in := &input{from: s}
+	frames := openwire.NewFrameReader(in)
 	first, err := frames.ReadBatch()
 	if err != nil {
 		return session.Agreement{}, err
@@ -55,7 +57,10 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 	if err != nil {
 		return session.Agreement{}, err
 	}
-	c.peer = *peer
+	c.peer, in.open = *peer, true
+	if shape := c.offer.agreeOnShape(peer); shape != (transport.Shape{}) {
+		in.from = s.Shape(shape)
+	}
 	frames.SetLimit(openwire.HelloLimit)
 	frames.SetRoom(s.FrameBudget())
 	enc := NewEncoder(peer.Format)

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"hopwire/internal/message"
+	"hopwire/internal/transport"
 	"hopwire/openwire"
 	"hopwire/openwire/primitive"
 )
 
 // Level is the version of the HopwireLink extensions that this code supports. Level 2 adds
-// surveys (network.SurveyLevel), and level 3 balancing (network.BalanceLevel).
+// surveys (network.SurveyLevel), and level 3 balancing (network.BalanceLevel), selectors before
+// the link, compression and bandwidth limits.
 const Level = 3
 
 // Handshake properties by which Hopwire brokers recognise each other, detect that a peer has
@@ -37,6 +39,8 @@ type Offer struct {
 	// FrameLimit is the largest accepted frame, in bytes without the size prefix; 0 leaves only the
 	// protocol's limit of 2 GiB.
 	FrameLimit int64
+	// Shape applies if the peer is a Hopwire broker that supports it.
+	Shape transport.Shape
 }
 
 // DefaultOffer proposes the loose encoding without object cache (see the package comment),
@@ -115,6 +119,10 @@ func (o *Offer) set(name, value string) (allowed string) {
 		allowed = integer(value, 1, math.MaxInt64, &n)
 		h.MaxFrameSize, o.FrameLimit = n, n
 		return allowed
+	case "compress":
+		return boolean(value, &o.Shape.Compress)
+	case "maxBytesPerSecond":
+		return integer(value, MinBytesPerSecond, math.MaxInt64, &o.Shape.BytesPerSecond)
 	case "host":
 		h.Host = value
 	case "maxFrameSizeEnabled":

@@ -152,6 +152,7 @@ export interface Bridge {
   attempt: number;
   backlog: number;
   clockAheadMs?: number;
+  compressed?: boolean;
   demands: Demand[];
   duplex: boolean;
   error?: string;
@@ -163,6 +164,8 @@ export interface Bridge {
   lagMs: number;
   lastHopwire?: boolean;
   lastPeer?: string;
+  linkBytes?: number;
+  maxBytesPerSecond?: number;
   name: string;
   nextTryMs?: number;
   parked: Parked[];
@@ -177,6 +180,7 @@ export interface Bridge {
   state: string;
   unseen?: string;
   uri: string;
+  wireBytes?: number;
 }
 
 export interface Cause {

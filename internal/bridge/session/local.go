@@ -110,6 +110,8 @@ type Hello struct {
 	As message.Principal
 	// PeerCertificates is the verified chain of a peer on a TLS link, leaf first.
 	PeerCertificates []*x509.Certificate
+	// Traffic returns the link's byte counts. It is nil unless the link is compressed or limited.
+	Traffic func() network.Traffic
 }
 
 // Outages tracks the peers toward which messages are in doubt, across sessions.

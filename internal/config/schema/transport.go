@@ -235,6 +235,10 @@ var wireFormatOptions = []Attribute{
 	attr("maxFrameSize", Size, "104857600", Supported, "the largest frame in bytes. ActiveMQ has no "+
 		"limit unless this is set. For no limit, set maxFrameSizeEnabled=false").from(1),
 	attr("maxFrameSizeEnabled", Bool, "true", Supported, "if false, frames have no size limit"),
+	attr("compress", Bool, "false", Supported,
+		"compresses both directions of a link between Hopwire brokers").own(),
+	attr("maxBytesPerSecond", Size, "", Supported, "limits each direction of a link between "+
+		"Hopwire brokers, after compression").from(1000).own(),
 	attr("host", Text, "", Supported, "the host name that is sent in the handshake"),
 	attr("providerName", Text, "", NoEffect, ""),
 	attr("providerVersion", Text, "", NoEffect, ""),
