@@ -11,9 +11,9 @@ scripted = $(call below,$(addprefix test/,routing network monitoring released do
 system   = hopwire/test/interop $(filter-out $(unit) $(scripted) hopwire/test/hostile,$(tested))
 
 # Their code starts no goroutine, so the race detector would make them ten times slower and find nothing.
-sequential = $(call below,openwire $(addprefix internal/,archtest bridge broker config selector))
-# These tests of the store check sizes after writing up to 100 MB, which takes the race detector minutes.
-bulky = TestDamagedTablesStopNoWrites|TestDeletedMessagesAreFreedNearTheLimit|TestALogsMessagesAreRemovedBelowItsHead|TestABacklogIsNotWrittenAgainAndAgain
+sequential = $(call below,openwire $(addprefix internal/,archtest bridge broker config selector store/disk/integrity))
+# These tests of the store write up to 100 MB, or repair a closed store, which takes the race detector minutes.
+bulky = TestDamagedTablesStopNoWrites|TestDeletedMessagesAreFreedNearTheLimit|TestALogsMessagesAreRemovedBelowItsHead|Test.*IsNotWrittenAgainAndAgain|Test.*(Repair|Verif).*
 
 micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./openwire ./internal)))
 
@@ -26,7 +26,7 @@ measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
 
-# TARGETS is a list such as "linux/amd64 darwin/arm64". The default is all five.
+# TARGETS is a list such as "linux/amd64 darwin/arm64". The default is all of them.
 dist:
 	rm -rf out/dist
 	scripts/dist.sh out/dist $(TARGETS)
