@@ -20,6 +20,7 @@ const (
 	uniqueViolation       = "23505"
 	insufficientPrivilege = "42501"
 	undefinedTable        = "42P01"
+	duplicateObject       = "42710"
 	duplicateTable        = "42P07"
 	diskFull              = "53100"
 	unknownDatabase       = "3D000"

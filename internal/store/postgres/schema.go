@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -60,7 +61,8 @@ func (s *Store) prepareTables(ctx context.Context, conn *pgx.Conn) error {
 		}
 		// The statements are one transaction. If two brokers run it at once, the second one fails.
 		_, err := conn.Exec(ctx, s.prefix.in(schema))
-		if code := sqlState(err); err != nil && code != duplicateTable && code != uniqueViolation {
+		second := []string{duplicateTable, duplicateObject, uniqueViolation}
+		if err != nil && !slices.Contains(second, sqlState(err)) {
 			return fmt.Errorf("cannot create the tables: %w", err)
 		}
 	}
