@@ -63,8 +63,10 @@ type Broker struct {
 	withdraw         func()       // stops announcing the ports; nil before they are open
 	announceFailures atomic.Int64 // how often announcing began to fail
 	reloadFailures   atomic.Int64 // changes of the file that were not applied
+	reloader         reloader
 
 	requestStop func(why string) // begins a clean stop
+	stopWanted  atomic.Bool      // requestStop was called
 	stopBegun   atomic.Bool      // set when the stop begins; nothing is started afterwards
 	done        chan struct{}
 	err         error // set before done is closed
@@ -85,6 +87,7 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	c := s.config.Broker()
 	b := &Broker{config: c, file: s.file, compat: s.config.Compat, options: s.options,
 		done: make(chan struct{})}
+	b.reloader = reloader{b: b, last: c, lastValid: &s.reloaded}
 	b.log = b.recent.Tee(s.options.Log.With("broker", c.Name))
 	b.log.Info("starting", "version", Version, "pid", pid, "file", s.File())
 	if limit, err := transport.RaiseOpenFiles(); err != nil {
@@ -105,6 +108,7 @@ func (s *Setup) Open(ctx context.Context) (*Broker, error) {
 	}
 	b.stopping = make(chan string, 1)
 	b.requestStop = func(why string) {
+		b.stopWanted.Store(true)
 		select {
 		case b.stopping <- why:
 		default:
@@ -223,6 +227,9 @@ func (b *Broker) open() error {
 	if err != nil {
 		return err
 	}
+	if b.followsFile() {
+		b.reloader.catchUp(b.group.Context())
+	}
 	if err := b.http.takeOver(controlSubject{b}); err != nil {
 		return err
 	}
@@ -263,7 +270,7 @@ func (b *Broker) StartBridges() {
 		for _, n := range b.networks {
 			b.autoStart(n)
 		}
-		if b.file != "" && b.config.CheckPeriod > 0 {
+		if b.followsFile() {
 			b.group.Go("file", b.watchFile)
 		}
 		if b.identities.jaas != nil {

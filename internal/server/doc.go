@@ -28,7 +28,7 @@
 //  2. The bridges stop, after their peers have confirmed the messages in flight.
 //  3. The core finishes its client connections and makes the last writes durable.
 //  4. The sessions send their remaining output, and the sockets close.
-//  5. The HTTP port and the store close, and the temp store is deleted.
+//  5. The HTTP port closes, the temp store is deleted, and the store closes.
 //  6. The control socket closes. It is last because hopwire stop takes that for the broker's end.
 //
 // After a failure of the store or the temp store, phases 2 to 4 are not awaited.

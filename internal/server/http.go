@@ -68,8 +68,9 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 		h.options.Ports = append(h.options.Ports, port)
 	}
 	h.setUpLogin()
-	// The master may have the port as well as the store. takeOver tries again.
-	if err := h.listen(waiting); err != nil && o.Address != "" && !s.InUse() {
+	// The master may have the port as well as the store. takeOver tries again. Whether a database
+	// has a master is not known yet.
+	if err := h.listen(waiting); err != nil && o.Address != "" && s.Database() == "" && !s.InUse() {
 		h.close()
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"hopwire/internal/broker/event"
@@ -25,17 +26,33 @@ type reloader struct {
 	b         *Broker
 	last      *config.Broker // the last valid content of the file
 	lastError string         // the current error in the file, which is logged once
+	// lastValid is Setup.reloaded, which outlives the broker.
+	lastValid *atomic.Pointer[Setup]
+	// opening is set while new network connectors must be left for StartBridges to start.
+	opening bool
+}
+
+func (b *Broker) followsFile() bool { return b.file != "" && b.config.CheckPeriod > 0 }
+
+// catchUp applies the changes since the Setup was loaded, before the first client is accepted. A
+// slave may have waited for months, and must not admit a user who was removed meanwhile.
+func (r *reloader) catchUp(ctx context.Context) {
+	r.opening = true
+	defer func() { r.opening = false }()
+	if s := r.lastValid.Load(); s != nil { // the file may be invalid now
+		r.apply(ctx, s)
+	}
+	r.check(ctx)
 }
 
 // watchFile rereads the file every checkPeriod until the broker stops.
 func (b *Broker) watchFile(ctx context.Context) error {
-	r := reloader{b: b, last: b.config}
 	for ticks := time.Tick(b.config.CheckPeriod); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-ticks:
-			r.check(ctx)
+			b.reloader.check(ctx)
 		}
 	}
 }
@@ -49,6 +66,11 @@ func (r *reloader) check(ctx context.Context) {
 		r.lastError = err.Error()
 		return
 	}
+	r.lastValid.Store(s)
+	r.apply(ctx, s)
+}
+
+func (r *reloader) apply(ctx context.Context, s *Setup) {
 	b, old, now := r.b, r.last, s.config.Broker()
 	changed, fixed := old.Differences(now), r.lastError != ""
 	if r.last, r.lastError = now, ""; len(changed) == 0 && !fixed {
@@ -64,7 +86,8 @@ func (r *reloader) check(ctx context.Context) {
 	}); len(later) > 0 {
 		r.refuse("restart the broker to apply the change of " + strings.Join(later, ", "))
 	}
-	_, err = askLoop(ctx, b, func(done func(struct{}, error)) {
+	start := !r.opening
+	_, err := askLoop(ctx, b, func(done func(struct{}, error)) {
 		if slices.Contains(changed, "plugins") {
 			if err := b.reloadRights(now); err != nil {
 				r.refuse(err.Error())
@@ -76,7 +99,7 @@ func (r *reloader) check(ctx context.Context) {
 				Text: "virtual destinations changed"})
 		}
 		b.replaceNetworks(without(old.Networks, now.Networks), without(now.Networks, old.Networks),
-			func(err error) { done(struct{}{}, err) })
+			start, func(err error) { done(struct{}{}, err) })
 	})
 	if err != nil && !b.stopBegun.Load() {
 		r.refuse(err.Error())
@@ -106,9 +129,9 @@ func without(all, others []*config.Network) []*config.Network {
 		func(n *config.Network) bool { return slices.ContainsFunc(others, n.Same) })
 }
 
-// replaceNetworks removes the connectors that left the file, and then starts the new ones. A new
-// connector replaces one of the same name that an operator added.
-func (b *Broker) replaceNetworks(left, came []*config.Network, done func(error)) {
+// replaceNetworks removes the connectors that left the file, and then adds the new ones, which
+// it may start. A new connector replaces one of the same name that an operator added.
+func (b *Broker) replaceNetworks(left, came []*config.Network, start bool, done func(error)) {
 	var going []*networkConnector
 	for _, n := range b.networks {
 		namesake := func(c *config.Network) bool { return c.Name == n.Name }
@@ -121,7 +144,12 @@ func (b *Broker) replaceNetworks(left, came []*config.Network, done func(error))
 	forAll(going, b.removeNetwork, func() {
 		var errs []error
 		for _, c := range came {
-			_, err := b.addNetwork(c, b.file)
+			var err error
+			if start {
+				_, err = b.addNetwork(c, b.file)
+			} else {
+				_, err = b.makeNetwork(c)
+			}
 			errs = append(errs, err)
 		}
 		done(errors.Join(errs...))

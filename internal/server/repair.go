@@ -16,6 +16,10 @@ import (
 
 // Repair replaces a damaged store by a new one with everything that is still readable.
 func (s *Setup) Repair(ctx context.Context) (*repair.Report, error) {
+	if database := s.Database(); database != "" {
+		return nil, fmt.Errorf("%w: broker %s keeps its messages in %s, and only the embedded store can"+
+			" be repaired; use PostgreSQL's tools, or hopwire restore", ErrRefused, s.Name(), database)
+	}
 	dir := s.StoreDirectory()
 	if dir == "" {
 		return nil, fmt.Errorf("%w: broker %s is not persistent, so it has no store to"+

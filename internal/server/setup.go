@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/config"
@@ -61,6 +62,8 @@ type Setup struct {
 	options Options
 	file    string   // absolute path for reloading; "" if parsed from a text
 	beside  []string // store directories of the brokers in this process
+	// reloaded is the latest valid content of the file that a broker of this Setup has read, or nil.
+	reloaded atomic.Pointer[Setup]
 }
 
 // Load reads a configuration file.

@@ -70,10 +70,12 @@ func (b *Broker) shutdown(cause error) {
 	errs := []error{cause, b.group.Wait(), within(timeout, b.committer.Close)}
 	b.http.close() // before the store, because a slave on this machine may need the port
 	b.loops.Stop()
-	errs = append(errs, b.loops.Wait(), b.store.Close())
+	errs = append(errs, b.loops.Wait())
+	// Also before the store: a slave that finds the temp store locked runs without one.
 	if err := b.tempStore.remove(); err != nil {
 		b.log.Warn("the temp store could not be removed; the next start removes it", "error", err)
 	}
+	errs = append(errs, b.store.Close())
 	b.events.Flush()
 	if b.control != nil {
 		_ = runPhase(func(ctx context.Context) error { b.control.Close(ctx); return nil })
@@ -81,6 +83,9 @@ func (b *Broker) shutdown(cause error) {
 	b.err = errors.Join(append(errs, b.controls.Wait())...)
 	if failed != nil {
 		b.err = failed // the other errors are its consequences
+	}
+	if b.stopWanted.Load() && errors.Is(b.err, ErrLeaseLost) {
+		b.err = errors.New(b.err.Error()) // ErrLeaseLost would make the caller start it again
 	}
 	b.log.Info("stopped")
 	close(b.done)

@@ -20,7 +20,7 @@ import (
 )
 
 // ErrLeaseLost is wrapped by the error of Wait if another broker has taken over the database, or
-// may have.
+// may have, unless the broker was asked to stop.
 var ErrLeaseLost = store.ErrLeaseLost
 
 // metaBrokerID is the name of the store metadata that holds the broker's id.
