@@ -1,8 +1,8 @@
-// Package backup writes the content of a store as one stream, and restores it into any kind of store.
+// Package backup writes the content of a store as one stream, and restores it into any store.
 //
-// [Write] reads a store.Snapshot. [Verify] checks a stream and sums it up. [Restore] applies it with
-// the operations that a broker uses. All three keep a few pages of messages in memory, whatever the
-// backlog. docs/backup.md specifies the format.
+// [Write] reads a store.Snapshot. [Verify] checks a stream and sums it up. [Restore] applies it
+// with the operations that a broker uses. All three keep a few pages of messages in memory,
+// whatever the backlog. docs/backup.md specifies the format.
 //
 // # Unfinished restores
 //

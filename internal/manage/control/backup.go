@@ -10,7 +10,7 @@ import (
 	"hopwire/internal/message"
 )
 
-// backupStall is how long a client may leave a backup unread. Meanwhile the store cannot free space.
+// backupStall is how long a client may leave a backup unread. Meanwhile no space is freed.
 const backupStall = 5 * time.Minute
 
 // backupResponse is the body of the response to POST /backup.

@@ -12,8 +12,8 @@ import (
 )
 
 // Lock locks the first byte of the lock file. ActiveMQ's lock begins at that byte too, so the two
-// exclude each other, and so does a second Lock in this process. Nobody else can read a locked byte,
-// so the name of the holder follows it. The file cannot be deleted while it is open.
+// exclude each other, and so does a second Lock in this process. Nobody else can read a locked
+// byte, so the name of the holder follows it. The file cannot be deleted while it is open.
 func Lock(dir string) (lock io.Closer, holder string, err error) {
 	f, err := os.OpenFile(filepath.Join(dir, LockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if errors.Is(err, windows.ERROR_SHARING_VIOLATION) {
