@@ -49,6 +49,18 @@ const (
 	loopback        = "127.0.0.1"
 )
 
+// correctNotices rewrites the notice about an unusable jetty.xml if Address opens a port anyway.
+func (o HTTPOptions) correctNotices(c *config.Config) {
+	for i := range c.Notices {
+		n := &c.Notices[i]
+		if o.Address != "" && n.Consequence == "the web server's port is not opened" {
+			n.Impact, n.Fix = config.Differs, ""
+			n.Consequence = "the web server has the address " + address.Shown(o.Address) +
+				", and none of that file's settings or users"
+		}
+	}
+}
+
 // httpPlan joins the options with the file's web server. It returns nil if there is nothing to
 // serve. An error is a mistake in the options.
 func (s *Setup) httpPlan() (plan *config.Web, warnings []string, err error) {

@@ -211,3 +211,20 @@ func TestASlaveAnswersProbesAndIsReadyAfterItsTakeover(t *testing.T) {
 		t.Errorf("after the takeover: %s", got)
 	}
 }
+
+func TestAMissingJettyXMLIsReportedAsAClosedPortOnlyWithoutAnAddress(t *testing.T) {
+	for address, want := range map[string]string{
+		"":            "the web server's port is not opened",
+		"127.0.0.1:0": "the web server has the address 127.0.0.1:0,",
+	} {
+		s, err := Parse(filepath.Join(t.TempDir(), "activemq.xml"),
+			`<beans><broker persistent="false"/><import resource="jetty.xml"/></beans>`,
+			Options{HTTP: HTTPOptions{FromFile: true, Address: address}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Notices(); len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("--http %q: the notices are %q, want %q", address, got, want)
+		}
+	}
+}

@@ -39,3 +39,12 @@ func (o Options) applyLogin(b *config.Broker) error {
 }
 
 func isStock(user, password string) bool { return user == "system" && password == "manager" }
+
+// loginWarnings reports that the file lets clients in without the login of Options.User.
+func (o Options) loginWarnings(b *config.Broker) []string {
+	if o.User == "" || !b.Auth.Anonymous {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s: a login for clients is set, but anonymousAccessAllowed lets"+
+		" anyone connect without it; remove that attribute", b.Pos)}
+}

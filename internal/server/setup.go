@@ -103,6 +103,7 @@ func newSetup(c *config.Config, o Options) (*Setup, error) {
 	if err := o.applyLogin(c.Broker()); err != nil {
 		return nil, err
 	}
+	o.HTTP.correctNotices(c)
 	if err := settings.Check(c.Broker(), c.Compat); err != nil {
 		return nil, err
 	}
@@ -247,7 +248,7 @@ func (s *Setup) Check() (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(warnings, more...), nil
+	return slices.Concat(warnings, s.options.loginWarnings(c), more), nil
 }
 
 // Connectors returns the transport connectors that the broker will open.
