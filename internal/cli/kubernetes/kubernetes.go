@@ -76,6 +76,9 @@ func Find(getenv func(string) string, account string) (*Pod, error) {
 // errNotFound is the API's answer for an object that does not exist.
 var errNotFound = errors.New("404 Not Found")
 
+// errDenied ends the error for a request that the service account may not make.
+var errDenied = errors.New("allow this in the role of the pod's service account")
+
 func (p *Pod) request(ctx context.Context, method, path string, patch []byte) ([]byte, error) {
 	token, err := os.ReadFile(filepath.Join(p.account, "token")) // Kubernetes replaces it regularly
 	if err != nil {
@@ -100,8 +103,7 @@ func (p *Pod) request(ctx context.Context, method, path string, patch []byte) ([
 	case http.StatusNotFound:
 		return nil, fmt.Errorf("%s %s: %w", method, path, errNotFound)
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return nil, fmt.Errorf("%s %s: %s; allow this in the role of the pod's service account", method,
-			path, response.Status)
+		return nil, fmt.Errorf("%s %s: %s; %w", method, path, response.Status, errDenied)
 	}
 	return nil, fmt.Errorf("%s %s: %s", method, path, response.Status)
 }
@@ -109,6 +111,9 @@ func (p *Pod) request(ctx context.Context, method, path string, patch []byte) ([
 // Successors returns the pods that stay if this one is being removed by a scale-in. It returns none
 // if the pod will be restarted, or if the whole StatefulSet is stopped or deleted. If the API does
 // not answer, it returns the error with all pods of a lower ordinal.
+//
+// If the API refuses the request, Successors returns the error and no pods. An uninstall looks
+// like that, because the role and the service account are deleted before the pods have stopped.
 func (p *Pod) Successors(ctx context.Context) ([]string, error) {
 	var scale struct{ Spec struct{ Replicas int } }
 	text, err := p.request(ctx, http.MethodGet, "/apis/apps/v1/namespaces/"+
@@ -120,6 +125,8 @@ func (p *Pod) Successors(ctx context.Context) ([]string, error) {
 	switch {
 	case errors.Is(err, errNotFound), err == nil && p.Ordinal < staying:
 		return nil, nil
+	case errors.Is(err, errDenied):
+		return nil, err
 	case err != nil:
 		staying = p.Ordinal
 	}

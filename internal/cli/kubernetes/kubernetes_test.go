@@ -47,8 +47,10 @@ func TestOnlyAPodThatDoesNotComeBackHasSuccessors(t *testing.T) {
 		{"scale-in", 200, `{"spec": {"replicas": 2}}`, "mq-0 mq-1", false},
 		{"its neighbour leaves too", 200, `{"spec": {"replicas": 1}}`, "mq-0", false},
 		{"scaled to zero", 200, `{"spec": {}}`, "", false},
-		{"uninstalled", 404, "", "", false},
-		{"not allowed", 403, "", "mq-0 mq-1", true},
+		{"the StatefulSet is deleted", 404, "", "", false},
+		{"its role is deleted too", 403, "", "", true},
+		{"its service account is deleted too", 401, "", "", true},
+		{"the API is down", 503, "", "mq-0 mq-1", true},
 		{"no JSON", 200, "<html>", "mq-0 mq-1", true},
 	} {
 		names, err := podWith(t, func(w http.ResponseWriter, _ *http.Request) {
