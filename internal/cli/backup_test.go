@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	jt "hopwire/internal/kahadb/journaltest"
 	"hopwire/test/interop/broker"
 	"hopwire/test/need"
 	"hopwire/test/postgres"
@@ -135,4 +136,19 @@ func TestABrokerMovesToPostgreSQLAndBack(t *testing.T) {
 	embedded.Restart()
 	expect(t, exitDone, `message: 10\n.*message: 29\n.*received 20 `, "consumer",
 		"--brokerUrl="+embedded.URL(), "--messageCount", "20")
+}
+
+func TestARestoreDoesNotHideActiveMQsMessagesFromTheImport(t *testing.T) {
+	sample, err := filepath.Abs("../backup/testdata/format1.backup")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(t.TempDir())
+	jt.Write(t, "kahadb", map[int][]byte{1: jt.File(jt.Trace())})
+	if err := os.WriteFile("a.xml", []byte(`<broker><persistenceAdapter><kahaDB directory="kahadb"/>
+		</persistenceAdapter></broker>`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exitUsage, `has ActiveMQ's messages`, "restore", sample, "a.xml")
+	expect(t, exitDone, `the first start imports`, "start", "--check", "a.xml")
 }

@@ -12,6 +12,16 @@ import (
 
 const deleteKahaDB = "delete db-*.log, db.data and db.redo"
 
+// ImportPending reports whether the next start would import ActiveMQ's data.
+func ImportPending(b *config.Broker) bool {
+	dir := StoreDirectory(b)
+	if dir == "" {
+		return false
+	}
+	files, _ := kahadb.Find(settings.KahaDB(b)) // opening the store reports an unreadable directory
+	return importer.StateOf(dir, files) == importer.Pending
+}
+
 // kahaDBData finds ActiveMQ's journal files in the store's directory, and says what a start does
 // with them.
 func kahaDBData(b *config.Broker, dir string) []Finding {

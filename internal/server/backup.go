@@ -12,6 +12,7 @@ import (
 
 	"hopwire/internal/backup"
 	"hopwire/internal/config"
+	"hopwire/internal/configcheck"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
 	"hopwire/internal/persistence"
@@ -78,12 +79,17 @@ func (s *Setup) Restore(ctx context.Context, r io.Reader) (done *backup.Summary,
 	return done, err
 }
 
-// AcceptsBackup returns an ErrRefused if the broker would not start with the messages of a backup.
+// AcceptsBackup returns an ErrRefused if the broker would not start with the messages of a backup,
+// or would start without others because of it.
 func (s *Setup) AcceptsBackup(b *backup.Summary) error {
 	switch c := s.config.Broker(); {
 	case c.DeleteAllMessagesOnStartup:
 		return fmt.Errorf("%w: %s: deleteAllMessagesOnStartup would delete the restored messages;"+
 			" remove it", ErrRefused, c.Pos)
+	case configcheck.ImportPending(c):
+		return fmt.Errorf("%w: %s has ActiveMQ's messages, which would never be imported after a"+
+			" restore; move its KahaDB files away, or configure another directory", ErrRefused,
+			s.StoreName())
 	case c.ID != "" && b.BrokerID != "" && message.BrokerID(c.ID) != b.BrokerID:
 		return fmt.Errorf("%w: %s: brokerId is %s, but the backup belongs to %s: under another id its"+
 			" messages could be delivered twice; correct or remove brokerId", ErrRefused, c.Pos, c.ID,
