@@ -31,12 +31,16 @@ type containerCommand struct {
 // Help returns the longer text of the command's help.
 func (*containerCommand) Help() string { return command.HelpTexts["containerHelp"] }
 
-// unwrapContainer lets `docker run IMAGE hopwire COMMAND` run any command.
+// unwrapContainer lets `docker run IMAGE hopwire COMMAND` run any command. hopwire start stays the
+// container's start-up, or its broker would ignore the passwords in the variables.
 func unwrapContainer(args []string) []string {
-	if len(args) > 1 && args[0] == "container" && args[1] == "hopwire" {
-		return args[2:]
+	switch {
+	case len(args) < 2 || args[0] != "container" || args[1] != "hopwire":
+		return args
+	case len(args) > 2 && args[2] == "start":
+		return append([]string{"container", "--routing"}, args[3:]...)
 	}
-	return args
+	return args[2:]
 }
 
 // Run starts a broker as ActiveMQ's image would.
@@ -152,8 +156,7 @@ func (c *containerCommand) handOverIfScaledIn(ctx context.Context, s *command.St
 	pod *kubernetes.Pod) error {
 	to, err := pod.Successors(ctx)
 	if err != nil {
-		terminal.Fprintf(s.Err, "cannot tell a restart from a scale-in, so a scale-in is assumed: %v\n",
-			err)
+		terminal.Fprintf(s.Err, "cannot tell whether pod %s is scaled in: %v\n", pod.Name, err)
 	}
 	if len(to) == 0 {
 		terminal.Fprintf(s.Out, "pod %s keeps its messages for its next start\n", pod.Name)

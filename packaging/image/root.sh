@@ -14,6 +14,9 @@ mkdir -p "$root/etc" "$home/conf"
 printf '%s\n' 'root:x:0:0::/:' 'activemq:x:999:999::/opt/apache-activemq:' >"$root/etc/passwd"
 printf '%s\n' 'root:x:0:' 'activemq:x:999:' >"$root/etc/group"
 
+# The broker that runs without a mounted file. hopwire backup and restore find its store by this copy.
+install -m 644 "$(dirname "$0")/../../internal/cli/container/activemq.xml" "$home/conf/default.xml"
+
 # Most activemq.xml files read this one. ActiveMQ's has passwords that everybody knows.
 echo '# ACTIVEMQ_CONNECTION_USER and _PASSWORD set activemq.username and activemq.password.' \
   >"$home/conf/credentials.properties"

@@ -150,6 +150,8 @@ func (i *image) testDefaults(t *testing.T) {
 	expectIn(t, c, 0, "", "hopwire", "producer", "kept", "--messageCount", "3", "--message", "hello")
 	stop(t, c)
 	expectIn(t, c, 3, "no broker is running", i.Config.Healthcheck.Test[1:]...)
+	expectIn(t, c, 0, "backed up 3 messages", "hopwire", "container", "hopwire", "backup",
+		"/opt/apache-activemq/data/mq.backup", "/opt/apache-activemq/conf/default.xml")
 
 	s.Env = append(s.Env, "ACTIVEMQ_WEB_PASSWORD=admin")
 	c = i.start(t, s)
