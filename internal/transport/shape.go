@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"sync/atomic"
 	"time"
@@ -64,9 +65,21 @@ func (h *Shaper) Traffic() Traffic {
 func (h *Shaper) Reader(wire io.Reader) io.Reader {
 	var r io.Reader = countingReader{wire, &h.receivedOnWire}
 	if h.shape.Compress {
-		r = flate.NewReader(r)
+		r = unterminated{flate.NewReader(r)}
 	}
 	return countingReader{r, &h.received}
+}
+
+// unterminated reads a DEFLATE stream that has no final block, so that a closed connection ends it
+// normally. The caller's framing shows whether anything was cut off.
+type unterminated struct{ io.Reader }
+
+func (r unterminated) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = io.EOF
+	}
+	return n, err
 }
 
 type countingReader struct {
