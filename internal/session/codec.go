@@ -105,7 +105,32 @@ func (st *Stream) Shape(shape transport.Shape) io.Reader {
 	if rate := shape.BytesPerSecond; rate > 0 {
 		s.budget = min(max(rate, minBudget), MessageBudget)
 	}
-	return s.shaper.Reader(st)
+	return &preLoginReader{from: s.shaper.Reader(st), stream: st, limited: shape.Compress}
+}
+
+// PreLoginInflated is how many bytes a compressed session yields before the login. Without it, each
+// byte of an unauthenticated peer could cause a thousand bytes of work.
+const PreLoginInflated = 1 << 20
+
+// preLoginReader enforces PreLoginInflated.
+type preLoginReader struct {
+	from    io.Reader
+	stream  *Stream
+	limited bool
+	read    int
+}
+
+func (r *preLoginReader) Read(p []byte) (int, error) {
+	if r.limited = r.limited && !r.stream.Trusted(); !r.limited {
+		return r.from.Read(p)
+	}
+	if r.read >= PreLoginInflated {
+		return 0, message.Errorf(message.Limit, "%w, and the compressed input exceeds the limit of %d"+
+			" bytes for unauthenticated connections", ErrNoLogin, PreLoginInflated)
+	}
+	n, err := r.from.Read(p)
+	r.read += n
+	return n, err
 }
 
 // Remote returns the peer's address.
