@@ -69,8 +69,8 @@ func (s *Setup) Restore(ctx context.Context, r io.Reader) (done *backup.Summary,
 			Accept: s.AcceptsBackup})
 		switch {
 		case errors.Is(err, backup.ErrNotEmpty):
-			return fmt.Errorf("%s: %w; a restore overwrites nothing, so move the store away or configure"+
-				" an empty one", s.StoreName(), err)
+			return fmt.Errorf("%s: %w; a restore overwrites nothing, so configure an empty directory,"+
+				" database or tablePrefix", s.StoreName(), err)
 		case err != nil:
 			return fmt.Errorf("%w; no broker starts on %s until a restore finishes", err, s.StoreName())
 		}

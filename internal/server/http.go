@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"hopwire/internal/config"
 	"hopwire/internal/configcheck"
@@ -95,6 +96,8 @@ func (h *httpPort) notReady(b *Broker, waiting *slave) string {
 	switch {
 	case b.stopBegun.Load():
 		return "stopping"
+	case h.ready.Load() && b.fence.Open != nil && !b.fence.Open(time.Now()):
+		return "waiting for the database"
 	case h.ready.Load():
 		return ""
 	case waiting.waitsForLock():

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/bridge"
@@ -142,6 +143,10 @@ func (b *Broker) explain(ctx context.Context, name message.Destination, id strin
 	}
 	x = manage.FromExplanation(b.config.Name, e)
 	x.Ways = ways
+	if why := b.store.Space().Unavailable; why != "" {
+		x.Remark = strings.TrimSuffix(fmt.Sprintf("the database is unavailable (%s): %s; %s",
+			message.StoreUnavailable, why, x.Remark), "; ")
+	}
 	return x, found, nil
 }
 

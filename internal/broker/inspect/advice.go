@@ -30,8 +30,6 @@ func (x *explainer) fix(reason message.Reason, who string) string {
 		return x.memoryFix(x.Ingress.Bottleneck(x.named, false))
 	case reason == message.StoreFull:
 		return x.storeFix(x.Ingress.Bottleneck(x.named, true))
-	case reason == message.StoreUnavailable && x.Journal.Storage().Space().Unavailable != "":
-		return reason.Releases() + " (" + x.Journal.Storage().Space().Unavailable + ")"
 	case reason == message.TempFull:
 		return x.tempFix()
 	}

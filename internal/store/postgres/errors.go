@@ -63,6 +63,11 @@ func oneLine(err error) string {
 		err = e.Unwrap()
 	}
 	lines := slices.Compact(strings.Split(err.Error(), "\n"))
+	// With sslmode=prefer, a server without TLS is tried again in plain text. That attempt says more.
+	noTLS := func(line string) bool { return strings.HasSuffix(line, "server refused TLS connection") }
+	if others := slices.DeleteFunc(slices.Clone(lines), noTLS); len(others) > 0 {
+		lines = others
+	}
 	for i := range lines {
 		lines[i] = strings.TrimSpace(lines[i])
 	}

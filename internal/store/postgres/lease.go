@@ -127,7 +127,7 @@ func (s *Store) renew(context.Context) error {
 		case !held:
 			s.fail(errReplaced)
 		default:
-			s.outage.report(leaseExpiry, nil)
+			s.outage.setExpired(false)
 			s.opts.OnLease()
 		}
 	}
@@ -143,7 +143,7 @@ func (s *Store) watchLease(context.Context) error {
 		case s.lease.shared.Load():
 			s.fail(fmt.Errorf("%w: it was not renewed within %v", store.ErrLeaseLost, s.opts.Lease))
 		default:
-			s.outage.report(leaseExpiry, fmt.Errorf("the lease was not renewed within %v", s.opts.Lease))
+			s.outage.setExpired(true)
 			left = slavePoll
 		}
 		sleep(s.ctx, left)

@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"go.uber.org/goleak"
 
 	"hopwire/internal/message"
@@ -32,10 +34,13 @@ func TestWrongSettingsFailTheOpenWithOneLine(t *testing.T) {
 		"is not valid":                   func(o *postgres.Options) { o.TablePrefix = "a; DROP " },
 	} {
 		o := db.options()
+		plain := &pgconn.FallbackConfig{Host: o.Config.Host, Port: o.Config.Port} // as sslmode=prefer
+		o.Config.TLSConfig, o.Config.Fallbacks = &tls.Config{}, []*pgconn.FallbackConfig{plain}
 		change(&o)
 		_, opened := begin(t, o)
 		if got := fmt.Sprint(receive(t, opened)); !strings.Contains(got, want) ||
-			strings.Contains(got, "\n") || strings.Contains(got, dbserver.Password) {
+			strings.Contains(got, "\n") || strings.Contains(got, "TLS") ||
+			strings.Contains(got, dbserver.Password) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -1,0 +1,88 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/client"
+	"hopwire/internal/manage"
+	"hopwire/internal/message"
+	"hopwire/test/need"
+	"hopwire/test/postgres"
+	"hopwire/test/wait"
+)
+
+func TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn(t *testing.T) {
+	need.Slow(t)
+	const maxWait = time.Minute
+	ctx, cancel := context.WithTimeout(t.Context(), 3*maxWait)
+	defer cancel()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	db, log := postgres.Start(t, "fsync=off"), &wait.Output{}
+	o := quiet(func(line string) { _, _ = log.Write([]byte(line)) })
+	o.HTTP.Address = "127.0.0.1:0"
+	s, err := Parse("a.xml", strings.Replace(onDatabase(db.JDBCURL(), t.TempDir(), ""), "600000",
+		"2000", 1), o)
+	check(err)
+	b, err := s.Start(ctx)
+	check(err)
+	defer end(t, b)
+	conn, err := client.Dial(ctx, "tcp://inside", client.WithDialer(b.Dial))
+	check(err)
+	defer conn.Close(ctx)
+	session, err := conn.Session(ctx, client.AutoAck)
+	check(err)
+	queue, topic := client.Queue("Q"), client.Topic("T")
+	producer, err1 := session.Producer(ctx, nil)
+	subscriber, err2 := session.Consumer(ctx, topic)
+	check(errors.Join(err1, err2, producer.Send(ctx, client.NewText("before"), client.To(queue))))
+
+	db.Stop(t)
+	wait.For(t, maxWait, "the lease to run out", func() (string, bool) {
+		return log.String(), strings.Contains(log.String(), "the lease has run out")
+	})
+	confirmed := make(chan error, 1)
+	check(producer.Send(ctx, client.NewText("news"), client.To(topic), client.NonPersistent()))
+	check(producer.SendAsync(ctx, client.NewText("during"), func(err error) { confirmed <- err },
+		client.To(queue)))
+	wait.For(t, maxWait, "the blocked send", func() (string, bool) {
+		x, err := b.Explain(ctx, "Q", "")
+		check(err)
+		return x.Remark, strings.Contains(x.Remark, "the lease has run out") &&
+			slices.ContainsFunc(x.Rows, func(r manage.ExplanationRow) bool {
+				return r.Reason == string(message.StoreUnavailable)
+			})
+	})
+	web := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	probe, err := web.Get(strings.TrimSuffix(b.HTTPURLs()[0], "/") + "/health/ready")
+	check(err)
+	check(probe.Body.Close())
+	if m, _ := subscriber.ReceiveNoWait(ctx); m != nil || len(confirmed) > 0 ||
+		probe.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("without a lease: delivered %v, confirmed %v, ready %d", m != nil, len(confirmed) > 0,
+			probe.StatusCode)
+	}
+
+	db.Start(t)
+	_, err = subscriber.Receive(ctx)
+	check(errors.Join(err, producer.Flush(ctx), <-confirmed))
+	consumer, err := session.Consumer(ctx, queue)
+	check(err)
+	for _, want := range []string{"before", "during"} {
+		m, err := consumer.Receive(ctx)
+		check(err)
+		if got, _ := m.Text(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
