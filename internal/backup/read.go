@@ -241,7 +241,7 @@ func (x *reader) readPeer(p *parser) error {
 		if copy(r.Key[:], p.take(uint64(len(r.Key)))); r.N <= last || r.N >= next {
 			p.fail(fmt.Errorf("record %d is out of order", r.N))
 		}
-		if p.err != nil {
+		if p.failed() {
 			break
 		}
 		if add(store.PutDedup, r); last == 0 && r.N > 1 {
@@ -301,7 +301,7 @@ func (x *reader) readLoss(p *parser) error {
 	if x.summary.LossCount++; len(x.summary.Losses) < maxLosses {
 		x.summary.Losses = append(x.summary.Losses, l)
 	}
-	if p.err != nil || x.onLoss == nil {
+	if p.failed() || x.onLoss == nil {
 		return nil
 	}
 	return x.onLoss(&l)

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"strings"
 
 	"hopwire/internal/message"
 	"hopwire/internal/plural"
@@ -51,7 +52,7 @@ func (l *Loss) Error() string {
 
 // String returns the totals in one line.
 func (s *Summary) String() string {
-	text := plural.Of(s.Messages, "message")
+	texts := []string{plural.Of(s.Messages, "message")}
 	for _, part := range []struct {
 		count int64
 		noun  string
@@ -59,10 +60,10 @@ func (s *Summary) String() string {
 		{s.Branches, "prepared transaction"}, {s.Jobs, "scheduled message"},
 		{s.Records, "retained or MQTT record"}, {s.Dedup, "duplicate-detection record"}} {
 		if part.count > 0 {
-			text += ", " + plural.Of(part.count, part.noun)
+			texts = append(texts, plural.Of(part.count, part.noun))
 		}
 	}
-	return text
+	return strings.Join(texts, ", ")
 }
 
 func nameOf(h *store.Header) string {

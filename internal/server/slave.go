@@ -40,18 +40,18 @@ func newSlave(ctx context.Context, s *Setup) *slave {
 	return x
 }
 
-// store names the store in the log.
-func (x *slave) store() slog.Attr {
+// storeLog returns a log that names the store.
+func (x *slave) storeLog() *slog.Logger {
 	if database := x.setup.Database(); database != "" {
-		return slog.String("store", database)
+		return x.log.With("store", database)
 	}
-	return slog.String("folder", x.setup.StoreDirectory())
+	return x.log.With("folder", x.setup.StoreDirectory())
 }
 
 // wait begins the wait for the lock. line names the store and its holder.
 func (x *slave) wait(line string) {
 	x.note(line, true) // before logging, because a reader of the log may ask at once
-	x.log.Info("waiting as slave", x.store(), "what", line)
+	x.storeLog().Info("waiting as slave", "what", line)
 	x.setup.options.OnWait(line)
 }
 
@@ -112,14 +112,13 @@ func (x *slave) end(err error) error {
 	}
 	switch {
 	case x.waits && err == nil:
-		x.log.Info("took over", x.store())
+		x.storeLog().Info("took over")
 	case x.waits:
 		why := err
 		if cause := context.Cause(x.ctx); cause != nil {
 			why = cause // the log already names the lock's holder
 		}
-		x.log.Info("stopped while waiting as slave", x.store(),
-			"why", why.Error())
+		x.storeLog().Info("stopped while waiting as slave", "why", why.Error())
 	}
 	return err
 }

@@ -138,7 +138,7 @@ func TestANewMasterAppliesTheChangesOfItsFileFirst(t *testing.T) {
 				t.Errorf("user %s: %v\n%s", user, err, log)
 			}
 			if err == nil {
-				conn.Close(ctx)
+				_ = conn.Close(ctx) // only the login matters
 			}
 		}
 		end(t, b)

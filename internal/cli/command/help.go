@@ -86,7 +86,7 @@ that command instead.`,
 	"containerRoleLabel": "In a StatefulSet: keep this label of the pod at master or standby, for a" +
 		" Service to select.",
 
-	"handOverHelp": `For a broker that leaves its network for good. Stop it first. The command starts it
+	"handOverHelp": `For a broker that leaves its network for good. Stop it first. This starts it
 without the ports of its clients, drains its queues into a Hopwire peer, and lets its bridges
 forward what they keep for durable subscribers. It then lists what stays in the store, and exits
 with 1 if there is anything. It is safe to run again with the same peer.`,

@@ -132,10 +132,10 @@ func (e *Environment) HasWebUsers() bool { return e.WebUser != "" || e.metricsPa
 // WriteWebUsers writes the users of the HTTP port to a private file in dir, and returns its path.
 // Without any user the port still answers probes, and the file has a login that nobody knows.
 func (e *Environment) WriteWebUsers(dir string) (string, error) {
-	var text strings.Builder
+	var text []byte
 	add := func(name, password, role string) {
 		// The format has no escapes, so a password with a comma can only be written as its digest.
-		fmt.Fprintf(&text, "%s: MD5:%x, %s\n", name, md5.Sum([]byte(password)), role)
+		text = fmt.Appendf(text, "%s: MD5:%x, %s\n", name, md5.Sum([]byte(password)), role)
 	}
 	if e.WebUser != "" {
 		add(e.WebUser, e.webPassword, "admin")
@@ -147,5 +147,5 @@ func (e *Environment) WriteWebUsers(dir string) (string, error) {
 		add("nobody", rand.Text(), "viewer")
 	}
 	path := filepath.Join(dir, "http-users")
-	return path, os.WriteFile(path, []byte(text.String()), 0o600)
+	return path, os.WriteFile(path, text, 0o600)
 }
