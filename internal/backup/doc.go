@@ -1,8 +1,8 @@
 // Package backup writes the content of a store as one stream, and restores it into any store.
 //
-// [Write] reads a store.Snapshot. [Verify] checks a stream and sums it up. [Restore] applies it
-// with the operations that a broker uses. All three keep a few pages of messages in memory,
-// whatever the backlog. docs/backup.md specifies the format.
+// [Write] reads a store.Snapshot. [Verify] checks a stream and summarizes it. [Restore] applies it
+// with the operations that a broker uses. All three keep only a few pages of messages in memory,
+// however large the backlog. docs/backup.md specifies the format.
 //
 // # Unfinished restores
 //
@@ -12,6 +12,7 @@
 // # Networks of brokers
 //
 // A restored broker has the id and the duplicate-detection records of the backup, so it answers its
-// peers as after a crash. But the peers remember the ids of messages that it has made since, and
-// those contain its broker sequence. A restore therefore raises that sequence; see nextSequence.
+// peers as it would after a crash. But the peers remember the ids of messages that the broker
+// created after the backup, and those ids contain its broker sequence. A restore therefore raises
+// that sequence; see nextSequence.
 package backup

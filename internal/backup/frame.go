@@ -18,10 +18,10 @@ import (
 // Format is the version of the format that Write produces, and the highest that can be read.
 const Format = 1
 
-// firstLine begins a backup. The format and a newline follow.
+// firstLine begins a backup. The format version and a newline follow.
 const firstLine = "hopwire backup "
 
-// kind is the first byte of a frame's content. The values are stored.
+// kind is the first byte of a frame's content. The values are part of the file format.
 type kind byte
 
 // The kinds of frames.
@@ -42,7 +42,7 @@ const (
 )
 
 const (
-	// maxFrameBytes is the limit of a message in OpenWire.
+	// maxFrameBytes is the maximum size of a frame. It equals OpenWire's limit for a message.
 	maxFrameBytes = math.MaxInt32
 	bufferBytes   = 256 << 10
 )
@@ -64,7 +64,7 @@ func newFrameWriter(w io.Writer) *frameWriter {
 
 func (f *frameWriter) write(p []byte) {
 	f.sum = crc32.Update(f.sum, castagnoli, p)
-	_, _ = f.w.Write(p) // every later write returns the error too
+	_, _ = f.w.Write(p) // bufio.Writer returns the error again from every later write
 }
 
 func (f *frameWriter) writeSum() error {
@@ -123,7 +123,7 @@ func newFrameReader(r io.Reader) (*frameReader, error) {
 
 // Begins reports whether r begins like a backup of any format.
 func Begins(r io.Reader) bool {
-	start, _ := io.ReadAll(io.LimitReader(r, int64(len(firstLine)))) // an error makes it too short
+	start, _ := io.ReadAll(io.LimitReader(r, int64(len(firstLine)))) // on error, start cannot match
 	return string(start) == firstLine
 }
 
@@ -173,7 +173,7 @@ func (f *frameReader) next() ([]byte, error) {
 	if size == 0 || size > maxFrameBytes {
 		return nil, f.damaged(fmt.Errorf("a frame has the length %d", size))
 	}
-	// The buffer grows with the bytes that arrive, so a length alone allocates little.
+	// Grow the buffer as bytes arrive, so that a corrupt length cannot cause a huge allocation.
 	for f.buf = f.buf[:0]; len(f.buf) < int(size); {
 		have := len(f.buf)
 		more := min(int(size)-have, max(have, bufferBytes))

@@ -44,7 +44,8 @@ type dest struct {
 }
 
 // Verify reads a backup to its end and checks all of it. onLoss, which may be nil, is called for
-// each Loss, and its error ends the reading. A damaged or incomplete backup gets a Corrupt error.
+// each Loss; if it returns an error, Verify stops. A damaged or incomplete backup results in a
+// Corrupt error.
 func Verify(ctx context.Context, r io.Reader, onLoss func(*Loss) error) (*Summary, error) {
 	x, err := newReader(r)
 	if err != nil {
@@ -177,7 +178,8 @@ func (x *reader) dest(p *parser, roles ...record.Role) *dest {
 	return &dest{}
 }
 
-// claim counts a message in, and checks that its sequence is in order and allowed by the header.
+// claim adds a message to the destination's counters, and checks that its sequence is in order and
+// allowed by the header.
 func (d *dest) claim(p *parser, seq store.Seq, m *message.Message) {
 	next := &d.next[seq.Band()]
 	if seq == 0 || seq < *next || !d.header.Allows(seq) {
@@ -232,7 +234,7 @@ func (x *reader) readPeer(p *parser) error {
 	add := func(kind store.OpKind, r store.DedupRecord) {
 		x.out.add(store.Op{Kind: kind, Dest: d.header.ID, Peer: peer, Dedup: r})
 	}
-	if !p.more() && next > 1 { // all were dropped, and their numbers must not be used again
+	if !p.more() && next > 1 { // all records were dropped; their numbers must not be reused
 		add(store.PutDedup, store.DedupRecord{N: next - 1})
 		add(store.DropDedup, store.DedupRecord{N: next})
 	}

@@ -37,14 +37,16 @@ func CheckComplete(st journal.MetaReader) error {
 type RestoreOptions struct {
 	// Now is the time of the restore.
 	Now time.Time
-	// Accept may refuse a backup once it has been read. The restore is then unfinished. It may be nil.
+	// Accept is called once the whole backup has been read. If it returns an error, the restore stays
+	// unfinished. It may be nil.
 	Accept func(*Summary) error
 }
 
 // Restore reads a backup into a store that has no destinations, jobs or records, or whose last
 // restore did not finish. After an error the store is unchanged, or fails CheckComplete.
 func Restore(ctx context.Context, r io.Reader, st store.Store, o RestoreOptions) (*Summary, error) {
-	// The mark comes first: an empty input must not leave an empty store for a broker to start on.
+	// Mark the store as unfinished before reading, so that an empty input does not leave an empty
+	// store on which a broker would start.
 	out := &batcher{ctx: ctx, to: st}
 	if err := begin(out); err != nil {
 		return nil, err
@@ -86,18 +88,20 @@ func (m metadata) Meta(name string) ([]byte, error) { return m[name], nil }
 // sequenceEpoch is the time from which nextSequence counts. It must never change.
 var sequenceEpoch = time.Date(2025, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// sequencesPerMilli is more than a broker allocates. At this rate, the sequences that a band can
-// hold last for 550 years.
+// sequencesPerMilli exceeds the rate at which any broker allocates sequences. At this rate, the
+// sequence range of one priority band lasts for 550 years.
 const sequencesPerMilli = 4096
 
-// nextSequence returns a broker sequence that the broker has not used since the backup, however old
-// that is and however often it was restored. A message that an operator moves or copies has the
-// sequence in its id, and a peer would drop a second message with that id as a duplicate.
+// nextSequence returns a broker sequence above all that the broker has used since the backup,
+// however old the backup is and however often it was restored. A message that an operator moves or
+// copies has the sequence in its id, and a peer would drop a second message with that id as a
+// duplicate.
 func nextSequence(stored int64, now time.Time) int64 {
 	return max(stored, now.Sub(sequenceEpoch).Milliseconds()*sequencesPerMilli)
 }
 
-// begin marks the store as unfinished, and empties it of metadata and of an earlier attempt.
+// begin marks the store as unfinished, and deletes its metadata and the data of an earlier
+// unfinished restore. It returns ErrNotEmpty if the store has other data.
 func begin(out *batcher) error {
 	old, err := out.to.Snapshot()
 	if err != nil {
@@ -144,8 +148,8 @@ func begin(out *batcher) error {
 	return dropDestinations(out, headers)
 }
 
-// dropDestinations deletes the messages first. A store may otherwise keep their expirations until
-// they fall due, and the next attempt uses the same ids.
+// dropDestinations deletes destinations, and their messages first. A store might otherwise keep the
+// messages' expiration entries until they are due, and the next restore reuses the same ids.
 func dropDestinations(out *batcher, headers []store.Header) error {
 	for _, h := range headers {
 		if role := record.RoleOf(&h); role == record.RoleQueue || role == record.RoleSubscription {

@@ -21,7 +21,7 @@ type Summary struct {
 	Messages                       int64
 	Queues, Subscriptions          int64
 	Branches, Jobs, Records, Dedup int64
-	// Losses has the first maxLosses of LossCount.
+	// Losses lists the first maxLosses losses. LossCount counts them all.
 	Losses    []Loss
 	LossCount int64
 }
@@ -37,7 +37,7 @@ type Item struct {
 // Loss is a part of the source that could not be read, and is missing in the backup.
 type Loss struct {
 	What     string
-	Messages int64 // 0 if unknown, or if it has none
+	Messages int64 // 0 if the number is unknown, or the part has no messages
 	Why      string
 }
 

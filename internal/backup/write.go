@@ -36,7 +36,8 @@ type writer struct {
 	headers []store.Header
 	buf     fields
 	scratch []byte
-	// missing has the messages that prepared branches have acknowledged and that are not written yet.
+	// missing holds the messages that prepared branches have acknowledged, until they are written to
+	// the backup. Those that remain were unreadable.
 	missing map[entry]bool
 }
 
@@ -56,7 +57,7 @@ func Write(ctx context.Context, w io.Writer, st store.Snapshotter, info Info) er
 	defer func() { _ = from.Close() }() // it was only read
 	x := &writer{ctx: ctx, from: from, out: newFrameWriter(w), missing: map[entry]bool{}}
 	if err = x.writeAll(info); err != nil {
-		_ = x.out.frame(x.buf.begin(kindFailure).text(err.Error())) // err may be that of w
+		_ = x.out.frame(x.buf.begin(kindFailure).text(err.Error())) // w itself may have failed
 	}
 	return cmp.Or(err, x.out.w.Flush())
 }
@@ -134,10 +135,11 @@ func (x *writer) writeHeaders() error {
 type tally struct {
 	header *store.Header
 	read   int64
-	damage error // the first
+	damage error // the first damage found
 }
 
-// writeShortfall records a loss if the destination had damage, or fewer messages than its header.
+// writeShortfall records a loss if the destination had damage, or fewer messages than its header
+// counts.
 func (x *writer) writeShortfall(t *tally) error {
 	lost := t.header.Count - t.read
 	if p := t.header.Prepared; p != nil {
@@ -187,7 +189,7 @@ func (x *writer) page(r *store.PageRequest) ([]store.Stored, error) {
 	return page, err
 }
 
-// writeMessage writes the frame that x.buf begins, and that ends with a message.
+// writeMessage appends a message to the frame started in x.buf, and writes the frame.
 func (x *writer) writeMessage(m *message.Message) error {
 	x.buf, x.scratch = record.AppendMessage(x.buf, x.scratch, m, record.Inline)
 	return x.out.frame(x.buf, m.Properties, m.Content)

@@ -11,11 +11,13 @@ import (
 	"hopwire/internal/store/record"
 )
 
-// A store accepts a topic's message only together with a reference to it, and a subscription's page
-// does not say which log a message comes from. So all logs and all bands of all subscriptions are
-// read side by side, in the order of positions. Each message is written once, with its references.
+// A store accepts a topic message only together with a reference to it, and a subscription's page
+// does not say which topic log a message comes from. So all topic logs and all priority bands of
+// all subscriptions are merged in order of position. Each message is written once, with its
+// references.
 
-// All cursors together hold about this many items, and the cursors of logs this many bytes.
+// Approximate limits for the items that all cursors hold together, and for the message bytes that
+// the cursors of topic logs hold together.
 const (
 	topicItems = 256 << 10
 	topicBytes = 16 << 20
@@ -67,8 +69,9 @@ func identityOf(m *message.Message) uint64 {
 	return maphash.Comparable(identitySeed, identity{m.ID, m.Destination})
 }
 
-// fill reads pages until the cursor has items or has reached its end. Damage in a log is not
-// counted here: it matters only if a subscription refers to it, and that reports it too.
+// fill reads pages until the cursor has items or has reached its end. Damage in a topic log is not
+// counted: it matters only if a subscription refers to the message, and that subscription's cursor
+// then reports the damage.
 func (x *writer) fill(c *cursor) error {
 	for len(c.items) == 0 && c.request.From < c.request.To {
 		page, err := x.page(&c.request)
@@ -168,8 +171,8 @@ func (x *writer) writeTopics() error {
 	return nil
 }
 
-// writeTopicMessage writes a log's message with the references to it, and returns the others. A
-// message without references is waiting to be deleted, and is left out.
+// writeTopicMessage writes a topic log's message with the references to it, and returns the
+// remaining references. A message without references is waiting to be deleted, and is left out.
 func (x *writer) writeTopicMessage(m taken, references []taken) (others []taken, err error) {
 	log := m.from.request.Dest
 	if m.message == nil && len(references) > 0 {
