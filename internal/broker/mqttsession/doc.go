@@ -1,7 +1,7 @@
-// Package mqttsession owns what an MQTT client leaves in the broker between its connections: the
-// list of its subscriptions, the packet ids of unfinished deliveries in both directions, and a will
-// that is not due yet. It also maps MQTT's names to ActiveMQ's. Package front/mqtt speaks the
-// protocol, and is its only user.
+// Package mqttsession owns the state of an MQTT client that outlives its connections: its
+// subscriptions, the packet ids of unfinished deliveries in both directions, and a will message
+// that is not due yet. It also maps MQTT's names to ActiveMQ's. Package front/mqtt implements the
+// protocol, and is the only user of this package.
 //
 // The messages of a session are in ordinary durable subscriptions or queues. A [Table] deletes
 // these when the session ends.
@@ -15,7 +15,8 @@
 // # Records
 //
 // A session that outlives its connection is stored as these records. N is a random number, so that
-// the remains of an ended session cannot join a new one of the same client. Values are JSON.
+// records left over from an ended session are not mistaken for those of a new session of the same
+// client. Values are JSON.
 //
 //	mqtt/N           client id, expiry interval, time of the disconnect
 //	mqtt/N/s/FILTER  a Subscription

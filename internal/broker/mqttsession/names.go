@@ -16,8 +16,9 @@ func swapped(c byte) byte {
 	return c
 }
 
-// DestinationName converts an MQTT topic or filter. Characters that ActiveMQ would take for a list,
-// options, a prefix or padding are written as in XML: a comma is "&#44;".
+// DestinationName converts an MQTT topic or filter to a destination name. Characters that ActiveMQ
+// would read as a composite destination, options, a prefix or padding are escaped as in XML: a
+// comma becomes "&#44;".
 func DestinationName(topic string) string {
 	var name strings.Builder
 	name.Grow(len(topic))
@@ -49,19 +50,21 @@ func TopicName(name string) string {
 	return string(topic)
 }
 
-// VirtualPrefix begins the name of every topic with mqtt-virtual-topic-subscriptions.
+// VirtualPrefix is the prefix of every topic name when the connector's subscriptionStrategy is
+// mqtt-virtual-topic-subscriptions.
 const VirtualPrefix = "VirtualTopic."
 
 const queuePrefix = "Consumer."
 
-// qosNames are ActiveMQ's, which are part of the names of subscriptions and queues.
+// qosNames are ActiveMQ's names for the QoS levels, as used in subscription and queue names.
 var qosNames = [...]string{"AT_MOST_ONCE", "AT_LEAST_ONCE", "EXACTLY_ONCE"}
 
 // DurableName returns ActiveMQ's name for the durable subscription of a filter.
 func DurableName(filter string, qos uint8) string { return qosNames[qos] + ":" + filter }
 
-// VirtualQueue returns ActiveMQ's queue for a subscription of a virtual topic. ok is false if the
-// client id would be more than one element of the name, so that the topic would not fill the queue.
+// VirtualQueue returns ActiveMQ's consumer queue for a subscription to a virtual topic. ok is false
+// if the client id would span several elements of the queue name, because the virtual topic would
+// not forward messages to such a queue.
 func VirtualQueue(clientID string, qos uint8, topic message.Destination) (
 	q message.Destination, ok bool) {
 	name := queuePrefix + DestinationName(clientID) + ":" + qosNames[qos] + "." + topic.Name

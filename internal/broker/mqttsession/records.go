@@ -25,7 +25,7 @@ const (
 
 func idKey(kind string, id uint16) string { return kind + strconv.Itoa(int(id)) }
 
-// put writes a record of a stored session. value is a struct of this package.
+// put writes a record if the session is stored. value is a struct of this package.
 func (s *Session) put(key string, value any) {
 	if s.Stored() {
 		text, _ := json.Marshal(value) // these structs have only strings and numbers
@@ -39,7 +39,8 @@ func (s *Session) delete(key string) {
 	}
 }
 
-// save writes the header, and begins to store a session that outlives its connection.
+// save writes the header record. If the session outlives its connection and is not stored yet, save
+// also assigns its key and writes its subscriptions.
 func (s *Session) save() {
 	if !s.Stored() && s.header.Expiry > 0 && s.t.rt.Persistent {
 		s.key = fmt.Sprintf("%s%016x", keyPrefix, s.t.rt.Rand())
@@ -65,8 +66,8 @@ func (s *Session) erase() {
 	s.key = ""
 }
 
-// Restore creates the sessions that are among a store's records, which are sorted by key. The
-// destinations must have been restored.
+// Restore recreates the sessions from a store's records, which must be sorted by key. The
+// destinations must have been restored first.
 func (t *Table) Restore(records []store.Record) {
 	var all []*Session
 	for _, r := range records {
@@ -138,9 +139,10 @@ func (s *Session) restore(key string, value []byte) error {
 	return nil
 }
 
-// adopt finds the durable subscriptions and queues that have ActiveMQ's names for MQTT but are in
-// no session, because they were imported or a record was lost. It returns the sessions that it has
-// created for them. These are stored when their clients connect.
+// adopt finds the durable subscriptions and queues that are named like ActiveMQ's MQTT
+// subscriptions but belong to no session, because they were imported or a record was lost. It adds
+// each to its client's session, and returns the sessions that it had to create. Those sessions are
+// stored when their clients connect.
 func (t *Table) adopt() (created []*Session) {
 	for _, d := range t.dests.All() {
 		var clientID string

@@ -15,12 +15,12 @@ import (
 // Never is the expiry interval of a session that does not expire.
 const Never = math.MaxUint32
 
-// Session is the state of one client id. Its methods are for the connection that holds it. They
-// never cause output, so they may be called while the broker is calling the front.
+// Session is the state of one client id. Only the connection attached to it calls its methods. They
+// never cause output, so they may be called from within a call of the broker to the front.
 type Session struct {
 	t      *Table
 	header header
-	key    string // of its header record; "" while it is not stored
+	key    string // key of the header record; "" while the session is not stored
 
 	conn     *conn.Conn // nil while the client is offline
 	detached func()     // Request.Detached
@@ -54,12 +54,14 @@ type Subscription struct {
 	Shared  bool   `json:"shared,omitempty"`  // Durable belongs to message.SharedClientID
 	Queue   string `json:"queue,omitempty"`   // the name of its queue, if Topic is virtual
 
-	// KeepQueue is set if the session's latest user may not delete Queue, which then outlives the
-	// subscription. It is stored because the session may expire after a restart.
+	// KeepQueue is set if the user who last connected to the session has no right to delete Queue,
+	// which then outlives the subscription. It is stored because the session may expire after a
+	// restart.
 	KeepQueue bool `json:"keepQueue,omitempty"`
 }
 
-// withRights returns the subscription, or a copy, with the KeepQueue that a user's rights demand.
+// withRights returns s with KeepQueue set according to a user's rights. It returns a copy if that
+// changes the field.
 func (s *Subscription) withRights(r *access.Rights) *Subscription {
 	queue := message.Destination{Kind: message.Queue, Name: s.Queue}
 	if keep := s.Queue != "" && !r.Has(access.Admin, queue); keep != s.KeepQueue {
@@ -69,10 +71,11 @@ func (s *Subscription) withRights(r *access.Rights) *Subscription {
 	return s
 }
 
-// KeepsOwn reports whether the subscription keeps messages for this client alone while it is away.
+// KeepsOwn reports whether the subscription keeps messages for this client alone while the client
+// is offline, in a queue or an unshared durable subscription.
 func (s *Subscription) KeepsOwn() bool { return s.Queue != "" || s.Durable != "" && !s.Shared }
 
-// Flight is a PUBLISH of QoS 1 or 2 to the client that the client has not completed.
+// Flight is an in-flight delivery: a QoS 1 or 2 PUBLISH that the client has not fully acknowledged.
 type Flight struct {
 	ID       uint16 `json:"id"`
 	QoS      uint8  `json:"qos"`
@@ -87,14 +90,14 @@ type Flight struct {
 // Expiry returns for how many seconds the session outlives its connection.
 func (s *Session) Expiry() uint32 { return s.header.Expiry }
 
-// SetExpiry changes the result of Expiry.
+// SetExpiry sets for how many seconds the session outlives its connection.
 func (s *Session) SetExpiry(seconds uint32) { s.header.Expiry = seconds }
 
 // Stored reports whether the session is in the store.
 func (s *Session) Stored() bool { return s.key != "" }
 
-// WhenStored calls f when the changes so far are durable. If the session is stored, f runs in an
-// event of its own, else at once.
+// WhenStored calls f once all changes so far are durable. If the session is stored, f runs in a
+// separate loop event; otherwise it runs immediately.
 func (s *Session) WhenStored(f func()) {
 	if !s.Stored() {
 		f()
@@ -116,8 +119,8 @@ func (s *Session) Subscription(filter string) *Subscription { return s.subscript
 // SubscriptionCount returns the number of subscriptions.
 func (s *Session) SubscriptionCount() int { return len(s.subscriptions) }
 
-// Subscribe adds a subscription. It may replace one that has the same Durable and Queue, or
-// neither.
+// Subscribe adds a subscription. It may replace one with the same filter, provided that the old one
+// has the same Durable and Queue or has neither.
 func (s *Session) Subscribe(sub *Subscription) {
 	if s.conn != nil {
 		sub = sub.withRights(s.conn.Rights)
@@ -157,7 +160,8 @@ func (s *Session) Unsubscribe(filter string) {
 	s.t.deleteMessages(s.header.ClientID, sub)
 }
 
-// HasReceived reports whether a PUBLISH of QoS 2 with that id was accepted and is not released.
+// HasReceived reports whether a QoS 2 PUBLISH with this packet id was accepted and its PUBREL has
+// not arrived yet.
 func (s *Session) HasReceived(id uint16) bool {
 	_, ok := s.received[id]
 	return ok
@@ -179,8 +183,8 @@ func (s *Session) Receive(id uint16) bool {
 	return true
 }
 
-// Forget handles a PUBREL. The client may reuse the id as soon as it has the PUBCOMP, so that must
-// wait for WhenStored.
+// Forget handles a PUBREL by removing the packet id. The client may reuse the id as soon as it
+// receives the PUBCOMP, so the PUBCOMP must wait for WhenStored.
 func (s *Session) Forget(id uint16) {
 	if s.HasReceived(id) {
 		delete(s.received, id)
@@ -198,8 +202,8 @@ func (s *Session) Flights() []*Flight {
 // InFlight reports whether an unfinished delivery has that packet id.
 func (s *Session) InFlight(id uint16) bool { return s.flights[id] != nil }
 
-// Begin gives a delivery a free packet id; the caller must leave one free. At QoS 2, the PUBLISH
-// must wait for WhenStored.
+// Begin assigns an unused packet id to a delivery; the caller must ensure that one exists. At QoS
+// 2, the PUBLISH must wait for WhenStored.
 func (s *Session) Begin(filter string, qos uint8, m *message.Message) *Flight {
 	for s.lastID++; s.lastID == 0 || s.flights[s.lastID] != nil; {
 		s.lastID++
@@ -227,8 +231,8 @@ func (s *Session) putFlight(f *Flight) {
 	}
 }
 
-// Release handles a PUBREC. The message must be acknowledged in the same event, so that both are
-// stored together, and the PUBREL must wait for WhenStored.
+// Release handles a PUBREC. The caller must acknowledge the message in the same loop event, so that
+// the release and the acknowledgement are stored together. The PUBREL must wait for WhenStored.
 func (s *Session) Release(f *Flight) {
 	*f = Flight{ID: f.ID, QoS: f.QoS, Order: f.Order, Released: true}
 	s.putFlight(f)

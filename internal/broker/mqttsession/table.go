@@ -11,11 +11,11 @@ import (
 	"hopwire/internal/message"
 )
 
-// MaxSessions is the number of sessions, of any kind, at which a broker refuses new ones that would
-// outlive their connections.
+// MaxSessions is the session limit of a broker. All sessions count towards it, but only new
+// sessions that would outlive their connections are refused.
 const MaxSessions = 1_000_000
 
-// willDivisor limits the wills that wait for their delay to this fraction of memoryUsage.
+// willDivisor limits the total size of delayed wills to memoryUsage / willDivisor.
 const willDivisor = 4
 
 // Deps are the parts of the core that a Table uses.
@@ -35,7 +35,7 @@ type Table struct {
 
 	byClientID map[string]*Session
 	sharers    map[string]int // the number of sessions, by the name of a shared subscription
-	willBytes  int64          // of the wills that wait for their delay
+	willBytes  int64          // total size of the wills whose delay is running
 }
 
 // New creates an empty table. A positive offlineTimeout (offlineDurableSubscriberTimeout) is the
@@ -57,7 +57,7 @@ func New(d Deps, offlineTimeout time.Duration) *Table {
 	return t
 }
 
-// Request is what a CONNECT asks of its session.
+// Request holds the session parameters of a CONNECT.
 type Request struct {
 	CleanStart bool
 	Expiry     uint32 // seconds, or Never
@@ -68,7 +68,8 @@ type Request struct {
 
 // Will is the message that is published when a connection ends without a DISCONNECT.
 type Will struct {
-	// Message has its id. Its Timestamp and Expiration are moved to the time of the publication.
+	// Message must already have an id. Its Timestamp and Expiration are shifted to the time at which
+	// the will is published.
 	Message *message.Message
 	Delay   time.Duration
 }
@@ -77,11 +78,11 @@ type pendingWill struct {
 	*Will
 	send  func(*message.Message)
 	timer loop.Timer
-	bytes int64 // its part of Table.willBytes
+	bytes int64 // the amount added to Table.willBytes
 }
 
-// Open attaches a connection to the session of its client id. present reports whether that existed.
-// send publishes the will with the connection's rights.
+// Open attaches a connection to the session of its client id. present reports whether an existing
+// session was resumed. send publishes the will with the connection's rights.
 func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 	s *Session, present bool, err error) {
 	if s = t.byClientID[c.ClientID]; s != nil && s.header.Expiry > 0 {
@@ -164,8 +165,8 @@ func (t *Table) connectionClosed(c *conn.Conn) {
 	t.scheduleExpiry(s)
 }
 
-// limitDelay counts a will that is about to wait for its delay. One that does not fit loses its
-// delay, because a client could otherwise fill the memory by connecting with ever new client ids.
+// limitDelay adds a delayed will to willBytes. A will that would exceed the limit loses its delay,
+// because a client could otherwise fill the memory by connecting with many different client ids.
 func (t *Table) limitDelay(w *pendingWill) {
 	size, limit := w.Message.Size(), t.dests.Memory.Limit()
 	if limit > 0 && t.willBytes+size > limit/willDivisor {
@@ -204,7 +205,7 @@ func (t *Table) end(s *Session) {
 }
 
 // deleteMessages deletes the durable subscription or queue of a subscription that has ended, unless
-// somebody else uses it. As for a JMS client, only the deletion of a queue needs a right.
+// another client uses it. As for a JMS client, only deleting a queue requires a permission.
 func (t *Table) deleteMessages(clientID string, sub *Subscription) {
 	if sub.Shared {
 		if t.sharers[sub.Durable]--; t.sharers[sub.Durable] > 0 {
@@ -250,5 +251,6 @@ func (t *Table) messagesDeleted(clientID string, gone *Subscription) {
 	stopTimer(&s.expiry)
 	s.header.Expiry = 0
 	s.save()
-	t.scheduleExpiry(s) // not now, because the caller may be iterating over the destinations
+	// The session ends later, because the caller may be iterating over the destinations.
+	t.scheduleExpiry(s)
 }
