@@ -10,36 +10,40 @@ import (
 	"hopwire/internal/network"
 )
 
-// This file is the sending side of balancing; capacity.go answers its queries.
+// This file is the sending side of load balancing between brokers; capacity.go answers its queries.
 //
-// A peer confirms a message when it has stored it, so a bridge's window says nothing about the
-// consumers behind it. While they compete with others for a queue, the bridge therefore needs
-// credit for each message. The first credit is the prefetch that they advertise. Later it is what
-// they report as their room, plus what they will finish until the next report has taken effect.
+// A peer confirms a message as soon as it has stored it, so a bridge's window says nothing about
+// how busy the remote consumers are. While they compete with other consumers for a queue, the
+// bridge therefore needs credit for each message. The initial credit is the prefetch that the
+// remote consumers advertise. After that, it is the free capacity in their broker's last report,
+// plus the messages that they will finish before the next report takes effect.
 //
-// Credit only decides where a message waits. A report replaces the credit instead of adding to it,
-// so no error accumulates, and it is asked for until it is positive, so none can be missed.
+// Credit only decides on which broker a message waits. A report replaces the credit instead of
+// adding to it, so errors do not accumulate. The sender repeats its query until the credit is
+// positive, so it cannot miss that capacity has become free.
 
 const (
-	// The pause between a report and the next query doubles while no message is taken.
+	// The pause between a report and the next query doubles, within these limits, while no message is
+	// forwarded.
 	minQueryPause = 10 * time.Millisecond
 	maxQueryPause = time.Second
-	// queryTimeout is when a query counts as lost, and the credit starts over.
+	// queryTimeout is the time after which a query counts as lost. The credit is then reset to the
+	// prefetch.
 	queryTimeout = 10 * time.Second
-	// creditSlack is added to the time that credit must last, for pauses and busy processors.
+	// creditSlack is added to the time for which credit must last, to allow for pauses and busy CPUs.
 	creditSlack = 40 * time.Millisecond
-	// maxCreditTime limits that time on a congested link.
+	// maxCreditTime limits the time for which credit must last, on a congested link.
 	maxCreditTime = 5 * time.Second
 )
 
-// share is the credit of the consumers of one queue on one other broker. All subscriptions that
-// lead there use it together. It implements queue.Pacer.
+// share is the credit for the consumers of one queue on one remote broker. All bridge subscriptions
+// that lead to that broker draw on it. It implements queue.Pacer.
 type share struct {
 	p      *Peering
 	dest   *dest.Destination
 	broker message.BrokerID
 	subs   []sharer
-	since  time.Duration // when the first of them was opened
+	since  time.Duration // when the first subscription joined
 
 	contested bool // see destState.findRivals
 	prefetch  int  // the sum that the subscriptions advertise
@@ -47,7 +51,7 @@ type share struct {
 	granted   int // the credit after the last report
 
 	querying bool // a query is scheduled or unanswered
-	taken    int  // messages that the last query does not account for
+	taken    int  // messages sent or reserved that the last query does not account for
 	pause    time.Duration
 	trip     time.Duration // the last round-trip time
 }
@@ -58,8 +62,8 @@ type sharer struct {
 	cursor *queue.Cursor
 }
 
-// updateShare makes a cursor join or leave the share of its consumers' broker, according to what
-// the subscription advertises.
+// updateShare adds a cursor to the share of its consumers' broker, or removes it, depending on
+// whether the subscription advertises a prefetch and can be balanced.
 func (n *subscription) updateShare(c cursor) {
 	_, can := n.sub.Sink.(network.Balancer)
 	if !can || n.sub.Prefetch == 0 || !c.dest.IsPlainQueue() {
@@ -119,8 +123,8 @@ func (s *share) Admit() message.Decision {
 		Reason: message.RemoteBusy}
 }
 
-// Charge implements queue.Pacer. A message on its way to a target broker is free, because the
-// broker that chose the target has charged it.
+// Charge implements queue.Pacer. A message that already has a target broker uses no credit, because
+// the broker that chose the target has charged for it.
 func (s *share) Charge(e *queue.Entry) (more bool) {
 	if len(network.Targets(e.Message)) == 0 {
 		s.credit, s.taken = max(s.credit-1, -network.MaxRoom), min(s.taken+1, network.MaxRoom)
@@ -135,10 +139,10 @@ func (s *share) isContested() bool {
 	return s.contested
 }
 
-// findRivals decides which shares of a queue are contested: those for whose messages a local
-// consumer or another broker's consumers compete. Subscribers with different selectors are taken to
-// want different messages. No share is contested beside an exclusive consumer, or beside a bridge
-// that cannot be balanced and would get all that the others leave.
+// findRivals decides which shares of a queue are contested, which means that a local consumer or
+// another broker's consumers compete for their messages. Consumers with different selectors are
+// assumed not to compete. No share is contested if the queue has an exclusive consumer, or a bridge
+// that cannot be balanced, because that bridge would get every message that the others refuse.
 func (st *destState) findRivals(d *dest.Destination) {
 	st.rivalsAt = d.Queue.Changes()
 	var all brokers
@@ -165,30 +169,32 @@ func (st *destState) findRivals(d *dest.Destination) {
 				bySelectors[""].besides(s.broker) || bySelectors[x.sub.Selectors].besides(s.broker)
 		})
 	}
-	for _, c := range d.Queue.Cursors() { // not in the map's order, which is random
+	for _, c := range d.Queue.Cursors() { // not over st.shares, whose order is random
 		if s, ok := c.Pacer().(*share); ok && s.contested {
 			c.Sub.(*subscription).sub.Sink.(network.Balancer).OpenWindow()
 		}
 	}
 }
 
-// hasDetours reports whether links with a TTL lead to the broker through several peers. Messages
-// name no target on such links, and would pile up where their TTL ends, unseen by the reports.
+// hasDetours reports whether the share's broker is reached through several peers over links with a
+// TTL. Messages on such links have no target broker, so they would pile up where their TTL runs
+// out, and no report would count them.
 func (s *share) hasDetours() bool {
 	return slices.ContainsFunc(s.subs, func(x sharer) bool {
 		return x.sub.Peer != s.subs[0].sub.Peer && x.sub.Info.Filter.MessageTTL != 1
 	})
 }
 
-// relieves reports whether a route may take a message that has reached its target, although a
-// consumer here wants it. It may if its consumers joined while the message was already waiting.
-// Groups stay, because their later messages will.
+// relieves reports whether a route may forward a message that has reached its target broker,
+// although a local consumer wants it. That is allowed if the route's consumers joined while the
+// message was already waiting. A message of a group is never forwarded this way, because the later
+// messages of its group will stay here.
 func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
 	s := n.p.state.Get(d).shares[n.origin()]
 	return s != nil && e.Arrived < s.since && e.Message.GroupID == "" && s.isContested()
 }
 
-// brokers summarizes a set of brokers, in which "" is this one.
+// brokers summarizes a set of broker ids, in which "" is the local broker.
 type brokers struct {
 	first       message.BrokerID
 	any, others bool
@@ -205,7 +211,7 @@ func (b brokers) with(id message.BrokerID) brokers {
 // besides reports whether the set has a broker other than id.
 func (b brokers) besides(id message.BrokerID) bool { return b.others || b.any && b.first != id }
 
-// queryIfLow schedules a query once half of the credit is used. An idle queue causes none.
+// queryIfLow schedules a query once half of the credit is used. An idle queue causes no queries.
 func (s *share) queryIfLow() {
 	if s.querying || s.credit > max(s.prefetch, s.granted)/2 {
 		return
@@ -242,12 +248,13 @@ func (s *share) claims() (n int) {
 	return n
 }
 
-// onReport sets the credit. It must last for two round trips: the report is one round trip old
-// when the messages that it allows arrive, and the next ones arrive another round trip later.
+// onReport sets the credit from a report. The credit must last for two round trips: the report is
+// one round trip old when the messages that it allows arrive, and the messages allowed by the next
+// report arrive one round trip after that.
 func (s *share) onReport(r network.CapacityReport, trip time.Duration) {
 	usual := trip
 	if s.trip > 0 {
-		usual = min(trip, s.trip) // one late report must not release a flood
+		usual = min(trip, s.trip) // a single slow report must not inflate the credit
 	}
 	s.trip, s.pause = trip, max(0, s.pause-trip)
 	rate := float64(r.PerHour)

@@ -11,19 +11,20 @@ import (
 	"hopwire/internal/network"
 )
 
-// This file carries capacity queries to the consumers' broker, and their reports back. A broker
-// keeps nothing for a peer beyond the query that it is working on. See balance.go.
+// This file relays capacity queries to the consumers' broker, and the reports back. A broker keeps
+// no state for a peer apart from the queries in progress. See balance.go.
 
 const (
 	// A query waits up to settleSteps times settleStep for the messages that came before it.
 	settleStep  = time.Millisecond
 	settleSteps = 25
-	// maxQueryHops ends a query that circles while routes change.
+	// maxQueryHops stops a query that loops while routes change.
 	maxQueryHops = 64
-	// maxOpenQueries limits the peers' queries in progress. Further ones get a blind report.
+	// maxOpenQueries limits the peers' queries in progress. Further queries are answered with
+	// blindRoom.
 	maxOpenQueries = 10_000
-	// blindRoom is the room in a report about consumers that cannot be asked. It is the default
-	// window of a bridge, which then forwards much as it would without balancing.
+	// blindRoom is the Room that is reported when the consumers cannot be queried. It is the default
+	// window of a bridge, so the bridge forwards much as it would without balancing.
 	blindRoom = 1000
 	// relayScan is how many pending messages are examined before a query is passed on.
 	relayScan = 64
@@ -98,8 +99,8 @@ func (p *Peering) onCapacity(peer message.BrokerID, rights *access.Rights, text 
 	return true
 }
 
-// settled reports whether a queue has dispatched what it can, and has sent the messages that are
-// reserved for a broker. A query that overtook them could count them again further on.
+// settled reports whether a queue has dispatched all it can, and has sent the messages that are
+// reserved for a broker. If a query overtook those messages, a later hop could count them again.
 func (p *Peering) settled(d *dest.Destination, to message.BrokerID) bool {
 	s := p.state.Get(d).shares[to]
 	return !d.Queue.Dispatching() && (s == nil || s.claims() == 0)
@@ -122,7 +123,7 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 		report(network.CapacityReport{Room: blindRoom})
 	case q.Broker == p.rt.ID:
 		report(p.localCapacity(d))
-	case p.state.Get(d).shares[q.Broker] == nil: // the route has ended, as the asker is about to learn
+	case p.state.Get(d).shares[q.Broker] == nil: // the route is gone; the sender will learn that soon
 		report(network.CapacityReport{Room: 1})
 	default:
 		s := p.state.Get(d).shares[q.Broker]
@@ -134,11 +135,13 @@ func (p *Peering) answer(d *dest.Destination, q network.CapacityQuery,
 	}
 }
 
-// localCapacity returns the room and the speed of a queue's consumers. Each has room for one
-// message beyond its prefetch, so that it does not wait for the bridge when it is ready.
+// localCapacity returns the free capacity and the rate of a queue's local consumers. Each consumer
+// gets room for one message beyond its prefetch, so that it need not wait for the bridge when it
+// becomes ready.
 //
-// Pending messages must not keep others from a consumer that does not want them, because of its
-// selector or their groups. They then add to the room, which so doubles with each report until the
+// Pending messages normally reduce the room. But a consumer may be starved, because its selector or
+// the message groups exclude all of them, and they must not block the messages that it could take.
+// They are then added to the room instead, which doubles the room with each report until the
 // consumer has work.
 func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) {
 	starved := false
@@ -155,7 +158,8 @@ func (p *Peering) localCapacity(d *dest.Destination) (r network.CapacityReport) 
 }
 
 // waiting returns the number of messages that this broker still has to send toward the share's
-// broker. Pending messages count only while the way there is blocked.
+// broker. The queue's pending messages count only while every subscription of the share has a
+// backlog.
 func (s *share) waiting() int {
 	for _, x := range s.subs {
 		if found, pagedOut := x.cursor.HasPending(relayScan); !found && !pagedOut {
@@ -165,8 +169,9 @@ func (s *share) waiting() int {
 	return s.claims() + s.p.pendingPerBroker(s.dest)
 }
 
-// pendingPerBroker returns the pending messages that count against one broker's consumers. Without
-// routes, those in transit wait among the others, and each report may count only its part.
+// pendingPerBroker returns the number of pending messages that count against one broker's
+// consumers. On links without routing, messages in transit to other brokers wait in the same queue,
+// so the total is divided among the brokers that wait for it.
 func (p *Peering) pendingPerBroker(d *dest.Destination) int {
 	parts := min(1, len(d.Consumers))
 	for _, s := range p.state.Get(d).shares {

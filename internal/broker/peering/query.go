@@ -14,7 +14,8 @@ func (p *Peering) Control(from network.Peer, text string, reply func(text string
 	return p.onLevel3(from.ID, p.ingress.BridgeRights(from.As, from.ID), text, reply)
 }
 
-// onLevel3 handles a peer's query or capacity report, and reports whether text is a valid one.
+// onLevel3 handles a control message of network.BalanceLevel: a skip query, a capacity query or a
+// capacity report. It reports whether text is valid.
 func (p *Peering) onLevel3(peer message.BrokerID, rights *access.Rights, text string,
 	reply func(text string)) (valid bool) {
 	if q, ok := network.ParseSkipQuery(text); ok {
