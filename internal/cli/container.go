@@ -31,8 +31,9 @@ type containerCommand struct {
 // Help returns the longer text of the command's help.
 func (*containerCommand) Help() string { return command.HelpTexts["containerHelp"] }
 
-// unwrapContainer lets `docker run IMAGE hopwire COMMAND` run any command. hopwire start stays the
-// container's start-up, or its broker would ignore the passwords in the variables.
+// unwrapContainer lets `docker run IMAGE hopwire COMMAND` run any command. `hopwire start` is
+// mapped to the container command, because the broker would otherwise ignore the passwords in the
+// environment variables.
 func unwrapContainer(args []string) []string {
 	switch {
 	case len(args) < 2 || args[0] != "container" || args[1] != "hopwire":
@@ -75,7 +76,7 @@ func (c *containerCommand) Run(ctx context.Context, s *command.Streams) error {
 	if c.HandOver == 0 || ctx.Err() == nil {
 		return err
 	}
-	if err != nil { // the messages must leave even after a stop that was not clean
+	if err != nil { // hand over the messages even after an unclean stop
 		terminal.Fprintln(s.Err, "hopwire:", err)
 	}
 	return c.handOverIfScaledIn(context.WithoutCancel(ctx), s, pod)
@@ -120,7 +121,7 @@ func (c *containerCommand) configure(s *command.Streams) error {
 	return nil
 }
 
-// configureHTTP opens the console to other machines. It never gives it a default password.
+// configureHTTP makes the web console reachable from other hosts. It never sets a default password.
 func (c *containerCommand) configureHTTP(e *container.Environment) error {
 	f := &c.Start.httpFlags
 	ownServer := e.HasJetty && len(c.Start.Files) > 0

@@ -64,7 +64,7 @@ func (c *startCommand) handOver(ctx context.Context, s *command.Streams, o hando
 	if err != nil {
 		return err
 	}
-	// A start would create an empty store, and the report would say that nothing is left.
+	// Starting without a store would create an empty one, and wrongly report that nothing is left.
 	if dir := setup.StoreDirectory(); dir != "" && !isDirectory(dir) {
 		return command.UsageError(fmt.Sprintf("there is no store in %s; run the command in the broker's"+
 			" working directory, with its variables and -D options", dir))
