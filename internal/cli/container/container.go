@@ -1,6 +1,7 @@
 // Package container reads the environment variables and the directories of ActiveMQ's official
-// container image. That image edits its files with a shell script. Here the values become options
-// of the broker instead, so they are never parsed as XML, and no file of the image is written.
+// container image. That image applies the variables by editing its files with a shell script. Here
+// they become options of the broker instead, so they are never parsed as XML, and no file of the
+// image is modified.
 package container
 
 import (
@@ -32,9 +33,9 @@ const (
 	metricsUser = "metrics"
 )
 
-// Environment is what a container's variables and mounts ask for.
+// Environment is the configuration that a container's variables and mounts specify.
 type Environment struct {
-	// File is the path of activemq.xml. Mounted says whether anything is there.
+	// File is the path of activemq.xml. Mounted is set if that path exists.
 	File    string
 	Mounted bool
 	// HasJetty is set if the configuration of ActiveMQ's web server is mounted too.
@@ -45,9 +46,9 @@ type Environment struct {
 	User, Password string
 	// WebUser is the console's administrator, or "" if no password was given for one.
 	WebUser string
-	// StockWebLogin is set if that login is one that everybody knows.
+	// StockWebLogin is set if the administrator's login is a well-known default.
 	StockWebLogin bool
-	// Notes has a line for each variable that has no effect. None contains a value.
+	// Notes has a line for each variable that has no effect. No line contains a variable's value.
 	Notes []string
 
 	webPassword, metricsPassword string
@@ -81,7 +82,8 @@ func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
 			" neither")
 	}
 	if e.User != "" {
-		// The value of a placeholder is parsed again, and the result of an expression is not.
+		// Pass expressions instead of the values: a placeholder's value is parsed again, which could
+		// alter a password, but the result of an expression is not.
 		e.define("activemq.username", "#{systemEnvironment['ACTIVEMQ_CONNECTION_USER']}")
 		e.define("activemq.password", "#{systemEnvironment['ACTIVEMQ_CONNECTION_PASSWORD']}")
 	}
@@ -98,8 +100,8 @@ func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
 	return e, nil
 }
 
-// exists also counts a file that cannot be read and a broken link, so that the start reports them
-// and does not run another broker in their place.
+// exists reports whether path exists. An unreadable file or a broken link counts as existing, so
+// that startup reports the error instead of using the default configuration.
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return !errors.Is(err, os.ErrNotExist)
@@ -130,7 +132,7 @@ func (e *Environment) readWebUser(name string) error {
 func (e *Environment) HasWebUsers() bool { return e.WebUser != "" || e.metricsPassword != "" }
 
 // WriteWebUsers writes the users of the HTTP port to a private file in dir, and returns its path.
-// Without any user the port still answers probes, and the file has a login that nobody knows.
+// If there are no users, it writes one with a random password; the port still answers probes.
 func (e *Environment) WriteWebUsers(dir string) (string, error) {
 	var text []byte
 	add := func(name, password, role string) {
