@@ -1,9 +1,9 @@
 // Package handover empties a broker that leaves its network for good.
 //
-// It starts the stopped broker once more, without the ports of its clients, and drains its queues
-// into one peer. Because the broker had a clean stop before, every client knows which of its
-// commands were executed, and no new message arrives. The bridges run meanwhile: they resolve
-// messages in doubt, and forward the backlogs of durable subscriptions.
+// It restarts the stopped broker without its client connectors, and drains its queues into one
+// peer. Because the broker was stopped cleanly, every client knows which of its commands were
+// executed, and no new message arrives. The bridges run meanwhile: they resolve in-doubt messages,
+// and forward the backlogs of durable subscriptions.
 package handover
 
 import (
@@ -25,21 +25,21 @@ import (
 )
 
 const (
-	// pause is the time between two looks at the broker.
+	// pause is the interval at which the broker's status is polled.
 	pause = 250 * time.Millisecond
-	// settleTime is how long the broker must stay empty, so that discovery has found all peers and
-	// they have asked about their messages in doubt.
+	// settleTime is how long the broker must stay empty, so that discovery can find all peers and the
+	// peers can resolve their in-doubt messages.
 	settleTime = 2 * time.Second
-	// batchTime is how long the messages in flight may take after the time is up.
+	// batchTime is the extra time that the batch in flight gets after the timeout.
 	batchTime = 5 * time.Second
-	// heldTime is how long a queue may dispatch nothing before the next one has its turn.
+	// heldTime is how long a queue may dispatch nothing before the hand-over moves on to the next.
 	heldTime = time.Second
 )
 
 // Options configure a hand-over.
 type Options struct {
-	// To names the brokers that may take the queues. The first that has a link gets them all. If To is
-	// empty, any peer may.
+	// To names the brokers that may receive the queues. The first one with a running bridge receives
+	// them all. If To is empty, any peer may be chosen.
 	To []string
 	// Connectors names the transport connectors to open, for the peers' bridges.
 	Connectors []string
@@ -55,7 +55,7 @@ type handOver struct {
 	broker *server.Broker
 	out    io.Writer
 
-	target  string // the peer that takes the queues; only that one recognises a repeated message
+	target  string // the peer that takes the queues; fixed, since only it can detect a resend
 	moved   int
 	failure string // why the last round did not empty the queues
 }
@@ -116,8 +116,8 @@ func (h *handOver) run(ctx context.Context) error {
 	}
 }
 
-// awaited returns the peers whose own bridges have not come back yet. They may have messages in
-// doubt, which nobody gets until this broker has been asked about them.
+// awaited returns the peers whose inbound bridges have not reconnected yet. Such a peer may hold
+// in-doubt messages, which it cannot deliver until it has asked this broker about them.
 func (h *handOver) awaited(status *manage.Status, peers []server.Peer) (names []string) {
 	if len(h.Connectors) == 0 {
 		return nil
