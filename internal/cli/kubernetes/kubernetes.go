@@ -1,5 +1,5 @@
-// Package kubernetes makes the two requests that a broker in a StatefulSet has for its cluster's
-// API: it reads the number of replicas, and labels its own pod. It uses the pod's service account.
+// Package kubernetes makes the two Kubernetes API requests that a broker in a StatefulSet needs: it
+// reads the number of replicas, and labels its own pod. It uses the pod's service account.
 package kubernetes
 
 import (
@@ -76,7 +76,7 @@ func Find(getenv func(string) string, account string) (*Pod, error) {
 // errNotFound is the API's answer for an object that does not exist.
 var errNotFound = errors.New("404 Not Found")
 
-// errDenied ends the error for a request that the service account may not make.
+// errDenied is wrapped by the error for a request that the service account may not make.
 var errDenied = errors.New("allow this in the role of the pod's service account")
 
 func (p *Pod) request(ctx context.Context, method, path string, patch []byte) ([]byte, error) {
@@ -108,12 +108,12 @@ func (p *Pod) request(ctx context.Context, method, path string, patch []byte) ([
 	return nil, fmt.Errorf("%s %s: %s", method, path, response.Status)
 }
 
-// Successors returns the pods that stay if this one is being removed by a scale-in. It returns none
-// if the pod will be restarted, or if the whole StatefulSet is stopped or deleted. If the API does
-// not answer, it returns the error with all pods of a lower ordinal.
+// Successors returns the pods that remain if this one is being removed by a scale-in. It returns
+// none if the pod will be restarted, or if the whole StatefulSet is stopped or deleted. If the API
+// does not answer, it returns the error together with all pods of a lower ordinal.
 //
-// If the API refuses the request, Successors returns the error and no pods. An uninstall looks
-// like that, because the role and the service account are deleted before the pods have stopped.
+// If the API denies the request, Successors returns the error and no pods. That happens during an
+// uninstall, because the role and the service account are deleted before the pods have stopped.
 func (p *Pod) Successors(ctx context.Context) ([]string, error) {
 	var scale struct{ Spec struct{ Replicas int } }
 	text, err := p.request(ctx, http.MethodGet, "/apis/apps/v1/namespaces/"+
@@ -146,15 +146,15 @@ func (p *Pod) Label(ctx context.Context, name, value string) error {
 	return err
 }
 
-// How often KeepRole looks at the broker, and repeats a request that failed.
+// The intervals at which KeepRole polls isMaster, and retries a failed request.
 const (
 	rolePeriod  = 100 * time.Millisecond
 	retryPeriod = time.Second
 )
 
 // KeepRole sets a label to "master" while isMaster is true, and to "standby" otherwise, until ctx
-// ends. It always begins with a request, because a restarted container inherits its pod's labels.
-// report gets each new value, and each failure that differs from the last.
+// ends. It always sets the label at the start, because a restarted container inherits its pod's
+// labels. report is called with each new value, and with each error that differs from the last.
 func (p *Pod) KeepRole(ctx context.Context, label string, isMaster func() bool,
 	report func(role string, err error)) {
 	var set, failure string
