@@ -1,5 +1,5 @@
-// Package amqp is the front.Protocol for AMQP 1.0. It is built as package converter describes, on
-// package codec for the bytes and package mapping for the messages:
+// Package amqp is the front.Protocol for AMQP 1.0. It has the structure that package converter
+// describes. Package codec encodes the frames, and package mapping converts the messages:
 //
 //	reader.go                          the reader: frames, and the messages of transfers
 //	connection.go, sasl.go, session.go the state on the loop
@@ -30,7 +30,8 @@ import (
 var Protocol = front.Protocol{Name: "AMQP", Configure: configure}
 
 const (
-	// defaultFrameSize is ActiveMQ's, and the least that is accepted after the login.
+	// defaultFrameSize is ActiveMQ's default. After the login, frames up to this size are accepted
+	// even if a smaller max-frame-size was announced.
 	defaultFrameSize = 128 << 10
 	// offeredFrameSize is announced by default, because such frames fit into the read buffer.
 	offeredFrameSize = 64 << 10
@@ -41,7 +42,7 @@ type Settings struct {
 	transformer    mapping.Transformer
 	messageLimit   int    // wireFormat.maxFrameSize, in bytes
 	frameSize      int    // wireFormat.maxAmqpFrameSize, in bytes
-	producerCredit uint32 // the messages of a link that may be unconfirmed
+	producerCredit uint32 // maximum number of unconfirmed messages per link
 	idleTimeout    time.Duration
 	allowNonSASL   bool
 }
@@ -49,7 +50,7 @@ type Settings struct {
 // SettingsOf validates the options of a connector's URI.
 func SettingsOf(o transport.Options) (s Settings, err error) {
 	option := func(name string) string { return cmp.Or(o.Protocol[name], o.WireFormat[name]) }
-	// number treats a value below 1 as 0, which stands for "none" or for the default.
+	// number parses an option. Values below 1 become 0, which means "none" or "the default".
 	number := func(name string, byDefault int) int {
 		n, invalid := strconv.ParseInt(cmp.Or(option(name), strconv.Itoa(byDefault)), 10, 64)
 		if invalid != nil {
@@ -68,7 +69,7 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 		s.idleTimeout = time.Duration(ms) * time.Millisecond
 	}
 	s.allowNonSASL = strings.EqualFold(option("allowNonSaslConnections"), "true")
-	switch strings.ToLower(option("transformer")) { // for ActiveMQ, too, any other name is native
+	switch strings.ToLower(option("transformer")) { // as in ActiveMQ, any other name means native
 	case "jms":
 		s.transformer = mapping.JMS
 	case "raw":
@@ -96,8 +97,8 @@ func (handshaker) Name() string { return "AMQP" }
 // Greeting implements session.Codec.
 func (handshaker) Greeting(*session.Stream) ([]byte, error) { return nil, nil }
 
-// Handshake implements session.Codec. It only waits for the client to speak. The protocol header is
-// left to the connection, because even a wrong one must be answered.
+// Handshake implements session.Codec. It only waits for the client's first byte. The connection
+// handles the protocol header, because even a wrong header must be answered.
 func (h handshaker) Handshake(s *session.Stream) (session.Agreement, error) {
 	r := newReader(s, h.Settings)
 	if _, err := r.input.Peek(1); err != nil {

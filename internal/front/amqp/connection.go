@@ -21,21 +21,21 @@ const (
 )
 
 const (
-	// minKeepAlive limits the rate of empty frames that a client can ask for.
+	// minKeepAlive is the shortest interval between empty frames that a client can request.
 	minKeepAlive = 50 * time.Millisecond
-	// answerDelay is how long a detach, an end or an error waits for the outcomes of earlier
+	// answerDelay is the longest that a detach, an end or an error waits for the outcomes of earlier
 	// transfers, which flow control may block.
 	answerDelay = 2 * time.Second
 )
 
-// phase is how far a connection has come.
+// phase is the state of a connection's handshake.
 type phase uint8
 
 const (
 	awaitsHeader phase = iota
 	awaitsMechanism
 	awaitsResponse
-	awaitsOutcome // of the credential check
+	awaitsOutcome // the credential check is running
 	awaitsSecondHeader
 	awaitsOpen
 	awaitsLogin
@@ -47,9 +47,9 @@ type connection struct {
 	*Settings
 	client         *converter.Client
 	phase          phase
-	user, password string // until the login
+	user, password string // cleared when the login starts
 	containerID    string
-	peerFrameSize  int  // the largest frame that is sent
+	peerFrameSize  int  // maximum size of a frame to the client
 	closing        bool // no further frame is executed
 	leaving        bool // the client has sent close
 	closed         bool // nothing more is sent
@@ -57,7 +57,7 @@ type connection struct {
 	sessions     map[uint16]*amqpSession // by the client's channel
 	channels     numbers
 	links        int
-	consumers    map[int64]*consumer // by the value of the consumer's id
+	consumers    map[int64]*consumer // by ConsumerID.Value
 	transactions map[string]*transaction
 	keptBytes    int // see maxKeptBytes
 }
@@ -166,7 +166,8 @@ func (c *connection) open(p *codec.Open) error {
 	return nil
 }
 
-// sendOpen sends the broker's open frame. Before the login, it announces that a close follows.
+// sendOpen sends the broker's open frame. If the login has not succeeded, the frame carries
+// amqp:connection-establishment-failed, which announces that a close follows.
 func (c *connection) sendOpen() {
 	p := &codec.Open{MaxFrameSize: uint32(c.frameSize), ChannelMax: maxChannel}
 	properties := codec.BeginMap(nil)
@@ -204,8 +205,8 @@ func (c *connection) send(channel uint16, p codec.Performative) {
 	}
 }
 
-// leave answers the client's close when all earlier frames have taken effect, so that the answer
-// confirms the persistent messages that were sent settled.
+// leave answers the client's close once all earlier frames have taken effect. The answer therefore
+// confirms that persistent messages sent pre-settled are stored.
 func (c *connection) leave() {
 	c.closing, c.leaving = true, true
 	c.client.Session.Cut() // the client may have stopped reading
@@ -267,8 +268,9 @@ func (c *connection) Fail(err *message.Throwable) {
 	}
 }
 
-// Down implements converter.Protocol. A client that has sent close has left in order, even if it
-// did not wait for the answer, so its sends that flow control blocks are still delivered.
+// Down implements converter.Protocol. If the client sent close, the shutdown counts as clean even
+// if the client did not wait for the answer, so its sends that are blocked by flow control are
+// still delivered.
 func (c *connection) Down(error) {
 	if c.closed = true; c.leaving {
 		c.client.Execute(&message.ShutdownInfo{}, nil)
@@ -284,10 +286,11 @@ func inOrder[K uint16 | uint32 | int64 | string, V any](m map[K]V) []V {
 	return values
 }
 
-// numbers hands out the broker's channels, or its handles in a session. They cannot simply be the
-// client's, because it may reuse one before the broker has answered its end or detach.
+// numbers allocates the broker's channel numbers, or its link handles in a session. The broker
+// cannot mirror the client's numbers, because the client may reuse one before the broker has
+// answered its end or detach.
 type numbers struct {
-	highest uint32 // that the client allows
+	highest uint32 // the client's channel-max or handle-max
 	next    int64
 	free    []uint32
 }
@@ -332,7 +335,7 @@ func (o *outstanding) whenDone(f func()) {
 	}
 }
 
-// soonAfter is whenDone, but waits for answerDelay at most.
+// soonAfter calls f as soon as nothing is outstanding, or after answerDelay at the latest.
 func (c *connection) soonAfter(o *outstanding, f func()) {
 	if o.whenDone(f); o.then != nil {
 		c.client.Loop().After(answerDelay, o.runThen)

@@ -20,11 +20,11 @@ import (
 // client has not asked for. While the session's window is closed, the broker sees no credit.
 type consumer struct {
 	*link
-	info           message.ConsumerInfo // its ID is zero until the broker is asked
+	info           message.ConsumerInfo // info.ID is zero until info is sent to the broker
 	presettled     bool
 	maxMessageSize uint64
-	dispatched     int64 // by the broker
-	drain          bool  // the client has asked for it, and has not been answered
+	dispatched     int64 // number of messages that the broker has dispatched
+	drain          bool  // the client's drain request has not been answered yet
 	unsettled      int
 	keptBytes      int // see maxKeptBytes
 }
@@ -61,7 +61,8 @@ func (k *consumer) open(a *codec.Attach) error {
 	return nil
 }
 
-// subscribe fills in the ConsumerInfo, and leaves in the source what the broker will do.
+// subscribe fills in the ConsumerInfo from the source. It updates the source, which is returned to
+// the client, to list only the filters that the broker applies.
 func (k *consumer) subscribe(source *codec.Terminus) error {
 	info := &k.info
 	from, options, err := k.resolve(source)
@@ -113,7 +114,7 @@ func applyFilters(info *message.ConsumerInfo, filters codec.Value) (codec.Value,
 
 // setConsumerOptions applies the options of an address, such as "consumer.exclusive=true".
 func setConsumerOptions(info *message.ConsumerInfo, options string) error {
-	values, _ := url.ParseQuery(options) // it returns all options that are valid
+	values, _ := url.ParseQuery(options) // on error, the valid options are still returned
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		var n int64
 		var err error
@@ -130,7 +131,7 @@ func setConsumerOptions(info *message.ConsumerInfo, options string) error {
 			n, err = strconv.ParseInt(text, 10, 32)
 			info.MaximumPendingMessageLimit = int32(n)
 		case "consumer.prefetchSize", "consumer.dispatchAsync", "consumer.noLocal", "consumer.selector":
-			// In ActiveMQ, too, the link's own settings replace these.
+			// Ignored, as in ActiveMQ: the link's own settings take precedence.
 		default:
 			if strings.HasPrefix(name, "consumer.") {
 				return codec.Errorf(codec.InvalidField, "the address has the unknown option %.80q", name)
@@ -197,7 +198,7 @@ func (k *consumer) close(closed bool) {
 // flow implements role.
 func (k *consumer) flow(p *codec.Flow) {
 	if p.Credit.Set {
-		// Deliveries that the client had not seen when it sent this have used a part of the credit.
+		// Deliveries that were still in transit when the client sent this flow use up part of the credit.
 		unseen := k.deliveryCount - p.DeliveryCount.N
 		k.credit = min(p.Credit.N-min(unseen, p.Credit.N), math.MaxInt32)
 	}
@@ -207,7 +208,8 @@ func (k *consumer) flow(p *codec.Flow) {
 	k.grant()
 }
 
-// sendFlow sends the link's state, after the deliveries that it has counted.
+// sendFlow sends the link's flow state. The frame must follow the deliveries that its
+// delivery-count includes, so it queues behind any waiting frames.
 func (k *consumer) sendFlow() {
 	s, p := k.s, k.flowFrame()
 	p.Drain = k.drain
@@ -215,14 +217,16 @@ func (k *consumer) sendFlow() {
 		s.sendFlow(p)
 		return
 	}
-	// A client that keeps its window closed must not pile up answers; the newest says it all.
+	// Only the newest flow frame matters. Drop older ones, so that they do not pile up while the
+	// client keeps its window closed.
 	s.waiting = slices.DeleteFunc(s.waiting, func(w waitingFrames) bool {
 		return w.to == k && w.flow != nil
 	})
 	s.waiting = append(s.waiting, waitingFrames{to: k, flow: p})
 }
 
-// grant passes the link's credit to the broker, as far as deliveries can be sent now.
+// grant passes the link's credit to the broker. It passes none while the session's window is closed
+// or maxKeptBytes stops this consumer.
 func (k *consumer) grant() {
 	if k.released || k.answer != nil {
 		return
@@ -249,7 +253,7 @@ func (k *consumer) drained() {
 // Deliver implements converter.Protocol.
 func (c *connection) Deliver(d converter.Delivery) {
 	k := c.consumers[d.Consumer.Value]
-	if k == nil { // it is being closed, which returns the message
+	if k == nil { // the consumer is closing, and the broker will take the message back
 		c.client.Deliver(skipped, &d)
 		return
 	}
@@ -292,8 +296,8 @@ func (c *connection) Deliver(d converter.Delivery) {
 	}
 }
 
-// skip handles a delivery that cannot be sent: because of err, for lack of credit, or because of
-// its size.
+// skip handles a delivery that cannot be sent because its conversion failed with err, the link has
+// no credit, or the message exceeds the link's max-message-size.
 func (k *consumer) skip(from *converter.Delivery, size int, err error) {
 	switch d := k.track(from); {
 	case err != nil:

@@ -18,15 +18,15 @@ type encoded struct {
 // QueuedBytes implements session.Sized.
 func (e *encoded) QueuedBytes() int { return cap(e.bytes) }
 
-// skipped takes the place of a delivery that is sent later, or not at all.
+// skipped is an empty placeholder for a delivery that is sent later, or not at all.
 var skipped = &encoded{}
 
-// transfer is consecutive frames of one delivery to the client.
+// transfer is a run of consecutive transfer frames of one delivery to the client.
 type transfer struct {
 	message.Header
 	payload       mapping.Payload
-	perFrame      int // bytes of the payload
-	first, frames int // counted from the start of the delivery
+	perFrame      int // payload bytes per frame
+	first, frames int // index of the first frame in the delivery, and number of frames
 	channel       uint16
 	handle, id    uint32
 	settled       bool
@@ -36,8 +36,8 @@ type transfer struct {
 // total returns the number of frames of the whole delivery.
 func (t *transfer) total() int { return max(1, (t.payload.Len()+t.perFrame-1)/t.perFrame) }
 
-// Replacement implements session.Replaceable. A client insists on consecutive ids, so a revoked
-// delivery keeps its frames, without their payload, and is aborted.
+// Replacement implements session.Replaceable. Clients require consecutive delivery ids, so a
+// revoked delivery is still sent, but as aborted and without its payload.
 func (t *transfer) Replacement() message.Command {
 	aborted := *t
 	aborted.aborted = true

@@ -7,7 +7,7 @@ import (
 	"hopwire/internal/message"
 )
 
-// conditions has the conditions for the broker's errors. Any other kind is an internal error.
+// conditions maps the broker's error kinds to AMQP conditions. Other kinds are internal errors.
 var conditions = map[message.ErrorKind]codec.Condition{
 	message.NotFound:           codec.NotAllowed, // also a subscription or destination that is in use
 	message.Denied:             codec.UnauthorizedAccess,
@@ -22,7 +22,7 @@ var conditions = map[message.ErrorKind]codec.Condition{
 	message.RolledBack:         codec.TransactionRollback,
 }
 
-// amqpError returns the form in which a client gets an error.
+// amqpError converts an error to the AMQP error that is sent to the client.
 func amqpError(err error) *codec.Error {
 	if e, ok := errors.AsType[*codec.Error](err); ok {
 		return e
@@ -34,7 +34,7 @@ func amqpError(err error) *codec.Error {
 		e.Condition = codec.InternalError
 	case kind == message.NoTempDestination:
 		e.Description = "the temporary destination " + e.Description + " does not exist"
-	case kind == message.InvalidClientID: // Qpid JMS recognises a client id in use by this
+	case kind == message.InvalidClientID: // Qpid JMS detects a client id in use by this info map
 		info := codec.BeginMap(nil)
 		info.Symbol("invalid-field")
 		info.Symbol("container-id")
@@ -43,7 +43,7 @@ func amqpError(err error) *codec.Error {
 	return e
 }
 
-// asError keeps a nil result from becoming an error that is not nil.
+// asError converts t to an error. A nil t becomes a nil error, not an interface that holds nil.
 func asError(t *message.Throwable) error {
 	if t == nil {
 		return nil

@@ -10,10 +10,11 @@ import (
 
 // role is the broker's part in a link: a *producer or a *consumer.
 type role interface {
-	// open asks the broker for what the client's attach frame names.
+	// open creates the producer or consumer that the client's attach frame asks for.
 	open(p *codec.Attach) error
 	flow(p *codec.Flow)
-	// close gives it back. closed says that the client also wants a durable subscription removed.
+	// close removes it from the broker. closed is the detach frame's flag: the client also wants a
+	// durable subscription removed.
 	close(closed bool)
 }
 
@@ -27,14 +28,14 @@ type link struct {
 	role               role
 	name               string
 	handle, peerHandle uint32
-	answer             *codec.Attach       // nil once it is sent
-	dynamic            message.Destination // the temporary destination that ends with the link
+	answer             *codec.Attach       // the broker's attach frame; nil once it is sent
+	dynamic            message.Destination // temporary destination that is deleted with the link
 	pending            outstanding
 	deliveryCount      uint32
 	credit             uint32
 
 	released               bool
-	failure                error // for the detach frame
+	failure                error // reported in the broker's detach frame
 	detachSent, detachCame bool
 }
 
@@ -71,7 +72,8 @@ func (s *amqpSession) attach(p *codec.Attach) error {
 	return nil
 }
 
-// await returns a callback for a command. The link's detach and its session's end wait for it.
+// await returns a callback for the result of a broker command. The link's detach and its session's
+// end wait until the callback has run.
 func (l *link) await(then func(error)) func(*message.Throwable) {
 	l.pending.count++
 	l.s.pending.count++
@@ -127,7 +129,7 @@ func (l *link) release(closed bool) {
 	}
 	l.released = true
 	if l.role.close(closed); !l.dynamic.IsZero() {
-		// If it still has consumers, it stays until the connection ends.
+		// A temporary destination that still has consumers stays until the connection ends.
 		client := l.s.c.client
 		client.Execute(&message.DestinationInfo{Connection: client.ID, Destination: l.dynamic,
 			Op: message.RemoveDestination}, l.await(func(error) {}))
@@ -166,12 +168,13 @@ func (l *link) flowFrame() *codec.Flow {
 		Credit: codec.Some(l.credit)}
 }
 
-// capabilities has the capability by which a terminus names each kind of destination.
+// capabilities maps each kind of destination to the terminus capability that selects it.
 var capabilities = [...]string{message.Queue: "queue", message.Topic: "topic",
 	message.TempQueue: "temporary-queue", message.TempTopic: "temporary-topic"}
 
-// resolve returns the destination of a terminus and the options after its name, and creates a
-// dynamic node. The destination is zero if the terminus has no address.
+// resolve returns the destination of a terminus and the options in its address. For a dynamic
+// terminus it creates a temporary destination. Otherwise the destination is zero if the terminus
+// has no address.
 func (l *link) resolve(t *codec.Terminus) (d message.Destination, options string, err error) {
 	has := func(k message.Kind) bool { return slices.Contains(t.Capabilities, capabilities[k]) }
 	switch {

@@ -11,17 +11,17 @@ import (
 	"hopwire/internal/message"
 )
 
-// maxKeptBytes limits the unsettled topic messages of a connection. The broker only counts them, so
-// they are kept here in case the client releases them. At the limit, the consumers that have any
-// get no more.
+// maxKeptBytes limits the size of a connection's unsettled messages from non-durable topic
+// subscriptions. The broker keeps no copy of those, so they are kept here in case the client
+// releases them. At the limit, consumers that hold any such message get no more deliveries.
 const maxKeptBytes = 128 << 20
 
-// delivery is a message that was sent to the client and has no outcome in effect yet.
+// delivery is a message that was sent to the client and whose outcome has not been applied yet.
 type delivery struct {
 	converter.Receipt
 	to        *consumer
 	id        uint32
-	published *message.Message // nil unless the broker only counts it
+	published *message.Message // set only for a non-durable topic message; see maxKeptBytes
 
 	// While it is part of a transaction:
 	tx      *transaction
@@ -38,7 +38,8 @@ func (k *consumer) track(from *converter.Delivery) *delivery {
 	return d
 }
 
-// keep accounts for more or fewer kept bytes, and stops or resumes deliveries at the limit.
+// keep adds bytes, which may be negative, to the kept bytes of the consumer and its connection. It
+// stops or resumes deliveries when the total crosses maxKeptBytes.
 func (k *consumer) keep(bytes int) {
 	c := k.s.c
 	wasFull, hadAny := c.keptBytes >= maxKeptBytes, k.keptBytes > 0
@@ -136,8 +137,8 @@ func (d *delivery) dispose(p *codec.Disposition, tx *transaction) {
 	}
 }
 
-// settle puts an outcome into effect. Unless the client has settled the delivery, the broker does
-// so when the effect is durable.
+// settle applies an outcome. If the client has not settled the delivery, the broker settles it once
+// the effect is durable.
 func (d *delivery) settle(outcome codec.State, settled bool) {
 	if settled {
 		d.apply(outcome, nil)
@@ -180,7 +181,7 @@ func (d *delivery) apply(outcome codec.State, done func(*message.Throwable)) {
 	d.forget()
 }
 
-// giveBack returns the message for another delivery. done may be nil.
+// giveBack returns the message to the broker for redelivery. done may be nil.
 func (d *delivery) giveBack(failed bool, done func(*message.Throwable)) {
 	d.to.s.c.client.Execute(&message.MessageRelease{Consumer: d.Consumer, Destination: d.From,
 		ID: d.ID, Failed: failed, Published: d.published}, done)

@@ -8,11 +8,11 @@ import (
 // producer is a link on which the client sends: to a destination, to the destinations that its
 // messages name (anonymous relay), or to the transaction coordinator.
 //
-// Credit is given back as messages are confirmed, so a client whose sends flow control blocks runs
-// out of it.
+// Credit is replenished as messages are confirmed, so a client that is blocked by producer flow
+// control runs out of credit.
 type producer struct {
 	*link
-	id           message.ProducerID // zero until the broker is asked, and for a coordinator
+	id           message.ProducerID // zero until it is sent to the broker, and for a coordinator
 	destination  message.Destination
 	coordinator  bool
 	settleSecond bool
@@ -55,7 +55,7 @@ func (p *producer) close(bool) {
 	if p.coordinator {
 		p.s.c.rollBackAll(p)
 	} else if p.id != (message.ProducerID{}) {
-		// This fails if the broker has refused the producer.
+		// Ignore the error, which means that the broker had refused the producer.
 		p.s.c.client.Execute(&message.RemoveInfo{Object: p.id}, p.await(func(error) {}))
 	}
 }

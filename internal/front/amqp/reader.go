@@ -14,23 +14,24 @@ import (
 )
 
 const (
-	// maxUnfinished limits the deliveries of a connection whose last frame has not arrived. Together
-	// they may have the size of one message.
+	// maxUnfinished limits the deliveries of a connection whose last frame has not arrived. Their
+	// total size is limited to the maximum size of one message.
 	maxUnfinished = 1000
-	// unbudgeted is how many bytes of them need no reservation from the session.FrameBudget.
+	// unbudgeted is the total size of unfinished deliveries up to which no reservation from the
+	// session.FrameBudget is needed.
 	unbudgeted = 64 << 10
 )
 
 // frame is a protocol header, or a frame from the client other than a transfer.
 type frame struct {
 	message.Header
-	protocol string // the header
+	protocol string // the protocol header, if this is one
 	channel  uint16
 	body     codec.Performative
 	err      error // why the input is invalid; nothing is read after it
 }
 
-// linkKey identifies a link by the client's numbers.
+// linkKey identifies a link by the client's channel and handle.
 type linkKey struct {
 	channel uint16
 	handle  uint32
@@ -47,7 +48,7 @@ type arrival struct {
 	message     *message.Message // nil if it was aborted, and after an error
 	err         error
 
-	payload []byte // while it is unfinished
+	payload []byte // the parts collected so far, until the last frame arrives
 }
 
 // reader is the session.Reader of AMQP.
@@ -59,14 +60,14 @@ type reader struct {
 	scratch codec.Scratch
 
 	add       func(message.Command)
-	last      message.Command // that this call of read has added
+	last      message.Command // the last frame added in this call of read
 	nowMS     int64           // 0 until it is needed in this call of read
 	headerDue bool
 	failed    bool
 
 	unfinished      map[linkKey]*arrival
 	unfinishedBytes int
-	reserved        int // from the FrameBudget, in this call of read
+	reserved        int // bytes taken from the FrameBudget in this call of read
 }
 
 func newReader(source session.Source, s *Settings) *reader {
@@ -77,11 +78,11 @@ func newReader(source session.Source, s *Settings) *reader {
 // ReadBatch implements session.Reader.
 func (r *reader) ReadBatch(b *session.Batch) error { return r.read(b.Add) }
 
-// read passes the next frames to add. An invalid frame is the last; what follows is discarded while
-// the error is on its way.
+// read passes the next frames to add. After an invalid frame it discards all further input, while
+// the connection reports the error.
 //
-// A reservation ends with its batch. So read goes on while only parts of a message arrive, and
-// reserves the unfinished ones again when it is called next.
+// A FrameBudget reservation lasts for only one batch. Therefore read does not return while only
+// parts of a message arrive, and the next call reserves the unfinished deliveries again.
 func (r *reader) read(add func(message.Command)) error {
 	if r.failed {
 		_, err := io.Copy(io.Discard, r.source)
@@ -129,7 +130,7 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 	return size, 0, err
 }
 
-// parseHeader passes on a protocol header, or the first bytes that cannot begin one.
+// parseHeader emits the protocol header. It emits fewer bytes if they cannot start a valid header.
 func (r *reader) parseHeader(buf []byte) (used int) {
 	header := string(buf[:min(len(buf), codec.FrameHeaderBytes)])
 	n := min(len(header), len("AMQP"))
@@ -156,7 +157,7 @@ func (r *reader) parseFrame(f codec.Frame) error {
 			return nil
 		}
 		body = new(*p)
-	case *codec.Flow: // it does not refer to the read buffer
+	case *codec.Flow: // needs no copy, because a Flow does not refer to the read buffer
 	default:
 		f.Body = bytes.Clone(f.Body)
 		body, _, _ = f.Parse()
@@ -179,8 +180,8 @@ func (r *reader) parseFrame(f codec.Frame) error {
 	return nil
 }
 
-// extend joins a disposition to the one before it, if both accept consecutive deliveries. Most
-// clients send a frame for each.
+// extend merges a disposition into the previous one if both accept consecutive deliveries, and
+// reports whether it did. Most clients send one disposition per delivery.
 func (r *reader) extend(channel uint16, p *codec.Disposition) bool {
 	last, ok := r.last.(*frame)
 	if !ok || last.channel != channel || p.State != (codec.State{Outcome: codec.Accepted}) {
@@ -196,7 +197,7 @@ func (r *reader) extend(channel uint16, p *codec.Disposition) bool {
 	return true
 }
 
-// transfer adds a frame to its delivery, and passes that on if it is complete.
+// transfer adds a transfer frame to its delivery, and emits the delivery if it is complete.
 func (r *reader) transfer(key linkKey, t *codec.Transfer, payload []byte) error {
 	a := r.unfinished[key]
 	switch {
@@ -260,8 +261,9 @@ func (r *reader) collect(a *arrival, part []byte) error {
 	return nil
 }
 
-// reserve makes the reservation cover the unfinished deliveries, of which arrived bytes are new. It
-// reserves twice their size, because they grow by copying and are copied once more at the end.
+// reserve extends the FrameBudget reservation to cover the unfinished deliveries; arrived is the
+// number of new bytes. It reserves twice their size, because the buffers grow by copying and are
+// copied once more at the end.
 func (r *reader) reserve(arrived int) error {
 	if r.unfinishedBytes <= unbudgeted {
 		return nil

@@ -15,7 +15,7 @@ const (
 	external  = "EXTERNAL"
 )
 
-// header answers a protocol header. The answer to a wrong one is the header that the broker wants.
+// header answers a protocol header. A wrong header is answered with the one the broker expects.
 func (c *connection) header(got string) error {
 	want := codec.SASLHeader
 	if c.phase == awaitsSecondHeader || got == codec.AMQPHeader && c.allowNonSASL {
@@ -40,8 +40,8 @@ func (c *connection) header(got string) error {
 	return nil
 }
 
-// mechanisms returns those that the client may choose from. A client with a certificate prefers
-// EXTERNAL to its password, so that is offered only where certificates log users in.
+// mechanisms returns the SASL mechanisms to offer. A client with a certificate prefers EXTERNAL to
+// its password, so EXTERNAL is offered only if the broker authenticates users by certificate.
 func (c *connection) mechanisms() []string {
 	if c.client.Core.LogsInByCertificate() {
 		return []string{external, plain, anonymous}
@@ -69,7 +69,8 @@ func (c *connection) saslInit(p *codec.SASLInit) error {
 	return nil
 }
 
-// saslPlain takes the credentials of RFC 4616. The identity to act as is ignored, as in ActiveMQ.
+// saslPlain handles a SASL PLAIN response (RFC 4616). The authorization identity is ignored, as in
+// ActiveMQ.
 func (c *connection) saslPlain(response []byte) error {
 	parts := strings.SplitN(string(response), "\x00", 3)
 	if len(parts) != 3 || !mapping.IsShort(parts[1]) {
@@ -81,8 +82,8 @@ func (c *connection) saslPlain(response []byte) error {
 	return nil
 }
 
-// authenticate checks the credentials for the SASL outcome. The login checks them again, when the
-// open frame has brought the client id.
+// authenticate checks the credentials and sends the SASL outcome. The login checks them again once
+// the open frame has supplied the client id.
 func (c *connection) authenticate() {
 	c.phase = awaitsOutcome
 	check := &message.CredentialCheck{UserName: c.user, Password: c.password}

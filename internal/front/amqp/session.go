@@ -9,7 +9,8 @@ import (
 	"hopwire/internal/message"
 )
 
-// window is the broker's incoming and outgoing window. Link credit is what limits a client.
+// window is the broker's incoming and outgoing session window. It is effectively unlimited, because
+// link credit limits the client.
 const window = math.MaxInt32
 
 // amqpSession is a session of a connection.
@@ -24,7 +25,7 @@ type amqpSession struct {
 
 	// From the client:
 	nextIncomingID uint32
-	accepted       codec.Disposition // a range that has not been sent yet
+	accepted       codec.Disposition // a range of accepted deliveries that has not been sent yet
 	acceptedDue    bool
 
 	// To the client:
@@ -32,10 +33,11 @@ type amqpSession struct {
 	nextDeliveryID uint32
 	peerWindow     uint32
 	unsettled      map[uint32]*delivery // by delivery id
-	waiting        []waitingFrames      // for the client's window to open
+	waiting        []waitingFrames      // frames that wait for the client's window to open
 }
 
-// waitingFrames is the rest of a delivery, or a link's flow frame that must not overtake it.
+// waitingFrames is the unsent rest of a delivery, or a link's flow frame that must not overtake
+// such a delivery.
 type waitingFrames struct {
 	to       *consumer
 	delivery *delivery
@@ -86,7 +88,7 @@ func (s *amqpSession) execute(body codec.Performative) error {
 	case *codec.Flow:
 		s.flow(p)
 	case *codec.Disposition:
-		if p.Receiver { // the broker keeps nothing of a delivery that it has answered
+		if p.Receiver { // the broker keeps no state for incoming deliveries that it has answered
 			s.dispose(p)
 		}
 	case *codec.Detach:
@@ -97,7 +99,8 @@ func (s *amqpSession) execute(body codec.Performative) error {
 	return nil
 }
 
-// link returns the link with a handle of the client. If there is none, the session ends.
+// link returns the link for a client's handle. If there is none, it ends the session with an error
+// and returns nil.
 func (s *amqpSession) link(handle uint32) *link {
 	l := s.links[handle]
 	if l == nil {
@@ -150,10 +153,10 @@ func (s *amqpSession) freeChannel() {
 	}
 }
 
-// release gives back to the broker everything that the session's links hold.
+// release closes the producers and consumers of all the session's links.
 func (s *amqpSession) release() {
 	s.ending = true
-	clear(s.unsettled) // so that each consumer need not search it
+	clear(s.unsettled) // saves each consumer from scanning the map when it closes
 	for _, l := range inOrder(s.links) {
 		l.release(false)
 	}
@@ -168,8 +171,8 @@ func (s *amqpSession) send(p codec.Performative) {
 	}
 }
 
-// answer gives a delivery of the client its outcome. Consecutive ones that are accepted in one
-// iteration of the loop share a frame.
+// answer sends the outcome of a delivery from the client. Consecutive deliveries that are accepted
+// in one loop iteration share a disposition frame.
 func (s *amqpSession) answer(id uint32, settled bool, state codec.State) {
 	a := &s.accepted
 	if s.acceptedDue && id == a.Last+1 && id != 0 && settled == a.Settled && state == a.State {
@@ -195,7 +198,7 @@ func (s *amqpSession) flushAccepted() {
 
 func (s *amqpSession) flow(p *codec.Flow) {
 	wasBlocked := s.blocked()
-	// Frames that the client had not seen when it sent this count against its window.
+	// Frames that were still in transit when the client sent this flow count against its window.
 	unseen := s.nextOutgoingID - p.NextIncomingID.N
 	s.peerWindow = p.IncomingWindow - min(unseen, p.IncomingWindow)
 	if p.Handle.Set {
@@ -230,7 +233,8 @@ func (s *amqpSession) grantAll() {
 	}
 }
 
-// transmit accounts for as many frames of a delivery as the window allows, from t.first on.
+// transmit sets t.frames to the number of frames, starting at t.first, that fit the client's
+// window, and updates the session's counters. The caller queues t.
 func (s *amqpSession) transmit(t *transfer, d *delivery) {
 	if t.first == 0 {
 		t.id = s.nextDeliveryID
@@ -259,9 +263,10 @@ func (s *amqpSession) sendWaiting() {
 	}
 }
 
-// sendPart sends the next frames of a delivery that has waited, and reports whether they are its
-// last. They are queued as a further delivery, so that they share the fate of the others when the
-// connection ends. At worst that makes the broker take an unsent message for a redelivered one.
+// sendPart sends the next frames of a delivery that has waited for the window, and reports whether
+// the delivery is complete. Each part is queued as a delivery of its own, so that it is treated
+// like other queued deliveries when the connection ends. At worst, the broker then marks an unsent
+// message as redelivered.
 func (s *amqpSession) sendPart(rest *transfer, d *delivery) (complete bool) {
 	s.transmit(rest, d)
 	part := new(*rest)

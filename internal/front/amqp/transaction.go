@@ -14,8 +14,8 @@ type transaction struct {
 	name        string // the txn-id
 	coordinator *producer
 	sends       outstanding
-	deliveries  []*delivery // that have an outcome in it
-	failure     error       // of a send or an outcome; it makes the commit fail
+	deliveries  []*delivery // deliveries whose outcome is part of the transaction
+	failure     error       // error of a send or an outcome; it makes the commit fail
 }
 
 func unknownTransaction() *codec.Error {
@@ -23,8 +23,8 @@ func unknownTransaction() *codec.Error {
 		" connection, or has been discharged")
 }
 
-// discard handles a delivery that no link can take. Its transaction, if it has one, must not commit
-// without it.
+// discard drops a delivery that no link can accept. It fails the delivery's transaction, if any,
+// which must not commit without the message.
 func (c *connection) discard(a *arrival) {
 	if tx := c.transactions[a.transaction]; tx != nil && tx.failure == nil {
 		tx.failure = codec.Errorf(codec.IllegalState, "delivery %d was discarded, because its link was"+
@@ -32,7 +32,8 @@ func (c *connection) discard(a *arrival) {
 	}
 }
 
-// coordinate executes a message to the coordinator. Every transformer keeps it as it was encoded.
+// coordinate executes a declare or discharge message. Its Content is the original AMQP encoding,
+// whichever transformer is configured.
 func (p *producer) coordinate(a *arrival) {
 	s, err := codec.SplitMessage(a.message.Content)
 	action, list := s.Body.Described()
@@ -80,8 +81,9 @@ func (tx *transaction) execute(step message.TransactionType, done func(error)) {
 		func(err *message.Throwable) { done(asError(err)) })
 }
 
-// isStored reports whether the broker makes the delivery's outcome a part of the commit. It cannot
-// do that for the other outcomes, nor for topic messages, so those follow the commit's success.
+// isStored reports whether the delivery's outcome is part of the broker's own transaction. That is
+// only possible for an accepted message that is neither browsed nor from a non-durable topic
+// subscription. All other outcomes are applied after the commit has succeeded.
 func (d *delivery) isStored() bool {
 	return d.outcome.Outcome == codec.Accepted && d.published == nil && !d.to.info.Browser
 }
@@ -96,8 +98,9 @@ func (tx *transaction) enlist(d *delivery, outcome codec.State) {
 	}
 }
 
-// discharge ends the transaction. A commit first waits for the results of its sends, because the
-// broker would commit without one that it has refused.
+// discharge commits the transaction, or rolls it back if fail is set. A commit first waits for the
+// results of the transaction's sends, because the broker would otherwise commit without a message
+// that it has refused.
 func (tx *transaction) discharge(fail bool, done func(error)) {
 	delete(tx.c.transactions, tx.name)
 	if fail {
@@ -126,7 +129,7 @@ func rolledBack(cause error) error {
 }
 
 func (tx *transaction) rollBack(done func(error)) {
-	tx.execute(message.Rollback, func(error) { // it fails only if the broker has rolled back before
+	tx.execute(message.Rollback, func(error) { // fails only if the broker has already rolled back
 		tx.undoOutcomes()
 		done(nil)
 	})
@@ -153,8 +156,8 @@ func (tx *transaction) applyOutcomes() {
 	}
 }
 
-// undoOutcomes follows a rollback. The client keeps the deliveries that it has not settled, and may
-// give them another outcome. The others are delivered again.
+// undoOutcomes discards the outcomes after a rollback. The client keeps its unsettled deliveries,
+// and may give them another outcome. Settled deliveries are redelivered.
 func (tx *transaction) undoOutcomes() {
 	for _, d := range tx.deliveries {
 		if d.tx = nil; d.settled {
