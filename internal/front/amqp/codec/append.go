@@ -116,9 +116,10 @@ func AppendDescriptor(b []byte, d Descriptor) []byte {
 // List appends a list, a map or a composite type. Each method adds one element.
 type List struct {
 	b     []byte
-	start int // of the format code
+	start int // offset of the format code in b
 	count int
-	// A composite ends after its last field that is not null.
+	// A composite omits trailing null fields. keptEnd and keptCount are the length of b and the count
+	// after the last field that is not null.
 	composite          bool
 	keptEnd, keptCount int
 }

@@ -49,7 +49,7 @@ func (e *Error) Error() string {
 
 func malformed(format string, args ...any) error { return Errorf(DecodeError, format, args...) }
 
-// maxDescription lets a frame with an error fit into MinMaxFrameSize.
+// maxDescription limits an error's description, in bytes, so that its frame fits MinMaxFrameSize.
 const maxDescription = 360
 
 func (f *Fields) errorField() *Error {

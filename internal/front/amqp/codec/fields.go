@@ -45,7 +45,8 @@ func (f *Fields) fail(err error) {
 	}
 }
 
-// nested returns the fields of a field that must have a certain type. Pass them to adopt when done.
+// nested returns a reader for the fields of v, which must be a composite of type want. Pass the
+// reader to adopt afterwards, to propagate its error.
 func (f *Fields) nested(v Value, want Descriptor) Fields {
 	d, list := v.Described()
 	if d != want {

@@ -25,8 +25,8 @@ type Frame struct {
 	Body    []byte // empty in a keep-alive
 }
 
-// SplitFrame returns the frame at the start of buf, and its size. If that is more than len(buf),
-// the frame is not complete yet. A frame above the limit is an error as soon as its size is there.
+// SplitFrame returns the frame at the start of buf, and its size. If size exceeds len(buf), the
+// frame is not complete yet. A frame larger than limit is an error as soon as its header is in buf.
 func SplitFrame(buf []byte, limit int) (f Frame, size int, err error) {
 	if len(buf) < FrameHeaderBytes {
 		return f, FrameHeaderBytes, nil
@@ -58,13 +58,14 @@ type Performative interface {
 // Parse returns the frame's performative, and the payload after it. Both may refer to f.Body.
 func (f Frame) Parse() (p Performative, payload []byte, err error) { return f.ParseInto(nil) }
 
-// Scratch is memory for the performatives that come with every message.
+// Scratch is reusable memory for the Transfer and Disposition that come with every message.
 type Scratch struct {
 	transfer    Transfer
 	disposition Disposition
 }
 
-// ParseInto is Parse, but returns a Transfer or a Disposition in s, unless that is nil.
+// ParseInto is like Parse, but decodes a Transfer or a Disposition into s instead of allocating it.
+// s may be nil.
 func (f Frame) ParseInto(s *Scratch) (p Performative, payload []byte, err error) {
 	v, payload, err := Split(f.Body)
 	if err != nil {
@@ -124,7 +125,7 @@ func newPerformative(d Descriptor) Performative {
 	return nil
 }
 
-// AppendFrame appends a frame, whose payloadBytes of payload must follow.
+// AppendFrame appends a frame without its payload. The caller must append payloadBytes of payload.
 func AppendFrame(b []byte, channel uint16, p Performative, payloadBytes int) []byte {
 	start, frameType := len(b), byte(0)
 	if isSASL(p.Descriptor()) {

@@ -204,8 +204,8 @@ type Transfer struct {
 	Aborted    bool
 }
 
-// MaxTransferBytes is the most that a Transfer without a State, and with a tag of four bytes, takes
-// of a frame.
+// MaxTransferBytes is the maximum size of a transfer frame without its payload, provided that it
+// has no State and a tag of four bytes.
 const MaxTransferBytes = FrameHeaderBytes + 40
 
 // Descriptor implements Performative.

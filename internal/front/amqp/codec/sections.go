@@ -9,7 +9,7 @@ type Sections struct {
 	Properties, ApplicationProperties, Footer       Value
 
 	BodyKind  Descriptor // DataSection, SequenceSection, ValueSection, or 0 without a body
-	Body      Value      // of the first body section
+	Body      Value      // the value of the first body section
 	BodyParts int        // the number of body sections
 	// AfterHeader is the message without its header section.
 	AfterHeader []byte
@@ -68,7 +68,7 @@ func (s *Sections) set(d Descriptor, v Value) {
 	}
 }
 
-// DefaultPriority is that of a message that states none.
+// DefaultPriority is the priority of a message that specifies none.
 const DefaultPriority = 4
 
 // Header is a message's header section.

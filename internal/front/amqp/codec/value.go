@@ -48,7 +48,7 @@ func (t Type) String() string {
 	return "a " + typeNames[t]
 }
 
-// The format codes. The high half of a code gives the width of its value or of its size.
+// The format codes. The high four bits of a code give the width of its value or of its size field.
 const (
 	codeDescribed  = 0x00
 	codeNull       = 0x40
@@ -84,7 +84,7 @@ const (
 	codeList8      = 0xc0
 	codeMap8       = 0xc1
 	codeArray8     = 0xe0
-	// wide turns a code with a size of one byte into that with four.
+	// wide is the bit that turns a code with a one-byte size into the code with a four-byte size.
 	wide = 0x10
 )
 
@@ -103,10 +103,11 @@ var types = [256]Type{
 	codeMap8: MapType, codeMap8 | wide: MapType, codeArray8: Array, codeArray8 | wide: Array,
 }
 
-// fixedWidths has the widths of the codes below codeBinary8, by their high half.
+// fixedWidths holds the value widths for the codes below codeBinary8, by the code's high four bits.
 var fixedWidths = [...]int{0x5: 1, 0x6: 2, 0x7: 4, 0x8: 8, 0x9: 16}
 
-// fixedLengths has the length of a whole value for the codes that determine it, and otherwise 0.
+// fixedLengths holds the encoded length, including the code, for each fixed-width format code. It
+// is 0 for other codes.
 var fixedLengths = func() (lengths [256]uint8) {
 	for code := codeNull; code < codeBinary8; code++ {
 		if types[code] != Invalid {
@@ -155,7 +156,7 @@ func valueLength(b []byte, depth int) (int, error) {
 	case b[0] != codeDescribed:
 		n, err := dataLength(b[0], b[1:])
 		return 1 + n, err
-	case depth == 0 && len(b) > 3 && b[1] == codeSmallUlong && b[3] != codeDescribed: // most are
+	case depth == 0 && len(b) > 3 && b[1] == codeSmallUlong && b[3] != codeDescribed: // the usual form
 		n, err := dataLength(b[3], b[4:])
 		return 4 + n, err
 	case depth == MaxDepth:
@@ -169,7 +170,7 @@ func valueLength(b []byte, depth int) (int, error) {
 	return 1 + descriptor + n, err
 }
 
-// dataLength returns how many bytes at the start of b belong to a format code.
+// dataLength returns the length of the data at the start of b, which follows the given format code.
 func dataLength(code byte, b []byte) (int, error) {
 	if types[code] == Invalid {
 		return 0, malformed("0x%02x is not a format code", code)
@@ -270,8 +271,8 @@ func (v Value) Elements() (Elements, error) {
 	return Elements{rest, count}, err
 }
 
-// counted returns the count of a compound or array, and what follows it. An element must take at
-// least one byte, which rules out the huge arrays of zero-width elements.
+// counted returns the element count of a compound or array, and the bytes after the count. It
+// requires at least one byte per element, which rules out huge arrays of zero-width elements.
 func (v Value) counted() (count int, rest []byte, err error) {
 	width, data := sizeWidth(v[0]), v.Bytes()
 	if len(data) < width {
