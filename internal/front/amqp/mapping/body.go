@@ -13,7 +13,7 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// setBody gives the message the JMS form of its body. It reports false if there is none.
+// setBody converts the AMQP body to a JMS body. It returns false if the body has no JMS form.
 func (in *Inbound) setBody(s *codec.Sections) bool {
 	m, encoding := in.m, int16(0)
 	switch t := s.Body.Type(); {
@@ -46,7 +46,7 @@ func (in *Inbound) setBody(s *codec.Sections) bool {
 	return encoding != 0
 }
 
-// declaredKinds has the kinds of bodies by their number in annotationMessageType.
+// declaredKinds maps the values of annotationMessageType to body types.
 var declaredKinds = [...]message.Body{message.PlainBody, message.ObjectBody, message.MapBody,
 	message.BytesBody, message.StreamBody, message.TextBody}
 
@@ -86,7 +86,7 @@ func (in *Inbound) setCompound(v codec.Value, encoding int16) int16 {
 		in.m.Body = message.MapBody
 		in.m.Content, err = primitive.AppendMap(nil, value)
 	case primitive.List:
-		if slices.ContainsFunc(value, isCompound) { // a StreamMessage cannot return these
+		if slices.ContainsFunc(value, isCompound) { // a StreamMessage cannot hold lists or maps
 			return 0
 		}
 		in.m.Body = message.StreamBody
@@ -106,7 +106,7 @@ func isCompound(value any) bool {
 	return false
 }
 
-// isUTF8Text reports whether a content type is one of text in UTF-8, by the AMQP JMS mapping.
+// isUTF8Text reports whether a content type denotes UTF-8 text according to the AMQP JMS mapping.
 func isUTF8Text(contentType string) bool {
 	if contentType == "" {
 		return false
@@ -126,8 +126,9 @@ func isUTF8Text(contentType string) bool {
 	}
 }
 
-// appendBody appends the body section of a JMS message. The bytes of a text or binary are returned
-// as tail instead, and must follow. encoding is propOriginalEncoding, or 0.
+// appendBody appends the body section of a JMS message. The bytes of a text or binary body are not
+// appended but returned as tail, which must be sent after head. encoding is the value of
+// propOriginalEncoding, or 0.
 func appendBody(b []byte, m *message.Message, encoding int16) (head, tail []byte, err error) {
 	if encoding == encodingNull && len(m.Content) == 0 || m.Body == message.PlainBody ||
 		m.Body == message.BlobBody {

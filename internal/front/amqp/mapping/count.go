@@ -7,22 +7,25 @@ import (
 )
 
 const (
-	// maxValues limits the values of a JMS body, or of its properties, that are decoded for an AMQP
-	// consumer. That happens on the loop, and a value of one byte takes 16 or more in memory.
+	// maxValues limits the number of values in a JMS body, or in its properties, that are decoded for
+	// an AMQP consumer. Decoding runs on the loop, and a one-byte value takes 16 or more bytes in
+	// memory.
 	maxValues = 1_000_000
-	// uncountedBytes is the size up to which data cannot hold or claim that many.
+	// uncountedBytes is the size up to which a map is not counted, because it cannot hold or declare
+	// more than maxValues values.
 	uncountedBytes = 4 << 10
 )
 
 var errTooManyValues = fmt.Errorf("it has more than %d values", maxValues)
 
-// valueWidths has the widths of the primitive values that have a fixed one.
+// valueWidths holds the sizes of the fixed-width primitive values, by type code.
 var valueWidths = [...]int{primitive.CodeNull: 0, primitive.CodeBool: 1, primitive.CodeByte: 1,
 	primitive.CodeChar: 2, primitive.CodeShort: 2, primitive.CodeInt: 4, primitive.CodeLong: 8,
 	primitive.CodeDouble: 8, primitive.CodeFloat: 4}
 
-// counter counts the values of primitive data without decoding them. A list or map counts for what
-// it claims to hold, because the decoder allocates that. Damage is left to the decoder to report.
+// counter counts the values in primitive data without decoding them. A list or map counts with its
+// declared length, because the decoder allocates that much. The decoder reports malformed data; the
+// counter does not.
 type counter struct {
 	rest   []byte
 	values int64

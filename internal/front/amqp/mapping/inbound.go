@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxShortText is the length in bytes that a message's text fields can have in OpenWire.
+	// maxShortText is the maximum length of a message's string fields in OpenWire, in bytes.
 	maxShortText = math.MaxInt16 - 1
 	// maxProperties limits a message's application properties and annotations together.
 	maxProperties = 10_000
@@ -32,15 +32,15 @@ type Inbound struct {
 	values
 	m                   *message.Message
 	nowMS               int64
-	properties          []byte // a primitive map
-	count               int    // of its entries
+	properties          []byte // an encoded primitive map
+	count               int    // number of entries in properties
 	contentType         string
 	toKind, replyToKind message.Kind
 	declaredType        codec.Value // annotationMessageType
 }
 
-// Convert returns the broker's form of an encoded message, which does not refer to payload. Its
-// Destination is the message's "to" address, if it has one. format is the transfer's
+// Convert converts an encoded AMQP message to a broker message, which does not refer to payload.
+// Its Destination is the message's "to" address, if there is one. format is the transfer's
 // message-format.
 func (in *Inbound) Convert(payload []byte, format uint32, nowMS int64) (*message.Message, error) {
 	in.reset(nowMS)
@@ -75,7 +75,7 @@ func (in *Inbound) reset(nowMS int64) {
 		m: &message.Message{Priority: codec.DefaultPriority}}
 }
 
-// release lets an idle connection hold on to nothing large.
+// release drops the message and any large buffer, so that an idle connection retains little memory.
 func (in *Inbound) release() {
 	if in.m, in.declaredType = nil, nil; cap(in.properties) > keptBuffer {
 		in.properties = nil
@@ -149,7 +149,7 @@ func (in *Inbound) readMap(section codec.Value, namePrefix string) error {
 			return err
 		case namePrefix == messageAnnotationPrefix:
 			in.applyAnnotation(name, v, value)
-		case namePrefix == "" && strings.HasPrefix(name, prefix): // it would pass for one of ours
+		case namePrefix == "" && strings.HasPrefix(name, prefix): // reserved for the mapping itself
 			in.lossy = true
 			return nil
 		case namePrefix == "" && name == "JMSXGroupID" && v.IsText():
@@ -198,7 +198,7 @@ func wholeNumber(value any) (int64, bool) {
 	return 0, false
 }
 
-// readProperties reads the section of that name.
+// readProperties reads the AMQP properties section.
 func (in *Inbound) readProperties(section codec.Value) error {
 	if section.IsNull() {
 		return nil
@@ -227,7 +227,8 @@ func (in *Inbound) addText(name, text string) string {
 	return text
 }
 
-// short returns a text that OpenWire can carry in a header, and "" for any other.
+// short returns text if it fits an OpenWire header field. Otherwise it returns "" and marks the
+// conversion as lossy.
 func (in *Inbound) short(text string) string {
 	if !IsShort(text) {
 		in.lossy = true

@@ -23,10 +23,10 @@ type Payload struct {
 // Len returns the size of the message in bytes.
 func (p *Payload) Len() int { return len(p.Head) + len(p.Tail) }
 
-// Encode returns the AMQP form of a message that has been delivered redelivery times before. It
-// fails if the body is damaged, has too many values, or is too large when it is decompressed.
+// Encode returns the AMQP form of a message. redelivery is the number of earlier deliveries. Encode
+// fails if the body is damaged, has too many values, or is too large once decompressed.
 func Encode(m *message.Message, redelivery int32, nowMS int64) (Payload, error) {
-	if mapIsTooLarge(m.Properties) { // they are left out, like damaged ones
+	if mapIsTooLarge(m.Properties) { // omit the properties, as if they were damaged
 		m = m.Clone()
 		m.Properties = nil
 	}
@@ -35,7 +35,7 @@ func Encode(m *message.Message, redelivery int32, nowMS int64) (Payload, error) 
 		return p, nil
 	}
 	var o outbound
-	entries, _ := primitive.ParseMap(m.Properties) // without them, the body is still of use
+	entries, _ := primitive.ParseMap(m.Properties) // on error, still deliver the body
 	for _, e := range entries {
 		o.place(e)
 	}
@@ -57,13 +57,14 @@ func Encode(m *message.Message, redelivery int32, nowMS int64) (Payload, error) 
 var nativeEntry = append(append([]byte{0, byte(len(propNative))}, propNative...),
 	byte(primitive.CodeBool), 1)
 
-// encodeNative returns the stored encoding of a message that has one. Only the header is replaced,
-// and only for a redelivery. Any client can set propNative, so the sections are checked.
+// encodeNative returns the original AMQP encoding of a message that was stored in that form. Only
+// the header is replaced, and only for a redelivery. The sections are validated, because any client
+// can set propNative.
 func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
 	if m.Body != message.BytesBody {
 		return p, false
 	}
-	if !bytes.HasSuffix(m.Properties, nativeEntry) { // where Inbound puts it
+	if !bytes.HasSuffix(m.Properties, nativeEntry) { // fast path: Inbound appends this entry last
 		if native, _ := m.Property(propNative); native != true {
 			return p, false
 		}
@@ -90,7 +91,7 @@ func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
 	return Payload{Head: h.Append(nil), Tail: s.AfterHeader}, err == nil
 }
 
-// outbound has the properties of a JMS message, sorted by their places in an AMQP message.
+// outbound holds the properties of a JMS message, grouped by the AMQP section that they belong in.
 type outbound struct {
 	deliveryAnnotations, messageAnnotations, application, footer primitive.Map
 
@@ -127,21 +128,23 @@ func (o *outbound) place(e primitive.Entry) {
 		case cut(messageAnnotationPrefix, &o.messageAnnotations):
 		case cut(deliveryAnnotationPrefix, &o.deliveryAnnotations):
 		case cut(footerPrefix, &o.footer):
-		case strings.HasPrefix(e.Key, "AMQ_SCHEDULED_"): // a client that passes it on would repeat it
-		case isCompound(e.Value): // AMQP allows only simple types here, and some clients insist
+		case strings.HasPrefix(e.Key, "AMQ_SCHEDULED_"): // omitted, or a resend would be scheduled again
+		case isCompound(e.Value): // omitted: AMQP allows only simple types here, and some clients check
 		default:
 			o.application = append(o.application, e)
 		}
 	}
 }
 
-// describe adds what tells a JMS client the types of the message and of its destinations.
+// describe adds the annotations from which a JMS client derives the types of the message and of its
+// destinations.
 func (o *outbound) describe(m *message.Message) {
 	o.messageAnnotations.Set(annotationDestination, int8(m.Destination.Kind-message.Queue))
 	if !m.ReplyTo.IsZero() {
 		o.messageAnnotations.Set(annotationReplyTo, int8(m.ReplyTo.Kind-message.Queue))
 	}
-	// Qpid JMS would take a list or a map for an object. A message from AMQP says what it needs to.
+	// Without this annotation, Qpid JMS would treat a list or map body as an ObjectMessage. A message
+	// that arrived over AMQP keeps the annotations of its sender.
 	if n := slices.Index(declaredKinds[:], m.Body); n >= 0 && o.encoding == 0 {
 		o.messageAnnotations.Set(annotationMessageType, int8(n))
 	}

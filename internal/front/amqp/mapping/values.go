@@ -9,14 +9,14 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// maxElements limits the elements of lists and maps that are converted for one message. An element
-// of one byte takes 16 or more in memory.
+// maxElements limits the list and map elements that are converted for one message. A one-byte
+// element takes 16 or more bytes in memory.
 const maxElements = 100_000
 
 // values converts AMQP values to those of package primitive, for one message.
 type values struct {
 	elements int
-	// lossy says that some part of the message has no JMS form, so the encoded one must be kept.
+	// lossy is set if part of the message has no JMS form, so that the AMQP encoding must be kept.
 	lossy bool
 }
 
@@ -54,7 +54,7 @@ func (c *values) convert(v codec.Value, depth int) (any, error) {
 		}
 	}
 	c.lossy = true
-	switch v.Type() { // selectors can still use these
+	switch v.Type() { // approximate these types, so that selectors can still use them
 	case codec.Char:
 		return string(rune(v.Uint())), nil
 	case codec.Timestamp:
@@ -65,8 +65,8 @@ func (c *values) convert(v codec.Value, depth int) (any, error) {
 	return nil, nil
 }
 
-// signed returns an unsigned number in the signed type of its width, or in the next if it does not
-// fit.
+// signed converts an unsigned number to the signed type of the same width, or to the next wider
+// type if it does not fit. A ulong always becomes an int64.
 func signed(v codec.Value) any {
 	switch n, t := v.Uint(), v.Type(); {
 	case t == codec.Ubyte && n <= math.MaxInt8:
