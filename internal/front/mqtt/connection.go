@@ -20,11 +20,11 @@ type connection struct {
 	clientID string
 	origin   int64                // marks the client's messages; see originOf
 	state    *mqttsession.Session // nil before the CONNACK
-	closing  bool                 // no further packet is executed, and state must not be used
+	closing  bool                 // no more packets are executed; state must not be used
 	leaving  bool                 // DISCONNECT has arrived
 
-	subscriptions map[string]*subscription // those with a consumer, by filter
-	consumers     map[int64]*subscription  // the same by the value of the consumer's id
+	subscriptions map[string]*subscription // subscriptions that have a consumer, by filter
+	consumers     map[int64]*subscription  // the same subscriptions, by ConsumerID.Value
 	in            inbound
 	out           outbound
 }
@@ -35,8 +35,8 @@ func newConnection(conn *front.Conn, s *Settings) *connection {
 	return c
 }
 
-// Frame implements converter.Protocol. The broker is not calling the client meanwhile, so a command
-// has been executed when Client.Execute returns, although its response may come later.
+// Frame implements converter.Protocol. Frame never runs within a call of the broker to the client,
+// so Client.Execute executes each command before it returns, although the response may come later.
 func (c *connection) Frame(frame message.Command) {
 	if c.closing {
 		return
@@ -162,22 +162,24 @@ func (c *connection) connAckProperties(p *connectPacket, keepAlive time.Duration
 	return b
 }
 
-// originOf returns the number that stands for the producer in the ids of an MQTT 5 client's
-// messages. No Local recognizes them by it, also after a reconnect or on another broker.
+// originOf returns the producer number used in the message ids of an MQTT 5 client. It depends only
+// on the client id, so that the No Local option recognizes the client's own messages even after a
+// reconnect or on another broker.
 func originOf(clientID string) int64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(clientID)) // it never fails
 	return int64(h.Sum64()>>2 | 1<<62)
 }
 
-// number gives a message of the client its id.
+// number assigns a message id to a message from the client.
 func (c *connection) number(m *message.Message) {
 	if c.client.Number(m); c.origin != 0 {
 		m.ID.Producer.Value = c.origin
 	}
 }
 
-// abort closes the connection, and first tells the client why if its version has a packet for that.
+// abort closes the connection. It first sends the reason, if the client's MQTT version has a packet
+// for that.
 func (c *connection) abort(why *refusal) {
 	if c.closing && !c.leaving {
 		return
@@ -225,8 +227,9 @@ func (c *connection) Notify(cmd message.Command) {
 	}
 }
 
-// Down implements converter.Protocol. A client that has sent DISCONNECT has left in order, even if
-// it did not wait for the end, so its sends that flow control blocks are still delivered.
+// Down implements converter.Protocol. If the client sent DISCONNECT, the shutdown counts as clean
+// even if the client closed the socket early, so its sends that are blocked by flow control are
+// still delivered.
 func (c *connection) Down(error) {
 	if c.closing = true; c.leaving {
 		c.client.Execute(&message.ShutdownInfo{}, nil)

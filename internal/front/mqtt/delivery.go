@@ -10,28 +10,30 @@ import (
 )
 
 const (
-	// maxInFlight limits the unfinished PUBLISH packets of one connection, and maxResumed those that
-	// a session keeps from earlier ones. Together they leave packet ids free.
+	// maxInFlight limits the unacknowledged PUBLISH packets of one connection. maxResumed limits those
+	// that a session resumes from earlier connections. Their sum is below 65535, so a packet id is
+	// always free.
 	maxInFlight = 1 << 14
 	maxResumed  = 1 << 15
-	// maxQueuedBytes of deliveries that wait here stop further ones, which then wait in the broker.
+	// maxQueuedBytes limits outbound.queue. At the limit, further messages wait in the broker.
 	maxQueuedBytes = 1 << 20
 )
 
-// delivery is a PUBLISH to the client. The loop does not change it once it is with the session.
+// delivery is a PUBLISH to the client. The loop must not modify it after transmit has passed it to
+// the session.
 type delivery struct {
 	message.Header
 	converter.Delivery
 	to      *subscription
-	options *mqttsession.Subscription // those of to when the message was dispatched
+	options *mqttsession.Subscription // to.options at the time of dispatch
 	flight  *inFlight                 // nil at QoS 0
 	qos     uint8
 	dup     bool
-	skipped bool // nothing is sent; it only keeps the count of deliveries in step
-	storing bool // its packet id is on its way to the store
+	skipped bool // nothing is sent, but the session must still count the delivery
+	storing bool // the packet id is being written to the store
 }
 
-// inFlight is a packet id that this connection has used, and the client has not finished.
+// inFlight is a PUBLISH with a packet id that the client has not fully acknowledged.
 type inFlight struct {
 	ID      uint16
 	state   *mqttsession.Flight
@@ -40,22 +42,22 @@ type inFlight struct {
 
 // outbound is the state of the deliveries to the client.
 type outbound struct {
-	// queue has the deliveries that cannot be sent yet, in order. The first admitted of them have
-	// their packet ids.
+	// queue holds the deliveries that cannot be sent yet, in order. Those in queue[:admitted] have
+	// passed admit, and have a packet id if they need one.
 	queue    []*delivery
 	admitted int
-	bytes    int64 // of queue
-	holds    int   // SUBSCRIBE packets that wait for their answer
+	bytes    int64 // total size of the messages in queue
+	holds    int   // unanswered SUBSCRIBE and UNSUBSCRIBE packets; they pause deliveries
 	pumping  bool
 
 	open      int                  // packet ids that count against the client's Receive Maximum
-	sent      map[uint16]*inFlight // those of them that the client may know
+	sent      map[uint16]*inFlight // the open packet ids that the client may have seen
 	resumable map[flightKey]*mqttsession.Flight
 
 	count *message.MessageAck // see countDelivered
 }
 
-// flightKey identifies the message of a packet id from an earlier connection.
+// flightKey identifies a message that was in flight on an earlier connection.
 type flightKey struct {
 	filter  string
 	message message.MessageID
@@ -64,7 +66,7 @@ type flightKey struct {
 // Deliver implements converter.Protocol.
 func (c *connection) Deliver(d converter.Delivery) {
 	if c.closing {
-		return // deliveries are cut, so their count no longer matters
+		return // the session has stopped deliveries, so this one need not be counted
 	}
 	f, o := &delivery{Delivery: d, to: c.consumers[d.Consumer.Value]}, &c.out
 	if f.to != nil {
@@ -83,7 +85,7 @@ func (c *connection) Deliver(d converter.Delivery) {
 // pump sends the queued deliveries, as far as the Receive Maximum and the store allow.
 func (c *connection) pump() {
 	o := &c.out
-	if o.pumping { // an acknowledgement below has made the broker deliver more
+	if o.pumping { // re-entered: an acknowledgement below triggered another delivery
 		return
 	}
 	o.pumping = true
@@ -107,8 +109,8 @@ func (c *connection) pump() {
 	c.client.HoldDeliveries(o.bytes >= maxQueuedBytes)
 }
 
-// admit decides how a delivery is sent, and gives it a packet id if it needs one. It reports false
-// if the client can take no further packet id.
+// admit decides how a delivery is sent, and gives it a packet id if it needs one. It returns false
+// if the limit on in-flight packets is reached.
 func (c *connection) admit(f *delivery) bool {
 	o, m := &c.out, f.Message
 	if f.to == nil || f.to.closed {
@@ -135,7 +137,8 @@ func (c *connection) admit(f *delivery) bool {
 	o.open++
 	f.flight = &inFlight{ID: state.ID, state: state, receipt: f.Receipt()}
 	f.dup = resumed != nil || f.Redelivery > 0 && !f.options.Shared
-	// After a crash the message must come with the same id, or the client would take it twice.
+	// Store the packet id before sending. After a crash the message must be resent with the same id,
+	// or the client would accept it twice.
 	if f.storing = f.qos == 2 && c.state.Stored(); f.storing {
 		c.state.WhenStored(func() {
 			f.storing = false
@@ -167,9 +170,10 @@ func (c *connection) drop(f *delivery) bool {
 	return true
 }
 
-// mayExceedLimit spares the loop the conversion of messages that certainly fit into a packet.
+// mayExceedLimit is a cheap check that returns false if a message certainly fits the client's
+// maximum packet size. The loop then need not convert the message to measure it.
 func (c *connection) mayExceedLimit(m *message.Message) bool {
-	const growth, headers = 8, 256 // bounds of what the conversion adds
+	const growth, headers = 8, 256 // upper bounds for the conversion: a factor, and added bytes
 	n := len(m.Content) + len(m.Properties) + len(m.CorrelationID) + len(m.ReplyTo.Name) +
 		len(m.Destination.Name) + len(m.OriginalDestination.Name)
 	if m.Compressed {
@@ -198,8 +202,9 @@ func (c *connection) transmit(f *delivery) {
 	}
 }
 
-// countDelivered acknowledges a topic message of QoS 0 at once. Consecutive ones of one event share
-// an acknowledgement. The session's limit on queued output slows the broker down in its place.
+// countDelivered acknowledges a QoS 0 topic message without waiting for the client. Consecutive
+// messages in one loop event share an acknowledgement. Back pressure then comes from the session's
+// limit on queued output instead of the prefetch limit.
 func (c *connection) countDelivered(f *delivery) {
 	o := &c.out
 	if a := o.count; a != nil && a.Consumer.Value == f.Consumer.Value && a.Destination == f.From {
@@ -212,8 +217,8 @@ func (c *connection) countDelivered(f *delivery) {
 	c.client.Execute(ack, nil)
 }
 
-// acknowledged executes a PUBACK, PUBREC or PUBCOMP. One that fits no delivery has no effect: it
-// may answer an earlier connection's PUBLISH, which is then sent again.
+// acknowledged handles a PUBACK, PUBREC or PUBCOMP. A packet that matches no delivery changes
+// nothing: it may answer a PUBLISH of an earlier connection, which will be sent again.
 func (c *connection) acknowledged(p *ackPacket) {
 	f := c.out.sent[p.id]
 	if f == nil {
@@ -241,14 +246,15 @@ func (c *connection) acknowledged(p *ackPacket) {
 	}
 }
 
-// sendPubRel lets the client forget a packet id, once the broker cannot send its message again.
+// sendPubRel sends a PUBREL once the release is stored. The client then forgets the packet id, so
+// the broker must no longer be able to resend the message.
 func (c *connection) sendPubRel(id uint16) {
 	c.state.WhenStored(func() { c.send(&reply{kind: pubRel, id: id}) })
 }
 
 // resumeFlights continues the deliveries that an earlier connection left unfinished. A message
-// keeps its packet id when the broker dispatches it again. The id of one that will not come is
-// released.
+// keeps its packet id when the broker dispatches it again. If the message will not be dispatched
+// again, its packet id is released.
 func (c *connection) resumeFlights() {
 	o, all, now := &c.out, c.state.Flights(), c.client.Loop().Wall()
 	if len(all) == 0 {

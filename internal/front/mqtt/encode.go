@@ -16,11 +16,11 @@ type reply struct {
 	peer *peer
 	kind kind
 	code code
-	id   uint16 // of the packet that it answers; in a CONNACK, the Session Present flag
+	id   uint16 // packet id being answered; in a CONNACK, the Session Present flag
 	*details
 }
 
-// details are the parts that few replies have.
+// details holds the fields that most replies do not need.
 type details struct {
 	codes      []code // of a SUBACK or UNSUBACK
 	reason     string
@@ -86,8 +86,8 @@ func (e *encoder) publication(d *delivery) (p publication) {
 	return p
 }
 
-// sourceName returns the name of the topic that a message was published to, as its subscriber knows
-// it.
+// sourceName returns the name of the topic that a message was published to, in the form that the
+// subscriber uses: without a virtual topic prefix that the connector added.
 func (d *delivery) sourceName() string {
 	name := d.From.Name
 	if original := d.Message.OriginalDestination; d.options.Queue != "" && original.IsTopic() &&
@@ -155,7 +155,8 @@ func (e *encoder) appendPublish(dst []byte, d *delivery) ([]byte, error) {
 	return append(dst, p.payload...), nil
 }
 
-// useAlias gives the first topics of a connection an alias, and then sends that in their place.
+// useAlias assigns topic aliases to the first limit topics sent on a connection. Later packets for
+// those topics carry the alias instead of the name.
 func (e *encoder) useAlias(p *publication, limit int) {
 	alias, known := e.aliases[p.topic]
 	switch {
@@ -218,7 +219,7 @@ func (r *reply) body(withReason bool) (b []byte) {
 	return b
 }
 
-// returnCodes are those of a CONNACK before MQTT 5.
+// returnCodes maps reason codes to the CONNACK return codes of MQTT 3.1 and 3.1.1.
 var returnCodes = map[code]byte{success: 0, unsupportedVersion: 1, invalidClientID: 2,
 	unavailable: 3, quotaExceeded: 3, unspecified: 3, badCredentials: 4, notAuthorized: 5}
 

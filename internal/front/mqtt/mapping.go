@@ -17,23 +17,23 @@ import (
 	"hopwire/openwire/primitive"
 )
 
-// The JMS properties that carry what MQTT has and JMS has not. The first three are ActiveMQ's.
+// JMS properties that carry MQTT fields with no JMS equivalent. ActiveMQ defines the first three.
 const (
 	qosProperty      = "ActiveMQ.MQTT.QoS"
-	retainProperty   = "ActiveMQ.Retain"   // asks the topic to retain the message, and is removed
-	retainedProperty = "ActiveMQ.Retained" // the message comes from what the topic retains
-	// publishedProperty is the retain flag as published, which no broker removes.
+	retainProperty   = "ActiveMQ.Retain"   // asks the topic to retain the message; then removed
+	retainedProperty = "ActiveMQ.Retained" // set on the delivery of a retained message
+	// publishedProperty is the retain flag as published. Unlike retainProperty, it is never removed.
 	publishedProperty   = "ActiveMQ.MQTT.Retain"
 	contentTypeProperty = "ActiveMQ.MQTT.ContentType"
 	topicProperty       = "ActiveMQ.MQTT.Topic" // see shorten
-	// listProperty has all user properties as JSON, [[name, value], ...], if a map of properties
-	// cannot hold them with their order.
+	// listProperty holds all user properties as JSON, [[name, value], ...]. It is set when JMS
+	// properties cannot represent all of them in order.
 	listProperty = "ActiveMQ.MQTT.UserProperties"
 )
 
 const (
 	defaultPriority = 4
-	// binaryPrefix begins a JMSCorrelationID that stands for correlation data other than text.
+	// binaryPrefix marks a JMSCorrelationID that holds binary correlation data in base64.
 	binaryPrefix = "base64:"
 	// maxPropertyName limits the name of a user property that becomes a JMS property.
 	maxPropertyName = 1024
@@ -48,8 +48,8 @@ func baseProperties(qos uint8, retain bool) primitive.Map {
 	return m
 }
 
-// plainProperties are the encoded properties of most messages, by QoS. All such messages share
-// them.
+// plainProperties holds, for each QoS, the encoded properties of a message that has no property but
+// its QoS. Most messages are like that, and share these slices.
 var plainProperties = func() (all [3][]byte) {
 	for qos := range all {
 		raw, _ := primitive.AppendMap(nil, baseProperties(uint8(qos), false)) // a number cannot fail
@@ -132,8 +132,8 @@ func (r *reader) setProperties(m *message.Message, all primitive.Map, props *pro
 	return nil
 }
 
-// isReserved reports whether a name belongs to the broker or to JMS, so that a user property and a
-// JMS property of that name have nothing to do with each other.
+// isReserved reports whether a property name belongs to the broker or to JMS. Such names are not
+// mapped between MQTT user properties and JMS properties.
 func isReserved(name string) bool {
 	return name == "" || strings.HasPrefix(name, "ActiveMQ.") || strings.HasPrefix(name, "JMS")
 }
@@ -155,8 +155,8 @@ func correlationDataOf(id string) []byte {
 	return []byte(id)
 }
 
-// qosOf returns the QoS with which a message was published. For other protocols, a persistent
-// message has the highest, because the broker neither loses nor repeats it.
+// qosOf returns the QoS with which a message was published. A message from another protocol has QoS
+// 2 if it is persistent, because the broker neither loses nor duplicates it, and otherwise 0.
 func qosOf(m *message.Message) uint8 {
 	if value, ok := m.Property(qosProperty); ok {
 		if qos, ok := value.(int32); ok && 0 <= qos && qos <= 2 {
@@ -181,7 +181,8 @@ func isSet(m *message.Message, name string) bool {
 	return value == true
 }
 
-// appendMessageProperties appends the MQTT 5 properties of a message. Its payload is text or not.
+// appendMessageProperties appends the MQTT 5 properties of a message. isText sets the Payload
+// Format Indicator.
 func appendMessageProperties(b []byte, m *message.Message, isText, virtual bool) []byte {
 	if isText {
 		b = append(b, byte(payloadFormat), 1)
@@ -201,7 +202,7 @@ func appendMessageProperties(b []byte, m *message.Message, isText, virtual bool)
 	if isPlain(m) {
 		return b
 	}
-	all, _ := primitive.ParseMap(m.Properties) // without them, the payload is still of use
+	all, _ := primitive.ParseMap(m.Properties) // on error, still deliver the payload
 	if value, ok := all.Get(contentTypeProperty); ok {
 		b = appendTextProperty(b, contentType, printable(fmt.Sprint(value)))
 	}
@@ -211,7 +212,7 @@ func appendMessageProperties(b []byte, m *message.Message, isText, virtual bool)
 	return b
 }
 
-// userProperties returns those that the publisher has listed, and then the other JMS properties.
+// userProperties returns the user properties in listProperty, followed by the other JMS properties.
 func userProperties(all primitive.Map) (user [][2]string) {
 	var listed map[string]bool
 	if value, ok := all.Get(listProperty); ok {
@@ -232,7 +233,8 @@ func userProperties(all primitive.Map) (user [][2]string) {
 }
 
 // payloadOf converts a body as ActiveMQ does: a map is written like Java's Map.toString, and an
-// object or a stream is passed on as its bytes. So is a body that cannot be decoded.
+// object or stream body is passed on as raw bytes. A body that cannot be decoded is also passed on
+// as raw bytes.
 func payloadOf(m *message.Message) (payload []byte, isText bool) {
 	var err error
 	switch m.Body {

@@ -37,7 +37,7 @@ const (
 // Settings are the options of a connector.
 type Settings struct {
 	packetLimit  int           // bytes
-	keepAlive    time.Duration // for a client that asks for none
+	keepAlive    time.Duration // used if the client's keep-alive is 0
 	prefetch     int32         // 0 is ActiveMQ's default for each kind of subscription
 	dollarTopics bool          // publishDollarTopics
 	virtual      bool          // virtualStrategy
@@ -61,10 +61,10 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 	return s, cmp.Or(badKeepAlive, badPrefetch)
 }
 
-// wholeNumber returns an option for which 0 or less means that it is not set.
+// wholeNumber parses an integer option. It returns 0 if the option is missing or not positive.
 func wholeNumber(o transport.Options, name string) (int32, error) {
 	n, err := strconv.ParseInt(cmp.Or(o.Protocol[name], "0"), 10, 32)
-	if err != nil && !errors.Is(err, strconv.ErrRange) { // out of range, n is the nearest value
+	if err != nil && !errors.Is(err, strconv.ErrRange) { // on ErrRange, n is the nearest int32
 		return 0, message.Errorf(message.Protocol, "option transport.%s: %.40q is not a whole number",
 			name, o.Protocol[name])
 	}

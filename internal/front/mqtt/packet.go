@@ -73,11 +73,12 @@ const (
 	maxPropertyBytes  = 1 << 20
 	// maxAliases limits the topic aliases in each direction.
 	maxAliases = 64
-	// receiveMaximum is how many PUBLISH packets of QoS 1 and 2 an MQTT 5 client may leave unfinished.
+	// receiveMaximum is the broker's Receive Maximum: the number of unacknowledged QoS 1 and 2 PUBLISH
+	// packets that an MQTT 5 client may have.
 	receiveMaximum = 1024
 )
 
-// code is a reason code of MQTT 5. From 0x80 on it is a failure.
+// code is an MQTT 5 reason code. Values of 0x80 and above are failures.
 type code uint8
 
 const (
@@ -107,8 +108,8 @@ const (
 	invalidPayload      code = 0x99
 )
 
-// refusal is an error with its reason code. As a frame, it stands for a packet that ends the
-// connection.
+// refusal is an error with an MQTT reason code. The reader also emits it as a frame, in place of an
+// invalid packet that must end the connection.
 type refusal struct {
 	message.Header
 	code code
@@ -123,7 +124,8 @@ func refuse(c code, format string, args ...any) *refusal {
 	return &refusal{code: c, text: fmt.Sprintf(format, args...)}
 }
 
-// refusalOf returns the refusal for an error. byKind has the codes that depend on the packet.
+// refusalOf converts an error to a refusal. byKind maps error kinds to the reason codes that suit
+// the packet being answered.
 func refusalOf(err error, byKind map[message.ErrorKind]code) *refusal {
 	if r, ok := errors.AsType[*refusal](err); ok {
 		return r
@@ -135,14 +137,14 @@ func refusalOf(err error, byKind map[message.ErrorKind]code) *refusal {
 	return &refusal{code: c, text: err.Error()}
 }
 
-// peer is what the client has said of itself in its CONNECT. It never changes, so all parts of the
-// front may read it.
+// peer holds the version and limits that the client declared in its CONNECT. It is immutable, so
+// any goroutine may read it.
 type peer struct {
 	version     version
-	packetLimit int  // the largest packet that it accepts
-	aliases     int  // how many topic aliases it may be sent
-	window      int  // its Receive Maximum
-	noReasons   bool // it wants no reason strings in acknowledgements
+	packetLimit int  // Maximum Packet Size, in bytes
+	aliases     int  // Topic Alias Maximum, at most maxAliases
+	window      int  // Receive Maximum
+	noReasons   bool // Request Problem Information is 0: no reason strings in acknowledgements
 }
 
 // The reader's frames. A PUBLISH of QoS 0 is a plain *message.Message.
@@ -156,7 +158,7 @@ type (
 		willRefused              *refusal // why the will cannot be published
 	}
 
-	// publishPacket is a PUBLISH of QoS 1 or 2. It has either a message or the reason for none.
+	// publishPacket is a PUBLISH of QoS 1 or 2. Exactly one of message and refused is set.
 	publishPacket struct {
 		message.Header
 		id      uint16
@@ -189,7 +191,8 @@ type (
 	}
 )
 
-// request is one filter of a subscribePacket. Only the options of its Subscription are set.
+// request is one topic filter of a subscribePacket. Its Subscription holds only the filter and the
+// options from the packet.
 type request struct {
 	mqttsession.Subscription
 	retained retainHandling

@@ -74,8 +74,8 @@ func (f *fields) text() string {
 	return string(b)
 }
 
-// printable reads a string that is passed on to other clients, which may take a control character
-// for a broken packet.
+// printable reads a string that is passed on to other clients. It rejects control characters and
+// non-characters, because those clients may treat them as a malformed packet.
 func (f *fields) printable() string {
 	text := f.text()
 	if !isPrintable(text) {
@@ -92,7 +92,7 @@ func (f *fields) id() uint16 {
 	return uint16(id)
 }
 
-// end returns the first error, or one for bytes that are left.
+// end returns the first error. Unread bytes at the end of the packet are also an error.
 func (f *fields) end() *refusal {
 	if len(f.rest) > 0 {
 		f.fail(malformed, "it has %d bytes too many", len(f.rest))
@@ -141,18 +141,18 @@ var (
 	disconnectProperties = []property{sessionExpiry, reasonString, serverReference}
 )
 
-// properties are those of one packet.
+// properties holds the MQTT 5 properties of one packet.
 type properties struct {
 	present                    uint64 // one bit for each property
 	numbers                    [propertyEnd]uint32
 	contentType, responseTopic string
-	correlation                []byte // in the read buffer
+	correlation                []byte // aliases the read buffer
 	user                       [][2]string
 }
 
 func (p *properties) has(id property) bool { return p.present&(1<<id) != 0 }
 
-// noProperties stands for those of a packet that has none.
+// noProperties is shared by all packets that have no properties.
 var noProperties = &properties{}
 
 // properties reads the properties of a packet, if its version has any.

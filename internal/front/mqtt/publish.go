@@ -8,15 +8,15 @@ import (
 
 // inbound is the state of the client's PUBLISH packets of QoS 1 and 2.
 type inbound struct {
-	// unanswered are in the order of arrival, which MQTT demands of the answers too. The broker may
-	// confirm them in any order.
+	// unanswered holds the pending answers in the order in which their PUBLISH packets arrived. MQTT
+	// requires answers in that order, but the broker may confirm the messages in any order.
 	unanswered []*answer
-	// unreleased has the ids of QoS 2 that have arrived on this connection, until their PUBREL. The
-	// value is true until the PUBREC is sent.
+	// unreleased holds the QoS 2 packet ids received on this connection whose PUBREL has not arrived.
+	// The value is true until the PUBREC is sent.
 	unreleased map[uint16]bool
 }
 
-// answer is a PUBACK or PUBREC, which may be sent once it is known.
+// answer is a pending PUBACK or PUBREC. known is set once the result of the PUBLISH is known.
 type answer struct {
 	reply
 	known bool
@@ -30,14 +30,15 @@ func (c *connection) publish(p *publishPacket) {
 	a := &answer{reply: reply{kind: pubAck, id: p.id}}
 	if p.qos == 2 {
 		if c.in.unreleased[p.id] {
-			return // a repetition, whose answer is on its way
+			return // a retransmission; the PUBREC for the original is still pending
 		}
 		if c.in.unreleased == nil {
 			c.in.unreleased = map[uint16]bool{}
 		}
 		a.kind, c.in.unreleased[p.id] = pubRec, true
 	}
-	// Some clients ignore the Receive Maximum. At QoS 1 that does no harm.
+	// Some clients ignore the Receive Maximum. That is harmless at QoS 1, so it is enforced only for
+	// QoS 2.
 	if len(c.in.unanswered) == math.MaxUint16 ||
 		c.peer.version == v5 && len(c.in.unreleased) > receiveMaximum {
 		c.Frame(refuse(tooManyInFlight, "too many PUBLISH packets are unfinished: the Receive Maximum"+
@@ -54,7 +55,8 @@ func (c *connection) publish(p *publishPacket) {
 		case err == nil:
 			c.answer(a, nil)
 		case a.kind == pubRec && !c.closing && c.state.HasReceived(a.id):
-			// Only the repetition was refused. An error would free an id that the session still has.
+			// The original was accepted and only this retransmission was refused. An error code would make
+			// the client reuse a packet id that the session still holds.
 			c.state.WhenStored(func() { c.answer(a, nil) })
 		default:
 			c.answer(a, refusalOf(err, publishCodes))
@@ -84,7 +86,7 @@ func (c *connection) answer(a *answer, refused *refusal) {
 		next := in.unanswered[0]
 		in.unanswered[0], in.unanswered = nil, in.unanswered[1:]
 		if next.code != success && c.peer.version < v5 {
-			// Its acknowledgement could only say that the message is safe.
+			// Before MQTT 5, an acknowledgement cannot report a failure, so close the connection.
 			why := refuse(next.code, "PUBLISH refused: %s", next.reason)
 			c.client.Refuse(why)
 			c.abort(why)

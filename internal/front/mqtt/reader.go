@@ -23,14 +23,14 @@ type reader struct {
 	stream stream
 	input  *session.Input
 	parse  session.Parser        // r.packet, bound once
-	add    func(message.Command) // takes the frames; r.addToBatch except in tests
+	add    func(message.Command) // receives each frame; r.addToBatch except in tests
 	batch  *session.Batch
 
 	version  version // 0 before the CONNECT
-	reserved bool    // the memory of a large CONNECT
+	reserved bool    // memory is reserved for a large CONNECT
 	broken   bool    // after a refusal, the input is discarded
 	now      int64   // ms since the epoch, for all packets of one read; 0 until it is needed
-	last     topic   // of the previous PUBLISH
+	last     topic   // topic of the previous PUBLISH
 	aliases  map[uint32]topic
 }
 
@@ -52,7 +52,8 @@ func (r *reader) ReadBatch(b *session.Batch) error {
 	return r.input.ReadFrames(r.parse)
 }
 
-// packet is a session.Parser. A bad packet becomes a refusal, so that the client can be told.
+// packet is a session.Parser. It emits an invalid packet as a refusal frame instead of returning an
+// error, so that the reason can be sent to the client.
 func (r *reader) packet(buf []byte) (used, size int, err error) {
 	if r.broken {
 		return len(buf), 0, nil
@@ -194,7 +195,7 @@ func (r *reader) connect(f *fields) message.Command {
 	return p
 }
 
-// maxShortText is the length in bytes that a text field can have in OpenWire.
+// maxShortText is the maximum length of an OpenWire string field, in bytes.
 const maxShortText = 1<<15 - 2
 
 func (r *reader) checkConnect(p *connectPacket, flags byte, props *properties, f *fields) {
@@ -306,7 +307,7 @@ func (r *reader) subscribe(k kind, f *fields) message.Command {
 		if p.requests = append(p.requests, q); len(p.requests) > maxFilters {
 			f.fail(quotaExceeded, "it has more than %d topic filters", maxFilters)
 		}
-		if r.version < v5 && !validFilter(q.Filter) { // MQTT 5 has a code for one filter
+		if r.version < v5 && !validFilter(q.Filter) { // MQTT 5 refuses only this filter, in the ack
 			f.fail(malformed, "%.80q is not a topic filter", q.Filter)
 		}
 	}

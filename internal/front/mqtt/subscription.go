@@ -18,7 +18,7 @@ const (
 
 // subscription is the consumer of one topic filter.
 type subscription struct {
-	// These never change, so the encoder may read them.
+	// peer, virtual and prefixed never change, so the encoder may read them.
 	peer     *peer
 	virtual  bool // the connector has virtualStrategy
 	prefixed bool // the client does not see the prefix of virtual topics
@@ -29,8 +29,8 @@ type subscription struct {
 	closed     bool
 }
 
-// counted reports whether the broker only counts the subscription's deliveries, because it never
-// repeats them.
+// counted reports whether the subscription is a non-durable topic consumer. The broker never
+// redelivers to such a consumer, so it only counts the deliveries.
 func (s *subscription) counted() bool { return s.options.Durable == "" && s.options.Queue == "" }
 
 var subscribeCodes = map[message.ErrorKind]code{message.Denied: notAuthorized,
@@ -78,7 +78,8 @@ func (n *countdown) tick() {
 	}
 }
 
-// subscribe returns the QoS that is granted. due waits for the broker's response too.
+// subscribe adds one subscription and returns the granted QoS. If it opens a consumer, it makes due
+// wait for the broker's response.
 func (c *connection) subscribe(q request, due *countdown) (code, *refusal) {
 	sub, old, open := c.plan(q), c.state.Subscription(q.Filter), c.subscriptions[q.Filter]
 	switch {
@@ -87,7 +88,8 @@ func (c *connection) subscribe(q request, due *countdown) (code, *refusal) {
 	case len(q.Filter) > maxName:
 		return 0, refuse(invalidFilter, "the filter is longer than %d bytes", maxName)
 	case old != nil && (old.KeepsOwn() || !sub.KeepsOwn()):
-		// Whatever the new QoS, the messages that are waiting must stay.
+		// Keep the old durable subscription or queue even if the QoS changes, so that its pending
+		// messages are not lost.
 		sub.Topic, sub.Durable, sub.Queue = old.Topic, old.Durable, old.Queue
 	default:
 		open = nil
@@ -95,7 +97,7 @@ func (c *connection) subscribe(q request, due *countdown) (code, *refusal) {
 	retained := !sub.Shared && (q.retained == retainedAlways ||
 		q.retained == retainedIfNew && old == nil)
 	if open == nil {
-		// A retroactive consumer also gets what other brokers retain.
+		// A retroactive consumer also receives the retained messages of other brokers.
 		retroactive := retained && sub.Queue == ""
 		retained = retained && !retroactive
 		var failure *message.Throwable
@@ -105,7 +107,7 @@ func (c *connection) subscribe(q request, due *countdown) (code, *refusal) {
 			failure = err
 			due.tick()
 		})
-		if failure != nil { // the broker refuses a consumer at once
+		if failure != nil { // a refusal is reported before open returns
 			if c.forget(open); replaced != nil {
 				c.subscriptions[q.Filter] = replaced
 			}
@@ -129,7 +131,8 @@ func topicOf(s *mqttsession.Subscription) message.Destination {
 	return message.Destination{Kind: message.Topic, Name: s.Topic}
 }
 
-// plan decides where the messages of a new subscription wait.
+// plan builds the Subscription for a request, and chooses the durable subscription or queue, if
+// any, that holds its messages.
 func (c *connection) plan(q request) *mqttsession.Subscription {
 	sub := new(q.Subscription)
 	filter, shared := cutShare(sub.Filter)
@@ -137,7 +140,8 @@ func (c *connection) plan(q request) *mqttsession.Subscription {
 	sub.Topic = topic.Name
 	switch {
 	case shared:
-		// A message that a member leaves unfinished goes to another, which QoS 2 does not allow.
+		// A message that one member leaves unacknowledged is redelivered to another. QoS 2 forbids that,
+		// so at most QoS 1 is granted.
 		sub.Shared, sub.Durable, sub.QoS = true, sub.Filter, min(sub.QoS, 1)
 	case sub.QoS == 0 || c.state.Expiry() == 0 || topic.IsAdvisory():
 	default:
@@ -188,7 +192,7 @@ func (c *connection) open(sub *mqttsession.Subscription, retroactive bool,
 	case sub.Queue != "":
 		info.Destination = message.Destination{Kind: message.Queue, Name: sub.Queue}
 		info.PrefetchSize = queuePrefetch
-	case sub.Shared: // a member must not take more than it can be sent
+	case sub.Shared: // prefetch no more than the client's Receive Maximum
 		info.PrefetchSize = int32(min(durablePrefetch, c.peer.window))
 	case sub.Durable != "":
 		info.PrefetchSize = durablePrefetch

@@ -14,14 +14,16 @@ import (
 // maxName limits client ids and the names of destinations, in bytes.
 const maxName = 4096
 
-// topic is a topic name of the client's, with its destination or the reason why it has none.
+// topic is a topic name from the client, with its destination. refused is set if the client may not
+// publish to it.
 type topic struct {
 	name    string
 	dest    message.Destination
 	refused *refusal
 }
 
-// A JMS reply-to that is no MQTT topic appears as a topic with one of these prefixes.
+// replyPrefixes are the topic prefixes under which MQTT clients see a JMS reply-to destination that
+// is not an MQTT topic.
 var replyPrefixes = [...]string{message.Queue: "$jms/queue/", message.Topic: "$jms/topic/",
 	message.TempQueue: "$jms/temp-queue/", message.TempTopic: "$jms/temp-topic/"}
 
@@ -57,11 +59,11 @@ func (s *Settings) destination(name string) message.Destination {
 // maxLevel is the longest level of a topic that is kept in the name of its destination.
 const maxLevel = 4000
 
-// shortMark begins what stands for a longer level.
+// shortMark is the prefix of the hash that replaces a level longer than maxLevel.
 const shortMark = "sha256:"
 
-// shorten replaces the levels that no destination could hold by their hashes, so that filters still
-// match. The message carries the whole topic in topicProperty.
+// shorten replaces each topic level longer than maxLevel by its hash, which fits in a destination
+// name and still matches filters. The message carries the full topic in topicProperty.
 func shorten(topic string) string {
 	if len(topic) <= maxLevel {
 		return topic
@@ -75,7 +77,7 @@ func shorten(topic string) string {
 	return strings.Join(levels, "/")
 }
 
-// lengthen is the inverse of shorten. A property that does not fit the topic is ignored.
+// lengthen is the inverse of shorten. It ignores a topicProperty that does not shorten to topic.
 func lengthen(topic string, m *message.Message) string {
 	if !strings.Contains(topic, shortMark) {
 		return topic
@@ -88,7 +90,7 @@ func lengthen(topic string, m *message.Message) string {
 	return topic
 }
 
-// topicName returns a valid topic name for any name of a destination.
+// topicName converts any destination name to a valid MQTT topic name.
 func topicName(name string) string {
 	if name == "" {
 		return "\uFFFD"
@@ -142,15 +144,16 @@ func validFilter(filter string) bool {
 	return filter != ""
 }
 
-// disallowed reports whether a receiver may take a character for a broken packet (MQTT 5, 1.5.4).
+// disallowed reports whether a receiver may treat a packet that contains r as malformed (MQTT 5,
+// 1.5.4).
 func disallowed(r rune) bool {
 	return unicode.IsControl(r) || r >= 0xfdd0 && unicode.Is(unicode.Noncharacter_Code_Point, r)
 }
 
 func isPrintable(text string) bool { return !strings.ContainsFunc(text, disallowed) }
 
-// printable returns a text that every client accepts as a string. Other characters, and bytes that
-// are not UTF-8, become U+FFFD, and a text that is too long is cut.
+// printable returns text as a string that every client accepts. Disallowed characters and invalid
+// UTF-8 become U+FFFD, and the result is truncated to maxString bytes.
 func printable(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if disallowed(r) {
