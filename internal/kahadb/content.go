@@ -24,14 +24,14 @@ type Options struct {
 	Progress func(bytes int64)
 }
 
-// Content is what ActiveMQ would have after a start. It must be closed.
+// Content is the state that ActiveMQ would recover from the files at startup. It must be closed.
 type Content struct {
-	// Destinations are ordered by name. A name comes twice if two stores of mKahaDB have it.
+	// Destinations are ordered by name. A name appears twice if it is in two mKahaDB stores.
 	Destinations []*Destination
 	Branches     []*Branch
 	Jobs         []*Job
 	Warnings     []string
-	// Skipped has the first of the SkippedCount places of damage that were accepted.
+	// Skipped lists the first damaged places that AcceptLoss skipped. SkippedCount counts them all.
 	Skipped      []*Damage
 	SkippedCount int
 
@@ -54,7 +54,7 @@ type Branch struct {
 type Change struct {
 	Destination  *Destination
 	Entry        *Entry
-	Subscription *Subscription // that has acknowledged; nil for a queue
+	Subscription *Subscription // the acknowledging subscription; nil for a queue
 }
 
 // Files returns the numbers of the journal files that have the branch's messages.
@@ -115,8 +115,8 @@ func Read(ctx context.Context, f *Files, o Options) (*Content, error) {
 	return c, nil
 }
 
-// readDecisions returns the transactions over several stores that mKahaDB has decided to commit. It
-// records that as a prepare.
+// readDecisions returns the multi-store transactions that mKahaDB has decided to commit. mKahaDB
+// records each decision as a prepare record in its txStore journal.
 func (c *Content) readDecisions(j *journal, progress func(int64) error) (map[txID]bool, error) {
 	decided := map[txID]bool{}
 	if j == nil {
@@ -141,7 +141,7 @@ func (c *Content) readStore(j *journal, index string, progress func(int64) error
 		c.warn("the index %s %s, so the whole journal is replayed; as when ActiveMQ rebuilds its"+
 			" index, messages that were deleted long ago may come back", index, missing)
 	}
-	if s.checkpoint != 0 { // clean-up deletes no file from here on
+	if s.checkpoint != 0 { // clean-up never deletes the checkpoint's file or a later one
 		newest := max(j.files[len(j.files)-1].number, s.checkpoint.file())
 		for n := s.checkpoint.file(); n <= newest; n++ {
 			if !j.has(n) {
@@ -165,8 +165,8 @@ func (c *Content) readStore(j *journal, index string, progress func(int64) error
 
 const missingFile = "the file is missing, and the index needs it"
 
-// resolve ends the transactions that ActiveMQ would end at its start, which leaves the prepared XA
-// branches.
+// resolve commits or discards the transactions that ActiveMQ would resolve at startup. Only the
+// prepared XA branches remain.
 func (s *store) resolve(decided map[txID]bool, multi bool) {
 	var commits []txID
 	for id, tx := range s.transactions {
@@ -208,7 +208,8 @@ func (c *Content) warn(format string, args ...any) {
 	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
 }
 
-// tolerate returns err, unless it is damage whose loss is accepted.
+// tolerate returns err, unless it is a *Damage and AcceptLoss is set. It then records the damage
+// and returns nil.
 func (c *Content) tolerate(err error) error {
 	damage, ok := errors.AsType[*Damage](err)
 	if !ok || !c.acceptLoss {

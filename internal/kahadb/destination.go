@@ -20,10 +20,11 @@ type Destination struct {
 
 	// These are used while the store is read.
 	entries       map[idKey]*Entry
-	next          int64 // the order of the next message
+	next          int64 // Entry.order of the next message
 	subscriptions map[string]*Subscription
-	slots         bitSet // those that subscriptions have
-	// unknown has the subscriptions that have acknowledged, but whose record was cleaned up.
+	slots         bitSet // the slots in use by subscriptions
+	// unknown holds the subscriptions that appear in acknowledgements, but whose subscription record
+	// was deleted by journal clean-up.
 	unknown map[string]bool
 }
 
@@ -39,20 +40,20 @@ type Entry struct {
 // of its topics.
 type Subscription struct {
 	ClientID, Name string
-	Destination    message.Destination // as subscribed
+	Destination    message.Destination // as subscribed; may be a wildcard or a composite
 	Selector       string
 	NoLocal        bool
 
 	slot  int
-	since location // of its record
+	since location // location of the subscription record
 }
 
 // Awaits reports whether the subscription has not acknowledged a message of its topic. KahaDB does
 // not apply the selector.
 func (s *Subscription) Awaits(e *Entry) bool { return e.waiting.has(s.slot) }
 
-// idKey stands for a message id, in a quarter of the memory. It is a 128-bit hash with seeds that
-// no sender knows, so two ids do not share one.
+// idKey replaces a message id, in a quarter of the memory. It is a 128-bit hash with random seeds,
+// so a sender cannot construct two ids that collide.
 type idKey [2]uint64
 
 var idSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
@@ -64,8 +65,8 @@ func keyOf(id []byte) idKey {
 // Dir returns the directory of the destination's journal.
 func (d *Destination) Dir() string { return d.journal.dir }
 
-// Files returns the numbers of the journal files that the destination keeps ActiveMQ from deleting:
-// those with its messages and its subscriptions.
+// Files returns the numbers of the journal files that hold the destination's messages and
+// subscriptions, and that ActiveMQ therefore cannot delete.
 func (d *Destination) Files() []uint32 {
 	files := map[uint32]bool{}
 	for _, e := range d.Messages {
@@ -79,15 +80,16 @@ func (d *Destination) Files() []uint32 {
 	return slices.Sorted(maps.Keys(files))
 }
 
-// add adds the message of the record at a location. It takes effect at now, which is later for a
-// transaction. As in ActiveMQ, a message whose id is present is ignored.
+// add adds the message whose record is at the location at. now is the location where it takes
+// effect: that of the commit, if it was sent in a transaction. As in ActiveMQ, a message with a
+// duplicate id is ignored.
 func (d *Destination) add(id idKey, at, now location) {
 	if d.entries[id] != nil {
 		return
 	}
 	e := &Entry{at: at, order: d.next, id: id}
 	for _, s := range d.subscriptions {
-		if s.since < now { // the index may be ahead of the replay
+		if s.since < now { // the index may hold subscriptions that are newer than now
 			e.waiting.add(s.slot)
 		}
 	}
@@ -117,8 +119,8 @@ func (d *Destination) release(e *Entry) {
 	}
 }
 
-// subscribe creates a subscription from its OpenWire definition. It may exist, because ActiveMQ
-// repeats the record so that it can delete an old file.
+// subscribe creates a subscription from its OpenWire definition. The subscription may already
+// exist, because ActiveMQ rewrites the record so that it can delete an old journal file.
 func (d *Destination) subscribe(key string, definition []byte, at location) error {
 	s, err := decodeSubscription(definition, d.Name)
 	if err != nil {
@@ -171,8 +173,8 @@ func (d *Destination) finish() {
 	d.entries, d.subscriptions, d.unknown = nil, nil, nil
 }
 
-// matters reports whether a finished destination has anything to import. An empty queue does,
-// because virtual topics feed it, unless it only stands for a consumer's wildcard.
+// matters reports whether a destination has anything to import; call it after finish. An empty
+// queue is imported because a virtual topic may feed it, unless its name is a consumer's wildcard.
 func (d *Destination) matters() bool {
 	return !d.Name.IsTemp() && (len(d.Messages) > 0 || len(d.Subscriptions) > 0 ||
 		d.Name.IsQueue() && !d.Name.IsPattern())

@@ -12,7 +12,7 @@ import (
 
 const indexName = "db.data"
 
-// The versions of the index, by the first that has each feature.
+// The index versions that introduced each feature.
 const (
 	indexAckLists     = 4 // ActiveMQ 5.6; older ones are not read
 	indexSubLocations = 5
@@ -28,8 +28,8 @@ type indexReader struct {
 	version uint32
 }
 
-// readIndex takes a store's state from the index at path. If there is none that it can read, it
-// returns the reason.
+// readIndex loads a store's state from the index at path. If the index is unusable, missing says
+// why.
 func (s *store) readIndex(path string) (missing string, err error) {
 	p, err := openPageFile(path)
 	if p == nil {
@@ -62,7 +62,7 @@ func (s *store) readIndex(path string) (missing string, err error) {
 	return "", nil
 }
 
-// destination reads one destination. Its key is the number of its kind, a colon and its name.
+// destination reads one destination. key has the form "KIND:NAME", where KIND is a number.
 func (x *indexReader) destination(key string, c *cursor) {
 	number, name, _ := strings.Cut(key, ":")
 	n, err := strconv.ParseUint(number, 10, 2)
@@ -72,11 +72,11 @@ func (x *indexReader) destination(key string, c *cursor) {
 	}
 	d := x.store.destination(message.Destination{Kind: destinationKinds[n], Name: name})
 	normal := c.int64()
-	c.take(16) // the messages by location and by id
+	c.take(16) // skip the roots of the trees by location and by id
 	var subscriptions, pending, since int64 = noPage, noPage, noPage
 	if topic := c.bool(); topic {
 		subscriptions = c.int64()
-		c.int64() // the last acknowledgements
+		c.int64() // skip the root of the last acknowledgements
 		if pending = c.int64(); x.version >= indexSubLocations {
 			since = c.int64()
 		}

@@ -9,17 +9,18 @@ import (
 type Job struct {
 	Due   int64 // ms since the epoch
 	Fired int64 // how often it has fired so far
-	Cron  bool  // false for the repeats that follow one time of a cron entry
+	Cron  bool  // false for the repeats that one firing of a cron entry starts
 
 	at      location
 	repeats bool
-	// swept marks a job that the removal of a range of times has hit. Clean-up keeps only a job's last
-	// rescheduling, so the time may have been stale, which a later rescheduling proves.
+	// swept marks a job whose due time was in the range of a kindRemoveJobs record. The job is not
+	// deleted yet: journal clean-up keeps only a job's last reschedule record, so the due time may
+	// have been stale. A later reschedule record proves that, and clears the mark.
 	swept bool
 }
 
 // jobTable is the state of the scheduler's store while it is read. Older brokers use the message id
-// as the job's, so one id can have several jobs.
+// as the job id, so one id can have several jobs.
 type jobTable map[idKey][]*Job
 
 func (t jobTable) apply(at location, r *record) error {

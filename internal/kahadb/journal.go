@@ -65,7 +65,7 @@ type journalFile struct {
 	size   int64
 }
 
-// span is the locations from <= l < to.
+// span is a half-open range of locations: from <= l < to.
 type span struct{ from, to location }
 
 func listJournal(dir string) (*journal, error) {
@@ -123,7 +123,8 @@ func (j *journal) isLost(at location) bool {
 type gap struct {
 	span
 	reason string
-	// torn means that it looks like an interrupted write: it is incomplete, and no batch follows.
+	// torn is set if the gap looks like an interrupted write: the batch is incomplete, and no other
+	// batch follows.
 	torn bool
 }
 
@@ -170,7 +171,7 @@ type scanner struct {
 	journalFile
 	file   io.ReaderAt
 	window []byte
-	start  int64 // of window
+	start  int64 // file offset of window
 	err    error // the first read error
 }
 
@@ -220,7 +221,7 @@ func (s *scanner) batch(offset int64) (body []byte, problem string) {
 		if n == 0 || n > len(rest) {
 			return nil, "a batch has a record of a wrong size or type"
 		}
-		if sum == 0 { // without a checksum, only this shows a write that stopped in the last record
+		if sum == 0 { // without a checksum, only parsing detects a torn write in the last record
 			if new(record).parse(rest[recordHead:n]) != nil {
 				return nil, "a batch has a malformed record"
 			}

@@ -15,8 +15,9 @@ import (
 	"hopwire/openwire"
 )
 
-// Load reads a message of a destination, and whether the destination had prioritizedMessages when
-// it arrived. The message is nil if it is damaged and the loss is accepted.
+// Load reads a message of a destination. prioritized reports whether the destination had
+// prioritizedMessages when the message arrived. The message is nil if it is damaged and
+// Options.AcceptLoss is set.
 func (c *Content) Load(d *Destination, e *Entry) (m *message.Message, prioritized bool, err error) {
 	r, err := c.loader.record(d.journal, e.at)
 	switch {
@@ -34,7 +35,8 @@ func (c *Content) Load(d *Destination, e *Entry) (m *message.Message, prioritize
 	return nil, false, c.tolerate(err)
 }
 
-// LoadJob reads the message of a job. It is nil if it is damaged and the loss is accepted.
+// LoadJob reads the message of a job. The message is nil if it is damaged and Options.AcceptLoss is
+// set.
 func (c *Content) LoadJob(job *Job) (*message.Message, error) {
 	r, err := c.loader.record(c.jobs, job.at)
 	if err == nil {
@@ -62,7 +64,7 @@ type loader struct {
 	buffer   []byte
 	last     record
 	decoders [openwire.MaxVersion + 1]*wire.Decoder
-	version  int // that decoded the last message
+	version  int // the OpenWire version that decoded the last message
 }
 
 type fileKey struct {
@@ -124,7 +126,7 @@ func (l *loader) record(j *journal, at location) (*record, error) {
 	}
 	b := l.buffer[recordHead:size]
 	if size > openwire.LargeFrame {
-		l.buffer = nil // the decoded message refers to it
+		l.buffer = nil // do not reuse the buffer: the decoded message will refer to it
 	}
 	if err := l.last.parse(b); err != nil {
 		return nil, j.damage(at, err.Error())
@@ -132,8 +134,8 @@ func (l *loader) record(j *journal, at location) (*record, error) {
 	return &l.last, nil
 }
 
-// message decodes a stored message, or returns nil. A journal does not say which version of
-// OpenWire it has, so this takes one in which the message has the right length and, if known, the
+// message decodes a stored message, or returns nil. A journal does not record its OpenWire version,
+// so message tries each version until the result has the right length and, unless id is nil, the
 // right id.
 func (l *loader) message(stored, id []byte) *message.Message {
 	frame := frameOf(stored)
@@ -160,14 +162,15 @@ func (l *loader) message(stored, id []byte) *message.Message {
 	return m
 }
 
-// isID reports whether KahaDB has a message under a key. For a foreign id that is the producer's
-// sequence, except in the first brokers that had such ids.
+// isID reports whether key is KahaDB's key for a message id. The key is the producer id and
+// sequence, even for an id with a foreign text form. Only the first ActiveMQ versions that
+// supported such ids used the text as the key.
 func isID(id message.MessageID, key []byte) bool {
 	return string(key) == id.Producer.String()+":"+strconv.FormatInt(id.Sequence, 10) ||
 		id.Text != "" && (string(key) == id.Text || string(key) == "ID:"+id.Text)
 }
 
-// frameOf removes the size from an OpenWire frame. It returns nil if that is wrong.
+// frameOf strips the size prefix from an OpenWire frame. It returns nil if the size is wrong.
 func frameOf(stored []byte) []byte {
 	if len(stored) < 4 || int64(binary.BigEndian.Uint32(stored)) != int64(len(stored)-4) {
 		return nil

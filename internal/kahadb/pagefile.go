@@ -16,8 +16,9 @@ import (
 )
 
 // A page file begins with two copies of its settings, as Java properties. A page begins with its
-// type, 8 unused bytes, a number and 4 unused bytes. A value spans pages of type partPage, whose
-// number is the next page, and ends in an endPage, whose number is its used size.
+// type, 8 unused bytes, a number and 4 unused bytes. A value occupies zero or more pages of type
+// partPage and then one endPage. The number is the id of the next page in a partPage, and the
+// number of used bytes in an endPage.
 const (
 	pageFileHead = 4096
 	pageHead     = 21
@@ -39,7 +40,7 @@ type pageFile struct {
 	pageSize int64
 	redo     *os.File
 	redone   map[int64]int64 // pages that are read from redo, with their offsets
-	visited  map[int64]bool  // no page has two owners, which also rules out cycles
+	visited  map[int64]bool  // each page may be read only once, which also rules out cycles
 	offset   int64           // of the last page, for errors
 	err      error
 }
@@ -88,8 +89,9 @@ func property(head []byte, name string) string {
 	return string(bytes.TrimSpace(value))
 }
 
-// openRedo finds the pages of the last write, which a kill may have interrupted. They were written
-// to the redo file first. If that is incomplete, the write has not begun.
+// openRedo finds the pages of the last index write, which a kill may have interrupted. ActiveMQ
+// writes them to the redo file first. If the redo file is incomplete, the write to the index had
+// not begun, and the redo file is ignored.
 func (p *pageFile) openRedo(path string) error {
 	file, size, err := openRegular(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -264,7 +266,7 @@ func (c *cursor) optionalLocation() location {
 	return 0
 }
 
-// framed returns a Protocol Buffers message that follows its length.
+// framed reads a length-prefixed Protocol Buffers message.
 func (c *cursor) framed() (f fields) {
 	size, n := binary.Uvarint(c.rest)
 	c.take(uint64(max(n, 0)))

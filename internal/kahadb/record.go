@@ -86,7 +86,7 @@ func (f *fields) parse(b []byte) error {
 			return errMalformed
 		}
 		if field > maxField {
-			field = 0 // a newer broker's; nothing reads it
+			field = 0 // a field of a newer ActiveMQ; slot 0 is never read
 		}
 		switch b = b[n+m:]; {
 		case wireType == varint:
@@ -100,7 +100,8 @@ func (f *fields) parse(b []byte) error {
 	return nil
 }
 
-// record is one command of a journal. An update has the fields of its new message.
+// record is one command of a journal. A kindUpdate record holds the fields of the kindAdd inside
+// it.
 type record struct {
 	kind kind
 	fields
@@ -108,7 +109,7 @@ type record struct {
 	transaction txID                // zero if there is none
 }
 
-// txID identifies a transaction: an XA branch, or a local one by its encoded id in Global.
+// txID identifies an XA branch or a local transaction. A local one has its encoded id in Global.
 type txID = message.TransactionID
 
 // parse reads a kind, a length and the fields.
@@ -161,7 +162,7 @@ func (r *record) parseDestination(b []byte) error {
 		return errMalformed
 	}
 	r.destination.Kind = destinationKinds[f.number[fieldType]]
-	if name := f.data[fieldName]; r.destination.Name != string(name) { // often that of the last one
+	if name := f.data[fieldName]; r.destination.Name != string(name) { // allocate only for a new name
 		r.destination.Name = string(name)
 	}
 	return nil

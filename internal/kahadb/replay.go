@@ -12,10 +12,10 @@ import (
 type store struct {
 	journal      *journal
 	destinations map[message.Destination]*Destination
-	transactions map[txID]*transaction // that have not ended
+	transactions map[txID]*transaction // transactions that have not ended
 
-	// The index includes every record up to checkpoint, and perhaps later ones. The transactions
-	// that were open then begin at firstOpen. Each is 0 for none.
+	// The index includes every record up to checkpoint, and perhaps later ones. firstOpen is the first
+	// record of the transactions that were open at the checkpoint. Each is 0 if there is none.
 	checkpoint, firstOpen location
 }
 
@@ -47,8 +47,9 @@ func (s *store) destination(name message.Destination) *Destination {
 	return d
 }
 
-// apply replays the record at a location. A replay on an index that is ahead of its checkpoint ends
-// in the same state, because every later record is replayed too.
+// apply replays the record at a location. The index may already include records after its
+// checkpoint. Replaying those again gives the same final state, because every later record is
+// replayed too.
 func (s *store) apply(at location, r *record) error {
 	inIndex := at <= s.checkpoint
 	if inIndex && (s.firstOpen == 0 || at < s.firstOpen) {
@@ -136,8 +137,8 @@ func (s *store) applySubscription(at location, r *record) error {
 	return nil
 }
 
-// dropUnwritten drops the messages that the index has beyond the end of the journal, and returns
-// their number. A kill came before their write, so they were not confirmed as stored.
+// dropUnwritten drops the messages that the index lists beyond the end of the journal, and returns
+// their number. ActiveMQ was killed before it wrote them, so it never confirmed them as stored.
 func (s *store) dropUnwritten(last location) (n int) {
 	for _, d := range s.destinations {
 		for id, e := range d.entries {
@@ -153,12 +154,13 @@ func (s *store) dropUnwritten(last location) (n int) {
 // segment is a part of a journal in the order of replay.
 //
 // Compaction copies the acknowledgements and commits of an old file to a new one, so that the old
-// one can be deleted. They are replayed in the place of the old file: in their own place they would
-// remove a message that has since been sent again, or come after the commit of their transaction.
-// After a restart the broker goes on writing in the new file, which is then two segments.
+// file can be deleted. The copies are replayed at the position of the old file. At the position of
+// the new file, an acknowledgement could remove a message that has since been sent again, or come
+// after the commit of its transaction. After a restart ActiveMQ appends to the new file, which then
+// consists of two segments.
 type segment struct {
 	file   journalFile
-	place  uint32 // the number of the file in whose place it is
+	place  uint32 // the file number at whose position the segment is replayed
 	copied bool
 }
 
@@ -183,7 +185,7 @@ func (j *journal) segments() ([]segment, error) {
 func isCopied(k kind) bool { return k == kindRemove || k == kindCommit }
 
 // replay calls apply for the records of a journal, in order, and returns the location of the last.
-// A write after checkpoint may be incomplete if it is the last one.
+// An incomplete write is only a warning if it is after checkpoint and no record follows it.
 func (c *Content) replay(j *journal, checkpoint location, progress func(bytes int64) error,
 	apply func(location, *record) error) (last location, err error) {
 	segments, err := j.segments()
@@ -205,7 +207,7 @@ func (c *Content) replay(j *journal, checkpoint location, progress func(bytes in
 		copies := false
 		err := j.scan(seg.file, func(at location, r *record) error {
 			if copies = r.kind == kindRewritten || copies && isCopied(r.kind); copies {
-				if r.kind != kindCommit { // it may be the first record after a restart
+				if r.kind != kindCommit { // a commit may be no copy, but the first record after a restart
 					return nil
 				}
 				return apply(at, r)

@@ -18,7 +18,7 @@ type Source struct {
 	Index string // the indexDirectory of <kahaDB>; "" is Dir
 	// Multi selects mKahaDB, whose stores are the subdirectories of Dir and of Others.
 	Multi     bool
-	Others    []string // the directories that filtered adapters name for themselves
+	Others    []string // the directories configured for individual filtered adapters
 	Scheduler string   // the scheduler's directory, which need not exist; may be ""
 }
 
@@ -27,7 +27,7 @@ const (
 	schedulerIndex = "scheduleDB.data"
 )
 
-// otherDirs may be beside the stores of mKahaDB.
+// otherDirs are the subdirectories of an mKahaDB directory that are not stores.
 var otherDirs = []string{decisionsDir, "data-archive", "lost+found", "tmp_storage"}
 
 // IsMulti reports whether mKahaDB has used a directory.
@@ -86,8 +86,9 @@ func Find(s Source) (*Files, error) {
 	return f, errors.Join(errs...)
 }
 
-// storesBelow returns the subdirectories that may be stores of mKahaDB. Their names come from
-// destinations, and long ones are cut at the front, so the other kinds are left out instead.
+// storesBelow returns the subdirectories that may be mKahaDB stores. A store cannot be recognized
+// by its name, which comes from a destination and loses its beginning if it is long. So every
+// subdirectory counts that is not known to be something else.
 func storesBelow(parents []string) (dirs []string, err error) {
 	for _, parent := range parents {
 		entries, err := os.ReadDir(parent)
@@ -141,8 +142,9 @@ func (f *Files) indexOf(j *journal) string {
 	return filepath.Join(cmp.Or(f.Source.Index, j.dir), indexName)
 }
 
-// Fingerprint returns a text that changes whenever ActiveMQ starts or stops on the files, and does
-// not when they are copied. The head of an index has the time and a counter.
+// Fingerprint returns a text that changes whenever ActiveMQ starts or stops on the files, but not
+// when they are copied. It hashes the journals' file numbers and sizes, and the header of each
+// index, which contains a timestamp and a counter.
 func (f *Files) Fingerprint() string {
 	h := sha256.New()
 	for _, j := range f.stores {
