@@ -30,8 +30,8 @@ type copier struct {
 
 	lists         map[message.Destination]*list
 	subscriptions map[subscriptionKey]*subscription
-	// withheld has a key for each message that a prepared branch has acknowledged. The value is set
-	// when the message is stored.
+	// withheld has a key for each message that a prepared branch has acknowledged. The value is nil
+	// until the message has been written to the new store.
 	withheld map[ackKey]*store.AckRef
 }
 
@@ -67,7 +67,8 @@ func Copy(ctx context.Context, content *kahadb.Content, to Target, now int64,
 		}
 	}
 	c.reportSubscriptions()
-	for _, b := range content.Branches { // last, because a commit reaches only older destinations
+	// Branches come last, because committing one only reaches destinations created before it.
+	for _, b := range content.Branches {
 		if err := c.copyBranch(ctx, b); err != nil {
 			return nil, err
 		}
@@ -84,7 +85,8 @@ func Copy(ctx context.Context, content *kahadb.Content, to Target, now int64,
 	return c.report, c.flush(ctx)
 }
 
-// adopt gives a message a broker sequence, and clears what belonged to its send to ActiveMQ.
+// adopt gives a message a broker sequence, and clears the fields that only applied to its original
+// send to ActiveMQ.
 func (c *copier) adopt(m *message.Message) {
 	c.sequence++
 	m.BrokerSequence, m.Header, m.Transaction = c.sequence, message.Header{}, message.TransactionID{}
@@ -169,7 +171,8 @@ func (c *copier) copyDestination(ctx context.Context, d *kahadb.Destination) err
 	return nil
 }
 
-// subscriber is a subscription as one of its topics has it.
+// subscriber pairs one topic's KahaDB entry for a subscription with the subscription in the new
+// store.
 type subscriber struct {
 	stored *kahadb.Subscription
 	*subscription
@@ -190,8 +193,8 @@ func (c *copier) subscribersOf(d *kahadb.Destination) (all []subscriber) {
 	return all
 }
 
-// publish stores a topic's message for the subscriptions that await and select it, if there are
-// any.
+// publish stores a topic message for the subscriptions that have not acknowledged it and whose
+// selector matches. It stores nothing if there are none.
 func (c *copier) publish(log *list, subscribers []subscriber, e *kahadb.Entry, m *message.Message,
 	prioritized bool) (stored bool) {
 	for _, s := range subscribers {
@@ -239,7 +242,8 @@ func (c *copier) copyBranch(ctx context.Context, b *kahadb.Branch) error {
 			p.Lost++
 			continue
 		}
-		if to := send.Destination.Name; m.Destination != to { // an older broker's copy
+		// An older ActiveMQ stores a virtual destination's copy with the original destination.
+		if to := send.Destination.Name; m.Destination != to {
 			m.Destination, m.OriginalDestination = to, m.Destination
 		}
 		sends = append(sends, m)
@@ -256,8 +260,9 @@ func (c *copier) copyBranch(ctx context.Context, b *kahadb.Branch) error {
 	return c.flushIfFull(ctx)
 }
 
-// withoutCopies drops the copies that a virtual destination has made of a message that it has also
-// stored itself. ActiveMQ copies at the send and Hopwire at the commit, so they would come twice.
+// withoutCopies drops the copies that a virtual destination made of a message, if the original is
+// also among the sends. ActiveMQ makes the copies at the send and Hopwire at the commit, so they
+// would otherwise be delivered twice.
 func withoutCopies(sends []*message.Message) []*message.Message {
 	type send struct {
 		id message.MessageID

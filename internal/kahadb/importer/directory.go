@@ -25,11 +25,11 @@ const (
 // State says how the KahaDB data of a source relates to the store in a directory.
 type State int
 
-// The states. Only in Pending does a starting broker import.
+// The states. A starting broker imports only in the state Pending.
 const (
 	NoData       State = iota
 	Pending            // there is no store, and this data has not been imported
-	Imported           // the store was made of this data
+	Imported           // the store was imported from this data
 	Changed            // the store was imported, and ActiveMQ has run since
 	StoreDeleted       // this data was imported, and the store is gone
 	Unrelated          // the store was not made by an import
@@ -75,7 +75,7 @@ func exists(path ...string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// Tidy undoes or completes an import that was killed. The caller holds the directory's lock.
+// Tidy undoes or completes an import that was killed. The caller must hold the directory's lock.
 func Tidy(dir string) error {
 	work := filepath.Join(dir, workDir)
 	var err error
@@ -87,7 +87,7 @@ func Tidy(dir string) error {
 	case exists(work, receiptName) && !exists(work, formatName) && disk.Exists(dir):
 		err = move(work, dir, receiptName)
 	}
-	if err == nil { // first, so that no partial removal looks like one of those cases
+	if err == nil { // remove the receipt first, so that a partial removal matches no case above
 		err = os.RemoveAll(filepath.Join(work, receiptName))
 	}
 	if err == nil {

@@ -1,18 +1,19 @@
 // Package importer turns ActiveMQ's KahaDB data into a Hopwire store.
 //
-// [Copy] writes what package kahadb has read to any empty store.Store. [Run] makes a new disk store
-// of it, and [StateOf] says whether a starting broker should call that.
+// [Copy] writes the content that package kahadb has read to any empty store.Store. [Run] creates a
+// new disk store from it, and [StateOf] says whether a starting broker should call Run.
 //
 // # A killed import
 //
-// The store is built in the subdirectory import.tmp. Then its parts move up: the database, the
-// format file, and the receipt (the file imported). A broker opens only a directory with a format
-// file, so that move is the commit. Before it, the next import starts from nothing. After it,
-// [Tidy] completes the rest.
+// The store is built in the subdirectory import.tmp. Its parts are then moved to the parent
+// directory, in this order: the database, the format file, and the receipt (a file named
+// "imported"). A broker only opens a directory with a format file, so moving that file commits the
+// import. If the process is killed before that move, the next import starts from scratch. If it is
+// killed afterwards, [Tidy] completes the import.
 //
 // # The receipt
 //
-// KahaDB's files stay where they are, and must not be imported twice. The receipt has their
-// fingerprint. It shows whether ActiveMQ has run on them since, and it keeps a broker whose store
-// was deleted from bringing back messages that have been consumed.
+// KahaDB's files stay where they are, and must not be imported twice. The receipt holds their
+// fingerprint. It shows whether ActiveMQ has run on them since the import. It also stops a broker
+// whose store was deleted from importing again, which would bring back consumed messages.
 package importer

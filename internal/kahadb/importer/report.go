@@ -11,12 +11,13 @@ import (
 // Report says what an import has stored, or what a dry run has found.
 type Report struct {
 	Items []Item
-	// Messages counts the messages of queues and topics; one that several subscriptions await counts
-	// once. Prepared counts transactions.
+	// Messages counts queue and topic messages; a topic message counts once, however many
+	// subscriptions await it. Prepared counts prepared transactions.
 	Messages, Subscriptions, Prepared, Jobs int64
 
 	Warnings []string
-	// Skipped describes the first of the SkippedCount places of damage whose loss was accepted.
+	// Skipped describes the first damaged places that AcceptLoss skipped. SkippedCount counts them
+	// all.
 	Skipped      []string
 	SkippedCount int
 }

@@ -131,7 +131,7 @@ func copyAll(ctx context.Context, content *kahadb.Content, to Target, o Options)
 	})
 }
 
-// every returns a function that is true once in each period.
+// every returns a function that returns true at most once per period.
 func every(period time.Duration) func() bool {
 	last := time.Now()
 	return func() bool {
@@ -143,8 +143,8 @@ func every(period time.Duration) func() bool {
 	}
 }
 
-// checkIdle fails if a broker has locked one of the source's directories. This process has the lock
-// of own.
+// checkIdle fails if a broker has locked one of the source's directories. It skips the directory
+// own, whose lock this process holds.
 func checkIdle(files *kahadb.Files, own string) error {
 	locked, _ := os.Stat(own) // nil in a dry run
 	for _, dir := range files.Dirs() {
@@ -159,8 +159,8 @@ func checkIdle(files *kahadb.Files, own string) error {
 	return nil
 }
 
-// checkUnchanged fails if ActiveMQ has started during the import, which only the lock of the
-// store's own directory prevents.
+// checkUnchanged fails if ActiveMQ has started during the import. The import locks only the new
+// store's directory, so it cannot keep ActiveMQ from starting in another one.
 func checkUnchanged(source kahadb.Source, fingerprint, own string) error {
 	files, err := kahadb.Find(source)
 	if err != nil {

@@ -48,7 +48,8 @@ func (w *writer) touch(l *list) {
 	}
 }
 
-// claim counts a message in a list, at a position above all earlier ones, and returns its sequence.
+// claim adds a message to the counters in a list's header, and returns its sequence. position must
+// be higher than all earlier ones.
 func (w *writer) claim(l *list, m *message.Message, position int64, prioritized bool) store.Seq {
 	h, seq := &l.header, store.Seq(position)
 	if prioritized {
