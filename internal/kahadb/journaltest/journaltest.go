@@ -89,7 +89,8 @@ func (tx Tx) Commit() Record { return record(4, tx.field()) }
 // Trace is the record that a broker writes when it starts.
 func Trace() Record { return record(0, text(1, "LOADED")) }
 
-// Rewritten begins a file that has the acknowledgements of an older one.
+// Rewritten is the first record of a file that holds the compacted acknowledgements of the older
+// file source.
 func Rewritten(source int64) Record { return record(16, number(1, source)) }
 
 // AddJob schedules a message.
