@@ -10,7 +10,8 @@ import (
 // BalanceLevel is the protocol level from which brokers answer a CapacityQuery and a SkipQuery.
 const BalanceLevel = 3
 
-// Limits of the numbers in a CapacityReport and of RemoteDemand.Prefetch. Larger values are cut.
+// Limits of the numbers in a CapacityReport and of RemoteDemand.Prefetch. Larger values are
+// clamped.
 const (
 	MaxRoom    = 1_000_000
 	MaxPerHour = 3600 * 10_000_000
@@ -22,8 +23,9 @@ const (
 	reportFormat = level3Prefix + "capacity %d %d %d"
 )
 
-// CapacityQuery asks how many more messages the consumers of a queue on one broker can work off.
-// It follows the messages to that broker, so the answer accounts for all that were sent before it.
+// CapacityQuery asks how many more messages the consumers of a queue on one broker can take. It
+// travels to that broker behind the messages, so the report accounts for all messages sent before
+// it.
 //
 //	hopwire/3 capacity? 7 0 "broker-c" "orders.in"
 type CapacityQuery struct {
@@ -38,10 +40,10 @@ type CapacityQuery struct {
 //	hopwire/3 capacity 7 -3 360000
 type CapacityReport struct {
 	ID uint64
-	// Room is how many messages the consumers would take now, less those that wait for them there and
-	// on the way. It can be negative.
+	// Room is how many messages the consumers could take now, minus the messages that already wait for
+	// them on their broker or on the way to it. It can be negative.
 	Room int
-	// PerHour is how many messages the consumers finish in an hour of work; 0 if it is not known.
+	// PerHour is how many messages the consumers finish per hour while busy; 0 if that is unknown.
 	PerHour int64
 }
 
@@ -80,7 +82,7 @@ type Balancer interface {
 	// SendCapacityQuery sends a query to the peer, behind the messages delivered so far. The report
 	// comes back through bridge.Local.Control, unless the link ends first.
 	SendCapacityQuery(q CapacityQuery)
-	// OpenWindow ends the slow start of the subscription's window, during which it would lose its
-	// turns to other consumers.
+	// OpenWindow ends the slow start of the subscription's window. During slow start, the subscription
+	// would lose its round-robin turns to other consumers.
 	OpenWindow()
 }

@@ -11,15 +11,16 @@ const (
 	skipAnswerFormat = level3Prefix + "skip %d %s"
 )
 
-// SkipQuery asks whether a network durable may drop the messages that it has held back because no
-// advertised selector matches them. The answer follows all advisories that the peer had published
-// when it read the query, so the asker then knows every selector that could want them.
+// SkipQuery asks whether a network durable subscription may drop the messages that it has held back
+// because no advertised selector matches them. The peer sends its answer after all advisories that
+// it had published when it read the query, so the sender then knows every selector that could match
+// those messages.
 //
 //	hopwire/3 skip? 7
 //	"prices.eu"
 type SkipQuery struct {
 	ID     uint64
-	Topics []string // of the messages
+	Topics []string // the topics of the held messages
 }
 
 // SkipVerdict is the answer to a SkipQuery.
@@ -29,7 +30,7 @@ type SkipVerdict string
 const (
 	SkipYes   SkipVerdict = "yes"
 	SkipLater SkipVerdict = "later" // advisories are still waiting to be sent
-	SkipNo    SkipVerdict = "no"    // the peer uses a topic for more than its subscribers
+	SkipNo    SkipVerdict = "no"    // a virtual destination of the peer forwards one of the topics
 )
 
 // SkipAnswer answers the SkipQuery with the same ID.
