@@ -47,6 +47,10 @@ func (p *program) entire(label string, messages []jms.Msg) {
 	}
 }
 
+// outlastsTheSend is the time to live of a message that must reach the broker before it expires,
+// also on a busy machine.
+const outlastsTheSend = 3 * time.Second
+
 // toldScenarios cover the advisories that a policy enables.
 var toldScenarios = []scenario{
 	{"policies tell of what comes to a queue and is consumed", func(p *program) {
@@ -93,7 +97,7 @@ var toldScenarios = []scenario{
 		dest := p.under("told", "")
 		on := p.toldOn("Queue.told."+p.name, "MessageDelivered", "MessageConsumed", "Expired",
 			"MessageDiscarded")
-		p.conn.Put(jms.SendOptions{Dest: dest, Body: "late", TTL: 50 * time.Millisecond})
+		p.conn.Put(jms.SendOptions{Dest: dest, Body: "late", TTL: outlastsTheSend})
 		p.about("delivered", on[0], 1, "")
 		p.about("expired", on[2], 1, "")
 		p.about("consumed", on[1], 1, "")
@@ -180,8 +184,8 @@ var toldScenarios = []scenario{
 		in := p.session(jms.Client).Consumer(jms.ConsumerOptions{
 			Dest: dest + "?consumer.prefetchSize=1", Pull: true})
 		p.conn.Put(jms.SendOptions{Dest: dest, Body: "m"})
-		p.conn.Put(jms.SendOptions{Dest: dest, N: 2, Body: "late{}", TTL: 50 * time.Millisecond})
-		p.pause(soon / 4)
+		p.conn.Put(jms.SendOptions{Dest: dest, N: 2, Body: "late{}", TTL: outlastsTheSend})
+		p.pause(outlastsTheSend + soon/4)
 		p.got("taken", in.Receive(1, maxWait))
 		must(p.t, in.Ack())
 		p.pause(soon / 4)
