@@ -8,7 +8,7 @@ import (
 
 // Error is a setting that cannot be used.
 type Error struct {
-	Text string // what is wrong
+	Text string // describes the mistake
 	Fix  string // what to do about it
 }
 

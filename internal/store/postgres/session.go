@@ -23,7 +23,7 @@ const sessionSettings = `
 	SELECT set_config('synchronous_commit', 'on', false)
 		WHERE current_setting('synchronous_commit') = 'off'`
 
-// The pause before another attempt doubles from the first to the last.
+// The pause before another attempt starts at firstPause, and doubles up to lastPause.
 const (
 	firstPause = 10 * time.Millisecond
 	lastPause  = 250 * time.Millisecond
@@ -37,7 +37,7 @@ type session struct {
 	config *pgx.ConnConfig
 	// timeout is how long an attempt may take, apart from the time for its data.
 	timeout time.Duration
-	// report is told the error of each failed attempt, and nil when one has succeeded after that.
+	// report is called with the error of a failed attempt, and with nil when the failures have ended.
 	report func(error)
 
 	mu   sync.Mutex
