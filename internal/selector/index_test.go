@@ -28,13 +28,15 @@ func parseAll(t interface{ Fatal(...any) }, texts []string) (all []*selector.Sel
 func TestTheIndexLeavesOutNoSelectorThatMatches(t *testing.T) {
 	clause := rapid.SampledFrom([]string{"a = 'x'", "'y' = a", "b = ''", "b = '1'", "b = 1",
 		"a <> 'x'", "a IN ('x', 'y')", "b NOT IN ('x')", "NOT (a = 'x')", "a = b", "a IS NULL",
-		"c = 'x'", "(a = 'x' OR b = 'y')", "(a = 'y' AND c = 'x')", "a + 'x' = 'xx'"})
+		"c = 'x'", "(a = 'x' OR b = 'y')", "(a = 'y' AND c = 'x')", "a + 'x' = 'xx'",
+		"0 = b", "a = 1.0", "a = -1", "c = 16777217", "c = 4294967297", "c = TRUE"})
 	text := rapid.Custom(func(t *rapid.T) string {
 		form := rapid.SampledFrom([]string{"%[1]s", "%s AND %s", "%s OR %s", "NOT (%s AND %s)",
 			"convert_string_expressions:%[1]s"}).Draw(t, "form")
 		return fmt.Sprintf(form, clause.Draw(t, "first"), clause.Draw(t, "second"))
 	})
-	value := rapid.SampledFrom([]any{nil, "x", "y", "", "1", int32(1), true})
+	value := rapid.SampledFrom([]any{nil, "x", "y", "", "1", int32(1), true, int8(1),
+		int64(1), int16(0), int32(-1), 1.0, float32(1), float32(16777216), int64(4294967297)})
 	rapid.Check(t, func(t *rapid.T) {
 		all := append(parseAll(t, rapid.SliceOfN(text, 0, 30).Draw(t, "selectors")), nil)
 		index := selector.NewIndex(all)
@@ -62,5 +64,14 @@ func TestTheIndexUsesTheFieldThatSeparatesBest(t *testing.T) {
 	got := index.Candidates(properties{"kind": "order", "shop": "s7"})
 	if !slices.Equal(got, []int{0, 7}) {
 		t.Errorf("candidates %v, want 0 and 7", got)
+	}
+}
+
+func TestTheIndexFindsAnIntegerOfAnyWidth(t *testing.T) {
+	index := selector.NewIndex(parseAll(t, []string{"k = 0", "k = 1", "k = '1'", "k = 2"}))
+	for _, one := range []any{int8(1), int16(1), int32(1), int64(1)} {
+		if got := index.Candidates(properties{"k": one}); !slices.Equal(got, []int{1}) {
+			t.Errorf("%T: candidates %v, want 1", one, got)
+		}
 	}
 }

@@ -27,7 +27,7 @@ var scalings = []series{
 	{"persistent, window of 100, bytes of a body",
 		[]int{100, 1 << 10, 16 << 10, 128 << 10, 1 << 20}, bodies, 1},
 	{"one bridge, persistent, queues", []int{1, 10, 100}, bridgedQueues, 0},
-	{"topic, selectors of which one matches", []int{1, 10, 100, 1000}, selectors, 1},
+	{"topic, selectors of which one matches", []int{1, 10, 100, 1000}, selectors, 0},
 	{"a selector matches 1 in 1,000, persistent messages looked through",
 		[]int{25_000, 100_000, 400_000}, needles, 0},
 }
