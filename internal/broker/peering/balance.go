@@ -124,7 +124,7 @@ func (s *share) Admit() message.Decision {
 }
 
 // Charge implements queue.Pacer. A message that already has a target broker uses no credit, because
-// the broker that chose the target has charged for it.
+// the broker that chose the target has already used its own credit for it.
 func (s *share) Charge(e *queue.Entry) (more bool) {
 	if len(network.Targets(e.Message)) == 0 {
 		s.credit, s.taken = max(s.credit-1, -network.MaxRoom), min(s.taken+1, network.MaxRoom)
@@ -194,7 +194,8 @@ func (n *subscription) relieves(d *dest.Destination, e *queue.Entry) bool {
 	return s != nil && e.Arrived < s.since && e.Message.GroupID == "" && s.isContested()
 }
 
-// brokers summarizes a set of broker ids, in which "" is the local broker.
+// brokers records the first broker id that is added, and whether any other follows. "" stands for
+// the local broker.
 type brokers struct {
 	first       message.BrokerID
 	any, others bool
