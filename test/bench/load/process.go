@@ -36,8 +36,7 @@ func Settle(most time.Duration, pids ...int) {
 	}
 }
 
-// napUntil blocks the thread. Go's timers have a resolution of 1 ms in an idle program, which would
-// dominate the measured latency.
+// napUntil blocks the thread, because Go's timers have a resolution of 1 ms in an idle program.
 func napUntil(t time.Time) {
 	for d := time.Until(t); d > 0; d = time.Until(t) {
 		ts := unix.NsecToTimespec(d.Nanoseconds())

@@ -21,6 +21,7 @@ type producer struct {
 	bodies *bodies
 	open   int       // unconfirmed sends
 	due    time.Time // of the last message, if there is a Rate
+	pacer  *pacer    // nil without a Rate
 }
 
 // stream sends until it is stopped.
@@ -58,8 +59,12 @@ func (p *producer) fill(n int) error {
 	if err := p.produce(n - 1); err != nil {
 		return err
 	}
+	body, err := p.nextBody()
+	if err != nil {
+		return err
+	}
 	p.open++
-	if err := p.request(p.bodies.next(p.turn())); err != nil {
+	if err := p.request(body); err != nil {
 		return err
 	}
 	return p.finish()
@@ -67,7 +72,11 @@ func (p *producer) fill(n int) error {
 
 func (p *producer) produce(n int) error {
 	for range n {
-		if err := p.put(p.bodies.next(p.turn())); err != nil {
+		body, err := p.nextBody()
+		if err != nil {
+			return err
+		}
+		if err := p.put(body); err != nil {
 			return err
 		}
 		if len(p.out) >= flushBytes || p.lane.o.Rate > 0 {
@@ -79,15 +88,15 @@ func (p *producer) produce(n int) error {
 	return nil
 }
 
-// turn waits until the next message is due, and returns the scheduled time as its timestamp. This
+// nextBody waits until the next message is due, and stamps it with the scheduled time. This
 // avoids coordinated omission when the broker stalls.
-func (p *producer) turn() time.Time {
-	if p.lane.o.Rate == 0 {
-		return time.Now()
+func (p *producer) nextBody() ([]byte, error) {
+	if p.pacer == nil {
+		return p.bodies.next(time.Now()), nil
 	}
 	p.due = p.due.Add(time.Duration(float64(time.Second) / p.lane.o.Rate))
-	napUntil(p.due)
-	return p.due
+	err := p.pacer.waitUntil(p.due)
+	return p.bodies.next(p.due), err
 }
 
 // put writes a message, and waits until the window allows another.

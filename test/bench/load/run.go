@@ -78,6 +78,12 @@ func newProducer(ctx context.Context, l *lane) (*producer, error) {
 		return nil, err
 	}
 	p := &producer{conn: c, client: speaker, lane: l, bodies: newBodies(l.o.Size)}
+	if l.o.Rate > 0 {
+		if p.pacer, err = newPacer(); err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, p.pacer.close)
+	}
 	return p, p.announce()
 }
 
