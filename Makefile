@@ -21,7 +21,7 @@ micro = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Benchmark' ./
 measure = mkdir -p out && go test -C test/bench -v -timeout 0 -run '^TestMeasure$(1)$$' -out '$(CURDIR)/out/$@.md' \
 	-rounds $(or $(ROUNDS),1) -measure $(or $(MEASURE),1s) $(2) && echo && cat out/$@.md
 
-.PHONY: build dist test test-slow test-system test-hostile test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover deps
+.PHONY: build dist test test-slow test-system test-hostile test-all race lint api console lint-console fmt vuln sim pairings mutants interop unittests bench bench-backlog bench-scaling bench-management bench-peers bench-micro soak failover deps deps-bench
 
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
@@ -125,8 +125,10 @@ bench-scaling:
 bench-management:
 	@$(call measure,Management,-backlog $(or $(BACKLOG),1000000))
 
+# PEERS selects the columns, such as "nats,artemis". BASE names another hopwire binary, which gets one too.
+bench-peers: export HOPWIRE_BASE = $(abspath $(BASE))
 bench-peers:
-	@$(call measure,Peers)
+	@$(call measure,Peers,-rows '$(ROWS)' -peers '$(PEERS)')
 
 # BASE names a copy of an earlier out/bench-micro.txt to compare with.
 bench-micro:
@@ -145,3 +147,6 @@ soak:
 
 deps:
 	scripts/deps.sh
+
+deps-bench:
+	scripts/deps.sh bench

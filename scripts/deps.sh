@@ -6,6 +6,9 @@
 # Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
 # ~/.cache/hopwire).
+#
+# "deps.sh bench" installs the peers of `make bench-peers` instead, which no test needs: ActiveMQ Artemis
+# and the NATS server.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
@@ -142,6 +145,37 @@ helm() {
     GOBIN=$cache/helm/bin go install helm.sh/helm/v4/cmd/helm@v4.2.0
   fi
 }
+
+# Artemis uses libaio for its journal if it finds the library.
+artemis() {
+  local to=$cache/artemis
+  if ! /sbin/ldconfig -p | grep 'libaio\.so' >/dev/null; then
+    if [ "$(id -u)" != 0 ]; then
+      say "missing package: libaio-dev; run as root" >&2
+      exit 1
+    fi
+    apt_install libaio-dev # the name of the library's own package differs between releases
+  fi
+  jars artemis "ActiveMQ Artemis"
+  [ -x "$to/bin/artemis" ] || tar -xzf "$to"/apache-artemis-*-bin.tar.gz -C "$to" --strip-components 1
+}
+
+nats() {
+  local to=$cache/nats version=v2.15.3
+  current "$to" $version && return
+  say "the NATS server to $to"
+  GOBIN=$to/bin go install github.com/nats-io/nats-server/v2@$version
+  echo $version >"$to/.stamp"
+}
+
+if [ "${1:-}" = bench ]; then
+  packages
+  mosquitto
+  artemis
+  nats
+  say "ready"
+  exit
+fi
 
 packages
 slapd

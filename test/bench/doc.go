@@ -6,6 +6,9 @@
 // warm-up, because a cold JVM uses up to three times the CPU, and then in rounds that alternate
 // between the brokers. The table shows the medians. A lab owns the processes.
 //
+// A comparison runs the rows that need only one broker on the brokers of other makers too, the
+// peers.
+//
 // Compare the CPU time per message received, because rates also depend on the machine's other load.
 // No figure fails a test.
 package bench

@@ -9,53 +9,120 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
-	"testing"
-	"time"
 
 	"hopwire/test/bench/load"
 	"hopwire/test/interop/broker"
+	"hopwire/test/need"
 )
 
-// peer describes a third-party broker that uses another protocol.
+// peer describes a broker of another maker, and how to start it.
 type peer struct {
-	name     string
-	debian   string // name of its Debian package and executable
-	folder   string // directory of the executable
-	protocol load.Protocol
-	stores   bool   // supports persistent messages
-	terms    string // how its workload differs from the others'
-	version  string // pattern that finds the version in its log
-	config   string // {port} and {dir} are filled in
-	prepare  func(l *lab, cmd *exec.Cmd, config string)
+	key        string // selects it in PEERS
+	name       string
+	program    string // path of the executable; the PATH is searched if it is not there
+	install    string // the command that installs it
+	protocol   load.Protocol
+	transient  bool   // runs the cases with non-persistent messages
+	persistent bool   // runs those with persistent messages
+	jvm        bool   // needs a long warm-up
+	terms      string // how its workload differs from the others'
+	version    string // pattern that finds the version in its log
+	config     string // {port} and {dir} are filled in
+	// prepare completes the command, given the path of the configuration file. It returns the terms
+	// that depend on this machine.
+	prepare func(l *lab, cmd *exec.Cmd, config string) string
 }
 
+var natsServer = filepath.Join(need.Cache(), "nats", "bin", "nats-server")
+
 var peers = []peer{{
-	name: "RabbitMQ", debian: "rabbitmq-server", folder: "/usr/lib/rabbitmq/bin",
-	protocol: load.STOMP, stores: true, version: `RabbitMQ\S* (\d[\d.]+)`, prepare: rabbitMQ,
+	key: "artemis", name: "Artemis", install: "make deps-bench",
+	program:   filepath.Join(need.Cache(), "artemis", "bin", "artemis"),
+	transient: true, persistent: true, jvm: true,
+	version: `Message Broker version (\S+)`, prepare: artemis,
+	terms: openWireTerms + "; as `artemis create` sets it up, without the web console",
+	config: "--silent --user bench --password bench --allow-anonymous --no-web --no-amqp-acceptor " +
+		"--no-mqtt-acceptor --no-stomp-acceptor --no-hornetq-acceptor " +
+		"--host 127.0.0.1 --default-port {port}",
+}, {
+	key: "nats", name: "core NATS", program: natsServer, install: "make deps-bench",
+	protocol: load.NATS, transient: true, version: `Version: +(\S+)`, prepare: configFlag,
+	terms: "its own protocol; it keeps nothing for an absent consumer, and has no acknowledgements; " +
+		"a queue is a queue group",
+	config: "listen: 127.0.0.1:{port}\n",
+}, {
+	key: "jetstream", name: "JetStream", program: natsServer, install: "make deps-bench",
+	protocol: load.NATS, persistent: true, version: `Version: +(\S+)`, prepare: configFlag,
+	terms: "a work queue in files with one replica and `sync_interval: always`, " +
+		"without which it confirms before it syncs; consumers acknowledge each message",
+	config: "listen: 127.0.0.1:{port}\njetstream { store_dir: \"{dir}\", sync_interval: always }\n",
+}, {
+	key: "rabbitmq", name: "RabbitMQ", program: "/usr/lib/rabbitmq/bin/rabbitmq-server",
+	install:  "apt-get install rabbitmq-server",
+	protocol: load.STOMP, transient: true, persistent: true,
+	version: `RabbitMQ\S* (\d[\d.]+)`, prepare: rabbitMQ,
 	terms: "classic queues through its STOMP plugin, which costs more than its own AMQP; " +
 		"consumers acknowledge each message",
 	config: "listeners.tcp = none\nstomp.listeners.tcp.1 = 127.0.0.1:{port}\n",
 }, {
-	name: "NATS", debian: "nats-server", folder: "/usr/sbin",
-	protocol: load.NATS, stores: true, version: `Version: +(\S+)`, prepare: configFlag,
-	terms: "non-persistent is core NATS, which keeps nothing and has no acknowledgements; " +
-		"persistent is a JetStream work queue in files, each message acknowledged, " +
-		"which by default confirms before it syncs",
-	config: "listen: 127.0.0.1:{port}\njetstream { store_dir: \"{dir}\" }\n",
-}, {
-	name: "mosquitto", debian: "mosquitto", folder: "/usr/sbin",
-	protocol: load.MQTT, version: `version (\S+)`, prepare: configFlag,
+	key: "mosquitto", name: "mosquitto", program: "/usr/sbin/mosquitto", install: "make deps",
+	protocol: load.MQTT, transient: true, version: `version (\S+)`, prepare: configFlag,
 	terms: "MQTT at QoS 0, which has no acknowledgements; a queue is a shared subscription; " +
 		"no persistent cases, as it saves only snapshots",
 	config: "listener {port} 127.0.0.1\nallow_anonymous true\nmax_queued_messages 0\n" +
 		"set_tcp_nodelay true\nuser root\n", // switching user would let it outlive this process
 }}
 
-func configFlag(_ *lab, cmd *exec.Cmd, config string) { cmd.Args = append(cmd.Args, "-c", config) }
+const openWireTerms = "OpenWire; consumers acknowledge each message"
+
+// takes reports whether the peer runs a load.
+func (p peer) takes(o load.Options) bool {
+	if o.Persistent {
+		return p.persistent
+	}
+	return p.transient
+}
+
+// find returns the path of the peer's executable.
+func (p peer) find() (string, error) {
+	if path, err := exec.LookPath(p.program); err == nil {
+		return path, nil
+	}
+	return exec.LookPath(filepath.Base(p.program))
+}
+
+// artemis creates an instance, with the configuration file as the options of `artemis create`. That
+// command chooses the type of journal and measures the disk to set journal-buffer-timeout.
+func artemis(l *lab, cmd *exec.Cmd, config string) string {
+	options, err := os.ReadFile(config)
+	l.check(err)
+	instance := filepath.Join(cmd.Dir, "instance")
+	args := append(append([]string{"create"}, strings.Fields(string(options))...), instance)
+	l.settle(l.pids...)
+	if said, err := exec.CommandContext(l.step(), cmd.Path, args...).CombinedOutput(); err != nil {
+		l.t.Fatalf("artemis create: %v\n%s", err, said)
+	}
+	cmd.Path = filepath.Join(instance, "bin", "artemis") // this script execs the JVM
+	cmd.Args = []string{cmd.Path, "run"}
+
+	xml, err := os.ReadFile(filepath.Join(instance, "etc", "broker.xml"))
+	l.check(err)
+	var terms strings.Builder
+	setting := regexp.MustCompile(`<(journal-(?:type|datasync|buffer-timeout))>(\w+)<`)
+	for _, m := range setting.FindAllSubmatch(xml, -1) {
+		fmt.Fprintf(&terms, "; %s %s", m[1], m[2])
+	}
+	return terms.String()
+}
+
+func configFlag(_ *lab, cmd *exec.Cmd, config string) string {
+	cmd.Args = append(cmd.Args, "-c", config)
+	return ""
+}
 
 // rabbitMQ isolates the broker from any RabbitMQ already running on the machine. It starts a
 // private name server (epmd), because the one that Erlang would start never exits.
-func rabbitMQ(l *lab, cmd *exec.Cmd, config string) {
+func rabbitMQ(l *lab, cmd *exec.Cmd, config string) string {
 	names := fmt.Sprint(broker.FreePort(l.t))
 	l.spawn(exec.Command("epmd", "-address", "127.0.0.1", "-port", names))
 	plugins := filepath.Join(cmd.Dir, "plugins")
@@ -66,6 +133,7 @@ func rabbitMQ(l *lab, cmd *exec.Cmd, config string) {
 		"RABBITMQ_LOG_BASE="+cmd.Dir, fmt.Sprint("RABBITMQ_DIST_PORT=", broker.FreePort(l.t)),
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-noinput -kernel inet_dist_use_interface {127,0,0,1}",
 		"RABBITMQ_ALLOW_INPUT=1") // makes the script exec the broker instead of forking it
+	return ""
 }
 
 // spawn starts a process that is killed when the test ends or this process exits.
@@ -82,12 +150,9 @@ func (l *lab) spawn(cmd *exec.Cmd) {
 // rival is a running broker. Each rival is one column of the table.
 type rival struct {
 	peer
-	addr   string
-	pid    int
-	warmUp time.Duration // for each load
+	addr string
+	pid  int
 }
-
-func (r rival) takes(o load.Options) bool { return r.stores || !o.Persistent }
 
 func (r rival) load(o load.Options) load.Options {
 	o.Protocol, o.ProducerAddr, o.PIDs = r.protocol, r.addr, []int{r.pid}
@@ -104,9 +169,9 @@ func (l *lab) startPeer(p peer, program string) rival {
 	defer log.Close()
 	cmd := exec.Command(program)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
-	p.prepare(l, cmd, config)
+	p.terms += p.prepare(l, cmd, config)
 	l.spawn(cmd)
-	r := rival{p, "127.0.0.1:" + port, cmd.Process.Pid, l.measure / 4}
+	r := rival{p, "127.0.0.1:" + port, cmd.Process.Pid}
 	_, failed := load.Greeted(l.step(), l.aim(r.load(load.Options{})))
 	said, err := os.ReadFile(log.Name())
 	if err := cmp.Or(failed, err); err != nil {
@@ -116,84 +181,4 @@ func (l *lab) startPeer(p peer, program string) rival {
 		r.name += " " + string(m[1])
 	}
 	return r
-}
-
-// rivals starts Hopwire, ActiveMQ and the peers that are installed.
-func (l *lab) rivals() (all []rival) {
-	for _, k := range []broker.Kind{broker.Hopwire, broker.ActiveMQ} {
-		b := l.chain(k)[0]
-		p := peer{name: l.title(k), stores: true, terms: "OpenWire; consumers acknowledge each message"}
-		r := rival{p, b.Addr(), b.PID(), l.measure / 4}
-		if k.Real() {
-			r.warmUp = 2 * l.measure
-		}
-		all = append(all, r)
-	}
-	for _, p := range peers {
-		program, err := exec.LookPath(filepath.Join(p.folder, p.debian))
-		if err != nil {
-			program, err = exec.LookPath(p.debian)
-		}
-		if err != nil {
-			fmt.Fprintf(l.out, "Skipped: %s is not installed (Debian's %s).\n\n", p.name, p.debian)
-			continue
-		}
-		all = append(all, l.startPeer(p, program))
-	}
-	return all
-}
-
-// peerLoads are the loads of rows 1, 2 and so on.
-var peerLoads = []load.Options{
-	transient, small, large, crowd, fanOut, persistent, synced, syncedCrowd, windowed,
-}
-
-// compare measures a load on every rival and returns one table cell for each.
-func (l *lab) compare(number string, o load.Options, rivals []rival) (cells []string) {
-	all := make([]samples, len(rivals))
-	for round := range l.rounds {
-		for i, r := range rivals {
-			if r.takes(o) {
-				all[i] = append(all[i], l.run(r.load(o)))
-				fmt.Fprintf(l.log, "round %d, row %s, %-16s  %v\n", round+1, number, r.name, all[i][round])
-			}
-		}
-	}
-	for _, s := range all {
-		text := ""
-		if s != nil {
-			text = cpu.show(s.median(cpu)) + ", " + rate.show(s.median(rate))
-		}
-		cells = append(cells, text)
-	}
-	return cells
-}
-
-func TestMeasurePeers(t *testing.T) {
-	l := measuring(t)
-	l.heading()
-	rivals, columns := l.rivals(), []string{"#", "case: CPU, rate"}
-	for _, r := range rivals {
-		columns = append(columns, r.name)
-		for _, o := range peerLoads {
-			if r.takes(o) {
-				l.unread(r.warmUp, func() { l.run(r.load(o)) })
-			}
-		}
-	}
-	l.columns(columns...)
-	for i, o := range peerLoads {
-		number := fmt.Sprint(i + 1)
-		chosen, err := choose(number)
-		l.check(err)
-		l.cells(append([]string{number, chosen[0].rows[0].title}, l.compare(number, o, rivals)...)...)
-	}
-	fmt.Fprintln(l.out)
-	for _, r := range rivals {
-		fmt.Fprintf(l.out, "* %s: %s.", r.name, r.terms)
-		if r.stores {
-			fmt.Fprint(l.out, " ", tellSyncs(l.syncs(l.aim(r.load(synced)))))
-		}
-		fmt.Fprintln(l.out)
-	}
 }

@@ -26,6 +26,16 @@ type line struct {
 // These trials are shared by several rows.
 var oneByOne, started, beside = new(alone(synced)), new(idle), new(mixed)
 
+// These trials send at a fixed rate.
+var hop, trickling = new(hopLatency), new(trickleOverBridge)
+
+// fullSpeed has the warm-ups of the trials with a fixed rate, at which a JVM would need many
+// minutes to compile their code.
+var fullSpeed = map[*trial][]trial{
+	hop:       {over(2, transient)},
+	trickling: {over(1, transient), over(1, lockstep)},
+}
+
 var groups = []group{
 	{name: "transient", rows: []row{
 		{1, "queue, non-persistent, 1-1", new(alone(transient)),
@@ -88,10 +98,14 @@ var groups = []group{
 			[]line{{cpu, none, none}, {rate, times(10), times(20)}}},
 		{13, "one bridge, non-persistent", new(over(1, transient)),
 			[]line{{cpu, times(5), times(9)}, {rate, none, times(6)}}},
-		{14, "latency of a hop, the mean of two, 1,000/s", new(hopLatency),
-			[]line{{p50Hop, most(40), most(25)}, {p50Direct, none, none}}},
 		{25, "one bridge over TLS, persistent", new(overTLS),
 			[]line{{cpu, none, none}, {rate, times(10), none}}},
+	}},
+	{name: "latency", rows: []row{
+		{14, "latency of a hop, the mean of two, non-persistent, 1,000/s", hop,
+			[]line{{p50Hop, times(3), none}, {p50Direct, none, none}}},
+		{26, "one bridge, persistent, sync, 100/s", trickling,
+			[]line{{cpu, times(2), none}, {p50, times(1), none}, {p99, none, none}}},
 	}},
 	{name: "mixed", rows: []row{
 		{21, "a bridge from a real ActiveMQ, persistent", beside,

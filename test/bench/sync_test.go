@@ -39,19 +39,21 @@ func (l *lab) syncs(o load.Options) (int, error) {
 	return strings.Count(string(calls), "sync("), nil
 }
 
-// checkSyncs prints how often a broker syncs. A broker that confirms sends without syncing cannot
-// be compared fairly.
+// checkSyncs prints how often a broker syncs.
 func (l *lab) checkSyncs(k broker.Kind) {
-	n, err := l.syncs(l.aim(synced, l.chain(k)...))
-	fmt.Fprintf(l.out, "* %s: %s\n", l.title(k), tellSyncs(n, err))
-	if err == nil && n < syncedSends {
-		l.t.Errorf("%s confirms sends that it has not synced", k)
-	}
+	count := l.verifySyncs(k.String(), l.aim(synced, l.chain(k)...))
+	fmt.Fprintf(l.out, "* %s: %s\n", l.title(k), count)
 }
 
-func tellSyncs(n int, err error) string {
+// verifySyncs returns a sentence on how often a broker syncs. It fails the run if the broker
+// confirms sends without syncing, because such a broker cannot be compared fairly.
+func (l *lab) verifySyncs(name string, o load.Options) string {
+	n, err := l.syncs(o)
 	if err != nil {
 		return fmt.Sprintf("Counting its syncs is skipped: %v.", err)
+	}
+	if n < syncedSends {
+		l.t.Errorf("%s confirms sends that it has not synced: %d syncs for %d", name, n, syncedSends)
 	}
 	return fmt.Sprintf("%d fsync or fdatasync for %d confirmed sends without a consumer.",
 		n, syncedSends)

@@ -110,6 +110,13 @@ func (l *lab) table(chosen []group, theirs, ours broker.Kind) {
 func (l *lab) warm(rows []row, kinds []broker.Kind) {
 	for _, r := range rows {
 		for _, k := range kinds {
+			if loads := fullSpeed[r.trial]; loads != nil {
+				for _, t := range loads {
+					l.warmUp(k.Real(), func() figures { return l.watched(t, k) })
+				}
+				l.unread(l.measure, func() { (*r.trial)(l, k) })
+				continue
+			}
 			d := l.measure / 4
 			if k.Real() || r.trial == beside {
 				d = jvmWarmUp * l.measure / time.Duration(len(rows))
@@ -128,7 +135,7 @@ func (l *lab) play(g group, kinds []broker.Kind, all map[side]samples) {
 			for _, k := range kinds {
 				var f figures
 				if k.Real() && !g.fresh {
-					f = l.watchJIT(*r.trial, k)
+					f = l.watched(*r.trial, k)
 				} else {
 					f = (*r.trial)(l, k)
 				}

@@ -25,6 +25,9 @@ var (
 		Producers: 10, Consumers: 10}
 	windowed = load.Options{InFlight: 5000, Persistent: true, Window: 100}
 	steady   = load.Options{Rate: 1000}
+	trickle  = load.Options{Rate: 100, Persistent: true, Window: 1}
+	// lockstep is trickle without the pauses: no message waits behind another.
+	lockstep = load.Options{InFlight: 1, Persistent: true, Window: 1}
 )
 
 // over returns a trial that runs a load across the given number of bridges.
@@ -41,6 +44,13 @@ func alone(o load.Options) trial { return over(0, o) }
 func hopLatency(l *lab, k broker.Kind) figures {
 	near, far := alone(steady)(l, k)[p50], over(2, steady)(l, k)[p50]
 	return figures{p50Direct: near, p50Hop: (far - near) / 2}
+}
+
+// trickleOverBridge measures three times as long as other trials, for a median of 300 messages.
+func trickleOverBridge(l *lab, k broker.Kind) figures {
+	defer func(planned time.Duration) { l.measure = planned }(l.measure)
+	l.measure *= 3
+	return over(1, trickle)(l, k)
 }
 
 // mixed measures the rates over a bridge from ActiveMQ and over a bridge to ActiveMQ.
