@@ -1,0 +1,10 @@
+// Package scale tests a hub with many shops, and measures what docs/sizing.md reports.
+//
+// The hub is a hopwire process, so that its memory and CPU time are its own. The shops are brokers
+// in the test's process, each with a disk store and a duplex TLS bridge to the hub.
+//
+//	make scale SPOKES=250                    the figures for 250 shops
+//	make scale FLAGS='-connector routed'     with another connector in the shops
+//	make scale FLAGS=-stay                   keeps the network running, with the hub's console
+//	make scale FLAGS='-profile DIR'          writes the hub's profiles of each phase
+package scale
