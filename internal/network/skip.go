@@ -30,7 +30,7 @@ type SkipVerdict string
 const (
 	SkipYes   SkipVerdict = "yes"
 	SkipLater SkipVerdict = "later" // advisories are still waiting to be sent
-	SkipNo    SkipVerdict = "no"    // a virtual destination of the peer forwards one of the topics
+	SkipNo    SkipVerdict = "no"    // a topic is virtual on the peer, or the bridge may not send to it
 )
 
 // SkipAnswer answers the SkipQuery with the same ID.

@@ -19,16 +19,20 @@ func (p *Peering) Control(from network.Peer, text string, reply func(text string
 func (p *Peering) onLevel3(peer message.BrokerID, rights *access.Rights, text string,
 	reply func(text string)) (valid bool) {
 	if q, ok := network.ParseSkipQuery(text); ok {
-		reply(network.SkipAnswer{ID: q.ID, Verdict: p.maySkip(peer, q.Topics)}.Encode())
+		reply(network.SkipAnswer{ID: q.ID, Verdict: p.maySkip(peer, rights, q.Topics)}.Encode())
 		return true
 	}
 	return p.onCapacity(peer, rights, text, reply)
 }
 
-// maySkip decides whether a peer may drop the messages that no advertised selector matches.
-func (p *Peering) maySkip(peer message.BrokerID, topics []string) network.SkipVerdict {
+// maySkip decides whether a peer may drop the messages that no advertised selector matches. A peer
+// that may not send to a topic always gets SkipNo, which reveals nothing and loses no message.
+func (p *Peering) maySkip(peer message.BrokerID, rights *access.Rights,
+	topics []string) network.SkipVerdict {
 	for _, name := range topics {
-		if p.dests.Virtual().Forwards(message.Destination{Kind: message.Topic, Name: name}) {
+		topic := message.Destination{Kind: message.Topic, Name: name}
+		if topic.IsComposite() || !rights.Has(access.Write, topic) ||
+			p.dests.Virtual().Forwards(topic) {
 			return network.SkipNo
 		}
 	}

@@ -1,0 +1,112 @@
+package mesh
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"hopwire/client"
+	"hopwire/openwire"
+	"hopwire/openwire/primitive"
+)
+
+func TestABurstIsDividedByTheNumberOfConsumersBehindABridge(t *testing.T) {
+	const burst, remote = 1000, 9
+	for _, from := range []string{"initiator", "acceptor"} {
+		b := plan(t, "b").start()
+		a := plan(t, "a").link(static(b), `duplex="true" conduitWeight="consumers"`).start()
+		if from == "acceptor" {
+			a, b = b, a
+		}
+		local := dial(t, a.url)
+		take := local.consume("queue://Q")
+		far := dial(t, b.url)
+		for range remote {
+			far.consume("queue://Q")
+		}
+		pass(t, local, far, "after", "the demand for Q has arrived before that for this queue")
+
+		p, err := local.session.Producer(bound(t), client.Queue("Q"), client.NonPersistent())
+		ok(t, err)
+		for range burst {
+			ok(t, p.Send(t.Context(), client.NewText("x")))
+		}
+		until(t, "900", func() string { return fmt.Sprint(b.destination("queue://Q").InFlight) })
+		take(100)
+	}
+}
+
+// asker logs in to a broker as the bridge of a Hopwire peer. It returns a function that sends a
+// control command and returns the answer.
+func asker(t *testing.T, n *node, user string) func(question string) string {
+	c, err := net.Dial("tcp", strings.TrimPrefix(n.url, "tcp://"))
+	ok(t, err)
+	t.Cleanup(func() { c.Close() })
+	ok(t, c.SetDeadline(time.Now().Add(timeout)))
+	hello, err := openwire.NewHello(openwire.MaxVersion, openwire.HelloOptions{
+		MaxFrameSize: 1 << 20, Extra: primitive.Map{{Key: "HopwireLink", Value: int32(3)}}})
+	ok(t, err)
+	out, err := hello.AppendFrame(nil)
+	ok(t, err)
+	encoder := openwire.NewEncoder(openwire.Format{Version: openwire.MaxVersion})
+	frames := openwire.NewFrameReader(c)
+	write := func(command openwire.DataStructure) {
+		out, err = encoder.Append(out, command)
+		ok(t, err)
+		_, err = c.Write(out)
+		ok(t, err)
+		out = nil
+	}
+	await := func(kind byte) string {
+		for {
+			batch, err := frames.ReadBatch()
+			ok(t, err)
+			for _, frame := range batch {
+				if frame[0] == kind {
+					return string(frame)
+				}
+			}
+		}
+	}
+	write(&openwire.BrokerInfo{BrokerID: &openwire.BrokerId{Value: user}, BrokerName: user,
+		NetworkConnection: true})
+	write(&openwire.ConnectionInfo{BaseCommand: openwire.BaseCommand{ResponseRequired: true},
+		ConnectionID: &openwire.ConnectionId{Value: user}, ClientID: user, UserName: user,
+		Password: "secret"})
+	await(openwire.TypeResponse)
+	return func(question string) string {
+		write(&openwire.ControlCommand{Command: "hopwire/3 " + question})
+		_, answer, _ := strings.Cut(await(openwire.TypeControlCommand), "hopwire/3 ")
+		return answer
+	}
+}
+
+func TestAPeerLearnsNothingAboutATopicToWhichItMayNotSend(t *testing.T) {
+	b := plan(t, "b")
+	b.elements = `<destinationInterceptors><virtualDestinationInterceptor><virtualDestinations>
+		<compositeTopic name="copied"><forwardTo><queue physicalName="Q"/></forwardTo></compositeTopic>
+		</virtualDestinations></virtualDestinationInterceptor></destinationInterceptors>
+		<plugins>` + simpleUsers("writer", "reader") + `<authorizationPlugin><map><authorizationMap>
+		<authorizationEntries><authorizationEntry topic=">" read="*" write="writer" admin="*"/>
+		<authorizationEntry topic="open" write="reader"/>
+		</authorizationEntries></authorizationMap></map></authorizationPlugin></plugins>`
+	b.start()
+	ask := map[string]func(string) string{
+		"writer": asker(t, b, "writer"), "reader": asker(t, b, "reader")}
+	for _, c := range []struct{ user, topics, want string }{
+		{"writer", `"plain"`, "yes"},
+		{"writer", `"copied"`, "no"},
+		{"reader", `"open"`, "yes"},
+		{"reader", `"plain"`, "no"},
+		{"reader", `"copied"`, "no"},
+		{"reader", `"open,plain"`, "no"},
+		{"reader", `","`, "no"},
+		{"reader", "\"open\"\n\"plain\"", "no"},
+	} {
+		if got := ask[c.user]("skip? 7\n" + c.topics); got != "skip 7 "+c.want {
+			t.Errorf("%s asks about %s: %q, want %s", c.user, c.topics, got, c.want)
+		}
+	}
+}
