@@ -32,8 +32,8 @@ var hop, trickling = new(hopLatency), new(trickleOverBridge)
 // fullSpeed has the warm-ups of the trials with a fixed rate, at which a JVM would need many
 // minutes to compile their code.
 var fullSpeed = map[*trial][]trial{
-	hop:       {over(2, transient)},
-	trickling: {over(1, transient), over(1, lockstep)},
+	hop:       {over(2, shallow)},
+	trickling: {over(1, shallow), over(1, lockstep)},
 }
 
 var groups = []group{

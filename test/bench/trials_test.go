@@ -26,6 +26,8 @@ var (
 	windowed = load.Options{InFlight: 5000, Persistent: true, Window: 100}
 	steady   = load.Options{Rate: 1000}
 	trickle  = load.Options{Rate: 100, Persistent: true, Window: 1}
+	// shallow has so few messages in flight that even a cold JVM delivers them at once.
+	shallow = load.Options{InFlight: 100}
 	// lockstep is trickle without the pauses: no message waits behind another.
 	lockstep = load.Options{InFlight: 1, Persistent: true, Window: 1}
 )
