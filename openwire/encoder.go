@@ -31,18 +31,23 @@ type Encoder struct {
 	depth int
 	typ   byte // of the frame
 	err   error
-	sent  sendCache
+	sent  *sendCache // nil without the object cache
 
 	// guess is the length of the boolean stream in the last frame of each type. If it is right again,
-	// the data does not have to be moved.
-	guess [256]uint16
+	// the data does not have to be moved. It is nil in the loose encoding.
+	guess *[256]uint16
 }
 
 // NewEncoder returns an encoder with an empty object cache.
 func NewEncoder(f Format) *Encoder {
 	e := &Encoder{version: f.Version, tight: f.Tight, cache: f.Cache, stack: f.StackTrace,
 		limit: f.MaxFrameSize}
-	e.sent.init(f.CacheSize)
+	if f.Cache {
+		e.sent = newSendCache(f.CacheSize)
+	}
+	if f.Tight {
+		e.guess = new([256]uint16)
+	}
 	return e
 }
 
@@ -66,7 +71,9 @@ func (e *Encoder) Append(dst []byte, x DataStructure) ([]byte, error) {
 	buf, err := e.buf, e.err
 	e.buf, e.err = nil, nil
 	if err != nil {
-		e.sent.rollback()
+		if e.cache {
+			e.sent.rollback()
+		}
 		return dst, err
 	}
 	return buf, nil

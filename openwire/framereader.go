@@ -13,15 +13,16 @@ const (
 	// LargeFrame is the size in bytes above which a frame gets its own memory.
 	LargeFrame = 32 << 10
 
-	smallBuffer      = 4 << 10
+	idleBuffer       = 512      // holds a hello, a login or a subscription
+	smallBuffer      = 4 << 10  // the least once more than idleBuffer was needed
 	largeBuffer      = 64 << 10 // holds any frame that is not large
 	largeStep        = 1 << 20  // at most this is allocated at first: the size may be false
 	largeGrowth      = 4        // factor by which a large frame's memory grows
 	shrinkAfterReads = 64       // nearly empty reads after which the buffer shrinks
 )
 
-// FrameReader splits a byte stream into frames. Its buffer grows from 4 to 64 KiB with the traffic,
-// and shrinks again.
+// FrameReader splits a byte stream into frames. Its buffer grows from 512 bytes to 64 KiB with
+// the traffic, and shrinks again.
 type FrameReader struct {
 	r         io.Reader
 	limit     int64
@@ -42,7 +43,7 @@ type FrameReader struct {
 // frame per batch, refuses frames above HelloLimit, and recognizes peers that speak another
 // protocol.
 func NewFrameReader(r io.Reader) *FrameReader {
-	return &FrameReader{r: r, limit: HelloLimit, buf: make([]byte, smallBuffer)}
+	return &FrameReader{r: r, limit: HelloLimit, buf: make([]byte, idleBuffer)}
 }
 
 // SetLimit ends the hello phase, and sets the largest frame size in bytes, without the size prefix.
@@ -93,6 +94,14 @@ func (f *FrameReader) ReadBatch() ([][]byte, error) {
 		if err := f.read(); err != nil {
 			return nil, err
 		}
+	}
+}
+
+// Shrink gives up the memory that earlier traffic needed, unless bytes are buffered. Call it when
+// the peer is likely to stay silent, because the buffer cannot shrink while ReadBatch waits.
+func (f *FrameReader) Shrink() {
+	if f.start == f.end && len(f.buf) > idleBuffer {
+		f.buf, f.start, f.end, f.frames = make([]byte, idleBuffer), 0, 0, nil
 	}
 }
 
@@ -227,7 +236,7 @@ func (f *FrameReader) fit() {
 	size := len(f.buf)
 	switch {
 	case f.end == size && size < largeBuffer:
-		size *= 2
+		size = max(2*size, smallBuffer)
 	case f.quietReads >= shrinkAfterReads && size > smallBuffer && left <= size/4:
 		size, f.quietReads = size/2, 0
 	}
@@ -304,6 +313,9 @@ func (f *FrameReader) Skip() (head []byte, err error) {
 		if f.start == f.end {
 			if f.err != nil {
 				return nil, io.ErrUnexpectedEOF
+			}
+			if len(f.buf) < smallBuffer {
+				f.buf = make([]byte, smallBuffer)
 			}
 			f.start = 0
 			f.end, f.err = f.r.Read(f.buf)

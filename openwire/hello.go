@@ -3,6 +3,7 @@ package openwire
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"hopwire/openwire/primitive"
@@ -10,6 +11,9 @@ import (
 
 // HelloLimit is the largest frame size in bytes that a FrameReader accepts before SetLimit.
 const HelloLimit = 64 << 10
+
+// A hello of up to this many options and bytes is built without growing a slice.
+const usualOptions, usualHelloBytes = 20, 384
 
 // helloLimits bound the options of a hello, as ActiveMQ 6.3 does.
 var helloLimits = primitive.Limits{Entries: 64, ValueBytes: 512, Flat: true}
@@ -64,7 +68,7 @@ func NewHello(version int, o HelloOptions) (*WireFormatInfo, error) {
 		return nil, fmt.Errorf("hello: CacheSize %d would hang a Java peer; use 0 or at least %d",
 			o.CacheSize, cacheSlack)
 	}
-	m := primitive.Map{
+	m := append(make(primitive.Map, 0, usualOptions), primitive.Map{
 		{Key: "TightEncodingEnabled", Value: o.TightEncodingEnabled},
 		{Key: "CacheEnabled", Value: o.CacheEnabled},
 		{Key: "CacheSize", Value: o.CacheSize},
@@ -76,7 +80,7 @@ func NewHello(version int, o HelloOptions) (*WireFormatInfo, error) {
 			Value: o.MaxInactivityDurationInitialDelay.Milliseconds()},
 		{Key: "MaxFrameSize", Value: o.MaxFrameSize},
 		{Key: "MaxFrameSizeEnabled", Value: o.MaxFrameSizeEnabled},
-	}
+	}...)
 	for _, s := range []primitive.Entry{
 		{Key: "Host", Value: o.Host}, {Key: "ProviderName", Value: o.ProviderName},
 		{Key: "ProviderVersion", Value: o.ProviderVersion},
@@ -86,7 +90,7 @@ func NewHello(version int, o HelloOptions) (*WireFormatInfo, error) {
 			m = append(m, s)
 		}
 	}
-	raw, err := primitive.AppendMap(nil, append(m, o.Extra...))
+	raw, err := primitive.AppendMap(make([]byte, 0, usualHelloBytes), append(m, o.Extra...))
 	if err != nil {
 		return nil, fmt.Errorf("hello: %w", err)
 	}
@@ -95,6 +99,8 @@ func NewHello(version int, o HelloOptions) (*WireFormatInfo, error) {
 
 // AppendFrame appends the hello as a frame. A hello always uses the loose encoding.
 func (x *WireFormatInfo) AppendFrame(dst []byte) ([]byte, error) {
+	const otherFields = 32
+	dst = slices.Grow(dst, len(x.MarshalledProperties)+otherFields)
 	return NewEncoder(Format{Version: 1}).Append(dst, x)
 }
 
@@ -128,52 +134,54 @@ func DecodeHello(frame []byte) (*WireFormatInfo, error) {
 // Options decodes the options; an error is a *ProtocolError that names the option.
 func (x *WireFormatInfo) Options() (HelloOptions, error) {
 	var o HelloOptions
-	m, err := primitive.ParseMapWithin(x.MarshalledProperties, helloLimits)
+	var wrong error
+	err := primitive.ScanMap(x.MarshalledProperties, helloLimits, func(key []byte, value any) {
+		if !o.set(key, value) && wrong == nil {
+			wrong = helloError(fmt.Sprintf("option %s has a value of type %T", key, value))
+		}
+	})
 	if err != nil {
-		return o, helloError(err.Error())
+		return HelloOptions{}, helloError(err.Error())
 	}
-	var inactivity, delay int64
-	for _, e := range m {
-		ok := true
-		switch e.Key {
-		case "TightEncodingEnabled":
-			o.TightEncodingEnabled, ok = e.Value.(bool)
-		case "CacheEnabled":
-			o.CacheEnabled, ok = e.Value.(bool)
-		case "CacheSize":
-			o.CacheSize, ok = e.Value.(int32)
-		case "StackTraceEnabled":
-			o.StackTraceEnabled, ok = e.Value.(bool)
-		case "TcpNoDelayEnabled":
-			o.TCPNoDelayEnabled, ok = e.Value.(bool)
-		case "SizePrefixDisabled":
-			o.SizePrefixDisabled, ok = e.Value.(bool)
-		case "MaxInactivityDuration":
-			inactivity, ok = e.Value.(int64)
-		case "MaxInactivityDurationInitalDelay":
-			delay, ok = e.Value.(int64)
-		case "MaxFrameSize":
-			o.MaxFrameSize, ok = e.Value.(int64)
-		case "MaxFrameSizeEnabled":
-			o.MaxFrameSizeEnabled, ok = e.Value.(bool)
-		case "Host":
-			o.Host, ok = textOption(e.Value)
-		case "ProviderName":
-			o.ProviderName, ok = textOption(e.Value)
-		case "ProviderVersion":
-			o.ProviderVersion, ok = textOption(e.Value)
-		case "PlatformDetails":
-			o.PlatformDetails, ok = textOption(e.Value)
-		default:
-			o.Extra = append(o.Extra, e)
-		}
-		if !ok {
-			return o, helloError(fmt.Sprintf("option %s has a value of type %T", e.Key, e.Value))
-		}
+	return o, wrong
+}
+
+// set applies one option, and reports false if its value has the wrong type.
+func (o *HelloOptions) set(key []byte, value any) (ok bool) {
+	switch string(key) {
+	case "TightEncodingEnabled":
+		o.TightEncodingEnabled, ok = value.(bool)
+	case "CacheEnabled":
+		o.CacheEnabled, ok = value.(bool)
+	case "CacheSize":
+		o.CacheSize, ok = value.(int32)
+	case "StackTraceEnabled":
+		o.StackTraceEnabled, ok = value.(bool)
+	case "TcpNoDelayEnabled":
+		o.TCPNoDelayEnabled, ok = value.(bool)
+	case "SizePrefixDisabled":
+		o.SizePrefixDisabled, ok = value.(bool)
+	case "MaxInactivityDuration":
+		o.MaxInactivityDuration, ok = millisOption(value)
+	case "MaxInactivityDurationInitalDelay":
+		o.MaxInactivityDurationInitialDelay, ok = millisOption(value)
+	case "MaxFrameSize":
+		o.MaxFrameSize, ok = value.(int64)
+	case "MaxFrameSizeEnabled":
+		o.MaxFrameSizeEnabled, ok = value.(bool)
+	case "Host":
+		o.Host, ok = textOption(value)
+	case "ProviderName":
+		o.ProviderName, ok = textOption(value)
+	case "ProviderVersion":
+		o.ProviderVersion, ok = textOption(value)
+	case "PlatformDetails":
+		o.PlatformDetails, ok = textOption(value)
+	default:
+		o.Extra.Set(string(key), value)
+		return true
 	}
-	o.MaxInactivityDuration = millis(inactivity)
-	o.MaxInactivityDurationInitialDelay = millis(delay)
-	return o, nil
+	return ok
 }
 
 // textOption accepts a string, and null as "".
@@ -189,7 +197,9 @@ func helloError(reason string) error {
 	return &ProtocolError{TypeWireFormatInfo, 0, reason}
 }
 
-// millis converts a peer's milliseconds, clamped to the non-negative range of time.Duration.
-func millis(ms int64) time.Duration {
-	return time.Duration(min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+// millisOption converts a peer's milliseconds, clamped to the non-negative range of time.Duration.
+func millisOption(v any) (d time.Duration, ok bool) {
+	ms, ok := v.(int64)
+	ms = min(max(ms, 0), math.MaxInt64/int64(time.Millisecond))
+	return time.Duration(ms) * time.Millisecond, ok
 }

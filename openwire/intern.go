@@ -36,11 +36,18 @@ const internBytes = 128
 var seed = maphash.MakeSeed()
 
 // stringTable interns ASCII strings. Each bucket holds eight, so that the dozen names of a message
-// do not evict each other even if their hashes collide.
-type stringTable [8][8]string
+// do not evict each other even if their hashes collide. The table begins with one bucket, which is
+// enough for a connection that only logs in and subscribes.
+type stringTable struct {
+	first   [8]string
+	buckets *[8][8]string // replaces first once that is full
+}
 
 func (t *stringTable) bucket(raw []byte) *[8]string {
-	return &t[maphash.Bytes(seed, raw)%uint64(len(t))]
+	if t.buckets == nil {
+		return &t.first
+	}
+	return &t.buckets[maphash.Bytes(seed, raw)%uint64(len(t.buckets))]
 }
 
 // find looks up a string, and moves it one place forward so that frequent ones stay.
@@ -61,6 +68,12 @@ func (t *stringTable) find(raw []byte) (s string, ok bool) {
 
 // keep stores s, whose bytes are raw, and evicts the last string of its bucket.
 func (t *stringTable) keep(raw []byte, s string) {
+	if t.buckets == nil && t.first[len(t.first)-1] != "" {
+		t.buckets = new([8][8]string)
+		for _, old := range t.first {
+			t.keep([]byte(old), old)
+		}
+	}
 	p := t.bucket(raw)
 	copy(p[1:], p[:])
 	p[0] = s

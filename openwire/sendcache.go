@@ -140,12 +140,11 @@ type overwritten struct {
 	live  bool // old was cached under index
 }
 
-func (c *sendCache) init(size int) {
+func newSendCache(size int) *sendCache {
 	if size <= 0 {
 		size = defaultCacheSize
 	}
-	c.size = min(size, math.MaxInt16)
-	c.index = map[cacheKey]int{}
+	return &sendCache{size: min(size, math.MaxInt16), index: map[cacheKey]int{}}
 }
 
 // begin frees at least cacheSlack slots before a command.

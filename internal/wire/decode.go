@@ -14,8 +14,8 @@ type Decoder struct {
 	fast    *fastpath.Decoder // nil if the format has no fast path
 	version int
 
-	msg      openwire.Message
-	ack      openwire.MessageAck
+	msg      *openwire.Message    // reused; nil until a message does not take the fast path
+	ack      *openwire.MessageAck // the same for acknowledgements
 	names    destinationCache
 	paths    pathCache
 	clusters pathCache
@@ -56,13 +56,21 @@ func (d *Decoder) decode(frame []byte, acks *session.Acks) (message.Command, err
 	return d.commandIn(x), nil
 }
 
+// reused returns *p, which it allocates at the first use.
+func reused[T any](p **T) *T {
+	if *p == nil {
+		*p = new(T)
+	}
+	return *p
+}
+
 func (d *Decoder) message(frame []byte) (message.Command, error) {
 	m := new(message.Message)
 	if d.fast == nil || !d.fast.Message(frame, m) {
-		if err := d.d.DecodeMessage(frame, &d.msg); err != nil {
+		if err := d.d.DecodeMessage(frame, reused(&d.msg)); err != nil {
 			return nil, err
 		}
-		d.messageIn(&d.msg, m)
+		d.messageIn(d.msg, m)
 		// so that an idle connection does not keep the frame
 		d.msg.Content, d.msg.MarshalledProperties = nil, nil
 	}
@@ -76,10 +84,10 @@ func (d *Decoder) acknowledgement(frame []byte, a *message.MessageAck) (message.
 	if d.fast != nil && d.fast.Ack(frame, a) {
 		return a, nil
 	}
-	if err := d.d.DecodeAck(frame, &d.ack); err != nil {
+	if err := d.d.DecodeAck(frame, reused(&d.ack)); err != nil {
 		return nil, err
 	}
-	return d.ackIn(&d.ack, a), nil
+	return d.ackIn(d.ack, a), nil
 }
 
 func headIn(b *openwire.BaseCommand) message.Header {
@@ -381,9 +389,9 @@ func brokerInfoIn(x *openwire.BrokerInfo) *message.BrokerInfo {
 
 // head decodes the start of a message frame, up to its body. It returns nil for any other frame.
 func (d *Decoder) head(begin []byte) *message.Message {
-	if !d.d.DecodeHead(begin, &d.msg) {
+	if !d.d.DecodeHead(begin, reused(&d.msg)) {
 		return nil
 	}
 	d.msg.Content, d.msg.MarshalledProperties, d.msg.DataStructure = nil, nil, nil
-	return d.messageIn(&d.msg, new(message.Message))
+	return d.messageIn(d.msg, new(message.Message))
 }

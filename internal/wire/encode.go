@@ -13,10 +13,11 @@ import (
 // Encoder turns commands into the outgoing frames of one connection. It implements session.Encoder,
 // and is not safe for concurrent use.
 type Encoder struct {
-	e     *openwire.Encoder
-	fast  *fastpath.Encoder // nil if the format has no fast path
-	s     scratch
-	apart func(at int, b []byte) // may be nil
+	e        *openwire.Encoder
+	fast     *fastpath.Encoder // nil if the format has no fast path
+	s        *scratch          // nil until a message does not take the fast path
+	response openwire.Response
+	apart    func(at int, b []byte) // may be nil
 
 	jakarta bool // see needsJakartaNames
 }
@@ -42,8 +43,9 @@ func (e *Encoder) append(dst []byte, x openwire.DataStructure) ([]byte, error) {
 	for _, c := range cuts {
 		e.apart(c.At, c.Bytes)
 	}
-	// so that the scratch message does not keep a large body
-	e.s.msg.Content, e.s.msg.MarshalledProperties = nil, nil
+	if e.s != nil { // so that the scratch message does not keep a large body
+		e.s.msg.Content, e.s.msg.MarshalledProperties = nil, nil
+	}
 	return dst, err
 }
 
@@ -56,7 +58,7 @@ func (e *Encoder) Append(dst []byte, c message.Command) ([]byte, error) {
 				return b, nil
 			}
 		}
-		return e.append(dst, e.s.message(m))
+		return e.append(dst, reused(&e.s).message(m))
 	}
 	x := commandOut(c)
 	if x == nil {
@@ -78,7 +80,7 @@ func (e *Encoder) AppendDelivery(dst []byte, to message.ConsumerID, from message
 			return b, nil
 		}
 	}
-	s := &e.s
+	s := reused(&e.s)
 	s.dispatch = openwire.MessageDispatch{
 		ConsumerID:        consumerTo(&s.consumer, to, true),
 		Destination:       destinationTo(&s.dispatchedTo, from),
@@ -93,8 +95,8 @@ func (e *Encoder) AppendDelivery(dst []byte, to message.ConsumerID, from message
 
 // AppendResponse appends a success response without data.
 func (e *Encoder) AppendResponse(dst []byte, correlation int32) ([]byte, error) {
-	e.s.response = openwire.Response{CorrelationID: correlation}
-	return e.e.Append(dst, &e.s.response)
+	e.response = openwire.Response{CorrelationID: correlation}
+	return e.e.Append(dst, &e.response)
 }
 
 func headOut(h *message.Header) openwire.BaseCommand {

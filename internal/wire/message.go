@@ -180,7 +180,6 @@ type scratch struct {
 	dispatch          openwire.MessageDispatch
 	consumer          openwire.ConsumerId
 	dispatchedTo      openwire.Destination
-	response          openwire.Response
 }
 
 type scratchTx struct {

@@ -217,6 +217,32 @@ func ParseMapWithin(raw []byte, limits Limits) (Map, error) {
 	return m, nil
 }
 
+// ScanMap is ParseMapWithin without building the map. It calls visit for each entry, also for a
+// repeated key, up to the first error. key is UTF-8, and valid only during the call.
+func ScanMap(raw []byte, limits Limits, visit func(key []byte, value any)) error {
+	if len(raw) == 0 {
+		return nil
+	}
+	r := reader{raw: raw, limits: limits}
+	for n := r.count(3); n > 0 && r.err == nil; n-- {
+		key := r.block(int(r.uint16()))
+		if !asciiBytes(key) {
+			s, err := UTF8(key)
+			if err != nil {
+				r.fail(err.Error())
+			}
+			key = []byte(s)
+		}
+		if value := r.value(); r.err == nil {
+			visit(key, value)
+		}
+	}
+	if r.pos != len(raw) {
+		r.fail("bytes are left over")
+	}
+	return r.err
+}
+
 // ParseStream decodes the values of a stream body, one after another to the end of raw.
 func ParseStream(raw []byte) (List, error) {
 	r := reader{raw: raw}
