@@ -9,12 +9,14 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Group is a set of running goroutines. Create it with New.
 type Group struct {
 	ctx    context.Context
 	cancel context.CancelFunc
+	tasks  chan func() // unbuffered; idle workers wait on it
 
 	mu      sync.Mutex
 	idle    sync.Cond // signalled when total drops to 0
@@ -29,7 +31,7 @@ const maxErrors = 10
 
 // New returns a group that stops when ctx ends or Stop is called.
 func New(ctx context.Context) *Group {
-	g := &Group{running: map[string]int{}}
+	g := &Group{running: map[string]int{}, tasks: make(chan func())}
 	g.ctx, g.cancel = context.WithCancel(ctx)
 	g.idle.L = &g.mu
 	return g
@@ -55,6 +57,35 @@ func (g *Group) Go(name string, f func(ctx context.Context) error) bool {
 		err = f(g.ctx)
 	}()
 	return true
+}
+
+// workerLife is how long a worker takes further tasks. The workers of a burst end after that time.
+const workerLife = 10 * time.Second
+
+// Submit runs task on an idle worker goroutine, or on a new one if all are busy, so task may block.
+// It is for frequent short tasks, which would each have to grow the stack of a new goroutine. If
+// the group has stopped, task may never run.
+func (g *Group) Submit(task func()) {
+	select {
+	case g.tasks <- task:
+	default:
+		g.startWorker(task)
+	}
+}
+
+func (g *Group) startWorker(task func()) {
+	g.Go("worker", func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, workerLife)
+		defer cancel()
+		for done := ctx.Done(); ; {
+			task()
+			select {
+			case task = <-g.tasks:
+			case <-done:
+				return nil
+			}
+		}
+	})
 }
 
 // errUnfinished is the result of a goroutine that called runtime.Goexit.

@@ -20,6 +20,21 @@ type Batch struct {
 	lockstep    bool         // the reader waits until the loop has handled this batch
 	frame       *reservation // of a large frame in it; released once it is handled
 	closeReason string
+	idle        bool // see PeerIdle
+}
+
+// batches are pooled across sessions, so that an idle session holds only the one that it is reading
+// into.
+var batches sync.Pool
+
+func newBatch(s *Session) *Batch {
+	b, ok := batches.Get().(*Batch)
+	if !ok {
+		b = new(Batch)
+		b.run = b.handle
+	}
+	b.s = s
+	return b
 }
 
 // Add appends a command. The session itself answers a *message.KeepAliveInfo that requires a
@@ -28,6 +43,10 @@ func (b *Batch) Add(c message.Command) { b.cmds = append(b.cmds, c) }
 
 // Acks returns pooled memory for the acknowledgements of this batch.
 func (b *Batch) Acks() *Acks { return &b.acks }
+
+// PeerIdle reports that the read held a keep-alive, which a peer sends when it has nothing else to
+// send. The session then gives back the memory that it needed while the peer was busy.
+func (b *Batch) PeerIdle() { b.idle = true }
 
 // CloseAfter closes the session once the commands of this batch are handled. Unlike an error from
 // ReadBatch, it lets their responses reach the peer. why must not be empty.
@@ -52,8 +71,8 @@ func (s *Session) Resume() {
 	}
 }
 
-// execute handles the remaining commands and returns the batch to the reader. It reports false if a
-// command has suspended the session before that.
+// execute handles the remaining commands and lets the reader fill another batch. It reports false
+// if a command has suspended the session before that.
 func (b *Batch) execute() bool {
 	s := b.s
 	for b.next < len(b.cmds) && !s.closed {
@@ -73,12 +92,12 @@ func (b *Batch) execute() bool {
 	if b.closeReason != "" {
 		s.Close(b.closeReason)
 	}
-	b.reset()
 	lockstep := b.lockstep
+	b.release()
 	if s.held {
-		s.heldBatches = append(s.heldBatches, b)
+		s.heldBatches++
 	} else {
-		s.free <- b
+		s.free <- struct{}{}
 	}
 	if lockstep {
 		select {
@@ -89,15 +108,16 @@ func (b *Batch) execute() bool {
 	return true
 }
 
-// reset releases everything that the batch holds.
-func (b *Batch) reset() {
+// release frees everything that the batch holds, and returns it to the pool.
+func (b *Batch) release() {
 	b.s.cfg.Hub.frames.release(b.frame)
-	b.frame, b.closeReason, b.next = nil, "", 0
 	b.acks.Reset()
 	clear(b.cmds)
-	if b.cmds = b.cmds[:0]; cap(b.cmds) > maxKeptCommands {
+	if b.cmds = b.cmds[:0]; cap(b.cmds) > maxKeptCommands || b.idle && cap(b.cmds) > 1 {
 		b.cmds = nil
 	}
+	b.s, b.frame, b.closeReason, b.next, b.idle = nil, nil, "", 0, false
+	batches.Put(b)
 }
 
 // ackSlab is pooled memory for acknowledgements. They are as frequent as messages and nobody keeps

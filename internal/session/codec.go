@@ -16,7 +16,7 @@ type Codec interface {
 	// Greeting returns the bytes to send as soon as the connection is open. It returns nil if the
 	// peer speaks first.
 	Greeting(s *Stream) ([]byte, error)
-	// Handshake reads the peer's opening bytes from s. It runs on the reader goroutine, and its read
+	// Handshake reads the peer's opening bytes from s. It runs on a reader goroutine, and its read
 	// fails when Config.HandshakeTimeout expires. Nothing but the greeting is sent before it returns.
 	Handshake(s *Stream) (Agreement, error)
 }

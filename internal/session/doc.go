@@ -5,7 +5,8 @@
 //
 // # Life cycle
 //
-//  1. [New] and [Session.Start] start a reader and a writer goroutine.
+//  1. [New] and [Session.Start] start the reader, a goroutine, and the writer, which borrows a
+//     worker of the run group while it has output.
 //  2. The writer sends the codec's greeting, and the reader runs the codec's handshake.
 //  3. Handler.Up is called, and then Handler.Receive for each command.
 //  4. A guarded session is limited until [Session.Trust] reports the login.
@@ -21,6 +22,13 @@
 // itself when the loop is idle, and a loop that has nothing else to do writes small output itself,
 // as far as the socket accepts it without blocking. A single message thus passes through the broker
 // without a switch of threads.
+//
+// # Idle sessions
+//
+// An idle session holds one goroutine with a small stack, one [Batch] and the codec's smallest read
+// buffer. Batches, output lists and write buffers come from pools. A codec reports its peer's
+// keep-alives with [Batch.PeerIdle], and the reader then leaves a grown stack behind by moving to a
+// new goroutine. So a [Reader] is called by one goroutine at a time, but not always by the same.
 //
 // # Back-pressure
 //

@@ -311,32 +311,28 @@ func (s *Session) handOver(inline bool) {
 // inlineBytes is the most output that the loop encodes and writes itself.
 const inlineBytes = 16 << 10
 
-// runWriter is the writer goroutine. It sends the greeting, then queued output, and finally closes
-// the connection.
-func (s *Session) runWriter(greeting []byte) {
-	defer s.writerEnded()
-	switch err := s.writer.Run(s.readerDone, greeting); {
-	case err == nil:
-	case errors.Is(err, errFlushed):
-		if !s.conn.CloseWrite() {
-			s.closeConn()
-			return
-		}
-		linger := time.NewTimer(closeLinger)
-		defer linger.Stop()
-		select {
-		case <-s.readerDone:
-		case <-linger.C:
-		}
-		s.closeConn()
-	default:
+// output is a Session as the transport.Source of its writer.
+type output struct{ s *Session }
+
+func (o output) Fill(b []byte, limit int) ([]byte, bool, error) { return o.s.fill(b, limit) }
+
+// Ended closes the connection. If all output was sent, the peer gets some time to close first.
+func (o output) Ended(err error) {
+	switch s := o.s; {
+	case !errors.Is(err, errFlushed):
 		s.fail(err)
+	case s.conn.CloseWrite():
+		time.AfterFunc(closeLinger, s.closeConn)
+	default:
+		s.closeConn()
 	}
 }
 
-// writerEnded reports the end of the writer to the hub. It is called after the linger time, because
-// closing a socket before the peer has closed can discard data that the peer has not read.
-func (s *Session) writerEnded() {
+// stopWriter ends the output of a closed connection, and reports that to the hub. The hub waits
+// until then, because a process that exits before the peer has closed can discard data that the
+// peer has not read.
+func (s *Session) stopWriter() {
+	s.writer.Stop()
 	s.cfg.Hub.fence.forget(s)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -349,7 +345,7 @@ func (s *Session) writerEnded() {
 	}
 }
 
-// fill appends encoded output to b, up to about limit bytes. It is the transport.Writer's source.
+// fill appends encoded output to b, up to about limit bytes.
 func (s *Session) fill(b []byte, limit int) ([]byte, bool, error) {
 	now := time.Now()
 	s.wallMS, s.apartBytes = now.UnixMilli(), 0

@@ -14,32 +14,37 @@ const (
 	// lockstepBytes is the frame size from which the reader waits for the loop before it reads on,
 	// because the loop may want to hold the peer after such a frame.
 	lockstepBytes = 1 << 20
+	// setupBatches is how many batches a client usually needs to log in and to subscribe. After any of
+	// them it may stay idle for a long time.
+	setupBatches = 8
 )
 
-// runReader is the reader goroutine: the handshake, then commands until the connection ends.
-func (s *Session) runReader(ctx context.Context) {
-	stop := context.AfterFunc(ctx, func() { s.fail(ErrStopping) })
-	defer stop()
-	r, err := s.handshake()
-	if err == nil {
-		err = s.read(r)
+// goRead continues to read on a new goroutine. The handshake and the loop's work make a stack grow
+// to 8 KiB or more, and the runtime shrinks it late or never. So the reader moves to a new
+// goroutine, with a small stack, whenever a long wait is likely.
+func (s *Session) goRead() {
+	if !s.cfg.Group.Go(s.cfg.Name, s.runReader) {
+		s.end(ErrStopping)
 	}
-	s.cfg.Hub.frames.release(s.stream.frames.detach())
-	s.stream.ReleaseBeforeLogin()
-	if s.loginTimer != nil {
-		s.loginTimer.Stop()
-	}
-	s.mu.Lock()
-	if s.cause != nil {
-		err = s.cause
-	}
-	s.mu.Unlock()
-	s.closeConn()
-	close(s.readerDone)
-	s.reportDown(err)
 }
 
-func (s *Session) handshake() (Reader, error) {
+// runReader is a reader goroutine. It either starts its successor or ends the session.
+func (s *Session) runReader(context.Context) error {
+	var err error
+	if s.reader == nil {
+		err = s.handshake()
+	} else {
+		err = s.read()
+	}
+	if err == nil {
+		s.goRead()
+	} else {
+		s.end(err)
+	}
+	return nil
+}
+
+func (s *Session) handshake() error {
 	cfg := &s.cfg
 	timeout := time.AfterFunc(cfg.HandshakeTimeout, func() {
 		s.fail(message.Errorf(message.Unavailable, "no %s handshake within %v: the other side is"+
@@ -48,7 +53,7 @@ func (s *Session) handshake() (Reader, error) {
 	a, err := cfg.Codec.Handshake(&s.stream)
 	timeout.Stop()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	s.mu.Lock()
 	s.enc = a.Encoder
@@ -62,37 +67,45 @@ func (s *Session) handshake() (Reader, error) {
 			cfg.Handler.Up()
 		}
 	}) {
-		return nil, errLoopGone
+		return errLoopGone
 	}
 	s.conn.Watch(a.Inactivity, a.InitialDelay, s.requestKeepAlive, s.fail)
-	return a.Reader, nil
+	s.reader = a.Reader
+	for range readAhead {
+		s.free <- struct{}{}
+	}
+	return nil
 }
 
-// read passes batches to the loop until an error occurs.
-func (s *Session) read(r Reader) error {
-	for range readAhead {
-		b := &Batch{s: s}
-		b.run = b.handle
-		s.free <- b
-	}
-	for {
-		// The batch is taken before the read: a frame that holds memory of the budget must not wait
-		// for a batch, because other sessions may be waiting for that memory.
-		var b *Batch
+// read passes batches to the loop until an error occurs. It returns nil if its goroutine should be
+// replaced; see goRead.
+func (s *Session) read() error {
+	for worked := false; ; {
+		// The token is taken before the read: a frame that holds memory of the budget must not wait
+		// for one, because other sessions may be waiting for that memory.
 		select {
-		case b = <-s.free:
+		case <-s.free:
 		case <-s.connClosed:
 			return net.ErrClosed
 		}
+		b := newBatch(s)
 		guarded := !s.trusted.Load()
-		err := r.ReadBatch(b)
+		err := s.reader.ReadBatch(b)
 		b.frame = s.stream.frames.detach()
 		b.lockstep = guarded || b.frame != nil && b.frame.held >= lockstepBytes
+		idle := b.idle
+		worked = worked || len(b.cmds) > 0
 		if !s.post(b) {
 			return errLoopGone
 		}
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
+		case worked && s.batches < setupBatches:
+			s.batches++
+			return nil
+		case worked && idle:
+			return nil
 		}
 	}
 }
@@ -100,14 +113,14 @@ func (s *Session) read(r Reader) error {
 // post passes a batch to the loop. It reports false if the loop has stopped.
 func (s *Session) post(b *Batch) bool {
 	if len(b.cmds) == 0 && b.closeReason == "" {
-		b.reset()
-		s.free <- b
+		b.release()
+		s.free <- struct{}{}
 		return true
 	}
 	lockstep := b.lockstep
 	pause := s.trickle.observe(b.cmds, s.written.Load())
 	if !s.cfg.Hub.loop.Do(b.run) {
-		b.reset()
+		b.release()
 		return false
 	}
 	if lockstep {
@@ -135,18 +148,17 @@ func (s *Session) Hold(on bool) {
 		s.withholdBatches()
 		return
 	}
-	for _, b := range s.heldBatches {
-		s.free <- b
+	for ; s.heldBatches > 0; s.heldBatches-- {
+		s.free <- struct{}{}
 	}
-	s.heldBatches = nil
 }
 
-// withholdBatches takes the free batches away from the reader, which stops it.
+// withholdBatches takes the free tokens away from the reader, which stops it.
 func (s *Session) withholdBatches() {
 	for {
 		select {
-		case b := <-s.free:
-			s.heldBatches = append(s.heldBatches, b)
+		case <-s.free:
+			s.heldBatches++
 		default:
 			return
 		}

@@ -64,7 +64,7 @@ type Handler interface {
 type Config struct {
 	Hub     *Hub
 	Group   *rungroup.Group // runs the reader and the writer
-	Name    string          // prefix of their names
+	Name    string          // the name of the reader's goroutine
 	Conn    *transport.Conn
 	Codec   Codec
 	Handler Handler
@@ -111,8 +111,11 @@ type Session struct {
 	apartBytes int // passed to WriteApart during this call of fill
 
 	// Owned by the reader:
-	stream  Stream
-	trickle ackTrickle
+	stream       Stream
+	reader       Reader      // nil before the handshake
+	unwatchGroup func() bool // undoes the closing of the session when its group stops
+	batches      int         // passed to the loop so far, counted up to setupBatches
+	trickle      ackTrickle
 
 	writer     *transport.Writer
 	unsent     [2]atomic.Int64 // queued bytes, by traffic class
@@ -121,16 +124,15 @@ type Session struct {
 	writtenDue atomic.Bool     // a call of onWritten has been posted
 	loginTimer *time.Timer     // set before Up; nil unless guarded
 	trusted    atomic.Bool
-	free       chan *Batch   // batches that the reader may fill
+	free       chan struct{} // one token for each batch that the reader may fill
 	handled    chan struct{} // the loop has handled a lockstep batch
-	readerDone chan struct{}
 	connClosed chan struct{} // wakes a reader that waits for a batch or for memory
 	closeOnce  sync.Once
 	downOnce   sync.Once
 
 	// Owned by the loop, and rarely used:
 	held          bool
-	heldBatches   []*Batch // withheld from the reader during Hold
+	heldBatches   int // tokens withheld from the reader during Hold
 	suspended     bool
 	stalled       []*Batch // not completely handled because of Suspend
 	cutDeliveries bool
@@ -143,35 +145,27 @@ func New(cfg Config) *Session {
 		cfg.HandshakeTimeout = transport.DefaultConnectionTimeout
 	}
 	s := &Session{
-		cfg: cfg, conn: cfg.Conn, free: make(chan *Batch, readAhead), handled: make(chan struct{}, 1),
-		readerDone: make(chan struct{}), connClosed: make(chan struct{}), budget: MessageBudget,
+		cfg: cfg, conn: cfg.Conn, free: make(chan struct{}, readAhead),
+		handled: make(chan struct{}, 1), connClosed: make(chan struct{}), budget: MessageBudget,
 	}
 	s.stream = Stream{s: s, frames: frameReserver{budget: &cfg.Hub.frames, conn: s.conn,
 		connClosed: s.connClosed, fail: s.fail}}
 	s.trusted.Store(!cfg.Guarded)
-	s.writer = transport.NewWriter(s.conn, s.fill)
+	s.writer = transport.NewWriter(s.conn, output{s}, cfg.Group)
 	return s
 }
 
 // Start sends the greeting and begins to read. It may be called from any goroutine, once.
 func (s *Session) Start() {
 	cfg := &s.cfg
+	s.unwatchGroup = context.AfterFunc(cfg.Group.Context(), func() { s.fail(ErrStopping) })
 	greeting, err := cfg.Codec.Greeting(&s.stream)
 	if err != nil {
-		s.abandon(err)
+		s.end(err)
 		return
 	}
-	if !cfg.Group.Go(cfg.Name+" reader", func(ctx context.Context) error {
-		s.runReader(ctx)
-		return nil
-	}) {
-		s.abandon(ErrStopping)
-		return
-	}
-	cfg.Group.Go(cfg.Name+" writer", func(context.Context) error {
-		s.runWriter(greeting)
-		return nil
-	})
+	s.writer.Start(greeting)
+	s.goRead()
 }
 
 // Codec returns the session's codec.
@@ -201,12 +195,23 @@ func (s *Session) loginExpired() {
 	}
 }
 
-// abandon ends a session whose goroutines never ran.
-func (s *Session) abandon(err error) {
-	s.writerEnded()
+// end releases all that the session holds outside the loop, and reports Handler.Down. It is called
+// once: by the last reader goroutine, or in its place.
+func (s *Session) end(err error) {
+	s.unwatchGroup()
+	s.cfg.Hub.frames.release(s.stream.frames.detach())
+	s.stream.ReleaseBeforeLogin()
+	if s.loginTimer != nil {
+		s.loginTimer.Stop()
+	}
+	s.mu.Lock()
+	if s.cause != nil {
+		err = s.cause
+	}
+	s.mu.Unlock()
 	s.closeConn()
-	close(s.readerDone)
 	s.reportDown(err)
+	s.stopWriter()
 }
 
 // closeConn closes the connection and wakes the reader. It may be called from any goroutine.

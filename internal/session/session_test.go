@@ -372,12 +372,15 @@ func TestTheOutputOfOneIterationIsOneWrite(t *testing.T) {
 	inBubble(t, false, nil, func(b *fixture) {
 		f := b.hello(nil)
 		f.listen()
-		b.on(func() {
-			for i := range 100 {
-				b.s.Respond(int32(i))
-			}
-		})
-		synctest.Wait()
+		for range 2 { // the first time, the peer's buffer is too small for one read
+			f.heard, f.reads = nil, 0
+			b.on(func() {
+				for i := range 100 {
+					b.s.Respond(int32(i))
+				}
+			})
+			synctest.Wait()
+		}
 		if len(f.heard) != 100 || f.reads != 1 {
 			t.Errorf("%d answers in %d writes", len(f.heard), f.reads)
 		}

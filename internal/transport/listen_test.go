@@ -99,20 +99,18 @@ func TestTheLimitOfOpenFilesIsRaised(t *testing.T) {
 	}
 }
 
-func TestAnIdleWriterHoldsNoBufferAndABusyOneWritesInPieces(t *testing.T) {
+func TestAnIdleWriterHoldsNoGoroutineAndABusyOneWritesInPieces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		c := Wrap(near, DefaultOptions())
 		left := 3 * flushBytes
-		w := NewWriter(c, func(b []byte, limit int) ([]byte, bool, error) {
+		w := newWriter(t, c, func(b []byte, limit int) ([]byte, bool, error) {
 			n := min(left, limit)
 			left -= n
 			return append(b, make([]byte, n)...), left > 0, nil
 		})
-		done := make(chan struct{})
-		ended := make(chan error)
-		go func() { ended <- w.Run(done, []byte("first")) }()
+		w.Start([]byte("first"))
 		w.Wake()
 		total := 0
 		buf := make([]byte, 4*flushBytes)
@@ -126,9 +124,9 @@ func TestAnIdleWriterHoldsNoBufferAndABusyOneWritesInPieces(t *testing.T) {
 			}
 			total += n
 		}
-		close(done)
-		if err := <-ended; err != nil {
-			t.Error(err)
+		time.Sleep(time.Minute) // of the fake clock
+		if left := w.group.Running(); len(left) > 0 {
+			t.Errorf("an idle writer keeps %v", left)
 		}
 		_ = c.Close()
 	})

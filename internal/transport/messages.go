@@ -25,7 +25,7 @@ func (c *Conn) Carry(m MessageConn) *Conn {
 // EndMessage.
 func (c *Conn) SendsMessages() bool { return c.below != nil }
 
-// EndMessage is called by fill when a message ends at offset at of its output.
+// EndMessage is called by Fill when a message ends at offset at of its output.
 func (w *Writer) EndMessage(at int) { w.apart = append(w.apart, piece{at: at}) }
 
 // writeMessages is writeAll for a MessageConn. A piece without bytes ends a message.

@@ -46,8 +46,8 @@ type Shaper struct {
 	due     time.Time // when the bytes written so far have been paid for
 }
 
-// Shape applies s to all later output of fill, and returns the Shaper. Call it at most once, before
-// fill has produced anything.
+// Shape applies s to all later output of Fill, and returns the Shaper. Call it at most once, before
+// Fill has produced anything.
 func (w *Writer) Shape(s Shape) *Shaper {
 	h := &Shaper{shape: s, conn: w.conn}
 	w.shaper.Store(h)

@@ -15,7 +15,7 @@ import (
 func shapedPipe(t testing.TB, s Shape) (*Shaper, io.Reader) {
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close(); far.Close() })
-	h := NewWriter(Wrap(near, Options{StallTimeout: time.Hour}), nil).Shape(s)
+	h := NewWriter(Wrap(near, Options{StallTimeout: time.Hour}), nil, nil).Shape(s)
 	return h, h.Reader(far)
 }
 
@@ -34,7 +34,7 @@ func cross(t testing.TB, h *Shaper, r io.Reader, p []byte) {
 
 func TestEachCompressedWriteCanBeReadAtOnce(t *testing.T) {
 	near, far := socketPairForTest(t)
-	h := NewWriter(Wrap(near, Options{StallTimeout: time.Hour}), nil).Shape(Shape{Compress: true})
+	h := NewWriter(Wrap(near, Options{StallTimeout: time.Hour}), nil, nil).Shape(Shape{Compress: true})
 	r, random := h.Reader(far), rand.New(rand.NewPCG(1, 2))
 	for _, size := range []int{1, 13, 500, historyBytes, 1, 40_000, 7, 3*flushBytes + 1, 200} {
 		for _, symbols := range []int{1, 4, 256} {

@@ -1,8 +1,11 @@
 package transport
 
 import (
+	"net"
 	"sync"
 	"sync/atomic"
+
+	"hopwire/internal/rungroup"
 )
 
 const (
@@ -16,48 +19,76 @@ var buffers = sync.Pool{New: func() any { return &buffer{make([]byte, 0, 16<<10)
 
 type buffer struct{ b []byte }
 
-// Writer is the writing side of a connection. Its goroutine, in Run, writes the output of a fill
-// function whenever it is woken. An idle Writer holds no buffer.
-type Writer struct {
-	conn *Conn
-	wake chan struct{}
-	fill func(b []byte, limit int) (full []byte, more bool, err error)
+// Source supplies the output of a Writer. Its methods run on one goroutine at a time.
+type Source interface {
+	// Fill appends up to about limit bytes of pending output to b, and reports whether more is
+	// pending. An error ends the Writer once the output is written.
+	Fill(b []byte, limit int) (full []byte, more bool, err error)
+	// Ended is called at most once, with the error of Fill or of a write.
+	Ended(err error)
+}
 
-	apart  []piece                // added by the current call of fill
+// Writer is the writing side of a connection. It writes the output of its Source whenever it is
+// woken, on a worker of a run group. An idle Writer has neither a goroutine nor a buffer.
+type Writer struct {
+	conn   *Conn
+	source Source
+	group  *rungroup.Group
+	task   func() // w.work, bound once to save an allocation per wake-up
+	// wakes counts the calls of Wake that no worker has served yet. Only the call that raises it from
+	// 0 starts a worker. It is above 0 before Start and after the end.
+	wakes atomic.Int64
+
+	apart  []piece                // added by the current call of Fill
 	shaper atomic.Pointer[Shaper] // nil for most connections
 
 	mu         sync.Mutex // held while filling or writing
-	begun      bool       // Run has started, and put its first bytes in rest
+	begun      bool       // Start has put its first bytes in rest
 	rest       []byte     // to be written before anything else
 	restPieces []piece    // pieces within rest
-	err        error      // from fill; returned once rest is written
+	err        error      // from Fill or Stop; returned once rest is written
 }
 
 // ApartBytes is the size from which a body should be passed to Apart rather than copied.
 const ApartBytes = flushBytes
 
-// piece is a slice to write at an offset of fill's output.
+// piece is a slice to write at an offset of Fill's output.
 type piece struct {
 	at int
 	b  []byte
 }
 
-// Apart is called by fill to have b written, without copying, at offset at of its output. b must
+// Apart is called by Fill to have b written, without copying, at offset at of its output. b must
 // not change afterwards.
 func (w *Writer) Apart(at int, b []byte) { w.apart = append(w.apart, piece{at, b}) }
 
-// NewWriter returns a writer. fill appends up to about limit bytes of pending output to b, and
-// reports whether more is pending. It runs on one goroutine at a time: the writer's, or one that
-// calls Flush.
-func NewWriter(c *Conn, fill func(b []byte, limit int) ([]byte, bool, error)) *Writer {
-	return &Writer{conn: c, wake: make(chan struct{}, 1), fill: fill}
+// NewWriter returns a writer that writes nothing before Start.
+func NewWriter(c *Conn, source Source, group *rungroup.Group) *Writer {
+	w := &Writer{conn: c, source: source, group: group}
+	w.task = w.work
+	w.wakes.Store(1)
+	return w
 }
 
-// Wake makes the writer call fill. It may be called from any goroutine.
+// Start writes first, and from then on the output of the Source. Call it once.
+func (w *Writer) Start(first []byte) {
+	w.mu.Lock()
+	w.begun, w.rest = true, first
+	w.mu.Unlock()
+	w.group.Submit(w.task)
+}
+
+// Stop ends the calls of Fill. It waits for a write in progress, so close the connection first.
+func (w *Writer) Stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rest, w.restPieces, w.err = nil, nil, net.ErrClosed
+}
+
+// Wake makes the writer call Fill. It may be called from any goroutine.
 func (w *Writer) Wake() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
+	if w.wakes.Add(1) == 1 {
+		w.group.Submit(w.task)
 	}
 }
 
@@ -77,7 +108,7 @@ func (w *Writer) Flush() {
 	buf := buffers.Get().(*buffer)
 	defer buf.release()
 	var more bool
-	buf.b, more, w.err = w.fill(buf.b[:0], flushBytes)
+	buf.b, more, w.err = w.source.Fill(buf.b[:0], flushBytes)
 	if len(w.apart) > 0 { // large output is left to the writer
 		w.restPieces, w.apart = w.apart, nil
 		w.rest, buf.b = buf.b, nil
@@ -95,19 +126,12 @@ func (w *Writer) Flush() {
 	}
 }
 
-// Run writes first and then the output of fill, until done is closed or an error occurs.
-func (w *Writer) Run(done <-chan struct{}, first []byte) error {
-	w.mu.Lock()
-	w.begun, w.rest = true, first
-	w.mu.Unlock()
-	for {
+// work writes until all calls of Wake are served.
+func (w *Writer) work() {
+	for served := w.wakes.Load(); served > 0; served = w.wakes.Add(-served) {
 		if err := w.drain(); err != nil {
-			return err
-		}
-		select {
-		case <-w.wake:
-		case <-done:
-			return nil
+			w.source.Ended(err)
+			return
 		}
 	}
 }
@@ -129,7 +153,7 @@ func (w *Writer) drain() error {
 	defer buf.release()
 	for more := true; more; {
 		var ferr error
-		buf.b, more, ferr = w.fill(buf.b[:0], flushBytes)
+		buf.b, more, ferr = w.source.Fill(buf.b[:0], flushBytes)
 		err := w.writeAll(buf.b, w.apart, w.shaper.Load())
 		clear(w.apart)
 		w.apart = w.apart[:0]

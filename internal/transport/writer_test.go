@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"hopwire/internal/rungroup"
 )
 
 // pair is two ends of a TCP connection.
@@ -68,17 +70,34 @@ func count(t *testing.T, r io.Reader, first, count int) {
 	}
 }
 
-// begin runs a writer until the test ends and waits until its first bytes are out.
-func begin(t *testing.T, w *Writer, far net.Conn) {
-	t.Helper()
-	done, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		if err := w.Run(done, []byte("hello")); err != nil {
+// source is a Source that keeps the error with which its writer ended.
+type source struct {
+	fill  func(b []byte, limit int) ([]byte, bool, error)
+	ended chan error
+}
+
+func (s source) Fill(b []byte, limit int) ([]byte, bool, error) { return s.fill(b, limit) }
+func (s source) Ended(err error)                                { s.ended <- err }
+
+// newWriter returns a writer with a group of its own. The test fails if the writer ends with an
+// error that the test does not take from its source.
+func newWriter(t *testing.T, c *Conn, fill func([]byte, int) ([]byte, bool, error)) *Writer {
+	s, group := source{fill, make(chan error, 1)}, rungroup.New(t.Context())
+	t.Cleanup(func() {
+		if err := group.Wait(); err != nil {
 			t.Error(err)
 		}
-	}()
-	t.Cleanup(func() { close(done); <-ended })
+		if len(s.ended) > 0 {
+			t.Error(<-s.ended)
+		}
+	})
+	return NewWriter(c, s, group)
+}
+
+// begin starts a writer and waits until its first bytes are out.
+func begin(t *testing.T, w *Writer, far net.Conn) {
+	t.Helper()
+	w.Start([]byte("hello"))
 	hello := make([]byte, 5)
 	if _, err := io.ReadFull(far, hello); err != nil || string(hello) != "hello" {
 		t.Fatalf("%q, %v", hello, err)
@@ -93,11 +112,11 @@ func TestAFlushWritesWithoutTheWriter(t *testing.T) {
 		t.Skip("this system does not write directly")
 	}
 	n := &numbers{}
-	w := NewWriter(c, n.fill)
-	w.begun = true // and nobody runs it
+	w := newWriter(t, c, n.fill)
+	w.begun = true // and no worker runs it
 	n.add(100)
 	w.Flush()
-	if len(w.wake) > 0 {
+	if w.wakes.Load() > 1 {
 		t.Error("the writer was woken")
 	}
 	count(t, far, 0, 100)
@@ -106,7 +125,7 @@ func TestAFlushWritesWithoutTheWriter(t *testing.T) {
 func TestAFlushBeforeTheFirstBytesWaitsForThem(t *testing.T) {
 	c, far := pair(t)
 	n := &numbers{}
-	w := NewWriter(c, n.fill)
+	w := newWriter(t, c, n.fill)
 	n.add(100)
 	w.Flush()
 	begin(t, w, far)
@@ -116,7 +135,7 @@ func TestAFlushBeforeTheFirstBytesWaitsForThem(t *testing.T) {
 func TestAFlushToAFullSocketLeavesTheRestToTheWriter(t *testing.T) {
 	c, far := pair(t)
 	n := &numbers{}
-	w := NewWriter(c, n.fill)
+	w := newWriter(t, c, n.fill)
 	begin(t, w, far)
 	const each, times = 4000, 2000 // 32 MB: no socket holds that
 	for range times {
@@ -132,8 +151,8 @@ func TestAFlushDoesNotOvertakeTheRest(t *testing.T) {
 		t.Skip("this system does not write directly")
 	}
 	n := &numbers{}
-	w := NewWriter(c, n.fill)
-	w.begun = true // and nobody runs it
+	w := newWriter(t, c, n.fill)
+	w.begun = true // and no worker runs it
 	for len(w.rest) == 0 {
 		n.add(4000)
 		w.Flush()
@@ -158,7 +177,7 @@ func TestAFlushWhileTheWriterWritesIsNotForgotten(t *testing.T) {
 	c, far := pair(t)
 	n := &numbers{}
 	looked, proceed := make(chan struct{}), make(chan struct{})
-	w := NewWriter(c, func(b []byte, limit int) ([]byte, bool, error) {
+	w := newWriter(t, c, func(b []byte, limit int) ([]byte, bool, error) {
 		b, more, err := n.fill(b, limit)
 		if looked != nil {
 			close(looked)
@@ -181,7 +200,7 @@ func TestAFlushWhileTheWriterWritesIsNotForgotten(t *testing.T) {
 func TestFlushesAndWakesKeepTheOrder(t *testing.T) {
 	c, far := pair(t)
 	n := &numbers{}
-	w := NewWriter(c, n.fill)
+	w := newWriter(t, c, n.fill)
 	begin(t, w, far)
 	const times = 20000
 	go func() {
@@ -200,14 +219,13 @@ func TestFlushesAndWakesKeepTheOrder(t *testing.T) {
 func TestAFlushPassesItsErrorToTheWriter(t *testing.T) {
 	c, far := pair(t)
 	full := false
-	w := NewWriter(c, func(b []byte, _ int) ([]byte, bool, error) {
+	w := newWriter(t, c, func(b []byte, _ int) ([]byte, bool, error) {
 		if !full {
 			return b, false, nil
 		}
 		return append(b, "last"...), false, io.EOF
 	})
-	ended := make(chan error)
-	go func() { ended <- w.Run(nil, []byte("first")) }()
+	w.Start([]byte("first"))
 	got := make([]byte, 9)
 	if _, err := io.ReadFull(far, got[:5]); err != nil {
 		t.Fatal(err)
@@ -216,7 +234,7 @@ func TestAFlushPassesItsErrorToTheWriter(t *testing.T) {
 	full = true
 	w.mu.Unlock()
 	w.Flush()
-	if err := <-ended; !errors.Is(err, io.EOF) {
+	if err := <-w.source.(source).ended; !errors.Is(err, io.EOF) {
 		t.Errorf("it ended with %v", err)
 	}
 	if _, err := io.ReadFull(far, got[5:]); err != nil || !bytes.Equal(got, []byte("firstlast")) {
@@ -230,7 +248,7 @@ func TestPiecesAreWrittenAtTheirOffsets(t *testing.T) {
 	c, far := pair(t)
 	n := &numbers{}
 	var w *Writer
-	w = NewWriter(c, func(b []byte, limit int) ([]byte, bool, error) {
+	w = newWriter(t, c, func(b []byte, limit int) ([]byte, bool, error) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		for ; n.waiting > 0 && len(b) < limit; n.waiting-- {

@@ -21,7 +21,7 @@ const maxSkippedFrame = 1 << 30
 // skipped frame may have changed the cache, so the session closes after the response.
 type Codec struct {
 	offer Offer
-	hello *openwire.WireFormatInfo // ours
+	hello *openwire.WireFormatInfo // ours; nil after the handshake
 	peer  Peer
 }
 
@@ -57,7 +57,7 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 	if err != nil {
 		return session.Agreement{}, err
 	}
-	c.peer, in.open = *peer, true
+	c.peer, c.hello, in.open = *peer, nil, true
 	if shape := c.offer.agreeOnShape(peer); shape != (transport.Shape{}) {
 		in.from = s.Shape(shape)
 	}
@@ -134,6 +134,10 @@ func (r *reader) decode(b *session.Batch, frames [][]byte) error {
 		switch c := c.(type) {
 		case *message.KeepAliveInfo:
 			if !c.ResponseRequired && c.CommandID == 0 {
+				if len(frames) == 1 {
+					b.PeerIdle()
+					r.frames.Shrink()
+				}
 				continue // a periodic keep-alive, which only the inactivity monitor needs
 			}
 		case *message.BrokerInfo:

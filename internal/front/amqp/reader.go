@@ -76,7 +76,14 @@ func newReader(source session.Source, s *Settings) *reader {
 }
 
 // ReadBatch implements session.Reader.
-func (r *reader) ReadBatch(b *session.Batch) error { return r.read(b.Add) }
+func (r *reader) ReadBatch(b *session.Batch) error {
+	empty := true
+	err := r.read(func(c message.Command) { empty = false; b.Add(c) })
+	if empty {
+		b.PeerIdle()
+	}
+	return err
+}
 
 // read passes the next frames to add. After an invalid frame it discards all further input, while
 // the connection reports the error.

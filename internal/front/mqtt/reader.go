@@ -40,7 +40,12 @@ func newReader(from stream, s *Settings) *reader {
 	return r
 }
 
-func (r *reader) addToBatch(frame message.Command) { r.batch.Add(frame) }
+func (r *reader) addToBatch(frame message.Command) {
+	if p, ok := frame.(*ackPacket); ok && p.kind == pingReq {
+		r.batch.PeerIdle()
+	}
+	r.batch.Add(frame)
+}
 
 // ReadBatch implements session.Reader.
 func (r *reader) ReadBatch(b *session.Batch) error {

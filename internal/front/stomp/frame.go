@@ -57,13 +57,14 @@ func (f *frame) isConnect() bool { return f.command == "CONNECT" || f.command ==
 
 // reader is the session.Reader of STOMP.
 type reader struct {
-	source    session.Source
-	input     *session.Input
-	bodyLimit int
-	version   version
-	connected bool // the first frame has been read
-	failed    bool
-	names     destinationCache
+	source     session.Source
+	input      *session.Input
+	bodyLimit  int
+	version    version
+	connected  bool // the first frame has been read
+	failed     bool
+	names      destinationCache
+	emptyReads int // consecutive reads without a frame
 
 	// The frame that is being read:
 	current    *frame // nil until its headers are complete
@@ -78,7 +79,12 @@ func newReader(s session.Source, bodyLimit int) *reader {
 
 // ReadBatch implements session.Reader.
 func (r *reader) ReadBatch(b *session.Batch) error {
-	return r.read(func(f *frame) { b.Add(f) })
+	r.emptyReads++
+	err := r.read(func(f *frame) { r.emptyReads = 0; b.Add(f) })
+	if r.emptyReads > 1 { // the first may be the newline after a frame rather than a heart-beat
+		b.PeerIdle()
+	}
+	return err
 }
 
 // read passes the next frames to add. An invalid frame is the last; what follows is discarded while
