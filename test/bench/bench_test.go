@@ -86,6 +86,20 @@ func TestRowsAreChosenByNumberAndByGroup(t *testing.T) {
 	}
 }
 
+func TestABrokerThatFallsBehindAFixedRateIsNamed(t *testing.T) {
+	var out strings.Builder
+	rows := []row{{number: 14, trial: hop}, {number: 26, trial: trickling},
+		{number: 7, trial: oneByOne}}
+	newLab(t, brief, &out, io.Discard).printLate(rows, broker.Hopwire, map[side]samples{
+		{hop, broker.Hopwire}:       {{ofOffered: 99}, {ofOffered: 101}},
+		{trickling, broker.Hopwire}: {{ofOffered: 100}, {ofOffered: 80}},
+		{oneByOne, broker.Hopwire}:  {{rate: 3}},
+	})
+	if got := out.String(); !strings.HasPrefix(got, "* Row 26: ") || strings.Count(got, "*") != 1 {
+		t.Error(got)
+	}
+}
+
 func TestMediansAreJudgedByTheirTargets(t *testing.T) {
 	var out strings.Builder
 	r := row{1, "a", nil, []line{{cpu, times(5), times(10)}, {rate, none, times(3)},

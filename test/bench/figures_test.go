@@ -21,6 +21,7 @@ var (
 	jit       = quantity{"JIT", "%"}
 	p50       = quantity{"p50", "µs"}
 	p99       = quantity{"p99", "µs"}
+	ofOffered = quantity{"rate, of that offered", "%"}
 	p50Direct = quantity{"p50, no hop", "µs"}
 	p50Hop    = quantity{"p50 added", "µs"}
 	startTime = quantity{"time", "ms"}

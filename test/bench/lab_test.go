@@ -140,8 +140,12 @@ func (l *lab) run(o load.Options, way ...*broker.Broker) figures {
 	l.settle(l.pids...)
 	r, err := load.Run(l.step(), l.aim(o, way...))
 	l.check(err)
-	return figures{cpu: micros(r.BrokerCPU), rate: r.Rate / 1e3, clientCPU: micros(r.ClientCPU),
+	f := figures{cpu: micros(r.BrokerCPU), rate: r.Rate / 1e3, clientCPU: micros(r.ClientCPU),
 		p50: micros(r.P50), p99: micros(r.P99)}
+	if o.Rate > 0 {
+		f[ofOffered] = 100 * r.Rate / o.Rate
+	}
+	return f
 }
 
 // unread calls do for a warm-up, with each load lasting d in total instead of the planned time.

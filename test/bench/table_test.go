@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -102,7 +103,23 @@ func (l *lab) table(chosen []group, theirs, ours broker.Kind) {
 	fmt.Fprintln(l.out)
 	l.printCold(rows, theirs, all)
 	for _, k := range kinds {
+		l.printLate(rows, k, all)
 		l.checkSyncs(k)
+	}
+}
+
+// printLate names the rows in which a broker did not deliver at the fixed rate in some round. Their
+// latency is that of a backlog.
+func (l *lab) printLate(rows []row, k broker.Kind, all map[side]samples) {
+	late := func(f figures) bool {
+		percent, paced := f[ofOffered]
+		return paced && math.Abs(percent-100) > 5 // above 100 it was catching up
+	}
+	for _, r := range rows {
+		if slices.ContainsFunc(all[side{r.trial, k}], late) {
+			fmt.Fprintf(l.out, "* Row %d: %s fell behind the rate; repeat it on a quiet machine.\n",
+				r.number, l.title(k))
+		}
 	}
 }
 

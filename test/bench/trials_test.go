@@ -44,8 +44,9 @@ func alone(o load.Options) trial { return over(0, o) }
 
 // hopLatency measures the latency of one hop as half of the latency that two bridges add.
 func hopLatency(l *lab, k broker.Kind) figures {
-	near, far := alone(steady)(l, k)[p50], over(2, steady)(l, k)[p50]
-	return figures{p50Direct: near, p50Hop: (far - near) / 2}
+	near, far := alone(steady)(l, k), over(2, steady)(l, k)
+	return figures{p50Direct: near[p50], p50Hop: (far[p50] - near[p50]) / 2,
+		ofOffered: far[ofOffered]}
 }
 
 // trickleOverBridge measures three times as long as other trials, for a median of 300 messages.

@@ -40,8 +40,8 @@ func TestEitherSideCanCompressAndLimitALinkWhileClientsStayPlain(t *testing.T) {
 	}
 }
 
-// A proxy counts the bytes, so that the test does not rely on the brokers' own counters. The time is
-// only bounded from below, which holds on any machine.
+// A proxy counts the bytes, so that the test does not rely on the brokers' own counters. The time
+// is only bounded from below, which holds on any machine.
 func TestCompressionAndTheLimitApplyToBothWaysOfADuplexBridgeOverTLS(t *testing.T) {
 	const (
 		limit    = 200_000
