@@ -117,6 +117,7 @@ func TestJMSBodiesKeepTheirEncoding(t *testing.T) {
 		{contentType("image/png"), "", message.PlainBody},
 
 		{"", value + "\x54\x05", native},
+		{"", sequence + "\xc0\x0a\x01\x80\x80\x00\x00\x00\x00\x00\x00\x00", native}, // the ulong 2^63
 		{"", value + "\xa1\x01\xff", native},
 		{"", value + "\xc1\x03\x02\x41\x41", native},
 		{"", value + "\xc0\x02\x01\x45", native},

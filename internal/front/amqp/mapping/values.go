@@ -29,6 +29,7 @@ func (c *values) convert(v codec.Value, depth int) (any, error) {
 	case codec.Boolean:
 		return v.Bool(), nil
 	case codec.Ubyte, codec.Ushort, codec.Uint, codec.Ulong:
+		c.lossy = c.lossy || v.Uint() > math.MaxInt64
 		return signed(v), nil
 	case codec.Byte:
 		return int8(v.Int()), nil
@@ -66,7 +67,7 @@ func (c *values) convert(v codec.Value, depth int) (any, error) {
 }
 
 // signed converts an unsigned number to the signed type of the same width, or to the next wider
-// type if it does not fit. A ulong always becomes an int64.
+// type if it does not fit. A ulong always becomes an int64, which is negative if it does not fit.
 func signed(v codec.Value) any {
 	switch n, t := v.Uint(), v.Type(); {
 	case t == codec.Ubyte && n <= math.MaxInt8:
