@@ -30,11 +30,11 @@ func Negotiate(local, peer *WireFormatInfo) (Format, error) {
 	if local.Version < 1 {
 		return Format{}, fmt.Errorf("own hello has version %d", local.Version)
 	}
-	ours, err := local.Options()
+	ours, err := local.options(false)
 	if err != nil {
 		return Format{}, fmt.Errorf("own hello: %w", err)
 	}
-	theirs, err := peer.Options()
+	theirs, err := peer.options(false)
 	if err != nil {
 		return Format{}, err
 	}

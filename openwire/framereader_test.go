@@ -215,3 +215,17 @@ func TestAStreamThatEndsInsideAFrameSaysSo(t *testing.T) {
 		}
 	}
 }
+
+func TestShrinkGivesUpTheBufferButNoBytes(t *testing.T) {
+	frame := append([]byte{0, 0, 4, 0}, make([]byte, 1024)...)
+	f := NewFrameReader(io.MultiReader(bytes.NewReader(append(frame, frame[:10]...)),
+		bytes.NewReader(frame[10:])))
+	f.SetLimit(0)
+	for _, wantBuffer := range []int{smallBuffer, idleBuffer} {
+		frames, err := f.ReadBatch()
+		if f.Shrink(); err != nil || len(frames) != 1 || !bytes.Equal(frames[0], frame[4:]) ||
+			len(f.buf) != wantBuffer {
+			t.Errorf("%d frames, a buffer of %d bytes, %v", len(frames), len(f.buf), err)
+		}
+	}
+}

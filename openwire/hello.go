@@ -125,18 +125,21 @@ func DecodeHello(frame []byte) (*WireFormatInfo, error) {
 		return nil, &ProtocolError{TypeWireFormatInfo, 1, fmt.Sprintf("the magic is %q, want %q",
 			hello.Magic[:], magic[:])}
 	}
-	if _, err := hello.Options(); err != nil {
+	if _, err := hello.options(false); err != nil {
 		return nil, err
 	}
 	return hello, nil
 }
 
 // Options decodes the options; an error is a *ProtocolError that names the option.
-func (x *WireFormatInfo) Options() (HelloOptions, error) {
+func (x *WireFormatInfo) Options() (HelloOptions, error) { return x.options(true) }
+
+// options is Options, but leaves out Extra unless extra is set.
+func (x *WireFormatInfo) options(extra bool) (HelloOptions, error) {
 	var o HelloOptions
 	var wrong error
 	err := primitive.ScanMap(x.MarshalledProperties, helloLimits, func(key []byte, value any) {
-		if !o.set(key, value) && wrong == nil {
+		if !o.set(key, value, extra) && wrong == nil {
 			wrong = helloError(fmt.Sprintf("option %s has a value of type %T", key, value))
 		}
 	})
@@ -147,7 +150,7 @@ func (x *WireFormatInfo) Options() (HelloOptions, error) {
 }
 
 // set applies one option, and reports false if its value has the wrong type.
-func (o *HelloOptions) set(key []byte, value any) (ok bool) {
+func (o *HelloOptions) set(key []byte, value any, extra bool) (ok bool) {
 	switch string(key) {
 	case "TightEncodingEnabled":
 		o.TightEncodingEnabled, ok = value.(bool)
@@ -178,7 +181,9 @@ func (o *HelloOptions) set(key []byte, value any) (ok bool) {
 	case "PlatformDetails":
 		o.PlatformDetails, ok = textOption(value)
 	default:
-		o.Extra.Set(string(key), value)
+		if extra {
+			o.Extra.Set(string(key), value)
+		}
 		return true
 	}
 	return ok

@@ -8,24 +8,27 @@ import (
 // recent interns the last few structures of one type, so that ids which a connection repeats are
 // not allocated again.
 type recent[T comparable] struct {
-	last [8]*T
+	last []*T // up to recentCount
 	next uint8
 }
+
+const recentCount = 8
 
 // share returns an equal structure that was seen before, or keeps and returns a copy of x.
 func (r *recent[T]) share(x *T) *T {
 	for _, p := range r.last {
-		if p == nil {
-			break
-		}
 		if *p == *x {
 			return p
 		}
 	}
 	p := new(T)
 	*p = *x
-	r.last[r.next&7] = p
-	r.next++
+	if len(r.last) < recentCount {
+		r.last = append(r.last, p)
+	} else {
+		r.last[r.next%recentCount] = p
+		r.next++
+	}
 	return p
 }
 

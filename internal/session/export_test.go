@@ -14,6 +14,7 @@ const (
 	CloseTimeout = closeTimeout
 	CloseLinger  = closeLinger
 	ReadAhead    = readAhead
+	SetupBatches = setupBatches
 	ItemBytes    = itemBytes
 	SlowBytes    = slowBytes
 )

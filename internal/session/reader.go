@@ -21,7 +21,8 @@ const (
 
 // goRead continues to read on a new goroutine. The handshake and the loop's work make a stack grow
 // to 8 KiB or more, and the runtime shrinks it late or never. So the reader moves to a new
-// goroutine, with a small stack, whenever a long wait is likely.
+// goroutine, with a small stack, whenever a long wait is likely. The calls from there down to the
+// socket just fit into the smallest stack, of 2 KiB; a few more locals in them would double it.
 func (s *Session) goRead() {
 	if !s.cfg.Group.Go(s.cfg.Name, s.runReader) {
 		s.end(ErrStopping)

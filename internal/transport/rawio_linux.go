@@ -60,22 +60,28 @@ func (d *rawIO) read(c net.Conn, p []byte) (int, error) {
 	d.in = p
 	err := d.conn.Read(d.readable)
 	d.in = nil
-	if err != nil {
+	if err != nil || d.errno != 0 || d.n == 0 {
+		return 0, d.readError(c, err)
+	}
+	return d.n, nil
+}
+
+// readError returns the error that an ordinary read would have returned. It is separate from read
+// to keep the stack of a waiting reader small.
+func (d *rawIO) readError(c net.Conn, err error) error {
+	switch {
+	case err != nil:
 		if op, ok := errors.AsType[*net.OpError](err); ok {
 			op.Op = "read"
 		}
-		return 0, err
-	}
-	switch {
+		return err
 	case d.errno != 0:
-		return 0, &net.OpError{
+		return &net.OpError{
 			Op: "read", Net: c.LocalAddr().Network(), Source: c.LocalAddr(), Addr: c.RemoteAddr(),
 			Err: os.NewSyscallError("read", d.errno),
 		}
-	case d.n == 0:
-		return 0, io.EOF
 	}
-	return d.n, nil
+	return io.EOF
 }
 
 func (d *rawIO) tryRead(fd uintptr) bool {

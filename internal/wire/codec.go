@@ -1,8 +1,12 @@
 package wire
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"strings"
+	"sync"
+	"time"
 
 	"hopwire/internal/message"
 	"hopwire/internal/session"
@@ -20,13 +24,45 @@ const maxSkippedFrame = 1 << 30
 // the *openwire.FrameTooBigError. The session continues, unless the object cache is enabled: the
 // skipped frame may have changed the cache, so the session closes after the response.
 type Codec struct {
-	offer Offer
-	hello *openwire.WireFormatInfo // ours; nil after the handshake
-	peer  Peer
+	shared *Codecs
+	peer   Peer
 }
 
-// NewCodec returns the codec for one connection.
-func NewCodec(offer Offer) *Codec { return &Codec{offer: offer} }
+// Codecs makes the codecs of one connector, whose sessions must belong to one hub. They share the
+// offer and the encoded hello.
+type Codecs struct {
+	offer Offer
+
+	once  sync.Once // sets the following fields at the first greeting
+	hello *openwire.WireFormatInfo
+	frame []byte // hello, encoded; its last eight bytes are the value of clockOption
+	err   error
+}
+
+// NewCodecs returns the Codecs of a connector.
+func NewCodecs(offer Offer) *Codecs { return &Codecs{offer: offer} }
+
+// New returns the codec for one connection.
+func (cs *Codecs) New() *Codec { return &Codec{shared: cs} }
+
+// NewCodec returns the codec for a single connection.
+func NewCodec(offer Offer) *Codec { return NewCodecs(offer).New() }
+
+// greeting returns the frame of the hello, with the current time.
+func (cs *Codecs) greeting(run int64) ([]byte, error) {
+	cs.once.Do(func() {
+		o := cs.offer.withShape().withRun(run)
+		if cs.hello, cs.err = openwire.NewHello(o.Version, o.Options); cs.err == nil {
+			cs.frame, cs.err = cs.hello.AppendFrame(nil)
+		}
+	})
+	if cs.err != nil {
+		return nil, cs.err
+	}
+	frame := bytes.Clone(cs.frame)
+	binary.BigEndian.PutUint64(frame[len(frame)-8:], uint64(time.Now().UnixMilli()))
+	return frame, nil
+}
 
 // PeerOf returns the result of the handshake of an OpenWire session. It is valid from Handler.Up
 // on.
@@ -36,14 +72,7 @@ func PeerOf(s *session.Session) Peer { return s.Codec().(*Codec).peer }
 func (c *Codec) Name() string { return "OpenWire" }
 
 // Greeting implements session.Codec. Both sides send their hello without waiting for the other.
-func (c *Codec) Greeting(s *session.Stream) ([]byte, error) {
-	var err error
-	c.hello, err = openwire.NewHello(c.offer.Version, c.offer.withRun(s.RunID()).withShape().Options)
-	if err != nil {
-		return nil, err
-	}
-	return c.hello.AppendFrame(nil)
-}
+func (c *Codec) Greeting(s *session.Stream) ([]byte, error) { return c.shared.greeting(s.RunID()) }
 
 // Handshake implements session.Codec.
 func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
@@ -53,12 +82,13 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 	if err != nil {
 		return session.Agreement{}, err
 	}
-	peer, err := c.offer.negotiate(c.hello, first[0], s.Remote())
+	offer := &c.shared.offer
+	peer, err := offer.negotiate(c.shared.hello, first[0], s.Remote())
 	if err != nil {
 		return session.Agreement{}, err
 	}
-	c.peer, c.hello, in.open = *peer, nil, true
-	if shape := c.offer.agreeOnShape(peer); shape != (transport.Shape{}) {
+	c.peer, in.open = peer, true
+	if shape := offer.agreeOnShape(&c.peer); shape != (transport.Shape{}) {
 		in.from = s.Shape(shape)
 	}
 	frames.SetLimit(openwire.HelloLimit)
@@ -68,7 +98,7 @@ func (c *Codec) Handshake(s *session.Stream) (session.Agreement, error) {
 	enc.jakarta = needsJakartaNames(peer.Options)
 	return session.Agreement{
 		Reader: &reader{stream: s, frames: frames, decoder: NewDecoder(peer.Format),
-			frameLimit: c.offer.FrameLimit, cache: peer.Format.Cache},
+			frameLimit: offer.FrameLimit, cache: peer.Format.Cache},
 		Encoder: enc, Inactivity: peer.Format.Inactivity, InitialDelay: peer.Format.InitialDelay,
 	}, nil
 }

@@ -53,7 +53,7 @@ func DefaultOffer() Offer {
 	return Offer{Version: openwire.MaxVersion, Options: o, FrameLimit: DefaultMaxFrameSize}
 }
 
-// withRun adds the broker's run id and the current time to the offer.
+// withRun adds the broker's run id and, as the last property, the current time to the offer.
 func (o Offer) withRun(run int64) Offer {
 	o.Options.Extra = append(slices.Clip(o.Options.Extra), primitive.Entry{Key: runOption, Value: run},
 		primitive.Entry{Key: clockOption, Value: time.Now().UnixMilli()})
@@ -170,22 +170,22 @@ func (p *Peer) MaxFrame() int64 {
 }
 
 // negotiate decodes the peer's hello and combines it with ours.
-func (o *Offer) negotiate(ours *openwire.WireFormatInfo, frame []byte, remote string) (*Peer,
+func (o *Offer) negotiate(ours *openwire.WireFormatInfo, frame []byte, remote string) (Peer,
 	error) {
 	theirs, err := openwire.DecodeHello(frame)
 	if err != nil {
-		return nil, err
+		return Peer{}, err
 	}
 	if err := openwire.RequireVersion(theirs, o.MinVersion); err != nil {
-		return nil, err
+		return Peer{}, err
 	}
 	f, err := openwire.Negotiate(ours, theirs)
 	if err != nil {
-		return nil, err
+		return Peer{}, err
 	}
-	p := &Peer{Remote: remote, Format: f, Version: int(theirs.Version)}
+	p := Peer{Remote: remote, Format: f, Version: int(theirs.Version)}
 	if p.Options, err = theirs.Options(); err != nil {
-		return nil, err
+		return Peer{}, err
 	}
 	for _, e := range p.Options.Extra {
 		switch n := e.Value.(type) {

@@ -3,6 +3,7 @@ package wire
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hopwire/internal/message"
@@ -34,7 +35,8 @@ func negotiate(t *testing.T, o Offer, frame []byte) (*Peer, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return o.negotiate(ours, frame, "tcp://1.2.3.4:5")
+	p, err := o.negotiate(ours, frame, "tcp://1.2.3.4:5")
+	return &p, err
 }
 
 func TestLooseWithoutCacheUnlessTheUriAsksForMore(t *testing.T) {
@@ -161,4 +163,24 @@ func TestOldNetworkFiltersHaveOneTTL(t *testing.T) {
 			t.Errorf("version %d: %+v", version, got)
 		}
 	}
+}
+
+func TestEachGreetingHasTheCurrentTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := DefaultOffer()
+		o.Shape.BytesPerSecond = 5000
+		codecs := NewCodecs(o)
+		for range 2 {
+			frame, err := codecs.greeting(77)
+			if err != nil {
+				t.Fatal(err)
+			}
+			p, err := negotiate(t, DefaultOffer(), frame[4:])
+			if err != nil || p.HopwireRun != 77 || p.HopwireClock != time.Now().UnixMilli() ||
+				new(DefaultOffer()).agreeOnShape(p) != o.Shape {
+				t.Errorf("%+v, %v", p, err)
+			}
+			time.Sleep(time.Hour) // of the fake clock
+		}
+	})
 }

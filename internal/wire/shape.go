@@ -65,6 +65,10 @@ func (in *input) Read(p []byte) (int, error) {
 	if in.open {
 		return in.from.Read(p)
 	}
+	return in.readHello(p)
+}
+
+func (in *input) readHello(p []byte) (int, error) {
 	end := int64(minHelloBytes)
 	if len(in.prefix) == prefixBytes {
 		end = prefixBytes + int64(binary.BigEndian.Uint32(in.prefix))

@@ -41,6 +41,20 @@ func TestMapsKeepOrderTypesAndValues(t *testing.T) {
 	}
 }
 
+func TestScanMapFindsAndRefusesWhatParseDoes(t *testing.T) {
+	raw := append(encoded(t, append(every(), Entry{"ä\x00", true})), 0)
+	for n := range min(len(raw), 200) {
+		for _, part := range [][]byte{raw[:n], raw[:len(raw)-n]} {
+			want, wantErr := ParseMap(part)
+			var got Map
+			err := ScanMap(part, Limits{}, func(key []byte, value any) { got.Set(string(key), value) })
+			if !reflect.DeepEqual(err, wantErr) || err == nil && !reflect.DeepEqual(got, want) {
+				t.Fatalf("%d bytes: got %v, %v\nwant %v, %v", len(part), got, err, want, wantErr)
+			}
+		}
+	}
+}
+
 func TestLookupFindsWhatParseFinds(t *testing.T) {
 	raw := encoded(t, every())
 	for _, e := range every() {

@@ -111,13 +111,13 @@ type Conn struct {
 	// asked for it.
 	Close func(why string)
 
-	sessions   map[message.SessionID]bool
+	sessions   map[int64]bool // by SessionID.Value
 	deliveries uint64
 }
 
 // New creates a connection that has not logged in.
 func New(out Outbox, r Remote, closer func(why string)) *Conn {
-	return &Conn{Out: out, Remote: r, Close: closer, sessions: map[message.SessionID]bool{}}
+	return &Conn{Out: out, Remote: r, Close: closer, sessions: map[int64]bool{}}
 }
 
 // IsHopwire reports whether the connection is the bridge of a Hopwire broker.
@@ -171,18 +171,22 @@ func (c *Conn) CheckOpen(id message.ConnectionID) error {
 	return nil
 }
 
-// AddSession registers a session.
-func (c *Conn) AddSession(id message.SessionID) { c.sessions[id] = true }
+// AddSession registers a session of this connection.
+func (c *Conn) AddSession(id message.SessionID) { c.sessions[id.Value] = true }
 
 // RemoveSession unregisters a session.
-func (c *Conn) RemoveSession(id message.SessionID) { delete(c.sessions, id) }
+func (c *Conn) RemoveSession(id message.SessionID) {
+	if id.Connection == c.ID {
+		delete(c.sessions, id.Value)
+	}
+}
 
 // CheckSession returns an error unless the session is open on this connection.
 func (c *Conn) CheckSession(id message.SessionID) error {
 	if err := c.CheckOpen(id.Connection); err != nil {
 		return err
 	}
-	if !c.sessions[id] {
+	if !c.sessions[id.Value] {
 		return message.Errorf(message.IllegalState,
 			"Cannot use session %s: it had not been registered", id)
 	}

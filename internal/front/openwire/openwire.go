@@ -34,8 +34,9 @@ func configure(o transport.Options) (front.Acceptor, error) {
 	if err != nil {
 		return nil, err
 	}
+	codecs := wire.NewCodecs(offer)
 	return func(c *front.Conn) (session.Codec, session.Handler) {
-		return wire.NewCodec(offer), &handler{Conn: c}
+		return codecs.New(), &handler{Conn: c}
 	}, nil
 }
 
