@@ -149,7 +149,7 @@ func (a *Acceptor) Detail(d message.Destination) string { return a.session.Detai
 
 // Limits on the number and age of remembered Away bridges.
 const (
-	maxAway    = 300
+	maxAway    = 2000
 	maxAwayAge = 12 * time.Hour
 )
 
