@@ -1,7 +1,7 @@
 // The network map.
 
 import assert from "node:assert/strict";
-import { follow, press, see, setting, step, visit } from "./step.js";
+import { api, follow, press, see, setting, step, visit } from "./step.js";
 
 /** @typedef {import("./step.js").Page} Page */
 
@@ -122,57 +122,79 @@ step("the keyboard reaches the map, the pages and a dialog", async (page) => {
 });
 
 /**
- * hubOf returns the map of a hub, whose spoke number 7 is blocked. A thousand processes would be
- * too much for this test, so the page gets it in place of the broker's stream.
+ * hubOf returns the map of a hub with spokes. Number 7 is blocked, 8 does not answer, 9 has stuck
+ * messages, and those from 900 on are down. A thousand processes would be too much for this test,
+ * so the page gets it in place of the broker's stream.
  * @param {number} spokes
+ * @param {import("../src/api/schema").MapReport} report
  * @returns {import("../src/api/schema").Map}
  */
-function hubOf(spokes) {
+function hubOf(spokes, report) {
   const names = Array.from({ length: spokes }, (_, i) => `store-${i}`);
   const flow = { perSecond: 3, backlog: 0, lagMs: 0 };
   const blocked = { perSecond: 0, backlog: 90, lagMs: 5000, blocked: "REMOTE_SILENT" };
-  const bridge = { to: "hub", duplex: true, state: "RUNNING", forwarded: 1, returned: 1 };
+  const bridge = { to: "hub", duplex: true, forwarded: 1, returned: 1, out: flow };
+  /** @param {number} i */
+  const reportOf = (i) => {
+    const counts = { ...report.counts, messages: 2, unconsumed: Number(i === 9) };
+    return i === 8 ? undefined : { ...report, counts, problems: [], busiest: [] };
+  };
   return {
-    brokers: ["hub", ...names].map((name) => ({
+    brokers: ["hub", ...names].map((name, i) => ({
       name,
       kind: "hopwire",
-      asked: false,
+      asked: name !== "store-8",
       local: name === "hub",
+      report: reportOf(i - 1),
     })),
     bridges: names.map((from, i) => ({
       ...bridge,
       from,
-      out: flow,
+      state: i < 900 ? "RUNNING" : "AWAY",
       back: i === 7 ? blocked : flow,
     })),
-    unanswered: [],
+    unanswered: [{ broker: "store-8", why: "no answer within 3s" }],
   };
 }
 
-step("a hub of a thousand spokes stays usable", async (page) => {
+step("a hub's spokes are grouped, except the few with a problem", async (page) => {
+  /** @type {import("../src/api/schema").Map} */
+  const real = await api(page, "network");
+  const report = real.brokers.find(({ local }) => local)?.report;
+  assert.ok(report);
   let spokes = 1000;
   await page.route("**/stream", (route) =>
     route.fulfill({
       contentType: "text/event-stream",
-      body: `event: network\ndata: ${JSON.stringify(hubOf(spokes))}\n\n`,
+      body: `event: network\ndata: ${JSON.stringify(hubOf(spokes, report))}\n\n`,
     }),
   );
+  /** @param {RegExp} name */
+  const card = (name) => page.getByRole("button", { name });
   await visit(page, "");
-  await broker(page, "store-999").waitFor();
-  assert.equal(new Set(await places(page)).size, 1001);
-  await page.locator('[data-broker="store-7"].warn').waitFor();
-  await see(page.getByLabel("Bridges that need attention"), "hub → store-7");
+  await card(/^897 healthy, .* 1794 messages/).waitFor();
+  await card(/^store-7, .*Bridge blocked/).waitFor();
+  await card(/^store-8, .*No answer/).waitFor();
+  await card(/^store-9, .*Stuck messages/).waitFor();
+  await see(page, "900 of 1,000", "without figures from 1 broker");
+  await see(page.getByLabel("Brokers that need attention"), "store-900", "and 91 more");
+  const before = await places(page);
+  assert.equal(new Set(before).size, 6);
+
+  spokes = 1001;
+  await card(/^101 down/).click();
+  assert.deepEqual(await places(page), before, "a new spoke has moved a card");
+  await press(page, "and 89 more");
+  await see(page.getByLabel("Brokers", { exact: true }), "store-1000");
+  await press(page, "Close details");
 
   await page.getByLabel("Find a queue or broker").fill("store-777");
   await follow(page.getByLabel("Brokers", { exact: true }), /store-777/);
   await broker(page, "store-777").locator(".body").waitFor();
-  const near = await places(page);
-  assert.ok(near.length < 100, "brokers outside the frame are drawn");
-  spokes = 1001;
-  await see(page, "1,001 of 1,001");
-  const now = await places(page);
-  assert.ok(
-    near.every((place) => now.includes(place)),
-    "a new spoke has moved others",
-  );
+  await card(/^896 healthy/).waitFor();
+  assert.equal(new Set(await places(page)).size, 7);
+
+  spokes = 24;
+  await broker(page, "store-23").waitFor();
+  assert.equal((await places(page)).length, 25, "a small hub is grouped");
 });

@@ -4,20 +4,24 @@ import { batch, computed, effect, signal } from "@preact/signals";
 import { apiUrl, asApiError, get } from "./client";
 import type { Map as NetworkMap, Overview, Reason, Session } from "./schema";
 
-const pollMs = 1000;
+/** pollMs is the pause between two overviews. They list the bridges, so a hub's are large. */
+const pollMs = () =>
+  Math.min(Math.max(1000, 5 * (overview.peek()?.status.bridges.length ?? 0)), 5000);
 const retryMs = 2000;
-/** A stream that is silent for this long counts as lost. The broker writes every second. */
+/** A stream that is silent for this long counts as lost. The broker writes at least every 5 s. */
 const silenceMs = 15_000;
-/** historyLength is the number of samples that a chart keeps: five minutes. */
+/** historyLength is the number of samples that a chart keeps: five minutes or more. */
 export const historyLength = 300;
 
 export const visible = signal(!document.hidden);
 /** streaming is set while the map is shown. Only then does the broker have to ask its peers. */
 export const streaming = signal(false);
 export const overview = signal<Overview>();
-/** history has the recent overviews, oldest first. */
+/** history has the recent overviews without their bridges, oldest first. */
 export const history = signal<Overview[]>([]);
 export const network = signal<NetworkMap>();
+/** networkAtMs is when the map arrived, by the browser's clock. */
+export const networkAtMs = signal(0);
 export const session = signal<Session>();
 export const reasons = signal(new Map<string, Reason>());
 /** outage says why the data are not current. It is "" while they are. */
@@ -33,7 +37,8 @@ function receive(next: Overview) {
     outage.value = "";
     overview.value = next;
     if (next.nowMs !== last?.nowMs) {
-      history.value = restarted ? [next] : [...history.peek().slice(1 - historyLength), next];
+      const sample = { ...next, status: { ...next.status, bridges: [], incoming: [] } };
+      history.value = restarted ? [sample] : [...history.peek().slice(1 - historyLength), sample];
     }
   });
 }
@@ -68,14 +73,19 @@ function connect(stream: boolean): () => void {
       return reopenAfter(retryMs);
     }
     if (stopped.signal.aborted) return;
-    if (!stream) return reopenAfter(pollMs);
+    if (!stream) return reopenAfter(pollMs());
     reopenAfter(silenceMs);
     source = new EventSource(apiUrl("stream"));
     source.addEventListener("overview", (event) => {
       reopenAfter(silenceMs);
       receive(JSON.parse(event.data));
     });
-    source.addEventListener("network", (event) => (network.value = JSON.parse(event.data)));
+    source.addEventListener("network", (event) =>
+      batch(() => {
+        network.value = JSON.parse(event.data);
+        networkAtMs.value = Date.now();
+      }),
+    );
     source.addEventListener("error", () => {
       source?.close();
       reopenAfter(retryMs);

@@ -10,7 +10,7 @@ import {
   type Query,
   type QueryParams,
 } from "./client";
-import { visible } from "./live";
+import { network, visible } from "./live";
 
 /** Result has neither field while the first request is under way. */
 export interface Result<Data> {
@@ -28,6 +28,16 @@ export function refresh() {
 }
 
 /**
+ * everySurvey is the pause after a query that asks every broker of the network. Its cost grows with
+ * their number, so the pause does too.
+ */
+export function everySurvey(answer: { brokers: object[]; unanswered: object[] }): number {
+  // The answer about a destination leaves out the brokers that do not have it.
+  const answered = answer.brokers.length + answer.unanswered.length;
+  return Math.max(2000, 10 * answered, 10 * (network.peek()?.brokers.length ?? 0));
+}
+
+/**
  * useQuery repeats a GET while its component is mounted and the tab is visible. The next request
  * starts everyMs after the last answer, so a slow broker gets fewer; with 0 there is only one.
  * When the parameters change, the old data stay until the new arrive, so that a table does not
@@ -36,7 +46,7 @@ export function refresh() {
 export function useQuery<P extends Query>(
   path: P,
   params: QueryParams<P> | null,
-  everyMs = 2000,
+  everyMs: number | ((answer: Answer<P>) => number) = 2000,
 ): Result<Answer<P>> {
   const [result, setResult] = useState<Result<Answer<P>>>({});
   // Unlike the object, its text is the same in every rendering.
@@ -49,8 +59,11 @@ export function useQuery<P extends Query>(
     const stopped = new AbortController();
     let timer: number | undefined;
     async function poll() {
+      let pauseMs = typeof everyMs === "number" ? everyMs : 2000;
       try {
-        setResult({ data: await get(path, JSON.parse(query), stopped.signal), atMs: Date.now() });
+        const data = await get(path, JSON.parse(query), stopped.signal);
+        setResult({ data, atMs: Date.now() });
+        if (typeof everyMs !== "number") pauseMs = everyMs(data);
       } catch (cause) {
         if (stopped.signal.aborted) return;
         const error = asApiError(cause);
@@ -58,7 +71,7 @@ export function useQuery<P extends Query>(
         setResult((old) => (error.status === 0 ? { ...old, error } : { error }));
         if (error.status === 400 || error.status === 422) return;
       }
-      if (everyMs && !stopped.signal.aborted) timer = window.setTimeout(poll, everyMs);
+      if (pauseMs && !stopped.signal.aborted) timer = window.setTimeout(poll, pauseMs);
     }
     void poll();
     return () => {

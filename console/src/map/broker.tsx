@@ -5,6 +5,7 @@ import { compact, printable } from "../format";
 import type { Tone } from "../ui/basics";
 import { isHeldUp } from "../ui/reasons";
 import { kindText } from "./graph";
+import { isProblem, type Shown, titleOf } from "./groups";
 import { card, type Point } from "./layout";
 import { clip } from "./text";
 
@@ -41,6 +42,24 @@ export function faceAt(broker: MapBroker, here: Whereabouts | undefined): Face {
   };
 }
 
+/** faceOfCard adds up the figures of a group, and marks a card by its condition. */
+export function faceOfCard(shown: Shown, faceOfBroker: (broker: MapBroker) => Face): Face {
+  const { condition, members = [shown] } = shown;
+  if (!condition) return faceOfBroker(shown);
+  const faces = members.map(faceOfBroker);
+  const total = (figure: "messages" | "consumers") =>
+    faces.some((face) => face[figure] !== undefined)
+      ? faces.reduce((sum, face) => sum + (face[figure] ?? 0), 0)
+      : undefined;
+  return {
+    tone: condition.tone,
+    messages: total("messages"),
+    consumers: total("consumers"),
+    stuck: faces.some((face) => face.stuck),
+    dim: !isProblem(condition) && faces.every((face) => face.dim),
+  };
+}
+
 const noun = (n: number | undefined, word: string) => (n === 1 ? word : word + "s");
 
 function Figure(props: { x: number; n?: number; word: string; tone?: string }) {
@@ -59,19 +78,27 @@ function Figure(props: { x: number; n?: number; word: string; tone?: string }) {
 /** A card below this scale has fewer and larger letters. */
 const smallScale = 0.65;
 
-function CardFace(props: { broker: MapBroker; face: Face; located: boolean; small: boolean }) {
+function CardFace(props: { broker: Shown; face: Face; located: boolean; small: boolean }) {
   const { broker, face, located, small } = props;
   const [left, top] = [-card.width / 2, -card.height / 2];
   const silent = face.messages === undefined && face.consumers === undefined;
   return (
     <>
+      {broker.members &&
+        [12, 6].map((by) => (
+          <rect key={by} class="stack" x={left + by} y={top - by} {...card} rx={12} />
+        ))}
       <rect class="body" x={left} y={top} width={card.width} height={card.height} rx={12} />
       <circle class="light" cx={left + 18} cy={top + 21} r={4} />
       <text class="title" x={left + 30} y={top + 26}>
-        {clip(broker.name.replace(/^[\w+]+:\/\//, ""), `600 ${small ? 19 : 14}px`, card.width - 42)}
+        {clip(
+          titleOf(broker).replace(/^[\w+]+:\/\//, ""),
+          `600 ${small ? 19 : 14}px`,
+          card.width - 42,
+        )}
       </text>
       <text class={broker.local ? "kind local" : "kind"} x={left + 30} y={top + 42}>
-        {broker.local ? "This broker" : kindText(broker)}
+        {broker.local ? "This broker" : (broker.condition?.text ?? kindText(broker))}
       </text>
       {silent ? (
         <text class="figure-label" x={left + 14} y={30}>
@@ -93,7 +120,7 @@ function CardFace(props: { broker: MapBroker; face: Face; located: boolean; smal
 }
 
 interface Props {
-  broker: MapBroker;
+  broker: Shown;
   face: Face;
   at: Point;
   /** scale is that of the card. Without one, the broker is a dot of the given radius. */
@@ -108,8 +135,9 @@ interface Props {
 export function BrokerShape(props: Props) {
   const { broker, face, at, scale, radius, selected } = props;
   const description = [
-    printable(broker.name),
-    kindText(broker),
+    printable(titleOf(broker)),
+    broker.members ? "group of brokers" : kindText(broker),
+    broker.condition?.text,
     face.messages !== undefined && `${face.messages} ${noun(face.messages, "message")}`,
     face.consumers !== undefined && `${face.consumers} ${noun(face.consumers, "consumer")}`,
     face.stuck && "stuck",
@@ -120,6 +148,7 @@ export function BrokerShape(props: Props) {
     broker.kind,
     face.tone,
     face.stuck && "stuck",
+    broker.condition && isProblem(broker.condition) && "problem",
     face.dim && "dim",
     small && "small",
   ];
@@ -140,7 +169,7 @@ export function BrokerShape(props: Props) {
       )}
       {!scale && props.named && (
         <text class="caption" y={radius + 14}>
-          {clip(broker.name, "500 11px", 110)}
+          {clip(titleOf(broker), "500 11px", 110)}
         </text>
       )}
     </g>

@@ -4,15 +4,30 @@ import { ConnectorSwitch } from "../actions/connectors";
 import { brokerName } from "../api/live";
 import type { Result } from "../api/query";
 import type { Location, MapBridge, MapBroker, Whereabouts } from "../api/schema";
-import { count, duration, isTopic, physicalName, plural, rate, sentence, words } from "../format";
-import { destinationHref, href } from "../route";
+import {
+  compact,
+  count,
+  duration,
+  isTopic,
+  physicalName,
+  plural,
+  rate,
+  sentence,
+  words,
+} from "../format";
+import { destinationHref, href, param } from "../route";
 import { Badge, Empty, Facts, Loaded, Name, Notice } from "../ui/basics";
 import { AllCauses, Cause, hasObstacle, MainCause } from "../ui/reasons";
-import { type Graph, isUp, kindText, lanesOf, type Link } from "./graph";
-import { laneRow, Panel, queueRow, Section } from "./panel";
+import { SearchField } from "../ui/table";
+import { faceOf } from "./broker";
+import { type Graph, inTrouble, isUp, kindText, lanesOf, type Link } from "./graph";
+import { type Shown, titleOf } from "./groups";
+import { laneRow, Panel, queueRow, Row, Section } from "./panel";
 
 const maxConsumers = 5;
 const maxBrokers = 30;
+/** In a longer list of lanes, those in trouble come first. */
+const manyLanes = 12;
 
 const needsReading = ({ explanation }: Whereabouts) => !!explanation && hasObstacle(explanation);
 
@@ -80,6 +95,11 @@ function Shares({ location }: { location: Location }) {
           <Name text={`No answer from ${broker}: ${why}`} />
         </p>
       ))}
+      {unanswered.length > maxConsumers && (
+        <p class="muted">
+          and no answer from {plural(unanswered.length - maxConsumers, "more broker")}
+        </p>
+      )}
     </>
   );
 }
@@ -98,9 +118,37 @@ const unreported: Record<string, string> = {
   unknown: "No broker has answered at this address yet.",
 };
 
+export function brokerRow(broker: Shown) {
+  const { name, condition, report } = broker;
+  return (
+    <Row
+      key={name}
+      to={href("", { broker: name })}
+      tone={(condition ?? faceOf(broker)).tone}
+      title={name}
+      note={condition?.text ?? kindText(broker)}
+      figure={condition && report?.counts.messages ? compact(report.counts.messages) : ""}
+    />
+  );
+}
+
+export function GroupPanel({ group }: { group: Shown }) {
+  const search = param("search").trim().toLowerCase();
+  const found = group.members?.filter(({ name }) => name.toLowerCase().includes(search)) ?? [];
+  return (
+    <Panel kind="Group of brokers" title={titleOf(group)}>
+      <SearchField label="Find a broker in this group" />
+      <Section title="Brokers" rows={found.map(brokerRow)} />
+      {found.length === 0 && <Empty icon="search" title="No broker of this group matches" />}
+    </Panel>
+  );
+}
+
 export function BrokerPanel({ broker, graph }: { broker: MapBroker; graph: Graph }) {
   const { name, report } = broker;
   const lanes = graph.links.flatMap((link) => ([link.a, link.b].includes(name) ? link.lanes : []));
+  if (lanes.length > manyLanes) lanes.sort((x, y) => Number(inTrouble(y)) - Number(inTrouble(x)));
+  const why = graph.unanswered.get(name);
   return (
     <Panel kind={`${kindText(broker)} ${report?.version ?? ""}`} title={name}>
       {report?.problems.slice(0, 3).map(({ part, text }) => (
@@ -120,7 +168,9 @@ export function BrokerPanel({ broker, graph }: { broker: MapBroker; graph: Graph
           }}
         />
       ) : (
-        <Notice tone="plain">{unreported[broker.kind]}</Notice>
+        <Notice tone="plain">
+          {unreported[broker.kind]} {why && <Name text={sentence(why)} />}
+        </Notice>
       )}
       {broker.local && (
         <a class="button" href={href("broker")}>

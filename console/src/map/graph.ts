@@ -26,6 +26,8 @@ export interface Link {
 export interface Graph {
   brokers: MapBroker[];
   links: Link[];
+  /** unanswered says, by name, why a Hopwire broker has sent no report. */
+  unanswered: Map<string, string>;
 }
 
 export const isUp = (bridge: { state: string }) => ["RUNNING", "DEGRADED"].includes(bridge.state);
@@ -63,6 +65,13 @@ function join(x: Lane, y: Lane): Lane {
   return { ...worse, flow };
 }
 
+export function addLane({ lanes }: Link, lane: Lane) {
+  const at = lanes.findIndex((other) => other.from === lane.from);
+  const same = lanes[at];
+  if (same) lanes[at] = join(same, lane);
+  else lanes.push(lane);
+}
+
 export function graphOf(network: NetworkMap): Graph {
   const links = new Map<string, Link>();
   for (const bridge of network.bridges) {
@@ -72,24 +81,29 @@ export function graphOf(network: NetworkMap): Graph {
     const link = links.get(key) ?? { a, b, key, lanes: [], bridges: [] };
     links.set(key, link);
     link.bridges.push(bridge);
-    for (const next of lanesOf(bridge)) {
-      const at = link.lanes.findIndex((other) => other.from === next.from);
-      const same = link.lanes[at];
-      if (same) link.lanes[at] = join(same, next);
-      else link.lanes.push(next);
-    }
+    for (const lane of lanesOf(bridge)) addLane(link, lane);
   }
-  return { brokers: network.brokers, links: [...links.values()] };
+  const unanswered = new Map(network.unanswered.map(({ broker, why }) => [broker, why]));
+  return { brokers: network.brokers, links: [...links.values()], unanswered };
+}
+
+export function neighboursOf(graph: Graph): Map<string, string[]> {
+  const neighbours = new Map(graph.brokers.map(({ name }) => [name, [] as string[]]));
+  for (const { a, b } of graph.links) {
+    neighbours.get(a)?.push(b);
+    neighbours.get(b)?.push(a);
+  }
+  return neighbours;
 }
 
 /** narrow returns the graph as it is for one destination: only what stops its messages is marked. */
 export function narrow(graph: Graph, { brokers, cause }: Location): Graph {
   const ways = brokers.find(({ broker }) => broker === cause?.broker)?.explanation?.ways ?? [];
+  const stopped = new Set(ways.filter((way) => way.reason === cause?.reason).map((w) => w.peer));
   const flow = { perSecond: 0, backlog: 0, lagMs: 0 };
   const narrowed = (lane: Lane): Lane => {
     if (lane.trouble) return lane;
-    const stops = ways.some((way) => way.peer === lane.to && way.reason === cause?.reason);
-    return cause && stops && lane.from === cause.broker
+    return cause && stopped.has(lane.to) && lane.from === cause.broker
       ? { ...lane, flow, state: "blocked", trouble: cause.reason }
       : { ...lane, flow, state: "unknown" };
   };

@@ -10,7 +10,8 @@ import {
   forceY,
   type SimulationNodeDatum,
 } from "d3-force";
-import type { Graph } from "./graph";
+import { type Graph, neighboursOf } from "./graph";
+import type { Folded } from "./groups";
 
 export interface Point {
   x: number;
@@ -28,6 +29,7 @@ const stretchFor = (aspect: number) => (aspect < 0.9 ? { x: 0.75, y: 1.2 } : { x
 /** A hub with more spokes than this has them in a spiral, which needs no simulation. */
 const fewSpokes = 10;
 const spiralStep = 130;
+const cell = { width: 390, height: 230 };
 const goldenAngle = Math.PI * (3 - Math.sqrt(5));
 
 const spiralRadius = (index: number) => spiralStep * Math.sqrt(index + 6);
@@ -38,21 +40,13 @@ interface Node extends SimulationNodeDatum {
   name: string;
 }
 
-function neighboursOf(graph: Graph): Map<string, string[]> {
-  const neighbours = new Map(graph.brokers.map(({ name }) => [name, [] as string[]]));
-  for (const { a, b } of graph.links) {
-    neighbours.get(a)?.push(b);
-    neighbours.get(b)?.push(a);
-  }
-  return neighbours;
-}
-
 /** hubsOf returns the large hubs, each with the brokers that are linked to nothing else. */
-function hubsOf(neighbours: Map<string, string[]>): Map<string, string[]> {
+function hubsOf(neighbours: Map<string, string[]>, folded: Set<string>): Map<string, string[]> {
   const hubs = new Map<string, string[]>();
   for (const [name, others] of neighbours) {
     const spokes = others.filter((other) => neighbours.get(other)?.length === 1);
-    if (spokes.length > fewSpokes) hubs.set(name, spokes);
+    const large = spokes.length > fewSpokes || spokes.some((spoke) => folded.has(spoke));
+    if (large && !folded.has(name)) hubs.set(name, spokes);
   }
   return hubs;
 }
@@ -174,11 +168,12 @@ function turn(nodes: Node[], aspect: number) {
   for (const node of nodes) Object.assign(node, rotated(node, best.angle));
 }
 
+const covers = (p: Point, q: Point) =>
+  Math.abs(p.x - q.x) < card.width && Math.abs(p.y - q.y) < card.height;
+
 /** placeSpokes gives each spoke without a place the first free one in its hub's spiral. */
 function placeSpokes(places: Map<string, Point>, hub: Point, spokes: string[], known: Places) {
   const taken = [...places.values(), ...spokes.flatMap((name) => known.get(name) ?? [])];
-  const covers = (p: Point, q: Point) =>
-    Math.abs(p.x - q.x) < card.width && Math.abs(p.y - q.y) < card.height;
   let index = 0;
   for (const name of spokes) {
     let at = known.get(name);
@@ -191,10 +186,47 @@ function placeSpokes(places: Map<string, Point>, hub: Point, spokes: string[], k
   }
 }
 
+/** cells yields the cells of a grid around a hub: its sides, its corners, and then outwards. */
+function* cells(): Generator<[number, number], never> {
+  yield* [
+    [0, -1],
+    [0, 1],
+    [-1, 0],
+    [1, 0],
+  ] as [number, number][];
+  for (let row = 1; ; row++) {
+    for (const y of [-row, row]) {
+      yield [-1, y];
+      yield [1, y];
+    }
+  }
+}
+
+/**
+ * placeCards puts the cards of a folded hub into a grid, which has room for the links' labels.
+ * Cards come and go with the brokers' problems, so one whose old place is taken gets a new one.
+ */
+function placeCards(places: Map<string, Point>, hub: Point, cards: string[], known: Places) {
+  const isFree = (at: Point) => ![...places.values()].some((other) => covers(at, other));
+  for (const name of cards) {
+    const at = known.get(name);
+    if (at && isFree(at)) places.set(name, at);
+  }
+  const grid = cells();
+  for (const name of cards) {
+    while (!places.has(name)) {
+      const [column, row] = grid.next().value;
+      const at = { x: hub.x + column * cell.width, y: hub.y + row * cell.height };
+      if (isFree(at)) places.set(name, at);
+    }
+  }
+}
+
 /** arrange returns a place for each broker. aspect is the frame's width divided by its height. */
-export function arrange(graph: Graph, known: Places, aspect: number): Places {
+export function arrange(graph: Folded, known: Places, aspect: number): Places {
   const neighbours = neighboursOf(graph);
-  const hubs = hubsOf(neighbours);
+  const folded = new Set(graph.brokers.flatMap(({ name, condition }) => (condition ? [name] : [])));
+  const hubs = hubsOf(neighbours, folded);
   const spokes = new Set([...hubs.values()].flat());
   const others = graph.brokers
     .toSorted((x, y) => Number(!!y.local) - Number(!!x.local))
@@ -218,7 +250,8 @@ export function arrange(graph: Graph, known: Places, aspect: number): Places {
 
   const places = new Map([...nodes].map(([name, { x, y }]) => [name, { x, y }]));
   for (const [name, list] of hubs) {
-    placeSpokes(places, places.get(name) ?? { x: 0, y: 0 }, list, known);
+    const place = list.some((spoke) => folded.has(spoke)) ? placeCards : placeSpokes;
+    place(places, places.get(name) ?? { x: 0, y: 0 }, list, known);
   }
   return places;
 }

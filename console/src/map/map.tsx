@@ -6,7 +6,7 @@ import { load, save } from "../storage";
 import { Button } from "../ui/basics";
 import { type Camera, fit, pan, project, type Size, within, zoom } from "./camera";
 import { listen } from "./gestures";
-import type { Graph } from "./graph";
+import type { Folded } from "./groups";
 import { arrange, nearest, type Places, type Point } from "./layout";
 import { cardScale, Scene, type Selection } from "./scene";
 
@@ -24,7 +24,7 @@ const arranged = signal(loadPlaces());
 /** remembered also has the computed places, including those of brokers that are away. */
 let remembered = arranged.peek();
 
-function usePlaces(graph: Graph, aspect: number): Places {
+function usePlaces(graph: Folded, aspect: number): Places {
   const dragged = arranged.value;
   const names = JSON.stringify(graph.brokers.map(({ name }) => name));
   return useMemo(() => {
@@ -50,7 +50,7 @@ const arrows: Record<string, Point> = {
 const zoomStep = 1.5;
 
 interface Props {
-  graph: Graph;
+  graph: Folded;
   selection: Selection;
   onSelect: (what: { broker?: string; link?: string }) => void;
 }

@@ -1,6 +1,7 @@
 // The parts that the panels beside the map share.
 
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import type { MapQueue } from "../api/schema";
 import { compact, count, isDeadLetterQueue, shortName } from "../format";
 import { go, href } from "../route";
@@ -8,8 +9,9 @@ import { Button, type Children, Name, type Tone } from "../ui/basics";
 import { isObstacle, meaning } from "../ui/reasons";
 import { inTrouble, type Lane, laneText, linkKey } from "./graph";
 
-/** A section lists at most this many rows. The search finds the others. */
-const maxRows = 12;
+/** A section lists this many rows at first, and moreRows more with each click. */
+const firstRows = 12;
+const moreRows = 100;
 
 export function Panel({ kind, title, children }: Children & { kind: string; title: string }) {
   return (
@@ -30,12 +32,17 @@ export function Panel({ kind, title, children }: Children & { kind: string; titl
 
 /** Section is left out if it has no rows. */
 export function Section({ title, rows }: { title: string; rows: ComponentChildren[] }) {
+  const [shown, setShown] = useState(firstRows);
   if (rows.length === 0) return null;
   return (
     <section class="section" aria-label={title}>
       <h3>{title}</h3>
-      {rows.slice(0, maxRows)}
-      {rows.length > maxRows && <p class="muted">and {count(rows.length - maxRows)} more</p>}
+      {rows.slice(0, shown)}
+      {rows.length > shown && (
+        <Button kind="quiet" onClick={() => setShown(shown + moreRows)}>
+          and {count(rows.length - shown)} more
+        </Button>
+      )}
     </section>
   );
 }
@@ -68,7 +75,8 @@ export interface PlacedQueue extends Pick<MapQueue, "name" | "size" | "waits"> {
   broker: string;
 }
 
-export const isStuck = (queue: PlacedQueue) => queue.size > 0 && queue.waits.some(isObstacle);
+export const isStuck = (queue: Pick<MapQueue, "size" | "waits">) =>
+  queue.size > 0 && queue.waits.some(isObstacle);
 
 export function queueRow(queue: PlacedQueue) {
   const { name, size, broker } = queue;

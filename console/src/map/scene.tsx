@@ -2,9 +2,10 @@
 // and the clutter stay bounded in a network of a thousand brokers.
 
 import type { Location } from "../api/schema";
-import { BrokerShape, faceAt, faceOf } from "./broker";
+import { BrokerShape, faceAt, faceOf, faceOfCard } from "./broker";
 import { type Camera, project, type Size, within } from "./camera";
-import { type Graph, inTrouble } from "./graph";
+import { inTrouble } from "./graph";
+import type { Folded } from "./groups";
 import { card, type Places, type Point } from "./layout";
 import { hasLabel, labelSize, LinkLabel, LinkLines, type Placed } from "./link";
 
@@ -22,7 +23,7 @@ export interface Selection {
 }
 
 interface Props {
-  graph: Graph;
+  graph: Folded;
   places: Places;
   camera: Camera;
   frame: Size;
@@ -100,8 +101,10 @@ export function Scene({ graph, places, camera, frame, selection, tabStop }: Prop
     graph.links.flatMap(({ a, b, lanes }) => (lanes.some(inTrouble) ? [a, b] : [])),
   );
   const face = ({ broker }: (typeof brokers)[number]) => {
-    if (located) return faceAt(broker, whereabouts.get(broker.name));
-    const own = faceOf(broker);
+    const own = faceOfCard(broker, (one) =>
+      located ? faceAt(one, whereabouts.get(one.name)) : faceOf(one),
+    );
+    if (located) return own;
     // A dot is all that shows of a troubled link beyond maxDetailed.
     const marked = !scale && troubled.has(broker.name) && own.tone !== "bad";
     return marked ? { ...own, tone: "warn" as const } : own;

@@ -6,10 +6,11 @@ import type { Bridge, Certificate, Overview, Status, Totals } from "../api/schem
 import { bytes, compact, count, dateTime, duration, rate, sentence, words } from "../format";
 import { isUp } from "../map/graph";
 import { rates } from "../rates";
+import { param } from "../route";
 import { Badge, Card, Count, Empty, Facts, Name, Notice, PageHeader, Stat } from "../ui/basics";
 import { Chart } from "../ui/chart";
 import { ReasonCounts } from "../ui/reasons";
-import { type Column, PagedTable, pageOf, Table } from "../ui/table";
+import { type Column, PagedTable, pageOf, pageSize, SearchField, Table } from "../ui/table";
 
 function Usage(props: { label: string; used: number; limit: number; full?: boolean }) {
   const { label, used, limit, full } = props;
@@ -79,9 +80,15 @@ function Charts() {
   );
 }
 
+/** blockage says why a running bridge does not forward, or is "". */
+function blockage({ silentMs, parked }: Bridge): string {
+  if (silentMs) return `no confirmation for ${duration(silentMs)}`;
+  return parked[0] ? `${parked[0].destination} is paused: ${parked[0].reason}` : "";
+}
+
 function BridgeState({ bridge }: { bridge: Bridge }) {
   const resting = ["STOPPED", "DISCOVERING"].includes(bridge.state);
-  const trouble = isUp(bridge) ? bridge.unseen : bridge.error;
+  const trouble = isUp(bridge) ? bridge.unseen || blockage(bridge) : bridge.error;
   return (
     <>
       <span class="inline">
@@ -142,17 +149,49 @@ const certificateColumns: Column<Certificate>[] = [
   },
 ];
 
+const needsAttention = (bridge: Bridge) =>
+  (bridge.state !== "RUNNING" && bridge.state !== "DISCOVERING") ||
+  !!bridge.silentMs ||
+  bridge.parked.length > 0;
+
+const peerOf = (bridge: Bridge) => bridge.peer || bridge.lastPeer || bridge.uri;
+
+/** Bridges has a search if the list is longer than a page, and then lists problems first. */
+function Bridges({ all }: { all: Bridge[] }) {
+  const long = all.length > pageSize;
+  const search = param("search").trim().toLowerCase();
+  const rows = long
+    ? all
+        .filter((row) => [row.name, peerOf(row), row.uri].join(" ").toLowerCase().includes(search))
+        .toSorted(
+          (x, y) =>
+            Number(needsAttention(y)) - Number(needsAttention(x)) ||
+            peerOf(x).localeCompare(peerOf(y)),
+        )
+    : all;
+  const troubled = all.filter(needsAttention).length;
+  const tools = long && (
+    <>
+      {troubled > 0 && <Badge tone="warn">{count(troubled)} not running or blocked</Badge>}
+      <SearchField label="Find a bridge" />
+    </>
+  );
+  return (
+    <Card title="Bridges" tools={tools}>
+      <PagedTable
+        result={{ data: pageOf(rows) }}
+        rowKey={(row) => JSON.stringify([row.name, row.uri, row.peer])}
+        columns={bridgeColumns}
+        empty={<Empty icon="network" title="No bridge forwards from this broker" />}
+      />
+    </Card>
+  );
+}
+
 function Lists({ status: s }: { status: Status }) {
   return (
     <>
-      <Card title="Bridges">
-        <PagedTable
-          result={{ data: pageOf(s.bridges) }}
-          rowKey={(row) => JSON.stringify([row.name, row.uri, row.peer])}
-          columns={bridgeColumns}
-          empty={<Empty icon="network" title="No bridge forwards from this broker" />}
-        />
-      </Card>
+      <Bridges all={s.bridges} />
       <div class="columns">
         <Card title="Process">
           <Facts
@@ -194,10 +233,13 @@ function Lists({ status: s }: { status: Status }) {
   );
 }
 
+const maxWarnings = 8;
+
 export function BrokerPage() {
   if (!overview.value) return null;
   const { status, health } = overview.value;
   const problems = health.problems.map(({ part, text }) => `${part}: ${text}`);
+  const warnings = [...status.warnings, ...problems];
   return (
     <>
       <PageHeader title={status.broker} about={`Running for ${duration(status.uptimeMs)}`}>
@@ -205,11 +247,14 @@ export function BrokerPage() {
           {health.healthy ? "Healthy" : "Needs attention"}
         </Badge>
       </PageHeader>
-      {[...status.warnings, ...problems].slice(0, 8).map((line) => (
+      {warnings.slice(0, maxWarnings).map((line) => (
         <Notice key={line} tone="warn">
           <Name text={sentence(line)} />
         </Notice>
       ))}
+      {warnings.length > maxWarnings && (
+        <p class="muted">and {count(warnings.length - maxWarnings)} more</p>
+      )}
       <Figures of={overview.value} />
       <Charts />
       <Lists status={status} />

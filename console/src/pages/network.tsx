@@ -1,12 +1,13 @@
 // The front page: the live map, and a panel about what is selected on it.
 
 import { useEffect, useMemo } from "preact/hooks";
-import { network, streaming } from "../api/live";
-import { useQuery } from "../api/query";
-import { compact, count, rate, shortName } from "../format";
+import { network, networkAtMs, streaming } from "../api/live";
+import { everySurvey, useQuery } from "../api/query";
+import { clock, compact, count, plural, rate, shortName } from "../format";
 import { AttentionPanel } from "../map/attention";
-import { BrokerPanel, LinkPanel, QueuePanel } from "../map/details";
+import { BrokerPanel, GroupPanel, LinkPanel, QueuePanel } from "../map/details";
 import { type Graph, graphOf, isUp, narrow } from "../map/graph";
+import { fold } from "../map/groups";
 import { NetworkMap } from "../map/map";
 import { go, href, param } from "../route";
 import { loading, Name, PageHeader, Stat } from "../ui/basics";
@@ -46,15 +47,28 @@ const legend = (
 
 function Workspace({ graph }: { graph: Graph }) {
   const queue = param("queue");
-  const located = useQuery("locate", queue ? { destination: queue } : null);
+  const located = useQuery("locate", queue ? { destination: queue } : null, everySurvey);
   // The answer about the previous queue must not pass for this one's.
   const stale = located.data && shortName(located.data.destination) !== shortName(queue);
-  const result = !queue || stale ? {} : located;
-  const broker = graph.brokers.find(({ name }) => name === param("broker"));
+  const result: typeof located = !queue || stale ? {} : located;
+  const [selected, location] = [param("broker"), result.data];
+  const folded = useMemo(
+    () => fold(location ? narrow(graph, location) : graph, selected, location),
+    [graph, selected, location],
+  );
+  const broker = graph.brokers.find(({ name }) => name === selected);
   const link = graph.links.find(({ key }) => key === param("link"));
+  // The link of a group stands for the group.
+  const { a, b } = folded.links.find(({ key }) => key === param("link")) ?? {};
+  const group = folded.brokers.find(
+    ({ name, members }) => members && [selected, a, b].includes(name),
+  );
+  // The groups about a destination exist only while it is selected.
+  const isGroup = (name?: string) => folded.brokers.some((x) => x.members && x.name === name);
 
-  let panel = <AttentionPanel graph={graph} />;
-  if (queue) panel = <QueuePanel name={queue} result={result} />;
+  let panel = <AttentionPanel graph={graph} members={folded.members} />;
+  if (queue && !group) panel = <QueuePanel name={queue} result={result} />;
+  else if (group) panel = <GroupPanel group={group} />;
   else if (broker) panel = <BrokerPanel broker={broker} graph={graph} />;
   else if (link) panel = <LinkPanel link={link} />;
 
@@ -62,13 +76,20 @@ function Workspace({ graph }: { graph: Graph }) {
     <div class="workspace">
       <div class="card map-card">
         <NetworkMap
-          graph={result.data ? narrow(graph, result.data) : graph}
-          selection={{ broker: param("broker"), link: param("link"), location: result.data }}
-          onSelect={(what) => go(href("", what))}
+          graph={folded}
+          selection={{ broker: selected, link: param("link"), location }}
+          onSelect={(what) => go(href("", isGroup(what.broker) ? { ...what, queue } : what))}
         />
         {queue && (
           <div class="map-note scope">
             Messages and consumers of <Name text={shortName(queue)} />
+          </div>
+        )}
+        {folded.members.length > 0 && !queue && (
+          <div class="map-note age">
+            As of {clock(networkAtMs.value)}
+            {graph.unanswered.size > 0 &&
+              `, without figures from ${plural(graph.unanswered.size, "broker")}`}
           </div>
         )}
         {graph.links.length > 0 && !queue && legend}

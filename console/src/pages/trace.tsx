@@ -2,9 +2,9 @@
 
 import { post } from "../api/client";
 import { brokerName } from "../api/live";
-import { useQuery } from "../api/query";
+import { everySurvey, useQuery } from "../api/query";
 import type { Trace, TraceStep } from "../api/schema";
-import { clock, count, dateTime, duration, shortName, words } from "../format";
+import { clock, count, dateTime, duration, plural, shortName, words } from "../format";
 import { param } from "../route";
 import { Action, Badge, Card, Empty, Loaded, Name, PageHeader } from "../ui/basics";
 import { act, ask, NumberField } from "../ui/dialog";
@@ -46,10 +46,13 @@ export function TraceSteps({ trace }: { trace: Trace }) {
     messages.set(step.messageId, [...(messages.get(step.messageId) ?? []), step]);
   }
   const off = trace.brokers.flatMap(({ broker, oneIn }) => (oneIn ? [] : [broker]));
+  const moreOff = off.length > 10 ? ` and ${count(off.length - 10)} more` : "";
+  const moreSilent = trace.unanswered.length - 5;
   const notes = [
     trace.steps.length > maxSteps && `These are the first ${maxSteps} steps.`,
-    off.length > 0 && `Tracing is off on ${off.slice(0, 10).join(", ")}.`,
+    off.length > 0 && `Tracing is off on ${off.slice(0, 10).join(", ")}${moreOff}.`,
     ...trace.unanswered.slice(0, 5).map(({ broker, why }) => `No answer from ${broker}: ${why}.`),
+    moreSilent > 0 && `No answer from ${plural(moreSilent, "more broker")}.`,
   ].filter(Boolean);
   return (
     <>
@@ -111,7 +114,7 @@ export function TracePage() {
   const search = param("search").trim();
   const by = param("by") === "correlationId" ? "correlationId" : "messageId";
   // The answer about any id also says which brokers are tracing.
-  const result = useQuery("trace", { [by]: search || "none" }, 3000);
+  const result = useQuery("trace", { [by]: search || "none" }, everySurvey);
   const here = result.data?.brokers.find(({ broker }) => broker === brokerName.value);
   const tools = (
     <>
