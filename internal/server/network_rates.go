@@ -8,10 +8,12 @@ import (
 	"hopwire/internal/manage/operate"
 )
 
-// A rate is measured over at least minRateWindow and at most maxRateWindow.
+// A rate is measured over at least minRateWindow and at most maxRateWindow. A large network is
+// asked less often, so the latest sample is used until it is maxSampleAge old.
 const (
 	minRateWindow = 400 * time.Millisecond
 	maxRateWindow = 5 * time.Second
+	maxSampleAge  = 15 * time.Second
 )
 
 // rates derives the rates of bridges from the counters in earlier views. Nothing is measured while
@@ -33,8 +35,10 @@ type bridgeKey struct {
 // measure sets the rates of ends and remembers their counters. It reports false if some have had
 // traffic, but there is no recent sample to compare with.
 func (r *rates) measure(ends []operate.End, now time.Time) bool {
-	r.samples = slices.DeleteFunc(r.samples,
-		func(s rateSample) bool { return now.Sub(s.at) > maxRateWindow })
+	for len(r.samples) > 1 && now.Sub(r.samples[0].at) > maxRateWindow ||
+		len(r.samples) == 1 && now.Sub(r.samples[0].at) > maxSampleAge {
+		r.samples = slices.Delete(r.samples, 0, 1)
+	}
 	sample, alike := rateSample{now, map[bridgeKey][2]int64{}}, map[bridgeKey]int{}
 	used := false
 	for i := range ends {

@@ -192,6 +192,7 @@ func TestRatesAreMeasuredOverTheLastSeconds(t *testing.T) {
 		{0, 100, false, 0}, {1, 110, true, 10}, {4, 180, true, 20},
 		{6, 260, true, 30},  // the first sample is too old
 		{7, 5, true, 0},     // a new link
+		{17, 105, true, 10}, // a large network is asked rarely
 		{60, 900, false, 0}, // nobody has asked for a while
 	} {
 		ends := []operate.End{{Peer: "b", Sent: c.sent}}

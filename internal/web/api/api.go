@@ -11,6 +11,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
+	"github.com/klauspost/compress/gzhttp"
 
 	"hopwire/internal/manage/operate"
 )
@@ -49,7 +50,22 @@ func New(subject operate.Subject) http.Handler {
 		w.Header().Set("Content-Type", "application/openapi+json")
 		_ = json.NewEncoder(w).Encode(s.api.OpenAPI()) // a failure means that the client has gone
 	})
-	return withProblems(mux)
+	return compressingBridges(withProblems(mux))
+}
+
+// compressingBridges compresses the responses that list every bridge, which on a hub are large and
+// repetitive. The others are left alone: they can have message bodies beside text from the request,
+// and the size of a compressed response would say how alike the two are.
+func compressingBridges(plain http.Handler) http.Handler {
+	compressed := gzhttp.GzipHandler(plain)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case Prefix + "/overview", Prefix + "/network", Prefix + "/stream":
+			compressed.ServeHTTP(w, r)
+		default:
+			plain.ServeHTTP(w, r)
+		}
+	})
 }
 
 func config() huma.Config {

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -168,6 +169,25 @@ func TestEachReaderOfTheStreamGetsAllKindsOfEvents(t *testing.T) {
 				t.Fatalf("read %q, %v while awaiting %v", lines.Text(), lines.Err(), awaited)
 			}
 			delete(awaited, strings.TrimPrefix(lines.Text(), "event: "))
+		}
+	}
+}
+
+func TestOnlyTheListsOfBridgesAreCompressed(t *testing.T) {
+	b, url := start(t)
+	for i := range 10 {
+		if _, err := b.AddConnector(t.Context(), fmt.Sprintf(`<networkConnector name="n%d"`+
+			` autoStart="false" uri="static:(tcp://127.0.0.1:%d)"/>`, i, i+1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for path, want := range map[string]bool{"overview": true, "network": true, "reasons": false} {
+		resp, err := http.Get(url + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.Body.Close(); resp.Uncompressed != want {
+			t.Errorf("%s was compressed: %t", path, resp.Uncompressed)
 		}
 	}
 }

@@ -13,13 +13,17 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"hopwire/internal/manage/operate"
 	"hopwire/internal/rungroup"
 )
 
 const (
 	eventStream = "text/event-stream"
-	// samplePeriod is the time between two events of one kind.
+	// samplePeriod is the time between two events of one kind, unless they are large.
 	samplePeriod = time.Second
+	// maxOverviewPeriod keeps the stream from looking lost.
+	maxOverviewPeriod = 5 * time.Second
+	maxMapPeriod      = time.Minute
 	// maxBehind is how many frames may wait for a reader before its stream is ended.
 	maxBehind = 32
 )
@@ -27,8 +31,8 @@ const (
 func (s *service) addStream() {
 	op := route{"/stream", "stream", "The overview, the network and events as they change"}.
 		operation(http.MethodGet)
-	op.Responses = s.eventResponses("each second `overview`, an Overview, and `network`, a Map;" +
-		" `event`, an Event, for each new one.")
+	op.Responses = s.eventResponses("each second `overview`, an Overview, and `network`, a Map, or less" +
+		" often in a large network; `event`, an Event, for each new one.")
 	huma.Register(s.api, op, func(context.Context, *struct{}) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: s.stream}, nil
 	})
@@ -128,25 +132,31 @@ func (s *sampler) remove(reader chan []byte) (idle *rungroup.Group) {
 // sample that fails is left out.
 func (s *sampler) start() {
 	s.running, s.latest = rungroup.New(context.Background()), map[string][]byte{}
-	s.each("overview", func(ctx context.Context) {
-		if overview, err := s.service.overview(ctx); err == nil {
-			s.publish(ctx, "overview", frame("overview", overview))
+	s.each("overview", func(ctx context.Context) time.Duration {
+		overview, err := s.service.overview(ctx)
+		if err != nil {
+			return samplePeriod
 		}
+		s.publish(ctx, "overview", frame("overview", overview))
+		return min(periodFor(len(overview.Status.Bridges)), maxOverviewPeriod)
 	})
 	ops, err := s.service.subject.Operations()
 	if err != nil {
 		return // the stream ends when the broker has started
 	}
-	s.each("network", func(ctx context.Context) {
-		if network, err := ops.Map(ctx); err == nil {
-			s.publish(ctx, "network", frame("network", network))
+	s.each("network", func(ctx context.Context) time.Duration {
+		network, err := ops.Map(ctx)
+		if err != nil {
+			return samplePeriod
 		}
+		s.publish(ctx, "network", frame("network", network))
+		return mapPeriod(network)
 	})
 	var after int64
 	if known := ops.Events(0); len(known) > 0 {
 		after = known[len(known)-1].Sequence
 	}
-	s.each("events", func(ctx context.Context) {
+	s.each("events", func(ctx context.Context) time.Duration {
 		var frames []byte
 		for _, e := range ops.Events(after) {
 			frames, after = append(frames, frame("event", e)...), e.Sequence
@@ -154,16 +164,45 @@ func (s *sampler) start() {
 		if frames != nil {
 			s.publish(ctx, "", frames)
 		}
+		return samplePeriod
 	})
 }
 
-// each calls sample at once and then every samplePeriod.
-func (s *sampler) each(name string, sample func(context.Context)) {
+// periodFor returns the time between two samples of n brokers or bridges. Up to 200 it is
+// samplePeriod. Beyond that it grows with them, so the cost per second does not.
+func periodFor(n int) time.Duration {
+	const perSecond = 200
+	return max(samplePeriod, time.Duration(n)*time.Second/perSecond)
+}
+
+// mapPeriod returns the time until the next map. On a spoke, all reports come over one link, which
+// may be a thin one, so it also limits the reports per link and second.
+func mapPeriod(m *operate.Map) time.Duration {
+	const perLinkAndSecond = 20
+	var local string
+	for _, b := range m.Brokers {
+		if b.Local {
+			local = b.Name
+		}
+	}
+	links := 0
+	for i := range m.Bridges {
+		if b := &m.Bridges[i]; b.From == local || b.To == local {
+			links++
+		}
+	}
+	perLink := time.Duration(len(m.Brokers)/max(links, 1)) * time.Second / perLinkAndSecond
+	return min(max(periodFor(len(m.Brokers)), perLink), maxMapPeriod)
+}
+
+// each calls sample at once, and again after the period that it returns.
+func (s *sampler) each(name string, sample func(context.Context) time.Duration) {
 	s.running.Go(name, func(ctx context.Context) error {
-		for tick := time.Tick(samplePeriod); ; {
-			sample(ctx)
+		for {
+			began := time.Now()
+			period := sample(ctx)
 			select {
-			case <-tick:
+			case <-time.After(period - time.Since(began)):
 			case <-ctx.Done():
 				return nil
 			}
