@@ -49,8 +49,9 @@ func (f brokerFlag) candidates(ctx context.Context) ([]*control.Client, error) {
 // localBroker is a broker that a command talks to, by its control socket or its URL.
 type localBroker struct {
 	*control.Client
-	waits string // what it waits for, if it has not started yet
-	err   error  // why a request to it failed
+	waits    string // what it waits for, if it has not started yet
+	notReady string // why it accepts no clients, if it has started
+	err      error  // why a request to it failed
 }
 
 // findAll is find, but fails if any named broker is not running.
@@ -116,7 +117,7 @@ func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing,
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
 		p, err := a.Ping(ctx)
 		if a.err = err; err == nil {
-			a.waits = p.Waits
+			a.waits, a.notReady = p.Waits, p.NotReady
 		}
 	})
 	return out, missing, ctx.Err()

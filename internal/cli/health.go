@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
@@ -20,7 +21,8 @@ type healthCommand struct {
 func (*healthCommand) Help() string {
 	return `Exits with 0 if every selected broker has started, listens, has space in its stores and has
 all its bridges running. Otherwise it prints each problem and exits with 1, or with 3 if a broker
-does not answer. A bridge that an operator has stopped is not a problem.`
+does not answer. A bridge that an operator has stopped is not a problem, and neither is a slave
+whose master is selected too.`
 }
 
 // Run checks the selected brokers.
@@ -29,17 +31,7 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	if err != nil {
 		return err
 	}
-	all, err := askAll(ctx, brokers, func(ctx context.Context,
-		a *localBroker) (operate.Health, error) {
-		if c.Probe != nil {
-			return probe(a, *c.Probe == "ready"), nil
-		}
-		st, err := a.Status(ctx)
-		if err != nil {
-			return operate.Health{}, err
-		}
-		return operate.HealthOf(st), nil
-	})
+	all, err := c.judge(ctx, brokers)
 	if c.JSON {
 		writeJSON(s.Out, manage.List[operate.Health](all))
 	}
@@ -58,11 +50,44 @@ func (c *healthCommand) Run(ctx context.Context, s *command.Streams) error {
 	return err
 }
 
+func (c *healthCommand) judge(ctx context.Context, brokers []*localBroker,
+) (all []operate.Health, err error) {
+	if c.Probe != nil {
+		return askAll(ctx, brokers, func(_ context.Context, a *localBroker) (operate.Health, error) {
+			return probe(a, *c.Probe == "ready"), nil
+		})
+	}
+	states, err := askAll(ctx, brokers, func(ctx context.Context, a *localBroker) (*manage.Status,
+		error) {
+		return a.Status(ctx)
+	})
+	for _, st := range states {
+		if slices.ContainsFunc(states, func(other *manage.Status) bool { return slaveOf(st, other) }) {
+			all = append(all, operate.Health{Broker: st.Broker, Healthy: true})
+		} else {
+			all = append(all, operate.HealthOf(st))
+		}
+	}
+	return all, err
+}
+
+// slaveOf reports whether a broker waits for the store of one that is running.
+func slaveOf(slave, master *manage.Status) bool {
+	if slave.Waits == "" || master.Waits != "" || slave.Database != master.Database {
+		return false
+	}
+	return slave.Database != "" || slave.DataFolder != "" && slave.DataFolder == master.DataFolder
+}
+
 // probe judges a broker that has answered a ping, as the HTTP probes do: a full store or a bridge
 // that is down is no reason to restart it.
 func probe(a *localBroker, ready bool) operate.Health {
 	if ready && a.waits != "" {
 		return operate.HealthOf(&manage.Status{Broker: a.Name, Waits: a.waits})
+	}
+	if ready && a.notReady != "" {
+		return operate.Health{Broker: a.Name,
+			Problems: []operate.Problem{{Part: "broker", Text: "it is not ready: " + a.notReady}}}
 	}
 	return operate.Health{Broker: a.Name, Healthy: true}
 }

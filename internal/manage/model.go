@@ -44,6 +44,8 @@ type Presence struct {
 	PID    int    `json:"pid,omitempty"`
 	// Waits describes what a starting broker is waiting for. It is "" for a running broker.
 	Waits string `json:"waits,omitempty"`
+	// NotReady says why a broker that has started accepts no clients, or is "".
+	NotReady string `json:"notReady,omitempty"`
 }
 
 // Status is a snapshot of a broker.

@@ -136,7 +136,7 @@ type controlSubject struct{ *Broker }
 
 // Presence implements manage.Subject.
 func (m controlSubject) Presence() *manage.Presence {
-	return &manage.Presence{Broker: m.Name(), PID: pid}
+	return &manage.Presence{Broker: m.Name(), PID: pid, NotReady: m.notReady()}
 }
 
 // Stop implements manage.Subject.

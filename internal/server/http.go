@@ -96,14 +96,25 @@ func (h *httpPort) notReady(b *Broker, waiting *slave) string {
 	switch {
 	case b.stopBegun.Load():
 		return "stopping"
-	case h.ready.Load() && b.fence.Open != nil && !b.fence.Open(time.Now()):
-		return "waiting for the database"
 	case h.ready.Load():
-		return ""
+		return b.notReady()
 	case waiting.waitsForLock():
 		return "waiting as slave"
 	}
 	return "starting"
+}
+
+// notReady says why a broker that has started does not serve clients, or returns "".
+func (b *Broker) notReady() string {
+	switch {
+	case b.stopBegun.Load():
+		return "stopping"
+	case b.fence.Open != nil && !b.fence.Open(time.Now()):
+		return "waiting for the database"
+	case len(b.listeners) == 0 && len(b.unopened) > 0:
+		return "no transport connector is open"
+	}
+	return ""
 }
 
 func (h *httpPort) listen(subject operate.Subject) (err error) {

@@ -72,6 +72,9 @@ func TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn(t *testing.T) {
 		t.Errorf("without a lease: delivered %v, confirmed %v, ready %d", m != nil, len(confirmed) > 0,
 			probe.StatusCode)
 	}
+	if why := (controlSubject{b}).Presence().NotReady; why != "waiting for the database" {
+		t.Errorf("without a lease, hopwire health --probe ready is told %q", why)
+	}
 
 	db.Start(t)
 	_, err = subscriber.Receive(ctx)
