@@ -274,10 +274,7 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 	for _, hint := range x.Hints {
 		terminal.Fprintf(out, "  Note: %s.\n", hint)
 	}
-	for _, w := range x.Ways {
-		// The general advice for NO_DEMAND would contradict a cause further away.
-		printIdleBridge(out, &w, !c.hasCause || w.Reason != string(message.NoDemand))
-	}
+	c.printIdleBridges(out, x.Ways)
 	for _, r := range x.Refused {
 		user := "user " + r.User
 		if r.User == "" {
@@ -286,6 +283,17 @@ func (c *explainCommand) print(out io.Writer, x *manage.Explanation) {
 		terminal.Fprintf(out, "  DENIED since start: %d, last %s ago: %s may not %s (%s)\n",
 			r.Count, age(r.AgoMs), user, r.What, r.Who)
 		terminal.Fprintf(out, "          To fix: %s.\n", r.Releases)
+	}
+}
+
+func (c *explainCommand) printIdleBridges(out io.Writer, ways []manage.ExplanationOfWay) {
+	for _, k := range byKind(ways, c.All, func(w manage.ExplanationOfWay) string { return w.Reason }) {
+		for i, w := range k.shown {
+			// The general advice for NO_DEMAND would contradict a cause further away.
+			advise := !c.hasCause || w.Reason != string(message.NoDemand)
+			printIdleBridge(out, &w, advise && (k.key == "" || i == 0))
+		}
+		andMore(out, k.more, "bridge", " with "+k.key, "hopwire explain --all")
 	}
 }
 

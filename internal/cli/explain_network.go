@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
@@ -33,6 +34,7 @@ type located struct {
 func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 	found []*manage.Explanation) (l located) {
 	local, covered := map[string]bool{}, map[string]bool{}
+	listed := map[operate.Unanswered]bool{}
 	var order []*localBroker
 	for _, x := range found {
 		order = append(order, brokers[slices.IndexFunc(brokers,
@@ -62,8 +64,8 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 			covered[w.Broker] = true
 		}
 		for _, u := range x.Unanswered {
-			if !local[u.Broker] && !slices.Contains(l.unanswered, u) {
-				l.unanswered = append(l.unanswered, u)
+			if !local[u.Broker] && !listed[u] {
+				listed[u], l.unanswered = true, append(l.unanswered, u)
 			}
 		}
 	}
@@ -71,8 +73,12 @@ func (c *explainCommand) locate(ctx context.Context, brokers []*localBroker,
 }
 
 func printCause(out io.Writer, c *operate.Cause) {
-	terminal.Fprintf(out, "Cause: %s on %s %s because %s (%s).\n", plural.Of(c.Count, "message"),
-		c.Broker, plural.Form(c.Count, "waits", "wait"), c.Text, c.Reason)
+	because := " because"
+	if strings.Contains(c.Text, " because ") {
+		because = ":"
+	}
+	terminal.Fprintf(out, "Cause: %s on %s %s%s %s (%s).\n", plural.Of(c.Count, "message"),
+		c.Broker, plural.Form(c.Count, "waits", "wait"), because, c.Text, c.Reason)
 	if c.Fix != "" {
 		terminal.Fprintf(out, "To fix: %s.\n", c.Fix)
 	}
@@ -117,9 +123,16 @@ func (c *explainCommand) printRemote(out io.Writer, destination string, l locate
 }
 
 func printUnanswered(out io.Writer, all []operate.Unanswered) {
-	shown, more := firstFew(statusView{}, all, maxListed)
+	var list []operate.Unanswered
+	for _, k := range byKind(all, false, func(u operate.Unanswered) string {
+		return strings.ReplaceAll(u.Why, u.Broker, "")
+	}) {
+		list = append(list, k.shown...)
+	}
+	shown, _ := firstFew(statusView{}, list, maxListed)
 	for _, u := range shown {
 		terminal.Fprintf(out, "No answer from %s: %s.\n", u.Broker, u.Why)
 	}
+	more := len(all) - len(shown)
 	andMore(out, more, "broker", " without an answer", "hopwire map --json")
 }

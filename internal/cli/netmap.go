@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 type mapCommand struct {
 	brokerFlag
 	JSON bool `xor:"format" help:"Print JSON."`
+	All  bool `short:"a" help:"List every broker and bridge of a large network."`
 	DOT  bool `xor:"format" help:"Print a graph for Graphviz."`
 }
 
@@ -43,7 +45,7 @@ func (c *mapCommand) Run(ctx context.Context, s *command.Streams) error {
 	case c.DOT:
 		printDOT(s.Out, m)
 	default:
-		printMap(s.Out, m)
+		printMap(s.Out, m, c.All)
 	}
 	return err
 }
@@ -64,27 +66,71 @@ func fetchMap(ctx context.Context, a *localBroker) (*operate.Map, error) {
 var kindNames = map[string]string{"hopwire": "Hopwire", "activemq": "ActiveMQ",
 	"unknown": "never reached"}
 
-func printMap(out io.Writer, m operate.Map) {
+// maxMapped is the number of brokers above which a map lists only examples of those that are alike.
+const maxMapped = 50
+
+const mapAllCommand = "hopwire map --all"
+
+func printMap(out io.Writer, m operate.Map, all bool) {
+	all = all || len(m.Brokers) <= maxMapped
 	w := tabwriter.NewWriter(out, 2, 8, 2, ' ', 0)
 	terminal.Fprintln(w, "brokers")
-	for _, b := range m.Brokers {
-		printRow(w, []string{b.Name, notes(kindNames[b.Kind], command.TextIf(!b.Asked, "not asked"),
-			describeReport(b.Report))})
+	for _, k := range byKind(m.Brokers, all, brokerKind) {
+		for _, b := range k.shown {
+			printRow(w, []string{b.Name, notes(kindNames[b.Kind], command.TextIf(!b.Asked, "not asked"),
+				describeReport(b.Report))})
+		}
+		andMore(w, k.more, "broker", " "+k.key, mapAllCommand)
 	}
 	terminal.Fprintln(w, "bridges"+command.TextIf(len(m.Bridges) == 0, ": none"))
-	for _, b := range m.Bridges {
-		arrow, counts := " -> ", describeFlow("forwarded", b.Forwarded, b.Out)
-		if b.Duplex {
-			arrow, counts = " <-> ", counts+", "+describeFlow("received", b.Returned, b.Back)
+	bridges := byKind(m.Bridges, all, bridgeKind)
+	for _, k := range bridges {
+		for _, b := range k.shown {
+			arrow, counts := " -> ", describeFlow("forwarded", b.Forwarded, b.Out)
+			if b.Duplex {
+				arrow, counts = " <-> ", counts+", "+describeFlow("received", b.Returned, b.Back)
+			}
+			printRow(w, []string{b.From + arrow + b.To, b.Connector, b.State, notes(counts, b.Error)})
 		}
-		printRow(w, []string{b.From + arrow + b.To, b.Connector, b.State, notes(counts, b.Error)})
+		andMore(w, k.more, "bridge", " "+k.key, mapAllCommand)
 	}
 	w.Flush()
-	for _, b := range m.Bridges {
-		printBlocked(out, b.From, b.To, b.Out, b.Error)
-		printBlocked(out, b.To, b.From, b.Back, b.Error)
+	for _, k := range bridges {
+		for _, b := range k.shown {
+			printBlocked(out, b.From, b.To, b.Out, b.Error)
+			printBlocked(out, b.To, b.From, b.Back, b.Error)
+		}
 	}
 	printUnanswered(out, m.Unanswered)
+}
+
+func brokerKind(b operate.MapBroker) string {
+	switch r := b.Report; {
+	case b.Local:
+		return "on this machine"
+	case r == nil:
+		return "without a report"
+	case len(r.Problems) > 0:
+		return "with problems"
+	case r.Counts.Unconsumed > 0:
+		return "with messages that have no consumer"
+	case r.Counts.Messages > 0:
+		return "with messages"
+	}
+	return "without messages"
+}
+
+// slowLagMs is the lag from which a bridge stands out among many.
+const slowLagMs = 10_000
+
+func bridgeKind(b operate.MapBridge) string {
+	switch blocked := cmp.Or(b.Out.Blocked, b.Back.Blocked); {
+	case b.State == bridge.Running.String() && blocked != "":
+		return "blocked by " + blocked
+	case b.State == bridge.Running.String() && max(b.Out.LagMs, b.Back.LagMs) >= slowLagMs:
+		return "with a backlog"
+	}
+	return "in state " + b.State
 }
 
 func describeReport(r *operate.MapReport) string {

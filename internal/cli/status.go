@@ -140,13 +140,14 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 		}
 		terminal.Fprintf(w, "  listens\t%s\t%s\n", c.Name, c.Address)
 	}
-	bridges, more := firstFew(v, v.bridges(st.Bridges), maxListed)
+	sorted := v.bridges(st.Bridges)
+	bridges, more := firstFew(v, sorted, maxListed)
 	for _, b := range bridges {
 		terminal.Fprintf(w, "  bridge\t%s\t%s\t%s\t%s\n", b.Name, bridgeTarget(&b), b.State,
 			bridgeNote(&b, v.All))
 	}
 	w.Flush()
-	andMore(out, more, "bridge", "", statusAllCommand)
+	andMore(out, more, "bridge", notRunningAmong(sorted[len(bridges):]), statusAllCommand)
 	var refused []string
 	for i := range st.Bridges {
 		refused = append(refused, refusedBy(&st.Bridges[i])...)
@@ -242,16 +243,31 @@ func refusedBy(b *manage.Bridge) (lines []string) {
 	return lines
 }
 
-// bridges sorts those that are not running first, if the list will be cut.
+// bridges sorts those that are not running or blocked first, if the list will be cut.
 func (v statusView) bridges(list []manage.Bridge) []manage.Bridge {
 	if v.All || len(list) <= maxListed {
 		return list
 	}
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b manage.Bridge) int {
-		return trueFirst(a.State != bridge.Running.String(), b.State != bridge.Running.String())
+		return cmp.Or(trueFirst(notRunning(&a), notRunning(&b)), trueFirst(blocked(&a), blocked(&b)))
 	})
 	return list
+}
+
+func notRunning(b *manage.Bridge) bool { return b.State != bridge.Running.String() }
+
+func blocked(b *manage.Bridge) bool { return b.SilentMs > 0 || len(b.Parked) > 0 }
+
+// notRunningAmong says how many of the bridges that a list leaves out are not running, or is "".
+func notRunningAmong(list []manage.Bridge) string {
+	n := 0
+	for i := range list {
+		if notRunning(&list[i]) {
+			n++
+		}
+	}
+	return command.TextIf(n > 0, fmt.Sprintf(", %d of them not running", n))
 }
 
 // subscriptions sorts by backlog or by name.

@@ -98,15 +98,13 @@ func (b *Broker) Destination(ctx context.Context, text string) (*operate.Destina
 func (b *Broker) describe(ctx context.Context, names []message.Destination,
 ) ([]operate.Destination, error) {
 	out := make([]operate.Destination, 0, len(names))
+	waits := waitExplainer{Broker: b}
 	for part := range slices.Chunk(names, detailSlice) {
 		details, err := readLoop(ctx, b, func() []inspect.DestinationDetail {
 			details := b.core.Details(part)
-			for i := range details {
-				if d := &details[i]; slices.Contains(d.Waits, message.NoConsumer) {
-					for _, r := range b.bridgeReasons(d.Name) {
-						d.Waits = append(d.Waits, message.Reason(r))
-					}
-				}
+			for i, reasons := range waits.reasonsOfLargest(len(details),
+				func(i int) *inspect.DestinationStatus { return &details[i].DestinationStatus }) {
+				details[i].Waits = append(details[i].Waits, reasons...)
 			}
 			return details
 		})

@@ -61,15 +61,12 @@ func (b *Broker) Status(ctx context.Context) (*manage.Status, error) {
 	var f session.FrameStats
 	var bridges []manage.Bridge
 	var orphans []bridge.Orphan
-	bridgeReasons := map[int][]string{}
+	var bridgeReasons map[int][]message.Reason
 	if !b.loop.Call(ctx, func() {
 		core, f, bridges = b.core.Status(), b.hub.FrameStats(), b.bridges()
 		orphans = b.bridgeManager.Orphans()
-		for i := range core.Destinations {
-			if d := &core.Destinations[i]; slices.Contains(d.Waits, message.NoConsumer) {
-				bridgeReasons[i] = b.bridgeReasons(d.Name)
-			}
-		}
+		bridgeReasons = (&waitExplainer{Broker: b}).reasonsOfLargest(len(core.Destinations),
+			func(i int) *inspect.DestinationStatus { return &core.Destinations[i] })
 	}) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -79,7 +76,9 @@ func (b *Broker) Status(ctx context.Context) (*manage.Status, error) {
 	s := b.newStatus(core, f, bridges)
 	s.MarkOrphans(orphans)
 	for i, waits := range bridgeReasons {
-		s.Destinations[i].Waits = append(s.Destinations[i].Waits, waits...)
+		for _, r := range waits {
+			s.Destinations[i].Waits = append(s.Destinations[i].Waits, string(r))
+		}
 	}
 	return s, nil
 }
@@ -150,27 +149,11 @@ func (b *Broker) explain(ctx context.Context, name message.Destination, id strin
 	return x, found, nil
 }
 
-// bridgeReasons returns the distinct reasons why bridges forward nothing from a destination:
-// temporary ones first, then those that the configuration causes. It runs on the loop.
-func (b *Broker) bridgeReasons(name message.Destination) []string {
-	var passing, lasting []string
-	for _, w := range b.explainBridges(name) {
-		to := &passing
-		switch message.Reason(w.Reason) {
-		case message.Excluded, message.NotIncluded, message.SelfConnect, message.TTLConsumer:
-			to = &lasting
-		}
-		if !slices.Contains(*to, w.Reason) {
-			*to = append(*to, w.Reason)
-		}
-	}
-	return append(passing, lasting...)
-}
-
 // explainBridges explains each bridge that forwards nothing from a destination. It runs on the
 // loop.
 func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOfWay {
 	out := b.explainDiscovery()
+	last, lastAt := b.core.LastBridge(name), 0
 	add := func(which string, r message.Reason, said string, st bridge.Status) {
 		w := manage.ExplanationOfWay{Bridge: which, Reason: string(r),
 			Peer: cmp.Or(st.Peer.Name, st.LastPeerName)}
@@ -184,6 +167,9 @@ func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOf
 			st.State == bridge.Backoff {
 			w.State, w.Error, w.Attempt, w.NextTryMs = x.State, x.Error, x.Attempt, x.NextTryMs
 			w.SinceMs = x.SinceMs
+		}
+		if r == message.BridgeDown && last != "" && st.LocalClientID == last {
+			lastAt = len(out)
 		}
 		out = append(out, w)
 	}
@@ -202,6 +188,11 @@ func (b *Broker) explainBridges(name message.Destination) []manage.ExplanationOf
 	for _, a := range b.bridgeManager.Away() {
 		s := a.Status()
 		add(s.Name+" of "+s.Peer.Name, a.Explain(name), "", s)
+	}
+	// Of the bridges that are down, the one that last took the queue's messages is the likely cause.
+	if lastAt > 0 {
+		w := out[lastAt]
+		out = slices.Insert(slices.Delete(out, lastAt, lastAt+1), 0, w)
 	}
 	return out
 }

@@ -82,6 +82,16 @@ func (p *Peering) Backlogs(exits []Exit) []Backlog {
 	return b.of
 }
 
+// LastBridge returns the client id of the bridge that was the last to subscribe to a queue, or "".
+func (p *Peering) LastBridge(name message.Destination) string {
+	if d := p.dests.Find(name); d != nil {
+		if st := p.state.Peek(d); st != nil {
+			return st.lastBridge
+		}
+	}
+	return ""
+}
+
 func (b *backlogs) add(i int, count int64, arrived time.Duration) {
 	if count > 0 {
 		b.of[i].Count += count

@@ -162,7 +162,7 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 	case way != nil:
 		c.Reason = way.Reason
 		c.Text, c.Fix = describeWay(at, way)
-		c.Text = d.consumersAre() + c.Text
+		c.Text = d.consumersAre() + c.Text + d.equallyLikely(at, way)
 	case d.consumersAre() != "":
 		c.Reason, c.Text = string(message.OneWay), d.consumersAre()+"no bridge leads there from "+c.Broker
 		c.Fix = `add a <networkConnector> in that direction, or set duplex="true"; see hopwire map`
@@ -220,6 +220,22 @@ func (d *diagnosis) obstacle() (at string, way *manage.ExplanationOfWay, reached
 	return at, way, reached
 }
 
+// equallyLikely returns a clause about the other bridges of a broker that are in the same state as
+// the chosen one, or "" if there are few. On a hub, the choice among them says little.
+func (d *diagnosis) equallyLikely(at string, chosen *manage.ExplanationOfWay) string {
+	const few = 3
+	others, ways := -1, d.byName[at].Explanation.Ways
+	for i := range ways {
+		if w := &ways[i]; w.Reason == chosen.Reason && d.likelihood(w) == d.likelihood(chosen) {
+			others++
+		}
+	}
+	if others <= few {
+		return ""
+	}
+	return "; the same holds for " + plural.Of(others, "other bridge")
+}
+
 // likelihood says how likely it is that a bridge stands between the messages and consumers. It is 0
 // if the bridge certainly does not.
 func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
@@ -228,17 +244,19 @@ func (d *diagnosis) likelihood(w *manage.ExplanationOfWay) int {
 	case reason == message.NoDemand, reason == message.SelfConnect, reason == message.SamePeer:
 		return 0
 	case reason == message.TTLConsumer, reason == message.AccessDenied:
-		return 5 // the bridge has seen demand
+		return 6 // the bridge has seen demand
 	case peer != nil && peer.ConsumerCount > 0 && reason != message.OneWay:
-		return 4
+		return 5
 	case peer != nil && peer.ConsumerCount > 0:
-		return 3
+		return 4
 	case peer != nil && len(d.consuming) == 0:
 		return 0
 	case reason == message.OneWay:
 		return 1
+	case reason == message.NotIncluded, reason == message.Excluded:
+		return 2 // a hub's other bridges are not meant to carry the queue of a spoke that is down
 	}
-	return 2
+	return 3
 }
 
 // describeWay says why a bridge of a broker forwards nothing, and how to fix that.

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -26,5 +27,21 @@ func TestTheFixForDeadLettersIsToRetryThem(t *testing.T) {
 		if strings.Contains(cause.Fix, "hopwire retry") != want {
 			t.Errorf("%s: %+v", name, cause)
 		}
+	}
+}
+
+func TestOnAHubTheCauseIsTheBridgeThatIsDown(t *testing.T) {
+	x := &manage.Explanation{Rows: []manage.ExplanationRow{{Reason: "NO_CONSUMER", Count: 2}}}
+	for i := range 100 {
+		x.Ways = append(x.Ways, manage.ExplanationOfWay{Peer: fmt.Sprint("shop-", i),
+			Reason: "NOT_INCLUDED"})
+	}
+	hub := []Whereabouts{{Broker: "hub", Explanation: x}}
+	if got := Diagnose(hub).Text; !strings.HasSuffix(got, "the same holds for 99 other bridges") {
+		t.Error(got)
+	}
+	x.Ways[70].Reason = "BRIDGE_DOWN"
+	if got := Diagnose(hub).Text; got != "the bridge from hub to shop-70 is down" {
+		t.Error(got)
 	}
 }

@@ -82,6 +82,7 @@ type gathering struct {
 	reports []string          // complete, and not taken by the survey's goroutine yet
 	count   int               // of all reports so far
 	bytes   int
+	cut     bool // a limit of the whole survey has ended an answer
 	changed chan struct{}
 }
 
@@ -176,6 +177,7 @@ func (g *gathering) receive(l *link, c command) {
 		return
 	case c.verb == done, a.pieces.Len()+len(c.body) > maxReportBytes, g.bytes > maxSurveyBytes,
 		g.count == maxReports:
+		g.cut = g.cut || c.verb != done && (g.bytes > maxSurveyBytes || g.count == maxReports)
 		if delete(g.asked, l); a.awaited {
 			g.awaited--
 		}

@@ -12,6 +12,7 @@ import (
 type Result struct {
 	reports []*Report // the asking broker's first
 	index   map[message.BrokerID]int
+	cut     bool // reports were dropped at the limits of a survey
 }
 
 func newResult(own *Report) *Result {
@@ -39,6 +40,10 @@ func (r *Result) answers() []*Report {
 
 // unanswered returns the brokers that have refused, and the peers that have sent no report.
 func (r *Result) unanswered() (out []operate.Unanswered) {
+	missing := "no answer within " + Timeout.String()
+	if r.cut {
+		missing = "the network has more reports than one question may collect"
+	}
 	answered, why := map[string]bool{}, map[string]string{}
 	for _, x := range r.reports {
 		if x.Refused != "" {
@@ -50,7 +55,7 @@ func (r *Result) unanswered() (out []operate.Unanswered) {
 	for _, x := range r.reports {
 		for _, p := range x.Peers {
 			if _, reported := r.index[p.ID]; !reported && !answered[p.Name] && why[p.Name] == "" {
-				why[p.Name] = cmp.Or(p.NotAsked, "no answer within "+Timeout.String())
+				why[p.Name] = cmp.Or(p.NotAsked, missing)
 			}
 		}
 	}

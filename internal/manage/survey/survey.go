@@ -73,6 +73,7 @@ func (s *Surveyor) Ask(ctx context.Context, q Question) (*Result, error) {
 			}
 		}
 	})
+	result.cut = r.cut || budget < 0
 	return result, err
 }
 
@@ -148,6 +149,8 @@ type round struct {
 	gathering *gathering
 	peers     []Peer
 	deadline  time.Time
+
+	cut bool // gathering.cut, as gather has last seen it
 }
 
 // nextQuestion returns the command that asks the peers.
@@ -191,7 +194,9 @@ func (r *round) gather(ctx context.Context, take func(reports []string)) error {
 	for late := false; ; {
 		var reports []string
 		var awaited int
-		err := r.host.Call(ctx, func() { reports, awaited, g.reports = g.reports, g.awaited, nil })
+		err := r.host.Call(ctx, func() {
+			reports, awaited, r.cut, g.reports = g.reports, g.awaited, g.cut, nil
+		})
 		if err != nil {
 			return err
 		}

@@ -294,7 +294,10 @@ func TestInvalidAnswersAreLeftOut(t *testing.T) {
 				}
 				m, asked := a.askMap()
 				if len(asked) != c.asked || asked[0] != "a" || len(m.Unanswered) != 1 {
-					t.Errorf("%d have answered, first %s, but not %v", len(asked), asked[0], m.Unanswered)
+					t.Fatalf("%d have answered, first %s, but not %v", len(asked), asked[0], m.Unanswered)
+				}
+				if why := m.Unanswered[0].Why; strings.Contains(why, "more reports") != (c.asked > 1) {
+					t.Errorf("b is missing because: %s", why)
 				}
 			})
 		})

@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+	"hopwire/test/interop/broker"
+	"hopwire/test/need"
+	"hopwire/test/wait"
+)
+
+func TestASlaveIsHealthyBesideItsMaster(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	master := broker.Start(t, broker.Hopwire, broker.Options{Name: "m", Persistent: true})
+	file, err := os.ReadFile(filepath.Join(master.Dir(), "activemq.xml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	slave := broker.New(t, broker.Hopwire, broker.Options{Name: "m", Config: string(file)})
+	slave.Launch()
+	wait.For(t, maxWait, "the slave", func() (string, bool) {
+		out, _ := play(t, "status")
+		return out, strings.Contains(out, "waiting: ")
+	})
+	expect(t, exitDone, `^broker m is healthy\nbroker m is healthy\n$`, "health")
+	expect(t, exitFailed, `it has not started`, "health", "--pid", fmt.Sprint(slave.PID()))
+}
+
+func TestABrokerWhoseOnlyConnectorIsNotOpenIsNotReady(t *testing.T) {
+	t.Setenv("TMPDIR", need.ShortDir(t))
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	broker.New(t, broker.Hopwire, broker.Options{Name: "a", Config: `<broker brokerName="a"
+		persistent="false" xmlns="http://activemq.apache.org/schema/core"><transportConnectors>
+		<transportConnector uri="stomp://` + taken.Addr().String() + `"/>
+		</transportConnectors></broker>`}).Launch()
+	wait.For(t, maxWait, "the start", func() (string, bool) {
+		out, _ := play(t, "status")
+		return out, strings.Contains(out, " up ")
+	})
+	expect(t, exitFailed, `not ready: no transport connector is open`, "health", "--probe", "ready")
+	expect(t, exitDone, `is healthy`, "health", "--probe", "live")
+}
+
+func TestACauseSaysBecauseOnce(t *testing.T) {
+	for _, reason := range []message.Reason{message.MemoryFull, message.NoConsumer} {
+		var out strings.Builder
+		printCause(&out, &operate.Cause{Broker: "a", Count: 2, Text: reason.Words()})
+		if strings.Count(out.String(), "because") != 1 {
+			t.Error(out.String())
+		}
+	}
+}

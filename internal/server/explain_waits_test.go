@@ -1,0 +1,60 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+)
+
+func TestOfSeveralBridgesThatAreDownTheCauseIsTheOneThatHadTheQueue(t *testing.T) {
+	hub := startMember(t, "hub", "", Options{})
+	for _, name := range []string{"a", "b"} {
+		shop := startMember(t, name, "", Options{})
+		hub.bridgeTo(shop, "", "")
+		shop.consume(name + ".orders")
+		hub.shows(`"networkConsumers":1`, func(ctx context.Context) (any, error) {
+			return hub.Destination(ctx, name+".orders")
+		})
+		if err := hub.StopConnector(t.Context(), "to-"+name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range []string{"a", "b"} {
+		hub.send(operate.SendRequest{Destination: name + ".orders"})
+		hub.shows("the bridge from hub to "+name+" is stopped", hub.locate(name+".orders"))
+	}
+}
+
+func TestAListExaminesTheBridgesForItsLargestQueuesOnly(t *testing.T) {
+	const bridges, explained = 500, maxBridgeQuestions / 500
+	var connectors strings.Builder
+	for i := range bridges {
+		fmt.Fprintf(&connectors, `<networkConnector name="n%d" autoStart="false"`+
+			` uri="static:(tcp://127.0.0.1:%d)"/>`, i, i+1)
+	}
+	hub := startMember(t, "hub", "<networkConnectors>"+connectors.String()+"</networkConnectors>",
+		Options{})
+	for i := range explained + 5 {
+		hub.send(operate.SendRequest{Destination: fmt.Sprint("q", i)})
+	}
+	hub.send(operate.SendRequest{Destination: "z"})
+	hub.send(operate.SendRequest{Destination: "z"})
+	s, err := hub.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var named []string
+	for _, d := range s.Destinations {
+		if slices.Contains(d.Waits, string(message.BridgeDown)) {
+			named = append(named, d.Name)
+		}
+	}
+	if len(named) != explained || !slices.Contains(named, "queue://z") {
+		t.Errorf("%d queues have the bridges' reason: %v", len(named), named)
+	}
+}
