@@ -31,8 +31,8 @@ const (
 func (s *service) addStream() {
 	op := route{"/stream", "stream", "The overview, the network and events as they change"}.
 		operation(http.MethodGet)
-	op.Responses = s.eventResponses("each second `overview`, an Overview, and `network`, a Map, or less" +
-		" often in a large network; `event`, an Event, for each new one.")
+	op.Responses = s.eventResponses("each second `overview`, an Overview, and `network`, a Map," +
+		" or less often in a large network; `event`, an Event, for each new one.")
 	huma.Register(s.api, op, func(context.Context, *struct{}) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: s.stream}, nil
 	})
