@@ -68,12 +68,10 @@ func TestASingleBrokerWaitsForItsDatabaseWithAReasonAndGoesOn(t *testing.T) {
 	check(err)
 	check(probe.Body.Close())
 	if m, _ := subscriber.ReceiveNoWait(ctx); m != nil || len(confirmed) > 0 ||
+		(controlSubject{b}).Presence().NotReady != "waiting for the database" ||
 		probe.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("without a lease: delivered %v, confirmed %v, ready %d", m != nil, len(confirmed) > 0,
 			probe.StatusCode)
-	}
-	if why := (controlSubject{b}).Presence().NotReady; why != "waiting for the database" {
-		t.Errorf("without a lease, hopwire health --probe ready is told %q", why)
 	}
 
 	db.Start(t)
