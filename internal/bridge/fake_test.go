@@ -277,6 +277,14 @@ func (h *fakeLocal) take() []string {
 
 func (h *fakeLocal) NetworkDurables() []network.NetworkDurable { return h.durables }
 
+func (h *fakeLocal) NetworkDurablesWith(match network.DurableMatcher) []network.NetworkDurable {
+	return slices.DeleteFunc(slices.Clone(h.durables), func(p network.NetworkDurable) bool {
+		return !match(&p.DurableKey, &p.Terms)
+	})
+}
+
+func (h *fakeLocal) HasNetworkDurables() bool { return len(h.durables) > 0 }
+
 func (*fakeLocal) NetworkDurable(network.DurableKey) (network.NetworkDurable, bool) {
 	return network.NetworkDurable{}, false
 }

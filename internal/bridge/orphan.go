@@ -126,7 +126,7 @@ func (o *orphans) watch(wait time.Duration) {
 		o.timer.Stop()
 		o.timer = nil
 	}
-	if len(m.local.NetworkDurables()) == 0 {
+	if !m.local.HasNetworkDurables() {
 		return
 	}
 	o.timer = m.env.After(wait, func() {

@@ -116,8 +116,8 @@ func (o *outages) End(peer message.BrokerID) {
 // querying reports whether a session is querying the peer. Its answer takes precedence over the
 // timeout.
 func (o *outages) querying(peer message.BrokerID) bool {
-	return o.sessions.Find(func(s *session.Session) bool {
-		return s.Peer().ID == peer && s.Phase() == session.Resolving
+	return o.sessions.FindTo(peer, func(s *session.Session) bool {
+		return s.Phase() == session.Resolving
 	}) != nil
 }
 

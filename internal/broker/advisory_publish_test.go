@@ -63,7 +63,7 @@ func TestBridgeWithFullAdvisoryBacklogIsClosed(t *testing.T) {
 		h.b.advisories.Publish("Queue", data)
 	}
 	h.run()
-	if e.closeReason == "" || h.b.Hooks().FindSubscription(id) != nil {
+	if e.closeReason == "" || h.b.Subscribed(id) {
 		t.Errorf("the bridge is still open; %d bytes of advisories are pending", h.b.dests.Memory.Used())
 	}
 	if used := h.b.dests.Memory.Used(); used != 0 {

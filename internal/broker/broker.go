@@ -134,7 +134,7 @@ func (b *Broker) connectParts() {
 	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks, Transactions: b.transactions})
 	b.consumers.SetGroupOwners(hooks)
 	b.ingress.SetHooks(hooks, b.transactions)
-	b.advisories.Listen(hooks)
+	b.advisories.Listen()
 	b.LinkChanged.Add(b.cluster.LinkChanged)
 }
 

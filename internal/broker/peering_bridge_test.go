@@ -39,7 +39,7 @@ func TestBridgeSubscriptionToInvalidNameIsRefused(t *testing.T) {
 		id := message.ConsumerID{Connection: "b", Session: 1, Value: 1}
 		err := h.b.Subscribe(&network.Subscription{Peer: "b", Info: &message.ConsumerInfo{ID: id,
 			Destination: d, PrefetchSize: 10, NetworkSubscription: true}})
-		if message.KindOf(err) != message.InvalidDestination || len(h.b.Hooks().Subscriptions()) > 0 ||
+		if message.KindOf(err) != message.InvalidDestination || h.b.Subscribed(id) ||
 			h.b.dests.Find(d) != nil {
 			t.Errorf("%+v: %v", d, err)
 		}

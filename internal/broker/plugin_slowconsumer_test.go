@@ -235,7 +235,7 @@ func TestIgnoreNetworkConsumersSparesSlowBridge(t *testing.T) {
 				}
 				h.run()
 			}
-			if subscribed := h.b.Hooks().FindSubscription(silentID) != nil; subscribed != ignored ||
+			if subscribed := h.b.Subscribed(silentID); subscribed != ignored ||
 				(silent.closeReason == "") != ignored || quick.closeReason != "" {
 				t.Errorf("%v, ignored %t: subscribed %t, close reason %q, that of the fast bridge %q", kind,
 					ignored, subscribed,
@@ -436,7 +436,7 @@ func TestBridgeIsSlowOnlyForMessagesItAccepts(t *testing.T) {
 			g.produce("g", queueQ, n+1)
 		}
 		h.advance(20 * time.Second)
-		if subscribed := h.b.Hooks().FindSubscription(id) != nil; len(e.forwarded) != 2 ||
+		if subscribed := h.b.Subscribed(id); len(e.forwarded) != 2 ||
 			subscribed != (accepts == 2) {
 			t.Errorf("the bridge accepts %d: %d forwarded, subscribed %t", accepts, len(e.forwarded),
 				subscribed)

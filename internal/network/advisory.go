@@ -16,6 +16,10 @@ const (
 	TempTopicAdvisory = message.AdvisoryPrefix + "TempTopic"
 )
 
+// HubLinks is the number of links above which a broker saves the work that only small networks can
+// afford; see docs/sizing.md.
+const HubLinks = 16
+
 // IsDemandAdvisory reports whether an advisory topic is about consumers.
 func IsDemandAdvisory(topic message.Destination) bool {
 	return strings.HasPrefix(topic.Name, ConsumerAdvisory) ||

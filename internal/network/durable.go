@@ -150,3 +150,6 @@ func DurableRoutesOf(advisory *message.Message) (routes []DurableRoute, routed b
 	}
 	return slices.DeleteFunc(routes, func(w DurableRoute) bool { return len(w.Path) == 0 }), true
 }
+
+// DurableMatcher selects network durables. It must not change or keep its arguments.
+type DurableMatcher func(*DurableKey, *DurableMetadata) bool

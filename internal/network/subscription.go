@@ -32,6 +32,9 @@ type Subscription struct {
 	Successor int64
 	// Static means that the subscription comes from the configuration and not from consumers.
 	Static bool
+	// OneHop marks the advisory subscription of a Hopwire peer whose consumerTTL is 1. That peer acts
+	// only on this broker's own consumers.
+	OneHop bool
 	// ForwardAhead delivers persistent messages before they are on disk.
 	ForwardAhead bool
 	// Renewed means that the subscription replaces one for the same consumers, which have therefore
@@ -145,6 +148,8 @@ type Peer struct {
 	PerConsumer bool
 	// Forces means that the peer also keeps network durables for non-durable consumers (forceDurable).
 	Forces bool
+	// OneHop means a Hopwire peer whose consumerTTL is 1; see Subscription.OneHop.
+	OneHop bool
 	// As is the local user whose rights limit the peer's sends; nil means all rights.
 	As *message.Principal
 }

@@ -7,4 +7,5 @@
 //	make scale FLAGS='-connector routed'     with another connector in the shops
 //	make scale FLAGS=-stay                   keeps the network running, with the hub's console
 //	make scale FLAGS='-profile DIR'          writes the hub's profiles of each phase
+//	make sizing                              the event loop's share, and the memory of a queue
 package scale

@@ -18,7 +18,8 @@ var (
 	spokes    = flag.Int("spokes", 1000, "the number of shops")
 	connector = flag.String("connector", "listed", "the shops' connector: listed, one-hop or routed")
 	outage    = flag.Duration("outage", 2*time.Second, "how long the hub stays down")
-	settle    = flag.Duration("settle", 15*time.Second, "how long the hub is idle before it is measured")
+	settle    = flag.Duration("settle", 15*time.Second, "the wait before the idle hub is measured")
+	rate      = flag.Int("rate", 750, "the load, in deliveries a second")
 	stay      = flag.Bool("stay", false, "measure nothing; run under load until interrupted")
 	profiles  = flag.String("profile", "", "an absolute directory for the hub's profiles")
 )
@@ -43,8 +44,8 @@ func TestShopsGetEveryMessageOnceAcrossRestartsOfTheHub(t *testing.T) {
 // TestMeasureShops prints the figures of a hub. $HOPWIRE_BASE names another binary for it.
 func TestMeasureShops(t *testing.T) {
 	need.Soak(t)
-	if connectors[*connector] == "" || *spokes < 1 {
-		t.Fatal("-connector must be listed, one-hop or routed, and -spokes at least 1")
+	if connectors[*connector] == "" || *spokes < 1 || *rate < 1 {
+		t.Fatal("-connector must be listed, one-hop or routed, and -spokes and -rate at least 1")
 	}
 	p := plan{shops: *spokes, connector: *connector, kind: broker.Hopwire}
 	p.hub.Bench = true
@@ -70,8 +71,10 @@ func TestMeasureShops(t *testing.T) {
 	m.measureRestarts()
 }
 
-// loadPeriod is the period of a load of 750 deliveries a second, whatever the number of shops.
-func (c *chain) loadPeriod() time.Duration { return 4 * time.Millisecond * time.Duration(len(c.shops)) }
+// loadPeriod is the period in which three deliveries for each shop make the load of -rate.
+func (c *chain) loadPeriod() time.Duration {
+	return 3 * time.Second * time.Duration(len(c.shops)) / time.Duration(*rate)
+}
 
 // stay keeps a tenth of the usual load running until the test is interrupted.
 func (c *chain) stay() {
@@ -96,11 +99,14 @@ func (m *meter) phase(name string, work func() string) {
 		before.cpu = 0
 	}
 	cpu, took := after.cpu-before.cpu, after.at.Sub(before.at)
-	fmt.Printf("%-10s %5.1f s  CPU %7.3f s %5.1f %%  RSS %4d MB  files %4d  log lines %5d  %s\n", name,
-		took.Seconds(), cpu.Seconds(), 100*cpu.Seconds()/max(took.Seconds(), 0.1), after.rssBytes/1e6,
-		after.files, m.logLines()-logged, result)
+	fmt.Printf("%-10s %5.1f s  CPU %7.3f s %5.1f %%  RSS %4d MB  files %4d  log lines %5d  %s\n",
+		name, took.Seconds(), cpu.Seconds(), 100*cpu.Seconds()/max(took.Seconds(), 0.1),
+		after.rssBytes/1e6, after.files, m.logLines()-logged, result)
 	if *profiles != "" {
 		saveProfile(m.t, m.hub, *profiles, name)
+		if name == "load" {
+			fmt.Printf("%.0f %% of that CPU time on the loop\n", 100*loopShare(m.t, *profiles, name))
+		}
 	}
 }
 
@@ -133,7 +139,10 @@ func (m *meter) measureQuiet() {
 // measureRestarts restarts the hub under load.
 func (m *meter) measureRestarts() {
 	stop := m.startLoad(m.loadPeriod())
-	m.phase("load", func() string { <-time.After(8 * time.Second); return "750 deliveries a second" })
+	m.phase("load", func() string {
+		<-time.After(8 * time.Second)
+		return fmt.Sprint(*rate, " deliveries a second")
+	})
 	restart := func(end func()) string {
 		var stopping time.Duration
 		r := m.restart(func() {

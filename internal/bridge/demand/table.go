@@ -29,6 +29,9 @@ type Config struct {
 	ParseSelector func(text string) (selectorset.Selector, error)
 	// Seniority returns ConsumerOptions.Since for a consumer, given the value that it advertised.
 	Seniority func(c *message.ConsumerInfo, d message.Destination, advertised int64) int64
+	// OnDestination, if set, is called when the table gets its first demand for a destination, and
+	// when it loses the last.
+	OnDestination func(d message.Destination, has bool)
 }
 
 // Table holds the remote consumers of one link and groups them into demands. A change examines only
@@ -410,6 +413,9 @@ func (t *Table[E]) Insert(d Demand) E {
 	*e.base() = d
 	t.all = append(t.all, e)
 	t.byDestination[d.Dest] = append(t.byDestination[d.Dest], e)
+	if len(t.byDestination[d.Dest]) == 1 && t.OnDestination != nil {
+		t.OnDestination(d.Dest, true)
+	}
 	t.markOverlaps(e)
 	return e
 }
@@ -458,7 +464,9 @@ func (t *Table[E]) Drop(e E) {
 	}
 	t.byDestination[d.Dest] = without(t.byDestination[d.Dest], e)
 	if len(t.byDestination[d.Dest]) == 0 {
-		delete(t.byDestination, d.Dest)
+		if delete(t.byDestination, d.Dest); t.OnDestination != nil {
+			t.OnDestination(d.Dest, false)
+		}
 	}
 	t.unmarkOverlaps(e)
 }

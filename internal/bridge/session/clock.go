@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	clockEvery = 10 * time.Second // how often a Hopwire peer is asked for its time
-	minSkewMs  = 1000             // a smaller skew counts as none
+	clockEvery    = 10 * time.Second // how often a Hopwire peer is asked for its time
+	hubClockEvery = time.Minute
+	minSkewMs     = 1000 // a smaller skew counts as none
 )
 
 // peerClock estimates the skew of the peer's clock. The peer reads its clock between our request
@@ -75,6 +76,9 @@ func SkewText(aheadMs int64) string {
 func (c *peerClock) request(s *Session, now time.Duration) {
 	if s.hello.hasClock() && !c.outstanding && now >= c.next {
 		c.outstanding, c.asked, c.next = true, now, now+clockEvery
+		if s.group.isHub() && !s.table.Routed { // routes need a fresh round-trip time
+			c.next = now + hubClockEvery
+		}
 		s.send(&message.ControlCommand{Command: network.TimeRequest})
 	}
 }

@@ -53,7 +53,10 @@ func DurableName(broker string, topic message.Destination) string {
 // bridge left or adopted.
 func (s *Session) restoreDurables() {
 	clientID, local := s.LocalClientID(), s.group.local
-	for _, p := range local.NetworkDurables() {
+	related := func(k *network.DurableKey, t *network.DurableMetadata) bool {
+		return k.ClientID == clientID || t.Heir == clientID || t.PeerName == s.peer.Name
+	}
+	for _, p := range local.NetworkDurablesWith(related) {
 		own := p.ClientID == clientID && p.Name == DurableName(s.self.Name, p.Topic)
 		if !p.Linked && p.PeerName == s.peer.Name && (own || s.group.orphans.Reason(&p) != "") {
 			p.Peer = s.peer.ID // an ActiveMQ broker has a new id after each start
@@ -285,8 +288,12 @@ func (s *Session) keepUntilEmpty(d *demandSub) bool {
 // overlapping topic. Only one of the two stores each message, whichever of them the subscriber is
 // behind.
 func (s *Session) hasSibling(p network.NetworkDurable) bool {
-	return slices.ContainsFunc(s.group.local.NetworkDurables(), func(x network.NetworkDurable) bool {
-		return x.Peer == p.Peer && x.ClientID != p.ClientID && policy.Overlap(x.Topic, p.Topic)
+	others := s.group.local.NetworkDurablesWith(
+		func(k *network.DurableKey, t *network.DurableMetadata) bool {
+			return t.Peer == p.Peer && k.ClientID != p.ClientID
+		})
+	return slices.ContainsFunc(others, func(x network.NetworkDurable) bool {
+		return policy.Overlap(x.Topic, p.Topic)
 	})
 }
 

@@ -108,9 +108,7 @@ func (d *demandSub) askToSkip() {
 // another connector to the same peer knows.
 func (d *demandSub) mayCarryForOthers() bool {
 	s := d.session
-	if slices.ContainsFunc(s.group.sessions, func(x *Session) bool {
-		return x != s && x.peer.ID == s.peer.ID
-	}) {
+	if s.group.FindTo(s.peer.ID, func(x *Session) bool { return x != s }) != nil {
 		return true
 	}
 	p, _ := s.group.local.NetworkDurable(d.stored.key)

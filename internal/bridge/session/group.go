@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,7 +41,9 @@ type Group struct {
 	onSurvey      network.SurveyReceiver
 
 	sessions     []*Session // those that are set up and have not ended, oldest first
-	sessionCount int        // how many were ever named
+	byPeer       sessionIndex[message.BrokerID]
+	byDemand     sessionIndex[message.Destination] // by the destinations of their demands
+	sessionCount int                               // how many were ever named
 	routes       map[routeKey]*route
 	routeUpdates routeUpdates
 	toReconsider []message.Destination // see reconsider
@@ -51,6 +54,7 @@ type Group struct {
 func NewGroup(c GroupConfig) *Group {
 	return &Group{local: c.Local, env: c.Env, outages: c.Outages, orphans: c.Orphans,
 		observe: c.Observe, parseSelector: c.ParseSelector, guarded: c.Guarded, onSurvey: c.OnSurvey,
+		byPeer: sessionIndex[message.BrokerID]{}, byDemand: sessionIndex[message.Destination]{},
 		routes:       map[routeKey]*route{},
 		routeUpdates: routeUpdates{later: map[message.Destination]bool{}}}
 }
@@ -67,11 +71,67 @@ func (g *Group) Find(match func(*Session) bool) *Session {
 // RouteCount returns the number of routes, including those in hold-down.
 func (g *Group) RouteCount() int { return len(g.routes) }
 
+// isHub reports whether there are so many sessions that their periodic work adds up.
+func (g *Group) isHub() bool { return len(g.sessions) > network.HubLinks }
+
+// FindTo is Find among the sessions with one peer.
+func (g *Group) FindTo(peer message.BrokerID, match func(*Session) bool) *Session {
+	if i := slices.IndexFunc(g.byPeer[peer], match); i >= 0 {
+		return g.byPeer[peer][i]
+	}
+	return nil
+}
+
+// sessionIndex has lists of live sessions, oldest first. A change makes a new list, because callers
+// may be iterating over the old one.
+type sessionIndex[K comparable] map[K][]*Session
+
+func (x sessionIndex[K]) set(key K, s *Session, present bool) {
+	list := x[key]
+	i, found := slices.BinarySearchFunc(list, s.number, func(s *Session, number int) int {
+		return cmp.Compare(s.number, number)
+	})
+	switch {
+	case found == present:
+	case present && i == len(list):
+		x[key] = append(list, s) // beyond the end of the old list
+	case present:
+		x[key] = slices.Insert(slices.Clip(list), i, s)
+	case len(list) == 1:
+		delete(x, key)
+	default:
+		x[key] = slices.Concat(list[:i], list[i+1:])
+	}
+}
+
+// index enters a session in the indexes, or takes it out.
+func (g *Group) index(s *Session, live bool) {
+	s.indexed = live
+	g.byPeer.set(s.peer.ID, s, live)
+	for _, d := range s.table.All() {
+		g.byDemand.set(d.Dest, s, live)
+	}
+	g.updateParallel(s.peer.ID)
+}
+
+// onDestination keeps byDemand up to date; see demand.Config.
+func (s *Session) onDestination(d message.Destination, has bool) {
+	if s.indexed {
+		s.group.byDemand.set(d, s, has)
+	}
+}
+
+func (g *Group) join(s *Session) {
+	s.number = g.sessionCount
+	g.sessions = append(g.sessions, s)
+	g.index(s, true)
+}
+
 func (g *Group) leave(s *Session) {
 	if i := slices.Index(g.sessions, s); i >= 0 {
 		// A new slice, because callers may be iterating over the old one.
 		g.sessions = append(g.sessions[:i:i], g.sessions[i+1:]...)
-		g.updateParallel(s.peer.ID)
+		g.index(s, false)
 		g.orphans.LinkEnded()
 	}
 }
@@ -87,10 +147,8 @@ func (g *Group) newConnectionPrefix(remote string) string {
 // connectionsAt lists this broker's connections on a peer, or nil if they do not fit in a query.
 func (g *Group) connectionsAt(peer message.BrokerID) []message.ConnectionID {
 	var out []message.ConnectionID
-	for _, s := range g.sessions {
-		if s.peer.ID == peer {
-			out = append(out, s.remoteConn)
-		}
+	for _, s := range g.byPeer[peer] {
+		out = append(out, s.remoteConn)
 	}
 	if !network.LinksFit(out) {
 		return nil
@@ -101,8 +159,8 @@ func (g *Group) connectionsAt(peer message.BrokerID) []message.ConnectionID {
 // EndOthers ends the duplex sessions with a peer whose connection is not among links, because the
 // peer has abandoned them. It returns how many it left open because they belong to another user.
 func (g *Group) EndOthers(from network.Asker, links []message.ConnectionID) (left int) {
-	for _, s := range slices.Clone(g.sessions) {
-		if s.peer.ID != from.Peer || s.peerConn == "" || slices.Contains(links, s.peerConn) {
+	for _, s := range g.byPeer[from.Peer] {
+		if s.peerConn == "" || slices.Contains(links, s.peerConn) {
 			continue
 		}
 		if !from.MayEnd(s.User()) {

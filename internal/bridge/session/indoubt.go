@@ -74,10 +74,8 @@ const SeveralRuns = -1
 
 // soleRun returns the peer's run id, or SeveralRuns while another run may hold unsettled messages.
 func (s *Session) soleRun() int64 {
-	otherRun := func(x *Session) bool {
-		return x.hello.HopwireRun != s.hello.HopwireRun && x.peer.ID == s.peer.ID
-	}
-	if s.group.outages.Restarted(s) || slices.ContainsFunc(s.group.sessions, otherRun) {
+	otherRun := func(x *Session) bool { return x.hello.HopwireRun != s.hello.HopwireRun }
+	if s.group.outages.Restarted(s) || s.group.FindTo(s.peer.ID, otherRun) != nil {
 		return SeveralRuns
 	}
 	return s.hello.HopwireRun
@@ -90,8 +88,8 @@ const siblingRetry = 100 * time.Millisecond
 // the same messages could arrive after their resend, and the peer would then discard the resent
 // messages as abandoned.
 func (s *Session) siblingIsQuerying() bool {
-	return slices.ContainsFunc(s.group.sessions, func(x *Session) bool {
-		return x != s && x.peer.ID == s.peer.ID && x.phase == Resolving && x.resolution.asked > 0
+	return slices.ContainsFunc(s.group.byPeer[s.peer.ID], func(x *Session) bool {
+		return x != s && x.phase == Resolving && x.resolution.asked > 0
 	})
 }
 

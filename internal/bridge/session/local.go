@@ -69,6 +69,9 @@ type Durables interface {
 	// NetworkDurables returns those of all bridges, oldest first. NetworkDurable looks one up.
 	NetworkDurables() []network.NetworkDurable
 	NetworkDurable(k network.DurableKey) (network.NetworkDurable, bool)
+	// NetworkDurablesWith and HasNetworkDurables save copying all of them.
+	NetworkDurablesWith(match network.DurableMatcher) []network.NetworkDurable
+	HasNetworkDurables() bool
 	// SetDurableMetadata stores the metadata of a network durable. A changed path is advertised to
 	// Hopwire peers.
 	SetDurableMetadata(k network.DurableKey, t network.DurableMetadata)

@@ -99,8 +99,7 @@ func (g *Group) routeTo(d *demandSub) *route {
 	}
 	r = &route{group: g, key: key, limit: anyRank}
 	g.routes[key] = r
-	toOrigin := func(s *Session) bool { return s.peer.ID == d.Origin }
-	if d.Far() && slices.ContainsFunc(g.sessions, toOrigin) {
+	if d.Far() && len(g.byPeer[d.Origin]) > 0 {
 		r.limit = rank{1, d.Origin} // the neighbour's own advisory is probably about to arrive
 		r.review()
 	}

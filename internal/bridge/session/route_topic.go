@@ -34,8 +34,8 @@ func (d *demandSub) isTarget(m *message.Message, topic message.Destination) bool
 // feedsDirectly reports whether a neighbour receives a topic's messages over a direct link, through
 // demand that is not ranked against routes: a static list, another pattern, or a link with a TTL.
 func (g *Group) feedsDirectly(peer message.BrokerID, topic message.Destination) bool {
-	for _, s := range g.sessions {
-		if s.peer.ID != peer || s.table.Rules.Refuses(topic) != "" {
+	for _, s := range g.byPeer[peer] {
+		if s.table.Rules.Refuses(topic) != "" {
 			continue
 		}
 		for x := range s.table.Overlapping(topic) {
@@ -49,8 +49,8 @@ func (g *Group) feedsDirectly(peer message.BrokerID, topic message.Destination) 
 
 // updateParallel gives each routed session with a peer the list of all such sessions.
 func (g *Group) updateParallel(peer message.BrokerID) {
-	links := slices.DeleteFunc(slices.Clone(g.sessions), func(s *Session) bool {
-		return s.peer.ID != peer || !s.table.Routed
+	links := slices.DeleteFunc(slices.Clone(g.byPeer[peer]), func(s *Session) bool {
+		return !s.table.Routed
 	})
 	for _, s := range links {
 		s.parallel = links

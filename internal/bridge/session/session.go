@@ -64,6 +64,8 @@ type Session struct {
 
 	// Life cycle.
 	phase          Phase
+	number         int        // its place among the sessions of the group
+	indexed        bool       // it is in the indexes of the group
 	deadline       loop.Timer // limits the duration of the phase
 	ticker         loop.Timer // nil until the session is set up
 	stopping       bool
@@ -132,7 +134,7 @@ func New(g *Group, c Config) *Session {
 	c.Link.OnRoom(s.resumeAll)
 	s.table = demand.NewTable(demand.Config{Options: o, Self: s.self.ID,
 		Routed:        o.Routes() && c.Hello.HopwireLevel > 0,
-		ParseSelector: g.parseSelector, Seniority: g.local.Seniority,
+		ParseSelector: g.parseSelector, Seniority: g.local.Seniority, OnDestination: s.onDestination,
 	}, func() *demandSub { return &demandSub{session: s} })
 	return s
 }
@@ -361,8 +363,7 @@ func (s *Session) setUp() {
 	}
 	s.table.AddStatic()
 	s.openChannel()
-	s.group.sessions = append(s.group.sessions, s)
-	s.group.updateParallel(s.peer.ID)
+	s.group.join(s)
 	s.restoreDurables()
 	s.sendSubscribers()
 	s.group.local.Advise(network.Event{Peer: s.peer, Link: s.localConn, Started: true,
@@ -370,7 +371,7 @@ func (s *Session) setUp() {
 		Duplex:          s.accepted || s.opts.Duplex,
 		RemoteIP:        s.hello.Remote,
 		Temps:           s.bridgesTemps()})
-	s.ticker = s.group.env.After(tick, s.onTick)
+	s.scheduleTick()
 	s.enter(Resolving)
 	s.resolve()
 }
@@ -401,8 +402,8 @@ func (s *Session) run() {
 // connector to this broker. Nothing is lost or duplicated, but it is rarely intended: messages are
 // divided between two bridges with different settings.
 func (s *Session) warnOfMirror() {
-	for _, x := range s.group.sessions {
-		if x.peer.ID != s.peer.ID || x.accepted == s.accepted {
+	for _, x := range s.group.byPeer[s.peer.ID] {
+		if x.accepted == s.accepted {
 			continue
 		}
 		ours, theirs := s.opts.Name, x.opts.Name
@@ -447,8 +448,18 @@ func (s *Session) send(c message.Command) int32 {
 	return s.lastID
 }
 
+// scheduleTick sets the timer for onTick. The sessions of a hub tick together, or it would wake up
+// for each of them.
+func (s *Session) scheduleTick() {
+	g, wait := s.group, tick
+	if g.isHub() {
+		wait += tick/2 - (g.env.Mono()+tick/2)%tick
+	}
+	s.ticker = g.env.After(wait, s.onTick)
+}
+
 func (s *Session) onTick() {
-	s.ticker = s.group.env.After(tick, s.onTick)
+	s.scheduleTick()
 	s.advisories.ackIfIdle(s)
 	s.ping.send(s)
 	s.removeEmptyDurables()

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
 	"hopwire/internal/bridge/demand"
@@ -11,7 +13,7 @@ import (
 // any session, with at least the given priority, or with a higher one if above is set.
 func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
 	if !d.session.opts.SuppressesDuplicates(d.Dest) && !g.local.BestRouteOnly(d.Dest) ||
-		len(d.Members) == 0 || d.neverSuppressed() {
+		len(d.Members) == 0 || d.neverSuppressed() || d.Dest.IsAdvisory() {
 		return false
 	}
 	if above {
@@ -26,7 +28,7 @@ func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
 }
 
 func (g *Group) served(d *demandSub, origins []message.ConsumerID, priority int8) bool {
-	for _, s := range g.sessions {
+	for _, s := range g.byDemand[d.Dest] {
 		for _, x := range s.table.OfDestination(d.Dest) {
 			if x == d || x.State != demand.Active || x.priority < priority || !x.mayReplace(d) {
 				continue
@@ -53,7 +55,10 @@ func (d *demandSub) mayReplace(x *demandSub) bool {
 // A longer path suppresses none: two brokers that each preferred the other to their own path would
 // oscillate for ever.
 func (g *Group) suppressDuplicates(d *demandSub) {
-	for _, s := range g.sessions {
+	if d.Dest.IsAdvisory() {
+		return // no two links share an advisory consumer
+	}
+	for _, s := range g.byDemand[d.Dest] {
 		for _, x := range slices.Clone(s.table.OfDestination(d.Dest)) {
 			shorter := d.Dest.IsQueue() && len(d.path) < len(x.path)
 			preferred := x.priority < d.priority && len(d.path) <= len(x.path)
@@ -67,18 +72,36 @@ func (g *Group) suppressDuplicates(d *demandSub) {
 // reconsider soon retries the suppressed subscriptions for a destination, because the subscription
 // that suppressed them may have closed.
 func (g *Group) reconsider(dest message.Destination) {
+	if dest.IsAdvisory() {
+		return
+	}
 	if g.toReconsider = append(g.toReconsider, dest); len(g.toReconsider) > 1 {
 		return
 	}
 	g.env.Soon(func() {
-		again := slices.Compact(g.toReconsider)
+		again := g.toReconsider
 		g.toReconsider = nil
-		for _, s := range slices.Clone(g.sessions) {
-			for _, dest := range again {
-				for _, d := range slices.Clone(s.table.OfDestination(dest)) {
-					s.open(d)
-				}
+		g.reopen(again)
+	})
+}
+
+// reopen opens the waiting subscriptions for some destinations, session by session.
+func (g *Group) reopen(dests []message.Destination) {
+	of, seen := map[*Session][]message.Destination{}, map[message.Destination]bool{}
+	for _, dest := range dests {
+		if !seen[dest] {
+			seen[dest] = true
+			for _, s := range g.byDemand[dest] {
+				of[s] = append(of[s], dest)
 			}
 		}
-	})
+	}
+	byAge := func(a, b *Session) int { return cmp.Compare(a.number, b.number) }
+	for _, s := range slices.SortedFunc(maps.Keys(of), byAge) {
+		for _, dest := range of[s] {
+			for _, d := range slices.Clone(s.table.OfDestination(dest)) {
+				s.open(d)
+			}
+		}
+	}
 }

@@ -41,8 +41,8 @@ func (s *Session) advisorySubject(m *message.Message) message.Command {
 func (s *Session) filterFedQueues(m *message.Message) {
 	var left []network.FedQueue
 	for _, f := range network.FedQueues(m) {
-		for _, link := range s.group.sessions {
-			if link.peer.ID != s.peer.ID || s.hello.HopwireLevel == 0 {
+		for _, link := range s.group.byPeer[s.peer.ID] {
+			if s.hello.HopwireLevel == 0 {
 				continue
 			}
 			if r := link.reach(f, m); r != network.Nowhere {

@@ -36,12 +36,15 @@ func (p *Publisher) listenToLifecycle() {
 
 	p.consumers.Events.AdvisorySubscribed.Add(p.subs.add)
 	p.consumers.Events.Opened.Add(func(c *consumer.Consumer) {
+		p.demand.addConsumer(c)
 		p.ConsumerOpened(c.Info(), consumerExtras(c, c.Demand())...)
 		p.replayToConsumer(c)
 	})
 	p.consumers.Events.Closed.Add(func(c *consumer.Consumer) {
 		p.subs.remove(c)
-		p.ConsumerClosed(c.Info(), consumerExtras(c, network.RemoteDemand{Since: c.Demand().Since})...)
+		p.demand.removeConsumer(c)
+		p.publishConsumer(audience{}, c.Info(), true,
+			consumerExtras(c, network.RemoteDemand{Since: c.Demand().Since}))
 	})
 	p.consumers.Events.DemandChanged.Add(func(c *consumer.Consumer) {
 		p.DemandChanged(c.Info(), c.Demand())
@@ -88,18 +91,20 @@ func (p *Publisher) emitProducer(emit emitter, x *ingress.Producer, data message
 	}
 }
 
-// ConsumerOpened advertises a consumer or a bridge's subscription.
+// ConsumerOpened advertises a consumer.
 func (p *Publisher) ConsumerOpened(info *message.ConsumerInfo, props ...message.Property) {
 	p.dests.NoteAdvertised(info.Destination)
-	if p.active() {
-		p.emitConsumer(p.Publish, info, false, props)
-	}
+	p.publishConsumer(audience{}, info, false, props)
 }
 
-// ConsumerClosed advertises the end of a consumer or a bridge's subscription.
-func (p *Publisher) ConsumerClosed(info *message.ConsumerInfo, props ...message.Property) {
+// publishConsumer advertises the start or end of a consumer or a bridge's subscription.
+func (p *Publisher) publishConsumer(to audience, info *message.ConsumerInfo, closed bool,
+	props []message.Property) {
 	if p.active() {
-		p.emitConsumer(p.Publish, info, true, props)
+		p.emitConsumer(func(name string, data message.Command, props ...message.Property) {
+			p.publishTo(to, name, data, props)
+			p.forwardToComposite(name, data, props)
+		}, info, closed, props)
 	}
 }
 
@@ -109,14 +114,6 @@ func (p *Publisher) emitConsumer(emit emitter, info *message.ConsumerInfo, close
 		p.emitVirtualConsumers(emit, info, closed)
 		emit(consumerTopic(info.Destination), consumerData(info, closed),
 			append(p.consumerProperties(info), props...)...)
-	}
-}
-
-// DemandChanged advertises a consumer or subscription again, to Hopwire peers only.
-func (p *Publisher) DemandChanged(info *message.ConsumerInfo, demand network.RemoteDemand) {
-	if !info.Destination.IsAdvisory() && p.active() {
-		p.publishTo(true, consumerTopic(info.Destination), info,
-			append(p.consumerProperties(info), demand.Properties()...))
 	}
 }
 

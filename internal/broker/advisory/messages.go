@@ -72,7 +72,7 @@ func (p *Publisher) publishAbout(name string, t dest.Target, props []message.Pro
 		return
 	}
 	topic := dest.AdvisoryTopic(name)
-	if len(p.Consumers(topic)) == 0 && len(p.subs.bridgesOf(topic)) == 0 &&
+	if len(p.Consumers(topic)) == 0 && len(p.subs.bridgesOf(topic, audience{})) == 0 &&
 		!p.dests.Virtual().ForwardsAdvisory(topic) {
 		return
 	}

@@ -43,14 +43,6 @@ type Deps struct {
 	Ingress   *ingress.Ingress
 }
 
-// Bridges gives access to the subscriptions of the broker's bridges. Package peering implements it.
-type Bridges interface {
-	// Subscriptions returns all of them in creation order.
-	Subscriptions() []*network.Subscription
-	// FindSubscription returns one of them, or nil.
-	FindSubscription(id message.ConsumerID) *network.Subscription
-}
-
 // Publisher is the advisory publisher of one broker.
 type Publisher struct {
 	rt        *core.Runtime
@@ -60,21 +52,19 @@ type Publisher struct {
 	peers     *peers.Directory
 	consumers *consumer.Manager
 	ingress   *ingress.Ingress
-	bridges   Bridges
 	subs      subscribers
+	demand    demand
 }
 
 // New creates a publisher. It does nothing until Listen is called.
 func New(d Deps, c Config) *Publisher {
 	return &Publisher{rt: d.Runtime, cfg: c, dests: d.Dests, conns: d.Conns, peers: d.Peers,
-		consumers: d.Consumers, ingress: d.Ingress,
-		subs: subscribers{exact: map[string][]*consumer.Consumer{}}}
+		consumers: d.Consumers, ingress: d.Ingress, subs: newSubscribers(), demand: newDemand()}
 }
 
 // Listen registers the publisher's listeners. Call it after the listeners that attach subscribers
 // to new destinations, so that advisories show the result.
-func (p *Publisher) Listen(b Bridges) {
-	p.bridges = b
+func (p *Publisher) Listen() {
 	p.listenToLifecycle()
 	p.listenToMessages()
 }
@@ -94,20 +84,26 @@ type emitter = func(name string, data message.Command, props ...message.Property
 // Publish publishes an advisory on "ActiveMQ.Advisory." + name.
 func (p *Publisher) Publish(name string, data message.Command, props ...message.Property) {
 	if p.active() {
-		p.publishTo(false, name, data, props)
+		p.publishTo(audience{}, name, data, props)
 		p.forwardToComposite(name, data, props)
 	}
 }
 
-// publishTo publishes to all subscribers, or only to Hopwire peers.
-func (p *Publisher) publishTo(hopwireOnly bool, name string, data message.Command,
+// audience narrows the subscribers that get an advisory. The zero value is all of them.
+type audience struct {
+	hopwireOnly bool // only Hopwire peers
+	notOneHop   bool // no peer whose consumerTTL is 1; see isHub
+}
+
+func (a audience) excludes(c *consumer.Consumer) bool {
+	return a.hopwireOnly && !c.Conn().IsHopwire() || a.notOneHop && c.Conn().Peer.OneHop
+}
+
+func (p *Publisher) publishTo(to audience, name string, data message.Command,
 	props []message.Property) {
 	topic := dest.AdvisoryTopic(name)
-	consumers, bridges := p.Consumers(topic), p.subs.bridgesOf(topic)
-	if hopwireOnly {
-		consumers = slices.DeleteFunc(slices.Clone(consumers), func(c *consumer.Consumer) bool {
-			return !c.Conn().IsHopwire()
-		})
+	consumers, bridges := p.subs.consumersOf(topic, to), p.subs.bridgesOf(topic, to)
+	if to.hopwireOnly {
 		bridges = slices.DeleteFunc(bridges, func(b Bridge) bool { return !b.Subscription().Hopwire })
 	}
 	if len(consumers)+len(bridges) > 0 {
@@ -117,7 +113,7 @@ func (p *Publisher) publishTo(hopwireOnly bool, name string, data message.Comman
 
 // PublishMessage delivers a finished message to the subscribers of its advisory topic.
 func (p *Publisher) PublishMessage(m *message.Message) {
-	p.deliver(p.Consumers(m.Destination), p.subs.bridgesOf(m.Destination), m)
+	p.deliver(p.Consumers(m.Destination), p.subs.bridgesOf(m.Destination, audience{}), m)
 }
 
 func (p *Publisher) deliver(consumers []*consumer.Consumer, bridges []Bridge, m *message.Message) {

@@ -2,6 +2,7 @@ package advisory
 
 import (
 	"slices"
+	"strings"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/consumer"
@@ -24,9 +25,10 @@ func (p *Publisher) replayToConsumer(c *consumer.Consumer) {
 			p.toConsumer(c, m)
 		}
 	}
-	p.emitExisting(emit)
-	if c.Conn().IsHopwire() {
-		p.emitOffline(emit)
+	hopwire := c.Conn().IsHopwire()
+	p.replay(emit, reader{topics: c.Members(), peer: c.Conn().Peer.ID, hopwire: hopwire,
+		oneHop: c.Conn().Peer.OneHop})
+	if hopwire {
 		for _, m := range p.endOfReplay(c.Members()) {
 			p.toConsumer(c, m)
 		}
@@ -44,12 +46,85 @@ func (p *Publisher) ReplayToBridge(b Bridge, topics []message.Destination) []*me
 			p.toBridge(b, p.newMessage(topic, data, props))
 		}
 	}
-	p.emitExisting(emit)
-	if !b.Subscription().Hopwire {
+	s := b.Subscription()
+	p.replay(emit, reader{topics: topics, peer: s.Peer, hopwire: s.Hopwire, static: s.Static,
+		oneHop: s.OneHop})
+	if !s.Hopwire {
 		return nil
 	}
-	p.emitOffline(emit)
 	return p.endOfReplay(topics)
+}
+
+// reader describes a new subscriber of advisory topics.
+type reader struct {
+	topics  []message.Destination
+	peer    message.BrokerID // "" for a client
+	hopwire bool             // the peer is a Hopwire broker
+	static  bool             // the subscription comes from a connector's static list
+	oneHop  bool             // see network.Subscription.OneHop
+}
+
+// isProbe reports whether a subscription only tests if advisories work. A Hopwire peer does that by
+// looking for its own connection, and has no use for the others.
+func isProbe(topics []message.Destination, byHopwirePeer bool) bool {
+	return byHopwirePeer && len(topics) == 1 && topics[0].Name == message.AdvisoryPrefix+"Connection"
+}
+
+// aboutDemand reports whether all topics are about consumers or temporary destinations, as those of
+// bridges and of JMS connections are.
+func aboutDemand(topics []message.Destination) bool {
+	return !slices.ContainsFunc(topics, func(d message.Destination) bool {
+		return !strings.HasPrefix(d.Name, network.ConsumerAdvisory) && !isAboutTemps(d)
+	})
+}
+
+func isAboutTemps(topic message.Destination) bool {
+	return topic.Name == network.TempQueueAdvisory || topic.Name == network.TempTopicAdvisory
+}
+
+// replay emits at least those advisories about what exists that a reader hears.
+func (p *Publisher) replay(emit emitter, r reader) {
+	switch {
+	case isProbe(r.topics, r.hopwire && !r.static):
+		for _, c := range p.conns.All() {
+			if c.Peer.ID == r.peer {
+				emit("Connection", c.Info)
+			}
+		}
+		return
+	case aboutDemand(r.topics):
+		p.emitDemand(emit, r)
+	default:
+		p.emitExisting(emit)
+	}
+	if r.hopwire && slices.ContainsFunc(r.topics, mayHearDurables) {
+		p.emitOffline(emit, !r.oneHop || !p.isHub())
+	}
+}
+
+func mayHearDurables(topic message.Destination) bool {
+	return !isAboutTemps(topic) && !strings.HasPrefix(topic.Name, network.ConsumerAdvisory+"Queue.")
+}
+
+// emitDemand is emitExisting for topics that are aboutDemand.
+func (p *Publisher) emitDemand(emit emitter, r reader) {
+	if slices.ContainsFunc(r.topics, isAboutTemps) {
+		for _, d := range p.dests.Temps() {
+			p.emitDestination(emit, d, message.AddDestination)
+		}
+	}
+	for _, a := range p.demand.consumersOf(r.topics) {
+		c := a.consumer
+		p.emitConsumer(emit, c.Info(), false, consumerExtras(c, c.Demand()))
+	}
+	if r.oneHop && p.isHub() {
+		return
+	}
+	for _, a := range overlapping(&p.demand.subs, r.topics) {
+		if !r.oneHop || !a.withheld {
+			p.emitConsumer(emit, a.sub.Info, false, a.sub.Properties())
+		}
+	}
 }
 
 // emitExisting advertises that the broker is a master, and then every connection, destination,
@@ -70,8 +145,8 @@ func (p *Publisher) emitExisting(emit emitter) {
 			p.emitConsumer(emit, x.Info(), false, consumerExtras(x, x.Demand()))
 		}
 	}
-	for _, s := range p.bridges.Subscriptions() {
-		p.emitConsumer(emit, s.Info, false, s.Properties())
+	for _, a := range overlapping(&p.demand.subs, []message.Destination{dest.AdvisoryTopic(">")}) {
+		p.emitConsumer(emit, a.sub.Info, false, a.sub.Properties())
 	}
 	for _, l := range p.peers.Links() {
 		emitLink(emit, l.Event)
@@ -79,10 +154,10 @@ func (p *Publisher) emitExisting(emit emitter) {
 }
 
 // emitOffline advertises the offline durable subscriptions, which are demand too. ActiveMQ does not
-// do this, so only Hopwire peers get them.
-func (p *Publisher) emitOffline(emit emitter) {
+// do this, so only Hopwire peers get them. ofBridges includes the network durables.
+func (p *Publisher) emitOffline(emit emitter, ofBridges bool) {
 	for _, s := range p.dests.Durables() {
-		if !s.InUse() {
+		if !s.InUse() && (ofBridges || s.Metadata.Peer == "") {
 			p.emitConsumer(emit, s.ConsumerInfo(), false, nil)
 		}
 	}

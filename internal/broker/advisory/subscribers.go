@@ -26,11 +26,20 @@ type subscribers struct {
 	exact     map[string][]*consumer.Consumer // by topic name
 	wildcards []consumer.Subscribed
 	hopwire   []*consumer.Consumer // the bridges of Hopwire peers among the above
-	bridges   []Bridge
+
+	// This broker's bridges. Those with network.Subscription.OneHop are indexed apart.
+	bridges, oneHop index[*listener]
+	byPeer          map[message.BrokerID][]*listener
+	added           uint64
+}
+
+func newSubscribers() subscribers {
+	return subscribers{exact: map[string][]*consumer.Consumer{},
+		byPeer: map[message.BrokerID][]*listener{}}
 }
 
 func (s *subscribers) empty() bool {
-	return len(s.exact)+len(s.wildcards)+len(s.hopwire)+len(s.bridges) == 0
+	return len(s.exact)+len(s.wildcards)+len(s.hopwire)+len(s.byPeer) == 0
 }
 
 func (s *subscribers) add(x consumer.Subscribed) {
@@ -61,23 +70,75 @@ func (s *subscribers) remove(c *consumer.Consumer) {
 	s.hopwire = lists.Without(s.hopwire, c)
 }
 
-func (s *subscribers) bridgesOf(topic message.Destination) (out []Bridge) {
-	for _, b := range s.bridges {
-		if b.Hears(topic) {
-			out = append(out, b)
+// listener is a subscribed Bridge.
+type listener struct {
+	Bridge
+	number uint64 // in subscription order
+}
+
+func (s *subscribers) bridgesOf(topic message.Destination, to audience) (out []Bridge) {
+	var found []*listener
+	search := func(x *index[*listener]) {
+		if found = x.collect(found, topic.Name); isReplyDemand(topic) {
+			found = x.collect(found, network.TempQueueAdvisory)
+		}
+	}
+	if search(&s.bridges); !to.notOneHop {
+		search(&s.oneHop)
+	}
+	for _, l := range inOrder(found, func(l *listener) uint64 { return l.number }) {
+		if l.Hears(topic) {
+			out = append(out, l.Bridge)
 		}
 	}
 	return out
 }
 
+// filing returns where a bridge is indexed, and under which topics.
+func (s *subscribers) filing(b Bridge) (*index[*listener], []message.Destination) {
+	sub := b.Subscription()
+	switch topics := sub.Info.Destination.Split(); {
+	case isProbe(topics, sub.Hopwire && !sub.Static):
+		return &s.bridges, nil
+	case sub.OneHop:
+		return &s.oneHop, topics
+	default:
+		return &s.bridges, topics
+	}
+}
+
 // AddBridge subscribes a bridge.
-func (p *Publisher) AddBridge(b Bridge) { p.subs.bridges = append(p.subs.bridges, b) }
+func (p *Publisher) AddBridge(b Bridge) {
+	s, peer := &p.subs, b.Subscription().Peer
+	s.added++
+	l := &listener{b, s.added}
+	s.byPeer[peer] = append(s.byPeer[peer], l)
+	x, topics := s.filing(b)
+	for _, topic := range topics {
+		x.add(topic.Name, l)
+	}
+}
 
-// RemoveBridge undoes AddBridge.
-func (p *Publisher) RemoveBridge(b Bridge) { lists.Remove(&p.subs.bridges, b) }
+// RemoveBridge undoes AddBridge. It does nothing if b is not subscribed.
+func (p *Publisher) RemoveBridge(b Bridge) {
+	s, peer := &p.subs, b.Subscription().Peer
+	i := slices.IndexFunc(s.byPeer[peer], func(l *listener) bool { return l.Bridge == b })
+	if i < 0 {
+		return
+	}
+	x, topics := s.filing(b)
+	for _, topic := range topics {
+		x.remove(topic.Name, s.byPeer[peer][i])
+	}
+	if s.byPeer[peer] = slices.Delete(s.byPeer[peer], i, i+1); len(s.byPeer[peer]) == 0 {
+		delete(s.byPeer, peer)
+	}
+}
 
-// Bridges returns the subscribed bridges.
-func (p *Publisher) Bridges() []Bridge { return p.subs.bridges }
+// AnyBridgeTo reports whether a subscribed bridge to a peer matches.
+func (p *Publisher) AnyBridgeTo(peer message.BrokerID, match func(Bridge) bool) bool {
+	return slices.ContainsFunc(p.subs.byPeer[peer], func(l *listener) bool { return match(l.Bridge) })
+}
 
 // Backlogged reports whether advisories wait to be sent to a Hopwire peer's bridge.
 func (p *Publisher) Backlogged(peer message.BrokerID) bool {
@@ -88,21 +149,36 @@ func (p *Publisher) Backlogged(peer message.BrokerID) bool {
 
 // Consumers returns the consumers that receive an advisory topic, each once.
 func (p *Publisher) Consumers(topic message.Destination) []*consumer.Consumer {
-	s := &p.subs
-	out := s.exact[topic.Name]
+	return p.subs.consumersOf(topic, audience{})
+}
+
+func (s *subscribers) consumersOf(topic message.Destination, to audience) []*consumer.Consumer {
+	out := slices.Clip(s.exact[topic.Name])
+	exact := len(out)
 	for _, w := range s.wildcards {
-		if policy.Matches(w.Topic, topic) && w.Consumer.Conn().Rights.Has(access.Read, topic) {
-			out = lists.AppendOnce(slices.Clip(out), w.Consumer)
+		if !to.excludes(w.Consumer) && policy.Matches(w.Topic, topic) &&
+			w.Consumer.Conn().Rights.Has(access.Read, topic) {
+			out = append(out, w.Consumer)
 		}
 	}
 	if isWildcardDemand(topic) || isReplyDemand(topic) {
 		for _, c := range s.hopwire {
-			if consumerHears(c, topic) {
-				out = lists.AppendOnce(slices.Clip(out), c)
+			if !to.excludes(c) && consumerHears(c, topic) {
+				out = append(out, c)
 			}
 		}
 	}
-	return out
+	if len(out) == exact && to == (audience{}) {
+		return out
+	}
+	var once []*consumer.Consumer
+	seen := map[*consumer.Consumer]bool{}
+	for _, c := range out {
+		if !to.excludes(c) && !seen[c] {
+			seen[c], once = true, append(once, c)
+		}
+	}
+	return once
 }
 
 func consumerHears(c *consumer.Consumer, topic message.Destination) bool {

@@ -47,7 +47,7 @@ func (p *Publisher) virtualConsumers(
 func (p *Publisher) emitVirtualConsumers(emit emitter, of *message.ConsumerInfo, closed bool) {
 	for name, info := range p.virtualConsumers(of) {
 		props := p.consumerCount(info.Destination)
-		if s := p.bridges.FindSubscription(of.ID); s != nil && s.Routed && !s.OwnVirtual {
+		if a := p.demand.bySub[of.ID]; a != nil && a.sub.Routed && !a.sub.OwnVirtual {
 			props = append(props, network.RemoteDemand{Routed: true, OwnVirtual: true}.Properties()...)
 		}
 		emit(name, consumerData(info, closed), props...)
@@ -67,7 +67,7 @@ func (p *Publisher) ChangeVirtual(rules policy.Virtual) {
 	p.dests.SetVirtual(rules)
 	after := p.allVirtualConsumers()
 	for _, v := range onlyIn(after, before) { // additions first, so that continuing demand has no gap
-		p.publishTo(v.offline, v.name, v.info, v.props)
+		p.publishTo(audience{hopwireOnly: v.offline}, v.name, v.info, v.props)
 	}
 	for _, v := range onlyIn(before, after) {
 		p.Publish(v.name, removeInfo(v.info.ID), v.props...)
@@ -96,7 +96,7 @@ func (p *Publisher) topicSubscribers() (all []topicSubscriber) {
 		}
 	}
 	p.emitExisting(collect)
-	p.emitOffline(collect)
+	p.emitOffline(collect, true)
 	return all
 }
 
@@ -121,7 +121,7 @@ func (p *Publisher) allVirtualConsumers() (all []virtualConsumer) {
 		}
 	}
 	p.emitExisting(collect(false))
-	p.emitOffline(collect(true))
+	p.emitOffline(collect(true), true)
 	return all
 }
 

@@ -106,6 +106,7 @@ type Conn struct {
 	// Finished is set during a clean stop. Commands that need a response are no longer executed.
 	Finished bool
 	Since    time.Duration // time of the login; monotonic
+	Number   uint64        // in login order
 
 	// Close releases everything that the connection holds and closes it. why is "" if the client
 	// asked for it.

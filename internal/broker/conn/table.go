@@ -8,6 +8,7 @@ import (
 
 // Table holds the connections that have logged in.
 type Table struct {
+	logins uint64
 	// Opened is notified after a login has been answered, Closed after a connection has released
 	// everything that it held.
 	Opened, Closed core.Listeners[*Conn]
@@ -24,7 +25,8 @@ func NewTable() *Table {
 
 // Add enters a connection whose ID and ClientID are set, and marks it as opened.
 func (t *Table) Add(c *Conn) {
-	c.Opened = true
+	t.logins++
+	c.Opened, c.Number = true, t.logins
 	t.byID[c.ID], t.byClientID[c.ClientID] = c, c
 	t.order = append(t.order, c)
 	c.AddSession(message.SessionID{Connection: c.ID, Value: DefaultSession})

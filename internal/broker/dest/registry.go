@@ -55,11 +55,12 @@ type Registry struct {
 	journal *journal.Journal
 	hooks   Hooks
 
-	byName map[message.Destination]*Destination
-	last   *Destination   // the latest result of Find; one message causes several lookups
-	order  []*Destination // by id, including the queues of durable subscriptions
-	topics []*Destination // those that are not temporary
-	dirty  []*Destination // queues that wait for a dispatch pass
+	byName    map[message.Destination]*Destination
+	last      *Destination   // the latest result of Find; one message causes several lookups
+	order     []*Destination // by id, including the queues of durable subscriptions
+	topics    []*Destination // those that are not temporary
+	temporary []*Destination
+	dirty     []*Destination // queues that wait for a dispatch pass
 	// firstSeq is the first sequence of a new queue. It is above the sequences of all removed queues,
 	// so that a stale reference cannot match an entry of a new queue with the same name.
 	firstSeq uint64
@@ -246,6 +247,9 @@ func (r *Registry) register(name message.Destination, id store.DestID) *Destinat
 	r.byName[name] = d
 	r.joinVirtual(d)
 	r.order = append(r.order, d)
+	if name.IsTemp() {
+		r.temporary = append(r.temporary, d)
+	}
 	if name.IsTopic() && recovery.Keeps(d.Policy.Recovery) {
 		d.recovery = recovery.New(d.Policy.Recovery)
 	}
@@ -265,6 +269,9 @@ func (r *Registry) newDestination(name message.Destination, id store.DestID,
 // All returns the destinations by id, including the queues of durable subscriptions. Clone the
 // slice before creating or removing any.
 func (r *Registry) All() []*Destination { return r.order }
+
+// Temps returns the temporary destinations among All.
+func (r *Registry) Temps() []*Destination { return r.temporary }
 
 // From returns the part of All whose ids are at least id. Work that is done in slices uses it to
 // resume.

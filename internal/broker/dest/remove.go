@@ -26,6 +26,8 @@ func (d *Destination) RemoveFor(force bool, reason message.Reason, why string) e
 		}
 		if d.Name.Kind == message.Topic {
 			lists.Remove(&r.topics, d)
+		} else if d.Name.IsTemp() {
+			lists.Remove(&r.temporary, d)
 		}
 	}
 	return err
@@ -46,6 +48,7 @@ func (r *Registry) RemoveAll(list []*Destination, reason message.Reason,
 	gone := func(d *Destination) bool { return d.Gone }
 	r.order = slices.DeleteFunc(r.order, gone)
 	r.topics = slices.DeleteFunc(r.topics, gone)
+	r.temporary = slices.DeleteFunc(r.temporary, gone)
 }
 
 // CheckUnheld returns an error if a prepared XA branch holds messages of the destination. Temporary

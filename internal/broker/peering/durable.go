@@ -30,13 +30,27 @@ func snapshot(s *dest.Durable) network.NetworkDurable {
 }
 
 // NetworkDurables implements bridge.Durables.
-func (p *Peering) NetworkDurables() (all []network.NetworkDurable) {
+func (p *Peering) NetworkDurables() []network.NetworkDurable {
+	return p.NetworkDurablesWith(func(*network.DurableKey, *network.DurableMetadata) bool {
+		return true
+	})
+}
+
+// NetworkDurablesWith implements bridge.Durables.
+func (p *Peering) NetworkDurablesWith(match network.DurableMatcher) (all []network.NetworkDurable) {
 	for _, s := range p.dests.Durables() {
-		if s.Key.IsProxy() {
+		if match(&s.Key, &s.Metadata) && s.Key.IsProxy() {
 			all = append(all, snapshot(s))
 		}
 	}
 	return all
+}
+
+// HasNetworkDurables implements bridge.Durables.
+func (p *Peering) HasNetworkDurables() bool {
+	return slices.ContainsFunc(p.dests.Durables(), func(s *dest.Durable) bool {
+		return s.Key.IsProxy()
+	})
 }
 
 // NetworkDurable implements bridge.Durables.

@@ -40,6 +40,7 @@ func (b *Inbound) Introduce(info *message.BrokerInfo) {
 	c.Peer = network.Peer{ID: info.ID, Name: info.Name, Hopwire: c.Remote.HopwireLevel > 0,
 		Forces: strings.Contains(info.NetworkProperties, "forceDurable")}
 	c.Peer.Prefetch, c.Peer.PerConsumer = parseWindows(info.NetworkProperties)
+	c.Peer.OneHop = c.Peer.Hopwire && parseOneHop(info.NetworkProperties)
 	c.Connector = parseConnectorName(info.NetworkProperties)
 	if info.Duplex {
 		b.duplex = info
@@ -59,6 +60,12 @@ func parseWindows(properties string) (prefetch int, perConsumer bool) {
 		}
 	}
 	return prefetch, perConsumer
+}
+
+// parseOneHop reports whether a Hopwire peer's networkProperties limit demand to its neighbours.
+func parseOneHop(properties string) bool {
+	lines := strings.Fields(properties)
+	return slices.Contains(lines, "consumerTTL=1") && !slices.Contains(lines, "hopwireRouted=true")
 }
 
 func parseConnectorName(properties string) string {

@@ -36,6 +36,9 @@ const (
 )
 
 type inDoubt struct {
+	// queues has, for each peer, the sorted ids of the queues that may have messages in doubt. Use
+	// doubtedQueues, which fills it at first.
+	queues   map[message.BrokerID][]store.DestID
 	pages    map[message.BrokerID]pageEnd // where each peer's listing continues
 	timeouts map[message.BrokerID]time.Duration
 	runs     map[message.BrokerID]int64
@@ -47,6 +50,39 @@ func newInDoubt(s Stored) inDoubt {
 	maps.Copy(x.timeouts, s.InDoubtTimeouts)
 	maps.Copy(x.runs, s.PeerRuns)
 	return x
+}
+
+func (p *Peering) doubtedQueues() map[message.BrokerID][]store.DestID {
+	if p.doubts.queues == nil {
+		p.doubts.queues = map[message.BrokerID][]store.DestID{}
+		for _, d := range p.dests.All() {
+			for peer := range d.Forwarding.BootMarks {
+				p.doubts.queues[peer] = append(p.doubts.queues[peer], d.ID)
+			}
+		}
+	}
+	return p.doubts.queues
+}
+
+// noteDoubt records that a queue has a message in doubt toward a peer.
+func (p *Peering) noteDoubt(peer message.BrokerID, id store.DestID) {
+	queues := p.doubtedQueues()
+	if i, found := slices.BinarySearch(queues[peer], id); !found {
+		queues[peer] = slices.Insert(queues[peer], i, id)
+	}
+}
+
+// forgetResolved removes the queues that have no more messages in doubt toward a peer.
+func (p *Peering) forgetResolved(peer message.BrokerID) {
+	queues := p.doubtedQueues()
+	queues[peer] = slices.DeleteFunc(queues[peer], func(id store.DestID) bool {
+		d := p.dests.ByID(id)
+		return d == nil || d.Queue == nil || d.Forwarding.BootMarks[peer] == nil &&
+			len(p.doubtsOf(d, peer, 0, math.MaxUint64, 1)) == 0
+	})
+	if len(queues[peer]) == 0 {
+		delete(queues, peer)
+	}
 }
 
 // recordExit stores that a bridge may take messages from a queue; see journal.Exit.
@@ -140,8 +176,11 @@ func (p *Peering) resumeAfter(peer message.BrokerID,
 func (p *Peering) InDoubt(peer message.BrokerID, after message.EntryRef, limit int,
 	done func([]network.InDoubtEntry)) {
 	id, start := p.resumeAfter(peer, after)
-	for _, d := range p.dests.From(id) {
-		if d.Queue == nil || d.Gone {
+	ids := p.doubtedQueues()[peer]
+	from, _ := slices.BinarySearch(ids, id)
+	for _, next := range ids[from:] {
+		d := p.dests.ByID(next)
+		if d == nil || d.Queue == nil || d.Gone {
 			continue
 		}
 		seq, f := uint64(0), &d.Forwarding
@@ -171,6 +210,7 @@ func (p *Peering) InDoubt(peer message.BrokerID, after message.EntryRef, limit i
 		delete(f.BootMarks, peer)
 	}
 	delete(p.doubts.pages, peer)
+	p.forgetResolved(peer)
 	done(nil)
 }
 
@@ -285,28 +325,37 @@ func (p *Peering) InDoubtTimeout(peer message.BrokerID) time.Duration {
 }
 
 // saveTimeout stores the longest in-doubt timeout of a peer's subscriptions, before the first mark
-// for that peer. It forgets peers that have no marks.
+// for that peer. It forgets the peers that have neither subscriptions nor marks.
 func (p *Peering) saveTimeout(s *network.Subscription) {
 	timeouts, longest := p.doubts.timeouts, s.InDoubtTimeout
-	for t := range p.subs.timeouts {
-		if t.peer == s.Peer {
-			longest = network.LongerTimeout(longest, t.timeout)
-		}
+	for t := range p.subs.timeouts[s.Peer] {
+		longest = network.LongerTimeout(longest, t)
 	}
 	if s.InDoubtTimeout == 0 || !s.Hopwire || timeouts[s.Peer] == longest {
 		return
 	}
+	var marked map[message.BrokerID]bool
+	maps.DeleteFunc(timeouts, func(peer message.BrokerID, _ time.Duration) bool {
+		if p.subs.timeouts[peer] != nil {
+			return false
+		}
+		if marked == nil {
+			marked = p.markedPeers()
+		}
+		return !marked[peer]
+	})
+	timeouts[s.Peer] = longest
+	writeByPeer(p.journal, metaTimeouts, timeouts)
+}
+
+func (p *Peering) markedPeers() map[message.BrokerID]bool {
 	marked := map[message.BrokerID]bool{}
 	for _, d := range p.dests.All() {
 		for peer := range d.Forwarding.Marks {
 			marked[peer] = true
 		}
 	}
-	maps.DeleteFunc(timeouts, func(peer message.BrokerID, _ time.Duration) bool {
-		return !marked[peer]
-	})
-	timeouts[s.Peer] = longest
-	writeByPeer(p.journal, metaTimeouts, timeouts)
+	return marked
 }
 
 // saveRun stores which run of a peer's process is being forwarded to. If that run ends, its clients

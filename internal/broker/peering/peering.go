@@ -125,7 +125,7 @@ func New(d Deps, c Config) *Peering {
 }
 
 // Hooks implements the interfaces through which lower packages call this one: dest.Router,
-// ingress.Peering, consumer.GroupOwners and advisory.Bridges.
+// ingress.Peering and consumer.GroupOwners.
 type Hooks struct{ p *Peering }
 
 // Hooks returns the hooks of p.

@@ -1,8 +1,6 @@
 package peering
 
 import (
-	"slices"
-
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/advisory"
 	"hopwire/internal/message"
@@ -36,10 +34,10 @@ func (p *Peering) maySkip(peer message.BrokerID, rights *access.Rights,
 			return network.SkipNo
 		}
 	}
-	if p.advisories.Backlogged(peer) || slices.ContainsFunc(p.advisories.Bridges(),
+	if p.advisories.Backlogged(peer) || p.advisories.AnyBridgeTo(peer,
 		func(b advisory.Bridge) bool {
 			n := b.(*subscription)
-			return n.sub.Peer == peer && n.backlog.Len()+len(n.delayed) > 0
+			return n.backlog.Len()+len(n.delayed) > 0
 		}) {
 		return network.SkipLater
 	}

@@ -61,7 +61,7 @@ func (n *subscription) origin() message.BrokerID { return dest.RouteOrigin(n.sub
 
 // Subscribe implements bridge.Local.
 func (p *Peering) Subscribe(s *network.Subscription) error {
-	if p.subs.byID[s.Info.ID] != nil {
+	if p.Subscribed(s.Info.ID) {
 		return message.Errorf(message.Duplicate, "network subscription %s already exists", s.Info.ID)
 	}
 	p.saveTimeout(s)
@@ -87,7 +87,7 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 	n.attachMembers()
 	p.routesChanged(s.Info.Destination)
 	p.dests.CacheSelectors(s.Info, s.Selectors)
-	p.advisories.ConsumerOpened(s.Info, s.Properties()...)
+	p.advisories.SubscriptionOpened(s)
 	if s.Info.Destination.IsAdvisory() {
 		for _, marker := range p.advisories.ReplayToBridge(n, n.members) {
 			p.rt.Soon(func() { n.publishLast(marker) })
@@ -280,7 +280,7 @@ func (p *Peering) Unsubscribe(id message.ConsumerID) {
 	n.reportLostTopicMessages()
 	n.cursors, n.topics, n.delayed = nil, nil, nil
 	p.dests.UncacheSelectors(n.sub.Info)
-	p.advisories.ConsumerClosed(n.sub.Info)
+	p.advisories.SubscriptionClosed(n.sub)
 	p.ingress.SpaceFreed()
 }
 

@@ -9,7 +9,6 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/message"
-	"hopwire/internal/network"
 )
 
 // index finds bridges' subscriptions, so that a new destination need not examine all of them. Its
@@ -19,26 +18,33 @@ type index struct {
 	byName    map[message.Destination][]*subscription
 	wildcards []*subscription
 	created   uint64
-	timeouts  map[peerTimeout]int // how many subscriptions have each
-}
-
-// peerTimeout is an in-doubt timeout that a peer has asked for.
-type peerTimeout struct {
-	peer    message.BrokerID
-	timeout time.Duration
+	// timeouts counts, for each peer, the subscriptions with each in-doubt timeout.
+	timeouts map[message.BrokerID]map[time.Duration]int
 }
 
 func newIndex() index {
 	return index{byID: map[message.ConsumerID]*subscription{},
-		byName: map[message.Destination][]*subscription{}, timeouts: map[peerTimeout]int{}}
+		byName:   map[message.Destination][]*subscription{},
+		timeouts: map[message.BrokerID]map[time.Duration]int{}}
+}
+
+// indexedNames leaves out a peer's subscription to advisory topics, which are no destinations.
+func (n *subscription) indexedNames() []message.Destination {
+	if len(n.members) == 1 && n.members[0].IsAdvisory() && !n.sub.Static {
+		return nil
+	}
+	return n.members
 }
 
 func (x *index) add(n *subscription) {
 	x.created++
 	n.number = x.created
 	x.byID[n.sub.Info.ID] = n
-	x.timeouts[peerTimeout{n.sub.Peer, n.sub.InDoubtTimeout}]++
-	for _, m := range n.members {
+	if x.timeouts[n.sub.Peer] == nil {
+		x.timeouts[n.sub.Peer] = map[time.Duration]int{}
+	}
+	x.timeouts[n.sub.Peer][n.sub.InDoubtTimeout]++
+	for _, m := range n.indexedNames() {
 		if m.IsPattern() {
 			x.wildcards = lists.AppendOnce(x.wildcards, n)
 		} else {
@@ -49,11 +55,14 @@ func (x *index) add(n *subscription) {
 
 func (x *index) remove(n *subscription) {
 	delete(x.byID, n.sub.Info.ID)
-	key := peerTimeout{n.sub.Peer, n.sub.InDoubtTimeout}
-	if x.timeouts[key]--; x.timeouts[key] == 0 {
-		delete(x.timeouts, key)
+	counts, timeout := x.timeouts[n.sub.Peer], n.sub.InDoubtTimeout
+	if counts[timeout]--; counts[timeout] == 0 {
+		delete(counts, timeout)
 	}
-	for _, m := range n.members {
+	if len(counts) == 0 {
+		delete(x.timeouts, n.sub.Peer)
+	}
+	for _, m := range n.indexedNames() {
 		if m.IsPattern() {
 			lists.Remove(&x.wildcards, n)
 		} else if x.byName[m] = lists.Without(x.byName[m], n); len(x.byName[m]) == 0 {
@@ -73,21 +82,8 @@ func (x *index) candidates(name message.Destination) []*subscription {
 
 func byCreation(a, b *subscription) int { return cmp.Compare(a.number, b.number) }
 
-// Subscriptions implements advisory.Bridges.
-func (h Hooks) Subscriptions() (all []*network.Subscription) {
-	for _, n := range h.p.subs.all() {
-		all = append(all, n.sub)
-	}
-	return all
-}
-
-// FindSubscription implements advisory.Bridges.
-func (h Hooks) FindSubscription(id message.ConsumerID) *network.Subscription {
-	if n := h.p.subs.byID[id]; n != nil {
-		return n.sub
-	}
-	return nil
-}
+// Subscribed reports whether a bridge's subscription is open.
+func (p *Peering) Subscribed(id message.ConsumerID) bool { return p.subs.byID[id] != nil }
 
 // ForwardsStatically implements ingress.Peering.
 func (h Hooks) ForwardsStatically(name message.Destination) bool {

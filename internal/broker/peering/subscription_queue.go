@@ -212,6 +212,7 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 		d.Queue.Place(e)
 	case network.InDoubt:
 		e.Owner, e.InDoubtPeers = nil, append(e.InDoubtPeers, n.sub.Peer)
+		n.p.noteDoubt(n.sub.Peer, d.ID)
 	case network.Poisoned:
 		d.Poison(e, "java.lang.Throwable: the peer "+string(n.sub.Peer)+" cannot take the message")
 	}

@@ -198,7 +198,7 @@ const replayPoll = 100 * time.Millisecond
 func (n *subscription) publishLast(m *message.Message) {
 	switch {
 	case !n.isOpen():
-	case slices.ContainsFunc(n.p.advisories.Bridges(), func(b advisory.Bridge) bool {
+	case n.p.advisories.AnyBridgeTo(n.sub.Peer, func(b advisory.Bridge) bool {
 		other := b.(*subscription)
 		return other.backlog.Len() > 0 && other.sub.Info.ID.Connection == n.sub.Info.ID.Connection
 	}):

@@ -44,7 +44,7 @@ func (p *Peering) tempLinkChanged(e network.Event) {
 	} else if t.links--; t.links > 0 {
 		return
 	}
-	for _, d := range p.dests.All() {
+	for _, d := range p.dests.Temps() {
 		switch {
 		case d.Temp.Peer != id:
 		case d.Temp.Owner != nil:
@@ -86,7 +86,7 @@ func (p *Peering) sweepTemps(id message.BrokerID, t *tempPeer) {
 		reason, why = message.NoConsumer, "the temporary destination no longer exists on its broker"
 	}
 	t.since = p.rt.Mono()
-	for _, d := range slices.Clone(p.dests.All()) {
+	for _, d := range slices.Clone(p.dests.Temps()) {
 		switch {
 		case d.Temp.Peer != id || !d.Temp.Unconfirmed:
 		case len(d.Bridges) > 0 || len(d.Consumers) > 0:

@@ -28,7 +28,7 @@ const (
 	// returns later are not recognised.
 	RetentionDays = 30
 	maxSeen       = 10_000
-	maxNames      = 1000
+	maxNames      = 1000 // of peers without a link
 )
 
 // MetaName is the store metadata record of the last-seen days. It has one line per peer: the day
@@ -94,12 +94,20 @@ func New(rt *core.Runtime, j *journal.Journal, lastSeen map[message.BrokerID]int
 
 // UpdateLink records that a link has started or stopped.
 func (d *Directory) UpdateLink(e network.Event) {
-	d.links = slices.DeleteFunc(d.links, func(l Link) bool { return l.Link == e.Link })
+	for i := range d.links { // not slices.DeleteFunc, which copies each link to look at it
+		if d.links[i].Link == e.Link {
+			d.links = slices.Delete(d.links, i, i+1)
+			break
+		}
+	}
 	if !e.Started {
 		return
 	}
-	if len(d.names) >= maxNames {
+	if len(d.names) >= maxNames+len(d.links) {
 		clear(d.names)
+		for i := range d.links {
+			d.names[d.links[i].Peer.ID] = d.links[i].Peer.Name
+		}
 	}
 	d.names[e.Peer.ID] = e.Peer.Name
 	d.links = append(d.links, Link{e, d.rt.Mono()})
@@ -109,15 +117,7 @@ func (d *Directory) UpdateLink(e network.Event) {
 func (d *Directory) Links() []Link { return d.links }
 
 // Name returns the name of a peer that has been linked since the start, else "".
-func (d *Directory) Name(id message.BrokerID) string {
-	name := d.names[id]
-	for i := range d.links {
-		if p := &d.links[i].Peer; p.ID == id {
-			name = p.Name
-		}
-	}
-	return name
-}
+func (d *Directory) Name(id message.BrokerID) string { return d.names[id] }
 
 // Label returns "name (id)" for a peer whose name is known, else its id.
 func (d *Directory) Label(id message.BrokerID) string {
