@@ -35,7 +35,7 @@ const topic = "prices"
 // options of the URI, and {shop} the shop's name.
 var connectors = map[string]string{
 	// What docs/sizing.md recommends.
-	"listed": `<networkConnector name="hub" uri="static:({hub})?maxReconnectDelay=5000{retry}"
+	"listed": `<networkConnector name="hub" uri="static:({hub})?maxReconnectDelay=2000{retry}"
 		duplex="true" networkTTL="1">
 		<dynamicallyIncludedDestinations>
 			<queue physicalName="shop.{shop}.>"/> <topic physicalName="prices"/>
@@ -174,8 +174,9 @@ func (c *chain) openShop(file string) (*shop, error) {
 	if s.Broker, err = setup.Open(context.WithoutCancel(ctx)); err != nil {
 		return nil, err
 	}
-	conn, err := client.Dial(ctx, "tcp://shop:1", client.WithDialer(s.Dial),
-		client.WithClientID("till"))
+	// On a busy machine, a process with a thousand brokers can miss its own keep-alives.
+	conn, err := client.Dial(ctx, "tcp://shop:1?wireFormat.maxInactivityDuration=0",
+		client.WithDialer(s.Dial), client.WithClientID("till"))
 	if err != nil {
 		return s, err
 	}

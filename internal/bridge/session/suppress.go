@@ -27,8 +27,16 @@ func (g *Group) isDuplicate(d *demandSub, priority int8, above bool) bool {
 	return true
 }
 
+// rivals returns the sessions that may serve the same consumers as d.
+func (g *Group) rivals(d *demandSub) []*Session {
+	if g.farReaching == 0 {
+		return g.byPeer[d.session.peer.ID]
+	}
+	return g.byDemand[d.Dest]
+}
+
 func (g *Group) served(d *demandSub, origins []message.ConsumerID, priority int8) bool {
-	for _, s := range g.byDemand[d.Dest] {
+	for _, s := range g.rivals(d) {
 		for _, x := range s.table.OfDestination(d.Dest) {
 			if x == d || x.State != demand.Active || x.priority < priority || !x.mayReplace(d) {
 				continue
@@ -58,7 +66,7 @@ func (g *Group) suppressDuplicates(d *demandSub) {
 	if d.Dest.IsAdvisory() {
 		return // no two links share an advisory consumer
 	}
-	for _, s := range g.byDemand[d.Dest] {
+	for _, s := range g.rivals(d) {
 		for _, x := range slices.Clone(s.table.OfDestination(d.Dest)) {
 			shorter := d.Dest.IsQueue() && len(d.path) < len(x.path)
 			preferred := x.priority < d.priority && len(d.path) <= len(x.path)
