@@ -230,11 +230,7 @@ func (in *Ingress) deliver(s *Send) outcome {
 	})
 	if in.journal.Puts() > putsBefore {
 		in.storeProducerSequence(s)
-		if s.producer != nil && s.producer.Info.WindowSize == 0 && !s.header.ResponseRequired {
-			in.journal.AllowLinger()
-		} else {
-			in.journal.Hurry()
-		}
+		in.scheduleWrite(s)
 	}
 	if in.journal.RecordChanges() > recordsBefore {
 		if s.Message.Persistent {
@@ -245,6 +241,19 @@ func (in *Ingress) deliver(s *Send) outcome {
 	}
 	s.ConfirmWhenSafe()
 	return finished
+}
+
+// scheduleWrite tells the journal how urgent the write of a send's message is.
+func (in *Ingress) scheduleWrite(s *Send) {
+	switch p := s.Peer; {
+	case p != nil && p.Hopwire && p.Prefetch > 1 && s.Name.IsQueue():
+		// The peer keeps the message on its disk until the confirmation, and sends more meanwhile.
+		in.journal.LingerIfAlone()
+	case s.producer != nil && s.producer.Info.WindowSize == 0 && !s.header.ResponseRequired:
+		in.journal.AllowLinger()
+	default:
+		in.journal.Hurry()
+	}
 }
 
 // awaitWrite holds back the confirmation until the returned function is called.

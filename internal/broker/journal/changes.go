@@ -60,6 +60,9 @@ func (j *Journal) Remove(d *State, e *queue.Entry) {
 		return
 	}
 	j.delete(d, e, store.Seq(e.Seq), e.Message.Expiration, e.Message.Size())
+	if e.ConfirmedByPeer {
+		j.countForwarded()
+	}
 }
 
 // Delete deletes a durable record that has no entry in memory.

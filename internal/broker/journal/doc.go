@@ -9,6 +9,8 @@
 // handed to the store yet. A batch has no size limit of its own. Instead, package ingress blocks
 // sends while more than 64 MiB are waiting for the disk (Journal.Backlogged).
 //
+// A small batch that nobody waits for lingers, so that it can share a later sync. See linger.go.
+//
 // # Write groups
 //
 // A Group is a list of changes that must be atomic: a send with its duplicate-detection record, a

@@ -153,7 +153,6 @@ func (j *Journal) Flush() {
 	if j.delayFlush() {
 		return
 	}
-	j.linger.until = j.rt.Mono() + j.linger.delay
 	floors := j.setFloors()
 	j.advanceLogs()
 	b, touched, reads := j.next, j.touched, j.reads

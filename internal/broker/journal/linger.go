@@ -7,6 +7,10 @@ import (
 // DefaultLinger limits the syncs caused by a trickle of asynchronous commands to 200 a second.
 const DefaultLinger = 5 * time.Millisecond
 
+// ForwardedLingerFactor is how many times longer the deletions of forwarded messages may wait. If a
+// crash loses them, the peer is asked, and they are deleted again.
+const ForwardedLingerFactor = 10
+
 // A batch that reaches one of these sizes is written without delay. MaxLingerOps is far below the
 // number of duplicate-detection records kept per peer: a peer must still recognise the forwards
 // whose deletion a crash has lost.
@@ -17,46 +21,88 @@ const (
 
 // linger delays a small batch that nobody waits for, such as acknowledgements and asynchronous
 // sends. The batch can then share the sync of the next change that does have a waiter, instead of
-// making that change wait behind its own sync.
+// making that change wait behind its own sync. All times are monotonic.
 type linger struct {
 	delay time.Duration
-	until time.Duration // monotonic
-	timer bool          // a loop iteration is scheduled for that time or earlier
+	until time.Duration
+	alarm time.Duration // a loop iteration is scheduled for this time, unless it has passed
+
+	forwarded      int           // deletions of forwarded messages in the collected batch
+	forwardedUntil time.Duration // replaces until if the batch has nothing else
+	patientWaits   int           // callbacks in the collected batch that are no reason to write it
 }
 
 // delayFlush reports whether the collected batch should wait, and if so schedules its flush.
 func (j *Journal) delayFlush() bool {
-	if !j.Lingers() {
+	l, now, until := &j.linger, j.rt.Mono(), j.lingersUntil()
+	if until <= now {
+		*l = linger{delay: l.delay, until: now + l.delay, alarm: l.alarm}
 		return false
 	}
-	if l := &j.linger; !l.timer {
-		l.timer = true
-		j.rt.After(l.until-j.rt.Mono(), func() { l.timer = false })
+	if l.alarm <= now || l.alarm > until {
+		l.alarm = until
+		j.rt.After(until-now, func() {})
 	}
 	return true
 }
 
 // Lingers reports whether the collected changes are being kept back for a later batch.
-func (j *Journal) Lingers() bool {
-	if j.rt.Mono() >= j.linger.until || j.hasWaiters() || j.pendingBytes > MaxLingerBytes {
-		return false
+func (j *Journal) Lingers() bool { return j.rt.Mono() < j.lingersUntil() }
+
+// lingersUntil returns the time at which the collected changes must be written.
+func (j *Journal) lingersUntil() time.Duration {
+	l := &j.linger
+	if j.rt.Mono() >= max(l.until, l.forwardedUntil) || j.hasWaiters() ||
+		j.pendingBytes > MaxLingerBytes {
+		return 0
 	}
 	ops := 0
 	for _, g := range j.next.groups {
 		if ops += len(g.ops); ops >= MaxLingerOps || !g.shared && !g.mayLinger {
-			return false
+			return 0
 		}
 	}
-	return ops > 0
+	switch ops {
+	case 0:
+		return 0
+	case l.forwarded:
+		return l.forwardedUntil
+	}
+	return l.until
 }
 
 func (j *Journal) hasWaiters() bool {
-	return len(j.next.waits)+len(j.next.meta)+len(j.reads) > 0 || j.drained != nil ||
-		!j.held.empty() || j.host.SendsBlocked()
+	return len(j.next.waits) > j.linger.patientWaits || len(j.next.meta)+len(j.reads) > 0 ||
+		j.drained != nil || !j.held.empty() || j.host.SendsBlocked()
 }
 
 // AllowLinger declares that nobody waits for the open write group.
 func (j *Journal) AllowLinger() { j.open.mayLinger = true }
 
+// LingerIfAlone declares that the callbacks of the open write group can wait, if the batch has no
+// other group. A message that is consumed meanwhile then costs one sync instead of two. A second
+// such group ends the wait, so a sender that may have two messages unconfirmed is never held up.
+func (j *Journal) LingerIfAlone() {
+	if len(j.next.groups) != 1 || j.next.groups[0] != j.open {
+		j.Hurry()
+		return
+	}
+	j.AllowLinger()
+	j.linger.until = j.rt.Mono() + j.linger.delay
+	for _, w := range j.next.waits {
+		if w.group == j.open {
+			j.linger.patientWaits++
+		}
+	}
+}
+
+// countForwarded counts the deletion of a message that a peer has confirmed.
+func (j *Journal) countForwarded() {
+	l := &j.linger
+	if l.forwarded++; l.forwarded == 1 {
+		l.forwardedUntil = j.rt.Mono() + ForwardedLingerFactor*l.delay
+	}
+}
+
 // Hurry makes the next batch go without delay.
-func (j *Journal) Hurry() { j.linger.until = 0 }
+func (j *Journal) Hurry() { j.linger.until, j.linger.forwardedUntil = 0, 0 }

@@ -200,6 +200,7 @@ func (n *subscription) settle(d *dest.Destination, e *queue.Entry, how network.S
 	}
 	switch how {
 	case network.Acked:
+		e.ConfirmedByPeer = n.sub.Hopwire && !n.sub.ForwardAhead
 		n.p.removeForwarded(d, e)
 	case network.Skipped:
 		d.Trace(trace.Dropped, message.SelectorNoMatch, e.Message)

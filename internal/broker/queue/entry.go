@@ -22,6 +22,7 @@ type Entry struct {
 	RedeliveryRaised   bool               // Redelivery was already raised for being in doubt
 	MaybeDelivered     bool               // a client may have received it before a crash
 	DeliverWhenDurable bool               // clients receive it only once it is Durable
+	ConfirmedByPeer    bool               // a peer has it, and would be asked after a crash
 	PendingWrite       any                // for the broker: the write of its record, until durable
 	Owner              any                // for the broker: the holder of a held entry
 	Arrival            any                // for the broker: the send that waits for it to be safe

@@ -1,0 +1,123 @@
+package broker
+
+import (
+	"testing"
+	"time"
+
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+func startLingering(t *testing.T) *testBroker {
+	return startBroker(t, nil, func(o *Options) { o.AckLinger = journal.DefaultLinger })
+}
+
+func TestTheDeletionOfAForwardedMessageWaitsOnlyIfThePeerCanBeAsked(t *testing.T) {
+	const long = journal.ForwardedLingerFactor * journal.DefaultLinger
+	for name, c := range map[string]struct {
+		peer network.Subscription
+		then func(*testBroker)
+		left int
+	}{
+		"ActiveMQ":     {},
+		"forwardAhead": {peer: network.Subscription{Hopwire: true, ForwardAhead: true}},
+		"Hopwire": {peer: network.Subscription{Hopwire: true}, left: 1,
+			then: func(h *testBroker) { h.advance(long - time.Millisecond) }},
+		"the time has passed": {peer: network.Subscription{Hopwire: true},
+			then: func(h *testBroker) { h.advance(long) }},
+		"an acknowledgement does not wait with it": {peer: network.Subscription{Hopwire: true},
+			then: func(h *testBroker) {
+				g, other := h.connect("g", "g", "", nil), queueNamed("other")
+				id := g.consume("g", other)
+				g.ackAsync(id, other, g.delivered[0], message.TransactionID{})
+			}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, e, s := startLingering(t), &testBridge{}, c.peer
+			p := h.connect("p", "p", "", nil)
+			p.produce("p", queueNamed("other"), 1)
+			p.produce("p", queueQ, 2)
+			s.Peer, s.Filter, s.Sink = "ID:p", e, e
+			s.Info = &message.ConsumerInfo{ID: message.ConsumerID{Connection: "bridge"},
+				Destination: queueQ, PrefetchSize: 1000}
+			if err := h.b.Subscribe(&s); err != nil {
+				t.Fatal(err)
+			}
+			if h.run(); len(e.forwarded) != 1 {
+				t.Fatalf("%d messages are forwarded", len(e.forwarded))
+			}
+			h.advance(journal.DefaultLinger)
+			h.b.Settle(s.Info.ID, e.forwarded, network.Acked)
+			if h.run(); c.then != nil {
+				c.then(h)
+			}
+			if left := len(h.storedMessages(queueQ)); left != c.left {
+				t.Errorf("%d messages are in the store, want %d", left, c.left)
+			}
+		})
+	}
+}
+
+// lingerLoad is a broker to which a peer forwards persistent messages for a consumer.
+type lingerLoad struct {
+	*testBroker
+	consumer  *testClient
+	id        message.ConsumerID
+	sent      int64
+	confirmed int
+}
+
+func startLingerLoad(t *testing.T) *lingerLoad {
+	l := &lingerLoad{testBroker: startLingering(t)}
+	l.consumer = l.connect("g", "g", "", nil)
+	l.id = l.consumer.consumeWith("g", queueQ, 1000, "")
+	l.forward(peerP) // the first message also writes the queue's header
+	l.advance(time.Second)
+	l.confirmed = 0
+	return l
+}
+
+func (l *lingerLoad) forward(from network.Peer) {
+	l.sent++
+	l.b.Receive(&message.Message{Destination: queueQ, Persistent: true,
+		BrokerPath: []message.BrokerID{from.ID},
+		ID:         message.MessageID{Producer: producerP, Sequence: l.sent}},
+		from, func(error) { l.confirmed++ })
+	l.run()
+}
+
+func TestAPeersMessageThatIsConsumedAtOnceCostsOneSync(t *testing.T) {
+	l := startLingerLoad(t)
+	before := l.b.journal.Batches()
+	l.forward(peerP)
+	l.consumer.Handle(&message.MessageAck{Consumer: l.id, Destination: queueQ, Count: 1,
+		Type: message.IndividualAck, Last: l.consumer.delivered[1], HasLast: true})
+	if l.run(); l.confirmed != 0 {
+		t.Fatal("the message is confirmed before its duplicate-detection record is written")
+	}
+	l.advance(journal.DefaultLinger)
+	if l.confirmed != 1 {
+		t.Error("the message is not confirmed in time")
+	}
+	l.advance(time.Second)
+	if syncs := l.b.journal.Batches() - before; syncs != 1 {
+		t.Errorf("%d syncs, want 1", syncs)
+	}
+}
+
+func TestAPeerIsNotHeldUpByLingering(t *testing.T) {
+	for name, peers := range map[string][]network.Peer{
+		"a second message": {peerP, peerP},
+		"a window of one":  {{ID: "ID:p", Hopwire: true, Prefetch: 1}},
+		"ActiveMQ":         {{ID: "ID:p", Prefetch: 1000}},
+	} {
+		l := startLingerLoad(t)
+		for _, p := range peers {
+			l.forward(p)
+		}
+		if l.confirmed != len(peers) {
+			t.Errorf("%s: %d of %d messages are confirmed at once", name, l.confirmed, len(peers))
+		}
+	}
+}
