@@ -115,6 +115,9 @@ func (r Range) Len() int { return r.to - r.from }
 // Find returns the range that an acknowledgement covers. If the acknowledgement does not match the
 // window, the error has ActiveMQ's wording.
 func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
+	if w.namesOldest(a) {
+		return Range{w.start, w.start + 1}, nil
+	}
 	if namesOne(a) {
 		i := w.index(a.Destination, a.Last, w.start+w.held)
 		if i < 0 { // it may already belong to a transaction
@@ -144,6 +147,16 @@ func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
 		return Range{}, unmatched(a, "its last message was not dispatched to this consumer")
 	}
 	return w.checkCount(a, r)
+}
+
+// namesOldest recognises the most common acknowledgement: that of the oldest entry alone.
+func (w *Window[R]) namesOldest(a *message.MessageAck) bool {
+	if a.Count != 1 || w.Len() == 0 {
+		return false
+	}
+	e := &w.entries[w.start]
+	return e.Message.ID == a.Last && e.Destination == a.Destination && e.tx.IsZero() &&
+		(!a.HasFirst || a.First == a.Last)
 }
 
 // namesOne reports whether an acknowledgement is for its last message alone. Apache.NMS reports an

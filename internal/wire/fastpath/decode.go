@@ -25,6 +25,16 @@ type Decoder struct {
 	path  []message.BrokerID // the previous broker path; immutable
 	rare  *message.Extra     // the previous one; immutable
 	names *[keptNames]string // interned by hash; allocated when a field first changes
+
+	// These are allocated with the first message and the first acknowledgement.
+	sent  *repeated[sender]
+	acked *acknowledged
+}
+
+// acknowledged is the repeated fields of acknowledgements.
+type acknowledged struct {
+	by     repeated[receiver]
+	origin repeated[message.ProducerID] // of a message id
 }
 
 // Limits of the decoder's caches: the number of names, a name's length and a path's length.
@@ -39,14 +49,11 @@ const (
 func (d *Decoder) Message(frame []byte, m *message.Message) bool {
 	m.Body = message.Body(d.begin(frame, &m.Header))
 	d.require(m.Body >= message.PlainBody && m.Body < message.BlobBody)
-	d.producer(&m.Producer, &d.last.sender)
-	m.Destination = d.destination(&d.last.destination)
-	if d.flag() {
-		m.Transaction = d.transaction()
-	}
-	m.OriginalDestination = d.destination(&d.last.original)
-	d.require(d.flag())
-	m.BrokerSequence = d.messageID(&m.ID)
+	s := d.sender()
+	m.Producer, m.Destination, m.OriginalDestination = s.producer, s.destination, s.original
+	m.Transaction = s.transaction
+	m.ID.Producer, m.ID.Sequence = s.origin, d.int64()
+	m.BrokerSequence = d.int64()
 	if d.flag() {
 		m.Extra = d.originalTransaction(d.transaction())
 	}
@@ -91,20 +98,17 @@ func (d *Decoder) Message(frame []byte, m *message.Message) bool {
 // Ack is like Message for an acknowledgement.
 func (d *Decoder) Ack(frame []byte, a *message.MessageAck) bool {
 	d.require(d.begin(frame, &a.Header) == openwire.TypeMessageAck)
-	a.Destination = d.destination(&d.last.destination)
-	if d.flag() {
-		a.Transaction = d.transaction()
+	if d.acked == nil {
+		d.acked = new(acknowledged)
 	}
-	d.require(d.flag())
-	a.Consumer.Connection = d.connection(openwire.TypeConsumerId, &d.last.consumer)
-	a.Consumer.Session = d.int64()
-	a.Consumer.Value = d.int64()
+	r := d.receiver()
+	a.Destination, a.Transaction, a.Consumer = r.destination, r.transaction, r.consumer
 	a.Type = message.AckType(d.byte())
 	if a.HasFirst = d.flag(); a.HasFirst {
-		d.messageID(&a.First)
+		d.ackedID(&a.First)
 	}
 	if a.HasLast = d.flag(); a.HasLast {
-		d.messageID(&a.Last)
+		d.ackedID(&a.Last)
 	}
 	a.Count = d.int32()
 	d.require(!d.flag()) // poisonCause
@@ -263,11 +267,60 @@ func (d *Decoder) producer(id *message.ProducerID, last *string) {
 	id.Session = d.int64()
 }
 
-func (d *Decoder) messageID(id *message.MessageID) (brokerSequence int64) {
+// origin reads a message id up to its sequence number.
+func (d *Decoder) origin(id *message.ProducerID) {
 	d.require(d.uint16() == int(openwire.TypeMessageId)<<8|null) // no textView
-	d.producer(&id.Producer, &d.last.origin)
-	id.Sequence = d.int64()
-	return d.int64()
+	d.producer(id, &d.last.origin)
+}
+
+func (d *Decoder) sender() *sender {
+	if d.sent == nil {
+		d.sent = new(repeated[sender])
+	}
+	s, from := &d.sent.value, d.at
+	if d.sent.skip(d) {
+		return s
+	}
+	d.producer(&s.producer, &d.last.sender)
+	s.destination = d.destination(&d.last.destination)
+	s.transaction = d.optionalTransaction()
+	s.original = d.destination(&d.last.original)
+	d.require(d.flag())
+	d.origin(&s.origin)
+	d.require(d.sent.keep(d.frame[from:d.at], d.declined))
+	return s
+}
+
+func (d *Decoder) receiver() *receiver {
+	r, from := &d.acked.by.value, d.at
+	if d.acked.by.skip(d) {
+		return r
+	}
+	r.destination = d.destination(&d.last.destination)
+	r.transaction = d.optionalTransaction()
+	d.require(d.flag())
+	r.consumer.Connection = d.connection(openwire.TypeConsumerId, &d.last.consumer)
+	r.consumer.Session = d.int64()
+	r.consumer.Value = d.int64()
+	d.require(d.acked.by.keep(d.frame[from:d.at], d.declined))
+	return r
+}
+
+func (d *Decoder) ackedID(id *message.MessageID) {
+	o := &d.acked.origin
+	if from := d.at; !o.skip(d) {
+		d.origin(&o.value)
+		d.require(o.keep(d.frame[from:d.at], d.declined))
+	}
+	id.Producer, id.Sequence = o.value, d.int64()
+	d.int64() // brokerSequenceId
+}
+
+func (d *Decoder) optionalTransaction() message.TransactionID {
+	if !d.flag() {
+		return message.TransactionID{}
+	}
+	return d.transaction()
 }
 
 func (d *Decoder) destination(last *string) message.Destination {

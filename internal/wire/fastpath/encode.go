@@ -17,6 +17,9 @@ type Encoder struct {
 	MaxFieldBytes int
 
 	declined bool
+	// These are allocated with the first message and the first dispatch.
+	sent       *repeated[sender]
+	dispatched *repeated[receiver]
 }
 
 // Message appends a message's frame with its size prefix. If it declines the message, it returns
@@ -31,9 +34,7 @@ func (e *Encoder) Dispatch(dst []byte, to message.ConsumerID, from message.Desti
 	m *message.Message, redelivery int32, outTime int64,
 ) ([]byte, bool) {
 	b := header(e.begin(dst), openwire.TypeMessageDispatch, message.Header{})
-	b = e.named(b, openwire.TypeConsumerId, string(to.Connection))
-	b = int64To(int64To(b, to.Session), to.Value)
-	b = e.destination(b, from)
+	b = e.receiver(b, to, from)
 	b = e.message(append(b, present), m, outTime)
 	return e.end(dst, int32To(b, redelivery))
 }
@@ -71,12 +72,7 @@ func (e *Encoder) message(b []byte, m *message.Message, outTime int64) []byte {
 		return b
 	}
 	b = header(b, byte(m.Body), m.Header)
-	b = e.producer(b, &m.Producer)
-	b = e.destination(b, m.Destination)
-	b = e.transaction(b, &m.Transaction)
-	b = e.destination(b, m.OriginalDestination)
-	b = e.producer(append(b, present, openwire.TypeMessageId, null), &m.ID.Producer)
-	b = int64To(int64To(b, m.ID.Sequence), m.BrokerSequence)
+	b = int64To(int64To(e.sender(b, m), m.ID.Sequence), m.BrokerSequence)
 	if m.Extra == nil {
 		b = append(b, null)
 	} else {
@@ -98,6 +94,43 @@ func (e *Encoder) message(b []byte, m *message.Message, outTime int64) []byte {
 	b = e.optional(int64To(b, m.Arrival), m.UserID)
 	b = append(b, flag(m.ReceivedByDFBridge), flag(m.Droppable), null) // no cluster
 	return append(int64To(int64To(b, m.BrokerInTime), outTime), flag(m.GroupFirst))
+}
+
+func (e *Encoder) sender(b []byte, m *message.Message) []byte {
+	if e.sent == nil {
+		e.sent = new(repeated[sender])
+	}
+	s, from := &e.sent.value, len(b)
+	if len(e.sent.encoded) > 0 && s.producer == m.Producer && s.origin == m.ID.Producer &&
+		s.destination == m.Destination && s.original == m.OriginalDestination &&
+		s.transaction == m.Transaction {
+		return append(b, e.sent.encoded...)
+	}
+	b = e.producer(b, &m.Producer)
+	b = e.destination(b, m.Destination)
+	b = e.transaction(b, &m.Transaction)
+	b = e.destination(b, m.OriginalDestination)
+	b = e.producer(append(b, present, openwire.TypeMessageId, null), &m.ID.Producer)
+	*s = sender{producer: m.Producer, origin: m.ID.Producer, destination: m.Destination,
+		original: m.OriginalDestination, transaction: m.Transaction}
+	e.declined = !e.sent.keep(b[from:], e.declined)
+	return b
+}
+
+func (e *Encoder) receiver(b []byte, to message.ConsumerID, d message.Destination) []byte {
+	if e.dispatched == nil {
+		e.dispatched = new(repeated[receiver])
+	}
+	r, from := &e.dispatched.value, len(b)
+	if len(e.dispatched.encoded) > 0 && r.consumer == to && r.destination == d {
+		return append(b, e.dispatched.encoded...)
+	}
+	b = e.named(b, openwire.TypeConsumerId, string(to.Connection))
+	b = int64To(int64To(b, to.Session), to.Value)
+	b = e.destination(b, d)
+	r.consumer, r.destination = to, d
+	e.declined = !e.dispatched.keep(b[from:], e.declined)
+	return b
 }
 
 func (e *Encoder) text(b []byte, s string) []byte {
