@@ -158,7 +158,8 @@ func (b *Broker) assemble(st store.Store, id message.BrokerID, fatal func(error)
 	}
 	b.store = st
 	b.loop = loop.New()
-	b.committer = store.NewCommitter(st, b.loop.Post)
+	// With Do, an idle loop confirms a batch on the thread that has written it.
+	b.committer = store.NewCommitter(st, b.loop.Do)
 	b.committer.OnFatal = fatal
 	events := eventlog.New(b.log, b.loop)
 	b.events = events
