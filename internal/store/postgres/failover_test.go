@@ -192,6 +192,24 @@ func TestACleanCloseHandsOverAtOnce(t *testing.T) {
 	}
 }
 
+func TestASlaveSaysAgainThatItIsOneAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	db := startDatabase(t)
+	o := db.options()
+	o.Lease = time.Hour
+	open(t, o)
+	viaProxy, link := db.through(t, o)
+	slave, _ := begin(t, viaProxy)
+	slave.awaitLog("waiting as slave")
+	link.Cut()
+	slave.awaitLog("waiting for it")
+	link.Heal()
+	wait.For(t, maxWait, "the slave", func() (string, bool) {
+		log := slave.log.String()
+		return log, strings.HasSuffix(log, "waiting as slave\n")
+	})
+}
+
 func TestAStartingBrokerWaitsForItsDatabase(t *testing.T) {
 	t.Parallel()
 	db := startDatabase(t)

@@ -30,6 +30,8 @@ type lease struct {
 	epoch  int64
 	until  atomic.Pointer[time.Time] // until when it may be trusted
 	shared atomic.Bool               // a slave has waited within the last day
+
+	interrupted atomic.Bool // an outage is the last reason for waiting that was reported
 }
 
 // Leased implements store.Leased.
@@ -101,6 +103,9 @@ func (s *Store) acquire(ctx context.Context) error {
 		}
 		if h != last {
 			last, renewals = h, renewals+1
+		}
+		if s.lease.interrupted.Swap(false) {
+			reported = ""
 		}
 		if reported != h.name && (renewals > 1 || time.Since(began) > 3*maxRenewal) {
 			reported = h.name

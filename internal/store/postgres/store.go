@@ -151,6 +151,7 @@ func (s *Store) outageChanged(why string) {
 	case s.open.Load():
 		s.opts.OnOutage(why)
 	case why != "":
+		s.lease.interrupted.Store(true)
 		s.opts.OnWait(fmt.Sprintf("%s is unavailable (%s); waiting for it", s.name, why))
 	}
 }
