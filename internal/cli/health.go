@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/manage"
@@ -71,9 +72,11 @@ func (c *healthCommand) judge(ctx context.Context, brokers []*localBroker,
 	return all, err
 }
 
-// slaveOf reports whether a broker waits for the store of one that is running.
+// slaveOf reports whether a broker waits for the lock of one that is running. A broker that waits
+// for anything else, such as a database that it cannot reach, could not take over.
 func slaveOf(slave, master *manage.Status) bool {
-	if slave.Waits == "" || master.Waits != "" || slave.Database != master.Database {
+	if !strings.Contains(slave.Waits, "waiting as slave") || master.Waits != "" ||
+		slave.Database != master.Database {
 		return false
 	}
 	return slave.Database != "" || slave.DataFolder != "" && slave.DataFolder == master.DataFolder

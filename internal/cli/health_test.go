@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"hopwire"
+	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
 	"hopwire/internal/message"
 	"hopwire/test/interop/broker"
@@ -32,6 +34,19 @@ func TestASlaveIsHealthyBesideItsMaster(t *testing.T) {
 	expect(t, exitFailed, `it has not started`, "health", "--pid", fmt.Sprint(slave.PID()))
 }
 
+func TestABrokerThatCannotReachItsDatabaseIsNoSlave(t *testing.T) {
+	master := &manage.Status{Database: "db"}
+	for waits, want := range map[string]bool{
+		"db is in use by m; waiting as slave":                    true,
+		"db is unavailable (connection refused); waiting for it": false,
+		"the store is being opened":                              false,
+	} {
+		if got := slaveOf(&manage.Status{Database: "db", Waits: waits}, master); got != want {
+			t.Errorf("%s: %t", waits, got)
+		}
+	}
+}
+
 func TestABrokerWhoseOnlyConnectorIsNotOpenIsNotReady(t *testing.T) {
 	t.Setenv("TMPDIR", need.ShortDir(t))
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,6 +64,11 @@ func TestABrokerWhoseOnlyConnectorIsNotOpenIsNotReady(t *testing.T) {
 	})
 	expect(t, exitFailed, `not ready: no transport connector is open`, "health", "--probe", "ready")
 	expect(t, exitDone, `is healthy`, "health", "--probe", "live")
+
+	_, url, _ := remoteBrokerWith(t, hopwire.HTTPOptions{}, `<transportConnectors>
+		<transportConnector uri="stomp://`+taken.Addr().String()+`"/></transportConnectors>`)
+	expect(t, exitFailed, `not ready: no transport connector is open`, "health", "--probe", "ready",
+		"--url", url)
 }
 
 func TestACauseSaysBecauseOnce(t *testing.T) {

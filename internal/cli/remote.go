@@ -59,7 +59,7 @@ func (f remoteFlags) dial(ctx context.Context, urls []string) (out []*localBroke
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
 		p, err := a.Identify(ctx)
 		if a.err = err; err == nil {
-			a.waits = p.Waits
+			a.waits, a.notReady = p.Waits, p.NotReady
 		}
 	})
 	return out, ctx.Err()

@@ -18,10 +18,16 @@ import (
 // remoteBroker starts a broker that only its HTTP port leads to. It returns the port's URL.
 func remoteBroker(t *testing.T, o hopwire.HTTPOptions) (*hopwire.Broker, string, *wait.Output) {
 	t.Helper()
+	return remoteBrokerWith(t, o, loopbackAnyPort)
+}
+
+func remoteBrokerWith(t *testing.T, o hopwire.HTTPOptions, connectors string,
+) (*hopwire.Broker, string, *wait.Output) {
+	t.Helper()
 	log := new(wait.Output)
 	o.Address = "127.0.0.1:0"
 	setup, err := hopwire.Parse("far.xml", `<broker brokerName="far" persistent="false"
-		schedulerSupport="true">`+loopbackAnyPort+`</broker>`, hopwire.Options{HTTP: o, NoControl: true,
+		schedulerSupport="true">`+connectors+`</broker>`, hopwire.Options{HTTP: o, NoControl: true,
 		AllowNewConnectors: true, Log: slog.New(slog.NewTextHandler(log, nil))})
 	if err != nil {
 		t.Fatal(err)
