@@ -222,8 +222,24 @@ function placeCards(places: Map<string, Point>, hub: Point, cards: string[], kno
   }
 }
 
+/**
+ * withoutTaken forgets the place of each folded card that would cover another of those named. A
+ * card between two hubs has no grid, and another may have got its place while it was in a group.
+ */
+function withoutTaken(known: Places, names: string[], folded: Set<string>): Places {
+  const kept = new Map(known);
+  const taken = names.flatMap((name) => (folded.has(name) ? [] : (known.get(name) ?? [])));
+  for (const name of names) {
+    const at = known.get(name);
+    if (!at || !folded.has(name)) continue;
+    if (taken.some((other) => covers(at, other))) kept.delete(name);
+    else taken.push(at);
+  }
+  return kept;
+}
+
 /** arrange returns a place for each broker. aspect is the frame's width divided by its height. */
-export function arrange(graph: Folded, known: Places, aspect: number): Places {
+export function arrange(graph: Folded, remembered: Places, aspect: number): Places {
   const neighbours = neighboursOf(graph);
   const folded = new Set(graph.brokers.flatMap(({ name, condition }) => (condition ? [name] : [])));
   const hubs = hubsOf(neighbours, folded);
@@ -233,6 +249,7 @@ export function arrange(graph: Folded, known: Places, aspect: number): Places {
     .map(({ name }) => name)
     .filter((name) => !spokes.has(name));
 
+  const known = withoutTaken(remembered, others, folded);
   const unplaced = others.filter((name) => !known.has(name)).length;
   const attempt = (spin: number) => {
     const result = startingNodes(new Set(others), neighbours, known, spin);
