@@ -3,7 +3,6 @@ package peering
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/peers"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
@@ -29,7 +29,7 @@ import (
 // markBlock is how far a mark is raised ahead of the forwarded message.
 const markBlock = 1000
 
-// Names of metadata records. Each has one line per peer: a number and the quoted id.
+// Names of metadata records. Each is a peers.Record.
 const (
 	metaTimeouts = "inDoubtTimeout" // in nanoseconds
 	metaRuns     = "peerRuns"
@@ -42,6 +42,8 @@ type inDoubt struct {
 	pages    map[message.BrokerID]pageEnd // where each peer's listing continues
 	timeouts map[message.BrokerID]time.Duration
 	runs     map[message.BrokerID]int64
+
+	timeoutsRecord, runsRecord peers.Record
 }
 
 func newInDoubt(s Stored) inDoubt {
@@ -335,7 +337,7 @@ func (p *Peering) saveTimeout(s *network.Subscription) {
 		return
 	}
 	var marked map[message.BrokerID]bool
-	maps.DeleteFunc(timeouts, func(peer message.BrokerID, _ time.Duration) bool {
+	gone := func(peer message.BrokerID) bool {
 		if p.subs.timeouts[peer] != nil {
 			return false
 		}
@@ -343,9 +345,9 @@ func (p *Peering) saveTimeout(s *network.Subscription) {
 			marked = p.markedPeers()
 		}
 		return !marked[peer]
-	})
+	}
 	timeouts[s.Peer] = longest
-	writeByPeer(p.journal, metaTimeouts, timeouts)
+	writeByPeer(p.journal, metaTimeouts, &p.doubts.timeoutsRecord, timeouts, s.Peer, gone)
 }
 
 func (p *Peering) markedPeers() map[message.BrokerID]bool {
@@ -366,17 +368,24 @@ func (p *Peering) saveRun(s *network.Subscription) {
 	if runs[s.Peer] == s.Run {
 		return
 	}
-	maps.DeleteFunc(runs, func(peer message.BrokerID, _ int64) bool { return !p.peers.Has(peer) })
+	gone := func(peer message.BrokerID) bool { return !p.peers.Has(peer) }
 	runs[s.Peer] = s.Run
-	writeByPeer(p.journal, metaRuns, runs)
+	writeByPeer(p.journal, metaRuns, &p.doubts.runsRecord, runs, s.Peer, gone)
 }
 
-func writeByPeer[T ~int64](j *journal.Journal, name string, values map[message.BrokerID]T) {
-	var text []byte
-	for _, peer := range slices.Sorted(maps.Keys(values)) {
-		text = fmt.Appendf(text, "%d %q\n", values[peer], peer)
+// writeByPeer stores the value of a peer that has changed. When the record is rewritten, it first
+// forgets the other peers that are gone.
+func writeByPeer[T ~int64](j *journal.Journal, name string, r *peers.Record,
+	values map[message.BrokerID]T, changed message.BrokerID, gone func(message.BrokerID) bool) {
+	if !r.Append(changed, int64(values[changed])) {
+		maps.DeleteFunc(values, func(peer message.BrokerID, _ T) bool {
+			return peer != changed && gone(peer)
+		})
+		r.Rewrite(slices.Sorted(maps.Keys(values)), func(peer message.BrokerID) int64 {
+			return int64(values[peer])
+		})
 	}
-	j.PutMeta(name, text)
+	j.PutMeta(name, r.Text)
 }
 
 func readByPeer[T ~int64](st journal.MetaReader, name string) (map[message.BrokerID]T, error) {

@@ -8,7 +8,6 @@ package peers
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -31,8 +30,8 @@ const (
 	maxNames      = 1000 // of peers without a link
 )
 
-// MetaName is the store metadata record of the last-seen days. It has one line per peer: the day
-// since the epoch and the quoted id.
+// MetaName is the store metadata record of the last-seen days. It is a Record of days since
+// the epoch.
 const MetaName = "peersSeen"
 
 // unknown is the entry that stands for all peers that the store mentioned before it had a MetaName
@@ -44,6 +43,7 @@ type Directory struct {
 	rt      *core.Runtime
 	journal *journal.Journal
 	links   []Link
+	record  Record
 	names   map[message.BrokerID]string
 	seen    map[message.BrokerID]*sighting
 }
@@ -183,7 +183,11 @@ func (d *Directory) see(peer message.BrokerID) *sighting {
 		d.seen[peer] = s
 	}
 	s.day = day
-	d.save(day)
+	if d.rt.Persistent && len(d.seen) <= maxSeen && d.record.Append(peer, day) {
+		d.journal.PutMeta(MetaName, d.record.Text)
+	} else {
+		d.save(day)
+	}
 	return s
 }
 
@@ -201,9 +205,6 @@ func (d *Directory) save(today int64) {
 	if !d.rt.Persistent {
 		return
 	}
-	var text []byte
-	for _, peer := range ids {
-		text = fmt.Appendf(text, "%d %q\n", d.seen[peer].day, string(peer))
-	}
-	d.journal.PutMeta(MetaName, text)
+	d.record.Rewrite(ids, func(peer message.BrokerID) int64 { return d.seen[peer].day })
+	d.journal.PutMeta(MetaName, d.record.Text)
 }
