@@ -140,7 +140,7 @@ func (c *chain) each(f func(i int) error) (err error) {
 	return err
 }
 
-// openOffice connects the head office to the hub, with one consumer for each upstream kind. Like any
+// openOffice connects the head office to the hub, with a consumer for each upstream kind. Like any
 // failover client, it does not see a message again whose acknowledgement a crash has lost.
 func (c *chain) openOffice() {
 	t, ctx := c.t, c.t.Context()
