@@ -95,7 +95,7 @@ func (p *Publisher) replay(emit emitter, r reader) {
 	case aboutDemand(r.topics):
 		p.emitDemand(emit, r)
 	default:
-		p.emitExisting(emit)
+		p.emitExistingTo(emit, r)
 	}
 	if r.hopwire && slices.ContainsFunc(r.topics, mayHearDurables) {
 		p.emitOffline(emit, !r.oneHop || !p.isHub())
@@ -117,11 +117,17 @@ func (p *Publisher) emitDemand(emit emitter, r reader) {
 		c := a.consumer
 		p.emitConsumer(emit, c.Info(), false, consumerExtras(c, c.Demand()))
 	}
-	if r.oneHop && p.isHub() {
+	p.emitSubscriptions(emit, r.topics, r.oneHop)
+}
+
+// emitSubscriptions advertises the bridges' subscriptions whose advisories may be on one of the
+// topics. It leaves out those of whose end a one-hop peer would not hear; see isHub.
+func (p *Publisher) emitSubscriptions(emit emitter, topics []message.Destination, oneHop bool) {
+	if oneHop && p.isHub() {
 		return
 	}
-	for _, a := range overlapping(&p.demand.subs, r.topics) {
-		if !r.oneHop || !a.withheld {
+	for _, a := range overlapping(&p.demand.subs, topics) {
+		if !oneHop || !a.withheld {
 			p.emitConsumer(emit, a.sub.Info, false, a.sub.Properties())
 		}
 	}
@@ -129,7 +135,10 @@ func (p *Publisher) emitDemand(emit emitter, r reader) {
 
 // emitExisting advertises that the broker is a master, and then every connection, destination,
 // producer, consumer and bridge.
-func (p *Publisher) emitExisting(emit emitter) {
+func (p *Publisher) emitExisting(emit emitter) { p.emitExistingTo(emit, reader{}) }
+
+// emitExistingTo is emitExisting without the subscriptions that are withheld from r.
+func (p *Publisher) emitExistingTo(emit emitter, r reader) {
 	emit("MasterBroker", nil)
 	for _, c := range p.conns.All() {
 		emit("Connection", c.Info)
@@ -145,9 +154,7 @@ func (p *Publisher) emitExisting(emit emitter) {
 			p.emitConsumer(emit, x.Info(), false, consumerExtras(x, x.Demand()))
 		}
 	}
-	for _, a := range overlapping(&p.demand.subs, []message.Destination{dest.AdvisoryTopic(">")}) {
-		p.emitConsumer(emit, a.sub.Info, false, a.sub.Properties())
-	}
+	p.emitSubscriptions(emit, []message.Destination{dest.AdvisoryTopic(">")}, r.oneHop)
 	for _, l := range p.peers.Links() {
 		emitLink(emit, l.Event)
 	}
