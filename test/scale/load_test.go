@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"hopwire/client"
@@ -124,35 +125,39 @@ func (c *chain) waitDelivered() {
 	})
 }
 
+// every calls send after offset, and then once in each period, until ctx ends.
+func every(ctx context.Context, t *testing.T, offset, period time.Duration,
+	send func(turn int) error) {
+	timer := time.NewTimer(offset)
+	defer timer.Stop()
+	for turn := 0; ; turn++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		timer.Reset(period)
+		if err := send(turn); err != nil && ctx.Err() == nil {
+			t.Error(err)
+			return
+		}
+	}
+}
+
 // startLoad makes each shop send, receive and get a topic message once in every period, until stop
 // is called.
 func (c *chain) startLoad(period time.Duration) (stop func()) {
 	var senders sync.WaitGroup
 	ctx, cancel := context.WithCancel(c.t.Context())
-	every := func(offset time.Duration, send func(turn int) error) {
-		senders.Go(func() {
-			timer := time.NewTimer(offset)
-			defer timer.Stop()
-			for turn := 0; ; turn++ {
-				select {
-				case <-ctx.Done():
-					return
-				case <-timer.C:
-				}
-				timer.Reset(period)
-				if err := send(turn); err != nil && ctx.Err() == nil {
-					c.t.Error(err)
-					return
-				}
-			}
-		})
+	start := func(offset time.Duration, send func(turn int) error) {
+		senders.Go(func() { every(ctx, c.t, offset, period, send) })
 	}
 	for i, s := range c.shops {
 		offset := period * time.Duration(i) / time.Duration(len(c.shops))
-		every(offset, func(turn int) error { return c.sendUp(s, turn) })
-		every(offset, func(turn int) error { return c.sendDown(s, turn) })
+		start(offset, func(turn int) error { return c.sendUp(s, turn) })
+		start(offset, func(turn int) error { return c.sendDown(s, turn) })
 	}
-	every(0, func(int) error { return c.publish() })
+	start(0, func(int) error { return c.publish() })
 	stop = func() { cancel(); senders.Wait() }
 	c.t.Cleanup(stop)
 	return stop
@@ -187,6 +192,12 @@ func (c *chain) checkExactlyOnce() int {
 	c.t.Helper()
 	c.waitDelivered()
 	c.useAllQueues() // a duplicate that is still under way arrives before these
+	return c.checkNoneWrong()
+}
+
+// checkNoneWrong fails if a delivery was not due. It returns the number of deliveries.
+func (c *chain) checkNoneWrong() int {
+	c.t.Helper()
 	l := c.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -33,9 +33,11 @@ func TestShopsGetEveryMessageOnceAcrossRestartsOfTheHub(t *testing.T) {
 			c.connect()
 			stop := c.startLoad(100 * time.Millisecond)
 			c.useAllQueues()
+			checkArchive := c.startArchive()
 			c.restart(c.hub.Stop, 0)
 			c.restart(c.hub.Kill9, 0)
 			stop()
+			checkArchive()
 			c.checkExactlyOnce()
 		})
 	}
