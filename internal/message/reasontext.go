@@ -74,8 +74,10 @@ var consumerReasons = []ReasonText{
 	{InFlight, "delivered but not acknowledged",
 		"make the consumer acknowledge the message, or close that consumer", ""},
 	{LinkFull, "the client or peer is not reading from its connection",
-		"find out why the client or peer has stopped reading",
-		"4 MiB of messages are already waiting to be written to that connection."},
+		"find out why the client or peer has stopped reading, or raise wireFormat.maxBytesPerSecond" +
+			" if the link has that limit",
+		"4 MiB of messages are already waiting to be written to that connection, or a second's worth" +
+			" on a link with a bandwidth limit."},
 	{ExclusiveOwned, "an exclusive consumer owns the queue", "close the exclusive consumer", ""},
 	{GroupOwned, "another consumer owns the message group",
 		"close the consumer that owns the group, or close the group (JMSXGroupSeq below 0)",

@@ -69,7 +69,11 @@ func Diagnose(brokers []Whereabouts) *Cause {
 		}
 		for j := range w.Explanation.Rows {
 			row := &w.Explanation.Rows[j]
-			if x := weightOf(row); x > weight || x == weight && x > normal && row.Count > d.row.Count {
+			x := weightOf(row)
+			if row.Reason == string(message.ReplayOff) && slices.ContainsFunc(w.Consumers, takesAll) {
+				x = consequence // of that consumer's speed: the messages need not go back
+			}
+			if x > weight || x == weight && x > normal && row.Count > d.row.Count {
 				weight, d.at, d.row = x, w, row
 			}
 		}
@@ -95,6 +99,8 @@ func Diagnose(brokers []Whereabouts) *Cause {
 	}
 	return c
 }
+
+func takesAll(k Consumer) bool { return k.Selector == "" && !k.Browser && k.Subscription == "" }
 
 type diagnosis struct {
 	byName    map[string]*Whereabouts
@@ -139,7 +145,7 @@ func (d *diagnosis) consumersAre() string {
 func (d *diagnosis) unacknowledged(c *Cause) {
 	c.Text += details(d.row)
 	idle := slices.IndexFunc(d.at.Consumers, func(k Consumer) bool {
-		return k.Unacknowledged == 0 && k.Selector == "" && !k.Browser && k.Subscription == ""
+		return k.Unacknowledged == 0 && takesAll(k)
 	})
 	if idle >= 0 && d.row.Count > 1 && strings.HasPrefix(d.at.Explanation.Destination.Name, "queue:") {
 		c.Text += ", while consumer " + d.at.Consumers[idle].ID + " is idle"
@@ -159,6 +165,14 @@ func (d *diagnosis) withoutSubscriber(c *Cause) {
 		c.Text = "they are dead letters, and there is no consumer"
 		c.Fix = "their property dlqDeliveryFailureCause says why they failed; hopwire retry sends them" +
 			" back, and hopwire purge deletes them"
+	case way != nil && way.Reason == string(message.NotIncluded) && len(d.consuming) == 0 &&
+		d.othersLike(at, way) > 0:
+		// The lists divide the destinations among the peers, so this one may belong to an absent peer.
+		c.Reason = way.Reason
+		c.Text = fmt.Sprintf("there is no consumer, and the lists of %d bridges of %s do not include it",
+			d.othersLike(at, way)+1, at)
+		c.Fix = "if the consumer's broker is stopped, start it; otherwise add the destination to" +
+			" dynamicallyIncludedDestinations of the connector to that broker"
 	case way != nil:
 		c.Reason = way.Reason
 		c.Text, c.Fix = describeWay(at, way)
@@ -224,16 +238,21 @@ func (d *diagnosis) obstacle() (at string, way *manage.ExplanationOfWay, reached
 // the chosen one, or "" if there are few. On a hub, the choice among them says little.
 func (d *diagnosis) equallyLikely(at string, chosen *manage.ExplanationOfWay) string {
 	const few = 3
+	if others := d.othersLike(at, chosen); others > few {
+		return "; the same holds for " + plural.Of(others, "other bridge")
+	}
+	return ""
+}
+
+// othersLike counts the other bridges of a broker that are in the same state as the chosen one.
+func (d *diagnosis) othersLike(at string, chosen *manage.ExplanationOfWay) int {
 	others, ways := -1, d.byName[at].Explanation.Ways
 	for i := range ways {
 		if w := &ways[i]; w.Reason == chosen.Reason && d.likelihood(w) == d.likelihood(chosen) {
 			others++
 		}
 	}
-	if others <= few {
-		return ""
-	}
-	return "; the same holds for " + plural.Of(others, "other bridge")
+	return others
 }
 
 // likelihood says how likely it is that a bridge stands between the messages and consumers. It is 0

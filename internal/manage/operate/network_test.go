@@ -37,11 +37,27 @@ func TestOnAHubTheCauseIsTheBridgeThatIsDown(t *testing.T) {
 			Reason: "NOT_INCLUDED"})
 	}
 	hub := []Whereabouts{{Broker: "hub", Explanation: x}}
-	if got := Diagnose(hub).Text; !strings.HasSuffix(got, "the same holds for 99 other bridges") {
-		t.Error(got)
+	if got := Diagnose(hub); !strings.Contains(got.Text, "the lists of 100 bridges of hub") ||
+		strings.Contains(got.Text+got.Fix, "shop-") {
+		t.Errorf("one shop is blamed for the queue of another: %+v", got)
 	}
 	x.Ways[70].Reason = "BRIDGE_DOWN"
 	if got := Diagnose(hub).Text; got != "the bridge from hub to shop-70 is down" {
 		t.Error(got)
+	}
+}
+
+func TestReplayIsNotTheCauseWhereAConsumerTakesTheMessages(t *testing.T) {
+	for selector, want := range map[string]string{"": "REMOTE_BUSY", "a = 1": "REPLAY_OFF"} {
+		row := func(reason string, count int64) *manage.Explanation {
+			return &manage.Explanation{
+				Rows: []manage.ExplanationRow{{Reason: reason, Count: count, SinceMs: 5000}}}
+		}
+		b := Whereabouts{Broker: "b", Explanation: row("REPLAY_OFF", 4), Consumers: make([]Consumer, 1)}
+		b.Consumers[0].Selector = selector
+		got := Diagnose([]Whereabouts{{Broker: "a", Explanation: row("REMOTE_BUSY", 574)}, b})
+		if got.Reason != want {
+			t.Errorf("with the selector %q: %+v", selector, got)
+		}
 	}
 }
