@@ -256,6 +256,8 @@ func (b *builder) unknownOption(u *URI, name string, at Pos, known map[string]*b
 	near, a := b.nearestOption(name, known)
 	fix := seeReference
 	switch {
+	case len(u.Members) > 0 && strings.HasPrefix(name, "wireFormat."):
+		fix = "move it inside the parentheses, to the address that it is for"
 	case a != nil:
 		fix = "did you mean " + near + "?"
 	case at.File == brokerURIName && schema.ElementNamed("broker").Attribute(name) != nil:
