@@ -34,7 +34,7 @@ type destState struct {
 	bytes        int64     // total size of the messages, from the last header
 	meanBytes    int64     // average size of a message
 	deletedBelow store.Seq // everything below it has been deleted
-	refsDeleted  int       // for a subscription: references deleted since deletedBelow last rose
+	deletions    int       // messages or references deleted since deletedBelow last rose
 	runs         []run     // deleted ranges at or above deletedBelow; at most maxRuns, ascending
 	bodies       span      // sequences that may have a separate body record
 	pieces       span      // sequences that may have their body in pieces
@@ -131,6 +131,6 @@ func (d *destState) forgetShortest() {
 
 // raise records that everything below head has been deleted.
 func (d *destState) raise(head store.Seq) {
-	d.deletedBelow, d.refsDeleted = head, 0
+	d.deletedBelow, d.deletions = head, 0
 	d.runs = slices.DeleteFunc(d.runs, func(r run) bool { return r.to <= head })
 }

@@ -69,8 +69,7 @@
 //
 //   - No read starts below the destination's head.
 //   - 256 or more consecutive deleted messages get a range tombstone, and so does the range below a
-//     head that has advanced by as much. A subscription's sequences are sparse, so it counts its
-//     deleted references instead.
+//     head after as many deletions.
 //   - The scan for expired messages starts at the first expiration that the last scan found.
 //   - Dedup records are dropped by raising a low-water mark, with a range tombstone every 256.
 //

@@ -60,9 +60,11 @@ type Options struct {
 	// MemTableBytes is 1 MiB to 64 MiB; the store takes 5 to 7 times as much disk space. The default
 	// is the smallest of 16 MiB, 1/64 of the file system and 1/16 of LimitBytes.
 	MemTableBytes int64
-	CacheBytes    int64 // cache of decompressed blocks; default 32 MiB
-	MaxOpenFiles  int   // approximate limit of open tables; default 1000
-	InlineBytes   int   // a larger body gets a record of its own; default 4096
+	// CacheBytes is the cache of decompressed blocks. Pebble subtracts its memtables, of which a busy
+	// store has two. The default is 40 MiB.
+	CacheBytes   int64
+	MaxOpenFiles int // approximate limit of open tables; default 1000
+	InlineBytes  int // a larger body gets a record of its own; default 4096
 	// a larger body is split into pieces of at most this size; default 192 KiB
 	PieceBytes int
 	Poll       time.Duration // how often free space and a held lock are checked; default 500 ms
@@ -77,6 +79,7 @@ type Options struct {
 
 const (
 	defaultMemTable = 16 << 20
+	defaultCache    = 2*defaultMemTable + 8<<20
 	// defaultPiece keeps table blocks below 256 KiB, up to which pebble reuses their memory.
 	defaultPiece = 192 << 10
 )
@@ -107,7 +110,7 @@ func (o Options) withDefaults() Options {
 		o.MemTableBytes = defaultMemTable >> o.Shrink
 	}
 	if o.CacheBytes == 0 {
-		o.CacheBytes = 32 << 20 >> o.Shrink
+		o.CacheBytes = defaultCache >> o.Shrink
 	}
 	if o.InlineBytes == 0 {
 		o.InlineBytes = 4096

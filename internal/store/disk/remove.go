@@ -19,10 +19,10 @@ func (a *applier) remove(w *destWrite) error {
 	if w.role == record.RoleLog {
 		return a.removeBelowHead(w)
 	}
-	// A subscription's sequences are sparse: its head can advance far over few references.
-	d.refsDeleted += len(w.deleted)
-	risen := w.head >= d.deletedBelow+minTombstoneRange && (w.role != record.RoleSubscription ||
-		d.refsDeleted >= minTombstoneRange)
+	// A head can advance far over few records: a subscription's sequences are sparse, and a restart
+	// skips a block of every queue's. Each range tombstone slows down all reads until the next flush.
+	d.deletions += len(w.deleted)
+	risen := w.head >= d.deletedBelow+minTombstoneRange && d.deletions >= minTombstoneRange
 	if len(w.deleted) == 0 && !risen {
 		return nil
 	}

@@ -242,6 +242,25 @@ func TestDeletedRunsGetOneRangeTombstone(t *testing.T) {
 	}
 }
 
+// After a restart the head of every queue jumps, and a hub has thousands of queues.
+func TestAHeadThatJumpsOverFewMessagesGetsNoRangeTombstone(t *testing.T) {
+	s := openMem(t, vfs.NewMem())
+	t.Cleanup(func() { _ = s.Close() })
+	const gap = 1000
+	for n := store.Seq(1); n <= minTombstoneRange; n++ {
+		header := queueHeader(n*gap + 1)
+		header.Header.Head = n * gap
+		applyOps(t, s, header, store.Op{Kind: store.PutMessage, Dest: 1, Seq: n * gap,
+			Message: &message.Message{}})
+		header = queueHeader(n*gap + 1)
+		header.Header.Head = n*gap + 1
+		applyOps(t, s, header, store.Op{Kind: store.DeleteMessage, Dest: 1, Seq: n * gap})
+		if ranged := s.dests[1].deletedBelow > 0; ranged != (n == minTombstoneRange) {
+			t.Fatalf("after %d deletions, a range tombstone: %v", n, ranged)
+		}
+	}
+}
+
 // All range deletes of one Apply share one scan of the expirations, so fifty cost only a few times
 // as much as one.
 func TestRangeDeletesShareOneScanOfExpirations(t *testing.T) {
