@@ -9,11 +9,11 @@ import (
 )
 
 // startArchive makes the shops send to queues that the hub keeps. The function that it returns
-// stops that, and fails the test unless the hub has each message once.
+// stops that, and fails the test unless the hub has each message once. It returns their number.
 //
 // The head office cannot check this. Its failover client drops a message that it has seen before a
 // restart of the hub, whether the hub lost the acknowledgement or a bridge doubled the message.
-func (c *chain) startArchive() (check func()) {
+func (c *chain) startArchive(period time.Duration) (check func() int) {
 	const kind = "archive"
 	t, ctx, queues := c.t, c.t.Context(), client.Queue("shop.*."+kind)
 	a := *c
@@ -31,15 +31,16 @@ func (c *chain) startArchive() (check func()) {
 	send := func(s *shop) error { return a.send(s.till, s.queue(kind), "hub") }
 	var senders sync.WaitGroup
 	sending, cancel := context.WithCancel(ctx)
-	for _, s := range c.shops {
+	for i, s := range c.shops {
+		delay := period * time.Duration(i) / time.Duration(len(c.shops))
 		senders.Go(func() {
-			every(sending, t, 0, 25*time.Millisecond, func(int) error { return send(s) })
+			every(sending, t, delay, period, func(int) error { return send(s) })
 		})
 	}
 	stop := func() { cancel(); senders.Wait() }
 	t.Cleanup(stop)
 
-	return func() {
+	return func() int {
 		stop()
 		_, session := openSession(t, c.hub)
 		_, err := session.Consume(ctx, queues, a.ledger.receiver("hub"))
@@ -48,6 +49,6 @@ func (c *chain) startArchive() (check func()) {
 		// A duplicate that is still under way arrives before these.
 		ok(t, a.each(func(i int) error { return send(a.shops[i]) }))
 		a.waitDelivered()
-		a.checkNoneWrong()
+		return a.checkNoneWrong()
 	}
 }

@@ -33,7 +33,7 @@ func TestShopsGetEveryMessageOnceAcrossRestartsOfTheHub(t *testing.T) {
 			c.connect()
 			stop := c.startLoad(100 * time.Millisecond)
 			c.useAllQueues()
-			checkArchive := c.startArchive()
+			checkArchive := c.startArchive(25 * time.Millisecond)
 			c.restart(c.hub.Stop, 0)
 			c.restart(c.hub.Kill9, 0)
 			stop()
@@ -73,9 +73,10 @@ func TestMeasureShops(t *testing.T) {
 	m.measureRestarts()
 }
 
-// loadPeriod is the period in which three deliveries for each shop make the load of -rate.
+// loadPeriod is the period in which four deliveries for each shop make the load of -rate:
+// three of startLoad and one of startArchive.
 func (c *chain) loadPeriod() time.Duration {
-	return 3 * time.Second * time.Duration(len(c.shops)) / time.Duration(*rate)
+	return 4 * time.Second * time.Duration(len(c.shops)) / time.Duration(*rate)
 }
 
 // stay keeps a tenth of the usual load running until the test is interrupted.
@@ -140,7 +141,7 @@ func (m *meter) measureQuiet() {
 
 // measureRestarts restarts the hub under load.
 func (m *meter) measureRestarts() {
-	stop := m.startLoad(m.loadPeriod())
+	stop, checkArchive := m.startLoad(m.loadPeriod()), m.startArchive(m.loadPeriod())
 	m.phase("load", func() string {
 		<-time.After(8 * time.Second)
 		return fmt.Sprint(*rate, " deliveries a second")
@@ -159,7 +160,7 @@ func (m *meter) measureRestarts() {
 	<-time.After(5 * time.Second) // minConnectTime: a shorter link would prolong the back-off
 	m.phase("kill-9", func() string { return restart(m.hub.Kill9) })
 	stop()
-	if n := m.checkExactlyOnce(); !m.t.Failed() {
+	if n := checkArchive() + m.checkExactlyOnce(); !m.t.Failed() {
 		fmt.Printf("%d deliveries, none lost and none doubled\n", n)
 	}
 	shops := usageOf(m.t, os.Getpid())
