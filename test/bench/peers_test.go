@@ -105,8 +105,12 @@ func artemis(l *lab, cmd *exec.Cmd, config string) string {
 	cmd.Path = filepath.Join(instance, "bin", "artemis") // this script execs the JVM
 	cmd.Args = []string{cmd.Path, "run"}
 
-	xml, err := os.ReadFile(filepath.Join(instance, "etc", "broker.xml"))
+	file := filepath.Join(instance, "etc", "broker.xml")
+	xml, err := os.ReadFile(file)
 	l.check(err)
+	// By default it blocks producers once 90 % of the disk is used, however much is left.
+	xml = regexp.MustCompile(`<max-disk-usage>\d+`).ReplaceAll(xml, []byte("<max-disk-usage>-1"))
+	l.check(os.WriteFile(file, xml, 0o644))
 	var terms strings.Builder
 	setting := regexp.MustCompile(`<(journal-(?:type|datasync|buffer-timeout))>(\w+)<`)
 	for _, m := range setting.FindAllSubmatch(xml, -1) {
