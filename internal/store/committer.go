@@ -62,7 +62,7 @@ type read struct {
 }
 
 // NewCommitter returns a Committer for s. post runs a function on the loop, and returns false if
-// the loop has ended. Unless it is called on the loop, it may run the function before it returns.
+// the loop has ended.
 func NewCommitter(s Store, post func(func()) bool) *Committer {
 	c := &Committer{store: s, post: post,
 		run: rungroup.New(context.Background())} // Close stops it
