@@ -27,7 +27,7 @@ func elements(topic string) (path []string, open bool) {
 	if !ok {
 		return nil, true
 	}
-	path = strings.SplitN(name, ".", maxIndexDepth+1)
+	path = strings.SplitN(name, ".", min(strings.Count(name, "."), maxIndexDepth)+1)
 	if i := slices.Index(path, ">"); i >= 0 {
 		return path[:i], true
 	}

@@ -28,8 +28,7 @@ type group struct {
 }
 
 func newGroups(rule policy.Groups) groups {
-	return groups{rule: rule, of: map[string]*list.Element{}, used: list.New(),
-		lost: [listCount]uint64{noKey, noKey}}
+	return groups{rule: rule, lost: [listCount]uint64{noKey, noKey}}
 }
 
 // key returns the map key of a group: its id, or the number of its bucket.
@@ -63,6 +62,9 @@ func (g *groups) refused(e *Entry) *uint64 {
 
 // assign sets the owner of a group. A bounded cache may drop its least recently used group.
 func (g *groups) assign(id string, c *Cursor) {
+	if g.of == nil { // most queues never have a group
+		g.of, g.used = map[string]*list.Element{}, list.New()
+	}
 	key := g.key(id)
 	if e := g.of[key]; e != nil {
 		g.drop(e)
@@ -98,6 +100,9 @@ func (g *groups) close(id string) {
 
 // closeAllOf makes all groups of a cursor unowned.
 func (g *groups) closeAllOf(c *Cursor) {
+	if g.of == nil {
+		return
+	}
 	for e := g.used.Front(); e != nil && c.groups > 0; {
 		next := e.Next()
 		if e.Value.(*group).owner == c {
