@@ -7,6 +7,7 @@ import (
 	"hopwire/internal/broker/journal"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
+	"hopwire/internal/policy"
 )
 
 func startLingering(t *testing.T) *testBroker {
@@ -118,6 +119,36 @@ func TestAPeerIsNotHeldUpByLingering(t *testing.T) {
 		}
 		if l.confirmed != len(peers) {
 			t.Errorf("%s: %d of %d messages are confirmed at once", name, l.confirmed, len(peers))
+		}
+	}
+}
+
+// With a window of one that the peer does not know of, every message would linger there.
+func TestAPolicyLeavesRoomForASecondMessageToAPeerThatLingers(t *testing.T) {
+	for name, c := range map[string]struct {
+		hopwire  bool
+		prefetch int32
+		want     int
+	}{
+		"Hopwire":             {true, 1000, 2},
+		"a prefetchSize of 1": {true, 1, 1},
+		"ActiveMQ":            {false, 1000, 1},
+	} {
+		h, e := startBroker(t, nil, func(o *Options) {
+			o.Policies = &policy.Map{Default: policy.NewEntry()}
+			o.Policies.Default.Configured, o.Policies.Default.Prefetch.Queue = true, 1
+		}), &testBridge{}
+		p := h.connect("p", "p", "", nil)
+		for sequence := range int64(3) {
+			p.produce("p", queueQ, sequence+1)
+		}
+		if err := h.b.Subscribe(&network.Subscription{Peer: "ID:p", Hopwire: c.hopwire, Filter: e,
+			Sink: e, Info: &message.ConsumerInfo{ID: message.ConsumerID{Connection: "bridge"},
+				Destination: queueQ, PrefetchSize: c.prefetch}}); err != nil {
+			t.Fatal(err)
+		}
+		if h.run(); len(e.forwarded) != c.want {
+			t.Errorf("%s: %d messages are in flight, want %d", name, len(e.forwarded), c.want)
 		}
 	}
 }

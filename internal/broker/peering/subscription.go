@@ -65,7 +65,7 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 		return message.Errorf(message.Duplicate, "network subscription %s already exists", s.Info.ID)
 	}
 	p.saveTimeout(s)
-	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(), window: p.windowOf(s.Info),
+	n := &subscription{p: p, sub: s, members: s.Info.Destination.Split(), window: p.windowOf(s),
 		startSequence: p.rt.Sequence(), rights: p.ingress.BridgeRights(s.As, s.Peer)}
 	n.backlog = p.dests.NewBacklog(n.drainBacklog)
 	if err := n.check(); err != nil {
@@ -98,12 +98,18 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 
 // windowOf returns the window of a subscription. A policy's queuePrefetch can only lower it,
 // because the peer sizes its duplicate detection by the connector's prefetchSize.
-func (p *Peering) windowOf(info *message.ConsumerInfo) int {
-	asked, d := int(info.PrefetchSize), dest.First(info.Destination)
+func (p *Peering) windowOf(s *network.Subscription) int {
+	asked, d := int(s.Info.PrefetchSize), dest.First(s.Info.Destination)
 	if !d.IsQueue() {
 		return asked
 	}
-	return min(asked, max(1, p.dests.Policies().Find(d).Window(d, asked, false, false)))
+	least := 1
+	if s.Hopwire {
+		// The peer knows only prefetchSize, and delays the confirmation of a single message if that
+		// allows a second one. See journal.LingerIfAlone.
+		least = 2
+	}
+	return min(asked, max(least, p.dests.Policies().Find(d).Window(d, asked, false, false)))
 }
 
 // check validates the destination and the rights of the bridge's user.
