@@ -59,6 +59,10 @@ type ConsumerInfo struct {
 	BrokerPath                 []BrokerID
 	NetworkConsumerPath        []ConsumerID
 	Filter                     *NetworkFilter // additionalPredicate
+
+	// RetainedOnly limits Retroactive to retained messages, as MQTT requires. OpenWire has no such
+	// field; see network.RetainedOnlyProperty.
+	RetainedOnly bool
 }
 
 // NetworkFilter is the condition a bridge attaches to its subscription (OpenWire 91).

@@ -43,6 +43,9 @@ const (
 	prefetchProperty   = "hopwirePrefetch"
 )
 
+// RetainedOnlyProperty in a consumer advisory carries ConsumerInfo.RetainedOnly to Hopwire peers.
+const RetainedOnlyProperty = "hopwireRetainedOnly"
+
 // MaxConsumers caps the number of consumers that one subscription may claim to represent.
 const MaxConsumers = 10_000
 

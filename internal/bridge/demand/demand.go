@@ -64,6 +64,8 @@ type Demand struct {
 	// Retroactive means that a retroactive consumer joined before the first subscription. The
 	// session resets it.
 	Retroactive bool
+	// RetainedOnly means that all those consumers want only retained messages.
+	RetainedOnly bool
 }
 
 func (d *Demand) base() *Demand { return d }

@@ -242,7 +242,10 @@ func (t *Table[E]) enter(c *message.ConsumerInfo, remote network.RemoteDemand,
 		t.MarkChanged(e)
 	}
 	d := e.base()
-	d.Retroactive = d.Retroactive || c.Retroactive && !d.State.Subscribed() && !d.Renewed
+	if c.Retroactive && !d.State.Subscribed() && !d.Renewed {
+		d.RetainedOnly = c.RetainedOnly && (d.RetainedOnly || !d.Retroactive)
+		d.Retroactive = true
+	}
 	selectors, parsed := t.selectorsOf(c, remote.Selectors, &d.Selectors)
 	m := Member{ID: c.ID, Path: c.BrokerPath, network: c.NetworkSubscription, selectors: selectors,
 		others: remote.Others, groups: remote.Groups, ownVirtual: remote.OwnVirtual,

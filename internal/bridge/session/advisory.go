@@ -71,6 +71,7 @@ func (s *Session) onAdvisory(m *message.Message) {
 	}
 	switch c := s.advisorySubject(m).(type) {
 	case *message.ConsumerInfo:
+		c = withRetainedOnly(c, m)
 		switch remote := s.remoteDemandOf(m); {
 		case s.onDurableRoutes(c, m) && !remote.Routed:
 			s.onMembersRemoved(s.table.Remove(c.ID))
@@ -97,6 +98,17 @@ func (s *Session) onAdvisory(m *message.Message) {
 	if s.phase != Ended {
 		s.advisories.received(s, m)
 	}
+}
+
+// withRetainedOnly returns the consumer of an advisory with the field that OpenWire does not have.
+func withRetainedOnly(c *message.ConsumerInfo, m *message.Message) *message.ConsumerInfo {
+	if !c.Retroactive {
+		return c
+	}
+	value, _ := m.Property(network.RetainedOnlyProperty)
+	c = new(*c)
+	c.RetainedOnly = value == true
+	return c
 }
 
 // onConsumer handles a new consumer on the peer, or a change in the remote demand behind a network

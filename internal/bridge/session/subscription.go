@@ -372,6 +372,7 @@ func (s *Session) consumerInfo(d *demandSub) *message.ConsumerInfo {
 		Exclusive:           d.options.Exclusive,
 		DispatchAsync:       true,
 		Retroactive:         d.Retroactive,
+		RetainedOnly:        d.Retroactive && d.RetainedOnly,
 		NetworkSubscription: true,
 		BrokerPath:          path,
 		NetworkConsumerPath: slices.Clone(near.Origins),

@@ -129,6 +129,9 @@ func consumerData(info *message.ConsumerInfo, closed bool) message.Command {
 // consumerProperties returns the properties that every consumer advisory has.
 func (p *Publisher) consumerProperties(info *message.ConsumerInfo) []message.Property {
 	props := p.consumerCount(info.Destination)
+	if info.RetainedOnly {
+		props = append(props, message.Property{Name: network.RetainedOnlyProperty, Value: true})
+	}
 	if !info.NetworkSubscription {
 		demand := network.RemoteDemand{OwnVirtual: p.fedByRules(info.Destination)}
 		return append(props, demand.Properties()...)

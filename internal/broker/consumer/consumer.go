@@ -149,7 +149,7 @@ func (c *Consumer) start() {
 	c.attachMembers()
 	if c.durable != nil {
 		if info.Retroactive {
-			c.durable.Recover(isNew && c.durable.Inherit())
+			c.durable.Recover(info.RetainedOnly || isNew && c.durable.Inherit())
 		}
 		d := c.durable.Dest
 		c.cursors = []cursor{{d, d.Queue.Attach(c, queue.Traits{Priority: d.Priority(info)})}}

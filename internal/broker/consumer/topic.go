@@ -74,7 +74,7 @@ func (c *Consumer) recover(topic *dest.Destination) {
 	if c.recovered == nil {
 		c.recovered = audit.NewProducers(topic.Policy.MaxProducersToAudit, topic.Policy.MaxAuditDepth)
 	}
-	topic.EachRecoverable(func(m *message.Message) {
+	topic.EachRecoverable(topic.RetainedOnlyFor(c.info), func(m *message.Message) {
 		c.recovered.Seen(m.ID, false)
 		c.Publish(topic, m)
 	})

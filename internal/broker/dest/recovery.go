@@ -152,11 +152,14 @@ func (d *Destination) PrepareRecovery() bool {
 	return d.recovery.Bytes() > 0
 }
 
-// EachRecoverable calls f with the retained message and then with the other kept messages.
-// PrepareRecovery must have returned true.
-func (d *Destination) EachRecoverable(f func(*message.Message)) {
+// EachRecoverable calls f with the retained message and then, unless retainedOnly is set, with the
+// other kept messages. PrepareRecovery must have returned true.
+func (d *Destination) EachRecoverable(retainedOnly bool, f func(*message.Message)) {
 	if m := d.recovery.Retained(); m != nil {
 		f(m)
+	}
+	if retainedOnly {
+		return
 	}
 	for m := range d.recovery.Kept() {
 		f(m)
@@ -164,25 +167,23 @@ func (d *Destination) EachRecoverable(f func(*message.Message)) {
 }
 
 // Recover adds kept messages to a durable subscription: the retained message of each topic, and the
-// others if the subscription has nothing pending from that topic. While it is inheriting, it gets
-// only the retained ones.
-func (s *Durable) Recover(inheriting bool) {
+// others if the subscription has nothing pending from that topic and retainedOnly is not set.
+func (s *Durable) Recover(retainedOnly bool) {
 	r, hasPending := s.Dest.r, s.pendingTopics()
 	for _, h := range s.shares {
 		topic := h.Topic
 		if !topic.PrepareRecovery() {
 			continue
 		}
-		all := !inheriting && !hasPending(topic)
 		retained := topic.recovery.Retained()
-		topic.EachRecoverable(func(m *message.Message) {
+		topic.EachRecoverable(retainedOnly || hasPending(topic), func(m *message.Message) {
 			if why := s.Refuses(m); why != "" {
 				s.Dest.Reasons[why]++
 				return
 			}
 			if m == retained {
 				h.Put(m, nil)
-			} else if all {
+			} else {
 				m, seq := r.resequence(m)
 				s.added(s.Dest.Queue.AddAt(seq, m, r.rt.Mono()), nil, nil)
 			}

@@ -67,6 +67,12 @@ func (d *Destination) retains(m *message.Message) bool {
 	return d.Name.Kind == message.Topic && len(m.Content) > 0 && recovery.Marked(m)
 }
 
+// RetainedOnlyFor reports whether a new subscriber gets nothing from the topic's past except the
+// retained message. With alwaysRetroactive, the operator has asked for more on its behalf.
+func (d *Destination) RetainedOnlyFor(info *message.ConsumerInfo) bool {
+	return info.RetainedOnly && !d.Policy.AlwaysRetroactive
+}
+
 // EachRetained calls f with each topic that a name or wildcard matches and that has a retained
 // message, and with that message.
 func (r *Registry) EachRetained(pattern message.Destination, f func(Target)) {

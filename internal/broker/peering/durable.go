@@ -113,7 +113,7 @@ func (n *subscription) attachNetworkDurable() error {
 		s = dests.CreateDurable(info.Destination,
 			store.Subscription{ClientID: info.ClientID, Name: info.SubscriptionName})
 		if (info.Retroactive || s.Dest.Policy.AlwaysRetroactive) && (terms.Direct() || !terms.Routed) {
-			s.Recover(false)
+			s.Recover(s.Dest.RetainedOnlyFor(info))
 		}
 	case s.InUse():
 		return s.CheckFree()

@@ -40,7 +40,8 @@ func (n *subscription) Missed(sequence int64) bool {
 func (n *subscription) recover(topic *dest.Destination) {
 	retroactive := n.sub.Info.Retroactive || topic.Policy.AlwaysRetroactive
 	if !n.sub.Renewed && retroactive && topic.PrepareRecovery() {
-		topic.EachRecoverable(func(m *message.Message) { n.Republish(topic, m) })
+		topic.EachRecoverable(topic.RetainedOnlyFor(n.sub.Info),
+			func(m *message.Message) { n.Republish(topic, m) })
 	}
 }
 

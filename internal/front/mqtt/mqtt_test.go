@@ -308,6 +308,36 @@ func TestRetainedMessagesFollowTheSubscriptionOptionsAndSurviveARestart(t *testi
 	c.Ping()
 }
 
+func TestANewSubscriptionGetsRetainedMessagesOnceAndNothingElseFromThePast(t *testing.T) {
+	a := start(t, "", `<destinationPolicy><policyMap><policyEntries><policyEntry topic="&gt;">
+		<subscriptionRecoveryPolicy><fixedCountSubscriptionRecoveryPolicy/></subscriptionRecoveryPolicy>
+		</policyEntry></policyEntries></policyMap></destinationPolicy>`)
+	away := a.open(raw.Login{ID: "away", Resume: true})
+	away.Subscribe("c/#", 1)
+	away.Leave()
+	subscribe := func(at *testBroker, l raw.Login, filter, topic string) {
+		t.Helper()
+		c := at.open(l)
+		c.Subscribe(filter, 1)
+		c.Expect(c.Message(raw.QoS1|raw.Retain, 1, topic, "retained"))
+		a.publish(raw.QoS1, topic, "live")
+		c.Expect(c.Message(raw.QoS1, 2, topic, "live"))
+		c.Leave()
+	}
+	for _, topic := range []string{"c/a", "clean", "persistent"} {
+		a.publish(raw.QoS1|raw.Retain, topic, "retained")
+		a.publish(raw.QoS1, topic, "old")
+	}
+	subscribe(a, raw.Login{}, "c/a", "c/a")
+	subscribe(a, raw.Login{ID: "exact", Resume: true}, "c/a", "c/a")
+	subscribe(a, raw.Login{ID: "wildcard", Resume: true}, "c/+", "c/a")
+	b := a.neighbour()
+	subscribe(b, raw.Login{}, "clean", "clean")
+	subscribe(b, raw.Login{ID: "remote", Resume: true}, "persistent", "persistent")
+	a.restart()
+	subscribe(a, raw.Login{ID: "restarted", Resume: true}, "c/#", "c/a")
+}
+
 func TestRetainedMessagesUseAtMostHalfOfTheMemory(t *testing.T) {
 	b := start(t, "", `<systemUsage><systemUsage><memoryUsage><memoryUsage limit="2 mb"/>
 		</memoryUsage></systemUsage></systemUsage>`)

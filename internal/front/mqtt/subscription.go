@@ -186,8 +186,8 @@ func (c *connection) open(sub *mqttsession.Subscription, retroactive bool,
 	}
 	c.subscriptions[sub.Filter], c.consumers[s.consumer.Value] = s, s
 	info := &message.ConsumerInfo{ID: s.consumer, Destination: topicOf(sub),
-		SubscriptionName: sub.Durable, Retroactive: retroactive, DispatchAsync: true,
-		PrefetchSize: topicPrefetch}
+		SubscriptionName: sub.Durable, Retroactive: retroactive, RetainedOnly: retroactive,
+		DispatchAsync: true, PrefetchSize: topicPrefetch}
 	switch {
 	case sub.Queue != "":
 		info.Destination = message.Destination{Kind: message.Queue, Name: sub.Queue}
