@@ -13,6 +13,7 @@ import (
 
 	"hopwire/internal/cli/command"
 	"hopwire/internal/config/spring"
+	"hopwire/internal/config/startscript"
 	"hopwire/internal/manage/control"
 	"hopwire/internal/tlsconfig/keystore"
 )
@@ -104,7 +105,7 @@ func (f remoteFlags) tlsFor(u *url.URL) (*tls.Config, error) {
 		return nil, nil
 	}
 	property := func(name string) string {
-		return spring.JVMOption(os.LookupEnv, "javax.net.ssl."+name)
+		return startscript.Property("javax.net.ssl." + name)
 	}
 	keys, err := keystore.Open(keystore.Files{TrustStore: cmp.Or(f.CA, property("trustStore")),
 		TrustStorePassword: property("trustStorePassword"), KeyStore: property("keyStore"),

@@ -12,8 +12,7 @@ import (
 // loginConfigProperty is the system property that names login.config.
 const loginConfigProperty = "java.security.auth.login.config"
 
-// loginPlaceholder finds the system properties that login.config uses. Those that only the JVM's
-// option variables define must be asked for by name.
+// loginPlaceholder finds the system properties that login.config uses.
 var loginPlaceholder = regexp.MustCompile(`\$\{([^}\n]+)\}`)
 
 const maxLoginPlaceholders = 1000
@@ -96,7 +95,7 @@ func (b *builder) jaas(n *bean) *JAAS {
 
 // loginConfig locates login.config, and collects the properties that it may use.
 func (b *builder) loginConfig(at Pos) *JAAS {
-	j := &JAAS{Pos: at, properties: b.doc.SystemProperties(), lookupEnv: b.opts.LookupEnv}
+	j := &JAAS{Pos: at, properties: b.doc.SystemProperties(), lookupEnv: b.doc.LookupEnv}
 	j.File = filepath.Join(j.properties["activemq.conf"], "login.config")
 	if location := b.doc.JVMProperty(loginConfigProperty); location != "" {
 		// In Java a leading = means that this file replaces all others.
@@ -108,6 +107,7 @@ func (b *builder) loginConfig(at Pos) *JAAS {
 	}
 	j.TrustStore = b.sslProperties(at)
 	j.TrustStore.KeyStore, j.TrustStore.KeyStorePassword = "", ""
+	// A definition that only login.config uses must not count as unused.
 	text, _ := spring.ReadRegularFile(j.File) // a failure is reported with the file's other mistakes
 	for _, m := range loginPlaceholder.FindAllSubmatch(text, maxLoginPlaceholders) {
 		if value := b.doc.JVMProperty(string(m[1])); value != "" {

@@ -122,6 +122,7 @@ func (b *builder) usage(n *bean) Usage {
 		return out
 	}
 	u.Memory = limit("memoryUsage", "percentOfJvmHeap")
+	u.Memory.Heap = b.heap()
 	u.Store = limit("storeUsage", "percentLimit")
 	u.Temp = limit("tempUsage", "percentLimit")
 	u.Jobs = limit("jobSchedulerUsage", "percentLimit")

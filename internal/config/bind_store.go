@@ -39,7 +39,8 @@ func (b *builder) persistence(n *bean, name string) Persistence {
 	}
 	if p.Adapter() == KahaDB {
 		p.KahaDB = b.kahaDBPaths(n, filepath.Join(data, name))
-		b.keepFormerStore(n, &p)
+		former, at := b.formerStore(n)
+		b.keepStore(former, at, &p)
 	}
 	if !p.Memory {
 		b.checkTempStoreOverlap(n, &p, name, data)
@@ -91,10 +92,9 @@ func (b *builder) directory(n *bean, name string) string {
 	return dir
 }
 
-// keepFormerStore goes on using a store that Hopwire's first release created in another directory,
-// because it read the file differently. An empty store in the right one would hide its messages.
-func (b *builder) keepFormerStore(n *bean, p *Persistence) {
-	former, at := b.formerStore(n)
+// keepStore goes on using a store that an earlier version created in the directory former, because
+// it read the file differently. An empty store in the right one would hide its messages.
+func (b *builder) keepStore(former string, at Pos, p *Persistence) {
 	if former == "" || within(former, p.Directory) && within(p.Directory, former) ||
 		!hasStore(former) {
 		return

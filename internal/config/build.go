@@ -9,6 +9,7 @@ import (
 	"hopwire/internal/config/finding"
 	"hopwire/internal/config/schema"
 	"hopwire/internal/config/spring"
+	"hopwire/internal/config/startscript"
 )
 
 // maxHints limits the unknown names for which a correction is searched, because the search is slow.
@@ -20,16 +21,26 @@ type builder struct {
 	*finding.Log
 	doc     *spring.Document
 	opts    *Options
+	java    *startscript.Java
 	compat  int
 	guessed bool            // no compatibility level was given
 	brokers map[string]bool // names of the brokers read so far
 	newer   []setting       // attributes that 5.17 does not have
 	hints   int
 
+	directories map[string]string // activemq.base and the others
+
 	following map[*spring.Node]bool // the targets of the references that are being followed
 	followed  int                   // elements that were read through references
 	beanDepth int                   // how many <bean> elements are being read inside each other
 	viaBean   map[*bean]bool        // beans that were not written as ActiveMQ's elements in place
+}
+
+func newBuilder(doc *spring.Document, o *Options, java *startscript.Java, log *finding.Log,
+) *builder {
+	return &builder{Log: log, doc: doc, opts: o, java: java, compat: cmp.Or(o.Compat, DefaultCompat),
+		guessed: o.Compat == 0, brokers: make(map[string]bool),
+		following: make(map[*spring.Node]bool), viaBean: make(map[*bean]bool)}
 }
 
 // nearest is schema.Nearest, for a limited number of calls.

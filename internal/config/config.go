@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -36,7 +37,9 @@ type Options struct {
 	// to 4 MiB.
 	ReadFile func(path string) ([]byte, error)
 
-	guess string // ${activemq.base} if it had to be guessed; otherwise ""
+	guess     string // ${activemq.base} if it had to be guessed; otherwise ""
+	installed bool   // the file is on the disk, where it may belong to an installation of ActiveMQ
+	root      string // see startscript.Installation
 }
 
 func (o *Options) withDefaults() *Options {
@@ -59,38 +62,27 @@ func (o *Options) paths(file string) map[string]string {
 	if abs, err := filepath.Abs(conf); err == nil {
 		conf = abs
 	}
-	pick := func(name, def string) string {
-		if v, ok := o.Defines["activemq."+name]; ok {
-			return v
-		}
-		if v, ok := o.LookupEnv("ACTIVEMQ_" + strings.ToUpper(name)); ok && v != "" {
-			return v
-		}
-		return def
-	}
-	conf = pick("conf", conf)
+	conf = cmp.Or(o.given("activemq.conf"), conf)
 	base := conf
 	if filepath.Base(conf) == "conf" {
 		base = filepath.Dir(conf)
 	}
-	if given := pick("base", ""); given != "" {
+	if given := o.given("activemq.base"); given != "" {
 		base = given
 	} else if base == conf {
 		o.guess = base
 	}
-	return map[string]string{
-		"activemq.conf": conf,
-		"activemq.base": base,
-		"activemq.home": pick("home", base),
-		"activemq.data": pick("data", filepath.Join(base, "data")),
-	}
+	directories := o.below(base)
+	directories["activemq.conf"] = conf
+	return directories
 }
 
 // Config is the content of one configuration file.
 type Config struct {
 	File        string
-	Compat      int  // 5 or 6
-	CompatGiven bool // false if Compat is the default
+	EnvFile     string // the env file of ActiveMQ's start script that was read, or ""
+	Compat      int    // 5 or 6
+	CompatGiven bool   // false if Compat is the default
 	Brokers     []*Broker
 	Web         *Web     // nil if the file has no web server that can be served
 	Notices     []Notice // in file order
@@ -219,6 +211,7 @@ type Limit struct {
 	Percent int   // if 0, Bytes applies
 	Total   int64 // 0 means the whole resource
 	Default bool  // the file does not set it
+	Heap    Heap  // for memoryUsage
 }
 
 // Usage is systemUsage.
@@ -270,6 +263,7 @@ func Load(path string, opts Options) (*Config, error) {
 		return ParseBrokerURI(path, opts)
 	}
 	o := opts.withDefaults()
+	o.installed = true
 	data, err := o.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("configuration: %s: %w", path, spring.Cause(err))
@@ -277,7 +271,8 @@ func Load(path string, opts Options) (*Config, error) {
 	return usable(inspectText(path, data, o))
 }
 
-// Parse is Load for a text; path is its name in messages, and where its property files are.
+// Parse is Load for a text; path is its name in messages, and where its property files are. It
+// reads no env file.
 func Parse(path string, data []byte, opts Options) (*Config, error) {
 	return usable(inspectText(path, data, opts.withDefaults()))
 }
@@ -290,6 +285,7 @@ func Inspect(path string, opts Options) (*Config, Problems) {
 	if IsBrokerURI(path) {
 		return inspectBrokerURI(path, o)
 	}
+	o.installed = true
 	data, err := o.ReadFile(path)
 	if err != nil {
 		return nil, Problems{{Pos: Pos{File: path}, Text: "cannot read the file: " +
@@ -316,17 +312,17 @@ func inspectText(path string, data []byte, o *Options) (*Config, Problems) {
 }
 
 func inspectTree(root *spring.Node, path string, o *Options) (*Config, Problems) {
-	log, directories := new(finding.Log), o.paths(root.Pos.File)
-	doc := spring.Open(root, spring.Environment{Defines: o.Defines, Directories: directories,
-		LookupEnv: o.LookupEnv, ReadFile: o.ReadFile}, log)
-	b := &builder{Log: log, doc: doc, opts: o, compat: o.Compat, guessed: o.Compat == 0,
-		brokers: make(map[string]bool), following: make(map[*spring.Node]bool),
-		viaBean: make(map[*bean]bool)}
-	if b.guessed {
-		b.compat = DefaultCompat
-	}
-	c := &Config{File: path, Compat: b.compat, CompatGiven: !b.guessed}
+	log := new(finding.Log)
+	env, java := o.environment(root.Pos.File, log)
+	doc, directories := spring.Open(root, env, log), env.Directories
+	b := newBuilder(doc, o, java, log)
+	b.directories = directories
+	c := &Config{File: path, EnvFile: java.File, Compat: b.compat, CompatGiven: !b.guessed}
 	b.file(root, c)
+	if len(c.Brokers) > 0 {
+		b.keepStoreWithoutJava(root, c.Broker())
+	}
+	b.reportJava()
 	b.warnNewer()
 	log.Sort(root.Pos.File)
 	if len(c.Brokers) == 0 {

@@ -56,6 +56,7 @@ const (
 	StoreGuessed   Rule = "base-guessed"
 	KahaDBData     Rule = "kahadb-data"
 	NeverConnects  Rule = "never-connects"
+	JavaHeap       Rule = "java-heap"
 	NeverAnnounced Rule = "never-announced"
 
 	LoginFile           Rule = "login-file"

@@ -106,7 +106,7 @@ func (s *Setup) Limits() Limits {
 		OfHeap: c.Usage.Memory.Percent,
 		Stored: !c.Persistence.Memory}
 	if l.OfHeap > 0 {
-		l.HeapBytes = settings.NominalHeap()
+		l.HeapBytes = settings.Heap(c.Usage.Memory, settings.NominalHeap())
 	}
 	if l.Stored {
 		l.StoreBytes, l.TempBytes = settings.StoreLimit(c), settings.TempLimit(c)

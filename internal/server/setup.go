@@ -223,7 +223,8 @@ func (s *Setup) GuessedBase() string {
 	return text + "; " + fix
 }
 
-// Compatibility says which ActiveMQ version's defaults apply, and lists the affected defaults.
+// Compatibility says which ActiveMQ version's defaults apply, and lists the affected defaults. A
+// second line names the env file of ActiveMQ's start script, if one was read.
 func (s *Setup) Compatibility() []string {
 	level := "defaults of ActiveMQ 5.17"
 	if s.config.Compat >= 6 {
@@ -231,8 +232,11 @@ func (s *Setup) Compatibility() []string {
 	} else if !s.config.CompatGiven {
 		level += " (--compat=6 for later versions)"
 	}
-	return []string{level + ": " +
-		strings.Join(config.CompatDefaults(s.config.Compat), ", ")}
+	lines := []string{level + ": " + strings.Join(config.CompatDefaults(s.config.Compat), ", ")}
+	if file := s.config.EnvFile; file != "" {
+		lines = append(lines, "Java options and directories of "+file)
+	}
+	return lines
 }
 
 // Check returns the warnings that a start would log, one line each.

@@ -20,11 +20,13 @@ import (
 	"hopwire/internal/wire"
 )
 
-// A memory limit may be a percentage of the Java heap. ActiveMQ's usual heap of 1 GiB stands in for
-// that heap, up to a quarter of the available memory.
+// A memory limit may be a percentage of the Java heap. That is the heap of ActiveMQ's Java options,
+// up to half of the available memory, because the process needs more than its limit. Without such an
+// option it is ActiveMQ's usual 1 GiB, up to a quarter.
 const (
 	NominalHeapBytes  = 1 << 30
 	memoryShare       = 4
+	javaHeapShare     = 2
 	fallbackDiskBytes = 100 << 30
 	// residentBytes is the message memory above which waiting persistent messages are kept only in the
 	// store. That is enough, because a page is read back faster than it is consumed.
@@ -112,8 +114,26 @@ func TempLimit(c *config.Broker) int64 {
 	return limit(l, cmp.Or(disk.Capacity(c.Persistence.TempDirectory), fallbackDiskBytes))
 }
 
-// MemoryLimit returns memoryUsage in bytes. The default is capped at heap, for small machines.
-func MemoryLimit(l config.Limit, heap int64) int64 {
+// JavaHeap returns the bytes of the heap that Java's options ask for, and how many of them count on
+// this machine. Both are 0 without such an option.
+func JavaHeap(h config.Heap) (asked, counted int64) {
+	memory := memlimit.Available().Bytes
+	asked = cmp.Or(h.Bytes, int64(float64(memory)*h.Percent/100))
+	if memory == 0 {
+		return asked, asked
+	}
+	return asked, min(asked, memory/javaHeapShare)
+}
+
+// Heap returns the bytes of which percentOfJvmHeap is a share: Java's heap, or else nominal.
+func Heap(l config.Limit, nominal int64) int64 {
+	_, counted := JavaHeap(l.Heap)
+	return cmp.Or(counted, nominal)
+}
+
+// MemoryLimit returns memoryUsage in bytes. The default is capped at the Heap, for small machines.
+func MemoryLimit(l config.Limit, nominal int64) int64 {
+	heap := Heap(l, nominal)
 	if l.Default {
 		return min(l.Bytes, heap)
 	}

@@ -44,6 +44,9 @@ func Report(w io.Writer, r *configcheck.Report, o Options) error {
 			terminal.Fprintf(w, ": %s", configcheck.VerdictOf(f.Findings))
 		}
 		terminal.Fprintln(w)
+		if file := f.Config.EnvFile; file != "" {
+			terminal.Fprintf(w, "    Takes Java options and directories from %s.\n", file)
+		}
 		printHTTP(w, f)
 	}
 	terminal.Fprintln(w, summary(r.Findings, o))

@@ -14,9 +14,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 
-	"hopwire/internal/config/spring"
+	"hopwire/internal/config/startscript"
 	"hopwire/internal/jetty"
 )
 
@@ -66,7 +65,7 @@ func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
 	base := cmp.Or(get("ACTIVEMQ_BASE"), home)
 	conf := cmp.Or(get("ACTIVEMQ_CONF"), filepath.Join(base, "conf"))
 	e := &Environment{File: filepath.Join(conf, "activemq.xml"),
-		Defines: spring.JVMOptions(lookupEnv),
+		Defines: startscript.FromEnvironment(lookupEnv).Properties(),
 		User:    get("ACTIVEMQ_CONNECTION_USER"), Password: get("ACTIVEMQ_CONNECTION_PASSWORD"),
 		webPassword: get("ACTIVEMQ_WEB_PASSWORD"), metricsPassword: get("HOPWIRE_METRICS_PASSWORD")}
 	e.Mounted = exists(e.File)
@@ -93,9 +92,6 @@ func Read(lookupEnv func(string) (string, bool)) (*Environment, error) {
 	if get("ACTIVEMQ_JMX_USER")+get("ACTIVEMQ_JMX_PASSWORD") != "" {
 		e.Notes = append(e.Notes, "ACTIVEMQ_JMX_USER and ACTIVEMQ_JMX_PASSWORD have no effect: there"+
 			" is no JMX port; use Jolokia on the console's port")
-	}
-	if strings.Contains(get("ACTIVEMQ_OPTS_MEMORY")+get("ACTIVEMQ_OPTS"), "-Xmx") {
-		e.Notes = append(e.Notes, "-Xmx has no effect; limit the container's memory, or set memoryUsage")
 	}
 	return e, nil
 }

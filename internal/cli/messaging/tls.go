@@ -3,13 +3,12 @@ package messaging
 import (
 	"cmp"
 	"crypto/tls"
-	"os"
 	"slices"
 	"strings"
 
 	"hopwire/client"
 	"hopwire/internal/cli/command"
-	"hopwire/internal/config/spring"
+	"hopwire/internal/config/startscript"
 	"hopwire/internal/tlsconfig/keystore"
 )
 
@@ -38,7 +37,7 @@ func (f *tlsFlags) open(urls ...string) (err error) {
 		return nil
 	}
 	or := func(flag, property string) string {
-		return cmp.Or(flag, spring.JVMOption(os.LookupEnv, "javax.net.ssl."+property))
+		return cmp.Or(flag, startscript.Property("javax.net.ssl."+property))
 	}
 	files := keystore.Files{KeyPassword: f.KeyPassword, KeyFile: f.KeyFile,
 		KeyStore: or(f.KeyStore, "keyStore"), TrustStore: or(f.TrustStore, "trustStore"),

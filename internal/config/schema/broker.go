@@ -31,9 +31,8 @@ var brokerElements = []*Element{
 			one("jobSchedulerUsage", Supported, "space for scheduled messages", "jobSchedulerUsage"),
 		}},
 	{Name: "memoryUsage", Doc: "the memory limit", Attributes: slices.Concat([]Attribute{
-		attr("percentOfJvmHeap", Percent, "", Supported, "the limit as a share of 1 GiB (ActiveMQ's "+
-			"usual heap), or of a quarter of the machine's or cgroup's memory if that is less. Set limit "+
-			"to get more. 0 means no limit"),
+		attr("percentOfJvmHeap", Percent, "", Supported, "the limit as a share of the -Xmx in "+
+			"ActiveMQ's Java options, or else of 1 GiB; see memory.md for small machines. 0 means no limit"),
 	}, usageAttributes("1 gb"), tolerated(Text, "portion usage"))},
 	{Name: "storeUsage", Doc: "the limit of the store", Attributes: diskUsage("100 gb")},
 	{Name: "tempUsage", Doc: "the limit of the temp store", Attributes: diskUsage("50 gb")},

@@ -20,9 +20,11 @@ const (
 // Environment is what a JVM would know when it reads the file.
 type Environment struct {
 	Defines     map[string]string // -Dname=value
-	Directories map[string]string // activemq.conf, .base, .home and .data
-	LookupEnv   func(name string) (string, bool)
-	ReadFile    func(path string) ([]byte, error)
+	Directories map[string]string // activemq.conf, .base, .home and .data, and java.io.tmpdir
+	// JavaProperties are those of the start script's Java options. The two maps above win over them.
+	JavaProperties map[string]string
+	LookupEnv      func(name string) (string, bool)
+	ReadFile       func(path string) ([]byte, error)
 }
 
 // Document is a Spring XML file with everything that it imports.

@@ -137,7 +137,8 @@ func (r *resolver) anywhere(name string) (string, bool, error) {
 		}
 	}
 	v, ok := r.doc.system(name)
-	if r.firstRelease && env.Defines[name] == "" && r.doc.standardProperty(name) != "" {
+	if r.firstRelease && env.Defines[name] == "" &&
+		(name == "java.io.tmpdir" || r.doc.standardProperty(name)+env.JavaProperties[name] != "") {
 		v, ok = env.LookupEnv(name)
 	}
 	return v, ok, nil

@@ -30,7 +30,7 @@ func open(t *testing.T, beans string, files map[string]string) (*Document, *find
 	log := new(finding.Log)
 	return Open(root, Environment{
 		Defines:     map[string]string{"defined": "D"},
-		Directories: map[string]string{"activemq.conf": "/conf", "activemq.base": "/base"},
+		Directories: map[string]string{"activemq.conf": "/conf", "java.io.tmpdir": "/base/tmp"},
 		LookupEnv: func(name string) (string, bool) {
 			v, ok := variables[name]
 			return v, ok

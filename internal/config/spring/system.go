@@ -4,7 +4,6 @@ import (
 	"maps"
 	"os"
 	"os/user"
-	"path/filepath"
 	"runtime"
 	"strings"
 )
@@ -16,6 +15,9 @@ func (d *Document) systemProperty(name string) (string, bool) {
 		return v, true
 	}
 	if v, ok := d.env.Directories[name]; ok {
+		return v, true
+	}
+	if v, ok := d.env.JavaProperties[name]; ok {
 		return v, true
 	}
 	v := d.standardProperty(name)
@@ -31,6 +33,7 @@ func (d *Document) SystemProperties() map[string]string {
 			all[name] = v
 		}
 	}
+	maps.Copy(all, d.env.JavaProperties)
 	maps.Copy(all, d.env.Directories)
 	maps.Copy(all, d.env.Defines)
 	return all
@@ -48,12 +51,6 @@ func (d *Document) standardProperty(name string) string {
 			return ""
 		}
 		return map[string]string{"user.home": u.HomeDir, "user.name": u.Username}[name]
-	case "java.io.tmpdir": // the start script sets it
-		if dir, _ := d.env.LookupEnv("ACTIVEMQ_TMP"); dir != "" {
-			return dir
-		}
-		d.asked["activemq.base"] = true
-		return filepath.Join(d.env.Directories["activemq.base"], "tmp")
 	case "os.name":
 		return map[string]string{"linux": "Linux", "darwin": "Mac OS X"}[runtime.GOOS]
 	case "os.arch":

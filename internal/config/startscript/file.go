@@ -1,0 +1,161 @@
+package startscript
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"hopwire/internal/config/finding"
+)
+
+// maxFileBytes limits an env file. ActiveMQ's own has 6 kB.
+const maxFileBytes = 256 << 10
+
+// Installation says where to look for the env file.
+type Installation struct {
+	// Directories are the values of ACTIVEMQ_HOME, _BASE, _CONF, _DATA and _TMP before the file is
+	// read, by the variable's name.
+	Directories map[string]string
+	// Root is put before the paths of system-wide files. It is "" except in tests.
+	Root string
+}
+
+// Java is what the start script gives to Java.
+type Java struct {
+	File string // the env file; "" if there is none
+	// Options are those of the file, followed by those of the environment, which therefore win.
+	Options Options
+	// Directories are those of Installation.Directories that the file changes.
+	Directories map[string]string
+	// Exported are the variables that the file adds to Java's environment.
+	Exported map[string]string
+	// Unknown has the line of each directory and exported variable that depends on a command.
+	Unknown map[string]finding.Pos
+}
+
+// Read reads the environment, and the first env file of the installation that sets anything for
+// Java. It logs the files that it cannot read.
+func Read(in Installation, lookupEnv LookupEnv, log *finding.Log) *Java {
+	for _, path := range in.candidates(lookupEnv) {
+		s := newShell(in, lookupEnv, log)
+		s.include(path)
+		if j := s.result(in); len(j.Options)+len(j.Directories)+len(j.Exported)+len(j.Unknown) > 0 {
+			j.File = path
+			j.Options = append(j.Options, FromEnvironment(lookupEnv)...)
+			return j
+		}
+	}
+	return &Java{Options: FromEnvironment(lookupEnv)}
+}
+
+// DebianInstance returns the name of the instance of Debian's package that has its configuration
+// in ACTIVEMQ_CONF, or "".
+func (in Installation) DebianInstance() string {
+	conf := in.Directories["ACTIVEMQ_CONF"]
+	if strings.HasPrefix(filepath.Dir(conf), in.Root+"/etc/activemq/instances-") {
+		return filepath.Base(conf)
+	}
+	return ""
+}
+
+// candidates returns the env files that exist, in the order in which the start script tries them.
+func (in Installation) candidates(lookupEnv LookupEnv) (paths []string) {
+	bin := filepath.Join(in.Directories["ACTIVEMQ_HOME"], "bin")
+	switch {
+	case in.DebianInstance() != "":
+		paths = []string{filepath.Join(in.Directories["ACTIVEMQ_CONF"], "options"),
+			in.Root + "/usr/share/activemq/activemq-options"}
+	case bin == "/bin", bin == "/usr/bin": // where env is the system's program
+		return nil
+	case exists(filepath.Join(bin, "activemq")): // without it, these files are another broker's
+		paths = []string{in.Root + "/etc/default/activemq"}
+		if home, _ := lookupEnv("HOME"); home != "" {
+			paths = append(paths, filepath.Join(home, ".activemqrc"))
+		}
+	}
+	paths = append(paths, filepath.Join(bin, "setenv"), filepath.Join(bin, "env"))
+	return slices.DeleteFunc(paths, func(path string) bool { return !exists(path) })
+}
+
+// exists reports whether a file is known to exist.
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// result returns what the variables hold after the file has been read.
+func (s *shell) result(in Installation) *Java {
+	j := &Java{Directories: map[string]string{}, Exported: map[string]string{},
+		Unknown: map[string]finding.Pos{}}
+	j.Options = optionsOf(s.forJava, func(_, word string) Option {
+		known, at, unknown := s.cutUnknown(word)
+		if !unknown {
+			at = s.origins[word]
+		}
+		return Option{Pos: at, Text: known, Unknown: unknown}
+	})
+	for _, name := range slices.Sorted(maps.Keys(s.assigned)) {
+		before, isDirectory := in.Directories[name]
+		value, at, unknown := s.cutUnknown(s.assigned[name])
+		switch {
+		case !isDirectory && !s.exported[name], slices.Contains(optionVariables, name):
+		case unknown:
+			j.Unknown[name] = at
+		case !isDirectory:
+			j.Exported[name] = value
+		case value != "" && filepath.Clean(value) != filepath.Clean(before):
+			j.Directories[name] = value
+		}
+	}
+	return j
+}
+
+// forJava finds a variable with options that the file has set. Java's own must be exported.
+func (s *shell) forJava(name string) (string, bool) {
+	value, set := s.assigned[name]
+	if !set && name == "ACTIVEMQ_OPTS" { // it decides whether the variable for memory counts
+		if given, _ := s.lookupEnv(name); given != "" {
+			return " ", true
+		}
+	}
+	if !strings.HasPrefix(name, "ACTIVEMQ_") && !s.exported[name] {
+		return "", false
+	}
+	return value, set
+}
+
+// readText reads a shell script. The error does not name the file.
+func readText(path string) (string, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return "", errors.New("not a regular file")
+	}
+	f, err := os.Open(path)
+	if e, failed := errors.AsType[*fs.PathError](err); failed {
+		return "", e.Err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	switch {
+	case err != nil:
+		return "", err
+	case len(data) > maxFileBytes:
+		return "", fmt.Errorf("larger than %d bytes", maxFileBytes)
+	case bytes.IndexByte(data, 0) >= 0:
+		return "", errors.New("not a text in UTF-8 or ISO 8859-1")
+	case !utf8.Valid(data):
+		latin1 := make([]rune, len(data))
+		for i, b := range data {
+			latin1[i] = rune(b)
+		}
+		return string(latin1), nil
+	}
+	return strings.TrimPrefix(string(data), "\uFEFF"), nil
+}
