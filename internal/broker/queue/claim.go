@@ -94,6 +94,12 @@ func (c *Cursor) mustClaim(e *Entry) bool {
 	return !e.Durable || c.UsesMark && !c.link.marks.Covers(e.Seq)
 }
 
+// wouldOvertake reports whether an entry that is not stored would cross the bridge before a claimed
+// one. It is then claimed too, and follows as soon as that has left.
+func (c *Cursor) wouldOvertake(e *Entry) bool {
+	return c.Network && !e.Stored && len(c.link.claims) > 0
+}
+
 // claim reserves an entry for the cursor and reports whether capacity is left.
 func (q *Queue) claim(c *Cursor, e *Entry) bool {
 	c.link.claims = append(c.link.claims, claim{c, e})

@@ -145,7 +145,12 @@ func (q *Queue) offer(c *Cursor, e *Entry, v message.Decision) bool {
 		c.turn, c.got = q.turns, 0
 	}
 	admits := c.pacer == nil || c.pacer.Charge(e)
-	more := c.mustClaim(e) && q.claim(c, e) || !c.mustClaim(e) && c.Sub.Take(e)
+	var more bool
+	if c.mustClaim(e) || c.wouldOvertake(e) {
+		more = q.claim(c, e)
+	} else {
+		more = c.Sub.Take(e)
+	}
 	switch {
 	case c.queue == nil || c.ready: // Take detached it or called Ready
 	case more && admits:

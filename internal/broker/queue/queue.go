@@ -327,6 +327,9 @@ func (q *Queue) Remove(e *Entry) {
 	if e.held {
 		q.heldCount--
 		e.held = false
+		if _, claimed := e.Owner.(*Cursor); claimed { // other claims may wait behind it
+			q.wake()
+		}
 	} else {
 		q.unplace(e)
 		if e == q.awaited {
