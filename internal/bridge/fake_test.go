@@ -240,6 +240,11 @@ func (h *fakeLocal) Temp(from network.Peer, info *message.DestinationInfo) error
 	return nil
 }
 
+func (h *fakeLocal) Mirror(_ network.Peer, info *message.DestinationInfo, _ bool) error {
+	h.note("mirror %v op %d path %v", info.Destination, info.Op, info.BrokerPath)
+	return nil
+}
+
 func (h *fakeLocal) Advise(e network.Event) {
 	if e.Failed != nil {
 		h.failure = append(h.failure, e.Failed)

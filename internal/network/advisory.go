@@ -46,6 +46,9 @@ const (
 // RetainedOnlyProperty in a consumer advisory carries ConsumerInfo.RetainedOnly to Hopwire peers.
 const RetainedOnlyProperty = "hopwireRetainedOnly"
 
+// InactiveProperty marks the advisory of a destination that gcInactiveDestinations has removed.
+const InactiveProperty = "hopwireInactive"
+
 // MaxConsumers caps the number of consumers that one subscription may claim to represent.
 const MaxConsumers = 10_000
 

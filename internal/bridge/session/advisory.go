@@ -1,11 +1,13 @@
 package session
 
 import (
+	"slices"
 	"strings"
 
 	"hopwire/internal/bridge/demand"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
+	"hopwire/internal/policy"
 )
 
 // advisoryConsumer is the session's consumer of advisories on the peer, with its unacknowledged
@@ -91,7 +93,7 @@ func (s *Session) onAdvisory(m *message.Message) {
 	case *message.BrokerSubscriptionInfo:
 		s.onReplayComplete(m.Destination)
 	case *message.DestinationInfo:
-		s.onTempDestination(c)
+		s.onDestinationInfo(c, m)
 	default:
 		s.ignore(message.NotTarget)
 	}
@@ -159,36 +161,61 @@ func (s *Session) BlindSpots() string {
 		` dynamicallyIncludedDestinations; set destinationFilter=">" to include them`
 }
 
-// onTempDestination creates or removes a remote temp destination, subject to the same TTL and loop
+// onDestinationInfo creates or removes a destination as the peer has, under the same TTL and loop
 // checks as consumers.
-func (s *Session) onTempDestination(c *message.DestinationInfo) {
-	ttl := s.opts.ConsumerTTL
-	if c.Op == message.RemoveDestination {
+func (s *Session) onDestinationInfo(c *message.DestinationInfo, m *message.Message) {
+	ttl, isTemp := s.opts.ConsumerTTL, c.Destination.IsTemp()
+	if isTemp && c.Op == message.RemoveDestination {
 		ttl = -1 // a removal must reach every broker that has the destination, also through demand
 	}
-	if c.Destination.IsTemp() && c.Op == message.AddDestination &&
-		message.Visited(c.BrokerPath, s.self.ID) {
+	if isTemp && c.Op == message.AddDestination && message.Visited(c.BrokerPath, s.self.ID) {
 		// The peer learned of this destination through us, so it is not the peer's own, whatever the peer
 		// advertised before.
 		_ = s.group.local.Temp(s.peerIdentity(), &message.DestinationInfo{Destination: c.Destination,
 			Op: message.RemoveDestination})
 	}
 	switch {
-	case !c.Destination.IsTemp() || !s.opts.BridgeTempDestinations:
+	case !s.follows(c.Destination):
 		s.counters.ignore(message.NotIncluded)
 		return
 	case ttl > -1 && len(c.BrokerPath) > 0 && len(c.BrokerPath) >= int(ttl):
 		s.counters.ignore(message.TTLConsumer)
 		return
-	case message.Visited(c.BrokerPath, s.self.ID):
+	case message.Visited(c.BrokerPath, s.self.ID),
+		!isTemp && message.Visited(m.BrokerPath, s.self.ID):
 		s.counters.ignore(message.AlreadyVisited)
 		return
 	}
 	info := *c
 	info.BrokerPath = message.AppendPath(c.BrokerPath, s.peer.ID)
-	if err := s.group.local.Temp(s.peerIdentity(), &info); err != nil {
+	var err error
+	if isTemp {
+		err = s.group.local.Temp(s.peerIdentity(), &info)
+	} else {
+		inactive, _ := m.Property(network.InactiveProperty)
+		err = s.group.local.Mirror(s.peerIdentity(), &info, inactive == true)
+	}
+	if err != nil {
 		s.demandRefused(c.Destination, err)
 	}
+}
+
+// follows reports whether the bridge acts on the advisories about a destination. For a queue or
+// topic its destinationFilter must ask for them, because ActiveMQ sends more than was asked for.
+func (s *Session) follows(d message.Destination) bool {
+	if d.IsTemp() {
+		return s.opts.BridgeTempDestinations
+	}
+	topic := message.Destination{Kind: message.Topic, Name: message.AdvisoryPrefix + d.Kind.String()}
+	return s.table.Rules.Refuses(d) == "" && slices.ContainsFunc(s.opts.AdvisoryTopic().Split(),
+		func(asked message.Destination) bool { return policy.Matches(asked, topic) })
+}
+
+// isFollowedAdvisory reports whether a message on a duplex link is an advisory about a destination
+// that the bridge has asked for, rather than one that a static list forwards for local subscribers.
+func (s *Session) isFollowedAdvisory(m *message.Message) bool {
+	info, ok := m.Data.(*message.DestinationInfo)
+	return ok && s.follows(info.Destination) && !s.table.Rules.Static.Matches(m.Destination)
 }
 
 // ignore counts a command that the session has no use for. This is normal: ActiveMQ sends more than

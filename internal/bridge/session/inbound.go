@@ -14,7 +14,7 @@ func (s *Session) onMessage(m *message.Message) {
 				return
 			}
 		}
-		if network.IsBridgeAdvisory(m.Destination) {
+		if network.IsBridgeAdvisory(m.Destination) || s.isFollowedAdvisory(m) {
 			s.onAdvisory(m)
 			return
 		}

@@ -59,6 +59,10 @@ type Local interface {
 	Seniority(c *message.ConsumerInfo, d message.Destination, given int64) int64
 	// Temp creates or removes a remote temp destination.
 	Temp(from network.Peer, info *message.DestinationInfo) error
+	// Mirror creates or removes a queue or topic because the peer has. A destination stays while it
+	// has other subscribers than that peer. If the peer removed it as inactive, it also stays while it
+	// has messages.
+	Mirror(from network.Peer, info *message.DestinationInfo, inactive bool) error
 	// Advise publishes a bridge advisory (NetworkBridge, ForwardFailure), and informs the broker that
 	// a link has started or stopped.
 	Advise(e network.Event)

@@ -63,17 +63,32 @@ func (p *Publisher) destinationChanged(d *dest.Destination, op message.Destinati
 	}
 }
 
+// Mirror calls change, which creates or removes the destination of a peer's advisory. This broker's
+// advisory of the change then has the same path, so that it does not return to its origin.
+func (p *Publisher) Mirror(info *message.DestinationInfo, change func()) {
+	p.mirrored = *info
+	change()
+	p.mirrored = message.DestinationInfo{}
+}
+
 func (p *Publisher) emitDestination(emit emitter, d *dest.Destination, op message.DestinationOp) {
 	info := &message.DestinationInfo{Destination: d.Name, Op: op}
 	if d.Name.IsTemp() {
 		info.Connection = d.Name.TempOwner()
 	}
-	if d.Temp.Owner != nil {
+	switch {
+	case d.Temp.Owner != nil:
 		info.Connection = d.Temp.Owner.ID
-	} else {
+	case d.Name == p.mirrored.Destination:
+		info.BrokerPath = p.mirrored.BrokerPath
+	default:
 		info.BrokerPath = d.Temp.Path
 	}
-	emit(d.Name.Kind.String(), info)
+	var props []message.Property
+	if d.RemovedFor == message.Inactive && !d.Name.IsTemp() {
+		props = append(props, message.Property{Name: network.InactiveProperty, Value: true})
+	}
+	emit(d.Name.Kind.String(), info, props...)
 	if p.cfg.DemandOnCreation && d.IsPlainQueue() { // the queue counts as having a consumer
 		p.emitVirtualConsumers(emit, &message.ConsumerInfo{Destination: d.Name,
 			ID: message.ConsumerID{Connection: p.rt.ConnectionID(), Value: int64(d.ID)}},

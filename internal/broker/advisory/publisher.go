@@ -54,6 +54,7 @@ type Publisher struct {
 	ingress   *ingress.Ingress
 	subs      subscribers
 	demand    demand
+	mirrored  message.DestinationInfo // set during Mirror
 }
 
 // New creates a publisher. It does nothing until Listen is called.

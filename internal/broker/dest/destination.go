@@ -38,6 +38,8 @@ type Destination struct {
 	BrowserCount  int
 	// Pins counts the commits and purges in progress that need the destination to stay.
 	Pins int
+	// RemovedFor is the reason for the removal, once the destination is Gone.
+	RemovedFor message.Reason
 
 	r                *Registry
 	durableConsumers int    // how many of Consumers are those of durable subscriptions

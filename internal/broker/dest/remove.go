@@ -101,7 +101,7 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 		r.firstSeq = max(r.firstSeq, d.Queue.NextPosition())
 	}
 	r.Memory.Add(-d.Usage.Used())
-	d.Gone = true
+	d.Gone, d.RemovedFor = true, reason
 	d.storeRetained()
 	d.leaveOwner()
 	delete(r.byName, d.Name)
