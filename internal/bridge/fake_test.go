@@ -297,6 +297,18 @@ func (*fakeLocal) NetworkDurable(network.DurableKey) (network.NetworkDurable, bo
 func (*fakeLocal) SetDurableMetadata(network.DurableKey, network.DurableMetadata) {}
 func (*fakeLocal) RemoveNetworkDurable(network.DurableKey, string)                {}
 
+func (*fakeLocal) MayResumeDurable(network.DurableKey, *message.Principal, message.BrokerID) bool {
+	return true
+}
+
+func (*fakeLocal) MayDeleteDurable(network.DurableKey, *message.Principal, message.BrokerID) bool {
+	return true
+}
+
+func (*fakeLocal) Reader(*message.Principal) func(message.Destination) bool {
+	return func(message.Destination) bool { return true }
+}
+
 func (*fakeLocal) LeftBehind(*message.ConsumerInfo) (_, _ bool) { return false, false }
 func (*fakeLocal) EndHandover(message.ConsumerID)               {}
 

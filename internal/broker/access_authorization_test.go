@@ -257,7 +257,6 @@ func TestDurableSubscriptionReceivesOnlyFromReadableTopics(t *testing.T) {
 		t.Errorf("%d messages are kept", n)
 	}
 
-	// After a restart the subscription's user is unknown until the client connects again.
 	h.run()
 	h = startBroker(t, h.disk, change)
 	boss = h.connect("b", "b", "boss", nil)
@@ -273,9 +272,8 @@ func TestDurableSubscriptionReceivesOnlyFromReadableTopics(t *testing.T) {
 	amy.wantReceivedFrom(t, "A", "A", "A")
 	amy.do(&message.MessageAck{Consumer: sub.ID, Destination: topicNamed("A"), Count: 3,
 		Type: message.StandardAck, Last: amy.delivered[2], HasLast: true})
-	if rows := h.explained(topicNamed("B")).Rows; len(rows) == 0 ||
-		rows[0].Reason != message.AccessDenied || rows[0].Count != 1 {
-		t.Errorf("the retained message of the denied topic is explained as %+v", rows)
+	if n := h.b.dests.Durables()[0].Size(); n != 0 {
+		t.Errorf("%d messages of the denied topic are kept after a restart", n)
 	}
 }
 

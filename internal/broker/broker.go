@@ -74,6 +74,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.connectParts()
 
 	b.transactions.Restore(b.dests.Restore(headers, b.peers.Expired))
+	b.dests.RestoreOwners(o.Stored.Records, b.access)
 	b.dests.Start(o.predeclared())
 	b.dests.RestoreRetained(o.Stored.Records)
 	b.mqtt.Restore(o.Stored.Records)
@@ -131,7 +132,8 @@ func (b *Broker) createParts(storage Storage, o *Options) {
 // connectParts fills in the interfaces through which packages call those above them.
 func (b *Broker) connectParts() {
 	hooks := b.Hooks()
-	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks, Transactions: b.transactions})
+	b.dests.SetHooks(dest.Hooks{Flow: b.ingress, Router: hooks, Transactions: b.transactions,
+		Groups: b.mqtt})
 	b.consumers.SetGroupOwners(hooks)
 	b.ingress.SetHooks(hooks, b.transactions)
 	b.advisories.Listen()

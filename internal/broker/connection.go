@@ -55,10 +55,11 @@ func (c *Connection) Principal() message.Principal { return c.conn.Principal }
 func (c *Connection) Opened() bool { return c.conn.Opened }
 
 // DurableSubscription returns the topic and the filters of one of the client's durable
-// subscriptions, as the ConsumerInfo that would resume it.
+// subscriptions, as the ConsumerInfo that would resume it. One that the user may not resume does
+// not exist.
 func (c *Connection) DurableSubscription(name string) (info message.ConsumerInfo, exists bool) {
 	sub := c.b.dests.FindDurable(c.conn.ClientID, name)
-	if sub == nil || !c.conn.Opened {
+	if sub == nil || !c.conn.Opened || sub.CheckResume(c.conn.Rights) != nil {
 		return info, false
 	}
 	return message.ConsumerInfo{Destination: sub.Dest.Name, SubscriptionName: name,

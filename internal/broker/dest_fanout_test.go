@@ -266,6 +266,7 @@ func TestVirtualDeadLetterQueueDoesNotLoop(t *testing.T) {
 type patternAuthorizer string
 
 func (patternAuthorizer) Groups(access.Right, message.Destination) []string { return nil }
+func (patternAuthorizer) Readable(*message.Principal) []message.Destination { return nil }
 func (o patternAuthorizer) May(_ *message.Principal, _ access.Right, d message.Destination) bool {
 	return policy.Overlap(queueNamed(string(o)), d)
 }

@@ -152,7 +152,7 @@ func TestRecoveryUsesAtMostHalfOfMemory(t *testing.T) {
 		d := h.b.dests.Find(topicNamed(name))
 		counted += d.Reasons[message.MemoryFull]
 		n := 0
-		d.EachRecoverable(func(*message.Message) { n++ })
+		d.EachRecoverable(false, func(*message.Message) { n++ })
 		if n < 14 {
 			t.Errorf("%s keeps %d", name, n)
 		}

@@ -291,6 +291,16 @@ func (l *testAuthorizer) Groups(r access.Right, d message.Destination) (out []st
 	return out
 }
 
+func (l *testAuthorizer) Readable(p *message.Principal) (out []message.Destination) {
+	for _, s := range l.rules {
+		if f := strings.Fields(s); f[0] == p.User && (f[1] == "read" || f[1] == "all") {
+			to, _ := message.ParseDestination(f[2], message.Queue)
+			out = append(out, to)
+		}
+	}
+	return out
+}
+
 // acceptAll authenticates every user name.
 type acceptAll struct{}
 

@@ -169,8 +169,8 @@ var connectionReasons = []ReasonText{
 		"grant the permission in this broker's authorizationMap",
 		"Every refusal is counted for the broker and for the destination. On a bridge, its user may" +
 			" not read or create the destination here; the bridge retries after 1 s, doubling to 60 s." +
-			" On a wildcard durable subscription, the messages were kept between a restart and the" +
-			" return of a subscriber that may not read their topic."},
+			" On a wildcard durable subscription, the messages wait for another member of a shared" +
+			" subscription, or were kept before the subscription had a recorded user."},
 	{ConnectionLimit, "connections were refused because there are too many",
 		"raise maximumConnections or the limit of open files; the log says which was reached", ""},
 	{MaxDestinations, "a policy allows no more destinations",

@@ -90,6 +90,19 @@ func (m *Map) Groups(right access.Right, d message.Destination) (out []string) {
 	return slices.Compact(out)
 }
 
+// Readable implements broker.Authorizer.
+func (m *Map) Readable(p *message.Principal) (out []message.Destination) {
+	if m.Default != nil && m.Default.give(p, access.Read) {
+		return []message.Destination{{Kind: message.Topic, Name: ">"}}
+	}
+	for i := range m.Entries {
+		if e := &m.Entries[i]; e.give(p, access.Read) {
+			out = append(out, e.Destination.Split()...)
+		}
+	}
+	return out
+}
+
 // KeepsReaders reports whether m certainly grants every right to read that an older map granted.
 func (m *Map) KeepsReaders(old *Map) bool {
 	kept := m.readGrants()

@@ -87,6 +87,14 @@ func (t trusting) May(p *message.Principal, right access.Right, d message.Destin
 	return p.User == trustedUser || t.Authorizer.May(p, right, d)
 }
 
+// Readable implements broker.Authorizer.
+func (t trusting) Readable(p *message.Principal) []message.Destination {
+	if p.User == trustedUser {
+		return allTopics
+	}
+	return t.Authorizer.Readable(p)
+}
+
 // hostOf returns the name of the broker that matches an address better than all others, or "".
 func (w *World) hostOf(uri string) string {
 	if name, ok := strings.CutPrefix(uri, "sim://"); ok {

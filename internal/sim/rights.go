@@ -36,6 +36,22 @@ func (r Rights) May(p *message.Principal, right access.Right, d message.Destinat
 // Groups implements broker.Authorizer. There are no groups.
 func (Rights) Groups(access.Right, message.Destination) []string { return nil }
 
+// Readable implements broker.Authorizer.
+func (r Rights) Readable(p *message.Principal) (out []message.Destination) {
+	grants, bound := r[p.User]
+	if !bound {
+		return allTopics
+	}
+	for _, g := range grants {
+		if strings.Contains(g.Letters, "r") {
+			out = append(out, g.To.Split()...)
+		}
+	}
+	return out
+}
+
+var allTopics = []message.Destination{{Kind: message.Topic, Name: ">"}}
+
 // Authenticate implements broker.Authenticator. It accepts every login.
 func (r Rights) Authenticate(l access.Login) (message.Principal, error) {
 	return message.Principal{User: l.UserName}, nil

@@ -57,6 +57,9 @@ func (s *Session) restoreDurables() {
 		return k.ClientID == clientID || t.Heir == clientID || t.PeerName == s.peer.Name
 	}
 	for _, p := range local.NetworkDurablesWith(related) {
+		if !s.mayResume(p.DurableKey) {
+			continue
+		}
 		own := p.ClientID == clientID && p.Name == DurableName(s.self.Name, p.Topic)
 		if !p.Linked && p.PeerName == s.peer.Name && (own || s.group.orphans.Reason(&p) != "") {
 			p.Peer = s.peer.ID // an ActiveMQ broker has a new id after each start
@@ -66,7 +69,7 @@ func (s *Session) restoreDurables() {
 		case own && why == "":
 			s.restore(&p)
 		case own && s.opts.SyncDurableSubs:
-			local.RemoveNetworkDurable(p.DurableKey,
+			s.removeDurable(p.DurableKey,
 				"network connector "+s.opts.Name+" no longer includes its topic")
 		case p.Heir == clientID && why == "":
 			s.inherit(&p)
@@ -256,7 +259,7 @@ func (s *Session) updateDurable(d *demandSub) {
 	if d.transit() {
 		s.updateDescription(d) // withdraw the route before advertising a path that is not a route's
 	}
-	s.group.local.SetDurableMetadata(d.stored.key, s.metadata(d))
+	s.storeMetadata(d)
 	if d.State == demand.Active && d.routable() != d.described.Routed {
 		s.updateDescription(d)
 		d.routeChanged()
@@ -273,7 +276,7 @@ func (s *Session) closeDurable(d *demandSub) {
 // or for distant subscribers whose route has changed.
 func (s *Session) keepUntilEmpty(d *demandSub) bool {
 	s.closeDurable(d)
-	s.group.local.SetDurableMetadata(d.stored.key, s.metadata(d))
+	s.storeMetadata(d)
 	p, _ := s.group.local.NetworkDurable(d.stored.key)
 	if p.Size == 0 || len(d.path) == 0 && !d.stored.relays && !s.table.IsOverlapped(d) &&
 		!s.hasSibling(p) {
@@ -340,7 +343,7 @@ func (d *demandSub) decideDurable(c network.Candidate) message.Decision {
 func (s *Session) MayAdopt(p *network.NetworkDurable, peer string) bool {
 	_, why := s.table.Rules.Permit(p.Topic)
 	same := peer == "" && (s.peer.ID == p.Peer || s.peer.Name == p.PeerName)
-	return why == "" && (same || peer != "" && s.peer.Name == peer)
+	return why == "" && (same || peer != "" && s.peer.Name == peer) && s.mayResume(p.DurableKey)
 }
 
 // Adopt makes the session forward the messages of the orphan p and represent its subscribers. It

@@ -183,7 +183,8 @@ func (g *Group) planFor(topic message.Destination, proxies []network.NetworkDura
 		far: map[message.BrokerID]plannedRoute{}}
 	linked := map[network.DurableKey]*exit{}
 	for _, s := range g.sessions {
-		if _, why := s.table.Rules.Permit(topic); s.table.Routed && why == "" {
+		_, why := s.table.Rules.Permit(topic)
+		if s.table.Routed && why == "" && s.mayResume(s.durableKey(topic)) {
 			x := &exit{session: s, offered: s.offeredRoutes(topic)}
 			c.exits, linked[s.durableKey(topic)] = append(c.exits, x), x
 		}

@@ -55,11 +55,11 @@ func (s *Session) resolve() {
 			})
 			return
 		}
-		a.page = page
 		a.after = page[len(page)-1].Ref
 		a.total += len(page)
-		if s.hello.HopwireLevel == 0 {
-			s.group.local.Resolve(s.peer.ID, network.RefsOf(page), network.Unconfirmed)
+		a.page = s.releaseUnreadable(page)
+		if s.hello.HopwireLevel == 0 || len(a.page) == 0 {
+			s.group.local.Resolve(s.peer.ID, network.RefsOf(a.page), network.Unconfirmed)
 			a.page = nil
 			s.resolve()
 			return

@@ -13,6 +13,8 @@ type Local interface {
 	Durables
 	// Info returns the broker's id, name and URL.
 	Info() message.BrokerInfo
+	// Reader returns a test of what a user may read. A nil user may read everything.
+	Reader(as *message.Principal) func(message.Destination) bool
 	// Subscribe opens a network subscription. Deliveries go to s.Sink until Unsubscribe.
 	Subscribe(s *network.Subscription) error
 	// Wake makes the broker run the subscription's Filter again over all pending messages, because its
@@ -81,6 +83,10 @@ type Durables interface {
 	SetDurableMetadata(k network.DurableKey, t network.DurableMetadata)
 	// RemoveNetworkDurable removes a network durable that has no consumer, with its messages.
 	RemoveNetworkDurable(k network.DurableKey, why string)
+	// MayResumeDurable and MayDeleteDurable report whether a bridge to a peer, acting as a user, has
+	// the rights for that. They return true if there is no such durable subscription.
+	MayResumeDurable(k network.DurableKey, as *message.Principal, peer message.BrokerID) bool
+	MayDeleteDurable(k network.DurableKey, as *message.Principal, peer message.BrokerID) bool
 	// Subscribers lists the durable subscriptions for a peer with syncDurableSubs, except the network
 	// durables that lead to that peer.
 	Subscribers(to network.Peer) *message.BrokerSubscriptionInfo

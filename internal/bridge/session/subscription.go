@@ -337,7 +337,7 @@ func (s *Session) forget(d *demandSub) {
 	d.State = demand.Gone
 	s.table.Drop(d)
 	if d.stored != nil {
-		s.group.local.RemoveNetworkDurable(d.stored.key, "no subscriber is left behind "+s.peer.Name)
+		s.removeDurable(d.stored.key, "no subscriber is left behind "+s.peer.Name)
 	}
 	d.withdraw()
 	s.report(Event{Kind: DemandClosed, Destination: d.Dest})

@@ -31,6 +31,9 @@ type Authorizer interface {
 	May(p *message.Principal, r Right, d message.Destination) bool
 	// Groups returns the groups that have a right on a destination, for explanations.
 	Groups(r Right, d message.Destination) []string
+	// Readable returns the names and patterns, without composites, of the topics that a user may read.
+	// It may add those of queues.
+	Readable(p *message.Principal) []message.Destination
 }
 
 // Destinations is the part of the destination registry that access checks need.

@@ -24,6 +24,8 @@ func (emptyBroker) IsWildcardQueue(message.Destination) bool { return false }
 
 func (emptyBroker) CountReason(message.Destination, message.Reason) {}
 
+func (emptyBroker) Readable(*message.Principal) []message.Destination { return nil }
+
 func (emptyBroker) May(*message.Principal, Right, message.Destination) bool { return false }
 
 func (emptyBroker) Groups(Right, message.Destination) []string { return nil }

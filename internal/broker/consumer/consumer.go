@@ -258,8 +258,8 @@ func (c *Consumer) socketHasRoom() bool {
 // DecideEntry implements queue.Subscriber.
 func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decision {
 	if c.durable != nil {
-		// The selector was applied on arrival, but the user may have been unknown then.
-		if !c.conn.Rights.Has(access.Read, e.Message.Destination) {
+		// The selector was applied on arrival. Take releases a message that is for nobody.
+		if !c.mayRead(e) && !c.durable.NeverDelivers(e.Message.Destination) {
 			return message.Refused(message.AccessDenied)
 		}
 		return message.Decision{}
@@ -273,6 +273,10 @@ func (c *Consumer) DecideEntry(e *queue.Entry, now time.Duration) message.Decisi
 		return dest.RefusedUntilConsumersChange(message.GroupElsewhere)
 	}
 	return v
+}
+
+func (c *Consumer) mayRead(e *queue.Entry) bool {
+	return c.conn.Rights.Has(access.Read, e.Message.Destination)
 }
 
 // Decide implements dest.Consumer.
@@ -294,6 +298,12 @@ func (c *Consumer) Decide(m *message.Message, redelivery int32) message.Decision
 func (c *Consumer) Take(e *queue.Entry) bool {
 	e.Owner = c
 	d, m := c.queueOf(e), e.Message
+	if c.durable != nil && !c.mayRead(e) {
+		d.ReportDrop(message.AccessDenied, m)
+		d.Consume(e)
+		c.m.dests.SpaceFreed()
+		return true
+	}
 	source := d.Source(m)
 	more := c.window.Add(e, m, source, c.conn.NextDelivery())
 	if c.window.Len() == 1 {

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"slices"
+	"strings"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/conn"
@@ -9,6 +10,7 @@ import (
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 	"hopwire/internal/selector"
 )
 
@@ -129,10 +131,36 @@ func (s *Set) checkDurable(info *message.ConsumerInfo) error {
 			" subscription")
 	}
 	sub := s.m.dests.FindDurable(info.ClientID, info.SubscriptionName)
-	if sub == nil || sub.IsShared() && sub.Consumer != nil && sub.Matches(info) {
-		return nil
+	if sub == nil {
+		return s.checkDurableName(info)
+	}
+	if !sub.Matches(info) {
+		if err := sub.CheckDelete(s.conn.Rights); err != nil {
+			return err
+		}
+		return sub.CheckFree()
+	}
+	if err := sub.CheckResume(s.conn.Rights); err != nil || sub.IsShared() && sub.Consumer != nil {
+		return err
 	}
 	return sub.CheckFree()
+}
+
+// checkDurableName keeps a client from creating a subscription that would be in the way of a
+// bridge's. Only an operator of the topic may create the one that the bridge itself would.
+func (s *Set) checkDurableName(info *message.ConsumerInfo) error {
+	r, topic := s.conn.Rights, info.Destination
+	key := network.DurableKey{ClientID: info.ClientID, Name: info.SubscriptionName}
+	if r == nil || !key.IsProxy() {
+		return nil
+	}
+	all := []string{topic.Name}
+	if strings.HasSuffix(key.Name, "_"+topic.Name) && !topic.IsComposite() && info.Selector == "" &&
+		r.HasAll(access.Read, all) && r.HasAll(access.Admin, all) {
+		return nil
+	}
+	return r.DenyStored("create durable subscription "+key.String(), topic,
+		"names that begin with "+network.DurablePrefix+" are for bridges; choose another")
 }
 
 // createDestinations creates all the destinations that the consumer names, or none. A member of a
@@ -210,6 +238,9 @@ func (s *Set) unsubscribe(name string) error {
 		return message.Errorf(message.InvalidDestination,
 			"No durable subscription exists for clientID: %s and subscriptionName: %s",
 			s.conn.ClientID, name)
+	}
+	if err := sub.CheckDelete(s.conn.Rights); err != nil {
+		return err
 	}
 	if sub.HandingOver() {
 		sub.Bridge.Close("the subscriber has unsubscribed")

@@ -45,10 +45,8 @@ type Durable struct {
 	patterns []message.Destination // the wildcards among members
 	selector *selector.Selector
 	shares   []*Share
-	others   []Consumer // of a shared subscription, beside Consumer
-	// rights are those of the latest consumer. They are nil, which allows everything, until a
-	// consumer has connected since the start.
-	rights *access.Rights
+	others   []Consumer    // of a shared subscription, beside Consumer
+	owner    *access.Owner // may be nil; see durable_owner.go
 }
 
 // Successor is the state of a subscription to which its subscriber's subscriptions on neighbouring
@@ -71,6 +69,7 @@ type durables struct {
 	byTopic  map[message.Destination][]*Durable
 	patterns []*Durable // those with a wildcard
 	logged   int64      // the latest sequence in any topic log
+	owned    bool       // the broker has an authorizer, so subscriptions get owners
 }
 
 func newDurables() durables {
@@ -217,7 +216,7 @@ func (s *Durable) Refuses(m *message.Message) message.Reason {
 // Denies returns why rights or the dispatchPolicy keep a message from the subscription, or "".
 func (s *Durable) Denies(m *message.Message) message.Reason {
 	// A wildcard may match unreadable topics.
-	if !s.rights.Has(access.Read, m.Destination) && !s.othersMayRead(m.Destination) {
+	if !s.keeps(m.Destination) {
 		return message.AccessDenied
 	}
 	if s.Dest.r.Find(m.Destination).Withholds(m, s.Key.ClientID) {
@@ -268,7 +267,10 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 		s.selector = sel
 	}
 	s.endDiversion()
-	s.rights, s.Consumer, s.Since = c.Conn().Rights, c, r.rt.Mono()
+	if isNew || !s.Key.IsProxy() { // a bridge's subscription stays the bridge's
+		s.SetRights(c.Conn().Rights)
+	}
+	s.Consumer, s.Since = c, r.rt.Mono()
 	if r.cfg.FollowDurable != 0 && s.Successor == nil && !s.Key.IsProxy() && !s.IsShared() {
 		s.Successor = &Successor{}
 		s.Dest.Queue.EachPending(func(e *queue.Entry) bool {
@@ -285,11 +287,11 @@ func (s *Durable) AttachBridge(b Bridge) {
 	s.Bridge, s.Since = b, s.Dest.r.rt.Mono()
 }
 
-// SetRights sets the rights by which the subscription filters the topics that its wildcards match.
-func (s *Durable) SetRights(r *access.Rights) { s.rights = r }
-
 // Detach records that the consumer or bridge has left.
-func (s *Durable) Detach() { s.Consumer, s.Bridge, s.Since = nil, nil, s.Dest.r.rt.Mono() }
+func (s *Durable) Detach() {
+	s.Consumer, s.Bridge, s.Since = nil, nil, s.Dest.r.rt.Mono()
+	s.confirmOwner()
+}
 
 func (s *Durable) endDiversion() {
 	if s.Diversion != nil {
@@ -406,6 +408,7 @@ func (s *Durable) delete() {
 	d, r := s.Dest, s.Dest.r
 	s.endDiversion()
 	r.journal.DropDestination(d.ID)
+	s.setOwner(nil)
 	if s.Metadata.Peer != "" {
 		r.journal.PutMeta(networkDurableMetaName(d.ID), nil)
 	}

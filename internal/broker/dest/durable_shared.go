@@ -24,13 +24,24 @@ func (s *Durable) Leave(c Consumer) {
 		s.Detach()
 	default:
 		s.Consumer, s.others = s.others[0], s.others[1:]
-		s.rights = s.Consumer.Conn().Rights
 	}
 }
 
-// othersMayRead reports whether a further consumer of a shared subscription may read a topic.
-func (s *Durable) othersMayRead(topic message.Destination) bool {
-	return slices.ContainsFunc(s.others, func(c Consumer) bool {
-		return c.Conn().Rights.Has(access.Read, topic)
-	})
+// anyMemberMayRead reports whether a member of a shared subscription, connected or not, may read a
+// topic.
+func (s *Durable) anyMemberMayRead(topic message.Destination) bool {
+	mayRead := func(c Consumer) bool { return c.Conn().Rights.Has(access.Read, topic) }
+	if s.Consumer != nil && mayRead(s.Consumer) {
+		return true
+	}
+	reads, exists := s.Dest.r.hooks.Groups.GroupReads(s.Key.Name, topic)
+	return reads || !exists && s.Consumer == nil || slices.ContainsFunc(s.others, mayRead)
+}
+
+// MembersNarrowed makes the consumers of a shared subscription release the messages that only a
+// former member could read.
+func (s *Durable) MembersNarrowed() {
+	for _, c := range s.Dest.Queue.Cursors() {
+		c.Rescan()
+	}
 }

@@ -17,6 +17,14 @@ type Hooks struct {
 	Flow         FlowControl
 	Router       Router
 	Transactions Transactions
+	Groups       Groups
+}
+
+// Groups is implemented by package mqttsession.
+type Groups interface {
+	// GroupReads reports whether any session that has a shared subscription may read a topic, and
+	// whether there is such a session at all.
+	GroupReads(name string, topic message.Destination) (reads, exists bool)
 }
 
 // FlowControl is implemented by package ingress.

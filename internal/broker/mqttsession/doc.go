@@ -18,7 +18,7 @@
 // records left over from an ended session are not mistaken for those of a new session of the same
 // client. Values are JSON.
 //
-//	mqtt/N           client id, expiry interval, time of the disconnect
+//	mqtt/N           client id, user, expiry interval, time of the disconnect
 //	mqtt/N/s/FILTER  a Subscription
 //	mqtt/N/i/ID      no value: a PUBLISH of QoS 2 has arrived, and its PUBREL has not
 //	mqtt/N/o/ID      a Flight of QoS 2

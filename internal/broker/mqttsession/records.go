@@ -104,7 +104,7 @@ func (t *Table) Restore(records []store.Record) {
 	}
 	for _, d := range slices.Clone(t.dests.Durables()) {
 		if d.IsShared() && strings.HasPrefix(d.Key.Name, message.SharedClientID+"/") &&
-			t.sharers[d.Key.Name] == 0 {
+			t.groups[d.Key.Name] == nil {
 			d.Remove(message.Unsubscribed, "was removed because none of its sessions is left")
 		}
 	}

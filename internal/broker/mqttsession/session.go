@@ -22,8 +22,9 @@ type Session struct {
 	header header
 	key    string // key of the header record; "" while the session is not stored
 
-	conn     *conn.Conn // nil while the client is offline
-	detached func()     // Request.Detached
+	conn     *conn.Conn     // nil while the client is offline
+	detached func()         // Request.Detached
+	rights   *access.Rights // of the latest connection since the start, or nil
 	will     *pendingWill
 	expiry   loop.Timer
 
@@ -38,6 +39,8 @@ type header struct {
 	ClientID     string `json:"clientId"`
 	Expiry       uint32 `json:"expiry"`                 // seconds
 	OfflineSince int64  `json:"offlineSince,omitempty"` // ms since the epoch; 0 while connected
+	// User is that of the latest connection. It is recorded only on a broker with an authorizer.
+	User string `json:"user,omitempty"`
 }
 
 // Subscription is one topic filter of a session. At most one of Durable and Queue is set; without
@@ -58,17 +61,9 @@ type Subscription struct {
 	// which then outlives the subscription. It is stored because the session may expire after a
 	// restart.
 	KeepQueue bool `json:"keepQueue,omitempty"`
-}
-
-// withRights returns s with KeepQueue set according to a user's rights. It returns a copy if that
-// changes the field.
-func (s *Subscription) withRights(r *access.Rights) *Subscription {
-	queue := message.Destination{Kind: message.Queue, Name: s.Queue}
-	if keep := s.Queue != "" && !r.Has(access.Admin, queue); keep != s.KeepQueue {
-		s = new(*s)
-		s.KeepQueue = keep
-	}
-	return s
+	// Reads is the part of a wildcard that this user could read, or nil for all of it. It is not set
+	// if KeepsOwn.
+	Reads []string `json:"reads,omitempty"`
 }
 
 // KeepsOwn reports whether the subscription keeps messages for this client alone while the client
@@ -129,21 +124,15 @@ func (s *Session) Subscribe(sub *Subscription) {
 	s.put(subscriptionKey+sub.Filter, sub)
 }
 
-// applyRights records which queues of an offline session a connecting user may delete.
-func (s *Session) applyRights(r *access.Rights) {
-	for _, old := range s.Subscriptions() {
-		if sub := old.withRights(r); sub != old {
-			s.Subscribe(sub)
-		}
-	}
-}
-
 func (s *Session) add(sub *Subscription) {
 	if s.subscriptions == nil {
 		s.subscriptions = map[string]*Subscription{}
 	}
-	if sub.Shared && s.subscriptions[sub.Filter] == nil {
-		s.t.sharers[sub.Durable]++
+	if sub.Shared {
+		s.t.joinGroup(sub)
+	}
+	if old := s.subscriptions[sub.Filter]; old != nil && old.Shared {
+		s.t.leaveGroup(old)
 	}
 	s.subscriptions[sub.Filter] = sub
 }
@@ -157,7 +146,7 @@ func (s *Session) Unsubscribe(filter string) {
 	}
 	delete(s.subscriptions, filter)
 	s.delete(subscriptionKey + filter)
-	s.t.deleteMessages(s.header.ClientID, sub)
+	s.deleteMessages(sub)
 }
 
 // HasReceived reports whether a QoS 2 PUBLISH with this packet id was accepted and its PUBREL has

@@ -34,15 +34,15 @@ type Table struct {
 	offlineTimeout time.Duration
 
 	byClientID map[string]*Session
-	sharers    map[string]int // the number of sessions, by the name of a shared subscription
-	willBytes  int64          // total size of the wills whose delay is running
+	groups     map[string]*group // by the name of the shared subscription
+	willBytes  int64             // total size of the wills whose delay is running
 }
 
 // New creates an empty table. A positive offlineTimeout (offlineDurableSubscriberTimeout) is the
 // longest that a session outlives its connection.
 func New(d Deps, offlineTimeout time.Duration) *Table {
 	t := &Table{rt: d.Runtime, journal: d.Journal, dests: d.Dests, offlineTimeout: offlineTimeout,
-		byClientID: map[string]*Session{}, sharers: map[string]int{}}
+		byClientID: map[string]*Session{}, groups: map[string]*group{}}
 	d.Conns.Closed.Add(t.connectionClosed)
 	d.Dests.Events.Unsubscribed.Add(func(s *dest.Durable) {
 		if sub, ok := parseDurable(s.Key.Name, s.Dest.Name); ok {
@@ -82,10 +82,14 @@ type pendingWill struct {
 }
 
 // Open attaches a connection to the session of its client id. present reports whether an existing
-// session was resumed. send publishes the will with the connection's rights.
+// session was resumed. send publishes the will with the connection's rights. The error is of kind
+// Denied if the session keeps messages that the connection's user may not read.
 func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 	s *Session, present bool, err error) {
 	if s = t.byClientID[c.ClientID]; s != nil && s.header.Expiry > 0 {
+		if err := s.checkUser(c.Rights, r.CleanStart); err != nil {
+			return nil, false, err
+		}
 		s.applyRights(c.Rights)
 	}
 	if s != nil && (r.CleanStart || s.header.Expiry == 0) {
@@ -94,7 +98,7 @@ func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 	}
 	if present = s != nil; present {
 		stopTimer(&s.expiry)
-		if s.will != nil && s.will.Delay == 0 {
+		if s.will != nil && (s.will.Delay == 0 || s.header.User != c.Rights.User()) {
 			s.publishWill() // before anything that the new connection publishes
 		}
 		s.DropWill()
@@ -105,8 +109,8 @@ func (t *Table) Open(c *conn.Conn, r Request, send func(*message.Message)) (
 		}
 		s = t.create(c.ClientID)
 	}
-	s.conn, s.detached = c, r.Detached
-	s.header.Expiry, s.header.OfflineSince = r.Expiry, 0
+	s.conn, s.detached, s.rights = c, r.Detached, c.Rights
+	s.header.Expiry, s.header.OfflineSince, s.header.User = r.Expiry, 0, c.Rights.User()
 	if r.Will != nil {
 		s.will = &pendingWill{Will: r.Will, send: send}
 	}
@@ -205,16 +209,18 @@ func (t *Table) end(s *Session) {
 }
 
 // deleteMessages deletes the durable subscription or queue of a subscription that has ended, unless
-// another client uses it. As for a JMS client, only deleting a queue requires a permission.
-func (t *Table) deleteMessages(clientID string, sub *Subscription) {
+// another client uses it or the session's user may not delete it.
+func (s *Session) deleteMessages(sub *Subscription) {
+	t, clientID := s.t, s.header.ClientID
 	if sub.Shared {
-		if t.sharers[sub.Durable]--; t.sharers[sub.Durable] > 0 {
+		t.leaveGroup(sub)
+		if t.groups[sub.Durable] != nil {
 			return
 		}
-		delete(t.sharers, sub.Durable)
 		clientID = message.SharedClientID
 	}
-	if d := t.dests.FindDurable(clientID, sub.Durable); d != nil {
+	d := t.dests.FindDurable(clientID, sub.Durable)
+	if d != nil && (sub.Shared || d.CheckDelete(s.rights) == nil) {
 		if d.HandingOver() {
 			d.Bridge.Close("the subscriber has unsubscribed")
 		}
@@ -222,7 +228,7 @@ func (t *Table) deleteMessages(clientID string, sub *Subscription) {
 			d.Remove(message.Unsubscribed, "was unsubscribed by its MQTT client, or its session ended")
 		}
 	}
-	q := t.dests.Find(message.Destination{Kind: message.Queue, Name: sub.Queue})
+	q := t.dests.Find(sub.queue())
 	if q != nil && !sub.KeepQueue {
 		// The error means that the queue has other consumers.
 		_ = q.RemoveFor(false, message.Unsubscribed, "its MQTT subscription has ended")

@@ -139,7 +139,8 @@ func (n *subscription) attachDurable(s *dest.Durable) {
 // changed since it was stored.
 func (n *subscription) decideDurable(e *queue.Entry, now time.Duration) message.Decision {
 	if !n.rights.Has(access.Read, e.Message.Destination) {
-		if n.sub.Successor != 0 { // the message belongs to a client, so it must not be discarded
+		// The message may belong to a client or to another user, and must not be discarded then.
+		if n.sub.Successor != 0 || !n.durable.NeverDelivers(e.Message.Destination) {
 			return message.Refused(message.AccessDenied)
 		}
 		return message.Decision{Outcome: message.Discard, Reason: message.AccessDenied}

@@ -71,6 +71,9 @@ func (p *Peering) Subscribe(s *network.Subscription) error {
 	if err := n.check(); err != nil {
 		return err
 	}
+	if err := n.checkOwner(); err != nil {
+		return err
+	}
 	n.backlog.AllowSpill(n.members)
 	if s.Durable != nil {
 		if err := n.attachNetworkDurable(); err != nil {

@@ -403,7 +403,7 @@ func TestAPersistentSessionResumesWithoutSubscribing(t *testing.T) {
 func TestDeletingTheQueueOfASessionNeedsTheAdminRight(t *testing.T) {
 	b := start(t, virtualOption, strings.Replace(users, "<authorizationEntries>",
 		`<authorizationEntries>
-		<authorizationEntry queue="&gt;" read="admins" write="admins" admin="admins"/>`, 1))
+		<authorizationEntry queue="&gt;" read="*" write="admins" admin="admins"/>`, 1))
 	owner := raw.Login{ID: "c", Resume: true, User: "admin", Password: "a"}
 	c := b.open(owner)
 	c.Subscribe("t", 1)
@@ -427,6 +427,7 @@ func TestDeletingTheQueueOfASessionNeedsTheAdminRight(t *testing.T) {
 
 	other.Version = 4
 	c = b.resume(other)
+	c.Next() // the message, which stays unacknowledged
 	c.Send(c.Unsubscribe("t"))
 	c.Expect(raw.Ack(raw.UnsubAck, 1))
 	c.Leave()

@@ -33,7 +33,7 @@
 //	5  body in pieces
 //	6  chunk of a large transaction, which is a prepared branch without an xid
 //	7  job (a scheduled message), or header with priority bands (prioritizedMessages)
-//	8  store.Record (a retained message, or an MQTT session that outlives its connection)
+//	8  store.Record (a retained message, a persistent MQTT session, or a subscription's owner)
 //
 // Stores that the release wrote in each format are test data; see test/released.
 //

@@ -1,0 +1,133 @@
+package mqttsession
+
+import (
+	"slices"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/message"
+)
+
+// checkUser returns an error of kind Denied unless a user may resume the session or, with ends, end
+// it. A user other than the session's must be allowed to read all that it subscribes to.
+func (s *Session) checkUser(r *access.Rights, ends bool) error {
+	if r == nil || r.IsUser(s.header.User) {
+		return nil
+	}
+	for _, sub := range s.Subscriptions() {
+		if !s.mayTake(r, sub, ends) {
+			return r.DenyStored("use the MQTT session of client "+s.header.ClientID, sub.topic(),
+				"this user may not read all that its subscription "+sub.Filter+" keeps; use another"+
+					" client id, or end the session by a clean connect of a user who may")
+		}
+	}
+	return nil
+}
+
+func (s *Session) mayTake(r *access.Rights, sub *Subscription, ends bool) bool {
+	switch d := s.t.dests.FindDurable(s.header.ClientID, sub.Durable); {
+	case sub.Queue != "":
+		return r.Has(access.Read, sub.queue())
+	case d != nil && !sub.Shared && ends:
+		return d.MayDelete(r)
+	case d != nil && !sub.Shared:
+		return d.MayResume(r)
+	case s.header.User == "": // nobody knows which part of a wildcard its user could read
+		return r.Has(access.Read, sub.topic())
+	}
+	return r.HasAll(access.Read, sub.reads())
+}
+
+func (s *Subscription) topic() message.Destination {
+	return message.Destination{Kind: message.Topic, Name: s.Topic}
+}
+
+func (s *Subscription) queue() message.Destination {
+	return message.Destination{Kind: message.Queue, Name: s.Queue}
+}
+
+// reads returns the names and patterns of the topics that the subscription receives.
+func (s *Subscription) reads() []string {
+	if s.Reads == nil {
+		return []string{s.Topic}
+	}
+	return s.Reads
+}
+
+// withRights returns s with KeepQueue and Reads set according to a user's rights. It returns a copy
+// if that changes a field.
+func (s *Subscription) withRights(r *access.Rights) *Subscription {
+	keep := s.Queue != "" && !r.Has(access.Admin, s.queue())
+	var reads []string
+	if r != nil && !s.KeepsOwn() {
+		if reads = r.Readable(s.topic()); slices.Contains(reads, s.Topic) {
+			reads = nil
+		} else if reads == nil { // the right may come back
+			reads = s.Reads
+		}
+	}
+	if keep != s.KeepQueue || !slices.Equal(reads, s.Reads) {
+		s = new(*s)
+		s.KeepQueue, s.Reads = keep, reads
+	}
+	return s
+}
+
+// applyRights records the rights of a user who connects to an offline session.
+func (s *Session) applyRights(r *access.Rights) {
+	s.rights = r
+	for _, old := range s.Subscriptions() {
+		if sub := old.withRights(r); sub != old {
+			s.Subscribe(sub)
+		}
+	}
+}
+
+// group is the sessions that have one shared subscription.
+type group struct {
+	members int
+	// reads counts the members by the names and patterns that they receive.
+	reads map[string]int
+}
+
+func (t *Table) joinGroup(sub *Subscription) {
+	g := t.groups[sub.Durable]
+	if g == nil {
+		g = &group{reads: map[string]int{}}
+		t.groups[sub.Durable] = g
+	}
+	g.members++
+	for _, name := range sub.reads() {
+		g.reads[name]++
+	}
+}
+
+func (t *Table) leaveGroup(sub *Subscription) {
+	g, narrowed := t.groups[sub.Durable], false
+	if g.members--; g.members == 0 {
+		delete(t.groups, sub.Durable)
+		return
+	}
+	for _, name := range sub.reads() {
+		if g.reads[name]--; g.reads[name] == 0 {
+			delete(g.reads, name)
+			narrowed = true
+		}
+	}
+	if d := t.dests.FindDurable(message.SharedClientID, sub.Durable); d != nil && narrowed {
+		d.MembersNarrowed()
+	}
+}
+
+// GroupReads implements dest.Groups.
+func (t *Table) GroupReads(name string, topic message.Destination) (reads, exists bool) {
+	g := t.groups[name]
+	if g == nil {
+		return false, false
+	}
+	for pattern := range g.reads {
+		if access.AnyMatches([]string{pattern}, topic) {
+			return true, true
+		}
+	}
+	return false, true
+}

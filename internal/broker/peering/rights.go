@@ -1,0 +1,33 @@
+package peering
+
+import (
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// MayResumeDurable implements bridge.Durables.
+func (p *Peering) MayResumeDurable(k network.DurableKey, as *message.Principal,
+	peer message.BrokerID) bool {
+	s := p.dests.FindDurable(k.ClientID, k.Name)
+	return s == nil || s.MayResume(p.ingress.BridgeRights(as, peer))
+}
+
+// MayDeleteDurable implements bridge.Durables.
+func (p *Peering) MayDeleteDurable(k network.DurableKey, as *message.Principal,
+	peer message.BrokerID) bool {
+	s := p.dests.FindDurable(k.ClientID, k.Name)
+	return s == nil || s.MayDelete(p.ingress.BridgeRights(as, peer))
+}
+
+// checkOwner returns an error if the subscription would consume from a durable subscription that
+// its user may not resume. A handover also deletes it in the end.
+func (n *subscription) checkOwner() error {
+	switch s := n.p.dests.FindDurable(n.sub.Info.ClientID, n.sub.Info.SubscriptionName); {
+	case s == nil:
+	case n.sub.Successor != 0:
+		return s.CheckDelete(n.rights)
+	case n.sub.Durable != nil:
+		return s.CheckBridge(n.rights)
+	}
+	return nil
+}
