@@ -73,7 +73,7 @@ func TestExemptEntriesDoNotCountAgainstThePrefetch(t *testing.T) {
 	state("rolled back", 1, 2)
 	take(t, w, ack(message.StandardAck, 0, 3, 3))
 	state("three taken", 3, 1)
-	w.Filter(func(*Entry[int]) bool { return false })
+	w.Take(Range{w.start, len(w.entries)}, func(*Entry[int]) {})
 	state("empty", 3, 0)
 }
 

@@ -1,6 +1,8 @@
 package inflight
 
 import (
+	"slices"
+
 	"hopwire/internal/message"
 )
 
@@ -14,7 +16,14 @@ type Entry[R any] struct {
 	tx       message.TransactionID // the uncommitted transaction that acknowledged it
 	extended bool                  // delivered or held, so it no longer counts against the prefetch
 	exempt   bool                  // added by AddExempt
+	sameID   int32                 // see idIndex
 }
+
+// removed reports whether the entry is a gap that an acknowledgement has left.
+func (e *Entry[R]) removed() bool { return e.Message == nil }
+
+// open reports whether the entry is in flight and belongs to no transaction.
+func (e *Entry[R]) open() bool { return !e.removed() && e.tx.IsZero() }
 
 // Transaction returns the transaction that acknowledged the entry, or the zero value.
 func (e *Entry[R]) Transaction() message.TransactionID { return e.tx }
@@ -24,10 +33,17 @@ func (e *Entry[R]) Transaction() message.TransactionID { return e.tx }
 // Its capacity is prefetch + extension - the number of entries that are not exempt, where 0 <=
 // extension <= the number of entries. With a prefetch of 0, the capacity is the number of
 // unanswered pulls.
+//
+// An individual acknowledgement and a commit take constant time for each of their messages, in any
+// order: a removed entry leaves a gap, and the gaps are closed when they outnumber the entries.
 type Window[R any] struct {
-	entries         []Entry[R] // entries[start:] are in use
-	start           int
-	held            int // at least this many leading entries belong to a transaction
+	entries []Entry[R] // in dispatch order, with gaps
+	start   int        // the position of the oldest entry
+	count   int        // entries that are not gaps
+	next    int        // the position after the entry that was last taken or held
+	byID    idIndex
+	held    map[message.TransactionID][]int // the positions of each transaction's entries
+
 	prefetch        int
 	extension       int
 	exempt          int  // number of exempt entries
@@ -44,7 +60,7 @@ func New[R any](prefetch int, extends bool) *Window[R] {
 }
 
 // Len returns the number of messages in flight.
-func (w *Window[R]) Len() int { return len(w.entries) - w.start }
+func (w *Window[R]) Len() int { return w.count }
 
 // Prefetch returns the size of the window.
 func (w *Window[R]) Prefetch() int { return w.prefetch }
@@ -92,11 +108,7 @@ func (w *Window[R]) AddExempt(ref R, m *message.Message, d message.Destination, 
 
 // Add records a dispatch and reports whether capacity is left.
 func (w *Window[R]) Add(ref R, m *message.Message, d message.Destination, number uint64) bool {
-	if len(w.entries) == cap(w.entries) && 2*w.start > len(w.entries) {
-		n := copy(w.entries, w.entries[w.start:])
-		clear(w.entries[n:])
-		w.entries, w.start = w.entries[:n], 0
-	}
+	w.count++
 	w.entries = append(w.entries, Entry[R]{Ref: ref, Message: m, Destination: d,
 		Number: number})
 	if w.prefetch == 0 && w.pulled > 0 {
@@ -109,7 +121,7 @@ func (w *Window[R]) Add(ref R, m *message.Message, d message.Destination, number
 // or removed.
 type Range struct{ from, to int }
 
-// Len returns the number of entries in the range.
+// Len returns the most entries that the range can have.
 func (r Range) Len() int { return r.to - r.from }
 
 // Find returns the range that an acknowledgement covers. If the acknowledgement does not match the
@@ -119,10 +131,7 @@ func (w *Window[R]) Find(a *message.MessageAck) (Range, error) {
 		return Range{w.start, w.start + 1}, nil
 	}
 	if namesOne(a) {
-		i := w.index(a.Destination, a.Last, w.start+w.held)
-		if i < 0 { // it may already belong to a transaction
-			i = w.index(a.Destination, a.Last, w.start)
-		}
+		i := w.findOne(a.Destination, a.Last)
 		if i < 0 {
 			return Range{}, unmatched(a, "the message was not dispatched to this consumer")
 		}
@@ -169,8 +178,8 @@ func namesOne(a *message.MessageAck) bool {
 // checkCount rejects a range whose length differs from the acknowledgement's count. A JMS client
 // that continues while one of its XA branches is prepared also counts that branch's messages.
 func (w *Window[R]) checkCount(a *message.MessageAck, r Range) (Range, error) {
-	all := !a.Transaction.IsZero() && int(a.Count) == r.to-r.from
-	if a.Type == message.StandardAck && int(a.Count) != w.countOpen(r) && !all {
+	if a.Type == message.StandardAck && int(a.Count) != w.countOpen(r) &&
+		(a.Transaction.IsZero() || int(a.Count) != w.countAll(r)) {
 		return Range{}, message.Errorf(message.Protocol,
 			"Unmatched acknowledge: expected message count (%d) differs from the %d"+
 				" dispatched between %s and %s", a.Count, w.countOpen(r), a.First, a.Last)
@@ -183,7 +192,7 @@ func (w *Window[R]) checkCount(a *message.MessageAck, r Range) (Range, error) {
 // count, or r.from if there is none.
 func (w *Window[R]) startByCount(a *message.MessageAck, r Range) int {
 	for i := w.start; i < r.to; i++ {
-		if names(a.First, w.entries[i].Message) && int(a.Count) == w.countOpen(Range{i, r.to}) {
+		if w.entries[i].is(message.Destination{}, a.First) && int(a.Count) == w.countOpen(Range{i, r.to}) {
 			return i
 		}
 	}
@@ -194,7 +203,18 @@ func (w *Window[R]) startByCount(a *message.MessageAck, r Range) int {
 func (w *Window[R]) countOpen(r Range) int {
 	n := 0
 	for i := r.from; i < r.to; i++ {
-		if w.entries[i].tx.IsZero() {
+		if w.entries[i].open() {
+			n++
+		}
+	}
+	return n
+}
+
+// countAll counts the entries of the range.
+func (w *Window[R]) countAll(r Range) int {
+	n := 0
+	for i := r.from; i < r.to; i++ {
+		if !w.entries[i].removed() {
 			n++
 		}
 	}
@@ -218,12 +238,16 @@ func (w *Window[R]) locate(d message.Destination, id message.MessageID, from int
 // index returns the index of a message at or after from, or -1. A zero destination matches any.
 func (w *Window[R]) index(d message.Destination, id message.MessageID, from int) int {
 	for i := from; i < len(w.entries); i++ {
-		e := &w.entries[i]
-		if names(id, e.Message) && (d.IsZero() || e.Destination == d) {
+		if w.entries[i].is(d, id) {
 			return i
 		}
 	}
 	return -1
+}
+
+// is reports whether the entry is that of a message. A zero destination matches any.
+func (e *Entry[R]) is(d message.Destination, id message.MessageID) bool {
+	return !e.removed() && names(id, e.Message) && (d.IsZero() || e.Destination == d)
 }
 
 // names reports whether an id in an acknowledgement is that of a message. Before OpenWire version
@@ -240,8 +264,10 @@ func (w *Window[R]) MarkDelivered(r Range, count int) {
 		return
 	}
 	for i := r.to - 1; i >= w.start && count > 0; i-- {
-		w.extend(&w.entries[i])
-		count--
+		if e := &w.entries[i]; !e.removed() {
+			w.extend(e)
+			count--
+		}
 	}
 }
 
@@ -274,118 +300,119 @@ func (w *Window[R]) contract(e *Entry[R]) {
 // Take removes the entries of the range that belong to no transaction, and calls f for each. f must
 // not modify the window or keep the pointer.
 func (w *Window[R]) Take(r Range, f func(*Entry[R])) {
-	kept := r.from
 	for i := r.from; i < r.to; i++ {
-		e := &w.entries[i]
-		if !e.tx.IsZero() {
-			w.entries[kept] = *e
-			kept++
-			continue
+		if w.entries[i].open() {
+			w.remove(i, f)
 		}
-		w.drop(e)
-		f(e)
 	}
-	w.close(kept, r.to)
+	w.next = r.to
+	w.closeGaps()
 }
 
-// drop updates the counters for an entry that is being removed.
-func (w *Window[R]) drop(e *Entry[R]) {
+// remove calls f for an entry, and leaves a gap in its place.
+func (w *Window[R]) remove(i int, f func(*Entry[R])) {
+	e := &w.entries[i]
 	w.contract(e)
 	if e.exempt {
 		w.exempt--
 	}
+	f(e)
+	w.entries[i] = Entry[R]{sameID: w.entries[i].sameID}
+	w.count--
 }
 
-// close removes entries[from:to].
-func (w *Window[R]) close(from, to int) {
-	if from == to {
+// closeGaps moves start to the oldest entry, and compacts the entries if most of them are gaps.
+func (w *Window[R]) closeGaps() {
+	for w.start < len(w.entries) && w.entries[w.start].removed() {
+		w.start++
+	}
+	if len(w.entries) <= 2*w.count {
 		return
 	}
-	w.held = min(w.held, from-w.start)
-	if from != w.start {
-		n := copy(w.entries[from:], w.entries[to:])
-		clear(w.entries[from+n:])
-		w.entries = w.entries[:from+n]
-		return
+	for tx, positions := range w.held {
+		w.held[tx] = positions[:0]
 	}
-	clear(w.entries[from:to])
-	w.start = to
-	if w.start == len(w.entries) {
-		w.entries, w.start = w.entries[:0], 0
+	kept, next := 0, 0
+	for i := w.start; i < len(w.entries); i++ {
+		e := &w.entries[i]
+		if e.removed() {
+			continue
+		}
+		if !e.tx.IsZero() {
+			w.held[e.tx] = append(w.held[e.tx], kept)
+		}
+		w.entries[kept] = *e
+		kept++
+		if i < w.next {
+			next = kept
+		}
 	}
+	clear(w.entries[max(kept, w.start):])
+	w.entries, w.start, w.next, w.byID = w.entries[:kept], 0, next, idIndex{}
 }
 
 // Hold assigns the open entries of the range to a transaction, and calls f for each. They stay in
 // the window until Commit or Rollback. With usePrefetchExtension they do not count against the
 // prefetch meanwhile.
 func (w *Window[R]) Hold(r Range, tx message.TransactionID, f func(*Entry[R])) {
+	positions := w.held[tx]
 	for i := r.from; i < r.to; i++ {
 		e := &w.entries[i]
-		if !e.tx.IsZero() {
+		if !e.open() {
 			continue
 		}
-		e.tx = tx
+		e.tx, positions = tx, append(positions, i)
 		f(e)
 		if w.extends && w.prefetch > 0 {
 			w.extend(e)
 		}
 	}
-	for i := w.start + w.held; i < len(w.entries) && !w.entries[i].tx.IsZero(); i++ {
-		w.held++
+	if w.held == nil {
+		w.held = map[message.TransactionID][]int{}
 	}
+	w.held[tx], w.next = positions, r.to
+}
+
+// release forgets a transaction, and returns the positions of its entries in dispatch order.
+func (w *Window[R]) release(tx message.TransactionID) []int {
+	positions := w.held[tx]
+	delete(w.held, tx)
+	slices.Sort(positions)
+	return positions
 }
 
 // Commit removes the entries of a transaction, and calls f for each.
 func (w *Window[R]) Commit(tx message.TransactionID, f func(*Entry[R])) {
-	w.Filter(func(e *Entry[R]) bool {
-		if e.tx != tx {
-			return true
-		}
-		f(e)
-		return false
-	})
+	for _, i := range w.release(tx) {
+		w.remove(i, f)
+	}
+	w.closeGaps()
 }
 
 // Rollback makes the entries of a transaction unacknowledged again, and calls f for each. They stay
 // in the window, because the client redelivers them itself.
 func (w *Window[R]) Rollback(tx message.TransactionID, f func(*Entry[R])) {
-	w.held = 0
-	for i := w.start; i < len(w.entries); i++ {
-		if e := &w.entries[i]; e.tx == tx {
-			e.tx = message.TransactionID{}
-			f(e)
-			w.contract(e)
-		}
-	}
-}
-
-// Filter keeps the entries for which keep is true, in order, and removes the others.
-func (w *Window[R]) Filter(keep func(*Entry[R]) bool) {
-	w.held = 0
-	kept := w.start
-	for i := w.start; i < len(w.entries); i++ {
+	for _, i := range w.release(tx) {
 		e := &w.entries[i]
-		if keep(e) {
-			w.entries[kept] = *e
-			kept++
-		} else {
-			w.drop(e)
-		}
+		e.tx = message.TransactionID{}
+		f(e)
+		w.contract(e)
 	}
-	w.close(kept, len(w.entries))
 }
 
 // Each calls f for every entry in the order of dispatch.
 func (w *Window[R]) Each(f func(*Entry[R])) {
 	for i := w.start; i < len(w.entries); i++ {
-		f(&w.entries[i])
+		if e := &w.entries[i]; !e.removed() {
+			f(e)
+		}
 	}
 }
 
 // Any reports whether f holds for an entry.
 func (w *Window[R]) Any(f func(*Entry[R]) bool) bool {
 	for i := w.start; i < len(w.entries); i++ {
-		if f(&w.entries[i]) {
+		if e := &w.entries[i]; !e.removed() && f(e) {
 			return true
 		}
 	}

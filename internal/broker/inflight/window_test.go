@@ -262,22 +262,19 @@ func (m *model) agree(t *rapid.T) {
 	if got := refs(w); !slices.Equal(got, m.list) {
 		t.Fatalf("window %v, list %v", got, m.list)
 	}
-	if w.extension < 0 || w.extension > w.Len() || w.held > w.Len() {
-		t.Fatalf("extension %d, %d held of %d entries", w.extension, w.held, w.Len())
+	if w.extension < 0 || w.extension > w.Len() || w.Len() != len(m.list) {
+		t.Fatalf("extension %d of %d entries", w.extension, w.Len())
 	}
-	at := 0
 	w.Each(func(e *Entry[int]) {
-		if e.tx != m.held[e.Ref] || at < w.held && e.tx.IsZero() {
-			t.Fatalf("entry %d of the first %d is held by %v, want %v", at, w.held, e.tx,
-				m.held[e.Ref])
+		if e.tx != m.held[e.Ref] {
+			t.Fatalf("entry %d is held by %v, want %v", e.Ref, e.tx, m.held[e.Ref])
 		}
-		at++
 	})
 }
 
 func TestTheWindowAgreesWithAList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := &model{w: New[int](rapid.IntRange(1, 8).Draw(t, "prefetch"), true),
+		m := &model{w: New[int](rapid.IntRange(1, 3*shortWindow).Draw(t, "prefetch"), true),
 			held: map[int]message.TransactionID{}, next: 1}
 		t.Repeat(map[string]func(*rapid.T){"dispatch": m.dispatch, "individual": m.individual,
 			"range": m.upTo, "hold": m.hold, "commit": m.commit, "rollback": m.rollback,
@@ -344,7 +341,7 @@ func TestAnAckMayCoverEntriesOfAnotherTransaction(t *testing.T) {
 }
 
 // The cost per message must not depend on the window's size, whether messages are acknowledged one
-// by one in a transaction or the window is always full.
+// by one in a transaction, in any order, in a transaction each, or the window is always full.
 func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 	const many = 50_000
 	for name, f := range map[string]func(w *Window[int], messages []*message.Message){
@@ -357,6 +354,27 @@ func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 					t.Fatal(err)
 				}
 				w.Hold(r, a.Transaction, func(*Entry[int]) {})
+			}
+		},
+		"scattered": func(w *Window[int], messages []*message.Message) {
+			for i, m := range messages {
+				w.Add(i, m, queueA, 0)
+			}
+			for i := range many {
+				a := inTx(ack(message.IndividualAck, 0, i*7919%many, 1))
+				r, err := w.Find(a)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if i%2 == 0 {
+					w.Take(r, func(*Entry[int]) {})
+				} else {
+					w.Hold(r, a.Transaction, func(*Entry[int]) {})
+					w.Commit(a.Transaction, func(*Entry[int]) {})
+				}
+			}
+			if w.Len() != 0 {
+				t.Errorf("%d entries stay", w.Len())
 			}
 		},
 		"full": func(w *Window[int], messages []*message.Message) {
@@ -377,6 +395,26 @@ func TestLargeWindowsCostNoMoreForEach(t *testing.T) {
 		f(New[int](many, true), messages)
 		if took := wait.CPU() - at; took > wait.CPULimit(2*time.Second) {
 			t.Errorf("%s: %v", name, took)
+		}
+	}
+}
+
+func TestAnIndividualAckFindsTheCopyOfItsDestinationInALargeWindow(t *testing.T) {
+	const n = 4 * shortWindow
+	queues := []message.Destination{queueA, {Kind: message.Queue, Name: "b"},
+		{Kind: message.Queue, Name: "c"}}
+	w := New[int](3*n, true)
+	for ref := range 3 * n {
+		w.Add(ref, &message.Message{ID: id(ref % n)}, queues[ref/n], 0)
+	}
+	for i := range 3 * n {
+		want, got := (i*37+5)%(3*n), -1
+		a := ack(message.IndividualAck, 0, want%n, 1)
+		a.Destination = queues[want/n]
+		r, err := w.Find(a)
+		w.Take(r, func(e *Entry[int]) { got = e.Ref })
+		if _, again := w.Find(a); err != nil || got != want || again == nil {
+			t.Fatalf("took %d, want %d: %v, then %v", got, want, err, again)
 		}
 	}
 }
