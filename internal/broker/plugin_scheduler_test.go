@@ -127,7 +127,7 @@ func TestScheduledMessagesArriveWhenTheyAreDue(t *testing.T) {
 		{[]any{cronKey, "* * * * *", delayKey, 1000, periodKey, 2000, repeatKey, 1},
 			"1@22 1@24 1@81 1@83", 1},
 		{[]any{repeatKey, 3}, "1@0", 0},
-		{[]any{delayKey, 5000, jobIDKey, "elsewhere"}, "1@0", 0},
+		{[]any{delayKey, 5000, jobIDKey, "elsewhere"}, "1@5", 0},
 	} {
 		for _, to := range []message.Destination{queueNamed("q"), topicNamed("t")} {
 			for _, persistent := range []bool{true, false} {
@@ -184,6 +184,14 @@ func TestImpossibleSchedulesAreRefusedFromClientsAndDeliveredFromPeers(t *testin
 	if n := h.b.rt.Counts.Reasons[message.NotScheduled]; n != int64(len(cases)) {
 		t.Errorf("%d are counted as not scheduled", n)
 	}
+}
+
+func TestAPeersMessageThatASchedulerHasHadIsNotDelayedAgain(t *testing.T) {
+	h, q := startBroker(t, nil, withScheduler()), queueNamed("q")
+	peer := h.connect("x", "x", "", peerNamed("x", "10"))
+	peer.mustDo(peer.scheduled(q, 1, delayKey, 5000, jobIDKey, "elsewhere"))
+	h.wantJobs(q, 0)
+	h.wantQueueSize(q, 1)
 }
 
 // The broker is killed after each of its steps in turn.

@@ -217,8 +217,8 @@ var discardReasons = []ReasonText{
 	{NotScheduled, "a scheduled message was delivered at once",
 		`set schedulerSupport="true"; the log has the cause`,
 		"A message with `AMQ_SCHEDULED_DELAY`, `AMQ_SCHEDULED_PERIOD` or `AMQ_SCHEDULED_CRON` is" +
-			" delivered immediately and only once if the broker has no scheduler, if the message has a" +
-			" `scheduledJobId`, or if a peer forwards it with impossible values. The first one on each" +
+			" delivered immediately and only once if the broker has no scheduler, or if a peer forwards" +
+			" it with a `scheduledJobId` or with impossible values. The first one on each" +
 			" destination is logged."},
 	{Unsubscribed, "the messages were deleted with their durable subscription", "",
 		"The client unsubscribed or changed its selector or topic, the topic was removed, or" +

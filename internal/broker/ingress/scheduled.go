@@ -16,8 +16,8 @@ import (
 // Scheduler is implemented by package scheduler.
 type Scheduler interface {
 	// Classify says what a message asks of the scheduler. An error means that it asks for something
-	// impossible.
-	Classify(m *message.Message) (Purpose, error)
+	// impossible. fromClient is false for a message of a peer or of the broker itself.
+	Classify(m *message.Message, fromClient bool) (Purpose, error)
 	// Remove deletes a job for an operator. done gets its destination, or the zero value if there is
 	// no such job.
 	Remove(jobID string, done func(from message.Destination, err error))
@@ -64,7 +64,8 @@ func (in *Ingress) classify(s *Send) (err error) {
 	if in.scheduler == nil {
 		return nil
 	}
-	if s.purpose, err = in.scheduler.Classify(s.Message); s.Peer != nil {
+	s.purpose, err = in.scheduler.Classify(s.Message, s.Peer == nil && !s.internal)
+	if s.Peer != nil {
 		return nil
 	}
 	return err
@@ -129,9 +130,8 @@ func (in *Ingress) warnIfScheduled(d *dest.Destination, s *Send) {
 	}
 	why := `the broker has no schedulerSupport="true"`
 	if in.scheduler != nil {
-		why = "it has a scheduledJobId, as a scheduler has already delivered it; remove that property" +
-			" to schedule it again"
-		if _, err := in.scheduler.Classify(s.Message); err != nil {
+		why = "a peer has forwarded it with a scheduledJobId, as a scheduler has already had it"
+		if _, err := in.scheduler.Classify(s.Message, false); err != nil {
 			why = err.Error()
 		}
 	}

@@ -14,7 +14,8 @@ import (
 // Further properties of scheduled messages; see also ingress.DelayProperty.
 const (
 	repeatProperty = ingress.RepeatProperty
-	// jobIDProperty marks a message that a scheduler has delivered. No scheduler takes it again.
+	// jobIDProperty marks a message that a scheduler has delivered or listed. Only a client can
+	// have it scheduled again.
 	jobIDProperty = "scheduledJobId"
 )
 

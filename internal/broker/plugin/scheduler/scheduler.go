@@ -51,14 +51,14 @@ func (s *Scheduler) Start(h *plugin.Host) {
 }
 
 // Classify implements ingress.Scheduler.
-func (s *Scheduler) Classify(m *message.Message) (ingress.Purpose, error) {
+func (s *Scheduler) Classify(m *message.Message, fromClient bool) (ingress.Purpose, error) {
 	if isManagement(m.Destination) {
 		return ingress.Management, nil
 	}
 	if !ingress.HasSchedule(m) || m.Destination.IsAdvisory() {
 		return ingress.Now, nil
 	}
-	if id, _ := m.Property(jobIDProperty); id != nil {
+	if id, _ := m.Property(jobIDProperty); id != nil && !fromClient {
 		return ingress.Now, nil
 	}
 	when, err := parseSchedule(m)
