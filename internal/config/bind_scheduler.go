@@ -7,7 +7,7 @@ import (
 )
 
 // scheduler binds schedulerSupport and the redeliveryPlugin. It returns nil without a scheduler.
-// Package settings fills in the limit and the time zone.
+// Package settings fills in the limit, and the time zone unless user.timezone sets it.
 func (b *builder) scheduler(n *bean) *policy.Scheduler {
 	s := &policy.Scheduler{MaxRepeat: n.int("maxSchedulerRepeatAllowed")}
 	for _, p := range n.many("plugins") {
@@ -28,6 +28,7 @@ func (b *builder) scheduler(n *bean) *policy.Scheduler {
 	if !n.bool("schedulerSupport") {
 		return nil
 	}
+	s.Zone = b.timeZone(n.pos)
 	return s
 }
 

@@ -16,7 +16,7 @@ func Scheduler(c *config.Broker) *policy.Scheduler {
 		return nil
 	}
 	s, l := *c.Scheduler, c.Usage.Jobs
-	s.Zone, s.LimitBytes = time.Local, limit(l, fallbackDiskBytes)
+	s.Zone, s.LimitBytes = cmp.Or(s.Zone, time.Local), limit(l, fallbackDiskBytes)
 	switch memory := MemoryLimit(c.Usage.Memory, NominalHeap()); {
 	case !c.Persistence.Memory && l.Percent > 0:
 		s.LimitBytes = limit(l, cmp.Or(disk.Capacity(c.Persistence.Directory), fallbackDiskBytes))
