@@ -108,6 +108,7 @@ func (b *builder) openedTransport(n *bean, u *URI) *Transport {
 	}
 	options := b.options(u, at, "server", "transport.", "wireFormat.", "auto.")
 	b.checkTLSOptions(u, at)
+	b.checkProtocolOptions(u, at)
 	b.checkAutoProtocols(options["auto."].raw("protocols"), at)
 	t := &Transport{
 		Pos:          n.pos,

@@ -41,6 +41,7 @@ type Acceptor func(c *Conn) (session.Codec, session.Handler)
 type Options struct {
 	Name     string // of the transport connector; the default is its URI
 	URI      string // with options
+	Version  string // Hopwire's, for a protocol that announces it
 	Protocol Protocol
 	// Keys are the credentials for a URI whose scheme has TLS.
 	Keys tlsconfig.Source
@@ -146,9 +147,10 @@ func (l *Listener) startSession(socket *transport.Conn, protocol Choice) {
 	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, protocol: protocol.Name, socket: socket,
 		remote: socket.Remote()}
 	codec, handler := protocol.Accept(c)
+	options := socket.Options()
 	c.Session = session.New(session.Config{
 		Hub: l.opt.Hub, Group: l.opt.Group, Name: protocol.Name, Conn: socket, Codec: codec,
-		Handler: handler, HandshakeTimeout: socket.Options().ConnectionTimeout, Guarded: true,
+		Handler: handler, HandshakeTimeout: options.LoginTimeout(protocol.Name), Guarded: true,
 	})
 	c.Session.Start()
 }

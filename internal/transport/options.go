@@ -34,6 +34,8 @@ type Options struct {
 	WireFormat map[string]string
 	// Protocol are the options of protocols other than OpenWire, without the prefix "transport.".
 	Protocol map[string]string
+	// AMQPWireFormat are the transport.wireFormat.* options, without the prefix.
+	AMQPWireFormat map[string]string
 	// Ignored are the names of unknown options, sorted.
 	Ignored []string
 }
@@ -50,6 +52,7 @@ func DefaultOptions() Options {
 		ConnectionTimeout: DefaultConnectionTimeout, StallTimeout: DefaultStallTimeout,
 		SoLinger: -1, TCPNoDelay: true, InactivityMonitor: true, SendKeepAlive: true,
 		WireFormat: map[string]string{}, Protocol: map[string]string{},
+		AMQPWireFormat: map[string]string{},
 	}
 }
 
@@ -63,6 +66,10 @@ func ParseOptions(u URI) (Options, error) {
 		value := u.Options[name]
 		if wire, ok := strings.CutPrefix(name, "wireFormat."); ok {
 			o.WireFormat[wire] = value
+			continue
+		}
+		if wire, ok := strings.CutPrefix(name, "transport.wireFormat."); ok {
+			o.AMQPWireFormat[wire] = value
 			continue
 		}
 		if inactivity[name] {
@@ -96,6 +103,30 @@ func ParseOptions(u URI) (Options, error) {
 	return o, nil
 }
 
+// ProtocolOption returns an option that STOMP, MQTT or AMQP takes with either prefix. As in
+// ActiveMQ, "transport." overrides "wireFormat.".
+func (o *Options) ProtocolOption(name string) (value string, set bool) {
+	if value, set = o.Protocol[name]; !set {
+		value, set = o.WireFormat[name]
+	}
+	return value, set
+}
+
+// LoginTimeout returns how long a client of a protocol, named as in front.Protocol, has for its
+// handshake and its login. OpenWire has no connectAttemptTimeout, and every protocol has a limit.
+func (o *Options) LoginTimeout(protocol string) time.Duration {
+	const name = "connectAttemptTimeout"
+	text, _ := o.ProtocolOption(name)
+	if protocol == "AMQP" {
+		text = cmp.Or(o.AMQPWireFormat[name], text)
+	}
+	var own time.Duration
+	if protocol == "OpenWire" || millis(text, &own) != "" || own == 0 {
+		return o.ConnectionTimeout
+	}
+	return own
+}
+
 // prefixedLast orders option names so that one with a prefix overrides the same one without.
 func prefixedLast(a, b string) int { return strings.Count(a, ".") - strings.Count(b, ".") }
 
@@ -110,7 +141,8 @@ var inactivity = map[string]bool{
 }
 
 var protocolOptions = map[string]bool{
-	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, // STOMP
+	"maxFrameSize": true, "connectAttemptTimeout": true,
+	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, "maxDataLength": true, // STOMP
 	"defaultKeepAlive": true, "publishDollarTopics": true, "subscriptionStrategy": true, // MQTT
 	"activeMQSubscriptionPrefetch": true,
 	"transformer":                  true, "producerCredit": true, "idleTimeout": true, // AMQP
@@ -126,8 +158,7 @@ var harmless = map[string]bool{
 	"logWriterName": true, "jmxPort": true, "minimumThreads": true, "randomize": true,
 	"reuseAddress": true, "keepAliveResponseRequired": true, "ignoreRemoteWireFormat": true,
 	"readCheckTime": true, "writeCheckTime": true, "initialDelayTime": true,
-	"connectAttemptTimeout": true,
-	"minReconnectDelay":     true, "http.": true, "jetty.": true,
+	"minReconnectDelay": true, "http.": true, "jetty.": true,
 	"auto.": true, "websocket.": true, "protocols": true,
 }
 

@@ -95,3 +95,17 @@ func TestErrorsShowAUriWithoutItsOptions(t *testing.T) {
 		}
 	}
 }
+
+func TestConnectAttemptTimeoutLimitsTheLoginOfEveryProtocolButOpenWire(t *testing.T) {
+	u, err := ParseListenURI("auto://h:1?connectionTimeout=1000&transport.connectAttemptTimeout=2000" +
+		"&transport.wireFormat.connectAttemptTimeout=3000")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := ParseOptions(u)
+	for protocol, seconds := range map[string]float64{"OpenWire": 1, "STOMP": 2, "MQTT": 2, "AMQP": 3} {
+		if got := o.LoginTimeout(protocol); got.Seconds() != seconds || err != nil {
+			t.Errorf("%s: %v, %v", protocol, got, err)
+		}
+	}
+}

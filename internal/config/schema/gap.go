@@ -24,10 +24,9 @@ const (
 
 // The gaps that several settings share.
 var (
-	otherProtocol = harmless("it applies to MQTT, AMQP or auto connectors only")
-	noJavaCode    = unserved("Hopwire cannot run Java code", keepActiveMQ)
-	noJMSBridge   = unserved("no messages are exchanged with the other JMS provider", onAPeer)
-	noProxy       = unserved("the proxy's port is not opened",
+	noJavaCode  = unserved("Hopwire cannot run Java code", keepActiveMQ)
+	noJMSBridge = unserved("no messages are exchanged with the other JMS provider", onAPeer)
+	noProxy     = unserved("the proxy's port is not opened",
 		"use a TCP proxy such as HAProxy")
 	noTrace = differs("commands are not logged",
 		`add <loggingBrokerPlugin logAll="true"/> to <plugins>`)

@@ -3,6 +3,7 @@ package schema
 import (
 	"math"
 	"slices"
+	"strings"
 )
 
 // transportElements are the connectors that accept connections.
@@ -159,8 +160,6 @@ var socketOptions = []Attribute{
 		"inactivity timeout", "set wireFormat.maxInactivityDuration")),
 	missing("initialDelayTime", Millis, "30000", differs("the negotiated delay applies",
 		"set wireFormat.maxInactivityDurationInitalDelay")),
-	missing("connectAttemptTimeout", Millis, "30000",
-		differs("connectionTimeout limits the handshake instead", "set connectionTimeout")),
 }
 
 // inactivityOptions may stand without the prefix wireFormat., too.
@@ -181,22 +180,65 @@ var (
 		"AMQP: closes a connection that is silent for this many milliseconds; 0 is never")
 )
 
-// protocolOptions are options of protocols other than OpenWire.
-var protocolOptions = []Attribute{
-	attr("defaultHeartBeat", Text, "0,0", Supported,
-		"STOMP: the heart-beat header of a client that sends none"),
-	attr("hbGracePeriodMultiplier", Float, "1.0", Supported,
-		"STOMP: a client is disconnected after twice its heart-beat interval, times this"),
-	attr("defaultKeepAlive", Millis, "0", Supported,
-		"MQTT: the keep-alive of a client that asks for none"),
-	attr("publishDollarTopics", Bool, "false", Supported,
-		"MQTT: lets clients publish to topics that begin with $"),
-	attr("subscriptionStrategy", Text, "mqtt-default-subscriptions", Supported,
-		"MQTT: with mqtt-virtual-topic-subscriptions, persistent sessions use virtual topics' queues"),
-	attr("activeMQSubscriptionPrefetch", Int, "0", Supported,
-		"MQTT: the prefetch size of every subscription. 0 means the default for its kind"),
-	amqpTransformer, amqpProducerCredit, amqpIdleTimeout,
-	missing("maxFrameSize", Size, "0", otherProtocol),
+var connectAttemptTimeout = attr("connectAttemptTimeout", Millis, "30000", Supported,
+	"STOMP, MQTT and AMQP: overrides connectionTimeout, if it is above 0").intFrom(math.MinInt32)
+
+// protocolOptions are the options with the prefix "transport." of each protocol but OpenWire.
+var protocolOptions = map[string][]Attribute{
+	"stomp": {
+		attr("defaultHeartBeat", Text, "0,0", Supported,
+			"STOMP: the heart-beat header of a client that sends none"),
+		attr("hbGracePeriodMultiplier", Float, "1.0", Supported,
+			"STOMP: a client is disconnected after twice its heart-beat interval, times this"),
+		attr("maxDataLength", Size, "104857600", Supported, "STOMP: overrides wireFormat.maxDataLength").
+			from(1),
+	},
+	"mqtt": {
+		attr("defaultKeepAlive", Millis, "0", Supported,
+			"MQTT: the keep-alive of a client that asks for none"),
+		attr("publishDollarTopics", Bool, "false", Supported,
+			"MQTT: lets clients publish to topics that begin with $"),
+		attr("subscriptionStrategy", Text, "mqtt-default-subscriptions", Supported,
+			"MQTT: with mqtt-virtual-topic-subscriptions, persistent sessions use virtual topics' queues"),
+		attr("activeMQSubscriptionPrefetch", Int, "0", Supported,
+			"MQTT: the prefetch size of every subscription. 0 means the default for its kind"),
+	},
+	"amqp": append([]Attribute{amqpTransformer, amqpProducerCredit, amqpIdleTimeout},
+		amqpWireFormatOptions()...),
+}
+
+// commonProtocolOptions are those that all three have.
+var commonProtocolOptions = []Attribute{connectAttemptTimeout,
+	attr("maxFrameSize", Size, "104857600", Supported,
+		"STOMP, MQTT and AMQP: overrides wireFormat.maxFrameSize").from(1)}
+
+// amqpWireFormatOptions returns the options with the prefix "transport.wireFormat.".
+func amqpWireFormatOptions() (out []Attribute) {
+	for _, a := range wireFormatOptions {
+		switch a.Name {
+		case "maxFrameSize", "maxAmqpFrameSize", "allowNonSaslConnections", "connectAttemptTimeout",
+			"transformer", "producerCredit", "idleTimeout":
+			a.Name, a.Doc = "wireFormat."+a.Name, "AMQP: overrides wireFormat."+a.Name
+			out = append(out, a)
+		}
+	}
+	return out
+}
+
+// IsForOtherProtocol reports whether an option with the prefix "transport." belongs to a protocol
+// that a connector of this scheme does not serve.
+func (s *Scheme) IsForOtherProtocol(option string) bool {
+	named := func(a Attribute) bool { return a.Name == option }
+	served, _, _ := strings.Cut(s.Name, "+")
+	if served == "auto" || served == "ws" || served == "wss" {
+		return false
+	}
+	for protocol, options := range protocolOptions {
+		if slices.ContainsFunc(options, named) {
+			return protocol != served
+		}
+	}
+	return protocolOptions[served] == nil && slices.ContainsFunc(commonProtocolOptions, named)
 }
 
 var webSocketOptions = []Attribute{
@@ -245,8 +287,9 @@ var wireFormatOptions = []Attribute{
 	attr("platformDetails", Text, "", NoEffect, ""),
 	attr("includePlatformDetails", Bool, "false", NoEffect, ""),
 	attr("maxDataLength", Size, "104857600", Supported, "STOMP: the largest body in bytes").from(1),
-	missing("connectionAttemptTimeout", Millis, "30000", otherProtocol),
-	missing("connectAttemptTimeout", Millis, "30000", otherProtocol),
+	attr("connectionAttemptTimeout", Millis, "30000", NoEffect, "use transport.connectAttemptTimeout"),
+	connectAttemptTimeout,
+	attr("idelTimeout", Int, "30000", Supported, "AMQP: ActiveMQ's spelling of idleTimeout"),
 	attr("maxAmqpFrameSize", Int, "65536", Supported,
 		"AMQP: the largest frame in bytes; a message may have many"),
 	attr("allowNonSaslConnections", Bool, "false", Supported,
@@ -283,6 +326,8 @@ var uriOptions = []*Element{
 			attr("jetty.*", Text, "", NoEffect, ""),
 		}, webSocketOptions, clientAuthOptions, inactivityOptions)},
 	{Name: "client", Doc: "options of a peer's URI", Attributes: slices.Concat([]Attribute{
+		missing("connectAttemptTimeout", Millis, "30000",
+			differs("connectionTimeout limits the handshake instead", "set connectionTimeout")),
 		attr("minReconnectDelay", Millis, "0", NoEffect, ""),
 		missing("socket.*", Text, "", harmless("it is a property of Java's socket")),
 		attr("wantClientAuth", Bool, "false", NoEffect, "it applies to a listener"),
@@ -291,8 +336,8 @@ var uriOptions = []*Element{
 		"transport connector accepts", Attributes: slices.Concat([]Attribute{
 		attr("maxInactivityDuration", Millis, "30000", NoEffect, "use wireFormat.maxInactivityDuration").
 			intFrom(0),
-	}, socketOptions, clientAuthOptions, tlsOptions("", "false"), protocolOptions,
-		webSocketOptions)},
+	}, socketOptions, clientAuthOptions, tlsOptions("", "false"), commonProtocolOptions,
+		protocolOptions["stomp"], protocolOptions["mqtt"], protocolOptions["amqp"], webSocketOptions)},
 	{Name: "wireFormat.", Doc: "options with the prefix wireFormat. On an auto connector, " +
 		"wireFormat.default. (OpenWire), wireFormat.stomp., wireFormat.mqtt. and wireFormat.amqp. " +
 		"set them for one protocol",

@@ -12,6 +12,7 @@ package amqp
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"strconv"
 	"strings"
@@ -49,7 +50,11 @@ type Settings struct {
 
 // SettingsOf validates the options of a connector's URI.
 func SettingsOf(o transport.Options) (s Settings, err error) {
-	option := func(name string) string { return cmp.Or(o.Protocol[name], o.WireFormat[name]) }
+	o = resolveSpellings(o)
+	option := func(name string) string {
+		value, _ := o.ProtocolOption(name)
+		return value
+	}
 	// number parses an option. Values below 1 become 0, which means "none" or "the default".
 	number := func(name string, byDefault int) int {
 		n, invalid := strconv.ParseInt(cmp.Or(option(name), strconv.Itoa(byDefault)), 10, 64)
@@ -76,6 +81,19 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 		s.transformer = mapping.Raw
 	}
 	return s, err
+}
+
+// resolveSpellings applies the names that only AMQP's options have in ActiveMQ:
+// transport.wireFormat.X, which overrides the other prefixes, and the misspelt idelTimeout.
+func resolveSpellings(o transport.Options) transport.Options {
+	own := map[string]string{}
+	if value, set := o.WireFormat["idelTimeout"]; set && o.WireFormat["idleTimeout"] == "" {
+		own["idleTimeout"] = value
+	}
+	maps.Copy(own, o.Protocol)
+	maps.Copy(own, o.AMQPWireFormat)
+	o.Protocol = own
+	return o
 }
 
 func configure(o transport.Options) (front.Acceptor, error) {

@@ -15,7 +15,7 @@ const defaultFrameLimit = 100 << 20
 // largestFrame is the limit if a connector asks for none. Sizes are 32-bit numbers.
 const largestFrame = math.MaxInt32 - 2<<20
 
-// FrameLimit returns a connector's wireFormat.maxFrameSize in bytes.
+// FrameLimit returns a connector's maxFrameSize in bytes.
 func FrameLimit(o transport.Options) (int, error) {
 	if strings.EqualFold(o.WireFormat["maxFrameSizeEnabled"], "false") {
 		return largestFrame, nil
@@ -23,16 +23,16 @@ func FrameLimit(o transport.Options) (int, error) {
 	return Size(o, "maxFrameSize", defaultFrameLimit)
 }
 
-// Size returns an option with the prefix "wireFormat." that is a number of bytes.
+// Size returns an option that is a number of bytes.
 func Size(o transport.Options, name string, byDefault int) (int, error) {
-	text, set := o.WireFormat[name]
+	text, set := o.ProtocolOption(name)
 	if !set {
 		return byDefault, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 1 {
-		return 0, message.Errorf(message.Protocol, "option wireFormat.%s: %q is not a positive whole"+
-			" number", name, text)
+		return 0, message.Errorf(message.Protocol, "option %s: %q is not a positive whole number",
+			name, text)
 	}
 	return int(min(n, largestFrame)), nil
 }
