@@ -87,6 +87,12 @@ func (c *Conn) Unsent(cmd message.Command, err error) {
 // are held back.
 func (c *Conn) Refuse(err error) { c.closeLog.refused(c.protocol, c.remote, err) }
 
+// Warn logs why something that a client has sent is refused while its connection goes on.
+// Repetitions are held back.
+func (c *Conn) Warn(err error) {
+	c.closeLog.report(slog.LevelWarn, c.protocol+" frame refused", c.remote, err)
+}
+
 // Down implements session.Handler. It releases the connection in the broker.
 func (c *Conn) Down(err error) {
 	if c.Core == nil {

@@ -112,7 +112,7 @@ func TestTheProtocolsLimitsAndHeartBeatsApplyOverWebSocket(t *testing.T) {
 	p.send("CONNECT\nheart-beat:0,0\n\n\x00", sendFrame(strings.Repeat("x", 50_001)))
 	p.expect(ws.MessageText, "CONNECTED\n", "\x00")
 	p.expect(ws.MessageText, "ERROR\n", "\x00")
-	b.logs("exceeds the limit of 50000 bytes")
+	b.logs("may have 50000 bytes")
 }
 
 func TestAConsumerThatIsBehindGetsItsPongWhenItReadsAgain(t *testing.T) {

@@ -169,7 +169,8 @@ func (c *Client) Open(clientID, user, password string, done func(*message.Throwa
 	if clientID == "" {
 		clientID = string(c.ID)
 	}
-	info := &message.ConnectionInfo{ID: c.ID, ClientID: clientID, UserName: user, Password: password}
+	info := &message.ConnectionInfo{ID: c.ID, ClientID: clientID, UserName: user, Password: password,
+		ClientMaster: true} // ActiveMQ's default, which advisories show
 	c.Execute(info, func(err *message.Throwable) {
 		if err != nil {
 			done(err)

@@ -26,34 +26,27 @@ type connection struct {
 	*Settings
 	client   *converter.Client
 	version  version
-	clientID string // "" if the client has none of its own
-	opened   bool   // CONNECT has arrived
-	closing  bool   // after DISCONNECT or an error; no further frame is executed
+	clientID string // the connection's id if the client has none of its own
+	closing  bool   // after DISCONNECT or a fatal error; no further frame is executed
 	leaving  bool   // DISCONNECT has arrived
-	errorDue bool   // an ERROR is on its way
+	errorDue bool   // a fatal ERROR is on its way
 
-	subscriptions map[string]*subscription // by id
-	consumers     map[int64]*subscription  // by the value of the consumer's id
-	delivered     uint64                   // the serial number of the last delivery to acknowledge
+	subscriptions map[string][]*subscription // by id, the oldest first
+	consumers     map[int64]*subscription    // by the value of the consumer's id
+	acks          ackTable
 	transactions  map[string]*transaction
 	temps         map[string]message.Destination // by the client's name
 	tempNames     map[message.Destination]string
 
-	failOnError func(*message.Throwable) // the callback of a frame without a receipt
-}
-
-// transaction is an open transaction, with the deliveries that were acknowledged in it.
-type transaction struct {
-	id             message.TransactionID
-	acked, refused []*unacked
+	onlyErrors func(*message.Throwable) // the callback of a frame without a receipt
 }
 
 func newConnection(conn *front.Conn, s *Settings) *connection {
-	c := &connection{Settings: s, subscriptions: map[string]*subscription{},
+	c := &connection{Settings: s, subscriptions: map[string][]*subscription{},
 		consumers: map[int64]*subscription{}, transactions: map[string]*transaction{},
 		temps: map[string]message.Destination{}, tempNames: map[message.Destination]string{}}
 	c.client = converter.New(conn, c)
-	c.failOnError = func(err *message.Throwable) {
+	c.onlyErrors = func(err *message.Throwable) {
 		if err != nil {
 			c.Fail(err)
 		}
@@ -61,7 +54,9 @@ func newConnection(conn *front.Conn, s *Settings) *connection {
 	return c
 }
 
-// Frame implements converter.Protocol.
+// Frame implements converter.Protocol. As in ActiveMQ, the connection outlives an ERROR unless the
+// frame could not be read or was its CONNECT. Closing it would lose the messages that are on their
+// way to a subscription with ack:auto.
 func (c *connection) Frame(cmd message.Command) {
 	f, ok := cmd.(*frame)
 	if !ok || c.closing {
@@ -71,26 +66,33 @@ func (c *connection) Frame(cmd message.Command) {
 	if err == nil {
 		err = c.execute(f)
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+	case f.fatal || f.isConnect():
 		c.client.Refuse(err)
 		c.abort(err, f.get("receipt"))
+	default:
+		if tx, _ := c.transactionOf(f); tx != nil && f.command == "SEND" {
+			tx.fail(err)
+		}
+		c.client.Warn(err)
+		c.sendError(err, f.get("receipt"))
 	}
 }
 
+// execute executes a frame. The reader has checked that its command is known and may come now.
 func (c *connection) execute(f *frame) error {
 	if len(f.get("receipt")) > maxName { // flow control does not count it while a send is blocked
 		return refuse("header receipt exceeds %d bytes", maxName)
 	}
 	switch f.command {
-	case "CONNECT", "STOMP": // the reader lets no other frame come first
-		return c.connect(f)
 	case "SEND":
 		return c.send(f)
 	case "ACK", "NACK":
 		return c.acknowledge(f)
-	case "SUBSCRIBE", "SUB":
+	case "SUBSCRIBE":
 		return c.subscribe(f)
-	case "UNSUBSCRIBE", "UNSUB":
+	case "UNSUBSCRIBE":
 		return c.unsubscribe(f)
 	case "BEGIN":
 		return c.begin(f)
@@ -100,14 +102,11 @@ func (c *connection) execute(f *frame) error {
 		c.disconnect(f)
 		return nil
 	}
-	return refuse("Unknown STOMP action: %.20q", f.command)
+	return c.connect(f)
 }
 
 func (c *connection) connect(f *frame) error {
-	if c.opened {
-		return refuse("Already connected")
-	}
-	c.opened, c.clientID = true, strings.Clone(f.get("client-id"))
+	c.clientID = cmp.Or(strings.Clone(f.get("client-id")), string(c.client.ID))
 	if err := cmp.Or(checkShort(header{"client-id", c.clientID}),
 		checkShort(header{"login", f.get("login")})); err != nil {
 		return err
@@ -132,7 +131,7 @@ func (c *connection) connect(f *frame) error {
 		c.version = f.version
 		headers := []header{{"version", versionNames[c.version]},
 			{"heart-beat", fmt.Sprint(beat.wants.Milliseconds(), ",", beat.sends.Milliseconds())},
-			{"session", cmp.Or(c.clientID, string(c.client.ID))}, {"server", serverName}}
+			{"session", c.clientID}, {"server", serverName}}
 		if id := cmp.Or(f.get("request-id"), f.get("receipt")); id != "" {
 			headers = append(headers, header{"response-id", id}, header{"receipt-id", id})
 		}
@@ -155,7 +154,7 @@ func (c *connection) receipt(f *frame) func(*message.Throwable) {
 	id = strings.Clone(id)
 	return func(err *message.Throwable) {
 		if err != nil {
-			c.abort(err, id)
+			c.sendError(err, id)
 			return
 		}
 		c.reply("RECEIPT", "", header{"receipt-id", id})
@@ -167,15 +166,15 @@ func (c *connection) awaited(f *frame) func(*message.Throwable) {
 	if done := c.receipt(f); done != nil {
 		return done
 	}
-	return c.failOnError
+	return c.onlyErrors
 }
 
 func (c *connection) reply(command, body string, headers ...header) {
 	c.client.Session.Send(&reply{version: c.version, command: command, headers: headers, body: body})
 }
 
-// abort sends an ERROR and closes the connection, as the specification demands. The receipts of
-// earlier frames go first, so that the client knows which messages it has to send again.
+// abort sends an ERROR and closes the connection. The receipts of earlier frames go first, so that
+// the client knows which messages it has to send again.
 func (c *connection) abort(err error, receipt string) {
 	if c.errorDue {
 		return
@@ -186,6 +185,7 @@ func (c *connection) abort(err error, receipt string) {
 		if !sent {
 			sent = true
 			c.sendError(err, receipt)
+			c.client.Session.Close(err.Error())
 		}
 	}
 	if c.client.WhenAnswered(send); !sent {
@@ -203,30 +203,26 @@ func (c *connection) sendError(err error, receipt string) {
 		headers = append(headers, header{"receipt-id", receipt})
 	}
 	c.reply("ERROR", text, headers...)
-	c.client.Session.Close(text)
 }
 
-// Fail implements converter.Protocol.
-func (c *connection) Fail(err *message.Throwable) { c.abort(err, "") }
+// Fail implements converter.Protocol. If the cause ends the connection, the broker closes it.
+func (c *connection) Fail(err *message.Throwable) { c.sendError(err, "") }
 
 // Down implements converter.Protocol. A client that has sent DISCONNECT has left in order, even if
 // it did not wait for the end, so its sends that flow control blocks are still delivered.
 func (c *connection) Down(error) {
-	if c.leaving && !c.errorDue {
+	if c.leaving {
 		c.client.Execute(&message.ShutdownInfo{}, nil)
 	}
 }
 
 // disconnect answers when all earlier frames have taken effect, so that its receipt confirms the
-// persistent messages that had none.
+// persistent messages that have had neither a receipt nor an ERROR.
 func (c *connection) disconnect(f *frame) {
 	c.closing, c.leaving = true, true
 	c.client.Session.Cut() // the client may have stopped reading
 	done := c.awaited(f)
 	c.client.WhenAnswered(func() {
-		if c.errorDue {
-			return
-		}
 		c.client.Logout(func(err *message.Throwable) {
 			done(err)
 			c.client.Execute(&message.ShutdownInfo{}, nil)
@@ -252,9 +248,9 @@ func (c *connection) send(f *frame) (err error) {
 	}
 	done := c.receipt(f)
 	if tx != nil {
-		m.Transaction = tx.id
+		m.Transaction, done = tx.id, tx.awaitSend(done)
 	} else if m.Persistent && done == nil {
-		done = c.failOnError
+		done = c.onlyErrors
 	}
 	c.client.Send(m, done)
 	return nil
@@ -275,65 +271,4 @@ func (c *connection) temp(kind message.Kind, name string) (message.Destination, 
 	d, name = c.client.CreateTemp(kind, nil), strings.Clone(name)
 	c.temps[name], c.tempNames[d] = d, name
 	return d, nil
-}
-
-// transactionOf returns the transaction that a frame names, or nil if it names none.
-func (c *connection) transactionOf(f *frame) (*transaction, error) {
-	name, ok := f.lookup("transaction")
-	if !ok {
-		return nil, nil
-	}
-	if tx := c.transactions[name]; tx != nil {
-		return tx, nil
-	}
-	return nil, refuse("Invalid transaction id: %.80s has not begun", name)
-}
-
-func (c *connection) begin(f *frame) error {
-	name, err := f.require("transaction")
-	switch {
-	case err != nil:
-		return err
-	case c.transactions[name] != nil:
-		return refuse("The transaction was already started: %s", name)
-	case len(name) > maxName:
-		return refuse("header transaction exceeds %d bytes", maxName)
-	}
-	c.transactions[strings.Clone(name)] = &transaction{id: c.client.Begin(c.receipt(f))}
-	return nil
-}
-
-// end executes COMMIT and ABORT. After an ABORT the client still holds the messages that it has
-// acknowledged in the transaction, and may acknowledge them again.
-func (c *connection) end(f *frame) error {
-	name, err := f.require("transaction")
-	if err != nil {
-		return err
-	}
-	tx, err := c.transactionOf(f)
-	if err != nil {
-		return err
-	}
-	delete(c.transactions, name)
-	info := &message.TransactionInfo{Connection: c.client.ID, ID: tx.id, Type: message.Rollback}
-	if f.command == "ABORT" {
-		for _, u := range append(tx.acked, tx.refused...) {
-			u.inTransaction, u.of.covered = false, 0
-		}
-		c.client.Execute(info, c.receipt(f))
-		return nil
-	}
-	info.Type = message.CommitOnePhase
-	for _, u := range tx.acked {
-		u.of.forget(u)
-	}
-	done := c.awaited(f)
-	c.client.Execute(info, func(err *message.Throwable) {
-		// The broker cannot dead-letter within a transaction, so that follows its success.
-		for i := 0; i < len(tx.refused) && err == nil; i++ {
-			c.settle(tx.refused[i], message.PoisonAck, nil, c.failOnError)
-		}
-		done(err)
-	})
-	return nil
 }

@@ -39,7 +39,7 @@ type tempFunc func(kind message.Kind, name string) (message.Destination, error)
 func parseDestination(text string, temp tempFunc) (message.Destination, error) {
 	var out message.Destination
 	var name strings.Builder
-	for part := range strings.SplitSeq(text, ",") {
+	for part := range strings.SplitSeq(strings.TrimRight(text, ", "), ",") {
 		d, err := parseMember(strings.TrimSpace(part), temp)
 		switch {
 		case err != nil:

@@ -38,7 +38,7 @@ type delivery struct {
 	converter.Delivery
 	version version
 	to      *subscription
-	serial  uint64 // 0 if it is not to be acknowledged
+	ackID   string // see ackKey; "" if it is not to be acknowledged
 	// The client's own names of its temporary destinations, or "".
 	destination, replyTo string
 }
@@ -88,11 +88,14 @@ func (e *encoder) appendMessage(dst []byte, d *delivery) []byte {
 		d.destination = e.header
 	}
 	w.text("destination", d.destination)
-	w.text("message-id", m.ID.String())
-	w.optional("subscription", d.to.id)
-	if d.serial > 0 && d.version == v12 {
-		w.b = append(strconv.AppendInt(append(w.b, "ack:"...), d.Consumer.Value, 10), '-')
-		w.b = append(strconv.AppendUint(w.b, d.serial, 10), '\n')
+	if d.ackID == "" || d.version == v12 {
+		w.text("message-id", m.ID.String())
+		w.optional("ack", d.ackID)
+	} else {
+		w.text("message-id", d.ackID)
+	}
+	if d.to.hasID {
+		w.text("subscription", d.to.id)
 	}
 	body := bodyOf(m, d.to.transformation)
 	if body.binary || bytes.IndexByte(body.content, 0) >= 0 {

@@ -26,7 +26,8 @@ type frame struct {
 	headers []header
 	version version          // of the connection; a CONNECT has negotiated it
 	message *message.Message // of a SEND
-	err     error            // why the frame is invalid; nothing is read after it
+	err     error            // why the frame is invalid
+	fatal   bool             // err is about framing or a size limit, so nothing is read after it
 }
 
 // lookup returns a header's value. Of repeated headers, the first counts.
@@ -59,7 +60,7 @@ func (f *frame) isConnect() bool { return f.command == "CONNECT" || f.command ==
 type reader struct {
 	source     session.Source
 	input      *session.Input
-	bodyLimit  int
+	limits     limits
 	version    version
 	connected  bool // the first frame has been read
 	failed     bool
@@ -69,12 +70,13 @@ type reader struct {
 	// The frame that is being read:
 	current    *frame // nil until its headers are complete
 	headBytes  int    // the length of its command and headers
+	bodyLimit  int    // the longest body that it may have
 	bodyLength int    // its content-length, or -1
 	searched   int    // how far the end of its headers, or of its body, has been searched for
 }
 
-func newReader(s session.Source, bodyLimit int) *reader {
-	return &reader{source: s, input: session.NewInput(s), bodyLimit: bodyLimit}
+func newReader(s session.Source, l limits) *reader {
+	return &reader{source: s, input: session.NewInput(s), limits: l}
 }
 
 // ReadBatch implements session.Reader.
@@ -87,8 +89,8 @@ func (r *reader) ReadBatch(b *session.Batch) error {
 	return err
 }
 
-// read passes the next frames to add. An invalid frame is the last; what follows is discarded while
-// the ERROR is on its way.
+// read passes the next frames to add. A frame with a fatal error is the last; what follows is
+// discarded while the ERROR is on its way.
 func (r *reader) read(add func(*frame)) error {
 	if r.failed {
 		_, err := io.Copy(io.Discard, r.source)
@@ -98,7 +100,7 @@ func (r *reader) read(add func(*frame)) error {
 		used, size, err = r.parse(buf)
 		if r.failed = err != nil; r.failed {
 			r.current = cmp.Or(r.current, &frame{})
-			r.current.err = err
+			r.current.err, r.current.fatal = err, true
 		}
 		if r.current != nil && (used > 0 || r.failed) {
 			add(r.current)
@@ -114,12 +116,12 @@ func (r *reader) read(add func(*frame)) error {
 
 // parse is a session.Parser. It leaves the frame in r.current.
 func (r *reader) parse(buf []byte) (used, size int, err error) {
-	headerLimit, bodyLimit := maxHeaderBytes, r.bodyLimit
+	headerLimit := maxHeaderBytes
 	if !r.source.Trusted() {
-		headerLimit, bodyLimit = session.PreLoginFrame, min(bodyLimit, session.PreLoginFrame)
+		headerLimit = session.PreLoginFrame
 	}
 	if r.current == nil {
-		if n := len(buf) - len(bytes.TrimLeft(buf, "\r\n\x00")); n > 0 {
+		if n := len(buf) - len(bytes.TrimLeft(buf, "\r\n\x00 \t")); n > 0 {
 			return n, 0, nil // heart-beats
 		}
 		r.headBytes = endOfHeaders(buf[:min(len(buf), headerLimit)], r.searched)
@@ -132,7 +134,7 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 		r.current, r.searched = &frame{}, r.headBytes
 		// A name that is not UTF-8 would change on its way to an OpenWire client or over a bridge.
 		head := strings.ToValidUTF8(string(buf[:r.headBytes]), "\uFFFD")
-		if err := r.parseHead(head, bodyLimit); err != nil {
+		if err := r.parseHead(head); err != nil {
 			return 0, 0, err
 		}
 	}
@@ -142,10 +144,10 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 		if i := bytes.IndexByte(buf[r.searched:], 0); i >= 0 {
 			end = r.searched + i
 		}
-		if r.searched = end; end-r.headBytes > bodyLimit {
-			return 0, 0, tooLarge(bodyLimit)
+		if r.searched = end; end-r.headBytes > r.bodyLimit {
+			return 0, 0, r.tooLarge()
 		}
-		size = r.headBytes + bodyLimit
+		size = r.headBytes + r.bodyLimit
 	}
 	switch {
 	case end >= len(buf):
@@ -153,36 +155,51 @@ func (r *reader) parse(buf []byte) (used, size int, err error) {
 	case buf[end] != 0:
 		return 0, 0, refuse("the body is longer than its content-length of %d bytes", r.bodyLength)
 	case r.current.command == "SEND":
-		err = r.convert(r.current, buf[r.headBytes:end])
+		r.current.err = r.convert(r.current, buf[r.headBytes:end])
 	}
-	return end + 1, 0, err
+	return end + 1, 0, nil
 }
 
-func tooLarge(limit int) error {
-	return message.Errorf(message.Limit, "the body exceeds the limit of %d bytes"+
-		" (wireFormat.maxFrameSize and maxDataLength)", limit)
+// tooLarge returns the error for a frame that exceeds r.bodyLimit. It begins with ActiveMQ's words.
+func (r *reader) tooLarge() error {
+	switch {
+	case r.bodyLimit == r.limits.body:
+		return message.Errorf(message.Limit, "The maximum data length was exceeded: a body may have"+
+			" %d bytes (maxDataLength)", r.limits.body)
+	case r.bodyLimit == session.PreLoginFrame && !r.source.Trusted():
+		return message.Errorf(message.Limit, "before the login, a body may have %d bytes", r.bodyLimit)
+	}
+	return message.Errorf(message.Limit, "The maximum frame size was exceeded: headers and body may"+
+		" have %d bytes together (maxFrameSize)", r.limits.frame)
 }
 
-// endOfHeaders returns the position after the first empty line, or 0. The first from bytes are
-// known not to contain all of it.
+// endOfHeaders returns the position after the line that ends the headers, or 0. The first from
+// bytes are known not to contain all of it. As in ActiveMQ, that line may have one character, such
+// as a space, besides its line end.
 func endOfHeaders(buf []byte, from int) int {
-	for at := max(0, min(from, len(buf))-2); ; {
+	const longestEnd = len("\n \r\n")
+	for at := max(0, min(from, len(buf))-longestEnd+1); ; {
 		i := bytes.IndexByte(buf[at:], '\n')
 		if i < 0 {
 			return 0
 		}
-		switch at += i + 1; {
-		case bytes.HasPrefix(buf[at:], []byte("\n")):
-			return at + 1
-		case bytes.HasPrefix(buf[at:], []byte("\r\n")):
-			return at + 2
+		at += i + 1
+		next := buf[at:min(len(buf), at+longestEnd-1)]
+		n := bytes.IndexByte(next, '\n')
+		if n == 0 || n > 0 && next[0] != 0 && (n == 1 || next[1] == '\r') {
+			return at + n + 1
 		}
 	}
 }
 
+// commands are those of a client. ActiveMQ recognises each by the beginning that stands here.
+var commands = [...]struct{ beginning, name string }{{"SEND", "SEND"}, {"ACK", "ACK"},
+	{"NACK", "NACK"}, {"BEGIN", "BEGIN"}, {"COMMIT", "COMMIT"}, {"ABORT", "ABORT"},
+	{"SUB", "SUBSCRIBE"}, {"UNSUB", "UNSUBSCRIBE"}, {"DISCONNECT", "DISCONNECT"}}
+
 // parseHead parses the command and the headers. It reads all headers even after an invalid one,
 // because the ERROR names the frame's receipt.
-func (r *reader) parseHead(head string, bodyLimit int) (err error) {
+func (r *reader) parseHead(head string) (err error) {
 	f := r.current
 	command, rest, _ := strings.Cut(head, "\n")
 	f.command = strings.TrimSpace(command)
@@ -191,82 +208,113 @@ func (r *reader) parseHead(head string, bodyLimit int) (err error) {
 		return refuse("a frame has more than %d headers", maxHeaders)
 	}
 	f.headers = make([]header, 0, count)
+	size := len(f.command) // ActiveMQ does not count line ends
 	for range count {
 		var line string
 		line, rest, _ = strings.Cut(rest, "\n")
 		if r.version != v11 || strings.HasSuffix(command, "\r") { // 1.1 has no CRLF, but some use it
 			line = strings.TrimSuffix(line, "\r")
 		}
-		name, value, ok := strings.Cut(line, ":")
-		if !ok || name == "" || strings.IndexByte(line, 0) >= 0 {
-			err = cmp.Or(err, refuse("a header of %.20q is not name:value, or contains NUL", f.command))
-			continue
+		size += len(line)
+		name, value, _ := strings.Cut(line, ":")
+		if strings.IndexByte(name, 0) >= 0 {
+			err = refuse("%.20q has NUL before the empty line that ends its headers", f.command)
+		} else if name != "" {
+			f.headers = append(f.headers, header{name, value})
 		}
-		f.headers = append(f.headers, header{name, value})
 	}
 	if !r.connected {
-		if !f.isConnect() {
-			return refuse("Not connected: the first frame must be CONNECT, not %.20q", f.command)
-		}
 		r.version, _ = negotiate(f.get("accept-version"))
 	}
-	r.connected, f.version = true, r.version
-	err = cmp.Or(err, f.decodeHeaders())
-	r.bodyLength = -1
-	if text, ok := f.lookup("content-length"); ok && err == nil {
-		n, invalid := strconv.ParseUint(strings.TrimSpace(text), 10, 63)
-		switch {
-		case invalid != nil:
-			return refuse("header content-length: %.40q is not a number of bytes", text)
-		case n > uint64(bodyLimit):
-			return tooLarge(bodyLimit)
-		}
-		r.bodyLength = int(n)
-	}
-	return err
+	f.version = r.version
+	f.decodeHeaders()
+	return cmp.Or(err, r.checkLength(size), r.checkCommand())
 }
 
-// decodeHeaders removes the escapes of 1.1 and 1.2, or the padding that 1.0 allows.
-func (f *frame) decodeHeaders() (err error) {
-	for i := range f.headers {
-		switch h := &f.headers[i]; {
-		case f.version == v10:
-			h.name, h.value = strings.TrimSpace(h.name), strings.TrimSpace(h.value)
-		case f.command != "CONNECT":
-			name, nameOK := unescape(h.name, f.version)
-			value, valueOK := unescape(h.value, f.version)
-			if !nameOK || !valueOK {
-				err = cmp.Or(err, refuse(`header %.80s has an escape that STOMP %s does not define; write`+
-					` a backslash as \\`, h.name, versionNames[f.version]))
-				continue
-			}
-			h.name, h.value = name, value
+// checkLength sets the length of the current frame's body and its limit. headSize is what the
+// command and the headers count towards the frame's limit.
+func (r *reader) checkLength(headSize int) error {
+	r.bodyLength, r.bodyLimit = -1, min(r.limits.body, r.limits.frame-headSize)
+	if !r.source.Trusted() {
+		r.bodyLimit = min(r.bodyLimit, session.PreLoginFrame)
+	}
+	if r.bodyLimit < 0 {
+		return r.tooLarge()
+	}
+	// Only a SEND has a body. Some clients repeat all headers of a MESSAGE in its ACK.
+	text, ok := r.current.lookup("content-length")
+	if !ok || !strings.HasPrefix(r.current.command, "SEND") {
+		return nil
+	}
+	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	switch {
+	case err != nil || n < 0:
+		return refuse("header content-length: %.40q is not a number of bytes", text)
+	case n > int64(r.bodyLimit):
+		return r.tooLarge()
+	}
+	r.bodyLength = int(n)
+	return nil
+}
+
+// checkCommand gives the current frame's command its full name, if it may come now.
+func (r *reader) checkCommand() error {
+	f := r.current
+	switch {
+	case f.isConnect() && r.connected:
+		return refuse("Already connected")
+	case f.isConnect():
+		r.connected = true
+		return nil
+	case !r.connected:
+		return refuse("Not connected: the first frame must be CONNECT, not %.20q", f.command)
+	}
+	for _, c := range commands {
+		if strings.HasPrefix(f.command, c.beginning) {
+			f.command = c.name
+			return nil
 		}
-		if h := &f.headers[i]; f.isConnect() && h.name != "passcode" { // as ActiveMQ does
+	}
+	return refuse("Unknown STOMP action: %.20q", f.command)
+}
+
+// decodeHeaders removes the escapes, and the padding that 1.0 allows. Like ActiveMQ, it also reads
+// escapes in the values of 1.0 and of CONNECT, for which the specification has none.
+func (f *frame) decodeHeaders() {
+	connect := f.isConnect()
+	for i := range f.headers {
+		h := &f.headers[i]
+		h.value = unescape(h.value, f.version == v12 && f.command != "CONNECT")
+		if f.version == v10 {
+			h.name = strings.TrimSpace(h.name)
+		} else {
+			h.name = unescape(h.name, f.version == v12)
+		}
+		if f.version == v10 || connect && h.name != "passcode" {
 			h.value = strings.TrimSpace(h.value)
 		}
 	}
-	return err
 }
 
-func unescape(text string, v version) (plain string, ok bool) {
+// unescape replaces \\, \c, \n and, with withCR, \r. Any other backslash stays, as in ActiveMQ.
+func unescape(text string, withCR bool) string {
 	if strings.IndexByte(text, '\\') < 0 {
-		return text, true
+		return text
+	}
+	escapes := `\cn`
+	if withCR {
+		escapes = `\cnr`
 	}
 	out := make([]byte, 0, len(text))
 	for i := 0; i < len(text); i++ {
 		c := text[i]
-		if c == '\\' {
-			if i++; i == len(text) {
-				return "", false
+		if c == '\\' && i+1 < len(text) {
+			if known := strings.IndexByte(escapes, text[i+1]); known >= 0 {
+				c = "\\:\n\r"[known]
+				i++
 			}
-			known := strings.IndexByte(`\cnr`, text[i])
-			if known < 0 || text[i] == 'r' && v == v11 {
-				return "", false
-			}
-			c = "\\:\n\r"[known]
 		}
 		out = append(out, c)
 	}
-	return string(out), true
+	return string(out)
 }

@@ -21,7 +21,7 @@ func (source) Take(int, int) error                { return nil }
 func (source) Came(int)                           {}
 
 func readAll(from io.Reader, v version) (frames []*frame) {
-	r := newReader(source{from}, 1<<20)
+	r := newReader(source{from}, limits{frame: 2 << 20, body: 1 << 20})
 	r.version, r.connected = v, true
 	for r.read(func(f *frame) { frames = append(frames, f) }) == nil {
 	}
@@ -45,6 +45,7 @@ func FuzzFrames(f *testing.F) {
 		"STOMP\r\naccept-version:1.2\r\n\r\n\x00\n\n" +
 			"SEND\ndestination:/queue/a,/topic/b\nk\\c:\\n\\r\n\nx\x00",
 		"SEND\ndestination:q\ncontent-length:3\nreply-to:/topic/r\n\n\x00\n\x00\x00ACK\nid:1-1\n\n\x00",
+		"SEND\ndestination:q\nflag\nk:\\t\x00\n \r\nx\x00 \nACK\ncontent-length:9\n\n\x00",
 		"SEND\ndestination:q\ntransformation:jms-map-json\n\n" +
 			`{"map":{"entry":{"string":"k","byte-array":"AA=="}}}` + "\x00",
 		"SEND\ndestination:q\ntransformation:jms-map-xml\n\n" +
@@ -61,11 +62,11 @@ func FuzzFrames(f *testing.F) {
 		for _, sent := range frames {
 			for v := v10; v <= v12 && sent.message != nil && len(input) < 50_000; v++ {
 				e := encoder{end: frameEnd(false)}
-				out, _ := e.append(nil, &delivery{version: v, to: &subscription{id: "s"},
+				out, _ := e.append(nil, &delivery{version: v, to: &subscription{id: "s", hasID: true},
 					Delivery: converter.Delivery{Message: sent.message}})
-				got := readAll(bytes.NewReader(out), v)
-				if len(got) != 1 || got[0].err != nil && len(sent.headers) < maxHeaders-10 ||
-					got[0].err == nil && got[0].get("subscription") != "s" {
+				got := readAll(bytes.NewReader(bytes.Replace(out, []byte("MESSAGE"), []byte("SEND"), 1)), v)
+				if len(got) != 1 || got[0].fatal && len(sent.headers) < maxHeaders-10 ||
+					!got[0].fatal && got[0].get("subscription") != "s" {
 					t.Fatalf("%q is read as %q", out, describe(got))
 				}
 			}

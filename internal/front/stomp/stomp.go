@@ -3,7 +3,9 @@
 //
 //	frame.go, send.go                  the reader: frames, and the message of a SEND
 //	connection.go, subscription.go     the state on the loop
+//	ack.go, transaction.go             acknowledgements and transactions, also on the loop
 //	encode.go, transform.go            the encoder
+//	advisory.go, xstream.go            the bodies of advisories and maps, in XML or JSON
 //
 // docs/stomp.md lists the headers, and the differences from ActiveMQ.
 package stomp
@@ -28,17 +30,32 @@ var Protocol = front.Protocol{Name: "STOMP", Configure: configure}
 
 // Settings are the options of a connector.
 type Settings struct {
-	frameLimit, dataLimit int       // the lower one limits a body
-	heartBeat             heartBeat // for a client that sends none
-	grace                 float64   // hbGracePeriodMultiplier
+	limits    limits
+	heartBeat heartBeat // for a client that sends none
+	grace     float64   // hbGracePeriodMultiplier
+}
+
+// limits are the sizes that a frame from a client may have, in bytes.
+type limits struct {
+	frame int // maxFrameSize: the command, the headers and the body
+	body  int // maxDataLength
+}
+
+// limitsOf returns a connector's limits. One that is not set does not restrict the other.
+func limitsOf(o transport.Options) (l limits, err error) {
+	if l.frame, err = converter.FrameLimit(o); err != nil {
+		return l, err
+	}
+	l.body, err = converter.Size(o, "maxDataLength", l.frame)
+	if _, set := o.ProtocolOption("maxFrameSize"); !set {
+		l.frame = l.body + maxHeaderBytes
+	}
+	return l, err
 }
 
 // SettingsOf validates the options of a connector's URI.
 func SettingsOf(o transport.Options) (s Settings, err error) {
-	if s.frameLimit, err = converter.FrameLimit(o); err != nil {
-		return s, err
-	}
-	if s.dataLimit, err = converter.Size(o, "maxDataLength", s.frameLimit); err != nil {
+	if s.limits, err = limitsOf(o); err != nil {
 		return s, err
 	}
 	if s.heartBeat, err = parseHeartBeat(cmp.Or(o.Protocol["defaultHeartBeat"], "0,0")); err != nil {
@@ -75,7 +92,7 @@ func (codec) Greeting(*session.Stream) ([]byte, error) { return nil, nil }
 
 // Handshake implements session.Codec. It only checks that the client speaks a text protocol.
 func (c codec) Handshake(s *session.Stream) (session.Agreement, error) {
-	r := newReader(s, min(c.frameLimit, c.dataLimit))
+	r := newReader(s, c.limits)
 	start, err := r.input.Peek(1)
 	if err != nil {
 		return session.Agreement{}, err
@@ -121,13 +138,13 @@ func parseHeartBeat(text string) (heartBeat, error) {
 	var both [2]time.Duration
 	first, second, _ := strings.Cut(text, ",")
 	for i, part := range []string{first, second} {
-		ms, err := strconv.ParseUint(strings.TrimSpace(part), 10, 31)
+		ms, err := strconv.ParseInt(strings.TrimSpace(part), 10, 64)
 		if err != nil {
 			return heartBeat{}, refuse("%.40q is not two numbers of milliseconds, such as 10000,10000",
 				text)
 		}
 		if ms > 0 {
-			both[i] = max(minHeartBeat, time.Duration(ms)*time.Millisecond)
+			both[i] = max(minHeartBeat, time.Duration(min(ms, math.MaxInt32))*time.Millisecond)
 		}
 	}
 	return heartBeat{both[0], both[1]}, nil

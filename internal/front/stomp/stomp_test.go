@@ -30,39 +30,21 @@ func TestHeadersAndBodiesArriveAsTheyWereSent(t *testing.T) {
 	}
 }
 
-func TestAnInvalidFrameGetsAnErrorThatNamesTheCauseAndEndsTheConnection(t *testing.T) {
+func TestAFrameThatCannotBeReadGetsAnErrorThatNamesTheCauseAndEndsTheConnection(t *testing.T) {
 	b := start(t, "?wireFormat.maxFrameSize=100000", "")
-	const send = "SEND|receipt:r|destination:/queue/never|"
-	const subscribe = "SUBSCRIBE|receipt:r|id:1|destination:"
+	const send, tooLarge = "SEND|receipt:r|destination:/queue/never|", "have 100000 bytes together"
+	half := strings.Repeat("x", 60_000)
 	for frame, want := range map[string]string{
-		send + `key:a\tb||x@`:                 "header key has an escape",
-		send + "expires:abc||@":               "header expires",
-		send + "expires:||@":                  "header expires",
-		send + "priority:abc||@":              "header priority",
-		send + "AMQ_SCHEDULED_DELAY:abc||@":   "header AMQ_SCHEDULED_DELAY",
-		send + "AMQ_SCHEDULED_DELAY:-5||@":    "header AMQ_SCHEDULED_DELAY",
-		send + "content-length:3||abcdef@":    "longer than its content-length",
-		send + "content-length:-1||@":         "header content-length",
-		send + "content-length:2147483647||@": "exceeds the limit of 100000 bytes",
-		send + "content-length:100001||":      "exceeds the limit of 100000 bytes",
-		send + "|" + strings.Repeat("x", 1e6): "exceeds the limit of 100000 bytes",
-		send + "no colon||@":                  "not name",
-		send + "transaction:t||@":             "has not begun",
-		send + "amq-msg-type:map||@":          "neither text nor bytes",
-
-		subscribe + "q|ack:some||@":                            "header ack",
-		subscribe + "q|selector:a = ||@":                       "selector",
-		subscribe + "/topic/t|activemq.subscriptionName:s||@":  "client-id",
-		"SUBSCRIBE|id:1|destination:a||@" + subscribe + "b||@": "already in use",
-
-		"SEND|receipt:r||@":                     "needs the header destination",
-		"SEND|receipt:r|destination:/queue/||@": "empty name",
-		"SUBSCRIBE|receipt:r|destination:q||@":  "needs the header id",
-		"UNSUBSCRIBE|receipt:r|id:7||@":         "No subscription",
-		"ACK|receipt:r|id:bogus||@":             "[bogus]",
-		"COMMIT|receipt:r|transaction:t||@":     "has not begun",
-		"CONNECT|receipt:r||@":                  "Already connected",
-		"JUMP|receipt:r||@":                     "Unknown STOMP action",
+		send + "content-length:3||abcdef@":     "longer than its content-length",
+		send + "content-length:-1||@":          "header content-length",
+		send + "content-length:2147483647||@":  "have 100000 bytes",
+		send + "content-length:100000||":       tooLarge,
+		send + "|" + strings.Repeat("x", 1e6):  tooLarge,
+		send + "h:" + half + "||" + half + "@": tooLarge,
+		send + "h:" + half + half + "||@":      tooLarge,
+		send + "@":                             "NUL before the empty line",
+		"CONNECT|receipt:r||@":                 "Already connected",
+		"JUMP|receipt:r||@":                    "Unknown STOMP action",
 	} {
 		p := connect(t, b, "1.2")
 		p.send(frame, "SEND|destination:/queue/never||after the error@")
@@ -70,6 +52,82 @@ func TestAnInvalidFrameGetsAnErrorThatNamesTheCauseAndEndsTheConnection(t *testi
 		p.closed()
 	}
 	holds(t, b, "/queue/never")
+}
+
+func TestAnyOtherInvalidFrameGetsAnErrorAndTheConnectionGoesOn(t *testing.T) {
+	b := start(t, "", "")
+	const send = "SEND|receipt:r|destination:/queue/never|"
+	const subscribe = "SUBSCRIBE|receipt:r|id:1|destination:"
+	p := connect(t, b, "1.2")
+	for frame, want := range map[string]string{
+		send + "expires:abc||@":             "header expires",
+		send + "expires:||@":                "header expires",
+		send + "priority:abc||@":            "header priority",
+		send + "AMQ_SCHEDULED_DELAY:abc||@": "header AMQ_SCHEDULED_DELAY",
+		send + "AMQ_SCHEDULED_DELAY:-5||@":  "header AMQ_SCHEDULED_DELAY",
+		send + "AMQ_SCHEDULED_CRON:x||@":    "AMQ_SCHEDULED_CRON",
+		send + "transaction:t||@":           "has not begun",
+		send + "amq-msg-type:map||@":        "neither text nor bytes",
+
+		subscribe + "q|selector:a = ||@":               "selector",
+		subscribe + "q|activemq.subscriptionName:s||@": "cannot durably subscribe",
+		subscribe + "||@":                              "Invalid empty",
+
+		"SEND|receipt:r||@":                     "needs the header destination",
+		"SEND|receipt:r|destination:/queue/||@": "empty name",
+		"SUBSCRIBE|receipt:r|destination:q||@":  "needs the header id",
+		"UNSUBSCRIBE|receipt:r|id:1||@":         "No subscription", // a refused one leaves none
+		"ACK|receipt:r|id:bogus||@":             "[bogus]",
+		"COMMIT|receipt:r|transaction:t||@":     "has not begun",
+	} {
+		p.send(frame)
+		p.expect("ERROR", "|receipt-id:r|", want)
+		p.do("SEND|destination:/topic/t||after the error@")
+	}
+	holds(t, b, "/queue/never")
+}
+
+// The expected headers are those that ActiveMQ 6.3 delivers for the same frame.
+func TestHeadersAreReadAsActiveMQReadsThem(t *testing.T) {
+	b := start(t, "", "")
+	for version, want := range map[string][]string{
+		"1.0": {`|path:C:\temp\|`, `|e::\\r|`},
+		"1.1": {`|path:C\c\\temp\\|`, `|e:\c\\\\r|`},
+		"1.2": {`|path:C\c\\temp\\|`, `|e:\c\\\r|`},
+	} {
+		p := connect(t, b, version, "heart-beat:-1,-5")
+		p.do("SUBSCRIBE|id:|destination:/topic/t|ack:some|activemq.prefetchSize:abc|activemq.x=1||@")
+		p.send(`SEND|destination:/topic/t,|path:C:\temp\|flag|e:\c\\\r|nul:a@b| |body@ |`)
+		p.expect("MESSAGE", append(want, "|flag:|", "|subscription:|", "!|ack:", "||body$")...)
+		p.do("DISCONNECT||@")
+	}
+}
+
+func TestEachPrefixOfALimitWorks(t *testing.T) {
+	body := strings.Repeat("x", 8000)
+	for options, want := range map[string]string{
+		"?transport.maxDataLength=4096":                                 "maximum data length",
+		"?wireFormat.maxDataLength=4096":                                "maximum data length",
+		"?transport.maxFrameSize=4096&amp;wireFormat.maxFrameSize=9000": "maximum frame size",
+	} {
+		p := connect(t, start(t, options, ""), "1.2")
+		p.do("SEND|destination:q||" + body[:4000] + "@")
+		p.send("SEND|destination:q||" + body + "@")
+		p.expect("ERROR", want)
+		p.closed()
+	}
+}
+
+func TestSubscriptionsMayShareAnID(t *testing.T) {
+	p := connect(t, start(t, "", ""), "1.2")
+	p.do("SUBSCRIBE|id:1|destination:/topic/a||@")
+	p.do("SUBSCRIBE|id:1|destination:/topic/b||@")
+	const both = "SEND|destination:/topic/b||b@SEND|destination:/topic/a||a@"
+	p.send(both)
+	p.messages("b", "a")
+	p.do("UNSUBSCRIBE|id:1||@")
+	p.send(both)
+	p.messages("a")
 }
 
 func TestAConnectionIsRefusedWithTheReason(t *testing.T) {
@@ -83,7 +141,7 @@ func TestAConnectionIsRefusedWithTheReason(t *testing.T) {
 		"CONNECT|" + login + "|client-id:taken||@":                           "already connected",
 		"CONNECT|accept-version:2.0||@":                                      "1.0, 1.1 and 1.2",
 		"CONNECT|heart-beat:abc||@":                                          "header heart-beat",
-		"CONNECT|heart-beat:-1,-5||@":                                        "header heart-beat",
+		"CONNECT|heart-beat:1,2,3||@":                                        "header heart-beat",
 		"CONNECT|x:" + strings.Repeat("x", 20_000):                           "exceed 16384 bytes",
 		"SEND|destination:q||@":                                              "must be CONNECT",
 		"GET / HTTP/1.1\r|Host: h\r|\r|":                                     "must be CONNECT",
@@ -96,7 +154,7 @@ func TestAConnectionIsRefusedWithTheReason(t *testing.T) {
 }
 
 func TestFramesMayFollowConnectAtOnceAndBeLarge(t *testing.T) {
-	b := start(t, "?wireFormat.maxFrameSize=3000000", "")
+	b := start(t, "?wireFormat.maxFrameSize=3000100", "")
 	p, body := dial(t, b), strings.Repeat("x", 3_000_000)
 	p.send("CONNECT\r|accept-version:1.1,1.2\r|\r|@|||",
 		"SEND|destination:q||"+body+"@", "SEND|destination:q|content-length:3000000||"+body+"@",
@@ -193,6 +251,13 @@ func TestADurableSubscriptionKeepsMessagesUntilItIsDeleted(t *testing.T) {
 	p = connect(t, b, "1.1", "client-id:c")
 	p.do(subscribe)
 	p.messages("kept")
+	p.send("UNSUBSCRIBE|id:1|activemq.subscriptionName:s||@")
+	p.expect("ERROR", "in use")
+	p.do("UNSUBSCRIBE|id:1||@")
+	p.do("UNSUBSCRIBE|id:1|activemq.subscriptionName:s||@")
+	p = connect(t, b, "1.1") // without a client id, it belongs to the connection
+	p.do(subscribe)
+	p.do("UNSUBSCRIBE|id:1||@")
 	p.do("UNSUBSCRIBE|id:1|activemq.subscriptionName:s||@")
 	if left, err := b.Durables(t.Context()); err != nil || len(left) != 0 {
 		t.Errorf("%v, %v", left, err)
@@ -219,8 +284,11 @@ func TestAReplyReachesTheRequestersTemporaryQueue(t *testing.T) {
 	service.do("SEND|destination:" + to + "||answer@")
 	requester.expect("MESSAGE", "|destination:/temp-queue/mine|", "||answer$")
 	requester.do("DISCONNECT||@")
-	service.send("SEND|destination:" + to + "||late@")
-	service.expect("ERROR", "does not exist")
+	for _, headers := range []string{"", "|persistent:true", "|receipt:r"} {
+		service.send("SEND|destination:"+to+headers+"||late@", "SEND|destination:/queue/service||next@")
+		service.expect("ERROR", "does not exist")
+		service.messages("next")
+	}
 }
 
 func TestACompositeDestinationGivesEachMemberACopy(t *testing.T) {
@@ -232,13 +300,16 @@ func TestACompositeDestinationGivesEachMemberACopy(t *testing.T) {
 	holds(t, b, "/queue/c1", "x")
 }
 
-func TestAScheduledMessageIsRepeated(t *testing.T) {
+func TestAScheduledMessageIsRepeatedAndCanBeDelayedAgain(t *testing.T) {
 	p := connect(t, start(t, "", ""), "1.2")
 	p.do("SUBSCRIBE|id:1|destination:/queue/q||@")
 	p.send("SEND|destination:/queue/q|AMQ_SCHEDULED_DELAY:10|AMQ_SCHEDULED_PERIOD:10|" +
 		"AMQ_SCHEDULED_REPEAT:1||x@")
-	p.expect("MESSAGE", "|scheduledJobId:")
+	job := p.expect("MESSAGE", "|scheduledJobId:").header("scheduledJobId")
 	p.messages("x")
+	p.do("SEND|destination:/queue/q|scheduledJobId:" + job + "|AMQ_SCHEDULED_DELAY:9999999||retry@")
+	p.send("SEND|destination:/queue/q|scheduledJobId:" + job + "||passed on@")
+	p.messages("passed on")
 }
 
 func TestHeartBeatsAreSentAndDemanded(t *testing.T) {
@@ -424,6 +495,7 @@ func TestATransactionCannotAcknowledgeAMessageThatHasReturnedToItsQueue(t *testi
 			"UNSUBSCRIBE|id:1||@", "ACK|transaction:t|subscription:1|id:"+m.header("ack")+
 				"|message-id:"+m.header("message-id")+"||@", "COMMIT|transaction:t|receipt:r||@")
 		p.expect("ERROR", "no open subscription")
+		p.expect("ERROR", "|receipt-id:r|", "rolled back")
 		holds(t, b, "/queue/in", "0")
 		holds(t, b, "/queue/out")
 	}

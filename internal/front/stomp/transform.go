@@ -1,7 +1,6 @@
 package stomp
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
@@ -21,6 +20,9 @@ const (
 	jmsByte    = "jms-byte"
 	jmsMapXML  = "jms-map-xml"
 	jmsMapJSON = "jms-map-json"
+
+	jmsAdvisoryXML  = "jms-advisory-xml"
+	jmsAdvisoryJSON = "jms-advisory-json"
 )
 
 // body is a message's body as a STOMP client gets it.
@@ -35,6 +37,7 @@ type body struct {
 // subscription names a transformation. Here a map is then sent as JSON, and any other as its bytes.
 func bodyOf(m *message.Message, transformation string) (b body) {
 	var err error
+	asXML := strings.HasSuffix(transformation, "xml")
 	switch m.Body {
 	case message.TextBody:
 		b.content, err = converter.Text(m)
@@ -43,14 +46,22 @@ func bodyOf(m *message.Message, transformation string) (b body) {
 		b.content, err = converter.Content(m)
 	case message.MapBody:
 		b.transformation = jmsMapJSON
-		if strings.HasSuffix(transformation, "xml") {
+		if asXML {
 			b.transformation = jmsMapXML
 		}
-		b.content, err = formatMap(m, b.transformation)
+		b.content, err = formatMap(m, asXML)
 	case message.ObjectBody, message.StreamBody:
 		b.binary, b.problem = true, "an ObjectMessage or StreamMessage is passed on as its bytes"
 		b.content, err = converter.Content(m)
-	case message.PlainBody, message.BlobBody:
+	case message.PlainBody:
+		if m.Type == "Advisory" && (m.Data != nil || m.Destination.IsAdvisory()) {
+			data := advisoryElement(m.Data)
+			b.content, b.transformation = data.format(asXML), jmsAdvisoryJSON
+			if asXML {
+				b.transformation = jmsAdvisoryXML
+			}
+		}
+	case message.BlobBody:
 	}
 	if err != nil {
 		return body{content: m.Content, binary: true,
@@ -72,7 +83,7 @@ func typeName(value any) string {
 	return cmp.Or(message.ScalarType(value), "string")
 }
 
-func formatMap(m *message.Message, how string) ([]byte, error) {
+func formatMap(m *message.Message, asXML bool) ([]byte, error) {
 	content, err := converter.Content(m)
 	if err != nil {
 		return nil, err
@@ -81,53 +92,11 @@ func formatMap(m *message.Message, how string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if how == jmsMapXML {
-		return mapXML(entries), nil
+	if len(entries) == 0 && !asXML {
+		return []byte(`{"map":{"entry":[]}}`), nil
 	}
-	return mapJSON(entries), nil
-}
-
-func mapXML(entries primitive.Map) []byte {
-	out := bytes.NewBufferString("<map>\n")
-	element := func(value any) {
-		kind := typeName(value)
-		out.WriteString("    <" + kind + ">")
-		if value != nil {
-			_ = xml.EscapeText(out, []byte(formatValue(value))) // a buffer does not fail
-		}
-		out.WriteString("</" + kind + ">\n")
-	}
-	for _, e := range entries {
-		out.WriteString("  <entry>\n")
-		element(e.Key)
-		element(e.Value)
-		out.WriteString("  </entry>\n")
-	}
-	out.WriteString("</map>")
-	return out.Bytes()
-}
-
-func mapJSON(entries primitive.Map) []byte {
-	quote := func(text string) string {
-		quoted, _ := json.Marshal(text) // a string always has an encoding
-		return string(quoted)
-	}
-	parts := make([]string, len(entries))
-	for i, e := range entries {
-		kind, value := typeName(e.Value), formatValue(e.Value)
-		if kind == "string" || kind == "char" || kind == "byte-array" || !json.Valid([]byte(value)) {
-			value = quote(value)
-		}
-		if kind == "string" {
-			parts[i] = `{"string":[` + quote(e.Key) + `,` + value + `]}`
-		} else {
-			parts[i] = `{"string":` + quote(e.Key) + `,"` + kind + `":` + value + `}`
-		}
-	}
-	if len(parts) == 1 { // XStream writes a list of one as its element
-		return []byte(`{"map":{"entry":` + parts[0] + `}}`)
-	}
-	return []byte(`{"map":{"entry":[` + strings.Join(parts, ",") + `]}}`)
+	root := mapElement("map", entries)
+	return root.format(asXML), nil
 }
 
 // maxMapBytes limits a body that is transformed into a map.

@@ -1,0 +1,257 @@
+package stomp
+
+import (
+	"container/heap"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/front/converter"
+	"hopwire/internal/message"
+)
+
+// maxUnacked limits what a subscription remembers for open transactions. The prefetch size does
+// not, because the broker counts a topic's message as acknowledged before the commit.
+const maxUnacked = 1_000_000
+
+// unacked is a delivery that the client has to acknowledge.
+type unacked struct {
+	converter.Receipt
+	of       *subscription
+	key      ackKey
+	serial   uint64
+	list     *unackedList // nil while its ACK or NACK is part of a transaction
+	position int          // in list
+	counted  bool         // the broker has counted this topic message as acknowledged
+}
+
+// moveTo takes a delivery out of its list, and puts it into another one unless that is nil.
+func (u *unacked) moveTo(list *unackedList) {
+	if u.list != nil {
+		heap.Remove(u.list, u.position)
+	}
+	u.list = list
+	if list != nil {
+		heap.Push(list, u)
+	}
+}
+
+// unackedList is a heap.Interface with the oldest delivery first. A rollback returns deliveries in
+// any order.
+type unackedList []*unacked
+
+func (l *unackedList) Len() int           { return len(*l) }
+func (l *unackedList) Less(i, j int) bool { return (*l)[i].serial < (*l)[j].serial }
+
+func (l *unackedList) Swap(i, j int) {
+	all := *l
+	all[i], all[j] = all[j], all[i]
+	all[i].position, all[j].position = i, j
+}
+
+func (l *unackedList) Push(x any) {
+	if u, ok := x.(*unacked); ok {
+		u.position, *l = len(*l), append(*l, u)
+	}
+}
+
+func (l *unackedList) Pop() any {
+	all, last := *l, len(*l)-1
+	u := all[last]
+	all[last], *l = nil, all[:last]
+	return u
+}
+
+// ackKey is how an ACK names a delivery. No two deliveries that a client holds have the same.
+type ackKey struct {
+	subscription string // only in 1.1; a client of 1.0 need not name it
+	id           string // the header ack in 1.2, and message-id before
+}
+
+// ackTable has the deliveries that a connection's client has to acknowledge.
+type ackTable struct {
+	byKey  map[ackKey]*unacked
+	serial uint64 // of the last delivery
+	// prefix begins each ack header, which is "prefix-consumer-serial". It is random, so that an ACK
+	// from an earlier connection matches nothing here, whichever broker had that connection.
+	prefix   string
+	returned bool // a subscription has ended with unacknowledged messages
+}
+
+// ackHeader matches the ack header of any connection.
+var ackHeader = regexp.MustCompile(`^([0-9a-f]{16})-(\d+)-\d+$`)
+
+// add records a delivery, and returns the id by which the client will name it.
+func (t *ackTable) add(d *converter.Delivery, s *subscription, v version) string {
+	if t.byKey == nil {
+		t.byKey, t.prefix = map[ackKey]*unacked{}, fmt.Sprintf("%016x", rand.Uint64())
+	}
+	t.serial++
+	u := &unacked{Receipt: d.Receipt(), of: s, serial: t.serial}
+	if v == v12 {
+		id := append(append(make([]byte, 0, 64), t.prefix...), '-')
+		id = append(strconv.AppendInt(id, d.Consumer.Value, 10), '-')
+		u.key.id = string(strconv.AppendUint(id, t.serial, 10))
+	} else {
+		u.key.id = d.Message.ID.String()
+		if v == v11 {
+			u.key.subscription = s.id
+		}
+		// Copies of a message in several queues have one id, and an AMQP sender may repeat its ids.
+		for t.find(u.key) != nil {
+			u.key.id += "#" + strconv.FormatUint(t.serial, 10)
+		}
+	}
+	t.byKey[u.key] = u
+	s.unacked++
+	u.moveTo(&s.open)
+	return u.key.id
+}
+
+// find returns a delivery of an open subscription, or nil.
+func (t *ackTable) find(key ackKey) *unacked {
+	if u := t.byKey[key]; u != nil && !u.of.closed {
+		return u
+	}
+	return nil
+}
+
+func (t *ackTable) forget(u *unacked) {
+	u.moveTo(nil)
+	u.of.unacked--
+	if t.byKey[u.key] == u {
+		delete(t.byKey, u.key)
+	}
+}
+
+// forgetAll forgets the deliveries of a closed subscription. Those in a transaction end with that.
+func (t *ackTable) forgetAll(s *subscription) {
+	for _, list := range []*unackedList{&s.open, &s.uncommitted} {
+		for len(*list) > 0 {
+			t.returned = true
+			t.forget((*list)[len(*list)-1])
+		}
+	}
+}
+
+// acknowledge executes ACK and NACK. A NACK sends the message to the dead letter queue. As in
+// ActiveMQ, it never applies to earlier messages.
+func (c *connection) acknowledge(f *frame) error {
+	nack := f.command == "NACK"
+	if nack && c.version == v10 {
+		return refuse("NACK needs STOMP 1.1 or later")
+	}
+	tx, err := c.transactionOf(f)
+	if err != nil {
+		return err
+	}
+	key, err := c.keyOf(f)
+	if err != nil {
+		return err
+	}
+	u := c.acks.find(key)
+	if u == nil {
+		err = c.checkUnmatched(f, key, tx)
+	}
+	switch done := c.receipt(f); {
+	case err != nil:
+		return err
+	case u != nil && tx != nil && u.of.unacked > maxUnacked:
+		tx.fail(refuse("more than %d messages are acknowledged in open transactions; commit sooner",
+			maxUnacked))
+		return tx.failure
+	case u != nil && nack && u.of.info.Browser:
+		return refuse("a message of a queue browser cannot be refused with NACK")
+	case u != nil && nack && tx != nil && u.list != nil:
+		u.moveTo(nil)
+		tx.refused = append(tx.refused, u)
+		fallthrough
+	case u == nil || u.list == nil:
+		if done != nil {
+			done(nil)
+		}
+	case nack:
+		c.settle(u, message.PoisonAck, nil, done)
+	default:
+		if u.of.mode == cumulative {
+			c.settleBefore(u, u.list, tx)
+			c.settleBefore(u, &u.of.open, tx)
+		}
+		c.settle(u, message.IndividualAck, tx, done)
+	}
+	return nil
+}
+
+func (c *connection) keyOf(f *frame) (key ackKey, err error) {
+	if c.version == v12 {
+		key.id, err = f.require("id")
+		return key, err
+	}
+	if key.id, err = f.require("message-id"); err == nil && c.version == v11 {
+		key.subscription, err = f.require("subscription")
+	}
+	return key, err
+}
+
+// checkUnmatched judges an ACK or NACK that names no delivery. One that may repeat an earlier one,
+// or follows the end of its subscription, is no error. But if its message has returned to the queue
+// it fails its transaction, whose commit would let the message be processed twice. tx may be nil.
+func (c *connection) checkUnmatched(f *frame, key ackKey, tx *transaction) error {
+	plausible, returned := strings.HasPrefix(key.id, "ID:"), c.acks.returned
+	if c.version == v12 {
+		plausible, returned = false, false
+		if parts := ackHeader.FindStringSubmatch(key.id); parts != nil {
+			consumer, _ := strconv.ParseInt(parts[2], 10, 64)
+			plausible = parts[1] == c.acks.prefix
+			returned = !plausible || c.consumers[consumer] == nil
+		}
+	} else if id, named := f.lookup("subscription"); named && (id != "" || c.version == v11) {
+		returned = len(c.subscriptions[id]) == 0
+	}
+	switch {
+	case returned && tx != nil:
+		err := refuse("%s in transaction %s: no open subscription holds the message", f.command,
+			f.get("transaction"))
+		tx.fail(err)
+		return err
+	case !plausible:
+		return refuse("Unexpected %s received for message-id [%.200s]: no such message awaits an"+
+			" acknowledgement on this connection", f.command, key.id)
+	}
+	return nil
+}
+
+// settleBefore acknowledges the deliveries of a list that came before u.
+func (c *connection) settleBefore(u *unacked, list *unackedList, tx *transaction) {
+	for len(*list) > 0 && (*list)[0].serial < u.serial {
+		c.settle((*list)[0], message.IndividualAck, tx, nil)
+	}
+}
+
+// settle acknowledges one message to the broker. tx and done may be nil.
+func (c *connection) settle(u *unacked, kind message.AckType, tx *transaction,
+	done func(*message.Throwable)) {
+	ack := u.Ack(kind)
+	if kind == message.PoisonAck {
+		ack.PoisonCause = &message.Throwable{Class: "java.lang.Throwable", Message: "STOMP NACK"}
+	}
+	if tx != nil {
+		u.moveTo(nil)
+		ack.Transaction, tx.acked = tx.id, append(tx.acked, u)
+	} else {
+		c.acks.forget(u)
+	}
+	if u.counted {
+		if done != nil {
+			done(nil)
+		}
+		return
+	}
+	info := &u.of.info
+	u.counted = info.Browser || info.SubscriptionName == "" &&
+		!slices.ContainsFunc(info.Destination.Split(), message.Destination.IsQueue)
+	c.client.Execute(ack, done)
+}
