@@ -176,7 +176,8 @@ func (c *connection) sendOpen() {
 		p.ContainerID = name[:min(len(name), codec.MinMaxFrameSize/4)]
 		p.IdleTimeout = uint32(c.idleTimeout.Milliseconds() / 2) // as the standard recommends
 		p.Offered = []string{"ANONYMOUS-RELAY", delayedDelivery, "sole-connection-for-container"}
-		for _, property := range [][2]string{{"product", "Hopwire"}, {"queue-prefix", "queue://"},
+		for _, property := range [][2]string{{"product", "Hopwire"},
+			{"version", c.client.Options.Version}, {"platform", "Go"}, {"queue-prefix", "queue://"},
 			{"topic-prefix", "topic://"}} {
 			properties.Symbol(property[0])
 			properties.String(property[1])

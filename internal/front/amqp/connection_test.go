@@ -121,9 +121,9 @@ func TestRightsApplyToLinksAndToRelayedMessages(t *testing.T) {
 	p.deliver(relay, "", addressed("queue://open", "relayed"))
 	p.deliver(p.sender(target("open")), "", addressed("q", "by the link"))
 	p.transfer(codec.Transfer{Handle: relay, Settled: true}, addressed("q", "no"))
-	p.wantError(expect[*codec.Detach](p).Error, codec.UnauthorizedAccess, "guest")
+	p.deliver(relay, "", addressed("open", "again"))
 	holds(t, b, "q", "private")
-	holds(t, b, "open", "relayed by the link")
+	holds(t, b, "open", "relayed by the link again")
 }
 
 func TestAWrongHeaderIsAnsweredWithTheRightOne(t *testing.T) {
@@ -193,16 +193,52 @@ func TestABadFrameIsAnsweredWithItsCause(t *testing.T) {
 	expect[*codec.Begin](p)
 }
 
-func TestABadMessageIsRejectedAndTheLinkGoesOn(t *testing.T) {
+func TestASettledReplyToARequesterWhoHasLeftDoesNotEndTheLink(t *testing.T) {
+	b := start(t, "", "")
+	p := connect(t, b)
+	relay := p.sender(target(""))
+	p.transfer(codec.Transfer{Handle: relay, Settled: true}, addressed("temp-queue://ID:x:1", "late"))
+	p.transfer(codec.Transfer{Handle: relay, Settled: true}, addressed("live", "1"))
+	p.deliver(relay, "", addressed("live", "2"))
+	holds(t, b, "live", "1 2")
+}
+
+func TestAPayloadThatIsNoMessageIsKeptAsWithRaw(t *testing.T) {
+	b := start(t, "", "")
+	p := connect(t, b)
+	link := p.sender(target("q"))
+	for _, payload := range [][]byte{[]byte("plain"), append(text("a"), text("b")...)} {
+		if state := p.deliver(link, "", payload); state != accepted {
+			t.Errorf("%q: %+v", payload, state)
+		}
+	}
+	if got := p.drain(p.receiver(source("q"), 0)); len(got) != 2 || got[0].body != "plain" {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestEachSpellingOfAnOptionWorks(t *testing.T) {
+	for _, options := range []string{"?wireFormat.idelTimeout=5000",
+		"?transport.wireFormat.idleTimeout=5000&amp;wireFormat.idleTimeout=9"} {
+		t.Run("", func(t *testing.T) {
+			p := dial(t, start(t, options+"&amp;transport.maxFrameSize=4096", ""))
+			p.sasl("", "")
+			p.exchangeHeader(codec.AMQPHeader)
+			p.send(new(container("")))
+			if open := skipTo[*codec.Open](p); open.IdleTimeout != 2500 || open.MaxFrameSize != 4096 {
+				t.Errorf("%s: %+v", options, open)
+			}
+		})
+	}
+}
+
+func TestAMessageAboveTheLimitDetachesItsLink(t *testing.T) {
 	b := start(t, "?wireFormat.maxFrameSize=100000", "")
 	p := connect(t, b)
 	link, answer := p.attach(target("q"))
 	if answer.MaxMessageSize != 100_000 {
 		t.Errorf("max-message-size is %d", answer.MaxMessageSize)
 	}
-	p.wantError(p.deliver(link, "", []byte("\xa1\x01x")).Error, codec.DecodeError, "not a section")
-	p.wantError(p.deliver(link, "", append(text("a"), text("b")...)).Error, codec.DecodeError,
-		"header must not follow amqp-value")
 	p.deliver(link, "", text("good"))
 	p.transfer(codec.Transfer{Handle: link, More: true}, make([]byte, 60_000))
 	p.sendWith(&codec.Transfer{Handle: link, More: true}, make([]byte, 60_000))

@@ -29,8 +29,8 @@ type consumer struct {
 	keptBytes      int // see maxKeptBytes
 }
 
-// defaultOutcome applies to a delivery that is settled without an outcome, or is unsettled when the
-// client detaches its link. Qpid JMS asks for a failed delivery instead, but leaves the messages
+// defaultOutcome applies to a delivery that has no outcome when the client detaches its link.
+// Qpid JMS asks for a failed delivery instead, but leaves the messages
 // that it has prefetched unsettled, so each short-lived consumer would raise their delivery-count.
 var defaultOutcome = codec.State{Outcome: codec.Released}
 

@@ -79,7 +79,6 @@ func TestOutcomes(t *testing.T) {
 		p.send(settle(p.message("m", 0).id, codec.State{Outcome: codec.Released}))
 		p.send(settle(p.message("m", 0).id, codec.State{Outcome: codec.Modified}))
 		p.send(settle(p.message("m", 0).id, codec.State{Outcome: codec.Modified, DeliveryFailed: true}))
-		p.send(settle(p.message("m", 1).id, codec.State{})) // the default outcome
 		m := p.message("m", 1)
 		if !m.header.Durable {
 			t.Errorf("a redelivery has the header %+v", m.header)
@@ -99,6 +98,21 @@ func TestOutcomes(t *testing.T) {
 	expect[*codec.Close](p)
 	holds(t, b, "poison", "")
 	holds(t, b, "ActiveMQ.DLQ", "1 2")
+}
+
+func TestADeliveryThatIsSettledWithoutAnOutcomeReturnsWhenItsLinkEnds(t *testing.T) {
+	b := start(t, "", "")
+	for from, left := range map[string]string{"queue://q": "m", "topic://t": ""} {
+		p := connect(t, b)
+		link := p.receiver(source(from), 100)
+		p.sync()
+		publish(t, b, from, "m")
+		p.send(settle(p.message("m", 0).id, codec.State{}))
+		p.wantBodies(p.drain(link), "")
+		p.send(&codec.Detach{Handle: link, Closed: true})
+		expect[*codec.Detach](p)
+		holds(t, b, from, left)
+	}
 }
 
 func TestUnsettledMessagesReturnHoweverALinkEnds(t *testing.T) {

@@ -121,7 +121,8 @@ func (s *amqpSession) inRange(p *codec.Disposition) (found []*delivery) {
 
 func (d *delivery) dispose(p *codec.Disposition, tx *transaction) {
 	outcome := p.State
-	if outcome.Outcome == 0 || outcome.Outcome == codec.Declared {
+	undecided := outcome.Outcome == 0 || outcome.Outcome == codec.Declared
+	if undecided {
 		outcome = defaultOutcome
 	}
 	switch {
@@ -132,6 +133,12 @@ func (d *delivery) dispose(p *codec.Disposition, tx *transaction) {
 		if tx.enlist(d, outcome); !p.Settled {
 			d.to.s.send(&codec.Disposition{First: d.id, Last: d.id, State: p.State})
 		}
+	case undecided && p.Settled && (d.published != nil || d.to.info.Browser):
+		d.apply(codec.State{Outcome: codec.Accepted}, nil) // there is no queue to return it to
+	case undecided && p.Settled:
+		// As in ActiveMQ, it stays in flight until the link ends. Released now, it would come back at
+		// once, and a client that only settles would get it without end.
+		d.forget()
 	default:
 		d.settle(outcome, p.Settled)
 	}

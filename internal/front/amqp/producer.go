@@ -134,12 +134,16 @@ func (p *producer) sent(a *arrival, tx *transaction, err error) {
 }
 
 // finish gives a delivery its outcome: success, or rejected if there is an error. A delivery that
-// was sent settled has no outcome, so its error detaches the link.
+// was sent settled has no outcome. Its error is only logged, because detaching the link would also
+// lose the messages behind it. A coordinator must report its errors in any case.
 func (p *producer) finish(a *arrival, success codec.State, err error) {
 	switch {
 	case p.detachSent:
-	case err != nil && (a.settled || amqpError(err).Condition == codec.MessageSizeExceeded):
+	case err != nil && (a.settled && p.coordinator ||
+		amqpError(err).Condition == codec.MessageSizeExceeded):
 		p.fail(err)
+	case err != nil && a.settled:
+		p.s.c.client.Warn(amqpError(err))
 	case err != nil:
 		p.s.answer(a.id, !p.settleSecond, codec.State{Outcome: codec.Rejected, Error: amqpError(err),
 			Transaction: success.Transaction})

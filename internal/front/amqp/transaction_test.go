@@ -119,7 +119,7 @@ func TestACommitFailsIfAPartOfItHas(t *testing.T) {
 	coordinator, out := p.coordinator(), p.sender(target("out"))
 	tx := p.declare(coordinator)
 	p.deliver(out, tx, text("good"))
-	p.deliver(out, tx, []byte("bad"))
+	p.deliver(p.sender(target("")), tx, text("to nowhere"))
 	p.wantError(p.deliver(coordinator, "", discharge(tx, false)).Error, codec.TransactionRollback, "")
 	p.wantError(p.deliver(coordinator, "", discharge(tx, false)).Error, codec.UnknownTransaction, "")
 	holds(t, b, "out", "")
@@ -137,12 +137,12 @@ func TestACommitFailsIfAPartOfItHas(t *testing.T) {
 
 // A client sends on a link until it sees the broker's detach, and may even ask for the commit.
 func TestACommitFailsIfOneOfItsSendsCameOnADetachedLink(t *testing.T) {
-	b := start(t, "", "")
+	b := start(t, "?wireFormat.maxFrameSize=5000", "")
 	p := connect(t, b)
 	coordinator, out, broken := p.coordinator(), p.sender(target("out")), p.sender(target("other"))
 	tx := p.declare(coordinator)
 	p.deliver(out, tx, text("first half"))
-	p.transfer(codec.Transfer{Handle: broken, Settled: true}, []byte("bad"))
+	p.transfer(codec.Transfer{Handle: broken, Settled: true}, make([]byte, 6000))
 	expect[*codec.Detach](p)
 	p.transfer(codec.Transfer{Handle: broken, Settled: true, State: codec.State{Transaction: tx}},
 		text("second half"))

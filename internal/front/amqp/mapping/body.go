@@ -130,6 +130,9 @@ func isUTF8Text(contentType string) bool {
 // appended but returned as tail, which must be sent after head. encoding is the value of
 // propOriginalEncoding, or 0.
 func appendBody(b []byte, m *message.Message, encoding int16) (head, tail []byte, err error) {
+	if entries, ok := advisoryBody(m.Data); ok && m.Body == message.PlainBody {
+		return appendValue(codec.AppendDescriptor(b, codec.ValueSection), entries), nil, nil
+	}
 	if encoding == encodingNull && len(m.Content) == 0 || m.Body == message.PlainBody ||
 		m.Body == message.BlobBody {
 		return b, nil, nil

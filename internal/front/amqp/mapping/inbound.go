@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"math"
 	"strings"
 	"unicode/utf8"
@@ -23,6 +24,9 @@ const (
 	// keptBuffer is the largest buffer for properties that an Inbound keeps.
 	keptBuffer = 4 << 10
 )
+
+var errTooManyProperties = codec.Errorf(codec.ResourceLimitExceeded,
+	"a message may have %d properties and annotations", maxProperties)
 
 // Inbound converts the messages of one connection. It is not safe for concurrent use.
 type Inbound struct {
@@ -50,7 +54,8 @@ func (in *Inbound) Convert(payload []byte, format uint32, nowMS int64) (*message
 		err = in.readSections(&s)
 	}
 	switch {
-	case in.Transformer == Raw, err != nil && format != 0:
+	case in.Transformer == Raw, err != nil && (format != 0 || !errors.Is(err, errTooManyProperties)):
+		// ActiveMQ too falls back to raw for a payload that it cannot decode.
 		to := in.m.Destination
 		in.reset(nowMS)
 		in.m.Persistent, in.m.Destination = true, to
@@ -135,8 +140,7 @@ func (in *Inbound) readMap(section codec.Value, namePrefix string) error {
 	entries := 0
 	return section.EachEntry(func(key, v codec.Value) error {
 		if entries++; max(entries, in.count) > maxProperties {
-			return codec.Errorf(codec.ResourceLimitExceeded, "a message may have %d properties and"+
-				" annotations", maxProperties)
+			return errTooManyProperties
 		}
 		if !key.IsText() {
 			in.lossy = true

@@ -199,7 +199,8 @@ func FuzzMessages(f *testing.F) {
 			if _, err := codec.SplitMessage(encode(t, m, 1)); err != nil {
 				t.Fatalf("transformer %d: %v", by, err)
 			}
-			if by == Native && !bytes.Equal(encode(t, m, 0), payload) {
+			_, undecodable := codec.SplitMessage(payload)
+			if by == Native && undecodable == nil && !bytes.Equal(encode(t, m, 0), payload) {
 				t.Fatal("the message has changed")
 			}
 		}
@@ -246,6 +247,48 @@ func BenchmarkNative(b *testing.B) {
 		}
 		if err != nil {
 			b.Fatal(err)
+		}
+	}
+}
+
+func TestAnAdvisoryNamesItsDataAndHasActiveMQsMap(t *testing.T) {
+	for data, want := range map[message.Command]string{
+		&message.ConnectionInfo{ID: "c", ClientID: "x", ClientIP: "h", Password: "secret"}: "Connection" +
+			"Info [{ConnectionId c} {ClientId x} {ClientIp h} {UserName <nil>} {BrokerMasterConnector" +
+			" false} {Manageable false} {ClientMaster false} {FaultTolerant false} {FailoverReconnect" +
+			" false}]",
+		&message.RemoveInfo{Object: message.ConnectionID("c")}: "RemoveInfo [{ConnectionId c}]",
+		&message.RemoveInfo{Object: message.ConsumerID{Connection: "c", Session: 2, Value: 3}}: "Remove" +
+			"Info [{ConsumerId 3} {SessionId 2} {ConnectionId c} {ParentId 2}]",
+		&message.DestinationInfo{}:               "DestinationInfo []",
+		&message.Message{Body: message.TextBody}: "ActiveMQTextMessage []",
+	} {
+		got := convert(t, JMS, string(encode(t, &message.Message{Body: message.PlainBody, Data: data,
+			Destination: message.Destination{Kind: message.Topic, Name: "t"}}, 0)))
+		class, _ := got.Property("ActiveMqDataStructureType")
+		body, err := primitive.ParseMap(got.Content)
+		if text := fmt.Sprint(class, " ", body); text != want || err != nil {
+			t.Errorf("got  %s (%v)\nwant %s", text, err, want)
+		}
+	}
+}
+
+func TestADelayedMessageThatIsPassedOnAsksForNoSecondDelay(t *testing.T) {
+	m := &message.Message{Body: message.TextBody,
+		Destination: message.Destination{Kind: message.Queue, Name: "q"}}
+	for _, step := range []struct {
+		adds    message.Property
+		delayed bool
+	}{
+		{message.Property{Name: messageAnnotationPrefix + "x-opt-delivery-delay", Value: int64(5)}, true},
+		{message.Property{Name: "scheduledJobId", Value: "j"}, false},
+	} {
+		if err := m.SetProperties(step.adds); err != nil {
+			t.Fatal(err)
+		}
+		_, delayed := convert(t, JMS, string(encode(t, m, 0))).Property("AMQ_SCHEDULED_DELAY")
+		if delayed != step.delayed {
+			t.Errorf("with %s: delayed is %v", step.adds.Name, delayed)
 		}
 	}
 }

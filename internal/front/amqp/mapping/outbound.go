@@ -39,6 +39,9 @@ func Encode(m *message.Message, redelivery int32, nowMS int64) (Payload, error) 
 	for _, e := range entries {
 		o.place(e)
 	}
+	if o.fired { // or a client that passes the message on would have it scheduled again
+		o.messageAnnotations = slices.DeleteFunc(o.messageAnnotations, isRelativeSchedule)
+	}
 	o.describe(m)
 	const typicalHead = 256
 	b := o.appendHeader(make([]byte, 0, typicalHead+len(m.Properties)), m, count, nowMS)
@@ -95,6 +98,7 @@ func encodeNative(m *message.Message, count uint32) (p Payload, ok bool) {
 type outbound struct {
 	deliveryAnnotations, messageAnnotations, application, footer primitive.Map
 
+	fired                                        bool // a scheduler has delivered it
 	hasHeader, firstAcquirer                     bool
 	contentType, contentEncoding, replyToGroupID string
 	encoding                                     int16
@@ -111,6 +115,8 @@ func (o *outbound) place(e primitive.Entry) {
 	}
 	switch e.Key {
 	case propNative, propMessageFormat, propProperties:
+	case "scheduledJobId":
+		o.fired, o.application = true, append(o.application, e)
 	case propOriginalEncoding:
 		o.encoding, _ = e.Value.(int16)
 	case propHeader:
@@ -136,6 +142,11 @@ func (o *outbound) place(e primitive.Entry) {
 	}
 }
 
+// isRelativeSchedule reports whether an annotation schedules a message from the time of its send.
+func isRelativeSchedule(e primitive.Entry) bool {
+	return strings.HasPrefix(e.Key, "x-opt-delivery-") && e.Key != "x-opt-delivery-time"
+}
+
 // describe adds the annotations from which a JMS client derives the types of the message and of its
 // destinations.
 func (o *outbound) describe(m *message.Message) {
@@ -145,11 +156,16 @@ func (o *outbound) describe(m *message.Message) {
 	}
 	// Without this annotation, Qpid JMS would treat a list or map body as an ObjectMessage. A message
 	// that arrived over AMQP keeps the annotations of its sender.
-	if n := slices.Index(declaredKinds[:], m.Body); n >= 0 && o.encoding == 0 {
+	// An advisory with a map has none, as in ActiveMQ, so that Qpid JMS reads its body.
+	_, hasMap := advisoryBody(m.Data)
+	if n := slices.Index(declaredKinds[:], m.Body); n >= 0 && o.encoding == 0 && !hasMap {
 		o.messageAnnotations.Set(annotationMessageType, int8(n))
 	}
 	if m.Body == message.ObjectBody {
 		o.contentType = cmp.Or(o.contentType, serializedObject)
+	}
+	if class := converter.ClassName(m.Data); class != "" && m.Body == message.PlainBody {
+		o.application.Set(propDataStructureType, class)
 	}
 }
 
