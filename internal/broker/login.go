@@ -189,6 +189,9 @@ func (c *Connection) register(info *message.ConnectionInfo, as message.Principal
 	}
 	cn.Info = new(*info)
 	cn.Info.Password = ""
+	if info.ClientIP == "" { // advisories show it
+		cn.Info.ClientIP = cn.Remote.Address
+	}
 	cn.ID, cn.ClientID, cn.Principal = info.ID, info.ClientID, as
 	cn.Rights = b.access.For(as, "client "+cn.ClientID+" at "+cn.Remote.Address)
 	b.conns.Add(cn)
