@@ -292,3 +292,16 @@ func TestADelayedMessageThatIsPassedOnAsksForNoSecondDelay(t *testing.T) {
 		}
 	}
 }
+
+func TestAPropertyThatIsAListReachesAnAMQPConsumer(t *testing.T) {
+	properties, err := primitive.AppendMap(nil, primitive.Map{{Key: "k", Value: primitive.List{"a"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &message.Message{Body: message.TextBody, Properties: properties,
+		Destination: message.Destination{Kind: message.Queue, Name: "q"}}
+	got, err := primitive.ParseMap(convert(t, JMS, string(encode(t, m, 0))).Properties)
+	if !strings.Contains(fmt.Sprint(got), "{k [a]}") {
+		t.Errorf("got %v, %v", got, err)
+	}
+}

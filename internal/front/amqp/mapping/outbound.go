@@ -135,8 +135,7 @@ func (o *outbound) place(e primitive.Entry) {
 		case cut(deliveryAnnotationPrefix, &o.deliveryAnnotations):
 		case cut(footerPrefix, &o.footer):
 		case strings.HasPrefix(e.Key, "AMQ_SCHEDULED_"): // omitted, or a resend would be scheduled again
-		case isCompound(e.Value): // omitted: AMQP allows only simple types here, and some clients check
-		default:
+		default: // also a list or a map, as in ActiveMQ, although AMQP allows only simple types here
 			o.application = append(o.application, e)
 		}
 	}
