@@ -23,6 +23,7 @@ type Conn struct {
 	Paced        bool // for conn.Remote; set it before Up
 
 	closeLog *closeLog
+	refusals *closeLog
 	socket   *transport.Conn
 	protocol string
 	remote   string
@@ -90,7 +91,7 @@ func (c *Conn) Refuse(err error) { c.closeLog.refused(c.protocol, c.remote, err)
 // Warn logs why something that a client has sent is refused while its connection goes on.
 // Repetitions are held back.
 func (c *Conn) Warn(err error) {
-	c.closeLog.report(slog.LevelWarn, c.protocol+" frame refused", c.remote, err)
+	c.refusals.report(slog.LevelWarn, c.protocol+" frame refused", c.remote, err)
 }
 
 // Down implements session.Handler. It releases the connection in the broker.

@@ -75,6 +75,7 @@ type Listener struct {
 	selector Selector
 	socket   *transport.Listener
 	closeLog closeLog
+	refusals closeLog // for Conn.Warn, so that its lines cannot crowd out the others
 }
 
 // Listen opens the connector's port. Nothing is accepted before Start.
@@ -89,7 +90,8 @@ func Listen(o Options) (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Listener{opt: o, socket: socket, closeLog: closeLog{log: o.Log, connector: o.Name}}
+	l := &Listener{opt: o, socket: socket, closeLog: closeLog{log: o.Log, connector: o.Name},
+		refusals: closeLog{log: o.Log, connector: o.Name}}
 	if o.Protocol.Select != nil {
 		l.selector, err = o.Protocol.Select(socket.Options())
 	} else {
@@ -144,8 +146,8 @@ func (l *Listener) serve(socket *transport.Conn) {
 }
 
 func (l *Listener) startSession(socket *transport.Conn, protocol Choice) {
-	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, protocol: protocol.Name, socket: socket,
-		remote: socket.Remote()}
+	c := &Conn{Options: &l.opt, closeLog: &l.closeLog, refusals: &l.refusals,
+		protocol: protocol.Name, socket: socket, remote: socket.Remote()}
 	codec, handler := protocol.Accept(c)
 	options := socket.Options()
 	c.Session = session.New(session.Config{

@@ -118,6 +118,22 @@ func TestEachPrefixOfALimitWorks(t *testing.T) {
 	}
 }
 
+func TestAnAdvisorySaysWhoHasComeAndGone(t *testing.T) {
+	b := start(t, "", "")
+	p := connect(t, b, "1.2")
+	p.do("SUBSCRIBE|id:1|destination:/topic/ActiveMQ.Advisory.Connection||@")
+	connect(t, b, "1.2", "client-id:shop", "passcode:secret").do("DISCONNECT||@")
+	came := p.expect("MESSAGE", "|transformation:jms-advisory-json|")
+	if !strings.Contains(string(came), "shop") { // that of its own connection
+		came = p.read()
+	}
+	if want := `"clientId":"shop","clientIp":"tcp://127.0.0.1:`; !strings.Contains(string(came), want) ||
+		strings.Contains(string(came), "secret") {
+		t.Errorf("got %s", came)
+	}
+	p.expect("MESSAGE", `||{"RemoveInfo":`)
+}
+
 func TestSubscriptionsMayShareAnID(t *testing.T) {
 	p := connect(t, start(t, "", ""), "1.2")
 	p.do("SUBSCRIBE|id:1|destination:/topic/a||@")
