@@ -2,6 +2,9 @@ module hopwire
 
 go 1.26.0
 
+// Java accepts certificates with a negative serial number, and older tools have issued many.
+godebug x509negativeserial=1
+
 // The web console's sources, with whatever npm installs below them.
 ignore ./console
 

@@ -8,5 +8,6 @@
 //
 // Certificates are verified here instead of by crypto/tls, because Java's rules differ: a host name
 // may be in the common name, a certificate that is itself in the trust store is accepted even after
-// it has expired, and revocation lists apply.
+// it has expired, key usage counts, name constraints cover the subject, and revocation lists apply.
+// Package x509 still parses the certificates, builds the chains and checks the signatures.
 package tlsconfig

@@ -59,6 +59,14 @@ func (h *Handshake) reason(err error) string {
 		return "TLS on a plain port: the peer answers in plain text; use tcp://, or the peer's ssl port"
 	case strings.Contains(text, "didn't provide a certificate"):
 		return errNoCertificate.Error()
+	case strings.HasPrefix(text, "failed to parse") && strings.Contains(text, "x509: "):
+		_, cause, _ := strings.Cut(text, "x509: ")
+		return "the peer's certificate, or one in its chain, is malformed (" + clip(cause) + "); " +
+			ParseFix
+	case strings.Contains(text, "unsupported public key"),
+		strings.Contains(text, "unsupported type of public key"):
+		return "the peer's certificate has a key for Ed448, RSASSA-PSS or another algorithm that is" +
+			" not supported; " + keyFix
 	case strings.Contains(text, "unsupported versions"), strings.Contains(text, "protocol version"):
 		return noVersion
 	case strings.Contains(text, "no cipher suite"):

@@ -26,7 +26,8 @@ type Handshake struct {
 func (h *Handshake) Chain() []*x509.Certificate { return h.chain }
 
 var errNoCertificate = errors.New("no client certificate, but needClientAuth is set; give the" +
-	" client a key store with a certificate whose issuer is in this broker's trust store")
+	" client a key store with a certificate whose issuer is in this broker's trust store, and whose" +
+	" key is RSA (not RSASSA-PSS), EC or Ed25519")
 
 // Server returns the handshake for a connection that was accepted from an IP address.
 func Server(c *Credentials, o Options, peerIP string) *Handshake {
@@ -132,9 +133,10 @@ func (h *Handshake) chooseCertificate(r *tls.CertificateRequestInfo) (*tls.Certi
 	for i := range h.Config.Certificates {
 		c, request := &h.Config.Certificates[i], *r
 		if c.Leaf != nil && slices.ContainsFunc(r.AcceptableCAs, func(subject []byte) bool {
-			return bytes.Equal(subject, c.Leaf.RawSubject)
+			return bytes.Equal(subject, c.Leaf.RawSubject) ||
+				slices.Equal(canonical(subject), canonical(c.Leaf.RawIssuer))
 		}) {
-			request.AcceptableCAs = nil // the server trusts this very certificate
+			request.AcceptableCAs = nil // the server trusts this very certificate, or its issuer
 		}
 		if request.SupportsCertificate(c) == nil {
 			return c, nil

@@ -61,10 +61,10 @@ func checkRevocation(lists []*RevocationList, chain []*x509.Certificate, now tim
 		return nil
 	}
 	for i, c := range chain {
-		trusted, issuer := i == len(chain)-1, c.Issuer.String()
+		trusted, issuer := i == len(chain)-1, fold(c.Issuer.String())
 		var newest *RevocationList
 		for _, l := range lists {
-			if l.Issuer != issuer || !trusted && !l.signedBy(chain[i+1]) {
+			if fold(l.Issuer) != issuer || !trusted && !l.signedBy(chain[i+1]) {
 				continue
 			}
 			if at, ok := l.revoked[c.SerialNumber.String()]; ok {

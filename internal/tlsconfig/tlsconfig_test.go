@@ -50,9 +50,7 @@ func TestChainsAreVerifiedByJavasRules(t *testing.T) {
 	leaf, old := middle.Issue("CN=leaf"), middle.Issue("CN=old", certs.ExpiresIn(-day))
 	self := certs.SelfSigned(t, "CN=self", certs.ExpiresIn(-day))
 	plain := certs.SelfSigned(t, "CN=plain")
-	serverOnly := root.Issue("CN=web", func(c *x509.Certificate) {
-		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	})
+	serverOnly := root.Issue("CN=web", certs.ServerOnly)
 	forged := certs.NewCA(t, "root").Issue("CN=middle", certs.Authority)
 	lists := func(all ...[]byte) [][]byte { return all }
 	for name, c := range map[string]struct {

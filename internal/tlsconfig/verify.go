@@ -2,9 +2,9 @@ package tlsconfig
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -28,73 +28,96 @@ type Credentials struct {
 // Source supplies the current credentials. It must be safe for concurrent use.
 type Source interface{ Credentials() *Credentials }
 
+// maxChain is the most certificates of a peer that are looked at.
+const maxChain = 32
+
 // verify returns the chain from a peer's certificate to the trust store.
 func (c *Credentials) verify(presented []*x509.Certificate, use x509.ExtKeyUsage, now time.Time,
 ) ([]*x509.Certificate, error) {
-	leaf := presented[0]
-	o := x509.VerifyOptions{Roots: c.Trusted, Intermediates: x509.NewCertPool(), CurrentTime: now,
-		KeyUsages: []x509.ExtKeyUsage{use}}
-	for _, issuer := range presented[1:] {
-		o.Intermediates.AddCert(issuer)
-	}
-	if slices.ContainsFunc(c.Anchors, func(a *x509.Certificate) bool {
-		return bytes.Equal(a.RawSubject, leaf.RawSubject) &&
-			bytes.Equal(a.RawSubjectPublicKeyInfo, leaf.RawSubjectPublicKeyInfo) &&
-			checkRevocation(c.Revocations, []*x509.Certificate{a}, now) == nil
-	}) {
-		// Java trusts a subject with its key, and so a certificate renewed by keytool -selfcert. The
-		// owner of a revoked certificate must not get in that way, under a new serial number.
-		o.Roots = x509.NewCertPool()
-		o.Roots.AddCert(leaf)
-	}
-	chains, err := leaf.Verify(o)
-	if err != nil {
-		// Java does not look at the dates of a certificate that is itself in the trust store. keytool's
-		// are valid for 90 days by default, so working networks run on expired ones.
-		o.CurrentTime, o.Intermediates = leaf.NotBefore, nil
-		if chains, _ = leaf.Verify(o); len(chains) == 0 || len(chains[0]) > 1 {
-			return nil, explainUntrusted(presented, err, now)
+	presented = presented[:min(len(presented), maxChain)]
+	leaf := presented[:1]
+	// Java does not examine a certificate that is itself in the trust store, not even its dates.
+	// keytool's are valid for 90 days by default, so working networks run on expired ones.
+	if c.trustsItself(leaf[0], now) {
+		if err := checkRevocation(c.Revocations, leaf, now); err != nil {
+			return nil, err
 		}
+		return leaf, nil
+	}
+	chains, err := c.buildChains(presented, use, now)
+	if err != nil {
+		return nil, c.explainUntrusted(presented, use, err, now)
+	}
+	if err := checkPurpose(leaf[0], use); err != nil {
+		return nil, err
 	}
 	for _, chain := range chains {
-		if err = checkRevocation(c.Revocations, chain, now); err == nil {
+		if err = cmp.Or(checkConstraints(chain), checkRevocation(c.Revocations, chain, now)); err == nil {
 			return chain, nil
 		}
 	}
 	return nil, err
 }
 
-// explainUntrusted turns the error of x509's Verify into one that names the certificate.
-func explainUntrusted(presented []*x509.Certificate, err error, now time.Time) error {
-	leaf := presented[0]
-	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok {
-		switch c := invalid.Cert; {
-		case invalid.Reason == x509.Expired && now.Before(c.NotBefore):
-			return fmt.Errorf("certificate %s is not valid before %s; check the clocks", Subject(c),
-				Date(c.NotBefore))
-		case invalid.Reason == x509.Expired:
-			return fmt.Errorf("certificate %s expired on %s; renew it", Subject(c), Date(c.NotAfter))
-		case invalid.Reason == x509.IncompatibleUsage:
-			return fmt.Errorf("the extended key usage of certificate %s does not allow this side of a"+
-				" connection; issue it for serverAuth and clientAuth", Subject(leaf))
+// trustsItself reports whether a peer's own certificate is in the trust store.
+func (c *Credentials) trustsItself(leaf *x509.Certificate, now time.Time) bool {
+	if c.Anchors == nil && c.Trusted != nil { // only Verify can look into a pool
+		bare := *leaf
+		bare.UnhandledCriticalExtensions = nil
+		chains, _ := bare.Verify(x509.VerifyOptions{Roots: c.Trusted, CurrentTime: leaf.NotBefore,
+			KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		return len(chains) > 0 && len(chains[0]) == 1
+	}
+	// Java trusts a subject with its key, and so a certificate renewed by keytool -selfcert. The
+	// owner of a revoked certificate must not get in that way, under a new serial number.
+	return slices.ContainsFunc(c.Anchors, func(a *x509.Certificate) bool {
+		return bytes.Equal(a.RawSubject, leaf.RawSubject) &&
+			bytes.Equal(a.RawSubjectPublicKeyInfo, leaf.RawSubjectPublicKeyInfo) &&
+			(a.Equal(leaf) || checkRevocation(c.Revocations, []*x509.Certificate{a}, now) == nil)
+	})
+}
+
+// buildChains has package x509 verify a peer's certificates. It gives it copies, in which equal
+// names have equal bytes, and the critical extensions that this package checks count as known. The
+// chains have the originals.
+func (c *Credentials) buildChains(presented []*x509.Certificate, use x509.ExtKeyUsage,
+	now time.Time) ([][]*x509.Certificate, error) {
+	originals := map[*x509.Certificate]*x509.Certificate{}
+	adapt := func(original *x509.Certificate) *x509.Certificate {
+		adapted := *original
+		adapted.UnhandledCriticalExtensions = unknownCritical(original)
+		if c.Anchors != nil { // a pool alone cannot be adapted
+			adapted.RawIssuer = []byte(strings.Join(canonical(original.RawIssuer), ","))
+			adapted.RawSubject = []byte(strings.Join(canonical(original.RawSubject), ","))
+		}
+		originals[&adapted] = original
+		return &adapted
+	}
+	o := x509.VerifyOptions{Roots: c.Trusted, Intermediates: x509.NewCertPool(), CurrentTime: now,
+		KeyUsages: []x509.ExtKeyUsage{use}}
+	for _, issuer := range presented[1:] {
+		o.Intermediates.AddCert(adapt(issuer))
+	}
+	if c.Anchors != nil {
+		o.Roots = x509.NewCertPool()
+	}
+	for _, a := range c.Anchors {
+		hasIssued := func(p *x509.Certificate) bool { return NamesIssuer(p, a) }
+		if canIssue(a) && slices.ContainsFunc(presented, hasIssued) {
+			o.Roots.AddCert(adapt(a))
 		}
 	}
-	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
-	_, noRoots := errors.AsType[x509.SystemRootsError](err)
-	switch last := presented[len(presented)-1]; {
-	case !unknown && !noRoots:
-		return fmt.Errorf("certificate %s is not accepted: %s", Subject(leaf), clip(err.Error()))
-	case strings.Contains(err.Error(), "insecure algorithm"):
-		return fmt.Errorf("certificate %s or its issuer is signed with SHA-1 or MD5; issue it again"+
-			" with SHA-256", Subject(leaf))
-	case bytes.Equal(leaf.RawIssuer, leaf.RawSubject):
-		return fmt.Errorf("unknown issuer: certificate %s is self-signed; add it to the trust store",
-			Subject(leaf))
-	default:
-		return fmt.Errorf("unknown issuer %q of certificate %s; add the issuer to the trust store",
-			clip(last.Issuer.String()), Subject(leaf))
+	chains, err := adapt(presented[0]).Verify(o)
+	for _, chain := range chains {
+		for i, member := range chain {
+			chain[i] = cmp.Or(originals[member], member)
+		}
 	}
+	return chains, err
 }
+
+// canIssue reports whether a certificate may be an issuer. Before version 3, none could say.
+func canIssue(c *x509.Certificate) bool { return c.IsCA || c.Version < 3 }
 
 // CheckHostName is checkName for an address that has the option verifyHostName.
 func CheckHostName(c *x509.Certificate, host string) error {

@@ -72,6 +72,11 @@ func Authority(c *x509.Certificate) {
 	c.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 }
 
+// ServerOnly gives a certificate the extended key usage serverAuth, and no other.
+func ServerOnly(c *x509.Certificate) {
+	c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+}
+
 // NewCA returns a root authority with a common name.
 func NewCA(t testing.TB, name string) *Identity { return SelfSigned(t, "CN="+name, Authority) }
 

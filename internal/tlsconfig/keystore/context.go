@@ -53,8 +53,9 @@ type Context struct {
 	files   Files
 	current atomic.Pointer[tlsconfig.Credentials]
 
-	mu    sync.Mutex
-	parts []*part
+	mu      sync.Mutex
+	parts   []*part
+	skipped []tlsconfig.Concern // the entries of the trust store that cannot be parsed
 }
 
 // part is the file or files of one role. The roles are reloaded separately, so that a damaged key
@@ -100,6 +101,23 @@ func Inspect(f Files) (c *Context, errs []*Error) {
 
 // Credentials implements tlsconfig.Source.
 func (c *Context) Credentials() *tlsconfig.Credentials { return c.current.Load() }
+
+// Concerns returns the entries of the trust store that are skipped, and the first few others that
+// deserve a warning. use is what peers present their certificates for.
+func (c *Context) Concerns(use x509.ExtKeyUsage) []tlsconfig.Concern {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all, counts := slices.Clone(c.skipped), map[string]int{}
+	for _, anchor := range c.Credentials().Anchors {
+		if concern := tlsconfig.Review(anchor, use); concern != nil {
+			counts[concern.Consequence]++
+			if counts[concern.Consequence] <= maxWarnings {
+				all = append(all, *concern)
+			}
+		}
+	}
+	return all
+}
 
 // Change is a file that Refresh has read again.
 type Change struct {
@@ -156,6 +174,9 @@ func (c *Context) load(p *part) *Error {
 		}
 		if i > 0 {
 			data, content = append(certificateAsPEM(data), '\n'), keyAsPEM(content)
+			if blocks, err := pemBlocks(content); err != nil || len(blocks) == 0 {
+				return &Error{p.role, path, errors.New("the file is incomplete, or not a key in PEM or DER")}
+			}
 		}
 		data = append(data, content...)
 	}
@@ -187,7 +208,8 @@ func (c *Context) parse(role Role, data []byte, to *tlsconfig.Credentials) ([]Va
 		if err != nil {
 			return nil, err
 		}
-		anchors, err := s.anchors()
+		anchors, skipped, err := s.anchors()
+		c.skipped = skipped
 		to.Trusted, to.Anchors = x509.NewCertPool(), anchors
 		for _, a := range anchors {
 			to.Trusted.AddCert(a)

@@ -44,7 +44,7 @@ func content(data []byte, password, keyPassword string) string {
 			keys = append(keys, strings.Join(chain, "<"))
 		}
 	}
-	anchors, err := s.anchors()
+	anchors, _, err := s.anchors()
 	if err != nil {
 		return err.Error()
 	}

@@ -38,7 +38,8 @@ func keyAsPEM(data []byte) []byte {
 // pemBlocks returns all blocks of a file. pem.Decode skips a damaged one, which would make a file
 // that is still being written look like a shorter list.
 func pemBlocks(data []byte) (blocks []*pem.Block, err error) {
-	data = bytes.TrimPrefix(data, []byte("\xef\xbb\xbf"))
+	// Each of several files that were joined may have begun with a byte order mark.
+	data = bytes.ReplaceAll(data, []byte("\uFEFF"), nil)
 	for b, rest := pem.Decode(data); b != nil; b, rest = pem.Decode(rest) {
 		blocks = append(blocks, b)
 	}

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"hopwire/internal/tlsconfig"
 )
 
 // The structures of PKCS#12 (RFC 7292). They are read here because go-pkcs12 refuses a store that
@@ -204,7 +206,7 @@ func chainOf(leaf *x509.Certificate, all []*x509.Certificate) (chain [][]byte) {
 	for c := leaf; ; {
 		chain = append(chain, c.Raw)
 		i := slices.IndexFunc(all, func(issuer *x509.Certificate) bool {
-			return bytes.Equal(issuer.RawSubject, c.RawIssuer) &&
+			return tlsconfig.NamesIssuer(c, issuer) &&
 				issuer.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 		})
 		if i < 0 || slices.ContainsFunc(chain, func(der []byte) bool {

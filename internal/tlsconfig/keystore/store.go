@@ -3,11 +3,15 @@ package keystore
 import (
 	"bytes"
 	"crypto"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
+
+	"hopwire/internal/tlsconfig"
 )
 
 // store is the content of a file in any format. Certificates are in DER.
@@ -94,7 +98,7 @@ func (e keyEntry) certificate(password string) (c tls.Certificate, err error) {
 	}
 	leaf, err := x509.ParseCertificate(e.chain[0])
 	if err != nil {
-		return c, err
+		return c, fmt.Errorf("%w; %s", err, tlsconfig.ParseFix)
 	}
 	if !key.Public().(publicKey).Equal(leaf.PublicKey) {
 		return c, errors.New("the private key does not belong to the certificate")
@@ -121,26 +125,30 @@ func parseKey(der []byte) crypto.Signer {
 }
 
 // anchors returns what the store trusts. As in Java, that includes the certificate of each key, but
-// not its issuers. Certificates that Go cannot parse are skipped, as a copy of cacerts has some.
+// not its issuers. Certificates that Go cannot parse are skipped, as a copy of cacerts has some,
+// and there is a concern for each.
 //
 // An empty store trusts nobody. As an error it would leave the previous content in use, so that the
 // last certificate could not be withdrawn.
-func (s *store) anchors() ([]*x509.Certificate, error) {
+func (s *store) anchors() (out []*x509.Certificate, skipped []tlsconfig.Concern, err error) {
 	all := slices.Clone(s.trusted)
 	for _, e := range s.entries {
 		all = append(all, e.chain[:min(1, len(e.chain))]...)
 	}
-	var out []*x509.Certificate
 	none := errors.New("the file has no trusted certificate")
-	for _, der := range all {
+	for i, der := range all {
 		if c, err := x509.ParseCertificate(der); err == nil {
 			out = append(out, c)
 		} else {
-			none = err
+			none = fmt.Errorf("%w; %s", err, tlsconfig.ParseFix)
+			skipped = append(skipped, tlsconfig.Concern{Differs: true, Fix: tlsconfig.ParseFix,
+				Text: fmt.Sprintf("certificate %d (SHA-256 fingerprint %X) is skipped: %.200v", i+1,
+					sha256.Sum256(der), err),
+				Consequence: "neither it nor the certificates that it has issued are accepted"})
 		}
 	}
 	if len(out) == 0 && !s.empty {
-		return nil, none
+		return nil, nil, none
 	}
-	return out, nil
+	return out, skipped, nil
 }
