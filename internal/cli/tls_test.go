@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hopwire/internal/manage"
+	"hopwire/test/certs"
 )
 
 func TestOptionsForTLSAreCheckedBeforeConnecting(t *testing.T) {
@@ -16,6 +17,14 @@ func TestOptionsForTLSAreCheckedBeforeConnecting(t *testing.T) {
 	} {
 		expect(t, 2, want, strings.Fields(args)...)
 	}
+}
+
+func TestAMissingKeyStoreFailsTheChecksAsItFailsTheStart(t *testing.T) {
+	file := certs.File(t, "a.xml", []byte(`<broker persistent="false"><sslContext>
+		<sslContext keyStore="/no/ks"/></sslContext><transportConnectors>
+		<transportConnector uri="ssl://127.0.0.1:0"/></transportConnectors></broker>`))
+	expect(t, 2, "key store /no/ks: no", "start", "--check", file)
+	expect(t, 2, "key store /no/ks: no", "start", file)
 }
 
 func TestStatusPrintsWarningsAboutCertificates(t *testing.T) {

@@ -24,6 +24,7 @@ func (b *builder) policyMap(n *bean) policy.Map {
 			entry := b.policyEntry(e)
 			entry.Destination = b.subject(e)
 			b.warnCannotSpill(e, entry)
+			b.reportVMCursor(e, entry)
 			for _, d := range entry.Destination.Split() {
 				if first := seen[d]; first != nil && d.Name != "" {
 					b.Risk(e.pos, "%s already has a <policyEntry> in line %d", d, first.pos.Line).
@@ -38,6 +39,7 @@ func (b *builder) policyMap(n *bean) policy.Map {
 	if d := n.one("defaultEntry"); d != nil {
 		m.Default = b.policyEntry(d)
 		b.warnCannotSpill(d, m.Default)
+		b.reportVMCursor(d, m.Default)
 	}
 	return m
 }
@@ -104,6 +106,21 @@ func (b *builder) warnCannotSpill(n *bean, e *policy.Entry) {
 		"to the temp store (those of a vm cursor or a temporary queue)").
 		So("they stay in memory, and producers still block when the broker's memoryUsage is full").
 		Fix("remove the vm cursor, or turn producerFlowControl on")
+}
+
+// reportVMCursor reports that a vm cursor does not make persistent messages count against memory.
+func (b *builder) reportVMCursor(n *bean, e *policy.Entry) {
+	for _, property := range []string{"pendingQueuePolicy", "pendingDurableSubscriberPolicy"} {
+		cursor := n.one(property)
+		if cursor == nil || !strings.HasPrefix(cursor.el.Name, "vm") || !e.Memory.ProducerFlowControl {
+			continue
+		}
+		b.Notice(cursor.pos, Warning, Differs, "<%s> limits only non-persistent messages",
+			cursor.el.Name).
+			So("persistent ones wait in the store, so their sends do not block or fail at memoryLimit or " +
+				"memoryUsage, as they do in ActiveMQ").
+			Fix("limit them with storeUsage, or with storeUsageHighWaterMark on this entry")
+	}
 }
 
 // policyEntry binds the attributes of <policyEntry>.

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -136,11 +137,25 @@ func (b *builder) bean(n *spring.Node, el *schema.Element) *bean {
 		v.viaBean = true
 		out.values["directory"] = v
 	}
-	if strings.TrimSpace(n.Text) != "" && !el.Open {
+	switch {
+	case el.Open, strings.TrimSpace(n.Text) == "":
+	case templateMarker.MatchString(n.Text):
+		b.textForElements(n)
+	default:
 		b.Risk(n.Pos, "<%s> contains loose text", el.Name).So("the text has no effect").
 			Fix("write it as an attribute or a comment")
 	}
 	return out
+}
+
+// templateMarker matches what Maven, Ansible, Puppet, envsubst and the like would replace.
+var templateMarker = regexp.MustCompile(`@[\w.-]+@|%[\w.-]+%|__\w+__|\{[{%]|<%|[$#]\{|\$[A-Z]`)
+
+// textForElements refuses text that may stand for missing elements, such as a login plugin. The
+// text is not shown, because it may be a secret.
+func (b *builder) textForElements(n *spring.Node) {
+	b.Problem(n.Pos, "<%s> contains text, but takes only elements", n.Name).
+		Fix("fill in the template's marker, or remove the text")
 }
 
 // empty returns an element without settings: all defaults.
@@ -322,10 +337,14 @@ func (b *builder) property(to *bean, n *spring.Node, p *schema.Property) {
 	for _, c := range n.Children {
 		b.member(to, c, p)
 	}
-	// XBean reads the text of a property element as it reads an attribute.
-	if id, isRef := strings.CutPrefix(strings.TrimSpace(n.Text), "#"); isRef && id != "null" &&
-		len(n.Children) == 0 {
+	// XBean reads the text of a property element without children as it reads an attribute.
+	text := strings.TrimSpace(n.Text)
+	switch id, isRef := strings.CutPrefix(text, "#"); {
+	case text == "", text == "#null":
+	case isRef && len(n.Children) == 0:
 		b.follow(to, p, id, n.Pos)
+	default:
+		b.textForElements(n)
 	}
 }
 

@@ -1,6 +1,8 @@
 package configcheck
 
 import (
+	"fmt"
+
 	"hopwire/internal/config"
 	"hopwire/internal/tlsconfig/keystore"
 )
@@ -26,9 +28,10 @@ func databaseKeys(b *config.Broker) (out []Finding) {
 	_, errs := keystore.Inspect(d.TLS.Files)
 	for _, err := range errs {
 		f := Finding{Level: Error, Rule: KeyStoreInvalid, Pos: d.Pos, Text: d.KeyError(err).Error(),
-			Consequence: doesNotStart, Fix: config.KeyErrorFix}
+			Consequence: doesNotStart, Fix: config.KeyErrorFix,
+			Err: fmt.Errorf("%w; %s", d.KeyError(err), config.KeyErrorFix)}
 		if err.Unreadable() {
-			f.Level, f.Rule = Risk, KeyStoreUnreadable
+			f.Rule = KeyStoreUnreadable
 			f.Consequence += " on this machine as this user"
 		}
 		out = append(out, f)

@@ -62,12 +62,15 @@ func Read(path string, o Options) *File {
 	}
 	b := c.Broker()
 	f.Findings = append(f.Findings, Broker(b)...)
-	f.Findings = append(f.Findings, Listeners(b)...)
+	for _, found := range Listeners(b) {
+		if found.Rule != NoListener || len(problems) == 0 { // else an error may have hidden them
+			f.Findings = append(f.Findings, found)
+		}
+	}
 	if len(problems) == 0 { // else the store's directory may be a leftover of an error
 		f.Findings = append(f.Findings, Store(b, nil)...)
 		f.Findings = append(f.Findings, storeLocation(c)...)
-		f.Findings = append(f.Findings, keyStores(b)...)
-		f.Findings = append(f.Findings, databaseKeys(b)...)
+		f.Findings = append(f.Findings, KeyStores(b)...)
 		f.Findings = append(f.Findings, webServer(c.Web)...)
 	}
 	return f

@@ -64,6 +64,7 @@ const (
 	WebServer           Rule = "web-server"
 	KeyStoreInvalid     Rule = "key-store-invalid"
 	KeyStoreUnreadable  Rule = "key-store-unreadable"
+	TrustedCertificate  Rule = "trusted-certificate"
 	Expiry              Rule = "expiry"
 )
 
@@ -92,6 +93,8 @@ type Finding struct {
 	// Text says what was found, Consequence what follows from it, and Fix what to do. A harmless
 	// finding may lack the last two.
 	Text, Consequence, Fix string
+	// Err is the cause, for a key store that cannot be used.
+	Err error
 }
 
 // Line returns the finding in one line, without its level, as the log has it.

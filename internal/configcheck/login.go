@@ -9,8 +9,7 @@ import (
 )
 
 // loginFiles finds the mistakes of login.config and of the files that it names. None of them stops
-// the start. A missing file is only a risk, because activemq.xml is often checked on another
-// machine than the broker's.
+// the start.
 func loginFiles(b *config.Broker) (out []Finding) {
 	if b.JAAS == nil {
 		return nil
@@ -30,7 +29,7 @@ func loginFiles(b *config.Broker) (out []Finding) {
 		case jaas.Broken:
 			f.Level = NotServed
 		case jaas.Unreadable:
-			f.Rule = LoginFileUnreadable
+			f.Level, f.Rule = NotServed, LoginFileUnreadable
 		}
 		out = append(out, f)
 	}

@@ -1,7 +1,9 @@
 package configcheck
 
 import (
+	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
 	"hopwire/internal/config"
@@ -10,30 +12,24 @@ import (
 	"hopwire/internal/topology"
 )
 
-// keyStores reads the files that a broker needs for TLS. A file that is not on this machine is only
-// a risk, because configurations are often checked elsewhere.
-func keyStores(b *config.Broker) (out []Finding) {
+// KeyStores reads the files that a broker needs for TLS.
+func KeyStores(b *config.Broker) (out []Finding) {
 	now := time.Now()
 	for _, used := range b.SSLContexts() {
 		c, errs := keystore.Inspect(used.Files)
 		for _, err := range errs {
 			f := Finding{Level: Error, Rule: KeyStoreInvalid, Pos: used.Pos, Text: err.Error(),
-				Consequence: doesNotStart, Fix: "correct the file or its password"}
-			if err.Unreadable() {
-				f.Level, f.Rule = Risk, KeyStoreUnreadable
-				f.Consequence = "it is not checked, and the broker does not start on this machine as this" +
-					" user"
-				f.Fix = "correct the path, or check again on the broker's machine"
-			}
-			switch {
-			case used.Optional && err.Unreadable():
-				f.Consequence = "it is not checked, and the connectors with TLS are not opened on this" +
-					" machine as this user"
-			case used.Optional:
+				Consequence: doesNotStart, Fix: "correct the file or its password", Err: err}
+			if used.Optional {
 				f.Level, f.Consequence = NotServed, "the connectors with TLS are not opened"
+			}
+			if err.Unreadable() {
+				f.Rule, f.Fix = KeyStoreUnreadable, "correct the path, or check on the broker's machine"
+				f.Consequence += " on this machine as this user"
 			}
 			out = append(out, f)
 		}
+		out = append(out, trustedCertificates(b, used, c)...)
 		for _, v := range c.Validities(now) {
 			if v.Due(now) {
 				out = append(out, Finding{Level: Risk, Rule: Expiry, Pos: used.Pos, Text: v.Describe(now),
@@ -41,6 +37,27 @@ func keyStores(b *config.Broker) (out []Finding) {
 					Fix:         "replace the file; a running broker reloads it"})
 			}
 		}
+	}
+	return append(out, databaseKeys(b)...)
+}
+
+// trustedCertificates finds entries of a trust store that do not work as in Java, or trust too much.
+func trustedCertificates(b *config.Broker, used config.SSLContext, c *keystore.Context,
+) (out []Finding) {
+	use := x509.ExtKeyUsageServerAuth
+	if used.Files == b.TLS && slices.ContainsFunc(Opened(b), func(t *config.Transport) bool {
+		return t.URI.TLS().NeedClientAuth || t.URI.TLS().WantClientAuth
+	}) {
+		use = x509.ExtKeyUsageClientAuth
+	}
+	for _, concern := range c.Concerns(use) {
+		f := Finding{Level: Risk, Rule: TrustedCertificate, Pos: used.Pos,
+			Text:        "trust store " + used.TrustStore + ": " + concern.Text,
+			Consequence: concern.Consequence, Fix: concern.Fix}
+		if concern.Differs {
+			f.Level = Differs
+		}
+		out = append(out, f)
 	}
 	return out
 }

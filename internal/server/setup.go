@@ -248,6 +248,14 @@ func (s *Setup) Check() (warnings []string, err error) {
 		}
 		warnings = append(warnings, f.Line())
 	}
+	for _, f := range configcheck.KeyStores(c) {
+		if f.Level == configcheck.Error {
+			return nil, fmt.Errorf("%s: %w", f.Pos, f.Err)
+		}
+		if f.Rule != configcheck.Expiry { // the running broker logs and repeats those
+			warnings = append(warnings, f.Line())
+		}
+	}
 	more, err := s.checkHTTP()
 	if err != nil {
 		return nil, err

@@ -108,6 +108,13 @@ func Read(main *spring.Document, at finding.Pos) (_ *Server, mistake *finding.Pr
 		n := r.log.Notices[i]
 		return nil, &finding.Problem{Pos: n.Pos, Text: n.Text, Fix: "correct the import"}
 	}
+	for _, n := range r.doc.Beans {
+		if n.Name == "Configure" {
+			return nil, &finding.Problem{Pos: n.Pos,
+				Text: "the imported file is in Jetty's own format, and <import> takes Spring beans",
+				Fix:  "import ActiveMQ's jetty.xml or, from 6.3, its jetty-spring.xml, which names such files"}
+		}
+	}
 	r.readBeans()
 	r.chooseRoles()
 	// A plain port would take the logins that ActiveMQ takes over TLS only. If there is no other, TLS
