@@ -145,5 +145,37 @@ func (f filter) with(values ...string) string {
 			out.WriteString(goldap.EscapeFilter(values[p.argument]))
 		}
 	}
-	return out.String()
+	return strict(out.String())
 }
+
+// strict rewrites what JNDI accepts beyond RFC 4515: blanks between the parts of a filter and, in a
+// value, pairs of parentheses and a backslash before a character that stands for itself.
+func strict(text string) string {
+	var out []byte
+	depth := 0 // of parentheses since the start of a comparison; 0 outside any
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case depth == 0 && strings.IndexByte(" \t\r\n", c) >= 0:
+		case depth == 0 && strings.IndexByte("()&|!", c) >= 0:
+			out = append(out, c)
+		case c == '\\' && i+1 < len(text) && strings.IndexByte(hexDigits, text[i+1]) < 0:
+			i++
+			out = fmt.Appendf(out, `\%02x`, text[i])
+		case c == '(':
+			depth++
+			out = append(out, `\28`...)
+		case c == ')' && depth > 1:
+			depth--
+			out = append(out, `\29`...)
+		case c == ')':
+			depth = 0
+			out = append(out, c)
+		default:
+			depth = max(depth, 1)
+			out = append(out, c)
+		}
+	}
+	return string(out)
+}
+
+const hexDigits = "0123456789abcdefABCDEF"
