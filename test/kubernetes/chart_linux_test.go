@@ -147,6 +147,18 @@ func TestMistakesInTheValuesAreRefused(t *testing.T) {
 	}
 }
 
+// Kubernetes waits five minutes before it replaces the pod of a failed node.
+func TestMessagesInDoubtOutwaitTheReplacementOfAPod(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]string{"mode=mesh": "86400000",
+		"mesh.inDoubtTimeout=null": "86400000", "mesh.inDoubtTimeout=never": "never"} {
+		file := render(t, set)["ConfigMap/"+name].Data["activemq.xml"]
+		if !strings.Contains(file, `inDoubtTimeout="`+want+`"`) {
+			t.Errorf("%s: no inDoubtTimeout of %s in\n%s", set, want, file)
+		}
+	}
+}
+
 func TestScalingRestartsNoPod(t *testing.T) {
 	t.Parallel()
 	two := render(t, "replicas=2")["StatefulSet/"+name].Spec.Template

@@ -50,6 +50,9 @@ mesh:
   handOverSeconds: 300
   # The backlog of a durable subscriber follows it to another pod, at least once.
   followDurable: true
+  # How many milliseconds unconfirmed messages wait for a pod that has vanished, or "never" for no
+  # limit. They are then delivered elsewhere, and twice if that pod had stored them.
+  inDoubtTimeout: 86400000
   storage:
     size: 8Gi
     # The default is the cluster's.
