@@ -4,6 +4,8 @@ package main
 import (
 	"os"
 	"os/signal"
+	"runtime"
+	"runtime/debug"
 	"syscall"
 	_ "time/tzdata" // for TZ in the container image, which has no time zone files
 
@@ -12,5 +14,10 @@ import (
 
 func main() {
 	signal.Ignore(syscall.SIGPIPE) // a write to a closed pipe returns an error instead
+	// Go ends a crash with exit code 2, which here means a wrong command line or file. SIGABRT lets a
+	// supervisor tell them apart.
+	if runtime.GOOS != "windows" && os.Getenv("GOTRACEBACK") == "" {
+		debug.SetTraceback("crash")
+	}
 	os.Exit(cli.Process())
 }

@@ -111,7 +111,7 @@ func (c *containerCommand) configure(s *command.Streams) error {
 	start.implied = slices.Collect(maps.Keys(e.Defines))
 	maps.Copy(e.Defines, start.Define)
 	start.Define, start.user, start.password = e.Defines, e.User, e.Password
-	start.builtIn = container.DefaultBroker
+	start.builtIn, start.afterReady = container.DefaultBroker, container.Started+"\n"
 	if err := c.configureHTTP(e); err != nil {
 		return err
 	}

@@ -49,6 +49,7 @@ type startCommand struct {
 	// These are set by hopwire container.
 	builtIn        string   // replaces the default broker
 	implied        []string // the names in Define that are not from the command line
+	afterReady     string   // a line that follows "ready"
 	user, password string   // a login for clients
 
 	masters atomic.Int32 // counts the brokers that accept clients
@@ -254,6 +255,7 @@ func (c *startCommand) runBrokers(ctx context.Context, out io.Writer, setups []*
 				b.StartBridges()
 				if first && opened.print(out, i, describe(setup, b)) {
 					ready()
+					terminal.Fprintf(out, "%s", terminal.Text(c.afterReady))
 				}
 				first = false
 				manager.started(i, "ready")

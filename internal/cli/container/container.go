@@ -28,6 +28,9 @@ const (
 	defaultHome = "/opt/apache-activemq"
 	// HTTPAddress is the address of the console in ActiveMQ's image.
 	HTTPAddress = "0.0.0.0:8161"
+	// Started is printed when the broker is ready. Testcontainers' ActiveMQContainer waits for a line
+	// that matches ".*Apache ActiveMQ.*started.*".
+	Started = "Hopwire, a replacement for Apache ActiveMQ, has started"
 	// metricsUser is the read-only user whose password is in HOPWIRE_METRICS_PASSWORD.
 	metricsUser = "metrics"
 )
