@@ -2,7 +2,7 @@
 # deps.sh installs what lint and tests need and the Go toolchain cannot fetch by itself: Debian's
 # ActiveMQ 5.17 with a JDK, ActiveMQ 6.3, the Jakarta generation of the JMS client, the JMS
 # conformance tests, clients of STOMP, MQTT and AMQP, mosquitto, golangci-lint, govulncheck with its
-# database, benchstat, strace, OpenLDAP, PostgreSQL, Helm, Chromium, Node.js and the console's npm packages.
+# database, benchstat, strace, OpenLDAP, PostgreSQL, PgBouncer, Helm, Chromium, Node.js and the console's npm packages.
 # Run as root on Debian; a second run finds everything there and takes a second. The npm packages go to
 # console/node_modules, and whatever else is not a Debian package to $HOPWIRE_CACHE (default
 # ~/.cache/hopwire).
@@ -76,15 +76,20 @@ mosquitto() {
   { service mosquitto stop; update-rc.d mosquitto disable; } >/dev/null 2>&1 || true
 }
 
-# The tests run their own PostgreSQL, so the system's service is stopped.
+# The tests run their own PostgreSQL and PgBouncer, so the system's services are stopped.
 postgresql() {
-  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && return
+  local need=() package
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need+=(postgresql)
+  [ -x /usr/sbin/pgbouncer ] || need+=(pgbouncer)
+  [ ${#need[@]} -eq 0 ] && return
   if [ "$(id -u)" != 0 ]; then
-    say "missing package: postgresql; run as root" >&2
+    say "missing packages: ${need[*]}; run as root" >&2
     exit 1
   fi
-  apt_install postgresql
-  { service postgresql stop; update-rc.d postgresql disable; } >/dev/null 2>&1 || true
+  apt_install "${need[@]}"
+  for package in "${need[@]}"; do
+    { service "$package" stop; update-rc.d "$package" disable; } >/dev/null 2>&1 || true
+  done
 }
 
 # jars NAME WHAT: the jars that tools/NAME/pom.xml names, to the cache.

@@ -30,8 +30,8 @@ const neutral = "host=localhost port=5432 user=- password=- connect_timeout=0 ss
 const keepAlive = 15 * time.Second
 
 // ConnConfig returns the settings for connections to the first of a database's hosts that accepts
-// writes. PG* variables, ~/.pgpass and service files have no effect. It fails if a certificate or
-// key cannot be read.
+// writes. PG* variables, ~/.pgpass and service files have no effect. The schema is left to the
+// statements, because a pooler may drop it. It fails if a certificate or key cannot be read.
 func ConnConfig(d *config.Database) (*pgx.ConnConfig, error) {
 	c, err := pgx.ParseConfig(neutral)
 	if err != nil { // no connection string can override this one variable
@@ -44,9 +44,6 @@ func ConnConfig(d *config.Database) (*pgx.ConnConfig, error) {
 	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	c.ChannelBinding = cmp.Or(d.TLS.ChannelBinding, c.ChannelBinding)
 	c.RuntimeParams = map[string]string{"application_name": cmp.Or(d.Application, "hopwire")}
-	if d.Schema != "" {
-		c.RuntimeParams["search_path"] = d.Schema
-	}
 	if d.Options != "" {
 		c.RuntimeParams["options"] = d.Options
 	}

@@ -83,7 +83,7 @@ func TestConnectionsAreMadeAsPgjdbcMakesThem(t *testing.T) {
 	other := certs.File(t, "other.crt", certs.NewCA(t, "Other").CertificatePEM())
 	for _, tt := range []struct{ host, parameters, want string }{
 		{"127.0.0.1", "", `tls=t client= path="$user"`},
-		{"127.0.0.1", "&sslmode=disable&currentSchema=mq", "tls=f client= path=mq"},
+		{"127.0.0.1", "&sslmode=disable&options=-c%20search_path=mq", "tls=f client= path=mq"},
 		{"127.0.0.1", "&sslmode=allow", "tls=f"},
 		{"127.0.0.1", "&sslmode=require&sslrootcert=" + other, "tls=t"},
 		{"127.0.0.1", "&sslmode=verify-ca&sslrootcert=" + root, "tls=t"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"hopwire/internal/jdbc"
 	"hopwire/internal/message"
@@ -20,8 +21,13 @@ func PostgreSQL(ctx context.Context, p Params) (store.Store, error) {
 		return nil, err
 	}
 	host, _ := os.Hostname() // it only helps an operator to find the master
+	lockFile := filepath.Join(p.Config.TempDirectory, "lease")
+	if p.NoImport { // a backup or restore may run as another user, and must leave no file behind
+		lockFile = ""
+	}
 	log := p.Log.With("store", d.String())
 	st, err := postgres.Open(ctx, postgres.Options{Config: conn, Name: d.String(),
+		Schema: d.Schema, LockFile: lockFile,
 		TablePrefix: d.TablePrefix, ActiveMQTable: d.ActiveMQTable, CreateTables: d.CreateTables,
 		Holder: fmt.Sprintf("%s (host %s, pid %d)", d.LeaseHolderID, host, os.Getpid()),
 		Lease:  d.Lease, Renewal: p.Config.LockKeepAlive, NoWait: p.NoWait,

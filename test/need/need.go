@@ -61,6 +61,15 @@ func slapd() (path, why string) {
 	return path, ""
 }
 
+// pgBouncer returns the path of the connection pooler, or why it is missing.
+func pgBouncer() (path, why string) {
+	const debian = "/usr/sbin/pgbouncer"
+	if _, err := os.Stat(debian); err != nil {
+		return "", err.Error()
+	}
+	return debian, ""
+}
+
 // openSSL returns why the openssl command is missing, or "".
 func openSSL() string {
 	if _, err := exec.LookPath("openssl"); err != nil {
@@ -147,12 +156,13 @@ func Missing() (lines []string) {
 	_, npm := node()
 	_, charts := helm()
 	_, database := postgreSQL()
+	_, pooler := pgBouncer()
 	_, mqtt := mosquitto("mosquitto_pub")
 	for _, x := range [][2]string{{"Java", java()}, {"ActiveMQ", activemq}, {"JMS6", jms6},
 		{"ActiveMQ6", activemq6}, {"Joram", joram}, {"Slapd", ldap}, {"OpenSSL", openSSL()},
 		{"Chromium", chromium()}, {"Node", npm}, {"Jolokia", jolokia}, {"Mosquitto", mqtt},
 		{"Python", pythonModule("stomp")}, {"Python", pythonModule("paho")},
-		{"Python", pythonModule("proton")}, {"PostgreSQL", database},
+		{"Python", pythonModule("proton")}, {"PostgreSQL", database}, {"PgBouncer", pooler},
 		{"JDBC", jdbc}, {"Helm", charts}, {"Root", root()}} {
 		if x[1] != "" {
 			lines = append(lines, "need."+x[0]+": "+x[1])
@@ -229,6 +239,14 @@ func Slapd(t testing.TB) string {
 	t.Helper()
 	path, why := slapd()
 	require(t, "Slapd", why)
+	return path
+}
+
+// PgBouncer requires PostgreSQL's connection pooler, and returns its path.
+func PgBouncer(t testing.TB) string {
+	t.Helper()
+	path, why := pgBouncer()
+	require(t, "PgBouncer", why)
 	return path
 }
 

@@ -69,7 +69,10 @@ func newServer(t testing.TB, settings []string) *Server {
 // command returns one of PostgreSQL's programs. They refuse to run as root, so root runs them in a
 // user namespace.
 func (s *Server) command(program string, args ...string) *exec.Cmd {
-	path := filepath.Join(s.bin, program)
+	return unprivileged(filepath.Join(s.bin, program), args...)
+}
+
+func unprivileged(path string, args ...string) *exec.Cmd {
 	if os.Geteuid() != 0 {
 		return exec.Command(path, args...)
 	}

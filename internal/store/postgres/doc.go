@@ -17,6 +17,9 @@
 //     whether it took effect. If the count has gone back, the database has lost confirmed writes,
 //     as an asynchronous replica does when it is promoted, and the store fails.
 //
+// A read fails in the same way unless it sees this broker's last commit, and is then repeated. So a
+// standby that lags behind cannot make messages look lost.
+//
 // While the database is unreachable, reads and writes wait and are repeated, and Space says why.
 //
 // # The lease
@@ -31,12 +34,13 @@
 //   - If so, the store fails with store.ErrLeaseLost, so that the clients move to the new master.
 //   - If not, it keeps trying, and goes on when it has renewed the lease.
 //
-// A clean Close releases the lease at once. A new master ends the old one's open transaction, for
-// which both must log in with the same role.
+// A clean Close releases the lease at once, and a broker that starts again after a crash takes back
+// its own (predecessor_linux.go). A new master ends the old one's open transaction, for which both
+// must log in with the same role.
 //
 // # Limits
 //
-// A master has three sessions, a slave has one, and a snapshot has one more. They have session
-// settings and prepared statements, so a connection pooler must be in session mode. A message must
-// be smaller than 1 GB, which is PostgreSQL's limit for a value.
+// A master has three sessions, a slave has one, and a snapshot has one more. Behind a connection
+// pooler they keep no state between transactions (connection.go). A message must be smaller than
+// 1 GB, which is PostgreSQL's limit for a value.
 package postgres

@@ -5,10 +5,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"hopwire/internal/message"
@@ -16,12 +16,13 @@ import (
 
 // PostgreSQL's error codes.
 const (
+	divisionByZero        = "22012"
 	notNullViolation      = "23502"
 	uniqueViolation       = "23505"
 	insufficientPrivilege = "42501"
-	undefinedTable        = "42P01"
 	duplicateObject       = "42710"
 	duplicateTable        = "42P07"
+	lockNotAvailable      = "55P03"
 	diskFull              = "53100"
 	unknownDatabase       = "3D000"
 	invalidAuthorization  = "28" // a class
@@ -40,11 +41,12 @@ func sqlState(err error) string {
 }
 
 // mayPass reports whether an attempt that failed on conn should be repeated on a new connection.
-func mayPass(err error, conn *pgx.Conn) bool {
+func mayPass(err error, conn *connection) bool {
 	if code := sqlState(err); code != "" {
 		return slices.Contains(passingStates, code[:min(2, len(code))])
 	}
-	return conn.IsClosed() || pgconn.Timeout(err) || errors.Is(err, context.Canceled)
+	return conn.pgx.IsClosed() || errors.Is(err, errLagging) || pgconn.Timeout(err) ||
+		errors.Is(err, context.Canceled)
 }
 
 // misconfigured reports whether connecting failed because of the settings, so that a starting
@@ -72,6 +74,18 @@ func oneLine(err error) string {
 		lines[i] = strings.TrimSpace(lines[i])
 	}
 	return strings.Join(lines, "; ")
+}
+
+// errLagging is the failure of a read that has not seen this broker's last commit.
+var errLagging = errors.New("a read has reached a standby that lags behind")
+
+// lostWritesError is a database that lacks that many of this broker's commits.
+type lostWritesError int64
+
+func (e lostWritesError) Error() string {
+	return fmt.Sprintf("the database has lost the last %d confirmed writes, as after a restore"+
+		" or the promotion of an asynchronous replica; start the broker again to go on without them",
+		int64(e))
 }
 
 var errClosed = message.Errorf(message.Unavailable, "store: it is closed")

@@ -27,9 +27,12 @@ var errReplaced = fmt.Errorf("%w: another broker has taken over", store.ErrLease
 
 // lease is the master's knowledge of its lease.
 type lease struct {
-	epoch  int64
-	until  atomic.Pointer[time.Time] // until when it may be trusted
-	shared atomic.Bool               // a slave has waited within the last day
+	epoch int64
+	// predecessor is the epoch of a broker that is known to have ended, or 0.
+	predecessor int64
+	unlock      func()                    // see succeed
+	until       atomic.Pointer[time.Time] // until when it may be trusted
+	shared      atomic.Bool               // a slave has waited within the last day
 
 	interrupted atomic.Bool // an outage is the last reason for waiting that was reported
 }
@@ -43,13 +46,13 @@ func (s *Store) Leased(now time.Time) bool {
 
 // extend takes the lease or renews it. It returns false if another broker has it. If orExpired is
 // not set, it also returns false if another broker has had it meanwhile.
-func (s *Store) extend(ctx context.Context, conn *pgx.Conn, orExpired bool) (bool, error) {
+func (s *Store) extend(ctx context.Context, conn *connection, orExpired bool) (bool, error) {
 	sent, shared := time.Now(), false
-	err := conn.QueryRow(ctx, s.prefix.in(`
+	err := conn.queryRow(ctx, s.prefix.in(`
 		UPDATE hopwire_lease SET epoch = $1, holder = $2, expires = clock_timestamp() + $3
-		WHERE epoch = $1 OR $4 AND expires < clock_timestamp()
+		WHERE epoch = $1 OR $4 AND (expires < clock_timestamp() OR epoch = $5)
 		RETURNING slave_seen > clock_timestamp() - interval '1 day'`),
-		s.lease.epoch, s.opts.Holder, s.opts.Lease, orExpired).Scan(&shared)
+		s.lease.epoch, s.opts.Holder, s.opts.Lease, orExpired, s.lease.predecessor).Scan(&shared)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return false, nil
 	} else if err != nil {
@@ -68,8 +71,8 @@ type holder struct {
 }
 
 // observe reads the lease. With announce, it records that a slave waits for it.
-func (s *Store) observe(ctx context.Context, conn *pgx.Conn, announce bool) (h holder, err error) {
-	err = conn.QueryRow(ctx, s.prefix.in(`
+func (s *Store) observe(ctx context.Context, conn *connection, announce bool) (h holder, err error) {
+	err = conn.queryRow(ctx, s.prefix.in(`
 		WITH seen AS (
 			UPDATE hopwire_lease SET slave_seen = clock_timestamp()
 			WHERE $1 AND slave_seen < clock_timestamp() - interval '1 minute')
@@ -80,7 +83,7 @@ func (s *Store) observe(ctx context.Context, conn *pgx.Conn, announce bool) (h h
 
 // acquire waits until this broker has the lease.
 //
-// It counts as a slave only when it has seen a renewal, because a single broker also waits, for its
+// It counts as a slave only when it has seen a renewal, because a single broker may also wait, for its
 // own lease, after a crash. It reports the wait when the next renewal has told the master of it.
 func (s *Store) acquire(ctx context.Context) error {
 	var last holder
@@ -88,7 +91,7 @@ func (s *Store) acquire(ctx context.Context) error {
 	for reported := ""; ; sleep(ctx, slavePoll) {
 		var taken bool
 		var h holder
-		err := s.leasing.run(ctx, 0, func(ctx context.Context, conn *pgx.Conn) (err error) {
+		err := s.leasing.run(ctx, 0, func(ctx context.Context, conn *connection) (err error) {
 			if taken, err = s.extend(ctx, conn, true); err == nil && !taken {
 				h, err = s.observe(ctx, conn, renewals > 0)
 			}
@@ -122,7 +125,7 @@ func (s *Store) renew(context.Context) error {
 	}
 	for sleep(s.ctx, period); s.ctx.Err() == nil; sleep(s.ctx, period) {
 		var held bool
-		err := s.leasing.run(s.ctx, 0, func(ctx context.Context, conn *pgx.Conn) (err error) {
+		err := s.leasing.run(s.ctx, 0, func(ctx context.Context, conn *connection) (err error) {
 			held, err = s.extend(ctx, conn, false)
 			return err
 		})
@@ -160,9 +163,8 @@ func (s *Store) watchLease(context.Context) error {
 func (s *Store) release() {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
-	_ = s.leasing.run(ctx, 0, func(ctx context.Context, conn *pgx.Conn) error {
-		_, err := conn.Exec(ctx, s.prefix.in(
+	_ = s.leasing.run(ctx, 0, func(ctx context.Context, conn *connection) error {
+		return conn.exec(ctx, s.prefix.in(
 			`UPDATE hopwire_lease SET expires = '-infinity' WHERE epoch = $1`), s.lease.epoch)
-		return err
 	})
 }

@@ -20,6 +20,8 @@ import (
 type reader struct {
 	prefix tablePrefix
 	query  func(work time.Duration, f attempt) error
+	// lastCommit returns the number of the latest commit, which a read must see.
+	lastCommit func() int64
 }
 
 // pageTime is what a slow database may need for a page.
@@ -28,12 +30,38 @@ const pageTime = 5 * time.Second
 // collect returns the rows of a query.
 func collect[T any](r *reader, scan pgx.RowToFunc[T], sql string, args ...any,
 ) (all []T, err error) {
-	err = r.query(pageTime, func(ctx context.Context, conn *pgx.Conn) error {
-		rows, _ := conn.Query(ctx, r.prefix.in(sql), args...) // the rows have the error
-		all, err = pgx.AppendRows([]T(nil), rows, scan)
+	err = r.query(pageTime, func(ctx context.Context, conn *connection) error {
+		all, err = readFresh(ctx, conn, r, scan, sql, args...)
 		return err
 	})
 	return all, err
+}
+
+// readFresh runs a query that fails unless the server which answers it has the last commit. A load
+// balancer may send it to a standby, where messages that are missing would be taken for lost.
+func readFresh[T any](ctx context.Context, conn *connection, r *reader, scan pgx.RowToFunc[T],
+	sql string, args ...any) (all []T, err error) {
+	last := r.lastCommit()
+	// The condition is evaluated once, before the query. Dividing by zero is how it can fail.
+	guarded := fmt.Sprintf(`SELECT * FROM (%s) q
+		WHERE (SELECT 1 / (commits >= $%d)::int FROM hopwire_state) = 1`, sql, len(args)+1)
+	err = conn.query(ctx, func(rows pgx.Rows) (err error) {
+		all, err = pgx.AppendRows([]T(nil), rows, scan)
+		return err
+	}, r.prefix.in(guarded), append(slices.Clip(args), last)...)
+	switch {
+	case sqlState(err) != divisionByZero:
+		return all, err
+	case conn.inTransaction(): // of a snapshot
+		return nil, errLagging
+	}
+	// Only the primary can lock a row.
+	var commits int64
+	err = conn.queryRow(ctx, r.prefix.in(`SELECT commits FROM hopwire_state FOR SHARE`)).Scan(&commits)
+	if err == nil && commits < last {
+		return nil, lostWritesError(last - commits)
+	}
+	return nil, errLagging
 }
 
 func scanEntry(row pgx.CollectableRow) (e entry, err error) {

@@ -9,6 +9,7 @@ CREATE TABLE hopwire_state (
     commits   bigint NOT NULL,
     log_bytes bigint NOT NULL  -- the size of the messages in topic logs
 );
+ALTER TABLE hopwire_state REPLICA IDENTITY FULL; -- in place of a key, for logical replication
 INSERT INTO hopwire_state VALUES (1, 0, 0, 0);
 
 -- One row.
@@ -18,6 +19,7 @@ CREATE TABLE hopwire_lease (
     expires    timestamptz NOT NULL,
     slave_seen timestamptz NOT NULL  -- when another broker last waited for the lease
 );
+ALTER TABLE hopwire_lease REPLICA IDENTITY FULL;
 INSERT INTO hopwire_lease VALUES (0, '', '-infinity', '-infinity');
 
 -- Messages of queues, topic logs and prepared transactions, and the references of subscriptions.

@@ -10,19 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// sessionSettings are made on each new connection.
-//
-// A queue's table is often empty when it is analyzed, and large a minute later. The planner would
-// then keep a plan that reads the whole table, so it is left only the indexes.
-const sessionSettings = `
-	SET enable_seqscan = off; SET enable_bitmapscan = off; SET enable_hashjoin = off;
-	SET enable_mergejoin = off; SET enable_material = off; SET jit = off;
-	SET plan_cache_mode = force_generic_plan; SET max_parallel_workers_per_gather = 0;
-	SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
-	SET default_transaction_isolation = 'read committed';
-	SELECT set_config('synchronous_commit', 'on', false)
-		WHERE current_setting('synchronous_commit') = 'off'`
-
 // The pause before another attempt starts at firstPause, and doubles up to lastPause.
 const (
 	firstPause = 10 * time.Millisecond
@@ -30,7 +17,7 @@ const (
 )
 
 // attempt is one try of an operation. It must be harmless to repeat.
-type attempt func(ctx context.Context, conn *pgx.Conn) error
+type attempt func(ctx context.Context, conn *connection) error
 
 // session is a connection that is opened when it is needed, and again after a failure.
 type session struct {
@@ -41,29 +28,7 @@ type session struct {
 	report func(error)
 
 	mu   sync.Mutex
-	conn *pgx.Conn
-}
-
-func connect(ctx context.Context, config *pgx.ConnConfig, timeout time.Duration,
-) (*pgx.Conn, error) {
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if _, err := conn.Exec(ctx, sessionSettings); err != nil {
-		discard(conn)
-		return nil, err
-	}
-	return conn, nil
-}
-
-// discard closes a connection without waiting for the server.
-func discard(conn *pgx.Conn) {
-	ctx, cancel := context.WithTimeout(context.Background(), firstPause)
-	defer cancel()
-	_ = conn.Close(ctx) // the socket is closed in any case
+	conn *connection
 }
 
 // try makes one attempt. again means that it failed for a reason that may pass.
@@ -84,8 +49,8 @@ func (s *session) try(ctx context.Context, timeout time.Duration, f attempt,
 	if err = f(ctx, s.conn); err == nil {
 		return false, nil
 	}
-	if again = mayPass(err, s.conn); again || s.conn.IsClosed() {
-		discard(s.conn)
+	if again = mayPass(err, s.conn); again || s.conn.pgx.IsClosed() {
+		s.conn.discard()
 		s.conn = nil
 	}
 	return again, err
@@ -123,7 +88,7 @@ func (s *session) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.conn != nil {
-		discard(s.conn)
+		s.conn.discard()
 		s.conn = nil
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"hopwire/internal/store"
 )
 
@@ -14,7 +12,7 @@ import (
 // connection, so its reads fail instead of waiting for the database.
 type snapshot struct {
 	reader
-	conn *pgx.Conn
+	conn *connection
 }
 
 // snapshotTimeout bounds each read of a snapshot.
@@ -25,6 +23,7 @@ func (s *Store) Snapshot() (store.Snapshot, error) {
 	if s.ctx.Err() != nil {
 		return nil, context.Cause(s.ctx)
 	}
+	last := s.committed.Load()
 	conn, err := connect(s.ctx, s.opts.Config, snapshotTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", s.name, oneLine(err))
@@ -41,12 +40,14 @@ func (s *Store) Snapshot() (store.Snapshot, error) {
 		}
 		return nil
 	}}
+	snap.lastCommit = func() int64 { return last }
 	// The transaction's view is fixed by its first query.
-	if err := snap.query(0, func(ctx context.Context, conn *pgx.Conn) error {
-		_, err := conn.Exec(ctx, `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT 1`)
+	if err := snap.query(0, func(ctx context.Context, conn *connection) error {
+		_, err := conn.pgx.Exec(ctx, `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;`+
+			transactionSettings)
 		return err
 	}); err != nil {
-		discard(conn)
+		conn.discard()
 		return nil, err
 	}
 	return snap, nil
@@ -54,6 +55,6 @@ func (s *Store) Snapshot() (store.Snapshot, error) {
 
 // Close implements store.Snapshot.
 func (s *snapshot) Close() error {
-	discard(s.conn)
+	s.conn.discard()
 	return nil
 }

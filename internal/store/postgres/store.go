@@ -22,6 +22,7 @@ import (
 type Options struct {
 	Config       *pgx.ConnConfig
 	Name         string // of the database, for messages
+	Schema       string // a search path for the tables; "" is the server's
 	TablePrefix  string
 	CreateTables bool
 	// ActiveMQTable is checked for messages that ActiveMQ has left; "" is activemq_msgs.
@@ -30,7 +31,10 @@ type Options struct {
 	Holder  string        // names this broker in the lease
 	Lease   time.Duration // 0 is 10 s
 	Renewal time.Duration // shortens the time between two renewals; 0 does not
-	NoWait  bool          // fail instead of waiting for the database or the lease
+	// LockFile is a local file by which a broker knows that the lease is that of its own earlier
+	// process, which it need not wait for. It may be "".
+	LockFile string
+	NoWait   bool // fail instead of waiting for the database or the lease
 
 	// OnWait reports that Open waits for the lease or for the database.
 	OnWait func(line string)
@@ -80,6 +84,7 @@ type Store struct {
 	outage                    outage
 
 	usedBytes atomic.Int64
+	committed atomic.Int64              // state.commits, for reads
 	fullUntil atomic.Pointer[time.Time] // nil unless the database has run out of space
 
 	applying sync.Mutex
@@ -92,12 +97,20 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		group: rungroup.New(context.Background())}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.lease.epoch = 1 + rand.Int64N(math.MaxInt64)
+	s.lease.predecessor, s.lease.unlock = succeed(o.LockFile, s.lease.epoch)
 	s.outage.changed = s.outageChanged
 	for p, session := range []*session{writing: &s.writing, reading: &s.reading, leasing: &s.leasing} {
 		session.config, session.timeout = s.opts.Config, max(s.opts.Lease/2, time.Second)
 		session.report = func(err error) { s.outage.report(part(p), err) }
 	}
-	s.query = func(work time.Duration, f attempt) error { return s.reading.run(s.ctx, work, f) }
+	s.lastCommit = s.committed.Load
+	s.query = func(work time.Duration, f attempt) error {
+		err := s.reading.run(s.ctx, work, f)
+		if _, lost := errors.AsType[lostWritesError](err); lost {
+			s.fail(err)
+		}
+		return err
+	}
 
 	stop := context.AfterFunc(ctx, func() { s.cancel(context.Cause(ctx)) })
 	err := s.start()
@@ -112,16 +125,19 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	return s, nil
 }
 
-func (s *Store) start() (err error) {
-	if s.prefix, err = parsePrefix(s.opts.TablePrefix); err != nil {
+func (s *Store) start() error {
+	if err := checkPrefix(s.opts.TablePrefix); err != nil {
 		return err
 	}
-	if again, err := s.leasing.try(s.ctx, s.leasing.timeout, s.prepareTables); again &&
-		(s.opts.NoWait || misconfigured(err)) {
+	again, err := s.leasing.try(s.ctx, s.leasing.timeout, s.prepareTables)
+	if again && (s.opts.NoWait || misconfigured(err)) {
 		return message.Errorf(message.Unavailable, "cannot connect as %s: %s", s.opts.Config.User,
 			oneLine(err))
 	}
-	if err := s.leasing.run(s.ctx, 0, s.prepareTables); err != nil {
+	if again {
+		err = s.leasing.run(s.ctx, 0, s.prepareTables)
+	}
+	if err != nil {
 		return err
 	}
 	if err := s.acquire(s.ctx); err != nil {
@@ -132,8 +148,9 @@ func (s *Store) start() (err error) {
 	if err := s.writing.run(s.ctx, 0, s.takeOver); err != nil {
 		return err
 	}
+	s.committed.Store(s.state.commits)
 	var lines []string
-	if err := s.query(0, func(ctx context.Context, conn *pgx.Conn) (err error) {
+	if err := s.query(0, func(ctx context.Context, conn *connection) (err error) {
 		lines, err = s.warnings(ctx, conn)
 		return err
 	}); err != nil {
@@ -191,5 +208,6 @@ func (s *Store) Close() error {
 		s.release()
 	}
 	s.leasing.close()
+	s.lease.unlock()
 	return err
 }

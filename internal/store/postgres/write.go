@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -24,16 +23,20 @@ const countCommit = `
 // given epoch. A session whose broker is frozen or cut off could keep its locks for hours.
 const endWriters = `
 	SELECT pg_terminate_backend(l.pid) FROM pg_locks l JOIN pg_stat_activity a USING (pid)
-	WHERE l.relation = 'hopwire_state'::regclass AND l.mode = 'RowExclusiveLock'
+	WHERE l.relation = to_regclass($2) AND l.mode = 'RowExclusiveLock'
 		AND a.datname = current_database() AND a.usename = session_user AND l.pid <> pg_backend_pid()
 		AND (SELECT epoch FROM hopwire_lease) = $1`
 
+func (s *Store) endWriters(ctx context.Context, conn *connection) error {
+	return conn.exec(ctx, s.prefix.in(endWriters), s.lease.epoch, s.prefix.in("hopwire_state"))
+}
+
 // takeOver makes this broker the only one that can write. It must have the lease.
-func (s *Store) takeOver(ctx context.Context, conn *pgx.Conn) error {
-	if _, err := conn.Exec(ctx, s.prefix.in(endWriters), s.lease.epoch); err != nil {
+func (s *Store) takeOver(ctx context.Context, conn *connection) error {
+	if err := s.endWriters(ctx, conn); err != nil {
 		return err
 	}
-	err := conn.QueryRow(ctx, s.prefix.in(`
+	err := conn.queryRow(ctx, s.prefix.in(`
 		UPDATE hopwire_state SET epoch = $1 WHERE (SELECT epoch FROM hopwire_lease) = $1
 		RETURNING commits, log_bytes`), s.lease.epoch).Scan(&s.state.commits, &s.state.logBytes)
 	if errors.Is(err, pgx.ErrNoRows) {
@@ -67,6 +70,7 @@ func (s *Store) Apply(batches []*store.Batch) error {
 		return err
 	}
 	s.state.counters = after
+	s.committed.Store(after.commits)
 	s.state.update(p)
 	s.usedBytes.Store(s.state.bytes + s.state.logBytes)
 	return nil
@@ -79,7 +83,7 @@ var errFull = message.Errorf(message.Limit, "store: the database has no space le
 // it does not wait for disk space.
 func (s *Store) commit(t *transaction, mayRefuse bool) (after counters, err error) {
 	inDoubt := false // an attempt was sent and has failed, possibly after its commit
-	err = s.writing.run(s.ctx, t.work, func(ctx context.Context, conn *pgx.Conn) (err error) {
+	err = s.writing.run(s.ctx, t.work, func(ctx context.Context, conn *connection) (err error) {
 		for range 2 { // the second time finds out why countCommit has failed
 			if inDoubt {
 				if after, err = s.resolve(ctx, conn); err != nil || after.commits > s.state.commits {
@@ -91,7 +95,7 @@ func (s *Store) commit(t *transaction, mayRefuse bool) (after counters, err erro
 				break
 			}
 		}
-		if sqlState(err) == diskFull && mayRefuse && !conn.IsClosed() { // it was rolled back
+		if sqlState(err) == diskFull && mayRefuse && !conn.pgx.IsClosed() { // it was rolled back
 			return errFull
 		}
 		return err
@@ -107,13 +111,13 @@ func (s *Store) commit(t *transaction, mayRefuse bool) (after counters, err erro
 }
 
 // send runs a transaction in one round trip.
-func (s *Store) send(ctx context.Context, conn *pgx.Conn, t *transaction) (counters, error) {
+func (s *Store) send(ctx context.Context, conn *connection, t *transaction) (counters, error) {
 	after := counters{commits: s.state.commits + 1}
 	var b pgx.Batch
 	b.Queue(s.prefix.in(countCommit), s.lease.epoch, s.state.commits, t.logBytes).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&after.logBytes) })
 	t.queue(&b, s.prefix, &after.logBytes)
-	err := conn.SendBatch(ctx, &b).Close()
+	err := conn.send(ctx, &b)
 	return after, err
 }
 
@@ -122,21 +126,19 @@ func (s *Store) send(ctx context.Context, conn *pgx.Conn, t *transaction) (count
 // It writes the row instead of only reading it, for two reasons. It then waits until the attempt
 // has ended. And an attempt may be visible although a synchronous replica does not have it yet,
 // whereas a later commit waits for the replica to have both.
-func (s *Store) resolve(ctx context.Context, conn *pgx.Conn) (now counters, err error) {
-	if _, err := conn.Exec(ctx, s.prefix.in(endWriters), s.lease.epoch); err != nil {
+func (s *Store) resolve(ctx context.Context, conn *connection) (now counters, err error) {
+	if err := s.endWriters(ctx, conn); err != nil {
 		return now, err
 	}
 	var epoch int64
-	err = conn.QueryRow(ctx, s.prefix.in(`
+	err = conn.queryRow(ctx, s.prefix.in(`
 		UPDATE hopwire_state SET commits = commits RETURNING epoch, commits, log_bytes`)).
 		Scan(&epoch, &now.commits, &now.logBytes)
 	switch {
 	case err != nil:
 		return now, err
 	case now.commits < s.state.commits:
-		return now, fmt.Errorf("the database has lost the last %d confirmed writes, as after a restore"+
-			" or the promotion of an asynchronous replica; start the broker again to go on without them",
-			s.state.commits-now.commits)
+		return now, lostWritesError(s.state.commits - now.commits)
 	case epoch != s.lease.epoch:
 		return now, errReplaced
 	}
@@ -154,15 +156,17 @@ func (s *Store) loadWindows(keys []windowKey) error {
 	}
 	var values [][]byte
 	err := s.writing.run(s.ctx, time.Duration(len(keys))*timePerRow,
-		func(ctx context.Context, conn *pgx.Conn) (err error) {
-			rows, _ := conn.Query(ctx, s.prefix.in(`
+		func(ctx context.Context, conn *connection) (err error) {
+			values, err = readFresh(ctx, conn, &s.reader, pgx.RowTo[[]byte], `
 				SELECT (SELECT value FROM hopwire_entry e
 					WHERE e.dest = r.dest AND e.kind = $3 AND e.hash = r.hash)
-				FROM unnest($1::int8[], $2::bytea[]) WITH ORDINALITY r(dest, hash, n) ORDER BY n`),
+				FROM unnest($1::int8[], $2::bytea[]) WITH ORDINALITY r(dest, hash, n) ORDER BY n`,
 				dests, hashes, int16(windowEntry))
-			values, err = pgx.CollectRows(rows, pgx.RowTo[[]byte])
 			return err
 		})
+	if _, lost := errors.AsType[lostWritesError](err); lost {
+		s.fail(err)
+	}
 	if err != nil {
 		return err
 	}
