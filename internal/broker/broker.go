@@ -249,6 +249,9 @@ func (b *Broker) Reader(as *message.Principal) func(message.Destination) bool {
 	return b.access.Reader(as)
 }
 
+// ReadBudget returns the memory budget of all who read queues without consuming.
+func (b *Broker) ReadBudget() *consumer.ReadBudget { return b.consumers.ReadBudget() }
+
 // ConsumersOf returns at most limit of the clients' consumers of a destination.
 func (b *Broker) ConsumersOf(name message.Destination, limit int) []inspect.Client {
 	return b.inspector.ConsumersOf(name, limit)

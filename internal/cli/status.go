@@ -122,7 +122,7 @@ func printStatus(out io.Writer, st *manage.Status, v statusView) {
 	}
 	terminal.Fprintf(out, "broker %s  %s  pid %d  up %s  %s  memory %s%s  store %s%s%s\n",
 		st.Broker, st.Version, st.PID, age(st.UptimeMs), plural.Of(st.Connections, "connection"),
-		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st),
+		usageOf(st.MemoryBytes, st.MemoryLimitBytes), frameUsage(st)+readUsage(st),
 		storeUsage(st),
 		command.TextIf(storeFull(st), " FULL"), tempStoreUsage(st))
 	if st.StoreUnavailable != "" {
@@ -212,6 +212,18 @@ func tempStoreUsage(st *manage.Status) string {
 	}
 	return "  temp store " + plural.Of(st.Spooled, "message") + ", " +
 		usageOf(st.TempBytes, st.TempLimitBytes) + command.TextIf(st.TempFull, " FULL")
+}
+
+// readUsage formats the memory of those who browse queues, or returns "".
+func readUsage(st *manage.Status) string {
+	if st.ReadBytes == 0 {
+		return ""
+	}
+	text := "  browsing " + plural.Bytes(st.ReadBytes)
+	if st.ReadersWaiting > 0 {
+		text += fmt.Sprintf(", %d waiting", st.ReadersWaiting)
+	}
+	return text
 }
 
 // frameUsage formats the large frames that are being read, or returns "".

@@ -57,6 +57,7 @@ func (c *Conn) Receive(cmd message.Command) { c.Core.Handle(cmd) }
 var (
 	_ conn.LoginGate = (*session.Session)(nil)
 	_ conn.Pauser    = (*session.Session)(nil)
+	_ conn.Buffered  = (*session.Session)(nil)
 )
 
 // Unsent implements session.Handler. A delivery that exceeds the peer's limits would be redelivered

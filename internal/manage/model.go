@@ -70,6 +70,10 @@ type Status struct {
 	Connections      int               `json:"connections"`
 	MemoryBytes      int64             `json:"memoryBytes"`
 	MemoryLimitBytes int64             `json:"memoryLimitBytes"` // 0 is no limit
+	// ReadBytes is the memory that queue browsers and operators' pages of messages hold, apart from
+	// MemoryBytes. ReadersWaiting counts those that wait because it is at its limit.
+	ReadBytes      int64 `json:"readBytes,omitempty"`
+	ReadersWaiting int   `json:"readersWaiting,omitempty"`
 	// FrameBytes is the memory of large frames that are still being read; MemoryBytes counts them once
 	// they are complete. Above FrameLimitBytes their connections pause, and FramesWaiting counts
 	// those.

@@ -48,6 +48,8 @@ var statusKeys = map[string]map[string]string{
 		"connections":      "Open connections.",
 		"memoryBytes":      "Size of the messages in memory.",
 		"memoryLimitBytes": "The memory limit; 0 means none.",
+		"readBytes":        "Memory held by queue browsers and by pages of messages for operators.",
+		"readersWaiting":   "Browsers and requests that wait for such memory.",
 		"frameBytes":       "Memory held by large frames that are still being read.",
 		"frameLimitBytes":  "The limit of 'frameBytes', above which their connections pause.",
 		"framesWaiting":    "Connections paused by that limit.",

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"hopwire/internal/broker/admin"
 	"hopwire/internal/broker/inspect"
 	"hopwire/internal/manage"
 	"hopwire/internal/manage/operate"
@@ -130,59 +129,3 @@ func (b *Broker) Durables(ctx context.Context) (manage.List[manage.Subscription]
 
 // Events implements operate.Queries.
 func (b *Broker) Events(after int64) manage.List[operate.Event] { return b.recent.After(after) }
-
-// Browse implements operate.Queries. The loop only collects the messages; they are decoded on the
-// caller's goroutine.
-func (b *Broker) Browse(ctx context.Context, r operate.BrowseRequest) (*operate.MessagePage,
-	error) {
-	request, err := parseBrowse(r)
-	if err != nil {
-		return nil, err
-	}
-	var ( // the loop fills these, and has finished unless there is an error
-		page   operate.MessagePage
-		listed []admin.Listed
-		bytes  int64
-		names  = map[message.BrokerID]string{}
-	)
-	request.Visit = func(x admin.Listed) bool {
-		bytes += x.Message.Size()
-		page.More = len(listed) == r.Limit || len(listed) > 0 && bytes > operate.MaxBrowseBytes
-		if !page.More {
-			x.Message = x.Message.Clone()
-			listed = append(listed, x)
-			for _, id := range x.Message.BrokerPath {
-				names[id] = b.core.BrokerName(id)
-			}
-		}
-		return !page.More && r.ID == ""
-	}
-	result, err := b.scan(ctx, request, nil)
-	if err != nil {
-		return nil, err
-	}
-	page.Total = result.Total
-	inflateBytes := operate.MaxBrowseBytes
-	for _, x := range listed {
-		page.Items = append(page.Items, operate.FromListed(x, r.BodyBytes, names, &inflateBytes))
-	}
-	return &page, nil
-}
-
-func parseBrowse(r operate.BrowseRequest) (out admin.Request, err error) {
-	switch {
-	case r.Limit < 1 || r.Limit > operate.MaxBrowse:
-		return out, message.Errorf(message.IllegalState, "the limit must be from 1 to %d",
-			operate.MaxBrowse)
-	case r.Offset < 0 || r.BodyBytes < 0:
-		return out, message.Errorf(message.IllegalState, "the offset and the body size must not be"+
-			" negative")
-	case r.ID != "":
-		out.IDs = map[string]bool{r.ID: true}
-	}
-	out.Action, out.Skip = admin.List, r.Offset
-	if out.Queue, err = parseSingleName(r.Queue); err == nil {
-		out.Selector, err = parseSelector(r.Selector)
-	}
-	return out, err
-}

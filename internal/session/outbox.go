@@ -29,6 +29,7 @@ const (
 	commandItem itemKind = iota
 	responseItem
 	deliveryItem
+	markItem // see WhenSent
 )
 
 // trafficClass selects the limit that a queued item counts against.
@@ -334,6 +335,7 @@ func (o output) Ended(err error) {
 func (s *Session) stopWriter() {
 	s.writer.Stop()
 	s.cfg.Hub.fence.forget(s)
+	s.cfg.Hub.loop.Post(s.endMarks)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.heartbeat != nil {
@@ -365,10 +367,16 @@ func (s *Session) fill(b []byte, limit int) ([]byte, bool, error) {
 			}
 		}
 		it := &s.current.all[s.next]
+		if it.kind == markItem && len(b)+s.apartBytes > 0 {
+			break // the next call comes when this output has been written
+		}
 		s.next++
 		var err error
+		switch {
+		case it.kind == markItem:
+			s.cfg.Hub.loop.Post(s.markReached)
 		// A delivery is counted before it is encoded, so that an uncounted one can never be sent.
-		if it.kind != deliveryItem || s.written.Add(1) < cutBit {
+		case it.kind != deliveryItem || s.written.Add(1) < cutBit:
 			if b, err = s.encode(b, it); err != nil {
 				s.reportUnsent(*it, err)
 			}

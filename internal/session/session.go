@@ -131,6 +131,8 @@ type Session struct {
 	downOnce   sync.Once
 
 	// Owned by the loop, and rarely used:
+	whenSent      []func() // one for each markItem that has not been reached
+	outputEnded   bool
 	held          bool
 	heldBatches   int // tokens withheld from the reader during Hold
 	suspended     bool

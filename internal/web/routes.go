@@ -22,6 +22,7 @@ import (
 // keep the others out.
 const (
 	maxQueries  = 8  // GET requests for the broker's state
+	maxBrowses  = 8  // GET requests for messages, which may wait for memory
 	maxCommands = 16 // other methods
 	maxScrapes  = 4
 	maxJolokia  = 8
@@ -35,7 +36,7 @@ type site struct {
 	cancel context.CancelFunc
 	mounts []mount
 
-	queries, commands places
+	queries, browses, commands places
 }
 
 // mount is a view at a path and below it. It is built at its first request, so that a broker
@@ -43,11 +44,12 @@ type site struct {
 type mount struct {
 	path    string
 	handler func() http.Handler
-	places  places // nil for the site's queries or commands
+	places  places // nil for the site's own
 }
 
 func newSite(ctx context.Context, subject operate.Subject, o *Options) *site {
-	s := &site{queries: make(places, maxQueries), commands: make(places, maxCommands)}
+	s := &site{queries: make(places, maxQueries), browses: make(places, maxBrowses),
+		commands: make(places, maxCommands)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	subject = withoutNewConnectors{subject}
 	jsonAPI := sync.OnceValue(func() http.Handler { return api.New(subject) })
@@ -84,6 +86,8 @@ func (s *site) serve(w http.ResponseWriter, r *http.Request) {
 		free := m.places
 		switch {
 		case free != nil:
+		case r.Method == http.MethodGet && r.URL.Path == api.Prefix+"/messages":
+			free = s.browses
 		case r.Method == http.MethodGet:
 			free = s.queries
 		default:

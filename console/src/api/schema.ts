@@ -706,6 +706,8 @@ export interface Status {
   persistent: boolean;
   pid: number;
   position: number;
+  readBytes?: number;
+  readersWaiting?: number;
   reasons: ReasonCount[];
   spooled: number;
   spooledBytes: number;

@@ -48,6 +48,18 @@ type Pauser interface {
 	Hold(on bool)
 }
 
+// Buffered is an Outbox whose output stays in memory until the client reads it.
+type Buffered interface {
+	// WhenSent calls f, in a later event, when the output so far has been written or discarded.
+	WhenSent(f func())
+}
+
+// Converter is an Outbox whose protocol has its own form of a message.
+type Converter interface {
+	// ConvertedBytes estimates the memory that the delivery of a message holds.
+	ConvertedBytes(m *message.Message) int64
+}
+
 // LoginGate is an Outbox that can hold back a connection's commands while its login is checked
 // outside the loop. A connection without it is authenticated on the loop.
 type LoginGate interface {

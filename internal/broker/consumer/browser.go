@@ -3,6 +3,7 @@ package consumer
 import (
 	"slices"
 
+	"hopwire/internal/broker/conn"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
@@ -24,6 +25,8 @@ const BrowseSlice = 1000
 
 // browser iterates over the queues of a queue browser, as fast as its prefetch allows. It takes no
 // entries, so others may consume a message after it has been browsed.
+//
+// A message counts against the ReadBudget from its read until it has been written to the socket.
 type browser struct {
 	c       *Consumer
 	queues  []*dest.Destination // queues[0] is being browsed
@@ -38,6 +41,12 @@ type browser struct {
 	reading bool
 	yielded bool
 	done    bool
+
+	paged    bool      // next is from the store, and is charged to the budget
+	unsent   int64     // charged bytes that this call of run has passed to the connection
+	blocked  bool      // it has found its next message, and has no capacity for it
+	wait     *ReadWait // set while it waits for the budget
+	admitted bool      // the budget has let it take one step
 }
 
 func (c *Consumer) startBrowser() {
@@ -68,6 +77,8 @@ func (c *Consumer) startBrowser() {
 
 func (b *browser) stop() {
 	b.done = true
+	b.dropNext()
+	b.c.m.reads.Cancel(b.wait)
 	lists.Remove(&b.c.m.browsers, b)
 	for _, d := range b.counted {
 		d.BrowserCount--
@@ -87,7 +98,8 @@ func (b *browser) pull() {
 }
 
 func (b *browser) sendEnd() {
-	b.done, b.queues, b.view, b.next = true, nil, nil, nil
+	b.dropNext()
+	b.done, b.queues, b.view = true, nil, nil
 	b.c.conn.Out.Send(&message.MessageDispatch{Consumer: b.c.info.ID, RedeliveryCounter: b.cut})
 }
 
@@ -98,9 +110,14 @@ func (b *browser) hasCapacity() bool {
 	return b.c.topicInFlight < b.c.topicPrefetch && b.c.socketHasRoom()
 }
 
-// run sends messages until the browser has no capacity, needs a read, or is done.
+// run sends messages until the browser has no capacity, needs a read or memory, or is done.
 func (b *browser) run() {
-	for n := 0; !b.done && !b.reading; n++ {
+	if b.blocked && !b.hasCapacity() {
+		return
+	}
+	b.blocked = false
+	defer b.freeWhenSent()
+	for n := 0; !b.done && !b.reading && !b.blocked && b.wait == nil; n++ {
 		switch {
 		case n == BrowseSlice:
 			b.yield()
@@ -108,39 +125,52 @@ func (b *browser) run() {
 		case len(b.queues) == 0:
 			b.sendEnd()
 		case len(b.next) > 0:
-			if !b.offerNext() {
-				return
-			}
+			b.offerNext()
 		default:
 			b.advance()
 		}
 	}
 }
 
-// offerNext sends or skips next[0], and reports whether to continue.
-func (b *browser) offerNext() bool {
-	c, e := b.c, b.next[0]
+// offerNext sends or skips next[0], unless the browser must wait or has reached its limit.
+func (b *browser) offerNext() {
+	e, reads := b.next[0], &b.c.m.reads
 	atLimit := b.limit > 0 && b.sent >= b.limit
 	if atLimit {
 		if b.beyond == BrowseLookahead {
 			b.cut = BrowseMaybeCut
 			b.sendEnd()
-			return false
+			return
 		}
 		b.beyond++
 	}
 	switch {
 	case !b.wants(e):
-		b.next = b.next[1:]
-		return true
+		b.pop()
 	case atLimit:
 		b.cut = BrowseCut
 		b.sendEnd()
-		return false
 	case !b.hasCapacity():
-		return false
+		b.blocked = true
+		if !b.paged {
+			b.putBack() // the queue may evict the entry meanwhile
+		}
+		reads.wake()
+	case b.paged || b.takeTurn():
+		b.pop()
+		b.send(e)
+	default:
+		b.putBack()
 	}
-	b.next = b.next[1:]
+}
+
+func (b *browser) send(e *queue.Entry) {
+	c, size := b.c, e.Message.Size()
+	if out, ok := c.conn.Out.(conn.Converter); ok {
+		size = out.ConvertedBytes(e.Message)
+	}
+	c.m.reads.Add(size)
+	b.unsent += size
 	b.sent++
 	if c.topicPrefetch == 0 {
 		b.pulls--
@@ -148,7 +178,56 @@ func (b *browser) offerNext() bool {
 		c.topicInFlight++
 	}
 	c.conn.Deliver(c.info.ID, b.queues[0].Name, e.Message, e.RedeliveryCount())
-	return true
+}
+
+// freeWhenSent frees the messages that run has sent, once they have left the process.
+func (b *browser) freeWhenSent() {
+	bytes, reads := b.unsent, &b.c.m.reads
+	if bytes == 0 {
+		return
+	}
+	b.unsent = 0
+	if out, ok := b.c.conn.Out.(conn.Buffered); ok {
+		out.WhenSent(func() { reads.Add(-bytes) })
+	} else {
+		reads.Add(-bytes)
+	}
+}
+
+// takeTurn reports whether the browser may take more memory. If not, it joins the line for that.
+func (b *browser) takeTurn() bool {
+	reads := &b.c.m.reads
+	if b.admitted && !reads.full() || reads.isFree() {
+		return true
+	}
+	b.wait = reads.Wait(func() {
+		b.wait, b.admitted = nil, true
+		b.run()
+		b.admitted = false
+	})
+	return false
+}
+
+// pop removes next[0].
+func (b *browser) pop() {
+	if b.paged {
+		b.c.m.reads.Add(-b.next[0].Message.Size())
+	}
+	b.next[0], b.next = nil, b.next[1:]
+}
+
+func (b *browser) dropNext() {
+	for len(b.next) > 0 {
+		b.pop()
+	}
+}
+
+// putBack lets go of the entries in next. The view will find them again.
+func (b *browser) putBack() {
+	if len(b.next) > 0 {
+		b.view.Rewind(b.next[0].Seq)
+		b.dropNext()
+	}
 }
 
 // wants hides expired entries and those that an unfinished transaction has sent or acknowledged.
@@ -166,11 +245,11 @@ func (b *browser) advance() {
 	}
 	switch e, from, to := b.view.Next(); {
 	case e != nil:
-		b.next = append(b.next[:0], e)
-	case to > 0:
-		b.read(d, from, to)
-	default:
+		b.next, b.paged = append(b.next, e), false
+	case to == 0:
 		b.queues, b.view = b.queues[1:], nil
+	case b.takeTurn():
+		b.read(d, from, to)
 	}
 }
 
@@ -187,9 +266,11 @@ func (b *browser) yield() {
 
 func (b *browser) read(d *dest.Destination, from, to uint64) {
 	b.reading = true
-	view := b.view
+	view, reads := b.view, &b.c.m.reads
+	reads.setReading(true)
 	b.c.m.dests.Temp.WhenHandedOver(func() {
 		d.ReadStored(from, to, func(page []*queue.Entry, next uint64) {
+			reads.setReading(false)
 			if b.done || b.view != view {
 				return
 			}
@@ -198,7 +279,10 @@ func (b *browser) read(d *dest.Destination, from, to uint64) {
 				next = to // skip what cannot be read
 			}
 			b.view.Advance(next)
-			b.next = page
+			b.next, b.paged = page, true
+			for _, e := range page {
+				reads.Add(e.Message.Size())
+			}
 			b.run()
 		})
 	})
@@ -212,7 +296,8 @@ func (b *browser) forget(d *dest.Destination) {
 	}
 	b.queues = slices.Delete(b.queues, i, i+1)
 	if i == 0 {
-		b.view, b.next, b.reading = nil, nil, false
+		b.dropNext()
+		b.view, b.reading, b.blocked = nil, false, false
 	}
 	b.run()
 }

@@ -76,6 +76,7 @@ type Manager struct {
 	// consumer may not create them. They are attached when the destination is created.
 	waiting  map[message.Destination][]*Consumer
 	browsers []*browser
+	reads    ReadBudget
 	queues   dest.Attachment[queueState]
 }
 
@@ -91,6 +92,7 @@ func New(rt *core.Runtime, j *journal.Journal, dests *dest.Registry, rejectDurab
 	m := &Manager{rt: rt, journal: j, dests: dests, rejectDurable: rejectDurable,
 		sets: map[*conn.Conn]*Set{}, waiting: map[message.Destination][]*Consumer{},
 		queues: dest.NewAttachment[queueState](dests)}
+	m.reads.m = m
 	dests.Events.Created.Add(m.destinationCreated)
 	dests.Events.Removed.Add(m.destinationRemoved)
 	dests.Events.DispatchEnded.Add(m.dispatchEnded)

@@ -49,6 +49,8 @@ type Status struct {
 	Counts           core.Counts
 	MemoryBytes      int64
 	MemoryLimitBytes int64
+	ReadBytes        int64 // see consumer.ReadBudget
+	ReadersWaiting   int
 	StoreBytes       int64
 	StoreLimitBytes  int64 // 0 for no limit
 	StoreFreeBytes   int64 // on its disk; -1 if unknown
@@ -108,7 +110,9 @@ func (in *Inspector) brokerStatus() Status {
 	rt, space := in.Runtime, in.Journal.Storage().Space()
 	s := Status{Name: rt.Name, ID: rt.ID, Connections: len(in.Conns.All()), Counts: rt.Counts,
 		MemoryBytes: in.Dests.Memory.Used(), MemoryLimitBytes: in.Dests.Memory.Limit(),
-		Persistent: rt.Persistent, StoreBytes: space.UsedBytes,
+		ReadBytes:      in.Consumers.ReadBudget().Used(),
+		ReadersWaiting: in.Consumers.ReadBudget().Waiting(),
+		Persistent:     rt.Persistent, StoreBytes: space.UsedBytes,
 		StoreLimitBytes: in.Ingress.StoreLimitBytes(), StoreFreeBytes: space.FreeBytes,
 		StoreFull: space.Full, StoreUnavailable: space.Unavailable, Spool: in.Dests.Temp.Status(),
 		Transactions: in.Transactions.Prepared(), Incoming: in.Peering.Incoming()}

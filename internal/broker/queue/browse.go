@@ -73,6 +73,9 @@ func (v *Browser) NextStored() (from, to uint64) {
 // Advance records that the caller has read the stored entries below complete.
 func (v *Browser) Advance(complete uint64) { v.from = max(v.from, complete) }
 
+// Rewind makes the browser continue with the entry of that sequence, which it has passed.
+func (v *Browser) Rewind(seq uint64) { v.from = seq }
+
 // Walk calls f for at most n entries in memory, pending or held, in sequence order starting at
 // from. It returns the sequence at which to continue, or 0 at the end.
 func (q *Queue) Walk(from uint64, n int, f func(*Entry)) (next uint64) {

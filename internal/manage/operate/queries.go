@@ -17,7 +17,8 @@ type Queries interface {
 	Destination(ctx context.Context, name string) (*Destination, error)
 	// Durables lists the durable subscriptions.
 	Durables(ctx context.Context) (manage.List[manage.Subscription], error)
-	// Browse returns one page of a queue's messages, including those in flight.
+	// Browse returns one page of a queue's messages, including those in flight. It waits for
+	// memory, which the page holds until ctx ends.
 	Browse(ctx context.Context, r BrowseRequest) (*MessagePage, error)
 	// Events returns the remembered events whose sequence is above after, oldest first.
 	Events(after int64) manage.List[Event]

@@ -69,6 +69,7 @@ func compressingBridges(plain http.Handler) http.Handler {
 }
 
 func config() huma.Config {
+	format := huma.Format{Marshal: marshal, Unmarshal: json.Unmarshal}
 	return huma.Config{
 		OpenAPI: &huma.OpenAPI{
 			Info: &huma.Info{Title: "Hopwire management API", Version: "1",
@@ -82,7 +83,7 @@ func config() huma.Config {
 			Security: []map[string][]string{{"basic": {}}, {}},
 			Servers:  []*huma.Server{{URL: Prefix}},
 		},
-		Formats:      huma.DefaultFormats,
+		Formats:      map[string]huma.Format{"application/json": format, "json": format},
 		Transformers: []huma.Transformer{mergeDetails},
 	}
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"reflect"
 	"strings"
@@ -50,6 +51,19 @@ func (s *service) addMessages() {
 	op.Responses["200"].Content["application/json"] = &huma.MediaType{
 		Schema: s.schema(reflect.TypeFor[operate.Applied]())}
 	huma.Register(s.api, op, s.apply)
+}
+
+// marshal encodes a response. A page of messages is written in pieces, because it can be large.
+func marshal(w io.Writer, value any) error {
+	page, isPage := value.(*operate.MessagePage)
+	if !isPage {
+		return huma.DefaultJSONFormat.Marshal(w, value)
+	}
+	j := operate.NewJSONWriter(w)
+	page.WriteJSON(j)
+	j.Raw("\n")
+	_ = j.Flush() // the client may have gone
+	return nil
 }
 
 func (s *service) apply(ctx context.Context, r *applyRequest) (*huma.StreamResponse, error) {

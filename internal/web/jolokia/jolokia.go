@@ -9,8 +9,8 @@
 package jolokia
 
 import (
-	"bufio"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -65,30 +65,35 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(response(nil, nil, err)) // the client may have gone
 		return
 	}
-	v := &view{ctx: r.Context(), handler: h, nowMs: time.Now().UnixMilli()}
+	v := &view{handler: h, nowMs: time.Now().UnixMilli()}
 	v.ops, _ = h.subject.Operations() // a slave has none, and only a Broker MBean
-	if !bulk {
-		value, err := v.run(requests[0])
-		if err != nil && failureOf(err).status == http.StatusBadRequest {
-			w.WriteHeader(http.StatusBadRequest)
-		}
-		_ = json.NewEncoder(w).Encode(response(requests[0], value, err))
-		return
+	out := operate.NewJSONWriter(w)
+	if bulk {
+		out.Raw("[")
 	}
 	// Each response is written before the next request runs, so only one is in memory.
-	out := bufio.NewWriter(w)
-	_ = out.WriteByte('[') // a bufio.Writer keeps its first error
 	for i, request := range requests {
 		if i > 0 {
-			_ = out.WriteByte(',')
+			out.Raw(",")
 		}
+		ctx, written := context.WithCancel(r.Context()) // browsed messages count until it ends
+		v.ctx = ctx
 		value, err := v.run(request)
-		if json.NewEncoder(out).Encode(response(request, value, err)) != nil {
+		if !bulk && err != nil && failureOf(err).status == http.StatusBadRequest {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+		writeValue(out, response(request, value, err))
+		out.Raw("\n")
+		err = out.Flush()
+		written()
+		if err != nil {
 			return
 		}
 	}
-	_ = out.WriteByte(']')
-	_ = out.Flush()
+	if bulk {
+		out.Raw("]")
+		_ = out.Flush() // the client may have gone
+	}
 }
 
 // parse reads the Jolokia requests of an HTTP request. A POST may have any path: Telegraf posts to

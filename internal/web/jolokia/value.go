@@ -2,7 +2,13 @@ package jolokia
 
 import (
 	"encoding/json"
+	"io"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
+
+	"hopwire/internal/manage/operate"
 )
 
 // object is a JSON object. The value of a response is a tree of objects, lists ([]any), object
@@ -82,12 +88,65 @@ func (o *options) truncate(value any, depth int) any {
 	return value
 }
 
+// maxTextBytes limits the string that stands for a value beyond maxDepth.
+const maxTextBytes = 1 << 20
+
 func jsonText(value any) string {
-	text, err := json.Marshal(value)
-	if err != nil {
-		return err.Error()
+	var text limitedText
+	j := operate.NewJSONWriter(&text)
+	writeValue(j, value)
+	if j.Flush() != nil {
+		return text.String() + "..."
 	}
-	return string(text)
+	return text.String()
+}
+
+// limitedText collects about maxTextBytes.
+type limitedText struct{ text strings.Builder }
+
+func (l *limitedText) String() string { return l.text.String() }
+
+func (l *limitedText) Write(p []byte) (int, error) {
+	if l.text.Len() >= maxTextBytes {
+		return 0, io.ErrShortWrite
+	}
+	return l.text.Write(p)
+}
+
+// writeValue writes a value in pieces, because the bodies of browsed messages can be large.
+func writeValue(j *operate.JSONWriter, value any) {
+	switch value := value.(type) {
+	case string:
+		j.String(value)
+	case object:
+		if len(value) == 0 {
+			j.Value(value)
+			return
+		}
+		separator := "{"
+		for _, name := range slices.Sorted(maps.Keys(value)) {
+			j.Raw(separator)
+			j.String(name)
+			j.Raw(":")
+			writeValue(j, value[name])
+			separator = ","
+		}
+		j.Raw("}")
+	case []any:
+		if len(value) == 0 {
+			j.Value(value)
+			return
+		}
+		separator := "["
+		for _, element := range value {
+			j.Raw(separator)
+			writeValue(j, element)
+			separator = ","
+		}
+		j.Raw("]")
+	default:
+		j.Value(value)
+	}
 }
 
 // listOf converts a slice to a JSON list, which is never null.

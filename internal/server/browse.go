@@ -1,0 +1,121 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"hopwire/internal/broker/admin"
+	"hopwire/internal/broker/consumer"
+	"hopwire/internal/manage/operate"
+	"hopwire/internal/message"
+)
+
+// maxReadWait is how long an operator's request waits for the memory of a page.
+const maxReadWait = time.Minute
+
+// Browse implements operate.Queries. The loop only collects the messages; they are decoded on the
+// caller's goroutine.
+func (b *Broker) Browse(ctx context.Context, r operate.BrowseRequest) (*operate.MessagePage,
+	error) {
+	request, err := parseBrowse(r)
+	if err != nil {
+		return nil, err
+	}
+	share, err := b.reserveRead(ctx, operate.MaxBrowseBytes)
+	if err != nil {
+		return nil, err
+	}
+	var ( // the loop fills these, and has finished unless there is an error
+		page   operate.MessagePage
+		listed []admin.Listed
+		bytes  int64
+		names  = map[message.BrokerID]string{}
+	)
+	request.Visit = func(x admin.Listed) bool {
+		size := x.Message.Size()
+		page.More = len(listed) == r.Limit || len(listed) > 0 && bytes+size > operate.MaxBrowseBytes
+		if !page.More {
+			bytes += size
+			x.Message = x.Message.Clone()
+			listed = append(listed, x)
+			for _, id := range x.Message.BrokerPath {
+				names[id] = b.core.BrokerName(id)
+			}
+		}
+		return !page.More && r.ID == ""
+	}
+	result, err := b.scan(ctx, request, nil)
+	if err != nil {
+		share.resize(0)
+		return nil, err
+	}
+	page.Total = result.Total
+	inflateBytes := operate.MaxBrowseBytes
+	for i := range listed {
+		page.Items = append(page.Items, operate.FromListed(listed[i], r.BodyBytes, names, &inflateBytes))
+		listed[i].Message = nil // its text has been copied
+	}
+	share.resize(bytes + int64(operate.MaxBrowseBytes-inflateBytes))
+	context.AfterFunc(ctx, func() { share.resize(0) })
+	return &page, nil
+}
+
+func parseBrowse(r operate.BrowseRequest) (out admin.Request, err error) {
+	switch {
+	case r.Limit < 1 || r.Limit > operate.MaxBrowse:
+		return out, message.Errorf(message.IllegalState, "the limit must be from 1 to %d",
+			operate.MaxBrowse)
+	case r.Offset < 0 || r.BodyBytes < 0:
+		return out, message.Errorf(message.IllegalState, "the offset and the body size must not be"+
+			" negative")
+	case r.ID != "":
+		out.IDs = map[string]bool{r.ID: true}
+	}
+	out.Action, out.Skip = admin.List, r.Offset
+	if out.Queue, err = parseSingleName(r.Queue); err == nil {
+		out.Selector, err = parseSelector(r.Selector)
+	}
+	return out, err
+}
+
+// readShare is the part of the consumer.ReadBudget that one request holds. Its fields belong to the
+// loop.
+type readShare struct {
+	b     *Broker
+	wait  *consumer.ReadWait
+	bytes int64
+}
+
+// reserveRead waits for a share of the budget.
+func (b *Broker) reserveRead(ctx context.Context, bytes int64) (*readShare, error) {
+	limited, cancel := context.WithTimeout(ctx, maxReadWait)
+	defer cancel()
+	s, budget := &readShare{b: b}, b.core.ReadBudget()
+	_, err := askLoop(limited, b, func(done func(struct{}, error)) {
+		s.wait = budget.Wait(func() {
+			s.bytes = bytes
+			budget.Add(bytes)
+			done(struct{}{}, nil)
+		})
+	})
+	if err == nil {
+		return s, nil
+	}
+	s.resize(0)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		err = message.Errorf(message.Unavailable, "other readers of queues have held all the memory"+
+			" for reading for %v; close browsers that do not read, or try again later", maxReadWait)
+	}
+	return nil, err
+}
+
+// resize changes the share, and gives up waiting for it. It may be called from any goroutine.
+func (s *readShare) resize(bytes int64) {
+	s.b.loop.Post(func() {
+		budget := s.b.core.ReadBudget()
+		budget.Cancel(s.wait)
+		budget.Add(bytes - s.bytes)
+		s.bytes = bytes
+	})
+}
