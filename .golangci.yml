@@ -81,9 +81,10 @@ linters:
         broker-state-machines:
           <<: *layer
           files: ["!$test", "${config-path}/internal/broker/{audit,event,inflight,lists,queue}/**",
-            "${config-path}/internal/broker/{recovery,trace,usage,virtual}/**"]
+            "${config-path}/internal/broker/{nameindex,recovery,trace,usage,virtual}/**"]
           allow: [hopwire/internal/loop, hopwire/internal/message, hopwire/internal/policy,
-            hopwire/internal/selector]
+            hopwire/internal/selector, hopwire/internal/broker/lists,
+            hopwire/internal/broker/nameindex]
         # The order inside the broker; see internal/broker/doc.go. Each rule denies the next layer
         # to all layers below it.
         broker-below-destinations:

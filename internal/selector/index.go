@@ -1,6 +1,9 @@
 package selector
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // term is a necessary condition of a selector: a field has one of some values.
 type term struct {
@@ -25,7 +28,7 @@ func keyOf(v any) (k key, ok bool) {
 	return key{}, false
 }
 
-// maxTermValues is the longest IN list that is indexed. It bounds the time to build an index.
+// maxTermValues is the longest IN list that is indexed. It bounds a selector's entries.
 const maxTermValues = 16
 
 // termsOf returns the terms that a condition cannot be true without.
@@ -36,7 +39,7 @@ func termsOf(n node) (terms []term) {
 			terms = append(terms, termsOf(n.list[i])...)
 		}
 	case *in:
-		if !n.negate && len(n.set) <= maxTermValues {
+		if !n.negate && len(n.set) > 0 && len(n.set) <= maxTermValues {
 			t := term{field: n.arg.name}
 			for text := range n.set {
 				t.values = append(t.values, key{text: text})
@@ -56,21 +59,26 @@ func termsOf(n node) (terms []term) {
 	return terms
 }
 
-// Index finds the few of many selectors that can match a message. It knows those of the forms
-// a = 'text', a = 7 and a IN ('x', 'y'), alone or in an AND. The others are always candidates.
-type Index struct {
-	fields []indexedField
-	others []int
+// Subscriber is what an Index holds. Its number is unique in the index and never changes.
+type Subscriber interface{ Number() uint64 }
+
+// Index finds the few of many subscribers whose selectors can match a message. It knows selectors
+// of the forms a = 'text', a = 7 and a IN ('x', 'y'), alone or in an AND. The others are always
+// candidates. The zero value is empty.
+type Index[T Subscriber] struct {
+	fields []*indexedField[T]
+	others []T
 }
 
-type indexedField struct {
+// indexedField has lists that are sorted by number.
+type indexedField[T Subscriber] struct {
 	name    string
-	byValue map[key][]int
+	byValue map[key][]T
 	// ofIntegers are the candidates for a floating-point value, which can equal several integers.
-	ofIntegers []int
+	ofIntegers []T
 }
 
-func (f *indexedField) candidates(value any) []int {
+func (f *indexedField[T]) candidates(value any) []T {
 	switch value.(type) {
 	case float32, float64:
 		return f.ofIntegers
@@ -81,42 +89,81 @@ func (f *indexedField) candidates(value any) []int {
 	return nil
 }
 
-// NewIndex returns the index of a list of selectors, which may be nil.
-func NewIndex(selectors []*Selector) *Index {
-	distinct := map[string]map[key]bool{} // the values of each field
-	for _, s := range selectors {
-		for _, t := range s.indexTerms() {
-			if distinct[t.field] == nil {
-				distinct[t.field] = map[key]bool{}
-			}
-			for _, v := range t.values {
-				distinct[t.field][v] = true
-			}
+func byNumber[T Subscriber](a, b T) int { return cmp.Compare(a.Number(), b.Number()) }
+
+func with[T Subscriber](list []T, v T) []T {
+	i, _ := slices.BinarySearchFunc(list, v, byNumber)
+	return slices.Insert(list, i, v)
+}
+
+func without[T Subscriber](list []T, v T) []T {
+	if i, found := slices.BinarySearchFunc(list, v, byNumber); found {
+		return slices.Delete(list, i, i+1)
+	}
+	return list
+}
+
+func (x *Index[T]) fieldIndex(name string) int {
+	return slices.IndexFunc(x.fields, func(f *indexedField[T]) bool { return f.name == name })
+}
+
+// crowding returns how many subscribers are filed under the rarest value of a term.
+func (x *Index[T]) crowding(t term) int {
+	i := x.fieldIndex(t.field)
+	if i < 0 {
+		return 0
+	}
+	least := len(x.fields[i].byValue[t.values[0]])
+	for _, k := range t.values {
+		least = min(least, len(x.fields[i].byValue[k]))
+	}
+	return least
+}
+
+// Add adds a subscriber with its selector, which may be nil.
+func (x *Index[T]) Add(s *Selector, v T) {
+	if len(s.indexTerms()) == 0 {
+		x.others = with(x.others, v)
+		return
+	}
+	// The term that the fewest others share separates the selectors best.
+	best := slices.MinFunc(s.terms, func(a, b term) int {
+		return cmp.Or(x.crowding(a)-x.crowding(b), len(b.values)-len(a.values))
+	})
+	i := x.fieldIndex(best.field)
+	if i < 0 {
+		i = len(x.fields)
+		x.fields = append(x.fields, &indexedField[T]{name: best.field, byValue: map[key][]T{}})
+	}
+	f := x.fields[i]
+	for _, k := range best.values {
+		f.byValue[k] = with(f.byValue[k], v)
+		if k.isInteger {
+			f.ofIntegers = with(f.ofIntegers, v)
 		}
 	}
-	x, places := &Index{}, map[string]int{}
-	for i, s := range selectors {
-		if len(s.indexTerms()) == 0 {
-			x.others = append(x.others, i)
+}
+
+// Remove undoes Add.
+func (x *Index[T]) Remove(s *Selector, v T) {
+	x.others = without(x.others, v)
+	for _, t := range s.indexTerms() {
+		i := x.fieldIndex(t.field)
+		if i < 0 {
 			continue
 		}
-		// The field with the most values separates the selectors best.
-		best := slices.MaxFunc(s.terms, func(a, b term) int {
-			return len(distinct[a.field]) - len(distinct[b.field])
-		})
-		place, known := places[best.field]
-		if !known {
-			place, places[best.field] = len(x.fields), len(x.fields)
-			x.fields = append(x.fields, indexedField{name: best.field, byValue: map[key][]int{}})
-		}
-		f := &x.fields[place]
-		for _, v := range best.values {
-			if f.byValue[v] = append(f.byValue[v], i); v.isInteger {
-				f.ofIntegers = append(f.ofIntegers, i)
+		f := x.fields[i]
+		f.ofIntegers = without(f.ofIntegers, v)
+		for _, k := range t.values {
+			f.byValue[k] = without(f.byValue[k], v)
+			if len(f.byValue[k]) == 0 {
+				delete(f.byValue, k)
 			}
 		}
+		if len(f.byValue) == 0 {
+			x.fields = slices.Delete(x.fields, i, i+1)
+		}
 	}
-	return x
 }
 
 func (s *Selector) indexTerms() []term {
@@ -126,12 +173,12 @@ func (s *Selector) indexTerms() []term {
 	return s.terms
 }
 
-// Candidates returns the positions of the selectors that may match m, in ascending order. The
-// caller must not change them.
-func (x *Index) Candidates(m Fields) []int {
+// Candidates returns the subscribers whose selectors may match m, in the order of their numbers.
+// The caller must not change the list, which is valid until the index changes.
+func (x *Index[T]) Candidates(m Fields) []T {
 	found, merged := x.others, false
-	for i := range x.fields {
-		switch more := x.fields[i].candidates(m.Field(x.fields[i].name)); {
+	for _, f := range x.fields {
+		switch more := f.candidates(m.Field(f.name)); {
 		case len(more) == 0:
 		case len(found) == 0:
 			found = more
@@ -142,7 +189,7 @@ func (x *Index) Candidates(m Fields) []int {
 		}
 	}
 	if merged {
-		slices.Sort(found)
+		slices.SortFunc(found, byNumber)
 	}
 	return found
 }

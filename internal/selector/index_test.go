@@ -25,6 +25,19 @@ func parseAll(t interface{ Fatal(...any) }, texts []string) (all []*selector.Sel
 	return all
 }
 
+// position is that of a selector in a list.
+type position int
+
+func (p position) Number() uint64 { return uint64(p) }
+
+func indexOf(all []*selector.Selector) *selector.Index[position] {
+	index := &selector.Index[position]{}
+	for i, s := range all {
+		index.Add(s, position(i))
+	}
+	return index
+}
+
 func TestTheIndexLeavesOutNoSelectorThatMatches(t *testing.T) {
 	clause := rapid.SampledFrom([]string{"a = 'x'", "'y' = a", "b = ''", "b = '1'", "b = 1",
 		"a <> 'x'", "a IN ('x', 'y')", "b NOT IN ('x')", "NOT (a = 'x')", "a = b", "a IS NULL",
@@ -39,7 +52,8 @@ func TestTheIndexLeavesOutNoSelectorThatMatches(t *testing.T) {
 		int64(1), int16(0), int32(-1), 1.0, float32(1), float32(16777216), int64(4294967297)})
 	rapid.Check(t, func(t *rapid.T) {
 		all := append(parseAll(t, rapid.SliceOfN(text, 0, 30).Draw(t, "selectors")), nil)
-		index := selector.NewIndex(all)
+		index := indexOf(all)
+		removed := map[int]bool{}
 		for range 5 {
 			m := properties{"a": value.Draw(t, "a"), "b": value.Draw(t, "b"), "c": value.Draw(t, "c")}
 			got := index.Candidates(m)
@@ -47,10 +61,14 @@ func TestTheIndexLeavesOutNoSelectorThatMatches(t *testing.T) {
 				t.Fatalf("candidates %v", got)
 			}
 			for i, s := range all {
-				if s.Matches(m) && !slices.Contains(got, i) {
-					t.Fatalf("%q matches %v and is no candidate", s.Text(), m)
+				has := slices.Contains(got, position(i))
+				if removed[i] && has || !removed[i] && !has && s.Matches(m) {
+					t.Fatalf("%q for %v: removed %v, a candidate %v", s.Text(), m, removed[i], has)
 				}
 			}
+			i := rapid.IntRange(0, len(all)-1).Draw(t, "removed")
+			index.Remove(all[i], position(i))
+			removed[i] = true
 		}
 	})
 }
@@ -60,17 +78,17 @@ func TestTheIndexUsesTheFieldThatSeparatesBest(t *testing.T) {
 	for i := range 100 {
 		texts = append(texts, fmt.Sprintf("kind = 'order' AND shop IN ('s%d', 'all')", i+1))
 	}
-	index := selector.NewIndex(parseAll(t, texts))
+	index := indexOf(parseAll(t, texts))
 	got := index.Candidates(properties{"kind": "order", "shop": "s7"})
-	if !slices.Equal(got, []int{0, 7}) {
+	if !slices.Equal(got, []position{0, 7}) {
 		t.Errorf("candidates %v, want 0 and 7", got)
 	}
 }
 
 func TestTheIndexFindsAnIntegerOfAnyWidth(t *testing.T) {
-	index := selector.NewIndex(parseAll(t, []string{"k = 0", "k = 1", "k = '1'", "k = 2"}))
+	index := indexOf(parseAll(t, []string{"k = 0", "k = 1", "k = '1'", "k = 2"}))
 	for _, one := range []any{int8(1), int16(1), int32(1), int64(1)} {
-		if got := index.Candidates(properties{"k": one}); !slices.Equal(got, []int{1}) {
+		if got := index.Candidates(properties{"k": one}); !slices.Equal(got, []position{1}) {
 			t.Errorf("%T: candidates %v, want 1", one, got)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/dest"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 )
@@ -18,10 +19,13 @@ type advertised struct {
 	withheld bool                  // peers with a consumerTTL of 1 hear nothing of it
 }
 
+// Number implements lists.Numbered.
+func (a *advertised) Number() uint64 { return a.number }
+
 // demand indexes the consumers and subscriptions by their advisory topics, so that a new bridge
 // costs time only for those that it hears of.
 type demand struct {
-	consumers, subs index[*advertised]
+	consumers, subs nameindex.Index[*advertised]
 	byConsumer      map[*consumer.Consumer]*advertised
 	bySub           map[message.ConsumerID]*advertised
 	opened          uint64
@@ -32,23 +36,26 @@ func newDemand() demand {
 		bySub: map[message.ConsumerID]*advertised{}}
 }
 
+var tempQueueTopic = message.Destination{Kind: message.Topic, Name: network.TempQueueAdvisory}
+
 // topicsOf returns the advisory topics whose subscribers may hear of a consumer of d.
-func topicsOf(d message.Destination) []string {
+func topicsOf(d message.Destination) []message.Destination {
 	if d.IsAdvisory() {
 		return nil
 	}
 	topic := dest.ConsumerAdvisory(d)
 	if isReplyDemand(topic) {
-		return []string{topic.Name, network.TempQueueAdvisory}
+		return []message.Destination{topic, tempQueueTopic}
 	}
-	return []string{topic.Name}
+	return []message.Destination{topic}
 }
 
-func (x *demand) add(to *index[*advertised], d message.Destination, a *advertised) *advertised {
+func (x *demand) add(to *nameindex.Index[*advertised], d message.Destination,
+	a *advertised) *advertised {
 	x.opened++
 	a.number = x.opened
 	for _, topic := range topicsOf(d) {
-		to.add(topic, a)
+		to.Add(topic, a)
 	}
 	return a
 }
@@ -61,23 +68,14 @@ func (x *demand) addConsumer(c *consumer.Consumer) {
 
 func (x *demand) removeConsumer(c *consumer.Consumer) {
 	for _, topic := range topicsOf(c.Info().Destination) {
-		x.consumers.remove(topic, x.byConsumer[c])
+		x.consumers.Remove(topic, x.byConsumer[c])
 	}
 	delete(x.byConsumer, c)
 }
 
-// overlapping returns, in opening order, the entries whose advisories may be on one of the topics.
-func overlapping(x *index[*advertised], topics []message.Destination) []*advertised {
-	var found []*advertised
-	for _, topic := range topics {
-		found = x.collect(found, topic.Name)
-	}
-	return inOrder(found, func(a *advertised) uint64 { return a.number })
-}
-
-// consumersOf is overlapping for the consumers, which it groups by connection.
+// consumersOf returns the consumers whose advisories may be on one of the topics, by connection.
 func (x *demand) consumersOf(topics []message.Destination) []*advertised {
-	found := overlapping(&x.consumers, topics)
+	found := x.consumers.Overlapping(topics...)
 	slices.SortStableFunc(found, func(a, b *advertised) int {
 		return cmp.Compare(a.consumer.Conn().Number, b.consumer.Conn().Number)
 	})
@@ -104,7 +102,7 @@ func (p *Publisher) SubscriptionClosed(s *network.Subscription) {
 	a := x.bySub[s.Info.ID]
 	delete(x.bySub, s.Info.ID)
 	for _, topic := range topicsOf(s.Info.Destination) {
-		x.subs.remove(topic, a)
+		x.subs.Remove(topic, a)
 	}
 	p.publishConsumer(audience{notOneHop: a.withheld}, s.Info, true, nil)
 }

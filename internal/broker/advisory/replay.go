@@ -126,7 +126,7 @@ func (p *Publisher) emitSubscriptions(emit emitter, topics []message.Destination
 	if oneHop && p.isHub() {
 		return
 	}
-	for _, a := range overlapping(&p.demand.subs, topics) {
+	for _, a := range p.demand.subs.Overlapping(topics...) {
 		if !oneHop || !a.withheld {
 			p.emitConsumer(emit, a.sub.Info, false, a.sub.Properties())
 		}

@@ -1,12 +1,14 @@
 package advisory
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/consumer"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/policy"
@@ -28,7 +30,7 @@ type subscribers struct {
 	hopwire   []*consumer.Consumer // the bridges of Hopwire peers among the above
 
 	// This broker's bridges. Those with network.Subscription.OneHop are indexed apart.
-	bridges, oneHop index[*listener]
+	bridges, oneHop nameindex.Index[*listener]
 	byPeer          map[message.BrokerID][]*listener
 	added           uint64
 }
@@ -76,17 +78,20 @@ type listener struct {
 	number uint64 // in subscription order
 }
 
+// Number implements lists.Numbered.
+func (l *listener) Number() uint64 { return l.number }
+
 func (s *subscribers) bridgesOf(topic message.Destination, to audience) (out []Bridge) {
-	var found []*listener
-	search := func(x *index[*listener]) {
-		if found = x.collect(found, topic.Name); isReplyDemand(topic) {
-			found = x.collect(found, network.TempQueueAdvisory)
-		}
+	topics := []message.Destination{topic}
+	if isReplyDemand(topic) {
+		topics = append(topics, tempQueueTopic)
 	}
-	if search(&s.bridges); !to.notOneHop {
-		search(&s.oneHop)
+	found := s.bridges.Overlapping(topics...)
+	if !to.notOneHop {
+		found = append(found, s.oneHop.Overlapping(topics...)...)
+		slices.SortFunc(found, func(a, b *listener) int { return cmp.Compare(a.number, b.number) })
 	}
-	for _, l := range inOrder(found, func(l *listener) uint64 { return l.number }) {
+	for _, l := range found {
 		if l.Hears(topic) {
 			out = append(out, l.Bridge)
 		}
@@ -95,7 +100,7 @@ func (s *subscribers) bridgesOf(topic message.Destination, to audience) (out []B
 }
 
 // filing returns where a bridge is indexed, and under which topics.
-func (s *subscribers) filing(b Bridge) (*index[*listener], []message.Destination) {
+func (s *subscribers) filing(b Bridge) (*nameindex.Index[*listener], []message.Destination) {
 	sub := b.Subscription()
 	switch topics := sub.Info.Destination.Split(); {
 	case isProbe(topics, sub.Hopwire && !sub.Static):
@@ -115,7 +120,7 @@ func (p *Publisher) AddBridge(b Bridge) {
 	s.byPeer[peer] = append(s.byPeer[peer], l)
 	x, topics := s.filing(b)
 	for _, topic := range topics {
-		x.add(topic.Name, l)
+		x.Add(topic, l)
 	}
 }
 
@@ -128,7 +133,7 @@ func (p *Publisher) RemoveBridge(b Bridge) {
 	}
 	x, topics := s.filing(b)
 	for _, topic := range topics {
-		x.remove(topic.Name, s.byPeer[peer][i])
+		x.Remove(topic, s.byPeer[peer][i])
 	}
 	if s.byPeer[peer] = slices.Delete(s.byPeer[peer], i, i+1); len(s.byPeer[peer]) == 0 {
 		delete(s.byPeer, peer)

@@ -1,6 +1,9 @@
 package conn
 
 import (
+	"cmp"
+	"slices"
+
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/message"
@@ -41,7 +44,10 @@ func (t *Table) Remove(c *Conn) {
 	clear(c.sessions)
 	c.Opened = false
 	delete(t.byID, c.ID)
-	lists.Remove(&t.order, c)
+	byNumber := func(a, b *Conn) int { return cmp.Compare(a.Number, b.Number) }
+	if i, found := slices.BinarySearchFunc(t.order, c, byNumber); found {
+		lists.DeleteAt(&t.order, i)
+	}
 	if t.byClientID[c.ClientID] == c {
 		delete(t.byClientID, c.ClientID)
 	}

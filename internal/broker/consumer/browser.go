@@ -56,7 +56,7 @@ func (c *Consumer) startBrowser() {
 	m.browsers = append(m.browsers, b)
 	for _, name := range c.members {
 		if name.IsPattern() {
-			for d := range m.dests.Named() {
+			for _, d := range m.dests.Candidates(name) {
 				if d.Queue != nil && c.wildcardMatches(d.Name) {
 					b.queues = append(b.queues, d)
 				}

@@ -29,6 +29,7 @@ type delivery = inflight.Entry[*queue.Entry]
 // everything that the client received, so the window must then have them all.
 type Consumer struct {
 	m        *Manager
+	number   uint64
 	set      *Set
 	conn     *conn.Conn
 	info     *message.ConsumerInfo
@@ -71,6 +72,9 @@ type cursor struct {
 
 // Info returns the consumer's ConsumerInfo, which must not be modified.
 func (c *Consumer) Info() *message.ConsumerInfo { return c.info }
+
+// Number implements dest.Consumer.
+func (c *Consumer) Number() uint64 { return c.number }
 
 // Conn returns the consumer's connection.
 func (c *Consumer) Conn() *conn.Conn { return c.conn }
@@ -169,6 +173,7 @@ func (c *Consumer) attachMembers() {
 			m.Events.AdvisorySubscribed.Notify(Subscribed{c, name})
 		case name.IsPattern():
 			hasWildcard = true
+			m.wildcards.Add(name, c)
 		case !c.conn.Rights.MayAutoCreate(name):
 			m.waiting[name] = append(m.waiting[name], c)
 		default:
@@ -178,9 +183,8 @@ func (c *Consumer) attachMembers() {
 	if !hasWildcard {
 		return
 	}
-	m.wildcards = append(m.wildcards, c)
-	for _, d := range slices.Clone(m.dests.All()) {
-		if d.Durable == nil && c.wildcardMatches(d.Name) {
+	for _, d := range m.dests.Candidates(c.members...) {
+		if c.wildcardMatches(d.Name) {
 			c.attach(d)
 		}
 	}
@@ -202,7 +206,7 @@ func (c *Consumer) attach(d *dest.Destination) {
 		return
 	}
 	if d.Queue == nil {
-		c.topics = append(c.topics, d)
+		lists.Insert(&c.topics, d)
 		c.recover(d)
 		return
 	}
@@ -219,7 +223,7 @@ func (c *Consumer) Detach(d *dest.Destination) {
 		d.Queue.Detach(c.cursors[i].Cursor)
 		c.cursors = slices.Delete(c.cursors, i, i+1)
 	}
-	lists.Remove(&c.topics, d)
+	lists.Delete(&c.topics, d)
 	if p != nil && p.awaitsQueue == d {
 		p.answerEmpty()
 	}
@@ -430,8 +434,8 @@ func (c *Consumer) close(lastDelivered int64) {
 	if c.pull != nil {
 		c.pull.cancel()
 	}
-	m.wildcards = lists.Without(m.wildcards, c)
 	for _, name := range c.members {
+		m.wildcards.Remove(name, c)
 		if left := lists.Without(m.waiting[name], c); len(left) > 0 {
 			m.waiting[name] = left
 		} else {

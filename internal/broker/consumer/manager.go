@@ -15,6 +15,7 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 )
@@ -71,7 +72,8 @@ type Manager struct {
 	rejectDurable bool
 
 	sets      map[*conn.Conn]*Set // those that have consumers
-	wildcards []*Consumer
+	opened    uint64              // the latest Consumer.number
+	wildcards nameindex.Index[*Consumer]
 	// waiting has the consumers of destinations that do not exist: those were removed, or the
 	// consumer may not create them. They are attached when the destination is created.
 	waiting  map[message.Destination][]*Consumer
@@ -121,7 +123,7 @@ func (m *Manager) destinationCreated(d *dest.Destination) {
 		c.attach(d)
 	}
 	delete(m.waiting, d.Name)
-	for _, c := range m.wildcards {
+	for _, c := range m.wildcards.Overlapping(d.Name) {
 		if c.wildcardMatches(d.Name) {
 			c.attach(d)
 		}

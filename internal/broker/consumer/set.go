@@ -76,7 +76,8 @@ func (s *Set) newConsumer(info *message.ConsumerInfo) (*Consumer, error) {
 	if err != nil {
 		return nil, message.Errorf(message.InvalidSelector, "%w", err)
 	}
-	c := &Consumer{m: s.m, set: s, conn: s.conn, info: info, selector: sel,
+	s.m.opened++
+	c := &Consumer{m: s.m, number: s.m.opened, set: s, conn: s.conn, info: info, selector: sel,
 		members: info.Destination.Split()}
 	c.backlog = s.m.dests.NewBacklog(c.backlogLoaded)
 	c.mixed = slices.ContainsFunc(c.members, func(m message.Destination) bool {
@@ -215,7 +216,8 @@ func (s *Set) CloseAll(lastDelivered int64) {
 
 func (s *Set) remove(c *Consumer) {
 	delete(s.byID, c.info.ID)
-	if lists.Remove(&s.order, c); len(s.order) == 0 {
+	lists.Delete(&s.order, c)
+	if len(s.order) == 0 {
 		delete(s.m.sets, s.conn)
 	}
 }

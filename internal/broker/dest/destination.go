@@ -1,8 +1,6 @@
 package dest
 
 import (
-	"slices"
-
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
@@ -30,9 +28,10 @@ type Destination struct {
 	Dedup *audit.Records
 
 	// The subscribers, each in the order of their arrival.
-	Consumers []Consumer
-	Bridges   []Bridge
-	Shares    []*Share // a topic's durable subscriptions
+	Consumers  []Consumer
+	Bridges    []Bridge
+	Shares     []*Share // a topic's durable subscriptions
+	PeerShares []*Share // those of Shares that are named like a bridge's
 
 	ProducerCount int
 	BrowserCount  int
@@ -50,7 +49,7 @@ type Destination struct {
 	spilled          spilled
 	attached         []any // see Attachment
 
-	bySelector     *selectorIndex   // nil until a message needs it
+	bySelector     selectorIndexes
 	fanOut         *fanOut          // nil unless it is a virtual destination
 	fedByPeer      bool             // a virtual topic has given it a copy of a peer's message
 	warnedFed      bool             // see warnFedTwice
@@ -75,6 +74,9 @@ type Counts struct {
 	// OverLimit is the part of Enqueued that was staged with Staged.OverLimit.
 	OverLimit int64
 }
+
+// Number implements lists.Numbered.
+func (d *Destination) Number() uint64 { return uint64(d.ID) }
 
 // IsPlainQueue reports whether the destination is a queue that is not temporary. Only such a
 // destination stores messages under its own name.
@@ -103,13 +105,14 @@ func (d *Destination) Uses() uint64 { return d.uses }
 
 // AddConsumer adds a consumer and reports whether it is new to the destination.
 func (d *Destination) AddConsumer(c Consumer, durable bool) bool {
-	if slices.Contains(d.Consumers, c) {
+	if !lists.Insert(&d.Consumers, c) {
 		return false
 	}
 	d.MarkUsed()
-	d.Consumers, d.bySelector = append(d.Consumers, c), nil
 	if durable {
 		d.durableConsumers++
+	} else {
+		d.bySelector.indexConsumer(c, true)
 	}
 	return true
 }
@@ -117,10 +120,12 @@ func (d *Destination) AddConsumer(c Consumer, durable bool) bool {
 // RemoveConsumer undoes AddConsumer.
 func (d *Destination) RemoveConsumer(c Consumer, durable bool) {
 	d.MarkUsed()
-	d.bySelector = nil
-	n := len(d.Consumers)
-	if lists.Remove(&d.Consumers, c); durable && len(d.Consumers) < n {
+	switch removed := lists.Delete(&d.Consumers, c); {
+	case !removed:
+	case durable:
 		d.durableConsumers--
+	default:
+		d.bySelector.indexConsumer(c, false)
 	}
 }
 

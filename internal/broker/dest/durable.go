@@ -2,20 +2,17 @@ package dest
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 	"time"
 
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/audit"
 	"hopwire/internal/broker/event"
-	"hopwire/internal/broker/journal"
 	"hopwire/internal/broker/lists"
 	"hopwire/internal/broker/queue"
 	"hopwire/internal/message"
 	"hopwire/internal/network"
 	"hopwire/internal/plural"
-	"hopwire/internal/policy"
 	"hopwire/internal/selector"
 	"hopwire/internal/store"
 )
@@ -54,81 +51,19 @@ type Durable struct {
 // successor remembers what it has had.
 type Successor struct{ Published, Handed audit.Recent }
 
-// Share links a durable subscription to one of its topics.
-type Share struct {
-	Sub   *Durable
-	Topic *Destination
-	log   *journal.LogRef
-}
-
-// durables indexes the durable subscriptions, so that a new topic need not examine all of them. Its
-// lists are in creation order.
-type durables struct {
-	list     []*Durable
-	byKey    map[network.DurableKey]*Durable
-	byTopic  map[message.Destination][]*Durable
-	patterns []*Durable // those with a wildcard
-	logged   int64      // the latest sequence in any topic log
-	owned    bool       // the broker has an authorizer, so subscriptions get owners
-}
-
-func newDurables() durables {
-	return durables{byKey: map[network.DurableKey]*Durable{},
-		byTopic: map[message.Destination][]*Durable{}}
-}
-
-func (x *durables) add(s *Durable) {
-	x.byKey[s.Key] = s
-	x.list = append(x.list, s)
-	for name := range s.topicNames() {
-		x.byTopic[name] = append(x.byTopic[name], s)
-	}
-	if len(s.patterns) > 0 {
-		x.patterns = append(x.patterns, s)
-	}
-}
-
-func (x *durables) remove(s *Durable) {
-	delete(x.byKey, s.Key)
-	lists.Remove(&x.list, s)
-	lists.Remove(&x.patterns, s)
-	for name := range s.topicNames() {
-		list := x.byTopic[name]
-		if lists.Remove(&list, s); len(list) > 0 {
-			x.byTopic[name] = list
-		} else {
-			delete(x.byTopic, name)
-		}
-	}
-}
-
-// join links a new topic to the subscriptions that match it.
-func (x *durables) join(topic *Destination) {
-	for _, s := range x.byTopic[topic.Name] {
-		s.join(topic)
-	}
-	for _, s := range x.patterns {
-		if s.matchesOnlyByPattern(topic.Name) {
-			s.join(topic)
-		}
-	}
-}
-
 // Durables returns all durable subscriptions in creation order.
 func (r *Registry) Durables() []*Durable { return r.durables.list }
+
+// ProxyDurables returns those of Durables that are named like a bridge's.
+func (r *Registry) ProxyDurables() []*Durable { return r.durables.proxies }
 
 // FindDurable returns a durable subscription, or nil.
 func (r *Registry) FindDurable(clientID, name string) *Durable {
 	return r.durables.byKey[network.DurableKey{ClientID: clientID, Name: name}]
 }
 
-// DurableTopicCount returns an upper bound of the number of topics with durable subscriptions.
-func (r *Registry) DurableTopicCount() int {
-	if len(r.durables.patterns) > 0 {
-		return len(r.topics)
-	}
-	return len(r.durables.byTopic)
-}
+// Number implements lists.Numbered.
+func (s *Durable) Number() uint64 { return s.Dest.Number() }
 
 // String names the subscription in logs and errors.
 func (s *Durable) String() string { return s.Key.String() }
@@ -164,37 +99,10 @@ func (s *Durable) Matches(c *message.ConsumerInfo) bool {
 	return s.Dest.Name == c.Destination && rec.Selector == c.Selector && rec.NoLocal == c.NoLocal
 }
 
-// topicNames iterates over the distinct members that are not wildcards.
-func (s *Durable) topicNames() iter.Seq[message.Destination] {
-	return func(yield func(message.Destination) bool) {
-		for i, m := range s.members {
-			if !m.IsPattern() && !slices.Contains(s.members[:i], m) && !yield(m) {
-				return
-			}
-		}
-	}
-}
-
-// matchesOnlyByPattern reports whether a wildcard matches a topic that is not among topicNames.
-func (s *Durable) matchesOnlyByPattern(topic message.Destination) bool {
-	if !slices.ContainsFunc(s.patterns, func(p message.Destination) bool {
-		return policy.Matches(p, topic)
-	}) {
-		return false
-	}
-	return len(s.patterns) == len(s.members) || topic.IsPattern() ||
-		!slices.Contains(s.members, topic)
-}
-
-func (s *Durable) join(topic *Destination) {
-	h := &Share{Sub: s, Topic: topic, log: journal.Link(&s.Dest.State, &topic.State)}
-	topic.Shares = append(topic.Shares, h)
-	s.shares = append(s.shares, h)
-}
-
 // Refuses returns why the subscription does not want a message, or "". noLocal applies only while
 // the consumer is connected.
 func (s *Durable) Refuses(m *message.Message) message.Reason {
+	s.Dest.r.comparisons++
 	if s.Dest.Record.NoLocal && s.Consumer != nil && m.ID.Producer.Connection == s.Consumer.Conn().ID {
 		return message.NoLocal
 	}
@@ -223,11 +131,6 @@ func (s *Durable) Denies(m *message.Message) message.Reason {
 		return message.NotTarget
 	}
 	return ""
-}
-
-// DurableWants reports whether any durable subscription of the topic wants a message.
-func (d *Destination) DurableWants(m *message.Message) bool {
-	return slices.ContainsFunc(d.Shares, func(h *Share) bool { return h.Sub.Refuses(m) == "" })
 }
 
 // CheckFree returns ActiveMQ's error for a second consumer if the subscription is in use. A
@@ -262,9 +165,10 @@ func (r *Registry) Subscribe(c Consumer, sel *selector.Selector) (s *Durable, is
 		s = nil
 	}
 	if isNew = s == nil; isNew {
-		s = r.CreateDurable(info.Destination, store.Subscription{ClientID: info.ClientID,
-			Name: info.SubscriptionName, Selector: info.Selector, NoLocal: info.NoLocal})
-		s.selector = sel
+		s = r.addDurable(info.Destination, store.Subscription{ClientID: info.ClientID,
+			Name: info.SubscriptionName, Selector: info.Selector, NoLocal: info.NoLocal}, sel,
+			r.journal.NewID())
+		r.journal.Touch(&s.Dest.State)
 	}
 	s.endDiversion()
 	if isNew || !s.Key.IsProxy() { // a bridge's subscription stays the bridge's
@@ -300,17 +204,17 @@ func (s *Durable) endDiversion() {
 	}
 }
 
-// CreateDurable creates and stores a subscription that has no reader yet.
+// CreateDurable creates and stores a subscription that has no selector, and no reader yet.
 func (r *Registry) CreateDurable(name message.Destination, rec store.Subscription) *Durable {
-	s := r.addDurable(name, rec, r.journal.NewID())
+	s := r.addDurable(name, rec, nil, r.journal.NewID())
 	r.journal.Touch(&s.Dest.State)
 	return s
 }
 
 func (r *Registry) addDurable(name message.Destination, rec store.Subscription,
-	id store.DestID) *Durable {
+	sel *selector.Selector, id store.DestID) *Durable {
 	s := &Durable{Key: network.DurableKey{ClientID: rec.ClientID, Name: rec.Name},
-		members: name.Split(), Since: r.rt.Mono()}
+		members: name.Split(), selector: sel, Since: r.rt.Mono()}
 	for _, m := range s.members {
 		if m.IsPattern() {
 			s.patterns = append(s.patterns, m)
@@ -321,30 +225,19 @@ func (r *Registry) addDurable(name message.Destination, rec store.Subscription,
 	s.Dest.createQueue(1)
 	r.order = append(r.order, s.Dest)
 	r.durables.add(s)
-	for m := range s.topicNames() {
-		if d := r.Find(m); d != nil {
-			s.join(d)
-		}
-	}
-	if len(s.patterns) > 0 {
-		for _, d := range r.topics {
-			if s.matchesOnlyByPattern(d.Name) {
-				s.join(d)
-			}
-		}
-	}
+	s.joinTopics()
 	return s
 }
 
 func (r *Registry) restoreDurable(h *store.Header) *Durable {
-	s := r.addDurable(h.Destination, *h.Subscription, h.ID)
 	sel, err := selector.Parse(h.Subscription.Selector)
+	s := r.addDurable(h.Destination, *h.Subscription, sel, h.ID)
 	if err != nil { // another version accepted it; keeping too much is better than losing messages
 		r.rt.Emit(event.Event{Kind: event.ConsumerWarning, Dest: h.Destination,
 			Text: "the selector of durable subscription " + s.String() + " cannot be parsed, so the" +
 				" subscription keeps every message: " + err.Error()})
 	}
-	s.selector, s.Metadata = sel, r.cfg.NetworkDurables[h.ID]
+	s.Metadata = r.cfg.NetworkDurables[h.ID]
 	return s
 }
 
@@ -356,8 +249,10 @@ func (r *Registry) createSubscribedTopics() {
 		}
 		r.journal.RetainRestored(&s.Dest.State)
 	}
-	for _, d := range r.topics {
-		r.journal.TouchLog(&d.State)
+	for d := range r.Named() {
+		if d.Name.Kind == message.Topic {
+			r.journal.TouchLog(&d.State)
+		}
 	}
 }
 
@@ -415,10 +310,10 @@ func (s *Durable) delete() {
 	r.Temp.drop(d)
 	r.Memory.Add(-d.Usage.Used())
 	d.Gone = true
-	lists.Remove(&r.order, d)
+	lists.Delete(&r.order, d)
 	r.durables.remove(s)
 	for _, h := range s.shares {
-		lists.Remove(&h.Topic.Shares, h)
+		h.leaveTopic()
 	}
 	r.journal.ReleaseLogs(&d.State)
 	if s.Metadata.Routed {
@@ -445,7 +340,8 @@ func (d *Destination) removeDurables() error {
 			h.Sub.Remove(message.Unsubscribed, "was removed with its topic")
 		} else {
 			h.log.Unlink()
-			lists.Remove(&h.Sub.shares, h)
+			h.countSkipped()
+			lists.Delete(&h.Sub.shares, h)
 		}
 	}
 	return nil

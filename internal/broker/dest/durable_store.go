@@ -24,18 +24,27 @@ func (k *Deposit) With(m *message.Message) Deposit {
 
 // storeForDurables adds a topic message to every durable subscription that wants it.
 func (d *Destination) storeForDurables(k Deposit) {
+	for _, h := range d.candidateShares(k.Message) {
+		k.offer(h)
+	}
 	forPeers := false
-	for _, h := range d.Shares {
+	for _, h := range d.PeerShares {
 		if h.Sub.Metadata.Peer != "" {
 			forPeers = true
-		} else if why := h.Sub.Refuses(k.Message); why != "" {
-			h.Sub.Dest.Reasons[why]++
 		} else {
-			k.Add(h)
+			k.offer(h)
 		}
 	}
 	if forPeers {
 		d.r.hooks.Router.StoreForPeers(d, k)
+	}
+}
+
+func (k *Deposit) offer(h *Share) {
+	if why := h.Sub.Refuses(k.Message); why != "" {
+		h.Sub.Dest.Reasons[why]++
+	} else {
+		k.Add(h)
 	}
 }
 

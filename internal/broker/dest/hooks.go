@@ -83,6 +83,8 @@ type Subscriber interface {
 // Consumer is a client's consumer. Package consumer implements it.
 type Consumer interface {
 	Subscriber
+	// Number is unique, and higher for a later consumer.
+	Number() uint64
 	Info() *message.ConsumerInfo
 	Conn() *conn.Conn
 	// Decide applies the consumer's selector and other filters to a message.

@@ -17,13 +17,9 @@ func (d *Destination) Reject(e *queue.Entry, cause string) {
 // PutFor adds a topic message to one durable subscription only. It reports false if the
 // subscription does not cover the message's topic.
 func (s *Staged) PutFor(sub *Durable, m *message.Message) bool {
-	if topic := s.r.Find(m.Destination); topic != nil {
-		for _, h := range topic.Shares {
-			if h.Sub == sub {
-				(&Deposit{Message: m, staged: s}).Add(h)
-				return true
-			}
-		}
+	h := sub.shareOf(s.r.Find(m.Destination))
+	if h != nil {
+		(&Deposit{Message: m, staged: s}).Add(h)
 	}
-	return false
+	return h != nil
 }

@@ -11,6 +11,7 @@ import (
 	"hopwire/internal/broker/core"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/broker/recovery"
 	"hopwire/internal/broker/usage"
 	"hopwire/internal/broker/virtual"
@@ -55,10 +56,12 @@ type Registry struct {
 	journal *journal.Journal
 	hooks   Hooks
 
-	byName    map[message.Destination]*Destination
-	last      *Destination   // the latest result of Find; one message causes several lookups
-	order     []*Destination // by id, including the queues of durable subscriptions
-	topics    []*Destination // those that are not temporary
+	byName     map[message.Destination]*Destination
+	last       *Destination   // the latest result of Find; one message causes several lookups
+	order      []*Destination // by id, including the queues of durable subscriptions
+	topicCount int            // of those that are not temporary
+	// names has the destinations of byName. It is nil until a wildcard needs it.
+	names     *nameindex.Index[*Destination]
 	temporary []*Destination
 	dirty     []*Destination // queues that wait for a dispatch pass
 	// firstSeq is the first sequence of a new queue. It is above the sequences of all removed queues,
@@ -71,6 +74,7 @@ type Registry struct {
 	eviction      eviction
 	recoveryBytes int64 // kept by topics for retroactive consumers
 	stamp         int64 // see Seniority
+	comparisons   int64 // see Stats
 	expiring      bool  // an expiry scan is running
 
 	handlers    []MessageHandler
@@ -245,6 +249,9 @@ func (r *Registry) register(name message.Destination, id store.DestID) *Destinat
 		d.createQueue(r.firstSeq)
 	}
 	r.byName[name] = d
+	if r.names != nil {
+		r.names.Add(name, d)
+	}
 	r.joinVirtual(d)
 	r.order = append(r.order, d)
 	if name.IsTemp() {
@@ -254,7 +261,7 @@ func (r *Registry) register(name message.Destination, id store.DestID) *Destinat
 		d.recovery = recovery.New(d.Policy.Recovery)
 	}
 	if name.Kind == message.Topic {
-		r.topics = append(r.topics, d)
+		r.topicCount++
 		r.durables.join(d)
 	}
 	return d
@@ -303,6 +310,24 @@ func (r *Registry) Named() iter.Seq[*Destination] {
 	}
 }
 
+// Candidates returns, by id, the destinations that the wildcards among some names may match. The
+// caller must check each.
+func (r *Registry) Candidates(names ...message.Destination) []*Destination {
+	patterns := slices.DeleteFunc(slices.Clone(names), func(name message.Destination) bool {
+		return !name.IsPattern()
+	})
+	if len(patterns) == 0 {
+		return nil
+	}
+	if r.names == nil {
+		r.names = &nameindex.Index[*Destination]{}
+		for _, d := range r.byName {
+			r.names.Add(d.Name, d)
+		}
+	}
+	return r.names.Overlapping(patterns...)
+}
+
 // CountReason counts a reason for the broker and, if it exists, for the named destination.
 func (r *Registry) CountReason(name message.Destination, reason message.Reason) {
 	r.rt.Count(reason)
@@ -321,12 +346,17 @@ func (r *Registry) NotFound(name message.Destination) error {
 	return message.Errorf(message.NotFound, "broker %s has no %s%s", r.rt.Name, name, more)
 }
 
-// Stats are the sizes of a registry's tables.
+// Stats are the sizes of a registry's tables, and the work that they have caused.
 type Stats struct {
 	Named            int // destinations that Find returns
 	AwaitingDispatch int // queues that have asked for a dispatch pass
 	TempOwners       int // connections that own temporary destinations
+	// Comparisons counts how often a wildcard was compared with a name, or a durable subscription
+	// with a message. It shows whether the indexes work.
+	Comparisons int64
 }
 
 // Stats returns the current sizes.
-func (r *Registry) Stats() Stats { return Stats{len(r.byName), len(r.dirty), len(r.temps.owned)} }
+func (r *Registry) Stats() Stats {
+	return Stats{len(r.byName), len(r.dirty), len(r.temps.owned), r.comparisons}
+}

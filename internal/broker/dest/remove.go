@@ -21,14 +21,8 @@ func (d *Destination) RemoveFor(force bool, reason message.Reason, why string) e
 	r := d.r
 	err := d.remove(force, reason, why)
 	if d.Gone {
-		if i := r.index(d.ID); i < len(r.order) && r.order[i] == d {
-			r.order = slices.Delete(r.order, i, i+1)
-		}
-		if d.Name.Kind == message.Topic {
-			lists.Remove(&r.topics, d)
-		} else if d.Name.IsTemp() {
-			lists.Remove(&r.temporary, d)
-		}
+		lists.Delete(&r.order, d)
+		lists.Delete(&r.temporary, d)
 	}
 	return err
 }
@@ -47,7 +41,6 @@ func (r *Registry) RemoveAll(list []*Destination, reason message.Reason,
 	}
 	gone := func(d *Destination) bool { return d.Gone }
 	r.order = slices.DeleteFunc(r.order, gone)
-	r.topics = slices.DeleteFunc(r.topics, gone)
 	r.temporary = slices.DeleteFunc(r.temporary, gone)
 }
 
@@ -64,7 +57,7 @@ func (d *Destination) CheckUnheld() error {
 	return nil
 }
 
-// remove does all of RemoveFor except updating Registry.order and Registry.topics.
+// remove does all of RemoveFor except updating Registry.order and Registry.temporary.
 func (d *Destination) remove(force bool, reason message.Reason, why string) error {
 	r := d.r
 	if d.Gone {
@@ -105,6 +98,12 @@ func (d *Destination) remove(force bool, reason message.Reason, why string) erro
 	d.storeRetained()
 	d.leaveOwner()
 	delete(r.byName, d.Name)
+	if r.names != nil {
+		r.names.Remove(d.Name, d)
+	}
+	if d.Name.Kind == message.Topic {
+		r.topicCount--
+	}
 	r.last = nil
 	r.leaveVirtual(d)
 	d.pageLoaded()

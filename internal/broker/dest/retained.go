@@ -76,12 +76,9 @@ func (d *Destination) RetainedOnlyFor(info *message.ConsumerInfo) bool {
 // EachRetained calls f with each topic that a name or wildcard matches and that has a retained
 // message, and with that message.
 func (r *Registry) EachRetained(pattern message.Destination, f func(Target)) {
-	topics := r.topics
-	if !pattern.IsPattern() {
-		topics = nil
-		if d := r.Find(pattern); d != nil {
-			topics = append(topics, d)
-		}
+	topics := r.Candidates(pattern)
+	if d := r.Find(pattern); d != nil && !pattern.IsPattern() {
+		topics = append(topics, d)
 	}
 	for _, d := range topics {
 		if d.recovery != nil && policy.Matches(pattern, d.Name) && d.PrepareRecovery() &&
@@ -93,9 +90,7 @@ func (r *Registry) EachRetained(pattern message.Destination, f func(Target)) {
 
 // PutRetained adds a topic's retained message to this one subscription.
 func (s *Durable) PutRetained(t Target) {
-	for _, h := range t.Dest.Shares {
-		if h.Sub == s && s.Refuses(t.Message) == "" {
-			h.Put(t.Message, nil)
-		}
+	if h := s.shareOf(t.Dest); h != nil && s.Refuses(t.Message) == "" {
+		h.Put(t.Message, nil)
 	}
 }

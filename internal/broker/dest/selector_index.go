@@ -1,52 +1,68 @@
 package dest
 
 import (
+	"slices"
+
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 	"hopwire/internal/selector"
 )
 
-// minIndexed is the number of consumers from which a topic looks their selectors up in an index.
+// minIndexed is the number of consumers, or of durable subscriptions, from which a topic looks
+// their selectors up in an index.
 const minIndexed = 4
 
-// selectorIndex is a topic's non-durable consumers, by their selectors. It is built for the first
-// message after they have changed, which takes about as long as a few messages would without it.
-type selectorIndex struct {
-	consumers []Consumer
-	index     *selector.Index
+// selectorIndexes are a topic's subscribers by their selectors. Each index is built for the first
+// message that needs it, and then follows the subscribers.
+type selectorIndexes struct {
+	consumers *selector.Index[Consumer] // the non-durable ones
+	offering  int                       // messages that are being offered to those
+	shares    *selector.Index[*Share]   // those that are not in PeerShares
+	lookups   int64                     // messages that were looked up in shares
 }
 
-func newSelectorIndex(all []Consumer) *selectorIndex {
-	x := &selectorIndex{}
-	var selectors []*selector.Selector
-	for _, c := range all {
-		if s, durable := c.TopicSelector(); !durable {
-			x.consumers, selectors = append(x.consumers, c), append(selectors, s)
-		}
+// indexConsumer updates the index for a non-durable consumer that has come or gone.
+func (x *selectorIndexes) indexConsumer(c Consumer, come bool) {
+	switch s, _ := c.TopicSelector(); {
+	case x.consumers == nil:
+	case x.offering > 0: // a delivery has changed the consumers, and its candidates must stay intact
+		x.consumers = nil
+	case come:
+		x.consumers.Add(s, c)
+	default:
+		x.consumers.Remove(s, c)
 	}
-	x.index = selector.NewIndex(selectors)
-	return x
 }
 
 // offerToConsumers offers a message to a topic's consumers, and reports whether one has taken it.
 func (d *Destination) offerToConsumers(m *message.Message) (taken bool) {
+	if len(d.Consumers) == d.durableConsumers { // those read from their subscriptions
+		return false
+	}
 	if !d.usesIndex(m) {
 		for _, c := range d.dispatchOrder() {
 			taken = c.Publish(d, m) || taken
 		}
 		return taken
 	}
-	if d.bySelector == nil {
-		d.bySelector = newSelectorIndex(d.Consumers)
+	x := &d.bySelector
+	if x.consumers == nil {
+		x.consumers = &selector.Index[Consumer]{}
+		for _, c := range d.Consumers {
+			if s, durable := c.TopicSelector(); !durable {
+				x.consumers.Add(s, c)
+			}
+		}
 	}
-	x := d.bySelector // a delivery may change the consumers
-	candidates := x.index.Candidates(message.View{Message: m, Redelivery: m.RedeliveryCounter})
-	if skipped := len(x.consumers) - len(candidates); skipped > 0 {
+	candidates := x.consumers.Candidates(message.View{Message: m, Redelivery: m.RedeliveryCounter})
+	if skipped := len(d.Consumers) - d.durableConsumers - len(candidates); skipped > 0 {
 		d.Reasons[message.SelectorNoMatch] += int64(skipped)
 	}
-	for _, i := range candidates {
-		taken = x.consumers[i].Publish(d, m) || taken
+	x.offering++
+	for _, c := range candidates {
+		taken = c.Publish(d, m) || taken
 	}
+	x.offering--
 	return taken
 }
 
@@ -59,4 +75,69 @@ func (d *Destination) usesIndex(m *message.Message) bool {
 	default:
 		return len(d.Consumers) >= minIndexed && !d.r.rt.Trace.Wants(m)
 	}
+}
+
+// candidateShares returns the clients' durable subscriptions whose selectors may match a message.
+// The caller must offer it to each.
+func (d *Destination) candidateShares(m *message.Message) []*Share {
+	x := &d.bySelector
+	if x.shares == nil {
+		if len(d.PeerShares) == len(d.Shares) {
+			return nil
+		}
+		if len(d.Shares) < minIndexed && len(d.PeerShares) == 0 {
+			return d.Shares
+		}
+		x.shares = &selector.Index[*Share]{}
+		for _, h := range d.Shares {
+			x.addShare(h)
+		}
+	}
+	x.lookups++
+	candidates := x.shares.Candidates(message.View{Message: m})
+	for _, h := range candidates {
+		h.counted++
+	}
+	return candidates
+}
+
+func (x *selectorIndexes) addShare(h *Share) {
+	if x.shares != nil && !h.Sub.Key.IsProxy() {
+		x.shares.Add(h.Sub.selector, h)
+		h.counted = x.lookups
+	}
+}
+
+func (x *selectorIndexes) removeShare(h *Share) {
+	if x.shares != nil {
+		h.countSkipped()
+		x.shares.Remove(h.Sub.selector, h)
+	}
+}
+
+// countSkipped counts the messages for which the index has passed over the subscription. Doing
+// that for each message would cost what the index saves.
+func (h *Share) countSkipped() {
+	if n := h.Topic.bySelector.lookups - h.counted; n > 0 && !h.Sub.Key.IsProxy() {
+		h.Sub.Dest.Reasons[message.SelectorNoMatch] += n
+		h.counted += n
+	}
+}
+
+// Reasons returns the subscription's totals by reason, including the refusals by its selector.
+func (s *Durable) Reasons() map[message.Reason]int64 {
+	for _, h := range s.shares {
+		h.countSkipped()
+	}
+	return s.Dest.Reasons
+}
+
+// DurableWants reports whether any durable subscription of the topic wants a message.
+func (d *Destination) DurableWants(m *message.Message) bool {
+	wants := func(h *Share) bool { return h.Sub.Refuses(m) == "" }
+	if x := d.bySelector.shares; x != nil {
+		return slices.ContainsFunc(x.Candidates(message.View{Message: m}), wants) ||
+			slices.ContainsFunc(d.PeerShares, wants)
+	}
+	return slices.ContainsFunc(d.Shares, wants)
 }

@@ -126,6 +126,7 @@ func (r *Registry) IsWildcardQueue(name message.Destination) bool {
 // WildcardMatches reports whether a consumer's wildcard matches a destination. A wildcard queue
 // matches only its own name, because other consumers have their own copies of its messages.
 func (r *Registry) WildcardMatches(pattern, name message.Destination) bool {
+	r.comparisons++
 	return pattern == name || policy.Matches(pattern, name) && !r.IsWildcardQueue(name)
 }
 

@@ -147,7 +147,7 @@ func (in *Inspector) Subscriptions() (out []SubscriptionStatus) {
 		out = append(out, SubscriptionStatus{ClientID: sub.Key.ClientID,
 			Name: sub.Key.Name, Destination: d.Name, Selector: d.Record.Selector,
 			NoLocal: d.Record.NoLocal, Since: in.Runtime.Mono() - sub.Since, Size: d.Queue.Len(),
-			InFlight: d.Queue.HeldCount(), Counts: d.Counts, Reasons: cloneReasons(d.Reasons),
+			InFlight: d.Queue.HeldCount(), Counts: d.Counts, Reasons: cloneReasons(sub.Reasons()),
 			Consumer: sub.User(), Peer: sub.Metadata.PeerName})
 	}
 	return out

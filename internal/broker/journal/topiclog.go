@@ -47,6 +47,9 @@ type LogRef struct {
 	index int // in topic.log.retainers, while last > 0
 }
 
+// Number implements lists.Numbered.
+func (r *LogRef) Number() uint64 { return uint64(r.topic.ID) }
+
 // refHeap orders a subscription's LogRefs by key.
 type refHeap []*LogRef
 
@@ -69,17 +72,17 @@ func (h *refHeap) Pop() any {
 // Link connects a durable subscription to a topic's log.
 func Link(sub, topic *State) *LogRef {
 	r := &LogRef{sub: sub, topic: topic}
-	sub.refs = append(sub.refs, r)
+	lists.Insert(&sub.refs, r)
 	return r
 }
 
 // Unlink disconnects the subscription from a topic that is being removed.
 func (r *LogRef) Unlink() {
-	if i := slices.Index(r.sub.retained, r); i >= 0 {
-		heap.Remove(&r.sub.retained, i)
+	if r.last > 0 {
+		heap.Remove(&r.sub.retained, slices.Index(r.sub.retained, r))
 		r.release()
 	}
-	lists.Remove(&r.sub.refs, r)
+	lists.Delete(&r.sub.refs, r)
 }
 
 // Retain records that the subscription needs messages of the log up to seq.

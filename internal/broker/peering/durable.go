@@ -38,8 +38,8 @@ func (p *Peering) NetworkDurables() []network.NetworkDurable {
 
 // NetworkDurablesWith implements bridge.Durables.
 func (p *Peering) NetworkDurablesWith(match network.DurableMatcher) (all []network.NetworkDurable) {
-	for _, s := range p.dests.Durables() {
-		if match(&s.Key, &s.Metadata) && s.Key.IsProxy() {
+	for _, s := range p.dests.ProxyDurables() {
+		if match(&s.Key, &s.Metadata) {
 			all = append(all, snapshot(s))
 		}
 	}
@@ -47,11 +47,7 @@ func (p *Peering) NetworkDurablesWith(match network.DurableMatcher) (all []netwo
 }
 
 // HasNetworkDurables implements bridge.Durables.
-func (p *Peering) HasNetworkDurables() bool {
-	return slices.ContainsFunc(p.dests.Durables(), func(s *dest.Durable) bool {
-		return s.Key.IsProxy()
-	})
-}
+func (p *Peering) HasNetworkDurables() bool { return len(p.dests.ProxyDurables()) > 0 }
 
 // NetworkDurable implements bridge.Durables.
 func (p *Peering) NetworkDurable(k network.DurableKey) (network.NetworkDurable, bool) {

@@ -32,13 +32,13 @@ func (p *Peering) routesChanged(topic message.Destination) {
 		return
 	}
 	if topic.IsPattern() {
-		for _, s := range p.dests.Durables() {
+		for _, s := range p.dests.ProxyDurables() {
 			if policy.Overlap(topic, s.Dest.Name) {
 				p.divert(s)
 			}
 		}
 	} else if d := p.dests.Find(topic); d != nil {
-		for _, h := range d.Shares {
+		for _, h := range d.PeerShares {
 			p.divert(h.Sub)
 		}
 	}

@@ -76,7 +76,7 @@ func (p *Peering) planFor(topic *dest.Destination, a addressed) *plan {
 	pl.legs, pl.goals = pl.legs[:0], pl.goals[:0]
 	clear(pl.byPeer)
 	clear(pl.byBroker)
-	for _, h := range topic.Shares {
+	for _, h := range topic.PeerShares {
 		switch s := h.Sub; {
 		case s.Metadata.Routed:
 			pl.addRouted(h, &a)
@@ -232,7 +232,7 @@ func (h Hooks) StoreForPeers(topic *dest.Destination, k dest.Deposit) {
 	m := k.Message
 	pl := h.p.planFor(topic, published(m))
 	pl.addNonDurable(topic, m, h.p.rt.Mono())
-	for _, share := range topic.Shares {
+	for _, share := range topic.PeerShares {
 		s := share.Sub
 		if s.Metadata.Peer == "" || s.Metadata.Routed && wasRelayed(m) {
 			continue

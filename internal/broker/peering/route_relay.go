@@ -72,7 +72,7 @@ func (pl *plan) addUnrouted(topic *dest.Destination, a addressed) {
 		return
 	}
 	taken := false
-	for _, h := range topic.Shares {
+	for _, h := range topic.PeerShares {
 		t := &h.Sub.Metadata
 		if t.Peer == "" || t.Routed || h.Sub.Refuses(a.m) != "" {
 			continue

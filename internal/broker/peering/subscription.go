@@ -51,6 +51,9 @@ type cursor struct {
 // LabelPrefix begins the label of a bridge's subscription.
 const LabelPrefix = "bridge to "
 
+// Number implements lists.Numbered.
+func (n *subscription) Number() uint64 { return n.number }
+
 // Label implements dest.Subscriber.
 func (n *subscription) Label() string { return LabelPrefix + n.p.peers.Label(n.sub.Peer) }
 
@@ -146,8 +149,8 @@ func (n *subscription) attachMembers() {
 		case m.IsAdvisory():
 		case m.IsPattern():
 			n.createWildcardQueue()
-			for _, d := range slices.Clone(p.dests.All()) {
-				if d.Durable == nil && n.wildcardMatches(m, d.Name) {
+			for _, d := range p.dests.Candidates(m) {
+				if n.wildcardMatches(m, d.Name) {
 					n.attach(d)
 				}
 			}

@@ -8,6 +8,7 @@ import (
 
 	"hopwire/internal/broker/dest"
 	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/message"
 )
 
@@ -16,7 +17,7 @@ import (
 type index struct {
 	byID      map[message.ConsumerID]*subscription
 	byName    map[message.Destination][]*subscription
-	wildcards []*subscription
+	wildcards nameindex.Index[*subscription]
 	created   uint64
 	// timeouts counts, for each peer, the subscriptions with each in-doubt timeout.
 	timeouts map[message.BrokerID]map[time.Duration]int
@@ -46,7 +47,7 @@ func (x *index) add(n *subscription) {
 	x.timeouts[n.sub.Peer][n.sub.InDoubtTimeout]++
 	for _, m := range n.indexedNames() {
 		if m.IsPattern() {
-			x.wildcards = lists.AppendOnce(x.wildcards, n)
+			x.wildcards.Add(m, n)
 		} else {
 			x.byName[m] = append(x.byName[m], n)
 		}
@@ -64,7 +65,7 @@ func (x *index) remove(n *subscription) {
 	}
 	for _, m := range n.indexedNames() {
 		if m.IsPattern() {
-			lists.Remove(&x.wildcards, n)
+			x.wildcards.Remove(m, n)
 		} else if x.byName[m] = lists.Without(x.byName[m], n); len(x.byName[m]) == 0 {
 			delete(x.byName, m)
 		}
@@ -73,9 +74,9 @@ func (x *index) remove(n *subscription) {
 
 func (x *index) all() []*subscription { return slices.SortedFunc(maps.Values(x.byID), byCreation) }
 
-// candidates returns the subscriptions that name a destination or have any wildcard.
+// candidates returns the subscriptions that name a destination or have a wildcard that may match.
 func (x *index) candidates(name message.Destination) []*subscription {
-	list := slices.Concat(x.byName[name], x.wildcards)
+	list := slices.Concat(x.byName[name], x.wildcards.Overlapping(name))
 	slices.SortFunc(list, byCreation)
 	return list
 }

@@ -50,7 +50,7 @@ func TestAVirtualTopicFeedsTheQueuesThatAreNamedAfterIt(t *testing.T) {
 		for _, q := range queues {
 			table.Remove(name(q))
 		}
-		if left := table.topics[0].queues; len(left) > 0 {
+		if left := table.topics[0]; len(left.queues)+len(left.wildByName) > 0 {
 			t.Errorf("%+v: of queues that are gone it knows %v", c, left)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"hopwire/internal/broker/nameindex"
 	"hopwire/internal/message"
 	"hopwire/internal/policy"
 )
@@ -14,14 +15,27 @@ type topicRule struct {
 	before, after []string                         // the elements of Prefix and Postfix
 	queues        map[string][]message.Destination // by topicOf, in order of creation
 	changes       uint64                           // counts changes of queues
+	// The queues whose names are patterns are not in queues.
+	wild       nameindex.Index[wildQueue]
+	wildByName map[message.Destination]wildQueue
 }
+
+// wildQueue is a queue whose name is a pattern.
+type wildQueue struct {
+	name   message.Destination
+	number uint64
+}
+
+// Number implements lists.Numbered.
+func (q wildQueue) Number() uint64 { return q.number }
 
 // anyTopic is the result of topicOf for a queue whose name is a pattern.
 const anyTopic = ""
 
 func newTopicRule(r policy.VirtualTopic) *topicRule {
 	return &topicRule{VirtualTopic: r, queues: map[string][]message.Destination{},
-		before: strings.Split(r.Prefix, "."), after: strings.Split(r.Postfix, ".")}
+		wildByName: map[message.Destination]wildQueue{},
+		before:     strings.Split(r.Prefix, "."), after: strings.Split(r.Postfix, ".")}
 }
 
 func topic(name string) message.Destination {
@@ -95,10 +109,17 @@ func (r *topicRule) cutPostfix(name string) (string, bool) {
 }
 
 func (r *topicRule) add(queue message.Destination) {
-	if of, ok := r.topicOf(queue); ok {
-		r.queues[of] = append(r.queues[of], queue)
-		r.changes++
+	of, ok := r.topicOf(queue)
+	if !ok {
+		return
 	}
+	r.changes++
+	if of == anyTopic {
+		r.wildByName[queue] = wildQueue{queue, r.changes}
+		r.wild.Add(queue, r.wildByName[queue])
+		return
+	}
+	r.queues[of] = append(r.queues[of], queue)
 }
 
 func (r *topicRule) remove(queue message.Destination) {
@@ -107,6 +128,11 @@ func (r *topicRule) remove(queue message.Destination) {
 		return
 	}
 	r.changes++
+	if of == anyTopic {
+		r.wild.Remove(queue, r.wildByName[queue])
+		delete(r.wildByName, queue)
+		return
+	}
 	r.queues[of] = slices.DeleteFunc(r.queues[of], func(q message.Destination) bool {
 		return q == queue
 	})
@@ -118,11 +144,11 @@ func (r *topicRule) remove(queue message.Destination) {
 // queuesOf returns the consumer queues of a topic.
 func (r *topicRule) queuesOf(topic string) []message.Destination {
 	all := slices.Clip(r.queues[topic])
-	if wild := r.queues[anyTopic]; len(wild) > 0 {
+	if len(r.wildByName) > 0 {
 		pattern := r.queuePattern(topic)
-		for _, q := range wild {
-			if policy.Overlap(q, pattern) {
-				all = append(all, q)
+		for _, q := range r.wild.Overlapping(pattern) {
+			if policy.Overlap(q.name, pattern) {
+				all = append(all, q.name)
 			}
 		}
 	}

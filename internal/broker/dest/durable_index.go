@@ -1,0 +1,167 @@
+package dest
+
+import (
+	"iter"
+	"slices"
+
+	"hopwire/internal/broker/journal"
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/broker/nameindex"
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// Share links a durable subscription to one of its topics.
+type Share struct {
+	Sub   *Durable
+	Topic *Destination
+	log   *journal.LogRef
+
+	number  uint64
+	counted int64 // the part of the topic's selectorIndexes.lookups that Sub has accounted for
+}
+
+// Number implements lists.Numbered. It is higher for a later link.
+func (h *Share) Number() uint64 { return h.number }
+
+// durables indexes the durable subscriptions, so that a new topic need not examine all of them. Its
+// lists are in creation order.
+type durables struct {
+	list         []*Durable
+	proxies      []*Durable
+	byKey        map[network.DurableKey]*Durable
+	byTopic      map[message.Destination][]*Durable
+	byPattern    nameindex.Index[*Durable]
+	patternCount int
+	links        uint64 // the latest Share.number
+	logged       int64  // the latest sequence in any topic log
+	owned        bool   // the broker has an authorizer, so subscriptions get owners
+}
+
+func newDurables() durables {
+	return durables{byKey: map[network.DurableKey]*Durable{},
+		byTopic: map[message.Destination][]*Durable{}}
+}
+
+func (x *durables) add(s *Durable) {
+	x.byKey[s.Key] = s
+	x.list = append(x.list, s)
+	if s.Key.IsProxy() {
+		x.proxies = append(x.proxies, s)
+	}
+	for name := range s.topicNames() {
+		x.byTopic[name] = append(x.byTopic[name], s)
+	}
+	for _, pattern := range s.patterns {
+		x.byPattern.Add(pattern, s)
+	}
+	x.patternCount += len(s.patterns)
+}
+
+func (x *durables) remove(s *Durable) {
+	delete(x.byKey, s.Key)
+	lists.Delete(&x.list, s)
+	lists.Delete(&x.proxies, s)
+	for name := range s.topicNames() {
+		list := x.byTopic[name]
+		lists.Delete(&list, s)
+		if len(list) > 0 {
+			x.byTopic[name] = list
+		} else {
+			delete(x.byTopic, name)
+		}
+	}
+	for _, pattern := range s.patterns {
+		x.byPattern.Remove(pattern, s)
+	}
+	x.patternCount -= len(s.patterns)
+}
+
+// join links a new topic to the subscriptions that match it.
+func (x *durables) join(topic *Destination) {
+	for _, s := range x.byTopic[topic.Name] {
+		s.join(topic)
+	}
+	for _, s := range x.byPattern.Overlapping(topic.Name) {
+		if s.matchesOnlyByPattern(topic.Name) {
+			s.join(topic)
+		}
+	}
+}
+
+// joinTopics links a new subscription to the topics that it matches.
+func (s *Durable) joinTopics() {
+	r := s.Dest.r
+	for name := range s.topicNames() {
+		if d := r.Find(name); d != nil {
+			s.join(d)
+		}
+	}
+	for _, d := range r.Candidates(s.patterns...) {
+		if d.Name.Kind == message.Topic && s.matchesOnlyByPattern(d.Name) {
+			s.join(d)
+		}
+	}
+}
+
+// DurableTopicCount returns an upper bound of the number of topics with durable subscriptions.
+func (r *Registry) DurableTopicCount() int {
+	if r.durables.patternCount > 0 {
+		return r.topicCount
+	}
+	return len(r.durables.byTopic)
+}
+
+// topicNames iterates over the distinct members that are not wildcards.
+func (s *Durable) topicNames() iter.Seq[message.Destination] {
+	return func(yield func(message.Destination) bool) {
+		for i, m := range s.members {
+			if !m.IsPattern() && !slices.Contains(s.members[:i], m) && !yield(m) {
+				return
+			}
+		}
+	}
+}
+
+// matchesOnlyByPattern reports whether a wildcard matches a topic that is not among topicNames.
+func (s *Durable) matchesOnlyByPattern(topic message.Destination) bool {
+	if !slices.ContainsFunc(s.patterns, func(p message.Destination) bool {
+		return s.Dest.r.WildcardMatches(p, topic)
+	}) {
+		return false
+	}
+	return len(s.patterns) == len(s.members) || topic.IsPattern() ||
+		!slices.Contains(s.members, topic)
+}
+
+func (s *Durable) join(topic *Destination) {
+	x := &topic.r.durables
+	x.links++
+	h := &Share{Sub: s, Topic: topic, log: journal.Link(&s.Dest.State, &topic.State), number: x.links}
+	s.shares = append(s.shares, h)
+	topic.Shares = append(topic.Shares, h)
+	if s.Key.IsProxy() {
+		topic.PeerShares = append(topic.PeerShares, h)
+	}
+	topic.bySelector.addShare(h)
+}
+
+func (h *Share) leaveTopic() {
+	lists.Delete(&h.Topic.Shares, h)
+	lists.Delete(&h.Topic.PeerShares, h)
+	h.Topic.bySelector.removeShare(h)
+}
+
+// shareOf returns the subscription's link to a topic, or nil. topic may be nil.
+func (s *Durable) shareOf(topic *Destination) *Share {
+	shorter := s.shares
+	if topic != nil && len(topic.Shares) < len(shorter) {
+		shorter = topic.Shares
+	}
+	for _, h := range shorter {
+		if h.Sub == s && h.Topic == topic {
+			return h
+		}
+	}
+	return nil
+}

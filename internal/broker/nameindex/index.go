@@ -1,0 +1,153 @@
+// Package nameindex files values under the names or wildcards of destinations, and finds those that
+// overlap a name or wildcard without examining the others. The core uses it wherever destinations
+// meet wildcard subscriptions.
+package nameindex
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"hopwire/internal/broker/lists"
+	"hopwire/internal/message"
+)
+
+// maxDepth limits the nodes that one name adds. Later elements count as ">".
+const maxDepth = 24
+
+// Index is a tree for each kind of destination, with one level for each element of a name. Names
+// must not be composites. The zero value is empty.
+type Index[T lists.Numbered] struct {
+	roots [message.TempTopic + 1]node[T]
+}
+
+type node[T lists.Numbered] struct {
+	element string
+	here    []T // their name ends at this node
+	below   []T // their name goes on with ">"
+	// Most nodes have at most one child, which needs no map.
+	first  *node[T]
+	others map[string]*node[T]
+}
+
+// path is the part of a name that has not been walked yet.
+type path struct {
+	rest  string
+	depth int
+	ended bool
+}
+
+// open reports whether the rest stands for any elements.
+func (p path) open() bool {
+	return !p.ended && (p.depth == maxDepth || p.rest == ">" || strings.HasPrefix(p.rest, ">."))
+}
+
+func (p path) next() (element string, rest path) {
+	element, after, more := strings.Cut(p.rest, ".")
+	return element, path{after, p.depth + 1, !more}
+}
+
+// Add files a value under a name. It does nothing if the value is there already.
+func (x *Index[T]) Add(name message.Destination, v T) {
+	n, p := &x.roots[name.Kind], path{rest: name.Name}
+	for !p.ended && !p.open() {
+		var element string
+		element, p = p.next()
+		n = n.ensureChild(element)
+	}
+	lists.Insert(n.list(p), v)
+}
+
+// Remove undoes Add.
+func (x *Index[T]) Remove(name message.Destination, v T) {
+	x.roots[name.Kind].remove(path{rest: name.Name}, v)
+}
+
+// Overlapping returns the values whose names overlap any of the given ones, each once and in the
+// order of their numbers. It may return others too, so the caller must check each. A "*" costs as
+// much as there are different elements in its place.
+func (x *Index[T]) Overlapping(names ...message.Destination) (found []T) {
+	for _, name := range names {
+		found = x.roots[name.Kind].collect(found, path{rest: name.Name})
+	}
+	slices.SortFunc(found, func(a, b T) int { return cmp.Compare(a.Number(), b.Number()) })
+	return slices.CompactFunc(found, func(a, b T) bool { return a.Number() == b.Number() })
+}
+
+func (n *node[T]) list(p path) *[]T {
+	if p.ended {
+		return &n.here
+	}
+	return &n.below
+}
+
+func (n *node[T]) child(element string) *node[T] {
+	if n.first != nil && n.first.element == element {
+		return n.first
+	}
+	return n.others[element]
+}
+
+func (n *node[T]) ensureChild(element string) *node[T] {
+	if c := n.child(element); c != nil {
+		return c
+	}
+	c := &node[T]{element: strings.Clone(element)} // the node may outlive a long name
+	switch {
+	case n.first == nil:
+		n.first = c
+	case n.others == nil:
+		n.others = map[string]*node[T]{c.element: c}
+	default:
+		n.others[c.element] = c
+	}
+	return c
+}
+
+func (n *node[T]) remove(p path, v T) {
+	if p.ended || p.open() {
+		lists.Delete(n.list(p), v)
+		return
+	}
+	element, rest := p.next()
+	c := n.child(element)
+	if c == nil {
+		return
+	}
+	c.remove(rest, v)
+	switch {
+	case !c.empty():
+	case c == n.first:
+		n.first = nil
+	default:
+		delete(n.others, element)
+	}
+}
+
+func (n *node[T]) empty() bool { return n.first == nil && len(n.here)+len(n.below)+len(n.others) == 0 }
+
+// collect accepts a nil node.
+func (n *node[T]) collect(out []T, p path) []T {
+	if n == nil {
+		return out
+	}
+	out = append(out, n.below...)
+	switch element, rest := p.next(); {
+	case p.ended:
+		return append(out, n.here...)
+	case p.open():
+		return n.collectChildren(append(out, n.here...), path{rest: ">"})
+	case element == "*":
+		return n.collectChildren(out, rest)
+	default:
+		return n.child("*").collect(n.child(element).collect(out, rest), rest)
+	}
+}
+
+func (n *node[T]) collectChildren(out []T, p path) []T {
+	out = n.first.collect(out, p)
+	for _, c := range n.others {
+		out = c.collect(out, p)
+	}
+	return out
+}
