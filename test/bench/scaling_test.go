@@ -107,7 +107,11 @@ func (l *lab) scaling(chosen []series) {
 		"0 is constant, 1 in proportion.")
 }
 
-func TestMeasureScaling(t *testing.T) { measuring(t).scaling(scalings) }
+func TestMeasureScaling(t *testing.T) {
+	l := measuring(t)
+	l.scaling(scalings)
+	l.deviceScaling(30_000)
+}
 
 func TestEverySeriesCanBeMeasured(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -76,12 +77,16 @@ func (c *mqtt) qos() byte {
 	return 0
 }
 
-func (c *mqtt) greet() error {
+func (c *mqtt) greet() error { return cmp.Or(c.connect(), c.connected()) }
+
+func (c *mqtt) connect() error {
 	const level = 4
 	cleanSession := (1 - c.qos()) << 1
 	c.write(mqttConnect, append(mqttText("MQTT"), level, cleanSession, 0, 0), mqttText(c.name))
-	return c.granted(mqttConnAck, 1, 0)
+	return nil
 }
+
+func (c *mqtt) connected() error { return c.granted(mqttConnAck, 1, 0) }
 
 func (c *mqtt) announce() error { return nil }
 
