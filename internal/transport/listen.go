@@ -51,7 +51,11 @@ func Listen(text string, log *slog.Logger) (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := net.Listen("tcp", u.Address())
+	var config net.ListenConfig
+	if !o.KeepAlive {
+		config.KeepAlive = -1 // saves the four system calls that Wrap would undo
+	}
+	l, err := config.Listen(context.Background(), "tcp", u.Address())
 	if err != nil {
 		return nil, &message.Error{Kind: message.Unavailable, Cause: err,
 			Text: u.String() + ": " + reason(err, 0) + listenHint(u, err)}
