@@ -95,3 +95,26 @@ func TestAMessageIsComparedOnlyWithTheDurableSelectorsThatMayMatch(t *testing.T)
 	h.skipStoreCheck = true
 	sendToAll("restarted", 3)
 }
+
+// BenchmarkDurableSelectors sends messages of which each matches one of many durable subscribers.
+func BenchmarkDurableSelectors(b *testing.B) {
+	for _, n := range []int{1, 100, 1000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			h, topic := startUnchecked(&testing.T{}, nil), topicNamed("T")
+			all := make([]*durableClient, n)
+			for i := range all {
+				all[i] = h.subscribe(fmt.Sprint(i), "s", topic.Name, func(c *message.ConsumerInfo) {
+					c.Selector = fmt.Sprintf("JMSType = '%d'", i)
+				})
+			}
+			p := h.connect("p", "p", "", nil)
+			for i := 0; b.Loop(); i++ {
+				m := p.newMessage("p", topic, int64(i+1))
+				m.Type, m.Persistent = fmt.Sprint(i%n), false
+				p.Handle(m)
+				h.run()
+				all[i%n].ackAll()
+			}
+		})
+	}
+}
