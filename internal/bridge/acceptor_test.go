@@ -112,7 +112,7 @@ func TestAcceptorStartsItsHalfWithTheInitiatorsSettings(t *testing.T) {
 		t.Errorf("options %+v, state %v", a.opts, a.Status().State)
 	}
 	s := w.local.sub(t, "queue://S")
-	if s.Info.ClientID != "ncdup_netB_inbound_duplex_netA" {
+	if s.Info.ClientID != "ncdup_netB_inbound_netA" {
 		t.Errorf("client id %s", s.Info.ClientID)
 	}
 	a.Receive(&message.ConsumerInfo{ID: message.ConsumerID{Connection: "x", Session: 1, Value: 1},

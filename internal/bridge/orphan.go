@@ -3,6 +3,8 @@ package bridge
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/bridge/session"
@@ -35,19 +37,30 @@ type Orphan struct {
 // Orphans returns all orphans, oldest first.
 func (m *Manager) Orphans() (all []Orphan) {
 	for _, p := range m.local.NetworkDurables() {
-		if why := m.orphans.Reason(&p); why != "" {
-			all = append(all, Orphan{p, why})
+		why := m.orphans.Reason(&p)
+		if why == "" {
+			continue
 		}
+		if s := m.sessionToPeerOf(&p); s != nil {
+			p.PeerName = s.Peer().Name // an imported subscription has none yet
+		}
+		all = append(all, Orphan{p, why})
 	}
 	return all
+}
+
+func (m *Manager) sessionToPeerOf(p *network.NetworkDurable) *session.Session {
+	return m.sessions.Find(func(s *session.Session) bool { return s.LeadsToPeerOf(p) })
 }
 
 // Adopt makes a running bridge forward an orphan's messages and represent its subscribers. The
 // orphan is removed once it is empty. peer names the broker to forward to; "" means the same as
 // before. Adopt returns the orphan with its new connector and peer.
 func (m *Manager) Adopt(k network.DurableKey, peer string) (network.NetworkDurable, error) {
-	p, _ := m.local.NetworkDurable(k)
-	if m.orphans.Reason(&p) == "" {
+	p, exists := m.local.NetworkDurable(k)
+	// Nothing shows that the peer of an imported subscription has been renamed, so --peer suffices.
+	imported := exists && k.IsProxy() && !p.Claimed()
+	if m.orphans.Reason(&p) == "" && (!imported || peer == "") {
 		return p, message.Errorf(message.IllegalState,
 			"durable subscription %s is not an orphaned network durable subscription; hopwire status"+
 				" marks those that are", k)
@@ -57,7 +70,7 @@ func (m *Manager) Adopt(k network.DurableKey, peer string) (network.NetworkDurab
 	})
 	if s == nil {
 		return p, message.Errorf(message.IllegalState, "no running bridge forwards %s to %s; wait"+
-			" for one, or name another broker with --peer", p.Topic, cmp.Or(peer, p.PeerName))
+			" for one, or name another broker with --peer", p.Topic, cmp.Or(peer, p.PeerName, "its peer"))
 	}
 	s.Adopt(&p)
 	return p, nil
@@ -72,7 +85,7 @@ type orphans struct {
 // Reason returns why a network durable is an orphan, or "" if it may only be waiting for its link.
 func (o *orphans) Reason(p *network.NetworkDurable) string {
 	m := o.manager
-	if p.Linked || p.Peer == "" {
+	if p.Linked || !p.IsProxy() {
 		return ""
 	}
 	if p.Name != session.DurableName(m.local.Info().Name, p.Topic) {
@@ -84,6 +97,9 @@ func (o *orphans) Reason(p *network.NetworkDurable) string {
 			return "network connector " + p.Connector + " no longer includes its topic"
 		}
 		return ""
+	}
+	if !p.Claimed() {
+		return o.unclaimedReason(p)
 	}
 	if p.Unlisted {
 		s := m.sessions.Find(func(s *session.Session) bool { return s.MayAdopt(p, "") })
@@ -107,6 +123,24 @@ func (o *orphans) Reason(p *network.NetworkDurable) string {
 		why = "network connector " + p.Connector + " now connects to " + c.session.Peer().Name
 	}
 	return why
+}
+
+// unclaimedReason is Reason for an imported subscription, which no session owns.
+func (o *orphans) unclaimedReason(p *network.NetworkDurable) string {
+	m := o.manager
+	id, _ := network.ParseBridgeClientID(p.DurableKey, p.Topic)
+	connecting := slices.ContainsFunc(m.connectors, func(c *Connector) bool {
+		return strings.HasPrefix(id.Head, c.opts.Name+id.Token) &&
+			(c.session == nil || c.session.Phase() == session.AwaitingInfo)
+	})
+	switch s := m.sessionToPeerOf(p); {
+	case connecting:
+	case s != nil:
+		return s.Peer().Name + " is now connected by network connector " + s.Options().Name
+	case m.env.Mono()-p.Since >= orphanAway:
+		return "no bridge has claimed it for over an hour"
+	}
+	return ""
 }
 
 // LinkStarted schedules a check for when other links have had time to connect.
@@ -135,7 +169,7 @@ func (o *orphans) watch(wait time.Duration) {
 				Peer: x.Peer, PeerName: x.PeerName, Destination: x.Topic, Count: int(x.Size),
 				Text: fmt.Sprintf("%s has %d pending for %s, but %s; forward the messages with hopwire"+
 					" adopt-durable, or delete them with hopwire remove-durable",
-					x.DurableKey, x.Size, x.PeerName, x.Why)})
+					x.DurableKey, x.Size, cmp.Or(x.PeerName, "its peer"), x.Why)})
 		}
 		o.watch(orphanEvery)
 	})

@@ -21,9 +21,9 @@ type healthCommand struct {
 // Help returns the longer text of the command's help.
 func (*healthCommand) Help() string {
 	return `Exits with 0 if every selected broker has started, listens, has space in its stores and has
-all its bridges running. Otherwise it prints each problem and exits with 1, or with 3 if a broker
-does not answer. A bridge that an operator has stopped is not a problem, and neither is a slave
-whose master is selected too.`
+all its bridges running, and keeps no orphaned subscription for a connected peer. Otherwise it
+prints each problem and exits with 1, or with 3 if a broker does not answer. A bridge that an
+operator has stopped is not a problem, and neither is a slave whose master is selected too.`
 }
 
 // Run checks the selected brokers.

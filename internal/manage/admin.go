@@ -86,12 +86,14 @@ type Adopted struct {
 
 // MarkOrphans sets Subscription.Orphaned for the given orphans.
 func (s *Status) MarkOrphans(orphans []bridge.Orphan) {
-	why := map[[2]string]string{}
+	byKey := map[[2]string]*bridge.Orphan{}
 	for i := range orphans {
-		why[[2]string{orphans[i].ClientID, orphans[i].Name}] = orphans[i].Why
+		byKey[[2]string{orphans[i].ClientID, orphans[i].Name}] = &orphans[i]
 	}
 	for i := range s.Subscriptions {
 		x := &s.Subscriptions[i]
-		x.Orphaned = why[[2]string{x.ClientID, x.Name}]
+		if o := byKey[[2]string{x.ClientID, x.Name}]; o != nil {
+			x.Orphaned, x.Peer = o.Why, o.PeerName
+		}
 	}
 }

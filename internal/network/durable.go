@@ -42,6 +42,33 @@ func (k DurableKey) IsProxy() bool { return strings.HasPrefix(k.Name, DurablePre
 // String describes the subscription for operators.
 func (k DurableKey) String() string { return k.Name + " of client " + k.ClientID }
 
+// BridgeClientID is the client id of a network durable, CONNECTOR_PEER_inbound_BROKER, in parts.
+type BridgeClientID struct {
+	Head   string // CONNECTOR_PEER, which cannot be split because both may contain the token
+	Token  string // the connector's clientIdToken
+	Broker string
+}
+
+// ParseBridgeClientID splits the client id of the network durable k for a topic. It also accepts
+// CONNECTOR_PEER_inbound_duplex_BROKER.
+func ParseBridgeClientID(k DurableKey, topic message.Destination) (id BridgeClientID, ok bool) {
+	id.Broker = strings.TrimSuffix(strings.TrimPrefix(k.Name, DurablePrefix), "_"+topic.Name)
+	rest, ok := strings.CutSuffix(k.ClientID, id.Broker)
+	i := strings.LastIndex(rest, "inbound")
+	if !ok || i < 0 || !k.IsProxy() {
+		return id, false
+	}
+	id.Token, _, _ = strings.Cut(rest[i+len("inbound"):], "duplex")
+	id.Head, ok = strings.CutSuffix(rest[:i], id.Token)
+	return id, ok
+}
+
+// Key returns the name and the client id that ActiveMQ gives the network durable for a topic.
+func (id BridgeClientID) Key(topic message.Destination) DurableKey {
+	return DurableKey{ClientID: id.Head + id.Token + "inbound" + id.Token + id.Broker,
+		Name: DurablePrefix + id.Broker + "_" + topic.Name}
+}
+
 // NetworkDurable is a durable subscription that a bridge holds on the local broker for the durable
 // subscribers of a topic at or beyond its peer. It keeps their messages while the link is down.
 type NetworkDurable struct {
@@ -59,8 +86,8 @@ type NetworkDurable struct {
 type Terms = DurableMetadata
 
 // DurableMetadata is the stored information that a network durable needs while it has no link. It
-// is zero for a subscription that a client created under a network durable's name, until a bridge
-// takes that over.
+// is zero for a subscription that was imported from ActiveMQ, or that a client created under a
+// network durable's name, until a bridge claims it.
 type DurableMetadata struct {
 	Connector string `json:"connector"`
 	// Unlisted means that no local connector names the peer: it connected to us or was discovered.
@@ -94,6 +121,9 @@ type DurableMetadata struct {
 	// Heir is the client id of the adopting bridge.
 	Heir string `json:"heir,omitempty"`
 }
+
+// Claimed reports whether a bridge has ever had the subscription.
+func (t *DurableMetadata) Claimed() bool { return t.Peer != "" }
 
 // Direct reports whether the peer has subscribers of its own.
 func (t *DurableMetadata) Direct() bool { return len(t.Path) == 0 }

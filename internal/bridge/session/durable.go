@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"hopwire/internal/bridge/demand"
@@ -61,6 +62,9 @@ func (s *Session) restoreDurables() {
 			continue
 		}
 		own := p.ClientID == clientID && p.Name == DurableName(s.self.Name, p.Topic)
+		if own && !p.Claimed() {
+			p.Terms = s.linkMetadata(nil)
+		}
 		if !p.Linked && p.PeerName == s.peer.Name && (own || s.group.orphans.Reason(&p) != "") {
 			p.Peer = s.peer.ID // an ActiveMQ broker has a new id after each start
 			local.SetDurableMetadata(p.DurableKey, p.Terms)
@@ -341,9 +345,19 @@ func (d *demandSub) decideDurable(c network.Candidate) message.Decision {
 // MayAdopt reports whether the session carries the topic of p to the named peer. An empty name
 // means the peer that p was created for.
 func (s *Session) MayAdopt(p *network.NetworkDurable, peer string) bool {
-	_, why := s.table.Rules.Permit(p.Topic)
-	same := peer == "" && (s.peer.ID == p.Peer || s.peer.Name == p.PeerName)
-	return why == "" && (same || peer != "" && s.peer.Name == peer) && s.mayResume(p.DurableKey)
+	return (peer == "" && s.LeadsToPeerOf(p) || peer != "" && s.peer.Name == peer) &&
+		s.Includes(p.Topic) && s.mayResume(p.DurableKey)
+}
+
+// LeadsToPeerOf reports whether p was created for the session's peer, by whichever connector.
+func (s *Session) LeadsToPeerOf(p *network.NetworkDurable) bool {
+	if p.Claimed() {
+		return s.peer.ID == p.Peer || s.peer.Name == p.PeerName
+	}
+	id, ok := network.ParseBridgeClientID(p.DurableKey, p.Topic)
+	connector, named := strings.CutSuffix(id.Head, id.Token+s.peer.Name)
+	// NC_big_shop is connector NC to big_shop rather than connector NC_big to shop.
+	return ok && named && !strings.HasPrefix(connector, s.opts.Name+id.Token)
 }
 
 // Adopt makes the session forward the messages of the orphan p and represent its subscribers. It

@@ -82,6 +82,7 @@ type Session struct {
 	peerConn     message.ConnectionID // the peer's connection over our duplex link
 	lastID       int32                // the last command id used
 	lastConsumer int64                // the last consumer number used
+	usesDuplexID bool                 // see LocalClientID
 
 	// Demand.
 	table      *demand.Table[*demandSub]
@@ -351,9 +352,10 @@ func (s *Session) assignConnectionIDs(remote int) {
 // setUp opens a connection, session, producer and advisory consumer on the peer without waiting for
 // responses, and then begins to resolve the messages in doubt.
 func (s *Session) setUp() {
+	s.chooseClientID()
 	s.clock.sampleUnbounded(s, s.hello.Clock)
 	user, password := s.opts.RemoteLogin()
-	s.send(&message.ConnectionInfo{ID: s.remoteConn, ClientID: s.clientID("outbound"),
+	s.send(&message.ConnectionInfo{ID: s.remoteConn, ClientID: s.remoteClientID(),
 		UserName: user, Password: password, ClientMaster: true})
 	s.send(&message.SessionInfo{ID: message.SessionID{Connection: s.remoteConn, Value: 1}})
 	s.send(&message.ProducerInfo{ID: s.producer()})
@@ -393,6 +395,7 @@ func (s *Session) run() {
 	s.group.outages.LinkRunning(s)
 	s.warnOfMirror()
 	s.openWaiting()
+	s.adoptDuplexDurables()
 	if s.degraded == "" {
 		s.startProbe()
 	}
@@ -421,23 +424,6 @@ func (s *Session) warnOfMirror() {
 
 func (s *Session) producer() message.ProducerID {
 	return message.ProducerID{Connection: s.remoteConn, Session: 1, Value: 1}
-}
-
-// clientID returns NAME_LOCAL_role, the session's client id on the peer.
-func (s *Session) clientID(role string) string {
-	t := s.opts.ClientIDToken
-	return s.opts.Name + t + s.self.Name + t + role
-}
-
-// LocalClientID returns NAME_REMOTE_inbound_LOCAL, the client id of the session's subscriptions on
-// the local broker.
-func (s *Session) LocalClientID() string {
-	t := s.opts.ClientIDToken
-	role := t + "inbound" + t
-	if s.accepted {
-		role += "duplex" + t
-	}
-	return s.opts.Name + t + s.peer.Name + role + s.self.Name
 }
 
 // send assigns the next command id, sends the command and returns the id.

@@ -189,7 +189,7 @@ func damageText(d queue.Damage) string {
 
 func (x *explainer) reasonWithoutSubscriber() message.Reason {
 	s := x.d.Durable
-	if s == nil || s.Metadata.Peer == "" || slices.ContainsFunc(x.Peers.Links(),
+	if s == nil || !s.Key.IsProxy() || slices.ContainsFunc(x.Peers.Links(),
 		func(l peers.Link) bool { return l.Peer.ID == s.Metadata.Peer }) {
 		return message.NoConsumer
 	}

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/bridge"
 	"hopwire/internal/manage"
 	"hopwire/internal/message"
+	"hopwire/internal/plural"
 )
 
 // Health says whether a broker can do its work.
@@ -66,8 +67,24 @@ func HealthOf(s *manage.Status) Health {
 				cmp.Or(b.Error, b.Unseen, "not connected yet"))
 		}
 	}
+	for i := range s.Subscriptions {
+		if x := &s.Subscriptions[i]; x.Orphaned != "" && isConnected(s, x.Peer) {
+			add("bridge", "no bridge forwards the %s for %s in durable subscription %s of client %s: %s;"+
+				" forward them with hopwire adopt-durable, or delete them with hopwire remove-durable",
+				plural.Of(x.Size, "message"), x.Peer, x.Name, x.ClientID, x.Orphaned)
+		}
+	}
 	h.Healthy = len(h.Problems) == 0
 	return h
+}
+
+// isConnected reports whether a bridge in either direction links the broker to a peer.
+func isConnected(s *manage.Status, peer string) bool {
+	return slices.ContainsFunc(s.Bridges, func(b manage.Bridge) bool {
+		return b.Peer == peer && b.State == bridge.Running.String()
+	}) || slices.ContainsFunc(s.Incoming, func(in manage.Incoming) bool {
+		return in.Peer == peer && !in.Away
+	})
 }
 
 func gaveUp(r manage.ReasonCount) bool { return r.Reason == string(message.GaveUp) }
