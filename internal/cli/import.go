@@ -21,7 +21,8 @@ import (
 type importCommand struct {
 	Dir string `arg:"" help:"The directory of <kahaDB> or <mKahaDB>."`
 
-	DryRun     bool     `help:"Only list what the directory holds."`
+	DryRun     bool     `help:"Only list what the directory holds." xor:"mode"`
+	CleanUp    bool     `help:"Delete KahaDB's files, which have been imported." xor:"mode"`
 	AcceptLoss bool     `help:"Skip damaged data instead of stopping."`
 	To         string   `placeholder:"DIR" help:"Create the store here, not beside KahaDB's files."`
 	Scheduler  string   `placeholder:"DIR" help:"The directory of ActiveMQ's scheduler, or none."`
@@ -39,6 +40,9 @@ func (c *importCommand) Run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	run, to := importer.Run, cmp.Or(c.To, c.Dir)
+	if c.CleanUp {
+		return c.cleanUp(s.Out, files, to)
+	}
 	if c.DryRun {
 		run = importer.DryRun
 	} else if owner := server.ForeignOwner(to); owner != "" {
@@ -62,6 +66,17 @@ func (c *importCommand) Run(ctx context.Context, s *command.Streams) error {
 		terminal.Fprintf(s.Out, "imported %s into %s\n", report.Summary(), to)
 	}
 	return nil
+}
+
+func (c *importCommand) cleanUp(out io.Writer, files *kahadb.Files, store string) error {
+	n, err := importer.CleanUp(files, importer.Options{Dir: store, AcceptLoss: c.AcceptLoss})
+	if errors.Is(err, importer.ErrNotImported) {
+		return fmt.Errorf("%w; to delete them all the same, add --accept-loss", err)
+	}
+	if err == nil {
+		terminal.Fprintf(out, "deleted %s of KahaDB\n", plural.Of(n, "file"))
+	}
+	return err
 }
 
 // find lists the journals that the command line names.

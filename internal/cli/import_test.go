@@ -33,6 +33,9 @@ func TestImportListsStopsAtDamageAndRunsOnce(t *testing.T) {
 	expect(t, exitUsage, `pass --scheduler `+jobs, "import", dir)
 	expect(t, exitUsage, `has no KahaDB journal`, "import", data)
 
+	cleanUp := []string{"import", "--clean-up", "--scheduler", jobs, dir}
+	expect(t, exitFailed, `have not been imported`, cleanUp...)
+
 	damaged := jt.File(add(2))
 	damaged[50] ^= 1
 	jt.Write(t, dir, map[int][]byte{2: damaged})
@@ -43,11 +46,21 @@ func TestImportListsStopsAtDamageAndRunsOnce(t *testing.T) {
 	expect(t, exitDone, `1 damaged place skipped.*imported 2 messages, .* 1 scheduled message into`,
 		"import", "--scheduler", jobs, "--accept-loss", dir)
 	expect(t, exitFailed, `already has a Hopwire store`, "import", "--scheduler", jobs, dir)
-	expect(t, exitDone, `they have been imported`, "start", "--check", file)
+	expect(t, exitDone, `they have been imported.*import --clean-up '`+dir, "start", "--check", file)
 
 	jt.Write(t, dir, map[int][]byte{6: jt.File(jt.Trace())}) // ActiveMQ has started
-	expect(t, exitDone, `has delivered since are delivered again.*move db, format and imported`,
+	expect(t, exitDone, `has delivered since are delivered again.*move hopwire-db .*format and`,
 		"start", "--check", file)
+	expect(t, exitFailed, `changed since the import.*--accept-loss`, cleanUp...)
+
+	if err := os.Remove(filepath.Join(dir, "db-6.log")); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, exitDone, `deleted 4 files`, cleanUp...)
+	left, _ := filepath.Glob(filepath.Join(data, "*", "*db*"))
+	if len(left) != 1 || filepath.Base(left[0]) != "hopwire-db" {
+		t.Errorf("the clean-up has left %v", left)
+	}
 }
 
 func TestAnAdapterWithoutADirectoryIsLookedForWhereActiveMQKeepsIt(t *testing.T) {

@@ -162,7 +162,8 @@ func (b *builder) checkTempStoreOverlap(n *bean, p *Persistence, name, data stri
 		b.Problem(at, "the dataDirectory %s is inside the temp store %s, which is wiped at each start",
 			data, tempDir).Fix(fix)
 	case filepath.Dir(tempDir) == filepath.Clean(p.Directory),
-		within(tempDir, filepath.Join(p.Directory, "db")):
+		within(tempDir, filepath.Join(p.Directory, "db")),
+		within(tempDir, filepath.Join(p.Directory, "hopwire-db")):
 		b.Problem(at, "the temp store %s is among the store's files in %s", tempDir, p.Directory).Fix(fix)
 	}
 }

@@ -10,8 +10,6 @@ import (
 	"hopwire/internal/settings"
 )
 
-const deleteKahaDB = "delete db-*.log, db.data and db.redo"
-
 // ImportPending reports whether the next start would import ActiveMQ's data.
 func ImportPending(b *config.Broker) bool {
 	dir := StoreDirectory(b)
@@ -33,6 +31,8 @@ func kahaDBData(b *config.Broker, dir string) []Finding {
 	}
 	f := Finding{Rule: KahaDBData, Text: fmt.Sprintf("the directory %s has %s (%s)", files.Source.Dir,
 		plural.Of(count, "KahaDB journal"), amount)}
+	cleanUp := "delete them with hopwire import --clean-up " + importer.Arguments(files.Source, dir)
+	deleteKahaDB := cleanUp + " --accept-loss"
 	switch importer.StateOf(dir, files) {
 	case importer.NoData:
 		return nil
@@ -45,13 +45,13 @@ func kahaDBData(b *config.Broker, dir string) []Finding {
 		}
 	case importer.Imported:
 		f.Consequence = "they have been imported, and ActiveMQ would deliver their messages again"
-		f.Fix = "once you need no backup of them, " + deleteKahaDB
+		f.Fix = "once you need no backup of them, " + cleanUp
 	case importer.Changed:
 		// A drain is no remedy here: it would also move the messages that were imported.
 		f.Consequence = "ActiveMQ has run on them since the import, so its new messages are missing," +
 			" and those that it has delivered since are delivered again"
-		f.Fix = "if ActiveMQ has the current messages, stop Hopwire and move db, format and imported" +
-			" away to import again; if Hopwire has them, " + deleteKahaDB
+		f.Fix = "if ActiveMQ has the current messages, stop Hopwire and move hopwire-db (or db)," +
+			" format and imported away to import again; if Hopwire has them, " + deleteKahaDB
 	case importer.StoreDeleted:
 		f.Consequence = "they were imported into a store that is gone, so the broker starts empty"
 		f.Fix = "run hopwire import before the start to get all their messages again, or " +

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // Source says where an ActiveMQ broker keeps its data.
@@ -122,6 +123,22 @@ func (f *Files) Size() (count int, bytes int64) {
 		count, bytes = count+len(j.files), bytes+j.bytes()
 	}
 	return count, bytes
+}
+
+// Paths returns the files of the journals and their indexes, those of the scheduler first. The
+// other order would let a killed clean-up leave files that no command finds.
+func (f *Files) Paths() (paths []string) {
+	for _, j := range slices.Backward(f.all()) {
+		index := strings.TrimSuffix(f.indexOf(j), ".data")
+		if j == f.jobs {
+			index = filepath.Join(j.dir, strings.TrimSuffix(schedulerIndex, ".data"))
+		}
+		paths = append(paths, index+".data", index+".redo", index+".free")
+		for _, file := range j.files {
+			paths = append(paths, j.path(file.number))
+		}
+	}
+	return slices.DeleteFunc(paths, func(path string) bool { return !exists(path) })
 }
 
 // Dirs returns the directories in which a running ActiveMQ has a lock file.

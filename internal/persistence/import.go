@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"hopwire/internal/kahadb"
 	"hopwire/internal/kahadb/importer"
@@ -36,7 +35,7 @@ func importKahaDB(ctx context.Context, p Params) error {
 		Progress: func(line string) { log.Info("importing KahaDB data", "progress", line) }})
 	if _, damaged := errors.AsType[*kahadb.Damage](err); damaged {
 		return fmt.Errorf("cannot import KahaDB data: %w; restore the file, or import the rest with:"+
-			" hopwire import --accept-loss %s", err, importArguments(p.KahaDB, p.Dir))
+			" hopwire import --accept-loss %s", err, importer.Arguments(p.KahaDB, p.Dir))
 	} else if err != nil {
 		return fmt.Errorf("cannot import the KahaDB data in %s: %w", p.Dir, err)
 	}
@@ -48,24 +47,4 @@ func importKahaDB(ctx context.Context, p Params) error {
 	}
 	log.Info("imported KahaDB data", "total", report.Summary())
 	return nil
-}
-
-// importArguments returns the arguments with which hopwire import reads a source, quoted for a
-// shell.
-func importArguments(s kahadb.Source, to string) string {
-	quote := func(path string) string { return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'" }
-	text := quote(s.Dir) + " --scheduler none"
-	if kahadb.HasJournal(s.Scheduler) {
-		text = quote(s.Dir) + " --scheduler " + quote(s.Scheduler)
-	}
-	if to != s.Dir {
-		text += " --to " + quote(to)
-	}
-	if s.Index != "" {
-		text += " --index " + quote(s.Index)
-	}
-	for _, dir := range s.Others {
-		text += " --also " + quote(dir)
-	}
-	return text
 }

@@ -166,6 +166,7 @@ deletes the empty subscription.`,
 scheduled messages are copied into a new Hopwire store, and its files are not changed. hopwire start
 does the same by itself if its directory has KahaDB data and no store. An interrupted import leaves
 no store, and can be repeated. --dry-run also shows which journal files each destination pins.
+--clean-up deletes the imported files, also while Hopwire runs, and nothing else.
 
 Exit codes: 0 done, 1 damage, too little disk space or an existing store, 2 wrong directory or user,
 3 a broker is running.`,

@@ -119,7 +119,11 @@ func install(dir, fingerprint string) error {
 			return err
 		}
 	}
-	return os.RemoveAll(work)
+	if err := os.RemoveAll(work); err != nil {
+		return err
+	}
+	_ = disk.SeparateFromKahaDB(vfs.Default, dir) // opening the store tries again, and warns
+	return nil
 }
 
 func move(from, to, name string) error {
@@ -127,4 +131,24 @@ func move(from, to, name string) error {
 		return err
 	}
 	return errors.Join(integrity.SyncDir(vfs.Default, to), integrity.SyncDir(vfs.Default, from))
+}
+
+// Arguments returns the arguments with which hopwire import reads a source, quoted for a
+// shell.
+func Arguments(s kahadb.Source, to string) string {
+	quote := func(path string) string { return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'" }
+	text := quote(s.Dir) + " --scheduler none"
+	if kahadb.HasJournal(s.Scheduler) {
+		text = quote(s.Dir) + " --scheduler " + quote(s.Scheduler)
+	}
+	if to != s.Dir {
+		text += " --to " + quote(to)
+	}
+	if s.Index != "" {
+		text += " --index " + quote(s.Index)
+	}
+	for _, dir := range s.Others {
+		text += " --also " + quote(dir)
+	}
+	return text
 }

@@ -14,6 +14,7 @@ import (
 	"hopwire/internal/message"
 	"hopwire/internal/store"
 	"hopwire/internal/store/disk"
+	"hopwire/internal/store/disk/repair"
 )
 
 var queue = message.Destination{Kind: message.Queue, Name: "Q"}
@@ -46,6 +47,7 @@ func TestAnImportThatWasKilledAtAnyStepEndsInOneWholeStore(t *testing.T) {
 		dir := imported(t)
 		work := filepath.Join(dir, workDir)
 		must(t, os.Mkdir(work, 0o700))
+		must(t, os.Rename(filepath.Join(dir, "hopwire-db"), filepath.Join(dir, "db"))) // the last step
 		for _, name := range parts[moved:] {
 			must(t, move(dir, work, name))
 		}
@@ -73,14 +75,15 @@ func TestDataIsImportedOnlyOnce(t *testing.T) {
 			must(t, os.RemoveAll(filepath.Join(dir, name)))
 		}
 	}
+	const db = "hopwire-db"
 	runAgain := func(dir string) { jt.Write(t, dir, map[int][]byte{2: jt.File(jt.Trace())}) }
 	for name, c := range map[string]struct {
 		change func(dir string)
 		want   State
 	}{
 		"run again":     {runAgain, Changed},
-		"store deleted": {func(dir string) { remove(dir, "db", formatName) }, StoreDeleted},
-		"both":          {func(dir string) { remove(dir, "db", formatName); runAgain(dir) }, Pending},
+		"store deleted": {func(dir string) { remove(dir, db, formatName) }, StoreDeleted},
+		"both":          {func(dir string) { remove(dir, db, formatName); runAgain(dir) }, Pending},
 		"format lost":   {func(dir string) { remove(dir, formatName, receiptName) }, Unrelated},
 	} {
 		dir := imported(t)
@@ -92,6 +95,42 @@ func TestDataIsImportedOnlyOnce(t *testing.T) {
 		refused := c.want == Changed || c.want == Unrelated
 		if refused != errors.Is(err, ErrStoreExists) {
 			t.Errorf("%s: an import by hand: %v", name, err)
+		}
+	}
+}
+
+func TestDeletingKahaDBsFilesByPatternSparesTheStore(t *testing.T) {
+	count := func(dir string) int {
+		st, err := disk.Open(t.Context(), disk.Options{Dir: dir})
+		must(t, err)
+		page, err := st.Page(store.PageRequest{Dest: 1, From: 1, To: 100})
+		must(t, errors.Join(err, st.Close()))
+		return len(page)
+	}
+	for name, prepare := range map[string]func(dir string){
+		"just imported": func(string) {},
+		"imported by an older version, and opened": func(dir string) {
+			must(t, os.Rename(filepath.Join(dir, "hopwire-db"), filepath.Join(dir, "db")))
+			must(t, os.WriteFile(filepath.Join(dir, formatName), []byte("hopwire store 1\n"), 0o600))
+			count(dir)
+		},
+		"repaired": func(dir string) {
+			must(t, os.Remove(filepath.Join(dir, "hopwire-db", "known")))
+			report, err := repair.Run(t.Context(), repair.Options{Dir: dir})
+			if must(t, err); report.Kept == "" {
+				t.Error("the repair has not replaced the database")
+			}
+		},
+	} {
+		dir := imported(t)
+		prepare(dir)
+		old, _ := filepath.Glob(filepath.Join(dir, "db*"))
+		for _, path := range old {
+			must(t, os.RemoveAll(path))
+		}
+		format, _ := os.ReadFile(filepath.Join(dir, formatName))
+		if n := count(dir); n != 1 || string(format) != "hopwire store 9\n" {
+			t.Errorf("%s: %d messages in %q", name, n, format)
 		}
 	}
 }

@@ -14,6 +14,7 @@
 //	format           the store format
 //	ballast          a quarter of the reserve, deleted when the disk is full
 //	db/              pebble's files
+//	hopwire-db/      takes the place of db/ once KahaDB's files have been beside it
 //	db/known         the ledger: how far pebble's manifest and write-ahead logs are durable
 //	db.damaged-TIME  the database from before a repair
 //	db.new, db.ready left by a repair that was killed; the next Open completes or undoes it
@@ -34,6 +35,7 @@
 //	6  chunk of a large transaction, which is a prepared branch without an xid
 //	7  job (a scheduled message), or header with priority bands (prioritizedMessages)
 //	8  store.Record (a retained message, a persistent MQTT session, or a subscription's owner)
+//	9  directory hopwire-db
 //
 // Stores that the release wrote in each format are test data; see test/released.
 //

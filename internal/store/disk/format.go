@@ -25,7 +25,8 @@ const (
 	formatBands    = 7
 	formatJobs     = formatBands
 	formatRecords  = 8
-	formatNewest   = formatRecords
+	formatSeparate = 9
+	formatNewest   = formatSeparate
 )
 
 const (
@@ -47,7 +48,7 @@ func checkFormat(fs vfs.FS, dir string) (int, error) {
 	f, err := integrity.Open(fs, name)
 	if integrity.Missing(err) {
 		if has == integrity.Database {
-			return 0, badFormat(dir, "is missing beside "+integrity.DB)
+			return 0, badFormat(dir, "is missing beside "+integrity.DBName(fs, dir))
 		}
 		return formatQueues, initDirectory(fs, dir)
 	}
@@ -78,7 +79,7 @@ func checkFormat(fs vfs.FS, dir string) (int, error) {
 		return 0, message.Errorf(message.Corrupt, "store %s: %s is empty or missing, but the file %s"+
 			" shows that a store existed here: restore it from a backup, or remove %s to start with an"+
 			" empty store",
-			dir, integrity.DB, formatName, formatName)
+			dir, integrity.DBName(fs, dir), formatName, formatName)
 	}
 	return n, nil
 }
@@ -90,7 +91,7 @@ func badFormat(dir, what string) error {
 
 // initDirectory creates the ledger and the format file of a new store.
 func initDirectory(fs vfs.FS, dir string) error {
-	db := fs.PathJoin(dir, integrity.DB)
+	db := fs.PathJoin(dir, integrity.DBName(fs, dir))
 	err := integrity.MakeDir(fs, db)
 	if err == nil {
 		var k *integrity.Ledger

@@ -105,11 +105,11 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 
 // open is the part of Open that runs with the directory locked.
 func (s *Store) open(ctx context.Context, fs vfs.FS) error {
-	dir := fs.PathJoin(s.opts.Dir, integrity.DB)
-	ledger, err := s.inspect(fs, dir)
+	ledger, err := s.inspect(fs)
 	if err != nil {
 		return err
 	}
+	dir := s.databaseDir(fs)
 	s.opts.fitMemTable(fs)
 	s.splitter.windowBytes = s.opts.MemTableBytes
 	s.space = retryfs.NewSpaceMonitor(fs, s.opts.spaceOptions(s.fail))
@@ -172,10 +172,14 @@ func (s *Store) open(ctx context.Context, fs vfs.FS) error {
 	return nil
 }
 
+func (s *Store) databaseDir(fs vfs.FS) string {
+	return fs.PathJoin(s.opts.Dir, integrity.DBName(fs, s.opts.Dir))
+}
+
 // inspect finishes an interrupted repair, then checks the directory's format and files.
-func (s *Store) inspect(fs vfs.FS, db string) (ledger integrity.LedgerState, err error) {
+func (s *Store) inspect(fs vfs.FS) (ledger integrity.LedgerState, err error) {
 	if s.opts.Volatile {
-		if _, err := fs.Stat(db); err == nil {
+		if _, err := fs.Stat(s.databaseDir(fs)); err == nil {
 			return ledger, message.Errorf(message.Internal, "store %s: %s already exists", s.opts.Dir,
 				integrity.DB)
 		}
@@ -187,10 +191,14 @@ func (s *Store) inspect(fs vfs.FS, db string) (ledger integrity.LedgerState, err
 			" repair: %w",
 			s.opts.Dir, err)
 	}
+	notSeparated := SeparateFromKahaDB(fs, s.opts.Dir)
 	if s.format, err = checkFormat(fs, s.opts.Dir); err != nil {
 		return ledger, err
 	}
-	return s.verifyFiles(fs, db)
+	if notSeparated != nil { // the disk may be full, and only a running broker can free space
+		s.warn(notSeparated.Error())
+	}
+	return s.verifyFiles(fs, s.databaseDir(fs))
 }
 
 // writeLoop is the goroutine that makes all writes to pebble. It blocks forever when pebble gives

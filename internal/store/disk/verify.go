@@ -32,7 +32,7 @@ func (s *Store) verifyFiles(fs vfs.FS, db string) (integrity.LedgerState, error)
 		return integrity.LedgerState{}, damagedStore(s.opts.Dir, bad)
 	}
 	if name, why := integrity.BadOptions(fs, db); why != nil {
-		s.warn(fmt.Sprintf("%s/%s is damaged and will be recreated: %s", integrity.DB, name,
+		s.warn(fmt.Sprintf("%s/%s is damaged and will be recreated: %s", fs.PathBase(db), name,
 			toOneLine(why.Error())))
 		if err := fs.Remove(fs.PathJoin(db, name)); err != nil {
 			return integrity.LedgerState{}, message.Errorf(message.Unavailable, "store %s: %w", s.opts.Dir,
@@ -74,7 +74,7 @@ func (s *Store) checkTables(ctx context.Context, fs vfs.FS, dir string) error {
 		if !t.Virtual && ends.Mismatch(ctx, fs, fs.PathJoin(dir, integrity.TableName(t)), t.Smallest,
 			t.Largest) {
 			return message.Errorf(message.Corrupt, "store %s: %s/%s %s; nothing was removed: %s",
-				s.opts.Dir, integrity.DB, integrity.TableName(t), integrity.WrongTable, remedy)
+				s.opts.Dir, fs.PathBase(dir), integrity.TableName(t), integrity.WrongTable, remedy)
 		}
 	}
 	return nil

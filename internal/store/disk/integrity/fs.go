@@ -105,7 +105,7 @@ const (
 
 // ContentOf returns how much of a store dir contains, ignoring the format file.
 func ContentOf(fs vfs.FS, dir string) (Content, error) {
-	names, err := fs.List(fs.PathJoin(dir, DB))
+	names, err := fs.List(fs.PathJoin(dir, DBName(fs, dir)))
 	if Missing(err) {
 		return Nothing, nil
 	}

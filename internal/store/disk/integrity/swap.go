@@ -9,8 +9,19 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// DB is the name of pebble's directory inside the store's.
-const DB = "db"
+// The names of pebble's directory inside the store's. OwnDB replaces DB beside KahaDB's files.
+const (
+	DB    = "db"
+	OwnDB = "hopwire-db"
+)
+
+// DBName returns the name that pebble's directory has in a store's directory.
+func DBName(fs vfs.FS, dir string) string {
+	if names, _ := fs.List(dir); slices.Contains(names, OwnDB) { // the next access reports an error
+		return OwnDB
+	}
+	return DB
+}
 
 // A repair builds its database in New. When it is complete it is renamed to ready, the old database
 // is renamed to Damaged plus a time, and ready is renamed to DB. So at every moment there is a
@@ -78,7 +89,8 @@ func Obstacle(fs vfs.FS, dir string) string {
 
 // Swap replaces the old database, which is renamed to kept, with the new one.
 func Swap(fs vfs.FS, dir, kept string) error {
-	for i, x := range [][2]string{{New, ready}, {DB, kept}, {ready, DB}} {
+	db := DBName(fs, dir)
+	for i, x := range [][2]string{{New, ready}, {db, kept}, {ready, db}} {
 		if err := SyncDir(fs, fs.PathJoin(dir, x[0])); err != nil {
 			return err
 		}
@@ -96,14 +108,16 @@ func Swap(fs vfs.FS, dir, kept string) error {
 }
 
 // unmark removes the repair's marker from DB. If that fails, the marker is harmless.
-func unmark(fs vfs.FS, dir string) { _ = fs.Remove(fs.PathJoin(dir, DB, repairMarker)) }
+func unmark(fs vfs.FS, dir string) {
+	_ = fs.Remove(fs.PathJoin(dir, DBName(fs, dir), repairMarker))
+}
 
 // FinishSwap cleans up after a repair that was killed. It completes the swap if the old database
 // was already renamed, and otherwise deletes the new one. It leaves foreign files alone; see
 // Obstacle.
 func FinishSwap(fs vfs.FS, dir string) error {
 	ready := fs.PathJoin(dir, ready)
-	_, noDB := fs.Stat(fs.PathJoin(dir, DB))
+	_, noDB := fs.Stat(fs.PathJoin(dir, DBName(fs, dir)))
 	_, noReady := fs.Stat(ready)
 	if Missing(noDB) && noReady == nil {
 		defer unmark(fs, dir)

@@ -59,7 +59,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if r.fs == nil {
 		r.fs = vfs.Default
 	}
-	r.fs = integrity.AsDamage(r.fs, r.path(integrity.DB))
+	r.db = integrity.DBName(r.fs, o.Dir)
+	r.fs = integrity.AsDamage(r.fs, r.path(r.db))
 	if has, err := integrity.ContentOf(r.fs, o.Dir); err != nil || has == integrity.Nothing {
 		if err = errors.Join(err, r.store.StatFormat(r.fs)); err != nil {
 			return nil, message.Errorf(message.NotFound, "store %s: not found: %w", o.Dir, err)
@@ -93,6 +94,7 @@ type repairer struct {
 	ctx    context.Context
 	store  disk.Offline
 	fs     vfs.FS
+	db     string // the name of the database's directory
 	failed chan error
 
 	old    *integrity.RecoveredFS // the old database, with its damage hidden
@@ -125,7 +127,7 @@ func (r *repairer) run() (err error) {
 	if r.report.Format, err = r.store.RestoreFormat(r.fs); err != nil {
 		return err
 	}
-	recovered, report, err := integrity.Recover(r.fs, r.path(integrity.DB))
+	recovered, report, err := integrity.Recover(r.fs, r.path(r.db))
 	if err != nil {
 		return r.error(err)
 	}
@@ -201,7 +203,7 @@ func (r *repairer) openOld() (*pebble.DB, error) {
 		return nil, nil
 	}
 	open := func() (*pebble.DB, error) {
-		return r.store.OpenReadOnly(r.old, r.path(integrity.DB), r.abort)
+		return r.store.OpenReadOnly(r.old, r.path(r.db), r.abort)
 	}
 	db, err := open()
 	if err != nil && r.old.ShowSizes(err) { // those tables are scanned like any other
@@ -232,13 +234,13 @@ const spareBytes = 64 << 20
 
 // checkSpace refuses the repair if the disk may be too small for the copy.
 func (r *repairer) checkSpace() error {
-	names, err := r.fs.List(r.path(integrity.DB))
+	names, err := r.fs.List(r.path(r.db))
 	if err != nil {
 		return r.error(err)
 	}
 	need := int64(spareBytes)
 	for _, name := range names {
-		info, err := r.fs.Stat(r.fs.PathJoin(r.path(integrity.DB), name))
+		info, err := r.fs.Stat(r.fs.PathJoin(r.path(r.db), name))
 		if err != nil {
 			continue // it has been removed, or is unreadable and will not be copied
 		}
@@ -262,14 +264,14 @@ func (r *repairer) checkSpace() error {
 // checkNotLinked refuses a database directory that is a symbolic link. The new database would be
 // written next to the link, possibly on a disk that is too small.
 func (r *repairer) checkNotLinked() error {
-	to, err := os.Readlink(r.path(integrity.DB))
+	to, err := os.Readlink(r.path(r.db))
 	if r.o.FS != nil || err != nil {
 		return nil //nolint:nilerr // it is not a link
 	}
 	return message.Errorf(message.Limit, "store %s: %s is a symbolic link to %s, and the repaired"+
 		" store would be written next to the link instead: move the whole store directory, including"+
 		" %s, to that disk and link to it, or replace the link with the directory that it points"+
-		" to", r.o.Dir, integrity.DB, to, integrity.DB)
+		" to", r.o.Dir, r.db, to, r.db)
 }
 
 // put writes a record to the new database.

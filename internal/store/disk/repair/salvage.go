@@ -84,7 +84,7 @@ func (r *repairer) scan() (damaged bool, err error) {
 // sequence numbers in the lowest level.
 func (r *repairer) scanUnlisted() error {
 	r.unlisted = true
-	names, err := r.old.List(r.path(integrity.DB))
+	names, err := r.old.List(r.path(r.db))
 	if err != nil {
 		return r.error(err)
 	}
@@ -92,7 +92,7 @@ func (r *repairer) scanUnlisted() error {
 		return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) // numerically
 	})
 	for _, name := range names {
-		path := r.fs.PathJoin(r.path(integrity.DB), name)
+		path := r.fs.PathJoin(r.path(r.db), name)
 		switch {
 		case strings.HasSuffix(name, ".log"):
 			r.logs = append(r.logs, path)
@@ -343,7 +343,7 @@ func (r *repairer) reportLostBlocks() {
 			what += ": some of these may be lost, and messages that they deleted may be delivered again"
 		}
 		r.report.Others = append(r.report.Others, fmt.Sprintf(
-			"%s/%s: its index or footer is damaged; %s", integrity.DB, t.name, what))
+			"%s/%s: its index or footer is damaged; %s", r.db, t.name, what))
 	}
 }
 
@@ -398,7 +398,7 @@ func (r *repairer) listedTables(levels [][]pebble.SSTableInfo) (out []integrity.
 	for _, level := range slices.Backward(levels) { // higher levels are newer
 		for i := range level {
 			t := &level[i]
-			path := r.fs.PathJoin(r.path(integrity.DB), integrity.TableName(t))
+			path := r.fs.PathJoin(r.path(r.db), integrity.TableName(t))
 			if !t.Virtual && ends.Mismatch(r.ctx, r.old, path, t.Smallest, t.Largest) {
 				wrong = append(wrong, len(out))
 			}
@@ -420,7 +420,7 @@ func (r *repairer) listedTables(levels [][]pebble.SSTableInfo) (out []integrity.
 			paths[wrong[of]] = path
 			what = "; it is used as " + r.fs.PathBase(out[wrong[of]].Path)
 		}
-		r.report.Others = append(r.report.Others, fmt.Sprintf("%s/%s %s%s", integrity.DB,
+		r.report.Others = append(r.report.Others, fmt.Sprintf("%s/%s %s%s", r.db,
 			r.fs.PathBase(path),
 			integrity.WrongTable, what))
 	}
@@ -431,7 +431,7 @@ func (r *repairer) listedTables(levels [][]pebble.SSTableInfo) (out []integrity.
 			continue
 		}
 		r.report.Others = append(r.report.Others, fmt.Sprintf("the contents of %s/%s are lost",
-			integrity.DB,
+			r.db,
 			r.fs.PathBase(t.Path)))
 		missing[t.Path] = true
 		r.loseSpan(integrity.Span{Lo: t.Lo, Hi: append(bytes.Clone(t.Hi), 0)}, t.Newest)
