@@ -66,7 +66,7 @@ type grammar struct {
 	RemoveJob     removeJobCommand     `cmd:"" help:"Delete a scheduled message."`
 	AdoptDurable  adoptDurableCommand  `cmd:"" help:"Forward an orphaned durable subscription."`
 
-	Drain  messaging.Drain `cmd:"" help:"Move the queues of a running broker to a Hopwire broker."`
+	Drain  messaging.Drain `cmd:"" help:"Move the messages of a running broker to Hopwire, or back."`
 	Import importCommand   `cmd:"" help:"Import the KahaDB data of a stopped ActiveMQ broker."`
 	Repair repairCommand   `cmd:"" help:"Rebuild the damaged store of a stopped broker."`
 

@@ -88,10 +88,11 @@ var forwardingReasons = []ReasonText{
 	{FedElsewhere, "an earlier broker has already delivered the message to this queue", "",
 		"A [virtual topic](../virtual-destinations.md) message from a peer is not added to the" +
 			" consumer queue again, because bridges carry that queue."},
-	{Draining, "the drain that brought the messages has not finished",
+	{Draining, "a drain of the messages has not finished",
 		"run hopwire drain until the old queue is empty, or hopwire drain --release if the old broker" +
 			" is gone",
-		"No bridge forwards the messages until then. See [migrating](../migrating.md)."},
+		"Until then no bridge forwards the messages that it has brought, and the scheduled messages" +
+			" that it takes away do not fire. See [migrating](../migrating.md)."},
 }
 
 var bridgeReasons = []ReasonText{

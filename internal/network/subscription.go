@@ -178,9 +178,3 @@ type Replay struct {
 	RateLimit       int           // rateLimit: deliveries per RateDuration; 0 is no limit
 	RateDuration    time.Duration // rateDuration
 }
-
-// DrainPrefix begins the broker id and the connection ids of hopwire drain. In the broker id it is
-// followed by the name of the broker being drained; an id without a name stands for all brokers.
-// Such a peer opens a producer on a queue to keep the drained messages away from bridges, and
-// closes it when the old broker has none of them left.
-const DrainPrefix = "ID:drain-of-"

@@ -54,6 +54,10 @@ func (c *Consumer) startBrowser() {
 	b := &browser{c: c, limit: m.dests.Policies().Find(c.members[0]).MaxBrowsePageSize}
 	c.browser = b
 	m.browsers = append(m.browsers, b)
+	if b.adaptToDrain() {
+		b.run()
+		return
+	}
 	for _, name := range c.members {
 		if name.IsPattern() {
 			for _, d := range m.dests.Candidates(name) {

@@ -127,7 +127,7 @@ func (s *Set) checkDurable(info *message.ConsumerInfo) error {
 	case s.m.rejectDurable:
 		return message.Errorf(message.NotFound,
 			"Durable consumers are refused by this broker (rejectDurableConsumers)")
-	case info.Browser:
+	case info.Browser && !s.drainsSubscription(info):
 		return message.Errorf(message.InvalidDestination, "a queue browser cannot have a durable"+
 			" subscription")
 	}

@@ -144,12 +144,15 @@ Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 invalid file or
 
 	"drainRelease": "Abandon unfinished drains, so that bridges forward their messages. The URL is" +
 		" then that of the new broker.",
-	"drainHelp": `Empties the old broker's queues into the new broker. Durable subscriptions,
-scheduled messages and prepared transactions are listed but not moved. It is safe to run an
-interrupted drain again.
+	"drainHelp": `Empties the old broker into the new one. Stop its producers first. It is safe to run
+an interrupted drain again.
 
-Stop the old broker's producers first. Messages drained from ActiveMQ do not cross the new
-broker's bridges until their old queue is empty.`,
+Into Hopwire it moves the queues, and lists durable subscriptions, scheduled messages and prepared
+transactions. Messages drained from ActiveMQ do not cross the new broker's bridges until their old
+queue is empty.
+
+From Hopwire into ActiveMQ it also moves durable subscriptions and scheduled messages, unless queues
+are named. It first lists what must stay. Neither broker should have clients or bridges meanwhile.`,
 
 	"connectorName": "The connector's name. For add: a file with one <networkConnector> element, or" +
 		" - for standard input.",

@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
+	"time"
 
 	"hopwire/internal/bridge"
 	"hopwire/internal/loop"
@@ -23,18 +27,23 @@ type conn struct {
 	hello bridge.Hello
 	info  *message.BrokerInfo
 	last  int32 // id of the last command sent
+	sent  int64 // sequence of the last message id
 
 	changed chan struct{} // signalled when inbox or err changes
 	mu      sync.Mutex
 	inbox   []message.Command
-	open    map[message.ConsumerID]bool // open consumers; true for a browser
+	open    map[message.ConsumerID]bool // open consumers; true if an empty dispatch is an answer
 	err     error                       // why the link closed
+}
+
+func newConnectionID() message.ConnectionID {
+	return message.ConnectionID(network.DrainPrefix + rand.Text() + ":1")
 }
 
 // dial connects and waits for the broker to introduce itself.
 func (d *Drain) dial(ctx context.Context, l Login) (*conn, error) {
 	c := &conn{loop: d.loop, login: l,
-		id:      message.ConnectionID(network.DrainPrefix + rand.Text() + ":1"),
+		id:      newConnectionID(),
 		changed: make(chan struct{}, 1), open: map[message.ConsumerID]bool{}}
 	d.loop.Post(func() {
 		d.dialer.Dial(l.URL, func(l bridge.Link, h bridge.Hello) { c.link, c.hello = l, h },
@@ -57,7 +66,7 @@ func (c *conn) receive(cmd message.Command, end error) {
 	defer c.mu.Unlock()
 	switch x := cmd.(type) {
 	case *message.MessageDispatch:
-		if browses, ok := c.open[x.Consumer]; ok && (browses || x.Message != nil) {
+		if takesEmpty, ok := c.open[x.Consumer]; ok && (takesEmpty || x.Message != nil) {
 			c.inbox = append(c.inbox, x)
 		}
 	case *message.Response, *message.BrokerInfo, *message.BrokerSubscriptionInfo:
@@ -141,8 +150,19 @@ func (c *conn) ask(ctx context.Context, cmd message.Command) (*message.Response,
 	return c.answer(ctx, c.request(cmd))
 }
 
-func (c *conn) logIn(ctx context.Context) error {
-	_, err := c.ask(ctx, &message.ConnectionInfo{ID: c.id, ClientID: string(c.id),
+// answers waits for the responses to requests, and returns the first error.
+func (c *conn) answers(ctx context.Context, to ...int32) (first error) {
+	for _, id := range to {
+		_, err := c.answer(ctx, id)
+		first = cmp.Or(first, err)
+	}
+	return first
+}
+
+func (c *conn) logIn(ctx context.Context) error { return c.logInAs(ctx, string(c.id)) }
+
+func (c *conn) logInAs(ctx context.Context, clientID string) error {
+	_, err := c.ask(ctx, &message.ConnectionInfo{ID: c.id, ClientID: clientID,
 		UserName: c.login.User, Password: c.login.Password, ClientMaster: true})
 	if err == nil {
 		c.send(&message.SessionInfo{ID: message.SessionID{Connection: c.id, Value: 1}})
@@ -150,31 +170,39 @@ func (c *conn) logIn(ctx context.Context) error {
 	return err
 }
 
+func isClientIDInUse(err error) bool {
+	r, refused := errors.AsType[*RefusedError](err)
+	return refused && strings.Contains(r.Cause.Class, "InvalidClientID")
+}
+
+// logOut frees the client id and closes the link. No message counts as delivered.
+func (c *conn) logOut(ctx context.Context) {
+	for _, id := range slices.Collect(maps.Keys(c.open)) { // only this goroutine changes the map
+		c.unconsume(id)
+	}
+	// If this fails, the broker frees the id when the link has closed.
+	_, _ = c.ask(ctx, &message.RemoveInfo{Object: c.id, LastDelivered: message.LastDeliveredUnset})
+	c.loop.Post(func() { c.link.Close("finished") })
+}
+
+func (c *conn) openProducer(ctx context.Context) error {
+	_, err := c.ask(ctx, &message.ProducerInfo{ID: c.producer()})
+	return err
+}
+
+func (c *conn) newMessageID() message.MessageID {
+	c.sent++
+	return message.MessageID{Producer: c.producer(), Sequence: c.sent}
+}
+
+// newMessage returns a non-persistent message without a body.
+func (c *conn) newMessage(to message.Destination) *message.Message {
+	return &message.Message{ID: c.newMessageID(), Producer: c.producer(), Destination: to,
+		Body: message.PlainBody, Priority: 4, Timestamp: time.Now().UnixMilli()}
+}
+
 func (c *conn) producer() message.ProducerID {
 	return message.ProducerID{Connection: c.id, Session: 1, Value: 1}
-}
-
-func (c *conn) consume(ctx context.Context, x *message.ConsumerInfo) (message.ConsumerID, error) {
-	x.ID = message.ConsumerID{Connection: c.id, Session: 1, Value: int64(c.last)}
-	c.mu.Lock()
-	c.open[x.ID] = x.Browser
-	c.mu.Unlock()
-	_, err := c.ask(ctx, x)
-	return x.ID, err
-}
-
-func (c *conn) unconsume(id message.ConsumerID) {
-	c.mu.Lock()
-	delete(c.open, id)
-	c.mu.Unlock()
-	// the broker redelivers them
-	_, _ = take(c, func(x *message.MessageDispatch) bool { return x.Consumer == id })
-	c.send(&message.RemoveInfo{Object: id, LastDelivered: message.LastDeliveredUnset})
-}
-
-func (c *conn) dispatches(ctx context.Context, id message.ConsumerID,
-) ([]*message.MessageDispatch, error) {
-	return await(ctx, c, func(x *message.MessageDispatch) bool { return x.Consumer == id })
 }
 
 // shutDown sends ShutdownInfo and waits briefly for the broker to close the link.

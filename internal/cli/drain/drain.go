@@ -1,10 +1,13 @@
-// Package drain moves the messages of a running broker's queues into a Hopwire broker.
+// Package drain moves the messages of a running broker into another one.
 //
-// It acts as a bridge outside both brokers: a consumer on the old one and a peer of the new one. It
-// acknowledges a message once the new broker has stored it. The new broker keeps dedup records as
-// for any peer, so a drain can be interrupted at any point and run again. Unlike an ActiveMQ
-// bridge, it adds no hop to a message from ActiveMQ, and it also takes messages whose broker path
-// would keep them from being forwarded.
+// Into Hopwire it moves queues, and acts as a bridge outside both brokers: a consumer on the old one
+// and a peer of the new one. It acknowledges a message once the new broker has stored it. The new
+// broker keeps dedup records as for any peer, so a drain can be interrupted at any point and run
+// again. Unlike an ActiveMQ bridge, it adds no hop to a message from ActiveMQ, and it also takes
+// messages whose broker path would keep them from being forwarded.
+//
+// From Hopwire back into ActiveMQ it is a client of both, and also moves durable subscriptions and
+// scheduled messages. The files back*.go explain how each can be interrupted.
 package drain
 
 import (
@@ -47,6 +50,7 @@ type Drain struct {
 	dialer   *link.Dialer
 	old      Login
 	from, to *conn
+	back     *back // nil unless the new broker is ActiveMQ
 }
 
 // Connect opens a connection to the URL of a Login.
@@ -94,18 +98,21 @@ func (d *Drain) open(ctx context.Context, to Login) (err error) {
 	switch {
 	case d.from.info.ID == d.to.info.ID:
 		return fmt.Errorf("both URLs lead to broker %s; --to must be the new broker", d.to.info.Name)
-	case d.to.hello.HopwireLevel == 0:
-		return fmt.Errorf("broker %s is not Hopwire; --to must be the new broker", d.to.info.Name)
+	case d.to.hello.HopwireLevel == 0 && d.ofActiveMQ():
+		return fmt.Errorf("neither %s nor %s is a Hopwire broker; one of them must be",
+			d.from.info.Name, d.to.info.Name)
 	}
 	if err := d.from.logIn(ctx); err != nil {
 		return err
+	}
+	if d.to.hello.HopwireLevel == 0 {
+		return d.openBack(ctx)
 	}
 	d.to.send(asPeer(d.from.info.Name, ""))
 	if err := d.to.logIn(ctx); err != nil {
 		return err
 	}
-	_, err = d.to.ask(ctx, &message.ProducerInfo{ID: d.to.producer()})
-	return err
+	return d.to.openProducer(ctx)
 }
 
 // asPeer returns the BrokerInfo that introduces the drain as a bridge. Dedup records are kept under
@@ -179,6 +186,9 @@ func (d *Drain) Move(ctx context.Context, queue message.Destination, timeout tim
 		Op: message.AddDestination}); err != nil {
 		return err
 	}
+	if d.ToActiveMQ() {
+		return d.moveBack(ctx, queue, timeout, moved)
+	}
 	if !d.ofActiveMQ() { // Hopwire recognises a returning message by its path
 		return d.empty(ctx, queue, timeout, moved)
 	}
@@ -204,9 +214,7 @@ func (d *Drain) empty(ctx context.Context, queue message.Destination, timeout ti
 		if d.Enough != nil && d.Enough() {
 			return nil
 		}
-		soon, cancel := context.WithTimeout(ctx, quiet)
-		batch, _ := d.from.dispatches(soon, id) // a real error recurs in Holds
-		cancel()
+		batch, _ := d.from.dispatchesWithin(ctx, id, quiet) // an error recurs in Holds
 		if len(batch) == 0 {
 			if some, err := d.Holds(ctx, queue); !some {
 				return err
@@ -224,13 +232,12 @@ func (d *Drain) empty(ctx context.Context, queue message.Destination, timeout ti
 
 // forward sends a batch to the new broker, and acknowledges the messages that it accepted.
 func (d *Drain) forward(ctx context.Context, batch []*message.MessageDispatch) (int, error) {
+	if d.ToActiveMQ() {
+		return d.forwardBack(ctx, batch)
+	}
 	var sent, acked []int32
 	for _, x := range batch {
-		m := x.Message.Clone()
-		m.Producer, m.Destination, m.RedeliveryCounter = d.to.producer(), x.Destination,
-			x.RedeliveryCounter
-		m.SetOriginalTransaction(m.Transaction)
-		m.Transaction = message.TransactionID{}
+		m := d.resend(x)
 		if d.from.hello.HopwireLevel > 0 {
 			// Hopwire needs the path to distinguish a returning message from a resend.
 			m.BrokerPath = message.AppendPath(m.BrokerPath, d.from.info.ID)
@@ -243,9 +250,7 @@ func (d *Drain) forward(ctx context.Context, batch []*message.MessageDispatch) (
 			failed = err
 			continue
 		}
-		acked = append(acked, d.from.request(&message.MessageAck{Consumer: x.Consumer,
-			Destination: x.Destination, Type: message.IndividualAck, Count: 1,
-			First: x.Message.ID, HasFirst: true, Last: x.Message.ID, HasLast: true}))
+		acked = append(acked, d.from.request(ackOf(x)))
 	}
 	for i, id := range acked {
 		if _, err := d.from.answer(ctx, id); err != nil {
@@ -255,16 +260,19 @@ func (d *Drain) forward(ctx context.Context, batch []*message.MessageDispatch) (
 	return len(acked), failed
 }
 
+// resend returns the message of a dispatch as the drain sends it to the new broker.
+func (d *Drain) resend(x *message.MessageDispatch) *message.Message {
+	m := x.Message.Clone()
+	m.Producer, m.Destination, m.RedeliveryCounter = d.to.producer(), x.Destination,
+		x.RedeliveryCounter
+	m.SetOriginalTransaction(m.Transaction)
+	m.Transaction = message.TransactionID{}
+	return m
+}
+
 // Holds reports whether a queue of the old broker has a message.
 func (d *Drain) Holds(ctx context.Context, queue message.Destination) (bool, error) {
-	id, err := d.from.consume(ctx, &message.ConsumerInfo{Destination: queue, PrefetchSize: 1,
-		Browser: true})
-	if err != nil {
-		return false, err
-	}
-	defer d.from.unconsume(id)
-	seen, err := d.from.dispatches(ctx, id)
-	return err == nil && seen[0].Message != nil, err
+	return d.from.holds(ctx, queue)
 }
 
 // Prepared returns the old broker's prepared XA transactions.
@@ -276,10 +284,16 @@ func (d *Drain) Prepared(ctx context.Context) ([]message.TransactionID, error) {
 	return r.Array, nil
 }
 
-// Durables returns the old broker's durable subscriptions, by posing as a bridge with
-// syncDurableSubs. ActiveMQ before 5.14 never answers, so ctx needs a deadline.
+// Durables returns the old broker's durable subscriptions.
 func (d *Drain) Durables(ctx context.Context) ([]*message.ConsumerInfo, error) {
-	c, err := d.dial(ctx, d.old)
+	return d.durablesOf(ctx, d.old)
+}
+
+// durablesOf poses as a bridge with syncDurableSubs. ActiveMQ before 5.14 never answers.
+func (d *Drain) durablesOf(ctx context.Context, broker Login) ([]*message.ConsumerInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	c, err := d.dial(ctx, broker)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ import (
 type Drain struct {
 	From       string   `arg:"" name:"url" help:"The old broker: tcp://host:port or ssl://..."`
 	Queues     []string `arg:"" optional:"" name:"queue" help:"Queues or wildcards. Default: all."`
-	To         string   `default:"${brokerURL}" help:"The new Hopwire broker."`
+	To         string   `default:"${brokerURL}" help:"The new broker: Hopwire, or ActiveMQ to go back."`
 	User       string   `placeholder:"NAME" help:"User name on the old broker."`
 	Password   string   `placeholder:"PASSWORD" help:"Password on the old broker."`
 	ToUser     string   `placeholder:"NAME" help:"User name on the new broker. Default: --user."`
@@ -67,6 +67,9 @@ func (c *Drain) Run(ctx context.Context, s *command.Streams) error {
 		return err
 	}
 	defer d.Close()
+	if d.ToActiveMQ() {
+		return c.goBack(ctx, s, d, queues)
+	}
 	left := 0
 	if c.Check {
 		err = checkQueues(ctx, s, d, queues)
@@ -158,12 +161,11 @@ func (c *Drain) moveAll(ctx context.Context, s *command.Streams, d *drain.Drain,
 			}
 		})
 		total += n
-		_, refused := errors.AsType[*drain.RefusedError](err)
 		sofar := "moved " + plural.Of(total, "message") + "; run the same command again to continue"
 		switch {
 		case ctx.Err() != nil:
 			return left, command.InterruptedError(sofar)
-		case refused, errors.Is(err, drain.ErrHeld):
+		case drain.IsRefusal(err), errors.Is(err, drain.ErrHeld):
 			left++
 			terminal.Fprintf(s.Out, "%s: %d moved; %v\n", q, n, err)
 		case err != nil:

@@ -8,6 +8,7 @@ import (
 	"hopwire/internal/broker/access"
 	"hopwire/internal/broker/event"
 	"hopwire/internal/message"
+	"hopwire/internal/network"
 	"hopwire/internal/plural"
 	"hopwire/internal/store"
 )
@@ -25,6 +26,7 @@ const (
 	browse    = "BROWSE"
 	remove    = "REMOVE"
 	removeAll = "REMOVEALL"
+	export    = network.ExportAction
 )
 
 const (
@@ -74,6 +76,9 @@ func (s *Scheduler) Manage(m *message.Message, by *access.Rights, done func(erro
 		err = message.Errorf(message.Limit, "too many requests to %s are waiting: send them"+
 			" synchronously", ManagementName)
 	}
+	if err == nil && r.action == export {
+		err = s.hold(r)
+	}
 	if err != nil {
 		s.host.Emit(event.Event{Kind: event.SendRefused, Dest: m.Destination, Count: 1,
 			Text: m.ID.String() + ": " + err.Error()})
@@ -113,9 +118,9 @@ func (s *Scheduler) parseRequest(r *request) (err error) {
 			return formatError("%s needs the property %s", remove, jobIDProperty)
 		}
 		return nil
-	case browse:
+	case browse, export:
 		if r.m.ReplyTo.IsZero() || r.m.ReplyTo.IsComposite() {
-			return formatError("%s needs one destination in JMSReplyTo", browse)
+			return formatError("%s needs one destination in JMSReplyTo", r.action)
 		}
 		if err := s.host.Ingress.CheckSend(r.m.ReplyTo, r.by); err != nil {
 			return err
@@ -143,8 +148,11 @@ func (s *Scheduler) parseRequest(r *request) (err error) {
 // may reports whether the sender of a request may apply it to the jobs of a destination. Browsing
 // shows messages, as consuming does. Removing is also for those who may have sent them.
 func (r *request) may(to message.Destination) bool {
-	return r.by.Has(access.Read, to) || r.action != browse && r.by.Has(access.Write, to)
+	return r.by.Has(access.Read, to) || !r.lists() && r.by.Has(access.Write, to)
 }
+
+// lists reports whether a request is answered with copies of the jobs.
+func (r *request) lists() bool { return r.action == browse || r.action == export }
 
 func (r *request) answer(err error) {
 	if done := r.done; done != nil {
@@ -212,7 +220,7 @@ func (s *Scheduler) readFailed(r *request) {
 func (s *Scheduler) scan(r *request) {
 	// This comes first, so that the many requests that may wait do not each keep a list of names.
 	unfinished := len(r.todo) > 0 || r.todo == nil && s.host.Journal.JobBytes() > 0
-	if r.action == browse && unfinished && !s.canReply(r) {
+	if r.lists() && unfinished && !s.canReply(r) {
 		return
 	}
 	if r.todo == nil {
@@ -222,6 +230,9 @@ func (s *Scheduler) scan(r *request) {
 		r.todo = r.todo[1:]
 	}
 	if len(r.todo) == 0 {
+		if r.action == export {
+			s.endExport(r)
+		}
 		s.finish(r, nil)
 		return
 	}
@@ -232,6 +243,8 @@ func (s *Scheduler) scan(r *request) {
 			case int64(job.ID) > r.m.BrokerSequence && job.Kind == store.JobSent:
 			case r.action == browse:
 				s.reply(r, job)
+			case r.action == export:
+				s.exportJob(r, job)
 			default:
 				s.host.Journal.DeleteJob(job)
 				r.removed++

@@ -27,6 +27,7 @@ type Scheduler struct {
 	timetables map[message.Destination]*timetable
 	due        []*timetable // wait for a round, in this order
 	requests   requests
+	exports    []*request // may have ended; see isHeld
 
 	pending int  // reads and writes of the current round; 0 between rounds
 	managed bool // the last round served requests

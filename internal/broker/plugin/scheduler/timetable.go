@@ -96,6 +96,9 @@ func (s *Scheduler) sleep(t *timetable, d time.Duration) {
 // obstacle returns why a due job must wait, or "".
 func (s *Scheduler) obstacle(t *timetable, persistent bool) message.Reason {
 	h := s.host
+	if s.isHeld(t.to) {
+		return message.Draining
+	}
 	if h.Dests.CheckReachable(t.to) != nil {
 		if t.delayed == message.TempUnseen && h.Mono()-t.since >= TempGrace {
 			return "" // firing drops it
@@ -123,7 +126,7 @@ func (s *Scheduler) bottleneck(t *timetable) *dest.Destination {
 // getsTurn reports whether delayed jobs fire although space is lacking, because other messages have
 // got in meanwhile. Blocked producers take free space at once, and would starve the jobs otherwise.
 func (s *Scheduler) getsTurn(t *timetable) bool {
-	if t.delayed == "" || t.delayed == message.TempUnseen {
+	if t.delayed == "" || t.delayed == message.TempUnseen || s.isHeld(t.to) {
 		return false
 	}
 	at := s.bottleneck(t)

@@ -1,0 +1,242 @@
+package drain
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"hopwire/internal/message"
+	"hopwire/internal/network"
+)
+
+// ActiveMQ stores a job only after the transaction that has sent it, so a receipt could list a job
+// that a crash has lost. Each job is marked instead, and a repeated drain looks for the marks.
+
+// The properties of ActiveMQ's scheduler, and the mark.
+const (
+	actionProperty = "AMQ_SCHEDULER_ACTION"
+	delayProperty  = "AMQ_SCHEDULED_DELAY"
+	jobIDProperty  = "scheduledJobId"
+	markProperty   = "hopwireJobId"
+)
+
+// jobWindow is the most jobs that are on both brokers at a time.
+const jobWindow = 50
+
+var schedulerTopic = message.Destination{Kind: message.Topic, Name: "ActiveMQ.Scheduler.Management"}
+
+// Jobs is a count of the Hopwire broker's scheduled messages.
+type Jobs struct {
+	Movable map[message.Destination]int
+	// Staying are for one durable subscription or a temporary destination.
+	Staying int
+	// NoScheduler is set if some are movable, but ActiveMQ would deliver them at once.
+	NoScheduler bool
+}
+
+// scheduler sends requests to a broker's scheduler.
+type scheduler struct {
+	*conn
+	replyTo  message.Destination
+	consumer message.ConsumerID
+}
+
+// openScheduler returns nil if the broker has no scheduler.
+func openScheduler(ctx context.Context, c *conn) (s *scheduler, err error) {
+	s = &scheduler{conn: c,
+		replyTo: message.Destination{Kind: message.TempQueue, Name: c.newMessageID().String()}}
+	if _, err := c.ask(ctx, &message.DestinationInfo{Connection: c.id, Destination: s.replyTo,
+		Op: message.AddDestination}); err != nil {
+		return nil, err
+	}
+	s.consumer, err = c.consume(ctx, &message.ConsumerInfo{Destination: s.replyTo,
+		PrefetchSize: window})
+	if err != nil {
+		return nil, err
+	}
+	probe := c.newMessage(s.replyTo)
+	_ = probe.SetProperties(message.Property{Name: delayProperty, Value: int64(1)}) // it has no others
+	if _, err := c.ask(ctx, probe); err != nil {
+		return nil, err
+	}
+	scheduled := false
+	err = s.replies(ctx, func(m *message.Message) (bool, error) {
+		_, scheduled = m.Property(jobIDProperty)
+		return true, nil
+	})
+	if !scheduled {
+		return nil, err
+	}
+	return s, err
+}
+
+// action returns a request.
+func (s *scheduler) action(name string, more ...message.Property) *message.Message {
+	m := s.newMessage(schedulerTopic)
+	m.ReplyTo = s.replyTo
+	// These are strings.
+	_ = m.SetProperties(append(more, message.Property{Name: actionProperty, Value: name})...)
+	return m
+}
+
+// replies passes the replies to each, until it reports the last.
+func (s *scheduler) replies(ctx context.Context,
+	each func(*message.Message) (last bool, err error)) error {
+	for {
+		batch, err := s.dispatchesSoon(ctx, s.consumer)
+		if err != nil {
+			return err
+		}
+		for _, x := range batch {
+			s.send(ackOf(x))
+			if last, err := each(x.Message); last || err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// export passes each job of a Hopwire broker to each. They do not fire until the drain has ended.
+func (s *scheduler) export(ctx context.Context,
+	each func(*message.Message, network.ExportedJob) error) error {
+	if _, err := s.ask(ctx, s.action(network.ExportAction)); err != nil {
+		return err
+	}
+	return s.replies(ctx, func(m *message.Message) (bool, error) {
+		var job network.ExportedJob
+		value, _ := m.Property(network.ExportProperty)
+		text, _ := value.(string)
+		if err := json.Unmarshal([]byte(text), &job); err != nil || job.ID == "" {
+			return true, err
+		}
+		return false, each(m, job)
+	})
+}
+
+// marks returns the marks of ActiveMQ's jobs. It has sent them all when it answers the request.
+func (s *scheduler) marks(ctx context.Context) (map[string]bool, error) {
+	end := s.newMessage(s.replyTo)
+	if err := s.answers(ctx, s.request(s.action("BROWSE")), s.request(end)); err != nil {
+		return nil, err
+	}
+	found := map[string]bool{}
+	return found, s.replies(ctx, func(m *message.Message) (bool, error) {
+		value, _ := m.Property(markProperty)
+		if mark, ok := value.(string); ok {
+			found[mark] = true
+		}
+		return m.ID == end.ID, nil
+	})
+}
+
+func isMovable(job network.ExportedJob) bool {
+	return !job.ForSubscription && !job.Destination.IsTemp()
+}
+
+// Jobs counts the scheduled messages. From now on they do not fire, so that nothing arrives behind
+// the drain in a queue or a subscription.
+func (d *Drain) Jobs(ctx context.Context) (jobs Jobs, err error) {
+	jobs.Movable = map[message.Destination]int{}
+	b := d.back
+	b.fromJobs, err = openScheduler(ctx, d.from)
+	if b.fromJobs == nil {
+		return jobs, err
+	}
+	err = b.fromJobs.export(ctx, func(_ *message.Message, job network.ExportedJob) error {
+		if isMovable(job) {
+			jobs.Movable[job.Destination]++
+		} else {
+			jobs.Staying++
+		}
+		return nil
+	})
+	if err == nil && len(jobs.Movable) > 0 {
+		b.toJobs, err = openScheduler(ctx, d.to)
+		jobs.NoScheduler = err == nil && b.toJobs == nil
+	}
+	return jobs, err
+}
+
+// MoveJobs moves the scheduled messages that Jobs has found movable, and calls moved for each.
+func (d *Drain) MoveJobs(ctx context.Context, moved func(to message.Destination)) error {
+	from, to := d.back.fromJobs, d.back.toJobs
+	if to == nil {
+		return nil
+	}
+	arrived, err := to.marks(ctx)
+	if err != nil {
+		return err
+	}
+	var batch []sentJob
+	var refusal error
+	flush := func() error {
+		err := d.removeJobs(ctx, batch, moved)
+		if batch = nil; IsRefusal(err) {
+			refusal, err = err, nil
+		}
+		return err
+	}
+	err = from.export(ctx, func(m *message.Message, job network.ExportedJob) error {
+		if !isMovable(job) {
+			return nil
+		}
+		sent := sentJob{ExportedJob: job}
+		if !arrived[job.ID] {
+			sent.request = to.request(d.jobMessage(m, job))
+		}
+		if batch = append(batch, sent); len(batch) < jobWindow {
+			return nil
+		}
+		return flush()
+	})
+	if err == nil {
+		err = flush()
+	}
+	return errors.Join(err, refusal)
+}
+
+// sentJob is a job that is on its way to ActiveMQ. request is 0 if an earlier run has sent it.
+type sentJob struct {
+	network.ExportedJob
+	request int32
+}
+
+// removeJobs removes from Hopwire the jobs that ActiveMQ has accepted.
+func (d *Drain) removeJobs(ctx context.Context, batch []sentJob,
+	moved func(message.Destination)) (refusal error) {
+	from := d.back.fromJobs
+	var removals []int32
+	for _, job := range batch {
+		if job.request != 0 {
+			if err := d.to.answers(ctx, job.request); err != nil {
+				refusal = err
+				continue
+			}
+		}
+		moved(job.Destination)
+		removals = append(removals, from.request(from.action("REMOVE",
+			message.Property{Name: jobIDProperty, Value: job.ID})))
+	}
+	if err := from.answers(ctx, removals...); err != nil {
+		return err
+	}
+	return refusal
+}
+
+// jobMessage returns the message that schedules an exported job on ActiveMQ.
+func (d *Drain) jobMessage(exported *message.Message, job network.ExportedJob) *message.Message {
+	m := exported.Clone()
+	m.Producer, m.Destination = d.to.producer(), job.Destination
+	m.Persistent, m.Expiration = job.Persistent, job.Expiration
+	// The properties can be changed, because one has just been read.
+	_ = m.RemoveProperty(network.ExportProperty)
+	_ = m.RemoveProperty(jobIDProperty)
+	_ = m.SetProperties(message.Property{Name: markProperty, Value: job.ID})
+	if job.Due != 0 {
+		// Without a delay ActiveMQ would wait for the period.
+		_ = m.SetProperties(message.Property{Name: delayProperty,
+			Value: max(1, job.Due-time.Now().UnixMilli())})
+	}
+	return m
+}
