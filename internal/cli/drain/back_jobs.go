@@ -44,8 +44,8 @@ type scheduler struct {
 
 // openScheduler returns nil if the broker has no scheduler.
 func openScheduler(ctx context.Context, c *conn) (s *scheduler, err error) {
-	s = &scheduler{conn: c,
-		replyTo: message.Destination{Kind: message.TempQueue, Name: c.newMessageID().String()}}
+	s = &scheduler{conn: c, // ActiveMQ finds the owner of a temporary queue by its name
+		replyTo: message.Destination{Kind: message.TempQueue, Name: string(c.id) + ":1"}}
 	if _, err := c.ask(ctx, &message.DestinationInfo{Connection: c.id, Destination: s.replyTo,
 		Op: message.AddDestination}); err != nil {
 		return nil, err

@@ -53,6 +53,8 @@ type Broker struct {
 	dir  string
 	run  *running
 	dump string // where its JVM writes the class archive on exit
+
+	command func() *exec.Cmd // replaces the usual command of its kind; may be nil
 }
 
 // running is one process of a broker.
@@ -104,6 +106,9 @@ func (b *Broker) For(t testing.TB) *Broker {
 	other.t = t
 	return &other
 }
+
+// Become makes a stopped broker another kind, on the same files. command may be nil.
+func (b *Broker) Become(k Kind, command func() *exec.Cmd) { b.kind, b.command = k, command }
 
 // Name is the broker's name.
 func (b *Broker) Name() string { return b.name }
@@ -228,6 +233,9 @@ func (b *Broker) Launch() time.Time {
 		cmd = b.hopwire()
 	default:
 		b.t.Fatalf("broker: no kind %d", b.kind)
+	}
+	if b.command != nil {
+		cmd = b.command()
 	}
 	file := filepath.Join(b.dir, "out.log")
 	out, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
