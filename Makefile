@@ -68,7 +68,7 @@ lint: api lint-console
 	@# The files for other systems, with the linters that need no compilation.
 	GOOS=windows $(cache)/bin/golangci-lint run --build-tags race --enable-only depguard,funlen,godox,lll ./...
 
-# Compares the exported API with the released one, after testing the tool that does so.
+# Compares the exported API with that of each release, after testing the tool that does so.
 api:
 	go -C tools/apicheck test .
 	go -C tools/apicheck run .

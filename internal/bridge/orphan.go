@@ -93,8 +93,11 @@ func (o *orphans) Reason(p *network.NetworkDurable) string {
 	}
 	owns := func(s *session.Session) bool { return s.LocalClientID() == p.ClientID }
 	if s := m.sessions.Find(owns); s != nil {
-		if !s.Includes(p.Topic) {
-			return "network connector " + p.Connector + " no longer includes its topic"
+		switch connector := "network connector " + s.Options().Name; {
+		case !s.Includes(p.Topic):
+			return connector + " no longer includes its topic"
+		case !s.MayAdopt(p, s.Peer().Name):
+			return "the user of " + connector + " needs the right to read all that it keeps"
 		}
 		return ""
 	}

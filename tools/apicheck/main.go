@@ -1,17 +1,18 @@
-// Command apicheck fails if the exported API of the public packages is incompatible with the
+// Command apicheck fails if the exported API of the public packages is incompatible with a
 // released one. `make api` runs it.
 //
 // The comparison is apidiff's. On its own, apidiff does not look into a type that a public package
 // aliases from an internal one, and it reports the move of such a type as a break. So both versions
 // are first flattened into a listing: a single Go file that declares the public packages and every
-// internal type that they expose. The listing of the release is committed as released.txt.
+// internal type that they expose. The listing of each release is committed in released/.
 //
 // To record a new release, run this in tools/apicheck:
 //
-//	go run . -write -root CHECKOUT_OF_THE_RELEASE
+//	go run . -write NAME -root CHECKOUT_OF_THE_RELEASE
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -19,6 +20,7 @@ import (
 	"go/token"
 	"go/types"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,14 +29,12 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-const baseline = "released.txt"
-
 // publicPackages are the packages whose API is promised, relative to the module's root.
 var publicPackages = []string{".", "./client", "./openwire", "./openwire/primitive"}
 
 func main() {
 	root := flag.String("root", "../..", "the root `directory` of the module")
-	write := flag.Bool("write", false, "write "+baseline+" instead of comparing with it")
+	write := flag.String("write", "", "write the listing of the release with this `name`")
 	flag.Parse()
 	if err := run(*root, *write); err != nil {
 		fmt.Fprintln(os.Stderr, "apicheck:", err)
@@ -42,27 +42,33 @@ func main() {
 	}
 }
 
-func run(root string, write bool) error {
+func run(root, write string) error {
 	current, err := listAPI(root, publicPackages...)
 	if err != nil {
 		return err
 	}
-	if write {
-		return os.WriteFile(baseline, []byte(current), 0o644)
+	if write != "" {
+		return os.WriteFile(filepath.Join("released", write+".txt"), []byte(current), 0o644)
 	}
-	released, err := os.ReadFile(baseline)
-	if err != nil {
-		return err
+	listings, _ := filepath.Glob(filepath.Join("released", "*.txt")) // the pattern is valid
+	if len(listings) == 0 {
+		return errors.New("there is no listing of a release; run this in tools/apicheck")
 	}
-	broken, err := incompatibleChanges(root, string(released), current)
-	if err != nil {
-		return err
+	for _, path := range listings {
+		released, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		broken, err := incompatibleChanges(root, string(released), current)
+		if err != nil {
+			return err
+		}
+		if len(broken) > 0 {
+			return fmt.Errorf("these changes break programs written for a release"+
+				" (names as in tools/apicheck/%s):\n\t%s", path, strings.Join(broken, "\n\t"))
+		}
+		fmt.Println("apicheck: the API is compatible with", path)
 	}
-	if len(broken) > 0 {
-		return fmt.Errorf("these changes break programs written for the release"+
-			" (names as in tools/apicheck/%s):\n\t%s", baseline, strings.Join(broken, "\n\t"))
-	}
-	fmt.Println("apicheck: the API is compatible with the release")
 	return nil
 }
 
