@@ -1,6 +1,8 @@
 package interop
 
 import (
+	"bufio"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"reflect"
@@ -107,25 +109,40 @@ func backlogs(t *testing.T, d *jms.Driver, b *broker.Broker) map[string][]jms.Ms
 }
 
 // drainWithCuts breaks the link to ActiveMQ after ever more of its answers, so that the drain often
-// cannot know whether a transaction was committed. It returns the output of all runs.
+// cannot know whether a transaction was committed. When it gets to the jobs, its link to Hopwire
+// breaks. It returns the output of all runs.
 func drainWithCuts(t *testing.T, from, to *broker.Broker) string {
-	link := proxy.Start(t, to.Addr())
-	var all []byte
-	for run := range int64(40) {
+	source, link := proxy.Start(t, from.Addr()), proxy.Start(t, to.Addr())
+	var all strings.Builder
+	for run, atJobs := int64(0), false; run < 20; run++ {
+		source.Heal()
 		link.Heal()
-		link.CutAfterBytes(proxy.Down, 16_000+run*3_000)
-		out, err := broker.Command(t, "drain", from.URL(), "--to", link.URL()).CombinedOutput()
-		if all = append(all, out...); err == nil && run < 4 {
-			t.Fatalf("only %d drains were interrupted:\n%s", run, all)
-		} else if err == nil {
-			return string(all)
+		if !atJobs {
+			link.CutAfterBytes(proxy.Down, 15_000+run*run*500)
 		}
-		if run == 2 {
+		cmd := broker.Command(t, "drain", source.URL(), "--to", link.URL())
+		out, err := cmd.StdoutPipe()
+		cmd.Stderr = cmd.Stdout
+		must(t, errors.Join(err, cmd.Start()))
+		for lines := bufio.NewScanner(out); lines.Scan(); {
+			if strings.HasSuffix(lines.Text(), "from hub to hub") && !atJobs {
+				atJobs = true
+				link.Heal()
+				source.CutAfterBytes(proxy.Up, 20_000)
+			}
+			fmt.Fprintln(&all, lines.Text())
+		}
+		switch err := cmd.Wait(); {
+		case err == nil && run < 3:
+			t.Fatalf("only %d drains were interrupted:\n%s", run, &all)
+		case err == nil:
+			return all.String()
+		case run == 2:
 			from.Kill9()
 			from.Restart()
 		}
 	}
-	t.Fatalf("the drain does not finish:\n%s", all)
+	t.Fatalf("the drain does not finish:\n%s", &all)
 	return ""
 }
 

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -127,10 +128,10 @@ func (d *Drain) readReceipt(ctx context.Context) (err error) {
 }
 
 func (d *Drain) awaitReceipt(ctx context.Context) error {
-	got, err := d.to.dispatchesSoon(ctx, d.back.consumer)
-	if err != nil {
-		return fmt.Errorf("no receipt comes from %s, which may have another consumer: %w",
-			d.back.queue, err)
+	got, err := d.to.dispatchesWithin(ctx, d.back.consumer, answerTimeout)
+	if len(got) == 0 {
+		return cmp.Or(err, fmt.Errorf("no receipt comes from %s: close its other consumers",
+			d.back.queue))
 	}
 	d.back.stored = got[0]
 	return nil

@@ -54,7 +54,7 @@ func (d *Drain) forwardBack(ctx context.Context, rest []*message.MessageDispatch
 		earlier, n := b.Queues[queue], 0
 		for ; n < len(rest) && batch.fits(rest[n].Message); n++ {
 			m := d.queueMessage(rest[n])
-			key := fmt.Sprint(m.BrokerSequence, " ", rest[n].Message.ID)
+			key := fmt.Sprint(m.BrokerSequence, "/", rest[n].Message.ID.Sequence)
 			keys = append(keys, key)
 			if !slices.Contains(earlier, key) {
 				batch.add(m)

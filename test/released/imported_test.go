@@ -1,0 +1,18 @@
+package released
+
+import (
+	"fmt"
+	"testing"
+
+	"hopwire/client"
+)
+
+func TestAStoreThatWasImportedBesideKahaDBOpensWhole(t *testing.T) {
+	t.Parallel()
+	b := start(t, unpack(t, "format9-imported"), "hub", "", "NC_shop_inbound_hub")
+	var bodies []any
+	for i := range 50 {
+		bodies = append(bodies, fmt.Sprint("test message: ", i))
+	}
+	b.expect(client.Topic("prices"), bodies, client.WithDurable("NC-DS_hub_prices"))
+}
