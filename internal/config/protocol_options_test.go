@@ -21,8 +21,8 @@ func TestAnOptionIsNotedOnlyOnAConnectorThatDoesNotServeItsProtocol(t *testing.T
 		if err != nil {
 			t.Fatal(err)
 		}
-		notices := fmt.Sprint(c.Notices)
-		if strings.Contains(notices, "option") != noted || len(c.Broker().Transports[0].URI.Options) != 1 {
+		notices, kept := fmt.Sprint(c.Notices), c.Broker().Transports[0].URI.Options
+		if strings.Contains(notices, "option") != noted || len(kept) != 1 {
 			t.Errorf("%s: %s", uri, notices)
 		}
 	}

@@ -103,7 +103,8 @@ func TestConnectAttemptTimeoutLimitsTheLoginOfEveryProtocolButOpenWire(t *testin
 		t.Fatal(err)
 	}
 	o, err := ParseOptions(u)
-	for protocol, seconds := range map[string]float64{"OpenWire": 1, "STOMP": 2, "MQTT": 2, "AMQP": 3} {
+	want := map[string]float64{"OpenWire": 1, "STOMP": 2, "MQTT": 2, "AMQP": 3}
+	for protocol, seconds := range want {
 		if got := o.LoginTimeout(protocol); got.Seconds() != seconds || err != nil {
 			t.Errorf("%s: %v, %v", protocol, got, err)
 		}

@@ -192,7 +192,8 @@ func (w *Window[R]) checkCount(a *message.MessageAck, r Range) (Range, error) {
 // count, or r.from if there is none.
 func (w *Window[R]) startByCount(a *message.MessageAck, r Range) int {
 	for i := w.start; i < r.to; i++ {
-		if w.entries[i].is(message.Destination{}, a.First) && int(a.Count) == w.countOpen(Range{i, r.to}) {
+		if w.entries[i].is(message.Destination{}, a.First) &&
+			int(a.Count) == w.countOpen(Range{i, r.to}) {
 			return i
 		}
 	}

@@ -127,8 +127,8 @@ func TestAnAdvisorySaysWhoHasComeAndGone(t *testing.T) {
 	if !strings.Contains(string(came), "shop") { // that of its own connection
 		came = p.read()
 	}
-	if want := `"clientId":"shop","clientIp":"tcp://127.0.0.1:`; !strings.Contains(string(came), want) ||
-		strings.Contains(string(came), "secret") {
+	const want = `"clientId":"shop","clientIp":"tcp://127.0.0.1:`
+	if !strings.Contains(string(came), want) || strings.Contains(string(came), "secret") {
 		t.Errorf("got %s", came)
 	}
 	p.expect("MESSAGE", `||{"RemoveInfo":`)
