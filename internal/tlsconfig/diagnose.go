@@ -77,9 +77,10 @@ func (c *Credentials) pathByNames(presented []*x509.Certificate) (path []*x509.C
 	return path, false
 }
 
-// flawOf returns the first reason for which x509 refuses a member of a path, or nil.
+// flawOf returns why x509 refuses a member of a path, or nil. An authority's flaw comes first,
+// because it may be the cause of those below it.
 func flawOf(path []*x509.Certificate, anchored bool, use x509.ExtKeyUsage) error {
-	for i, c := range path {
+	for i, c := range slices.Backward(path) {
 		role := "certificate"
 		if i > 0 {
 			role = "authority"

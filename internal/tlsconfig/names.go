@@ -45,24 +45,31 @@ func fold(text string) string { return strings.ToLower(strings.Join(strings.Fiel
 
 // canonical returns the parts of a distinguished name in a form that is the same for all spellings
 // and string types. A name that cannot be decoded equals only itself.
-func canonical(der []byte) (parts []string) {
+func canonical(der []byte) []string {
+	if parts, ok := decodeName(der); ok {
+		return parts
+	}
+	return []string{string(der)}
+}
+
+func decodeName(der []byte) (parts []string, ok bool) {
 	var sequence pkix.RDNSequence
 	if _, err := asn1.Unmarshal(der, &sequence); err != nil {
-		return []string{string(der)}
+		return nil, false
 	}
 	for _, set := range sequence {
 		var pairs []string
 		for _, a := range set {
 			text, isText := a.Value.(string)
 			if !isText {
-				return []string{string(der)}
+				return nil, false
 			}
 			pairs = append(pairs, fmt.Sprintf("%s=%q", a.Type, fold(text)))
 		}
 		slices.Sort(pairs)
 		parts = append(parts, strings.Join(pairs, "+"))
 	}
-	return parts
+	return parts, true
 }
 
 // NamesIssuer reports whether a certificate names another as its issuer, in any spelling. It checks
@@ -151,6 +158,11 @@ func (n nameConstraints) allow(names []asn1.RawValue) bool {
 	for _, name := range names {
 		ofKind := func(s subtree) bool { return s.Base.Tag == name.Tag }
 		covers := func(s subtree) bool { return ofKind(s) && within(name, s.Base.Bytes) }
+		if name.Tag == directoryName && slices.ContainsFunc(n.Excluded, ofKind) {
+			if _, ok := decodeName(name.Bytes); !ok { // it would match nothing
+				return false
+			}
+		}
 		switch restricted := slices.ContainsFunc(n.Permitted, ofKind); name.Tag {
 		case uriName: // package x509 has checked it
 		case emailName, dnsName, directoryName, ipName:
