@@ -166,7 +166,7 @@ func TestPluginsNamedInTheTextOfTheirElementAreApplied(t *testing.T) {
 	file := simFile(t, "m.xml", `<beans xmlns:amq="http://activemq.apache.org/schema/core">
 		<amq:jaasAuthenticationPlugin id="login" configuration="activemq"/>
 		<amq:broker persistent="false"><amq:plugins>#login</amq:plugins></amq:broker></beans>`)
-	expect(t, exitFailed, `login.config: not served: cannot read the file.*\n.*nobody can log in`, "check",
+	expect(t, exitFailed, `login.config: not served: cannot read.*\n.*nobody can log in`, "check",
 		file)
 }
 

@@ -1,6 +1,7 @@
 // Package config reads ActiveMQ's activemq.xml into a typed Config.
 //
-// A file goes through three steps:
+// Package startscript first supplies what ActiveMQ's start script would give to Java (java.go).
+// A file then goes through three steps:
 //
 //  1. Package spring parses the XML, reads imports and property files, and resolves placeholders
 //     and expressions.

@@ -159,7 +159,7 @@ func (b *builder) reportJava() {
 		_, isDefined := b.opts.Defines[name]
 		switch {
 		case isProperty && reported[name]: // a later option has replaced it
-		case i >= 0 && !(isProperty && strings.EqualFold(value, "false")):
+		case i >= 0 && (!isProperty || !strings.EqualFold(value, "false")):
 			what, g := strings.TrimRight(javaGaps[i].prefix, "=:"), javaGaps[i]
 			if isProperty {
 				what = "-D" + name

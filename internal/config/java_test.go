@@ -90,9 +90,10 @@ func TestJavaOptionsThatChangeBehaviourAreReportedWithoutTheirValues(t *testing.
 		"-Dcom.sun.management.jmxremote.port=1099": "unserved: the Java option " +
 			"-Dcom.sun.management.jmxremote.port is not supported",
 		"-javaagent:/a.jar=password=x": "unserved: the Java option -javaagent is not supported",
-		"-Dname=$(hostname)":           "unserved: -Dname depends on a command, and Hopwire runs none",
-		"-Xmx$(nproc)g":                "differs: a Java option depends on a command, and Hopwire runs none",
-		"-Xmx4GB":                      "risk: the size of Java's heap is not valid",
+
+		"-Dname=$(hostname)": "unserved: -Dname depends on a command, and Hopwire runs none",
+		"-Xmx$(nproc)g":      "differs: a Java option depends on a command, and Hopwire runs none",
+		"-Xmx4GB":            "risk: the size of Java's heap is not valid",
 	} {
 		c, _ := loadInstalled(t, "conf", map[string]string{"bin/env": "\nACTIVEMQ_OPTS=\"" + options +
 			`"`}, nil)

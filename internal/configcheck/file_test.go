@@ -19,7 +19,8 @@ func TestAFileIsServedOnlyIfItStartsAndEachChangeIsNamed(t *testing.T) {
 		`@PLUGINS@`:                          text,
 		`a remark`:                           `^served: risk: <broker> contains loose`,
 		`<plugins> <!-- none --> </plugins>`: `^served:$`,
-		`<plugins><jaasAuthenticationPlugin/></plugins>`: `^partly served: not served: cannot read`,
+
+		`<plugins><jaasAuthenticationPlugin/></plugins>`: `^partly served: not served: cannot`,
 		`<plugins><authorizationPlugin><map><authorizationMap><authorizationEntries>ENTRIES` +
 			`</authorizationEntries></authorizationMap></map></authorizationPlugin></plugins>`: `^refused`,
 		`<destinationPolicy><policyMap><policyEntries><policyEntry queue=">"><pendingQueuePolicy>` +

@@ -41,7 +41,7 @@ func KeyStores(b *config.Broker) (out []Finding) {
 	return append(out, databaseKeys(b)...)
 }
 
-// trustedCertificates finds entries of a trust store that do not work as in Java, or trust too much.
+// trustedCertificates finds trusted certificates that do not work as in Java, or allow too much.
 func trustedCertificates(b *config.Broker, used config.SSLContext, c *keystore.Context,
 ) (out []Finding) {
 	use := x509.ExtKeyUsageServerAuth

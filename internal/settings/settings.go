@@ -21,8 +21,8 @@ import (
 )
 
 // A memory limit may be a percentage of the Java heap. That is the heap of ActiveMQ's Java options,
-// up to half of the available memory, because the process needs more than its limit. Without such an
-// option it is ActiveMQ's usual 1 GiB, up to a quarter.
+// up to half of the available memory, because the process needs more than its limit. Without such
+// an option it is ActiveMQ's usual 1 GiB, up to a quarter.
 const (
 	NominalHeapBytes  = 1 << 30
 	memoryShare       = 4

@@ -71,7 +71,8 @@ type holder struct {
 }
 
 // observe reads the lease. With announce, it records that a slave waits for it.
-func (s *Store) observe(ctx context.Context, conn *connection, announce bool) (h holder, err error) {
+func (s *Store) observe(ctx context.Context, conn *connection, announce bool,
+) (h holder, err error) {
 	err = conn.queryRow(ctx, s.prefix.in(`
 		WITH seen AS (
 			UPDATE hopwire_lease SET slave_seen = clock_timestamp()
@@ -83,8 +84,9 @@ func (s *Store) observe(ctx context.Context, conn *connection, announce bool) (h
 
 // acquire waits until this broker has the lease.
 //
-// It counts as a slave only when it has seen a renewal, because a single broker may also wait, for its
-// own lease, after a crash. It reports the wait when the next renewal has told the master of it.
+// It counts as a slave only when it has seen a renewal, because a single broker may also wait, for
+// its own lease, after a crash. It calls OnWait after the next renewal, by which the master knows
+// of this slave.
 func (s *Store) acquire(ctx context.Context) error {
 	var last holder
 	began, renewals := time.Now(), -1

@@ -20,8 +20,8 @@ const format = 1
 //go:embed schema.sql
 var schema string
 
-// tablePrefix is put before the name of each table. Once the tables are located it begins with their
-// schema, so that no statement depends on a session's search path.
+// tablePrefix is put before the name of each table. Once the tables are located it begins with
+// their schema, so that no statement depends on a session's search path.
 type tablePrefix string
 
 // validPrefix keeps names within PostgreSQL's 63 bytes, and the prefix free of any other SQL.
@@ -40,7 +40,7 @@ func (p tablePrefix) in(sql string) string {
 	return strings.ReplaceAll(sql, "hopwire_", string(p)+"hopwire_")
 }
 
-// location is where a search path has a table. The names are quoted for SQL, and "" if there is none.
+// location is where a search path has a table. The names are quoted for SQL, and may be "".
 type location struct {
 	found string // the schema that has the table
 	first string // the schema in which it would be created
@@ -51,7 +51,8 @@ func locate(ctx context.Context, conn *connection, path, table string) (l locati
 	var b pgx.Batch
 	b.Queue(`SELECT set_config('search_path', $1, true) WHERE $1 <> ''`, path)
 	b.Queue(`SELECT coalesce(quote_ident(current_schema()), ''),
-		coalesce((SELECT relnamespace::regnamespace::text FROM pg_class WHERE oid = to_regclass($1)), '')`,
+		coalesce((SELECT relnamespace::regnamespace::text FROM pg_class
+			WHERE oid = to_regclass($1)), '')`,
 		table).QueryRow(func(row pgx.Row) error { return row.Scan(&l.first, &l.found) })
 	err = conn.send(ctx, &b)
 	return l, err
@@ -114,9 +115,9 @@ func (s *Store) strayTables(ctx context.Context, conn *connection, name string) 
 		return "", err
 	}
 	s.opts.OnWarning(fmt.Sprintf("the broker's tables are in schema %s instead of %s, because a"+
-		" connection pooler has ignored the schema, and they stay in use; a broker that connects directly"+
-		" would not find them: stop the brokers, and move the tables with ALTER TABLE ... SET SCHEMA",
-		at.found, s.opts.Schema))
+		" connection pooler has ignored the schema, and they stay in use; a broker that connects"+
+		" directly would not find them: stop the brokers, and move the tables with ALTER TABLE ... SET"+
+		" SCHEMA", at.found, s.opts.Schema))
 	return at.found, nil
 }
 

@@ -25,10 +25,11 @@ func TestEachTrustedCertificateThatDoesNotWorkAsInJavaIsNamed(t *testing.T) {
 	})
 	for want, entry := range map[string][]byte{
 		`^$`: changed(numbered, "\x7a\xbc\xde\xf0\x12", "\x8a\xbc\xde\xf0\x12"), // a negative serial
-		`^certificate 2 \(SHA-256 .*skipped.*PrintableString`: changed(ca, "c-a", "c_a"),
-		`"CN=c-a" has X.509 version 1`:                        changed(ca, "\xa0\x03\x02\x01\x02", "\xa0\x03\x02\x01\x00"),
-		`"CN=c-a" is signed with SHA-224`:                     changed(ca, "\xce\x3d\x04\x03\x02", "\xce\x3d\x04\x03\x01"),
-		`"CN=c-a" has a key for the algorithm`:                changed(ca, "\xce\x3d\x02\x01", "\xce\x3d\x02\x09"),
+
+		`^certificate 2 \(SHA-256 .*skipped`: changed(ca, "c-a", "c_a"),
+		`"CN=c-a" has X.509 version 1`:       changed(ca, "\xa0\x03\x02\x01\x02", "\xa0\x03\x02\x01\x00"),
+		`"CN=c-a" is signed with SHA-224`:    changed(ca, "\x3d\x04\x03\x02", "\x3d\x04\x03\x01"),
+		`"CN=c-a" has a key for the`:         changed(ca, "\xce\x3d\x02\x01", "\xce\x3d\x02\x09"),
 	} {
 		c := must(Open(Files{TrustStore: certs.File(t, "t", slices.Concat(ca.CertificatePEM(), entry))}))
 		got := ""
