@@ -26,6 +26,7 @@ func TestAFileIsServedOnlyIfItStartsAndEachChangeIsNamed(t *testing.T) {
 		`<destinationPolicy><policyMap><policyEntries><policyEntry queue=">"><pendingQueuePolicy>` +
 			`<vmQueueCursor/></pendingQueuePolicy></policyEntry></policyEntries></policyMap>` +
 			`</destinationPolicy>`: `^served: differs: <vmQueueCursor> limits only non-persistent`,
+
 		strings.Replace(listener, ":1", ":${port}", 1):                   `^refused: error: placeholder [^|]*\|$`,
 		`</broker><import resource="jetty.xml"/><broker brokerName="b">`: `is in Jetty's own format`,
 	} {
