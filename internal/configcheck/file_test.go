@@ -13,6 +13,7 @@ func TestAFileIsServedOnlyIfItStartsAndEachChangeIsNamed(t *testing.T) {
 	const listener = `<transportConnectors><transportConnector uri="tcp://127.0.0.1:1"/>` +
 		`</transportConnectors>`
 	const text = `^refused: error: <\w+> contains text, but takes only elements\|$`
+	undefined := strings.Replace(listener, ":1", ":${port}", 1)
 	for inside, want := range map[string]string{
 		`<plugins>@LOGIN_PLUGIN@</plugins>`:                       text,
 		`<plugins>{{ login }}<statisticsBrokerPlugin/></plugins>`: text,
@@ -27,7 +28,7 @@ func TestAFileIsServedOnlyIfItStartsAndEachChangeIsNamed(t *testing.T) {
 			`<vmQueueCursor/></pendingQueuePolicy></policyEntry></policyEntries></policyMap>` +
 			`</destinationPolicy>`: `^served: differs: <vmQueueCursor> limits only non-persistent`,
 
-		strings.Replace(listener, ":1", ":${port}", 1):                   `^refused: error: placeholder [^|]*\|$`,
+		undefined: `^refused: error: placeholder [^|]*\|$`,
 		`</broker><import resource="jetty.xml"/><broker brokerName="b">`: `is in Jetty's own format`,
 	} {
 		if !strings.Contains(inside, "<transportConnectors>") {
