@@ -5,9 +5,12 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -94,4 +97,44 @@ func TestARemovedUserIsLockedOutWhenTheCacheExpires(t *testing.T) {
 			t.Errorf("20 guesses take only %v", time.Since(begin))
 		}
 	})
+}
+
+func TestALongRequestEndsWithItsLogin(t *testing.T) {
+	for users, ends := range map[string]bool{"ann: a, admin\nbob: b, user": false,
+		"bob: b, admin": true, "ann: new, admin": true, "ann: a, user": true, "ann: a, other": true} {
+		synctest.Test(t, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "users")
+			write := func(text string) {
+				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			write("ann: a, admin")
+			s := &Server{logins: newLogins(t.Context(), &Login{Users: settings.UsersFile(file),
+				Admins: []string{"admin"}, Readers: []string{"user"}}, slog.New(slog.DiscardHandler))}
+			endless := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				<-r.Context().Done()
+			})
+			s.site.Store(&site{ctx: t.Context(),
+				mounts: []mount{{"", func() http.Handler { return endless }, make(places, 1)}}})
+			near, far := net.Pipe()
+			defer far.Close()
+			r := httptest.NewRequestWithContext(withConn(t.Context(), near), http.MethodGet, "/", nil)
+			r.SetBasicAuth("ann", "a")
+			var ended atomic.Bool
+			go func() {
+				s.serve(httptest.NewRecorder(), r)
+				ended.Store(true)
+			}()
+			time.Sleep(time.Minute)
+			if ended.Load() {
+				t.Fatal("the request of a valid user has ended")
+			}
+			write(users)
+			time.Sleep(cacheTime + 2*recheckPeriod)
+			if closed := near.SetDeadline(time.Time{}) != nil; ended.Load() != ends || closed != ends {
+				t.Errorf("with %q: ended %v, closed %v", users, ended.Load(), closed)
+			}
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -49,27 +50,27 @@ func forbidden(format string, args ...any) *refusal {
 }
 
 // admit checks a request, and returns its context with the operator and the rights.
-func (s *Server) admit(r *http.Request) (context.Context, *refusal) {
+func (s *Server) admit(r *http.Request) (_ context.Context, session api.Session, _ *refusal) {
 	from, trust := addressOf(r.RemoteAddr), s.trustOf(r)
 	if s.options.Allows != nil && !s.options.Allows(from) {
-		return nil, forbidden("the InetAccessHandler in the broker's Jetty files does not allow"+
-			" the address %s", from)
+		return nil, session, forbidden("the InetAccessHandler in the broker's Jetty files does not"+
+			" allow the address %s", from)
 	}
 	if trust == foreign {
-		return nil, forbidden("requests from other sites are refused; a script can leave out the" +
-			" Origin header, and --http-host allows a name")
+		return nil, session, forbidden("requests from other sites are refused; a script can leave out" +
+			" the Origin header, and --http-host allows a name")
 	}
-	var session api.Session
 	operator := "HTTP client " + from.String()
 	if s.logins != nil {
 		var refused *refusal
 		if session, refused = s.logins.check(r, s.isLocal(r)); refused != nil {
-			return nil, refused
+			return nil, session, refused
 		}
 		operator = "user " + session.User + ", " + operator
 	} else if !s.isLocal(r) && (!from.IsLoopback() || !s.isListed(hostOf(r))) {
-		return nil, forbidden("without a login, the broker answers only direct requests to localhost;" +
-			" start it with --http-users FILE, or name a proxy that has a login with --http-host")
+		return nil, session, forbidden("without a login, the broker answers only direct requests to" +
+			" localhost; start it with --http-users FILE, or name a proxy that has a login with" +
+			" --http-host")
 	}
 	ctx := api.WithSession(manage.WithOperator(r.Context(), operator), session)
 	switch {
@@ -79,19 +80,20 @@ func (s *Server) admit(r *http.Request) (context.Context, *refusal) {
 		ctx = manage.ReadOnlyBecause(ctx, "a link or the address bar of a browser cannot change the"+
 			" broker; use the console, or a program such as curl")
 	}
-	return ctx, nil
+	return ctx, session, nil
 }
 
 // logins checks the credentials of requests.
 type logins struct {
 	*Login
 	throttled access.Authenticator
+	cache     *loginCache // behind throttled
 }
 
 func newLogins(ctx context.Context, l *Login, log *slog.Logger) *logins {
 	// The cache is behind the throttle. In front of it, it would confirm guesses without delay.
 	cache := &loginCache{next: l.Users, log: log, salt: rand.Text(), known: map[digest]cached{}}
-	return &logins{l, throttle.New(ctx, cache)}
+	return &logins{l, throttle.New(ctx, cache), cache}
 }
 
 // check returns the session of a request. local says whether it comes from this machine.
@@ -117,6 +119,11 @@ func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 	case err != nil, p.Guest && strict:
 		return unauthorized("the user name or password is wrong")
 	}
+	return l.sessionOf(p)
+}
+
+// sessionOf returns the session of a user whose password is right.
+func (l *logins) sessionOf(p message.Principal) (api.Session, *refusal) {
 	has := func(roles []string) bool {
 		return slices.ContainsFunc(roles, func(role string) bool {
 			return role == AnyRole || slices.Contains(p.Groups, role)
@@ -126,6 +133,54 @@ func (l *logins) check(r *http.Request, local bool) (api.Session, *refusal) {
 		return api.Session{}, forbidden("user %.100q has no role that may use the HTTP port", p.User)
 	}
 	return api.Session{User: p.User, ReadOnly: !has(l.Admins), Login: true}, nil
+}
+
+// recheckPeriod is how often the login of a running request is checked again.
+const recheckPeriod = time.Second
+
+type connKey struct{}
+
+// withConn lets watch close the connection of a request.
+func withConn(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, connKey{}, c)
+}
+
+// watch ends a request when its login would no longer get the same session. It also closes the
+// connection, because a handler that waits for a slow reader does not see its context. The caller
+// must call stop when the request is done.
+func (l *logins) watch(parent context.Context, r *http.Request, admitted api.Session,
+) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(parent)
+	user, password, _ := r.BasicAuth()
+	login := access.Login{UserName: user, Password: password, Host: addressOf(r.RemoteAddr).String()}
+	first := time.AfterFunc(recheckPeriod, func() {
+		for l.stillAdmits(login, admitted) {
+			select {
+			case <-time.After(recheckPeriod):
+			case <-ctx.Done():
+				return
+			}
+		}
+		if c, ok := ctx.Value(connKey{}).(net.Conn); ok && ctx.Err() == nil {
+			c.Close()
+		}
+		cancel()
+	})
+	return ctx, func() {
+		first.Stop()
+		cancel()
+	}
+}
+
+// stillAdmits bypasses the throttle. The password is no guess, and the guesses of others must
+// neither end a request nor prolong it.
+func (l *logins) stillAdmits(login access.Login, admitted api.Session) bool {
+	p, err := l.cache.Authenticate(login)
+	if err != nil {
+		return false
+	}
+	now, refused := l.sessionOf(p)
+	return refused == nil && now.User == admitted.User && (admitted.ReadOnly || !now.ReadOnly)
 }
 
 // Every request has a login, and a check may ask a directory. So successes are remembered briefly.

@@ -71,7 +71,7 @@ func Listen(subject operate.Subject, o Options) (*Server, error) {
 	s.machine, _ = os.Hostname() // without one, only localhost and addresses name this machine
 	s.http = http.Server{Handler: http.HandlerFunc(s.serve), MaxHeaderBytes: maxHeaderBytes,
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: requestTimeout, IdleTimeout: idleTimeout,
-		ErrorLog: log.New(errorLog{o.Log}, "", 0)}
+		ErrorLog: log.New(errorLog{o.Log}, "", 0), ConnContext: withConn}
 	if o.Login != nil {
 		s.logins = newLogins(s.group.Context(), o.Login, o.Log)
 	}
@@ -152,7 +152,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.serveHealth(w, r)
 		return
 	}
-	ctx, refused := s.admit(r)
+	ctx, admitted, refused := s.admit(r)
 	if refused != nil {
 		refused.write(w)
 		return
@@ -164,6 +164,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, api.MaxBodyBytes)
+	if s.logins != nil {
+		var stop func()
+		ctx, stop = s.logins.watch(ctx, r, admitted)
+		defer stop()
+	}
 	s.site.Load().serve(w, r.WithContext(ctx))
 }
 
