@@ -51,6 +51,7 @@ type localBroker struct {
 	*control.Client
 	waits    string // what it waits for, if it has not started yet
 	notReady string // why it accepts no clients, if it has started
+	notLive  string // why it should be restarted
 	err      error  // why a request to it failed
 }
 
@@ -117,7 +118,7 @@ func (f brokerFlag) findLocal(ctx context.Context) (out []*localBroker, missing,
 	concurrently(ctx, out, func(ctx context.Context, a *localBroker) {
 		p, err := a.Ping(ctx)
 		if a.err = err; err == nil {
-			a.waits, a.notReady = p.Waits, p.NotReady
+			a.waits, a.notReady, a.notLive = p.Waits, p.NotReady, p.NotLive
 		}
 	})
 	return out, missing, ctx.Err()

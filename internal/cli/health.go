@@ -85,6 +85,10 @@ func slaveOf(slave, master *manage.Status) bool {
 // probe judges a broker that has answered a ping, as the HTTP probes do: a full store or a bridge
 // that is down is no reason to restart it.
 func probe(a *localBroker, ready bool) operate.Health {
+	if a.notLive != "" {
+		return operate.Health{Broker: a.Name,
+			Problems: []operate.Problem{{Part: "broker", Text: a.notLive}}}
+	}
 	if ready && a.waits != "" {
 		return operate.HealthOf(&manage.Status{Broker: a.Name, Waits: a.waits})
 	}

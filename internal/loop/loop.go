@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,6 +21,8 @@ const (
 type Loop struct {
 	start time.Time
 	wake  chan struct{} // capacity 1; signals work for Run
+	// began is the monotonic time at which the running iteration began, plus 1; 0 between iterations.
+	began atomic.Int64
 
 	mu     sync.Mutex
 	posted []func()
@@ -181,6 +184,8 @@ func (l *Loop) release(ending bool) (ended bool) {
 // iterate runs one iteration, and reports false if there was no event.
 func (l *Loop) iterate() bool {
 	began := l.Look()
+	l.began.Store(int64(began) + 1)
+	defer l.began.Store(0)
 	n := 0
 	for n < maxEvents {
 		f := l.take()
@@ -200,6 +205,17 @@ func (l *Loop) iterate() bool {
 		f()
 	}
 	return true
+}
+
+// Stalled returns for how long the running iteration has lasted, or 0 if there is none. However
+// many events wait, an iteration takes about a millisecond, unless one of them hangs or is far too
+// slow. Stalled may be called from any goroutine.
+func (l *Loop) Stalled() time.Duration {
+	began := l.began.Load()
+	if began == 0 {
+		return 0
+	}
+	return time.Since(l.start) - time.Duration(began-1)
 }
 
 // Idle reports, to an OnIteration hook, whether no events are queued except those that the hooks

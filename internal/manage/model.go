@@ -46,6 +46,8 @@ type Presence struct {
 	Waits string `json:"waits,omitempty"`
 	// NotReady says why a broker that has started accepts no clients, or is "".
 	NotReady string `json:"notReady,omitempty"`
+	// NotLive says why a broker that has started should be restarted, or is "".
+	NotLive string `json:"notLive,omitempty"`
 }
 
 // Status is a snapshot of a broker.

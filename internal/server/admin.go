@@ -136,7 +136,8 @@ type controlSubject struct{ *Broker }
 
 // Presence implements manage.Subject.
 func (m controlSubject) Presence() *manage.Presence {
-	return &manage.Presence{Broker: m.Name(), PID: pid, NotReady: m.notReady()}
+	return &manage.Presence{Broker: m.Name(), PID: pid, NotReady: m.notReady(),
+		NotLive: m.notLive()}
 }
 
 // Stop implements manage.Subject.

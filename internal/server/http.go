@@ -58,7 +58,8 @@ func (s *Setup) openHTTP(b *Broker, waiting *slave) (_ *httpPort, err error) {
 	o := &s.options.HTTP
 	h := &httpPort{asked: o, plan: plan}
 	h.options = web.Options{Hosts: o.Hosts, Allows: plan.Clients.Allows, Messages: o.Messages,
-		Log: b.log, NotReady: func() string { return h.notReady(b, waiting) }}
+		Log: b.log, NotReady: func() string { return h.notReady(b, waiting) },
+		NotLive: func() string { return h.notLive(b) }}
 	for _, p := range plan.Ports {
 		port := web.Port{Address: p.Address(), TLS: p.TLS}
 		if p.Keys != nil {
@@ -114,7 +115,7 @@ func (b *Broker) notReady() string {
 	case len(b.listeners) == 0 && len(b.unopened) > 0:
 		return "no transport connector is open"
 	}
-	return ""
+	return b.stalled(stallNotReady)
 }
 
 func (h *httpPort) listen(subject operate.Subject) (err error) {

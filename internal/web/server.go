@@ -40,9 +40,10 @@ type Options struct {
 	Allows func(netip.Addr) bool
 	// Messages turns on /api/message.
 	Messages bool
-	// NotReady returns why the broker does not serve clients, or "". Anybody can read the text.
-	NotReady func() string
-	Log      *slog.Logger
+	// NotReady returns why the broker does not serve clients, and NotLive why it should be restarted,
+	// or "". Anybody can read the texts.
+	NotReady, NotLive func() string
+	Log               *slog.Logger
 }
 
 // The limits of a request. listener.go has those of connections.
@@ -186,12 +187,17 @@ func setSecurityHeaders(h http.Header) {
 // serveHealth answers probes. It does not involve the broker's loop, so a busy broker is not taken
 // out of service, and a client without a login cannot put load on it.
 func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
-	status, text := http.StatusOK, "ok"
-	switch why := s.options.NotReady(); {
-	case r.URL.Path != "/health/live" && r.URL.Path != "/health/ready":
+	status, text := http.StatusServiceUnavailable, ""
+	switch r.URL.Path {
+	case "/health/live":
+		text = s.options.NotLive()
+	case "/health/ready":
+		text = s.options.NotReady()
+	default:
 		status, text = http.StatusNotFound, "use /health/live or /health/ready"
-	case r.URL.Path == "/health/ready" && why != "":
-		status, text = http.StatusServiceUnavailable, why
+	}
+	if text == "" {
+		status, text = http.StatusOK, "ok"
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
