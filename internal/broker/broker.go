@@ -65,7 +65,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 			Counts: core.Counts{Reasons: map[message.Reason]int64{}}},
 		connections: map[*conn.Conn]*Connection{},
 		logins: logins{authenticator: o.Authenticator, background: o.Background,
-			byCertificate: o.CertificateLogin},
+			byCertificate: o.CertificateLogin, peerGroups: o.PeerGroups},
 		dispatched: o.Dispatched,
 	}
 	b.rt.SkipSequences(o.Stored.NextSequence)

@@ -22,6 +22,7 @@ type logins struct {
 	authenticator Authenticator
 	background    func(work, done func()) // Options.Background
 	byCertificate bool                    // Options.CertificateLogin
+	peerGroups    []string                // Options.PeerGroups
 	pending       int
 	arrived       uint64 // logins since the start
 }
@@ -108,11 +109,25 @@ func (c *Connection) checkLogin(info *message.ConnectionInfo) error {
 	return nil
 }
 
+// checkPeer returns an error unless a user may be a peer. Nothing proves a broker's id, so a peer is
+// trusted with the network's map and with what it says about other brokers.
+func (l *logins) checkPeer(as message.Principal) error {
+	if l.peerGroups == nil ||
+		slices.ContainsFunc(as.Groups, func(g string) bool { return slices.Contains(l.peerGroups, g) }) {
+		return nil
+	}
+	return message.Errorf(message.Denied, "user %.100q may not connect as a bridge: it is in none of"+
+		" the broker's peerGroups", as.User)
+}
+
 // finishLogin opens or refuses the connection, given the result of the authentication.
 func (c *Connection) finishLogin(info *message.ConnectionInfo, as message.Principal, err error) {
 	b, cn := c.b, c.conn
 	if err == nil && as.IsOutdated() {
 		err = message.Errorf(message.Unavailable, "the user changed during the login: try again")
+	}
+	if err == nil && cn.IsBridge {
+		err = b.logins.checkPeer(as)
 	}
 	if err == nil {
 		err = c.register(info, as)

@@ -64,6 +64,9 @@ type Options struct {
 	OfflineDurableTimeout, OfflineDurableCheck time.Duration
 	FollowDurable                              time.Duration // followDurableTimeout
 
+	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
+	PeerGroups []string
+
 	MaxUncommitted      int  // maxUncommittedCount
 	CommitWithoutFailed bool // rollbackOnlyOnAsyncException=false
 	Recovered           txn.RecoveredStrategy

@@ -59,6 +59,7 @@ func (b *builder) broker(n *bean) *Broker {
 	b.brokerTLS(n, out)
 	b.networks(n, out)
 	b.plugins(n, out)
+	b.peerGroups(n, out)
 	out.Scheduler = b.scheduler(n)
 	return out
 }

@@ -143,6 +143,7 @@ type Broker struct {
 	OfflineDurableCheck    time.Duration
 	RejectDurableConsumers bool
 	FollowDurable          time.Duration // followDurableTimeout; 0 without followDurable
+	PeerGroups             []string      // nil lets every user be a peer
 	PopulateUserID         bool          // populateJMSXUserID
 	MaxUncommitted         int           // sends per transaction; 0 is no limit
 	CommitWithoutFailed    bool

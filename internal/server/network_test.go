@@ -265,6 +265,34 @@ func TestAUserWhoMayNotReadTheBridgeAdvisoriesTakesNoPart(t *testing.T) {
 	g.shows("[guard x-guard] [{x"+why, g.outline)
 }
 
+func TestOnlyTheUsersOfThePeerGroupsCanBePeers(t *testing.T) {
+	t.Parallel()
+	g := member{operated(t, `peerGroups="others, limited"`, guarded+`<transportConnectors>
+		<transportConnector uri="tcp://127.0.0.1:0"/></transportConnectors>`), t}
+	startMember(t, "shop", "", Options{}).bridgeTo(g, `userName="limited" password="pw"`, "")
+	for name, duplex := range map[string]bool{"bob": false, "shop": true} {
+		x := startMember(t, name, "", Options{})
+		if _, err := x.AddConnector(t.Context(), fmt.Sprintf(`<networkConnector name="intruder"`+
+			` uri="static:(%s)" userName="root" password="pw" duplex="%v"/>`, g.url(), duplex),
+		); err != nil {
+			t.Fatal(err)
+		}
+		x.shows("peerGroups", func(context.Context) (any, error) { return x.Bridges(), nil })
+		lacks(t, x.shows(`"brokers"`, x.network), "to-b")
+	}
+	lacks(t, g.shows("to-b", g.network), "intruder", "bob")
+	g.send(operate.SendRequest{Destination: "q", User: "root", Password: "pw"}) // as a client
+}
+
+func TestPeerGroupsThatCannotWorkAreRefused(t *testing.T) {
+	for attribute, want := range map[string]string{`peerGroups=" , "`: "is empty",
+		`peerGroups="bridges"`: "needs an authentication plugin"} {
+		if _, err := load(t, attribute, ""); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", attribute, err)
+		}
+	}
+}
+
 func TestABrokerWithoutSharingAsksButNeitherAnswersNorRelays(t *testing.T) {
 	t.Parallel()
 	a, c := startMember(t, "a", "", Options{}), startMember(t, "c", "", Options{})

@@ -64,6 +64,7 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		AnonymousAdvisories: c.AnonymousAdvisories,
 		MonitorSplits:       c.MonitorSplits,
 
+		PeerGroups:          c.PeerGroups,
 		PopulateUserID:      c.PopulateUserID,
 		MaxUncommitted:      c.MaxUncommitted,
 		CommitWithoutFailed: c.CommitWithoutFailed,

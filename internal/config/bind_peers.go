@@ -1,0 +1,23 @@
+package config
+
+import "strings"
+
+// peerGroups binds the groups whose users may be peers. It must follow the plugins.
+func (b *builder) peerGroups(n *bean, out *Broker) {
+	if !n.has("peerGroups") {
+		return
+	}
+	for name := range strings.SplitSeq(n.text("peerGroups"), ",") {
+		if name = strings.TrimSpace(name); name != "" {
+			out.PeerGroups = append(out.PeerGroups, name)
+		}
+	}
+	switch at := n.at("peerGroups"); {
+	case out.PeerGroups == nil:
+		b.Problem(at, "peerGroups on <broker> is empty").
+			Fix("name the groups of the bridges' users, or remove it to let every user be a peer")
+	case out.Auth == nil && out.JAAS == nil:
+		b.Problem(at, "peerGroups on <broker> needs an authentication plugin, which gives users their"+
+			" groups").Fix("add one, or remove peerGroups")
+	}
+}
