@@ -144,8 +144,8 @@ var protocolOptions = map[string]bool{
 	"maxFrameSize": true, "connectAttemptTimeout": true,
 	"defaultHeartBeat": true, "hbGracePeriodMultiplier": true, "maxDataLength": true, // STOMP
 	"defaultKeepAlive": true, "publishDollarTopics": true, "subscriptionStrategy": true, // MQTT
-	"activeMQSubscriptionPrefetch": true,
-	"transformer":                  true, "producerCredit": true, "idleTimeout": true, // AMQP
+	"activeMQSubscriptionPrefetch": true, "allowLinkStealing": true, "compositeTopics": true,
+	"transformer": true, "producerCredit": true, "idleTimeout": true, // AMQP
 	"auto.protocols": true, "websocket.allowedOrigins": true,
 }
 
@@ -154,7 +154,7 @@ var harmless = map[string]bool{
 	"backlog": true, "useQueueForAccept": true, "trace": true,
 	"daemon": true, "stackSize": true, "ioBufferSize": true, "closeAsync": true,
 	"trafficClass": true, "diffServ": true, "typeOfService": true, "dynamicManagement": true,
-	"startLogging": true, "useLocalHost": true, "allowLinkStealing": true, "name": true,
+	"startLogging": true, "useLocalHost": true, "name": true,
 	"logWriterName": true, "jmxPort": true, "minimumThreads": true, "randomize": true,
 	"reuseAddress": true, "keepAliveResponseRequired": true, "ignoreRemoteWireFormat": true,
 	"readCheckTime": true, "writeCheckTime": true, "initialDelayTime": true,

@@ -200,6 +200,8 @@ var protocolOptions = map[string][]Attribute{
 			"MQTT: lets clients publish to topics that begin with $"),
 		attr("subscriptionStrategy", Text, "mqtt-default-subscriptions", Supported,
 			"MQTT: with mqtt-virtual-topic-subscriptions, persistent sessions use virtual topics' queues"),
+		attr("compositeTopics", Bool, "false", Supported,
+			"MQTT: a comma in the topic of a PUBLISH separates topics, as in ActiveMQ").own(),
 		attr("activeMQSubscriptionPrefetch", Int, "0", Supported,
 			"MQTT: the prefetch size of every subscription. 0 means the default for its kind"),
 	},

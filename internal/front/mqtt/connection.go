@@ -91,7 +91,7 @@ var connectCodes = map[message.ErrorKind]code{message.Denied: notAuthorized,
 
 func (c *connection) connect(p *connectPacket) {
 	c.peer, c.clientID = p.peer, cmp.Or(p.clientID, string(c.client.ID))
-	if p.willRefused != nil && (p.willRefused != errDollarTopic || p.peer.version == v5) {
+	if p.willRefused != nil && p.peer.version == v5 {
 		c.client.Refuse(p.willRefused)
 		c.abort(p.willRefused)
 		return
@@ -102,7 +102,7 @@ func (c *connection) connect(p *connectPacket) {
 			return
 		}
 		r := refusalOf(err, connectCodes)
-		if r.code == notAuthorized && p.user != "" {
+		if r.code == notAuthorized && p.user != "" && p.peer.version == v5 { // ActiveMQ sends 5
 			r.code = badCredentials
 		}
 		c.abort(r)
@@ -115,6 +115,9 @@ func (c *connection) openSession(p *connectPacket) {
 	}
 	if c.peer.version == v5 {
 		c.origin = originOf(c.clientID)
+	}
+	if p.willRefused != nil {
+		c.client.Warn(refuse(p.willRefused.code, "the will is dropped: %s", p.willRefused.text))
 	}
 	if will := p.session.Will; will != nil {
 		c.number(will.Message)

@@ -228,7 +228,9 @@ func (c *connection) acknowledged(p *ackPacket) {
 		return
 	}
 	switch released := f.state.Released; {
-	case (p.kind == pubAck) != (f.state.QoS == 1), p.kind == pubComp && !released:
+	// Before MQTT 5, a PUBACK or PUBCOMP ends a delivery of either QoS, as in ActiveMQ.
+	case c.peer.version == v5 &&
+		((p.kind == pubAck) != (f.state.QoS == 1) || p.kind == pubComp && !released):
 		c.Frame(refuse(protocolError, "invalid %s: it does not fit packet id %d", p.kind, p.id))
 	case p.kind == pubRec && p.code < unspecified:
 		if !released {

@@ -76,6 +76,9 @@ func (e *encoder) publication(d *delivery) (p publication) {
 	}
 	var isText bool
 	p.topic = lengthen(e.topic, d.Message)
+	if d.to.verbatim {
+		p.topic = verbatimTopic(e.name)
+	}
 	p.payload, isText = payloadOf(d.Message)
 	if d.to.peer.version == v5 {
 		p.properties = appendMessageProperties(e.scratch[:0], d.Message, isText, d.to.virtual)

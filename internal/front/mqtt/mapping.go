@@ -97,7 +97,7 @@ func (r *reader) setProperties(m *message.Message, all primitive.Map, props *pro
 	}
 	if props.has(responseTopic) {
 		to := r.parseTopic(props.responseTopic)
-		if to.name == "" || hasWildcard(to.name) || len(to.dest.Name) > maxName {
+		if to.name == "" || to.wildcard || len(to.dest.Name) > maxName {
 			return refuse(invalidTopic, "the response topic %.80q is empty, has a wildcard, or is longer"+
 				" than %d bytes", to.name, maxName)
 		}
@@ -156,7 +156,8 @@ func correlationDataOf(id string) []byte {
 }
 
 // qosOf returns the QoS with which a message was published. A message from another protocol has QoS
-// 2 if it is persistent, because the broker neither loses nor duplicates it, and otherwise 0.
+// 2 if it is persistent, because the broker neither loses nor duplicates it. Otherwise it has
+// QoS 1 as in ActiveMQ, so that a persistent session gets it again after a broken connection.
 func qosOf(m *message.Message) uint8 {
 	if value, ok := m.Property(qosProperty); ok {
 		if qos, ok := value.(int32); ok && 0 <= qos && qos <= 2 {
@@ -166,7 +167,7 @@ func qosOf(m *message.Message) uint8 {
 	if m.Persistent {
 		return 2
 	}
-	return 0
+	return 1
 }
 
 // isPlain reports whether a message has no properties, or only the QoS as this package encodes it.

@@ -7,6 +7,9 @@
 //	encode.go                                    the encoder
 //	mapping.go, topic.go                         MQTT's messages and names as those of JMS, and back
 //
+// ActiveMQ serves only the versions before 5, and overlooks much that their specification forbids.
+// Clients rely on that, so those versions are read as leniently, and MQTT 5 is read strictly.
+//
 // State that outlives a connection belongs to the broker, in package mqttsession. docs/mqtt.md
 // lists the limits, and the differences from ActiveMQ.
 package mqtt
@@ -40,6 +43,8 @@ type Settings struct {
 	keepAlive    time.Duration // used if the client's keep-alive is 0
 	prefetch     int32         // 0 is ActiveMQ's default for each kind of subscription
 	dollarTopics bool          // publishDollarTopics
+	composite    bool          // compositeTopics
+	linkStealing bool          // allowLinkStealing
 	virtual      bool          // virtualStrategy
 }
 
@@ -53,6 +58,9 @@ func SettingsOf(o transport.Options) (s Settings, err error) {
 	prefetch, badPrefetch := wholeNumber(o, "activeMQSubscriptionPrefetch")
 	s.keepAlive, s.prefetch = time.Duration(keepAlive)*time.Millisecond, prefetch
 	s.dollarTopics = strings.EqualFold(o.Protocol["publishDollarTopics"], "true")
+	s.composite = strings.EqualFold(o.Protocol["compositeTopics"], "true")
+	// The specification demands link stealing, so it is on unless the URI says otherwise.
+	s.linkStealing = strings.EqualFold(cmp.Or(o.Protocol["allowLinkStealing"], "true"), "true")
 	strategy := cmp.Or(o.Protocol["subscriptionStrategy"], defaultStrategy)
 	if s.virtual = strategy == virtualStrategy; !s.virtual && strategy != defaultStrategy {
 		return s, message.Errorf(message.Protocol, "option transport.subscriptionStrategy: %.80q is"+
@@ -77,7 +85,7 @@ func configure(o transport.Options) (front.Acceptor, error) {
 		return nil, err
 	}
 	return func(c *front.Conn) (session.Codec, session.Handler) {
-		c.LinkStealing = true // the specification demands it
+		c.LinkStealing = s.linkStealing
 		c.Paced = true
 		return codec{&s}, newConnection(c, &s).client
 	}, nil

@@ -157,8 +157,8 @@ func TestARefusedConnectGetsItsCodeAndExecutesNothing(t *testing.T) {
 	admin := b.open(raw.Login{ID: "taken", User: "admin", Password: "a"})
 	admin.Subscribe("#", 0)
 	for code, l := range map[string]raw.Login{
-		"\x04": {User: "app", Password: "wrong", WillTopic: "open/will"},
-		"\x05": {},
+		"\x05": {User: "app", Password: "wrong", WillTopic: "open/will"},
+		"\x87": {Version: 5},
 		"\x02": {ID: "taken", User: "app", Password: "b"},
 		"\x86": {Version: 5, User: "app"},
 		"\x8c": {Version: 5, Properties: "\x15" + raw.Text("SCRAM")},
@@ -205,8 +205,15 @@ func TestRightsApplyToPublishesSubscriptionsWillsAndRetainedMessages(t *testing.
 
 	login.Version, login.WillTopic = 4, "open/will"
 	c = b.open(login) // the takeover publishes the first will, or would
-	c.Send(c.Message(raw.QoS1, 1, "secret", "x"))
-	c.ExpectClose()
+	c.Publish(raw.QoS1|raw.Retain, "secret", "x")
+	c.Publish(raw.QoS2|raw.Retain, "secret", "x")
+	if code := c.TrySubscribe("secret", 1); code != 0x80 {
+		t.Errorf("3.1.1 gets the code %#x", code)
+	}
+	old := b.open(raw.Login{Version: 3, User: "app", Password: "b"})
+	old.Subscribe("secret", 1)
+	old.Ping()
+	check(t, c.Close())
 	admin.Expect(admin.Message(raw.QoS0, 0, "open/will", "will"))
 	admin.Subscribe("secret", 0)
 	admin.Expect(admin.Message(raw.QoS0|raw.Retain, 0, "secret", "kept"))
@@ -681,15 +688,22 @@ func TestNoLocalAliasesAndTheClientsPacketLimit(t *testing.T) {
 	}
 }
 
-func TestTheReceiveMaximumOfTheBrokerIsEnforced(t *testing.T) {
+func TestABurstBeyondTheReceiveMaximumCompletesAndAStopIsAnnounced(t *testing.T) {
 	b := start(t, "", "")
 	c := b.open(raw.Login{Version: 5})
-	for id := 1; id <= 1024; id++ {
-		c.Send(c.Message(raw.QoS2, id, "t", ""))
-		c.Expect(raw.Ack(raw.PubRec, id))
+	const burst = 2000
+	var publishes, received, releases, completed []string
+	for id := 1; id <= burst; id++ {
+		publishes = append(publishes, c.Message(raw.QoS2, id, "t", ""))
+		received = append(received, raw.Ack(raw.PubRec, id))
+		releases = append(releases, raw.Ack(raw.PubRel, id))
+		completed = append(completed, raw.Ack(raw.PubComp, id))
 	}
-	c.Send(c.Message(raw.QoS2, 1025, "t", ""))
-	c.ExpectStart(raw.Disconnect, "\x93")
+	c.Send(publishes...)
+	c.Expect(received...)
+	c.Send(releases...)
+	c.Expect(completed...)
+	c.Leave()
 	c = b.open(raw.Login{Version: 5})
 	go b.Stop()
 	c.ExpectStart(raw.Disconnect, "\x8b")

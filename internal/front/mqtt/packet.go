@@ -74,7 +74,7 @@ const (
 	// maxAliases limits the topic aliases in each direction.
 	maxAliases = 64
 	// receiveMaximum is the broker's Receive Maximum: the number of unacknowledged QoS 1 and 2 PUBLISH
-	// packets that an MQTT 5 client may have.
+	// packets that an MQTT 5 client is asked to keep to.
 	receiveMaximum = 1024
 )
 
@@ -158,7 +158,8 @@ type (
 		willRefused              *refusal // why the will cannot be published
 	}
 
-	// publishPacket is a PUBLISH of QoS 1 or 2. Exactly one of message and refused is set.
+	// publishPacket is a PUBLISH of QoS 1 or 2, or a refused one of QoS 0. Exactly one of message and
+	// refused is set.
 	publishPacket struct {
 		message.Header
 		id      uint16

@@ -2,8 +2,10 @@ package mqtt
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -11,6 +13,8 @@ import (
 type fields struct {
 	rest []byte
 	err  *refusal
+	// lenient accepts what ActiveMQ accepts: any bytes in a string, packet id 0, and bytes at the end.
+	lenient bool
 }
 
 func (f *fields) fail(c code, format string, args ...any) {
@@ -67,18 +71,21 @@ func (f *fields) binary() []byte { return f.take(int(f.number(2))) }
 
 func (f *fields) text() string {
 	b := f.binary()
-	if !utf8.Valid(b) || bytes.IndexByte(b, 0) >= 0 {
+	if utf8.Valid(b) && bytes.IndexByte(b, 0) < 0 {
+		return string(b)
+	}
+	if !f.lenient {
 		f.fail(malformed, "the string %.40q is not UTF-8, or contains NUL", b)
 		return ""
 	}
-	return string(b)
+	return strings.Map(func(r rune) rune { return cmp.Or(r, utf8.RuneError) }, string(b))
 }
 
 // printable reads a string that is passed on to other clients. It rejects control characters and
 // non-characters, because those clients may treat them as a malformed packet.
 func (f *fields) printable() string {
 	text := f.text()
-	if !isPrintable(text) {
+	if !f.lenient && !isPrintable(text) {
 		f.fail(malformed, "the string %.40q contains a control character or a non-character", text)
 	}
 	return text
@@ -86,7 +93,7 @@ func (f *fields) printable() string {
 
 func (f *fields) id() uint16 {
 	id := f.number(2)
-	if id == 0 {
+	if id == 0 && !f.lenient {
 		f.fail(protocolError, "its packet id is 0")
 	}
 	return uint16(id)
@@ -94,7 +101,7 @@ func (f *fields) id() uint16 {
 
 // end returns the first error. Unread bytes at the end of the packet are also an error.
 func (f *fields) end() *refusal {
-	if len(f.rest) > 0 {
+	if len(f.rest) > 0 && !f.lenient {
 		f.fail(malformed, "it has %d bytes too many", len(f.rest))
 	}
 	return f.err

@@ -27,6 +27,10 @@ var publishCodes = map[message.ErrorKind]code{message.Denied: notAuthorized,
 	message.NoTempDestination: invalidTopic}
 
 func (c *connection) publish(p *publishPacket) {
+	if p.qos == 0 {
+		c.client.Warn(p.refused)
+		return
+	}
 	a := &answer{reply: reply{kind: pubAck, id: p.id}}
 	if p.qos == 2 {
 		if c.in.unreleased[p.id] {
@@ -37,12 +41,9 @@ func (c *connection) publish(p *publishPacket) {
 		}
 		a.kind, c.in.unreleased[p.id] = pubRec, true
 	}
-	// Some clients ignore the Receive Maximum. That is harmless at QoS 1, so it is enforced only for
-	// QoS 2.
-	if len(c.in.unanswered) == math.MaxUint16 ||
-		c.peer.version == v5 && len(c.in.unreleased) > receiveMaximum {
-		c.Frame(refuse(tooManyInFlight, "too many PUBLISH packets are unfinished: the Receive Maximum"+
-			" is %d", receiveMaximum))
+	// Some clients, such as MQTT.js, ignore the Receive Maximum. The packet ids bound the memory.
+	if len(c.in.unanswered) > math.MaxUint16 {
+		c.Frame(refuse(tooManyInFlight, "more PUBLISH packets are unfinished than there are packet ids"))
 		return
 	}
 	c.in.unanswered = append(c.in.unanswered, a)
@@ -58,6 +59,12 @@ func (c *connection) publish(p *publishPacket) {
 			// The original was accepted and only this retransmission was refused. An error code would make
 			// the client reuse a packet id that the session still holds.
 			c.state.WhenStored(func() { c.answer(a, nil) })
+		case c.peer.version < v5 &&
+			(err.Kind == message.Denied || err.Kind == message.NoTempDestination):
+			// As in ActiveMQ, a message that can never be accepted is acknowledged and dropped. The client
+			// would otherwise send it again after each reconnect, ahead of all its other messages.
+			c.client.Warn(refuse(notAuthorized, "a PUBLISH is dropped: %s", err.Message))
+			c.answer(a, nil)
 		default:
 			c.answer(a, refusalOf(err, publishCodes))
 		}
@@ -86,7 +93,7 @@ func (c *connection) answer(a *answer, refused *refusal) {
 		next := in.unanswered[0]
 		in.unanswered[0], in.unanswered = nil, in.unanswered[1:]
 		if next.code != success && c.peer.version < v5 {
-			// Before MQTT 5, an acknowledgement cannot report a failure, so close the connection.
+			// Before MQTT 5, an acknowledgement cannot report a failure, and would lose the message.
 			why := refuse(next.code, "PUBLISH refused: %s", next.reason)
 			c.client.Refuse(why)
 			c.abort(why)

@@ -77,7 +77,7 @@ func (r *reader) packet(buf []byte) (used, size int, err error) {
 		if len(buf) < size {
 			return 0, size, nil
 		}
-		f := fields{rest: buf[1+n : size]}
+		f := fields{rest: buf[1+n : size], lenient: r.version < v5}
 		frame = r.decode(k, buf[0]&0xf, &f)
 		bad = f.end()
 	}
@@ -111,8 +111,8 @@ func (r *reader) checkSize(size int) *refusal {
 
 // decode returns the frame of a packet, or nil if it needs none. An error is left in f.
 func (r *reader) decode(k kind, flags byte, f *fields) message.Command {
-	if r.version == v31 && k != publish {
-		flags = k.flags() // 3.1 sets DUP in other packets too, and does not define the rest
+	if f.lenient && k != publish {
+		flags = k.flags() // 3.1 sets DUP in other packets too, and clients of 3.1.1 have kept that
 	}
 	switch {
 	case k == connect && r.version != 0:
@@ -174,7 +174,7 @@ func (r *reader) connect(f *fields) message.Command {
 		f.fail(unsupportedVersion, "the protocol level is %d; supported are 3, 4 and 5", v)
 		return nil
 	}
-	r.version = v
+	r.version, f.lenient = v, v < v5
 	flags := byte(f.number(1))
 	p := &connectPacket{keepAlive: time.Duration(f.number(2)) * time.Second}
 	props := f.properties(v, connectProperties)
@@ -205,7 +205,7 @@ const maxShortText = 1<<15 - 2
 
 func (r *reader) checkConnect(p *connectPacket, flags byte, props *properties, f *fields) {
 	switch v := r.version; {
-	case v > v31 && (flags&reservedFlag != 0 || flags&willFlag == 0 && flags>>3&7 != 0):
+	case v == v5 && (flags&reservedFlag != 0 || flags&willFlag == 0 && flags>>3&7 != 0):
 		f.fail(malformed, "its flags %#08b are not allowed", flags)
 	case v == v311 && flags&(passwordFlag|userFlag) == passwordFlag:
 		f.fail(malformed, "it has a password but no user name")
@@ -225,8 +225,12 @@ func (r *reader) will(p *connectPacket, flags byte, f *fields) {
 	props := f.properties(r.version, willProperties)
 	to := r.topic(f)
 	qos, payload := flags>>3&3, f.binary()
-	if to.name == "" || qos > 2 {
-		f.fail(malformed, "the will has no topic, or QoS 3")
+	switch {
+	case to.name == "" || qos > 2:
+		p.willRefused = refuse(malformed, "the will has no topic, or QoS 3")
+		return
+	case to.wildcard:
+		p.willRefused = refuse(invalidTopic, "the will's topic %.80q contains a wildcard", to.name)
 		return
 	}
 	var m *message.Message
@@ -241,11 +245,7 @@ func (r *reader) topic(f *fields) topic {
 	start := *f
 	if name := f.binary(); string(name) != r.last.name {
 		*f = start
-		t := r.parseTopic(f.printable())
-		if hasWildcard(t.name) {
-			f.fail(invalidTopic, "the topic %.80q contains a wildcard", t.name)
-		}
-		r.last = t
+		r.last = r.parseTopic(f.printable())
 	}
 	return r.last
 }
@@ -265,6 +265,8 @@ func (r *reader) publish(flags byte, f *fields) message.Command {
 		f.fail(malformed, "its QoS is 3")
 	case to.name == "":
 		f.fail(protocolError, "it has no topic")
+	case to.wildcard:
+		f.fail(invalidTopic, "the topic %.80q contains a wildcard", to.name)
 	}
 	if f.err != nil {
 		return nil
@@ -275,7 +277,10 @@ func (r *reader) publish(flags byte, f *fields) message.Command {
 		return &publishPacket{id: id, qos: qos, message: m, refused: refused}
 	case refused == nil:
 		return m
-	case refused != errDollarTopic:
+	case refused == errDollarTopic:
+	case f.lenient:
+		return &publishPacket{refused: refused}
+	default:
 		f.err = refused
 	}
 	return nil
@@ -312,7 +317,7 @@ func (r *reader) subscribe(k kind, f *fields) message.Command {
 		if p.requests = append(p.requests, q); len(p.requests) > maxFilters {
 			f.fail(quotaExceeded, "it has more than %d topic filters", maxFilters)
 		}
-		if r.version < v5 && !validFilter(q.Filter) { // MQTT 5 refuses only this filter, in the ack
+		if r.version < v5 && !validLevels(q.Filter) { // MQTT 5 refuses only this filter, in the ack
 			f.fail(malformed, "%.80q is not a topic filter", q.Filter)
 		}
 	}

@@ -18,10 +18,11 @@ const (
 
 // subscription is the consumer of one topic filter.
 type subscription struct {
-	// peer, virtual and prefixed never change, so the encoder may read them.
+	// The fields of this group never change, so the encoder may read them.
 	peer     *peer
 	virtual  bool // the connector has virtualStrategy
 	prefixed bool // the client does not see the prefix of virtual topics
+	verbatim bool // the filter has control characters, so the client expects them in topics
 
 	options    *mqttsession.Subscription // replaced, but never modified
 	consumer   message.ConsumerID
@@ -59,7 +60,12 @@ func (c *connection) changeSubscriptions(p *subscribePacket) {
 		default:
 			ack.codes[i], refused = c.subscribe(q, &due)
 		}
-		if refused != nil {
+		switch {
+		case refused == nil:
+		case refused.code == notAuthorized && c.peer.version == v31:
+			// 3.1 has no code for a failure, and its clients take 0x80 for a broken packet.
+			ack.codes[i] = code(q.QoS)
+		default:
 			ack.codes[i], ack.reason = refused.code, cmp.Or(ack.reason, refused.text)
 		}
 	}
@@ -180,7 +186,8 @@ func (c *connection) open(sub *mqttsession.Subscription, retroactive bool,
 	done func(*message.Throwable)) *subscription {
 	filter, _ := cutShare(sub.Filter)
 	s := &subscription{peer: c.peer, virtual: c.virtual, prefixed: hidesPrefix(sub), options: sub,
-		consumer: c.client.NewConsumerID(), skipDollar: strings.IndexAny(filter, "#+") == 0}
+		consumer: c.client.NewConsumerID(), skipDollar: strings.IndexAny(filter, "#+") == 0,
+		verbatim: !isPrintable(filter)}
 	if c.subscriptions == nil {
 		c.subscriptions, c.consumers = map[string]*subscription{}, map[int64]*subscription{}
 	}

@@ -17,9 +17,10 @@ const maxName = 4096
 // topic is a topic name from the client, with its destination. refused is set if the client may not
 // publish to it.
 type topic struct {
-	name    string
-	dest    message.Destination
-	refused *refusal
+	name     string
+	dest     message.Destination
+	refused  *refusal
+	wildcard bool // name has one
 }
 
 // replyPrefixes are the topic prefixes under which MQTT clients see a JMS reply-to destination that
@@ -31,15 +32,21 @@ var errDollarTopic = refuse(invalidTopic, "topics that begin with $ are reserved
 	" transport.publishDollarTopics=true to allow them")
 
 func (s *Settings) parseTopic(name string) topic {
-	t := topic{name: name, dest: s.destination(name)}
+	t := topic{name: name, dest: s.destination(name), wildcard: hasWildcard(name)}
+	if s.composite && strings.Contains(name, ",") {
+		t.dest = s.compositeOf(name)
+	}
 	for k := message.Queue; k <= message.TempTopic; k++ {
 		if rest, ok := strings.CutPrefix(name, replyPrefixes[k]); ok {
 			t.dest = message.Destination{Kind: k, Name: mqttsession.DestinationName(rest)}
 		}
 	}
-	if !s.dollarTopics && t.dest.Kind == message.Topic &&
-		strings.HasPrefix(strings.TrimPrefix(t.dest.Name, mqttsession.VirtualPrefix), "$") {
-		t.refused = errDollarTopic
+	if !s.dollarTopics && t.dest.Kind == message.Topic {
+		for member := range strings.SplitSeq(t.dest.Name, ",") {
+			if strings.HasPrefix(strings.TrimPrefix(member, mqttsession.VirtualPrefix), "$") {
+				t.refused = errDollarTopic
+			}
+		}
 	}
 	if len(t.dest.Name) > maxName {
 		t.refused = refuse(invalidTopic, "the topic %.40q... is longer than %d bytes", name, maxName)
@@ -54,6 +61,20 @@ func (s *Settings) destination(name string) message.Destination {
 		name = mqttsession.VirtualPrefix + name
 	}
 	return message.Destination{Kind: message.Topic, Name: name}
+}
+
+// compositeOf returns the topics of a list that commas separate.
+func (s *Settings) compositeOf(list string) message.Destination {
+	var names []string
+	for name := range strings.SplitSeq(list, ",") {
+		if name = strings.TrimSpace(name); name != "" {
+			names = append(names, s.destination(name).Name)
+		}
+	}
+	if names == nil {
+		return s.destination(list)
+	}
+	return message.Destination{Kind: message.Topic, Name: strings.Join(names, ",")}
 }
 
 // maxLevel is the longest level of a topic that is kept in the name of its destination.
@@ -103,6 +124,16 @@ func topicName(name string) string {
 	}, mqttsession.TopicName(name)))
 }
 
+// verbatimTopic is topicName for a subscriber that is known to accept control characters.
+func verbatimTopic(name string) string {
+	topic := mqttsession.TopicName(name)
+	if topic == "" || len(topic) > maxString || !utf8.ValidString(topic) ||
+		strings.ContainsAny(topic, "#+\x00") {
+		return topicName(name)
+	}
+	return topic
+}
+
 // responseTopicOf returns the topic to which a client must publish to reach a JMS reply-to.
 func responseTopicOf(to message.Destination, virtual bool) string {
 	name, isTopic := to.Name, to.Kind == message.Topic
@@ -134,6 +165,11 @@ func cutShare(filter string) (rest string, shared bool) {
 
 func validFilter(filter string) bool {
 	filter, _ = cutShare(filter)
+	return validLevels(filter)
+}
+
+// validLevels reports whether a filter is not empty and has its wildcards in valid places.
+func validLevels(filter string) bool {
 	for rest, more := filter, true; more; {
 		var level string
 		level, rest, more = strings.Cut(rest, "/")
