@@ -30,7 +30,7 @@ func TestAWildcardAndADestinationAreComparedOnlyIfTheyMayMatch(t *testing.T) {
 				g.produce("g", name(i, "old"), 2*i+1)
 				switch pattern := name(i, ">"); kind {
 				case "durable":
-					g.subscribe(fmt.Sprint(i), pattern.Name, nil)
+					_ = g.subscribe(fmt.Sprint(i), pattern.Name, nil) // the deliveries show a failure
 				case "bridge":
 					h.subscribeBridge("ID:p", pattern, link)
 				case "browser":
@@ -53,10 +53,13 @@ func TestAMessageIsComparedOnlyWithTheDurableSelectorsThatMayMatch(t *testing.T)
 	h := startUnchecked(t, nil)
 	g := &durableClient{testClient: h.connect("g", "g", "", nil)}
 	subscribe := func(i int) {
-		g.subscribe(fmt.Sprint(i), []string{"T", "*"}[i%2], func(c *message.ConsumerInfo) {
+		e := g.subscribe(fmt.Sprint(i), []string{"T", "*"}[i%2], func(c *message.ConsumerInfo) {
 			c.Selector = fmt.Sprintf([]string{"JMSType = '%d'", "JMSType IN ('%d', 'x')",
 				"JMSPriority = 0 AND JMSType = '%d'"}[i%3], i)
 		})
+		if e != nil {
+			t.Fatal(e)
+		}
 	}
 	sent := int64(0)
 	sendToAll := func(state string, wantEach int64) {

@@ -124,7 +124,9 @@ func (n *node[T]) remove(p path, v T) {
 	}
 }
 
-func (n *node[T]) empty() bool { return n.first == nil && len(n.here)+len(n.below)+len(n.others) == 0 }
+func (n *node[T]) empty() bool {
+	return n.first == nil && len(n.here)+len(n.below)+len(n.others) == 0
+}
 
 // collect accepts a nil node.
 func (n *node[T]) collect(out []T, p path) []T {
