@@ -109,8 +109,8 @@ func (c *Connection) checkLogin(info *message.ConnectionInfo) error {
 	return nil
 }
 
-// checkPeer returns an error unless a user may be a peer. Nothing proves a broker's id, so a peer is
-// trusted with the network's map and with what it says about other brokers.
+// checkPeer returns an error unless a user may be a peer. Nothing proves a broker's id, so a peer
+// is trusted with the network's map and with what it says about other brokers.
 func (l *logins) checkPeer(as message.Principal) error {
 	if l.peerGroups == nil ||
 		slices.ContainsFunc(as.Groups, func(g string) bool { return slices.Contains(l.peerGroups, g) }) {

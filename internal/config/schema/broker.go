@@ -123,8 +123,8 @@ var brokerAttributes = slices.Concat([]Attribute{
 		"a durable subscription follows its subscriber to a neighbouring broker").own(),
 	attr("followDurableTimeout", Millis, "600000", Supported, "how long the subscription that was "+
 		"left behind forwards its messages before it is deleted").own(),
-	attr("peerGroups", Text, "", Supported, "the groups, separated by commas, whose users may connect "+
-		"as another broker's bridge. Without it, every user may").own(),
+	attr("peerGroups", Text, "", Supported, "the groups, separated by commas, whose users may "+
+		"connect as another broker's bridge. Without it, every user may").own(),
 	attr("rejectDurableConsumers", Bool, "false", Supported, "refuses durable subscriptions"),
 	attr("schedulerSupport", Bool, "false", Supported,
 		"delivers messages with AMQ_SCHEDULED_* properties when they are due"),
