@@ -76,6 +76,7 @@ func New(env loop.Env, storage Storage, headers []store.Header, o Options) *Brok
 	b.transactions.Restore(b.dests.Restore(headers, b.peers.Expired))
 	b.dests.RestoreOwners(o.Stored.Records, b.access)
 	b.dests.Start(o.predeclared())
+	b.transactions.RestoreWork(o.Stored.Records)
 	b.dests.RestoreRetained(o.Stored.Records)
 	b.mqtt.Restore(o.Stored.Records)
 	host := &plugin.Host{Runtime: b.rt, Journal: b.journal, Conns: b.conns, Peers: b.peers,

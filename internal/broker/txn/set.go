@@ -26,12 +26,15 @@ func (m *Manager) NewSet(c *conn.Conn) *Set {
 	return &Set{m: m, conn: c, open: map[message.TransactionID]*Tx{}}
 }
 
-// find returns a local transaction of this connection, or any XA branch.
+// find returns a local transaction of this connection, or any XA branch that its user may use.
 func (s *Set) find(id message.TransactionID) *Tx {
-	if id.XA {
-		return s.m.branches[id]
+	if !id.XA {
+		return s.open[id]
 	}
-	return s.open[id]
+	if tx := s.m.branches[id]; tx != nil && tx.work().allows(s.conn.Rights) {
+		return tx
+	}
+	return nil
 }
 
 // Find implements consumer.Transactions.

@@ -84,6 +84,9 @@ func (tx *Tx) noteContributor(c *conn.Conn) {
 
 // Enlist implements consumer.Transaction.
 func (tx *Tx) Enlist(c *consumer.Consumer) {
+	if w := tx.work(); w != nil {
+		w.add(&w.Acks, c.Info().Destination)
+	}
 	tx.consumers = lists.AppendOnce(tx.consumers, c)
 	tx.noteContributor(c.Conn())
 }
@@ -134,6 +137,9 @@ func (tx *Tx) Add(s *ingress.Send) {
 func (tx *Tx) take(s *ingress.Send) {
 	s.Message.SetOriginalTransaction(s.Message.Transaction)
 	tx.noteContributor(s.Conn)
+	if w := tx.work(); w != nil {
+		w.add(&w.Sends, s.Name)
+	}
 	if d := s.Charge(); tx.Spills(s, d) {
 		tx.addToSpill(s, d)
 	} else {

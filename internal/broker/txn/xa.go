@@ -55,13 +55,14 @@ func xaError(code int, format string, args ...any) error {
 }
 
 // branch is the XA state of a transaction. An open branch ends with the connection that began it.
-// From the prepare on, any connection may complete it.
+// From the prepare on, any connection that its work allows may complete it.
 type branch struct {
 	state        branchState
 	participants map[*conn.Conn]*Set           // that have begun, joined or prepared it
 	contributors map[message.ConnectionID]bool // others that have sent or acknowledged in it
 	decidedBy    *conn.Conn                    // that sent the last prepare, commit or rollback
 	deferred     []deferredCommand
+	work         *work // nil without authorization
 
 	group      *journal.Group // of the prepare, until it is durable
 	voted      func(error)    // answers the prepare
@@ -100,6 +101,7 @@ func (m *Manager) unregisterBranch(tx *Tx) {
 	if m.branches[tx.id] == tx {
 		delete(m.branches, tx.id)
 		m.knownIDs -= len(tx.branch.sent)
+		tx.dropWork()
 	}
 	for _, s := range tx.branch.participants {
 		delete(s.branches, tx)
@@ -127,7 +129,9 @@ func (s *Set) decides(tx *Tx) {
 
 func (s *Set) handleXA(cmd *message.TransactionInfo) {
 	c, tx := s.conn, s.m.branches[cmd.ID]
-	switch {
+	switch denied := s.checkRights(tx); {
+	case denied != nil:
+		c.Answer(cmd, denied)
 	case cmd.Type == message.Recover:
 		s.recover(cmd)
 	case cmd.Type == message.Begin:
@@ -224,11 +228,13 @@ func (s *Set) vote(cmd *message.TransactionInfo, vote int32) {
 	}
 }
 
-// recover lists all prepared branches, whoever has prepared them.
+// recover lists the prepared branches that the user may complete, whoever has prepared them.
 func (s *Set) recover(cmd *message.TransactionInfo) {
 	r := &message.Response{Correlation: cmd.CommandID, Shape: message.DataArrayResponse}
 	for _, tx := range s.m.prepared {
-		r.Array = append(r.Array, tx.id)
+		if tx.work().allows(s.conn.Rights) {
+			r.Array = append(r.Array, tx.id)
+		}
 	}
 	if cmd.ResponseRequired {
 		s.conn.Out.Send(r)
@@ -254,7 +260,7 @@ func (s *Set) beginXA(id message.TransactionID) error {
 		return xaError(xaFailed, "%s", err)
 	}
 	tx := s.open[id]
-	tx.branch = &branch{}
+	tx.branch = &branch{work: newWork(s.conn)}
 	m.branches[id] = tx
 	s.participate(tx)
 	return nil
@@ -340,6 +346,7 @@ func (tx *Tx) prepare(done func(vote int32, err error)) {
 	x.group = m.journal.Separately(func() {
 		m.journal.PutPrepared(x.storeID, &store.Prepared{ID: tx.id, Time: x.preparedAt, Acks: acks,
 			Ahead: tx.spill.len(), Resent: x.resent}, messages)
+		tx.storeWork()
 		m.journal.WhenDurable(func() {
 			if x.state == branchPreparing {
 				tx.prepared()

@@ -1,0 +1,122 @@
+package txn
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"hopwire/internal/broker/access"
+	"hopwire/internal/broker/conn"
+	"hopwire/internal/message"
+	"hopwire/internal/policy"
+	"hopwire/internal/store"
+)
+
+// workPrefix and a prepared branch's store id are the key of the record that holds its work.
+const workPrefix = "xa/"
+
+// maxWorkNames limits each list of a work.
+const maxWorkNames = 64
+
+// work says who has begun an XA branch under authorization, and which destinations it has used.
+// Transaction managers may recover under another login, so the branch is also open to a user who
+// could have done the same work. It is stored as JSON.
+type work struct {
+	User  string                `json:"user"`
+	Sends []message.Destination `json:"sends"`
+	Acks  []message.Destination `json:"acks"`
+	// TooMany means that the lists are incomplete. Only User may then use the branch.
+	TooMany bool `json:"tooMany"`
+}
+
+func newWork(c *conn.Conn) *work {
+	if c.Rights == nil {
+		return nil
+	}
+	return &work{User: c.Rights.User()}
+}
+
+// work returns nil for a local transaction, and for a branch that anybody may use.
+func (tx *Tx) work() *work {
+	if tx.branch == nil {
+		return nil
+	}
+	return tx.branch.work
+}
+
+func (w *work) add(list *[]message.Destination, name message.Destination) {
+	for _, d := range name.Split() {
+		switch {
+		case slices.Contains(*list, d):
+		case len(*list) == maxWorkNames:
+			w.TooMany = true
+		default:
+			*list = append(*list, d)
+		}
+	}
+}
+
+// allows reports whether a user may see, join and complete the branch.
+func (w *work) allows(r *access.Rights) bool {
+	return w == nil || r == nil || r.IsUser(w.User) ||
+		!w.TooMany && hasOnAll(r, access.Write, w.Sends) && hasOnAll(r, access.Read, w.Acks)
+}
+
+// hasOnAll reports whether a user has a right, or admin, on all that some names and patterns match.
+func hasOnAll(r *access.Rights, right access.Right, names []message.Destination) bool {
+	for _, name := range names {
+		for _, d := range policy.Probes(name) {
+			if !r.Has(right, d) && !r.Has(access.Admin, d) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// checkRights returns an error if the connection's user may not use a branch, which may be nil.
+func (s *Set) checkRights(tx *Tx) error {
+	if tx == nil || tx.work().allows(s.conn.Rights) {
+		return nil
+	}
+	w := tx.work()
+	first := slices.Concat(w.Sends, w.Acks)[0] // without any, the work would allow everybody
+	return s.conn.Rights.DenyStored("use transaction "+tx.id.String(), first,
+		"it is the work of user "+w.User+"; another needs the same rights, or admin")
+}
+
+func workKey(id store.DestID) string { return workPrefix + strconv.FormatUint(uint64(id), 10) }
+
+// storeWork adds a branch's work to the write group of its prepare.
+func (tx *Tx) storeWork() {
+	if w := tx.work(); w != nil {
+		text, _ := json.Marshal(w) // strings and numbers cannot fail
+		tx.m.journal.PutRecord(workKey(tx.branch.storeID), text, nil)
+	}
+}
+
+// dropWork deletes the record of a branch that has ended. RestoreWork does so after a crash.
+func (tx *Tx) dropWork() {
+	if tx.work() != nil && tx.branch.storeID != 0 {
+		tx.m.journal.DeleteRecord(workKey(tx.branch.storeID))
+	}
+}
+
+// RestoreWork gives the restored branches their work. One without a readable record is open to all.
+func (m *Manager) RestoreWork(records []store.Record) {
+	byKey := map[string]*branch{}
+	for _, tx := range m.prepared {
+		byKey[workKey(tx.branch.storeID)] = tx.branch
+	}
+	for _, r := range records {
+		if !strings.HasPrefix(r.Key, workPrefix) {
+			continue
+		}
+		if x, w := byKey[r.Key], new(work); x != nil && json.Unmarshal(r.Value, w) == nil {
+			x.work = w
+		} else {
+			m.journal.DeleteRecord(r.Key)
+		}
+	}
+}
