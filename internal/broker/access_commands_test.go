@@ -184,9 +184,9 @@ var guardedCommands = []guardedCommand{
 	{"DestinationInfo that adds", []string{"admin new"}, succeeds(func(*testClient) message.Command {
 		return &message.DestinationInfo{Destination: queueNamed("new")}
 	})},
-	{"DestinationInfo that removes", []string{"admin topic://ann.t"},
+	{"DestinationInfo that removes", []string{"admin ann.q"},
 		succeeds(func(*testClient) message.Command {
-			return &message.DestinationInfo{Destination: annsTopic, Op: message.RemoveDestination}
+			return &message.DestinationInfo{Destination: annsQueue, Op: message.RemoveDestination}
 		})},
 
 	{"TransactionInfo that recovers", annsBranch, func(eve *testClient) bool {

@@ -34,6 +34,7 @@ type testBroker struct {
 	// Faults.
 	failingReads     int                  // this many of the next reads fail
 	unreadableSeqs   map[store.Seq]bool   // damaged messages
+	hiddenFrom       store.Seq            // reads do not find the messages from here on; 0 for none
 	dedupDamaged     bool                 // some duplicate-detection records are damaged
 	damagedProducers message.ConnectionID // the sequence windows of its producers are damaged
 

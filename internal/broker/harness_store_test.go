@@ -42,6 +42,9 @@ func (h *testBroker) Page(r store.PageRequest, done func([]store.Stored, error))
 			return
 		}
 		page, err := h.disk.Page(r)
+		page = slices.DeleteFunc(page, func(s store.Stored) bool {
+			return h.hiddenFrom > 0 && s.Seq >= h.hiddenFrom
+		})
 		for i, st := range page {
 			if h.unreadableSeqs[st.Seq] {
 				page[i] = store.Stored{Seq: st.Seq, Expiration: st.Message.Expiration,

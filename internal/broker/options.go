@@ -62,7 +62,9 @@ type Options struct {
 	// OfflineDurableTimeout and OfflineDurableCheck are offlineDurableSubscriberTimeout and
 	// offlineDurableSubscriberTaskSchedule.
 	OfflineDurableTimeout, OfflineDurableCheck time.Duration
-	FollowDurable                              time.Duration // followDurableTimeout
+	// MissingRereads is dest.Config.MissingRereads.
+	MissingRereads int
+	FollowDurable  time.Duration // followDurableTimeout
 
 	// PeerGroups are the groups whose users may log in as a bridge. nil allows all users.
 	PeerGroups []string

@@ -31,6 +31,8 @@ const (
 	// residentBytes is the message memory above which waiting persistent messages are kept only in the
 	// store. That is enough, because a page is read back faster than it is consumed.
 	residentBytes = 64 << 20
+	// databaseRereads gives a database five minutes to show messages that it has confirmed.
+	databaseRereads = 300
 )
 
 // Broker returns the core's options for a configured broker.
@@ -82,6 +84,9 @@ func Broker(c *config.Broker, id message.BrokerID, url string) broker.Options {
 		o.Recovered = txn.CommitRecovered
 	case "ROLLBACK":
 		o.Recovered = txn.RollbackRecovered
+	}
+	if c.Persistence.Database != nil {
+		o.MissingRereads = databaseRereads
 	}
 	if c.Usage.FailAfter > 0 {
 		o.SendFailIfNoSpaceAfter = c.Usage.FailAfter

@@ -64,6 +64,21 @@ type reader struct {
 	oneHop  bool             // see network.Subscription.OneHop
 }
 
+// replayedTopics are the advisory topics on which what exists is replayed, apart from MasterBroker.
+var replayedTopics = func() (all policy.List) {
+	for _, name := range []string{"Connection", "Queue", "Topic", "TempQueue", "TempTopic",
+		"Producer.>", "Consumer.>", "VirtualDestination.>", "NetworkBridge"} {
+		all = append(all, dest.AdvisoryTopic(name))
+	}
+	return all
+}()
+
+// mayHearAboutClients is false for a reader of events only, such as those of one queue's expired
+// messages. Its replay need not look at everything that the broker has.
+func (r reader) mayHearAboutClients() bool {
+	return r.topics == nil || slices.ContainsFunc(r.topics, replayedTopics.Overlaps)
+}
+
 // isProbe reports whether a subscription only tests if advisories work. A Hopwire peer does that by
 // looking for its own connection, and has no use for the others.
 func isProbe(topics []message.Destination, byHopwirePeer bool) bool {
@@ -140,6 +155,9 @@ func (p *Publisher) emitExisting(emit emitter) { p.emitExistingTo(emit, reader{}
 // emitExistingTo is emitExisting without the subscriptions that are withheld from r.
 func (p *Publisher) emitExistingTo(emit emitter, r reader) {
 	emit("MasterBroker", nil)
+	if !r.mayHearAboutClients() {
+		return
+	}
 	for _, c := range p.conns.All() {
 		emit("Connection", c.Info)
 	}

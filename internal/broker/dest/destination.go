@@ -46,6 +46,7 @@ type Destination struct {
 	admittedBefore   int64  // see Admitted
 	dirty            bool   // in Registry.dirty
 	pageWaits        []func()
+	emptyReads       int // in a row, that should have found messages
 	spilled          spilled
 	attached         []any // see Attachment
 

@@ -22,16 +22,29 @@ func (d *Destination) pageIn(from, to uint64) {
 		if d.Gone {
 			return
 		}
-		if entries == nil && next == from {
+		if entries == nil && (next == from || d.awaitsMissing(from, to)) {
 			d.Queue.LoadFailed(d.pageLoaded)
 			return
 		}
+		d.emptyReads = 0
 		before := d.Queue.ResidentBytes()
 		d.Queue.Loaded(from, next, entries)
 		d.Usage.Add(d.Queue.ResidentBytes() - before)
 		d.writeOffMissing()
 		d.pageLoaded()
 	})
+}
+
+// awaitsMissing reports whether a read that has found nothing is to be repeated; see
+// Config.MissingRereads.
+func (d *Destination) awaitsMissing(from, to uint64) bool {
+	if d.emptyReads >= d.r.cfg.MissingRereads || !d.Queue.ExpectsStored(from, to) {
+		return false
+	}
+	d.emptyReads++
+	d.r.rt.Emit(event.Event{Kind: event.StoreProblem, Dest: d.Name,
+		Text: "the database does not return messages that it has stored; they are read again"})
+	return true
 }
 
 // WhenPageLoaded calls f once: when the queue has loaded its next page, has failed to for a second,

@@ -36,6 +36,9 @@ type Config struct {
 	// A durable subscription that has been offline for OfflineTimeout is removed by a check that runs
 	// every OfflineCheck. Both must be positive for that.
 	OfflineTimeout, OfflineCheck time.Duration
+	// MissingRereads is how often, a second apart, a queue reads again before it writes off stored
+	// messages that it cannot find. A database may show them later.
+	MissingRereads int
 	// FollowDurable is how long a durable subscription is forwarded to the neighbour that its
 	// subscriber has moved to. 0 switches that off.
 	FollowDurable time.Duration

@@ -57,10 +57,12 @@ func (in *Ingress) Producers(c *conn.Conn) []*Producer {
 }
 
 func (sd *Sender) sorted() []*Producer {
-	return slices.SortedFunc(maps.Values(sd.producers), func(x, y *Producer) int {
-		a, b := x.Info.ID, y.Info.ID
-		return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.Value, b.Value))
-	})
+	return slices.SortedFunc(maps.Values(sd.producers), byID)
+}
+
+func byID(x, y *Producer) int {
+	a, b := x.Info.ID, y.Info.ID
+	return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.Value, b.Value))
 }
 
 // Received returns the number of messages taken from a peer's bridge on this connection.
@@ -138,11 +140,16 @@ func (sd *Sender) CloseProducer(id message.ProducerID) error {
 
 // CloseSession closes the producers of a session that the client has closed.
 func (sd *Sender) CloseSession(id message.SessionID) {
-	for _, p := range sd.sorted() {
-		if p.Info.ID.SessionID() == id {
-			p.closedByClient = true
-			sd.remove(p)
+	var closed []*Producer
+	for key, p := range sd.producers {
+		if key.SessionID() == id {
+			closed = append(closed, p)
 		}
+	}
+	slices.SortFunc(closed, byID)
+	for _, p := range closed {
+		p.closedByClient = true
+		sd.remove(p)
 	}
 	sd.releaseProducers(func(p message.ProducerID) bool { return p.SessionID() == id })
 }

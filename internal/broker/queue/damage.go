@@ -1,6 +1,9 @@
 package queue
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // rereadInterval is how often damaged ranges are read again.
 const rereadInterval = 30 * time.Second
@@ -49,6 +52,13 @@ func (q *Queue) clearEmptyDamage() {
 	if len(q.pagedOut) == 0 && q.pagedOutCount <= 0 {
 		q.damage.ranges, q.damage.reported = nil, nil
 	}
+}
+
+// ExpectsStored reports whether TakeMissing would find stored entries missing if the range from <=
+// sequence < to had none.
+func (q *Queue) ExpectsStored(from, to uint64) bool {
+	return q.pagedOutCount > q.spilledCount && len(q.damage.ranges) == 0 &&
+		len(slices.Clone(q.pagedOut).cut(from, to)) == 0
 }
 
 // TakeMissing returns how many counted entries turned out not to exist in the store and in the temp
