@@ -65,9 +65,19 @@ func (c *Connection) authenticate(info *message.ConnectionInfo,
 	l := &c.b.logins
 	principal, err := message.Principal{User: info.UserName}, c.checkLogin(info)
 	from := c.conn.Remote
+	login := access.Login{UserName: info.UserName, Password: info.Password, Host: from.Host(),
+		TLS: from.TLS, Certificates: from.PeerCertificates}
+	other, hasOther := login, false
+	if out, ok := c.conn.Out.(conn.AmbiguousLogin); ok {
+		other.UserName, other.Password, hasOther = out.OtherLogin()
+	}
 	authenticate := func() {
-		principal, err = l.authenticator.Authenticate(access.Login{UserName: info.UserName,
-			Password: info.Password, Host: from.Host(), TLS: from.TLS, Certificates: from.PeerCertificates})
+		principal, err = l.authenticator.Authenticate(login)
+		if hasOther && message.KindOf(err) == message.Denied {
+			if second, denied := l.authenticator.Authenticate(other); denied == nil {
+				principal, err, info.UserName = second, nil, other.UserName
+			}
+		}
 	}
 	switch gate, canWait := c.conn.Out.(conn.LoginGate); {
 	case err != nil || l.authenticator == nil:

@@ -60,6 +60,12 @@ type Converter interface {
 	ConvertedBytes(m *message.Message) int64
 }
 
+// AmbiguousLogin is an Outbox whose protocol may allow a second reading of the credentials.
+type AmbiguousLogin interface {
+	// OtherLogin returns the credentials to try if those of the ConnectionInfo are denied.
+	OtherLogin() (user, password string, ok bool)
+}
+
 // LoginGate is an Outbox that can hold back a connection's commands while its login is checked
 // outside the loop. A connection without it is authenticated on the loop.
 type LoginGate interface {

@@ -33,11 +33,16 @@ type Protocol interface {
 	Down(err error)
 }
 
+// Credentials are a user's name and password.
+type Credentials struct{ User, Password string }
+
 // Client is one connection's client of the broker, and its session.Handler. It belongs to the loop.
 type Client struct {
 	*front.Conn
 	// ID is the connection's id. It is unique in a network, also across restarts.
 	ID message.ConnectionID
+	// OtherLogin, if set before Login, is tried if the credentials given to that are denied.
+	OtherLogin *Credentials
 
 	protocol Protocol
 	lastID   int32                              // of a command
@@ -258,6 +263,16 @@ func (o outbox) Deliver(to message.ConsumerID, from message.Destination, m *mess
 	o.c.depth++
 	o.c.protocol.Deliver(Delivery{Consumer: to, From: from, Message: m, Redelivery: redelivery})
 	o.c.depth--
+}
+
+// OtherLogin implements conn.AmbiguousLogin. It forgets the password.
+func (o outbox) OtherLogin() (user, password string, ok bool) {
+	other := o.c.OtherLogin
+	if other == nil {
+		return "", "", false
+	}
+	o.c.OtherLogin = nil
+	return other.User, other.Password, true
 }
 
 // Respond implements conn.Outbox.

@@ -123,7 +123,14 @@ func (c *connection) connect(f *frame) error {
 			return refuse("header heart-beat: %w", err)
 		}
 	}
-	c.client.Login(c.clientID, f.get("login"), f.get("passcode"), func(err *message.Throwable) {
+	// A client sends CORP\chris as it is, unless it was adapted to ActiveMQ, which reads escapes here.
+	given := converter.Credentials{User: f.get("login"), Password: f.get("passcode")}
+	decoded := converter.Credentials{User: unescape(given.User, false),
+		Password: unescape(given.Password, false)}
+	if f.hasLiteralLogin() && decoded != given {
+		c.client.OtherLogin = &decoded
+	}
+	c.client.Login(c.clientID, given.User, given.Password, func(err *message.Throwable) {
 		if err != nil {
 			c.abort(err, f.get("receipt"))
 			return

@@ -278,17 +278,25 @@ func (r *reader) checkCommand() error {
 	return refuse("Unknown STOMP action: %.20q", f.command)
 }
 
+// hasLiteralLogin reports whether the frame is a login in which the specification has no escapes.
+func (f *frame) hasLiteralLogin() bool {
+	return f.command == "CONNECT" || f.command == "STOMP" && f.version == v10
+}
+
 // decodeHeaders removes the escapes, and the padding that 1.0 allows. Like ActiveMQ, it also reads
-// escapes in the values of 1.0 and of CONNECT, for which the specification has none.
+// escapes in the values of 1.0 and of CONNECT, for which the specification has none. There it
+// leaves the credentials as they are, because both readings are tried.
 func (f *frame) decodeHeaders() {
 	connect := f.isConnect()
 	for i := range f.headers {
 		h := &f.headers[i]
-		h.value = unescape(h.value, f.version == v12 && f.command != "CONNECT")
 		if f.version == v10 {
 			h.name = strings.TrimSpace(h.name)
 		} else {
 			h.name = unescape(h.name, f.version == v12)
+		}
+		if !f.hasLiteralLogin() || h.name != "login" && h.name != "passcode" {
+			h.value = unescape(h.value, f.version == v12 && f.command != "CONNECT")
 		}
 		if f.version == v10 || connect && h.name != "passcode" {
 			h.value = strings.TrimSpace(h.value)

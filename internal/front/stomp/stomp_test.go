@@ -169,6 +169,19 @@ func TestAConnectionIsRefusedWithTheReason(t *testing.T) {
 	}
 }
 
+func TestABackslashInALoginMayBeSentAsItIsOrEscaped(t *testing.T) {
+	b := start(t, "", `<plugins><simpleAuthenticationPlugin><users>
+		<authenticationUser username="CORP\chris" password="a\nb\\c" groups="apps"/>
+		</users></simpleAuthenticationPlugin></plugins>`)
+	for _, version := range versions {
+		connect(t, b, version, `login:CORP\chris|passcode:a\nb\\c`)
+		connect(t, b, version, `login:CORP\\chris|passcode:a\\nb\\\\c`)
+		p := dial(t, b)
+		p.send(`CONNECT|accept-version:` + version + `|login:CORP\\chris|passcode:a\\nb||@`)
+		p.expect("ERROR", "password is invalid")
+	}
+}
+
 func TestFramesMayFollowConnectAtOnceAndBeLarge(t *testing.T) {
 	b := start(t, "?wireFormat.maxFrameSize=3000100", "")
 	p, body := dial(t, b), strings.Repeat("x", 3_000_000)
